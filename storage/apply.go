@@ -126,6 +126,8 @@ func (a *applier) read(key []byte, read func([]byte) error) error {
 	return kv.Read(a.batch.Txn(), key, read)
 }
 
+// apply executes one command. A finished transaction is answered from its recorded outcome before the seal is checked,
+// so a retry of a committed write is not reported as a failure that the client may repeat.
 func (a *applier) apply(c command.Command) (command.Result, error) {
 	txn := command.TxnOf(c)
 	since, stamp := timesOf(c)
@@ -391,6 +393,9 @@ func (t *transaction) inOrder(expected uint32) ([]*stagedSegment, *sqlstate.Erro
 	return out, nil
 }
 
+// commit commits a transaction. A prepared transaction commits at exactly the given timestamp, which all participants
+// share, so an invalid Commit is refused and leaves it prepared. A one-phase commit may raise its timestamp above the
+// closed timestamp and other sessions' leases, so that it cannot change a snapshot that has been read.
 func (a *applier) commit(c command.Commit) (command.Result, error) {
 	tx := a.st.transaction(c.Txn)
 	if c.Timestamp == 0 {
@@ -454,6 +459,8 @@ func (a *applier) checkUnprepared(tx *transaction, c command.Commit, segments ui
 	return a.check(tx, segments, lists)
 }
 
+// resolve aborts a transaction that has no outcome yet, so that a delayed Commit cannot succeed. A prepared secondary
+// must not abort by itself, because its primary may have committed.
 func (a *applier) resolve(c command.Resolve) (command.Result, error) {
 	if tx := a.st.txns[c.Txn]; tx != nil && tx.prepared && tx.primary != a.t.id {
 		return command.Result{Outcome: command.Prepared}, nil

@@ -196,8 +196,7 @@ func TestCompactionAcrossAddedColumns(t *testing.T) {
 	}
 }
 
-// TestQuietTabletsAreTidied writes, lets time pass and finds one segment
-// without marks.
+// TestQuietTabletsAreTidied checks that an idle tablet is compacted to one segment without tombstones.
 func TestQuietTabletsAreTidied(t *testing.T) {
 	now := time.UnixMicro(1 << 40)
 	s := openQuiet(t, t.TempDir(), Options{

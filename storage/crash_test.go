@@ -22,7 +22,7 @@ import (
 // childEnv has the test binary do a childWork instead of running tests.
 const childEnv = "SKEIN_STORAGE_CHILD"
 
-// childWork is what a process does that is to die.
+// childWork describes the work of a child process that will crash.
 type childWork struct {
 	Kind  string
 	Dir   string
@@ -30,7 +30,7 @@ type childWork struct {
 	Count int    // entries of the script
 	Boot  string // run of the machine
 	Point FaultPoint
-	Hit   int    // dies when it has come to the point so often
+	Hit   int    // the child crashes when it has reached the fault point this often
 	Limit uint64 // bytes of a file, for work that meets a full disk
 }
 
@@ -138,8 +138,8 @@ func scriptOptions(dir, boot string) Options {
 	}
 }
 
-// crashScript applies a script, syncs, compacts, installs snapshots and
-// reclaims space on the way, and dies at the point asked for.
+// crashScript applies a script, interleaved with syncs, compactions, snapshot installs and garbage collection, and
+// crashes at the requested fault point.
 func crashScript(t *childT, w childWork) error {
 	opts := scriptOptions(w.Dir, w.Boot)
 	hits := 0
@@ -236,7 +236,7 @@ type crashMatrix struct {
 	before  childResult
 }
 
-// run lets a second process die. With power the machine fails, too, each time.
+// run crashes a child process. With power, it also simulates a power failure each time.
 func (c *crashMatrix) run(t *testing.T, point FaultPoint, hit int, power bool) {
 	w := c.work
 	w.Dir = t.TempDir()

@@ -33,7 +33,7 @@ func (d *columnDefaults) known(c int) bool {
 	v, err := d.store.opts.DefaultOf(d.table, c)
 	if err != nil {
 		d.failed[c] = true
-		d.store.log.Warn("a column's default cannot be read: segments with and without it stay apart",
+		d.store.log.Warn("a column's default cannot be read: segments with and without the column are not merged",
 			"table", d.table.QualifiedName(), "column", d.table.Columns[c].Name, "error", err)
 		return false
 	}

@@ -24,9 +24,8 @@ func unprivileged() error {
 	return syscall.Setuid(nobody)
 }
 
-// fillDisk opens a store and applies a script after the disk has got a limit:
-// files may not grow beyond it or, for none, the directory takes no new files.
-// It prints what was acknowledged and the error, and dies without closing.
+// fillDisk opens a store and applies a script under a limit on file sizes, or without a limit in a directory that
+// accepts no new files. It prints the acknowledged work and the error, and exits without closing the store.
 func fillDisk(t *childT, w childWork) error {
 	if w.Limit == 0 {
 		if err := unprivileged(); err != nil {
@@ -138,7 +137,7 @@ func TestReadOnlyDirectory(t *testing.T) {
 		}
 		r := child(t, childWork{Kind: "nobody", Dir: dir, Boot: "first"})
 		answer := strings.Join(r.lines, "\n")
-		for _, want := range []string{"58030", dir, "permission denied", "let the user that runs the node write"} {
+		for _, want := range []string{"58030", dir, "permission denied", "Give the user that runs the node write access"} {
 			if !strings.Contains(answer, want) {
 				t.Errorf("%s: %q does not say %q", name, answer, want)
 			}

@@ -12,7 +12,7 @@ import (
 
 // A tablet's history segments hold deleted rows that compaction has taken out of the manifest.
 // Only reads below the latest of those deletes look at them. This file reads them, and
-// archive.go writes them.
+// compacthistory.go writes them.
 
 // history is a tablet's history segments. It is immutable.
 type history struct {

@@ -323,7 +323,7 @@ func TestDamagedRowHistoryIsFound(t *testing.T) {
 	}
 }
 
-// After a backlog, each turn finds another segment that has died or expired since the last.
+// After a backlog, each turn finds another segment that was fully deleted or has expired since the last.
 func TestSteadyDeletesDoNotStarveMerges(t *testing.T) {
 	for _, retention := range []time.Duration{0, 90 * time.Second, time.Hour} {
 		l := newTimeline(t, Options{})

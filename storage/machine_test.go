@@ -247,7 +247,7 @@ func (mc *machine) decideAndLand(rt *rapid.T, id string, tx *modelTxn, c Command
 		mc.expect(rt, c, mc.finish(id, aborted(code)))
 		return
 	}
-	mc.expect(rt, c, mc.finish(id, mc.m.land(tx, ts)))
+	mc.expect(rt, c, mc.finish(id, mc.m.commitAt(tx, ts)))
 }
 
 func aborted(code sqlstate.Code) Result {
@@ -283,7 +283,7 @@ func (mc *machine) commit(rt *rapid.T) {
 	tx := mc.open(id)
 	c.Segments, c.Deletes = uint32(len(tx.segments)), uint32(len(tx.lists))
 	if tx.prepared {
-		mc.expect(rt, c, mc.finish(id, mc.m.land(tx, c.Timestamp)))
+		mc.expect(rt, c, mc.finish(id, mc.m.commitAt(tx, c.Timestamp)))
 		return
 	}
 	if rapid.Bool().Draw(rt, "inline") {

@@ -26,7 +26,7 @@ type merge struct {
 
 	segment  *segment.Segment // nil when no rows remain
 	id       uint64           // of segment
-	archived []archived
+	archived []newHistorySegment
 	bytes    int // of all new segments
 }
 

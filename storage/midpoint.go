@@ -24,7 +24,7 @@ func (t *Tablet) Midpoint(ctx context.Context, table *catalog.Table, tablet *cat
 			table.QualifiedName(), t.id)
 	case at.Buckets > 0 && tablet.BucketHigh-tablet.BucketLow < 2:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "tablet %d of table %s owns one hash bucket, which cannot be divided", t.id, table.QualifiedName()).
-			WithHint("create the table with more buckets")
+			WithHint("Create the table with more buckets.")
 	}
 	v := t.views.pin()
 	defer t.unpin(v)

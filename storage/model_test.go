@@ -180,8 +180,8 @@ func (m *model) keyHeld(tx *modelTxn, key int64) bool {
 	return false
 }
 
-// land commits a decided transaction.
-func (m *model) land(tx *modelTxn, ts uint64) Result {
+// commitAt commits a decided transaction.
+func (m *model) commitAt(tx *modelTxn, ts uint64) Result {
 	e := tx.effect
 	for id := range m.rows {
 		if r := &m.rows[id]; r.died == 0 && (tx.truncate || e.deletes[uint64(id)]) {

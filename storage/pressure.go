@@ -61,7 +61,7 @@ func (s *Store) relieve(available, size uint64, compacting bool) bool {
 	}
 	if p.pendingBytes == 0 {
 		p.settled = now.Add(settleTime)
-		s.log.Warn("the volume is short of space: the oldest history gives way", "free_bytes", available, "history_bytes", bytes,
+		s.log.Warn("the volume is low on space: discarding the oldest history", "free_bytes", available, "history_bytes", bytes,
 			"oldest", time.UnixMicro(int64(last.deleted>>logicalBits)).UTC(), "retention", last.period)
 	}
 	p.pendingBytes += bytes

@@ -31,7 +31,7 @@ type SealedError struct {
 
 // Error names the tablet.
 func (e *SealedError) Error() string {
-	return fmt.Sprintf("tablet %d is sealed at %d: others take its rows over", e.Tablet, e.Sealed)
+	return fmt.Sprintf("tablet %d is sealed at %d for a split or merge", e.Tablet, e.Sealed)
 }
 
 // SealState is whether a tablet is sealed.

@@ -55,6 +55,6 @@ func fillHistory(s *State, r *rows) {
 
 // hidesHistory reports whether the policies of a later table may hide rows of a retired one from the role.
 func hidesHistory(s *State, access metastore.Access, r metastore.RetiredTable) bool {
-	read := metastore.PastRead{Table: r.Table.ID, Schema: r.Table.Schema, Name: r.Table.Name}
+	read := metastore.HistoricalRead{Table: r.Table.ID, Schema: r.Table.Schema, Name: r.Table.Name}
 	return hidesRows(s, s.Meta.Newest(r)) || slices.ContainsFunc(metastore.Namesakes(s.Meta, access, read), func(t *catalog.Table) bool { return hidesRows(s, t) })
 }

@@ -54,7 +54,7 @@ type indexOfTable struct {
 	name  string
 }
 
-// recent spares each write and each scan the parsing of the expressions.
+// recent caches keys, so that writes and scans need not parse the expressions each time.
 var recent = lru.New[indexOfTable, *Key](1024, 16<<20)
 
 // Of returns the key of an index. The table's description must not change afterwards.
@@ -87,7 +87,7 @@ func Of(ctx context.Context, t *catalog.Table, x catalog.Index) (*Key, error) {
 // CanFail reports whether some row may make the key raise an error.
 func (k *Key) CanFail() bool { return slices.ContainsFunc(k.Parts, planner.CanFail) }
 
-// Blame adds the index to an error of its expressions.
+// Blame adds the index's name to an error from its expressions.
 func (k *Key) Blame(err error) error {
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code[:2] == "22" {
 		return cause.WithDetail("Index %q computes %.200s.", k.Index.Name, bind.FormatIndexKey(k.Table, k.Index))

@@ -18,8 +18,8 @@ func (s *MetaSnapshot) AccessOf(role string) Access {
 	return a
 }
 
-// CheckNeeds checks what a statement was bound under. It fails with SQLSTATE 42P01 if a relation
-// is gone.
+// CheckNeeds rechecks the privileges that a statement was bound with. It fails with SQLSTATE 42P01 if a relation no
+// longer exists.
 func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
 	gone := relationGone()
 	for _, n := range needs {

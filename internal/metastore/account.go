@@ -8,13 +8,13 @@ import (
 	"skein/sqlstate"
 )
 
-// UserOfAccount returns the name of the user whom a provider's account logs in as, and whether that user is
-// linked to the account. name is what the account's token calls its user. It counts only while the account has
-// no user, because a provider may change every claim but the issuer and the subject.
+// UserOfAccount returns the name of the user that a provider's account logs in as, and whether that user is linked to
+// the account. name is the user name in the account's token. It is used only while the account has no user, because a
+// provider may change every claim but the issuer and the subject.
 //
-// An account has several users if release 0.4 has seen it under several names, or if a superuser has linked them.
-// It is then refused if one of them has NOLOGIN. Otherwise it gets the one with the name, or else the newest.
-// The result does not depend on the order of users.
+// An account has several users if release 0.4 saw it under several names, or if a superuser linked them. The login is
+// then refused if any of them has NOLOGIN. Otherwise it gets the user with that name, or else the newest. The result
+// does not depend on the order of users.
 func UserOfAccount(users iter.Seq[User], name string, account *Link) (user string, linked bool, _ *sqlstate.Error) {
 	var own, blocked, named, similar User // ids start at 1
 	accounts := 0

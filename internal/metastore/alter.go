@@ -11,17 +11,18 @@ import (
 // CmdAlterTable changes a table: AlterTable -> TableReply.
 const CmdAlterTable = "alter_table"
 
-// AlterTable changes a visible table, all Actions in their order or none. The
-// table keeps its id and its tablets unless it was rewritten; its version changes.
+// AlterTable applies all Actions to a visible table, in order and atomically. The table gets a new version. It keeps
+// its id and tablets unless it was rewritten.
 type AlterTable struct {
 	RequestID string          `json:"request_id"`
 	ID        catalog.TableID `json:"id"`
 	Actions   []AlterAction   `json:"actions"`
 	// Definition, if set, already includes the Actions that change columns.
 	Definition *Definition `json:"definition,omitempty"`
-	// Restores says that the Definition and its copy are the table's past. Its columns may have other names.
+	// Restores is set if the Definition and its copy come from the table's history, so its columns may have other
+	// names.
 	Restores bool `json:"restores,omitempty"`
-	// Mirror is that of the table when the gateway checked the session.
+	// Mirror is the table's mirror at the time that the gateway checked the session.
 	Mirror string `json:"mirror,omitempty"`
 }
 
@@ -37,7 +38,7 @@ const (
 	AlterRenameColumn AlterKind = "rename_column"
 	AlterRenameTable  AlterKind = "rename_table"
 	AlterSetSchema    AlterKind = "set_schema"
-	AlterAutoSplit    AlterKind = "auto_split" // whether tablets are split and merged unasked
+	AlterAutoSplit    AlterKind = "auto_split" // whether tablets are split and merged automatically
 	AlterReplicas     AlterKind = "replicas"   // how many replicas each tablet should have
 
 	AlterHistoryRetention AlterKind = "history_retention"
@@ -79,8 +80,7 @@ type AlterAction struct {
 	Name    string          `json:"name,omitempty"`     // the column dropped or renamed, or the policy
 	NewName string          `json:"new_name,omitempty"` // of the column or table renamed, or the schema
 	Column  *catalog.Column `json:"column,omitempty"`   // the one added; its id is assigned
-	// Quiet makes adding a column that exists, or dropping one that does not, do
-	// nothing.
+	// Quiet implements IF NOT EXISTS and IF EXISTS for a column.
 	Quiet bool `json:"quiet,omitempty"`
 	On    bool `json:"on,omitempty"` // of AlterAutoSplit, and of the switches of row-level security
 	// Cascade drops the views that use a dropped column.

@@ -2,7 +2,7 @@ package metastore
 
 import "skein/catalog"
 
-// Wire names of the calls that a node serves itself. They are no commands of the log.
+// Wire names of the calls that a node serves itself, without a log entry.
 const (
 	CallSnapshot     = "snapshot"      // SnapshotRequest -> MetaSnapshot
 	CallVersion      = "version"       // SnapshotRequest -> WatchReply
@@ -13,12 +13,12 @@ const (
 	// have a replica of it: SplitTablet -> TableReply.
 	CallSplitTablet = "split_tablet"
 
-	// CallTransferLeader has a node with a replica of a tablet lead it: TransferLeader ->
-	// TableReply. The state of the meta group does not know who leads.
+	// CallTransferLeader transfers a tablet's leadership to a node with a replica: TransferLeader -> TableReply. The
+	// meta group's state does not track leaders.
 	CallTransferLeader = "transfer_leader"
 )
 
-// SnapshotRequest asks for the cluster's description.
+// SnapshotRequest asks for a metadata snapshot.
 type SnapshotRequest struct {
 	// Stale answers from the local replica without asking the quorum, so the
 	// answer may be old.
@@ -37,14 +37,13 @@ type WatchRequest struct {
 
 func (WatchRequest) Command() string { return CallWatch }
 
-// WatchReply tells the version at the end of the wait, which may be one not
-// above After if nothing changed.
+// WatchReply has the version at the end of the wait. It does not exceed After if nothing changed.
 type WatchReply struct {
 	Version uint64 `json:"version"`
 }
 
-// AwaitLeaders waits until the node that is asked runs a replica of each tablet, and knows its leader.
-// The node need not have heard of the tablets yet.
+// AwaitLeaders waits until the receiving node runs a replica of each tablet and knows its leader. The tablets need not
+// be in the node's metadata yet.
 type AwaitLeaders struct {
 	Tablets    []catalog.TabletID `json:"tablets"`
 	WaitMillis int64              `json:"wait_millis"` // at most, up to consensus.MaxWatch

@@ -8,7 +8,7 @@ import (
 	"skein/catalog"
 )
 
-// Difference is what a transaction changes in a list of objects, which their keys order.
+// Difference is a transaction's changes to a list of objects that is sorted by key.
 type Difference[T any, K cmp.Ordered] struct {
 	// Changed are new or changed.
 	Changed []T `json:"changed,omitempty"`
@@ -57,7 +57,7 @@ func (d Difference[T, K]) apply(committed []T, key func(T) K, merge func(changed
 	return list
 }
 
-// The lists of a snapshot follow. What grants access stays as it is committed, so that an open
+// The functions below apply a Preview to the lists of a snapshot. Access rights stay as committed, so that an open
 // transaction does not escape a REVOKE.
 
 func (p *Preview) objects(s *MetaSnapshot) []*catalog.Object {

@@ -26,8 +26,8 @@ type HandOver struct {
 	Records []CommitRecord  `json:"records,omitempty"`
 	// Complete are tablets that commit nothing any more, and whose records are all handed over.
 	Complete []catalog.TabletID `json:"complete,omitempty"`
-	// Partial are tablets whose replica on Node cannot reach such a state. It has handed over
-	// the records that it has applied, and leaves.
+	// Partial are tablets whose replica on Node cannot become complete. That replica has handed over the records that
+	// it applied, and is removed.
 	Partial []catalog.TabletID `json:"partial,omitempty"`
 	Node    catalog.NodeID     `json:"node,omitempty"`
 }

@@ -5,17 +5,17 @@ import "skein/catalog"
 // CmdEndHistory takes an EndHistory and answers a TableReply.
 const CmdEndHistory = "end_history"
 
-// EndHistory forgets former definitions and retired tables, and drops internal ones. It ignores unknown ids.
+// EndHistory discards former definitions and retired tables, and drops internal tables. It ignores unknown ids.
 type EndHistory struct {
 	RequestID string `json:"request_id"`
-	// Until has a timestamp for each table. What had ended by then is forgotten, so a
-	// late request does not affect a table that was undropped.
+	// Until has a timestamp for each table. Only history that had ended by then is discarded, so a delayed request does
+	// not affect an undropped table.
 	Until map[catalog.TableID]uint64 `json:"until,omitempty"`
 }
 
 func (EndHistory) Command() string { return CmdEndHistory }
 
-// EndedHistory tells of the history that a command has ended early.
+// EndedHistory describes the history that a command has discarded before its retention ended.
 type EndedHistory struct {
 	Notices []string `json:"notices"`
 }

@@ -5,7 +5,7 @@ import "skein/internal/privilege"
 // CmdChangeAccess changes privileges, memberships or owners: ChangeAccess -> TableReply.
 const CmdChangeAccess = "change_access"
 
-// ChangeAccess makes all of a change or none of it, if Actor may.
+// ChangeAccess applies a change atomically, if Actor is allowed to make it.
 type ChangeAccess struct {
 	RequestID string           `json:"request_id"`
 	Actor     string           `json:"actor,omitempty"`

@@ -44,7 +44,7 @@ type RetiredTable struct {
 	Seal *access.Seal `json:"seal,omitempty"`
 }
 
-// SealOf returns what closes a retired table to later grants. A rewrite by ALTER TABLE closes nothing.
+// SealOf returns the seal that hides a retired table from later grants. A rewrite by ALTER TABLE hides nothing.
 func SealOf(r RetiredTable) access.Seal {
 	switch {
 	case r.Seal != nil:
@@ -62,8 +62,8 @@ func (r RetiredTable) CanUndrop() bool { return r.Cause != TableRewritten && r.T
 
 // PastTable is a table as it was at a timestamp.
 type PastTable struct {
-	// Table has the name and columns of then, and the id, version, tablets and ACL of now. A replica
-	// must never take it as its definition.
+	// Table has the name and columns of that time, and the current id, version, tablets and ACL. A replica must never
+	// adopt it as its definition.
 	Table *catalog.Table
 	// Retired says that MetaSnapshot.Table does not find the id. MetaSnapshot.Stored does.
 	Retired bool
@@ -130,9 +130,9 @@ func (s *MetaSnapshot) Newest(r RetiredTable) *catalog.Table {
 	return r.Table
 }
 
-// PastColumns returns the ids of the columns that a role with SELECT may read in the past of a stored
-// table, or nil if it owns the table and may read all. The error is 42501 if the table had ended before
-// the role got that privilege, and 55000 if the table is gone.
+// PastColumns returns the ids of the columns that a role with SELECT may read in a stored table's history, or nil if
+// the role owns the table and may read all. The error is 42501 if the table was retired before the role got the
+// privilege, and 55000 if the table no longer exists.
 func (s *MetaSnapshot) PastColumns(a Access, id catalog.TableID) ([]int, error) {
 	last, stored := s.Stored(id)
 	if !stored {
@@ -210,9 +210,9 @@ func (s *MetaSnapshot) ExpiredHistory(now uint64) map[catalog.TableID]uint64 {
 	return until
 }
 
-// TableAt returns the table or materialized view that had a name at the timestamp at, provided that
-// its retention covers that at the timestamp now. The snapshot must have all changes up to at.
-// The rows of then may be gone nevertheless, which only the tablets know.
+// TableAt returns the table or materialized view that had a name at the timestamp at, if its retention still covers at
+// as of now. The snapshot must include all changes up to at. The tablets may nevertheless have discarded the rows of
+// that time.
 //
 // The error is 42P01 if no table has had the name since. Otherwise it is 55000, with a NoHistoryError.
 func (s *MetaSnapshot) TableAt(schema, name string, at, now uint64) (PastTable, error) {

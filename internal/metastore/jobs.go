@@ -69,7 +69,7 @@ func MajorityHealthy(v Vouching, members []uint64) bool { return jobs.MajorityHe
 // TabletIDs returns the ids of the tablets in order.
 func TabletIDs(tablets []catalog.Tablet) []catalog.TabletID { return jobs.TabletIDs(tablets) }
 
-// Job returns a job by id, which may be over.
+// Job returns a running or finished job by id.
 func (s *MetaSnapshot) Job(id uint64) (Job, bool) {
 	for _, j := range s.Jobs {
 		if j.ID == id {
@@ -107,7 +107,7 @@ func (s *MetaSnapshot) Move(tablet catalog.TabletID) (Move, bool) {
 	return s.Moves[at], true
 }
 
-// Holds is how many replicas a node has, or is about to have or to give up.
+// Holds returns the number of replicas on a node, including those that are moving to or from it.
 func (s *MetaSnapshot) Holds(node catalog.NodeID) int {
 	n := 0
 	EachTable(s, func(t *catalog.Table) {
@@ -120,9 +120,8 @@ func (s *MetaSnapshot) Holds(node catalog.NodeID) int {
 	return n
 }
 
-// Running is a tablet with all replicas that run or should: those of its
-// description, and the other one of a move that is under way. It is the
-// description itself, not to be modified, where there is none.
+// Running returns a tablet with all replicas that should be running: those in its descriptor, and the other end of a
+// move in progress. Without a move it returns the descriptor itself, which must not be modified.
 func (s *MetaSnapshot) Running(tablet *catalog.Tablet) *catalog.Tablet {
 	move, ok := s.Move(tablet.ID)
 	if !ok || move.Phase == MoveAborting || (move.Phase == MoveLeaving && move.Old.Node == 0) {

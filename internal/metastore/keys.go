@@ -5,13 +5,13 @@ import "crypto/rand"
 // CmdAddKey adds a signing key: AddKey -> TableReply.
 const CmdAddKey = "add_key"
 
-// AddKey adds a key that envelopes are signed with from then on. The meta group
-// gives it its id and keeps older ones, for envelopes that are under way.
+// AddKey adds the key that signs envelopes from then on. The meta group assigns its id, and keeps older keys for
+// envelopes in flight.
 type AddKey struct {
 	RequestID string `json:"request_id"`
 	Secret    []byte `json:"secret"` // random, at least MinSecretBytes
-	// Unix and Keep are when the key is added, in milliseconds of the Unix epoch, and
-	// for how many of them the one before is valid beyond that.
+	// Unix is when the key is added, in Unix milliseconds. Keep is for how many more milliseconds the previous key
+	// stays valid.
 	Unix int64 `json:"unix_ms,omitempty"`
 	Keep int64 `json:"keep_ms,omitempty"`
 	// First adds the key only if the cluster has none.

@@ -64,7 +64,7 @@ type LinkChange struct {
 	Revoked []string `json:"revoked,omitempty"`
 	// Superuser is the new attribute, or nil if it is unchanged.
 	Superuser *bool `json:"superuser,omitempty"`
-	// Skipped says of each role that could not be granted why not.
+	// Skipped has the reason for each role that could not be granted.
 	Skipped []string `json:"skipped,omitempty"`
 }
 

@@ -7,12 +7,12 @@ import (
 	"skein/catalog"
 )
 
-// A tool such as dbt rebuilds a table under another name, swaps the two by renames, and drops the former one. Nobody can
-// change the grants and policies of that table any more. So those of its namesake, the relation that has taken its
-// name, apply to its history as well.
+// A tool such as dbt rebuilds a table under another name, swaps the two by renames, and drops the old table. The grants
+// and policies of the dropped table can then no longer be changed. So those of its namesake, the relation that has
+// taken its name, apply to its history as well.
 
-// PastRead is a read of the history of a stored table.
-type PastRead struct {
+// HistoricalRead is a read of a stored table's history.
+type HistoricalRead struct {
 	Table catalog.TableID
 	// Schema and Name are those under which the statement has found it.
 	Schema, Name string
@@ -23,14 +23,14 @@ type PastRead struct {
 // formerName is a name of a table that is read.
 type formerName struct {
 	schema, name string
-	// follows says that its last holder counts even if that has another name by now.
+	// follows is set if the name's last holder counts even after it is renamed.
 	follows bool
 }
 
-// Namesakes returns the relations outside the table's lineage whose rules apply to a read of its history. That is the one
-// which has the name of the read. If there is none, they are the last holders of that name and, for a dropped table, of its
-// other names. Each is the newest table of its lineage, or a view.
-func Namesakes(s *MetaSnapshot, a Access, read PastRead) (found []*catalog.Table) {
+// Namesakes returns the relations outside a table's lineage whose grants and policies apply to a read of its history.
+// That is the relation which now has the name used in the read. If there is none, they are the last holders of that
+// name and, for a dropped table, of its other names. Each is a view or the newest table of its lineage.
+func Namesakes(s *MetaSnapshot, a Access, read HistoricalRead) (found []*catalog.Table) {
 	stored, ok := s.Stored(read.Table)
 	if !ok || a.Superuser {
 		return nil
@@ -74,8 +74,8 @@ func Namesakes(s *MetaSnapshot, a Access, read PastRead) (found []*catalog.Table
 	})
 }
 
-// succeeds reports whether a relation that has given up a name had taken it from a dropped table: it was renamed to that
-// name, or had it at the drop. A table that was only built under the same temporary name has done neither.
+// succeeds reports whether a former holder of a name had taken it over from a dropped table: it was renamed to that
+// name, or had the name at the drop. Neither holds for a table that was merely built under the same temporary name.
 func succeeds(s *MetaSnapshot, later *catalog.Table, n formerName, dropped *catalog.Table) (found bool) {
 	end, _ := s.RetiredByID(dropped.ID)
 	s.eachWithHistory(func(t *catalog.Table) {

@@ -5,8 +5,8 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// FalseCondition returns a condition for a policy of t that no row meets. It stands in for one that has lost
-// what it names. The table then shows no row that it used to hide, whether the policy is permissive or restrictive.
+// FalseCondition returns a policy condition for t that no row satisfies. It replaces a condition whose referenced
+// objects are gone. The table then reveals no row that it hid before, whether the policy is permissive or restrictive.
 func FalseCondition(t *catalog.Table) *catalog.View {
 	const from = "SELECT FROM "
 	source := catalog.ViewSource{Offset: len(from), Table: t.ID, Schema: t.Schema, Name: t.Name}

@@ -39,12 +39,13 @@ type Preview struct {
 	Users     Difference[User, string]                       `json:"users,omitzero"` // without passwords
 	// ReplacedSchemas are the ids of the stored schemas that were dropped and created again.
 	ReplacedSchemas []uint64 `json:"replaced_schemas,omitempty"`
-	// Unmoved are moves that change nothing, and fail once somebody has drawn from a sequence that the last change restarts.
+	// Unmoved are no-op moves. They fail if another session has taken a value from a sequence that the last change
+	// restarts.
 	Unmoved []*sequences.Move `json:"unmoved,omitempty"`
 	// Comments are the changed ones of MetaSnapshot.Comments. An empty text removes one.
 	Comments map[string]string `json:"comments,omitempty"`
 
-	// Positions belong to the sequences that the transaction draws from by itself. The gateway sets them.
+	// Positions are those of the sequences that are private to the transaction. The gateway sets them.
 	Positions map[catalog.SequenceID]*sequences.Position `json:"-"`
 }
 
@@ -77,8 +78,7 @@ func (p *Preview) Apply(s *MetaSnapshot) *MetaSnapshot {
 	return &out
 }
 
-// Position returns the position of a sequence that the transaction draws from by itself, or nil.
-// A nil Preview has none.
+// Position returns the position of a sequence that is private to the transaction, or nil. A nil Preview has none.
 func (p *Preview) Position(id catalog.SequenceID) *sequences.Position {
 	if p == nil {
 		return nil
@@ -98,11 +98,11 @@ func (p *Preview) Table(stored *catalog.Table) *catalog.Table {
 	}
 	changed := *stored
 	changed.Schema, changed.Name, changed.View = t.Schema, t.Name, t.View
-	if t.Version == stored.Version { // Comments change without it.
+	if t.Version == stored.Version { // Comments change without a new version.
 		changed.Comment, changed.KeyComment, changed.Columns, changed.Checks, changed.Indexes = t.Comment, t.KeyComment, t.Columns, t.Checks, t.Indexes
-		changed.RowSecurity = t.RowSecurity // The policies follow what they name without it.
+		changed.RowSecurity = t.RowSecurity // Policies follow the objects that they reference without a new version.
 	}
-	// Foreign keys follow their parents without it, also those that another session changes.
+	// Foreign keys follow their parents without a new version, even if another session changes the parent.
 	if t.Version == stored.Version && slices.EqualFunc(p.StoredKeys[t.ID], stored.ForeignKeys, func(a, b catalog.ForeignKey) bool { return reflect.DeepEqual(a, b) }) {
 		changed.ForeignKeys = t.ForeignKeys
 	}

@@ -34,7 +34,7 @@ type RecoveredTablet struct {
 	Generation uint64         `json:"generation,omitempty"`
 }
 
-// Involved lists the replicas in a tablet's description, and both ends of its move.
+// Involved lists the replicas in a tablet's descriptor, and both ends of its move.
 func Involved(s *MetaSnapshot, tablet *catalog.Tablet) []catalog.Replica {
 	list := slices.Clone(tablet.Replicas)
 	move, _ := s.Move(tablet.ID)

@@ -17,7 +17,7 @@ type TableReply struct {
 	Replaced catalog.TableID `json:"replaced,omitempty"`
 	// Values are those that were allocated from a sequence.
 	Values *ValueRange `json:"values,omitempty"`
-	// Job is what a command about one left it as.
+	// Job is the state of the command's job afterwards.
 	Job *Job `json:"job,omitempty"`
 	// Preview is what the changes of an open transaction would do.
 	Preview *Preview `json:"preview,omitempty"`

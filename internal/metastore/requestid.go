@@ -9,10 +9,9 @@ import (
 // dateSeparator stands between a request id and its date.
 const dateSeparator = "@v"
 
-// Dated returns a copy of a request whose id also names a metadata version, which the sender
-// knew before the first attempt. If an evicted answer is of a later version, the meta group
-// cannot tell the request from a repetition, and answers 40003 instead of running it.
-// A request that has no id or is dated already is returned as it is.
+// Dated returns a copy of a request whose id includes a date: a metadata version that the sender saw before the first
+// attempt. If the meta group has evicted an answer of a later version, the request may be a duplicate, and fails with
+// 40003 instead of running. A request that has no id or is already dated is returned unchanged.
 func Dated(request any, version uint64) any {
 	value := reflect.Indirect(reflect.ValueOf(request))
 	if value.Kind() != reflect.Struct || version == 0 {

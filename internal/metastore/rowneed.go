@@ -12,8 +12,8 @@ import (
 	"skein/sqlstate"
 )
 
-// A plan has the row-level policies of its role compiled in. So it has a need without privileges for each table
-// that it reads, whose Name is the digest of those policies. An older release ignores that name.
+// A plan has its role's row-level policies compiled in. To detect a change, it has a Need without privileges for each
+// table that it reads, whose Name is the digest of those policies. An older release ignores that name.
 
 // allRows is the digest for a role that no policies restrict.
 const allRows = "*"

@@ -32,8 +32,7 @@ type CreateSchema struct {
 
 func (CreateSchema) Command() string { return CmdCreateSchema }
 
-// DropSchema removes a schema, with Cascade also the tables in it; without, one
-// that has tables is kept.
+// DropSchema removes a schema. Without Cascade, it fails if the schema is not empty.
 type DropSchema struct {
 	RequestID string `json:"request_id"`
 	Name      string `json:"name"`
@@ -44,8 +43,7 @@ type DropSchema struct {
 
 func (DropSchema) Command() string { return CmdDropSchema }
 
-// HasSchema reports whether there is a schema of that name, those of temporary
-// tables and system tables left out.
+// HasSchema reports whether a schema exists. It ignores temporary and system schemas.
 func (s *MetaSnapshot) HasSchema(name string) bool {
 	return name == catalog.DefaultSchema || slices.ContainsFunc(s.Schemas, func(c Schema) bool { return c.Name == name })
 }

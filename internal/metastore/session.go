@@ -24,8 +24,8 @@ type LeaseGateway struct {
 
 func (LeaseGateway) Command() string { return CmdLeaseGateway }
 
-// EndSessions drops the temporary tables, hidden ones too, of one session; of
-// all of a gateway, and its lease with them, when Session is empty.
+// EndSessions drops a session's temporary tables, including hidden ones. If Session is empty, it drops those of all the
+// gateway's sessions, and its lease.
 type EndSessions struct {
 	RequestID string `json:"request_id"`
 	Gateway   string `json:"gateway"`

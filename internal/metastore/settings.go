@@ -43,7 +43,7 @@ const (
 	SettingRepairAfter    = "repair_after"
 )
 
-// Settings of splits and merges that nobody asks for.
+// Settings of automatic splits and merges.
 const (
 	SettingAutoSplit    = "auto_split"
 	SettingSplitBytes   = "split_bytes"
@@ -144,8 +144,8 @@ func durationValue(least, most time.Duration) func(string) (string, error) {
 	}
 }
 
-// secretWords mark names of what must not become metadata: every gateway has the
-// settings, every user may list them, and backups hold them.
+// secretWords identify the names of secrets, which must not be settings: every user may list the settings, and backups
+// contain them.
 var secretWords = []string{"secret", "password", "passwd", "passphrase", "token", "credential", "private", "api_key", "apikey"}
 
 // refusesSecret is an error for a name that looks like that of a secret.
@@ -160,8 +160,7 @@ func refusesSecret(name string) *sqlstate.Error {
 	return nil
 }
 
-// Setting is the value of a setting: the one that was set, else the default, ""
-// for a name that there is not.
+// Setting returns a setting's value, or its default. It returns "" for an unknown name.
 func (s *MetaSnapshot) Setting(name string) string {
 	if v, ok := s.Settings[name]; ok {
 		return v
@@ -170,17 +169,16 @@ func (s *MetaSnapshot) Setting(name string) string {
 	return known.Default
 }
 
-// SettingInt, SettingBool and SettingDuration are values of settings of those
-// types.
+// SettingInt returns the value of an integer setting.
 func (s *MetaSnapshot) SettingInt(name string) int64 {
 	n, _ := strconv.ParseInt(s.Setting(name), 10, 64) // checked when it was set
 	return n
 }
 
-// SettingBool is described at SettingInt.
+// SettingBool returns the value of a boolean setting.
 func (s *MetaSnapshot) SettingBool(name string) bool { return s.Setting(name) == "true" }
 
-// SettingDuration is described at SettingInt.
+// SettingDuration returns the value of a duration setting.
 func (s *MetaSnapshot) SettingDuration(name string) time.Duration {
 	d, _ := time.ParseDuration(s.Setting(name)) // checked when it was set
 	return d

@@ -29,12 +29,12 @@ type MetaSnapshot struct {
 	// OmittedTables and OmittedRetired have the ids that Abridge has taken out of Tables and Retired.
 	OmittedTables  []catalog.TableID `json:"omitted_tables,omitempty"`
 	OmittedRetired []catalog.TableID `json:"omitted_retired,omitempty"`
-	// Histories has the past of visible and retired tables. Most have no entry.
+	// Histories has the history of visible and retired tables. Most have no entry.
 	Histories map[catalog.TableID]*catalog.History `json:"histories,omitempty"`
 	// HistoryBegan is the first commit timestamp of a release that keeps history.
 	HistoryBegan uint64 `json:"history_began,omitempty"`
-	// NamesKnownFrom is the end of the last forgotten definition. Before it, a name that no history
-	// has may have meant a table.
+	// NamesKnownFrom is the end of the last discarded definition. Before then, a name that appears in no history may
+	// still have belonged to a table.
 	NamesKnownFrom uint64 `json:"names_known_from,omitempty"`
 	// Views are those that are not materialized, by id. The others are among Tables.
 	Views []*catalog.Table `json:"views,omitempty"`
@@ -46,35 +46,35 @@ type MetaSnapshot struct {
 	Objects []*catalog.Object `json:"objects,omitempty"`
 	// ClusterID tells clusters of one name apart, "" for those of early releases.
 	ClusterID string `json:"cluster_id,omitempty"`
-	// Compatibility is the cluster's version. Writers of a gated format or message ask it.
+	// Compatibility is the cluster's version. Check it before writing a gated format or message.
 	Compatibility compat.Cluster `json:"compatibility,omitzero"`
 	// SetSize is the number of workers to which the cluster was last scaled, or 0.
 	SetSize int `json:"set_size,omitempty"`
-	// Gateways are ordered by address, and may include some that are gone. They move on without a new version.
+	// Gateways are ordered by address, and may include expired ones. They change without a new version.
 	Gateways []GatewayInfo `json:"gateways,omitempty"`
 	// Settings are those that were set; see MetaSnapshot.Setting.
 	Settings map[string]string `json:"settings,omitempty"`
 	Tokens   []JoinToken       `json:"tokens,omitempty"`
-	// Seen has the last heartbeat of each node. It moves on without a new version.
+	// Seen has the last heartbeat of each node. It changes without a new version.
 	Seen map[catalog.NodeID]Heartbeat `json:"seen,omitempty"`
 	// Keys sign and check envelopes; the last one signs.
 	Keys []catalog.SigningKey `json:"keys,omitempty"`
 	// Repairs are the replicas that are being replaced, by tablet.
 	Repairs []Repair `json:"repairs,omitempty"`
-	// Jobs are those that run and the newest of those that are over, by id.
+	// Jobs are the running jobs and the newest finished ones, by id.
 	Jobs []Job `json:"jobs,omitempty"`
 	// Schemas are those besides catalog.DefaultSchema, by name.
 	Schemas []Schema `json:"schemas,omitempty"`
 	// Moves are the replicas that are on their way to another node, by tablet.
 	Moves []Move `json:"moves,omitempty"`
-	// Reports are what each node led when it last told. It moves on without a new
-	// version, and only workers have it.
+	// Reports has each node's last report of the tablets that it leads. It changes without a new version, and only
+	// workers have it.
 	Reports map[catalog.NodeID][]TabletReport `json:"-"`
-	// Space is the state of each node's volume. It moves on without a new version, and only
-	// workers have it. Gateways find it in the workers' status.
+	// Space is the state of each node's volume. It changes without a new version, and only workers have it. Gateways
+	// find it in the workers' status.
 	Space map[catalog.NodeID]NodeSpace `json:"-"`
-	// CommitRecords wait for their release, and Dropped for their hand-over. Both are ordered
-	// by id. They move on without a new version, and only workers have them.
+	// CommitRecords await their release, and Dropped their hand-over. Both are ordered by id. They change without a new
+	// version, and only workers have them.
 	CommitRecords []CommitRecord  `json:"-"`
 	Dropped       []*DroppedTable `json:"-"`
 	// Users are the users and the roles that cannot log in, by name.
@@ -128,8 +128,8 @@ func (s *MetaSnapshot) TableNamed(schema, name string) (*catalog.Table, bool) {
 	return nil, false
 }
 
-// AppendTable adds a visible table to a snapshot that is not shared yet. Settled is a metadata version
-// that has the table as it is.
+// AppendTable adds a visible table to a snapshot that is not shared yet. settled is a metadata version since which the
+// table has not changed.
 func AppendTable(s *MetaSnapshot, t *catalog.Table, settled uint64) {
 	s.Tables, s.tablesSettled = append(s.Tables, t), append(s.tablesSettled, settled)
 }

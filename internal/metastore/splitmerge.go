@@ -13,10 +13,9 @@ const (
 	CmdPublishReshape = "publish_reshape" // PublishReshape
 )
 
-// ReshapeTablets asks for a split of one tablet of a table or for a merge of two
-// neighbours. SQLSTATE 0A000 says that they cannot be reshaped so, 22023 that the
-// key is not inside the tablet or the tablets are no neighbours, 55006 that one of
-// them has a job or a replica of it is being replaced.
+// ReshapeTablets requests the split of a tablet, or the merge of two adjacent tablets. It fails with SQLSTATE 0A000 if
+// the table does not support that, 22023 if the key is outside the tablet or the tablets are not adjacent, and 55006 if
+// a tablet has a job or a repair.
 type ReshapeTablets struct {
 	RequestID string             `json:"request_id"`
 	Kind      JobKind            `json:"kind"`    // JobSplit or JobMerge
@@ -42,8 +41,7 @@ type SplitTablet struct {
 
 func (SplitTablet) Command() string { return CallSplitTablet }
 
-// PublishReshape puts the targets of a job into the place of its sources, in one
-// step: the point at which it takes effect.
+// PublishReshape atomically replaces a job's sources by its targets. It is the commit point of a split or merge.
 type PublishReshape struct {
 	RequestID string `json:"request_id"`
 	ID        uint64 `json:"id"`
@@ -54,7 +52,7 @@ type PublishReshape struct {
 
 func (PublishReshape) Command() string { return CmdPublishReshape }
 
-// TableOf returns the table, visible or hidden, that a tablet is of now, or nil.
+// TableOf returns the visible or hidden table that a tablet currently belongs to, or nil.
 func (s *MetaSnapshot) TableOf(id catalog.TabletID) (table *catalog.Table) {
 	EachTable(s, func(t *catalog.Table) {
 		if _, ok := t.Tablet(id); ok {

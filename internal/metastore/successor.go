@@ -6,16 +6,15 @@ import (
 	"skein/catalog"
 )
 
-// Successor says which tablets have taken the place of one that was split or
-// merged. They know the outcomes of its transactions.
+// Successor lists the tablets that replaced a split or merged tablet. They have the outcomes of its transactions.
 type Successor struct {
 	Tablet    catalog.TabletID   `json:"tablet"`
 	Table     catalog.TableID    `json:"table"`
 	Followers []catalog.TabletID `json:"followers"`
 }
 
-// Follow returns the tablets that hold the rows of a tablet now: itself, or those
-// that took its place. It is empty for one that never was or whose table is gone.
+// Follow returns the tablets that now hold a tablet's rows: the tablet itself, or its successors. The result is empty
+// for an unknown tablet or a dropped table.
 func (s *MetaSnapshot) Follow(id catalog.TabletID) []catalog.TabletID {
 	at, ok := slices.BinarySearchFunc(s.Successors, id, func(s Successor, id catalog.TabletID) int {
 		return int(int64(s.Tablet) - int64(id))
@@ -27,7 +26,7 @@ func (s *MetaSnapshot) Follow(id catalog.TabletID) []catalog.TabletID {
 		return []catalog.TabletID{id}
 	}
 	var all []catalog.TabletID
-	for _, next := range s.Successors[at].Followers { // whose ids are greater: there is no circle
+	for _, next := range s.Successors[at].Followers { // successors have greater ids, so there is no cycle
 		for _, id := range s.Follow(next) {
 			if !slices.Contains(all, id) { // as after a split whose tablets were merged
 				all = append(all, id)

@@ -65,8 +65,8 @@ type DropTable struct {
 
 func (DropTable) Command() string { return CmdDropTable }
 
-// MaxTableBytes is how long the description of all tables may be, as gateways get it, for
-// another one to be made. Those that are there still get columns and tablets.
+// MaxTableBytes limits the total size of the table descriptors. Above it no table can be created, but existing tables
+// can still gain columns and tablets.
 const MaxTableBytes = 32 << 20
 
 // CheckColumnCapacity refuses new columns once the table descriptions exceed twice

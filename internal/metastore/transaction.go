@@ -108,9 +108,9 @@ type HeldLock struct {
 	Name    string          `json:"name"` // for errors
 }
 
-// CommitTransaction makes all changes or none. It is the commit point of the transaction
-// whose id is RequestID. Timestamp is 0 if no tablet has prepared it. Otherwise the commit
-// timestamp, which the reply has, is at least that.
+// CommitTransaction applies all changes atomically. It is the commit point of the transaction whose id is RequestID.
+// Timestamp is 0 if no tablet has prepared the transaction. Otherwise it is a lower bound of the commit timestamp,
+// which the reply returns.
 type CommitTransaction struct {
 	RequestID string          `json:"request_id"`
 	Changes   []CatalogChange `json:"changes"`

@@ -37,9 +37,9 @@ type CheckedKey struct {
 
 // Undropped has what an UndropTable has left undone.
 type Undropped struct {
-	// Keys are the foreign keys between the table and other visible ones. Their rows may have changed,
-	// so the caller must add them as new constraints. If the request has Checked, they say that the
-	// command has done nothing, and the caller must check these keys first.
+	// Keys are the foreign keys between the table and other visible tables. Their rows may have changed, so the caller
+	// must add them as new constraints. If the request has Checked, any Keys mean that the command did nothing, and the
+	// caller must check them first.
 	Keys []ChildKey `json:"keys,omitempty"`
 	// Notices tell what is lost or has another name.
 	Notices []string `json:"notices,omitempty"`

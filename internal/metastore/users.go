@@ -12,15 +12,14 @@ const (
 	CmdDropUser = "drop_user" // DropUser
 )
 
-// User is who may connect to a gateway that asks who its clients are.
+// User is a user or role.
 type User struct {
 	ID        uint64 `json:"id"` // never given out again
 	Name      string `json:"name"`
 	Superuser bool   `json:"superuser,omitempty"`
 	// PasswordHash is as package gateway/auth writes it; "" lets nobody log in.
 	PasswordHash string `json:"password_hash,omitempty"`
-	// Credential changes with the password: tokens that were given out for another
-	// one are void.
+	// Credential changes with the password, which invalidates the tokens issued before.
 	Credential uint64 `json:"credential"`
 	// NoLogin marks a role that cannot log in, even with a password.
 	NoLogin bool `json:"no_login,omitempty"`
@@ -35,7 +34,7 @@ type User struct {
 // CanLogIn reports whether the user may log in and has a password.
 func (u User) CanLogIn() bool { return !u.NoLogin && u.PasswordHash != "" }
 
-// PutUser makes a user, or changes one: nil fields are left as they are.
+// PutUser creates or changes a user. Nil fields stay unchanged.
 type PutUser struct {
 	RequestID string `json:"request_id"`
 	Name      string `json:"name"`

@@ -80,9 +80,9 @@ func (a *ACL) With(k Kind, g Grant) (*ACL, *sqlstate.Error) {
 	return out, nil
 }
 
-// Without returns the ACL without a grant, also on single columns. The owner revokes whoever the
-// grantor was, and another grantor revokes only its own grants. Grants that rested on a lost option
-// are an error, or with cascade are revoked too.
+// Without returns the ACL without a grant, including on single columns. The owner revokes grants by any grantor, and
+// another grantor only its own. Grants that depend on a revoked grant option are an error, or with cascade are revoked
+// too.
 func (a *ACL) Without(k Kind, revoked Grant, cascade bool) (*ACL, *sqlstate.Error) {
 	out := &ACL{Owner: a.OwnerName(), Grants: slices.Clone(a.Entries(k)), Columns: slices.Clone(a.ColumnGrants())}
 	for i := range out.Grants {
@@ -93,12 +93,12 @@ func (a *ACL) Without(k Kind, revoked Grant, cascade bool) (*ACL, *sqlstate.Erro
 	}
 	options := out.options(k)
 	for i := range out.Grants {
-		if err := out.Grants[i].restOn(options, cascade); err != nil {
+		if err := out.Grants[i].limitToOptions(options, cascade); err != nil {
 			return nil, err
 		}
 	}
 	out.Grants = slices.DeleteFunc(out.Grants, func(g Grant) bool { return g.Privileges == 0 })
-	return out.settleColumns(cascade)
+	return out.pruneColumns(cascade)
 }
 
 // revoke takes from one of the ACL's grants what a revocation covers.
@@ -109,8 +109,8 @@ func (a *ACL) revoke(g *Grant, revoked Grant) {
 	}
 }
 
-// restOn takes from the grant what its grantor has no option for. Without cascade, that is an error.
-func (g *Grant) restOn(options map[string]Set, cascade bool) *sqlstate.Error {
+// limitToOptions removes the privileges for which the grantor has no grant option. Without cascade, that is an error.
+func (g *Grant) limitToOptions(options map[string]Set, cascade bool) *sqlstate.Error {
 	if lost := g.Privileges &^ options[g.Grantor]; lost != 0 && !cascade {
 		return sqlstate.New(sqlstate.DependentObjects, "dependent privileges exist").
 			WithDetail("Role %q has granted %s to %q.", g.Grantor, lost, g.Grantee).WithHint("Use CASCADE to revoke them too.")

@@ -88,7 +88,7 @@ func (a *ACL) WithoutColumns(cascade bool, revoked ...ColumnGrant) (*ACL, *sqlst
 			out.revoke(&out.Columns[i].Grant, r.Grant)
 		}
 	}
-	return out.settleColumns(cascade)
+	return out.pruneColumns(cascade)
 }
 
 // MapColumns returns the ACL with each grant on a column replaced by the result of change. A result without
@@ -102,17 +102,18 @@ func (a *ACL) MapColumns(change func(ColumnGrant) ColumnGrant) *ACL {
 		return a
 	}
 	slices.SortStableFunc(list, func(a, b ColumnGrant) int { return cmp.Compare(a.Column, b.Column) })
-	out, _ := (&ACL{Owner: a.Owner, Grants: a.Grants, Columns: list}).settleColumns(true) // cannot fail with cascade
+	out, _ := (&ACL{Owner: a.Owner, Grants: a.Grants, Columns: list}).pruneColumns(true) // cannot fail with cascade
 	return out
 }
 
-// settleColumns removes the grants on columns that are empty or rest on no option, from an ACL that the caller owns.
-func (a *ACL) settleColumns(cascade bool) (*ACL, *sqlstate.Error) {
+// pruneColumns removes the column grants that are empty or whose grantor has no grant option. The caller must own the
+// ACL.
+func (a *ACL) pruneColumns(cascade bool) (*ACL, *sqlstate.Error) {
 	for at := 0; at < len(a.Columns); {
 		column := a.Columns[at].Column
 		options := a.ForColumn(column).options(Table)
 		for ; at < len(a.Columns) && a.Columns[at].Column == column; at++ {
-			if err := a.Columns[at].restOn(options, cascade); err != nil {
+			if err := a.Columns[at].limitToOptions(options, cascade); err != nil {
 				return nil, err
 			}
 		}

@@ -115,8 +115,7 @@ type Object struct {
 	Name string `json:"name,omitempty"`
 }
 
-// Need is a privilege that a statement depends on. A plan that outlives its statement's binding
-// is valid only while its needs are met.
+// Need is a privilege that a statement depends on. A cached plan is valid only while its needs are met.
 type Need struct {
 	Object
 	Privileges Set `json:"privileges,omitempty"`

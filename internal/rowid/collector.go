@@ -97,7 +97,7 @@ func (b *block) addTo(set *Set) {
 	encoded := bytes.NewBuffer(binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(nil, 1), uint32(first>>32)))
 	_, _ = low.WriteTo(encoded) // Writing to memory cannot fail.
 	var ids Set
-	_, _ = ids.ReadFrom(encoded) // It reads what the library has just written.
+	_, _ = ids.ReadFrom(encoded) // The bytes were just written by roaring, so reading cannot fail.
 	set.Or(&ids)
 }
 

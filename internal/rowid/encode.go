@@ -59,7 +59,7 @@ func Decode(encoded []byte) (set Set, _ *sqlstate.Error) {
 	if len(encoded) == 0 {
 		return set, nil
 	}
-	// The library allocates as many buckets as the first eight bytes ask for.
+	// roaring allocates as many buckets as the first eight bytes specify.
 	if len(encoded) < 8 || binary.LittleEndian.Uint64(encoded) > uint64(len(encoded)) {
 		return set, sqlstate.New(sqlstate.ProtocolViolation, "a set of row ids is shorter than it says")
 	}

@@ -1,5 +1,5 @@
-// Package rowid has what gateways and tablets agree on about the identity of rows: the ranges of
-// RowIDs, sets of them, and the error for a key that two rows share.
+// Package rowid defines the row identity that gateways and tablets share: the ranges of RowIDs, sets of them, and the
+// duplicate key error.
 package rowid
 
 // The flags of RowIDs. Committed rows lie below all of them.

@@ -60,11 +60,11 @@ func Window(set *Set, first uint64, n int) []uint64 {
 	span.AddRange(first, first+uint64(n))
 	skipped := int(first % blockIDs)
 	aligned := make([]uint64, (skipped+n+63)/64)
-	// The library shows the 32-bit bitmaps of a set only in its serialized form.
+	// roaring exposes the 32-bit bitmaps of a set only in its serialized form.
 	encoded, _ := roaring64.And(&span, set).ToBytes() // Writing to memory cannot fail.
 	for r := bytes.NewBuffer(encoded[8:]); r.Len() > 0; {
 		high, low := uint64(binary.LittleEndian.Uint32(r.Next(4)))<<32, roaring.New()
-		_, _ = low.ReadFrom(r) // It reads what the library has just written.
+		_, _ = low.ReadFrom(r) // The bytes were just written by roaring, so reading cannot fail.
 		for k, word := range roaring.AddOffset64(low, int64(high-(first-uint64(skipped)))).ToDense() {
 			aligned[k] |= word
 		}

@@ -24,7 +24,7 @@ const (
 	InIndex     = "Index " // See indexkey.Key.Blame.
 )
 
-// blame adds its place to a data exception.
+// blame adds the failing expression's place and name to a data exception.
 func blame(err error, place, name string) error {
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code[:2] == "22" {
 		return cause.WithDetail("%s", strings.TrimSpace(fmt.Sprintf("%s%q. %s", place, name, cause.Detail)))

@@ -23,7 +23,7 @@ import (
 type Rules struct {
 	table     *catalog.Table
 	budget    *exec.Budget
-	fitted    computed // the columns that do not store every value as it comes
+	fitted    computed // the columns whose values are trimmed or rounded
 	generated computed
 	violated  []*exec.Evaluator // true where the CHECK at the same place fails
 	keys      []*indexkey.Key   // of the indexes whose expressions can fail
@@ -42,7 +42,7 @@ func (c *computed) add(ordinal int, e planner.Expr, schema *arrow.Schema) error 
 	return err
 }
 
-// New compiles the rules of a table. The budget pays for computed text.
+// New compiles the rules of a table. Computed text is charged to the budget.
 func New(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, error) {
 	r := &Rules{table: t, budget: budget}
 	for _, x := range t.Indexes {

@@ -13,7 +13,7 @@ import (
 // guardedRead is a historical read of a table, with its namesakes at the time of binding. A namesake is a table that
 // has since taken the name. See metastore.Namesakes.
 type guardedRead struct {
-	metastore.PastRead
+	metastore.HistoricalRead
 	namesakes []*catalog.Table
 	// withheld has the ids of the columns that are hidden because the role may not read the matching column of a
 	// namesake.
@@ -27,8 +27,8 @@ func (c historyCatalog) requireNamesakes(meta *metastore.MetaSnapshot, past *cat
 	if a.Superuser {
 		return nil
 	}
-	read := guardedRead{PastRead: metastore.PastRead{Table: past.ID, Schema: schema, Name: name, At: past.AsOf}}
-	read.namesakes = metastore.Namesakes(meta, a, read.PastRead)
+	read := guardedRead{HistoricalRead: metastore.HistoricalRead{Table: past.ID, Schema: schema, Name: name, At: past.AsOf}}
+	read.namesakes = metastore.Namesakes(meta, a, read.HistoricalRead)
 	stored, ok := meta.Stored(past.ID)
 	if !ok {
 		return nil // requirePast has reported the missing table.
@@ -97,7 +97,7 @@ func (c accessCatalog) Namesakes(past *catalog.Table) (list []*catalog.Table) {
 func (st *Statement) checkNewNamesakes(meta *metastore.MetaSnapshot) error {
 	for _, r := range st.reads.past.guarded {
 		a := meta.AccessOf(st.Scope.Role)
-		for _, t := range metastore.Namesakes(meta, a, r.PastRead) {
+		for _, t := range metastore.Namesakes(meta, a, r.HistoricalRead) {
 			known := slices.ContainsFunc(r.namesakes, func(old *catalog.Table) bool { return old.ID == t.ID })
 			if !known && (!a.Reads(t) || t.Restricts(a.Actor) || t.Kind() == catalog.KindView && !a.Owns(t.ACL)) {
 				return sqlstate.New(sqlstate.InsufficientPrivilege, "the access to the history of %s %w", t.QualifiedName(), metastore.ErrPoliciesChanged).WithHint("Run the query again.")

@@ -38,7 +38,7 @@ func hasPolicy(t *catalog.Table, name string) bool {
 // noteMissingRules adds notices about an undropped table whose row-level security or grants are weaker than those of
 // the tables that replaced it or took its name. before is the metadata from before the UNDROP.
 func noteMissingRules(ctx context.Context, before *metastore.MetaSnapshot, dropped metastore.RetiredTable, back *catalog.Table) {
-	read := metastore.PastRead{Table: dropped.Table.ID, Schema: dropped.Table.Schema, Name: dropped.Table.Name, At: dropped.At - 1}
+	read := metastore.HistoricalRead{Table: dropped.Table.ID, Schema: dropped.Table.Schema, Name: dropped.Table.Name, At: dropped.At - 1}
 	own := back.RowSecurity.OrEmpty()
 	// The zero Access owns nothing, so every table of that name counts.
 	for _, later := range append(metastore.Namesakes(before, metastore.Access{}, read), before.Newest(dropped)) {

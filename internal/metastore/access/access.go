@@ -14,7 +14,7 @@ import (
 	"skein/sqlstate"
 )
 
-// DatabaseName is that of the one database.
+// DatabaseName is the name of the only database.
 const DatabaseName = "skein"
 
 // Catalog is one version of the metadata, as far as the checks need it.
@@ -52,8 +52,8 @@ func (a Access) OwnSchema(name string) error {
 	return a.Own("schema "+catalog.QuoteIdent(name), a.meta.SchemaACL(name))
 }
 
-// outsideStaging keeps all but superusers out of the schemas of a restore. Their tables lack their
-// constraints, which the restore then attaches without reading the rows.
+// outsideStaging denies everyone but superusers access to a restore's staging schemas. The tables there have no
+// constraints yet, and the restore attaches them without checking the rows.
 func (a Access) outsideStaging(schema string) error {
 	if a.Superuser || !staging.IsSchema(schema) {
 		return nil

@@ -7,15 +7,15 @@ import (
 	"skein/internal/privilege"
 )
 
-// A grant gives what a table has from then on. It opens no column that was dropped, and no table that had
-// ended before it. The meta group's state machine uses this file, so it is deterministic.
+// A grant does not apply retroactively: it gives no access to a column that was dropped before it, or to a table that
+// was retired before it. The meta group's state machine uses this file, so it must be deterministic.
 
-// Seal closes an ended table, and the tables that it was rewritten from, to later grants. The zero
-// Seal closes nothing.
+// Seal hides a retired table, and the tables that it was rewritten from, from later grants. The zero Seal hides
+// nothing.
 type Seal struct {
 	// At is the commit timestamp of the end.
 	At uint64 `json:"at"`
-	// Readers are the grantees that had SELECT then. One that is granted it anew leaves the list.
+	// Readers are the grantees that had SELECT at that time. A grantee is removed if it is granted SELECT again.
 	Readers []string `json:"readers,omitempty"`
 	// Columns are the ids of the table's last columns. They are nil if the next table has the same ids.
 	Columns []int `json:"columns,omitempty"`
@@ -38,8 +38,8 @@ func (s Seal) Without(roles []string) Seal {
 	return s
 }
 
-// Admits reports whether a role has SELECT by a grant of the present ACL, and by memberships, that
-// are all older than the seal.
+// Admits reports whether a role has SELECT through a grant in the current ACL and through memberships that all predate
+// the seal.
 func (s Seal) Admits(role string, present *privilege.ACL, p *privilege.Policy, joins []Join) bool {
 	if s.At == 0 {
 		return true
@@ -82,8 +82,7 @@ type Join struct {
 	At     uint64 `json:"at"`
 }
 
-// Joins returns the joins after a change of the memberships at the timestamp now. It keeps one for
-// each membership that is not older than the timestamp oldest.
+// Joins returns the joins after the memberships change at the timestamp now. It drops those older than oldest.
 func Joins(joins []Join, before, after []privilege.Membership, now, oldest uint64) (next []Join) {
 	since := map[Join]uint64{}
 	for _, m := range before {

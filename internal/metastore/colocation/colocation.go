@@ -11,8 +11,8 @@ import (
 	"skein/catalog"
 )
 
-// Family is equal for tables that send equal keys to equal buckets and have as many replicas.
-// It is "" for a table that is not hashed.
+// Family returns a string that is equal for tables with the same hash bucketing and replica count. It is "" for a table
+// that is not hashed.
 func Family(t *catalog.Table) string {
 	by := &t.Partitioning
 	if by.Buckets == 0 {
@@ -84,7 +84,7 @@ func Peer(tables []*catalog.Table, t *catalog.Table) *catalog.Table {
 // Member is a hashed table of several tablets.
 type Member struct {
 	Table *catalog.Table
-	// Grid is set if the table has spread by itself. The table has all of these bounds.
+	// Grid is set if the table was spread automatically. The table has all of these bounds.
 	Grid Bounds
 }
 
@@ -154,7 +154,7 @@ func unite(groups []*Group, workers int) []*Group {
 	return slices.DeleteFunc(groups, func(g *Group) bool { return g == nil })
 }
 
-// tolerates reports whether the group may be placed by some of its bounds only.
+// tolerates reports whether the group may be placed by a subset of its bounds.
 func (g *Group) tolerates(bounds Bounds, workers int) bool {
 	switch ranges := bounds.Ranges(); {
 	case g.spread:

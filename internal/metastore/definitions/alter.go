@@ -16,15 +16,17 @@ func init() {
 	register(alterAlone)
 }
 
-func alterAlone(s *Set, r *metastore.AlterTable) metastore.Answer { return alterTable(s, r, holding{}) }
-
-// holding is what a transaction has prepared for the Definition of an AlterTable.
-type holding struct {
-	locks bool            // It holds the locks of the table and its new parents.
-	copy  catalog.TableID // that it has filled, or 0
+func alterAlone(s *Set, r *metastore.AlterTable) metastore.Answer {
+	return alterTable(s, r, prepared{})
 }
 
-func alterTable(s *Set, r *metastore.AlterTable, held holding) metastore.Answer {
+// prepared is what a transaction has set up for the Definition of an AlterTable.
+type prepared struct {
+	locks bool            // The transaction holds the write locks of the table and its new parents.
+	copy  catalog.TableID // the hidden table that the transaction has filled, or 0
+}
+
+func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer {
 	if view := s.tables.View(r.ID); view != nil {
 		return alterView(s, view.Table, r.Actions)
 	}
@@ -88,7 +90,7 @@ func alterTable(s *Set, r *metastore.AlterTable, held holding) metastore.Answer 
 			return metastore.Reject(err)
 		}
 		updateReaders(s, passPolicies(s, r.ID, &t, readers)...)
-		if r.Restores && s.history.Kept() { // The table may be a copy that retire forgets.
+		if r.Restores && s.history.Kept() { // The table may be a copy that retire discards.
 			s.history.passSeal(record, metastore.RetiredTable{Table: record.Table, Retirement: metastore.Retirement{At: s.Now, Cause: metastore.TableRewritten, Restored: true}})
 		}
 		if retire(s, r.ID, metastore.TableRewritten, t.ID, nil); r.Restores {
@@ -127,8 +129,7 @@ func checkOutlasts(s *Set, old *catalog.Table, broken []ref) *sqlstate.Error {
 	return sqlstate.New(sqlstate.InvalidObjectDefinition, "%s %s depends on itself", old.Kind(), old.QualifiedName())
 }
 
-// alter applies one action to a copy of a table, whose columns are its own, and
-// reports whether that changed anything.
+// alter applies one action to a private copy of a table, and reports whether anything changed.
 func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.Error) {
 	if a.Kind.OnSecurity() {
 		return alterSecurity(s, t, a)

@@ -8,8 +8,8 @@ import (
 	"skein/sqlstate"
 )
 
-// Invariant: the functions that a visible table calls exist, with the names and definitions that its
-// copies have. A hidden or retired table is checked when it becomes visible.
+// Invariant: every function that a visible table calls exists, and matches the table's copy in name and definition. A
+// hidden or retired table is checked when it becomes visible.
 
 // updateCopies gives a relation that is about to become visible the present versions of its types and functions.
 func updateCopies(s *Set, t *catalog.Table) *sqlstate.Error {
@@ -41,9 +41,8 @@ func tablesCalling(s *Set, id catalog.ObjectID) []catalog.TableID {
 	})
 }
 
-// followFunction renames a function that is about to become o in the tables that call it. It refuses
-// another definition, because stored values and keys follow from the present one. After an error,
-// nothing has changed.
+// followFunction propagates a function's new name, from o, to the tables that call it. It rejects a new definition,
+// because stored values and keys were computed with the current one. It changes nothing if it fails.
 func followFunction(s *Set, old, o *catalog.Object) *sqlstate.Error {
 	if old == nil || o.Function == nil {
 		return nil
@@ -74,9 +73,9 @@ func followFunction(s *Set, old, o *catalog.Object) *sqlstate.Error {
 
 // checkUncalled refuses to drop a function while a table that stays calls it. That holds with CASCADE
 // too, because only a gateway knows what else depends on a column.
-func checkUncalled(s *Set, o *catalog.Object, doomed []ref) *sqlstate.Error {
+func checkUncalled(s *Set, o *catalog.Object, dropping []ref) *sqlstate.Error {
 	for _, id := range tablesCalling(s, o.ID) {
-		if t := s.tables.Relation(id); !slices.Contains(doomed, relationRef(id)) {
+		if t := s.tables.Relation(id); !slices.Contains(dropping, relationRef(id)) {
 			c, _ := callerOf(t, o.ID)
 			return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because %s of %s depends on it", o, c, t.QualifiedName()).
 				WithHint("Use DROP FUNCTION ... CASCADE to drop that too.")

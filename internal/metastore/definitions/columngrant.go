@@ -68,8 +68,8 @@ func aclByColumnName(from, to *catalog.Table) *privilege.ACL {
 	})
 }
 
-// aclOfEarlier returns the ACL of a later table of a lineage for an earlier one. A role keeps on a column only
-// what it has had there in both.
+// aclOfEarlier converts the ACL of a later table in a lineage for an earlier table. A role keeps only the column
+// privileges that it has in both.
 func aclOfEarlier(earlier, later *catalog.Table) *privilege.ACL {
 	return aclByColumnName(later, earlier).MapColumns(func(g privilege.ColumnGrant) privilege.ColumnGrant {
 		var had privilege.Set

@@ -48,7 +48,7 @@ func dropColumn(t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.Err
 	return true, nil
 }
 
-// withoutOrdinal renumbers ordinals after one, which is not among them, is gone.
+// withoutOrdinal renumbers column ordinals after a column that is not among them is dropped.
 func withoutOrdinal(ordinals []int, gone int) []int {
 	out := slices.Clone(ordinals)
 	for i, o := range out {

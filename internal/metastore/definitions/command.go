@@ -13,7 +13,7 @@ type Command struct {
 	NewRequest func() metastore.Request
 	// Apply takes such a pointer.
 	Apply func(*Set, metastore.Request) metastore.Answer
-	// Periodic says that the request has no id, and that repeating it is harmless.
+	// Periodic is set if the request has no id and is idempotent.
 	Periodic bool
 }
 
@@ -22,8 +22,8 @@ var commands []Command
 // Commands lists the commands that this package implements.
 func Commands() []Command { return slices.Clone(commands) }
 
-// register defines a command. Call it from the init function of the command's file. R must have a
-// string field RequestID, and apply does not run for an id whose answer is remembered.
+// register defines a command. Call it from the init function of the command's file. R must have a string field
+// RequestID, and apply does not run again for an id with a recorded answer.
 func register[R metastore.Request](apply func(*Set, *R) metastore.Answer) {
 	commands = append(commands, Command{
 		NewRequest: func() metastore.Request { return any(new(R)).(metastore.Request) },
@@ -37,7 +37,7 @@ func registerPeriodic[R metastore.Request](apply func(*Set, *R) metastore.Answer
 	commands[len(commands)-1].Periodic = true
 }
 
-// outcome answers a command that has nothing to tell but its error.
+// outcome returns the answer of a command whose only result is its error.
 func outcome(s *Set, err *sqlstate.Error) metastore.Answer {
 	if err != nil {
 		return metastore.Reject(err)

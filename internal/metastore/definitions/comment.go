@@ -21,7 +21,7 @@ func comment(s *Set, r *metastore.Comment) metastore.Answer {
 	if len(r.Text) > maxCommentBytes {
 		return metastore.Reject(commentTooLong(r.Text))
 	}
-	for _, k := range slices.Backward(s.kinds) { // The schemas take what no other kind does.
+	for _, k := range slices.Backward(s.kinds) { // Schemas come last, and handle any request that no other kind does.
 		if named, err := k.comment(s, r); err != nil {
 			return metastore.Reject(err)
 		} else if named {

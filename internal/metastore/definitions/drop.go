@@ -34,9 +34,9 @@ type dropStage int
 
 const (
 	dropFirst dropStage = iota
-	// dropLate is for what a retired table must still find, such as the sequences of its defaults.
+	// dropLate is for objects that must still exist when a table is retired, such as the sequences of its defaults.
 	dropLate
-	// dropLast is for objects that hold others.
+	// dropLast is for objects that contain others.
 	dropLast
 )
 
@@ -49,38 +49,38 @@ func (s *Set) byStage(refs []ref) (stages [dropLast + 1][]ref) {
 	return stages
 }
 
-// drop removes all of some objects in a new metadata version, or changes nothing.
-func (s *Set) drop(doomed []ref, cascade bool) *sqlstate.Error {
-	if err := s.checkDrop(doomed, cascade); err != nil {
+// drop atomically removes objects in a new metadata version.
+func (s *Set) drop(dropping []ref, cascade bool) *sqlstate.Error {
+	if err := s.checkDrop(dropping, cascade); err != nil {
 		return err
 	}
 	s.Counters.Version++
-	s.cascade(doomed...)
+	s.cascade(dropping...)
 	return nil
 }
 
 // checkDrop returns the first reason why some objects cannot be dropped together.
-func (s *Set) checkDrop(doomed []ref, cascade bool) *sqlstate.Error {
+func (s *Set) checkDrop(dropping []ref, cascade bool) *sqlstate.Error {
 	for _, k := range s.kinds {
-		if err := k.checkDrop(s, doomed, cascade); err != nil {
+		if err := k.checkDrop(s, dropping, cascade); err != nil {
 			return err
 		}
 	}
 	if cascade {
 		return nil
 	}
-	doomed = slices.Concat(doomed, s.partRefs(doomed))
+	dropping = slices.Concat(dropping, s.partRefs(dropping))
 	dependents := s.dependents()
-	for _, r := range doomed {
+	for _, r := range dropping {
 		for _, d := range dependents[r] {
-			if !slices.Contains(doomed, d) {
+			if !slices.Contains(dropping, d) {
 				return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because %s depends on it", s.describe(r), s.describe(d)).
 					WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
 			}
 		}
 	}
 	for _, k := range s.kinds {
-		if err := k.restrict(doomed); err != nil {
+		if err := k.restrict(dropping); err != nil {
 			return err
 		}
 	}
@@ -88,11 +88,11 @@ func (s *Set) checkDrop(doomed []ref, cascade bool) *sqlstate.Error {
 }
 
 // cascade removes objects with their dependents and their parts. It checks nothing.
-func (s *Set) cascade(doomed ...ref) {
-	if len(doomed) == 0 {
+func (s *Set) cascade(dropping ...ref) {
+	if len(dropping) == 0 {
 		return
 	}
-	all := s.withDependents(doomed...)
+	all := s.withDependents(dropping...)
 	stages := s.byStage(all)
 	s.remove(stages[dropFirst])
 	s.cascade(s.partRefs(all)...)
@@ -100,8 +100,8 @@ func (s *Set) cascade(doomed ...ref) {
 	s.remove(stages[dropLast])
 }
 
-func (s *Set) remove(doomed []ref) {
-	for _, r := range doomed {
+func (s *Set) remove(dropping []ref) {
+	for _, r := range dropping {
 		s.kinds[r.kind].remove(s, r)
 	}
 }

@@ -19,7 +19,7 @@ func enumColumn(columns []catalog.Column, id catalog.ObjectID) int {
 	return slices.IndexFunc(columns, func(c catalog.Column) bool { return c.Enum(id) != nil })
 }
 
-// followEnum updates all that uses a type which is about to become o. After an error, nothing has changed.
+// followEnum propagates a type's new version o to everything that uses the type. It changes nothing if it fails.
 func followEnum(s *Set, old, o *catalog.Object) *sqlstate.Error {
 	if old == nil || o.Enum == nil {
 		return nil
@@ -143,8 +143,8 @@ func (s *objectSet) relabeled() []*catalog.Object {
 	return slices.DeleteFunc(s.all(), func(o *catalog.Object) bool { return o.Relabeled == 0 })
 }
 
-// checkRelabeled refuses a view, function or policy that depends on one of some types, if that has renamed a
-// label after c.Since. The rename could not see the new SQL, whose strings may now mean other values.
+// checkRelabeled rejects a view, function or policy that depends on one of the given types, if that type renamed a
+// label after c.Since. The rename could not update the new SQL, whose literals may now mean other values.
 func checkRelabeled(s *Set, c metastore.CatalogChange, types []*catalog.Object) *sqlstate.Error {
 	var defined reader
 	switch hidden := s.tables.Active(c.Creates()); {

@@ -9,10 +9,10 @@ import (
 	"skein/sqlstate"
 )
 
-// checkForeignKeys refuses a table whose foreign keys were bound against outdated metadata.
+// checkForeignKeys rejects a table whose foreign keys were bound against stale metadata.
 //
-// A visible parent must be locked, by one of locks, for each key that is not among
-// known. Writers that do not know of the key then cannot commit to the parent.
+// For each key that is not in known, one of locks must cover the visible parent. Writers that have not seen the key
+// then cannot commit to the parent.
 func checkForeignKeys(tables *tableset.Set, t *catalog.Table, hidden bool, known []catalog.ForeignKey, locks *metastore.ParentLocks) *sqlstate.Error {
 	for _, key := range t.ForeignKeys {
 		parent := &tableset.Record{Table: t, Hidden: hidden}
@@ -74,8 +74,8 @@ func dropForeignKeysTo(tables *tableset.Set, id catalog.TableID) {
 	}
 }
 
-// putChild stores a table whose foreign keys have followed their parent. A transaction that has
-// locked the table loses its lock, because its draft has the old keys.
+// putChild stores a table whose foreign keys were updated for a change of their parent. A transaction that has locked
+// the table loses its lock, because its draft has the old keys.
 func putChild(tables *tableset.Set, r *tableset.Record) {
 	if lock := r.Table.Lock; lock != nil && lock.Holder != "" {
 		tables.Counters.Version++

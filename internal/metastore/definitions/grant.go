@@ -147,7 +147,7 @@ func grantRoles(s *Set, actor privilege.Actor, c *privilege.Change) (err *sqlsta
 			}
 		}
 	}
-	s.history.noteJoins(s.roles.policy.OrInitial(), p)
+	s.history.recordJoins(s.roles.policy.OrInitial(), p)
 	s.roles.setPolicy(p)
 	return nil
 }

@@ -21,8 +21,8 @@ func init() {
 
 var recordJoins = journal.Reserve('J')
 
-// History ends the retired tables and the former definitions, and keeps them closed to later readers.
-// The grants and the seal of a table that it forgets pass to the earlier tables of its lineage.
+// History discards retired tables and former definitions, and hides them from later grants. The grants and the seal of
+// a discarded table pass to the earlier tables of its lineage.
 type History struct {
 	*journal.Journal
 	host   Host
@@ -42,14 +42,15 @@ func (h *History) snapshot(snap *metastore.MetaSnapshot) { snap.Joins = h.joins 
 // Kept reports whether the gate compat.KeptHistory is open.
 func (h *History) Kept() bool { return h.host.Compatibility().Open(compat.KeptHistory) }
 
-// Remove deletes a table's record and ends the jobs on its tablets. Unlike Forget, it passes nothing on.
+// Remove deletes a table's record and ends the jobs on its tablets. Unlike Discard, it passes on neither grants nor
+// seal.
 func (h *History) Remove(id catalog.TableID) {
 	h.host.ReleaseTablets(id)
 	h.tables.Remove(id)
 }
 
-// Forget removes a table with its history. If it is the newest of its lineage, the next one takes its grants.
-func (h *History) Forget(r *tableset.Record) {
+// Discard removes a table with its history. If it is the newest of its lineage, the next newest inherits its grants.
+func (h *History) Discard(r *tableset.Record) {
 	if r.Retired != nil {
 		h.passSeal(r, r.Public())
 	}
@@ -86,7 +87,7 @@ func (h *History) passSeal(leaving *tableset.Record, end metastore.RetiredTable)
 	}
 }
 
-// sealAgainst closes the earlier tables of a lineage to the readers that its visible table gains with an ACL.
+// sealAgainst hides the earlier tables of a lineage from the readers that a new ACL adds to its visible table.
 func (h *History) sealAgainst(visible *tableset.Record, acl *privilege.ACL) {
 	if visible.History.OrEmpty().Lineage == 0 {
 		return
@@ -100,8 +101,8 @@ func (h *History) sealAgainst(visible *tableset.Record, acl *privilege.ACL) {
 	}
 }
 
-// noteJoins records the time of the memberships that policy p adds to was, as far as a seal may ask for it.
-func (h *History) noteJoins(was, p *privilege.Policy) {
+// recordJoins records when the memberships that p adds to was began, if a seal may need that time.
+func (h *History) recordJoins(was, p *privilege.Policy) {
 	if !h.Kept() {
 		return
 	}
@@ -116,7 +117,7 @@ func (h *History) noteJoins(was, p *privilege.Policy) {
 }
 
 func endHistory(s *Set, r *metastore.EndHistory) metastore.Answer {
-	changed := s.Counters.HistoryBegan == 0 // The next version begins it.
+	changed := s.Counters.HistoryBegan == 0 // The next version begins the history.
 	for _, id := range slices.Sorted(maps.Keys(r.Until)) {
 		changed = s.history.end(id, r.Until[id]) || changed
 	}
@@ -126,7 +127,7 @@ func endHistory(s *Set, r *metastore.EndHistory) metastore.Answer {
 	return s.Accepted(nil)
 }
 
-// end forgets what had ended by a timestamp, and reports whether there was anything.
+// end discards the history that had ended by a timestamp, and reports whether there was any.
 func (h *History) end(id catalog.TableID, until uint64) bool {
 	switch r := h.tables.Stored(id); {
 	case r == nil:
@@ -134,7 +135,7 @@ func (h *History) end(id catalog.TableID, until uint64) bool {
 	case metastore.IsInternal(id):
 		h.Remove(id)
 	case r.Retired != nil && r.Retired.At <= until:
-		h.Forget(r)
+		h.Discard(r)
 	default:
 		return h.endDefinitions(id, until)
 	}

@@ -7,49 +7,49 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
-	"skein/internal/metastore/pastsize"
+	"skein/internal/metastore/historylimit"
 	"skein/internal/metastore/tableset"
 	"skein/sqlstate"
 )
 
-// Bound ends the history that a command has added in vain, or that exceeds the bounds. It
-// returns notices of the latter.
+// Bound discards the history that a command has added needlessly, or that exceeds the limits. It returns notices of the
+// latter.
 func (h *History) Bound() (notices []string) {
-	all, owners := map[pastsize.Promise]*pastsize.Past{}, h.lineageOwners()
+	all, owners := map[historylimit.Class]*historylimit.History{}, h.lineageOwners()
 	for _, id := range h.tables.Matching(func(r *tableset.Record) bool { return r.Retired != nil || len(r.History.OrEmpty().Former) > 0 }) {
 		r := h.tables.Stored(id)
 		if h.host.HistoryRetention(r.Table) == 0 {
 			h.end(id, h.Now)
 			continue
 		}
-		var promise pastsize.Promise
+		var class historylimit.Class
 		if h.Kept() {
-			promise = pastsize.Promise{Owner: owners[r.History.LineageOf(r.Table)], Retention: h.host.HistoryRetention(r.Table)}
+			class = historylimit.Class{Owner: owners[r.History.LineageOf(r.Table)], Retention: h.host.HistoryRetention(r.Table)}
 		}
-		if all[promise] == nil {
-			all[promise] = &pastsize.Past{}
+		if all[class] == nil {
+			all[class] = &historylimit.History{}
 		}
-		p := all[promise]
+		p := all[class]
 		if r.Retired != nil {
 			tablets := len(r.Table.Tablets)
 			if r.Table.Replicas > 1 && h.Kept() {
-				tablets *= pastsize.ReplicatedTablet
+				tablets *= historylimit.ReplicatedTablet
 			}
-			p.Tables = append(p.Tables, pastsize.Table{ID: id, Name: r.Table.QualifiedName(), Ended: r.Retired.At, Tablets: tablets, Bytes: r.Size + r.RetirementSize})
+			p.Tables = append(p.Tables, historylimit.Table{ID: id, Name: r.Table.QualifiedName(), Ended: r.Retired.At, Tablets: tablets, Bytes: r.Size + r.RetirementSize})
 		}
 		if past := r.History.OrEmpty(); len(past.Former) > 0 {
-			p.Definitions = append(p.Definitions, pastsize.Definitions{ID: id, Former: past.Former, Bytes: r.HistorySize, Grew: past.Since == h.Now})
+			p.Definitions = append(p.Definitions, historylimit.Definitions{ID: id, Former: past.Former, Bytes: r.HistorySize, Grew: past.Since == h.Now})
 		}
 	}
 	if !h.Kept() {
 		for _, p := range all { // There is at most one.
-			for _, end := range slices.Concat(pastsize.Shared.SurplusTables(p.Tables, h.Now), pastsize.Shared.SurplusDefinitions(p.Definitions)) {
+			for _, end := range slices.Concat(historylimit.Shared.SurplusTables(p.Tables, h.Now), historylimit.Shared.SurplusDefinitions(p.Definitions)) {
 				h.end(end.ID, end.Until)
 			}
 		}
 		return nil
 	}
-	tables, definitions := pastsize.Surplus(all, h.Now)
+	tables, definitions := historylimit.Surplus(all, h.Now)
 	for _, end := range definitions {
 		if r := h.tables.Stored(end.ID); h.endDefinitions(end.ID, end.Until) {
 			notices = NoteEnd(notices, r.Table, end.Until, "its owner has too many former definitions")
@@ -66,7 +66,7 @@ func (h *History) Bound() (notices []string) {
 // maxEndNotices bounds the tables that one answer names as having lost history.
 const maxEndNotices = 20
 
-// NoteEnd adds the notice that a table's history has ended before its time.
+// NoteEnd adds a notice that a table's history was discarded before its retention ended.
 func NoteEnd(notices []string, t *catalog.Table, until uint64, why string) []string {
 	switch {
 	case len(notices) < maxEndNotices:
@@ -92,7 +92,7 @@ func (h *History) lineageOwners() map[catalog.TableID]string {
 	return owners
 }
 
-// checkCapacity refuses another table when gateways could soon not be told of all retired ones.
+// checkCapacity refuses a new table once the retired tables approach the size limit of a metadata snapshot.
 func (h *History) checkCapacity() *sqlstate.Error {
 	size := 0
 	for r := range h.tables.All() {
@@ -100,9 +100,9 @@ func (h *History) checkCapacity() *sqlstate.Error {
 			size += r.Size + r.RetirementSize
 		}
 	}
-	if size < pastsize.MaxTableBytes || !h.Kept() {
+	if size < historylimit.MaxTableBytes || !h.Kept() {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all dropped and replaced tables takes %d MiB, at most %d are possible", size>>20, pastsize.MaxTableBytes>>20).
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all dropped and replaced tables takes %d MiB, at most %d are possible", size>>20, historylimit.MaxTableBytes>>20).
 		WithHint("Run VACUUM on those that are not needed. skein.table_history lists them.")
 }

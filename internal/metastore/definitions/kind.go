@@ -25,8 +25,8 @@ func registerKind(id kindID, newKind func(*Set) kind) {
 	kinds[id] = newKind
 }
 
-// A kind holds the catalog objects of one kind. A method that takes one ref gets only the kind's own.
-// A method that takes several gets those of all kinds. All lists have a fixed order.
+// A kind holds the catalog objects of one kind. A method that takes one ref receives only refs of this kind. A method
+// that takes several receives refs of all kinds. All lists have a deterministic order.
 type kind interface {
 	store
 	// clone returns an independent copy for another Set, which has its journal and its tables.
@@ -52,11 +52,11 @@ type kind interface {
 	// that it belongs to, and has the same owner.
 	parts(of []ref) []entry
 	// checkDrop is the first check of a drop, and the only one with CASCADE.
-	checkDrop(s *Set, doomed []ref, cascade bool) *sqlstate.Error
-	// restrict refuses a drop without CASCADE that would change an object which stays, such as a table
-	// that would lose a foreign key. The parts are among doomed.
-	restrict(doomed []ref) *sqlstate.Error
-	// stage says when the objects go, if a command drops several kinds.
+	checkDrop(s *Set, dropping []ref, cascade bool) *sqlstate.Error
+	// restrict rejects a drop without CASCADE that would change a remaining object, such as a table that would lose a
+	// foreign key. dropping includes the parts.
+	restrict(dropping []ref) *sqlstate.Error
+	// stage says when the objects are dropped, if a command drops several kinds.
 	stage() dropStage
 }
 
@@ -94,13 +94,13 @@ func idsOf[ID ~uint64](k kindID, refs []ref) (ids []ID) {
 	return ids
 }
 
-// entry is what all kinds tell of an object.
+// entry has the properties that objects of all kinds share.
 type entry struct {
 	privilege.Object // its name in a change of privileges
 	ref              ref
 	acl              *privilege.ACL
-	schema           string             // that holds it, if any
-	temporary        *catalog.Temporary // the session that it ends with, if any
+	schema           string             // the containing schema, if any
+	temporary        *catalog.Temporary // the owning session, if any
 	hidden           bool               // no statement can name it yet
 	part             bool               // see kind.parts
 	permanent        bool               // DROP OWNED leaves it

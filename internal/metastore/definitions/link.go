@@ -19,7 +19,7 @@ func init() {
 }
 
 const (
-	// maxEndedLinks bounds the accounts whose used tokens stay refused. The oldest gives way.
+	// maxEndedLinks limits the unlinked accounts whose old tokens stay rejected. The oldest is evicted.
 	maxEndedLinks = 1000
 	// maxAccountBytes bounds an issuer together with a subject.
 	maxAccountBytes = 1024
@@ -50,7 +50,7 @@ func signOn(s *Set, r *metastore.SignOn) metastore.Answer {
 	case want.IssuedAt < was.IssuedAt:
 		return linkAnswer(s, &metastore.LinkChange{})
 	case want.IssuedAt == was.IssuedAt && want.Groups != was.Groups:
-		// Nothing tells which of two tokens of one second is the newer, so only what both give stays.
+		// Two tokens of the same second cannot be ordered, so keep only what both grant.
 		want.Roles = slices.DeleteFunc(slices.Clone(want.Roles), func(role string) bool { return !slices.Contains(was.Roles, role) })
 		want.Superuser, want.Groups = want.Superuser && was.Superuser, ""
 	}
@@ -140,7 +140,8 @@ func linkAnswer(s *Set, change *metastore.LinkChange) metastore.Answer {
 	return answer
 }
 
-// relink gives a user a link, or none for nil. What the former link has given goes, unless the new one gives it too.
+// relink sets a user's link, or removes it for nil. It revokes what the old link granted, unless the new one grants it
+// too.
 func relink(s *Set, user metastore.User, link *metastore.Link) *metastore.LinkChange {
 	was, want := *cmp.Or(user.Link, &metastore.Link{}), *cmp.Or(link, &metastore.Link{})
 	change := &metastore.LinkChange{}
@@ -162,7 +163,7 @@ func relink(s *Set, user metastore.User, link *metastore.Link) *metastore.LinkCh
 		user.Credential = s.Counters.Version
 	}
 	if after != before {
-		s.history.noteJoins(before, after)
+		s.history.recordJoins(before, after)
 		s.roles.setPolicy(after)
 	}
 	if want.Roles, user.Link = given, &want; link == nil {
@@ -172,8 +173,8 @@ func relink(s *Set, user metastore.User, link *metastore.Link) *metastore.LinkCh
 	return change
 }
 
-// followRoles returns the policy in which a provider gives a user the roles want instead of had. It also
-// returns those of want that the user has by the provider alone.
+// followRoles returns the policy in which a provider grants a user the roles want instead of had. It also returns the
+// roles in want that the user has only through the provider.
 func (s *roleSet) followRoles(user string, had, want []string, change *metastore.LinkChange) (p *privilege.Policy, given []string) {
 	p, holds := s.policy.OrInitial(), map[string]bool{}
 	for _, m := range p.Members {
@@ -209,7 +210,7 @@ func (s *roleSet) store(user metastore.User) {
 	s.Write(recordUser, user.ID, user)
 }
 
-// detach takes a membership out of the provider's hands. It follows a GRANT or REVOKE of the membership.
+// detach marks a membership as no longer managed by the provider, after an explicit GRANT or REVOKE of it.
 func (s *roleSet) detach(member, role string) {
 	if user := s.users[member]; user.Link != nil && slices.Contains(user.Link.Roles, role) {
 		link := *user.Link
@@ -243,8 +244,8 @@ func alteredLink(user metastore.User, r *metastore.PutUser) (*metastore.Link, *s
 	return &link, nil
 }
 
-// endLink remembers the newest token of a link that ends. A client that keeps sending a token would
-// otherwise bring a dropped user back. The link may be nil.
+// endLink records the time of the newest token of a link that is removed. Otherwise a client that resends its token
+// would recreate a dropped user. The link may be nil.
 func (s *roleSet) endLink(l *metastore.Link) {
 	if l == nil {
 		return

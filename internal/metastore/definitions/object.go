@@ -110,13 +110,13 @@ func (s *objectSet) dependents() []dependent { return asDependents(s.readers()) 
 
 // checkDrop refuses to drop a type while a table that stays has a column of it. That holds with
 // CASCADE too, because only a gateway knows what else depends on a column.
-func (s *objectSet) checkDrop(set *Set, doomed []ref, cascade bool) *sqlstate.Error {
-	for _, id := range idsOf[catalog.ObjectID](objectKind, doomed) {
+func (s *objectSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.Error {
+	for _, id := range idsOf[catalog.ObjectID](objectKind, dropping) {
 		o := s.get(id)
 		if o != nil && o.Function != nil && len(tablesCalling(set, id)) > 0 {
-			gone := doomed
+			gone := dropping
 			if cascade {
-				gone = set.withDependents(doomed...)
+				gone = set.withDependents(dropping...)
 			}
 			if err := checkUncalled(set, o, gone); err != nil {
 				return err
@@ -126,7 +126,7 @@ func (s *objectSet) checkDrop(set *Set, doomed []ref, cascade bool) *sqlstate.Er
 			continue
 		}
 		if users := set.tables.Matching(func(r *tableset.Record) bool {
-			return !r.Hidden && r.Table.View == nil && enumColumn(r.Table.Columns, id) >= 0 && !slices.Contains(doomed, relationRef(r.Table.ID))
+			return !r.Hidden && r.Table.View == nil && enumColumn(r.Table.Columns, id) >= 0 && !slices.Contains(dropping, relationRef(r.Table.ID))
 		}); len(users) > 0 {
 			t := set.tables.Relation(users[0])
 			return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because column %q of table %s depends on it", o, t.Columns[enumColumn(t.Columns, id)].Name, t.QualifiedName()).

@@ -54,8 +54,8 @@ func (s *Set) passOwner(whole ref, owner string) {
 	}
 }
 
-// alterOwner lets an owner give away only to a role that it is a member of, and that could
-// have created the object. A view would otherwise read with a stranger's privileges.
+// alterOwner lets an owner transfer an object only to a role that the owner is a member of, and that could have created
+// the object. Otherwise a view could be made to read with another role's privileges.
 func alterOwner(s *Set, actor privilege.Actor, named []privilege.Object, owner string) *sqlstate.Error {
 	objects, err := s.entriesNamed(named)
 	if err != nil {
@@ -221,7 +221,7 @@ func dropUser(s *Set, r *metastore.DropUser) metastore.Answer {
 		s.setACL(o.ref, o.acl.WithOwner(o.Kind, heir))
 	}
 	s.history.revoke(r.Name)
-	forgetInRetiredPolicies(s.tables, r.Name)
+	removeFromRetiredPolicies(s.tables, r.Name)
 	s.history.reassign(r.Name, heir)
 	if s.roles.policy != nil {
 		s.roles.setPolicy(s.roles.policy.WithoutRole(r.Name))

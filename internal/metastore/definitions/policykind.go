@@ -91,7 +91,7 @@ func (policySet) list(*Set) []entry                                        { ret
 func (policySet) setACL(*Set, ref, *privilege.ACL)                         {}
 func (policySet) comment(*Set, *metastore.Comment) (bool, *sqlstate.Error) { return false, nil }
 
-// stage lets a table that is dropped too retire with its policies.
+// stage drops policies late, so that a table that is dropped too is retired with them.
 func (policySet) stage() dropStage { return dropLate }
 
 func (k policySet) describe(r ref) string {

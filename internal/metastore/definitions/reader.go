@@ -18,7 +18,7 @@ type reader struct {
 	check bool
 }
 
-// readerKind is a kind that has readers. Their queries follow the relations that they read.
+// readerKind is a kind whose objects have stored queries. Those are updated when the relations that they read change.
 type readerKind interface {
 	readers() []reader
 	setQuery(reader)

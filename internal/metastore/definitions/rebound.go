@@ -52,7 +52,7 @@ func storeRebound(s *Set, t *catalog.Table, d *metastore.Definition) *sqlstate.E
 	return nil
 }
 
-// reboundReader finds the reader that r replaces, unless that has changed.
+// reboundReader finds the reader that r replaces, and fails if it has changed since.
 func reboundReader(s *Set, r metastore.Rebound) (reader, bool) {
 	wanted := relationRef(r.Relation)
 	if r.Function != 0 {

@@ -139,8 +139,8 @@ func (k relationSet) setQuery(r reader) {
 
 func (k relationSet) dependents() []dependent { return asDependents(k.readers()) }
 
-func (k relationSet) restrict(doomed []ref) *sqlstate.Error {
-	return restrictChildren(k.tables, "drop", "Use DROP TABLE ... CASCADE to drop the foreign key too.", idsOf[catalog.TableID](relationKind, doomed)...)
+func (k relationSet) restrict(dropping []ref) *sqlstate.Error {
+	return restrictChildren(k.tables, "drop", "Use DROP TABLE ... CASCADE to drop the foreign key too.", idsOf[catalog.TableID](relationKind, dropping)...)
 }
 
 func (k relationSet) schemaNotEmpty(schema string, members []ref) *sqlstate.Error {

@@ -10,8 +10,8 @@ import (
 	"skein/internal/metastore/tableset"
 )
 
-// retire takes a table out of the name space. It keeps the table for its history if it has one,
-// and removes it otherwise. Heir is the hidden table that is about to take its place, or 0.
+// retire removes a table from the name space. It keeps the table if it has history, and deletes it otherwise. heir is
+// the hidden table that is about to replace it, or 0.
 func retire(s *Set, id catalog.TableID, cause metastore.RetireCause, heir catalog.TableID, referrers []metastore.ChildKey) {
 	old := s.tables.Stored(id)
 	if s.Now == 0 || old.Hidden || old.Table.Temporary != nil { // The entries of earlier releases replay as they did.
@@ -25,11 +25,11 @@ func retire(s *Set, id catalog.TableID, cause metastore.RetireCause, heir catalo
 	if cause == metastore.TableRewritten {
 		followChild(s.tables, id, heir)
 	}
-	// A table that only its own transaction has seen matters if it stands for an earlier one.
+	// A table that only its own transaction has seen is kept only if it replaced an earlier one.
 	unseen := old.Table.Defined == s.Now && len(old.History.OrEmpty().Former) == 0
 	if s.host.HistoryRetention(old.Table) == 0 || unseen && (heir != 0 || lineage == id) {
 		s.history.passSeal(old, metastore.RetiredTable{Table: old.Table, Retirement: metastore.Retirement{At: s.Now, Cause: cause}})
-		s.history.Forget(old)
+		s.history.Discard(old)
 		return
 	}
 	end := &tableset.Retirement{Retirement: metastore.Retirement{At: s.Now, Cause: cause}}
@@ -48,7 +48,7 @@ func retire(s *Set, id catalog.TableID, cause metastore.RetireCause, heir catalo
 	s.tables.Release(tableset.Name{Schema: old.Table.Schema, Name: old.Table.Name})
 	s.tables.Amend(old, func(r *tableset.Record) {
 		r.Hidden, r.Retired = true, end
-		// The caller may raise the version yet. No writer has this epoch.
+		// The caller may still raise the version. No writer has this epoch.
 		r.Table.Lock, r.Table.WriteEpoch = nil, s.Counters.Version+1
 		if cause == metastore.TableRewritten {
 			r.Table.ForeignKeys = nil
@@ -76,9 +76,8 @@ func removeTable(s *Set, id catalog.TableID, cause metastore.RetireCause, heir c
 	retire(s, id, cause, heir, referrers)
 }
 
-// RevertRetired takes back what a transaction has altered in the tables that it went on to drop or
-// replace. The transaction's writes to such a table are discarded, so the stored rows may violate its
-// last definition.
+// RevertRetired undoes a transaction's changes to the tables that it later dropped or replaced. The transaction's
+// writes to such a table are discarded, so the stored rows may violate its last definition.
 func (s *Set) RevertRetired(before *Set, changes []metastore.CatalogChange) {
 	altered, copies := map[catalog.TableID]bool{}, map[catalog.TableID]catalog.TableID{}
 	for _, c := range changes {
@@ -94,11 +93,11 @@ func (s *Set) RevertRetired(before *Set, changes []metastore.CatalogChange) {
 		if r := s.tables.Stored(id); was == nil || r == nil || r.Retired == nil || s.tables.Active(last) != nil {
 			continue
 		}
-		// retire has forgotten a copy that was replaced.
+		// retire has discarded a copy that was replaced.
 		end, keys := tableset.Retirement{Retirement: metastore.Retirement{At: s.Now, Cause: metastore.TableReplaced}}, was.ForeignKeys
 		if r := s.tables.Stored(last); r != nil {
 			if end, keys = *r.Retired, r.Table.ForeignKeys; last != id {
-				s.history.Forget(r)
+				s.history.Discard(r)
 				followChild(s.tables, last, id)
 			}
 		}

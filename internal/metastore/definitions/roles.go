@@ -154,8 +154,7 @@ func (s *roleSet) put(r *metastore.PutUser) metastore.Answer {
 	return s.Accepted(nil)
 }
 
-// administrable reports whether somebody can log in and administer users when a
-// user is as given.
+// administrable reports whether a superuser could still log in after a user is changed.
 func (s *roleSet) administrable(changed metastore.User) bool {
 	if changed.Superuser && changed.CanLogIn() {
 		return true
@@ -210,7 +209,7 @@ func undefinedUser(name string) *sqlstate.Error {
 	return sqlstate.New(sqlstate.UndefinedObject, "user %q does not exist", name)
 }
 
-// list are the users by name.
+// list returns the users, ordered by name.
 func (s *roleSet) list() []metastore.User {
 	list := make([]metastore.User, 0, len(s.users))
 	for _, name := range slices.Sorted(maps.Keys(s.users)) {

@@ -118,7 +118,8 @@ func members(s *Set, schema string) []ref {
 	return s.matching(func(e entry) bool { return e.schema == schema && !e.hidden })
 }
 
-// ownSchemaError is a kind that words the refusal to drop a schema itself. The first member is of that kind.
+// ownSchemaError is implemented by a kind that has its own error for dropping a schema that is not empty. It is used if
+// the schema's first member is of that kind.
 type ownSchemaError interface {
 	schemaNotEmpty(schema string, members []ref) *sqlstate.Error
 }
@@ -128,8 +129,8 @@ func schemaNotEmpty(schema, member string) *sqlstate.Error {
 		WithHint("use DROP SCHEMA ... CASCADE to drop it too")
 }
 
-func (s *schemaSet) checkDrop(set *Set, doomed []ref, cascade bool) *sqlstate.Error {
-	for _, r := range doomed {
+func (s *schemaSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.Error {
+	for _, r := range dropping {
 		if r.kind != schemaKind {
 			continue
 		}

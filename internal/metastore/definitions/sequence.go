@@ -29,8 +29,8 @@ const maxSequences = 20_000
 
 var recordSequence = journal.Reserve('q')
 
-// sequenceSet is the kind of sequences. It keeps their names in the name space of the tables, and the
-// defaults of the tables in step with them.
+// sequenceSet is the kind of sequences. It registers their names in the tables' name space, and keeps the column
+// defaults consistent with them.
 type sequenceSet struct {
 	standalone
 	*journal.Journal
@@ -110,9 +110,9 @@ func (s *sequenceSet) parts(of []ref) []entry {
 	return sequenceEntries(s.owned(idsOf[catalog.TableID](relationKind, of)...))
 }
 
-func (s *sequenceSet) restrict(doomed []ref) *sqlstate.Error {
-	ids := idsOf[catalog.SequenceID](sequenceKind, doomed)
-	return s.restrictUsers(s.where(func(q *metastore.SequenceState) bool { return slices.Contains(ids, q.ID) }), idsOf[catalog.TableID](relationKind, doomed)...)
+func (s *sequenceSet) restrict(dropping []ref) *sqlstate.Error {
+	ids := idsOf[catalog.SequenceID](sequenceKind, dropping)
+	return s.restrictUsers(s.where(func(q *metastore.SequenceState) bool { return slices.Contains(ids, q.ID) }), idsOf[catalog.TableID](relationKind, dropping)...)
 }
 
 func (*sequenceSet) stage() dropStage { return dropLate }
@@ -223,13 +223,13 @@ func (s *sequenceSet) isIdentity(q *metastore.SequenceState) bool {
 }
 
 func dropSequences(s *Set, r *metastore.DropSequences) metastore.Answer {
-	var doomed []catalog.SequenceID
+	var dropping []catalog.SequenceID
 	for _, q := range s.sequences.where(func(q *metastore.SequenceState) bool { return slices.Contains(r.IDs, q.ID) }) {
 		if s.sequences.isIdentity(q) {
 			return metastore.Reject(sqlstate.New(sqlstate.DependentObjects, "cannot drop sequence %s because an identity column needs it", q.QualifiedName()).
 				WithHint("Use ALTER TABLE ... ALTER COLUMN ... DROP IDENTITY."))
 		}
-		doomed = append(doomed, q.ID)
+		dropping = append(dropping, q.ID)
 	}
-	return outcome(s, s.drop(refsOf(sequenceKind, doomed...), r.Cascade))
+	return outcome(s, s.drop(refsOf(sequenceKind, dropping...), r.Cascade))
 }

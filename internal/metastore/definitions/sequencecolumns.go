@@ -21,13 +21,13 @@ func (s *sequenceSet) owned(tables ...catalog.TableID) []*metastore.SequenceStat
 
 // restrictUsers refuses to drop sequences that a default uses. It ignores the
 // excepted tables and their rewritten copies.
-func (s *sequenceSet) restrictUsers(doomed []*metastore.SequenceState, except ...catalog.TableID) *sqlstate.Error {
+func (s *sequenceSet) restrictUsers(dropping []*metastore.SequenceState, except ...catalog.TableID) *sqlstate.Error {
 	for _, id := range except {
 		if t := s.tables.Relation(id); t != nil && t.Lock != nil {
 			except = append(slices.Clip(except), t.Lock.Copy)
 		}
 	}
-	for _, q := range doomed {
+	for _, q := range dropping {
 		for _, t := range s.tables.ActiveList() {
 			if err := restrictDefaults(t, q); err != nil && !slices.Contains(except, t.ID) && slices.ContainsFunc(t.Columns, s.uses(s.tables.Stored(t.ID), q)) {
 				return err
@@ -91,8 +91,8 @@ func (s *sequenceSet) store(definition metastore.SequenceState) {
 }
 
 // removeAll deletes sequences and the defaults that use them.
-func (s *sequenceSet) removeAll(doomed []*metastore.SequenceState) {
-	for _, q := range doomed {
+func (s *sequenceSet) removeAll(dropping []*metastore.SequenceState) {
+	for _, q := range dropping {
 		s.tables.Release(tableset.Name{Schema: q.Schema, Name: q.Name})
 		delete(s.byID, q.ID)
 		s.Erase(recordSequence, uint64(q.ID))

@@ -59,8 +59,8 @@ func adoptSequences(s *Set, id catalog.TableID, changes []metastore.CatalogChang
 	}
 }
 
-// ignoreUnpublished keeps the changes of sequences away from the tables that later changes publish. The
-// defaults of those were bound afterwards. The caller calls done after the last change.
+// ignoreUnpublished keeps changes of sequences from affecting the tables that later changes publish, whose defaults
+// were bound afterwards. The caller calls done after the last change.
 func (s *sequenceSet) ignoreUnpublished(changes []metastore.CatalogChange) (done func()) {
 	if slices.ContainsFunc(changes, func(c metastore.CatalogChange) bool { return c.Sequence != nil }) {
 		for _, c := range changes {
@@ -70,7 +70,7 @@ func (s *sequenceSet) ignoreUnpublished(changes []metastore.CatalogChange) (done
 	return func() { s.unpublished = nil }
 }
 
-// meansAnother reports whether a default that has the name of q means a transaction's sequence instead.
+// meansAnother reports whether a default that names q refers to a sequence of that name in an open transaction.
 func (s *sequenceSet) meansAnother(r *tableset.Record, c catalog.Column, q *metastore.SequenceState) bool {
 	if !r.Hidden {
 		return false

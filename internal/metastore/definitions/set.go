@@ -54,8 +54,8 @@ type Set struct {
 	sequences *sequenceSet
 	objects   *objectSet
 
-	// refusedWithClock is why a clock would have stopped a change that was made without one. TryChanges
-	// reads it from its fork.
+	// refusedWithClock is the rejection that a change without a clock would have met with one. TryChanges reads it from
+	// its fork, which has no clock.
 	refusedWithClock *sqlstate.Error
 }
 
@@ -95,7 +95,7 @@ func (s *Set) linked() *Set {
 // Tables returns the records of the tables, in which the host changes tablets.
 func (s *Set) Tables() *tableset.Set { return s.tables }
 
-// History returns the keeper of the retired tables and the former definitions.
+// History returns the manager of the retired tables and the former definitions.
 func (s *Set) History() *History { return s.history }
 
 // Load restores a record, and reports whether a Set has written it.

@@ -24,7 +24,7 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 		return metastore.Reject(err)
 	}
 	t := *r.Table
-	t.RowSecurity = nil // A copy takes that of its table when it replaces it.
+	t.RowSecurity = nil // A copy inherits its table's row-level security when it replaces the table.
 	if t.View != nil && (!t.View.Materialized || !r.Hidden) {
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidTableDefinition, "table %s has a query, but is no hidden materialized view", t.QualifiedName()))
 	}

@@ -10,7 +10,7 @@ import (
 	"skein/sqlstate"
 )
 
-// TryChanges makes changes on a fork, and answers with the rejection that ApplyChanges would meet, if any.
+// TryChanges applies changes to a fork, and returns the rejection that ApplyChanges would return, if any.
 func (s *Set) TryChanges(changes []metastore.CatalogChange) metastore.Answer {
 	trial := s.host.Fork()
 	answer := trial.ApplyChanges(changes)
@@ -20,7 +20,8 @@ func (s *Set) TryChanges(changes []metastore.CatalogChange) metastore.Answer {
 	return answer
 }
 
-// ApplyChanges makes changes in order, up to the first that is rejected. Call TryChanges first.
+// ApplyChanges applies changes in order, and stops at the first rejection. It cannot undo the earlier changes, so call
+// TryChanges first.
 func (s *Set) ApplyChanges(changes []metastore.CatalogChange) metastore.Answer {
 	for _, c := range changes {
 		if err := checkHeld(s.tables, c.Unlock); err != nil {
@@ -41,7 +42,7 @@ func (s *Set) ApplyChanges(changes []metastore.CatalogChange) metastore.Answer {
 	return s.Accepted(nil)
 }
 
-// applyChange makes one of all changes of a transaction.
+// applyChange applies c, which is one of all the changes of a transaction.
 func applyChange(s *Set, c metastore.CatalogChange, all []metastore.CatalogChange) metastore.Answer {
 	impossible := metastore.Reject(sqlstate.New(sqlstate.InvalidParameter, "a transaction cannot make this change"))
 	if c.NeedsID() {
@@ -58,7 +59,7 @@ func applyChange(s *Set, c metastore.CatalogChange, all []metastore.CatalogChang
 		}
 		return s.Accepted(nil)
 	case c.Alter != nil:
-		return alterHeld(s, *c.Alter, c.Copy, all)
+		return alterLocked(s, *c.Alter, c.Copy, all)
 	case c.Comment != nil && (c.Comment.Relation != 0 || s.host.Compatibility().Open(compat.TransactionalDefinitions)):
 		return comment(s, c.Comment)
 	case c.Publish != nil:
@@ -93,13 +94,13 @@ func applyChange(s *Set, c metastore.CatalogChange, all []metastore.CatalogChang
 	return impossible
 }
 
-// isReserved reports whether an id was handed out and is not in use.
+// isReserved reports whether an id has been allocated and is not in use.
 func isReserved(s *Set, id catalog.TableID) bool {
 	return id != 0 && id < s.Counters.NextTable && s.tables.Stored(id) == nil && s.tables.View(id) == nil &&
 		s.objects.get(catalog.ObjectID(id)) == nil && s.sequences.byID[catalog.SequenceID(id)] == nil
 }
 
-// checkHeld refuses a lock that has expired. Lock may be nil.
+// checkHeld refuses a write lock that the transaction has lost. lock may be nil.
 func checkHeld(tables *tableset.Set, lock *metastore.HeldLock) *sqlstate.Error {
 	if lock == nil {
 		return nil
@@ -111,8 +112,8 @@ func checkHeld(tables *tableset.Set, lock *metastore.HeldLock) *sqlstate.Error {
 		WithDetail("Another statement has dropped or changed the table, or the gateway could not renew the lock.").WithHint("Run the transaction again.")
 }
 
-// alterHeld alters a table that no other transaction can have changed.
-func alterHeld(s *Set, r metastore.AlterTable, rewritten catalog.TableID, all []metastore.CatalogChange) metastore.Answer {
+// alterLocked alters a table that no other transaction can have changed.
+func alterLocked(s *Set, r metastore.AlterTable, rewritten catalog.TableID, all []metastore.CatalogChange) metastore.Answer {
 	for _, child := range children(s.tables, r.ID) {
 		owns := func(c metastore.CatalogChange) bool {
 			return c.Creates() == child.Table.ID || c.Unlock != nil && c.Unlock.ID == child.Table.ID
@@ -131,5 +132,5 @@ func alterHeld(s *Set, r metastore.AlterTable, rewritten catalog.TableID, all []
 		return metastore.Reject(err)
 	}
 	d.Version, r.Definition = t.Version, &d
-	return alterTable(s, &r, holding{locks: true, copy: rewritten})
+	return alterTable(s, &r, prepared{locks: true, copy: rewritten})
 }

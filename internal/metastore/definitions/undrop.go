@@ -58,7 +58,7 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 		t.ACL = t.ACL.WithOwner(privilege.Table, r.Actor)
 	}
 	history := old.History.Superseded(old.Table, old.Retired.At)
-	if history.Since = s.Now; old.Retired.Cause == metastore.TableReplaced { // Its heir goes on with the lineage.
+	if history.Since = s.Now; old.Retired.Cause == metastore.TableReplaced { // The table that replaced it continues the lineage.
 		if s.history.Kept() {
 			t.ACL = withoutLaterReaders(t.ACL, metastore.SealOf(old.Public()).Readers, left)
 		}
@@ -92,7 +92,7 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 	return answer
 }
 
-// undropCopies is updateCopies for a table that comes back. Its dropped types come back in its schema.
+// undropCopies is updateCopies for an undropped table. Its dropped types are recreated in its schema.
 func undropCopies(s *Set, t *catalog.Table, actor string, left *metastore.Undropped) *sqlstate.Error {
 	var revived []*catalog.Object
 	taken := func(name string) bool {
@@ -182,7 +182,7 @@ func withoutLaterReaders(acl *privilege.ACL, readers []string, left *metastore.U
 	return acl
 }
 
-// restoreReplicas gives t the replica count that a drain has taken from it, if it has one and the cluster has the nodes.
+// restoreReplicas restores the replica count that t had before a drain lowered it, if the cluster has enough nodes.
 func restoreReplicas(s *Set, t *catalog.Table, was int, left *metastore.Undropped) {
 	if was == 0 {
 		return
@@ -224,8 +224,8 @@ func renameIndexes(tables *tableset.Set, t *catalog.Table, left *metastore.Undro
 	}
 }
 
-// relink makes the defaults of t name their sequences as those are called from now on.
-// It returns the sequences that come back with t.
+// relink updates the defaults of t to the new names of their sequences. It returns the sequences that are undropped
+// with t.
 func (s *sequenceSet) relink(t *catalog.Table, sequences []*metastore.SequenceState, left *metastore.Undropped) (owned []metastore.SequenceState) {
 	t.Columns = slices.Clone(t.Columns)
 	chosen := map[string]bool{t.Name: true}

@@ -8,8 +8,8 @@ import (
 	"skein/internal/metastore/tableset"
 )
 
-// undropPolicies checks the policies of a table that comes back. A condition that no longer means what it did
-// becomes false. Dropped is the metadata version from which on the policies have not followed the catalog.
+// undropPolicies checks the policies of an undropped table. A condition whose meaning has changed becomes false.
+// dropped is the metadata version since which the policies have not been updated.
 func undropPolicies(s *Set, t *catalog.Table, dropped uint64, left *metastore.Undropped) {
 	for _, p := range t.RowSecurity.OrEmpty().Policies {
 		t.RowSecurity = t.RowSecurity.With(p.MapConditions(func(v *catalog.View) *catalog.View {
@@ -57,8 +57,9 @@ func revivedCondition(s *Set, t *catalog.Table, v catalog.View, dropped uint64) 
 	return &v
 }
 
-// forgetInRetiredPolicies takes a dropped role out of the policies of retired tables. A later role may have its name.
-func forgetInRetiredPolicies(tables *tableset.Set, role string) {
+// removeFromRetiredPolicies removes a dropped role from the policies of retired tables, because a later role may reuse
+// its name.
+func removeFromRetiredPolicies(tables *tableset.Set, role string) {
 	for _, old := range tables.Retired() {
 		if security := withoutRole(old.Table.RowSecurity, role); security != old.Table.RowSecurity {
 			tables.Amend(old, func(r *tableset.Record) { r.Table.RowSecurity = security })
@@ -66,8 +67,8 @@ func forgetInRetiredPolicies(tables *tableset.Set, role string) {
 	}
 }
 
-// revertRetiredPolicies gives the tables that a transaction has retired the policies that they had before it. It may
-// have dropped some of those first, with what they name.
+// revertRetiredPolicies gives the tables that a transaction has retired their policies from before the transaction. The
+// transaction may have dropped some of them first, together with objects that they reference.
 func revertRetiredPolicies(s, before *Set) {
 	for _, r := range s.tables.Retired() {
 		was := before.tables.Relation(r.Table.ID)

@@ -58,9 +58,9 @@ func attachCopy(tables *tableset.Set, r *metastore.CreateTable, created *catalog
 	return nil
 }
 
-// checkNoCopy refuses to replace a table by the copy of its own write lock. The copy goes with the
-// table, and so cannot inherit its history. Earlier releases accept that where there is no history: for
-// a temporary table, and without a clock.
+// checkNoCopy refuses to replace a table by the copy of its own write lock. The copy is dropped with the table, so it
+// cannot inherit the history. Earlier releases accept this if there is no history: for a temporary table, and without a
+// clock.
 func checkNoCopy(s *Set, old *catalog.Table, heir catalog.TableID) *sqlstate.Error {
 	if old.Lock == nil || old.Lock.Copy != heir || old.Temporary != nil {
 		return nil

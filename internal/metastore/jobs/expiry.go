@@ -22,7 +22,7 @@ const (
 const (
 	// ExpiryLease is how long a pass keeps its job after its last report.
 	ExpiryLease = 6 * time.Second
-	// ExpiryPause is how long a cancelled job rests, unless its table is altered.
+	// ExpiryPause is how long a cancelled job stays paused, unless its table is altered.
 	ExpiryPause = time.Hour
 )
 
@@ -34,7 +34,7 @@ type Expiry struct {
 	// Rows counts the rows that all passes have removed, and PassRows those of the last.
 	Rows     int64 `json:"rows,omitempty"`
 	PassRows int64 `json:"pass_rows,omitempty"`
-	// UntilUnixMS ends the lease of a running pass, or the rest after a pass.
+	// UntilUnixMS is the end of a running pass's lease, or of the pause after a pass.
 	UntilUnixMS int64 `json:"until_unix_ms"`
 }
 
@@ -84,8 +84,8 @@ type ReportExpiry struct {
 	AtUnixMS int64  `json:"at_unix_ms"` // the caller's clock
 }
 
-// ReportExpiry records a report. table is nil unless the table is visible. Only the creation of the
-// job makes a new metadata version, because that outdates the gateways' bound statements.
+// ReportExpiry records a report. table is nil unless the table is visible. Only the creation of the job makes a new
+// metadata version, because each version invalidates the gateways' bound statements.
 func (s *Set) ReportExpiry(r *ReportExpiry, table *catalog.Table) (Result, *sqlstate.Error) {
 	job := Job{Kind: JobExpiry, Table: r.Table, CreatedUnixMS: r.AtUnixMS}
 	for _, j := range s.byID {

@@ -9,8 +9,8 @@ import (
 	"skein/sqlstate"
 )
 
-// Remembered is how many jobs that are over are kept, newest first.
-const Remembered = 256
+// MaxFinished is how many finished jobs are kept.
+const MaxFinished = 256
 
 // JobKind is what a job does.
 type JobKind string
@@ -32,24 +32,22 @@ const (
 	JobAborted JobState = "aborted" // before it took effect
 )
 
-// Job is the durable record of work on tablets that takes several steps and
-// outlives the processes that do them. While a job runs, its tablets have no
-// other.
+// Job is the durable record of multi-step work on tablets, which outlives the process that runs it. A tablet has at
+// most one running job.
 //
-// One node drives a job at a time. It claims the job, which begins another
-// epoch, and names the epoch in every step: a driver that was taken for dead can
-// do no more harm.
+// One node owns a job at a time. Claiming the job starts a new epoch, which every step must name as a fencing token. A
+// previous owner that was wrongly presumed dead therefore cannot advance the job.
 type Job struct {
 	ID      uint64             `json:"id"`
 	Kind    JobKind            `json:"kind"`
 	Table   catalog.TableID    `json:"table"`
 	Tablets []catalog.TabletID `json:"tablets"`
 	State   JobState           `json:"state"`
-	// Phase is the last step that is complete, in words of the kind.
+	// Phase is the last completed step. Each kind has its own phases.
 	Phase string `json:"phase"`
 	// Detail is the kind's own record.
 	Detail json.RawMessage `json:"detail,omitempty"`
-	Note   string          `json:"note,omitempty"`  // for people: what it waits for, how far it is
+	Note   string          `json:"note,omitempty"`  // progress, or what the job waits for, for display
 	Error  string          `json:"error,omitempty"` // why it was aborted
 	// Owner drives the job in its Epoch, 0 before the first.
 	Owner         catalog.NodeID `json:"owner,omitempty"`
@@ -102,12 +100,12 @@ type EndJob struct {
 	AtUnixMS  int64    `json:"at_unix_ms"`
 }
 
-// CancelJob gives a job up that has not taken effect, whoever drives it. SQLSTATE
-// 42704 says that there is none, 55000 that it is too late.
+// CancelJob aborts a job that has not taken effect, whichever node owns it. It fails with SQLSTATE 42704 if there is no
+// such job, and with 55000 if it is too late.
 type CancelJob struct {
 	RequestID string `json:"request_id"`
 	ID        uint64 `json:"id"`
-	Cause     string `json:"cause"` // for people
+	Cause     string `json:"cause"` // for display
 	AtUnixMS  int64  `json:"at_unix_ms"`
 }
 
@@ -143,7 +141,7 @@ func (s *Set) Add(job Job) Result {
 	return s.Store(job)
 }
 
-// tabletBusy says why no job can begin on a tablet, nil if one can.
+// tabletBusy returns why no job can start on a tablet, or nil.
 func (s *Set) tabletBusy(id catalog.TabletID) *sqlstate.Error {
 	if _, repairing := s.repairs[id]; repairing {
 		return sqlstate.New(sqlstate.ObjectInUse, "a replica of tablet %d is being replaced", id).WithHint("Retry when that is done.")
@@ -224,14 +222,13 @@ func (s *Set) End(r *EndJob) (Result, *sqlstate.Error) {
 	}
 	job.State, job.Error, job.UpdatedUnixMS = r.State, r.Error, r.AtUnixMS
 	if r.State == JobAborted {
-		job.Note = "" // it waits for nothing any more
+		job.Note = "" // a finished job waits for nothing
 	}
 	return s.Store(job), nil
 }
 
-// Cancel ends a split or merge at once: its driver's next step is refused, after
-// which the seals of its sources are opened, as are those of a driver that is dead.
-// The new replica of a move is taken back before its job ends.
+// Cancel ends a split or merge at once. The owner's next step is then refused, and the sources are unsealed as after an
+// owner's crash. A move ends only after its new replica has been removed.
 func (s *Set) Cancel(r *CancelJob) (Result, *sqlstate.Error) {
 	job, ok := s.byID[r.ID]
 	switch {
@@ -259,16 +256,16 @@ func (s *Set) put(job Job) {
 	s.host.Write(JobRecord, job.ID, job)
 }
 
-// trimHistory drops the oldest jobs that are over, above the limit.
+// trimHistory drops the oldest finished jobs beyond MaxFinished.
 func (s *Set) trimHistory() {
 	var over []uint64
 	for id, job := range s.byID {
-		if job.State != JobRunning && job.Kind != JobExpiry { // That one lasts as long as its table.
+		if job.State != JobRunning && job.Kind != JobExpiry { // An expiry job lasts as long as its table.
 			over = append(over, id)
 		}
 	}
 	slices.Sort(over)
-	for len(over) > Remembered {
+	for len(over) > MaxFinished {
 		delete(s.byID, over[0])
 		s.host.Erase(JobRecord, over[0])
 		over = over[1:]

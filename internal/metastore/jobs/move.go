@@ -22,16 +22,16 @@ const (
 	MoveJoining MovePhase = "joining"
 	// MovePromoting: the new replica is given its vote.
 	MovePromoting MovePhase = "promoting"
-	// MoveLeaving: the tablet's description names the new replica instead of the
-	// old one, which hands over what it does and is removed from the group.
+	// MoveLeaving: the tablet's descriptor lists the new replica instead of the old one, which is drained and removed
+	// from the group.
 	MoveLeaving MovePhase = "leaving"
 	// MoveAborting: the new replica is removed from the group.
 	MoveAborting MovePhase = "aborting"
 )
 
-// Move is the way of one replica of a tablet to another node. A tablet has one at
-// a time. A move that only adds a replica has a zero Old. A move that only removes
-// one starts as leaving, and its New has no node: the id just identifies the move.
+// Move relocates one replica of a tablet to another node. A tablet has at most one. A move that only adds a replica has
+// a zero Old. A move that only removes one starts in MoveLeaving, and its New has no node: the id just identifies the
+// move.
 type Move struct {
 	Table         catalog.TableID  `json:"table"`
 	Tablet        catalog.TabletID `json:"tablet"`
@@ -39,23 +39,23 @@ type Move struct {
 	New           catalog.Replica  `json:"new"`
 	Phase         MovePhase        `json:"phase"`
 	Cause         string           `json:"cause,omitempty"`
-	StartedUnixMS int64            `json:"started_unix_ms"` // by the clock of who asked for it
-	Job           uint64           `json:"job"`             // the record of it that stays
+	StartedUnixMS int64            `json:"started_unix_ms"` // by the requester's clock
+	Job           uint64           `json:"job"`             // the job record, which outlives the move
 	Vouching
 }
 
 // Resizes reports whether the move changes the number of replicas.
 func (m Move) Resizes() bool { return m.Old.Node == 0 || m.New.Node == 0 }
 
-// askedFor is the cause of a move that a user has started or aborted.
-const askedFor = "asked for"
+// manualCause is the cause of a move that a user has started or aborted.
+const manualCause = "asked for"
 
 // Manual reports whether a job is a move, split or merge that a user has started.
 func (j *Job) Manual() bool {
 	if r, ok := j.Reshape(); ok {
 		return !r.Automatic
 	}
-	return j.Kind == JobMove && strings.HasSuffix(j.Note, askedFor)
+	return j.Kind == JobMove && strings.HasSuffix(j.Note, manualCause)
 }
 
 // route describes the move for messages.
@@ -69,14 +69,14 @@ func (m Move) route() string {
 	return fmt.Sprintf("from node %d to node %d", m.Old.Node, m.New.Node)
 }
 
-// MoveReplica asks for the move of a tablet's replica from one node to another,
-// which has none of it. The new replica's id is assigned at once.
+// MoveReplica requests the move of a tablet's replica to a node that has none. The new replica's id is assigned at
+// once.
 type MoveReplica struct {
 	RequestID string           `json:"request_id"`
 	Tablet    catalog.TabletID `json:"tablet"`
 	From      catalog.NodeID   `json:"from"`
 	To        catalog.NodeID   `json:"to"`
-	// Cause says why, for those who look at it.
+	// Cause is the reason, for display.
 	Cause         string `json:"cause,omitempty"`
 	StartedUnixMS int64  `json:"started_unix_ms"`
 }
@@ -91,7 +91,7 @@ type AdvanceMove struct {
 	AtUnixMS  int64            `json:"at_unix_ms"` // the caller's clock
 }
 
-// AskMove opens the next round of vouching after round Round.
+// AskMove opens the round of health confirmation that follows Round.
 type AskMove struct {
 	RequestID string           `json:"request_id"`
 	Tablet    catalog.TabletID `json:"tablet"`
@@ -99,8 +99,8 @@ type AskMove struct {
 	Round     uint64           `json:"round"`
 }
 
-// VouchMove says that a replica is well and in touch with its group; of the old
-// one, in the phase of leaving, that nobody uses it any more.
+// VouchMove confirms that a replica is healthy and connected to its group. For the old replica in MoveLeaving, it
+// confirms that the replica is no longer in use.
 type VouchMove struct {
 	RequestID string           `json:"request_id"`
 	Tablet    catalog.TabletID `json:"tablet"`
@@ -117,7 +117,7 @@ type AbortMove struct {
 	AtUnixMS  int64            `json:"at_unix_ms"`
 }
 
-// FinishMove forgets a move that has been carried out or undone.
+// FinishMove deletes the record of a move that has been completed or rolled back.
 type FinishMove struct {
 	RequestID string           `json:"request_id"`
 	Tablet    catalog.TabletID `json:"tablet"`
@@ -172,7 +172,7 @@ func (s *Set) startMove(m Move) Result {
 	s.putMove(m)
 	return s.Store(Job{
 		ID: m.Job, Kind: JobMove, Table: m.Table, Tablets: []catalog.TabletID{m.Tablet}, State: JobRunning,
-		Phase: string(m.Phase), Note: m.route() + ": " + cmp.Or(m.Cause, askedFor),
+		Phase: string(m.Phase), Note: m.route() + ": " + cmp.Or(m.Cause, manualCause),
 		CreatedUnixMS: m.StartedUnixMS, UpdatedUnixMS: m.StartedUnixMS,
 	})
 }
@@ -211,7 +211,7 @@ func (s *Set) AdvanceMove(r *AdvanceMove) (Result, *sqlstate.Error) {
 	default:
 		return Result{}, sqlstate.New(sqlstate.ObjectNotInState, "a move of tablet %d that is %s cannot become %s", r.Tablet, under.Phase, r.To)
 	}
-	// What was vouched for before does not count: it meant less.
+	// Confirmations from the previous phase do not count, because they meant less.
 	under.Phase, under.Vouching = r.To, Vouching{Round: under.Round + 1}
 	s.host.NewVersion()
 	s.putMove(under)
@@ -219,7 +219,7 @@ func (s *Set) AdvanceMove(r *AdvanceMove) (Result, *sqlstate.Error) {
 	return Result{Table: table}, nil
 }
 
-// AskMove opens a round of vouching for a move.
+// AskMove opens a round of health confirmation for a move.
 func (s *Set) AskMove(r *AskMove) (Result, *sqlstate.Error) {
 	under, err := s.move(r.Tablet, r.New)
 	if err != nil {
@@ -262,7 +262,7 @@ func (s *Set) AbortMove(r *AbortMove) (Result, *sqlstate.Error) {
 	under.Phase, under.Vouching = MoveAborting, Vouching{Round: under.Round + 1}
 	s.host.NewVersion()
 	s.putMove(under)
-	s.update(under.Job, r.AtUnixMS, func(j *Job) { j.Phase, j.Error = string(MoveAborting), cmp.Or(r.Cause, askedFor) })
+	s.update(under.Job, r.AtUnixMS, func(j *Job) { j.Phase, j.Error = string(MoveAborting), cmp.Or(r.Cause, manualCause) })
 	return Result{}, nil
 }
 
@@ -291,7 +291,7 @@ func (s *Set) putMove(m Move) {
 	s.host.Write(MoveRecord, uint64(m.Tablet), m)
 }
 
-// DropMove forgets a tablet's move, if it has one. The move's job stays as it is.
+// DropMove deletes a tablet's move, if it has one. The move's job is unchanged.
 func (s *Set) DropMove(tablet catalog.TabletID) {
 	if _, ok := s.moves[tablet]; ok {
 		delete(s.moves, tablet)
@@ -308,7 +308,7 @@ func (s *Set) Moves() []Move {
 	return list
 }
 
-// AbandonMove forgets a tablet's move in any phase, and ends its job as aborted.
+// AbandonMove deletes a tablet's move in any phase, and aborts its job.
 func (s *Set) AbandonMove(tablet catalog.TabletID, cause string, atUnixMS int64) {
 	if move, ok := s.moves[tablet]; ok {
 		s.DropMove(tablet)

@@ -19,9 +19,8 @@ type Repair struct {
 	Vouching
 }
 
-// RepairReplica says that a replica is damaged and asks for another in its
-// place. The new one's id is assigned at once; the tablet's description changes
-// with FinishRepair.
+// RepairReplica requests the replacement of a corrupt replica. The new replica's id is assigned at once, and
+// FinishRepair changes the tablet's descriptor.
 type RepairReplica struct {
 	RequestID string           `json:"request_id"`
 	Tablet    catalog.TabletID `json:"tablet"`
@@ -29,7 +28,7 @@ type RepairReplica struct {
 	Cause     string           `json:"cause"`
 }
 
-// AskRepair opens the next round of vouching after round Round.
+// AskRepair opens the round of health confirmation that follows Round.
 type AskRepair struct {
 	RequestID string           `json:"request_id"`
 	Tablet    catalog.TabletID `json:"tablet"`
@@ -37,8 +36,8 @@ type AskRepair struct {
 	Round     uint64           `json:"round"`
 }
 
-// VouchRepair says that a replica is well and in touch with its group; of the old one,
-// that it has learnt from its group that it was removed.
+// VouchRepair confirms that a replica is healthy and connected to its group. For the old replica, it confirms that the
+// group has notified the replica of its removal.
 type VouchRepair struct {
 	RequestID string           `json:"request_id"`
 	Tablet    catalog.TabletID `json:"tablet"`
@@ -47,8 +46,7 @@ type VouchRepair struct {
 	Replica   uint64           `json:"replica"`
 }
 
-// FinishRepair puts the new replica into the tablet's description, after the
-// Raft group has taken it for the old one.
+// FinishRepair puts the new replica into the tablet's descriptor, after it has replaced the old one in the Raft group.
 type FinishRepair struct {
 	RequestID string           `json:"request_id"`
 	Tablet    catalog.TabletID `json:"tablet"`
@@ -95,7 +93,7 @@ func (s *Set) repair(tablet catalog.TabletID, replica uint64) (Repair, *sqlstate
 	return under, nil
 }
 
-// AskRepair opens a round of vouching for a repair.
+// AskRepair opens a round of health confirmation for a repair.
 func (s *Set) AskRepair(r *AskRepair) (Result, *sqlstate.Error) {
 	under, err := s.repair(r.Tablet, r.New)
 	if err != nil {
@@ -123,7 +121,7 @@ func (s *Set) VouchRepair(r *VouchRepair) (Result, *sqlstate.Error) {
 	return Result{}, nil
 }
 
-// FinishRepair puts the new replica into the tablet's description.
+// FinishRepair puts the new replica into the tablet's descriptor.
 func (s *Set) FinishRepair(r *FinishRepair) (Result, *sqlstate.Error) {
 	under, err := s.repair(r.Tablet, r.New)
 	if err != nil {
@@ -140,7 +138,7 @@ func (s *Set) putRepair(r Repair) {
 	s.host.Write(RepairRecord, uint64(r.Tablet), r)
 }
 
-// DropRepair forgets a tablet's repair, if it has one.
+// DropRepair deletes a tablet's repair, if it has one.
 func (s *Set) DropRepair(tablet catalog.TabletID) {
 	if _, ok := s.repairs[tablet]; ok {
 		delete(s.repairs, tablet)

@@ -9,20 +9,19 @@ import (
 	"skein/sqlstate"
 )
 
-// Phases of a split or merge: what its record says is complete. A claim before
-// the publication begins anew, with other targets.
+// The phases of a split or merge. A claim before the job is published restarts it with new targets.
 const (
 	PhasePlanned   = "planned"
 	PhaseBuilding  = "building"    // the targets exist, outside the table
-	PhaseCatching  = "catching_up" // they have the rows that there were at first
-	PhasePublished = "published"   // they have taken the sources' place
+	PhaseCatching  = "catching_up" // the targets have the initial copy of the rows
+	PhasePublished = "published"   // the targets have replaced the sources
 )
 
 // Reshape is the record, Job.Detail, of a split or merge.
 type Reshape struct {
 	At *catalog.Splitter `json:"at,omitempty"` // of a split
-	// Sources are the tablets that are split or merged, in the table's order, as
-	// they were when the targets took their place, and Targets those.
+	// Sources are the tablets that are split or merged, in the table's order, as they were at the cutover. Targets are
+	// the tablets that replace them.
 	Sources   []catalog.Tablet `json:"sources,omitempty"`
 	Targets   []catalog.Tablet `json:"targets,omitempty"`
 	Automatic bool             `json:"automatic,omitempty"`
@@ -47,8 +46,7 @@ func SetReshape(j *Job, phase string, r Reshape) *sqlstate.Error {
 	return nil
 }
 
-// building finds the running job that makes a tablet which is not one of its
-// table yet.
+// building returns the running job that is building a tablet which is not yet part of its table.
 func (s *Set) building(id catalog.TabletID) (Job, bool) {
 	for _, n := range slices.Sorted(maps.Keys(s.byID)) {
 		job := s.byID[n]

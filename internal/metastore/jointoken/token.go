@@ -25,7 +25,7 @@ const tokenPrefix = "skein1"
 // maxTokenText bounds a token's text.
 const maxTokenText = 16 << 10
 
-// TokenClaims are what a join token tells.
+// TokenClaims are the content of a join token.
 type TokenClaims struct {
 	Cluster   string `json:"cluster"`
 	ClusterID string `json:"cluster_id"`

@@ -1,6 +1,6 @@
 package journal
 
-// Change tells who must learn of the effects of commands.
+// Change says who must be notified of the effects of commands.
 type Change int
 
 // The kinds of change, in ascending order of their audience.

@@ -28,8 +28,8 @@ type Counters struct {
 	Closed    uint64 `json:"closed,omitempty"`
 	// HistoryBegan is the first Timestamp that came from a clock.
 	HistoryBegan uint64 `json:"history_began,omitempty"`
-	// NamesKnownFrom is the end of the last forgotten definition. Before it, a name that no history
-	// has may have meant a table.
+	// NamesKnownFrom is the end of the last discarded definition. Before then, a name that appears in no history may
+	// still have belonged to a table.
 	NamesKnownFrom uint64 `json:"names_known_from,omitempty"`
 	// Recoveries has the request ids of all Recover commands, separated by spaces.
 	Recoveries string `json:"recoveries,omitempty"`

@@ -10,20 +10,23 @@ import (
 	"skein/internal/metastore"
 )
 
-// First ids handed out. Group ids below FirstTabletID are kept for groups of
-// the system, the meta group being one.
+// The first ids to allocate. Raft group ids below FirstTabletID are reserved for system groups, such as the meta group.
 const (
 	FirstTableID  = 1
 	FirstTabletID = 100
 )
 
 // Journal collects the effects of commands for the caller to persist and publish.
+//
+// After a restart, the state is rebuilt from the stored records alone, and must equal that of a replica that kept
+// running. Every change to the state in memory must therefore also go through Write or Erase. The caller stores the
+// result of TakeDirty atomically with the applied index, so a crash cannot leave half of a command.
 type Journal struct {
 	Counters Counters
 	// Now is the commit timestamp of the command that is being applied. It is 0 for the entries of
 	// releases without a clock, and in a fork.
 	Now uint64
-	// HistoryGrew says that the command has retired a table or added a former definition.
+	// HistoryGrew is set if the command has retired a table or added a former definition.
 	HistoryGrew bool
 
 	dirty  map[string][]byte // changed records by key; nil means deleted
@@ -74,8 +77,8 @@ func (j *Journal) Accepted(t *catalog.Table) metastore.Answer {
 	return metastore.Answer{TableReply: metastore.TableReply{Version: j.Counters.Version, Table: t}}
 }
 
-// Begin chooses the commit timestamp of a command, in case that it changes the version. The
-// entries of earlier releases have no clock, and get no timestamp.
+// Begin chooses the commit timestamp that a command gets if it creates a version. The timestamp exceeds both the closed
+// timestamp and that of the last version. Entries of earlier releases have no clock, and get no timestamp.
 func (j *Journal) Begin(clock uint64) {
 	if j.Now = 0; clock != 0 {
 		j.Now = max(clock, j.Counters.Closed+1, j.Counters.Timestamp+1)

@@ -7,7 +7,7 @@ import (
 	"skein/sqlstate"
 )
 
-// answerRecord is the remembered answer to a request.
+// answerRecord is the recorded answer to a request.
 type answerRecord struct {
 	RequestID string          `json:"request_id"`
 	Answer    json.RawMessage `json:"answer"`
@@ -21,8 +21,8 @@ func errAnswerForgotten(id string) *sqlstate.Error {
 		WithHint("Check whether the change is there before you repeat the statement.")
 }
 
-// remember keeps an answer and forgets the oldest one above the limit.
-func (s *State) remember(a answerRecord) {
+// saveAnswer records an answer, and evicts the oldest if the list is full.
+func (s *State) saveAnswer(a answerRecord) {
 	seq := s.Counters.NextAnswer
 	s.Counters.NextAnswer++
 	s.answers[a.RequestID] = a

@@ -28,17 +28,15 @@ const (
 type commandSpec struct {
 	flags      commandFlags
 	newRequest func() metastore.Request
-	// run returns the request id, with its date if it has one, and the answer. The id is ""
-	// if the answer must not be remembered.
+	// run returns the request id, including any date, and the answer. The id is "" if the answer must not be recorded.
 	run func(s *State, request metastore.Request) (string, metastore.Answer)
 }
 
 // commands holds all commands by wire name. It is read-only after initialization.
 var commands = map[string]commandSpec{}
 
-// register defines a command. Call it from the init function of the command's file.
-// Unless the command is periodic, R must have a string field RequestID, and apply
-// does not run for an id whose answer is remembered.
+// register defines a command. Call it from the init function of the command's file. Unless the command is periodic, R
+// must have a string field RequestID, and apply does not run again for an id with a recorded answer.
 func register[R metastore.Request](flags commandFlags, apply func(*State, *R) metastore.Answer) {
 	addCommand(flags, func() metastore.Request { return any(new(R)).(metastore.Request) }, func(s *State, r metastore.Request) metastore.Answer { return apply(s, any(r).(*R)) })
 }
@@ -86,8 +84,12 @@ func NewRemoteRequest(command string) (any, bool) {
 	return spec.newRequest(), true
 }
 
-// Apply executes a command and returns its encoded answer; see DecodeReply. A
-// rejection is an answer. An error means that the state can no longer be trusted.
+// Apply executes a command and returns its encoded answer; see DecodeReply. A rejection is an answer. An error means
+// that the state can no longer be trusted.
+//
+// A retried request can appear in the log twice. Its answer is therefore recorded under its request id, in the same
+// journal as its effects, and a duplicate gets that answer without running. The list of answers is bounded: a dated
+// request whose answer may have been evicted fails with 40003 rather than risk running twice.
 func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	spec, ok := commands[c.Command]
 	if !ok {
@@ -95,8 +97,8 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	}
 	request := spec.newRequest()
 	malformed := strictjson.Unmarshal(c.Body, request)
-	// A later release has written the field and applies the command, so a rejection would diverge
-	// from it. Entries without a clock are of a release that rejected them.
+	// A later release wrote the field and applies the command, so a rejection here would diverge from its replicas.
+	// Entries without a clock come from a release that rejected unknown fields.
 	if strictjson.IsUnknownField(malformed) && c.Clock != 0 {
 		return nil, fmt.Errorf("%w: command %q: %w", errBadMetaEntry, c.Command, malformed)
 	}
@@ -135,6 +137,6 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	if version != 0 {
 		record.Version = s.Counters.Version
 	}
-	s.remember(record)
+	s.saveAnswer(record)
 	return encoded, s.Err()
 }

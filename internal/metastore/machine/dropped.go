@@ -13,7 +13,7 @@ func init() {
 	register(local|periodic, (*State).handOver)
 }
 
-// keepDropped notes the tablets of a table that is about to be removed.
+// keepDropped records the tablets of a table that is about to be removed.
 func (s *State) keepDropped(id catalog.TableID) {
 	t := *s.tables.Stored(id).Table
 	t.Tablets = slices.Clone(t.Tablets)
@@ -46,7 +46,7 @@ func (s *State) handOver(r *metastore.HandOver) metastore.Answer {
 			_, own := d.Table.Tablet(id)
 			return own
 		})
-		s.keepCommit(record)
+		s.saveCommit(record)
 	}
 	s.removeDroppedReplicas(d, func(tablet catalog.TabletID, replica catalog.Replica) bool {
 		return slices.Contains(r.Complete, tablet) || replica.Node == r.Node && slices.Contains(r.Partial, tablet)

@@ -30,8 +30,8 @@ const (
 // thousand tablets needs far less.
 const MaxEntryBytes = 1 << 20
 
-// errBadMetaEntry is an entry that is damaged or of a newer release. Skipping it
-// would make replicas differ, so it stops the replica.
+// errBadMetaEntry reports an entry that is corrupt or from a newer release. Skipping it would make the replicas
+// diverge, so it stops the replica.
 var errBadMetaEntry = errors.New("unreadable meta log entry")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -40,7 +40,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type MetaCommand struct {
 	Command string          `json:"command"`
 	Body    json.RawMessage `json:"body"`
-	// Clock is the proposer's. It is 0 in the entries of earlier releases.
+	// Clock is the proposer's clock. It is 0 in the entries of earlier releases.
 	Clock uint64 `json:"clock,omitempty"`
 }
 

@@ -74,12 +74,12 @@ func TestJobsStepThroughTheirPhases(t *testing.T) {
 	if diff := cmp.Diff(s.Snapshot().Jobs, loaded.Snapshot().Jobs); diff != "" {
 		t.Fatal(diff)
 	}
-	for range jobs.Remembered + 2 {
+	for range jobs.MaxFinished + 2 {
 		id := mustAccept(t, create(ids[0])).Job.ID
 		mustAccept(t, applyTo(t, s, jobs.CmdEndJob, metastore.EndJob{RequestID: fmt.Sprint("end", id), ID: id, From: "planned", State: metastore.JobAborted, Error: "why"}))
 	}
 	last := mustAccept(t, create(ids[0])).Job.ID
-	if list := s.Snapshot().Jobs; len(list) != jobs.Remembered+1 || list[0].ID != 4 {
+	if list := s.Snapshot().Jobs; len(list) != jobs.MaxFinished+1 || list[0].ID != 4 {
 		t.Fatalf("%d jobs are kept, from %d on", len(list), list[0].ID)
 	}
 	mustAccept(t, applyTo(t, s, metastore.CmdDropTable, metastore.DropTable{RequestID: "d", ID: table.ID}))

@@ -10,8 +10,8 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/metastore/historylimit"
 	"skein/internal/metastore/membership"
-	"skein/internal/metastore/pastsize"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -23,27 +23,27 @@ func newCaseOf(t *testing.T, version compat.Gate) *busyCase {
 	return &busyCase{t: t, s: v.State}
 }
 
-func promised(name, owner string, retention time.Duration) *catalog.Table {
+func ownedTable(name, owner string, retention time.Duration) *catalog.Table {
 	t := keptTable(name, 1)
 	t.ACL, t.HistoryRetention = privilege.OwnedBy(owner), &retention
 	return t
 }
 
 func TestChurnEndsOnlyItsOwnHistoryAndSaysSo(t *testing.T) {
-	defer func(b pastsize.Bounds) { pastsize.Each = b }(pastsize.Each)
-	pastsize.Each.Tables, pastsize.Each.DefinitionBytes = 10, 4000
+	defer func(b historylimit.Bounds) { historylimit.Each = b }(historylimit.Each)
+	historylimit.Each.Tables, historylimit.Each.DefinitionBytes = 10, 4000
 	c := newCaseOf(t, compat.KeptHistory)
 	var spared []catalog.TableID
-	for _, table := range []*catalog.Table{promised("longer", "ann", 720*time.Hour), promised("shorter", "ann", time.Minute), promised("other", "bob", time.Hour)} {
+	for _, table := range []*catalog.Table{ownedTable("longer", "ann", 720*time.Hour), ownedTable("shorter", "ann", time.Minute), ownedTable("other", "bob", time.Hour)} {
 		id := c.create(table, false).ID
 		c.alter(id, metastore.AlterAction{Kind: metastore.AlterRenameTable, NewName: table.Name + "2"})
 		c.drop(id)
 		spared = append(spared, id)
 	}
 	var dropped, renamed []string
-	busy := c.create(promised("busy", "ann", time.Hour), false).ID
+	busy := c.create(ownedTable("busy", "ann", time.Hour), false).ID
 	for i := range 120 {
-		id := c.create(promised(fmt.Sprint("scratch", i), "ann", time.Hour), false).ID
+		id := c.create(ownedTable(fmt.Sprint("scratch", i), "ann", time.Hour), false).ID
 		dropped = append(dropped, c.accept(metastore.CmdDropTable, metastore.DropTable{RequestID: c.id(), ID: id}).Ended.All()...)
 		rename := metastore.AlterTable{RequestID: c.id(), ID: busy, Actions: []metastore.AlterAction{{Kind: metastore.AlterRenameTable, NewName: fmt.Sprint("busy", i)}}}
 		renamed = append(renamed, c.accept(metastore.CmdAlterTable, rename).Ended.All()...)

@@ -97,8 +97,8 @@ func withNotices(e *metastore.EndedHistory, notices []string) *metastore.EndedHi
 	return &metastore.EndedHistory{Notices: slices.Concat(e.All(), notices)}
 }
 
-// releaseNode keeps the retired tables from holding up the draining or removal of a node. A drain lowers
-// their replica counts to the nodes that remain. It returns notices of the tables that it had to end.
+// releaseNode keeps retired tables from blocking the drain or removal of a node. A drain lowers their replica counts to
+// the number of remaining nodes. It returns notices of the tables that it had to discard.
 func (s *State) releaseNode(r *metastore.SetNodeState) (notices []string) {
 	placed, remaining := metastore.MetaSnapshot{Moves: s.jobs.Moves()}, 0
 	for _, n := range s.nodes.List() {
@@ -119,7 +119,7 @@ func (s *State) releaseNode(r *metastore.SetNodeState) (notices []string) {
 			}
 		case holds && (r.State == metastore.NodeRemoved || r.State == metastore.NodeDraining && !s.nodes.CanDrain(r.Node, t)):
 			s.Counters.Version++
-			if s.defs.History().Forget(s.tables.Stored(t.ID)); s.defs.History().Kept() {
+			if s.defs.History().Discard(s.tables.Stored(t.ID)); s.defs.History().Kept() {
 				notices = definitions.NoteEnd(notices, t, retired.Retired.At, fmt.Sprintf("it had a replica on node %d", r.Node))
 			}
 		}

@@ -222,7 +222,7 @@ func TestNewTablesAvoidSilentNodes(t *testing.T) {
 	}
 	nodes := func(a metastore.Answer) []catalog.NodeID { return sortedNodes(&mustAccept(t, a).Table.Tablets[0]) }
 	beat(1, 4, 1, 2, 3)
-	beat(silentBeats-2, 1, 2, 3)
+	beat(unreachableBeats-2, 1, 2, 3)
 	if got := nodes(create("heard", 3)); !slices.Contains(got, 4) {
 		t.Fatalf("the replicas are on %v", got)
 	}
@@ -237,16 +237,16 @@ func TestNewTablesAvoidSilentNodes(t *testing.T) {
 	if all[3].Node != 4 {
 		t.Fatalf("the silent node is not the last of %v", all)
 	}
-	beat(2*silentBeats, 1)
+	beat(2*unreachableBeats, 1)
 	mustReject(t, create("most are away", 3), sqlstate.CannotConnectNow)
 	if got := nodes(create("one", 1)); !slices.Equal(got, []catalog.NodeID{1}) {
 		t.Fatalf("the replica is on %v", got)
 	}
-	beat(silentBeats, 1, 4)
+	beat(unreachableBeats, 1, 4)
 	if got := nodes(create("back", 2)); !slices.Equal(got, []catalog.NodeID{1, 4}) {
 		t.Fatalf("the replicas are on %v", got)
 	}
 }
 
-// silentBeats is how many heartbeats of each other node make a node silent.
-const silentBeats = int(metastore.LivenessTimeout / metastore.HeartbeatInterval)
+// unreachableBeats is how many heartbeats of each other node make a node count as unreachable.
+const unreachableBeats = int(metastore.LivenessTimeout / metastore.HeartbeatInterval)

@@ -16,13 +16,13 @@ func init() {
 	register(remote|periodic, (*State).releaseCommits)
 }
 
-// keptCommit is the stored form of a CommitRecord.
-type keptCommit struct {
+// storedCommit is the stored form of a CommitRecord.
+type storedCommit struct {
 	metastore.CommitRecord
 	Number uint64 `json:"number"` // of its record
 }
 
-// outcome is an entry of the history of transactions.
+// outcome is an entry in the bounded list of finished transactions.
 type outcome struct {
 	Txn       string `json:"txn"`
 	Timestamp uint64 `json:"timestamp"` // of the commit, or 0 if it was aborted
@@ -30,15 +30,16 @@ type outcome struct {
 	Stamp uint64 `json:"stamp,omitempty"`
 }
 
-// decided answers the commit of a transaction that has an outcome already, or may have had one.
-func (s *State) decided(r *metastore.CommitTransaction) (metastore.Answer, bool) {
+// priorOutcome returns the answer to the commit of a transaction that already has an outcome, or whose outcome may have
+// been evicted.
+func (s *State) priorOutcome(r *metastore.CommitTransaction) (metastore.Answer, bool) {
 	o, known := s.outcomeOf(r.RequestID)
 	switch {
 	case o.Timestamp != 0:
 		answer := s.Accepted(nil)
 		answer.Timestamp = o.Timestamp
 		return answer, true
-	case r.Since != 0 && r.Since <= s.Counters.ForgottenOutcome: // A remembered abort may follow an evicted commit.
+	case r.Since != 0 && r.Since <= s.Counters.ForgottenOutcome: // A recorded abort proves nothing, because it may follow an evicted commit.
 		return metastore.Reject(sqlstate.New(sqlstate.UnknownTxnOutcome, "the meta group no longer knows the outcome of transaction %s", r.RequestID).
 			WithHint("Check whether the changes are there before you repeat them.")), true
 	case known:
@@ -51,16 +52,16 @@ func (s *State) decided(r *metastore.CommitTransaction) (metastore.Answer, bool)
 func (s *State) recordCommit(r *metastore.CommitTransaction) {
 	if r.Timestamp != 0 {
 		s.recordOutcome(outcome{r.RequestID, r.Timestamp, r.Since})
-		s.keepCommit(metastore.CommitRecord{Txn: r.RequestID, Timestamp: r.Timestamp, Participants: r.Participants})
+		s.saveCommit(metastore.CommitRecord{Txn: r.RequestID, Timestamp: r.Timestamp, Participants: r.Participants})
 	}
 }
 
-func (s *State) keepCommit(record metastore.CommitRecord) {
+func (s *State) saveCommit(record metastore.CommitRecord) {
 	if _, kept := s.commits[record.Txn]; kept || len(record.Participants) == 0 {
 		return
 	}
 	s.Counters.NextCommit++
-	s.commits[record.Txn] = keptCommit{record, s.Counters.NextCommit}
+	s.commits[record.Txn] = storedCommit{record, s.Counters.NextCommit}
 	s.Write(recordCommit, s.Counters.NextCommit, s.commits[record.Txn])
 	s.Write(recordCounters, 0, s.Counters)
 	s.Mark(journal.StatusChanged)
@@ -84,6 +85,8 @@ func (s *State) commitList() (list []metastore.CommitRecord) {
 	return list
 }
 
+// resolveTransaction returns a transaction's outcome. If there is none it records an abort, so that a delayed commit
+// cannot succeed after a participant has rolled back.
 func (s *State) resolveTransaction(r *metastore.ResolveTransaction) metastore.Answer {
 	o, known := s.outcomeOf(r.Txn)
 	if !known {

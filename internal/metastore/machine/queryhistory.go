@@ -62,9 +62,9 @@ func (s *State) internalTTL(t *catalog.Table) *catalog.TTL {
 	return &catalog.TTL{Column: t.TTL.Column, Nanos: int64(s.queryHistoryRetention())}
 }
 
-// alignInternal makes the internal tables follow the settings and the nodes, as part of a new
-// metadata version. They never stand in an operator's way: a table that the removal of nodes has
-// left without a quorum is dropped, and the gateways create another.
+// alignInternal updates the internal tables for the current settings and nodes, as part of a new metadata version. They
+// must never block an operator, so a table that has lost its quorum to the removal of nodes is dropped, and the
+// gateways create another.
 func (s *State) alignInternal() {
 	for _, id := range s.tables.Internal() {
 		old := s.tables.Stored(id)

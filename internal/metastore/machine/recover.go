@@ -53,19 +53,19 @@ func (s *State) recover(r *metastore.Recover) metastore.Answer {
 	}
 	for _, t := range r.Tablets { // UNDROP must not bring back a table that lacks a tablet's rows.
 		if found, _ := s.tables.FindTablet(t.Tablet); found != nil && found.Retired != nil && len(t.Keep) == 0 {
-			s.defs.History().Forget(found)
+			s.defs.History().Discard(found)
 		}
 	}
 	s.jobs.AbortPromotions(r.Lost, cause, r.AtUnixMS)
-	// This record also ends the jobs that only lost entries knew; see JobEnded.
+	// This record also ends the jobs that only the lost entries recorded; see JobEnded.
 	return s.jobReply(s.jobs.Add(metastore.Job{
 		Kind: metastore.JobRecovery, State: metastore.JobDone, Phase: string(metastore.JobDone), CreatedUnixMS: r.AtUnixMS, UpdatedUnixMS: r.AtUnixMS,
 		Note: fmt.Sprintf("lost nodes %v: %d of %d tablets recovered", r.Lost, changed, len(r.Tablets)),
 	}), nil)
 }
 
-// skipLostEntries moves the metadata past everything that lost entries may have told a tablet
-// or a gateway: versions, ids and write epochs.
+// skipLostEntries advances versions, ids and write epochs past any that tablets or gateways may have seen in the lost
+// entries.
 func (s *State) skipLostEntries() {
 	c := &s.Counters
 	c.NextTable += recoveryGap
@@ -87,8 +87,8 @@ func (s *State) skipLostEntries() {
 	}
 }
 
-// recoverTablet changes a tablet's description. It does nothing, and returns false, if the
-// recovery was planned from a description that no longer applies.
+// recoverTablet changes a tablet's descriptor. It does nothing, and returns false, if the recovery was planned from a
+// stale descriptor.
 func (s *State) recoverTablet(before *metastore.MetaSnapshot, r metastore.RecoveredTablet) bool {
 	found, at := s.tables.FindTablet(r.Tablet)
 	if found == nil {

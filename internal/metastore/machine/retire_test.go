@@ -11,9 +11,9 @@ import (
 	"skein/catalog"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
+	"skein/internal/metastore/historylimit"
 	"skein/internal/metastore/membership"
 	"skein/internal/metastore/metastoretest"
-	"skein/internal/metastore/pastsize"
 	"skein/sqlstate"
 )
 
@@ -196,11 +196,11 @@ func TestTablesWithoutHistoryAreRemovedAtOnce(t *testing.T) {
 
 func TestHistorySharesItsBoundsWhileTheGateIsClosed(t *testing.T) {
 	c := newHistoryCase(t)
-	for i := range pastsize.Shared.Tables + 20 {
+	for i := range historylimit.Shared.Tables + 20 {
 		c.drop(c.create(keptTable(fmt.Sprint("loop", i), 1), false).ID)
 		c.alter(c.table.ID, metastore.AlterAction{Kind: metastore.AlterRenameTable, NewName: fmt.Sprint("t", i)})
 	}
-	if s := c.s.Snapshot(); len(s.Retired) != pastsize.Shared.Tables+1 || len(s.Histories[c.table.ID].Former) != pastsize.Shared.Definitions {
+	if s := c.s.Snapshot(); len(s.Retired) != historylimit.Shared.Tables+1 || len(s.Histories[c.table.ID].Former) != historylimit.Shared.Definitions {
 		t.Errorf("%d retired tables and %d definitions", len(s.Retired), len(s.Histories[c.table.ID].Former))
 	}
 }

@@ -41,7 +41,7 @@ func (s *State) reshapeTablets(r *metastore.ReshapeTablets) metastore.Answer {
 		return metastore.Reject(sqlstate.New(sqlstate.ProgramLimitExceeded, "tablets %v have some %d MiB together, a merged one may have %d MiB",
 			tablets, bytes>>20, most>>20).WithHint("The bound is the cluster's setting %s, above which a tablet is split.", metastore.SettingSplitBytes))
 	}
-	for _, replica := range record.Table.Tablets[at[0]].Replicas { // Each builds the new tablets beside the old.
+	for _, replica := range record.Table.Tablets[at[0]].Replicas { // Each node stores the new tablets beside the old ones.
 		if err := s.nodes.MayCopy(replica.Node, tablets...); err != nil {
 			return metastore.Reject(err)
 		}
@@ -53,8 +53,7 @@ func (s *State) reshapeTablets(r *metastore.ReshapeTablets) metastore.Answer {
 	return s.jobReply(s.jobs.Create(&metastore.CreateJob{Kind: r.Kind, Tablets: tablets, Phase: metastore.PhasePlanned, Detail: encoded, AtUnixMS: r.AtUnixMS}))
 }
 
-// reshapable finds the visible table of some tablets, and their places in it in
-// its order. It returns nil if there is none that has all of them.
+// reshapable returns the visible table that has all the given tablets, or nil, and their ascending positions in it.
 func reshapable(tables *tableset.Set, tablets []catalog.TabletID) (record *tableset.Record, at []int) {
 	for _, id := range tablets {
 		of, ordinal := tables.FindTablet(id)
@@ -73,7 +72,7 @@ func reshapable(tables *tableset.Set, tablets []catalog.TabletID) (record *table
 	return record, at
 }
 
-// checkReshape finds why a reshape of the tablets at some places is not possible.
+// checkReshape returns why the tablets at the given positions cannot be split or merged, or nil.
 func checkReshape(t *catalog.Table, kind metastore.JobKind, at []int, r *metastore.Reshape) *sqlstate.Error {
 	no := func(format string, args ...any) *sqlstate.Error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "table %s: %w", t.QualifiedName(), fmt.Errorf(format, args...))
@@ -118,8 +117,8 @@ func sortedNodes(t *catalog.Tablet) []catalog.NodeID {
 	return nodes
 }
 
-// beginReshape gives a job that is claimed new targets, unless it has taken
-// effect already.
+// beginReshape gives a newly claimed job new targets, unless it is already published. The previous owner's partial copy
+// is thus never reused.
 func beginReshape(tables *tableset.Set, job *metastore.Job) *sqlstate.Error {
 	r, ok := job.Reshape()
 	if !ok || job.Phase == metastore.PhasePublished {

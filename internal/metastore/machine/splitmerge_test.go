@@ -142,8 +142,8 @@ func TestReshapesReplaceTabletsInOneStep(t *testing.T) {
 
 func jobOf(j metastore.Job) (metastore.Reshape, bool) { return j.Reshape() }
 
-// A job is given up at any moment before it takes effect, whoever drives it, and
-// then leaves its tablets alone.
+// A job can be cancelled at any time before it takes effect, whichever node owns it, and then leaves its tablets
+// unchanged.
 func TestCancelledJobs(t *testing.T) {
 	s := stateWithNodes(t, 4)
 	requests := 0

@@ -56,8 +56,8 @@ type State struct {
 	keys     []catalog.SigningKey // oldest first
 	settings map[string]string    // those that were set
 
-	outcomes []outcome             // of transactions, oldest first
-	commits  map[string]keptCommit // by transaction
+	outcomes []outcome               // of transactions, oldest first
+	commits  map[string]storedCommit // by transaction
 
 	dropped map[catalog.TableID]*metastore.DroppedTable // replaced, never modified
 
@@ -72,7 +72,7 @@ func NewState() *State {
 		Journal: j,
 		nodes:   membership.NewSet(nodeJournal{j}),
 		answers: map[string]answerRecord{},
-		commits: map[string]keptCommit{},
+		commits: map[string]storedCommit{},
 		dropped: map[catalog.TableID]*metastore.DroppedTable{},
 	}
 	s.jobs, s.defs = jobs.NewSet(jobHost{s}), definitions.NewSet(j, catalogHost{s})
@@ -105,7 +105,7 @@ func (s *State) Load(key, value []byte) error {
 			s.outcomes = append(s.outcomes, o)
 		}
 	case recordCommit:
-		var c keptCommit
+		var c storedCommit
 		if err = json.Unmarshal(value, &c); err == nil {
 			s.commits[c.Txn] = c
 		}
@@ -146,8 +146,8 @@ func (s *State) loadPart(kind byte, number uint64, value []byte) error {
 	return fmt.Errorf("unknown kind %q", kind)
 }
 
-// Snapshot returns an immutable view of the state. The view shares table
-// descriptions with the state, which replaces them and never modifies them.
+// Snapshot returns an immutable view of the state. It shares the table descriptors, which the state replaces and never
+// modifies.
 func (s *State) Snapshot() *metastore.MetaSnapshot {
 	c := &s.Counters
 	snap := &metastore.MetaSnapshot{

@@ -2,12 +2,13 @@ package machine
 
 import "skein/internal/metastore"
 
-// Every metadata version has a commit timestamp, on the clock of rows.
+// Every metadata version has a commit timestamp, from the same clock as rows.
 //
-// Invariant: once a timestamp is closed, no later version commits at or below it. A gateway that
-// has the version of the answer to CloseCatalog therefore has the catalog of every timestamp up to there.
+// Invariant: once a timestamp is closed, no later version commits at or below it. A gateway that has the version from
+// the reply to CloseCatalog therefore has every catalog change up to that timestamp.
 
-// NoClock is the clock of an entry that several nodes must write alike. Its version commits right after the last.
+// NoClock is the clock of an entry that several nodes must encode identically. Its version commits directly after the
+// previous one.
 const NoClock = 1
 
 func init() {

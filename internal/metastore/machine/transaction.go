@@ -12,8 +12,13 @@ func init() {
 	register(remote, (*State).commitTransaction)
 }
 
+// commitTransaction is the commit point of a transaction that changes the catalog. The changes and the commit record
+// take effect in one log entry, so the prepared tablets commit their rows if and only if the catalog has changed.
+//
+// The state has no undo, so every check precedes the first write, and the changes are tried on a fork first. Otherwise
+// a rejected change would leave the earlier ones applied, and the transaction recorded as committed.
 func (s *State) commitTransaction(r *metastore.CommitTransaction) metastore.Answer {
-	if answer, decided := s.decided(r); decided {
+	if answer, decided := s.priorOutcome(r); decided {
 		return answer
 	}
 	for _, id := range slices.Sorted(maps.Keys(r.Written)) {

@@ -23,7 +23,7 @@ func TestMetaUsers(t *testing.T) {
 		return applyTo(t, s, metastore.CmdDropUser, metastore.DropUser{RequestID: fmt.Sprint("r", n), Name: name})
 	}
 	yes, no, first, second, none := true, false, "hash 1", "hash 2", ""
-	// Nobody could make other users.
+	// No user could create other users.
 	mustReject(t, put("ann", true, nil, &first), sqlstate.ObjectInUse)
 	mustReject(t, put("ann", true, &yes, nil), sqlstate.ObjectInUse)
 	mustAccept(t, put("ann", true, &yes, &first))

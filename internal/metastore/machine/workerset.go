@@ -11,7 +11,7 @@ import (
 	"skein/sqlstate"
 )
 
-// Both commands are local, because their proposer must ask the gate compat.ManagedWorkers.
+// Both commands are local, because their proposer must check the gate compat.ManagedWorkers.
 func init() {
 	register(local, enrollNode)
 	register(local, scaleSet)
@@ -42,7 +42,7 @@ func enrollNode(s *State, r *metastore.EnrollNode) metastore.Answer {
 	if replaced {
 		for _, retired := range s.tables.Retired() {
 			if tablet, _ := withoutMajority(moves, retired.Table, r.Replaces, s.nodes.Removed); tablet != nil {
-				s.defs.History().Forget(s.tables.Stored(retired.Table.ID))
+				s.defs.History().Discard(s.tables.Stored(retired.Table.ID))
 				notices = definitions.NoteEnd(notices, retired.Table, retired.Retired.At, fmt.Sprintf("node %d has lost its volume", r.Replaces))
 			}
 		}

@@ -5,9 +5,9 @@ import (
 	"skein/sqlstate"
 )
 
-// ForkCluster makes the metadata of a copy that of another cluster. It replaces the id and all
-// addresses in one step, so that no call of the copy reaches a worker of the original.
-// It needs no gate, because no worker of release 0.4 opens a fork's directory or talks to its workers.
+// ForkCluster turns the metadata of a copied cluster into that of a new cluster. It replaces the id and all addresses
+// atomically, so that the copy never calls a worker of the original. It needs no gate, because no worker of release 0.4
+// opens a fork's directory or talks to its workers.
 type ForkCluster struct {
 	RequestID string `json:"request_id"`
 	ClusterID string `json:"cluster_id"`

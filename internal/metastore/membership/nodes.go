@@ -11,8 +11,7 @@ import (
 	"skein/sqlstate"
 )
 
-// NodeState is where a node is in its life. Records of earlier releases have
-// none, which stands for NodeActive.
+// NodeState is a node's lifecycle state. Records of earlier releases have none, which means NodeActive.
 type NodeState string
 
 // A node joins, becomes active when it registers itself, may be drained and
@@ -24,8 +23,7 @@ const (
 	NodeRemoved  NodeState = "removed"
 )
 
-// NodeInfo is what the cluster knows of one worker. The record of a removed one
-// stays, so that its id is never given out again.
+// NodeInfo is the cluster's record of a worker. The record of a removed worker stays, so that its id is never reused.
 type NodeInfo struct {
 	ID            catalog.NodeID `json:"id"`
 	RaftAddress   string         `json:"raft_address"`
@@ -33,8 +31,8 @@ type NodeInfo struct {
 	Zone          string         `json:"zone,omitempty"`
 	Capacity      int64          `json:"capacity,omitempty"` // bytes of the data directory's volume, 0 for unknown
 	Version       string         `json:"version,omitempty"`  // of its build
-	// Incarnation tells the node's directory from one that was made anew for the
-	// same id. It is made up when the directory is provisioned.
+	// Incarnation distinguishes the node's data directory from another that was provisioned for the same id. It is
+	// generated at provisioning.
 	Incarnation string `json:"incarnation,omitempty"`
 	// Compatibility is the compatibility version of its build, 0 for unknown. Required is the
 	// oldest version under which its directory opens.
@@ -42,9 +40,9 @@ type NodeInfo struct {
 	Required      int `json:"required,omitempty"`
 	// Slot is the worker's ordinal in its set plus one, and 0 outside a set. It needs the gate compat.ManagedWorkers.
 	Slot int `json:"slot,omitempty"`
-	// The following are the meta group's, and ignored in a registration.
+	// The meta group sets the following fields, and ignores them in a registration.
 	State NodeState `json:"state,omitempty"`
-	// Voter has a vote in the meta group; the others follow it.
+	// Voter is set for a voter of the meta group. The other nodes are learners.
 	Voter bool `json:"voter,omitempty"`
 	// Lost says that a recovery or a replacement has removed the node. Its logs may contradict the cluster's.
 	Lost bool `json:"lost,omitempty"`
@@ -88,8 +86,8 @@ type SetSeat struct {
 	Voter     bool           `json:"voter"`
 }
 
-// Heartbeat says that a node was there at a time of its clock. It changes no
-// version, and is not remembered: one is as good as another.
+// Heartbeat reports that a node was alive at a time on its own clock. It changes no version and is idempotent, so it
+// has no request id.
 type Heartbeat struct {
 	Node    catalog.NodeID `json:"node"`
 	UnixMS  int64          `json:"unix_ms"`
@@ -196,7 +194,7 @@ func (s *Set) SetState(r *SetNodeState, tables []*catalog.Table, moves int) *sql
 	n, err := s.get(r.Node)
 	if err != nil {
 		if r.State == NodeRemoved && n.State == NodeRemoved {
-			return nil // as asked
+			return nil // already in that state
 		}
 		return err
 	}
@@ -264,7 +262,7 @@ func (s *Set) Heartbeat(r *Heartbeat) *sqlstate.Error {
 	if _, err := s.get(r.Node); err != nil {
 		return err
 	}
-	if last := s.seen[r.Node]; r.UnixMS < last.UnixMS { // it was under way for long, or the clock was set
+	if last := s.seen[r.Node]; r.UnixMS < last.UnixMS { // the heartbeat was delayed, or the clock was set back
 		r = &last
 	}
 	r.Order = s.journal.CountBeat()
@@ -281,25 +279,24 @@ const (
 	LivenessTimeout = 30 * time.Second
 )
 
-// silentBeats is how many heartbeats the others give, each, until a node that gives
-// none is taken for silent: about LivenessTimeout.
-const silentBeats = uint64(LivenessTimeout / HeartbeatInterval)
+// unreachableBeats is how many heartbeats each other node sends before a node that sends none is considered
+// unreachable. That takes about LivenessTimeout.
+const unreachableBeats = uint64(LivenessTimeout / HeartbeatInterval)
 
-// silent reports whether a node that used to be heard has not been for a while. The
-// heartbeats of the others are the clock: all replicas of the state have that alike,
-// and nobody's time of day matters.
-func (s *Set) silent(node catalog.NodeID) bool {
+// unreachable reports whether a node has stopped sending heartbeats. It measures time in the other nodes' heartbeats,
+// so the result is the same on all replicas and depends on no wall clock.
+func (s *Set) unreachable(node catalog.NodeID) bool {
 	last, ok := s.seen[node]
 	if !ok {
 		return false
 	}
-	heard := uint64(0) // since then
+	reachable := uint64(0) // nodes with a later heartbeat
 	for _, other := range s.seen {
 		if other.Order > last.Order {
-			heard++
+			reachable++
 		}
 	}
-	return heard > 0 && s.journal.Beats()-last.Order >= silentBeats*heard
+	return reachable > 0 && s.journal.Beats()-last.Order >= unreachableBeats*reachable
 }
 
 // placeable are the nodes that new replicas may be placed on.
@@ -351,7 +348,7 @@ func (s *Set) CanDrain(id catalog.NodeID, t *catalog.Table) bool {
 	return s.drainable(s.byID[id], []*catalog.Table{t}) == nil
 }
 
-// MarkLost removes a node that a recovery or a replacement has given up, whatever it still holds.
+// MarkLost removes a node that a recovery or a replacement has declared lost, even if it still has replicas.
 func (s *Set) MarkLost(id catalog.NodeID) {
 	n := s.byID[id]
 	n.ID, n.State, n.Lost = id, NodeRemoved, true

@@ -9,11 +9,10 @@ import (
 	"skein/sqlstate"
 )
 
-// defaultReplicas is how many copies a table gets that does not say, if there
-// are nodes for them.
+// defaultReplicas is the default replica count, if the cluster has enough nodes.
 const defaultReplicas = 3
 
-// DefaultReplicas is how many copies a new table gets that does not say.
+// DefaultReplicas returns the replica count of a new table that specifies none.
 func (s *Set) DefaultReplicas() int {
 	if len(s.placeable()) >= defaultReplicas {
 		return defaultReplicas
@@ -21,11 +20,9 @@ func (s *Set) DefaultReplicas() int {
 	return 1
 }
 
-// Placer chooses nodes for the tablets of new tables: in different zones as far as
-// there are some, the ones with the fewest replicas, and among a tablet's nodes the one that comes first in the fewest
-// replica lists comes first. Nodes that are silent are chosen where there are not
-// enough others, and come last. The same holds for nodes that are low on space, which come
-// before the silent ones. Its choices depend on its inputs only.
+// Placer deterministically chooses nodes for new tablets. It spreads a tablet's replicas over zones, and prefers the
+// nodes with the fewest replicas. The node that is first in the fewest replica lists comes first. Nodes that are low on
+// space, and after them unreachable nodes, are chosen only if there are not enough others, and come last.
 type Placer struct {
 	nodes []placedNode
 	// even says that the gate compat.ColocationGroups is open.
@@ -33,24 +30,24 @@ type Placer struct {
 }
 
 type placedNode struct {
-	id       catalog.NodeID
-	zone     string
-	silent   int // 1 if nothing is heard of it
-	low      int // 1 if it is low on space
-	replicas int
-	firsts   int
+	id          catalog.NodeID
+	zone        string
+	unreachable int // 1 if it is unreachable
+	low         int // 1 if it is low on space
+	replicas    int
+	firsts      int
 	// siblings and siblingsLed count replicas and leaders of the table that grows.
 	siblings, siblingsLed int
 }
 
-// handicap orders nodes by how unfit they are for a new replica.
-func (n placedNode) handicap() int { return 2*n.silent + n.low }
+// penalty ranks how unsuitable a node is for a new replica.
+func (n placedNode) penalty() int { return 2*n.unreachable + n.low }
 
-// Placer returns a Placer over the active nodes, which carry the replicas of tables. It
-// treats the unreachable nodes as silent.
+// Placer returns a Placer over the active nodes, loaded with the replicas of tables. The given nodes count as
+// unreachable, in addition to those without heartbeats.
 func (s *Set) Placer(tables []*catalog.Table, unreachable ...catalog.NodeID) *Placer {
 	p := newPlacer(s.placeable(), tables, func(node catalog.NodeID) bool {
-		return s.silent(node) || slices.Contains(unreachable, node)
+		return s.unreachable(node) || slices.Contains(unreachable, node)
 	})
 	p.even = s.version.Open(compat.ColocationGroups)
 	for i := range p.nodes {
@@ -60,10 +57,10 @@ func (s *Set) Placer(tables []*catalog.Table, unreachable ...catalog.NodeID) *Pl
 }
 
 // newPlacer counts what the nodes, in any order, already carry.
-func newPlacer(nodes []NodeInfo, tables []*catalog.Table, silent func(catalog.NodeID) bool) *Placer {
+func newPlacer(nodes []NodeInfo, tables []*catalog.Table, unreachable func(catalog.NodeID) bool) *Placer {
 	p := &Placer{nodes: make([]placedNode, 0, len(nodes))}
 	for _, n := range nodes {
-		p.nodes = append(p.nodes, placedNode{id: n.ID, zone: n.Zone, silent: b2i(silent(n.ID))})
+		p.nodes = append(p.nodes, placedNode{id: n.ID, zone: n.Zone, unreachable: b2i(unreachable(n.ID))})
 	}
 	slices.SortFunc(p.nodes, func(a, b placedNode) int { return cmp.Compare(a.id, b.id) })
 	for _, t := range tables {
@@ -99,25 +96,25 @@ func (p *Placer) CountSibling(tablet *catalog.Tablet, leader catalog.NodeID) {
 	}
 }
 
-// Replicas resolves a requested number of copies against the known nodes. Most of
-// them must be on nodes that are heard, or nothing could be written.
+// Replicas resolves a requested replica count against the known nodes. A majority of the replicas must fit on reachable
+// nodes, or the table could not be written.
 func (p *Placer) Replicas(table string, requested int) (int, *sqlstate.Error) {
 	n, err := p.copies(table, requested)
 	if err != nil {
 		return 0, err
 	}
-	heard := 0
+	reachable := 0
 	for _, node := range p.nodes {
-		heard += 1 - node.silent
+		reachable += 1 - node.unreachable
 	}
-	if heard <= n/2 {
+	if reachable <= n/2 {
 		return 0, sqlstate.New(sqlstate.CannotConnectNow, "table %s is to have %d replicas but %d of %d workers are out of reach",
-			table, n, len(p.nodes)-heard, len(p.nodes)).WithHint("Start the workers again, or ask for fewer replicas.")
+			table, n, len(p.nodes)-reachable, len(p.nodes)).WithHint("Start the workers again, or ask for fewer replicas.")
 	}
 	return n, nil
 }
 
-// copies is how many a table gets, as far as the number of nodes decides.
+// copies returns the replica count that the number of nodes allows.
 func (p *Placer) copies(table string, requested int) (int, *sqlstate.Error) {
 	switch {
 	case len(p.nodes) == 0:
@@ -147,12 +144,12 @@ func (p *Placer) Place(want int) []catalog.NodeID {
 		if p.even { // A node that leads less will get a replica as a leader, so it needs none as a follower.
 			led = -led
 		}
-		return cmp.Or(cmp.Compare(a.handicap(), b.handicap()), cmp.Compare(a.siblings, b.siblings), led, cmp.Compare(a.replicas, b.replicas))
+		return cmp.Or(cmp.Compare(a.penalty(), b.penalty()), cmp.Compare(a.siblings, b.siblings), led, cmp.Compare(a.replicas, b.replicas))
 	})
 	if p.even { // A node that leads least of the table must be among them.
 		leader := 0
 		for k, n := range order {
-			if n.handicap() == order[0].handicap() && n.siblingsLed < order[leader].siblingsLed {
+			if n.penalty() == order[0].penalty() && n.siblingsLed < order[leader].siblingsLed {
 				leader = k
 			}
 		}
@@ -164,7 +161,7 @@ func (p *Placer) Place(want int) []catalog.NodeID {
 	for i := range want {
 		best := i
 		for k := i + 1; k < len(order); k++ {
-			if order[k].handicap() == order[best].handicap() && zones[order[k].zone] < zones[order[best].zone] {
+			if order[k].penalty() == order[best].penalty() && zones[order[k].zone] < zones[order[best].zone] {
 				best = k
 			}
 		}
@@ -175,7 +172,7 @@ func (p *Placer) Place(want int) []catalog.NodeID {
 	}
 	order = order[:want]
 	slices.SortStableFunc(order, func(a, b placedNode) int {
-		return cmp.Or(cmp.Compare(a.handicap(), b.handicap()), cmp.Compare(a.siblingsLed, b.siblingsLed), cmp.Compare(a.firsts, b.firsts), cmp.Compare(a.id, b.id))
+		return cmp.Or(cmp.Compare(a.penalty(), b.penalty()), cmp.Compare(a.siblingsLed, b.siblingsLed), cmp.Compare(a.firsts, b.firsts), cmp.Compare(a.id, b.id))
 	})
 	ids := make([]catalog.NodeID, want)
 	for i, n := range order {
@@ -185,8 +182,8 @@ func (p *Placer) Place(want int) []catalog.NodeID {
 	return ids
 }
 
-// PlaceTable picks the nodes of each tablet of a new table, the first leader first. The tablets get the
-// nodes and leaders of those of peer, which may be nil, as far as these nodes are fit for new replicas.
+// PlaceTable picks the nodes of each tablet of a new table, with the initial leader first. If peer is not nil, the
+// tablets are colocated with its tablets where those nodes are suitable.
 func (s *Set) PlaceTable(p *Placer, t, peer *catalog.Table) [][]catalog.NodeID {
 	placed := make([][]catalog.NodeID, len(t.Tablets))
 	for i := range placed {
@@ -203,11 +200,12 @@ func (s *Set) PlaceTable(p *Placer, t, peer *catalog.Table) [][]catalog.NodeID {
 	return placed
 }
 
-// beside returns the nodes of a tablet, its reported leader first. It returns nil unless want of them are fit.
+// beside returns the nodes of a tablet, with its reported leader first. It returns nil unless want of them are
+// suitable.
 func (p *Placer) beside(tablet *catalog.Tablet, want int, reports map[catalog.NodeID][]TabletReport) []catalog.NodeID {
 	var nodes []catalog.NodeID
 	for _, r := range tablet.Replicas {
-		if !slices.ContainsFunc(p.nodes, func(n placedNode) bool { return n.id == r.Node && n.handicap() == 0 }) {
+		if !slices.ContainsFunc(p.nodes, func(n placedNode) bool { return n.id == r.Node && n.penalty() == 0 }) {
 			return nil
 		}
 		at := len(nodes)

@@ -7,15 +7,14 @@ import (
 	"skein/sqlstate"
 )
 
-// ReportTablets says which tablets a node leads and how big and busy they are. The
-// last one of each node stands. It changes no version, and is not remembered: one is
-// as good as another.
+// ReportTablets lists the tablets that a node leads, with their size and load. It replaces the node's previous report.
+// It changes no version and is idempotent, so it has no request id.
 type ReportTablets struct {
 	Node    catalog.NodeID `json:"node"`
 	Tablets []TabletReport `json:"tablets"` // by id
 }
 
-// TabletReport describes a tablet, roughly, so that small changes are none.
+// TabletReport describes a tablet in rounded figures, so that small changes cause no new report.
 type TabletReport struct {
 	Tablet catalog.TabletID `json:"tablet"`
 	Bytes  int64            `json:"bytes"` // of one replica, encoded
@@ -51,7 +50,7 @@ func (s *Set) reported(tablets []catalog.TabletID, size func(TabletReport) int64
 	sizes := map[catalog.TabletID]int64{}
 	for _, reports := range s.reports {
 		for _, r := range reports {
-			if slices.Contains(tablets, r.Tablet) { // more than once after another node has come to lead
+			if slices.Contains(tablets, r.Tablet) { // two nodes may report a tablet after a change of leader
 				sizes[r.Tablet] = max(sizes[r.Tablet], size(r))
 			}
 		}

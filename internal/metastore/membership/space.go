@@ -16,7 +16,7 @@ type NodeSpace struct {
 	Room int64 `json:"room"`
 	// Low says that the node takes no rows, leaderships or replicas.
 	Low bool `json:"low,omitempty"`
-	// Pressure says that so little of the volume is free that history gives way.
+	// Pressure is set if the volume is so full that history is discarded early.
 	Pressure bool `json:"pressure,omitempty"`
 }
 

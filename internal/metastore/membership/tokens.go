@@ -13,15 +13,14 @@ import (
 )
 
 const (
-	// maxTokens bounds the join tokens that are kept, used up and expired ones
-	// included, which go first.
+	// maxTokens limits the stored join tokens. Used and expired tokens count, and are evicted first.
 	maxTokens = 256
 	// MaxTokenLife and MaxTokenUses bound one token.
 	MaxTokenLife = 7 * 24 * time.Hour
 	MaxTokenUses = 100
 )
 
-// JoinToken is a token as the metadata has it: not the token, but a hash.
+// JoinToken is the stored form of a token, which has only its hash.
 type JoinToken struct {
 	ID            uint64 `json:"id"`
 	Hash          []byte `json:"hash"` // SHA-256 of the token's text
@@ -29,15 +28,15 @@ type JoinToken struct {
 	Uses          int    `json:"uses"` // that are left
 }
 
-// AddToken stores a token that was made up. The caller has taken the next id.
+// AddToken stores a newly generated token. The caller has chosen the next id.
 type AddToken struct {
 	RequestID string    `json:"request_id"`
 	Token     JoinToken `json:"token"`
 	UnixMS    int64     `json:"unix_ms"` // the caller's clock
 }
 
-// RedeemToken uses a token up for a new node, which gets an id, or the one asked
-// for if no node ever had it.
+// RedeemToken consumes one use of a token to admit a node. The node gets the id that it requests if that was never
+// used, or else a new id.
 type RedeemToken struct {
 	RequestID string   `json:"request_id"`
 	ID        uint64   `json:"id"`
@@ -46,7 +45,7 @@ type RedeemToken struct {
 	Node      NodeInfo `json:"node"`
 }
 
-// AddToken stores a join token, and forgets those that are used up or expired.
+// AddToken stores a join token, and deletes those that are used up or expired.
 func (s *Set) AddToken(r *AddToken) *sqlstate.Error {
 	t := r.Token
 	life := time.Duration(t.ExpiresUnixMS-r.UnixMS) * time.Millisecond

@@ -59,7 +59,7 @@ func (s *Set) Version() compat.Cluster { return s.version }
 // Gateways returns the gateways by address. The Set never modifies the slice, and the caller must not.
 func (s *Set) Gateways() []GatewayInfo { return s.gateways }
 
-// Announce records a gateway, and forgets those that are gone.
+// Announce records a gateway, and deletes the expired records.
 func (s *Set) Announce(r *AnnounceGateway, now time.Time) *sqlstate.Error {
 	g := r.Gateway
 	if g.ID == "" || g.Address == "" || max(len(g.ID), len(g.Address), len(g.Build)) > maxGatewayText {
@@ -124,7 +124,7 @@ func (s *Set) Finalize(_ *FinalizeUpgrade, now time.Time) *sqlstate.Error {
 	return nil
 }
 
-// admit refuses a worker whose build does not fit the cluster. One that tells no version is in a
+// admit refuses a worker whose build is incompatible with the cluster. A registration without a version comes from a
 // log entry of an earlier release.
 func (s *Set) admit(name string, n NodeInfo) *sqlstate.Error {
 	if n.Compatibility == 0 {
@@ -133,8 +133,8 @@ func (s *Set) admit(name string, n NodeInfo) *sqlstate.Error {
 	return s.version.Admit(name, n.Compatibility)
 }
 
-// activate follows a change of a worker's record. It gives a new cluster the version of its first
-// worker, and completes a finalization that waits for no worker any more.
+// activate runs after a worker's record changes. It gives a new cluster the version of its first worker, and completes
+// a finalization once no worker is awaited.
 func (s *Set) activate(changed NodeInfo) {
 	if s.version.Active == 0 && changed.Compatibility >= compat.FirstRolling {
 		s.setVersion(compat.Cluster{Active: changed.Compatibility, Required: changed.Compatibility})
@@ -144,7 +144,7 @@ func (s *Set) activate(changed NodeInfo) {
 	}
 }
 
-// Awaited lists the workers that have yet to note the required version.
+// Awaited lists the workers that have yet to store the required version.
 func Awaited(nodes []NodeInfo, version compat.Cluster) (list []NodeInfo) {
 	for _, n := range nodes {
 		if n.State != NodeRemoved && n.Required < version.Required {

@@ -53,8 +53,8 @@ func CheckSlot(slot, size int) *sqlstate.Error {
 // Size is the number of slots that the last ScaleSet has left, 0 before the first.
 func (s *Set) Size() int { return s.size }
 
-// Enroll admits a worker as a new node, and gives up the node that it replaces. It calls spare
-// first, which may refuse that.
+// Enroll admits a worker as a new node, and marks the node that it replaces as lost. It first calls spare, which may
+// refuse the replacement.
 func (s *Set) Enroll(r *EnrollNode, spare func(former catalog.NodeID) *sqlstate.Error) (*NodeInfo, *sqlstate.Error) {
 	n := SelfReported(r.Node)
 	if n.ID != 0 || n.Slot < 1 || n.RaftAddress == "" || n.FlightAddress == "" || n.Incarnation == "" {
@@ -97,8 +97,8 @@ func (s *Set) Enroll(r *EnrollNode, spare func(former catalog.NodeID) *sqlstate.
 	return &n, nil
 }
 
-// spareVote refuses to give up a voter that the meta group needs. Such a node still runs, or the
-// command would not have been committed. Its name may lead to the worker that enrolls.
+// spareVote refuses to replace a voter that the meta group needs for its quorum. Such a node is still running, or the
+// command could not have committed. Its name may resolve to the enrolling worker.
 func (s *Set) spareVote(former NodeInfo, absent []catalog.NodeID) *sqlstate.Error {
 	voters, left := 0, 0
 	for _, n := range s.byID {
@@ -161,7 +161,7 @@ func (s *Set) Scale(r *ScaleSet, tables []*catalog.Table, voters int) ([]SetNode
 	return append(activate, leave...), nil
 }
 
-// checkShrinking refuses to let nodes leave that the active ones which stay cannot do without.
+// checkShrinking refuses to remove nodes if too few active nodes would remain.
 func checkShrinking(workers, staying int, leaving []NodeInfo, tables []*catalog.Table, voters int) *sqlstate.Error {
 	refusal := func(format string, args ...any) *sqlstate.Error {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the cluster cannot shrink to %d workers, of which %d are active: "+format, append([]any{workers, staying}, args...)...)

@@ -7,8 +7,8 @@ import (
 	"skein/sqlstate"
 )
 
-// Position is where a sequence stands for a transaction that has created or restarted it, or changed
-// its options. Nobody else draws from it. It is safe for concurrent use.
+// Position is the state of a sequence that is private to a transaction, which has created, restarted or altered it. It
+// is safe for concurrent use.
 type Position struct {
 	from SequenceState
 
@@ -54,7 +54,8 @@ type Move struct {
 	Called     bool               `json:"called,omitempty"`
 }
 
-// Apply moves a sequence. It fails if that stands elsewhere, because its values would then repeat.
+// Apply moves a sequence. It fails if the sequence is not at the move's starting position, because values would then
+// repeat.
 func (m *Move) Apply(q *SequenceState) *sqlstate.Error {
 	if q.Last != m.FromLast || q.Called != m.FromCalled {
 		return sqlstate.New(sqlstate.SerializationFailure, "another session has drawn from sequence %s since the transaction altered it", q.QualifiedName()).

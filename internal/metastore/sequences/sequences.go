@@ -1,9 +1,9 @@
-// Package sequences holds the arithmetic of sequences: their valid options, and how their
-// positions move without overflow.
+// Package sequences holds the arithmetic of sequences: their valid options, and how their positions move without
+// overflow.
 //
-// A function changes only the state that it is given, and nothing if it fails. Package meta
-// passes a copy, and stores it afterwards. The types are public through package consensus,
-// so the operations are functions and not methods.
+// A function changes only the state that it is given, and nothing if it fails. Package definitions passes a copy, and
+// stores it afterwards. The types are public through package consensus, so the operations are functions and not
+// methods.
 package sequences
 
 import (

@@ -40,8 +40,7 @@ func Name(what, name string) *sqlstate.Error {
 	return nil
 }
 
-// Table checks a table that is to be created: what every layer above
-// relies on without looking again.
+// Table validates a table that is to be created.
 func Table(t *catalog.Table) *sqlstate.Error {
 	if t == nil || t.Name == "" || t.Schema == "" {
 		return sqlstate.New(sqlstate.InvalidTableDefinition, "a table needs a schema and a name")

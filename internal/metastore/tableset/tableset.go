@@ -86,7 +86,7 @@ func (s *Set) Snapshot(snap *metastore.MetaSnapshot) {
 	}
 }
 
-// CheckCapacity refuses another table when gateways could soon not be told of all.
+// CheckCapacity refuses a new table once the descriptors exceed metastore.MaxTableBytes.
 func (s *Set) CheckCapacity() *sqlstate.Error {
 	size, tables := 0, 0
 	for _, r := range s.byID {
@@ -115,7 +115,7 @@ type Record struct {
 
 	// The encoded sizes of Table, History and Retired. The Set computes them.
 	Size, HistorySize, RetirementSize int `json:"-"`
-	// settled is a metadata version that has the record as it is. Replicas may know different ones.
+	// settled is a metadata version since which the record has not changed. It may differ between replicas.
 	settled uint64
 }
 
@@ -140,11 +140,10 @@ func (s *Set) Store(r *Record) {
 	s.Write(recordTable, uint64(r.Table.ID), r)
 }
 
-// index adds or replaces a table in memory. Its size is that of what it is now, not
-// of its record: releases write the same table differently, and all replicas must agree
-// on whether there is room.
+// index adds or replaces a table in memory. It measures the size by encoding the table again. The stored record's size
+// would not do, because releases encode a table differently and all replicas must agree on the capacity.
 func (s *Set) index(r *Record) {
-	r.settled = s.Counters.Version + 1 // The command may raise the version yet.
+	r.settled = s.Counters.Version + 1 // The command may still raise the version.
 	r.Size, r.HistorySize, r.RetirementSize = encodedSize(r.Table), encodedSize(r.History), encodedSize(r.Retired)
 	if r.Table.Kind() == catalog.KindView {
 		s.views[r.Table.ID] = r

@@ -14,7 +14,7 @@ func (s *Set) PutSuccessor(x metastore.Successor) {
 	s.Write(recordSuccessor, uint64(x.Tablet), x)
 }
 
-// dropSuccessorsOf forgets the tablets that a table had.
+// dropSuccessorsOf deletes the successor records of a table's former tablets.
 func (s *Set) dropSuccessorsOf(table catalog.TableID) {
 	for _, id := range slices.Sorted(maps.Keys(s.successors)) {
 		if s.successors[id].Table == table {
@@ -58,9 +58,8 @@ func (s *Set) FindTablet(id catalog.TabletID) (*Record, int) {
 	return nil, 0
 }
 
-// ReplaceReplica puts a new replica into a tablet's description in place of an
-// old one and returns the table's new description. An old id of 0 only adds,
-// and a zero replica only removes.
+// ReplaceReplica replaces a replica in a tablet's descriptor, and returns the new table descriptor. An old id of 0 only
+// adds, and a zero replica only removes.
 func (s *Set) ReplaceReplica(id catalog.TabletID, old uint64, replica catalog.Replica) *catalog.Table {
 	record, at := s.FindTablet(id)
 	t := *record.Table

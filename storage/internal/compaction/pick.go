@@ -15,10 +15,10 @@ const (
 	maxMergedInputs = 4096
 	// A segment is rewritten once 1/DeadShare of its rows are deleted.
 	DeadShare = 10
-	// In an idle tablet, a segment is rewritten if a merge enlarges it by 1/tidyShare.
-	tidyShare = 8
-	// tidyDeadShare is DeadShare in a quiet tablet.
-	tidyDeadShare = 1024
+	// In an idle tablet, a segment is rewritten if a merge enlarges it by 1/idleShare.
+	idleShare = 8
+	// idleDeadShare is DeadShare in a quiet tablet.
+	idleDeadShare = 1024
 )
 
 // Policy is what decides which segments of a tablet are worth compacting.
@@ -126,7 +126,7 @@ func (p *picker) pick() [][]*manifest.Entry {
 		}
 	}
 	if p.Quiet {
-		if run := p.tidy(rows); run != nil {
+		if run := p.pickIdle(rows); run != nil {
 			return [][]*manifest.Entry{run}
 		}
 	}
@@ -173,21 +173,21 @@ func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*manifes
 	return runs
 }
 
-// tidy returns neighbours that fit into one segment, if that is worth
+// pickIdle returns neighbours that fit into one segment, if that is worth
 // rewriting the largest of them, or a segment with more than a few dead rows.
-func (p *picker) tidy(rows []int) []*manifest.Entry {
+func (p *picker) pickIdle(rows []int) []*manifest.Entry {
 	for i := 0; i < len(p.manifest); {
 		total, largest, end := 0, 0, i
 		for end < len(p.manifest) && p.fits(i, end) && total+rows[end] <= segment.MaxRows && p.mergeable(p.manifest[i], p.manifest[end]) {
 			total, largest, end = total+rows[end], max(largest, rows[end]), end+1
 		}
-		if end-i > 1 && (end-i >= p.MinSegments || total-largest >= largest/tidyShare) {
+		if end-i > 1 && (end-i >= p.MinSegments || total-largest >= largest/idleShare) {
 			return p.manifest[i:end:end]
 		}
 		i = max(end, i+1)
 	}
 	for i, s := range p.manifest {
-		if gone := s.Meta.Rows - rows[i]; gone > 0 && gone >= s.Meta.Rows/tidyDeadShare {
+		if gone := s.Meta.Rows - rows[i]; gone > 0 && gone >= s.Meta.Rows/idleDeadShare {
 			return p.manifest[i : i+1 : i+1]
 		}
 	}

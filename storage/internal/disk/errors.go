@@ -44,23 +44,23 @@ func WrapError(err error, format string, args ...any) error {
 			WithHint(RebuildHint)
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EFBIG),
 		strings.Contains(text, "no space left on device"), strings.Contains(text, "file too large"):
-		return sqlstate.New(sqlstate.DiskFull, "%s: %w", doing, err).WithHint("free space on the data directory's volume")
+		return sqlstate.New(sqlstate.DiskFull, "%s: %w", doing, err).WithHint("Free some space on the data directory's volume.")
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
 		return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err).
-			WithHint("let the user that runs the node write the data directory")
+			WithHint("Give the user that runs the node write access to the data directory.")
 	case errors.Is(err, syscall.EROFS), errors.Is(err, syscall.EIO), strings.Contains(text, "read-only file system"):
-		return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err).WithHint("check the data directory's volume")
+		return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err).WithHint("Check the data directory's volume.")
 	}
 	return sqlstate.New(sqlstate.IOError, "%s: %w", doing, err)
 }
 
 // RebuildHint is the hint of errors that report a corrupt replica.
-const RebuildHint = "one of several replicas is rebuilt from the others; restore the only one from a backup"
+const RebuildHint = "If the tablet has other replicas, this one is rebuilt from them. Otherwise, restore the table from a backup."
 
 // damagedFile returns the error for a corrupt file of a store.
 func damagedFile(dir, name string, err error) error {
 	return sqlstate.New(sqlstate.DataCorrupted, "the store in %s is damaged, file %s: %w", dir, name, oneLine{err}).
-		WithHint("restore the whole cluster from a backup, or let the other workers go on without this one")
+		WithHint("Restore the whole cluster from a backup, or run the other workers without this one.")
 }
 
 func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
@@ -68,7 +68,7 @@ func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 // LaterRelease returns the error for data that a newer release wrote. The format describes the data.
 func LaterRelease(err error, format string, args ...any) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "%s: %w", fmt.Sprintf(format, args...), err).
-		WithHint("start a release that is not older than the one that wrote the data directory")
+		WithHint("Start a release that is not older than the one that wrote the data directory.")
 }
 
 // Corrupted returns the error for a corrupt part of a segment.

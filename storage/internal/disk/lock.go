@@ -61,5 +61,5 @@ func inUse(dir string) error {
 		holder = strings.TrimSpace(string(b))
 	}
 	return sqlstate.New(sqlstate.ObjectInUse, "the store in %s is in use by %s", dir, holder).
-		WithHint("stop the node that uses it")
+		WithHint("Stop the node that uses the directory.")
 }

@@ -57,7 +57,7 @@ func Recover(dir, boot string, log *slog.Logger, rollBack func(version uint64) e
 		return err
 	}
 	if lost {
-		log.Info("the store was not closed: going back to what is known to be durable", "directory", dir)
+		log.Info("the store was not closed cleanly: rolling back to the last checkpoint", "directory", dir)
 		if err := truncateLogs(dir, checkpoint); err != nil {
 			return err
 		}

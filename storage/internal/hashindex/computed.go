@@ -54,7 +54,7 @@ func computedPages(t Tablet, seg *manifest.Entry, key *ComputedKey) (_ [][]byte,
 			}
 		}
 		if err := key.Encode(block, func(row int, key []byte) { hashes[from+row], indexed[from+row] = xxhash.Sum64(key), true }); err != nil {
-			t.Log.Warn("a segment stays without one of its indexes", "table", table.QualifiedName(), "segment", seg.ID, "err", err)
+			t.Log.Warn("computing an index key failed: lookups will scan the segment", "table", table.QualifiedName(), "segment", seg.ID, "err", err)
 			return nil, nil
 		}
 	}

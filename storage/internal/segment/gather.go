@@ -75,7 +75,7 @@ func concatStrings(dt arrow.DataType, batches []*columnar.Batch, c, rows int, bu
 	}
 	if total > math.MaxInt32 {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the strings of one segment's column exceed 2 GiB").
-			WithHint("send fewer rows at a time")
+			WithHint("Send fewer rows at a time.")
 	}
 	buffers.Offsets = append(slices.Grow(buffers.Offsets[:0], rows+1), 0)
 	out := &columnar.Vector{Type: dt, Len: rows, Data: dataBuffer(buffers, total)[:0], Offsets: buffers.Offsets}

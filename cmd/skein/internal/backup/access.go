@@ -38,15 +38,15 @@ func (r *restore) requireSuperuser(ctx context.Context) error {
 		WithHint("The role %s allows only backups.", privilege.Backup)
 }
 
-// addRoles creates the users and roles of a whole restore. It never changes me, the user who runs it.
+// addRoles creates the users and roles of a full restore. It never changes me, the user who runs the restore.
 //
-// Any token with its name can claim a user who has neither a password nor a link. So a user may not log in
-// while its link changes, because the restore may end after any statement.
+// A user with neither a password nor a link can be claimed by any token with that name. The restore may be interrupted
+// after any statement, so login is disabled while a user's link changes.
 func (r *restore) addRoles(s *script, me string) {
 	if len(r.Tables) > 0 {
 		return
 	}
-	// A cluster needs a superuser who can log in before it takes other users.
+	// A cluster accepts other users only once it has a superuser who can log in.
 	var admins, others, links script
 	for _, u := range r.source.Users {
 		verb, options, to := "CREATE", "LOGIN NOSUPERUSER", &others
@@ -56,7 +56,7 @@ func (r *restore) addRoles(s *script, me string) {
 			bypass = map[bool]string{true: " BYPASSRLS", false: " NOBYPASSRLS"}[u.BypassRLS]
 		}
 		// The link restores an attribute that a group has given.
-		u.Superuser, existing.Superuser = superuserByHand(u), superuserByHand(existing)
+		u.Superuser, existing.Superuser = manualSuperuser(u), manualSuperuser(existing)
 		if exists {
 			same := sameLink(existing.Link, u.Link) && existing.PasswordHash == u.PasswordHash && existing.Superuser == u.Superuser && existing.NoLogin == u.NoLogin
 			switch verb = "ALTER"; {
@@ -132,8 +132,8 @@ func (r *restore) addSchemas(s *script) {
 	}
 }
 
-// addACL gives an object the owner and the grants that it had. Existing is its ACL now, or nil
-// for a new object. Shown names it in notes.
+// addACL restores an object's owner and grants. existing is the current ACL, or nil for a new object. shown names the
+// object in notices.
 func (r *restore) addACL(s *script, kind privilege.Kind, name, shown string, existing, acl *privilege.ACL) {
 	owner, object := acl.OwnerName(), string(kind)+" "+name
 	if r.hasRole(owner) {
@@ -153,7 +153,7 @@ func (r *restore) addACL(s *script, kind privilege.Kind, name, shown string, exi
 			}
 		}
 	}
-	// A grant follows those that give its grantor the option.
+	// A grant must follow the grants that give its grantor the grant option.
 	own, options := privilege.Set(0), map[string]privilege.Set{owner: kind.All()}
 	pending := slices.Clone(acl.Entries(kind))
 	for before := 0; before != len(pending); {
@@ -182,7 +182,7 @@ func (r *restore) addACL(s *script, kind privilege.Kind, name, shown string, exi
 	}
 }
 
-// addGrant adds a grant on an object, or on those of its columns that have some quoted names.
+// addGrant adds a grant on an object, or on the given quoted columns of it.
 func addGrant(s *script, prefix, object string, g privilege.Grant, suffix string, columns ...string) {
 	listed := func(set privilege.Set) string {
 		if len(columns) == 0 {
@@ -298,7 +298,7 @@ func (r *restore) clusterWide() (scripts []script) {
 	return scripts
 }
 
-// addClosing ends open access before any row arrives, if the backup's cluster had ended it.
+// addClosing revokes open access before any row is loaded, if the source cluster had revoked it.
 func (r *restore) addClosing(s *script) {
 	if r.adopts && !isOpen(r.source) {
 		s.add("REVOKE %s FROM PUBLIC", privilege.AllAccess)

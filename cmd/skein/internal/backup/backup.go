@@ -134,7 +134,7 @@ func needsNewSnapshot(err error) bool {
 	}, sqlstate.CodeOf(err))
 }
 
-// retry calls f again after the errors that pass a test, until no file was completed for Retry.
+// retry repeats f after each retryable error, until Retry has passed without a completed file.
 func (b *backup) retry(ctx context.Context, then string, again func(error) bool, f func() error) error {
 	pauses := backoff.NewExponentialBackOff()
 	pauses.InitialInterval, pauses.MaxInterval = 50*time.Millisecond, 5*time.Second

@@ -130,7 +130,7 @@ func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Tab
 	if err == nil {
 		err = upload.Commit()
 	}
-	if err == nil { // It reads the file back. The meter has counted its bytes already.
+	if err == nil { // Read the file back to verify it. The meter has already counted its bytes.
 		err = b.to.check(ctx, f, &meter{})
 	}
 	if err == nil {

@@ -14,7 +14,7 @@ func usesColumnGrants(c *metastore.MetaSnapshot) bool {
 	return slices.ContainsFunc(slices.Concat(c.Tables, c.Views), func(t *catalog.Table) bool { return len(t.ACL.ColumnGrants()) > 0 })
 }
 
-// addColumnGrants gives a relation the grants on its columns, once it has those on the whole.
+// addColumnGrants restores a relation's column grants. Its table-level grants must be restored first.
 func addColumnGrants(r *restore, s *script, name string, t *catalog.Table) {
 	if len(t.ACL.ColumnGrants()) == 0 {
 		return
@@ -32,7 +32,7 @@ func addColumnGrants(r *restore, s *script, name string, t *catalog.Table) {
 			}
 			return may
 		})
-		restored, _ = restored.WithColumns(ready...) // They are no more than the table had.
+		restored, _ = restored.WithColumns(ready...) // This cannot exceed the limit, because the table had these grants.
 		for _, same := range byGrant(t, ready) {
 			by := ""
 			if same.Grantor != t.ACL.Owner {

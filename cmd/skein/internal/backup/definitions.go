@@ -31,8 +31,8 @@ func (s *script) comment(text, format string, args ...any) {
 
 func (r *restore) stagedName(t *catalog.Table) string { return qualified(r.staging(t.Schema), t.Name) }
 
-// record returns a copy of a relation without what statements restore or the target decides. The
-// comments are among that, because their sum may exceed a log entry.
+// record returns a copy of a relation without the properties that separate statements restore or that the target
+// decides. These include the comments, which together may exceed a log entry.
 func record(stored *catalog.Table) *catalog.Table {
 	t := *stored
 	t.ACL, t.RowSecurity, t.Comment, t.Tablets = nil, nil, "", nil
@@ -75,7 +75,7 @@ func checkSizes(c *metastore.MetaSnapshot) error {
 // temporarySequence finds a session's sequence in a default. See catalog.Sequence.Reference.
 var temporarySequence = regexp.MustCompile(`\(E?'` + catalog.TempSchemaPrefix + `\w+\.(?:[^']|'')+'::regclass`)
 
-// dropTemporaryDefaults removes the defaults that would have ended with a session of the backup's cluster.
+// dropTemporaryDefaults removes the defaults that use a temporary sequence of the source cluster.
 func (r *restore) dropTemporaryDefaults() {
 	for _, t := range r.tables {
 		for i := range t.Columns {
@@ -152,7 +152,7 @@ func (r *restore) createTables(ctx context.Context) error {
 		if t.Keyless() { // It gains tablets as it is filled.
 			t.Tablets = []catalog.Tablet{{}}
 		}
-		// A small cluster had no choice of replicas, and a small target has none.
+		// The replica count of a small source was forced by its size, and a small target cannot choose either.
 		if len(r.source.Nodes) < 3 || t.Replicas > len(r.target.Nodes) {
 			t.Replicas = 0
 		}

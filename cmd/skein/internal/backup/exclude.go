@@ -21,7 +21,7 @@ type Pattern struct {
 
 // ParsePattern reads name or schema.name as SQL does. Outside double quotes, * matches any text.
 func ParsePattern(text string) (Pattern, error) {
-	const star = "\x00" // which no name has
+	const star = "\x00" // a byte that no name contains
 	p, pieces := Pattern{text: text}, strings.Split(text, `"`)
 	for i := 0; i < len(pieces); i += 2 {
 		p.wild = p.wild || strings.Contains(pieces[i], "*")
@@ -46,8 +46,8 @@ func ParsePattern(text string) (Pattern, error) {
 	return p, nil
 }
 
-// excluded returns the relations that the patterns match. A plain name must match one, because a
-// typing error would let the table in. Holder names what has the catalog.
+// excluded returns the relations that the patterns match. A pattern without wildcards must match, or a typo would
+// silently include the table. holder names the catalog's source in errors.
 func excluded(c *metastore.MetaSnapshot, patterns []Pattern, holder string, note func(string, ...any)) (map[catalog.TableID]bool, error) {
 	ids, all := map[catalog.TableID]bool{}, slices.Concat(c.Tables, c.Views)
 	for _, p := range patterns {

@@ -34,7 +34,7 @@ func hasInfiniteInterval(a arrow.Array) bool {
 	})
 }
 
-// someLeaf reports whether a test holds for an array of scalars that is a, or a part of it.
+// someLeaf reports whether test holds for any array of scalars within a, including a itself.
 func someLeaf(a arrow.Array, test func(arrow.Array) bool) bool {
 	switch a := a.(type) {
 	case *array.List:

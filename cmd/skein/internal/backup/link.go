@@ -18,12 +18,12 @@ func (s *script) link(user string, l *metastore.Link) {
 	s.add("SECURITY LABEL FOR oidc ON ROLE %s IS %s", sqllex.QuoteName(user), label)
 }
 
-// sameLink reports whether two links, which may be nil, give the same to the same account.
+// sameLink reports whether two links grant the same to the same account. Either may be nil.
 func sameLink(a, b *metastore.Link) bool {
 	return a == b || a.SameAccount(b) && a.Superuser == b.Superuser && slices.Equal(a.Roles, b.Roles)
 }
 
-// superuserByHand reports whether a user is a superuser by a statement, and not by a provider's group.
-func superuserByHand(u metastore.User) bool {
+// manualSuperuser reports whether a statement, rather than a provider's group, made a user a superuser.
+func manualSuperuser(u metastore.User) bool {
 	return u.Superuser && (u.Link == nil || !u.Link.Superuser)
 }

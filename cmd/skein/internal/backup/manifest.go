@@ -18,12 +18,14 @@ import (
 	"skein/internal/staging"
 )
 
-// format is the version of the manifest and of the layout around it. It changes with the JSON of
-// the catalog, if an older release would misread that. Format 2 adds numeric rules, history_retention,
-// infinity, ttl, functions, types, computed indexes, indexes of materialized views, SCRAM verifiers and the role pg_backup.
-// A backup that mentions none of them has format 1. Format 3 adds infinite intervals, functions in the
-// definitions of tables, row-level security, grants on columns, the search paths of functions, and the columns of lake tables in views and functions.
-// Format 4 adds declared types, written defaults the options of indexes, and stored SQL with PostgreSQL's rules of values.
+// format is the version of the manifest and of the location's layout. It changes when an older release would misread
+// the catalog's JSON. A backup uses the lowest format that can hold it.
+//
+//   - Format 2 adds numeric rules, history_retention, infinity, ttl, functions, types, computed indexes, indexes of
+//     materialized views, SCRAM verifiers and the role pg_backup.
+//   - Format 3 adds infinite intervals, functions in table definitions, row-level security, column grants, the search
+//     paths of functions, and the columns of lake tables in views and functions.
+//   - Format 4 adds declared types, written defaults, index options, and stored SQL with PostgreSQL's rules for values.
 const format = 4
 
 // manifest describes one complete backup.

@@ -41,7 +41,7 @@ func definitionOf(c *metastore.MetaSnapshot, id catalog.TableID) (*catalog.View,
 	return &catalog.View{}, nil
 }
 
-// needs lists the members that one reads, calls or has as a type.
+// needs lists the members that a member reads, calls or uses as a type.
 func needs(c *metastore.MetaSnapshot, id catalog.TableID) (ids []catalog.TableID) {
 	query, columns := definitionOf(c, id)
 	for _, read := range query.Sources {
@@ -89,8 +89,8 @@ func describedMember(c *metastore.MetaSnapshot, id catalog.TableID) string {
 	return memberName(c, id)
 }
 
-// namesake returns the object of a catalog that o would collide with in a schema, or nil.
-func namesake(c *metastore.MetaSnapshot, o *catalog.Object, schema string) *catalog.Object {
+// conflictingObject returns the object of a catalog that o would collide with in a schema, or nil.
+func conflictingObject(c *metastore.MetaSnapshot, o *catalog.Object, schema string) *catalog.Object {
 	moved := *o
 	moved.Schema = schema
 	for _, other := range c.Objects {
@@ -101,8 +101,9 @@ func namesake(c *metastore.MetaSnapshot, o *catalog.Object, schema string) *cata
 	return nil
 }
 
-// serves reports whether what uses an object of the backup can use one of the target, which may be nil.
-func serves(existing, o *catalog.Object) bool {
+// canSubstitute reports whether the target's object existing, which may be nil, can replace the backup's object o for
+// its dependents.
+func canSubstitute(existing, o *catalog.Object) bool {
 	if existing == nil {
 		return false
 	}
@@ -118,35 +119,35 @@ func serves(existing, o *catalog.Object) bool {
 	return len(missing) == 0
 }
 
-// standIn returns the target's object that the restore uses in place of one of the backup, or nil. A
-// function that goes into another schema is copied there, so that it reads the restored tables.
-func (r *restore) standIn(o *catalog.Object) *catalog.Object {
+// substitute returns the target's object that the restore uses instead of the backup's object o, or nil. A function
+// that is restored into another schema is always copied, so that it reads the restored tables.
+func (r *restore) substitute(o *catalog.Object) *catalog.Object {
 	if creates, decided := r.creates[o.ID]; creates || !decided && len(r.Tables) == 0 {
 		return nil
 	}
-	if existing := namesake(r.target, o, cmp.Or(r.Into, o.Schema)); serves(existing, o) {
+	if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); canSubstitute(existing, o) {
 		// Stored values and keys follow from the backup's definition.
 		if o.Function != nil && slices.Contains(called(r.manifest.Catalog.Tables...), catalog.TableID(o.ID)) && !o.Function.StandsFor(existing.Function) {
 			return nil
 		}
 		return existing
 	}
-	if existing := namesake(r.target, o, o.Schema); o.Enum != nil && serves(existing, o) {
+	if existing := conflictingObject(r.target, o, o.Schema); o.Enum != nil && canSubstitute(existing, o) {
 		return existing
 	}
 	return nil
 }
 
-// reconcile tries to settle that a member of the target, which stays, needs another that is replaced by
-// one of the backup. A type may stay too, and a function may be restored too.
+// reconcile tries to resolve a conflict in which a member that stays in the target depends on a member that the backup
+// replaces. It may keep the needed type, or restore the dependent function too.
 func (r *restore) reconcile(stays, needed, by catalog.TableID) bool {
-	if o := r.source.Object(catalog.ObjectID(by)); o != nil && o.Enum != nil && !r.creates[o.ID] && serves(r.target.Object(catalog.ObjectID(needed)), o) {
+	if o := r.source.Object(catalog.ObjectID(by)); o != nil && o.Enum != nil && !r.creates[o.ID] && canSubstitute(r.target.Object(catalog.ObjectID(needed)), o) {
 		r.creates[o.ID] = false
 		return true
 	}
 	existing := r.target.Object(catalog.ObjectID(stays))
 	for _, o := range r.source.Objects {
-		if existing != nil && len(r.Tables) > 0 && !r.creates[o.ID] && o.Name == existing.Name && namesake(r.target, o, cmp.Or(r.Into, o.Schema)) == existing {
+		if existing != nil && len(r.Tables) > 0 && !r.creates[o.ID] && o.Name == existing.Name && conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)) == existing {
 			r.note("%s is restored too, because it depends on %s", existing, memberName(r.target, needed))
 			r.creates[o.ID] = true
 			return true
@@ -155,9 +156,9 @@ func (r *restore) reconcile(stays, needed, by catalog.TableID) bool {
 	return false
 }
 
-// stagedObject returns an object of the backup under the signature that the target knows it by before the swap.
+// stagedObject returns an object of the backup with the signature that it has in the target before the swap.
 func (r *restore) stagedObject(id catalog.ObjectID) *catalog.Object {
-	if existing := r.standIns[id]; existing != nil {
+	if existing := r.substitutes[id]; existing != nil {
 		return existing
 	}
 	o := *r.source.Object(id)
@@ -174,7 +175,7 @@ func (r *restore) stagedObject(id catalog.ObjectID) *catalog.Object {
 	return &o
 }
 
-// references returns a request that has today's names of what a member needs.
+// references returns a request with the current names of a member's dependencies.
 func (r *restore) references(id catalog.TableID) staging.Request {
 	request := staging.Request{Relations: map[catalog.TableID]staging.Name{}, Objects: map[catalog.ObjectID]string{}}
 	for _, other := range dependencies(r.source, id) {
@@ -209,7 +210,7 @@ func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
 	if stored.Function != nil {
 		request.Object.Function = new(*stored.Function)
 		request.Object.Function.Body = r.stagedQuery(stored.Function.Body)
-		request.Object.Function.Quoted = stored.Function.Quoted && r.Into == "" // A copy is meant to read other tables than it names.
+		request.Object.Function.Quoted = stored.Function.Quoted && r.Into == "" // A copied function is meant to read other tables than those that its text names.
 	}
 	var s script
 	s.add("REVOKE ALL ON %s %s FROM PUBLIC", staged.Kind(), bind.FormatSignature(staged))

@@ -60,8 +60,8 @@ func (r *restore) checkViewSources() error {
 	return nil
 }
 
-// inTarget returns a view's source with the column ids of the target's relation of the same name.
-// Lack says what the target lacks, or is "".
+// inTarget returns a view's source with the column ids of the target's relation of the same name. lack describes what
+// is missing in the target, or is "".
 func (r *restore) inTarget(read catalog.ViewSource) (_ catalog.ViewSource, lack string) {
 	stored := r.source.Relation(read.Table)
 	now := relationNamed(r.target, stored.Schema, stored.Name)
@@ -85,8 +85,7 @@ func (r *restore) inTarget(read catalog.ViewSource) (_ catalog.ViewSource, lack 
 	return read, ""
 }
 
-// findReplaced finds what the target has under the names of the selection. It fails if that may
-// not be dropped.
+// findReplaced finds the target's objects that have the names of selected ones. It fails if they may not be dropped.
 func (r *restore) findReplaced() error {
 	r.old, r.oldObjects = nil, nil
 	replacement := map[catalog.TableID]catalog.TableID{} // from the target's ids to the backup's
@@ -97,7 +96,7 @@ func (r *restore) findReplaced() error {
 		}
 	}
 	for _, o := range r.objects {
-		if existing := namesake(r.target, o, cmp.Or(r.Into, o.Schema)); existing != nil {
+		if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); existing != nil {
 			r.oldObjects, taken = append(r.oldObjects, existing), append(taken, existing.String())
 			replacement[catalog.TableID(existing.ID)] = catalog.TableID(o.ID)
 		}
@@ -122,7 +121,7 @@ func (r *restore) checkDependents(replacement map[catalog.TableID]catalog.TableI
 			if t = relationNamed(r.target, cmp.Or(r.Into, t.Schema), t.Name); t != nil {
 				spared[t.ID] = true
 			}
-		} else if o = namesake(r.target, o, cmp.Or(r.Into, o.Schema)); o != nil {
+		} else if o = conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); o != nil {
 			spared[catalog.TableID(o.ID)] = true
 		}
 	}

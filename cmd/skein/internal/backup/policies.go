@@ -15,8 +15,8 @@ import (
 	"skein/sqlstate"
 )
 
-// A policy may read views and functions that read its table. So it is no part of the order of definitions,
-// and a restore attaches it after all of them, while the tables are still staged.
+// A policy may read views and functions that in turn read its table. Policies are therefore left out of the dependency
+// order, and restored after all definitions, while the tables are still staged.
 
 // usesRowSecurity reports whether a catalog has anything that a reader of format 2 would restore unprotected.
 func usesRowSecurity(c *metastore.MetaSnapshot) bool {
@@ -62,7 +62,7 @@ func policyNeeds(t *catalog.Table) (ids []catalog.TableID) {
 	return ids
 }
 
-// withoutLost returns a policy of t whose conditions are false if they name a member of c that is lost.
+// withoutLost returns a policy of t in which each condition that references a lost member of c is false.
 func withoutLost(c *metastore.MetaSnapshot, t *catalog.Table, p catalog.Policy, lost func(catalog.TableID) bool, note func(string, ...any)) catalog.Policy {
 	return p.MapConditions(func(v *catalog.View) *catalog.View {
 		needed := conditionNeeds(v)
@@ -106,8 +106,8 @@ func (r *restore) lacks(read catalog.ViewSource) string {
 	return lack
 }
 
-// secure gives a staged relation its row-level security. The switches are statements, which a
-// gateway of an earlier release refuses. It would ignore them in a definition.
+// secure restores the row-level security of a staged relation. It enables the options with statements, which an older
+// gateway rejects. In a definition, that gateway would silently ignore them.
 func (r *restore) secure(ctx context.Context, t *catalog.Table) error {
 	var s script
 	name, security := r.stagedName(t), t.RowSecurity.OrEmpty()

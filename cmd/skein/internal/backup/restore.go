@@ -31,9 +31,9 @@ type restore struct {
 	old      []*catalog.Table        // that are replaced
 	// oldObjects are the functions and types that are replaced.
 	oldObjects []*catalog.Object
-	// creates overrides whether an object is restored, or the target's stands in for it.
+	// creates overrides whether an object is restored, or substituted by the target's.
 	creates map[catalog.ObjectID]bool
-	// adopts says that the backup decides what belongs to the whole cluster, such as settings.
+	// adopts is set if the backup's cluster-wide state, such as settings, replaces the target's.
 	adopts bool
 	// stagings are the staging schemas, and toStaged points a default to the staged sequences.
 	stagings []string
@@ -83,7 +83,7 @@ func Restore(ctx context.Context, o Options) (err error) {
 		return errors.Join(err, r.skippedError())
 	}
 	if o.TakeOver && len(o.Tables) == 0 {
-		if err := r.from.handOver(ctx, r.target.ClusterID, r.manifest, len(r.excluded)+len(r.skipped) == 0); err != nil { // The tables are restored all the same.
+		if err := r.from.setSuccessor(ctx, r.target.ClusterID, r.manifest, len(r.excluded)+len(r.skipped) == 0); err != nil { // The tables are restored all the same.
 			r.note("this cluster cannot add its backups to %s: %s", r.from.root, brief(err))
 		}
 	}
@@ -131,8 +131,8 @@ func (r *restore) note(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.Status, "note: "+format+"\n", args...) // The restore does not depend on it.
 }
 
-// staging returns the staging schema for a schema. The same command gets the same names, so it
-// removes what its interrupted run has left.
+// staging returns the name of the staging schema for a schema. The name is deterministic, so a repeated restore cleans
+// up after an interrupted one.
 func (r *restore) staging(schema string) string {
 	return staging.Schema(fmt.Appendln(nil, r.source.ClusterID, r.Tables, r.Into, schema))
 }
@@ -175,7 +175,7 @@ func (s script) run(ctx context.Context, c *client.Client) error {
 // sessions is how many tables are defined at a time. A new table mostly waits for an election.
 const sessions = 16
 
-// reconnect replaces the main session, which a long step may have outlasted.
+// reconnect replaces the main session, which may have timed out during a long step.
 func (r *restore) reconnect(ctx context.Context) error {
 	c, err := r.connect(ctx)
 	if err == nil {
@@ -325,7 +325,7 @@ func (r *restore) swap(ctx context.Context) error {
 	return nil
 }
 
-// finish restores what a transaction cannot. It goes on after an object fails.
+// finish restores what cannot be changed in a transaction. It continues after an object fails.
 func (r *restore) finish(ctx context.Context) error {
 	var failures []error
 	for _, q := range r.sequences {

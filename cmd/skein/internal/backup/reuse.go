@@ -13,8 +13,8 @@ import (
 	"skein/sqlstate"
 )
 
-// findReusable checks the files that may spare a copy. It runs before the snapshot, whose
-// transaction would otherwise be idle for too long.
+// findReusable verifies the existing files that the backup may reuse. It runs before the snapshot, whose transaction
+// would otherwise be idle for too long.
 func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) error {
 	candidates := map[file]bool{}
 	if err := b.findCandidates(ctx, now, candidates); err != nil {

@@ -20,8 +20,8 @@ type selection struct {
 	views  []*catalog.Table // also materialized ones, each after those that it reads
 	// objects are the backup's own functions and types, each after those that it uses.
 	objects []*catalog.Object
-	// standIns are the target's objects that are used in place of the backup's.
-	standIns map[catalog.ObjectID]*catalog.Object
+	// substitutes are the target's objects that are used instead of the backup's.
+	substitutes map[catalog.ObjectID]*catalog.Object
 	// queries are the views and functions, each after those that it needs.
 	queries []catalog.TableID
 	// sequences are the backup's own. See sequenceSchema.
@@ -54,7 +54,7 @@ func (r *restore) selectObjects() (*selection, error) {
 			chosen = append(chosen, t)
 		}
 	}
-	s.standIns = map[catalog.ObjectID]*catalog.Object{}
+	s.substitutes = map[catalog.ObjectID]*catalog.Object{}
 	seen := map[catalog.TableID]bool{}
 	var place func(catalog.TableID)
 	place = func(id catalog.TableID) {
@@ -63,7 +63,7 @@ func (r *restore) selectObjects() (*selection, error) {
 			return
 		}
 		if seen[id] = true; object != nil {
-			if s.standIns[object.ID] = r.standIn(object); s.standIns[object.ID] != nil {
+			if s.substitutes[object.ID] = r.substitute(object); s.substitutes[object.ID] != nil {
 				return
 			}
 		}

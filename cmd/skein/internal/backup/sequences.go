@@ -50,7 +50,7 @@ func (r *restore) addSequenceProperties(s *script, q *metastore.SequenceState, n
 	r.addACL(s, privilege.Sequence, name, "sequence "+q.QualifiedName(), existing, q.ACL)
 }
 
-// placeSequence moves a staged sequence that no table has taken along, or overwrites an existing one.
+// placeSequence moves a staged sequence that did not move with a table, or overwrites an existing one.
 func (r *restore) placeSequence(q *metastore.SequenceState) (s script) {
 	schema := r.sequenceSchema(q)
 	switch name := qualified(schema, q.Name); {
@@ -58,7 +58,7 @@ func (r *restore) placeSequence(q *metastore.SequenceState) (s script) {
 	case !r.stays(q):
 		s.add("ALTER SEQUENCE %s SET SCHEMA %s", qualified(r.staging(schema), q.Name), sqllex.QuoteName(schema))
 	case r.shared[q.ID] || r.usedOutside(q):
-		// It must not repeat a value of the restored tables, nor one of the others.
+		// The sequence must not repeat a value in the restored tables or in the other tables.
 		if now := r.target.SequenceNamed(schema, q.Name); q.Called && cmp.Compare(q.Last, now.Last) != -cmp.Compare(now.Increment, 0) {
 			s.add("SELECT setval(%s, %s)", sqllex.QuoteString(name), sqllex.QuoteString(fmt.Sprint(q.Last)))
 		} else if !r.shared[q.ID] {

@@ -20,7 +20,7 @@ type relationError struct {
 
 func (e *relationError) Unwrap() error { return e.error }
 
-// blame attributes an error to a relation, unless it is nil or any relation would have met it.
+// blame attributes an error to a relation, unless the error is nil or not specific to the relation.
 func blame(ctx context.Context, t *catalog.Table, err error) error {
 	if err == nil || concernsAll(ctx, err) {
 		return err
@@ -60,7 +60,7 @@ func (r *restore) skipDamaged(damaged damage) error {
 	return r.plan()
 }
 
-// skippedError lists what the restore has gone on without, or is nil.
+// skippedError returns an error that lists the skipped relations, or nil.
 func (r *restore) skippedError() error {
 	var lines []string
 	for _, id := range slices.Sorted(maps.Keys(r.skipped)) {

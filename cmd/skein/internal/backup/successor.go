@@ -20,8 +20,8 @@ type successor struct {
 	After string `json:"after"`
 }
 
-// handOver makes a cluster the successor, after it has restored a whole backup.
-func (l *location) handOver(ctx context.Context, cluster string, restored *manifest, whole bool) error {
+// setSuccessor records a cluster as the location's successor, after a full restore.
+func (l *location) setSuccessor(ctx context.Context, cluster string, restored *manifest, whole bool) error {
 	if !whole {
 		return errors.New("their --keep would delete the last copy of what was not restored; give it another folder")
 	}

@@ -34,7 +34,7 @@ func Verify(ctx context.Context, o Options) error {
 	return err
 }
 
-// damage says why files cannot be used, by their paths.
+// damage maps the path of each unusable file to the reason.
 type damage map[string]error
 
 func (d damage) err() error {
@@ -60,8 +60,8 @@ func (l *location) verifyShown(ctx context.Context, o Options, m *manifest, file
 	return l.verify(ctx, o.Jobs, m, files, meter)
 }
 
-// verify reads some files of a backup. In m, it replaces each damaged one by another backup's
-// intact copy of the same rows. It returns those that have none.
+// verify reads files of a backup. In m, it replaces each corrupt file by another backup's intact copy of the same rows.
+// It returns the corrupt files that have no such copy.
 func (l *location) verify(ctx context.Context, jobs int, m *manifest, files []file, meter *meter) (damage, error) {
 	var mu sync.Mutex
 	damaged, lacking := damage{}, map[string]file{}

@@ -1,8 +1,8 @@
-// Package pastsize bounds the history of the catalog: it chooses the retired tables and former
-// definitions that must end before their time.
+// Package historylimit limits the catalog's history. It chooses the retired tables and former definitions to discard
+// before their retention ends.
 //
 // Its functions are part of the meta group's state machine, so they are deterministic.
-package pastsize
+package historylimit
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 	"skein/catalog"
 )
 
-// Bounds limit the history of one Promise. They are part of the replicated state, so a change needs a gate.
+// Bounds limit the history of one Class. They affect the replicated state, so a change needs a gate.
 type Bounds struct {
 	// Tables, Tablets and TableBytes bound the retired tables together.
 	Tables, Tablets, TableBytes int
@@ -23,7 +23,7 @@ type Bounds struct {
 }
 
 var (
-	// Each applies to each promise.
+	// Each applies to each class separately.
 	Each = Bounds{Tables: 1000, Tablets: 2000, TableBytes: 4 << 20, Definitions: math.MaxInt, DefinitionBytes: 2 << 20}
 	// Shared applies to all history together, until the gate compat.KeptHistory opens.
 	Shared = Bounds{Tables: 100, Tablets: 256, TableBytes: 1 << 20, Definitions: 100, DefinitionBytes: 512 << 10}
@@ -36,32 +36,32 @@ const (
 	MaxDefinitionBytes = 16 << 20
 	// MaxTablets bounds all retired tablets, which take memory on the workers.
 	MaxTablets = 8000
-	// ReplicatedTablet is how many tablets one with several replicas counts as. Its Raft group keeps
-	// running, while that of a sole replica stops.
+	// ReplicatedTablet is the weight of a tablet with several replicas. Its Raft group keeps running, while that of an
+	// unreplicated tablet stops.
 	ReplicatedTablet = 4
 	// loopTables is how many retired tables one name has before it counts as a loop.
 	loopTables = 4
 )
 
-// Promise is the retention that an owner has asked for.
-type Promise struct {
+// Class groups the history of one owner with one retention.
+type Class struct {
 	Owner     string
 	Retention time.Duration
 }
 
-// Past is the history of one promise.
-type Past struct {
+// History is the history of one class.
+type History struct {
 	Tables      []Table
 	Definitions []Definitions
 }
 
-// Surplus chooses the retired tables and the former definitions that must end after the commit at the
-// timestamp now. It modifies all.
+// Surplus chooses the retired tables and former definitions to discard after the commit at the timestamp now. It
+// modifies all.
 //
-// A promise that the commit has added to displaces its own history. Beyond a bound of the cluster, the
-// owner that has most gives up its shortest retention.
-func Surplus(all map[Promise]*Past, now uint64) (tables, definitions []End) {
-	endTables := func(p *Past, b Bounds) {
+// A class that the commit has added to evicts its own history. Above a cluster-wide limit, the owner with the most
+// history loses that with the shortest retention.
+func Surplus(all map[Class]*History, now uint64) (tables, definitions []End) {
+	endTables := func(p *History, b Bounds) {
 		for _, end := range b.SurplusTables(p.Tables, now) {
 			tables, p.Tables = append(tables, end), slices.DeleteFunc(p.Tables, func(t Table) bool { return t.ID == end.ID })
 		}
@@ -78,14 +78,14 @@ func Surplus(all map[Promise]*Past, now uint64) (tables, definitions []End) {
 		}
 	}
 	if retired {
-		shrinkLargestOwner(all, (*Past).tablets, MaxTablets, func(p *Past, most int) {
+		shrinkLargestOwner(all, (*History).tablets, MaxTablets, func(p *History, most int) {
 			b := Each
 			b.Tablets = most
 			endTables(p, b)
 		})
 	}
 	if grew {
-		shrinkLargestOwner(all, (*Past).definitionBytes, MaxDefinitionBytes, func(p *Past, most int) {
+		shrinkLargestOwner(all, (*History).definitionBytes, MaxDefinitionBytes, func(p *History, most int) {
 			b := Each
 			b.DefinitionBytes = most
 			definitions = append(definitions, b.SurplusDefinitions(p.Definitions)...)
@@ -97,20 +97,20 @@ func Surplus(all map[Promise]*Past, now uint64) (tables, definitions []End) {
 	return tables, definitions
 }
 
-// shrinkLargestOwner shrinks the promises of one owner, the shortest first, until the sizes of all are within a bound.
-func shrinkLargestOwner(all map[Promise]*Past, size func(*Past) int, bound int, shrink func(p *Past, most int)) {
+// shrinkLargestOwner shrinks one owner's classes, shortest retention first, until the total is within a limit.
+func shrinkLargestOwner(all map[Class]*History, size func(*History) int, bound int, shrink func(p *History, most int)) {
 	excess, owned := -bound, map[string]int{}
-	for promise, p := range all {
-		excess, owned[promise.Owner] = excess+size(p), owned[promise.Owner]+size(p)
+	for class, p := range all {
+		excess, owned[class.Owner] = excess+size(p), owned[class.Owner]+size(p)
 	}
 	if excess <= 0 {
 		return
 	}
-	promises := slices.SortedFunc(maps.Keys(all), func(a, b Promise) int {
+	classes := slices.SortedFunc(maps.Keys(all), func(a, b Class) int {
 		return cmp.Or(cmp.Compare(owned[b.Owner], owned[a.Owner]), cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Retention, b.Retention))
 	})
-	for _, promise := range promises {
-		if p := all[promise]; excess > 0 && promise.Owner == promises[0].Owner {
+	for _, class := range classes {
+		if p := all[class]; excess > 0 && class.Owner == classes[0].Owner {
 			before := size(p)
 			shrink(p, max(before-excess, 0))
 			excess -= before - size(p)
@@ -118,14 +118,14 @@ func shrinkLargestOwner(all map[Promise]*Past, size func(*Past) int, bound int, 
 	}
 }
 
-func (p *Past) tablets() (n int) {
+func (p *History) tablets() (n int) {
 	for _, t := range counted(p.Tables) {
 		n += t.Tablets
 	}
 	return n
 }
 
-func (p *Past) definitionBytes() (n int) {
+func (p *History) definitionBytes() (n int) {
 	for _, d := range p.Definitions {
 		n += d.Bytes
 	}

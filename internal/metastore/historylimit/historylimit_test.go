@@ -1,4 +1,4 @@
-package pastsize
+package historylimit
 
 import (
 	"fmt"
@@ -70,18 +70,18 @@ func TestLargestDefinitionsEndFirst(t *testing.T) {
 	}
 }
 
-func TestHistoryOnlyDisplacesItsOwnPromise(t *testing.T) {
+func TestHistoryOnlyDisplacesItsOwnClass(t *testing.T) {
 	const now = 1 << 20
 	// full has two tables and one definition too many. The newest of each ended at last.
-	full := func(first catalog.TableID, last uint64) *Past {
-		p := &Past{Definitions: []Definitions{{first, []catalog.FormerDefinition{{Until: 1}, {Until: last}}, Each.DefinitionBytes + 2, last == now}}}
+	full := func(first catalog.TableID, last uint64) *History {
+		p := &History{Definitions: []Definitions{{first, []catalog.FormerDefinition{{Until: 1}, {Until: last}}, Each.DefinitionBytes + 2, last == now}}}
 		for i := range Each.Tables + 2 {
 			p.Tables = append(p.Tables, Table{ID: first + catalog.TableID(i+1), Name: fmt.Sprint(i), Ended: uint64(i + 2), Tablets: 1})
 		}
 		p.Tables = append(p.Tables, Table{ID: first + 5000, Ended: last, Tablets: 1})
 		return p
 	}
-	all := map[Promise]*Past{
+	all := map[Class]*History{
 		{"ann", time.Hour}: full(10000, now), {"ann", time.Minute}: full(20000, now-1), {"ann", 720 * time.Hour}: full(30000, now-1), {"bob", time.Hour}: full(40000, now-1),
 	}
 	if tables, definitions := Surplus(all, now); !slices.Equal(tables, []End{{10001, 2}, {10002, 3}}) || !slices.Equal(definitions, []End{{10000, 1}}) {
@@ -91,13 +91,13 @@ func TestHistoryOnlyDisplacesItsOwnPromise(t *testing.T) {
 
 func TestLargestOwnerGivesUpItsShortestRetention(t *testing.T) {
 	const now = 100
-	past := func(id catalog.TableID, tablets, bytes int, ended uint64) *Past {
-		return &Past{
+	past := func(id catalog.TableID, tablets, bytes int, ended uint64) *History {
+		return &History{
 			Tables:      []Table{{ID: id, Ended: 1, Tablets: tablets}, {ID: id + 1, Ended: ended, Tablets: tablets}},
 			Definitions: []Definitions{{id + 2, []catalog.FormerDefinition{{Until: 1}, {Until: ended}}, bytes, ended == now}},
 		}
 	}
-	all := map[Promise]*Past{
+	all := map[Class]*History{
 		{"ann", time.Hour}:   past(10, MaxTablets/2, MaxDefinitionBytes/2, 2),
 		{"ann", time.Minute}: past(20, MaxTablets/2, MaxDefinitionBytes/2, 2),
 		{"bob", time.Second}: past(30, MaxTablets/8, 200, now),

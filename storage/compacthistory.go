@@ -22,14 +22,14 @@ type historyRow struct {
 	committed, deleted uint64
 }
 
-// archived is a new history segment.
-type archived struct {
+// newHistorySegment is a new history segment.
+type newHistorySegment struct {
 	entry   *manifest.Entry
 	segment *segment.Segment
 }
 
 // encodeHistory encodes a merge's history rows as history segments. decoded holds the columns of each input segment.
-func encodeHistory(table *catalog.Table, m *merge, decoded [][]*columnar.Vector, yield func()) (out []archived, err error) {
+func encodeHistory(table *catalog.Table, m *merge, decoded [][]*columnar.Vector, yield func()) (out []newHistorySegment, err error) {
 	slices.SortFunc(m.historyRows, func(a, b historyRow) int { return cmp.Compare(a.id, b.id) })
 	for rows := range slices.Chunk(m.historyRows, segment.MaxRows) {
 		var (
@@ -56,7 +56,7 @@ func encodeHistory(table *catalog.Table, m *merge, decoded [][]*columnar.Vector,
 		if entry.Deletes = manifest.NewDeleteBitmap(len(rows), marks); len(ids) > 1 {
 			entry.RowIDs = manifest.NewRowIDs(ids)
 		}
-		out = append(out, archived{entry, encoded})
+		out = append(out, newHistorySegment{entry, encoded})
 	}
 	return out, nil
 }

@@ -2,16 +2,15 @@ package jobs
 
 import "slices"
 
-// Vouching is the knowledge of which replicas of a tablet are well. It comes in
-// rounds: the node of the group's leader opens one, and the nodes whose replicas
-// are well and in touch with the group vouch for them.
+// Vouching records which replicas of a tablet are healthy, in rounds of health confirmation. The leader's node opens a
+// round, and each node confirms its replica if that is healthy and connected to the group.
 type Vouching struct {
 	Round uint64 `json:"round,omitempty"`
-	// Vouched are the replicas, by Raft id, that were vouched for in this Round.
+	// Vouched are the Raft ids of the replicas that were confirmed in this Round.
 	Vouched []uint64 `json:"vouched,omitempty"`
 }
 
-// open returns the round after an earlier one, unless that is not the last.
+// open returns the round that follows after. It fails if after is not the current round.
 func (v Vouching) open(after uint64) (Vouching, bool) {
 	if v.Round != after {
 		return v, false
@@ -19,8 +18,7 @@ func (v Vouching) open(after uint64) (Vouching, bool) {
 	return Vouching{Round: after + 1}, true
 }
 
-// with adds a replica to those vouched for in a round, unless that is over or the
-// replica is there already.
+// with adds a confirmed replica, unless the round has ended or already has the replica.
 func (v Vouching) with(round, replica uint64) (Vouching, bool) {
 	if v.Round != round || slices.Contains(v.Vouched, replica) {
 		return v, false
