@@ -21,11 +21,11 @@ import (
 // published view, so they see nothing before the batch commits. The state has no undo, so a failed batch stops the
 // tablet.
 type applier struct {
-	t     *Tablet
-	st    *tabletState
-	index uint64
-	batch *kv.Batch
-	dead  []obsoleteSegment
+	t        *Tablet
+	st       *tabletState
+	index    uint64
+	batch    *kv.Batch
+	obsolete []obsoleteSegment
 	// committedRows is set if a transaction committed, so compaction may have work.
 	committedRows bool
 	// manifestCloned is set once no reader shares the manifest's array, so its elements may be replaced.
@@ -73,11 +73,11 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 	}
 	t.store.opts.fault(kv.FaultApplied)
 	t.publish()
-	t.views.markObsolete(a.st.obsoleteData(a.dead))
+	t.views.markObsolete(a.st.obsoleteData(a.obsolete))
 	if a.committedRows {
 		t.expiry.wrote()
 	}
-	if a.committedRows || len(a.dead) > 0 {
+	if a.committedRows || len(a.obsolete) > 0 {
 		t.store.scheduleCompaction(t.id)
 	}
 	return results, nil
@@ -510,9 +510,9 @@ func (a *applier) removeTxn(tx *transaction, dropData bool) error {
 			}
 		}
 		if dropData && s.meta != nil {
-			a.dead = append(a.dead, obsoleteSegmentOf(s.id, s.meta))
+			a.obsolete = append(a.obsolete, obsoleteSegmentOf(s.id, s.meta))
 		} else if dropData {
-			a.dead = append(a.dead, obsoleteSegment{id: s.id, parts: int(s.parts)})
+			a.obsolete = append(a.obsolete, obsoleteSegment{id: s.id, parts: int(s.parts)})
 		}
 	}
 	return nil

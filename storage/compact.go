@@ -161,6 +161,6 @@ func (t *Tablet) switchSegments(v *view, change func(a *applier, next *segmentSe
 	st.manifest, st.keys, st.history, st.horizon = next.manifest, next.keys, next.history, next.horizon
 	t.publish()
 	t.store.opts.fault(kv.FaultSwitched)
-	t.views.markObsolete(st.obsoleteData(a.dead))
+	t.views.markObsolete(st.obsoleteData(a.obsolete))
 	return nil
 }

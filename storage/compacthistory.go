@@ -67,7 +67,7 @@ func (a *applier) changeHistory(removed []*manifest.HistorySegment, added []*man
 		if err := a.delete(historyKey(h.ID)); err != nil {
 			return history{}, err
 		}
-		a.dead = append(a.dead, obsoleteSegment{id: h.ID, parts: h.Meta.Parts, meta: h.Meta, history: true})
+		a.obsolete = append(a.obsolete, obsoleteSegment{id: h.ID, parts: h.Meta.Parts, meta: h.Meta, history: true})
 	}
 	segments := make([]*manifest.HistorySegment, len(added))
 	for i, entry := range added {
@@ -103,7 +103,7 @@ func (c *compactor) removeDead(v *view, cut *cutoffs) (found bool, err error) {
 			next.keys, rows = next.keys.Remove(s), rows+max(s.Meta.Rows, segment.BlockRows/8)
 			if s.AllDeleted(cut.expired) {
 				next.horizon = max(next.horizon, newMerge([]*manifest.Entry{s}, cut.moved, cut.expired).horizon)
-				a.dead = append(a.dead, obsoleteSegmentOf(s.ID, s.Meta))
+				a.obsolete = append(a.obsolete, obsoleteSegmentOf(s.ID, s.Meta))
 			} else {
 				kept = append(kept, s)
 			}

@@ -84,10 +84,10 @@ func (e *expiry) cutoffs(table *catalog.Table) (c cutoffs, known bool) {
 	return c, true
 }
 
-// wrote notes that rows were committed now.
+// wrote records the time of a commit.
 func (e *expiry) wrote() { e.written.Store(e.store.opts.Now().UnixNano()) }
 
-// idleFor reports whether nobody has written to the tablet for so long.
+// idleFor reports whether the tablet has had no writes for d.
 func (e *expiry) idleFor(d time.Duration) bool {
 	return e.store.opts.Now().UnixNano()-e.written.Load() >= int64(d)
 }

@@ -239,7 +239,7 @@ func (a *applier) replace(m *merge, at int, next *segmentSet) error {
 		if err := a.delete(manifestKey(s.FirstRow)); err != nil {
 			return err
 		}
-		a.dead = append(a.dead, obsoleteSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
+		a.obsolete = append(a.obsolete, obsoleteSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
 		next.keys = next.keys.Remove(s)
 	}
 	var merged []*manifest.Entry

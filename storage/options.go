@@ -44,7 +44,8 @@ type Options struct {
 	DefaultOf func(table *catalog.Table, column int) (*columnar.Vector, error)
 	// ComputedKeys returns the keys of a table's partial and expression indexes. Without it they get no pages.
 	ComputedKeys func(table *catalog.Table) ([]ComputedKey, error)
-	// Scheduler puts compaction and index builds behind queries; default that of the process.
+	// Scheduler runs compaction and index builds at a lower priority than queries. The default is the process's
+	// scheduler.
 	Scheduler *cpusched.Scheduler
 	// Now is the wall clock, default time.Now. It serves History only.
 	Now func() time.Time

@@ -61,7 +61,7 @@ func (a *applier) applyPatch(s *stagedSegment) error {
 	for _, p := range meta.Shared {
 		st.holders.Add(p.PartID)
 	}
-	a.dead = append(a.dead, obsoleteSegmentOf(s.id, s.meta))
+	a.obsolete = append(a.obsolete, obsoleteSegmentOf(s.id, s.meta))
 	s.id, s.meta, s.parts, s.received = st.counters.nextSegment, meta, uint32(meta.Parts), columnar.NewBitmap(meta.Parts)
 	st.counters.nextSegment++
 	for p, part := range whole.Parts() {

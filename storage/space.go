@@ -27,7 +27,7 @@ func (s Space) Spare(bytes int64) int64 { return s.Free - kv.Threshold(s.Reserve
 // Stalled returns error 53100 while the volume is so full that even the node's reserve is used up.
 func (s *Store) Stalled() error { return s.db.Stalled() }
 
-// MayOverdraw reports whether the node's reserve lets Apply take so many bytes of rows while CheckSpace fails.
+// MayOverdraw reports whether the node's reserve lets Apply accept the bytes of rows while CheckSpace fails.
 func (s *Store) MayOverdraw(bytes int64) bool { return s.db.MayOverdraw(bytes) }
 
 // CheckSpace returns error 53100 if less than the reserve is free. Call it before proposing rows: Apply also checks,

@@ -36,12 +36,12 @@ type view struct {
 // markObsolete, and on pin reading the view and counting the pin under one lock. Otherwise a reader could pin a view
 // whose segments are already being deleted.
 type views struct {
-	// mu guards pins and dead, and the storing of latest, so that a reader's pin and the view it
-	// pins agree. No other lock is taken under it.
-	mu     sync.Mutex
-	latest atomic.Pointer[view]
-	pins   map[uint64]int // open snapshots by view.seq
-	dead   []obsoleteData
+	// mu guards pins, obsolete and stores to latest, so that a reader pins the view that it reads. No other lock is
+	// acquired under it.
+	mu       sync.Mutex
+	latest   atomic.Pointer[view]
+	pins     map[uint64]int // open snapshots by view.seq
+	obsolete []obsoleteData
 }
 
 // current returns the view without a pin. Its segments may be deleted at any time, unless the
@@ -76,7 +76,7 @@ func (s *views) unpin(v *view) (waiting bool) {
 	if s.pins[v.seq]--; s.pins[v.seq] == 0 {
 		delete(s.pins, v.seq)
 	}
-	return len(s.dead) > 0
+	return len(s.obsolete) > 0
 }
 
 // pinned counts the pins.
@@ -97,7 +97,7 @@ func (s *views) markObsolete(d obsoleteData) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d.seq = s.latest.Load().seq
-	s.dead = append(s.dead, d)
+	s.obsolete = append(s.obsolete, d)
 }
 
 // takeUnneeded removes and returns the obsolete data that no pinned view references.
@@ -109,14 +109,14 @@ func (s *views) takeUnneeded() (free []obsoleteData) {
 		oldest = min(oldest, seq)
 	}
 	var keep []obsoleteData
-	for _, d := range s.dead {
+	for _, d := range s.obsolete {
 		if d.seq <= oldest {
 			free = append(free, d)
 		} else {
 			keep = append(keep, d)
 		}
 	}
-	s.dead = keep
+	s.obsolete = keep
 	return free
 }
 

@@ -57,7 +57,7 @@ type indexOfTable struct {
 // recent caches keys, so that writes and scans need not parse the expressions each time.
 var recent = lru.New[indexOfTable, *Key](1024, 16<<20)
 
-// Of returns the key of an index. The table's description must not change afterwards.
+// Of returns the key of an index. The table descriptor must not change afterwards.
 func Of(ctx context.Context, t *catalog.Table, x catalog.Index) (*Key, error) {
 	if !x.Computed() {
 		k := OfColumns(t, t.Ordinals(x.Columns))

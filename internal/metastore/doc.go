@@ -6,7 +6,7 @@
 //
 // The replicated state machine is built on this package. Imports point down this list.
 //
-//	machine      log entries, dispatch, remembered answers, outcomes, nodes and tablets
+//	machine      log entries, dispatch, recorded answers, outcomes, nodes and tablets
 //	definitions  schemas, relations, sequences, functions, types, roles and their history
 //	tableset     the records of tables and views, and their name space
 //	journal      the counters, and the records that a command has changed
@@ -18,7 +18,7 @@
 //	access      what a role may do
 //	sequences   the options and positions of sequences
 //	spread      the number of tablets for a table's size
-//	tablecheck  validation of names and table descriptions
+//	tablecheck  validation of names and table descriptors
 //
 // # Adding a command
 //

@@ -24,7 +24,7 @@ type DroppedTable struct {
 type HandOver struct {
 	Table   catalog.TableID `json:"table"`
 	Records []CommitRecord  `json:"records,omitempty"`
-	// Complete are tablets that commit nothing any more, and whose records are all handed over.
+	// Complete are tablets that can no longer commit, and whose records are all handed over.
 	Complete []catalog.TabletID `json:"complete,omitempty"`
 	// Partial are tablets whose replica on Node cannot become complete. That replica has handed over the records that
 	// it applied, and is removed.

@@ -37,7 +37,7 @@ type DropSchema struct {
 	RequestID string `json:"request_id"`
 	Name      string `json:"name"`
 	Cascade   bool   `json:"cascade,omitempty"`
-	// ID, unless 0, is that of the schema which a transaction means. Another one of that name is kept.
+	// ID, if not 0, identifies the schema that a transaction saw. Another schema of that name is not dropped.
 	ID uint64 `json:"id,omitempty"`
 }
 

@@ -148,7 +148,7 @@ func durationValue(least, most time.Duration) func(string) (string, error) {
 // contain them.
 var secretWords = []string{"secret", "password", "passwd", "passphrase", "token", "credential", "private", "api_key", "apikey"}
 
-// refusesSecret is an error for a name that looks like that of a secret.
+// refusesSecret returns an error if a setting's name suggests a secret.
 func refusesSecret(name string) *sqlstate.Error {
 	lower := strings.ToLower(name)
 	for _, word := range secretWords {

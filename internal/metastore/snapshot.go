@@ -44,7 +44,7 @@ type MetaSnapshot struct {
 	Sequences []*SequenceState `json:"sequences,omitempty"`
 	// Objects are the functions and types, by id.
 	Objects []*catalog.Object `json:"objects,omitempty"`
-	// ClusterID tells clusters of one name apart, "" for those of early releases.
+	// ClusterID distinguishes clusters with the same name. It is "" in clusters of early releases.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Compatibility is the cluster's version. Check it before writing a gated format or message.
 	Compatibility compat.Cluster `json:"compatibility,omitzero"`

@@ -69,7 +69,7 @@ func (DropTable) Command() string { return CmdDropTable }
 // can still gain columns and tablets.
 const MaxTableBytes = 32 << 20
 
-// CheckColumnCapacity refuses new columns once the table descriptions exceed twice
+// CheckColumnCapacity refuses new columns once the table descriptors exceed twice
 // MaxTableBytes. Call it before proposing the command. The state machine does not
 // check this, so that existing log entries replay with their original outcome.
 func CheckColumnCapacity(s *MetaSnapshot, r AlterTable) error {

@@ -40,8 +40,8 @@ func Pieces(set *Set) iter.Seq[[]byte] {
 	}
 }
 
-// chunkIDs is the size of the pieces of a large set. It is that of a plain list of rows to
-// delete, because a transaction may stage as many of either.
+// chunkIDs is the number of ids per piece of a large set. It equals the size of a plain delete list, because a
+// transaction may stage the same number of either.
 const chunkIDs = 1 << 18
 
 // yieldHalving yields ids as one piece, or as several if they lie too far apart.

@@ -122,7 +122,7 @@ func retypeFunctions(s *Set, id catalog.ObjectID, object func(catalog.ObjectID) 
 	}
 }
 
-// functionWithEnums returns a function with the present versions of those of its types that exist.
+// functionWithEnums returns a function with the current versions of its enum types. It skips dropped types.
 func functionWithEnums(f catalog.Function, object func(catalog.ObjectID) *catalog.Object) *catalog.Function {
 	names := map[string]string{}
 	f.Params = slices.Clone(f.Params)

@@ -23,7 +23,7 @@ func init() {
 	register(defineObject)
 }
 
-// maxObjectBytes bounds the descriptions of all functions and types, which every snapshot carries.
+// maxObjectBytes limits the total size of all function and type definitions, which every snapshot carries.
 const maxObjectBytes = 8 << 20
 
 // storedObject is an object with the size of its record.

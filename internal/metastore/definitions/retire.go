@@ -57,8 +57,8 @@ func retire(s *Set, id catalog.TableID, cause metastore.RetireCause, heir catalo
 	s.HistoryGrew = true
 }
 
-// markRestored notes that RESTORE TABLE has rewritten a table. Its heir may lack foreign keys and
-// sequences of it, which a restore of that restore brings back.
+// markRestored records that RESTORE TABLE has rewritten a table. The new table may lack some of its foreign keys and
+// sequences, which undoing the restore brings back.
 func markRestored(s *Set, old *catalog.Table) {
 	if r := s.tables.Stored(old.ID); r != nil {
 		s.tables.Amend(r, func(r *tableset.Record) {

@@ -11,7 +11,7 @@ import (
 )
 
 // An upgrade is finalized in two steps. Finalize raises the required version, from which on no
-// older node registers. Each worker then notes that version in its data directory, and registers
+// older node registers. Each worker then stores that version in its data directory, and registers
 // again. The last of these registrations raises the active version.
 //
 // Invariant: while a version is active, no worker's directory opens under an older build. A worker
@@ -36,7 +36,7 @@ type GatewayInfo struct {
 	SeenUnixMS int64 `json:"seen_unix_ms,omitempty"`
 }
 
-// Gone reports whether a gateway has been silent for so long that it no longer counts.
+// Gone reports whether a gateway's last announcement has expired.
 func (g GatewayInfo) Gone(now time.Time) bool {
 	return now.Sub(time.UnixMilli(g.SeenUnixMS)) > GatewayLife
 }

@@ -1,4 +1,4 @@
-// Package tablecheck validates names and table descriptions before the meta group stores them.
+// Package tablecheck validates names and table descriptors before the meta group stores them.
 //
 // The layers above rely on these checks and do not repeat them. The checks run when a log
 // entry is applied, so a stricter rule would change the outcome of existing entries.

@@ -76,8 +76,7 @@ func New(budget int64) *Cache {
 // Used returns the bytes that count against the budget.
 func (c *Cache) Used() int64 { return c.used.Load() }
 
-// IsLarge reports whether a scan that decodes so many bytes is a large scan:
-// one that is larger than half the cache.
+// IsLarge reports whether a scan that decodes the given bytes exceeds half the cache.
 func (c *Cache) IsLarge(bytes int64) bool { return bytes > c.budget/2 }
 
 func (c *Cache) shard(k Key) *cacheShard {

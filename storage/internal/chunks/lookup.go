@@ -63,7 +63,8 @@ func (r *Reader) KeyRows(id uint64, meta *segment.Meta, probe *segment.KeyProbe)
 // rowsPerProbe is how many keys can be decoded in the time of one search in place.
 const rowsPerProbe = 64
 
-// WorthDecoding reports whether so many keys are found faster among the SortedKeys of a segment than in place.
+// WorthDecoding reports whether decoding a segment's SortedKeys is faster than searching in place, for the given number
+// of keys.
 func WorthDecoding(meta *segment.Meta, probes int) bool {
 	return probes*rowsPerProbe > meta.Rows && meta.Rows > 1
 }

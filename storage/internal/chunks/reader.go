@@ -42,8 +42,7 @@ type Reader struct {
 	defaultOf func(column int) *columnar.Vector
 }
 
-// NewReader returns a Reader of the segments in a space. instance tells the tablet's states
-// apart in the cache.
+// NewReader returns a Reader of the segments in a space. instance is the cache.Key.Instance of the tablet's state.
 func NewReader(store Store, table *catalog.Table, space *kv.Space, instance uint64, read kv.ReadFunc) *Reader {
 	return &Reader{store: store, table: table, space: space, instance: instance, read: read}
 }

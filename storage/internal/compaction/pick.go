@@ -30,7 +30,7 @@ type Policy struct {
 	Horizon uint64
 	// MaxBytes bounds the decoded input of a merge of several segments.
 	MaxBytes int64
-	// Quiet says that nobody writes, so smaller gains are worth a rewrite.
+	// Quiet is set for an idle tablet, in which smaller gains justify a rewrite.
 	Quiet bool
 	// Force makes any garbage worth a rewrite.
 	Force bool
@@ -173,8 +173,8 @@ func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*manifes
 	return runs
 }
 
-// pickIdle returns neighbours that fit into one segment, if that is worth
-// rewriting the largest of them, or a segment with more than a few dead rows.
+// pickIdle returns adjacent segments that fit into one, if that justifies rewriting the largest. Otherwise it returns a
+// segment with more than a few deleted rows.
 func (p *picker) pickIdle(rows []int) []*manifest.Entry {
 	for i := 0; i < len(p.manifest); {
 		total, largest, end := 0, 0, i

@@ -15,15 +15,15 @@ type Inspection struct {
 	Interrupted bool     // the store was not closed
 	RollsBack   bool     // the next start rolls the store back to its checkpoint
 
-	dir   string
-	files Files
-	mark  *Checkpoint
+	dir        string
+	files      Files
+	checkpoint *Checkpoint
 }
 
 // Inspect verifies the files that Badger trusts. It changes nothing.
 func Inspect(dir string, files Files) *Inspection {
 	c := &Inspection{dir: dir, files: files}
-	mark, err := readCheckpoint(dir)
+	checkpoint, err := readCheckpoint(dir)
 	if err != nil {
 		c.Problems = append(c.Problems, err.Error())
 		return c
@@ -37,22 +37,22 @@ func Inspect(dir string, files Files) *Inspection {
 			c.Problems = append(c.Problems, err.Error())
 		}
 	}
-	torn, err := verifyLogs(dir, files, mark)
+	torn, err := verifyLogs(dir, files, checkpoint)
 	if err != nil {
 		c.Problems = append(c.Problems, err.Error())
 	}
-	if mark != nil && !mark.Closed {
+	if checkpoint != nil && !checkpoint.Closed {
 		c.Interrupted = true
-		c.RollsBack = mark.lost(torn, BootID())
+		c.RollsBack = checkpoint.lost(torn, BootID())
 	}
-	c.mark = mark
+	c.checkpoint = checkpoint
 	return c
 }
 
 // Version returns the last database version that survives the next start.
 func (c *Inspection) Version() uint64 {
 	if c.RollsBack {
-		return c.mark.Version
+		return c.checkpoint.Version
 	}
 	return math.MaxUint64
 }
@@ -86,7 +86,7 @@ func (c *Inspection) Mirror(target string) error {
 			return err
 		}
 		if c.RollsBack {
-			end.offset = c.mark.Logs[name]
+			end.offset = c.checkpoint.Logs[name]
 		}
 		if end.offset < logHead {
 			continue

@@ -135,8 +135,8 @@ type decimals struct {
 	rows, exceptions []byte // as they are stored
 }
 
-// readDecimals reads the decimals of v at a position, and returns that of the integers. The
-// result may alias src.
+// readDecimals reads the decimal header of v at an offset, and also returns the offset of the integers. The result may
+// alias src.
 func readDecimals(v *columnar.Vector, src *Buffer, at int) (*decimals, int, error) {
 	if coltype.LayoutOf(v.Type) != coltype.Float64 {
 		return nil, 0, fmt.Errorf("scaled integers of type %s", v.Type)

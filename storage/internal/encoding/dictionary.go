@@ -44,7 +44,7 @@ type dictionaryBuilder struct {
 // build returns v with a dictionary of its strings in order of first occurrence, or v
 // itself if too many are distinct. The codes are valid until the next call.
 func (d *dictionaryBuilder) build(v *columnar.Vector) *columnar.Vector {
-	const probe = 2048 // rows after which an unpromising column is given up
+	const probe = 2048 // rows after which a column with few repeats gets no dictionary
 	if v.Len < 8 {
 		return v
 	}

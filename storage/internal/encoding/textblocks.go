@@ -88,8 +88,8 @@ func decodeTextBlocks(v *columnar.Vector, per int, src []byte) error {
 	return nil
 }
 
-// appendTextOffsets appends where the strings of a block of so many rows end. It returns the
-// block's flags and bytes, which it has checked to be of that length.
+// appendTextOffsets appends the end offsets of a block's strings. It returns the block's flags and bytes, whose length
+// it has checked.
 func appendTextOffsets(offsets []int32, rows int, src []byte) (_ []int32, body []byte, err error) {
 	at := len(offsets)
 	offsets = slices.Grow(offsets, rows)[:at+rows]

@@ -18,8 +18,8 @@ type ComputedKey struct {
 	Index string
 	// Columns are the ordinals of the columns that Encode reads.
 	Columns []int
-	// Encode passes the encoded key of each indexed row to add. The batch has a place for each column
-	// of the table. Those of other columns, and of columns that are younger than the rows, are nil.
+	// Encode calls add with the encoded key of each indexed row. The batch has an entry for each column of the table.
+	// It is nil for a column that is not in Columns, or was added after the rows were written.
 	Encode func(rows *columnar.Batch, add func(row int, key []byte)) error
 }
 

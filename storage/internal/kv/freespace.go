@@ -45,13 +45,13 @@ func (db *DB) AdmitRows(bytes int64) error {
 	return err
 }
 
-// MayOverdraw reports whether AdmitRows admits so many bytes although CheckSpace fails.
+// MayOverdraw reports whether AdmitRows would admit the bytes although CheckSpace fails.
 func (db *DB) MayOverdraw(bytes int64) bool {
 	return db.overdraft.Load()+bytes <= db.reserve.Size() && db.reserve.Covers(db.opts.Dir, reserve.Rows, bytes)
 }
 
-// AdmitRewrite returns error 53100 if a compaction has no room for so many bytes. It may use a
-// part of the reserve, since that is how deleted rows leave a full disk.
+// AdmitRewrite returns error 53100 if a compaction has no room to write the bytes. It may use part of the reserve,
+// because only compaction can free deleted rows on a full disk.
 func (db *DB) AdmitRewrite(bytes int64) error { return db.admit(reserve.Deferrable, bytes) }
 
 func (db *DB) admit(p reserve.Priority, bytes int64) error {

@@ -6,9 +6,8 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// Reader serves several reads from one transaction, which starts at the first read.
-// It remembers the last keys, because the columns of a segment often share a part.
-// It is not safe for concurrent use.
+// Reader serves several reads from one transaction, which starts at the first read. It caches the last keys, because
+// the columns of a segment often share a part. It is not safe for concurrent use.
 type Reader struct {
 	db   *DB
 	txn  *badger.Txn

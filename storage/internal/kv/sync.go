@@ -87,16 +87,16 @@ func (db *DB) syncLocked(force bool, boot string) error {
 // logs that point into them. Badger syncs its SSTables and manifest itself.
 func (db *DB) moveCheckpoint(pin *badger.Txn, boot string) error {
 	db.opts.fault(FaultSyncFiles)
-	mark, err := disk.SyncLogs(db.opts.Dir, db.durable.ends)
+	checkpoint, err := disk.SyncLogs(db.opts.Dir, db.durable.ends)
 	if err != nil {
 		return err
 	}
 	db.opts.fault(FaultSyncMark)
-	mark.Version, mark.Boot = pin.ReadTs(), boot
-	if err := disk.WriteCheckpoint(db.opts.Dir, mark); err != nil {
+	checkpoint.Version, checkpoint.Boot = pin.ReadTs(), boot
+	if err := disk.WriteCheckpoint(db.opts.Dir, checkpoint); err != nil {
 		return err
 	}
-	db.durable.ends = mark.Logs
+	db.durable.ends = checkpoint.Logs
 	db.opts.fault(FaultSynced)
 	return nil
 }

@@ -189,8 +189,7 @@ func (b *Builder) take(p *Piece) *Piece {
 	return p
 }
 
-// Shrink returns pieces until the others take at most so many bytes. Those that have been without new
-// rows for the longest come first.
+// Shrink removes and returns pieces until the rest fit in bytes. The least recently extended pieces go first.
 func (b *Builder) Shrink(bytes int64) (taken []*Piece) {
 	for _, p := range slices.SortedFunc(maps.Values(b.pieces), func(x, y *Piece) int {
 		return cmp.Or(cmp.Compare(x.batch, y.batch), cmp.Compare(x.index, y.index))

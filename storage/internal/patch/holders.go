@@ -14,7 +14,7 @@ type Holders struct {
 	more map[segment.PartID]int // holders beyond the first
 }
 
-// Add notes a further holder of a part. The part must have one.
+// Add records another holder of a part, which must already have one.
 func (h *Holders) Add(p segment.PartID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -14,7 +14,7 @@ type queue struct {
 	scans   []*scan
 	units   []*scanUnit  // in the order of the scans and their row ids
 	ordered []*scanUnit  // in reading order
-	next    atomic.Int64 // index in ordered of the first unit nobody started
+	next    atomic.Int64 // index in ordered of the first unstarted unit
 	// Set by ReadInOrder.
 	order *segment.Order
 	bound *atomic.Pointer[[]byte]
@@ -59,7 +59,7 @@ func (s *Scanner) Tablet() catalog.TabletID { return s.scan.snap.Tablet() }
 // have the same Table, Columns and RowIDs.
 func (s *Scanner) Continue(other *Scanner) { s.queue = other.queue }
 
-// take returns a unit nobody has started, else one that still has rows.
+// take returns an unstarted unit, or else one that still has unclaimed rows.
 func (q *queue) take() *scanUnit {
 	if i := q.next.Add(1) - 1; i < int64(len(q.units)) {
 		return q.ordered[i]

@@ -82,7 +82,7 @@ type scanUnit struct {
 	segment  *manifest.Entry
 	from, to int // rows
 	skip     []bool
-	next     atomic.Int64       // first block nobody took
+	next     atomic.Int64       // first unclaimed block
 	end      int64              // block after the last
 	row      []*columnar.Vector // the columns of the only row, if it was read already
 	standIn  *columnar.Vector   // a constant that replaces the only column; see OnlyTests
@@ -95,7 +95,7 @@ type scanUnit struct {
 	order    []int32      // the blocks in reading order, if the scan has one
 	ordering sync.Once
 	decoding sync.Mutex
-	vectors  atomic.Pointer[decodedUnit] // set by whoever decoded first
+	vectors  atomic.Pointer[decodedUnit] // set by the first scanner that decodes the unit
 }
 
 // decodedUnit is the columns of a unit's segment.

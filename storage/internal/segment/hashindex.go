@@ -25,7 +25,7 @@ const (
 	_ = uint(1<<hashRowBits - MaxRows) // A row fits its bits.
 )
 
-// HashPages returns how many pages the hash index of so many rows has.
+// HashPages returns the number of pages in the hash index of a segment with the given rows.
 func HashPages(rows int) int { return (rows + hashPageRows - 1) / hashPageRows }
 
 // HashPageOf returns the page for the hash of a key.
