@@ -162,7 +162,7 @@ func CommonType(types ...arrow.DataType) (arrow.DataType, error) { return scalar
 // database; offsets are returned as they are. An unknown one is 22023.
 func CheckZone(name string) (string, error) { return casts.CheckZone(name) }
 
-// ZoneOfOffset names the zone whose clocks are always some seconds ahead of UTC.
+// ZoneOfOffset returns the name of the zone with a fixed offset, in seconds east of UTC.
 func ZoneOfOffset(seconds int64) string { return casts.ZoneOfOffset(seconds) }
 
 // Binder returns a function that replaces parameters by values, given by ordinal, and folds the resulting constants.

@@ -123,8 +123,8 @@ func TestBuildMergesSortedExchanges(t *testing.T) {
 	vectest.EqualTexts(t, vectest.ExactTexts(exectest.Drain(t, root)), vectest.ExactTexts([]vectest.Row{{int64(3), int64(3)}, {int64(6), int64(6)}}))
 }
 
-// TestBuildSortsWhatExchangesBring checks that a sort over exchanges takes
-// nothing for sorted unless it is told so.
+// TestBuildSortsWhatExchangesBring checks that a sort over exchanges does not assume sorted input unless the plan says
+// so.
 func TestBuildSortsWhatExchangesBring(t *testing.T) {
 	schema := vectest.Schema(catalog.BigInt)
 	w := &exectest.World{Sources: map[planner.ExchangeID]Operator{}}

@@ -120,8 +120,8 @@ func TestOverflowMatchesMemory(t *testing.T) {
 	}
 }
 
-// TestOverflowLimits checks the error where neither memory nor spill space is
-// left, and that a query that ends early gives everything back.
+// TestOverflowLimits checks the error when both memory and spill space run out, and that a query that ends early
+// releases everything.
 func TestOverflowLimits(t *testing.T) {
 	testtier.Sequential(t)
 	for name, build := range overflowCases() {
@@ -156,8 +156,7 @@ func TestOverflowLimits(t *testing.T) {
 	}
 }
 
-// TestTopKTies deals the same rows to parts in different ways: the winners are
-// the same.
+// TestTopKTies checks that the result does not depend on how the rows are distributed to parts.
 func TestTopKTies(t *testing.T) {
 	schema := vectest.Schema(catalog.BigInt, catalog.BigInt)
 	var want []string
@@ -171,7 +170,7 @@ func TestTopKTies(t *testing.T) {
 			}})
 		}
 		w := &exectest.World{}
-		b := &builder{env: &Env{Exchanges: w}, parallelism: 2, stack: []*stream{{parts: exectest.Deal(g, schema, batches, 3, nil)}}}
+		b := &builder{env: &Env{Exchanges: w}, parallelism: 2, stack: []*stream{{parts: exectest.Distribute(g, schema, batches, 3, nil)}}}
 		if err := b.sorted([]planner.SortKey{{Column: 0, Descending: true}}, 50); err != nil {
 			t.Fatal(err)
 		}

@@ -70,7 +70,7 @@ func TestShuffledJoins(t *testing.T) {
 				var together sync.WaitGroup
 				var sets atomic.Int32
 				together.Add(tc.sources)
-				for i, s := range exectest.Deal(vectest.NewGenerator(1), schema, batches, tc.sources, nil) {
+				for i, s := range exectest.Distribute(vectest.NewGenerator(1), schema, batches, tc.sources, nil) {
 					d.sources = append(d.sources, &toldSource{Source: *s.(*exectest.Source), together: &together, sets: &sets})
 					ops = append(ops, &planner.ExchangeSource{Exchange: planner.ExchangeID(i), Schema: schema})
 				}

@@ -132,9 +132,8 @@ func runSqueezed(query func(*squeeze) error, parts int, env *Env) ([]string, err
 	return vectest.SortedTexts(rows), err
 }
 
-// TestSpillersNeedOneBatch runs operators that may spill with the least budget, and
-// with one of which somebody else holds everything and gives nothing back, as a sort
-// does that waits for its rows to be read.
+// TestSpillersNeedOneBatch runs spilling operators with the minimum budget, and with a budget that another operator
+// holds entirely, as a sort does while it waits for its consumer.
 func TestSpillersNeedOneBatch(t *testing.T) {
 	for name, query := range squeezed() {
 		want, err := runSqueezed(query, 1, &Env{})

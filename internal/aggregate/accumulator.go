@@ -57,7 +57,7 @@ type BatchLimiter interface {
 
 // Picker is an Accumulator that keeps one row of each group.
 type Picker interface {
-	// WinningOrder returns the order that begins with the rows that are kept, if there is one.
+	// WinningOrder returns the sort order in which the kept rows come first, if there is one.
 	WinningOrder() (SortKey, bool)
 }
 
@@ -149,7 +149,7 @@ func groupsOf(b *columnar.Batch, ids []int32) []int32 {
 	return ids
 }
 
-// positionsIn returns where v has the value of each selected row.
+// positionsIn returns the physical position in v of each selected row.
 func positionsIn(v *columnar.Vector, b *columnar.Batch) []int32 {
 	if v.Const {
 		return groupZero(b.Rows())
@@ -179,7 +179,7 @@ func (s *NonNull) Select(v *columnar.Vector, b *columnar.Batch, ids []int32) (ro
 	return keptRows[:n], keptIDs[:n]
 }
 
-// positions is Select, but returns where v has the values of the rows.
+// positions is like Select, but returns physical positions in v.
 func (s *NonNull) positions(v *columnar.Vector, b *columnar.Batch, ids []int32) (at, groups []int32) {
 	if at, groups = s.Select(v, b, ids); v.Const {
 		at = groupZero(len(at))
@@ -187,7 +187,7 @@ func (s *NonNull) positions(v *columnar.Vector, b *columnar.Batch, ids []int32) 
 	return at, groups[:len(at)]
 }
 
-// counts returns where count has the counts of the partial sums that are not NULL, and their groups.
+// counts returns the physical positions in count, and the groups, of the rows whose partial sum is not NULL.
 func (s *NonNull) counts(sum, count *columnar.Vector, b *columnar.Batch, ids []int32) (at, groups []int32) {
 	if at, groups = s.Select(sum, b, ids); count.Const {
 		at = groupZero(len(at))

@@ -10,7 +10,7 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// maxPause is the most batches for which a column is left out after values that were too large.
+// maxPause is the longest backoff, in batches, for a column whose values were too large.
 const maxPause = 64
 
 // BatchSums updates the counts and exact sums of an operator together, where a batch has few
@@ -48,7 +48,7 @@ func (s *BatchSums) Update(b *columnar.Batch, ids []int32) []Accumulator {
 	if groups*perGroup > n || groups > columnar.BatchRows {
 		return s.states
 	}
-	// Adding the rows in between costs less than gathering the selected ones.
+	// Adding the unselected rows to a spare group costs less than gathering the selected ones.
 	rows := b.Sel
 	if rows != nil && 2*n >= b.Len {
 		ids, rows = s.spread(b, ids, last+1), nil
@@ -57,7 +57,7 @@ func (s *BatchSums) Update(b *columnar.Batch, ids []int32) []Accumulator {
 		s.ones = append(s.ones, 1)
 	}
 	s.totals, s.counts = kernel.Sized(s.totals, groups+1), kernel.Sized(s.counts, groups)
-	// The first column of all counts the rows.
+	// The first column is a synthetic one that counts the rows.
 	for at := -1; at < len(s.summed); at += 4 {
 		cols, fits := [4][]int64{s.ones, s.ones, s.ones, s.ones}, [4]bool{}
 		from, to := max(0, -at), min(4, len(s.summed)-at)

@@ -23,7 +23,7 @@ func quickSum(a, b float64) doubleDouble {
 	return doubleDouble{sum, b - (sum - a)}
 }
 
-// accumulate is a faster add. Its error is as small in relation to the operands.
+// accumulate is a faster add, whose error is small relative to the operands.
 func (a doubleDouble) accumulate(hi, lo float64) doubleDouble {
 	sum := a.hi + hi
 	part := sum - a.hi

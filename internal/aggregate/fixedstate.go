@@ -74,8 +74,8 @@ func (s *fixedState[S]) EmitResult(lo, hi int, out *columnar.Vector) error {
 	return nil
 }
 
-// SlideFrames divides a frame in two. Each row before mid has the state from there to mid, and
-// the rows after it share one. When the frame passes mid, mid moves to the frame's end.
+// SlideFrames uses the two-stacks method. Each row before mid holds the state from that row to mid, and the rows after
+// mid share one state. When the frame's start passes mid, mid moves to the frame's end.
 func (s *fixedState[S]) SlideFrames(first int, frame FrameFunc) error {
 	var rows []S
 	if err := mem.Extend(s.in.Account, &rows, len(s.groups)); err != nil {

@@ -18,7 +18,7 @@ type floatSum struct {
 	n   int64
 }
 
-// floatSumState is exactSumState for floats.
+// floatSumState is the state of SUM and AVG of floats.
 type floatSumState struct {
 	acct    *mem.Account
 	col     int

@@ -62,8 +62,7 @@ type Func struct {
 	SharedState string
 	// LargeState means that a state costs much more to copy and to merge than a row.
 	LargeState bool
-	// New returns an accumulator.
-	New func(Input) (Accumulator, error)
+	New        func(Input) (Accumulator, error)
 
 	// Holistic is set for a function that has no partial state.
 	Holistic *Holistic
@@ -89,7 +88,6 @@ type Param struct {
 	Direct bool
 }
 
-// Parameters that several functions use.
 var (
 	orderedParam  = Param{Accepts: catalog.KeyableType}
 	additiveParam = Param{Accepts: isAdditive, Untyped: catalog.Double, Convert: timeToInterval}
@@ -150,7 +148,6 @@ type StateColumn struct {
 // Extremum says whether a function returns the least or the greatest of its input.
 type Extremum uint8
 
-// The values of Extremum.
 const (
 	NoExtremum Extremum = iota
 	Minimum

@@ -28,8 +28,8 @@ type Holistic struct {
 	Slide func(Groups) (Slider, error)
 }
 
-// RankFunc appends the result of a group of n rows to a vector from ResetVector. nth returns a row of args[0]
-// that has the value of a rank, until it has been called twice more. The other arguments are in row direct.
+// RankFunc appends the result of a group of n rows to a vector from ResetVector. nth returns a row of args[0] with the
+// value of a rank; only its last two results are valid. The other arguments are in row direct.
 type RankFunc func(args []*rowstore.Column, direct int32, n int, nth func(rank int) int32, out *columnar.Vector) error
 
 // Slider computes a function over a changing subset of a group's rows.
@@ -38,7 +38,6 @@ type Slider interface {
 	Add(rank int, count int32)
 	// AppendResult appends the result of the current rows to a vector from ResetVector.
 	AppendResult(out *columnar.Vector) error
-	// Free releases the memory.
 	Free()
 }
 

@@ -46,9 +46,8 @@ func extremum(which Extremum, param Param, name string, aliases ...string) Func 
 	}
 }
 
-// newExtremeState returns the state of MIN, or of MAX, over a column of type
-// dt. The state of a partial aggregate has the same type, so that combining is
-// folding again.
+// newExtremeState returns the state of MIN or MAX over a column of type dt. Partial states have the same type, so
+// merging is the same operation as updating.
 func newExtremeState(dt arrow.DataType, col int, largest bool, acct *mem.Account) (Accumulator, error) {
 	switch coltype.LayoutOf(dt) {
 	case coltype.Bool:
@@ -239,7 +238,7 @@ func (s *extremeByState[T]) EmitResult(lo, hi int, out *columnar.Vector) error {
 	return nil
 }
 
-// extremeBytesState is the smallest or largest string; nil is none yet.
+// extremeBytesState holds the smallest or largest string of each group, or nil if it has none.
 type extremeBytesState struct {
 	sliceState[byte]
 	col     int

@@ -17,9 +17,9 @@ import (
 
 // pickState keeps the value of the first or the last row of each group, in a stable sort order.
 //
-// A row's sort key has a head, which is the prefix of the first key column, and a tail with
-// what the head does not tell. Most rows lose by their head. Tails and values are read only
-// for rows that have their group's best head at the end of a batch.
+// A row's sort key has a head, which is a fixed-width prefix of the first key column, and a tail with the remainder.
+// The head rejects most rows. Tails and values are read only for rows that have their group's best head at the end of a
+// batch.
 type pickState struct {
 	in       Input
 	order    []SortKey
@@ -48,7 +48,6 @@ type pickHead struct {
 	null  bool // the value of fixed width
 }
 
-// The tags of a head.
 const (
 	noRow = iota
 	losingNull
@@ -200,7 +199,7 @@ func (s *pickState) tagNulls(v *columnar.Vector, rows []int32, tag uint8) {
 	}
 }
 
-// offer stores a row that has its group's head, unless it loses by its tail.
+// offer stores a row whose head equals its group's, unless its tail sorts worse.
 func (s *pickState) offer(b *columnar.Batch, row int, id int32, tails bool) {
 	h, v := &s.heads[id], b.Cols[s.in.Columns[0]]
 	var tail []byte

@@ -15,7 +15,7 @@ type sliceState[T any] struct {
 	acct    *mem.Account
 	vals    [][]T
 	held    int64 // capacity of the slices, in bytes
-	charged int64 // the part of held that acct knows
+	charged int64 // the part of held that is charged to acct
 }
 
 // Reserve fails when the slices have overdrawn the budget, so that the operator spills.
@@ -36,8 +36,7 @@ func (s *sliceState[T]) set(id int32, value []T) {
 	s.vals[id] = value
 }
 
-// charge ends an Update. The slices exist already, so they count even if there is no
-// room. The next reservation then fails.
+// charge accounts for an Update's allocations afterwards, even if the budget is full. The next reservation then fails.
 func (s *sliceState[T]) charge() {
 	if s.held > s.charged {
 		mem.Charge(s.acct, s.held-s.charged)

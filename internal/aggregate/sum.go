@@ -147,8 +147,7 @@ func (s *exactSum) addWide(hi int64, lo uint64) int64 {
 	var carry uint64
 	s.lo, carry = bits.Add64(s.lo, lo, 0)
 	sum := s.hi + hi + int64(carry)
-	// As for any two's complement addition: overflow has the operands' signs
-	// agree and the result's differ.
+	// Two's complement addition overflows if the operands have one sign and the result has the other.
 	overflow := (s.hi^sum)&(hi^sum) < 0
 	s.hi = sum
 	s.n++

@@ -8,12 +8,12 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// narrowSumDigits is the greatest precision whose sums are kept in 128 bits. More than 17
-// million values of full size are needed to leave them.
+// narrowSumDigits is the greatest precision whose sums are kept in 128 bits. An overflow takes more than 17 million
+// maximal values.
 const narrowSumDigits = 31
 
-// wideSumState returns the state of a sum that may leave 128 bits on the way, or nil for
-// other argument types. The sum is carry * 2^128 + low.
+// wideSumState returns the state type of a sum whose intermediate values may exceed 128 bits, or nil for other argument
+// types. The sum is carry * 2^128 + low.
 func wideSumState(dt arrow.DataType) arrow.DataType {
 	if d, ok := dt.(*arrow.Decimal128Type); !ok || d.Precision <= narrowSumDigits {
 		return nil

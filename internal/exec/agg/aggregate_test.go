@@ -50,7 +50,7 @@ func TestAggregateMatchesOracle(t *testing.T) {
 			budget := mem.NewBudget("query", 0, nil)
 			closed := 0
 			parts := 1 + g.IntN(4)
-			got := exectest.Drain(t, vectest.Must(aggtest.TwoPhase(exectest.Deal(g, schema, batches, parts, &closed), groupBy, calls, budget)))
+			got := exectest.Drain(t, vectest.Must(aggtest.TwoPhase(exectest.Distribute(g, schema, batches, parts, &closed), groupBy, calls, budget)))
 			vectest.EqualTexts(t, vectest.SortedTexts(aggtest.RoundFloats(got)), vectest.SortedTexts(aggtest.RoundFloats(aggtest.NaiveGroups(vectest.RowsOf(batches...), schema, groupBy, calls))))
 			vectest.MustBeEmpty(t, budget)
 			if closed != parts {

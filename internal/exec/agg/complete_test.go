@@ -205,7 +205,7 @@ func TestPartialStatistics(t *testing.T) {
 			{Func: planner.AnyValue, Arg: 0, DataType: catalog.Integer},
 		}
 		closed := 0
-		got := exectest.Drain(t, vectest.Must(aggtest.TwoPhase(exectest.Deal(g, schema, batches, 3, &closed), []int{0}, calls, mem.NewBudget("query", 0, nil))))
+		got := exectest.Drain(t, vectest.Must(aggtest.TwoPhase(exectest.Distribute(g, schema, batches, 3, &closed), []int{0}, calls, mem.NewBudget("query", 0, nil))))
 		members := map[string][]vectest.Row{}
 		for _, r := range vectest.RowsOf(batches...) {
 			members[r[:1].Text()] = append(members[r[:1].Text()], r)

@@ -62,7 +62,7 @@ func TestPartitionedGroupsMatchOracle(t *testing.T) {
 			if seed%5 == 0 {
 				env = (&operator.Env{Budget: mem.NewBudget("query", 200<<10, nil), SpillDir: t.TempDir()}).Shared()
 			}
-			got := exectest.Drain(t, operator.NewUnion(shardedPhases(exectest.Deal(g, schema, batches, 2, &closed), groupBy, calls, env)))
+			got := exectest.Drain(t, operator.NewUnion(shardedPhases(exectest.Distribute(g, schema, batches, 2, &closed), groupBy, calls, env)))
 			want := aggtest.NaiveGroups(vectest.RowsOf(batches...), schema, groupBy, calls)
 			vectest.EqualTexts(t, vectest.SortedTexts(aggtest.RoundFloats(got)), vectest.SortedTexts(aggtest.RoundFloats(want)))
 			vectest.MustBeEmpty(t, env.Budget)

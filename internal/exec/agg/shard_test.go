@@ -33,7 +33,7 @@ func TestAggregateShards(t *testing.T) {
 			op := &planner.CompleteAggregate{GroupBy: []int{0, 1}, Calls: calls, Schema: vectest.PublicSchema(vectest.Schema(
 				schema.Field(0).Type, schema.Field(1).Type, catalog.BigInt, catalog.BigInt))}
 			closed := 0
-			parts := exectest.Deal(g, schema, batches, 3, &closed)
+			parts := exectest.Distribute(g, schema, batches, 3, &closed)
 			budget := mem.NewBudget("query", 0, nil)
 			env := &operator.Env{Budget: budget}
 			build := func(in operator.Operator) (operator.Operator, error) { return agg.NewComplete(in, op, env, 0) }

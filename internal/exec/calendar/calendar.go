@@ -12,7 +12,6 @@ import (
 // The calendar is the proleptic Gregorian one. Days count from 1970-01-01,
 // years are astronomical: year 0 is 1 BC.
 
-// The length of a day in several units.
 const (
 	SecondsPerDay = 86_400
 	MicrosPerDay  = SecondsPerDay * 1_000_000
@@ -45,7 +44,7 @@ func Civil(days int64) (year int64, month, day int) {
 	return civilFar(days)
 }
 
-// civilFar is civil for any day.
+// civilFar is Civil for days outside its fast range.
 func civilFar(days int64) (year int64, month, day int) {
 	z := days + 719_468 // days since 0000-03-01
 	era := FloorDiv(z, 146_097)

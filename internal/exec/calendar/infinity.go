@@ -39,7 +39,7 @@ func ToTimestamp(units i128.Int, perSecond int64) (int64, error) {
 	return t, nil
 }
 
-// OnDate returns the timestamp that is some units into a date, which may be infinite.
+// OnDate returns the timestamp at an offset of units into date d, which may be infinite.
 func OnDate(d int32, units, perSecond int64) (int64, error) {
 	if IsInfiniteDate(d) {
 		return InfiniteTimestamp(int64(d), perSecond)

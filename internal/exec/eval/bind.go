@@ -7,9 +7,8 @@ import (
 	"skein/sqlstate"
 )
 
-// Binder returns what replaces the parameters of expressions by values, given by
-// ordinal, and folds what has become constant. A value of another type than the
-// parameter's is cast to it.
+// Binder returns a function that replaces parameters by values, given by ordinal, and folds the resulting constants.
+// Each value is cast to its parameter's type.
 func Binder(values []*planner.Literal) planner.Binder {
 	replace := func(p *planner.Param) (planner.Expr, error) {
 		if p.Ordinal < 0 || p.Ordinal >= len(values) || values[p.Ordinal] == nil {

@@ -25,15 +25,14 @@ type callNode struct {
 	entry *entryCache
 	memo  *memo // or nil
 	bits  kernel.Mask
-	// fixed says that out holds the result for every batch: the call is of constants
-	// that were too large to fold.
+	// fixed says that out is valid for every batch, because the arguments are constants that were too large to fold.
 	fixed bool
 }
 
 func (n *callNode) typ() arrow.DataType { return n.dt }
 
-// load evaluates the arguments into the frame. null reports that the result is
-// NULL in every row, and constant that one row's result is that of all.
+// load evaluates the arguments into the frame. It reports whether the result is NULL in every row, and whether it is
+// constant.
 func (n *callNode) load(b *columnar.Batch, sel []int32) (null, constant bool, err error) {
 	n.f.Args = n.f.Args[:0]
 	n.f.N, n.f.Sel = b.Len, sel
@@ -193,10 +192,10 @@ func (n *callNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error) 
 	return dst, nil
 }
 
-// entryCache is a total function's result for every entry of one dictionary.
+// entryCache holds the result of a total function (see scalar.Function.Total) for each entry of one dictionary.
 type entryCache struct {
 	dict   *columnar.Vector // the dictionary it belongs to
-	seen   *columnar.Vector // a dictionary met before, not yet worth evaluating
+	seen   *columnar.Vector // a dictionary that was seen before, but not evaluated
 	result *columnar.Vector
 	codes  []int32 // for text results: entry -> entry of result
 	whole  bool    // codes is the identity
@@ -207,9 +206,8 @@ type entryCache struct {
 	maskable bool
 }
 
-// entries makes sure that the cache holds the results for the dictionary of the
-// one dictionary argument, which it returns; false when that does not apply or
-// pay.
+// entries fills the cache for the call's only dictionary argument, and returns that argument. It returns false if
+// caching does not apply or is not worthwhile.
 func (n *callNode) entries() (*columnar.Vector, bool, error) {
 	k := n.dictionaryArg()
 	if k < 0 {
@@ -298,8 +296,8 @@ func (n *callNode) fillEntries(k int) error {
 	args := append([]*columnar.Vector(nil), n.f.Args...)
 	args[k] = dict
 	f := kernel.Frame{Args: args, N: dict.Len, Out: &columnar.Vector{Type: n.dt, Len: dict.Len}, Scratch: &kernel.Scratch{}, Caller: &n.f}
-	// No selected row may refer to the entry that failed. Without a result the kernel runs
-	// on the rows, and reports the error if one does.
+	// The entry that failed may be unused. Without a cached result, the kernel runs on the selected rows, and reports
+	// the error only if one of them has it.
 	if err := n.fn.Kernel(&f); err != nil || f.Out.Valid != nil {
 		return n.f.Interrupted()
 	}
@@ -311,7 +309,7 @@ func (n *callNode) fillEntries(k int) error {
 	return nil
 }
 
-// distinguish makes the entries of a text result distinct, as dictionaries are.
+// distinguish deduplicates the entries of a text result, because a dictionary's entries must be distinct.
 func (c *entryCache) distinguish() {
 	r := c.result
 	c.codes = make([]int32, r.Len)

@@ -11,8 +11,8 @@ import (
 	"skein/planner"
 )
 
-// caseNode is the searched CASE. Each condition sees only the rows that no
-// earlier branch took, each result only the rows of its branch.
+// caseNode is the searched CASE. Each condition is evaluated only for rows that no earlier branch took, and each result
+// only for the rows of its branch.
 type caseNode struct {
 	conds   []node
 	results []node // one per condition, then ELSE

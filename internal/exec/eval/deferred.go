@@ -76,8 +76,7 @@ func (f *failures) find(n node, b *columnar.Batch, sel []int32) error {
 	return nil
 }
 
-// keep appends the rows for which cond is true or fails, and notes the latter. dst must
-// not share memory with sel.
+// keep appends the rows for which cond is true or fails, and records the failures. dst must not share memory with sel.
 func (f *failures) keep(cond node, b *columnar.Batch, sel, dst []int32) ([]int32, error) {
 	f.failed = f.failed[:0]
 	rows, err := choose(cond, b, sel, dst)
@@ -182,9 +181,8 @@ type errorOfNode struct {
 	failures failures
 }
 
-// ShareFailures lets the error of an expression be NULL without a second evaluation, where
-// an earlier evaluator has computed its value. The caller must run all evaluators, in order,
-// on each batch. An evaluator may be nil.
+// ShareFailures avoids evaluating an expression again for its error, if an earlier evaluator has computed its value
+// without failing. The caller must run all evaluators, in order, on each batch. An evaluator may be nil.
 func ShareFailures(evaluators []*Evaluator) {
 	var values []*orNullNode
 	for _, e := range evaluators {

@@ -23,7 +23,7 @@ type Evaluator struct {
 	nodes *[]node      // every compiled node; a slice would make the released type incomparable
 	expr  planner.Expr // for errors
 
-	documents *documentList // to forget before each batch
+	documents *documentList // invalidated before each batch
 }
 
 // node is one compiled expression.
@@ -60,13 +60,12 @@ func Compile(e planner.Expr, input *arrow.Schema) (*Evaluator, error) {
 // Type is the physical type of the results.
 func (e *Evaluator) Type() arrow.DataType { return e.root.typ() }
 
-// Eval computes the expression for the rows that b selects. The result has
-// b.Len positions of which only those are meaningful, it may be Const, share
-// memory with b, or be dictionary-encoded, and it is valid until the next Eval
-// and as long as b is. Errors of unselected rows are not raised.
+// Eval computes the expression for the rows that b selects. The result has b.Len positions, of which only the selected
+// ones are meaningful. It may be constant, dictionary-encoded or share memory with b, and is valid until the next Eval
+// and as long as b is. Unselected rows raise no errors.
 func (e *Evaluator) Eval(b *columnar.Batch) (v *columnar.Vector, err error) {
 	defer e.recover(&err)
-	e.documents.forget()
+	e.documents.invalidate()
 	return e.root.eval(b, b.Sel)
 }
 
@@ -74,7 +73,7 @@ func (e *Evaluator) Eval(b *columnar.Batch) (v *columnar.Vector, err error) {
 // a boolean, is true. sel must not share memory with b.Sel.
 func (e *Evaluator) Filter(b *columnar.Batch, sel []int32) (out []int32, err error) {
 	defer e.recover(&err)
-	e.documents.forget()
+	e.documents.invalidate()
 	if e.root.typ().ID() != arrow.BOOL {
 		return nil, execerr.Internalf("the filter %s is not boolean", e.expr)
 	}
@@ -90,7 +89,7 @@ func (e *Evaluator) recover(err *error) {
 	}
 }
 
-// choose narrows through the node itself if it can, else through its values.
+// choose filters with the node's own choose method if it has one, and otherwise with its values.
 func choose(n node, b *columnar.Batch, sel, dst []int32) ([]int32, error) {
 	if c, ok := n.(chooser); ok {
 		return c.choose(b, sel, dst)
@@ -175,7 +174,6 @@ func (c *compiler) column(x *planner.Column) (node, error) {
 	return &columnNode{index: x.Index, dt: want}, nil
 }
 
-// columnNode reads an input column.
 type columnNode struct {
 	index int
 	dt    arrow.DataType
@@ -198,7 +196,6 @@ func (n *columnNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error
 	return kernel.SelectTrue(v, b.Len, sel, dst), nil
 }
 
-// literalNode is a constant.
 type literalNode struct{ v columnar.Vector }
 
 func (n *literalNode) typ() arrow.DataType { return n.v.Type }

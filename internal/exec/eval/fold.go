@@ -165,9 +165,8 @@ func costly(args []planner.Expr) bool {
 	return false
 }
 
-// foldLogic drops neutral constants and stops at a decisive one. A constant
-// that comes after other terms decides only if those cannot fail first, which
-// SQL does not promise, so it decides too.
+// foldLogic drops the neutral constants of an AND or OR, and folds it if a constant is decisive. SQL promises no
+// evaluation order, so that holds even if an earlier term could fail.
 func foldLogic(c *planner.Call) planner.Expr {
 	decisive := c.Func == "or"
 	var kept []planner.Expr

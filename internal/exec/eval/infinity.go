@@ -13,11 +13,11 @@ import (
 	"skein/sqlstate"
 )
 
-// The year or the epoch of infinity is infinite, which the exact types of extract cannot hold. An
-// expression that only tests such a field, or casts it to a float or to text, has a result all the
-// same. It is computed with date_part in the rows that have an infinite value.
+// The year or the epoch of infinity is infinite, which the exact types of extract cannot hold. An expression that only
+// tests such a field, or casts it to a float or to text, still has a result. Rows with an infinite value compute it
+// with date_part.
 
-// infinityNode evaluates usual, and general for a batch in which that meets an infinite value.
+// infinityNode evaluates usual, and falls back to general for a batch with an infinite value.
 type infinityNode struct{ usual, general node }
 
 func (n *infinityNode) typ() arrow.DataType { return n.usual.typ() }

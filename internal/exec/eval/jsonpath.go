@@ -114,8 +114,8 @@ type documentList struct {
 	next      *documentList
 }
 
-func (l *documentList) forget() {
+func (l *documentList) invalidate() {
 	for ; l != nil; l = l.next {
-		l.documents.Forget()
+		l.documents.Invalidate()
 	}
 }

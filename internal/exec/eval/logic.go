@@ -131,7 +131,7 @@ func (n *logicNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error)
 	return n.chooseAnd(n.terms[done:], b, sel, dst)
 }
 
-// fewMasked is the share of rows, one in so many, below which a conjunction goes on with a selection.
+// Once fewer than 1/fewMasked of the rows pass, a conjunction switches from masks to a selection.
 const fewMasked = 24
 
 // chooseAnd tries each term on the rows that all earlier ones accepted.

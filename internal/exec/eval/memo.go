@@ -11,12 +11,11 @@ import (
 	"skein/internal/exec/vec"
 )
 
-// memo computes a call with one varying argument once for each value of that argument. The
-// kernel runs on the first selected row of each new value, so it raises the same errors as on
-// all rows. Text results have a dictionary.
+// memo memoizes a call with one varying argument. The kernel runs on the first selected row of each new value, so it
+// raises the same errors as on all rows. Text results have a dictionary.
 //
-// The distinct arguments are numbered from 1. A memo that is full starts afresh if its values
-// have repeated, and otherwise rests for some batches.
+// The distinct arguments are numbered from 1. A full memo is cleared if its values have repeated, and otherwise backs
+// off for some batches.
 type memo struct {
 	arg int
 
@@ -28,8 +27,8 @@ type memo struct {
 	results []byte // by number: values, or codes in pool
 	pool    textPool
 
-	served     int // rows since the memo was empty
-	rest, wait int // batches to leave out: now, and after the next failure
+	served        int // rows since the memo was empty
+	skip, backoff int // batches left to skip, and the length of the last backoff
 
 	keys                 []int64
 	rows, numbers, fresh []int32
@@ -60,8 +59,8 @@ func (m *memo) eval(n *callNode) (*columnar.Vector, error) {
 	if len(rows) < threshold.MemoRows.Int() || v.Dict == nil && v.Offsets != nil {
 		return nil, nil
 	}
-	if m.rest > 0 {
-		m.rest--
+	if m.skip > 0 {
+		m.skip--
 		return nil, nil
 	}
 	if v.Valid != nil {
@@ -82,15 +81,15 @@ func (m *memo) eval(n *callNode) (*columnar.Vector, error) {
 			m.served += len(rows)
 			return m.spread(n, v), nil
 		}
-		const leastRepeats, leastRest, mostRest = 3, 8, 1024
+		const leastRepeats, minBackoff, maxBackoff = 3, 8, 1024
 		paid := m.served > leastRepeats*int(m.count)
 		m.table, m.dict, m.count, m.results, m.pool, m.served = numberTable{}, nil, 0, m.results[:0], textPool{}, 0
 		if err != nil {
 			return nil, err
 		}
 		if !paid {
-			m.wait = min(max(2*m.wait, leastRest), mostRest)
-			m.rest = m.wait
+			m.backoff = min(max(2*m.backoff, minBackoff), maxBackoff)
+			m.skip = m.backoff
 			return nil, nil
 		}
 	}

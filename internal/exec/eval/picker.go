@@ -25,7 +25,7 @@ type picker struct {
 	coded   []codedSource // by source, and then for rest
 	values  []*columnar.Vector
 	codeMem kernel.Scratch
-	rested  int // batches to leave out, because the pool was full
+	skip    int // batches left to skip after the pool filled up
 }
 
 // codedSource is a text vector as codes of a pool.
@@ -62,7 +62,7 @@ func (p *picker) takeRest(n node, b *columnar.Batch) (err error) {
 	return err
 }
 
-// restShare is the share of rows, one in so many, from which copying a whole vector is faster.
+// If at least 1/restShare of the rows come from one vector, copying it whole is faster.
 const restShare = 8
 
 // finish returns the result. Each selected row must have been assigned.
@@ -103,8 +103,8 @@ func (p *picker) finishCodes(dt arrow.DataType, n int) bool {
 	if p.rest != nil {
 		all = append(all, p.rest)
 	}
-	if p.values = all; p.rested > 0 {
-		p.rested--
+	if p.values = all; p.skip > 0 {
+		p.skip--
 		return false
 	}
 	for _, v := range all {
@@ -118,7 +118,7 @@ func (p *picker) finishCodes(dt arrow.DataType, n int) bool {
 	for k, v := range all {
 		if all[k] = p.coded[k].encode(v, n, &p.pool); all[k] == nil {
 			const rest = 64
-			p.pool, p.coded, p.rested = textPool{}, nil, rest
+			p.pool, p.coded, p.skip = textPool{}, nil, rest
 			return false
 		}
 	}

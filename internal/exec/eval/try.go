@@ -59,7 +59,7 @@ func (c *compiler) try(step planner.Expr) (n node, err error) {
 	return n, err
 }
 
-// IsDataError reports whether err is a fault of a value, which TRY_CAST turns into NULL.
+// IsDataError reports whether err was caused by a value. TRY_CAST turns such errors into NULL.
 func IsDataError(err error) bool {
 	return err != nil && strings.HasPrefix(string(sqlstate.CodeOf(err)), "22")
 }

@@ -18,7 +18,7 @@ func TestPartsRouteTheirOwnRows(t *testing.T) {
 	schema, batches := exectest.NumberedBy(40, 2000, func(i int) int64 { return int64(i / 3) })
 	want := vectest.SortedTexts(vectest.RowsOf(batches...))
 	input := func() operator.Operator {
-		return operator.NewUnion(exectest.Deal(vectest.NewGenerator(2), schema, batches, 8, nil))
+		return operator.NewUnion(exectest.Distribute(vectest.NewGenerator(2), schema, batches, 8, nil))
 	}
 	for _, by := range []Partitioning{{Partitions: 2}, {Partitions: 5, Grain: 3}, {Partitions: 100}} {
 		t.Run(fmt.Sprint(by.Partitions), func(t *testing.T) {
@@ -42,7 +42,7 @@ func TestPartsRouteTheirOwnRows(t *testing.T) {
 			vectest.MustBeEmpty(t, env.Budget)
 		})
 	}
-	// The second consumer reads after the first, so all parts put its rows aside.
+	// The second consumer reads after the first, so its rows overflow to its log.
 	env := &operator.Env{Budget: mem.NewBudget("query", 0, nil), Parallelism: 8}
 	tee := vectest.Must(NewTee(t.Context(), input(), 2, 1, env))
 	tee.timeout = 0
@@ -56,7 +56,7 @@ func TestPartsRouteTheirOwnRows(t *testing.T) {
 func TestPartsShareOutboxes(t *testing.T) {
 	schema, batches := exectest.NumberedBy(1000, 16_000, func(i int) int64 { return int64(i) })
 	stores := 0
-	f := vectest.Must(NewPartitioner(t.Context(), operator.NewUnion(exectest.Deal(vectest.NewGenerator(3), schema, batches, 16, nil)),
+	f := vectest.Must(NewPartitioner(t.Context(), operator.NewUnion(exectest.Distribute(vectest.NewGenerator(3), schema, batches, 16, nil)),
 		Partitioning{Keys: []int{0}, Partitions: 100}, 8, &operator.Env{Parallelism: 16}))
 	for _, out := range f.outputs {
 		for vectest.Must(out.NextPacked(t.Context())) != nil {

@@ -132,8 +132,8 @@ func TestFanoutSpillsWithinItsBound(t *testing.T) {
 	}
 }
 
-// A consumer that reads on, if slowly, sets the pace: nothing is put aside for
-// it although another one has nothing to read.
+// A slow consumer that keeps reading applies backpressure. Nothing overflows to its log, although another consumer is
+// starved.
 func TestFanoutWaitsForReaders(t *testing.T) {
 	schema := vectest.Schema(catalog.BigInt, catalog.BigInt)
 	key := keysOfPartitions()[0]
@@ -153,8 +153,7 @@ func TestFanoutWaitsForReaders(t *testing.T) {
 	vectest.MustBeEmpty(t, budget)
 }
 
-// One consumer reads nothing until another one has read all, and leaves in the
-// middle of what was put aside.
+// One consumer reads nothing until another has finished, and closes in the middle of its overflow log.
 func TestFanoutConsumersReadOneAfterTheOther(t *testing.T) {
 	testtier.Long(t)
 	schema := vectest.Schema(catalog.BigInt, catalog.Text, vectest.ListType)

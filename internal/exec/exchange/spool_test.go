@@ -61,9 +61,9 @@ func TestSpoolReadAtOnce(t *testing.T) {
 	vectest.MustBeEmpty(t, budget)
 }
 
-// TestSpoolForgets checks that rows which all consumers have read are given up,
+// TestSpoolReleasesReadBatches checks that rows which all consumers have read are given up,
 // also when one that had read nothing goes away.
-func TestSpoolForgets(t *testing.T) {
+func TestSpoolReleasesReadBatches(t *testing.T) {
 	schema := vectest.Schema(catalog.BigInt)
 	budget := mem.NewBudget("query", 0, nil)
 	vals := make([]int64, columnar.BatchRows)

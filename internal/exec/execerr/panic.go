@@ -11,7 +11,7 @@ import (
 // Guard runs f and converts a panic or memory fault to an internal error (XX000). The
 // message includes doing and the operator that panicked.
 func Guard(doing string, f func() error) (err error) {
-	// A page of a mapped file that cannot be read is a fault: let it be a panic.
+	// An unreadable page of a mapped file causes a fault, which must become a recoverable panic.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {

@@ -61,13 +61,11 @@ type Source struct {
 	Closed  *int  // counts calls of Close, if not nil
 }
 
-// Schema returns Output.
 func (m *Source) Schema() *arrow.Schema { return m.Output }
 
 // closing guards the counters of Sources. The parts of an operator share one, and close their inputs concurrently.
 var closing sync.Mutex
 
-// Close increments Closed.
 func (m *Source) Close() error {
 	if m.Closed != nil {
 		closing.Lock()
@@ -146,8 +144,8 @@ func copyVector(v *columnar.Vector) *columnar.Vector {
 	return &c
 }
 
-// Deal distributes batches randomly among n Sources.
-func Deal(g *vectest.Generator, schema *arrow.Schema, batches []*columnar.Batch, n int, closed *int) []operator.Operator {
+// Distribute assigns batches randomly to n Sources.
+func Distribute(g *vectest.Generator, schema *arrow.Schema, batches []*columnar.Batch, n int, closed *int) []operator.Operator {
 	parts := make([]operator.Operator, n)
 	for i := range parts {
 		parts[i] = &Source{Output: schema, Closed: closed}

@@ -24,18 +24,16 @@ type World struct {
 	Closed  int                                      // operators closed
 }
 
-// OpenScan implements operator.TableReader.
 func (w *World) OpenScan(_ context.Context, scan *planner.TabletScan, parallelism int) ([]operator.Operator, error) {
 	batches, ok := w.Tablets[scan.Tablet]
 	if !ok {
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "no tablet %d", scan.Tablet)
 	}
-	parts := Deal(w.Gen, w.Schema, batches, 1+w.Gen.IntN(parallelism), &w.Closed)
+	parts := Distribute(w.Gen, w.Schema, batches, 1+w.Gen.IntN(parallelism), &w.Closed)
 	w.Opened += len(parts)
 	return parts, nil
 }
 
-// OpenExchange implements operator.ExchangeReader.
 func (w *World) OpenExchange(_ context.Context, source *planner.ExchangeSource) (operator.Operator, error) {
 	w.Opened++
 	op, ok := w.Sources[source.Exchange]

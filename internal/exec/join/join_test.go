@@ -48,7 +48,7 @@ func TestJoinMatchesOracle(t *testing.T) {
 			budget := mem.NewBudget("query", 0, nil)
 			closed := 0
 			nl, nr := 1+g.IntN(4), 1+g.IntN(4)
-			parts := vectest.Must(New(op, exectest.Deal(g, left, lb, nl, &closed), exectest.Deal(g, right, rb, nr, &closed), nil, &operator.Env{Budget: budget}))
+			parts := vectest.Must(New(op, exectest.Distribute(g, left, lb, nl, &closed), exectest.Distribute(g, right, rb, nr, &closed), nil, &operator.Env{Budget: budget}))
 			got := exectest.Drain(t, operator.NewUnion(parts))
 			vectest.EqualTexts(t, vectest.SortedTexts(got), vectest.SortedTexts(exectest.NaiveJoin(vectest.RowsOf(lb...), vectest.RowsOf(rb...), on)))
 			vectest.MustBeEmpty(t, budget)

@@ -140,7 +140,7 @@ func (c *joinCase) check(t *testing.T, g *vectest.Generator, env *operator.Env) 
 	t.Helper()
 	closed := 0
 	nl, nr := 1+g.IntN(4), 1+g.IntN(4)
-	parts := vectest.Must(New(c.op, exectest.Deal(g, c.left, c.lb, nl, &closed), exectest.Deal(g, c.right, c.rb, nr, &closed), nil, env))
+	parts := vectest.Must(New(c.op, exectest.Distribute(g, c.left, c.lb, nl, &closed), exectest.Distribute(g, c.right, c.rb, nr, &closed), nil, env))
 	got := exectest.Drain(t, operator.NewUnion(parts))
 	want := naiveJoinKind(c.op.Kind, vectest.RowsOf(c.lb...), vectest.RowsOf(c.rb...), c.left.NumFields(), c.right.NumFields(), c.op.On, c.residual)
 	vectest.EqualTexts(t, vectest.SortedTexts(got), vectest.SortedTexts(want))
@@ -189,7 +189,7 @@ func TestJoinSpills(t *testing.T) {
 					}
 				}()
 				closed := 0
-				parts := vectest.Must(New(c.op, exectest.Deal(g, c.left, c.lb, 2, &closed), exectest.Deal(g, c.right, c.rb, 2, &closed), nil, env))
+				parts := vectest.Must(New(c.op, exectest.Distribute(g, c.left, c.lb, 2, &closed), exectest.Distribute(g, c.right, c.rb, 2, &closed), nil, env))
 				got, err := exectest.DrainCtx(context.Background(), operator.NewUnion(parts))
 				spilled = spilled || parts[0].(*joinOp).build.spill != nil || parts[1].(*joinOp).build.spill != nil
 				vectest.MustBeEmpty(t, env.Budget)

@@ -64,7 +64,7 @@ func TestNearestJoinFindsTheFirstMatch(t *testing.T) {
 			restore = threshold.Shrink()
 		}
 		left, right := g.Batches(schema, rows[g.IntN(len(rows))]), g.Batches(schema, rows[len(rows)-1]*min(1, g.IntN(12)))
-		parts := vectest.Must(New(op, exectest.Deal(g, schema, left, 2, nil), exectest.Deal(g, schema, right, 2, nil), nil, env))
+		parts := vectest.Must(New(op, exectest.Distribute(g, schema, left, 2, nil), exectest.Distribute(g, schema, right, 2, nil), nil, env))
 		got, err := exectest.DrainCtx(context.Background(), operator.NewUnion(parts))
 		restore()
 		vectest.MustBeEmpty(t, env.Budget)

@@ -84,7 +84,7 @@ func randomBranches(g *vectest.Generator, pair *arrow.Schema) planner.Expr {
 // runJoin returns the rows of a join of two parts by two, and whether it had a range index.
 func runJoin(g *vectest.Generator, spec *joinSpec, schema *arrow.Schema, left, right []*columnar.Batch, env *operator.Env) ([]string, bool, error) {
 	var closed [2]int
-	parts := vectest.Must(spec.parts(exectest.Deal(g, schema, left, 2, &closed[0]), exectest.Deal(g, schema, right, 2, &closed[1]), env, 0))
+	parts := vectest.Must(spec.parts(exectest.Distribute(g, schema, left, 2, &closed[0]), exectest.Distribute(g, schema, right, 2, &closed[1]), env, 0))
 	rows, err := exectest.DrainCtx(context.Background(), operator.NewUnion(parts))
 	return vectest.SortedTexts(rows), parts[0].(*joinOp).searches != nil, err
 }

@@ -12,7 +12,6 @@ import (
 	"skein/sqlstate"
 )
 
-// The SQLSTATEs that only this package needs.
 const (
 	invalidDatetimeArgument sqlstate.Code = "22031"
 	invalidSubscript        sqlstate.Code = "22033"
@@ -75,7 +74,7 @@ func (it Item) AppendText(dst []byte, zone *casts.Zone) []byte {
 
 // Evaluator runs paths on one document at a time, and reuses its memory. It must not be copied.
 type Evaluator struct {
-	// Interrupter is asked during long evaluations.
+	// Interrupter is polled for cancellation during long evaluations.
 	Interrupter regex.Interrupter
 	// Variables is the object with the values of the variables. It need not exist.
 	Variables jsondoc.Value
@@ -149,7 +148,7 @@ func (e *Evaluator) fail(code sqlstate.Code, message string) error {
 	return sqlstate.New(code, "%s", message)
 }
 
-// refuse is the error for an item that a step cannot take.
+// refuse returns the error for an item that a step does not accept.
 func (e *Evaluator) refuse(code sqlstate.Code, n *node, needed string, it Item) error {
 	if e.Silent {
 		return ErrSuppressed
@@ -188,7 +187,7 @@ func (e *Evaluator) list() *[]Item {
 	return list
 }
 
-// release gives back the lists above a depth.
+// release frees the lists above a depth for reuse.
 func (e *Evaluator) release(depth int) {
 	const kept = 256
 	for _, list := range e.lists[depth:e.depth] {
@@ -220,7 +219,7 @@ func (e *Evaluator) operand(n *node, it Item) ([]Item, error) {
 
 var unwrapping = &node{op: opElements}
 
-// keep makes an item of what was appended to e.computed.
+// keep returns an item for the bytes that were appended to e.computed.
 func (e *Evaluator) keep(grown []byte) Item {
 	it := Item{JSON: grown[len(e.computed):]}
 	e.computed = grown

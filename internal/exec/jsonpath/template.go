@@ -170,7 +170,7 @@ func (r *fieldReader) read(f *field, width int) {
 	}
 }
 
-// read returns the value of a text, or the SQLSTATE of its fault.
+// read returns the value of a text, or the SQLSTATE of its error.
 func (t *template) read(text []byte) (moment, sqlstate.Code) {
 	r := fieldReader{rest: text, values: [units]int64{month: 1, day: 1, hour12: -1}}
 	for i := 0; i < len(t.fields) && !r.invalid; i++ {

@@ -41,7 +41,7 @@ func MinOf[T Signed]() T {
 	return one << 1
 }
 
-// after returns the operands and the results after a prefix that is done.
+// after slices the operands and the results past their first done elements.
 func after[A, B, R any](done int, a []A, b []B, out []R) ([]A, []B, []R) {
 	a = a[done:]
 	return a, b[done:][:len(a)], out[done:][:len(a)]

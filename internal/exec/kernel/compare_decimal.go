@@ -66,10 +66,8 @@ func decimalComparer(op Comparison, site *CallSite, s1 int) Comparer {
 	return &orderComparer{op: op, order: wideOrder(s-s1, s-s2)}
 }
 
-// scaledComparer compares a decimal64 column with a constant of another scale
-// that has been rounded to the column's scale, the operator adjusted so that
-// the outcome is exact. fixed marks what no
-// constant of that scale can express.
+// scaledComparer compares a decimal64 column with a constant of another scale. The constant is rounded to the column's
+// scale, and the operator adjusted so that the outcome is exact.
 type scaledComparer struct {
 	arg   int
 	op    Comparison

@@ -343,7 +343,7 @@ func RoundTo(x i128.Int, digits int, mode RoundMode) i128.Int {
 		return x
 	}
 	if digits > 38 {
-		digits = 38 // all of them, as the value has no more
+		digits = 38 // the value has at most 38 digits
 	}
 	var q i128.Int
 	var rest int // of 2*remainder against the divisor

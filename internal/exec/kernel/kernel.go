@@ -145,8 +145,8 @@ func (f *Frame) Text(write func(dst []byte, i int) ([]byte, error)) error {
 	return f.finishText(data)
 }
 
-// operand gives kernels dense slices of one argument: of a constant it keeps
-// an expanded copy, which is filled again only when the value changes.
+// operand presents one argument to kernels as a dense slice. It caches the expansion of a constant until the value
+// changes.
 type operand[T comparable] struct {
 	buf    []T
 	filled int
@@ -199,8 +199,7 @@ func Repeat[T any](s []T, n int) {
 	}
 }
 
-// sparse is the share of selected rows, one in so many, below which dense
-// kernels first gather their arguments.
+// If fewer than 1/sparse of the rows are selected, dense kernels first gather their arguments.
 const sparse = 4
 
 // compactRows returns the selection when it is so sparse that gathering pays.
@@ -211,9 +210,8 @@ func (f *Frame) compactRows() []int32 {
 	return nil
 }
 
-// binaryLoop makes a kernel of a dense loop over two fixed-width arguments. The loop
-// must be total: it returns true when some row may have failed, garbage rows
-// included, and check then finds the error among the rows that count.
+// binaryLoop makes a kernel from a dense loop over two fixed-width arguments. The loop also sees NULL and unselected
+// rows, and returns true if any row may have failed. check then finds the error among the selected, non-NULL rows.
 func binaryLoop[A, B comparable, R any](loop func(a []A, b []B, out []R) bool, check func(a A, b B) error) Func {
 	var oa operand[A]
 	var ob operand[B]

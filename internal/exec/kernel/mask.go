@@ -20,18 +20,17 @@ type Mask []uint64
 
 // Masker is a test that cannot fail, and that runs on all rows of a frame at once.
 type Masker interface {
-	// Mask sets the bits of the rows that pass, and clears the others. That of a strict function
-	// ignores validity. It returns false if it cannot test this frame.
+	// Mask sets the bits of the rows that pass, and clears the others. For a strict function it ignores validity. It
+	// returns false if it cannot test this frame.
 	Mask(f *Frame, m Mask) bool
 }
 
 // MaskFunc is a function as a Masker.
 type MaskFunc func(f *Frame, m Mask) bool
 
-// Mask calls fn.
 func (fn MaskFunc) Mask(f *Frame, m Mask) bool { return fn(f, m) }
 
-// maskedShare is the share of selected rows, one in so many, from which testing all rows is faster.
+// If at least 1/maskedShare of the rows are selected, testing all rows is faster.
 const maskedShare = 5
 
 // WorthMasking reports whether a Masker is faster than a loop over the selection of n rows.

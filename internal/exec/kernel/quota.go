@@ -42,8 +42,8 @@ type TextQuota struct {
 // SetQuota makes the text buffer count against q, which may be nil.
 func (s *Scratch) SetQuota(q *TextQuota) { s.quota, s.held = q, 0 }
 
-// Run calls eval with the cursor's next rows, as many as the quota allows, and moves
-// past them. eval may be called several times; the last call counts.
+// Run calls eval with as many of the cursor's next rows as the quota allows, and advances past them. eval may be
+// retried with fewer rows; only the last call counts.
 func (q *TextQuota) Run(ctx context.Context, rows *vec.BatchCursor, eval func(*columnar.Batch) error) error {
 	for {
 		q.Ctx, q.rows, q.used = ctx, rows.Left(), 0
@@ -109,8 +109,8 @@ func (q *TextQuota) Close() {
 	q.held = 0
 }
 
-// divisible reports whether the kernel's result would be smaller for fewer rows. That
-// of constant arguments has one row already.
+// divisible reports whether the kernel's result would be smaller for fewer rows. With constant arguments it already has
+// only one row.
 func (f *Frame) divisible() bool {
 	return f.Scratch.quota != nil && f.Scratch.quota.rows > 1 && f.N > 1
 }
@@ -185,7 +185,7 @@ func (f *Frame) Context() context.Context {
 	return context.Background()
 }
 
-// checksPerYield keeps the scheduler's clock out of the kernels that check after every row.
+// checksPerYield limits how often kernels that check for cancellation after every row read the scheduler's clock.
 const checksPerYield = 32
 
 // Interrupted returns an error if the query was canceled. Some calls are yield points.

@@ -17,7 +17,7 @@ import (
 // awaitedOp is an exchange in memory that awaits keys.
 type awaitedOp struct {
 	exectest.Source
-	read func() bool // whether the stored side has been read
+	read func() bool // whether the build side has been read
 	told *[]operator.KeySet
 	t    *testing.T
 }
@@ -42,9 +42,9 @@ func (w *awaitedWorld) OpenExchange(_ context.Context, source *planner.ExchangeS
 	return []operator.Operator{w.stored, w.awaited}[source.Exchange], nil
 }
 
-// TestKeysAreToldBeforeReading joins an exchange that awaits keys: it hears of those of
-// the stored side, and a producer that knows them drops rows below its aggregate.
-func TestKeysAreToldBeforeReading(t *testing.T) {
+// TestKeysAreAnnouncedBeforeReading checks that an exchange that awaits dynamic filters receives the build side's keys,
+// and that the producer then drops rows below its aggregate.
+func TestKeysAreAnnouncedBeforeReading(t *testing.T) {
 	schema := vectest.Schema(catalog.BigInt)
 	numbers := make([]int64, 10_000)
 	for i := range numbers {

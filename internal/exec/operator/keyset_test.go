@@ -294,7 +294,7 @@ func TestBadKeySetsAreRefused(t *testing.T) {
 	}
 }
 
-// TestKeysFitInAMessage has more joins look for keys in one exchange than can be told.
+// TestKeysFitInAMessage pushes more dynamic filters to one exchange than a message can hold.
 func TestKeysFitInAMessage(t *testing.T) {
 	large := newBloomSet(MaxKeyWords, &mem.Account{})
 	for _, open := range []bool{false, true} {

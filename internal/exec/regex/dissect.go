@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// dissector divides a match among the groups of its pattern, as PostgreSQL does. From left to right, each
-// part of the pattern takes the longest text that lets the rest match, or the shortest if it is not greedy.
+// dissector assigns the capture groups of a match as PostgreSQL does. From left to right, each part of the pattern
+// takes the longest text that lets the rest match, or the shortest if it is not greedy.
 type dissector struct {
 	t       *translator
 	root    *part
@@ -234,7 +234,8 @@ func (d *dissector) boundary(left, right *part, prefer preference, from, to int)
 	return choose(ends, starts, prefer, to), err
 }
 
-// choose returns the preferred offset that two ascending lists share, or else otherwise. It may reorder ends.
+// choose returns the preferred offset that two ascending lists share, or otherwise if they share none. It may reorder
+// ends.
 func choose(ends, starts []int, prefer preference, otherwise int) int {
 	if len(ends) > 1 && prefer != shortest {
 		slices.Reverse(ends)
@@ -247,8 +248,8 @@ func choose(ends, starts []int, prefer preference, otherwise int) int {
 	return otherwise
 }
 
-// reach lists where the matches of a part end that begin at from, or, backward, where those begin
-// that end at to. The list ascends, and is valid until the next call for that part and direction.
+// reach lists the ends of a part's matches that begin at from. With backward, it lists the starts of those that end at
+// to. The list ascends, and is valid until the next call for that part and direction.
 func (d *dissector) reach(p *part, backward bool, from, to int) (_ []int, err error) {
 	matcher := &p.matchers[0]
 	if backward {

@@ -18,8 +18,8 @@ const shortSearch = 64 << 20
 type linear struct {
 	re      *regexp.Regexp
 	longest bool
-	// resumed continues a search inside a text. It is re itself, or re behind any one
-	// character if that character decides what ^ and \b mean. It is made on demand.
+	// resumed continues a search in the middle of a text. It is re, preceded by a wildcard character if ^ or \b depend
+	// on the previous character. It is compiled lazily.
 	resumed *regexp.Regexp
 
 	searches int

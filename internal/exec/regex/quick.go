@@ -37,7 +37,7 @@ type quickStep struct {
 	first    *[256]bool // the bytes with which a match from here can start; nil for any or none
 }
 
-// choice is a way to go on after a failure. With op InstCapture, it restores groups[step].
+// choice is a backtracking point. With op InstCapture, it restores groups[step].
 type choice struct {
 	op              syntax.InstOp
 	step, at, floor int32 // a repetition goes on at each offset from at down to floor
@@ -203,7 +203,7 @@ func (m *quickMatcher) find(text []byte, from int) (match []int, decided bool) {
 		if m.budget < 0 {
 			return nil, false
 		}
-		if m.leading != nil { // a later start inside the repetition has no new way to go on
+		if m.leading != nil { // a later start inside the repetition would only repeat the same choices
 			at = m.leading.skip(text, at)
 		}
 	}

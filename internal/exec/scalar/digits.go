@@ -78,8 +78,8 @@ func (d Digits) whole() int { return len(d.limit.String()) - d.scale }
 // Room is the greatest scale at which all values fit.
 func (d Digits) Room() int { return max(catalog.MaxDecimalPrecision-max(d.whole(), 0), 0) }
 
-// NeededPlaces returns the places that the values keep when they share a type with larger
-// ones. An exact value needs all its places. The last places of a rounded one are surplus.
+// NeededPlaces returns the scale that the values must keep when they share a type with larger values. An exact value
+// needs all its places, and a rounded one may lose its last places.
 func (d Digits) NeededPlaces(rules catalog.NumericRules) int {
 	switch {
 	case !d.rounded:
@@ -157,13 +157,13 @@ func roomForConstants(all ...Digits) int {
 	return scale
 }
 
-// fit gives up places if the type has more than 38 digits. The scale becomes at most most.
+// fit reduces the scale if the type has more than 38 digits. The scale becomes at most most.
 func (d Digits) fit(rules catalog.NumericRules, most int) Digits {
 	if d.precision <= catalog.MaxDecimalPrecision {
 		return d
 	}
 	room, stated, least := d.Room(), d.stated, keptScale
-	// A result that never had more than 38 places keeps those of its operands at any price.
+	// A result that never had more than 38 places always keeps the places of its operands.
 	if rules == catalog.PostgreSQLNumerics || d.nominal > catalog.MaxDecimalPrecision {
 		stated = min(stated, room)
 	}
@@ -176,7 +176,7 @@ func (d Digits) fit(rules catalog.NumericRules, most int) Digits {
 		places = d.places
 	case !d.rounded && d.nominal <= catalog.MaxDecimalPrecision:
 		places = max(roundedScale, room)
-	default: // Further operations and sums need the digits before the point more.
+	default: // Further operations and sums need integer digits more than places.
 		places = max(roundedScale, min(room, roundedScale-d.whole()))
 	}
 	return d.at(min(max(min(max(places, stated), d.places), least), d.scale, most))

@@ -16,8 +16,8 @@ func Identity(f *kernel.Frame) error {
 	return nil
 }
 
-// Plain makes every call site share nothing but the kernel's code: use it only
-// for kernels without scratch state.
+// Plain returns a constructor that gives every call site the same kernel. Use it only for kernels without scratch
+// state.
 func Plain(k kernel.Func) func(*kernel.CallSite) (kernel.Func, error) {
 	return func(*kernel.CallSite) (kernel.Func, error) { return k, nil }
 }

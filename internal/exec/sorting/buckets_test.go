@@ -60,7 +60,7 @@ func newBucketCase(seed uint64, rows, batchRows int) *bucketCase {
 	return c
 }
 
-// inputs deals the batches in turn, as a scan does.
+// inputs distributes the batches round-robin, as a scan does.
 func (c *bucketCase) inputs(n int) []operator.Operator {
 	inputs := make([]operator.Operator, n)
 	for i := range inputs {

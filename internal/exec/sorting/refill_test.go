@@ -28,7 +28,7 @@ import (
 type memCursor struct {
 	op       operator.Operator
 	portions *sorting.Portions
-	asked    int64 // rows of a portion that is not produced yet
+	asked    int64 // rows requested for a page that is not produced yet
 	more     bool
 	queue    []sentPiece
 	newest   []byte
@@ -177,7 +177,7 @@ func (s *shards) run(t *testing.T, budget *mem.Budget) ([]vectest.Row, []*memCur
 	var ops []planner.Operator
 	var cursors []*memCursor
 	for i, batches := range s.tablets {
-		c := newMemCursor(t, exectest.Deal(s.g, s.schema, cloned(batches), 1+s.g.IntN(3), nil), s.top, budget)
+		c := newMemCursor(t, exectest.Distribute(s.g, s.schema, cloned(batches), 1+s.g.IntN(3), nil), s.top, budget)
 		cursors = append(cursors, c)
 		w.Sources[planner.ExchangeID(i)] = c
 		ops = append(ops, &planner.ExchangeSource{Exchange: planner.ExchangeID(i), Schema: vectest.PublicSchema(s.schema)})

@@ -77,7 +77,7 @@ func TestMergeMatchesOracle(t *testing.T) {
 			g, schema, keys, batches := sortCase(seed, 6000)
 			budget := mem.NewBudget("query", 0, nil)
 			closed := 0
-			parts := exectest.Deal(g, schema, batches, 1+g.IntN(5), &closed)
+			parts := exectest.Distribute(g, schema, batches, 1+g.IntN(5), &closed)
 			var want []vectest.Row
 			for i, p := range parts {
 				want = append(want, vectest.RowsOf(p.(*exectest.Source).Batches...)...)

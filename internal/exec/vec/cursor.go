@@ -5,8 +5,8 @@ import "skein/columnar"
 // BatchCursor divides a batch into smaller batches without copying rows.
 type BatchCursor struct {
 	batch *columnar.Batch
-	at    int // selected rows that were handed out
-	left  int // and that were not
+	at    int // selected rows that were consumed
+	left  int // selected rows that remain
 	sel   []int32
 	piece columnar.Batch
 }

@@ -43,7 +43,7 @@ const ShortValue = 32
 // shortEntries returns the length of a dictionary's longest entry. It returns false
 // if that is long, or if looking at n rows is cheaper.
 func shortEntries(dict *columnar.Vector, n int) (int, bool) {
-	const entriesPerRow = 8 // that are measured in the time of one row
+	const entriesPerRow = 8 // dictionary entries that can be measured in the time of one row
 	if dict.Len > entriesPerRow*n || dict.Len == 0 {
 		return 0, dict.Len == 0
 	}
@@ -51,7 +51,7 @@ func shortEntries(dict *columnar.Vector, n int) (int, bool) {
 	return int(longest), longest <= ShortValue
 }
 
-// RangeBytes bounds the size of the variable-length values in rows [lo, hi).
+// rangeBytes bounds the size of the variable-length values in rows [lo, hi).
 func rangeBytes(v *columnar.Vector, lo, hi int) int {
 	if lo == hi || v.Offsets == nil && v.Dict == nil && v.Children == nil || AllNull(v) {
 		return 0
@@ -122,8 +122,7 @@ func VariableBytes(b *columnar.Batch) int {
 	return total
 }
 
-// fitBatch is how many of n selected rows, from the at-th on, have at most limit
-// bytes.
+// fitBatch returns how many of n selected rows, starting at position at, fit in limit bytes.
 func fitBatch(b *columnar.Batch, at, n, limit int) int {
 	return Fit(n, limit, func(k int) int {
 		lo, hi, total := RowAt(b.Sel, at), RowAt(b.Sel, at+k-1)+1, 0

@@ -9,7 +9,6 @@ import (
 // Context says where a cast applies. Each context includes those before it.
 type Context uint8
 
-// The contexts of a cast.
 const (
 	Never      Context = iota // the rule does not cover the types
 	Explicit                  // in CAST

@@ -23,17 +23,17 @@ const MaxZoneOffset = 16 * 3600
 // name before it: UTC+3, <+02>-02, -05:30.
 var posixZone = regexp.MustCompile(`^(<[+\-:A-Za-z0-9]+>|[A-Za-z]{3,})?([+-]?)(\d{1,2})(?::(\d{2}))?(?::(\d{2}))?$`)
 
-// Zone converts between UTC and a time zone's clocks. It remembers the period
-// between two changes of clocks that it used last, so it belongs to one kernel.
+// Zone converts between UTC and local time. It caches the period between two transitions that it used last, so each
+// kernel needs its own.
 type Zone struct {
 	Location *time.Location
-	lo, hi   int64 // in Unix seconds: where offset is what clocks are ahead of UTC
+	lo, hi   int64 // the period, in Unix seconds, in which offset applies
 	offset   int64
 }
 
 func undefinedZone(name string) error {
 	return sqlstate.New(sqlstate.InvalidParameter, "time zone %q not recognized", name).
-		WithHint("use a name such as Europe/Berlin or an offset such as UTC-2, which is east of Greenwich")
+		WithHint("Use a name such as Europe/Berlin or an offset such as UTC-2, which is east of Greenwich.")
 }
 
 // CheckZone returns a time zone's name as it is spelled in the time zone
@@ -46,7 +46,7 @@ func CheckZone(name string) (string, error) {
 	return location.String(), nil
 }
 
-// ZoneOfOffset names the zone whose clocks are always some seconds ahead of UTC.
+// ZoneOfOffset returns the name of the zone with a fixed offset, in seconds east of UTC.
 func ZoneOfOffset(seconds int64) string {
 	if seconds == 0 {
 		return "UTC"
@@ -54,8 +54,7 @@ func ZoneOfOffset(seconds int64) string {
 	return "<" + string(AppendOffset(nil, seconds)) + ">" + string(AppendOffset(nil, -seconds))
 }
 
-// FixedZone returns a zone that is always some seconds ahead of UTC. It has no name of
-// its own.
+// FixedZone returns an unnamed zone with a fixed offset, in seconds east of UTC.
 func FixedZone(seconds int64) Zone {
 	return Zone{Location: time.UTC, lo: math.MinInt64, hi: math.MaxInt64, offset: seconds}
 }
@@ -74,7 +73,7 @@ func loadZone(name string) (*time.Location, error) {
 	switch upper := strings.ToUpper(name); upper {
 	case "UTC", "Z", "ZULU":
 		return time.UTC, nil
-	case "", "LOCAL": // what the library takes as names of other things
+	case "", "LOCAL": // package time gives these names special meanings
 		return nil, undefinedZone(name)
 	}
 	if m := posixZone.FindStringSubmatch(name); m != nil && (m[1] != "" || m[2] != "") {
@@ -134,7 +133,7 @@ func NewZone(name string) (*Zone, error) {
 	return &Zone{Location: location}, nil
 }
 
-// Ahead is what the zone's clocks are ahead of UTC at a Unix time, in seconds.
+// Ahead returns the zone's offset at a Unix time, in seconds east of UTC.
 func (z *Zone) Ahead(sec int64) int64 {
 	if sec >= z.lo && sec < z.hi {
 		return z.offset
@@ -152,10 +151,8 @@ func (z *Zone) Ahead(sec int64) int64 {
 	return z.offset
 }
 
-// AheadAt is what the zone's clocks are ahead of UTC when they show a time, in
-// seconds since they showed the Unix epoch. A time that they show twice is the
-// later one, and one that they skip is counted from the change on, as in
-// PostgreSQL.
+// AheadAt returns the zone's offset at a local time, given in seconds since 1970. As in PostgreSQL, an ambiguous time
+// means the later instant, and a skipped time counts on from the transition.
 func (z *Zone) AheadAt(local int64) int64 {
 	const day = 86400
 	if u := local - z.offset; u-day >= z.lo && u+day < z.hi {
@@ -171,7 +168,7 @@ func (z *Zone) AheadAt(local int64) int64 {
 	return before
 }
 
-// Local is what the zone's clocks show at a timestamp, both at a resolution.
+// Local converts a UTC timestamp to local time, at the same resolution.
 func (z *Zone) Local(t, perSecond int64) (int64, error) {
 	if calendar.IsInfinite(t, perSecond) {
 		return t, nil
@@ -179,7 +176,7 @@ func (z *Zone) Local(t, perSecond int64) (int64, error) {
 	return moved(t, z.Ahead(calendar.FloorDiv(t, perSecond)), perSecond)
 }
 
-// Utc is the timestamp at which the zone's clocks show a time.
+// Utc converts a local time to a UTC timestamp.
 func (z *Zone) Utc(local, perSecond int64) (int64, error) {
 	if calendar.IsInfinite(local, perSecond) {
 		return local, nil

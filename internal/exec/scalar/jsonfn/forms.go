@@ -20,7 +20,6 @@ import (
 	"skein/sqlstate"
 )
 
-// The SQLSTATEs that only this package needs.
 const (
 	nullNotAllowed      sqlstate.Code = "22004"
 	arraySubscriptError sqlstate.Code = "2202E"

@@ -95,8 +95,8 @@ func (p Path) Then(function string, document arrow.DataType, args []*columnar.Ve
 // then run one by one, which gives each error its usual form.
 var ErrIrregular = errors.New("a JSON document is invalid or very large")
 
-// Documents finds several paths in one column of documents. It parses a row when the first
-// path is needed, and keeps the places of all paths until Forget.
+// Documents finds several paths in one column of documents. It parses a row when the first path is needed, and caches
+// the positions of all paths until Invalidate.
 type Documents struct {
 	paths  []Path
 	levels int // steps of the longest path
@@ -109,13 +109,13 @@ type Documents struct {
 // place is the range of a value in its document. It is empty if the value is missing.
 type place struct{ start, end int32 }
 
-// Forget must be called before each new batch.
-func (d *Documents) Forget() { d.parsed = d.parsed[:0] }
+// Invalidate must be called before each new batch.
+func (d *Documents) Invalidate() { d.parsed = d.parsed[:0] }
 
 // Kernel adds a path, and returns the kernel that extracts it from the documents.
 func (d *Documents) Kernel(p Path) kernel.Func {
 	at := len(d.paths)
-	d.shapes = shapes{rest: threshold.UnshapedDocuments.Int()}
+	d.shapes = shapes{skip: threshold.UnshapedDocuments.Int()}
 	d.paths, d.levels = append(d.paths, p), max(d.levels, len(p.steps))
 	return newKernel("", func(c *call) error {
 		if len(d.parsed) == 0 {

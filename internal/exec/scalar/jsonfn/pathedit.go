@@ -8,7 +8,7 @@ import (
 // action is what a pathEdit does at the end of its path.
 type action uint8
 
-// The actions. Those from setValue on add a missing last key or element.
+// The actions from setValue on add a missing last key or element.
 const (
 	deleteValue action = iota
 	replaceValue

@@ -17,7 +17,6 @@ const QueryFunc = "json_query_text"
 // QueryOptions are the clauses of JSON_VALUE and JSON_QUERY. Their values are part of plans.
 type QueryOptions int32
 
-// The options.
 const (
 	ScalarOnly   QueryOptions = 1 << iota // JSON_VALUE
 	Wrap                                  // WITH WRAPPER

@@ -16,20 +16,20 @@ const (
 	fullCredit, missCost = 64, 4
 )
 
-// What a shape has open, besides the arrays and objects that a path enters.
+// Which containers a shape descends into, besides the arrays and objects that a path enters.
 const (
 	openAll = iota
 	openObjects
 	openNothing
 )
 
-// shapes finds paths in documents that have the shape of an earlier one. While too few documents
-// match, it tries shapes with less open. If those fail too, the next documents are all parsed.
+// shapes finds paths without parsing, in documents that have the structure of an earlier one. While too few documents
+// match, it tries shallower shapes. If those fail too, it backs off and parses the next documents.
 type shapes struct {
 	known []*pathShape // those that match often come first
 	debt  int
 	open  int
-	rest  int // documents until the next trial
+	skip  int // documents until the next trial
 }
 
 type pathShape struct {
@@ -56,13 +56,13 @@ func (s *shapes) locate(document []byte, places []place) bool {
 
 // missed takes a valid document that no shape matches, and may learn its shape.
 func (s *shapes) missed(d *Documents, document []byte) {
-	if s.rest > 0 {
-		s.rest--
+	if s.skip > 0 {
+		s.skip--
 		return
 	}
 	if s.debt += missCost; s.debt > fullCredit {
 		if s.open == openNothing {
-			s.rest = threshold.ShapeRestDocuments.Int()
+			s.skip = threshold.ShapeRestDocuments.Int()
 		}
 		s.known, s.debt, s.open = nil, 0, (s.open+1)%(openNothing+1)
 		return

@@ -48,8 +48,7 @@ func and[T kernel.Signed](a, b T) (T, error) { return a & b, nil }
 func or[T kernel.Signed](a, b T) (T, error)  { return a | b, nil }
 func xor[T kernel.Signed](a, b T) (T, error) { return a ^ b, nil }
 
-// places is a number of places to shift, modulo the width of what is computed
-// in: PostgreSQL shifts smallints as integers.
+// places reduces a shift count modulo the operand's width. PostgreSQL shifts smallints as integers.
 func places[T kernel.Signed](n int32) int32 {
 	var t T
 	if _, wide := any(t).(int64); wide {

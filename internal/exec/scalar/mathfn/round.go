@@ -101,8 +101,8 @@ func rounding(mode kernel.RoundMode, loop func(a, out []float64)) []scalar.Overl
 	}
 }
 
-// placesResult keeps the scale, as the number of places is not known to the
-// type, and gains a digit for a carry.
+// placesResult keeps the scale, because the number of places is unknown when the type is derived. It adds a digit for a
+// carry.
 var placesResult = scalar.ResultRule{Name: "decimal", Of: func(args []arrow.DataType) (arrow.DataType, error) {
 	p, s, ok := kernel.DecimalParts(args[0])
 	if !ok {

@@ -72,7 +72,7 @@ func total(fn func(float64) float64) func(float64) (float64, error) {
 	return func(x float64) (float64, error) { return fn(x), nil }
 }
 
-// ranged fails where a finite argument gives infinity.
+// ranged makes fn fail if a finite argument gives infinity.
 func ranged(fn func(float64) float64) func(float64) (float64, error) {
 	return func(x float64) (float64, error) {
 		r := fn(x)
@@ -92,7 +92,7 @@ func finite(fn func(float64) float64) func(float64) (float64, error) {
 	}
 }
 
-// within refuses what is not between -1 and 1.
+// within makes fn reject arguments outside [-1, 1].
 func within(fn func(float64) float64) func(float64) (float64, error) {
 	return func(x float64) (float64, error) {
 		if x < -1 || x > 1 {

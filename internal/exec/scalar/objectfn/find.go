@@ -30,7 +30,6 @@ func init() {
 // Class is a kind of object, as messages name it.
 type Class string
 
-// The classes of objects.
 const (
 	Relation Class = "relation"
 	Type     Class = "type"

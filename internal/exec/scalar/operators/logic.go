@@ -19,8 +19,7 @@ func init() {
 	scalar.Register(conditionalFunctions()...)
 }
 
-// and, or and coalesce have no kernel here: they evaluate their arguments
-// lazily and have expression nodes of their own (eval_logic.go, eval_case.go).
+// and, or and coalesce have no kernel here. They evaluate their arguments lazily, in nodes of package eval.
 func logicFunctions() []*scalar.Function {
 	boolean := []scalar.Kind{scalar.Bool}
 	fs := []*scalar.Function{

@@ -13,10 +13,9 @@ import (
 	"skein/planner"
 )
 
-// NarrowComparison rewrites "CAST(x AS wider) op constant" to "x op' constant",
-// so that scans can compare, and prune by, the stored values. It covers dates
-// compared as timestamps and integers compared as wider integers, and leaves
-// comparisons alone that no rewritten constant can express.
+// NarrowComparison rewrites "CAST(x AS wider) op constant" to "x op' constant", so that scans can filter and prune by
+// the stored values. It covers dates compared as timestamps and integers compared as wider integers. It leaves a
+// comparison unchanged if no equivalent constant exists.
 func NarrowComparison(c *planner.Call) (planner.Expr, bool) {
 	op, ok := kernel.ComparisonOf(c.Func)
 	if !ok || len(c.Args) != 2 {

@@ -24,8 +24,8 @@ func withVariants(declare func(re2, posix regex.Dialect) []*scalar.Function) []*
 	return declare(regex.RE2, regex.POSIX)
 }
 
-// PostgresVariant returns the name of the function that gives PostgreSQL's results in place of another. It returns ""
-// if that one does so itself, for any pattern or for a constant one. Otherwise, pattern is nil.
+// PostgresVariant returns the name of the variant of a function that gives PostgreSQL's results, or "" if the function
+// already does. pattern is the constant pattern, or nil if it is not constant.
 func PostgresVariant(function string, pattern *string) string {
 	switch finds, has := variants[function]; {
 	case !has, pattern != nil && (regex.FindsAlike(*pattern) || !finds && regex.MatchesAlike(*pattern)):

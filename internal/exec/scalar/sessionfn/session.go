@@ -17,8 +17,8 @@ import (
 
 // Source gives one statement access to its session's settings. It must be safe for concurrent use.
 type Source interface {
-	// Setting returns a value as SHOW does, or an error with code UndefinedObject. Batch says that
-	// the call is one of several rows, which all read before any of them runs the next expression.
+	// Setting returns a value as SHOW does, or an error with code UndefinedObject. batch says that the call is for one
+	// of several rows, all of which read the setting before the next expression runs.
 	Setting(ctx context.Context, name string, batch bool) (string, error)
 	// SetConfig is SET, or RESET with a nil value. It returns the new value as SHOW does.
 	SetConfig(ctx context.Context, name string, value *string, local bool) (string, error)
@@ -33,7 +33,7 @@ func WithSource(ctx context.Context, s Source) context.Context {
 
 // Repeater is a Source whose statement may repeat a query that has failed.
 type Repeater interface {
-	// Mark returns a function after which the statement reads the settings that it reads now.
+	// Mark returns a function that restores the settings that the statement reads now, for a retry.
 	Mark() (rewind func())
 }
 

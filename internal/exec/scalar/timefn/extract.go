@@ -361,7 +361,7 @@ func makeExtract(fraction bool) maker {
 			n, ok := x.Int64()
 			switch {
 			case field.fractional() != fraction:
-				return 0, sqlstate.New(sqlstate.FeatureNotSupported, "this unit is not supported by %s", site.Name).WithHint("use date_part")
+				return 0, sqlstate.New(sqlstate.FeatureNotSupported, "this unit is not supported by %s", site.Name).WithHint("Use date_part.")
 			case !ok:
 				return 0, sqlstate.New(sqlstate.NumericOutOfRange, "the epoch is out of range for type %s", catalog.TypeName(extractDecimal)).
 					WithHint("Use extract_epoch(x) or date_part('epoch', x).")

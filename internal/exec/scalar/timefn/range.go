@@ -13,7 +13,8 @@ import (
 	"skein/sqlstate"
 )
 
-// A count of nanoseconds holds 292 years. These functions let other values meet it.
+// Nanosecond timestamps span only 292 years on each side of 1970. These functions convert other timestamps for use with
+// them.
 func init() {
 	scalar.Register(
 		nanosecondBound("nanoseconds_until", "A timestamp in nanoseconds, or the nearest end of their range.", 0, math.MaxInt64),

@@ -15,8 +15,8 @@ import (
 
 func init() { scalar.Register(zoneFunctions()...) }
 
-// Time zones are always arguments: what depends on a session's zone is bound to
-// calls of these functions, so that plans say all there is to know.
+// Time zones are always arguments. The binder turns expressions that depend on the session's zone into calls of these
+// functions, so that plans are self-contained.
 
 // returnsStamp is the rule of a timestamp of one argument's resolution, with a
 // time zone or without.
@@ -120,8 +120,7 @@ func (a *zoneArg) at(f *kernel.Frame, i int) (*casts.Zone, error) {
 	return z, nil
 }
 
-// makeAtZone is timezone(zone, t): of an instant what clocks show, else the
-// instant at which they show t.
+// makeAtZone implements timezone(zone, t). It converts an instant to local time, or a local time to an instant.
 func makeAtZone(instant bool) func(*kernel.CallSite) (kernel.Func, error) {
 	return func(site *kernel.CallSite) (kernel.Func, error) {
 		per, zones := calendar.UnitsPerSecond(site.Args[1]), newZoneArg(site, 0)
@@ -161,8 +160,8 @@ func makeZonedShift(sign int64) func(*kernel.CallSite) (kernel.Func, error) {
 	}
 }
 
-// makeZonedTrunc is date_trunc(unit, t, zone): days and what is longer begin when
-// the zone's clocks say so, what is shorter is cut off without another look.
+// makeZonedTrunc implements date_trunc(unit, t, zone). Days and longer units begin at local midnight. Shorter units
+// keep the offset of t.
 func makeZonedTrunc(site *kernel.CallSite) (kernel.Func, error) {
 	per, zones := calendar.UnitsPerSecond(site.Args[1]), newZoneArg(site, 2)
 	type cut struct {
