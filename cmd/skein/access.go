@@ -15,8 +15,8 @@ import (
 	"skein/internal/config"
 )
 
-// Variables that stand for flags of clients. There is no flag for a password or a token:
-// other users of the machine could see it.
+// Environment variables that substitute for client flags. A password or token has no flag, because other users of the
+// machine could see it.
 const (
 	addrVariable        = "SKEIN_ADDR"
 	userVariable        = "SKEIN_USER"
@@ -26,7 +26,7 @@ const (
 	newPasswordVariable = "SKEIN_NEW_PASSWORD"
 )
 
-// addAddress adds the flag that says which server a command is about.
+// addAddress adds the flag for the server's address.
 func addAddress(cmd *cobra.Command, addr *string) {
 	initial := config.DefaultFlight
 	if v := os.Getenv(addrVariable); v != "" {
@@ -35,14 +35,14 @@ func addAddress(cmd *cobra.Command, addr *string) {
 	cmd.Flags().StringVar(addr, "addr", initial, "server to connect to: host:port, or grpc+tls://host:port with TLS; "+addrVariable+" sets the default")
 }
 
-// addServer adds the flags that say which server a command connects to, and how.
+// addServer adds the flags for the server's address and transport.
 func addServer(cmd *cobra.Command, addr *string) {
 	addAddress(cmd, addr)
 	cmd.Flags().String("tls-ca", "", "PEM file with the CA of the server's certificate, empty for the system's; turns on TLS")
 	cmd.Flags().Bool("insecure", false, "take any certificate, and send a password or a given token without TLS")
 }
 
-// addAddr adds the flags of addServer, and those that say as whom a command connects.
+// addAddr adds the flags of addServer, and the flags for the client's credentials.
 func addAddr(cmd *cobra.Command, addr *string) {
 	addServer(cmd, addr)
 	f := cmd.Flags()
@@ -60,7 +60,7 @@ func dialServer(cmd *cobra.Command, addr string) (*client.Client, error) {
 	return client.DialAs(addr, access)
 }
 
-// transportOf returns the access of the flags that addServer has added. It has no credentials.
+// transportOf returns the connection settings from the flags of addServer, without credentials.
 func transportOf(cmd *cobra.Command) (a client.Access, _ error) {
 	var errs [2]error
 	a.CA, errs[0] = cmd.Flags().GetString("tls-ca")
@@ -68,8 +68,8 @@ func transportOf(cmd *cobra.Command) (a client.Access, _ error) {
 	return a, errors.Join(errs[:]...)
 }
 
-// accessOf returns the access of the flags that addAddr has added. Credentials come from flags, or else from
-// variables, or else from `skein login`.
+// accessOf returns the connection settings from the flags of addAddr. Credentials come from flags, else variables, else
+// `skein login`.
 func accessOf(cmd *cobra.Command) (client.Access, error) {
 	f := cmd.Flags()
 	text := func(flag string) string { return f.Lookup(flag).Value.String() }
@@ -141,7 +141,7 @@ func askPassword(prompt string) (string, error) {
 	return string(text), nil
 }
 
-// readNewPassword is readPassword for one that is to be set, asked for twice.
+// readNewPassword is readPassword for a new password, which a terminal prompts for twice.
 func readNewPassword(file, user string) (string, error) {
 	prompt := fmt.Sprintf("New password of %s: ", user)
 	password, err := readPassword(file, newPasswordVariable, prompt, "--new-password-file")

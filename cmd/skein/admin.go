@@ -100,7 +100,7 @@ func newCheck() *cobra.Command {
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			store := storeDir(args[0])
-			// A newer format would pass for damage.
+			// A newer storage format would be reported as corruption.
 			if _, err := consensus.ReadIdentity(filepath.Dir(filepath.Clean(store))); errors.Is(err, compat.ErrMismatch) {
 				return err
 			}

@@ -160,7 +160,7 @@ func newScale() *cobra.Command {
 	return cmd
 }
 
-// printing is a command that prints what queries give.
+// printing returns a command that prints the results of a query.
 func printing(use, short, query string) *cobra.Command {
 	var addr, format string
 	cmd := &cobra.Command{

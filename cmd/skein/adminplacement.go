@@ -11,8 +11,7 @@ import (
 	"skein/sql"
 )
 
-// newPlacement are the commands that change where replicas are. Each is a CALL of
-// the procedure of that name.
+// newPlacement returns the commands that move replicas. Each is a CALL of the procedure of that name.
 func newPlacement() []*cobra.Command {
 	return []*cobra.Command{
 		newProcedure("move-replica TABLET FROM-NODE TO-NODE", "Move a tablet's replica from one node to another and wait for the end", sql.MoveReplica),

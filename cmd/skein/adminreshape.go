@@ -12,8 +12,7 @@ import (
 	"skein/sql"
 )
 
-// newReshape are the commands that split and merge tablets. Each is a CALL and
-// returns when the job is over.
+// newReshape returns the commands that split and merge tablets. Each is a CALL that returns when the job has ended.
 func newReshape() []*cobra.Command {
 	var splitAddr, mergeAddr, key string
 	split := &cobra.Command{

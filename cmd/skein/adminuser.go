@@ -61,8 +61,8 @@ func nodeTools(cmd *cobra.Command) (config.NodeTools, *slog.Logger, error) {
 	return tools, settings.NewLogger(os.Stderr), err
 }
 
-// put reads a new password, and runs the request with it. The statement does the same, and lacks
-// only its PASSWORD clause.
+// put reads a new password, and sets it through the request or the statement. The statement is passed without its
+// PASSWORD clause.
 func (u *userTarget) put(cmd *cobra.Command, file, statement string, request metastore.PutUser) error {
 	password, err := readNewPassword(file, request.Name)
 	if err != nil {

@@ -48,7 +48,7 @@ func newEmbedded() *cobra.Command {
 	return cmd
 }
 
-// causeTimeout is how long a command that has lost its embedded server waits to learn why.
+// causeTimeout is how long a command that has lost its embedded server waits for the cause.
 const causeTimeout = 5 * time.Second
 
 // addData adds the flag --data to a command that has its RunE and the flags of addAddr. With that flag,
@@ -85,7 +85,8 @@ func addData(cmd *cobra.Command, addr *string, create bool) {
 	}
 }
 
-// whileLeased calls run and then closes the lease. If the server ends first, that cancels the command and is its error.
+// whileLeased calls run and then closes the lease. If the server exits first, the command is cancelled and fails with
+// the cause.
 func whileLeased(cmd *cobra.Command, lease *embedded.Lease, run func() error) error {
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
@@ -103,7 +104,7 @@ func whileLeased(cmd *cobra.Command, lease *embedded.Lease, run func() error) er
 	}
 	select {
 	case <-lease.Ended():
-		_ = lease.Close() // It repeats the cause.
+		_ = lease.Close() // Close would only repeat the cause.
 		return exitError{exitUnreachable, lease.Cause()}
 	default:
 		return errors.Join(err, lease.Close())

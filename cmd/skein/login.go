@@ -136,7 +136,7 @@ func signOnOf(ctx context.Context, addr string, access client.Access) (_ signon.
 	return c.SignOn(ctx)
 }
 
-// userOf asks a gateway whom it takes a client for.
+// userOf asks a gateway as which user it authenticates the client.
 func userOf(ctx context.Context, addr string, access client.Access) (_ string, err error) {
 	c, err := client.DialAs(addr, access)
 	if err != nil {

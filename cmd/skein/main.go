@@ -39,7 +39,7 @@ func (e exitError) Unwrap() error { return e.error }
 func run(args []string, stdin *os.File, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	// After the first signal the default comes back: a second one kills.
+	// The first signal restores the default handler, so a second signal kills the process.
 	context.AfterFunc(ctx, stop)
 	root := newRoot(stdin)
 	root.SetArgs(args)
@@ -71,8 +71,7 @@ func newRoot(stdin *os.File) *cobra.Command {
 	return root
 }
 
-// printable keeps what a damaged file brought into an error from reaching the
-// terminal as control characters.
+// printable keeps control characters in an error, such as those from a corrupt file, from reaching the terminal.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '\n' || r == '\t' || unicode.IsPrint(r) {

@@ -40,7 +40,7 @@ func newDev() *cobra.Command {
 	return cmd
 }
 
-// announceDev tells where the process serves, after the demo if it was asked for.
+// announceDev loads the demo if it was requested, and then prints the process's addresses.
 func announceDev(ctx context.Context, w io.Writer, c *config.Dev, e app.Endpoints, took time.Duration) error {
 	if c.Demo {
 		if err := runDemo(ctx, w, e.Flight); err != nil {
@@ -74,7 +74,7 @@ func announceDev(ctx context.Context, w io.Writer, c *config.Dev, e app.Endpoint
 	return err
 }
 
-// access says who gets in.
+// access describes who may connect.
 func access(c *config.Clients) string {
 	if c.Auth == config.AuthUsers {
 		return "users of this database, with their passwords"
@@ -145,8 +145,8 @@ func newWorker() *cobra.Command {
 	return cmd
 }
 
-// newLogger makes the process's logger, which is the default one too, and notes
-// variables that were probably meant as settings.
+// newLogger creates the process's logger and makes it the default. It logs unknown variables that were probably meant
+// as settings.
 func newLogger(w io.Writer, settings *config.Process, unknown []string) *slog.Logger {
 	logger := settings.NewLogger(w)
 	slog.SetDefault(logger)

@@ -12,7 +12,6 @@ import (
 	"skein/internal/client"
 )
 
-// maxTokenFile bounds the bytes that are read of a token's file.
 const maxTokenFile = 64 << 10
 
 // tokenSource returns a provider's current token.
@@ -52,8 +51,8 @@ func tokenFile(path string) tokenSource {
 	}
 }
 
-// followLogin gives an address without a scheme the TLS of a login, and an access without a CA the login's.
-// It reports whether the login is for that transport.
+// followLogin applies a stored login's TLS setting to an address without a scheme, and its CA to an access without one.
+// It reports whether the login is for the resulting transport.
 func followLogin(access *client.Access, gateway *client.Gateway, l *signin.Login) bool {
 	if l.TLS && !gateway.Scheme {
 		gateway.TLS, access.Encrypt = true, true

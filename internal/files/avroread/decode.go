@@ -20,7 +20,6 @@ import (
 // valueBytes is what a value is assumed to take in a vector, besides its text.
 const valueBytes = 8
 
-// column collects the values of a node.
 type column struct {
 	columnar.Vector
 	node  *node
@@ -161,7 +160,7 @@ func (d *decoder) branch(n *node) int {
 	return 0
 }
 
-// items returns the number of elements in the next part of an array or a map, or 0 at its end.
+// items returns the number of elements in the next block of an array or a map, or 0 at its end.
 func (d *decoder) items() int64 {
 	n := d.long()
 	if n < 0 {
@@ -182,7 +181,6 @@ func (d *decoder) fits() bool {
 	return d.err == nil
 }
 
-// skip passes over a value.
 func (d *decoder) skip(n *node) {
 	d.used += valueBytes
 	branch := d.branch(n)

@@ -1,9 +1,8 @@
 // Package avroread reads Avro object container files into vectors of SQL types.
 //
-// A stream holds one block and one batch. It checks every value against its SQL type, and
-// trusts no count or size. The package decodes the format itself, because the library that
-// reads Iceberg's manifests returns Go values row by row, and refuses schemas with invalid
-// defaults, which many writers accept.
+// A stream holds one block and one batch. It checks every value against its SQL type, and trusts no count or size. The
+// package decodes the format itself, because the Avro library used for Iceberg's manifests returns Go values row by
+// row, and refuses schemas with invalid defaults, which many writers accept.
 package avroread
 
 import (
@@ -105,7 +104,6 @@ func (f *File) Read(ctx context.Context, parts, columns []int, _ int) (source.Ba
 	return s, nil
 }
 
-// stream reads the blocks of a file.
 type stream struct {
 	ctx  context.Context
 	file *File
@@ -115,7 +113,7 @@ type stream struct {
 	schema       []byte
 	codec        string
 	sync         [syncBytes]byte
-	headerBytes  int64           // about
+	headerBytes  int64           // approximate
 	decompressor *unpack.Decoder // nil for null and snappy
 
 	stored, block bytes.Buffer

@@ -40,7 +40,6 @@ const (
 	kindUnion // of several types other than null
 )
 
-// node is a type of the schema.
 type node struct {
 	kind     kind
 	typ      arrow.DataType // public
@@ -51,7 +50,7 @@ type node struct {
 	// branches is nil unless the type is a union. It has the child for each branch, or -1 for
 	// null. A union of one type and null is that type's node.
 	branches []int
-	nodes    int // in the tree below and with it
+	nodes    int // in the subtree, including this node
 	depth    int
 }
 
@@ -134,7 +133,6 @@ func fullName(name, namespace string) string {
 	return namespace + "." + name
 }
 
-// define builds a named type.
 func (p *parser) define(s map[string]any, typ, namespace string, depth int) (n *node, err error) {
 	if own, ok := s["namespace"].(string); ok {
 		namespace = own
@@ -212,7 +210,7 @@ func (p *parser) list(s map[string]any, typ, namespace string, depth int) (*node
 	return parent(&node{kind: kindList, typ: arrow.ListOf(element.typ), name: typ, children: []*node{element}})
 }
 
-// union gives several types a struct with a field for each, of which one has a value.
+// union maps a union of several types to a struct with one field for each. One field is not NULL.
 func (p *parser) union(s []any, namespace string, depth int) (*node, error) {
 	var names []string
 	var children []*node

@@ -14,8 +14,8 @@ import (
 // spacedNames is the header that R's write.table writes by default.
 var spacedNames = regexp.MustCompile(`^("[^"\r\n]*" )+"[^"\r\n]*"\r?\n`)
 
-// best tries the delimiters. rival is another reading that also splits most rows, or nil.
-// tied says that nothing decides between the two.
+// best tries each delimiter. rival is another reading that also splits most rows, or nil. tied means that the two are
+// equally good.
 func (s *sniffer) best() (best, rival *reading, tied bool) {
 	usual := cmp.Or(s.Delimiter, s.Usual, ",")
 	best = s.withDelimiter(usual)
@@ -66,7 +66,7 @@ func (s *sniffer) compare(r, o *reading) int {
 	if o.dialect.Delimiter == s.Usual || len(r.rows) == 0 || len(o.rows) == 0 {
 		return -1
 	}
-	// Both split every row, so the values of each have the delimiter of the other.
+	// Both delimiters split every row, so the values of each reading contain the other delimiter.
 	ours, theirs := r.explains(o.dialect.Delimiter, s.Conventions), o.explains(r.dialect.Delimiter, s.Conventions)
 	if order := prefer(ours > arbitrary, theirs > arbitrary); order != 0 {
 		return order
@@ -94,7 +94,7 @@ func (s *sniffer) fitsTable(r *reading) bool {
 	return s.Columns != nil && (r.share == 1 || len(r.rows)+r.malformed == 0) && !r.named && s.Columns(r.width) != nil
 }
 
-// misfits counts the values that are unlike the typed columns of the table.
+// misfits counts the values that do not match the types of the table's columns.
 func (s *sniffer) misfits(r *reading) (n int) {
 	if !s.fitsTable(r) || r.header {
 		return 0
@@ -110,7 +110,7 @@ func (s *sniffer) misfits(r *reading) (n int) {
 	return n
 }
 
-// explanation is why values have a character that may be a delimiter.
+// explanation is why values contain a character that may be a delimiter.
 type explanation uint8
 
 const (

@@ -27,8 +27,8 @@ var (
 	year    = regexp.MustCompile(`^\s*(19|20)\d\d\s*$`)
 )
 
-// votes compares row i with the rows below it. A field votes for a header if it is unlike
-// a typed column, and for data if it is like one.
+// votes compares row i with the rows below. A field votes for a header if it differs from its column's type, and else
+// for data.
 func (t *table) votes(i int) (header, data int) {
 	r := &t.rows[i]
 	for field, own := range r.families {
@@ -124,7 +124,7 @@ func (t *table) judgeNumbers(i, header int) verdict {
 	return unclear
 }
 
-// judgeText judges a row about which the types of the columns say nothing.
+// judgeText judges a row for which the column types give no evidence.
 func (t *table) judgeText(i int) verdict {
 	r := &t.rows[i]
 	var alike, gap, doubt bool

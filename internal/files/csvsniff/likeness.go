@@ -118,8 +118,8 @@ func pattern(text string, letters bool) (_ string, digits int) {
 	return string(out), digits
 }
 
-// resembles reports whether a text field of row i is built like all values below it, in a
-// way that a name would not be: a code, a time, an amount, a path, a document, yes or no.
+// resembles reports whether a text field of row i has the same pattern as all values below it, and that pattern is
+// unlikely for a name: a code, a time, an amount, a path, a document, yes or no.
 func (t *table) resembles(i, field int) bool {
 	text := strings.TrimSpace(t.rows[i].fields[field])
 	isAnswer := func(v string) bool { return strings.EqualFold(v, "yes") || strings.EqualFold(v, "no") }

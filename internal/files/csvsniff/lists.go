@@ -9,8 +9,8 @@ import (
 	"skein/internal/files/textrows"
 )
 
-// A list has one value in each row, as titles do. If its last rows have remarks beside them, the
-// first of those looks like a header below titles. This file tells the two apart.
+// A list has one value in each row, as title lines do. If its last rows have remarks beside them, the first such row
+// looks like a header below titles. This file distinguishes the two cases.
 
 // Start is the first row of a table in a sheet.
 type Start struct {
@@ -44,7 +44,7 @@ type titles struct {
 	bold    bool
 }
 
-// longList is the number of alike rows that are no titles, however evident the header below them is.
+// longList is the number of similar rows that count as data, however evident the header below them is.
 const longList = 3
 
 // firstListed returns the line of a row with one value that may be data, or 0.
@@ -63,7 +63,7 @@ func (t *titles) firstListed() int64 {
 			run = 1
 		}
 		like := t.likeValues(o)
-		// Against evidence for the header, a row counts only if the header could be the list's next value.
+		// If there is evidence for the header, a row counts only if the header could be the list's next value.
 		if own := t.rows[t.start].fields; like && i > 0 && (!evidence || single || field < len(own) && words(own[field]) == words(o.value())) {
 			alike++
 		}
@@ -73,7 +73,7 @@ func (t *titles) firstListed() int64 {
 		case follows && !o.afterBlank && t.sniffer.namesColumn(t.rows[i-1].value()) && (like || words(o.value()) <= 3):
 			return o.line
 		case !t.hasValues(field):
-		case !t.header: // No row is a title, unless it cannot be one of the table.
+		case !t.header: // Without a header, a row is a title only if it cannot belong to the table.
 			if like && (!apart || i > 0 || typed) {
 				return o.line
 			}
@@ -93,7 +93,7 @@ func (t *titles) evidence() int {
 	}
 	signs, _ := t.table.votes(t.start)
 	signs += countFunc(own.fields, func(name string) bool { return t.sniffer.namesColumn(strings.TrimSpace(name)) })
-	if t.bold || slices.Max(own.families) > textcol.Text { // Numbers are names only by rules of their own.
+	if t.bold || slices.Max(own.families) > textcol.Text { // A number counts as a name only under special rules.
 		signs++
 	}
 	return signs

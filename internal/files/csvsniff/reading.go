@@ -11,10 +11,10 @@ import (
 	"skein/internal/files/textrows"
 )
 
-// sampleRows is how many rows decide.
+// sampleRows is the number of rows that detection examines.
 const sampleRows = 200
 
-// reading is the sample as one dialect reads it.
+// reading is the sample as parsed with one dialect.
 type reading struct {
 	dialect     textrows.Dialect
 	rows        []row // without the empty ones
@@ -50,7 +50,6 @@ type row struct {
 	afterEmptyLine bool // that row has no delimiters either
 }
 
-// read parses the sample and finds the table in it.
 func (s *sniffer) read(d textrows.Dialect) *reading {
 	r := &reading{dialect: d, width: 1, allQuoted: true}
 	r.parse(s)

@@ -244,7 +244,7 @@ func (s *sniffer) result(r *reading) Result {
 		out.families = append(out.families, r.table.family(r.start, field))
 	}
 	out.Doubtful = s.doubtsHeader(r)
-	s.tell(r)
+	s.addNotices(r)
 	out.Notices = s.notices
 	return out
 }
@@ -265,8 +265,8 @@ func (s *sniffer) headerOptions(r *reading) string {
 	return both
 }
 
-// tell gives notice of the guesses in a reading.
-func (s *sniffer) tell(r *reading) {
+// addNotices reports the guesses in a reading.
+func (s *sniffer) addNotices(r *reading) {
 	first, d := &r.rows[r.start], r.dialect
 	if r.start > 0 || r.firstBad != nil && r.firstBad.Line < first.line {
 		s.notice("the table starts in line %d, and the lines above are ignored; %s overrides this", first.line, s.option("skip", ""))

@@ -82,7 +82,7 @@ func (r *reading) locate(s *sniffer) {
 		})
 	})
 	if r.named = r.start >= 0; r.start != 0 {
-		// Names further down count only if the rows above them are no data.
+		// Names further down count only if the rows above them are not data.
 		start, sure := t.findStart(len(leading))
 		if r.named && start < r.start && t.fits(&r.rows[start]) && !t.sparse(&r.rows[start]) {
 			_, data := t.votes(start)
@@ -120,8 +120,7 @@ func countFunc(names []string, match func(string) bool) (n int) {
 	return n
 }
 
-// findStart returns the first row of the table among the leading ones. It is not sure if a
-// row above may be data as well as a title.
+// findStart returns the table's first row among the leading rows. sure is false if a row above it may be data.
 func (t *table) findStart(leading int) (start int, sure bool) {
 	start, proven := -1, false
 	for i := range leading {
@@ -178,8 +177,8 @@ func (t *table) improves(later, earlier *row) bool {
 		later.names() == earlier.names() && (later.afterBlank || strings.HasPrefix(earlier.fields[0], "# ") || earlier.isProse() && !later.isProse())
 }
 
-// lacksFirstName reports whether all rows after row i have one field more than it, and
-// differ in their first field. R writes its row names so.
+// lacksFirstName reports whether all rows after row i have one more field than row i, and differ in their first field.
+// R writes row names that way.
 func (t *table) lacksFirstName(i int) bool {
 	if len(t.rows[i].fields) != t.width-1 || t.used != t.width && !t.rows[i].quoted[0] {
 		return false

@@ -14,7 +14,7 @@ import (
 // maxActionBytes bounds one line of a commit.
 const maxActionBytes = 64 << 20
 
-// action is an entry of the log. Other kinds of actions do not concern a reader.
+// action is an entry of the log. A reader ignores the other kinds of actions.
 type action struct {
 	Add, Remove *fileAction
 	Sidecar     *fileAction

@@ -15,8 +15,7 @@ import (
 	"skein/internal/datum"
 )
 
-// addColumn is the add actions in a batch of a checkpoint. Its usual fields do not pass through
-// JSON, which is slow.
+// addColumn holds the add actions in a batch of a checkpoint. It reads the common fields without JSON, which is slow.
 type addColumn struct {
 	*columnar.Vector
 	file *checkpointFile
@@ -113,7 +112,7 @@ func (c *addColumn) at(row int) (e entry, _ error) {
 	return e, nil
 }
 
-// appendStatistic appends a value of stats_parsed as the JSON statistics spell it, or null.
+// appendStatistic appends a value of stats_parsed in the form of the JSON statistics, or null.
 func appendStatistic(to []byte, v *columnar.Vector, row int) []byte {
 	if v.IsNull(row) {
 		return append(to, "null"...)

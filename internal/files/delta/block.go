@@ -24,7 +24,7 @@ type fileID [2]uint64
 
 var idSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
-// idOf identifies the file of an action, however its path is spelled.
+// idOf identifies the file of an action, however its path is encoded.
 func (s *segment) idOf(path []byte, vector *vectorDescriptor) (fileID, error) {
 	if !isPlain(path) {
 		url, err := s.locate(s.table, string(path))
@@ -70,10 +70,9 @@ type block struct {
 	partitionOf    []uint16    // by added file
 	packed         []byte      // the other fields of the added files, compressed
 	totals         lake.Totals // of the added files, estimated
-	omitted        int         // added files that a sieve has left out
+	omitted        int         // added files that a partitionFilter excluded
 }
 
-// bytes estimates the memory of a block.
 func (b *block) bytes() int {
 	n := 256 + 16*(cap(b.removed)+cap(b.added)) + 2*cap(b.partitionOf) + cap(b.packed)
 	for _, text := range slices.Concat(b.partitions, b.sidecars) {
@@ -93,7 +92,6 @@ func pack[T string | []byte](to []byte, texts ...T) []byte {
 	return to
 }
 
-// unpack reverses pack.
 func unpack(data []byte) (texts [][]byte) {
 	for len(data) > 0 {
 		n, width := binary.Uvarint(data)
@@ -130,7 +128,7 @@ func (b *block) adds(positions []int) ([]fileAction, error) {
 	return out, nil
 }
 
-// entry is an add action whose bytes are borrowed.
+// entry is an add action that does not own its bytes.
 type entry struct {
 	path, stats []byte
 	partition   []byte // the packed names and values
@@ -141,8 +139,8 @@ type entry struct {
 // blockBuilder cuts actions into blocks.
 type blockBuilder struct {
 	*segment
-	emit  func(*block) error
-	sieve *sieve // may be nil
+	emit            func(*block) error
+	partitionFilter *partitionFilter // may be nil
 
 	next           block
 	plain, scratch []byte
@@ -184,7 +182,7 @@ func packPartition(to []byte, values map[string]string) []byte {
 
 // addColumn adds the files in a batch of a checkpoint.
 func (w *blockBuilder) addColumn(c *addColumn) error {
-	needed := w.sieve.apply(c)
+	needed := w.partitionFilter.apply(c)
 	for row := range c.Len {
 		switch {
 		case c.IsNull(row):

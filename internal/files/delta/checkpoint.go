@@ -29,7 +29,7 @@ type checkpointFile struct {
 
 func isParquet(e store.Entry) bool { return strings.HasSuffix(e.URL, ".parquet") }
 
-// isLarge reports whether binding reads only the outline of a file, and scans read only its files.
+// isLarge reports whether a checkpoint file is too large to read whole. Binding then reads only its outline.
 func isLarge(e store.Entry) bool { return isParquet(e) && e.Size > smallCommit }
 
 func (s *segment) openParquet(ctx context.Context, e store.Entry) (*checkpointFile, error) {
@@ -133,7 +133,7 @@ func (f *checkpointFile) outline(ctx context.Context) (*block, error) {
 	}, "metaData", "protocol")
 }
 
-// convert decodes a result of valueAt as if a commit had spelled it.
+// convert decodes a result of valueAt as if it were JSON from a commit.
 func convert(value, into any) error {
 	text, err := json.Marshal(value)
 	if err != nil {

@@ -1,7 +1,6 @@
 // Package delta reads the log of a Delta Lake table as a lake.Snapshot.
 //
-// It implements the reader versions 1 to 3 of the protocol, and refuses by name a reader
-// feature that it does not know.
+// It implements reader versions 1 to 3 of the protocol. An unsupported reader feature gives an error that names it.
 package delta
 
 import (
@@ -34,21 +33,20 @@ const (
 // logName matches a commit, or a checkpoint: classic, with a UUID, or one of several parts.
 var logName = regexp.MustCompile(`^(\d{20})\.(?:json|(checkpoint)\.(?:parquet|([0-9a-fA-F-]{36})\.(?:json|parquet)|(\d{10})\.(\d{10})\.parquet))$`)
 
-// listing is the files of a log.
 type listing struct {
 	commits     map[int64]store.Entry
 	checkpoints map[checkpointID][]store.Entry
 	latest      int64 // -1 if there are no files
 }
 
-// checkpointID tells the checkpoints of a log apart. A version may have several.
+// checkpointID identifies a checkpoint. One version may have several.
 type checkpointID struct {
 	version int64
 	parts   int
 	name    string // of a checkpoint with a UUID
 }
 
-// segment is the files of a log that give one version of the table.
+// segment is a log segment: the checkpoint and the commits that make up one version of the table.
 type segment struct {
 	store      *store.Store
 	cache      *lake.Cache
@@ -65,7 +63,7 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 		return nil, err
 	}
 	seg := &segment{store: s, cache: r.Cache, table: strings.TrimSuffix(url, "/") + "/"}
-	hinted := seg.lastCheckpoint(ctx) // before the listing, which must then reach it
+	hinted := seg.lastCheckpoint(ctx) // read first, so that the listing must include this checkpoint
 	l, err := seg.listFor(ctx, hinted, r)
 	if err != nil {
 		return nil, err
@@ -97,8 +95,8 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 	return &lake.Table{Key: fmt.Sprintf("%x", key.Sum(nil)), Load: seg.load, History: seg.history}, nil
 }
 
-// lastCheckpoint returns the version in _last_checkpoint, or -1. The file is optional and is
-// overwritten in place, so a failure to read it means nothing.
+// lastCheckpoint returns the version in _last_checkpoint, or -1. The file is optional and is overwritten in place, so a
+// failure to read it is not an error.
 func (s *segment) lastCheckpoint(ctx context.Context) int64 {
 	hint := struct{ Version int64 }{-1}
 	r, _, err := s.store.OpenWhole(ctx, s.table+logFolder+"_last_checkpoint")

@@ -16,7 +16,7 @@ import (
 const (
 	// maxChanged bounds the files that are added or removed after a checkpoint.
 	maxChanged = 20 * lake.MaxFiles
-	// maxVerdicts bounds the partitions whose test a replay remembers.
+	// maxVerdicts bounds the partitions whose test results a replay caches.
 	maxVerdicts = 1 << 16
 	// entryBytes is the assumed memory of a log file's entry.
 	entryBytes = 256
@@ -74,7 +74,7 @@ type replay struct {
 	verdicts map[string]verdict // by partition
 }
 
-// verdict tells whether the selection may need a partition. Its files share the constants.
+// verdict says whether the selection may need a partition. The partition's files share the constants.
 type verdict struct {
 	needed    bool
 	constants map[int32]lake.Value // nil if they are not needed or not valid
@@ -162,7 +162,7 @@ func (r *replay) collect(b *block, positions []int) error {
 			if err := r.files.Add(f); err != nil {
 				return err
 			}
-			// The protocol forbids a file twice in one log file, so the check may end for its memory.
+			// The protocol forbids duplicates within one log file, so this check is limited to bound its memory.
 			if len(r.selected) < max(len(r.out.Files), lake.MaxFiles) {
 				r.selected[f.URL] = id
 			}

@@ -23,8 +23,7 @@ var readerFeatures = []string{
 
 const (
 	maxReaderVersion = 3
-	// maxDepth bounds the nesting of a schema.
-	maxDepth = 50
+	maxDepth         = 50
 )
 
 func (s *segment) checkProtocol(p *protocol) error {
@@ -43,7 +42,6 @@ func (s *segment) unsupported(what string) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "the Delta table %s needs %s, which is not supported", s.table, what)
 }
 
-// schema is the columns of a table.
 type schema struct {
 	mapping    string // name, id or none
 	fields     []lake.Field
@@ -51,7 +49,7 @@ type schema struct {
 	partitions []int    // columns
 	bounded    []int    // the columns whose statistics a scan reads
 	lastID     int32
-	variant    bool // the column that is being converted has one
+	variant    bool // the column being converted contains a variant
 }
 
 // readBy returns the schema for a scan.

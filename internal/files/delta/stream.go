@@ -19,13 +19,12 @@ const (
 	blockGrowth = 2
 	// eagerBytes is how much of a checkpoint its first scan converts for all partitions.
 	eagerBytes = 16 << 20
-	// extractShare divides the cache's capacity for the extract of a file that does not fit.
+	// An extract of a file that does not fit in the cache may take 1/extractShare of its capacity.
 	extractShare = 4
 )
 
-// stream visits the blocks of the segment from the newest file to the oldest. The age is an
-// index in s.commits, or their number for the checkpoint. Without a test, a large file of the
-// checkpoint gives only its outline.
+// stream visits the segment's blocks from the newest file to the oldest. The age is an index in s.commits, or
+// len(s.commits) for the checkpoint. If needs is nil, a large checkpoint file yields only its outline.
 func (s *segment) stream(ctx context.Context, needs partitionTest, visit func(b *block, age int) error) error {
 	age := 0
 	apply := func(b *block) error {
@@ -138,8 +137,8 @@ func (s *segment) blocks(ctx context.Context, e store.Entry, visit func(*block) 
 	return s.build(ctx, e, nil, s.cache.Capacity(), visit)
 }
 
-// largeBlocks visits at least the needed files of a large file, with which the checkpoint has
-// total bytes so far. Only its first files are kept whole, so that they do not evict each other.
+// largeBlocks visits at least the needed actions of a large checkpoint file. total is the checkpoint's size up to and
+// including this file. Only the first files are cached whole, so that they do not evict each other.
 func (s *segment) largeBlocks(ctx context.Context, e store.Entry, total int64, needs partitionTest, visit func(*block) error) error {
 	known, seen := s.cache.Get(blocksKey{s.table, e}).(*extract)
 	switch room := s.cache.Capacity(); {
@@ -149,18 +148,18 @@ func (s *segment) largeBlocks(ctx context.Context, e store.Entry, total int64, n
 		if seen && known.bytes <= room/extractShare/2 {
 			needs = needs.orIn(known.blocks)
 		}
-		return s.build(ctx, e, &sieve{needs: needs}, room/extractShare, visit)
+		return s.build(ctx, e, &partitionFilter{needs: needs}, room/extractShare, visit)
 	case !seen && total > eagerBytes:
-		return s.build(ctx, e, &sieve{needs: needs}, room, visit)
+		return s.build(ctx, e, &partitionFilter{needs: needs}, room, visit)
 	default:
 		return s.build(ctx, e, nil, room, visit)
 	}
 }
 
-// build reads a file through a sieve, which may be nil. It keeps an extract of up to room bytes.
-func (s *segment) build(ctx context.Context, e store.Entry, through *sieve, room int, visit func(*block) error) error {
+// build reads a file through a partitionFilter, which may be nil. It caches an extract of up to room bytes.
+func (s *segment) build(ctx context.Context, e store.Entry, through *partitionFilter, room int, visit func(*block) error) error {
 	kept, bytes := new(extract), 0
-	w := &blockBuilder{segment: s, sieve: through, known: map[string]*knownPartition{}, emit: func(b *block) error {
+	w := &blockBuilder{segment: s, partitionFilter: through, known: map[string]*knownPartition{}, emit: func(b *block) error {
 		if kept.blocks, bytes = append(kept.blocks, b), bytes+b.bytes(); bytes > room {
 			kept.blocks = nil
 		}
@@ -173,7 +172,7 @@ func (s *segment) build(ctx context.Context, e store.Entry, through *sieve, room
 	if through != nil {
 		kept.excluded, bytes = through.excluded, bytes+through.bytes
 	}
-	if err == nil && bytes <= room && (through == nil || !through.forgot) {
+	if err == nil && bytes <= room && (through == nil || !through.overflowed) {
 		kept.bytes = bytes
 		s.cache.Put(blocksKey{s.table, e}, kept, bytes)
 	}

@@ -20,14 +20,14 @@ type timeline struct {
 	commits   []store.Entry
 	readable  int     // the first commit whose version can be rebuilt
 	fileTimes []int64 // of the commits before those with in-commit timestamps; ascending
-	stamps    stamping
+	stamps    timestampStart
 }
 
-// stamping is the version and the time from which commits have in-commit timestamps.
-type stamping struct{ version, time int64 }
+// timestampStart is the version and the time from which commits have in-commit timestamps.
+type timestampStart struct{ version, time int64 }
 
-// stampingKey names a stamping in a lake.Cache, by the latest commit.
-type stampingKey store.Entry
+// timestampStartKey is the lake.Cache key of a timestampStart: the latest commit.
+type timestampStartKey store.Entry
 
 func (s *segment) timeline(ctx context.Context, l *listing) (_ *timeline, err error) {
 	t := &timeline{log: s, first: l.latest + 1}
@@ -51,7 +51,7 @@ func (s *segment) timeline(ctx context.Context, l *listing) (_ *timeline, err er
 			t.readable = min(t.readable, int(max(id.version-t.first, 0)))
 		}
 	}
-	if t.stamps, err = s.stamping(ctx, l, t.commits[len(t.commits)-1]); err != nil {
+	if t.stamps, err = s.timestampStart(ctx, l, t.commits[len(t.commits)-1]); err != nil {
 		return nil, err
 	}
 	previous := int64(0)
@@ -65,12 +65,12 @@ func (s *segment) timeline(ctx context.Context, l *listing) (_ *timeline, err er
 	return t, nil
 }
 
-// stamping reads the table's latest properties, but only if its latest commit has a timestamp.
-func (s *segment) stamping(ctx context.Context, l *listing, last store.Entry) (stamping, error) {
-	if known, ok := s.cache.Get(stampingKey(last)).(stamping); ok {
+// timestampStart reads the table's latest properties, but only if its latest commit has a timestamp.
+func (s *segment) timestampStart(ctx context.Context, l *listing, last store.Entry) (timestampStart, error) {
+	if known, ok := s.cache.Get(timestampStartKey(last)).(timestampStart); ok {
 		return known, nil
 	}
-	out := stamping{version: l.latest + 1}
+	out := timestampStart{version: l.latest + 1}
 	if info, err := s.commitInfo(ctx, last); err != nil || info.InCommitTimestamp == nil {
 		return out, err
 	}
@@ -92,7 +92,7 @@ func (s *segment) stamping(ctx context.Context, l *listing, last store.Entry) (s
 			return out, s.damaged("%sVersion or its timestamp is not valid", property)
 		}
 	}
-	s.cache.Put(stampingKey(last), out, len(last.URL))
+	s.cache.Put(timestampStartKey(last), out, len(last.URL))
 	return out, nil
 }
 

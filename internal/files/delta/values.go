@@ -17,7 +17,7 @@ import (
 	"skein/internal/files/lake"
 )
 
-// dataFile converts an add action, but for its partition values.
+// dataFile converts an add action, except for its partition values.
 func (s *segment) dataFile(add *fileAction, of *schema) (f lake.DataFile, err error) {
 	f.Size = add.Size
 	f.Rows, f.Bounds = parseStats(add.Stats, of)
@@ -52,7 +52,7 @@ func (s *segment) constants(url string, values map[string]string, of *schema) (m
 var (
 	// A timestamp without an offset is in UTC.
 	timeLayouts = []string{time.DateOnly, time.DateTime, time.RFC3339, "2006-01-02T15:04:05", "2006-01-02 15:04:05Z07:00"}
-	// escapedBytes is how delta-rs spells a binary value. Spark stores the bytes as text.
+	// escapedBytes matches how delta-rs encodes a binary value. Spark stores the bytes as text.
 	escapedBytes = regexp.MustCompile(`^(\\u00[0-9a-fA-F]{2})+$`)
 	number       = regexp.MustCompile(`^[-+]?(\d{1,80}(\.\d{0,80})?|\.\d{1,80})([eE][-+]?\d{1,2})?$`)
 )
@@ -141,8 +141,8 @@ func parseStats(text string, of *schema) (rows int64, bounds []lake.Bounds) {
 	return max(stats.NumRecords, -1), bounds
 }
 
-// parseBound reads a minimum (side is -1) or a maximum (side is 1). Writers round and shorten
-// them, so it widens the result until it is safe.
+// parseBound reads a minimum (side is -1) or a maximum (side is 1). Writers round and truncate bounds, so it widens the
+// result until it is safe.
 func parseBound(dt arrow.DataType, raw json.RawMessage, side int64) lake.Value {
 	text := string(raw)
 	if text == "" || text == "null" || dt.ID() == arrow.BINARY || raw[0] == '"' && json.Unmarshal(raw, &text) != nil {

@@ -48,8 +48,8 @@ const (
 )
 
 const (
-	// cleanupTime bounds the removal of one file, which also runs after a cancellation.
-	cleanupTime = time.Minute
+	// cleanupTimeout bounds the removal of one file, which also runs after a cancellation.
+	cleanupTimeout = time.Minute
 	// parallelRequests is how many files are renamed or removed at a time.
 	parallelRequests = 16
 )
@@ -67,7 +67,7 @@ type Job struct {
 	parts []part
 	table *iceberg.Append          // nil unless the target is an Iceberg table
 	creds *store.VendedCredentials // nil unless that table is in a catalog
-	// committed says that the table has the parts, or may have them.
+	// committed means that the parts are in the table, or that the commit's outcome is ambiguous.
 	committed bool
 }
 
@@ -120,8 +120,7 @@ func start(ctx context.Context, files *store.Store, plan planner.FileWrite, exis
 	return j, nil
 }
 
-// replaceable returns the files of the target folder, or fails if one of them must stay.
-// It ignores the names that readers pass over.
+// replaceable returns the files of the target folder, or fails if one must stay. It ignores names that readers skip.
 func (j *Job) replaceable(ctx context.Context, existing Existing) (urls []string, err error) {
 	entries, err := j.files.ListFolder(ctx, j.Plan.URL, "**", func(name string) bool {
 		return !strings.HasPrefix(name, ".") && !strings.HasPrefix(name, "_")
@@ -153,7 +152,7 @@ func (j *Job) checkReplaceable(ctx context.Context) error {
 	if !tableformat.MayHold(j.Plan.URL) {
 		return nil
 	}
-	// A key that may only write cannot tell. The write itself reports any other fault.
+	// A write-only key cannot check this. The write itself reports any other fault.
 	if exists, _ := j.files.Exists(ctx, j.Plan.URL); !exists {
 		return nil
 	}
@@ -165,7 +164,7 @@ func (j *Job) checkReplaceable(ctx context.Context) error {
 	return err
 }
 
-// Record takes note of a batch of planner.FileWriteSchema.
+// Record records the files that a batch of planner.FileWriteSchema lists.
 func (j *Job) Record(b *columnar.Batch) error {
 	b = b.Clone()
 	rows, err := b.Cols[2].Flatten()
@@ -219,9 +218,9 @@ func (j *Job) Commit(ctx context.Context) (rows int64, err error) {
 			if moving.Err() != nil {
 				return context.Cause(moving)
 			}
-			// A request that has started runs to its end. Otherwise it could overtake its undoing.
+			// A request in flight is not cancelled, because the store could then apply it after the cleanup.
 			visible[i] = fmt.Sprintf("%s%spart-%05d-%s%s", j.Plan.URL, p.partition, i, j.Plan.ID, extension(j.Plan.Format))
-			if j.table != nil { // OVERWRITE must not take the file for a part.
+			if j.table != nil { // OVERWRITE must not mistake the file for a part.
 				visible[i] = j.Plan.URL + p.partition + iceberg.DataFileName(i, j.Plan.ID)
 				return j.moveIntoTable(context.WithoutCancel(ctx), j.Plan.URL+p.name, visible[i])
 			}
@@ -257,7 +256,7 @@ func (j *Job) Close(ctx context.Context) error {
 	if err := removeAll(ctx, j.files, []string{markerURL(j.Plan)}); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	entries, err := j.files.ListFolder(ctx, j.Plan.URL, hiddenPrefix(j.Plan)+"*", nil)
 	if err != nil {
@@ -276,7 +275,7 @@ func removeAll(ctx context.Context, files *store.Store, urls []string) error {
 	group.SetLimit(parallelRequests)
 	for _, url := range urls {
 		group.Go(func() error {
-			ctx, cancel := context.WithTimeout(ctx, cleanupTime)
+			ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 			defer cancel()
 			return files.Remove(ctx, url)
 		})
@@ -293,7 +292,7 @@ func tooManyFiles() error {
 		WithHint("Partition by columns with fewer distinct values.")
 }
 
-// extension is the end of a file name from which readers learn the format.
+// extension returns the file name suffix from which readers detect the format.
 func extension(f planner.FileFormat) string {
 	name := f.Name
 	switch writer.Format(name) {

@@ -24,7 +24,7 @@ type fileSet struct {
 	files   *store.Store
 	plan    *planner.FileWrite
 	options writer.Options
-	columns []int         // of the input that the files have
+	columns []int         // the input's columns that the files store
 	schema  *arrow.Schema // of the files
 
 	parts  []part // the last one is open unless upload is nil
@@ -74,7 +74,6 @@ func (s *fileSet) open(ctx context.Context, partition string) error {
 	return err
 }
 
-// Write passes encoded bytes to the open file.
 func (s *fileSet) Write(p []byte) (int, error) {
 	s.bytes += int64(len(p))
 	return s.upload.Write(p)

@@ -51,8 +51,8 @@ func (h *hiveFolders) append(dst []byte, row int) []byte {
 	return dst
 }
 
-// appendEscaped percent-encodes all but the unreserved characters of URLs. With first, it
-// encodes the first byte in any case, so that readers do not take the text for NULL.
+// appendEscaped percent-encodes all but the unreserved characters of URLs. If first is set, it always encodes the first
+// byte, so that readers do not mistake the text for NULL.
 func appendEscaped(dst, text []byte, first bool) []byte {
 	const hex = "0123456789ABCDEF"
 	for i, c := range text {

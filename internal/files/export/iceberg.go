@@ -110,8 +110,7 @@ func (j *Job) moveIntoTable(ctx context.Context, from, to string) error {
 	return upload.Commit()
 }
 
-// commitTable adds the job's visible files to its table. It removes them if the table has
-// certainly not received them.
+// commitTable adds the job's visible files to its table. It removes them if the commit has certainly failed.
 func (j *Job) commitTable(ctx context.Context, visible []string) error {
 	files := make([]iceberg.NewFile, len(visible))
 	for i, p := range j.parts {
@@ -134,17 +133,17 @@ func (j *Job) commitTable(ctx context.Context, visible []string) error {
 	return err
 }
 
-// searchTime bounds the search for a statement's orphan files, because a table may have millions of others.
-const searchTime = 10 * time.Second
+// searchTimeout bounds the search for a statement's orphan files, because a table may have millions of files.
+const searchTimeout = 10 * time.Second
 
-// removeOrphans removes the files with final names that failed or repeated fragments have written.
-// It fails only if it knows of such a file. They do no harm, so a store need not allow the search.
+// removeOrphans removes the files with final names that failed or retried fragments have written. It fails only if it
+// has found such a file. Orphans are harmless, so a store need not allow the search.
 func (j *Job) removeOrphans(ctx context.Context) error {
 	orphans, kept := map[string]bool{}, map[string]bool{}
 	folders, glob := []string{""}, iceberg.UniqueDataFiles(j.Plan.ID)
 	for _, p := range j.parts {
 		if url := j.Plan.URL + p.name; j.committed {
-			kept[url], folders = true, append(folders, p.partition) // A repeated fragment has the same partitions.
+			kept[url], folders = true, append(folders, p.partition) // A retried fragment has the same partitions.
 		} else {
 			orphans[url] = true
 		}
@@ -154,7 +153,7 @@ func (j *Job) removeOrphans(ctx context.Context) error {
 	}
 	slices.Sort(folders)
 	folders = slices.Compact(folders)
-	searching, cancel := context.WithTimeout(context.WithoutCancel(ctx), searchTime)
+	searching, cancel := context.WithTimeout(context.WithoutCancel(ctx), searchTimeout)
 	defer cancel()
 	group, searching := errgroup.WithContext(searching)
 	group.SetLimit(parallelRequests)

@@ -70,7 +70,7 @@ type Append struct {
 	to     Target
 	name   string // for errors
 	folder string
-	// base is the table for which the rows are shaped. Unless exists, it is new and in no file.
+	// base is the table that the rows are converted for. If exists is false, it is new and not stored yet.
 	base            *metadata
 	exists          bool
 	schema          *schema
@@ -136,8 +136,8 @@ func (a *Append) DataFolder() string { return a.folder + dataFolder }
 // DataFileName returns the name of a statement's nth data file. id has 12 hexadecimal digits.
 func DataFileName(n int, id string) string { return fmt.Sprintf("%05d-%s.parquet", n, id) }
 
-// UniqueDataFileName is DataFileName for writers that do not know of each other. The names of a
-// statement share a prefix, by which an object store finds them.
+// UniqueDataFileName is DataFileName for writers that do not coordinate. A statement's names share a prefix, by which
+// an object store can list them.
 func UniqueDataFileName(id string) string { return id + "-" + uuid.NewString() + ".parquet" }
 
 // UniqueDataFiles returns the glob for the results of UniqueDataFileName.
@@ -158,8 +158,8 @@ func (a *Append) checkEmpty(ctx context.Context) error {
 	})
 }
 
-// latest returns the current metadata and its version, or nil if there is no table. It refuses
-// a table to which a file vN.metadata.json would not be a correct commit.
+// latest returns the current metadata and its version, or nil if there is no table. It refuses a table for which
+// creating vN.metadata.json would not be a correct commit.
 func (a *Append) latest(ctx context.Context) (*metadata, int64, error) {
 	hinted, err := a.store.Exists(ctx, a.folder+metadataFolder+hintName)
 	if err != nil {

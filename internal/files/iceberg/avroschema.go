@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/avro/ocf"
 )
 
-// object is a JSON object.
 type object = map[string]any
 
 func record(name string, fields ...object) object {
@@ -77,9 +76,8 @@ func partitionAvroName(p partitionField) string {
 	return string(name)
 }
 
-// partitionAvroType returns the Avro type of a column's identity partitions. It is nil for
-// the types whose values a footer does not always tell.
-// The caller names a fixed type.
+// partitionAvroType returns the Avro type of a column's identity partitions, or nil for types whose values cannot
+// always be read from a footer. The caller names a fixed type.
 func partitionAvroType(column *field) any {
 	switch t := column.Type.sqlType().(type) {
 	case *arrow.BooleanType, *arrow.Int32Type, *arrow.Int64Type, *arrow.StringType:

@@ -83,7 +83,7 @@ func (a *Append) fromCatalog(ctx context.Context) (*metadata, error) {
 // tryCatalog makes one attempt to commit through the catalog.
 func (c *commit) tryCatalog(ctx context.Context) (won bool, err error) {
 	current, err := c.fromCatalog(ctx)
-	if err != nil || c.landedIn(current) {
+	if err != nil || c.committedIn(current) {
 		return err == nil, err
 	}
 	m, err := c.checkUnchanged(current)
@@ -100,17 +100,17 @@ func (c *commit) tryCatalog(ctx context.Context) (won bool, err error) {
 	} else if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
-	// A request that has started runs to its end, so that its outcome is known.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
+	// The request is not cancelled in flight, so that its outcome is known.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
 	err = c.to.Catalog.Commit(ctx, requirements, updates)
 	code := sqlstate.CodeOf(err)
 	if code != sqlstate.SerializationFailure && code != sqlstate.UnknownTxnOutcome {
 		return err == nil, err
 	}
-	// Even a conflict may be with this commit, if a proxy has sent it twice.
+	// Even a conflict may be caused by this commit itself, if a proxy has sent it twice.
 	after, loadErr := c.fromCatalog(ctx)
-	if c.landedIn(after) {
+	if c.committedIn(after) {
 		return true, nil
 	}
 	if c.inDoubt = code == sqlstate.UnknownTxnOutcome || loadErr != nil; c.inDoubt || after == nil {
@@ -119,8 +119,9 @@ func (c *commit) tryCatalog(ctx context.Context) (won bool, err error) {
 	return false, nil
 }
 
-// landedIn reports whether a table has the snapshot of this or an earlier attempt, and then keeps that attempt's manifest list.
-func (c *commit) landedIn(m *metadata) bool {
+// committedIn reports whether a table has the snapshot of this or an earlier attempt. If so, that attempt's manifest
+// list is kept.
+func (c *commit) committedIn(m *metadata) bool {
 	if m == nil {
 		return false
 	}

@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	// commitAttempts bounds the races for a version that one commit may lose.
+	// commitAttempts bounds the retries of a commit that conflicts with other writers.
 	commitAttempts = 50
-	// finishTime bounds each of the steps that a cancellation does not end.
-	finishTime = time.Minute
+	// finishTimeout bounds each step that a cancellation does not interrupt.
+	finishTimeout = time.Minute
 	// loggedVersions is the length of a table's list of earlier metadata files.
 	loggedVersions = 100
 )
 
-// commit is one snapshot on its way into a table.
+// commit is the state of adding one snapshot to a table.
 type commit struct {
 	*Append
 	id                 int64
@@ -39,11 +39,10 @@ type commit struct {
 	inDoubt bool
 }
 
-// Commit adds files to the table as one snapshot. It starts again from the newest metadata
-// if another writer was faster.
+// Commit adds files to the table as one snapshot. If another writer commits first, it retries on the newest metadata.
 //
-// An error with the code UnknownTxnOutcome means that the table may have the files. After any
-// other error it does not, and the caller removes them.
+// An error with the code UnknownTxnOutcome means that the table may have the files. After any other error it does not,
+// and the caller removes them.
 func (a *Append) Commit(ctx context.Context, files []NewFile) error {
 	if a.exists && len(files) == 0 && !a.to.Overwrite {
 		return nil
@@ -60,7 +59,7 @@ func (a *Append) Commit(ctx context.Context, files []NewFile) error {
 		return sqlstate.New(sqlstate.UnknownTxnOutcome, "it is not known whether the Iceberg table %s has received the rows: %w", a.name, err).
 			WithHint("Before you run the statement again, check whether the table has snapshot %d.", c.id)
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
 	for _, url := range c.written {
 		if err != nil || url != c.list && !slices.ContainsFunc(c.manifests, func(m manifestFile) bool { return m.Path == url }) {
@@ -173,7 +172,7 @@ func (c *commit) run(ctx context.Context) error {
 		WithHint("Run the statement again.")
 }
 
-// checkUnchanged returns the table to add to, if the files still suit it. m is nil for no table.
+// checkUnchanged returns the table to commit to, if the files are still valid for it. m is nil for no table.
 func (c *commit) checkUnchanged(m *metadata) (*metadata, error) {
 	if m == nil && !c.exists {
 		return c.base, nil
@@ -210,7 +209,7 @@ func (c *commit) liveManifests(ctx context.Context, s *snapshot) ([]manifestFile
 	}) {
 		return nil, old
 	}
-	// A writer that counts nothing leaves all three at 0.
+	// A writer that records no counts leaves all three at 0.
 	return slices.DeleteFunc(list, func(m manifestFile) bool {
 		return *m.AddedFiles == 0 && *m.ExistingFiles == 0 && m.DeletedFiles != nil && *m.DeletedFiles > 0
 	}), nil

@@ -16,11 +16,11 @@ import (
 const (
 	// filePathID is the field id of the column file_path in a position delete file.
 	filePathID = 2147483546
-	// maxEffort bounds the comparisons of a delete file's bounds with a data file's in one scan.
-	// Further data files get all later delete files of their partition, which removes the same rows.
-	maxEffort = 64 << 20
-	// matchEffort is the weight of a comparison that excludes nothing. It bounds the runs.
-	matchEffort = 256
+	// maxMatchCost bounds the comparisons of delete files' bounds with data files' bounds in one scan. Beyond it, a
+	// data file gets all later delete files of its partition, which deletes the same rows.
+	maxMatchCost = 64 << 20
+	// matchCost is the cost of a comparison that excludes nothing. It thereby bounds the number of runs.
+	matchCost = 256
 )
 
 // deleteFile is a position delete file, unless it has vector or equalityIDs.
@@ -35,10 +35,10 @@ type deleteFile struct {
 	index       int32 // in the snapshot's Positions or Equalities
 }
 
-// everywhere is the partition of an equality delete file that applies to all partitions.
-const everywhere = ""
+// globalPartition is the partition key of a global equality delete file, which applies to all partitions.
+const globalPartition = ""
 
-func (w *walk) deleteFile(c *contentFile, at scope, p *spec) (deleteFile, error) {
+func (w *snapshotReader) deleteFile(c *contentFile, at scope, p *spec) (deleteFile, error) {
 	d := deleteFile{File: lake.File{URL: w.url(c.Path), Size: c.Size}, scope: at, first: c.Referenced, last: c.Referenced}
 	switch format := strings.ToUpper(c.Format); {
 	case c.Content != contentPositions && c.Content != contentEqualities:
@@ -60,7 +60,7 @@ func (w *walk) deleteFile(c *contentFile, at scope, p *spec) (deleteFile, error)
 			}
 		}
 		if p.unpartitioned() {
-			d.partition = everywhere
+			d.partition = globalPartition
 		}
 	case c.Referenced == "":
 		first, _ := c.Lower.get(filePathID)
@@ -77,7 +77,7 @@ type deleteIndex struct {
 	positions   map[string][]*deleteFile // the others, by partition
 	equalities  map[string][]*deleteFile // by partition
 	equalityIDs []int32                  // all that occur
-	effort      int
+	cost        int
 	allDeletes  bool // See lake.Selection.
 }
 
@@ -143,8 +143,8 @@ func (x *deleteIndex) matching(f *dataFile, sequence int64, lists ...[]*deleteFi
 			continue
 		}
 		for _, d := range files {
-			if x.effort++; d.mayMatch(f) {
-				runs, x.effort = append(runs, lake.Run{From: d.index, To: d.index + 1}), x.effort+matchEffort
+			if x.cost++; d.mayMatch(f) {
+				runs, x.cost = append(runs, lake.Run{From: d.index, To: d.index + 1}), x.cost+matchCost
 			}
 		}
 	}
@@ -156,18 +156,18 @@ func (x *deleteIndex) takesAll(files []*deleteFile) bool {
 	if x.allDeletes {
 		return files[0].equalityIDs != nil
 	}
-	return x.effort > maxEffort
+	return x.cost > maxMatchCost
 }
 
-// of returns the deletes that apply to a data file. Positions also apply to the rows of their
-// own commit, and equalities only to older rows. A vector replaces the position delete files.
+// of returns the deletes that apply to a data file. Position deletes also apply to the rows of their own commit, and
+// equality deletes only to older rows. A deletion vector replaces the position delete files.
 func (x *deleteIndex) of(f *dataFile) (out lake.Deletes) {
 	if d := x.vectors[f.path]; d != nil && d.sequence >= f.sequence {
 		out.Vector = d.vector
 	} else if out.Positions = x.matching(f, f.sequence, x.ofFile[f.path], x.positions[f.partition]); out.Positions != nil {
 		out.Path = f.path
 	}
-	out.Equalities = x.matching(f, f.sequence+1, x.equalities[everywhere], x.equalities[f.partition])
+	out.Equalities = x.matching(f, f.sequence+1, x.equalities[globalPartition], x.equalities[f.partition])
 	return out
 }
 

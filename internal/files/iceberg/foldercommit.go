@@ -47,13 +47,13 @@ func (c *commit) checkExclusive(ctx context.Context) error {
 	return err
 }
 
-// publish creates a metadata file, and reports whether the file is this commit's.
+// publish creates a metadata file, and reports whether the file of that name belongs to this commit.
 func (c *commit) publish(ctx context.Context, url string, data []byte) (won bool, err error) {
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)
 	}
-	// A request that has started runs to its end, so that its outcome is known.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
+	// The request is not cancelled in flight, so that its outcome is known.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
 	for attempt := 1; ; attempt++ {
 		if err = c.store.WriteNew(ctx, url, data); err == nil {
@@ -74,10 +74,9 @@ func (c *commit) publish(ctx context.Context, url string, data []byte) (won bool
 	}
 }
 
-// updateHint writes the newest version to the hint, for readers that do not look further. The
-// commit stands without it.
+// updateHint writes the newest version to the hint file, for readers that rely on it. The commit is valid without it.
 func (c *commit) updateHint(ctx context.Context, number int64) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
 	// The hint of a later commit may have been overwritten just now.
 	for newer := true; newer; number++ {
@@ -88,8 +87,8 @@ func (c *commit) updateHint(ctx context.Context, number int64) {
 	}
 }
 
-// nextMetadata writes a manifest list, and returns the metadata that follows version number.
-// It keeps all that it does not know of.
+// nextMetadata writes a manifest list, and returns the metadata that follows version number. It preserves unknown
+// fields.
 func (c *commit) nextMetadata(ctx context.Context, m *metadata, number int64) ([]byte, error) {
 	s, err := c.nextSnapshot(ctx, m)
 	if err != nil {

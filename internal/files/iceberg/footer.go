@@ -21,8 +21,8 @@ import (
 // NewFile is a Parquet file that package writer has written from Append.Rows.
 type NewFile struct {
 	URL string
-	// Partition has the text of each partition value. The footer tells those of identity
-	// partitions, except for text columns, because it omits long bounds.
+	// Partition has the text of each partition value. Values of identity partitions come from the footer instead,
+	// except for text columns, because the footer omits long bounds.
 	Partition []string
 }
 

@@ -16,25 +16,25 @@ import (
 const (
 	// manyMetadataFiles is the size from which a metadata folder with a hint is not listed for each statement.
 	manyMetadataFiles = 200
-	// listingLife bounds how long a file goes unnoticed that does not follow the current one by its
-	// name, such as that of a catalog which has taken over the table.
-	listingLife = time.Minute
+	// listingTTL bounds how long a metadata file goes unnoticed if its name is not the next version's, as when a
+	// catalog has taken over the table.
+	listingTTL = time.Minute
 )
 
-// listedKey names the listed of a table's folder in a lake.Cache.
+// listedKey is the lake.Cache key of a listed: the table's folder.
 type listedKey string
 
-// listed is the current file of a large metadata folder under a hint.
+// listed caches the current metadata file of a large folder that has a version hint.
 type listed struct {
 	hint string
 	file store.Entry
 	at   time.Time // of the last listing
 }
 
-// current returns the current file without a listing. It reports false if only a listing can tell,
-// and after any error, which the listing meets again.
+// current returns the current file without a listing. It reports false if a listing is needed, and after any error,
+// which the listing will report.
 func (l *listed) current(ctx context.Context, s *store.Store, folder, hint string) (store.Entry, bool) {
-	if time.Since(l.at) > listingLife {
+	if time.Since(l.at) > listingTTL {
 		return store.Entry{}, false
 	}
 	urls := []string{l.file.URL}

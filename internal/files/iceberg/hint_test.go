@@ -53,7 +53,7 @@ func TestHintSavesListings(t *testing.T) {
 	step("v14.gz", "", "12", "v14.gz", true)
 	step("v15 v16 v17", "v7 v8 v9 v10 v11 v12 v13 v14.gz v15", "12", "v17", true)
 	step("v1", "v16 v17", "1", "v1", true)
-	cache.Get(listedKey(folder)).(*listed).at = time.Now().Add(-2 * listingLife)
+	cache.Get(listedKey(folder)).(*listed).at = time.Now().Add(-2 * listingTTL)
 	step("v5", "", "1", "v5", true)
 	step("00001-a 00002-a", "v1 v5", "00001-a", "00001-a", true)
 	step("", "", "00002-a", "00002-a", true)

@@ -9,12 +9,12 @@ import (
 	"skein/internal/files/lake"
 )
 
-// errMixed says that a manifest has files of another content than its list says.
+// errMixed means that a manifest's files have a different content type than the manifest list states.
 var errMixed = errors.New("a manifest mixes data files and delete files")
 
 // list implements lake.Snapshot.List. It reads the delete files first, so that it need not hold
 // the data files with their bounds.
-func (w *walk) list(ctx context.Context, list []manifestFile, columns []field, out *lake.Snapshot) error {
+func (w *snapshotReader) list(ctx context.Context, list []manifestFile, columns []field, out *lake.Snapshot) error {
 	list, skipped := w.selectManifests(list)
 	attempt := func(mixed bool) error {
 		out.Files, out.Skipped = nil, skipped
@@ -34,7 +34,7 @@ func (w *walk) list(ctx context.Context, list []manifestFile, columns []field, o
 	return attempt(true)
 }
 
-func (w *walk) listDeletes(ctx context.Context, list []manifestFile, mixed bool, out *lake.Snapshot) (*deleteIndex, error) {
+func (w *snapshotReader) listDeletes(ctx context.Context, list []manifestFile, mixed bool, out *lake.Snapshot) (*deleteIndex, error) {
 	var all []*deleteFile
 	list = slices.DeleteFunc(slices.Clone(list), func(m manifestFile) bool { return !mixed && m.Content == contentData })
 	if err := w.stream(ctx, list, func(b batch) error {
@@ -54,7 +54,7 @@ func (w *walk) listDeletes(ctx context.Context, list []manifestFile, mixed bool,
 	return newDeleteIndex(w.name, all, out, w.by.AllDeletes)
 }
 
-func (w *walk) listData(ctx context.Context, list []manifestFile, mixed bool, deletes *deleteIndex, out *lake.Snapshot) error {
+func (w *snapshotReader) listData(ctx context.Context, list []manifestFile, mixed bool, deletes *deleteIndex, out *lake.Snapshot) error {
 	leaves, files := map[int32]lake.Field{}, lake.NewCollector(w.name, w.by, out)
 	addLeaves(leaves, slices.Concat(out.Fields, out.Dropped))
 	list = slices.DeleteFunc(slices.Clone(list), func(m manifestFile) bool { return !mixed && m.Content != contentData })
@@ -80,7 +80,7 @@ func (w *walk) listData(ctx context.Context, list []manifestFile, mixed bool, de
 }
 
 // stream visits the selected files of manifests in order. It reads some manifests ahead.
-func (w *walk) stream(ctx context.Context, list []manifestFile, visit func(batch) error) error {
+func (w *snapshotReader) stream(ctx context.Context, list []manifestFile, visit func(batch) error) error {
 	var readers sync.WaitGroup
 	defer readers.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -108,7 +108,7 @@ func (w *walk) stream(ctx context.Context, list []manifestFile, visit func(batch
 }
 
 // send reads a manifest. It joins small batches, so that it need not wait under a selective filter.
-func (w *walk) send(ctx context.Context, m manifestFile, to chan<- batch) error {
+func (w *snapshotReader) send(ctx context.Context, m manifestFile, to chan<- batch) error {
 	var next batch
 	flush := func() error {
 		select {

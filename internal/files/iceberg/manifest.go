@@ -180,8 +180,8 @@ func readManifestList(ctx context.Context, s *store.Store, of *snapshot, url str
 		list = append(list, *m)
 		return nil
 	})
-	// An Avro file that was cut after its header looks complete. A summary's totals would tell
-	// more, but they are optional, and one writer's mistake stays in all later snapshots.
+	// An Avro file that was truncated after its header looks complete. The summary's totals would be a stronger check,
+	// but they are optional, and one writer's mistake persists in all later snapshots.
 	for _, name := range []string{"added-data-files", "added-delete-files"} {
 		if added, _ := strconv.Atoi(of.Summary[name]); err == nil && added > 0 && len(list) == 0 {
 			err = damaged(url, "it names no manifest, but its snapshot has added %d files", added)

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// maxKeptFiles bounds the selected files of a manifest that are kept for the next snapshot.
+	// maxKeptFiles bounds the selected files of a manifest that are cached for the next snapshot.
 	maxKeptFiles = 128
 	// Assumed sizes in memory, without texts.
 	selectedFileBytes = 768
@@ -30,9 +30,9 @@ type selectedKey struct {
 	from, to, keys string
 }
 
-// readManifest emits the selected files of a manifest. emit must not change or keep their slices.
-// After a commit, the same selection decodes no old manifest from which it takes few files.
-func (w *walk) readManifest(ctx context.Context, m *manifestFile, emit func(batch) error) error {
+// readManifest emits the selected files of a manifest. emit must not change or keep their slices. Small results are
+// cached, so after a commit the same selection need not decode the old manifests again.
+func (w *snapshotReader) readManifest(ctx context.Context, m *manifestFile, emit func(batch) error) error {
 	key := selectedKey{manifestKey{w.UUID, w.url(m.Path), m.Length, m.SnapshotID}, w.by.ID, m.Sequence, m.SpecID, w.from, w.to, fmt.Sprint(w.keys)}
 	local := w.store.LocalKey(ctx, key.url)
 	if all, ok := w.by.Cache.GetOf(key, local).(batch); ok {
@@ -51,7 +51,7 @@ func (w *walk) readManifest(ctx context.Context, m *manifestFile, emit func(batc
 	return err
 }
 
-func (w *walk) decodeManifest(ctx context.Context, key manifestKey, local string, m *manifestFile, emit func(batch) error) (err error) {
+func (w *snapshotReader) decodeManifest(ctx context.Context, key manifestKey, local string, m *manifestFile, emit func(batch) error) (err error) {
 	data, cached := w.by.Cache.GetOf(key, local).([]byte)
 	if !cached {
 		if data, err = readFile(ctx, w.store, key.url); err != nil {

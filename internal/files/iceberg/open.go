@@ -56,8 +56,7 @@ func Open(ctx context.Context, s *store.Store, r lake.Request) (*lake.Table, err
 	}.open(ctx, s, r)
 }
 
-// FromMetadata returns a snapshot of the table whose metadata a catalog has sent. Errors
-// call the table name.
+// FromMetadata returns a snapshot of the table whose metadata a catalog has sent. Errors refer to the table as name.
 func FromMetadata(ctx context.Context, s *store.Store, name string, data []byte, r lake.Request) (*lake.Table, error) {
 	return origin{
 		key:  timelineKey(fmt.Sprintf("%q %x", name, sha256.Sum256(data))),
@@ -76,8 +75,8 @@ func atText(at *int64) string {
 type version struct {
 	store.Entry
 	number int64 // unnumbered if the name is only a UUID
-	// byRename says that the file is named like v3.metadata.json, and is committed by its
-	// existence. A catalog names its files like 00003-UUID.metadata.json, and commits them itself.
+	// byRename means that the file is named like v3.metadata.json, and that creating it is the commit. A catalog names
+	// its files like 00003-UUID.metadata.json, and commits them itself.
 	byRename bool
 }
 

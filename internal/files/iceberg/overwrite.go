@@ -32,8 +32,8 @@ func (c *commit) removeFiles(ctx context.Context) error {
 	return err
 }
 
-// copyAsDeleted writes the live entries of a manifest to url, and lets m describe the copy.
-// The copy has the manifest's own schema, so it keeps all that Skein does not know of.
+// copyAsDeleted writes the live entries of a manifest to url, and updates m to describe the copy. The copy has the
+// manifest's own schema, so it preserves fields that Skein does not support.
 func (c *commit) copyAsDeleted(ctx context.Context, m *manifestFile, url string) error {
 	f, err := readAvro(ctx, c.store, storePath(m.Path))
 	if err != nil {

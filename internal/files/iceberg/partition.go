@@ -18,7 +18,6 @@ import (
 	"skein/internal/files/lake"
 )
 
-// spec is a partition spec.
 type spec struct {
 	ID     int32            `json:"spec-id"`
 	Fields []partitionField `json:"fields"`
@@ -66,8 +65,7 @@ func splitTransform(transform string) (string, int64) {
 	return name, n
 }
 
-// narrow adds to the bounds of a column what a value of a partition field proves. A transform
-// that it does not know proves nothing.
+// narrow narrows the bounds of a column by the value of a partition field. It ignores unknown transforms.
 func narrow(b *lake.Bounds, dt arrow.DataType, transform string, value any) {
 	name, n := splitTransform(transform)
 	number, isNumber := value.(int32)
@@ -142,7 +140,7 @@ func truncated(dt arrow.DataType, value any, width int64) (low, high lake.Value)
 	return nil, nil
 }
 
-// inBuckets returns a lake.Bounds.Holds that also asks an earlier one, which may be nil.
+// inBuckets returns a lake.Bounds.Holds that also calls earlier, which may be nil.
 func inBuckets(earlier func(lake.Value) bool, dt arrow.DataType, buckets, first, last uint32) func(lake.Value) bool {
 	return func(value lake.Value) bool {
 		hash, ok := bucketHash(dt, value)

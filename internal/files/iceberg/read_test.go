@@ -337,7 +337,7 @@ func FuzzMetadata(f *testing.F) {
 		}
 		fields, _ := m.convert(m.Schemas[0].Fields)
 		if file, err := parseAvro("m", manifest); err == nil {
-			w := &walk{metadata: m, fields: fields}
+			w := &snapshotReader{metadata: m, fields: fields}
 			if err := w.manifest(t.Context(), &manifestFile{}, file, func(batch) error { return nil }); err != nil && sqlstate.CodeOf(err) == sqlstate.InternalError {
 				t.Fatal(err)
 			}

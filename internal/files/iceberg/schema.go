@@ -185,7 +185,7 @@ func pathTo(fields []field, id int32) (field, bool) {
 	return field{}, false
 }
 
-// dropped returns the columns of other schemas that hold those of ids that fields lacks.
+// dropped returns the columns of earlier schemas that contain the ids that fields lacks.
 func (m *metadata) dropped(fields []field, ids []int32) (out []lake.Field, err error) {
 next:
 	for _, id := range ids {

@@ -10,7 +10,7 @@ import (
 	"skein/internal/files/lake"
 )
 
-// totals returns the live data files and rows of a manifest. Version 1 may not tell them.
+// totals returns the live data files and rows of a manifest. Format version 1 may omit them.
 func (m *manifestFile) totals() (t lake.Totals) {
 	if m.Content != contentData {
 		return t
@@ -26,7 +26,7 @@ func (m *manifestFile) totals() (t lake.Totals) {
 
 // selectManifests returns the manifests with a partition that the selection may need, and counts
 // the data files of the others.
-func (w *walk) selectManifests(list []manifestFile) (kept []manifestFile, skipped int) {
+func (w *snapshotReader) selectManifests(list []manifestFile) (kept []manifestFile, skipped int) {
 	for some := range slices.Chunk(list, lake.BatchFiles) {
 		summaries := make([]lake.DataFile, len(some))
 		for i := range some {
@@ -43,8 +43,8 @@ func (w *walk) selectManifests(list []manifestFile) (kept []manifestFile, skippe
 	return kept, skipped
 }
 
-// manifestBounds returns what the partition summaries of a manifest tell about the columns.
-func (w *walk) manifestBounds(m *manifestFile) (bounds []lake.Bounds) {
+// manifestBounds derives the columns' bounds from the partition summaries of a manifest.
+func (w *snapshotReader) manifestBounds(m *manifestFile) (bounds []lake.Bounds) {
 	p, err := w.spec(m.SpecID) // Reading the manifest reports an unknown spec.
 	if err != nil || m.Partitions == nil || len(*m.Partitions) != len(p.Fields) {
 		return nil
@@ -106,7 +106,7 @@ type candidates struct {
 }
 
 // selectFiles empties the candidates, and returns those that the selection may need.
-func (w *walk) selectFiles(c *candidates) (out batch) {
+func (w *snapshotReader) selectFiles(c *candidates) (out batch) {
 	files := make([]lake.DataFile, len(c.data))
 	for i := range files {
 		files[i] = c.data[i].DataFile

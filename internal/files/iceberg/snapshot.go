@@ -22,19 +22,19 @@ const (
 	itemBytes = 1024
 )
 
-// walk reads the manifests of one snapshot.
-type walk struct {
+// snapshotReader reads the manifests of one snapshot.
+type snapshotReader struct {
 	*metadata
 	store  *store.Store
 	fields []lake.Field
 	by     lake.Selection
-	// A moved table has the files of the folder from in the folder to.
+	// In a moved table, paths that start with from are read under to.
 	from, to string
 	// keys are the fields of the selected equality deletes.
 	keys []int32
 }
 
-// scope tells which deletes apply to which data files.
+// scope determines which deletes apply to which data files.
 type scope struct {
 	sequence  int64
 	partition string
@@ -77,7 +77,7 @@ func (m *metadata) describe(ctx context.Context, s *store.Store, at *int64, mova
 		return out, err
 	}
 	out.Label = fmt.Sprintf("snapshot %d", current.ID)
-	w := &walk{metadata: m, store: s, fields: out.Fields}
+	w := &snapshotReader{metadata: m, store: s, fields: out.Fields}
 	if movable {
 		w.findMove(current)
 	}
@@ -92,7 +92,7 @@ func (m *metadata) describe(ctx context.Context, s *store.Store, at *int64, mova
 	}
 	out.Bytes = itemBytes * (len(m.Snapshots) + len(list))
 	out.List = func(ctx context.Context, by lake.Selection, into *lake.Snapshot) error {
-		scan := &walk{metadata: m, store: s, fields: w.fields, by: by, from: w.from, to: w.to}
+		scan := &snapshotReader{metadata: m, store: s, fields: w.fields, by: by, from: w.from, to: w.to}
 		return scan.list(ctx, list, schema.Fields, into)
 	}
 	return out, nil
@@ -141,9 +141,8 @@ func (m *metadata) constants(f *dataFile, leaves map[int32]lake.Field) (out map[
 	return out, nil
 }
 
-// findMove notes a move if the table kept its metadata in the usual folder, and the metadata
-// file is in such a folder too.
-func (w *walk) findMove(s *snapshot) {
+// findMove detects a moved table. The old and the current metadata must both be in the usual metadata folder.
+func (w *snapshotReader) findMove(s *snapshot) {
 	first := s.ManifestList
 	if first == "" && len(s.Manifests) > 0 {
 		first = s.Manifests[0]
@@ -159,7 +158,7 @@ func (w *walk) findMove(s *snapshot) {
 }
 
 // url returns the path of a location in the store.
-func (w *walk) url(location string) string {
+func (w *snapshotReader) url(location string) string {
 	url := storePath(location)
 	if rest, ok := strings.CutPrefix(url, w.from); ok {
 		return w.to + rest
@@ -170,7 +169,7 @@ func (w *walk) url(location string) string {
 // specInHeader stands for the spec id of a manifest that is in no list.
 const specInHeader = -1
 
-func (w *walk) manifestList(ctx context.Context, s *snapshot) (list []manifestFile, err error) {
+func (w *snapshotReader) manifestList(ctx context.Context, s *snapshot) (list []manifestFile, err error) {
 	switch {
 	case s.ManifestList != "":
 		if list, err = readManifestList(ctx, w.store, s, w.url(s.ManifestList)); err != nil {
@@ -187,7 +186,7 @@ func (w *walk) manifestList(ctx context.Context, s *snapshot) (list []manifestFi
 	return list, nil
 }
 
-func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile, emit func(batch) error) error {
+func (w *snapshotReader) manifest(ctx context.Context, m *manifestFile, f avroFile, emit func(batch) error) error {
 	defer f.Close()
 	if m.SpecID == specInHeader {
 		id, _ := strconv.ParseInt(string(f.Metadata()["partition-spec-id"]), 10, 32) // The first spec may have none.
@@ -249,7 +248,7 @@ func (w *walk) manifest(ctx context.Context, m *manifestFile, f avroFile, emit f
 	return err
 }
 
-func (w *walk) dataFile(c *contentFile, p *spec, partition []any) (dataFile, error) {
+func (w *snapshotReader) dataFile(c *contentFile, p *spec, partition []any) (dataFile, error) {
 	d := dataFile{DataFile: w.contents(c, p, partition), path: c.Path}
 	d.File, d.Rows = lake.File{URL: w.url(c.Path), Size: c.Size}, c.Rows
 	if !strings.EqualFold(c.Format, "parquet") {
@@ -264,7 +263,7 @@ func (w *walk) dataFile(c *contentFile, p *spec, partition []any) (dataFile, err
 }
 
 // contents returns the Constants and Bounds in a file, of the columns that the scan or a delete compares.
-func (w *walk) contents(c *contentFile, p *spec, partition []any) (d lake.DataFile) {
+func (w *snapshotReader) contents(c *contentFile, p *spec, partition []any) (d lake.DataFile) {
 	for _, f := range w.fields {
 		if f.Kind != lake.Leaf || !w.by.Reads(f.ID) && !slices.Contains(w.keys, f.ID) {
 			continue
@@ -290,7 +289,7 @@ func (w *walk) contents(c *contentFile, p *spec, partition []any) (d lake.DataFi
 	return d
 }
 
-// boundsOf returns what the statistics of a file tell about a column.
+// boundsOf returns a column's bounds from the statistics of a file.
 func boundsOf(c *contentFile, id int32, dt arrow.DataType) lake.Bounds {
 	b := lake.Bounds{ID: id}
 	low, hasLow := c.Lower.get(id)

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// summarize returns the partition summaries of a manifest. Readers take a summary without bounds
-// for one of NULLs only. The result is therefore nil if a field has no bounds on which they agree.
+// summarize returns the partition summaries of a manifest. Readers treat a summary without bounds as all NULL, so the
+// result is nil if a field has no bounds on which all readers agree.
 func (a *Append) summarize(ctx context.Context, f avroFile, p *spec) (*[]fieldSummary, error) {
 	names, isDecimal, err := partitionNames(f, p)
 	if err != nil {
@@ -79,7 +79,7 @@ func (a *Append) holdsUUIDs(p partitionField) bool {
 // numbers, so all readers order only the UUIDs with equal signs alike.
 func uuidSigns(id []byte) byte { return id[0]>>7<<1 | id[8]>>7 }
 
-// fillSummaries gives summaries to the entries of a manifest list that have none.
+// fillSummaries adds partition summaries to the entries of a manifest list that have none.
 func (a *Append) fillSummaries(ctx context.Context, m *metadata, list []manifestFile) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallelReads)

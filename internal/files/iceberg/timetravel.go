@@ -13,7 +13,7 @@ import (
 	"skein/sqlstate"
 )
 
-// timeline is metadata with the parts that only a read of the past needs.
+// timeline is metadata with the parts that only time travel needs.
 type timeline struct {
 	table *metadata
 	byID  map[int64]*snapshot
@@ -166,7 +166,7 @@ func (t *timeline) gapAfter(i int) bool {
 	switch next := t.byID[t.Log[i+1].ID]; {
 	case next == nil:
 		return false
-	case next == s: // It was made current again, so another one was current before.
+	case next == s: // The snapshot was made current again, so another one was current in between.
 		return true
 	default:
 		return next.Timestamp > s.Timestamp && t.find(next.Parent) == nil && next.Sequence != s.Sequence+1

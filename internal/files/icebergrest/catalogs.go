@@ -158,7 +158,7 @@ func (c *Catalogs) table(path string) (*table, error) {
 	t := &table{catalog: c.byName[parts[0]], namespace: parts[1 : len(parts)-1], name: parts[len(parts)-1]}
 	if wanted := t.catalog.VendedCredentials; wanted == nil || *wanted {
 		t.creds = store.NewVendedCredentials(scheme+strings.Join(parts, "/"), func(ctx context.Context) {
-			_, _ = t.Load(ctx) // The old keys serve until they expire, which the store then reports.
+			_, _ = t.Load(ctx) // The old keys are used until they expire, which the store then reports.
 		})
 	}
 	return t, nil

@@ -19,7 +19,7 @@ type client struct {
 	http     *http.Client
 	identity aws.CredentialsProvider // nil without SigV4
 	after    func(time.Duration) <-chan time.Time
-	// Concurrent statements may each fetch these. The last one stays.
+	// Concurrent statements may each fetch these. The last result wins.
 	token    atomic.Pointer[accessToken]
 	settings atomic.Pointer[settings]
 }
@@ -29,7 +29,7 @@ type accessToken struct {
 	renewAt time.Time
 }
 
-// settings are the answer of the endpoint config.
+// settings are the response of the config endpoint.
 type settings struct {
 	Defaults, Overrides map[string]string
 	namespaces          string // the address of that endpoint

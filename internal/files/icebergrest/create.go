@@ -60,8 +60,8 @@ func (t *table) Create(ctx context.Context, definition map[string]any, check fun
 	return nil, staged, err
 }
 
-// namespaceLocation returns the folder of the table's namespace. It returns "" if the catalog does not
-// tell one, and the refusal that has led here is then the error to report.
+// namespaceLocation returns the folder of the table's namespace, or "" if the catalog gives none. The caller then
+// reports the catalog's original refusal.
 func (t *table) namespaceLocation(ctx context.Context) string {
 	s, err := t.catalog.configuration(ctx)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // maxKeyBytes bounds the keys of a table, which each fragment of a plan carries.
 const maxKeyBytes = 1 << 20
 
-// loaded is the answer to the loading or the creation of a table.
+// loaded is the response to loading or creating a table.
 type loaded struct {
 	Metadata    json.RawMessage
 	Config      properties

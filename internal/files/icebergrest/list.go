@@ -195,7 +195,7 @@ func (l *listing) addColumns(ctx context.Context, n *Namespace) error {
 		}
 		switch sqlstate.CodeOf(err) {
 		case sqlstate.UndefinedTable, sqlstate.InsufficientPrivilege, sqlstate.FeatureNotSupported, sqlstate.DataCorrupted:
-			return nil // A query of the table tells why.
+			return nil // A query of the table reports the reason.
 		}
 		if l.columns.Add(int64(len(listed.Columns))) > maxColumns {
 			return l.tooLong(maxColumns, "columns")

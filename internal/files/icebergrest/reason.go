@@ -19,7 +19,7 @@ const (
 	redacted    = "[redacted]"
 )
 
-// These find credentials that the gateway does not know, such as the catalog's own. The first group stays.
+// These match credentials that are not the gateway's, such as the catalog's own. The first group is kept.
 var credentialForms = []*regexp.Regexp{
 	regexp.MustCompile(`(?i)((?:secret|password|passwd|token|signature|credentials?|authorization|(?:access|api|account|private)[-_. ]?key)(?:[-_.]?(?:id|key))?\\?["']?\s*[=:]\s*)(?:\\?"[^"]*"?|'[^']*'?|(?:(?:bearer|basic)\s+)?[^\s,;&]+)`),
 	regexp.MustCompile(`(?i)(\b(?:bearer|basic)\s+)[\w.~+/=-]{16,}`),

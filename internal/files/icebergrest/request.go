@@ -16,8 +16,7 @@ import (
 )
 
 const (
-	// attempts bounds the tries of a request that fails, and throttledAttempts those of one that
-	// the catalog asks to send again.
+	// attempts bounds the tries of a failing request, and throttledAttempts the tries of a throttled request.
 	attempts, throttledAttempts = 3, 8
 	// maxWait bounds the sum of the pauses between them.
 	maxWait = 30 * time.Second
@@ -29,7 +28,7 @@ type request struct {
 	body                        []byte
 	answer                      any  // receives the JSON of status 200
 	wantsKeys                   bool // asks the catalog to vend credentials
-	// changes says that the request is repeated only if the catalog asks for that.
+	// changes marks a request that is not idempotent. It is retried only if the catalog asks for that.
 	changes bool
 	// inDoubt is set once the catalog may have carried out an attempt.
 	inDoubt bool

@@ -22,7 +22,7 @@ import (
 type SigV4 struct {
 	Service string `yaml:"service"`
 	Region  string `yaml:"region"`
-	// Credentials is "static" or "" for the access key, or "chain" for the sources that the AWS SDK knows.
+	// Credentials is "static" or "" for the access key, or "chain" for the AWS SDK's default credential chain.
 	Credentials     string `yaml:"credentials"`
 	AccessKeyID     string `yaml:"access_key_id"`
 	SecretAccessKey string `yaml:"secret_access_key"`
@@ -38,7 +38,7 @@ func (s *SigV4) validate() error {
 	return nil
 }
 
-// identity returns the source of the keys. It contacts nobody.
+// identity returns the source of the keys. It makes no request.
 func (s *SigV4) identity() aws.CredentialsProvider {
 	if s.AccessKeyID != "" {
 		return credentials.NewStaticCredentialsProvider(s.AccessKeyID, s.SecretAccessKey, s.SessionToken)

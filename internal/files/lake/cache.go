@@ -5,8 +5,8 @@ import "skein/internal/base/lru"
 // entryBytes is the assumed memory of an entry's key and bookkeeping.
 const entryBytes = 512
 
-// Cache keeps what was read from immutable files, for other scans and snapshots. Each user has
-// its own type of key. A nil Cache keeps nothing. It is safe for concurrent use.
+// Cache holds what was read from immutable files, for reuse by other scans and snapshots. Each caller uses its own key
+// type. A nil Cache stores nothing. It is safe for concurrent use.
 type Cache struct {
 	entries  *lru.Cache[any, any]
 	capacity int
@@ -55,8 +55,8 @@ type fileValue struct {
 	value any
 }
 
-// GetOf is Get for a value of PutOf. A table never rewrites a file, but another copy of a local table
-// may take its place. GetOf returns nil if local shows that.
+// GetOf returns a value that PutOf stored, or nil if local differs. A table never rewrites a file, but a local table
+// may be replaced by another copy.
 func (c *Cache) GetOf(key any, local string) any {
 	if known, _ := c.Get(key).(fileValue); local == "" || local == known.local {
 		return known.value

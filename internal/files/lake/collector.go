@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// maxBounds limits the Bounds of all selected files. Further files go without theirs.
+	// maxBounds limits the Bounds of all selected files. Further files are kept without bounds.
 	maxBounds = 500_000
-	// plainFiles is how many files a scan gets before its Demand saves any. A small scan thus
-	// has work for all cores, and its first rows do not depend on its LIMIT.
+	// plainFiles is how many files a scan gets before its Demand is applied. A small scan thus has work for all cores,
+	// and its first rows do not depend on its LIMIT.
 	plainFiles = 1024
-	// maxMergedRows keeps the work of merged files divisible.
+	// maxMergedRows bounds the rows of a merged file, so that the work can still be divided.
 	maxMergedRows = 1 << 30
 )
 
@@ -95,7 +95,7 @@ func (s Selection) KnowsValues(f *DataFile) bool {
 	return s.Columns != nil
 }
 
-// certainRows returns the rows that are not deleted, or 0 if the metadata does not tell them.
+// certainRows returns the number of live rows, or 0 if the metadata does not determine it.
 func (f *DataFile) certainRows() int64 {
 	switch {
 	case f.Rows < 0, len(f.Positions)+len(f.Equalities) > 0, f.Vector != nil && f.Vector.Rows <= 0:

@@ -21,21 +21,21 @@ type Selection struct {
 	Cache *Cache
 	// Columns has the ids of the columns that the scan returns, or is nil for all.
 	Columns map[int32]bool
-	// AllDeletes gives a data file the equality deletes that their bounds rule out too, and numbers its
-	// own position deletes before those of its partition. Release 0.3 listed them so.
+	// AllDeletes lists deletes as release 0.3 did: a data file also gets the equality deletes that their bounds rule
+	// out, and its own position deletes are numbered before those of its partition.
 	AllDeletes bool
 	Demand
 }
 
-// Demand tells how few files can serve a large scan, and how many it may have.
+// Demand describes what a large scan needs, so that fewer files can serve it, and how many files it may have.
 type Demand struct {
 	// Counts says that nothing reads the values of the columns, which may then be NULL.
 	Counts bool
-	// Rows, if positive, says that any so many rows suffice.
+	// Rows, if positive, means that any Rows rows suffice, as under a LIMIT.
 	Rows int64
-	// Merges lets one file stand for many whose rows the metadata gives. The scan must not open it.
+	// Merges lets one file represent many whose rows follow from the metadata. The scan must not open that file.
 	Merges bool
-	// MaxFiles may raise the limit of that name.
+	// MaxFiles may raise the package's MaxFiles.
 	MaxFiles int
 }
 

@@ -1,7 +1,7 @@
-// Package lake describes a snapshot of an Iceberg or Delta table in terms of neither format.
+// Package lake describes a snapshot of an Iceberg or Delta table independently of the format.
 //
-// A format's Opener reads the table's metadata, and refuses by name whatever a Snapshot
-// cannot express. Package lakescan reads the rows of a Snapshot.
+// A format's Opener reads the table's metadata, and fails with the name of any feature that a Snapshot cannot express.
+// Package lakescan reads the rows of a Snapshot.
 package lake
 
 import (
@@ -19,7 +19,7 @@ const MaxFiles = store.MaxFiles
 
 // Snapshot is the state of a table after one commit.
 type Snapshot struct {
-	// TableID tells the table from an earlier one in the same place. It may be empty.
+	// TableID distinguishes the table from an earlier one in the same location. It may be empty.
 	TableID string
 	// Label names the snapshot in EXPLAIN, as in "version 7".
 	Label  string
@@ -105,14 +105,14 @@ type Value = any
 type File struct {
 	// URL is a path that store.Store accepts, without percent-encoding.
 	URL string
-	// Size is 0 if the metadata does not tell it.
+	// Size is 0 if the metadata lacks it.
 	Size int64 `json:",omitempty"`
 }
 
 // DataFile is a Parquet file with rows of the table.
 type DataFile struct {
 	File
-	// Rows includes deleted rows. It is -1 if the metadata does not tell it.
+	// Rows includes deleted rows. It is -1 if the metadata lacks it.
 	Rows int64
 	// Constants has the values of identity partitions by field id. They take precedence
 	// over the file's content.
@@ -129,7 +129,7 @@ type Bounds struct {
 	Min, Max Value
 	// Each of these is set only if the metadata proves it.
 	NoNulls, AllNull, NoNaNs bool
-	// Holds is nil, or reports false only if no row equals a value. It serves hash partitions.
+	// Holds is nil, or returns false only if no row equals a value. It is used to prune bucket partitions.
 	Holds func(Value) bool
 }
 

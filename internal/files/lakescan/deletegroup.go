@@ -34,8 +34,8 @@ type member struct {
 	spilled []spill.LogEntry
 }
 
-// deleteGroup is data files that share no delete file with other groups, as in one partition.
-// Its delete files are read when the first data file needs them.
+// deleteGroup is a set of data files that share no delete file with other groups, such as one partition. Its delete
+// files are read when the first data file needs them.
 type deleteGroup struct {
 	members []*member
 	keys    *keyIndex // nil for position deletes, and for equality deletes that have spilled
@@ -68,7 +68,7 @@ func (g *deleteGroup) deleteFiles() []int32 {
 	return lake.Union(all).Indexes()
 }
 
-// load calls read once. If its caller gives up, the next one repeats it, which may note a position twice.
+// load calls read once. If that caller is cancelled, the next one calls read again, which may record a position twice.
 func (g *deleteGroup) load(ctx context.Context, read func(context.Context, *deleteGroup) error) error {
 	if g == nil {
 		return nil

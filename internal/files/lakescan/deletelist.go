@@ -38,7 +38,7 @@ type deleteLister struct {
 }
 
 // addDeleteFiles puts the delete files that apply to some data file into the header.
-func (p *planning) addDeleteFiles(snapshot *lake.Snapshot) error {
+func (p *planBuilder) addDeleteFiles(snapshot *lake.Snapshot) error {
 	var positions, equalities []lake.Run
 	for i := range snapshot.Files {
 		positions, equalities = append(positions, snapshot.Files[i].Positions...), append(equalities, snapshot.Files[i].Equalities...)
@@ -58,7 +58,7 @@ func (p *planning) addDeleteFiles(snapshot *lake.Snapshot) error {
 	return p.checkPaths(named)
 }
 
-func (p *planning) checkPaths(urls []string) error {
+func (p *planBuilder) checkPaths(urls []string) error {
 	for _, url := range urls {
 		if _, err := p.store.Resolve(url); err != nil {
 			return fmt.Errorf("a file in the table's metadata: %w", err)

@@ -20,10 +20,10 @@ import (
 const (
 	// memoryUser names the deletes in the errors of a budget.
 	memoryUser = "the scan of a table's deletes"
-	// Deletes that can spill keep at most one in memoryPart bytes of the budget.
-	memoryPart = 4
-	// In a budget that is nearly full, they keep one in crowdedPart bytes of that share.
-	crowdedPart = 8
+	// Deletes that can spill keep at most 1/memoryDivisor of the budget in memory.
+	memoryDivisor = 4
+	// If the budget is nearly full, they keep 1/pressureDivisor of that share.
+	pressureDivisor = 8
 )
 
 // rowSchema identifies a row by the index of its file in a deleteGroup's members, and its position.
@@ -43,9 +43,9 @@ type deleteMemory struct {
 }
 
 func newDeleteMemory(env *operator.Env) *deleteMemory {
-	d := &deleteMemory{env: env, share: max(mem.Limit(env.Budget)/memoryPart, 1), sorts: *env, log: spill.NewLog(memoryUser, rowSchema, env)}
+	d := &deleteMemory{env: env, share: max(mem.Limit(env.Budget)/memoryDivisor, 1), sorts: *env, log: spill.NewLog(memoryUser, rowSchema, env)}
 	d.keySorts = make(mem.Semaphore, 2)
-	d.log.ShareMemory(crowdedPart, d.share)
+	d.log.ShareMemory(pressureDivisor, d.share)
 	var limit int64
 	if operator.CanSpill(env) {
 		limit = d.share
@@ -61,13 +61,13 @@ func (d *deleteMemory) close() {
 
 // checkRoom refuses more deletes in memory if other scans and operators have left little of it.
 func (d *deleteMemory) checkRoom() error {
-	if operator.CanSpill(d.env) && d.kept.Used() > d.share/crowdedPart && mem.Headroom(d.env.Budget) < 2*d.share {
+	if operator.CanSpill(d.env) && d.kept.Used() > d.share/pressureDivisor && mem.Headroom(d.env.Budget) < 2*d.share {
 		return sqlstate.New(sqlstate.OutOfMemory, "%s needs more than its share of the memory budget", memoryUser)
 	}
 	return nil
 }
 
-// spillsAfter reports whether spilling gets around an error.
+// spillsAfter reports whether spilling can avoid an error.
 func (d *deleteMemory) spillsAfter(err error) bool {
 	return mem.IsOutOfMemory(err) && operator.CanSpill(d.env)
 }
@@ -109,7 +109,6 @@ func (s *sorter) each(ctx context.Context, visit func(*columnar.Batch) error) er
 	}
 }
 
-// rowList collects rows of rowSchema.
 type rowList struct {
 	members   []int32
 	positions []int64

@@ -54,16 +54,16 @@ type header struct {
 type layout struct {
 	Rows int64 // -1 if unknown
 	// Whole says that the file is one part. Otherwise its parts are its row groups.
-	Whole     bool            `json:",omitempty"`
-	Constants map[int32]image `json:",omitempty"`
-	Vector    *lake.Vector    `json:",omitempty"`
-	Path      string          `json:",omitempty"`
+	Whole     bool               `json:",omitempty"`
+	Constants map[int32]rawValue `json:",omitempty"`
+	Vector    *lake.Vector       `json:",omitempty"`
+	Path      string             `json:",omitempty"`
 
 	Positions, Equalities deleteList `json:",omitempty"`
 	positions, equalities member     // set by a Scanner
 }
 
-// field is a lake.Field that survives encoding/json.
+// field is a lake.Field that can be encoded as JSON.
 type field struct {
 	ID       int32
 	Name     string
@@ -71,7 +71,7 @@ type field struct {
 	Kind     lake.Kind `json:",omitempty"`
 	Leaf     string    `json:",omitempty"` // the name of the type
 	Children []field   `json:",omitempty"`
-	Default  image     `json:",omitzero"`
+	Default  rawValue  `json:",omitzero"`
 
 	typ arrow.DataType // public; set by resolveTypes
 }
@@ -86,7 +86,7 @@ func fieldsOf(all []lake.Field) (out []field, err error) {
 			next.Leaf = catalog.TypeName(catalog.Text)
 		default:
 			next.Leaf = catalog.TypeName(f.Type)
-			next.Default, err = imageOf(f.Name, f.Type, f.Default)
+			next.Default, err = rawValueOf(f.Name, f.Type, f.Default)
 		}
 		if err != nil {
 			return nil, err
@@ -148,19 +148,19 @@ func find(fields []field, id int32) (*field, []int) {
 	return nil, nil
 }
 
-// image is a value as a vector of its public type holds it. It is nil for NULL.
-type image []byte
+// rawValue is the bytes of a value in a vector of its public type. It is nil for NULL.
+type rawValue []byte
 
-func imageOf(name string, dt arrow.DataType, value lake.Value) (image, error) {
+func rawValueOf(name string, dt arrow.DataType, value lake.Value) (rawValue, error) {
 	id, width, le := dt.ID(), columnar.Width(dt), binary.LittleEndian
 	switch v := value.(type) {
 	case nil:
 		return nil, nil
 	case bool:
 		if id == arrow.BOOL && v {
-			return image{1}, nil
+			return rawValue{1}, nil
 		} else if id == arrow.BOOL {
-			return image{0}, nil
+			return rawValue{0}, nil
 		}
 	case int64:
 		counts := arrow.IsInteger(id) || id == arrow.DATE32 || id == arrow.TIME64 || id == arrow.TIMESTAMP
@@ -179,18 +179,18 @@ func imageOf(name string, dt arrow.DataType, value lake.Value) (image, error) {
 		}
 	case string:
 		if id == arrow.STRING {
-			return append(image{}, v...), nil
+			return append(rawValue{}, v...), nil
 		}
 	case []byte:
 		if id == arrow.BINARY || id == arrow.FIXED_SIZE_BINARY && len(v) == width {
-			return append(image{}, v...), nil
+			return append(rawValue{}, v...), nil
 		}
 	}
 	return nil, sqlstate.New(sqlstate.DataCorrupted, "the table's metadata has the value %v for %q, which is of type %s", value, name, catalog.TypeName(dt))
 }
 
 // in returns the bytes of a value in a physical type, which shortens some decimals.
-func (m image) in(dt arrow.DataType) []byte {
+func (m rawValue) in(dt arrow.DataType) []byte {
 	if dt.ID() == arrow.DECIMAL64 {
 		return m[:min(len(m), 8)]
 	}
@@ -198,7 +198,7 @@ func (m image) in(dt arrow.DataType) []byte {
 }
 
 // constant returns the value as a constant vector of a physical type.
-func (m image) constant(dt arrow.DataType) (*columnar.Vector, error) {
+func (m rawValue) constant(dt arrow.DataType) (*columnar.Vector, error) {
 	if m == nil {
 		return columnar.NewNull(dt, 1), nil
 	}
@@ -211,7 +211,7 @@ func (m image) constant(dt arrow.DataType) (*columnar.Vector, error) {
 }
 
 // vectorOf returns values, none of them NULL, in a physical type.
-func vectorOf(dt arrow.DataType, values ...image) (*columnar.Vector, error) {
+func vectorOf(dt arrow.DataType, values ...rawValue) (*columnar.Vector, error) {
 	b, err := columnar.NewBuilder(dt)
 	for i := 0; i < len(values) && err == nil; i++ {
 		err = b.AppendBytes(values[i].in(dt))

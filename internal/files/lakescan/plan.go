@@ -58,7 +58,7 @@ func (t *Table) Plan(ctx context.Context, s *store.Store, snapshot *lake.Snapsho
 }
 
 func (t *Table) plan(ctx context.Context, s *store.Store, snapshot *lake.Snapshot, splits func(*lake.DataFile) bool, lister deleteLister) (*Plan, error) {
-	p := &planning{table: t, store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, lister: lister}
+	p := &planBuilder{table: t, store: s, header: header{Width: len(snapshot.Fields), ByID: snapshot.ByID}, lister: lister}
 	var err error
 	if p.Fields, err = resolvedFields(slices.Concat(snapshot.Fields, snapshot.Dropped)); err != nil {
 		return nil, err
@@ -81,8 +81,8 @@ func (t *Table) plan(ctx context.Context, s *store.Store, snapshot *lake.Snapsho
 	return plan, err
 }
 
-// planning is one call of Table.Plan.
-type planning struct {
+// planBuilder is the state of one call of Table.Plan.
+type planBuilder struct {
 	header
 	table  *Table
 	store  *store.Store
@@ -90,7 +90,7 @@ type planning struct {
 }
 
 // planFiles describes files in planned, and returns their parts.
-func (p *planning) planFiles(ctx context.Context, files []lake.DataFile, planned []planner.File, splits func(*lake.DataFile) bool) (_ []source.Part, err error) {
+func (p *planBuilder) planFiles(ctx context.Context, files []lake.DataFile, planned []planner.File, splits func(*lake.DataFile) bool) (_ []source.Part, err error) {
 	layouts, parts := make([]*layout, len(files)), make([][]source.Part, len(files))
 	for i := range files {
 		if layouts[i], err = p.layOut(ctx, &files[i]); err != nil {
@@ -121,14 +121,14 @@ func (p *planning) planFiles(ctx context.Context, files []lake.DataFile, planned
 }
 
 // layOut returns the layout of a data file.
-func (p *planning) layOut(ctx context.Context, f *lake.DataFile) (_ *layout, err error) {
+func (p *planBuilder) layOut(ctx context.Context, f *lake.DataFile) (_ *layout, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	l := &layout{Rows: f.Rows, Vector: f.Vector, Constants: map[int32]image{}}
+	l := &layout{Rows: f.Rows, Vector: f.Vector, Constants: map[int32]rawValue{}}
 	for id, value := range f.Constants {
 		if at, _ := find(p.Fields, id); at != nil {
-			if l.Constants[id], err = imageOf(at.Name, at.typ, value); err != nil {
+			if l.Constants[id], err = rawValueOf(at.Name, at.typ, value); err != nil {
 				return nil, err
 			}
 		}
@@ -142,7 +142,7 @@ func (p *planning) layOut(ctx context.Context, f *lake.DataFile) (_ *layout, err
 }
 
 // parts returns the parts of a data file, with the bounds of the metadata where the footer has none.
-func (p *planning) parts(ctx context.Context, f *lake.DataFile, l *layout) ([]source.Part, error) {
+func (p *planBuilder) parts(ctx context.Context, f *lake.DataFile, l *layout) ([]source.Part, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -167,8 +167,8 @@ func (p *planning) parts(ctx context.Context, f *lake.DataFile, l *layout) ([]so
 	return parts, err
 }
 
-// rowGroups returns what the footer of a data file tells. Other scans and snapshots share the result.
-func (p *planning) rowGroups(ctx context.Context, f *lake.DataFile, l *layout) ([]source.Part, error) {
+// rowGroups returns the row groups from a data file's footer. The result is cached for other scans and snapshots.
+func (p *planBuilder) rowGroups(ctx context.Context, f *lake.DataFile, l *layout) ([]source.Part, error) {
 	key := footerKey{p.table.id, f.File, f.Rows, fmt.Sprint(l.Constants)}
 	local := p.store.LocalKey(ctx, f.URL)
 	if groups, ok := p.table.cache.GetOf(key, local).([]source.Part); ok {
@@ -222,15 +222,15 @@ func statedBounds(f *field, b lake.Bounds) source.Bounds {
 		return out
 	}
 	dt := catalog.PhysicalType(f.typ)
-	low, _ := imageOf(f.Name, f.typ, b.Min)
-	high, _ := imageOf(f.Name, f.typ, b.Max)
+	low, _ := rawValueOf(f.Name, f.typ, b.Min)
+	high, _ := rawValueOf(f.Name, f.typ, b.Max)
 	if low != nil && high != nil && coltype.Of(dt).Compare(low.in(dt), high.in(dt)) <= 0 {
 		out.Range, _ = vectorOf(dt, low, high)
 	}
 	return out
 }
 
-func constantBounds(f *field, value image) source.Bounds {
+func constantBounds(f *field, value rawValue) source.Bounds {
 	if value == nil {
 		return source.Bounds{AllNull: true}
 	}

@@ -34,7 +34,7 @@ type match struct {
 	// at is the position among the stored columns or the parts of the stored parent. It is -1
 	// if all rows have one value.
 	at    int
-	value image
+	value rawValue
 	// typ is the field's type with the leaves of the file, which a cast then promotes.
 	typ     arrow.DataType
 	changes bool     // the stored vector does not have the type typ
@@ -64,7 +64,7 @@ func openData(ctx context.Context, s *store.Store, f lake.File, h *header, l *la
 	return file, err
 }
 
-func openParquet(ctx context.Context, s *store.Store, f lake.File, fields []field, byID bool, constants map[int32]image) (*parquetFile, error) {
+func openParquet(ctx context.Context, s *store.Store, f lake.File, fields []field, byID bool, constants map[int32]rawValue) (*parquetFile, error) {
 	bytes, err := stat(ctx, s, f)
 	if err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func (p *parquetFile) rowGroups() []source.Part {
 type matcher struct {
 	url       string
 	byID      bool
-	constants map[int32]image
+	constants map[int32]rawValue
 	top       bool // the fields are columns
 }
 

@@ -28,8 +28,8 @@ func (f *File) selectGroups(file *parquetFile, o ReadOptions) ([]int, error) {
 	return groups, nil
 }
 
-// Prefetch opens the file, and downloads the first row groups that Read needs into the store's cache.
-// It also reads the delete files. Read meets any error again.
+// Prefetch opens the file, reads the delete files, and downloads the first row groups that Read needs into the store's
+// cache. Read reports any error again.
 func (f *File) Prefetch(ctx context.Context, o ReadOptions) error {
 	s := f.scanner
 	if !within(o.Columns, min(s.Width, len(s.Fields))) || f.excluded(o.Tests) {

@@ -29,7 +29,7 @@ type Scanner struct {
 	layouts []layout
 	budget  *mem.Budget
 	memory  *deleteMemory
-	readers *semaphore.Weighted // see readAll
+	readers *semaphore.Weighted
 }
 
 // NewScanner returns a Scanner of files, of which the first has the header. The store checks

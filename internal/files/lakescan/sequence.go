@@ -17,8 +17,8 @@ import (
 // readBudget is the memory budget of Plan.Read. Its deletes spill to the system's temporary folder.
 const readBudget = 1 << 30
 
-// Read returns some columns of all rows in this process, one file after another. It tells
-// done, which may be nil, of each file that has been read.
+// Read returns some columns of all rows in this process, one file after another. It calls done, which may be nil, after
+// each file.
 func (p *Plan) Read(ctx context.Context, s *store.Store, columns []int, parallelism int, done func(planner.File)) (source.Batches, error) {
 	files := slices.Clone(p.Files)
 	if len(files) > 0 {

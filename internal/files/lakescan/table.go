@@ -86,8 +86,7 @@ func (t *Table) selection(demand lake.Demand, projection []int) lake.Selection {
 	return by
 }
 
-// A file is divided by its row groups if it has minSplitBytes, and more than one of maxSplit
-// equal shares of its scan.
+// A file is split by row groups if it has at least minSplitBytes, and more than 1/maxSplit of the scan's bytes.
 const (
 	minSplitBytes = 4 << 20
 	maxSplit      = 64
@@ -122,13 +121,13 @@ func (t *Table) zones(files []lake.DataFile, columns []int) *zonemap.Map {
 	return zones.Finish()
 }
 
-// wholeFile returns a file as one part, with what the metadata tells of some columns.
+// wholeFile returns a file as one part, with the metadata's bounds for some columns.
 func (t *Table) wholeFile(f *lake.DataFile, columns []int) source.Part {
 	part := source.Part{Rows: f.EstimatedRows(), Bytes: max(f.Size, 0), Bounds: make([]source.Bounds, len(t.columns))}
 	for _, c := range columns {
 		column := &t.columns[c]
 		if value, ok := f.Constants[column.ID]; ok {
-			if constant, err := imageOf(column.Name, column.typ, value); err == nil { // Plan reports a bad value.
+			if constant, err := rawValueOf(column.Name, column.typ, value); err == nil { // Plan reports a bad value.
 				part.Bounds[c] = constantBounds(column, constant)
 			}
 		} else if at := slices.IndexFunc(f.Bounds, func(b lake.Bounds) bool { return b.ID == column.ID }); at >= 0 {

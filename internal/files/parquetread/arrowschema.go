@@ -8,11 +8,11 @@ import (
 	flatbuffers "github.com/google/flatbuffers/go"
 )
 
-// arrowField is a field of the Arrow schema that Arrow's writers store in the footer.
-// It tells what Parquet's types cannot: durations, seconds and the zone of INT96.
+// arrowField is a field of the Arrow schema that Arrow's writers store in the footer. It records what Parquet's types
+// cannot: durations, seconds and the time zone of INT96.
 //
-// The methods read the flatbuffer in place, because arrow-go's decoder allocates by
-// unchecked counts. They panic on damaged data. The zero value is an absent field.
+// The methods read the flatbuffer in place, because arrow-go's decoder allocates by unchecked counts. They panic on
+// corrupt data. The zero value is an absent field.
 type arrowField struct {
 	table    flatbuffers.Table
 	children int // the slot that lists the children

@@ -35,8 +35,7 @@ func (f *File) RowGroups() []source.Part {
 	return parts
 }
 
-// storedRange returns the minimum and maximum if the writer found them in the order of
-// the leaf's SQL type.
+// storedRange returns the minimum and maximum if the writer computed them in the order of the leaf's SQL type.
 func (f *File) storedRange(l *leaf, s *statistics) (low, high []byte) {
 	e := &l.element
 	isBytes := e.physical == typeByteArray || e.physical == typeFixedBytes

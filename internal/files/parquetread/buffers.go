@@ -20,7 +20,7 @@ const maxSpareBytes = 2 * readAhead
 
 var spareBuffers sync.Pool
 
-// takeBuffers gives a new stream the buffers of a closed one, if there are any.
+// takeBuffers reuses the pooled buffers of a closed stream, if there are any.
 func (s *stream) takeBuffers() {
 	spare, ok := spareBuffers.Get().(*buffers)
 	if !ok {
@@ -34,7 +34,7 @@ func (s *stream) takeBuffers() {
 	}
 }
 
-// leaveBuffers ends the stream's use of its buffers.
+// leaveBuffers returns the stream's buffers to the pool.
 func (s *stream) leaveBuffers() {
 	spare, size := &buffers{fetched: s.fetched}, cap(s.fetched)
 	for _, c := range s.columns {

@@ -88,8 +88,8 @@ func decodeLZ4(dst, src []byte) error {
 	return checkSize(dst, n, err)
 }
 
-// decodeHadoopLZ4 reads blocks that their two sizes precede. Other writers than
-// Hadoop store one bare block under the same codec.
+// decodeHadoopLZ4 reads Hadoop's framing, in which two sizes precede each block. Other writers store one bare block
+// under the same codec.
 func decodeHadoopLZ4(dst, src []byte) error {
 	out, in := dst, src
 	for len(in) >= 8 {

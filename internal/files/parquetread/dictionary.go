@@ -9,8 +9,8 @@ import (
 	"skein/internal/base/simd"
 )
 
-// maxKeptEntries bounds the dictionaries that vectors keep. Expressions run once for
-// each entry, which pays only if a batch has more rows than that.
+// maxKeptEntries bounds the dictionaries that vectors keep. Expressions run once for each entry, which is faster only
+// if a batch has more rows than entries.
 const maxKeptEntries = columnar.BatchRows
 
 // dictionary holds the checked entries of a column chunk, in the leaf's SQL type.

@@ -40,8 +40,7 @@ type File struct {
 	leaves  []*leaf
 }
 
-// Open reads the footer. It also reads the INT96 columns whose precision the footer
-// does not tell.
+// Open reads the footer. It also reads the INT96 columns whose precision the footer does not record.
 func Open(ctx context.Context, src source.File) (*File, error) {
 	f := &File{source: src}
 	if err := guarded(func() error { return f.readFooter(ctx) }); err != nil {
@@ -53,7 +52,7 @@ func Open(ctx context.Context, src source.File) (*File, error) {
 // Schema returns the columns with their public SQL types.
 func (f *File) Schema() *arrow.Schema { return arrow.NewSchema(f.fields, nil) }
 
-// Identity is what a file tells about a field besides its name and its type.
+// Identity is a field's metadata besides its name and its type.
 type Identity struct {
 	// ID is the field id of a column or of a struct's field. It is negative if there is none.
 	ID int
@@ -135,7 +134,6 @@ func (f *File) chooseInt96Units(ctx context.Context) error {
 	return nil
 }
 
-// scanLeaf decodes all values of a leaf.
 func (f *File) scanLeaf(ctx context.Context, l *leaf) error {
 	c := &column{leaf: l, pages: pages{window: readAhead}}
 	for _, g := range f.groups {

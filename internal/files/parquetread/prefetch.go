@@ -18,7 +18,6 @@ const (
 	maxGroupsAhead = 64
 )
 
-// byteRange is a part of a file.
 type byteRange struct{ offset, end int64 }
 
 // Prefetch downloads the start of what Read needs for the same arguments, which must be valid.

@@ -17,7 +17,7 @@ const (
 	// at least minColumnBytes.
 	batchBytes     = 8 << 20
 	minColumnBytes = 16 << 10
-	// parallelBatchRows makes a batch large enough to repay waking goroutines.
+	// parallelBatchRows makes a batch large enough to amortize waking goroutines.
 	parallelBatchRows = 4 * columnar.BatchRows
 )
 

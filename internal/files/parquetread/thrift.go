@@ -24,7 +24,6 @@ const (
 	thriftUUID
 )
 
-// maxThriftDepth bounds the nesting of skipped values.
 const maxThriftDepth = 32
 
 var (

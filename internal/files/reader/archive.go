@@ -22,16 +22,16 @@ import (
 // maxExpanded bounds the members that the archives of one call of Expand yield.
 const maxExpanded = 100_000
 
-// Expand replaces each ZIP archive among files by its members, as if it were a folder, and
-// then removes the files that hold notes. named says that the user has named one file, which
-// is read whatever its name. Container returns the file that a result came from.
+// Expand replaces each ZIP archive among files by its members, as if it were a folder, and then skips documentation
+// files. named means that the user named one file, which is read whatever its name. Container returns the file that a
+// result came from.
 func Expand(ctx context.Context, files []source.File, named bool, o Options) (kept []source.File, notices []string, _ error) {
 	archives := make([]*archive, len(files))
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(concurrentFiles)
 	for i, f := range files {
 		if len(files) > 1 && extensions[extension(f.Name())] == Parquet {
-			continue // A large folder is not worth another request for each file.
+			continue // In a large folder, the check is not worth another request for each file.
 		}
 		group.Go(func() (err error) {
 			if archives[i], err = openArchive(groupCtx, f, &o); err != nil {
@@ -61,7 +61,7 @@ func Expand(ctx context.Context, files []source.File, named bool, o Options) (ke
 	if more := len(notices) - maxNotices; more > 1 {
 		notices = append(notices[:maxNotices], fmt.Sprintf("%d more notices about members of archives", more))
 	}
-	kept, skipped, err := sift(ctx, kept, named, o.Syntax)
+	kept, skipped, err := skipNotes(ctx, kept, named, o.Syntax)
 	return kept, append(notices, skipped...), err
 }
 
@@ -86,8 +86,7 @@ type archive struct {
 	notices []string
 }
 
-// openArchive returns nil for a file that is no archive. Workbooks and other documents are
-// none, although they have the same format.
+// openArchive returns nil for a file that is not an archive. Workbooks and other ZIP-based documents do not count.
 func openArchive(ctx context.Context, f source.File, o *Options) (*archive, error) {
 	kind := strings.ToLower(path.Ext(f.Name()))
 	if is, err := unpack.IsArchive(ctx, f, kind == ".zip"); !is {
@@ -126,13 +125,13 @@ func openArchive(ctx context.Context, f source.File, o *Options) (*archive, erro
 	return a, group.Wait()
 }
 
-// isDocumentPart reports whether a member shows a file of Office or OpenDocument.
+// isDocumentPart reports whether a member identifies an Office or OpenDocument file.
 func isDocumentPart(l unpack.Listed) bool {
 	return strings.EqualFold(l.Name, "[Content_Types].xml") || l.Name == "mimetype" || l.Name == "xl/workbook.xml"
 }
 
-// litter matches the members that file managers add, and checksums.
-var litter = regexp.MustCompile(`(?i)(^|/)(__MACOSX/.*|\._[^/]*|\.DS_Store|Thumbs\.db|desktop\.ini|[^/]*\.crc)$`)
+// junkMembers matches checksum files and the members that file managers add.
+var junkMembers = regexp.MustCompile(`(?i)(^|/)(__MACOSX/.*|\._[^/]*|\.DS_Store|Thumbs\.db|desktop\.ini|[^/]*\.crc)$`)
 
 // isHidden reports whether the listing of a folder would pass over a path.
 func isHidden(name string) bool {
@@ -144,7 +143,7 @@ func isHidden(name string) bool {
 
 // choose returns the members to read, in the order of their names.
 func (a *archive) choose(all []unpack.Listed) (chosen []unpack.Listed, _ error) {
-	all = slices.DeleteFunc(all, func(l unpack.Listed) bool { return litter.MatchString(l.Name) })
+	all = slices.DeleteFunc(all, func(l unpack.Listed) bool { return junkMembers.MatchString(l.Name) })
 	repeats := renameRepeats(all)
 	slices.SortStableFunc(all, func(x, y unpack.Listed) int { return strings.Compare(x.Name, y.Name) })
 	exact, matched, err := a.match(all)
@@ -302,15 +301,15 @@ func (in *inspection) verify(ctx context.Context, f source.File, l *Layout) erro
 	return errors.Join(err, r.Close())
 }
 
-// withMemberHint tells how to leave out a member that cannot be read.
+// withMemberHint adds a hint on how to skip a member that cannot be read.
 func (o *Options) withMemberHint(err error) error {
 	e, ok := errors.AsType[*sqlstate.Error](err)
 	if !ok || e.Code == sqlstate.DataCorrupted {
 		return err
 	}
-	hinted := e.WithHint("%s", strings.TrimSpace(e.Hint+" To read only some members, give a name or a glob, as in "+o.Syntax.Option("member", "*.csv")+"."))
+	withHint := e.WithHint("%s", strings.TrimSpace(e.Hint+" To read only some members, give a name or a glob, as in "+o.Syntax.Option("member", "*.csv")+"."))
 	if _, placed := errors.AsType[*RowError](err); placed {
-		return &RowError{hinted}
+		return &RowError{withHint}
 	}
-	return hinted
+	return withHint
 }

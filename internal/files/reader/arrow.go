@@ -130,7 +130,7 @@ func DeclaredType(f arrow.Field) arrow.DataType {
 	return f.Type
 }
 
-// damagedArrow gives an error or a panic of the library a SQLSTATE.
+// damagedArrow gives a SQLSTATE to an error or a panic of arrow-go.
 func damagedArrow(err *error) {
 	if p := recover(); p != nil {
 		*err = sqlstate.New(sqlstate.DataCorrupted, "the Arrow data is damaged: %v", p)

@@ -74,7 +74,6 @@ func looseName(name string) string {
 	}, name)
 }
 
-// column is a column of the dataset.
 type column struct {
 	textcol.Column
 	table *arrow.Field  // nil without a table
@@ -91,8 +90,7 @@ type union struct {
 	origin  []int    // of each file
 }
 
-// combine makes one dataset of files. undecided says that more rows may tell the spelling of
-// a column.
+// combine makes one dataset of files. undecided means that more rows may determine a column's number or date format.
 func combine(infos []*fileInfo, o *Options) (_ *Dataset, undecided bool, _ error) {
 	u := &union{Options: o, infos: infos, names: newMatcher(arrow.NewSchema(nil, nil))}
 	if err := u.match(); err != nil {
@@ -307,7 +305,7 @@ func (u *union) commonType(c *column) error {
 	for file, f := range c.in {
 		switch {
 		case f == nil || f.stored == nil:
-		case f.valueless: // writers do not know the type of NULLs
+		case f.valueless: // writers guess the type of an all-NULL column
 			if fallback == nil || fallback.ID() == arrow.STRING {
 				fallback = f.stored
 			}

@@ -73,7 +73,7 @@ func (in *inspection) checkFields(info *fileInfo, path string, from, to arrow.Da
 		return nil
 	}
 	sources, targets := coltype.Parts(from), coltype.Parts(to)
-	for i, at := range partners(from, to) {
+	for i, at := range matchFields(from, to) {
 		inner := path
 		if s, ok := from.(*arrow.StructType); ok {
 			inner += "." + s.Field(i).Name
@@ -158,8 +158,7 @@ func walkType(path string, dt arrow.DataType, visit func(path string, dt arrow.D
 	}
 }
 
-// findUsed sets c.used. It reads the column until each disputed part has shown a value,
-// unless the statistics tell.
+// findUsed sets c.used. Unless the statistics suffice, it reads the column until each conflicting part has had a value.
 func (c *typedColumn) findUsed(ctx context.Context, disputed map[string]bool) (err error) {
 	defer recovered(&err)
 	vacant := map[string]bool{}
@@ -243,7 +242,7 @@ func mergeTypes(a, b arrow.DataType, fill bool) (_ arrow.DataType, ok bool) {
 		return common, err == nil
 	}
 	fields := slices.Clone(a.(arrow.NestedType).Fields())
-	for i, at := range partners(b, a) {
+	for i, at := range matchFields(b, a) {
 		f := b.(arrow.NestedType).Fields()[i]
 		if at < 0 && !fill {
 			fields = append(fields, arrow.Field{Name: f.Name, Type: f.Type, Nullable: true})

@@ -39,7 +39,7 @@ var extensions = map[string]Format{
 	"avro": Avro, "xlsx": XLSX, "xlsm": XLSX, "xltx": XLSX, "xltm": XLSX,
 }
 
-// foreign has the first bytes of files that are often mistaken for readable ones.
+// foreign has the magic bytes of unsupported formats that are often mistaken for supported ones.
 var foreign = []struct{ magic, what, hint string }{
 	{"PK\x03\x04", "a ZIP archive or a workbook inside a compressed file or an archive", "Unpack it first."},
 	{"\xd0\xcf\x11\xe0", "a compressed Excel 97-2003 workbook (.xls)", "Save it as .xlsx."},
@@ -142,7 +142,7 @@ func detectFormat(ctx context.Context, f source.File, o *Options, l *Layout) err
 	return nil
 }
 
-// refusePacked refuses the foreign formats that more than their first bytes tell.
+// refusePacked refuses the unsupported formats that cannot be identified by their first bytes alone.
 func refusePacked(ctx context.Context, f source.File, l *Layout, head []byte) error {
 	const orc = "ORC"
 	refuse := func(what, hint string) error {
@@ -193,7 +193,6 @@ func readHead(r io.ReadCloser, n int64) ([]byte, error) {
 	return head, errors.Join(err, r.Close())
 }
 
-// stream is the content of a file.
 type stream struct {
 	io.Reader
 	close func() error
@@ -236,7 +235,7 @@ func openTextStream(ctx context.Context, f source.File, l *Layout) (*textStream,
 	return &textStream{text, r}, nil
 }
 
-// notice tells of an encoding that was guessed. It is "" otherwise.
+// notice returns the notice for a guessed encoding, or "".
 func (s *textStream) notice(l *Layout) string {
 	if l.Encoding != "" || s.Encoding() != textenc.Windows1252 {
 		return ""

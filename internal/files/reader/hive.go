@@ -15,8 +15,7 @@ import (
 // hiveNull is how Hive and Spark name the partition of NULL. DuckDB names it NULL.
 const hiveNull = "__HIVE_DEFAULT_PARTITION__"
 
-// partitionConventions are those of the values in a path. What the user has said about the
-// content of the files does not apply to them.
+// partitionConventions returns the conventions for values in a path. The options for the files' content do not apply.
 func partitionConventions(l *Layout) textcol.Conventions {
 	return textcol.Conventions{Path: true, Zone: l.Conventions.Zone, DateOrder: l.Conventions.DateOrder, Syntax: l.Conventions.Syntax}
 }

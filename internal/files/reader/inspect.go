@@ -24,7 +24,6 @@ import (
 // concurrentFiles is how many files are inspected at once. It hides the latency of a store.
 const concurrentFiles = 8
 
-// inspection is one pass of Inspect.
 type inspection struct {
 	*Options
 	whole       bool                    // profile all rows of a CSV file, and not only its first block
@@ -60,9 +59,9 @@ func (info *fileInfo) notice(format string, args ...any) {
 	info.notices = append(info.notices, fmt.Sprintf(format, args...))
 }
 
-// Inspect decides how to read a set of files as one table. It reads the footer of a Parquet
-// file and all of a JSON file. It reads all of a CSV file if types must be inferred, or if
-// the first rows leave the spelling of a table's column open.
+// Inspect decides how to read a set of files as one table. It reads the footer of a Parquet file and all of a JSON
+// file. It reads all of a CSV file if types must be inferred, or if the first rows leave a column's number or date
+// format ambiguous.
 func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -213,14 +212,14 @@ func survey[T task](ctx context.Context, in *inspection, info *fileInfo, newTask
 	for {
 		t, block, err := blocks.next()
 		if block == nil && err == nil && l.Format == JSON && part.Rows == 0 {
-			return firstBad // no record has told the columns
+			return firstBad // no valid record defines the columns
 		}
 		if block == nil {
 			return err
 		}
 		if len(block.Bad) > 0 && firstBad == nil {
 			bad := slices.MinFunc(block.Bad, func(a, b textrows.BadRow) int { return cmp.Compare(a.Line, b.Line) })
-			firstBad = l.at(f, bad.Line, "", l.hinted(bad.Err))
+			firstBad = l.at(f, bad.Line, "", l.withHint(bad.Err))
 		}
 		if firstBad != nil && !in.SkipBad && in.Table == nil {
 			return firstBad

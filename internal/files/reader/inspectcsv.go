@@ -50,7 +50,6 @@ func readAtLeast(ctx context.Context, f source.File, l *Layout, skip, least int)
 	}
 }
 
-// sniff detects the layout of a CSV file.
 func (in *inspection) sniff(ctx context.Context, info *fileInfo) (csvsniff.Result, error) {
 	l := info.layout
 	given := csvsniff.Given{
@@ -80,7 +79,7 @@ func (in *inspection) sniff(ctx context.Context, info *fileInfo) (csvsniff.Resul
 		case found.Broken == nil:
 			return found, nil
 		case whole || len(sample) >= l.MaxRow || !errors.Is(found.Broken.Err, textrows.ErrUnclosed): // else the first row may be longer
-			return found, prefixed(l.hinted(found.Broken.Err), "line %d", found.Broken.Line)
+			return found, prefixed(l.withHint(found.Broken.Err), "line %d", found.Broken.Line)
 		}
 	}
 }
@@ -153,7 +152,7 @@ func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
 		found.Header = found.Inherited
 	}
 	l.Conventions.QuotedValues, l.Conventions.Exported = in.Table != nil, in.Syntax == textcol.Copy && in.delimiter != ""
-	found.AllQuoted = found.AllQuoted && !(in.PostgreSQL && in.Format == CSV) // There a quoted field is never NULL.
+	found.AllQuoted = found.AllQuoted && !(in.PostgreSQL && in.Format == CSV) // In PostgreSQL's CSV, a quoted field is never NULL.
 	l.Dialect, l.Shape, l.Conventions.QuotedNulls = found.Dialect, found.Shape, found.AllQuoted
 	info.notices = append(info.notices, found.Notices...)
 	l.Conventions.QuotedEmpty = found.AllQuoted && found.Typed && l.Conventions.Nulls == nil

@@ -168,7 +168,7 @@ func (s *jsonSurvey) run(b *textrows.Block) {
 			profile := s.keys.of(name)
 			if profile.AddJSON(key.Next(), row.Line, s.conventions); s.parser.changed {
 				s.nonFinite = cmp.Or(s.nonFinite, row.Line)
-				if number := standIn(key.Next()); number.Exists() {
+				if number := placeholder(key.Next()); number.Exists() {
 					profile.AddJSON(number, row.Line, s.conventions)
 				}
 			}
@@ -183,9 +183,9 @@ var (
 	fractions, _ = new(jsondoc.Parser).Parse([]byte("[0.5]"))
 )
 
-// standIn returns a number in the place of a quoted NaN or infinity, which alone would make
-// its column text. For other values, its result does not exist.
-func standIn(v jsondoc.Value) (none jsondoc.Value) {
+// placeholder returns a number to profile in place of a quoted NaN or infinity, which would otherwise make its column
+// text. For other values it returns the zero Value.
+func placeholder(v jsondoc.Value) (none jsondoc.Value) {
 	nonFinite := func(v jsondoc.Value) bool {
 		raw := string(v.Raw())
 		return raw == `"NaN"` || raw == `"Infinity"` || raw == `"-Infinity"`

@@ -16,17 +16,16 @@ import (
 )
 
 var (
-	// notesName matches the names of files that certainly hold no rows.
+	// notesName matches the names of documentation files, which certainly hold no rows.
 	notesName = regexp.MustCompile(`(?i)^((read_?me|licen[cs]e|copying)([-_.][^.]*)?\.(txt|text|html?|pdf)|(read_?me|licen[cs]e|copying)([-_][^.]*)?|.*\.(md|markdown|rst|adoc|cff))$`)
-	// likelyNotesName matches those that may hold rows after all.
+	// likelyNotesName matches the names of files that are probably documentation, but may hold rows.
 	likelyNotesName = regexp.MustCompile(`(?i)^(notes?|notice|about|info|description|changelog|changes|authors|citation|sources?|todo|terms)(\.te?xt)?$`)
 	lfsPointer      = regexp.MustCompile(`^version https://(git-lfs|hawser)\.github\.com/spec/`)
 )
 
-// sift returns the files that may hold rows, and notices about the others. named says that
-// the user has named one file, which is then read whatever its name. A Git LFS pointer is
-// an error, because the rows that it stands for would be missing.
-func sift(ctx context.Context, files []source.File, named bool, syntax Syntax) (kept []source.File, notices []string, _ error) {
+// skipNotes returns the files that may hold rows, and notices about the skipped documentation files. named means that
+// the user named one file, which is then always read. A Git LFS pointer is an error, because its rows would be missing.
+func skipNotes(ctx context.Context, files []source.File, named bool, syntax Syntax) (kept []source.File, notices []string, _ error) {
 	const maxPointer = 1024 // by the specification of Git LFS
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(concurrentFiles)
@@ -55,7 +54,7 @@ func sift(ctx context.Context, files []source.File, named bool, syntax Syntax) (
 	return kept, notices, group.Wait()
 }
 
-// howToRead tells how to read a file that is skipped as notes.
+// howToRead returns a hint on how to read a file that was skipped as documentation.
 func howToRead(f source.File, syntax Syntax) string {
 	if m, ok := f.(*unpack.Member); ok {
 		return syntax.Option("member", m.Entry.Name) + " reads it"
@@ -78,8 +77,8 @@ func refusePointer(ctx context.Context, f source.File) error {
 	return nil
 }
 
-// RefuseStrays fails if one of the files of a dataset may be notes and not rows. That is a
-// file of another kind than the main file, which has no column of the files of that kind.
+// RefuseStrays fails if a file of a dataset may be documentation: it is of a different kind than the main file, and
+// shares no column with the files of the main kind.
 func RefuseStrays(files []source.File, d *Dataset) error {
 	if len(d.Layouts) < 2 {
 		return nil
@@ -92,7 +91,7 @@ func RefuseStrays(files []source.File, d *Dataset) error {
 		}
 		return columns
 	}
-	// rank tells how surely a file has rows.
+	// rank is the confidence that a file has rows.
 	rank := func(i int) int {
 		switch l, name := d.Layouts[i], files[i].Name(); {
 		case len(fields(i)) == 0:

@@ -17,7 +17,7 @@ import (
 	"skein/sqlstate"
 )
 
-// Syntax is how errors and notices spell an option.
+// Syntax is how errors and notices write an option.
 type Syntax = textcol.Syntax
 
 // The syntaxes.
@@ -207,7 +207,6 @@ func (o *Options) check() error {
 	return nil
 }
 
-// orElse returns what p points at, or a default.
 func orElse[T any](p *T, otherwise T) T {
 	if p != nil {
 		return *p

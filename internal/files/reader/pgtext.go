@@ -14,7 +14,7 @@ import (
 type textComparison struct {
 	families []textcol.Family // of the fields
 	nulls    []string
-	differs  int64 // the first line with a text that would be another, or 0
+	differs  int64 // the first line that PostgreSQL would read differently, or 0
 	invalid  bool  // PostgreSQL would refuse a value
 }
 

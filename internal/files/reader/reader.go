@@ -36,10 +36,10 @@ type Dataset struct {
 	Schema  *arrow.Schema
 	Layouts []*Layout       // of each file
 	Parts   [][]source.Part // of each file
-	Notices []string        // tell of what was detected and may be wrong
+	Notices []string        // describe guesses that may be wrong
 }
 
-// Layout says how to read one file. It survives encoding/json, and is immutable.
+// Layout says how to read one file. It is immutable, and can be encoded as JSON.
 type Layout struct {
 	Format      Format
 	Compression string   `json:",omitempty"`
@@ -104,10 +104,9 @@ type ReadOptions struct {
 	Parts       []int // nil for all
 	Columns     []int // ordinals in the schema; nil for all
 	Parallelism int   // goroutines that may decode; 0 and 1 start none
-	// Reject is told of each bad row, in the order of the file, and the row is left out.
-	// Without it, a bad row is an error.
+	// Reject is called for each bad row in file order, and the row is skipped. If it is nil, a bad row is an error.
 	Reject func(Rejected) error
-	// Notice is told of guesses that only reading reveals. It may be nil.
+	// Notice receives the guesses that only reading reveals. It may be nil.
 	Notice func(string)
 	Footer *Footer // may be nil
 }

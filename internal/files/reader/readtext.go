@@ -74,7 +74,7 @@ func (t *textBatches) Next() (*columnar.Batch, error) {
 		}
 		if block == nil {
 			t.ended = true
-			t.tell()
+			t.sendNotices()
 			break
 		}
 		if c.wrongGuess {
@@ -100,12 +100,12 @@ func (t *textBatches) Next() (*columnar.Batch, error) {
 	return nil, nil
 }
 
-// explain is hinted for an error that may be a cancellation.
+// explain is withHint for an error that may be a cancellation.
 func (l *Layout) explain(err error) error {
 	if sqlstate.CodeOf(err) == sqlstate.InternalError {
 		return err
 	}
-	return l.hinted(err)
+	return l.withHint(err)
 }
 
 // reportAll reports the bad rows of a block in the order of their lines.
@@ -133,8 +133,8 @@ func (t *textBatches) reportAll(c *conversion, block *textrows.Block) error {
 
 var totalsLabel = regexp.MustCompile(`(?i)^\s*((grand )?totals?|sum|summe|gesamt):?\s*$`)
 
-// tell sends the notices that need the whole file.
-func (t *textBatches) tell() {
+// sendNotices sends the notices that depend on the whole file.
+func (t *textBatches) sendNotices() {
 	l, option := t.layout, t.layout.Conventions.Syntax.Option
 	t.notice(t.stream.notice(l))
 	for i, n := range t.nulls {

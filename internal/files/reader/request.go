@@ -18,7 +18,6 @@ import (
 	"skein/sqlstate"
 )
 
-// request is one call of Open.
 type request struct {
 	ReadOptions
 	file    source.File
@@ -26,7 +25,6 @@ type request struct {
 	outputs []output
 }
 
-// output is a column that is asked for.
 type output struct {
 	arrow.Field
 	from     Source
@@ -172,7 +170,7 @@ func (a *assembly) finish() {
 
 // report passes a bad row to Reject, or returns it as an error.
 func (r *request) report(line int64, column string, cause error, text []byte) error {
-	err := r.layout.hinted(cause)
+	err := r.layout.withHint(cause)
 	if r.Reject != nil {
 		return r.Reject(Rejected{File: r.file.Name(), Line: line, Column: column, Err: err, Text: text})
 	}
@@ -191,7 +189,7 @@ func (l *Layout) at(f source.File, line int64, column string, err *sqlstate.Erro
 	return &RowError{prefixed(err, "%s, %s %d, column %q", f.Name(), unit, line, column)}
 }
 
-// RowError is the error of a row that ReadOptions.Reject would have been told of.
+// RowError is the error for a row that would have been passed to ReadOptions.Reject.
 type RowError struct{ Err *sqlstate.Error }
 
 func (e *RowError) Error() string { return e.Err.Error() }
@@ -199,8 +197,8 @@ func (e *RowError) Error() string { return e.Err.Error() }
 // Unwrap returns the error with its SQLSTATE.
 func (e *RowError) Unwrap() error { return e.Err }
 
-// hinted adds the option that may help to an error of a text file.
-func (l *Layout) hinted(cause error) *sqlstate.Error {
+// withHint adds a hint with the option that may help to an error of a text file.
+func (l *Layout) withHint(cause error) *sqlstate.Error {
 	err, option := withState(cause, sqlstate.IOError), l.Conventions.Syntax.Option
 	switch {
 	case errors.Is(err, textrows.ErrWidth) && l.Shape.Width == 1:

@@ -12,9 +12,9 @@ import (
 	"skein/internal/base/coltype"
 )
 
-// partners returns for each part of a list or struct its position in another, or -1.
-// Fields pair by their exact names, and the rest regardless of case.
-func partners(from, to arrow.DataType) []int {
+// matchFields returns, for each child of a list or struct, its position in another type, or -1. Fields match by exact
+// name first, and then regardless of case.
+func matchFields(from, to arrow.DataType) []int {
 	if from.ID() == arrow.LIST {
 		return []int{0}
 	}
@@ -32,8 +32,8 @@ func partners(from, to arrow.DataType) []int {
 	return found
 }
 
-// reshaper gives stored values the structure of a column's type, so that a cast is left only
-// the leaves. Fields move to their names, and those that the file lacks are NULL.
+// reshaper gives stored values the structure of a column's type, so that only the leaves need a cast. Fields are
+// matched by name, and fields that the file lacks are NULL.
 type reshaper struct {
 	result  arrow.DataType
 	parts   []*reshaper // of result; nil for a missing field
@@ -52,7 +52,7 @@ func newReshaper(column string, from, to arrow.DataType, zone string) *reshaper 
 		}
 		return &reshaper{result: from}
 	}
-	r, pairs, stored := &reshaper{}, partners(from, to), coltype.Parts(from)
+	r, pairs, stored := &reshaper{}, matchFields(from, to), coltype.Parts(from)
 	r.result = coltype.MapParts(to, func(i int, dt arrow.DataType) arrow.DataType {
 		at := slices.Index(pairs, i)
 		r.parts, r.sources = append(r.parts, nil), append(r.sources, at)
@@ -65,7 +65,6 @@ func newReshaper(column string, from, to arrow.DataType, zone string) *reshaper 
 	return r
 }
 
-// column reshapes all rows of a column.
 func (r *reshaper) column(v *columnar.Vector) (*columnar.Vector, error) {
 	if r.parts == nil && r.mismatch == nil {
 		return v, nil
@@ -103,7 +102,6 @@ func (r *reshaper) apply(v *columnar.Vector, rows []int, dt arrow.DataType) (*co
 	return &out, nil
 }
 
-// presentRows returns those of the rows that are not NULL.
 func presentRows(v *columnar.Vector, rows []int) []int {
 	if v.Valid == nil {
 		return rows

@@ -24,7 +24,7 @@ func (f *localFile) Name() string { return f.name }
 func (f *localFile) Size() int64  { return f.info.Size() }
 
 func (f *localFile) OpenRange(_ context.Context, offset, length int64) (io.ReadCloser, error) {
-	StampOf(f.info).Settle()
+	StampOf(f.info).AwaitTick()
 	file, err := os.Open(f.path)
 	if err != nil {
 		return nil, sqlstate.New(sqlstate.IOError, "%w", err)

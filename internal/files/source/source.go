@@ -11,8 +11,7 @@ import (
 
 // File is a local file or an object in a store. It is safe for concurrent use.
 type File interface {
-	// Name is the path or URL that users know the file by. Errors show it. Its extension
-	// and its key=value folders tell how to read the file.
+	// Name is the path or URL that errors show. Its extension and its key=value folders determine how the file is read.
 	Name() string
 	// Size is the length in bytes.
 	Size() int64

@@ -6,13 +6,12 @@ import (
 	"time"
 )
 
-// Stamp tells apart local files of equal size and modification time. It rests on the time of the
-// last status change, which no program can set. Only Changed is the same on all machines that
-// share a file.
+// Stamp distinguishes local files of equal size and modification time by their ctime, which no program can set. Only
+// Changed is the same on all machines that share a file.
 type Stamp struct {
 	Changed       int64 // in Unix nanoseconds
 	Device, Inode uint64
-	// A change of these moves Changed too, but leaves the content as it is.
+	// A change of these also updates Changed, but not the content.
 	links          uint64
 	mode, uid, gid uint32
 }
@@ -32,10 +31,10 @@ func (s Stamp) Rewritten(now Stamp) bool {
 	return s.Changed != now.Changed && (s.Inode != now.Inode || s.links == now.links && s.mode == now.mode && s.uid == now.uid && s.gid == now.gid)
 }
 
-// Settle waits until another write would give the file another stamp. File systems take their
-// times from a clock with ticks of some milliseconds, or round them to seconds. A reader that has
-// waited sees all writes that the stamp stands for.
-func (s Stamp) Settle() {
+// AwaitTick waits until another write would give the file a different stamp. File systems take their times from a clock
+// with ticks of some milliseconds, or round them to seconds. A reader that has waited sees all writes that the stamp
+// covers.
+func (s Stamp) AwaitTick() {
 	end, longest := s.Changed+1, 50*time.Millisecond
 	if s.Changed%int64(time.Second) == 0 {
 		end, longest = s.Changed+int64(time.Second), longest+time.Second

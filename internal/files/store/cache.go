@@ -16,9 +16,9 @@ const (
 	blockBytes = 64 << 10
 	// entryOverhead is the assumed memory of a cache entry besides its content and its names.
 	entryOverhead = 384
-	// versionLifetime bounds how long a cache outlasts the right to read an object.
+	// versionLifetime bounds how long an object stays readable from the cache after access to it is revoked.
 	versionLifetime = 5 * time.Minute
-	// concurrentPrefetches bounds the requests of all users of a cache that no reader waits for yet.
+	// concurrentPrefetches bounds the prefetch requests of all users of a cache.
 	concurrentPrefetches = 32
 )
 

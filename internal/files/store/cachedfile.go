@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// One range may take one in rangeShare of the cache. A larger one is not kept.
+	// One range may take 1/rangeShare of the cache. A larger range is not cached.
 	rangeShare = 4
-	// One reader may prefetch one in prefetchShare of the cache, and at most maxPrefetchBytes.
+	// One reader may prefetch 1/prefetchShare of the cache, and at most maxPrefetchBytes.
 	prefetchShare    = 32
 	maxPrefetchBytes = 16 << 20
 )

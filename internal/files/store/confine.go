@@ -24,7 +24,7 @@ type fileSystem struct {
 	aliases map[string]string // from a root as it was listed to its entry in roots
 	private []string
 	marker  string
-	whole   bool // every path is within reach, and there are no roots
+	whole   bool // every path is accessible, and there are no roots
 }
 
 func (f *fileSystem) addRoot(folder string) (root, error) {

@@ -57,9 +57,9 @@ func (s *Store) SharedVersion(ctx context.Context, e Entry) (string, error) {
 	return e.Version + " " + changeText(e.stamp) + " " + sum, err
 }
 
-// Adopt returns this node's entry of a file that another node has described, with its own version
-// or that of SharedVersion. It fails if the file has been replaced. The node may see the file under
-// another inode, or have a copy of it, which the checksum then tells from a different file.
+// Adopt returns this node's entry for a file that another node has described, with its plain version or a
+// SharedVersion. It fails if the file has been replaced. This node may see the file under another inode, or have a copy
+// of it. The checksum then distinguishes it from a different file.
 func (s *Store) Adopt(ctx context.Context, e Entry) (Entry, error) {
 	if IsObject(e.URL) {
 		return e, nil

@@ -123,7 +123,7 @@ type listing struct {
 	enteredLink  bool              // a symbolic link has led into a folder
 	visit        func(Entry) error // if set, it gets the files in place of entries
 	entries      []Entry
-	suspects     map[suspect]bool
+	candidates   map[candidate]bool
 }
 
 func newListing(folder, pattern string, keep func(string) bool) *listing {

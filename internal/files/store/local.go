@@ -34,7 +34,6 @@ func missingHere(url string) error {
 	return missing(url).WithHint("The file was removed, or this node does not share the folder with the others.")
 }
 
-// existing is locate for a name that must exist.
 func (f *fileSystem) existing(url string) (place, error) {
 	p, err := f.locate(url, false)
 	if err == nil && p.info == nil {
@@ -71,8 +70,8 @@ func (f *fileSystem) list(ctx context.Context, l *listing) error {
 	return localError("read", l.folder, err)
 }
 
-// dropRepeats removes the entries that a link to a folder, such as "latest", has led to, if the
-// listing also has those files under their own names.
+// dropRepeats removes the entries found through a link to a folder, such as "latest", if the listing also has those
+// files under their own names.
 func dropRepeats(l *listing) error {
 	top, err := filepath.EvalSymlinks(l.folder)
 	if err != nil {
@@ -166,7 +165,7 @@ func (f *fileSystem) listName(ctx context.Context, l *listing, p place, name str
 }
 
 func (f *fileSystem) open(ctx context.Context, e Entry, offset, length int64) (io.ReadCloser, error) {
-	e.stamp.Settle()
+	e.stamp.AwaitTick()
 	p, err := f.existing(e.URL)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, missingHere(e.URL)

@@ -100,10 +100,9 @@ func (f *fileSystem) nearest(name string) (folder, rest string, _ error) {
 	}
 }
 
-// maxBuckets bounds the buckets whose clients are kept.
 const maxBuckets = 64
 
-// anyBucket opens buckets when they are first named. It is safe for concurrent use.
+// anyBucket opens buckets on first use. It is safe for concurrent use.
 type anyBucket struct {
 	client   *http.Client
 	settings func() S3

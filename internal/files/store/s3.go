@@ -190,8 +190,8 @@ func (u *s3Upload) Write(p []byte) (n int, err error) {
 	return n, u.err
 }
 
-// commitGrace is how long the last request of an upload goes on after a cancellation. The store
-// could otherwise apply it after the caller has removed the file.
+// commitGrace is how long an upload's last request continues after a cancellation. The store could otherwise apply it
+// after the caller has removed the file.
 const commitGrace = 2 * time.Second
 
 func (u *s3Upload) Commit() error {

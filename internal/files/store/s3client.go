@@ -25,7 +25,7 @@ type S3 struct {
 	Region   string // "" for us-east-1 if there is an endpoint
 	// URLStyle is "path" or "virtual". "" is path with an endpoint and virtual without.
 	URLStyle string
-	// Credentials is "static" or "" for the access key, or "chain" for the sources that the AWS SDK knows.
+	// Credentials is "static" or "" for the access key, or "chain" for the AWS SDK's default credential chain.
 	Credentials string
 	// The chain starts at Profile, and its identity assumes the role RoleARN. Each may be "".
 	Profile, RoleARN, ExternalID string
@@ -40,7 +40,7 @@ type S3 struct {
 const (
 	s3Scheme      = "s3://"
 	defaultRegion = "us-east-1"
-	// attempts bounds the tries of a request, and of a download that gets no further.
+	// attempts bounds the tries of a request, and of a download that makes no progress.
 	attempts = 4
 )
 
@@ -122,7 +122,7 @@ func (c S3) open(text string, client *http.Client, identity aws.CredentialsProvi
 	return root{asFolder(text), &bucket{b, bucketURL, c.pause}}, nil
 }
 
-// httpClient returns a client that follows no redirect and gives up on a silent peer.
+// httpClient returns a client that follows no redirect, and times out if the peer makes no progress.
 func (c S3) httpClient() *http.Client {
 	dialer := net.Dialer{Timeout: c.timeout()}
 	return &http.Client{

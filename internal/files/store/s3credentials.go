@@ -45,8 +45,8 @@ func reasonOf(err error) string {
 	return rootCause(err).Error()
 }
 
-// identity returns what signs the requests, and the region of the SDK's configuration if the chain is chosen.
-// It contacts nobody.
+// identity returns the credentials provider, and the SDK's configured region if the chain is chosen. It makes no
+// request.
 func (c S3) identity() (_ aws.CredentialsProvider, region string, err error) {
 	switch {
 	case c.Credentials == chainCredentials:
@@ -54,7 +54,7 @@ func (c S3) identity() (_ aws.CredentialsProvider, region string, err error) {
 		if err != nil {
 			return nil, "", fmt.Errorf("the AWS configuration cannot be used: %s", reasonOf(err))
 		}
-		return aws.NewCredentialsCache(aws.CredentialsProviderFunc(c.askChain), func(o *aws.CredentialsCacheOptions) {
+		return aws.NewCredentialsCache(aws.CredentialsProviderFunc(c.retrieveFromChain), func(o *aws.CredentialsCacheOptions) {
 			o.ExpiryWindow = renewAhead
 		}), loaded.Region, nil
 	case c.AccessKeyID != "":
@@ -77,8 +77,7 @@ func (c S3) loadChain(ctx context.Context) (aws.Config, error) {
 	return config.LoadDefaultConfig(ctx, options...)
 }
 
-// askChain obtains new credentials.
-func (c S3) askChain(ctx context.Context) (got aws.Credentials, err error) {
+func (c S3) retrieveFromChain(ctx context.Context) (got aws.Credentials, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout()) // The cache has removed the caller's deadline.
 	defer cancel()
 	loaded, err := c.loadChain(ctx)

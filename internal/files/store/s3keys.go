@@ -18,10 +18,10 @@ func hasDotSegment(key string) bool {
 	return strings.Contains(key, "/../") || strings.Contains(key, "/./")
 }
 
-// mayLeave reports whether a relative key could leave its folder in a store or a proxy that decodes
-// and cleans paths. That one may decode only some separators. So every ".." counts as a step up,
-// but only a name after a plain slash counts as a step down.
-func mayLeave(key string) bool {
+// mayEscape reports whether a relative key could escape its folder in a store or proxy that decodes and cleans paths.
+// Such a server may decode only some separators, so every ".." counts as a step up, but only a name after a plain slash
+// counts as a step down.
+func mayEscape(key string) bool {
 	if !strings.ContainsAny(key, `%\`) {
 		return hasDotSegment(key)
 	}

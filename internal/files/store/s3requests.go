@@ -29,10 +29,10 @@ func (c S3) adjustRequests(bucket string) func(*middleware.Stack) error {
 	}
 }
 
-// adjustInput corrects three habits of the libraries. The uploader asks for trailing checksums,
-// which many S3-compatible stores reject. It also aborts a cancelled multipart upload with
-// the cancelled context, which would leave the parts in the bucket. The source of a copy is
-// encoded as a query, whose + some stores do not read as a space.
+// adjustInput works around three behaviours of the client libraries. The uploader asks for trailing checksums, which
+// many S3-compatible stores reject. It aborts a cancelled multipart upload with the cancelled context, which would
+// leave the parts in the bucket. The source of a copy is encoded as a query, whose + some stores do not read as a
+// space.
 func (c S3) adjustInput(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
 	detach := false
 	switch p := in.Parameters.(type) {
@@ -41,7 +41,7 @@ func (c S3) adjustInput(ctx context.Context, in middleware.InitializeInput, next
 	case *s3.UploadPartInput:
 		p.ChecksumAlgorithm = ""
 	case *s3.CreateMultipartUploadInput:
-		p.ChecksumAlgorithm, detach = "", true // only its answer tells what to abort
+		p.ChecksumAlgorithm, detach = "", true // an abort needs the upload id in the response
 	case *s3.AbortMultipartUploadInput:
 		detach = true
 	case *s3.CopyObjectInput:

@@ -132,7 +132,7 @@ func (c *vendedCall) sign(ctx context.Context, r *http.Request) error {
 		authorizeForGoogle(r.Header, c.key.Token)
 		return nil
 	}
-	// A signer remembers a secret by its key's id, which a catalog may vend again with another secret.
+	// A signer caches a secret by its key's id, which a catalog may vend again with another secret.
 	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
 	key := aws.Credentials{AccessKeyID: c.key.ID, SecretAccessKey: c.key.Secret, SessionToken: c.key.Token}
 	return signer.SignHTTP(ctx, key, r, v4.GetPayloadHash(ctx), "s3", c.region, time.Now())

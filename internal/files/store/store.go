@@ -27,15 +27,15 @@ type Config struct {
 	// Roots are local folders, and s3://bucket/prefix and gs://bucket/prefix URLs. In the name of a
 	// bucket, * stands for any characters.
 	Roots []string
-	// Private are local files and folders that stay out of reach even beneath a root.
+	// Private are local files and folders that stay inaccessible even beneath a root.
 	Private []string
 	// PrivateMarker is a file name. A local folder that holds such a file is private too.
 	PrivateMarker string
 	// S3 has the settings of the S3 roots that S3Roots lacks.
 	S3      S3
 	S3Roots []S3Root
-	// Personal is for a server whose clients are its own user. Relative paths then start at the directory
-	// of From, or at the home directory after "~/". Without Roots, every file and bucket is within reach.
+	// Personal is for a server whose only clients are its own user. Relative paths then start at the directory of From,
+	// or at the home directory after "~/". Without Roots, every file and bucket is accessible.
 	Personal bool
 }
 
@@ -49,7 +49,7 @@ type Store struct {
 
 	personal        bool
 	directory, home string     // They end in a slash, and are "" if unknown.
-	buckets         *anyBucket // nil unless every bucket is within reach
+	buckets         *anyBucket // nil unless every bucket is accessible
 }
 
 // root is a folder that the operator has listed.
@@ -233,7 +233,7 @@ func (s *Store) resolve(name string) (string, root, error) {
 	if len(url) < len(found.prefix) {
 		url = found.prefix
 	}
-	if IsObject(url) && mayLeave(url[len(found.prefix):]) {
+	if IsObject(url) && mayEscape(url[len(found.prefix):]) {
 		return "", root{}, outside(name).WithDetail(`The key has an encoded ".." that could lead out of its root.`)
 	}
 	return url, found, nil

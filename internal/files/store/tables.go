@@ -14,29 +14,29 @@ import (
 	"skein/sqlstate"
 )
 
-// suspect is a folder that may be a table of a format.
-type suspect struct {
+// candidate is a folder that may be a table of a format.
+type candidate struct {
 	folder string // ends in a slash
 	format tableformat.Format
 }
 
-// concurrentProbes is how many suspects are checked at once.
+// concurrentProbes is how many candidates are checked concurrently.
 const concurrentProbes = 16
 
 // errFound ends a listing that looks for one file.
 var errFound = errors.New("found")
 
-// observe notes the metadata folders in a name that the listing has come across.
+// observe records the metadata folders in a listed name.
 func (l *listing) observe(name string) {
 	for _, f := range tableformat.All {
 		if !strings.Contains(name, f.Folder) {
 			continue
 		}
-		if at := strings.Index("/"+name+"/", "/"+f.Folder+"/"); at >= 0 && len(l.suspects) < MaxFiles {
-			if l.suspects == nil {
-				l.suspects = map[suspect]bool{}
+		if at := strings.Index("/"+name+"/", "/"+f.Folder+"/"); at >= 0 && len(l.candidates) < MaxFiles {
+			if l.candidates == nil {
+				l.candidates = map[candidate]bool{}
 			}
-			l.suspects[suspect{l.folder + name[:at], f}] = true
+			l.candidates[candidate{l.folder + name[:at], f}] = true
 		}
 	}
 }
@@ -45,10 +45,10 @@ func (l *listing) observe(name string) {
 // The listing has seen the tables beneath its folder. Those above are looked up, as far as
 // the root. A listing inside a table's metadata folder is allowed.
 func (r root) refuseTables(ctx context.Context, l *listing) error {
-	above := slices.DeleteFunc(r.suspectsAbove(l.folder), func(s suspect) bool {
+	above := slices.DeleteFunc(r.candidatesAbove(l.folder), func(s candidate) bool {
 		return strings.HasPrefix(l.folder[len(s.folder):], s.format.Folder+"/")
 	})
-	table, err := r.findTable(ctx, append(above, l.suspectsWithEntries()...))
+	table, err := r.findTable(ctx, append(above, l.candidatesWithEntries()...))
 	if table != nil {
 		return table.format.Refuse(strings.TrimSuffix(table.folder, "/"))
 	}
@@ -61,7 +61,7 @@ func (s *Store) InTable(ctx context.Context, name string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	table, err := r.findTable(ctx, r.suspectsAbove(url))
+	table, err := r.findTable(ctx, r.candidatesAbove(url))
 	return table != nil, err
 }
 
@@ -82,7 +82,7 @@ func (s *Store) TableOf(ctx context.Context, folder string, files []string) (str
 	for _, url := range slices.Sorted(slices.Values(files)) {
 		l.entries = append(l.entries, Entry{URL: url})
 	}
-	table, err := r.findTable(ctx, l.suspectsWithEntries())
+	table, err := r.findTable(ctx, l.candidatesWithEntries())
 	names := []string{folder}
 	if !IsObject(folder) {
 		if real, err := filepath.EvalSymlinks(folder); err == nil && asFolder(real) != folder {
@@ -105,40 +105,41 @@ func (s *Store) TableOf(ctx context.Context, folder string, files []string) (str
 	return strings.TrimSuffix(table.folder, "/"), nil
 }
 
-func suspectsAt(folder string) (suspects []suspect) {
+func suspectsAt(folder string) (candidates []candidate) {
 	for _, f := range tableformat.All {
-		suspects = append(suspects, suspect{folder, f})
+		candidates = append(candidates, candidate{folder, f})
 	}
-	return suspects
+	return candidates
 }
 
-// suspectsAbove returns the folders from the root down to a path.
-func (r root) suspectsAbove(url string) (suspects []suspect) {
+// candidatesAbove returns the folders from the root down to a path.
+func (r root) candidatesAbove(url string) (candidates []candidate) {
 	for end := len(r.prefix); end <= len(url); end++ {
 		if url[end-1] == '/' {
-			suspects = append(suspects, suspectsAt(url[:end])...)
+			candidates = append(candidates, suspectsAt(url[:end])...)
 		}
 	}
-	return suspects
+	return candidates
 }
 
-// suspectsWithEntries returns the suspects that a listing has seen and has entries of. Those are sorted.
-func (l *listing) suspectsWithEntries() (suspects []suspect) {
-	for s := range l.suspects {
+// candidatesWithEntries returns the observed candidates that contain entries of the listing. The entries must be
+// sorted.
+func (l *listing) candidatesWithEntries() (candidates []candidate) {
+	for s := range l.candidates {
 		at, _ := slices.BinarySearchFunc(l.entries, s.folder, func(e Entry, folder string) int { return strings.Compare(e.URL, folder) })
 		if at < len(l.entries) && strings.HasPrefix(l.entries[at].URL, s.folder) {
-			suspects = append(suspects, s)
+			candidates = append(candidates, s)
 		}
 	}
-	return suspects
+	return candidates
 }
 
 // findTable returns one of some folders that is a table, or nil.
-func (r root) findTable(ctx context.Context, suspects []suspect) (*suspect, error) {
-	var found atomic.Pointer[suspect]
+func (r root) findTable(ctx context.Context, candidates []candidate) (*candidate, error) {
+	var found atomic.Pointer[candidate]
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(concurrentProbes)
-	for _, s := range suspects {
+	for _, s := range candidates {
 		group.Go(func() error {
 			probe := newListing(s.folder+s.format.Folder+"/", "*", s.format.Marks)
 			probe.stopsAtFirst = true

@@ -39,8 +39,8 @@ type vendedKeys struct {
 	renewAt time.Time // zero for never
 }
 
-// renewalPause is the least time between two renewals.
-const renewalPause = 5 * time.Second
+// minRenewalInterval is the minimum time between two renewals.
+const minRenewalInterval = 5 * time.Second
 
 // NewVendedCredentials returns credentials without keys. table is unique among all catalogs. renew runs when half
 // of a key's lifetime has passed, and calls Set if it obtains keys.
@@ -76,8 +76,8 @@ func (v *VendedCredentials) fresh(ctx context.Context) *vendedKeys {
 	defer v.renewing.Unlock()
 	if at := v.current.Load().renewAt; v.renew != nil && !at.IsZero() && time.Now().After(at) {
 		v.renew(ctx)
-		if next := *v.current.Load(); !next.renewAt.IsZero() && time.Until(next.renewAt) < renewalPause {
-			next.renewAt = time.Now().Add(renewalPause)
+		if next := *v.current.Load(); !next.renewAt.IsZero() && time.Until(next.renewAt) < minRenewalInterval {
+			next.renewAt = time.Now().Add(minRenewalInterval)
 			v.current.Store(&next)
 		}
 	}

@@ -1,5 +1,5 @@
-// Package tableformat recognizes the folders of Delta, Iceberg and Hudi tables. Such a
-// folder also holds files with removed rows, and only its metadata tells which.
+// Package tableformat recognizes the folders of Delta, Iceberg and Hudi tables. Such a folder also holds files with
+// removed rows, which only its metadata identifies.
 package tableformat
 
 import (

@@ -2,7 +2,7 @@ package textcol
 
 import "strings"
 
-// class is a set of the ways in which values are spelled.
+// class is a set of the textual forms that values have.
 type class uint64
 
 const (

@@ -13,7 +13,7 @@ import (
 	"skein/internal/files/textrows"
 )
 
-// Syntax is how messages spell the options of a reader.
+// Syntax is how messages write the options of a reader.
 type Syntax uint8
 
 // The syntaxes.
@@ -54,8 +54,7 @@ func (s Syntax) Option(name, value string) string {
 	return flag + " '" + strings.ReplaceAll(value, "'", `'\''`) + "'"
 }
 
-// Conventions are what the user has said about the values of a file. Detection decides
-// what is left empty.
+// Conventions are the user's options for the values of a file. Empty fields are detected.
 type Conventions struct {
 	// Nulls are the spellings of NULL, in every column. Without any, an unquoted empty
 	// field is NULL, and so are the usual spellings in a column that cannot hold them.
@@ -124,7 +123,6 @@ func (c *Conventions) boolean(p []byte) (value, found bool) {
 	return value, value || has(c.False)
 }
 
-// trim removes the spaces and tabs around a value.
 func trim(p []byte) []byte {
 	for len(p) > 0 && (p[0] == ' ' || p[0] == '\t') {
 		p = p[1:]

@@ -24,7 +24,7 @@ import (
 // holdsText reports whether a word such as NULL is a value of a type.
 func holdsText(dt arrow.DataType) bool { return coltype.LayoutOf(dt) == coltype.Bytes }
 
-// Fail is told of a row whose value cannot be converted. It reports whether to go on.
+// Fail is called for a row whose value cannot be converted. It reports whether to continue.
 type Fail func(row int, err error) bool
 
 // Converter turns one column of blocks into vectors. It is not safe for concurrent use.
@@ -44,8 +44,8 @@ type Converter struct {
 	valid   []byte
 	scratch []byte
 	values  []string // the spellings of NULL that are values if they have quotes
-	// Nulls counts the values so far that were NULL by a detected spelling, such as NA.
-	// For an inferred type it stays 0, because Decide has told of them.
+	// Nulls counts the values so far that matched a detected spelling of NULL, such as NA. For an inferred type it
+	// stays 0, because Decide has already reported them.
 	Nulls int64
 	// Places, unless nil, checks the values of a decimal before they are rounded.
 	Places *casts.PlacesCheck

@@ -12,7 +12,7 @@ import (
 	"skein/catalog"
 )
 
-// Spelling is what detection found out about the values of one column.
+// Spelling is the detected format of a column's numbers and dates.
 type Spelling struct {
 	Marks Marks
 	Order Order // one order, or 0 if it is not known
@@ -29,7 +29,7 @@ type Column struct {
 	Type arrow.DataType
 	// Spelling is that of the first share.
 	Spelling Spelling
-	// Undecided is set if more values could tell the spelling.
+	// Undecided is set if more values could determine the spelling.
 	Undecided bool
 	// Shares divide the values of Profile by their origin.
 	Shares map[int]*Share
@@ -42,7 +42,7 @@ type Origin struct {
 	Conventions *Conventions
 }
 
-// Share is the values of a column that have one origin.
+// Share holds the values of a column that come from one origin.
 type Share struct {
 	Profile  Profile
 	Spelling Spelling
@@ -98,9 +98,9 @@ func (p *Profile) exported(dt arrow.DataType) bool {
 	return arrow.IsFloating(dt.ID()) && k.only(Marks{}.accepted()) && !p.magnitude.trailingZero
 }
 
-// tell returns the notice about the spelling of a share of a column whose type is decided.
-// It also settles the marks of an export, and sets Undecided.
-func (col *Column) tell(s *Share, o Origin, several bool) string {
+// spellingNotice returns the notice about the spelling of a share, once the column's type is decided. It also fixes the
+// marks of an export, and sets Undecided.
+func (col *Column) spellingNotice(s *Share, o Origin, several bool) string {
 	c, k := o.Conventions, s.Profile.classes
 	switch id := col.Type.ID(); {
 	case isNumber(col.Type):
@@ -147,7 +147,7 @@ func DecideShares(columns []*Column, c *Conventions, origins []Origin) (notices 
 		}
 		told, first := map[Spelling]bool{}, true
 		for i, s := range col.shares {
-			if notice := col.tell(s, origins[i], len(col.Shares) > 1); notice != "" && !told[s.Spelling] {
+			if notice := col.spellingNotice(s, origins[i], len(col.Shares) > 1); notice != "" && !told[s.Spelling] {
 				notices, told[s.Spelling] = append(notices, notice), true
 			}
 			if first {
@@ -175,7 +175,7 @@ func isNumber(dt arrow.DataType) bool {
 	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID())
 }
 
-// droppedNotice tells what the cast to a date or a timestamp ignores.
+// droppedNotice returns the notice about what the cast to a date or a timestamp ignores.
 func droppedNotice(col *Column) string {
 	stamp, isStamp := col.Type.(*arrow.TimestampType)
 	switch k := col.Profile.classes; {
@@ -201,7 +201,7 @@ func marksNotice(name string, s *Share, o Origin) string {
 	return ""
 }
 
-// evidence is what the numeric columns of a file prove about its marks.
+// evidence is what the numeric columns of a file prove about its decimal and thousands separators.
 type evidence struct {
 	point, comma, groupedPoint, groupedComma bool
 	// mayGroup is set where 1.200 may mean twelve hundred: semicolons delimit the fields, or
@@ -209,8 +209,8 @@ type evidence struct {
 	mayGroup bool
 }
 
-// gather takes 1,5 in a file that commas delimit, or 1.234.567 anywhere, as proof only in a
-// column that is known to be numeric. Such text may be a list or a version.
+// gather collects the evidence. 1,5 in a comma-delimited file, and 1.234.567 anywhere, count only in a column that is
+// known to be numeric, because such text may be a list or a version.
 func gather(columns []*Column, origin int, c *Conventions, delimiter string) (e evidence) {
 	e.mayGroup = delimiter == ";"
 	for _, col := range columns {

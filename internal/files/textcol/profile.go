@@ -22,7 +22,7 @@ type Profile struct {
 	// The first value that is text, that is padded, that needs a decision, that spells NULL.
 	text, padded, doubtful, null example
 	elements                     *Profile // of JSON arrays
-	merged                       string   // tells of two values that are equal only as numbers
+	merged                       string   // describes two values that are equal only as numbers
 }
 
 // example is a value and its place, for a notice.

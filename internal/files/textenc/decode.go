@@ -57,8 +57,7 @@ func (d strictDecoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, e
 	}
 }
 
-// utf16Decoder differs from the decoder of x/text in that it tells an unpaired surrogate
-// from a U+FFFD in the input.
+// utf16Decoder, unlike the decoder of x/text, distinguishes an unpaired surrogate from a U+FFFD in the input.
 type utf16Decoder struct {
 	transform.NopResetter
 	bigEndian bool

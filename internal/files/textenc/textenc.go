@@ -190,7 +190,7 @@ func count(text []byte) (c counts) {
 	return c
 }
 
-// mixGuard fails if text that began as Windows-1252 goes on as UTF-8.
+// mixGuard fails if text that began as Windows-1252 continues as UTF-8.
 type mixGuard struct {
 	raw     *bufio.Reader
 	decoded io.Reader

@@ -85,7 +85,7 @@ func (s *CSV) Next(b *Block) (bool, error) {
 			continue
 		}
 		b.Cells, b.Data = b.Cells[:first], b.Data[:size]
-		// The rest of a malformed row cannot be told from other rows, so it is one line.
+		// The end of a malformed row cannot be found reliably, so the row is taken to be one line.
 		e, whole := s.lineAt(text, pos)
 		if result == incomplete || !whole {
 			if pos > 0 {

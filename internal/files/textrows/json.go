@@ -19,7 +19,7 @@ const (
 	Sequence JSONForm = "sequence" // records of any number of lines, or arrays of them
 )
 
-// DetectJSONForm tells the form by the start of a file.
+// DetectJSONForm detects the form from the start of a file.
 func DetectJSONForm(head []byte) JSONForm {
 	text := bytes.TrimLeft(head, jsonSpace)
 	if len(text) == 0 {
@@ -41,9 +41,8 @@ func DetectJSONForm(head []byte) JSONForm {
 	return Lines
 }
 
-// spansLines reports whether text is a valid start of JSON records, of which one has several
-// lines. A line of JSON Lines that is cut off can pass for that until the next line but one,
-// so a short record that does not end in text must have more than two lines.
+// spansLines reports whether text is a valid start of JSON records, one of which has several lines. A truncated line of
+// JSON Lines can look like that for two lines, so a short record that does not end within text must have more than two.
 func spansLines(text []byte) bool {
 	const longRecord = 64 << 10
 	text = QuoteNonFinite(nil, text)

@@ -116,7 +116,7 @@ func guardedRead(r io.Reader, p []byte) (n int, err error) {
 	return r.Read(p)
 }
 
-// damaged gives the error of a decoder a SQLSTATE. It keeps those of the file beneath.
+// damaged gives a decoder's error a SQLSTATE. Errors of the underlying file keep theirs.
 func damaged(what string, err error) error {
 	if _, known := errors.AsType[*sqlstate.Error](err); err == nil || known || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err

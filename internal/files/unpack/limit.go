@@ -24,7 +24,7 @@ const (
 type Limit struct {
 	Ratio  int64  // 0 for DefaultRatio
 	Option string // how the user spells the option that sets Ratio
-	// Shares is the number of files that divide freeBytes among them, or 0.
+	// Shares is the number of files that share freeBytes, or 0.
 	Shares int
 }
 

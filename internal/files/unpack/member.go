@@ -19,7 +19,7 @@ import (
 	"skein/sqlstate"
 )
 
-// Entry says where an archive has a member. It survives encoding/json.
+// Entry locates a member in an archive. It can be encoded as JSON.
 type Entry struct {
 	Name           string
 	Offset, Stored int64 // of the compressed bytes
@@ -129,7 +129,7 @@ func (m *Member) unpack(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = r.Close() }() // The checksum tells whether the bytes were right.
+	defer func() { _ = r.Close() }() // The checksum has already verified the bytes.
 	switch {
 	case m.Size() <= maxInMemory:
 		content := bytes.NewBuffer(make([]byte, 0, m.Size()+bytes.MinRead))
@@ -170,7 +170,6 @@ func spool(r io.Reader) (*os.File, error) {
 	return nil, err
 }
 
-// open returns the content.
 func (m *Member) open(ctx context.Context) (io.ReadCloser, error) {
 	e := m.Entry
 	codec, known := methods[e.Method]
@@ -202,7 +201,7 @@ func (m *Member) open(ctx context.Context) (io.ReadCloser, error) {
 	return r, nil
 }
 
-// openLZMA gives the library the header of an .lzma file in place of that of ZIP.
+// openLZMA gives the LZMA decoder the header of an .lzma file in place of ZIP's header.
 func openLZMA(in io.Reader, size int64) (io.Reader, error) {
 	var head [9]byte // a version, the length of the rest, the properties and the dictionary's size
 	if _, err := io.ReadFull(in, head[:]); err != nil {

@@ -28,9 +28,8 @@ const (
 	xzSHA256  = 10
 )
 
-// xzReader reads the container of xz, and leaves its LZMA2 blocks to the library. The
-// library's own container reader allocates any dictionary that a header asks for, and takes
-// a file that ends between two blocks for complete.
+// xzReader parses the xz container, and leaves its LZMA2 blocks to package lzma. Package xz's own reader allocates any
+// dictionary that a header asks for, and accepts a file that is truncated between two blocks.
 type xzReader struct {
 	in      *bufio.Reader
 	err     error
@@ -83,8 +82,8 @@ func (x *xzReader) take(n int) ([]byte, error) {
 	return p, unexpectedEOF(err)
 }
 
-// sealed reports whether p ends in the CRC-32 of its other bytes.
-func sealed(p []byte) bool {
+// hasValidCRC reports whether p ends in the CRC-32 of its other bytes.
+func hasValidCRC(p []byte) bool {
 	return crc32.ChecksumIEEE(p[:len(p)-4]) == binary.LittleEndian.Uint32(p[len(p)-4:])
 }
 
@@ -104,7 +103,7 @@ func (x *xzReader) beginStream() error {
 	if err != nil {
 		return err
 	}
-	if string(header[:6]) != xzMagic || !sealed(header[6:]) || header[6] != 0 {
+	if string(header[:6]) != xzMagic || !hasValidCRC(header[6:]) || header[6] != 0 {
 		return errors.New("the header of the stream is invalid")
 	}
 	switch header[7] {
@@ -138,7 +137,7 @@ func (x *xzReader) beginBlock() error {
 	}
 	invalid := errors.New("the header of a block is invalid")
 	flags, rest := header[1], header[2:len(header)-4]
-	if !sealed(header) || flags&0x3c != 0 {
+	if !hasValidCRC(header) || flags&0x3c != 0 {
 		return invalid
 	}
 	for _, hasSize := range []byte{0x40, 0x80} { // The index repeats the sizes.

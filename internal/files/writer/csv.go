@@ -24,7 +24,7 @@ type csvWriter struct {
 	spreadsheet              bool
 	special                  [256]bool // bytes that make a field need quotes
 	plainNumbers             bool      // no number needs quotes
-	rivals                   string    // further bytes that need quotes, until the first line is written
+	rivals                   string    // further bytes that need quotes, in the first line only
 	field                    []byte
 }
 

@@ -28,7 +28,7 @@ type dictionary struct {
 	keys  [][]byte // of each entry, unless it is a number
 }
 
-// build encodes the values of a leaf, and reports whether a dictionary pays.
+// build encodes the values of a leaf, and reports whether a dictionary is worthwhile.
 func (d *dictionary) build(l *leaf) bool {
 	limit := min(l.values/minRepeats, maxDictionaryBytes/max(l.width, 4))
 	if limit == 0 || l.physical == parquet.Types.Boolean {

@@ -96,7 +96,6 @@ func (l *leaf) shred(v *columnar.Vector, path []int, row int, def, rep, lists by
 	}
 }
 
-// reset empties the leaf for the next row group.
 func (l *leaf) reset() {
 	l.def, l.rep, l.plain = emptied(l.def), emptied(l.rep), emptied(l.plain)
 	l.values, l.pageEnds = 0, l.pageEnds[:0]

@@ -12,7 +12,6 @@ import (
 	"skein/sqlstate"
 )
 
-// chunk is an encoded column chunk.
 type chunk struct {
 	data            []byte
 	dictionaryBytes int // of the dictionary page at the start of data; 0 without one

@@ -217,7 +217,7 @@ func (b *Book) read(ctx context.Context, part, root string, consume func(*lexer)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = r.Close() }() // The checksum tells whether the bytes were right.
+	defer func() { _ = r.Close() }() // The checksum has already verified the bytes.
 	consume(x)
 	return x.finish()
 }

@@ -66,7 +66,7 @@ type Rows struct {
 	inData bool
 	ended  bool
 	row    Row
-	placed bool   // the row or one of its cells has told its number
+	placed bool   // the row or one of its cells has an explicit row number
 	data   []byte // of the row's cells
 	// These hold the elements of the current cell.
 	stored, formula []byte

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// meaning is what a number format says that a number is.
+// meaning is the kind of value that a number format implies.
 type meaning uint8
 
 const (

@@ -123,7 +123,6 @@ func (x *lexer) child() bool {
 	return false
 }
 
-// fill reads more of the part.
 func (x *lexer) fill() {
 	rest := x.buf[x.pos:]
 	switch {
@@ -301,7 +300,6 @@ func (x *lexer) attr(name string) string {
 
 func isTrue(value string) bool { return value == "1" || value == "true" }
 
-// skip consumes the current element.
 func (x *lexer) skip() {
 	for x.child() {
 		x.skip()

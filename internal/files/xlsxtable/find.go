@@ -39,7 +39,6 @@ type Found struct {
 	Notices  []string
 }
 
-// finder is one call of Find.
 type finder struct {
 	Given
 	Found
@@ -91,7 +90,7 @@ func (f *finder) notice(format string, args ...any) {
 
 func (f *finder) option(name, value string) string { return f.Conventions.Syntax.Option(name, value) }
 
-// notesName matches the names of sheets that tell of the others.
+// notesName matches the names of sheets that document the other sheets.
 var notesName = regexp.MustCompile(`(?i)^\s*(notes?|read[ _]?me|info(rmation)?|about|cover([ _]?(sheet|page))?|contents|instructions|disclaimer|legend)\s*$`)
 
 // chooseSheet returns the given sheet, or else the first with values. Hidden sheets and notes

@@ -41,8 +41,8 @@ type footer struct {
 	unclear bool
 }
 
-// locateEnd leaves out the rows of totals below the table. Any other row is loaded, unless the
-// user has said otherwise or must decide.
+// locateEnd excludes the rows of totals below the table. Any other row is loaded, unless an option excludes it or it is
+// ambiguous.
 func (f *finder) locateEnd(ctx context.Context) error {
 	f.Last = f.outline.lastRow
 	// In a single column, an empty cell between values is a missing value.

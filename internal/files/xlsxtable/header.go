@@ -17,8 +17,8 @@ const (
 	maxHeaderRows = 4
 	// maxLeading bounds the merged ranges that the search for the header looks at.
 	maxLeading = 8192
-	// mostTitles bounds the titles above a single column.
-	mostTitles = 10
+	// maxTitles bounds the titles above a single column.
+	maxTitles = 10
 )
 
 // locateStart finds the header and the first row of the data.
@@ -145,7 +145,7 @@ func countTitles(rows []xlsx.Row) int {
 	}
 	column := rows[0].Cells[0].Column
 	n = slices.IndexFunc(rows, func(r xlsx.Row) bool { return len(r.Cells) > 1 || r.Cells[0].Column != column })
-	if n < 0 || n > mostTitles || slices.Contains(usedColumns(rows[n:]), column) {
+	if n < 0 || n > maxTitles || slices.Contains(usedColumns(rows[n:]), column) {
 		return 0
 	}
 	return n
@@ -157,7 +157,7 @@ func (f *finder) countTitlesOfColumn(rows []xlsx.Row) int {
 	isName := func(c xlsx.Cell) bool {
 		return isCommonName(c) || f.IsColumn != nil && f.IsColumn(oneLine(string(c.Text)))
 	}
-	for n := 1; n <= mostTitles && n+1 < len(rows); n++ {
+	for n := 1; n <= maxTitles && n+1 < len(rows); n++ {
 		title, own := rows[n-1].Cells[0], rows[n].Cells[0]
 		apart := rows[n].Number > rows[n-1].Number+1
 		if title.Kind != xlsx.Text || isName(title) || !apart && !strings.Contains(oneLine(string(title.Text)), " ") {
@@ -181,7 +181,7 @@ func namesSecondColumn(rows []xlsx.Row, i int) bool {
 		!standsOut(rows, i+1) && !isCommonName(next.Cells[0]) && (next.Cells[0].Kind != xlsx.Text || !namesTyped(rows, i+1))
 }
 
-// namesTyped reports whether row i has a text above a value that is none.
+// namesTyped reports whether row i has a text above a value that is not text.
 func namesTyped(rows []xlsx.Row, i int) bool {
 	return i+1 < len(rows) && slices.ContainsFunc(rows[i].Cells, func(c xlsx.Cell) bool {
 		return c.Kind == xlsx.Text && cellAt(rows[i+1].Cells, c.Column).Kind > xlsx.Text
@@ -190,7 +190,6 @@ func namesTyped(rows []xlsx.Row, i int) bool {
 
 func isCommonName(c xlsx.Cell) bool { return csvsniff.IsCommonName(oneLine(string(c.Text))) }
 
-// usedColumns returns the columns with values.
 func usedColumns(rows []xlsx.Row) (columns []int) {
 	for _, r := range rows {
 		for _, c := range r.Cells {
@@ -274,7 +273,6 @@ func (f *finder) joinGroups() []xlsx.Row {
 	return sample
 }
 
-// row returns the cells of a row of the sample.
 func (f *finder) row(number int) xlsx.Row {
 	if at, found := slices.BinarySearchFunc(f.outline.sample, number, func(r xlsx.Row, number int) int { return r.Number - number }); found {
 		return f.outline.sample[at]

@@ -33,13 +33,13 @@ func (t *tally) others() string {
 	return ""
 }
 
-// findings are what the rows of a table give notice of.
+// findings collects what the notices about a table's rows report.
 type findings struct {
 	errors, uncalculated, zeros, long, hidden, totals tally
 	skipped                                           int
 }
 
-// survey profiles the columns, and tells what reading does to the rows.
+// survey profiles the columns, and adds notices about how reading changes the rows.
 func (f *finder) survey(ctx context.Context) (err error) {
 	rows, err := f.Open(ctx, f.book)
 	if err != nil {
@@ -80,7 +80,7 @@ func (f *finder) survey(ctx context.Context) (err error) {
 	}
 	f.dropEmptyColumns(filled)
 	f.tell(&seen)
-	f.tellOfLayout()
+	f.addLayoutNotices()
 	return nil
 }
 
@@ -151,8 +151,8 @@ func (f *finder) tell(seen *findings) {
 	}
 }
 
-// tellOfLayout gives notice of merged cells, and of hidden and empty columns.
-func (f *finder) tellOfLayout() {
+// addLayoutNotices reports merged cells, and hidden and empty columns.
+func (f *finder) addLayoutNotices() {
 	var down, across, hidden, gaps tally
 	for _, m := range f.merges {
 		down.add(m.Left, m.Top, nil)

@@ -1,8 +1,8 @@
 // Package xlsxtable finds the table in a workbook, and streams its rows.
 //
-// It chooses the sheet, and tells the header from titles and the rows from totals. It leaves out
-// no other row by its own choice: it loads the row, or fails and names the option that decides.
-// Whatever it leaves out or repeats without an option gives a notice.
+// It chooses the sheet, and distinguishes the header from titles and the rows from totals. It never skips any other row
+// by itself: it loads the row, or fails and names the option that decides. Whatever it skips or repeats without an
+// option gives a notice.
 package xlsxtable
 
 import (
@@ -15,7 +15,7 @@ import (
 	"skein/sqlstate"
 )
 
-// Table says where a workbook has a table, and how to read it. It survives encoding/json.
+// Table says where a workbook has a table, and how to read it. It can be encoded as JSON.
 type Table struct {
 	Sheet string
 	// Top is the first row of the header, and equals First without one. The data ends with Last.

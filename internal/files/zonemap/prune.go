@@ -24,9 +24,8 @@ func (z *Map) MayMatch(projection []int, filter planner.Expr) []bool {
 	return keep
 }
 
-// pruner tests one filter against a zone map. It runs the engine's own expressions over
-// the bounds, one row per part, so that pruning and filtering agree. Whatever it does not
-// understand or cannot evaluate keeps the part.
+// pruner tests one filter against a zone map. It evaluates the engine's own expressions over the bounds, one row per
+// part, so that pruning and filtering agree. A part is kept if the filter is unsupported or fails on it.
 type pruner struct {
 	*Map
 	projection []int
@@ -125,8 +124,8 @@ func (p *pruner) testRange(e *planner.Call) []bool {
 	return keep
 }
 
-// testHolds asks the parts for a value that a column must equal. The value must have the
-// column's type, unless both are integers.
+// testHolds prunes by source.Bounds.Holds, for a value that a column must equal. The value must have the column's type,
+// unless both are integers.
 func (p *pruner) testHolds(operand planner.Expr, value *planner.Literal, keep []bool) {
 	isInteger := func(e planner.Expr) bool { return arrow.IsInteger(e.Type().ID()) }
 	if cast, ok := operand.(*planner.Cast); ok && isInteger(cast) && isInteger(cast.Arg) {

@@ -22,14 +22,14 @@ import (
 	"skein/sqlstate"
 )
 
-// askTimeout bounds one question to a worker by a tool or before the start.
-const askTimeout = 5 * time.Second
+// requestTimeout bounds one request to a worker, from a command-line tool or during startup.
+const requestTimeout = 5 * time.Second
 
-// operator is the user in whose name tools ask.
+// operator is the user as whom command-line tools send requests.
 const operator = "operator"
 
-// Found provisions a worker's data directory as that of one of the founders of a
-// cluster: the members of the settings, or the worker alone. clusterID may be "".
+// Found provisions a worker's data directory as an initial member of a new cluster. The initial members are those in
+// the settings, or else the worker alone. clusterID may be "".
 func Found(c config.Worker, clusterID string) (consensus.Identity, error) {
 	members := peers(c.Members)
 	node := catalog.NodeID(cmp.Or(c.NodeID, 1))
@@ -74,8 +74,7 @@ func NewToken(ctx context.Context, tools config.NodeTools, worker string, life t
 	return reply, a.ask(ctx, worker, consensus.MetaNewToken, request, &reply)
 }
 
-// ChangeUsers has the worker at an address run a command about users, which is how
-// the first one is made.
+// ChangeUsers runs a user-management command on the worker at an address. This is how the first user is created.
 func ChangeUsers(ctx context.Context, tools config.NodeTools, worker, command string, request any, logger *slog.Logger) error {
 	a, err := newAsker(tools.NodeTLS, 0, tools.ClusterSecret, logger)
 	if err != nil {
@@ -84,8 +83,8 @@ func ChangeUsers(ctx context.Context, tools config.NodeTools, worker, command st
 	return a.ask(ctx, worker, command, request, &metastore.TableReply{})
 }
 
-// Join has a worker admitted to the cluster of a token and provisions its data
-// directory. Repeating it after a failure is safe.
+// Join admits a worker to the cluster of a token, and provisions its data directory. It is safe to retry after a
+// failure.
 func Join(ctx context.Context, c config.Worker, token string, logger *slog.Logger) (consensus.Identity, error) {
 	claims, err := jointoken.Parse(token)
 	if err != nil {
@@ -111,8 +110,8 @@ func Join(ctx context.Context, c config.Worker, token string, logger *slog.Logge
 	if err != nil {
 		return id, err
 	}
-	// The same request however often it is made, for the token may be used up when
-	// the answer is lost. Another release must not get the refusal of this one.
+	// The request id is deterministic, so a retry succeeds even if a lost response has consumed the token. It depends
+	// on the release, so that another release does not get this release's refusal.
 	request := uuid.NewSHA1(uuid.NameSpaceOID, []byte(token+"\n"+self.Raft+"\n"+self.Flight+"\n"+c.Zone+"\n"+strconv.Itoa(compat.Version))).String()
 	var reply consensus.JoinReply
 	err = errors.New("the token names no worker")
@@ -130,26 +129,26 @@ func Join(ctx context.Context, c config.Worker, token string, logger *slog.Logge
 	return reply.Identity(), reply.Provision(c.Data)
 }
 
-// asker asks workers for meta commands before there is a gateway or a worker.
-type asker struct {
+// metaClient sends meta commands to workers from a process that runs no gateway or worker yet.
+type metaClient struct {
 	tls       *nodeTLS
 	secret    string
 	authority *flightproto.Authority
 }
 
-func newAsker(c config.NodeTLS, node uint64, secret string, logger *slog.Logger) (*asker, error) {
+func newAsker(c config.NodeTLS, node uint64, secret string, logger *slog.Logger) (*metaClient, error) {
 	t, err := openNodeTLS(c, node, logger)
 	if err != nil {
 		return nil, err
 	}
 	none := func() []catalog.SigningKey { return nil }
-	return &asker{t, secret, flightproto.NewAuthority(none, secret, time.Now)}, nil
+	return &metaClient{t, secret, flightproto.NewAuthority(none, secret, time.Now)}, nil
 }
 
-// ask has the worker at an address run a meta command. Where the cluster has no
-// secret, the key to sign with comes with its metadata.
-func (a *asker) ask(ctx context.Context, address, command string, request, reply any) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+// ask runs a meta command on the worker at an address. If the cluster has no secret, the signing key comes from its
+// metadata.
+func (a *metaClient) ask(ctx context.Context, address, command string, request, reply any) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	authority := a.authority
 	if a.secret == "" && command != metastore.CallSnapshot && command != consensus.MetaJoin && command != callVacancy {
@@ -173,8 +172,7 @@ func (a *asker) ask(ctx context.Context, address, command string, request, reply
 	return nil
 }
 
-// askMeta has the worker at an address run a meta command, over a connection of
-// its own.
+// askMeta runs a meta command on the worker at an address, over a new connection.
 func askMeta(ctx context.Context, t *nodeTLS, authority *flightproto.Authority, address, command string, body []byte) (answer []byte, err error) {
 	conn, err := flightproto.Dial(address, t.dialOptions(func(string) catalog.NodeID { return 0 })...)
 	if err != nil {

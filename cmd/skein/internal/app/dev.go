@@ -23,12 +23,11 @@ import (
 	"skein/worker"
 )
 
-// devStart bounds how long the parts of `skein dev` may take to get ready.
-const devStart = 30 * time.Second
+// devStartTimeout bounds how long the components of `skein dev` may take to become ready.
+const devStartTimeout = 30 * time.Second
 
-// RunDev serves a gateway and one worker until ctx ends or one of them fails.
-// ready is called once, when statements are answered; its error ends the
-// process.
+// RunDev serves a gateway and one worker until ctx ends or one of them fails. ready is called once, when the gateway
+// accepts statements. An error from ready ends the process.
 func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logger, ready func(context.Context, Endpoints) error) (err error) {
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
@@ -40,7 +39,7 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 	if err := p.openFiles(c.Files, data, c.Key, c.AuditLog); err != nil {
 		return err
 	}
-	// The gateway's ports come first: they are the ones that are likely to be taken.
+	// The gateway's ports are opened first, because they are the most likely to be in use.
 	l, err := listenForClients(c.Flight, c.Postgres)
 	if err != nil {
 		return err
@@ -60,7 +59,7 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 
 // startDev starts the worker, then the gateway on l, and waits for both.
 func (p *process) startDev(ctx context.Context, l listeners, data, version string, c *config.Dev) error {
-	ctx, cancel := context.WithTimeout(ctx, devStart)
+	ctx, cancel := context.WithTimeout(ctx, devStartTimeout)
 	defer cancel()
 	secret := rand.Text() // of this process alone
 	node, address, err := p.startDevWorker(ctx, data, secret, version, c)
@@ -78,7 +77,7 @@ func (p *process) startDev(ctx context.Context, l listeners, data, version strin
 	if err != nil {
 		return err
 	}
-	p.drainAtOnce(g)
+	p.drainImmediately(g)
 	if err := p.startConsole(c.Console, c.Clients, g); err != nil {
 		return err
 	}
@@ -99,20 +98,20 @@ func (p *process) startDev(ctx context.Context, l listeners, data, version strin
 func (p *process) shareMemory(c *config.Dev) {
 	p.cacheBytes = c.Bytes(&c.Memory)
 	p.operators = exec.NewBudget("process", c.DevOperators(p.cacheBytes), nil)
-	p.fragments = math.MaxInt // its gateway is the only one, and knows which are to wait
+	p.fragments = math.MaxInt // the only gateway already queues the statements
 }
 
-// drainAtOnce has the process's stop end the gateway's streams of changes.
-func (p *process) drainAtOnce(g *gateway.Server) {
+// drainImmediately makes the process's shutdown end the gateway's change streams.
+func (p *process) drainImmediately(g *gateway.Server) {
 	p.onStop("streams of changes", func(ctx context.Context) error {
 		now, cancel := context.WithCancel(ctx)
-		cancel() // A database of one process waits for no transaction.
+		cancel() // A single-process database does not wait for open transactions.
 		g.Drain(now)
 		return nil
 	})
 }
 
-// portAttempts bounds the starts of a worker whose port is taken.
+// portAttempts bounds the attempts to start a worker whose port is in use.
 const portAttempts = 5
 
 // startDevWorker starts the worker on free loopback ports, and returns its Flight address.
@@ -129,13 +128,11 @@ func (p *process) startDevWorker(ctx context.Context, data, secret, version stri
 	return node, l.Addr().String(), err
 }
 
-// devCluster names the cluster of a database of one process.
+// devCluster is the cluster name of a single-process database.
 const devCluster = "dev"
 
-// workerDirectory is where such a database keeps its worker's data.
 func workerDirectory(data string) string { return filepath.Join(data, "worker") }
 
-// devNode describes the only node of such a database.
 func (p *process) devNode(data, version string, c *config.Dev, self consensus.Peer) consensus.NodeConfig {
 	const id = catalog.NodeID(1)
 	return consensus.NodeConfig{
@@ -145,8 +142,7 @@ func (p *process) devNode(data, version string, c *config.Dev, self consensus.Pe
 	}
 }
 
-// devDirectory creates the data directory; one in memory only is a temporary
-// one that goes when the process stops.
+// devDirectory creates the data directory. An in-memory database gets a temporary one, which is removed at shutdown.
 func (p *process) devDirectory(data string) (string, error) {
 	if data != config.InMemory {
 		if err := os.MkdirAll(data, 0o700); err != nil {
@@ -162,8 +158,8 @@ func (p *process) devDirectory(data string) (string, error) {
 	return dir, nil
 }
 
-// freeAddress returns a loopback address that was free a moment ago. The Raft
-// library opens its port itself, so it cannot be handed an open one. Tests replace it.
+// freeAddress returns a loopback address that was free a moment ago. dragonboat opens its port itself, and cannot take
+// an open listener. Tests replace this function.
 var freeAddress = func() (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -172,7 +168,7 @@ var freeAddress = func() (string, error) {
 	return l.Addr().String(), l.Close()
 }
 
-// poll asks check until it is content or ctx ends.
+// poll calls check until it returns nil or ctx ends.
 func poll(ctx context.Context, check func() error) error {
 	ticker := time.NewTicker(time.Millisecond)
 	defer ticker.Stop()

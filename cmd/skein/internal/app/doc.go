@@ -1,6 +1,4 @@
-// Package app runs Skein's processes: it opens their ports, starts their parts
-// in order and stops them in reverse.
+// Package app runs Skein's processes: it opens their ports, starts their components in order and stops them in reverse.
 //
-// It is the one place that knows both gateway and worker. It must never hold
-// logic of either.
+// It is the only package that wires a gateway and a worker together, and must hold no logic of either.
 package app

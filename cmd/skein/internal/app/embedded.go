@@ -25,14 +25,14 @@ import (
 	"skein/sqlstate"
 )
 
-// nowhere is the address of an embedded server's worker, to which nobody can connect.
-const nowhere = "127.0.0.1:0"
+// noAddress is the address of an embedded server's worker, which accepts no connections.
+const noAddress = "127.0.0.1:0"
 
-// tidyTimeout bounds how long the last client waits while disk space is freed.
-const tidyTimeout = 2 * time.Second
+// cleanupTimeout bounds how long the last client waits while disk space is freed.
+const cleanupTimeout = 2 * time.Second
 
-// RunEmbedded serves a database to the clients that hold leases on it, until the last one has gone or ctx
-// ends. If another embedded server has the database, it only refers the starter to that one.
+// RunEmbedded serves a database to the clients that hold leases on it, until the last lease ends or ctx ends. If
+// another embedded server already has the database, RunEmbedded only refers the starting client to that server.
 func RunEmbedded(ctx context.Context, c config.Dev, version string, starter *embedded.Starter, newLogger func(io.Writer) *slog.Logger) (err error) {
 	server, other, err := embedded.Claim(ctx, embedded.Config{Data: c.Data, Version: version, IsDatabase: isDatabase})
 	if server == nil {
@@ -45,7 +45,7 @@ func RunEmbedded(ctx context.Context, c config.Dev, version string, starter *emb
 	p.embedded = true
 	defer func() {
 		if gone := server.Check(); gone != nil {
-			err = gone // Stopping would write to whatever has the path now.
+			err = gone // A clean shutdown would write into whatever is now at the path.
 		} else {
 			err = errors.Join(err, p.stop())
 		}
@@ -95,16 +95,16 @@ func isDatabase(dir string) (bool, error) {
 	return err == nil, err
 }
 
-// startEmbedded starts a worker and a gateway that listen nowhere, and returns what serves a lease.
+// startEmbedded starts a worker and a gateway without listeners, and returns the handler for leases.
 func (p *process) startEmbedded(ctx context.Context, server *embedded.Server, idler *embedded.Idler, c *config.Dev, version string) (embedded.Handler, error) {
 	p.shareMemory(c)
 	if err := p.openFiles(c.Files, append(server.Private(), c.AuditLog)...); err != nil {
 		return nil, err
 	}
-	nodeConfig := p.devNode(server.Dir(), version, c, consensus.Peer{RaftAddress: nowhere, FlightAddress: nowhere})
+	nodeConfig := p.devNode(server.Dir(), version, c, consensus.Peer{RaftAddress: noAddress, FlightAddress: noAddress})
 	nodeConfig.Host.Isolated = true
 	secret := rand.Text() // of this process alone
-	node, _, err := p.newWorker(ctx, nowhere, secret, nil, nodeConfig)
+	node, _, err := p.newWorker(ctx, noAddress, secret, nil, nodeConfig)
 	if errors.Is(err, consensus.ErrDirectoryInUse) {
 		return nil, sqlstate.New(sqlstate.ObjectInUse, "the database %s is open in another program: %w", server.Dir(), errors.Unwrap(err)).
 			WithHint("If that is skein dev, connect to its address, or stop it.")
@@ -117,7 +117,7 @@ func (p *process) startEmbedded(ctx context.Context, server *embedded.Server, id
 	}
 	if c.Data != embedded.InMemory {
 		p.onStop("tidying", func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, min(tidyTimeout, c.Grace/4))
+			ctx, cancel := context.WithTimeout(ctx, min(cleanupTimeout, c.Grace/4))
 			defer cancel()
 			if err := node.Tidy(ctx); err != nil {
 				p.logger.Warn("freeing disk space failed", "error", err)
@@ -125,7 +125,7 @@ func (p *process) startEmbedded(ctx context.Context, server *embedded.Server, id
 			return nil
 		})
 	}
-	g, rpc, err := p.newGateway(nowhere, []string{nowhere}, c.Statements, c.Clients, secret, nil, version)
+	g, rpc, err := p.newGateway(noAddress, []string{noAddress}, c.Statements, c.Clients, secret, nil, version)
 	if err != nil {
 		return nil, err
 	}
@@ -135,11 +135,11 @@ func (p *process) startEmbedded(ctx context.Context, server *embedded.Server, id
 	}
 	clients := &leaseServers{gateway: g, check: check, running: map[*grpc.Server]bool{}, options: slices.Concat(
 		flightproto.ServerOptions(), rpc.ServerOptions(),
-		// A client that is suspended or in a debugger answers no ping. Its lease says that it lives.
+		// A client that is suspended or in a debugger answers no ping. Its lease shows that it is alive.
 		[]grpc.ServerOption{grpc.KeepaliveParams(keepalive.ServerParameters{Time: math.MaxInt64}), grpc.NumStreamWorkers(1), grpc.WaitForHandlers(true)},
 	)}
 	p.onStop("service to clients", clients.stop)
-	p.drainAtOnce(g)
+	p.drainImmediately(g)
 	return clients.serve, poll(ctx, g.Ready)
 }
 
@@ -153,7 +153,6 @@ type leaseServers struct {
 	running map[*grpc.Server]bool
 }
 
-// serve is an embedded.Handler.
 func (s *leaseServers) serve(l net.Listener) (stop func()) {
 	options, end := s.gateway.Lease(s.check)
 	server := grpc.NewServer(slices.Concat(s.options, options)...)

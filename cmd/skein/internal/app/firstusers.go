@@ -23,8 +23,8 @@ import (
 	"skein/sqlstate"
 )
 
-// createFirstUsers creates the users of the settings in the background. The function that it
-// returns says why that is not done yet.
+// createFirstUsers creates the configured users in the background. The returned function reports why that has not
+// finished yet.
 func (p *process) createFirstUsers(node *consensus.Node, c config.FirstUsers) (pending func() error) {
 	if c.FirstUser == "" {
 		return func() error { return nil }
@@ -34,7 +34,7 @@ func (p *process) createFirstUsers(node *consensus.Node, c config.FirstUsers) (p
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
-		for pause, told := firstPause, ""; sleep(ctx, pause) == nil; pause = min(2*pause, time.Second) {
+		for pause, told := initialBackoff, ""; sleep(ctx, pause) == nil; pause = min(2*pause, time.Second) {
 			if !node.Ready() || node.Settled() != nil {
 				continue
 			}
@@ -58,7 +58,7 @@ func (p *process) createFirstUsers(node *consensus.Node, c config.FirstUsers) (p
 
 // ensureUsers never changes a password. Several workers may run it at once.
 func (p *process) ensureUsers(ctx context.Context, meta *consensus.Meta, c config.FirstUsers) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	snapshot, err := meta.Snapshot(ctx)
 	if err != nil {

@@ -20,17 +20,16 @@ import (
 	"skein/sqlstate"
 )
 
-// errKnownNode refuses to found a cluster that knows this node already.
+// errKnownNode refuses to found a cluster in which this node is already registered.
 var errKnownNode = errors.New("the cluster knows this node, whose data directory is empty")
 
-// foundersEvery is how often the other founders are asked.
-const foundersEvery = 50 * time.Millisecond
+// founderPollInterval is the time between requests to the other founders.
+const founderPollInterval = 50 * time.Millisecond
 
-// awaitFounder returns when another founder of the cluster has said that it does not
-// know this one, whose directory is empty: then the cluster is new. One that does
-// know it has seen it lose what it had acknowledged, which is errKnownNode. Until
-// then this worker serves nothing but the answer that it knows nobody, for the others
-// may be waiting, too.
+// awaitFounder blocks a founder with an empty directory until another founder reports that it has no record of this
+// node, which shows that the cluster is new. If there is a record, this node has lost data that it acknowledged, and
+// the result is errKnownNode. Meanwhile the worker answers the same request for the other founders, which may be
+// waiting too.
 func awaitFounder(ctx context.Context, c config.Worker, logger *slog.Logger) error {
 	a, err := newAsker(c.NodeTLS, c.NodeID, c.ClusterSecret, logger)
 	if err != nil {
@@ -45,18 +44,18 @@ func awaitFounder(ctx context.Context, c config.Worker, logger *slog.Logger) err
 	if len(others) == 0 {
 		return nil
 	}
-	stop, err := (&newcomer{command: metastore.CallSnapshot, answer: &metastore.MetaSnapshot{}}).serve(c.Flight, a.tls)
+	stop, err := (&bootstrapServer{command: metastore.CallSnapshot, answer: &metastore.MetaSnapshot{}}).serve(c.Flight, a.tls)
 	if err != nil {
 		return err
 	}
 	defer stop()
-	pace := time.NewTicker(foundersEvery)
+	pace := time.NewTicker(founderPollInterval)
 	defer pace.Stop()
 	for began, told := time.Now(), false; ; {
 		if heard, err := a.askFounders(ctx, c, others); heard || err != nil {
 			return err
 		}
-		if !told && time.Since(began) > askTimeout {
+		if !told && time.Since(began) > requestTimeout {
 			told = true
 			logger.Warn("the data directory is empty: waiting for another member, to know whether the cluster is new", "members", others)
 		}
@@ -68,10 +67,10 @@ func awaitFounder(ctx context.Context, c config.Worker, logger *slog.Logger) err
 	}
 }
 
-// askFounders asks all others at once and reports whether one has answered. It
-// fails if one knows this worker.
-func (a *asker) askFounders(ctx context.Context, c config.Worker, others []string) (heard bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout/2)
+// askFounders queries the other founders concurrently, and reports whether any answered. It fails if one has a record
+// of this worker.
+func (a *metaClient) askFounders(ctx context.Context, c config.Worker, others []string) (heard bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout/2)
 	defer cancel()
 	type answer struct{ heard, known bool }
 	answers := make(chan answer, len(others))
@@ -94,15 +93,14 @@ func (a *asker) askFounders(ctx context.Context, c config.Worker, others []strin
 	return heard, nil
 }
 
-// newcomer answers for a worker that has no metadata yet.
-type newcomer struct {
+// bootstrapServer answers requests to a worker that has no metadata yet.
+type bootstrapServer struct {
 	flight.BaseFlightServer
-	command string // the only one that it serves
+	command string // the only command that it serves
 	answer  any
 }
 
-// serve answers at an address until stop is called.
-func (n *newcomer) serve(address string, t *nodeTLS) (stop func(), err error) {
+func (n *bootstrapServer) serve(address string, t *nodeTLS) (stop func(), err error) {
 	l, err := listen("flight", address)
 	if err != nil {
 		return nil, err
@@ -121,8 +119,8 @@ func (n *newcomer) serve(address string, t *nodeTLS) (stop func(), err error) {
 	}, nil
 }
 
-// DoAction answers the newcomer's command.
-func (n *newcomer) DoAction(action *flight.Action, stream flight.FlightService_DoActionServer) error {
+// DoAction answers the server's only command.
+func (n *bootstrapServer) DoAction(action *flight.Action, stream flight.FlightService_DoActionServer) error {
 	request := &pb.MetaRequest{}
 	if action.GetType() != flightproto.ActionMeta || flightproto.Decode(action.GetBody(), request, flightproto.MaxMessageBytes) != nil ||
 		request.GetCommand() != n.command {
@@ -143,13 +141,15 @@ func bootstrapping() error {
 	return flightproto.ToStatus(flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "worker is bootstrapping").WithHint("Retry in a moment.")))
 }
 
-// DoGet makes a gateway that knows a former node at this address turn to other workers.
-func (*newcomer) DoGet(*flight.Ticket, flight.FlightService_DoGetServer) error {
+// DoGet fails, so that a gateway that expects a former node at this address tries other workers.
+func (*bootstrapServer) DoGet(*flight.Ticket, flight.FlightService_DoGetServer) error {
 	return bootstrapping()
 }
 
 // DoPut is like DoGet.
-func (*newcomer) DoPut(flight.FlightService_DoPutServer) error { return bootstrapping() }
+func (*bootstrapServer) DoPut(flight.FlightService_DoPutServer) error { return bootstrapping() }
 
 // DoExchange is like DoGet.
-func (*newcomer) DoExchange(flight.FlightService_DoExchangeServer) error { return bootstrapping() }
+func (*bootstrapServer) DoExchange(flight.FlightService_DoExchangeServer) error {
+	return bootstrapping()
+}

@@ -30,8 +30,8 @@ type Endpoints struct {
 	Node     string // which worker it is, "" for none
 }
 
-// RunGateway serves Flight SQL until ctx ends or it fails. started is called
-// once with the addresses, while the workers may still be out of reach.
+// RunGateway serves Flight SQL until ctx ends or it fails. started is called once with the addresses, while the workers
+// may still be unreachable.
 func RunGateway(ctx context.Context, c config.Gateway, version string, logger *slog.Logger, started func(Endpoints)) (err error) {
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
@@ -118,7 +118,6 @@ func (p *process) startGateway(l listeners, workers []string, statements config.
 	return g, nil
 }
 
-// servePostgres serves PostgreSQL's protocol on l.
 func (p *process) servePostgres(l net.Listener, secure *tls.Config, g *gateway.Server) {
 	done := make(chan struct{})
 	go func() {
@@ -135,7 +134,7 @@ func (p *process) servePostgres(l net.Listener, secure *tls.Config, g *gateway.S
 	p.logger.Info("serving PostgreSQL's protocol", "address", l.Addr().String())
 }
 
-// newGateway starts a gateway over the workers. It also returns what is to measure its calls.
+// newGateway starts a gateway over the workers. It also returns the collector of its RPC metrics.
 func (p *process) newGateway(address string, workers []string, statements config.Statements, clients config.Clients, secret string, certificates *nodeTLS, version string) (*gateway.Server, *ops.RPC, error) {
 	if err := p.makeSpillDir(); err != nil {
 		return nil, nil, err

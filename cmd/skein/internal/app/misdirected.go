@@ -13,11 +13,11 @@ import (
 	"skein/sqlstate"
 )
 
-// refuseMisdirected refuses the calls that are meant for another node. The listener must be a hangUpListener.
+// refuseMisdirected refuses the calls that are meant for another node. The listener must be a closableListener.
 //
-// Until a new node has the metadata, its callers mean the node that it replaces. And a cached name may
-// lead to an IP address that this worker has taken over. gRPC would keep that connection, and a shared
-// certificate does not tell the workers apart, so the worker closes it.
+// Until a new node has the metadata, its callers intend the node that it replaces. A cached DNS name may also lead to
+// an IP address that this worker has taken over. gRPC would keep that connection, and a shared certificate does not
+// distinguish workers, so the worker closes it.
 func refuseMisdirected(node *consensus.Node, own string) grpc.ServerOption {
 	return grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 		if _, known := node.Meta().Local().Node(node.ID()); !known {
@@ -40,11 +40,11 @@ func refuseMisdirected(node *consensus.Node, own string) grpc.ServerOption {
 	})
 }
 
-// refuseAtForeignAddress refuses all calls while the metadata has another node at this worker's address. Gateways
-// would take the worker for that node, and wait for replicas that it does not have.
+// refuseAtForeignAddress refuses all calls while the metadata has another node at this worker's address. Gateways would
+// mistake the worker for that node, and wait for replicas that it does not have.
 func refuseAtForeignAddress(node *consensus.Node, own string) grpc.ServerOption {
 	return grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-		if !node.Ready() { // It has not registered its address yet.
+		if !node.Ready() { // The node has not registered its address yet.
 			if meant := node.Meta().Local().NodeAt(own); meant != 0 && meant != node.ID() {
 				return misdirected(node.ID(), own, meant)
 			}
@@ -58,10 +58,10 @@ func misdirected(node catalog.NodeID, address string, meant catalog.NodeID) erro
 		sqlstate.New(sqlstate.ConnectionFailure, "node %d answers at %s, where node %d should be", node, address, meant)))
 }
 
-// hangUpListener lets a gRPC handler reach its connection, through the peer's address.
-type hangUpListener struct{ net.Listener }
+// closableListener lets a gRPC handler close its connection, which it finds through the peer's address.
+type closableListener struct{ net.Listener }
 
-func (l hangUpListener) Accept() (net.Conn, error) {
+func (l closableListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err

@@ -24,12 +24,12 @@ type nodeTLS struct {
 	cluster string
 }
 
-// unassigned stands for the node id of a worker that is yet to get one.
+// unassigned is the node id of a worker that has not been given one yet.
 const unassigned = math.MaxUint64
 
-// openNodeTLS reads the files of the settings; nil is for plaintext. The cluster is
-// that of the own certificate, which must be the node's, 0 for a gateway.
-// The workers' shared certificate is that of every node.
+// openNodeTLS reads the configured certificate files, or returns nil for plaintext. The process's certificate
+// determines the cluster, and must be issued to node (0 for a gateway). The workers' shared certificate is valid for
+// every node.
 func openNodeTLS(c config.NodeTLS, node uint64, logger *slog.Logger) (*nodeTLS, error) {
 	if !c.On() {
 		return nil, nil
@@ -51,7 +51,7 @@ func openNodeTLS(c config.NodeTLS, node uint64, logger *slog.Logger) (*nodeTLS, 
 	return &nodeTLS{source, owner.Cluster}, nil
 }
 
-// owner is who a certificate of this cluster was made for.
+// owner returns to whom a certificate of this cluster was issued.
 func (t *nodeTLS) owner(leaf *x509.Certificate) (certfiles.Owner, error) {
 	owner, err := certfiles.OwnerOf(leaf)
 	if err == nil && owner.Cluster != t.cluster {
@@ -60,7 +60,7 @@ func (t *nodeTLS) owner(leaf *x509.Certificate) (certfiles.Owner, error) {
 	return owner, err
 }
 
-// Node is the worker that a certificate of this cluster was made for, 0 for the workers' shared one.
+// Node returns the worker to which a certificate of this cluster was issued, or 0 for the workers' shared certificate.
 func (t *nodeTLS) Node(leaf *x509.Certificate) (catalog.NodeID, error) {
 	owner, err := t.owner(leaf)
 	if err == nil && owner.Node == 0 && !owner.Workers {
@@ -95,8 +95,8 @@ func (t *nodeTLS) serverOptions(removed func(catalog.NodeID) bool) []grpc.Server
 	})))}
 }
 
-// dialOptions are for connections to workers. nodeAt tells which one is to be at an
-// address, 0 where that is not known.
+// dialOptions are for connections to workers. nodeAt returns the node that is expected at an address, or 0 if it is
+// unknown.
 func (t *nodeTLS) dialOptions(nodeAt func(address string) catalog.NodeID) []grpc.DialOption {
 	if t == nil {
 		return nil
@@ -104,7 +104,7 @@ func (t *nodeTLS) dialOptions(nodeAt func(address string) catalog.NodeID) []grpc
 	return []grpc.DialOption{grpc.WithTransportCredentials(&nodeCredentials{t, nodeAt})}
 }
 
-// nodeCredentials check that the worker at an address is the one that should be.
+// nodeCredentials check that the worker at an address is the expected node.
 type nodeCredentials struct {
 	tls    *nodeTLS
 	nodeAt func(string) catalog.NodeID

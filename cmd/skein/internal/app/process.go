@@ -27,14 +27,14 @@ import (
 	"skein/internal/files/store"
 )
 
-// errStarting is the readiness of a process whose parts are being started.
+// errStarting is the readiness error of a process during startup.
 var errStarting = errors.New("starting")
 
-// errStopping is the readiness of a process that has been told to stop.
+// errStopping is the readiness error of a process during shutdown.
 var errStopping = errors.New("stopping")
 
-// process is what the serving commands have in common: parts that stop in
-// reverse order, HTTP, and a channel for the failure of a part.
+// process is what the serving commands share: components (parts) that stop in reverse order, the HTTP server, and a
+// channel for the failure of a part.
 type process struct {
 	settings config.Process
 	logger   *slog.Logger
@@ -42,21 +42,19 @@ type process struct {
 	failed   chan error
 	ready    atomic.Pointer[func() error]
 	parts    []part
-	// drain has a worker hand over what it leads and finish what it has begun while
-	// its server still answers.
+	// drain makes a worker transfer its leaderships and finish its in-flight work while its server still answers.
 	drain func(context.Context) error
-	// cacheBytes are what the worker's cache may hold, 0 of a gateway alone.
+	// cacheBytes is the capacity of the worker's cache, or 0 without a worker.
 	cacheBytes int64
-	// operators bounds a worker and a gateway together, nil where there is only one.
+	// operators is the memory budget that a worker and a gateway share, or nil if the process runs only one of them.
 	operators *exec.Budget
-	// fragments are how many the worker runs at a time, 0 for its default.
+	// fragments is how many fragments the worker runs at a time, or 0 for its default.
 	fragments int
-	// workers are those that this process serves, by the address of their Flight
-	// service: its gateway need not go through the network to them.
+	// workers maps Flight addresses to the workers in this process, which its gateway calls without the network.
 	workers map[string]*flightproto.Local
 	// embedded says that the process serves only its own user, whose clients hold leases.
 	embedded bool
-	// files are those that SQL may read and write.
+	// files is the store that SQL may read and write.
 	files *store.Store
 	// console is nil until the console has started.
 	console atomic.Pointer[console.Console]
@@ -70,7 +68,7 @@ type part struct {
 func newProcess(settings config.Process, version string, logger *slog.Logger) *process {
 	settings.Memory.Apply()
 	if !settings.PProf {
-		runtime.MemProfileRate = 0 // It takes a stack trace for each large allocation.
+		runtime.MemProfileRate = 0 // Memory profiling takes a stack trace for each large allocation.
 	}
 	p := &process{
 		settings: settings,
@@ -93,7 +91,6 @@ func (p *process) startScheduler() {
 	p.onStop("scheduler", func(context.Context) error { return stop() })
 }
 
-// setReady replaces the check behind /readyz.
 func (p *process) setReady(check func() error) { p.ready.Store(&check) }
 
 // onStop adds a part to be stopped before those added earlier.
@@ -112,8 +109,8 @@ func (p *process) wait(ctx context.Context) error {
 	}
 }
 
-// finish stops the process at the end of its run, whose error is *err. Being
-// told to stop is no error, not even while the process was starting.
+// finish stops the process at the end of its run, whose error is *err. A requested shutdown is not an error, even
+// during startup.
 func (p *process) finish(ctx context.Context, err *error) {
 	if ctx.Err() != nil && errors.Is(*err, context.Canceled) {
 		*err = nil
@@ -142,8 +139,8 @@ func (p *process) stop() error {
 	return errors.Join(errs...)
 }
 
-// withinHalf gives a part that stops first half of the time that is left, so that
-// those below get the other half.
+// withinHalf limits a part's shutdown to half of the remaining time, so that the parts that stop later get the other
+// half.
 func (p *process) withinHalf(stop func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if deadline, ok := ctx.Deadline(); ok {
@@ -155,9 +152,9 @@ func (p *process) withinHalf(stop func(context.Context) error) func(context.Cont
 	}
 }
 
-// overtime is how long a part may go on when the grace period is over, to
-// notice it. One that hangs, say in a disk that does not answer, is left behind.
-const overtime = 2 * time.Second
+// stopOverrun is how long a part may take to react to the end of the grace period. A part that hangs, as on an
+// unresponsive disk, is abandoned.
+const stopOverrun = 2 * time.Second
 
 // stopPart stops one part and reports whether it has ended.
 func stopPart(ctx context.Context, p part) (ended bool, err error) {
@@ -168,7 +165,7 @@ func stopPart(ctx context.Context, p part) (ended bool, err error) {
 		return true, err
 	case <-ctx.Done():
 	}
-	timer := time.NewTimer(overtime)
+	timer := time.NewTimer(stopOverrun)
 	defer timer.Stop()
 	select {
 	case err := <-done:
@@ -244,7 +241,7 @@ func stopGRPC(ctx context.Context, server *grpc.Server) {
 	}
 }
 
-// listen opens a port, with an error that tells what to do where it is taken.
+// listen opens a port. If the port is in use, the error says what to do.
 func listen(setting, address string) (net.Listener, error) {
 	l, err := net.Listen("tcp", address)
 	if errors.Is(err, syscall.EADDRINUSE) {

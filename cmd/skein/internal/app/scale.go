@@ -28,7 +28,7 @@ const (
 // Scaling describes a change of the number of workers in a set.
 type Scaling struct {
 	Workers int
-	From    int      // the number until now, 0 for unknown
+	From    int      // the previous number of workers, 0 if unknown
 	Seeds   []string // Flight addresses
 	Timeout time.Duration
 	Out     io.Writer // for the progress
@@ -52,7 +52,7 @@ func Scale(ctx context.Context, tools config.NodeTools, s Scaling, logger *slog.
 		return err
 	}
 	s.Seeds = slices.Clone(s.Seeds)
-	run := &scaler{Scaling: s, asker: a}
+	run := &scaler{Scaling: s, metaClient: a}
 	grows := s.From > 0 && s.Workers >= s.From
 	for began, told := time.Now(), ""; ; {
 		err := run.step(ctx)
@@ -84,19 +84,19 @@ func Scale(ctx context.Context, tools config.NodeTools, s Scaling, logger *slog.
 	}
 }
 
-// scaler takes the steps of a Scaling. Each follows from the metadata alone.
+// scaler runs the steps of a Scaling. Each step is derived from the metadata alone.
 type scaler struct {
 	Scaling
-	asker    *asker
-	answered bool // A worker has answered.
-	recorded bool // The cluster has had the new size.
-	removes  bool // It has had workers beyond that.
+	metaClient *metaClient
+	answered   bool // A worker has answered.
+	recorded   bool // The cluster has recorded the new size.
+	removes    bool // The set had workers beyond that size.
 }
 
 // step returns nil when the workers beyond the size may be stopped.
 func (s *scaler) step(ctx context.Context) error {
 	meta := &metastore.MetaSnapshot{}
-	if err := s.asker.askAny(ctx, s.Seeds, metastore.CallSnapshot, metastore.SnapshotRequest{}, meta); err != nil {
+	if err := s.metaClient.askAny(ctx, s.Seeds, metastore.CallSnapshot, metastore.SnapshotRequest{}, meta); err != nil {
 		return err
 	}
 	s.answered = true
@@ -143,12 +143,12 @@ func (s *scaler) remove(ctx context.Context, meta *metastore.MetaSnapshot, n met
 			continue
 		}
 		// A removed node stops, whether or not the meta group can do without its vote.
-		if s.asker.ask(ctx, other.FlightAddress, metastore.CallVersion, metastore.SnapshotRequest{}, &metastore.WatchReply{}) != nil {
+		if s.metaClient.ask(ctx, other.FlightAddress, metastore.CallVersion, metastore.SnapshotRequest{}, &metastore.WatchReply{}) != nil {
 			return waitFor("node %d (ordinal %d) keeps its vote in the meta group until node %d answers", n.ID, n.Slot-1, other.ID)
 		}
 	}
 	err := s.command(ctx, membership.CmdSetNodeState, metastore.SetNodeState{RequestID: uuid.NewString(), Node: n.ID, State: metastore.NodeRemoved})
-	if sqlstate.CodeOf(err) == sqlstate.ObjectInUse { // A move to or from it is not over.
+	if sqlstate.CodeOf(err) == sqlstate.ObjectInUse { // A replica move to or from the node is still running.
 		return waiting{err}
 	}
 	if err != nil {
@@ -159,7 +159,7 @@ func (s *scaler) remove(ctx context.Context, meta *metastore.MetaSnapshot, n met
 
 func (s *scaler) command(ctx context.Context, name string, request any) error {
 	var reply metastore.TableReply
-	if err := s.asker.askAny(ctx, s.Seeds, name, request, &reply); err != nil {
+	if err := s.metaClient.askAny(ctx, s.Seeds, name, request, &reply); err != nil {
 		return err
 	}
 	for _, notice := range reply.Ended.All() {

@@ -22,32 +22,32 @@ import (
 )
 
 const (
-	// A worker that waits asks again after firstPause, and less and less often up to longestPause.
-	firstPause   = 50 * time.Millisecond
-	longestPause = 2 * time.Second
-	// remindEvery is how often a worker that waits logs the reason.
-	remindEvery = 30 * time.Second
-	// peersAtOnce bounds the questions under way.
-	peersAtOnce = 16
+	// A waiting worker retries with a backoff that grows from initialBackoff to maxBackoff.
+	initialBackoff = 50 * time.Millisecond
+	maxBackoff     = 2 * time.Second
+	// waitLogInterval is how often a waiting worker logs the reason.
+	waitLogInterval = 30 * time.Second
+	// maxConcurrentPeers bounds the requests in flight.
+	maxConcurrentPeers = 16
 )
 
-// callVacancy asks a worker of a set for its vacancy. Only one that runs no node answers.
+// callVacancy asks a worker of a set why it runs no node. A worker that runs a node does not answer it.
 const callVacancy = "vacancy"
 
 // vacancy describes a worker that runs no node.
 type vacancy struct {
 	Cluster string `json:"cluster"`
 	Ordinal int    `json:"ordinal"`
-	Empty   bool   `json:"empty"` // It has no data. Otherwise its node was removed, or its data is stale.
+	Empty   bool   `json:"empty"` // The worker has no data. Otherwise its node was removed, or its data is stale.
 }
 
-// setMember gives a worker of a set its node. Ordinal 0 founds the cluster alone, and only if every
-// other worker of the set says that it is empty. Each other empty worker enrolls under a new id, so
-// no id ever votes without its log.
+// setMember provisions the node of a worker in a set. Ordinal 0 founds the cluster alone, and only if every other
+// worker of the set reports that it is empty. Any other empty worker enrolls under a new id, so no id ever votes
+// without its log.
 type setMember struct {
 	config.Worker
-	asker *asker
-	log   *slog.Logger
+	metaClient *metaClient
+	log        *slog.Logger
 
 	zoneKnown   bool
 	incarnation string // of the directory that is to be provisioned
@@ -60,7 +60,7 @@ func newSetMember(c config.Worker, logger *slog.Logger) (*setMember, error) {
 		return nil, err
 	}
 	a, err := newAsker(c.NodeTLS, unassigned, c.ClusterSecret, logger)
-	return &setMember{Worker: c, asker: a, log: logger.With("ordinal", c.Number), zoneKnown: c.Zone != "" || c.KubernetesNode == ""}, err
+	return &setMember{Worker: c, metaClient: a, log: logger.With("ordinal", c.Number), zoneKnown: c.Zone != "" || c.KubernetesNode == ""}, err
 }
 
 // waiting is the reason why a worker has no node yet. Other errors end the worker.
@@ -68,13 +68,13 @@ type waiting struct{ error }
 
 func waitFor(format string, args ...any) error { return waiting{fmt.Errorf(format, args...)} }
 
-// provision returns when the directory is that of a node which may run. It passes each reason to wait to report.
+// provision returns once the directory belongs to a node that may run. It passes each reason for waiting to report.
 func (m *setMember) provision(ctx context.Context, report func(error)) error {
 	if err := consensus.PrepareDirectory(m.Data); err != nil {
 		return err
 	}
 	if !m.removed {
-		if err := m.settleVolume(ctx, report); err != nil {
+		if err := m.replaceStaleVolume(ctx, report); err != nil {
 			return err
 		}
 	}
@@ -94,23 +94,23 @@ func (m *setMember) provision(ctx context.Context, report func(error)) error {
 	return m.await(ctx, report, m.enter)
 }
 
-// await repeats a step for as long as it has to wait, and meanwhile answers callVacancy.
+// await retries a step while it returns waiting, and meanwhile answers callVacancy.
 func (m *setMember) await(ctx context.Context, report func(error), step func(context.Context) error) error {
 	_, err := consensus.ReadIdentity(m.Data)
 	empty := errors.Is(err, consensus.ErrNotProvisioned)
-	stop, err := (&newcomer{command: callVacancy, answer: vacancy{m.Cluster, m.Number, empty}}).serve(m.Flight, m.asker.tls)
+	stop, err := (&bootstrapServer{command: callVacancy, answer: vacancy{m.Cluster, m.Number, empty}}).serve(m.Flight, m.metaClient.tls)
 	if err != nil {
 		return err
 	}
 	defer stop()
-	remind := time.Now().Add(askTimeout) // A short wait is usual.
-	for pause := firstPause; ; pause = min(pause*3/2, longestPause) {
+	remind := time.Now().Add(requestTimeout) // A short wait is usual.
+	for pause := initialBackoff; ; pause = min(pause*3/2, maxBackoff) {
 		err := step(ctx)
 		if !errors.As(err, new(waiting)) {
 			return err
 		}
 		if report(err); time.Now().After(remind) {
-			remind = time.Now().Add(remindEvery)
+			remind = time.Now().Add(waitLogInterval)
 			m.log.Warn("this worker waits", "reason", err)
 		}
 		if err := sleep(ctx, pause); err != nil {
@@ -141,17 +141,17 @@ func (m *setMember) findZone(ctx context.Context) (err error) {
 	return nil
 }
 
-// survey is what the other workers of the set have said.
-type survey struct {
+// peerStatus holds the answers of the set's other workers.
+type peerStatus struct {
 	newest  *metastore.MetaSnapshot // nil if no node has answered
 	members []string                // the addresses of the nodes that have answered
-	doubt   error                   // about the first worker that has not said that it is empty
+	doubt   error                   // describes the first worker that has not reported being empty
 }
 
-func (m *setMember) survey(ctx context.Context) (s survey) {
+func (m *setMember) peerStatus(ctx context.Context) (s peerStatus) {
 	snapshots, doubts := make([]*metastore.MetaSnapshot, m.SetSize), make([]error, m.SetSize)
 	var all errgroup.Group
-	all.SetLimit(peersAtOnce)
+	all.SetLimit(maxConcurrentPeers)
 	for ordinal := range m.SetSize {
 		if ordinal != m.Number {
 			all.Go(func() error {
@@ -175,16 +175,16 @@ func (m *setMember) survey(ctx context.Context) (s survey) {
 
 // askPeer returns the metadata of a worker that runs a node. Both results are nil for an empty worker.
 func (m *setMember) askPeer(ctx context.Context, ordinal int) (*metastore.MetaSnapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout/2)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout/2)
 	defer cancel()
 	var snapshot metastore.MetaSnapshot
 	var v vacancy
 	address := m.FlightOf(ordinal)
-	err := m.asker.ask(ctx, address, metastore.CallSnapshot, metastore.SnapshotRequest{Stale: true}, &snapshot)
+	err := m.metaClient.ask(ctx, address, metastore.CallSnapshot, metastore.SnapshotRequest{Stale: true}, &snapshot)
 	switch {
 	case err == nil:
 		return &snapshot, nil
-	case m.asker.ask(ctx, address, callVacancy, struct{}{}, &v) != nil:
+	case m.metaClient.ask(ctx, address, callVacancy, struct{}{}, &v) != nil:
 		return nil, err
 	case v.Cluster != m.Cluster || v.Ordinal != ordinal:
 		return nil, fmt.Errorf("ordinal %d of cluster %q answers at %s", v.Ordinal, v.Cluster, address)
@@ -200,7 +200,7 @@ func (m *setMember) enter(ctx context.Context) error {
 		return waiting{err}
 	}
 	const empty = "the data directory is empty, and no worker of the cluster answers"
-	switch s := m.survey(ctx); {
+	switch s := m.peerStatus(ctx); {
 	case s.newest != nil:
 		reply, err := m.enroll(ctx, s, "the data directory is empty")
 		if err != nil {
@@ -223,15 +223,15 @@ func (m *setMember) enter(ctx context.Context) error {
 	return err
 }
 
-// applicant describes the worker that enrolls.
 func (m *setMember) applicant() metastore.NodeInfo {
 	return metastore.NodeInfo{
 		Slot: m.Number + 1, RaftAddress: m.Raft, FlightAddress: m.Advertise, Zone: m.Zone, Incarnation: m.incarnation, Compatibility: compat.Version,
 	}
 }
 
-// enroll has the cluster admit this worker, in place of the node that had its ordinal. why begins the reasons to wait.
-func (m *setMember) enroll(ctx context.Context, s survey, why string) (reply consensus.JoinReply, err error) {
+// enroll asks the cluster to admit this worker in place of the node that had its ordinal. why prefixes the reasons for
+// waiting.
+func (m *setMember) enroll(ctx context.Context, s peerStatus, why string) (reply consensus.JoinReply, err error) {
 	if len(s.newest.Keys) == 0 {
 		return reply, waitFor("the cluster is being founded")
 	}
@@ -241,7 +241,7 @@ func (m *setMember) enroll(ctx context.Context, s survey, why string) (reply con
 	node := m.applicant()
 	former, _ := membership.Occupant(s.newest.Nodes, node)
 	request := consensus.EnrollRequest{Cluster: m.Cluster, EnrollNode: metastore.EnrollNode{RequestID: uuid.NewString(), Node: node, Replaces: former.ID}}
-	err = m.asker.askAny(ctx, s.members, membership.CmdEnrollNode, request, &reply)
+	err = m.metaClient.askAny(ctx, s.members, membership.CmdEnrollNode, request, &reply)
 	if unanswered(err) {
 		return reply, waitFor("%s, and the cluster has no majority to admit this worker; start the other workers, "+
 			"or run skein admin recover if their volumes are lost too: %w", why, err)
@@ -273,9 +273,9 @@ func (m *setMember) ownRecord(s *metastore.MetaSnapshot) (id consensus.Identity,
 // wasRemoved asks the other workers whether the node that has just stopped was removed.
 func (m *setMember) wasRemoved(ctx context.Context) bool {
 	if m.removed || ctx.Err() != nil {
-		return false // It has failed while it waited.
+		return false // The worker failed while it waited for a node.
 	}
-	_, n := m.ownRecord(m.survey(ctx).newest)
+	_, n := m.ownRecord(m.peerStatus(ctx).newest)
 	if m.removed = n.State == metastore.NodeRemoved; m.removed {
 		m.log.Warn("this worker's node was removed from the cluster", "node", uint64(n.ID))
 	}
@@ -284,12 +284,12 @@ func (m *setMember) wasRemoved(ctx context.Context) bool {
 
 // discard empties the directory of a drained and removed node, once the cluster admits its ordinal again.
 func (m *setMember) discard(ctx context.Context) error {
-	s := m.survey(ctx)
+	s := m.peerStatus(ctx)
 	id, n := m.ownRecord(s.newest)
 	switch {
 	case n.State != metastore.NodeRemoved:
 		return waitFor("this worker's node was removed, and no worker of its cluster confirms that now")
-	case n.Lost: // It was not drained, so it may have rows that the cluster lacks.
+	case n.Lost: // The node was not drained, so it may have rows that the cluster lacks.
 		return waitFor("node %d was removed as lost, and its data is back; empty %s and restart this worker to join as a new node", n.ID, m.Data)
 	case n.Voter:
 		return waitFor("node %d was removed, and its vote in the meta group has not moved yet", n.ID)
@@ -313,8 +313,8 @@ func unanswered(err error) bool {
 		slices.Contains([]sqlstate.Code{sqlstate.ConnectionFailure, sqlstate.CannotConnectNow, sqlstate.QueryCanceled}, sqlstate.CodeOf(err)))
 }
 
-// askAny is ask for the first of some workers that answers. It moves that one to the front.
-func (a *asker) askAny(ctx context.Context, addresses []string, command string, request, reply any) (err error) {
+// askAny is like ask, but tries the addresses in turn. It moves the first one that answers to the front.
+func (a *metaClient) askAny(ctx context.Context, addresses []string, command string, request, reply any) (err error) {
 	for i, address := range addresses {
 		if err = a.ask(ctx, address, command, request, reply); !unanswered(err) {
 			addresses[0], addresses[i] = address, addresses[0]

@@ -10,7 +10,7 @@ func signOn(o config.OIDC) *gateway.SignOn {
 	if o.Issuer == "" {
 		return nil
 	}
-	roles, _ := o.RolesOfGroups() // Loading the settings has checked them.
+	roles, _ := o.RolesOfGroups() // The mapping was validated when the settings were loaded.
 	return &gateway.SignOn{
 		Info: o.Info(), Device: o.DeviceInfo(), AllowedClients: o.AllowedClients,
 		UserClaim: o.UserClaim, GroupsClaim: o.GroupsClaim, Roles: roles,

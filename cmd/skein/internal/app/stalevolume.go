@@ -18,8 +18,9 @@ func staleVolume(err error) bool {
 	return errors.Is(err, consensus.ErrRolledBack) || errors.Is(err, consensus.ErrCopy) || errors.Is(err, consensus.ErrOverwritten)
 }
 
-// settleVolume returns when the directory is not one that an earlier start has found stale. A new fork accepts any directory.
-func (m *setMember) settleVolume(ctx context.Context, report func(error)) error {
+// replaceStaleVolume returns once the directory is not marked as stale by an earlier start. A new fork accepts any
+// directory.
+func (m *setMember) replaceStaleVolume(ctx context.Context, report func(error)) error {
 	stale := consensus.CheckDirectory(m.Data)
 	id, err := consensus.ReadIdentity(m.Data)
 	if !staleVolume(stale) || err != nil || m.Fork != "" && m.Fork != id.Fork {
@@ -34,7 +35,7 @@ func (m *setMember) settleVolume(ctx context.Context, report func(error)) error 
 	})
 }
 
-// successorOf begins the incarnation of a node that replaces a rolled-back one.
+// successorOf returns the prefix of the incarnation of a node that replaces a rolled-back node.
 func successorOf(id consensus.Identity) string { return fmt.Sprintf("after-%d-", id.Node) }
 
 // replaceRolledBack joins as a new node in place of the directory's. It deletes the old data only after the cluster
@@ -44,7 +45,7 @@ func (m *setMember) replaceRolledBack(ctx context.Context) error {
 	if err := m.findZone(ctx); err != nil {
 		return waiting{err}
 	}
-	s := m.survey(ctx)
+	s := m.peerStatus(ctx)
 	id, own := m.ownRecord(s.newest)
 	if own.ID == 0 {
 		return waitFor(stale + "; no worker of its cluster answers")

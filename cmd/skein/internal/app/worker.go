@@ -23,9 +23,8 @@ import (
 	"skein/worker"
 )
 
-// RunWorker serves a worker's fragments and replicas until ctx ends or it
-// fails. started is called with the addresses of each node that it becomes, while the other workers
-// may still be out of reach.
+// RunWorker serves a worker's fragments and replicas until ctx ends or it fails. started is called with the addresses
+// each time the worker starts a node, while the other workers may still be unreachable.
 func RunWorker(ctx context.Context, c config.Worker, version string, logger *slog.Logger, started func(Endpoints)) error {
 	if !c.InSet() {
 		return runNode(ctx, c, nil, version, logger, started)
@@ -43,7 +42,7 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 		case staleVolume(err):
 			logger.Error("this worker takes no part in the cluster with its data directory", "error", err)
 			// Without a mark in the directory, the next attempt opens the store again.
-			if consensus.CheckDirectory(c.Data) == nil && sleep(ctx, longestPause) != nil {
+			if consensus.CheckDirectory(c.Data) == nil && sleep(ctx, maxBackoff) != nil {
 				return nil
 			}
 		case !m.wasRemoved(ctx):
@@ -155,7 +154,7 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 	}
 	options := certificates.serverOptions(removed)
 	if nodeConfig.Slot != 0 {
-		l, options = hangUpListener{l}, append(options, refuseMisdirected(node, nodeConfig.Self.FlightAddress))
+		l, options = closableListener{l}, append(options, refuseMisdirected(node, nodeConfig.Self.FlightAddress))
 	} else if !nodeConfig.Standalone {
 		options = append(options, refuseAtForeignAddress(node, nodeConfig.Self.FlightAddress))
 	}
@@ -163,7 +162,7 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 	return node, nil
 }
 
-// measuredWorker is a worker with what measures its calls.
+// measuredWorker is a worker with the collector of its RPC metrics.
 type measuredWorker struct {
 	*worker.Server
 	rpc *ops.RPC

@@ -84,7 +84,6 @@ func (o *Options) path(parts ...string) string {
 	return filepath.Join(o.Dir, filepath.Join(parts...))
 }
 
-// leaf is a certificate that the authority signs.
 type leaf struct {
 	folder string
 	owner  *url.URL // nil for the one that clients see
@@ -203,7 +202,7 @@ func (o *Options) authority() (tls.Certificate, error) {
 	return ca, nil
 }
 
-// makeAuthority lets the folder appear with both files, so that an interrupted run can be repeated.
+// makeAuthority creates the folder with both files atomically, so that an interrupted run can be repeated.
 func (o *Options) makeAuthority(folder string) error {
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return err

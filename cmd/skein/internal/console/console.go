@@ -21,7 +21,6 @@ import (
 )
 
 const (
-	// maxRequestBytes bounds the body of a request.
 	maxRequestBytes = 1 << 20
 	// maxCalls bounds the requests that use the gateway at a time.
 	maxCalls = 64
@@ -80,7 +79,6 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.mux.ServeHTTP(w, r)
 }
 
-// request is the body of a call.
 type request struct {
 	Token string `json:"token"` // of the login, "" for none
 	// Session is the session token, "" to start a session. A call without the field
@@ -97,7 +95,7 @@ type request struct {
 	Again   bool           `json:"again"`
 	Code    string         `json:"code"`
 
-	origin string      // of the page, which refusal has checked
+	origin string      // the page's origin, already checked by refusal
 	file   *fileStream // nil unless the call sends a file
 }
 

@@ -29,7 +29,7 @@ type execution struct {
 	sql      string
 	out      *fileStream
 	format   writer.Format
-	file     writer.Writer // nil before start, and after the file is given up
+	file     writer.Writer // nil before start, and after the file is abandoned
 	fileOnly bool          // no grid needs rows
 }
 

@@ -11,13 +11,12 @@ import (
 	"skein/sqlstate"
 )
 
-// The page hides statements with the leading comment from its list of queries.
+// The leading comment hides these statements from the page's list of queries.
 const (
 	explainPrefix = "/* console */ EXPLAIN (FORMAT JSON) "
 	analyzePrefix = "EXPLAIN (ANALYZE, FORMAT JSON) "
 )
 
-// explanation is the result of a plan call.
 type explanation struct {
 	Plan json.RawMessage `json:"plan"` // the document of EXPLAIN
 	// Writes says that running the statement changes or locks something.

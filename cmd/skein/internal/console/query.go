@@ -17,12 +17,11 @@ import (
 // closeTimeout bounds the closing of a prepared statement or a session.
 const closeTimeout = 5 * time.Second
 
-// query runs the SQL of a request.
 func (c *Console) query(ctx context.Context, req *request) (any, error) {
 	return c.run(ctx, req.SQL, req.Params)
 }
 
-// run executes a statement or a script. It cancels a query whose result is cut.
+// run executes a statement or a script. It cancels a query whose result is truncated.
 func (c *Console) run(ctx context.Context, sql string, params []string) (*result, error) {
 	out := &result{}
 	return out, c.read(ctx, sql, params, out)

@@ -51,7 +51,7 @@ func (c *Console) openSession(ctx context.Context, _ *request) (any, error) {
 
 // closeSession rolls back the session's transaction and drops its temporary tables.
 func (c *Console) closeSession(ctx context.Context, _ *request) (any, error) {
-	// The tab that asks is closing, and its connection may end first.
+	// The browser tab is closing, and its connection may end first.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	_, err := c.client.CloseSession(ctx, &flight.CloseSessionRequest{})

@@ -1,6 +1,4 @@
-// Package demo loads the sample tables of `skein dev --demo`: made-up tracks
-// of tagged geese on their way north.
+// Package demo loads the sample tables of `skein dev --demo`: made-up tracks of tagged geese on their way north.
 //
-// It goes through the ordinary Flight SQL client, package client, and must
-// never know what serves it.
+// It uses only the ordinary Flight SQL client, package client, and must not depend on the server's packages.
 package demo

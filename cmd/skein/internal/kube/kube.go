@@ -26,7 +26,7 @@ const (
 	maxNodeBytes = 4 << 20
 )
 
-// API is the way to an API server.
+// API holds the settings for connecting to an API server.
 type API struct {
 	Host, Port string
 	Account    string // the directory with the files token and ca.crt

@@ -19,7 +19,7 @@ import (
 
 // dryRun returns a SQL script with the layout of the files and the table. It reads all
 // rows, and returns the script also if one is bad.
-func (l *loading) dryRun(ctx context.Context) (string, error) {
+func (l *loader) dryRun(ctx context.Context) (string, error) {
 	var out strings.Builder
 	comment := func(format string, args ...any) {
 		fmt.Fprintf(&out, "-- %s\n", render.EscapeName(fmt.Sprintf(format, args...)))

@@ -21,10 +21,9 @@ import (
 	"skein/sqlstate"
 )
 
-// inputs are the files of a load.
 type inputs struct {
 	files    []source.File
-	snapshot *snapshot     // if it is not nil, it is the only file, and infos is empty
+	snapshot *snapshot     // if not nil, the only input; infos is then empty
 	infos    []fs.FileInfo // of each file, or of its archive
 	spools   []string      // temporary copies of streams
 	notices  []string      // of skipped files
@@ -61,7 +60,7 @@ func findInputs(ctx context.Context, paths []string, stdin *os.File) (_ *inputs,
 	return in, nil
 }
 
-// unpack replaces archives by their members, and removes the files that hold notes.
+// unpack replaces archives by their members, and skips documentation files.
 func (in *inputs) unpack(ctx context.Context, o reader.Options) error {
 	infos := map[string]fs.FileInfo{}
 	for i, f := range in.files {

@@ -22,10 +22,9 @@ import (
 	"skein/internal/files/source"
 )
 
-// journal keeps in a file how far a load has come, so that another process can go
-// on with it: which writes are stored, and the last attempt of the others, which
-// the server can tell the outcome of. Lines reach the disk before what they speak
-// of begins. Safe for concurrent use.
+// journal records a load's progress in a file, so that another process can resume it. It lists the stored writes, and
+// the last attempt of each other write, whose outcome the server can report. Each line is durable before the attempt
+// that it describes begins. It is safe for concurrent use.
 type journal struct {
 	lock   *flock.Flock
 	mu     sync.Mutex
@@ -36,8 +35,8 @@ type journal struct {
 	plan   *journalPlan // of an earlier run; may be nil
 }
 
-// journalEntry is a line of a journal. The first one has the load, each other one
-// a write's next attempt, or the rows that the write has stored.
+// journalEntry is a line of a journal. The first line identifies the load. Each later line has a write's next attempt,
+// or its stored row count.
 type journalEntry struct {
 	Load    *journalLoad  `json:"load,omitempty"`
 	Plan    *journalPlan  `json:"plan,omitempty"`
@@ -46,17 +45,17 @@ type journalEntry struct {
 	Stored  *int64        `json:"stored,omitempty"`
 }
 
-// journalLoad is what has to be the same for a load to go on.
+// journalLoad is what must be unchanged for a load to resume.
 type journalLoad struct {
 	File     string    `json:"file"`
 	Bytes    int64     `json:"bytes"`
 	Modified time.Time `json:"modified"`
 	Table    string    `json:"table"`
 	Conflict string    `json:"on_conflict"`
-	Rows     int       `json:"batch_rows"` // of each write; 0 where all rows are one
+	Rows     int       `json:"batch_rows"` // rows in each write; 0 for a single write
 	// MoreFiles is a digest of the files after the first.
 	MoreFiles string `json:"more_files,omitempty"`
-	Options   string `json:"options,omitempty"` // of reading; "" in journals of release 0.1
+	Options   string `json:"options,omitempty"` // the reader's options; "" in journals of release 0.1
 	// Content is a digest of the bytes of all files. Journals of earlier releases than 0.5 have none.
 	Content string `json:"content,omitempty"`
 }
@@ -87,7 +86,7 @@ func openJournal(path string, load journalLoad) (_ *journal, err error) {
 	return j, nil
 }
 
-// read takes in what the file says and drops a last line that was not finished.
+// read parses the file, and drops an incomplete last line.
 func (j *journal) read(load journalLoad) (begun bool, err error) {
 	whole := int64(0)
 	for lines := bufio.NewReader(j.file); ; {
@@ -141,7 +140,7 @@ func (j *journal) note(e journalEntry) error {
 	return nil
 }
 
-// storedRows is how many rows the journal knows to be stored.
+// storedRows returns the number of rows that the journal records as stored.
 func (j *journal) storedRows() (rows int64) {
 	for _, e := range j.writes {
 		if e.Stored != nil {
@@ -194,8 +193,8 @@ func (p *journalPlan) dataset() *reader.Dataset {
 	return &reader.Dataset{Schema: (&catalog.Table{Columns: p.Columns}).ArrowSchema(), Layouts: p.Layouts}
 }
 
-// contentDigest reads files, because another one may have the same size and time. Their stamps
-// would not do: a load may go on with a copy.
+// contentDigest hashes the content of files, because a different file may have the same size and time. A source.Stamp
+// would be too strict: a load may resume from a copy.
 func contentDigest(files []source.File) (string, error) {
 	sum, previous := sha256.New(), ""
 	for _, f := range files {
@@ -216,8 +215,7 @@ func contentDigest(files []source.File) (string, error) {
 	return hex.EncodeToString(sum.Sum(nil)), nil
 }
 
-// openJournal opens the journal of the load.
-func (l *loading) openJournal(ctx context.Context) (err error) {
+func (l *loader) openJournal(ctx context.Context) (err error) {
 	in := l.inputs
 	if len(in.spools) > 0 {
 		return errors.New("--journal needs files: a stream cannot be read again")

@@ -48,8 +48,8 @@ type Options struct {
 	Out, Status io.Writer // for the result; for progress and notices
 }
 
-// loading is one call of Run.
-type loading struct {
+// loader is the state of one call of Run.
+type loader struct {
 	*Options
 	inputs  *inputs
 	target  target
@@ -62,13 +62,13 @@ type loading struct {
 	held  *notice.List // notices that depend on a guess; nil if there is none
 }
 
-// guessAbove is the size of the files above which a pass is worth saving.
-const guessAbove = 4 << 20
+// guessThreshold is the input size above which types are inferred from the first rows, to save a pass.
+const guessThreshold = 4 << 20
 
 // Run loads the files and prints how many rows were stored.
 func Run(ctx context.Context, o Options) (err error) {
 	began := time.Now()
-	l := &loading{Options: &o}
+	l := &loader{Options: &o}
 	if err := l.check(); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	return cmp.Or(err, writeErr)
 }
 
-func (l *loading) check() error {
+func (l *loader) check() error {
 	switch {
 	case l.Table == "" && !l.DryRun:
 		return errors.New("name the table to load into with --table")
@@ -130,8 +130,8 @@ func (l *loading) check() error {
 	return err
 }
 
-func (l *loading) readerOptions() (reader.Options, error) {
-	// Writes of their own are stored before the end of a file shows that it is damaged.
+func (l *loader) readerOptions() (reader.Options, error) {
+	// Separately committed writes would be stored before the checksum at the end of a file reveals corruption.
 	o := reader.Options{Syntax: reader.Flags, SkipBad: l.Rejects != "", Alone: l.inputs.plain, Verify: l.Workers > 0}
 	for _, s := range l.Reading {
 		if err := o.Set(s[0], s[1]); err != nil {
@@ -142,7 +142,7 @@ func (l *loading) readerOptions() (reader.Options, error) {
 }
 
 // run returns the text for standard output.
-func (l *loading) run(ctx context.Context, reading reader.Options, began time.Time) (_ string, err error) {
+func (l *loader) run(ctx context.Context, reading reader.Options, began time.Time) (_ string, err error) {
 	var c *client.Client
 	if l.Table != "" {
 		if c, err = l.Dial(); err != nil {
@@ -160,7 +160,7 @@ func (l *loading) run(ctx context.Context, reading reader.Options, began time.Ti
 		defer func() { err = errors.Join(err, l.journal.end(err == nil)) }()
 	}
 	// One atomic write can be abandoned, so it need not wait for a pass that infers the types.
-	reading.Guess = l.inputs.bytes > guessAbove && !l.target.appends && l.Workers == 0 && l.Journal == "" && l.Rejects == "" && !l.DryRun
+	reading.Guess = l.inputs.bytes > guessThreshold && !l.target.appends && l.Workers == 0 && l.Journal == "" && l.Rejects == "" && !l.DryRun
 	if reading.Guess {
 		l.held = new(notice.List)
 		report, err := l.attempt(ctx, c, reading, began)
@@ -175,7 +175,7 @@ func (l *loading) run(ctx context.Context, reading reader.Options, began time.Ti
 	return l.attempt(ctx, c, reading, began)
 }
 
-func (l *loading) attempt(ctx context.Context, c *client.Client, reading reader.Options, began time.Time) (_ string, err error) {
+func (l *loader) attempt(ctx context.Context, c *client.Client, reading reader.Options, began time.Time) (_ string, err error) {
 	if err := l.inspect(ctx, reading); err != nil {
 		return "", err
 	}
@@ -201,7 +201,7 @@ func (l *loading) attempt(ctx context.Context, c *client.Client, reading reader.
 
 // inspect decides how the files are read. A resumed load reads them as its first run did,
 // because the journal counts rows.
-func (l *loading) inspect(ctx context.Context, reading reader.Options) (err error) {
+func (l *loader) inspect(ctx context.Context, reading reader.Options) (err error) {
 	if l.journal != nil && l.journal.plan != nil {
 		l.dataset = l.journal.plan.dataset()
 		return nil
@@ -222,7 +222,7 @@ func (l *loading) inspect(ctx context.Context, reading reader.Options) (err erro
 }
 
 // notice prints a text once. It is safe for concurrent use.
-func (l *loading) notice(text string) {
+func (l *loader) notice(text string) {
 	if l.held != nil {
 		l.held.Add(text)
 		return
@@ -233,7 +233,7 @@ func (l *loading) notice(text string) {
 }
 
 // open starts a pass over the rows of all files.
-func (l *loading) open(ctx context.Context) (*Records, error) {
+func (l *loader) open(ctx context.Context) (*Records, error) {
 	o := reader.ReadOptions{Parallelism: runtime.GOMAXPROCS(0), Notice: l.notice}
 	l.inputs.read.Store(0)
 	if l.rejects != nil {
@@ -250,7 +250,7 @@ func (l *loading) open(ctx context.Context) (*Records, error) {
 }
 
 // count reads all rows without storing them.
-func (l *loading) count(ctx context.Context) (n int64, _ error) {
+func (l *loader) count(ctx context.Context) (n int64, _ error) {
 	rows, err := l.open(ctx)
 	if err != nil {
 		return 0, err

@@ -71,13 +71,13 @@ func TestJournalOfAReleaseRefusesAnotherSnapshot(t *testing.T) {
 }
 
 // releasedLoad returns a load of an input in dir, with the journal that a release would have written there.
-func releasedLoad(t *testing.T, release, dir, name string) *loading {
+func releasedLoad(t *testing.T, release, dir, name string) *loader {
 	text, err := os.ReadFile(filepath.Join("testdata", release, name+".journal"))
 	check(t, err)
 	journal, path := strings.ReplaceAll(string(text), capturedIn, dir), filepath.Join(dir, name)
 	var first journalEntry
 	check(t, json.NewDecoder(strings.NewReader(journal)).Decode(&first))
-	l := &loading{Options: &Options{Paths: []string{path}, Table: "t", OnConflict: client.FailOnConflict, Workers: 1, BatchRows: 2, Journal: filepath.Join(t.TempDir(), "journal")}}
+	l := &loader{Options: &Options{Paths: []string{path}, Table: "t", OnConflict: client.FailOnConflict, Workers: 1, BatchRows: 2, Journal: filepath.Join(t.TempDir(), "journal")}}
 	if format := l.tableFormat(); format == "" {
 		check(t, os.Chtimes(path, first.Load.Modified, first.Load.Modified))
 		l.inputs, err = findInputs(t.Context(), l.Paths, nil)

@@ -20,8 +20,8 @@ var earlierRows = client.Table{Schema: "pg_temp", Name: "skein_load_earlier_rows
 
 // checkResumed fails unless the table still has the rows that earlier runs have stored.
 // It compares values, because other writers may append rows and so hide a loss from a count.
-func (l *loading) checkResumed(ctx context.Context, c *client.Client) error {
-	if err := l.settleWrites(ctx); err != nil || len(l.journal.writes) == 0 {
+func (l *loader) checkResumed(ctx context.Context, c *client.Client) error {
+	if err := l.resolveWrites(ctx); err != nil || len(l.journal.writes) == 0 {
 		return err
 	}
 	missing, err := l.countMissing(ctx, c)
@@ -38,9 +38,9 @@ func (l *loading) checkResumed(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// settleWrites learns the outcome of the writes that an earlier run has left open, by
-// repeating them without rows. Those that have stored nothing are forgotten, and begin anew.
-func (l *loading) settleWrites(ctx context.Context) error {
+// resolveWrites resolves the ambiguous writes of an earlier run, by repeating them without rows. Writes that stored
+// nothing are removed from the journal, and start again.
+func (l *loader) resolveWrites(ctx context.Context) error {
 	for number, last := range l.journal.writes {
 		if last.Stored != nil {
 			continue
@@ -67,7 +67,7 @@ func (l *loading) settleWrites(ctx context.Context) error {
 }
 
 // countMissing returns how many rows of the stored writes the table lacks.
-func (l *loading) countMissing(ctx context.Context, c *client.Client) (int64, error) {
+func (l *loader) countMissing(ctx context.Context, c *client.Client) (int64, error) {
 	schema, found, err := c.TableSchema(ctx, l.target.qualified())
 	if err != nil || !found {
 		return l.journal.storedRows(), err
@@ -88,7 +88,7 @@ func (l *loading) countMissing(ctx context.Context, c *client.Client) (int64, er
 	if _, err := c.Exec(ctx, fmt.Sprintf("CREATE TEMPORARY TABLE %s AS SELECT %s FROM %s LIMIT 0", earlierRows.Name, identifiers(columns), table)); err != nil {
 		return 0, err
 	}
-	defer func() { _, _ = c.Exec(ctx, "DROP TABLE "+earlier) }() // It also ends with the session.
+	defer func() { _, _ = c.Exec(ctx, "DROP TABLE "+earlier) }() // The table is also dropped with the session.
 	if err := l.sendEarlierRows(ctx, c); err != nil {
 		return 0, err
 	}
@@ -109,20 +109,20 @@ func (l *loading) countMissing(ctx context.Context, c *client.Client) (int64, er
 	return strconv.ParseInt(count, 10, 64)
 }
 
-// hashedAtOnce bounds the arguments of one call of skein_hash.
-const hashedAtOnce = 90
+// maxHashArguments bounds the arguments of one call of skein_hash.
+const maxHashArguments = 90
 
 // hashOf returns the SQL for a hash of columns.
 func hashOf(columns []string) string {
 	var parts []string
-	for part := range slices.Chunk(columns, hashedAtOnce) {
+	for part := range slices.Chunk(columns, maxHashArguments) {
 		parts = append(parts, "skein_hash("+identifiers(part)+")")
 	}
 	return "skein_hash(" + strings.Join(parts, ", ") + ")"
 }
 
 // sendEarlierRows fills the temporary table.
-func (l *loading) sendEarlierRows(ctx context.Context, c *client.Client) error {
+func (l *loader) sendEarlierRows(ctx context.Context, c *client.Client) error {
 	o := reader.ReadOptions{Parallelism: runtime.GOMAXPROCS(0), Notice: l.notice}
 	if l.rejects != nil {
 		o.Reject = func(reader.Rejected) error { return nil }

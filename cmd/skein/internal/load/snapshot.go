@@ -72,8 +72,8 @@ func tableInputs(ctx context.Context, format, path string, at *string) (*inputs,
 	return in, nil
 }
 
-// describePlan writes what identifies the rows of a snapshot and their order. The journals of releases
-// have its digest, so a change to the encoding of a plan must keep their form, as releasedDigest does.
+// describePlan writes what identifies the rows of a snapshot and their order. Journals of earlier releases store its
+// digest, so a change to a plan's encoding must still reproduce the old form, as releasedDigest does.
 func describePlan(w io.Writer, plan *lakescan.Plan) {
 	fmt.Fprintf(w, "%s", plan.Header)
 	for _, f := range plan.Files {

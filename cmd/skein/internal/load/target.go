@@ -23,7 +23,6 @@ import (
 	"skein/sqlstate"
 )
 
-// target is the table of a load.
 type target struct {
 	client.Table
 	existing *arrow.Schema // the columns before the load; nil if there is no table
@@ -36,8 +35,8 @@ func (t *target) qualified() client.Table {
 	return client.Table{Schema: cmp.Or(t.Schema, catalog.DefaultSchema), Name: t.Name}
 }
 
-// lookUp finds the table, and tells the reader of it.
-func (l *loading) lookUp(ctx context.Context, c *client.Client, reading *reader.Options) error {
+// lookUp finds the target table, and puts its columns into the reader's options.
+func (l *loader) lookUp(ctx context.Context, c *client.Client, reading *reader.Options) error {
 	t := &l.target
 	schema, found, err := c.TableSchema(ctx, t.qualified())
 	if _, down := errors.AsType[*client.UnreachableError](err); down && l.DryRun && l.Mode != client.Append {
@@ -99,9 +98,8 @@ func firstValue(ctx context.Context, c *client.Client, query string) (string, er
 	}
 }
 
-// decideKey sets the primary key of a table that is created, and tells what else a
-// replaced table loses.
-func (l *loading) decideKey(ctx context.Context, c *client.Client) (err error) {
+// decideKey sets the primary key of a new table, and warns of what else a replaced table loses.
+func (l *loader) decideKey(ctx context.Context, c *client.Client) (err error) {
 	t, wanted := &l.target, l.PrimaryKey
 	t.key = nil
 	var old []string
@@ -159,7 +157,7 @@ var declarations = regexp.MustCompile(` (DEFAULT|CHECK|GENERATED|PARTITION BY RA
 // keyDeclarations finds the keys that a replacement loses, in the same text.
 var keyDeclarations = regexp.MustCompile(` (UNIQUE|FOREIGN KEY|INDEX) `)
 
-func (l *loading) tellOfReplacement(ctx context.Context, c *client.Client) error {
+func (l *loader) tellOfReplacement(ctx context.Context, c *client.Client) error {
 	t := &l.target
 	var changes []string
 	for _, old := range t.existing.Fields() {
@@ -190,7 +188,7 @@ func (l *loading) tellOfReplacement(ctx context.Context, c *client.Client) error
 }
 
 // settings returns the options of the ingest that creates the table.
-func (l *loading) settings() (map[string]string, error) {
+func (l *loader) settings() (map[string]string, error) {
 	settings := map[string]string{}
 	if l.OnConflict != client.FailOnConflict {
 		settings["skein.on_conflict"] = string(l.OnConflict)

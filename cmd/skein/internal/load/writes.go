@@ -15,7 +15,7 @@ import (
 )
 
 // store sends the rows and returns how many were stored.
-func (l *loading) store(ctx context.Context, c *client.Client) (int64, error) {
+func (l *loader) store(ctx context.Context, c *client.Client) (int64, error) {
 	if l.Workers > 0 && l.rejects == nil {
 		// The writes commit separately, so a bad row must be found before the first.
 		if _, err := l.count(ctx); err != nil {
@@ -41,7 +41,7 @@ func (l *loading) store(ctx context.Context, c *client.Client) (int64, error) {
 }
 
 // create makes or replaces the table.
-func (l *loading) create(ctx context.Context, c *client.Client, withRows bool) (int64, error) {
+func (l *loader) create(ctx context.Context, c *client.Client, withRows bool) (int64, error) {
 	settings, err := l.settings()
 	if err != nil {
 		return 0, err
@@ -58,7 +58,7 @@ func (l *loading) create(ctx context.Context, c *client.Client, withRows bool) (
 
 // once stores the rows of a numbered write exactly once, also across failures of the
 // connection and of earlier processes. Each attempt calls open.
-func (l *loading) once(ctx context.Context, number int, open func() (array.RecordReader, error)) (int64, error) {
+func (l *loader) once(ctx context.Context, number int, open func() (array.RecordReader, error)) (int64, error) {
 	retry := client.Retry{Elapsed: l.Retry, Notify: func(err error) {
 		l.bar.Note("skein: trying again: " + render.EscapeName(err.Error()))
 	}}
@@ -77,9 +77,8 @@ func (l *loading) once(ctx context.Context, number int, open func() (array.Recor
 	return n, err
 }
 
-// parallel loads the rows in writes of their own. Those stored before a failure
-// stay.
-func (l *loading) parallel(ctx context.Context) (int64, error) {
+// parallel loads the rows in separately committed writes. Writes that were stored before a failure remain.
+func (l *loader) parallel(ctx context.Context) (int64, error) {
 	rows, err := l.open(ctx)
 	if err != nil {
 		return 0, err
@@ -120,8 +119,8 @@ type numberedWrite struct {
 	batches []arrow.RecordBatch
 }
 
-// cut gathers rows into writes; each belongs to whoever receives it.
-func (l *loading) cut(ctx context.Context, rows *Records, writes chan<- numberedWrite) error {
+// cut groups rows into writes. The receiver of a write owns its rows.
+func (l *loader) cut(ctx context.Context, rows *Records, writes chan<- numberedWrite) error {
 	var batches []arrow.RecordBatch
 	held, number := 0, 0
 	flush := func() error {
@@ -172,7 +171,7 @@ func releaseAll(batches []arrow.RecordBatch) {
 }
 
 // write stores the rows of a write, and releases them.
-func (l *loading) write(ctx context.Context, schema *arrow.Schema, w numberedWrite) (int64, error) {
+func (l *loader) write(ctx context.Context, schema *arrow.Schema, w numberedWrite) (int64, error) {
 	defer releaseAll(w.batches)
 	return l.once(ctx, w.number, func() (array.RecordReader, error) {
 		return array.NewRecordReader(schema, w.batches)

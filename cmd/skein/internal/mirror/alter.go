@@ -11,8 +11,8 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// reconcile completes a table's current definition from the stored one, whose rows are at a position. The catalog was read
-// before the WAL ended at flushed. It fails if the stream cannot bring the rows up to date.
+// reconcile completes the current definition t from the stored definition old, whose rows are at position. The catalog
+// was read before the WAL reached flushed. It fails if the stream cannot bring the rows up to date.
 func (t *table) reconcile(old *table, position, flushed pglogrepl.LSN) error {
 	if problem := t.publicationProblem(); problem != "" {
 		return needsPartialCopy("the publication %s", problem)
@@ -48,7 +48,7 @@ func (t *table) reconcile(old *table, position, flushed pglogrepl.LSN) error {
 	return t.recordAlterations(old, position, flushed)
 }
 
-// partsChanged returns why rows may have come, gone or changed without messages in the stream, or "".
+// partsChanged returns why rows may have been added, removed or changed without a message in the stream, or "".
 func (t *table) partsChanged(old *table) string {
 	for _, was := range old.Parts {
 		if reason := t.partChanged(old, was); reason != "" {
@@ -62,7 +62,7 @@ func (t *table) partsChanged(old *table) string {
 			return "the partition " + p.Name + " was attached"
 		case !p.Inherited:
 			return "the partition " + p.Name + " was published after its creation"
-		case p.Kind != "p" && p.Storage != p.OID: // A table's first storage has its OID.
+		case p.Kind != "p" && p.Storage != p.OID: // A table's first relfilenode equals its OID.
 			return "the new partition " + p.Name + " was rewritten"
 		}
 	}
@@ -108,7 +108,7 @@ func sameText(a, b uint32) bool {
 	return a == b || slices.Contains(plain, a) && slices.Contains(plain, b)
 }
 
-// valuesChanged returns why the stored values of a column no longer stand for those in PostgreSQL, or "".
+// valuesChanged returns why the column's values in Skein may differ from its values in PostgreSQL, or "".
 func (c *column) valuesChanged(was *column) string {
 	name := sqllex.QuoteName(c.Name)
 	switch {
@@ -124,7 +124,7 @@ func (c *column) valuesChanged(was *column) string {
 			return fmt.Sprintf("the label %s of the enum %s was renamed", sqllex.QuoteString(label), was.TypeName)
 		}
 		if was.LabelRevisions != nil && c.LabelRevisions[oid] != was.LabelRevisions[oid] {
-			return "labels of the enum " + was.TypeName + " were altered" // They can swap their names for a while.
+			return "labels of the enum " + was.TypeName + " were altered" // Two labels may have swapped their names temporarily.
 		}
 	}
 	return ""
@@ -136,7 +136,7 @@ func (t *table) fillOf(c *column, old *table) (fill *string, known bool) {
 	var has bool
 	for i, p := range t.leaves() {
 		value, ok := p.Missing[c.Name]
-		// A rewrite stores the values in the rows, and clears the catalog's.
+		// A rewrite stores the value in each row, and clears it in the catalog.
 		if was := old.part(p.OID); !ok && (was == nil || was.Storage != p.Storage) {
 			return nil, false
 		}
@@ -202,7 +202,7 @@ func (t *table) sameColumns(old *table) bool {
 	})
 }
 
-// mapsDifferently reports whether the options give an unchanged column another type, or no longer agree on leaving it out.
+// mapsDifferently reports whether the options change the type of an unaltered column, or whether it is excluded.
 func (t *table) mapsDifferently(old *table) bool {
 	for _, c := range t.Columns {
 		was := old.numbered(c.Number)

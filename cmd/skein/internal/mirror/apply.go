@@ -14,22 +14,23 @@ import (
 )
 
 const (
-	// A row with unchanged values counts as firstReadBackBytes in the size of a batch until some have been read.
-	// It then counts as the largest row of the last read, and at least as leastReadBackBytes.
-	firstReadBackBytes = 1 << 20
-	leastReadBackBytes = 16 << 10
-	// mostReadBackBytes bounds the unchanged values of several rows. A batch that has more is collected again in smaller parts.
-	mostReadBackBytes = 4 * batchBytes
+	// The stream omits unchanged TOAST values, so they are read back from Skein. Such a row counts as
+	// initialReadBackBytes of a batch until the first read, and then as the largest row of the last read, but at least
+	// minReadBackBytes.
+	initialReadBackBytes = 1 << 20
+	minReadBackBytes     = 16 << 10
+	// maxReadBackBytes bounds the values read back for several rows. A larger batch is replayed in smaller parts.
+	maxReadBackBytes = 4 * batchBytes
 )
 
-// largeRows records that a batch has exceeded mostReadBackBytes.
+// largeRows records that a batch has exceeded maxReadBackBytes.
 type largeRows struct {
 	bytes int           // of its largest row
 	until pglogrepl.LSN // the end of its last whole transaction
 }
 
-// apply writes a table's changes in the open transaction, and resets them. If more may follow
-// before the commit, it may leave them in a spool.
+// apply writes a table's changes in the open transaction, and resets them. If more is set, it may leave them in a
+// spool, and the caller must call it again without more before the commit.
 func (s *session) apply(ctx context.Context, c *changes, more bool) (err error) {
 	defer c.reset()
 	if !s.target.finalized || !c.spoolable() {
@@ -54,7 +55,9 @@ func (s *session) apply(ctx context.Context, c *changes, more bool) (err error) 
 	return s.endSpool(ctx, c)
 }
 
-// applyBatch writes the changes in memory directly to the table.
+// applyBatch writes the buffered changes to the table. Deletes come after the read of unchanged values, which needs the
+// old rows, and before the inserts, which may reuse their keys. A missing row means that the table has diverged, and
+// needs a new copy.
 func (s *session) applyBatch(ctx context.Context, c *changes) error {
 	if c.truncated {
 		if err := s.target.exec(ctx, "TRUNCATE %s", s.target.nameOf(c.table)); err != nil {
@@ -76,14 +79,15 @@ func (s *session) applyBatch(ctx context.Context, c *changes) error {
 // pending returns the rows for which a condition holds, in the order of their arrival.
 func (c *changes) pending(wanted func(*pendingRow) bool) (rows []*pendingRow) {
 	for _, p := range c.arrived {
-		if (p.count != 0 || c.rereads) && wanted(p) {
+		if (p.count != 0 || c.replaceAll) && wanted(p) {
 			rows = append(rows, p)
 		}
 	}
 	return rows
 }
 
-// eachMatch joins a text for each match column. The format gets its quoted name, its type and its number from 1.
+// eachMatch formats and joins the match columns. The format's arguments are the quoted name, the type and the number
+// from 1.
 func (c *changes) eachMatch(format, separator string) string {
 	return join(c.match, separator, func(i, at int) string {
 		column := c.table.Columns[at]
@@ -101,7 +105,7 @@ func (c *changes) hasListedKey() string {
 	return c.eachMatch("t.%[1]s = s.c%[3]d::%[2]s AND t.%[1]s = ANY ($%[3]d::text[]::%[2]s[])", " AND ")
 }
 
-// readUnchanged completes the rows whose large values the stream has omitted.
+// readUnchanged reads from Skein the unchanged TOAST values that the stream has omitted.
 func (s *session) readUnchanged(ctx context.Context, c *changes) error {
 	rows := c.pending(func(p *pendingRow) bool { return p.origin != nil })
 	if len(rows) == 0 {
@@ -118,8 +122,8 @@ func (s *session) readUnchanged(ctx context.Context, c *changes) error {
 		keys[i] = p.origin
 	}
 	var found, total int
-	c.readBackBytes = leastReadBackBytes
-	tooLarge := func() bool { return total > mostReadBackBytes && len(rows) > 1 }
+	c.readBackBytes = minReadBackBytes
+	tooLarge := func() bool { return total > maxReadBackBytes && len(rows) > 1 }
 	err := s.target.eachRow(ctx, fmt.Sprintf("SELECT s.n, %s FROM %s t, %s WHERE %s",
 		join(columns, ", ", func(_, i int) string { return "t." + sqllex.QuoteName(c.table.Columns[i].Name) + "::text" }), s.target.nameOf(c.table),
 		c.listed(), c.hasListedKey()), parameterLists(keys), func(stored row) {
@@ -160,11 +164,10 @@ func (s *session) deleteKeys(ctx context.Context, c *changes) error {
 	return nil
 }
 
-// deleteRows deletes from a table without a key. SQL cannot tell equal rows apart, so it deletes
-// all copies and leaves the surplus to be inserted again. Text is compared, because JSON has no
-// equality, and that of other types joins values such as 0 and -0.
+// deleteRows deletes from a table without a key. SQL cannot distinguish equal rows, so it deletes all duplicates, and
+// insertRows restores the surplus. Rows are compared as text, because JSON has no equality operator and 0 equals -0.
 func (s *session) deleteRows(ctx context.Context, c *changes) error {
-	rows := c.pending(func(p *pendingRow) bool { return p.count < 0 || c.rereads })
+	rows := c.pending(func(p *pendingRow) bool { return p.count < 0 || c.replaceAll })
 	if len(rows) == 0 {
 		return nil
 	}
@@ -213,7 +216,6 @@ func (s *session) newRows(ctx context.Context, c *changes) (rowQueue, error) {
 	return rows, s.source.generate(ctx, c.table, values)
 }
 
-// rowQueue has rows with positive counts.
 type rowQueue []*pendingRow
 
 // next takes one copy of the first row, or returns nil.

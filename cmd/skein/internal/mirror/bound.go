@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// bound is the part of its parent's keys that a partition holds.
+// bound is a partition bound: the keys of its parent that a partition holds.
 type bound struct {
 	isDefault          bool
 	list               []datum

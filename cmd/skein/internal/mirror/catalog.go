@@ -18,7 +18,7 @@ import (
 // describeTables bounds the tables of one query, and so its time.
 const describeTables = 20
 
-// fingerprints has a digest of the catalog's rows about each of some relations and enums.
+// fingerprints maps the OID of a relation or type to a digest of its catalog rows.
 type fingerprints map[uint32]string
 
 // fingerprintOf is the digest for the OID f.oid. It uses only index lookups.
@@ -137,7 +137,7 @@ SELECT json_build_object('OID', c.oid::int8, 'Schema', nspname, 'Name', relname,
 			SELECT FROM pg_partition_ancestors(r.prrelid) JOIN pg_publication_rel a ON a.prrelid = relid WHERE a.prpubid::int8 = pub.oid::int8 AND relid <> r.prrelid)
 	) l (oid, wild) GROUP BY oid) l, LATERAL (SELECT * FROM pg_class WHERE oid = l.oid OFFSET 0) c JOIN pg_namespace n ON n.oid = relnamespace ORDER BY nspname, relname`
 
-// catalogQuery runs a query with one column. It stands in for the parts of the catalog that an older server lacks.
+// catalogQuery runs a query with one column. It substitutes for the parts of the catalog that an older server lacks.
 func catalogQuery[T any](ctx context.Context, s *source, query string, args ...any) ([]T, error) {
 	schemas, members, generated, detaching := "pg_publication_namespace", "pg_publication_rel", "pubgencols", "inhdetachpending"
 	if s.Version < 14_00_00 {
@@ -158,8 +158,8 @@ func catalogQuery[T any](ctx context.Context, s *source, query string, args ...a
 	return values, nil
 }
 
-// catalogObjects is catalogQuery for JSON objects. One invalid character in a name, label or default must not
-// fail it for all tables. It becomes U+FFFD, and flawed, unless it is nil, is told of that object.
+// catalogObjects is catalogQuery for JSON objects. An invalid character in one name, label or default must not fail the
+// query for all tables, so it becomes U+FFFD, and flawed (if not nil) is called with that object.
 func catalogObjects[T any](ctx context.Context, s *source, flawed func(T), query string, args ...any) ([]T, error) {
 	documents, err := catalogQuery[[]byte](ctx, s, "SELECT convert_to(object::text, 'SQL_ASCII') FROM ("+query+") q (object)", args...)
 	objects := make([]T, len(documents))
@@ -193,7 +193,7 @@ func (s *source) describe(ctx context.Context, entries []*entry) (map[uint32]*ta
 	return found, nil
 }
 
-// outdated returns the OIDs whose fingerprints are no longer the given ones.
+// outdated returns the OIDs whose current fingerprints differ from the known ones.
 func (s *source) outdated(ctx context.Context, known ...fingerprints) (map[uint32]bool, error) {
 	var oids []uint32
 	var digests []string
@@ -223,7 +223,7 @@ func (f fingerprints) among(oids map[uint32]bool) bool {
 	return false
 }
 
-// listed is a relation that the selection or an entry may mean.
+// listed is a relation that the selection or an entry may refer to.
 type listed struct {
 	client.Table
 	OID    uint32

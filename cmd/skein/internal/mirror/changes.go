@@ -5,15 +5,16 @@ import (
 	"slices"
 )
 
-// changes is the net effect of consecutive changes of one table. Applying it means to truncate,
-// then to delete, and then to insert.
+// changes is the net effect of consecutive changes to one table. It is applied in the order truncate, delete, insert.
+// An UPDATE is recorded as a delete and an insert.
 type changes struct {
 	table *table
-	// match lists the columns that identify a row. Without a key, these are all that the stream has.
+	// match lists the columns that identify a row: the replica identity, or else all published columns.
 	match []int
 	keyed bool
-	// rereads means that all stored copies of a changed row are replaced, because their generated values can change alone.
-	rereads bool
+	// replaceAll means that all stored duplicates of a changed row are replaced, because only their generated values
+	// may have changed.
+	replaceAll bool
 	// readBackBytes is the expected size of a row's unchanged values.
 	readBackBytes int
 
@@ -23,7 +24,8 @@ type changes struct {
 	// rows is indexed by the encoded match columns.
 	rows    map[string]*pendingRow
 	encoded []byte
-	// arrived has the rows in the source's order, which is often that of the key. It keeps those that have left rows.
+	// arrived has the rows in the source's order, which is often key order. It also keeps the entries that were deleted
+	// from rows.
 	arrived []*pendingRow
 
 	// sent counts the rows of the consecutive batches that could have been spooled. While it is
@@ -36,14 +38,14 @@ type changes struct {
 
 type pendingRow struct {
 	values row
-	// count is the number of copies to insert. For a table without a key, a negative one means to delete.
+	// count is the number of duplicates to insert. In a table without a key, a negative count is the number to delete.
 	count int
 	// origin is the key of the stored row that has the unchanged values, or nil if there are none.
 	origin row
 }
 
 func newChanges(t *table) *changes {
-	c := &changes{table: t, keyed: len(t.identity()) > 0, readBackBytes: firstReadBackBytes}
+	c := &changes{table: t, keyed: len(t.identity()) > 0, readBackBytes: initialReadBackBytes}
 	for _, name := range t.identity() {
 		c.match = append(c.match, t.column(name))
 	}
@@ -52,7 +54,7 @@ func newChanges(t *table) *changes {
 			c.match = append(c.match, i)
 		}
 	}
-	c.rereads = !c.keyed && !t.reproducible()
+	c.replaceAll = !c.keyed && !t.reproducible()
 	c.reset()
 	return c
 }
@@ -84,7 +86,7 @@ func (c *changes) add(r row, count int) *pendingRow {
 		p = &pendingRow{values: r}
 		c.rows[string(index)], c.arrived = p, append(c.arrived, p)
 	}
-	if p.count += count; p.count == 0 && !c.rereads {
+	if p.count += count; p.count == 0 && !c.replaceAll {
 		delete(c.rows, string(index))
 	}
 	return p
@@ -92,7 +94,7 @@ func (c *changes) add(r row, count int) *pendingRow {
 
 func (c *changes) insert(r row) { c.add(r, 1) }
 
-// delete returns the pending row that it has removed, or nil if it concerns a stored row.
+// delete returns the pending row that it removed, or nil if the delete applies to a row that is stored in Skein.
 func (c *changes) delete(old row) *pendingRow {
 	if c.keyed && c.rows[string(c.encode(old))] == nil {
 		c.deleted = append(c.deleted, old.pick(c.match))
@@ -122,7 +124,8 @@ func (c *changes) update(old, r row) (readBack bool) {
 	return p.origin != nil && before == nil
 }
 
-// fillFrom replaces the unchanged values. The old row of a message has NULL for the values that it omits.
+// fillFrom copies r's unchanged values from old. It copies NULLs only if nulls is set, because a message's old tuple
+// has NULL for omitted values.
 func (r row) fillFrom(old row, nulls bool) {
 	for i, c := range r {
 		if c.kind == unchanged && (nulls || old[i].kind == present) {

@@ -13,8 +13,8 @@ import (
 	"skein/internal/client"
 )
 
-// mostRanges bounds the ranges that are printed for a table. The last one covers all further differences.
-const mostRanges = 50
+// maxRanges bounds the ranges that are printed for a table. The last one covers all further differences.
+const maxRanges = 50
 
 // comparison compares one table. A row's checksum is 60 bits of the MD5 of its text, and a table's is their sum.
 type comparison struct {
@@ -23,11 +23,12 @@ type comparison struct {
 	changes  *changes
 	table    *table
 	key      []column
-	// temporary has the tables that it has created in Skein's open transaction.
+	// temporary lists the tables that the comparison has created in Skein's open transaction.
 	temporary []string
 }
 
-// compare returns whether a table in Skein with its pending changes equals the snapshot's, and the lines that say so.
+// compare reports whether a table in Skein, with its pending changes, equals the snapshot's table. It also returns the
+// lines to print.
 func (s *session) compare(ctx context.Context, snapshot *pgsource.Snapshot, pending *changes) (bool, []string, error) {
 	t := pending.table
 	c := &comparison{session: s, snapshot: snapshot, changes: pending, table: t}
@@ -94,7 +95,7 @@ func (c *comparison) skeinRows(ctx context.Context) (_ string, err error) {
 			deleted = append(deleted, slices.Clone(p.values))
 		}
 	}
-	if c.changes.rereads && len(c.changes.rows) > 0 {
+	if c.changes.replaceAll && len(c.changes.rows) > 0 {
 		return "", needsCopy("it has no key, and its generated values are changing")
 	}
 	if err := c.complete(ctx, slices.Concat(inserted, deleted)); err != nil {
@@ -155,13 +156,13 @@ func (c *comparison) sourceTotal(ctx context.Context, pieces []piece) (rows int6
 	return rows, sum.String(), err
 }
 
-// keyRange is consecutive keys whose rows differ.
+// keyRange is a range of consecutive keys whose rows differ.
 type keyRange struct {
 	first, last               string
 	missing, surplus, changed int64
 }
 
-// differences brings the checksum of each source row to Skein, which compares them.
+// differences sends the checksum of each source row to Skein, and compares the checksums there.
 func (c *comparison) differences(ctx context.Context, ours string, pieces []piece) (lines []string, _ error) {
 	name, shape, err := c.createTemporary(ctx, append(slices.Clone(c.key), column{Name: "_mirror_checksum", Target: sqlType{Name: "bigint"}}))
 	if err != nil {
@@ -184,7 +185,7 @@ func (c *comparison) differences(ctx context.Context, ours string, pieces []piec
 	err = c.target.eachRow(ctx, fmt.Sprintf(`SELECT place, ROW(%s)::text, n::bigint FROM (
 		SELECT %[1]s, sum(sign) AS n, sum(sign * checksum) AS rest, row_number() OVER (ORDER BY %[1]s) AS place FROM (%s) r GROUP BY %[1]s) g
 		WHERE n <> 0 OR rest <> 0 ORDER BY place`, keys, both), nil, func(r row) {
-		if r[0].integer() != previous+1 && len(ranges) < mostRanges {
+		if r[0].integer() != previous+1 && len(ranges) < maxRanges {
 			ranges = append(ranges, &keyRange{first: r[1].text})
 		}
 		open := ranges[len(ranges)-1]

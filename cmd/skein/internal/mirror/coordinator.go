@@ -15,7 +15,8 @@ import (
 	"skein/sqlstate"
 )
 
-// ownershipInterval separates the checks for tables that were released in Skein. A write notices that at once.
+// ownershipInterval is the time between checks for tables that a user has released in Skein. A write detects a release
+// immediately.
 const ownershipInterval = 5 * time.Second
 
 // coordinator owns a mirror's position. It decides which tables are mirrored, follows them, and starts their copies.
@@ -24,21 +25,22 @@ type coordinator struct {
 	want     selection
 
 	recopy     bool      // --recopy is not stored yet
-	installing bool      // the last copy of all tables has reached its commit, whose outcome may be unknown
+	installing bool      // the last full copy reached its commit, whose outcome may be ambiguous
 	streaming  bool      // all tables were copied
 	failing    time.Time // the first failure since the last progress
 
 	jobs    []*job
 	retries map[string]retry // by the ids of the entries
-	mends   *mendWatch
+	repairs *repairWatch
 
-	listing       []listed               // on which the entries are based
-	refused       map[client.Table]error // the names to which Skein has not renamed a table
+	listing       []listed               // the source's tables as of the last plan
+	refused       map[client.Table]error // the new names for which Skein refused a rename
 	prunes        int                    // counts the attempts to prune the publication, or is 0 if none is needed
 	ownershipTime time.Time
 }
 
-// run is one attempt.
+// run is one attempt on one pair of connections. It reloads the stored state first, which resolves an ambiguous commit
+// of the previous attempt.
 func (c *coordinator) run(ctx context.Context, s *session) error {
 	if err := s.own(ctx); err != nil {
 		return err
@@ -105,7 +107,7 @@ func (c *coordinator) start(ctx context.Context) error {
 	case c.Once && (own.publication && own.owner == state.ID || state.position != 0):
 		return sqlstate.New(sqlstate.ObjectNotInState, "mirror %s follows its tables, so --once would abandon its slot", c.Name).WithHint("Omit --once, or choose another --name.")
 	case c.Once:
-		c.forgetStream()
+		c.resetStream()
 		return nil
 	case own.foreignSlot || own.publication && own.owner != state.ID || own.slot && (state.revision == 0 || state.Selection.Once):
 		return sqlstate.New(sqlstate.DuplicateObject, "PostgreSQL has a slot or publication %s that belongs to another mirror", c.source.slot).
@@ -119,17 +121,18 @@ func (c *coordinator) start(ctx context.Context) error {
 	if err := c.checkHistory(ctx); err != nil {
 		return err
 	}
-	// State format 1 knows only the revision of the whole publication.
+	// State format 1 records only the revision of the whole publication.
 	if state.Version == 1 && state.position != 0 && (found.revision != state.Publication || !c.target.finalized && !reflect.DeepEqual(state.Selection, c.want)) {
 		for _, e := range state.in(following) {
 			c.suspend(e, needsCopy("the publication or the options have changed"))
 		}
 	}
-	return c.target.actAs(ctx, state.ID)
+	return c.target.setMarker(ctx, state.ID)
 }
 
-// forgetStream makes all tables wait for a copy. Their OIDs may stand for other tables now.
-func (c *coordinator) forgetStream() {
+// resetStream discards the position and schedules a copy of all tables. It also clears their OIDs, which may have been
+// reused.
+func (c *coordinator) resetStream() {
 	state := &c.target.state
 	for _, e := range state.entries {
 		if e.replaceSource(0); e.State != released && (e.State != copied || state.Copying) {
@@ -139,7 +142,8 @@ func (c *coordinator) forgetStream() {
 	state.position, state.Origin, state.Last, state.Copying = 0, 0, commit{}, true
 }
 
-// followAll follows the current tables, and has the others copied, until the plan has to change.
+// followAll applies the stream to the up-to-date tables and starts jobs for the others. It runs until a new plan is
+// needed.
 func (c *coordinator) followAll(ctx context.Context) error {
 	state := &c.target.state
 	c.metrics.applied(state.position, state.current)
@@ -163,15 +167,15 @@ func (c *coordinator) followAll(ctx context.Context) error {
 	if err := stream.EnableFailover(ctx); err != nil {
 		return err
 	}
-	f, err := c.startFollower(ctx, stream, state.in(following), endless)
+	f, err := c.startFollower(ctx, stream, state.in(following), noEnd)
 	if err != nil {
 		return err
 	}
-	if _, err := c.checkSlot(ctx); err != nil { // Until now, another client could move the slot.
+	if _, err := c.checkSlot(ctx); err != nil { // Another client could have advanced the slot until the stream acquired it.
 		return err
 	}
 	f.sweep = newSweep(state.where(func(e *entry) bool { return e.State == following || e.Unsupported != nil }), c.checkListing)
-	f.mends = c.mends
+	f.repairs = c.repairs
 	c.logf("following %d tables from position %s", len(state.in(following)), state.position)
 	c.metrics.setTables(state.entries)
 	c.metrics.connected.Set(1)
@@ -182,17 +186,17 @@ func (c *coordinator) followAll(ctx context.Context) error {
 		return c.betweenBatches(ctx)
 	})
 	if pgsource.Code(err) != "" && !transient(err) {
-		_, cause := c.checkSlot(ctx) // It has the better message.
+		_, cause := c.checkSlot(ctx) // checkSlot gives a clearer message.
 		return cmp.Or(cause, err)
 	}
 	return err
 }
 
-// checkAnyLeft fails if each table has failed in this process, other than for its definition or for invalid text.
+// checkAnyLeft fails if every table has failed in this process, for a reason other than its definition or invalid text.
 func (c *coordinator) checkAnyLeft() error {
 	var details []error
 	for _, e := range c.target.state.where((*entry).active) {
-		if e.State != failed || e.Claim != "" || e.awaitsMending() || c.retries[e.ID].due.IsZero() {
+		if e.State != failed || e.Claim != "" || e.awaitsRepair() || c.retries[e.ID].due.IsZero() {
 			return nil
 		}
 		details = append(details, errors.New(e.Detail))
@@ -220,7 +224,7 @@ func (c *coordinator) betweenBatches(ctx context.Context) error {
 	c.ownershipTime = time.Now()
 	if c.target.format < stateVersion {
 		if format, err := c.target.allowedFormat(ctx); err != nil || format > c.target.format {
-			return cmp.Or(err, fmt.Errorf("the upgrade of Skein was finalized: %w", errAgain))
+			return cmp.Or(err, fmt.Errorf("the upgrade of Skein was finalized: %w", errRestart))
 		}
 	}
 	marked, err := c.target.markedTables(ctx)
@@ -239,7 +243,7 @@ func (c *coordinator) betweenBatches(ctx context.Context) error {
 	return nil
 }
 
-// prune tries every fifth time, and seldom waits long, because the stream waits too.
+// prune prunes the publication on every fifth call. It rarely waits long for a lock, because that stalls the stream.
 func (c *coordinator) prune(ctx context.Context) error {
 	wait := shortLockWait
 	if c.prunes++; c.prunes%5 != 2 {
@@ -248,13 +252,13 @@ func (c *coordinator) prune(ctx context.Context) error {
 		wait = longLockWait
 	}
 	done, err := c.source.prune(ctx, oidsOf(c.target.state.where((*entry).active)), wait)
-	if done && !slices.ContainsFunc(c.target.state.behind(), (*entry).active) { // No sweep watches those.
+	if done && !slices.ContainsFunc(c.target.state.behind(), (*entry).active) { // The sweep skips tables that are behind.
 		c.prunes = 0
 	}
 	return err
 }
 
-// checkListing fails with errReplay if tables have come, gone or changed their names.
+// checkListing fails with errReplay if tables were created, dropped or renamed.
 func (c *coordinator) checkListing(ctx context.Context) error {
 	listing, err := c.source.list(ctx, c.want, c.target.state.entries)
 	if err == nil && !slices.Equal(listing, c.listing) {

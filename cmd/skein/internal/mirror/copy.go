@@ -14,8 +14,8 @@ import (
 	"skein/internal/client"
 )
 
-// noteInterval is the time between two lines about a long copy.
-const noteInterval = 30 * time.Second
+// progressInterval is the time between two progress lines of a long copy.
+const progressInterval = 30 * time.Second
 
 // stagedCopy is a staging table that has a table's rows as of a snapshot.
 type stagedCopy struct {
@@ -33,7 +33,7 @@ type stagedCopy struct {
 type copier struct {
 	*session
 	transfer
-	// started is when the server has started. The versions of rows may mean others after a restore.
+	// started is PostgreSQL's start time. After a restore, the same ctid and xmin may identify a different row.
 	started  string
 	existing map[client.Table]string // Skein's tables
 }
@@ -48,7 +48,7 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 			if err != nil {
 				return false
 			}
-			problem := errChanged // The plan has accepted the table.
+			problem := errChanged // The planner accepted the table, so it must have changed since.
 			if t := tables[e.OID]; t != nil && s.prepare(e, t) == nil {
 				problem = f(e, t)
 			}
@@ -106,7 +106,7 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 			if err == nil {
 				copies = append(copies, staged)
 			} else if changed, _ := s.source.outdated(ctx, t.Fingerprints); len(changed) > 0 && !transient(err) && lostSnapshot(err) == nil {
-				return errChanged // That explains errors such as an unknown column or label.
+				return errChanged // The change explains errors such as an unknown column or label.
 			}
 			return err
 		})
@@ -114,7 +114,7 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 	return copies, stream, err
 }
 
-// lostSnapshot returns an error if it concerns the snapshot and not one table.
+// lostSnapshot returns err if it means that the snapshot has ended, and nil if it concerns only one table.
 func lostSnapshot(err error) error {
 	if pgsource.SnapshotEnded(err) {
 		return err
@@ -122,8 +122,8 @@ func lostSnapshot(err error) error {
 	return nil
 }
 
-// stage fills a staging table with the snapshot's rows. It keeps those that an interrupted copy has stored.
-// Other users see no rows of a private one, which lacks the policies of the table that it will fill.
+// stage fills a staging table with the snapshot's rows, and reuses the rows of an interrupted copy. If private is set,
+// other users see no rows, because the staging table lacks the row-level security policies of its destination.
 func (c *copier) stage(ctx context.Context, staged *stagedCopy, private bool) error {
 	t := staged.table
 	leaves := t.leaves()
@@ -172,7 +172,7 @@ func (c *copier) stage(ctx context.Context, staged *stagedCopy, private bool) er
 		rows.Add(moreRows)
 		bytes.Add(moreBytes)
 		c.metrics.copied.Add(float64(moreRows))
-		if now := int64(time.Since(began) / noteInterval); noted.Swap(now) < now {
+		if now := int64(time.Since(began) / progressInterval); noted.Swap(now) < now {
 			bar.Note(fmt.Sprintf("%d rows so far", rows.Load()))
 		}
 	}}

@@ -12,8 +12,9 @@ import (
 	"skein/sqlstate"
 )
 
-// copyAll copies the tables from one snapshot, and installs them in one transaction. The snapshot's slot becomes
-// permanent only then, so a first copy that is killed retains no WAL, and a later one leaves the old slot.
+// copyAll copies the tables from one snapshot, and installs them in one transaction. The snapshot's slot is temporary
+// until then, so a first copy that is killed retains no WAL, and a later copy that is killed leaves the old slot
+// intact.
 func (c *coordinator) copyAll(ctx context.Context) error {
 	c.installing = false
 	err := c.copyAndInstall(ctx)
@@ -44,7 +45,7 @@ func (c *coordinator) copyAndInstall(ctx context.Context) error {
 	left := len(entries)
 	stop := c.pruneMeanwhile(ctx, oidsOf(entries))
 	copies, stream, err := c.copyTables(ctx, entries, func(e *entry, err error) error {
-		optional := pgsource.InvalidText(err) || e.found() && e.Table == nil && !transient(err) && left > 1
+		optional := pgsource.InvalidText(err) || e.discovered() && e.Table == nil && !transient(err) && left > 1
 		if left--; c.Once || !c.target.finalized || !postponed(err) && !optional {
 			return err
 		}
@@ -100,7 +101,7 @@ func (c *coordinator) prepareSource(ctx context.Context) error {
 		free, err = c.source.freeSlots(ctx)
 		return free >= 2 || free == 1 && found.slot, err
 	})
-	if errors.Is(err, errLate) {
+	if errors.Is(err, errTimeout) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "a copy needs two free replication slots, and PostgreSQL has %d", free).WithHint("Raise max_replication_slots, or drop unused slots.")
 	}
 	if err == nil && !found.complete && c.source.ownsPublication() {
@@ -129,7 +130,7 @@ func (c *coordinator) pruneMeanwhile(ctx context.Context, oids []uint32) (stop f
 	}
 }
 
-// abandonCopy removes what a failed copy has created. A mirror that has a position can go on from it.
+// abandonCopy removes what a failed copy has created. A mirror that already has a position can resume from it.
 func (c *coordinator) abandonCopy(ctx context.Context) error {
 	if err := c.target.reload(ctx); err != nil {
 		return err

@@ -17,7 +17,7 @@ const (
 	cellBytes   = 24
 )
 
-// decoder turns the messages of pgoutput into the changes of some tables. It ignores those of others.
+// decoder turns pgoutput messages into the changes of the followed tables. It ignores other tables.
 type decoder struct {
 	charset *pgsource.Charset
 	layouts map[uint32]*pglogrepl.RelationMessage
@@ -53,7 +53,7 @@ func newDecoder(charset *pgsource.Charset, entries []*entry) *decoder {
 	return d
 }
 
-// addParts makes a table's partitions known.
+// addParts registers a table and its partitions.
 func (d *decoder) addParts(f *followed) {
 	for _, p := range f.Table.Parts {
 		if !slices.ContainsFunc(d.relations[p.OID], func(r *relation) bool { return r.followed == f }) {
@@ -62,8 +62,8 @@ func (d *decoder) addParts(f *followed) {
 	}
 }
 
-// decode records a message of the transaction that commits at a position. It calls explain for a table that cannot
-// take the message, and tries once more if that returns nil. It fails with tableErrors, or with the error of explain or of a server.
+// decode records a message of the transaction that commits at position. If the message does not fit a table, decode
+// calls explain and, if that succeeds, retries once. It returns tableErrors, or the error of explain or of a server.
 func (d *decoder) decode(ctx context.Context, message pglogrepl.Message, position pglogrepl.LSN, explain func(*entry) error) error {
 	var oid uint32
 	var before, after *pglogrepl.TupleData
@@ -104,7 +104,7 @@ func (d *decoder) decode(ctx context.Context, message pglogrepl.Message, positio
 				break
 			}
 			if explained {
-				return blame(r.entry, err)
+				return asTableError(r.entry, err)
 			}
 			if err := explain(r.entry); err != nil {
 				return err
@@ -114,7 +114,7 @@ func (d *decoder) decode(ctx context.Context, message pglogrepl.Message, positio
 	return nil
 }
 
-// bind prepares for the tuples of a layout.
+// bind maps the columns of a Relation message to the table's columns.
 func (r *relation) bind(layout *pglogrepl.RelationMessage, position pglogrepl.LSN) error {
 	t := r.Table
 	unexplained := needsCopy("the stream has rows from a definition that no longer exists")
@@ -188,7 +188,7 @@ func (d *decoder) row(ctx context.Context, r *relation, tuple *pglogrepl.TupleDa
 		case pglogrepl.TupleDataTypeText:
 			column := &r.Table.Columns[r.columns[i]]
 			text, err := d.charset.Decode(ctx, sent.Data)
-			if pgsource.InvalidText(err) { // The copy fails in turn, unless the row was corrected meanwhile.
+			if pgsource.InvalidText(err) { // The copy will fail too, unless the row has been corrected.
 				return nil, needsCopy("the stream has invalid text in column %s: %v", sqllex.QuoteName(column.Name), err)
 			} else if err != nil {
 				return nil, err

@@ -20,7 +20,7 @@ func Drop(ctx context.Context, o Options) error {
 		state := s.target.state
 		found, err := s.usePublication(ctx, selection{})
 		if err == nil && state.ID == "" && s.target.finalized {
-			err = s.checkNoOtherHome(ctx, found)
+			err = s.checkNoOtherSchema(ctx, found)
 		}
 		switch {
 		case err != nil:
@@ -45,15 +45,15 @@ func Drop(ctx context.Context, o Options) error {
 			m.logf("this database has no slot or publication %s", s.source.slot)
 		}
 		if state.ID == "" {
-			m.logf("%s has no mirror %s", s.target.home(), m.Name)
+			m.logf("%s has no mirror %s", s.target.stateTableName(), m.Name)
 			return nil
 		}
 		if !state.Selection.Once {
-			if err := s.target.actAs(ctx, state.ID); err != nil {
+			if err := s.target.setMarker(ctx, state.ID); err != nil {
 				return err
 			}
 		}
-		if err := s.target.forget(ctx); err != nil {
+		if err := s.target.deleteState(ctx); err != nil {
 			return err
 		}
 		m.logf("dropped mirror %s; its tables stay in Skein", m.Name)
@@ -61,13 +61,13 @@ func Drop(ctx context.Context, o Options) error {
 	})
 }
 
-// checkNoOtherHome keeps a forgotten --schema from removing only the slot of a mirror.
-func (s *session) checkNoOtherHome(ctx context.Context, found objects) error {
+// checkNoOtherSchema prevents a --drop without the right --schema from removing only the slot of a mirror.
+func (s *session) checkNoOtherSchema(ctx context.Context, found objects) error {
 	rows, err := s.target.query(ctx, `SELECT table_schema FROM skein.mirrored_tables JOIN skein.mirrors USING (table_schema, table_name)
 		WHERE mirror = $1 AND $2 IN ('', mirror_id) LIMIT 1`, parameters(s.Name, found.owner))
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	return sqlstate.New(sqlstate.UndefinedObject, "%s has no mirror %s, but one of that name has tables in schema %q", s.target.home(), s.Name, rows[0][0].text).
+	return sqlstate.New(sqlstate.UndefinedObject, "%s has no mirror %s, but one of that name has tables in schema %q", s.target.stateTableName(), s.Name, rows[0][0].text).
 		WithHint("Give the --schema of the mirror.")
 }

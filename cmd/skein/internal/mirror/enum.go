@@ -16,11 +16,11 @@ import (
 const (
 	// enumComment precedes the enumOrigin in the comment of an enum type.
 	enumComment = "Created by skein mirror: "
-	// mostEnumNames bounds the names that are tried for an enum type.
-	mostEnumNames = 100
+	// maxEnumNames bounds the names that are tried for an enum type.
+	maxEnumNames = 100
 )
 
-// enumOrigin says what an enum type in Skein stands for. It commits together with the type's labels.
+// enumOrigin identifies the source type of an enum in Skein. It commits together with the enum's labels.
 type enumOrigin struct {
 	Mirror string
 	Type   uint32
@@ -49,7 +49,7 @@ func (s *session) createEnum(ctx context.Context, t *table, c *column) error {
 		return needsCopy("its labels have another order in Skein")
 	}
 	c.Target.EnumSchema, c.Target.EnumName = cmp.Or(s.Schema, c.BaseSchema), c.BaseName
-	for n := 1; n <= mostEnumNames; n++ {
+	for n := 1; n <= maxEnumNames; n++ {
 		c.Target.Name = sqllex.QuoteName(c.Target.EnumSchema, c.Target.EnumName) + c.brackets()
 		fits, err := s.fitEnum(ctx, t, c)
 		if fits && n > 1 {
@@ -73,7 +73,7 @@ func (t *target) readEnum(ctx context.Context, of sqlType) (labels []string, ori
 			origin = enumOrigin{}
 		}
 	})
-	if len(origin.Labels) != len(labels) { // A user has added one.
+	if len(origin.Labels) != len(labels) { // A user has added a label.
 		origin = enumOrigin{}
 	}
 	return labels, origin, err
@@ -83,7 +83,7 @@ func (t *target) readEnum(ctx context.Context, of sqlType) (labels []string, ori
 func (s *session) fitEnum(ctx context.Context, t *table, c *column) (bool, error) {
 	labels, origin, err := s.target.readEnum(ctx, c.Target)
 	ours := origin.Mirror == s.target.state.ID
-	if err == nil && ours && origin.Type != c.Base { // A type that has replaced another takes its place.
+	if err == nil && ours && origin.Type != c.Base { // The source type was replaced, so the enum is reused for the new type.
 		if ours, err = pgsource.Value[bool](ctx, s.source.Conn, "SELECT NOT EXISTS (SELECT FROM pg_enum WHERE enumtypid = $1)", origin.Type); !ours {
 			return false, err
 		}
@@ -115,7 +115,7 @@ func (s *session) fitEnum(ctx context.Context, t *table, c *column) (bool, error
 	}
 	if !ours {
 		if statements, labels = nil, c.LabelOrder; origin.Mirror != "" {
-			statements = []string{"DROP TYPE " + name} // It fails while the type is in use.
+			statements = []string{"DROP TYPE " + name} // The statement fails while the type is in use.
 		}
 		statements = append(statements, "CREATE TYPE "+name+" AS ENUM ("+join(labels, ", ", func(_ int, l string) string { return sqllex.QuoteString(l) })+")")
 	}
@@ -147,8 +147,8 @@ func (t *target) defineType(ctx context.Context, schema string, statements []str
 	return false, cmp.Or(err, t.rollback(ctx))
 }
 
-// renamedLabels gives labels their wanted names, and returns the actions of ALTER TYPE for that, which views and policies follow.
-// They go through temporary names, because labels can swap theirs.
+// renamedLabels renames labels to their wanted names, and returns the ALTER TYPE actions for that, which also update
+// views and policies. The actions use temporary names, because two labels can swap names.
 func renamedLabels(labels []string, oids []uint32, wanted map[string]string) []string {
 	var first, second []string
 	for i, oid := range oids {
@@ -161,7 +161,8 @@ func renamedLabels(labels []string, oids []uint32, wanted map[string]string) []s
 	return append(first, second...)
 }
 
-// addedLabels returns the actions of ALTER TYPE that add the wanted labels, and the result. That is nil if the orders conflict.
+// addedLabels returns the ALTER TYPE actions that add the wanted labels, and the resulting labels, or nil if the orders
+// conflict.
 func addedLabels(labels, wanted []string) (actions, result []string) {
 	last, place := -1, " BEFORE "+sqllex.QuoteString(labels[0])
 	for _, label := range wanted {

@@ -16,9 +16,9 @@ import (
 const recopyHint = "Run the command once with --recopy to copy the tables again, or with --drop to remove the mirror. Until then PostgreSQL keeps its WAL for the slot."
 
 var (
-	// errAgain asks for a new attempt from the stored state.
-	errAgain = errors.New("starting again")
-	// errReplay asks to roll back, and to read the stream again from the stored position.
+	// errRestart makes Run reconnect and restart from the stored state.
+	errRestart = errors.New("starting again")
+	// errReplay rolls back the open transaction, and replays the stream from the stored position.
 	errReplay = errors.New("reading the stream again")
 	// errChanged means that a table's definition has changed since it was read.
 	errChanged = errors.New("the table was altered, truncated or dropped just now")
@@ -48,20 +48,20 @@ func needsPartialCopy(format string, args ...any) error {
 	return partialError{outdatedError: outdatedError(fmt.Sprintf(format, args...))}
 }
 
-// tableErrors has the errors of single tables, by the ids of their entries. The other tables can go on.
+// tableErrors holds the errors of single tables, by entry id. The other tables continue.
 type tableErrors map[string]error
 
 func (e tableErrors) Error() string { return errors.Join(slices.Collect(maps.Values(e))...).Error() }
 
-// blame returns an error as that of one table, unless it concerns a server or the stream.
-func blame(e *entry, err error) error {
+// asTableError attributes err to one table, unless err is transient.
+func asTableError(e *entry, err error) error {
 	if err == nil || transient(err) {
 		return err
 	}
 	return tableErrors{e.ID: err}
 }
 
-// withReaderHint replaces Skein's advice to use CASCADE, which nobody can follow on a mirrored table.
+// withReaderHint replaces Skein's hint to use CASCADE, which a user cannot apply to a mirrored table.
 func withReaderHint(err error) error {
 	if e, ok := errors.AsType[*sqlstate.Error](err); ok && e.Code == sqlstate.DependentObjects {
 		return sqlstate.New(e.Code, "%s", e.Message).WithHint("Drop or replace that object in Skein.")
@@ -69,12 +69,13 @@ func withReaderHint(err error) error {
 	return err
 }
 
-// postponed reports whether a table has to be read later, because of what the application is doing to it.
+// postponed reports whether a table must be read later, because the application has just altered it or holds a lock on
+// it.
 func postponed(err error) bool { return errors.Is(err, errChanged) || pgsource.Locked(err) }
 
-// transient reports whether another attempt may do better.
+// transient reports whether a retry may succeed. An unclassified error, such as a network failure, counts as transient.
 func transient(err error) bool {
-	if errors.Is(err, errAgain) || client.MayRepeat(err) {
+	if errors.Is(err, errRestart) || client.MayRepeat(err) {
 		return true
 	}
 	if code := pgsource.Code(err); code != "" {

@@ -19,13 +19,16 @@ const (
 	// batchBytes is the size at which changes are sent to Skein, even within a source transaction.
 	// It keeps a statement below Skein's limit of 16 MiB of parameters.
 	batchBytes = 8 << 20
-	// idleInterval separates the commits that only move the position. Those that only move the time take twice as long.
+	// idleInterval is the minimum time between commits that only advance the position. It doubles if only the time
+	// advances.
 	idleInterval = time.Second
-	// endless is the end of a follower that has none.
-	endless = pglogrepl.LSN(math.MaxUint64)
+	// noEnd is the end position of a follower that runs indefinitely.
+	noEnd = pglogrepl.LSN(math.MaxUint64)
 )
 
-// follower applies a stream to some tables.
+// follower applies a stream to some tables, like PostgreSQL's apply worker. It commits only between source
+// transactions. The coordinator's follower stores the position in the same transaction as the rows, so a crash
+// neither loses nor repeats a change. A job stores no position: after a crash, its tables are copied again.
 type follower struct {
 	*session
 	*decoder
@@ -33,26 +36,27 @@ type follower struct {
 	stream  *pgsource.Stream
 	state   *state
 	entries []*entry
-	// end is the position at which it returns.
+	// end is the position at which run returns.
 	end pglogrepl.LSN
-	// sweep and mends are nil for a follower that has an end.
-	sweep *sweep
-	mends *mendWatch
-	// replaying means that the definitions are those of the end, so that no tuple needs a look at the catalog.
+	// sweep and repairs are nil for a follower that has an end.
+	sweep   *sweep
+	repairs *repairWatch
+	// replaying means that the definitions are already those at end, so tuples are not checked against the catalog.
 	replaying bool
 
-	// receivedTime is the time until which the received transactions were committed.
+	// receivedTime is the time up to which all of the source's commits have been received.
 	receivedTime time.Time
-	// held is a position after the source transactions whose changes of columns the open transaction has made.
-	held pglogrepl.LSN
+	// holdUntil delays the commit until the stream reaches it, so that an ALTER TABLE commits with the source
+	// transaction that caused it.
+	holdUntil pglogrepl.LSN
 	// probe is the end of PostgreSQL's WAL at probeTime, or 0 once the stream has passed it.
 	probe     pglogrepl.LSN
 	probeTime time.Time
 	// invisible lists the transactions that queries in PostgreSQL may not see yet.
 	invisible []uint32
-	// suspects has the tables whose definitions must be compared with the catalog before the next commit.
-	suspects  map[*entry]bool
-	committed time.Time
+	// unverified has the tables whose definitions must be compared with the catalog before the next commit.
+	unverified map[*entry]bool
+	committed  time.Time
 }
 
 // startFollower brings the tables' columns up to date, and starts the stream at the state's position.
@@ -66,7 +70,7 @@ func (s *session) startFollower(ctx context.Context, stream *pgsource.Stream, en
 
 func (s *session) newFollower(stream *pgsource.Stream, state *state, entries []*entry, end pglogrepl.LSN) *follower {
 	return &follower{session: s, cursor: s.source.newCursor(state.position, state.Last), stream: stream, state: state, entries: entries, end: end,
-		receivedTime: state.current, suspects: map[*entry]bool{}}
+		receivedTime: state.current, unverified: map[*entry]bool{}}
 }
 
 func (f *follower) start(ctx context.Context) error {
@@ -79,7 +83,8 @@ func (f *follower) start(ctx context.Context) error {
 	return f.stream.Start(ctx, f.source.publication, f.state.position)
 }
 
-// run applies changes until the end. It calls between whenever it has no open work.
+// run applies changes until the end position, and calls between after each batch that ends on a transaction boundary.
+// It confirms only positions that Skein has committed, because PostgreSQL may then discard the WAL before them.
 func (f *follower) run(ctx context.Context, between func() error) error {
 	for f.state.position < f.end {
 		f.stream.Confirm(f.state.confirmable())
@@ -119,14 +124,14 @@ func (f *follower) collect(ctx context.Context) error {
 			f.inside, f.received = false, f.end
 			break
 		}
-		f.mends.note(message)
+		f.repairs.note(message)
 		switch m := message.(type) {
 		case *pglogrepl.BeginMessage:
 			f.invisible = append(f.invisible, m.Xid)
 		case *pglogrepl.CommitMessage:
 			f.reachTime(m.CommitTime)
 		case *pglogrepl.RelationMessage:
-			err = f.suspectOwners(ctx, m.RelationID)
+			err = f.onRelationMessage(ctx, m.RelationID)
 		}
 		if err == nil {
 			err = f.decode(ctx, message, f.open.LSN, explain)
@@ -144,8 +149,9 @@ func (f *follower) reachTime(t time.Time) {
 	}
 }
 
-// observe waits until queries see the received transactions, and measures the lag.
-func (f *follower) observe(ctx context.Context) (pgsource.Visibility, error) {
+// awaitReceived waits until the received transactions are visible to queries in PostgreSQL, and measures the lag. The
+// stream can deliver a commit before it is visible, and a check of the catalog would then miss its DDL.
+func (f *follower) awaitReceived(ctx context.Context) (pgsource.Visibility, error) {
 	began := time.Now()
 	now, err := f.source.awaitVisible(ctx, f.invisible)
 	if err != nil {
@@ -160,16 +166,16 @@ func (f *follower) observe(ctx context.Context) (pgsource.Visibility, error) {
 	return now, nil
 }
 
-// advance sends the collected changes to Skein, and commits them if they end with a source transaction.
+// advance commits the collected changes if they end on a transaction boundary. Otherwise it only flushes a full batch.
 func (f *follower) advance(ctx context.Context) error {
-	now, err := f.observe(ctx)
+	now, err := f.awaitReceived(ctx)
 	switch {
 	case err != nil:
 		return err
 	case f.partial() && f.bytes >= batchBytes:
 		return f.flush(ctx)
 	case f.partial() && f.target.open:
-		return f.target.exec(ctx, "SELECT 1") // It prevents the idle timeout.
+		return f.target.exec(ctx, "SELECT 1") // This prevents the idle timeout.
 	case f.partial():
 		return nil
 	case f.sweep == nil:
@@ -178,7 +184,7 @@ func (f *follower) advance(ctx context.Context) error {
 	err = f.sweep.step(ctx, f, now)
 	switch idle := time.Since(f.committed); {
 	case errors.Is(err, errReplay) && (f.last != f.state.Last || f.target.open):
-		// Migrations of other tables must not undo the batch again and again.
+		// Commit first, so that repeated migrations of other tables cannot roll the batch back forever.
 		return cmp.Or(f.commit(ctx, f.received), err)
 	case err != nil:
 		return err
@@ -190,10 +196,9 @@ func (f *follower) advance(ctx context.Context) error {
 	return nil
 }
 
-// partial reports whether a commit now would show a part of a source transaction.
-func (f *follower) partial() bool { return f.inside || f.received < f.held }
+// partial reports whether a commit now would expose part of a source transaction.
+func (f *follower) partial() bool { return f.inside || f.received < f.holdUntil }
 
-// begin starts a transaction unless one is open.
 func (f *follower) begin(ctx context.Context) error {
 	if f.target.open {
 		return nil
@@ -205,10 +210,10 @@ func (f *follower) begin(ctx context.Context) error {
 }
 
 func (f *follower) flush(ctx context.Context) error {
-	if err := f.suspectPartitioned(ctx); err != nil {
+	if err := f.checkPartitions(ctx); err != nil {
 		return err
 	}
-	if err := f.refreshSuspects(ctx); err != nil {
+	if err := f.refreshUnverified(ctx); err != nil {
 		return err
 	}
 	if err := f.begin(ctx); err != nil {
@@ -221,19 +226,19 @@ func (f *follower) flush(ctx context.Context) error {
 			f.largeRows[t.OID] = largeRows{c.readBackBytes, f.received}
 		}
 		if err != nil && !transient(err) {
-			err = cmp.Or(f.refresh(ctx, t.entry), blame(t.entry, err)) // A newer definition may explain the error.
+			err = cmp.Or(f.refresh(ctx, t.entry), asTableError(t.entry, err)) // A newer definition may explain the error.
 		}
 		if err != nil {
 			return err
 		}
 		if slices.ContainsFunc(t.Table.Columns, func(c column) bool { return c.Generated != "" }) {
-			f.suspects[t.entry] = true // Their values were read by name.
+			f.unverified[t.entry] = true // Generated values were read by column name, so the definition is checked again.
 		}
 		t.listed = c.sent > 0
 		f.expectLargeRows(c)
 	}
 	f.bytes, f.changed = 0, slices.DeleteFunc(f.changed, func(t *followed) bool { return !t.listed })
-	return f.refreshSuspects(ctx)
+	return f.refreshUnverified(ctx)
 }
 
 // expectLargeRows keeps the batches of a table small until the batch that was too large is stored.

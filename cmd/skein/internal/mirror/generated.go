@@ -33,8 +33,8 @@ func (t *table) reproducible() bool {
 	})
 }
 
-// generate completes rows with the values that PostgreSQL has stored, which can depend on the writer's settings and on
-// replaced functions. A row that has changed again gets computed values, until the stream brings that change.
+// generate fills in the generated values that PostgreSQL has stored, which can depend on the writer's settings and on
+// replaced functions. A row that has changed again gets computed values, until the stream delivers that change.
 func (s *source) generate(ctx context.Context, t *table, rows []row) error {
 	byPart := map[int64][]row{}
 	for _, r := range rows {
@@ -123,7 +123,7 @@ func (g *generator) readStored(ctx context.Context, rows []row) error {
 	for _, name := range t.identity() {
 		at := t.column(name)
 		condition += fmt.Sprintf(" AND t.%s = %s", g.name(at), g.given(at))
-		if schema := t.Columns[at].BaseSchema; schema != "" { // It has the operator that the index serves.
+		if schema := t.Columns[at].BaseSchema; schema != "" { // The type's schema has the operator that the index supports.
 			path += ", " + sqllex.QuoteName(schema)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // onTimeline separates a database's identity from its timeline in the state.
 const onTimeline = " on timeline "
 
-// commit identifies a source transaction, also among those of a history that a restore has undone.
+// commit identifies a source transaction. The LSN alone does not, because a restore makes PostgreSQL reuse LSNs.
 type commit struct {
 	LSN  pglogrepl.LSN // of its commit record
 	XID  uint32
@@ -25,14 +25,15 @@ type commit struct {
 
 // cursor tracks the transactions of a stream.
 type cursor struct {
-	// prefix is that of the mirror's own logical messages, or "" for a server that sends none and skips no empty transaction.
+	// prefix marks the mirror's own logical messages. It is "" before PostgreSQL 14, which sends no messages and skips
+	// no empty transaction.
 	prefix string
-	// inside means that the stream is within the transaction open.
+	// inside means that the stream is between the Begin and Commit messages of the transaction in open.
 	inside bool
 	open   commit
 	// last is the latest transaction that has a change or a message of the mirror.
 	last commit
-	// received is the end of the WAL whose transactions have arrived whole.
+	// received is the position before which all transactions have arrived completely.
 	received pglogrepl.LSN
 }
 
@@ -84,8 +85,8 @@ func (c *cursor) readUntil(stream *pgsource.Stream, end pglogrepl.LSN, visit fun
 	return nil
 }
 
-// writeMessage commits a transaction that appears in the mirror's stream, and returns a position after it.
-// Once the mirror has passed it, checkHistory notices a restore to any earlier time.
+// writeMessage commits a transaction that appears in the mirror's stream, and returns a position after it. Once the
+// mirror has passed that position, checkHistory detects a restore to any earlier time.
 func (s *source) writeMessage(ctx context.Context) (pglogrepl.LSN, error) {
 	if err := s.Exec(ctx, "SELECT pg_logical_emit_message(true, $1, ''::text)", s.slot); err != nil {
 		return 0, err
@@ -119,7 +120,7 @@ func (s *session) checkSlot(ctx context.Context) (objects, error) {
 	return o, err
 }
 
-// identify returns the identity of a stream's database. It fails if the mirror follows another one.
+// identify returns the identity of a stream's database. It fails if the mirror follows a different database.
 func (s *session) identify(stream *pgsource.Stream) (string, error) {
 	database, known := fmt.Sprintf("database %s of cluster %s", stream.System.DBName, stream.System.SystemID), s.target.state.System
 	system := fmt.Sprint(database, onTimeline, stream.System.Timeline)
@@ -149,13 +150,14 @@ func (c *coordinator) checkHistory(ctx context.Context) error {
 		return err
 	}
 	if state.System = system; err != nil || state.position == 0 {
-		c.forgetStream()
+		c.resetStream()
 	}
 	return nil
 }
 
-// compareHistory reads the stream between the slot's position and Skein's. A crash and a restore both move the slot back.
-// Only after a crash does that part of the stream still end with the last transaction that Skein has.
+// compareHistory reads the stream from the slot's position to Skein's. A crash and a restore of PostgreSQL both move
+// the slot back, but only after a crash does that part of the stream still end with the last transaction that Skein
+// applied.
 func (c *coordinator) compareHistory(ctx context.Context, stream *pgsource.Stream, promoted bool) error {
 	state := &c.target.state
 	if err := c.source.awaitRelease(ctx); err != nil {
@@ -168,7 +170,7 @@ func (c *coordinator) compareHistory(ctx context.Context, stream *pgsource.Strea
 	undone := missesChanges("PostgreSQL's history up to %s is not the one that Skein has; it was restored from a backup or a snapshot, or a failover has lost transactions", state.position)
 	unknown := state.Origin == 0 && state.Last == commit{} // The state is from release 0.3.
 	if promoted && !unknown {
-		// The standby need not have the WAL after the last transaction. Its own transactions can have those positions.
+		// The promoted standby may lack the WAL after the last applied transaction, and may have reused those LSNs.
 		state.position = max(slot.confirmed, state.Last.LSN+1)
 		for _, e := range state.where(func(e *entry) bool { return e.Retained != nil }) {
 			e.Retained.Position = min(e.Retained.Position, state.position)

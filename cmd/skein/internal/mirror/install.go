@@ -9,7 +9,7 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// install gives a table its staged rows, and leaves the transaction open. An existing table is emptied, altered
+// install moves the staged rows into a table, and leaves the transaction open. An existing table is emptied, altered
 // and filled, so that it keeps its grants, policies, indexes and views.
 func (s *session) install(ctx context.Context, e *entry, staged *stagedCopy, state tableState) error {
 	t, name, staging := staged.table, s.target.nameOf(staged.table), quoted(staged.staging)
@@ -51,7 +51,7 @@ func (s *session) warnOfColumns(e *entry) {
 	e.Detail = strings.Join(warnings, "; ")
 }
 
-// recordIDs stores the ids of tables that have no marker to show whose they are.
+// recordIDs stores the ids of the tables that have no ownership marker.
 func (t *store) recordIDs(ctx context.Context, entries []*entry) error {
 	if t.marker != "" {
 		return nil
@@ -63,7 +63,7 @@ func (t *store) recordIDs(ctx context.Context, entries []*entry) error {
 	return err
 }
 
-// checkOwned fails if a user has replaced such a table. Skein itself checks a session that has a marker.
+// checkOwned fails if a user has replaced a table that has no marker. For marked tables, Skein itself makes that check.
 func (t *store) checkOwned(ctx context.Context, entries []*entry) error {
 	if t.marker != "" {
 		return nil
@@ -71,14 +71,15 @@ func (t *store) checkOwned(ctx context.Context, entries []*entry) error {
 	ids, err := t.tableIDs(ctx)
 	for _, e := range entries {
 		if err == nil && ids[t.tableOf(e.Table)] != e.Table.TargetID {
-			err = fmt.Errorf("%s was dropped, rewritten or replaced in Skein: %w", t.nameOf(e.Table), errAgain)
+			err = fmt.Errorf("%s was dropped, rewritten or replaced in Skein: %w", t.nameOf(e.Table), errRestart)
 		}
 	}
 	return err
 }
 
-// successors maps the names of an old definition's columns to the columns that they become. A column keeps its number.
-// In an empty table, a dropped one also becomes a new one of its name, unless that would change the order of the same table.
+// successors maps the column names of an old definition to the new columns, matched by attnum. In an empty table, a
+// dropped column also maps to a new column of the same name, unless that would reorder the columns of the same source
+// table.
 func successors(old, now *table, empty bool) map[string]*column {
 	next := map[string]*column{}
 	if old.OID == now.OID {
@@ -134,7 +135,8 @@ func (t *target) alter(ctx context.Context, old, now *table, empty bool) error {
 	return nil
 }
 
-// columnActions returns the actions of ALTER TABLE for the columns. Renames go through temporary names, because columns can swap theirs.
+// columnActions returns the ALTER TABLE actions for the columns. Renames use temporary names, because two columns can
+// swap names.
 func columnActions(old, now *table, next map[string]*column, empty bool) ([]string, error) {
 	var first, second, retyped, last []string
 	if len(next) == 0 { // A table's only column cannot be dropped.

@@ -17,15 +17,16 @@ import (
 	"skein/sqlstate"
 )
 
-// mendHint ends the detail of a table that has failed for a value that is not text in UTF-8.
-const mendHint = "Correct or delete the row in PostgreSQL."
+// repairHint ends the detail of a table that has failed because a value is not valid UTF-8. Its text is stored, and
+// must not change.
+const repairHint = "Correct or delete the row in PostgreSQL."
 
-// mendPause is the least time between the copies that writes to such a table cause.
-const mendPause = 5 * time.Second
+// repairBackoff is the minimum time between the copies that writes to such a table trigger.
+const repairBackoff = 5 * time.Second
 
-// awaitsMending reports whether the table has failed for invalid text.
-func (e *entry) awaitsMending() bool {
-	return e.State == failed && strings.Contains(e.Detail, mendHint)
+// awaitsRepair reports whether the table has failed because of invalid text.
+func (e *entry) awaitsRepair() bool {
+	return e.State == failed && strings.Contains(e.Detail, repairHint)
 }
 
 // garbled reports whether a text from the catalog may have had an invalid character.
@@ -84,30 +85,31 @@ func (c *copier) locateInvalidText(ctx context.Context, err error) error {
 	if err != nil && !pgsource.InvalidText(err) {
 		return err
 	}
-	return sqlstate.New(sqlstate.InvalidByteSequence, "%s has invalid text in %s: %s", invalid.piece.leaf.Name, where, cause).WithHint(mendHint)
+	return sqlstate.New(sqlstate.InvalidByteSequence, "%s has invalid text in %s: %s", invalid.piece.leaf.Name, where, cause).WithHint(repairHint)
 }
 
-// mendWatch notices the writes that may have removed invalid text, so that a failed table need not wait for its next attempt.
-type mendWatch struct {
+// repairWatch detects writes that may have removed invalid text, so that a failed table is retried before its backoff
+// ends.
+type repairWatch struct {
 	owners  map[uint32]string // the ids of the entries, by the OIDs of their parts
-	written map[string]bool   // by those ids
+	written map[string]bool   // by entry id
 }
 
-func newMendWatch() *mendWatch { return &mendWatch{map[uint32]string{}, map[string]bool{}} }
+func newRepairWatch() *repairWatch { return &repairWatch{map[uint32]string{}, map[string]bool{}} }
 
-func (w *mendWatch) watch(e *entry, t *table) {
+func (w *repairWatch) watch(e *entry, t *table) {
 	for _, p := range t.Parts {
 		w.owners[p.OID] = e.ID
 	}
 }
 
-func (w *mendWatch) forget(e *entry) {
+func (w *repairWatch) forget(e *entry) {
 	delete(w.written, e.ID)
 	maps.DeleteFunc(w.owners, func(_ uint32, id string) bool { return id == e.ID })
 }
 
-// note does nothing on a nil watch.
-func (w *mendWatch) note(message pglogrepl.Message) {
+// note records an UPDATE, DELETE or TRUNCATE of a watched table. w may be nil.
+func (w *repairWatch) note(message pglogrepl.Message) {
 	if w == nil || len(w.owners) == 0 {
 		return
 	}
@@ -123,7 +125,7 @@ func (w *mendWatch) note(message pglogrepl.Message) {
 	}
 }
 
-func (w *mendWatch) noteWrite(oid uint32) {
+func (w *repairWatch) noteWrite(oid uint32) {
 	if id, ok := w.owners[oid]; ok {
 		w.written[id] = true
 	}

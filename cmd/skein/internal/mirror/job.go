@@ -14,17 +14,20 @@ import (
 )
 
 const (
-	// mostJobs bounds the background copies, so that a small table need not wait for a large one.
-	mostJobs = 2
+	// maxJobs bounds the concurrent background copies. It exceeds 1 so that a small table need not wait for a large
+	// one.
+	maxJobs = 2
 	// handoverBytes is the WAL that a job may have left to apply when the other tables pause for it.
 	handoverBytes = 16 << 20
-	// mostCatchUps bounds a job's attempts to come that near.
-	mostCatchUps = 10
-	// longestPause bounds the time between two copies of a failed table, unless a copy takes long.
-	longestPause = 5 * time.Minute
+	// maxCatchUps bounds a job's attempts to come within handoverBytes of the mirror's position.
+	maxCatchUps = 10
+	// maxBackoff bounds the time between two copies of a failed table, unless the copy itself takes long.
+	maxBackoff = 5 * time.Minute
 )
 
-// job copies some tables in the background. It then applies their changes from its own slot, up to the mirror's position.
+// job copies some tables in the background, like PostgreSQL's table synchronization worker, and then catches up from
+// its own slot. The coordinator pauses for the last step, so that the tables join the others at exactly the mirror's
+// position.
 type job struct {
 	claim  string
 	names  map[uint32]client.Table // of its tables in PostgreSQL at its start
@@ -39,8 +42,8 @@ type job struct {
 
 // retry says when a table may be copied again.
 type retry struct {
-	due   time.Time
-	pause time.Duration
+	due     time.Time
+	backoff time.Duration
 	// early replaces due after a write that may have removed invalid text.
 	early    time.Time
 	attempts int
@@ -77,11 +80,11 @@ func (c *coordinator) jobOf(e *entry) *job {
 // due returns the tables that a new job would take.
 func (c *coordinator) due() []*entry {
 	return c.target.state.where(func(e *entry) bool {
-		if e.State == following || !e.active() || e.Claim != "" || len(c.jobs) >= mostJobs {
+		if e.State == following || !e.active() || e.Claim != "" || len(c.jobs) >= maxJobs {
 			return false
 		}
 		r := c.retries[e.ID]
-		return time.Now().After(r.due) || e.awaitsMending() && c.mends.written[e.ID] && time.Now().After(r.early)
+		return time.Now().After(r.due) || e.awaitsRepair() && c.repairs.written[e.ID] && time.Now().After(r.early)
 	})
 }
 
@@ -98,7 +101,7 @@ func (c *coordinator) startJobs(ctx context.Context) error {
 		near: make(chan struct{}), position: make(chan pglogrepl.LSN, 1), done: make(chan struct{})}
 	for _, e := range entries {
 		e.Claim = j.claim
-		delete(c.mends.written, e.ID)
+		delete(c.repairs.written, e.ID)
 	}
 	for _, l := range c.listing {
 		j.names[l.OID] = l.Table
@@ -114,7 +117,7 @@ func (c *coordinator) startJobs(ctx context.Context) error {
 		j.err = m.connect(ctx, func(ctx context.Context, s *session) error {
 			source.Conn, source.charset = s.source.Conn, s.source.charset
 			s.source, s.target.state, s.target.claim = &source, state, j.claim
-			if err := cmp.Or(s.target.actAs(ctx, state.ID), s.target.reload(ctx)); err != nil {
+			if err := cmp.Or(s.target.setMarker(ctx, state.ID), s.target.reload(ctx)); err != nil {
 				return err
 			}
 			return j.run(ctx, s)
@@ -126,7 +129,8 @@ func (c *coordinator) startJobs(ctx context.Context) error {
 	return nil
 }
 
-// finishJobs lets the jobs that are near reach the mirror's position, and takes back the tables of those that have ended.
+// finishJobs sends the mirror's position to the jobs that wait for it, waits until they end, and releases the claims of
+// all ended jobs.
 func (c *coordinator) finishJobs(ctx context.Context) error {
 	for _, j := range slices.Clone(c.jobs) {
 		if !closed(j.near) && !closed(j.done) {
@@ -140,7 +144,7 @@ func (c *coordinator) finishJobs(ctx context.Context) error {
 			return err
 		}
 		for _, e := range c.target.state.where(func(e *entry) bool { return e.Claim == j.claim }) {
-			c.takeBack(e, j)
+			c.releaseClaim(e, j)
 		}
 		if err := c.target.save(ctx); err != nil {
 			return err
@@ -149,28 +153,28 @@ func (c *coordinator) finishJobs(ctx context.Context) error {
 	return nil
 }
 
-func (c *coordinator) takeBack(e *entry, j *job) {
+func (c *coordinator) releaseClaim(e *entry, j *job) {
 	e.Claim = ""
 	switch {
 	case j.err == nil && e.State == catchingUp:
 		e.State, e.Retained = following, nil
 		delete(c.retries, e.ID)
-		c.mends.forget(e)
+		c.repairs.forget(e)
 		return
 	case j.err != nil && transient(j.err):
 		c.suspend(e, needsPartialCopy("%v", j.err))
 	case j.err != nil:
 		c.suspend(e, j.err)
 	}
-	pause := min(max(2*c.retries[e.ID].pause, time.Second/2), timeout)
+	backoff := min(max(2*c.retries[e.ID].backoff, time.Second/2), timeout)
 	if e.State == failed {
-		pause = max(min(2*c.retries[e.ID].pause, longestPause), 2*time.Second, 2*time.Since(j.began))
+		backoff = max(min(2*c.retries[e.ID].backoff, maxBackoff), 2*time.Second, 2*time.Since(j.began))
 	}
 	attempts := c.retries[e.ID].attempts + 1
-	if attempts >= mostPartialAttempts {
+	if attempts >= maxPartialAttempts {
 		e.Retained = nil
 	}
-	c.retries[e.ID] = retry{due: time.Now().Add(pause), pause: pause, attempts: attempts, early: time.Now().Add(max(mendPause, 5*time.Since(j.began)))}
+	c.retries[e.ID] = retry{due: time.Now().Add(backoff), backoff: backoff, attempts: attempts, early: time.Now().Add(max(repairBackoff, 5*time.Since(j.began)))}
 }
 
 func (j *job) run(ctx context.Context, s *session) error {
@@ -206,7 +210,7 @@ func (j *job) run(ctx context.Context, s *session) error {
 		}
 	}
 	state.position, state.current = stream.Origin, copies[0].asOf
-	for i := 0; err == nil && i < mostCatchUps && s.metrics.stored() > state.position+handoverBytes; i++ {
+	for i := 0; err == nil && i < maxCatchUps && s.metrics.stored() > state.position+handoverBytes; i++ {
 		stream, err = s.catchUp(ctx, stream, s.metrics.stored())
 	}
 	if err != nil {
@@ -241,10 +245,11 @@ func (s *session) installAlone(ctx context.Context, staged *stagedCopy) error {
 	if err == nil {
 		err = s.target.save(ctx)
 	}
-	return blame(entries[0], err)
+	return asTableError(entries[0], err)
 }
 
-// catchUp applies the transactions before a position. It returns the stream that has the job's slot now.
+// catchUp applies the transactions before end. A stream starts only once, so catchUp may replace it, and returns the
+// current one.
 func (s *session) catchUp(ctx context.Context, stream *pgsource.Stream, end pglogrepl.LSN) (*pgsource.Stream, error) {
 	for state := &s.target.state; state.position < end && len(state.in(catchingUp)) > 0; {
 		if stream.Started() {

@@ -10,15 +10,16 @@ import (
 type alteration uint8
 
 const (
-	renamed alteration = 1 << iota // It may have any name.
-	added                          // It may be missing, together with all later columns.
-	removed                        // It may still be there.
+	renamed alteration = 1 << iota // The column may have any name.
+	added                          // The column may be missing, together with all later columns.
+	removed                        // The dropped column may still be present.
 )
 
 // ignored stands for a value of a dropped column.
 const ignored = -1
 
-// aligner finds the columns of a layout in the stream, which has their names but not their numbers.
+// aligner matches the columns of a Relation message, which has their names but not their attnums, with the table's
+// columns.
 type aligner struct {
 	table   *table
 	part    *part

@@ -7,7 +7,7 @@ import (
 	"skein/sqlstate"
 )
 
-// mark ties a name in --text or --exclude-columns to a column, so that it holds after a rename.
+// mark ties a name in --text or --exclude-columns to a column, so that the flag still applies after a rename.
 type mark struct {
 	Flag   string
 	Name   string
@@ -16,7 +16,7 @@ type mark struct {
 	Inherited bool `json:",omitempty"`
 }
 
-// flagged reports whether one of a flag's names means a column, and records that in the entry.
+// flagged reports whether one of a flag's names refers to a column, and records the match in the entry.
 func (e *entry) flagged(names []string, t *table, c *column) (found bool) {
 	for _, name := range names {
 		at := slices.IndexFunc(e.Marks, func(m mark) bool {
@@ -32,8 +32,8 @@ func (e *entry) flagged(names []string, t *table, c *column) (found bool) {
 	return found
 }
 
-// inheritExclusions excludes columns by their names from a table that a wildcard has found later.
-// It may be a detached partition, a future one or a backup. Naming the table in --tables undoes that.
+// inheritExclusions excludes columns by name from a table that a wildcard selects later, because that table may be a
+// detached partition, a future partition or a backup. Naming the table in --tables removes these exclusions.
 func (p *planner) inheritExclusions(e *entry, t *table) {
 	if slices.Contains(p.want.Tables, e.String()) {
 		e.Marks = slices.DeleteFunc(e.Marks, func(m mark) bool { return m.Inherited })
@@ -52,7 +52,8 @@ func (p *planner) inheritExclusions(e *entry, t *table) {
 	}
 }
 
-// checkExclusions keeps a forgotten flag from disclosing a column.
+// checkExclusions fails if a column was removed from --exclude-columns without --recopy, which could disclose it by
+// accident.
 func (p *planner) checkExclusions(e *entry, t *table) error {
 	for _, m := range e.Marks {
 		disclosed := t.numbered(m.Number) != nil || m.Number == 0 && t.column(m.Name) >= 0
@@ -66,7 +67,8 @@ func (p *planner) checkExclusions(e *entry, t *table) error {
 	return nil
 }
 
-// checkFlags fails for a new name in a flag that means no column. Without a stream, a rename of an excluded column can go unseen.
+// checkFlags fails if a new name in a flag matches no column. Without a stream it checks all exclusions, because a
+// rename may have been missed.
 func (p *planner) checkFlags() error {
 	accepted := p.before.Exclude
 	if p.state.position == 0 {

@@ -46,7 +46,7 @@ func newMetrics(name string) *metrics {
 	return m
 }
 
-// setTables counts the tables. One that is behind holds back the lag.
+// setTables counts the tables. The lag includes the tables that are behind.
 func (m *metrics) setTables(entries []*entry) {
 	s, oldest := state{entries: entries}, int64(math.MaxInt64)
 	for _, state := range []tableState{following, copying, catchingUp, failed, skipped, released, dropped} {
@@ -60,7 +60,6 @@ func (m *metrics) setTables(entries []*entry) {
 	m.oldest.Store(oldest)
 }
 
-// stored returns the mirror's position.
 func (m *metrics) stored() pglogrepl.LSN { return pglogrepl.LSN(m.position.Load()) }
 
 // applied records that Skein has the source's changes up to a position and a time.

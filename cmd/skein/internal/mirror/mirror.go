@@ -31,7 +31,7 @@ type mirror struct {
 	warned map[string]bool
 }
 
-// session is the connections of one goroutine.
+// session holds one goroutine's connections to PostgreSQL and Skein.
 type session struct {
 	*mirror
 	source    *source
@@ -68,7 +68,7 @@ func (m *mirror) connect(ctx context.Context, f func(context.Context, *session) 
 	})
 }
 
-// own excludes the mirror's other processes, and reads its state.
+// own acquires the lock that excludes the mirror's other processes, and reloads the state.
 func (s *session) own(ctx context.Context) error {
 	if err := s.source.lock(ctx); err != nil {
 		return err
@@ -92,7 +92,7 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	c := &coordinator{recopy: o.Recopy, retries: map[string]retry{}, mends: newMendWatch(), refused: map[client.Table]error{}}
+	c := &coordinator{recopy: o.Recopy, retries: map[string]retry{}, repairs: newRepairWatch(), refused: map[client.Table]error{}}
 	if c.want, err = m.selection(); err != nil {
 		return err
 	}
@@ -115,9 +115,9 @@ func Run(ctx context.Context, o Options) error {
 			pauses.Reset()
 		}
 		if ctx.Err() == nil {
-			// A planned restart is no failure, so it takes place with --retry 0 too.
-			planned := errors.Is(err, errAgain) && time.Since(c.failing) < time.Minute
-			if !planned && (!mayRepeat(err, c.session != nil) || time.Since(c.failing) >= o.Retry) {
+			// A planned restart is not a failure, so it also happens with --retry 0.
+			planned := errors.Is(err, errRestart) && time.Since(c.failing) < time.Minute
+			if !planned && (!retryable(err, c.session != nil) || time.Since(c.failing) >= o.Retry) {
 				return err
 			}
 			m.logf("retrying: %v", err)
@@ -131,8 +131,9 @@ func Run(ctx context.Context, o Options) error {
 	}
 }
 
-// mayRepeat is transient, except that an error without a SQLSTATE is taken for a wrong option until both servers were reached.
-func mayRepeat(err error, reached bool) bool {
+// retryable is like transient, but until both servers have been reached, an unclassified error counts as a wrong
+// option.
+func retryable(err error, reached bool) bool {
 	if reached {
 		// The holder of the lock may be this process's previous connection.
 		return transient(err) || sqlstate.CodeOf(err) == sqlstate.ObjectInUse
@@ -162,14 +163,14 @@ func (m *mirror) logf(format string, args ...any) {
 	m.Log(fmt.Sprintf(format, args...))
 }
 
-// mostWarnings bounds the warnings that are remembered. Beyond it they can repeat.
-const mostWarnings = 10_000
+// maxWarnings bounds the warnings that are kept for deduplication. Beyond it, a warning can repeat.
+const maxWarnings = 10_000
 
 // warnf logs a warning once.
 func (m *mirror) warnf(format string, args ...any) {
 	m.logs.Lock()
 	defer m.logs.Unlock()
-	if len(m.warned) >= mostWarnings {
+	if len(m.warned) >= maxWarnings {
 		clear(m.warned)
 	}
 	if line := "warning: " + fmt.Sprintf(format, args...); !m.warned[line] {
@@ -178,7 +179,7 @@ func (m *mirror) warnf(format string, args ...any) {
 	}
 }
 
-// setState changes an entry's state. A table that stops following keeps the time of its rows.
+// setState changes an entry's state. When a table stops following, AsOf records how current its rows are.
 func (s *session) setState(e *entry, state tableState, detail string) {
 	if e.State == following {
 		e.AsOf = s.target.state.current
@@ -186,7 +187,7 @@ func (s *session) setState(e *entry, state tableState, detail string) {
 	e.State, e.Detail, e.Retained = state, detail, nil
 }
 
-// suspend records why a table cannot go on.
+// suspend stops following a table. It schedules a new copy if that can help, and otherwise marks the table as failed.
 func (s *session) suspend(e *entry, err error) {
 	if isOutdated(err) || postponed(err) {
 		rows := e.Retained
@@ -206,7 +207,8 @@ func (s *session) suspend(e *entry, err error) {
 	s.setState(e, failed, err.Error())
 }
 
-// recover reads the state again after errReplay or tableErrors, and suspends the tables of the latter. It returns other errors.
+// recover handles errReplay and tableErrors: it rolls back, reloads the state, and suspends the failed tables. It
+// returns any other error. The reload overwrites the state, so callers must not keep pointers to its entries.
 func (s *session) recover(ctx context.Context, err error) error {
 	tables, _ := errors.AsType[tableErrors](err)
 	if ctx.Err() != nil || tables == nil && !errors.Is(err, errReplay) {
@@ -217,7 +219,7 @@ func (s *session) recover(ctx context.Context, err error) error {
 		return err
 	}
 	if s.target.state.ID != id {
-		return fmt.Errorf("another session has changed the mirror's row in %s: %w", s.target.home(), errAgain)
+		return fmt.Errorf("another session has changed the mirror's row in %s: %w", s.target.stateTableName(), errRestart)
 	}
 	if tables == nil {
 		return nil

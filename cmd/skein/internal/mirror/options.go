@@ -41,8 +41,7 @@ type selection struct {
 	Once         bool
 }
 
-// mostParallel bounds --parallel.
-const mostParallel = 64
+const maxParallel = 64
 
 func wildcardOf(schema string) string { return sqllex.QuoteName(schema) + ".*" }
 
@@ -98,8 +97,8 @@ func (o *Options) selection() (selection, error) {
 		}
 		s.Publication = name.Name
 	}
-	if o.Parallel < 1 || o.Parallel > mostParallel {
-		return s, sqlstate.New(sqlstate.InvalidParameter, "--parallel must be from 1 to %d", mostParallel)
+	if o.Parallel < 1 || o.Parallel > maxParallel {
+		return s, sqlstate.New(sqlstate.InvalidParameter, "--parallel must be from 1 to %d", maxParallel)
 	}
 	if len(o.Tables) == 0 && s.Publication == "" {
 		return s, sqlstate.New(sqlstate.InvalidParameter, "name the tables to mirror with --tables")

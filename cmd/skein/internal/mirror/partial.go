@@ -12,10 +12,11 @@ import (
 	"skein/cmd/skein/internal/pgsource"
 )
 
-// mostPartialAttempts bounds the jobs for which a table makes the slot retain its WAL.
-const mostPartialAttempts = 20
+// maxPartialAttempts bounds the partial copies of a table, during which the slot retains WAL. A full copy follows.
+const maxPartialAttempts = 20
 
-// retained records that the stream can still bring the unchanged partitions of a table up to date, although it is not following.
+// retained records that a table is not following, but that the slot still has the WAL to bring its unchanged partitions
+// up to date.
 type retained struct {
 	// Position is that of the table's rows. The mirror's slot is not confirmed beyond it.
 	Position pglogrepl.LSN
@@ -64,7 +65,8 @@ func (t *table) keptParts(old *table, rows *retained) map[uint32]bool {
 			inDefault = inDefault || slices.ContainsFunc(old.path(was.OID), func(p part) bool { return p.Bound == "DEFAULT" })
 		}
 	}
-	// The old definition can be ahead of the rows. Those in the bounds of a newer partition then belong to a default one.
+	// The old definition can be ahead of the rows. Rows within the bounds of a newer partition then belong to a default
+	// partition.
 	unfit := func(p part) bool { return stale[p.OID] || inDefault && p.Since > rows.Position }
 	kept := map[uint32]bool{}
 	for _, was := range old.Parts {
@@ -73,7 +75,8 @@ func (t *table) keptParts(old *table, rows *retained) map[uint32]bool {
 	return kept
 }
 
-// planPartialCopy completes a snapshot's definition for a copy of only some partitions. It returns nil if all need one.
+// planPartialCopy completes a snapshot's definition for a copy of only the stale partitions. It returns nil if all are
+// stale.
 func (c *copier) planPartialCopy(ctx context.Context, e *entry, t *table, position pglogrepl.LSN) (*partialCopy, error) {
 	old := e.Table
 	if e.Retained == nil || old == nil || old.OID != t.OID || old.lacksBounds() || t.lacksBounds() || t.ViaRoot || t.mapsDifferently(old) {
@@ -104,13 +107,14 @@ func (c *copier) planPartialCopy(ctx context.Context, e *entry, t *table, positi
 			parts[i] = *plan.kept.part(p.OID)
 		}
 	}
-	*t = *plan.kept // They share the columns, whose enums get their names later.
+	*t = *plan.kept // Both must share the Columns slice, because enum types are named later.
 	t.Parts = parts
 	return plan, nil
 }
 
-// installPartialCopy brings a table to the snapshot, and leaves the transaction open. Keys can move between partitions.
-// So it first deletes the stale rows, then applies the stream to the kept partitions, and at last inserts the staged rows.
+// installPartialCopy brings a table to the snapshot, and leaves the transaction open. It deletes the stale rows,
+// applies the stream to the kept partitions, and then inserts the staged rows. In this order, a key that moved between
+// partitions cannot conflict.
 func (s *session) installPartialCopy(ctx context.Context, e *entry, staged *stagedCopy) error {
 	t, plan := staged.table, staged.partial
 	stream, err := s.streamFrom(ctx, e.Retained.Position)
@@ -163,10 +167,11 @@ func (s *session) streamFrom(ctx context.Context, position pglogrepl.LSN) (*pgso
 	return stream, nil
 }
 
-// replay applies the transactions between two positions in the open transaction. The table has its definition as of the second.
+// replay applies the transactions between from and end in the open transaction. e must have the table's definition as
+// of end.
 func (s *session) replay(ctx context.Context, stream *pgsource.Stream, e *entry, from, end pglogrepl.LSN) error {
 	f := s.newFollower(stream, &state{position: from}, []*entry{e}, end)
-	f.held, f.replaying = end, true
+	f.holdUntil, f.replaying = end, true
 	err := f.start(ctx)
 	for err == nil && f.partial() {
 		if err = f.collect(ctx); err == nil && f.partial() {
@@ -174,7 +179,7 @@ func (s *session) replay(ctx context.Context, stream *pgsource.Stream, e *entry,
 		}
 	}
 	if err == nil {
-		_, err = f.observe(ctx)
+		_, err = f.awaitReceived(ctx)
 	}
 	if err == nil {
 		err = f.flush(ctx)

@@ -8,7 +8,8 @@ import (
 	"skein/sqlstate"
 )
 
-// planner brings the entries in line with the options, with PostgreSQL's tables and with Skein's. It leaves the entries of running jobs alone.
+// planner reconciles the entries with the options and with the tables in PostgreSQL and Skein. It skips the entries of
+// running jobs.
 type planner struct {
 	*coordinator
 	state *state
@@ -24,7 +25,7 @@ type planner struct {
 	renamed                   map[*entry]client.Table // with the former name in PostgreSQL
 }
 
-// plan stores the new entries. It changes nothing if it refuses the options.
+// plan reconciles and stores the entries. It stores nothing if it refuses the options.
 func (c *coordinator) plan(ctx context.Context) (err error) {
 	state := &c.target.state
 	p := &planner{coordinator: c, state: state, before: state.Selection, byOID: map[uint32]listed{}, byName: map[client.Table]listed{}, renamed: map[*entry]client.Table{}}
@@ -53,7 +54,7 @@ func (c *coordinator) plan(ctx context.Context) (err error) {
 	if err := p.match(); err != nil {
 		return err
 	}
-	if err := p.vet(ctx); err != nil {
+	if err := p.validate(ctx); err != nil {
 		return err
 	}
 	if c.target.finalized {
@@ -75,7 +76,7 @@ func (p *planner) unclaimed() []*entry {
 func (p *planner) remove(e *entry) {
 	p.state.entries = slices.DeleteFunc(p.state.entries, func(other *entry) bool { return other == e })
 	delete(p.retries, e.ID)
-	p.mends.forget(e)
+	p.repairs.forget(e)
 }
 
 // checkOwnership finds the tables that users have dropped or released in Skein, and those that are not read-only yet.
@@ -87,7 +88,7 @@ func (p *planner) checkOwnership(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	homeID := p.ids[client.Table{Schema: p.target.homeSchema(), Name: stateTable}]
+	homeID := p.ids[client.Table{Schema: p.target.stateSchema(), Name: stateTable}]
 	restored := homeID != p.state.HomeID
 	p.state.HomeID = homeID
 	if p.target.finalized {
@@ -123,23 +124,24 @@ func (p *planner) checkOwnership(ctx context.Context) (err error) {
 	return nil
 }
 
-// match gives each selected table an entry. An entry stays with its OID, unless a table without an entry has taken its name.
+// match gives each selected table an entry. An entry follows its OID, unless a table without an entry has taken its
+// name.
 func (p *planner) match() error {
 	taken, former := map[uint32]bool{}, map[uint32]entry{}
 	for _, e := range p.state.entries {
 		taken[e.OID] = true
 	}
 	for _, e := range p.unclaimed() {
-		if heir, ok := p.byName[e.Source]; ok && heir.Stored && !taken[heir.OID] && !(e.found() && heir.Root != 0 && !heir.Wild) {
-			former[e.OID], taken[e.OID], taken[heir.OID] = *e, false, true
-			if e.replaceSource(heir.OID); e.State != released && e.State != copied && e.State != copying {
+		if successor, ok := p.byName[e.Source]; ok && successor.Stored && !taken[successor.OID] && !(e.discovered() && successor.Root != 0 && !successor.Wild) {
+			former[e.OID], taken[e.OID], taken[successor.OID] = *e, false, true
+			if e.replaceSource(successor.OID); e.State != released && e.State != copied && e.State != copying {
 				p.suspend(e, needsCopy("another table has taken its name"))
 			}
 		}
 	}
 	for _, e := range p.unclaimed() {
 		l, exists := p.byOID[e.OID]
-		if e.found() && l.Root != 0 && taken[l.Root] { // Its rows are now those of another mirrored table.
+		if e.discovered() && l.Root != 0 && taken[l.Root] { // The table has become a partition of another mirrored table.
 			exists = false
 		}
 		selected := slices.Contains(p.want.Tables, e.Pattern) || len(p.want.Tables) == 0 && e.Pattern == "" && e.Table != nil
@@ -154,7 +156,7 @@ func (p *planner) match() error {
 			p.gone = append(p.gone, e)
 			p.setState(e, dropped, e.Detail)
 			e.replaceSource(0)
-		case e.State == released && p.recopy && !e.found():
+		case e.State == released && p.recopy && !e.discovered():
 			return sqlstate.New(sqlstate.DuplicateTable, "the table %s was released or replaced in Skein, and does not belong to mirror %s", quoted(p.targetOf(e.Source)), p.Name).
 				WithHint("Drop or rename it, or remove it from --tables.")
 		case e.State == copied:
@@ -169,7 +171,7 @@ func (p *planner) match() error {
 	}
 	p.chooseNames()
 	for _, l := range p.listing {
-		if pattern, ok := p.want.patternOf(l); ok && !taken[l.OID] && (l.Stored || p.demanded(pattern)) {
+		if pattern, ok := p.want.patternOf(l); ok && !taken[l.OID] && (l.Stored || p.required(pattern)) {
 			p.state.entries = append(p.state.entries, &entry{ID: newID(), OID: l.OID, Source: l.Table, Pattern: pattern, State: copying, Marks: former[l.OID].Marks})
 		}
 	}
@@ -180,7 +182,7 @@ func (p *planner) match() error {
 		}) {
 			continue
 		}
-		if p.demanded(pattern) {
+		if p.required(pattern) {
 			return sqlstate.New(sqlstate.UndefinedTable, "PostgreSQL has no table %s", pattern).WithHint("Check --tables and the database in the URL.")
 		}
 		p.warnf("PostgreSQL has no table %s; it is mirrored when it appears", pattern)
@@ -188,13 +190,13 @@ func (p *planner) match() error {
 	return nil
 }
 
-// demanded reports whether the command has to fail if the table of a pattern cannot be mirrored.
-func (p *planner) demanded(pattern string) bool {
+// required reports whether the command must fail if the table of a pattern cannot be mirrored.
+func (p *planner) required(pattern string) bool {
 	_, wild := parsePattern(pattern)
 	return !wild && pattern != "" && (p.state.position == 0 || !p.target.finalized || !slices.Contains(p.before.Tables, pattern))
 }
 
-// chooseNames gives the renamed entries their new names, unless a table that stays has the name in Skein.
+// chooseNames gives the renamed entries their new names, unless another table in Skein keeps that name.
 func (p *planner) chooseNames() {
 	blocked := func(e *entry) bool {
 		name := p.targetOf(p.byOID[e.OID].Table)

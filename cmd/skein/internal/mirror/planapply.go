@@ -12,7 +12,7 @@ import (
 func (p *planner) apply(ctx context.Context) error {
 	t := p.target
 	if p.state.Version <= 1 {
-		if err := t.createHome(ctx); err != nil {
+		if err := t.createStateTables(ctx); err != nil {
 			return err
 		}
 	}
@@ -65,19 +65,19 @@ func (p *planner) drop(ctx context.Context, e *entry) error {
 	if sqlstate.CodeOf(err) != sqlstate.DependentObjects {
 		return err
 	}
-	for heir, from := range p.renamed {
-		if p.targetOf(heir.Source) == p.targetOf(e.Source) { // The views go on with the rows of the table that has taken the name.
-			e.OID, e.Pattern, e.Marks = heir.OID, heir.Pattern, append(e.Marks, heir.Marks...)
-			e.moveTo(heir.Source)
+	for successor, from := range p.renamed {
+		if p.targetOf(successor.Source) == p.targetOf(e.Source) { // The views continue with the rows of the table that has taken the name.
+			e.OID, e.Pattern, e.Marks = successor.OID, successor.Pattern, append(e.Marks, successor.Marks...)
+			e.moveTo(successor.Source)
 			p.suspend(e, needsCopy("another table has taken its name"))
-			delete(p.renamed, heir)
-			heir.moveTo(from)
-			heir.replaceSource(0)
-			if p.setState(heir, dropped, ""); heir.Table == nil {
-				p.remove(heir)
+			delete(p.renamed, successor)
+			successor.moveTo(from)
+			successor.replaceSource(0)
+			if p.setState(successor, dropped, ""); successor.Table == nil {
+				p.remove(successor)
 				return nil
 			}
-			return p.drop(ctx, heir)
+			return p.drop(ctx, successor)
 		}
 	}
 	e.Detail = err.Error()
@@ -85,16 +85,16 @@ func (p *planner) drop(ctx context.Context, e *entry) error {
 	return nil
 }
 
-// keepName makes the next attempt do without a rename that Skein has refused.
+// keepName makes the next attempt skip a rename that Skein has refused.
 func (p *planner) keepName(e *entry, err error) error {
 	if transient(err) {
 		return err
 	}
 	p.refused[p.targetOf(e.Source)] = err
-	return fmt.Errorf("renaming a table in Skein: %v: %w", err, errAgain)
+	return fmt.Errorf("renaming a table in Skein: %v: %w", err, errRestart)
 }
 
-// rename goes through temporary names, because tables can swap theirs.
+// rename uses temporary names, because two tables can swap names.
 func (p *planner) rename(ctx context.Context) error {
 	type step struct {
 		*entry

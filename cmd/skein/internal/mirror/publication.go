@@ -11,8 +11,8 @@ import (
 	"skein/sqlstate"
 )
 
-// ALTER PUBLICATION locks a table against VACUUM and definitions, but not against reads and writes.
-// Each statement locks one table and commits, so it holds no table while it waits.
+// ALTER PUBLICATION takes a lock that conflicts with VACUUM and DDL, but not with reads and writes. Each statement
+// locks one table and commits, so it holds no lock while it waits.
 const (
 	shortLockWait = 20 * time.Millisecond
 	// longLockWait exceeds the default deadlock_timeout, after which autovacuum yields.
@@ -66,7 +66,7 @@ func (s *source) publish(ctx context.Context, t *table) error {
 	if !s.ownsPublication() || t.publicationProblem() == "" && !slices.ContainsFunc(members, wrong) {
 		return nil
 	}
-	// A partition that has the right list stays, so that it needs no new copy.
+	// A partition with the right column list stays published, so that it needs no new copy.
 	stays := func(p part) bool {
 		return list != "" && p.Kind != "p" && !wrong(p) && t.omission(p) == "" && !slices.ContainsFunc(t.Omitted, func(c column) bool { return p.sends(c.Name) })
 	}
@@ -77,7 +77,7 @@ func (s *source) publish(ctx context.Context, t *table) error {
 		}
 	}
 	for _, p := range slices.DeleteFunc(members, stays) {
-		// The division fails if another table has taken the name.
+		// The division by zero aborts the transaction if another table has taken the name.
 		actions = append(actions, fmt.Sprintf("ADD TABLE ONLY %s%s; SELECT 1 / (%s::regclass::oid = %d)::int", p.Name, list, sqllex.QuoteString(p.Name), p.OID))
 	}
 	for _, action := range actions {
@@ -111,7 +111,7 @@ func (s *source) prune(ctx context.Context, mirrored []uint32, wait time.Duratio
 	}
 	done = true
 	for _, name := range names {
-		if s.Encoding != "UTF8" && garbled(name) { // No statement can name it.
+		if s.Encoding != "UTF8" && garbled(name) { // A statement in UTF-8 cannot name this table.
 			continue
 		}
 		if err := s.alterPublication(ctx, wait, "DROP TABLE ONLY "+name); postponed(err) {

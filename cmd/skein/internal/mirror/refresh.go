@@ -13,12 +13,12 @@ import (
 // These bound the WAL, and the altered tables, of a transaction that changes columns.
 // Each statement of a transaction takes longer with every table that it has altered.
 const (
-	heldBytes  = 1 << 30
-	heldTables = 16
+	maxHeldBytes  = 1 << 30
+	maxHeldTables = 16
 )
 
-// redefine returns the definitions that have changed in the catalog, and the end of the WAL after that.
-// Those of the tables that need a copy are replaced by errors.
+// redefine returns the definitions that have changed in the catalog, the errors of the tables that need a new copy
+// instead, and the end of the WAL after the catalog was read.
 func (f *follower) redefine(ctx context.Context, entries []*entry) (map[*entry]*table, tableErrors, pglogrepl.LSN, error) {
 	known := make([]fingerprints, len(entries))
 	for i, e := range entries {
@@ -59,8 +59,9 @@ func (f *follower) redefine(ctx context.Context, entries []*entry) (map[*entry]*
 	return next, problems, flushed, nil
 }
 
-// alterTables gives the tables their current columns, ahead of the stream. Older tuples are mapped to those.
-// The changes commit together with the source transactions that have made them, within the bounds above.
+// alterTables gives the tables their current columns, ahead of the stream. Older tuples are mapped to these columns.
+// The changes commit together with the source transactions that made them, unless that exceeds maxHeldBytes or
+// maxHeldTables.
 func (f *follower) alterTables(ctx context.Context) error {
 	next, problems, flushed, err := f.redefine(ctx, f.entries)
 	if err != nil {
@@ -71,13 +72,13 @@ func (f *follower) alterTables(ctx context.Context) error {
 	}
 	for e, t := range next {
 		if err := f.createEnums(ctx, t); err != nil {
-			return blame(e, err)
+			return asTableError(e, err)
 		}
 	}
 	altered := 0
 	for e, t := range next {
 		if !t.sameColumns(e.Table) {
-			if altered++; altered > heldTables {
+			if altered++; altered > maxHeldTables {
 				if err := f.commitColumns(ctx); err != nil {
 					return err
 				}
@@ -87,7 +88,7 @@ func (f *follower) alterTables(ctx context.Context) error {
 				return err
 			}
 			if err := f.target.alter(ctx, e.Table, t, false); err != nil {
-				return blame(e, err)
+				return asTableError(e, err)
 			}
 		}
 		f.adopt(e, t)
@@ -98,10 +99,10 @@ func (f *follower) alterTables(ctx context.Context) error {
 	if !f.target.open {
 		return nil
 	}
-	if f.end != endless || flushed > f.state.position+heldBytes {
+	if f.end != noEnd || flushed > f.state.position+maxHeldBytes {
 		return f.commitColumns(ctx)
 	}
-	f.held = flushed
+	f.holdUntil = flushed
 	return f.target.recordIDs(ctx, f.entries)
 }
 
@@ -122,7 +123,7 @@ func (f *follower) refresh(ctx context.Context, entries ...*entry) error {
 	if len(entries) == 0 || f.replaying {
 		return nil
 	}
-	if _, err := f.observe(ctx); err != nil {
+	if _, err := f.awaitReceived(ctx); err != nil {
 		return err
 	}
 	next, problems, _, err := f.redefine(ctx, entries)
@@ -144,14 +145,15 @@ func (f *follower) refresh(ctx context.Context, entries ...*entry) error {
 	return nil
 }
 
-func (f *follower) refreshSuspects(ctx context.Context) error {
-	defer clear(f.suspects)
-	return f.refresh(ctx, slices.Collect(maps.Keys(f.suspects))...)
+func (f *follower) refreshUnverified(ctx context.Context) error {
+	defer clear(f.unverified)
+	return f.refresh(ctx, slices.Collect(maps.Keys(f.unverified))...)
 }
 
-// suspectPartitioned checks whether the tables with changes have gained or lost a partition. No layout need announce that.
-// A transaction that moves rows into a table and attaches it would otherwise appear in part.
-func (f *follower) suspectPartitioned(ctx context.Context) error {
+// checkPartitions marks the changed tables that have gained or lost a partition as unverified. No Relation message need
+// announce that, and a transaction that moves rows into a table and attaches it would otherwise be applied only in
+// part.
+func (f *follower) checkPartitions(ctx context.Context) error {
 	parents := fingerprints{}
 	for _, t := range f.changed {
 		for _, p := range t.Table.Parts {
@@ -163,22 +165,23 @@ func (f *follower) suspectPartitioned(ctx context.Context) error {
 	changed, err := f.source.outdated(ctx, parents)
 	for oid := range changed {
 		for _, r := range f.relations[oid] {
-			f.suspects[r.entry] = true
+			f.unverified[r.entry] = true
 		}
 	}
 	return err
 }
 
-// suspectOwners handles the announcement of a layout, which precedes a relation's first tuple after any change of its definition.
-func (f *follower) suspectOwners(ctx context.Context, oid uint32) error {
+// onRelationMessage marks the tables that contain a relation as unverified. The message precedes the first tuple after
+// any DDL.
+func (f *follower) onRelationMessage(ctx context.Context, oid uint32) error {
 	for _, r := range f.relations[oid] {
-		f.suspects[r.entry] = true
+		f.unverified[r.entry] = true
 	}
 	if f.replaying || slices.ContainsFunc(f.relations[oid], func(r *relation) bool { return r.OID != oid || !r.Table.root().Inherited }) {
 		return nil
 	}
 	// The relation may be a new partition.
-	if _, err := f.observe(ctx); err != nil {
+	if _, err := f.awaitReceived(ctx); err != nil {
 		return err
 	}
 	ancestors, err := pgsource.Values[uint32](ctx, f.source.Conn, "SELECT relid::oid FROM pg_partition_ancestors($1::oid)", oid)

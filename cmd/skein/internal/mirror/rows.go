@@ -20,7 +20,7 @@ type cellKind uint8
 const (
 	null cellKind = iota
 	present
-	// unchanged stands for a large value that an UPDATE has kept, which the stream omits.
+	// unchanged stands for a TOAST value that an UPDATE did not change, and that the stream omits.
 	unchanged
 	// generated stands for a generated value that the stream omits. The text is the OID of the row's part.
 	generated
@@ -33,7 +33,6 @@ func (c cell) integer() int64 {
 
 type row []cell
 
-// pick returns the cells of some columns.
 func (r row) pick(columns []int) row {
 	picked := make(row, len(columns))
 	for i, c := range columns {
@@ -68,7 +67,6 @@ func newBuilder(columns int, dt arrow.DataType, name func(int) string) *array.Re
 
 func unnamed(int) string { return "" }
 
-// parameters returns one set of parameters.
 func parameters(texts ...string) arrow.RecordBatch {
 	b := newBuilder(len(texts), arrow.BinaryTypes.String, unnamed)
 	for i, text := range texts {
@@ -103,7 +101,7 @@ type rowReader struct {
 	table *table
 	// next returns nil after the last row. A row is valid until the next call.
 	next func() (row, error)
-	// packed is told of each record; it may be nil.
+	// packed is called for each record. It may be nil.
 	packed func(rows, bytes int64)
 
 	builder *array.RecordBuilder

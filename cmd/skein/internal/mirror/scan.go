@@ -97,7 +97,7 @@ func allRanges(scans []*scan) (pieces []piece) {
 	return pieces
 }
 
-// rowsAt takes sorted addresses. A piece touches as many blocks as a range does.
+// rowsAt returns the pieces that read the rows at sorted addresses. Each touches as many blocks as a range does.
 func (s *scan) rowsAt(addresses []int64) (pieces []piece) {
 	start, blocks := 0, int64(0)
 	for i, address := range addresses {
@@ -132,14 +132,14 @@ func (p piece) condition() string {
 	case p.addresses != nil:
 		ctids := join(p.addresses, ",", func(_ int, a int64) string { return fmt.Sprintf(`"(%d,%d)"`, a>>offsetBits, a&(1<<offsetBits-1)) })
 		return "ctid = ANY (" + sqllex.QuoteString("{"+ctids+"}") + "::tid[])"
-	case p.version < 14_00_00: // It cannot scan a range. A row takes at least 28 bytes of its block.
+	case p.version < 14_00_00: // PostgreSQL 13 has no TID range scan. A row takes at least 28 bytes of its block.
 		return fmt.Sprintf("ctid = ANY (ARRAY(SELECT ROW(b, o)::text::tid FROM generate_series(%d, %d) b, generate_series(1, %d) o))", p.from, p.to-1, p.BlockBytes/28)
 	}
 	return fmt.Sprintf("ctid >= '(%d,0)' AND ctid < '(%d,0)'", p.from, p.to)
 }
 
-// read visits the result of a select list. No lock is held between pieces, and names are resolved in the present catalog.
-// It therefore fails with errChanged unless they still mean the snapshot's columns and storage.
+// read visits the result of a select list. No lock is held between pieces, and names are resolved in the current
+// catalog. It therefore fails with errChanged unless the names still refer to the snapshot's columns and storage.
 func (p piece) read(ctx context.Context, reader *pgsource.Conn, selected string, visit func([][]byte) bool) error {
 	from, through, where := "ONLY "+p.leaf.Name, &p.leaf, ""
 	if !p.Direct {

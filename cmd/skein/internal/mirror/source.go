@@ -24,7 +24,7 @@ type source struct {
 	charset     *pgsource.Charset
 	slot        string // also the name of the mirror's own publication
 	publication string
-	// sendsGenerated means that the publication has, or will be created with, publish_generated_columns.
+	// sendsGenerated means that the publication has, or will have, publish_generated_columns.
 	sendsGenerated bool
 	// expressions means that descriptions need the text of generated columns, for state format 1.
 	expressions bool
@@ -76,7 +76,7 @@ type objects struct {
 	complete    bool   // it publishes all operations
 	generated   bool   // it publishes stored generated columns
 	owner       string // the id of the mirror that has created the publication
-	revision    string // begins with its OID, and changes with every ALTER PUBLICATION
+	revision    string // begins with the publication's OID, and changes with every ALTER PUBLICATION
 }
 
 func (s *source) objects(ctx context.Context) (o objects, _ error) {
@@ -91,10 +91,10 @@ func (s *source) objects(ctx context.Context) (o objects, _ error) {
 	return o, err
 }
 
-// errLate means that a condition has not become true in time.
-var errLate = errors.New("PostgreSQL is not ready")
+// errTimeout means that a condition has not become true in time.
+var errTimeout = errors.New("PostgreSQL is not ready")
 
-// await gives a condition some time to become true.
+// await polls a condition until it holds, or fails with errTimeout.
 func await(ctx context.Context, condition func() (bool, error)) error {
 	for began, pause := time.Now(), time.Millisecond; time.Since(began) < timeout; pause = min(2*pause, 50*time.Millisecond) {
 		if holds, err := condition(); err != nil || holds {
@@ -104,16 +104,16 @@ func await(ctx context.Context, condition func() (bool, error)) error {
 			return err
 		}
 	}
-	return errLate
+	return errTimeout
 }
 
-// awaitRelease waits for the sender of a closed connection to release the slot.
+// awaitRelease waits for the walsender of a closed connection to release the slot.
 func (s *source) awaitRelease(ctx context.Context) error {
 	err := await(ctx, func() (bool, error) {
 		return pgsource.Value[bool](ctx, s.Conn, "SELECT NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active)", s.slot)
 	})
-	if errors.Is(err, errLate) {
-		return nil // The next use of the slot names its holder.
+	if errors.Is(err, errTimeout) {
+		return nil // The next use of the slot fails with an error that names its holder.
 	}
 	return err
 }
@@ -124,8 +124,8 @@ func (s *source) awaitVisible(ctx context.Context, xids []uint32) (now pgsource.
 		now, err = s.Visibility(ctx)
 		return !slices.ContainsFunc(xids, func(xid uint32) bool { return !now.Sees(xid) }), err
 	})
-	if errors.Is(err, errLate) {
-		err = fmt.Errorf("a commit in PostgreSQL is not visible yet, and may wait for a synchronous standby: %w", errAgain)
+	if errors.Is(err, errTimeout) {
+		err = fmt.Errorf("a commit in PostgreSQL is not visible yet, and may wait for a synchronous standby: %w", errRestart)
 	}
 	return now, err
 }

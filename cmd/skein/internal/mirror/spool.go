@@ -33,9 +33,10 @@ type spool struct {
 
 func (s *spool) String() string { return quoted(s.name) }
 
-// spoolable reports whether a spool can take the changes. Those that depend on stored values need an up-to-date table.
+// spoolable reports whether a spool can take the changes. Changes that read stored values need an up-to-date table
+// instead.
 func (c *changes) spoolable() bool {
-	if c.truncated || c.rereads || c.spoolDenied || len(c.table.Columns) > mostSpooledColumns {
+	if c.truncated || c.replaceAll || c.spoolDenied || len(c.table.Columns) > mostSpooledColumns {
 		return false
 	}
 	return !slices.ContainsFunc(c.arrived, func(p *pendingRow) bool {
@@ -112,7 +113,7 @@ func (s *session) endSpool(ctx context.Context, c *changes) (err error) {
 	if err == nil {
 		inserted, err = s.target.Exec(ctx, insertion)
 	}
-	// Each row to delete has met a stored row, or has kept a spooled one from being inserted.
+	// Each row to delete must have matched a stored row, or cancelled a spooled insert.
 	switch code, found := sqlstate.CodeOf(err), deleted+from.inserts-inserted; {
 	case code == sqlstate.UniqueViolation:
 		return diverged(c.table, err.Error())
@@ -136,9 +137,9 @@ func (s *spool) byKey(c *changes, target string) (deletion, insertion string) {
 			target, columnList(c.table.Columns), s, s.step, key, equal)
 }
 
-// byValue returns the statements for a table without a key. As in deleteRows, text is compared and all
-// copies of a row are deleted. They move to the spool. There, a running sum over equal rows takes those
-// to delete first, so it is positive for the surplus.
+// byValue returns the statements for a table without a key. As in deleteRows, rows are compared as text and all
+// duplicates are deleted. The deleted rows move to the spool, where a running sum over equal rows, deletes first, is
+// positive for the rows to insert.
 func (s *spool) byValue(c *changes, target string) (deletion, insertion string) {
 	if s.deletes == 0 {
 		return "", fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %s ORDER BY %s", target, columnList(c.table.Columns), s, s.step)

@@ -15,8 +15,8 @@ import (
 // missingRows bounds the addresses that a resumed copy holds in memory.
 const missingRows = 500_000
 
-// versionColumns identify the version of a source row in a staging table: by its file, its ctid and its xmin.
-// A version never changes, so one that a new snapshot sees need not be read again.
+// versionColumns identify the version of a source row in a staging table by its file, ctid and xmin. A row version is
+// immutable, so a staged version that a new snapshot also sees need not be read again.
 var versionColumns = []column{
 	{Name: "_mirror_file", Target: sqlType{Name: "bigint"}}, {Name: "_mirror_ctid", Target: sqlType{Name: "bigint"}}, {Name: "_mirror_xmin", Target: sqlType{Name: "bigint"}},
 }
@@ -42,7 +42,7 @@ func (t *store) dropStaging(ctx context.Context, except []*entry) error {
 	return err
 }
 
-// discard drops a staging table. One of --once, of release 0.3 or from a backup lacks the session's marker.
+// discard drops a staging table. It sets the marker first, which a table from --once, release 0.3 or a backup lacks.
 func (t *store) discard(ctx context.Context, name client.Table) error {
 	if err := t.protect(ctx, name); err != nil {
 		return err
@@ -64,7 +64,7 @@ func (c *copier) openStaging(ctx context.Context, t *table, resumable, private b
 		switch {
 		case err != nil || !strings.HasPrefix(old.Name, ours):
 		case resumable && !resumed && old.Schema == name.Schema && strings.HasPrefix(old.Name, same):
-			// The new name shuts out the writes of the interrupted copy.
+			// The rename fences off writes of the interrupted copy that are still in flight.
 			if resumed, err = true, c.target.protect(ctx, old); err == nil {
 				err = c.target.exec(ctx, "ALTER TABLE %s RENAME TO %s", quoted(old), sqllex.QuoteName(name.Name))
 			}
@@ -133,7 +133,7 @@ func (c *copier) resume(ctx context.Context, scans []*scan, rows load) error {
 	if err := c.target.discard(ctx, rows.into); err != nil {
 		return err
 	}
-	return fmt.Errorf("the resumed copy of %s has %s rows instead of %d: %w", rows.shape, count[0][0].text, expected+more, errAgain)
+	return fmt.Errorf("the resumed copy of %s has %s rows instead of %d: %w", rows.shape, count[0][0].text, expected+more, errRestart)
 }
 
 // readMissing reads the rows of a scan whose versions a table in Skein lists.

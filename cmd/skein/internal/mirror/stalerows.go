@@ -55,8 +55,9 @@ type deletion struct {
 	rows int64
 }
 
-// staleRows finds the rows that some partitions had, in a table that Skein has as of an old definition. Skein evaluates the bounds
-// that it can. For the others, such as a hash or a range of text, PostgreSQL is asked about each distinct key.
+// staleRows finds the rows of some partitions in a Skein table that has an old definition. Skein evaluates the
+// partition bounds where it can. For other bounds, such as a hash or a range of text, PostgreSQL evaluates each
+// distinct key.
 type staleRows struct {
 	*session
 	old  *table
@@ -65,7 +66,8 @@ type staleRows struct {
 	asked []column
 }
 
-// findStaleRows takes partitions whose ancestors are unchanged in the definition now, which a source's catalog has.
+// findStaleRows returns the deletions for some partitions. Their ancestors must be unchanged in now, the definition
+// that catalog sees.
 func (s *session) findStaleRows(ctx context.Context, catalog *source, old, now *table, stale []part) (deletions []deletion, _ error) {
 	r := &staleRows{session: s, old: old, keys: map[uint32][]keyColumn{}}
 	if err := r.readKeys(ctx, catalog, now); err != nil {
@@ -231,7 +233,7 @@ func (r *staleRows) askSource(ctx context.Context, candidates, condition string)
 	return d, cmp.Or(failed, err)
 }
 
-// stageMatches adds the keys for which a condition holds to a deletion. Each ends with the number of its rows.
+// stageMatches adds the keys that satisfy a condition to a deletion. The last cell of each key is its row count.
 func (r *staleRows) stageMatches(ctx context.Context, d *deletion, condition string, keys []row) error {
 	var matches []row
 	err := inChunks(keys, func(some []row) error {

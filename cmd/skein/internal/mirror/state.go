@@ -19,7 +19,8 @@ import (
 // Format 1, of release 0.3, has the selection and the tables in the mirror's row. Format 2, of release 0.4, has no partial copies.
 const stateVersion = 3
 
-// header is the column definition of a mirror's row in skein_mirrors. Its size does not depend on the tables.
+// header is the JSON in the column "definition" of a mirror's row in skein_mirrors. Its size does not depend on the
+// tables.
 type header struct {
 	Version int
 	ID      string // "" for a mirror that does not exist yet
@@ -28,7 +29,7 @@ type header struct {
 	// Copying is set from the start of a copy of all tables until its commit.
 	Copying     bool `json:",omitempty"`
 	System      string
-	Publication string // its revision
+	Publication string // the publication's revision
 	// HomeID is Skein's id of the state table. A restore changes it together with the ids of the other tables.
 	HomeID string
 	// Cluster is Skein's id. A restore into a new cluster can give a table its former id.
@@ -50,7 +51,7 @@ type state struct {
 	revision int64 // counts the commits; 0 before the first
 	// position is the end of the WAL whose changes Skein has, or 0 without a stream to follow.
 	position pglogrepl.LSN
-	// current is the time up to which Skein has the source's commits.
+	// current is the time up to which Skein has all of the source's commits.
 	current time.Time
 }
 
@@ -80,7 +81,7 @@ type entry struct {
 
 	State  tableState
 	Detail string    `json:",omitempty"`
-	AsOf   time.Time `json:",omitzero"` // of the rows, unless it is following
+	AsOf   time.Time `json:",omitzero"` // how current the rows are, unless the table is following
 	// Unsupported has the fingerprints of a definition that cannot be mirrored.
 	Unsupported fingerprints `json:",omitempty"`
 	// Claim identifies the background copy that may change the entry and its table.
@@ -98,7 +99,7 @@ func newID() string { return strings.ToLower(rand.Text()) }
 
 func (e *entry) String() string { return sqllex.QuoteName(e.Source.Schema, e.Source.Name) }
 
-// replaceSource makes the entry stand for another table of the same name.
+// replaceSource points the entry at another source table of the same name.
 func (e *entry) replaceSource(oid uint32) {
 	e.OID, e.Unsupported, e.Retained, e.Marks = oid, nil, nil, slices.Clone(e.Marks)
 	for i := range e.Marks {
@@ -109,10 +110,10 @@ func (e *entry) replaceSource(oid uint32) {
 	}
 }
 
-// found reports whether a wildcard or the publication has selected the table.
-func (e *entry) found() bool { return e.Pattern == "" || strings.HasSuffix(e.Pattern, "*") }
+// discovered reports whether a wildcard or the publication selected the table, and not its name.
+func (e *entry) discovered() bool { return e.Pattern == "" || strings.HasSuffix(e.Pattern, "*") }
 
-// active reports whether the mirror follows the table, or works on that.
+// active reports whether the mirror follows the table, or is trying to.
 func (e *entry) active() bool {
 	return e.State != released && e.State != dropped && e.Unsupported == nil
 }
@@ -141,7 +142,7 @@ func (s *state) in(states ...tableState) []*entry {
 // behind returns the tables that should be following and are not.
 func (s *state) behind() []*entry { return s.in(copying, catchingUp, failed) }
 
-// confirmable returns the position before which no table needs the stream.
+// confirmable returns the position that may be confirmed to PostgreSQL, because no table needs the WAL before it.
 func (s *state) confirmable() pglogrepl.LSN {
 	position := s.position
 	for _, e := range s.entries {

@@ -25,20 +25,21 @@ const (
 type store struct {
 	*target
 	state state
-	// claim is "" for the session that owns the position. Another one sees and stores only the entries with its claim.
+	// claim is "" for the coordinator's session. A job's session reads and stores only the entries with its claim.
 	claim string
 	// stored has the definitions in entryTable by their ids.
 	stored map[string]string
-	// touched has the entries that the next commit stores. With all, it compares each row.
+	// touched has the entries that the next commit stores. If all is set, the commit stores every entry that differs.
 	touched []*entry
 	all     bool
 }
 
-func (t *store) homeSchema() string { return cmp.Or(t.options.Schema, "public") }
-func (t *store) home() string       { return sqllex.QuoteName(t.homeSchema(), stateTable) }
-func (t *store) entryHome() string  { return sqllex.QuoteName(t.homeSchema(), entryTable) }
+func (t *store) stateSchema() string    { return cmp.Or(t.options.Schema, "public") }
+func (t *store) stateTableName() string { return sqllex.QuoteName(t.stateSchema(), stateTable) }
+func (t *store) entryTableName() string { return sqllex.QuoteName(t.stateSchema(), entryTable) }
 
-// reload rolls back, and reads the state. Its lock waits for a transaction of an earlier attempt.
+// reload rolls back, and reads the state. The coordinator's FOR UPDATE waits for any transaction of an earlier attempt
+// that still holds the row, so the result shows whether that transaction committed.
 func (t *store) reload(ctx context.Context) error {
 	if err := t.rollback(ctx); err != nil {
 		return err
@@ -50,7 +51,7 @@ func (t *store) reload(ctx context.Context) error {
 }
 
 func (t *store) read(ctx context.Context, locking string) error {
-	rows, err := t.query(ctx, "SELECT revision, position, (extract(epoch FROM current_as_of) * 1000)::bigint, definition FROM "+t.home()+
+	rows, err := t.query(ctx, "SELECT revision, position, (extract(epoch FROM current_as_of) * 1000)::bigint, definition FROM "+t.stateTableName()+
 		" WHERE name = "+sqllex.QuoteString(t.options.Name)+locking, nil)
 	if err != nil && !undefined(err) {
 		return err
@@ -73,12 +74,12 @@ func (t *store) read(ctx context.Context, locking string) error {
 }
 
 func (t *store) damaged() error {
-	return sqlstate.New(sqlstate.DataCorrupted, "the rows of mirror %s in %s and %s are damaged, or from a newer release", t.options.Name, t.home(), t.entryHome()).
+	return sqlstate.New(sqlstate.DataCorrupted, "the rows of mirror %s in %s and %s are damaged, or from a newer release", t.options.Name, t.stateTableName(), t.entryTableName()).
 		WithHint("Restore both tables from one backup.")
 }
 
 func (t *store) readEntries(ctx context.Context) error {
-	rows, err := t.query(ctx, "SELECT id, definition FROM "+t.entryHome()+" WHERE mirror = $1 AND ($2 IN ('', claim) OR id = '') ORDER BY source, id", parameters(t.options.Name, t.claim))
+	rows, err := t.query(ctx, "SELECT id, definition FROM "+t.entryTableName()+" WHERE mirror = $1 AND ($2 IN ('', claim) OR id = '') ORDER BY source, id", parameters(t.options.Name, t.claim))
 	if err != nil && !undefined(err) {
 		return err
 	}
@@ -99,12 +100,12 @@ func (t *store) readEntries(ctx context.Context) error {
 	return nil
 }
 
-func (t *store) createHome(ctx context.Context) error {
+func (t *store) createStateTables(ctx context.Context) error {
 	ids, err := t.tableIDs(ctx)
 	create := func(name, columns string) {
-		if err == nil && ids[client.Table{Schema: t.homeSchema(), Name: name}] == "" {
-			if err = t.createSchema(ctx, t.homeSchema()); err == nil {
-				err = t.exec(ctx, "CREATE TABLE IF NOT EXISTS %s (%s)", sqllex.QuoteName(t.homeSchema(), name), columns)
+		if err == nil && ids[client.Table{Schema: t.stateSchema(), Name: name}] == "" {
+			if err = t.createSchema(ctx, t.stateSchema()); err == nil {
+				err = t.exec(ctx, "CREATE TABLE IF NOT EXISTS %s (%s)", sqllex.QuoteName(t.stateSchema(), name), columns)
 			}
 		}
 	}
@@ -114,12 +115,13 @@ func (t *store) createHome(ctx context.Context) error {
 			detail text, claim text, definition text NOT NULL, PRIMARY KEY (mirror, id)`)
 	}
 	if err == nil {
-		t.state.HomeID, err = t.tableID(ctx, client.Table{Schema: t.homeSchema(), Name: stateTable})
+		t.state.HomeID, err = t.tableID(ctx, client.Table{Schema: t.stateSchema(), Name: stateTable})
 	}
 	return err
 }
 
-// begin starts a transaction in which nobody else can change the state, unless one is open.
+// begin starts a transaction unless one is open. It locks the mirror's row, or a job's claimed entries, and fails with
+// errRestart if the revision or the claim has changed. This fences off a session whose state is stale.
 func (t *store) begin(ctx context.Context) error {
 	if t.open {
 		return nil
@@ -132,19 +134,18 @@ func (t *store) begin(ctx context.Context) error {
 	var err error
 	var ours bool
 	if t.claim == "" {
-		rows, err = t.query(ctx, "SELECT revision FROM "+t.home()+" WHERE name = $1 AND id = $2 FOR UPDATE", parameters(t.options.Name, t.state.ID))
+		rows, err = t.query(ctx, "SELECT revision FROM "+t.stateTableName()+" WHERE name = $1 AND id = $2 FOR UPDATE", parameters(t.options.Name, t.state.ID))
 		ours = len(rows) == 1 && rows[0][0].text == strconv.FormatInt(t.state.revision, 10)
 	} else {
-		rows, err = t.query(ctx, "SELECT id FROM "+t.entryHome()+" WHERE mirror = $1 AND claim = $2 FOR UPDATE", parameters(t.options.Name, t.claim))
+		rows, err = t.query(ctx, "SELECT id FROM "+t.entryTableName()+" WHERE mirror = $1 AND claim = $2 FOR UPDATE", parameters(t.options.Name, t.claim))
 		ours = len(rows) == len(t.state.entries)
 	}
 	if err == nil && !ours {
-		return fmt.Errorf("another session has changed the mirror's row in %s: %w", t.home(), errAgain)
+		return fmt.Errorf("another session has changed the mirror's row in %s: %w", t.stateTableName(), errRestart)
 	}
 	return err
 }
 
-// save commits the whole state.
 func (t *store) save(ctx context.Context) error {
 	if err := t.begin(ctx); err != nil {
 		return err
@@ -153,7 +154,8 @@ func (t *store) save(ctx context.Context) error {
 	return t.commit(ctx)
 }
 
-// commit stores the position and the touched entries, and ends the transaction.
+// commit stores the position and the touched entries, and commits. After an error the cached state is invalid until
+// reload.
 func (t *store) commit(ctx context.Context) (err error) {
 	if t.finalized {
 		err = t.writeEntries(ctx)
@@ -162,7 +164,7 @@ func (t *store) commit(ctx context.Context) (err error) {
 		err = t.writeHeader(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("storing the state in %s: %w", t.home(), err)
+		return fmt.Errorf("storing the state in %s: %w", t.stateTableName(), err)
 	}
 	if err := t.exec(ctx, "COMMIT"); err != nil {
 		return err
@@ -180,9 +182,9 @@ func (t *store) writeHeader(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	statement := "UPDATE " + t.home() + " SET revision = $3, position = $4, current_as_of = $5, definition = $6 WHERE name = $1 AND id = $2"
+	statement := "UPDATE " + t.stateTableName() + " SET revision = $3, position = $4, current_as_of = $5, definition = $6 WHERE name = $1 AND id = $2"
 	if s.revision == 0 {
-		statement = "INSERT INTO " + t.home() + " (name, id, revision, position, current_as_of, definition) VALUES ($1, $2, $3, $4, $5, $6)"
+		statement = "INSERT INTO " + t.stateTableName() + " (name, id, revision, position, current_as_of, definition) VALUES ($1, $2, $3, $4, $5, $6)"
 	}
 	_, err = t.ExecWith(ctx, statement, parameters(t.options.Name, s.ID, strconv.FormatInt(s.revision+1, 10), s.position.String(), timeText(s.current), string(definition)))
 	return err
@@ -228,7 +230,7 @@ func (t *store) writeEntries(ctx context.Context) error {
 	if len(ids) == 0 {
 		return nil
 	}
-	statement := "DELETE FROM " + t.entryHome() + " WHERE mirror = " + sqllex.QuoteString(t.options.Name)
+	statement := "DELETE FROM " + t.entryTableName() + " WHERE mirror = " + sqllex.QuoteString(t.options.Name)
 	if t.state.revision == 0 { // A deleted row of stateTable may have left entries.
 		if err := t.exec(ctx, "%s", statement); err != nil {
 			return err
@@ -236,11 +238,11 @@ func (t *store) writeEntries(ctx context.Context) error {
 	} else if _, err := t.ExecWith(ctx, statement+" AND id = ANY ($1::text[])", parameterLists(ids)); err != nil {
 		return err
 	}
-	return t.ingest(ctx, client.Table{Schema: t.homeSchema(), Name: entryTable}, readerOf(entryRows, rows))
+	return t.ingest(ctx, client.Table{Schema: t.stateSchema(), Name: entryTable}, readerOf(entryRows, rows))
 }
 
-// forget releases the tables, and removes the state and what unfinished copies have left.
-func (t *store) forget(ctx context.Context) error {
+// deleteState releases the tables, and removes the state and the staging tables.
+func (t *store) deleteState(ctx context.Context) error {
 	if err := t.dropStaging(ctx, nil); err != nil {
 		return err
 	}
@@ -255,11 +257,11 @@ func (t *store) forget(ctx context.Context) error {
 	}
 	name := sqllex.QuoteString(t.options.Name)
 	if t.state.Version > 1 {
-		if err := t.exec(ctx, "DELETE FROM %s WHERE mirror = %s", t.entryHome(), name); err != nil {
+		if err := t.exec(ctx, "DELETE FROM %s WHERE mirror = %s", t.entryTableName(), name); err != nil {
 			return err
 		}
 	}
-	if err := t.exec(ctx, "DELETE FROM %s WHERE name = %s", t.home(), name); err != nil {
+	if err := t.exec(ctx, "DELETE FROM %s WHERE name = %s", t.stateTableName(), name); err != nil {
 		return err
 	}
 	return t.exec(ctx, "COMMIT")

@@ -40,7 +40,7 @@ func (s *session) prepare(e *entry, t *table) error {
 		return nil
 	}
 	computed := slices.ContainsFunc(t.Columns, func(c column) bool { return !c.sendable(s.source.sendsGenerated) })
-	if t.Untrusted && computed && e.found() && !slices.Contains(want.Tables, e.String()) {
+	if t.Untrusted && computed && e.discovered() && !slices.Contains(want.Tables, e.String()) {
 		return t.refuse("its generated columns would make the mirror run its owner's functions as a superuser").WithHint("Use another user, or name the table in --tables.")
 	}
 	if err := t.checkFollowable(s.source.Version, s.source.sendsGenerated); err != nil || want.Publication == "" {

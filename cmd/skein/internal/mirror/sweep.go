@@ -12,14 +12,16 @@ import (
 // sweepSize is the number of fingerprints that one batch checks, whatever the number of tables.
 const sweepSize = 32
 
-// sweep finds the changes of definitions that no tuple follows. It checks all fingerprints in rounds, and rests while PostgreSQL does.
+// sweep detects DDL that no tuple follows. It checks all fingerprints in rounds, and starts no round while PostgreSQL
+// is idle.
 type sweep struct {
 	entries []*entry
 	// finish ends a round, at most once per idleInterval.
 	finish   func(context.Context) error
 	finished time.Time
 
-	// queue is the rest of the round, which has begun at position with the snapshot began.
+	// queue is the rest of the current round. position and began are the stream's position and the snapshot at its
+	// start.
 	queue    []watched
 	position pglogrepl.LSN
 	began    pgsource.Visibility
@@ -44,7 +46,8 @@ func (e *entry) fingerprints() fingerprints {
 	return e.Table.Fingerprints
 }
 
-// step fails with errReplay if a change needs more than a new description.
+// step checks the next sweepSize fingerprints. It fails with errReplay if a change needs more than an updated
+// definition.
 func (s *sweep) step(ctx context.Context, f *follower, now pgsource.Visibility) error {
 	if len(s.queue) == 0 {
 		if now.Equal(s.clean) {

@@ -17,7 +17,7 @@ type table struct {
 	Columns      []column
 	// Omitted has the columns that the mirror leaves out.
 	Omitted []column `json:",omitempty"`
-	// Restricted means that an excluded column was dropped. A new one of its name must not be sent either.
+	// Restricted means that an excluded column was dropped. A new column of that name must not be published either.
 	Restricted bool `json:",omitempty"`
 	// Parts are the table itself and its partitions at all levels.
 	Parts []part
@@ -28,9 +28,10 @@ type table struct {
 	KeyIDs string
 	// ViaRoot means that the publication sends a partition's changes as those of its topmost published ancestor.
 	ViaRoot bool `json:",omitempty"`
-	// Untrusted means that the mirror is a superuser, and that generated columns or domains call the functions of an owner who is not.
+	// Untrusted means that the mirror is a superuser, and that generated columns or domains call functions owned by a
+	// non-superuser.
 	Untrusted bool `json:",omitempty"`
-	// Fingerprints has those of the parts, and of the enums and composite types in the columns. Release 0.3 stores none.
+	// Fingerprints covers the parts, and the enums and composite types in the columns. Release 0.3 stores none.
 	Fingerprints fingerprints `json:",omitempty"`
 	// Settled is a position from which no transaction has tuples of an earlier definition.
 	Settled pglogrepl.LSN `json:",omitempty"`
@@ -77,7 +78,7 @@ type part struct {
 	OID                         uint32
 	Name                        string // qualified and quoted
 	Kind, Persistence, Identity string // relkind, relpersistence and relreplident
-	// Attached is the transaction that has made it a partition. Born means that it was created as one.
+	// Attached is the transaction that attached the partition. Born means that it was created as a partition.
 	Attached string
 	Born     bool
 	// Parent and Bound place a partition in its table. It is known to be there from the position Since on. State format 2 has none of them.
@@ -98,7 +99,8 @@ type part struct {
 	// Altered says, by index in Layout, how columns may differ in the tuples before the table's Settled.
 	Altered map[int]alteration `json:",omitempty"`
 
-	// Published changes whenever the publication may have omitted changes of the part. It is "" while it does.
+	// Published changes whenever the publication may have omitted changes of the part. It is "" while changes are
+	// omitted.
 	Published string `json:",omitempty"`
 	// Member means that the publication names the part itself, and Inherited that it covers an ancestor.
 	Member, Inherited bool `json:",omitempty"`
@@ -119,7 +121,7 @@ func (t *table) key() []string {
 	return t.IdentityIndex
 }
 
-// identity returns the columns by which the stream names a row. It is empty if only the whole row does.
+// identity returns the columns of the replica identity. It is empty if only the whole row identifies a row.
 func (t *table) identity() []string {
 	if len(t.IdentityIndex) > 0 {
 		return t.IdentityIndex
@@ -153,7 +155,6 @@ func (t *table) senders() []part {
 	return t.leaves()
 }
 
-// numbered returns the column that has a number, or nil.
 func (t *table) numbered(number int) *column {
 	if i := slices.IndexFunc(t.Columns, func(c column) bool { return c.Number == number }); i >= 0 {
 		return &t.Columns[i]
@@ -161,7 +162,6 @@ func (t *table) numbered(number int) *column {
 	return nil
 }
 
-// numbers returns the numbers of named columns.
 func (t *table) numbers(names []string) []int {
 	numbers := make([]int, len(names))
 	for i, name := range names {

@@ -23,9 +23,10 @@ type target struct {
 	options *Options
 	// finalized is false for a server of release 0.3, and until the upgrade from it is finalized.
 	finalized bool
-	// format is the newest one of the state that the cluster's active version allows.
+	// format is the newest state format that the cluster's active version allows.
 	format int
-	// marker is the option mirror of the tables that the session can write, or "" for ordinary tables.
+	// marker is the value of the table option "mirror" on the tables that the session can write, or "" for ordinary
+	// tables.
 	marker string
 	open   bool // in a transaction
 }
@@ -43,7 +44,7 @@ func openTarget(ctx context.Context, o *Options, marker string) (*target, error)
 		err = t.exec(ctx, "SET skein.mirror = 'probe'; SELECT 1 FROM skein.mirrored_tables LIMIT 0")
 		t.finalized = err == nil
 		if code := sqlstate.CodeOf(err); t.finalized || undefined(err) || code == sqlstate.ObjectNotInState || code == sqlstate.UndefinedObject {
-			err = t.actAs(ctx, marker)
+			err = t.setMarker(ctx, marker)
 		}
 	}
 	if err == nil {
@@ -56,7 +57,8 @@ func openTarget(ctx context.Context, o *Options, marker string) (*target, error)
 	return t, nil
 }
 
-// allowedFormat asks for the format of the state. Until an upgrade is finalized, the mirror of the former release must be able to read it.
+// allowedFormat returns the state format to write. Until an upgrade is finalized, the previous release must be able to
+// read it.
 func (t *target) allowedFormat(ctx context.Context) (int, error) {
 	if !t.finalized {
 		return 1, nil
@@ -68,8 +70,8 @@ func (t *target) allowedFormat(ctx context.Context) (int, error) {
 	return stateVersion, nil
 }
 
-// actAs sets the marker, if the server has read-only tables.
-func (t *target) actAs(ctx context.Context, marker string) error {
+// setMarker sets the session's marker, if the server supports read-only tables.
+func (t *target) setMarker(ctx context.Context, marker string) error {
 	if !t.finalized {
 		return nil
 	}
@@ -124,7 +126,7 @@ func (t *target) rollback(ctx context.Context) error {
 	return t.exec(ctx, "ROLLBACK")
 }
 
-// createSchema asks first, because CREATE SCHEMA needs a privilege even if the schema exists.
+// createSchema checks for the schema first, because CREATE SCHEMA needs a privilege even if the schema exists.
 func (t *target) createSchema(ctx context.Context, name string) error {
 	rows, err := t.query(ctx, "SELECT nspname FROM pg_catalog.pg_namespace WHERE nspname = "+sqllex.QuoteString(name), nil)
 	if err != nil || len(rows) > 0 {
@@ -133,7 +135,6 @@ func (t *target) createSchema(ctx context.Context, name string) error {
 	return t.exec(ctx, "CREATE SCHEMA IF NOT EXISTS %s", sqllex.QuoteName(name))
 }
 
-// tableIDs returns the ids of Skein's tables.
 func (t *target) tableIDs(ctx context.Context) (map[client.Table]string, error) {
 	return t.idsFrom(ctx, "skein.tables")
 }
@@ -193,7 +194,6 @@ func (t *target) release(ctx context.Context, name client.Table) error {
 	return t.exec(ctx, "ALTER TABLE %s RESET (mirror)", quoted(name))
 }
 
-// ingest appends rows to a table.
 func (t *target) ingest(ctx context.Context, name client.Table, rows *rowReader) error {
 	_, err := t.Ingest(ctx, name, client.Append, rows)
 	if err == nil || rows.err != nil {

@@ -91,7 +91,7 @@ func (t *transfer) run(ctx context.Context, l load, pieces []piece) (int64, erro
 	return rows.Load(), nil
 }
 
-// rows yields the rows of pieces, or at last an error. A row is valid until the next one.
+// rows yields the rows of pieces, and stops after an error. A row is valid until the next one.
 func (l load) rows(ctx context.Context, reader *pgsource.Conn, pieces iter.Seq[piece]) iter.Seq2[row, error] {
 	return func(yield func(row, error) bool) {
 		values, more := make(row, len(l.shape.Columns)), true

@@ -40,8 +40,8 @@ UNION ALL SELECT format_type(t.oid, NULL) FROM inside JOIN pg_type t USING (oid)
 WHERE age(f.xmin) BETWEEN 0 AND (SELECT age FROM horizon) AND NOT (f.xmin = t.xmin AND f.cmin = t.cmin)
 LIMIT 1`
 
-// checkNewTypes fails if the stream of a slot may have values from before a change of a type that the old definition cannot show.
-// That concerns the types of new columns, and new labels.
+// checkNewTypes fails if a slot's stream may have values from before a change of a type that the old definition does
+// not record. That applies to the types of new columns, and to new enum labels.
 func (s *source) checkNewTypes(ctx context.Context, slot string, t, old *table) error {
 	types, enums, known := []uint32{}, []uint32{}, []string{}
 	for _, c := range t.Columns {

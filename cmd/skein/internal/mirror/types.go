@@ -37,7 +37,7 @@ func (t sqlType) widens(old sqlType) bool {
 		(t.Scale == old.Scale || t.Scale > old.Scale && !old.Rounded)
 }
 
-// sameTypes lists the types that Skein has too. Any other is stored as text.
+// sameTypes lists the types that Skein also has. Any other type is stored as text.
 var sameTypes = map[uint32]string{
 	pgtype.BoolOID: "boolean", pgtype.Int2OID: "smallint", pgtype.Int4OID: "integer", pgtype.Int8OID: "bigint", pgtype.OIDOID: "bigint",
 	pgtype.Float4OID: "real", pgtype.Float8OID: "double precision", pgtype.ByteaOID: "bytea", pgtype.UUIDOID: "uuid",
@@ -70,8 +70,8 @@ func typeOf(t *table, c *column, numericScale int, native bool) sqlType {
 	return result
 }
 
-// declaration is the type in a column's definition. It tells a varchar without a length from text. A char(n)
-// stays a varchar(n), because the mirror matches and verifies rows by a text that has no padding.
+// declaration is the type in a column's definition. It distinguishes a varchar without a length from text. A char(n)
+// stays a varchar(n), because the mirror matches and verifies rows by their text without padding.
 func (c *column) declaration() string {
 	if c.Base == pgtype.VarcharOID && c.BaseModifier < 0 && c.Target.Name == "text"+c.brackets() {
 		return "varchar" + c.brackets()
@@ -124,7 +124,7 @@ var (
 	escaped      = regexp.MustCompile(`(?s)\\(.)`)
 )
 
-// lacksLabel reports whether the column is an enum, or an array of one, and the value has an unknown label.
+// lacksLabel reports whether the column is an enum or an enum array, and the value has an unknown label.
 func (c *column) lacksLabel(value string) bool {
 	return c.Labels != nil && !c.hasLabels(value, c.Arrays)
 }

@@ -22,8 +22,8 @@ const (
 	verifyAttempts = 5
 )
 
-// verifier compares a snapshot of PostgreSQL with an earlier snapshot of Skein plus the transactions between them.
-// It reads those from a copy of the slot, so the mirror neither pauses nor needs to run.
+// verifier compares a snapshot of PostgreSQL with an earlier snapshot of Skein plus the transactions between them. It
+// reads those transactions from a copy of the slot, so the mirror neither pauses nor needs to run.
 type verifier struct {
 	*session
 	only  selection // the tables to compare, or none for all
@@ -50,7 +50,7 @@ func Verify(ctx context.Context, o Options, print func(line string)) error {
 		if len(v.equal) > before {
 			attempts = 0
 		}
-		if err != nil && (!mayRepeat(err, v.session != nil) || attempts == verifyAttempts) {
+		if err != nil && (!retryable(err, v.session != nil) || attempts == verifyAttempts) {
 			return err
 		}
 		if err == nil && (len(v.reasons) == 0 || attempts == verifyAttempts) {
@@ -90,7 +90,7 @@ func (v *verifier) attempt(ctx context.Context, s *session) error {
 		return err
 	}
 	if v.target.state.Origin != origin {
-		return fmt.Errorf("the mirror was copied just now: %w", errAgain)
+		return fmt.Errorf("the mirror was copied just now: %w", errRestart)
 	}
 	entries, err := v.remaining()
 	if err != nil || len(entries) == 0 {
@@ -187,7 +187,7 @@ func (v *verifier) comparable(ctx context.Context, snapshot *pgsource.Snapshot, 
 	tables, err := v.source.on(snapshot.Conn).describe(ctx, entries)
 	return slices.DeleteFunc(entries, func(e *entry) bool {
 		t, problem := tables[e.OID], errors.New("its definition has changed in PostgreSQL, and the mirror has not followed yet")
-		if t != nil && v.prepare(e, t) == nil && (!streamed || t.reconcile(e.Table, v.target.state.position, endless) == nil) {
+		if t != nil && v.prepare(e, t) == nil && (!streamed || t.reconcile(e.Table, v.target.state.position, noEnd) == nil) {
 			for i := range min(len(t.Columns), len(e.Table.Columns)) {
 				if t.Columns[i].Target.Enum && e.Table.Columns[i].Target.Enum {
 					t.Columns[i].Target = e.Table.Columns[i].Target
@@ -203,7 +203,7 @@ func (v *verifier) comparable(ctx context.Context, snapshot *pgsource.Snapshot, 
 	}), err
 }
 
-// readPending collects the transactions that the snapshot has and Skein's has not.
+// readPending collects the transactions that are in PostgreSQL's snapshot but not in Skein's.
 func (v *verifier) readPending(ctx context.Context, snapshot *pgsource.Snapshot, stream *pgsource.Stream, pending *decoder) error {
 	defer stream.Close()
 	visible, err := snapshot.Visibility(ctx)
@@ -220,7 +220,7 @@ func (v *verifier) readPending(ctx context.Context, snapshot *pgsource.Snapshot,
 	}
 	for _, relations := range pending.relations {
 		for _, r := range relations {
-			r.changes.readBackBytes = leastReadBackBytes
+			r.changes.readBackBytes = minReadBackBytes
 		}
 	}
 	err = at.readUntil(stream, end, func(message pglogrepl.Message) error {

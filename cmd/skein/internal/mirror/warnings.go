@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// warnings says for which columns the same query can have another answer in Skein.
+// warnings describes the columns for which the same query can give a different result in Skein.
 func (t *table) warnings() (warnings []string) {
 	var kinds []string
 	columns := map[string][]column{}

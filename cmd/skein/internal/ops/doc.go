@@ -1,5 +1,4 @@
-// Package ops is what operators see of a process: liveness, readiness and
-// metrics over HTTP, and the measuring of every Flight call.
+// Package ops serves a process's liveness, readiness and metrics over HTTP, and measures every Flight call.
 //
-// It may import nothing of Skein and must never know what the process serves.
+// It must import no other package of Skein, and is independent of what the process serves.
 package ops

@@ -44,10 +44,10 @@ type Server struct {
 // Endpoints are what a Server answers with.
 type Endpoints struct {
 	Metrics prometheus.Gatherer
-	// Ready is asked at each /readyz and must be quick; nil means ready.
+	// Ready is called for each /readyz and must be fast. A nil result means ready.
 	Ready func() error
-	// Profiles adds the runtime's profiles below /debug/pprof/. Taking one costs
-	// time and tells what the process does, so it is off unless asked for.
+	// Profiles adds the runtime's profiles below /debug/pprof/. It is off by default, because a profile costs time and
+	// reveals what the process does.
 	Profiles bool
 	// Console answers the root and the paths below /console/; nil for none.
 	Console http.Handler

@@ -27,8 +27,8 @@ type RPC struct {
 	received *prometheus.CounterVec
 	panics   prometheus.Counter
 
-	// methods are the counters of each method, by full name, looked up once. Names
-	// are what clients send, so there is a bound to how many are counted apart.
+	// methods caches the counters of each method by full name. Clients choose the names, so the number of distinct ones
+	// is bounded.
 	methods sync.Map
 	apart   atomic.Int32
 }
@@ -72,8 +72,7 @@ func NewRPC(r prometheus.Registerer, role string, logger *slog.Logger) (*RPC, er
 	return m, nil
 }
 
-// ServerOptions make a gRPC server measured, and turn a panic in one call into
-// an error of that call.
+// ServerOptions add metrics to a gRPC server, and turn a panic in a call into an error of that call.
 func (m *RPC) ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.StatsHandler(m),
@@ -102,7 +101,7 @@ func (m *RPC) recover(method string, err *error) {
 	*err = status.Errorf(codes.Internal, "internal error in %s (SQLSTATE XX000); the server's log has the details", path.Base(method))
 }
 
-// method is what the counters of one method are looked up as.
+// method holds the counters of one method.
 type method struct {
 	name           string
 	running        prometheus.Gauge

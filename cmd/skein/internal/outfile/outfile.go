@@ -21,7 +21,7 @@ type File struct {
 	name      string // as the user gave it
 	target    string // name without symbolic links
 	temporary string // "" for a direct file
-	// overwrite tells that renaming would not replace the target, or not for all its names.
+	// overwrite means that a rename would not replace the target, or not all of its hard links.
 	overwrite bool
 	published bool
 	inherited bool  // file is standard output or standard error

@@ -23,9 +23,9 @@ func InvalidText(err error) bool {
 	return code == sqlstate.InvalidByteSequence || code == untranslatableCharacter
 }
 
-// Charset converts text from the database's encoding to UTF-8. The server would end a whole stream or
-// query at one invalid byte. Charset asks it once for each character, so that both convert alike.
-// It is safe for concurrent use.
+// Charset converts text from the database's encoding to UTF-8, because the server would abort a whole stream or query
+// at one invalid byte. It queries the server once for each distinct character, so that both convert alike. It is safe
+// for concurrent use.
 type Charset struct {
 	conn *Conn
 

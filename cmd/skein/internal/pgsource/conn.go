@@ -16,15 +16,15 @@ import (
 
 const (
 	oldestVersion = 13_00_00
-	// silenceLimit is how long the server may leave a request unanswered.
-	silenceLimit = time.Minute
-	// lockTimeout is how long a read tries again while its table is locked.
+	// responseTimeout is how long the server may leave a request unanswered.
+	responseTimeout = time.Minute
+	// lockTimeout is how long a read retries while its table is locked.
 	lockTimeout = 5 * time.Second
 )
 
-// settings fix the text forms of values, and override the defaults of the role. The server ends the
-// session of an unreachable client within a minute, and the transaction of a silent one within 1.5 s.
-// Plans are kept, so they use indexes even while the catalog is small.
+// settings fix the text forms of values, and override the role's defaults. The server ends the session of an
+// unreachable client within a minute, and an idle transaction within 1.5 s. Plans are cached, so they must use indexes
+// even while the catalog is small.
 const settings = `SELECT pg_catalog.set_config(name, value, false) FROM (VALUES
 	('search_path', 'pg_catalog'), ('DateStyle', 'ISO, MDY'), ('IntervalStyle', 'postgres'), ('TimeZone', 'UTC'),
 	('extra_float_digits', '3'), ('bytea_output', 'hex'), ('standard_conforming_strings', 'on'), ('array_nulls', 'on'),
@@ -46,7 +46,7 @@ type Conn struct {
 	snapshot string // the exported snapshot that reads of tables use, or ""
 }
 
-// Open connects.
+// Open connects to PostgreSQL.
 func Open(ctx context.Context, config *pgx.ConnConfig) (*Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
@@ -86,7 +86,7 @@ func disconnect(conn *pgconn.PgConn) {
 func (c *Conn) use(ctx context.Context, f func(context.Context) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, silenceLimit)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	return f(ctx)
 }
@@ -120,8 +120,8 @@ func Values[T any](ctx context.Context, c *Conn, sql string, args ...any) (value
 	return values, err
 }
 
-// Watch runs f with a context that ends within a second of the connection, and then returns the connection's error.
-// A shutdown of the server ends ordinary connections first, and then waits for replication streams.
+// Watch runs f, and cancels it within a second if the connection is lost. It then returns the connection's error. This
+// matters because a server that shuts down closes ordinary connections first, and then waits for replication streams.
 func (c *Conn) Watch(ctx context.Context, f func(context.Context) error) error {
 	return monitor(ctx, time.Second, f, func() error {
 		if err := c.use(ctx, c.conn.Ping); err != nil {

@@ -18,8 +18,8 @@ type Query struct {
 	Unbounded bool
 }
 
-// Read visits a query's rows in text form, until visit returns false. A row is valid during its visit.
-// It must not run beside other calls. It closes the connection unless it has read all rows.
+// Read visits a query's rows in text form, until visit returns false. A row is valid during its visit. Read must not
+// run concurrently with other calls. It closes the connection unless it has read all rows.
 func (c *Conn) Read(ctx context.Context, q Query, visit func([][]byte) bool) error {
 	declare := []Statement{{SQL: "DECLARE c NO SCROLL CURSOR WITH HOLD FOR " + q.SQL}, {SQL: "COMMIT"}}
 	end := "CLOSE c"

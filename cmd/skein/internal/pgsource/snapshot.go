@@ -21,10 +21,12 @@ const (
 	yieldChecks   = 3
 )
 
-// ErrYielded means that a snapshot has ended early. The work can go on with a new one.
+// ErrYielded means that a snapshot was released early because it blocked another session. The caller can retry with a
+// new one.
 var ErrYielded = errors.New("the snapshot was given up, so that PostgreSQL's other sessions do not wait for it")
 
-// Snapshot is one state of the database. Its own connection must read only the catalog, because it keeps its locks.
+// Snapshot is one consistent state of the database. Its own connection must read only the catalog, because it holds its
+// locks until the end.
 type Snapshot struct {
 	*Conn
 	config *pgx.ConnConfig
@@ -35,8 +37,8 @@ type Snapshot struct {
 	readers   []*Conn
 }
 
-// WithSnapshot runs f with a snapshot. If stream is not nil, it gets a temporary slot with exactly the later transactions.
-// Creating that slot waits for the open transactions that have written.
+// WithSnapshot runs f with a snapshot. If stream is not nil, it gets a temporary slot with exactly the transactions
+// after the snapshot. Creating that slot waits for the open transactions that have written.
 func WithSnapshot(ctx context.Context, config *pgx.ConnConfig, stream *Stream, f func(context.Context, *Snapshot) error) error {
 	conn, err := Open(ctx, config)
 	if err != nil {

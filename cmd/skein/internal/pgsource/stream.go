@@ -20,7 +20,7 @@ import (
 	"skein/sqlstate"
 )
 
-// statusInterval separates the status messages of a stream.
+// statusInterval is the time between a stream's standby status updates.
 const statusInterval = 200 * time.Millisecond
 
 // ErrDeadline means that no message has arrived before the stream's deadline.
@@ -128,7 +128,7 @@ func (s *Stream) Start(ctx context.Context, publication string, from pglogrepl.L
 	ctx, s.stop = context.WithCancel(ctx)
 	socket := s.conn.Conn()
 	s.reporter.Go(func() {
-		// The library's writer cannot run beside its reader. A failed write also fails the next read.
+		// pgconn's writer cannot run concurrently with its reader. A failed write also fails the next read.
 		for ended := false; !ended; ended = Sleep(ctx, statusInterval) != nil {
 			_, _ = socket.Write(s.status())
 		}
@@ -168,10 +168,10 @@ func (Keepalive) Type() pglogrepl.MessageType { return pglogrepl.PrimaryKeepaliv
 // Next returns a message of pgoutput or a Keepalive. The bytes in it are valid until the next call.
 func (s *Stream) Next() (pglogrepl.Message, error) {
 	for {
-		// A context without an end spares each message a watcher.
+		// A context that cannot be cancelled avoids a watcher for each message.
 		message, err := s.conn.ReceiveMessage(context.Background())
 		if err != nil && pgconn.Timeout(err) {
-			if s.silence += s.wait; s.silence > 2*silenceLimit {
+			if s.silence += s.wait; s.silence > 2*responseTimeout {
 				return nil, fmt.Errorf("PostgreSQL has sent nothing for %s", s.silence)
 			}
 			return nil, ErrDeadline

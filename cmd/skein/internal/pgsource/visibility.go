@@ -16,14 +16,14 @@ type Visibility struct {
 	running []int64
 }
 
-// Visibility returns that of the connection's open transaction, or of the present.
+// Visibility returns the snapshot of the connection's open transaction, or else a new snapshot.
 func (c *Conn) Visibility(ctx context.Context) (v Visibility, _ error) {
 	err := c.Scan(ctx, `SELECT txid_snapshot_xmax(s), ARRAY(SELECT txid_snapshot_xip(s)),
 		CASE WHEN pg_is_in_recovery() THEN '0/0' ELSE pg_current_wal_flush_lsn()::text END FROM txid_current_snapshot() s`, nil, &v.next, &v.running, &v.Flushed)
 	return v, err
 }
 
-// Sees reports whether a committed transaction of the stream is visible. The stream can have a commit before queries do.
+// Sees reports whether a committed transaction is visible. The stream can deliver a commit before queries see it.
 func (v Visibility) Sees(xid uint32) bool {
 	age := int64(int32(uint32(v.next) - xid)) // The stream's ids wrap around.
 	return age > 0 && !slices.Contains(v.running, v.next-age)

@@ -13,8 +13,7 @@ import (
 	"skein/sqlstate"
 )
 
-// position is the 1-based character of the statement that an error is about, 0
-// where it does not say.
+// position returns the 1-based character position of an error in its statement, or 0 if the error has none.
 func position(err error) int {
 	var e *sqlstate.Error
 	if errors.As(err, &e) {
@@ -43,8 +42,8 @@ func strayCharacter(statement string) string {
 // caretWidth bounds how much of a long line is shown around the caret.
 const caretWidth = 72
 
-// caret shows the line of a statement that has its position-th character, and
-// below it a caret there; "" where there is no such character.
+// caret returns the line of a statement that contains a character position, with a caret below that character. It
+// returns "" if the position is out of range.
 func caret(statement string, position int) string {
 	chars := []rune(statement)
 	if position < 1 || position > len(chars)+1 {
@@ -75,7 +74,7 @@ func caret(statement string, position int) string {
 		strings.Repeat(" ", prettytext.StringWidthWithoutEscSequences(lead)) + "^"
 }
 
-// plain makes tabs and other control characters as wide as they look here.
+// plain replaces tabs and other control characters, so that the caret lines up.
 func plain(chars []rune) []rune {
 	out := make([]rune, len(chars))
 	for i, c := range chars {

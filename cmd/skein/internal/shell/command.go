@@ -16,7 +16,6 @@ import (
 // maxDepth bounds how deep files run other files.
 const maxDepth = 16
 
-// command is a backslash command.
 type command struct {
 	name, argument, help string
 	run                  func(s *Shell, ctx context.Context, argument string) error
@@ -60,7 +59,7 @@ func (s *Shell) command(ctx context.Context, line string) error {
 			return fmt.Errorf(`\%s takes no argument`, name)
 		}
 		if err := c.run(s, ctx, argument); err != nil {
-			// Errors of a described statement say where in a text nobody typed.
+			// The error's position would refer to a generated statement that the user did not type.
 			var inner *StatementError
 			if name != "i" && errors.As(err, &inner) {
 				err = inner.Err
@@ -72,7 +71,7 @@ func (s *Shell) command(ctx context.Context, line string) error {
 	return fmt.Errorf(`there is no command \%s; \? lists them`, name)
 }
 
-// toggle sets what a command switches; without an argument it turns it over.
+// toggle sets a boolean option, or inverts it if there is no argument.
 func (s *Shell) toggle(value *bool, name, argument string) error {
 	switch strings.ToLower(argument) {
 	case "":

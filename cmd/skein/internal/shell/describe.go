@@ -11,9 +11,8 @@ import (
 	"skein/internal/render"
 )
 
-// like is a condition that a column matches a pattern, in which * stands for any
-// characters and ? for one. Letters out of double quotes are lower-case, as in
-// SQL.
+// like returns a condition that a column matches a pattern, in which * stands for any characters and ? for one. Letters
+// outside double quotes are folded to lower case, as in SQL.
 func like(column, pattern string) string {
 	var b strings.Builder
 	quoted := false
@@ -40,8 +39,7 @@ func like(column, pattern string) string {
 	return column + " LIKE " + sqllex.QuoteString(b.String())
 }
 
-// likeName is like for schema.name; without a schema those of the system are
-// left out.
+// likeName is like for a pattern schema.name. Without a schema, it excludes the system schemas.
 func likeName(schema, name, pattern string) string {
 	if pattern == "" {
 		pattern = "*"
@@ -52,7 +50,7 @@ func likeName(schema, name, pattern string) string {
 	return like(name, pattern) + " AND " + schema + " NOT IN ('pg_catalog', 'information_schema', 'skein')"
 }
 
-// cutName cuts at the first dot out of double quotes.
+// cutName cuts at the first dot outside double quotes.
 func cutName(s string) (before, after string, ok bool) {
 	quoted := false
 	for i := range len(s) {
@@ -66,7 +64,6 @@ func cutName(s string) (before, after string, ok bool) {
 	return s, "", false
 }
 
-// where is a WHERE clause for an optional pattern.
 func where(column, pattern string) string {
 	if pattern == "" {
 		return ""
@@ -74,7 +71,7 @@ func where(column, pattern string) string {
 	return " WHERE " + like(column, pattern)
 }
 
-// list prints a statement's rows; none is said in words.
+// list prints a statement's rows, or a message if there are none.
 func (s *Shell) list(ctx context.Context, statement string) error {
 	return s.print(ctx, statement, false)
 }
@@ -109,8 +106,8 @@ func (s *Shell) listDatabases(ctx context.Context, _ string) error {
 	return s.list(ctx, `SELECT datname AS "database" FROM pg_catalog.pg_database ORDER BY 1`)
 }
 
-// describe shows the columns of the tables that a pattern matches, their keys and
-// how they are stored; without one it lists tables.
+// describe shows the columns, keys and storage of the tables that match a pattern. Without a pattern, it lists the
+// tables.
 func (s *Shell) describe(ctx context.Context, pattern string) error {
 	if pattern == "" {
 		return s.listTables(ctx, "")
@@ -197,7 +194,7 @@ WHERE n.nspname = %s AND c.relname = %s ORDER BY d.objsubid`, sqllex.QuoteString
 	return kind, notes, err
 }
 
-// maxTexts bounds what the shell reads for itself.
+// maxTexts bounds the result of the shell's own queries.
 const maxTexts = 100_000
 
 var errTooManyTexts = errors.New("the server lists too many names to hold")

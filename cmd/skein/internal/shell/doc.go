@@ -1,8 +1,6 @@
-// Package shell is `skein sql`: it reads SQL statements and commands that begin
-// with a backslash, from a terminal or a script, runs the statements on a
-// Flight SQL server and prints what they give.
+// Package shell is `skein sql`: it reads SQL statements and backslash commands from a terminal or a script, runs the
+// statements on a Flight SQL server, and prints the results.
 //
-// It knows the server through package client only. Descriptions of tables come
-// from the server's system tables, so they need a Skein; everything else works
-// with any Flight SQL server.
+// It reaches the server only through package client. Table descriptions need Skein's system tables. Everything else
+// works with any Flight SQL server.
 package shell

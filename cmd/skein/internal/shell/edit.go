@@ -63,15 +63,14 @@ func (s *Shell) Interactive(ctx context.Context, stdin *os.File) error {
 	}
 }
 
-// typed runs what was typed; an interrupt cancels it.
+// typed runs the user's input. An interrupt cancels it.
 func (s *Shell) typed(ctx context.Context, text string) error {
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), os.Interrupt)
 	defer stop()
 	return s.script(ctx, text)
 }
 
-// exitOnSignals ends the process at a signal to end, after restore has been
-// called.
+// exitOnSignals calls restore and exits when a termination signal arrives.
 func exitOnSignals(restore func()) (stop func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP)
@@ -94,7 +93,7 @@ func exitOnSignals(restore func()) (stop func()) {
 
 func (s *Shell) editor() *readline.Shell {
 	e := readline.NewShell()
-	// Not every terminal answers where its cursor is; each prompt begins a line.
+	// Not every terminal reports its cursor position, and each prompt begins a line anyway.
 	_ = e.Config.Set("cursor-position-probe", false) // fails for unknown names only
 	e.Prompt.Primary(func() string { return "skein> " })
 	e.Prompt.Secondary(func() string { return "   ... " })

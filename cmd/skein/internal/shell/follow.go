@@ -35,7 +35,7 @@ func (s *Shell) follow(ctx context.Context, argument string) error {
 	p := &feedPrinter{to: out, options: writer.Options{Format: format}}
 	feed := client.Feed{Table: parts[1], After: unquote(parts[2])}
 	err := p.print(ctx, s.client, feed)
-	// A stream ends with its login. Going on after a part of a result would print that part twice.
+	// A stream ends when its login expires. Resuming after part of a result would print that part twice.
 	for s.client.LogsInAgain(err) && !p.partial && !p.resolved.IsZero() && feed.After != catalog.TimeText(p.resolved) {
 		feed.After = catalog.TimeText(p.resolved)
 		err = p.print(ctx, s.client, feed)
@@ -55,7 +55,7 @@ type feedPrinter struct {
 	to       io.Writer
 	options  writer.Options
 	resolved time.Time // all changes up to it are printed
-	partial  bool      // some later ones are too
+	partial  bool      // some later changes are printed too
 }
 
 // print prints one stream until it fails.

@@ -19,8 +19,8 @@ import (
 // when a shell starts with more.
 const maxHistory = 10_000
 
-// DefaultHistory is the file that statements are kept in: SKEIN_HISTORY, empty
-// for none, else a file below the user's state directory.
+// DefaultHistory returns the history file: SKEIN_HISTORY if it is set (empty for none), else a file in the user's state
+// directory.
 func DefaultHistory() string {
 	if path, ok := os.LookupEnv("SKEIN_HISTORY"); ok {
 		return path
@@ -36,11 +36,10 @@ func DefaultHistory() string {
 	return filepath.Join(base, "skein", "history")
 }
 
-// history is the kept statements, without those that are nobody's business.
+// history stores statements, except for private ones.
 type history struct{ readline.History }
 
-// Write keeps a statement, unless it begins with a space or speaks of a
-// password.
+// Write stores a statement, unless it begins with a space or mentions a password.
 func (h history) Write(text string) (int, error) {
 	if strings.HasPrefix(text, " ") || sqllex.MayHoldPassword(text) {
 		return h.Len(), nil
@@ -84,7 +83,7 @@ func trimHistory(path string) error {
 		return nil
 	}
 	lines = slices.Clone(lines[len(lines)-maxHistory/2:])
-	// In one step, as other shells may read it now.
+	// The file is replaced atomically, because other shells may be reading it.
 	short := path + ".new"
 	if err := os.WriteFile(short, []byte(strings.Join(lines, "")), 0o600); err != nil {
 		return err

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// namesAge is how long names that were read are good.
-	namesAge = 30 * time.Second
+	// namesTTL is how long the names are cached.
+	namesTTL = 30 * time.Second
 	// namesTimeout bounds the wait of a completion for names.
 	namesTimeout = 2 * time.Second
 )
@@ -38,20 +38,19 @@ type tableNames struct {
 
 var definition = regexp.MustCompile(`(?i)^\s*(create|drop|alter)\b`)
 
-// ran notes a statement that was run: it may have changed names.
+// ran invalidates the cache if a statement may have changed names.
 func (n *names) ran(statement string) {
 	if definition.MatchString(statement) {
 		n.read = time.Time{}
 	}
 }
 
-// refresh reads the names anew where they are old. Those of a server that gives
-// none stay as they are.
+// refresh reloads the names if they are stale. It keeps the old names if the server returns none.
 func (n *names) refresh() {
-	if time.Since(n.read) < namesAge {
+	if time.Since(n.read) < namesTTL {
 		return
 	}
-	n.read = time.Now() // a server without such tables is not asked at every key
+	n.read = time.Now() // also after a failure, so that not every keystroke sends a query
 	ctx, cancel := context.WithTimeout(context.Background(), namesTimeout)
 	defer cancel()
 	columns, err := texts(ctx, n.client, "SELECT table_schema, table_name, column_name FROM information_schema.columns ORDER BY table_schema, table_name, ordinal_position")
@@ -89,11 +88,10 @@ func isWord(s string) bool {
 
 func wordRune(c rune) bool { return c == '_' || c == '$' || unicode.IsLetter(c) || unicode.IsDigit(c) }
 
-// candidate is something that a word may become.
+// candidate is a possible completion.
 type candidate struct{ text, kind string }
 
-// complete returns what the word before the cursor may become: whole words, and
-// with a qualifier, the qualifier too.
+// complete returns the completions of the word before the cursor. Each is a whole word, including any qualifier.
 func (n *names) complete(text string) []candidate {
 	start := len(text)
 	for start > 0 {
@@ -139,7 +137,7 @@ func completeCommand(word string) []candidate {
 	return found
 }
 
-// completeKeyword answers in the case that the word was begun in.
+// completeKeyword returns keywords in the letter case of the typed prefix.
 func completeKeyword(word string) []candidate {
 	if word == "" {
 		return nil
@@ -163,7 +161,7 @@ func wantsTable(before string) bool { return tableContext.MatchString(before) }
 
 type adder func(prefix, kind string, names ...string)
 
-// unqualified adds what a word without a dot may be.
+// unqualified adds the completions of a word without a dot.
 func (n *names) unqualified(text, before string, add adder) {
 	for _, t := range n.tables {
 		if !hidden(t.schema) {
@@ -213,7 +211,6 @@ func (n *names) aliased(text string, t tableNames, alias string) bool {
 	return ok && err == nil
 }
 
-// quoteName writes a name as SQL needs it.
 func quoteName(name string) string {
 	plain := name != "" && name == strings.ToLower(name) && isWord(name) && !unicode.IsDigit(rune(name[0]))
 	if plain {
@@ -232,7 +229,6 @@ func unquoteName(name string) string {
 	return strings.ToLower(name)
 }
 
-// cutLast cuts at the last dot.
 func cutLast(s string) (before, after string, ok bool) {
 	if i := strings.LastIndexByte(s, '.'); i >= 0 {
 		return s[:i], s[i+1:], true

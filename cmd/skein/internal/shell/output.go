@@ -22,8 +22,8 @@ type output struct {
 	name    string
 	to      io.Writer
 	file    *outfile.File  // nil for standard output
-	implied writer.Options // by the name
-	// terminal and regular tell what to is. A pipe is neither.
+	implied writer.Options // implied by the file's name
+	// terminal and regular give the kind of the destination. A pipe is neither.
 	terminal, regular bool
 
 	bytes  atomic.Int64  // written so far; the progress bar reads it
@@ -69,7 +69,7 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// foreignExtensions promise formats that Skein does not write.
+// foreignExtensions are the extensions of formats that Skein does not write.
 var foreignExtensions = []string{".xls", ".xlsm", ".xlsb", ".ods", ".orc", ".avro", ".zip", ".bz2", ".xz", ".lz4"}
 
 // accepts fails if a result in a format would make the current output unreadable.
@@ -121,7 +121,6 @@ func (o *output) compress(format render.Format, body func(io.Writer, writer.Opti
 	return stream.Close()
 }
 
-// output returns where the next result goes.
 func (s *Shell) output() *output {
 	if o := s.redirected.Load(); o != nil {
 		return o

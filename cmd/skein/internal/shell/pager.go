@@ -12,8 +12,8 @@ import (
 	"golang.org/x/term"
 )
 
-// paged shows what is written to it on a terminal: as it is where it fits on the
-// screen, else through a pager, which is started as soon as that is known.
+// paged writes to a terminal directly if the output fits on the screen. Otherwise it starts a pager as soon as the
+// output exceeds the screen.
 type paged struct {
 	terminal *os.File
 	command  string
@@ -22,7 +22,7 @@ type paged struct {
 	in       io.WriteCloser
 }
 
-// Write fails with EPIPE once the pager has been left.
+// Write fails with EPIPE once the user has quit the pager.
 func (p *paged) Write(b []byte) (int, error) {
 	if p.in != nil {
 		return p.in.Write(b)
@@ -41,8 +41,7 @@ func (p *paged) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// fits reports whether what is held fits on the screen, with room for the prompt
-// and the number of rows.
+// fits reports whether the buffered output fits on the screen, with room for the prompt and the row count.
 func (p *paged) fits() bool {
 	_, height, err := term.GetSize(int(p.terminal.Fd()))
 	if err != nil || height <= 0 {
@@ -91,6 +90,6 @@ func DefaultPager() string {
 	if _, err := exec.LookPath("less"); err != nil {
 		return ""
 	}
-	// Left by itself when the text fits, lines not folded, screen kept.
+	// Quit if the text fits, do not wrap lines, and do not clear the screen.
 	return "less -SRFX"
 }

@@ -30,7 +30,6 @@ func (s *Shell) formatOf(o *output) render.Format {
 	return render.Table
 }
 
-// shown is the format in effect.
 func (s *Shell) shown() render.Format {
 	format := s.formatOf(s.output())
 	if s.expanded && format == render.Table {

@@ -27,8 +27,7 @@ type Options struct {
 	Pager string
 }
 
-// Shell runs statements and backslash commands and keeps what the latter set.
-// Use it from one goroutine.
+// Shell runs statements and backslash commands, and holds the settings of those commands. Use it from one goroutine.
 type Shell struct {
 	client *client.Client
 	format render.Format // of --format or \format, or empty
@@ -51,7 +50,7 @@ type Shell struct {
 	began bool
 }
 
-// New returns a shell over a connection, which stays the caller's.
+// New returns a shell over a connection, which the caller still owns.
 func New(c *client.Client, o Options) *Shell {
 	stdout := standardOutput(o.Out)
 	return &Shell{
@@ -60,7 +59,6 @@ func New(c *client.Client, o Options) *Shell {
 	}
 }
 
-// errQuit is what \q returns.
 var errQuit = errors.New("quit")
 
 // Script runs all statements and commands of a text in order, up to the first
@@ -110,7 +108,6 @@ func next(script string) (item, string) {
 	return item{text: statement, ended: ended}, rest
 }
 
-// cutAny cuts s at the first of the given bytes.
 func cutAny(s, separators string) (before, after string) {
 	if i := strings.IndexAny(s, separators); i >= 0 {
 		return s[:i], s[i+1:]
@@ -118,7 +115,7 @@ func cutAny(s, separators string) (before, after string) {
 	return s, ""
 }
 
-// complete reports whether a text is whole: no statement of it waits for more.
+// complete reports whether every statement of a text is terminated.
 func complete(text string) bool {
 	for {
 		it, rest := next(text)

@@ -12,7 +12,7 @@ import (
 
 var (
 	beginsTransaction = regexp.MustCompile(`(?i)^(begin|start)\b`)
-	// A statement with more words, such as ROLLBACK TO, leaves the question to the server.
+	// After a statement with more words, such as ROLLBACK TO, only the server can say whether a transaction is open.
 	endsTransaction = regexp.MustCompile(`(?i)^(commit|end|rollback|abort)(\s+(work|transaction))?\s*$`)
 )
 

@@ -14,8 +14,8 @@ import (
 	"skein/internal/base/signon"
 )
 
-// deviceLife bounds the wait for a provider that names no expiry.
-const deviceLife = 15 * time.Minute
+// deviceTimeout bounds the wait if the provider gives no expiry.
+const deviceTimeout = 15 * time.Minute
 
 // Device runs the device flow (RFC 8628). It passes show the page to open and the code to enter there.
 // Both are safe to print.
@@ -40,7 +40,7 @@ func (p *Provider) Device(ctx context.Context, show func(page, code string)) (To
 		return Tokens{}, fmt.Errorf("the provider's page %.200q or its code %.64q is not valid", page, grant.UserCode)
 	}
 	if grant.Expiry.IsZero() {
-		grant.Expiry = time.Now().Add(deviceLife)
+		grant.Expiry = time.Now().Add(deviceTimeout)
 	}
 	show(page, grant.UserCode)
 	answer, err := e.config.DeviceAccessToken(e.context(ctx), grant, p.withAudience(oauth2.VerifierOption(verifier))...)
@@ -58,7 +58,8 @@ func (p *Provider) Device(ctx context.Context, show func(page, code string)) (To
 	return Tokens{}, err
 }
 
-// begin asks for the codes. The library's request ignores its context, so only the client's timeout ends it.
+// begin requests the device and user codes. Package oauth2 ignores the context here, so only the HTTP client's timeout
+// ends the request.
 func (p *Provider) begin(ctx context.Context, e *endpoints, verifier string) (*oauth2.DeviceAuthResponse, error) {
 	var grant *oauth2.DeviceAuthResponse
 	done := make(chan error, 1)

@@ -49,7 +49,7 @@ type endpoints struct {
 	client     *http.Client // sends the client's secret
 }
 
-// context makes the libraries use the provider's HTTP client.
+// context makes the OAuth2 and OIDC packages use the provider's HTTP client.
 func (p *Provider) context(ctx context.Context) context.Context {
 	return oidc.ClientContext(ctx, p.client)
 }

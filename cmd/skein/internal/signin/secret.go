@@ -22,8 +22,8 @@ func (p *Provider) authenticated(methods []string) *http.Client {
 	return &client
 }
 
-// withSecret adds the client's secret to each form that is posted. The library would leave it out of the
-// request that begins the device flow.
+// withSecret adds the client's secret to each posted form. Package oauth2 would omit it from the first request of the
+// device flow.
 type withSecret struct {
 	next       http.RoundTripper
 	id, secret string
@@ -48,7 +48,7 @@ func (t withSecret) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.next.RoundTrip(r)
 }
 
-// context makes the libraries use the client that sends the secret.
+// context makes the OAuth2 and OIDC packages use the client that sends the secret.
 func (e *endpoints) context(ctx context.Context) context.Context {
 	return oidc.ClientContext(ctx, e.client)
 }

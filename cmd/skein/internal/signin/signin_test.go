@@ -65,7 +65,7 @@ func TestDeviceFlow(t *testing.T) {
 		"denied":      {answers: []object{{"error": "access_denied", "error_description": escape}}, took: 2 * time.Second, failure: "was denied"},
 		"expired":     {answers: []object{{"error": "expired_token"}}, took: 2 * time.Second, failure: "has expired"},
 		"unanswered":  {answers: []object{pending}, took: 61 * time.Second, failure: "has expired"},
-		"endless":     {grant: object{"expires_in": 0, "interval": 7}, answers: []object{pending}, took: deviceLife, failure: "has expired"},
+		"endless":     {grant: object{"expires_in": 0, "interval": 7}, answers: []object{pending}, took: deviceTimeout, failure: "has expired"},
 		"interrupted": {answers: []object{pending}, cancel: 3 * time.Second, took: 3 * time.Second, failure: "context canceled"},
 		"no ID token": {answers: []object{{"access_token": "opaque"}}, took: 2 * time.Second, failure: "no ID token"},
 		"bad token":   {answers: []object{{"access_token": "a", "id_token": "a." + escape + ".c"}}, took: 2 * time.Second, failure: "no ID token"},

@@ -178,7 +178,7 @@ func (f File) refresh(ctx context.Context, l *Login) error {
 	return fmt.Errorf("the login for %s cannot be refreshed: %w", f.address, failure)
 }
 
-// SameProvider reports whether a token for one is a token for the other.
+// SameProvider reports whether a token for a is also valid for b.
 func SameProvider(a, b signon.Info) bool {
 	return a.Issuer == b.Issuer && a.ClientID == b.ClientID && a.Audience == b.Audience
 }

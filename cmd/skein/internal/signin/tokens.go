@@ -13,7 +13,7 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 )
 
-// refreshMargin is how long before its end a token is replaced, unless it has a shorter life than twice that.
+// refreshMargin is how long before its expiry a token is refreshed, unless its lifetime is less than twice the margin.
 const refreshMargin = 2 * time.Minute
 
 // Tokens are what a provider has issued for a user.
@@ -44,8 +44,8 @@ func (p *Provider) tokens(answer *oauth2.Token) (Tokens, error) {
 	return Tokens{bearer, answer.RefreshToken, claims.Subject, expires.Add(-min(refreshMargin, max(life, 0)/2)), expires}, nil
 }
 
-// refresh returns new tokens. Also with an error, the result is what to keep: the provider may have
-// replaced the refresh token.
+// refresh returns new tokens. Store the result even after an error, because the provider may have rotated the refresh
+// token.
 func (p *Provider) refresh(ctx context.Context, old Tokens) (Tokens, error) {
 	e, err := p.discover(ctx)
 	if err != nil {

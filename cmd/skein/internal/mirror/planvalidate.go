@@ -8,8 +8,8 @@ import (
 	"skein/sqlstate"
 )
 
-// vet checks the tables that wait for a copy, and all tables if the options have changed.
-func (p *planner) vet(ctx context.Context) error {
+// validate checks the tables that wait for a copy, and all tables if the options have changed.
+func (p *planner) validate(ctx context.Context) error {
 	changed := !reflect.DeepEqual(p.before, p.want)
 	entries := p.state.where(func(e *entry) bool {
 		return e.Claim == "" && e.State != released && e.State != dropped && (e.State != following || changed || p.state.Copying)
@@ -23,8 +23,8 @@ func (p *planner) vet(ctx context.Context) error {
 		if t == nil {
 			continue // The next plan finds that it was dropped.
 		}
-		if e.awaitsMending() {
-			p.mends.watch(e, t)
+		if e.awaitsRepair() {
+			p.repairs.watch(e, t)
 		}
 		p.inheritExclusions(e, t)
 		problem := p.prepare(e, t)
@@ -35,7 +35,7 @@ func (p *planner) vet(ctx context.Context) error {
 			problem = p.checkConflicts(e, t)
 		}
 		switch {
-		case problem != nil && (p.demanded(e.Pattern) || p.want.Publication != "" && t.disclosed() != ""):
+		case problem != nil && (p.required(e.Pattern) || p.want.Publication != "" && t.disclosed() != ""):
 			return problem
 		case problem != nil:
 			p.warnf("%v", problem)
@@ -62,13 +62,13 @@ func (p *planner) checkConflicts(e *entry, t *table) error {
 		return nil
 	}
 	name := p.targetOf(e.Source)
-	twice := name.Schema == p.target.homeSchema() && (name.Name == stateTable || name.Name == entryTable)
+	twice := name.Schema == p.target.stateSchema() && (name.Name == stateTable || name.Name == entryTable)
 	vacated := false
 	for _, other := range p.state.entries {
 		if other == e {
 			continue
 		}
-		if t.part(other.OID) != nil && p.demanded(other.Pattern) {
+		if t.part(other.OID) != nil && p.required(other.Pattern) {
 			return sqlstate.New(sqlstate.InvalidParameter, "--tables names both %s and its partition %s", t, other)
 		}
 		twice = twice || p.targetOf(other.Source) == name && other.State != skipped

@@ -7,7 +7,7 @@ import (
 	"skein/internal/files/lake"
 )
 
-// maxExcludedBytes bounds the partitions that a sieve remembers.
+// maxExcludedBytes bounds the memory for the partitions that a partitionFilter records.
 const maxExcludedBytes = 16 << 20
 
 // partitionTest reports for each packed partition whether a scan may need its files.
@@ -40,14 +40,14 @@ func (needs partitionTest) orIn(blocks []*block) partitionTest {
 	}
 }
 
-// sieve finds the rows of a checkpoint that are in a scan's partitions, before they are converted.
-type sieve struct {
-	needs    partitionTest
-	index    map[[2]uint64]int32 // in verdicts, by the hash of a partition
-	verdicts []bool
-	excluded []string
-	bytes    int  // of the above
-	forgot   bool // excluded is incomplete
+// partitionFilter selects the rows of a checkpoint that are in a scan's partitions, before they are converted.
+type partitionFilter struct {
+	needs      partitionTest
+	index      map[[2]uint64]int32 // in verdicts, by the hash of a partition
+	verdicts   []bool
+	excluded   []string
+	bytes      int  // of the above
+	overflowed bool // excluded is incomplete
 
 	last      []byte
 	verdictOf []int32 // by row
@@ -55,12 +55,12 @@ type sieve struct {
 }
 
 // apply reports for each row whether the scan may need it. It returns nil for all rows.
-func (s *sieve) apply(c *addColumn) []bool {
+func (s *partitionFilter) apply(c *addColumn) []bool {
 	if s == nil || c.partition == nil {
 		return nil
 	}
 	if s.index == nil || s.bytes > maxExcludedBytes {
-		*s = sieve{needs: s.needs, index: map[[2]uint64]int32{}, forgot: s.index != nil}
+		*s = partitionFilter{needs: s.needs, index: map[[2]uint64]int32{}, overflowed: s.index != nil}
 	}
 	var unknown []string
 	var at int32

@@ -19,7 +19,7 @@ func (f *File) excluded(tests []Test) bool {
 	})
 }
 
-// inMetadata reports whether the metadata and the position deletes tell the rows of some columns.
+// inMetadata reports whether the metadata and the position deletes determine the rows of some columns.
 func (f *File) inMetadata(columns []int) bool {
 	l := f.layout
 	return l.Whole && l.Rows > 0 && len(l.Equalities) == 0 && !slices.ContainsFunc(columns, func(c int) bool {
@@ -28,7 +28,7 @@ func (f *File) inMetadata(columns []int) bool {
 	})
 }
 
-// fromMetadata returns the rows of a data file without opening it, or nil if the metadata does not tell them.
+// fromMetadata returns the rows of a data file without opening it, or nil if the metadata does not determine them.
 func (f *File) fromMetadata(ctx context.Context, o ReadOptions) (source.Batches, error) {
 	s, l, rows := f.scanner, f.layout, &constantRows{ctx: ctx}
 	if _, err := s.store.Resolve(f.file.URL); err != nil {
