@@ -175,7 +175,7 @@ func tokensOf(sql string) (tokens []sqllex.Token) {
 	return tokens
 }
 
-// unquote reverses quoteString, and reports false for any other token.
+// unquote reverses sqllex.QuoteString, and reports false for any other token.
 func unquote(token string) (text string, ok bool) {
 	text = strings.ReplaceAll(strings.TrimSuffix(strings.TrimPrefix(token, "'"), "'"), "''", "'")
 	return text, sqllex.QuoteString(text) == token

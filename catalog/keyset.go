@@ -71,7 +71,7 @@ func encodeVariableKeys(cols []*columnar.Vector, rows int) *Keys {
 }
 
 // fixedKeyWidth returns the size in bytes of each of a column's encoded values, without the tag. It returns 0 if a
-// value is null or the sizes differ.
+// value may be null, if the vector is a constant, or if the type has no fast path.
 func fixedKeyWidth(v *columnar.Vector) int {
 	if v.Valid != nil || v.Const {
 		return 0

@@ -10,7 +10,7 @@ import (
 // RowSecurity is the row-level security of a table. It needs the gate compat.RowSecurity. A stored
 // RowSecurity is immutable, and nil is disabled and has no policies.
 type RowSecurity struct {
-	// Enabled says that the policies apply. A role then sees only the rows that a policy allows.
+	// Enabled says that the policies apply. A role that is subject to them sees only the rows that a policy allows.
 	Enabled bool `json:"enabled,omitempty"`
 	// Forced says that they also apply to the table's owner.
 	Forced bool `json:"forced,omitempty"`

@@ -199,7 +199,7 @@ func (s *Bound) Arguments(values []*planner.Literal) ([]*planner.Literal, error)
 }
 
 // Templatable reports whether one plan can serve all values of the statement's parameters. That fails for parameters in
-// LIMIT, OFFSET or a window frame, whose values are part of a plan.
+// LIMIT, OFFSET or a window frame, whose values are part of a plan, and for statement_timestamp().
 func (s *Bound) Templatable() bool { return len(s.limits) == 0 && !s.openFrames && !s.statementClock }
 
 // window gives the frames of a window their offsets.

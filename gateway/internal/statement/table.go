@@ -94,8 +94,9 @@ func tabletBounds(b *bind.CreateTable) ([]catalog.Tablet, error) {
 	return tablets, nil
 }
 
-// inheritLayout marks the tablets of a new table as added automatically, if those of its source were, and returns the
-// table. It therefore keeps spreading like its source. Layout version 1 is older than every plan.
+// inheritLayout marks the tablets of a new table as added and not declared, if there are several and the source's
+// tablets have changed since its creation. The table therefore keeps spreading like its source. Metadata version 1 is
+// older than every plan. It returns t.
 func inheritLayout(t, source *catalog.Table) *catalog.Table {
 	if source.Layout != 0 && len(t.Tablets) > 1 {
 		t.Layout = 1

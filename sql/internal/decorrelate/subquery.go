@@ -45,7 +45,7 @@ func Scalar(plan planner.Node, outer *OuterRefs, dt arrow.DataType) planner.Expr
 	return &subqueryRef{kind: scalarSubquery, plan: plan, scope: outer, args: outer.args, dt: dt}
 }
 
-// Any returns the subquery of IN and ANY. cond compares OutputColumns of plan with
+// Any returns the subquery of IN and ANY. cond compares columns of plan (see OutputColumn) with
 // values of the enclosing query.
 func Any(plan planner.Node, outer *OuterRefs, cond planner.Expr) planner.Expr {
 	return &subqueryRef{kind: anySubquery, plan: plan, scope: outer, args: outer.args, cond: cond, dt: catalog.Boolean}

@@ -279,7 +279,7 @@ func (b *WithBinder) recursiveTerm(c *cte, term *pgquery.SelectStmt, fields []ar
 }
 
 // recursiveType returns the type of a recursion's column, given its type in the first term. A DECIMAL gets the greatest
-// precision, and a somewhat greater scale, to leave room for later iterations.
+// precision, and at least the scale of a plain NUMERIC, to leave room for later iterations.
 func (b *WithBinder) recursiveType(dt arrow.DataType) arrow.DataType {
 	if !sqltype.IsDecimal(dt) {
 		return dt
