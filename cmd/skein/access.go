@@ -149,12 +149,12 @@ func readNewPassword(file, user string) (string, error) {
 		return "", err
 	}
 	if file == "" && os.Getenv(newPasswordVariable) == "" {
-		again, err := askPassword("The same again: ")
+		again, err := askPassword("Repeat the password: ")
 		if err != nil {
 			return "", err
 		}
 		if again != password {
-			return "", errors.New("the two are not the same")
+			return "", errors.New("the passwords do not match")
 		}
 	}
 	return password, nil

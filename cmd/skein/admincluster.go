@@ -154,7 +154,7 @@ func newScale() *cobra.Command {
 	cmd.Flags().IntVar(&s.From, "from", 0, "the number until now, by default SKEIN_SET_SIZE; if --workers is no less, a cluster that is down is only a warning")
 	cmd.Flags().BoolVar(&s.IfDeployed, "if-deployed", false, "succeed without a change if the number until now is unknown and no worker can be asked, as before a first deployment")
 	cmd.Flags().StringSliceVar(&s.Seeds, "worker", nil, "Flight addresses of workers of the cluster")
-	cmd.Flags().DurationVar(&s.Timeout, "timeout", 30*time.Minute, "how long to wait; the drain goes on afterwards")
+	cmd.Flags().DurationVar(&s.Timeout, "timeout", 30*time.Minute, "how long to wait; the drain continues afterwards")
 	config.SecretFlag(cmd.Flags())
 	config.NodeTLSFlags(cmd.Flags())
 	return cmd

@@ -90,7 +90,7 @@ func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Con
 	f.BoolVar(&list, "list", false, "only list the backups; needs no server")
 	f.StringVar(&o.Manifest, "manifest", "", "backup to read, as --list names it; empty for the latest")
 	f.IntVar(&o.Jobs, "jobs", min(runtime.GOMAXPROCS(0), 8), "files to copy at a time")
-	f.DurationVar(&o.Retry, "retry", 2*time.Minute, "how long to go on when the connection or the cluster fails")
+	f.DurationVar(&o.Retry, "retry", 2*time.Minute, "how long to retry when the connection or the cluster fails")
 	f.BoolVarP(&o.Quiet, "quiet", "q", false, "show no progress")
 	f.StringVar(&o.S3.Endpoint, "s3-endpoint", os.Getenv("SKEIN_S3_ENDPOINT"), "URL of an S3-compatible store, empty for AWS")
 	f.StringVar(&o.S3.Region, "s3-region", os.Getenv("SKEIN_S3_REGION"), "region of the bucket; with --s3-endpoint, empty for us-east-1")

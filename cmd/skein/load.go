@@ -82,7 +82,7 @@ func newLoad(stdin *os.File) *cobra.Command {
 	}
 	f.IntVar(&o.Workers, "workers", 0, "connections to load over, in writes of their own; 0 for one atomic write")
 	f.IntVar(&o.BatchRows, "batch-rows", 256<<10, "rows of each write with --workers")
-	f.DurationVar(&o.Retry, "retry", 2*time.Minute, "how long to go on when the connection or the server fails")
+	f.DurationVar(&o.Retry, "retry", 2*time.Minute, "how long to retry when the connection or the server fails")
 	f.StringVar(&o.Journal, "journal", "", "file to keep the load's progress in, so that the same command can resume it")
 	f.BoolVarP(&o.Quiet, "quiet", "q", false, "show no progress")
 	addAddr(cmd, &addr)

@@ -57,7 +57,7 @@ func newMirror() *cobra.Command {
 	f.BoolVar(&o.Recopy, "recopy", false, "copy again, and replace the rows of the mirror's tables")
 	f.BoolVar(&drop, "drop", false, "remove the slot, the publication and the position; the tables stay")
 	f.StringVar(&o.Metrics, "metrics", "", "host:port to serve Prometheus metrics on, at /metrics")
-	f.DurationVar(&o.Retry, "retry", 10*time.Minute, "how long to go on while PostgreSQL or Skein fails")
+	f.DurationVar(&o.Retry, "retry", 10*time.Minute, "how long to retry while PostgreSQL or Skein fails")
 	addAddr(cmd, &addr)
 	// The flag parser quotes a bad value, which may be the URL.
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {

@@ -20,7 +20,7 @@ func newRecover() *cobra.Command {
 		Short: "Recover tablets or the meta group after the loss of their majority",
 		Long: "Reads the data directories of the stopped workers that survive. It prints which groups have lost their majority,\n" +
 			"what their surviving replicas hold, and what may be lost. Without --confirm it changes nothing.\n\n" +
-			"With --confirm the groups go on with their surviving replicas, and the lost workers are removed for good.\n" +
+			"With --confirm the groups continue with their surviving replicas, and the lost workers are removed for good.\n" +
 			"Acknowledged writes can be lost, so use it only if those workers cannot return. If the command is interrupted,\n" +
 			"run it again. Without --meta and --tablet it recovers all groups that need it.\n\n" +
 			"Exit code 0: the plan was printed or carried out; 1: it was refused or has failed; 4: a node uses a directory.",

@@ -13,8 +13,8 @@ func newRotateKey() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate-key",
 		Short: "Have the nodes of a cluster sign with a new key",
-		Long: "Replaces the key with which gateways vouch to workers for who asks. Statements that run go on:\n" +
-			"what was signed with the old key is good until it expires by itself, within a day.",
+		Long: "Replaces the key with which gateways sign their requests to workers. Running statements continue:\n" +
+			"signatures of the old key stay valid until they expire, within a day.",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withServer(cmd, addr, func(c *client.Client) error {

@@ -197,7 +197,7 @@ func testCommitFailures(t *testing.T, cluster compat.Cluster) {
 	}
 	table.has("112")
 
-	// The store applies the commit after the statement has given up.
+	// The store applies the commit after the statement has failed.
 	var late []byte
 	onPut(".metadata.json", func(r *http.Request) int { late, _ = io.ReadAll(r.Body); return http.StatusInternalServerError })
 	table.adds(3, nil, sqlstate.UnknownTxnOutcome)

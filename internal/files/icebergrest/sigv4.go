@@ -43,10 +43,10 @@ func (s *SigV4) identity() aws.CredentialsProvider {
 	if s.AccessKeyID != "" {
 		return credentials.NewStaticCredentialsProvider(s.AccessKeyID, s.SecretAccessKey, s.SessionToken)
 	}
-	return aws.NewCredentialsCache(aws.CredentialsProviderFunc(s.askChain), func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = time.Minute })
+	return aws.NewCredentialsCache(aws.CredentialsProviderFunc(s.retrieveFromChain), func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = time.Minute })
 }
 
-func (s *SigV4) askChain(ctx context.Context) (aws.Credentials, error) {
+func (s *SigV4) retrieveFromChain(ctx context.Context) (aws.Credentials, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout) // The cache has removed the caller's deadline.
 	defer cancel()
 	loaded, err := config.LoadDefaultConfig(ctx, config.WithRegion(s.Region))

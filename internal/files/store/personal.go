@@ -39,7 +39,7 @@ func (s *Store) absolute(name string) (string, error) {
 		return s.home + name[1:], nil
 	}
 	if s.directory == "" {
-		return "", sqlstate.New(sqlstate.InvalidParameter, "the path %s is relative, but the client has not told its current directory", name).
+		return "", sqlstate.New(sqlstate.InvalidParameter, "the path %s is relative, but the client has not sent its current directory", name).
 			WithHint("Use an absolute path, or change to a directory that exists.")
 	}
 	return s.directory + name, nil

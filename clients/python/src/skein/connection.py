@@ -75,7 +75,7 @@ class Connection(dbapi.Connection):
         if self._lease:
             self._transaction.guard = self._lease.watched
             self._transaction.check = self._lease.check
-        # DuckDB commits by itself, so its users expect that of a path.
+        # DuckDB autocommits, so its users expect the same of a path.
         self._warn_of_loss = weakref.finalize(self, self._transaction.warn_of_loss)
         if not self._lease:
             self._warn_of_loss.detach()
@@ -113,7 +113,7 @@ class Connection(dbapi.Connection):
 
     @property
     def autocommit(self) -> bool:
-        """Whether each statement commits by itself."""
+        """Whether each statement commits automatically."""
         return self._transaction.autocommit
 
     @autocommit.setter
@@ -159,7 +159,7 @@ class Connection(dbapi.Connection):
             self._transaction.commit()
 
     def rollback(self) -> None:
-        """Undo the open transaction, if there is one."""
+        """Roll back the open transaction, if there is one."""
         if not (self.autocommit and called_by_frames()):
             self._transaction.rollback()
 
@@ -205,7 +205,7 @@ class Connection(dbapi.Connection):
         return clone
 
     def close(self) -> None:
-        """End the session. The last connection of an embedded server also stops that."""
+        """End the session. Closing an embedded server's last connection stops it."""
         try:
             self._warn_of_loss()
             super().close()
@@ -220,7 +220,7 @@ class Connection(dbapi.Connection):
 
     def __del__(self) -> None:
         self._collected = True
-        # If the collector takes a cursor along, that one closes the connection.
+        # If a cursor is garbage-collected too, the cursor closes the connection.
         with suppress(RuntimeError):
             self.close()
 
@@ -276,8 +276,8 @@ def connect(
         tls: Encrypts the connection to an address without a scheme.
         tls_ca: A PEM file with the CA of the server's certificate. It implies tls.
         insecure: Lets a token go to another machine without TLS.
-        autocommit: Commits each statement by itself.
-        ddl_commits: Commits the open transaction before a definition that no transaction
+        autocommit: Commits each statement automatically.
+        ddl_commits: Commits the open transaction before DDL that no transaction
             can undo, such as CREATE INDEX. Otherwise that is an error.
         settings: Session settings, such as {"search_path": "sales"}.
         connect_timeout: The seconds that one gateway has to answer.

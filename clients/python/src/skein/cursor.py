@@ -33,7 +33,7 @@ _WORKING_DIRECTORY = "adbc.flight.sql.rpc.call_header.skein-working-directory"
 
 
 def _widened(field: pa.Field) -> pa.Field:
-    """Give a field its large type back, if the server has marked it as narrowed."""
+    """Restore a field's large type, if the server has marked it as narrowed."""
     if b"skein.large" not in (field.metadata or ()):
         return field
     return field.with_type(
@@ -71,7 +71,7 @@ class Cursor(dbapi.Cursor):
         return self._conn._transaction.watched()
 
     def _statement(self, run: Callable[[], T], sql: object = None) -> T:
-        """Run a statement. It is prepared anew after an error or a change of its columns."""
+        """Run a statement. It is prepared again after an error or a change of its columns."""
 
         def attempt() -> T:
             try:
@@ -114,7 +114,7 @@ class Cursor(dbapi.Cursor):
         """Return the parameter schema, which has the notices of a prepared update."""
         try:
             handle = self._stmt.get_parameter_schema()
-        except dbapi.NotSupportedError:  # The types of the parameters are open.
+        except dbapi.NotSupportedError:  # The parameter types are undetermined.
             return pa.schema([])
         schema = pa.Schema._import_from_c(handle.address)
         if notices.KEY in (schema.metadata or ()):
@@ -176,7 +176,7 @@ class Cursor(dbapi.Cursor):
             notices.warn(self._update_schema())
 
     def executescript(self, operation: str) -> None:
-        """Commit, and then run several statements that each commit by themselves."""
+        """Commit, and then run several statements that each autocommit."""
         operation = driver_text(operation)
         self._last_query = None
         try:
@@ -256,7 +256,7 @@ class Cursor(dbapi.Cursor):
             return super().adbc_prepare(operation)
 
     def close(self) -> None:
-        """Close the cursor, even if the server can no longer be told."""
+        """Close the cursor, even if the server is unreachable."""
         with suppress(dbapi.Error):  # The server drops unused statements by itself.
             super().close()
         self._closed = True
@@ -359,7 +359,7 @@ class EmbeddedCursor(Cursor):
     def __del__(self) -> None:
         try:
             super().__del__()
-        except KeyboardInterrupt:  # Python would drop it, and a loop of queries go on.
+        except KeyboardInterrupt:  # Python would discard it, and a loop would continue.
             interrupts.defer()
             super().__del__()
 
@@ -367,7 +367,7 @@ class EmbeddedCursor(Cursor):
         """Tell the server where relative file names start."""
         try:
             directory = os.getcwd()
-        except OSError:  # It was deleted, and the server refuses relative names.
+        except OSError:  # The directory is gone, so relative names must fail.
             directory = ""
         if directory != self._directory:
             # The driver appends a value, and deletes all for an empty one.

@@ -1,7 +1,7 @@
 """Starts the private server of a data directory, and holds leases on it.
 
 A lease is a connection to a Unix socket of `skein embedded`. The server runs until its
-last lease ends, which the kernel sees to if the process dies.
+last lease ends, and the kernel ends a lease if its process dies.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class _Link(socket.socket):
     """The connection of a lease."""
 
     def end(self) -> None:
-        """Close it, after the server has ended the lease."""
+        """Close the connection, after the server has ended the lease."""
         with self, suppress(OSError):  # It is closed, or the server is gone.
             self.shutdown(socket.SHUT_WR)
             self.settimeout(_TIMEOUT_SECONDS)
@@ -89,12 +89,12 @@ class Lease:
 
     @classmethod
     def acquire(cls, path: str) -> Lease:
-        """Lease the server of a resolved path. It is started unless it runs."""
+        """Lease the server of a resolved path. The server is started if necessary."""
         deadline = time.monotonic() + _TIMEOUT_SECONDS
         while not (lease := cls._request(path, _start(path))):
             if time.monotonic() > deadline:
                 raise _unable(f"the embedded server of {path} accepts no connection")
-            time.sleep(_RETRY_PAUSE)  # It was stopping.
+            time.sleep(_RETRY_PAUSE)  # The server was stopping.
         return lease
 
     def another(self) -> Lease:
@@ -143,7 +143,7 @@ class Lease:
 
     @property
     def closed(self) -> bool:
-        """Whether this process has given the lease up."""
+        """Whether this process has released the lease."""
         return self._link.fileno() < 0
 
     def _stopped(self, wait: float) -> Error | None:
@@ -178,7 +178,7 @@ class Lease:
 
     @contextmanager
     def watched(self) -> Iterator[None]:
-        """Surround a call of the server. This explains its end, and delivers Ctrl-C."""
+        """Wrap a server call: report why the server stopped, and deliver Ctrl-C."""
         if self.closed:
             raise error("08003", "the connection is closed (SQLSTATE 08003).")
         try:
@@ -243,11 +243,11 @@ class _Process(subprocess.Popen[bytes]):
     """A child that may outlive this process, because others use it as their server."""
 
     def __del__(self) -> None:
-        """Give no warning that it still runs."""
+        """Suppress the warning that the child is still running."""
 
 
 def _start(path: str) -> str:
-    """Have a server serve the path, and return the address of its leases."""
+    """Start a server for the path, and return the address of its leases."""
     if sys.platform == "win32":
         raise error("0A000", "embedded mode needs Linux or macOS (SQLSTATE 0A000).")
     server = binary.find()
@@ -277,7 +277,7 @@ def _start(path: str) -> str:
 
 
 def _is_private(directory: str) -> bool:
-    """Tell whether only this user can enter it. Anybody can take the name of a deleted one."""
+    """Return whether only this user can enter a directory. Anyone can reuse a deleted name."""
     try:
         info = os.lstat(directory)
     except OSError:
@@ -314,6 +314,6 @@ def _unable(what: str, hint: str = "") -> Error:
 
 @atexit.register
 def _close_all() -> None:
-    """Free the directories before the process ends, so that the next command finds them so."""
+    """Release the data directories before exit, so that the next command can open them."""
     for lease in list(_leases):
         lease.close()

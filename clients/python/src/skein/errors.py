@@ -85,7 +85,7 @@ def _sqlstate(cause: Exception) -> str | None:
 
 
 def sent_by_server(failure: adbc.Error) -> bool:
-    """Tell the server's errors from the lost connections and timeouts of the driver."""
+    """Distinguish server errors from the driver's lost connections and timeouts."""
     return _IN_TEXT.search(str(failure)) is not None
 
 

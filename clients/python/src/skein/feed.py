@@ -28,7 +28,7 @@ class Changes(NamedTuple):
     rows: pa.Table
     """_change, _commit_time and the table's columns, in the order to apply them."""
     resolved: datetime
-    """Pass it as `after` to go on from here."""
+    """Pass it as `after` to resume from here."""
 
 
 def follow(
@@ -51,7 +51,7 @@ def follow(
         after: The time to start at, with a time zone, or a text that AS OF SYSTEM TIME
             takes. The default is now.
         copy: Starts with the rows of that time, as inserts.
-        interval: The seconds between two looks at the table.
+        interval: The seconds between two polls of the table.
         retry_for: For how many seconds failures of the cluster are retried.
         options: Further arguments of connect().
     """

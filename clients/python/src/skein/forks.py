@@ -21,7 +21,7 @@ class Inheritable(Protocol):
     """An object with resources that belong to one process."""
 
     def _after_fork(self) -> None:
-        """Give them up in the child, without any effect on the parent."""
+        """Abandon the resources in the child, without affecting the parent."""
 
 
 _tracked: weakref.WeakSet[Inheritable] = weakref.WeakSet()
@@ -31,7 +31,7 @@ _inherited = False  # An ancestor has loaded the installed library.
 
 
 def track(owner: Inheritable) -> None:
-    """Tell an object of each fork, for as long as it lives."""
+    """Notify an object of each fork, for as long as the object exists."""
     _tracked.add(owner)
 
 

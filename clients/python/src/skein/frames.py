@@ -14,7 +14,7 @@ from .parameters import as_datetime
 def called_by_frames() -> bool:
     """Return whether pandas or polars has called the caller.
 
-    They end the transaction after their work, but one that BEGIN has begun is not theirs.
+    They end the transaction after their work, but must not end one that BEGIN started.
     """
     module: str = sys._getframe(2).f_globals.get("__name__", "")
     return module.startswith(("pandas.", "polars."))

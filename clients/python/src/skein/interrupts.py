@@ -15,7 +15,7 @@ _caught = threading.Event()
 
 
 class Statement(AdbcStatement):
-    """A statement that tells Ctrl-C from a program's own call of cancel()."""
+    """A statement that distinguishes Ctrl-C from a program's own call of cancel()."""
 
     def cancel(self) -> None:
         """Stop the running call, and note a signal for deliver()."""

@@ -26,7 +26,7 @@ _SQL_TYPE = b"skein.type"
 
 
 class _Target(NamedTuple):
-    """What the statement makes of a parameter."""
+    """The type that the statement expects of a parameter."""
 
     arrow: pa.DataType = pa.null()
     # The SQL type, unless the values decide it.
@@ -91,7 +91,7 @@ def parameter_batches(
 
 
 def _zone_changes(values: Sequence[Any], target: _Target) -> Iterator[int]:
-    """Yield the places between aware timestamps and other values.
+    """Yield the positions where values switch between aware timestamps and others.
 
     No Arrow type holds both, and a type without a zone would ignore the offset in a text.
     """

@@ -137,7 +137,7 @@ def _from_pandas(frame: Any) -> Any:
 
 
 def _label(column: Any) -> str:
-    """Return a column's name. That of several levels is like amount_sum."""
+    """Return a column's name. Several levels are joined, as in amount_sum."""
     parts = column if isinstance(column, tuple) else (column,)
     return "_".join(text for text in map(str, parts) if text)
 

@@ -31,7 +31,7 @@ _UNREACHABLE, _NO_LOGIN = 2, 5
 
 
 def is_token(text: object) -> bool:
-    """Tell a JWT from a password."""
+    """Return whether a secret is a JWT, and not a password."""
     return isinstance(text, str) and _JWT.fullmatch(text) is not None
 
 
@@ -61,7 +61,7 @@ def from_environment() -> Source | None:
 
 
 def is_private(uri: str) -> bool:
-    """Tell whether a connection is encrypted or stays on this machine."""
+    """Return whether a connection is encrypted or stays on this machine."""
     parts = urlsplit(uri)
     if parts.scheme == "grpc+tls" or parts.hostname == "localhost":
         return True
@@ -133,7 +133,7 @@ def _run_token(*flags: str) -> str:
 
 
 def _subject(token: str) -> object:
-    """Return whom a JWT is for, without checking it."""
+    """Return the subject of a JWT, without verifying the token."""
     found = _JWT.fullmatch(token)
     try:
         return found and json.loads(base64.urlsafe_b64decode(found[1] + "==")).get(
@@ -164,7 +164,7 @@ class Renewal:
 
     @contextmanager
     def watched(self) -> Iterator[None]:
-        """Surround a call of the server, and translate its errors."""
+        """Wrap a server call, and translate its errors."""
         if time.time() >= self._due:
             self._renew()
         try:

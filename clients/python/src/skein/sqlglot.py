@@ -113,7 +113,7 @@ class Skein(Postgres):
         }
 
         def _parse_bracket(self, this: Any = None) -> Any:
-            """Tell [1, 2] from ARRAY[1, 2]. Only its subscripts count from the end."""
+            """Distinguish [1, 2], whose subscripts can count from the end, from ARRAY[1, 2]."""
             bare = not this and self._match(TokenType.L_BRACKET, advance=False)
             parsed = super()._parse_bracket(this)
             if bare:

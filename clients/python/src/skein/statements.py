@@ -46,7 +46,7 @@ def controls(sql: object) -> list[Control | None]:
 
 
 def leaves_writes(sql: object, before: bool) -> bool:
-    """Tell from a text whether its transaction has written afterwards.
+    """Return whether the open transaction has writes after a SQL text has run.
 
     before says whether the transaction had written already.
     """

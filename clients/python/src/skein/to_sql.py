@@ -1,7 +1,7 @@
 """Keeps a table that pandas' to_sql fails to fill.
 
 pandas drops or empties the table before it converts the frame, and does not roll back if
-the conversion fails. The connection therefore holds that statement back until the ingest.
+the conversion fails. The connection therefore defers that statement until the ingest.
 """
 
 import sys

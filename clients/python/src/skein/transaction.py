@@ -1,6 +1,6 @@
 """DB-API transactions, by SQL statements in the connection's session.
 
-The driver's own transactions cannot go on after a failed commit.
+The driver's own transactions cannot continue after a failed commit.
 """
 
 import logging
@@ -55,7 +55,7 @@ class Transaction:
 
     @contextmanager
     def watched(self) -> Iterator[None]:
-        """Surround a call of the server. This translates its errors, and notes a lost session."""
+        """Wrap a server call: translate its errors, and detect a lost session."""
         try:
             with self.guard():
                 yield
@@ -67,10 +67,10 @@ class Transaction:
             raise
 
     def renew(self) -> None:
-        """Set up the successor of a session that has ended, and repeat lasting changes."""
+        """Set up a new session if the old one ended, and redo the lasting() changes."""
         self.check()
         if self._session_ended:
-            self._send("ROLLBACK")  # It may begin with an aborted transaction.
+            self._send("ROLLBACK")  # The session may be in an aborted transaction.
             self._set_up()
             self._session_ended = False
         if not self.open:
@@ -131,7 +131,7 @@ class Transaction:
     def run(self, statement: Callable[[], T], sql: object) -> T:
         """Run a statement in the transaction. sql is its text.
 
-        A definition that no transaction can undo runs by itself if it comes first.
+        Non-transactional DDL runs outside the transaction if it is the first statement.
         """
         if found := controls(sql):
             result = self._run_controls(statement, found)
@@ -141,7 +141,7 @@ class Transaction:
         try:
             result = statement()
         except KeyboardInterrupt:
-            self._used = True  # It may have come too late to stop the statement.
+            self._used = True  # Ctrl-C may have come too late to cancel it.
             raise
         except Error as refusal:
             implicit = self.open and not self.autocommit
@@ -169,7 +169,7 @@ class Transaction:
         self._written = self.open and leaves_writes(sql, self._written)
 
     def warn_of_loss(self) -> None:
-        """Log it if the end of the connection undoes writes."""
+        """Log a warning if closing the connection rolls back writes."""
         if self.open and self._written:
             _log.warning(
                 "A Skein connection has ended without commit(), so its last writes are "
@@ -195,7 +195,7 @@ class Transaction:
 
     @contextmanager
     def _following(self, found: list[Control | None]) -> Iterator[None]:
-        """Surround a text, and note whether it leaves a transaction open."""
+        """Wrap a call that runs SQL, and record whether it leaves a transaction open."""
         if not found:
             yield
             return
@@ -222,7 +222,7 @@ class Transaction:
 
     @contextmanager
     def atomic(self) -> Iterator[None]:
-        """Surround several statements, which a failure undoes together."""
+        """Wrap several statements, which a failure rolls back together."""
         if self.open:
             begin, keep = "SAVEPOINT skein_client", "RELEASE skein_client"
             undo = f"ROLLBACK TO skein_client; {keep}"
@@ -244,7 +244,7 @@ class Transaction:
 
     @contextmanager
     def ingest(self, first: str, by_frames: bool) -> Iterator[None]:
-        """Surround an ingest and a statement before it, or "". A failure undoes both.
+        """Wrap an ingest and a statement before it, or "". A failure undoes both.
 
         Without autocommit it rolls the whole transaction back, because a caller may have
         dropped the old table. Ctrl-C does so only if the caller is pandas or polars.
@@ -282,7 +282,7 @@ class Transaction:
 
     @contextmanager
     def script(self, sql: str) -> Iterator[None]:
-        """Surround statements that commit by themselves, unless BEGIN has preceded them."""
+        """Wrap statements that autocommit, unless BEGIN has preceded them."""
         found = controls(sql)
         if self.autocommit:
             if found[:1] == ["rollback"]:
@@ -316,7 +316,7 @@ class Transaction:
             self._ended(committed=True)
 
     def rollback(self) -> None:
-        """Undo the transaction."""
+        """Roll back the transaction."""
         try:
             if self.open or self._session_ended:
                 self._control("ROLLBACK")

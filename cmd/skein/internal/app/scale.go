@@ -71,7 +71,7 @@ func Scale(ctx context.Context, tools config.NodeTools, s Scaling, logger *slog.
 		case !waits:
 			return err
 		case time.Since(began) > s.Timeout:
-			return fmt.Errorf("not done after %v; run this command again to go on, or with the former number to undo the drain: %w", s.Timeout, err)
+			return fmt.Errorf("not done after %v; run this command again to continue, or with the former number to undo the drain: %w", s.Timeout, err)
 		case err.Error() != told:
 			told = err.Error()
 			if _, err := fmt.Fprintln(s.Out, told); err != nil {

@@ -153,7 +153,7 @@ func (o *Options) existing() (list []leaf, err error) {
 		}
 		pair, err := tls.LoadX509KeyPair(o.path(name, "tls.crt"), o.path(name, "tls.key"))
 		if err != nil {
-			return nil, fmt.Errorf("reading %s: %w; delete that folder to have it made anew", o.path(name), err)
+			return nil, fmt.Errorf("reading %s: %w; delete that folder to have it created again", o.path(name), err)
 		}
 		l := leaf{folder: name, old: pair.Leaf, hosts: pair.Leaf.DNSNames}
 		for _, ip := range pair.Leaf.IPAddresses {
@@ -172,7 +172,7 @@ func (o *Options) existing() (list []leaf, err error) {
 		list = append(list, l)
 	}
 	if !exists(o.path(authorityFolder)) && (o.Renew || len(list) > 0) {
-		return nil, fmt.Errorf("the authority in %s is missing; bring it back, or begin anew in an empty directory", o.path(authorityFolder))
+		return nil, fmt.Errorf("the authority in %s is missing; restore it, or start over in an empty directory", o.path(authorityFolder))
 	}
 	return list, nil
 }

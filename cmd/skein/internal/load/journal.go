@@ -108,7 +108,7 @@ func (j *journal) read(load journalLoad) (begun bool, err error) {
 			load.Content = ""
 		}
 		if e.Load != nil && *e.Load != load {
-			return false, fmt.Errorf("%w: %+v, not %+v; remove it to begin anew", errAnotherLoad, *e.Load, load)
+			return false, fmt.Errorf("%w: %+v, not %+v; remove the journal to start over", errAnotherLoad, *e.Load, load)
 		}
 		if !begun {
 			begun, j.plan = true, e.Plan
@@ -257,7 +257,7 @@ func (l *loader) openJournal(ctx context.Context) (err error) {
 	rows := l.journal.storedRows()
 	switch {
 	case rows > 0 && !l.target.appends:
-		err = fmt.Errorf("table %s does not exist any more, or not here, but has %d rows by the journal %s; remove it to begin anew", l.Table, rows, l.Journal)
+		err = fmt.Errorf("table %s does not exist any more, or is on another server, but has %d rows according to the journal %s; remove the journal to start over", l.Table, rows, l.Journal)
 	case l.journal.plan != nil && len(l.journal.plan.Layouts) != len(in.files):
 		err = fmt.Errorf("the journal %s is damaged", l.Journal)
 	case rows > 0:

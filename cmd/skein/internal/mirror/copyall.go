@@ -23,7 +23,7 @@ func (c *coordinator) copyAll(ctx context.Context) error {
 		c.failing = time.Time{}
 	case ctx.Err() != nil:
 	case postponed(err) || errors.Is(err, pgsource.ErrYielded):
-		c.logf("the copy goes on with a new snapshot: %v", err)
+		c.logf("the copy continues with a new snapshot: %v", err)
 		return errors.Join(errReplay, pgsource.Sleep(ctx, time.Second))
 	case !transient(err) && !c.installing:
 		if err := c.abandonCopy(ctx); err != nil {

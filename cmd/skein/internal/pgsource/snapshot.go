@@ -23,7 +23,7 @@ const (
 
 // ErrYielded means that a snapshot was released early because it blocked another session. The caller can retry with a
 // new one.
-var ErrYielded = errors.New("the snapshot was given up, so that PostgreSQL's other sessions do not wait for it")
+var ErrYielded = errors.New("the snapshot was released, so that PostgreSQL's other sessions do not wait for it")
 
 // Snapshot is one consistent state of the database. Its own connection must read only the catalog, because it holds its
 // locks until the end.

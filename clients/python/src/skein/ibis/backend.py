@@ -36,7 +36,7 @@ class Backend(FileBackend):
         schema: str | None = None,
         **options: Any,
     ) -> None:
-        """Connect to Skein. Each statement commits by itself.
+        """Connect to Skein. Each statement autocommits.
 
         Args:
             address: The gateways or a data directory, as for skein.connect().

@@ -53,7 +53,7 @@ class SkeinType(PostgresType):
 
     @classmethod
     def _field_type(cls, dtype: Any) -> str:
-        """Spell a type as DESCRIBE does. The fields of a struct take no other name."""
+        """Format a type as DESCRIBE does. The fields of a struct take no other name."""
         dtype = _WIDER.get(type(dtype), dtype)
         if dtype.is_struct():
             return f"struct<{cls._fields(dtype)}>"

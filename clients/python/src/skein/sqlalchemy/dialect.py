@@ -31,7 +31,7 @@ from .types import COLSPECS, SkeinTypeCompiler
 from .url import DATABASE, connect_arguments, path_of, with_hidden_token
 from .version import IS_1_4
 
-# The successor of an ended session lacks what the pool's connect events have set.
+# A replacement session lacks what the pool's connect events have set.
 _SESSION_ENDED = "57P05"
 _TOKEN_REFUSED = "28000"  # It has expired, or the password has changed.
 _TABLE_ARGUMENTS: Any = [(Table, dict.fromkeys(["partition_by", *TABLE_OPTIONS]))]

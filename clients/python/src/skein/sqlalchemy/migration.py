@@ -45,7 +45,7 @@ class SkeinImpl(postgresql.PostgresqlImpl):
         super().emit_commit()
 
     def static_output(self, text: str) -> None:
-        """Put a statement that no transaction can hold between two, in an offline script."""
+        """Put a non-transactional statement between two transactions of an offline script."""
         if self.dialect.paramstyle == "pyformat":  # No driver will undo this escape.
             text = text.replace("%%", "%")
         between = self._in_script_transaction and _NOT_IN_TRANSACTION.match(text)

@@ -18,7 +18,7 @@ Row = tuple[Any, ...]
 
 
 class Session:
-    """A connection whose statements commit by themselves, except after begin()."""
+    """A connection whose statements autocommit, except after begin()."""
 
     def __init__(self, connection: skein.Connection) -> None:
         self._connection = connection
@@ -43,7 +43,7 @@ class Session:
             self._in_transaction = False
 
     def rollback(self) -> None:
-        """Undo the transaction, if there is one."""
+        """Roll back the transaction, if there is one."""
         if self._in_transaction:
             self._in_transaction = False
             self._connection.execute("ROLLBACK").close()
@@ -61,7 +61,7 @@ class Session:
 
     @contextmanager
     def atomic(self) -> Iterator[None]:
-        """Let a request that no transaction can hold fail, and not commit."""
+        """Make a non-transactional request fail instead of committing."""
         self.begin()  # A hook may have ended the transaction with its own COMMIT.
         self._atomic = True
         try:
@@ -72,7 +72,7 @@ class Session:
     def run(self, sql: str, parameters: Any = None) -> tuple[pa.Table, int]:
         """Return the rows and the row count of a request.
 
-        A request that no transaction can hold, such as ANALYZE or CREATE SCHEMA, commits
+        A non-transactional request, such as ANALYZE or CREATE SCHEMA, commits
         the open transaction and runs before the next one begins.
         """
         if self._atomic or not self._in_transaction:
