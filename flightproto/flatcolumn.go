@@ -132,7 +132,7 @@ func (c *flatColumn) addValidity(v *columnar.Vector, sel []int32, n int) {
 // shortText is the length up to which a string is copied without a call.
 const shortText = 16
 
-// isRun reports whether the selected strings are contiguous in memory.
+// isRun reports whether all rows are selected and not NULL, and their strings are contiguous in memory.
 func isRun(v *columnar.Vector, sel []int32) bool {
 	return sel == nil && v.Valid == nil && v.Dict == nil && !v.Const
 }

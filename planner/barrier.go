@@ -2,5 +2,6 @@ package planner
 
 import "skein/planner/internal/logical"
 
-// Barrier is a security barrier: expressions above it never see the rows that its input removes. See [logical.Barrier].
+// Barrier is a security barrier: of the expressions above it, only leakproof conditions may run on the rows that its
+// input removes. See [logical.Barrier].
 type Barrier = logical.Barrier

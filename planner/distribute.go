@@ -61,7 +61,7 @@ func Distribute(d Description, locator Locator, metadata Metadata) (*Plan, error
 }
 
 // DistributeContext is Distribute with cancellation: it returns the cause of a context that has ended. It skips the
-// disabled rules.
+// rules that ctx disables.
 func DistributeContext(ctx context.Context, d Description, locator Locator, metadata Metadata) (*Plan, error) {
 	p, s, err := distribute(ctx, d, locator, metadata, nil)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// maxLoad bounds a slot's load, relative to the average. A fuller slot takes no further file.
+// maxLoad is the load, relative to the average, up to which a slot takes the parts of the files that prefer it.
 const maxLoad = 1.05
 
 // fileShares divides the remaining files of a set among workers. The shares belong to

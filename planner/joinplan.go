@@ -279,7 +279,8 @@ func (p *joinPlanner) colocatedJoin(j *joinPlan) *stage {
 	return s
 }
 
-// colocatedPlacement returns the placement of the output of a colocated join.
+// colocatedPlacement returns the placement of the join's output, once the matching rows of both sides are in the same
+// fragments, with or without an exchange.
 func (j *joinPlan) colocatedPlacement() *placement {
 	if placed := j.placed(logical.BuildLeft); placed != nil {
 		return placed

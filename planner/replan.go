@@ -14,7 +14,7 @@ import (
 // distributor makes them, and a second pass plans with them. Any choices give a correct plan.
 type choices struct {
 	packs bool // unions are packed
-	// unplaced has the scans, numbered in planning order, that give up their placement so that they can be shared.
+	// unplaced has the scans, numbered in planning order, that give up their placement to be balanced better.
 	unplaced map[int]bool
 	only     catalog.NodeID // the worker that reads all tablets, or 0
 }

@@ -69,7 +69,7 @@ var (
 	// RefilledRows is the largest k of a top-k with refill, whose coordinator keeps the candidates.
 	// Above it, sorted streams are merged.
 	RefilledRows = Size{1 << 20, 8}
-	// UnaskedRows is the most rows in the first page of each producer of a top-k.
+	// UnaskedRows is the most rows in the first page of each producer, if a top-k has several.
 	UnaskedRows = Size{1 << 20, 1}
 	// CoalescedRows is the size of a table that one worker scans in about a millisecond.
 	CoalescedRows = Size{1 << 17, 4}

@@ -149,7 +149,7 @@ type fanoutOutput struct {
 	taken     int   // batches, in all
 	stalledAt int   // the value of taken when the producer's wait timed out
 
-	// logLock guards the log against concurrent use by producer and consumer.
+	// logLock guards the log against concurrent use by producer and consumer. It is acquired before the fanout's mutex.
 	logLock chan struct{}
 	log     *spill.Log // nil until it is needed
 	read    int        // entries of the log that were read

@@ -36,7 +36,7 @@ func (j *joinOp) matchAny(ctx context.Context) error {
 	return nil
 }
 
-// matchOpen pairs probe rows with their unmatched candidates, for joins that return build rows.
+// matchOpen pairs probe rows with their unmatched candidates, for joins that only ask which build rows match.
 func (j *joinOp) matchOpen() {
 	side := j.build
 	for ; j.cur.at < j.cur.count; j.cur.nextRow() {

@@ -18,8 +18,8 @@ import (
 // KeyAwaiter is an exchange whose producer waits, up to a timeout, for its consumers' dynamic filters before it starts.
 type KeyAwaiter interface {
 	Operator
-	// Announce sends the dynamic filters. It is called once, before any Next. Columns without a set are unfiltered. The
-	// sets are valid during the call, and a failure to deliver them does not affect the result.
+	// Announce sends the dynamic filters. It is called at most once, before the first Next. Columns without a set are
+	// unfiltered. The sets are valid during the call, and a failure to deliver them does not affect the result.
 	Announce(ctx context.Context, keys []KeySet)
 }
 

@@ -113,7 +113,7 @@ func (s *entrySorter) ties(entries, scratch []sortEntry, depth int) {
 		if deep {
 			slices.SortFunc(run, func(a, b sortEntry) int {
 				if !s.proceed(1) {
-					return 0 // all keys are equal, which sorts quickly
+					return 0 // canceled: treating all keys as equal ends the sort quickly
 				}
 				c := bytes.Compare(s.keys.Key(int(a.row))[depth*8:], s.keys.Key(int(b.row))[depth*8:])
 				return cmp.Or(c, cmp.Compare(a.row, b.row))

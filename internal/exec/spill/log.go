@@ -183,6 +183,7 @@ func (c *LogCursor) Release() {
 	}
 }
 
+// logReader reads the rows of a log. Closing it leaves them in the log.
 type logReader struct {
 	LogCursor
 	next int

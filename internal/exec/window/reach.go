@@ -7,8 +7,8 @@ import (
 
 // reach describes how far a window's functions look behind and ahead of the current row.
 type reach struct {
-	// bounded means that they read a fixed number of rows before and after it. State from earlier rows is carried from
-	// batch to batch.
+	// bounded means that they read at most a fixed number of rows before and after it. State from earlier rows is
+	// carried from batch to batch.
 	bounded       bool
 	before, after int
 	// cut is the least boundary at which the rows may be divided into batches.

@@ -191,8 +191,8 @@ func ScanTablets(n *logical.Scan, bind Binder, locator logical.Locator) ([]catal
 
 // ParamsSteer reports whether the best plan of an optimized tree depends on the values of its parameters, so that a
 // generic plan may be much worse. That is so if a condition on parameters alone switches a subtree on or off, or if the
-// tree has joins and a parameter occurs outside "expression = parameter", where it may change the join order. Also, a
-// value computed from parameters passes a barrier only once it is folded.
+// tree has joins and a condition with parameters other than "expression = parameter", which may change the join order.
+// Also, a value computed from parameters passes a barrier only once it is folded.
 func ParamsSteer(root logical.Node) bool {
 	return steers(root, hasJoin(root)) || waitsAtBarrier(root)
 }

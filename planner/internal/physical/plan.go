@@ -273,8 +273,8 @@ type Exchange struct {
 	// Public says that rows are sent in the public types of Schema, because the consumer forwards them to a client
 	// unread. Otherwise they are sent in physical types.
 	Public bool
-	// AwaitsKeys says that the rows feed a selective join. The producer starts only after all its consumers have sent
-	// their dynamic filters.
+	// AwaitsKeys says that the rows feed a selective join. The producer waits, up to a timeout, for the dynamic filters
+	// of all its consumers.
 	AwaitsKeys bool
 }
 

@@ -152,7 +152,7 @@ func (z *Zone) Ahead(sec int64) int64 {
 }
 
 // AheadAt returns the zone's offset at a local time, given in seconds since 1970. As in PostgreSQL, an ambiguous time
-// means the later instant, and a skipped time counts on from the transition.
+// means the later instant, and a skipped time gets the offset from before the transition.
 func (z *Zone) AheadAt(local int64) int64 {
 	const day = 86400
 	if u := local - z.offset; u-day >= z.lo && u+day < z.hi {
