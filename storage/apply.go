@@ -39,7 +39,7 @@ type applier struct {
 // Apply applies the commands of the log entries up to index, in order, and returns one result per command. A rejected
 // command has its reason in Result.Err. An error is local to this replica, which must stop.
 //
-// The effects and the applied index are written in one atomic batch, without a sync. After a crash, the store therefore
+// The effects and the applied index are written in one atomic batch, which may not be synced. After a crash, the store
 // holds exactly the effects of the entries up to Applied, and Raft replays the rest. This relies on Raft calling
 // Store.Sync before it truncates the log. If the index were written separately, a replay could skip an entry or apply
 // one twice.

@@ -44,7 +44,8 @@ func (c *counters) commitFloor(b command.Bounds) uint64 {
 }
 
 // Promised returns the closed timestamp for any reader, and for the given session, whose read lease may extend further.
-// Only transactions that are already prepared can commit at or below them, apart from the session's own.
+// Only transactions that are already prepared can commit at or below closed. Between closed and own, the session's own
+// commits can land too.
 func (t *Tablet) Promised(session uint64) (closed, own uint64) {
 	h := &t.views.current().hold
 	if session == h.holder {

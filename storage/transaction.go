@@ -278,7 +278,7 @@ func (t *transaction) effectRecords(visit func(number uint32, value func() []byt
 	return nil
 }
 
-// loadEffect reverses decidedRecords for one record.
+// loadEffect reverses effectRecords for one record.
 func (t *transaction) loadEffect(number uint32, value []byte) error {
 	r := wire.NewReader(value)
 	if v := r.Byte(); v != stagedVersion {

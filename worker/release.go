@@ -42,10 +42,10 @@ var _ recordKeeper = realTablet{}
 // presumes abort when the primary has no outcome (see resolver), so an early release could make one participant abort a
 // transaction that the others have committed.
 //
-// A record is therefore released only when every participant has answered and none lists the transaction as in doubt. A
-// participant that is unreachable keeps the record alive, with no timeout. The answer is trustworthy because the
-// replica first becomes readable at the commit timestamp (see listInDoubt). Otherwise a replica that has not yet
-// applied the Prepare would look like one that has applied the Commit.
+// A record is therefore released only when every participant has either left its table (see ask) or answered that the
+// transaction is not in doubt. A participant that is unreachable keeps the record alive, with no timeout. The answer is
+// trustworthy because the replica first becomes readable at the commit timestamp (see listInDoubt). Otherwise a replica
+// that has not yet applied the Prepare would look like one that has applied the Commit.
 type releaser struct{ service *writeService }
 
 // run runs rounds until the server closes.

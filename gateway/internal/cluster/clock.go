@@ -21,7 +21,7 @@ import (
 //
 // This relies on bounded drift, and on clocks not being stepped (see workerClocks). If that fails, a read can be stale,
 // but it is still a consistent snapshot. The clocks need not agree. A cluster with a single gateway skips the wait,
-// because one clock orders everything.
+// because one clock orders everything. The wait also ends early if its context ends.
 type Clock struct {
 	hybrid  *hlc.Clock
 	workers *workerClocks

@@ -33,7 +33,7 @@ func (w *Writer) sendSmall(ctx context.Context) (committedAt uint64, err error) 
 // If the write was a one-phase commit and the failure is ambiguous, resolveFailure sends Abort to the tablet and uses
 // the reply. The log orders that Abort against the commit: either the tablet reports the commit, or the commit can
 // never apply. Without a reply the result is 40003. Returning the original error instead would invite a retry that
-// stores the rows twice.
+// stores the rows twice. That is harmless for a Repeatable write, which therefore fails at once.
 func (w *Writer) resolveFailure(ctx context.Context, since uint64, failure error) (committedAt uint64, _ error) {
 	if w.autoCommit && w.opts.Repeatable {
 		w.uploads.close()

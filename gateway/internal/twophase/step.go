@@ -101,7 +101,7 @@ func (c *Client) stepOnce(ctx context.Context, snap *cluster.Snapshot, tablet ca
 	return resp, addr, err
 }
 
-// stepTimeout limits one attempt of a step that decides or queries an outcome to a third of the remaining time, so that
+// timeout limits one attempt of a step that decides or queries an outcome to a third of the remaining time, so that
 // other replicas can be tried if a worker hangs. The retry is harmless if the worker was only slow. Other steps have no
 // limit, because their checks take as long as the data requires.
 func timeout(ctx context.Context, step pb.TransactRequest_Step) (context.Context, context.CancelFunc) {

@@ -9,7 +9,7 @@ import "slices"
 // There is no central detector. In each heartbeat round, a gateway merges the edges that all workers report, and
 // cancels only its own transactions. The victim of a cycle is its youngest member. Ids give all gateways the same
 // order, so they agree on the victim without coordination. A choice that differed between gateways could cancel several
-// members, or none.
+// members, or none. The id of an autocommit write has no start time, so its place in that order is arbitrary.
 //
 // The graph is not a consistent snapshot. An unreachable worker's edges are missing, which delays detection. A stale
 // edge can cause a needless 40P01, but never a wrong result.

@@ -46,6 +46,7 @@ const (
 // harmless: the tablet detects a conflicting write at the commit. A row that it has only locked (FOR UPDATE, FOR SHARE)
 // is checked for changes in the same way, but another transaction could also have locked it without changing it.
 // confirmLocks looks for that before the commit. It misses a holder that came and went under another leader in between.
+// A transaction that changes neither rows nor the catalog gets no check at all.
 type LockSet struct {
 	manager   *Manager
 	id        string // of the transaction

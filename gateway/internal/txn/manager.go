@@ -47,7 +47,7 @@ type Manager struct {
 
 	name        string     // of the gateway, in heartbeats
 	heartbeatMu sync.Mutex // orders the heartbeats
-	reported    bool       // the last one named open transactions; guarded by beating
+	reported    bool       // the last one named open transactions; guarded by heartbeatMu
 
 	draining atomic.Bool
 	admitted atomic.Int64 // running requests that Drain waits for
