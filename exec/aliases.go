@@ -39,7 +39,7 @@ type ExchangeReader = operator.ExchangeReader
 // Env holds the resources and settings of a running fragment. See [operator.Env].
 type Env = operator.Env
 
-// MaxKeyWords is the most words in a KeySet that is sent without Env.LargeKeyFilters.
+// MaxKeyWords is 1 MiB of words, an eighth of what one message of KeySets holds.
 const MaxKeyWords = operator.MaxKeyWords
 
 // KeySet is a dynamic filter on one column of an exchange: the values that the consumer's join can match. See

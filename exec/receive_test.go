@@ -78,7 +78,7 @@ func TestShuffledJoins(t *testing.T) {
 				ops = append(ops, &planner.ExchangeSource{Exchange: planner.ExchangeID(tc.sources), Input: 1, Schema: narrow},
 					&planner.HashJoin{Kind: planner.InnerJoin, Build: planner.BuildRight, On: []planner.JoinKey{{}}, Schema: exectest.JoinOutput(planner.InnerJoin, schema, narrow)},
 					&planner.ExchangeSink{})
-				env := &Env{Exchanges: d, Parallelism: tc.cores, Budget: NewBudget("query", 0, nil), Profile: NewProfile(false), LargeKeyFilters: true}
+				env := &Env{Exchanges: d, Parallelism: tc.cores, Budget: NewBudget("query", 0, nil), Profile: NewProfile(false)}
 				op := vectest.Must(Build(t.Context(), ops, env))
 				fan := vectest.Must(NewPartitioner(t.Context(), op, Partitioning{Keys: []int{1}, Partitions: 3}, 1, env))
 				parts, errs := exectest.Consume(fan.Outputs())

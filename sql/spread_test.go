@@ -310,7 +310,7 @@ type awaited struct {
 
 func (r *running) awaiting(ctx context.Context, x *planner.Exchange) (exec.Operator, error) {
 	a := &awaited{schema: x.Schema}
-	env := &exec.Env{Tables: r, Exchanges: r, Parallelism: 2, Budget: exec.NewBudget("test", 1<<30, nil), LargeKeyFilters: true,
+	env := &exec.Env{Tables: r, Exchanges: r, Parallelism: 2, Budget: exec.NewBudget("test", 1<<30, nil),
 		Keys: func(context.Context) *exec.KeyUnion { return a.keys }}
 	op, err := exec.Build(ctx, r.plan.Fragments[x.Producer].Operators, env)
 	if a.Operator = op; err != nil || x.Kind != planner.HashRepartitionExchange {

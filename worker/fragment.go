@@ -34,8 +34,6 @@ func (s *fragmentService) env(f *fragment) *exec.Env {
 		MaxSpill:    spillLimit(f.plan, s.cfg.spillLimit),
 		Spilled:     &s.spilled,
 		WriteFiles:  s.cfg.writeFiles,
-
-		LargeKeyFilters: true,
 	}
 	env.Files = func(scan *planner.FileScan, parallelism int) []exec.Operator {
 		return s.openFiles(f.query, scan, parallelism)

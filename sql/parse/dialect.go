@@ -85,8 +85,10 @@ func (s *Statement) AsOf(entry *pgquery.RangeTableSample) (time *pgquery.Node, s
 	return entry.Args[0], sample
 }
 
-// HasNewSyntax reports whether the request has a form that release 0.3 does not parse as this one does.
-func (s *Statement) HasNewSyntax() bool { return s.rewritten.HasNew() }
+// HasNewSyntax returns false.
+//
+// Deprecated: It marked syntax that release 0.3 lacks, and no node of that release can join a cluster of this release.
+func (s *Statement) HasNewSyntax() bool { return false }
 
 // restoreOperators gives // and ** their own names. The grammar has seen operators of the same precedence.
 func (s *Statement) restoreOperators() {

@@ -38,8 +38,6 @@ func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 		SpillDir:    r.owner.cfg.SpillDir,
 		MaxSpill:    f.MaxSpill,
 		Profile:     r.profile(f),
-
-		LargeKeyFilters: true,
 	}
 	if env.Budget == nil {
 		env.Budget = r.newBudget(ctx)

@@ -159,10 +159,5 @@ func (e *Executor) publish(ctx context.Context, tx *txn.Transaction, t *catalog.
 	return nil
 }
 
-// DropTable removes a table by id.
-func (e *Executor) DropTable(ctx context.Context, id catalog.TableID) error {
-	return e.cluster.Apply(ctx, metastore.DropTable{ID: id})
-}
-
 // DiscardTable drops a hidden table whose statement failed, in the background.
 func (e *Executor) DiscardTable(t *catalog.Table) { e.txns.DiscardTable(t.ID) }

@@ -3,10 +3,8 @@ package statement
 import (
 	"cmp"
 	"context"
-	"slices"
 
 	"skein/catalog"
-	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/internal/metastore"
@@ -139,25 +137,11 @@ func dropNamed(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Dr
 }
 
 func dropFound(ctx context.Context, tx *txn.Transaction, e *Executor, tables []*catalog.Table, request metastore.DropRelations) error {
-	if tx != nil && len(tables) > 0 {
+	switch {
+	case len(tables) == 0:
+		return nil
+	case tx != nil:
 		return tx.Catalog.Define(ctx, metastore.CatalogChange{Drop: &request})
 	}
-	// A cluster without views, functions, sequences, foreign keys and policies may have workers of a release that lacks this command.
-	depends := func(t *catalog.Table) bool { return t.View != nil || len(t.ForeignKeys) > 0 || t.RowSecurity != nil }
-	if len(tables) > 0 && (request.Mirror != "" || len(e.cluster.Current().Meta.Sequences)+len(e.cluster.Current().Meta.Objects) > 0 || slices.ContainsFunc(e.cluster.Current().Relations(), depends)) {
-		return e.cluster.Apply(ctx, request)
-	}
-	for _, t := range tables {
-		err := e.ddl.DropTable(ctx, t.ID)
-		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // A concurrent statement has dropped it.
-			if request.IfExists {
-				continue
-			}
-			return compiler.UndefinedTable(t.Schema, t.Name)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return e.cluster.Apply(ctx, request)
 }

@@ -26,8 +26,7 @@ type KeyAwaiter interface {
 // Announcement holds the dynamic filters of one input of a fragment, encoded once for all sources of the input. Joins
 // above load their build sides before they read a source, so by then each filter is either published or never will be.
 type Announcement struct {
-	large     bool // see Env.LargeKeyFilters
-	consumers int  // of the producers
+	consumers int // of the producers
 	acct      *mem.Account
 	wants     []filteredColumn
 
@@ -49,7 +48,7 @@ type filteredColumn struct {
 
 // NewAnnouncement returns an announcement without sources. consumers is the number of consumers of each producer.
 func NewAnnouncement(env *Env, consumers int) *Announcement {
-	return &Announcement{large: env.LargeKeyFilters, consumers: consumers, acct: env.Budget.Account("join keys")}
+	return &Announcement{consumers: consumers, acct: env.Budget.Account("join keys")}
 }
 
 // Source returns an operator that reads an exchange. Before its first read it sends the
@@ -83,13 +82,10 @@ func (a *Announcement) keys() []KeySet {
 			continue
 		}
 		s := w.filter.ready.Load()
-		k, ok := s.toKeySet(w.col), len(s.words) <= min(room, MaxKeyWords)
-		if a.large {
-			if k, ok = s.compacted(w.col, min(room, threshold.SentKeyWords.Int()), a.consumers, a.acct); ok && k.bytes() >= threshold.OfferedKeyBytes.Int() {
+		if k, ok := s.compacted(w.col, min(room, threshold.SentKeyWords.Int()), a.consumers, a.acct); ok {
+			if k.bytes() >= threshold.OfferedKeyBytes.Int() {
 				k.Digest = k.digest()
 			}
-		}
-		if ok {
 			out, room = append(out, k), room-(k.bytes()+7)/8
 		}
 	}

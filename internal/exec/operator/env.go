@@ -26,7 +26,7 @@ type Env struct {
 	// Keys, if not nil, is called before the first read, and returns the consumers' dynamic filters or nil. The caller
 	// closes the result after the tree.
 	Keys func(context.Context) *KeyUnion
-	// LargeKeyFilters says that producers accept the lists, digests and large sets of KeySet.
+	// LargeKeyFilters has no effect: all producers accept the lists, digests and large sets of KeySet.
 	LargeKeyFilters bool
 	// Write, if not nil, returns the operator that stages its input in a tablet.
 	Write func(Operator, *planner.TabletWrite) Operator

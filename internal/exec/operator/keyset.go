@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// MaxKeyWords bounds a set of keys that is sent without Env.LargeKeyFilters, to 1 MiB.
+	// MaxKeyWords is 1 MiB of words, an eighth of what one message holds.
 	MaxKeyWords = 1 << 17
 	// allKeyWords bounds the sets for one exchange together, to half of what a message
 	// between nodes may have.

@@ -117,8 +117,8 @@ func TestUnionsLoseNoKey(t *testing.T) {
 }
 
 // announced is what an input tells that is probed in joins with these sets, by column.
-func announced(large bool, sets ...*keySet) []KeySet {
-	a := NewAnnouncement(&Env{LargeKeyFilters: large}, 8)
+func announced(sets ...*keySet) []KeySet {
+	a := NewAnnouncement(&Env{}, 8)
 	for col, set := range sets {
 		f := &DynamicFilter{}
 		f.ready.Store(set)
@@ -139,15 +139,12 @@ func TestSparseKeysTravelAsLists(t *testing.T) {
 			keys[i] = int64(at*consumers+c)*step - 5_000_000
 			members, others = append(members, uint64(keys[i])), append(others, uint64(keys[i]+1))
 		}
-		if old := announced(false, setOf(t, keys)); len(old) != 1 || old[0].Exact || old[0].List != nil || old[0].Digest != nil {
-			t.Fatal("the closed gate does not send a plain Bloom filter")
-		}
-		sets := announced(true, setOf(t, keys))
+		sets := announced(setOf(t, keys))
 		if n := len(sets[0].List); n == 0 || n > 2*each {
 			t.Fatalf("a list of %d bytes", n)
 		}
 		slices.Sort(keys)
-		if again := announced(true, setOf(t, keys)); sets[0].Digest == nil || !slices.Equal(again[0].Digest, sets[0].Digest) {
+		if again := announced(setOf(t, keys)); sets[0].Digest == nil || !slices.Equal(again[0].Digest, sets[0].Digest) {
 			t.Fatal("the digest depends on the order of the keys")
 		}
 		if err := union.Add(sets); err != nil {
@@ -297,14 +294,12 @@ func TestBadKeySetsAreRefused(t *testing.T) {
 // TestKeysFitInAMessage pushes more dynamic filters to one exchange than a message can hold.
 func TestKeysFitInAMessage(t *testing.T) {
 	large := newBloomSet(MaxKeyWords, &mem.Account{})
-	for _, open := range []bool{false, true} {
-		if told := announced(open, slices.Repeat([]*keySet{large}, 20)...); len(told) != allKeyWords/MaxKeyWords {
-			t.Errorf("%d sets are told", len(told))
-		}
+	if told := announced(slices.Repeat([]*keySet{large}, 20)...); len(told) != allKeyWords/MaxKeyWords {
+		t.Errorf("%d sets are told", len(told))
 	}
 	larger := newBloomSet(4*allKeyWords, &mem.Account{})
-	if closed, open := announced(false, larger), announced(true, larger); closed != nil || len(open[0].Words) != allKeyWords {
-		t.Errorf("%d sets behind the closed gate, and %d words behind the open one", len(closed), len(open[0].Words))
+	if sets := announced(larger); len(sets[0].Words) != allKeyWords {
+		t.Errorf("a large set is sent as %d words", len(sets[0].Words))
 	}
 }
 

@@ -57,7 +57,7 @@ type LakeCatalog interface{ Lakes() Lakes }
 type Lakes interface {
 	// LakeHistory returns a table's snapshots, history or refs. The values have the Go types of literals, with text for JSON.
 	LakeHistory(ctx context.Context, format, path, list string) ([]catalog.Column, [][]any, error)
-	// StoresLakeSources reports whether all nodes can decode catalog.View.Lakes.
+	// StoresLakeSources is never called. It is part of a released interface.
 	StoresLakeSources() bool
 }
 

@@ -36,7 +36,7 @@ func BareKeywords(sql string, placeholders []int) (found []BareKeyword) {
 			named[asName(t)] = true
 		case x.beginsSemiJoin(i) && x.followsEntry(i):
 			found = append(found, BareKeyword{
-				Word: t.word, Offset: t.Start, Edit: Edit{From: t.Start, To: t.End(), Text: semiMarker(t), New: true},
+				Word: t.word, Offset: t.Start, Edit: Edit{From: t.Start, To: t.End(), Text: semiMarker(t)},
 				AfterAsOf: x.word(i-1) == "asof" && x.word(i-2) != "." && x.followsEntry(i-1),
 			})
 		case x.are(i, "qualify", "(") && x.word(i+3) == ")" && t.clause == "from" && windows && named[asName(x.at(i+2))] && x.followsEntry(i):

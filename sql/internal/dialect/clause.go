@@ -10,21 +10,11 @@ import (
 
 // clauses lists the rewrites within a statement. Each reads the text that the previous rewrite produced.
 var clauses = []func(*text){
-	isNew(summarize), isNew(pivotStatement), isNew(usingSample),
+	summarize, pivotStatement, usingSample,
 	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, filePath, pivot,
-	isNew(bareValues), isNew(columnsOfStar), isNew(prefixAlias), isNew(qualifiedReplace), starModifiers, isNew(semiJoin),
-	isNew(notNull), isNew(chainedCall), isNew(copyPartition),
+	bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, semiJoin,
+	notNull, chainedCall, copyPartition,
 	asOf, byAll, copyFormat, fileArguments, bareFilter, nullTreatment, qualify, tryCast, listLiteral, subscript, inList,
-}
-
-// isNew marks the edits of a rewrite as New.
-func isNew(rewrite func(*text)) func(*text) {
-	return func(x *text) {
-		rewrite(x)
-		for i := range x.edits {
-			x.edits[i].New = true
-		}
-	}
 }
 
 // Clauses rewrites a text that the grammar has refused. It skips a statement if accepted reports true for an offset of

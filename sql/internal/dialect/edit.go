@@ -15,8 +15,6 @@ type Edit struct {
 	Text     string
 	// Hint is added to a syntax error that the grammar reports at the edit.
 	Hint string
-	// New says that release 0.3 lacks the rewrite.
-	New bool
 }
 
 // Rewritten is a text after any number of passes of edits.
@@ -79,11 +77,4 @@ func (r Rewritten) Trace(at int) (original int, edit *Edit) {
 		}
 	}
 	return at, edit
-}
-
-// HasNew reports whether an edit was made that release 0.3 lacks.
-func (r Rewritten) HasNew() bool {
-	return slices.ContainsFunc(r.passes, func(pass []applied) bool {
-		return slices.ContainsFunc(pass, func(a applied) bool { return a.New })
-	})
 }

@@ -14,5 +14,5 @@ var operators = map[string]string{"==": "=", "//": "/", "**": "^"}
 // The parser restores the names of the last two in the tree.
 func Operator(run string, offset int) (e Edit, ok bool) {
 	text, ok := operators[strings.TrimRight(run, "+-")]
-	return Edit{From: offset, To: offset + 2, Text: text + " ", New: true}, ok
+	return Edit{From: offset, To: offset + 2, Text: text + " "}, ok
 }

@@ -20,7 +20,7 @@ func (b *FileBinder) storedColumns(scan *planner.Scan, location int32) (planner.
 	view, all, offset := b.names.view, ir.Identity(scan), b.Statement().Offset(location)
 	at := slices.IndexFunc(view.Lakes, func(s catalog.LakeSource) bool { return s.Offset == offset })
 	if at < 0 {
-		if cluster := b.names.Env.Files.Lakes; cluster != nil && view.Defining && cluster.Lakes().StoresLakeSources() {
+		if b.names.Env.Files.Lakes != nil && view.Defining {
 			view.Lakes = append(view.Lakes, catalog.LakeSource{Offset: offset, Columns: all.Names})
 		}
 		return scan, nil
