@@ -45,22 +45,24 @@ func (c *Clock) Now() uint64 {
 	return c.hybrid.Now()
 }
 
-// AwaitVisible is the commit wait. It returns when every gateway reads above a commit timestamp, or when ctx ends. That
-// is normally already the case when the commit becomes durable.
+// AwaitVisible is the commit wait. It returns when every gateway reads above a commit timestamp. That is normally
+// already the case when the commit becomes durable.
 func (c *Clock) AwaitVisible(ctx context.Context, timestamp uint64) {
 	c.Observe(timestamp)
 	c.awaitClocks(ctx, timestamp)
 }
 
-// awaitClocks returns when the clocks of a majority of the workers have passed a timestamp.
+// awaitClocks returns when the clocks of a majority of the workers have passed a timestamp. A cancellation does
+// not end the wait, because the caller then acknowledges a commit, which every gateway must see. The wait is bounded
+// all the same, in case a worker's clock is far ahead.
 func (c *Clock) awaitClocks(ctx context.Context, timestamp uint64) {
-	for !c.alone && ctx.Err() == nil {
+	for deadline := c.monotonic() + retry.DecisionTimeout; !c.alone && c.monotonic() < deadline; {
 		passed, _ := c.workers.bounds()
 		wait := hlc.TimeOf(timestamp).Sub(passed) + time.Microsecond
 		if wait <= 0 {
 			return
 		}
-		retry.Sleep(ctx, wait)
+		retry.Sleep(context.WithoutCancel(ctx), min(wait, deadline-c.monotonic()))
 	}
 }
 

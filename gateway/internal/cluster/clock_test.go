@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"log/slog"
 	"testing"
 	"testing/synctest"
@@ -22,7 +23,9 @@ func TestClockFollowsRegisteredWorkers(t *testing.T) {
 			t.Error("a read would lie below the worker's clock")
 		}
 		began, commit := time.Now(), hlc.TimestampOf(ahead.Add(20*time.Millisecond))
-		if c.AwaitVisible(t.Context(), commit); time.Since(began) < 20*time.Millisecond || c.Now() <= commit {
+		cancelled, cancel := context.WithCancel(t.Context())
+		cancel() // A statement that is cancelled after its commit still succeeds, so it must wait too.
+		if c.AwaitVisible(cancelled, commit); time.Since(began) < 20*time.Millisecond || c.Now() <= commit {
 			t.Errorf("the commit was acknowledged after %s of simulated time", time.Since(began))
 		}
 	})

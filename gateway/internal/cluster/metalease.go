@@ -245,7 +245,7 @@ func (l *Lease) noQuorumText() string {
 }
 
 // AwaitLeases returns when no gateway binds statements against metadata older than Current, and
-// every gateway reads above its timestamp.
+// every gateway reads above its timestamp. A cancellation does not end the wait, because the change has been made.
 func (l *Lease) AwaitLeases(ctx context.Context) {
 	timestamp := l.group.Current().Meta.Timestamp
 	end := time.Duration(l.changed.Load()) + metadataLease + metadataLease/driftShare
@@ -254,7 +254,7 @@ func (l *Lease) AwaitLeases(ctx context.Context) {
 		wait = l.local.outstanding(l.group.Current(), l.clock.Now())
 	}
 	if wait > 0 {
-		retry.Sleep(ctx, wait)
+		retry.Sleep(context.WithoutCancel(ctx), wait)
 	}
 	l.clock.awaitClocks(ctx, timestamp)
 }
