@@ -25,7 +25,6 @@ type body func(ctx context.Context, tx *txn.Transaction, e *Executor) error
 // Ingest runs load as a statement, in tx or else in the session's transaction. It returns the rows stored.
 func (e *Executor) Ingest(ctx context.Context, tx *txn.Transaction, text string, load func(context.Context, stmtstate.State, *txn.Transaction) (int64, error)) (rows int64, err error) {
 	err = e.track(ctx, tx, tracking{}, cluster.NewID(), "ingest", text, &rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
-		e.state.Writes = true
 		rows, err = load(ctx, e.state, tx)
 		return err
 	})
@@ -121,6 +120,7 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	}
 	t := sessionctx.TransactionOf(tx, in)
 	e = withState(e, startState(e.state, id, settings))
+	e.state.Writes = e.state.Writes || kind == "ingest"
 	if !how.autocommit {
 		e.state = t.WithClock(e.state)
 	}
