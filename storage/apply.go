@@ -182,7 +182,7 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 
 func abortedResult(txn string) command.Result {
 	return command.Result{Outcome: command.Aborted, Err: sqlstate.New(sqlstate.SerializationFailure,
-		"transaction %s was aborted", txn).WithHint("run the transaction again")}
+		"transaction %s was aborted", txn).WithHint("Run the transaction again.")}
 }
 
 // duplicateResult adapts a finished transaction's outcome to a later command. An Abort or Resolve of an aborted
@@ -267,7 +267,7 @@ func checkStage(c command.Stage, tx *transaction) *sqlstate.Error {
 		return sqlstate.New(sqlstate.ProtocolViolation, "segment %d has parts of different patches", c.Seq)
 	case c.Seq >= rowid.MaxSegments:
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a transaction stages more than %d segments in one tablet", rowid.MaxSegments).
-			WithHint("load the data in several transactions")
+			WithHint("Load the data in several transactions.")
 	}
 	if tx != nil && tx.segments[c.Seq] != nil && tx.segments[c.Seq].parts != c.Parts {
 		return sqlstate.New(sqlstate.ProtocolViolation, "segment %d has %d parts and %d", c.Seq, tx.segments[c.Seq].parts, c.Parts)
@@ -386,7 +386,7 @@ func (t *transaction) inOrder(expected uint32) ([]*stagedSegment, *sqlstate.Erro
 		}
 		if s.stale {
 			return nil, sqlstate.New(sqlstate.SerializationFailure, "could not serialize access due to concurrent update").
-				WithHint("run the transaction again")
+				WithHint("Run the transaction again.")
 		}
 		out = append(out, s)
 	}
@@ -454,7 +454,7 @@ func (a *applier) checkUnprepared(tx *transaction, c command.Commit, segments ui
 		// Otherwise rows would vanish from a snapshot that has already been read.
 		return sqlstate.New(sqlstate.SerializationFailure,
 			"transaction %s was to commit above its snapshot %d, not at %d", c.Txn, tx.snapshot(), c.Timestamp).
-			WithHint("run the transaction again"), nil
+			WithHint("Run the transaction again."), nil
 	}
 	return a.check(tx, segments, lists)
 }

@@ -25,7 +25,7 @@ func (a *applier) stageDelete(c command.StageDelete) (command.Result, error) {
 	if c.Seq >= rowid.MaxSegments || len(c.Rows) > command.MaxDeleteRows {
 		return a.abort(c.Txn, sqlstate.New(sqlstate.ProgramLimitExceeded,
 			"a transaction deletes more than %d lists of %d rows in one tablet", rowid.MaxSegments, command.MaxDeleteRows).
-			WithHint("delete the rows in several transactions"))
+			WithHint("Delete the rows in several transactions."))
 	}
 	d := &stagedDelete{snapshot: c.Snapshot, index: a.index, rows: rowid.NewSet(c.Rows)}
 	if d.asSet = len(c.Set) > 0; d.asSet {
@@ -117,7 +117,7 @@ func anyDeleted(entries []*manifest.Entry, set *rowid.Set) bool {
 func (a *applier) concurrentDelete() *sqlstate.Error {
 	return sqlstate.New(sqlstate.SerializationFailure,
 		"could not serialize access to %q due to concurrent update", a.t.Table().Name).
-		WithHint("run the transaction again")
+		WithHint("Run the transaction again.")
 }
 
 // cloneManifest copies the manifest's array before its first change, because readers share the published one.

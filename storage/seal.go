@@ -85,5 +85,5 @@ func (a *applier) rejectIfSealed(c command.Command) (command.Result, bool) {
 		return command.Result{}, false
 	}
 	return command.Result{Outcome: command.Sealed, Err: sqlstate.New(sqlstate.SerializationFailure,
-		"tablet %d is sealed: others take its rows over", a.t.id).WithHint("run the transaction again")}, true
+		"tablet %d is sealed, because a split or merge is moving its rows to other tablets", a.t.id).WithHint("Run the transaction again.")}, true
 }

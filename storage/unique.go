@@ -328,7 +328,7 @@ func heldKey(table *catalog.Table, key []byte) *sqlstate.Error {
 	return sqlstate.New(sqlstate.SerializationFailure,
 		"could not serialize access to %q due to a concurrent insert of the same key", table.Name).
 		WithDetail("%s is being inserted by another transaction.", table.DescribeKey(table.PrimaryKey, key)).
-		WithHint("run the transaction again")
+		WithHint("Run the transaction again.")
 }
 
 func (a *applier) chunks() *chunks.Reader {

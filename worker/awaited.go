@@ -101,6 +101,6 @@ func (e *awaitedStream) Close() error {
 // announced logs a failure to deliver keys. The producer then continues without filtering.
 func (s *fragmentService) announced(q *query, x *planner.Exchange, err error) {
 	if err != nil {
-		s.log.Debug("telling keys failed", "query_id", q.id, "exchange", x.ID, "err", err)
+		s.log.Debug("announcing the join keys failed", "query_id", q.id, "exchange", x.ID, "err", err)
 	}
 }

@@ -79,7 +79,7 @@ func (k *keyedStream) Close() error {
 func (k *keyedStream) Announce(ctx context.Context, keys []exec.KeySet) {
 	k.announced = true
 	if err := k.TellKeysWithin(ctx, keys, joinKeyWait); err != nil {
-		k.run.owner.log.Debug("telling keys failed", "query_id", k.run.id, "exchange", k.from.exchange.ID, "err", err)
+		k.run.owner.log.Debug("announcing the join keys failed", "query_id", k.run.id, "exchange", k.from.exchange.ID, "err", err)
 	}
 }
 

@@ -40,7 +40,7 @@ func dropColumn(t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.Err
 		return false, sqlstate.New(sqlstate.FeatureNotSupported, "column %q of relation %q partitions it and cannot be dropped", a.Name, t.Name)
 	case len(t.Columns) == 1:
 		return false, sqlstate.New(sqlstate.FeatureNotSupported, "column %q is the only one of relation %q and cannot be dropped", a.Name, t.Name).
-			WithHint("drop the table")
+			WithHint("Drop the table.")
 	}
 	t.Columns = slices.Delete(t.Columns, at, at+1)
 	t.PrimaryKey = withoutOrdinal(t.PrimaryKey, at)

@@ -147,5 +147,5 @@ func (k relationSet) schemaNotEmpty(schema string, members []ref) *sqlstate.Erro
 	first := k.record(members[0]).Table
 	return sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %q because %d tables are in it", schema, len(idsOf[uint64](relationKind, members))).
 		WithDetail("%s %s is one of them", first.Kind(), first.QualifiedName()).
-		WithHint("use DROP SCHEMA ... CASCADE to drop them too")
+		WithHint("Use DROP SCHEMA ... CASCADE to drop them too.")
 }

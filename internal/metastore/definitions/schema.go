@@ -126,7 +126,7 @@ type ownSchemaError interface {
 
 func schemaNotEmpty(schema, member string) *sqlstate.Error {
 	return sqlstate.New(sqlstate.DependentObjects, "cannot drop schema %q because %s is in it", schema, member).
-		WithHint("use DROP SCHEMA ... CASCADE to drop it too")
+		WithHint("Use DROP SCHEMA ... CASCADE to drop it too.")
 }
 
 func (s *schemaSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.Error {
@@ -210,7 +210,7 @@ func createSchema(s *Set, r *metastore.CreateSchema) metastore.Answer {
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidSchemaName, "a schema needs a name"))
 	case catalog.ReservedSchema(r.Name):
 		return metastore.Reject(sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", r.Name).
-			WithHint("names that begin with pg_, skein and information_schema belong to the system"))
+			WithHint("Names that begin with pg_, skein and information_schema belong to the system."))
 	case taken || r.Name == catalog.DefaultSchema:
 		return metastore.Reject(sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", r.Name))
 	case len(s.schemas.byName) >= maxSchemas:
@@ -228,7 +228,7 @@ func (s *schemaSet) put(schema metastore.Schema) {
 }
 
 func undefinedSchema(name string) *sqlstate.Error {
-	return sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name).WithHint("create it with CREATE SCHEMA")
+	return sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name).WithHint("Create it with CREATE SCHEMA.")
 }
 
 // checkSchema rejects a table whose schema does not exist, or is not that of

@@ -55,7 +55,7 @@ func (s *leaseSet) checkTemporary(t *catalog.Table) *sqlstate.Error {
 	}
 	if _, ok := s.byGateway[t.Temporary.Gateway]; !ok {
 		return sqlstate.New(sqlstate.CannotConnectNow, "the lease of the gateway that has the session of temporary table %q has ended", t.Name).
-			WithHint("try again")
+			WithHint("Try again.")
 	}
 	return nil
 }

@@ -68,13 +68,13 @@ func TestMetaRepairReplacesOneReplicaAtATime(t *testing.T) {
 	mustReject(t, applyTo(t, s, jobs.CmdFinishRepair, finish), sqlstate.UndefinedObject)
 	mustReject(t, ask("gone", old.ID), sqlstate.UndefinedObject)
 
-	// Dropping the table drops a repair; a lone replica has nothing to come from.
+	// Dropping the table drops a repair; a single replica has nothing to come from.
 	mustAccept(t, ask("second", other.ID))
 	mustAccept(t, applyTo(t, s, metastore.CmdDropTable, metastore.DropTable{RequestID: "d", ID: table.ID}))
 	if len(s.Snapshot().Repairs) != 0 {
 		t.Fatal("the repair outlives its table")
 	}
 	mustReject(t, ask("dropped", other.ID), sqlstate.UndefinedObject)
-	lone := mustAccept(t, applyTo(t, s, metastore.CmdCreateTable, metastore.CreateTable{RequestID: "l", Table: metastoretest.PlainTable("l", 1)})).Table.Tablets[0]
-	mustReject(t, applyTo(t, s, jobs.CmdRepairReplica, metastore.RepairReplica{RequestID: "lone", Tablet: lone.ID, Replica: lone.Replicas[0].ID}), sqlstate.DataCorrupted)
+	single := mustAccept(t, applyTo(t, s, metastore.CmdCreateTable, metastore.CreateTable{RequestID: "l", Table: metastoretest.PlainTable("l", 1)})).Table.Tablets[0]
+	mustReject(t, applyTo(t, s, jobs.CmdRepairReplica, metastore.RepairReplica{RequestID: "single", Tablet: single.ID, Replica: single.Replicas[0].ID}), sqlstate.DataCorrupted)
 }

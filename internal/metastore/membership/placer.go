@@ -108,7 +108,7 @@ func (p *Placer) Replicas(table string, requested int) (int, *sqlstate.Error) {
 		reachable += 1 - node.unreachable
 	}
 	if reachable <= n/2 {
-		return 0, sqlstate.New(sqlstate.CannotConnectNow, "table %s is to have %d replicas but %d of %d workers are out of reach",
+		return 0, sqlstate.New(sqlstate.CannotConnectNow, "table %s is to have %d replicas but %d of %d workers are unreachable",
 			table, n, len(p.nodes)-reachable, len(p.nodes)).WithHint("Start the workers again, or ask for fewer replicas.")
 	}
 	return n, nil

@@ -20,10 +20,10 @@ var contextKeys = map[string]string{
 	"gateway/internal/caller.clientKey":    "connection",
 	"gateway/internal/caller.localKey":     "connection",
 
-	"gateway/internal/txn.requestKey": "belongs to the client's request, which may run many statements",
-	"internal/base/notice.contextKey": "belongs to the client's request, and is filled by operators and by each call of the meta group",
-	"gateway/internal/txn.turnKey":    "marks the context that is cancelled when its transaction aborts",
-	"consensus.failFastKey":           "shortens the wait of a request, as a deadline does",
+	"gateway/internal/txn.requestKey":       "belongs to the client's request, which may run many statements",
+	"internal/base/notice.contextKey":       "belongs to the client's request, and is filled by operators and by each call of the meta group",
+	"gateway/internal/txn.statementLockKey": "marks the context that is cancelled when its transaction aborts",
+	"consensus.failFastKey":                 "shortens the wait of a request, as a deadline does",
 
 	"cmd/skein/internal/ops.callKey":      "crosses gRPC's stats handler",
 	"internal/client.exchangeKey":         "crosses gRPC's interceptors",
