@@ -131,7 +131,7 @@ func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Tran
 	var bound *sql.BoundStatement
 	reads := sources{needs: slices.Clone(in.Needs), text: text, tx: tx, lakes: new(fileset.Lakes), postgres: in.PostgreSQL}
 	bind := func(ctx context.Context, state stmtstate.State) (err error) {
-		state = c.withClock(ctx, state, tx)
+		state = c.withClock(ctx, state, tx).WithRules(in.Rules)
 		reads.statement = state
 		bound, err = sql.BindIn(state.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
 		if reads.setConfig && reads.settings { // A setting may have been folded to a constant before the binder reached set_config.
