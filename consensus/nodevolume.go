@@ -164,10 +164,11 @@ func (n *Node) startGossip(ctx context.Context) {
 }
 
 // checkAddressChange refuses a node's new Raft address if a process of that node still runs at the current one, or if
-// the process at the new one has a stale data directory.
+// the process at the new one has a stale data directory. A standalone node is exempt. It has no peers that a copy
+// could mislead, and takes a free port at each start, so any program may listen at its former address.
 func (m *Meta) checkAddressChange(ctx context.Context, moving metastore.NodeInfo) error {
 	known, ok := m.Local().Node(moving.ID)
-	if !ok || known.State == metastore.NodeRemoved || known.RaftAddress == moving.RaftAddress {
+	if !ok || m.founding.Standalone || known.State == metastore.NodeRemoved || known.RaftAddress == moving.RaftAddress {
 		return nil
 	}
 	runs := moving.ID == m.host.cfg.NodeID && moving.RaftAddress != m.host.cfg.RaftAddress

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -144,4 +145,17 @@ func TestDemo(t *testing.T) {
 		}
 		server.Stop()
 	}
+}
+
+func TestRestartIgnoresAProgramAtTheFormerRaftPort(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	server := harness.StartDev(t, data)
+	former, err := harness.Query(harness.Context(t), harness.Dial(t, server.Flight), "SELECT raft_address FROM skein.nodes")
+	harness.NoError(t, err)
+	server.Stop()
+	if silent, err := net.Listen("tcp", former[0]); err == nil { // Otherwise another program has the port, which serves as well.
+		defer silent.Close()
+	}
+	harness.ExpectRows(t, harness.Dial(t, harness.StartDev(t, data).Flight), "SELECT count(*) FROM skein.nodes", "1")
 }
