@@ -30,25 +30,28 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 # The packages of internal/raftdeps, under the names of the modules that they replace.
 STAND_INS := github.com/lni/goutils/... github.com/lni/vfs/... github.com/cockroachdb/pebble github.com/cockroachdb/pebble/vfs github.com/dgraph-io/ristretto/v2/...
 
-# $(call gotest,NAME) runs `go test`, prints a line per package, and writes the events to .cache/test/NAME.json.
+# GOTEST is `go test` with a line of output for each package. It writes the events to .cache/test.
 # `go tool` would ignore GOFLAGS, and so compile the standard library a second time.
-gotest = $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(1).json -- -vet=off $(TEST_FLAGS)
+TEST_LOG ?= $@
+GOTEST    = $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(TEST_LOG).json -- -vet=off
 
-# The packages that start goroutines. `make test-long` runs them with the race detector.
-CONCURRENT := ./worker/... ./gateway/... ./storage/... ./exec/... ./internal/exec/... ./internal/aggregate/... ./merge/... \
-	./flightproto/... ./internal/client/... ./internal/embedded/... ./cmd/skein/internal/console/... ./cmd/skein/internal/ops/... ./internal/files/store/... ./internal/files/reader/...
+# PARTS=2,5/12 runs the second and the fifth of twelve parts of a suite. With BY_TEST, the parts are
+# sets of tests. Without it, they are sets of the files in e2e/testdata/slt.
+RUNPART := $(CURDIR)/.cache/bin/runpart
+BY_TEST := -exec 'env QUICK_LOG= $(RUNPART)'
 
-# Those among them whose tests run in one goroutine.
-SEQUENTIAL := /exec/(scalar|calendar|eval|numformat|regex|i128|jsonpath)|/aggregate/contracttest|/flightproto/internal/(plancodec|wire)|/storage/internal/(command|manifest)|/gateway/(system|internal/(arrowconv|batchutil))
+# The same, without the tests that have passed in full in QUICK_LOG, a log of `make test` that .ci names.
+BY_LONG_TEST := -exec $(RUNPART)
+
+# Each lane of .ci may build it, so the program appears only when it is complete.
+$(RUNPART): $(wildcard internal/testing/testtier/*.go internal/testing/testtier/runpart/*.go)
+	$(GO) build -o $@.$$$$ ./internal/testing/testtier/runpart && mv $@.$$$$ $@
 
 # A build for the detector compiles all C code again. The tests spend less time in it than the optimizer would.
 RACE_ENV := CGO_ENABLED=1 CGO_CFLAGS=-O0
 
 # The detector would otherwise sleep for a second at the end of each package.
 export GORACE ?= atexit_sleep_ms=0
-
-# Tests that only `make test-long` runs, because each takes long and a shorter one covers its subject.
-LONGEST := TestStatementsGoOnBesideACutOffWorker|TestSLTOverPostgres|TestWorkersAreIdleSoonAfterACancel|TestCommitOutlivesTheHistoryOfItsPrimary|TestIsolationAtLength|TestBackupUnderFaultsKeepsTheBanksSum|TestSLTAtSmallestThresholds|TestSLTWithoutEachRule|TestSLTUnderChurn|TestRandomQueriesUnderChurn|TestRollingUpgrade|TestWayBackFromUpgradeOverFlight|TestAgainstModel|TestTopKMatchesSortOverTheWire
 
 # The Python code that ruff and mypy check.
 PYTHON := bench/python clients/python/wheels examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata site
@@ -103,54 +106,61 @@ image-root: dist/bin/linux-$(shell $(GO) env GOARCH)/skein ## Put the files of t
 test-compose: image-root ## Load, kill and recreate the compose cluster: with Docker, or else in Linux namespaces
 	E2E_BINARY=unused $(GO) test ./e2e -run '^TestComposeCluster$$' -count=1 -v -args -compose.image $(CURDIR)/dist/image
 
-# The end-to-end tests come first because they take longest. The other packages run beside them.
+# The end-to-end tests come first because they take longest. The other packages run beside them,
+# and more of them than there are cores, because their tests wait much of the time.
 .PHONY: test
 test: ## Run the quick tests; RACE=1 adds test-race
 	@echo "The first run compiles for some minutes. The end-to-end tests report last."
-	$(call gotest,quick) -short -timeout 20m ./e2e ./... $(STAND_INS)
+	$(GOTEST) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) ./e2e ./... $(STAND_INS) $(TEST_FLAGS)
 	$(if $(RACE),$(MAKE) test-race)
 
 .PHONY: test-long
-test-long: ## Run all tests at full size, with the crash and chaos tests, and then test-race
-	$(call gotest,long) -timeout 90m ./e2e ./... $(STAND_INS)
+test-long: ## Run all Go tests that need no other program at full size, with the crash and chaos tests, and then test-race
+	$(GOTEST) -timeout 120m ./e2e ./... $(STAND_INS) $(TEST_FLAGS)
 	$(MAKE) test-race
 
+# One package runs at a time: under the detector, the elections of the consensus tests need two cores.
+# The packages are built first, because -p 1 would compile on one core.
 .PHONY: test-race
-test-race: ## Run the concurrent packages with the race detector
-	$(MAKE) test-race-consensus
-	$(MAKE) test-race-others
+test-race: $(RUNPART) ## Run the concurrent packages with the race detector; IN=A,B or EXCEPT=A,B selects folders
+	packages=$$(.ci/concurrent '$(IN)' '$(EXCEPT)') && export $(RACE_ENV) && $(GO) build -race $$packages && \
+	  $(GOTEST) $(BY_TEST) -race -short -timeout 30m -p 1 $$packages $(TEST_FLAGS)
 
-# The consensus tests run alone: under the detector, their elections need two cores. Their
-# packages are built first, because -p 1 would compile on one core.
-.PHONY: test-race-consensus
-test-race-consensus:
-	$(RACE_ENV) $(GO) build -race ./consensus/...
-	$(RACE_ENV) $(call gotest,race-consensus) -race -short -timeout 20m -p 1 ./consensus/...
+# The next targets divide the Go tests of test-long among them.
+UPGRADE_TESTS := Upgrade|Release|Conversion
 
-.PHONY: test-race-others
-test-race-others:
-	$(RACE_ENV) $(call gotest,race) -race -short -timeout 20m $$($(GO) list $(CONCURRENT) | grep -Ev '$(SEQUENTIAL)')
+.PHONY: test-long-packages
+test-long-packages: $(RUNPART) ## Run the packages other than e2e that have long or reduced tests, at full size
+	$(GOTEST) $(BY_LONG_TEST) -timeout 30m $(TEST_FLAGS) \
+	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -vx ./e2e)
 
-.PHONY: test-remaining
-test-remaining: ## After test and test-race, run at full size the tests that those have skipped or reduced
-	@arguments=$$($(GO) run ./internal/testing/testtier/remaining .cache/test/{quick,race-consensus,race}.json) && \
-	  $(call gotest,remaining) -timeout 30m -skip '^($(LONGEST))$$' $$arguments
+.PHONY: test-long-e2e
+test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
+	$(GOTEST) $(BY_LONG_TEST) -timeout 60m ./e2e -skip '^TestSLT|UnderChurn$$|$(UPGRADE_TESTS)' $(TEST_FLAGS)
+
+.PHONY: test-upgrade
+test-upgrade: $(RUNPART) ## Open the data and backups of the releases, upgrade a cluster, and try mixed releases
+	$(GOTEST) $(BY_LONG_TEST) -count=1 -timeout 40m ./e2e -run '$(UPGRADE_TESTS)' $(TEST_FLAGS)
 
 .PHONY: test-slt
 test-slt: ## Run the SQL suites of e2e/testdata/slt
-	$(GO) test ./e2e -run '^TestSLT$$' -count=1
+	$(GOTEST) -count=1 ./e2e -run '^TestSLT$$'
+
+.PHONY: test-slt-cluster
+test-slt-cluster: ## Run the SQL suites on three workers
+	$(GOTEST) -count=1 -timeout 30m ./e2e -run '^TestSLTOnCluster$$'
+
+.PHONY: test-slt-postgres
+test-slt-postgres: ## Run the SQL suites through PostgreSQL's protocol
+	$(GOTEST) -count=1 -timeout 30m ./e2e -run '^TestSLTOverPostgres$$'
 
 .PHONY: test-plans
 test-plans: ## Run the SQL suites with the smallest thresholds, and without each rule of the planner
-	$(GO) test ./e2e -run '^TestSLT(AtSmallestThresholds|WithoutEachRule)$$' -count=1 -timeout 30m
+	$(GOTEST) -count=1 -timeout 60m ./e2e -run '^TestSLT(AtSmallestThresholds|WithoutEachRule)$$'
 
 .PHONY: test-churn
-test-churn: ## Run SQL suites and random queries on 1, 3 and 8 workers, during splits, moves, pauses and kills
-	$(GO) test ./e2e -run 'UnderChurn$$' -count=1 -timeout 60m
-
-.PHONY: test-upgrade
-test-upgrade: ## Open the data and backups of the releases, upgrade a cluster, and try mixed releases
-	$(GO) test ./e2e -run 'Upgrade|Released|Conversion' -count=1 -v
+test-churn: $(RUNPART) ## Run SQL suites and random queries on 1, 3 and 8 workers, during splits, moves, pauses and kills
+	$(GOTEST) $(BY_TEST) -count=1 -timeout 60m ./e2e -run 'UnderChurn$$'
 
 ADBC_LIBRARY := $(CURDIR)/.cache/adbc/adbc_driver_flightsql/libadbc_driver_flightsql.so
 
@@ -185,35 +195,38 @@ test-lake: .cache/venv/e2e/lake/installed build ## Read tables that deltalake an
 test-spark: .cache/venv/e2e/spark/installed .cache/spark/installed build ## Share Iceberg tables with Spark, also in Apache Iceberg's REST catalog; also needs python3 with venv, a JDK and Maven
 	PATH="$(CURDIR)/$(<D)/bin:$$PATH" pytest -q -p no:cacheprovider e2e/spark
 
-.PHONY: libreoffice
+# $(call debian,PACKAGES) installs Debian's packages as root, and fails for other users.
+debian = { if [ "$$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then \
+	  echo "$@ is missing. Install it, for example from Debian's $(1)." >&2; exit 1; fi; \
+	mkdir -p .cache && DEBIAN_FRONTEND=noninteractive flock .cache/apt.lock sh -c \
+	  'apt-get update -qq && apt-get install -qq --yes --no-install-recommends $(1)' >/dev/null; }
+
+# Each of these makes sure that a program is installed. Some tests skip a part without it, so .ci/suites names them.
+.PHONY: libreoffice chromium nginx shellcheck npm
 libreoffice:
-	@if command -v soffice >/dev/null; then exit; fi; \
-	if [ "$$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then \
-	  echo "LibreOffice is not installed. Install Debian's libreoffice-calc-nogui, or put soffice on PATH." >&2; exit 1; \
-	fi; \
-	apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -qq --yes --no-install-recommends libreoffice-calc-nogui >/dev/null
+	@command -v soffice >/dev/null || $(call debian,libreoffice-calc-nogui)
+chromium:
+	@command -v chromium >/dev/null || $(call debian,chromium fonts-dejavu-core)
+nginx shellcheck npm:
+	@command -v $@ >/dev/null || $(call debian,$@)
 
 .PHONY: test-workbooks
 test-workbooks: .cache/venv/e2e/workbooks/installed build libreoffice ## Exchange workbooks with openpyxl, XlsxWriter and LibreOffice; installs Debian's LibreOffice as root
 	$(<D)/bin/pytest -q -p no:cacheprovider e2e/workbooks
 
-# The programs of the newest PostgreSQL that Debian has installed.
+# The folder of PostgreSQL's initdb. The default is the newest that Debian has installed.
 PG_BIN ?= $(patsubst %/initdb,%,$(lastword $(sort $(wildcard /usr/lib/postgresql/*/bin/initdb))))
 
 .PHONY: postgresql
 postgresql:
-	@if [ -n "$(PG_BIN)" ]; then exit; fi; \
-	if [ "$$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then \
-	  echo "PostgreSQL is not installed. Install Debian's postgresql, or set PG_BIN to the folder of initdb." >&2; exit 1; \
-	fi; \
-	apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -qq --yes --no-install-recommends postgresql >/dev/null
+	@[ -n "$(PG_BIN)" ] || $(call debian,postgresql)
 
 # Make caches directory listings, so the shell looks for a PostgreSQL that was installed just now.
 FIND_PG_BIN = $(or $(PG_BIN),$$(dirname $$(ls /usr/lib/postgresql/*/bin/initdb | tail -1)))
 
 .PHONY: test-mirror
-test-mirror: build postgresql ## Test skein mirror against a scratch PostgreSQL, under pgbench with kills; installs Debian's postgresql as root
-	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GO) test ./e2e/mirror -count=1 -timeout 40m $(TEST_FLAGS)
+test-mirror: build postgresql $(RUNPART) ## Test skein mirror against a scratch PostgreSQL, under pgbench with kills; installs Debian's postgresql as root
+	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) $(BY_TEST) ./e2e/mirror -count=1 -timeout 60m $(TEST_FLAGS)
 
 PG_VERSIONS ?= 14 17 18
 
@@ -245,12 +258,19 @@ POSTGRES_ENV      = E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) E2E
 
 .PHONY: test-postgres
 test-postgres: build postgresql $(POSTGRES_CLIENTS) ## Test PostgreSQL's protocol with psql and drivers; also needs python3 with venv, and installs Debian's postgresql as root
-	$(POSTGRES_ENV) $(GO) test ./e2e/postgres -count=1 -short $(TEST_FLAGS)
+	$(POSTGRES_ENV) $(GOTEST) ./e2e/postgres -count=1 -short $(TEST_FLAGS)
+
+# A test ends its server with a kill, so the reports go to files.
+.PHONY: test-postgres-race
+test-postgres-race: postgresql $(POSTGRES_CLIENTS) ## The same against a server that is built with the race detector
+	rm -rf .cache/race && $(RACE_ENV) $(GO) build -race -o .cache/race/skein ./cmd/skein
+	$(POSTGRES_ENV) E2E_BINARY=$(CURDIR)/.cache/race/skein GORACE="$(GORACE) log_path=$(CURDIR)/.cache/race/report" \
+	  $(GOTEST) ./e2e/postgres -count=1 -short -timeout 30m $(TEST_FLAGS); \
+	  status=$$?; ! cat .cache/race/report.* 2>/dev/null && exit $$status
 
 .PHONY: test-postgres-all
-test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) .cache/node/migrations/installed ## The same with the slow clients and all SQL suites; also needs a JDK, Maven and Node
-	$(POSTGRES_ENV) E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_MIGRATIONS=$(CURDIR)/.cache/node/migrations E2E_THOROUGH=1 $(GO) test ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
-	E2E_BINARY=$(CURDIR)/bin/skein $(GO) test ./e2e -run '^TestSLTOverPostgres' -count=1 -timeout 30m
+test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) .cache/node/migrations/installed $(RUNPART) ## The same with the slow clients; also needs a JDK, Maven and Node
+	$(POSTGRES_ENV) E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_MIGRATIONS=$(CURDIR)/.cache/node/migrations E2E_THOROUGH=1 $(GOTEST) $(BY_TEST) ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
 
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
 
@@ -267,11 +287,11 @@ KUBERNETES_BIN ?= $(CURDIR)/.cache/kubernetes/bin
 
 .PHONY: test-chart
 test-chart: build $(HELM_BIN)/helm ## Lint and render the Helm chart, and check its settings; also needs helm, or micromamba to install it
-	E2E_BINARY=$(CURDIR)/bin/skein $(GO) test ./e2e/kubernetes -run '^TestChart' -count=1 -args -kubernetes.programs $(abspath $(HELM_BIN))
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) ./e2e/kubernetes -run '^TestChart' -count=1 -args -kubernetes.programs $(abspath $(HELM_BIN))
 
 .PHONY: test-kubernetes
-test-kubernetes: build $(KUBERNETES_BIN)/kube-apiserver ## Install, scale, break and upgrade the chart under a real control plane; also needs Linux, root and micromamba
-	E2E_BINARY=$(CURDIR)/bin/skein $(GO) test ./e2e/kubernetes -run '^TestCluster' -count=1 -v -timeout 30m $(TEST_FLAGS) -args -kubernetes.programs $(abspath $(KUBERNETES_BIN))
+test-kubernetes: build $(KUBERNETES_BIN)/kube-apiserver $(RUNPART) ## Install, scale, break and upgrade the chart under a real control plane; also needs Linux, root and micromamba
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) $(BY_TEST) ./e2e/kubernetes -run '^TestCluster' -count=1 -timeout 30m $(TEST_FLAGS) -args -kubernetes.programs $(abspath $(KUBERNETES_BIN))
 
 $(CURDIR)/.cache/helm/bin/helm:
 	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/helm --channel conda-forge kubernetes-helm=4
@@ -284,7 +304,7 @@ CHROMIUM ?= chromium
 .PHONY: test-console
 test-console: ## Test the console in a headless browser; also needs chromium. SCREENSHOTS=DIR saves pictures
 	$(if $(SCREENSHOTS),mkdir -p $(SCREENSHOTS))
-	$(GO) test ./e2e -run '^TestBrowser' -count=1 -v -args -console.browser=$(CHROMIUM) -console.screenshots=$(abspath $(SCREENSHOTS))
+	$(GOTEST) ./e2e -run '^TestBrowser' -count=1 -args -console.browser=$(CHROMIUM) -console.screenshots=$(abspath $(SCREENSHOTS))
 
 .cache/node/sso/installed: e2e/sso/provider/package.json
 	mkdir -p $(@D) && cp $< $(@D)
@@ -308,11 +328,11 @@ SSO_ENV    = E2E_BINARY=$(CURDIR)/bin/skein E2E_PROVIDER=$(CURDIR)/.cache/node/s
 .PHONY: test-sso
 test-sso: $(SSO_NEEDS) ## Test single sign-on against npm's oidc-provider; also needs Node and python3 with venv, and uses chromium and psql
 	$(if $(SCREENSHOTS),mkdir -p $(SCREENSHOTS))
-	$(SSO_ENV) $(GO) test ./e2e/sso -count=1 $(TEST_FLAGS)
+	$(SSO_ENV) $(GOTEST) ./e2e/sso -count=1 $(TEST_FLAGS)
 
 .PHONY: test-sso-all
 test-sso-all: $(SSO_NEEDS) $(FLIGHT_JDBC) ## The same with JDBC, Ibis, dbt and logins that expire; also needs a JDK and Maven
-	$(SSO_ENV) E2E_JDBC=$(CURDIR)/$(FLIGHT_JDBC) E2E_THOROUGH=1 $(GO) test ./e2e/sso -count=1 $(TEST_FLAGS)
+	$(SSO_ENV) E2E_JDBC=$(CURDIR)/$(FLIGHT_JDBC) E2E_THOROUGH=1 $(GOTEST) ./e2e/sso -count=1 $(TEST_FLAGS)
 
 PROMTOOL ?= $(or $(shell command -v promtool),$(CURDIR)/.cache/prometheus/usr/bin/promtool)
 
@@ -338,6 +358,12 @@ lint: ## Check formatting, vet and staticcheck, of the nested modules too
 	set -e; for module in e2e/adbc examples/go_adbc; do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
 	GOWORK=off $(GO) -C e2e/adbc list -deps -test ./... >/dev/null
 	cd bench && $(GO) vet ./...
+
+.PHONY: lint-shell
+lint-shell: shellcheck ## Check the shell scripts, and the compose file if Docker's client is installed
+	shellcheck --external-sources .ci/run .ci/full .ci/concurrent
+	bash -n examples/run.sh && bash -n examples/cluster/run.sh
+	if docker compose version >/dev/null 2>&1; then docker compose config --quiet; fi
 
 # The environment in which the Python package is tested. It cannot hold mypy, whose dependencies conflict with dbt's.
 CLIENT_VENV := .cache/venv/clients/python/tests
@@ -419,10 +445,6 @@ test-install: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed dist/bin/$(PLATFO
 	cd clients/python && $(call with-server,$(PLATFORM),dist/bin/$(PLATFORM)/skein) $(HATCHLING) -d "$(CURDIR)/.cache/install" -t sdist -t wheel
 	cd clients/python/suites/install && $(PYTEST) -m 'not thorough' --wheels="$(CURDIR)/.cache/install"
 
-# What test-python, test-install, test-adbc, test-lake, test-postgres, test-sso and test-workbooks install.
-.PHONY: test-environments
-test-environments: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed .cache/venv/clients/python/suites/oldest/installed $(ADBC_LIBRARY) .cache/venv/e2e/lake/installed .cache/venv/e2e/workbooks/installed $(POSTGRES_CLIENTS) $(if $(shell command -v npm),.cache/node/sso/provider.js)
-
 # One Python environment for each requirements.txt.
 .cache/venv/%/installed: %/requirements.txt
 	python3 -m venv $(@D)
@@ -449,6 +471,7 @@ test-docs: docs ## Also test the site's parser and checks
 .PHONY: apidiff
 apidiff: ## Check that the exported Go names of the releases still compile; needs the git history
 	@set -eo pipefail; for release in $(RELEASES); do \
+	  git cat-file -e $$release || { echo "This checkout lacks the release $$release. Fetch the full history." >&2; exit 1; }; \
 	  dir=.cache/release/$$release; rm -rf $$dir; mkdir -p $$dir; \
 	  git archive $$release | tar -x -C $$dir; \
 	  $(GO) run ./internal/testing/apicheck $$dir .; \
@@ -593,10 +616,20 @@ bench-clients: build $(ADBC_LIBRARY) ## Loading from Python against Go, 5 M rows
 	cd bench && $(GO) build -o bin/clients ./cmd/clients && ./bin/clients --skein ../bin/skein --library $(ADBC_LIBRARY) $(BENCH_FLAGS)
 
 .PHONY: test-clients
-test-clients: test-python test-adbc test-postgres-all test-sso-all $(PYTHON_SUITES) ## Run examples/, the programs of docs/clients and the suites of ADBC, SQLAlchemy, dbt, Superset, Ibis, dlt and marimo against fresh servers; also needs python3 with venv, a JDK, Maven, Node and nginx
+test-clients: test-python test-adbc test-postgres-all test-slt-postgres test-sso-all $(PYTHON_SUITES) test-examples test-sqlalchemy test-dbt ## Run the tests of all clients; also needs python3 with venv, a JDK, Maven, Node and nginx
+
+.PHONY: test-examples
+test-examples: build ## Run examples/ and the programs of docs/clients against fresh servers
 	./examples/run.sh
-	cd clients/python/suites/sqlalchemy && $(PYTEST)
-	cd clients/python/suites/dbt && $(PYTEST)
+
+.PHONY: test-sqlalchemy test-dbt
+test-sqlalchemy test-dbt: test-%: build python-package
+	cd clients/python/suites/$* && $(PYTEST)
+
+# DuckDB's libraries get the usual linker.
+.PHONY: test-bench
+test-bench: ## Test the benchmark module, which compares Skein's results with DuckDB's
+	$(GO) -C bench test -ldflags= -count=1 ./...
 
 # Making each new input smaller would take the time of all others: a minute by default.
 .PHONY: fuzz

@@ -15,6 +15,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/client"
+	"skein/internal/testing/testtier"
 )
 
 // ownMounts is set for a test process that has a mount namespace of its own.
@@ -32,7 +33,7 @@ func onSmallDisk(t *testing.T, mib int, test func(*smallDisk)) {
 	if os.Getenv(ownMounts) != "" {
 		d := &smallDisk{t, t.TempDir()}
 		if err := unix.Mount("none", d.dir, "tmpfs", 0, fmt.Sprintf("size=%dm", mib)); err != nil {
-			t.Skipf("this machine cannot mount a small file system: %v", err)
+			testtier.Unsupported(t, "this machine cannot mount a small file system: %v", err)
 		}
 		t.Cleanup(func() { harness.NoError(t, unix.Unmount(d.dir, unix.MNT_DETACH)) })
 		test(d)
@@ -50,7 +51,7 @@ func onSmallDisk(t *testing.T, mib int, test func(*smallDisk)) {
 	out, err := child.CombinedOutput()
 	switch {
 	case child.Process == nil:
-		t.Skipf("this machine cannot make a mount namespace: %v", err)
+		testtier.Unsupported(t, "this machine cannot make a mount namespace: %v", err)
 	case err != nil:
 		t.Fatalf("%v:\n%s", err, out)
 	case strings.Contains(string(out), "--- SKIP"):

@@ -169,7 +169,7 @@ func forEachSuite(t *testing.T, suites *regexp.Regexp, run func(t *testing.T, te
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no suites: %v", err)
 	}
-	for _, file := range files {
+	for _, file := range testtier.SelectParts(t, files) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			text, err := os.ReadFile(file)
 			if err != nil {

@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+
+	"skein/internal/testing/testtier"
 )
 
 // LastRelease is the commit of the release that upgrades to this build node by node.
@@ -16,7 +18,7 @@ const LastRelease = "25cb0e2"
 var buildingRelease sync.Mutex
 
 // BuildRelease returns the program of a commit. It builds it once, and keeps it in the user's cache directory.
-// It skips the test in a checkout without that commit.
+// A checkout without that commit cannot run the test.
 func BuildRelease(t *testing.T, commit string) (program string) {
 	t.Helper()
 	buildingRelease.Lock()
@@ -30,7 +32,7 @@ func BuildRelease(t *testing.T, commit string) (program string) {
 		return program
 	}
 	if exec.Command("git", "-C", Root, "cat-file", "-e", commit).Run() != nil {
-		t.Skipf("this checkout lacks the released commit %s; fetch the full history", commit)
+		testtier.Unsupported(t, "this checkout lacks the released commit %s; fetch the full history", commit)
 	}
 	source := t.TempDir()
 	archive := filepath.Join(source, "source.tar")

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A test that asked the package testing would never run at full size in `.ci/run`.
+// A test that asked the package testing would never run at full size in .ci.
 func TestOnlyTesttierReadsShort(t *testing.T) {
 	root := os.DirFS("../../..")
 	err := fs.WalkDir(root, ".", func(path string, entry fs.DirEntry, err error) error {

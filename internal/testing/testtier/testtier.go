@@ -7,6 +7,7 @@ package testtier
 
 import (
 	"flag"
+	"os"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -40,14 +41,24 @@ func Sequential(t testing.TB) {
 // ReducedMark is in the log of a test that has done less than it can.
 const ReducedMark = "reduced test: run it without -short for the full size"
 
-// Reduced reports whether a test should do less, and then marks it in the log. `.ci/run` repeats
-// only the tests that were skipped or marked.
+// Reduced reports whether a test should do less, and then marks it in the log. The slow suites
+// of .ci repeat only the tests that were skipped or marked.
 func Reduced(t testing.TB) bool {
 	t.Helper()
 	if testing.Short() {
 		t.Log(ReducedMark)
 	}
 	return testing.Short()
+}
+
+// Unsupported skips a test that this machine or checkout cannot run. The test fails instead if
+// TEST_STRICT is set, as it is in .ci, so that a passing run has omitted nothing unnoticed.
+func Unsupported(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if os.Getenv("TEST_STRICT") != "" {
+		t.Fatalf(format+"\nTo skip such tests, add unsupported to CI_SKIP.", args...)
+	}
+	t.Skipf(format, args...)
 }
 
 // SetParallel sets the default of -parallel. TestMain calls it where tests wait more than they compute.

@@ -1,0 +1,125 @@
+# What .ci/run and .ci/full share: the build flags, the checks of every run, and the two lanes of slow suites.
+# shellcheck shell=bash
+set -euo pipefail
+
+# Compiling takes about as long as testing. All steps have the same flags, so they share the build cache.
+flags=(
+  -trimpath                                   # as in the Makefile
+  -tags=netgo,osusergo                        # The builds with and without cgo then share all that imports net.
+  -gcflags=all=-dwarf=false                   # Stack traces need no debug information.
+  "'-toolexec=env GOGC=400 GOMEMLIMIT=3GiB'"  # for the compiler and vet, but not for the tests
+)
+if command -v ld.gold >/dev/null; then
+  flags+=(-ldflags=-extldflags=-fuse-ld=gold) # It links the tests that contain C faster.
+fi
+GOFLAGS="$(go env GOFLAGS) ${flags[*]}"
+export GOFLAGS CGO_CFLAGS=-O2 TEST_FLAGS=-count=1
+export E2E_BINARY=$PWD/bin/skein
+
+logs=.cache/ci
+
+# is_skipped NAME succeeds if CI_SKIP lists the name. Nothing else lets a step be skipped.
+is_skipped() { [[ " ${CI_SKIP:-} " == *" $1 "* ]]; }
+
+# A test that this machine cannot run fails. See testtier.Unsupported.
+is_skipped unsupported || export TEST_STRICT=1
+
+# step NAME ARGUMENT... runs make, and records the outcome. It prints the output at the end,
+# because other steps run at the same time. A failure does not stop the other steps.
+step() {
+  local name=$1 began=$SECONDS outcome=passed
+  shift
+  if is_skipped "$name"; then
+    outcome=SKIPPED
+    : >"$logs/$name.log"
+  else
+    make --no-print-directory TEST_LOG="$name" "$@" >"$logs/$name.log" 2>&1 </dev/null || outcome=FAILED
+  fi
+  printf '%-8s %5d s  %-16s make %s\n' "$outcome" $((SECONDS - began)) "$name" "$*" >>"$logs/steps"
+  printf '\n==> %s: %s after %d s\n%s\n' "$name" "$outcome" $((SECONDS - began)) "$(<"$logs/$name.log")"
+}
+
+has_failed() { grep -qs ^FAILED "$logs/steps"; }
+
+# The checks without servers and deadlines.
+static_checks() {
+  step lint lint lint-shell
+  step apidiff apidiff
+  step lint-python lint-python
+  step docs test-docs
+}
+
+# lane NAME runs that lane's suites of the plan, one after the other.
+lane() {
+  local lane name arguments
+  while read -r lane name arguments; do
+    # shellcheck disable=SC2086 # The arguments are separate words.
+    [ "$lane" != "$1" ] || step "$name" $arguments
+  done <"$logs/plan"
+}
+
+# in_background NICENESS COMMAND... starts a job at a lower priority, in a process group that clean_up can end.
+in_background() {
+  set -m
+  { renice -n "$1" -p "$BASHPID" >/dev/null && "${@:2}"; } &
+  set +m
+}
+
+# run_suites runs the plan. The servers' tests leave a core idle on average, which the clients' tests use.
+run_suites() {
+  in_background 5 lane clients
+  lane servers
+}
+
+clean_up() {
+  local job
+  for job in $(jobs -p); do kill -- "-$job" 2>/dev/null || true; done
+  [ -z "$scratch" ] || rm -rf "$scratch"
+}
+
+# report waits for all steps, prints their times and the slowest tests, and exits with the run's outcome.
+report() {
+  local job broken=
+  for job in $(jobs -p); do wait "$job" || broken=1; done
+  printf '\nThe slowest Go tests:\n'
+  cat .cache/test/*.json 2>/dev/null | sed -n 's/.*"Action":"pass","Package":"\([^"]*\)","Test":"\([^"/]*\)","Elapsed":\([0-9]*\).*/\3 s \1 \2/p' |
+    sort -rn | sed -n 1,30p || true
+  printf '\nSteps:\n%s\n\n' "$(<"$logs/steps")"
+  if has_failed || [ -n "$broken" ]; then
+    cat .cache/test/*.json 2>/dev/null | sed -n 's/.*"Action":"fail","Package":"\([^"]*\)","Test":"\([^"]*\)".*/FAILED \1 \2/p' || true
+    echo "Checks failed after $SECONDS s. The logs are in $logs."
+    exit 1
+  fi
+  echo "The checks that ran passed after $SECONDS s.${CI_SKIP:+ CI_SKIP left out: $CI_SKIP.}"
+  exit 0
+}
+
+# The tests sync often, and none needs a real disk. A file system in memory saves them the waits.
+use_memory_for_temporary_files() {
+  local options
+  options=$(findmnt -n -o OPTIONS /dev/shm 2>/dev/null) || return 0
+  if [[ $options != *noexec* ]] && [ "$(df -BG --output=avail /dev/shm | tr -dc 0-9)" -ge 8 ]; then
+    scratch=$(mktemp -d /dev/shm/skein.XXXX)
+    chmod 1777 "$scratch" # Some tests change their user.
+    export TMPDIR=$scratch
+  fi
+}
+
+# begin prepares a run, and builds the program.
+begin() {
+  scratch=
+  trap clean_up EXIT
+  use_memory_for_temporary_files
+  rm -rf .cache/test "$logs"/*.log "$logs/steps"
+  step build build
+  ! has_failed || report
+}
+
+# quick_tests runs `make test` beside the static checks. The slow suites then leave out what it has passed.
+quick_tests() {
+  in_background 19 static_checks
+  step quick test
+  export QUICK_LOG=$PWD/.cache/test/quick.json
+}
+
+mkdir -p "$logs"
