@@ -10,6 +10,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/internal/client"
 	"skein/internal/testing/oidctest"
+	"skein/internal/testing/testtier"
 )
 
 func TestUsersAreBoundToAccounts(t *testing.T) {
@@ -87,6 +88,7 @@ func TestUsersAreBoundToAccounts(t *testing.T) {
 }
 
 func TestFoundingWithPrivileges(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const check = "SELECT status, value FROM skein.health WHERE name = 'privileges'"
 	c := harness.PlanCluster(t, harness.FreeNodePorts(t, 3), 1)

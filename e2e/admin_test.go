@@ -57,7 +57,7 @@ func TestAdminCheck(t *testing.T) {
 			t.Errorf("%s: the directory has changed", when)
 		}
 	}
-	expect("running", data, harness.ExitInUse, "55006", "in use by process", "stop the node")
+	expect("running", data, harness.ExitInUse, "55006", "in use by process", "Stop the node")
 	server.Kill()
 	expect("killed", data, 0, "the node was not stopped", "1 tablets", "50000 rows")
 	harness.StartDev(t, data).Stop()

@@ -116,6 +116,7 @@ func (h *halfCommit) finish() {
 }
 
 func TestCommitOutlivesItsPrimaryTable(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	h := startHalfCommit(t)
 	harness.MustExec(t, h.c, "TRUNCATE a")

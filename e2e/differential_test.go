@@ -6,6 +6,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/testing/sqldiff"
+	"skein/internal/testing/testtier"
 )
 
 // TestRandomQueriesIgnoreThresholdsAndRules uses Skein as its own oracle. A server with the
@@ -21,9 +22,13 @@ func TestRandomQueriesIgnoreThresholdsAndRules(t *testing.T) {
 	}
 	usual := start()
 	harness.ShrinkThresholds(t)
+	queries := 200
+	if testtier.Reduced(t) {
+		queries = 50
+	}
 	var out strings.Builder
 	sum, err := sqldiff.Run(t.Context(), sqldiff.Pair{Skein: start(), Oracle: usual}, sqldiff.Options{
-		Seed: 2, Queries: 200, Exposed: 60, Rules: 15, Shrink: 50, Stop: 3, Timeout: harness.Timeout,
+		Seed: 2, Queries: queries, Exposed: 60, Rules: 15, Shrink: 50, Stop: 3, Timeout: harness.Timeout,
 	}, &out)
 	sum.Print(&out)
 	if err != nil || len(sum.Differences) > 0 || sum.Verdicts[sqldiff.Agreed] < sum.Queries*3/4 || len(sum.RulesOff) == 0 {

@@ -199,6 +199,7 @@ func TestFeedEndsWithAClearError(t *testing.T) {
 
 // A copy of one time and the changes since fit together only if that time always means the same table.
 func TestPastReadsRepeatDuringReplacements(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := harness.StartDev(t, t.TempDir())
 	c := harness.Dial(t, server.Flight)

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 func TestHealthSummary(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	const (
 		faults  = "SELECT coalesce(string_agg(name || ':' || status, ' ' ORDER BY name), 'none') FROM skein.health WHERE status <> 'ok' AND name <> 'disk'"

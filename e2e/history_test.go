@@ -8,6 +8,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/client"
+	"skein/internal/testing/testtier"
 )
 
 // moment is a time, with the answers that a table gave then.
@@ -43,6 +44,7 @@ func (m moment) expect(t *testing.T, c *client.Client) {
 // A table's past outlives a split, a merge, a move and a restart. VACUUM ends it on all
 // replicas, but not for a transaction of another gateway.
 func TestHistoryOutlivesTabletsUntilVacuum(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster := harness.StartClusterOf(t, 3, 2)
 	cluster.AwaitAll()

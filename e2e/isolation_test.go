@@ -31,8 +31,7 @@ func startIsolationCluster(t *testing.T) (*harness.Cluster, *client.Client) {
 }
 
 // playScenarios runs the scenarios and the deadlocks with sessions on a number of gateways.
-func playScenarios(t *testing.T, f *harness.Cluster, gateways int) {
-	scenarios := readScenarios(t)
+func playScenarios(t *testing.T, f *harness.Cluster, gateways int, scenarios []scenario) {
 	for _, schema := range isolationSchemas {
 		run := func(name string, test func(*stage)) {
 			t.Run(schema.name+"/"+name, func(t *testing.T) { test(newStage(t, f, schema.name, gateways)) })
@@ -51,7 +50,12 @@ func playScenarios(t *testing.T, f *harness.Cluster, gateways int) {
 func TestIsolation(t *testing.T) {
 	t.Parallel()
 	f, c := startIsolationCluster(t)
-	playScenarios(t, f, 2)
+	scenarios := readScenarios(t)
+	if testtier.Reduced(t) {
+		playScenarios(t, f, 2, scenarios[:8])
+		return
+	}
+	playScenarios(t, f, 2, scenarios)
 	t.Run("keyed/increments", func(t *testing.T) { testIncrements(newStage(t, f, "keyed", 2)) })
 	t.Run("bookings", func(t *testing.T) { testBookings(t, f, c) })
 	t.Run("job queue", func(t *testing.T) { testJobQueue(t, f, c) })
@@ -79,7 +83,7 @@ func TestIsolationAtLength(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	f, _ := startIsolationCluster(t)
-	playScenarios(t, f, 1)
+	playScenarios(t, f, 1, readScenarios(t))
 	t.Run("keyless/increments", func(t *testing.T) { testIncrements(newStage(t, f, "keyless", 2)) })
 	t.Run("planted fault", func(t *testing.T) { testPlantedFaults(t, f) })
 	t.Run("killed gateway", func(t *testing.T) { testKilledGateway(newStage(t, f, "keyed", 2)) })

@@ -9,6 +9,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/files/s3test"
+	"skein/internal/testing/testtier"
 )
 
 // deltaOnS3 is a cluster with the Delta table t, which is partitioned by k and s.
@@ -101,6 +102,7 @@ func (d *deltaOnS3) costs(query, want, method string, most int) {
 }
 
 func TestLakeScansSpareRequests(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	d := startDeltaOnS3(t)
 	d.addFiles(300, "SELECT generate_series(1::bigint, 2) n")

@@ -15,6 +15,7 @@ import (
 // A transaction that keeps reading its own writes compacts them. Its table must end up like one
 // that had the same statements outside a transaction.
 func TestTransactionOfManyStatements(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := harness.StartDev(t, ":memory:")
 	inside, outside, random := harness.Dial(t, server.Flight), harness.Dial(t, server.Flight), rand.New(rand.NewPCG(1, 2))
@@ -53,6 +54,7 @@ func TestTransactionOfManyStatements(t *testing.T) {
 // A transaction with many savepoints folds their writes. It must keep the rows of a model through
 // rollbacks and releases at any depth.
 func TestTransactionOfManySavepoints(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := harness.StartDev(t, ":memory:")
 	c, random := harness.Dial(t, server.Flight), rand.New(rand.NewPCG(3, 4))

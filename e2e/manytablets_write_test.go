@@ -8,6 +8,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/internal/base/batchsize"
 	"skein/internal/client"
+	"skein/internal/testing/testtier"
 )
 
 // valuesOf lists the rows (from) to (to).
@@ -21,6 +22,7 @@ func valuesOf(from, to int) string {
 
 // A worker admits 256 writes, and a write takes one place whatever its tablets.
 func TestWritesToMoreTabletsThanAWorkerAdmitsWrites(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	c := harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
 	expect := func(want string) {

@@ -8,6 +8,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/client"
+	"skein/internal/testing/testtier"
 )
 
 // awaitSeries waits until a metric is above 0, or is 0.
@@ -23,6 +24,7 @@ func awaitSeries(t *testing.T, address, name string, positive bool) {
 }
 
 func TestQueryHistorySurvivesARestart(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	data := t.TempDir()
 	server := harness.StartDev(t, data)
@@ -90,6 +92,7 @@ func TestQueryHistoryOfPreparedStatements(t *testing.T) {
 }
 
 func TestQueryHistoryExpires(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := harness.StartDev(t, ":memory:")
 	c := harness.Dial(t, server.Flight)
@@ -131,6 +134,7 @@ func TestQueryHistoryObeysGrants(t *testing.T) {
 }
 
 func TestQueryHistoryOfACluster(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	f := harness.StartClusterOf(t, 3, 2)
 	f.AwaitAll()
@@ -165,6 +169,7 @@ func TestQueryHistoryOfACluster(t *testing.T) {
 }
 
 func TestQueryHistoryWaitsForDiskSpace(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	f, free := startFakeDiskCluster(t)
 	c, gateway := harness.Dial(t, f.Flight), f.Healths[harness.Workers]

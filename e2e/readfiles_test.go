@@ -314,6 +314,7 @@ func (q fileQueries) awaitReaders(statement string) {
 }
 
 func TestWorkersReadFromS3(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	s3 := s3test.Start(t)
 	putSales(t, s3.Put)

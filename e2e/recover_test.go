@@ -188,6 +188,7 @@ func TestRecoverWithoutTheFounders(t *testing.T) {
 // TestRecoverReleasedDirectory tries the refusals on directories of release 0.1, and then
 // recovers one of them.
 func TestRecoverReleasedDirectory(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	one, two := release5dc2c47.unpack(t, "worker1"), release5dc2c47.unpack(t, "worker2")
 	foreign := newGrownCluster(t)

@@ -206,6 +206,7 @@ func TestReleasedDirectoryWithOversizedDelete(t *testing.T) {
 }
 
 func TestReleasedClusterDirectories(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
 		c := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 1)

@@ -13,6 +13,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/files/s3test"
+	"skein/internal/testing/testtier"
 )
 
 // editBackup replaces texts in the only manifest of a folder, and seals it again.
@@ -243,6 +244,7 @@ func TestRestoreOfExpiredRows(t *testing.T) {
 }
 
 func TestRestoreAtTheLimits(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	from, to, folder := harness.StartDev(t, ":memory:"), harness.StartDev(t, ":memory:"), t.TempDir()
 	source, target := harness.Dial(t, from.Flight), harness.Dial(t, to.Flight)

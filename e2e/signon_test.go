@@ -28,6 +28,7 @@ import (
 	"skein/internal/base/signon"
 	"skein/internal/client"
 	"skein/internal/testing/oidctest"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 
@@ -349,6 +350,7 @@ func TestSignOn(t *testing.T) {
 
 // TestSignOnUsersLast follows users from concurrent first logins through a backup, a restore and a restart.
 func TestSignOnUsersLast(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	provider := oidctest.New(t)
 	s := startSignOn(t, provider, true)

@@ -7,6 +7,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/internal/client"
+	"skein/internal/testing/testtier"
 )
 
 const retiredTables = "SELECT count(*) FROM skein.table_history WHERE state <> 'live'"
@@ -42,6 +43,7 @@ func TestUndropKeepsGrantsAndTellsWhatIsLost(t *testing.T) {
 }
 
 func TestDroppedTableSurvivesMovesAndRestarts(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	cluster := harness.StartClusterOf(t, 3, 2)
 	c, other := harness.Dial(t, cluster.Flights[0]), harness.Dial(t, cluster.Flights[1])
@@ -142,6 +144,7 @@ func TestUndropFindsTheOwnTableBehindAnothers(t *testing.T) {
 }
 
 func TestHistoryThatEndsEarlyIsNamed(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	server := harness.StartDev(t, t.TempDir())
 	c := harness.Dial(t, server.Flight)

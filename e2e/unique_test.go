@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 // Clients compete for few values through paths that lock them and paths that do not.
 func TestConcurrentWritersKeepAnIndexUnique(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	t.Run("plain", func(t *testing.T) { competeForValues(t, "(v)", 40) })
 	t.Run("computed", func(t *testing.T) { competeForValues(t, "(abs(v)) WHERE v >= 0", 10) })

@@ -74,6 +74,7 @@ func sharedRows(t *testing.T, addresses ...string) (shared, copied float64) {
 }
 
 func TestUpdateSharesColumns(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	data := t.TempDir()
 	server := harness.StartDev(t, data)

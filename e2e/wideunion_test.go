@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 // TestWideUnion runs unions with more table references and more scans than a query may have fragments.
 func TestWideUnion(t *testing.T) {
+	testtier.Long(t)
 	c := harness.Dial(t, harness.StartDev(t, t.TempDir()).Flight)
 	harness.MustExec(t, c, `CREATE TABLE t (id INT PRIMARY KEY, v INT) WITH (tablets = 3);
 		INSERT INTO t SELECT g, 11 - g FROM generate_series(1, 10) g; CREATE TABLE copied (branch INT, n BIGINT)`)

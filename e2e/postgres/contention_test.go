@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 // sessionFunc runs a statement in one session, and returns its rows.
@@ -19,6 +20,7 @@ type sessionFunc func(ctx context.Context, sql string) ([]string, error)
 
 // TestContention runs concurrent clients through both protocols.
 func TestContention(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	s := start(t)
 	protocols := map[string]func(*testing.T) sessionFunc{

@@ -27,8 +27,14 @@ type pkg struct {
 	Deps       []string
 }
 
+// listed caches the result of packages.
+var listed map[string]pkg
+
 func packages(t *testing.T) map[string]pkg {
 	t.Helper()
+	if listed != nil {
+		return listed
+	}
 	cmd := exec.Command("go", "list", "-e", "-json=ImportPath,Dir,GoFiles,CgoFiles,Imports,Deps", "./...")
 	cmd.Dir = filepath.Join("..", "..", "..")
 	var stderr bytes.Buffer
@@ -41,6 +47,7 @@ func packages(t *testing.T) map[string]pkg {
 	for d := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p pkg
 		if err := d.Decode(&p); errors.Is(err, io.EOF) {
+			listed = all
 			return all
 		} else if err != nil {
 			t.Fatal(err)

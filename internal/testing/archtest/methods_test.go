@@ -30,7 +30,7 @@ var largeTypes = map[string]struct {
 	"gateway/internal/flightserver.sqlService":   {85, "combines one part per subject into the single server that Flight SQL takes"},
 	"gateway/internal/statement.restoration":     {70, "is one attempt of a statement, and embeds its Executor"},
 	"gateway/internal/tablewrite.Writer":         {85, "embeds the layout of its table"},
-	"gateway/system.checkup":                     {75, "embeds the State that it reads"},
+	"gateway/system.healthChecker":               {75, "embeds the State that it reads"},
 	"gateway/system.dependencies":                {75, "embeds the State that it reads"},
 	"internal/testing/simulation.simulation":     {65, "embeds its scheduler"},
 	"internal/testing/sqldiff.changeGenerator":   {75, "extends generator for one subject"},

@@ -14,19 +14,29 @@ import (
 	"testing"
 )
 
-// eachSourceFile calls visit for the files of all packages, except for tests and generated files.
+// The tests of this package run one after the other, and share the parsed sources.
+var (
+	positions = token.NewFileSet()
+	parsed    = map[string]*ast.File{}
+)
+
+// eachSourceFile visits the files that are neither tests nor generated.
 func eachSourceFile(t *testing.T, visit func(pkg string, file *ast.File, at func(ast.Node) token.Position)) {
 	t.Helper()
-	all, files := packages(t), token.NewFileSet()
-	at := func(n ast.Node) token.Position { return files.Position(n.Pos()) }
+	all := packages(t)
+	at := func(n ast.Node) token.Position { return positions.Position(n.Pos()) }
 	for _, path := range slices.Sorted(maps.Keys(all)) {
 		for _, name := range slices.Concat(all[path].GoFiles, all[path].CgoFiles) {
-			file, err := parser.ParseFile(files, filepath.Join(all[path].Dir, name), nil, parser.ParseComments|parser.SkipObjectResolution)
-			if err != nil {
-				t.Fatal(err)
+			name = filepath.Join(all[path].Dir, name)
+			if parsed[name] == nil {
+				file, err := parser.ParseFile(positions, name, nil, parser.ParseComments|parser.SkipObjectResolution)
+				if err != nil {
+					t.Fatal(err)
+				}
+				parsed[name] = file
 			}
-			if !ast.IsGenerated(file) {
-				visit(strings.TrimPrefix(path, module+"/"), file, at)
+			if !ast.IsGenerated(parsed[name]) {
+				visit(strings.TrimPrefix(path, module+"/"), parsed[name], at)
 			}
 		}
 	}

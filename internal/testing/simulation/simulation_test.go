@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"skein/internal/testing/detruntime"
+	"skein/internal/testing/testtier"
 )
 
 var (
@@ -40,8 +41,12 @@ func TestSeeds(t *testing.T) {
 	if *tracing {
 		trace = os.Stdout
 	}
+	seeds := *seedCount
+	if testtier.Reduced(t) {
+		seeds = min(seeds, 30)
+	}
 	counts, ran, failed := map[string]int{}, 0, 0
-	for i := uint64(detruntime.Shard()); i < *seedCount; i += uint64(*processes) {
+	for i := uint64(detruntime.Shard()); i < seeds; i += uint64(*processes) {
 		seed := *firstSeed + i
 		result := simulate(t, seed, trace)
 		for what, n := range result.Counts {
