@@ -115,11 +115,14 @@ begin() {
   ! has_failed || report
 }
 
-# quick_tests runs `make test` beside the static checks. The slow suites then leave out what it has passed.
-quick_tests() {
+# short_tests runs the tests of every landing beside the static checks. Later steps leave out what has passed in full.
+short_tests() {
   in_background 19 static_checks
   step quick test
-  export QUICK_LOG=$PWD/.cache/test/quick.json
+  export QUICK_LOG=$PWD/$logs/short.json
+  cat .cache/test/quick.json >"$QUICK_LOG" || true
+  step e2e test-e2e
+  cat .cache/test/e2e.json >>"$QUICK_LOG" || true
 }
 
 mkdir -p "$logs"

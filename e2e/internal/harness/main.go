@@ -21,9 +21,11 @@ import (
 // Binary is the program under test. Main builds it, unless E2E_BINARY gives the absolute path of a build.
 var Binary string
 
-// Main runs the tests of a package, and returns the exit code.
-func Main(m *testing.M) int {
+// Main runs the tests of a package, and returns the exit code. If smoke tests are named, -short without
+// -run runs only those.
+func Main(m *testing.M, smokeTests ...string) int {
 	testtier.SetParallel(runtime.GOMAXPROCS(0) + 1) // The tests wait half of the time.
+	testtier.LimitShortRun(smokeTests)
 	var err error
 	if scratch, err = os.MkdirTemp("", "skein-test-"); err == nil {
 		defer func() { _ = os.RemoveAll(scratch) }()

@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -68,6 +69,17 @@ func SetParallel(tests int) {
 	}
 	if err := flag.Set("test.parallel", strconv.Itoa(tests)); err != nil {
 		panic(err) // the flag is package testing's
+	}
+}
+
+// LimitShortRun makes the named tests the default of -run in a short run. TestMain calls it last, because
+// it parses the flags. Without names it does nothing.
+func LimitShortRun(tests []string) {
+	flag.Parse()
+	if run := flag.Lookup("test.run").Value; len(tests) > 0 && testing.Short() && run.String() == "" {
+		if err := run.Set("^(" + strings.Join(tests, "|") + ")$"); err != nil {
+			panic(err) // the flag is package testing's
+		}
 	}
 }
 
