@@ -37,8 +37,7 @@ func (n *Node) noteVersion() error {
 	if err := version.Admit(fmt.Sprintf("worker %d", n.identity.Node), version.Announced()); err != nil {
 		return err
 	}
-	// The file of an older release is rewritten even if the version is the same, so the older release refuses the directory.
-	if version == *n.noted.Load() && (version.Required == 0 || version.Required >= datadir.OldestReader) {
+	if version == *n.noted.Load() {
 		return nil
 	}
 	if err := datadir.WriteVersion(n.cfg.DataDir, version); err != nil {

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,17 +16,6 @@ import (
 // format is the same in all releases, and unknown fields are ignored.
 const versionFile = "skein-version.json"
 
-// OldestReader is the oldest build that may open a directory after this build has written to it. This build writes
-// the formats of that version even while the cluster's version is lower, and an older one would misread them.
-const OldestReader = 4
-
-// versionRecord is the content of versionFile. Required is at least OldestReader. If the cluster requires less,
-// ClusterRequired has its value.
-type versionRecord struct {
-	compat.Cluster
-	ClusterRequired int `json:"cluster_required,omitempty"`
-}
-
 // ReadVersion returns the cluster version recorded in a directory. It returns the zero value for a new directory, and
 // for one from a release before rolling upgrades.
 func ReadVersion(dir string) (noted compat.Cluster, err error) {
@@ -39,10 +27,7 @@ func ReadVersion(dir string) (noted compat.Cluster, err error) {
 	if err != nil {
 		return noted, fmt.Errorf("reading the cluster's version: %w", err)
 	}
-	var record versionRecord
-	err = json.Unmarshal(data, &record)
-	noted = compat.Cluster{Active: record.Active, Required: cmp.Or(record.ClusterRequired, record.Required)}
-	if err != nil || noted.Active < compat.FirstRolling || noted.Required < noted.Active {
+	if json.Unmarshal(data, &noted) != nil || noted.Active < compat.FirstRolling || noted.Required < noted.Active {
 		return compat.Cluster{}, fmt.Errorf("%w: %s is damaged; copy it from another worker of the cluster", ErrForeignDirectory, path)
 	}
 	return noted, nil
@@ -50,11 +35,7 @@ func ReadVersion(dir string) (noted compat.Cluster, err error) {
 
 // WriteVersion records the cluster's version durably.
 func WriteVersion(dir string, version compat.Cluster) error {
-	record := versionRecord{Cluster: version}
-	if version.Required < OldestReader {
-		record.Required, record.ClusterRequired = OldestReader, version.Required
-	}
-	data, err := json.Marshal(record)
+	data, err := json.Marshal(version)
 	if err == nil {
 		err = raftdir.ReplaceFile(filepath.Join(dir, versionFile), append(data, '\n'))
 	}

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -42,23 +41,5 @@ func TestDirectoryOpensFromItsRequiredVersionOn(t *testing.T) {
 		if err := checkVersion(dir, compat.FirstRolling+version); !errors.Is(err, want) {
 			t.Errorf("%d versions later: %v", version, err)
 		}
-	}
-}
-
-func TestRelease03RefusesADirectoryOfItsOwnVersion(t *testing.T) {
-	dir, version := t.TempDir(), compat.Cluster{Active: 3, Required: 3}
-	if err := WriteVersion(dir, version); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := ReadVersion(dir); got != version || err != nil {
-		t.Errorf("this build reads %+v, %v", got, err)
-	}
-	var older compat.Cluster // what releases 0.3 and 0.4 decode
-	data, err := os.ReadFile(filepath.Join(dir, versionFile))
-	if err := errors.Join(err, json.Unmarshal(data, &older)); err != nil {
-		t.Fatal(err)
-	}
-	if older.Admit("0.3", 3) == nil || older.Admit("0.4", 4) != nil {
-		t.Errorf("%s must refuse release 0.3, and admit 0.4", data)
 	}
 }
