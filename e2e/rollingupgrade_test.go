@@ -291,8 +291,8 @@ func rollCluster(t *testing.T, old, next, afterNext string) {
 	refusesDirectory(t, old, u.Data[0], tooOld, "admin", "recover", u.Data[0], "--lost", "2,3", "--confirm")
 	harness.StartProgram(t, old, spare...).AwaitRefusal(tooOld)
 	harness.StartProgram(t, old, join(filepath.Join(t.TempDir(), "data"))...).AwaitRefusal(tooOld)
-	// A directory from before the finalization cannot know of it.
-	harness.StartProgram(t, old, append(slices.Clone(u.WorkerArgs[0]), "--data", copied)...).AwaitRefusal(tooOld)
+	// A copy from before the finalization does not record it, but its peers have seen the worker start since.
+	harness.StartProgram(t, old, append(slices.Clone(u.WorkerArgs[0]), "--data", copied)...).AwaitRefusal("is older than the cluster knows it")
 	u.StartWorker(0)
 	u.AwaitWorker(0)
 	u.work()
