@@ -43,11 +43,16 @@ type pair struct {
 // startPair also makes the test parallel.
 func startPair(t *testing.T, setup ...string) *pair {
 	t.Parallel()
-	return startAnotherPair(t, setup...)
+	return startPairWith(t, startFromTemplate(t), setup)
 }
 
+// startAnotherPair starts a pair whose source differs from that of startPair.
 func startAnotherPair(t *testing.T, setup ...string) *pair {
-	p := &pair{postgres: startPostgres(t), data: t.TempDir(), addr: harness.FreePorts(t, 1)[0]}
+	return startPairWith(t, startPostgres(t), setup)
+}
+
+func startPairWith(t *testing.T, source *postgres, setup []string) *pair {
+	p := &pair{postgres: source, data: t.TempDir(), addr: harness.FreePorts(t, 1)[0]}
 	p.startSkein()
 	p.sql(setup...)
 	return p

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -53,12 +54,46 @@ func planPostgres(t *testing.T) *postgres {
 	return p
 }
 
+// startPostgres starts a server with a system identifier of its own.
 func startPostgres(t *testing.T) *postgres {
 	p := planPostgres(t)
-	harness.NoError(t, os.WriteFile(filepath.Join(p.dir, "password"), []byte(password), 0o644))
-	p.run("initdb", "-U", "postgres", "-A", "scram-sha-256", "--pwfile=password", "--locale=C.UTF-8", "--no-sync", "data")
+	p.initdb()
 	p.start()
 	return p
+}
+
+func (p *postgres) initdb() {
+	harness.NoError(p.t, os.WriteFile(filepath.Join(p.dir, "password"), []byte(password), 0o644))
+	p.run("initdb", "-U", "postgres", "-A", "scram-sha-256", "--pwfile=password", "--locale=C.UTF-8", "--no-sync", "data")
+}
+
+// template is an archive of what initdb makes. Unpacking it costs a fraction of initdb's processor time.
+var template struct {
+	sync.Mutex
+	archive []byte
+}
+
+// startFromTemplate starts a server. All such servers have the same system identifier.
+func startFromTemplate(t *testing.T) *postgres {
+	p := planPostgres(t)
+	p.unpackTemplate()
+	p.start()
+	return p
+}
+
+func (p *postgres) unpackTemplate() {
+	template.Lock()
+	defer template.Unlock()
+	var err error
+	if template.archive == nil {
+		p.initdb()
+		template.archive, err = exec.Command("tar", "-C", p.dir, "-cf", "-", "data", "password").Output()
+	} else {
+		unpack := exec.Command("tar", "-C", p.dir, "-xpf", "-")
+		unpack.Stdin = bytes.NewReader(template.archive)
+		err = unpack.Run()
+	}
+	harness.NoError(p.t, err)
 }
 
 func (p *postgres) start() {
