@@ -43,9 +43,12 @@ func runSuites(t *testing.T, suites *regexp.Regexp, start func(*testing.T) (addr
 		if strings.Contains(text, ownServer) {
 			address = start(t)
 		} else {
-			t.Cleanup(func() { dropEverything(t, harness.Dial(t, shared)) }) // after the suite's session has ended
+			t.Cleanup(func() { dropEverything(t, harness.Dial(t, shared)) })
 		}
-		checkRecords(t, harness.Dial(t, address), adapt(records), check)
+		c := harness.Dial(t, address)
+		checkRecords(t, c, adapt(records), check)
+		// adapt may have cut the suite off inside a transaction, and a Flight session outlives its connection.
+		_, _ = c.Exec(harness.Context(t), "ROLLBACK") // It fails if the suite has ended its session.
 	})
 }
 

@@ -162,7 +162,7 @@ func (w *wayBack) checkSuite(t *testing.T, records []slt.Record) {
 		}
 	}
 	accepted(t, suite, "ROLLBACK")
-	accepted(t, suite, "DISCARD TEMP") // A Flight session outlives its connection, and its tables would keep their types from being dropped.
+	accepted(t, suite, "DISCARD ALL") // A Flight session outlives its connection, and its tables would keep their types from being dropped.
 }
 
 // accepted runs a statement that the server may refuse.
