@@ -162,9 +162,12 @@ test-slt-postgres: ## Run the SQL suites through PostgreSQL's protocol
 test-plans: ## Run the SQL suites with the smallest thresholds, and without each rule of the planner
 	$(GOTEST) -count=1 -timeout 60m ./e2e -run '^TestSLT(AtSmallestThresholds|WithoutEachRule)$$'
 
-.PHONY: test-churn
-test-churn: $(RUNPART) ## Run SQL suites and random queries on 1, 3 and 8 workers, during splits, moves, pauses and kills
-	$(GOTEST) $(BY_TEST) -count=1 -timeout 60m ./e2e -run 'UnderChurn$$'
+.PHONY: test-churn test-churn-slt test-churn-random
+test-churn: test-churn-slt test-churn-random ## Run SQL suites and random queries on 1, 3 and 8 workers, during splits, moves, pauses and kills
+test-churn-slt:
+	$(GOTEST) -count=1 -timeout 60m ./e2e -run '^TestSLTUnderChurn$$'
+test-churn-random:
+	$(GOTEST) -count=1 -timeout 60m ./e2e -run '^TestRandomQueriesUnderChurn$$'
 
 ADBC_LIBRARY := $(CURDIR)/.cache/adbc/adbc_driver_flightsql/libadbc_driver_flightsql.so
 

@@ -67,7 +67,7 @@ in_background() {
 
 # run_suites runs the plan. The servers' tests leave a core idle on average, which the clients' tests use.
 run_suites() {
-  in_background 5 lane clients
+  in_background 3 lane clients
   lane servers
 }
 

@@ -12,7 +12,7 @@ jobs:
     container:
       image: golang:1.26-bookworm
       options: --privileged --init
-    timeout-minutes: 300
+    timeout-minutes: 350
     steps:
       - uses: actions/checkout@v4
         with:
