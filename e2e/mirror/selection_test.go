@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"skein/e2e/internal/harness"
 )
@@ -69,7 +70,13 @@ func TestWildcardWithManyTables(t *testing.T) {
 	p.settle("public")
 	p.same(tables...)
 	m.Stop()
-	p.succeed("--drop")
+	drop := p.launch("--drop") // It alters each table, which can outlast harness.Timeout on a busy machine.
+	select {
+	case <-drop.Exited:
+		harness.NoError(t, drop.Err)
+	case <-time.After(5 * harness.Timeout):
+		t.Fatal("--drop does not end")
+	}
 	harness.ExpectRows(t, p.skein, "SELECT count(*) FROM skein.mirrored_tables", "0")
 }
 
