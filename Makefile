@@ -111,12 +111,14 @@ test-compose: image-root ## Load, kill and recreate the compose cluster: with Do
 .PHONY: test
 test: ## Run the quick tests; RACE=1 adds test-race
 	@echo "The first run compiles for some minutes. The end-to-end tests report last."
-	$(GOTEST) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) ./e2e $$($(GO) list -find ./... | grep -Ev '^skein/e2e/[a-z]+$$') $(STAND_INS) $(TEST_FLAGS)
+	$(GOTEST) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) ./e2e ./internal/testing/{archtest,doctest} \
+	  $$($(GO) list -find ./... | grep -Ev '^skein/(e2e|internal/testing)/') $(STAND_INS) $(TEST_FLAGS)
 	$(if $(RACE),$(MAKE) test-race)
 
 .PHONY: test-e2e
-test-e2e: $(RUNPART) ## Run the end-to-end tests that are not long and need no other program, of which test runs a few
-	$(GOTEST) $(BY_LONG_TEST) -short -timeout 20m -run . ./e2e ./e2e/postgres ./e2e/manual $(TEST_FLAGS)
+test-e2e: $(RUNPART) ## Run the short end-to-end tests that need no other program, the simulation, and the tests of the test tools
+	$(GOTEST) $(BY_LONG_TEST) -short -timeout 20m -run . \
+	  $$($(GO) list -find ./e2e/... ./internal/testing/... | grep -Ev '/(mirror|sso|kubernetes|archtest|doctest)$$') $(TEST_FLAGS)
 
 .PHONY: test-long
 test-long: ## Run all Go tests that need no other program at full size, with the crash and chaos tests, and then test-race

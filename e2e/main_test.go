@@ -13,7 +13,7 @@ import (
 // smokeTests are the tests of this package that `make test` runs: the SQL suites, and one short test
 // of each subject. `make test-e2e`, which is part of every landing, runs the other tests that are not long.
 var smokeTests = strings.Fields(`
-	TestSmokeTestsExist TestSLT TestSLTOverPostgres TestSLTAtSmallestThresholds TestExplainGolden
+	TestSmokeTestsExist TestSLT TestSLTOverPostgres TestExplainGolden
 	TestRestartKeepsData TestReleasedDevDirectory TestEmbeddedKeepsCommitsAndOpensUnderDev
 	TestPlainFlight TestDescribe TestTransactionsThroughFlightSQL TestSettings TestSessionCookies
 	TestAlterTable TestForeignKeysThroughFlightSQL TestPastTimesAreEvaluatedAtEachRun TestFeedEndsWithAClearError

@@ -1,6 +1,6 @@
 // Package testtier divides the tests between `make test` and `make test-long`.
 //
-// `make test` runs with -short. `make test-long` runs all tests without it,
+// `make test` and `make test-e2e` run with -short. `make test-long` runs all tests without it,
 // and then runs the concurrent packages with -race -short. A test that only
 // needs smaller inputs in the short runs calls Reduced.
 package testtier
