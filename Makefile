@@ -47,6 +47,10 @@ BY_LONG_TEST := -exec $(RUNPART)
 $(RUNPART): $(wildcard internal/testing/testtier/*.go internal/testing/testtier/runpart/*.go)
 	$(GO) build -o $@.$$$$ ./internal/testing/testtier/runpart && mv $@.$$$$ $@
 
+# $(call install-once,COMMAND) runs a command that installs into the target's folder, and touches the target.
+# Two steps of .ci may need one target at the same time. The second waits for the first, where there is flock.
+install-once = mkdir -p $(@D) && $(if $(shell command -v flock),flock $(@D)) $(SHELL) -c '[ $@ -nt $< ] || { $(1) && touch $@; }'
+
 # A build for the detector compiles all C code again. The tests spend less time in it than the optimizer would.
 RACE_ENV := CGO_ENABLED=1 CGO_CFLAGS=-O0
 
@@ -251,9 +255,7 @@ test-mirror-versions: ## The same on PG_VERSIONS="14 17 18" from conda-forge; al
 .cache/node/postgres/installed: e2e/postgres/node/package.json
 .cache/node/migrations/installed: e2e/postgres/migrations/package.json
 .cache/node/postgres/installed .cache/node/migrations/installed:
-	mkdir -p $(@D) && cp $< $(@D)
-	npm install --silent --no-fund --no-audit --prefix $(@D)
-	touch $@
+	$(call install-once,cp $< $(@D) && npm install --silent --no-fund --no-audit --prefix $(@D))
 
 PGJDBC_VERSION := 42.7.8
 PGJDBC         := .cache/java/postgresql-$(PGJDBC_VERSION).jar
@@ -456,9 +458,7 @@ test-install: $(CLIENT_VENV)/installed $(WHEEL_VENV)/installed dist/bin/$(PLATFO
 
 # One Python environment for each requirements.txt.
 .cache/venv/%/installed: %/requirements.txt
-	python3 -m venv $(@D)
-	$(@D)/bin/$(PIP) install --no-compile -r $<
-	touch $@
+	$(call install-once,python3 -m venv $(@D) && $(@D)/bin/$(PIP) install --no-compile -r $<)
 
 # The script that draws the site's diagrams.
 MERMAID := 12.4.0

@@ -43,9 +43,9 @@ has_failed() { grep -qs ^FAILED "$logs/steps"; }
 
 # The checks without servers and deadlines.
 static_checks() {
+  step lint-python lint-python # It is first, because the clients' suites reinstall the package in its environment.
   step lint lint lint-shell
   step apidiff apidiff
-  step lint-python lint-python
   step docs test-docs
 }
 
