@@ -57,7 +57,7 @@ func TestWasmCacheIsPrivate(t *testing.T) {
 }
 
 func TestWasmParserWorksAfterATrap(t *testing.T) {
-	if _, err := sharedParser.parse("SELECT 1" + strings.Repeat("+1", 200_000)); err == nil || !strings.Contains(err.Error(), "gave up") {
+	if _, err := sharedParser.parse("SELECT 1" + strings.Repeat("+1", 200_000)); err == nil || !strings.Contains(err.Error(), "the parser failed") {
 		t.Errorf("a tree deeper than the stack: %.200v", err)
 	}
 	if _, err := Parse("SELECT 1"); err != nil {
