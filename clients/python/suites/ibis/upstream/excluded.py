@@ -31,10 +31,6 @@ EXCLUDED = {
         "test_integer_to_timestamp[*-ns]",
     ],
     "Skein has no positional join.": ["test_positional_join"],
-    "LIMIT and OFFSET take no subquery.": [
-        "test_dynamic_table_slice",
-        "test_dynamic_table_slice_with_computed_offset",
-    ],
     "A decimal is finite, and has at most 38 digits.": [
         "test_to_pyarrow_decimal[*decimal256]",
         "test_decimal_literal",
