@@ -510,3 +510,14 @@ def test_division(c):
     ):
         got = c.scalar(sa.select(sa.cast(quotient, sa.Double)).select_from(t))
         assert got == pytest.approx(want, rel=1e-12, abs=0), str(quotient)
+
+
+def test_division_of_wide_decimals(c):
+    t = create(
+        c, Column("whole", sa.Numeric(38, 0)), Column("fine", sa.Numeric(38, 18))
+    )
+    c.execute(t.insert().values(whole=Decimal(9 * 10**37), fine=Decimal(3)))
+    whole, fine = t.c
+    assert c.scalar(sa.select(whole / whole)) == 1
+    assert c.scalar(sa.select(whole / sa.func.nullif(whole, 0))) == 1
+    assert str(c.scalar(sa.select(fine / fine))) == "1." + "0" * 19

@@ -21,6 +21,8 @@ TABLE_OPTIONS = (
     "replicas",
     "auto_split",
 )
+# A quotient of decimals has at least so many places.
+QUOTIENT_PLACES = 16
 
 
 def _hide_placeholders(quoted: str) -> str:
@@ -45,7 +47,11 @@ class SkeinCompiler(PGCompiler):
             return str(super().visit_truediv_binary(binary, operator, **kw))
         # SQLAlchemy casts any other divisor to a NUMERIC, which would round it.
         left, right = (self.process(x, **kw) for x in (binary.left, binary.right))
-        return f"{left} / ({right} * 1.0)"
+        # A factor without places makes an integer a decimal, and cannot overflow.
+        # The factor 1.0 gives the quotient of a divisor with many places one more.
+        places = getattr(binary.right.type, "scale", None) or 0
+        one = "1.0" if places >= QUOTIENT_PLACES else "CAST(1 AS NUMERIC(1, 0))"
+        return f"{left} / ({right} * {one})"
 
 
 class SkeinDDLCompiler(PGDDLCompiler):
