@@ -66,6 +66,13 @@ func TestChangedSuitesShareTooSmallABudget(t *testing.T) {
 	}
 }
 
+func TestLongSuiteRunsWhenItsFolderChanges(t *testing.T) {
+	suites := mustParse(t, "long servers 95 1 test-long\n    a\nother servers 100 10 test-other\n    b\n")
+	if p := planLanding(suites, []string{"a/x.go"}, "commit", 100); len(p[suites[0]]) != 1 || len(p[suites[1]]) != 0 {
+		t.Errorf("the suites get the parts %v and %v, want only the first suite", p[suites[0]], p[suites[1]])
+	}
+}
+
 func TestRotationReachesEveryPartWithinTheBudget(t *testing.T) {
 	suites := mustParse(t, read(t, ".ci/suites"))
 	budget, _ := strconv.ParseFloat(regexp.MustCompile(`CI_BUDGET:-(\d+)`).FindStringSubmatch(read(t, ".ci/run"))[1], 64)

@@ -39,6 +39,9 @@ func planLanding(suites []*suite, changedFiles []string, commit string, budget f
 		random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 
 		reserved := budget * rotatingShare
+		if len(changed) > 0 { // Otherwise a long suite of one part would never run for a change of its own folder.
+			reserved = max(0, min(reserved, budget-changed[0].seconds()))
+		}
 		left := p.fill(changed, budget-reserved)
 		left = p.fill(others, left+reserved)
 		p.fill(changed, left)
@@ -54,10 +57,12 @@ type part struct {
 	files  int // the changed files that the suite covers
 }
 
+func (x part) seconds() float64 { return float64(x.suite.seconds) / float64(x.suite.parts) }
+
 // fill adds each part that still fits into the budget, and returns the seconds that are left.
 func (p plan) fill(parts []part, budget float64) float64 {
 	for _, x := range parts {
-		if cost := float64(x.suite.seconds) / float64(x.suite.parts); cost <= budget && !slices.Contains(p[x.suite], x.number) {
+		if cost := x.seconds(); cost <= budget && !slices.Contains(p[x.suite], x.number) {
 			budget -= cost
 			p[x.suite] = append(p[x.suite], x.number)
 		}
