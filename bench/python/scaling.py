@@ -14,6 +14,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 
+import accounting
 import meters
 import network
 import pyarrow as pa
@@ -113,6 +114,13 @@ class Suite:
         """Measure each query."""
         return {name: self.measure(skein, name) for name in self.work.statements}
 
+    def account(self, skein: Skein) -> dict[str, accounting.Account]:
+        """Account for the CPU time of each query."""
+        return {
+            name: accounting.account(skein, sql, self.args.runs)
+            for name, sql in self.work.statements.items()
+        }
+
     def measure(self, skein: Skein, name: str) -> Work:
         """Measure a query, and compare its rows."""
         rows, work = meters.measure(skein, self.work.statements[name], self.args.runs)
@@ -152,6 +160,7 @@ def by_workers(suite: Suite) -> None:
         "workers   CPU s  ratio  modelled s  speed-up  real speed-up  MiB moved  streams"
         "  peak MiB  busiest scan / mean"
     )
+    accounts = {}
     with suite.cluster(suite.args.workers[0]) as first:
         for workers in suite.args.workers[1:]:
             with suite.cluster(workers) as skein:
@@ -161,6 +170,7 @@ def by_workers(suite: Suite) -> None:
                         for name in suite.work.statements
                     ]
                 busiest = max(meters.scan_shares(skein, suite.args.runs)) * workers
+                accounts[workers] = suite.account(skein)
             base, work = zip(*turns, strict=True)
             cpu, modelled = sum(w.cpu for w in work), sum(w.modelled for w in work)
             real = sum(w.seconds for w in base) / sum(w.seconds for w in work)
@@ -172,6 +182,12 @@ def by_workers(suite: Suite) -> None:
                 f" {busiest:20.2f}",
                 flush=True,
             )
+        accounts = {suite.args.workers[0]: suite.account(first)} | accounts
+    if suite.args.queries:
+        for name in suite.work.statements:
+            accounting.report(name, {n: a[name] for n, a in accounts.items()})
+    totals = {n: accounting.total(a.values()) for n, a in accounts.items()}
+    accounting.report("all queries", totals)
 
 
 def by_tablets(suite: Suite) -> None:
