@@ -12,8 +12,8 @@ import (
 	"skein/storage"
 )
 
-// leaseDuration is how far a read lease extends beyond the clock. A tablet that is read continuously costs two small
-// log entries per duration. After a change of leader, the new leader's commits may lie up to this far ahead of its
+// leaseDuration is how far a read lease extends beyond the clock. A tablet that is read continuously costs about one small
+// log entry per duration. After a change of leader, the new leader's commits may lie up to this far ahead of its
 // clock, and gateways wait that out before they acknowledge them.
 const leaseDuration = 500 * time.Millisecond
 
@@ -178,7 +178,7 @@ func (r *readTracker) awaitWrites(ctx context.Context, timestamp uint64) (sessio
 }
 
 // covers reports whether a read at a timestamp may be served, after awaitWrites has returned session. It also extends a
-// lease that is half used up.
+// lease that is nearly used up.
 func (r *readTracker) covers(session, timestamp uint64) bool {
 	_, until := r.tablet.Promised(session)
 	r.mu.Lock()
@@ -189,7 +189,7 @@ func (r *readTracker) covers(session, timestamp uint64) bool {
 	case r.session != session || until < timestamp:
 		return false
 	}
-	if !r.extending && r.group.leads() && until < hlc.Add(timestamp, leaseDuration/2) && time.Now().After(r.shortUntil) {
+	if !r.extending && r.group.leads() && until < hlc.Add(timestamp, leaseDuration/5) && time.Now().After(r.shortUntil) {
 		r.extending = true
 		r.group.host.background(r.extend)
 	}

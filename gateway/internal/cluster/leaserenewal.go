@@ -20,7 +20,7 @@ func (l *Lease) keepLease(ctx context.Context) {
 		case <-l.wake:
 		}
 		for ctx.Err() == nil && (l.noQuorum.Load() || l.clock.monotonic()-time.Duration(l.used.Load()) < l.idleLimit()) {
-			retry.Sleep(ctx, metadataLease/2)
+			retry.Sleep(ctx, max(metadataLease/2, time.Duration(l.until.Load())-l.clock.monotonic()-metadataLease/2))
 			if l.renewals.ask(ctx) != nil {
 				retry.Sleep(ctx, watchBackoff)
 			}
@@ -31,12 +31,14 @@ func (l *Lease) keepLease(ctx context.Context) {
 func (l *Lease) renewLease(ctx context.Context) (err error) {
 	for began := l.clock.monotonic(); ; retry.Sleep(ctx, metadataLease/2) {
 		asked, until := l.clock.monotonic(), l.clock.Now()
+		var extension time.Duration
 		if !l.alone { // A commit above the closed timestamp would have to wait for it.
-			until = hlc.TimestampOf(hlc.TimeOf(until).Add(closeAhead))
+			extension = l.extension.next(asked, l.group.Current().Version(), l.plans.Load())
+			until = hlc.TimestampOf(hlc.TimeOf(until).Add(closeAhead + extension))
 		}
 		if err = l.readVersion(ctx, until); err == nil {
 			l.closed.Store(until)
-			l.until.Store(int64(asked + metadataLease))
+			l.until.Store(int64(asked + metadataLease + extension))
 			l.noQuorum.Store(false)
 			return nil
 		}
