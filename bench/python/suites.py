@@ -34,6 +34,7 @@ SUITES = {
     "web": "Web analytics",
     "mixed": "Sensors, logs, graph, ledger",
     "shop": "Shop",
+    "unsorted": "Unsorted shop, text keys",
     "joins": "Joins without one equality",
     "asof": "ASOF joins",
     "parquet": "TPC-H over Parquet",
@@ -87,6 +88,8 @@ def workload(suite: str, args: argparse.Namespace) -> workloads.Workload:
     """Generate a suite's tables and select its statements."""
     if suite in ("tpch", "parquet"):
         work = workloads.tpch(args.sf)
+    elif suite == "unsorted":
+        work = workloads.unsorted(args.sf)
     elif suite == "tpcds":
         work = workloads.tpcds(args.sf, args.tpcds_python)
     else:

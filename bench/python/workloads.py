@@ -84,3 +84,20 @@ def generated(name: str, sf: str, statements: str) -> Workload:
 
     tables = tables_in(cached(f"{name}{sf}", make))
     return Workload(tables, named_statements(BENCH / name / statements))
+
+
+def unsorted(sf: str) -> Workload:
+    """The shop, with text for each id and with its rows in no order."""
+    shop = generated("shop", sf, "queries.sql")
+
+    def make(folder: Path) -> None:
+        for path in shop.tables:
+            rows = duckdb.read_parquet(str(path))
+            columns = [
+                f"'{name[:3]}-' || {name} AS {name}" if name.endswith("_id") else name
+                for name in rows.columns
+            ]
+            shuffled = rows.order(f"hash({', '.join(rows.columns)})")
+            shuffled.project(", ".join(columns)).to_parquet(str(folder / path.name))
+
+    return Workload(tables_in(cached(f"unsorted{sf}", make)), shop.statements)
