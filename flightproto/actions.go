@@ -1,6 +1,9 @@
 package flightproto
 
-import "skein/catalog"
+import (
+	"skein/catalog"
+	"skein/internal/base/keyrange"
+)
 
 // Names of a worker's actions. Their bodies and results are frames around the matching messages of skein.proto.
 // ActionStatus is an exception: its body is an envelope, and its result a WorkerStatus as JSON. Each action has one
@@ -83,4 +86,6 @@ type ColumnStatus struct {
 	Max []byte `json:"max,omitempty"`
 	// Frequent are values that many rows have, the most frequent first.
 	Frequent FrequentValues `json:"frequent,omitempty"`
+	// Runs are the ranges in which most values lie, if the rows are stored in the order of this integer column.
+	Runs keyrange.Runs `json:"runs,omitempty"`
 }

@@ -7,6 +7,7 @@ import (
 
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/internal/base/fastpath"
 	"skein/planner"
 )
 
@@ -35,7 +36,7 @@ func encodeOperatorStats(s *planner.OperatorStats) *pb.OperatorReport {
 		Parts: uint32(s.Parts), Rows: s.Rows, Batches: s.Batches,
 		TimeNanos: unsigned(s.Time), SelfNanos: unsigned(s.Self), CpuNanos: unsigned(s.CPU),
 		MemoryBytes: unsigned(s.Memory), SpilledBytes: unsigned(s.Spilled), ReceivedBytes: unsigned(s.Received),
-		DroppedRows: s.Dropped,
+		DroppedRows: s.Dropped, FastPaths: uint32(s.Paths),
 	}
 	if s.Scan != nil {
 		p.Scan = &pb.ScanReport{
@@ -97,7 +98,7 @@ func (d *reportDecoder) operator(o *pb.OperatorReport) planner.OperatorStats {
 		Parts: d.small(uint64(o.GetParts())), Rows: o.GetRows(), Batches: o.GetBatches(),
 		Time: time.Duration(d.signed(o.GetTimeNanos())), Self: time.Duration(d.signed(o.GetSelfNanos())), CPU: time.Duration(d.signed(o.GetCpuNanos())),
 		Memory: d.signed(o.GetMemoryBytes()), Spilled: d.signed(o.GetSpilledBytes()), Received: d.signed(o.GetReceivedBytes()),
-		Dropped: o.GetDroppedRows(),
+		Dropped: o.GetDroppedRows(), Paths: fastpath.Set(o.GetFastPaths()),
 	}
 	if scan := o.GetScan(); scan != nil {
 		s.Scan = &planner.ScanStats{

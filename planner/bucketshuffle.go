@@ -15,13 +15,20 @@ import (
 // not stay, because the whole larger side would be joined on those few.
 func (j *joinPlan) stationarySide() (stays logical.BuildSide, keys []int) {
 	small, large := j.smaller(), otherSide(j.smaller())
-	if keys := j.shuffleKeys(large); keys != nil {
+	if keys := j.shuffleKeys(large); keys != nil && !j.outgrowsRanges(large) {
 		return large, keys
 	}
-	if 2*len(j.side(small).producers) < len(j.side(large).repartitionSites()) {
+	// The key ranges of the smaller side say nothing about how evenly they would divide the larger side.
+	if 2*len(j.side(small).producers) < len(j.side(large).repartitionSites()) || j.side(small).placement.tentative() {
 		return "", nil
 	}
 	return small, j.shuffleKeys(small)
+}
+
+// outgrowsRanges reports whether a side has key ranges on too few workers for the output of the join.
+func (j *joinPlan) outgrowsRanges(stays logical.BuildSide) bool {
+	side := j.side(stays)
+	return side.placement.tentative() && j.est.Rows/2 > side.est.Rows && len(side.producers) < len(j.side(otherSide(stays)).producers)
 }
 
 // broadcastIsCheaper reports whether broadcasting one side costs less than a bucket shuffle. The shuffle has a further
@@ -30,7 +37,10 @@ func (j *joinPlan) broadcastIsCheaper(copied, stays logical.BuildSide) bool {
 	moves := j.side(otherSide(stays))
 	copies := cost.SaturatingMul(j.side(copied).est.NetworkCost(), uint64(len(j.side(otherSide(copied)).producers)))
 	once := cost.SaturatingAdd(moves.est.NetworkCost(), threshold.ShuffleBytes.Uint())
-	if copied == stays && moves.hashPartitioned() {
+	if placed := j.side(stays); placed.placement.tentative() { // Each worker sends and receives the misplaced rows.
+		once = cost.SaturatingAdd(once, uint64(len(placed.producers))*threshold.ShuffleBytes.Uint())
+	}
+	if copied == stays && moves.routable() {
 		once = cost.SaturatingAdd(once, j.est.NetworkCost())
 	}
 	return copies <= once
@@ -44,10 +54,10 @@ func otherSide(s logical.BuildSide) logical.BuildSide {
 }
 
 // shuffleKeys returns the other side's columns that route its rows to the stationary side. It returns nil unless the
-// stationary side is hash-partitioned on join keys, by its table or by an exchange.
+// stationary side is partitioned on join keys, by its table or by an exchange.
 func (j *joinPlan) shuffleKeys(stays logical.BuildSide) []int {
 	side := j.side(stays)
-	if !side.hashPartitioned() || !j.partitionable() {
+	if !side.routable() || !j.partitionable() {
 		return nil
 	}
 	keys := make([]int, len(side.placement.columns))
@@ -65,23 +75,25 @@ func (j *joinPlan) shuffleKeys(stays logical.BuildSide) []int {
 	return keys
 }
 
-// hashPartitioned reports whether a hash determines the fragment of each of the stage's rows.
-func (s *stage) hashPartitioned() bool {
+// routable reports whether an exchange can send rows to the fragments that have the stage's rows with the same keys.
+func (s *stage) routable() bool {
 	p := s.placement
 	if p == nil || len(p.columns) == 0 {
 		return false
 	}
-	return p.partitions > 0 || (p.kind == catalog.Hash || p.kind == catalog.Tenant) && len(s.producers) > 1
+	return p.partitions > 0 || p.keyRanges() != nil || (p.kind == catalog.Hash || p.kind == catalog.Tenant) && len(s.producers) > 1
 }
 
-// bucketShuffleJoin sends one side to the fragments of the other, using the other side's hash partitioning.
+// bucketShuffleJoin sends one side to the fragments of the other, using the other side's partitioning.
 func (p *joinPlanner) bucketShuffleJoin(j *joinPlan, stays logical.BuildSide, keys []int) *stage {
 	placed, moves := j.side(stays), j.side(otherSide(stays))
-	build, from := j.smaller(), len(p.graph.edges)
+	build := j.smaller()
 	est := j.plainEstimate(cost.SaturatingAdd(placed.est.Bytes, moves.est.Bytes))
 	placed.placement.markUsed()
 	j.dropNullKeys(otherSide(stays))
-	p.graph.wireBucketShuffle(moves, placed, keys, stays == logical.BuildRight)
+	senders := p.graph.relayedIfSmall(moves, len(placed.producers), 1)
+	from := len(p.graph.edges)
+	p.graph.wireBucketShuffle(senders, placed, keys, stays == logical.BuildRight)
 	placed.push(j.operator(physical.Repartition, build))
 	moves.placement = placed.placement.onKeys(keys)
 	p.spreadNullKeys(j, otherSide(stays), keys, from)
@@ -93,10 +105,14 @@ func (p *joinPlanner) bucketShuffleJoin(j *joinPlan, stays logical.BuildSide, ke
 	return s
 }
 
-// wireBucketShuffle connects every producer of s to every fragment of the hash-partitioned stage placed. Each fragment
-// gets the rows whose keys hash to it.
+// wireBucketShuffle connects every producer of s to every fragment of the partitioned stage placed. Each fragment
+// gets the rows whose keys belong to it.
 func (g *graph) wireBucketShuffle(s, placed *stage, keys []int, front bool) {
 	before, by := len(g.edges), placed.placement
+	if ranges := by.keyRanges(); ranges != nil {
+		g.wireByRanges(s, placed.producers, keys[0], ranges, front)
+		return
+	}
 	g.wireByHash(s, placed.producers, keys, by.grain, front)
 	if by.partitions > 0 {
 		return

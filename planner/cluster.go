@@ -56,6 +56,9 @@ func (p *scanPlanner) states(tablets []catalog.Tablet) []TabletState {
 	for i := 0; p.cluster != nil && i < len(tablets); i++ {
 		states[i] = p.cluster.Tablet(tablets[i].ID)
 	}
+	if p.workers != nil {
+		return keepTo(states, p.workers)
+	}
 	return states
 }
 

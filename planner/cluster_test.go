@@ -106,7 +106,9 @@ func planOn(t testing.TB, w *plantest.Catalog, c testCluster, n Node, off ...rul
 	for _, r := range off {
 		switches = switches.Without(r)
 	}
-	plan, err := DistributeContext(rules.With(context.Background(), switches), Description{Root: n, Options: DefaultOptions(), Cluster: c}, w, w)
+	options := DefaultOptions()
+	options.KeyRanges = true
+	plan, err := DistributeContext(rules.With(context.Background(), switches), Description{Root: n, Options: options, Cluster: c}, w, w)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +214,7 @@ func TestSmallQueriesUseFewWorkers(t *testing.T) {
 	expectPlan(t, planOn(t, w, evenCluster(w, 3), countOf(plantest.Join(w.Scan("a"), w.Scan("b"), "ax", "bx"))), 2, 1, "colocated")
 	w = twoTables(t, [2]int{8, 8}, [2]uint64{3000, 3000})
 	full := &Join{Kind: FullJoin, Left: w.Scan("a"), Right: w.Scan("b"), On: []JoinKey{{Left: 1, Right: 1}}}
-	expectPlan(t, planOn(t, w, evenCluster(w, 8), countOf(full)), 18, 17, "repartition")
+	expectPlan(t, planOn(t, w, evenCluster(w, 8), countOf(full)), 8, 7, "repartition")
 }
 
 func TestWritesHaveOneWriterPerWorker(t *testing.T) {

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"context"
+	"sync"
 
 	"skein/internal/base/rules"
 	"skein/internal/base/threshold"
@@ -40,6 +41,8 @@ type Options struct {
 	// FrequentRows is the fewest rows with one join key for that key to be treated as skewed, and spread over
 	// fragments. 0 disables skew handling.
 	FrequentRows uint64
+	// KeyRanges says that all workers can scan and route rows by key ranges.
+	KeyRanges bool
 }
 
 // DefaultOptions are the Options to use when nothing else is asked for.
@@ -85,18 +88,24 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 	if env.cluster != nil && env.on(rules.NearestJoin) {
 		root = rewrite.NearestJoins(root)
 	}
+	env.keyColumns = sync.OnceValue(func() map[logical.Origin]bool { return keyColumnsOf(root) })
 	pass := func(c choices) (*distributor, *stage, error) {
 		p := &distributor{environment: env, choices: c, ctx: ctx, bind: d.Bind, graph: &graph{environment: env}}
-		p.scans = &scanPlanner{environment: env, graph: p.graph, only: c.only, scanOf: make(map[*physical.TabletScan]*tableScan)}
+		p.scans = &scanPlanner{environment: env, graph: p.graph, only: c.only, workers: c.workers, scanOf: make(map[*physical.TabletScan]*tableScan)}
 		p.joins = &joinPlanner{environment: env, graph: p.graph, scans: p.scans}
 		s, err := p.plan(root)
 		return p, s, err
 	}
 	p, s, err := pass(choices{})
+	if err == nil && p.soleWorker() == 0 {
+		if workers := p.fewerWorkers(); workers != nil {
+			p, s, err = pass(choices{workers: workers})
+		}
+	}
 	if err != nil {
 		return nil, nil, err
 	}
-	if to != nil && len(to.Table.Partitioning.Columns) > 0 { // The rows may already be partitioned like the target table.
+	if to != nil && len(to.Table.Partitioning.Columns) > 0 && s.placement.keyRanges() == nil { // The rows may already be partitioned like the target table.
 		s.placement.markUsed()
 	}
 	if c, again := p.choose(); again {
@@ -112,6 +121,8 @@ type environment struct {
 	options  Options
 	on       func(rules.Rule) bool
 	cluster  Cluster // nil: each tablet has its own fragments
+	// keyColumns returns the stored columns that the tree joins, groups or partitions by.
+	keyColumns func() map[logical.Origin]bool
 }
 
 // distributor lowers each node of a tree to a stage of one plan.
@@ -181,6 +192,9 @@ func (p *distributor) lowerNode(n logical.Node) (*stage, error) {
 func (p *distributor) finish(d Description, root *stage) *physical.Plan {
 	plan := &physical.Plan{QueryID: d.QueryID, MetadataVersion: p.metadata.Version(), Schema: root.schema}
 	p.scans.keepRestartable()
+	for _, scan := range p.tableScans {
+		p.scans.enforceRanges(scan)
+	}
 	for _, b := range p.graph.fragments {
 		if b.fused {
 			continue

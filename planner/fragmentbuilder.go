@@ -3,6 +3,8 @@ package planner
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -85,10 +87,24 @@ func (b *fragmentBuilder) fuse(from *fragmentBuilder) {
 		b.Assignment.Node = b.nodes[max(slices.Index(b.nodes, other.Node), 0)]
 	}
 	b.pinned, from.fused = b.pinned || from.pinned, true
+	b.takeExchanges(from)
+}
+
+// takeExchanges makes b the consumer of another fragment's exchanges.
+func (b *fragmentBuilder) takeExchanges(from *fragmentBuilder) {
 	for _, e := range from.incoming {
 		e.consumer = b
 	}
 	b.incoming = append(b.incoming, from.incoming...)
+}
+
+// uniteAfter adds the rows of input, which has only exchange sources, to those of one of b's operators.
+func (b *fragmentBuilder) uniteAfter(op physical.Operator, input *fragmentBuilder, schema *arrow.Schema) {
+	b.recordEstimate()
+	at := slices.Index(b.Operators, op)
+	b.Operators = slices.Insert(b.Operators, at+1, append(input.Operators, &physical.UnionAll{Inputs: 2, Schema: schema})...)
+	b.OperatorRows = slices.Insert(b.OperatorRows, at+1, append(input.OperatorRows, b.OperatorRows[at])...)
+	b.takeExchanges(input)
 }
 
 // relocate moves a fragment from the coordinator to a worker. Its producers on the coordinator move too, because a

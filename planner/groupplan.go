@@ -41,7 +41,8 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	if n.Partial {
 		return s.inPlace([]physical.Operator{partial}, schema, est, origin), nil
 	}
-	if p.partitionedBy(s, n.GroupBy) || p.finishesInPlace(s) {
+	many := len(groups) > 0 && p.manyGroups(s, n.GroupBy)
+	if (many || !s.placement.tentative()) && p.partitionedBy(s, n.GroupBy) || p.finishesInPlace(s) {
 		ops := []physical.Operator{partial, final}
 		large := func(c logical.AggCall) bool { return aggregate.Get(c.Func).LargeState }
 		if slices.ContainsFunc(n.Calls, large) && s.est.KnownGroups(n.GroupBy) > p.options.GatheredRows && p.on(rules.SkipLargeStates) {
@@ -49,7 +50,6 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 		}
 		return s.inPlace(ops, schema, est, origin), nil
 	}
-	many := len(groups) > 0 && p.manyGroups(s, n.GroupBy)
 	by := p.repartitionKeys(s, n.GroupBy)
 	if many && s.est.LowReduction(n.GroupBy, len(s.producers)) {
 		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}

@@ -12,6 +12,10 @@ type oneWorker struct{ *plantest.Catalog }
 
 func (oneWorker) WorkerCount() int { return 1 }
 
+type manyWorkers struct{ *plantest.Catalog }
+
+func (manyWorkers) WorkerCount() int { return 50 }
+
 func groupedTable(t *testing.T) *plantest.Catalog {
 	return plantest.NewCatalog(t, plantest.Table{
 		Name: "t", Columns: []string{"id bigint", "two bigint", "few bigint", "many bigint"}, Hash: []string{"id"}, Tablets: plantest.IDs(1), Rows: 1e6, Bytes: 32e6,
@@ -19,13 +23,13 @@ func groupedTable(t *testing.T) *plantest.Catalog {
 	})
 }
 
-func TestOneWorkerListsDistinctValues(t *testing.T) {
+func TestEnoughGroupsListTheirDistinctValues(t *testing.T) {
 	w := groupedTable(t)
 	for _, c := range []struct {
 		metadata   Metadata
 		key, value string
 		split      bool
-	}{{oneWorker{w}, "few", "many", false}, {w, "few", "many", true}, {oneWorker{w}, "two", "many", true}, {oneWorker{w}, "few", "two", true}} {
+	}{{oneWorker{w}, "few", "many", false}, {w, "few", "many", false}, {manyWorkers{w}, "few", "many", true}, {oneWorker{w}, "two", "many", true}, {oneWorker{w}, "few", "two", true}} {
 		in := w.Scan("t")
 		count := AggCall{Func: Count, Arg: plantest.Ordinal(in, c.value), Distinct: true, DataType: catalog.BigInt, Name: "n"}
 		root, err := Optimize(&Aggregate{Input: in, GroupBy: plantest.Ordinals(in, c.key), Calls: []AggCall{count}}, c.metadata)

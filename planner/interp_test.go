@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/keyrange"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
 )
@@ -437,6 +438,9 @@ func (r *planRun) scan(op *TabletScan) (rows []row) {
 		for _, part := range other.Reads() {
 			numbered := scanRows(part.Tablet, r.owned(op.Table, part.Tablet), append(slices.Clone(op.Projection), RowIDColumn), op.Filter)
 			for _, v := range numbered {
+				if f := op.Keys; f != nil && !f.HasRange(rangeOf(f.Bounds, v[slices.Index(op.Projection, f.Column)])) {
+					continue
+				}
 				if id := uint64(v[len(v)-1].(int64)); id >= part.FirstRow && (part.EndRow == 0 || id < part.EndRow) {
 					rows = append(rows, v[:len(v)-1])
 				}
@@ -489,6 +493,12 @@ func (r *planRun) exchange(id ExchangeID) []row {
 	spread, copied := FrequentKeys(r.plan.ExchangesFrom(x.Producer))
 	var out []row
 	for _, v := range rows {
+		if m := r.plan.ExchangesFrom(x.Producer)[0].Ranges; m != nil {
+			if int(m.Owners[rangeOf(m.Bounds, v[x.Keys[0]])]) == x.Partition {
+				out = append(out, v)
+			}
+			continue
+		}
 		if x.Buckets > 0 {
 			if int(owners[catalog.HashBucket(r.key(x.Schema, x.Keys, v), x.Buckets)]) == x.Partition {
 				out = append(out, v)
@@ -515,6 +525,13 @@ func (r *planRun) exchange(id ExchangeID) []row {
 		}
 	}
 	return out
+}
+
+func rangeOf(bounds keyrange.Bounds, key any) int {
+	if key == nil {
+		return 0
+	}
+	return bounds.Find(key.(int64))
 }
 
 // key is the encoded key of a row's columns.

@@ -47,6 +47,7 @@ func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 	}
 	p.moveBeside(left, right)
 	p.moveBeside(right, left)
+	j.alignRanges()
 	l, r := left.coordinator(), right.coordinator()
 	switch {
 	case l != nil && r != nil:
@@ -316,7 +317,8 @@ func (p *joinPlanner) broadcastJoin(j *joinPlan, side logical.BuildSide) *stage 
 	if len(big.producers) > 1 {
 		p.graph.coalesce(small)
 	}
-	p.graph.wire(small, big.producers, physical.BroadcastExchange, nil, side == logical.BuildLeft)
+	senders := p.graph.relayedIfSmall(small, len(big.producers), len(big.producers))
+	p.graph.wire(senders, big.producers, physical.BroadcastExchange, nil, side == logical.BuildLeft)
 	return j.joinWithCopies(side, physical.Broadcast)
 }
 

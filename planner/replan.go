@@ -16,12 +16,13 @@ type choices struct {
 	packs bool // unions are packed
 	// unplaced has the scans, numbered in planning order, that give up their placement to be balanced better.
 	unplaced map[int]bool
-	only     catalog.NodeID // the worker that reads all tablets, or 0
+	only     catalog.NodeID   // the worker that reads all tablets, or 0
+	workers  []catalog.NodeID // the workers that read them together, or nil for all
 }
 
 // choose returns the choices for a second pass, or false if the first one's plan stands.
 func (p *distributor) choose() (choices, bool) {
-	c := choices{packs: p.needsPacking(), only: p.soleWorker()}
+	c := choices{packs: p.needsPacking(), only: p.soleWorker(), workers: p.workers}
 	for i, scan := range p.tableScans {
 		if scan.constrained && !scan.placementUsed {
 			if c.unplaced == nil {

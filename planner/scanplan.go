@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 
 	"skein/catalog"
@@ -14,8 +15,9 @@ import (
 // plan, so that later scans and stages can go to the workers of earlier ones.
 type scanPlanner struct {
 	*environment
-	graph *graph
-	only  catalog.NodeID // see choices
+	graph   *graph
+	only    catalog.NodeID   // see choices
+	workers []catalog.NodeID // see choices
 
 	scanOf  map[*physical.TabletScan]*tableScan
 	layouts []*layout             // of the hashed tables so far
@@ -29,6 +31,7 @@ type tableScan struct {
 	states  []TabletState // by tablet
 	rows    uint64        // stored in them
 	ops     []*physical.TabletScan
+	ranges  *scanRanges // nil unless the scan is placed by key ranges
 	// constrained says that the scan could be balanced better without its placement. placementUsed says that an
 	// operator needs the placement.
 	constrained, placementUsed bool
@@ -67,11 +70,13 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	}
 	scan := &tableScan{tablets: tablets, states: p.scans.states(tablets)}
 	s := &stage{schema: n.Schema(), est: cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)}
+	shared := p.scans.mayShare(n, scan.measure(), s.est.Rows)
 	if !p.unplaced[len(p.tableScans)] {
-		s.placement = scanPlacement(n, scan, partitioning)
+		if s.placement = scanPlacement(n, scan, partitioning); s.placement == nil && !p.packs {
+			s.placement = p.scans.rangePlacement(n, scan, stats, s.est.Rows)
+		}
 	}
 	p.tableScans = append(p.tableScans, scan)
-	shared := p.scans.mayShare(n, scan.measure(), s.est.Rows)
 	pieces := p.scans.divide(scan, s, shared)
 	groups := groupByNode(len(pieces), func(i int) catalog.NodeID { return pieces[i].node })
 	for _, group := range groups {
@@ -109,6 +114,9 @@ func (p *scanPlanner) divide(scan *tableScan, s *stage, shared bool) []piece {
 	}
 	switch {
 	case p.only != 0:
+	case scan.ranges != nil:
+		scan.constrained = shared
+		slices.SortStableFunc(pieces, func(a, b piece) int { return cmp.Compare(a.node, b.node) }) // the order of the partitions
 	case s.placement != nil:
 		scan.constrained = p.followLayout(scan, s.placement, pieces) || shared
 	case shared:
@@ -133,7 +141,7 @@ func (p *scanPlanner) addScanner(s *stage, scan *tableScan, n *logical.Scan, pie
 	op := (&physical.TabletScan{Table: n.Table, Projection: n.Projection, Filter: n.Filter}).Reading(ranges)
 	b.Operators, scan.ops, p.scanOf[op] = []physical.Operator{op}, append(scan.ops, op), scan
 	s.producers, s.places = append(s.producers, b), append(s.places, b.Assignment)
-	if s.placement != nil {
+	if s.placement != nil && scan.ranges == nil {
 		s.placement.ranges = append(s.placement.ranges, coalesceRanges(tablets))
 	}
 }

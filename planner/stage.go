@@ -27,7 +27,8 @@ type stage struct {
 	fewGroups bool
 }
 
-// placement describes how a stage's rows are partitioned among its producers: like a table, or by a hash exchange.
+// placement describes how a stage's rows are partitioned among its producers: like a table, by the key ranges of a
+// scan, or by a hash exchange.
 type placement struct {
 	kind       catalog.PartitionKind
 	buckets    uint32
@@ -41,7 +42,8 @@ type placement struct {
 	scan    *tableScan         // the scan that the partitioning comes from, or nil
 }
 
-// markUsed records that an operator depends on the placement. It does nothing for a nil placement.
+// markUsed records that an operator depends on the placement. Every such operator must call it, because a
+// placement by key ranges holds only then. It does nothing for a nil placement.
 func (p *placement) markUsed() {
 	if p != nil && p.scan != nil {
 		p.scan.placementUsed = true
@@ -146,7 +148,7 @@ func (p *placement) joined(offset int, pairs [][2]int) *placement {
 // come out of producers with the same index.
 func (p *placement) alignedWith(q *placement, on []logical.JoinKey) bool {
 	if p == nil || q == nil || p.kind != q.kind || p.buckets != q.buckets || p.partitions != q.partitions || p.grain != q.grain ||
-		len(p.columns) == 0 || len(p.columns) != len(q.columns) || len(p.ranges) != len(q.ranges) {
+		len(p.columns) == 0 || len(p.columns) != len(q.columns) || len(p.ranges) != len(q.ranges) || !p.keyRanges().Equal(q.keyRanges()) {
 		return false
 	}
 	for k := range p.columns {

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,6 +89,9 @@ func (s *fragmentService) fanOut(ctx context.Context, f *fragment) (fanout, erro
 	case x.Kind == planner.HashRepartitionExchange:
 		by := exec.Partitioning{Keys: x.Keys, Partitions: x.Partitions, Grain: x.Grain, Owners: f.owners, SpreadNulls: x.SpreadsNulls}
 		by.Spread, by.Copied = planner.FrequentKeys(exchangesOf(f.outputs))
+		for _, o := range f.outputs {
+			by.Ranges = cmp.Or(by.Ranges, o.exchange.Ranges)
+		}
 		if x.ToWriter {
 			routeToWriters(&by, f.outputs)
 		}

@@ -55,6 +55,7 @@ type query struct {
 	uncommitted     []*pb.Uncommitted // of its transaction
 	authorization   []byte            // envelope that the query was started with, for other workers
 	measured, timed bool              // its fragments are profiled, with their times
+	reportsPaths    bool              // the report names the fast paths of operators
 	budget          *exec.Budget
 	task            *cpusched.Task
 	pins            *pins

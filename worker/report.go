@@ -146,9 +146,13 @@ func (s *fragmentService) report(ctx context.Context, request *pb.ReportRequest)
 
 // measured returns the statistics of a closed fragment.
 func (s *fragmentService) measured(f *fragment, began time.Time) *planner.FragmentStats {
+	operators := f.profile.Operators()
+	for i := 0; !f.query.reportsPaths && i < len(operators); i++ {
+		operators[i].Paths = 0 // A gateway of release 0.4 would refuse the field.
+	}
 	return &planner.FragmentStats{
 		Fragment: f.plan.ID, Node: uint64(s.node.ID()), Time: time.Since(began),
-		Memory: f.profile.Memory(), Operators: f.profile.Operators(),
+		Memory: f.profile.Memory(), Operators: operators,
 	}
 }
 

@@ -105,6 +105,7 @@ func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 		uncommitted:     request.GetUncommitted(),
 		measured:        request.GetMeasure(),
 		timed:           request.GetMeasureTime(),
+		reportsPaths:    request.GetMeasurePaths(),
 		task:            task,
 		pins:            newPins(),
 		ctx:             ctx,

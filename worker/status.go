@@ -125,6 +125,9 @@ func describe(node Node, r *statuslog.Replica) bool {
 	r.Columns = make([]flightproto.ColumnStatus, len(stats.Columns))
 	for i, c := range stats.Columns {
 		r.Columns[i] = flightproto.ColumnStatus{Nulls: c.Nulls, Bytes: c.Bytes, Distinct: c.Distinct, Min: c.MinKey, Max: c.MaxKey}
+		if stored, ok := snapshot.(realSnapshot); ok && len(node.Metadata().Nodes) > 1 {
+			r.Columns[i].Runs = stored.KeyRuns(i)
+		}
 		for _, f := range c.Frequent {
 			r.Columns[i].Frequent = append(r.Columns[i].Frequent, flightproto.FrequentValue(f))
 		}

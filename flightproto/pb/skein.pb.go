@@ -71,7 +71,7 @@ func (x WriteHeader_OnConflict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WriteHeader_OnConflict.Descriptor instead.
 func (WriteHeader_OnConflict) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73, 0}
+	return file_skein_proto_rawDescGZIP(), []int{74, 0}
 }
 
 type TransactRequest_Step int32
@@ -147,7 +147,7 @@ func (x TransactRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactRequest_Step.Descriptor instead.
 func (TransactRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{78, 0}
+	return file_skein_proto_rawDescGZIP(), []int{79, 0}
 }
 
 type TransactResponse_Outcome int32
@@ -202,7 +202,7 @@ func (x TransactResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactResponse_Outcome.Descriptor instead.
 func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79, 0}
+	return file_skein_proto_rawDescGZIP(), []int{80, 0}
 }
 
 type LockRequest_Mode int32
@@ -267,7 +267,7 @@ func (x LockRequest_Mode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Mode.Descriptor instead.
 func (LockRequest_Mode) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{86, 0}
+	return file_skein_proto_rawDescGZIP(), []int{87, 0}
 }
 
 // Join makes the transaction one of the table's writers, for which CLOSE waits.
@@ -317,7 +317,7 @@ func (x LockRequest_Join) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Join.Descriptor instead.
 func (LockRequest_Join) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{86, 1}
+	return file_skein_proto_rawDescGZIP(), []int{87, 1}
 }
 
 type LockResponse_Outcome int32
@@ -381,7 +381,7 @@ func (x LockResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockResponse_Outcome.Descriptor instead.
 func (LockResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{87, 0}
+	return file_skein_proto_rawDescGZIP(), []int{88, 0}
 }
 
 type Type struct {
@@ -2708,6 +2708,7 @@ type TabletScan struct {
 	// If not 0, the scan's number in its plan. Its peers may then take rows from it with skein.steal.
 	Share         uint32      `protobuf:"varint,9,opt,name=share,proto3" json:"share,omitempty"`
 	Peers         []*ScanPeer `protobuf:"bytes,10,rep,name=peers,proto3" json:"peers,omitempty"`
+	Keys          *KeyFilter  `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2812,6 +2813,74 @@ func (x *TabletScan) GetPeers() []*ScanPeer {
 	return nil
 }
 
+func (x *TabletScan) GetKeys() *KeyFilter {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+// KeyFilter keeps the rows whose value of an integer column lies in every other range.
+type KeyFilter struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Column        uint32                 `protobuf:"varint,1,opt,name=column,proto3" json:"column,omitempty"`          // ordinal in the table
+	Bounds        []int64                `protobuf:"zigzag64,2,rep,packed,name=bounds,proto3" json:"bounds,omitempty"` // the least key of each range but the first
+	First         bool                   `protobuf:"varint,3,opt,name=first,proto3" json:"first,omitempty"`            // the first range is kept, and NULL with it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyFilter) Reset() {
+	*x = KeyFilter{}
+	mi := &file_skein_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyFilter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyFilter) ProtoMessage() {}
+
+func (x *KeyFilter) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyFilter.ProtoReflect.Descriptor instead.
+func (*KeyFilter) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *KeyFilter) GetColumn() uint32 {
+	if x != nil {
+		return x.Column
+	}
+	return 0
+}
+
+func (x *KeyFilter) GetBounds() []int64 {
+	if x != nil {
+		return x.Bounds
+	}
+	return nil
+}
+
+func (x *KeyFilter) GetFirst() bool {
+	if x != nil {
+		return x.First
+	}
+	return false
+}
+
 // The rows of a tablet whose ids are at least first_row and, unless end_row is 0, below end_row.
 type TabletRange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2824,7 +2893,7 @@ type TabletRange struct {
 
 func (x *TabletRange) Reset() {
 	*x = TabletRange{}
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2836,7 +2905,7 @@ func (x *TabletRange) String() string {
 func (*TabletRange) ProtoMessage() {}
 
 func (x *TabletRange) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[28]
+	mi := &file_skein_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2849,7 +2918,7 @@ func (x *TabletRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TabletRange.ProtoReflect.Descriptor instead.
 func (*TabletRange) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{28}
+	return file_skein_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TabletRange) GetTabletId() uint64 {
@@ -2884,7 +2953,7 @@ type ScanPeer struct {
 
 func (x *ScanPeer) Reset() {
 	*x = ScanPeer{}
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2896,7 +2965,7 @@ func (x *ScanPeer) String() string {
 func (*ScanPeer) ProtoMessage() {}
 
 func (x *ScanPeer) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[29]
+	mi := &file_skein_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2909,7 +2978,7 @@ func (x *ScanPeer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanPeer.ProtoReflect.Descriptor instead.
 func (*ScanPeer) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{29}
+	return file_skein_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ScanPeer) GetNode() uint64 {
@@ -2936,7 +3005,7 @@ type ValuesSource struct {
 
 func (x *ValuesSource) Reset() {
 	*x = ValuesSource{}
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3017,7 @@ func (x *ValuesSource) String() string {
 func (*ValuesSource) ProtoMessage() {}
 
 func (x *ValuesSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[30]
+	mi := &file_skein_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3030,7 @@ func (x *ValuesSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValuesSource.ProtoReflect.Descriptor instead.
 func (*ValuesSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{30}
+	return file_skein_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ValuesSource) GetSchema() *Schema {
@@ -2987,7 +3056,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2999,7 +3068,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[31]
+	mi := &file_skein_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3012,7 +3081,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{31}
+	return file_skein_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Row) GetValues() []*Expr {
@@ -3033,7 +3102,7 @@ type ExchangeSource struct {
 
 func (x *ExchangeSource) Reset() {
 	*x = ExchangeSource{}
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3045,7 +3114,7 @@ func (x *ExchangeSource) String() string {
 func (*ExchangeSource) ProtoMessage() {}
 
 func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[32]
+	mi := &file_skein_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3058,7 +3127,7 @@ func (x *ExchangeSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSource.ProtoReflect.Descriptor instead.
 func (*ExchangeSource) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{32}
+	return file_skein_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ExchangeSource) GetExchange() uint32 {
@@ -3091,7 +3160,7 @@ type ExchangeSink struct {
 
 func (x *ExchangeSink) Reset() {
 	*x = ExchangeSink{}
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3103,7 +3172,7 @@ func (x *ExchangeSink) String() string {
 func (*ExchangeSink) ProtoMessage() {}
 
 func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[33]
+	mi := &file_skein_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3116,7 +3185,7 @@ func (x *ExchangeSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeSink.ProtoReflect.Descriptor instead.
 func (*ExchangeSink) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{33}
+	return file_skein_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ExchangeSink) GetExchange() uint32 {
@@ -3135,7 +3204,7 @@ type FilterOp struct {
 
 func (x *FilterOp) Reset() {
 	*x = FilterOp{}
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3147,7 +3216,7 @@ func (x *FilterOp) String() string {
 func (*FilterOp) ProtoMessage() {}
 
 func (x *FilterOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[34]
+	mi := &file_skein_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3160,7 +3229,7 @@ func (x *FilterOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilterOp.ProtoReflect.Descriptor instead.
 func (*FilterOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{34}
+	return file_skein_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FilterOp) GetPredicate() *Expr {
@@ -3180,7 +3249,7 @@ type ProjectOp struct {
 
 func (x *ProjectOp) Reset() {
 	*x = ProjectOp{}
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3192,7 +3261,7 @@ func (x *ProjectOp) String() string {
 func (*ProjectOp) ProtoMessage() {}
 
 func (x *ProjectOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[35]
+	mi := &file_skein_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3205,7 +3274,7 @@ func (x *ProjectOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProjectOp.ProtoReflect.Descriptor instead.
 func (*ProjectOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{35}
+	return file_skein_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ProjectOp) GetExprs() []*Expr {
@@ -3233,7 +3302,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3245,7 +3314,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[36]
+	mi := &file_skein_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3258,7 +3327,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{36}
+	return file_skein_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Aggregate) GetGroupBy() []uint32 {
@@ -3298,7 +3367,7 @@ type HashJoin struct {
 
 func (x *HashJoin) Reset() {
 	*x = HashJoin{}
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3310,7 +3379,7 @@ func (x *HashJoin) String() string {
 func (*HashJoin) ProtoMessage() {}
 
 func (x *HashJoin) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[37]
+	mi := &file_skein_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3323,7 +3392,7 @@ func (x *HashJoin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashJoin.ProtoReflect.Descriptor instead.
 func (*HashJoin) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{37}
+	return file_skein_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HashJoin) GetStrategy() string {
@@ -3387,7 +3456,7 @@ type WindowOp struct {
 
 func (x *WindowOp) Reset() {
 	*x = WindowOp{}
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3399,7 +3468,7 @@ func (x *WindowOp) String() string {
 func (*WindowOp) ProtoMessage() {}
 
 func (x *WindowOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[38]
+	mi := &file_skein_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3412,7 +3481,7 @@ func (x *WindowOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowOp.ProtoReflect.Descriptor instead.
 func (*WindowOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{38}
+	return file_skein_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WindowOp) GetPartitionBy() []uint32 {
@@ -3453,7 +3522,7 @@ type UnionAll struct {
 
 func (x *UnionAll) Reset() {
 	*x = UnionAll{}
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3465,7 +3534,7 @@ func (x *UnionAll) String() string {
 func (*UnionAll) ProtoMessage() {}
 
 func (x *UnionAll) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[39]
+	mi := &file_skein_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3478,7 +3547,7 @@ func (x *UnionAll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnionAll.ProtoReflect.Descriptor instead.
 func (*UnionAll) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{39}
+	return file_skein_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UnionAll) GetInputs() uint32 {
@@ -3506,7 +3575,7 @@ type MergeSort struct {
 
 func (x *MergeSort) Reset() {
 	*x = MergeSort{}
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3518,7 +3587,7 @@ func (x *MergeSort) String() string {
 func (*MergeSort) ProtoMessage() {}
 
 func (x *MergeSort) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[40]
+	mi := &file_skein_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3531,7 +3600,7 @@ func (x *MergeSort) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MergeSort.ProtoReflect.Descriptor instead.
 func (*MergeSort) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{40}
+	return file_skein_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *MergeSort) GetKeys() []*SortKey {
@@ -3568,7 +3637,7 @@ type TopK struct {
 
 func (x *TopK) Reset() {
 	*x = TopK{}
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3580,7 +3649,7 @@ func (x *TopK) String() string {
 func (*TopK) ProtoMessage() {}
 
 func (x *TopK) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[41]
+	mi := &file_skein_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3593,7 +3662,7 @@ func (x *TopK) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopK.ProtoReflect.Descriptor instead.
 func (*TopK) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{41}
+	return file_skein_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *TopK) GetK() int64 {
@@ -3641,7 +3710,7 @@ type LimitOp struct {
 
 func (x *LimitOp) Reset() {
 	*x = LimitOp{}
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3653,7 +3722,7 @@ func (x *LimitOp) String() string {
 func (*LimitOp) ProtoMessage() {}
 
 func (x *LimitOp) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[42]
+	mi := &file_skein_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3666,7 +3735,7 @@ func (x *LimitOp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitOp.ProtoReflect.Descriptor instead.
 func (*LimitOp) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{42}
+	return file_skein_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *LimitOp) GetLimit() int64 {
@@ -3728,15 +3797,19 @@ type Exchange struct {
 	RunRows  uint32 `protobuf:"varint,23,opt,name=run_rows,json=runRows,proto3" json:"run_rows,omitempty"`
 	KeyLow   []byte `protobuf:"bytes,24,opt,name=key_low,json=keyLow,proto3" json:"key_low,omitempty"`
 	// The consumer's further buckets, as pairs of low and high, or the lows of its further key ranges.
-	MoreBuckets   []uint32 `protobuf:"varint,30,rep,packed,name=more_buckets,json=moreBuckets,proto3" json:"more_buckets,omitempty"`
-	MoreKeyLows   [][]byte `protobuf:"bytes,31,rep,name=more_key_lows,json=moreKeyLows,proto3" json:"more_key_lows,omitempty"`
+	MoreBuckets []uint32 `protobuf:"varint,30,rep,packed,name=more_buckets,json=moreBuckets,proto3" json:"more_buckets,omitempty"`
+	MoreKeyLows [][]byte `protobuf:"bytes,31,rep,name=more_key_lows,json=moreKeyLows,proto3" json:"more_key_lows,omitempty"`
+	// Of the first partition of a repartition by ranges of one integer key: the least key of each range but
+	// the first, and the partition of each range. NULL belongs to the first range.
+	RangeBounds   []int64 `protobuf:"zigzag64,32,rep,packed,name=range_bounds,json=rangeBounds,proto3" json:"range_bounds,omitempty"`
+	RangeOwners   []int32 `protobuf:"varint,33,rep,packed,name=range_owners,json=rangeOwners,proto3" json:"range_owners,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Exchange) Reset() {
 	*x = Exchange{}
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3748,7 +3821,7 @@ func (x *Exchange) String() string {
 func (*Exchange) ProtoMessage() {}
 
 func (x *Exchange) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[43]
+	mi := &file_skein_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3761,7 +3834,7 @@ func (x *Exchange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exchange.ProtoReflect.Descriptor instead.
 func (*Exchange) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{43}
+	return file_skein_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Exchange) GetId() uint32 {
@@ -3946,6 +4019,20 @@ func (x *Exchange) GetMoreKeyLows() [][]byte {
 	return nil
 }
 
+func (x *Exchange) GetRangeBounds() []int64 {
+	if x != nil {
+		return x.RangeBounds
+	}
+	return nil
+}
+
+func (x *Exchange) GetRangeOwners() []int32 {
+	if x != nil {
+		return x.RangeOwners
+	}
+	return nil
+}
+
 type Fragment struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Id               uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -3963,7 +4050,7 @@ type Fragment struct {
 
 func (x *Fragment) Reset() {
 	*x = Fragment{}
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3975,7 +4062,7 @@ func (x *Fragment) String() string {
 func (*Fragment) ProtoMessage() {}
 
 func (x *Fragment) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[44]
+	mi := &file_skein_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3988,7 +4075,7 @@ func (x *Fragment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fragment.ProtoReflect.Descriptor instead.
 func (*Fragment) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{44}
+	return file_skein_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Fragment) GetId() uint32 {
@@ -4068,7 +4155,7 @@ type Claims struct {
 
 func (x *Claims) Reset() {
 	*x = Claims{}
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4080,7 +4167,7 @@ func (x *Claims) String() string {
 func (*Claims) ProtoMessage() {}
 
 func (x *Claims) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[45]
+	mi := &file_skein_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4093,7 +4180,7 @@ func (x *Claims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claims.ProtoReflect.Descriptor instead.
 func (*Claims) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{45}
+	return file_skein_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Claims) GetUser() string {
@@ -4155,7 +4242,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4167,7 +4254,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[46]
+	mi := &file_skein_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4180,7 +4267,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{46}
+	return file_skein_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Coverage) GetTables() []uint64 {
@@ -4222,17 +4309,18 @@ type StartRequest struct {
 	Write *WriteHeader `protobuf:"bytes,14,opt,name=write,proto3" json:"write,omitempty"`
 	// What the query's transaction has done to the tablets that are scanned.
 	Uncommitted   []*Uncommitted `protobuf:"bytes,15,rep,name=uncommitted,proto3" json:"uncommitted,omitempty"`
-	CpuWeight     uint32         `protobuf:"varint,16,opt,name=cpu_weight,json=cpuWeight,proto3" json:"cpu_weight,omitempty"`    // from 1 to 10000, 0: default
-	Background    bool           `protobuf:"varint,17,opt,name=background,proto3" json:"background,omitempty"`                   // the fragments run behind all other queries
-	SpillBytes    uint64         `protobuf:"varint,18,opt,name=spill_bytes,json=spillBytes,proto3" json:"spill_bytes,omitempty"` // bounds the spill files of all the query's fragments on this worker, 0: no bound
-	ForChange     bool           `protobuf:"varint,19,opt,name=for_change,json=forChange,proto3" json:"for_change,omitempty"`    // the query finds the rows of a statement that changes a table
+	CpuWeight     uint32         `protobuf:"varint,16,opt,name=cpu_weight,json=cpuWeight,proto3" json:"cpu_weight,omitempty"`          // from 1 to 10000, 0: default
+	Background    bool           `protobuf:"varint,17,opt,name=background,proto3" json:"background,omitempty"`                         // the fragments run behind all other queries
+	SpillBytes    uint64         `protobuf:"varint,18,opt,name=spill_bytes,json=spillBytes,proto3" json:"spill_bytes,omitempty"`       // bounds the spill files of all the query's fragments on this worker, 0: no bound
+	ForChange     bool           `protobuf:"varint,19,opt,name=for_change,json=forChange,proto3" json:"for_change,omitempty"`          // the query finds the rows of a statement that changes a table
+	MeasurePaths  bool           `protobuf:"varint,20,opt,name=measure_paths,json=measurePaths,proto3" json:"measure_paths,omitempty"` // the report names the fast paths of the operators
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StartRequest) Reset() {
 	*x = StartRequest{}
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4244,7 +4332,7 @@ func (x *StartRequest) String() string {
 func (*StartRequest) ProtoMessage() {}
 
 func (x *StartRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[47]
+	mi := &file_skein_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4257,7 +4345,7 @@ func (x *StartRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRequest.ProtoReflect.Descriptor instead.
 func (*StartRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{47}
+	return file_skein_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *StartRequest) GetQueryId() string {
@@ -4393,6 +4481,13 @@ func (x *StartRequest) GetForChange() bool {
 	return false
 }
 
+func (x *StartRequest) GetMeasurePaths() bool {
+	if x != nil {
+		return x.MeasurePaths
+	}
+	return false
+}
+
 // Program is what a worker does for each execution of one plan.
 type Program struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4404,7 +4499,7 @@ type Program struct {
 
 func (x *Program) Reset() {
 	*x = Program{}
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4416,7 +4511,7 @@ func (x *Program) String() string {
 func (*Program) ProtoMessage() {}
 
 func (x *Program) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[48]
+	mi := &file_skein_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4429,7 +4524,7 @@ func (x *Program) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Program.ProtoReflect.Descriptor instead.
 func (*Program) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{48}
+	return file_skein_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Program) GetFragments() []*Fragment {
@@ -4455,7 +4550,7 @@ type StartResponse struct {
 
 func (x *StartResponse) Reset() {
 	*x = StartResponse{}
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4467,7 +4562,7 @@ func (x *StartResponse) String() string {
 func (*StartResponse) ProtoMessage() {}
 
 func (x *StartResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[49]
+	mi := &file_skein_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4480,7 +4575,7 @@ func (x *StartResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartResponse.ProtoReflect.Descriptor instead.
 func (*StartResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{49}
+	return file_skein_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *StartResponse) GetClock() uint64 {
@@ -4516,7 +4611,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4528,7 +4623,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[50]
+	mi := &file_skein_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4541,7 +4636,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{50}
+	return file_skein_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Ticket) GetQueryId() string {
@@ -4643,7 +4738,7 @@ type PullEnd struct {
 
 func (x *PullEnd) Reset() {
 	*x = PullEnd{}
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4655,7 +4750,7 @@ func (x *PullEnd) String() string {
 func (*PullEnd) ProtoMessage() {}
 
 func (x *PullEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[51]
+	mi := &file_skein_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4668,7 +4763,7 @@ func (x *PullEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullEnd.ProtoReflect.Descriptor instead.
 func (*PullEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{51}
+	return file_skein_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PullEnd) GetQueryId() string {
@@ -4735,7 +4830,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4747,7 +4842,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4760,7 +4855,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{52}
+	return file_skein_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *CancelRequest) GetQueryId() string {
@@ -4800,7 +4895,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4812,7 +4907,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4825,7 +4920,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{53}
+	return file_skein_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *CancelResponse) GetFragments() uint32 {
@@ -4847,7 +4942,7 @@ type Unseen struct {
 
 func (x *Unseen) Reset() {
 	*x = Unseen{}
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4859,7 +4954,7 @@ func (x *Unseen) String() string {
 func (*Unseen) ProtoMessage() {}
 
 func (x *Unseen) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4872,7 +4967,7 @@ func (x *Unseen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unseen.ProtoReflect.Descriptor instead.
 func (*Unseen) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{54}
+	return file_skein_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Unseen) GetBound() []byte {
@@ -4897,7 +4992,7 @@ type RefillRequest struct {
 
 func (x *RefillRequest) Reset() {
 	*x = RefillRequest{}
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4909,7 +5004,7 @@ func (x *RefillRequest) String() string {
 func (*RefillRequest) ProtoMessage() {}
 
 func (x *RefillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4922,7 +5017,7 @@ func (x *RefillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillRequest.ProtoReflect.Descriptor instead.
 func (*RefillRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{55}
+	return file_skein_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RefillRequest) GetQueryId() string {
@@ -4968,7 +5063,7 @@ type RefillResponse struct {
 
 func (x *RefillResponse) Reset() {
 	*x = RefillResponse{}
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4980,7 +5075,7 @@ func (x *RefillResponse) String() string {
 func (*RefillResponse) ProtoMessage() {}
 
 func (x *RefillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4993,7 +5088,7 @@ func (x *RefillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillResponse.ProtoReflect.Descriptor instead.
 func (*RefillResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{56}
+	return file_skein_proto_rawDescGZIP(), []int{57}
 }
 
 // Action skein.keys: tells the producer of an exchange that awaits it which rows the
@@ -5011,7 +5106,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5023,7 +5118,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5036,7 +5131,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{57}
+	return file_skein_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *KeysRequest) GetQueryId() string {
@@ -5085,7 +5180,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5097,7 +5192,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5110,7 +5205,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{58}
+	return file_skein_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *KeysResponse) GetWanted() []uint32 {
@@ -5140,7 +5235,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5152,7 +5247,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5165,7 +5260,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{59}
+	return file_skein_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *KeySet) GetColumn() uint32 {
@@ -5224,7 +5319,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5236,7 +5331,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5249,7 +5344,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{60}
+	return file_skein_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RenewRequest) GetQueryId() string {
@@ -5288,7 +5383,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5300,7 +5395,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5313,7 +5408,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{61}
+	return file_skein_proto_rawDescGZIP(), []int{62}
 }
 
 // Action skein.steal: takes rows from a scan that is behind. Without tablet_ids it takes nothing.
@@ -5329,7 +5424,7 @@ type StealRequest struct {
 
 func (x *StealRequest) Reset() {
 	*x = StealRequest{}
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5341,7 +5436,7 @@ func (x *StealRequest) String() string {
 func (*StealRequest) ProtoMessage() {}
 
 func (x *StealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5354,7 +5449,7 @@ func (x *StealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StealRequest.ProtoReflect.Descriptor instead.
 func (*StealRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{62}
+	return file_skein_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *StealRequest) GetQueryId() string {
@@ -5395,7 +5490,7 @@ type StealResponse struct {
 
 func (x *StealResponse) Reset() {
 	*x = StealResponse{}
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5407,7 +5502,7 @@ func (x *StealResponse) String() string {
 func (*StealResponse) ProtoMessage() {}
 
 func (x *StealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5420,7 +5515,7 @@ func (x *StealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StealResponse.ProtoReflect.Descriptor instead.
 func (*StealResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{63}
+	return file_skein_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *StealResponse) GetRanges() []*TabletRange {
@@ -5450,7 +5545,7 @@ type BarrierRequest struct {
 
 func (x *BarrierRequest) Reset() {
 	*x = BarrierRequest{}
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5462,7 +5557,7 @@ func (x *BarrierRequest) String() string {
 func (*BarrierRequest) ProtoMessage() {}
 
 func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5475,7 +5570,7 @@ func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierRequest.ProtoReflect.Descriptor instead.
 func (*BarrierRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64}
+	return file_skein_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *BarrierRequest) GetQueryId() string {
@@ -5516,7 +5611,7 @@ type BarrierResponse struct {
 
 func (x *BarrierResponse) Reset() {
 	*x = BarrierResponse{}
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5528,7 +5623,7 @@ func (x *BarrierResponse) String() string {
 func (*BarrierResponse) ProtoMessage() {}
 
 func (x *BarrierResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5541,7 +5636,7 @@ func (x *BarrierResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierResponse.ProtoReflect.Descriptor instead.
 func (*BarrierResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65}
+	return file_skein_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *BarrierResponse) GetApplied() []uint64 {
@@ -5566,7 +5661,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5578,7 +5673,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5591,7 +5686,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{66}
+	return file_skein_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ReportRequest) GetQueryId() string {
@@ -5626,7 +5721,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5638,7 +5733,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5651,7 +5746,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67}
+	return file_skein_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ReportResponse) GetFragments() []*FragmentReport {
@@ -5689,7 +5784,7 @@ type ScanProgress struct {
 
 func (x *ScanProgress) Reset() {
 	*x = ScanProgress{}
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5701,7 +5796,7 @@ func (x *ScanProgress) String() string {
 func (*ScanProgress) ProtoMessage() {}
 
 func (x *ScanProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5714,7 +5809,7 @@ func (x *ScanProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanProgress.ProtoReflect.Descriptor instead.
 func (*ScanProgress) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68}
+	return file_skein_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ScanProgress) GetScans() uint64 {
@@ -5766,7 +5861,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5778,7 +5873,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5791,7 +5886,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69}
+	return file_skein_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Delivery) GetCompleted() uint32 {
@@ -5842,7 +5937,7 @@ type FragmentReport struct {
 
 func (x *FragmentReport) Reset() {
 	*x = FragmentReport{}
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5854,7 +5949,7 @@ func (x *FragmentReport) String() string {
 func (*FragmentReport) ProtoMessage() {}
 
 func (x *FragmentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5867,7 +5962,7 @@ func (x *FragmentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FragmentReport.ProtoReflect.Descriptor instead.
 func (*FragmentReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{70}
+	return file_skein_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *FragmentReport) GetFragment() uint32 {
@@ -5919,13 +6014,14 @@ type OperatorReport struct {
 	ReceivedBytes uint64                 `protobuf:"varint,9,opt,name=received_bytes,json=receivedBytes,proto3" json:"received_bytes,omitempty"`
 	DroppedRows   uint64                 `protobuf:"varint,10,opt,name=dropped_rows,json=droppedRows,proto3" json:"dropped_rows,omitempty"` // by runtime filters
 	Scan          *ScanReport            `protobuf:"bytes,11,opt,name=scan,proto3" json:"scan,omitempty"`
+	FastPaths     uint32                 `protobuf:"varint,12,opt,name=fast_paths,json=fastPaths,proto3" json:"fast_paths,omitempty"` // a fastpath.Set, if the start has asked for it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OperatorReport) Reset() {
 	*x = OperatorReport{}
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5937,7 +6033,7 @@ func (x *OperatorReport) String() string {
 func (*OperatorReport) ProtoMessage() {}
 
 func (x *OperatorReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5950,7 +6046,7 @@ func (x *OperatorReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorReport.ProtoReflect.Descriptor instead.
 func (*OperatorReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{71}
+	return file_skein_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *OperatorReport) GetParts() uint32 {
@@ -6030,6 +6126,13 @@ func (x *OperatorReport) GetScan() *ScanReport {
 	return nil
 }
 
+func (x *OperatorReport) GetFastPaths() uint32 {
+	if x != nil {
+		return x.FastPaths
+	}
+	return 0
+}
+
 type ScanReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Segments      uint64                 `protobuf:"varint,1,opt,name=segments,proto3" json:"segments,omitempty"`
@@ -6043,7 +6146,7 @@ type ScanReport struct {
 
 func (x *ScanReport) Reset() {
 	*x = ScanReport{}
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6055,7 +6158,7 @@ func (x *ScanReport) String() string {
 func (*ScanReport) ProtoMessage() {}
 
 func (x *ScanReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6068,7 +6171,7 @@ func (x *ScanReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanReport.ProtoReflect.Descriptor instead.
 func (*ScanReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{72}
+	return file_skein_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ScanReport) GetSegments() uint64 {
@@ -6151,7 +6254,7 @@ type WriteHeader struct {
 
 func (x *WriteHeader) Reset() {
 	*x = WriteHeader{}
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6163,7 +6266,7 @@ func (x *WriteHeader) String() string {
 func (*WriteHeader) ProtoMessage() {}
 
 func (x *WriteHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6176,7 +6279,7 @@ func (x *WriteHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader.ProtoReflect.Descriptor instead.
 func (*WriteHeader) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73}
+	return file_skein_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *WriteHeader) GetTransactionId() string {
@@ -6325,7 +6428,7 @@ type WriteRuns struct {
 
 func (x *WriteRuns) Reset() {
 	*x = WriteRuns{}
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6337,7 +6440,7 @@ func (x *WriteRuns) String() string {
 func (*WriteRuns) ProtoMessage() {}
 
 func (x *WriteRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6350,7 +6453,7 @@ func (x *WriteRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRuns.ProtoReflect.Descriptor instead.
 func (*WriteRuns) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{74}
+	return file_skein_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *WriteRuns) GetTabletIds() []uint64 {
@@ -6387,7 +6490,7 @@ type WriteEnd struct {
 
 func (x *WriteEnd) Reset() {
 	*x = WriteEnd{}
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6399,7 +6502,7 @@ func (x *WriteEnd) String() string {
 func (*WriteEnd) ProtoMessage() {}
 
 func (x *WriteEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6412,7 +6515,7 @@ func (x *WriteEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteEnd.ProtoReflect.Descriptor instead.
 func (*WriteEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{75}
+	return file_skein_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WriteEnd) GetMessages() uint64 {
@@ -6453,7 +6556,7 @@ type WriteResult struct {
 
 func (x *WriteResult) Reset() {
 	*x = WriteResult{}
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6465,7 +6568,7 @@ func (x *WriteResult) String() string {
 func (*WriteResult) ProtoMessage() {}
 
 func (x *WriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6478,7 +6581,7 @@ func (x *WriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResult.ProtoReflect.Descriptor instead.
 func (*WriteResult) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{76}
+	return file_skein_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WriteResult) GetRows() uint64 {
@@ -6550,7 +6653,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6562,7 +6665,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6575,7 +6678,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{77}
+	return file_skein_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Changes) GetInserted() uint64 {
@@ -6631,7 +6734,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6643,7 +6746,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6656,7 +6759,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{78}
+	return file_skein_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *TransactRequest) GetStep() TransactRequest_Step {
@@ -6764,7 +6867,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6776,7 +6879,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6789,7 +6892,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79}
+	return file_skein_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *TransactResponse) GetOutcome() TransactResponse_Outcome {
@@ -6847,7 +6950,7 @@ type MetaRequest struct {
 
 func (x *MetaRequest) Reset() {
 	*x = MetaRequest{}
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6859,7 +6962,7 @@ func (x *MetaRequest) String() string {
 func (*MetaRequest) ProtoMessage() {}
 
 func (x *MetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6872,7 +6975,7 @@ func (x *MetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaRequest.ProtoReflect.Descriptor instead.
 func (*MetaRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80}
+	return file_skein_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *MetaRequest) GetCommand() string {
@@ -6907,7 +7010,7 @@ type MetaResponse struct {
 
 func (x *MetaResponse) Reset() {
 	*x = MetaResponse{}
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6919,7 +7022,7 @@ func (x *MetaResponse) String() string {
 func (*MetaResponse) ProtoMessage() {}
 
 func (x *MetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6932,7 +7035,7 @@ func (x *MetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaResponse.ProtoReflect.Descriptor instead.
 func (*MetaResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{81}
+	return file_skein_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *MetaResponse) GetBody() []byte {
@@ -6974,7 +7077,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6986,7 +7089,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6999,7 +7102,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{82}
+	return file_skein_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ErrorDetail) GetSqlstate() string {
@@ -7056,7 +7159,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7068,7 +7171,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7081,7 +7184,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{83}
+	return file_skein_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -7116,7 +7219,7 @@ type Subtransaction struct {
 
 func (x *Subtransaction) Reset() {
 	*x = Subtransaction{}
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7128,7 +7231,7 @@ func (x *Subtransaction) String() string {
 func (*Subtransaction) ProtoMessage() {}
 
 func (x *Subtransaction) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7141,7 +7244,7 @@ func (x *Subtransaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtransaction.ProtoReflect.Descriptor instead.
 func (*Subtransaction) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{84}
+	return file_skein_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Subtransaction) GetId() string {
@@ -7175,7 +7278,7 @@ type Uncommitted struct {
 
 func (x *Uncommitted) Reset() {
 	*x = Uncommitted{}
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7187,7 +7290,7 @@ func (x *Uncommitted) String() string {
 func (*Uncommitted) ProtoMessage() {}
 
 func (x *Uncommitted) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7200,7 +7303,7 @@ func (x *Uncommitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncommitted.ProtoReflect.Descriptor instead.
 func (*Uncommitted) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{85}
+	return file_skein_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Uncommitted) GetTabletId() uint64 {
@@ -7275,7 +7378,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_skein_proto_msgTypes[86]
+	mi := &file_skein_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7287,7 +7390,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[86]
+	mi := &file_skein_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7300,7 +7403,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{86}
+	return file_skein_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *LockRequest) GetTransactionId() string {
@@ -7459,7 +7562,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_skein_proto_msgTypes[87]
+	mi := &file_skein_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7471,7 +7574,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[87]
+	mi := &file_skein_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7484,7 +7587,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{87}
+	return file_skein_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *LockResponse) GetOutcome() LockResponse_Outcome {
@@ -7552,7 +7655,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_skein_proto_msgTypes[88]
+	mi := &file_skein_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7564,7 +7667,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[88]
+	mi := &file_skein_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7577,7 +7680,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{88}
+	return file_skein_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *KeepRequest) GetAuthorization() []byte {
@@ -7638,7 +7741,7 @@ type KeepResponse struct {
 
 func (x *KeepResponse) Reset() {
 	*x = KeepResponse{}
-	mi := &file_skein_proto_msgTypes[89]
+	mi := &file_skein_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7650,7 +7753,7 @@ func (x *KeepResponse) String() string {
 func (*KeepResponse) ProtoMessage() {}
 
 func (x *KeepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[89]
+	mi := &file_skein_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7663,7 +7766,7 @@ func (x *KeepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse.ProtoReflect.Descriptor instead.
 func (*KeepResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89}
+	return file_skein_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *KeepResponse) GetWaits() []*KeepResponse_Wait {
@@ -7684,7 +7787,7 @@ type WriteHeader_TabletDeletes struct {
 
 func (x *WriteHeader_TabletDeletes) Reset() {
 	*x = WriteHeader_TabletDeletes{}
-	mi := &file_skein_proto_msgTypes[90]
+	mi := &file_skein_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7696,7 +7799,7 @@ func (x *WriteHeader_TabletDeletes) String() string {
 func (*WriteHeader_TabletDeletes) ProtoMessage() {}
 
 func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[90]
+	mi := &file_skein_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7709,7 +7812,7 @@ func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader_TabletDeletes.ProtoReflect.Descriptor instead.
 func (*WriteHeader_TabletDeletes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73, 0}
+	return file_skein_proto_rawDescGZIP(), []int{74, 0}
 }
 
 func (x *WriteHeader_TabletDeletes) GetTabletId() uint64 {
@@ -7739,7 +7842,7 @@ type LockRequest_KeySet struct {
 
 func (x *LockRequest_KeySet) Reset() {
 	*x = LockRequest_KeySet{}
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7751,7 +7854,7 @@ func (x *LockRequest_KeySet) String() string {
 func (*LockRequest_KeySet) ProtoMessage() {}
 
 func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7764,7 +7867,7 @@ func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest_KeySet.ProtoReflect.Descriptor instead.
 func (*LockRequest_KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{86, 0}
+	return file_skein_proto_rawDescGZIP(), []int{87, 0}
 }
 
 func (x *LockRequest_KeySet) GetPrefix() []byte {
@@ -7807,7 +7910,7 @@ type KeepRequest_Rollback struct {
 
 func (x *KeepRequest_Rollback) Reset() {
 	*x = KeepRequest_Rollback{}
-	mi := &file_skein_proto_msgTypes[92]
+	mi := &file_skein_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7819,7 +7922,7 @@ func (x *KeepRequest_Rollback) String() string {
 func (*KeepRequest_Rollback) ProtoMessage() {}
 
 func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[92]
+	mi := &file_skein_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7832,7 +7935,7 @@ func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest_Rollback.ProtoReflect.Descriptor instead.
 func (*KeepRequest_Rollback) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{88, 0}
+	return file_skein_proto_rawDescGZIP(), []int{89, 0}
 }
 
 func (x *KeepRequest_Rollback) GetTransactionId() string {
@@ -7866,7 +7969,7 @@ type KeepResponse_Wait struct {
 
 func (x *KeepResponse_Wait) Reset() {
 	*x = KeepResponse_Wait{}
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7878,7 +7981,7 @@ func (x *KeepResponse_Wait) String() string {
 func (*KeepResponse_Wait) ProtoMessage() {}
 
 func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7891,7 +7994,7 @@ func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse_Wait.ProtoReflect.Descriptor instead.
 func (*KeepResponse_Wait) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89, 0}
+	return file_skein_proto_rawDescGZIP(), []int{90, 0}
 }
 
 func (x *KeepResponse_Wait) GetWaiter() string {
@@ -8086,7 +8189,7 @@ const file_skein_proto_rawDesc = "" +
 	"\bUnnestOp\x12\x14\n" +
 	"\x05lists\x18\x01 \x01(\rR\x05lists\x12\x14\n" +
 	"\x05outer\x18\x02 \x01(\bR\x05outer\x12(\n" +
-	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"\xdb\x02\n" +
+	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"\x84\x03\n" +
 	"\n" +
 	"TabletScan\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
@@ -8101,7 +8204,12 @@ const file_skein_proto_rawDesc = "" +
 	"\x06ranges\x18\b \x03(\v2\x15.skein.v1.TabletRangeR\x06ranges\x12\x14\n" +
 	"\x05share\x18\t \x01(\rR\x05share\x12(\n" +
 	"\x05peers\x18\n" +
-	" \x03(\v2\x12.skein.v1.ScanPeerR\x05peers\"`\n" +
+	" \x03(\v2\x12.skein.v1.ScanPeerR\x05peers\x12'\n" +
+	"\x04keys\x18\v \x01(\v2\x13.skein.v1.KeyFilterR\x04keys\"Q\n" +
+	"\tKeyFilter\x12\x16\n" +
+	"\x06column\x18\x01 \x01(\rR\x06column\x12\x16\n" +
+	"\x06bounds\x18\x02 \x03(\x12R\x06bounds\x12\x14\n" +
+	"\x05first\x18\x03 \x01(\bR\x05first\"`\n" +
 	"\vTabletRange\x12\x1b\n" +
 	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12\x1b\n" +
 	"\tfirst_row\x18\x02 \x01(\x04R\bfirstRow\x12\x17\n" +
@@ -8157,7 +8265,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06refill\x18\x05 \x01(\bR\x06refill\"7\n" +
 	"\aLimitOp\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\x12R\x05limit\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x12R\x06offset\"\xcc\x06\n" +
+	"\x06offset\x18\x02 \x01(\x12R\x06offset\"\x92\a\n" +
 	"\bExchange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1a\n" +
 	"\bproducer\x18\x02 \x01(\rR\bproducer\x12\x1a\n" +
@@ -8190,7 +8298,9 @@ const file_skein_proto_rawDesc = "" +
 	"\brun_rows\x18\x17 \x01(\rR\arunRows\x12\x17\n" +
 	"\akey_low\x18\x18 \x01(\fR\x06keyLow\x12!\n" +
 	"\fmore_buckets\x18\x1e \x03(\rR\vmoreBuckets\x12\"\n" +
-	"\rmore_key_lows\x18\x1f \x03(\fR\vmoreKeyLows\"\xb1\x02\n" +
+	"\rmore_key_lows\x18\x1f \x03(\fR\vmoreKeyLows\x12!\n" +
+	"\frange_bounds\x18  \x03(\x12R\vrangeBounds\x12!\n" +
+	"\frange_owners\x18! \x03(\x05R\vrangeOwners\"\xb1\x02\n" +
 	"\bFragment\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1b\n" +
 	"\ttablet_id\x18\x02 \x01(\x04R\btabletId\x12+\n" +
@@ -8210,7 +8320,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x05needs\x18\a \x01(\fR\x05needs\"8\n" +
 	"\bCoverage\x12\x16\n" +
 	"\x06tables\x18\x01 \x03(\x04R\x06tables\x12\x14\n" +
-	"\x05files\x18\x02 \x01(\bR\x05files\"\xca\x05\n" +
+	"\x05files\x18\x02 \x01(\bR\x05files\"\xef\x05\n" +
 	"\fStartRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12)\n" +
 	"\x10metadata_version\x18\x02 \x01(\x04R\x0fmetadataVersion\x12\x1a\n" +
@@ -8239,7 +8349,8 @@ const file_skein_proto_rawDesc = "" +
 	"\vspill_bytes\x18\x12 \x01(\x04R\n" +
 	"spillBytes\x12\x1d\n" +
 	"\n" +
-	"for_change\x18\x13 \x01(\bR\tforChange\"m\n" +
+	"for_change\x18\x13 \x01(\bR\tforChange\x12#\n" +
+	"\rmeasure_paths\x18\x14 \x01(\bR\fmeasurePaths\"m\n" +
 	"\aProgram\x120\n" +
 	"\tfragments\x18\x01 \x03(\v2\x12.skein.v1.FragmentR\tfragments\x120\n" +
 	"\texchanges\x18\x02 \x03(\v2\x12.skein.v1.ExchangeR\texchanges\"%\n" +
@@ -8348,7 +8459,7 @@ const file_skein_proto_rawDesc = "" +
 	"\n" +
 	"time_nanos\x18\x03 \x01(\x04R\ttimeNanos\x12!\n" +
 	"\fmemory_bytes\x18\x04 \x01(\x04R\vmemoryBytes\x126\n" +
-	"\toperators\x18\x05 \x03(\v2\x18.skein.v1.OperatorReportR\toperators\"\xeb\x02\n" +
+	"\toperators\x18\x05 \x03(\v2\x18.skein.v1.OperatorReportR\toperators\"\x8a\x03\n" +
 	"\x0eOperatorReport\x12\x14\n" +
 	"\x05parts\x18\x01 \x01(\rR\x05parts\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x04R\x04rows\x12\x18\n" +
@@ -8363,7 +8474,9 @@ const file_skein_proto_rawDesc = "" +
 	"\x0ereceived_bytes\x18\t \x01(\x04R\rreceivedBytes\x12!\n" +
 	"\fdropped_rows\x18\n" +
 	" \x01(\x04R\vdroppedRows\x12(\n" +
-	"\x04scan\x18\v \x01(\v2\x14.skein.v1.ScanReportR\x04scan\"\x9a\x01\n" +
+	"\x04scan\x18\v \x01(\v2\x14.skein.v1.ScanReportR\x04scan\x12\x1d\n" +
+	"\n" +
+	"fast_paths\x18\f \x01(\rR\tfastPaths\"\x9a\x01\n" +
 	"\n" +
 	"ScanReport\x12\x1a\n" +
 	"\bsegments\x18\x01 \x01(\x04R\bsegments\x12#\n" +
@@ -8601,7 +8714,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),       // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),         // 1: skein.v1.TransactRequest.Step
@@ -8637,72 +8750,73 @@ var file_skein_proto_goTypes = []any{
 	(*FileWrite)(nil),                 // 31: skein.v1.FileWrite
 	(*UnnestOp)(nil),                  // 32: skein.v1.UnnestOp
 	(*TabletScan)(nil),                // 33: skein.v1.TabletScan
-	(*TabletRange)(nil),               // 34: skein.v1.TabletRange
-	(*ScanPeer)(nil),                  // 35: skein.v1.ScanPeer
-	(*ValuesSource)(nil),              // 36: skein.v1.ValuesSource
-	(*Row)(nil),                       // 37: skein.v1.Row
-	(*ExchangeSource)(nil),            // 38: skein.v1.ExchangeSource
-	(*ExchangeSink)(nil),              // 39: skein.v1.ExchangeSink
-	(*FilterOp)(nil),                  // 40: skein.v1.FilterOp
-	(*ProjectOp)(nil),                 // 41: skein.v1.ProjectOp
-	(*Aggregate)(nil),                 // 42: skein.v1.Aggregate
-	(*HashJoin)(nil),                  // 43: skein.v1.HashJoin
-	(*WindowOp)(nil),                  // 44: skein.v1.WindowOp
-	(*UnionAll)(nil),                  // 45: skein.v1.UnionAll
-	(*MergeSort)(nil),                 // 46: skein.v1.MergeSort
-	(*TopK)(nil),                      // 47: skein.v1.TopK
-	(*LimitOp)(nil),                   // 48: skein.v1.LimitOp
-	(*Exchange)(nil),                  // 49: skein.v1.Exchange
-	(*Fragment)(nil),                  // 50: skein.v1.Fragment
-	(*Claims)(nil),                    // 51: skein.v1.Claims
-	(*Coverage)(nil),                  // 52: skein.v1.Coverage
-	(*StartRequest)(nil),              // 53: skein.v1.StartRequest
-	(*Program)(nil),                   // 54: skein.v1.Program
-	(*StartResponse)(nil),             // 55: skein.v1.StartResponse
-	(*Ticket)(nil),                    // 56: skein.v1.Ticket
-	(*PullEnd)(nil),                   // 57: skein.v1.PullEnd
-	(*CancelRequest)(nil),             // 58: skein.v1.CancelRequest
-	(*CancelResponse)(nil),            // 59: skein.v1.CancelResponse
-	(*Unseen)(nil),                    // 60: skein.v1.Unseen
-	(*RefillRequest)(nil),             // 61: skein.v1.RefillRequest
-	(*RefillResponse)(nil),            // 62: skein.v1.RefillResponse
-	(*KeysRequest)(nil),               // 63: skein.v1.KeysRequest
-	(*KeysResponse)(nil),              // 64: skein.v1.KeysResponse
-	(*KeySet)(nil),                    // 65: skein.v1.KeySet
-	(*RenewRequest)(nil),              // 66: skein.v1.RenewRequest
-	(*RenewResponse)(nil),             // 67: skein.v1.RenewResponse
-	(*StealRequest)(nil),              // 68: skein.v1.StealRequest
-	(*StealResponse)(nil),             // 69: skein.v1.StealResponse
-	(*BarrierRequest)(nil),            // 70: skein.v1.BarrierRequest
-	(*BarrierResponse)(nil),           // 71: skein.v1.BarrierResponse
-	(*ReportRequest)(nil),             // 72: skein.v1.ReportRequest
-	(*ReportResponse)(nil),            // 73: skein.v1.ReportResponse
-	(*ScanProgress)(nil),              // 74: skein.v1.ScanProgress
-	(*Delivery)(nil),                  // 75: skein.v1.Delivery
-	(*FragmentReport)(nil),            // 76: skein.v1.FragmentReport
-	(*OperatorReport)(nil),            // 77: skein.v1.OperatorReport
-	(*ScanReport)(nil),                // 78: skein.v1.ScanReport
-	(*WriteHeader)(nil),               // 79: skein.v1.WriteHeader
-	(*WriteRuns)(nil),                 // 80: skein.v1.WriteRuns
-	(*WriteEnd)(nil),                  // 81: skein.v1.WriteEnd
-	(*WriteResult)(nil),               // 82: skein.v1.WriteResult
-	(*Changes)(nil),                   // 83: skein.v1.Changes
-	(*TransactRequest)(nil),           // 84: skein.v1.TransactRequest
-	(*TransactResponse)(nil),          // 85: skein.v1.TransactResponse
-	(*MetaRequest)(nil),               // 86: skein.v1.MetaRequest
-	(*MetaResponse)(nil),              // 87: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),               // 88: skein.v1.ErrorDetail
-	(*Frame)(nil),                     // 89: skein.v1.Frame
-	(*Subtransaction)(nil),            // 90: skein.v1.Subtransaction
-	(*Uncommitted)(nil),               // 91: skein.v1.Uncommitted
-	(*LockRequest)(nil),               // 92: skein.v1.LockRequest
-	(*LockResponse)(nil),              // 93: skein.v1.LockResponse
-	(*KeepRequest)(nil),               // 94: skein.v1.KeepRequest
-	(*KeepResponse)(nil),              // 95: skein.v1.KeepResponse
-	(*WriteHeader_TabletDeletes)(nil), // 96: skein.v1.WriteHeader.TabletDeletes
-	(*LockRequest_KeySet)(nil),        // 97: skein.v1.LockRequest.KeySet
-	(*KeepRequest_Rollback)(nil),      // 98: skein.v1.KeepRequest.Rollback
-	(*KeepResponse_Wait)(nil),         // 99: skein.v1.KeepResponse.Wait
+	(*KeyFilter)(nil),                 // 34: skein.v1.KeyFilter
+	(*TabletRange)(nil),               // 35: skein.v1.TabletRange
+	(*ScanPeer)(nil),                  // 36: skein.v1.ScanPeer
+	(*ValuesSource)(nil),              // 37: skein.v1.ValuesSource
+	(*Row)(nil),                       // 38: skein.v1.Row
+	(*ExchangeSource)(nil),            // 39: skein.v1.ExchangeSource
+	(*ExchangeSink)(nil),              // 40: skein.v1.ExchangeSink
+	(*FilterOp)(nil),                  // 41: skein.v1.FilterOp
+	(*ProjectOp)(nil),                 // 42: skein.v1.ProjectOp
+	(*Aggregate)(nil),                 // 43: skein.v1.Aggregate
+	(*HashJoin)(nil),                  // 44: skein.v1.HashJoin
+	(*WindowOp)(nil),                  // 45: skein.v1.WindowOp
+	(*UnionAll)(nil),                  // 46: skein.v1.UnionAll
+	(*MergeSort)(nil),                 // 47: skein.v1.MergeSort
+	(*TopK)(nil),                      // 48: skein.v1.TopK
+	(*LimitOp)(nil),                   // 49: skein.v1.LimitOp
+	(*Exchange)(nil),                  // 50: skein.v1.Exchange
+	(*Fragment)(nil),                  // 51: skein.v1.Fragment
+	(*Claims)(nil),                    // 52: skein.v1.Claims
+	(*Coverage)(nil),                  // 53: skein.v1.Coverage
+	(*StartRequest)(nil),              // 54: skein.v1.StartRequest
+	(*Program)(nil),                   // 55: skein.v1.Program
+	(*StartResponse)(nil),             // 56: skein.v1.StartResponse
+	(*Ticket)(nil),                    // 57: skein.v1.Ticket
+	(*PullEnd)(nil),                   // 58: skein.v1.PullEnd
+	(*CancelRequest)(nil),             // 59: skein.v1.CancelRequest
+	(*CancelResponse)(nil),            // 60: skein.v1.CancelResponse
+	(*Unseen)(nil),                    // 61: skein.v1.Unseen
+	(*RefillRequest)(nil),             // 62: skein.v1.RefillRequest
+	(*RefillResponse)(nil),            // 63: skein.v1.RefillResponse
+	(*KeysRequest)(nil),               // 64: skein.v1.KeysRequest
+	(*KeysResponse)(nil),              // 65: skein.v1.KeysResponse
+	(*KeySet)(nil),                    // 66: skein.v1.KeySet
+	(*RenewRequest)(nil),              // 67: skein.v1.RenewRequest
+	(*RenewResponse)(nil),             // 68: skein.v1.RenewResponse
+	(*StealRequest)(nil),              // 69: skein.v1.StealRequest
+	(*StealResponse)(nil),             // 70: skein.v1.StealResponse
+	(*BarrierRequest)(nil),            // 71: skein.v1.BarrierRequest
+	(*BarrierResponse)(nil),           // 72: skein.v1.BarrierResponse
+	(*ReportRequest)(nil),             // 73: skein.v1.ReportRequest
+	(*ReportResponse)(nil),            // 74: skein.v1.ReportResponse
+	(*ScanProgress)(nil),              // 75: skein.v1.ScanProgress
+	(*Delivery)(nil),                  // 76: skein.v1.Delivery
+	(*FragmentReport)(nil),            // 77: skein.v1.FragmentReport
+	(*OperatorReport)(nil),            // 78: skein.v1.OperatorReport
+	(*ScanReport)(nil),                // 79: skein.v1.ScanReport
+	(*WriteHeader)(nil),               // 80: skein.v1.WriteHeader
+	(*WriteRuns)(nil),                 // 81: skein.v1.WriteRuns
+	(*WriteEnd)(nil),                  // 82: skein.v1.WriteEnd
+	(*WriteResult)(nil),               // 83: skein.v1.WriteResult
+	(*Changes)(nil),                   // 84: skein.v1.Changes
+	(*TransactRequest)(nil),           // 85: skein.v1.TransactRequest
+	(*TransactResponse)(nil),          // 86: skein.v1.TransactResponse
+	(*MetaRequest)(nil),               // 87: skein.v1.MetaRequest
+	(*MetaResponse)(nil),              // 88: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),               // 89: skein.v1.ErrorDetail
+	(*Frame)(nil),                     // 90: skein.v1.Frame
+	(*Subtransaction)(nil),            // 91: skein.v1.Subtransaction
+	(*Uncommitted)(nil),               // 92: skein.v1.Uncommitted
+	(*LockRequest)(nil),               // 93: skein.v1.LockRequest
+	(*LockResponse)(nil),              // 94: skein.v1.LockResponse
+	(*KeepRequest)(nil),               // 95: skein.v1.KeepRequest
+	(*KeepResponse)(nil),              // 96: skein.v1.KeepResponse
+	(*WriteHeader_TabletDeletes)(nil), // 97: skein.v1.WriteHeader.TabletDeletes
+	(*LockRequest_KeySet)(nil),        // 98: skein.v1.LockRequest.KeySet
+	(*KeepRequest_Rollback)(nil),      // 99: skein.v1.KeepRequest.Rollback
+	(*KeepResponse_Wait)(nil),         // 100: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
 	6,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -8739,20 +8853,20 @@ var file_skein_proto_depIdxs = []int32{
 	23,  // 31: skein.v1.WindowFrame.end:type_name -> skein.v1.FrameBound
 	12,  // 32: skein.v1.FrameBound.offset:type_name -> skein.v1.Literal
 	33,  // 33: skein.v1.Operator.tablet_scan:type_name -> skein.v1.TabletScan
-	36,  // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
-	38,  // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
-	39,  // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
-	40,  // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
-	41,  // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
-	42,  // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
-	42,  // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
-	43,  // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
-	46,  // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
-	47,  // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
-	48,  // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
-	42,  // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
-	44,  // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
-	45,  // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
+	37,  // 34: skein.v1.Operator.values:type_name -> skein.v1.ValuesSource
+	39,  // 35: skein.v1.Operator.exchange_source:type_name -> skein.v1.ExchangeSource
+	40,  // 36: skein.v1.Operator.exchange_sink:type_name -> skein.v1.ExchangeSink
+	41,  // 37: skein.v1.Operator.filter:type_name -> skein.v1.FilterOp
+	42,  // 38: skein.v1.Operator.project:type_name -> skein.v1.ProjectOp
+	43,  // 39: skein.v1.Operator.partial_aggregate:type_name -> skein.v1.Aggregate
+	43,  // 40: skein.v1.Operator.final_aggregate:type_name -> skein.v1.Aggregate
+	44,  // 41: skein.v1.Operator.hash_join:type_name -> skein.v1.HashJoin
+	47,  // 42: skein.v1.Operator.merge_sort:type_name -> skein.v1.MergeSort
+	48,  // 43: skein.v1.Operator.top_k:type_name -> skein.v1.TopK
+	49,  // 44: skein.v1.Operator.limit:type_name -> skein.v1.LimitOp
+	43,  // 45: skein.v1.Operator.complete_aggregate:type_name -> skein.v1.Aggregate
+	45,  // 46: skein.v1.Operator.window:type_name -> skein.v1.WindowOp
+	46,  // 47: skein.v1.Operator.union_all:type_name -> skein.v1.UnionAll
 	32,  // 48: skein.v1.Operator.unnest:type_name -> skein.v1.UnnestOp
 	30,  // 49: skein.v1.Operator.tablet_write:type_name -> skein.v1.TabletWrite
 	27,  // 50: skein.v1.Operator.file_scan:type_name -> skein.v1.FileScan
@@ -8764,71 +8878,72 @@ var file_skein_proto_depIdxs = []int32{
 	8,   // 56: skein.v1.FileWrite.schema:type_name -> skein.v1.Schema
 	8,   // 57: skein.v1.UnnestOp.schema:type_name -> skein.v1.Schema
 	9,   // 58: skein.v1.TabletScan.filter:type_name -> skein.v1.Expr
-	34,  // 59: skein.v1.TabletScan.ranges:type_name -> skein.v1.TabletRange
-	35,  // 60: skein.v1.TabletScan.peers:type_name -> skein.v1.ScanPeer
-	8,   // 61: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
-	37,  // 62: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
-	9,   // 63: skein.v1.Row.values:type_name -> skein.v1.Expr
-	8,   // 64: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
-	9,   // 65: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
-	9,   // 66: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
-	8,   // 67: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
-	20,  // 68: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
-	8,   // 69: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
-	25,  // 70: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
-	9,   // 71: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
-	8,   // 72: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
-	24,  // 73: skein.v1.HashJoin.nearest:type_name -> skein.v1.SortKey
-	24,  // 74: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
-	21,  // 75: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
-	8,   // 76: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
-	8,   // 77: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
-	24,  // 78: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
-	24,  // 79: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
-	24,  // 80: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
-	8,   // 81: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
-	12,  // 82: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
-	12,  // 83: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
-	26,  // 84: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
-	52,  // 85: skein.v1.Claims.coverage:type_name -> skein.v1.Coverage
-	50,  // 86: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
-	49,  // 87: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
-	12,  // 88: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	79,  // 89: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	91,  // 90: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	50,  // 91: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
-	49,  // 92: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
-	53,  // 93: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	63,  // 94: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
-	65,  // 95: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	34,  // 96: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
-	76,  // 97: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	74,  // 98: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	75,  // 99: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
-	77,  // 100: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	78,  // 101: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,   // 102: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	96,  // 103: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
-	83,  // 104: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	82,  // 105: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
-	1,   // 106: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	90,  // 107: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
-	2,   // 108: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	83,  // 109: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	90,  // 110: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	91,  // 111: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	3,   // 112: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 113: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	97,  // 114: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
-	5,   // 115: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	99,  // 116: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	98,  // 117: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
-	99,  // 118: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	119, // [119:119] is the sub-list for method output_type
-	119, // [119:119] is the sub-list for method input_type
-	119, // [119:119] is the sub-list for extension type_name
-	119, // [119:119] is the sub-list for extension extendee
-	0,   // [0:119] is the sub-list for field type_name
+	35,  // 59: skein.v1.TabletScan.ranges:type_name -> skein.v1.TabletRange
+	36,  // 60: skein.v1.TabletScan.peers:type_name -> skein.v1.ScanPeer
+	34,  // 61: skein.v1.TabletScan.keys:type_name -> skein.v1.KeyFilter
+	8,   // 62: skein.v1.ValuesSource.schema:type_name -> skein.v1.Schema
+	38,  // 63: skein.v1.ValuesSource.rows:type_name -> skein.v1.Row
+	9,   // 64: skein.v1.Row.values:type_name -> skein.v1.Expr
+	8,   // 65: skein.v1.ExchangeSource.schema:type_name -> skein.v1.Schema
+	9,   // 66: skein.v1.FilterOp.predicate:type_name -> skein.v1.Expr
+	9,   // 67: skein.v1.ProjectOp.exprs:type_name -> skein.v1.Expr
+	8,   // 68: skein.v1.ProjectOp.schema:type_name -> skein.v1.Schema
+	20,  // 69: skein.v1.Aggregate.calls:type_name -> skein.v1.AggCall
+	8,   // 70: skein.v1.Aggregate.schema:type_name -> skein.v1.Schema
+	25,  // 71: skein.v1.HashJoin.on:type_name -> skein.v1.JoinKey
+	9,   // 72: skein.v1.HashJoin.residual:type_name -> skein.v1.Expr
+	8,   // 73: skein.v1.HashJoin.schema:type_name -> skein.v1.Schema
+	24,  // 74: skein.v1.HashJoin.nearest:type_name -> skein.v1.SortKey
+	24,  // 75: skein.v1.WindowOp.order_by:type_name -> skein.v1.SortKey
+	21,  // 76: skein.v1.WindowOp.calls:type_name -> skein.v1.WindowCall
+	8,   // 77: skein.v1.WindowOp.schema:type_name -> skein.v1.Schema
+	8,   // 78: skein.v1.UnionAll.schema:type_name -> skein.v1.Schema
+	24,  // 79: skein.v1.MergeSort.keys:type_name -> skein.v1.SortKey
+	24,  // 80: skein.v1.TopK.keys:type_name -> skein.v1.SortKey
+	24,  // 81: skein.v1.TopK.ties:type_name -> skein.v1.SortKey
+	8,   // 82: skein.v1.Exchange.schema:type_name -> skein.v1.Schema
+	12,  // 83: skein.v1.Exchange.spread:type_name -> skein.v1.Literal
+	12,  // 84: skein.v1.Exchange.copied:type_name -> skein.v1.Literal
+	26,  // 85: skein.v1.Fragment.operators:type_name -> skein.v1.Operator
+	53,  // 86: skein.v1.Claims.coverage:type_name -> skein.v1.Coverage
+	51,  // 87: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
+	50,  // 88: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
+	12,  // 89: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
+	80,  // 90: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	92,  // 91: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	51,  // 92: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
+	50,  // 93: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
+	54,  // 94: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
+	64,  // 95: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
+	66,  // 96: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	35,  // 97: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
+	77,  // 98: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	75,  // 99: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	76,  // 100: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
+	78,  // 101: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	79,  // 102: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,   // 103: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	97,  // 104: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
+	84,  // 105: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	83,  // 106: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
+	1,   // 107: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	91,  // 108: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	2,   // 109: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	84,  // 110: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	91,  // 111: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	92,  // 112: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 113: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 114: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	98,  // 115: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
+	5,   // 116: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	100, // 117: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	99,  // 118: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
+	100, // 119: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	120, // [120:120] is the sub-list for method output_type
+	120, // [120:120] is the sub-list for method input_type
+	120, // [120:120] is the sub-list for extension type_name
+	120, // [120:120] is the sub-list for extension extendee
+	0,   // [0:120] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -8881,7 +8996,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   94,
+			NumMessages:   95,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

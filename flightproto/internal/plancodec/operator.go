@@ -91,7 +91,7 @@ func encodeScan(op *planner.TabletScan) (*pb.Operator, error) {
 	out := &pb.TabletScan{
 		TableId: uint64(op.Table.ID), TabletId: uint64(op.Tablet), Projection: projection, Filter: filter,
 		TableVersion: op.Table.Version, Draft: draft, ChangesAfter: op.Table.ChangesAfter,
-		Ranges: EncodeRanges(op.Ranges), Share: op.Share,
+		Ranges: EncodeRanges(op.Ranges), Share: op.Share, Keys: encodeKeyFilter(op.Keys),
 	}
 	for _, peer := range op.Peers {
 		out.Peers = append(out.Peers, &pb.ScanPeer{Node: uint64(peer.Node), Share: peer.Share})
@@ -303,6 +303,9 @@ func decodeScan(p *pb.TabletScan, tables TableResolver) (planner.Operator, error
 	}
 	filter, err := DecodeExpr(p.GetFilter())
 	if err != nil {
+		return nil, err
+	}
+	if scan.Keys, err = decodeKeyFilter(p.GetKeys(), table); err != nil {
 		return nil, err
 	}
 	scan.Table, scan.Projection, scan.Filter = table, projection, filter

@@ -1,11 +1,13 @@
 package plancodec
 
 import (
+	"cmp"
 	"fmt"
 
 	"skein/catalog"
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/internal/base/keyrange"
 	"skein/planner"
 )
 
@@ -82,6 +84,7 @@ func EncodeExchange(x *planner.Exchange, producerAddress string) (*pb.Exchange, 
 	if err != nil {
 		return nil, fmt.Errorf("exchange %d: %w", x.ID, err)
 	}
+	ranges := cmp.Or(x.Ranges, &keyrange.Map{})
 	return &pb.Exchange{
 		Id:              uint32(x.ID),
 		Producer:        uint32(x.Producer),
@@ -107,6 +110,8 @@ func EncodeExchange(x *planner.Exchange, producerAddress string) (*pb.Exchange, 
 		KeyLow:          x.KeyLow,
 		MoreBuckets:     encodeBuckets(x.MoreBuckets),
 		MoreKeyLows:     x.MoreKeyLows,
+		RangeBounds:     ranges.Bounds,
+		RangeOwners:     ranges.Owners,
 	}, nil
 }
 
@@ -158,5 +163,6 @@ func DecodeExchange(p *pb.Exchange) (*planner.Exchange, error) {
 		KeyLow:       p.GetKeyLow(),
 		MoreBuckets:  buckets,
 		MoreKeyLows:  p.GetMoreKeyLows(),
+		Ranges:       decodeKeyMap(p),
 	}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/internal/base/keyrange"
 	"skein/planner"
 )
 
@@ -54,4 +55,30 @@ func decodeBuckets(bounds []uint32) (ranges []planner.BucketRange, err error) {
 		ranges = append(ranges, planner.BucketRange{Low: bounds[i], High: bounds[i+1]})
 	}
 	return ranges, nil
+}
+
+// decodeKeyMap returns the key ranges of an exchange, or nil. The partitioner checks them.
+func decodeKeyMap(p *pb.Exchange) *keyrange.Map {
+	if len(p.GetRangeBounds())+len(p.GetRangeOwners()) == 0 {
+		return nil
+	}
+	return &keyrange.Map{Bounds: p.GetRangeBounds(), Owners: p.GetRangeOwners()}
+}
+
+func encodeKeyFilter(f *keyrange.Filter) *pb.KeyFilter {
+	if f == nil {
+		return nil
+	}
+	return &pb.KeyFilter{Column: uint32(f.Column), Bounds: f.Bounds, First: f.First}
+}
+
+func decodeKeyFilter(p *pb.KeyFilter, table *catalog.Table) (*keyrange.Filter, error) {
+	if p == nil {
+		return nil, nil
+	}
+	f := &keyrange.Filter{Column: int(p.GetColumn()), Set: keyrange.Set{Bounds: p.GetBounds(), First: p.GetFirst()}}
+	if f.Column >= len(table.Columns) || !keyrange.Supports(table.Columns[f.Column].Type) || !f.Bounds.Ascending() || table.ChangesAfter != 0 {
+		return nil, wire.Malformed("the scan of table %s has invalid key ranges for column %d", table.QualifiedName(), f.Column)
+	}
+	return f, nil
 }

@@ -13,6 +13,7 @@ type Layout struct {
 	workers *Workers
 	snap    *Snapshot
 	told    map[catalog.TabletID]planner.TabletState
+	ranged  map[catalog.TabletID]bool // see WatchKeyRanges
 }
 
 // Layout returns the layout for one plan.
@@ -33,12 +34,33 @@ func (l *Layout) Tablet(id catalog.TabletID) planner.TabletState {
 // A cached plan stays valid if a tablet's row count changes by at most 1/rowsTolerance, or by fewRows.
 const rowsTolerance, fewRows = 8, 1 << 14
 
+// rangesTolerance replaces rowsTolerance for a tablet that is read by key ranges. The rows that were written since the
+// planning may lie outside those ranges, and then all pass through one worker.
+const rangesTolerance = 128
+
+// WatchKeyRanges makes Holds stricter for the tablets that a fragment reads by key ranges. It is part of the planning.
+func (l *Layout) WatchKeyRanges(f *planner.Fragment) {
+	for _, op := range f.Operators {
+		if scan, ok := op.(*planner.TabletScan); ok && scan.Keys != nil {
+			if l.ranged == nil {
+				l.ranged = map[catalog.TabletID]bool{}
+			}
+			for _, id := range scan.Tablets() {
+				l.ranged[id] = true
+			}
+		}
+	}
+}
+
 // Holds reports whether a plan that was made with the layout is still valid for another snapshot of the same metadata
 // version.
 func (l *Layout) Holds(snap *Snapshot) bool {
 	near := func(a, b uint64) bool { return max(a, b)-min(a, b) <= max(min(a, b)/rowsTolerance, fewRows) }
 	for id, then := range l.told {
 		now := l.workers.tabletState(snap, id)
+		if l.ranged[id] && now.EndRow > then.EndRow+max(then.Rows/rangesTolerance, fewRows) {
+			return false
+		}
 		if !slices.Equal(now.Live, then.Live) || !slices.Equal(now.CaughtUp, then.CaughtUp) || !near(now.Rows, then.Rows) ||
 			(now.Rows == 0) != (then.Rows == 0) || !near(now.EndRow-now.FirstRow, then.EndRow-then.FirstRow) || !near(now.FirstRow-min(now.FirstRow, then.FirstRow), 0) {
 			return false

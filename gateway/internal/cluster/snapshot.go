@@ -135,7 +135,7 @@ func (s *Snapshot) addUp(old map[catalog.TableID]*tableSum) {
 			}
 			s.Sizes[t.Tablets[i].ID] = metastore.Size{Rows: from.furthest.Rows, Bytes: from.furthest.Bytes}
 			stats.Rows, stats.Bytes = stats.Rows+from.furthest.Rows, stats.Bytes+from.furthest.Bytes
-			sum.tablets = append(sum.tablets, tabletColumns{from.described.Rows, from.described.Columns})
+			sum.tablets = append(sum.tablets, tabletColumns{t.Tablets[i].ID, from.described.Rows, from.described.Columns})
 			if node := from.described.node; from.described.Rows > 0 && sum.sketches[node] == nil {
 				sum.sketches[node] = s.byNode[node].sketches[t.ID]
 			}

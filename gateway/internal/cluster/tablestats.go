@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -12,6 +13,8 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/internal/base/hll"
+	"skein/internal/base/keyrange"
+	"skein/internal/base/threshold"
 	"skein/planner"
 )
 
@@ -37,6 +40,7 @@ type tableSum struct {
 
 // tabletColumns is one tablet's part of a tableSum.
 type tabletColumns struct {
+	id      catalog.TabletID
 	rows    uint64
 	columns []flightproto.ColumnStatus // empty if the replica has none
 }
@@ -82,13 +86,34 @@ func (s *tableSum) addUp(old *tableSum, rows uint64) {
 	}
 	for i := range min(width, len(s.table.Columns)) {
 		c, dt := &sums[i], s.table.Columns[i].Type
-		s.columns[i] = planner.ColumnStats{Distinct: s.distinct(i, c), Nulls: c.nulls, StoredBytes: c.bytes, Min: keyValue(dt, c.min), Max: keyValue(dt, c.max)}
+		s.columns[i] = planner.ColumnStats{Distinct: s.distinct(i, c), Nulls: c.nulls, StoredBytes: c.bytes, Min: keyValue(dt, c.min), Max: keyValue(dt, c.max), Runs: s.runs(i)}
 		if keepFrequent {
 			s.columns[i].Frequent = old.columns[i].Frequent
 		} else {
 			s.columns[i].Frequent = c.frequentOf(dt, rows)
 		}
 	}
+}
+
+// runs returns the key ranges of a column by tablet. It returns nil if they overlap much, as in a hashed table.
+func (s *tableSum) runs(ordinal int) (runs map[catalog.TabletID]keyrange.Runs) {
+	all, widths := keyrange.Run{Low: math.MaxInt64, High: math.MinInt64}, 0.0
+	for _, t := range s.tablets {
+		if ordinal >= len(t.columns) || len(t.columns[ordinal].Runs) == 0 {
+			continue
+		}
+		if runs == nil {
+			runs = map[catalog.TabletID]keyrange.Runs{}
+		}
+		runs[t.id] = t.columns[ordinal].Runs
+		for _, r := range runs[t.id] {
+			all.Low, all.High, widths = min(all.Low, r.Low), max(all.High, r.High), widths+r.Width()
+		}
+	}
+	if len(runs) < 2 || (widths-all.Width())*threshold.MisplacedShare.Float() > all.Width() {
+		return nil
+	}
+	return runs
 }
 
 // distinct estimates the number of a column's values in the whole table.

@@ -7,6 +7,7 @@ import (
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/stmtstate"
+	"skein/internal/base/compat"
 	"skein/internal/base/rules"
 	"skein/planner"
 )
@@ -14,7 +15,9 @@ import (
 // describe returns the planner's input for distributing a tree, and the cluster layout in that input.
 func (c *Coordinator) describe(root planner.Node, bind planner.Binder, snap *cluster.Snapshot) (planner.Description, *cluster.Layout) {
 	layout := c.cluster.Workers().Layout(snap)
-	return planner.Description{Root: root, Options: c.cfg.Planner, Bind: bind, Cluster: layout}, layout
+	options := c.cfg.Planner
+	options.KeyRanges = snap.Meta.Compatibility.Open(compat.KeyRanges)
+	return planner.Description{Root: root, Options: options, Bind: bind, Cluster: layout}, layout
 }
 
 // withinLimits calls distribute. If admission would refuse the plan, it tries again with only the workers that lead a
@@ -23,7 +26,7 @@ func (c *Coordinator) withinLimits(state stmtstate.State, distribute func(stmtst
 	plan, err := distribute(state)
 	if err == nil && !c.cfg.Ledger.Allows(admission.CostOf(plan)) && state.Rules.On(rules.WorkerFragments) {
 		var narrow *planner.Plan
-		narrow, err = distribute(state.WithRules(state.Rules.Without(rules.ShareScans).Without(rules.FewWorkers)))
+		narrow, err = distribute(state.WithRules(state.Rules.Without(rules.ShareScans).Without(rules.FewWorkers).Without(rules.KeyRanges).Without(rules.RelayExchanges)))
 		if err == nil && c.cfg.Ledger.Allows(admission.CostOf(narrow)) {
 			plan = narrow
 		}

@@ -74,6 +74,7 @@ func (c *Coordinator) newTemplate(ctx context.Context, state stmtstate.State, ro
 		t.brief = brief(plan)
 	}
 	for _, f := range plan.Fragments {
+		layout.WatchKeyRanges(f)
 		if planner.OpenOperators(f.Operators) {
 			t.open = true
 			t.openHere = t.openHere || f.Assignment == planner.Coordinator

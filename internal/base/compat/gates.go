@@ -70,3 +70,9 @@ const StoredForms Gate = 5
 
 // MirroredPartitions gates the format of a mirror's state that lists the partitions of its tables.
 const MirroredPartitions Gate = 5
+
+// KeyRanges gates the scans and exchanges that divide rows by ranges of an integer column.
+const KeyRanges Gate = 5
+
+// FastPathReports gates the request for the fast paths of operators, which EXPLAIN ANALYZE lists.
+const FastPathReports Gate = 5

@@ -87,4 +87,6 @@ var (
 	ShareScans          = define("share_scans")
 	LocalReplicaJoin    = define("local_replica_join")
 	FewWorkers          = define("few_workers")
+	KeyRanges           = define("key_ranges")
+	RelayExchanges      = define("relay_exchanges")
 )

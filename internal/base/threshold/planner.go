@@ -85,6 +85,14 @@ var (
 	PartitionRows = Size{1 << 14, 1}
 	// LocallyReadRows is the most rows of a table that each worker of a join reads from its own replica.
 	LocallyReadRows = Size{1 << 18, 1 << 10}
+	// RangedTabletRows is the fewest rows of a tablet that reports the key ranges of its columns.
+	RangedTabletRows = Size{1 << 13, 0}
+	// RangedRows is the fewest rows that a scan must yield to be partitioned by key ranges.
+	RangedRows = Size{1 << 14, 0}
+	// MisplacedShare is the factor by which one worker's rows must exceed all rows that lie outside their key range.
+	MisplacedShare = Size{4, 0}
+	// RelayedStreams is the fewest streams that sending an exchange through one fragment must save.
+	RelayedStreams = Size{8, 1}
 	// WriteExchanges bounds the exchanges between a query and the tablets that it writes.
 	WriteExchanges = Size{1024, 1}
 )

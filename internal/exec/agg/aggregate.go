@@ -7,6 +7,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/fastpath"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
@@ -38,6 +39,7 @@ type aggregateOp struct {
 	rowSpill  *rowSpill       // set if a complete aggregate may spill rows
 	bypass    *bypass         // of a partial aggregate that may stop grouping
 	clustered bool            // the input is clustered by group, so groups are flushed early
+	mayJump   bool            // the input was clustered since its keys last jumped
 	reused    bool            // the operator processes several partitions in sequence
 	held      *columnar.Batch // a batch that did not fit; added after the flush
 	done      bool            // the input has ended
@@ -278,6 +280,11 @@ func (a *aggregateOp) add(ctx context.Context, b *columnar.Batch, hashes []uint3
 	if b.Rows() == 0 {
 		return false, nil
 	}
+	// Clustered input jumps over the rows that other parts and workers read. A flush keeps its keys in a small array.
+	if a.mayJump && a.len() > 0 && a.groups.Jumps(b) {
+		a.held, a.clustered, a.mayJump = b, true, false
+		return true, nil
+	}
 	for {
 		if a.spill.started() {
 			return false, a.spill.feed.Add(b)
@@ -319,7 +326,9 @@ func (a *aggregateOp) fold(b *columnar.Batch, ids []int32) (full bool, err error
 	// If the input is clustered by group, a partial aggregate flushes before its table outgrows the CPU cache, because
 	// those groups are complete or nearly so.
 	if !a.final && a.len() >= threshold.FlushGroups.Int() && allRecent(ids, a.len()) {
+		mem.NotePath(a.acct, fastpath.ClusteredGroups)
 		a.clustered = a.bypass == nil || !a.bypass.observeClustered(len(ids), len(a.groups.NewRows()))
+		a.mayJump = a.clustered
 		return true, nil
 	}
 	return a.bypass != nil && a.bypass.observe(len(ids), len(a.groups.NewRows()), a.len()), nil

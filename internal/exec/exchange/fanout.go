@@ -11,6 +11,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/growstack"
+	"skein/internal/base/keyrange"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -68,6 +69,8 @@ type Partitioning struct {
 	// Owners, if set, maps each bucket of a table to a partition, so that rows are colocated with the table's rows of
 	// the same key.
 	Owners []int32
+	// Ranges, if set, maps each value of a single integer key to a partition.
+	Ranges *keyrange.Map
 	// RunRows, if above 0, sends runs of that many rows to the partitions round-robin.
 	RunRows int
 	// KeyLows, without Owners and RunRows, are the lowest encoded keys of the partitions.
@@ -87,6 +90,9 @@ type Partitioning struct {
 func (p Partitioning) check(schema *arrow.Schema) error {
 	if err := execerr.CheckOrdinals("repartition key", p.Keys, schema); err != nil {
 		return err
+	}
+	if p.Ranges != nil && (len(p.Keys) != 1 || !arrow.IsInteger(schema.Field(p.Keys[0]).Type.ID()) || !p.Ranges.Valid(p.Partitions)) {
+		return execerr.Malformed("a repartition over %d keys to %d consumers has invalid key ranges", len(p.Keys), p.Partitions)
 	}
 	if p.RunRows > 0 && p.Partitions > 0 && len(p.Keys)+len(p.Owners) == 0 {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"skein/columnar"
+	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/vec"
@@ -66,6 +67,9 @@ func (r *hashRouter) add(b *columnar.Batch) error {
 	switch {
 	case r.divider != nil:
 		r.parts = r.divider.divide(b, r.parts[:0])
+		if first, last := simd.MinMax(r.parts); first == last && !r.spread { // as for most batches in key order
+			return r.putRows(&r.boxes[first], b, b.Sel)
+		}
 	case r.frequent != nil:
 		if err := r.placeFrequent(b); err != nil {
 			return err

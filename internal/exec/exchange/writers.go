@@ -19,6 +19,8 @@ type divider interface {
 // newDivider returns nil if a hash of the keys divides the rows.
 func newDivider(by Partitioning) divider {
 	switch {
+	case by.Ranges != nil:
+		return newMapDivider(by)
 	case len(by.Owners) > 0:
 		return newBucketDivider(by)
 	case by.RunRows > 0:

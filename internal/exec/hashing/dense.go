@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/columnar"
+	"skein/internal/base/fastpath"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
@@ -264,10 +265,11 @@ func (t *groupTable) toHash(k *KeyEncoder, entries iter.Seq2[uint64, int32]) err
 }
 
 func (t *groupTable) Upsert(k *KeyEncoder, ids, fresh []int32) []int32 {
-	switch {
-	case t.hash != nil:
+	if t.hash != nil {
 		return t.hash.Upsert(k, ids, fresh)
-	case t.pages != nil:
+	}
+	mem.NotePath(t.acct, fastpath.ArrayGroups)
+	if t.pages != nil {
 		return t.pages.upsert(&t.DenseTable, k, ids, fresh)
 	}
 	before := t.count

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/fastpath"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
@@ -108,11 +109,13 @@ func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]i
 		if g.coder.unhashed || !g.runs.find(g.picked, vec.Rows(b.Sel, b.Len)) {
 			return g.ids, g.upsert(b, b.Sel, g.ids, reserve)
 		}
+		mem.NotePath(g.acct, fastpath.KeyRuns)
 		g.found = vec.Resize(g.found, len(g.runs.heads))
 		err := g.upsert(b, g.runs.heads, g.found, reserve)
 		g.runs.spread(g.found, g.ids)
 		return g.ids, err
 	}
+	mem.NotePath(g.acct, fastpath.CodedGroups)
 	if g.found, g.rows = vec.Resize(g.found, len(g.cells.probes)), g.rows[:0]; len(g.found) == 0 {
 		return g.ids, nil
 	}
@@ -239,4 +242,15 @@ func (g *Grouper) reserveTable(b *columnar.Batch, sel []int32, n int) error {
 	}
 	g.coder.Encode(b.Cols, sel, b.Len)
 	return g.table.Reserve(g.coder)
+}
+
+// Jumps reports whether a batch begins far from all keys so far, which are integers in an array.
+func (g *Grouper) Jumps(b *columnar.Batch) bool {
+	t, ok := g.table.(*groupTable)
+	if !ok || !t.based || t.hash != nil {
+		return false
+	}
+	var key [1]uint64
+	LoadWords(key[:], b.Cols[g.cols[0]], vec.Rows(b.Sel, b.Len)[:1])
+	return key[0]-t.low >= uint64(len(t.ids)) && key[0]-uint64(t.last) > uint64(threshold.DenseSpan.Int())
 }

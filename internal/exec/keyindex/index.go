@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/fastpath"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
@@ -91,6 +92,7 @@ func Build(ctx context.Context, keys Keys, cores int, acct *mem.Account) (*Index
 	}
 	var err error
 	if direct {
+		mem.NotePath(acct, fastpath.ArrayJoin)
 		err = b.buildDirect(ctx)
 	} else if err = b.buildHashed(ctx); errors.Is(err, errCollision) {
 		mem.Free(acct, x.KeyOf)

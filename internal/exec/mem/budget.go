@@ -23,6 +23,7 @@ type Budget struct {
 	ended  func() error // returns the query's cancellation error, or nil
 	spill  spillQuota
 	grown  atomic.Pointer[func()] // see OnGrowth
+	paths  atomic.Uint32          // see NotePath
 	sharing
 }
 

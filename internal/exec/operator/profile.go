@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/fastpath"
 	"skein/internal/exec/mem"
 	"skein/planner"
 )
@@ -112,7 +113,7 @@ func (p *Profile) Operators() []planner.OperatorStats {
 }
 
 func (o *operatorProfile) stats() planner.OperatorStats {
-	s := planner.OperatorStats{Parts: len(o.parts), Memory: o.budget.Peak(), Spilled: o.spilled.Load()}
+	s := planner.OperatorStats{Parts: len(o.parts), Memory: o.budget.Peak(), Spilled: o.spilled.Load(), Paths: mem.Paths(o.budget)}
 	for _, m := range o.parts {
 		s.Rows += m.rows
 		s.Batches += m.batches
@@ -123,6 +124,9 @@ func (o *operatorProfile) stats() planner.OperatorStats {
 		if r, ok := m.source.(interface{ ReceivedBytes() int64 }); ok {
 			s.Received += r.ReceivedBytes()
 		}
+	}
+	if s.Dropped > 0 {
+		s.Paths |= fastpath.RuntimeFilter
 	}
 	scans := o.scanned
 	if len(scans) == 0 {

@@ -35,6 +35,8 @@ type Column struct {
 	sent, decoded float64
 	// clustered says that rows with equal values lie close together in their table.
 	clustered bool
+	// RangedTable is the table whose tablets have different ranges of the values, or 0.
+	RangedTable catalog.TableID
 	// frequent are the values that many rows have, the most frequent first; nil: unknown.
 	// Joins are taken to leave their shares as they are.
 	frequent []frequentShare
@@ -81,6 +83,9 @@ func Scan(table *catalog.Table, projection []int, stats logical.TableStats) Esti
 		if known {
 			s := &stats.Columns[ordinal]
 			c.Distinct, c.min, c.max, c.frequent = s.Distinct, s.Min, s.Max, sharesOf(s.Frequent, stats.Rows)
+			if len(s.Runs) > 0 {
+				c.RangedTable = table.ID
+			}
 			if stats.Rows > 0 {
 				c.NullFraction = float64(s.Nulls) / float64(stats.Rows)
 				c.sent, c.decoded = widthsOf(table.Columns[ordinal].Type, s, stats.Rows)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/fastpath"
 	"skein/planner/internal/physical"
 )
 
@@ -50,6 +51,9 @@ type ActualOperator struct {
 	Dropped  uint64      `json:"rows_dropped_by_runtime_filters,omitempty"`
 	Filtered uint64      `json:"rows_removed_by_filter,omitempty"`
 	Scan     *ActualScan `json:"scan,omitempty"`
+	// FastPaths lists the faster methods that the operator has chosen in some fragment. Only VERBOSE sets it.
+	// It is a pointer because this struct was released as comparable.
+	FastPaths *[]string `json:"fast_paths,omitempty"`
 
 	// Over fragments, where the operator ran in several.
 	RowSpread    *Spread `json:"rows_by_fragment,omitempty"`
@@ -158,6 +162,9 @@ func (e *explainer) measureOperator(op *ExplainedOperator, s *ExplainedStage) ti
 	}
 	a := sum.actual
 	op.Actual = a
+	if names := sum.paths.Names(); e.options.Verbose && names != nil {
+		a.FastPaths = &names
+	}
 	if len(op.Inputs) > 0 {
 		a.RowsIn = &in
 	}
@@ -180,6 +187,7 @@ type operatorSum struct {
 	actual              *ActualOperator
 	time, self, cpu     time.Duration
 	rows, times, memory []float64
+	paths               fastpath.Set
 }
 
 // add adds one fragment, in which the operator is at some positions: several
@@ -198,6 +206,7 @@ func (s *operatorSum) add(f *physical.FragmentStats, at []int) {
 		slowest = max(slowest, o.Time)
 		s.self += o.Self
 		s.cpu += o.CPU
+		s.paths |= o.Paths
 		memory += o.Memory
 		a.Spilled += o.Spilled
 		a.Received += o.Received

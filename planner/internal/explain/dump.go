@@ -133,6 +133,14 @@ func readsRanges(op physical.Operator) bool {
 	return ok && len(scan.Ranges) > 0
 }
 
+// keyRangesText names the column by whose ranges a scan is restricted. It omits the bounds, which are stored values.
+func keyRangesText(op *physical.TabletScan) string {
+	if op.Keys == nil {
+		return ""
+	}
+	return " in ranges of " + op.Table.Columns[op.Keys.Column].Name
+}
+
 // scanRanges names the tablets of a scan, with the row ids of those that it reads in part.
 func scanRanges(op *physical.TabletScan) string {
 	var list []string
@@ -158,7 +166,7 @@ func operatorLine(p *physical.Plan, op physical.Operator, stack []*arrow.Schema)
 	}
 	switch op := op.(type) {
 	case *physical.TabletScan:
-		return fmt.Sprintf("TabletScan of %s, %s", scanRanges(op), scanTarget(op.Table, op.Projection, op.Filter))
+		return fmt.Sprintf("TabletScan of %s, %s", scanRanges(op), scanTarget(op.Table, op.Projection, op.Filter)) + keyRangesText(op)
 	case *physical.FileScan:
 		return fileScanLine(op)
 	case *physical.ValuesSource:

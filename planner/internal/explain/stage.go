@@ -43,9 +43,11 @@ type ExplainedExchange struct {
 	Kind physical.ExchangeKind `json:"kind"`
 	Keys []string              `json:"keys,omitempty"`
 	// ByTablet says that rows are routed by the partitioning of a table.
-	ByTablet bool     `json:"by_tablet,omitempty"`
-	Columns  []string `json:"columns"`
-	Edges    int      `json:"edges"`
+	ByTablet bool `json:"by_tablet,omitempty"`
+	// ByRange says that rows are routed by the key ranges in which a table is stored.
+	ByRange bool     `json:"by_range,omitempty"`
+	Columns []string `json:"columns"`
+	Edges   int      `json:"edges"`
 	// SpreadsNulls says that rows without a key go anywhere.
 	SpreadsNulls bool `json:"spreads_nulls,omitempty"`
 	// Spread are keys whose rows go to any one consumer, and Copied keys whose rows go to all.
@@ -163,7 +165,7 @@ func (e *explainer) operator(op physical.Operator, stack []*arrow.Schema) (name,
 		if scan.Table.System {
 			return "SystemScan", scanTarget(scan.Table, scan.Projection, scan.Filter)
 		}
-		return "TabletScan", scanTarget(scan.Table, scan.Projection, scan.Filter)
+		return "TabletScan", scanTarget(scan.Table, scan.Projection, scan.Filter) + keyRangesText(scan)
 	}
 	if scan, ok := op.(*physical.FileScan); ok {
 		return "FileScan", fileScanTarget(scan)
@@ -361,7 +363,7 @@ func keyNames(x *physical.Exchange) []string {
 
 func explainedExchange(x *physical.Exchange) *ExplainedExchange {
 	return &ExplainedExchange{
-		Kind: x.Kind, Keys: keyNames(x), ByTablet: x.Buckets > 0 || x.ToWriter, SpreadsNulls: x.SpreadsNulls, AwaitsKeys: x.AwaitsKeys,
+		Kind: x.Kind, Keys: keyNames(x), ByTablet: x.Buckets > 0 || x.ToWriter, ByRange: x.Ranges != nil, SpreadsNulls: x.SpreadsNulls, AwaitsKeys: x.AwaitsKeys,
 		Spread: literalNames(x.Spread), Copied: literalNames(x.Copied),
 	}
 }
@@ -374,6 +376,9 @@ func (x *ExplainedExchange) text() string {
 	}
 	if x.ByTablet {
 		text += " by tablet"
+	}
+	if x.ByRange {
+		text += " by range"
 	}
 	if x.SpreadsNulls {
 		text += spreadingText

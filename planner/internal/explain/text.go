@@ -130,6 +130,9 @@ func (t *explainText) details(depth int, op *ExplainedOperator, fragments int) {
 	if a.Dropped > 0 {
 		t.line(depth, "runtime filters dropped %d rows", a.Dropped)
 	}
+	if a.FastPaths != nil {
+		t.line(depth, "fast paths: %s", strings.Join(*a.FastPaths, ", "))
+	}
 	if a.Received > 0 {
 		t.line(depth, "received %s", sizeText(a.Received))
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/keyrange"
 )
 
 // Locator resolves which tablets serve a table. Implementations answer from
@@ -51,6 +52,8 @@ type ColumnStats struct {
 	StoredBytes uint64
 	// Frequent are values that many rows share, the most frequent first.
 	Frequent []FrequentValue
+	// Runs has the ranges of values in each tablet, if those of different tablets hardly overlap.
+	Runs map[catalog.TabletID]keyrange.Runs
 }
 
 // FrequentValue is a value of a column, in the literal form of its type, and about how

@@ -14,17 +14,21 @@ type Origin struct {
 }
 
 // Origins returns the origin of each output column. A column keeps its origin when an outer join extends it with NULLs.
-func Origins(n Node) []Origin {
+func Origins(n Node) []Origin { return WalkOrigins(n, func(Node, []Origin) {}) }
+
+// WalkOrigins is Origins. It also calls visit for each node that computes its rows, with the origins of all its inputs'
+// columns in one sequence.
+func WalkOrigins(n Node, visit func(n Node, inputs []Origin)) []Origin {
 	commons := map[CommonID][]Origin{}
 	if with, ok := n.(*With); ok {
 		for _, c := range with.Commons {
-			commons[c.ID] = origins(c.Input, commons)
+			commons[c.ID] = origins(c.Input, commons, visit)
 		}
 	}
-	return origins(n, commons)
+	return origins(n, commons, visit)
 }
 
-func origins(n Node, commons map[CommonID][]Origin) []Origin {
+func origins(n Node, commons map[CommonID][]Origin, visit func(Node, []Origin)) []Origin {
 	switch n := n.(type) {
 	case *Scan:
 		out := make([]Origin, len(n.Projection))
@@ -35,7 +39,7 @@ func origins(n Node, commons map[CommonID][]Origin) []Origin {
 		}
 		return out
 	case *With:
-		return origins(n.Main, commons)
+		return origins(n.Main, commons, visit)
 	case *CommonScan:
 		in, ok := commons[n.ID]
 		if !ok {
@@ -49,8 +53,9 @@ func origins(n Node, commons map[CommonID][]Origin) []Origin {
 	}
 	var in []Origin
 	for _, input := range n.Inputs() {
-		in = append(in, origins(input, commons)...)
+		in = append(in, origins(input, commons, visit)...)
 	}
+	visit(n, in)
 	passed := PassedColumns(n)
 	out := make([]Origin, len(passed))
 	for i, c := range passed {

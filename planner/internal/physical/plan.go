@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/keyrange"
 	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 )
@@ -66,6 +67,8 @@ type (
 		// rows from it, and it from its Peers. Such a fragment cannot be restarted alone.
 		Share uint32
 		Peers []ScanPeer
+		// Keys, if not nil, restricts the scan to some ranges of an integer column.
+		Keys *keyrange.Filter
 	}
 	// ValuesSource pushes constant rows.
 	ValuesSource struct {
@@ -261,6 +264,8 @@ type Exchange struct {
 	// MoreBuckets and MoreKeyLows are the further ranges of a consumer that has several.
 	MoreBuckets []BucketRange
 	MoreKeyLows [][]byte
+	// Ranges routes the rows by ranges of the only key instead of its hash. It is set on the first partition.
+	Ranges *keyrange.Map
 	// SpreadsNulls says that rows with a NULL among their keys may go to any consumer: they
 	// match nothing there.
 	SpreadsNulls bool

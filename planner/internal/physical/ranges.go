@@ -25,7 +25,7 @@ func (op *TabletScan) Reads() []TabletRange {
 
 // Reading returns a copy of the scan that reads other ranges, and shares them with no peer.
 func (op *TabletScan) Reading(ranges []TabletRange) *TabletScan {
-	out := &TabletScan{Table: op.Table, Tablet: ranges[0].Tablet, Projection: op.Projection, Filter: op.Filter}
+	out := &TabletScan{Table: op.Table, Tablet: ranges[0].Tablet, Projection: op.Projection, Filter: op.Filter, Keys: op.Keys}
 	if len(ranges) > 1 || ranges[0] != (TabletRange{Tablet: out.Tablet}) {
 		out.Ranges = ranges
 	}

@@ -1,6 +1,10 @@
 package physical
 
-import "time"
+import (
+	"time"
+
+	"skein/internal/base/fastpath"
+)
 
 // FragmentStats holds the run-time statistics of a fragment.
 type FragmentStats struct {
@@ -32,6 +36,8 @@ type OperatorStats struct {
 	Received int64
 	// Dropped counts the rows that runtime filters removed here.
 	Dropped uint64
+	// Paths has the fast paths that some part has taken.
+	Paths fastpath.Set
 	// Scan is set for a TabletScan. For a FileScan it has only Rows.
 	Scan *ScanStats
 }

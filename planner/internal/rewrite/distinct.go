@@ -24,18 +24,25 @@ func splitDistinct(e *estimates, root logical.Node) logical.Node {
 }
 
 // listsValues reports whether one operator counts the distinct values faster than two levels. It lists
-// the values of each group, which needs no table of all pairs. With several workers all rows would
-// move, and with very few groups most cores would wait.
+// the values of each group, which needs no table of all pairs. With very few groups most cores would wait.
 func listsValues(e *estimates, a *logical.Aggregate) bool {
 	at := slices.IndexFunc(a.Calls, readsGroups)
 	other := func(c logical.AggCall) bool { return readsGroups(c) && c.Func != logical.Count }
-	if at < 0 || len(a.GroupBy) == 0 || slices.ContainsFunc(a.Calls, other) || !e.on(rules.ListDistinct) || e.cluster.workers() > 1 {
+	if at < 0 || len(a.GroupBy) == 0 || slices.ContainsFunc(a.Calls, other) || !e.on(rules.ListDistinct) {
 		return false
 	}
 	value, in := a.Calls[at].Arg, e.of(a.Input)
 	width := coltype.Of(catalog.PhysicalType(logical.OutputFields(a.Input)[value].Type)).Width
-	return e.err == nil && width > 0 && width <= 8 && in.KnownGroups(a.GroupBy) >= threshold.ListedGroups.Uint() &&
-		in.KnownGroups(append(slices.Clone(a.GroupBy), value)) >= threshold.ListedPairs.Uint()
+	if e.err != nil || width == 0 || width > 8 {
+		return false
+	}
+	groups, pairs := in.KnownGroups(a.GroupBy), in.KnownGroups(append(slices.Clone(a.GroupBy), value))
+	// With several workers, all rows move to the worker of their group. Two levels would move about as many if a worker
+	// seldom sees a pair twice.
+	if workers := uint64(e.cluster.workers()); workers > 1 && (pairs < in.Rows/workers/2 || groups/workers < 2*threshold.ListedGroups.Uint()) {
+		return false
+	}
+	return groups >= threshold.ListedGroups.Uint() && pairs >= threshold.ListedPairs.Uint()
 }
 
 func isDistinct(c logical.AggCall) bool {

@@ -77,6 +77,7 @@ type distribution struct {
 	// buckets and tablets describe the table whose layout the hash follows. They are 0 for an exchange's.
 	buckets uint32
 	tablets int
+	ranged  catalog.TableID // the table whose key ranges take the place of the hash, or 0
 }
 
 // within reports whether rows that are equal in keys are on one worker.
@@ -183,6 +184,12 @@ func distributionOf(leaf *component, classOf map[int]classSet, workers int) dist
 		return d
 	}
 	columns, table := hashedBy(leaf.node)
+	for c := 0; table == nil && c < len(leaf.columns); c++ {
+		if ranged, class := leaf.est.Columns[c].RangedTable, classOf[leaf.columns[c]]; ranged != 0 && class != 0 {
+			d.hashed, d.ranged = class, ranged
+			return d
+		}
+	}
 	for _, c := range columns {
 		class := classOf[leaf.columns[c]]
 		if class == 0 {
@@ -334,7 +341,7 @@ func (m *movement) exchanges(ways []exchange, build, probe *memoEntry, b, p dist
 	if p.within(keys) {
 		ways = append(ways, exchange{sendBuild, p})
 	}
-	if b.within(keys) {
+	if b.within(keys) && b.ranged == 0 {
 		ways = append(ways, exchange{sendProbe, b})
 	}
 	return append(ways, exchange{sendBuild + sendProbe, distribution{workers: max(b.workers, p.workers), hashed: keys}})

@@ -102,7 +102,7 @@ const (
 func (s *Scanner) Summarize(statistics []Statistic) [][]*columnar.Vector {
 	out, row := make([][]*columnar.Vector, len(statistics)), make([]*columnar.Vector, len(statistics))
 	for _, u := range s.queue.units {
-		if u.wanted() < u.segment.Meta.Rows {
+		if u.wanted() < u.segment.Meta.Rows || u.scan.keys != nil {
 			continue
 		}
 		visible := u.segment.VisibleRows(u.scan.ts)

@@ -27,7 +27,9 @@ func newScanners(scans []*scan, parallelism int) []*Scanner {
 	for _, s := range scans {
 		for _, u := range s.units {
 			u.scan = s
-			batches += (u.wanted() + segment.BlockRows - 1) / segment.BlockRows
+			if s.keys == nil || !u.sparse { // The edges of key ranges have too few rows for a further scanner.
+				batches += (u.wanted() + segment.BlockRows - 1) / segment.BlockRows
+			}
 		}
 		q.units, size = append(q.units, s.units...), size+s.decodedSize()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/keyrange"
 	"skein/internal/base/simd"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/chunks"
@@ -32,6 +33,8 @@ type ScanOptions struct {
 	Predicates []segment.Predicate
 	// Computed are used to skip rows too.
 	Computed []hashindex.ComputedLookup
+	// Keys, if not nil, leaves out exactly the rows that it does not select. A scan of changes ignores it.
+	Keys *keyrange.Filter
 	// Parallelism is how many scanners to return at most; at least one is.
 	Parallelism int
 	// Once says that the rows are unlikely to be read again soon. A large scan then adds no column to the cache.
@@ -62,6 +65,7 @@ type scan struct {
 	units      []*scanUnit
 	cache      *cache.Cache
 	first, end uint64 // see ScanOptions.FirstRow and EndRow
+	keys       *keyrange.Filter
 }
 
 // blocks is how many blocks of the unit are read.
@@ -148,7 +152,7 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	if err != nil {
 		return nil, err
 	}
-	sc := &scan{reader: r, db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, once: opts.Once, snap: s, cache: decoded, first: opts.FirstRow, end: opts.EndRow}
+	sc := &scan{reader: r, db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, once: opts.Once, snap: s, cache: decoded, first: opts.FirstRow, end: opts.EndRow, keys: opts.Keys}
 	database := db.NewReader()
 	defer database.Close()
 	planning := r.Through(database.Read)
@@ -156,6 +160,7 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 		return nil, err
 	}
 	sc.trim()
+	sc.skipOtherKeys()
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {
 		// The lookup has already fetched most of the data that this row needs.
 		u := sc.units[0]
@@ -183,6 +188,7 @@ type Scanner struct {
 	dense   []encoding.Dense // by column
 	gapless bool             // the current batch has the vectors of dense
 	ids     []int64
+	matches []int32 // see matchKeys
 }
 
 // ReuseMemory makes the scanner's batches valid only until its next call of Next.
@@ -282,10 +288,11 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 	if s.scan.after != 0 {
 		return s.scan.changed(u, from, to)
 	}
-	visible, n := s.rows.Visible(u.segment, s.scan.ts, from, to)
-	if n == 0 {
-		return nil, nil
+	wanted, err := s.wanted(u, from, to)
+	if err != nil || wanted.n == 0 {
+		return nil, err
 	}
+	from, to, visible, n := wanted.from, wanted.to, wanted.bitmap, wanted.n
 	if !s.reuse {
 		s.visible, s.ids = encoding.Subset{}, nil
 	}

@@ -179,3 +179,9 @@ func (m *Meta) Extreme(table *catalog.Table, column int, greatest bool) *columna
 	}
 	return nil
 }
+
+// MayHaveNulls reports whether a column may be NULL in a block.
+func (m *Meta) MayHaveNulls(table *catalog.Table, column, block int) bool {
+	c := m.column(table, column)
+	return c == nil || c.Nulls > 0 && (c.blockNulls == nil || c.blockNulls[block] > 0)
+}

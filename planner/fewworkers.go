@@ -1,0 +1,130 @@
+package planner
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/base/rules"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
+)
+
+// The streams of a plan grow with the square of its workers. If they would cost more than the plan's operators, fewer
+// workers finish about as soon, and leave the others free. They read the remaining tablets from their follower replicas.
+
+// The work for one row, in the units of streamCost.
+const (
+	scannedRowCost  = 2.0
+	producedRowCost = 4.0 // by an operator other than a scan, a projection or an exchange
+)
+
+// fewerWorkers returns the workers to which a second pass should keep, or nil if all are worth their streams.
+func (p *distributor) fewerWorkers() []catalog.NodeID {
+	if p.cluster == nil || p.readsFiles || !p.on(rules.FewWorkers) || !p.on(rules.ShareScans) {
+		return nil
+	}
+	work, streams, used := p.weigh()
+	if streams == 0 || work == 0 {
+		return nil
+	}
+	most := used * 3 / 4 // A smaller step would not pay for the followers' read barriers.
+	wanted := int(math.Ceil(float64(used) * math.Sqrt(work/(2*streamCost*float64(streams)))))
+	var chosen []catalog.NodeID
+	for wanted <= most && len(chosen) < most {
+		next := p.bestReader(chosen)
+		if next == 0 {
+			break
+		}
+		chosen = append(chosen, next)
+		if len(chosen) >= wanted && !slices.ContainsFunc(p.tableScans, func(t *tableScan) bool { return !t.dividesAmong(chosen) }) {
+			return chosen
+		}
+	}
+	return nil
+}
+
+// weigh returns the estimated work of the plan so far, its streams between workers, and the number of those workers.
+func (p *distributor) weigh() (work float64, streams, workers int) {
+	for _, scan := range p.tableScans {
+		work += scannedRowCost * float64(scan.rows)
+		if r := scan.ranges; r != nil && scan.placementUsed && !r.local {
+			streams += 2 * (len(r.nodes) - 1)
+		}
+	}
+	nodes := map[catalog.NodeID]bool{}
+	for _, b := range p.graph.fragments {
+		if b.fused || b.onCoordinator() {
+			continue
+		}
+		nodes[b.Assignment.Node] = true
+		for i, rows := range b.OperatorRows {
+			switch b.Operators[i].(type) {
+			case *physical.TabletScan, *physical.ProjectOp, *physical.ExchangeSource, *physical.ExchangeSink:
+			default:
+				work += producedRowCost * float64(rows)
+			}
+		}
+	}
+	for _, e := range p.graph.edges {
+		if !e.consumer.onCoordinator() && e.producer.Assignment.Node != e.consumer.Assignment.Node {
+			streams++
+		}
+	}
+	return work, streams, len(nodes)
+}
+
+// bestReader returns the further worker that can read the most of the tablets that the chosen ones lack, or else of those
+// that few of them have. It returns 0 if there is none. The first worker follows the plan's size instead, so that different
+// queries do not all take the same workers.
+func (p *distributor) bestReader(chosen []catalog.NodeID) catalog.NodeID {
+	gains := map[catalog.NodeID]float64{}
+	for _, scan := range p.tableScans {
+		for _, state := range scan.states {
+			gain := math.Pow(8, -float64(len(logical.IntersectNodes(state.CaughtUp, chosen))))
+			for _, node := range state.CaughtUp {
+				if !slices.Contains(chosen, node) {
+					gains[node] += gain
+				}
+			}
+		}
+	}
+	nodes := slices.Sorted(maps.Keys(gains))
+	switch {
+	case len(nodes) == 0:
+		return 0
+	case len(chosen) == 0:
+		return nodes[len(p.graph.fragments)%len(nodes)]
+	}
+	return slices.MaxFunc(nodes, func(a, b catalog.NodeID) int { return cmp.Compare(gains[a], gains[b]) })
+}
+
+// dividesAmong reports whether some workers can read all tablets of a scan, in about equal shares.
+func (t *tableScan) dividesAmong(workers []catalog.NodeID) bool {
+	loads := map[catalog.NodeID]uint64{}
+	for _, state := range keepTo(t.states, workers) {
+		loads[state.leader()] += state.Rows
+	}
+	_, unread := loads[0]
+	return !unread && even(slices.Max(slices.Collect(maps.Values(loads))), t.rows/uint64(min(len(workers), len(t.states))))
+}
+
+// keepTo returns the states of tablets as if only some workers were live. The worker with the fewest rows so far comes
+// first in each, and the leader wins a tie. Tablets with few choices are assigned first.
+func keepTo(states []TabletState, workers []catalog.NodeID) []TabletState {
+	states = slices.Clone(states)
+	order := make([]*TabletState, len(states))
+	for i := range states {
+		order[i], states[i].CaughtUp = &states[i], logical.IntersectNodes(states[i].CaughtUp, workers)
+	}
+	slices.SortStableFunc(order, func(a, b *TabletState) int { return cmp.Compare(len(a.CaughtUp), len(b.CaughtUp)) })
+	loads := map[catalog.NodeID]uint64{}
+	for _, s := range order {
+		slices.SortStableFunc(s.CaughtUp, func(a, b catalog.NodeID) int { return cmp.Compare(loads[a], loads[b]) })
+		s.Live = s.CaughtUp
+		loads[s.leader()] += s.Rows
+	}
+	return states
+}
