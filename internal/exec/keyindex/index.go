@@ -91,6 +91,11 @@ func Build(ctx context.Context, keys Keys, cores int, acct *mem.Account) (*Index
 		b.readers = append(b.readers, r)
 	}
 	var err error
+	if x.packed && !direct {
+		if direct, err = b.closeGaps(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if direct {
 		mem.NotePath(acct, fastpath.ArrayJoin)
 		err = b.buildDirect(ctx)

@@ -17,6 +17,7 @@ import (
 type packing struct {
 	fields []field
 	span   uint64
+	pages  []uint64 // after closeGaps: the first code of each page of keys, or outside
 }
 
 // field is the digit of one column in a code.
@@ -62,7 +63,9 @@ func newPacking(cols []*rowstore.Column, nullSafe []bool) (packing, bool) {
 }
 
 // plain reports whether a code is the distance of a single key from the least one.
-func (p *packing) plain() bool { return len(p.fields) == 1 && p.fields[0].null == outside }
+func (p *packing) plain() bool {
+	return len(p.fields) == 1 && p.fields[0].null == outside && p.pages == nil
+}
 
 // encode writes the codes of the selected rows. Only null-safe keys may be NULL there.
 func (p *packing) encode(codes []uint64, keys []*columnar.Vector, sel []int32) {
@@ -78,6 +81,9 @@ func (p *packing) encode(codes []uint64, keys []*columnar.Vector, sel []int32) {
 		default:
 			addDigits[int64](codes, &p.fields[i], v, sel, len(keys) == 1)
 		}
+	}
+	if p.pages != nil {
+		p.skipGaps(codes)
 	}
 }
 
