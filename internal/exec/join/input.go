@@ -64,7 +64,7 @@ func (s *buildSide) consume(ctx context.Context, add func(*columnar.Batch) error
 	if len(s.input) == 1 {
 		return read(ctx, 0)
 	}
-	operator.Unmetered(s.env.Profile, func() { err = operator.RunParallel(ctx, "running a query", len(s.input), read) })
+	operator.Unmetered(s.env.Profile, func() { err = operator.RunMetered(ctx, s.env, "running a query", len(s.input), read) })
 	return err
 }
 

@@ -36,8 +36,9 @@ type Env struct {
 	// WriteFiles, if not nil, returns the operator that writes its input to files.
 	WriteFiles func(Operator, *planner.FileWrite, *Env) (Operator, error)
 
-	spill   *mem.SpillSpace // made by Build
-	loading mem.Semaphore   // held by a sort while it reads its input
+	spill   *mem.SpillSpace  // made by Build
+	metered *operatorProfile // the operator that has this view of the environment, or nil
+	loading mem.Semaphore    // held by a sort while it reads its input
 }
 
 // Shared returns a copy of the environment that has a spill space, if SpillDir is set.

@@ -31,6 +31,8 @@ type operatorProfile struct {
 	scanned []*meterOp // of a scan with a filter: below the filter
 	budget  *mem.Budget
 	spilled atomic.Int64
+	// The nanoseconds of its work outside Next. See RunMetered.
+	self, cpu atomic.Int64
 }
 
 // NewProfile returns a profile for one Build. Without timing it only counts, which is nearly free. With timing, each
@@ -52,7 +54,7 @@ func BeginProfile(p *Profile, env *Env, n int) {
 // and spilled bytes separately, and keeps the limits of whole.
 func MeteredEnv(p *Profile, whole *Env, i int) *Env {
 	own := *whole
-	own.Budget = p.operators[i].budget
+	own.Budget, own.metered = p.operators[i].budget, p.operators[i]
 	if whole.spill != nil {
 		own.spill = whole.spill.Metered(&p.operators[i].spilled, own.Budget)
 	}
@@ -99,6 +101,21 @@ func Unmetered(p *Profile, f func()) {
 	}
 }
 
+// RunMetered is RunParallel for the operator that was given env. A profile adds the time of the goroutines to that
+// operator's own.
+func RunMetered(ctx context.Context, env *Env, what string, n int, work func(ctx context.Context, i int) error) error {
+	if env.metered == nil || env.Profile == nil || !env.Profile.timing {
+		return RunParallel(ctx, what, n, work)
+	}
+	return RunParallel(ctx, what, n, func(ctx context.Context, i int) (err error) {
+		m := meterOp{profile: env.Profile}
+		m.timed(func() { err = work(ctx, i) })
+		env.metered.self.Add(int64(m.self))
+		env.metered.cpu.Add(int64(m.cpu))
+		return err
+	})
+}
+
 // Memory is the most bytes that the operators held at once.
 func (p *Profile) Memory() int64 { return p.budget.Peak() }
 
@@ -114,6 +131,7 @@ func (p *Profile) Operators() []planner.OperatorStats {
 
 func (o *operatorProfile) stats() planner.OperatorStats {
 	s := planner.OperatorStats{Parts: len(o.parts), Memory: o.budget.Peak(), Spilled: o.spilled.Load(), Paths: mem.Paths(o.budget)}
+	s.Self, s.CPU = time.Duration(o.self.Load()), time.Duration(o.cpu.Load())
 	for _, m := range o.parts {
 		s.Rows += m.rows
 		s.Batches += m.batches
@@ -173,7 +191,7 @@ func (m *meterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	var b *columnar.Batch
 	var err error
 	if m.profile.timing {
-		b, err = m.timed(ctx)
+		m.timed(func() { b, err = m.input.Next(ctx) })
 	} else {
 		b, err = m.input.Next(ctx)
 	}
@@ -187,13 +205,14 @@ func (m *meterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 // threadTime sums the time of the meters nested in the one that runs on a thread. That meter's goroutine owns it.
 type threadTime struct{ time, cpu time.Duration }
 
-// timed runs Next locked to its OS thread, so that the thread's CPU clock measures the goroutine. Nested meters run on
+// timed runs work locked to its OS thread, so that the thread's CPU clock measures the goroutine. Nested meters run on
 // the same thread, or measure their own goroutines.
-func (m *meterOp) timed(ctx context.Context) (*columnar.Batch, error) {
+func (m *meterOp) timed(work func()) {
 	if !threadClock {
 		began := time.Now()
 		defer func() { m.time += time.Since(began) }()
-		return m.input.Next(ctx)
+		work()
+		return
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -215,5 +234,5 @@ func (m *meterOp) timed(ctx context.Context) (*columnar.Batch, error) {
 		outer.time += spent.time
 		outer.cpu += spent.cpu
 	}()
-	return m.input.Next(ctx)
+	work()
 }

@@ -248,7 +248,7 @@ func (s *shardSet) await(ctx context.Context) error {
 // load reads all inputs, and counts the tasks.
 func (s *shardSet) load(ctx context.Context) error {
 	const name = "dividing rows by key"
-	if err := RunParallel(ctx, name, len(s.loaders), func(ctx context.Context, i int) error { return s.loaders[i].load(ctx) }); err != nil {
+	if err := RunMetered(ctx, s.env, name, len(s.loaders), func(ctx context.Context, i int) error { return s.loaders[i].load(ctx) }); err != nil {
 		return err
 	}
 	rows := 0
@@ -262,7 +262,7 @@ func (s *shardSet) load(ctx context.Context) error {
 		return nil
 	}
 	if s.tasks = len(s.shards); rows > 0 { // An input has ended before the others began to push.
-		return RunParallel(ctx, name, len(s.loaders), func(ctx context.Context, i int) error { return s.loaders[i].pushKept(ctx) })
+		return RunMetered(ctx, s.env, name, len(s.loaders), func(ctx context.Context, i int) error { return s.loaders[i].pushKept(ctx) })
 	}
 	return nil
 }
