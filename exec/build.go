@@ -457,6 +457,11 @@ func (b *builder) unionAll(op *planner.UnionAll) error {
 		}
 		all.parts = append(all.parts, s.parts...)
 	}
+	if scan, ok := b.neighbour(-2).(*planner.TabletScan); ok && scan.Keys != nil && op.Inputs == 2 && b.top().group {
+		// The exchange brings the few rows of the scan's key ranges that other workers store.
+		last := len(all.parts) - 2
+		all.parts = append(all.parts[:last], operator.NewConcat(all.parts[last], all.parts[last+1]))
+	}
 	b.stack = append(b.stack[:n], all)
 	return nil
 }

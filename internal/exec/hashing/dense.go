@@ -113,6 +113,7 @@ type groupTable struct {
 	rows        int   // that were looked up so far
 	growing     bool  // the last batch had many new keys
 	pages       *pagedIDs
+	sparePages  []int32 // the memory of the pages before the last clear
 	hash        *wordTable
 }
 
@@ -150,11 +151,14 @@ func (t *groupTable) clear() {
 	if t.based { // The array has room on both sides of the keys, which is still clear.
 		clear(t.ids[uint64(t.first)-t.low : uint64(t.last)-t.low+1])
 	}
-	t.dropPages()
+	if t.pages != nil {
+		t.sparePages, t.pages = t.pages.ids[:0], nil
+	}
 	t.count, t.nullID, t.based = 0, -1, false
 }
 
 func (t *groupTable) dropPages() {
+	t.sparePages = mem.Free(t.acct, t.sparePages)
 	if t.pages != nil {
 		mem.Free(t.acct, t.pages.ids)
 		t.pages = nil
@@ -239,7 +243,7 @@ func (t *groupTable) toPages(k *KeyEncoder, limit uint64) error {
 	if t.count+k.n < threshold.PagedGroups.Int() && !k.neighbours() {
 		return t.toHash(k, t.entries)
 	}
-	t.pages = &pagedIDs{starts: map[uint64]int{}}
+	t.pages, t.sparePages = &pagedIDs{starts: map[uint64]int{}, ids: t.sparePages}, nil
 	if covered, err := t.pages.cover(k, limit, t.acct); !covered || err != nil || t.pages.fill(t.entries, t.acct) != nil {
 		t.dropPages()
 		return t.toHash(k, t.entries)

@@ -440,6 +440,18 @@ func (c *Column) appendBytes(v *columnar.Vector, sel []int32, n int) error {
 		c.data, c.ends = append(data, v.Data[v.Offsets[0]:v.Offsets[n]]...), ends
 		return nil
 	}
+	if v.Valid == nil && !v.Const && v.Dict == nil { // as for the rows of one partition
+		at, added := len(data), ends[len(ends):][:n]
+		data = data[:cap(data)]
+		for i, row := range sel[:n] {
+			s := v.Data[v.Offsets[row]:v.Offsets[row+1]]
+			copyString(data[at:], s)
+			at += len(s)
+			added[i] = int64(at)
+		}
+		c.data, c.ends = data[:at], ends[:len(ends)+n]
+		return nil
+	}
 	for i := range n {
 		data = vec.AppendString(data, text.At(vec.RowAt(sel, i)))
 		ends = append(ends, int64(len(data)))
