@@ -20,13 +20,13 @@ var orderedQueries = []string{
 	"SELECT count(*), sum(v) FROM lines a WHERE NOT EXISTS (SELECT FROM lines b WHERE b.id = a.id AND b.v > a.v)",
 	"SELECT count(*) FROM heads WHERE id NOT IN (SELECT id FROM lines WHERE v % 7 > 0)",
 	"SELECT sum(r * v) FROM (SELECT v, rank() OVER (PARTITION BY id ORDER BY v) AS r FROM lines) w",
-	"WITH g AS MATERIALIZED (SELECT id, sum(v) AS s FROM lines GROUP BY id) SELECT sum(a.s - b.s), count(*) FROM g a JOIN g b ON a.id = b.id + 1",
+	"WITH g AS MATERIALIZED (SELECT id, sum(v) AS s FROM lines GROUP BY id) SELECT sum(a.s - b.s), count(*) FROM g a JOIN g b ON a.id = b.id / 2",
 	"SELECT count(*) FROM (SELECT id FROM lines GROUP BY id LIMIT 5) few",
 }
 
 // createOrdered loads two keyless tables in the order of id. The seven lines of a head may lie in two tablets.
 func createOrdered(t *testing.T, c *client.Client, replicas int) {
-	options := fmt.Sprintf("WITH (tablets = 3, replicas = %d)", replicas)
+	options := fmt.Sprintf("WITH (replicas = %d)", replicas)
 	harness.MustCreate(t, c, "CREATE TABLE lines (unused int, id int, v int) "+options)
 	harness.MustCreate(t, c, "CREATE TABLE heads (id int, v int, note text) "+options)
 	harness.MustExec(t, c, "INSERT INTO lines SELECT 0, i / 7 - 1000, i FROM generate_series(1, 700000) i")

@@ -19,6 +19,7 @@ type fragmentBuilder struct {
 	scanned  uint64 // stored rows that it reads
 	incoming []*edge
 	pinned   bool // must run on the coordinator, because it needs the session
+	relays   bool // passes on the rows of all its sources
 	fused    bool // merged into another fragment, and so not part of the plan
 }
 
@@ -59,7 +60,7 @@ func (b *fragmentBuilder) recordEstimate() {
 // output is the rows that the operator pushed last is expected to put out.
 func (b *fragmentBuilder) output() uint64 {
 	b.recordEstimate()
-	if n := len(b.OperatorRows); n > 0 {
+	if n := len(b.OperatorRows); n > 0 && !b.relays {
 		return b.OperatorRows[n-1]
 	}
 	return b.EstimatedRows

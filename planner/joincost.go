@@ -12,7 +12,9 @@ import (
 // costs threshold.ShuffleBytes.
 const (
 	rowCost, byteCost = 8.0, 0.8 // to send a row, and again to receive it
-	insertCost        = 80.0     // of a row of the build side
+	insertCost        = 50.0     // of a row of the build side
+	indexCost         = 10.0     // replaces insertCost for one integer key, which usually indexes an array
+	routeCost         = 12.0     // to hash a row, and to copy it to its partition
 	keyCost           = 8.0      // of a key in a runtime filter that crosses an exchange
 	outputCost        = 150.0    // of a joined row, in the operators that follow in its fragment
 )
@@ -34,6 +36,9 @@ func (p *joinPlanner) cheaperRepartitioned(j *joinPlan, copied logical.BuildSide
 	}
 	senders, workers := float64(len(small.producers)), float64(len(big.producers))
 	stream, inserted := threshold.ShuffleBytes.Float(), insertCost*float64(j.side(j.smaller()).est.Rows)
+	if len(j.node.On) == 1 && arrow.IsInteger(j.left.schema.Field(j.node.On[0].Left).Type.ID()) {
+		inserted *= indexCost / insertCost
+	}
 	output := outputCost * float64(j.est.Rows)
 	broadcast := transferCost(small.est)*(1+workers/senders) + output/workers + (senders+workers)*stream
 	if j.smaller() == copied {
@@ -42,7 +47,7 @@ func (p *joinPlanner) cheaperRepartitioned(j *joinPlan, copied logical.BuildSide
 		broadcast += inserted / workers
 	}
 	sites := max(senders, workers)
-	moved, filter := transferCost(big.est), 0.0
+	moved, filter := transferCost(big.est)+routeCost*float64(big.est.Rows), 0.0
 	if j.filtersAtSource(copied) {
 		moved *= min(1, float64(max(j.est.Rows, small.est.Rows))/float64(max(big.est.Rows, 1)))
 		filter = keyCost*float64(small.est.Rows) + (sites+workers)*stream

@@ -13,6 +13,7 @@ import (
 func (g *graph) relay(s *stage) *stage {
 	at := s.producers[g.inputs%len(s.producers)].Assignment
 	b := g.newFragment(at, s.est.Rows, s.est.Bytes)
+	b.relays = true
 	g.wire(s, []*fragmentBuilder{b}, physical.MergeExchange, nil, false)
 	return &stage{producers: []*fragmentBuilder{b}, schema: s.schema, est: s.est, places: []physical.Assignment{at}}
 }

@@ -78,7 +78,13 @@ func eager(e *estimates, a *logical.Aggregate) *logical.Aggregate {
 		// A join that multiplies rows costs more than grouping its input, even if no text is involved.
 		pairs := cost.ToCount(float64(joined) * float64(groups) / float64(max(rows, 1)))
 		multiplies := reduces(joined, cost.SaturatingAdd(rows, pairs), threshold.EagerTextReduction)
-		if multiplies || len(a.GroupBy) > 0 && reduces(min(joined, rows), groups, reduction) {
+		states := groups
+		// Each worker may send a state of each group. That is not worth avoiding text with few values, which has codes.
+		if workers := workersOf(s.lower.Input, e.cluster.workers()); workers > 1 && !s.groupsByJoinKey() &&
+			(!text || e.rows(join.Inputs()[1-side]) <= threshold.DictionaryEntries.Uint()) {
+			states, reduction = cost.SaturatingMul(groups, uint64(workers)), threshold.EagerReduction
+		}
+		if multiplies || len(a.GroupBy) > 0 && reduces(min(joined, rows), states, reduction) {
 			return s.finish(eager(e, s.lower))
 		}
 		// Estimates do not see that keys are correlated. A partial aggregate costs little if
