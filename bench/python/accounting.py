@@ -1,6 +1,7 @@
 """Where a query's CPU time goes, by kind of operator, from EXPLAIN ANALYZE."""
 
 import json
+import time
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
@@ -9,7 +10,8 @@ from typing import Any
 from engines import Skein
 from meters import cpu_seconds
 
-REST = "no operator"
+EXPLAIN = "EXPLAIN (ANALYZE, VERBOSE, FORMAT JSON)"
+IDLE_SECONDS = 3
 
 
 @dataclass
@@ -70,20 +72,32 @@ def total(accounts: Iterable[Account]) -> Account:
     return sums
 
 
-def account(skein: Skein, sql: str, runs: int) -> Account:
+def idle_rate(skein: Skein) -> float:
+    """Return the CPU seconds that all servers take each second without a query."""
+    time.sleep(IDLE_SECONDS)  # The leases of earlier queries end.
+    before = sum(cpu_seconds(skein))
+    time.sleep(IDLE_SECONDS)
+    return (sum(cpu_seconds(skein)) - before) / IDLE_SECONDS
+
+
+def account(skein: Skein, sql: str, runs: int, idle: float) -> Account:
     """Account for the CPU time of all servers in the cheapest of several runs.
 
-    The rest includes the planning and the report, which a plain run does not need.
+    idle is the result of idle_rate. "No operator" has the routing and sending of rows,
+    the Go runtime, and the planning and the report, which a plain run does not need.
     """
     measured = []
     for _ in range(runs):
-        before = sum(cpu_seconds(skein))
-        rows = skein.run(f"EXPLAIN (ANALYZE, VERBOSE, FORMAT JSON) {sql}")
-        measured.append((sum(cpu_seconds(skein)) - before, rows.column(0)[0].as_py()))
-    seconds, document = min(measured)
+        before, start = sum(cpu_seconds(skein)), time.perf_counter()
+        document = skein.run(f"{EXPLAIN} {sql}").column(0)[0].as_py()
+        seconds = sum(cpu_seconds(skein)) - before
+        measured.append((seconds, time.perf_counter() - start, document))
+    seconds, elapsed, document = min(measured)
     operators = operators_in(json.loads(document))
     sums = total({op["operator"]: entry_of(op)} for op in operators)
-    sums[REST] = Entry(1000 * seconds - sum(e.milliseconds for e in sums.values()))
+    sums["Idle servers"] = Entry(1000 * idle * elapsed)
+    known = sum(entry.milliseconds for entry in sums.values())
+    sums["No operator"] = Entry(1000 * seconds - known)
     return sums
 
 

@@ -1,6 +1,7 @@
 """How TPC-H scales with workers, on a machine that has no core for each of them.
 
-The exit status is 1 if a cluster returns other rows than the first of its mode.
+The exit status is 1 if a cluster returns other rows than the first of its mode, or if
+the mode paths finds that it has lost a fast path without a stated reason.
 """
 
 import argparse
@@ -15,6 +16,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 import accounting
+import fastpaths
 import meters
 import network
 import pyarrow as pa
@@ -61,7 +63,7 @@ def parse_flags() -> argparse.Namespace:
         parser.error("--runs, --delay and --replicas must be positive")
     if args.data and not (args.data / "lineitem.parquet").exists():
         parser.error(f"{args.data} has no lineitem.parquet")
-    if "workers" in args.modes and len(args.workers) < 2:
+    if {"workers", "paths"} & set(args.modes) and len(args.workers) < 2:
         parser.error("--workers needs two sizes or more")
     if args.keep and "delay" in args.modes:
         parser.error("the mode delay cannot use --keep")
@@ -116,8 +118,9 @@ class Suite:
 
     def account(self, skein: Skein) -> dict[str, accounting.Account]:
         """Account for the CPU time of each query."""
+        idle = accounting.idle_rate(skein)
         return {
-            name: accounting.account(skein, sql, self.args.runs)
+            name: accounting.account(skein, sql, self.args.runs, idle)
             for name, sql in self.work.statements.items()
         }
 
@@ -188,6 +191,25 @@ def by_workers(suite: Suite) -> None:
             accounting.report(name, {n: a[name] for n, a in accounts.items()})
     totals = {n: accounting.total(a.values()) for n, a in accounts.items()}
     accounting.report("all queries", totals)
+
+
+def by_fast_paths(suite: Suite) -> None:
+    """List the fast paths that the first size takes, and another one does not."""
+    first: dict[str, list[fastpaths.Paths]] = {}
+    for workers in suite.args.workers:
+        with suite.cluster(workers) as skein:
+            for name, sql in suite.work.statements.items():
+                suite.measure(skein, name)
+                runs = [fastpaths.taken(skein, sql) for _ in range(suite.args.runs)]
+                for subject, path in fastpaths.lost(first.setdefault(name, runs), runs):
+                    reason = fastpaths.REASONS.get((name, path))
+                    suite.failed |= reason is None
+                    print(
+                        f"{name} on {workers} workers: the {subject} loses {path!r}:",
+                        reason or "NO REASON IS STATED in fastpaths.py",
+                    )
+        if not any(any(runs[0].values()) for runs in first.values()):
+            raise SystemExit("EXPLAIN lists no fast path")
 
 
 def by_tablets(suite: Suite) -> None:
@@ -264,6 +286,7 @@ def with_delay(suite: Suite) -> None:
 
 MODES = {
     "workers": by_workers,
+    "paths": by_fast_paths,
     "tablets": by_tablets,
     "throttle": with_slow_worker,
     "delay": with_delay,

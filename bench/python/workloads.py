@@ -100,4 +100,8 @@ def unsorted(sf: str) -> Workload:
             shuffled = rows.order(f"hash({', '.join(rows.columns)})")
             shuffled.project(", ".join(columns)).to_parquet(str(folder / path.name))
 
-    return Workload(tables_in(cached(f"unsorted{sf}", make)), shop.statements)
+    statements = {
+        name: re.sub(r"\b((\w{3})\w*_id) = (\d+)", r"\1 = '\2-\3'", sql)
+        for name, sql in shop.statements.items()
+    }
+    return Workload(tables_in(cached(f"unsorted{sf}", make)), statements)
