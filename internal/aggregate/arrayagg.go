@@ -14,7 +14,7 @@ func init() {
 		Name:       "array_agg",
 		Aliases:    []string{"list"},
 		Params:     []Param{{}},
-		Result:     func(args []arrow.DataType) arrow.DataType { return arrow.ListOf(args[0]) },
+		Result:     listOfFirstArg,
 		KeepsNulls: true,
 		Holistic:   &Holistic{Concatenates: true, Supports: supportsArrays, Emit: emitArrays},
 	})

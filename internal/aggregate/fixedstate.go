@@ -118,7 +118,9 @@ func forEachState(v *columnar.Vector, b *columnar.Batch, ids []int32, merge func
 	valid := v.Type.ID() == arrow.BINARY
 	forEachValue(v, b, ids, func(row int, id int32) { valid = valid && merge(v.BytesAt(row), id) })
 	if !valid {
-		return execerr.Malformed("an aggregate received an invalid partial state")
+		return invalidState()
 	}
 	return nil
 }
+
+func invalidState() error { return execerr.Malformed("an aggregate received an invalid partial state") }

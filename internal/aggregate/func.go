@@ -15,6 +15,8 @@ type Func struct {
 	Name string
 	// Aliases are further SQL names.
 	Aliases []string
+	// Internal means that SQL cannot name the function. The binder chooses it for a form of another one.
+	Internal bool
 	// Params are the parameters. There is at least one.
 	Params []Param
 	// Star allows the call name(*), which has no arguments.
@@ -62,7 +64,9 @@ type Func struct {
 	SharedState string
 	// LargeState means that a state costs much more to copy and to merge than a row.
 	LargeState bool
-	New        func(Input) (Accumulator, error)
+	// KeepsRows means that a state may hold many rows, so its memory overflows to files where the operator allows it.
+	KeepsRows bool
+	New       func(Input) (Accumulator, error)
 
 	// Holistic is set for a function that has no partial state.
 	Holistic *Holistic

@@ -234,8 +234,13 @@ func (s *pickState) tailOf(b *columnar.Batch, row int) []byte {
 	if s.hasKeys() {
 		return b.Cols[s.in.Columns[1]].BytesAt(row)[headBytes:]
 	}
-	key := s.tail[:0]
-	for _, k := range s.order {
+	s.tail = appendSortKey(s.tail[:0], b, s.order, row)
+	return s.tail
+}
+
+// appendSortKey appends bytes that sort as the row does in an order.
+func appendSortKey(key []byte, b *columnar.Batch, order []SortKey, row int) []byte {
+	for _, k := range order {
 		switch null := b.Cols[k.Column].IsNull(row); {
 		case null && k.NullsFirst:
 			key = append(key, 0)
@@ -249,7 +254,6 @@ func (s *pickState) tailOf(b *columnar.Batch, row int) []byte {
 			}
 		}
 	}
-	s.tail = key
 	return key
 }
 

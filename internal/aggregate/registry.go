@@ -30,8 +30,10 @@ func All() iter.Seq2[string, *Func] { return maps.All(registry) }
 
 // Resolve returns the function with a SQL name or alias.
 func Resolve(name string) (*Func, bool) {
-	f, ok := registry[name]
-	return f, ok
+	if f := registry[name]; f != nil && !f.Internal {
+		return f, true
+	}
+	return nil, false
 }
 
 // Get returns the function that a plan names. For an alias or an unknown name it returns

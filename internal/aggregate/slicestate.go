@@ -20,13 +20,24 @@ type sliceState[T any] struct {
 
 // Reserve fails when the slices have overdrawn the budget, so that the operator spills.
 func (s *sliceState[T]) Reserve(n int) error {
-	if n > 1 && s.held > vec.BatchBytes && !mem.CanOverflow(s.acct) {
-		if err := s.acct.Reserve(1); err != nil {
+	if n > 1 && s.held > vec.BatchBytes {
+		if err := checkOverdraft(s.acct); err != nil {
 			return err
 		}
-		s.acct.Release(1)
 	}
 	return mem.Extend(s.acct, &s.vals, n)
+}
+
+// checkOverdraft fails if the budget is full, unless the account overflows to files.
+func checkOverdraft(acct *mem.Account) error {
+	if mem.CanOverflow(acct) {
+		return nil
+	}
+	err := acct.Reserve(1)
+	if err == nil {
+		acct.Release(1)
+	}
+	return err
 }
 
 // set replaces the slice of a group.

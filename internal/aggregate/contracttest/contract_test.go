@@ -48,7 +48,9 @@ func TestContract(t *testing.T) {
 			for _, args := range all {
 				t.Run(fmt.Sprint(args), func(t *testing.T) {
 					c := newFixture(t, f, args)
-					c.checkBinding()
+					if !f.Internal {
+						c.checkBinding()
+					}
 					c.checkEmptyInput()
 					c.checkProperties()
 					if !holistic {
@@ -100,7 +102,7 @@ func signatures(f *aggregate.Func) (all [][]arrow.DataType) {
 }
 
 func isFraction(f *aggregate.Func, param int) bool {
-	return f.Params[param].Direct || f.OrderedSet && param > 0
+	return f.Params[param].Direct && f.Params[param].Type == nil || f.OrderedSet && param > 0
 }
 
 // The columns of a fixture's input.
@@ -136,6 +138,8 @@ func newFixture(t *testing.T, f *aggregate.Func, args []arrow.DataType) *fixture
 		c.cols = append(c.cols, values(g, catalog.PhysicalType(dt)))
 		if isFraction(f, i) {
 			c.cols[firstArgument+i] = columnar.NewConst(dt, columnar.Bytes([]float64{0.25}), inputRows)
+		} else if f.Params[i].Direct {
+			c.cols[firstArgument+i] = columnar.NewConst(dt, columnar.Bytes([]int64{3}), inputRows)
 		}
 		if i > 0 {
 			c.call.Args = append(c.call.Args, firstArgument+i)

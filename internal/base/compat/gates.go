@@ -53,6 +53,9 @@ const NumericChecks Gate = 5
 // PostgresValues gates the functions and casts of text, times, arrays and JSON that release 0.4 lacks.
 const PostgresValues Gate = 5
 
+// TopValues gates the aggregates that keep only n rows for min(x, n), max(x, n), arg_min(x, key, n) and arg_max(x, key, n).
+const TopValues Gate = 5
+
 // DefinitionSettings gates the record that a function's body was quoted, by which a call checks the names in it.
 const DefinitionSettings Gate = 5
 

@@ -90,6 +90,8 @@ var (
 	DistinctPieceWords = Size{1 << 14, 6}
 	// CollectedRows is the most rows that the groups in one batch of a holistic aggregate have together.
 	CollectedRows = Size{1 << 16, 4}
+	// TopGarbageBytes is the size up to which min(x, n) leaves replaced rows in its memory.
+	TopGarbageBytes = Size{1 << 17, 0}
 )
 
 // Joins.

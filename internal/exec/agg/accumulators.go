@@ -42,6 +42,9 @@ func rowState(call planner.AggCall, schema *arrow.Schema, out arrow.DataType, ac
 	if f.Holistic != nil {
 		return newCollectState(call, f.Holistic, schema, out, kept)
 	}
+	if f.KeepsRows {
+		acct = kept
+	}
 	in, err := arguments(call, schema, acct)
 	if err != nil {
 		return nil, err

@@ -342,6 +342,10 @@ func (a *aggregateOp) assignGroups(b *columnar.Batch, hashes []uint32) ([]int32,
 		return nil, a.reserveOne()
 	}
 	if a.len() > 0 {
+		// States can outgrow the budget although no group is added.
+		if err := a.reserveStates(a.len()); err != nil {
+			return nil, err
+		}
 		return a.groups.AssignHashed(b, hashes, a.reserveStates)
 	}
 	var ids []int32

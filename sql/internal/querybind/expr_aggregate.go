@@ -251,6 +251,9 @@ func (b *aggregateBinder) isTextOf(text, value planner.Expr) bool {
 // errors and the ties of arg_min count only if the correlated subquery itself sorts, because decorrelating an
 // inequality needs an order of its own.
 func followsOrder(fn *aggregate.Func, args []planner.Expr, input *ir.Order) bool {
+	if strings.HasSuffix(fn.Name, aggregate.TopSuffix) { // Its key stands for an ORDER BY.
+		return false
+	}
 	if fn.Name == "arg_min" || fn.Name == "arg_max" || fn.RoundsFloats && sqltype.IsFloat(args[0].Type()) {
 		sort, ok := input.Source.(*planner.Sort)
 		return ok && decorrelate.Correlated(sort)

@@ -31,6 +31,9 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if err != nil {
 		return nil, err
 	}
+	if e, err := topValues(b, name, f, c); e != nil || err != nil {
+		return e, err
+	}
 	if expanded := funcbind.Expand(name, f); expanded != nil {
 		b.NoteNewForm()
 		return b.Expr(expanded, c)
@@ -44,7 +47,8 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 		return nil, b.Unsupported(f.Location, "function %s in a view", name)
 	}
 	if f.Over != nil {
-		return b.windows.windowCall(name, f, c)
+		fn, _ := aggregate.Resolve(name)
+		return b.windows.windowCall(name, fn, f, c)
 	}
 	if f.AggWithinGroup && slices.Contains(hypotheticalFuncs, name) {
 		return b.aggregates.hypothetical(name, f, c)

@@ -109,8 +109,8 @@ func equalFrames(f, g planner.Frame) bool {
 	return f.Mode == g.Mode && f.Exclude == g.Exclude && bound(f.Start, g.Start) && bound(f.End, g.End)
 }
 
-// windowCall binds a function with OVER.
-func (b *windowBinder) windowCall(name string, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
+// windowCall binds a function with OVER. fn is nil unless it is an aggregate.
+func (b *windowBinder) windowCall(name string, fn *aggregate.Func, f *pgquery.FuncCall, c *ExprContext) (planner.Expr, error) {
 	if !c.windows {
 		code := sqlstate.WindowingError
 		if c.Clause == aggregateArgument {
@@ -124,7 +124,7 @@ func (b *windowBinder) windowCall(name string, f *pgquery.FuncCall, c *ExprConte
 	if marker := f.AggFilter.GetSetToDefault(); marker != nil {
 		if word := b.Statement().WordAt(marker.Location); word == "ignore" || word == "respect" {
 			if name == "first" || name == "last" {
-				name += "_value"
+				name, fn = name+"_value", nil
 			}
 			if !slices.Contains(valueFuncs, windowFuncs[name]) {
 				return nil, b.ErrorAt(sqlstate.WindowingError, marker.Location, "%s takes no IGNORE NULLS or RESPECT NULLS", name).
@@ -133,7 +133,7 @@ func (b *windowBinder) windowCall(name string, f *pgquery.FuncCall, c *ExprConte
 			w.ignoreNulls, fields = word == "ignore", append(fields, "agg_filter")
 		}
 	}
-	if fn, ok := aggregate.Resolve(name); ok {
+	if fn != nil {
 		call, err := b.aggregateCallIn(fn, f, &inner)
 		if err != nil {
 			return nil, err

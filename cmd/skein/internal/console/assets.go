@@ -53,8 +53,10 @@ func serveCodeMirror(w http.ResponseWriter, r *http.Request) {
 // serveWords sends a script with the keywords, and with the functions that the catalog lacks.
 func serveWords(w http.ResponseWriter, _ *http.Request) {
 	functions := slices.Clone(binderFunctions)
-	for name := range aggregate.All() {
-		functions = append(functions, name)
+	for name, f := range aggregate.All() {
+		if !f.Internal {
+			functions = append(functions, name)
+		}
 	}
 	slices.Sort(functions)
 	words, _ := json.Marshal(map[string][]string{"keywords": sqlwords.Keywords, "functions": functions}) // Strings cannot fail.
