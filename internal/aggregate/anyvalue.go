@@ -16,6 +16,7 @@ func init() {
 		OrderSensitive:    true,
 		State:             []StateColumn{{Type: firstArg, Nullable: true}},
 		New:               newFirstState,
+		Slide:             picking(nil, false),
 	})
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 )
 
@@ -22,6 +24,7 @@ func init() {
 		ZeroIfEmpty:       true,
 		IgnoresDuplicates: true,
 		State:             opaqueState,
+		Slide:             &Sliding{New: slideSketch, Distinct: true},
 		New: func(in Input) (Accumulator, error) {
 			return &hyperLogLog{sliceState: sliceState[uint64]{acct: in.Account}, in: in}, nil
 		},
@@ -71,8 +74,11 @@ func (s *hyperLogLog) add(id int32, hash uint64) {
 		}
 	}
 	register := &s.dense(id)[hash%registers]
-	*register = max(*register, byte(bits.LeadingZeros64(hash|(registers-1))+1))
+	*register = max(*register, levelOf(hash))
 }
+
+// levelOf returns the value to which a hash raises its register.
+func levelOf(hash uint64) byte { return byte(bits.LeadingZeros64(hash|(registers-1)) + 1) }
 
 // dense returns the registers of a group. It converts a sparse sketch.
 func (s *hyperLogLog) dense(id int32) []byte {
@@ -103,7 +109,11 @@ func (s *hyperLogLog) EmitResult(lo, hi int, out *columnar.Vector) error {
 	counts := columnar.Values[int64](vec.FixedOutput(out, hi-lo))
 	for i, sketch := range s.vals[lo:hi] {
 		if counts[i] = int64(len(sketch)); len(sketch) == denseWords {
-			counts[i] = estimateDistinct(columnar.Bytes(sketch))
+			var histogram [64]int
+			for _, register := range columnar.Bytes(sketch) {
+				histogram[register%64]++
+			}
+			counts[i] = estimateDistinct(&histogram)
 		}
 	}
 	return nil
@@ -111,11 +121,7 @@ func (s *hyperLogLog) EmitResult(lo, hi int, out *columnar.Vector) error {
 
 // estimateDistinct is Ertl's estimator. Its series for the empty registers removes the
 // bias of small counts. With 64-bit hashes, large counts need no correction.
-func estimateDistinct(sketch []byte) int64 {
-	var histogram [64]int
-	for _, register := range sketch {
-		histogram[register%64]++
-	}
+func estimateDistinct(histogram *[64]int) int64 {
 	sum := 0.0
 	for k := len(histogram) - 1; k > 0; k-- {
 		sum = (sum + float64(histogram[k])) / 2
@@ -124,7 +130,70 @@ func estimateDistinct(sketch []byte) int64 {
 	series := empty
 	for k := range 32 {
 		empty *= empty
-		series += math.Ldexp(empty, k)
+		series += empty * float64(int64(1)<<k)
 	}
 	return int64(math.Round(registers * registers / (2 * math.Ln2) / (sum + registers*series)))
+}
+
+// sketchSlider keeps the registers of a frame's distinct values. It counts the values at each level
+// of each register, so that a register can fall again.
+type sketchSlider struct {
+	acct      *mem.Account
+	cells     []int32 // by rank: its level times registers, plus its register
+	counts    []int32 // by cell
+	sketch    [registers]byte
+	histogram [64]int // of sketch
+	n         int
+}
+
+func slideSketch(all Groups) (Slider, error) {
+	s := &sketchSlider{acct: all.Account, histogram: [64]int{registers}}
+	if err := mem.Extend(s.acct, &s.cells, len(all.Order)); err != nil {
+		return nil, err
+	}
+	var values columnar.Vector
+	var key []byte
+	highest := int32(0)
+	for at := 0; at < len(all.Order); at += values.Len {
+		if err := mem.Interrupted(s.acct); err != nil {
+			return nil, err
+		}
+		all.Args[0].Gather(rowstore.BatchRows(all.Args, all.Order[at:]), &values)
+		for i := range values.Len {
+			key = catalog.AppendKey(key[:0], []*columnar.Vector{&values}, i)
+			hash := xxhash.Sum64(key)
+			s.cells[at+i] = int32(levelOf(hash))*registers + int32(hash%registers)
+			highest = max(highest, s.cells[at+i])
+		}
+	}
+	return s, mem.Extend(s.acct, &s.counts, int(highest)+1)
+}
+
+func (s *sketchSlider) Free() {
+	s.cells, s.counts = mem.Free(s.acct, s.cells), mem.Free(s.acct, s.counts)
+}
+
+func (s *sketchSlider) Add(rank int, count int32) bool {
+	cell := s.cells[rank]
+	s.counts[cell] += count
+	s.n += int(count)
+	register := cell % registers
+	before := int32(s.sketch[register])
+	level := max(before, cell/registers)
+	for level > 0 && s.counts[level*registers+register] == 0 {
+		level--
+	}
+	s.sketch[register] = byte(level)
+	s.histogram[before]--
+	s.histogram[level]++
+	return level != before || s.n <= sparseHashes+1
+}
+
+func (s *sketchSlider) AppendResult(out *columnar.Vector) error {
+	if s.n <= sparseHashes {
+		appendFixed(out, int64(s.n))
+	} else {
+		appendFixed(out, estimateDistinct(&s.histogram))
+	}
+	return nil
 }

@@ -17,6 +17,7 @@ func init() {
 		Result:     listOfFirstArg,
 		KeepsNulls: true,
 		Holistic:   &Holistic{Concatenates: true, Supports: supportsArrays, Emit: emitArrays},
+		Slide:      concatenating("array_agg", emitArrays),
 	})
 }
 
@@ -43,12 +44,13 @@ func emitArrays(groups Groups, out *columnar.Vector) error {
 		return nil
 	}
 	// A list holds a 64-bit decimal in 128 bits.
-	var short columnar.Vector
-	groups.Args[0].Gather(rows, &short)
-	wide := make([]i128.Int, short.Len)
-	for i, x := range columnar.Values[int64](&short)[:short.Len] {
-		wide[i] = i128.From64(x)
+	values, elements := groups.Args[0], out.Children[0]
+	elements.Type = element
+	short, wide := vec.BytesAs[int64](values.Fixed()), columnar.Values[i128.Int](vec.FixedOutput(elements, len(rows)))
+	for i, row := range rows {
+		if wide[i] = i128.From64(short[row]); values.IsNull(int(row)) {
+			vec.SetNull(elements, i)
+		}
 	}
-	*out.Children[0] = columnar.Vector{Type: element, Len: short.Len, Valid: short.Valid, Data: columnar.Bytes(wide)}
 	return nil
 }

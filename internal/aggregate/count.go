@@ -21,6 +21,7 @@ func init() {
 		ZeroIfEmpty: true,
 		State:       []StateColumn{{Type: always(catalog.BigInt)}},
 		New:         newCount,
+		Slide:       &Sliding{New: func(Groups) (Slider, error) { return new(countSlider), nil }},
 	})
 }
 
@@ -119,5 +120,20 @@ func (s *countState) CombineFrames(first int, frame FrameFunc) error {
 		}
 		s.counts[i] = total
 	}
+	return nil
+}
+
+// countSlider counts the distinct values of frames. Other counts come from prefix sums.
+type countSlider struct{ n int64 }
+
+func (s *countSlider) Free() {}
+
+func (s *countSlider) Add(_ int, count int32) bool {
+	s.n += int64(count)
+	return true
+}
+
+func (s *countSlider) AppendResult(out *columnar.Vector) error {
+	appendFixed(out, s.n)
 	return nil
 }

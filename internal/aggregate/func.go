@@ -55,6 +55,8 @@ type Func struct {
 	Phases *Phases
 	// Extremum lets a sliding window use a monotonic queue instead of the accumulator.
 	Extremum Extremum
+	// Slide computes the frames of a window. A Holistic function needs it, and so does one that is OrderSensitive.
+	Slide *Sliding
 
 	// State lists the columns of the partial state. Workers exchange them, so they are
 	// part of the wire format.

@@ -23,23 +23,11 @@ type Holistic struct {
 	Emit func(groups Groups, out *columnar.Vector) error
 	// Ranks, if not nil, returns a function that computes results as Emit does, from values that the caller selects.
 	Ranks func() RankFunc
-	// Slide, if not nil, prepares for the moving frames of a window. The argument has one
-	// group, the partition. Without Slide, each distinct frame costs one call of Emit.
-	Slide func(Groups) (Slider, error)
 }
 
 // RankFunc appends the result of a group of n rows to a vector from ResetVector. nth returns a row of args[0] with the
 // value of a rank; only its last two results are valid. The other arguments are in row direct.
 type RankFunc func(args []*rowstore.Column, direct int32, n int, nth func(rank int) int32, out *columnar.Vector) error
-
-// Slider computes a function over a changing subset of a group's rows.
-type Slider interface {
-	// Add adds the row at a position of Groups.Order, or removes it if count is -1.
-	Add(rank int, count int32)
-	// AppendResult appends the result of the current rows to a vector from ResetVector.
-	AppendResult(out *columnar.Vector) error
-	Free()
-}
 
 // resultIs returns a Holistic.Supports for a function that handles all accepted types.
 func resultIs(rule TypeRule) func([]arrow.DataType, arrow.DataType) bool {

@@ -17,7 +17,8 @@ func init() {
 		OrderedSet: true,
 		Sorted:     true,
 		Result:     firstArg,
-		Holistic:   &Holistic{Supports: resultIs(firstArg), Emit: emitModes, Slide: slideMode},
+		Holistic:   &Holistic{Supports: resultIs(firstArg), Emit: emitModes},
+		Slide:      &Sliding{New: slideMode},
 	})
 }
 
@@ -75,11 +76,13 @@ type modeSlider struct {
 	// tree holds a count in the high half and the complement of a rank in the low half.
 	// Node i is the maximum of nodes 2i and 2i+1. The leaves begin at len(starts).
 	tree []uint64
+	// present finds the value in a row of the frame, because equal values may differ in their form.
+	present RankSet
 }
 
 func slideMode(all Groups) (Slider, error) {
 	s, n := &modeSlider{all: all}, len(all.Order)
-	if err := cmp.Or(mem.Extend(all.Account, &s.starts, n), mem.Extend(all.Account, &s.tree, 2*n+2)); err != nil {
+	if err := cmp.Or(mem.Extend(all.Account, &s.starts, n), mem.Extend(all.Account, &s.tree, 2*n+2), s.present.Init(n, all.Account)); err != nil {
 		return nil, err
 	}
 	return s, new(runScanner).scan(&all, all.Order, func(at, start int) { s.starts[at] = int32(start) })
@@ -87,20 +90,27 @@ func slideMode(all Groups) (Slider, error) {
 
 func (s *modeSlider) Free() {
 	s.starts, s.tree = mem.Free(s.all.Account, s.starts), mem.Free(s.all.Account, s.tree)
+	s.present.Free()
 }
 
-func (s *modeSlider) Add(rank int, count int32) {
+func (s *modeSlider) Add(rank int, count int32) bool {
+	s.present.Toggle(rank)
 	start := s.starts[rank]
 	i := len(s.starts) + int(start)
 	s.tree[i] = uint64(int32(s.tree[i]>>32)+count)<<32 | uint64(^uint32(start))
 	for i /= 2; i > 0; i /= 2 {
-		s.tree[i] = max(s.tree[2*i], s.tree[2*i+1])
+		best := max(s.tree[2*i], s.tree[2*i+1])
+		if best == s.tree[i] {
+			return false
+		}
+		s.tree[i] = best
 	}
+	return true
 }
 
 func (s *modeSlider) AppendResult(out *columnar.Vector) error {
 	if best := s.tree[1]; best>>32 > 0 {
-		appendStored(out, s.all.Args[0], s.all.Order[^uint32(best)])
+		appendStored(out, s.all.Args[0], s.all.Order[s.present.Next(int(^uint32(best)))])
 	} else {
 		appendNull(out)
 	}

@@ -2,7 +2,6 @@ package aggregate
 
 import (
 	"math"
-	"math/bits"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,7 +10,6 @@ import (
 	"skein/columnar"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
-	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
@@ -119,7 +117,8 @@ type quantile struct {
 func (q quantile) describe(name string, params ...Param) Func {
 	return Func{
 		Name: name, Params: params, Sorted: true, Result: quantileResult,
-		Holistic: &Holistic{Selects: true, Supports: resultIs(quantileResult), Emit: q.emit, Ranks: q.ranks, Slide: q.slide},
+		Holistic: &Holistic{Selects: true, Supports: resultIs(quantileResult), Emit: q.emit, Ranks: q.ranks},
+		Slide:    &Sliding{New: q.slide},
 	}
 }
 
@@ -279,41 +278,20 @@ func interpolateIntervals(a, b arrow.MonthDayNanoInterval, share float64) (arrow
 	return sum.quotient(1)
 }
 
-// quantileSlider finds the n-th row of a frame with a Fenwick tree over the ranks.
+// quantileSlider computes the quantiles of frames. All rows of a window have the same fraction.
 type quantileSlider struct {
 	quantile
-	all  Groups
-	tree []int32
-	n    int
+	rankTree
 }
 
 func (q quantile) slide(all Groups) (Slider, error) {
-	s := &quantileSlider{quantile: q, all: all}
-	return s, mem.Extend(all.Account, &s.tree, len(all.Order)+1)
-}
-
-func (s *quantileSlider) Free() { s.tree = mem.Free(s.all.Account, s.tree) }
-
-func (s *quantileSlider) Add(rank int, count int32) {
-	s.n += int(count)
-	for i := rank + 1; i < len(s.tree); i += i & -i {
-		s.tree[i] += count
+	s := &quantileSlider{quantile: q}
+	if len(all.Order) > 0 {
+		s.loadFraction(all.Args, 0)
 	}
-}
-
-func (s *quantileSlider) nth(k int) int32 {
-	rank := 0
-	for step := 1 << bits.Len(uint(len(s.tree))); step > 0; step >>= 1 {
-		if next := rank + step; next < len(s.tree) && int(s.tree[next]) <= k {
-			rank, k = next, k-int(s.tree[next])
-		}
-	}
-	return s.all.Order[rank]
+	return s, s.init(all)
 }
 
 func (s *quantileSlider) AppendResult(out *columnar.Vector) error {
-	if s.n > 0 {
-		s.loadFraction(s.all.Args, s.nth(0))
-	}
 	return s.appendResult(s.all.Args, s.n, s.nth, out)
 }

@@ -25,6 +25,7 @@ func picker(name string, last bool) Func {
 		OrderSensitive: true,
 		AppliesOrder:   true,
 		State:          pickColumns,
+		Slide:          picking(nil, last),
 		New:            func(in Input) (Accumulator, error) { return newPickState(in, in.Order, nil, last), nil },
 	}
 }
@@ -40,6 +41,7 @@ func argExtremum(largest bool, name string, aliases ...string) Func {
 		OrderSensitive: true,
 		AppliesOrder:   true,
 		State:          pickColumns,
+		Slide:          picking(&SortKey{Column: 1, Descending: largest}, false),
 		New: func(in Input) (Accumulator, error) {
 			order := append([]SortKey{{Column: in.Columns[1], Descending: largest}}, in.Order...)
 			return newPickState(in, order, in.Columns, false), nil

@@ -16,6 +16,7 @@ func init() {
 		Params:   []Param{{Accepts: isString}, {LikeFirst: true}}, // value, separator
 		Result:   firstArg,
 		Holistic: &Holistic{Concatenates: true, Supports: supportsStrings, Emit: emitStrings},
+		Slide:    concatenating("string_agg", emitStrings),
 	})
 }
 

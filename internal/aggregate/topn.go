@@ -36,6 +36,15 @@ func topValues(name string, largest bool, params ...Param) Func {
 		LargeState:     true,
 		KeepsRows:      true,
 		New:            func(in Input) (Accumulator, error) { return newTopState(in, key) },
+		Slide: &Sliding{Key: &key, New: func(all Groups) (Slider, error) {
+			s := firstRows{name: name, limit: 1, emit: emitArrays}
+			if len(all.Order) > 0 {
+				var n columnar.Vector
+				all.Args[len(params)].Gather(all.Order[:1], &n)
+				s.limit = topLimit(&n, 0)
+			}
+			return s.slide(all)
+		}},
 	}
 }
 

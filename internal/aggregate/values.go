@@ -22,7 +22,11 @@ func ResetVector(out *columnar.Vector) {
 	if layout := coltype.LayoutOf(out.Type); layout == coltype.Bytes || layout == coltype.List {
 		out.Offsets = append(out.Offsets, 0)
 	}
-	if nested, ok := out.Type.(arrow.NestedType); ok {
+	if list, ok := out.Type.(*arrow.ListType); ok { // Fields would allocate.
+		out.Children = vec.ChildVectors(out.Children, 1)
+		out.Children[0].Type = list.Elem()
+		ResetVector(out.Children[0])
+	} else if nested, ok := out.Type.(arrow.NestedType); ok {
 		out.Children = vec.ChildVectors(out.Children, nested.NumFields())
 		for i, f := range nested.Fields() {
 			out.Children[i].Type = f.Type

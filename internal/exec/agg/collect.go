@@ -20,12 +20,6 @@ import (
 	"skein/sqlstate"
 )
 
-// Collector is an accumulator that keeps its rows.
-type Collector interface {
-	// Groups returns the rows of groups [lo, hi). They are valid until the next Update.
-	Groups(lo, hi int) (aggregate.Groups, error)
-}
-
 // collectState keeps the rows of every group: for aggregates that need all
 // values at once, or in an order.
 type collectState struct {
@@ -250,26 +244,11 @@ func (s *collectState) addSizes(rows int) error {
 // EmitState is never called: there are no partial states.
 func (s *collectState) EmitState(int, int, []*columnar.Vector) {}
 
-func (s *collectState) Groups(lo, hi int) (aggregate.Groups, error) {
-	if s.selects {
-		s.selects = false
-		s.forgetOrder()
-	}
-	return s.arranged(lo, hi)
-}
-
-func (s *collectState) arranged(lo, hi int) (aggregate.Groups, error) {
-	if err := s.arrange(); err != nil {
-		return aggregate.Groups{}, err
-	}
-	return aggregate.Groups{Args: s.store.Cols[:len(s.args)], Order: s.rows, Offsets: s.starts[lo : hi+1], Account: s.acct}, nil
-}
-
 func (s *collectState) EmitResult(lo, hi int, out *columnar.Vector) error {
-	groups, err := s.arranged(lo, hi)
-	if err != nil {
+	if err := s.arrange(); err != nil {
 		return err
 	}
+	groups := aggregate.Groups{Args: s.store.Cols[:len(s.args)], Order: s.rows, Offsets: s.starts[lo : hi+1], Account: s.acct}
 	if s.selects && s.store.Cols[0].Width() == 0 {
 		selector := newTextSelector(s.store.Cols[0], s.call.OrderBy[0].Descending, s.acct)
 		defer selector.free()

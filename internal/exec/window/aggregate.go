@@ -41,7 +41,17 @@ func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) er
 	}
 	if call.Decomposable() {
 		c.tree, err = newSegmentTree(call, in, c.acct)
+		return err
 	}
+	if call.Distinct = false; !call.Decomposable() || c.fn.Slide != nil || c.fn.OrderSensitive {
+		return nil
+	}
+	state, err := agg.NewAccumulator(call, in, c.out, c.acct, c.acct)
+	if _, large := state.(aggregate.BatchLimiter); large || err != nil { // Such states cannot overflow to files.
+		return err
+	}
+	c.distinct = &distinctTree{state: state}
+	c.distinct.segmentTree, err = newSegmentTree(call, in, c.acct)
 	return err
 }
 
@@ -77,10 +87,12 @@ func (c *windowCall) aggregate(ctx context.Context, p *partition, result *rowsto
 	state, invertible := c.state.(aggregate.Invertible)
 	whole := growing && (c.frame.frame.End.Kind == planner.UnboundedFollowing ||
 		len(p.w.op.OrderBy) == 0 && c.frame.frame.Mode == planner.RangeFrame)
-	collector, collects := c.state.(agg.Collector)
+	// The floats of a short frame are summed in row order.
+	inOrder := c.fn.RoundsFloats && c.frame.byRows && c.frame.to-c.frame.from <= threshold.ShortFrameRows.Int() &&
+		arrow.IsFloating(p.w.store.Cols[c.call.Args[0]].Type().ID())
 	slider, slides := c.state.(aggregate.FrameSlider)
 	switch {
-	case whole && c.tree != nil && columnar.Width(c.out) > 0:
+	case whole:
 		return c.wholePartitions(p, result)
 	case c.cumulates() && c.sumsExactly(p.w.store):
 		return c.sumUp(p, result)
@@ -92,16 +104,12 @@ func (c *windowCall) aggregate(ctx context.Context, p *partition, result *rowsto
 		return c.combineRows(ctx, p, slider.SlideFrames, result)
 	case c.fn.Extremum != aggregate.NoExtremum && plain && (!growing || columnar.Width(c.out) > 0):
 		return c.extremes(ctx, p, result)
+	case c.fn.Slide != nil:
+		return c.sliding(ctx, p, result)
 	case c.tree != nil && !growing:
 		return c.fromTree(p, result)
-	case collects && !whole && c.fn.Holistic != nil && c.fn.Holistic.Slide != nil:
-		for p.hi < p.w.ready {
-			p.seek(p.hi)
-			if err := c.sliding(ctx, p, collector, result); err != nil {
-				return err
-			}
-		}
-		return nil
+	case c.distinct != nil && !growing && !inOrder:
+		return c.distinct.compute(c, p, result)
 	}
 	return c.running(ctx, p, result)
 }
@@ -118,7 +126,7 @@ func (c *windowCall) wholePartitions(p *partition, result *rowstore.Column) erro
 		groups[row] = n - 1
 	}
 	defer c.state.Free()
-	if err := c.tree.reserve(c.state, int(n)); err != nil {
+	if err := mem.Overcommit(c.acct, func() error { return c.state.Reserve(int(n)) }); err != nil {
 		return err
 	}
 	if err := c.batches(p, 0, len(groups), func(b *columnar.Batch, first int) error {
@@ -126,10 +134,32 @@ func (c *windowCall) wholePartitions(p *partition, result *rowstore.Column) erro
 	}); err != nil {
 		return err
 	}
+	if result.Width() == 0 {
+		c.shared, c.rows = groups, nil
+		return c.appendGroups(int(n), result)
+	}
 	if err := c.state.EmitResult(0, int(n), &c.value); err != nil {
 		return err
 	}
 	return result.Append(&c.value, groups, len(groups))
+}
+
+// appendGroups appends the results of the first n groups, a batch at a time.
+func (c *windowCall) appendGroups(n int, result *rowstore.Column) (err error) {
+	for lo, hi := 0, n; lo < n; lo, hi = hi, n {
+		if limiter, ok := c.state.(aggregate.BatchLimiter); ok {
+			if hi, err = limiter.BatchEnd(lo, hi); err != nil {
+				return err
+			}
+		}
+		if err := c.state.EmitResult(lo, hi, &c.value); err != nil {
+			return err
+		}
+		if err := result.Append(&c.value, nil, hi-lo); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // cumulates reports whether the call is a running total that its accumulator can compute incrementally.
@@ -272,10 +302,10 @@ func (c *windowCall) running(ctx context.Context, p *partition, result *rowstore
 	return nil
 }
 
-// appendValue appends c.value as the next row's result. A concatenation is as large as its
-// frame, so consecutive rows with the same frame share one copy.
+// appendValue appends c.value as the next row's result. One of variable width may be as large as its
+// frame, so consecutive rows with the same result share one copy.
 func (c *windowCall) appendValue(result *rowstore.Column, same bool) error {
-	if c.fn.Holistic == nil || !c.fn.Holistic.Concatenates {
+	if result.Width() > 0 {
 		return result.Append(&c.value, nil, 1)
 	}
 	var err error

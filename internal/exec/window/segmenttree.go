@@ -61,7 +61,7 @@ func (c *windowCall) fromTree(p *partition, result *rowstore.Column) error {
 		if err := c.state.Update(b, p.w.iota[:b.Len]); err != nil {
 			return err
 		}
-		return t.store(c.state, b.Len)
+		return t.store(c.state, 0, b.Len)
 	}); err != nil {
 		return err
 	}
@@ -69,17 +69,22 @@ func (c *windowCall) fromTree(p *partition, result *rowstore.Column) error {
 		return err
 	}
 	var spans []aggregate.Span
-	return t.merge(p.w.ready, func(i int, id int32) (err error) {
+	return t.results(p.w.ready, &c.value, result, func(i int, id int32) (err error) {
 		spans, err = c.frame.spans(p, i, spans)
 		for _, s := range spans {
 			t.cover(0, s.Start, s.End, id)
 		}
 		return err
-	}, func(groups int) error {
-		if err := t.merger.EmitResult(0, groups, &c.value); err != nil {
+	})
+}
+
+// results appends n results, by way of a scratch vector. choose is as for merge.
+func (t *segmentTree) results(n int, value *columnar.Vector, result *rowstore.Column, choose func(i int, id int32) error) error {
+	return t.merge(n, choose, func(groups int) error {
+		if err := t.merger.EmitResult(0, groups, value); err != nil {
 			return err
 		}
-		return result.Append(&c.value, nil, groups)
+		return result.Append(value, nil, groups)
 	})
 }
 
@@ -88,10 +93,10 @@ func (t *segmentTree) reserve(state aggregate.Accumulator, groups int) error {
 	return mem.Overcommit(t.acct, func() error { return state.Reserve(groups) })
 }
 
-// store appends the groups of an accumulator as nodes.
-func (t *segmentTree) store(state aggregate.Accumulator, groups int) error {
-	state.EmitState(0, groups, t.emitted)
-	return t.nodes.Append(t.emitted, nil, groups)
+// store appends groups [lo, hi) of an accumulator as nodes.
+func (t *segmentTree) store(state aggregate.Accumulator, lo, hi int) error {
+	state.EmitState(lo, hi, t.emitted)
+	return t.nodes.Append(t.emitted, nil, hi-lo)
 }
 
 // build adds the levels above the leaves.
@@ -103,7 +108,7 @@ func (t *segmentTree) build() error {
 		if err := t.merge(n, func(i int, id int32) error {
 			t.queue(below, i<<t.bits, (i+1)<<t.bits, id)
 			return nil
-		}, func(groups int) error { return t.store(t.merger, groups) }); err != nil {
+		}, func(groups int) error { return t.store(t.merger, 0, groups) }); err != nil {
 			return err
 		}
 	}

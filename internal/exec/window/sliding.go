@@ -1,102 +1,96 @@
 package window
 
 import (
+	"cmp"
 	"context"
 
 	"skein/internal/aggregate"
-	"skein/internal/exec/agg"
-	"skein/internal/exec/execerr"
+	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 )
 
-// sliding sorts the partition's values once. It then passes to the function's Slider only
-// the rows that enter and leave the frame.
-func (c *windowCall) sliding(ctx context.Context, p *partition, state agg.Collector, result *rowstore.Column) error {
-	defer c.state.Free()
-	if err := c.state.Reserve(1); err != nil {
-		return err
-	}
-	if err := c.fold(p, p.lo, p.hi); err != nil {
-		return err
-	}
-	all, err := state.Groups(0, 1)
+// sliding sorts the values once. It then passes to the function's Slider only the rows that enter and
+// leave the frame.
+func (c *windowCall) sliding(ctx context.Context, p *partition, result *rowstore.Column) error {
+	rows, err := c.frameRows(p, c.fn.Slide)
 	if err != nil {
 		return err
 	}
-	slider, err := c.fn.Holistic.Slide(all)
+	defer rows.free()
+	all, err := rows.sorted(ctx)
+	if err != nil {
+		return err
+	}
+	var ranks []int32 // by stored row
+	defer func() { mem.Free(c.acct, all.Order); mem.Free(c.acct, ranks) }()
+	if err := mem.Extend(c.acct, &ranks, len(all.Order)); err != nil {
+		return err
+	}
+	if err := mem.InChunks(c.acct, all.Order, func(from int, order []int32) {
+		for i, row := range order {
+			ranks[row] = int32(from + i)
+		}
+	}); err != nil {
+		return err
+	}
+	slider, err := c.fn.Slide.New(all)
 	if err != nil {
 		return err
 	}
 	defer slider.Free()
-	ranks, err := c.valueRanks(p, all.Order)
-	if err != nil {
+	out := slidResults{c: c, slider: slider, result: result, changed: true, picks: c.sources[:0], batch: threshold.BatchRows.Int()}
+	aggregate.ResetVector(&c.value)
+	reached := out.appendFixed
+	if result.Width() == 0 {
+		reached = out.appendShared
+	}
+	if err := rows.walk(c.frame, p, func(row int, count int32) {
+		out.changed = slider.Add(int(ranks[row]), count) || out.changed
+	}, reached); err != nil {
 		return err
 	}
-	defer mem.Free(c.acct, ranks)
-	add := func(spans, except []aggregate.Span, count int32) {
-		forEachExcept(spans, except, func(row int) {
-			if rank := ranks[row-p.lo]; rank >= 0 {
-				slider.Add(int(rank), count)
-			}
-		})
-	}
-	var last, spans []aggregate.Span
-	for row := p.lo; row < p.hi; row++ {
-		if err := execerr.Canceled(ctx); err != nil {
-			return err
-		}
-		if spans, err = c.frame.spans(p, row, spans); err != nil {
-			return err
-		}
-		add(last, spans, -1)
-		add(spans, last, 1)
-		aggregate.ResetVector(&c.value)
-		if err := slider.AppendResult(&c.value); err != nil {
-			return err
-		}
-		if err := result.Append(&c.value, nil, 1); err != nil {
-			return err
-		}
-		last, spans = spans, last
-	}
-	return nil
+	return out.flush()
 }
 
-// valueRanks returns each row's position in order, or -1 if its value is NULL. order
-// numbers only the rows whose value is not NULL.
-func (c *windowCall) valueRanks(p *partition, order []int32) ([]int32, error) {
-	var ranks []int32
-	if err := mem.Extend(c.acct, &ranks, p.rows()); err != nil {
-		return nil, err
-	}
-	for rank, row := range order {
-		ranks[row] = int32(rank)
-	}
-	values, next := p.w.store.Cols[c.call.Args[0]], len(order)
-	for i := len(ranks) - 1; i >= 0; i-- {
-		if values.IsNull(p.lo + i) {
-			ranks[i] = -1
-		} else {
-			next--
-			ranks[i] = ranks[next]
-		}
-	}
-	return ranks, nil
+// slidResults appends a Slider's result for each row. It computes a result only if it may have changed.
+type slidResults struct {
+	c       *windowCall
+	slider  aggregate.Slider
+	result  *rowstore.Column
+	changed bool
+	picks   []int32 // by row that awaits a flush: its position in c.value
+	batch   int
 }
 
-// forEachExcept calls f for the rows of spans that are not in except. Both are ascending.
-func forEachExcept(spans, except []aggregate.Span, f func(row int)) {
-	for _, s := range spans {
-		row := s.Start
-		for _, x := range except {
-			for ; row < min(x.Start, s.End); row++ {
-				f(row)
-			}
-			row = max(row, x.End)
-		}
-		for ; row < s.End; row++ {
-			f(row)
+// appendFixed collects results of fixed width, up to a batch.
+func (s *slidResults) appendFixed() error {
+	if s.changed {
+		if err := s.slider.AppendResult(&s.c.value); err != nil {
+			return err
 		}
 	}
+	if s.changed, s.picks = false, append(s.picks, int32(s.c.value.Len-1)); len(s.picks) < s.batch {
+		return nil
+	}
+	return s.flush()
+}
+
+func (s *slidResults) flush() error {
+	err := s.result.Append(&s.c.value, s.picks, len(s.picks))
+	aggregate.ResetVector(&s.c.value)
+	s.changed, s.picks = true, s.picks[:0]
+	return cmp.Or(err, mem.Interrupted(s.c.acct))
+}
+
+// appendShared stores one result of variable width, which may be large.
+func (s *slidResults) appendShared() error {
+	same := !s.changed
+	if s.changed = false; !same {
+		aggregate.ResetVector(&s.c.value)
+		if err := s.slider.AppendResult(&s.c.value); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(s.c.appendValue(s.result, same), mem.Interrupted(s.c.acct))
 }

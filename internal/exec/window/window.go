@@ -363,6 +363,7 @@ type windowCall struct {
 	fn             *aggregate.Func       // of aggregates
 	state          aggregate.Accumulator // of aggregates
 	tree           *segmentTree          // of decomposable aggregates
+	distinct       *distinctTree         // of aggregates that only DISTINCT keeps from being decomposable
 	columns        []int                 // of aggregates: the arguments and the keys of their ORDER BY
 	shared         []int32               // by row: its position in the results; nil if each row has its own
 	acct           *mem.Account
