@@ -55,7 +55,7 @@ type BatchLimiter interface {
 	BatchEnd(lo, hi int) (int, error)
 }
 
-// Picker is an Accumulator that keeps one row of each group.
+// Picker is an Accumulator that keeps one or a few rows of each group.
 type Picker interface {
 	// WinningOrder returns the sort order in which the kept rows come first, if there is one.
 	WinningOrder() (SortKey, bool)

@@ -28,6 +28,8 @@ type topState struct {
 	width   int            // of a value; 0 if it varies
 	text    bool           // a value is a string
 	kind    tailKind
+	// tiesAreAlike means that the order of arrival cannot show in the result.
+	tiesAreAlike bool
 
 	values, keys NonNull
 	words        []uint64
@@ -69,6 +71,7 @@ func newTopState(in Input, key SortKey) (Accumulator, error) {
 		s.kind = textTail
 	}
 	s.width, s.text = columnar.Width(s.element), coltype.LayoutOf(s.element) == coltype.Bytes
+	s.tiesAreAlike = key.Column == 0 && s.kind != encodedTail && !arrow.IsFloating(s.element.ID())
 	return s, nil
 }
 
@@ -283,3 +286,6 @@ func (s *topState) appendValue(out *columnar.Vector, width int, e *topEntry) {
 		appendPacked(out, value)
 	}
 }
+
+// WinningOrder lets a scan read the best rows first, so that few rows replace others.
+func (s *topState) WinningOrder() (SortKey, bool) { return s.order[0], s.tiesAreAlike }

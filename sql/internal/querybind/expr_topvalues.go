@@ -30,7 +30,7 @@ func topValues(b *ExprBinder, name string, f *pgquery.FuncCall, c *ExprContext) 
 		return nil, nil
 	}
 	n, err := b.Expr(last, c)
-	if err != nil || !typecheck.IsUntyped(n) && !sqltype.IsInteger(n.Type()) {
+	if err != nil || !typecheck.IsUntyped(n) && !sqltype.IsInteger(n.Type()) || planner.ContainsExpr(n, mayVary) {
 		return nil, err
 	}
 	b.NoteNewForm()
@@ -56,4 +56,13 @@ func isFixed(n *pgquery.Node) bool {
 		return isFixed(op.Lexpr) && isFixed(op.Rexpr)
 	}
 	return n.GetAConst() != nil || n.GetParamRef() != nil
+}
+
+// mayVary reports whether a node of an expression may differ between rows. The parameter of an inlined function can.
+func mayVary(e planner.Expr) bool {
+	switch e.(type) {
+	case *planner.Literal, *planner.Param, *planner.Cast, *planner.Call:
+		return planner.IsVolatile(e)
+	}
+	return !typecheck.IsUntyped(e)
 }
