@@ -75,7 +75,7 @@ func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow
 	if len(s.args) != len(f.Params) || (f.OrderedSet || f.Sorted) && len(keys) != 1 || !s.CanReturn(out) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s of type %s as %s is not supported", call.Func, s.args[0], out)
 	}
-	s.selects = fn.Selects && keys[0].Column == 0 && (vec.ExactPrefixes(s.args[0]) || vec.HasPrefixes(s.args[0]) && columnar.Width(s.args[0]) == 0)
+	s.selects = fn.Selects && keys[0].Column == 0 && (vec.ExactPrefixes(s.args[0]) || sortsByBytes(s.args[0]))
 	if fn.Selects && len(s.args) > 1 && keys[0].Column != 1 {
 		s.store.Cols[1].KeepConstant() // the fraction
 	}
@@ -250,7 +250,7 @@ func (s *collectState) EmitResult(lo, hi int, out *columnar.Vector) error {
 	}
 	groups := aggregate.Groups{Args: s.store.Cols[:len(s.args)], Order: s.rows, Offsets: s.starts[lo : hi+1], Account: s.acct}
 	if s.selects && s.store.Cols[0].Width() == 0 {
-		selector := newTextSelector(s.store.Cols[0], s.call.OrderBy[0].Descending, s.acct)
+		selector := newTextSelector(func(row int32) []byte { return groups.Args[0].BytesAt(int(row)) }, s.call.OrderBy[0].Descending, s.acct)
 		defer selector.free()
 		groups.Selector = selector
 		err := s.fn.Emit(groups, out)

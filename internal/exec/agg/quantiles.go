@@ -22,7 +22,7 @@ import (
 const listedScale = 9
 
 // quantileSet computes all quantiles of one column from one list of words for each group. The words
-// have the order of their values.
+// have the order of their values, or are the addresses of strings.
 type quantileSet struct {
 	col     int
 	lists   valueLists
@@ -30,6 +30,8 @@ type quantileSet struct {
 	present aggregate.NonNull
 	words   []int64
 	ranker  ranker
+	texts   *textPool       // nil unless the values are strings
+	text    columnar.Vector // scratch: one string
 	// large holds the decimals that do not fit a word. In the lists, the minimum or maximum word stands for them.
 	large  []largeDecimal
 	sorted bool
@@ -62,12 +64,18 @@ func listsQuantiles(call planner.AggCall, schema *arrow.Schema) bool {
 	}
 	dt := schema.Field(call.Arg).Type
 	wide, ok := dt.(*arrow.Decimal128Type)
-	return vec.ExactPrefixes(dt) || ok && wide.Scale <= listedScale
+	return vec.ExactPrefixes(dt) || sortsByBytes(dt) || ok && wide.Scale <= listedScale
 }
+
+// sortsByBytes reports whether a type has strings that sort as their bytes do.
+func sortsByBytes(dt arrow.DataType) bool { return vec.HasPrefixes(dt) && columnar.Width(dt) == 0 }
 
 func newQuantileSet(col int, schema *arrow.Schema, acct *mem.Account) (*quantileSet, error) {
 	s := &quantileSet{col: col, lists: valueLists{acct: acct}}
 	s.ranker.lists = &s.lists
+	if dt := schema.Field(col).Type; sortsByBytes(dt) {
+		s.texts, s.text = newTextPool(acct), columnar.Vector{Type: dt, Len: 1, Offsets: make([]int32, 2)}
+	}
 	var err error
 	s.picked, err = rowstore.NewColumn(schema.Field(col).Type, acct)
 	return s, err
@@ -94,7 +102,9 @@ func (c *quantileCall) Free() {
 	s := c.set
 	s.lists.free()
 	s.ranker.free()
-	s.picked.Free()
+	if s.picked.Free(); s.texts != nil {
+		s.texts.free()
+	}
 	if s.large, c.fractionOf = mem.Free(s.lists.acct, s.large), mem.Free(s.lists.acct, c.fractionOf); c.fractions != nil {
 		c.fractions.Reset()
 	}
@@ -167,6 +177,9 @@ func (s *quantileSet) encode(v *columnar.Vector, rows, ids []int32) (err error) 
 	if s.words = vec.Resize(s.words, len(rows)); v.Const {
 		rows = make([]int32, len(rows))
 	}
+	if s.texts != nil {
+		return s.texts.addAll(s.words, v, rows)
+	}
 	switch v.Type.ID() {
 	case arrow.FLOAT32:
 		floatWords(s.words, columnar.Values[float32](v), rows)
@@ -215,6 +228,26 @@ func (s *quantileSet) pick(group, rank int, row int32) error {
 	return err
 }
 
+// pickText makes the string of a rank the only row of s.picked. Strings are never interpolated.
+func (s *quantileSet) pickText(rank int) error {
+	text, err := s.texts.nth(rank)
+	if err != nil {
+		return err
+	}
+	return s.setText(text)
+}
+
+// setText leaves an empty string if it fails, because the caller still reads the row.
+func (s *quantileSet) setText(text []byte) error {
+	s.picked.Reset()
+	s.text.Data, s.text.Offsets[1] = text, int32(len(text))
+	err := s.picked.Append(&s.text, nil, 1)
+	if s.text.Data = nil; err != nil && len(text) > 0 {
+		return cmp.Or(s.setText(nil), err)
+	}
+	return err
+}
+
 // largeBefore sorts s.large, and counts its values that belong to earlier groups.
 func (s *quantileSet) largeBefore(group int) int {
 	if !s.sorted {
@@ -227,12 +260,16 @@ func (s *quantileSet) largeBefore(group int) int {
 	return at
 }
 
-// BatchEnd bounds the results by their lists of fractions.
+// BatchEnd bounds the results by their lists of fractions, and by the longest string.
 func (c *quantileCall) BatchEnd(lo, hi int) (int, error) {
-	if c.fractions == nil {
-		return hi, nil
+	size := 16
+	if c.set.texts != nil {
+		size += c.set.texts.longest
 	}
-	return min(hi, lo+max(1, threshold.BatchBytes.Int()/max(1, 2*c.fractions.Keys().MaxRowBytes()))), nil
+	if c.fractions != nil {
+		size *= max(1, c.fractions.Keys().MaxRowBytes()/8)
+	}
+	return min(hi, lo+max(1, threshold.BatchBytes.Int()/size)), nil
 }
 
 // EmitResult must be called for all calls of the set, in their order.
@@ -246,7 +283,9 @@ func (c *quantileCall) EmitResult(lo, hi int, out *columnar.Vector) (err error) 
 
 // compute fills the results of all calls, so that each list is read while it is in the cache.
 func (s *quantileSet) compute(lo, hi int) (failed error) {
-	if s.picked.Len() == 0 {
+	if s.texts != nil {
+		failed = s.setText(nil)
+	} else if s.picked.Len() == 0 {
 		if err := s.picked.Append(columnar.NewConst(s.picked.Type(), mem.ReuseBytes(nil, s.picked.Width()), 2), nil, 2); err != nil {
 			return err
 		}
@@ -258,7 +297,12 @@ func (s *quantileSet) compute(lo, hi int) (failed error) {
 		if call.descending {
 			rank = n - 1 - rank
 		}
-		if row ^= 1; failed == nil {
+		switch {
+		case failed != nil:
+		case s.texts != nil:
+			failed = s.pickText(rank)
+		default:
+			row ^= 1
 			failed = s.pick(group, rank, row)
 		}
 		return row
@@ -268,7 +312,11 @@ func (s *quantileSet) compute(lo, hi int) (failed error) {
 	}
 	for group = lo; group < hi && failed == nil; group++ {
 		n = s.lists.len(group)
-		s.ranker.start(group)
+		if s.texts == nil {
+			s.ranker.start(group)
+		} else if err := s.texts.start(&s.lists, group); err != nil {
+			return err
+		}
 		for _, call = range s.calls {
 			fraction := int32(1)
 			if group < len(call.fractionOf) {

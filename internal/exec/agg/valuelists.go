@@ -18,6 +18,9 @@ const (
 	maxSlab     = 1 << 24
 )
 
+// nextSlab returns the size of the slab that follows slabs of so many words.
+func nextSlab(room int) int { return min(max(room/4, min(room, doubledSlab), minSlab), maxSlab) }
+
 // valueLists holds a list of words for each group, in no order. A list is a chain of chunks
 // that grow to some pages. Chunks are cut from slabs, and never move.
 type valueLists struct {
@@ -105,7 +108,7 @@ func (l *valueLists) count(words int) error {
 func (l *valueLists) extend(t *listTail) error {
 	size, last := min(max(2*int(t.size)+1, 3), threshold.ListChunkWords.Int()), len(l.slabs)-1
 	if last < 0 || len(l.slabs[last])+1+size > cap(l.slabs[last]) {
-		slab, err := uncleared[int64](l.acct, min(max(l.room/4, min(l.room, doubledSlab), minSlab), maxSlab))
+		slab, err := uncleared[int64](l.acct, nextSlab(l.room))
 		if err != nil {
 			return err
 		}
