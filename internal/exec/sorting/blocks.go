@@ -27,12 +27,21 @@ type span struct {
 type blockBuffering struct {
 	reading    atomic.Int32 // inputs that have not ended
 	work       atomic.Int64 // bytes that sorting the kept rows takes if they all fall into one bucket
+	canSpill   bool
 	overflowed atomic.Bool
 	once       sync.Once
 	decided    chan struct{} // closed when all inputs have ended, or at an overflow
 }
 
 func (in *blockBuffering) decide() { in.once.Do(func() { close(in.decided) }) }
+
+// leavesRoom reports whether enough memory remains to sort the kept rows. They seldom fall into one bucket, and
+// such a bucket can overflow to mapped files. The blocks may therefore fill half of the budget. The other half
+// is for the buckets, and for other operators, because blocks cannot spill.
+func (in *blockBuffering) leavesRoom(budget *mem.Budget) bool {
+	work, room := in.work.Load(), mem.Headroom(budget)
+	return work <= maxKeptWork && (work <= room || in.canSpill && room >= mem.Limit(budget)/2)
+}
 
 // keeperOp buffers the rows of one input of a sort in blocks, and normally emits none. If any keeper of the sort runs
 // out of memory, all replay their rows to an external sort. Next blocks until that is decided, so all keepers must be
@@ -120,7 +129,7 @@ func (k *keeperOp) keep(b *columnar.Batch) (bool, error) {
 	if n == 0 {
 		return true, nil
 	}
-	if k.blockBuffering.work.Load() > min(mem.Headroom(mem.BudgetOf(k.acct)), maxKeptWork) {
+	if !k.blockBuffering.leavesRoom(mem.BudgetOf(k.acct)) {
 		return false, nil
 	}
 	if most := columnBytes(); last.Len() > 0 && (last.Len()+n > k.room || k.size > most) {

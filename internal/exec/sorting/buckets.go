@@ -63,7 +63,7 @@ func newBucketSet(inputs []operator.Operator, keys []planner.SortKey, grouped, u
 			return nil, inputs, nil
 		}
 	}
-	s := &bucketSet{schema: schema, keys: keys, grouped: grouped, env: env, blockBuffering: blockBuffering{decided: make(chan struct{})}}
+	s := &bucketSet{schema: schema, keys: keys, grouped: grouped, env: env, blockBuffering: blockBuffering{canSpill: operator.CanSpill(env), decided: make(chan struct{})}}
 	s.blockBuffering.reading.Store(int32(len(inputs)))
 	s.users.Store(int32(users))
 	kept := make([]operator.Operator, len(inputs))

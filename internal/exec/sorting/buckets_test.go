@@ -16,6 +16,7 @@ import (
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/vectest"
+	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -190,6 +191,36 @@ func TestInterleavedSortedInputIsReadInOrder(t *testing.T) {
 		if err := g.Close(); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// TestBlocksFillHalfOfTheBudget has rows that could not be sorted in memory as one bucket. With one
+// key for most of them, they are such a bucket.
+func TestBlocksFillHalfOfTheBudget(t *testing.T) {
+	testtier.Sequential(t)
+	limit, schema := threshold.SortBucketBudget.Int(), vectest.Schema(catalog.BigInt)
+	for _, c := range []struct {
+		rows, every int
+		overflows   bool
+	}{{limit / 24, 1, false}, {limit / 24, 1000, false}, {limit / 14, 1, true}} {
+		b := &columnar.Batch{Len: 4096, Cols: []*columnar.Vector{vectest.Ints(catalog.BigInt, 4096, func(i int) int64 {
+			if i%c.every != 0 {
+				return 2000
+			}
+			return int64(i)
+		})}}
+		in := &exectest.Source{Output: schema, Batches: slices.Repeat([]*columnar.Batch{b}, c.rows/b.Len)}
+		env := (&operator.Env{Budget: mem.NewBudget("query", int64(limit), nil), Parallelism: 2, SpillDir: t.TempDir()}).Shared()
+		op := vectest.Must(NewParallelSort([]operator.Operator{in}, []planner.SortKey{{}}, env)).(*parallelSortOp)
+		var got []int64
+		for out := vectest.Must(op.Next(t.Context())); out != nil; out = vectest.Must(op.Next(t.Context())) {
+			got = append(got, columnar.Values[int64](out.Cols[0])[:out.Len]...)
+		}
+		if overflowed := op.set.blockBuffering.overflowed.Load(); overflowed != c.overflows || len(got) != c.rows/b.Len*b.Len || !slices.IsSorted(got) {
+			t.Errorf("%+v: %d rows, sorted %t, overflowed %t", c, len(got), slices.IsSorted(got), overflowed)
+		}
+		vectest.Must(0, op.Close())
+		vectest.MustBeEmpty(t, env.Budget)
 	}
 }
 

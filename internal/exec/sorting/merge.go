@@ -8,6 +8,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/exec/rowstore"
@@ -26,6 +27,7 @@ type mergeOp struct {
 	heads  []*mergeHead
 	merger *merge.Merger // nil before the first Next
 	coder  *KeyEncoder
+	exact  bool            // the words hold the whole first key
 	store  *rowstore.Store // rows of the output batch, in the order in which they were copied
 	turns  []int32         // input of each output row that is not copied yet
 	perm   []int32         // row in store of each copied output row
@@ -39,9 +41,10 @@ type mergeOp struct {
 type mergeHead struct {
 	input   int
 	batch   *columnar.Batch
-	keys    Keys
-	at      int // position in the selection
-	width   int // mean bytes of the variable-length values in a row of batch
+	words   []uint64 // by selected row: a prefix of its key
+	keys    Keys     // unless the words decide
+	at      int      // position in the selection
+	width   int      // mean bytes of the variable-length values in a row of batch
 	pending []int32
 	copied  int32 // row in store of the first pending row, while copying
 }
@@ -64,6 +67,7 @@ func NewMerge(inputs []operator.Operator, keys []planner.SortKey, limit int64, b
 	if m.store, err = rowstore.New(schema, m.acct); err != nil {
 		return nil, err
 	}
+	m.exact = len(keys) > 0 && vec.ExactPrefixes(schema.Field(keys[0].Column).Type)
 	for i := range inputs {
 		m.heads = append(m.heads, &mergeHead{input: i})
 	}
@@ -144,8 +148,8 @@ func (m *mergeOp) collect(ctx context.Context, want int) error {
 		h.pending = append(h.pending, int32(vec.RowAt(h.batch.Sel, h.at)))
 		m.turns = append(m.turns, int32(h.input))
 		h.at++
-		if h.at < len(h.keys.ends) {
-			m.merger.Advance(h.keys.word(h.at, 0))
+		if h.at < len(h.words) {
+			m.merger.Advance(h.words[h.at])
 			continue
 		}
 		// The input's batch is about to be released, so copy the rows that were chosen from it.
@@ -200,9 +204,27 @@ func (m *mergeOp) refill(ctx context.Context, h *mergeHead) error {
 		return nil
 	}
 	h.width = vec.VariableBytes(h.batch) / h.batch.Rows()
-	h.keys.Reset()
-	return m.coder.Encode(&h.keys, h.batch.Cols, h.batch.Sel, h.batch.Len, m.acct)
+	if err := resize(m.acct, &h.words, b.Rows()); err != nil {
+		return err
+	}
+	if h.keys.Reset(); !m.wordsDecide() {
+		if err := m.coder.Encode(&h.keys, b.Cols, b.Sel, b.Len, m.acct); err != nil {
+			return err
+		}
+	}
+	if m.exact {
+		key := m.coder.keys[0]
+		Prefixes(h.words, b.Cols[key.Column], b.Sel, key)
+		return nil
+	}
+	for i := range h.words {
+		h.words[i] = h.keys.word(i, 0)
+	}
+	return nil
 }
+
+// wordsDecide reports whether rows with equal words are equal, unless one of them is NULL.
+func (m *mergeOp) wordsDecide() bool { return m.exact && len(m.coder.keys) == 1 }
 
 // prefix returns the first bytes of an input's current key, or false if the input has ended.
 func (m *mergeOp) prefix(input int) (uint64, bool) {
@@ -210,11 +232,18 @@ func (m *mergeOp) prefix(input int) (uint64, bool) {
 	if h.batch == nil {
 		return 0, false
 	}
-	return h.keys.word(h.at, 0), true
+	return h.words[h.at], true
 }
 
-// compare orders the current rows of two inputs.
+// compare orders the current rows of two inputs, whose words are equal.
 func (m *mergeOp) compare(i, j int) int {
 	a, b := m.heads[i], m.heads[j]
-	return bytes.Compare(a.keys.Key(a.at), b.keys.Key(b.at))
+	if !m.wordsDecide() {
+		return bytes.Compare(a.keys.Key(a.at), b.keys.Key(b.at))
+	}
+	key := m.coder.keys[0]
+	late := func(h *mergeHead) int {
+		return kernel.BoolToInt(h.batch.Cols[key.Column].IsNull(vec.RowAt(h.batch.Sel, h.at)) != key.NullsFirst)
+	}
+	return late(a) - late(b)
 }

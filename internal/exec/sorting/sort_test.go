@@ -2,6 +2,7 @@ package sorting
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
@@ -121,5 +122,17 @@ func TestSortChecksItsKeys(t *testing.T) {
 	}
 	if _, err := NewSort(in, []planner.SortKey{{Column: 3}}, &operator.Env{}); sqlstate.CodeOf(err) != sqlstate.InternalError {
 		t.Errorf("error %v", err)
+	}
+}
+
+// TestMergeTellsNullFromExtremes has the values that share their prefix with NULL.
+func TestMergeTellsNullFromExtremes(t *testing.T) {
+	null := &columnar.Batch{Len: 1, Cols: []*columnar.Vector{columnar.NewNull(catalog.BigInt, 1)}}
+	batches := []*columnar.Batch{null, vectest.IntBatch(math.MaxInt64), vectest.IntBatch(math.MinInt64), null}
+	for i := range 4 {
+		keys, want := []planner.SortKey{{Descending: i&1 != 0, NullsFirst: i&2 != 0}}, vectest.RowsOf(batches...)
+		slices.SortFunc(want, exectest.CompareRows(keys))
+		inputs := (&bucketCase{schema: vectest.Schema(catalog.BigInt), batches: batches}).inputs(len(batches))
+		vectest.EqualTexts(t, vectest.ExactTexts(exectest.Drain(t, vectest.Must(NewMerge(inputs, keys, -1, nil)))), vectest.ExactTexts(want))
 	}
 }
