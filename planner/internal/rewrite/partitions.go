@@ -2,6 +2,7 @@ package rewrite
 
 import (
 	"slices"
+	"strings"
 
 	"skein/internal/aggregate"
 	"skein/planner/internal/logical"
@@ -151,7 +152,7 @@ func windowColumns(w *logical.Window) []int {
 func repeatable(n logical.Node) bool {
 	switch n := n.(type) {
 	case *logical.Scan:
-		if n.Table.System || n.Files != nil {
+		if n.Table.System || n.Files != nil && !rereadsCheaply(n.Files) {
 			return false
 		}
 	case *logical.Filter, *logical.Project, *logical.Join, *logical.Union, *logical.Barrier:
@@ -160,4 +161,11 @@ func repeatable(n logical.Node) bool {
 	}
 	return !slices.ContainsFunc(logical.NodeExprs(n), logical.IsVolatile) &&
 		!slices.ContainsFunc(n.Inputs(), func(in logical.Node) bool { return !repeatable(in) })
+}
+
+// rereadsCheaply reports whether a set has only local Parquet files. A second scan reads just the
+// columns that it needs, and fails if a file has changed.
+func rereadsCheaply(set *logical.FileSet) bool {
+	remote := func(f logical.File) bool { return strings.Contains(strings.TrimPrefix(f.URL, "file://"), "://") }
+	return set.RowGroups && set.Select == nil && !slices.ContainsFunc(set.Files, remote)
 }

@@ -25,6 +25,15 @@ func TestWholePartitionsBecomeAnAggregate(t *testing.T) {
 	checkOptimized(t, w, maximum(w.Scan("large"), logical.SortKey{Column: 1}), "Window [max(x)] partition by k order by x", "  Scan large [k, x]")
 	checkOptimized(t, w, maximum(w.Scan("small")), "Window [max(x)] partition by k", "  Scan small [k, x]")
 
+	for url, twice := range map[string]bool{"/d/a.parquet": true, "s3://d/a.parquet": false, "/d/a.csv": false} {
+		scan := w.Scan("large")
+		scan.Files = &logical.FileSet{Files: []logical.File{{URL: url}}, RowGroups: url != "/d/a.csv", Stats: logical.TableStats{Rows: 1e6}}
+		plan, err := Optimize(maximum(scan), w)
+		if _, kept := plan.(*logical.Window); err != nil || kept == twice {
+			t.Errorf("%s: the plan is a %T, error %v", url, plan, err)
+		}
+	}
+
 	// A second scan would sample other rows.
 	sample := plantest.Call("<", plantest.TypedCall(catalog.Double, "random"), &logical.Literal{Value: 0.5, DataType: catalog.Double})
 	checkOptimized(t, w, maximum(plantest.Where(w.Scan("large"), sample)),
