@@ -65,6 +65,19 @@ func Expand(function string, f *pgquery.FuncCall) *pgquery.Node {
 	return nil
 }
 
+// GuardKeys returns a call such as arg_min(x, key, n) with a FILTER for the rows that it skips, if it has
+// computed sort keys. These must not fail in such rows.
+func GuardKeys(function string, f *pgquery.FuncCall) *pgquery.FuncCall {
+	keyed := len(f.Args) == 3
+	if len(f.AggOrder) > 0 || keyed && f.Args[1].GetColumnRef() == nil {
+		f = onlyKnown(with(f, function, f.Args...), f.Args[0])
+	}
+	if len(f.AggOrder) > 0 && keyed {
+		f = onlyKnown(f, f.Args[1])
+	}
+	return f
+}
+
 // with returns a call of a built-in function with the clauses of f. It shares their nodes.
 func with(f *pgquery.FuncCall, function string, args ...*pgquery.Node) *pgquery.FuncCall {
 	return &pgquery.FuncCall{

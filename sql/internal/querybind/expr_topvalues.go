@@ -7,6 +7,7 @@ import (
 	"skein/internal/aggregate"
 	"skein/internal/base/compat"
 	"skein/planner"
+	"skein/sql/internal/funcbind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 )
@@ -35,7 +36,7 @@ func topValues(b *ExprBinder, name string, f *pgquery.FuncCall, c *ExprContext) 
 	}
 	b.NoteNewForm()
 	var values planner.Expr
-	if f.Over != nil {
+	if f = funcbind.GuardKeys(name, f); f.Over != nil {
 		values, err = b.windows.windowCall(name, fn, f, c)
 	} else {
 		values, err = b.aggregates.aggregate(fn, f, c)
