@@ -29,6 +29,7 @@ type gateChecks struct {
 // whileMixed runs while the first gateway and two workers have this build. The other gateway and worker have the release.
 func (g gateChecks) whileMixed() {
 	g.numbersWhileMixed()
+	g.expectTopValues()
 	g.declaredWhileMixed()
 	g.filesWhileMixed()
 	for i, gateway := range g.Flights {
@@ -36,6 +37,13 @@ func (g gateChecks) whileMixed() {
 		harness.NoError(g.T, execPostgres(g.T, g.postgres[i], fmt.Sprintf("CREATE SCHEMA block%[1]d; CREATE TABLE block%[1]d.t (id serial); INSERT INTO block%[1]d.t DEFAULT VALUES", i)))
 		// Until the finalization, a PostgreSQL client has Skein's value rules. Otherwise this would divide by zero.
 		harness.NoError(g.T, execPostgres(g.T, g.postgres[i], fmt.Sprintf(`SELECT 1 / (chr(232 + id) !~ '\w')::int FROM block%d.t`, i)))
+	}
+}
+
+// expectTopValues runs max(x, n) on all workers. One of the release would refuse the aggregate behind compat.TopValues.
+func (g gateChecks) expectTopValues() {
+	for _, gateway := range g.Flights {
+		harness.ExpectAnswer(g.T, harness.Dial(g.T, gateway), "SELECT (max(id, 3))[3], (arg_min(id, -id, 2))[2] FROM digits", "28,29")
 	}
 }
 
@@ -61,6 +69,7 @@ func (g gateChecks) afterGoingBack() {
 // afterFinalization runs when the gates are open.
 func (g gateChecks) afterFinalization() {
 	g.numbersAfterFinalization()
+	g.expectTopValues()
 	g.declaredAfterFinalization()
 	g.filesAfterFinalization()
 	for _, statement := range gatedOverFlight {

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 )
@@ -40,7 +41,7 @@ func picking(key *SortKey, last bool) *Sliding {
 		switch values := g.Args[0]; {
 		case len(g.Order) == 0 || values.IsNull(int(g.Order[0])):
 			appendNull(out)
-		case values.Width() == 0:
+		case values.Width() == 0 && coltype.LayoutOf(values.Type()) != coltype.Bytes:
 			values.Gather(g.Order, out)
 		default:
 			appendStored(out, values, g.Order[0])

@@ -2,13 +2,11 @@ package aggregate
 
 import (
 	"math"
-	"slices"
 	"sort"
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/exec/mem"
-	"skein/internal/exec/rowstore"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/vec"
 )
 
@@ -23,55 +21,68 @@ func init() {
 // emitDeviations writes the median of each group's distances from its median.
 func emitDeviations(groups Groups, out *columnar.Vector) error {
 	ResetVector(out)
-	var buffer []float64
-	defer func() { mem.Free(groups.Account, buffer) }()
-	var part columnar.Vector
+	values := vec.BytesAs[float64](groups.Args[0].Fixed())
 	for g := range groups.len() {
 		rows := groups.rows(g)
-		if len(rows) == 0 {
-			appendNull(out)
-			continue
-		}
-		if err := mem.Extend(groups.Account, &buffer, max(len(rows), len(buffer))); err != nil {
-			return err
-		}
-		values := buffer[:len(rows)]
-		for at := 0; at < len(rows); {
-			if err := mem.Interrupted(groups.Account); err != nil {
-				return err
+		reversed := descends(values, rows)
+		value := func(k int) float64 {
+			if reversed {
+				k = len(rows) - 1 - k
 			}
-			groups.Args[0].Gather(rowstore.BatchRows(groups.Args, rows[at:]), &part)
-			floats := columnar.Values[float64](&part)
-			for i := range part.Len {
-				if part.Const {
-					i = 0
-				}
-				values[at] = floats[i]
-				at++
-			}
+			return values[rows[k]]
 		}
-		median := func() float64 { return values[(len(values)-1)/2]/2 + values[len(values)/2]/2 }
-		center := median()
-		for i, x := range values {
-			values[i] = math.Abs(x - center)
-		}
-		slices.Sort(values)
-		appendFixed(out, median())
+		numbers := searchNear(len(rows), len(rows), func(k int) bool { return math.IsNaN(value(k)) })
+		appendDeviation(out, len(rows), numbers, len(rows)/4, value)
 	}
 	return nil
 }
 
-// deviationSlider finds the median distance by rank. The values that are nearest to the median are
-// neighbours in the order, so it searches for the start of their range.
+// descends reports whether the call's ORDER BY has put the greatest value first.
+func descends(values []float64, rows []int32) bool {
+	return len(rows) > 0 && coltype.CompareFloats(values[rows[0]], values[rows[len(rows)-1]]) > 0
+}
+
+// appendDeviation appends the result for n sorted values, of which those from numbers on are NaN. NaN is the least
+// distance. The values that are nearest to the median are neighbours in the order, so it searches for
+// the start of their range, from a guess. It returns that start.
+func appendDeviation(out *columnar.Vector, n, numbers, guess int, value func(k int) float64) int {
+	if n == 0 {
+		appendNull(out)
+		return guess
+	}
+	center, k := value((n-1)/2)/2+value(n/2)/2, (n-1)/2-(n-numbers)
+	if !isFinite(center) || k < 0 { // At least half of the distances are NaN.
+		appendFixed(out, math.NaN())
+		return guess
+	}
+	distance := func(i int) float64 {
+		if i < 0 || i >= numbers {
+			return math.Inf(1)
+		}
+		return math.Abs(value(i) - center)
+	}
+	start := searchNear(numbers-k-1, guess, func(i int) bool { return center-value(i) <= value(i+k+1)-center })
+	lower := max(distance(start), distance(start+k))
+	upper := lower
+	if n%2 == 0 {
+		upper = min(distance(start-1), distance(start+k+1))
+	}
+	appendFixed(out, lower/2+upper/2)
+	return start
+}
+
+// deviationSlider finds the values of a frame by rank.
 type deviationSlider struct {
 	rankTree
-	values []float64 // by row
-	nans   int       // in the frame; they sort last among the values, and first among the distances
-	start  int       // of the last range
+	values   []float64 // by row
+	reversed bool
+	nans     int // in the frame
+	start    int // of the last range
 }
 
 func slideDeviation(all Groups) (Slider, error) {
 	s := &deviationSlider{values: vec.BytesAs[float64](all.Args[0].Fixed())}
+	s.reversed = descends(s.values, all.Order)
 	return s, s.init(all)
 }
 
@@ -82,31 +93,13 @@ func (s *deviationSlider) Add(rank int, count int32) bool {
 	return s.rankTree.Add(rank, count)
 }
 
-func (s *deviationSlider) value(k int) float64 { return s.values[s.nth(k)] }
-
 func (s *deviationSlider) AppendResult(out *columnar.Vector) error {
-	if s.n == 0 {
-		appendNull(out)
-		return nil
-	}
-	center, k, numbers := s.value((s.n-1)/2)/2+s.value(s.n/2)/2, (s.n-1)/2-s.nans, s.n-s.nans
-	if !isFinite(center) || k < 0 { // At least half of the distances are NaN.
-		appendFixed(out, math.NaN())
-		return nil
-	}
-	distance := func(i int) float64 {
-		if i < 0 || i >= numbers {
-			return math.Inf(1)
+	s.start = appendDeviation(out, s.n, s.n-s.nans, s.start, func(k int) float64 {
+		if s.reversed {
+			k = s.n - 1 - k
 		}
-		return math.Abs(s.value(i) - center)
-	}
-	s.start = searchNear(numbers-k-1, s.start, func(i int) bool { return center-s.value(i) <= s.value(i+k+1)-center })
-	lower := max(distance(s.start), distance(s.start+k))
-	upper := lower
-	if s.n%2 == 0 {
-		upper = min(distance(s.start-1), distance(s.start+k+1))
-	}
-	appendFixed(out, lower/2+upper/2)
+		return s.values[s.nth(k)]
+	})
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"skein/columnar"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
+	"skein/internal/exec/vec"
 )
 
 func init() {
@@ -26,15 +27,29 @@ func init() {
 type runScanner struct {
 	values    columnar.Vector
 	key, last []byte
+	words     []uint64
 }
 
 // scan calls f with each position in rows, and with the position where its run starts.
 func (s *runScanner) scan(groups *Groups, rows []int32, f func(at, start int)) error {
+	exact, last := vec.ExactPrefixes(groups.Args[0].Type()), uint64(0)
 	for at, start := 0, 0; at < len(rows); {
 		if err := mem.Interrupted(groups.Account); err != nil {
 			return err
 		}
 		groups.Args[0].Gather(rowstore.BatchRows(groups.Args, rows[at:]), &s.values)
+		if exact {
+			s.words = vec.Resize(s.words, s.values.Len)
+			vec.Prefixes(s.words, &s.values, nil, false, 0)
+			for _, word := range s.words {
+				if word != last {
+					start, last = at, word
+				}
+				f(at, start)
+				at++
+			}
+			continue
+		}
 		for i := range s.values.Len {
 			s.key, s.last = catalog.AppendKey(s.last[:0], []*columnar.Vector{&s.values}, i), s.key
 			if !bytes.Equal(s.key, s.last) {

@@ -17,8 +17,8 @@ type Slider interface {
 	// Add adds the row at a position of Groups.Order, or removes it if count is -1. It may
 	// return false if the last result still holds.
 	Add(rank int, count int32) (changed bool)
-	// AppendResult appends the result of the current rows to a vector from ResetVector. If the
-	// results vary in width, that vector is empty.
+	// AppendResult appends the result of the current rows to a vector from ResetVector. For a
+	// nested result or a concatenation, that vector is empty.
 	AppendResult(out *columnar.Vector) error
 	Free()
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"skein/internal/aggregate"
+	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
@@ -39,15 +40,14 @@ func (c *windowCall) sliding(ctx context.Context, p *partition, result *rowstore
 		return err
 	}
 	defer slider.Free()
-	out := slidResults{c: c, slider: slider, result: result, changed: true, picks: c.sources[:0], batch: threshold.BatchRows.Int()}
+	out := slidResults{c: c, slider: slider, result: result, changed: true, picks: c.sources[:0], rows: threshold.BatchRows.Int()}
 	aggregate.ResetVector(&c.value)
-	reached := out.appendFixed
-	if result.Width() == 0 {
-		reached = out.appendShared
+	if result.Width() > 0 || coltype.LayoutOf(c.out) == coltype.Bytes && (c.fn.Holistic == nil || !c.fn.Holistic.Concatenates) {
+		out.bytes = threshold.BatchBytes.Int()
 	}
 	if err := rows.walk(c.frame, p, func(row int, count int32) {
 		out.changed = slider.Add(int(ranks[row]), count) || out.changed
-	}, reached); err != nil {
+	}, out.next); err != nil {
 		return err
 	}
 	return out.flush()
@@ -59,38 +59,38 @@ type slidResults struct {
 	slider  aggregate.Slider
 	result  *rowstore.Column
 	changed bool
-	picks   []int32 // by row that awaits a flush: its position in c.value
-	batch   int
+	// picks has the position in c.value of each row that awaits a flush. -1 is the last result that was flushed.
+	picks []int32
+	// rows and bytes bound a flush. With 0 bytes, each result is flushed alone.
+	rows, bytes int
 }
 
-// appendFixed collects results of fixed width, up to a batch.
-func (s *slidResults) appendFixed() error {
+func (s *slidResults) next() error {
+	value, full := &s.c.value, false
 	if s.changed {
-		if err := s.slider.AppendResult(&s.c.value); err != nil {
+		if err := s.slider.AppendResult(value); err != nil {
 			return err
 		}
+		s.changed, full = false, len(value.Data) >= s.bytes
 	}
-	if s.changed, s.picks = false, append(s.picks, int32(s.c.value.Len-1)); len(s.picks) < s.batch {
-		return nil
+	if s.picks = append(s.picks, int32(value.Len-1)); full || len(s.picks) == s.rows {
+		return s.flush()
 	}
-	return s.flush()
+	return nil
 }
 
-func (s *slidResults) flush() error {
-	err := s.result.Append(&s.c.value, s.picks, len(s.picks))
-	aggregate.ResetVector(&s.c.value)
-	s.changed, s.picks = true, s.picks[:0]
-	return cmp.Or(err, mem.Interrupted(s.c.acct))
-}
-
-// appendShared stores one result of variable width, which may be large.
-func (s *slidResults) appendShared() error {
-	same := !s.changed
-	if s.changed = false; !same {
-		aggregate.ResetVector(&s.c.value)
-		if err := s.slider.AppendResult(&s.c.value); err != nil {
-			return err
+// flush stores the results. Rows share a result of variable width, because it may be large.
+func (s *slidResults) flush() (err error) {
+	c := s.c
+	if s.result.Width() > 0 {
+		s.changed, err = true, s.result.Append(&c.value, s.picks, len(s.picks))
+	} else if c.shared, err = mem.Grow(c.acct, c.shared, len(s.picks)); err == nil {
+		for _, pick := range s.picks {
+			c.shared = append(c.shared, int32(s.result.Len())+pick)
 		}
+		err = s.result.Append(&c.value, nil, c.value.Len)
 	}
-	return cmp.Or(s.c.appendValue(s.result, same), mem.Interrupted(s.c.acct))
+	aggregate.ResetVector(&c.value)
+	s.picks = s.picks[:0]
+	return cmp.Or(err, mem.Interrupted(c.acct))
 }
