@@ -19,7 +19,8 @@ import (
 // topState is the accumulator of min(x, n) and its relatives. It converts between vectors and the rows of topHeaps.
 //
 // A partial state is the array of values, in order, and their keys. The keys begin with the limit in 4 bytes and the
-// tailKind in one. Each key is a word of 8 bytes, and if the kind sendsTails, a length of 4 bytes and the tail.
+// tailKind in one. Each key has a word of 8 bytes unless the kind isText, and if it sendsTails, a length of 4 bytes
+// and the tail.
 type topState struct {
 	topHeaps
 	in      Input
@@ -35,6 +36,7 @@ type topState struct {
 	words        []uint64
 	candidates   []int32
 	tail, packed []byte
+	pivot        []byte // the start of the first string key that is not empty
 }
 
 // tailKind says what orders the rows whose words are equal. It is part of the wire format.
@@ -47,6 +49,7 @@ const (
 	encodedTail          // all sort keys, from appendSortKey
 )
 
+func (k tailKind) isText() bool     { return k == valueTail || k == textTail }
 func (k tailKind) sendsTails() bool { return k >= textTail }
 
 const topKeysHeader = 5
@@ -126,7 +129,12 @@ func (s *topState) Update(b *columnar.Batch, ids []int32) error {
 // admitted fills words, and returns the positions of the rows that their groups admit.
 func (s *topState) admitted(key *columnar.Vector, rows, ids []int32) []int32 {
 	s.words, s.candidates = vec.Resize(s.words, len(rows)), vec.Resize(s.candidates, len(rows))
-	if vec.HasPrefixes(key.Type) {
+	if s.kind.isText() {
+		text := vec.TextOf(key)
+		for i, row := range rows {
+			s.words[i] = s.textWord(text.At(int(row)))
+		}
+	} else if vec.HasPrefixes(key.Type) {
 		vec.Prefixes(s.words, key, rows, s.order[0].Descending, 0)
 	} else {
 		clear(s.words)
@@ -137,6 +145,27 @@ func (s *topState) admitted(key *columnar.Vector, rows, ids []int32) []int32 {
 		n += kernel.BoolToInt(groups[ids[i]].admits(word))
 	}
 	return candidates[:n]
+}
+
+// textWord returns the offset-value code of a string key: where it departs from the pivot, and its next 6 bytes.
+// The first bytes would not tell keys with a common prefix apart.
+func (s *topState) textWord(key []byte) (word uint64) {
+	const maxPivot = 1 << 10
+	if len(key) > 0 {
+		if s.pivot == nil {
+			s.pivot = slices.Clone(key[:min(len(key), maxPivot)])
+		}
+		offset := vec.CommonPrefix(key, s.pivot)
+		next := vec.WordAt(key, offset)
+		if offset < len(key) && next >= vec.WordAt(s.pivot, offset) { // Above the pivot, the key that departs first is greater.
+			offset = math.MaxUint16 - offset
+		}
+		word = uint64(offset)<<48 | next>>16
+	}
+	if s.reversed {
+		return ^word
+	}
+	return word
 }
 
 // add stores a row that its group takes.
@@ -184,17 +213,24 @@ func (s *topState) merge(g *topGroup, values *columnar.Vector, lo, hi int, keys 
 	}
 	keys = keys[topKeysHeader:]
 	for row := lo; row < hi; row++ {
-		if len(keys) < 8 {
-			return invalidState()
+		var word uint64
+		var tail []byte
+		if !kind.isText() {
+			if len(keys) < 8 {
+				return invalidState()
+			}
+			word, keys = binary.LittleEndian.Uint64(keys), keys[8:]
 		}
-		word, tail := binary.LittleEndian.Uint64(keys), []byte(nil)
-		if keys = keys[8:]; kind == valueTail {
+		if kind == valueTail {
 			tail = values.BytesAt(row)
 		} else if kind.sendsTails() {
 			if len(keys) < 4 || int(binary.LittleEndian.Uint32(keys)) > len(keys)-4 {
 				return invalidState()
 			}
 			tail, keys = splitPick(keys)
+		}
+		if kind.isText() {
+			word = s.textWord(tail)
 		}
 		if !g.admits(word) || !s.takes(g, word, tail) {
 			break // The other rows sort later still.
@@ -238,7 +274,10 @@ func (s *topState) EmitState(lo, hi int, out []*columnar.Vector) {
 		}
 		keys.Data = append(binary.LittleEndian.AppendUint32(keys.Data, uint32(s.limit)), byte(s.kind))
 		for _, e := range slices.Backward(entries) {
-			if keys.Data = binary.LittleEndian.AppendUint64(keys.Data, e.word); s.kind.sendsTails() {
+			if !s.kind.isText() {
+				keys.Data = binary.LittleEndian.AppendUint64(keys.Data, e.word)
+			}
+			if s.kind.sendsTails() {
 				tail, _ := s.record(&e)
 				keys.Data = append(binary.LittleEndian.AppendUint32(keys.Data, uint32(len(tail))), tail...)
 			}

@@ -78,7 +78,7 @@ func (p *textPool) add(text []byte) (address int64, err error) {
 	if p.longest = max(p.longest, len(text)); address == 0 {
 		p.prefix = p.at(0)
 	} else if !bytes.HasPrefix(text, p.prefix) {
-		p.prefix = p.prefix[:commonPrefix(text, p.prefix)]
+		p.prefix = p.prefix[:vec.CommonPrefix(text, p.prefix)]
 	}
 	return address, nil
 }

@@ -2,9 +2,7 @@ package agg
 
 import (
 	"cmp"
-	"encoding/binary"
 	"math"
-	"math/bits"
 
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/kernel"
@@ -84,7 +82,7 @@ func (s *textSelector) fill(l *textLevel, rows []int32, skip int) error {
 // offsetValueCode is 0 for the pivot, and never lower for a greater string. Its high half is the nearer to 0 the
 // more bytes the string shares with the pivot. Its low half has the bytes that follow those.
 func offsetValueCode(text, pivot []byte) int64 {
-	shared := commonPrefix(text, pivot)
+	shared := vec.CommonPrefix(text, pivot)
 	if shared == len(text) && shared == len(pivot) {
 		return 0
 	}
@@ -95,24 +93,6 @@ func offsetValueCode(text, pivot []byte) int64 {
 
 // sharedBytes returns the offset in a code other than 0.
 func sharedBytes(code int64) int { return math.MaxInt32 - int(max(code>>32, -(code>>32))) }
-
-// commonPrefix returns the number of bytes with which both strings begin.
-func commonPrefix(a, b []byte) int {
-	const block = 64
-	n, at := min(len(a), len(b)), 0
-	for at+8 <= n {
-		if differences := binary.LittleEndian.Uint64(a[at:]) ^ binary.LittleEndian.Uint64(b[at:]); differences != 0 {
-			return at + bits.TrailingZeros64(differences)/8
-		}
-		for at += 8; at%block == 8 && at+block <= n && string(a[at:at+block]) == string(b[at:at+block]); {
-			at += block
-		}
-	}
-	for at < n && a[at] == b[at] {
-		at++
-	}
-	return at
-}
 
 func (s *textSelector) Nth(rank int) int32 {
 	if s.descending {
