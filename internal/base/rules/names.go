@@ -42,6 +42,7 @@ var (
 	MergeTotals           = define("merge_totals")
 	LiftOuterJoins        = define("lift_outer_joins")
 	WholePartitions       = define("whole_partition_windows")
+	SortTopValues         = define("sort_top_values")
 	SumsOfOffsets         = define("sums_of_offsets")
 	RedundantDistinct     = define("redundant_distinct")
 	EagerAggregation      = define("eager_aggregation")

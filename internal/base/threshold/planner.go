@@ -27,6 +27,8 @@ var (
 	// SurrogateReduction is the factor by which the rows of an aggregate must exceed those of a table
 	// for that table's text keys to be numbered first.
 	SurrogateReduction = Size{16, 0}
+	// SortedTopValues is the least n for which min(x, n) may sort all rows.
+	SortedTopValues = Size{32, 3}
 	// OffsetSums is the fewest sums of one value plus constants that are derived from its plain sum.
 	OffsetSums = Size{4, 1}
 	// PairsPerRow is how many pairs per input row the keys of a join may leave to its residual

@@ -88,6 +88,7 @@ var (
 		{mergeTotals, []rules.Rule{rules.MergeTotals}},
 		{liftOuterJoins, []rules.Rule{rules.LiftOuterJoins}},
 		{aggregatePartitions, []rules.Rule{rules.WholePartitions}},
+		{sortTopValues, []rules.Rule{rules.SortTopValues}},
 		passOf(rules.SumsOfOffsets, deriveSums),
 		{aggregateEagerly, []rules.Rule{rules.RedundantDistinct, rules.EagerAggregation}},
 		{avoidAllPairs, []rules.Rule{rules.ExistsOneRow, rules.ResidualKeys, rules.JoinExtremes, rules.JoinExpansion}},
