@@ -20,12 +20,6 @@ import (
 	"skein/sqlstate"
 )
 
-// Collector is an accumulator that keeps its rows.
-type Collector interface {
-	// Groups returns the rows of groups [lo, hi). They are valid until the next Update.
-	Groups(lo, hi int) (aggregate.Groups, error)
-}
-
 // collectState keeps the rows of every group: for aggregates that need all
 // values at once, or in an order.
 type collectState struct {
@@ -81,7 +75,7 @@ func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow
 	if len(s.args) != len(f.Params) || (f.OrderedSet || f.Sorted) && len(keys) != 1 || !s.CanReturn(out) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s of type %s as %s is not supported", call.Func, s.args[0], out)
 	}
-	s.selects = fn.Selects && keys[0].Column == 0 && (vec.ExactPrefixes(s.args[0]) || vec.HasPrefixes(s.args[0]) && columnar.Width(s.args[0]) == 0)
+	s.selects = fn.Selects && keys[0].Column == 0 && (vec.ExactPrefixes(s.args[0]) || sortsByBytes(s.args[0]))
 	if fn.Selects && len(s.args) > 1 && keys[0].Column != 1 {
 		s.store.Cols[1].KeepConstant() // the fraction
 	}
@@ -250,28 +244,13 @@ func (s *collectState) addSizes(rows int) error {
 // EmitState is never called: there are no partial states.
 func (s *collectState) EmitState(int, int, []*columnar.Vector) {}
 
-func (s *collectState) Groups(lo, hi int) (aggregate.Groups, error) {
-	if s.selects {
-		s.selects = false
-		s.forgetOrder()
-	}
-	return s.arranged(lo, hi)
-}
-
-func (s *collectState) arranged(lo, hi int) (aggregate.Groups, error) {
-	if err := s.arrange(); err != nil {
-		return aggregate.Groups{}, err
-	}
-	return aggregate.Groups{Args: s.store.Cols[:len(s.args)], Order: s.rows, Offsets: s.starts[lo : hi+1], Account: s.acct}, nil
-}
-
 func (s *collectState) EmitResult(lo, hi int, out *columnar.Vector) error {
-	groups, err := s.arranged(lo, hi)
-	if err != nil {
+	if err := s.arrange(); err != nil {
 		return err
 	}
+	groups := aggregate.Groups{Args: s.store.Cols[:len(s.args)], Order: s.rows, Offsets: s.starts[lo : hi+1], Account: s.acct}
 	if s.selects && s.store.Cols[0].Width() == 0 {
-		selector := newTextSelector(s.store.Cols[0], s.call.OrderBy[0].Descending, s.acct)
+		selector := newTextSelector(func(row int32) []byte { return groups.Args[0].BytesAt(int(row)) }, s.call.OrderBy[0].Descending, s.acct)
 		defer selector.free()
 		groups.Selector = selector
 		err := s.fn.Emit(groups, out)
