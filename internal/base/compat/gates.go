@@ -53,6 +53,12 @@ const NumericChecks Gate = 5
 // PostgresValues gates the functions and casts of text, times, arrays and JSON that release 0.4 lacks.
 const PostgresValues Gate = 5
 
+// PivotCells gates the function by which a PIVOT reads its columns from lists.
+const PivotCells Gate = 5
+
+// NearestConditions gates the nearest joins that test a further condition.
+const NearestConditions Gate = 5
+
 // DefinitionSettings gates the record that a function's body was quoted, by which a call checks the names in it.
 const DefinitionSettings Gate = 5
 

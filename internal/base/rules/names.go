@@ -6,6 +6,8 @@ var (
 	InequalityPullUp   = define("inequality_pull_up")
 	LateralProjections = define("lateral_projections")
 	LateralAfterJoins  = define("lateral_after_joins")
+	AsOfSearch         = define("asof_search")
+	PivotScatter       = define("pivot_scatter")
 	SetsFromFinest     = define("grouping_sets_from_finest")
 	RollupLevels       = define("rollup_levels")
 )

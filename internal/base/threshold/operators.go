@@ -228,6 +228,8 @@ var (
 	MemoEntries = Size{1 << 15, 8}
 	// MaskedRows is the shortest batch whose comparisons are combined as bitmaps.
 	MaskedRows = Size{64, 1}
+	// SharedPaths is the fewest jsonpaths into one column that share a parse, and do not each search the document.
+	SharedPaths = Size{3, 2}
 	// UnshapedDocuments is how many JSON documents are parsed before the shape of one is learned.
 	UnshapedDocuments = Size{32, 0}
 	// ShapeRestDocuments is how many JSON documents are parsed in full after too few have matched a shape.

@@ -29,6 +29,8 @@ var (
 	SurrogateReduction = Size{16, 0}
 	// OffsetSums is the fewest sums of one value plus constants that are derived from its plain sum.
 	OffsetSums = Size{4, 1}
+	// PivotEntries is the fewest combinations of values for which a PIVOT numbers them, and does not test each.
+	PivotEntries = Size{16, 1}
 	// PairsPerRow is how many pairs per input row the keys of a join may leave to its residual
 	// before a rewrite of that residual pays.
 	PairsPerRow = Size{16, 0}

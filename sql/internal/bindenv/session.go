@@ -97,6 +97,11 @@ type Upgrade struct {
 	Version VersionCatalog
 }
 
+// Open reports whether a plan may use what is behind a gate.
+func (u Upgrade) Open(g compat.Gate) bool {
+	return u.Version != nil && u.Version.Compatibility().Open(g)
+}
+
 // VersionCatalog is a Catalog that provides the cluster's compatibility version.
 type VersionCatalog interface {
 	Compatibility() compat.Cluster
