@@ -57,14 +57,20 @@ func (f *Frame) List(write func(elements *columnar.Builder, i int) error) error 
 func (f *Frame) Fits(more int) error {
 	const checkEvery = 64 << 10
 	switch size := f.Scratch.builder.Size() + more; {
-	case size > f.room && f.divisible():
-		return errOverQuota
 	case size > f.room:
-		return mem.ValueTooLarge("a computed array or row", f.room)
+		return f.noRoomForNested()
 	case size > f.Scratch.held+checkEvery:
 		return cmp.Or(f.Interrupted(), f.Scratch.hold(size))
 	}
 	return nil
+}
+
+// noRoomForNested is noRoom for a list or a struct.
+func (f *Frame) noRoomForNested() error {
+	if f.divisible() {
+		return errOverQuota
+	}
+	return mem.ValueTooLarge("a computed array or row", f.room)
 }
 
 // ShareQuota makes the buffers of a kernel count against the quota of the kernel that runs it.

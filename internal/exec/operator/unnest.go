@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -31,10 +32,11 @@ type unnestOp struct {
 	position *columnar.Builder
 	out      columnar.Batch
 
-	// The output of expandOne.
-	picked                  []int32 // positions in the list's child
-	positions               []int64
-	view, gathered, numbers columnar.Vector
+	// The output of expandAligned.
+	lists     []listReader
+	positions []int64
+	numbers   columnar.Vector
+	present   []byte // the rows that have an element
 }
 
 // NewUnnest returns an operator that expands the lists in the last columns of its input.
@@ -44,7 +46,7 @@ func NewUnnest(input Operator, op *planner.UnnestOp) (Operator, error) {
 		return nil, execerr.Malformed("unnest of %d of %d columns has %d output columns", op.Lists, len(in), op.Schema.NumFields())
 	}
 	u := &unnestOp{input: input, schema: vec.PhysicalSchema(op.Schema), passed: len(in) - op.Lists, outer: op.Outer}
-	u.out.Cols = make([]*columnar.Vector, len(in)+1)
+	u.out.Cols, u.lists = make([]*columnar.Vector, len(in)+1), make([]listReader, op.Lists)
 	for _, f := range in[u.passed:] {
 		dt := f.Type
 		if list, ok := dt.(*arrow.ListType); ok {
@@ -83,7 +85,7 @@ func (u *unnestOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 			}
 			u.at = 0
 		}
-		if expanded = u.expandOne(); expanded {
+		if expanded = u.expandAligned(); expanded {
 			continue
 		}
 		if err := u.fill(); err != nil {
@@ -103,48 +105,66 @@ func (u *unnestOp) Next(ctx context.Context) (_ *columnar.Batch, err error) {
 	return &u.out, nil
 }
 
-// expandOne is a faster fill for a single list, which also sets the new output columns.
-// Elements that lie together are not copied. It returns false, and stays at its row, if the
-// batch needs padding or would be too large.
-func (u *unnestOp) expandOne() bool {
-	list := u.in.Cols[u.passed]
-	if len(u.elements) > 1 || list.Type.ID() != arrow.LIST || vec.AllNull(list) {
-		return false
-	}
-	size := threshold.BatchRows.Int()
-	rows, picked, positions := vec.Resize(u.rows, size), vec.Resize(u.picked, size), vec.Resize(u.positions, size)
-	u.rows, u.picked, u.positions = rows[:0], picked, positions
-	at, done, n, together := u.at, u.done, 0, true
-	for count := u.in.Rows(); at < count && n < size; {
-		row := vec.RowAt(u.in.Sel, at)
-		from, to := list.Elements(row)
-		if from == to && u.outer {
+// expandAligned is a faster fill for lists of equal lengths, which also sets the new output columns. It returns
+// false, and stays at its row, if the lengths differ or the batch would be too large.
+func (u *unnestOp) expandAligned() bool {
+	lists := u.in.Cols[u.passed:]
+	for _, v := range lists {
+		if v.Type.ID() != arrow.LIST || vec.AllNull(v) || v.Children[0].Len == 0 || v.Children[0].Const {
 			return false
 		}
-		take := min(to-from-done, size-n)
-		together = together && (n == 0 || take == 0 || from+done == int(picked[0])+n)
-		for end := n + take; n < end; n, done = n+1, done+1 {
-			rows[n], picked[n], positions[n] = int32(row), int32(from+done), int64(done+1)
+	}
+	size := threshold.BatchRows.Int()
+	rows, positions := vec.Resize(u.rows, size), vec.Resize(u.positions, size)
+	u.rows, u.positions = rows[:0], positions
+	at, done, n := u.at, u.done, 0
+	var present []byte
+	for count := u.in.Rows(); at < count && n < size; {
+		row := vec.RowAt(u.in.Sel, at)
+		from, to := lists[0].Elements(row)
+		for _, v := range lists[1:] {
+			if first, end := v.Elements(row); end-first != to-from {
+				return false
+			}
+		}
+		for end := min(n+to-from-done, size); n < end; n, done = n+1, done+1 {
+			rows[n], positions[n] = int32(row), int64(done+1)
+		}
+		if from == to && u.outer {
+			if slices.ContainsFunc(lists, hasNestedElements) { // The parts of a NULL must be NULL too.
+				return false
+			}
+			if present == nil {
+				u.present = columnar.ResizeBitmap(u.present, size)
+				present = u.present
+			}
+			columnar.ClearBit(present, n)
+			rows[n], positions[n] = int32(row), 0
+			n++
 		}
 		if done == to-from {
 			at, done = at+1, 0
 		}
 	}
-	if vec.RowsBytes(u.in.Cols[:u.passed], rows[:n])+vec.RowsBytes(list.Children, picked[:n]) > threshold.BatchBytes.Int() {
+	bytes := vec.RowsBytes(u.in.Cols[:u.passed], rows[:n])
+	for i, v := range lists {
+		bytes += u.lists[i].pick(v, rows[:n], positions[:n])
+	}
+	if bytes > threshold.BatchBytes.Int() {
 		return false
 	}
-	u.at, u.done, u.rows = at, done, rows[:n]
-	if together && n > 0 {
-		list.Children[0].SliceTo(&u.view, int(picked[0]), int(picked[0])+n)
-		u.out.Cols[u.passed] = &u.view
-	} else {
-		u.out.Cols[u.passed] = columnar.Gather(list.Children[0], picked[:n], &u.gathered)
+	if u.at, u.done, u.rows = at, done, rows[:n]; present != nil {
+		present = present[:columnar.BitmapBytes(n)]
 	}
-	u.out.Cols[u.passed] = vec.Narrow(u.out.Cols[u.passed])
-	u.numbers = columnar.Vector{Type: catalog.BigInt, Len: n, Data: columnar.Bytes(positions[:n])}
-	u.out.Cols[u.passed+1] = &u.numbers
+	for i := range lists {
+		u.out.Cols[u.passed+i] = u.lists[i].read(present)
+	}
+	u.numbers = columnar.Vector{Type: catalog.BigInt, Len: n, Valid: present, Data: columnar.Bytes(positions[:n])}
+	u.out.Cols[len(u.out.Cols)-1] = &u.numbers
 	return true
 }
+
+func hasNestedElements(lists *columnar.Vector) bool { return lists.Children[0].Children != nil }
 
 // fill expands input rows until the output batch is full or the input batch ends.
 func (u *unnestOp) fill() error {

@@ -51,6 +51,30 @@ func TestUnnestOfOneListMatchesNestedLoops(t *testing.T) {
 	}
 }
 
+func TestUnnestOfEqualLengthsMatchesNestedLoops(t *testing.T) {
+	texts := arrow.ListOf(catalog.Text)
+	in, out := vectest.Schema(catalog.Text, texts, arrow.ListOf(catalog.Integer)), vectest.Schema(catalog.Text, catalog.Text, catalog.Integer, catalog.BigInt)
+	g := vectest.NewGenerator(1)
+	var batches []*columnar.Batch
+	var want []vectest.Row
+	for _, names := range []string{"abc", "abc", "abd", "aab", "xyz"} { // Distinct ones become a dictionary.
+		for _, b := range g.Batches(in, 3000) {
+			b.Cols[1] = &columnar.Vector{Type: texts, Len: b.Len, Const: true, Offsets: []int32{0, 3},
+				Children: []*columnar.Vector{{Type: catalog.Text, Len: 3, Data: []byte(names), Offsets: []int32{0, 1, 2, 3}}}}
+			b.Cols[2] = &columnar.Vector{Type: in.Field(2).Type, Len: b.Len, Children: []*columnar.Vector{g.Plain(catalog.Integer, 3*b.Len)}}
+			for row := range int32(b.Len + 1) {
+				b.Cols[2].Offsets = append(b.Cols[2].Offsets, 3*row)
+			}
+			for i := range b.Rows() {
+				want = append(want, unnestRow(b, vec.RowAt(b.Sel, i), false)...)
+			}
+			batches = append(batches, b)
+		}
+	}
+	op := vectest.Must(operator.NewUnnest(&exectest.Source{Output: in, Batches: batches}, &planner.UnnestOp{Lists: 2, Schema: out}))
+	vectest.EqualTexts(t, vectest.ExactTexts(exectest.Drain(t, op)), vectest.ExactTexts(want))
+}
+
 func unnestRow(b *columnar.Batch, row int, outer bool) (rows []vectest.Row) {
 	passed := vectest.Cell(b.Cols[0], row)
 	for c, list := range b.Cols[1:] {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -20,8 +21,8 @@ func init() {
 	joined := scalar.ResultRule{Name: "array", Of: concatType}
 	array, element := scalar.List, scalar.Same
 	scalar.Register(
-		internal("array", true, lists(construct)),
-		internal("ragged array", true, lists(constructRagged)),
+		internal("array", true, constructor(construct)),
+		internal("ragged array", true, constructor(constructRagged)),
 		&scalar.Function{Name: "array_cat", NonStrict: true, Doc: "Concatenates two arrays. A NULL array counts as empty.",
 			Overloads: []scalar.Overload{form(joined, values(concat), array, array)}},
 		&scalar.Function{Name: "array_append", NonStrict: true, NeverNull: true, Doc: "Adds an element at the end.",
@@ -43,6 +44,19 @@ func init() {
 			operatorForm(joined, values(concat), array, element),
 			operatorForm(joined, values(concat), element, array),
 		}})
+}
+
+// constructor makes a kernel that lists its arguments. It needs the row function only for nested or untyped ones.
+func constructor(row rowFunc) maker {
+	return func(site *kernel.CallSite) (kernel.Func, error) {
+		list, ok := site.Result.(*arrow.ListType)
+		if !ok || slices.ContainsFunc(site.Args, func(dt arrow.DataType) bool {
+			return coltype.IsNested(dt) || dt.ID() == arrow.NULL || !arrow.TypeEqual(dt, catalog.PhysicalType(list.Elem()))
+		}) {
+			return lists(row)(site)
+		}
+		return new(kernel.Interleaver).Run, nil
+	}
 }
 
 // construct is ARRAY[...]. An array of empty subarrays is empty.

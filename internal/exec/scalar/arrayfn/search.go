@@ -21,7 +21,7 @@ func init() {
 	scalar.Register(
 		&scalar.Function{Name: "array_position", NonStrict: true, Doc: "The first subscript of a value, optionally from a start; NULL if it is absent. NULL can be searched for.",
 			Overloads: []scalar.Overload{
-				form(first, searching((*search).position), array, element),
+				form(first, makePosition, array, element),
 				form(first, searching((*search).position), array, element, scalar.Int4),
 			}},
 		&scalar.Function{Name: "array_positions", NonStrict: true, Doc: "All subscripts of a value.",
