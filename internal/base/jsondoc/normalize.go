@@ -14,7 +14,91 @@ func (p *Parser) Normalize(dst, text []byte) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
+	if bytes.IndexByte(text, '\\') < 0 {
+		p.keys = p.keys[:0]
+		return p.normalizePlain(dst, 0)
+	}
 	return p.normalize(dst, v)
+}
+
+// normalizePlain is a faster normalize for a node of a document without escapes, whose strings are in normal form.
+func (p *Parser) normalizePlain(dst []byte, at int32) (_ []byte, err error) {
+	n := p.nodes[at]
+	switch raw := p.text[n.start:n.end]; raw[0] {
+	case '"', 't', 'f', 'n':
+		return p.appendNode(dst, n), nil
+	case '[':
+		dst = append(dst, '[')
+		for e := at + 1; e < n.next && err == nil; e = p.nodes[e].next {
+			if e > at+1 {
+				dst = append(dst, ", "...)
+			}
+			dst, err = p.normalizePlain(dst, e)
+		}
+		return append(dst, ']'), err
+	case '{':
+		base := len(p.keys)
+		if !p.pushKeys(at) {
+			p.keys = p.keys[:base]
+			return p.normalize(dst, Value{p, at, n.next})
+		}
+		dst = append(dst, '{')
+		for i := base; i < len(p.keys) && err == nil; i++ {
+			if i > base {
+				dst = append(dst, ", "...)
+			}
+			key := p.nodes[p.keys[i].at]
+			dst, err = p.normalizePlain(append(p.appendNode(dst, key), ": "...), key.next)
+		}
+		p.keys = p.keys[:base]
+		return append(dst, '}'), err
+	default:
+		return p.normalizeNumber(dst, raw)
+	}
+}
+
+// appendNode appends the text of a node. It copies a short one without a call, and may overwrite spare capacity of dst.
+func (p *Parser) appendNode(dst []byte, n node) []byte {
+	const short = 16
+	rest, size := p.text[n.start:], int(n.end-n.start)
+	if spare := dst[len(dst):cap(dst)]; size <= short && len(rest) >= short && len(spare) >= short {
+		*(*[short]byte)(spare) = [short]byte(rest)
+		return dst[:len(dst)+size]
+	}
+	return append(dst, rest[:size]...)
+}
+
+// plainKey is the node of a key without escapes.
+type plainKey struct {
+	rank uint64 // its length and first byte, which decide most comparisons
+	at   int32
+}
+
+// maxPlainKeys bounds the keys of an insertion sort.
+const maxPlainKeys = 64
+
+// pushKeys puts the keys of an object on the stack in normal order. It reports false for many keys, or for a duplicate.
+func (p *Parser) pushKeys(object int32) bool {
+	base := len(p.keys)
+	for at := object + 1; at < p.nodes[object].next; at = p.nodes[at+1].next {
+		raw, i := p.text[p.nodes[at].start:p.nodes[at].end], len(p.keys)
+		if i-base == maxPlainKeys {
+			return false
+		}
+		key := plainKey{uint64(len(raw))<<8 | uint64(raw[1]), at}
+		for p.keys = append(p.keys, key); i > base && p.keys[i-1].rank >= key.rank; i-- {
+			if other := p.keys[i-1]; other.rank == key.rank {
+				if order := bytes.Compare(Value{p: p, at: other.at}.Raw(), raw); order == 0 {
+					return false
+				} else if order < 0 {
+					break
+				}
+			}
+			p.keys[i] = p.keys[i-1]
+		}
+		p.keys[i] = key
+	}
+	return true
 }
 
 func (p *Parser) normalize(dst []byte, v Value) (_ []byte, err error) {

@@ -3,6 +3,7 @@ package jsondoc
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"strconv"
 
 	"skein/sqlstate"
@@ -40,7 +41,7 @@ func (p *Parser) decimal(raw []byte) decimal {
 }
 
 func (p *Parser) normalizeNumber(dst, raw []byte) ([]byte, error) {
-	if raw[0] != '-' && len(raw) <= maxFractionDigits && !bytes.ContainsAny(raw, "eE") {
+	if raw[0] != '-' && len(raw) <= maxFractionDigits && !slices.ContainsFunc(raw, func(c byte) bool { return c|0x20 == 'e' }) {
 		return append(dst, raw...), nil
 	}
 	d := p.decimal(raw)

@@ -35,10 +35,11 @@ type Parser struct {
 	input   bytes.Buffer
 	decoder jsontext.Decoder
 	text    []byte
-	nodes   []node   // values and keys in document order
-	decoded []byte   // the results of Value.Text that had escapes
-	members []member // a stack of the objects that are being sorted
-	digits  []byte   // of one number
+	nodes   []node     // values and keys in document order
+	decoded []byte     // the results of Value.Text that had escapes
+	members []member   // a stack of the objects that are being sorted
+	keys    []plainKey // the same for normalizePlain
+	digits  []byte     // of one number
 
 	open      [scanDepth]int32 // the nodes of the arrays and objects that scan is in
 	plainKeys bool             // no key of the document has an escape

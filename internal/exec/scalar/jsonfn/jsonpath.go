@@ -23,7 +23,7 @@ const (
 )
 
 func init() {
-	exists, match := pathTest((*jsonpath.Evaluator).Exists), pathTest((*jsonpath.Evaluator).Match)
+	exists, match := pathTest(pathExists), pathTest(pathMatches)
 	for _, f := range []struct {
 		name, doc string
 		result    arrow.DataType
@@ -61,12 +61,14 @@ func init() {
 type pathState struct {
 	jsonpath.Evaluator
 	path         *jsonpath.Path
+	chain        *chain           // of path, or nil
+	item         [1]jsonpath.Item // of chain
 	source, zone string
 	vars         []byte
 }
 
-// loadPath prepares c.paths for row i, and returns the row's document.
-func (c *call) loadPath(i int) (document jsondoc.Value, err error) {
+// loadArguments prepares c.paths for row i.
+func (c *call) loadArguments(i int) (err error) {
 	if c.paths == nil {
 		c.paths = new(pathState)
 	}
@@ -75,30 +77,38 @@ func (c *call) loadPath(i int) (document jsondoc.Value, err error) {
 	if source := c.bytes(pathArg, i); s.path == nil || s.source != string(source) {
 		s.source = string(source)
 		if s.path, err = jsonpath.Parse(s.source); err != nil {
-			return document, err
+			return err
 		}
+		s.chain = newChain(s.path)
 	}
 	if len(c.Args) > varsArg && !bytes.Equal(s.vars, c.bytes(varsArg, i)) {
 		if jsondoc.KindOf(c.bytes(varsArg, i)) != jsondoc.Object {
-			return document, invalidArgument("the argument vars of %s must be an object, not %.40s", c.name, c.bytes(varsArg, i))
+			return invalidArgument("the argument vars of %s must be an object, not %.40s", c.name, c.bytes(varsArg, i))
 		}
 		s.vars = append(s.vars[:0], c.bytes(varsArg, i)...)
 		if s.Variables, err = c.other.Parse(s.vars); err != nil {
-			return document, err
+			return err
 		}
 	}
 	if len(c.Args) > zoneArg && (s.Zone == nil || s.zone != string(c.bytes(zoneArg, i))) {
 		s.zone = string(c.bytes(zoneArg, i))
 		if s.Zone, err = casts.NewZone(s.zone); err != nil {
-			return document, err
+			return err
 		}
 	}
-	return c.doc.Parse(c.bytes(0, i))
+	return nil
 }
 
 // pathItems returns the items of row i. failed says that a suppressed error has ended them.
 func (c *call) pathItems(i int) (items []jsonpath.Item, failed bool, err error) {
-	document, err := c.loadPath(i)
+	if err := c.loadArguments(i); err != nil {
+		return nil, false, err
+	}
+	if item, ok := c.paths.chain.only(c.bytes(0, i)); ok {
+		c.paths.item[0].JSON, _ = item.Cut()
+		return c.paths.item[:kernel.BoolToInt(item != nil)], false, nil
+	}
+	document, err := c.doc.Parse(c.bytes(0, i))
 	if err == nil {
 		items, err = c.paths.Query(c.paths.path, document)
 	}
@@ -108,13 +118,31 @@ func (c *call) pathItems(i int) (items []jsonpath.Item, failed bool, err error) 
 	return items, false, err
 }
 
-func pathTest(test func(*jsonpath.Evaluator, *jsonpath.Path, jsondoc.Value) (bool, error)) func(*call) error {
+func pathExists(c *call, document []byte) (bool, error) {
+	if item, ok := c.paths.chain.only(document); ok {
+		return item != nil, nil
+	}
+	root, err := c.doc.Parse(document)
+	if err != nil {
+		return false, err
+	}
+	return c.paths.Exists(c.paths.path, root)
+}
+
+func pathMatches(c *call, document []byte) (bool, error) {
+	root, err := c.doc.Parse(document)
+	if err != nil {
+		return false, err
+	}
+	return c.paths.Match(c.paths.path, root)
+}
+
+func pathTest(test func(c *call, document []byte) (bool, error)) func(*call) error {
 	return computes(func(c *call, i int) (byte, error) {
-		document, err := c.loadPath(i)
-		if err != nil {
+		if err := c.loadArguments(i); err != nil {
 			return 0, err
 		}
-		result, err := test(&c.paths.Evaluator, c.paths.path, document)
+		result, err := test(c, c.bytes(0, i))
 		if err == jsonpath.ErrSuppressed {
 			_, err = c.null(nil, i)
 			return 0, err

@@ -56,7 +56,8 @@ func follow(v jsondoc.Value, steps ...step) jsondoc.Value {
 // Path stands for nested extractions whose keys and indexes are constant.
 type Path struct {
 	steps    []step
-	compacts bool // the last extraction removes white space from arrays and objects
+	compacts bool   // the last extraction removes white space from arrays and objects
+	query    *chain // set by QueryPath
 }
 
 // Then returns the path extended by a call on its value, which has the given type. args are
@@ -72,7 +73,7 @@ func (p Path) Then(function string, document arrow.DataType, args []*columnar.Ve
 	case "json_extract", "json_extract_string":
 		if !indexed {
 			steps, err := appendDuckPath(p.steps, args[0].BytesAt(0))
-			return Path{steps, true}, err == nil
+			return Path{steps: steps, compacts: true}, err == nil
 		}
 		p.steps = append(p.steps, indexStep(scalar.IntArg(args[0], 0)))
 	case "->", "->>":
@@ -117,21 +118,17 @@ func (d *Documents) Kernel(p Path) kernel.Func {
 	at := len(d.paths)
 	d.shapes = shapes{skip: threshold.UnshapedDocuments.Int()}
 	d.paths, d.levels = append(d.paths, p), max(d.levels, len(p.steps))
+	if p.query != nil {
+		return d.queryKernel(at, p.query)
+	}
 	return newKernel("", func(c *call) error {
-		if len(d.parsed) == 0 {
-			d.parsed, d.places = kernel.Sized(d.parsed, c.N), kernel.Sized(d.places, c.N*len(d.paths))
-			clear(d.parsed)
-		}
+		d.start(c.N)
 		documents, asJSON := vec.TextOf(c.Args[0]), coltype.IsJSON(c.Out.Type)
 		return c.Text(func(dst []byte, i int) ([]byte, error) {
-			document, places := documents.At(i), d.places[i*len(d.paths):]
-			if !d.parsed[i] {
-				if err := c.step(); err != nil {
-					return dst, err
-				}
-				if d.parsed[i] = d.locate(document, places); !d.parsed[i] {
-					return dst, ErrIrregular
-				}
+			document := documents.At(i)
+			places, err := d.placesOf(c, i, document)
+			if err != nil {
+				return dst, err
 			}
 			switch raw := document[places[at].start:places[at].end]; {
 			case len(raw) == 0, raw[0] == 'n' && !asJSON:
@@ -148,6 +145,26 @@ func (d *Documents) Kernel(p Path) kernel.Func {
 			}
 		})
 	})
+}
+
+// start makes room for the rows of a batch, unless another kernel has.
+func (d *Documents) start(rows int) {
+	if len(d.parsed) == 0 {
+		d.parsed, d.places = kernel.Sized(d.parsed, rows), kernel.Sized(d.places, rows*len(d.paths))
+		clear(d.parsed)
+	}
+}
+
+// placesOf returns the place of each path in the document of row i.
+func (d *Documents) placesOf(c *call, i int, document []byte) ([]place, error) {
+	places := d.places[i*len(d.paths):]
+	if d.parsed[i] {
+		return places, nil
+	}
+	if d.parsed[i] = d.locate(document, places); !d.parsed[i] {
+		return nil, ErrIrregular
+	}
+	return places, c.step()
 }
 
 // locate parses a document and writes the place of each path. It reports whether it could.

@@ -46,7 +46,20 @@ func init() {
 }
 
 func queryText(c *call, dst []byte, i int) ([]byte, error) {
-	options, length := kernel.At[QueryOptions](c.Args[zoneArg+1], i), int(kernel.At[int32](c.Args[zoneArg+2], i))
+	items, failed, err := c.pathItems(i)
+	if err != nil {
+		return dst, err
+	}
+	return c.appendResult(dst, i, items, failed)
+}
+
+func (c *call) queryOptions(i int) (options QueryOptions, length int) {
+	return kernel.At[QueryOptions](c.Args[zoneArg+1], i), int(kernel.At[int32](c.Args[zoneArg+2], i))
+}
+
+// appendResult appends the result of row i for what pathItems has returned.
+func (c *call) appendResult(dst []byte, i int, items []jsonpath.Item, failed bool) (_ []byte, err error) {
+	options, length := c.queryOptions(i)
 	without := func(tag string) ([]byte, error) {
 		if options&Tagged == 0 {
 			return c.null(dst, i)
@@ -64,9 +77,7 @@ func queryText(c *call, dst []byte, i int) ([]byte, error) {
 		out = append(out, ValueTag...)
 	}
 	start := len(out)
-	items, failed, err := c.pathItems(i)
 	switch {
-	case err != nil:
 	case failed:
 		return without(ErrorTag)
 	case len(items) == 0 && options&ErrorOnEmpty != 0:
