@@ -64,7 +64,7 @@ func (j *joinOp) finalPass() *columnar.Batch {
 	if n := len(rowstore.BatchRows(side.store.Cols, j.rest)); n < len(j.rest) {
 		j.finalAt, j.rest = j.rest[n], j.rest[:n]
 	}
-	if j.spec.nearest != nil {
+	if j.spec.nearest != nil && j.spec.buildLeft {
 		return j.finalPassNearest()
 	}
 	build := j.out.gatherBuild(side.store, j.rest)

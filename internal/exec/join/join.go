@@ -30,6 +30,7 @@ type joinSpec struct {
 	residual    planner.Expr
 	ranged      []planner.JoinRange // the inequalities of the residual
 	nearest     []planner.SortKey   // see planner.Join
+	backward    bool                // the nearest join tests its candidates; see backward.go
 	pairSchema  *arrow.Schema       // left columns, then right ones: the residual's input
 	usedBuild   []bool              // by column: whether the residual reads it
 	usedProbe   []bool
@@ -145,7 +146,7 @@ func newJoinSpec(op *planner.HashJoin, left, right *arrow.Schema) (*joinSpec, er
 		s.nullable = nullComparison(op, left, right)
 	}
 	s.ranged = planner.RangesOf(op, left.NumFields(), right.NumFields())
-	if err := s.setNearest(op.Nearest, right); err != nil {
+	if err := s.setNearest(op, left, right); err != nil {
 		return nil, err
 	}
 	used := make([]bool, s.pairSchema.NumFields())

@@ -29,20 +29,19 @@ import (
 // propagates winners to the more distant left rows. The right input is then neither stored nor sorted.
 
 // setNearest checks the order of a nearest join, which may be nil.
-func (s *joinSpec) setNearest(order []planner.SortKey, right *arrow.Schema) error {
-	if s.nearest = order; order == nil {
+func (s *joinSpec) setNearest(op *planner.HashJoin, left, right *arrow.Schema) error {
+	if s.nearest = op.Nearest; s.nearest == nil {
 		return nil
 	}
-	for _, k := range order {
+	plain := (s.kind == planner.InnerJoin || s.kind == planner.LeftJoin) && len(s.ranged) == 1 && len(s.ranged[0].Bounds) == 1 && s.ranged[0].Rest == nil
+	for _, k := range s.nearest {
 		if err := execerr.CheckOrdinals("nearest key", []int{k.Column}, right); err != nil {
 			return err
 		}
-		if f := right.Field(k.Column); !vec.ExactPrefixes(f.Type) {
-			return execerr.Malformed("a nearest join is ordered by %s of type %s", f.Name, f.Type)
-		}
+		plain = plain && vec.ExactPrefixes(right.Field(k.Column).Type)
 	}
-	if s.kind != planner.InnerJoin && s.kind != planner.LeftJoin || len(s.ranged) != 1 || len(s.ranged[0].Bounds) != 1 || s.ranged[0].Rest != nil {
-		return execerr.Malformed("a nearest %s join has the condition %v", s.kind, s.residual)
+	if !plain {
+		return s.setBackward(op, left.NumFields(), right.NumFields())
 	}
 	s.markBuild = s.buildLeft
 	return nil

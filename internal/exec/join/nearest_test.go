@@ -102,7 +102,8 @@ func TestMalformedNearestJoins(t *testing.T) {
 	pair := exectest.JoinSchema(schema, schema)
 	less := predicate("<", exectest.Column(pair, 2), exectest.Column(pair, 0))
 	for name, op := range map[string]*planner.HashJoin{
-		"full join":     {Kind: planner.FullJoin, Residual: less, Nearest: []planner.SortKey{{}}},
+		"semi join":     {Kind: planner.SemiJoin, Residual: less, Nearest: []planner.SortKey{{Descending: true}}},
+		"wrong order":   {Kind: planner.FullJoin, Residual: less, Nearest: []planner.SortKey{{}}},
 		"no inequality": {Kind: planner.LeftJoin, Nearest: []planner.SortKey{{}}},
 		"text key":      {Kind: planner.LeftJoin, Residual: less, Nearest: []planner.SortKey{{}, {Column: 1}}},
 		"no such key":   {Kind: planner.LeftJoin, Residual: less, Nearest: []planner.SortKey{{Column: 2}}},

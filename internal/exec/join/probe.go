@@ -44,6 +44,7 @@ type joinOp struct {
 	nextSearch int
 	lookups    int // calls of Search.Next
 	nearest    nearestPart
+	backward   backwardPart
 
 	patterns []patternRow // scratch of compareNulls
 	open     []candidates
@@ -255,6 +256,8 @@ func (j *joinOp) fetch(ctx context.Context) error {
 func (j *joinOp) match(ctx context.Context) (*columnar.Batch, error) {
 	j.pairs.truncate(0)
 	switch {
+	case j.spec.backward:
+		return j.matchBackward(ctx)
 	case j.spec.nearest != nil:
 		return j.matchNearest(ctx)
 	case j.searches != nil:

@@ -251,3 +251,21 @@ func (s *Search) Next(dst []int32, i, n int) []int32 {
 	s.spans[i].at = int32(min(at, end))
 	return dst
 }
+
+// Previous is Next from the other end, where the rows are nearest to the probe value of the first bound. It ignores Rows.Done.
+func (s *Search) Previous(dst []int32, i, n int) []int32 {
+	x := s.index
+	start, end := int(s.spans[i].at), int(s.spans[i].end)
+	for limits := s.limits[i*x.tree.width:][:x.tree.width]; n > 0; n-- {
+		if len(limits) > 0 {
+			end = x.tree.previous(start, end, limits)
+		}
+		if end <= start {
+			break
+		}
+		end--
+		dst = append(dst, x.rows[end])
+	}
+	s.spans[i].end = int32(end)
+	return dst
+}

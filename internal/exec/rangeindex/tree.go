@@ -64,6 +64,23 @@ func (t *tree) next(at, end int, limits []uint64) int {
 	return at
 }
 
+// previous returns the end of the last position before end whose words are all within their limits. It returns at most
+// start if there is none from start on.
+func (t *tree) previous(start, end int, limits []uint64) int {
+	top := len(t.levels) - 1
+	for end > start {
+		level := min(bits.TrailingZeros(uint(end))/fanoutBits, top)
+		for within(t.levels[level][(end-1)>>(level*fanoutBits)*t.width:], limits) {
+			if level == 0 {
+				return end
+			}
+			level--
+		}
+		end -= 1 << (level * fanoutBits)
+	}
+	return end
+}
+
 func within(words, limits []uint64) bool {
 	for i, limit := range limits {
 		if atomic.LoadUint64(&words[i]) > limit {
