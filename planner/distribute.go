@@ -156,7 +156,9 @@ func (p *distributor) lowerNode(n logical.Node) (*stage, error) {
 	case *logical.Aggregate:
 		return p.planAggregate(countingFiles(n))
 	case *logical.Join:
-		return p.planJoin(n)
+		return p.planJoin(n, false)
+	case *logical.NearestJoin:
+		return p.planJoin(n.Join(), true)
 	case *logical.Union:
 		return p.planUnion(n)
 	case *logical.Unnest:

@@ -1,8 +1,6 @@
 package planner
 
 import (
-	"math"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/rules"
@@ -26,9 +24,11 @@ type joinPlan struct {
 	schema      *arrow.Schema
 	est         cost.Estimate
 	switches    rules.Switches
+
+	storesRight bool // only the right input can be the build side
 }
 
-func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
+func (p *distributor) planJoin(n *logical.Join, storesRight bool) (*stage, error) {
 	left, err := p.plan(n.Left)
 	if err != nil {
 		return nil, err
@@ -38,12 +38,12 @@ func (p *distributor) planJoin(n *logical.Join) (*stage, error) {
 		return nil, err
 	}
 	j := &joinPlan{
-		node: n, left: left, right: right, switches: rules.From(p.ctx),
+		node: n, left: left, right: right, switches: rules.From(p.ctx), storesRight: storesRight,
 		schema: arrow.NewSchema(logical.JoinFields(n.Kind, left.schema.Fields(), right.schema.Fields()), nil),
 		est:    left.est.Join(n.Kind, right.est, n.On, n.Residual),
 	}
-	if n.Nearest != nil { // a left row has at most one match
-		j.est = j.est.Limit(int64(min(left.est.Rows, math.MaxInt64)), 0)
+	if n.Nearest != nil {
+		j.est = left.est.NearestJoin(n, right.est)
 	}
 	p.moveBeside(left, right)
 	p.moveBeside(right, left)
@@ -144,7 +144,7 @@ func (j *joinPlan) broadcastable(side logical.BuildSide) bool {
 	case logical.InnerJoin, logical.CrossJoin:
 		return j.node.Nearest == nil || side == logical.BuildRight
 	case logical.RightJoin:
-		return side == logical.BuildLeft
+		return j.node.Nearest == nil && side == logical.BuildLeft
 	case logical.FullJoin:
 		return false
 	}
@@ -190,7 +190,7 @@ func (j *joinPlan) smaller() logical.BuildSide {
 	if max(j.left.est.Rows, j.right.est.Rows) <= threshold.CachedBuildRows.Uint() { // Either fits the cache, and the decoded sizes are guesses.
 		left, right = j.left.est.Bytes, j.right.est.Bytes
 	}
-	if !j.switches.On(rules.SmallerBuildSide) || right <= left {
+	if j.storesRight || !j.switches.On(rules.SmallerBuildSide) || right <= left {
 		return logical.BuildRight
 	}
 	return logical.BuildLeft

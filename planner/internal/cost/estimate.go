@@ -496,7 +496,12 @@ func (s *Estimator) Estimate(n logical.Node) (Estimate, error) {
 		if err != nil {
 			return Estimate{}, err
 		}
+		if n.Nearest != nil {
+			return left.NearestJoin(n, right), nil
+		}
 		return left.Join(n.Kind, right, n.On, n.Residual), nil
+	case *logical.NearestJoin:
+		return s.Estimate(n.Join())
 	case *logical.Union:
 		branches := make([]Estimate, len(n.Branches))
 		for i, b := range n.Branches {

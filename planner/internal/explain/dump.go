@@ -49,6 +49,8 @@ func nodeLine(n logical.Node) string {
 		return "Aggregate " + aggregation(logical.OutputFields(n.Input), n.GroupBy, n.Calls)
 	case *logical.Join:
 		return fmt.Sprintf("Join %s%s", n.Kind, joinCondition(logical.OutputFields(n.Left), logical.OutputFields(n.Right), n.On, n.Residual))
+	case *logical.NearestJoin:
+		return fmt.Sprintf("NearestJoin %s%s", n.Kind, joinCondition(logical.OutputFields(n.Left), logical.OutputFields(n.Right), n.On, n.Residual))
 	case *logical.Barrier:
 		return "Barrier"
 	case *logical.Union:

@@ -26,6 +26,7 @@ func TestNodesDescribeThemselves(t *testing.T) {
 		{&Aggregate{Input: in, GroupBy: []int{1}, Calls: []AggCall{{Func: Count, Arg: -1, DataType: catalog.BigInt}}}, []int{1, Computed}},
 		{&Join{Kind: LeftJoin, Left: in, Right: in, Residual: a}, []int{0, 1, 2, 3}},
 		{&Join{Kind: MarkJoin, Left: in, Right: in}, []int{0, 1, Computed}},
+		{&NearestJoin{Kind: FullJoin, Left: in, Right: in, Residual: a, Nearest: []SortKey{{Column: 1}}}, []int{0, 1, 2, 3}},
 		{&Union{Branches: []Node{in, in}}, []int{Computed, Computed}},
 		{&Window{Input: in, Calls: []WindowCall{{Func: RowNumber, DataType: catalog.BigInt}}}, []int{0, 1, Computed}},
 		{&Unnest{Input: in, Lists: 1}, []int{0, Computed, Computed}},

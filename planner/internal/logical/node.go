@@ -96,6 +96,7 @@ type Join struct {
 	// Nearest, if not nil, orders the right rows, and a left row joins only its first match in that order. The join is
 	// then an inner or a left one. Residual compares the first of these keys with a left column, and accepts a suffix
 	// of that order. Each key has at most 8 bytes. Only Distribute sets Nearest; Validate rejects it.
+	// NearestJoin lifts these restrictions.
 	Nearest []SortKey
 }
 

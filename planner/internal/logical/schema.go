@@ -43,6 +43,8 @@ func OutputWidth(n Node) int {
 		return len(n.GroupBy) + len(n.Calls)
 	case *Filter:
 		return OutputWidth(n.Input)
+	case *NearestJoin:
+		return OutputWidth(n.Join())
 	case *Barrier:
 		return OutputWidth(n.Input)
 	case *Window:

@@ -42,6 +42,9 @@ func prune(n logical.Node, need []bool) (logical.Node, []int) {
 		return pruneAggregate(n, need)
 	case *logical.Join:
 		return pruneJoin(n, need)
+	case *logical.NearestJoin:
+		out, mapping := pruneJoin(n.Join(), need)
+		return (*logical.NearestJoin)(out.(*logical.Join)), mapping
 	case *logical.Union:
 		return pruneUnion(n, need)
 	case *logical.Unnest:

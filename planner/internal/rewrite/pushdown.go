@@ -69,6 +69,8 @@ func (p *pushdown) push(n logical.Node, conds []logical.Expr) (logical.Node, err
 		return p.throughAggregate(n, conds)
 	case *logical.Join:
 		return p.throughJoin(n, conds)
+	case *logical.NearestJoin:
+		return p.throughNearest(n, conds)
 	case *logical.Union:
 		return p.throughUnion(n, conds)
 	case *logical.Unnest:
@@ -187,6 +189,23 @@ func (p *pushdown) throughProject(n *logical.Project, conds []logical.Expr) (log
 		moved[i] = logical.Substitute(e, n.Exprs)
 	}
 	return p.around(n, n.Input, moved, kept)
+}
+
+// throughNearest pushes conditions on the left input, unless the join returns the right rows that no left row has
+// chosen. A condition on the right input would make another row the nearest.
+func (p *pushdown) throughNearest(n *logical.NearestJoin, conds []logical.Expr) (_ logical.Node, err error) {
+	out, width := *n, logical.OutputWidth(n.Left)
+	passes := n.Kind == logical.InnerJoin || n.Kind == logical.LeftJoin && p.on(rules.FilterBelowJoin)
+	moved, kept := divide(conds, n.Kind == logical.InnerJoin, func(e logical.Expr) bool {
+		return passes && logical.ColumnsWithin(e, 0, width) && !logical.IsVolatile(e)
+	})
+	if out.Left, err = p.push(n.Left, moved); err != nil {
+		return nil, err
+	}
+	if out.Right, err = p.push(n.Right, nil); err != nil {
+		return nil, err
+	}
+	return filterBy(&out, kept), nil
 }
 
 // throughAggregate pushes conditions on group columns. Without groups none may
