@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/internal/base/cmpop"
+	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sqlstate"
@@ -12,12 +13,11 @@ import (
 
 // AsOfJoin builds a join that pairs each left row with only the nearest of the right rows that satisfy conds. Exactly
 // one condition is an inequality between the inputs, and it defines what is nearest. A right or full join also returns
-// each right row that is not the nearest for any left row.
-func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node, conds []planner.Expr, location int32) (planner.Node, error) {
+// each right row that is not the nearest for any left row. canSearch says that the plan may have a planner.NearestJoin.
+func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node, conds []planner.Expr, canSearch bool, location int32) (planner.Node, error) {
 	width := ir.Width(left)
 	var o ordered // The inner operands read the right input alone, and the outer ones the left.
-	var filters []planner.Expr
-	separable := !slices.ContainsFunc(conds, planner.IsVolatile)
+	var filters, others []planner.Expr
 	for _, cond := range conds {
 		switch c := acrossInputs(cond, width); {
 		case HasSubquery(cond):
@@ -31,7 +31,7 @@ func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node,
 		case c.op == "=" || c.op == "is not distinct from":
 			o.keys = append(o.keys, c)
 		default:
-			separable = false
+			others = append(others, cond)
 		}
 	}
 	if len(o.thresholds) != 1 {
@@ -39,7 +39,12 @@ func (d *Decorrelator) AsOfJoin(kind planner.JoinKind, left, right planner.Node,
 			WithHint("Compare a value of each input with >=, >, <= or <, as in ON a.key = b.key AND a.time >= b.time. Put further bounds in WHERE.")
 	}
 	t, rightWidth := o.thresholds[0], ir.Width(right)
-	if !separable {
+	if others != nil || slices.ContainsFunc(conds, planner.IsVolatile) {
+		if canSearch && d.on(rules.AsOfSearch) && searchable(left, right, conds) {
+			if n := searchNearest(kind, left, right, &o, filters, others); n != nil {
+				return n, nil
+			}
+		}
 		return d.nearestPairs(kind, left, right, conds, t), nil
 	}
 	if filters != nil && !keepsRight(kind) {

@@ -129,6 +129,9 @@ func (d *Decorrelator) deferErrors(n planner.Node) *deferred {
 		return &deferred{&planner.Limit{Input: in.node, Limit: n.Limit}, in.errors, in.row, in.eager}
 	case *planner.Join:
 		return deferJoin(n, d.deferErrors(n.Left), d.deferErrors(n.Right))
+	case *planner.NearestJoin:
+		left, right := d.deferErrors(n.Left), d.deferErrors(n.Right)
+		return unchanged(n, planner.CanFail(n.Residual) || left.eager || !left.clean() || right.eager || !right.clean())
 	case *planner.Union:
 		return d.deferUnion(n)
 	case *planner.CommonScan:

@@ -79,7 +79,7 @@ func isAggregated(n planner.Node, column int, with *planner.With) bool {
 		return column >= len(n.GroupBy) || isAggregated(n.Input, n.GroupBy[column], with)
 	case *planner.Window:
 		return column >= ir.Width(n.Input) || isAggregated(n.Input, column, with)
-	case *planner.Join, *planner.Filter, *planner.Sort, *planner.Limit: // These pass the columns of their inputs on.
+	case *planner.Join, *planner.NearestJoin, *planner.Filter, *planner.Sort, *planner.Limit: // These pass the columns of their inputs on.
 		for _, input := range n.Inputs() {
 			if column < ir.Width(input) {
 				return isAggregated(input, column, with)

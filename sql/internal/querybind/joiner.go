@@ -146,7 +146,7 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 	if !asOf {
 		out.Node = b.build.Join(kind, left.Node, right.Node, conds)
 		b.decorrelator.NoteJoin(out.Node, kind, left.Node, right.Node, conds)
-	} else if out.Node, err = b.decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, location); err != nil {
+	} else if out.Node, err = b.decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, false, location); err != nil {
 		return nil, err
 	}
 	if asOf { // The left columns keep their places, as in DuckDB.
