@@ -24,6 +24,12 @@ const (
 	OperandFunc = logical.OperandFunc
 )
 
+// The call that reads a column of a PIVOT from lists, and its limit. See [logical.PivotCellFunc].
+const (
+	PivotCellFunc = logical.PivotCellFunc
+	MaxPivotCells = logical.MaxPivotCells
+)
+
 func unnestOp(n *logical.Unnest, in *arrow.Schema) *physical.UnnestOp {
 	return &physical.UnnestOp{Lists: n.Lists, Outer: n.Outer, Schema: arrow.NewSchema(n.Fields(in.Fields()), nil)}
 }

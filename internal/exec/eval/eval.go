@@ -12,6 +12,7 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/jsonfn"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -23,7 +24,7 @@ type Evaluator struct {
 	nodes *[]node      // every compiled node; a slice would make the released type incomparable
 	expr  planner.Expr // for errors
 
-	documents *documentList // invalidated before each batch
+	indexes *indexList // invalidated before each batch
 }
 
 // node is one compiled expression.
@@ -53,7 +54,7 @@ func Compile(e planner.Expr, input *arrow.Schema) (*Evaluator, error) {
 		return nil, err
 	}
 	ev := &Evaluator{root: root, nodes: new(c.nodes), expr: e}
-	ShareDocuments(ev)
+	ShareIndexes(ev)
 	return ev, nil
 }
 
@@ -65,7 +66,7 @@ func (e *Evaluator) Type() arrow.DataType { return e.root.typ() }
 // and as long as b is. Unselected rows raise no errors.
 func (e *Evaluator) Eval(b *columnar.Batch) (v *columnar.Vector, err error) {
 	defer e.recover(&err)
-	e.documents.invalidate()
+	e.indexes.invalidate()
 	return e.root.eval(b, b.Sel)
 }
 
@@ -73,7 +74,7 @@ func (e *Evaluator) Eval(b *columnar.Batch) (v *columnar.Vector, err error) {
 // a boolean, is true. sel must not share memory with b.Sel.
 func (e *Evaluator) Filter(b *columnar.Batch, sel []int32) (out []int32, err error) {
 	defer e.recover(&err)
-	e.documents.invalidate()
+	e.indexes.invalidate()
 	if e.root.typ().ID() != arrow.BOOL {
 		return nil, execerr.Internalf("the filter %s is not boolean", e.expr)
 	}
@@ -217,6 +218,8 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 		return c.elementLoop(x)
 	case planner.ElementFunc, planner.OperandFunc:
 		return c.loopValue(x)
+	case planner.PivotCellFunc:
+		return c.pivotCell(x)
 	case planner.LetFunc:
 		return c.let(x)
 	case planner.LetValueFunc:
@@ -228,6 +231,9 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 	if !c.unfused && c.loop == nil {
 		if column, path := jsonPath(x); column != nil {
 			return c.pathNode(x, column, path)
+		}
+		if query := wrappedQuery(x); query != nil {
+			return c.queryItems(x, query)
 		}
 	}
 	x = shiftByElapsed(x)
@@ -242,18 +248,16 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 	site := &kernel.CallSite{Name: x.Func, Result: catalog.PhysicalType(x.DataType)}
 	for _, a := range args {
 		site.Args = append(site.Args, a.typ())
-		var constant *columnar.Vector
-		if l, ok := a.(*literalNode); ok {
-			constant = &l.v
-		}
-		site.Consts = append(site.Consts, constant)
+		site.Consts = append(site.Consts, literalVector(a))
 	}
 	bound, err := f.Bind(site)
 	if err != nil {
 		return nil, err
 	}
 	n := &callNode{fn: bound, args: args, dt: site.Result}
-	n.memo = newMemo(n)
+	if n.memo = newMemo(n); x.Func == jsonfn.QueryFunc && !c.unfused && c.loop == nil {
+		return c.sharedQuery(n), nil
+	}
 	return n, nil
 }
 

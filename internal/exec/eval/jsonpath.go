@@ -8,7 +8,6 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
-	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/jsonfn"
 	"skein/planner"
 )
@@ -18,7 +17,7 @@ import (
 type pathNode struct {
 	column  int
 	path    jsonfn.Path
-	fused   *callNode // gets its kernel from ShareDocuments
+	fused   *callNode // gets its kernel from ShareIndexes
 	general node      // the extractions one by one
 }
 
@@ -80,42 +79,4 @@ func (n *pathNode) eval(b *columnar.Batch, sel []int32) (*columnar.Vector, error
 		return n.general.eval(b, sel)
 	}
 	return v, err
-}
-
-// ShareDocuments lets evaluators parse each JSON document once for all of them. The caller
-// must run all evaluators, in order, on each batch. An evaluator may be nil.
-func ShareDocuments(evaluators ...*Evaluator) {
-	var byColumn map[int]*jsonfn.Documents
-	for _, e := range evaluators {
-		if e == nil {
-			continue
-		}
-		e.documents = nil
-		for _, n := range *e.nodes {
-			n, ok := n.(*pathNode)
-			if !ok {
-				continue
-			}
-			if byColumn == nil {
-				byColumn = map[int]*jsonfn.Documents{}
-			}
-			if byColumn[n.column] == nil {
-				byColumn[n.column] = &jsonfn.Documents{}
-				e.documents = &documentList{byColumn[n.column], e.documents}
-			}
-			n.fused.fn = scalar.Call{Kernel: byColumn[n.column].Kernel(n.path)}
-		}
-	}
-}
-
-// documentList links the documents that an evaluator is the first to read.
-type documentList struct {
-	documents *jsonfn.Documents
-	next      *documentList
-}
-
-func (l *documentList) invalidate() {
-	for ; l != nil; l = l.next {
-		l.documents.Invalidate()
-	}
 }

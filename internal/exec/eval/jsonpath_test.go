@@ -102,7 +102,7 @@ func TestSharedPathsEqualSingleExtractions(t *testing.T) {
 			root, _ := (&compiler{input: schema, unfused: true}).compile(e)
 			shared, single = append(shared, fused), append(single, &Evaluator{root: root})
 		}
-		ShareDocuments(shared...)
+		ShareIndexes(shared...)
 		model, next := randomDocument(r, 3), func() string { return randomDocument(r, 3) }
 		if round%2 == 0 {
 			next = func() string { return variant(r, model) }

@@ -59,7 +59,7 @@ func NewProject(input Operator, op *planner.ProjectOp, budget *mem.Budget) (Oper
 	p.quota.Budget = budget
 	eval.SetQuota(&p.quota, p.exprs...)
 	eval.ShareFailures(p.exprs)
-	eval.ShareDocuments(p.exprs...)
+	eval.ShareIndexes(p.exprs...)
 	return p, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 )
 
 // CanFail reports whether some row may make an expression raise a data error. A part that
@@ -67,7 +68,7 @@ func failure(e Expr) (fails, varies bool) {
 func safeCast(c *Cast) bool {
 	from, to := c.Arg.Type(), c.DataType
 	switch {
-	case arrow.TypeEqual(from, to), to.ID() == arrow.STRING:
+	case arrow.TypeEqual(from, to), to.ID() == arrow.STRING, isWrappedQuery(c):
 		return true
 	case to.ID() == arrow.DATE32:
 		return arrow.TypeEqual(from, catalog.Timestamp)
@@ -117,6 +118,15 @@ func safeCall(c *Call) bool {
 		return len(c.Args) == 1 && arrow.IsFloating(c.Args[0].Type().ID())
 	case "extract", "date_part":
 		return len(c.Args) == 2 && hasField(c.Args[1].Type(), c.Args[0], c.Func == "extract")
+	case PivotCellFunc:
+		return true
+	case jsonQueryFunc:
+		return isSilentQuery(c)
+	case "jsonb_array_elements":
+		return isWrappedQuery(c.Args[0])
+	case "array_cat": // only subarrays can differ in shape
+		_, dimensions := coltype.Leaf(c.DataType)
+		return dimensions == 1
 	case "substring":
 		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
 	}

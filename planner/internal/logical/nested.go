@@ -27,6 +27,14 @@ const (
 	OperandFunc = "operand"
 )
 
+// PivotCellFunc takes a list of distinct integers from 1 to MaxPivotCells, a list of as many values, and a constant. It
+// returns the value at the position of the constant in the first list, or NULL. Plans may have it once
+// compat.PivotCells is open.
+const PivotCellFunc = "pivot cell"
+
+// MaxPivotCells bounds the columns that one PIVOT computes.
+const MaxPivotCells = 4096
+
 // Parts returns the elements of a list or the fields of a struct. It returns nil for
 // NULL and for other types.
 func (e *Literal) Parts() []*Literal {
