@@ -104,27 +104,22 @@ func (x *expansion) siblings(paths []*pgquery.JsonTableColumn, parent planner.Ex
 		}
 		return e
 	}
-	var all planner.Expr
+	var list planner.Expr
 	ends := []planner.Expr{intLiteral(0)} // the positions of each path's last item
 	for _, c := range paths {
 		items, itemsErr := x.items(c.Pathspec, parent)
-		if err = cmp.Or(err, itemsErr); err != nil || len(paths) == 1 {
-			all = items
+		err = cmp.Or(err, itemsErr)
+		if items = call("jsonb_array_elements", items); list != nil {
+			items = call("array_cat", list, items)
+		}
+		if list = items; err != nil || len(paths) == 1 {
 			break
 		}
-		if items = call("coalesce", items, x.types.Cast(textLiteral("[]"), catalog.JSONB, location)); err != nil {
-			return err
-		}
-		items = x.computed(items)
-		if end := call("+", ends[len(ends)-1], call("jsonb_array_length", items)); err == nil {
+		list = x.computed(list)
+		if end := call("coalesce", call("cardinality", list), intLiteral(0)); err == nil {
 			ends = append(ends, x.computed(end))
 		}
-		if all != nil {
-			items = call("||", all, items)
-		}
-		all = items
 	}
-	list := call("jsonb_array_elements", all)
 	if err != nil {
 		return err
 	}
@@ -137,7 +132,7 @@ func (x *expansion) siblings(paths []*pgquery.JsonTableColumn, parent planner.Ex
 	}
 	for i, c := range paths {
 		number := call("-", position, ends[i])
-		after, before := call(">", number, intLiteral(0)), call("<=", position, x.types.Cast(ends[i+1], catalog.BigInt, location))
+		after, before := call(">", position, ends[i]), call("<=", position, ends[i+1])
 		if err != nil {
 			return err
 		}
