@@ -1,5 +1,6 @@
-// Package pivotbind decomposes PIVOT and UNPIVOT. A PIVOT becomes one filtered aggregate for each output column. An
-// UNPIVOT becomes lists that are unnested side by side. Both read their source once.
+// Package pivotbind decomposes PIVOT and UNPIVOT. A PIVOT becomes one filtered aggregate for each output column, or
+// an aggregate by the number of the column. An UNPIVOT becomes lists that are unnested side by side. Both read their
+// source once.
 //
 // The package does not resolve names. It may import typecheck and the packages below it.
 package pivotbind

@@ -9,13 +9,14 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
 // MaxCells bounds the columns that one PIVOT computes.
-const MaxCells = 4096
+const MaxCells = planner.MaxPivotCells
 
 // Cell is a column that a PIVOT computes.
 type Cell struct {

@@ -31,20 +31,26 @@ func (c *Clause) present(key Key) *pgquery.Node {
 	return &pgquery.Node{Node: &pgquery.Node_NullTest{NullTest: &pgquery.NullTest{Arg: key.Exprs[0], Nulltesttype: pgquery.NullTestType_IS_NOT_NULL, Location: c.Location}}}
 }
 
-// Found sets the entries of the searched keys from the texts of each key's values. For each key whose values came from
-// the source, it returns a condition that is true for a row with any other value.
-func (c *Clause) Found(values [][]string) (others []*pgquery.Node) {
+// Found sets the entries of the searched keys from the texts of each key's values.
+func (c *Clause) Found(values [][]string) {
 	for i := range c.Keys {
-		key := &c.Keys[i]
-		var literals []*pgquery.Node
 		for _, value := range values[i] {
-			literal := pgquery.MakeAConstStrNode(value, c.Location)
-			literals, key.Entries = append(literals, literal), append(key.Entries, pgquery.MakeResTargetNodeWithVal(literal, c.Location))
+			c.Keys[i].Entries = append(c.Keys[i].Entries, pgquery.MakeResTargetNodeWithVal(pgquery.MakeAConstStrNode(value, c.Location), c.Location))
+		}
+	}
+}
+
+// Missed returns, for each key whose values came from the source, a condition that is true for a row with any other value.
+func (c *Clause) Missed() (others []*pgquery.Node) {
+	for _, key := range c.Keys {
+		var literals []*pgquery.Node
+		for _, entry := range key.Entries {
+			literals = append(literals, entry.GetResTarget().Val)
 		}
 		switch {
 		case !key.Searched || key.Query != nil:
 		case literals == nil:
-			others = append(others, c.present(*key))
+			others = append(others, c.present(key))
 		default:
 			others = append(others, pgquery.MakeAExprNode(pgquery.A_Expr_Kind_AEXPR_IN, []*pgquery.Node{pgquery.MakeStrNode("<>")}, key.Exprs[0], pgquery.MakeListNode(literals), c.Location))
 		}

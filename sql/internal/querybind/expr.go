@@ -63,9 +63,7 @@ func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, 
 	env := bindenv.New(ctx, tables)
 	b := &ExprBinder{Reporter: report, Ctx: ctx, Env: env, session: session, build: build, types: types, names: &Resolver{Reporter: report, Ctx: ctx, Env: env}}
 	b.Columns = ColumnResolver{Reporter: report, names: b.names, types: types}
-	types.Places.Checkable = func() bool {
-		return env.Upgrade.Version != nil && env.Upgrade.Version.Compatibility().Open(compat.NumericChecks)
-	}
+	types.Places.Checkable = func() bool { return env.Upgrade.Open(compat.NumericChecks) }
 	b.aggregates = aggregateBinder{Reporter: report, types: types, columns: &b.Columns, operands: b}
 	b.windows = windowBinder{Reporter: report, types: types, aggregates: &b.aggregates, operands: b, constants: b}
 	b.sublinks = sublinkBinder{Reporter: report, types: types, build: build, columns: &b.Columns, operands: b, bindSubquery: subquery}
@@ -98,6 +96,8 @@ type ExprContext struct {
 	ungrouped func(*planner.Column) bool
 	// filters are conditions that PIVOT adds to the FILTER of each aggregate.
 	filters []*pgquery.Node
+	// boundFilter is one more such condition, or nil. It is tested first.
+	boundFilter planner.Expr
 	// Subqueries says that subqueries are allowed.
 	Subqueries bool
 	// Sets says that set-returning functions are allowed.

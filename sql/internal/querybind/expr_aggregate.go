@@ -344,17 +344,23 @@ func (b *aggregateBinder) aggregateFilter(f *pgquery.FuncCall, c *ExprContext, c
 		}
 		filter = more
 	}
-	if filter == nil {
+	cond := c.boundFilter
+	if filter != nil {
+		inner := inAggregate(c)
+		inner.Clause = "FILTER"
+		written, err := b.operands.Expr(filter, inner)
+		if err != nil {
+			return err
+		}
+		if cond, err = b.types.ToBoolean(written, "FILTER"); err != nil {
+			return err
+		}
+		if c.boundFilter != nil {
+			cond = planner.And(c.boundFilter, cond)
+		}
+	}
+	if cond == nil {
 		return nil
-	}
-	inner := inAggregate(c)
-	inner.Clause = "FILTER"
-	cond, err := b.operands.Expr(filter, inner)
-	if err != nil {
-		return err
-	}
-	if cond, err = b.types.ToBoolean(cond, "FILTER"); err != nil {
-		return err
 	}
 	for _, call := range calls {
 		call.operands = append(call.operands, cond)

@@ -46,30 +46,51 @@ func (s pivotBinder) pivot() (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
+	clause.Found(found)
+	cells, err := clause.Cells()
+	if err != nil {
+		return nil, err
+	}
+	names, err := s.pivotNames(clause, groups, cells)
+	if err != nil {
+		return nil, err
+	}
+	if out, err := s.over(s.From).scatter(clause, groups, values, cells, names); out != nil || err != nil {
+		return out, err
+	}
 	s = s.over(s.From)
 	if clause.HasAllValues() && !slices.ContainsFunc(values, func(e planner.Expr) bool { _, ok := e.(*aggregateRef); return !ok }) {
 		if s, err = perKey.condense(clause, groups, keys, values); err != nil {
 			return nil, err
 		}
+		if cells, err = clause.Cells(); err != nil {
+			return nil, err
+		}
 	}
-	if s.check, err = s.pivotCheck(clause.Found(found), clause.Location); err != nil {
-		return nil, err
-	}
-	cells, err := clause.Cells()
-	if err != nil {
+	if s.check, err = s.pivotCheck(clause.Missed(), clause.Location); err != nil {
 		return nil, err
 	}
 	s.groupByTargets(groups, clause.Location)
-	names := make([]string, len(groups))
-	for i, t := range groups {
-		names[i] = t.Name
-	}
 	for _, cell := range cells {
 		e, err := s.pivotCell(cell)
 		if err != nil {
 			return nil, err
 		}
-		s.Targets, names = append(s.Targets, Target{Expr: e}), append(names, cell.Name)
+		s.Targets = append(s.Targets, Target{Expr: e})
+	}
+	for i, name := range names {
+		s.Targets[i].Name = name
+	}
+	return s.bind(nil)
+}
+
+// pivotNames returns the names of the output columns.
+func (s pivotBinder) pivotNames(clause *pivotbind.Clause, groups []Target, cells []pivotbind.Cell) (names []string, _ error) {
+	for _, t := range groups {
+		names = append(names, t.Name)
+	}
+	for _, cell := range cells {
+		names = append(names, cell.Name)
 	}
 	switch {
 	case len(names) > maxOutputColumns:
@@ -78,10 +99,7 @@ func (s pivotBinder) pivot() (*Output, error) {
 		return nil, s.Binder.Unsupported(clause.Location, "a PIVOT without values and without groups").WithHint("It has no columns. List its values with IN.")
 	}
 	clause.Deduplicate(names)
-	for i, name := range names {
-		s.Targets[i].Name = name
-	}
-	return s.bind(nil)
+	return names, nil
 }
 
 // over returns a SELECT without clauses over some rows.
