@@ -343,10 +343,6 @@ func (r *Reader) WithChunk(id uint64, meta *segment.Meta, c segment.ChunkRef, us
 		if chunk.Checksum() != c.Checksum {
 			return wire.ErrChecksum
 		}
-		whole, err := chunk.Slice(0, chunk.Len())
-		if err != nil {
-			return err
-		}
-		return use(whole)
+		return chunk.Whole(use)
 	})
 }

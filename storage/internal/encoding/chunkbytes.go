@@ -3,6 +3,7 @@ package encoding
 import (
 	"encoding/binary"
 	"fmt"
+	"sync"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -40,6 +41,31 @@ func (c *Buffer) Slice(from, to int) ([]byte, error) {
 		return c.piece[from:to:to], nil
 	}
 	return c.across(from, to), nil
+}
+
+// joinBuffers spares each chunk that spans parts the page faults of new memory. It keeps none above maxPooledJoin bytes.
+var joinBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+const maxPooledJoin = 16 << 20
+
+// Whole calls use with all bytes in one slice, which use must not retain.
+func (c *Buffer) Whole(use func([]byte) error) error {
+	switch {
+	case len(c.more) == 0:
+		return use(c.piece[:c.size:c.size])
+	case c.size > maxPooledJoin:
+		return use(c.across(0, c.size))
+	}
+	buf := joinBuffers.Get().(*[]byte)
+	defer joinBuffers.Put(buf)
+	if cap(*buf) < c.size {
+		*buf = alloc.Uncleared[byte](min(c.size+c.size/8, maxPooledJoin)) // The next chunks of the column are about as large.
+	}
+	whole := append((*buf)[:0], c.piece...)
+	for _, p := range c.more {
+		whole = append(whole, p...)
+	}
+	return use(whole[:c.size:c.size])
 }
 
 func (c *Buffer) across(from, to int) []byte {
