@@ -90,14 +90,18 @@ func (c *Clause) entries(key Key) ([]Cell, error) {
 			if name, at := plainName(value), syntax.Location(value); name != "" {
 				value = pgquery.MakeAConstStrNode(cmp.Or(c.report.Written(at, 1), name), at)
 			}
-			if syntax.NamesColumn(value) {
-				return nil, c.malformed(t.Location, "a value of PIVOT must not refer to columns")
+			literals := []*pgquery.A_Const{value.GetAConst()}
+			if literals[0] == nil { // A walk of the tree is too slow for thousands of plain values.
+				if syntax.NamesColumn(value) {
+					return nil, c.malformed(t.Location, "a value of PIVOT must not refer to columns")
+				}
+				literals = parse.FindAll[*pgquery.A_Const](value)
 			}
 			if names[k] = constantText(value); names[k] == "" && t.Name == "" {
 				return nil, c.malformed(t.Location, "a value of PIVOT that is not a literal needs an alias")
 			}
 			if t.Name == "" { // The text of the value names a column, so renaming an enum's label must not change it.
-				for _, literal := range parse.FindAll[*pgquery.A_Const](value) {
+				for _, literal := range literals {
 					c.report.NoteConstant(literal.Location, catalog.Text)
 					c.report.NoteTime(literal.Location, syntax.TimeConstant{})
 				}

@@ -67,7 +67,7 @@ func (s pivotBinder) pivot() (*Output, error) {
 			return nil, err
 		}
 	}
-	if s.check, err = s.pivotCheck(clause.Missed(), clause.Location); err != nil {
+	if s.check, err = s.pivotCheck(clause.Missed(), nil, clause.Location); err != nil {
 		return nil, err
 	}
 	s.groupByTargets(groups, clause.Location)

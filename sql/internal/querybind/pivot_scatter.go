@@ -85,7 +85,11 @@ func (s pivotBinder) listResults(clause *pivotbind.Clause, groups []Target, numb
 	for i, call := range s.Context.aggregates.calls {
 		s.Targets = append(s.Targets, Target{&aggregateRef{i, call.fn.Name, call.dt, !call.fn.ZeroIfEmpty}, call.fn.Name})
 	}
-	if s.check, err = s.pivotCheck(clause.Missed(), clause.Location); err != nil {
+	missed, among := clause.Missed(), planner.Expr(nil)
+	if len(clause.Keys) == 1 && clause.HasAllValues() { // The number tells, so the values need not be bound again.
+		missed, among = clause.Present(), &planner.Call{Func: "is null", Args: []planner.Expr{number}, DataType: catalog.Boolean}
+	}
+	if s.check, err = s.pivotCheck(missed, among, clause.Location); err != nil {
 		return nil, err
 	}
 	out, err := s.bind(nil)

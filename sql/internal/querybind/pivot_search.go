@@ -103,13 +103,16 @@ func (s pivotBinder) search(query planner.Node, location int32, emit func(string
 
 // pivotCheck returns a condition on the groups that raises an error if any row meets one of the conditions in missed.
 // The source is read again after the search for the values, and a row with a new value would belong to no column.
-func (s pivotBinder) pivotCheck(missed []*pgquery.Node, location int32) (planner.Expr, error) {
+// among, unless it is nil, is a condition that such a row must meet too.
+func (s pivotBinder) pivotCheck(missed []*pgquery.Node, among planner.Expr, location int32) (planner.Expr, error) {
 	if len(missed) == 0 {
 		return nil, nil
 	}
 	count := &pgquery.FuncCall{Funcname: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode("count")}, AggStar: true, Location: location,
 		AggFilter: pgquery.MakeBoolExprNode(pgquery.BoolExprType_OR_EXPR, missed, location)}
-	rows, err := s.Binder.Scalar.funcCall(count, s.Context)
+	c := *s.Context
+	c.boundFilter = among
+	rows, err := s.Binder.Scalar.funcCall(count, &c)
 	if err != nil {
 		return nil, err
 	}
