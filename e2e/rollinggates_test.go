@@ -33,6 +33,7 @@ func (g gateChecks) whileMixed() {
 	g.declaredWhileMixed()
 	g.filesWhileMixed()
 	g.rangesWhileMixed()
+	checkGatedForms(fileQueries{g.T, harness.Dial(g.T, g.Flights[0])}, false)
 	for i, gateway := range g.Flights {
 		fileQueries{g.T, harness.Dial(g.T, gateway)}.expect("SELECT id FROM read_csv('sent.zip')", "1")
 		harness.NoError(g.T, execPostgres(g.T, g.postgres[i], fmt.Sprintf("CREATE SCHEMA block%[1]d; CREATE TABLE block%[1]d.t (id serial); INSERT INTO block%[1]d.t DEFAULT VALUES", i)))
@@ -74,6 +75,7 @@ func (g gateChecks) afterFinalization() {
 	g.declaredAfterFinalization()
 	g.filesAfterFinalization()
 	g.rangesAfterFinalization()
+	checkGatedForms(fileQueries{g.T, g.client()}, true)
 	for _, statement := range gatedOverFlight {
 		harness.MustExec(g.T, g.client(), statement)
 	}

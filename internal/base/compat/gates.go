@@ -56,6 +56,12 @@ const PostgresValues Gate = 5
 // TopValues gates the aggregates that keep only n rows for min(x, n), max(x, n), arg_min(x, key, n) and arg_max(x, key, n).
 const TopValues Gate = 5
 
+// PivotCells gates the function by which a PIVOT reads its columns from lists.
+const PivotCells Gate = 5
+
+// NearestConditions gates the nearest joins that test a further condition.
+const NearestConditions Gate = 5
+
 // DefinitionSettings gates the record that a function's body was quoted, by which a call checks the names in it.
 const DefinitionSettings Gate = 5
 
