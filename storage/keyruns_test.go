@@ -47,3 +47,14 @@ func TestKeyFilterSelectsExactlyItsRows(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyRunsEndInsideBlocks(t *testing.T) {
+	l := newTimeline(t, Options{})
+	tab := l.tablet(1)
+	l.upsert(tab, slices.Concat(vectortest.Sequence(0, 19_000), vectortest.Sequence(90_000, 19_000))...)
+	snapshot := mustSnapshot(t, tab, l.after(time.Second))
+	defer snapshot.Release()
+	if runs := snapshot.KeyRuns(0); len(runs) != 2 || runs[0].High < 19_000-pieceRows || runs[1].Low > 90_000+pieceRows {
+		t.Errorf("the runs are %v", runs)
+	}
+}
