@@ -34,6 +34,11 @@ func (s pivotBinder) scatter(clause *pivotbind.Clause, groups []Target, values [
 	if values, err = s.Binder.Scalar.exprs(clause.Aggregates(), c); err != nil || slices.ContainsFunc(values, ir.HasColumn) {
 		return nil, err
 	}
+	// A query may read only some of the listed columns, and the rows of the others must then raise no error.
+	fragile := func(c aggregateCall) bool { return slices.ContainsFunc(c.operands, planner.Fragile) }
+	if !clause.HasAllValues() && slices.ContainsFunc(s.Context.aggregates.calls, fragile) {
+		return nil, nil
+	}
 	out, err := s.listResults(clause, groups, numbering.OfRow)
 	if err != nil {
 		return nil, err
