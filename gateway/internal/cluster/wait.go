@@ -28,7 +28,7 @@ func (c *Client) Apply(ctx context.Context, request metastore.Request) error {
 // error has SQLSTATE 40003.
 func (c *Client) SyncCommitted(ctx context.Context, version uint64) error {
 	if err := c.SyncVersion(ctx, version); err != nil {
-		retry.Sleep(ctx, closeAhead) // AwaitLeases cannot cover a change that Current lacks.
+		retry.Sleep(context.WithoutCancel(ctx), closeAhead+maxExtension) // AwaitLeases cannot cover a change that Current lacks.
 		return sqlstate.New(sqlstate.UnknownTxnOutcome, "the change is committed, but this gateway could not read the new metadata: %v", err)
 	}
 	return nil

@@ -85,3 +85,7 @@ const KeyRanges Gate = 5
 
 // FastPathReports gates the request for the fast paths of operators, which EXPLAIN ANALYZE lists.
 const FastPathReports Gate = 5
+
+// LongLeases gates the extension of metadata leases. A gateway of release 0.4 that cannot read its own change waits only
+// for short ones.
+const LongLeases Gate = 5
