@@ -37,6 +37,8 @@ SUITES = {
     "unsorted": "Unsorted shop, text keys",
     "joins": "Joins without one equality",
     "asof": "ASOF joins",
+    "aggregates": "Aggregates and windows",
+    "forms": "PIVOT, UNPIVOT, JSON_TABLE",
     "parquet": "TPC-H over Parquet",
     "writes": "Writes",
 }
@@ -48,6 +50,8 @@ GENERATED = {
     "mixed": ("mixed", "queries.sql"),
     "shop": ("shop", "queries.sql"),
     "asof": ("asof", "queries.sql"),
+    "aggregates": ("aggregates", "queries.sql"),
+    "forms": ("forms", "queries.sql"),
     "joins": ("mixed", "joins.sql"),
 }
 
@@ -110,12 +114,14 @@ def turn(
 ) -> None:
     """Run a statement once on each engine. Compare its rows, or those of check."""
     rows = {}
+    ours, _, theirs = sql.partition("\n-- In DuckDB:\n")
     for engine, client in clients.items():
         f = figures[engine]
         if name in f.failed:
             continue
+        text = theirs if theirs and engine == "DuckDB" else ours
         try:
-            rows[engine], seconds = client.call("run", sql)
+            rows[engine], seconds = client.call("run", text)
             if check:
                 rows[engine], _ = client.call("run", check)
         except StatementError as error:

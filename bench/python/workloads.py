@@ -12,7 +12,14 @@ from common import generate
 
 BENCH = Path(__file__).resolve().parent.parent
 # At scale factor 1.
-ROWS = {"web": 10_000_000, "mixed": 9_000_000, "shop": 3_000_000, "asof": 10_000_000}
+ROWS = {
+    "web": 10_000_000,
+    "mixed": 9_000_000,
+    "shop": 3_000_000,
+    "asof": 10_000_000,
+    "aggregates": 4_000_000,
+    "forms": 1_000_000,
+}
 
 
 @dataclass
