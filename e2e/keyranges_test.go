@@ -67,10 +67,13 @@ func TestKeyRangesKeepResults(t *testing.T) {
 			"BEGIN; INSERT INTO lines SELECT i * 97, i FROM generate_series(1, 1000) i; DELETE FROM lines WHERE v % 1001 = 1",
 			"COMMIT",
 		} {
+			t.Log(replicas, "replicas:", change)
 			for statement := range strings.SplitSeq(change+";"+ranged, ";") {
 				harness.MustExec(t, c, statement)
 			}
-			awaitKeyRanges(t, c)
+			if !strings.HasPrefix(change, "BEGIN") {
+				awaitKeyRanges(t, c)
+			}
 			for _, query := range orderedQueries {
 				harness.MustExec(t, c, hashed)
 				want, err := harness.Query(harness.Context(t), c, query)

@@ -20,6 +20,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/internal/wiretest"
 	"skein/flightproto/pb"
+	"skein/internal/base/keyrange"
 	"skein/planner"
 )
 
@@ -174,6 +175,7 @@ func everyOperator() *planner.Fragment {
 			},
 			&planner.TabletWrite{Table: table, Tablet: 21, Group: &planner.WriteGroup{Tablets: []catalog.TabletID{21, 30}, RunRows: 31}},
 			&planner.HashJoin{Strategy: planner.Broadcast, Kind: planner.LeftJoin, Build: planner.BuildRight, Nearest: keys, Schema: schema},
+			&planner.TabletScan{Table: table, Tablet: 21, Keys: &keyrange.Filter{Column: 1, Set: keyrange.Set{Bounds: keyrange.Bounds{-32}, First: true}}},
 		},
 	}
 }
@@ -214,6 +216,12 @@ func TestPlanGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	byKeys, err := flightproto.EncodeExchange(&planner.Exchange{
+		Kind: planner.HashRepartitionExchange, Schema: arrow.NewSchema(nil, nil), Ranges: &keyrange.Map{Bounds: keyrange.Bounds{-1}, Owners: []int32{2, 3}},
+	}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
 	several, err := flightproto.EncodeFragment(&planner.Fragment{SpillShares: 3}, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -221,6 +229,7 @@ func TestPlanGolden(t *testing.T) {
 	set := map[protoreflect.FullName]bool{}
 	noteFields(several.ProtoReflect(), set)
 	noteFields(toRanges.ProtoReflect(), set)
+	noteFields(byKeys.ProtoReflect(), set)
 	noteFields(toWriter.ProtoReflect(), set)
 	noteFields(fragment.ProtoReflect(), set)
 	noteFields(exchange.ProtoReflect(), set)
@@ -249,6 +258,7 @@ func TestPlanGolden(t *testing.T) {
 	line("Exchange by tablet", byTablet)
 	line("Exchange to writer", toWriter)
 	line("Exchange to several ranges", toRanges)
+	line("Exchange by key ranges", byKeys)
 	golden(t, "plan.txt", out.String())
 }
 

@@ -97,8 +97,8 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 		return p, s, err
 	}
 	p, s, err := pass(choices{})
-	if err == nil && p.soleWorker() == 0 {
-		if workers := p.fewerWorkers(); workers != nil {
+	if err == nil && to == nil && p.soleWorker() == 0 { // A write needs the leaders of its target.
+		if workers := p.fewerWorkers(s.est.Rows); workers != nil {
 			p, s, err = pass(choices{workers: workers})
 		}
 	}

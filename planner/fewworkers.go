@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/base/rules"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -18,11 +19,34 @@ import (
 // The work for one row, in the units of streamCost.
 const (
 	scannedRowCost  = 2.0
-	producedRowCost = 4.0 // by an operator other than a scan, a projection or an exchange
+	producedRowCost = 4.0   // by an operator other than a scan, a projection or an exchange
+	textCallCost    = 20.0  // for each call or cast of text, JSON or a nested value
+	resultRowCost   = 100.0 // to send a row to the client, or to write it to a file
 )
 
-// fewerWorkers returns the workers to which a second pass should keep, or nil if all are worth their streams.
-func (p *distributor) fewerWorkers() []catalog.NodeID {
+// expressionCost is the work of some expressions for one row. Equalities, and calls of fixed-width values, count nothing.
+func expressionCost(exprs []logical.Expr) (work float64) {
+	variable := func(e logical.Expr) bool { return coltype.Of(catalog.PhysicalType(e.Type())).Width == 0 }
+	for _, e := range exprs {
+		logical.Walk(e, func(e logical.Expr) {
+			switch e := e.(type) {
+			case *logical.Call:
+				if e.Func != "=" && e.Func != "<>" && (variable(e) || slices.ContainsFunc(e.Args, variable)) {
+					work += textCallCost
+				}
+			case *logical.Cast:
+				if variable(e) || variable(e.Arg) {
+					work += textCallCost
+				}
+			}
+		})
+	}
+	return work
+}
+
+// fewerWorkers returns the workers to which a second pass should keep, or nil if all are worth their streams. result
+// is the estimated rows of the plan.
+func (p *distributor) fewerWorkers(result uint64) []catalog.NodeID {
 	if p.cluster == nil || p.readsFiles || !p.on(rules.FewWorkers) || !p.on(rules.ShareScans) {
 		return nil
 	}
@@ -30,6 +54,7 @@ func (p *distributor) fewerWorkers() []catalog.NodeID {
 	if streams == 0 || work == 0 {
 		return nil
 	}
+	work += resultRowCost * float64(result)
 	most := used * 3 / 4 // A smaller step would not pay for the followers' read barriers.
 	wanted := int(math.Ceil(float64(used) * math.Sqrt(work/(2*streamCost*float64(streams)))))
 	var chosen []catalog.NodeID
@@ -49,7 +74,7 @@ func (p *distributor) fewerWorkers() []catalog.NodeID {
 // weigh returns the estimated work of the plan so far, its streams between workers, and the number of those workers.
 func (p *distributor) weigh() (work float64, streams, workers int) {
 	for _, scan := range p.tableScans {
-		work += scannedRowCost * float64(scan.rows)
+		work += (scannedRowCost + expressionCost(logical.Optional(scan.ops[0].Filter))) * float64(scan.rows)
 		if r := scan.ranges; r != nil && scan.placementUsed && !r.local {
 			streams += 2 * (len(r.nodes) - 1)
 		}
@@ -60,9 +85,12 @@ func (p *distributor) weigh() (work float64, streams, workers int) {
 			continue
 		}
 		nodes[b.Assignment.Node] = true
+		b.recordEstimate()
 		for i, rows := range b.OperatorRows {
-			switch b.Operators[i].(type) {
-			case *physical.TabletScan, *physical.ProjectOp, *physical.ExchangeSource, *physical.ExchangeSink:
+			switch op := b.Operators[i].(type) {
+			case *physical.TabletScan, *physical.ExchangeSource, *physical.ExchangeSink:
+			case *physical.ProjectOp:
+				work += expressionCost(op.Exprs) * float64(rows)
 			default:
 				work += producedRowCost * float64(rows)
 			}

@@ -26,6 +26,7 @@ const maxKeyRanges = 1 << 13
 // scanRanges is the range partitioning that a scan offers.
 type scanRanges struct {
 	keys      *keyrange.Map
+	runs      keyrange.Runs    // of all tablets
 	output    int              // the key's ordinal in the scan's output
 	nodes     []catalog.NodeID // the worker of each partition, ascending
 	misplaced uint64           // estimated rows
@@ -99,6 +100,7 @@ func (t *tableScan) rangesBy(runs map[catalog.TabletID]keyrange.Runs) *scanRange
 	}
 	var staying float64
 	r.keys, staying = keyrange.Assign(partitions)
+	r.runs = slices.Concat(partitions...)
 	r.misplaced = t.rows - min(t.rows, uint64(staying))
 	mean := t.rows / uint64(len(r.nodes))
 	if r.keys == nil || len(r.keys.Bounds) > maxKeyRanges || !even(slices.Max(loads), mean) || r.misplaced*threshold.MisplacedShare.Uint() > mean {
@@ -134,7 +136,8 @@ func (j *joinPlan) alignRanges() {
 	if small.scan.rows >= large.scan.rows {
 		small, large = large, small
 	}
-	if r := small.scan.ranges; small.tentative() && r.local && slices.Equal(r.nodes, large.scan.ranges.nodes) {
+	if r := small.scan.ranges; small.tentative() && r.local && slices.Equal(r.nodes, large.scan.ranges.nodes) &&
+		even(slices.Max(large.keyRanges().Loads(r.runs, len(r.nodes))), large.scan.rows/uint64(len(r.nodes))) {
 		r.keys = large.keyRanges()
 	}
 }

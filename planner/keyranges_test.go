@@ -46,6 +46,16 @@ func TestOrderedTablesStayInPlace(t *testing.T) {
 	expectPlan(t, planOn(t, w, evenCluster(w, 8), join, rules.KeyRanges), 25, 8+2*64, "repartition")
 }
 
+func TestATableIsNotCutWhereOneWorkerWouldGetAllOfIt(t *testing.T) {
+	w := orderedTables(t, 3, [2]int64{30, 30}, [2]uint64{3e7, 27e6})
+	for _, runs := range w.Stats[w.Tables["b"].ID].Columns[0].Runs {
+		for i, r := range runs {
+			runs[i].Low, runs[i].High = r.Low/100, r.High/100
+		}
+	}
+	expectPlan(t, planOn(t, w, evenCluster(w, 3), countOf(plantest.Join(w.Scan("a"), w.Scan("b"), "aid", "bid"))), 7, 12, "repartition")
+}
+
 func TestKeyRangesThatDoNotPayAreIgnored(t *testing.T) {
 	for name, c := range map[string]struct {
 		runs  int64

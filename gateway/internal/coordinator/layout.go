@@ -37,9 +37,10 @@ func (c *Coordinator) withinLimits(state stmtstate.State, distribute func(stmtst
 	return plan, nil
 }
 
-// withLeadersOnly returns switches under which a plan reads a follower only for a join in place.
+// withLeadersOnly returns switches under which a plan reads a follower only for a join in place. It uses no key
+// ranges either, because their statistics lack a transaction's own rows.
 func withLeadersOnly(s rules.Switches) rules.Switches {
-	return s.Without(rules.ShareScans).Without(rules.LocalReplicaJoin)
+	return s.Without(rules.ShareScans).Without(rules.LocalReplicaJoin).Without(rules.KeyRanges)
 }
 
 // readsOneTablet reports whether one worker fragment does all the work of a plan, on one tablet's leader.

@@ -98,6 +98,18 @@ func Assign(partitions []Runs) (m *Map, staying float64) {
 	return m, staying
 }
 
+// Loads estimates how many rows of some runs each of so many partitions gets.
+func (m *Map) Loads(runs Runs, partitions int) []uint64 {
+	loads := make([]uint64, partitions)
+	for _, r := range runs {
+		first, last := m.Bounds.Find(r.Low), m.Bounds.Find(r.High)
+		for _, owner := range m.Owners[first : last+1] {
+			loads[owner] += r.Rows / uint64(last+1-first)
+		}
+	}
+	return loads
+}
+
 // MarshalText returns three varints for each run, in base64: the distance from the run before, the width less one, and
 // the rows.
 func (runs Runs) MarshalText() ([]byte, error) {

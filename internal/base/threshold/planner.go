@@ -94,7 +94,7 @@ var (
 	// RangedRows is the fewest rows that a scan must yield to be partitioned by key ranges.
 	RangedRows = Size{1 << 14, 0}
 	// MisplacedShare is the factor by which one worker's rows must exceed all rows that lie outside their key range.
-	MisplacedShare = Size{4, 0}
+	MisplacedShare = Size{8, 0}
 	// RelayedStreams is the fewest streams that sending an exchange through one fragment must save.
 	RelayedStreams = Size{8, 1}
 	// WriteExchanges bounds the exchanges between a query and the tablets that it writes.

@@ -306,8 +306,6 @@ func (m *movement) traitsOf(set leafSet) (t traits) {
 const (
 	// sentBytesPerCost is how many bytes an exchange sends for the work of producing one row.
 	sentBytesPerCost = 8
-	// copyShare is the cost of each further copy of a broadcast. Its rows are packed once, and are not routed.
-	copyShare = 0.5
 	// filterKeyBytes is the usual size of a runtime filter for each key.
 	filterKeyBytes = 4
 )
@@ -338,7 +336,7 @@ func (m *movement) exchanges(ways []exchange, build, probe *memoEntry, b, p dist
 	}
 	if p.workers == 1 && b.workers == 1 || float64(built)*build.width <= float64(threshold.BroadcastBytes.Uint()) {
 		copies := float64(p.workers)
-		ways = append(ways, exchange{sendBuild + (copies-1)*copyShare*(sendBuild+buildRowCost*float64(built)), p})
+		ways = append(ways, exchange{copies*sendBuild + (copies-1)*buildRowCost*float64(built), p})
 	}
 	if p.within(keys) {
 		ways = append(ways, exchange{sendBuild, p})
