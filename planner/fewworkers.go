@@ -16,6 +16,9 @@ import (
 // The streams of a plan grow with the square of its workers. If they would cost more than the plan's operators, fewer
 // workers finish about as soon, and leave the others free. They read the remaining tablets from their follower replicas.
 
+// streamFactor scales the cost of the streams to that of all that comes with them: fragments, buffers and copies of build sides.
+const streamFactor = 3
+
 // The work for one row, in the units of streamCost.
 const (
 	scannedRowCost  = 2.0
@@ -56,7 +59,7 @@ func (p *distributor) fewerWorkers(result uint64) []catalog.NodeID {
 	}
 	work += resultRowCost * float64(result)
 	most := used * 3 / 4 // A smaller step would not pay for the followers' read barriers.
-	wanted := int(math.Ceil(float64(used) * math.Sqrt(work/(2*streamCost*float64(streams)))))
+	wanted := int(math.Ceil(float64(used) * math.Sqrt(work/(streamFactor*streamCost*float64(streams)))))
 	var chosen []catalog.NodeID
 	for wanted <= most && len(chosen) < most {
 		next := p.bestReader(chosen)
