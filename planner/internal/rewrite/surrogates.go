@@ -96,8 +96,7 @@ type surrogatePass struct {
 	coded   map[logical.CommonID]coded // by common table: its scan
 }
 
-// useSurrogateKeys applies surrogate keys on a single worker. With several, the dictionary would
-// cost exchanges, and a table could no longer be joined where it is stored.
+// useSurrogateKeys applies surrogate keys.
 func useSurrogateKeys(e *estimates, root logical.Node) logical.Node {
 	w, ok := root.(*logical.With)
 	if !ok {
@@ -256,7 +255,7 @@ type textSource struct {
 func (p *surrogatePass) encode(a *logical.Aggregate) coded {
 	out, fields := coded{node: a.Input}, logical.OutputFields(a.Input)
 	sources := textSources(a, fields)
-	if len(sources) == 0 || p.sizes.cluster.workers() > 1 {
+	if len(sources) == 0 {
 		return out
 	}
 	rows := p.sizes.rows(a.Input)
@@ -285,6 +284,10 @@ func (p *surrogatePass) encode(a *logical.Aggregate) coded {
 // column with few values has a stored dictionary, whose codes serve as well.
 func (s *textSource) worthwhile(e *estimates, rows uint64) bool {
 	table := e.of(s.table)
+	// One worker numbers the table, which can then no longer be joined where it is stored.
+	if table.Rows > threshold.LocallyReadRows.Uint() && e.cluster.workers() > 1 {
+		return false
+	}
 	return e.err == nil && reduces(rows, table.Rows, threshold.SurrogateReduction) && reduces(rows, e.scanned(s.table), threshold.Reduction) &&
 		(len(s.columns) > 1 || table.KnownGroups(s.columns) > threshold.PoolEntries.Uint())
 }
