@@ -503,9 +503,10 @@ bench-chart: .cache/venv/bench/python/installed ## Draw the README's chart from 
 bench-scaling: .cache/venv/bench/python/installed build ## The modelled speed-up of TPC-H at SF=1 on 2, 4 and 8 workers; BENCH_FLAGS="tablets throttle delay" for the other modes
 	$(<D)/bin/python bench/python/scaling.py --sf $(SF) $(BENCH_FLAGS)
 
+# With one thread for each worker, the paths do not depend on which thread gets which rows.
 .PHONY: test-fast-paths
 test-fast-paths: .cache/venv/bench/python/installed build ## Check that TPC-H on two and three workers has the rows and the fast paths of one worker; needs python3 with venv
-	$(<D)/bin/python bench/python/scaling.py paths --workers 1,2,3 --calm 4 $(BENCH_FLAGS)
+	GOMAXPROCS=1 $(<D)/bin/python bench/python/scaling.py paths --workers 1,2,3 --calm 4 $(BENCH_FLAGS)
 
 .PHONY: bench-files
 bench-files: .cache/venv/bench/python/installed build ## Load lineitem from CSV and Parquet and export it, against DuckDB at SF=1

@@ -4,11 +4,14 @@ import json
 import re
 from typing import Any
 
-from accounting import EXPLAIN, operators_in
+from accounting import EXPLAIN, entry_of, operators_in
 from engines import Skein
 
 # Why a query may lose a fast path, by query and path.
 REASONS: dict[tuple[str, str], str] = {}
+
+# A path of an operator with fewer rows saves no noticeable time.
+LEAST_ROWS = 100_000
 
 Paths = dict[str, set[str]]  # by the subject of an operator
 
@@ -24,21 +27,21 @@ def subject_of(operator: dict[str, Any]) -> str | None:
     return "aggregation" if kind.endswith("Aggregate") else None
 
 
-def taken(skein: Skein, sql: str) -> Paths:
-    """Run a query, and return its fast paths."""
+def taken(skein: Skein, sql: str, least_rows: int) -> Paths:
+    """Run a query, and return the fast paths of its operators with so many rows."""
     paths: Paths = {}
     document = skein.run(f"{EXPLAIN} {sql}").column(0)[0].as_py()
     for operator in operators_in(json.loads(document)):
-        if subject := subject_of(operator):
-            names = operator["actual"].get("fast_paths", [])
-            paths.setdefault(subject, set()).update(names)
+        subject, entry = subject_of(operator), entry_of(operator)
+        if subject and entry.rows >= least_rows:
+            paths.setdefault(subject, set()).update(entry.paths)
     return paths
 
 
 def lost(alone: list[Paths], cluster: list[Paths]) -> list[tuple[str, str]]:
     """List subjects with a path that every run on one worker takes, and no other run.
 
-    Some paths depend on which thread gets which rows, so one run proves nothing.
+    Some paths depend on the order in which rows arrive, so one run proves nothing.
     A join that the cluster's plan does not have loses nothing.
     """
     return sorted(

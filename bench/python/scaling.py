@@ -200,7 +200,10 @@ def by_fast_paths(suite: Suite) -> None:
         with suite.cluster(workers) as skein:
             for name, sql in suite.work.statements.items():
                 suite.measure(skein, name)
-                runs = [fastpaths.taken(skein, sql) for _ in range(suite.args.runs)]
+                least = 0 if name in first else fastpaths.LEAST_ROWS
+                runs = [
+                    fastpaths.taken(skein, sql, least) for _ in range(suite.args.runs)
+                ]
                 for subject, path in fastpaths.lost(first.setdefault(name, runs), runs):
                     reason = fastpaths.REASONS.get((name, path))
                     suite.failed |= reason is None
