@@ -52,7 +52,11 @@ class Skein:
     def open(self) -> None:
         """Start the servers and connect."""
         self.servers.start()
-        self.connection = flightsql.connect(self.servers.uri, autocommit=True)
+        # A batch of long texts exceeds the driver's default of 16 MiB.
+        limit = {"adbc.flight.sql.client_option.with_max_msg_size": str(64 << 20)}
+        self.connection = flightsql.connect(
+            self.servers.uri, db_kwargs=limit, autocommit=True
+        )
         self.cursor = self.connection.cursor()
 
     def load(self, tables: list[Path]) -> None:
