@@ -35,8 +35,8 @@ func (s pivotBinder) scatter(clause *pivotbind.Clause, groups []Target, values [
 		return nil, err
 	}
 	// A query may read only some of the listed columns, and the rows of the others must then raise no error.
-	fragile := func(c aggregateCall) bool { return slices.ContainsFunc(c.operands, planner.Fragile) }
-	if !clause.HasAllValues() && slices.ContainsFunc(s.Context.aggregates.calls, fragile) {
+	fails := func(call aggregateCall) bool { return call.canFail(c.boundFilter) }
+	if !clause.HasAllValues() && slices.ContainsFunc(s.Context.aggregates.calls, fails) {
 		return nil, nil
 	}
 	out, err := s.listResults(clause, groups, numbering.OfRow)
@@ -64,6 +64,26 @@ func (s pivotBinder) scatter(clause *pivotbind.Clause, groups []Target, values [
 		out.Fields[i].Name = name
 	}
 	return out, nil
+}
+
+// canFail reports whether some rows may make the call raise a data error. It is true for functions that it does not know.
+// The filter on the keys does not count, because every plan computes the keys of all rows.
+func (c aggregateCall) canFail(keyFilter planner.Expr) bool {
+	if slices.ContainsFunc(c.operands, func(e planner.Expr) bool { return e != keyFilter && planner.CanFail(e) }) {
+		return true
+	}
+	switch c.fn.Name {
+	case "count", "min", "max", "first", "last", "any_value", "arg_min", "arg_max", "bool_and", "bool_or":
+		return false
+	case "sum", "avg": // A sum of narrow values overflows only after billions of the largest ones.
+		switch t := c.args[0].Type().(type) {
+		case *arrow.Int8Type, *arrow.Int16Type, *arrow.Int32Type, *arrow.Float32Type, *arrow.Float64Type:
+			return false
+		case *arrow.Decimal128Type:
+			return t.Precision > 18
+		}
+	}
+	return true
 }
 
 // numberCells numbers the combinations of entries, each of which has step cells in a row. It may return nil.
