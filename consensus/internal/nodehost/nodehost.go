@@ -40,6 +40,8 @@ func Open(cfg config.NodeHostConfig, registry Registry) (*dragonboat.NodeHost, e
 	err = catch(func() error {
 		field(host, "nodes").Set(reflect.ValueOf(registry))
 		field(host, "transport", "resolver").Set(reflect.ValueOf(registry))
+		logs := field(host, "mu", "logdb")
+		logs.Set(reflect.ValueOf(orderCompactions(logs.Interface().(raftio.ILogDB))))
 		return nil
 	})
 	if err != nil {
