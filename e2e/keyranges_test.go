@@ -25,8 +25,7 @@ var orderedQueries = []string{
 }
 
 // createOrdered loads two keyless tables in the order of id. The seven lines of a head may lie in two tablets.
-func createOrdered(t *testing.T, c *client.Client, replicas int) {
-	options := fmt.Sprintf("WITH (replicas = %d)", replicas)
+func createOrdered(t *testing.T, c *client.Client, options string) {
 	harness.MustCreate(t, c, "CREATE TABLE lines (unused int, id int, v int) "+options)
 	harness.MustCreate(t, c, "CREATE TABLE heads (id int, v int, note text) "+options)
 	harness.MustExec(t, c, "INSERT INTO lines SELECT 0, i / 7 - 1000, i FROM generate_series(1, 700000) i")
@@ -58,7 +57,7 @@ func TestKeyRangesKeepResults(t *testing.T) {
 	harness.AwaitNodes(t, c, harness.Workers)
 	const ranged, hashed = "SET disabled_rules = 'few_workers'", "SET disabled_rules = 'key_ranges'"
 	for _, replicas := range []int{1, 3} {
-		createOrdered(t, c, replicas)
+		createOrdered(t, c, fmt.Sprintf("WITH (replicas = %d)", replicas))
 		for _, change := range []string{
 			"ANALYZE lines",
 			"INSERT INTO lines VALUES (0, NULL, 1), (0, NULL, 2), (0, -2147483648, 3), (0, 2147483647, 4), (0, 50000, 5); INSERT INTO heads VALUES (NULL, 1, 'none')",
@@ -90,7 +89,8 @@ func TestKeyRangesKeepResults(t *testing.T) {
 
 // rangesWhileMixed checks that the release's worker gets neither key ranges nor a request for fast paths.
 func (g gateChecks) rangesWhileMixed() {
-	createOrdered(g.T, harness.Dial(g.T, g.Flights[0]), 3)
+	// A busy cluster may add tablets too late for a load to fill them evenly, so they exist from the start.
+	createOrdered(g.T, harness.Dial(g.T, g.Flights[0]), "WITH (replicas = 3, tablets = 3)")
 	for _, gateway := range g.Flights {
 		c := harness.Dial(g.T, gateway)
 		harness.MustExec(g.T, c, "SET disabled_rules = 'few_workers'")

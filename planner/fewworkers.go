@@ -134,12 +134,25 @@ func (p *distributor) bestReader(chosen []catalog.NodeID) catalog.NodeID {
 
 // dividesAmong reports whether some workers can read all tablets of a scan, in about equal shares.
 func (t *tableScan) dividesAmong(workers []catalog.NodeID) bool {
+	loads := loadsOf(keepTo(t.states, workers))
+	_, unread := loads[0]
+	return !unread && even(busiest(loads), t.rows/uint64(min(len(workers), len(t.states))))
+}
+
+// loadsOf returns the rows that each worker reads by default.
+func loadsOf(states []TabletState) map[catalog.NodeID]uint64 {
 	loads := map[catalog.NodeID]uint64{}
-	for _, state := range keepTo(t.states, workers) {
+	for _, state := range states {
 		loads[state.leader()] += state.Rows
 	}
-	_, unread := loads[0]
-	return !unread && even(slices.Max(slices.Collect(maps.Values(loads))), t.rows/uint64(min(len(workers), len(t.states))))
+	return loads
+}
+
+func busiest(loads map[catalog.NodeID]uint64) (most uint64) {
+	for _, rows := range loads {
+		most = max(most, rows)
+	}
+	return most
 }
 
 // keepTo returns the states of tablets as if only some workers were live. The worker with the fewest rows so far comes

@@ -72,8 +72,9 @@ func (p *scanPlanner) rangePlacement(n *logical.Scan, scan *tableScan, stats log
 		if !keyrange.Supports(dt) || !p.keyColumns()[logical.Origin{Table: n.Table, Column: ordinal}] {
 			continue
 		}
-		if r := scan.rangesBy(stats.Columns[ordinal].Runs); r != nil {
-			r.output = output
+		readers := p.rangeReaders(scan.states)
+		if r := scan.rangesBy(stats.Columns[ordinal].Runs, readers); r != nil {
+			r.output, scan.states = output, readers
 			r.local = p.on(rules.ShareScans) && !slices.ContainsFunc(r.nodes, func(node catalog.NodeID) bool { return !scan.readableAt(node) })
 			scan.ranges = r
 			return &placement{columns: [][]int{{output}}, types: []arrow.DataType{dt}, scan: scan}
@@ -82,12 +83,30 @@ func (p *scanPlanner) rangePlacement(n *logical.Scan, scan *tableScan, stats log
 	return nil
 }
 
+// rangeReaders returns the states of tablets with the worker that should read each one first. That is its leader, unless
+// followers would divide the rows clearly better. After a restart, one worker may lead all tablets of a table.
+func (p *scanPlanner) rangeReaders(states []TabletState) []TabletState {
+	if !p.on(rules.ShareScans) {
+		return states
+	}
+	var workers []catalog.NodeID
+	for _, s := range states {
+		workers = append(workers, s.CaughtUp...)
+	}
+	slices.Sort(workers)
+	balanced := keepTo(states, slices.Compact(workers))
+	if best := busiest(loadsOf(balanced)); busiest(loadsOf(states)) > best+max(best/tolerance, unevenRows) {
+		return balanced
+	}
+	return states
+}
+
 // rangesBy gives each worker the key ranges of the tablets that it reads. It returns nil if the workers would have
 // uneven work, or if too many rows would be misplaced.
-func (t *tableScan) rangesBy(runs map[catalog.TabletID]keyrange.Runs) *scanRanges {
+func (t *tableScan) rangesBy(runs map[catalog.TabletID]keyrange.Runs, readers []TabletState) *scanRanges {
 	r := &scanRanges{}
-	for i := range t.states {
-		r.nodes = append(r.nodes, t.states[i].leader())
+	for i := range readers {
+		r.nodes = append(r.nodes, readers[i].leader())
 	}
 	slices.Sort(r.nodes)
 	if r.nodes = slices.Compact(r.nodes); len(r.nodes) < 2 || r.nodes[0] == 0 {
@@ -95,7 +114,7 @@ func (t *tableScan) rangesBy(runs map[catalog.TabletID]keyrange.Runs) *scanRange
 	}
 	partitions, loads := make([]keyrange.Runs, len(r.nodes)), make([]uint64, len(r.nodes))
 	for i := range t.states {
-		at, _ := slices.BinarySearch(r.nodes, t.states[i].leader())
+		at, _ := slices.BinarySearch(r.nodes, readers[i].leader())
 		partitions[at], loads[at] = append(partitions[at], runs[t.tablets[i].ID]...), loads[at]+t.states[i].Rows
 	}
 	var staying float64

@@ -46,6 +46,16 @@ func TestOrderedTablesStayInPlace(t *testing.T) {
 	expectPlan(t, planOn(t, w, evenCluster(w, 8), join, rules.KeyRanges), 25, 8+2*64, "repartition")
 }
 
+func TestKeyRangesSurviveUnevenLeaders(t *testing.T) {
+	w := orderedTables(t, 3, [2]int64{30, 30}, [2]uint64{3e7, 3e7})
+	cluster := evenCluster(w, 3)
+	for _, state := range cluster { // The first worker leads all tablets.
+		slices.Sort(state.Live)
+		slices.Sort(state.CaughtUp)
+	}
+	expectPlan(t, planOn(t, w, cluster, countOf(&Aggregate{Input: w.Scan("a"), GroupBy: []int{0}})), 4, 3, "in ranges of aid")
+}
+
 func TestATableIsNotCutWhereOneWorkerWouldGetAllOfIt(t *testing.T) {
 	w := orderedTables(t, 3, [2]int64{30, 30}, [2]uint64{3e7, 27e6})
 	for _, runs := range w.Stats[w.Tables["b"].ID].Columns[0].Runs {
