@@ -13,7 +13,7 @@ func checkGatedForms(q fileQueries, open bool) {
 	harness.MustExec(q.T, q.c, "INSERT INTO numbered SELECT generate_series(1, 40)")
 	for _, c := range []struct{ query, want, gated string }{
 		{`SELECT "7" FROM (PIVOT numbered ON i % 20 USING sum(i))`, "34", "pivot cell"},
-		{`SELECT "7" FROM (PIVOT numbered ON i % 20 IN (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16) USING sum(i))`, "34", "pivot cell"},
+		{`SELECT "7" FROM (PIVOT numbered ON i % 20 IN (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16) USING sum(i::bigint * 1))`, "34", "pivot cell"},
 		{`SELECT "0.75" FROM (PIVOT numbered ON (i / 4.0)::numeric(6, 2) USING sum(i))`, "3", "pivot cell"},
 		{`SELECT "a7_true" FROM (PIVOT numbered ON ('a' || i % 20)::varchar(9), i > 9 USING sum(i))`, "27", "pivot cell"},
 		{"SELECT sum(b.i) FROM numbered a ASOF JOIN numbered b ON a.i > b.i AND (a.i + b.i) % 2 = 0", "741", "NearestJoin"},

@@ -24,9 +24,10 @@ const (
 	OperandFunc = logical.OperandFunc
 )
 
-// The call that reads a column of a PIVOT from lists, and its limit. See [logical.PivotCellFunc].
+// The calls of a wide PIVOT, and its limit. See [logical.PivotCellFunc] and [logical.PivotReadFunc].
 const (
 	PivotCellFunc = logical.PivotCellFunc
+	PivotReadFunc = logical.PivotReadFunc
 	MaxPivotCells = logical.MaxPivotCells
 )
 

@@ -220,6 +220,8 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 		return c.loopValue(x)
 	case planner.PivotCellFunc:
 		return c.pivotCell(x)
+	case planner.PivotReadFunc:
+		return c.pivotRead(x)
 	case planner.LetFunc:
 		return c.let(x)
 	case planner.LetValueFunc:

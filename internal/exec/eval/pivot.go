@@ -25,7 +25,7 @@ func (c *compiler) pivotCell(x *planner.Call) (node, error) {
 		return nil, err
 	}
 	number := int64(0)
-	if len(args) == 3 && arrow.TypeEqual(args[0].typ(), arrow.ListOf(catalog.Integer)) && arrow.TypeEqual(args[1].typ(), arrow.ListOf(x.DataType)) {
+	if (len(args) == 3 || len(args) == 4) && arrow.TypeEqual(args[0].typ(), arrow.ListOf(catalog.Integer)) && arrow.TypeEqual(args[1].typ(), arrow.ListOf(x.DataType)) {
 		if l, ok := x.Args[2].(*planner.Literal); ok {
 			number, _ = l.Value.(int64)
 		}
@@ -36,6 +36,14 @@ func (c *compiler) pivotCell(x *planner.Call) (node, error) {
 	n := &pivotCellNode{numbers: args[0], values: args[1], number: int(number), index: new(cellIndex), scatter: &callNode{dt: catalog.PhysicalType(x.DataType)}}
 	c.nodes = append(c.nodes, n.scatter)
 	return n, nil
+}
+
+// pivotRead compiles planner.PivotReadFunc, which remains in a plan whose columns are not pruned.
+func (c *compiler) pivotRead(x *planner.Call) (node, error) {
+	if len(x.Args) != 3 || !arrow.TypeEqual(x.Args[0].Type(), x.DataType) {
+		return nil, execerr.Malformed("%s has invalid arguments", x)
+	}
+	return c.compile(x.Args[0])
 }
 
 func (n *pivotCellNode) typ() arrow.DataType { return n.scatter.dt }

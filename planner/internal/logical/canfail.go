@@ -118,7 +118,7 @@ func safeCall(c *Call) bool {
 		return len(c.Args) == 1 && arrow.IsFloating(c.Args[0].Type().ID())
 	case "extract", "date_part":
 		return len(c.Args) == 2 && hasField(c.Args[1].Type(), c.Args[0], c.Func == "extract")
-	case PivotCellFunc:
+	case PivotCellFunc, PivotReadFunc:
 		return true
 	case jsonQueryFunc:
 		return isSilentQuery(c)

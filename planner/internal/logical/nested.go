@@ -29,8 +29,13 @@ const (
 
 // PivotCellFunc takes a list of distinct integers from 1 to MaxPivotCells, a list of as many values, and a constant. It
 // returns the value at the position of the constant in the first list, or NULL. Plans may have it once
-// compat.PivotCells is open.
+// compat.PivotCells is open. An optional fourth argument is a tag for PivotReadFunc.
 const PivotCellFunc = "pivot cell"
+
+// PivotReadFunc takes the number of a row's cell and two literals: the greatest number and a tag. It returns the
+// number. The optimizer makes it NULL for the numbers that no call of PivotCellFunc with that tag reads.
+// It has the same gate.
+const PivotReadFunc = "pivot read"
 
 // MaxPivotCells bounds the columns that one PIVOT computes.
 const MaxPivotCells = 4096

@@ -98,6 +98,7 @@ var (
 		passOf(rules.DerivedKeys, dropDerivedKeys),
 		{reduceGroupKeys, []rules.Rule{rules.ReduceGroupKeys}},
 		passOf(rules.PruneColumns, pruneColumns),
+		passOf(rules.PruneColumns, prunePivots),
 		{fetchLate, []rules.Rule{rules.LateColumns}},
 		{useSurrogateKeys, []rules.Rule{rules.SurrogateKeys}},
 		passOf(rules.ShareSubexpressions, shareSubexpressions),

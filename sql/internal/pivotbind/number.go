@@ -117,11 +117,24 @@ func numberPairs(a, b *Numbering) *Numbering {
 	return numberValues(call(catalog.Integer, "+", call(catalog.Integer, "*", a.OfRow, integer(radix)), b.OfRow), pairs)
 }
 
+// Filter returns the condition that a row belongs to a cell. Unless tag is nil, the query must also read that cell.
+func (n *Numbering) Filter(tag planner.Expr) planner.Expr {
+	number := n.OfRow
+	if tag != nil {
+		number = call(catalog.Integer, planner.PivotReadFunc, number, integer(slices.Max(n.Numbers)), tag)
+	}
+	return &planner.Call{Func: "is not null", Args: []planner.Expr{number}, DataType: catalog.Boolean}
+}
+
 // Cell returns the result of an aggregate for a combination. numbers and results are lists with an element for each
-// combination that has rows. zero says that the result for the others is 0, and not NULL.
-func (n *Numbering) Cell(combination int, numbers, results planner.Expr, zero bool) planner.Expr {
+// combination that has rows. zero says that the result for the others is 0, and not NULL. tag is that of its Filter.
+func (n *Numbering) Cell(combination int, numbers, results, tag planner.Expr, zero bool) planner.Expr {
 	dt := results.Type().(*arrow.ListType).Elem()
-	cell := call(dt, planner.PivotCellFunc, numbers, results, integer(n.Numbers[combination]))
+	args := []planner.Expr{numbers, results, integer(n.Numbers[combination])}
+	if tag != nil {
+		args = append(args, tag)
+	}
+	cell := call(dt, planner.PivotCellFunc, args...)
 	if !zero {
 		return cell
 	}

@@ -8,6 +8,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/aggregate"
 	"skein/planner"
 	"skein/sql/internal/pivotbind"
 	"skein/sql/internal/syntax"
@@ -59,7 +60,7 @@ func (s pivotBinder) pivot() (*Output, error) {
 		return out, err
 	}
 	s = s.over(s.From)
-	if clause.HasAllValues() && !slices.ContainsFunc(values, func(e planner.Expr) bool { _, ok := e.(*aggregateRef); return !ok }) {
+	if computesAllCells(clause, values) {
 		if s, err = perKey.condense(clause, groups, keys, values); err != nil {
 			return nil, err
 		}
@@ -82,6 +83,15 @@ func (s pivotBinder) pivot() (*Output, error) {
 		s.Targets[i].Name = name
 	}
 	return s.bind(nil)
+}
+
+// computesAllCells reports whether every row has a cell and the values are plain aggregates. Such a PIVOT also
+// computes the cells that the query does not read.
+func computesAllCells(clause *pivotbind.Clause, values []planner.Expr) bool {
+	return clause.HasAllValues() && !slices.ContainsFunc(values, func(e planner.Expr) bool {
+		a, ok := e.(*aggregateRef)
+		return !ok || strings.HasSuffix(a.name, aggregate.TopSuffix) // max(x, n) behaves like the slice that it stands for.
+	})
 }
 
 // pivotNames returns the names of the output columns.

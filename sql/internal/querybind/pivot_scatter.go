@@ -28,16 +28,17 @@ func (s pivotBinder) scatter(clause *pivotbind.Clause, groups []Target, values [
 	if numbering == nil {
 		return nil, err
 	}
-	// The rows of no cell still make a group, but must not raise an error in an aggregate.
-	c := &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "PIVOT", Subqueries: true,
-		boundFilter: &planner.Call{Func: "is not null", Args: []planner.Expr{numbering.OfRow}, DataType: catalog.Boolean}}
-	if values, err = s.Binder.Scalar.exprs(clause.Aggregates(), c); err != nil || slices.ContainsFunc(values, ir.HasColumn) {
-		return nil, err
-	}
-	// A query may read only some of the listed columns, and the rows of the others must then raise no error.
-	fails := func(call aggregateCall) bool { return call.canFail(c.boundFilter) }
-	if !clause.HasAllValues() && slices.ContainsFunc(s.Context.aggregates.calls, fails) {
-		return nil, nil
+	// The rows of no cell, or of a cell that is not read, still make a group. They must not raise an error in an aggregate.
+	tags, all := make([]planner.Expr, len(values)), computesAllCells(clause, values)
+	values = slices.Clone(values)
+	for i, n := range clause.Aggregates() {
+		if !all {
+			tags[i] = bigint(int64(clause.Location)*pivotbind.MaxCells + int64(i))
+		}
+		c := &ExprContext{Scope: s.From.Scope, aggregates: s.Context.aggregates, Clause: "PIVOT", Subqueries: true, boundFilter: numbering.Filter(tags[i])}
+		if values[i], err = s.Binder.Scalar.Expr(n, c); err != nil || ir.HasColumn(values[i]) {
+			return nil, err
+		}
 	}
 	out, err := s.listResults(clause, groups, numbering.OfRow)
 	if err != nil {
@@ -50,7 +51,7 @@ func (s pivotBinder) scatter(clause *pivotbind.Clause, groups []Target, values [
 		value := values[i%len(values)]
 		cell, err := s.Binder.Build.Fold(ir.Replace(value, func(e planner.Expr) planner.Expr {
 			if a, ok := e.(*aggregateRef); ok {
-				return numbering.Cell(i/len(values), numbers, results[a.index], !a.null)
+				return numbering.Cell(i/len(values), numbers, results[a.index], tags[i%len(values)], !a.null)
 			}
 			return nil
 		}))
@@ -64,26 +65,6 @@ func (s pivotBinder) scatter(clause *pivotbind.Clause, groups []Target, values [
 		out.Fields[i].Name = name
 	}
 	return out, nil
-}
-
-// canFail reports whether some rows may make the call raise a data error. It is true for functions that it does not know.
-// The filter on the keys does not count, because every plan computes the keys of all rows.
-func (c aggregateCall) canFail(keyFilter planner.Expr) bool {
-	if slices.ContainsFunc(c.operands, func(e planner.Expr) bool { return e != keyFilter && planner.CanFail(e) }) {
-		return true
-	}
-	switch c.fn.Name {
-	case "count", "min", "max", "first", "last", "any_value", "arg_min", "arg_max", "bool_and", "bool_or":
-		return false
-	case "sum", "avg": // A sum of narrow values overflows only after billions of the largest ones.
-		switch t := c.args[0].Type().(type) {
-		case *arrow.Int8Type, *arrow.Int16Type, *arrow.Int32Type, *arrow.Float32Type, *arrow.Float64Type:
-			return false
-		case *arrow.Decimal128Type:
-			return t.Precision > 18
-		}
-	}
-	return true
 }
 
 // numberCells numbers the combinations of entries, each of which has step cells in a row. It may return nil.
