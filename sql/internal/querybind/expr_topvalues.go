@@ -22,6 +22,9 @@ func topValues(b *ExprBinder, name string, f *pgquery.FuncCall, c *ExprContext) 
 	if !ok || len(f.Args) != len(single.Params)+1 || f.AggWithinGroup || f.AggDistinct && len(f.Args) > 2 {
 		return nil, nil
 	}
+	if f.AggFilter.GetSetToDefault() != nil { // This stands for IGNORE NULLS, which the slice refuses as a syntax error.
+		return nil, nil
+	}
 	fn, last := aggregate.Get(single.Name+aggregate.TopSuffix), f.Args[len(f.Args)-1]
 	written := last.GetAConst().GetIval().GetIval()
 	if fn.New == nil || !isFixed(last) || written < 0 || written > maxTopValues {
