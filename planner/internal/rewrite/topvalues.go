@@ -4,9 +4,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/internal/aggregate"
 	"skein/internal/base/threshold"
+	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 )
 
@@ -21,12 +24,13 @@ func sortTopValues(e *estimates, root logical.Node) logical.Node {
 		if !ok || a.Partial || !slices.ContainsFunc(a.Calls, func(c logical.AggCall) bool { return keptValues(a, c) > 0 }) {
 			return n
 		}
-		in, groups := e.of(a.Input), uint64(1)
+		input, exprs := underProjection(a.Input)
+		in, groups := e.of(input), uint64(1)
 		if e.err != nil || !large(in.Rows) {
 			return n
 		}
-		for _, key := range a.GroupBy { // Too many groups would be the costlier error, so the keys do not multiply.
-			groups = max(groups, in.Columns[key].Distinct)
+		for _, key := range a.GroupBy {
+			groups = pairsOf(groups, keyValues(exprs[key], &in), in.Rows)
 		}
 		out, fields := *a, logical.OutputFields(a)
 		results := columnExprs(fields)
@@ -45,6 +49,47 @@ func sortTopValues(e *estimates, root logical.Node) logical.Node {
 		}
 		return logical.NewProject(&out, results, fieldNames(fields))
 	})
+}
+
+// independentRows is the fewest rows for each pair of values at which two keys are assumed to be independent.
+const independentRows = 32
+
+// pairsOf estimates the distinct pairs of two keys with a and b values. Too many groups would be the costlier error,
+// so a product that comes near the number of rows does not count.
+func pairsOf(a, b, rows uint64) uint64 {
+	if pairs := cost.SaturatingMul(a, b); pairs <= rows/independentRows {
+		return pairs
+	}
+	return max(a, b)
+}
+
+// keyValues estimates the distinct values of a key. It is 1 if they are unknown.
+func keyValues(key logical.Expr, in *cost.Estimate) uint64 {
+	switch key := key.(type) {
+	case *logical.Column:
+		return max(in.Columns[key.Index].Distinct, 1)
+	case *logical.Cast:
+		if arrow.IsInteger(key.Arg.Type().ID()) && key.DataType.ID() != arrow.BOOL {
+			return keyValues(key.Arg, in)
+		}
+	case *logical.Call:
+		if len(key.Args) != 2 {
+			break
+		}
+		var divisor int64
+		if constant, ok := key.Args[1].(*logical.Literal); ok && arrow.IsInteger(key.DataType.ID()) {
+			divisor, _ = constant.Value.(int64)
+		}
+		switch left := keyValues(key.Args[0], in); {
+		case key.Func == "/" && divisor > 0:
+			return cost.CeilDiv(left, uint64(divisor))
+		case key.Func == "%" && divisor > 0:
+			return min(left, uint64(divisor))
+		case key.Func == "+", key.Func == "*", key.Func == "||", key.Func == "-" && !logical.HasColumns(key.Args[1]):
+			return pairsOf(left, keyValues(key.Args[1], in), in.Rows)
+		}
+	}
+	return 1
 }
 
 // keptValues returns the n of such a call if it is a large constant, and otherwise 0.
