@@ -1,6 +1,6 @@
 package aggregate
 
-// This file makes the accumulators of count, sum, avg, min, max and the statistics Cumulative.
+// This file makes the accumulators of count, sum, avg, min, max, the reductions and the statistics Cumulative.
 
 func (s *countState) KeepLast() { s.counts = keepLast(s.counts) }
 

@@ -6,7 +6,6 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/i128"
-	"skein/internal/exec/mem"
 )
 
 func init() {
@@ -26,28 +25,47 @@ func reduction(name string, param Param, result TypeRule, op func(a, b int64) in
 		Params:  []Param{param},
 		Result:  result,
 		State:   []StateColumn{{Type: result, Nullable: true}},
-		New:     func(in Input) (Accumulator, error) { return &reduceState{in: in, op: op}, nil },
+		New:     func(in Input) (Accumulator, error) { return newReduceState(in, op), nil },
 	}
 }
 
+// reduced is the state of one group.
+type reduced struct {
+	value int64
+	seen  bool
+}
+
+// reduceState takes its memory and its window methods from fixedState. Its partial state is not opaque.
 type reduceState struct {
-	in     Input
-	op     func(a, b int64) int64
-	groups []struct {
-		value int64
-		seen  bool
-	}
+	fixedState[reduced]
+	op func(a, b int64) int64
 }
 
-func (s *reduceState) Reserve(n int) error { return mem.Extend(s.in.Account, &s.groups, n) }
-
-func (s *reduceState) Free() { s.groups = mem.Free(s.in.Account, s.groups) }
+func newReduceState(in Input, op func(a, b int64) int64) *reduceState {
+	return &reduceState{op: op, fixedState: fixedState[reduced]{in: in, merge: func(s, other *reduced) {
+		if !s.seen {
+			*s = *other
+		} else if other.seen {
+			s.value = op(s.value, other.value)
+		}
+	}}}
+}
 
 func (s *reduceState) CanReturn(dt arrow.DataType) bool { return arrow.IsInteger(dt.ID()) }
 
 func (s *reduceState) Update(b *columnar.Batch, ids []int32) error {
 	v := b.Cols[s.in.Columns[0]]
 	width := columnar.Width(v.Type)
+	if ids == nil && b.Sel == nil && v.Valid == nil && !v.Const && width == 8 && b.Len > 0 {
+		values := columnar.Values[int64](v)[:b.Len]
+		total := values[0]
+		for _, x := range values[1:] {
+			total = s.op(total, x)
+		}
+		s.other[0] = reduced{total, true}
+		s.merge(&s.groups[0], &s.other[0])
+		return nil
+	}
 	forEachValue(v, b, ids, func(row int, id int32) {
 		g, x := &s.groups[id], int64(integerAt(v.Data, width, row).Lo)
 		if g.seen {
