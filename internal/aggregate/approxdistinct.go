@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
@@ -55,11 +56,36 @@ func (s *hyperLogLog) Update(b *columnar.Batch, ids []int32) error {
 	if s.in.Merge {
 		return forEachState(cols[0], b, ids, s.merge)
 	}
-	forEachValue(cols[0], b, ids, func(row int, id int32) {
-		s.key = catalog.AppendKey(s.key[:0], cols, row)
-		s.add(id, xxhash.Sum64(s.key))
-	})
+	switch v := cols[0]; coltype.LayoutOf(v.Type) {
+	case coltype.Int32:
+		values := columnar.Values[int32](v)
+		forEachValue(v, b, ids, func(row int, id int32) { s.add(id, hashInteger(int64(values[row]))) })
+	case coltype.Int64:
+		values := columnar.Values[int64](v)
+		forEachValue(v, b, ids, func(row int, id int32) { s.add(id, hashInteger(values[row])) })
+	case coltype.Float64:
+		values := columnar.Values[float64](v)
+		forEachValue(v, b, ids, func(row int, id int32) { s.add(id, hashInteger(coltype.FloatKey(values[row]))) })
+	default:
+		forEachValue(v, b, ids, func(row int, id int32) {
+			s.key = catalog.AppendKey(s.key[:0], cols, row)
+			s.add(id, xxhash.Sum64(s.key))
+		})
+	}
 	return nil
+}
+
+// hashInteger returns the XXH64 of the 9 bytes that catalog.AppendKey writes for x, without storing them.
+func hashInteger(x int64) uint64 {
+	const p1, p2, p3, p4, p5 = 0x9E3779B185EBCA87, 0xC2B2AE3D27D4EB4F, 0x165667B19E3779F9, 0x85EBCA77C2B2AE63, 0x27D4EB2F165667C5
+	const notNull = 1 // the first byte
+	key := bits.ReverseBytes64(uint64(x) ^ 1<<63)
+	h := (p5 + 9) ^ bits.RotateLeft64((key<<8|notNull)*p2, 31)*p1
+	h = bits.RotateLeft64(h, 27)*p1 + p4
+	h = bits.RotateLeft64(h^(key>>56)*p5, 11) * p1
+	h = (h ^ h>>33) * p2
+	h = (h ^ h>>29) * p3
+	return h ^ h>>32
 }
 
 func (s *hyperLogLog) add(id int32, hash uint64) {
