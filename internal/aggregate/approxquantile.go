@@ -11,6 +11,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/i128"
+	"skein/internal/exec/kernel"
 )
 
 func init() {
@@ -36,7 +37,7 @@ func init() {
 }
 
 const (
-	maxCentroids = 1024 // a digest of this size is compressed
+	maxCentroids = 1024 // a digest of this size is compressed; a power of 2
 	compression  = 400  // a compressed digest has about half as many centroids
 )
 
@@ -112,6 +113,7 @@ func (s *tDigest) add(id int32, c centroid) {
 	}
 	digest := s.vals[id]
 	if len(digest) >= maxCentroids {
+		presort((*[maxCentroids]centroid)(digest))
 		digest = compress(digest)
 	}
 	s.set(id, append(digest, c))
@@ -124,6 +126,51 @@ func sortCentroids(digest []centroid) (total float64) {
 		total += c.weight
 	}
 	return total
+}
+
+// presort sorts a full digest faster than sortCentroids does. It changes nothing if unequal centroids have the same
+// mean, because the estimates depend on their order.
+func presort(digest *[maxCentroids]centroid) {
+	if hasTies(digest) {
+		return
+	}
+	from, to := new(*digest), new([maxCentroids]centroid)
+	for run := 1; run < maxCentroids; run, from, to = 2*run, to, from {
+		for at := 0; at < maxCentroids; at += 2 * run {
+			mergeHalves(to[at:][:2*run], from[at:][:2*run])
+		}
+	}
+	if !hasTies(from) {
+		*digest = *from
+	}
+}
+
+// hasTies reports whether two unequal neighbours have the same mean.
+func hasTies(digest *[maxCentroids]centroid) bool {
+	for i, b := range digest[1:] {
+		if a := digest[i]; a.mean == b.mean && (a.weight != b.weight || math.Signbit(a.mean) != math.Signbit(b.mean)) {
+			return true
+		}
+	}
+	return false
+}
+
+// mergeHalves merges two sorted halves of equal length. It works from both ends, and does not branch on the values.
+func mergeHalves(dst, src []centroid) {
+	half := len(src) / 2
+	if half > 2 && src[half-1].mean <= src[half].mean {
+		copy(dst, src)
+		return
+	}
+	left, right, lastLeft, lastRight := 0, half, half-1, len(src)-1
+	for i := range half {
+		less := kernel.BoolToInt(src[right].mean < src[left].mean)
+		dst[i] = src[left+(right-left)*less]
+		left, right = left+1-less, right+less
+		less = kernel.BoolToInt(src[lastRight].mean < src[lastLeft].mean)
+		dst[len(dst)-1-i] = src[lastRight+(lastLeft-lastRight)*less]
+		lastLeft, lastRight = lastLeft-less, lastRight-1+less
+	}
 }
 
 // compress merges neighbouring centroids. The limit on their weight shrinks towards the
