@@ -128,7 +128,7 @@ func partitionCalls(w *logical.Window) []logical.AggCall {
 			return nil
 		case f.Holistic != nil && f.Holistic.Concatenates: // a window shares one copy of the result
 			return nil
-		case len(w.OrderBy) > 0 && (f.OrderSensitive || f.Holistic != nil && !f.Holistic.Selects):
+		case len(w.OrderBy) > 0 && (f.OrderSensitive || f.Holistic != nil && !f.Holistic.Selects && f.Name != "entropy"):
 			return nil
 		}
 		calls = append(calls, call)
