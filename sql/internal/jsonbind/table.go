@@ -177,7 +177,7 @@ func (x *expansion) path(spec *pgquery.JsonTablePathSpec, name string) (planner.
 // columns adds the columns of one list for an item, which is NULL if there is none. As in PostgreSQL,
 // those of nested paths come last.
 func (x *expansion) columns(list []*pgquery.Node, item, number planner.Expr) error {
-	var nested []*pgquery.JsonTableColumn
+	var nested, own []*pgquery.JsonTableColumn
 	first := len(x.values)
 	for _, n := range list {
 		c := n.GetJsonTableColumn()
@@ -189,15 +189,35 @@ func (x *expansion) columns(list []*pgquery.Node, item, number planner.Expr) err
 		if err != nil {
 			return err
 		}
-		x.values, x.names = append(x.values, value), append(x.names, c.Name)
+		x.values, x.names, own = append(x.values, value), append(x.names, c.Name), append(own, c)
 	}
 	if nested == nil {
 		return nil
 	}
-	for i := first; i < len(x.values); i++ { // Otherwise each nested row would repeat the item.
-		x.values[i] = x.computed(x.values[i])
+	for i, value := range x.values[first:] { // Otherwise each nested row would repeat the item.
+		if failure := planner.ErrorOf(value); failure != nil && value.Nullable() && defersError(own[i]) {
+			x.values[first+i] = planner.UnlessError(x.computed(planner.OrNull(value)), x.computed(failure))
+		} else {
+			x.values[first+i] = x.computed(value)
+		}
 	}
 	return x.siblings(nested, item, true)
+}
+
+// defersError reports whether a column has an ERROR clause and can raise only data errors, which a plan can carry as values.
+func defersError(c *pgquery.JsonTableColumn) bool {
+	if behavior(c.OnError) != "ERROR" && behavior(c.OnEmpty) != "ERROR" || c.OnError.GetExpr() != nil || c.OnEmpty.GetExpr() != nil {
+		return false
+	}
+	if c.Pathspec == nil {
+		return true
+	}
+	path, err := jsonpath.Parse(c.Pathspec.String_.GetAConst().GetSval().GetSval())
+	if err != nil {
+		return false
+	}
+	_, ok := path.Chain()
+	return ok
 }
 
 // column binds a column as JSON_VALUE, JSON_QUERY or JSON_EXISTS of the item.
