@@ -77,7 +77,7 @@ func newReadTracker(g *group, tablet *storage.Tablet, clock *hlc.Clock) *readTra
 func newSession() uint64 { return rand.Uint64() | 1 }
 
 // beginWrite bounds a command's timestamp above the reads served so far, and tracks the command until endWrite. The
-// pendingWrite is nil for a command without a timestamp.
+// pendingWrite is nil for a command that reads need not wait for.
 func (r *readTracker) beginWrite(c storage.Command) (storage.Command, *pendingWrite) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -88,12 +88,17 @@ func (r *readTracker) beginWrite(c storage.Command) (storage.Command, *pendingWr
 	var timestamp uint64
 	switch command := c.(type) {
 	case storage.Commit:
-		timestamp, command.Bounds = command.Timestamp, bounds
+		if command.Bounds = bounds; !r.tablet.Prepared(command.Txn) { // Otherwise its readers wait for the outcome anyway.
+			timestamp = command.Timestamp
+		}
 		c = command
 	case storage.Truncate:
 		timestamp, command.Bounds = command.Timestamp, bounds
 		c = command
 	case storage.Prepare:
+		timestamp, command.Bounds = command.Floor+1, bounds
+		c = command
+	case storage.InlinePrepare:
 		timestamp, command.Bounds = command.Floor+1, bounds
 		c = command
 	case storage.Seal:

@@ -61,6 +61,16 @@ func (h *Host) Leader(id catalog.TabletID) (catalog.NodeID, bool) {
 	return node, ok
 }
 
+// Term returns the Raft term of a local replica, as of the last change of its leader. It is 0 if there has been none.
+func (h *Host) Term(id catalog.TabletID) uint64 {
+	if r, ok := h.replicas.get(id); ok {
+		if info := r.leader.Load(); info != nil {
+			return info.Term
+		}
+	}
+	return 0
+}
+
 // IsLeader reports whether the local replica leads the tablet.
 func (h *Host) IsLeader(id catalog.TabletID) bool {
 	node, ok := h.Leader(id)

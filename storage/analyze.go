@@ -18,7 +18,7 @@ import (
 func (t *Tablet) Analyze(ctx context.Context) error {
 	t.compactor.mu.Lock() // keeps the segments of the view readable
 	defer t.compactor.mu.Unlock()
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return err
 	}
 	v, table := t.views.current(), t.Table()

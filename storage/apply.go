@@ -49,7 +49,7 @@ type applier struct {
 func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Result, error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return nil, err
 	}
 	if bytes := RowBytes(commands); bytes > 0 {
@@ -92,6 +92,8 @@ func RowBytes(commands []command.Command) (bytes int64) {
 			bytes += int64(len(c.Data))
 		case command.Commit:
 			bytes += int64(len(c.Inline))
+		case command.InlinePrepare:
+			bytes += int64(len(c.Segment))
 		case command.Adopt:
 			bytes += int64(len(c.Inline))
 		}
@@ -150,6 +152,8 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		return a.stage(c)
 	case command.Prepare:
 		return a.prepare(c)
+	case command.InlinePrepare:
+		return a.inlinePrepare(c)
 	case command.Commit:
 		return a.commit(c)
 	case command.Abort:

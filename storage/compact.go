@@ -138,7 +138,7 @@ func (t *Tablet) switchSegments(v *view, change func(a *applier, next *segmentSe
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
 	st := t.state
-	if err := t.failure(); err != nil || st.instance != v.instance {
+	if err := t.Err(); err != nil || st.instance != v.instance {
 		return err
 	}
 	a := &applier{t: t, st: st, batch: t.store.db.NewAtomicBatch()}

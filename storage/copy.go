@@ -174,7 +174,7 @@ func (c *Copy) take() (*copyPin, []command.FinishedTxn, error) {
 	t := c.source
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return nil, nil, err
 	}
 	st := t.state

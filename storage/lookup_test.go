@@ -1,99 +1,84 @@
 package storage
 
 import (
-	"bytes"
+	"errors"
 	"fmt"
-	"math/rand/v2"
-	"slices"
+	"maps"
 	"testing"
-
-	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/cespare/xxhash/v2"
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/testing/testtier"
-	"skein/storage/internal/segment"
+	"skein/internal/rowid"
 	"skein/storage/internal/vectortest"
 )
 
-// TestKeysAreFoundWhereTheyAreStored looks keys of every type and shape up in
-// segments in and out of key order, without anything being cached, and compares
-// with the keys themselves.
-func TestKeysAreFoundWhereTheyAreStored(t *testing.T) {
-	testtier.Sequential(t)
-	t.Parallel()
-	rng := rand.New(rand.NewPCG(2, 9))
-	s := openTest(t, t.TempDir())
-	id := catalog.TabletID(0)
-	for name, types := range map[string][]arrow.DataType{
-		"bigint": {catalog.BigInt}, "smallint, integer": {catalog.SmallInt, catalog.Integer},
-		"text": {catalog.Text}, "text, bigint": {catalog.Text, catalog.BigInt}, "boolean, text": {catalog.Boolean, catalog.Text},
-		"uuid": {catalog.UUID}, "wide decimal": {catalog.Decimal(38, 10)}, "double": {catalog.Double}, "real, date": {catalog.Real, catalog.Date},
-		"bytea, boolean": {catalog.Bytea, catalog.Boolean}, "interval": {catalog.Interval}, "timestamp, text": {catalog.Timestamp, catalog.Text},
-		"list": {arrow.ListOf(catalog.Text)},
-	} {
-		for _, sorted := range []bool{true, false} {
-			for _, spread := range []int{12, 1 << 20} {
-				t.Run(fmt.Sprintf("%s sorted=%t of %d", name, sorted, spread), func(t *testing.T) {
-					id++
-					findAll(t, s, id, rng, types, sorted, spread)
-				})
-			}
+// expectLookups checks the values of the keys from 1 to 5. A ? is in doubt, and a - is missing.
+func expectLookups(t *testing.T, tab *Tablet, ts uint64, own *Uncommitted, want string) {
+	t.Helper()
+	var got []any
+	for n := int64(1); n <= 5; n++ {
+		key, _ := catalog.AppendKeyValue(nil, catalog.BigInt, n)
+		switch row, err := tab.LookUp(ts, own, key, ScanOptions{Columns: []int{1}}); {
+		case errors.As(err, new(*InDoubtError)):
+			got = append(got, "?")
+		case err != nil:
+			t.Fatal(err)
+		case row == nil:
+			got = append(got, "-")
+		default:
+			got = append(got, columnar.Values[int64](row.Columns[0])[0])
 		}
+	}
+	if fmt.Sprint(got) != want {
+		t.Errorf("at %d the keys have %v, want %s", ts, got, want)
 	}
 }
 
-func findAll(t *testing.T, s *Store, tablet catalog.TabletID, rng *rand.Rand, types []arrow.DataType, sorted bool, spread int) {
-	const rows = 6000
-	order := make([]int, len(types))
-	for i := range order {
-		order[i] = i
-	}
-	table := vectortest.TableOf(order, types...)
-	cols := make([]*columnar.Vector, len(types))
-	for i, dt := range types {
-		cols[i] = vectortest.Random(t, rng, dt, rows, spread, 0)
-	}
-	if sorted {
-		perm, keys := make([]int32, rows), make([][]byte, rows)
-		for i := range perm {
-			perm[i], keys[i] = int32(i), catalog.AppendKey(nil, cols, i)
-		}
-		slices.SortStableFunc(perm, func(a, b int32) int { return bytes.Compare(keys[a], keys[b]) })
-		for i := range cols {
-			cols[i] = columnar.Gather(cols[i], perm, nil)
-		}
-	}
-	seg := encoded(t, table, vectortest.BatchOf(cols...))
-	tab, err := s.OpenTablet(table, tablet)
-	if err != nil {
-		t.Fatal(err)
-	}
-	mustOutcome(t, tab, Staged, stages("a", 0, seg)...)
-	r := s.reader(table, tab.views.current())
-	meta := tab.state.txns["a"].segments[0].meta
-	id := tab.state.txns["a"].segments[0].id
-	where := make(map[string][]int)
-	for row := range rows {
-		key := string(catalog.AppendKey(nil, cols, row))
-		where[key] = append(where[key], row)
-	}
-	for range 200 {
-		key := catalog.AppendKey(nil, cols, rng.IntN(rows))
-		switch rng.IntN(4) {
-		case 0:
-			key[len(key)-1-rng.IntN(len(key))/2] ^= byte(1 + rng.IntN(3))
-		case 1:
-			key = append(key, 1)
-		}
-		got, err := r.KeyRows(id, meta, &segment.KeyProbe{Key: key, Hash: xxhash.Sum64(key)})
-		if err != nil {
+func TestLookupsWaitOnlyForTheWritersOfTheirRow(t *testing.T) {
+	dir, table := t.TempDir(), vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt)
+	store := openTest(t, dir)
+	tab := mustTablet(t, store, table)
+	mustOutcome(t, tab, Committed, Commit{Txn: "old", Timestamp: 10, Inline: pairs(t, 1, 10, 2, 20, 3, 30).Parts()[0]})
+	write := InlinePrepare{Prepare: Prepare{Txn: "t", Segments: 1, Deletes: 1, Primary: 99, Floor: 20}, Segment: pairs(t, 4, 40).Parts()[0], Rows: []uint64{0}, Snapshot: 10}
+	replace := InlinePrepare{Prepare: Prepare{Txn: "r", Segments: 1, Primary: 99, Floor: 21}, Segment: pairs(t, 3, 31).Parts()[0], OnConflict: OnConflictReplace}
+	mustOutcome(t, tab, Prepared, write, write, replace)
+	for range 2 {
+		expectLookups(t, tab, 20, nil, "[10 20 30 - -]")
+		expectLookups(t, tab, 22, nil, "[? 20 ? ? -]")
+		if err := store.Close(); err != nil {
 			t.Fatal(err)
 		}
-		slices.Sort(got)
-		if want := where[string(key)]; !slices.Equal(got, want) {
-			t.Fatalf("key %x: rows %v, want %v", key, got, want)
-		}
+		store = openTest(t, dir)
+		tab = mustTablet(t, store, table)
 	}
+	rival := write
+	rival.Txn = "rival"
+	mustOutcome(t, tab, Aborted, rival, Abort{Txn: "r"}, replace)
+	changed := tab.Changed()
+	mustOutcome(t, tab, Committed, Commit{Txn: "t", Segments: 1, Timestamp: 30}, write)
+	<-changed
+	expectLookups(t, tab, 29, nil, "[10 20 30 - -]")
+	expectLookups(t, tab, 30, nil, "[- 20 30 40 -]")
+
+	apply(t, tab, Truncate{Txn: "all"}, Prepare{Txn: "all", Primary: 99, Floor: 40})
+	expectLookups(t, tab, 41, nil, "[? ? ? ? ?]")
+}
+
+func TestBufferedRowsBelongToOneSnapshot(t *testing.T) {
+	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.TableOf([]int{0}, catalog.BigInt, catalog.BigInt))
+	mustOutcome(t, tab, Committed, Commit{Txn: "old", Timestamp: 10, Inline: pairs(t, 1, 10, 2, 20).Parts()[0]})
+	apply(t, tab, stages("t~1", 0, pairs(t, 3, 30))...)
+	var cached []int64
+	for value := range int64(40) {
+		own := &Uncommitted{Subtransactions: []Subtransaction{{Txn: "t~1", Segments: 1}}, Deleted: rowid.NewSet([]uint64{0}), Buffered: pairs(t, 5, 50, 1, value)}
+		if got, _ := seenBy(t, tab, 10, own); !maps.Equal(got, map[int64]int64{1: value, 2: 20, 3: 30, 5: 50}) {
+			t.Errorf("the transaction sees %v", got)
+		}
+		expectLookups(t, tab, 10, own, fmt.Sprintf("[%d 20 30 - 50]", value))
+		cached = append(cached, tab.store.cache.Used())
+	}
+	if cached[39] != cached[38] {
+		t.Errorf("the cache keeps growing: %v", cached)
+	}
+	expectLookups(t, tab, 10, nil, "[10 20 - - -]")
 }

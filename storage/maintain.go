@@ -88,7 +88,7 @@ func (s *Store) yield() {
 // compactTablet gives a tablet one turn and reports whether it needs another.
 func (s *Store) compactTablet(id catalog.TabletID) bool {
 	t := s.tablet(id)
-	if t == nil || t.failure() != nil {
+	if t == nil || t.Err() != nil {
 		return false
 	}
 	done, err := t.compactor.compact(s.stop)

@@ -57,6 +57,8 @@ func timesOf(c command.Command) (since, stamp uint64) {
 	switch c := c.(type) {
 	case command.Prepare:
 		return c.Since, c.Since
+	case command.InlinePrepare:
+		return c.Since, c.Since
 	case command.Commit:
 		return c.Since, c.Since
 	case command.Abort:
@@ -82,7 +84,8 @@ func (st *tabletState) mayHaveForgotten(txn string, since uint64) bool {
 // forgottenResult returns the result of a command for which mayHaveForgotten is true.
 func (a *applier) forgottenResult(c command.Command) command.Result {
 	txn := command.TxnOf(c)
-	if _, prepares := c.(command.Prepare); prepares {
+	switch c.(type) {
+	case command.Prepare, command.InlinePrepare:
 		// A coordinator that still waits for this answer has not committed.
 		return abortedResult(txn)
 	}

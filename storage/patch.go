@@ -26,7 +26,7 @@ type (
 // BuildPatches pins the committed rows for an UPDATE of some columns of a version of the table.
 // missing is ScanOptions.DefaultOf. The caller calls release when it is done with all pieces.
 func (t *Tablet) BuildPatches(table *catalog.Table, changed []int, missing func(column int) *columnar.Vector) (b *PatchBuilder, release func(), err error) {
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return nil, nil, err
 	}
 	pin := &Snapshot{tablet: t, view: t.views.pin()}

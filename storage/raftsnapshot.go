@@ -29,7 +29,7 @@ type TabletSnapshot struct {
 func (t *Tablet) PrepareSnapshot() (*TabletSnapshot, error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return nil, err
 	}
 	return &TabletSnapshot{
@@ -94,7 +94,7 @@ func (s *TabletSnapshot) Save(w io.Writer, stop <-chan struct{}) error {
 func (t *Tablet) InstallSnapshot(r io.Reader, stop <-chan struct{}) error {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return err
 	}
 	old := t.state

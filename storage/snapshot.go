@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"skein/catalog"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
 )
 
@@ -19,6 +20,8 @@ type Snapshot struct {
 	listed  []*manifest.Entry // see segments
 	release sync.Once
 	held    atomic.Int64 // bytes of decoded chunks that scans hold and the cache does not keep
+
+	buffered *manifest.Entry // of Uncommitted.Buffered, or nil
 }
 
 // Snapshot pins the state at a timestamp. It returns an *InDoubtError if a prepared transaction could still commit at
@@ -28,7 +31,7 @@ type Snapshot struct {
 // The caller must ensure that no later log entry commits at or below ts, other than those of prepared transactions. The
 // tablet does not track reads; see command.Hold.
 func (t *Tablet) Snapshot(ts uint64) (*Snapshot, error) {
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return nil, err
 	}
 	v := t.views.pin()
@@ -69,6 +72,11 @@ func (v *view) readable(id catalog.TabletID, ts uint64) error {
 	if len(doubt) > 0 {
 		return &InDoubtError{Tablet: id, Txns: doubt}
 	}
+	return v.inRange(id, ts)
+}
+
+// inRange fails for a timestamp above the seal or below the horizon.
+func (v *view) inRange(id catalog.TabletID, ts uint64) error {
 	if v.seal.sealed != 0 && ts > v.seal.sealed {
 		return &SealedError{Tablet: id, Sealed: v.seal.sealed}
 	}
@@ -83,6 +91,12 @@ func (s *Snapshot) Release() {
 	s.release.Do(func() {
 		t := s.tablet
 		s.hold(-s.held.Load()) // of scans that were not read to their end
+		if b := s.buffered; b != nil {
+			t.store.cache.DropSegment(s.view.instance, b.ID)
+			for at := range b.Meta.Columns {
+				t.store.cache.DropColumn(chunks.ColumnKey(s.view.instance, b.ID, b.Meta, at))
+			}
+		}
 		t.unpin(s.view)
 	})
 }
@@ -102,7 +116,7 @@ func (s *Snapshot) Timestamp() uint64 { return s.ts }
 func (s *Snapshot) LastCommit() uint64 { return s.view.lastTS }
 
 // Err returns why the tablet has stopped, or nil. The data of a stopped tablet may be deleted despite the pin.
-func (s *Snapshot) Err() error { return s.tablet.failure() }
+func (s *Snapshot) Err() error { return s.tablet.Err() }
 
 // Applied is the log index that the snapshot reflects.
 func (s *Snapshot) Applied() uint64 { return s.view.applied }

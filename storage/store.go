@@ -104,7 +104,7 @@ func (s *Store) OpenTablet(table *catalog.Table, id catalog.TabletID) (*Tablet, 
 	if s.db.Closed() {
 		return nil, kv.ErrClosed
 	}
-	if t := s.tablets[id]; t != nil && t.failure() == nil {
+	if t := s.tablets[id]; t != nil && t.Err() == nil {
 		return t, t.SetTable(table)
 	}
 	t, err := newTablet(s, table, id)

@@ -120,6 +120,14 @@ func (t *Tablet) LastTimestamp() uint64 { return t.views.current().lastTS }
 // InDoubt lists the transactions that are prepared and undecided, ordered by id.
 func (t *Tablet) InDoubt() []InDoubt { return slices.Clone(t.views.current().prepared) }
 
+// Prepared reports whether InDoubt lists a transaction.
+func (t *Tablet) Prepared(txn string) bool {
+	return slices.ContainsFunc(t.views.current().prepared, func(p InDoubt) bool { return p.Txn == txn })
+}
+
+// Changed returns a channel that is closed at the next change of the tablet, such as the end of a transaction.
+func (t *Tablet) Changed() <-chan struct{} { return t.views.current().replaced }
+
 // Staged lists the transactions that have staged data and are not prepared,
 // ordered by id. It waits for a running Apply.
 func (t *Tablet) Staged() []StagedTxn {
@@ -151,8 +159,8 @@ func (t *Tablet) fail(err error) error {
 	return err
 }
 
-// failure is why the tablet stopped, nil while it works.
-func (t *Tablet) failure() error {
+// Err returns why the tablet has stopped, or nil while it works.
+func (t *Tablet) Err() error {
 	if p := t.broken.Load(); p != nil {
 		return *p
 	}
@@ -181,5 +189,8 @@ func (t *Tablet) publish() {
 		}
 	}
 	slices.SortFunc(v.prepared, func(a, b InDoubt) int { return strings.Compare(a.Txn, b.Txn) })
+	for _, p := range v.prepared {
+		v.writeSets = append(v.writeSets, st.txns[p.Txn].writeSet())
+	}
 	t.views.publish(v)
 }

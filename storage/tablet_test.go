@@ -102,8 +102,8 @@ func TestFullVolume(t *testing.T) {
 	if _, err := tab.Apply(1, Stage{Txn: "a", Parts: 1, Data: []byte("rows")}); sqlstate.CodeOf(err) != sqlstate.DiskFull {
 		t.Errorf("applying on a full volume: %v", err)
 	}
-	if tab.Applied() != 0 || tab.failure() != nil {
-		t.Errorf("applied %d, failure %v", tab.Applied(), tab.failure())
+	if tab.Applied() != 0 || tab.Err() != nil {
+		t.Errorf("applied %d, failure %v", tab.Applied(), tab.Err())
 	}
 	if _, err := tab.Apply(1, Abort{Txn: "a"}); err != nil || tab.Applied() != 1 {
 		t.Errorf("a command without rows: %v", err)

@@ -164,7 +164,8 @@ type transaction struct {
 	preparedSegments uint32 // the number of segments at the Prepare
 	segments         map[uint32]*stagedSegment
 	deletes          map[uint32]*stagedDelete
-	effect           *effect // set by the check, kept while prepared
+	effect           *effect   // set by the check, kept while prepared
+	writes           *writeSet // see writeSet
 }
 
 func newTransaction(id string) *transaction {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"skein/internal/rowid"
 	"skein/sqlstate"
@@ -20,6 +21,8 @@ type Uncommitted struct {
 	Subtransactions []Subtransaction
 	// Deleted has committed rows, and rows of its own.
 	Deleted rowid.Set
+	// Buffered, if not nil, has further rows of its own, which are not staged. Their RowIDs last for one snapshot.
+	Buffered *Segment
 }
 
 // ErrNotStaged says that a replica lacks the segments of a subtransaction. It may be behind.
@@ -38,6 +41,11 @@ func (t *Tablet) SnapshotWith(ts uint64, own *Uncommitted) (*Snapshot, error) {
 	}
 	return s, nil
 }
+
+// The cache tells segments apart by id, so each snapshot gives its buffered rows a new one, above those of stored segments.
+const firstBufferedID = 1 << 42
+
+var bufferedSegments atomic.Uint64
 
 // overlay adds a transaction's own writes to the snapshot, at minTimestamp. The snapshot's pin also protects the staged
 // segments, because they can only become obsolete after it was taken.
@@ -63,6 +71,15 @@ func (s *Snapshot) overlay(own *Uncommitted) error {
 		}
 		v.add(added)
 	}
+	if own.Buffered != nil {
+		meta, err := own.Buffered.InMemory()
+		if err != nil {
+			return err
+		}
+		id := firstBufferedID + bufferedSegments.Add(1)%firstBufferedID
+		s.buffered = manifest.NewEntry(id, meta, firstUncommitted(id), []manifest.CommitRun{{TS: minTimestamp}})
+		v.add([]*manifest.Entry{s.buffered})
+	}
 	s.view = &v
 	s.hide(&own.Deleted)
 	return nil
@@ -76,7 +93,7 @@ func (t *Tablet) AnyDeleted(rows *rowid.Set) bool {
 // FindKeys calls found for each of the encoded primary keys that exists, until found returns false. It reads at ts, or
 // the latest rows if ts is 0, and includes the writes of own. Unlike Snapshot, it ignores prepared transactions.
 func (t *Tablet) FindKeys(ts uint64, own *Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error {
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return err
 	}
 	s := &Snapshot{tablet: t, ts: cmp.Or(ts, math.MaxUint64), view: t.views.pin()}
@@ -95,7 +112,7 @@ func (t *Tablet) FindKeys(ts uint64, own *Uncommitted, keys [][]byte, found func
 func (t *Tablet) CheckKeys(own *Uncommitted) (*sqlstate.Error, error) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	if err := t.failure(); err != nil || len(own.Subtransactions) == 0 || len(t.Table().PrimaryKey) == 0 {
+	if err := t.Err(); err != nil || len(own.Subtransactions) == 0 || len(t.Table().PrimaryKey) == 0 {
 		return nil, err
 	}
 	segments, err := t.state.segmentsOf(own.Subtransactions)

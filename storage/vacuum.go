@@ -51,7 +51,7 @@ func (c *compactor) vacuumTurn(stop <-chan struct{}) (done bool, err error) {
 	t := c.tablet
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return false, err
 	}
 	cut, known := t.expiry.cutoffs(t.Table())

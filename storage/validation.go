@@ -91,7 +91,7 @@ func (t *Tablet) CertainSnapshot(ts uint64, txn string) (*Snapshot, error) {
 // privateSnapshot returns a snapshot whose view the caller may change, and which waits for no
 // prepared transaction. The caller holds applyMu.
 func (t *Tablet) privateSnapshot(ts uint64) (*Snapshot, error) {
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return nil, err
 	}
 	v := *t.views.pin()

@@ -18,7 +18,7 @@ import (
 // may block, and its error ends the verification. Corruption is error XX001, which names the tablet, segment and
 // column.
 func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
-	if err := t.failure(); err != nil {
+	if err := t.Err(); err != nil {
 		return err
 	}
 	v := t.views.pin()
@@ -62,7 +62,7 @@ func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, byte
 
 // verifyFailed returns the tablet's own error instead of err if the tablet was closed meanwhile.
 func (t *Tablet) verifyFailed(err error) error {
-	if stopped := t.failure(); stopped != nil {
+	if stopped := t.Err(); stopped != nil {
 		return stopped
 	}
 	return fmt.Errorf("verifying: %w", err)

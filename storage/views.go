@@ -26,6 +26,9 @@ type view struct {
 	// unfinished is the number of staged or prepared transactions.
 	unfinished int
 	commits    int // number of commit records
+
+	writeSets []*writeSet   // of the prepared transactions
+	replaced  chan struct{} // closed when the next view is published
 }
 
 // views holds a tablet's current view, its readers' pins, and the obsolete data that awaits deletion. The zero value is
@@ -52,8 +55,10 @@ func (s *views) current() *view { return s.latest.Load() }
 func (s *views) publish(v *view) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	v.replaced = make(chan struct{})
 	if old := s.latest.Load(); old != nil {
 		v.seq = old.seq + 1
+		defer close(old.replaced)
 	} else {
 		s.pins = map[uint64]int{}
 	}

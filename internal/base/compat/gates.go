@@ -89,3 +89,13 @@ const FastPathReports Gate = 5
 // LongLeases gates the extension of metadata leases. A gateway of release 0.4 that cannot read its own change waits only
 // for short ones.
 const LongLeases Gate = 5
+
+// InlinePrepares gates the requests and log entries that prepare a small write together with its rows, and the commits
+// that a secondary confirms before it replicates them.
+const InlinePrepares Gate = 5
+
+// KeyLookups gates the requests that read and lock one row without a plan.
+const KeyLookups Gate = 5
+
+// BufferedReads gates the rows that a transaction sends with its query instead of staging them.
+const BufferedReads Gate = 5

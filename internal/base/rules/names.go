@@ -92,4 +92,5 @@ var (
 	FewWorkers          = define("few_workers")
 	KeyRanges           = define("key_ranges")
 	RelayExchanges      = define("relay_exchanges")
+	KeyLookup           = define("key_lookup")
 )

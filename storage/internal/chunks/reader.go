@@ -162,7 +162,7 @@ func (r *Reader) DecodeColumns(id uint64, meta *segment.Meta, ordinals []int) ([
 		return cols, nil
 	}
 	var failed error
-	err := r.read(r.space.Key(PartKey(id, 0)), func(part []byte) error {
+	err := r.readPart(id, meta, 0, func(part []byte) error {
 		once := *r
 		once.read = func(_ []byte, read func([]byte) error) error { return read(part) }
 		for i, col := range ordinals {
@@ -311,13 +311,20 @@ func (r *Reader) withBytes(id uint64, meta *segment.Meta, c segment.ChunkRef, ve
 	})
 }
 
+func (r *Reader) readPart(id uint64, meta *segment.Meta, part int, use func([]byte) error) error {
+	if meta.Memory != nil {
+		return use(meta.Memory[part])
+	}
+	return r.read(r.space.Key(PartKey(meta.Locate(id, part))), use)
+}
+
 // pieces collects a chunk's pieces from a part on. Calls nest, so that all of
 // them stay valid.
 func (r *Reader) pieces(id uint64, meta *segment.Meta, c segment.ChunkRef, part int, chunk *encoding.Buffer, use func(*encoding.Buffer) error) error {
 	if part >= meta.Parts {
 		return wire.ErrShort
 	}
-	return r.read(r.space.Key(PartKey(meta.Locate(id, part))), func(value []byte) error {
+	return r.readPart(id, meta, part, func(value []byte) error {
 		if part == int(c.Part) {
 			offset := uint64(c.Offset)
 			if part == 0 {

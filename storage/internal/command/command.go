@@ -13,8 +13,8 @@ import (
 	"skein/internal/rowid"
 )
 
-// Command is an entry of a tablet's Raft log. Begin, Stage, StageDelete, Truncate, Absorb, Prepare, Commit, Abort,
-// Resolve and Adopt are steps of a transaction. Their Txn is a unique id that the coordinator chose, and they are
+// Command is an entry of a tablet's Raft log. Begin, Stage, StageDelete, Truncate, Absorb, Prepare, InlinePrepare,
+// Commit, Abort, Resolve and Adopt are steps of a transaction. Their Txn is a unique id that the coordinator chose, and they are
 // idempotent. Hold, Seal, Fence and Release belong to no transaction.
 //
 // A transaction first applies its Truncate and StageDeletes, and then inserts its segments by sequence number, all at
@@ -170,6 +170,8 @@ const (
 	kindFence       commandKind = 12
 	kindAbsorb      commandKind = 13
 	kindRelease     commandKind = 14
+
+	kindInlinePrepare commandKind = 15
 )
 
 func (Stage) kind() commandKind       { return kindStage }
@@ -205,7 +207,9 @@ const (
 	orderedCommandVersion = 6
 	// trailerCommandVersion has no StageDelete.Set.
 	trailerCommandVersion = 7
-	commandVersion        = 8
+	// setCommandVersion has no InlinePrepare, which is the only command of the next version.
+	setCommandVersion = 8
+	commandVersion    = 9
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
 	MaxDeleteRows = 1 << 18
 	// maxTxnID bounds the bytes of a transaction id.
@@ -229,6 +233,8 @@ func Encode(c Command) ([]byte, error) {
 		size += 2*len(c.Rows) + len(c.Set)
 	case Commit:
 		size += len(c.Inline) + 2*len(c.InlineDelete)
+	case InlinePrepare:
+		size += 32 + len(c.Segment) + 10*len(c.Rows)
 	case Adopt:
 		size += len(c.Inline) + 8*(len(c.Times)+len(c.Dead)+len(c.Marks)) + 64*len(c.Finished)
 	}
@@ -243,7 +249,7 @@ func Encode(c Command) ([]byte, error) {
 	if b = c.append(b); version > orderedCommandVersion {
 		b = appendTrailer(b, c)
 	}
-	if version > trailerCommandVersion {
+	if version == setCommandVersion {
 		b = wire.AppendBytes(b, setOf(c))
 	}
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, wire.Castagnoli)), nil
@@ -272,8 +278,10 @@ func unwrap(entry []byte) []byte {
 // versionOf returns the oldest version that can hold a command.
 func versionOf(c Command) byte {
 	switch bounded, ok := c.(interface{ ordered() bool }); {
-	case len(setOf(c)) > 0:
+	case c.kind() == kindInlinePrepare:
 		return commandVersion
+	case len(setOf(c)) > 0:
+		return setCommandVersion
 	case needsVersion7(c):
 		return trailerCommandVersion
 	case ok && bounded.ordered():
@@ -320,6 +328,8 @@ func checkCommand(c Command) error {
 		}
 	case Commit:
 		rows, mode = len(c.InlineDelete), c.OnConflict
+	case InlinePrepare:
+		rows, mode = len(c.Rows), c.OnConflict
 	}
 	if rows > MaxDeleteRows {
 		return fmt.Errorf("a list of %d rows to delete, the bound is %d", rows, MaxDeleteRows)
@@ -345,14 +355,19 @@ func Decode(b []byte) (Command, error) {
 		return nil, fmt.Errorf("command version %d, this release reads up to %d", version, commandVersion)
 	}
 	r := wire.NewReader(body[2:])
-	c := readCommand(r, version, commandKind(body[1]))
+	var c Command
+	if kind := commandKind(body[1]); version <= setCommandVersion {
+		c = readCommand(r, version, kind)
+	} else if kind == kindInlinePrepare {
+		c = readInlinePrepare(r, version)
+	}
 	if c == nil {
 		return nil, fmt.Errorf("unknown command kind %d", body[1])
 	}
 	if version > orderedCommandVersion {
 		c = readTrailer(r, c)
 	}
-	if version > trailerCommandVersion {
+	if version == setCommandVersion {
 		d, ok := c.(StageDelete)
 		if d.Set = r.Bytes(); !ok || len(d.Set) == 0 {
 			return nil, fmt.Errorf("a command of kind %d and version %d has no set of rows", body[1], version)

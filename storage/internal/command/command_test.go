@@ -26,6 +26,7 @@ func TestCommandRoundTrip(t *testing.T) {
 		Commit{Txn: "j", Timestamp: 1, OnConflict: OnConflictIgnore, Deletes: 8, InlineDelete: []uint64{1, 2}},
 		Prepare{Txn: "k", Since: 1 << 62, Bounds: Bounds{Ordered: true}},
 		Commit{Txn: "l", Timestamp: 2, Since: 1, Participants: []catalog.TabletID{100, 1 << 40}},
+		InlinePrepare{Prepare{Txn: "t", Segments: 1, Deletes: 1, Primary: 2, Floor: 3, Epoch: 4, Since: 5, Bounds: Bounds{Session: 6}}, []byte("rows"), OnConflictIgnore, []uint64{7, 1 << 61}, 8},
 		Abort{Txn: "m", Since: 3, Now: 4},
 		Resolve{Txn: "n", Now: 5},
 		Release{Txns: []string{"o", "p"}},

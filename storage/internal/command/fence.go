@@ -20,6 +20,8 @@ func epochOf(c Command) uint64 {
 		return c.Epoch
 	case Prepare:
 		return c.Epoch
+	case InlinePrepare:
+		return c.Epoch
 	case Commit:
 		return c.Epoch
 	}

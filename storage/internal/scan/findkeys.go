@@ -13,6 +13,15 @@ import (
 	"skein/storage/internal/segment"
 )
 
+// FindKey returns the segment and the position of the row that has a primary key. The segment is nil if there is none.
+func FindKey(s Snapshot, r *chunks.Reader, key []byte) (*manifest.Entry, int, error) {
+	units, err := lookUp(s, r, nil, []segment.KeyProbe{{Key: key, Hash: xxhash.Sum64(key)}})
+	if len(units) == 0 {
+		return nil, 0, err
+	}
+	return units[0].segment, units[0].from, nil
+}
+
 // FindKeys passes each primary key that a row of a snapshot has to found, with the id of that row.
 // It keeps the order of the keys, and stops when found returns false.
 func FindKeys(s Snapshot, r *chunks.Reader, keys [][]byte, found func(key []byte, row uint64) bool) error {

@@ -53,6 +53,15 @@ type Segment struct {
 // Rows is how many rows the segment holds.
 func (s *Segment) Rows() int { return s.meta.Rows }
 
+// InMemory returns metadata with which the segment can be read without being stored.
+func (s *Segment) InMemory() (*Meta, error) {
+	meta, err := DecodeMeta(s.parts[0])
+	if err == nil {
+		meta.Memory = s.parts
+	}
+	return meta, err
+}
+
 // Parts are the bytes to replicate, in order; they belong to the segment.
 func (s *Segment) Parts() [][]byte { return s.parts }
 
@@ -119,6 +128,8 @@ type Meta struct {
 	// read them.
 	DecodedBytes atomic.Int64
 	Garbage      Garbage // guarded by the tablet's compaction lock
+	// Memory has the parts of a segment that is not stored, and is nil for others.
+	Memory [][]byte
 }
 
 // Garbage estimates the encoded size of a segment's deleted rows in its large
