@@ -13,6 +13,9 @@ const (
 	// reclaimPause is the wait between two rounds of compaction while garbage is
 	// being collected. Compaction would otherwise make garbage faster than it goes.
 	reclaimPause = time.Second
+	// Every commit asks for a turn, and the search for work visits all tombstones. After a search in vain, a tablet therefore
+	// rests for restFactor times as long as that took, and at most for longestRest.
+	restFactor, longestRest = 50, 100 * time.Millisecond
 )
 
 // scheduleCompaction queues a tablet for the maintenance goroutine. It does nothing if the queue is full, because that
@@ -38,9 +41,15 @@ func (s *Store) maintain() {
 		pressure = ticker.C
 	}
 	pending := map[catalog.TabletID]bool{}
+	resting := map[catalog.TabletID]time.Time{} // until when
+	postponed, wake := map[catalog.TabletID]bool{}, time.NewTimer(longestRest)
+	defer wake.Stop()
 	turn := func(id catalog.TabletID) {
+		began := time.Now()
+		delete(postponed, id)
 		if pending[id] = !kv.Stopped(s.stop) && s.compactTablet(id); !pending[id] {
 			delete(pending, id)
+			resting[id] = time.Now().Add(min(restFactor*time.Since(began), longestRest))
 		}
 	}
 	all := func() {
@@ -53,8 +62,25 @@ func (s *Store) maintain() {
 		case <-s.stop:
 			return
 		case id := <-s.work:
-			turn(id)
+			if !time.Now().Before(resting[id]) {
+				turn(id)
+				break
+			}
+			if len(postponed) == 0 {
+				wake.Reset(time.Until(resting[id]))
+			}
+			postponed[id] = true
+		case <-wake.C:
+			for id := range postponed {
+				if !time.Now().Before(resting[id]) {
+					turn(id)
+				}
+			}
+			if len(postponed) > 0 {
+				wake.Reset(longestRest / 4)
+			}
 		case <-ticker.C:
+			clear(resting)
 			all()
 		case <-pressure:
 			if space, ok := s.Space(); ok && s.relieve(uint64(space.Free), uint64(space.Total), len(pending) > 0) {
