@@ -28,6 +28,7 @@ type Meta struct {
 	founding   MetaFounding
 	forming    forming
 	relocating atomic.Bool // see relocation.go
+	blocks     *sequenceBlocks
 }
 
 // Applied is the Raft index up to which the local replica has applied the meta

@@ -22,7 +22,12 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 	if m.relocating.Load() && command != membership.CmdRegisterNode {
 		return nil, errRelocating
 	}
+	if !ignoresPositions(command) {
+		defer m.blocks.suspend(ctx)()
+	}
 	switch command {
+	case MetaAllocateValues:
+		return handle(ctx, command, body, m.blocks.allocate)
 	case metastore.CmdCreateTable:
 		return handle(ctx, command, body, m.CreateTable)
 	case metastore.CmdAlterTable:

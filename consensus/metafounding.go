@@ -30,6 +30,7 @@ func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(
 	g := newGroup(h, catalog.MetaGroupID, uint64(h.cfg.NodeID), h.log.With("group", "meta"))
 	machine := newMetaSM(g, records, onChange)
 	meta := &Meta{host: h, sm: machine, founding: found}
+	meta.blocks = newSequenceBlocks(meta)
 	g.nodes = func() map[uint64]catalog.NodeID {
 		voters := map[uint64]catalog.NodeID{}
 		for _, id := range meta.members() {

@@ -370,6 +370,9 @@ func (n *Node) Clock() *hlc.Clock { return n.host.clock }
 // Close stops the layers in reverse order. If ctx ends first, Close returns early and leaves the directory locked,
 // because background work may still be writing to it.
 func (n *Node) Close(ctx context.Context) error {
+	if n.host != nil && n.meta != nil {
+		n.meta.blocks.giveAllBack(ctx)
+	}
 	if n.cancel != nil {
 		n.cancel()
 		n.loops.Wait()
