@@ -87,6 +87,8 @@ type Conn struct {
 	pulls   sessions
 	local   LocalPuller // the worker if it is in this process
 
+	inProcess *localConn // the connection to such a worker
+
 	// These are nil for a worker in this process.
 	check    *versionCheck
 	liveness *liveness
@@ -264,6 +266,12 @@ func (c *Conn) action(ctx context.Context, action string, body []byte) ([]byte, 
 
 // results runs a DoAction and passes each result to a callback, until that fails.
 func (c *Conn) results(ctx context.Context, action string, body []byte, take func(result []byte) error) error {
+	if c.inProcess != nil && runsOnCaller(action) {
+		if err := c.inProcess.doAction(ctx, &flight.Action{Type: action, Body: body}, take); err != nil {
+			return c.failed(err)
+		}
+		return nil
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := c.client.DoAction(ctx, &flight.Action{Type: action, Body: body})

@@ -21,7 +21,7 @@ import (
 	"skein/internal/base/growstack"
 )
 
-// Local serves a worker's Flight service to callers in the same process. Each call is a goroutine. Messages are encoded
+// Local serves a worker's Flight service to callers in the same process. Most calls get a goroutine. Messages are encoded
 // as on the wire, but rows are not copied. Both ends see the semantics of a network: errors are statuses, contexts end
 // with the call and carry no values from the other side, and a slow receiver blocks the sender.
 type Local struct {
@@ -52,7 +52,7 @@ func DialLocal(address string, to *Local) *Conn {
 	c := &localConn{to: to, codec: newCodec()}
 	c.life, c.end = context.WithCancel(context.Background())
 	puller, _ := to.service.(LocalPuller)
-	return &Conn{address: address, client: flight.NewClientFromConn(c, nil), local: puller}
+	return &Conn{address: address, client: flight.NewClientFromConn(c, nil), local: puller, inProcess: c}
 }
 
 // localConn implements grpc.ClientConnInterface and io.Closer.
@@ -138,13 +138,18 @@ func (s *localStream) serve(call *grpc.StreamDesc) {
 	l, began := s.conn.to, time.Now()
 	ctx = l.stats.TagRPC(ctx, &stats.RPCTagInfo{FullMethodName: s.method})
 	info := &grpc.StreamServerInfo{FullMethod: s.method, IsClientStream: call.ClientStreams, IsServerStream: call.ServerStreams}
-	err := l.intercept(l.service, &serverEnd{call: s, ctx: ctx}, info, call.Handler)
-	if _, ok := status.FromError(err); !ok {
-		err = status.FromContextError(err).Err()
-	}
+	err := asStatus(l.intercept(l.service, &serverEnd{call: s, ctx: ctx}, info, call.Handler))
 	l.stats.HandleRPC(ctx, &stats.End{BeginTime: began, EndTime: time.Now(), Error: err})
 	s.err = err
 	close(s.over)
+}
+
+// asStatus converts a handler's error as gRPC's server does.
+func asStatus(err error) error {
+	if _, ok := status.FromError(err); !ok {
+		return status.FromContextError(err).Err()
+	}
+	return err
 }
 
 // remoteContext is a caller's context without its values, as a remote server would see it.

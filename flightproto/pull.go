@@ -41,6 +41,10 @@ func (c *Conn) Pull(ctx context.Context, ticket *pb.Ticket, schema *StreamSchema
 			return p, nil
 		}
 	}
+	return c.pullInSession(ctx, ticket, schema)
+}
+
+func (c *Conn) pullInSession(ctx context.Context, ticket *pb.Ticket, schema *StreamSchema) (*Puller, error) {
 	raw, err := wire.Encode(ticket, wire.MaxTicketBytes)
 	if err != nil {
 		return nil, err
@@ -66,6 +70,7 @@ type Puller struct {
 	stop    func() bool
 	came    tally
 	clock   uint64
+	lookup  *pb.LookupResponse
 	ended   bool // the end was read
 
 	// A worker in this process has delivered all rows when the pull begins.
@@ -192,7 +197,7 @@ func (p *Puller) end(encoded []byte) error {
 			WithHint("Run the query again; check the network if this happens more than once."))
 	}
 	p.ended = true
-	p.clock = end.GetClock()
+	p.clock, p.lookup = end.GetClock(), end.GetLookup()
 	if len(end.GetFailure()) == 0 {
 		return nil
 	}

@@ -71,7 +71,7 @@ func (x WriteHeader_OnConflict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WriteHeader_OnConflict.Descriptor instead.
 func (WriteHeader_OnConflict) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{74, 0}
+	return file_skein_proto_rawDescGZIP(), []int{76, 0}
 }
 
 type TransactRequest_Step int32
@@ -89,6 +89,9 @@ const (
 	TransactRequest_FENCE            TransactRequest_Step = 9  // stop writes below write_epoch; answers PREPARED while one of them may still commit
 	TransactRequest_IN_DOUBT         TransactRequest_Step = 10 // list the prepared transactions, with all that commit at or below commit_timestamp
 	TransactRequest_RELAY            TransactRequest_Step = 11 // propose a command of a write for a worker that has no disk space for it
+	// On the primary: COMMITTED if it has a commit record, else STAGED. It decides nothing. This
+	// needs the gate compat.InlinePrepares.
+	TransactRequest_INQUIRE TransactRequest_Step = 12
 )
 
 // Enum value maps for TransactRequest_Step.
@@ -106,6 +109,7 @@ var (
 		9:  "FENCE",
 		10: "IN_DOUBT",
 		11: "RELAY",
+		12: "INQUIRE",
 	}
 	TransactRequest_Step_value = map[string]int32{
 		"STEP_UNSPECIFIED": 0,
@@ -120,6 +124,7 @@ var (
 		"FENCE":            9,
 		"IN_DOUBT":         10,
 		"RELAY":            11,
+		"INQUIRE":          12,
 	}
 )
 
@@ -147,7 +152,7 @@ func (x TransactRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactRequest_Step.Descriptor instead.
 func (TransactRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79, 0}
+	return file_skein_proto_rawDescGZIP(), []int{81, 0}
 }
 
 type TransactResponse_Outcome int32
@@ -202,7 +207,7 @@ func (x TransactResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactResponse_Outcome.Descriptor instead.
 func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80, 0}
+	return file_skein_proto_rawDescGZIP(), []int{82, 0}
 }
 
 type LockRequest_Mode int32
@@ -267,7 +272,7 @@ func (x LockRequest_Mode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Mode.Descriptor instead.
 func (LockRequest_Mode) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{87, 0}
+	return file_skein_proto_rawDescGZIP(), []int{89, 0}
 }
 
 // Join makes the transaction one of the table's writers, for which CLOSE waits.
@@ -317,7 +322,7 @@ func (x LockRequest_Join) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Join.Descriptor instead.
 func (LockRequest_Join) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{87, 1}
+	return file_skein_proto_rawDescGZIP(), []int{89, 1}
 }
 
 type LockResponse_Outcome int32
@@ -381,7 +386,7 @@ func (x LockResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockResponse_Outcome.Descriptor instead.
 func (LockResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{88, 0}
+	return file_skein_proto_rawDescGZIP(), []int{90, 0}
 }
 
 type Type struct {
@@ -4604,7 +4609,10 @@ type Ticket struct {
 	// The consumer takes bodies whose integers are packed (packing.go), too.
 	Packed bool `protobuf:"varint,10,opt,name=packed,proto3" json:"packed,omitempty"`
 	// What the consumer looks for, in place of a keys action. Only the sets count, and they are whole.
-	Keys          *KeysRequest `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
+	Keys *KeysRequest `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
+	// In a pull, in place of start. The authorization is for the transaction of its lock, or else
+	// for the query. This needs the gate compat.KeyLookups.
+	Lookup        *LookupRequest `protobuf:"bytes,12,opt,name=lookup,proto3" json:"lookup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4716,6 +4724,190 @@ func (x *Ticket) GetKeys() *KeysRequest {
 	return nil
 }
 
+func (x *Ticket) GetLookup() *LookupRequest {
+	if x != nil {
+		return x.Lookup
+	}
+	return nil
+}
+
+// LookupRequest reads one row by its primary key.
+type LookupRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TableId       uint64                 `protobuf:"varint,1,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"`
+	TableVersion  uint64                 `protobuf:"varint,2,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
+	TabletId      uint64                 `protobuf:"varint,3,opt,name=tablet_id,json=tabletId,proto3" json:"tablet_id,omitempty"`
+	Snapshot      uint64                 `protobuf:"varint,4,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	Key           []byte                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
+	Columns       []uint32               `protobuf:"varint,6,rep,packed,name=columns,proto3" json:"columns,omitempty"` // ordinals
+	Uncommitted   *Uncommitted           `protobuf:"bytes,7,opt,name=uncommitted,proto3" json:"uncommitted,omitempty"` // only subtransactions and deleted count
+	Lock          *LockRequest           `protobuf:"bytes,8,opt,name=lock,proto3" json:"lock,omitempty"`               // with NO_WAIT, for the row that is found
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LookupRequest) Reset() {
+	*x = LookupRequest{}
+	mi := &file_skein_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LookupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LookupRequest) ProtoMessage() {}
+
+func (x *LookupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LookupRequest.ProtoReflect.Descriptor instead.
+func (*LookupRequest) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *LookupRequest) GetTableId() uint64 {
+	if x != nil {
+		return x.TableId
+	}
+	return 0
+}
+
+func (x *LookupRequest) GetTableVersion() uint64 {
+	if x != nil {
+		return x.TableVersion
+	}
+	return 0
+}
+
+func (x *LookupRequest) GetTabletId() uint64 {
+	if x != nil {
+		return x.TabletId
+	}
+	return 0
+}
+
+func (x *LookupRequest) GetSnapshot() uint64 {
+	if x != nil {
+		return x.Snapshot
+	}
+	return 0
+}
+
+func (x *LookupRequest) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *LookupRequest) GetColumns() []uint32 {
+	if x != nil {
+		return x.Columns
+	}
+	return nil
+}
+
+func (x *LookupRequest) GetUncommitted() *Uncommitted {
+	if x != nil {
+		return x.Uncommitted
+	}
+	return nil
+}
+
+func (x *LookupRequest) GetLock() *LockRequest {
+	if x != nil {
+		return x.Lock
+	}
+	return nil
+}
+
+type LookupResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Row           []byte                 `protobuf:"bytes,1,opt,name=row,proto3" json:"row,omitempty"` // see rows.go; empty if no row has the key
+	RowId         uint64                 `protobuf:"varint,2,opt,name=row_id,json=rowId,proto3" json:"row_id,omitempty"`
+	TooLarge      bool                   `protobuf:"varint,3,opt,name=too_large,json=tooLarge,proto3" json:"too_large,omitempty"` // the row does not fit into a response, and is not locked
+	Lock          *LockResponse          `protobuf:"bytes,4,opt,name=lock,proto3" json:"lock,omitempty"`                          // absent if no committed row was found
+	Clock         uint64                 `protobuf:"varint,5,opt,name=clock,proto3" json:"clock,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LookupResponse) Reset() {
+	*x = LookupResponse{}
+	mi := &file_skein_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LookupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LookupResponse) ProtoMessage() {}
+
+func (x *LookupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LookupResponse.ProtoReflect.Descriptor instead.
+func (*LookupResponse) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *LookupResponse) GetRow() []byte {
+	if x != nil {
+		return x.Row
+	}
+	return nil
+}
+
+func (x *LookupResponse) GetRowId() uint64 {
+	if x != nil {
+		return x.RowId
+	}
+	return 0
+}
+
+func (x *LookupResponse) GetTooLarge() bool {
+	if x != nil {
+		return x.TooLarge
+	}
+	return false
+}
+
+func (x *LookupResponse) GetLock() *LockResponse {
+	if x != nil {
+		return x.Lock
+	}
+	return nil
+}
+
+func (x *LookupResponse) GetClock() uint64 {
+	if x != nil {
+		return x.Clock
+	}
+	return 0
+}
+
 // PullEnd is the app_metadata of the last message of the answer to one pull. A
 // DoExchange with a worker is any number of pulls, one after the other: the
 // app_metadata of each message to the worker is a Ticket that starts its query,
@@ -4726,19 +4918,20 @@ type PullEnd struct {
 	QueryId string                 `protobuf:"bytes,1,opt,name=query_id,json=queryId,proto3" json:"query_id,omitempty"` // of the ticket
 	// What was sent: number and bytes of the messages with rows, and the CRC-32C of
 	// their headers, one after the other.
-	Messages      uint64 `protobuf:"varint,2,opt,name=messages,proto3" json:"messages,omitempty"`
-	Bytes         uint64 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Headers       uint32 `protobuf:"varint,4,opt,name=headers,proto3" json:"headers,omitempty"`
-	Schema        uint32 `protobuf:"varint,5,opt,name=schema,proto3" json:"schema,omitempty"`  // CRC-32C of the schema's encoding
-	Clock         uint64 `protobuf:"varint,6,opt,name=clock,proto3" json:"clock,omitempty"`    // of the worker
-	Failure       []byte `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"` // google.rpc.Status; empty if all rows were sent
+	Messages      uint64          `protobuf:"varint,2,opt,name=messages,proto3" json:"messages,omitempty"`
+	Bytes         uint64          `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Headers       uint32          `protobuf:"varint,4,opt,name=headers,proto3" json:"headers,omitempty"`
+	Schema        uint32          `protobuf:"varint,5,opt,name=schema,proto3" json:"schema,omitempty"`  // CRC-32C of the schema's encoding
+	Clock         uint64          `protobuf:"varint,6,opt,name=clock,proto3" json:"clock,omitempty"`    // of the worker
+	Failure       []byte          `protobuf:"bytes,7,opt,name=failure,proto3" json:"failure,omitempty"` // google.rpc.Status; empty if all rows were sent
+	Lookup        *LookupResponse `protobuf:"bytes,8,opt,name=lookup,proto3" json:"lookup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PullEnd) Reset() {
 	*x = PullEnd{}
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4750,7 +4943,7 @@ func (x *PullEnd) String() string {
 func (*PullEnd) ProtoMessage() {}
 
 func (x *PullEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4763,7 +4956,7 @@ func (x *PullEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullEnd.ProtoReflect.Descriptor instead.
 func (*PullEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{52}
+	return file_skein_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PullEnd) GetQueryId() string {
@@ -4815,6 +5008,13 @@ func (x *PullEnd) GetFailure() []byte {
 	return nil
 }
 
+func (x *PullEnd) GetLookup() *LookupResponse {
+	if x != nil {
+		return x.Lookup
+	}
+	return nil
+}
+
 // Action skein.cancel: ends all fragments of a query. Unknown queries are
 // remembered for a while so that a late start is refused.
 type CancelRequest struct {
@@ -4830,7 +5030,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4842,7 +5042,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4855,7 +5055,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{53}
+	return file_skein_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *CancelRequest) GetQueryId() string {
@@ -4895,7 +5095,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4907,7 +5107,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4920,7 +5120,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{54}
+	return file_skein_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CancelResponse) GetFragments() uint32 {
@@ -4942,7 +5142,7 @@ type Unseen struct {
 
 func (x *Unseen) Reset() {
 	*x = Unseen{}
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4954,7 +5154,7 @@ func (x *Unseen) String() string {
 func (*Unseen) ProtoMessage() {}
 
 func (x *Unseen) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4967,7 +5167,7 @@ func (x *Unseen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unseen.ProtoReflect.Descriptor instead.
 func (*Unseen) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{55}
+	return file_skein_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Unseen) GetBound() []byte {
@@ -4992,7 +5192,7 @@ type RefillRequest struct {
 
 func (x *RefillRequest) Reset() {
 	*x = RefillRequest{}
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5004,7 +5204,7 @@ func (x *RefillRequest) String() string {
 func (*RefillRequest) ProtoMessage() {}
 
 func (x *RefillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5017,7 +5217,7 @@ func (x *RefillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillRequest.ProtoReflect.Descriptor instead.
 func (*RefillRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{56}
+	return file_skein_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RefillRequest) GetQueryId() string {
@@ -5063,7 +5263,7 @@ type RefillResponse struct {
 
 func (x *RefillResponse) Reset() {
 	*x = RefillResponse{}
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5075,7 +5275,7 @@ func (x *RefillResponse) String() string {
 func (*RefillResponse) ProtoMessage() {}
 
 func (x *RefillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5088,7 +5288,7 @@ func (x *RefillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillResponse.ProtoReflect.Descriptor instead.
 func (*RefillResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{57}
+	return file_skein_proto_rawDescGZIP(), []int{59}
 }
 
 // Action skein.keys: tells the producer of an exchange that awaits it which rows the
@@ -5106,7 +5306,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5118,7 +5318,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5131,7 +5331,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{58}
+	return file_skein_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *KeysRequest) GetQueryId() string {
@@ -5180,7 +5380,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5192,7 +5392,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5205,7 +5405,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{59}
+	return file_skein_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *KeysResponse) GetWanted() []uint32 {
@@ -5235,7 +5435,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5247,7 +5447,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5260,7 +5460,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{60}
+	return file_skein_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *KeySet) GetColumn() uint32 {
@@ -5319,7 +5519,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5331,7 +5531,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5344,7 +5544,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{61}
+	return file_skein_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RenewRequest) GetQueryId() string {
@@ -5383,7 +5583,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5395,7 +5595,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5408,7 +5608,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{62}
+	return file_skein_proto_rawDescGZIP(), []int{64}
 }
 
 // Action skein.steal: takes rows from a scan that is behind. Without tablet_ids it takes nothing.
@@ -5424,7 +5624,7 @@ type StealRequest struct {
 
 func (x *StealRequest) Reset() {
 	*x = StealRequest{}
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5436,7 +5636,7 @@ func (x *StealRequest) String() string {
 func (*StealRequest) ProtoMessage() {}
 
 func (x *StealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5449,7 +5649,7 @@ func (x *StealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StealRequest.ProtoReflect.Descriptor instead.
 func (*StealRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{63}
+	return file_skein_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *StealRequest) GetQueryId() string {
@@ -5490,7 +5690,7 @@ type StealResponse struct {
 
 func (x *StealResponse) Reset() {
 	*x = StealResponse{}
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5502,7 +5702,7 @@ func (x *StealResponse) String() string {
 func (*StealResponse) ProtoMessage() {}
 
 func (x *StealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5515,7 +5715,7 @@ func (x *StealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StealResponse.ProtoReflect.Descriptor instead.
 func (*StealResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64}
+	return file_skein_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *StealResponse) GetRanges() []*TabletRange {
@@ -5545,7 +5745,7 @@ type BarrierRequest struct {
 
 func (x *BarrierRequest) Reset() {
 	*x = BarrierRequest{}
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5557,7 +5757,7 @@ func (x *BarrierRequest) String() string {
 func (*BarrierRequest) ProtoMessage() {}
 
 func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5570,7 +5770,7 @@ func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierRequest.ProtoReflect.Descriptor instead.
 func (*BarrierRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65}
+	return file_skein_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *BarrierRequest) GetQueryId() string {
@@ -5611,7 +5811,7 @@ type BarrierResponse struct {
 
 func (x *BarrierResponse) Reset() {
 	*x = BarrierResponse{}
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5623,7 +5823,7 @@ func (x *BarrierResponse) String() string {
 func (*BarrierResponse) ProtoMessage() {}
 
 func (x *BarrierResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5636,7 +5836,7 @@ func (x *BarrierResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierResponse.ProtoReflect.Descriptor instead.
 func (*BarrierResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{66}
+	return file_skein_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *BarrierResponse) GetApplied() []uint64 {
@@ -5661,7 +5861,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5673,7 +5873,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5686,7 +5886,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67}
+	return file_skein_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ReportRequest) GetQueryId() string {
@@ -5721,7 +5921,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5733,7 +5933,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5746,7 +5946,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68}
+	return file_skein_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ReportResponse) GetFragments() []*FragmentReport {
@@ -5784,7 +5984,7 @@ type ScanProgress struct {
 
 func (x *ScanProgress) Reset() {
 	*x = ScanProgress{}
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5796,7 +5996,7 @@ func (x *ScanProgress) String() string {
 func (*ScanProgress) ProtoMessage() {}
 
 func (x *ScanProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5809,7 +6009,7 @@ func (x *ScanProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanProgress.ProtoReflect.Descriptor instead.
 func (*ScanProgress) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69}
+	return file_skein_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ScanProgress) GetScans() uint64 {
@@ -5861,7 +6061,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5873,7 +6073,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5886,7 +6086,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{70}
+	return file_skein_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Delivery) GetCompleted() uint32 {
@@ -5937,7 +6137,7 @@ type FragmentReport struct {
 
 func (x *FragmentReport) Reset() {
 	*x = FragmentReport{}
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5949,7 +6149,7 @@ func (x *FragmentReport) String() string {
 func (*FragmentReport) ProtoMessage() {}
 
 func (x *FragmentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5962,7 +6162,7 @@ func (x *FragmentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FragmentReport.ProtoReflect.Descriptor instead.
 func (*FragmentReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{71}
+	return file_skein_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *FragmentReport) GetFragment() uint32 {
@@ -6021,7 +6221,7 @@ type OperatorReport struct {
 
 func (x *OperatorReport) Reset() {
 	*x = OperatorReport{}
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6033,7 +6233,7 @@ func (x *OperatorReport) String() string {
 func (*OperatorReport) ProtoMessage() {}
 
 func (x *OperatorReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6046,7 +6246,7 @@ func (x *OperatorReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorReport.ProtoReflect.Descriptor instead.
 func (*OperatorReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{72}
+	return file_skein_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *OperatorReport) GetParts() uint32 {
@@ -6146,7 +6346,7 @@ type ScanReport struct {
 
 func (x *ScanReport) Reset() {
 	*x = ScanReport{}
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6158,7 +6358,7 @@ func (x *ScanReport) String() string {
 func (*ScanReport) ProtoMessage() {}
 
 func (x *ScanReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6171,7 +6371,7 @@ func (x *ScanReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanReport.ProtoReflect.Descriptor instead.
 func (*ScanReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73}
+	return file_skein_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ScanReport) GetSegments() uint64 {
@@ -6254,7 +6454,7 @@ type WriteHeader struct {
 
 func (x *WriteHeader) Reset() {
 	*x = WriteHeader{}
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6266,7 +6466,7 @@ func (x *WriteHeader) String() string {
 func (*WriteHeader) ProtoMessage() {}
 
 func (x *WriteHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6279,7 +6479,7 @@ func (x *WriteHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader.ProtoReflect.Descriptor instead.
 func (*WriteHeader) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{74}
+	return file_skein_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WriteHeader) GetTransactionId() string {
@@ -6428,7 +6628,7 @@ type WriteRuns struct {
 
 func (x *WriteRuns) Reset() {
 	*x = WriteRuns{}
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6440,7 +6640,7 @@ func (x *WriteRuns) String() string {
 func (*WriteRuns) ProtoMessage() {}
 
 func (x *WriteRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6453,7 +6653,7 @@ func (x *WriteRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRuns.ProtoReflect.Descriptor instead.
 func (*WriteRuns) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{75}
+	return file_skein_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WriteRuns) GetTabletIds() []uint64 {
@@ -6490,7 +6690,7 @@ type WriteEnd struct {
 
 func (x *WriteEnd) Reset() {
 	*x = WriteEnd{}
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6502,7 +6702,7 @@ func (x *WriteEnd) String() string {
 func (*WriteEnd) ProtoMessage() {}
 
 func (x *WriteEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6515,7 +6715,7 @@ func (x *WriteEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteEnd.ProtoReflect.Descriptor instead.
 func (*WriteEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{76}
+	return file_skein_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WriteEnd) GetMessages() uint64 {
@@ -6556,7 +6756,7 @@ type WriteResult struct {
 
 func (x *WriteResult) Reset() {
 	*x = WriteResult{}
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6568,7 +6768,7 @@ func (x *WriteResult) String() string {
 func (*WriteResult) ProtoMessage() {}
 
 func (x *WriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6581,7 +6781,7 @@ func (x *WriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResult.ProtoReflect.Descriptor instead.
 func (*WriteResult) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{77}
+	return file_skein_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *WriteResult) GetRows() uint64 {
@@ -6653,7 +6853,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6665,7 +6865,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6678,7 +6878,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{78}
+	return file_skein_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Changes) GetInserted() uint64 {
@@ -6726,15 +6926,19 @@ type TransactRequest struct {
 	// evicted the outcome answers 40003. With RESOLVE it is the participant's clock.
 	Since uint64 `protobuf:"varint,11,opt,name=since,proto3" json:"since,omitempty"`
 	// With the COMMIT of a primary: the other tablets, for which it keeps a commit record.
-	Participants  []uint64 `protobuf:"varint,12,rep,packed,name=participants,proto3" json:"participants,omitempty"`
-	Command       []byte   `protobuf:"bytes,13,opt,name=command,proto3" json:"command,omitempty"` // with RELAY: an entry of the tablet's log
+	Participants []uint64 `protobuf:"varint,12,rep,packed,name=participants,proto3" json:"participants,omitempty"`
+	Command      []byte   `protobuf:"bytes,13,opt,name=command,proto3" json:"command,omitempty"` // with RELAY: an entry of the tablet's log
+	// These need the gate compat.InlinePrepares.
+	Write         *WriteHeader `protobuf:"bytes,14,opt,name=write,proto3" json:"write,omitempty"`  // with PREPARE: the write was not staged, and its deleted_rows are here
+	Rows          []byte       `protobuf:"bytes,15,opt,name=rows,proto3" json:"rows,omitempty"`    // with write: the new rows (rows.go), if there are any
+	Async         bool         `protobuf:"varint,16,opt,name=async,proto3" json:"async,omitempty"` // with the COMMIT of a secondary: the worker may answer before it is applied, without changes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6746,7 +6950,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6759,7 +6963,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79}
+	return file_skein_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *TransactRequest) GetStep() TransactRequest_Step {
@@ -6853,6 +7057,27 @@ func (x *TransactRequest) GetCommand() []byte {
 	return nil
 }
 
+func (x *TransactRequest) GetWrite() *WriteHeader {
+	if x != nil {
+		return x.Write
+	}
+	return nil
+}
+
+func (x *TransactRequest) GetRows() []byte {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *TransactRequest) GetAsync() bool {
+	if x != nil {
+		return x.Async
+	}
+	return false
+}
+
 type TransactResponse struct {
 	state           protoimpl.MessageState   `protogen:"open.v1"`
 	Outcome         TransactResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=skein.v1.TransactResponse_Outcome" json:"outcome,omitempty"`
@@ -6867,7 +7092,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6879,7 +7104,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6892,7 +7117,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80}
+	return file_skein_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *TransactResponse) GetOutcome() TransactResponse_Outcome {
@@ -6950,7 +7175,7 @@ type MetaRequest struct {
 
 func (x *MetaRequest) Reset() {
 	*x = MetaRequest{}
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6962,7 +7187,7 @@ func (x *MetaRequest) String() string {
 func (*MetaRequest) ProtoMessage() {}
 
 func (x *MetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6975,7 +7200,7 @@ func (x *MetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaRequest.ProtoReflect.Descriptor instead.
 func (*MetaRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{81}
+	return file_skein_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *MetaRequest) GetCommand() string {
@@ -7010,7 +7235,7 @@ type MetaResponse struct {
 
 func (x *MetaResponse) Reset() {
 	*x = MetaResponse{}
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7022,7 +7247,7 @@ func (x *MetaResponse) String() string {
 func (*MetaResponse) ProtoMessage() {}
 
 func (x *MetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7035,7 +7260,7 @@ func (x *MetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaResponse.ProtoReflect.Descriptor instead.
 func (*MetaResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{82}
+	return file_skein_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *MetaResponse) GetBody() []byte {
@@ -7077,7 +7302,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7089,7 +7314,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7102,7 +7327,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{83}
+	return file_skein_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ErrorDetail) GetSqlstate() string {
@@ -7159,7 +7384,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7171,7 +7396,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7184,7 +7409,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{84}
+	return file_skein_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -7219,7 +7444,7 @@ type Subtransaction struct {
 
 func (x *Subtransaction) Reset() {
 	*x = Subtransaction{}
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7231,7 +7456,7 @@ func (x *Subtransaction) String() string {
 func (*Subtransaction) ProtoMessage() {}
 
 func (x *Subtransaction) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7244,7 +7469,7 @@ func (x *Subtransaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtransaction.ProtoReflect.Descriptor instead.
 func (*Subtransaction) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{85}
+	return file_skein_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Subtransaction) GetId() string {
@@ -7271,14 +7496,15 @@ type Uncommitted struct {
 	// If set, the query validates this prepared transaction on all tablets, and no earlier field is set.
 	Prepared string `protobuf:"bytes,5,opt,name=prepared,proto3" json:"prepared,omitempty"`
 	// The query reads the rows that stay whatever becomes of other prepared transactions, and not all that may exist.
-	Certain       bool `protobuf:"varint,6,opt,name=certain,proto3" json:"certain,omitempty"`
+	Certain       bool   `protobuf:"varint,6,opt,name=certain,proto3" json:"certain,omitempty"`
+	Buffered      []byte `protobuf:"bytes,7,opt,name=buffered,proto3" json:"buffered,omitempty"` // further rows (rows.go), which are not staged; needs the gate compat.BufferedReads
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Uncommitted) Reset() {
 	*x = Uncommitted{}
-	mi := &file_skein_proto_msgTypes[86]
+	mi := &file_skein_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7290,7 +7516,7 @@ func (x *Uncommitted) String() string {
 func (*Uncommitted) ProtoMessage() {}
 
 func (x *Uncommitted) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[86]
+	mi := &file_skein_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7303,7 +7529,7 @@ func (x *Uncommitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncommitted.ProtoReflect.Descriptor instead.
 func (*Uncommitted) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{86}
+	return file_skein_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Uncommitted) GetTabletId() uint64 {
@@ -7348,6 +7574,13 @@ func (x *Uncommitted) GetCertain() bool {
 	return false
 }
 
+func (x *Uncommitted) GetBuffered() []byte {
+	if x != nil {
+		return x.Buffered
+	}
+	return nil
+}
+
 // LockRequest locks rows and keys of one tablet, and checks that they can be written.
 type LockRequest struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -7378,7 +7611,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_skein_proto_msgTypes[87]
+	mi := &file_skein_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7390,7 +7623,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[87]
+	mi := &file_skein_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7403,7 +7636,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{87}
+	return file_skein_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *LockRequest) GetTransactionId() string {
@@ -7562,7 +7795,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_skein_proto_msgTypes[88]
+	mi := &file_skein_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7574,7 +7807,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[88]
+	mi := &file_skein_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7587,7 +7820,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{88}
+	return file_skein_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *LockResponse) GetOutcome() LockResponse_Outcome {
@@ -7655,7 +7888,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_skein_proto_msgTypes[89]
+	mi := &file_skein_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7667,7 +7900,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[89]
+	mi := &file_skein_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7680,7 +7913,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89}
+	return file_skein_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *KeepRequest) GetAuthorization() []byte {
@@ -7741,7 +7974,7 @@ type KeepResponse struct {
 
 func (x *KeepResponse) Reset() {
 	*x = KeepResponse{}
-	mi := &file_skein_proto_msgTypes[90]
+	mi := &file_skein_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7753,7 +7986,7 @@ func (x *KeepResponse) String() string {
 func (*KeepResponse) ProtoMessage() {}
 
 func (x *KeepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[90]
+	mi := &file_skein_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7766,7 +7999,7 @@ func (x *KeepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse.ProtoReflect.Descriptor instead.
 func (*KeepResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{90}
+	return file_skein_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *KeepResponse) GetWaits() []*KeepResponse_Wait {
@@ -7787,7 +8020,7 @@ type WriteHeader_TabletDeletes struct {
 
 func (x *WriteHeader_TabletDeletes) Reset() {
 	*x = WriteHeader_TabletDeletes{}
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7799,7 +8032,7 @@ func (x *WriteHeader_TabletDeletes) String() string {
 func (*WriteHeader_TabletDeletes) ProtoMessage() {}
 
 func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7812,7 +8045,7 @@ func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader_TabletDeletes.ProtoReflect.Descriptor instead.
 func (*WriteHeader_TabletDeletes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{74, 0}
+	return file_skein_proto_rawDescGZIP(), []int{76, 0}
 }
 
 func (x *WriteHeader_TabletDeletes) GetTabletId() uint64 {
@@ -7842,7 +8075,7 @@ type LockRequest_KeySet struct {
 
 func (x *LockRequest_KeySet) Reset() {
 	*x = LockRequest_KeySet{}
-	mi := &file_skein_proto_msgTypes[92]
+	mi := &file_skein_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7854,7 +8087,7 @@ func (x *LockRequest_KeySet) String() string {
 func (*LockRequest_KeySet) ProtoMessage() {}
 
 func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[92]
+	mi := &file_skein_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7867,7 +8100,7 @@ func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest_KeySet.ProtoReflect.Descriptor instead.
 func (*LockRequest_KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{87, 0}
+	return file_skein_proto_rawDescGZIP(), []int{89, 0}
 }
 
 func (x *LockRequest_KeySet) GetPrefix() []byte {
@@ -7910,7 +8143,7 @@ type KeepRequest_Rollback struct {
 
 func (x *KeepRequest_Rollback) Reset() {
 	*x = KeepRequest_Rollback{}
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7922,7 +8155,7 @@ func (x *KeepRequest_Rollback) String() string {
 func (*KeepRequest_Rollback) ProtoMessage() {}
 
 func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7935,7 +8168,7 @@ func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest_Rollback.ProtoReflect.Descriptor instead.
 func (*KeepRequest_Rollback) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89, 0}
+	return file_skein_proto_rawDescGZIP(), []int{91, 0}
 }
 
 func (x *KeepRequest_Rollback) GetTransactionId() string {
@@ -7969,7 +8202,7 @@ type KeepResponse_Wait struct {
 
 func (x *KeepResponse_Wait) Reset() {
 	*x = KeepResponse_Wait{}
-	mi := &file_skein_proto_msgTypes[94]
+	mi := &file_skein_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7981,7 +8214,7 @@ func (x *KeepResponse_Wait) String() string {
 func (*KeepResponse_Wait) ProtoMessage() {}
 
 func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[94]
+	mi := &file_skein_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7994,7 +8227,7 @@ func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse_Wait.ProtoReflect.Descriptor instead.
 func (*KeepResponse_Wait) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{90, 0}
+	return file_skein_proto_rawDescGZIP(), []int{92, 0}
 }
 
 func (x *KeepResponse_Wait) GetWaiter() string {
@@ -8355,7 +8588,7 @@ const file_skein_proto_rawDesc = "" +
 	"\tfragments\x18\x01 \x03(\v2\x12.skein.v1.FragmentR\tfragments\x120\n" +
 	"\texchanges\x18\x02 \x03(\v2\x12.skein.v1.ExchangeR\texchanges\"%\n" +
 	"\rStartResponse\x12\x14\n" +
-	"\x05clock\x18\x01 \x01(\x04R\x05clock\"\x86\x03\n" +
+	"\x05clock\x18\x01 \x01(\x04R\x05clock\"\xb7\x03\n" +
 	"\x06Ticket\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x1a\n" +
 	"\bfragment\x18\x02 \x01(\rR\bfragment\x12\x1a\n" +
@@ -8368,7 +8601,23 @@ const file_skein_proto_rawDesc = "" +
 	"\x06client\x18\t \x01(\bR\x06client\x12\x16\n" +
 	"\x06packed\x18\n" +
 	" \x01(\bR\x06packed\x12)\n" +
-	"\x04keys\x18\v \x01(\v2\x15.skein.v1.KeysRequestR\x04keys\"\xb8\x01\n" +
+	"\x04keys\x18\v \x01(\v2\x15.skein.v1.KeysRequestR\x04keys\x12/\n" +
+	"\x06lookup\x18\f \x01(\v2\x17.skein.v1.LookupRequestR\x06lookup\"\x98\x02\n" +
+	"\rLookupRequest\x12\x19\n" +
+	"\btable_id\x18\x01 \x01(\x04R\atableId\x12#\n" +
+	"\rtable_version\x18\x02 \x01(\x04R\ftableVersion\x12\x1b\n" +
+	"\ttablet_id\x18\x03 \x01(\x04R\btabletId\x12\x1a\n" +
+	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\fR\x03key\x12\x18\n" +
+	"\acolumns\x18\x06 \x03(\rR\acolumns\x127\n" +
+	"\vuncommitted\x18\a \x01(\v2\x15.skein.v1.UncommittedR\vuncommitted\x12)\n" +
+	"\x04lock\x18\b \x01(\v2\x15.skein.v1.LockRequestR\x04lock\"\x98\x01\n" +
+	"\x0eLookupResponse\x12\x10\n" +
+	"\x03row\x18\x01 \x01(\fR\x03row\x12\x15\n" +
+	"\x06row_id\x18\x02 \x01(\x04R\x05rowId\x12\x1b\n" +
+	"\ttoo_large\x18\x03 \x01(\bR\btooLarge\x12*\n" +
+	"\x04lock\x18\x04 \x01(\v2\x16.skein.v1.LockResponseR\x04lock\x12\x14\n" +
+	"\x05clock\x18\x05 \x01(\x04R\x05clock\"\xea\x01\n" +
 	"\aPullEnd\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\x04R\bmessages\x12\x14\n" +
@@ -8376,7 +8625,8 @@ const file_skein_proto_rawDesc = "" +
 	"\aheaders\x18\x04 \x01(\rR\aheaders\x12\x16\n" +
 	"\x06schema\x18\x05 \x01(\rR\x06schema\x12\x14\n" +
 	"\x05clock\x18\x06 \x01(\x04R\x05clock\x12\x18\n" +
-	"\afailure\x18\a \x01(\fR\afailure\"\x86\x01\n" +
+	"\afailure\x18\a \x01(\fR\afailure\x120\n" +
+	"\x06lookup\x18\b \x01(\v2\x18.skein.v1.LookupResponseR\x06lookup\"\x86\x01\n" +
 	"\rCancelRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12$\n" +
@@ -8540,7 +8790,7 @@ const file_skein_proto_rawDesc = "" +
 	"\binserted\x18\x01 \x01(\x04R\binserted\x12\x1a\n" +
 	"\breplaced\x18\x02 \x01(\x04R\breplaced\x12\x18\n" +
 	"\aignored\x18\x03 \x01(\x04R\aignored\x12\x18\n" +
-	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\x95\x05\n" +
+	"\adeleted\x18\x04 \x01(\x04R\adeleted\"\xf9\x05\n" +
 	"\x0fTransactRequest\x122\n" +
 	"\x04step\x18\x01 \x01(\x0e2\x1e.skein.v1.TransactRequest.StepR\x04step\x12%\n" +
 	"\x0etransaction_id\x18\x02 \x01(\tR\rtransactionId\x12\x1b\n" +
@@ -8556,7 +8806,10 @@ const file_skein_proto_rawDesc = "" +
 	" \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\x12\x14\n" +
 	"\x05since\x18\v \x01(\x04R\x05since\x12\"\n" +
 	"\fparticipants\x18\f \x03(\x04R\fparticipants\x12\x18\n" +
-	"\acommand\x18\r \x01(\fR\acommand\"\x9d\x01\n" +
+	"\acommand\x18\r \x01(\fR\acommand\x12+\n" +
+	"\x05write\x18\x0e \x01(\v2\x15.skein.v1.WriteHeaderR\x05write\x12\x12\n" +
+	"\x04rows\x18\x0f \x01(\fR\x04rows\x12\x14\n" +
+	"\x05async\x18\x10 \x01(\bR\x05async\"\xaa\x01\n" +
 	"\x04Step\x12\x14\n" +
 	"\x10STEP_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aPREPARE\x10\x01\x12\n" +
@@ -8571,7 +8824,8 @@ const file_skein_proto_rawDesc = "" +
 	"\x05FENCE\x10\t\x12\f\n" +
 	"\bIN_DOUBT\x10\n" +
 	"\x12\t\n" +
-	"\x05RELAY\x10\v\"\xcb\x02\n" +
+	"\x05RELAY\x10\v\x12\v\n" +
+	"\aINQUIRE\x10\f\"\xcb\x02\n" +
 	"\x10TransactResponse\x12<\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\".skein.v1.TransactResponse.OutcomeR\aoutcome\x12)\n" +
 	"\x10commit_timestamp\x18\x02 \x01(\x04R\x0fcommitTimestamp\x12\x14\n" +
@@ -8608,14 +8862,15 @@ const file_skein_proto_rawDesc = "" +
 	"\x06crc32c\x18\x03 \x01(\aR\x06crc32c\"<\n" +
 	"\x0eSubtransaction\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\bsegments\x18\x02 \x01(\rR\bsegments\"\xda\x01\n" +
+	"\bsegments\x18\x02 \x01(\rR\bsegments\"\xf6\x01\n" +
 	"\vUncommitted\x12\x1b\n" +
 	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12B\n" +
 	"\x0fsubtransactions\x18\x02 \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\x12\x18\n" +
 	"\adeleted\x18\x03 \x01(\fR\adeleted\x12\x1a\n" +
 	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\x12\x1a\n" +
 	"\bprepared\x18\x05 \x01(\tR\bprepared\x12\x18\n" +
-	"\acertain\x18\x06 \x01(\bR\acertain\"\xc6\a\n" +
+	"\acertain\x18\x06 \x01(\bR\acertain\x12\x1a\n" +
+	"\bbuffered\x18\a \x01(\fR\bbuffered\"\xc6\a\n" +
 	"\vLockRequest\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x19\n" +
@@ -8714,7 +8969,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),       // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),         // 1: skein.v1.TransactRequest.Step
@@ -8774,49 +9029,51 @@ var file_skein_proto_goTypes = []any{
 	(*Program)(nil),                   // 55: skein.v1.Program
 	(*StartResponse)(nil),             // 56: skein.v1.StartResponse
 	(*Ticket)(nil),                    // 57: skein.v1.Ticket
-	(*PullEnd)(nil),                   // 58: skein.v1.PullEnd
-	(*CancelRequest)(nil),             // 59: skein.v1.CancelRequest
-	(*CancelResponse)(nil),            // 60: skein.v1.CancelResponse
-	(*Unseen)(nil),                    // 61: skein.v1.Unseen
-	(*RefillRequest)(nil),             // 62: skein.v1.RefillRequest
-	(*RefillResponse)(nil),            // 63: skein.v1.RefillResponse
-	(*KeysRequest)(nil),               // 64: skein.v1.KeysRequest
-	(*KeysResponse)(nil),              // 65: skein.v1.KeysResponse
-	(*KeySet)(nil),                    // 66: skein.v1.KeySet
-	(*RenewRequest)(nil),              // 67: skein.v1.RenewRequest
-	(*RenewResponse)(nil),             // 68: skein.v1.RenewResponse
-	(*StealRequest)(nil),              // 69: skein.v1.StealRequest
-	(*StealResponse)(nil),             // 70: skein.v1.StealResponse
-	(*BarrierRequest)(nil),            // 71: skein.v1.BarrierRequest
-	(*BarrierResponse)(nil),           // 72: skein.v1.BarrierResponse
-	(*ReportRequest)(nil),             // 73: skein.v1.ReportRequest
-	(*ReportResponse)(nil),            // 74: skein.v1.ReportResponse
-	(*ScanProgress)(nil),              // 75: skein.v1.ScanProgress
-	(*Delivery)(nil),                  // 76: skein.v1.Delivery
-	(*FragmentReport)(nil),            // 77: skein.v1.FragmentReport
-	(*OperatorReport)(nil),            // 78: skein.v1.OperatorReport
-	(*ScanReport)(nil),                // 79: skein.v1.ScanReport
-	(*WriteHeader)(nil),               // 80: skein.v1.WriteHeader
-	(*WriteRuns)(nil),                 // 81: skein.v1.WriteRuns
-	(*WriteEnd)(nil),                  // 82: skein.v1.WriteEnd
-	(*WriteResult)(nil),               // 83: skein.v1.WriteResult
-	(*Changes)(nil),                   // 84: skein.v1.Changes
-	(*TransactRequest)(nil),           // 85: skein.v1.TransactRequest
-	(*TransactResponse)(nil),          // 86: skein.v1.TransactResponse
-	(*MetaRequest)(nil),               // 87: skein.v1.MetaRequest
-	(*MetaResponse)(nil),              // 88: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),               // 89: skein.v1.ErrorDetail
-	(*Frame)(nil),                     // 90: skein.v1.Frame
-	(*Subtransaction)(nil),            // 91: skein.v1.Subtransaction
-	(*Uncommitted)(nil),               // 92: skein.v1.Uncommitted
-	(*LockRequest)(nil),               // 93: skein.v1.LockRequest
-	(*LockResponse)(nil),              // 94: skein.v1.LockResponse
-	(*KeepRequest)(nil),               // 95: skein.v1.KeepRequest
-	(*KeepResponse)(nil),              // 96: skein.v1.KeepResponse
-	(*WriteHeader_TabletDeletes)(nil), // 97: skein.v1.WriteHeader.TabletDeletes
-	(*LockRequest_KeySet)(nil),        // 98: skein.v1.LockRequest.KeySet
-	(*KeepRequest_Rollback)(nil),      // 99: skein.v1.KeepRequest.Rollback
-	(*KeepResponse_Wait)(nil),         // 100: skein.v1.KeepResponse.Wait
+	(*LookupRequest)(nil),             // 58: skein.v1.LookupRequest
+	(*LookupResponse)(nil),            // 59: skein.v1.LookupResponse
+	(*PullEnd)(nil),                   // 60: skein.v1.PullEnd
+	(*CancelRequest)(nil),             // 61: skein.v1.CancelRequest
+	(*CancelResponse)(nil),            // 62: skein.v1.CancelResponse
+	(*Unseen)(nil),                    // 63: skein.v1.Unseen
+	(*RefillRequest)(nil),             // 64: skein.v1.RefillRequest
+	(*RefillResponse)(nil),            // 65: skein.v1.RefillResponse
+	(*KeysRequest)(nil),               // 66: skein.v1.KeysRequest
+	(*KeysResponse)(nil),              // 67: skein.v1.KeysResponse
+	(*KeySet)(nil),                    // 68: skein.v1.KeySet
+	(*RenewRequest)(nil),              // 69: skein.v1.RenewRequest
+	(*RenewResponse)(nil),             // 70: skein.v1.RenewResponse
+	(*StealRequest)(nil),              // 71: skein.v1.StealRequest
+	(*StealResponse)(nil),             // 72: skein.v1.StealResponse
+	(*BarrierRequest)(nil),            // 73: skein.v1.BarrierRequest
+	(*BarrierResponse)(nil),           // 74: skein.v1.BarrierResponse
+	(*ReportRequest)(nil),             // 75: skein.v1.ReportRequest
+	(*ReportResponse)(nil),            // 76: skein.v1.ReportResponse
+	(*ScanProgress)(nil),              // 77: skein.v1.ScanProgress
+	(*Delivery)(nil),                  // 78: skein.v1.Delivery
+	(*FragmentReport)(nil),            // 79: skein.v1.FragmentReport
+	(*OperatorReport)(nil),            // 80: skein.v1.OperatorReport
+	(*ScanReport)(nil),                // 81: skein.v1.ScanReport
+	(*WriteHeader)(nil),               // 82: skein.v1.WriteHeader
+	(*WriteRuns)(nil),                 // 83: skein.v1.WriteRuns
+	(*WriteEnd)(nil),                  // 84: skein.v1.WriteEnd
+	(*WriteResult)(nil),               // 85: skein.v1.WriteResult
+	(*Changes)(nil),                   // 86: skein.v1.Changes
+	(*TransactRequest)(nil),           // 87: skein.v1.TransactRequest
+	(*TransactResponse)(nil),          // 88: skein.v1.TransactResponse
+	(*MetaRequest)(nil),               // 89: skein.v1.MetaRequest
+	(*MetaResponse)(nil),              // 90: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),               // 91: skein.v1.ErrorDetail
+	(*Frame)(nil),                     // 92: skein.v1.Frame
+	(*Subtransaction)(nil),            // 93: skein.v1.Subtransaction
+	(*Uncommitted)(nil),               // 94: skein.v1.Uncommitted
+	(*LockRequest)(nil),               // 95: skein.v1.LockRequest
+	(*LockResponse)(nil),              // 96: skein.v1.LockResponse
+	(*KeepRequest)(nil),               // 97: skein.v1.KeepRequest
+	(*KeepResponse)(nil),              // 98: skein.v1.KeepResponse
+	(*WriteHeader_TabletDeletes)(nil), // 99: skein.v1.WriteHeader.TabletDeletes
+	(*LockRequest_KeySet)(nil),        // 100: skein.v1.LockRequest.KeySet
+	(*KeepRequest_Rollback)(nil),      // 101: skein.v1.KeepRequest.Rollback
+	(*KeepResponse_Wait)(nil),         // 102: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
 	6,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -8909,41 +9166,47 @@ var file_skein_proto_depIdxs = []int32{
 	51,  // 87: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
 	50,  // 88: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
 	12,  // 89: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	80,  // 90: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	92,  // 91: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	82,  // 90: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	94,  // 91: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
 	51,  // 92: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
 	50,  // 93: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
 	54,  // 94: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	64,  // 95: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
-	66,  // 96: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	35,  // 97: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
-	77,  // 98: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	75,  // 99: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	76,  // 100: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
-	78,  // 101: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	79,  // 102: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,   // 103: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	97,  // 104: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
-	84,  // 105: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	83,  // 106: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
-	1,   // 107: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	91,  // 108: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
-	2,   // 109: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	84,  // 110: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	91,  // 111: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	92,  // 112: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	3,   // 113: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 114: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	98,  // 115: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
-	5,   // 116: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	100, // 117: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	99,  // 118: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
-	100, // 119: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	120, // [120:120] is the sub-list for method output_type
-	120, // [120:120] is the sub-list for method input_type
-	120, // [120:120] is the sub-list for extension type_name
-	120, // [120:120] is the sub-list for extension extendee
-	0,   // [0:120] is the sub-list for field type_name
+	66,  // 95: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
+	58,  // 96: skein.v1.Ticket.lookup:type_name -> skein.v1.LookupRequest
+	94,  // 97: skein.v1.LookupRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	95,  // 98: skein.v1.LookupRequest.lock:type_name -> skein.v1.LockRequest
+	96,  // 99: skein.v1.LookupResponse.lock:type_name -> skein.v1.LockResponse
+	59,  // 100: skein.v1.PullEnd.lookup:type_name -> skein.v1.LookupResponse
+	68,  // 101: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	35,  // 102: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
+	79,  // 103: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	77,  // 104: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	78,  // 105: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
+	80,  // 106: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	81,  // 107: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,   // 108: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	99,  // 109: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
+	86,  // 110: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	85,  // 111: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
+	1,   // 112: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	93,  // 113: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	82,  // 114: skein.v1.TransactRequest.write:type_name -> skein.v1.WriteHeader
+	2,   // 115: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	86,  // 116: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	93,  // 117: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	94,  // 118: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 119: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 120: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	100, // 121: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
+	5,   // 122: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	102, // 123: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	101, // 124: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
+	102, // 125: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	126, // [126:126] is the sub-list for method output_type
+	126, // [126:126] is the sub-list for method input_type
+	126, // [126:126] is the sub-list for extension type_name
+	126, // [126:126] is the sub-list for extension extendee
+	0,   // [0:126] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -8996,7 +9259,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   95,
+			NumMessages:   97,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
