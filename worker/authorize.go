@@ -84,11 +84,24 @@ func (z *authorizer) authorizeTicket(ctx context.Context, ticket *pb.Ticket) err
 
 // authorizeWrite is authorize for a write, whose envelope must cover its table.
 func (z *authorizer) authorizeWrite(ctx context.Context, header *pb.WriteHeader) error {
-	claims, err := z.claims(ctx, header.GetTransactionId(), header.GetAuthorization())
+	return z.authorizeTable(ctx, header.GetTransactionId(), header.GetAuthorization(), header.GetTableId())
+}
+
+// authorizeTable is authorize for a request whose envelope must cover a table.
+func (z *authorizer) authorizeTable(ctx context.Context, subject string, envelope []byte, table uint64) error {
+	claims, err := z.claims(ctx, subject, envelope)
 	if err != nil {
 		return err
 	}
-	return claims.Covers(flightproto.Coverage{Tables: []catalog.TableID{catalog.TableID(header.GetTableId())}})
+	return claims.Covers(flightproto.Coverage{Tables: []catalog.TableID{catalog.TableID(table)}})
+}
+
+// authorizeStep is authorize for a step of a transaction, which may carry a write.
+func (z *authorizer) authorizeStep(ctx context.Context, request *pb.TransactRequest) error {
+	if write := request.GetWrite(); write != nil {
+		return z.authorizeTable(ctx, request.GetTransactionId(), request.GetAuthorization(), write.GetTableId())
+	}
+	return z.authorize(ctx, request.GetTransactionId(), request.GetAuthorization())
 }
 
 // verified runs verify, and retries it if the envelope's key has not reached this worker yet.

@@ -18,7 +18,7 @@ func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.K
 		return nil, err
 	}
 	for _, txn := range request.GetEnded() {
-		s.locks.ReleaseAll(txn)
+		s.locks.ReleaseAll(txn, s.committing.tabletsOf(txn)...) // Those stay locked until their commits are applied.
 	}
 	if r := request.GetRollback(); r != nil {
 		s.locks.Rollback(r.GetTransactionId(), r.GetFirst(), r.GetLast())

@@ -28,23 +28,41 @@ const (
 
 // lock answers skein.lock.
 func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.LockResponse, error) {
-	id := request.GetUncommitted().GetTabletId()
 	if err := s.auth.authorize(ctx, request.GetTransactionId(), request.GetAuthorization()); err != nil {
 		return nil, err
-	}
-	table, err := s.writable(ctx, &pb.WriteHeader{TableId: request.GetTableId(), TabletId: id, MetadataVersion: request.GetMetadataVersion()})
-	if err != nil {
-		return nil, err
-	}
-	if leader, _ := s.node.Leader(catalog.TabletID(id)); request.GetLeaderOnly() && leader != s.node.ID() {
-		return &pb.LockResponse{Outcome: pb.LockResponse_NOT_LEADER}, nil
-	}
-	if response, err := s.admitWriter(ctx, request, table); response != nil || err != nil {
-		return response, err
 	}
 	wanted, err := decodeLocks(request)
 	if err != nil {
 		return nil, err
+	}
+	find := s.writableAt
+	if request.GetMode() == pb.LockRequest_WAIT && len(wanted.Keys) == 0 && !request.GetCheckStaged() {
+		find = s.hostedTable // It waits for the locks of the commits that concern it.
+	}
+	table, err := find(ctx, &pb.WriteHeader{TableId: request.GetTableId()}, request.GetMetadataVersion(), wanted.Tablet)
+	if err != nil {
+		return nil, err
+	}
+	return s.grant(ctx, request, table, wanted)
+}
+
+// lockFound runs the lock request of a lookup for the row that it has found.
+func (s *writeService) lockFound(ctx context.Context, request *pb.LockRequest, table *catalog.Table, row uint64) (*pb.LockResponse, error) {
+	wanted, err := decodeLocks(request)
+	if err != nil {
+		return nil, err
+	}
+	wanted.Rows.Add(row)
+	return s.grant(ctx, request, table, wanted)
+}
+
+// grant answers an authorized request.
+func (s *writeService) grant(ctx context.Context, request *pb.LockRequest, table *catalog.Table, wanted *locktable.Request) (_ *pb.LockResponse, err error) {
+	if leader, _ := s.node.Leader(wanted.Tablet); request.GetLeaderOnly() && leader != s.node.ID() {
+		return &pb.LockResponse{Outcome: pb.LockResponse_NOT_LEADER}, nil
+	}
+	if response, err := s.admitWriter(ctx, request, table); response != nil || err != nil {
+		return response, err
 	}
 	added := &locktable.Request{Tablet: wanted.Tablet, Rows: *s.locks.Missing(wanted), Mode: wanted.Mode}
 	response := &pb.LockResponse{Outcome: pb.LockResponse_BUSY}

@@ -29,6 +29,9 @@ func (s *Server) maintainAction(ctx context.Context, body []byte) ([][]byte, err
 	if err := s.auth.authorize(ctx, flightproto.SubjectMaintain, work.Authorization); err != nil {
 		return nil, err
 	}
+	if err := s.writes.committing.await(ctx, work.Tablet); err != nil {
+		return nil, err
+	}
 	tablet, err := s.caughtUp(ctx, &work)
 	if err == nil && work.Compact {
 		tablet.ForgetHistory(work.Forget)

@@ -34,7 +34,7 @@ func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.T
 			return s.pin(ctx, table, tablet, q.snapshot, nil, &q.barriers)
 		}
 		timestamp := cmp.Or(q.uncommitted[at].GetSnapshot(), q.snapshot)
-		own, err := decodeUncommitted(q.uncommitted[at])
+		own, err := decodeOwnRows(q.uncommitted[at], table)
 		if err = cmp.Or(err, s.observe(timestamp)); err != nil {
 			return nil, err
 		}
@@ -128,23 +128,31 @@ func (s *fragmentService) pin(ctx context.Context, table *catalog.Table, descrip
 			return nil, err
 		}
 	}
-	take := func() (Snapshot, error) { return snapshotWith(ctx, tablet, timestamp, own) }
-	pinned, err := take()
-	var doubt *storage.InDoubtError
-	if errors.As(err, &doubt) {
-		err = s.resolver.awaitOutcomes(ctx, doubt, func() (err error) {
-			pinned, err = take()
-			return err
-		})
-	}
-	var sealed *storage.SealedError
-	if errors.As(err, &sealed) {
-		pinned, err = s.awaitSeal(ctx, table, descriptor.ID, take)
-	}
+	var pinned Snapshot
+	err = s.whenReadable(ctx, table, descriptor.ID, func() (err error) {
+		pinned, err = snapshotWith(ctx, tablet, timestamp, own)
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("reading tablet %d of table %s: %w", descriptor.ID, table.QualifiedName(), err)
 	}
 	return pinned, nil
+}
+
+// whenReadable repeats a read of a tablet while it fails because of a prepared transaction or a seal.
+func (s *fragmentService) whenReadable(ctx context.Context, table *catalog.Table, id catalog.TabletID, read func() error) error {
+	decided := func() error {
+		err := read()
+		if doubt, ok := errors.AsType[*storage.InDoubtError](err); ok {
+			return s.resolver.awaitOutcomes(ctx, doubt, read)
+		}
+		return err
+	}
+	err := decided()
+	if _, sealed := errors.AsType[*storage.SealedError](err); sealed {
+		return s.awaitSeal(ctx, table, id, decided)
+	}
+	return err
 }
 
 // pinForValidation pins a snapshot for a constraint check. The snapshot reflects every transaction that was prepared
@@ -165,7 +173,7 @@ func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.T
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a node of type %T does not support unique indexes and foreign keys", s.node)
 	}
 	// ReadAt alone may return at once, and miss a transaction that will commit above the timestamp.
-	if err := cmp.Or(s.node.ReadAt(ctx, descriptor.ID, timestamp), node.ReadIndex(ctx, descriptor.ID)); err != nil {
+	if err := cmp.Or(s.resolver.awaitAcknowledged(ctx, descriptor.ID), s.node.ReadAt(ctx, descriptor.ID, timestamp), node.ReadIndex(ctx, descriptor.ID)); err != nil {
 		return nil, err
 	}
 	snapshot := able.ValidationSnapshot
@@ -185,29 +193,28 @@ func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.T
 		}
 		return realSnapshot{pinned}, nil
 	}
-	pinned, err := take()
-	if errors.As(err, new(*storage.SealedError)) {
-		return s.awaitSeal(ctx, table, descriptor.ID, take)
-	}
+	var pinned Snapshot
+	err = s.whenReadable(ctx, table, descriptor.ID, func() (err error) {
+		pinned, err = take()
+		return err
+	})
 	return pinned, err
 }
 
 // awaitSeal waits, with a timeout, until a tablet that is being split or merged is readable again or has been replaced.
-func (s *fragmentService) awaitSeal(ctx context.Context, table *catalog.Table, id catalog.TabletID, read func() (Snapshot, error)) (Snapshot, error) {
+func (s *fragmentService) awaitSeal(ctx context.Context, table *catalog.Table, id catalog.TabletID, read func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.metadataWait)
 	defer cancel()
 	poll := newPoll(time.Millisecond, 20*time.Millisecond)
 	for poll.wait(ctx) {
 		if s.node.Metadata().Replaced(id) {
-			return nil, flightproto.TabletReplaced(table, id)
+			return flightproto.TabletReplaced(table, id)
 		}
-		pinned, err := read()
-		var sealed *storage.SealedError
-		if !errors.As(err, &sealed) {
-			return pinned, err
+		if err := read(); !errors.As(err, new(*storage.SealedError)) {
+			return err
 		}
 	}
-	return nil, flightproto.WithReason(flightproto.TabletSplit,
+	return flightproto.WithReason(flightproto.TabletSplit,
 		sqlstate.New(sqlstate.SerializationFailure, "tablet %d is being split or merged", id).WithHint("Run the statement again."))
 }
 

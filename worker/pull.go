@@ -28,13 +28,13 @@ func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error 
 		return flightproto.ToStatus(err)
 	}
 	defer leave()
-	return flightproto.ToStatus(s.fragments.servePulls(stream, s.closing))
+	return flightproto.ToStatus(s.fragments.servePulls(stream, s, s.closing))
 }
 
 // servePulls runs one pull session. When closing is closed, the session ends after
 // its current pull.
-func (s *fragmentService) servePulls(stream flight.FlightService_DoExchangeServer, closing <-chan struct{}) (err error) {
-	p := &pulls{service: s, stream: stream, over: make(chan error, 1)}
+func (s *fragmentService) servePulls(stream flight.FlightService_DoExchangeServer, lookups flightproto.LocalLookups, closing <-chan struct{}) (err error) {
+	p := &pulls{service: s, lookups: lookups, stream: stream, over: make(chan error, 1)}
 	// Receiving and sending block until the RPC ends, so another goroutine runs the session while this one waits for a
 	// reason to end it.
 	p.idle = time.AfterFunc(flightproto.SessionIdle, p.expire)
@@ -56,6 +56,7 @@ var errConsumerGone = fmt.Errorf("the consumer went away: %w", context.Canceled)
 // pulls is one session of a gateway.
 type pulls struct {
 	service *fragmentService
+	lookups flightproto.LocalLookups
 	stream  flight.FlightService_DoExchangeServer
 	over    chan error // ends the session with the first error or nil sent
 	idle    *time.Timer
@@ -157,6 +158,13 @@ func (p *pulls) serve(raw []byte) error {
 	ticket := &pb.Ticket{}
 	if err := flightproto.Decode(raw, ticket, flightproto.MaxTicketBytes); err != nil {
 		return err
+	}
+	if ticket.GetLookup() != nil {
+		response, err := p.lookups.LookUp(p.stream.Context(), ticket)
+		if err != nil {
+			return flightproto.FailPull(p.stream, ticket.GetQueryId(), err)
+		}
+		return flightproto.AnswerLookup(p.stream, ticket.GetQueryId(), response)
 	}
 	out, err := p.service.startPull(p.stream.Context(), ticket)
 	if err != nil {

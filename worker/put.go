@@ -97,9 +97,18 @@ func (s *writeService) writable(ctx context.Context, header *pb.WriteHeader) (*c
 	return s.writableAt(ctx, header, header.GetMetadataVersion(), catalog.TabletID(header.GetTabletId()))
 }
 
-// writableAt finds the table of a header in metadata of at least some version, and checks that
-// this worker can write to some of its tablets.
+// writableAt is hostedTable for a write, which must come after the commits that are already acknowledged.
 func (s *writeService) writableAt(ctx context.Context, header *pb.WriteHeader, version uint64, tablets ...catalog.TabletID) (*catalog.Table, error) {
+	table, err := s.hostedTable(ctx, header, version, tablets...)
+	if err != nil {
+		return nil, err
+	}
+	return table, s.resolver.awaitAcknowledged(ctx, tablets...)
+}
+
+// hostedTable finds the table of a header in metadata of at least some version, and checks that
+// this worker has replicas of some of its tablets.
+func (s *writeService) hostedTable(ctx context.Context, header *pb.WriteHeader, version uint64, tablets ...catalog.TabletID) (*catalog.Table, error) {
 	if err := s.replicas.awaitMetadata(ctx, version); err != nil {
 		return nil, err
 	}

@@ -53,6 +53,8 @@ func carriesRows(command storage.Command) bool {
 		return true
 	case storage.Commit:
 		return len(c.Inline) > 0
+	case storage.InlinePrepare:
+		return len(c.Segment) > 0
 	}
 	return false
 }

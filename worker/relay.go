@@ -69,7 +69,8 @@ func (s *writeService) relay(ctx context.Context, request *pb.TransactRequest) (
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "transaction %q: the relayed command is not one of its writes", txn)
 	}
 	tablet := catalog.TabletID(request.GetTabletId())
-	if _, commits := command.(storage.Commit); commits {
+	switch command.(type) {
+	case storage.Commit, storage.InlinePrepare:
 		if err := s.fenceRetired(ctx, tablet); err != nil {
 			return nil, markAmbiguous(err)
 		}
@@ -79,6 +80,11 @@ func (s *writeService) relay(ctx context.Context, request *pb.TransactRequest) (
 		return nil, markAmbiguous(err)
 	}
 	s.unlock(tablet, request.GetTransactionId(), result.Outcome)
+	if result.Outcome == storage.Prepared {
+		if err := s.observeFloor(tablet, request.GetTransactionId()); err != nil {
+			return nil, err
+		}
+	}
 	return &pb.TransactResponse{Result: storage.EncodeResult(result), Clock: s.node.Clock().Now()}, nil
 }
 
@@ -90,6 +96,8 @@ func writeOf(command storage.Command) string {
 	case storage.StageDelete:
 		return c.Txn
 	case storage.Commit:
+		return c.Txn
+	case storage.InlinePrepare:
 		return c.Txn
 	case storage.Resolve:
 		return c.Txn

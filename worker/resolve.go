@@ -38,6 +38,8 @@ type resolver struct {
 	service *writeService
 	asking  singleflight.Group          // by tablet and transaction
 	seen    map[pendingTxn]lastProgress // of the last round; only run uses it
+	// inquired has, by tablet, the term for which resolveInherited has run.
+	inquired sync.Map
 
 	mu         sync.Mutex
 	heartbeats map[string]time.Time // time of the last heartbeat, by transaction
@@ -124,6 +126,7 @@ func (r *resolver) round(ctx context.Context) {
 	r.service.locks.Expire(lockLease)
 	r.service.retainHistory("", 0) // expires the snapshots of silent gateways
 	now := r.service.now()
+	r.forgetRemoved()
 	r.mu.Lock()
 	for _, w := range r.renewed {
 		delete(r.seen, w)
@@ -253,13 +256,35 @@ func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactRespo
 	return response.GetOutcome(), response.GetCommitTimestamp(), err
 }
 
+// awaitEnd waits until a transaction is no longer in doubt on a tablet, but only briefly. It returns false if ctx has ended.
+func (r *resolver) awaitEnd(ctx context.Context, id catalog.TabletID, txn string) bool {
+	timer := time.NewTimer(50 * time.Millisecond)
+	defer timer.Stop()
+	tablet, _ := r.service.node.Tablet(id)
+	for {
+		var changed <-chan struct{}
+		if stored, ok := tablet.(realTablet); ok {
+			if changed = stored.Changed(); !stored.Prepared(txn) {
+				return ctx.Err() == nil
+			}
+		}
+		select {
+		case <-changed:
+		case <-timer.C:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
 // awaitOutcomes waits for the in-doubt transactions that block a read. Most are decided within milliseconds. After a
 // delay it tries to resolve the others, and it keeps waiting for as long as their coordinators are alive.
 func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtError, retry func() error) error {
+	r.resolveInherited(ctx, doubt.Tablet)
 	started, lastAlive := time.Now(), time.Now()
 	timeout := min(r.service.cfg.resolveAfter, r.service.cfg.readDoubtWait/4)
-	poll := newPoll(500*time.Microsecond, 50*time.Millisecond)
-	for time.Since(lastAlive) < r.service.cfg.readDoubtWait && poll.wait(ctx) {
+	for time.Since(lastAlive) < r.service.cfg.readDoubtWait && r.awaitEnd(ctx, doubt.Tablet, doubt.Txns[0].Txn) {
 		if time.Since(started) >= timeout {
 			for _, t := range doubt.Txns {
 				if r.attempt(ctx, doubt.Tablet, t) {

@@ -166,6 +166,7 @@ func (s *Server) Close(ctx context.Context) error {
 	var late error
 	select {
 	case <-s.idle:
+		s.writes.committing.settle(ctx)
 	case <-ctx.Done():
 		late = fmt.Errorf("draining the worker: %w", ctx.Err())
 	}

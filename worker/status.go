@@ -55,6 +55,7 @@ func (s *Server) statusChangesAction(ctx context.Context, body []byte) ([][]byte
 }
 
 func (s *Server) statusSince(ctx context.Context, since flightproto.StatusVersion, sketches bool) (*flightproto.StatusChanges, error) {
+	s.writes.committing.settle(ctx)
 	node := s.cfg.Node
 	metadata := node.Metadata()
 	changes, err := s.status.Changes(ctx, statuslog.Source{

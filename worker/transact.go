@@ -16,11 +16,14 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 	if request.GetStep() == pb.TransactRequest_RELAY {
 		return s.relay(ctx, request)
 	}
-	if err := s.auth.authorize(ctx, request.GetTransactionId(), request.GetAuthorization()); err != nil {
+	if err := s.auth.authorizeStep(ctx, request); err != nil {
 		return nil, err
 	}
 	if request.GetStep() == pb.TransactRequest_IN_DOUBT {
 		return s.listInDoubt(ctx, request)
+	}
+	if request.GetStep() == pb.TransactRequest_INQUIRE {
+		return s.inquire(ctx, request)
 	}
 	if s.undecided(request) {
 		return &pb.TransactResponse{Outcome: pb.TransactResponse_STAGED, Clock: s.node.Clock().Now()}, nil
@@ -30,24 +33,12 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 		return nil, err
 	}
 	tablet := catalog.TabletID(request.GetTabletId())
-	if begin, ok := command.(storage.Begin); ok {
-		s.resolver.renew(tablet, begin.Txn)
+	if commit, ok := command.(storage.Commit); ok && request.GetAsync() && s.commitAsync(tablet, commit) {
+		return &pb.TransactResponse{Outcome: pb.TransactResponse_COMMITTED, CommitTimestamp: commit.Timestamp, Clock: s.node.Clock().Now()}, nil
 	}
-	if subs := decodeSubtransactions(request.GetSubtransactions()); subs != nil {
-		// If Absorb aborts the transaction, the next command reports the reason.
-		if _, err := s.node.Propose(ctx, tablet, storage.Absorb{Txn: request.GetTransactionId(), Subtransactions: subs}); err != nil {
-			return nil, markAmbiguous(err)
-		}
-	}
-	switch command.(type) {
-	case storage.Prepare, storage.Commit, storage.Truncate:
-		if err := s.fenceRetired(ctx, tablet); err != nil {
-			return nil, markAmbiguous(err)
-		}
-	}
-	result, err := s.node.Propose(ctx, tablet, command)
+	result, err := s.proposeStep(ctx, request, command)
 	if err != nil {
-		return nil, markAmbiguous(err)
+		return nil, err
 	}
 	s.unlock(tablet, request.GetTransactionId(), result.Outcome)
 	if result.Outcome == storage.Forgotten {
@@ -75,6 +66,52 @@ func (s *writeService) transact(ctx context.Context, request *pb.TransactRequest
 		Outcome: outcome, CommitTimestamp: result.Timestamp, Clock: s.node.Clock().Now(),
 		Changes: changesOf(result),
 	}, nil
+}
+
+// proposeStep replicates the command of a request, with the commands that must precede it.
+func (s *writeService) proposeStep(ctx context.Context, request *pb.TransactRequest, command storage.Command) (storage.Result, error) {
+	tablet := catalog.TabletID(request.GetTabletId())
+	if request.GetWrite() != nil {
+		return s.prepareInline(ctx, request, command)
+	}
+	if s.checksConflicts(request) {
+		if err := s.resolver.awaitAcknowledged(ctx, tablet); err != nil {
+			return storage.Result{}, markAmbiguous(err)
+		}
+	}
+	if begin, ok := command.(storage.Begin); ok {
+		s.resolver.renew(tablet, begin.Txn)
+	}
+	if subs := decodeSubtransactions(request.GetSubtransactions()); subs != nil {
+		// If Absorb aborts the transaction, the next command reports the reason.
+		if _, err := s.node.Propose(ctx, tablet, storage.Absorb{Txn: request.GetTransactionId(), Subtransactions: subs}); err != nil {
+			return storage.Result{}, markAmbiguous(err)
+		}
+	}
+	switch command.(type) {
+	case storage.Prepare, storage.Commit, storage.Truncate:
+		if err := s.fenceRetired(ctx, tablet); err != nil {
+			return storage.Result{}, markAmbiguous(err)
+		}
+	}
+	result, err := s.node.Propose(ctx, tablet, command)
+	if err != nil {
+		return storage.Result{}, markAmbiguous(err)
+	}
+	return result, nil
+}
+
+// checksConflicts reports whether a step can fail because another transaction is prepared.
+func (s *writeService) checksConflicts(request *pb.TransactRequest) bool {
+	switch request.GetStep() {
+	case pb.TransactRequest_PREPARE, pb.TransactRequest_TRUNCATE:
+		return true
+	case pb.TransactRequest_COMMIT:
+		tablet, _ := s.node.Tablet(catalog.TabletID(request.GetTabletId()))
+		stored, ok := tablet.(realTablet)
+		return ok && !stored.Prepared(request.GetTransactionId())
+	}
+	return false
 }
 
 // fenceRetired fences a tablet of a retired table, which is kept only for time travel. The tablet then refuses a late

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -22,6 +23,9 @@ type transactionalTablet interface {
 	SnapshotWith(timestamp uint64, own *storage.Uncommitted) (*storage.Snapshot, error)
 	ValidationSnapshot(timestamp uint64, txn string) (*storage.Snapshot, error)
 	CertainSnapshot(timestamp uint64, txn string) (*storage.Snapshot, error)
+	LookUp(timestamp uint64, own *storage.Uncommitted, key []byte, options storage.ScanOptions) (*storage.Row, error)
+	Table() *catalog.Table
+	Err() error
 	AnyDeleted(rows *rowid.Set) bool
 	FindKeys(timestamp uint64, own *storage.Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error
 	CheckKeys(own *storage.Uncommitted) (*sqlstate.Error, error)
@@ -45,6 +49,19 @@ func decodeUncommitted(u *pb.Uncommitted) (*storage.Uncommitted, error) {
 	return &storage.Uncommitted{Subtransactions: decodeSubtransactions(u.GetSubtransactions()), Deleted: deleted}, err
 }
 
+// decodeOwnRows is decodeUncommitted for a scan, which may also get buffered rows of its table.
+func decodeOwnRows(u *pb.Uncommitted, table *catalog.Table) (*storage.Uncommitted, error) {
+	own, err := decodeUncommitted(u)
+	if err != nil || len(u.GetBuffered()) == 0 {
+		return own, err
+	}
+	rows, err := flightproto.DecodeTableRows(u.GetBuffered(), table)
+	if err == nil {
+		own.Buffered, err = storage.EncodeSegment(table, []*columnar.Batch{rows})
+	}
+	return own, err
+}
+
 func decodeSubtransactions(list []*pb.Subtransaction) (subs []storage.Subtransaction) {
 	for _, s := range list {
 		subs = append(subs, storage.Subtransaction{Txn: s.GetId(), Segments: s.GetSegments()})
@@ -63,8 +80,8 @@ func whenStaged(ctx context.Context, f func() error) error {
 	return err
 }
 
-func (s *writeService) transactionalTablet(id catalog.TabletID) (transactionalTablet, error) {
-	tablet, ok := s.node.Tablet(id)
+func (e *serviceEnv) transactionalTablet(id catalog.TabletID) (transactionalTablet, error) {
+	tablet, ok := e.node.Tablet(id)
 	if !ok {
 		return nil, toWireError(consensus.ErrTabletNotHere)
 	}

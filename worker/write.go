@@ -296,20 +296,29 @@ func (w *write) commitInline() (*pb.WriteResult, error) {
 	case w.rows == 0:
 		return w.commit(storage.Commit{InlineDelete: deleted})
 	}
+	inline, err := w.onlySegment()
+	switch {
+	case err != nil:
+		return nil, w.fail(err)
+	case inline != nil:
+		return w.commit(storage.Commit{Inline: inline, OnConflict: conflictMode(w.header), InlineDelete: deleted})
+	}
+	return w.commit(storage.Commit{Segments: 1, InlineDelete: deleted})
+}
+
+// onlySegment encodes the rows of a write that fits one segment. It returns a small segment, for the log entry that ends
+// the write. It stages any other, and returns nil.
+func (w *write) onlySegment() (inline []byte, _ error) {
 	w.endTail()
 	segment, err := w.service.encode(w.parent, 0, w.table, w.pending)
 	if err != nil {
-		return nil, w.fail(err)
+		return nil, err
 	}
-	parts := segment.Parts()
-	if len(parts) == 1 && len(parts[0]) <= w.service.cfg.inlineBytes {
-		return w.commit(storage.Commit{Inline: parts[0], OnConflict: conflictMode(w.header), InlineDelete: deleted})
+	if parts := segment.Parts(); len(parts) == 1 && len(parts[0]) <= w.service.cfg.inlineBytes {
+		return parts[0], nil
 	}
 	w.segments, w.touched = 1, true
-	if err := w.stage(0, segment, nil); err != nil {
-		return nil, w.fail(err)
-	}
-	return w.commit(storage.Commit{Segments: 1, InlineDelete: deleted})
+	return nil, w.stage(0, segment, nil)
 }
 
 func (w *write) commit(command storage.Commit) (*pb.WriteResult, error) {

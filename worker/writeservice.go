@@ -39,6 +39,7 @@ type writeService struct {
 	resolver   *resolver
 	locks      *locktable.Table
 	tableWaits tableWaits
+	committing asyncCommits
 
 	snapshots snapshots
 

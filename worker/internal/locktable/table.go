@@ -258,12 +258,14 @@ func (t *Table) Rollback(owner string, first, last uint64) {
 	}
 }
 
-// ReleaseAll frees all locks of an owner.
-func (t *Table) ReleaseAll(owner string) {
+// ReleaseAll frees all locks of an owner, except those in some tablets.
+func (t *Table) ReleaseAll(owner string, except ...catalog.TabletID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id := range t.tablets {
-		t.release(id, owner)
+		if !slices.Contains(except, id) {
+			t.release(id, owner)
+		}
 	}
 }
 
