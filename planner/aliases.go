@@ -418,6 +418,12 @@ func BindOperators(ops []Operator, bind Binder) ([]Operator, error) {
 	return physical.BindOperators(ops, bind)
 }
 
+// ScannedTablets returns the tablets that a scan reads when its parameters have values. bind may be nil.
+func ScannedTablets(scan *Scan, bind Binder, locator Locator) ([]catalog.Tablet, error) {
+	tablets, _, err := physical.ScanTablets(scan, bind, locator)
+	return tablets, err
+}
+
 // PrunedTablets lists, for each scan of a tree in depth-first order, the tablets that
 // are left when its parameters have values. See [physical.PrunedTablets].
 func PrunedTablets(root Node, bind Binder, locator Locator) ([]catalog.TabletID, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"skein/catalog"
@@ -39,6 +40,7 @@ type Monitor struct {
 
 	statuses *coalescer    // the rounds
 	kick     chan struct{} // asks for a round soon
+	commits  atomic.Int64  // since the last periodic round
 	reports  reports
 }
 
@@ -59,6 +61,7 @@ func (m *Monitor) poll(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
+			m.commits.Store(0)
 		case <-m.kick:
 		}
 	}
@@ -70,6 +73,16 @@ func (m *Monitor) RequestStatus() {
 	select {
 	case m.kick <- struct{}{}:
 	default:
+	}
+}
+
+// polledCommits is how many commits between two periodic rounds request an early one.
+const polledCommits = 64
+
+// NoteCommit is RequestStatus after a commit. A steady stream of commits is left to the periodic rounds.
+func (m *Monitor) NoteCommit() {
+	if m.commits.Add(1) <= polledCommits {
+		m.RequestStatus()
 	}
 }
 

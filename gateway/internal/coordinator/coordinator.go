@@ -152,16 +152,22 @@ func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *tx
 	if err != nil {
 		return err
 	}
-	view, verify := txn.View{Snapshot: to.Snapshot}, c.verifier(ctx, state, to)
+	view := txn.View{Snapshot: to.Snapshot}
 	if tx != nil {
-		if view, err = tx.View(ctx, state, j.Root, j.Binder(), to.CheckAt, verify); err != nil {
+		if view, err = tx.View(ctx, state, j.Root, j.Binder(), to.CheckAt, c.verifier(ctx, state, to)); err != nil {
 			return err
 		}
+	}
+	snap := c.cluster.Current()
+	if err := view.Check(snap); err != nil {
+		return err
+	}
+	if err := c.lookUp(ctx, state, tx, id, j, to, view, snap); !errors.Is(err, errNeedsPlan) {
+		return err
 	}
 	if to.Validation != nil {
 		view.Uncommitted = append([]*pb.Uncommitted{to.Validation}, to.Others...)
 	}
-	snap := c.cluster.Current()
 	// The plan avoids followers in three cases. A follower may lack the transaction's uncommitted rows. It may have
 	// caused the last attempt to fail. It may lack the history that a write reads, and a write is not retried.
 	writesPast := (j.target != nil || j.files != nil) && readsPast(j.Root)
@@ -174,11 +180,8 @@ func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *tx
 		return err
 	}
 	defer release()
-	if tx == nil || view.Snapshot == 0 {
-		view.Snapshot = cmp.Or(view.Snapshot, c.cluster.Clock.Now())
-		if err := verify(view.Snapshot); err != nil {
-			return err
-		}
+	if view.Snapshot, err = c.readTimestamp(ctx, state, tx, to, view); err != nil {
+		return err
 	}
 	placed, err := t.place(c.cluster.Workers(), snap)
 	if err != nil {
@@ -210,6 +213,15 @@ func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *tx
 		return lost
 	}
 	return err
+}
+
+// readTimestamp returns the verified snapshot of a query that has been admitted.
+func (c *Coordinator) readTimestamp(ctx context.Context, state stmtstate.State, tx *txn.Transaction, to Sink, view txn.View) (uint64, error) {
+	if tx != nil && view.Snapshot != 0 {
+		return view.Snapshot, nil
+	}
+	at := cmp.Or(view.Snapshot, c.cluster.Clock.Now())
+	return at, c.verifier(ctx, state, to)(at)
 }
 
 // NeedsRebind reports whether a query failed because its tables have changed since it was bound.

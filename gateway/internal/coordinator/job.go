@@ -28,6 +28,8 @@ type Job struct {
 	Background bool
 	// ForChange says that the query feeds a write to a table. Workers then do not cache a large source.
 	ForChange bool
+	// LocksRow lets a lookup lock its row for the change that follows. The caller runs inside txn.Transaction.Write.
+	LocksRow bool
 
 	// target and write are set if workers stage the rows.
 	target *planner.WriteTarget

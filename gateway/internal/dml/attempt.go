@@ -147,7 +147,9 @@ func (e *Executor) attempt(ctx context.Context, state stmtstate.State, tx *txn.T
 	}
 	if err == nil {
 		e.rowsWritten.Add(float64(done.Rows + c.uncounted))
-		e.cluster.Monitor.RequestStatus()
+		if tx == nil {
+			e.cluster.Monitor.NoteCommit()
+		}
 		return done, nil
 	}
 	done.Returning.Close() // A foreign key may have failed after the statement.

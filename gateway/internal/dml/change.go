@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/lookup"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
@@ -33,6 +34,7 @@ type change struct {
 	patchInterrupted bool
 	// affected are the keys that an upsert has written.
 	affected map[string]bool
+	locking  planner.Node // the result of byKey
 	queries  int
 	snapshot uint64
 	w        *tablewrite.Writer
@@ -122,8 +124,13 @@ func (c *change) query(ctx context.Context, root planner.Node, emit coordinator.
 }
 
 func (c *change) queryOptimized(ctx context.Context, optimized planner.Node, emit coordinator.BatchFunc) error {
+	if optimized == c.locking && c.tx != nil {
+		if ran, err := c.executor.coordinator.RunOnBuffered(ctx, c.state, c.tx, lookup.Match(optimized, nil), emit); ran || err != nil {
+			return err
+		}
+	}
 	c.queries++
-	return c.executor.coordinator.Run(ctx, c.state, c.tx, fmt.Sprintf("%s-q%d", c.id, c.queries), &coordinator.Job{Root: optimized, Results: c.results, ForChange: true}, coordinator.Sink{
+	return c.executor.coordinator.Run(ctx, c.state, c.tx, fmt.Sprintf("%s-q%d", c.id, c.queries), &coordinator.Job{Root: optimized, Results: c.results, ForChange: true, LocksRow: optimized == c.locking}, coordinator.Sink{
 		Batch: emit, Snapshot: c.snapshot, Analysis: c.analysis, Verify: c.executor.compiler.Verifier(c.st),
 	})
 }

@@ -38,7 +38,13 @@ func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 	if err != nil {
 		return err
 	}
-	return c.query(ctx, b.Source, func(rows *columnar.Batch) error {
+	query, root := c.query, b.Source
+	if len(b.ReferencedColumns()) == 0 {
+		if found := c.byKey(root); found != nil {
+			query, root = c.queryOptimized, found
+		}
+	}
+	return query(ctx, root, func(rows *columnar.Batch) error {
 		rows, err := once.first(rows)
 		if err != nil {
 			return err

@@ -25,6 +25,11 @@ func attemptUpdate(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 		if !c.alone {
 			return c.updateRows(ctx, bound)
 		}
+		if len(b.Referenced) == 0 && !locksValues(b) && !c.w.Assigns(b.Table.PrimaryKey) {
+			if root := c.byKey(bound.(*sql.Update).Source); root != nil {
+				return c.runUpdate(ctx, bound.(*sql.Update), updatePlan{root: root})
+			}
+		}
 		plan, err := c.executor.planUpdate(ctx, c.state, c.tx, bound.(*sql.Update), c.patchInterrupted)
 		if c.analysis != nil {
 			c.analysis.WritePath = plan.path

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/retry"
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
 	"skein/internal/metastore"
@@ -37,6 +38,9 @@ func (w *Writer) Commit(ctx context.Context) (int64, error) {
 		return w.acknowledge(ctx, p.result.GetCommitTimestamp())
 	}
 	if err := commitStaged(ctx, w.cfg, &twophase.Commit{ID: w.txn.id, Snapshot: w.snap}, w); err != nil {
+		if twophase.MustAbort(err) && retry.NeedsReplan(err) && restartWithUploads(w) {
+			return w.Commit(ctx)
+		}
 		return 0, err
 	}
 	return w.rows, nil
@@ -57,7 +61,7 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 	for _, w := range writers {
 		for _, p := range w.stagedParts() {
 			w.committed = append(w.committed, &twophase.Participant{
-				Tablet: p.tablet, Segments: p.segments(), Deletes: p.staged(), Epoch: w.table.WriteEpoch, Subtransactions: p.absorbs,
+				Tablet: p.tablet, Segments: p.segments(), Deletes: p.staged(), Epoch: w.table.WriteEpoch, Subtransactions: p.absorbs, Inline: p.inline,
 			})
 		}
 		w.txn.startHeartbeat(ctx)

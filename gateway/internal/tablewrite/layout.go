@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/twophase"
 	"skein/internal/metastore"
 	"skein/internal/rowid"
 )
@@ -35,7 +36,7 @@ type writePart struct {
 	upload *upload // nil until rows may be sent
 	sel    []int32 // its rows in the batch that was routed last
 	result *pb.WriteResult
-	begun  bool           // Begin was sent to the tablet
+	begun  bool           // Begin was sent to the tablet, or an inline write may have been
 	sent   metastore.Size // estimated; kept for keyless tables only
 	// deletes holds the row ids that have not been sent to a worker. lists counts the delete lists that a separate
 	// upload has staged.
@@ -43,6 +44,7 @@ type writePart struct {
 	lists   uint32
 	// absorbs lists the subtransactions that have staged the part's rows, in a multi-statement transaction.
 	absorbs []*pb.Subtransaction
+	inline  *twophase.InlineWrite // replaces the upload of a small write
 }
 
 // Table returns the table with the tablets that the writer routes to now.

@@ -109,6 +109,11 @@ func (w *Writer) sendHeldOnce(ctx context.Context, since uint64) error {
 	}
 	parts := w.partsWith(func(*writePart) bool { return true })
 	w.autoCommit = len(parts) == 1 && !w.grouped && w.pending.Empty()
+	if mayInline(w, rows) {
+		if done, err := inline(ctx, w, parts, receivers, rows); done {
+			return err
+		}
+	}
 	err = w.uploads.open(ctx, w, parts, func(header *pb.WriteHeader, sent []*writePart) {
 		header.AutoCommit, header.Since = w.autoCommit, since
 		if header.SeveralTablets = header.GetSeveralTablets() && len(parts) > 1; !header.GetSeveralTablets() {

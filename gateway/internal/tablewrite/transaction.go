@@ -34,12 +34,16 @@ func (t *transaction) abortParts(parts []*writePart) {
 	if len(parts) == 0 {
 		return
 	}
+	snap, staged := t.layout.snap, t.staged(parts)
+	t.cfg.Background.Go(func() { t.cfg.Commits.Abort(snap, staged) })
+}
+
+func (t *transaction) staged(parts []*writePart) []twophase.Staged {
 	staged := make([]twophase.Staged, len(parts))
 	for i, p := range parts {
 		staged[i] = twophase.Staged{Txn: t.id, Tablet: p.tablet}
 	}
-	snap := t.layout.snap
-	t.cfg.Background.Go(func() { t.cfg.Commits.Abort(snap, staged) })
+	return staged
 }
 
 // begin sends Begin to the tablets of parts.

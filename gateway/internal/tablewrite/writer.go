@@ -40,6 +40,8 @@ type Writer struct {
 	permit     cluster.Permit // of such a write
 	// grouped is set if the transaction belongs to a Group, and delegated if workers have staged its rows.
 	grouped, delegated bool
+	// inlined is set once the write has been given to the requests to prepare.
+	inlined bool
 	// Assigned, if not nil, says that every row written replaces a deleted one, from which it
 	// differs only in these columns and the generated ones.
 	Assigned []int

@@ -21,13 +21,21 @@ type Participant struct {
 	Deletes         uint32 // lists of rows to delete
 	Epoch           uint64 // the table's write epoch
 	Subtransactions []*pb.Subtransaction
+	// Inline, if not nil, has what Segments and Deletes count, in place of an upload.
+	Inline *InlineWrite
 
-	// The commit sets these if the tablet confirms it.
+	// The commit sets these if the tablet confirms it. An inline write without a conflict mode may get no Changes.
 	Worker  string
 	Changes *pb.Changes
 }
 
-// Commit describes the commit of one transaction whose rows are staged.
+// InlineWrite is a small write to one tablet, which travels with the request to prepare.
+type InlineWrite struct {
+	Header *pb.WriteHeader // has the rows to delete
+	Rows   []byte          // see flightproto.EncodeRows; nil for none
+}
+
+// Commit describes the commit of one transaction whose rows are staged or inline.
 //
 // # The commit pipeline
 //
@@ -37,7 +45,8 @@ type Participant struct {
 //     BeforeCommit run. The gateway chooses the timestamp, obtains a write permit, and runs Confirm. A single tablet
 //     with nothing to validate or confirm gets no Prepare.
 //   - Decide. One entry in the primary's log is the commit point. From here on the client's cancellation is ignored.
-//   - Commit the secondaries. This only saves them from asking the primary, so a failure is not an error.
+//   - Commit the secondaries. This only saves them from asking the primary, so a failure is not an error. The leader
+//     of an inline write only takes note of the outcome, and replicates it in the background.
 //   - Acknowledge, after the commit wait.
 //
 // If the gateway dies before the commit point, its heartbeats stop and the workers abort the transaction. If it dies
@@ -54,6 +63,8 @@ type Participant struct {
 //   - A commit is acknowledged only if Tables had their names at its timestamp, so no acknowledged row goes to a table
 //     that was already dropped or replaced.
 //   - The primary keeps its commit record until every secondary has applied the commit.
+//   - An inline write is durable before the commit point, because it is in the log entry of its Prepare. It never goes to
+//     the successor of a split tablet, which has other keys and row ids.
 //   - Heartbeats run until the decision, so that a slow participant does not get the transaction aborted.
 type Commit struct {
 	ID string
@@ -141,7 +152,7 @@ func (t *Commit) primary() catalog.TabletID {
 }
 
 func (t *Commit) prepares() bool {
-	return len(t.Participants) > 1 || t.Validate != nil || t.Confirm != nil || len(t.Catalog) > 0
+	return len(t.Participants) > 1 || t.Validate != nil || t.Confirm != nil || len(t.Catalog) > 0 || t.Participants[0].Inline != nil
 }
 
 func (t *Commit) request(step pb.TransactRequest_Step, p *Participant) *pb.TransactRequest {
@@ -190,6 +201,9 @@ func (c *Client) prepareTablets(ctx context.Context, t *Commit) error {
 		p := t.Participants[i]
 		request := t.request(pb.TransactRequest_PREPARE, p)
 		request.PrimaryTabletId, request.Subtransactions = uint64(t.primary()), p.Subtransactions
+		if p.Inline != nil {
+			request.Write, request.Rows = p.Inline.Header, p.Inline.Rows
+		}
 		resp, _, err := c.Step(ctx, t.Snapshot, request)
 		switch {
 		case sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
@@ -254,14 +268,15 @@ func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, er
 }
 
 // commitSecondaries sends Commit to the participants other than the primary. It runs before the client is acknowledged,
-// so that the client's next read need not wait. An unreachable participant asks the primary later, so a failure is only
+// so that no later statement finds the transaction undecided. An unreachable participant asks the primary later, so a failure is only
 // logged.
 func (c *Client) commitSecondaries(ctx context.Context, t *Commit, timestamp uint64) {
 	others := slices.DeleteFunc(slices.Clone(t.Participants), func(p *Participant) bool { return p.Tablet == t.primary() })
 	notifyAll(ctx, len(others), retry.DecisionTimeout, func(ctx context.Context, i int) bool {
 		p := others[i]
 		request := t.request(pb.TransactRequest_COMMIT, p)
-		request.CommitTimestamp = timestamp
+		// With a conflict mode, the statement needs the row counts of the applied commit.
+		request.CommitTimestamp, request.Async = timestamp, p.Inline != nil && p.Inline.Header.GetOnConflict() == pb.WriteHeader_ERROR && len(t.Catalog) == 0
 		resp, worker, err := c.Step(ctx, t.Snapshot, request)
 		if err != nil {
 			c.log.Warn("a commit did not reach a participant, which will ask the primary", "txn", t.ID, "tablet", p.Tablet, "err", err)

@@ -13,6 +13,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/growstack"
 	"skein/internal/base/parallel"
 	"skein/sqlstate"
 )
@@ -30,7 +31,7 @@ var stepRetries = retry.Policy{Attempts: retry.MaxAttempts + 1, Doublings: retry
 func New(c *cluster.Client, log *slog.Logger) *Client { return &Client{cluster: c, log: log} }
 
 // Step sends one step to a tablet, and tries its replicas until one answers. It also returns the address of that
-// worker. If the tablet was split or merged, BEGIN, TRUNCATE and FENCE fail. Other steps go to the successor, which has
+// worker. If the tablet was split or merged, BEGIN, TRUNCATE, FENCE and an inline write fail. Other steps go to the successor, which has
 // the tablet's outcomes.
 //
 // # Ambiguous outcomes
@@ -40,12 +41,18 @@ func New(c *cluster.Client, log *slog.Logger) *Client { return &Client{cluster: 
 // to propose the step says nothing about the earlier attempt. Retrying is safe because steps are idempotent.
 func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.TransactRequest) (*pb.TransactResponse, string, error) {
 	var err error
-	if req.Authorization, err = c.cluster.Signer.Sign(ctx, req.GetTransactionId()); err != nil {
+	growstack.Now() // A worker in this process runs the step on this goroutine, which is often new.
+	var data flightproto.Coverage
+	if write := req.GetWrite(); write != nil {
+		data.Tables = []catalog.TableID{catalog.TableID(write.GetTableId())}
+	}
+	if req.Authorization, err = c.cluster.Signer.SignFor(ctx, req.GetTransactionId(), data); err != nil {
 		return nil, "", err
 	}
 	var resp *pb.TransactResponse
 	tablet, addr, lost := catalog.TabletID(req.GetTabletId()), "", false
-	begins := req.GetStep() == pb.TransactRequest_BEGIN || req.GetStep() == pb.TransactRequest_TRUNCATE || req.GetStep() == pb.TransactRequest_FENCE
+	begins := req.GetStep() == pb.TransactRequest_BEGIN || req.GetStep() == pb.TransactRequest_TRUNCATE || req.GetStep() == pb.TransactRequest_FENCE ||
+		req.GetWrite() != nil
 	err = stepRetries.Do(ctx, c.cluster.Backoff, func(a retry.Attempt) (again bool, err error) {
 		if a.Cause != nil {
 			snap = c.cluster.Current()

@@ -88,8 +88,15 @@ func (c *collector) abort(unused []twophase.Staged) {
 func (c *collector) collect(ctx context.Context, w *tablewrite.Writer) error {
 	top, changes, wanted := c.writes.top(w.Table()), w.Changes(), claims{}
 	for tablet, ids := range changes.Deletes {
+		if ids.CheckedRemove(TakenRowID) && ids.IsEmpty() {
+			continue
+		}
 		top.tablet(tablet).deleted.Or(ids)
 		wanted.of(tablet).rows = committedRows(ids)
+	}
+	if err := c.locks.useEarly(w.Table(), wanted); err != nil {
+		w.Abort()
+		return err
 	}
 	if referenced := c.locks.claimReferenced(w.Table(), changes.Pending.References.Removed()); len(referenced) > 0 {
 		if err := c.locks.lockWithKeys(ctx, w.Table(), LockMode{}, wanted, referenced); err != nil {

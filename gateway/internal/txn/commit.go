@@ -82,7 +82,7 @@ func (t *Transaction) commit(ctx context.Context) error {
 	for _, p := range g.Participants() {
 		t.Locks.released(lockSite{p.Tablet, p.Worker})
 	}
-	t.manager.cluster.Monitor.RequestStatus()
+	t.manager.cluster.Monitor.NoteCommit()
 	return err
 }
 

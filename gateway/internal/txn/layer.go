@@ -18,8 +18,8 @@ import (
 
 // tableWrites is a layer: the writes to one table of one level, or of a folded run of levels.
 //
-// Small inserts stay in a buffer on the gateway. They are staged before any scan that could find them, so a buffered
-// row has never been deleted.
+// Small inserts stay in a buffer on the gateway. They are staged before any scan that could return their ids, so a
+// buffered row has never been deleted.
 type tableWrites struct {
 	table   *catalog.Table
 	buffer  []*columnar.Batch

@@ -55,6 +55,7 @@ func (s *WriteSet) mergeLayers(id catalog.TableID, level int, removed *[]*tableW
 
 // merge moves the writes from a level on into the level before.
 func (s *WriteSet) merge(level int) {
+	s.mergeTaken(level)
 	var removed []*tableWrites
 	for id := range s.cutLevels(level) {
 		s.levels[level-1].add(id)
@@ -65,6 +66,7 @@ func (s *WriteSet) merge(level int) {
 
 // undo removes the levels from one on, and drops their writes.
 func (s *WriteSet) undo(level int) {
+	s.undoTaken(level)
 	var removed []*tableWrites
 	for id := range s.cutLevels(level) {
 		if s.layers[id] = unwind(s.layers[id], level, &removed); len(s.layers[id]) == 0 {

@@ -63,6 +63,7 @@ type LockSet struct {
 	joined     map[catalog.TableID]joinedTable
 	savepoint  uint64 // the number of the last one, which requests carry; it only grows
 	firstLock  uint64 // the snapshot of the first query that has locked rows
+	early      earlyLock
 
 	// These tell the deadlock detector what the transaction waits for.
 	mu       *mutex

@@ -25,6 +25,7 @@ func (l *LockSet) newSavepoint() uint64 {
 // releaseSince releases the locks that the transaction has acquired since a savepoint. Locks on an unreachable worker
 // last until the transaction ends.
 func (l *LockSet) releaseSince(first uint64) {
+	l.early.held = false
 	sites := maps.Clone(l.sites)
 	if maps.DeleteFunc(sites, func(_ lockSite, last uint64) bool { return last < first }); len(sites) == 0 || !l.hasModes() {
 		return

@@ -186,7 +186,7 @@ func (t *Transaction) withStatementLock(ctx context.Context, state stmtstate.Sta
 		}
 	}
 	defer func() { <-t.statementLock }()
-	t.Locks.state = state
+	t.Locks.state, t.Locks.early = state, earlyLock{}
 	ctx, cancel := context.WithCancelCause(context.WithValue(ctx, statementLockKey{}, t.statementLock))
 	defer cancel(nil)
 	t.mu.Lock()
@@ -219,6 +219,8 @@ func (t *Transaction) Write(ctx context.Context, state stmtstate.State, f func(c
 	return t.withStatementLock(ctx, state, func(ctx context.Context) error {
 		at := len(t.levels)
 		t.beginLevel("")
+		t.Writes.running++
+		defer func() { t.Writes.running-- }()
 		err := f(ctx)
 		if err == nil {
 			err = t.keys.checkReferences(ctx)

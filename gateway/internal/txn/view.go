@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -11,7 +12,9 @@ import (
 	"skein/exec"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/stmtstate"
+	"skein/internal/base/compat"
 	"skein/planner"
 )
 
@@ -19,6 +22,19 @@ import (
 type View struct {
 	Snapshot    uint64 // 0 if the query scans no stored table
 	Uncommitted []*pb.Uncommitted
+
+	written []*catalog.Table // with the tablets that Uncommitted names
+}
+
+// Check fails if a snapshot's tablets are not those of the view. Nothing keeps a tablet from splitting while the writes to it
+// are on the gateway, and a plan for its successors would miss them.
+func (v *View) Check(snap *cluster.Snapshot) error {
+	for _, table := range v.written {
+		if now, ok := snap.TableByID(table.ID); ok && now.Layout != table.Layout {
+			return cluster.TabletsChanged(table)
+		}
+	}
+	return nil
 }
 
 // View returns the snapshot and the uncommitted writes that a query must see. bind substitutes the values of the tree's
@@ -30,13 +46,9 @@ func (t *Transaction) View(ctx context.Context, state stmtstate.State, root plan
 		return view, nil
 	}
 	err = t.withStatementLock(ctx, state, func(ctx context.Context) error {
-		for _, scan := range scans {
-			if err := t.Catalog.use(scan.Table); err != nil {
-				return err
-			}
-			if err := t.Writes.stageFor(ctx, t.Catalog.current(scan.Table), scan, bind); err != nil {
-				return err
-			}
+		buffered, err := view.showBuffers(ctx, t, scans, bind)
+		if err != nil {
+			return err
 		}
 		if view.Snapshot = at; at == 0 {
 			if err := t.Catalog.checkDefinitions(scans, verify); err != nil {
@@ -51,16 +63,22 @@ func (t *Transaction) View(ctx context.Context, state stmtstate.State, root plan
 			if slices.ContainsFunc(scans[:i], func(s *planner.Scan) bool { return s.Table.ID == scan.Table.ID }) {
 				continue
 			}
-			all, err := t.Writes.of(t.Catalog.current(scan.Table))
+			table := t.Catalog.current(scan.Table)
+			all, err := t.Writes.of(table)
 			if err != nil {
 				return err
 			}
-			for _, tablet := range t.Catalog.current(scan.Table).Tablets {
+			if len(all) > 0 {
+				view.written = append(view.written, table)
+			} else if !t.Catalog.created(table.ID) {
+				continue
+			}
+			for _, tablet := range table.Tablets {
 				u := uncommitted(all, tablet.ID)
 				if t.Catalog.created(scan.Table.ID) { // It was filled after the snapshot, and nobody else writes to it.
 					u.Snapshot = t.manager.cluster.Clock.Now()
 				}
-				if u.Snapshot != 0 || len(u.Subtransactions) > 0 || len(u.Deleted) > 0 {
+				if u.Buffered = buffered[tablet.ID]; u.Snapshot != 0 || len(u.Subtransactions)+len(u.Deleted)+len(u.Buffered) > 0 {
 					view.Uncommitted = append(view.Uncommitted, u)
 				}
 			}
@@ -81,17 +99,41 @@ func storedScans(n planner.Node, list []*planner.Scan) []*planner.Scan {
 	return list
 }
 
-// stageFor stages the buffers in which a scan could find a row. Table is the scan's, with its present tablets.
-func (s *WriteSet) stageFor(ctx context.Context, table *catalog.Table, scan *planner.Scan, bind planner.Binder) error {
-	all, err := s.of(table)
-	if err != nil {
-		return err
+// showBuffers makes the buffered rows visible that some scans could find. It returns those that the query must carry, by
+// tablet, and stages the others.
+func (v *View) showBuffers(ctx context.Context, t *Transaction, scans []*planner.Scan, bind planner.Binder) (sent map[catalog.TabletID][]byte, _ error) {
+	var sending []*catalog.Table
+	for _, scan := range scans {
+		if err := t.Catalog.use(scan.Table); err != nil {
+			return nil, err
+		}
+		table := t.Catalog.current(scan.Table)
+		all, err := t.Writes.buffersOf(table)
+		switch {
+		case len(all) == 0:
+		case t.manager.cluster.Current().Meta.Compatibility.Open(compat.BufferedReads) && len(sending) < sentTables && maySend(table, scan, all):
+			sending = append(sending, table)
+		default:
+			filter := compileFilter(scan, bind)
+			err = t.Writes.flush(ctx, slices.DeleteFunc(all, func(w *tableWrites) bool { return !mayFind(scan, filter, w) })...)
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
-	if all = slices.DeleteFunc(all, func(w *tableWrites) bool { return w.rows == 0 }); len(all) == 0 {
-		return nil
+	v.written = sending
+	for _, table := range sending { // A later scan may have staged some of the rows.
+		encoded, err := t.Writes.encodeOrStage(ctx, table)
+		if err != nil {
+			return nil, err
+		}
+		if sent == nil {
+			sent = encoded
+		} else {
+			maps.Copy(sent, encoded)
+		}
 	}
-	filter := compileFilter(scan, bind)
-	return s.flush(ctx, slices.DeleteFunc(all, func(w *tableWrites) bool { return !mayFind(scan, filter, w) })...)
+	return sent, nil
 }
 
 // compileFilter returns nil if a scan has no filter that can be evaluated here. The scan will

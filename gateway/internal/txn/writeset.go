@@ -34,6 +34,9 @@ type WriteSet struct {
 	levels []tableIDs
 	layers map[catalog.TableID][]*tableWrites // the stack of each table that it has written
 	shares map[*pb.Subtransaction]int         // how many layers have a subtransaction, beyond the first
+	taken  *takenRow                          // see TakeBuffered
+	// running is how many of the last levels belong to calls of Write, and not to savepoints.
+	running int
 }
 
 // store keeps the staged rows of a WriteSet.

@@ -1,0 +1,152 @@
+package coordinator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/exec"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/gateway/internal/admission"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/lookup"
+	"skein/gateway/internal/stmtstate"
+	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
+	"skein/internal/base/rules"
+)
+
+// errNeedsPlan means that a query is no lookup, or that its request or its row is too large for one. It has sent no rows.
+var errNeedsPlan = errors.New("the query needs a distributed plan")
+
+// keyLookup is one attempt of a query that reads a row by its primary key.
+type keyLookup struct {
+	*lookup.Plan
+	cluster *cluster.Client
+	snap    *cluster.Snapshot
+	id      string
+	tablet  catalog.TabletID
+	locks   *txn.LockSet // nil unless the row is to be locked
+}
+
+// lookUp is attempt for a query that needs no fragments. It returns errNeedsPlan for any other.
+func (c *Coordinator) lookUp(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink, view txn.View, snap *cluster.Snapshot) error {
+	k := keyLookup{cluster: c.cluster, snap: snap, id: id}
+	if j.target != nil || j.files != nil || to.direct != nil || to.Analysis != nil || to.Validation != nil ||
+		!state.Rules.On(rules.KeyLookup) || !k.snap.Meta.Compatibility.Open(compat.KeyLookups) {
+		return errNeedsPlan
+	}
+	if k.Plan = lookup.Match(j.Root, j.Binder()); k.Plan == nil {
+		return errNeedsPlan
+	}
+	if k.tablet = k.Tablet(k.snap); k.tablet == 0 {
+		return errNeedsPlan
+	}
+	if j.LocksRow && tx != nil {
+		k.locks = &tx.Locks
+	}
+	release, err := c.admit(ctx, state, admission.Cost{Fragments: 1}, false)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if view.Snapshot, err = c.readTimestamp(ctx, state, tx, to, view); err != nil {
+		return err
+	}
+	row, err := k.read(ctx, view)
+	if err != nil {
+		return err
+	}
+	return c.emitLookup(ctx, state, k.Plan, row, to.Batch)
+}
+
+// RunOnBuffered runs the query of an UPDATE or DELETE by key, if txn.WriteSet.TakeBuffered has its row. It reports whether
+// it has run.
+func (c *Coordinator) RunOnBuffered(ctx context.Context, state stmtstate.State, tx *txn.Transaction, p *lookup.Plan, emit BatchFunc) (bool, error) {
+	row, err := tx.Writes.TakeBuffered(p.Table, p.Key)
+	if row == nil {
+		return false, err
+	}
+	return true, c.emitLookup(ctx, state, p, p.Output(row, p.Table.Tablets[0].ID, txn.TakenRowID), emit)
+}
+
+// emitLookup computes the result of a lookup from its scan's output.
+func (c *Coordinator) emitLookup(ctx context.Context, state stmtstate.State, p *lookup.Plan, row *columnar.Batch, emit BatchFunc) error {
+	op, err := p.Result(ctx, row, func() *exec.Budget { return c.NewBudget(state).Until(ctx) })
+	if err != nil {
+		return err
+	}
+	defer op.Close()
+	_, err = emitAll(ctx, op, emit)
+	return err
+}
+
+// read returns the output of the query's scan, or nil if no row has the key.
+func (k *keyLookup) read(ctx context.Context, view txn.View) (*columnar.Batch, error) {
+	request := &pb.LookupRequest{
+		TableId: uint64(k.Table.ID), TableVersion: k.Table.Version, TabletId: uint64(k.tablet), Snapshot: view.Snapshot, Key: k.Key, Columns: k.Columns(),
+	}
+	for _, own := range view.Uncommitted {
+		if own.GetTabletId() != uint64(k.tablet) {
+			continue
+		}
+		if row, err := k.Buffered(own); row != nil || err != nil {
+			return row, err
+		}
+		request.Snapshot = cmp.Or(own.GetSnapshot(), view.Snapshot)
+		request.Uncommitted = &pb.Uncommitted{Subtransactions: own.GetSubtransactions(), Deleted: own.GetDeleted()}
+	}
+	if proto.Size(request) > flightproto.MaxLookupBytes {
+		return nil, errNeedsPlan
+	}
+	addr, err := k.cluster.Workers().Place(k.snap, k.tablet)
+	if err != nil {
+		return nil, err
+	}
+	if k.locks != nil {
+		request.Lock = k.locks.EarlyRequest(k.Table, k.tablet)
+	}
+	response, err := k.send(ctx, addr, request)
+	if request.GetLock() != nil {
+		k.locks.NoteEarly(k.Table, request.GetLock(), addr, response)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case response.GetTooLarge():
+		return nil, errNeedsPlan
+	}
+	k.cluster.Clock.Observe(response.GetClock())
+	return k.Fetched(k.tablet, response)
+}
+
+func (k *keyLookup) send(ctx context.Context, addr string, request *pb.LookupRequest) (*pb.LookupResponse, error) {
+	conn, err := k.cluster.Workers().Conn(addr)
+	if err != nil {
+		return nil, err
+	}
+	ticket := &pb.Ticket{QueryId: k.id, MetadataVersion: k.snap.Version(), Lookup: request}
+	subject := cmp.Or(request.GetLock().GetTransactionId(), k.id)
+	if ticket.Authorization, err = k.cluster.Signer.SignFor(ctx, subject, flightproto.Coverage{Tables: []catalog.TableID{k.Table.ID}}); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer k.cluster.Lease.BeginPlan()()
+	defer k.cluster.Monitor.HoldLease([]string{addr}, cancel)()
+	response, err := conn.LookUp(ctx, ticket)
+	if err == nil {
+		return response, nil
+	}
+	if lost := context.Cause(ctx); flightproto.ReasonOf(lost) == flightproto.Unavailable {
+		return nil, lost
+	}
+	k.cluster.Workers().ReportError(addr, err)
+	return nil, fmt.Errorf("looking up a row at worker %s: %w", addr, err)
+}
