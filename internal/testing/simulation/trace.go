@@ -37,6 +37,9 @@ func describeAction(action *flight.Action) subject {
 		case pb.TransactRequest_COMMIT:
 			return subject{text, commitStep, true}
 		}
+		if step.GetWrite() != nil {
+			text = "inline " + text
+		}
 		return subject{text, writeStep, true}
 	case kind == flightproto.ActionMeta && flightproto.Decode(body, &command, len(body)) == nil:
 		text := "meta " + command.GetCommand()

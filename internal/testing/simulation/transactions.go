@@ -46,6 +46,49 @@ func lockingTransfer(c *session, _ topic) error {
 	}))
 }
 
+// shortTransfer is a transfer by primary keys, which reads its own writes.
+func shortTransfer(c *session, _ topic) error {
+	s := c.sim
+	w, source := s.begin("ledger"), s.IntN(accountCount-1)
+	return s.finish(w, c.transaction(s.anyLevel(), func() error {
+		err := c.execAll(
+			fmt.Sprintf("UPDATE accounts SET balance = balance - 3 WHERE id = %d", source),
+			fmt.Sprintf("UPDATE accounts SET balance = balance + 2 WHERE id = %d", source),
+			fmt.Sprintf("INSERT INTO ledger (id, source, target, amount) VALUES (%d, %d, %d, 1)", w.id, source, source+1),
+			fmt.Sprintf("UPDATE accounts SET balance = balance + 1 WHERE id = %d", source+1))
+		if err != nil {
+			return err
+		}
+		read := pick(s.scheduler,
+			fmt.Sprintf("SELECT id FROM accounts WHERE id = %d", source),
+			fmt.Sprintf("SELECT source FROM ledger WHERE id + 0 = %d", w.id))
+		own, err := c.query(read)
+		if err == nil && (len(own) != 1 || int(own[0][0]) != source) {
+			s.failf("own write: %s gives %s the rows %v", read, c.name, own)
+		}
+		return err
+	}))
+}
+
+// readByKeys reads each account with a lookup, and then all of them with a scan of the same snapshot.
+func readByKeys(c *session, _ topic) error {
+	return c.transaction("BEGIN", func() error {
+		var found []row
+		for id := range accountCount {
+			rows, err := c.query(fmt.Sprintf("SELECT id, balance FROM accounts WHERE id = %d", id))
+			if err != nil {
+				return err
+			}
+			found = append(found, rows...)
+		}
+		all, err := c.query("SELECT id, balance FROM accounts ORDER BY id")
+		if err == nil && fmt.Sprint(all) != fmt.Sprint(found) {
+			c.sim.failf("unrepeatable read: %s finds the accounts %v by key, and %v by a scan", c.name, found, all)
+		}
+		return err
+	})
+}
+
 // note adds a row without an amount to the ledger. It commits with one log entry.
 func note(c *session, _ topic) error {
 	w := c.sim.begin("ledger")

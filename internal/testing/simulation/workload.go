@@ -30,7 +30,7 @@ var (
 		rival: operation{"alter", 0, alter}, partitions: 0.1,
 		operations: []operation{
 			{"transfer", 10, transfer}, {"locking transfer", 3, lockingTransfer}, {"note", 3, note},
-			{"clear scratch", 2, clearScratch}, {"migrate", 2, migrate},
+			{"short transfer", 6, shortTransfer}, {"read by keys", 4, readByKeys}, {"clear scratch", 2, clearScratch}, {"migrate", 2, migrate},
 		},
 	}
 	shop = topic{
