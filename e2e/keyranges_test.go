@@ -25,7 +25,8 @@ var orderedQueries = []string{
 }
 
 // createOrdered loads two keyless tables in the order of id. The seven lines of a head may lie in two tablets.
-func createOrdered(t *testing.T, c *client.Client, options string) {
+func createOrdered(t *testing.T, c *client.Client, replicas int) {
+	options := fmt.Sprintf("WITH (replicas = %d)", replicas)
 	harness.MustCreate(t, c, "CREATE TABLE lines (unused int, id int, v int) "+options)
 	harness.MustCreate(t, c, "CREATE TABLE heads (id int, v int, note text) "+options)
 	harness.MustExec(t, c, "INSERT INTO lines SELECT 0, i / 7 - 1000, i FROM generate_series(1, 700000) i")
@@ -57,7 +58,7 @@ func TestKeyRangesKeepResults(t *testing.T) {
 	harness.AwaitNodes(t, c, harness.Workers)
 	const ranged, hashed = "SET disabled_rules = 'few_workers'", "SET disabled_rules = 'key_ranges'"
 	for _, replicas := range []int{1, 3} {
-		createOrdered(t, c, fmt.Sprintf("WITH (replicas = %d)", replicas))
+		createOrdered(t, c, replicas)
 		for _, change := range []string{
 			"ANALYZE lines",
 			"INSERT INTO lines VALUES (0, NULL, 1), (0, NULL, 2), (0, -2147483648, 3), (0, 2147483647, 4), (0, 50000, 5); INSERT INTO heads VALUES (NULL, 1, 'none')",
@@ -89,8 +90,7 @@ func TestKeyRangesKeepResults(t *testing.T) {
 
 // rangesWhileMixed checks that the release's worker gets neither key ranges nor a request for fast paths.
 func (g gateChecks) rangesWhileMixed() {
-	// A busy cluster may add tablets too late for a load to fill them evenly, so they exist from the start.
-	createOrdered(g.T, harness.Dial(g.T, g.Flights[0]), "WITH (replicas = 3, tablets = 3)")
+	createOrdered(g.T, harness.Dial(g.T, g.Flights[0]), 3)
 	for _, gateway := range g.Flights {
 		c := harness.Dial(g.T, gateway)
 		harness.MustExec(g.T, c, "SET disabled_rules = 'few_workers'")
@@ -104,6 +104,18 @@ func (g gateChecks) rangesWhileMixed() {
 func (g gateChecks) rangesAfterFinalization() {
 	c := harness.Dial(g.T, g.Flights[0])
 	harness.MustExec(g.T, c, "SET disabled_rules = 'few_workers'")
+	// A busy cluster may add tablets too late for a load to fill them evenly. The table then has no use for ranges.
+	for loads := 1; ; loads++ {
+		harness.MustExec(g.T, c, "ANALYZE lines")
+		harness.ExpectAnswer(g.T, c, orderedQueries[0], "100001,4899988,100001")
+		plan, err := planText(harness.Context(g.T), c, orderedQueries[0])
+		if harness.NoError(g.T, err); loads == 3 || strings.Contains(plan, "in ranges of id") {
+			break
+		}
+		layout, err := harness.Query(harness.Context(g.T), c, "SELECT * FROM skein.tablets WHERE table_name = 'lines'")
+		g.T.Log("no key ranges with the tablets", layout, err)
+		harness.MustExec(g.T, c, "DROP TABLE lines, heads")
+		createOrdered(g.T, c, 3)
+	}
 	awaitKeyRanges(g.T, c)
-	harness.ExpectAnswer(g.T, c, orderedQueries[0], "100001,4899988,100001")
 }

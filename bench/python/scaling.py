@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 
@@ -29,6 +29,7 @@ from servers import Servers
 
 MIB = 1 << 20
 LONGEST_SETTLING = 1800  # seconds
+LOADS = 3  # see by_fast_paths
 THROTTLE_PERIOD = 0.022  # seconds
 # Linux gives a process that has just woken all cores, and the two other workers share
 # them while it is stopped. For this share of the time, it gets a fifth of another's CPU.
@@ -193,26 +194,48 @@ def by_workers(suite: Suite) -> None:
     accounting.report("all queries", totals)
 
 
+def fast_paths_on(
+    suite: Suite, workers: int, names: Iterable[str], least_rows: int = 0
+) -> dict[str, list[fastpaths.Paths]]:
+    """Load a cluster, and return the fast paths in each run of some queries."""
+    runs = {}
+    with suite.cluster(workers) as skein:
+        for name in names:
+            suite.measure(skein, name)
+            sql = suite.work.statements[name]
+            runs[name] = [
+                fastpaths.taken(skein, sql, least_rows) for _ in range(suite.args.runs)
+            ]
+    return runs
+
+
 def by_fast_paths(suite: Suite) -> None:
-    """List the fast paths that the first size takes, and another one does not."""
-    first: dict[str, list[fastpaths.Paths]] = {}
-    for workers in suite.args.workers:
-        with suite.cluster(workers) as skein:
-            for name, sql in suite.work.statements.items():
-                suite.measure(skein, name)
-                least = 0 if name in first else fastpaths.LEAST_ROWS
-                runs = [
-                    fastpaths.taken(skein, sql, least) for _ in range(suite.args.runs)
-                ]
-                for subject, path in fastpaths.lost(first.setdefault(name, runs), runs):
+    """List the fast paths that the first size takes, and another one does not.
+
+    A plan depends on how a load has divided the tables, which varies with its timing.
+    A path therefore counts as lost only if none of several loads leads to it.
+    """
+    size, *others = suite.args.workers
+    first = fast_paths_on(suite, size, suite.work.statements, fastpaths.LEAST_ROWS)
+    if not any(any(runs[0].values()) for runs in first.values()):
+        raise SystemExit("EXPLAIN lists no fast path")
+    for workers in others:
+        suspects: dict[str, list[fastpaths.Paths]] = {name: [] for name in first}
+        for load in range(1, LOADS + 1):
+            for name, runs in fast_paths_on(suite, workers, suspects).items():
+                runs += suspects.pop(name)
+                for subject, path in fastpaths.lost(first[name], runs):
                     reason = fastpaths.REASONS.get((name, path))
-                    suite.failed |= reason is None
+                    if reason is None:
+                        suspects[name] = runs
                     print(
-                        f"{name} on {workers} workers: the {subject} loses {path!r}:",
+                        f"{name} on {workers} workers, load {load} of {LOADS}:",
+                        f"the {subject} loses {path!r}:",
                         reason or "NO REASON IS STATED in fastpaths.py",
                     )
-        if not any(any(runs[0].values()) for runs in first.values()):
-            raise SystemExit("EXPLAIN lists no fast path")
+            if not suspects:
+                break
+        suite.failed |= bool(suspects)
 
 
 def by_tablets(suite: Suite) -> None:
