@@ -43,7 +43,7 @@ func startHalfCommit(t *testing.T, statements ...string) *halfCommit {
 	h.workers = harness.Watch(t, cluster)
 	harness.MustExec(t, h.c, "CALL skein.set_setting('rebalance', 'false')") // The tests rely on where the tablets are.
 	harness.MustExec(t, h.c, "CREATE TABLE a (id BIGINT PRIMARY KEY, v INTEGER) WITH (replicas = 1, history_retention = 0)")
-	harness.MustExec(t, h.c, "CREATE TABLE b (id BIGINT) WITH (replicas = 1)")
+	harness.MustExec(t, h.c, "CREATE TABLE b (id BIGINT PRIMARY KEY) WITH (replicas = 1)")
 	if h.away = h.workerOf("b"); h.away == h.workerOf("a") {
 		t.Fatal("both tables are on one worker")
 	}
@@ -124,6 +124,18 @@ func TestCommitOutlivesItsPrimaryTable(t *testing.T) {
 	harness.MustExec(t, h.c, "DROP TABLE a")
 	h.awaitMetric("skein_worker_dropped_tablets", 0)
 	h.finish()
+}
+
+// The restarted worker has the row only as prepared, and its resolver would wait for some seconds.
+func TestARestartedParticipantKnowsAcknowledgedKeys(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	h := startHalfCommit(t)
+	h.StartWorker(h.away)
+	h.AwaitWorker(h.away)
+	harness.AwaitAnswer(t, h.c, "SELECT count(leader_node) FROM skein.tablets WHERE table_name = 'b'", "1")
+	harness.MustExec(t, h.c, "BEGIN")
+	harness.Refused(t, h.c, "INSERT INTO b VALUES (0)", "23505")
 }
 
 func TestCommitOutlivesSplitMergeAndRewrite(t *testing.T) {

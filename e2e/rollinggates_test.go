@@ -33,6 +33,8 @@ func (g gateChecks) whileMixed() {
 	g.declaredWhileMixed()
 	g.filesWhileMixed()
 	g.rangesWhileMixed()
+	runEach(g.T, g.client(), shortTables, 3)
+	g.payEverywhere()
 	checkGatedForms(fileQueries{g.T, harness.Dial(g.T, g.Flights[0])}, false)
 	for i, gateway := range g.Flights {
 		fileQueries{g.T, harness.Dial(g.T, gateway)}.expect("SELECT id FROM read_csv('sent.zip')", "1")
@@ -75,6 +77,7 @@ func (g gateChecks) afterFinalization() {
 	g.declaredAfterFinalization()
 	g.filesAfterFinalization()
 	g.rangesAfterFinalization()
+	g.payEverywhere()
 	checkGatedForms(fileQueries{g.T, g.client()}, true)
 	for _, statement := range gatedOverFlight {
 		harness.MustExec(g.T, g.client(), statement)

@@ -31,7 +31,8 @@ func isStep(step pb.TransactRequest_Step) func(string, []byte) bool {
 
 func isPut(method string, _ []byte) bool { return method == "DoPut" }
 
-const tornRows = 600
+// A write of uploadedRows is too large to travel with its requests to prepare, and one of inlineRows is not.
+const uploadedRows, inlineRows = 1100, 400
 
 // tornWrite is a statement to be spoiled, and the rows of its table after it: all, and
 // those that were changed.
@@ -41,7 +42,7 @@ type tornWrite struct {
 }
 
 // tornWrites begin and end with an empty table. source gives the rows of the INSERT.
-func tornWrites(source string) []tornWrite {
+func tornWrites(source string, tornRows int) []tornWrite {
 	exec := func(format string) func(context.Context, *client.Client, string) error {
 		return func(ctx context.Context, c *client.Client, table string) error {
 			_, err := c.Exec(ctx, fmt.Sprintf(format, table))
@@ -101,23 +102,30 @@ func TestClusterWriteFaults(t *testing.T) {
 	harness.AwaitNodes(t, c, 3)
 	harness.MustExec(t, c, "CREATE TABLE torn (tag TEXT, n BIGINT) PARTITION BY HASH (n) WITH (tablets = 3, replicas = 1)")
 	harness.MustExec(t, c, "CREATE TABLE whole (tag TEXT, n BIGINT) WITH (replicas = 1)")
-	// The gateway sends VALUES with DoPut. The rows of a query go from worker to worker.
-	values := "VALUES ('new', 0)"
-	for n := 1; n < tornRows; n++ {
-		values += fmt.Sprintf(", ('new', %d)", n)
+	harness.MustExec(t, c, "CREATE TABLE small (tag TEXT, n BIGINT) PARTITION BY HASH (n) WITH (tablets = 3, replicas = 1)")
+	// The gateway sends VALUES itself. The rows of a query go from worker to worker.
+	sizes := map[string]int{"torn": uploadedRows, "whole": uploadedRows, "small": inlineRows}
+	values := func(rows int) string {
+		text := "VALUES ('new', 0)"
+		for n := 1; n < rows; n++ {
+			text += fmt.Sprintf(", ('new', %d)", n)
+		}
+		return text
 	}
-	series := fmt.Sprintf("SELECT 'new', n FROM generate_series(1, %d) AS s(n)", tornRows)
+	series := fmt.Sprintf("SELECT 'new', n FROM generate_series(1, %d) AS s(n)", uploadedRows)
 	next := map[string]int{}
 	for _, step := range []struct {
 		name, table, source string
 		match               func(string, []byte) bool
 	}{
-		{"rows", "torn", values, isPut},
+		{"rows", "torn", values(uploadedRows), isPut},
 		{"prepare", "torn", series, isStep(pb.TransactRequest_PREPARE)},
 		{"commit", "torn", series, isStep(pb.TransactRequest_COMMIT)}, // the first, which is the primary's
-		{"rows and commit", "whole", values, isPut},
+		{"rows and commit", "whole", values(uploadedRows), isPut},
+		{"rows and prepare", "small", values(inlineRows), isStep(pb.TransactRequest_PREPARE)},
+		{"commit", "small", values(inlineRows), isStep(pb.TransactRequest_COMMIT)},
 	} {
-		writes := tornWrites(step.source)
+		writes := tornWrites(step.source, sizes[step.table])
 		for _, f := range tornFaults() {
 			w := writes[next[step.table]%len(writes)]
 			what := fmt.Sprintf("write %d with answer to %s spoiled by %s %s", next[step.table]%len(writes), step.name, f.Kind, f.Code)
