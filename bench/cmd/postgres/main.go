@@ -1,4 +1,4 @@
-// Command postgres measures PostgreSQL's protocol with pgx.
+// Command postgres measures PostgreSQL's protocol with pgx and pgbench.
 package main
 
 import (
@@ -6,7 +6,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -25,6 +24,9 @@ type options struct {
 	data, pgBin    string
 	scale          float64
 	runs           int
+
+	seconds, turns int // of pgbench
+	endurance      time.Duration
 }
 
 // measurement gets a new server. It prints its figures beside their targets.
@@ -33,7 +35,9 @@ type measurement struct {
 	run  func(context.Context, *options, *server) error
 }
 
-var measurements = []measurement{{"point", pointReads}, {"idle", idleConnections}, {"bulk", bulkRows}}
+var measurements = []measurement{
+	{"point", pointReads}, {"idle", idleConnections}, {"bulk", bulkRows}, {"rates", pgbenchRates}, {"endurance", pgbenchEndurance},
+}
 
 func main() { program.Main("postgres", mainError) }
 
@@ -52,6 +56,9 @@ func mainError(ctx context.Context, args []string) error {
 	fs.StringVar(&o.pgBin, "pg-bin", "", "folder of PostgreSQL's programs; by default Debian's")
 	fs.Float64Var(&o.scale, "sf", 1, "TPC-H scale factor of the bulk measurements")
 	fs.IntVar(&o.runs, "runs", 2, "runs of each bulk measurement")
+	fs.IntVar(&o.seconds, "seconds", 3, "length of one turn of pgbench")
+	fs.IntVar(&o.turns, "turns", 5, "turns of pgbench on each server")
+	fs.DurationVar(&o.endurance, "endurance", 5*time.Minute, "length of the endurance run; each fifth is rounded down to seconds")
 	only := fs.String("only", strings.Join(names, ","), "the measurements to run")
 	if err := fs.Parse(args); err != nil {
 		return err
@@ -59,12 +66,15 @@ func mainError(ctx context.Context, args []string) error {
 	if fs.NArg() > 0 || o.duration <= 0 || o.connections < 1 || o.scale <= 0 || o.runs < 1 {
 		return fmt.Errorf("unexpected arguments %v, or time, connections, sf or runs out of range", fs.Args())
 	}
+	if o.seconds < 1 || o.turns < 1 || o.endurance < enduranceParts*time.Second {
+		return fmt.Errorf("seconds and turns must be at least 1, and endurance at least %ds", enduranceParts)
+	}
 	for name := range strings.SplitSeq(*only, ",") {
 		at := slices.Index(names, name)
 		if at < 0 {
 			return fmt.Errorf("no measurement %q: there are %v", name, names)
 		}
-		if err := o.measure(ctx, measurements[at]); err != nil {
+		if err := o.withServer(ctx, func(s *server) error { return measurements[at].run(ctx, o, s) }); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -74,31 +84,33 @@ func mainError(ctx context.Context, args []string) error {
 // server is a `skein dev` with both protocols.
 type server struct {
 	*skeinproc.Process
-	url string
+	url     string
+	metrics string // host:port
 }
 
 func (s *server) connect(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, s.url) }
 
-func (o *options) measure(ctx context.Context, m measurement) (err error) {
+// withServer calls use with a new server, which it then removes.
+func (o *options) withServer(ctx context.Context, use func(*server) error) (err error) {
 	data, err := os.MkdirTemp(o.scratch, "skein-postgres-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(data)) }()
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, err := skeinproc.FreePorts(2)
 	if err != nil {
 		return err
 	}
-	address := free.Addr().String()
-	if err := free.Close(); err != nil {
-		return err
-	}
-	p, err := skeinproc.Start(ctx, o.skein, data, "--postgres", address)
+	p, err := skeinproc.Start(ctx, o.skein, data, "--postgres", ports[0], "--http", ports[1])
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, p.Stop()) }()
-	return m.run(ctx, o, &server{p, "postgresql://skein@" + address + "/skein?sslmode=disable"})
+	return use(&server{p, skeinURL(ports[0]), ports[1]})
+}
+
+func skeinURL(address string) string {
+	return "postgresql://skein@" + address + "/skein?sslmode=disable"
 }
 
 func verdict(met bool) string {

@@ -23,15 +23,23 @@ type Postgres struct {
 	owner    *syscall.Credential // nil unless the caller is root, which PostgreSQL refuses to run as
 }
 
-// StartPostgres starts the PostgreSQL whose programs are in bin. If bin is empty, it
-// uses the newest Debian package that is installed. Each setting has the form name=value.
-func StartPostgres(ctx context.Context, bin string, settings ...string) (_ *Postgres, err error) {
+// FindPrograms returns bin or, if that is empty, the folder of the newest Debian package's programs.
+func FindPrograms(bin string) (string, error) {
 	if bin == "" {
 		found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is well formed
 		if len(found) == 0 {
-			return nil, errors.New("PostgreSQL is not installed: run `apt-get install postgresql`, or name its bin directory with --pg-bin")
+			return "", errors.New("PostgreSQL is not installed: run `apt-get install postgresql`, or name its bin directory with --pg-bin")
 		}
 		bin = filepath.Dir(found[len(found)-1])
+	}
+	return bin, nil
+}
+
+// StartPostgres starts the PostgreSQL whose programs are in bin. If bin is empty, it
+// uses the newest Debian package that is installed. Each setting has the form name=value.
+func StartPostgres(ctx context.Context, bin string, settings ...string) (_ *Postgres, err error) {
+	if bin, err = FindPrograms(bin); err != nil {
+		return nil, err
 	}
 	p := &Postgres{bin: bin}
 	if p.dir, err = os.MkdirTemp("", "skein-pgdiff-"); err != nil {

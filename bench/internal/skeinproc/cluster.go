@@ -28,6 +28,8 @@ type Cluster struct {
 	procs   []*exec.Cmd // the workers, then the gateway, then workers that came later
 	workers int         // of those that it began with
 	metrics []string    // the metrics address of each process
+
+	Postgres string // host:port of PostgreSQL's protocol, if the gateway serves it
 }
 
 // StartCluster runs n workers with their data below a directory, and a gateway,
@@ -38,12 +40,21 @@ func StartCluster(ctx context.Context, binary, data string, n int, flags ...stri
 
 // StartClusterWithSpare is StartCluster with further workers that are members and
 // not started: StartSpare starts one.
-func StartClusterWithSpare(ctx context.Context, binary, data string, n, spare int, flags ...string) (c *Cluster, err error) {
+func StartClusterWithSpare(ctx context.Context, binary, data string, n, spare int, flags ...string) (*Cluster, error) {
+	return startCluster(ctx, binary, data, n, spare, false, flags)
+}
+
+// StartClusterWithPostgres is StartCluster with a gateway that also serves PostgreSQL's protocol.
+func StartClusterWithPostgres(ctx context.Context, binary, data string, n int, flags ...string) (*Cluster, error) {
+	return startCluster(ctx, binary, data, n, 0, true, flags)
+}
+
+func startCluster(ctx context.Context, binary, data string, n, spare int, postgres bool, flags []string) (c *Cluster, err error) {
 	if err := os.MkdirAll(data, 0o755); err != nil {
 		return nil, err
 	}
 	all := n + spare
-	ports, err := freePorts(3*all + 2)
+	ports, err := FreePorts(3*all + 3)
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +81,10 @@ func StartClusterWithSpare(ctx context.Context, binary, data string, n, spare in
 		if err := c.start(binary, append(arguments, "--http", c.metrics[i])...); err != nil {
 			return nil, err
 		}
+	}
+	if postgres {
+		c.Postgres = ports[len(ports)-1]
+		flags = append([]string{"--postgres", c.Postgres}, flags...)
 	}
 	if err := c.start(binary, append([]string{"gateway", "--flight", c.Address, "--http", c.metrics[n], "--workers", ports[1],
 		"--log-level", "warn"}, flags...)...); err != nil {
@@ -183,7 +198,7 @@ type Usage struct {
 func (c *Cluster) Usage(ctx context.Context) (Usage, error) {
 	var u Usage
 	for i, cmd := range c.procs {
-		n, err := metric(ctx, c.metrics[i], "go_goroutines")
+		n, err := Metric(ctx, c.metrics[i], "go_goroutines")
 		if err != nil {
 			return u, fmt.Errorf("asking process %d for its metrics: %w", i+1, err)
 		}
@@ -214,7 +229,7 @@ func (c *Cluster) Workers() []WorkerUsage {
 func (c *Cluster) Fragments(ctx context.Context) (int64, error) {
 	var total int64
 	for i, address := range c.metrics[:len(c.metrics)-1] {
-		n, err := metric(ctx, address, "skein_worker_fragments")
+		n, err := Metric(ctx, address, "skein_worker_fragments")
 		if err != nil {
 			return 0, fmt.Errorf("asking worker %d for its metrics: %w", i+1, err)
 		}
@@ -223,9 +238,12 @@ func (c *Cluster) Fragments(ctx context.Context) (int64, error) {
 	return total, nil
 }
 
+// WorkerMetrics returns the metrics address of each worker that the cluster began with.
+func (c *Cluster) WorkerMetrics() []string { return c.metrics[:c.workers] }
+
 // SentBytes is how much a worker has sent in answers to Flight calls.
 func (c *Cluster) SentBytes(ctx context.Context, worker int) (int64, error) {
-	return metric(ctx, c.metrics[worker], "skein_flight_sent_bytes_total")
+	return Metric(ctx, c.metrics[worker], "skein_flight_sent_bytes_total")
 }
 
 // ProcessorTime is what all workers have used so far, 0 where the operating system
@@ -238,8 +256,8 @@ func (c *Cluster) ProcessorTime() time.Duration {
 	return total
 }
 
-// metric asks a process for one of its metrics, summed over its labels.
-func metric(ctx context.Context, address, name string) (int64, error) {
+// Metric asks a process for one of its metrics, summed over its labels.
+func Metric(ctx context.Context, address, name string) (int64, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
 	if err != nil {
 		return 0, err
@@ -291,8 +309,8 @@ func (c *Cluster) Stop() error {
 	return errors.Join(errs...)
 }
 
-// freePorts returns addresses that were free a moment ago.
-func freePorts(n int) ([]string, error) {
+// FreePorts returns addresses that were free a moment ago.
+func FreePorts(n int) ([]string, error) {
 	var out []string
 	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
