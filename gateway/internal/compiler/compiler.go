@@ -211,7 +211,7 @@ func (c *Compiler) BindAgain(ctx context.Context, state stmtstate.State, tx *txn
 			fresh = kept
 		}
 	}
-	if !fresh.Schema().Equal(st.Schema()) || !fresh.ParameterSchema().Equal(st.ParameterSchema()) || fresh.Prepared() != st.Prepared() {
+	if !st.fitsResult(fresh.Schema()) || !fresh.ParameterSchema().Equal(st.ParameterSchema()) || fresh.Prepared() != st.Prepared() {
 		return nil, c.ResultChanged(ctx, tx, fresh, "A table of the statement has changed. Run or prepare the statement again.")
 	}
 	return fresh, nil

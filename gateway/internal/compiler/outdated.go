@@ -45,6 +45,17 @@ func blamesStatement(err error) bool {
 	return code != sqlstate.InsufficientPrivilege && slices.Contains([]sqlstate.Code{"0A", "22", "3F", "42"}, code[:2])
 }
 
+// fitsResult reports whether a client that has the statement's schema can take rows of another one. A column may have
+// become NOT NULL. PostgreSQL's protocol does not describe nullability, so there it may also have become nullable.
+func (st *Statement) fitsResult(now *arrow.Schema) bool {
+	return slices.EqualFunc(st.Schema().Fields(), now.Fields(), func(told, f arrow.Field) bool {
+		if told.Nullable || st.Scope.PostgreSQL {
+			f.Nullable = told.Nullable
+		}
+		return told.Equal(f)
+	})
+}
+
 // ResultChanged returns the error for a statement whose result or parameter types differ from those that its client
 // received. The code is 40001 if one of its relations changed after the transaction's snapshot.
 func (c *Compiler) ResultChanged(ctx context.Context, tx *txn.Transaction, now *Statement, hint string) error {
