@@ -127,6 +127,17 @@ func TestEnvelopesMustCoverTheTables(t *testing.T) {
 		if _, err := n.change(table, header, table.ArrowSchema(), rows(t, 0, 10)); sqlstate.CodeOf(err) != want {
 			t.Errorf("a write covered for %v: %v", covered, err)
 		}
+		tablet, txn := uint64(table.Tablets[0].ID), "inline"+string(want)
+		lookup := &pb.LookupRequest{TableId: uint64(table.ID), TabletId: tablet, Snapshot: n.clock.Now()}
+		if _, err := n.conn.LookUp(t.Context(), &pb.Ticket{QueryId: "q", Authorization: envelope("q"), Lookup: lookup}); sqlstate.CodeOf(err) != want {
+			t.Errorf("a lookup covered for %v: %v", covered, err)
+		}
+		if _, err := n.conn.Transact(t.Context(), &pb.TransactRequest{
+			Step: pb.TransactRequest_PREPARE, TransactionId: txn, TabletId: tablet, PrimaryTabletId: tablet, Authorization: envelope(txn),
+			Write: &pb.WriteHeader{TransactionId: txn, TableId: uint64(table.ID), Snapshot: n.clock.Now()},
+		}); sqlstate.CodeOf(err) != want {
+			t.Errorf("an inline write covered for %v: %v", covered, err)
+		}
 		p := newPlan()
 		p.exchange(p.scan(n, table, 0, nil), coordinator, merge(table))
 		request := p.requests(t, n.clock.Now())[n]

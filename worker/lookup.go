@@ -42,6 +42,11 @@ func (s *Server) lookUp(ctx context.Context, ticket *pb.Ticket) (*pb.LookupRespo
 	if err != nil {
 		return nil, err
 	}
+	if tablet, hosted := s.cfg.Node.Tablet(id); hosted {
+		if _, able := tablet.(transactionalTablet); !able { // The interface Tablet promises only scans.
+			return &pb.LookupResponse{NeedsPlan: true}, nil
+		}
+	}
 	row, err := s.fragments.readRow(ctx, table, id, request)
 	if err != nil {
 		return nil, fmt.Errorf("reading tablet %d of table %s: %w", id, table.QualifiedName(), toWireError(err))
@@ -50,7 +55,7 @@ func (s *Server) lookUp(ctx context.Context, ticket *pb.Ticket) (*pb.LookupRespo
 	if row != nil {
 		response.RowId, response.Row = row.ID, flightproto.EncodeRows(&columnar.Batch{Cols: row.Columns, Len: 1}, flightproto.MaxLookupBytes)
 		if response.GetRow() == nil {
-			return &pb.LookupResponse{TooLarge: true}, nil
+			return &pb.LookupResponse{NeedsPlan: true}, nil
 		}
 		if request.GetLock() != nil && row.ID < rowid.Uncommitted {
 			response.Lock, err = s.writes.lockFound(ctx, request.GetLock(), table, row.ID)

@@ -4836,8 +4836,8 @@ type LookupResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Row           []byte                 `protobuf:"bytes,1,opt,name=row,proto3" json:"row,omitempty"` // see rows.go; empty if no row has the key
 	RowId         uint64                 `protobuf:"varint,2,opt,name=row_id,json=rowId,proto3" json:"row_id,omitempty"`
-	TooLarge      bool                   `protobuf:"varint,3,opt,name=too_large,json=tooLarge,proto3" json:"too_large,omitempty"` // the row does not fit into a response, and is not locked
-	Lock          *LockResponse          `protobuf:"bytes,4,opt,name=lock,proto3" json:"lock,omitempty"`                          // absent if no committed row was found
+	NeedsPlan     bool                   `protobuf:"varint,3,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"` // the row is too large, or the tablet can only be scanned; nothing is locked
+	Lock          *LockResponse          `protobuf:"bytes,4,opt,name=lock,proto3" json:"lock,omitempty"`                             // absent if no committed row was found
 	Clock         uint64                 `protobuf:"varint,5,opt,name=clock,proto3" json:"clock,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4887,9 +4887,9 @@ func (x *LookupResponse) GetRowId() uint64 {
 	return 0
 }
 
-func (x *LookupResponse) GetTooLarge() bool {
+func (x *LookupResponse) GetNeedsPlan() bool {
 	if x != nil {
-		return x.TooLarge
+		return x.NeedsPlan
 	}
 	return false
 }
@@ -8611,11 +8611,12 @@ const file_skein_proto_rawDesc = "" +
 	"\x03key\x18\x05 \x01(\fR\x03key\x12\x18\n" +
 	"\acolumns\x18\x06 \x03(\rR\acolumns\x127\n" +
 	"\vuncommitted\x18\a \x01(\v2\x15.skein.v1.UncommittedR\vuncommitted\x12)\n" +
-	"\x04lock\x18\b \x01(\v2\x15.skein.v1.LockRequestR\x04lock\"\x98\x01\n" +
+	"\x04lock\x18\b \x01(\v2\x15.skein.v1.LockRequestR\x04lock\"\x9a\x01\n" +
 	"\x0eLookupResponse\x12\x10\n" +
 	"\x03row\x18\x01 \x01(\fR\x03row\x12\x15\n" +
-	"\x06row_id\x18\x02 \x01(\x04R\x05rowId\x12\x1b\n" +
-	"\ttoo_large\x18\x03 \x01(\bR\btooLarge\x12*\n" +
+	"\x06row_id\x18\x02 \x01(\x04R\x05rowId\x12\x1d\n" +
+	"\n" +
+	"needs_plan\x18\x03 \x01(\bR\tneedsPlan\x12*\n" +
 	"\x04lock\x18\x04 \x01(\v2\x16.skein.v1.LockResponseR\x04lock\x12\x14\n" +
 	"\x05clock\x18\x05 \x01(\x04R\x05clock\"\xea\x01\n" +
 	"\aPullEnd\x12\x19\n" +

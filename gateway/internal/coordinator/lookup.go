@@ -119,7 +119,7 @@ func (k *keyLookup) read(ctx context.Context, view txn.View) (*columnar.Batch, e
 	switch {
 	case err != nil:
 		return nil, err
-	case response.GetTooLarge():
+	case response.GetNeedsPlan():
 		return nil, errNeedsPlan
 	}
 	k.cluster.Clock.Observe(response.GetClock())
