@@ -18,6 +18,7 @@ import (
 	"skein/cmd/skein/internal/ops"
 	"skein/gateway"
 	"skein/internal/base/certfiles"
+	"skein/internal/base/rawconn"
 	"skein/internal/config"
 )
 
@@ -80,6 +81,7 @@ func listenForClients(flight, postgres string) (l listeners, err error) {
 	if l.postgres, err = listen("postgres", postgres); err != nil {
 		return l, errors.Join(err, l.flight.Close())
 	}
+	l.postgres = rawconn.Listener(l.postgres, 0)
 	return l, nil
 }
 
