@@ -45,7 +45,7 @@ func newCluster(t testing.TB, size int, adjust func(*NodeConfig)) *testCluster {
 func (c *testCluster) config(id catalog.NodeID) NodeConfig {
 	cfg := NodeConfig{
 		Cluster: "test", NodeID: id, Members: c.members, Logger: consensustest.Logger(),
-		DataDir: filepath.Join(c.dir, fmt.Sprint("node", id)), InitIfEmpty: true, Standalone: len(c.members) == 1,
+		DataDir: filepath.Join(c.dir, fmt.Sprint("node", id)), InitIfEmpty: true, Standalone: len(c.members) == 1, LocalGateways: true,
 		// With loopback and small data, shorter election timeouts are safe. Tablets quiesce as soon as writes stop, so
 		// that every test exercises quiescence.
 		Host: Config{

@@ -37,8 +37,7 @@ const (
 	defaultBalanceEvery = 5 * time.Second
 )
 
-// The on-disk layout depends on these sizes: changing them makes existing directories unreadable. There are few log
-// stores so that many tablets share each sync.
+// The on-disk layout depends on these sizes: changing them makes existing directories unreadable.
 const (
 	logStores    = 4
 	execShards   = 4
@@ -97,6 +96,8 @@ type Config struct {
 
 	// fork and forkedSpace are Identity.Fork and Identity.Space.
 	fork, forkedSpace string
+	// defersSyncs is set for a standalone node with NodeConfig.LocalGateways. See replica.mayDefer.
+	defersSyncs bool
 	// guard, if not nil, checks the data directories of this node and its peers.
 	guard *volumeGuard
 	// declaredLost, if not nil, is called when a peer reports that a recovery has removed this node.

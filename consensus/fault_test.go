@@ -59,7 +59,7 @@ type childWork struct {
 func (w childWork) config() NodeConfig {
 	var hits atomic.Int64
 	cfg := NodeConfig{
-		Cluster: "test", NodeID: w.Node, Members: w.Members, DataDir: w.Dir, InitIfEmpty: true, Standalone: len(w.Members) == 1, Logger: consensustest.Logger(),
+		Cluster: "test", NodeID: w.Node, Members: w.Members, DataDir: w.Dir, InitIfEmpty: true, Standalone: len(w.Members) == 1, LocalGateways: true, Logger: consensustest.Logger(),
 		Host: Config{RTT: 25 * time.Millisecond, Heartbeat: 50 * time.Millisecond, Election: cmp.Or(w.Election, 400*time.Millisecond), LogBytes: 1 << 20, LogEntries: 20, Drain: w.Drain},
 	}
 	cfg.Store.Boot = func() string { return w.Boot }

@@ -10,6 +10,7 @@ import (
 	"github.com/lni/dragonboat/v4"
 
 	"skein/catalog"
+	"skein/consensus/internal/groupcommit"
 	"skein/consensus/internal/raftdir"
 	"skein/internal/base/raftapi"
 )
@@ -18,12 +19,13 @@ import (
 const absentLog uint64 = 1 << 63
 
 // raftLogs gives access to the Pebble databases that hold a host's Raft logs. A group's log is in the store numbered by
-// its id modulo logStores. Groups in one store share its syncs, but also its flushes, compactions and backpressure.
-// raftLogs is safe for concurrent use.
+// its id modulo logStores. Groups in one store share its flushes, compactions and backpressure. raftLogs is safe for
+// concurrent use.
 type raftLogs struct {
 	raft       raftapi.Host
-	dir        string // Config.DataDir
-	hostname   string // names the directory of the logs within dir
+	shared     *groupcommit.LogDB // nil in the simulation
+	dir        string             // Config.DataDir
+	hostname   string             // names the directory of the logs within dir
 	deployment uint64
 	log        *slog.Logger
 	background func(func(context.Context)) // see Host.background

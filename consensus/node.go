@@ -49,8 +49,11 @@ type NodeConfig struct {
 	InitPrivileges bool
 	// Standalone is set for a single-node cluster that can never be joined.
 	Standalone bool
-	Zone       string // where the node is, for placement
-	Version    string // of the build
+	// LocalGateways promises that all gateways of a standalone node run in its process, and so end with it. A transaction
+	// then needs only one sync.
+	LocalGateways bool
+	Zone          string // where the node is, for placement
+	Version       string // of the build
 	// Slot is the node's ordinal in a set of SetSize workers, plus one. Both are 0 outside a set.
 	Slot, SetSize int
 	// InSlot returns the addresses of the set's worker with a slot. It is nil outside a set.
@@ -97,6 +100,7 @@ type Node struct {
 	loops  sync.WaitGroup
 	ready  chan struct{} // closed once this node is registered
 
+	logs     atomic.Pointer[raftLogs]       // the host's, for the store's goroutines; nil until it is open
 	noted    atomic.Pointer[compat.Cluster] // the cluster's version as recorded in the directory
 	behind   atomic.Int64                   // replicas that catchUp waits for
 	caughtUp atomic.Bool
@@ -191,6 +195,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.freeLogSpace(host, hostname, false)
 	options := cfg.Store
 	options.Dir, options.Logger = filepath.Join(cfg.DataDir, "store"), cfg.Logger
+	if host.defersSyncs {
+		options.SyncLog = n.syncDeferred
+	}
 	if n.store, err = storage.Open(options); err != nil {
 		return fmt.Errorf("opening the store in %s: %w", options.Dir, err)
 	}
@@ -204,7 +211,10 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if n.host, err = OpenHost(n.hostConfig()); err != nil {
 		return err
 	}
-	n.host.transport.Require(n.noted.Load().Required)
+	n.logs.Store(n.host.logs)
+	if err := useVersion(n.host, *n.noted.Load()); err != nil {
+		return err
+	}
 	if err := datadir.MarkStarted(cfg.DataDir); err != nil {
 		return err
 	}
@@ -280,7 +290,7 @@ func (n *Node) hostConfig() Config {
 	c.DataDir = filepath.Join(n.cfg.DataDir, "raft")
 	c.RaftAddress = n.own.RaftAddress
 	c.ListenAddress = n.cfg.ListenAddress
-	c.Store, c.Logger = n.store, n.cfg.Logger
+	c.Store, c.Logger, c.defersSyncs = n.store, n.cfg.Logger, n.cfg.Standalone && n.cfg.LocalGateways
 	c.declaredLost = func(by catalog.NodeID) {
 		n.refuse(sqlstate.New(sqlstate.ObjectNotInState, "node %d says that a recovery has removed node %d from the cluster, or another node has replaced it", by, c.NodeID).
 			WithHint("Do not start this data directory again. Join its machine as a new node, with an empty data directory."))

@@ -43,8 +43,19 @@ func (n *Node) noteVersion() error {
 	if err := datadir.WriteVersion(n.cfg.DataDir, version); err != nil {
 		return err
 	}
+	if err := useVersion(n.host, version); err != nil {
+		return err
+	}
 	n.noted.Store(&version)
-	n.host.transport.Require(version.Required)
 	n.log.Info("recorded the cluster's version in the data directory", "active_version", version.Active, "required_version", version.Required)
+	return nil
+}
+
+// useVersion acts on a version that the directory has recorded, and that so keeps older builds from opening it.
+func useVersion(h *Host, noted compat.Cluster) error {
+	h.transport.Require(noted.Required)
+	if shared := h.logs.shared; shared != nil && noted.Open(compat.SharedWAL) {
+		return shared.Enable()
+	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/lni/dragonboat/v4"
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
+	"skein/consensus/internal/groupcommit"
 	"skein/consensus/internal/syncutil"
 	"skein/sqlstate"
 )
@@ -48,7 +49,12 @@ var errLeaderChanged = errors.New("the leader changed")
 //     and are harmless to repeat.
 //
 // Both keep a bounded number of results: see package retention.
-func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure error) {
+func (g *group) propose(ctx context.Context, entry []byte) (sm.Result, error) {
+	return g.proposeEntry(ctx, entry, false)
+}
+
+// proposeEntry is propose. A deferred entry may not be durable yet when it returns: see replica.mayDefer.
+func (g *group) proposeEntry(ctx context.Context, entry []byte, deferred bool) (_ sm.Result, failure error) {
 	if committed := g.host.cfg.Committed; committed != nil {
 		defer func(began time.Time) {
 			if failure == nil {
@@ -67,6 +73,9 @@ func (g *group) propose(ctx context.Context, entry []byte) (_ sm.Result, failure
 		defer g.host.inFlight.Release(weight)
 	}
 	session := g.host.raft.GetNoOPSession(g.id)
+	if deferred {
+		session.ClientID = groupcommit.DeferredClient
+	}
 	timeout := min(minTimeout+time.Duration(len(entry)/timeoutBytes)*time.Second, maxTimeout)
 	accepted := time.Now() // the last attempt that was not refused as busy, or the first attempt
 	return g.retryWhileApplying(ctx, timeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
@@ -100,7 +109,7 @@ func (g *group) retryWhileApplying(ctx context.Context, timeout time.Duration, s
 // readIndex returns once this replica has applied everything that was acknowledged before the call. It uses Raft's
 // ReadIndex. A single replica applies every write before acknowledging it, so it needs that only once after its start.
 func (g *group) readIndex(ctx context.Context) error {
-	if g.singleReplica.Load() && g.caughtUp.Load() && !syncutil.IsClosed(g.closed) {
+	if g.needsNoReadIndex() {
 		return g.err()
 	}
 	if err := g.acquire(ctx); err != nil { // held until verifySingleReplica is done
@@ -117,6 +126,10 @@ func (g *group) readIndex(ctx context.Context) error {
 		g.caughtUp.Store(true)
 	}
 	return err
+}
+
+func (g *group) needsNoReadIndex() bool {
+	return g.singleReplica.Load() && g.caughtUp.Load() && !syncutil.IsClosed(g.closed)
 }
 
 // verifySingleReplica checks singleReplica against the Raft membership, because the flag was set from metadata that may

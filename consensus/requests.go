@@ -13,7 +13,8 @@ import (
 
 // Propose replicates a command of a local tablet, and returns when the command is durable on a quorum and applied here.
 // The result may carry an error for the user. Commands are idempotent, so Propose retries until ctx ends, or for 30
-// seconds if ctx has no deadline.
+// seconds if ctx has no deadline. With NodeConfig.LocalGateways, a step that decides no outcome becomes durable with the next
+// one that does.
 //
 // While the tablet is sealed for a split or merge, a new transaction waits until the seal is released or the tablet is
 // replaced. After ErrTabletReplaced, retry on the new tablets, which have inherited the outcomes of the old one's
@@ -100,7 +101,7 @@ func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command sto
 		r.reads.endWrite(write, err)
 		return storage.Result{}, fmt.Errorf("proposing to tablet %d: %w", id, err)
 	}
-	result, err := r.propose(ctx, entry)
+	result, err := r.proposeEntry(ctx, entry, r.mayDefer(command))
 	r.reads.endWrite(write, err)
 	if err != nil {
 		return storage.Result{}, fmt.Errorf("proposing to tablet %d: %w", id, err)

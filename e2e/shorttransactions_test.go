@@ -3,6 +3,8 @@ package e2e
 import (
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -114,8 +116,47 @@ func TestSequenceBlocksLeaveGapsOnlyAtACrash(t *testing.T) {
 	harness.ExpectRows(t, c, "SELECT (nextval('q') BETWEEN 8 AND 39)::int", "1")
 }
 
+// A kill loses the steps that were not synced. The payments that were acknowledged stay, and none stays in part.
+func TestShortTransactionsSurviveKillsOfOneNode(t *testing.T) {
+	t.Parallel()
+	const clients, rounds, paymentsEach = 4, 3, 10
+	data := t.TempDir()
+	s := harness.StartDev(t, data)
+	runEach(t, harness.Dial(t, s.Flight), shortTables, 3)
+	var acknowledged atomic.Int64
+	for round := 1; round <= rounds; round++ {
+		var payers, started sync.WaitGroup
+		for wallet := 1; wallet <= clients; wallet++ {
+			c, ctx := harness.Dial(t, s.Flight), harness.Context(t)
+			started.Add(1)
+			payers.Go(func() {
+				enough := sync.OnceFunc(started.Done)
+				defer enough()
+				script := fmt.Sprintf("BEGIN; UPDATE wallets SET cents = cents + 1 WHERE id = %d; INSERT INTO payments (cents) VALUES (1); COMMIT", wallet)
+				for paid := 1; ; paid++ {
+					if _, err := harness.Query(ctx, c, script); err != nil {
+						return
+					}
+					if acknowledged.Add(1); paid == paymentsEach {
+						enough()
+					}
+				}
+			})
+		}
+		started.Wait()
+		s.Kill()
+		payers.Wait()
+		if acknowledged.Load() < int64(round*clients*paymentsEach) {
+			t.Fatalf("only %d payments have succeeded", acknowledged.Load())
+		}
+		s = harness.StartDev(t, data)
+		harness.ExpectRows(t, harness.Dial(t, s.Flight), fmt.Sprintf(
+			"SELECT (SELECT sum(cents) FROM wallets) - count(*), (count(*) - %d BETWEEN 0 AND %d)::int FROM payments", acknowledged.Load(), round*clients), "0,1")
+	}
+}
+
 // payEverywhere runs short transactions on all workers. One of the release would refuse the messages behind the gates
-// InlinePrepares, KeyLookups and BufferedReads.
+// InlinePrepares, KeyLookups, BufferedReads and SessionActions.
 func (g gateChecks) payEverywhere() {
 	for _, gateway := range g.Flights {
 		c := harness.Dial(g.T, gateway)

@@ -52,6 +52,10 @@ type Options struct {
 	// Boot returns the machine's boot id, by default the kernel's. Unsynced writes from another boot are considered
 	// lost.
 	Boot func() string
+	// SyncLog must be set if an entry may be applied before it is durable in its Raft log, and must make all applied entries
+	// durable. The store calls it before each checkpoint, and rolls back to that checkpoint after any crash. It
+	// thus never has the effect of an entry that the log has lost. The log must be synced before Close.
+	SyncLog func() error
 	// Fault is called at each fault injection point, for tests.
 	Fault func(kv.FaultPoint)
 	// Volume replaces the measurement of the volume's free and total bytes, for tests.
@@ -88,7 +92,9 @@ func (o Options) withDefaults() Options {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Boot == nil {
+	if o.SyncLog != nil {
+		o.Boot = func() string { return "" }
+	} else if o.Boot == nil {
 		o.Boot = disk.BootID
 	}
 	return o
@@ -96,7 +102,7 @@ func (o Options) withDefaults() Options {
 
 // database returns the options that concern the key-value store.
 func (o *Options) database() kv.Options {
-	return kv.Options{Dir: o.Dir, Logger: o.Logger, ReserveBytes: o.ReserveBytes, Fault: o.Fault, Tune: o.tune, Memory: o.Memory, Volume: o.Volume}
+	return kv.Options{Dir: o.Dir, Logger: o.Logger, ReserveBytes: o.ReserveBytes, Fault: o.Fault, Tune: o.tune, Memory: o.Memory, Volume: o.Volume, SyncLog: o.SyncLog}
 }
 
 // fault calls the fault injection hook, if there is one.

@@ -32,7 +32,7 @@ func (offline) GetSnapshotConnection(context.Context, string) (raftio.ISnapshotC
 func TestCompactionsMayDescend(t *testing.T) {
 	cfg := config.NodeHostConfig{NodeHostDir: t.TempDir(), RTTMillisecond: 100, RaftAddress: "node"}
 	cfg.Expert.TransportFactory, cfg.Expert.LogDB = offline{}, config.GetTinyMemLogDBConfig()
-	host, err := Open(cfg, offline{})
+	host, _, err := Open(cfg, offline{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/config"
 	"github.com/lni/dragonboat/v4/raftio"
+
+	"skein/consensus/internal/groupcommit"
 )
 
 // Registry has the methods of dragonboat's internal interface INodeRegistry.
@@ -32,31 +34,29 @@ type Registry interface {
 // The transport is already receiving while the registry is swapped. To avoid a data race, it must not make dragonboat
 // use the registry before a group has started. It therefore passes on no source address, and no snapshot of an unknown
 // group.
-func Open(cfg config.NodeHostConfig, registry Registry) (*dragonboat.NodeHost, error) {
-	host, err := open(cfg)
+func Open(cfg config.NodeHostConfig, registry Registry) (*dragonboat.NodeHost, *groupcommit.LogDB, error) {
+	host, logs, err := open(cfg)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	err = catch(func() error {
 		field(host, "nodes").Set(reflect.ValueOf(registry))
 		field(host, "transport", "resolver").Set(reflect.ValueOf(registry))
-		logs := field(host, "mu", "logdb")
-		logs.Set(reflect.ValueOf(orderCompactions(logs.Interface().(raftio.ILogDB))))
 		return nil
 	})
 	if err != nil {
-		return nil, errors.Join(err, Close(host))
+		return nil, nil, errors.Join(err, Close(host))
 	}
-	return host, nil
+	return host, logs, nil
 }
 
 // WithLogs opens a host, passes its log store to f, and closes it.
 func WithLogs(cfg config.NodeHostConfig, f func(raftio.ILogDB) error) error {
-	host, err := open(cfg)
+	host, logs, err := open(cfg)
 	if err != nil {
 		return err
 	}
-	err = catch(func() error { return f(field(host, "mu", "logdb").Interface().(raftio.ILogDB)) })
+	err = catch(func() error { return f(logs) })
 	return errors.Join(err, Close(host))
 }
 
@@ -68,7 +68,7 @@ func Close(host interface{ Close() }) error {
 	return nil
 }
 
-func open(cfg config.NodeHostConfig) (host *dragonboat.NodeHost, err error) {
+func open(cfg config.NodeHostConfig) (host *dragonboat.NodeHost, logs *groupcommit.LogDB, err error) {
 	err = catch(func() error {
 		// For some damaged files, dragonboat returns neither a host nor an error.
 		if host, err = dragonboat.NewNodeHost(cfg); host == nil {
@@ -76,7 +76,13 @@ func open(cfg config.NodeHostConfig) (host *dragonboat.NodeHost, err error) {
 		}
 		return nil
 	})
-	return host, err
+	if err != nil {
+		return nil, nil, err
+	}
+	if logs, err = wrapLogs(host); err != nil {
+		return nil, nil, errors.Join(err, Close(host))
+	}
+	return host, logs, nil
 }
 
 // catch returns a panic of f as an error. dragonboat panics at unusable directories and ports.

@@ -39,8 +39,8 @@ var sizesFound = min(receiveQueueLen, proposalQueueLen, readQueueLen, proposalSh
 
 func init() {
 	receiveQueueLen, proposalQueueLen, readQueueLen = 16, 32, 64
-	proposalShards = 1 // Each shard has a random source of 5 KiB, and is visited at every tick.
-	entrySliceSize, entrySliceFree = 64, 16
+	proposalShards = 1                     // Each shard has a random source of 5 KiB, and is visited at every tick.
+	entrySliceSize, entrySliceFree = 16, 4 // A new slice is allocated whenever all entries are applied.
 }
 
 // Queues grows the queues of a host's replicas on demand. It is safe for concurrent use.

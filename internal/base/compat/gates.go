@@ -99,3 +99,9 @@ const KeyLookups Gate = 5
 
 // BufferedReads gates the rows that a transaction sends with its query instead of staging them.
 const BufferedReads Gate = 5
+
+// SharedWAL gates the write-ahead log in which the Raft groups of a worker share their syncs. Release 0.4 would not replay it.
+const SharedWAL Gate = 5
+
+// SessionActions gates the steps and lock requests of transactions that travel in a pull session.
+const SessionActions Gate = 5

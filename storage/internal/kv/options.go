@@ -19,6 +19,8 @@ type Options struct {
 	ReserveBytes int64
 	// Volume, if not nil, replaces the measurement of the volume.
 	Volume func() (free, total int64)
+	// SyncLog, if not nil, is called for each checkpoint, after its version is chosen and before it is written.
+	SyncLog func() error
 	// Fault, if not nil, is called at each fault injection point.
 	Fault func(FaultPoint)
 	// Tune, if not nil, adjusts Badger's options.

@@ -91,6 +91,11 @@ func (db *DB) moveCheckpoint(pin *badger.Txn, boot string) error {
 	if err != nil {
 		return err
 	}
+	if db.opts.SyncLog != nil {
+		if err := db.opts.SyncLog(); err != nil {
+			return err
+		}
+	}
 	db.opts.fault(FaultSyncMark)
 	checkpoint.Version, checkpoint.Boot = pin.ReadTs(), boot
 	if err := disk.WriteCheckpoint(db.opts.Dir, checkpoint); err != nil {

@@ -136,7 +136,8 @@ func workerDirectory(data string) string { return filepath.Join(data, "worker") 
 func (p *process) devNode(data, version string, c *config.Dev, self consensus.Peer) consensus.NodeConfig {
 	const id = catalog.NodeID(1)
 	return consensus.NodeConfig{
-		Cluster: devCluster, NodeID: id, DataDir: workerDirectory(data), InitIfEmpty: true, Standalone: true, Version: version, DiskReserve: c.ReserveBytes(),
+		Cluster: devCluster, NodeID: id, DataDir: workerDirectory(data), InitIfEmpty: true, Version: version, DiskReserve: c.ReserveBytes(),
+		Standalone: true, LocalGateways: true,
 		Store:   storage.Options{CacheBytes: p.cacheBytes, DefaultOf: worker.ColumnDefault, ComputedKeys: worker.ComputedKeys, HistoryMinFree: c.HistoryMinFree},
 		Members: map[catalog.NodeID]consensus.Peer{id: self}, InitPrivileges: c.InitPrivileges,
 	}
