@@ -114,17 +114,14 @@ func (a *admission) admitChunk(chunk *raftpb.Chunk) bool {
 // members with space form a quorum. The error stops the replica, and saves the reserve for the groups that need this
 // node.
 func (a *admission) protectReserve(id catalog.TabletID, commands []storage.Command) error {
-	if storage.RowBytes(commands) == 0 {
+	r, ok := a.replicas.get(id)
+	if !ok || len(r.memberNodes()) == 1 || storage.RowBytes(commands) == 0 {
 		return nil
 	}
-	full := a.space.volume.CheckSpace()
-	if full == nil {
-		return nil
+	if full := a.space.volume.CheckSpace(); full != nil && !a.space.mayBeNeeded(r) {
+		return full
 	}
-	if r, ok := a.replicas.get(id); !ok || a.space.mayBeNeeded(r) {
-		return nil
-	}
-	return full
+	return nil
 }
 
 // halt is group.fail for a caller outside the state machine. It records the failure only after the replica has stopped,

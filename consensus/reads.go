@@ -132,6 +132,9 @@ func (r *readTracker) endWrite(f *pendingWrite, err error) {
 // awaitReadable returns once the local replica may serve reads at a timestamp. The node's clock must have observed that
 // timestamp.
 func (r *readTracker) awaitReadable(ctx context.Context, timestamp uint64) error {
+	if r.readableNow(timestamp) {
+		return nil
+	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, defaultTimeout)
@@ -159,19 +162,32 @@ func (r *readTracker) awaitReadable(ctx context.Context, timestamp uint64) error
 	}
 }
 
-// awaitWrites registers a read, and waits for the pending writes that may commit at or below its timestamp. It returns
-// the session at the time of the registration.
-func (r *readTracker) awaitWrites(ctx context.Context, timestamp uint64) (session uint64, err error) {
+// readableNow is awaitReadable for the usual read, which has nothing to wait for and so needs no timer.
+func (r *readTracker) readableNow(timestamp uint64) bool {
+	if g := r.group; g.singleReplica.Load() && (!g.needsNoReadIndex() || g.err() != nil) {
+		return false
+	}
+	session, ahead := r.register(timestamp)
+	return len(ahead) == 0 && r.covers(session, timestamp)
+}
+
+// register records a read. It returns the current session, and the pending writes that may commit at or below the read.
+func (r *readTracker) register(timestamp uint64) (session uint64, ahead []*pendingWrite) {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.served = max(r.served, timestamp)
-	session = r.session
-	var ahead []*pendingWrite
 	for f := range r.pending {
 		if f.minTimestamp <= timestamp {
 			ahead = append(ahead, f)
 		}
 	}
-	r.mu.Unlock()
+	return r.session, ahead
+}
+
+// awaitWrites registers a read, and waits for the writes ahead of it. It returns the session at the time of the
+// registration.
+func (r *readTracker) awaitWrites(ctx context.Context, timestamp uint64) (session uint64, err error) {
+	session, ahead := r.register(timestamp)
 	for _, f := range ahead {
 		select {
 		case <-f.done:
