@@ -252,8 +252,8 @@ func (c *keyCheck) state(seg *manifest.Entry, row int) rowState {
 	return rowLives
 }
 
-// committed calls visit for each pair of a row in the set and a committed row, deleted or not, with equal keys. If
-// visit returns false, the rest of that segment is skipped.
+// committed calls visit for each pair of a row in the set and a committed row, deleted or not, with equal keys. It may
+// omit deleted rows. If visit returns false, the rest of that segment is skipped.
 func (c *keyCheck) committed(set *keySet, visit func(seg *manifest.Entry, key []byte, row, other int) bool) error {
 	if c.tx.truncates() {
 		return nil
@@ -264,8 +264,14 @@ func (c *keyCheck) committed(set *keySet, visit func(seg *manifest.Entry, key []
 		}
 		for i := range set.meta.Rows {
 			key, row := set.sorted.At(i)
+			found := false // Only one committed row with a key is not deleted.
 			err := c.overlapping(key, key, func(old *manifest.Entry) error {
+				if found || old.Meta.Key.Lacks(set.hash(i)) {
+					return nil
+				}
 				return set.probe(&keySet{a: c.a, id: old.ID, meta: old.Meta}, i, i+1, func(key []byte, _, other int) bool {
+					_, dead := old.Deletes.DeletedAt(other)
+					found = found || !dead
 					return visit(old, key, row, other)
 				})
 			})

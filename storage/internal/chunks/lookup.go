@@ -29,7 +29,7 @@ type keyLookup struct {
 // compaction may have brought several versions of a row together.
 func (r *Reader) KeyRows(id uint64, meta *segment.Meta, probe *segment.KeyProbe) ([]int, error) {
 	k := meta.Key
-	if bytes.Compare(probe.Key, k.Min) < 0 || bytes.Compare(probe.Key, k.Max) > 0 {
+	if bytes.Compare(probe.Key, k.Min) < 0 || bytes.Compare(probe.Key, k.Max) > 0 || k.Lacks(probe.Hash) {
 		return nil, nil
 	}
 	if meta.Rows == 1 {
@@ -42,6 +42,9 @@ func (r *Reader) KeyRows(id uint64, meta *segment.Meta, probe *segment.KeyProbe)
 	var rows []int
 	err := r.withBytes(id, meta, k.Chunk, &k.Verified, func(index *encoding.Buffer) error {
 		may, at, err := segment.BloomMayContain(index, probe.Hash)
+		if err == nil {
+			err = k.KeepBloom(index, at)
+		}
 		if err != nil || !may {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/gofrs/flock"
@@ -21,9 +22,10 @@ type DB struct {
 	opts   Options
 	lock   *flock.Flock // nil when read-only
 
-	files     *disk.Allocator  // nil when read-only or in memory
-	reserve   *reserve.Reserve // nil outside of a node
-	overdraft atomic.Int64     // see AdmitRows
+	files     *disk.Allocator           // nil when read-only or in memory
+	reserve   *reserve.Reserve          // nil outside of a node
+	overdraft atomic.Int64              // see AdmitRows
+	ampleAt   atomic.Pointer[time.Time] // see CheckSpace
 
 	durable durability
 	// commitMu is shared by commits. Garbage collection holds it alone while it

@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"time"
+
 	"skein/internal/base/reserve"
 	"skein/storage/internal/disk"
 )
@@ -13,15 +15,25 @@ func (db *DB) CheckSpace(bytes int64) error {
 	if db.opts.ReserveBytes < 0 {
 		return nil
 	}
+	if seen := db.ampleAt.Load(); seen != nil && bytes == 0 && time.Since(*seen) < ampleFor {
+		return nil
+	}
 	free, size, err := db.Volume()
 	if err != nil {
 		return disk.WrapError(err, "looking up the free space of %s", db.opts.Dir)
 	}
-	if need := Threshold(db.opts.ReserveBytes+bytes, size); free < uint64(need) {
+	need := Threshold(db.opts.ReserveBytes+bytes, size)
+	if free < uint64(need) {
 		return db.reserve.Shortage(db.opts.Dir, int64(free), need)
+	}
+	if free > uint64(need)+ampleBytes && db.opts.Volume == nil {
+		db.ampleAt.Store(new(time.Now()))
 	}
 	return nil
 }
+
+// A volume with ampleBytes to spare is not measured again for ampleFor, because each small write would ask three times.
+const ampleBytes, ampleFor = 1 << 30, 20 * time.Millisecond
 
 // Threshold scales the bytes that must be free to a volume's size, which is 0 if unknown.
 func Threshold(bytes, volume int64) int64 {

@@ -265,6 +265,28 @@ func BloomMayContain(index *encoding.Buffer, hash uint64) (may bool, end int, er
 	return bloomHas(block, hash), end, nil
 }
 
+// maxKeptBloom bounds the filter that KeepBloom keeps. Compaction leaves a tablet only a few segments of each small size.
+const maxKeptBloom = 8 << 10
+
+// KeepBloom copies a small Bloom filter out of the segment's encoded key index, in which it ends at an offset. Scattered
+// updates leave small segments whose key ranges all overlap, and each lookup would otherwise fetch them all.
+func (k *KeyMeta) KeepBloom(index *encoding.Buffer, end int) error {
+	if end <= 4 || end-4 > maxKeptBloom || k.bloom.Load() != nil {
+		return nil
+	}
+	filter, err := index.Slice(4, end)
+	if err == nil {
+		k.bloom.Store(new(bytes.Clone(filter)))
+	}
+	return err
+}
+
+// Lacks reports whether a kept Bloom filter rules out the key with a hash.
+func (k *KeyMeta) Lacks(hash uint64) bool {
+	filter := k.bloom.Load()
+	return filter != nil && !bloomHas(bloomAt(*filter, hash), hash)
+}
+
 // Rows returns the rows that have the key.
 func (s *SortedKeys) Rows(key []byte) []int {
 	var rows []int

@@ -110,6 +110,8 @@ type KeyMeta struct {
 	Duplicate []byte      // smallest key that two rows share; empty for none
 	Chunk     ChunkRef    // location of the index
 	Verified  atomic.Bool // set once the chunk has passed its checksum
+	// bloom is the Bloom filter of a small segment, once a lookup has read it. See KeepBloom.
+	bloom atomic.Pointer[[]byte]
 }
 
 // Meta is the decoded metadata of a segment.
