@@ -69,6 +69,8 @@ type Authority struct {
 
 	mu    sync.Mutex
 	ready []*cachedKey // in order of first use; at most maxCachedKeys
+
+	opened openedEnvelopes
 }
 
 // cachedKey pools the HMAC states of one secret, which are cheaper to reset than to create.

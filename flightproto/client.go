@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -24,6 +25,7 @@ import (
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
+	"skein/internal/base/rawconn"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -62,6 +64,9 @@ func ServerOptions() []grpc.ServerOption {
 	}
 }
 
+// Listener returns the listener on which a server of this protocol is cheapest.
+func Listener(l net.Listener) net.Listener { return rawconn.Listener(l, keepaliveTimeout) }
+
 func dialOptions() []grpc.DialOption {
 	retry := backoff.DefaultConfig
 	retry.BaseDelay, retry.MaxDelay = 50*time.Millisecond, 2*time.Second
@@ -76,6 +81,9 @@ func dialOptions() []grpc.DialOption {
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveEvery, Timeout: keepaliveTimeout}),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: 2 * time.Second}),
 		grpc.WithNoProxy(),
+		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			return rawconn.Dial(ctx, address, keepaliveTimeout)
+		}),
 	}
 }
 
@@ -197,7 +205,7 @@ func (c *Conn) TransactIn(ctx context.Context, cluster compat.Cluster, request *
 		return nil, err
 	}
 	response := &pb.TransactResponse{}
-	return response, c.markUnavailable(ctx, c.exchange(ctx, action, body, response))
+	return response, c.markUnavailable(ctx, c.callIn(ctx, cluster, action, body, response))
 }
 
 // Status asks for the state of the worker and its tablets. The authorization is
@@ -241,6 +249,10 @@ func (c *Conn) exchange(ctx context.Context, action string, body []byte, respons
 	if err != nil {
 		return err
 	}
+	return c.decodeResult(action, raw, response)
+}
+
+func (c *Conn) decodeResult(action string, raw []byte, response proto.Message) error {
 	if err := wire.Decode(raw, response, wire.MaxMessageBytes); err != nil {
 		return fmt.Errorf("worker %s: response to %s: %w", c.address, action, err)
 	}

@@ -144,6 +144,7 @@ func everyCall(ctx context.Context, c *Conn) map[string]func() error {
 		"FullProgress":         func() error { return only(c.FullProgress(ctx, "q", nil)) },
 		"Keep":                 func() error { return only(c.Keep(ctx, &pb.KeepRequest{})) },
 		"Lock":                 func() error { return only(c.Lock(ctx, &pb.LockRequest{})) },
+		"LockIn":               func() error { return only(c.LockIn(ctx, compat.Cluster{}, &pb.LockRequest{})) },
 		"LookUp":               func() error { return only(c.LookUp(ctx, &pb.Ticket{})) },
 		"Maintain":             func() error { return c.Maintain(ctx, Maintenance{}) },
 		"Meta":                 func() error { return only(c.Meta(ctx, "version", nil, nil)) },

@@ -201,14 +201,19 @@ func (p *Puller) end(encoded []byte) error {
 	if len(end.GetFailure()) == 0 {
 		return nil
 	}
+	return p.conn.failureOf(end)
+}
+
+// failureOf returns the error of a request in a session that has failed.
+func (c *Conn) failureOf(end *pb.PullEnd) error {
 	failure := status.New(codes.OK, "").Proto()
 	if err := proto.Unmarshal(end.GetFailure(), failure); err != nil {
-		return wire.Malformed("worker %s: the failure of a pull: %v", p.conn.address, err)
+		return wire.Malformed("worker %s: the failure of a pull: %v", c.address, err)
 	}
 	if failure.GetCode() == int32(codes.OK) { // a status of OK would look like a successful end
-		return wire.Malformed("worker %s: a pull failed without a reason", p.conn.address)
+		return wire.Malformed("worker %s: a pull failed without a reason", c.address)
 	}
-	return p.conn.failed(status.ErrorProto(failure))
+	return c.failed(status.ErrorProto(failure))
 }
 
 // Clock is the worker's clock at the end, 0 before.

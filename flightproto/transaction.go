@@ -6,7 +6,9 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
+	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
+	"skein/internal/base/compat"
 	"skein/internal/rowid"
 )
 
@@ -21,8 +23,17 @@ const SubjectKeep = "keep"
 
 // Lock locks rows and keys for a transaction.
 func (c *Conn) Lock(ctx context.Context, request *pb.LockRequest) (*pb.LockResponse, error) {
+	return c.LockIn(ctx, compat.Cluster{}, request)
+}
+
+// LockIn is Lock in the cheapest way that the cluster's version allows.
+func (c *Conn) LockIn(ctx context.Context, cluster compat.Cluster, request *pb.LockRequest) (*pb.LockResponse, error) {
 	response := &pb.LockResponse{}
-	return response, c.call(ctx, ActionLock, request, response)
+	body, err := wire.Encode(request, wire.MaxMessageBytes)
+	if err != nil {
+		return response, err
+	}
+	return response, c.callIn(ctx, cluster, ActionLock, body, response)
 }
 
 // Keep is the heartbeat of open transactions. It also releases the locks of ended ones.

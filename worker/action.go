@@ -2,10 +2,12 @@ package worker
 
 import (
 	"context"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/protobuf/proto"
 
+	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
@@ -87,27 +89,49 @@ func (s *Server) DoAction(action *flight.Action, stream flight.FlightService_DoA
 		return flightproto.ToStatus(err)
 	}
 	defer leave()
-	ctx, cancel := s.bound(stream.Context())
-	defer cancel()
-	for _, a := range s.actions {
-		if a.name != action.GetType() {
-			continue
-		}
-		if err := s.callers.admit(ctx, action); err != nil {
-			return flightproto.ToStatus(err)
-		}
-		results, err := a.run(ctx, action.GetBody())
-		if err != nil {
-			return flightproto.ToStatus(withCause(ctx, err))
-		}
-		for _, result := range results {
-			if err := stream.Send(&flight.Result{Body: result}); err != nil {
-				return err
-			}
-		}
-		return nil
+	results, err := s.runAction(stream.Context(), action)
+	if err != nil {
+		return flightproto.ToStatus(err)
 	}
-	return flightproto.ToStatus(sqlstate.New(sqlstate.FeatureNotSupported, "a worker has no action %q", action.GetType()))
+	for _, result := range results {
+		if err := stream.Send(&flight.Result{Body: result}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runAction runs an action of a call that has entered the server.
+func (s *Server) runAction(ctx context.Context, action *flight.Action) ([][]byte, error) {
+	at := slices.IndexFunc(s.actions, func(a actionType) bool { return a.name == action.GetType() })
+	if at < 0 {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a worker has no action %q", action.GetType())
+	}
+	ctx, cancel := s.bound(ctx)
+	defer cancel()
+	if err := s.callers.admit(ctx, action); err != nil {
+		return nil, err
+	}
+	results, err := s.actions[at].run(ctx, action.GetBody())
+	if err != nil {
+		return nil, withCause(ctx, err)
+	}
+	return results, nil
+}
+
+// runInSession is runAction in a pull session. Only the requests of transactions may come this way, because the server's
+// interceptors do not see them.
+func (s *Server) runInSession(ctx context.Context, action *flight.Action) (results [][]byte, err error) {
+	switch action.GetType() {
+	case flightproto.ActionTransact, flightproto.ActionTransactRehearsal, flightproto.ActionLock:
+	default:
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a session cannot carry the action %q", action.GetType())
+	}
+	err = exec.Guard("serving a transaction", func() (err error) { // Nothing else recovers a panic in a session's goroutine.
+		results, err = s.runAction(ctx, action)
+		return err
+	})
+	return results, err
 }
 
 // withCause replaces the error of a cancelled context with the cause of the cancellation.

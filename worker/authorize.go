@@ -96,12 +96,33 @@ func (z *authorizer) authorizeTable(ctx context.Context, subject string, envelop
 	return claims.Covers(flightproto.Coverage{Tables: []catalog.TableID{catalog.TableID(table)}})
 }
 
+// authorizeLookup is authorizeTable for a lookup. One that locks its row needs the envelope of its transaction.
+func (z *authorizer) authorizeLookup(ctx context.Context, request *pb.LookupRequest, envelope []byte) error {
+	if lock := request.GetLock(); lock != nil {
+		return z.authorizeTable(ctx, lock.GetTransactionId(), envelope, request.GetTableId())
+	}
+	claims, err := z.sharedClaims(ctx, flightproto.SubjectLookup, envelope)
+	if err != nil {
+		return err
+	}
+	return claims.Covers(flightproto.Coverage{Tables: []catalog.TableID{catalog.TableID(request.GetTableId())}})
+}
+
+// sharedClaims is claims for an envelope that several requests carry. The caller must not modify them.
+func (z *authorizer) sharedClaims(ctx context.Context, subject string, envelope []byte) (*flightproto.Claims, error) {
+	if len(envelope) > flightproto.MaxAuthorizationBytes {
+		return z.claims(ctx, subject, envelope)
+	}
+	return z.verified(ctx, func(a *flightproto.Authority) (*flightproto.Claims, error) { return a.VerifyShared(subject, envelope) })
+}
+
 // authorizeStep is authorize for a step of a transaction, which may carry a write.
 func (z *authorizer) authorizeStep(ctx context.Context, request *pb.TransactRequest) error {
-	if write := request.GetWrite(); write != nil {
-		return z.authorizeTable(ctx, request.GetTransactionId(), request.GetAuthorization(), write.GetTableId())
+	claims, err := z.sharedClaims(ctx, request.GetTransactionId(), request.GetAuthorization())
+	if write := request.GetWrite(); write != nil && err == nil {
+		return claims.Covers(flightproto.Coverage{Tables: []catalog.TableID{catalog.TableID(write.GetTableId())}})
 	}
-	return z.authorize(ctx, request.GetTransactionId(), request.GetAuthorization())
+	return err
 }
 
 // verified runs verify, and retries it if the envelope's key has not reached this worker yet.

@@ -129,8 +129,12 @@ func TestEnvelopesMustCoverTheTables(t *testing.T) {
 		}
 		tablet, txn := uint64(table.Tablets[0].ID), "inline"+string(want)
 		lookup := &pb.LookupRequest{TableId: uint64(table.ID), TabletId: tablet, Snapshot: n.clock.Now()}
-		if _, err := n.conn.LookUp(t.Context(), &pb.Ticket{QueryId: "q", Authorization: envelope("q"), Lookup: lookup}); sqlstate.CodeOf(err) != want {
+		if _, err := n.conn.LookUp(t.Context(), &pb.Ticket{QueryId: "q", Authorization: envelope(flightproto.SubjectLookup), Lookup: lookup}); sqlstate.CodeOf(err) != want {
 			t.Errorf("a lookup covered for %v: %v", covered, err)
+		}
+		lookup.Lock = &pb.LockRequest{TransactionId: txn}
+		if _, err := n.conn.LookUp(t.Context(), &pb.Ticket{Authorization: envelope(flightproto.SubjectLookup), Lookup: lookup}); sqlstate.CodeOf(err) != sqlstate.InsufficientPrivilege {
+			t.Errorf("a lock without the envelope of its transaction: %v", err)
 		}
 		if _, err := n.conn.Transact(t.Context(), &pb.TransactRequest{
 			Step: pb.TransactRequest_PREPARE, TransactionId: txn, TabletId: tablet, PrimaryTabletId: tablet, Authorization: envelope(txn),

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -33,8 +32,7 @@ func (s *Server) LookUp(ctx context.Context, ticket *pb.Ticket) (response *pb.Lo
 // lookUp reads one row by its primary key, without a plan, and locks it if the request says so.
 func (s *Server) lookUp(ctx context.Context, ticket *pb.Ticket) (*pb.LookupResponse, error) {
 	request := ticket.GetLookup()
-	subject := cmp.Or(request.GetLock().GetTransactionId(), ticket.GetQueryId())
-	if err := s.auth.authorizeTable(ctx, subject, ticket.GetAuthorization(), request.GetTableId()); err != nil {
+	if err := s.auth.authorizeLookup(ctx, request, ticket.GetAuthorization()); err != nil {
 		return nil, err
 	}
 	id := catalog.TabletID(request.GetTabletId())

@@ -18,7 +18,7 @@ import (
 )
 
 // DoExchange serves a sequence of pulls. A pull is a query with a small result that is started by its ticket. See
-// flightproto.Conn.Pull.
+// flightproto.Conn.Pull. The session also carries lookups, and the requests of transactions.
 func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error {
 	if err := s.callers.admit(stream.Context(), nil); err != nil {
 		return flightproto.ToStatus(err)
@@ -33,8 +33,8 @@ func (s *Server) DoExchange(stream flight.FlightService_DoExchangeServer) error 
 
 // servePulls runs one pull session. When closing is closed, the session ends after
 // its current pull.
-func (s *fragmentService) servePulls(stream flight.FlightService_DoExchangeServer, lookups flightproto.LocalLookups, closing <-chan struct{}) (err error) {
-	p := &pulls{service: s, lookups: lookups, stream: stream, over: make(chan error, 1)}
+func (s *fragmentService) servePulls(stream flight.FlightService_DoExchangeServer, server *Server, closing <-chan struct{}) (err error) {
+	p := &pulls{service: s, server: server, stream: stream, over: make(chan error, 1)}
 	// Receiving and sending block until the RPC ends, so another goroutine runs the session while this one waits for a
 	// reason to end it.
 	p.idle = time.AfterFunc(flightproto.SessionIdle, p.expire)
@@ -56,7 +56,7 @@ var errConsumerGone = fmt.Errorf("the consumer went away: %w", context.Canceled)
 // pulls is one session of a gateway.
 type pulls struct {
 	service *fragmentService
-	lookups flightproto.LocalLookups
+	server  *Server // serves lookups and actions
 	stream  flight.FlightService_DoExchangeServer
 	over    chan error // ends the session with the first error or nil sent
 	idle    *time.Timer
@@ -145,7 +145,7 @@ func (p *pulls) run() {
 		if !p.begin() {
 			return
 		}
-		err = p.serve(request.GetAppMetadata())
+		err = p.serve(request)
 		if !p.done() || err != nil {
 			p.end(err)
 			return
@@ -154,13 +154,17 @@ func (p *pulls) run() {
 }
 
 // serve answers one pull. A failure of the query is sent in the answer. A returned error ends the session.
-func (p *pulls) serve(raw []byte) error {
+func (p *pulls) serve(request *flight.FlightData) error {
+	if action := flightproto.ActionInSession(request); action != nil {
+		results, err := p.server.runInSession(p.stream.Context(), action)
+		return flightproto.AnswerAction(p.stream, results, err)
+	}
 	ticket := &pb.Ticket{}
-	if err := flightproto.Decode(raw, ticket, flightproto.MaxTicketBytes); err != nil {
+	if err := flightproto.Decode(request.GetAppMetadata(), ticket, flightproto.MaxTicketBytes); err != nil {
 		return err
 	}
 	if ticket.GetLookup() != nil {
-		response, err := p.lookups.LookUp(p.stream.Context(), ticket)
+		response, err := p.server.LookUp(p.stream.Context(), ticket)
 		if err != nil {
 			return flightproto.FailPull(p.stream, ticket.GetQueryId(), err)
 		}

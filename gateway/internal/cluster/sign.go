@@ -18,6 +18,7 @@ const envelopeLife = 24 * time.Hour
 type Signer struct {
 	authority *flightproto.Authority
 	identify  func(context.Context) auth.Identity
+	lookups   lookupEnvelopes
 }
 
 // Sign returns the caller's authorization envelope for a query or transaction id. It covers no data.

@@ -22,7 +22,7 @@ import (
 	"skein/internal/base/rules"
 )
 
-// errNeedsPlan means that a query is no lookup, or that its request or its row is too large for one. It has sent no rows.
+// errNeedsPlan means that a query is neither a lookup nor a short list of values, or that it is too large for a lookup. It has sent no rows.
 var errNeedsPlan = errors.New("the query needs a distributed plan")
 
 // keyLookup is one attempt of a query that reads a row by its primary key.
@@ -132,8 +132,12 @@ func (k *keyLookup) send(ctx context.Context, addr string, request *pb.LookupReq
 		return nil, err
 	}
 	ticket := &pb.Ticket{QueryId: k.id, MetadataVersion: k.snap.Version(), Lookup: request}
-	subject := cmp.Or(request.GetLock().GetTransactionId(), k.id)
-	if ticket.Authorization, err = k.cluster.Signer.SignFor(ctx, subject, flightproto.Coverage{Tables: []catalog.TableID{k.Table.ID}}); err != nil {
+	if lock := request.GetLock(); lock != nil {
+		ticket.Authorization, err = k.cluster.Signer.SignFor(ctx, lock.GetTransactionId(), flightproto.Coverage{Tables: []catalog.TableID{k.Table.ID}})
+	} else {
+		ticket.Authorization, err = k.cluster.Signer.SignLookup(ctx, k.Table.ID)
+	}
+	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
@@ -88,12 +89,16 @@ type Commit struct {
 
 	timestamp uint64 // lower bound of the commit timestamp
 	permit    cluster.Permit
+	envelope  []byte // of all steps
 }
 
 // Commit runs all phases. After an error for which MustAbort holds, the caller aborts the participants.
 func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 	if t.Since == 0 {
 		t.Since = c.cluster.Clock.Now()
+	}
+	if t.envelope, err = c.cluster.Signer.SignFor(ctx, t.ID, t.inlineTables()); err != nil {
+		return err
 	}
 	if err := c.prepare(ctx, t); err != nil {
 		return retry.Cause(ctx, err)
@@ -155,9 +160,20 @@ func (t *Commit) prepares() bool {
 	return len(t.Participants) > 1 || t.Validate != nil || t.Confirm != nil || len(t.Catalog) > 0 || t.Participants[0].Inline != nil
 }
 
+// inlineTables lists the tables whose rows the steps carry.
+func (t *Commit) inlineTables() (data flightproto.Coverage) {
+	for _, p := range t.Participants {
+		if p.Inline != nil && !slices.Contains(data.Tables, catalog.TableID(p.Inline.Header.GetTableId())) {
+			data.Tables = append(data.Tables, catalog.TableID(p.Inline.Header.GetTableId()))
+		}
+	}
+	return data
+}
+
 func (t *Commit) request(step pb.TransactRequest_Step, p *Participant) *pb.TransactRequest {
 	return &pb.TransactRequest{
 		Step: step, TransactionId: t.ID, TabletId: uint64(p.Tablet), Segments: p.Segments, Deletes: p.Deletes, WriteEpoch: p.Epoch, Since: t.Since,
+		Authorization: t.envelope,
 	}
 }
 

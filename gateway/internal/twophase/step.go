@@ -32,7 +32,7 @@ func New(c *cluster.Client, log *slog.Logger) *Client { return &Client{cluster: 
 
 // Step sends one step to a tablet, and tries its replicas until one answers. It also returns the address of that
 // worker. If the tablet was split or merged, BEGIN, TRUNCATE, FENCE and an inline write fail. Other steps go to the successor, which has
-// the tablet's outcomes.
+// the tablet's outcomes. Step signs a request that has no authorization, with one that covers no write.
 //
 // # Ambiguous outcomes
 //
@@ -42,12 +42,10 @@ func New(c *cluster.Client, log *slog.Logger) *Client { return &Client{cluster: 
 func (c *Client) Step(ctx context.Context, snap *cluster.Snapshot, req *pb.TransactRequest) (*pb.TransactResponse, string, error) {
 	var err error
 	growstack.Now() // A worker in this process runs the step on this goroutine, which is often new.
-	var data flightproto.Coverage
-	if write := req.GetWrite(); write != nil {
-		data.Tables = []catalog.TableID{catalog.TableID(write.GetTableId())}
-	}
-	if req.Authorization, err = c.cluster.Signer.SignFor(ctx, req.GetTransactionId(), data); err != nil {
-		return nil, "", err
+	if req.GetAuthorization() == nil {
+		if req.Authorization, err = c.cluster.Signer.Sign(ctx, req.GetTransactionId()); err != nil {
+			return nil, "", err
+		}
 	}
 	var resp *pb.TransactResponse
 	tablet, addr, lost := catalog.TabletID(req.GetTabletId()), "", false

@@ -260,7 +260,7 @@ func (m *Manager) askForLocks(ctx context.Context, request *pb.LockRequest) (*pb
 	if !request.GetCheckStaged() { // Checking staged rows takes time in proportion to their number.
 		defer time.AfterFunc(lockTimeout, cancel).Stop()
 	}
-	response, err := conn.Lock(asking, request)
+	response, err := conn.LockIn(asking, m.cluster.Current().Meta.Compatibility, request)
 	if err != nil && asking.Err() != nil && ctx.Err() == nil {
 		err = flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure, "worker %s has not answered in time", addr))
 	}

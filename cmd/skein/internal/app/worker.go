@@ -152,7 +152,7 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 		n, _ := node.Meta().Local().Node(id)
 		return n.Status() == metastore.NodeRemoved
 	}
-	options := certificates.serverOptions(removed)
+	l, options := flightproto.Listener(l), certificates.serverOptions(removed)
 	if nodeConfig.Slot != 0 {
 		l, options = closableListener{l}, append(options, refuseMisdirected(node, nodeConfig.Self.FlightAddress))
 	} else if !nodeConfig.Standalone {
