@@ -123,10 +123,19 @@ func describe(node Node, r *statuslog.Replica) bool {
 	defer snapshot.Release()
 	stats := snapshot.Stats()
 	r.Bytes, r.Sketches, r.Revision = stats.Bytes, stats.Sketches, revision
+	before, now := r.Columns, statuslog.Extent{TableVersion: tablet.Table().Version, Rows: r.Rows, EndRow: r.EndRow}
+	stored, ranged := snapshot.(realSnapshot)
+	ranged = ranged && len(node.Metadata().Nodes) > 1
+	keepRuns := ranged && len(before) == len(stats.Columns) && r.RunsOf.Resembles(now)
+	if ranged && !keepRuns {
+		r.RunsOf = now
+	}
 	r.Columns = make([]flightproto.ColumnStatus, len(stats.Columns))
 	for i, c := range stats.Columns {
 		r.Columns[i] = flightproto.ColumnStatus{Nulls: c.Nulls, Bytes: c.Bytes, Distinct: c.Distinct, Min: c.MinKey, Max: c.MaxKey}
-		if stored, ok := snapshot.(realSnapshot); ok && len(node.Metadata().Nodes) > 1 {
+		if keepRuns {
+			r.Columns[i].Runs = before[i].Runs
+		} else if ranged {
 			r.Columns[i].Runs = stored.KeyRuns(i)
 		}
 		for _, f := range c.Frequent {

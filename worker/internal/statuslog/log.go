@@ -21,6 +21,20 @@ type Replica struct {
 	flightproto.TabletStatus
 	Sketches map[int]*hll.Sketch // by column id
 	Revision storage.Revision    // that the description was made from; the zero value for none
+	RunsOf   Extent              // that the key ranges of the columns were made from; the zero value for none
+}
+
+// Extent is a tablet's size at some time. EndRow grows with each row that is written.
+type Extent struct{ TableVersion, Rows, EndRow uint64 }
+
+// changedShare is the part of a tablet's rows whose change calls for new key ranges. Finding them reads blocks of each
+// column, which is too much for every status of a tablet under small writes. Stale ranges only make a plan slower.
+const changedShare = 128
+
+// Resembles reports whether a tablet has changed little between e and a later time.
+func (e Extent) Resembles(later Extent) bool {
+	few := e.Rows / changedShare
+	return few > 0 && e.TableVersion == later.TableVersion && later.EndRow-e.EndRow <= few && later.Rows+few >= e.Rows
 }
 
 // Source is the worker's current state.

@@ -160,3 +160,22 @@ func TestOnlyChangesAreSent(t *testing.T) {
 	l = New()
 	expect("after a restart", [4]int{2, 0, 1, 0})
 }
+
+func TestExtentsDifferAfterManyChanges(t *testing.T) {
+	before := Extent{TableVersion: 3, Rows: 100 * changedShare, EndRow: 20_000}
+	for later, want := range map[Extent]bool{
+		before:                         true,
+		{3, before.Rows, 20_100}:       true,
+		{3, before.Rows, 20_101}:       false, // updated
+		{3, before.Rows - 101, 20_000}: false, // deleted
+		{4, before.Rows, 20_000}:       false,
+		{3, before.Rows, 19_999}:       false, // another replica's state
+	} {
+		if before.Resembles(later) != want {
+			t.Errorf("%+v resembles %+v: %v", before, later, !want)
+		}
+	}
+	if (Extent{}).Resembles(Extent{}) {
+		t.Error("the zero value resembles a tablet")
+	}
+}
