@@ -165,6 +165,9 @@ func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *tx
 	if err := c.lookUp(ctx, state, tx, id, j, to, view, snap); !errors.Is(err, errNeedsPlan) {
 		return err
 	}
+	if err := c.runValues(ctx, state, tx, j, to, view); !errors.Is(err, errNeedsPlan) {
+		return err
+	}
 	if to.Validation != nil {
 		view.Uncommitted = append([]*pb.Uncommitted{to.Validation}, to.Others...)
 	}

@@ -116,6 +116,9 @@ func (c *change) eachSet(f func(context.Context, sql.Bound) error) func(context.
 
 // query runs a plan at the statement's snapshot.
 func (c *change) query(ctx context.Context, root planner.Node, emit coordinator.BatchFunc) error {
+	if c.analysis == nil && coordinator.NeedsNoPlan(root) {
+		return c.queryOptimized(ctx, root, emit)
+	}
 	optimized, err := c.executor.compiler.Optimize(ctx, c.state, root)
 	if err != nil {
 		return err

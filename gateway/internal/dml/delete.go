@@ -31,7 +31,7 @@ func attemptDelete(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 	b := bound.(*sql.Delete)
 	once := c.rowSet(b.Joined && b.Returning != nil)
-	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
+	if err := c.returning(b.Returning, sourceFields(b.Source)); err != nil {
 		return err
 	}
 	watch, err := c.watchKeys(b.ReferencedColumns())

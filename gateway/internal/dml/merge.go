@@ -30,7 +30,7 @@ func attemptMerge(ctx context.Context, c *change, sets [][]*planner.Literal) (Re
 // mergeRows carries out the action of each row of a MERGE.
 func (c *change) mergeRows(ctx context.Context, bound sql.Bound) error {
 	b := bound.(*bind.Merge)
-	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
+	if err := c.returning(b.Returning, sourceFields(b.Source)); err != nil {
 		return err
 	}
 	watch, err := c.watchKeys(b.Referenced)

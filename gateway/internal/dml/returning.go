@@ -10,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
+	"skein/planner"
 	"skein/sql"
 )
 
@@ -34,10 +35,11 @@ func (c *change) newRowBuffer() *RowBuffer {
 
 // returning prepares the statement's RETURNING over rows with the given public
 // fields.
-func (c *change) returning(r *sql.Returning, fields []arrow.Field) error {
+func (c *change) returning(r *sql.Returning, columns func() []arrow.Field) error {
 	if r == nil {
 		return nil
 	}
+	fields := columns()
 	physical := make([]arrow.Field, len(fields))
 	for i, f := range fields {
 		physical[i] = arrow.Field{Name: f.Name, Type: catalog.PhysicalType(f.Type), Nullable: f.Nullable}
@@ -59,8 +61,15 @@ func (c *change) returning(r *sql.Returning, fields []arrow.Field) error {
 	return nil
 }
 
-// tableFields are a table's columns as fields.
-func tableFields(t *catalog.Table) []arrow.Field { return t.ArrowSchema().Fields() }
+// tableFields gives returning the columns of a table. Most statements have no RETURNING, and never ask for them.
+func tableFields(t *catalog.Table) func() []arrow.Field {
+	return func() []arrow.Field { return t.ArrowSchema().Fields() }
+}
+
+// sourceFields gives returning the columns that follow the tablet and the row id in the source of a statement.
+func sourceFields(source planner.Node) func() []arrow.Field {
+	return func() []arrow.Field { return source.Schema().Fields()[2:] }
+}
 
 // add evaluates RETURNING for some rows. It does not retain the batch.
 func (h *RowBuffer) add(ctx context.Context, b *columnar.Batch) error {

@@ -56,7 +56,7 @@ func (c *change) updateRows(ctx context.Context, bound sql.Bound) error {
 
 func (c *change) runUpdate(ctx context.Context, b *sql.Update, plan updatePlan) error {
 	once := c.rowSet(b.Joined)
-	if err := c.returning(b.Returning, b.Source.Schema().Fields()[2:]); err != nil {
+	if err := c.returning(b.Returning, sourceFields(b.Source)); err != nil {
 		return err
 	}
 	watch, err := c.watchKeys(b.Referenced)

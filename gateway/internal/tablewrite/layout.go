@@ -20,7 +20,7 @@ type layout struct {
 	cluster *cluster.Client
 	snap    *cluster.Snapshot
 	table   *catalog.Table
-	router  *catalog.Router // nil for a keyless table
+	router  *catalog.Router // see routerOf
 	parts   []*writePart    // per tablet ordinal; nil until a row goes there
 	// searched is set once the write has polled the workers for the tablets' leaders.
 	searched bool
@@ -50,7 +50,7 @@ type writePart struct {
 // Table returns the table with the tablets that the writer routes to now.
 func (l *layout) Table() *catalog.Table { return l.table }
 
-// Router returns the router of Table, or nil if that is keyless.
+// Router returns the router of Table, or nil if that is keyless or has one tablet.
 func (l *layout) Router() *catalog.Router { return l.router }
 
 // participates reports whether the transaction involves the part's tablet.

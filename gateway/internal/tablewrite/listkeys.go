@@ -40,7 +40,7 @@ func (w *Writer) listKeys(ctx context.Context) error {
 	var listed constraint.Pending
 	err := w.cfg.Checker.Queries(w.opts.State)(ctx, constraint.OwnRows(scan), constraint.Read{Validation: staged[0], Others: staged[1:]}, func(b *columnar.Batch) error {
 		rows := &columnar.Batch{Cols: make([]*columnar.Vector, len(w.table.Columns)), Len: b.Len, Sel: b.Sel}
-		for at, field := range w.schema.Fields() {
+		for at, field := range w.Schema().Fields() {
 			if i := slices.Index(read, at); i >= 0 {
 				rows.Cols[at] = b.Cols[i]
 			} else {

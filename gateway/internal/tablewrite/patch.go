@@ -90,7 +90,7 @@ type patching struct {
 func (w *Writer) StartPatch(ctx context.Context, p *Patch) (err error) {
 	fields := []arrow.Field{{Name: planner.RowIDName, Type: catalog.BigInt}}
 	for _, at := range p.Changed {
-		fields = append(fields, w.schema.Field(at))
+		fields = append(fields, w.Schema().Field(at))
 	}
 	w.patch = &patching{Patch: p, schema: arrow.NewSchema(fields, nil)}
 	w.DisablePresplit()

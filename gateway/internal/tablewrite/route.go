@@ -76,9 +76,9 @@ func (l *layout) selectRows(b *columnar.Batch) (parts []*writePart) {
 	return parts
 }
 
-// routerOf returns nil for a keyless table, whose rows the writer places itself.
+// routerOf returns nil for a keyless table, whose rows the writer places itself, and for a table with one tablet.
 func routerOf(table *catalog.Table) (*catalog.Router, error) {
-	if table.Keyless() {
+	if table.Keyless() || len(table.Tablets) == 1 {
 		return nil, nil
 	}
 	return catalog.NewRouter(table)

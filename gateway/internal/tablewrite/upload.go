@@ -121,7 +121,7 @@ func (u *upload) start(ctx context.Context, complete headerFunc) error {
 	if header.Authorization, err = w.txn.sign(ctx); err != nil {
 		return err
 	}
-	schema := w.schema
+	schema := w.Schema()
 	if header.GetDeletes() {
 		schema = deletedSetSchema()
 	} else if w.patch != nil {

@@ -3,6 +3,7 @@ package tablewrite
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -30,10 +31,12 @@ type Writer struct {
 	cfg    *Config
 	opts   Options
 	bound  *catalog.Table  // table as Begin got it
-	schema *arrow.Schema   // physical
+	schema *arrow.Schema   // see Schema; nil until it is needed
 	rules  *rowrules.Rules // compiled by the first Write
 	draft  []byte          // the table's definition, if the workers do not have it
 	rows   int64
+
+	makeSchema sync.Once
 
 	// autoCommit is set if the write was sent to its only tablet as a one-phase commit.
 	autoCommit bool
@@ -79,12 +82,8 @@ func (c *Client) Begin(table *catalog.Table, opts Options) (*Writer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("routing rows of table %s: %w", table.QualifiedName(), err)
 	}
-	fields := make([]arrow.Field, len(table.Columns))
-	for i, c := range table.Columns {
-		fields[i] = arrow.Field{Name: c.Name, Type: catalog.PhysicalType(c.Type), Nullable: c.Nullable}
-	}
 	w := &Writer{
-		cfg: &c.cfg, opts: opts, bound: table, schema: arrow.NewSchema(fields, nil),
+		cfg: &c.cfg, opts: opts, bound: table,
 		layout: layout{cluster: c.cfg.Cluster, snap: c.cfg.Cluster.Current(), table: table, router: router, parts: make([]*writePart, len(table.Tablets))},
 	}
 	w.txn = transaction{cfg: w.cfg, layout: &w.layout, heartbeat: c.cfg.Commits.NewHeartbeat(), renewed: time.Now()}
@@ -130,7 +129,16 @@ func (w *Writer) Replaces(old *columnar.Batch, ordinals []int) {
 }
 
 // Schema returns the physical schema of the rows that Write takes.
-func (w *Writer) Schema() *arrow.Schema { return w.schema }
+func (w *Writer) Schema() *arrow.Schema {
+	w.makeSchema.Do(func() { // Concurrent uploads ask for it.
+		fields := make([]arrow.Field, len(w.bound.Columns))
+		for i, c := range w.bound.Columns {
+			fields[i] = arrow.Field{Name: c.Name, Type: catalog.PhysicalType(c.Type), Nullable: c.Nullable}
+		}
+		w.schema = arrow.NewSchema(fields, nil)
+	})
+	return w.schema
+}
 
 // Written returns the number of rows passed to Write so far.
 func (w *Writer) Written() int64 { return w.rows }
