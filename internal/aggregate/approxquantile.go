@@ -26,6 +26,7 @@ func init() {
 			opaqueState[0],
 			{Suffix: "_fraction", Type: func(args []arrow.DataType) arrow.DataType { return args[1] }, Nullable: true},
 		},
+		Slide: &Sliding{New: slideDigest, Key: &SortKey{}},
 		New: func(in Input) (Accumulator, error) {
 			fraction := Input{Columns: in.Columns[1:], Types: in.Types[1:], Account: in.Account}
 			return &tDigest{

@@ -1,6 +1,10 @@
 package aggregate
 
-import "skein/columnar"
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/columnar"
+)
 
 // Sliding describes how a function follows the frames of a window, from the rows that enter and leave them.
 type Sliding struct {
@@ -10,6 +14,13 @@ type Sliding struct {
 	Key *SortKey
 	// Distinct means that the Slider must get each value once, as if the call had DISTINCT.
 	Distinct bool
+	// OrderedFloats limits the Slider to the calls that have a float argument and ORDER BY. The others use partial states.
+	OrderedFloats bool
+}
+
+// Serves reports whether the Slider computes a call. value is the type of the call's first argument.
+func (s *Sliding) Serves(value arrow.DataType, ordered bool) bool {
+	return s != nil && (!s.OrderedFloats || ordered && arrow.IsFloating(value.ID()))
 }
 
 // Slider computes a function over a changing subset of a group's rows.

@@ -33,6 +33,7 @@ func init() {
 		State:        []StateColumn{{Type: sumType, Nullable: true}},
 		SharedState:  "sum",
 		RoundsFloats: true,
+		Slide:        slidingOrderedSum(false),
 		New:          func(in Input) (Accumulator, error) { return newSum(in, false) },
 	})
 	register(Func{
@@ -46,6 +47,7 @@ func init() {
 		},
 		SharedState:  "sum",
 		RoundsFloats: true,
+		Slide:        slidingOrderedSum(true),
 		New:          func(in Input) (Accumulator, error) { return newSum(in, true) },
 	})
 }

@@ -31,6 +31,9 @@ func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) er
 	if call.Arg >= 0 {
 		width := columnar.Width(in.Field(call.Arg).Type)
 		c.narrow = c.out.ID() == arrow.FLOAT64 && width <= 8 || 2*width <= columnar.Width(c.out)
+		if c.fn.Slide.Serves(in.Field(call.Arg).Type, len(call.OrderBy) > 0) {
+			c.slide = c.fn.Slide
+		}
 	}
 	if c.frame, err = newFramer(c.call.Frame, op.OrderBy, in); err != nil {
 		return fmt.Errorf("preparing window function %s: %w", c.call.Func, err)
@@ -43,11 +46,11 @@ func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) er
 		c.tree, err = newSegmentTree(call, in, c.acct)
 		return err
 	}
-	if call.Distinct = false; !call.Decomposable() || c.fn.Slide != nil || c.fn.OrderSensitive {
+	if call.Distinct = false; !call.Decomposable() || c.slide != nil || c.fn.OrderSensitive {
 		return nil
 	}
 	state, err := agg.NewAccumulator(call, in, c.out, c.acct, c.acct)
-	if _, large := state.(aggregate.BatchLimiter); large || err != nil { // Such states cannot overflow to files.
+	if err != nil {
 		return err
 	}
 	c.distinct = &distinctTree{state: state}
@@ -104,7 +107,7 @@ func (c *windowCall) aggregate(ctx context.Context, p *partition, result *rowsto
 		return c.combineRows(ctx, p, slider.SlideFrames, result)
 	case c.fn.Extremum != aggregate.NoExtremum && plain && (!growing || columnar.Width(c.out) > 0):
 		return c.extremes(ctx, p, result)
-	case c.fn.Slide != nil:
+	case c.slide != nil:
 		return c.sliding(ctx, p, result)
 	case c.tree != nil && !growing:
 		return c.fromTree(p, result)

@@ -23,12 +23,6 @@ func TestGrowthOfEveryAggregate(t *testing.T) {
 	testtier.Sequential(t)
 	const few, factor = 100, 8
 	forEachForm(t, func(t *testing.T, form callForm) {
-		switch f := form.fn; {
-		case form.ordered && f.RoundsFloats:
-			return // The result is rounded as if each frame were added up in that order.
-		case form.distinct && f.Name == "approx_quantile":
-			return // Its digests cannot overflow to files, so there is no tree of them.
-		}
 		for name := range framesOf(0) {
 			small, large := form.work(t, few, name), form.work(t, few*factor, name)
 			if large > small*factor*3 {
@@ -53,6 +47,14 @@ func forEachForm(t *testing.T, test func(*testing.T, callForm)) {
 			}
 		}
 	}
+}
+
+// types returns the argument types to try. The binder drops the ORDER BY of a sum unless it adds floats.
+func (form callForm) types(usual ...arrow.DataType) []arrow.DataType {
+	if form.ordered && form.fn.RoundsFloats {
+		return []arrow.DataType{catalog.Double, catalog.Real}
+	}
+	return usual
 }
 
 func framesOf(width int) map[string]planner.Frame {
@@ -113,7 +115,7 @@ func sourceOf(b *columnar.Batch) *exectest.Source {
 
 // work runs a window over values that are distinct if their type allows.
 func (form callForm) work(t *testing.T, rows int, frame string) (work int) {
-	call, b := form.call(rows, []arrow.DataType{catalog.BigInt, catalog.Timestamp, catalog.Text}, func(dt arrow.DataType) *columnar.Vector {
+	call, b := form.call(rows, form.types(catalog.BigInt, catalog.Timestamp, catalog.Text), func(dt arrow.DataType) *columnar.Vector {
 		v := vectest.NewGenerator(1).Plain(dt, rows)
 		for i := 0; i < rows && columnar.Width(dt) == 8; i++ {
 			if vec.BytesAs[int64](v.Data)[i] = int64(1 + i*7919%rows); dt.ID() == arrow.FLOAT64 {

@@ -14,7 +14,7 @@ import (
 // sliding sorts the values once. It then passes to the function's Slider only the rows that enter and
 // leave the frame.
 func (c *windowCall) sliding(ctx context.Context, p *partition, result *rowstore.Column) error {
-	rows, err := c.frameRows(p, c.fn.Slide)
+	rows, err := c.frameRows(p, c.slide)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (c *windowCall) sliding(ctx context.Context, p *partition, result *rowstore
 	}); err != nil {
 		return err
 	}
-	slider, err := c.fn.Slide.New(all)
+	slider, err := c.slide.New(all)
 	if err != nil {
 		return err
 	}

@@ -27,16 +27,17 @@ func TestSlidingMatchesEachFrame(t *testing.T) {
 	defer threshold.Shrink()()
 	const rows = 40
 	forEachForm(t, func(t *testing.T, form callForm) {
-		seeds := len(vectest.KeyTypes)
-		if form.fn.Slide == nil {
+		types := form.types(vectest.KeyTypes...)
+		seeds, slides := len(types), form.fn.Slide.Serves(types[0], form.ordered)
+		if !slides {
 			if seeds = 1; !form.distinct || form.fn.IgnoresDuplicates {
 				return
 			}
 		}
 		for seed := range seeds {
 			g := vectest.NewGenerator(uint64(seed))
-			call, b := form.call(rows, slices.Concat(vectest.KeyTypes[seed:], vectest.KeyTypes[:seed]), func(dt arrow.DataType) *columnar.Vector {
-				if dt.ID() == arrow.FLOAT64 && form.fn.Slide == nil { // Extreme values would make the order of sums matter.
+			call, b := form.call(rows, slices.Concat(types[seed:], types[:seed]), func(dt arrow.DataType) *columnar.Vector {
+				if dt.ID() == arrow.FLOAT64 && !slides { // Extreme values would make the order of sums matter.
 					return &columnar.Vector{Type: dt, Len: rows, Valid: g.Validity(rows), Data: vectest.Fill(rows, func() float64 { return float64(1 + g.IntN(9)) })}
 				}
 				return g.Vector(dt, rows)
@@ -49,12 +50,12 @@ func TestSlidingMatchesEachFrame(t *testing.T) {
 	})
 }
 
-// TestSlidingOverManyValues reaches the dense sketch, the entropy in fixed point, and the upper levels of the trees.
+// TestSlidingOverManyValues reaches the dense sketch, the entropy in fixed point, the exact sum, and the upper levels of the trees.
 func TestSlidingOverManyValues(t *testing.T) {
 	const rows = 5000
-	for _, name := range []string{"approx_count_distinct", "entropy", "mad", "median", "max.n"} {
+	for _, name := range []string{"approx_count_distinct", "entropy", "mad", "median", "max.n", "sum", "avg"} {
 		g := vectest.NewGenerator(1)
-		call, b := callForm{fn: aggregate.Get(name)}.call(rows, []arrow.DataType{catalog.Double}, func(dt arrow.DataType) *columnar.Vector {
+		call, b := callForm{fn: aggregate.Get(name), ordered: aggregate.Get(name).RoundsFloats}.call(rows, []arrow.DataType{catalog.Double}, func(dt arrow.DataType) *columnar.Vector {
 			return &columnar.Vector{Type: dt, Len: rows, Data: vectest.Fill(rows, func() float64 { return float64(g.IntN(rows)) })}
 		})
 		checkFrames(t, call, b, 4400, 97)

@@ -362,6 +362,7 @@ type windowCall struct {
 	sum            runningSum            // up to the last row that was summed
 	fn             *aggregate.Func       // of aggregates
 	state          aggregate.Accumulator // of aggregates
+	slide          *aggregate.Sliding    // of the aggregates that have one for this call
 	tree           *segmentTree          // of decomposable aggregates
 	distinct       *distinctTree         // of aggregates that only DISTINCT keeps from being decomposable
 	columns        []int                 // of aggregates: the arguments and the keys of their ORDER BY
