@@ -14,7 +14,7 @@ func init() {
 	result := always(catalog.Double)
 	register(Func{
 		Name: "entropy", Params: []Param{orderedParam}, Sorted: true, Result: result,
-		Holistic: &Holistic{Supports: resultIs(result), Emit: emitEntropies}, Slide: &Sliding{New: slideEntropy},
+		Holistic: &Holistic{CountsValues: true, Supports: resultIs(result), Emit: emitEntropies}, Slide: &Sliding{New: slideEntropy},
 	})
 }
 
@@ -29,21 +29,23 @@ func emitEntropies(groups Groups, out *columnar.Vector) error {
 	ResetVector(out)
 	var runs runScanner
 	for g := range groups.len() {
-		rows, begun, bits := groups.rows(g), 0, 0.0
+		rows, n, count, bits := groups.rows(g), 0, 0, 0.0
 		if len(rows) == 0 {
 			appendNull(out)
 			continue
 		}
-		endRun := func(end int) { bits, begun = addEntropy(bits, end-begun, len(rows)), end }
-		if err := runs.scan(&groups, rows, func(_, start int) {
-			if start > begun {
-				endRun(start)
+		for _, row := range rows {
+			n += groups.count(row)
+		}
+		if err := runs.scan(&groups, rows, func(at, start int) {
+			if at == start && at > 0 {
+				bits, count = addEntropy(bits, count, n), 0
 			}
+			count += groups.count(rows[at])
 		}); err != nil {
 			return err
 		}
-		endRun(len(rows))
-		appendFixed(out, bits)
+		appendFixed(out, addEntropy(bits, count, n))
 	}
 	return nil
 }

@@ -17,6 +17,8 @@ type Holistic struct {
 	Concatenates bool
 	// Selects means that Emit needs only the rows of a few ranks, so it accepts a Selector.
 	Selects bool
+	// CountsValues means that one row may stand for several with the same value. Emit must then read Groups.Counts.
+	CountsValues bool
 	// Supports reports whether Emit handles these physical types.
 	Supports func(args []arrow.DataType, result arrow.DataType) bool
 	// Emit writes one result per group.
@@ -48,6 +50,8 @@ type Groups struct {
 	Order []int32
 	// Offsets delimit the groups in Order. There is one more offset than there are groups.
 	Offsets []int32
+	// Counts has, for the first rows of Args, how many rows each stands for. Any other row stands for itself.
+	Counts []int64
 	// Selector, if not nil, finds rows by rank. Order then does not follow ORDER BY.
 	Selector Selector
 	// Account is charged for large results.
@@ -69,3 +73,11 @@ func (g *Groups) rows(i int) []int32 { return g.Order[g.Offsets[i]:g.Offsets[i+1
 
 // allRows returns the rows of all groups.
 func (g *Groups) allRows() []int32 { return g.Order[g.Offsets[0]:g.Offsets[g.len()]] }
+
+// count returns how many rows a row of Args stands for.
+func (g *Groups) count(row int32) int {
+	if int(row) < len(g.Counts) {
+		return int(g.Counts[row])
+	}
+	return 1
+}

@@ -88,6 +88,8 @@ var (
 	SpareDistinctWords = Size{1 << 22, 0}
 	// DistinctPieceWords is the size of the pieces of a long list, in which it looks for duplicates.
 	DistinctPieceWords = Size{1 << 14, 6}
+	// CountedValues is how many distinct values entropy counts in a hash table, even if few of them repeat.
+	CountedValues = Size{1 << 16, 4}
 	// CollectedRows is the most rows that the groups in one batch of a holistic aggregate have together.
 	CollectedRows = Size{1 << 16, 4}
 	// TopGarbageBytes is the size up to which min(x, n) leaves replaced rows in its memory.

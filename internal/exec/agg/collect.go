@@ -41,6 +41,7 @@ type collectState struct {
 	starts, rows []int32
 	// selects is set if EmitResult selects ranks. The rows then stay in order of arrival.
 	selects bool
+	counts  []int64 // see aggregate.Groups
 }
 
 func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow.Schema, out arrow.DataType, acct *mem.Account) (aggregate.Accumulator, error) {
@@ -78,6 +79,9 @@ func newCollectState(call planner.AggCall, fn *aggregate.Holistic, schema *arrow
 	s.selects = fn.Selects && keys[0].Column == 0 && (vec.ExactPrefixes(s.args[0]) || sortsByBytes(s.args[0]))
 	if fn.Selects && len(s.args) > 1 && keys[0].Column != 1 {
 		s.store.Cols[1].KeepConstant() // the fraction
+	}
+	if fn.CountsValues {
+		return newValueCounts(s, schema)
 	}
 	return s, nil
 }
@@ -248,7 +252,7 @@ func (s *collectState) EmitResult(lo, hi int, out *columnar.Vector) error {
 	if err := s.arrange(); err != nil {
 		return err
 	}
-	groups := aggregate.Groups{Args: s.store.Cols[:len(s.args)], Order: s.rows, Offsets: s.starts[lo : hi+1], Account: s.acct}
+	groups := aggregate.Groups{Args: s.store.Cols[:len(s.args)], Order: s.rows, Offsets: s.starts[lo : hi+1], Counts: s.counts, Account: s.acct}
 	if s.selects && s.store.Cols[0].Width() == 0 {
 		selector := newTextSelector(func(row int32) []byte { return groups.Args[0].BytesAt(int(row)) }, s.call.OrderBy[0].Descending, s.acct)
 		defer selector.free()
