@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/cespare/xxhash/v2"
@@ -37,15 +36,18 @@ const (
 	registers    = 1 << indexBits
 	denseWords   = registers / 8
 	sparseHashes = 512
+	listedHashes = 2 * sparseHashes // bounds a list with its duplicates; below denseWords
 )
 
-// hyperLogLog estimates the number of distinct values. A group's sketch is a sorted set of
-// up to sparseHashes hashes, or one byte per register. The sketch does not depend on the
+// hyperLogLog estimates the number of distinct values. A group's sketch is a list of up to sparseHashes
+// distinct hashes, or one byte per register. A list keeps its duplicates until it is full, because
+// a search in the list of each row's group would miss the cache. The result does not depend on the
 // order of the rows.
 type hyperLogLog struct {
 	sliceState[uint64]
-	in  Input
-	key []byte
+	in    Input
+	key   []byte
+	slots []uint16 // scratch of deduplicate
 }
 
 func (s *hyperLogLog) CanReturn(dt arrow.DataType) bool { return dt.ID() == arrow.INT64 }
@@ -89,18 +91,52 @@ func hashInteger(x int64) uint64 {
 }
 
 func (s *hyperLogLog) add(id int32, hash uint64) {
-	if sketch := s.vals[id]; len(sketch) < denseWords {
-		at, found := slices.BinarySearch(sketch, hash)
-		if found {
-			return
+	sketch := s.vals[id]
+	if len(sketch) == cap(sketch) && len(sketch) != denseWords {
+		sketch = s.makeRoom(id)
+	}
+	if len(sketch) < denseWords {
+		s.vals[id] = append(sketch, hash)
+		return
+	}
+	register := &columnar.Bytes(sketch)[hash%registers]
+	*register = max(*register, levelOf(hash))
+}
+
+// makeRoom takes a group whose list is full. It returns the registers, or a list that is at most half full.
+func (s *hyperLogLog) makeRoom(id int32) []uint64 {
+	if list := s.deduplicate(id); len(list) < denseWords && (list == nil || 2*len(list) > cap(list)) {
+		s.set(id, append(make([]uint64, 0, min(max(4*cap(list), 4), listedHashes)), list...))
+	}
+	return s.vals[id]
+}
+
+// deduplicate removes the duplicates from the list of a group, and converts it to registers if too many hashes remain.
+// It returns the sketch.
+func (s *hyperLogLog) deduplicate(id int32) []uint64 {
+	list := s.vals[id]
+	if len(list) < 2 || len(list) == denseWords {
+		return list
+	}
+	slotBits := bits.Len(uint(len(list)-1)) + 3
+	s.slots = vec.Resize(s.slots, 1<<slotBits) // Each has 1 + a position in the list, or 0.
+	slots, n := s.slots, uint16(0)
+	clear(slots)
+	for _, hash := range list {
+		at := int(hash >> ((64 - slotBits) & 63))
+		for slots[at] != 0 && list[slots[at]-1] != hash {
+			at = (at + 1) & (len(slots) - 1)
 		}
-		if len(sketch) < sparseHashes {
-			s.set(id, slices.Insert(sketch, at, hash))
-			return
+		if slots[at] == 0 {
+			list[n] = hash
+			n++
+			slots[at] = n
 		}
 	}
-	register := &s.dense(id)[hash%registers]
-	*register = max(*register, levelOf(hash))
+	if s.vals[id] = list[:n]; n > sparseHashes {
+		s.dense(id)
+	}
+	return s.vals[id]
 }
 
 // levelOf returns the value to which a hash raises its register.
@@ -132,8 +168,10 @@ func (s *hyperLogLog) merge(state []byte, id int32) bool {
 }
 
 func (s *hyperLogLog) EmitResult(lo, hi int, out *columnar.Vector) error {
+	defer s.charge()
 	counts := columnar.Values[int64](vec.FixedOutput(out, hi-lo))
-	for i, sketch := range s.vals[lo:hi] {
+	for i := range counts {
+		sketch := s.deduplicate(int32(lo + i))
 		if counts[i] = int64(len(sketch)); len(sketch) == denseWords {
 			var histogram [64]int
 			for _, register := range columnar.Bytes(sketch) {
