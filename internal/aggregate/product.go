@@ -1,6 +1,10 @@
 package aggregate
 
-import "math"
+import (
+	"math"
+
+	"skein/internal/exec/kernel"
+)
 
 func init() {
 	register(ofFloats("product", (*factors).add, (*factors).merge, (*factors).product))
@@ -14,12 +18,17 @@ type factors struct {
 }
 
 func (f *factors) add(x float64) {
-	fraction, exponent := math.Frexp(x)
-	one := factors{n: 1, exponent: int64(exponent), fraction: fraction}
-	if x < 0 {
-		one.negatives = 1
+	const bias, exponents = 1022, 0x7ff
+	negatives := int64(kernel.BoolToInt(x < 0))
+	// A product that is well within the normal range is rounded as that of the fractions is.
+	word := math.Float64bits(f.fraction * x)
+	if exponent := int64(word >> 52 & exponents); exponent > 1 && exponent < exponents {
+		f.n, f.negatives, f.exponent = f.n+1, f.negatives+negatives, f.exponent+exponent-bias
+		f.fraction = math.Float64frombits(word&^(exponents<<52) | bias<<52)
+		return
 	}
-	f.merge(&one)
+	fraction, exponent := math.Frexp(x)
+	f.merge(&factors{1, negatives, int64(exponent), fraction})
 }
 
 func (f *factors) merge(o *factors) {
