@@ -52,7 +52,7 @@ func TestChainsEqualTheEvaluator(t *testing.T) {
 		for range 1 + r.IntN(8) {
 			mode, steps, form, silent, options := []string{"", "", "strict "}[r.IntN(3)], "", r.IntN(5), r.IntN(4) > 0, jsonfn.QueryOptions(r.IntN(256))
 			for range r.IntN(4) {
-				steps += []string{".a", ".a", ".b", `.""`, `."0"`, "[0]", "[1]", "[*]"}[r.IntN(8)]
+				steps += []string{".a", ".a", ".b", `.""`, `."0"`, "[0]", "[1]", "[*]", "[*]", "[*].a"}[r.IntN(10)]
 			}
 			if r.IntN(2) == 0 {
 				options = jsonfn.ScalarOnly | jsonfn.Unquote | jsonfn.NullAsNull

@@ -3,18 +3,18 @@ package jsonpath
 import "strconv"
 
 // Accessor selects the member of an object that has Key or, if Key is nil, the element of an array at Index.
+// With All it is [*], which selects every element.
 type Accessor struct {
 	Key   []byte
 	Index int
+	All   bool
 }
 
-// Chain is a path that consists of constant accessors, such as $.a[0].b. Where each of them finds a child, the last
-// child is the path's only item in either mode.
+// Chain is a path that consists of constant accessors, such as $.a[0].b or $.a[*].b[*]. Where each of them
+// finds what it selects, the children of the last one are the path's items in either mode.
 type Chain struct {
 	Accessors []Accessor
-	// Elements says that [*] follows the accessors.
-	Elements bool
-	Strict   bool
+	Strict    bool
 }
 
 // Chain returns the path as a Chain, if it is one.
@@ -24,8 +24,8 @@ func (p *Path) Chain() (c Chain, ok bool) {
 		switch {
 		case n.op == opMember:
 			c.Accessors = append(c.Accessors, Accessor{Key: append([]byte{}, n.text...)})
-		case n.op == opElements && n.next == nil:
-			c.Elements = true
+		case n.op == opElements:
+			c.Accessors = append(c.Accessors, Accessor{All: true})
 		case n.op == opSubscripts && len(n.args) == 2 && n.args[1] == nil && n.args[0].op == opLiteral && n.args[0].next == nil:
 			index, err := strconv.ParseUint(string(n.args[0].text), 10, 31)
 			if err != nil {

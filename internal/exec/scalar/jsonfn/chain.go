@@ -3,6 +3,7 @@ package jsonfn
 import (
 	"bytes"
 	"cmp"
+	"slices"
 
 	"skein/columnar"
 	"skein/internal/base/jsondoc"
@@ -15,12 +16,13 @@ import (
 // This file computes the calls of QueryFunc that JSON_TABLE makes. Their paths are mostly chains of accessors, which
 // need no evaluator, and the columns of a table share one parse of each item.
 
-// chain is a jsonpath.Chain as steps.
+// chain is a jsonpath.Chain as steps, up to its first [*].
 type chain struct {
 	steps            []step
 	keys             [][]byte // by step: its key as JSON
 	elements, strict bool
-	indexed          bool // a step is an index
+	indexed          bool   // a step is an index
+	then             *chain // what follows the [*], or nil
 }
 
 // chainOf returns nil unless a constant is the text of a chain.
@@ -41,15 +43,27 @@ func newChain(path *jsonpath.Path) *chain {
 	if !ok {
 		return nil
 	}
-	c := &chain{elements: parsed.Elements, strict: parsed.Strict}
+	// In strict mode, a later element could fail the path after the items of earlier ones were listed.
+	if at := slices.IndexFunc(parsed.Accessors, func(a jsonpath.Accessor) bool { return a.All }); parsed.Strict && at >= 0 && at+1 < len(parsed.Accessors) {
+		return nil
+	}
+	first := &chain{strict: parsed.Strict}
+	c := first
 	for _, a := range parsed.Accessors {
+		if c.elements {
+			c.then = &chain{}
+			c = c.then
+		}
+		if c.elements = a.All; a.All {
+			continue
+		}
 		if c.keys = append(c.keys, jsondoc.AppendString(nil, a.Key)); a.Key != nil {
 			c.steps = append(c.steps, keyStep(a.Key))
 		} else {
 			c.steps, c.indexed = append(c.steps, indexStep(a.Index)), true
 		}
 	}
-	return c
+	return first
 }
 
 // find follows the steps in a jsonb document.
@@ -143,7 +157,7 @@ func ItemsKernel(source *columnar.Vector) kernel.Func {
 				var items []jsonpath.Item
 				var failed bool
 				items, failed, err = c.pathItems(i)
-				for k := 0; k < len(items) && !failed && err == nil; k++ {
+				for k := rows.Len() - before; k < len(items) && !failed && err == nil; k++ {
 					err = cmp.Or(c.Fits(len(items[k].JSON)), rows.AppendBytes(items[k].JSON))
 				}
 			}
@@ -155,7 +169,8 @@ func ItemsKernel(source *columnar.Vector) kernel.Func {
 	})
 }
 
-// appendChain appends the items of a path, which may be nil. It reports false if the evaluator must find them.
+// appendChain appends the items of a path, which may be nil. It reports false if the evaluator must find them. It
+// may then have appended the first ones.
 func appendChain(rows *columnar.Builder, path *chain, document []byte) (bool, error) {
 	if path == nil || len(document) > vec.BatchBytes { // The evaluator bounds the items.
 		return false, nil
@@ -174,7 +189,11 @@ func appendChain(rows *columnar.Builder, path *chain, document []byte) (bool, er
 	}
 	for v = v.Element(0); v != nil; {
 		item, next := v.Cut()
-		if err := rows.AppendBytes(item); err != nil {
+		if path.then != nil {
+			if done, err := appendChain(rows, path.then, item); !done || err != nil {
+				return done, err
+			}
+		} else if err := rows.AppendBytes(item); err != nil {
 			return true, err
 		}
 		v = next
