@@ -13,6 +13,8 @@ import (
 // only byte searches; patterns with "_" are matched character by character.
 type LikePattern struct {
 	runs []likeRun
+	text []byte // of all runs
+	any  []bool // likewise
 	// anchored tell whether the first run must start, and the last must end,
 	// the text.
 	anchorStart, anchorEnd bool
@@ -31,24 +33,35 @@ type likeRun struct {
 	literal int    // bytes before the first "_"
 }
 
-// CompileLike parses a pattern. escape is the escape character, 0 for none.
-func CompileLike(pattern []byte, escape rune) (*LikePattern, error) {
-	p := &LikePattern{anchorStart: true}
-	run := likeRun{}
+// Compile replaces the pattern, and reuses its memory. escape is the escape character, 0 for none. After an error, p
+// is not valid.
+func (p *LikePattern) Compile(pattern []byte, escape rune) error {
+	// The runs are parts of two buffers, which are long enough not to move.
+	*p = LikePattern{runs: p.runs[:0], anchorStart: true, text: slices.Grow(p.text[:0], len(pattern)), any: slices.Grow(p.any[:0], len(pattern))}
+	run := likeRun{text: p.text, any: p.any}
 	ended := false // the last thing seen was a "%"
 	flush := func() {
-		if len(run.text) > 0 {
+		if n := len(run.text); n > 0 {
 			p.runs = append(p.runs, run)
-			run = likeRun{}
+			run = likeRun{text: run.text[n:], any: run.any[n:]}
 		}
 	}
 	for i := 0; i < len(pattern); {
+		plain := i
+		for plain < len(pattern) && pattern[plain] < utf8.RuneSelf && pattern[plain] != '%' && pattern[plain] != '_' && rune(pattern[plain]) != escape {
+			plain++
+		}
+		if plain > i {
+			run.append(pattern[i:plain], false)
+			i, ended = plain, false
+			continue
+		}
 		r, n := utf8.DecodeRune(pattern[i:])
 		switch {
 		case escape != 0 && r == escape:
 			i += n
 			if i >= len(pattern) {
-				return nil, sqlstate.New(sqlstate.InvalidEscape, "LIKE pattern must not end with escape character")
+				return sqlstate.New(sqlstate.InvalidEscape, "LIKE pattern must not end with escape character")
 			}
 			_, n = utf8.DecodeRune(pattern[i:])
 			run.append(pattern[i:i+n], false)
@@ -70,7 +83,7 @@ func CompileLike(pattern []byte, escape rune) (*LikePattern, error) {
 	}
 	flush()
 	p.anchorEnd = !ended
-	return p, nil
+	return nil
 }
 
 func (r *likeRun) append(text []byte, any bool) {
@@ -198,9 +211,6 @@ func (p *LikePattern) matchEnd(r *likeRun, s []byte) bool {
 	}
 	return false
 }
-
-// Lower returns a lower-case copy of p, for ILIKE.
-func Lower(p []byte) []byte { return AppendLower(nil, p) }
 
 // Needle returns the longest bytes that every match contains. With fold, the pattern is in
 // lower case, and the text may have each letter of the result in either case.

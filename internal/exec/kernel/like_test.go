@@ -38,12 +38,12 @@ func FuzzLike(f *testing.F) {
 		f.Add("abacab", p)
 		f.Add("é_a", p)
 	}
+	var c LikePattern // Nothing of an earlier pattern may remain.
 	f.Fuzz(func(t *testing.T, s, p string) {
 		if len(s) > 40 || len(p) > 12 || !utf8.ValidString(s) || !utf8.ValidString(p) {
 			return
 		}
-		c, err := CompileLike([]byte(p), 0)
-		if err != nil {
+		if err := c.Compile([]byte(p), 0); err != nil {
 			t.Fatal(err)
 		}
 		if got, want := c.Match([]byte(s)), likeOracle(s, p); got != want {

@@ -44,13 +44,14 @@ func matchFunctions() []*scalar.Function {
 	return fs
 }
 
-// liker matches rows against a pattern that changes rarely.
+// liker matches rows against a pattern, which may change from row to row.
 type liker struct {
 	fold    bool
 	binary  bool // each byte is one character
 	source  []byte
 	escape  rune
-	pattern *kernel.LikePattern
+	pattern kernel.LikePattern
+	valid   bool // pattern is compiled from source
 	mapped  []byte
 
 	candidates []int32
@@ -58,34 +59,30 @@ type liker struct {
 
 // prepare compiles the pattern unless it is the one of the row before.
 func (l *liker) prepare(source []byte, escape rune) error {
-	if l.pattern != nil && l.escape == escape && bytes.Equal(l.source, source) {
+	if l.valid && l.escape == escape && bytes.Equal(l.source, source) {
 		return nil
 	}
 	l.source = append(l.source[:0], source...)
 	l.escape = escape
-	text := l.source
 	if l.fold {
-		text = kernel.Lower(text)
 		escape = unicode.ToLower(escape)
 	}
-	if l.binary {
-		text = appendAsRunes(nil, text)
-	}
-	var err error
-	l.pattern, err = kernel.CompileLike(bytes.Clone(text), escape)
+	err := l.pattern.Compile(l.normalized(source), escape)
+	l.valid = err == nil
 	return err
 }
 
-func (l *liker) match(p []byte) bool {
-	if l.fold {
+// normalized returns a text or a pattern as the matcher needs it. The result is valid until the next call.
+func (l *liker) normalized(p []byte) []byte {
+	switch {
+	case l.fold:
 		l.mapped = kernel.AppendLower(l.mapped[:0], p)
-		p = l.mapped
-	}
-	if l.binary {
+	case l.binary:
 		l.mapped = appendAsRunes(l.mapped[:0], p)
-		p = l.mapped
+	default:
+		return p
 	}
-	return l.pattern.Match(p)
+	return l.mapped
 }
 
 // findCandidates searches the bytes of all rows at once for a part of the pattern, and lists
@@ -186,13 +183,20 @@ func makeLike(fold, negate bool) func(*kernel.CallSite) (kernel.Func, error) {
 					}
 				}
 			}
+			direct := !fixed && !fold && !l.binary && escapes.Const && string(escapes.BytesAt(0)) == `\`
 			for _, row := range rows {
+				if direct {
+					if t, p := text.BytesAt(int(row)), pattern.BytesAt(int(row)); suitsDirectLike(t, p) {
+						out[row] = kernel.BoolToByte(directLike(t, p)) ^ flip
+						continue
+					}
+				}
 				if !fixed {
 					if err := load(int(row)); err != nil {
 						return err
 					}
 				}
-				out[row] = kernel.BoolToByte(l.match(text.BytesAt(int(row)))) ^ flip
+				out[row] = kernel.BoolToByte(l.pattern.Match(l.normalized(text.BytesAt(int(row))))) ^ flip
 				if !l.pattern.Active() {
 					return f.Interrupted()
 				}
