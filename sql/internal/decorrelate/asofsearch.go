@@ -25,21 +25,20 @@ func searchNearest(kind planner.JoinKind, left, right planner.Node, o *ordered, 
 		return nil
 	}
 	// A row that fails a condition on its own input compares NULL, and so meets no row at all.
+	// If the condition raises an error for the row, its pairs raise that error again.
 	for _, cond := range o.outer {
-		if planner.CanFail(cond) {
+		if bound = onlyIf(planner.Tolerate(cond), bound); planner.CanFail(cond) {
 			others = append(others, cond)
-		} else {
-			bound = onlyIf(cond, bound)
 		}
 	}
 	for _, cond := range filters {
-		switch {
-		case planner.CanFail(cond):
+		if keepsRight(kind) {
+			value = onlyIf(planner.Tolerate(cond), value)
+		} else {
+			right = &planner.Filter{Input: right, Predicate: planner.Tolerate(cond)}
+		}
+		if planner.CanFail(cond) {
 			others = append(others, planner.ShiftColumns(cond, width))
-		case keepsRight(kind):
-			value = onlyIf(cond, value)
-		default:
-			right = &planner.Filter{Input: right, Predicate: cond}
 		}
 	}
 	l, r := ir.Identity(left), ir.Identity(right)
