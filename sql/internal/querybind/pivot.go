@@ -9,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/internal/aggregate"
+	"skein/internal/base/threshold"
 	"skein/planner"
 	"skein/sql/internal/pivotbind"
 	"skein/sql/internal/syntax"
@@ -56,11 +57,14 @@ func (s pivotBinder) pivot() (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
-	if out, err := s.over(s.From).scatter(clause, groups, values, cells, names); out != nil || err != nil {
-		return out, err
+	wide := len(cells) > 0 && len(cells) >= len(values)*threshold.PivotEntries.Int()
+	if wide {
+		if out, err := s.over(s.From).scatter(clause, groups, values, cells, names); out != nil || err != nil {
+			return out, err
+		}
 	}
 	s = s.over(s.From)
-	if computesAllCells(clause, values) {
+	if wide && computesAllCells(clause, values) {
 		if s, err = perKey.condense(clause, groups, keys, values); err != nil {
 			return nil, err
 		}

@@ -9,19 +9,17 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/base/rules"
-	"skein/internal/base/threshold"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/pivotbind"
 )
 
-// scatter binds a PIVOT whose cost for a row does not grow with its columns. It aggregates by the groups and by the
+// scatter binds a wide PIVOT so that its cost for a row does not grow with its columns. It aggregates by the groups and by the
 // number of each row's combination of entries, lists the results of each group, and reads the cells from those lists.
 // It returns nil if that does not apply. values are the expressions after USING, as they are bound for any cell.
 func (s pivotBinder) scatter(clause *pivotbind.Clause, groups []Target, values []planner.Expr, cells []pivotbind.Cell, names []string) (*Output, error) {
-	if len(cells) == 0 || len(cells) < len(values)*threshold.PivotEntries.Int() || !rules.From(s.Binder.Ctx).On(rules.PivotScatter) ||
-		!s.Binder.Env.Upgrade.Open(compat.PivotCells) || slices.ContainsFunc(values, decorrelate.HasSubquery) {
+	if !rules.From(s.Binder.Ctx).On(rules.PivotScatter) || !s.Binder.Env.Upgrade.Open(compat.PivotCells) || slices.ContainsFunc(values, decorrelate.HasSubquery) {
 		return nil, nil
 	}
 	numbering, err := s.numberCells(cells, len(values))
