@@ -1,10 +1,13 @@
 package opbind
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/typecheck"
 )
 
@@ -30,13 +33,56 @@ func (b *Binder) in(e *pgquery.A_Expr) (planner.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	if b.types.Lists.PerElement(subject, elements) {
+		return b.inColumns(subject, elements, op == "<>", e.Location)
+	}
+	return b.inList(subject, elements, op == "<>", e.Location)
+}
+
+func (b *Binder) inList(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {
+	subject, elements, err := b.types.Lists.In(subject, elements)
+	if err != nil {
+		return nil, err
+	}
 	if subject, err = b.inSubject(subject, elements); err != nil {
 		return nil, err
 	}
 	if subject, elements, err = b.types.Operators.RealList(subject, elements); err != nil {
 		return nil, err
 	}
-	return b.membership(subject, elements, op == "<>", e.Location)
+	return b.membership(subject, elements, negate, location)
+}
+
+// inColumns tests an untyped string against the constants of a list, and then against each element that reads a column.
+func (b *Binder) inColumns(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {
+	var lists [][]planner.Expr
+	if constants := slices.DeleteFunc(slices.Clone(elements), ir.HasColumn); len(constants) > 0 {
+		lists = append(lists, constants)
+	}
+	for _, e := range elements {
+		if ir.HasColumn(e) {
+			lists = append(lists, []planner.Expr{e})
+		}
+	}
+	parts := make([]planner.Expr, len(lists))
+	for i, list := range lists {
+		var err error
+		if parts[i], err = b.inList(subject, list, negate, location); err == nil {
+			continue
+		}
+		// Unlike PostgreSQL, Skein accepts '1.5' IN (decimal_column, integer_column).
+		first, err := b.inSubject(subject, elements)
+		if err != nil {
+			return nil, err
+		}
+		if parts[i], err = b.inList(first, list, negate, location); err != nil {
+			return nil, err
+		}
+	}
+	if negate {
+		return b.build.Combine("and", parts, location), nil
+	}
+	return b.build.Combine("or", parts, location), nil
 }
 
 // inSubject gives an untyped subject the type of the first element that has one.

@@ -41,7 +41,10 @@ func (b *Binder) anyArray(e *pgquery.A_Expr) (planner.Expr, error) {
 			return nil, err
 		}
 		if !planner.IsVolatile(subject) && !slices.ContainsFunc(elements, func(x planner.Expr) bool { return x.Type().ID() == arrow.LIST }) {
-			return b.anyOf(op, all, subject, elements, e.Location) // untyped elements take the subject's type
+			if subject, elements, err = b.types.Lists.Array(subject, elements); err != nil {
+				return nil, err
+			}
+			return b.anyOf(op, all, subject, elements, e.Location) // The remaining untyped elements take the subject's type.
 		}
 		array, err = b.types.Array(elements, written.Location)
 	} else {

@@ -58,7 +58,7 @@ func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, 
 	build := ir.NewBuilder(report)
 	types := typecheck.New(report, build, session.Zone, params)
 	if session.AsLastRelease {
-		types.AlwaysTruncates, types.Quotients.ByTypes = true, true
+		types.AlwaysTruncates, types.Quotients.ByTypes, types.Lists.BySubject = true, true, true
 	}
 	env := bindenv.New(ctx, tables)
 	b := &ExprBinder{Reporter: report, Ctx: ctx, Env: env, session: session, build: build, types: types, names: &Resolver{Reporter: report, Ctx: ctx, Env: env}}

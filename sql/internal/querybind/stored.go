@@ -81,6 +81,8 @@ func (b *ExprBinder) ColumnValue(n *pgquery.Node, column *catalog.Column, c *Exp
 // storedExpr binds an expression of a table's definition. Without a catalog, it knows the enum types
 // of the given columns and of the table in its context.
 func (b *ExprBinder) storedExpr(n *pgquery.Node, c *ExprContext, columns ...catalog.Column) (planner.Expr, error) {
+	defer func(bySubject bool) { b.types.Lists.BySubject = bySubject }(b.types.Lists.BySubject)
+	b.types.Lists.BySubject = true
 	b.TrackConstants()
 	if b.FindType == nil {
 		b.FindType = func(name []string, location int32) (arrow.DataType, error) {
