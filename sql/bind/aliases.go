@@ -123,6 +123,11 @@ func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (plann
 	return tabledef.Violates(ctx, t, check)
 }
 
+// ChecksReadClock reports whether a check of a table calls now() or one of its relatives.
+func ChecksReadClock(ctx context.Context, t *catalog.Table) (bool, error) {
+	return tabledef.ChecksReadClock(ctx, t)
+}
+
 // AlterKind is a kind of AlterAction.
 type AlterKind = tabledef.AlterKind
 

@@ -134,13 +134,28 @@ func WithTransactionTime(ctx context.Context, t time.Time) context.Context {
 	return bindenv.WithTransactionTime(ctx, t)
 }
 
-// In returns the statement with the time of WithTransactionTime, if ctx has one.
+// WithStatementTime returns a context in which the statement has started at a given time. That holds for Bound.In,
+// defaults and checks.
+func WithStatementTime(ctx context.Context, t time.Time) context.Context {
+	return bindenv.WithStatementTime(ctx, t)
+}
+
+// StatementTime returns the time for an execution that starts now. It is the current time, unless the binder has
+// already used another one.
+func (b *Bound) StatementTime() time.Time {
+	if b.present != nil {
+		return time.UnixMicro(b.present.Value.(int64))
+	}
+	return time.Now()
+}
+
+// In returns the statement with the times of WithTransactionTime and WithStatementTime, if ctx has them.
 func (b *Bound) In(ctx context.Context) *Bound {
 	if !b.clock {
 		return b
 	}
 	out := *b
-	out.transaction = bindenv.TransactionTime(ctx)
+	out.transaction, out.present = bindenv.TransactionTime(ctx), cmp.Or(b.present, querybind.StatementTimeIn(ctx))
 	return &out
 }
 

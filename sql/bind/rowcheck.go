@@ -110,7 +110,7 @@ func IngestCheck(ctx context.Context, session Session, tables Catalog, t *catalo
 	if err = cmp.Or(err, b.Resolver.Denied(), b.RowSecurity.Failure); err != nil {
 		return nil, err
 	}
-	now := &substitution{zone: session.Zone, now: querybind.NewClock(b.Env.Session.TransactionTime, nil)}
+	now := &substitution{zone: session.Zone, now: querybind.ClockIn(ctx)}
 	err = now.rowChecks(&check)
 	return check, err
 }

@@ -131,6 +131,9 @@ func (e *Executor) changeRows(ctx context.Context, state stmtstate.State, tx *tx
 // attempt runs a statement once.
 func (e *Executor) attempt(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request, body attemptFunc) (done Result, err error) {
 	r.Analysis.Reset()
+	if state.StatementTime, err = statementTime(ctx, r); err != nil {
+		return Result{}, err
+	}
 	c := &change{executor: e, state: state, tx: tx, id: r.ID, st: r.Statement, run: body, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(state)}
 	c.alone, c.patchInterrupted = len(r.Sets) == 1, r.patchInterrupted
 	once := func(ctx context.Context) (err error) {
@@ -168,6 +171,17 @@ func (e *Executor) attempt(ctx context.Context, state stmtstate.State, tx *txn.T
 		err = retry.AsStale(err)
 	}
 	return Result{}, err
+}
+
+// statementTime returns the time of an attempt. It is zero if each parameter set has its own. The sets share the checks
+// of their table, so they share the time too if a check reads it.
+func statementTime(ctx context.Context, r Request) (time.Time, error) {
+	if len(r.Sets) > 1 && r.Statement.Target != nil {
+		if shared, err := bind.ChecksReadClock(ctx, r.Statement.Target); err != nil || !shared {
+			return time.Time{}, err
+		}
+	}
+	return r.Statement.Bound.StatementTime(), nil
 }
 
 // joinTargets takes the Write lock of each target table, which the statement lacks if it has found no row there.

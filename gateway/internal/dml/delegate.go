@@ -16,6 +16,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
+	"skein/sql/bind"
 )
 
 // The paths that inserted rows take, as EXPLAIN shows them.
@@ -28,6 +29,7 @@ const (
 	pathLookup    = "through the gateway (ON CONFLICT on a unique index or in a transaction)"
 	pathPinned    = "through the gateway (the query has a recursion, a system table or a sequence)"
 	pathGenerated = "through the gateway (a generated column chooses the tablet)"
+	pathClock     = "through the gateway (a check reads the time of the statement)"
 	pathTooLarge  = "through the gateway (the plan is too large for the workers)"
 )
 
@@ -54,6 +56,9 @@ func (e *Executor) planInsert(ctx context.Context, state stmtstate.State, tx *tx
 		return insertPlan{path: pathLookup}, nil
 	case slices.ContainsFunc(t.Partitioning.Columns, func(at int) bool { return t.Columns[at].Generated != "" }):
 		return insertPlan{path: pathGenerated}, nil
+	}
+	if reads, err := bind.ChecksReadClock(ctx, t); err != nil || reads {
+		return insertPlan{path: pathClock}, err
 	}
 	root, err := e.compiler.Optimize(ctx, state, b.Source)
 	if err != nil {

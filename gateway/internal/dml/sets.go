@@ -56,7 +56,11 @@ func (c *change) runInOrder(ctx context.Context, sets [][]*planner.Literal) (Res
 // step returns the change for the parameter set at an index.
 func (c *change) step(at int) *change {
 	c.queries++
-	return &change{executor: c.executor, state: c.state, tx: c.tx, id: fmt.Sprintf("%s.%d.%d", c.id, at+1, c.queries), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
+	state := c.state
+	if state.StatementTime.IsZero() {
+		state.StatementTime = c.st.Bound.StatementTime()
+	}
+	return &change{executor: c.executor, state: state, tx: c.tx, id: fmt.Sprintf("%s.%d.%d", c.id, at+1, c.queries), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
 }
 
 // runBatch runs a statement of a bind.Batcher, and undoes it if it fails.

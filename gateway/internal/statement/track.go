@@ -120,7 +120,9 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	}
 	t := sessionctx.TransactionOf(tx, in)
 	e = withState(e, startState(e.state, id, settings))
-	e.state.Writes = e.state.Writes || kind == "ingest"
+	if kind == "ingest" {
+		e.state.Writes, e.state.StatementTime = true, time.Now()
+	}
 	if !how.autocommit {
 		e.state = t.WithClock(e.state)
 	}

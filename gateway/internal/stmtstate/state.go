@@ -30,6 +30,9 @@ type State struct {
 	LockTimeout time.Duration
 	// TransactionTime is the value of now(). If it is zero, now() is the start of the statement.
 	TransactionTime time.Time
+	// StatementTime is the start of a write, on which its values, defaults and checks must agree. If it is zero, each
+	// of them reads the clock.
+	StatementTime time.Time
 	// Writes makes the statement fail if the meta group has no quorum, instead of using cached metadata.
 	Writes bool
 	// Slot counts the statement against max_concurrent_queries. It is nil for a statement that is exempt.
@@ -65,10 +68,13 @@ func (s State) WithRules(switches rules.Switches) State {
 }
 
 // Context returns the context for a call of the binder or the planner. Their released functions
-// have no parameters for the rules and the transaction time.
+// have no parameters for the rules and the times.
 func (s State) Context(ctx context.Context) context.Context {
 	if !s.TransactionTime.IsZero() {
 		ctx = bind.WithTransactionTime(ctx, s.TransactionTime)
+	}
+	if !s.StatementTime.IsZero() {
+		ctx = bind.WithStatementTime(ctx, s.StatementTime)
 	}
 	return rules.With(ctx, s.Rules)
 }

@@ -3,6 +3,7 @@ package txn
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -44,7 +45,7 @@ func (m *Manager) Begin(ctx context.Context, state stmtstate.State, tx *Transact
 	if err := tx.Catalog.use(table); err != nil {
 		return nil, err
 	}
-	return tx.collector.subtransaction(table)
+	return tx.collector.subtransaction(table, state.StatementTime)
 }
 
 // BeginGroup is Begin for several tables, whose rows to delete are read at a snapshot.
@@ -52,9 +53,11 @@ func (m *Manager) BeginGroup(ctx context.Context, state stmtstate.State, tx *Tra
 	return m.writes.BeginGroup(cluster.NewID(), snapshot, func(table *catalog.Table) (*tablewrite.Writer, error) { return m.Begin(ctx, state, tx, table) })
 }
 
-// subtransaction returns a Writer that only stages rows.
-func (c *collector) subtransaction(table *catalog.Table) (*tablewrite.Writer, error) {
-	return c.manager.writes.Begin(table, tablewrite.Options{State: c.locks.state, ParentID: c.id, Collect: c.collect})
+// subtransaction returns a Writer that only stages rows. Its checks see statementTime, which may be zero.
+func (c *collector) subtransaction(table *catalog.Table, statementTime time.Time) (*tablewrite.Writer, error) {
+	state := c.locks.state
+	state.StatementTime = statementTime
+	return c.manager.writes.Begin(table, tablewrite.Options{State: state, ParentID: c.id, Collect: c.collect})
 }
 
 func (c *collector) latest(written *catalog.Table) (*catalog.Table, error) {
@@ -62,7 +65,7 @@ func (c *collector) latest(written *catalog.Table) (*catalog.Table, error) {
 }
 
 func (c *collector) stage(ctx context.Context, table *catalog.Table, rows []*columnar.Batch) ([]tablewrite.Staged, error) {
-	w, err := c.subtransaction(table)
+	w, err := c.subtransaction(table, time.Time{})
 	if err != nil {
 		return nil, errChanged(table, "was altered")
 	}

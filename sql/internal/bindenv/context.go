@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// The released API of package bind passes these two values in a context.
+// The released API of package bind passes these values in a context.
 type (
 	transactionTimeKey struct{}
+	statementTimeKey   struct{}
 	ownerKey           struct{}
 )
 
@@ -19,6 +20,17 @@ func WithTransactionTime(ctx context.Context, t time.Time) context.Context {
 // TransactionTime returns the time of WithTransactionTime, or the zero time.
 func TransactionTime(ctx context.Context) time.Time {
 	t, _ := ctx.Value(transactionTimeKey{}).(time.Time)
+	return t
+}
+
+// WithStatementTime returns a context in which the statement has started at t.
+func WithStatementTime(ctx context.Context, t time.Time) context.Context {
+	return context.WithValue(ctx, statementTimeKey{}, t)
+}
+
+// StatementTime returns the time of WithStatementTime, or the zero time.
+func StatementTime(ctx context.Context) time.Time {
+	t, _ := ctx.Value(statementTimeKey{}).(time.Time)
 	return t
 }
 

@@ -1,12 +1,14 @@
 package querybind
 
 import (
+	"context"
 	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/bindenv"
 )
 
 // The ordinals of the parameters that stand for times.
@@ -47,6 +49,19 @@ func NewClock(transaction time.Time, statement *planner.Literal) Clock {
 		statement = now
 	}
 	return Clock{now, statement}
+}
+
+// ClockIn returns the times that a context has. Without a statement time, it uses the current time.
+func ClockIn(ctx context.Context) Clock {
+	return NewClock(bindenv.TransactionTime(ctx), StatementTimeIn(ctx))
+}
+
+// StatementTimeIn returns the statement time that a context has, or nil.
+func StatementTimeIn(ctx context.Context) *planner.Literal {
+	if t := bindenv.StatementTime(ctx); !t.IsZero() {
+		return TimeValue(t)
+	}
+	return nil
 }
 
 // Value returns the value of a parameter for which IsClock holds.

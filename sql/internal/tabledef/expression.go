@@ -12,7 +12,6 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/planner"
-	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
@@ -253,7 +252,7 @@ func (c *creation) verifyExpressions() (err error) {
 }
 
 // DefaultIn returns the value that a column takes when a write omits it: its DEFAULT, or NULL. The expression has
-// exactly the column's type. In it, now() is the transaction time in ctx, or else the time of this call.
+// exactly the column's type. In it, now() is the transaction time in ctx, or else its statement time, or else the time of this call.
 func DefaultIn(ctx context.Context, session querybind.Session, c *catalog.Column) (planner.Expr, error) {
 	e, err := querybind.StoredDefault(ctx, session, c)
 	if err != nil {
@@ -271,18 +270,36 @@ func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planne
 
 // Violates returns a predicate that is true for the rows of a table that fail a check. In it, now() is as in DefaultIn.
 func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (planner.Expr, error) {
+	return bindCheck(ctx, t, check, func(e planner.Expr) (planner.Expr, error) {
+		return atCurrentTime(ctx, &planner.Call{Func: "not", Args: []planner.Expr{e}, DataType: catalog.Boolean, Null: true})
+	})
+}
+
+// ChecksReadClock reports whether a check of a table calls now() or one of its relatives.
+func ChecksReadClock(ctx context.Context, t *catalog.Table) (bool, error) {
+	for _, check := range t.Checks {
+		e, err := bindCheck(ctx, t, check, func(e planner.Expr) (planner.Expr, error) { return e, nil })
+		if err != nil || planner.HasParams(e) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// bindCheck binds the condition of a check, and passes it to finish. The clock is still a parameter there.
+func bindCheck(ctx context.Context, t *catalog.Table, check catalog.Check, finish func(planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
 	return querybind.BindStored(ctx, querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, check.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		e, err := b.CheckCondition(n, t)
 		if err != nil {
 			return nil, err
 		}
-		return atCurrentTime(ctx, &planner.Call{Func: "not", Args: []planner.Expr{e}, DataType: catalog.Boolean, Null: true})
+		return finish(e)
 	})
 }
 
 // atCurrentTime replaces the clock, which is the only parameter that a stored expression has.
 func atCurrentTime(ctx context.Context, e planner.Expr) (planner.Expr, error) {
-	clock := querybind.NewClock(bindenv.TransactionTime(ctx), nil)
+	clock := querybind.ClockIn(ctx)
 	return ir.Substitute(e, func(p *planner.Param) (planner.Expr, error) {
 		if !querybind.IsClock(p) {
 			return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.Ordinal)
