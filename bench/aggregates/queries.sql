@@ -56,3 +56,14 @@ SELECT max(w) FROM (SELECT sum(amount) OVER (ORDER BY ts) AS w FROM visits) t;
 SELECT sum(w) FROM (SELECT sum(amount) OVER (ORDER BY score ROWS UNBOUNDED PRECEDING) AS w FROM visits) t;
 -- running_sum_partitions
 SELECT sum(w) FROM (SELECT sum(amount) OVER (PARTITION BY city ORDER BY ts) AS w FROM visits) t;
+-- whole_entropy
+SELECT round(max(a), 6), round(max(b), 6) FROM (SELECT entropy(city) OVER () AS a, entropy('c' || site) OVER () AS b FROM visits) t;
+-- whole_approx_distinct
+SELECT max(w) > 0 FROM (SELECT approx_count_distinct(score) OVER (PARTITION BY visitor % 5000) AS w FROM visits) t;
+-- whole_product
+SELECT round(max(w), 4) FROM (SELECT product(1 + seconds / 1e12) OVER () AS w FROM visits) t;
+-- moving_ordered_sum
+SELECT sum(w) FROM (SELECT sum(seconds ORDER BY score) OVER (ORDER BY id ROWS 500 PRECEDING) AS w FROM recent WHERE id < 10000) t;
+-- moving_approx_quantile
+SELECT count(a), count(b) FROM (SELECT approx_quantile(seconds, 0.5) OVER p AS a, approx_quantile(DISTINCT seconds, 0.5) OVER p AS b
+FROM recent WHERE id < 4000 WINDOW p AS (ORDER BY id ROWS 500 PRECEDING)) t;
