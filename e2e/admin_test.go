@@ -59,7 +59,7 @@ func TestAdminCheck(t *testing.T) {
 	}
 	expect("running", data, harness.ExitInUse, "55006", "in use by process", "Stop the node")
 	server.Kill()
-	expect("killed", data, 0, "the node was not stopped", "1 tablets", "50000 rows")
+	expect("killed", data, 0, "the node was not stopped", "repeats the rest from the Raft log")
 	harness.StartDev(t, data).Stop()
 	expect("stopped", data, 0, "1 tablets", "50000 rows")
 	expect("missing", filepath.Join(data, "nothing"), harness.ExitFailure, "no such file")
