@@ -105,3 +105,7 @@ const SharedWAL Gate = 5
 
 // SessionActions gates the steps and lock requests of transactions that travel in a pull session.
 const SessionActions Gate = 5
+
+// SleepingGroups gates the notices by which the replicas of an idle tablet go to sleep and wake each other, the reports
+// that list only changed tablets, and the record of a clean stop, which release 0.4 would leave in place while it writes.
+const SleepingGroups Gate = 5
