@@ -326,23 +326,30 @@ func (c Column) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON reverses MarshalJSON. It refuses unknown fields itself, because the caller's DisallowUnknownFields does
 // not apply to a custom unmarshaler. A replica that dropped a field would diverge from replicas of a later release.
 func (c *Column) UnmarshalJSON(b []byte) error {
+	decoded, err := decodedColumns.decode(b)
+	if err == nil {
+		*c = decoded
+	}
+	return err
+}
+
+func decodeColumn(b []byte) (Column, error) {
 	var j columnJSON
 	decoder := json.NewDecoder(bytes.NewReader(b))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&j); err != nil {
-		return err
+		return Column{}, err
 	}
 	dt, err := ParseTypeDefinition(j.Type)
 	if err != nil {
-		return fmt.Errorf("column %q: %w", j.Name, err)
+		return Column{}, fmt.Errorf("column %q: %w", j.Name, err)
 	}
-	*c = Column{
+	return Column{
 		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
 		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence, ArrowType: j.ArrowType,
 		Added: j.Added, NumericRules: j.NumericRules, Calls: j.Calls,
 		Declared: j.Declared, WrittenDefault: j.WrittenDefault,
-	}
-	return nil
+	}, nil
 }
 
 // QuoteIdent quotes an identifier when it would not survive folding to lower
