@@ -56,13 +56,13 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 	case metastore.CallAwaitLeaders:
 		return handle(ctx, command, body, m.host.awaitLeaders)
 	case metastore.CallSnapshot:
-		return handle(ctx, command, body, func(ctx context.Context, r metastore.SnapshotRequest) (*metastore.MetaSnapshot, error) {
+		return handle(ctx, command, body, func(ctx context.Context, r metastore.SnapshotRequest) (*metastore.SnapshotReply, error) {
 			if !r.Stale {
 				if _, err := m.Snapshot(ctx); err != nil {
 					return nil, err
 				}
 			}
-			return m.Local().Abridge(r.Known), nil
+			return metastore.ReplyTo(r, m.Local()), nil
 		})
 	case metastore.CallVersion:
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.SnapshotRequest) (_ metastore.WatchReply, err error) {

@@ -22,6 +22,8 @@ type metaSM struct {
 	// state needs no lock. After the start, only Update and RecoverFromSnapshot use it, and dragonboat never runs them
 	// concurrently.
 	state *machine.State
+	// logged is the last snapshot of state, which need not have been published.
+	logged *metastore.MetaSnapshot
 	// current is what readers see; it is replaced after every change.
 	current atomic.Pointer[metastore.MetaSnapshot]
 	version syncutil.Notifier
@@ -49,14 +51,22 @@ func (m *metaSM) reload() error {
 	if err := m.records.Scan(nil, state.Load); err != nil {
 		return fmt.Errorf("loading the meta group's records: %w", err)
 	}
-	m.state = state
+	m.state, m.logged = state, nil
 	m.publish()
 	return nil
 }
 
+// snapshot returns a view of the state, with its indexes and the log of its changes.
+func (m *metaSM) snapshot() *metastore.MetaSnapshot {
+	next := m.state.Snapshot()
+	metastore.Succeed(next, m.logged)
+	m.logged = next
+	return next
+}
+
 // publish makes the state readable and wakes watchers.
 func (m *metaSM) publish() {
-	snapshot := m.state.Snapshot()
+	snapshot := m.snapshot()
 	m.current.Store(snapshot)
 	m.version.Notify()
 	if m.onChange != nil {
@@ -72,6 +82,9 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	}
 	size := 0
 	for i := range entries {
+		if m.state.Counters.Version != m.logged.Version {
+			m.snapshot() // Another replica may end its batch here, and serve this version.
+		}
 		command, err := machine.DecodeEntry(entries[i].Cmd)
 		var answer []byte
 		if err == nil {
@@ -93,10 +106,10 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	case journal.VersionChanged:
 		m.publish()
 	case journal.ProgressChanged:
-		m.current.Store(m.state.Snapshot())
+		m.current.Store(m.snapshot())
 		m.version.Notify()
 	case journal.StatusChanged:
-		m.current.Store(m.state.Snapshot()) // No watcher waits for a status change.
+		m.current.Store(m.snapshot()) // No watcher waits for a status change.
 	}
 	m.recordApplied(last, size)
 	return entries, nil

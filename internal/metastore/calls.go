@@ -4,7 +4,7 @@ import "skein/catalog"
 
 // Wire names of the calls that a node serves itself, without a log entry.
 const (
-	CallSnapshot     = "snapshot"      // SnapshotRequest -> MetaSnapshot
+	CallSnapshot     = "snapshot"      // SnapshotRequest -> SnapshotReply
 	CallVersion      = "version"       // SnapshotRequest -> WatchReply
 	CallWatch        = "watch"         // WatchRequest -> WatchReply
 	CallAwaitLeaders = "await_leaders" // AwaitLeaders -> LeadersReply
@@ -25,6 +25,10 @@ type SnapshotRequest struct {
 	Stale bool `json:"stale,omitempty"`
 	// Known, if not 0, is a version that the caller has. The answer then needs MetaSnapshot.Complete.
 	Known uint64 `json:"known,omitempty"`
+	// Delta asks for only the difference from Known; see SnapshotReply. It needs the gate compat.CatalogDeltas.
+	Delta bool `json:"delta,omitempty"`
+	// KnownTimestamp distinguishes Known from a version with the same number that the cluster made after it lost entries.
+	KnownTimestamp uint64 `json:"known_timestamp,omitempty"`
 }
 
 func (SnapshotRequest) Command() string { return CallSnapshot }

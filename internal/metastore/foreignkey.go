@@ -13,9 +13,9 @@ func (s *MetaSnapshot) ReferencesFrom(id catalog.TableID) (list []catalog.Refere
 		return nil
 	}
 	for _, key := range child.ForeignKeys {
-		r := catalog.Reference{Key: key, Child: child, Parent: child, Hidden: s.visible(id) == nil}
+		r := catalog.Reference{Key: key, Child: child, Parent: child, Hidden: VisibleTable(s, id) == nil}
 		if key.Parent != 0 {
-			r.Parent = s.visible(key.Parent)
+			r.Parent = VisibleTable(s, key.Parent)
 		}
 		// A hidden table may have lost its parent. It can then never be published.
 		if r.Parent != nil && r.Fits() {
@@ -28,21 +28,19 @@ func (s *MetaSnapshot) ReferencesFrom(id catalog.TableID) (list []catalog.Refere
 // ReferencesTo returns the foreign keys that reference a visible table, also those of hidden
 // tables.
 func (s *MetaSnapshot) ReferencesTo(id catalog.TableID) (list []catalog.Reference) {
-	EachTable(s, func(child *catalog.Table) {
-		if !slices.ContainsFunc(child.ForeignKeys, func(k catalog.ForeignKey) bool { return parentOf(child, k) == id }) ||
-			slices.ContainsFunc(list, func(r catalog.Reference) bool { return r.Child.ID == child.ID }) { // A Preview lists its tables twice.
-			return
-		}
-		list = append(list, slices.DeleteFunc(s.ReferencesFrom(child.ID), func(r catalog.Reference) bool { return r.Parent.ID != id })...)
-	})
-	return list
-}
-
-func (s *MetaSnapshot) visible(id catalog.TableID) *catalog.Table {
-	if at := slices.IndexFunc(s.Tables, func(t *catalog.Table) bool { return t.ID == id }); at >= 0 {
-		return s.Tables[at]
+	refers := func(child *catalog.Table) bool {
+		return slices.ContainsFunc(child.ForeignKeys, func(k catalog.ForeignKey) bool { return parentOf(child, k) == id })
 	}
-	return nil
+	children := relationList.all(s.Tables, s.by.tables, idTerm(byParent, id), refers)
+	for h := range hiddenList.candidates(s.Hidden, s.by.hidden, idTerm(byParent, id)) {
+		if refers(h.Table) && VisibleTable(s, h.Table.ID) == nil {
+			children = append(children, h.Table)
+		}
+	}
+	for _, child := range children {
+		list = append(list, slices.DeleteFunc(s.ReferencesFrom(child.ID), func(r catalog.Reference) bool { return r.Parent.ID != id })...)
+	}
+	return list
 }
 
 func parentOf(child *catalog.Table, key catalog.ForeignKey) catalog.TableID {

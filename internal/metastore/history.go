@@ -91,11 +91,7 @@ func (s *MetaSnapshot) Stored(id catalog.TableID) (*catalog.Table, bool) {
 
 // RetiredByID returns a retired table.
 func (s *MetaSnapshot) RetiredByID(id catalog.TableID) (RetiredTable, bool) {
-	at, ok := slices.BinarySearchFunc(s.Retired, id, func(r RetiredTable, id catalog.TableID) int { return cmp.Compare(r.Table.ID, id) })
-	if !ok {
-		return RetiredTable{}, false
-	}
-	return s.Retired[at], true
+	return retiredList.Find(s.Retired, id)
 }
 
 // DroppedColumns returns the columns that a stored table has lost and that its history still has.
@@ -116,18 +112,11 @@ func (s *MetaSnapshot) PresentACL(r RetiredTable) *privilege.ACL { return s.Newe
 
 // Newest returns the newest table in the lineage of a retired table.
 func (s *MetaSnapshot) Newest(r RetiredTable) *catalog.Table {
-	lineage := s.Lineage(r.Table)
-	for _, t := range s.Tables {
-		if s.Lineage(t) == lineage {
-			return t
-		}
+	visible, retired := splitLineage(s, r.Table)
+	if visible != nil {
+		return visible
 	}
-	for _, other := range s.Retired {
-		if s.Lineage(other.Table) == lineage && CompareRetired(other, r) > 0 {
-			r = other
-		}
-	}
-	return r.Table
+	return slices.MaxFunc(append([]RetiredTable{r}, retired...), CompareRetired).Table
 }
 
 // PastColumns returns the ids of the columns that a role with SELECT may read in a stored table's history, or nil if
@@ -148,15 +137,14 @@ func (s *MetaSnapshot) PastColumns(a Access, id catalog.TableID) ([]int, error) 
 		return nil, nil
 	}
 	var seal access.Seal
-	if lineage := s.Lineage(last); retired {
-		later := slices.DeleteFunc(slices.Clone(s.Retired), func(o RetiredTable) bool { return s.Lineage(o.Table) != lineage || CompareRetired(o, r) < 0 })
+	if retired {
+		visible, later := splitLineage(s, last)
+		later = slices.DeleteFunc(later, func(o RetiredTable) bool { return CompareRetired(o, r) < 0 })
 		slices.SortFunc(later, CompareRetired)
 		for ; len(later) > 0 && seal.Columns == nil; later = later[1:] {
 			seal, last = seal.Then(SealOf(later[0])), later[0].Table
 		}
-		if at := slices.IndexFunc(s.Tables, func(t *catalog.Table) bool { return s.Lineage(t) == lineage }); at >= 0 {
-			last = s.Tables[at]
-		}
+		last = cmp.Or(visible, last)
 	}
 	if !seal.Admits(a.Name, acl, s.Policy.OrInitial(), s.Joins) {
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for the history of table %s before %s", r.Table.QualifiedName(), TimeText(hlc.Add(seal.At, time.Microsecond))).
@@ -197,16 +185,21 @@ func (s *MetaSnapshot) retainedFrom(t *catalog.Table, now uint64) uint64 {
 // ExpiredHistory returns what is older than its retention at the timestamp now, as EndHistory.Until.
 func (s *MetaSnapshot) ExpiredHistory(now uint64) map[catalog.TableID]uint64 {
 	until := map[catalog.TableID]uint64{}
-	s.eachWithHistory(func(t *catalog.Table) {
-		r, retired := s.RetiredByID(t.ID)
-		former := s.Histories[t.ID].OrEmpty().Former
-		if !retired && len(former) == 0 {
-			return
+	for _, r := range s.Retired {
+		if from := s.retainedFrom(r.Table, now); r.At <= from {
+			until[r.Table.ID] = from
 		}
-		if from := s.retainedFrom(t, now); retired && r.At <= from || len(former) > 0 && former[0].Until <= from {
-			until[t.ID] = from
+	}
+	for id, history := range s.Histories {
+		former := history.OrEmpty().Former
+		if len(former) == 0 {
+			continue
 		}
-	})
+		r, _ := s.RetiredByID(id)
+		if t := cmp.Or(r.Table, VisibleTable(s, id)); t != nil && former[0].Until <= s.retainedFrom(t, now) {
+			until[id] = s.retainedFrom(t, now)
+		}
+	}
 	return until
 }
 
@@ -219,12 +212,9 @@ func (s *MetaSnapshot) TableAt(schema, name string, at, now uint64) (PastTable, 
 	var found PastTable
 	var then *catalog.FormerDefinition // of the table that has the name now
 	oldest := uint64(math.MaxUint64)
-	s.eachWithHistory(func(t *catalog.Table) {
+	for _, t := range TablesEverNamed(s, schema, name) {
 		named := func(d catalog.FormerDefinition) bool { return d.Schema == schema && d.Name == name }
 		last := t.Schema == schema && t.Name == name
-		if !last && !slices.ContainsFunc(s.Histories[t.ID].OrEmpty().Former, named) {
-			return
-		}
 		r, retired := s.RetiredByID(t.ID)
 		for _, d := range s.Definitions(t, now) {
 			switch covers := d.From <= at && at < d.Until; {
@@ -238,7 +228,7 @@ func (s *MetaSnapshot) TableAt(schema, name string, at, now uint64) (PastTable, 
 				oldest = min(oldest, d.From)
 			}
 		}
-	})
+	}
 	if found.Table != nil {
 		return found, nil
 	}
@@ -252,16 +242,6 @@ func (s *MetaSnapshot) TableAt(schema, name string, at, now uint64) (PastTable, 
 		return found, err.WithHint("The table had the name %s then. Use that name.", (&catalog.Table{Schema: then.Schema, Name: then.Name}).QualifiedName())
 	}
 	return found, err.WithHint("The table did not exist yet, or history_retention, VACUUM or a lack of disk space has ended that history.")
-}
-
-// eachWithHistory calls f for the visible and the retired tables.
-func (s *MetaSnapshot) eachWithHistory(f func(*catalog.Table)) {
-	for _, t := range s.Tables {
-		f(t)
-	}
-	for _, r := range s.Retired {
-		f(r.Table)
-	}
 }
 
 // TimeText formats a timestamp for messages.

@@ -38,13 +38,11 @@ func Namesakes(s *MetaSnapshot, a Access, read HistoricalRead) (found []*catalog
 	own, dropped := LastOfLineage(s, stored)
 	names := []formerName{{read.Schema, read.Name, true}}
 	if dropped {
-		s.eachWithHistory(func(t *catalog.Table) {
-			if s.Lineage(t) == s.Lineage(own) {
-				for _, d := range allDefinitions(s, t) {
-					names = append(names, formerName{d.Schema, d.Name, d.Until > read.At})
-				}
+		for _, t := range TablesOfLineage(s, s.Lineage(own)) {
+			for _, d := range allDefinitions(s, t) {
+				names = append(names, formerName{d.Schema, d.Name, d.Until > read.At})
 			}
-		})
+		}
 	}
 	// A reader must not displace a namesake with a table of its own.
 	counts := func(t *catalog.Table) bool { return !a.Is(t.ACL.OwnerName()) || a.Is(own.ACL.OwnerName()) }
@@ -78,17 +76,14 @@ func Namesakes(s *MetaSnapshot, a Access, read HistoricalRead) (found []*catalog
 // name, or had the name at the drop. Neither holds for a table that was merely built under the same temporary name.
 func succeeds(s *MetaSnapshot, later *catalog.Table, n formerName, dropped *catalog.Table) (found bool) {
 	end, _ := s.RetiredByID(dropped.ID)
-	s.eachWithHistory(func(t *catalog.Table) {
-		if s.Lineage(t) != s.Lineage(later) {
-			return
-		}
+	for _, t := range TablesOfLineage(s, s.Lineage(later)) {
 		renamed := false
 		for _, d := range allDefinitions(s, t) {
 			named := d.Schema == n.schema && d.Name == n.name
 			found = found || named && (renamed || d.From <= end.At && end.At <= d.Until)
 			renamed = renamed || !named
 		}
-	})
+	}
 	return found
 }
 
@@ -122,7 +117,7 @@ func lastHolder(s *MetaSnapshot, n formerName, counts func(*catalog.Table) bool)
 		return v, false
 	}
 	var until uint64
-	s.eachWithHistory(func(t *catalog.Table) {
+	for _, t := range TablesEverNamed(s, n.schema, n.name) {
 		for _, d := range allDefinitions(s, t) {
 			if d.Schema != n.schema || d.Name != n.name || d.Until <= until {
 				continue
@@ -131,7 +126,7 @@ func lastHolder(s *MetaSnapshot, n formerName, counts func(*catalog.Table) bool)
 				holder, dropped, until = last, gone, d.Until
 			}
 		}
-	})
+	}
 	return holder, dropped
 }
 

@@ -1,11 +1,6 @@
 package metastore
 
-import (
-	"cmp"
-	"slices"
-
-	"skein/catalog"
-)
+import "skein/catalog"
 
 // ColumnsWithEnums returns columns with the snapshot's versions of the enum types that it has.
 func (s *MetaSnapshot) ColumnsWithEnums(columns []catalog.Column) []catalog.Column {
@@ -34,9 +29,6 @@ func (DefineObject) Command() string { return CmdDefineObject }
 
 // Object returns the function or type with an id, or nil.
 func (s *MetaSnapshot) Object(id catalog.ObjectID) *catalog.Object {
-	at, ok := slices.BinarySearchFunc(s.Objects, id, func(o *catalog.Object, id catalog.ObjectID) int { return cmp.Compare(o.ID, id) })
-	if !ok {
-		return nil
-	}
-	return s.Objects[at]
+	o, _ := objectList.Find(s.Objects, id)
+	return o
 }

@@ -1,6 +1,7 @@
 package metastore
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
@@ -61,9 +62,10 @@ func PoliciesFor(s *MetaSnapshot, n privilege.Need) (RowPolicies, error) {
 // successor returns the newest table in the lineage of a retired one, whose policies cover the history. It fails if
 // a replaced table has restricted a role and the newest one does not, because that has other rows.
 func successor(s *MetaSnapshot, r RetiredTable, role string) (*catalog.Table, error) {
-	lineage, newest, actor, restricted := s.Lineage(r.Table), r, s.AccessOf(role).Actor, false
-	for _, later := range s.Retired {
-		if s.Lineage(later.Table) != lineage || CompareRetired(later, r) < 0 {
+	newest, actor, restricted := r, s.AccessOf(role).Actor, false
+	visible, retired := splitLineage(s, r.Table)
+	for _, later := range retired {
+		if CompareRetired(later, r) < 0 {
 			continue
 		}
 		if later.Cause == TableReplaced && later.Table.RowSecurity != nil {
@@ -73,10 +75,7 @@ func successor(s *MetaSnapshot, r RetiredTable, role string) (*catalog.Table, er
 			newest = later
 		}
 	}
-	t := newest.Table
-	if at := slices.IndexFunc(s.Tables, func(t *catalog.Table) bool { return s.Lineage(t) == lineage }); at >= 0 {
-		t = s.Tables[at]
-	}
+	t := cmp.Or(visible, newest.Table)
 	if restricted && !t.Restricts(actor) {
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for the history of table %s before it was replaced", r.Table.QualifiedName()).
 			WithDetail("The replaced table had row-level security.").WithHint("Read a later time, or as a role with BYPASSRLS.")

@@ -1,8 +1,6 @@
 package metastore
 
 import (
-	"slices"
-
 	"skein/catalog"
 	"skein/internal/privilege"
 )
@@ -45,15 +43,14 @@ func (DropSchema) Command() string { return CmdDropSchema }
 
 // HasSchema reports whether a schema exists. It ignores temporary and system schemas.
 func (s *MetaSnapshot) HasSchema(name string) bool {
-	return name == catalog.DefaultSchema || slices.ContainsFunc(s.Schemas, func(c Schema) bool { return c.Name == name })
+	_, ok := schemaList.find(s.Schemas, s.by.schemas, name)
+	return ok || name == catalog.DefaultSchema
 }
 
 // SchemaID returns the id of a schema, or 0 if it has no record.
 func (s *MetaSnapshot) SchemaID(name string) uint64 {
-	if at := slices.IndexFunc(s.Schemas, func(c Schema) bool { return c.Name == name }); at >= 0 {
-		return s.Schemas[at].ID
-	}
-	return 0
+	schema, _ := schemaList.find(s.Schemas, s.by.schemas, name)
+	return schema.ID
 }
 
 // SchemaACL returns the ACL of a schema.
@@ -61,10 +58,6 @@ func (s *MetaSnapshot) SchemaACL(name string) *privilege.ACL {
 	if name == catalog.DefaultSchema {
 		return s.Policy.OrInitial().DefaultSchema
 	}
-	for _, schema := range s.Schemas {
-		if schema.Name == name {
-			return schema.ACL
-		}
-	}
-	return nil
+	schema, _ := schemaList.find(s.Schemas, s.by.schemas, name)
+	return schema.ACL
 }

@@ -45,20 +45,12 @@ func (DropSequences) Command() string { return CmdDropSequences }
 
 // SequenceNamed returns a sequence, or nil.
 func (s *MetaSnapshot) SequenceNamed(schema, name string) *SequenceState {
-	for _, q := range s.Sequences {
-		if q.Name == name && q.Schema == schema {
-			return q
-		}
-	}
-	return nil
+	q, _ := sequenceList.first(s.Sequences, s.by.sequences, nameTerm(byName, schema, name), func(q *SequenceState) bool { return q.Schema == schema && q.Name == name })
+	return q
 }
 
 // SequenceByID returns a sequence, or nil.
 func (s *MetaSnapshot) SequenceByID(id catalog.SequenceID) *SequenceState {
-	for _, q := range s.Sequences {
-		if q.ID == id {
-			return q
-		}
-	}
-	return nil
+	q, _ := sequenceList.find(s.Sequences, s.by.sequences, id)
+	return q
 }

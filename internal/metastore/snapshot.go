@@ -1,9 +1,6 @@
 package metastore
 
 import (
-	"cmp"
-	"slices"
-
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/metastore/access"
@@ -87,8 +84,8 @@ type MetaSnapshot struct {
 	Joins []access.Join `json:"joins,omitempty"`
 
 	leases []GatewayLease
-	// tablesSettled and retiredSettled have a version for each of Tables and Retired. See AppendTable.
-	tablesSettled, retiredSettled []uint64
+	by     indexes
+	log    changeLog
 	// Successors are the tablets that were split or merged, by id.
 	Successors []Successor `json:"successors,omitempty"`
 }
@@ -101,90 +98,19 @@ type HiddenTable struct {
 
 // Table returns a visible, hidden or internal table by id.
 func (s *MetaSnapshot) Table(id catalog.TableID) (*catalog.Table, bool) {
-	list := s.Tables
 	if IsInternal(id) {
-		list = s.Internal
+		return relationList.find(s.Internal, nil, id)
 	}
-	for _, t := range list {
-		if t.ID == id {
-			return t, true
-		}
+	if t := VisibleTable(s, id); t != nil {
+		return t, true
 	}
-	for _, h := range s.Hidden {
-		if h.Table.ID == id {
-			return h.Table, true
-		}
-	}
-	return nil, false
+	h, ok := hiddenList.find(s.Hidden, s.by.hidden, id)
+	return h.Table, ok
 }
 
 // TableNamed returns a visible table.
 func (s *MetaSnapshot) TableNamed(schema, name string) (*catalog.Table, bool) {
-	for _, t := range s.Tables {
-		if t.Schema == schema && t.Name == name {
-			return t, true
-		}
-	}
-	return nil, false
-}
-
-// AppendTable adds a visible table to a snapshot that is not shared yet. settled is a metadata version since which the
-// table has not changed.
-func AppendTable(s *MetaSnapshot, t *catalog.Table, settled uint64) {
-	s.Tables, s.tablesSettled = append(s.Tables, t), append(s.tablesSettled, settled)
-}
-
-// AppendRetired is AppendTable for a retired table.
-func AppendRetired(s *MetaSnapshot, r RetiredTable, settled uint64) {
-	s.Retired, s.retiredSettled = append(s.Retired, r), append(s.retiredSettled, settled)
-}
-
-// Abridge returns the snapshot without the visible and retired tables that have not changed since a version.
-// Encoding them again and again would slow down every change of the metadata.
-func (s *MetaSnapshot) Abridge(known uint64) *MetaSnapshot {
-	if known == 0 {
-		return s
-	}
-	short := *s
-	short.Tables, short.Retired, short.tablesSettled, short.retiredSettled = []*catalog.Table{}, nil, nil, nil
-	for i, t := range s.Tables {
-		if i < len(s.tablesSettled) && s.tablesSettled[i] <= known {
-			short.OmittedTables = append(short.OmittedTables, t.ID)
-		} else {
-			short.Tables = append(short.Tables, t)
-		}
-	}
-	for i, r := range s.Retired {
-		if i < len(s.retiredSettled) && s.retiredSettled[i] <= known {
-			short.OmittedRetired = append(short.OmittedRetired, r.Table.ID)
-		} else {
-			short.Retired = append(short.Retired, r)
-		}
-	}
-	return &short
-}
-
-// Complete reverses Abridge in a snapshot that is not shared yet. It reports false if known lacks
-// an omitted table, as it may if it is newer.
-func (s *MetaSnapshot) Complete(known *MetaSnapshot) bool {
-	for _, id := range s.OmittedTables {
-		at, ok := slices.BinarySearchFunc(known.Tables, id, func(t *catalog.Table, id catalog.TableID) int { return cmp.Compare(t.ID, id) })
-		if !ok || known.ClusterID != s.ClusterID {
-			return false
-		}
-		s.Tables = append(s.Tables, known.Tables[at])
-	}
-	slices.SortFunc(s.Tables, func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
-	for _, id := range s.OmittedRetired {
-		r, ok := known.RetiredByID(id)
-		if !ok || known.ClusterID != s.ClusterID {
-			return false
-		}
-		s.Retired = append(s.Retired, r)
-	}
-	slices.SortFunc(s.Retired, func(a, b RetiredTable) int { return cmp.Compare(a.Table.ID, b.Table.ID) })
-	s.OmittedTables, s.OmittedRetired = nil, nil
-	return true
+	return relationList.first(s.Tables, s.by.tables, nameTerm(byName, schema, name), func(t *catalog.Table) bool { return t.Schema == schema && t.Name == name })
 }
 
 // Node returns what is known of a node.

@@ -52,14 +52,24 @@ type PublishReshape struct {
 
 func (PublishReshape) Command() string { return CmdPublishReshape }
 
-// TableOf returns the visible or hidden table that a tablet currently belongs to, or nil.
-func (s *MetaSnapshot) TableOf(id catalog.TabletID) (table *catalog.Table) {
-	EachTable(s, func(t *catalog.Table) {
-		if _, ok := t.Tablet(id); ok {
-			table = t
-		}
-	})
-	return table
+// TableOf returns the table of EachTable that a tablet currently belongs to, or nil.
+func (s *MetaSnapshot) TableOf(id catalog.TabletID) *catalog.Table {
+	tablet := idTerm(byTablet, id)
+	has := func(t *catalog.Table) bool {
+		_, ok := t.Tablet(id)
+		return ok
+	}
+	if t, ok := relationList.first(s.Tables, s.by.tables, tablet, has); ok {
+		return t
+	}
+	if h, ok := hiddenList.first(s.Hidden, s.by.hidden, tablet, func(h HiddenTable) bool { return has(h.Table) }); ok {
+		return h.Table
+	}
+	if r, ok := retiredList.first(s.Retired, s.by.retired, tablet, func(r RetiredTable) bool { return has(r.Table) }); ok {
+		return r.Table
+	}
+	t, _ := relationList.first(s.Internal, nil, tablet, has)
+	return t
 }
 
 // EachPlacedTable is EachTable with all tablets that nodes must run. These include

@@ -16,9 +16,7 @@ type Successor struct {
 // Follow returns the tablets that now hold a tablet's rows: the tablet itself, or its successors. The result is empty
 // for an unknown tablet or a dropped table.
 func (s *MetaSnapshot) Follow(id catalog.TabletID) []catalog.TabletID {
-	at, ok := slices.BinarySearchFunc(s.Successors, id, func(s Successor, id catalog.TabletID) int {
-		return int(int64(s.Tablet) - int64(id))
-	})
+	at, ok := successorList.Search(s.Successors, id)
 	if !ok {
 		if s.TableOf(id) == nil {
 			return nil
@@ -38,5 +36,6 @@ func (s *MetaSnapshot) Follow(id catalog.TabletID) []catalog.TabletID {
 
 // Replaced reports whether other tablets have taken a tablet's place.
 func (s *MetaSnapshot) Replaced(id catalog.TabletID) bool {
-	return slices.ContainsFunc(s.Successors, func(s Successor) bool { return s.Tablet == id })
+	_, ok := successorList.Search(s.Successors, id)
+	return ok
 }

@@ -21,20 +21,13 @@ func (CreateView) Command() string { return CmdCreateView }
 
 // ViewNamed returns a view that is not materialized.
 func (s *MetaSnapshot) ViewNamed(schema, name string) (*catalog.Table, bool) {
-	for _, v := range s.Views {
-		if v.Schema == schema && v.Name == name {
-			return v, true
-		}
-	}
-	return nil, false
+	return relationList.first(s.Views, s.by.views, nameTerm(byName, schema, name), func(v *catalog.Table) bool { return v.Schema == schema && v.Name == name })
 }
 
 // Relation returns the table or view with an id, or nil.
 func (s *MetaSnapshot) Relation(id catalog.TableID) *catalog.Table {
-	for _, v := range s.Views {
-		if v.ID == id {
-			return v
-		}
+	if v, ok := relationList.find(s.Views, s.by.views, id); ok {
+		return v
 	}
 	t, _ := s.Table(id)
 	return t

@@ -7,6 +7,7 @@ import (
 
 	"skein/gateway/internal/retry"
 	"skein/internal/metastore"
+	"skein/sqlstate"
 )
 
 // Fresh reads the metadata from the meta group's quorum. Without a quorum it
@@ -56,16 +57,19 @@ func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) 
 	return nil
 }
 
-// readSnapshot reads the metadata, without the tables that are unchanged since known.
+// readSnapshot reads the metadata. It transfers only the difference from known, if the worker can tell it.
 func (c *Client) readSnapshot(ctx context.Context, addresses []string, stale bool, known *metastore.MetaSnapshot) (*metastore.MetaSnapshot, error) {
-	request, reply := metastore.SnapshotRequest{Stale: stale, Known: known.Version}, &metastore.MetaSnapshot{}
-	if err := c.MetaAt(ctx, addresses, request, reply); err != nil {
+	reply := &metastore.SnapshotReply{}
+	if err := c.MetaAt(ctx, addresses, metastore.RequestAfter(known, stale), reply); err != nil {
 		return nil, err
 	}
-	if request.Known != 0 && !reply.Complete(known) {
-		return c.readSnapshot(ctx, addresses, stale, &metastore.MetaSnapshot{})
+	if meta, ok := reply.Resolve(known); ok {
+		return meta, nil
 	}
-	return reply, nil
+	if known.Version == 0 {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a worker was asked for all metadata, and has sent only a part")
+	}
+	return c.readSnapshot(ctx, addresses, stale, &metastore.MetaSnapshot{})
 }
 
 // watch keeps the snapshot's metadata at the newest version.

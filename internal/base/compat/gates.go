@@ -109,3 +109,6 @@ const SessionActions Gate = 5
 // SleepingGroups gates the notices by which the replicas of an idle tablet go to sleep and wake each other, the reports
 // that list only changed tablets, and the record of a clean stop, which release 0.4 would leave in place while it writes.
 const SleepingGroups Gate = 5
+
+// CatalogDeltas gates the requests for only the difference between two metadata versions.
+const CatalogDeltas Gate = 5

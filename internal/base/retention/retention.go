@@ -17,3 +17,10 @@ var (
 
 // IdleLease is how long after its last statement a gateway keeps renewing its metadata lease in the background.
 var IdleLease = 2 * time.Second
+
+// CatalogChanges bounds the keys in a worker's log of metadata changes, which then has about 1,700 small versions. A
+// gateway that is further behind reads all metadata.
+var CatalogChanges = 1 << 16
+
+// RemovedReplicas is how many removals of replicas a worker can tell a gateway one by one.
+var RemovedReplicas = 4096

@@ -230,6 +230,7 @@ func TestAbridgedSnapshotsCanBeCompleted(t *testing.T) {
 	c := newHistoryCase(t)
 	a, b := c.create(keptTable("a", 1), false).ID, c.create(keptTable("b", 1), false).ID
 	known, omitted, omittedTables := []*metastore.MetaSnapshot{c.s.Snapshot()}, 0, 0
+	metastore.Succeed(known[0], nil)
 	for _, step := range []func(){
 		func() { c.create(keptTable("c", 1), false) },
 		func() { c.drop(a) },
@@ -246,6 +247,7 @@ func TestAbridgedSnapshotsCanBeCompleted(t *testing.T) {
 	} {
 		step()
 		whole := c.s.Snapshot()
+		metastore.Succeed(whole, known[len(known)-1])
 		for _, old := range known {
 			short := *whole.Abridge(old.Version)
 			omitted += len(short.OmittedRetired)

@@ -69,13 +69,13 @@ func (s *Set) Snapshot(snap *metastore.MetaSnapshot) {
 		r := s.byID[id]
 		switch {
 		case r.Retired != nil:
-			metastore.AppendRetired(snap, r.Public(), r.settled)
+			snap.Retired = append(snap.Retired, r.Public())
 		case metastore.IsInternal(id):
 			snap.Internal = append(snap.Internal, r.Table)
 		case r.Hidden:
 			snap.Hidden = append(snap.Hidden, metastore.HiddenTable{Table: r.Table, CreatedUnixMS: r.CreatedUnixMS})
 		default:
-			metastore.AppendTable(snap, r.Table, r.settled)
+			snap.Tables = append(snap.Tables, r.Table)
 		}
 		if r.History != nil {
 			if snap.Histories == nil {
@@ -115,8 +115,6 @@ type Record struct {
 
 	// The encoded sizes of Table, History and Retired. The Set computes them.
 	Size, HistorySize, RetirementSize int `json:"-"`
-	// settled is a metadata version since which the record has not changed. It may differ between replicas.
-	settled uint64
 }
 
 // Put stores a new or changed relation. It derives History and Retired from the record that r replaces.
@@ -143,7 +141,6 @@ func (s *Set) Store(r *Record) {
 // index adds or replaces a table in memory. It measures the size by encoding the table again. The stored record's size
 // would not do, because releases encode a table differently and all replicas must agree on the capacity.
 func (s *Set) index(r *Record) {
-	r.settled = s.Counters.Version + 1 // The command may still raise the version.
 	r.Size, r.HistorySize, r.RetirementSize = encodedSize(r.Table), encodedSize(r.History), encodedSize(r.Retired)
 	if r.Table.Kind() == catalog.KindView {
 		s.views[r.Table.ID] = r

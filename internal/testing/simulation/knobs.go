@@ -46,6 +46,8 @@ func (k *knobs) shrinkBounds(t *testing.T) {
 	set(t, &retention.TabletOutcomes, k.TabletOutcomes)
 	set(t, &retention.MetaOutcomes, k.MetaOutcomes)
 	set(t, &retention.MetaAnswers, k.MetaAnswers)
+	set(t, &retention.CatalogChanges, 20*k.MetaAnswers)
+	set(t, &retention.RemovedReplicas, k.MetaOutcomes)
 	set(t, &retention.IdleLease, k.IdleLease)
 	set(t, &batchsize.InlineRows, k.InlineRows)
 	set(t, &batchsize.SentRows, k.SentRows)
