@@ -47,8 +47,8 @@ func (m *metaSM) Open(stopc <-chan struct{}) (uint64, error) {
 }
 
 func (m *metaSM) reload() error {
-	state := machine.NewState()
-	if err := m.records.Scan(nil, state.Load); err != nil {
+	state, err := machine.Restore(func(visit func(key, value []byte) error) error { return m.records.Scan(nil, visit) })
+	if err != nil {
 		return fmt.Errorf("loading the meta group's records: %w", err)
 	}
 	m.state, m.logged = state, nil

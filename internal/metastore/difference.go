@@ -15,21 +15,6 @@ type Difference[T any, K cmp.Ordered] struct {
 	Dropped []K `json:"dropped,omitempty"`
 }
 
-// Diff compares two lists in the order of their keys. An object that is not equal has changed.
-func Diff[T comparable, K cmp.Ordered](before, after []T, key func(T) K) (d Difference[T, K]) {
-	for _, o := range after {
-		if was, ok := find(before, key(o), key); !ok || was != o {
-			d.Changed = append(d.Changed, o)
-		}
-	}
-	for _, o := range before {
-		if _, ok := find(after, key(o), key); !ok {
-			d.Dropped = append(d.Dropped, key(o))
-		}
-	}
-	return d
-}
-
 func find[T any, K cmp.Ordered](sorted []T, k K, key func(T) K) (found T, ok bool) {
 	at, ok := slices.BinarySearchFunc(sorted, k, func(o T, k K) int { return cmp.Compare(key(o), k) })
 	if ok {

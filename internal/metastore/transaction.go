@@ -1,6 +1,9 @@
 package metastore
 
 import (
+	"maps"
+	"slices"
+
 	"skein/catalog"
 	"skein/internal/metastore/sequences"
 )
@@ -86,11 +89,17 @@ func (c CatalogChange) NeedsID() bool {
 }
 
 // Restarts reports whether the change gives a sequence that exists a new position.
-func (c CatalogChange) Restarts(id catalog.SequenceID) (restarts bool) {
+func (c CatalogChange) Restarts(id catalog.SequenceID) bool { return slices.Contains(Restarted(c), id) }
+
+// Restarted returns the sequences for which Restarts holds, in any order.
+func Restarted(c CatalogChange) (ids []catalog.SequenceID) {
 	if c.Alter != nil && c.Alter.Definition != nil {
-		_, restarts = c.Alter.Definition.Restarts[id]
+		ids = slices.Collect(maps.Keys(c.Alter.Definition.Restarts))
 	}
-	return restarts || c.Sequence != nil && c.Sequence.Sequence.ID == id && c.Sequence.Restart != nil
+	if c.Sequence != nil && c.Sequence.Restart != nil {
+		ids = append(ids, c.Sequence.Sequence.ID)
+	}
+	return ids
 }
 
 // Creates returns the hidden table that the change makes visible, or 0.

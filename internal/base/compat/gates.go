@@ -112,3 +112,7 @@ const SleepingGroups Gate = 5
 
 // CatalogDeltas gates the requests for only the difference between two metadata versions.
 const CatalogDeltas Gate = 5
+
+// LargeCatalogs gates the higher limit of the table descriptors, the drafts and compressed commits of transactions that
+// change the catalog, and the lease that the write locks of one transaction share.
+const LargeCatalogs Gate = 5

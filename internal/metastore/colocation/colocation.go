@@ -66,19 +66,13 @@ func (b Bounds) common(other Bounds) Bounds {
 	})
 }
 
-// Peer returns the first table of t's family with t's bounds, or nil. A table of one tablet has
-// no peer, or all small tables would lie on one node.
-func Peer(tables []*catalog.Table, t *catalog.Table) *catalog.Table {
-	family, bounds := Family(t), BoundsOf(t)
-	if family == "" || len(bounds) == 0 {
-		return nil
+// Layout returns a string that is equal for the hashed tables of one family with the same bounds. It is "" for
+// other tables, and for a table of one tablet, or all small tables would lie on one node.
+func Layout(t *catalog.Table) string {
+	if t.Partitioning.Buckets == 0 || len(t.Tablets) < 2 {
+		return ""
 	}
-	for _, other := range tables {
-		if len(other.Tablets) == len(t.Tablets) && slices.Equal(BoundsOf(other), bounds) && Family(other) == family {
-			return other
-		}
-	}
-	return nil
+	return fmt.Sprint(Family(t), BoundsOf(t))
 }
 
 // Member is a hashed table of several tablets.

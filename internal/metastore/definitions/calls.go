@@ -35,7 +35,7 @@ func callerOf(t *catalog.Table, id catalog.ObjectID) (catalog.Caller, bool) {
 
 // tablesCalling returns the visible tables that call a function.
 func tablesCalling(s *Set, id catalog.ObjectID) []catalog.TableID {
-	return s.tables.Matching(func(r *tableset.Record) bool {
+	return s.tables.Matching(tableset.Uses(id), func(r *tableset.Record) bool {
 		_, calls := callerOf(r.Table, id)
 		return calls && !r.Hidden
 	})

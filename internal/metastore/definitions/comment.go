@@ -41,9 +41,7 @@ func checkCommentCapacity(s *Set, size int) *sqlstate.Error {
 	for _, text := range s.schemas.comments {
 		size += len(text)
 	}
-	for _, q := range s.sequences.byID {
-		size += len(q.Comment)
-	}
+	size += s.sequences.commentBytes
 	if size > maxOtherCommentBytes {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the comments on all schemas and sequences would exceed %d MiB", maxOtherCommentBytes>>20)
 	}

@@ -70,10 +70,13 @@ func (s *Set) checkDrop(dropping []ref, cascade bool) *sqlstate.Error {
 		return nil
 	}
 	dropping = slices.Concat(dropping, s.partRefs(dropping))
-	dependents := s.dependents()
+	gone := map[ref]bool{}
 	for _, r := range dropping {
-		for _, d := range dependents[r] {
-			if !slices.Contains(dropping, d) {
+		gone[r] = true
+	}
+	for _, r := range dropping {
+		for _, d := range s.dependents(r) {
+			if !gone[d] {
 				return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because %s depends on it", s.describe(r), s.describe(d)).
 					WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
 			}
@@ -113,26 +116,21 @@ func (s *Set) partRefs(of []ref) (refs []ref) {
 	return refs
 }
 
-// dependents maps each object to those that need it, in a fixed order.
-func (s *Set) dependents() map[ref][]ref {
-	out := map[ref][]ref{}
+// dependents returns the objects that need one, in a fixed order.
+func (s *Set) dependents(of ref) (list []ref) {
 	for _, k := range s.kinds {
-		for _, d := range k.dependents() {
-			for _, needed := range d.needs {
-				out[needed] = append(out[needed], d.ref)
-			}
-		}
+		list = append(list, k.dependents(of)...)
 	}
-	return out
+	return list
 }
 
 // withDependents returns some objects and all that depend on them, each once.
 func (s *Set) withDependents(refs ...ref) (all []ref) {
-	dependents, seen := s.dependents(), map[ref]bool{}
+	seen := map[ref]bool{}
 	for queue := slices.Clone(refs); len(queue) > 0; queue = queue[1:] {
 		if r := queue[0]; !seen[r] {
 			seen[r], all = true, append(all, r)
-			queue = append(queue, dependents[r]...)
+			queue = append(queue, s.dependents(r)...)
 		}
 	}
 	return all

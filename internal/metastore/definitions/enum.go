@@ -28,7 +28,7 @@ func followEnum(s *Set, old, o *catalog.Object) *sqlstate.Error {
 	if !ok {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "%s cannot lose a value", o)
 	}
-	users := s.tables.Relations(func(r *tableset.Record) bool {
+	users := s.tables.Relations(tableset.Uses(o.ID), func(r *tableset.Record) bool {
 		return (!r.Hidden || r.Retired != nil) && enumColumn(r.Table.Columns, o.ID) >= 0
 	})
 	views, functions, err := relabelReaders(s, relabeling, append(refsOf(relationKind, users...), objectRef(o.ID)))
@@ -111,7 +111,7 @@ func relabelReaders(s *Set, r catalog.Relabeling, refs []ref) (views []reader, f
 
 // retypeFunctions gives the parameters and results of functions the new version of a type.
 func retypeFunctions(s *Set, id catalog.ObjectID, object func(catalog.ObjectID) *catalog.Object) {
-	for _, stored := range s.objects.all() {
+	for _, stored := range s.objects.find(tableset.Uses(id)) {
 		if stored.Function == nil || enumColumn(slices.Concat(stored.Function.Params, stored.Function.Results), id) < 0 {
 			continue
 		}
@@ -140,7 +140,7 @@ func functionWithEnums(f catalog.Function, object func(catalog.ObjectID) *catalo
 
 // relabeled returns the types that have ever renamed a label.
 func (s *objectSet) relabeled() []*catalog.Object {
-	return slices.DeleteFunc(s.all(), func(o *catalog.Object) bool { return o.Relabeled == 0 })
+	return s.find(tableset.Relabeled)
 }
 
 // checkRelabeled rejects a view, function or policy that depends on one of the given types, if that type renamed a
@@ -166,7 +166,7 @@ func checkRelabeled(s *Set, c metastore.CatalogChange, types []*catalog.Object) 
 		if o.Relabeled <= c.Since {
 			continue
 		}
-		users := s.tables.Relations(func(r *tableset.Record) bool { return enumColumn(r.Table.Columns, o.ID) >= 0 })
+		users := s.tables.Relations(tableset.Uses(o.ID), func(r *tableset.Record) bool { return enumColumn(r.Table.Columns, o.ID) >= 0 })
 		if defined.needsAny(s.withDependents(append(refsOf(relationKind, users...), objectRef(o.ID))...)) {
 			return sqlstate.New(sqlstate.SerializationFailure, "another statement renamed a label of %s while %q was defined", o, defined.name).
 				WithHint("Run the transaction again.")

@@ -40,13 +40,8 @@ func checkForeignKeys(tables *tableset.Set, t *catalog.Table, hidden bool, known
 }
 
 // children returns the other tables that reference a table, ordered by id.
-func children(tables *tableset.Set, id catalog.TableID) (list []*tableset.Record) {
-	for _, child := range tables.Matching(func(r *tableset.Record) bool {
-		return slices.ContainsFunc(r.Table.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Parent == id })
-	}) {
-		list = append(list, tables.Stored(child))
-	}
-	return list
+func children(tables *tableset.Set, id catalog.TableID) []*tableset.Record {
+	return tables.Find(tableset.ChildOf(id))
 }
 
 // restrictChildren refuses to drop or replace tables that a further visible table references.
@@ -148,7 +143,7 @@ func referrers(tables *tableset.Set, id catalog.TableID) (keys []metastore.Child
 
 // followChild gives the referrers of retired tables the new id of a rewritten child.
 func followChild(tables *tableset.Set, from, to catalog.TableID) {
-	for _, parent := range tables.Retired() {
+	for _, parent := range tables.Find(tableset.ReferredBy(from)) {
 		keys, changed := slices.Clone(parent.Retired.Referrers), false
 		for i := range keys {
 			if keys[i].Child == from {

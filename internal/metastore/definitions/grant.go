@@ -132,7 +132,7 @@ func grantRoles(s *Set, actor privilege.Actor, c *privilege.Change) (err *sqlsta
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change the members of role %q, which passes limits to them", role).
 				WithHint("A superuser may.")
 		}
-		if !actor.Administers(p, role) || s.roles.users[role].Superuser && !actor.Superuser {
+		if !actor.Administers(p, role) || s.roles.users.Get(role).Superuser && !actor.Superuser {
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change the members of role %q", role).
 				WithHint("A superuser may, and a member WITH ADMIN OPTION.")
 		}

@@ -28,6 +28,7 @@ type History struct {
 	host   Host
 	tables *tableset.Set
 	joins  []access.Join // see MetaSnapshot.Joins; replaced, never modified
+	ledger ledger
 }
 
 func (h *History) load(record byte, _ uint64, value []byte) (bool, error) {

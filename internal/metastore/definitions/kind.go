@@ -2,9 +2,12 @@ package definitions
 
 import (
 	"fmt"
+	"slices"
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/metastore/recordset"
+	"skein/internal/metastore/tableset"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -32,8 +35,8 @@ type kind interface {
 	// clone returns an independent copy for another Set, which has its journal and its tables.
 	clone(*Set) kind
 
-	// list returns the objects.
-	list(*Set) []entry
+	// list returns at least the objects in a scope, or all for nil.
+	list(*Set, *scope) []entry
 	// describe names an existing object in messages, with its kind.
 	describe(ref) string
 	// setACL keeps the object's version, so running plans and writes go on.
@@ -45,9 +48,9 @@ type kind interface {
 
 	// The remaining methods have defaults in standalone.
 
-	// dependents returns the objects that need others. RESTRICT refuses to drop those others, and
+	// dependents returns the objects that need one of any kind. RESTRICT refuses to drop that one, and
 	// CASCADE drops the dependents too.
-	dependents() []dependent
+	dependents(of ref) []ref
 	// parts returns the objects that belong to one of some others. A part is dropped with the object
 	// that it belongs to, and has the same owner.
 	parts(of []ref) []entry
@@ -63,7 +66,7 @@ type kind interface {
 // standalone has the defaults for a kind whose objects depend on nothing, and can always be dropped.
 type standalone struct{}
 
-func (standalone) dependents() []dependent                     { return nil }
+func (standalone) dependents(ref) []ref                        { return nil }
 func (standalone) parts([]ref) []entry                         { return nil }
 func (standalone) checkDrop(*Set, []ref, bool) *sqlstate.Error { return nil }
 func (standalone) restrict([]ref) *sqlstate.Error              { return nil }
@@ -106,23 +109,39 @@ type entry struct {
 	permanent        bool               // DROP OWNED leaves it
 }
 
-// dependent is an object with those that it needs.
-type dependent struct {
-	ref   ref
-	needs []ref
+// scope narrows a search to the objects that have one of some ids or terms, and to the schemas of some names.
+type scope struct {
+	ids     []uint64
+	terms   []tableset.Term
+	schemas []string
 }
 
-// entries lists the objects of all kinds.
-func (s *Set) entries() (list []entry) {
+func idsIn[ID ~uint64](in *scope) (ids []ID) {
+	for _, id := range in.ids {
+		ids = append(ids, ID(id))
+	}
+	return ids
+}
+
+// inScope returns the records in a scope, or all for nil.
+func inScope[ID ~uint64, V comparable](records *recordset.Set[ID, V], in *scope) []V {
+	if in == nil {
+		return slices.Collect(records.All())
+	}
+	return records.Select(idsIn[ID](in), in.terms)
+}
+
+// entries is kind.list for all kinds.
+func (s *Set) entries(in *scope) (list []entry) {
 	for _, k := range s.kinds {
-		list = append(list, k.list(s)...)
+		list = append(list, k.list(s, in)...)
 	}
 	return list
 }
 
-// matching returns the objects that f holds for.
-func (s *Set) matching(f func(entry) bool) (refs []ref) {
-	for _, e := range s.entries() {
+// matching returns the objects with a term that f holds for.
+func (s *Set) matching(t tableset.Term, f func(entry) bool) (refs []ref) {
+	for _, e := range s.entries(&scope{terms: []tableset.Term{t}}) {
 		if f(e) {
 			refs = append(refs, e.ref)
 		}

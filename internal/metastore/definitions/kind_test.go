@@ -66,7 +66,7 @@ func (k *toySet) snapshot(snap *metastore.MetaSnapshot) {
 	}
 }
 
-func (k *toySet) list(*Set) (list []entry) {
+func (k *toySet) list(*Set, *scope) (list []entry) {
 	for _, o := range k.all() {
 		list = append(list, entry{Object: o.securable(), ref: ref{kind: toyKind, id: o.ID}, acl: o.ACL, schema: o.Schema, temporary: o.Temporary})
 	}
@@ -101,9 +101,11 @@ func (k *toySet) remove(_ *Set, r ref) {
 	k.Erase(recordToy, r.id)
 }
 
-func (k *toySet) dependents() (list []dependent) {
+func (k *toySet) dependents(of ref) (list []ref) {
 	for _, o := range k.all() {
-		list = append(list, dependent{ref{kind: toyKind, id: o.ID}, []ref{relationRef(o.Table)}})
+		if of == relationRef(o.Table) {
+			list = append(list, ref{kind: toyKind, id: o.ID})
+		}
 	}
 	return list
 }
@@ -215,7 +217,7 @@ func TestKindsAreVisitedInOrder(t *testing.T) {
 	options := catalog.SequenceOptions{Bits: 64, Start: 1, Increment: 1, Min: 1, Max: 9, Cache: 1}
 	accept(t, defineSequence(s, &metastore.DefineSequence{Sequence: catalog.Sequence{Schema: "shop", Name: "q", SequenceOptions: options}}))
 	var got []string
-	for _, e := range s.entries() {
+	for _, e := range s.entries(nil) {
 		got = append(got, strings.Fields(s.describe(e.ref))[0])
 	}
 	if want := strings.Fields("database schema schema table sequence function toy"); !slices.Equal(got, want) {

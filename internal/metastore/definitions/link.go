@@ -2,7 +2,6 @@ package definitions
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"skein/catalog"
@@ -31,20 +30,20 @@ func signOn(s *Set, r *metastore.SignOn) metastore.Answer {
 	// The gateway has looked for the account's user too, but another login may have linked one since.
 	if s.host.Compatibility().Open(compat.BoundAccounts) {
 		var err *sqlstate.Error
-		if r.Name, _, err = metastore.UserOfAccount(maps.Values(s.roles.users), r.Name, &r.Token); err != nil {
+		if r.Name, _, err = metastore.UserOfAccount(s.roles.users.All(), r.Name, &r.Token); err != nil {
 			return metastore.Reject(err)
 		}
 	}
 	if err := cmp.Or(checkLink(s, &r.Token), s.roles.checkSignOn(r)); err != nil {
 		return metastore.Reject(err)
 	}
-	_, known := s.roles.users[r.Name]
+	_, known := s.roles.users.Lookup(r.Name)
 	if !known {
 		if answer := s.roles.put(&metastore.PutUser{Name: r.Name, Create: true}); answer.Rejected != nil {
 			return answer
 		}
 	}
-	user, want := s.roles.users[r.Name], r.Token
+	user, want := s.roles.users.Get(r.Name), r.Token
 	switch was := user.Link; {
 	case was == nil:
 	case want.IssuedAt < was.IssuedAt:
@@ -65,7 +64,7 @@ func (s *roleSet) checkSignOn(r *metastore.SignOn) *sqlstate.Error {
 		return sqlstate.New(sqlstate.InvalidAuthorization, format, r.Name)
 	}
 	name := catalog.QuoteIdent(r.Name)
-	switch user, known := s.users[r.Name]; {
+	switch user, known := s.users.Lookup(r.Name); {
 	case r.Name == privilege.SystemName || reservedUser(r.Name):
 		return refuse("user name %q is reserved")
 	case !known && !r.Create:
@@ -94,14 +93,14 @@ func (s *roleSet) checkSignOn(r *metastore.SignOn) *sqlstate.Error {
 // reachesSuperuser reports whether SET ROLE could make a user a superuser.
 func (s *roleSet) reachesSuperuser(name string) bool {
 	actor := s.actor(name)
-	return slices.ContainsFunc(s.policy.OrInitial().Members, func(m privilege.Membership) bool { return s.users[m.Role].Superuser && actor.Is(m.Member) })
+	return slices.ContainsFunc(s.policy.OrInitial().Members, func(m privilege.Membership) bool { return s.users.Get(m.Role).Superuser && actor.Is(m.Member) })
 }
 
 func linkUser(s *Set, r *metastore.LinkUser) metastore.Answer {
 	if err := checkLink(s, r.Link); err != nil {
 		return metastore.Reject(err)
 	}
-	user, known := s.roles.users[r.Name]
+	user, known := s.roles.users.Lookup(r.Name)
 	if !known {
 		return metastore.Reject(undefinedUser(r.Name))
 	}
@@ -194,7 +193,7 @@ func (s *roleSet) followRoles(user string, had, want []string, change *metastore
 			}
 			continue
 		}
-		if _, known := s.users[role]; !known && !privilege.IsPredefined(role) {
+		if _, known := s.users.Lookup(role); !known && !privilege.IsPredefined(role) {
 			change.Skipped = append(change.Skipped, "role "+catalog.QuoteIdent(role)+" does not exist")
 		} else if next, err := p.WithMember(privilege.Membership{Role: role, Member: user}); err != nil {
 			change.Skipped = append(change.Skipped, err.Message)
@@ -206,13 +205,13 @@ func (s *roleSet) followRoles(user string, had, want []string, change *metastore
 }
 
 func (s *roleSet) store(user metastore.User) {
-	s.users[user.Name] = user
+	s.users.Put(user.Name, user)
 	s.Write(recordUser, user.ID, user)
 }
 
 // detach marks a membership as no longer managed by the provider, after an explicit GRANT or REVOKE of it.
 func (s *roleSet) detach(member, role string) {
-	if user := s.users[member]; user.Link != nil && slices.Contains(user.Link.Roles, role) {
+	if user := s.users.Get(member); user.Link != nil && slices.Contains(user.Link.Roles, role) {
 		link := *user.Link
 		link.Roles = slices.DeleteFunc(slices.Clone(link.Roles), func(r string) bool { return r == role })
 		user.Link = &link

@@ -74,7 +74,7 @@ func checkMirroredLabels(s *Set, r *metastore.DefineObject) *sqlstate.Error {
 	if renamed, _ := catalog.RenamedLabels(old.Enum.Values, r.Object.Enum.Values); len(renamed) == 0 {
 		return nil
 	}
-	users := s.tables.Matching(func(user *tableset.Record) bool {
+	users := s.tables.Matching(tableset.Uses(old.ID), func(user *tableset.Record) bool {
 		return !user.Hidden && user.Table.Mirror != "" && user.Table.Mirror != r.Mirror && enumColumn(user.Table.Columns, old.ID) >= 0
 	})
 	if len(users) == 0 {

@@ -3,13 +3,13 @@ package definitions
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
 	"slices"
 
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/metastore/access"
 	"skein/internal/metastore/journal"
+	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/tablecheck"
 	"skein/internal/metastore/tableset"
 	"skein/internal/privilege"
@@ -32,17 +32,30 @@ type storedObject struct {
 	size int
 }
 
+func (o storedObject) terms() []tableset.Term {
+	terms := []tableset.Term{tableset.InSchema(o.Schema), tableset.Called(tableset.Name{Schema: o.Schema, Name: o.Name})}
+	if o.Relabeled != 0 {
+		terms = append(terms, tableset.Relabeled)
+	}
+	if f := o.Function; f != nil {
+		terms = append(terms, tableset.QueryTerms(&f.Body, f.Uses())...)
+	}
+	return terms
+}
+
 var recordObject = journal.Reserve('O')
 
 // objectSet is the kind of functions and enum types.
 type objectSet struct {
 	standalone
 	*journal.Journal
-	byID map[catalog.ObjectID]storedObject // replaced, never modified
+	byID  *recordset.Set[catalog.ObjectID, storedObject]
+	bytes int // of all records
+	shown recordset.List[catalog.ObjectID, storedObject, *catalog.Object]
 }
 
 func newObjectSet(s *Set) kind {
-	return &objectSet{Journal: s.Journal, byID: map[catalog.ObjectID]storedObject{}}
+	return &objectSet{Journal: s.Journal, byID: recordset.New[catalog.ObjectID](storedObject.terms)}
 }
 
 func objectRef(id catalog.ObjectID) ref { return ref{kind: objectKind, id: uint64(id)} }
@@ -52,20 +65,22 @@ func functionReader(o *catalog.Object) reader {
 }
 
 func (s *objectSet) clone(into *Set) kind {
-	return &objectSet{Journal: into.Journal, byID: maps.Clone(s.byID)}
+	return &objectSet{Journal: into.Journal, byID: s.byID.Clone(), bytes: s.bytes}
 }
 
 func (s *objectSet) load(record byte, _ uint64, value []byte) (bool, error) {
 	if record != recordObject {
 		return false, nil
 	}
-	return true, decode(value, func(o catalog.Object) { s.byID[o.ID] = storedObject{&o, len(value)} })
+	return true, decode(value, func(o catalog.Object) { s.replace(o.ID, storedObject{&o, len(value)}) })
 }
 
-func (s *objectSet) snapshot(snap *metastore.MetaSnapshot) { snap.Objects = s.all() }
+func (s *objectSet) snapshot(snap *metastore.MetaSnapshot) {
+	snap.Objects = s.shown.Of(s.byID, func(o *catalog.Object) catalog.ObjectID { return o.ID }, func(o storedObject) (*catalog.Object, bool) { return o.Object, true })
+}
 
-func (s *objectSet) list(*Set) (list []entry) {
-	for _, o := range s.all() {
+func (s *objectSet) list(_ *Set, in *scope) (list []entry) {
+	for _, o := range inScope(s.byID, in) {
 		list = append(list, entry{Object: privilege.Object{Kind: o.Kind(), ID: uint64(o.ID)}, ref: objectRef(o.ID), acl: o.ACL, schema: o.Schema})
 	}
 	return list
@@ -84,15 +99,15 @@ func (*objectSet) comment(*Set, *metastore.Comment) (bool, *sqlstate.Error) { re
 
 func (s *objectSet) remove(_ *Set, r ref) {
 	if id := catalog.ObjectID(r.id); s.get(id) != nil {
-		delete(s.byID, id)
+		s.replace(id, storedObject{})
 		s.Erase(recordObject, r.id)
 	}
 }
 
-func (s *objectSet) readers() (list []reader) {
-	for _, o := range s.all() {
+func (s *objectSet) readers(in *scope) (list []reader) {
+	for _, o := range inScope(s.byID, in) {
 		if o.Function != nil {
-			list = append(list, functionReader(o))
+			list = append(list, functionReader(o.Object))
 		}
 	}
 	return list
@@ -106,7 +121,7 @@ func (s *objectSet) setQuery(r reader) {
 	s.put(&o)
 }
 
-func (s *objectSet) dependents() []dependent { return asDependents(s.readers()) }
+func (s *objectSet) dependents(of ref) []ref { return readerRefs(needing(s, of)) }
 
 // checkDrop refuses to drop a type while a table that stays has a column of it. That holds with
 // CASCADE too, because only a gateway knows what else depends on a column.
@@ -125,7 +140,7 @@ func (s *objectSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.
 		if o == nil || o.Enum == nil {
 			continue
 		}
-		if users := set.tables.Matching(func(r *tableset.Record) bool {
+		if users := set.tables.Matching(tableset.Uses(id), func(r *tableset.Record) bool {
 			return !r.Hidden && r.Table.View == nil && enumColumn(r.Table.Columns, id) >= 0 && !slices.Contains(dropping, relationRef(r.Table.ID))
 		}); len(users) > 0 {
 			t := set.tables.Relation(users[0])
@@ -136,20 +151,26 @@ func (s *objectSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.
 	return nil
 }
 
-func (s *objectSet) all() (list []*catalog.Object) {
-	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		list = append(list, s.byID[id].Object)
+// find returns the objects with a term, by id.
+func (s *objectSet) find(t tableset.Term) (list []*catalog.Object) {
+	for _, o := range s.byID.Find(t) {
+		list = append(list, o.Object)
 	}
 	return list
 }
 
+// replace changes an object in memory. The zero value deletes it.
+func (s *objectSet) replace(id catalog.ObjectID, o storedObject) {
+	s.bytes += o.size - s.byID.Put(id, o).size
+}
+
 // get returns the function or type with an id, or nil.
-func (s *objectSet) get(id catalog.ObjectID) *catalog.Object { return s.byID[id].Object }
+func (s *objectSet) get(id catalog.ObjectID) *catalog.Object { return s.byID.Get(id).Object }
 
 // put stores an object as it is.
 func (s *objectSet) put(o *catalog.Object) {
 	s.Write(recordObject, uint64(o.ID), o)
-	s.byID[o.ID] = storedObject{o, s.Size(recordObject, uint64(o.ID))}
+	s.replace(o.ID, storedObject{o, s.Size(recordObject, uint64(o.ID))})
 }
 
 func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
@@ -194,12 +215,10 @@ func checkObject(s *Set, o *catalog.Object) *sqlstate.Error {
 	if err != nil {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "encoding %s: %w", o, err)
 	}
-	size := len(encoded)
-	for _, other := range s.objects.byID {
+	size := s.objects.bytes - s.objects.byID.Get(o.ID).size + len(encoded)
+	for _, other := range s.objects.find(tableset.Called(tableset.Name{Schema: o.Schema, Name: o.Name})) {
 		switch {
-		case other.ID == o.ID:
-		case other.Schema != o.Schema || !other.SameSignature(o):
-			size += other.size
+		case other.ID == o.ID || !other.SameSignature(o):
 		case o.Kind() == privilege.Function:
 			return sqlstate.New(sqlstate.DuplicateFunction, "%s already exists", o)
 		default:
@@ -209,7 +228,7 @@ func checkObject(s *Set, o *catalog.Object) *sqlstate.Error {
 	switch {
 	case len(o.Comment) > maxCommentBytes:
 		return commentTooLong(o.Comment)
-	case size > maxObjectBytes && len(encoded) > s.objects.byID[o.ID].size:
+	case size > maxObjectBytes && len(encoded) > s.objects.byID.Get(o.ID).size:
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the descriptions of all functions and types would exceed %d MiB", maxObjectBytes>>20).
 			WithHint("Drop those that are not needed.")
 	case o.Function == nil:

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/metastore/tableset"
 	"skein/sqlstate"
 )
 
@@ -22,7 +23,7 @@ func defineFunction(t *testing.T, s *Set, o catalog.Object, body catalog.View, w
 func TestOutdatedDefinitionsOfObjectsAreRefused(t *testing.T) {
 	s := newTestSet()
 	defineFunction(t, s, catalog.Object{Name: "f"}, catalog.View{}, "")
-	bound := *s.objects.all()[0]
+	bound := *s.objects.find(tableset.InSchema(catalog.DefaultSchema))[0]
 	defineFunction(t, s, bound, catalog.View{}, "")
 	defineFunction(t, s, bound, catalog.View{}, sqlstate.SerializationFailure)
 	dropRelations(s, &metastore.DropRelations{Objects: []catalog.ObjectID{bound.ID}})
@@ -37,7 +38,7 @@ func TestQueryNamesAnIDAsTheWrongKind(t *testing.T) {
 		return catalog.View{Sources: []catalog.ViewSource{{Table: catalog.TableID(id)}}}
 	}
 	defineFunction(t, s, catalog.Object{Name: "f"}, catalog.View{}, "")
-	f := *s.objects.all()[0]
+	f := *s.objects.find(tableset.InSchema(catalog.DefaultSchema))[0]
 	defineFunction(t, s, f, asTable(f.ID), sqlstate.FeatureNotSupported)
 	defineFunction(t, s, catalog.Object{Name: "g"}, asTable(f.ID), sqlstate.UndefinedTable)
 
@@ -58,6 +59,6 @@ func TestObjectsHaveABound(t *testing.T) {
 		defineFunction(t, s, catalog.Object{Name: fmt.Sprint("f", i)}, large, "")
 	}
 	defineFunction(t, s, catalog.Object{Name: "last"}, large, sqlstate.ProgramLimitExceeded)
-	defineFunction(t, s, *s.objects.all()[0], catalog.View{}, "")
+	defineFunction(t, s, *s.objects.find(tableset.InSchema(catalog.DefaultSchema))[0], catalog.View{}, "")
 	defineFunction(t, s, catalog.Object{Name: "last"}, large, "")
 }

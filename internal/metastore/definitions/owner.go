@@ -18,7 +18,18 @@ func init() {
 
 // entriesNamed returns the objects of a change, each once.
 func (s *Set) entriesNamed(objects []privilege.Object) ([]entry, *sqlstate.Error) {
-	all := slices.DeleteFunc(s.entries(), func(o entry) bool { return o.hidden })
+	in := &scope{}
+	for _, o := range objects {
+		switch {
+		case o.ID != 0:
+			in.ids = append(in.ids, o.ID)
+		case o.Kind == privilege.Schema:
+			in.schemas = append(in.schemas, o.Name)
+		default:
+			in.terms = append(in.terms, tableset.InSchema(o.Name))
+		}
+	}
+	all := slices.DeleteFunc(s.entries(in), func(o entry) bool { return o.hidden })
 	named := map[privilege.Object]bool{}
 	for _, o := range objects {
 		switch {
@@ -99,7 +110,7 @@ func reassignOwned(s *Set, actor privilege.Actor, from []string, to string) *sql
 	if err := requireMember(actor, append(from, to)...); err != nil {
 		return err
 	}
-	for _, o := range s.entries() {
+	for _, o := range s.entries(nil) {
 		if slices.Contains(from, o.acl.OwnerName()) {
 			s.setACL(o.ref, o.acl.WithOwner(o.Kind, to))
 		}
@@ -120,8 +131,8 @@ func dropOwned(s *Set, actor privilege.Actor, roles []string, cascade bool) *sql
 	if err := mayRevokeAll(s, actor, roles); err != nil {
 		return err
 	}
-	for _, id := range s.tables.Matching(func(r *tableset.Record) bool { return !r.Hidden && r.Table.Mirror != "" }) {
-		if t := s.tables.Relation(id); slices.Contains(roles, t.ACL.OwnerName()) {
+	for r := range s.tables.All() {
+		if t := r.Table; !r.Hidden && t.Mirror != "" && slices.Contains(roles, t.ACL.OwnerName()) {
 			return t.MirrorRefusal("drop")
 		}
 	}
@@ -129,7 +140,7 @@ func dropOwned(s *Set, actor privilege.Actor, roles []string, cascade bool) *sql
 		s.history.revoke(role)
 	}
 	var owned []ref
-	for _, o := range s.entries() {
+	for _, o := range s.entries(nil) {
 		for _, role := range roles {
 			if o.acl.Mentions(role) {
 				o.acl, _ = o.acl.Without(o.Kind, privilege.Grant{Grantor: o.acl.Owner, Grantee: role, Privileges: o.Kind.All()}, true) // cannot fail with cascade
@@ -169,7 +180,7 @@ func mayRevokeAll(s *Set, actor privilege.Actor, roles []string) *sqlstate.Error
 		if !shared || actor.Administers(p, role) || actor.Is(privilege.AllAccess) || s.Now == 0 && s.Counters.Timestamp == 0 {
 			continue
 		}
-		if slices.ContainsFunc(s.entries(), func(o entry) bool { return o.acl.Mentions(role) && !actor.Owns(o.acl) }) ||
+		if slices.ContainsFunc(s.entries(nil), func(o entry) bool { return o.acl.Mentions(role) && !actor.Owns(o.acl) }) ||
 			slices.ContainsFunc(p.Defaults, func(d privilege.Default) bool { return d.Grantee == role && !actor.Is(d.Grantor) }) {
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to revoke the privileges that others have granted to role %q", role).
 				WithHint("A superuser may, and a member WITH ADMIN OPTION.")
@@ -182,7 +193,7 @@ func mayRevokeAll(s *Set, actor privilege.Actor, roles []string) *sqlstate.Error
 // ownership decides nothing, and the objects pass to the system role.
 func dropUser(s *Set, r *metastore.DropUser) metastore.Answer {
 	p := s.roles.policy.OrInitial()
-	if _, known := s.roles.users[r.Name]; !known {
+	if _, known := s.roles.users.Lookup(r.Name); !known {
 		return metastore.Reject(undefinedUser(r.Name))
 	}
 	inUse := func(detail string) metastore.Answer {
@@ -192,7 +203,7 @@ func dropUser(s *Set, r *metastore.DropUser) metastore.Answer {
 	}
 	open := s.roles.actor(privilege.Nobody).Is(privilege.AllAccess)
 	var owned []entry
-	for _, o := range s.entries() {
+	for _, o := range s.entries(nil) {
 		switch {
 		case o.acl.Mentions(r.Name):
 			return inUse("It has privileges on " + s.describe(o.ref) + ".")

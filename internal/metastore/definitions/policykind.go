@@ -43,7 +43,7 @@ func policyReaders(table catalog.TableID, p catalog.Policy) (list []reader) {
 
 // tablesWithPolicies lists the visible tables that have a policy, by id.
 func tablesWithPolicies(tables *tableset.Set) (list []*catalog.Table) {
-	for _, id := range tables.Matching(func(r *tableset.Record) bool { return !r.Hidden && len(r.Table.RowSecurity.OrEmpty().Policies) > 0 }) {
+	for _, id := range tables.Matching(tableset.HasPolicies, func(r *tableset.Record) bool { return !r.Hidden }) {
 		list = append(list, tables.Relation(id))
 	}
 	return list
@@ -87,7 +87,7 @@ func passPolicies(s *Set, old catalog.TableID, t *catalog.Table, redirected []re
 func (policySet) clone(into *Set) kind                                     { return newPolicySet(into) }
 func (policySet) load(byte, uint64, []byte) (bool, error)                  { return false, nil }
 func (policySet) snapshot(*metastore.MetaSnapshot)                         {}
-func (policySet) list(*Set) []entry                                        { return nil }
+func (policySet) list(*Set, *scope) []entry                                { return nil }
 func (policySet) setACL(*Set, ref, *privilege.ACL)                         {}
 func (policySet) comment(*Set, *metastore.Comment) (bool, *sqlstate.Error) { return false, nil }
 
@@ -128,10 +128,13 @@ func (k policySet) remove(s *Set, r ref) {
 	storeSecurity(s, t, t.RowSecurity.Without(r.name))
 }
 
-func (k policySet) readers() (list []reader) {
-	for _, t := range tablesWithPolicies(k.tables) {
-		for _, p := range t.RowSecurity.Policies {
-			list = append(list, policyReaders(t.ID, p)...)
+func (k policySet) readers(in *scope) (list []reader) {
+	for _, r := range k.tables.Select(idsIn[catalog.TableID](in), in.terms...) {
+		if r.Hidden || r.Table.Kind() == catalog.KindView {
+			continue
+		}
+		for _, p := range r.Table.RowSecurity.OrEmpty().Policies {
+			list = append(list, policyReaders(r.Table.ID, p)...)
 		}
 	}
 	return list
@@ -144,7 +147,7 @@ func (k policySet) setQuery(r reader) {
 	k.tables.Update(&t)
 }
 
-func (k policySet) dependents() []dependent { return asDependents(k.readers()) }
+func (k policySet) dependents(of ref) []ref { return readerRefs(needing(k, of)) }
 
 // relabelPolicy returns the conditions of a policy that change with the labels of a type. It stores nothing.
 func relabelPolicy(s *Set, r catalog.Relabeling, policy ref) (changed []reader, err *sqlstate.Error) {

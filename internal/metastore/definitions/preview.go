@@ -7,8 +7,8 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/sequences"
-	"skein/internal/metastore/tableset"
 )
 
 func init() {
@@ -16,60 +16,86 @@ func init() {
 }
 
 func previewChanges(s *Set, r *metastore.PreviewChanges) metastore.Answer {
-	preview := &metastore.Preview{StoredKeys: map[catalog.TableID][]catalog.ForeignKey{}}
+	var reserved catalog.TableID
 	if n := len(r.Changes); n > 0 && r.Changes[n-1].NeedsID() {
-		preview.ViewID, r.Changes[n-1].ViewID = s.Counters.NextTable, s.Counters.NextTable
+		reserved, r.Changes[n-1].ViewID = s.Counters.NextTable, s.Counters.NextTable
 		s.Counters.NextTable++
 	}
 	after := s.host.Fork()
 	if answer := after.ApplyChanges(r.Changes); answer.Rejected != nil {
 		return answer
 	}
-	objects := metastore.Diff(s.objects.all(), after.objects.all(), func(o *catalog.Object) catalog.ObjectID { return o.ID })
-	preview.Objects, preview.DroppedObjects = objects.Changed, objects.Dropped
-	if s.host.Compatibility().Open(compat.TransactionalDefinitions) {
-		previewOthers(s, after, preview)
-		for _, q := range s.sequences.all() {
-			if n := len(r.Changes); n > 0 && r.Changes[n-1].Restarts(q.ID) {
-				preview.Unmoved = append(preview.Unmoved, &sequences.Move{ID: q.ID, FromLast: q.Last, FromCalled: q.Called, Last: q.Last, Called: q.Called})
-			}
-		}
-	}
-	visible := func(r *tableset.Record) bool { return !r.Hidden }
-	for _, id := range after.tables.Relations(visible) {
-		if t := after.tables.Relation(id); t != s.tables.Relation(id) {
-			changed := *t
-			changed.Tablets = nil
-			if stored := s.tables.Stored(id); stored != nil {
-				changed.Version, preview.StoredKeys[id] = stored.Table.Version, stored.Table.ForeignKeys
-			}
-			preview.Relations = append(preview.Relations, &changed)
-		}
-	}
-	for _, c := range r.Changes {
-		if c.Unlock != nil {
-			preview.Drafts = append(preview.Drafts, c.Unlock.ID)
-		} else if c.Alter != nil {
-			preview.Drafts = append(preview.Drafts, cmp.Or(c.Copy, c.Alter.ID))
-		}
-	}
-	preview.Drafts = slices.Compact(slices.Sorted(slices.Values(preview.Drafts)))
-	preview.Dropped = slices.DeleteFunc(s.tables.Relations(visible), func(id catalog.TableID) bool { return after.tables.Relation(id) != nil })
 	answer := s.Accepted(nil)
-	answer.Preview = preview
+	answer.Preview = previewOf(s, after, r.Changes)
+	answer.Preview.ViewID = reserved
 	return answer
+}
+
+// previewOf describes the records that some changes have written in a fork, where they differ from those of s.
+func previewOf(s, after *Set, changes []metastore.CatalogChange) *metastore.Preview {
+	p := &metastore.Preview{StoredKeys: map[catalog.TableID][]catalog.ForeignKey{}}
+	objects := differenceOf(s.objects.byID, after.objects.byID)
+	for _, o := range objects.Changed {
+		p.Objects = append(p.Objects, o.Object)
+	}
+	p.DroppedObjects = objects.Dropped
+	if s.host.Compatibility().Open(compat.TransactionalDefinitions) {
+		previewOthers(s, after, p)
+		if n := len(changes); n > 0 {
+			for _, q := range s.sequences.byID.Select(metastore.Restarted(changes[n-1]), nil) {
+				p.Unmoved = append(p.Unmoved, &sequences.Move{ID: q.ID, FromLast: q.Last, FromCalled: q.Called, Last: q.Last, Called: q.Called})
+			}
+		}
+	}
+	for _, c := range after.tables.Changes() {
+		if c.Now == nil || c.Now.Hidden {
+			if s.tables.Relation(c.Key) != nil {
+				p.Dropped = append(p.Dropped, c.Key)
+			}
+		} else if c.Now.Table != s.tables.Relation(c.Key) {
+			changed := *c.Now.Table
+			changed.Tablets = nil
+			if stored := s.tables.Stored(c.Key); stored != nil {
+				changed.Version, p.StoredKeys[c.Key] = stored.Table.Version, stored.Table.ForeignKeys
+			}
+			p.Relations = append(p.Relations, &changed)
+		}
+	}
+	for _, c := range changes {
+		if c.Unlock != nil {
+			p.Drafts = append(p.Drafts, c.Unlock.ID)
+		} else if c.Alter != nil {
+			p.Drafts = append(p.Drafts, cmp.Or(c.Copy, c.Alter.ID))
+		}
+	}
+	p.Drafts = slices.Compact(slices.Sorted(slices.Values(p.Drafts)))
+	return p
+}
+
+// differenceOf compares the records that have changed in a clone with the committed ones.
+func differenceOf[K cmp.Ordered, V comparable](committed, clone *recordset.Set[K, V]) (d metastore.Difference[V, K]) {
+	for _, c := range clone.Changes() {
+		switch c.Now {
+		case committed.Get(c.Key):
+		case *new(V):
+			d.Dropped = append(d.Dropped, c.Key)
+		default:
+			d.Changed = append(d.Changed, c.Now)
+		}
+	}
+	return d
 }
 
 // previewOthers records how the schemas, sequences and roles of after differ from those of s.
 func previewOthers(s, after *Set, p *metastore.Preview) {
-	p.Schemas = metastore.Diff(s.schemas.all(), after.schemas.all(), func(c metastore.Schema) string { return c.Name })
+	p.Schemas = differenceOf(s.schemas.byName, after.schemas.byName)
 	for _, schema := range p.Schemas.Changed {
-		if stored, ok := s.schemas.byName[schema.Name]; ok && stored.ID != schema.ID {
+		if stored, ok := s.schemas.byName.Lookup(schema.Name); ok && stored.ID != schema.ID {
 			p.ReplacedSchemas = append(p.ReplacedSchemas, stored.ID)
 		}
 	}
-	p.Sequences = metastore.Diff(s.sequences.all(), after.sequences.all(), func(q *metastore.SequenceState) catalog.SequenceID { return q.ID })
-	p.Users = metastore.Diff(s.roles.list(), after.roles.list(), func(u metastore.User) string { return u.Name })
+	p.Sequences = differenceOf(s.sequences.byID, after.sequences.byID)
+	p.Users = differenceOf(s.roles.users, after.roles.users)
 	for i := range p.Users.Changed {
 		p.Users.Changed[i].PasswordHash = ""
 	}

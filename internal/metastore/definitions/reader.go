@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/metastore/tableset"
 	"skein/sqlstate"
 )
 
@@ -20,7 +21,8 @@ type reader struct {
 
 // readerKind is a kind whose objects have stored queries. Those are updated when the relations that they read change.
 type readerKind interface {
-	readers() []reader
+	// readers returns the visible readers of the records in a scope, which is not nil.
+	readers(*scope) []reader
 	setQuery(reader)
 }
 
@@ -40,18 +42,32 @@ func (r reader) needsAny(refs []ref) bool {
 	})
 }
 
-func asDependents(readers []reader) (list []dependent) {
-	for _, r := range readers {
-		list = append(list, dependent{r.ref, r.needs()})
+// needing returns the readers of a kind that name a relation or an object.
+func needing(k readerKind, needed ref) []reader {
+	var term tableset.Term
+	switch needed.kind {
+	case relationKind:
+		term = tableset.Reads(catalog.TableID(needed.id))
+	case objectKind:
+		term = tableset.Uses(catalog.ObjectID(needed.id))
+	default:
+		return nil
 	}
-	return list
+	return slices.DeleteFunc(k.readers(&scope{terms: []tableset.Term{term}}), func(r reader) bool { return !slices.Contains(r.needs(), needed) })
+}
+
+func readerRefs(readers []reader) (refs []ref) {
+	for _, r := range readers {
+		refs = append(refs, r.ref)
+	}
+	return refs
 }
 
 // readersOf returns the visible readers that name a relation, in a fixed order.
 func readersOf(s *Set, id catalog.TableID) (list []reader) {
 	for _, k := range s.kinds {
 		if k, ok := k.(readerKind); ok {
-			list = append(list, slices.DeleteFunc(k.readers(), func(r reader) bool { return !slices.Contains(r.needs(), relationRef(id)) })...)
+			list = append(list, needing(k, relationRef(id))...)
 		}
 	}
 	return list

@@ -60,7 +60,7 @@ func reboundReader(s *Set, r metastore.Rebound) (reader, bool) {
 	} else if r.Policy != "" {
 		wanted = policyRef(r.Relation, r.Policy)
 	}
-	for _, stored := range s.kinds[wanted.kind].(readerKind).readers() {
+	for _, stored := range s.kinds[wanted.kind].(readerKind).readers(&scope{ids: []uint64{wanted.id}}) {
 		if stored.ref == wanted && stored.check == r.Check {
 			// Whether a list is empty or nil depends on the replica's restarts. A View always has an encoding.
 			now, _ := json.Marshal(stored.View)

@@ -41,8 +41,18 @@ func (k relationSet) load(record byte, number uint64, value []byte) (bool, error
 func (k relationSet) snapshot(snap *metastore.MetaSnapshot) { k.tables.Snapshot(snap) }
 
 // list leaves out the retired and the internal tables.
-func (k relationSet) list(*Set) (list []entry) {
-	for _, t := range append(k.tables.ActiveList(), k.tables.ViewList()...) {
+func (k relationSet) list(_ *Set, in *scope) (list []entry) {
+	var relations []*catalog.Table
+	if in == nil {
+		relations = append(k.tables.ActiveList(), k.tables.ViewList()...)
+	} else {
+		for _, r := range k.tables.Select(idsIn[catalog.TableID](in), in.terms...) {
+			if r.IsActive() {
+				relations = append(relations, r.Table)
+			}
+		}
+	}
+	for _, t := range relations {
 		list = append(list, entry{
 			Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, ref: relationRef(t.ID),
 			acl: t.ACL, schema: t.Schema, temporary: t.Temporary, hidden: k.tables.Relation(t.ID) == nil,
@@ -124,9 +134,11 @@ func (k relationSet) remove(s *Set, r ref) {
 	}
 }
 
-func (k relationSet) readers() (list []reader) {
-	for _, id := range k.tables.Relations(func(r *tableset.Record) bool { return r.Table.View != nil && !r.Hidden }) {
-		list = append(list, viewReader(k.tables.Relation(id)))
+func (k relationSet) readers(in *scope) (list []reader) {
+	for _, r := range k.tables.Select(idsIn[catalog.TableID](in), in.terms...) {
+		if r.Table.View != nil && !r.Hidden {
+			list = append(list, viewReader(r.Table))
+		}
 	}
 	return list
 }
@@ -137,7 +149,7 @@ func (k relationSet) setQuery(r reader) {
 	k.tables.Update(&v)
 }
 
-func (k relationSet) dependents() []dependent { return asDependents(k.readers()) }
+func (k relationSet) dependents(of ref) []ref { return readerRefs(needing(k, of)) }
 
 func (k relationSet) restrict(dropping []ref) *sqlstate.Error {
 	return restrictChildren(k.tables, "drop", "Use DROP TABLE ... CASCADE to drop the foreign key too.", idsOf[catalog.TableID](relationKind, dropping)...)

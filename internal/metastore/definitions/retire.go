@@ -87,8 +87,8 @@ func (s *Set) RevertRetired(before *Set, changes []metastore.CatalogChange) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(altered)) {
 		was, last := before.tables.Relation(id), id
-		for range copies {
-			last = cmp.Or(copies[last], last)
+		for steps := len(copies); steps > 0 && copies[last] != 0; steps-- {
+			last = copies[last]
 		}
 		if r := s.tables.Stored(id); was == nil || r == nil || r.Retired == nil || s.tables.Active(last) != nil {
 			continue

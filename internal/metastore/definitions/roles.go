@@ -2,12 +2,12 @@ package definitions
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
+	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/tablecheck"
 	"skein/internal/privilege"
 	"skein/sqlstate"
@@ -40,15 +40,16 @@ var (
 // user can log in, so can a superuser.
 type roleSet struct {
 	*journal.Journal
-	users  map[string]metastore.User // by name
-	policy *privilege.Policy         // nil until it is first changed; replaced, never modified
-	ended  []metastore.Link          // see endLink; replaced, never modified
+	users  *recordset.Set[string, metastore.User] // by name
+	shown  recordset.List[string, metastore.User, metastore.User]
+	policy *privilege.Policy // nil until it is first changed; replaced, never modified
+	ended  []metastore.Link  // see endLink; replaced, never modified
 }
 
 func (s *roleSet) load(record byte, _ uint64, value []byte) (bool, error) {
 	switch record {
 	case recordUser:
-		return true, decode(value, func(u metastore.User) { s.users[u.Name] = u })
+		return true, decode(value, func(u metastore.User) { s.users.Put(u.Name, u) })
 	case recordPolicy:
 		return true, json.Unmarshal(value, &s.policy)
 	case recordEndedLinks:
@@ -58,12 +59,12 @@ func (s *roleSet) load(record byte, _ uint64, value []byte) (bool, error) {
 }
 
 func (s *roleSet) snapshot(snap *metastore.MetaSnapshot) {
-	snap.Users, snap.Policy = s.list(), s.policy
+	snap.Users, snap.Policy = s.shown.Of(s.users, func(u metastore.User) string { return u.Name }, recordset.Itself), s.policy
 }
 
 func (s *roleSet) actor(role string) privilege.Actor {
-	a := s.policy.OrInitial().Actor(role, role == privilege.System || s.users[role].Superuser)
-	a.BypassRLS = s.users[role].BypassRLS
+	a := s.policy.OrInitial().Actor(role, role == privilege.System || s.users.Get(role).Superuser)
+	a.BypassRLS = s.users.Get(role).BypassRLS
 	return a
 }
 
@@ -78,7 +79,7 @@ func (s *roleSet) resolve(names []string, public bool) ([]string, *sqlstate.Erro
 	for i, name := range names {
 		// The entries of earlier releases replay as they did, without pg_backup.
 		predefined := privilege.IsPredefined(name) && (name != privilege.Backup || s.Now != 0 || s.Counters.Timestamp != 0)
-		switch _, known := s.users[name]; {
+		switch _, known := s.users.Lookup(name); {
 		case known, predefined, public && name == privilege.Public:
 		case name == privilege.System, name == privilege.SystemName:
 			roles[i] = privilege.System
@@ -102,7 +103,7 @@ func (s *roleSet) put(r *metastore.PutUser) metastore.Answer {
 	if err := tablecheck.Name("user", r.Name); err != nil {
 		return metastore.Reject(err)
 	}
-	user, known := s.users[r.Name]
+	user, known := s.users.Lookup(r.Name)
 	switch {
 	case r.Name == "" || reservedUser(r.Name):
 		return metastore.Reject(sqlstate.New(sqlstate.ReservedName, "user name %q is reserved", r.Name))
@@ -110,8 +111,8 @@ func (s *roleSet) put(r *metastore.PutUser) metastore.Answer {
 		return metastore.Reject(sqlstate.New(sqlstate.DuplicateObject, "user %q already exists", r.Name))
 	case !r.Create && !known:
 		return metastore.Reject(undefinedUser(r.Name))
-	case r.Create && len(s.users) >= maxUsers:
-		return metastore.Reject(sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d users", len(s.users)))
+	case r.Create && s.users.Len() >= maxUsers:
+		return metastore.Reject(sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d users", s.users.Len()))
 	case r.PasswordHash != nil && len(*r.PasswordHash) > maxPasswordHash:
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidParameter, "the hash of a password has %d bytes, %d are possible", len(*r.PasswordHash), maxPasswordHash))
 	}
@@ -159,7 +160,7 @@ func (s *roleSet) administrable(changed metastore.User) bool {
 	if changed.Superuser && changed.CanLogIn() {
 		return true
 	}
-	for _, u := range s.users {
+	for u := range s.users.All() {
 		if u.Name != changed.Name && u.Superuser && u.CanLogIn() {
 			return true
 		}
@@ -168,7 +169,7 @@ func (s *roleSet) administrable(changed metastore.User) bool {
 }
 
 func (s *roleSet) drop(r *metastore.DropUser) metastore.Answer {
-	user := s.users[r.Name]
+	user := s.users.Get(r.Name)
 	if !user.NoLogin && !s.administrable(metastore.User{Name: r.Name}) {
 		return metastore.Reject(sqlstate.New(sqlstate.ObjectInUse, "user %q is the last one who may administer users", r.Name).
 			WithHint("Make another SUPERUSER first."))
@@ -176,14 +177,14 @@ func (s *roleSet) drop(r *metastore.DropUser) metastore.Answer {
 	s.Counters.Version++
 	s.endLink(user.Link)
 	s.detachAll(r.Name)
-	delete(s.users, r.Name)
+	s.users.Delete(r.Name)
 	s.Erase(recordUser, user.ID)
 	return s.Accepted(nil)
 }
 
 // changeSetting sets or resets a setting of a role. Every role may change its own defaults.
 func (s *roleSet) changeSetting(actor privilege.Actor, setting privilege.Setting, reset bool) (err *sqlstate.Error) {
-	if _, known := s.users[setting.Role]; !known && setting.Role != privilege.Public {
+	if _, known := s.users.Lookup(setting.Role); !known && setting.Role != privilege.Public {
 		return undefinedUser(setting.Role)
 	}
 	switch {
@@ -207,13 +208,4 @@ func (s *roleSet) changeSetting(actor privilege.Actor, setting privilege.Setting
 
 func undefinedUser(name string) *sqlstate.Error {
 	return sqlstate.New(sqlstate.UndefinedObject, "user %q does not exist", name)
-}
-
-// list returns the users, ordered by name.
-func (s *roleSet) list() []metastore.User {
-	list := make([]metastore.User, 0, len(s.users))
-	for _, name := range slices.Sorted(maps.Keys(s.users)) {
-		list = append(list, s.users[name])
-	}
-	return list
 }

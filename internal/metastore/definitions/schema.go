@@ -9,7 +9,9 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/metastore/access"
 	"skein/internal/metastore/journal"
+	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/tablecheck"
+	"skein/internal/metastore/tableset"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -35,24 +37,25 @@ var (
 type schemaSet struct {
 	standalone
 	*journal.Journal
-	byName   map[string]metastore.Schema
+	byName   *recordset.Set[string, metastore.Schema]
+	shown    recordset.List[string, metastore.Schema, metastore.Schema]
 	comments map[string]string // see MetaSnapshot.Comments; replaced, never modified
 }
 
 func newSchemaSet(s *Set) kind {
-	return &schemaSet{Journal: s.Journal, byName: map[string]metastore.Schema{}}
+	return &schemaSet{Journal: s.Journal, byName: recordset.New[string, metastore.Schema](nil)}
 }
 
 func schemaRef(name string) ref { return ref{kind: schemaKind, name: name} }
 
 func (s *schemaSet) clone(into *Set) kind {
-	return &schemaSet{Journal: into.Journal, byName: maps.Clone(s.byName), comments: s.comments}
+	return &schemaSet{Journal: into.Journal, byName: s.byName.Clone(), comments: s.comments}
 }
 
 func (s *schemaSet) load(record byte, _ uint64, value []byte) (bool, error) {
 	switch record {
 	case recordSchema:
-		return true, decode(value, func(schema metastore.Schema) { s.byName[schema.Name] = schema })
+		return true, decode(value, func(schema metastore.Schema) { s.byName.Put(schema.Name, schema) })
 	case recordComments:
 		return true, json.Unmarshal(value, &s.comments)
 	}
@@ -60,13 +63,13 @@ func (s *schemaSet) load(record byte, _ uint64, value []byte) (bool, error) {
 }
 
 func (s *schemaSet) snapshot(snap *metastore.MetaSnapshot) {
-	snap.Schemas, snap.Comments = s.all(), s.comments
+	snap.Schemas, snap.Comments = s.shown.Of(s.byName, func(c metastore.Schema) string { return c.Name }, recordset.Itself), s.comments
 }
 
-func (s *schemaSet) list(set *Set) []entry {
+func (s *schemaSet) list(set *Set, in *scope) []entry {
 	p := set.roles.policy.OrInitial()
 	list := []entry{{Object: privilege.Object{Kind: privilege.Database}, ref: schemaRef(""), acl: p.Database, permanent: true}}
-	for _, schema := range append(s.all(), metastore.Schema{Name: catalog.DefaultSchema, ACL: p.DefaultSchema}) {
+	for _, schema := range append(s.inScope(in), metastore.Schema{Name: catalog.DefaultSchema, ACL: p.DefaultSchema}) {
 		list = append(list, entry{
 			Object: privilege.Object{Kind: privilege.Schema, Name: schema.Name}, ref: schemaRef(schema.Name),
 			acl: schema.ACL, permanent: schema.Name == catalog.DefaultSchema,
@@ -91,7 +94,7 @@ func (s *schemaSet) setACL(set *Set, r ref, acl *privilege.ACL) {
 		p.DefaultSchema = acl
 		set.roles.setPolicy(&p)
 	default:
-		schema := s.byName[r.name]
+		schema := s.byName.Get(r.name)
 		schema.ACL = acl
 		s.put(schema)
 	}
@@ -101,7 +104,7 @@ func (s *schemaSet) comment(set *Set, r *metastore.Comment) (bool, *sqlstate.Err
 	if catalog.ReservedSchema(r.Schema) {
 		return true, sqlstate.New(sqlstate.InsufficientPrivilege, "schema %q belongs to the system", r.Schema)
 	}
-	if _, ok := s.byName[r.Schema]; !ok && r.Schema != "" && r.Schema != catalog.DefaultSchema {
+	if _, ok := s.byName.Lookup(r.Schema); !ok && r.Schema != "" && r.Schema != catalog.DefaultSchema {
 		return true, undefinedSchema(r.Schema)
 	}
 	if err := checkCommentCapacity(set, len(r.Text)-len(s.comments[r.Schema])); err != nil {
@@ -115,7 +118,7 @@ func (*schemaSet) stage() dropStage { return dropLast }
 
 // members returns the visible objects in a schema.
 func members(s *Set, schema string) []ref {
-	return s.matching(func(e entry) bool { return e.schema == schema && !e.hidden })
+	return s.matching(tableset.InSchema(schema), func(e entry) bool { return e.schema == schema && !e.hidden })
 }
 
 // ownSchemaError is implemented by a kind that has its own error for dropping a schema that is not empty. It is used if
@@ -134,7 +137,7 @@ func (s *schemaSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.
 		if r.kind != schemaKind {
 			continue
 		}
-		switch _, exists := s.byName[r.name]; {
+		switch _, exists := s.byName.Lookup(r.name); {
 		case r.name == catalog.DefaultSchema || catalog.ReservedSchema(r.name):
 			return sqlstate.New(sqlstate.FeatureNotSupported, "schema %q cannot be dropped: it belongs to the system", r.name)
 		case !exists:
@@ -155,7 +158,7 @@ func (s *schemaSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.
 }
 
 func (s *schemaSet) remove(set *Set, r ref) {
-	schema, exists := s.byName[r.name]
+	schema, exists := s.byName.Lookup(r.name)
 	if !exists {
 		return
 	}
@@ -168,12 +171,12 @@ func (s *schemaSet) remove(set *Set, r ref) {
 	if p := set.roles.policy; p != nil {
 		set.roles.setPolicy(p.WithoutDefaults(func(d privilege.Default) bool { return d.Schema == r.name }))
 	}
-	delete(s.byName, r.name)
+	s.byName.Delete(r.name)
 	s.Erase(recordSchema, schema.ID)
 }
 
 func dropSchema(s *Set, r *metastore.DropSchema) metastore.Answer {
-	if schema, exists := s.schemas.byName[r.Name]; exists && r.ID != 0 && schema.ID != r.ID {
+	if schema, exists := s.schemas.byName.Lookup(r.Name); exists && r.ID != 0 && schema.ID != r.ID {
 		return metastore.Reject(sqlstate.New(sqlstate.SerializationFailure, "another statement has replaced schema %q", r.Name).WithHint("Run the transaction again."))
 	}
 	return outcome(s, s.drop([]ref{schemaRef(r.Name)}, r.Cascade))
@@ -197,14 +200,14 @@ func schemaACL(s *Set, name string) *privilege.ACL {
 	if name == catalog.DefaultSchema {
 		return s.roles.policy.OrInitial().DefaultSchema
 	}
-	return s.schemas.byName[name].ACL
+	return s.schemas.byName.Get(name).ACL
 }
 
 func createSchema(s *Set, r *metastore.CreateSchema) metastore.Answer {
 	if err := tablecheck.Name("schema", r.Name); err != nil {
 		return metastore.Reject(err)
 	}
-	_, taken := s.schemas.byName[r.Name]
+	_, taken := s.schemas.byName.Lookup(r.Name)
 	switch {
 	case r.Name == "":
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidSchemaName, "a schema needs a name"))
@@ -213,8 +216,8 @@ func createSchema(s *Set, r *metastore.CreateSchema) metastore.Answer {
 			WithHint("Names that begin with pg_, skein and information_schema belong to the system."))
 	case taken || r.Name == catalog.DefaultSchema:
 		return metastore.Reject(sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", r.Name))
-	case len(s.schemas.byName) >= maxSchemas:
-		return metastore.Reject(sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d schemas", len(s.schemas.byName)))
+	case s.schemas.byName.Len() >= maxSchemas:
+		return metastore.Reject(sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d schemas", s.schemas.byName.Len()))
 	}
 	s.Counters.Version++
 	s.Counters.NextSchema++
@@ -223,7 +226,7 @@ func createSchema(s *Set, r *metastore.CreateSchema) metastore.Answer {
 }
 
 func (s *schemaSet) put(schema metastore.Schema) {
-	s.byName[schema.Name] = schema
+	s.byName.Put(schema.Name, schema)
 	s.Write(recordSchema, schema.ID, schema)
 }
 
@@ -237,16 +240,15 @@ func (s *Set) checkSchema(t *catalog.Table) *sqlstate.Error {
 	if t.Temporary != nil {
 		return s.leases.checkTemporary(t)
 	}
-	if _, ok := s.schemas.byName[t.Schema]; !ok && t.Schema != catalog.DefaultSchema {
+	if _, ok := s.schemas.byName.Lookup(t.Schema); !ok && t.Schema != catalog.DefaultSchema {
 		return undefinedSchema(t.Schema)
 	}
 	return nil
 }
 
-func (s *schemaSet) all() []metastore.Schema {
-	list := make([]metastore.Schema, 0, len(s.byName))
-	for _, name := range slices.Sorted(maps.Keys(s.byName)) {
-		list = append(list, s.byName[name])
+func (s *schemaSet) inScope(in *scope) []metastore.Schema {
+	if in == nil {
+		return slices.Collect(s.byName.All())
 	}
-	return list
+	return s.byName.Select(in.schemas, nil)
 }

@@ -3,12 +3,12 @@ package definitions
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
+	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/sequences"
 	"skein/internal/metastore/tablecheck"
 	"skein/internal/metastore/tableset"
@@ -36,17 +36,20 @@ type sequenceSet struct {
 	*journal.Journal
 	host   Host
 	tables *tableset.Set
-	byID   map[catalog.SequenceID]*metastore.SequenceState // replaced, never modified
-	// unpublished are the tables of the transaction whose changes are being made.
-	unpublished []catalog.TableID
+	byID   *recordset.Set[catalog.SequenceID, *metastore.SequenceState]
+	shown  recordset.List[catalog.SequenceID, *metastore.SequenceState, *metastore.SequenceState]
+	// commentBytes is the length of all comments.
+	commentBytes int
+	// transaction is the one whose changes are being made, or nil.
+	transaction *footprint
 }
 
 func newSequenceSet(s *Set) kind {
-	return &sequenceSet{Journal: s.Journal, host: s.host, tables: s.tables, byID: map[catalog.SequenceID]*metastore.SequenceState{}}
+	return &sequenceSet{Journal: s.Journal, host: s.host, tables: s.tables, byID: recordset.New[catalog.SequenceID](sequenceTerms)}
 }
 
 func (s *sequenceSet) clone(into *Set) kind {
-	return &sequenceSet{Journal: into.Journal, host: into.host, tables: into.tables, byID: maps.Clone(s.byID)}
+	return &sequenceSet{Journal: into.Journal, host: into.host, tables: into.tables, byID: s.byID.Clone(), commentBytes: s.commentBytes}
 }
 
 func (s *sequenceSet) load(record byte, _ uint64, value []byte) (bool, error) {
@@ -56,13 +59,22 @@ func (s *sequenceSet) load(record byte, _ uint64, value []byte) (bool, error) {
 	return true, decode(value, func(q metastore.SequenceState) { s.index(&q) })
 }
 
-func (s *sequenceSet) snapshot(snap *metastore.MetaSnapshot) { snap.Sequences = s.all() }
-
-func (s *sequenceSet) all() []*metastore.SequenceState {
-	return s.where(func(*metastore.SequenceState) bool { return true })
+func (s *sequenceSet) snapshot(snap *metastore.MetaSnapshot) {
+	snap.Sequences = s.shown.Of(s.byID, func(q *metastore.SequenceState) catalog.SequenceID { return q.ID }, recordset.Itself)
 }
 
-func (s *sequenceSet) list(*Set) []entry { return sequenceEntries(s.all()) }
+func sequenceTerms(q *metastore.SequenceState) []tableset.Term {
+	terms := append(tableset.SequencesIn(q.Reference()), tableset.InSchema(q.Schema))
+	if q.OwnerTable != 0 {
+		terms = append(terms, tableset.OwnedBy(q.OwnerTable))
+	}
+	if q.Temporary != nil {
+		terms = append(terms, tableset.OnGateway(q.Temporary.Gateway))
+	}
+	return terms
+}
+
+func (s *sequenceSet) list(_ *Set, in *scope) []entry { return sequenceEntries(inScope(s.byID, in)) }
 
 func sequenceEntries(all []*metastore.SequenceState) (list []entry) {
 	for _, q := range all {
@@ -75,11 +87,11 @@ func sequenceEntries(all []*metastore.SequenceState) (list []entry) {
 }
 
 func (s *sequenceSet) describe(r ref) string {
-	return "sequence " + s.byID[catalog.SequenceID(r.id)].QualifiedName()
+	return "sequence " + s.byID.Get(catalog.SequenceID(r.id)).QualifiedName()
 }
 
 func (s *sequenceSet) setACL(_ *Set, r ref, acl *privilege.ACL) {
-	q := *s.byID[catalog.SequenceID(r.id)]
+	q := *s.byID.Get(catalog.SequenceID(r.id))
 	q.ACL = acl
 	s.put(q)
 }
@@ -88,10 +100,10 @@ func (s *sequenceSet) comment(set *Set, r *metastore.Comment) (bool, *sqlstate.E
 	if r.Sequence == 0 {
 		return false, nil
 	}
-	if s.byID[r.Sequence] == nil {
+	if s.byID.Get(r.Sequence) == nil {
 		return true, droppedSequence()
 	}
-	q := *s.byID[r.Sequence]
+	q := *s.byID.Get(r.Sequence)
 	if err := checkCommentCapacity(set, len(r.Text)-len(q.Comment)); err != nil {
 		return true, err
 	}
@@ -101,7 +113,7 @@ func (s *sequenceSet) comment(set *Set, r *metastore.Comment) (bool, *sqlstate.E
 }
 
 func (s *sequenceSet) remove(_ *Set, r ref) {
-	if q := s.byID[catalog.SequenceID(r.id)]; q != nil {
+	if q := s.byID.Get(catalog.SequenceID(r.id)); q != nil {
 		s.removeAll([]*metastore.SequenceState{q})
 	}
 }
@@ -112,32 +124,32 @@ func (s *sequenceSet) parts(of []ref) []entry {
 
 func (s *sequenceSet) restrict(dropping []ref) *sqlstate.Error {
 	ids := idsOf[catalog.SequenceID](sequenceKind, dropping)
-	return s.restrictUsers(s.where(func(q *metastore.SequenceState) bool { return slices.Contains(ids, q.ID) }), idsOf[catalog.TableID](relationKind, dropping)...)
+	return s.restrictUsers(s.byID.Select(ids, nil), idsOf[catalog.TableID](relationKind, dropping)...)
 }
 
 func (*sequenceSet) stage() dropStage { return dropLate }
 
 func (s *sequenceSet) schemaNotEmpty(schema string, members []ref) *sqlstate.Error {
-	return schemaNotEmpty(schema, fmt.Sprintf("sequence %q", s.byID[catalog.SequenceID(members[0].id)].Name))
+	return schemaNotEmpty(schema, fmt.Sprintf("sequence %q", s.byID.Get(catalog.SequenceID(members[0].id)).Name))
 }
 
-// where lists the sequences that f holds for, by id.
-func (s *sequenceSet) where(f func(*metastore.SequenceState) bool) (list []*metastore.SequenceState) {
-	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		if f(s.byID[id]) {
-			list = append(list, s.byID[id])
-		}
+// replace changes a sequence in memory, or deletes it for nil. It leaves the name space alone.
+func (s *sequenceSet) replace(id catalog.SequenceID, q *metastore.SequenceState) {
+	if was := s.byID.Put(id, q); was != nil {
+		s.commentBytes -= len(was.Comment)
 	}
-	return list
+	if q != nil {
+		s.commentBytes += len(q.Comment)
+	}
 }
 
 // index adds or replaces a sequence in memory. Sequences share their ids and
 // their name space with tables.
 func (s *sequenceSet) index(q *metastore.SequenceState) {
-	if old := s.byID[q.ID]; old != nil {
+	if old := s.byID.Get(q.ID); old != nil {
 		s.tables.Release(tableset.Name{Schema: old.Schema, Name: old.Name})
 	}
-	s.byID[q.ID] = q
+	s.replace(q.ID, q)
 	s.tables.Claim(tableset.Name{Schema: q.Schema, Name: q.Name}, catalog.TableID(q.ID))
 }
 
@@ -157,7 +169,7 @@ func defineSequence(s *Set, r *metastore.DefineSequence) metastore.Answer {
 	q := metastore.SequenceState{Sequence: r.Sequence, Last: r.Sequence.Start}
 	q.ACL = s.roles.policy.OrInitial().NewACL(privilege.Sequence, r.Owner, q.Schema)
 	if q.ID != 0 {
-		old := s.sequences.byID[q.ID]
+		old := s.sequences.byID.Get(q.ID)
 		switch {
 		case old == nil:
 			return metastore.Reject(droppedSequence())
@@ -197,8 +209,8 @@ func (s *sequenceSet) check(q *metastore.SequenceState) *sqlstate.Error {
 	switch {
 	case s.tables.Named(name) != 0 && s.tables.Named(name) != catalog.TableID(q.ID):
 		return duplicateTable(name)
-	case q.ID == 0 && len(s.byID) >= maxSequences:
-		return sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d sequences", len(s.byID))
+	case q.ID == 0 && s.byID.Len() >= maxSequences:
+		return sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d sequences", s.byID.Len())
 	}
 	return cmp.Or(sequences.Check(q), tablecheck.Name("sequence", q.Name))
 }
@@ -224,7 +236,7 @@ func (s *sequenceSet) isIdentity(q *metastore.SequenceState) bool {
 
 func dropSequences(s *Set, r *metastore.DropSequences) metastore.Answer {
 	var dropping []catalog.SequenceID
-	for _, q := range s.sequences.where(func(q *metastore.SequenceState) bool { return slices.Contains(r.IDs, q.ID) }) {
+	for _, q := range s.sequences.byID.Select(r.IDs, nil) {
 		if s.sequences.isIdentity(q) {
 			return metastore.Reject(sqlstate.New(sqlstate.DependentObjects, "cannot drop sequence %s because an identity column needs it", q.QualifiedName()).
 				WithHint("Use ALTER TABLE ... ALTER COLUMN ... DROP IDENTITY."))

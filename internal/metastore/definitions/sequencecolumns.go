@@ -14,9 +14,16 @@ import (
 
 // owned lists the sequences that columns of the tables own.
 func (s *sequenceSet) owned(tables ...catalog.TableID) []*metastore.SequenceState {
-	return s.where(func(q *metastore.SequenceState) bool {
-		return q.OwnerTable != 0 && slices.Contains(tables, q.OwnerTable)
-	})
+	var terms []tableset.Term
+	for _, id := range tables {
+		terms = append(terms, tableset.OwnedBy(id))
+	}
+	return s.byID.Find(terms...)
+}
+
+// naming returns the active tables whose defaults may name a sequence, by id.
+func (s *sequenceSet) naming(q *metastore.SequenceState) []*tableset.Record {
+	return slices.DeleteFunc(s.tables.Find(tableset.SequencesIn(q.Reference())...), func(r *tableset.Record) bool { return !r.IsActive() })
 }
 
 // restrictUsers refuses to drop sequences that a default uses. It ignores the
@@ -28,8 +35,9 @@ func (s *sequenceSet) restrictUsers(dropping []*metastore.SequenceState, except 
 		}
 	}
 	for _, q := range dropping {
-		for _, t := range s.tables.ActiveList() {
-			if err := restrictDefaults(t, q); err != nil && !slices.Contains(except, t.ID) && slices.ContainsFunc(t.Columns, s.uses(s.tables.Stored(t.ID), q)) {
+		for _, r := range s.naming(q) {
+			t := r.Table
+			if err := restrictDefaults(t, q); err != nil && !slices.Contains(except, t.ID) && slices.ContainsFunc(t.Columns, s.uses(r, q)) {
 				return err
 			}
 		}
@@ -57,10 +65,8 @@ func (s *sequenceSet) uses(r *tableset.Record, q *metastore.SequenceState) func(
 
 // updateUsers applies change to the columns whose default uses a sequence.
 func (s *sequenceSet) updateUsers(q *metastore.SequenceState, change func(*catalog.Table, *catalog.Column)) {
-	reference := q.Reference()
-	names := func(c catalog.Column) bool { return strings.Contains(c.Default, reference) }
-	for _, id := range s.tables.Matching(func(r *tableset.Record) bool { return r.Retired == nil && slices.ContainsFunc(r.Table.Columns, names) }) {
-		record, uses := *s.tables.Stored(id), s.uses(s.tables.Stored(id), q)
+	for _, r := range s.naming(q) {
+		record, uses := *r, s.uses(r, q)
 		t := *record.Table
 		t.Columns, t.Version = slices.Clone(t.Columns), s.Counters.Version
 		changed := false
@@ -79,7 +85,7 @@ func (s *sequenceSet) updateUsers(q *metastore.SequenceState, change func(*catal
 
 // store stores a definition and updates the columns that use the sequence.
 func (s *sequenceSet) store(definition metastore.SequenceState) {
-	old := s.byID[definition.ID]
+	old := s.byID.Get(definition.ID)
 	definition.Version = s.Counters.Version
 	q := s.put(definition)
 	s.updateUsers(cmp.Or(old, q), func(t *catalog.Table, c *catalog.Column) {
@@ -94,7 +100,7 @@ func (s *sequenceSet) store(definition metastore.SequenceState) {
 func (s *sequenceSet) removeAll(dropping []*metastore.SequenceState) {
 	for _, q := range dropping {
 		s.tables.Release(tableset.Name{Schema: q.Schema, Name: q.Name})
-		delete(s.byID, q.ID)
+		s.replace(q.ID, nil)
 		s.Erase(recordSequence, uint64(q.ID))
 		s.updateUsers(q, func(_ *catalog.Table, c *catalog.Column) {
 			c.SetDefault("")
@@ -181,5 +187,9 @@ func alteredSequences(s *Set, old, t *catalog.Table, r *metastore.AlterTable) (s
 
 // of returns the sequences that a table owns or that its defaults use.
 func (s *sequenceSet) of(t *catalog.Table) []*metastore.SequenceState {
-	return s.where(func(q *metastore.SequenceState) bool { return q.OwnerTable == t.ID || restrictDefaults(t, q) != nil })
+	terms := []tableset.Term{tableset.OwnedBy(t.ID)}
+	for i := range t.Columns {
+		terms = append(terms, tableset.SequencesIn(t.Columns[i].Default)...)
+	}
+	return slices.DeleteFunc(s.byID.Find(terms...), func(q *metastore.SequenceState) bool { return q.OwnerTable != t.ID && restrictDefaults(t, q) == nil })
 }

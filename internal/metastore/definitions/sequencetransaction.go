@@ -1,8 +1,6 @@
 package definitions
 
 import (
-	"slices"
-
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
@@ -15,7 +13,7 @@ import (
 
 // redefineSequence is defineSequence in a transaction, which has seen the definition former.
 func redefineSequence(s *Set, r metastore.DefineSequence, former *catalog.Sequence) metastore.Answer {
-	if old := s.sequences.byID[r.Sequence.ID]; old != nil && former != nil {
+	if old := s.sequences.byID.Get(r.Sequence.ID); old != nil && former != nil {
 		seen := *former
 		seen.Version, seen.Temporary = old.Version, old.Temporary
 		if r.Sequence.Version = 0; seen == old.Sequence {
@@ -26,10 +24,10 @@ func redefineSequence(s *Set, r metastore.DefineSequence, former *catalog.Sequen
 }
 
 func moveSequence(s *Set, m *sequences.Move) metastore.Answer {
-	if s.sequences.byID[m.ID] == nil {
+	if s.sequences.byID.Get(m.ID) == nil {
 		return metastore.Reject(droppedSequence())
 	}
-	q := *s.sequences.byID[m.ID]
+	q := *s.sequences.byID.Get(m.ID)
 	if err := m.Apply(&q); err != nil {
 		return metastore.Reject(err)
 	}
@@ -39,7 +37,7 @@ func moveSequence(s *Set, m *sequences.Move) metastore.Answer {
 
 // adoptSequences gives a table that has become visible the sequences that its transaction has created
 // for its columns.
-func adoptSequences(s *Set, id catalog.TableID, changes []metastore.CatalogChange) {
+func adoptSequences(s *Set, id catalog.TableID, own *footprint) {
 	t := s.tables.Relation(id)
 	if t == nil {
 		return
@@ -48,9 +46,8 @@ func adoptSequences(s *Set, id catalog.TableID, changes []metastore.CatalogChang
 		if column.Sequence == nil {
 			continue
 		}
-		q := s.sequences.byID[column.Sequence.ID]
-		creates := func(c metastore.CatalogChange) bool { return c.Sequence != nil && c.ViewID == catalog.TableID(q.ID) }
-		if q != nil && q.OwnerTable == 0 && slices.ContainsFunc(changes, creates) {
+		q := s.sequences.byID.Get(column.Sequence.ID)
+		if q != nil && q.OwnerTable == 0 && own.has(catalog.TableID(q.ID), createsSequence) {
 			owned := *q
 			owned.OwnerTable, owned.OwnerColumn = t.ID, column.ID
 			s.sequences.store(owned)
@@ -59,22 +56,11 @@ func adoptSequences(s *Set, id catalog.TableID, changes []metastore.CatalogChang
 	}
 }
 
-// ignoreUnpublished keeps changes of sequences from affecting the tables that later changes publish, whose defaults
-// were bound afterwards. The caller calls done after the last change.
-func (s *sequenceSet) ignoreUnpublished(changes []metastore.CatalogChange) (done func()) {
-	if slices.ContainsFunc(changes, func(c metastore.CatalogChange) bool { return c.Sequence != nil }) {
-		for _, c := range changes {
-			s.unpublished = append(s.unpublished, c.Creates())
-		}
-	}
-	return func() { s.unpublished = nil }
-}
-
 // meansAnother reports whether a default that names q refers to a sequence of that name in an open transaction.
 func (s *sequenceSet) meansAnother(r *tableset.Record, c catalog.Column, q *metastore.SequenceState) bool {
 	if !r.Hidden {
 		return false
 	}
-	return slices.Contains(s.unpublished, r.Table.ID) ||
+	return s.transaction.shields(r.Table.ID) ||
 		c.Sequence != nil && c.Sequence.ID != 0 && c.Sequence.ID != q.ID && s.host.Compatibility().Open(compat.TransactionalDefinitions)
 }

@@ -13,10 +13,10 @@ func init() {
 }
 
 func allocateValues(s *Set, r *metastore.AllocateValues) metastore.Answer {
-	if s.sequences.byID[r.ID] == nil {
+	if s.sequences.byID.Get(r.ID) == nil {
 		return metastore.Reject(droppedSequence())
 	}
-	q := *s.sequences.byID[r.ID]
+	q := *s.sequences.byID.Get(r.ID)
 	values, err := sequences.Allocate(&q, r.Count)
 	if err != nil {
 		return metastore.Reject(err)
@@ -28,7 +28,7 @@ func allocateValues(s *Set, r *metastore.AllocateValues) metastore.Answer {
 }
 
 func returnValues(s *Set, r *metastore.ReturnValues) metastore.Answer {
-	if old := s.sequences.byID[r.ID]; old != nil {
+	if old := s.sequences.byID.Get(r.ID); old != nil {
 		if q := *old; sequences.Return(&q, r.Unused) {
 			s.sequences.put(q)
 		}
@@ -37,10 +37,10 @@ func returnValues(s *Set, r *metastore.ReturnValues) metastore.Answer {
 }
 
 func setSequence(s *Set, r *metastore.SetSequence) metastore.Answer {
-	if s.sequences.byID[r.ID] == nil {
+	if s.sequences.byID.Get(r.ID) == nil {
 		return metastore.Reject(droppedSequence())
 	}
-	q := *s.sequences.byID[r.ID]
+	q := *s.sequences.byID.Get(r.ID)
 	if r.OnlyAhead {
 		sequences.Skip(&q, r.Last)
 	} else if err := sequences.Set(&q, r.Last, r.Called); err != nil {

@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
+	"skein/internal/metastore/tableset"
 	"skein/sqlstate"
 )
 
@@ -73,7 +74,7 @@ func endSessions(s *Set, r *metastore.EndSessions) metastore.Answer {
 	if r.ExpiredUnixMS > 0 && leased && lease.UntilUnixMS > r.ExpiredUnixMS {
 		return s.Accepted(nil) // it was renewed meanwhile
 	}
-	ended := s.matching(func(e entry) bool {
+	ended := s.matching(tableset.OnGateway(r.Gateway), func(e entry) bool {
 		return e.temporary != nil && e.temporary.Gateway == r.Gateway && (r.Session == "" || e.temporary.Session == r.Session)
 	})
 	if len(ended) > 0 {

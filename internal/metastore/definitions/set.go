@@ -10,6 +10,7 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
 	"skein/internal/metastore/membership"
+	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/tableset"
 	"skein/sqlstate"
 )
@@ -32,7 +33,7 @@ type Host interface {
 
 // Placement is the part of a membership.Set that places tablets. It changes no state.
 type Placement interface {
-	Placer(tables []*catalog.Table, unreachable ...catalog.NodeID) *membership.Placer
+	Placer(load membership.Load, unreachable ...catalog.NodeID) *membership.Placer
 	PlaceTable(p *membership.Placer, t, peer *catalog.Table) [][]catalog.NodeID
 	MayGrow(t *catalog.Table, replicas int) *sqlstate.Error
 }
@@ -62,8 +63,8 @@ type Set struct {
 // NewSet returns the catalog of a new cluster.
 func NewSet(j *journal.Journal, host Host) *Set {
 	s := &Set{
-		Journal: j, host: host, tables: tableset.New(j),
-		roles:  &roleSet{Journal: j, users: map[string]metastore.User{}},
+		Journal: j, host: host, tables: tableset.New(j, host.Compatibility),
+		roles:  &roleSet{Journal: j, users: recordset.New[string, metastore.User](nil)},
 		leases: &leaseSet{byGateway: map[string]metastore.GatewayLease{}},
 	}
 	s.history = &History{Journal: j, host: host, tables: s.tables}
@@ -77,7 +78,7 @@ func NewSet(j *journal.Journal, host Host) *Set {
 func (s *Set) Clone(j *journal.Journal, host Host) *Set {
 	c := &Set{
 		Journal: j, host: host, tables: s.tables.Clone(j),
-		roles:  &roleSet{Journal: j, users: maps.Clone(s.roles.users), policy: s.roles.policy, ended: s.roles.ended},
+		roles:  &roleSet{Journal: j, users: s.roles.users.Clone(), policy: s.roles.policy, ended: s.roles.ended},
 		leases: &leaseSet{byGateway: maps.Clone(s.leases.byGateway)},
 	}
 	c.history = &History{Journal: j, host: host, tables: c.tables, joins: s.history.joins}

@@ -6,7 +6,6 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
-	"skein/internal/metastore/colocation"
 	"skein/internal/metastore/tablecheck"
 	"skein/internal/metastore/tableset"
 	"skein/internal/privilege"
@@ -46,8 +45,7 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 	if err := cmp.Or(s.tables.CheckCapacity(), s.history.checkCapacity(), checkMirrored(s.tables, nil, &t), checkForeignKeys(s.tables, &t, r.Hidden, nil, r.ParentLocks)); err != nil {
 		return metastore.Reject(err)
 	}
-	tables := s.tables.ActiveList()
-	p := s.host.Placement().Placer(tables)
+	p := s.host.Placement().Placer(s.tables.Placed())
 	replicas, err := p.Replicas(t.QualifiedName(), t.Replicas)
 	if err != nil {
 		return metastore.Reject(err)
@@ -66,7 +64,7 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 	s.Counters.NextTable++
 	t.Version, t.Replicas = s.Counters.Version, replicas
 	t.Tablets = slices.Clone(t.Tablets)
-	for i, nodes := range s.host.Placement().PlaceTable(p, &t, colocation.Peer(tables, &t)) {
+	for i, nodes := range s.host.Placement().PlaceTable(p, &t, s.tables.Peer(&t)) {
 		s.tables.Assign(&t.Tablets[i], nodes)
 	}
 	s.tables.Put(&tableset.Record{Table: &t, Hidden: r.Hidden, CreatedUnixMS: r.CreatedUnixMS})
@@ -98,7 +96,7 @@ func publishTable(s *Set, r *metastore.PublishTable) metastore.Answer {
 	name := tableset.Name{Schema: t.Schema, Name: t.Name}
 	replaced := s.tables.Named(name)
 	taken := replaced != 0
-	if taken && (!r.Replace || s.sequences.byID[catalog.SequenceID(replaced)] != nil) {
+	if taken && (!r.Replace || s.sequences.byID.Get(catalog.SequenceID(replaced)) != nil) {
 		return metastore.Reject(duplicateTable(name))
 	}
 	old := s.tables.Relation(replaced)

@@ -1,8 +1,6 @@
 package definitions
 
 import (
-	"slices"
-
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
@@ -23,27 +21,34 @@ func (s *Set) TryChanges(changes []metastore.CatalogChange) metastore.Answer {
 // ApplyChanges applies changes in order, and stops at the first rejection. It cannot undo the earlier changes, so call
 // TryChanges first.
 func (s *Set) ApplyChanges(changes []metastore.CatalogChange) metastore.Answer {
+	return applyChanges(s, s, newFootprint(), changes)
+}
+
+// applyChanges continues the transaction that has made s of the committed catalog, and extends its footprint.
+func applyChanges(s, committed *Set, own *footprint, changes []metastore.CatalogChange) metastore.Answer {
 	for _, c := range changes {
-		if err := checkHeld(s.tables, c.Unlock); err != nil {
+		if err := checkHeld(committed.tables, c.Unlock); err != nil {
 			return metastore.Reject(err)
 		}
+		own.add(c)
 	}
-	defer s.sequences.ignoreUnpublished(changes)()
-	relabeled := s.objects.relabeled() // without the renames among the changes
+	s.sequences.transaction = own
+	defer func() { s.sequences.transaction = nil }()
+	relabeled := committed.objects.relabeled() // without the renames among the changes
 	for _, c := range changes {
 		if err := checkRelabeled(s, c, relabeled); err != nil {
 			return metastore.Reject(err)
 		}
-		if answer := applyChange(s, c, changes); answer.Rejected != nil {
+		if answer := applyChange(s, c, own); answer.Rejected != nil {
 			return answer
 		}
-		adoptSequences(s, c.Creates(), changes)
+		adoptSequences(s, c.Creates(), own)
 	}
 	return s.Accepted(nil)
 }
 
-// applyChange applies c, which is one of all the changes of a transaction.
-func applyChange(s *Set, c metastore.CatalogChange, all []metastore.CatalogChange) metastore.Answer {
+// applyChange applies one change of a transaction.
+func applyChange(s *Set, c metastore.CatalogChange, own *footprint) metastore.Answer {
 	impossible := metastore.Reject(sqlstate.New(sqlstate.InvalidParameter, "a transaction cannot make this change"))
 	if c.NeedsID() {
 		if !isReserved(s, c.ViewID) {
@@ -59,7 +64,7 @@ func applyChange(s *Set, c metastore.CatalogChange, all []metastore.CatalogChang
 		}
 		return s.Accepted(nil)
 	case c.Alter != nil:
-		return alterLocked(s, *c.Alter, c.Copy, all)
+		return alterLocked(s, *c.Alter, c.Copy, own)
 	case c.Comment != nil && (c.Comment.Relation != 0 || s.host.Compatibility().Open(compat.TransactionalDefinitions)):
 		return comment(s, c.Comment)
 	case c.Publish != nil:
@@ -97,7 +102,7 @@ func applyChange(s *Set, c metastore.CatalogChange, all []metastore.CatalogChang
 // isReserved reports whether an id has been allocated and is not in use.
 func isReserved(s *Set, id catalog.TableID) bool {
 	return id != 0 && id < s.Counters.NextTable && s.tables.Stored(id) == nil && s.tables.View(id) == nil &&
-		s.objects.get(catalog.ObjectID(id)) == nil && s.sequences.byID[catalog.SequenceID(id)] == nil
+		s.objects.get(catalog.ObjectID(id)) == nil && s.sequences.byID.Get(catalog.SequenceID(id)) == nil
 }
 
 // checkHeld refuses a write lock that the transaction has lost. lock may be nil.
@@ -113,12 +118,9 @@ func checkHeld(tables *tableset.Set, lock *metastore.HeldLock) *sqlstate.Error {
 }
 
 // alterLocked alters a table that no other transaction can have changed.
-func alterLocked(s *Set, r metastore.AlterTable, rewritten catalog.TableID, all []metastore.CatalogChange) metastore.Answer {
+func alterLocked(s *Set, r metastore.AlterTable, rewritten catalog.TableID, own *footprint) metastore.Answer {
 	for _, child := range children(s.tables, r.ID) {
-		owns := func(c metastore.CatalogChange) bool {
-			return c.Creates() == child.Table.ID || c.Unlock != nil && c.Unlock.ID == child.Table.ID
-		}
-		if rewritten != 0 && !child.Hidden && !slices.ContainsFunc(all, owns) {
+		if rewritten != 0 && !child.Hidden && !own.has(child.Table.ID, createsTable|locksTable) {
 			return metastore.Reject(sqlstate.New(sqlstate.SerializationFailure, "table %s has come to reference a table that the transaction has rewritten", child.Table.QualifiedName()).
 				WithHint("Run the transaction again."))
 		}

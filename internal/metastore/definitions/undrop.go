@@ -28,17 +28,15 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 	}
 	t, name := *old.Table, tableset.Name{Schema: r.Schema, Name: r.Name}
 	t.Mirror = ""
-	var present metastore.MetaSnapshot
-	s.tables.Snapshot(&present)
-	t.Schema, t.Name, t.ACL = r.Schema, r.Name, aclOfEarlier(old.Table, present.Newest(old.Public()))
+	t.Schema, t.Name, t.ACL = r.Schema, r.Name, aclOfEarlier(old.Table, s.tables.Newest(old.Lineage()).Table)
 	if err := s.checkSchema(&t); err != nil {
 		return metastore.Reject(err.WithHint("Create the schema, or name another one with UNDROP TABLE ... AS schema.name."))
 	}
 	if s.tables.Named(name) != 0 {
 		return metastore.Reject(duplicateTable(name).WithHint("Rename that relation first, or use UNDROP TABLE ... AS new_name."))
 	}
-	if len(old.Retired.Sequences) > 0 && len(s.sequences.byID) >= maxSequences {
-		return metastore.Reject(sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d sequences", len(s.sequences.byID)))
+	if len(old.Retired.Sequences) > 0 && s.sequences.byID.Len() >= maxSequences {
+		return metastore.Reject(sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d sequences", s.sequences.byID.Len()))
 	}
 	if err := cmp.Or(tablecheck.Table(&t), s.tables.CheckCapacity()); err != nil {
 		return metastore.Reject(err)
@@ -96,7 +94,7 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 func undropCopies(s *Set, t *catalog.Table, actor string, left *metastore.Undropped) *sqlstate.Error {
 	var revived []*catalog.Object
 	taken := func(name string) bool {
-		return slices.ContainsFunc(append(s.objects.all(), revived...), func(o *catalog.Object) bool { return o.Enum != nil && o.Schema == t.Schema && o.Name == name })
+		return slices.ContainsFunc(append(s.objects.find(tableset.Called(tableset.Name{Schema: t.Schema, Name: name})), revived...), func(o *catalog.Object) bool { return o.Enum != nil && o.Schema == t.Schema && o.Name == name })
 	}
 	owner := t.ACL.OwnerName()
 	if owner == privilege.Nobody {
@@ -200,8 +198,8 @@ func hasConstraint(t *catalog.Table, name string) bool {
 // renameIndexes gives new names to those indexes of t whose names other tables of its schema have taken.
 func renameIndexes(tables *tableset.Set, t *catalog.Table, left *metastore.Undropped) {
 	others := map[string]bool{}
-	for r := range tables.All() {
-		if other := r.Table; !r.Hidden && other.Schema == t.Schema {
+	for _, r := range tables.Find(tableset.InSchema(t.Schema)) {
+		if other := r.Table; !r.Hidden {
 			for _, x := range other.Indexes {
 				others[x.Name] = true
 			}
@@ -234,7 +232,7 @@ func (s *sequenceSet) relink(t *catalog.Table, sequences []*metastore.SequenceSt
 	}
 	var renames []string
 	for _, was := range sequences {
-		now := s.byID[was.ID]
+		now := s.byID.Get(was.ID)
 		if was.OwnerTable == t.ID {
 			q := *was
 			if q.Schema, q.ACL = t.Schema, q.ACL.WithOwner(privilege.Sequence, t.ACL.OwnerName()); taken(q.Name) {

@@ -70,14 +70,15 @@ func removeFromRetiredPolicies(tables *tableset.Set, role string) {
 // revertRetiredPolicies gives the tables that a transaction has retired their policies from before the transaction. The
 // transaction may have dropped some of them first, together with objects that they reference.
 func revertRetiredPolicies(s, before *Set) {
-	for _, r := range s.tables.Retired() {
+	for _, r := range s.tables.Find(tableset.EndedAt(s.Now)) {
 		was := before.tables.Relation(r.Table.ID)
 		if was == nil || was.RowSecurity == r.Table.RowSecurity {
 			continue
 		}
 		security := was.RowSecurity
-		for role := range before.roles.users { // The result does not depend on the order.
-			if _, kept := s.roles.users[role]; !kept {
+		for user := range before.roles.users.All() {
+			role := user.Name
+			if _, kept := s.roles.users.Lookup(role); !kept {
 				security = withoutRole(security, role)
 			}
 		}

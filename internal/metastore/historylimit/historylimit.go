@@ -154,7 +154,7 @@ type Table struct {
 // Those of the commit at now count, but are never chosen.
 func (b Bounds) SurplusTables(all []Table, now uint64) (ends []End) {
 	tables := counted(all)
-	named, tablets, bytes := map[string]int{}, 0, 0
+	named, tablets, bytes := make(map[string]int, len(tables)), 0, 0
 	for _, t := range tables {
 		named[t.Name]++
 		tablets, bytes = tablets+t.Tablets, bytes+t.Bytes
@@ -176,11 +176,15 @@ func (b Bounds) SurplusTables(all []Table, now uint64) (ends []End) {
 
 // counted returns the tables in the order of their ends, without those of the commit with the most tablets.
 func counted(all []Table) []Table {
-	tables := slices.SortedFunc(slices.Values(all), func(a, b Table) int { return cmp.Or(cmp.Compare(a.Ended, b.Ended), cmp.Compare(a.ID, b.ID)) })
-	tabletsAt, largest := map[uint64]int{}, uint64(0)
-	for _, t := range tables {
-		if tabletsAt[t.Ended] += t.Tablets; tabletsAt[t.Ended] >= tabletsAt[largest] {
-			largest = t.Ended
+	tables := slices.Clone(all)
+	slices.SortFunc(tables, func(a, b Table) int { return cmp.Or(cmp.Compare(a.Ended, b.Ended), cmp.Compare(a.ID, b.ID)) })
+	tablets, most, largest := 0, 0, uint64(0)
+	for i, t := range tables {
+		if i > 0 && t.Ended != tables[i-1].Ended {
+			tablets = 0
+		}
+		if tablets += t.Tablets; tablets >= most {
+			most, largest = tablets, t.Ended
 		}
 	}
 	return slices.DeleteFunc(tables, func(t Table) bool { return t.Ended == largest })

@@ -88,9 +88,9 @@ type ReportExpiry struct {
 // metadata version, because each version invalidates the gateways' bound statements.
 func (s *Set) ReportExpiry(r *ReportExpiry, table *catalog.Table) (Result, *sqlstate.Error) {
 	job := Job{Kind: JobExpiry, Table: r.Table, CreatedUnixMS: r.AtUnixMS}
-	for _, j := range s.byID {
-		if j.Kind == JobExpiry && j.Table == r.Table {
-			job = j
+	for _, j := range s.byID.Find(onTable(r.Table)) {
+		if j.Kind == JobExpiry {
+			job = *j
 		}
 	}
 	e, _ := job.Expiry()

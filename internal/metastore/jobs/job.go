@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 
 	"skein/catalog"
@@ -146,7 +145,7 @@ func (s *Set) tabletBusy(id catalog.TabletID) *sqlstate.Error {
 	if _, repairing := s.repairs[id]; repairing {
 		return sqlstate.New(sqlstate.ObjectInUse, "a replica of tablet %d is being replaced", id).WithHint("Retry when that is done.")
 	}
-	for _, j := range s.byID {
+	for _, j := range s.byID.Find(onTablets) {
 		if j.State == JobRunning && slices.Contains(j.Tablets, id) {
 			return sqlstate.New(sqlstate.ObjectInUse, "tablet %d has a job already: %s, number %d", id, j.Kind, j.ID).
 				WithHint("Retry when that is done: see the table skein.jobs.")
@@ -157,7 +156,7 @@ func (s *Set) tabletBusy(id catalog.TabletID) *sqlstate.Error {
 
 // running finds the job that a step is about.
 func (s *Set) running(id, epoch uint64) (Job, *sqlstate.Error) {
-	job, ok := s.byID[id]
+	job, ok := s.get(id)
 	switch {
 	case !ok:
 		return job, sqlstate.New(sqlstate.UndefinedObject, "job %d does not exist", id)
@@ -230,7 +229,7 @@ func (s *Set) End(r *EndJob) (Result, *sqlstate.Error) {
 // Cancel ends a split or merge at once. The owner's next step is then refused, and the sources are unsealed as after an
 // owner's crash. A move ends only after its new replica has been removed.
 func (s *Set) Cancel(r *CancelJob) (Result, *sqlstate.Error) {
-	job, ok := s.byID[r.ID]
+	job, ok := s.get(r.ID)
 	switch {
 	case !ok:
 		return Result{}, sqlstate.New(sqlstate.UndefinedObject, "job %d does not exist", r.ID).WithHint("See the table skein.jobs.")
@@ -252,21 +251,20 @@ func (s *Set) Store(job Job) Result {
 }
 
 func (s *Set) put(job Job) {
-	s.byID[job.ID] = job
+	s.byID.Put(job.ID, &job)
 	s.host.Write(JobRecord, job.ID, job)
 }
 
 // trimHistory drops the oldest finished jobs beyond MaxFinished.
 func (s *Set) trimHistory() {
 	var over []uint64
-	for id, job := range s.byID {
-		if job.State != JobRunning && job.Kind != JobExpiry { // An expiry job lasts as long as its table.
-			over = append(over, id)
+	for _, job := range s.byID.Find(onTablets) {
+		if job.State != JobRunning { // An expiry job lasts as long as its table.
+			over = append(over, job.ID)
 		}
 	}
-	slices.Sort(over)
 	for len(over) > MaxFinished {
-		delete(s.byID, over[0])
+		s.byID.Delete(over[0])
 		s.host.Erase(JobRecord, over[0])
 		over = over[1:]
 	}
@@ -274,21 +272,21 @@ func (s *Set) trimHistory() {
 
 // AbortForTable ends the jobs of a table that is dropped.
 func (s *Set) AbortForTable(table catalog.TableID) {
-	s.abortWhere(func(job Job) bool { return job.Table == table })
+	s.abortWhere(table, func(Job) bool { return true })
 }
 
 // RetireTable ends the jobs of a dropped table whose tablets stay. Moves go on, and so do the
 // splits and merges that have taken effect.
 func (s *Set) RetireTable(table catalog.TableID) {
-	s.abortWhere(func(job Job) bool { return job.Table == table && job.Kind != JobMove && job.Phase != PhasePublished })
+	s.abortWhere(table, func(job Job) bool { return job.Kind != JobMove && job.Phase != PhasePublished })
 }
 
-func (s *Set) abortWhere(dropped func(Job) bool) {
-	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		switch job := s.byID[id]; {
+func (s *Set) abortWhere(table catalog.TableID, dropped func(Job) bool) {
+	for _, id := range slices.Collect(s.byID.Keys(onTable(table))) {
+		switch job, _ := s.get(id); {
 		case !dropped(job):
 		case job.Kind == JobExpiry:
-			delete(s.byID, id)
+			s.byID.Delete(id)
 			s.host.Erase(JobRecord, id)
 		case job.State == JobRunning:
 			job.State, job.Error, job.Note = JobAborted, "the table was dropped", ""

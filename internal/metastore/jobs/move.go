@@ -138,7 +138,7 @@ func (s *Set) MoveReplica(r *MoveReplica) (Result, *sqlstate.Error) {
 	tablet := &owner.Tablets[at]
 	if under, moving := s.moves[r.Tablet]; moving {
 		if under.Old.Node == r.From && under.New.Node == r.To && under.Phase != MoveAborting {
-			job := s.byID[under.Job]
+			job, _ := s.get(under.Job)
 			return Result{Table: owner, Job: &job}, nil
 		}
 		return Result{}, sqlstate.New(sqlstate.ObjectInUse, "a replica of tablet %d is being moved %s",
@@ -179,7 +179,7 @@ func (s *Set) startMove(m Move) Result {
 
 // update keeps the job of a move in step with it.
 func (s *Set) update(id uint64, at int64, change func(*Job)) {
-	if job, ok := s.byID[id]; ok {
+	if job, ok := s.get(id); ok {
 		job.UpdatedUnixMS = at
 		change(&job)
 		s.put(job)

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 
 	"skein/catalog"
@@ -48,8 +47,8 @@ func SetReshape(j *Job, phase string, r Reshape) *sqlstate.Error {
 
 // building returns the running job that is building a tablet which is not yet part of its table.
 func (s *Set) building(id catalog.TabletID) (Job, bool) {
-	for _, n := range slices.Sorted(maps.Keys(s.byID)) {
-		job := s.byID[n]
+	for n := range s.byID.Keys(onTablets) {
+		job, _ := s.get(n)
 		r, ok := job.Reshape()
 		if ok && job.State == JobRunning && job.Phase != PhasePublished && slices.Contains(TabletIDs(r.Targets), id) {
 			return job, true

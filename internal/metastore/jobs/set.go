@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/metastore/recordset"
 	"skein/sqlstate"
 )
 
@@ -53,19 +54,20 @@ type Result struct {
 // Set holds the jobs, the replica moves and the repairs.
 type Set struct {
 	host    Host
-	byID    map[uint64]Job
+	byID    *recordset.Set[uint64, *Job]
+	shown   recordset.List[uint64, *Job, Job]
 	moves   map[catalog.TabletID]Move
 	repairs map[catalog.TabletID]Repair
 }
 
 // NewSet returns a Set without jobs.
 func NewSet(host Host) *Set {
-	return &Set{host: host, byID: map[uint64]Job{}, moves: map[catalog.TabletID]Move{}, repairs: map[catalog.TabletID]Repair{}}
+	return &Set{host: host, byID: recordset.New[uint64](jobTerms), moves: map[catalog.TabletID]Move{}, repairs: map[catalog.TabletID]Repair{}}
 }
 
 // Clone returns an independent copy that works on another host.
 func (s *Set) Clone(host Host) *Set {
-	return &Set{host: host, byID: maps.Clone(s.byID), moves: maps.Clone(s.moves), repairs: maps.Clone(s.repairs)}
+	return &Set{host: host, byID: s.byID.Clone(), moves: maps.Clone(s.moves), repairs: maps.Clone(s.repairs)}
 }
 
 // Load restores a record that a Set has written.
@@ -74,7 +76,7 @@ func (s *Set) Load(kind byte, value []byte) (err error) {
 	case JobRecord:
 		var j Job
 		if err = json.Unmarshal(value, &j); err == nil {
-			s.byID[j.ID] = j
+			s.byID.Put(j.ID, &j)
 		}
 	case MoveRecord:
 		var m Move
@@ -92,12 +94,32 @@ func (s *Set) Load(kind byte, value []byte) (err error) {
 	return err
 }
 
-// List returns the running jobs and the newest finished ones, by id.
+// List returns the running jobs and the newest finished ones, by id. The caller must not modify the slice.
 func (s *Set) List() []Job {
-	return slices.SortedFunc(maps.Values(s.byID), func(a, b Job) int { return cmp.Compare(a.ID, b.ID) })
+	return s.shown.Of(s.byID, func(j Job) uint64 { return j.ID }, recordset.Pointee)
 }
 
 // Repairs returns the repairs by tablet.
 func (s *Set) Repairs() []Repair {
 	return slices.SortedFunc(maps.Values(s.repairs), func(a, b Repair) int { return cmp.Compare(a.Tablet, b.Tablet) })
+}
+
+// onTablets finds all jobs but those of expiry, of which every table may have one.
+var onTablets = recordset.Term{Field: 1}
+
+func onTable(id catalog.TableID) recordset.Term { return recordset.Term{Number: uint64(id)} }
+
+func jobTerms(j *Job) []recordset.Term {
+	if j.Kind == JobExpiry {
+		return []recordset.Term{onTable(j.Table)}
+	}
+	return []recordset.Term{onTable(j.Table), onTablets}
+}
+
+// get returns a copy of a job.
+func (s *Set) get(id uint64) (Job, bool) {
+	if j := s.byID.Get(id); j != nil {
+		return *j, true
+	}
+	return Job{}, false
 }

@@ -29,7 +29,7 @@ func (s *State) addTablets(r *metastore.AddTablets) metastore.Answer {
 	case r.Total <= len(t.Tablets):
 		return s.Accepted(nil)
 	}
-	p := s.nodes.Placer(s.tables.ActiveList(), r.Unreachable...)
+	p := s.nodes.Placer(s.tables.Placed(), r.Unreachable...)
 	replicas, err := p.Replicas(t.QualifiedName(), t.Replicas)
 	if err != nil {
 		return metastore.Reject(err)

@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"maps"
 	"time"
 
 	"skein/catalog"
@@ -47,7 +46,7 @@ func (h catalogHost) ReleaseTablets(id catalog.TableID) {
 // that catalogHost changes.
 func (s *State) forkCatalog() *definitions.Set {
 	f := *s
-	f.Journal, f.dropped = s.Fork(), maps.Clone(s.dropped)
+	f.Journal, f.dropped = s.Fork(), s.dropped.Clone()
 	f.jobs, f.defs = s.jobs.Clone(jobHost{&f}), s.defs.Clone(f.Journal, catalogHost{&f})
 	f.tables = f.defs.Tables()
 	return f.defs

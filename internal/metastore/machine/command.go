@@ -122,6 +122,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 		s.commit()
 		s.Mark(journal.VersionChanged)
 		s.pruneDropped()
+		s.defs.History().UpdateLedger()
 	}
 	if first, ok := s.answers[id]; ok {
 		return first.Answer, nil

@@ -1,12 +1,12 @@
 package machine
 
 import (
-	"maps"
 	"slices"
 
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
+	"skein/internal/metastore/recordset"
 )
 
 func init() {
@@ -21,23 +21,22 @@ func (s *State) keepDropped(id catalog.TableID) {
 	for i := range t.Tablets {
 		t.Tablets[i] = *moving.Running(&t.Tablets[i]) // either end of a move may have a vote
 	}
-	successors := slices.DeleteFunc(s.tables.SuccessorList(), func(x metastore.Successor) bool { return x.Table != id })
-	s.putDropped(&metastore.DroppedTable{Table: &t, Successors: successors})
+	s.putDropped(&metastore.DroppedTable{Table: &t, Successors: s.tables.SuccessorsOf(id)})
 }
 
 func (s *State) putDropped(d *metastore.DroppedTable) {
 	s.Mark(journal.ProgressChanged)
 	if len(d.Table.Tablets) == 0 {
-		delete(s.dropped, d.Table.ID)
+		s.dropped.Delete(d.Table.ID)
 		s.Erase(recordDropped, uint64(d.Table.ID))
 		return
 	}
-	s.dropped[d.Table.ID] = d
+	s.dropped.Put(d.Table.ID, d)
 	s.Write(recordDropped, uint64(d.Table.ID), d)
 }
 
 func (s *State) handOver(r *metastore.HandOver) metastore.Answer {
-	d := s.dropped[r.Table]
+	d := s.dropped.Get(r.Table)
 	if d == nil {
 		return s.Accepted(nil)
 	}
@@ -56,7 +55,13 @@ func (s *State) handOver(r *metastore.HandOver) metastore.Answer {
 
 // pruneDropped stops waiting for the replicas on removed nodes.
 func (s *State) pruneDropped() {
-	for _, d := range s.droppedList() {
+	var removed []recordset.Term
+	for _, n := range s.nodes.List() {
+		if n.State == metastore.NodeRemoved {
+			removed = append(removed, recordset.Term{Number: uint64(n.ID)})
+		}
+	}
+	for _, d := range s.dropped.Find(removed...) {
 		s.removeDroppedReplicas(d, func(_ catalog.TabletID, replica catalog.Replica) bool {
 			return s.nodes.Removed(replica.Node)
 		})
@@ -88,9 +93,12 @@ func (s *State) removeDroppedReplicas(old *metastore.DroppedTable, leaves func(c
 	}
 }
 
-func (s *State) droppedList() (list []*metastore.DroppedTable) {
-	for _, id := range slices.Sorted(maps.Keys(s.dropped)) {
-		list = append(list, s.dropped[id])
+// nodesOf indexes a dropped table by the nodes of its replicas.
+func nodesOf(d *metastore.DroppedTable) (terms []recordset.Term) {
+	for _, tablet := range d.Table.Tablets {
+		for _, r := range tablet.Replicas {
+			terms = append(terms, recordset.Term{Number: uint64(r.Node)})
+		}
 	}
-	return list
+	return terms
 }

@@ -40,7 +40,7 @@ func (s *State) createInternal(r *metastore.CreateInternal) metastore.Answer {
 			return s.Accepted(known)
 		}
 	}
-	p := s.nodes.Placer(s.tables.ActiveList())
+	p := s.nodes.Placer(s.tables.Placed())
 	replicas, err := p.Replicas(t.QualifiedName(), 0)
 	if err != nil {
 		return metastore.Reject(err)

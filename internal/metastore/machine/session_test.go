@@ -10,7 +10,6 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/metastore/metastoretest"
-	"skein/internal/metastore/tableset"
 	"skein/sqlstate"
 )
 
@@ -113,8 +112,8 @@ func TestMetaTemporaryTables(t *testing.T) {
 	left := func(want ...string) {
 		t.Helper()
 		var got []string
-		for _, id := range s.tables.Matching(func(*tableset.Record) bool { return true }) {
-			got = append(got, s.tables.Stored(id).Table.Schema)
+		for r := range s.tables.All() {
+			got = append(got, r.Table.Schema)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Error(diff)

@@ -12,6 +12,7 @@ import (
 	"skein/internal/metastore/jobs"
 	"skein/internal/metastore/journal"
 	"skein/internal/metastore/membership"
+	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/tableset"
 )
 
@@ -59,7 +60,8 @@ type State struct {
 	outcomes []outcome               // of transactions, oldest first
 	commits  map[string]storedCommit // by transaction
 
-	dropped map[catalog.TableID]*metastore.DroppedTable // replaced, never modified
+	dropped     *recordset.Set[catalog.TableID, *metastore.DroppedTable]
+	droppedList recordset.List[catalog.TableID, *metastore.DroppedTable, *metastore.DroppedTable]
 
 	answers map[string]answerRecord // by request id
 	order   []string                // request ids in log order
@@ -73,15 +75,14 @@ func NewState() *State {
 		nodes:   membership.NewSet(nodeJournal{j}),
 		answers: map[string]answerRecord{},
 		commits: map[string]storedCommit{},
-		dropped: map[catalog.TableID]*metastore.DroppedTable{},
+		dropped: recordset.New[catalog.TableID](nodesOf),
 	}
 	s.jobs, s.defs = jobs.NewSet(jobHost{s}), definitions.NewSet(j, catalogHost{s})
 	s.tables = s.defs.Tables()
 	return s
 }
 
-// Load restores one persisted record. Records must be loaded in key order. The counters then
-// precede the tables, whose records note the version at which they are read.
+// Load restores one persisted record. Records must be loaded in key order.
 func (s *State) Load(key, value []byte) error {
 	if len(key) != 9 {
 		return fmt.Errorf("meta record key of %d bytes", len(key))
@@ -115,7 +116,7 @@ func (s *State) Load(key, value []byte) error {
 			err = fmt.Errorf("record does not hold table %d", number)
 		}
 		if err == nil {
-			s.dropped[d.Table.ID] = d
+			s.dropped.Put(d.Table.ID, d)
 		}
 	case recordAnswer:
 		var a answerRecord
@@ -147,7 +148,7 @@ func (s *State) loadPart(kind byte, number uint64, value []byte) error {
 }
 
 // Snapshot returns an immutable view of the state. It shares the table descriptors, which the state replaces and never
-// modifies.
+// modifies. A list of the catalog that has not changed since the last snapshot is the same slice.
 func (s *State) Snapshot() *metastore.MetaSnapshot {
 	c := &s.Counters
 	snap := &metastore.MetaSnapshot{
@@ -156,7 +157,8 @@ func (s *State) Snapshot() *metastore.MetaSnapshot {
 		ClusterID: s.nodes.ClusterID(), Compatibility: s.nodes.Version(), Nodes: s.nodes.List(), Gateways: s.nodes.Gateways(), SetSize: s.nodes.Size(),
 		Tokens: s.nodes.Tokens(), Seen: s.nodes.Heartbeats(), Reports: s.nodes.Reports(), Space: s.nodes.Space(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
-		Keys: s.keys, Settings: s.settings, CommitRecords: s.commitList(), Dropped: s.droppedList(),
+		Keys: s.keys, Settings: s.settings, CommitRecords: s.commitList(),
+		Dropped: s.droppedList.Of(s.dropped, func(d *metastore.DroppedTable) catalog.TableID { return d.Table.ID }, recordset.Itself),
 	}
 	s.defs.Snapshot(snap)
 	return snap

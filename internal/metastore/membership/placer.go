@@ -43,10 +43,10 @@ type placedNode struct {
 // penalty ranks how unsuitable a node is for a new replica.
 func (n placedNode) penalty() int { return 2*n.unreachable + n.low }
 
-// Placer returns a Placer over the active nodes, loaded with the replicas of tables. The given nodes count as
+// Placer returns a Placer over the active nodes, which carry a load. The given nodes count as
 // unreachable, in addition to those without heartbeats.
-func (s *Set) Placer(tables []*catalog.Table, unreachable ...catalog.NodeID) *Placer {
-	p := newPlacer(s.placeable(), tables, func(node catalog.NodeID) bool {
+func (s *Set) Placer(load Load, unreachable ...catalog.NodeID) *Placer {
+	p := newPlacer(s.placeable(), load, func(node catalog.NodeID) bool {
 		return s.unreachable(node) || slices.Contains(unreachable, node)
 	})
 	p.even = s.version.Open(compat.ColocationGroups)
@@ -57,17 +57,12 @@ func (s *Set) Placer(tables []*catalog.Table, unreachable ...catalog.NodeID) *Pl
 }
 
 // newPlacer counts what the nodes, in any order, already carry.
-func newPlacer(nodes []NodeInfo, tables []*catalog.Table, unreachable func(catalog.NodeID) bool) *Placer {
+func newPlacer(nodes []NodeInfo, load Load, unreachable func(catalog.NodeID) bool) *Placer {
 	p := &Placer{nodes: make([]placedNode, 0, len(nodes))}
 	for _, n := range nodes {
-		p.nodes = append(p.nodes, placedNode{id: n.ID, zone: n.Zone, unreachable: b2i(unreachable(n.ID))})
+		p.nodes = append(p.nodes, placedNode{id: n.ID, zone: n.Zone, unreachable: b2i(unreachable(n.ID)), replicas: load[n.ID].replicas, firsts: load[n.ID].firsts})
 	}
 	slices.SortFunc(p.nodes, func(a, b placedNode) int { return cmp.Compare(a.id, b.id) })
-	for _, t := range tables {
-		for i := range t.Tablets {
-			p.count(t.Tablets[i].Replicas)
-		}
-	}
 	return p
 }
 

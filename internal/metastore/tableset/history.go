@@ -31,11 +31,25 @@ type Retirement struct {
 }
 
 // Retired lists the records of the retired tables, by id.
-func (s *Set) Retired() (list []*Record) {
-	for _, id := range s.Matching(func(r *Record) bool { return r.Retired != nil }) {
-		list = append(list, s.byID[id])
+func (s *Set) Retired() []*Record { return s.Find(Term{Field: fieldRetired}) }
+
+// InLineage lists the tables of a lineage, by id.
+func (s *Set) InLineage(id catalog.TableID) []*Record {
+	list := s.byID.Select([]catalog.TableID{id}, []Term{{Field: fieldLineage, Number: uint64(id)}})
+	return slices.DeleteFunc(list, func(r *Record) bool { return r.Lineage() != id })
+}
+
+// Newest returns the visible table of a lineage, or else the one that was retired last, or nil.
+func (s *Set) Newest(lineage catalog.TableID) (newest *Record) {
+	for _, r := range s.InLineage(lineage) {
+		if !r.Hidden {
+			return r
+		}
+		if r.Retired != nil && (newest == nil || r.Retired.At >= newest.Retired.At) {
+			newest = r
+		}
 	}
-	return list
+	return newest
 }
 
 // Amend stores a copy of a record that change has modified. The copy has its own Table and retirement.
@@ -73,9 +87,7 @@ func (s *Set) FollowHistory(r, was *Record) {
 
 // Lineage returns the other retired tables of a table's lineage, in the order of their ends.
 func (s *Set) Lineage(of *Record) []*Record {
-	list := slices.DeleteFunc(s.Retired(), func(r *Record) bool {
-		return r.Table.ID == of.Table.ID || r.History.LineageOf(r.Table) != of.History.LineageOf(of.Table)
-	})
+	list := slices.DeleteFunc(s.InLineage(of.Lineage()), func(r *Record) bool { return r.Retired == nil || r.Table.ID == of.Table.ID })
 	slices.SortStableFunc(list, func(a, b *Record) int { return cmp.Compare(a.Retired.At, b.Retired.At) })
 	return list
 }
@@ -87,7 +99,7 @@ func (r *Record) Public() metastore.RetiredTable {
 
 // stamp sets Table.Defined and Column.Added of a relation that is about to be stored.
 func (s *Set) stamp(r *Record) {
-	t, was := r.Table, cmp.Or(s.byID[r.Table.ID], s.views[r.Table.ID])
+	t, was := r.Table, cmp.Or(s.byID.Get(r.Table.ID), s.views.Get(r.Table.ID))
 	if s.Now == 0 || was != nil && was.Table == t && was.Hidden == r.Hidden {
 		return
 	}

@@ -2,66 +2,83 @@ package tableset
 
 import (
 	"iter"
-	"maps"
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/metastore"
+	"skein/internal/metastore/recordset"
 )
 
 // Stored returns the record of a visible, hidden, retired or internal table, or nil.
-func (s *Set) Stored(id catalog.TableID) *Record { return s.byID[id] }
+func (s *Set) Stored(id catalog.TableID) *Record { return s.byID.Get(id) }
 
 // View returns the record of a view that is not materialized, or nil.
-func (s *Set) View(id catalog.TableID) *Record { return s.views[id] }
+func (s *Set) View(id catalog.TableID) *Record { return s.views.Get(id) }
 
-// All yields the stored tables in random order, on which the outcome of a command must not depend.
-func (s *Set) All() iter.Seq[*Record] { return maps.Values(s.byID) }
+// All yields the stored tables by id. The Set must not change meanwhile.
+func (s *Set) All() iter.Seq[*Record] { return s.byID.All() }
+
+// Find returns the stored tables that have one of some terms, by id.
+func (s *Set) Find(terms ...Term) []*Record { return s.byID.Find(terms...) }
+
+// Select returns the stored tables and then the views that have one of some ids or terms, each by id.
+func (s *Set) Select(ids []catalog.TableID, terms ...Term) []*Record {
+	return append(s.byID.Select(ids, terms), s.views.Select(ids, terms)...)
+}
+
+// Cursor is a position in the changes of the stored tables.
+type Cursor = recordset.Cursor[catalog.TableID, *Record]
+
+// Advance returns the changes of the stored tables since a cursor, and moves it past them.
+func (s *Set) Advance(c *Cursor) []recordset.Change[catalog.TableID, *Record] {
+	return c.Advance(s.byID)
+}
+
+// Changes returns what has changed in a clone: the tables and then the views, each by id.
+func (s *Set) Changes() []recordset.Change[catalog.TableID, *Record] {
+	return append(s.byID.Changes(), s.views.Changes()...)
+}
 
 // Internal lists the tables of the query history, by id.
 func (s *Set) Internal() []catalog.TableID {
-	return s.Matching(func(r *Record) bool { return metastore.IsInternal(r.Table.ID) })
+	return slices.Collect(s.byID.Keys(Term{Field: fieldInternal}))
 }
 
 // Active returns the record of a visible or an unpublished table, or nil.
 func (s *Set) Active(id catalog.TableID) *Record {
-	if r := s.byID[id]; r != nil && r.Retired == nil && !metastore.IsInternal(id) {
+	if r := s.byID.Get(id); r != nil && r.IsActive() {
 		return r
 	}
 	return nil
 }
 
 // ActiveList lists the visible and the unpublished tables, by id.
-func (s *Set) ActiveList() []*catalog.Table {
-	return slices.DeleteFunc(s.list(), func(t *catalog.Table) bool { return s.Active(t.ID) == nil })
-}
-
-func (s *Set) list() []*catalog.Table {
-	list := make([]*catalog.Table, 0, len(s.byID))
-	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		list = append(list, s.byID[id].Table)
+func (s *Set) ActiveList() (list []*catalog.Table) {
+	for r := range s.All() {
+		if r.IsActive() {
+			list = append(list, r.Table)
+		}
 	}
 	return list
 }
 
-// Matching lists the tables that f holds for, by id.
-func (s *Set) Matching(f func(*Record) bool) []catalog.TableID {
-	var ids []catalog.TableID
-	for id, record := range s.byID {
-		if f(record) {
-			ids = append(ids, id)
+// Matching lists the tables with a term that f holds for, by id.
+func (s *Set) Matching(t Term, f func(*Record) bool) []catalog.TableID { return idsWhere(s.Find(t), f) }
+
+func idsWhere(records []*Record, f func(*Record) bool) (ids []catalog.TableID) {
+	for _, r := range records {
+		if f(r) {
+			ids = append(ids, r.Table.ID)
 		}
 	}
-	slices.Sort(ids)
 	return ids
 }
 
 // Relation returns the visible table or view with an id, or nil.
 func (s *Set) Relation(id catalog.TableID) *catalog.Table {
-	if r := s.byID[id]; r != nil && !r.Hidden {
+	if r := s.byID.Get(id); r != nil && !r.Hidden {
 		return r.Table
 	}
-	if r := s.views[id]; r != nil {
+	if r := s.views.Get(id); r != nil {
 		return r.Table
 	}
 	return nil
@@ -70,19 +87,13 @@ func (s *Set) Relation(id catalog.TableID) *catalog.Table {
 // ViewList lists the views that are not materialized, by id.
 func (s *Set) ViewList() []*catalog.Table {
 	var list []*catalog.Table
-	for _, id := range slices.Sorted(maps.Keys(s.views)) {
-		list = append(list, s.views[id].Table)
+	for r := range s.views.All() {
+		list = append(list, r.Table)
 	}
 	return list
 }
 
-// Relations lists the tables and then the views that f holds for, each by id.
-func (s *Set) Relations(f func(*Record) bool) []catalog.TableID {
-	ids := s.Matching(f)
-	for _, v := range s.ViewList() {
-		if f(s.views[v.ID]) {
-			ids = append(ids, v.ID)
-		}
-	}
-	return ids
+// Relations is Matching for the tables and then the views.
+func (s *Set) Relations(t Term, f func(*Record) bool) []catalog.TableID {
+	return idsWhere(s.Select(nil, t), f)
 }

@@ -1,15 +1,14 @@
 package tableset
 
 import (
-	"encoding/json"
-	"fmt"
 	"maps"
-	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
-	"skein/sqlstate"
+	"skein/internal/metastore/membership"
+	"skein/internal/metastore/recordset"
 )
 
 var (
@@ -24,84 +23,33 @@ var (
 // modify what a Set has returned.
 type Set struct {
 	*journal.Journal
-	byID       map[catalog.TableID]*Record
-	names      map[Name]catalog.TableID    // visible tables, views and sequences
-	views      map[catalog.TableID]*Record // not in byID, because they have no tablets
-	successors map[catalog.TabletID]metastore.Successor
+	cluster    func() compat.Cluster
+	byID       *recordset.Set[catalog.TableID, *Record]
+	names      *recordset.Set[string, catalog.TableID]  // visible tables, views and sequences, by Name.key
+	views      *recordset.Set[catalog.TableID, *Record] // not in byID, because they have no tablets
+	successors *recordset.Set[catalog.TabletID, *metastore.Successor]
+
+	totals totals
+	load   membership.Load // of the active tables
+	lists  lists
 }
 
-// New returns a Set without tables.
-func New(j *journal.Journal) *Set {
-	return &Set{j, map[catalog.TableID]*Record{}, map[Name]catalog.TableID{}, map[catalog.TableID]*Record{}, map[catalog.TabletID]metastore.Successor{}}
+// New returns a Set without tables. Its capacity depends on the cluster's version.
+func New(j *journal.Journal, cluster func() compat.Cluster) *Set {
+	return &Set{
+		Journal: j, cluster: cluster, load: membership.Load{}, names: recordset.New[string, catalog.TableID](nil),
+		byID: recordset.New[catalog.TableID]((*Record).terms), views: recordset.New[catalog.TableID]((*Record).terms),
+		successors: recordset.New[catalog.TabletID](func(x *metastore.Successor) []Term { return []Term{OwnedBy(x.Table)} }),
+	}
 }
 
 // Clone returns an independent copy that writes to another journal.
 func (s *Set) Clone(j *journal.Journal) *Set {
-	return &Set{j, maps.Clone(s.byID), maps.Clone(s.names), maps.Clone(s.views), maps.Clone(s.successors)}
-}
-
-// Load restores a record, and reports whether a Set has written it.
-func (s *Set) Load(kind byte, number uint64, value []byte) (known bool, err error) {
-	switch kind {
-	case recordTable, recordView:
-		r := &Record{}
-		if err = json.Unmarshal(value, r); err == nil && (r.Table == nil || uint64(r.Table.ID) != number) {
-			err = fmt.Errorf("record does not hold table %d", number)
-		}
-		if err == nil {
-			s.index(r)
-		}
-	case recordSuccessor:
-		var x metastore.Successor
-		if err = json.Unmarshal(value, &x); err == nil {
-			s.successors[x.Tablet] = x
-		}
-	default:
-		return false, nil
+	s.measureNearLimit() // Otherwise each clone would.
+	return &Set{
+		Journal: j, cluster: s.cluster, totals: s.totals, load: maps.Clone(s.load),
+		byID: s.byID.Clone(), names: s.names.Clone(), views: s.views.Clone(), successors: s.successors.Clone(),
 	}
-	return true, err
-}
-
-// Snapshot adds the tables, their histories, the views and the successors to a snapshot.
-func (s *Set) Snapshot(snap *metastore.MetaSnapshot) {
-	snap.Tables, snap.Views, snap.Successors = []*catalog.Table{}, s.ViewList(), s.SuccessorList()
-	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
-		r := s.byID[id]
-		switch {
-		case r.Retired != nil:
-			snap.Retired = append(snap.Retired, r.Public())
-		case metastore.IsInternal(id):
-			snap.Internal = append(snap.Internal, r.Table)
-		case r.Hidden:
-			snap.Hidden = append(snap.Hidden, metastore.HiddenTable{Table: r.Table, CreatedUnixMS: r.CreatedUnixMS})
-		default:
-			snap.Tables = append(snap.Tables, r.Table)
-		}
-		if r.History != nil {
-			if snap.Histories == nil {
-				snap.Histories = map[catalog.TableID]*catalog.History{}
-			}
-			snap.Histories[id] = r.History
-		}
-	}
-}
-
-// CheckCapacity refuses a new table once the descriptors exceed metastore.MaxTableBytes.
-func (s *Set) CheckCapacity() *sqlstate.Error {
-	size, tables := 0, 0
-	for _, r := range s.byID {
-		if r.Retired == nil { // History has bounds of its own.
-			size, tables = size+r.Size, tables+1
-		}
-	}
-	for _, r := range s.views {
-		size += r.Size
-	}
-	if size < metastore.MaxTableBytes {
-		return nil
-	}
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all %d tables takes %d MiB, at most %d are possible", tables, size>>20, metastore.MaxTableBytes>>20).
-		WithHint("Drop tables that are not needed, or make them with fewer tablets.")
 }
 
 // Record is a stored table or view.
@@ -115,11 +63,19 @@ type Record struct {
 
 	// The encoded sizes of Table, History and Retired. The Set computes them.
 	Size, HistorySize, RetirementSize int `json:"-"`
+	// estimated says that Size is only an upper bound. That may differ between replicas, and never holds for a retired table.
+	estimated bool
 }
+
+// IsActive reports whether the relation is visible or unpublished.
+func (r *Record) IsActive() bool { return r.Retired == nil && !metastore.IsInternal(r.Table.ID) }
+
+// Lineage returns the id that a table shares with those that it has replaced or was rewritten from.
+func (r *Record) Lineage() catalog.TableID { return r.History.LineageOf(r.Table) }
 
 // Put stores a new or changed relation. It derives History and Retired from the record that r replaces.
 func (s *Set) Put(r *Record) {
-	was := s.byID[r.Table.ID]
+	was := s.byID.Get(r.Table.ID)
 	if was != nil && was.Retired != nil { // Only its placement and its foreign keys still change.
 		r.Hidden, r.History, r.Retired = true, was.History, was.Retired
 	} else if s.stamp(r); was != nil {
@@ -130,6 +86,7 @@ func (s *Set) Put(r *Record) {
 
 // Store stores a record as it is.
 func (s *Set) Store(r *Record) {
+	r.measure()
 	s.index(r)
 	if r.Table.Kind() == catalog.KindView {
 		s.Write(recordView, uint64(r.Table.ID), r)
@@ -138,48 +95,46 @@ func (s *Set) Store(r *Record) {
 	s.Write(recordTable, uint64(r.Table.ID), r)
 }
 
-// index adds or replaces a table in memory. It measures the size by encoding the table again. The stored record's size
-// would not do, because releases encode a table differently and all replicas must agree on the capacity.
+// index adds or replaces a relation in memory.
 func (s *Set) index(r *Record) {
-	r.Size, r.HistorySize, r.RetirementSize = encodedSize(r.Table), encodedSize(r.History), encodedSize(r.Retired)
 	if r.Table.Kind() == catalog.KindView {
-		s.views[r.Table.ID] = r
+		s.replace(s.views, r.Table.ID, r)
 	} else {
-		s.byID[r.Table.ID] = r
+		s.replace(s.byID, r.Table.ID, r)
 	}
 	if !r.Hidden {
-		s.names[Name{Schema: r.Table.Schema, Name: r.Table.Name}] = r.Table.ID
+		s.Claim(Name{Schema: r.Table.Schema, Name: r.Table.Name}, r.Table.ID)
 	}
 }
 
-// encodedSize is the length of a value's JSON, or 0 if its record cannot be written.
-func encodedSize(v any) int {
-	encoded, _ := json.Marshal(v)
-	return len(encoded)
+// replace stores a record, or deletes one for nil, and updates the totals.
+func (s *Set) replace(in *recordset.Set[catalog.TableID, *Record], id catalog.TableID, r *Record) {
+	s.count(in.Put(id, r), -1)
+	s.count(r, 1)
 }
 
 // RemoveView deletes a view.
 func (s *Set) RemoveView(id catalog.TableID) {
-	v := s.views[id].Table
-	delete(s.names, Name{Schema: v.Schema, Name: v.Name})
-	delete(s.views, id)
+	v := s.views.Get(id).Table
+	s.Release(Name{Schema: v.Schema, Name: v.Name})
+	s.replace(s.views, id, nil)
 	s.Erase(recordView, uint64(id))
 }
 
 // Remove deletes a table and the successors of its tablets.
 func (s *Set) Remove(id catalog.TableID) {
-	if record := s.byID[id]; !record.Hidden {
-		delete(s.names, Name{Schema: record.Table.Schema, Name: record.Table.Name})
+	if record := s.byID.Get(id); !record.Hidden {
+		s.Release(Name{Schema: record.Table.Schema, Name: record.Table.Name})
 	}
 	s.dropSuccessorsOf(id)
-	delete(s.byID, id)
+	s.replace(s.byID, id, nil)
 	s.Erase(recordTable, uint64(id))
 }
 
 // Update stores a changed copy of a visible table or view that keeps its name.
 func (s *Set) Update(t *catalog.Table) {
 	record := &Record{Table: t}
-	if old := s.byID[t.ID]; old != nil {
+	if old := s.byID.Get(t.ID); old != nil {
 		record.CreatedUnixMS = old.CreatedUnixMS
 	}
 	s.Put(record)

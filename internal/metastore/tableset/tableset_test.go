@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore/journal"
 	"skein/internal/metastore/metastoretest"
 )
 
 func TestOnlyVisibleTablesHaveNames(t *testing.T) {
-	s, name := New(journal.New()), Name{Schema: catalog.DefaultSchema, Name: "t"}
+	s, name := New(journal.New(), func() compat.Cluster { return compat.Cluster{} }), Name{Schema: catalog.DefaultSchema, Name: "t"}
 	for id, hidden := range map[catalog.TableID]bool{1: false, 2: true} {
 		table := metastoretest.PlainTable("t", 1)
 		table.ID = id
@@ -25,7 +26,7 @@ func TestOnlyVisibleTablesHaveNames(t *testing.T) {
 }
 
 func TestPutKeepsTheFormerDefinition(t *testing.T) {
-	s, table := New(journal.New()), metastoretest.PlainTable("t", 1)
+	s, table := New(journal.New(), func() compat.Cluster { return compat.Cluster{} }), metastoretest.PlainTable("t", 1)
 	table.ID = 1
 	s.Begin(10)
 	s.Put(&Record{Table: table})

@@ -1,36 +1,45 @@
 package tableset
 
 import (
-	"maps"
 	"slices"
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/metastore/colocation"
+	"skein/internal/metastore/membership"
 )
 
 // PutSuccessor records which tablets have taken the place of one.
 func (s *Set) PutSuccessor(x metastore.Successor) {
-	s.successors[x.Tablet] = x
+	s.successors.Put(x.Tablet, &x)
 	s.Write(recordSuccessor, uint64(x.Tablet), x)
 }
 
 // dropSuccessorsOf deletes the successor records of a table's former tablets.
 func (s *Set) dropSuccessorsOf(table catalog.TableID) {
-	for _, id := range slices.Sorted(maps.Keys(s.successors)) {
-		if s.successors[id].Table == table {
-			delete(s.successors, id)
-			s.Erase(recordSuccessor, uint64(id))
-		}
+	for _, x := range s.SuccessorsOf(table) {
+		s.successors.Delete(x.Tablet)
+		s.Erase(recordSuccessor, uint64(x.Tablet))
 	}
 }
 
-// SuccessorList lists the successors, by tablet.
-func (s *Set) SuccessorList() []metastore.Successor {
-	var list []metastore.Successor
-	for _, id := range slices.Sorted(maps.Keys(s.successors)) {
-		list = append(list, s.successors[id])
+// SuccessorsOf lists the successors of a table's former tablets, by tablet.
+func (s *Set) SuccessorsOf(table catalog.TableID) (list []metastore.Successor) {
+	for _, x := range s.successors.Find(OwnedBy(table)) {
+		list = append(list, *x)
 	}
 	return list
+}
+
+// Placed returns the replicas that the active tables have on each node. The caller must not modify it.
+func (s *Set) Placed() membership.Load { return s.load }
+
+// Peer returns the first active table with the colocation.Layout of a new one, or nil.
+func (s *Set) Peer(t *catalog.Table) *catalog.Table {
+	for id := range s.byID.Keys(Term{Field: fieldLayout, Text: colocation.Layout(t)}) {
+		return s.Stored(id).Table
+	}
+	return nil
 }
 
 // Assign gives a new tablet its ids.
@@ -48,7 +57,7 @@ func (s *Set) Assign(tablet *catalog.Tablet, nodes []catalog.NodeID) {
 // FindTablet finds the table that a tablet belongs to, of which there is one
 // at most.
 func (s *Set) FindTablet(id catalog.TabletID) (*Record, int) {
-	for _, record := range s.byID {
+	for _, record := range s.Find(Term{Field: fieldTablet, Number: uint64(id)}) {
 		for i := range record.Table.Tablets {
 			if record.Table.Tablets[i].ID == id {
 				return record, i

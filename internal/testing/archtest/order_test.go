@@ -9,7 +9,7 @@ var order = strings.Fields(`
 	internal/base/rawconn internal/base/cpusched internal/base/growstack internal/base/alloc internal/base/nullslot internal/base/bitmap internal/base/simd internal/base/floats internal/base/jsondoc internal/base/coltype internal/base/pgtypes columnar internal/datum internal/privilege catalog internal/staging internal/arrowtype
 	internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/strictjson internal/rowid internal/lockmode
 
-	internal/metastore/colocation internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
+	internal/metastore/recordset internal/metastore/colocation internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
 	internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore
 	internal/metastore/journal internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
 
