@@ -598,6 +598,10 @@ bench-idle: build ## Processor time, memory and status traffic of 2,000 tablets 
 bench-postgres: build postgresql ## PostgreSQL's protocol: point reads against Flight, 1,000 idle connections, COPY, large results and pgbench against PostgreSQL, and five minutes of pgbench
 	cd bench && $(GO) build -o bin/postgres ./cmd/postgres && ./bin/postgres --skein ../bin/skein --pg-bin $(FIND_PG_BIN) $(BENCH_FLAGS)
 
+.PHONY: bench-catalog
+bench-catalog: build postgresql $(PGJDBC) ## DDL, psql, JDBC, pg_dump, a start and idling among 10,000 tables, against 100 tables and PostgreSQL; also needs a JDK and Maven
+	cd bench && $(GO) build -o bin/catalog ./cmd/catalog && ./bin/catalog --skein ../bin/skein --pg-bin $(FIND_PG_BIN) --jdbc $(abspath $(PGJDBC)) $(BENCH_FLAGS)
+
 .PHONY: bench-history
 bench-history: build ## What the query history costs point reads
 	cd bench && $(GO) build -o bin/history ./cmd/history && ./bin/history --skein ../bin/skein $(BENCH_FLAGS)

@@ -214,12 +214,14 @@ type WorkerUsage struct {
 	Memory    int64 // resident bytes
 }
 
+// UsageOf tells what a process uses.
+func UsageOf(pid int) WorkerUsage { return WorkerUsage{processorTime(pid), procStatus(pid, "VmRSS:")} }
+
 // Workers tells what each worker that the cluster began with uses.
 func (c *Cluster) Workers() []WorkerUsage {
 	list := make([]WorkerUsage, c.workers)
 	for i := range list {
-		pid := c.procs[i].Process.Pid
-		list[i] = WorkerUsage{processorTime(pid), procStatus(pid, "VmRSS:")}
+		list[i] = UsageOf(c.procs[i].Process.Pid)
 	}
 	return list
 }
