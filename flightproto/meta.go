@@ -12,15 +12,17 @@ import (
 // body of each but the last is full.
 const (
 	metaPart = 8 << 20
-	// MaxMetaBytes bounds the body of an answer in all.
+	// MaxMetaReplyBytes bounds the body of an answer in all.
+	MaxMetaReplyBytes = 1 << 30
+	// MaxMetaBytes is that bound in release 0.4.
 	MaxMetaBytes = 128 << 20
 )
 
 // EncodeMeta returns the results that answer ActionMeta.
 func EncodeMeta(response *pb.MetaResponse) ([][]byte, error) {
 	rest := response.GetBody()
-	if len(rest) > MaxMetaBytes {
-		return nil, &wire.SizeError{What: "MetaResponse", Size: len(rest), Limit: MaxMetaBytes}
+	if len(rest) > MaxMetaReplyBytes {
+		return nil, &wire.SizeError{What: "MetaResponse", Size: len(rest), Limit: MaxMetaReplyBytes}
 	}
 	var results [][]byte
 	for {
@@ -54,8 +56,8 @@ func (c *Conn) Meta(ctx context.Context, command string, body, authorization []b
 		if over {
 			return wire.Malformed("worker %s answered %s twice", c.address, ActionMeta)
 		}
-		if size := len(whole.Body) + len(part.Body); size > MaxMetaBytes {
-			return &wire.SizeError{What: "MetaResponse", Size: size, Limit: MaxMetaBytes}
+		if size := len(whole.Body) + len(part.Body); size > MaxMetaReplyBytes {
+			return &wire.SizeError{What: "MetaResponse", Size: size, Limit: MaxMetaReplyBytes}
 		}
 		whole.Body, whole.Clock = append(whole.Body, part.Body...), part.Clock
 		over = len(part.Body) != metaPart // earlier releases send one part

@@ -44,7 +44,7 @@ func testLongAnswersOfTheMetaGroup(t *testing.T, serve serving) {
 	if _, err := conn.Meta(t.Context(), "snapshot", nil, nil); !errors.As(err, &size) {
 		t.Errorf("more than all parts may have: %v", err)
 	}
-	if _, err := flightproto.EncodeMeta(&pb.MetaResponse{Body: make([]byte, flightproto.MaxMetaBytes+1)}); !errors.As(err, &size) {
+	if _, err := flightproto.EncodeMeta(&pb.MetaResponse{Body: make([]byte, flightproto.MaxMetaReplyBytes+1)}); !errors.As(err, &size) {
 		t.Errorf("sending more than that: %v", err)
 	}
 }

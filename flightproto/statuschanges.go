@@ -31,6 +31,8 @@ type StatusVersion struct {
 type StatusRequest struct {
 	Authorization []byte        `json:"authorization,omitempty"` // for SubjectStatus
 	Since         StatusVersion `json:"since"`
+	// Removals says that the caller reads StatusChanges.Removed. A worker of release 0.4 ignores it.
+	Removals bool `json:"removals,omitempty"`
 }
 
 // StatusChanges brings a WorkerStatus to a newer version.
@@ -42,10 +44,13 @@ type StatusChanges struct {
 	Whole bool `json:"whole,omitempty"`
 	// Present lists all tablets, ascending, if one has left. Otherwise it is nil.
 	Present []catalog.TabletID `json:"present,omitzero"`
+	// Removed replaces Present if the request allows it, and the worker remembers all tablets that have left. It is
+	// ascending. A tablet that has come back is in Worker.Tablets too.
+	Removed []catalog.TabletID `json:"removed,omitempty"`
 	// Progress has tablet, applied index and leader of the replicas that have no other change.
 	Progress [][3]uint64 `json:"progress,omitempty"`
 	// Sketches has the tables whose sketches have changed. For each column id it has the encoded
-	// union of the hll.Sketch of all replicas on the worker.
+	// union of the hll.Sketch of all replicas on the worker. A table with one tablet needs none.
 	Sketches map[catalog.TableID]map[int][]byte `json:"sketches,omitempty"`
 }
 
@@ -65,7 +70,7 @@ func (c *StatusChanges) Apply(tablets []TabletStatus) (*WorkerStatus, error) {
 	if c.Whole {
 		return &status, nil
 	}
-	if status.Tablets = tablets; len(c.Worker.Tablets)+len(c.Progress) == 0 && c.Present == nil {
+	if status.Tablets = tablets; len(c.Worker.Tablets)+len(c.Progress)+len(c.Removed) == 0 && c.Present == nil {
 		return &status, nil
 	}
 	status.Tablets = make([]TabletStatus, 0, len(tablets)+len(c.Worker.Tablets))
@@ -76,7 +81,8 @@ func (c *StatusChanges) Apply(tablets []TabletStatus) (*WorkerStatus, error) {
 			status.Tablets, changed = append(status.Tablets, changed[0]), changed[1:]
 		}
 		_, present := slices.BinarySearch(c.Present, id)
-		if (present || c.Present == nil) && (len(changed) == 0 || changed[0].Tablet != id) {
+		_, removed := slices.BinarySearch(c.Removed, id)
+		if !removed && (present || c.Present == nil) && (len(changed) == 0 || changed[0].Tablet != id) {
 			status.Tablets = append(status.Tablets, tablets[i])
 		}
 	}

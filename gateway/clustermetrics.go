@@ -50,7 +50,7 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	if taken := snap.Meta.LastBackupUnixMS; taken != 0 {
 		gauge(backupAgeDesc, int(time.Since(time.UnixMilli(taken)).Seconds()))
 	}
-	for _, w := range snap.Status() {
+	for _, w := range snap.Summaries() {
 		if w.VolumeBytes == 0 {
 			continue
 		}

@@ -18,6 +18,7 @@ import (
 	"skein/internal/base/rules"
 	"skein/internal/files/icebergrest"
 	"skein/internal/files/store"
+	"skein/internal/metastore"
 	"skein/planner"
 )
 
@@ -50,6 +51,9 @@ type Config struct {
 	// Alone promises that the cluster has no other gateway. Changes are then acknowledged
 	// without waiting until other gateways would see them.
 	Alone bool
+	// LocalMeta, if set, returns the metadata of the cluster's only worker, which is in Local. The gateway then shares
+	// it instead of reading a copy.
+	LocalMeta func() *metastore.MetaSnapshot
 	// Embedded promises that every client comes through Server.Lease. Sessions and idle transactions then
 	// last as long as their lease, and there are no direct endpoints.
 	Embedded bool

@@ -76,7 +76,7 @@ func newFixtureOn(t *testing.T, workers *gatewaytest.Cluster, configure func(*Co
 // knows reports whether the gateway knows leaders and sizes of all tablets.
 func (f *fixture) knows() bool {
 	snap := f.gateway.cluster.Current()
-	return len(snap.Leaders) == 3 && snap.Stats[7].Rows == 3*gatewaytest.TabletRows
+	return snap.Leader(1) != 0 && snap.Leader(2) != 0 && snap.Leader(3) != 0 && snap.TableSize(7).Rows == 3*gatewaytest.TabletRows
 }
 
 // set changes a setting of the client's session.

@@ -111,8 +111,8 @@ func (f *fixture) planByWorker(replicas ...[]catalog.NodeID) {
 		f.t.Fatal(err)
 	}
 	f.Eventually("the gateway knows the leaders", func() bool {
-		leaders := f.gateway.cluster.Monitor.RefreshLeaders(f.t.Context()).Leaders
-		return !slices.ContainsFunc(f.Metadata.Load().Tables[0].Tablets, func(t catalog.Tablet) bool { return leaders[t.ID] != t.Replicas[0].Node })
+		snap := f.gateway.cluster.Monitor.RefreshLeaders(f.t.Context())
+		return !slices.ContainsFunc(f.Metadata.Load().Tables[0].Tablets, func(t catalog.Tablet) bool { return snap.Leader(t.ID) != t.Replicas[0].Node })
 	})
 }
 

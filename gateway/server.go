@@ -93,7 +93,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	g.cluster = cluster.New(cluster.Config{
 		Seeds: cfg.Workers, Pool: g.pool, Secret: cfg.ClusterSecret, WorkerLease: cfg.WorkerLease, HungAfter: cfg.hungAfter,
-		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, Self: self, Logger: cfg.Logger,
+		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, LocalMeta: cfg.LocalMeta, Self: self, Logger: cfg.Logger,
 	})
 	g.commits, g.checker = twophase.New(g.cluster, cfg.Logger), &constraint.Checker{Cluster: g.cluster}
 	g.writes = tablewrite.New(tablewrite.Config{

@@ -92,7 +92,7 @@ func TestLeadersAreTheNewest(t *testing.T) {
 	})
 	d := f.gateway.cluster
 	d.Monitor.RequestStatus()
-	f.Eventually("the worker leads that said so last", func() bool { return d.Current().Leaders[1] == 2 })
+	f.Eventually("the worker leads that said so last", func() bool { return d.Current().Leader(1) == 2 })
 	if _, err := f.ids(t.Context(), fakeQueries["merged"]); err != nil {
 		t.Error(err)
 	}

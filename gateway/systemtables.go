@@ -130,7 +130,7 @@ func (s systemTables) fixedCatalog(ctx context.Context) *metastore.MetaSnapshot 
 }
 
 func (s systemTables) state(ctx context.Context) *system.State {
-	state := &system.State{Meta: s.gw.sessions.Catalog(ctx, s.tx, s.snap.Meta), Status: s.snap.Status(), Stats: func(t *catalog.Table) planner.TableStats { return s.snap.Stats[t.ID] }}
+	state := &system.State{Meta: s.gw.sessions.Catalog(ctx, s.tx, s.snap.Meta), Status: s.snap.Status(), Stats: func(t *catalog.Table) planner.TableStats { return s.snap.Stats(t.ID) }}
 	who := s.reader(ctx)
 	state.Version, state.User = s.gw.cfg.Version, who.User
 	state.Activity = func() []activity.Interval { return s.gw.activity.Intervals(time.Now()) }

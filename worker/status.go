@@ -15,7 +15,7 @@ import (
 
 // Status describes the worker and its replicas as of now. The caller must not modify the statistics.
 func (s *Server) Status(ctx context.Context) (*flightproto.WorkerStatus, error) {
-	changes, err := s.statusSince(ctx, flightproto.StatusVersion{}, false)
+	changes, err := s.statusSince(ctx, flightproto.StatusRequest{}, false)
 	if err != nil {
 		return nil, err
 	}
@@ -47,20 +47,20 @@ func (s *Server) statusChangesAction(ctx context.Context, body []byte) ([][]byte
 	if err := s.auth.authorize(ctx, flightproto.SubjectStatus, request.Authorization); err != nil {
 		return nil, err
 	}
-	changes, err := s.statusSince(ctx, request.Since, true)
+	changes, err := s.statusSince(ctx, request, true)
 	if err != nil {
 		return nil, err
 	}
 	return changes.Pieces()
 }
 
-func (s *Server) statusSince(ctx context.Context, since flightproto.StatusVersion, sketches bool) (*flightproto.StatusChanges, error) {
+func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequest, sketches bool) (*flightproto.StatusChanges, error) {
 	s.writes.committing.settle(ctx)
 	node := s.cfg.Node
 	metadata := node.Metadata()
 	changes, err := s.status.Changes(ctx, statuslog.Source{
 		Metadata: metadata, Replicas: node.Tablets, Describe: func(r *statuslog.Replica) bool { return describe(node, r) },
-	}, since, sketches)
+	}, request, sketches)
 	if err != nil {
 		return nil, err
 	}

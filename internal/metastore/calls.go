@@ -5,7 +5,7 @@ import "skein/catalog"
 // Wire names of the calls that a node serves itself, without a log entry.
 const (
 	CallSnapshot     = "snapshot"      // SnapshotRequest -> SnapshotReply
-	CallVersion      = "version"       // SnapshotRequest -> WatchReply
+	CallVersion      = "version"       // VersionRequest -> WatchReply
 	CallWatch        = "watch"         // WatchRequest -> WatchReply
 	CallAwaitLeaders = "await_leaders" // AwaitLeaders -> LeadersReply
 
@@ -32,6 +32,11 @@ type SnapshotRequest struct {
 }
 
 func (SnapshotRequest) Command() string { return CallSnapshot }
+
+// VersionRequest asks only for the version of a snapshot.
+type VersionRequest SnapshotRequest
+
+func (VersionRequest) Command() string { return CallVersion }
 
 // WatchRequest waits until the metadata version exceeds After.
 type WatchRequest struct {

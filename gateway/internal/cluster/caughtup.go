@@ -16,29 +16,29 @@ func (s *Snapshot) CaughtUp(tablet catalog.TabletID, node catalog.NodeID) bool {
 	if r == nil || r.silent {
 		return false
 	}
-	at, reported := flightproto.FindTablet(r.Tablets, tablet)
-	if !reported || r.Tablets[at].Failure != "" || r.Tablets[at].Leader == 0 {
+	replica := r.replicas.find(tablet)
+	if replica == nil || replica.Failure != "" || replica.Leader == 0 {
 		return false
 	}
-	furthest := s.sources[tablet].furthest
-	return r.Tablets[at].Applied+nearEntries+appliedSince(r, s.byNode[furthest.node], furthest.TabletStatus) >= furthest.Applied
+	furthest := s.figuresOf(tablet).furthest
+	return replica.Applied+nearEntries+appliedSince(r, s.byNode[furthest.from.Node], furthest.TabletStatus) >= furthest.Applied
 }
 
 // appliedSince estimates how many entries a replica in a report has applied after an older report
 // came. It counts at most those since the replica's own previous report.
 func appliedSince(older, newer *report, replica *flightproto.TabletStatus) uint64 {
-	at, known := flightproto.FindTablet(newer.earlier, replica.Tablet)
+	earlier := newer.earlier.find(replica.Tablet)
 	age, interval := newer.statusAt.Sub(older.statusAt), newer.statusAt.Sub(newer.earlierAt)
-	if !known || age <= 0 || interval <= 0 || newer.earlier[at].Applied >= replica.Applied {
+	if earlier == nil || age <= 0 || interval <= 0 || earlier.Applied >= replica.Applied {
 		return 0
 	}
-	return uint64(float64(replica.Applied-newer.earlier[at].Applied) * min(1, float64(age)/float64(interval)))
+	return uint64(float64(replica.Applied-earlier.Applied) * min(1, float64(age)/float64(interval)))
 }
 
 // RowIDs returns the lowest row id of a tablet's live segments and the id after the highest, as
 // last reported. Both are 0 if they are unknown. Later writes add rows above end.
 func (s *Snapshot) RowIDs(tablet catalog.TabletID) (first, end uint64) {
-	if from, ok := s.sources[tablet]; ok {
+	if from := s.figuresOf(tablet); from.furthest.TabletStatus != nil {
 		return from.furthest.FirstRow, from.furthest.EndRow
 	}
 	return 0, 0

@@ -43,6 +43,8 @@ type Config struct {
 	Now func() time.Time
 	// Alone is set if the cluster has no other gateway, so that commits need no commit wait.
 	Alone bool
+	// LocalMeta, if set, returns the metadata of the only worker, which is in this process.
+	LocalMeta func() *metastore.MetaSnapshot
 	// Self is the record that the client keeps in the meta group. It keeps none without an ID.
 	Self metastore.GatewayInfo
 	// Logger must not be nil.
@@ -62,6 +64,8 @@ type Client struct {
 	log       *slog.Logger
 	alone     bool
 	snapshots snapshots
+	localMeta func() *metastore.MetaSnapshot
+	firstRead chan struct{} // a lock, so that concurrent callers do not each read all metadata
 
 	self      metastore.GatewayInfo
 	announced atomic.Bool
@@ -84,6 +88,7 @@ func New(cfg Config) *Client {
 	c := &Client{
 		Clock: newClock(cfg.Alone, cfg.Logger), workers: newWorkers(cfg.Pool, cfg.Now), seeds: slices.Clone(cfg.Seeds),
 		log: cfg.Logger, alone: cfg.Alone, self: cfg.Self, life: ctx, stop: stop,
+		localMeta: cfg.LocalMeta, firstRead: make(chan struct{}, 1),
 	}
 	c.admitted, c.refuse = context.WithCancelCause(context.Background())
 	c.snapshots.latest.Store(newSnapshot(&metastore.MetaSnapshot{}, nil))

@@ -37,7 +37,7 @@ func connect(t *testing.T, f *gatewaytest.Cluster, options ...func(*Config)) *Cl
 // knows reports whether a client knows leaders and sizes of all tablets.
 func knows(c *Client) bool {
 	snap := c.Current()
-	return len(snap.Leaders) == 3 && snap.Stats[7].Rows == 3*gatewaytest.TabletRows
+	return snap.Leader(1) != 0 && snap.Leader(2) != 0 && snap.Leader(3) != 0 && snap.TableSize(7).Rows == 3*gatewaytest.TabletRows
 }
 
 // The workers' last status survives statements that are cancelled during a poll, and workers that do not answer for a
@@ -71,7 +71,7 @@ func TestSilentWorkersAreRemembered(t *testing.T) {
 	}
 	f.Eventually("it shows that a worker does not answer", func() bool { return len(d.Current().Status()) == 2 })
 	if !knows(d) {
-		t.Errorf("leaders %v and %d rows are left", d.Current().Leaders, d.Current().Stats[7].Rows)
+		t.Errorf("a leader is missing, or only %d rows are left", d.Current().TableSize(7).Rows)
 	}
 	// These marks outlast the test. Only the worker that was silent loses its own.
 	silent, answering := f.Workers[1].Address, f.Workers[2].Address

@@ -34,6 +34,14 @@ func (c *Client) Refresh(ctx context.Context, stale bool) error {
 }
 
 func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) error {
+	if c.Current().Version() == 0 {
+		select {
+		case c.firstRead <- struct{}{}:
+			defer func() { <-c.firstRead }()
+		case <-ctx.Done():
+			return retry.Cause(ctx, ctx.Err())
+		}
+	}
 	known := c.Current().Meta
 	reply, err := c.readSnapshot(ctx, addresses, stale, known)
 	if err == nil {
@@ -59,6 +67,9 @@ func (c *Client) refreshAt(ctx context.Context, addresses []string, stale bool) 
 
 // readSnapshot reads the metadata. It transfers only the difference from known, if the worker can tell it.
 func (c *Client) readSnapshot(ctx context.Context, addresses []string, stale bool, known *metastore.MetaSnapshot) (*metastore.MetaSnapshot, error) {
+	if c.localMeta != nil {
+		return c.shareSnapshot(ctx, addresses, stale)
+	}
 	reply := &metastore.SnapshotReply{}
 	if err := c.MetaAt(ctx, addresses, metastore.RequestAfter(known, stale), reply); err != nil {
 		return nil, err
@@ -70,6 +81,19 @@ func (c *Client) readSnapshot(ctx context.Context, addresses []string, stale boo
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "a worker was asked for all metadata, and has sent only a part")
 	}
 	return c.readSnapshot(ctx, addresses, stale, &metastore.MetaSnapshot{})
+}
+
+// shareSnapshot is readSnapshot for a worker in this process, whose descriptors and indexes need no copy.
+func (c *Client) shareSnapshot(ctx context.Context, addresses []string, stale bool) (*metastore.MetaSnapshot, error) {
+	var reply metastore.WatchReply
+	if err := c.MetaAt(ctx, addresses, metastore.VersionRequest{Stale: stale}, &reply); err != nil {
+		return nil, err
+	}
+	meta := metastore.ForGateway(c.localMeta())
+	if meta.Version > reply.Version { // The clock must have observed a reply that is as new as the metadata.
+		return meta, c.MetaAt(ctx, addresses, metastore.VersionRequest{Stale: true}, &reply)
+	}
+	return meta, nil
 }
 
 // watch keeps the snapshot's metadata at the newest version.

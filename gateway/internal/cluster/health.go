@@ -20,19 +20,19 @@ type Health struct {
 // Health summarizes the reports.
 func (s *Snapshot) Health() Health {
 	h := Health{Lag: map[catalog.NodeID]uint64{}}
-	reported := map[catalog.TabletID]map[catalog.NodeID]*flightproto.TabletStatus{}
-	for _, w := range s.Status() {
+	workers := s.Summaries()
+	for _, w := range workers {
 		h.Lag[w.Node] = 0
-		for i, replica := range w.Tablets {
-			if reported[replica.Tablet] == nil {
-				reported[replica.Tablet] = map[catalog.NodeID]*flightproto.TabletStatus{}
-			}
-			reported[replica.Tablet][w.Node] = &w.Tablets[i]
-		}
 	}
+	replicas := map[catalog.NodeID]*flightproto.TabletStatus{}
 	for _, t := range s.Tables() {
 		for i := range t.Tablets {
-			replicas := reported[t.Tablets[i].ID]
+			clear(replicas)
+			for _, w := range workers {
+				if replica := s.byNode[w.Node].replicas.find(t.Tablets[i].ID); replica != nil {
+					replicas[w.Node] = replica
+				}
+			}
 			var led bool
 			var furthest uint64
 			for node, replica := range replicas {

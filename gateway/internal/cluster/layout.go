@@ -31,6 +31,10 @@ func (l *Layout) Tablet(id catalog.TabletID) planner.TabletState {
 	return state
 }
 
+// EndPlanning releases the snapshot, so that cached plans do not each keep a version of the catalog alive. Only Holds may
+// be called afterwards.
+func (l *Layout) EndPlanning() { l.snap = nil }
+
 // A cached plan stays valid if a tablet's row count changes by at most 1/rowsTolerance, or by fewRows.
 const rowsTolerance, fewRows = 8, 1 << 14
 
@@ -75,9 +79,9 @@ func (w *Workers) tabletState(snap *Snapshot, id catalog.TabletID) planner.Table
 	if err != nil {
 		return planner.TabletState{}
 	}
-	state := planner.TabletState{Rows: snap.Sizes[id].Rows}
+	state := planner.TabletState{Rows: snap.TabletSize(id).Rows}
 	state.FirstRow, state.EndRow = snap.RowIDs(id)
-	for _, replica := range snap.TabletsByID[id].Replicas {
+	for _, replica := range snap.figuresOf(id).tablet.Replicas {
 		switch node, ok := snap.Meta.Node(replica.Node); {
 		case !ok || node.Lost:
 		case node.FlightAddress == first:

@@ -13,7 +13,7 @@ import (
 // immutable. The zero value makes the worker send everything.
 type mirror struct {
 	version  flightproto.StatusVersion
-	tablets  []flightproto.TabletStatus
+	replicas replicaList
 	sketches workerSketches
 }
 
@@ -23,26 +23,33 @@ type workerSketches map[catalog.TableID]*tableSketches
 // A tableSketches pointer stays the same while the worker reports no change, so pointers can be compared.
 type tableSketches struct{ columns map[int]*hll.Sketch }
 
-// apply returns the worker's status and its mirror after some changes.
+// apply returns the worker's status without its Tablets, and its mirror after some changes.
 func (m mirror) apply(changes *flightproto.StatusChanges) (*flightproto.WorkerStatus, mirror, error) {
-	status, err := changes.Apply(m.tablets)
+	if changes.Whole {
+		m = mirror{}
+	}
+	replicas, removed, err := m.replicas.apply(changes)
 	if err != nil {
 		return nil, mirror{}, err
 	}
-	next := mirror{version: changes.Version, tablets: status.Tablets, sketches: m.sketches}
-	if !changes.Whole && changes.Present == nil && len(changes.Sketches) == 0 {
+	status, next := new(changes.Worker), mirror{changes.Version, replicas, m.sketches}
+	status.Tablets = nil
+	left := map[catalog.TableID]bool{}
+	for _, id := range removed {
+		if r := m.replicas.find(id); r != nil && m.sketches[r.Table] != nil {
+			left[r.Table] = true
+		}
+	}
+	for i := 0; i < len(replicas) && len(left) > 0; i++ {
+		delete(left, replicas[i].Table)
+	}
+	if len(left)+len(changes.Sketches) == 0 {
 		return status, next, nil
 	}
-	next.sketches = workerSketches{}
-	if !changes.Whole {
-		maps.Copy(next.sketches, m.sketches)
-	}
-	if changes.Present != nil {
-		present := map[catalog.TableID]bool{}
-		for i := range status.Tablets {
-			present[status.Tablets[i].Table] = true
-		}
-		maps.DeleteFunc(next.sketches, func(id catalog.TableID, _ *tableSketches) bool { return !present[id] })
+	next.sketches = make(workerSketches, len(m.sketches))
+	maps.Copy(next.sketches, m.sketches)
+	for table := range left {
+		delete(next.sketches, table)
 	}
 	for table, encoded := range changes.Sketches {
 		columns := make(map[int]*hll.Sketch, len(encoded))

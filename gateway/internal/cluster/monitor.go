@@ -177,7 +177,7 @@ func (m *Monitor) readStatus(ctx context.Context, addr string, known mirror) (*f
 	if err != nil {
 		return nil, known, err
 	}
-	changes, err := conn.StatusChanges(ctx, flightproto.StatusRequest{Authorization: envelope, Since: known.version})
+	changes, err := conn.StatusChanges(ctx, flightproto.StatusRequest{Authorization: envelope, Since: known.version, Removals: true})
 	if err != nil {
 		return nil, known, err
 	}

@@ -40,19 +40,16 @@ func (r *report) hung() bool { return r != nil && r.silent && time.Since(r.at) >
 // still serve the tablet through that leader.
 func (s *Snapshot) LeaderOutOfReach(id catalog.TabletID) bool {
 	return slices.ContainsFunc(s.reports, func(r report) bool {
-		at, found := flightproto.FindTablet(r.Tablets, id)
-		if r.silent || !found || r.Tablets[at].Leader == 0 {
-			return false
-		}
-		return s.byNode[r.Tablets[at].Leader].hung()
+		replica := r.replicas.find(id)
+		return !r.silent && replica != nil && s.byNode[replica.Leader].hung()
 	})
 }
 
 // lacksQuorum reports whether a tablet is known to have no leader and too few working replicas to
 // elect one. It also returns the nodes of the replicas that are silent or have stopped.
 func (s *Snapshot) lacksQuorum(id catalog.TabletID) (unreachable []catalog.NodeID, lacks bool) {
-	tablet, known := s.TabletsByID[id]
-	if !known || s.Leaders[id] != 0 && !slices.ContainsFunc(s.reports, func(r report) bool { return r.silent }) {
+	tablet, known := s.TabletByID(id)
+	if !known || s.Leader(id) != 0 && !slices.ContainsFunc(s.reports, func(r report) bool { return r.silent }) {
 		return nil, false
 	}
 	certain := false
@@ -63,14 +60,12 @@ func (s *Snapshot) lacksQuorum(id catalog.TabletID) (unreachable []catalog.NodeI
 			certain = certain || at >= 0 && s.reports[at].hung()
 			continue
 		}
-		for _, status := range s.reports[at].Tablets {
-			switch {
-			case status.Tablet != id:
-			case status.Failure != "":
-				unreachable = append(unreachable, replica.Node)
-			case status.Leader != 0:
-				return nil, false
-			}
+		switch status := s.reports[at].replicas.find(id); {
+		case status == nil:
+		case status.Failure != "":
+			unreachable = append(unreachable, replica.Node)
+		case status.Leader != 0:
+			return nil, false
 		}
 	}
 	return unreachable, 2*len(unreachable) >= len(tablet.Replicas) && (len(unreachable) < len(tablet.Replicas) || certain)

@@ -14,7 +14,7 @@ func TestLacksQuorum(t *testing.T) {
 	const tablet = 7
 	replica := func(status flightproto.TabletStatus) report {
 		status.Tablet = tablet
-		return report{WorkerStatus: &flightproto.WorkerStatus{Tablets: []flightproto.TabletStatus{status}}, at: time.Now()}
+		return report{WorkerStatus: &flightproto.WorkerStatus{}, replicas: replicaList{&status}, at: time.Now()}
 	}
 	silent := func(since time.Duration) report {
 		r := replica(flightproto.TabletStatus{Leader: 2})

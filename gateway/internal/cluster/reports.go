@@ -22,11 +22,12 @@ type reports struct {
 
 // report is what snapshots know of one worker.
 type report struct {
-	*flightproto.WorkerStatus           // nil before the first one
+	*flightproto.WorkerStatus // without Tablets; nil before the first one
+	replicas                  replicaList
 	statusAt                  time.Time // when the status arrived
 	sketches                  workerSketches
 	// earlier has the tablets of the previous status, which arrived at earlierAt.
-	earlier   []flightproto.TabletStatus
+	earlier   replicaList
 	earlierAt time.Time
 
 	at     time.Time // when the worker last answered a ping or a status request
@@ -108,9 +109,9 @@ func (h *reports) answer(id catalog.NodeID, status *flightproto.WorkerStatus, ne
 	}
 	back = r.silent || r.WorkerStatus == nil
 	if r.WorkerStatus != nil {
-		r.earlier, r.earlierAt = r.Tablets, r.statusAt
+		r.earlier, r.earlierAt = r.replicas, r.statusAt
 	}
-	r.WorkerStatus, r.sketches, r.statusAt = status, next.sketches, time.Now()
+	r.WorkerStatus, r.replicas, r.sketches, r.statusAt = status, next.replicas, next.sketches, time.Now()
 	r.at, r.silent = r.statusAt, false
 	return back
 }
@@ -120,22 +121,18 @@ func (h *reports) answer(id catalog.NodeID, status *flightproto.WorkerStatus, ne
 func (h *reports) lead(table catalog.TableID, leaders map[catalog.TabletID]catalog.NodeID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	copied := map[*tracked]bool{}
+	led := map[*tracked]replicaList{}
 	for _, id := range slices.Sorted(maps.Keys(leaders)) {
 		r := h.latest[leaders[id]]
 		if r == nil || r.WorkerStatus == nil {
 			return false
 		}
-		if !copied[r] { // Snapshots and the mirror share the old one.
-			status := *r.WorkerStatus
-			status.Tablets = slices.Clone(status.Tablets)
-			r.WorkerStatus, copied[r] = &status, true
-		}
-		at, found := flightproto.FindTablet(r.Tablets, id)
-		if !found {
-			r.Tablets = slices.Insert(r.Tablets, at, flightproto.TabletStatus{Tablet: id, Table: table})
-		}
-		r.Tablets[at].Leader = cmp.Or(r.Tablets[at].Leader, leaders[id])
+		status := *cmp.Or(r.replicas.find(id), &flightproto.TabletStatus{Tablet: id, Table: table})
+		status.Leader = cmp.Or(status.Leader, leaders[id])
+		led[r] = append(led[r], &status)
+	}
+	for r, put := range led {
+		r.replicas = byTablet.Patch(r.replicas, nil, put)
 	}
 	return true
 }

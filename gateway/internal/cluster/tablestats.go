@@ -118,7 +118,7 @@ func (s *tableSum) runs(ordinal int) (runs map[catalog.TabletID]keyrange.Runs) {
 
 // distinct estimates the number of a column's values in the whole table.
 func (s *tableSum) distinct(ordinal int, c *columnSum) uint64 {
-	if slices.Equal(s.table.Partitioning.Columns, []int{ordinal}) {
+	if len(s.table.Tablets) == 1 || slices.Equal(s.table.Partitioning.Columns, []int{ordinal}) {
 		return c.distinct // No two tablets share a value.
 	}
 	var union hll.Sketch

@@ -28,11 +28,13 @@ func keyOf(t *testing.T, dt arrow.DataType, value any) []byte {
 func statsOf(t *testing.T, dt arrow.DataType, tablets ...flightproto.TabletStatus) planner.TableStats {
 	t.Helper()
 	table := &catalog.Table{ID: 7, Schema: "public", Name: "t", Columns: []catalog.Column{{Name: "c", Type: dt}}}
+	var replicas replicaList
 	for i := range tablets {
+		replicas = append(replicas, &tablets[i])
 		tablets[i].Tablet, tablets[i].Table = catalog.TabletID(i+1), table.ID
 		table.Tablets = append(table.Tablets, catalog.Tablet{ID: tablets[i].Tablet})
 	}
-	s := newSnapshot(&metastore.MetaSnapshot{Tables: []*catalog.Table{table}}, []report{{WorkerStatus: &flightproto.WorkerStatus{Node: 1, Tablets: tablets}}})
+	s := newSnapshot(&metastore.MetaSnapshot{Tables: []*catalog.Table{table}}, []report{{WorkerStatus: &flightproto.WorkerStatus{Node: 1}, replicas: replicas}})
 	stats, err := s.TableStats(table)
 	if err != nil {
 		t.Fatal(err)

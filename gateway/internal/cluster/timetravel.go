@@ -14,23 +14,14 @@ import (
 	"skein/sqlstate"
 )
 
-// TablesWithHistory returns a new list of the visible and the retired tables.
-func (s *Snapshot) TablesWithHistory() []*catalog.Table {
-	all := slices.Clone(s.Meta.Tables)
-	for _, r := range s.Meta.Retired {
-		all = append(all, r.Table)
-	}
-	return all
-}
-
 // LastNamed returns the table that has a name, or else the one that was retired last under it, or nil.
 func (s *Snapshot) LastNamed(schema, name string) *catalog.Table {
 	if t, ok := s.Meta.TableNamed(schema, name); ok {
 		return t
 	}
 	var last metastore.RetiredTable
-	for _, r := range s.Meta.Retired {
-		if r.Table.Schema == schema && r.Table.Name == name && r.At > last.At {
+	for _, r := range metastore.RetiredNamed(s.Meta, schema, name) {
+		if r.At > last.At {
 			last = r
 		}
 	}
@@ -44,7 +35,7 @@ func (s *Snapshot) historicalStats(t *catalog.Table) (planner.TableStats, error)
 	if !ok {
 		return planner.TableStats{}, &planner.UnknownTableError{Table: t.Name}
 	}
-	stats := planner.TableStats{Rows: s.Stats[t.ID].Rows, Bytes: s.Stats[t.ID].Bytes}
+	stats := planner.TableStats{Rows: s.TableSize(t.ID).Rows, Bytes: s.TableSize(t.ID).Bytes}
 	width := uint64(4 * len(t.Columns)) // a guess at the stored bytes of a row
 	if stats.Rows >= 1000 {
 		width = max(stats.Bytes/stats.Rows, 1)
@@ -57,15 +48,17 @@ func (s *Snapshot) historicalStats(t *catalog.Table) (planner.TableStats, error)
 // history returns the oldest timestamp that every replica of a stored table serves, and the size
 // of its history, as last reported.
 func (s *Snapshot) history(stored *catalog.Table) (oldest, bytes uint64) {
-	sizes := make(map[catalog.TabletID]uint64, len(stored.Tablets))
-	for _, r := range s.reports {
-		for i := range r.Tablets {
-			if t := &r.Tablets[i]; t.Table == stored.ID && s.TabletsByID[t.Tablet] != nil {
-				oldest, sizes[t.Tablet] = max(oldest, t.Oldest), max(sizes[t.Tablet], t.HistoryBytes)
+	current, ok := s.Meta.Stored(stored.ID)
+	if !ok {
+		return 0, 0
+	}
+	for i := range current.Tablets {
+		var size uint64
+		for _, r := range s.reports {
+			if t := r.replicas.find(current.Tablets[i].ID); t != nil {
+				oldest, size = max(oldest, t.Oldest), max(size, t.HistoryBytes)
 			}
 		}
-	}
-	for _, size := range sizes {
 		bytes += size
 	}
 	return oldest, bytes
@@ -81,7 +74,11 @@ func (c *Client) HistoryGone(ctx context.Context, schema, name string, at uint64
 	snap, now := c.Monitor.RefreshLeaders(ctx), c.Clock.Now()
 	oldest := uint64(math.MaxUint64)
 	last := snap.LastNamed(schema, name)
-	for _, t := range snap.TablesWithHistory() {
+	tables := metastore.TablesEverNamed(snap.Meta, schema, name)
+	if last != nil {
+		tables = append(tables, metastore.TablesOfLineage(snap.Meta, snap.Meta.Lineage(last))...)
+	}
+	for _, t := range tables {
 		named := func(d catalog.FormerDefinition) bool {
 			return d.Schema == schema && d.Name == name || last != nil && snap.Meta.Lineage(t) == snap.Meta.Lineage(last)
 		}

@@ -108,7 +108,7 @@ const founderWait = 400 * time.Millisecond
 func (c *Client) awaitFounders(ctx context.Context, t *catalog.Table) map[catalog.TabletID]catalog.NodeID {
 	snap, founded := c.Current(), map[catalog.NodeID][]catalog.TabletID{}
 	for _, tablet := range t.Tablets {
-		if _, led := snap.Leaders[tablet.ID]; !led {
+		if snap.Leader(tablet.ID) == 0 {
 			founded[tablet.Replicas[0].Node] = append(founded[tablet.Replicas[0].Node], tablet.ID)
 		}
 	}
@@ -155,7 +155,7 @@ func (c *Client) pollLeaders(ctx context.Context, t *catalog.Table, version uint
 		}
 		ready := 0
 		for _, tablet := range t.Tablets {
-			if _, ok := snap.Leaders[tablet.ID]; ok || snap.LeaderOutOfReach(tablet.ID) {
+			if snap.Leader(tablet.ID) != 0 || snap.LeaderOutOfReach(tablet.ID) {
 				ready++
 			}
 		}

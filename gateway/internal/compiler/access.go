@@ -143,7 +143,7 @@ func warnsOfAccess(c *binding, st *Statement) bool {
 			return true
 		}
 	}
-	return st.MayLosePolicies() && slices.ContainsFunc(c.in.Catalog(c.snapshot()).Tables, func(t *catalog.Table) bool { return t.RowSecurity != nil })
+	return st.MayLosePolicies() && metastore.AnyTableWith(c.in.Catalog(c.snapshot()), metastore.HasRowSecurity)
 }
 
 // Policies finds the policies of a table, and records them with the statement.

@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/lru"
 	"skein/internal/base/rules"
+	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql"
 )
@@ -85,8 +86,8 @@ type openPlan struct {
 	valueDependent bool // the best plan depends on the values of the parameters
 	sizes          []tableSize
 	workers        int // the number of workers for which it was optimized
-	// fresh is the newest snapshot whose table sizes were found to be close enough to sizes.
-	fresh atomic.Pointer[cluster.Snapshot]
+	// fresh is the serial of the newest snapshot whose table sizes were found to be close enough to sizes.
+	fresh atomic.Uint64
 }
 
 // tableSize is the estimated row count of a table at the time of optimization.
@@ -107,27 +108,34 @@ func (c *Compiler) open(ctx context.Context, state stmtstate.State, st *Statemen
 	}
 	o := &openPlan{root: root, valueDependent: planner.ParamsSteer(root), workers: snap.WorkerCount()}
 	for _, t := range coordinator.ScannedTables(root, nil) {
-		o.sizes = append(o.sizes, tableSize{t.ID, snap.Stats[t.ID].Rows})
+		o.sizes = append(o.sizes, tableSize{t.ID, snap.TableSize(t.ID).Rows})
 	}
-	o.fresh.Store(snap)
+	o.fresh.Store(snap.Serial())
 	st.opened.Store(o)
 	return o, nil
 }
 
-func (o *openPlan) stillGood(snap *cluster.Snapshot) bool {
-	if o.fresh.Load() == snap {
+// clusterSizes is the part of a cluster.Snapshot by which a plan ages.
+type clusterSizes interface {
+	Serial() uint64
+	WorkerCount() int
+	TableSize(catalog.TableID) metastore.Size
+}
+
+func (o *openPlan) stillGood(snap clusterSizes) bool {
+	if o.fresh.Load() == snap.Serial() {
 		return true
 	}
 	if workers := snap.WorkerCount(); max(workers, o.workers) >= growth*max(min(workers, o.workers), 1) {
 		return false
 	}
 	for _, size := range o.sizes {
-		rows := snap.Stats[size.table].Rows
+		rows := snap.TableSize(size.table).Rows
 		if rows > growth*max(size.rows, fewRows) || size.rows > growth*max(rows, fewRows) {
 			return false
 		}
 	}
-	o.fresh.Store(snap)
+	o.fresh.Store(snap.Serial())
 	return true
 }
 

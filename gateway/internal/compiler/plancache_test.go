@@ -5,20 +5,19 @@ import (
 	"testing"
 
 	"skein/catalog"
-	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/sessionctx"
 	"skein/internal/metastore"
-	"skein/planner"
 	"skein/sql"
 )
 
-func sized(rows uint64, workers int) *cluster.Snapshot {
-	meta := &metastore.MetaSnapshot{}
-	for i := range workers {
-		meta.Nodes = append(meta.Nodes, metastore.NodeInfo{ID: catalog.NodeID(i + 1), FlightAddress: fmt.Sprint("worker", i)})
-	}
-	return &cluster.Snapshot{Meta: meta, Stats: map[catalog.TableID]planner.TableStats{1: {Rows: rows}}}
+type sized struct {
+	rows    uint64
+	workers int
 }
+
+func (sized) Serial() uint64                             { return 1 }
+func (s sized) WorkerCount() int                         { return s.workers }
+func (s sized) TableSize(catalog.TableID) metastore.Size { return metastore.Size{Rows: s.rows} }
 
 // A tree is optimized anew when a table has doubled or halved.
 func TestOpenPlansAgeWithTheirTables(t *testing.T) {
@@ -30,7 +29,7 @@ func TestOpenPlansAgeWithTheirTables(t *testing.T) {
 		{0, 10, true}, {0, 2_000, true}, {0, 2_001, false}, {2_000, 0, true}, {2_001, 0, false},
 	} {
 		o := &openPlan{sizes: []tableSize{{1, tc.was}}, workers: 1}
-		snap := sized(tc.is, 1)
+		snap := sized{tc.is, 1}
 		for range 2 { // the second time from memory
 			if got := o.stillGood(snap); got != tc.good {
 				t.Errorf("from %d to %d rows: %t", tc.was, tc.is, got)
@@ -44,7 +43,7 @@ func TestOpenPlansAgeWithTheCluster(t *testing.T) {
 		was, is int
 		good    bool
 	}{{1, 1, true}, {1, 2, false}, {2, 1, false}, {3, 2, true}, {3, 5, true}, {3, 6, false}, {8, 4, false}} {
-		if got := (&openPlan{workers: tc.was}).stillGood(sized(0, tc.is)); got != tc.good {
+		if got := (&openPlan{workers: tc.was}).stillGood(sized{0, tc.is}); got != tc.good {
 			t.Errorf("from %d to %d workers: %t", tc.was, tc.is, got)
 		}
 	}

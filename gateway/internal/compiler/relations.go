@@ -31,7 +31,11 @@ func (c relationCatalog) TableNames(_ context.Context, schema string) []string {
 	schemas := c.in.Schemas(schema)
 	var names []string
 	meta := c.in.Catalog(c.snapshot())
-	for _, t := range slices.Concat(system.TablesOf(c.in.PostgreSQL), meta.Tables, meta.Views) {
+	relations := system.TablesOf(c.in.PostgreSQL)
+	for _, in := range schemas {
+		relations = slices.Concat(relations, metastore.TablesIn(meta, in), metastore.ViewsIn(meta, in))
+	}
+	for _, t := range relations {
 		if slices.Contains(schemas, t.Schema) && c.in.Visible(t) {
 			names = append(names, t.Name)
 		}
@@ -124,8 +128,8 @@ func (c *Compiler) LookupAny(ctx context.Context, in *sessionctx.Scope, schema, 
 func (c *binding) ObjectsNamed(kind privilege.Kind, schema, name string) (found []*catalog.Object, _ error) {
 	meta := c.in.Catalog(c.snapshot())
 	for _, in := range c.in.Schemas(schema) {
-		for _, o := range meta.Objects {
-			if o.Name != name || o.Schema != in || o.Kind() != kind || slices.ContainsFunc(found, o.SameSignature) {
+		for _, o := range metastore.ObjectsNamed(meta, in, name) {
+			if o.Kind() != kind || slices.ContainsFunc(found, o.SameSignature) {
 				continue
 			}
 			if err := meta.AccessOf(c.in.Role).Schema(in, privilege.Usage); err == nil {
@@ -167,7 +171,7 @@ func (c relationCatalog) ReferencesTo(id catalog.TableID) []catalog.Reference {
 }
 
 func (c relationCatalog) IndexElsewhere(t *catalog.Table, name string) bool {
-	return slices.ContainsFunc(c.in.Catalog(c.snapshot()).Tables, func(other *catalog.Table) bool {
-		return other.Schema == t.Schema && other.Name != t.Name && other.IndexNamed(name) >= 0
+	return slices.ContainsFunc(metastore.TablesWithIndex(c.in.Catalog(c.snapshot()), t.Schema, name), func(other *catalog.Table) bool {
+		return other.Name != t.Name && other.IndexNamed(name) >= 0
 	})
 }

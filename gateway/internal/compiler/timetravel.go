@@ -175,13 +175,10 @@ func noHistory(t *catalog.Table) error {
 
 // formerName returns the definition that a table, or a table that it has replaced, had at a timestamp.
 func formerName(meta *metastore.MetaSnapshot, t *catalog.Table, at, now uint64) (catalog.FormerDefinition, bool) {
-	candidates := []*catalog.Table{t}
-	for _, r := range meta.Retired {
-		if meta.Lineage(r.Table) == meta.Lineage(t) {
-			candidates = append(candidates, r.Table)
+	for _, stored := range append([]*catalog.Table{t}, metastore.TablesOfLineage(meta, meta.Lineage(t))...) {
+		if _, retired := meta.RetiredByID(stored.ID); !retired && stored != t {
+			continue
 		}
-	}
-	for _, stored := range candidates {
 		for _, d := range meta.Definitions(stored, now) {
 			if d.From <= at && at < d.Until {
 				return d, true
@@ -194,7 +191,7 @@ func formerName(meta *metastore.MetaSnapshot, t *catalog.Table, at, now uint64) 
 // newestTimestamp returns the last timestamp up to now at which a table had a name, or else now.
 func newestTimestamp(snap *cluster.Snapshot, schema, name string, now uint64) uint64 {
 	newest := uint64(0)
-	for _, t := range snap.TablesWithHistory() {
+	for _, t := range metastore.TablesEverNamed(snap.Meta, schema, name) {
 		for _, d := range snap.Meta.Definitions(t, now) {
 			if d.Schema == schema && d.Name == name {
 				newest = max(newest, min(d.Until-1, max(now, d.From)))
@@ -228,8 +225,8 @@ func (c historyCatalog) requirePast(meta *metastore.MetaSnapshot, t *catalog.Tab
 	if stored, ok := meta.Stored(t.ID); ok {
 		schemas = append(schemas, stored.Schema)
 	}
-	if at := slices.IndexFunc(meta.Tables, func(t *catalog.Table) bool { return meta.Lineage(t) == lineage }); at >= 0 {
-		schemas = []string{named, meta.Tables[at].Schema}
+	if all := metastore.TablesOfLineage(meta, lineage); len(all) > 0 && metastore.VisibleTable(meta, all[0].ID) != nil {
+		schemas = []string{named, all[0].Schema}
 	}
 	for _, schema := range slices.Compact(schemas) {
 		needs = append(needs, privilege.Need{Object: privilege.Object{Kind: privilege.Schema, Name: schema}, Privileges: privilege.Usage, Role: c.in.Role})

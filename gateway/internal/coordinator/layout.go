@@ -68,11 +68,12 @@ func (c *Coordinator) currentTemplate(ctx context.Context, state stmtstate.State
 		t = next
 	}
 	down := c.cluster.Workers().AnyDown()
-	if t.switches == switches && (t.layout == nil || t.checked.Load() == snap && !down || t.layout.Holds(snap)) {
+	if t.switches == switches && (t.layout == nil || t.checked.Load() == snap.Serial() && !down || t.layout.Holds(snap)) {
+		serial := snap.Serial()
 		if down {
-			snap = nil // Check again next time, because a worker's mark as down expires without a new snapshot.
+			serial = 0 // Check again next time, because a worker's mark as down expires without a new snapshot.
 		}
-		t.checked.Store(snap)
+		t.checked.Store(serial)
 		return t, nil
 	}
 	t, err := c.newTemplate(ctx, state.WithRules(switches), j.Root, j.Binder(), snap, j.Template.public)

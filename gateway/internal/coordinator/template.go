@@ -37,7 +37,7 @@ type Template struct {
 	public   *arrow.Schema
 	switches rules.Switches
 	layout   *cluster.Layout
-	checked  atomic.Pointer[cluster.Snapshot] // the last snapshot for which the layout was valid
+	checked  atomic.Uint64 // the serial of the last snapshot for which the layout was valid
 	// successor replaces a cached template whose layout is stale. forLeaders replaces it in an attempt that avoids
 	// followers.
 	successor, forLeaders atomic.Pointer[Template]
@@ -59,6 +59,7 @@ func (c *Coordinator) Prepare(ctx context.Context, state stmtstate.State, j *Job
 // newTemplate distributes a tree. bind is nil if it has no parameters. public is the client's schema, or nil.
 func (c *Coordinator) newTemplate(ctx context.Context, state stmtstate.State, root planner.Node, bind planner.Binder, snap *cluster.Snapshot, public *arrow.Schema) (*Template, error) {
 	d, layout := c.describe(root, bind, snap)
+	defer layout.EndPlanning()
 	plan, err := c.withinLimits(state, func(state stmtstate.State) (*planner.Plan, error) {
 		return planner.DistributeContext(state.Context(ctx), d, snap, snap)
 	})

@@ -75,7 +75,7 @@ func (e *Executor) planInsert(ctx context.Context, state stmtstate.State, tx *tx
 	}
 	plan := insertPlan{pathWorkers, root, tablewrite.Expected{Rows: estimate.Rows, Bytes: estimate.Bytes, Read: planner.FileRows(root)}}
 	for _, read := range coordinator.ScannedTables(root, nil) {
-		plan.expected.Read += e.cluster.Current().Stats[read.ID].Rows
+		plan.expected.Read += e.cluster.Current().TableSize(read.ID).Rows
 	}
 	return plan, nil
 }

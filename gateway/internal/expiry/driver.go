@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skein/catalog"
-	"skein/flightproto"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
@@ -87,14 +86,17 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now, jobOf := d.now(), map[catalog.TableID]*metastore.Job{}
+	tables := append(metastore.TablesWith(snap.Meta, metastore.HasTTL), snap.Meta.Internal...)
 	for i := range snap.Meta.Jobs {
 		if j := &snap.Meta.Jobs[i]; j.Kind == jobs.JobExpiry {
+			if t := metastore.VisibleTable(snap.Meta, j.Table); t != nil && t.TTL == nil && jobOf[t.ID] == nil {
+				tables = append(tables, t) // Its job may have to end.
+			}
 			jobOf[j.Table] = j
 		}
 	}
-	reports := sync.OnceValue(func() map[catalog.TabletID]*flightproto.TabletStatus { return newestReports(snap) })
 	sizes := map[catalog.TableID]size{}
-	for _, t := range slices.Concat(snap.Tables(), snap.Meta.Internal) {
+	for _, t := range tables {
 		job := jobOf[t.ID]
 		if t.TTL == nil && (job == nil || job.State != metastore.JobRunning) || staging.IsSchema(t.Schema) { // A restore counts its rows.
 			continue
@@ -110,7 +112,7 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 		}
 		mayExpire := false
 		if t.TTL != nil {
-			sizes[t.ID], mayExpire = survey(t, reports(), now)
+			sizes[t.ID], mayExpire = survey(t, snap.NewestStatus, now)
 		}
 		if (mayExpire || s.needsCleanup(job)) && s.due(now, sizes[t.ID]) {
 			due = append(due, t)
@@ -128,19 +130,6 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 		d.running++
 	}
 	return due
-}
-
-// newestReports returns the status of each tablet's replica that has applied most.
-func newestReports(snap *cluster.Snapshot) map[catalog.TabletID]*flightproto.TabletStatus {
-	newest := map[catalog.TabletID]*flightproto.TabletStatus{}
-	for _, worker := range snap.Status() {
-		for i := range worker.Tablets {
-			if r := &worker.Tablets[i]; newest[r.Tablet] == nil || r.Applied > newest[r.Tablet].Applied {
-				newest[r.Tablet] = r
-			}
-		}
-	}
-	return newest
 }
 
 // drive runs one pass over a table, if the table's job admits it.

@@ -78,7 +78,7 @@ func (s *schedule) after(now time.Time, ttl *catalog.TTL, o outcome) time.Durati
 
 // survey returns the size of a table, and whether it may have expired rows. It judges by the
 // workers' last reports, so a table without old rows costs no request.
-func survey(t *catalog.Table, reports map[catalog.TabletID]*flightproto.TabletStatus, now time.Time) (total size, mayExpire bool) {
+func survey(t *catalog.Table, reportOf func(catalog.TabletID) *flightproto.TabletStatus, now time.Time) (total size, mayExpire bool) {
 	at := t.ColumnByID(t.TTL.Column)
 	limit, err := cutoff(t.TTL, t.Columns[at].Type, now)
 	if err != nil {
@@ -86,7 +86,7 @@ func survey(t *catalog.Table, reports map[catalog.TabletID]*flightproto.TabletSt
 	}
 	key, _ := catalog.AppendKeyValue(nil, t.Columns[at].Type, limit) // Dates and timestamps are integers.
 	for i := range t.Tablets {
-		r := reports[t.Tablets[i].ID]
+		r := reportOf(t.Tablets[i].ID)
 		if r == nil {
 			mayExpire = !metastore.IsInternal(t.ID) // Its readers skip expired rows, so it can wait for a report.
 			continue

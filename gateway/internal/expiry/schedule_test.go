@@ -28,7 +28,7 @@ func TestSurveyPassesOverTablesWithoutOldRows(t *testing.T) {
 		"old": {oldest(25 * time.Hour), true}, "no report": {nil, true}, "no statistics": {&flightproto.TabletStatus{Rows: 1}, true},
 		"no bounds": {&flightproto.TabletStatus{Rows: 1, Columns: make([]flightproto.ColumnStatus, 1)}, true},
 	} {
-		if _, got := survey(table, map[catalog.TabletID]*flightproto.TabletStatus{7: c.report}, now); got != c.want {
+		if _, got := survey(table, func(catalog.TabletID) *flightproto.TabletStatus { return c.report }, now); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

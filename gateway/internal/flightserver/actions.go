@@ -51,7 +51,7 @@ func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_Li
 	}
 	snap := s.cfg.Cluster.Current()
 	for _, t := range tables {
-		rows, bytes := int64(snap.Stats[t.ID].Rows), int64(snap.Stats[t.ID].Bytes)
+		rows, bytes := int64(snap.TableSize(t.ID).Rows), int64(snap.TableSize(t.ID).Bytes)
 		if t.Kind() == catalog.KindView || t.Restricts(access.Actor) {
 			rows, bytes = -1, -1 // unknown
 		}

@@ -21,10 +21,7 @@ import (
 
 // Read returns the tables of all mirrors that a role may see.
 func Read(ctx context.Context, query constraint.QueryFunc, meta *metastore.MetaSnapshot, role string) (list []system.MirrorTable, _ error) {
-	for _, t := range meta.Tables {
-		if t.Name != catalog.MirrorsTable {
-			continue
-		}
+	for _, t := range metastore.TablesWith(meta, metastore.ListsMirrors) {
 		h := home{meta: meta, access: meta.AccessOf(role), mirrors: t}
 		h.tables, _ = meta.TableNamed(t.Schema, catalog.MirrorTablesTable)
 		found, err := h.read(ctx, query)

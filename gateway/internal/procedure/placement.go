@@ -112,7 +112,7 @@ func (e *Executor) transferLeader(ctx context.Context, tablet catalog.TabletID, 
 	if !ok {
 		return sqlstate.New(sqlstate.UndefinedObject, "node %d does not exist", to)
 	}
-	described, ok := snap.TabletsByID[tablet]
+	described, ok := snap.TabletByID(tablet)
 	if !ok {
 		return sqlstate.New(sqlstate.UndefinedObject, "tablet %d does not exist", tablet)
 	}

@@ -78,7 +78,7 @@ func (r *Recorder) Collectors() []prometheus.Collector {
 	}, func() (bytes float64) {
 		snap := r.Cluster.Current()
 		for _, t := range snap.Meta.Internal {
-			bytes += float64(snap.Stats[t.ID].Bytes)
+			bytes += float64(snap.TableSize(t.ID).Bytes)
 		}
 		return bytes
 	})}

@@ -142,8 +142,8 @@ func (a *Allocator) RestartOwned(ctx context.Context, t *catalog.Table) error {
 	if now, ok := snap.Latest(t); ok {
 		t = now
 	}
-	for _, q := range snap.Meta.Sequences {
-		if q.OwnerTable == t.ID && err == nil {
+	for _, q := range metastore.SequencesOwnedBy(snap.Meta, t.ID) {
+		if err == nil {
 			err = a.set(ctx, q.ID, q.Start, false)
 		}
 	}

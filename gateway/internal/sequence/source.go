@@ -262,8 +262,8 @@ func (s *source) OwnedBy(ctx context.Context, table, column string) (string, err
 	if at < 0 {
 		return "", sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", column, t.Name)
 	}
-	for _, q := range in.Catalog(s.cluster.Current()).Sequences {
-		if q.OwnerTable == t.ID && q.OwnerColumn == t.ColumnID(at) {
+	for _, q := range metastore.SequencesOwnedBy(in.Catalog(s.cluster.Current()), t.ID) {
+		if q.OwnerColumn == t.ColumnID(at) {
 			return q.QualifiedName(), nil
 		}
 	}

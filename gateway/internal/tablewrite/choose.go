@@ -11,7 +11,7 @@ import (
 
 // tabletSize is what a tablet holds plus what this write has sent to it.
 func (l *layout) tabletSize(ordinal int) metastore.Size {
-	size := l.snap.Sizes[l.table.Tablets[ordinal].ID]
+	size := l.snap.TabletSize(l.table.Tablets[ordinal].ID)
 	if p := l.parts[ordinal]; p != nil {
 		size = size.Plus(p.sent)
 	}
@@ -33,7 +33,7 @@ func (l *layout) ledWeights(policy metastore.SpreadPolicy) map[catalog.NodeID]fl
 	}
 	led := make(map[catalog.NodeID]float64, policy.Workers)
 	for i := range l.table.Tablets {
-		led[l.snap.Leaders[l.table.Tablets[i].ID]] += policy.Weight(l.tabletSize(i))
+		led[l.snap.Leader(l.table.Tablets[i].ID)] += policy.Weight(l.tabletSize(i))
 	}
 	return led
 }
@@ -58,7 +58,7 @@ func (l *layout) chooseTablet(policy metastore.SpreadPolicy, stay bool, named *I
 		if tablet.Added > fenced {
 			continue
 		}
-		rank, load, weight := l.rank(i, stay), led[l.snap.Leaders[tablet.ID]], policy.Weight(l.tabletSize(i))
+		rank, load, weight := l.rank(i, stay), led[l.snap.Leader(tablet.ID)], policy.Weight(l.tabletSize(i))
 		if cmp.Or(cmp.Compare(rank, bestRank), cmp.Compare(load, bestLoad), cmp.Compare(weight, bestWeight)) < 0 {
 			best, bestRank, bestLoad, bestWeight = i, rank, load, weight
 		}
@@ -72,7 +72,7 @@ func (l *layout) rank(ordinal int, stay bool) int {
 	leader, led := l.snap.LeaderAddress(id)
 	_, busy := l.snap.Meta.JobOf(id)
 	switch joined := l.parts[ordinal].participates(); {
-	case l.snap.LowOnSpace(l.snap.Leaders[id]): // No replica with space has taken over.
+	case l.snap.LowOnSpace(l.snap.Leader(id)): // No replica with space has taken over.
 		return 4
 	case joined && stay:
 		return 0
@@ -120,7 +120,7 @@ func (l *layout) smallestTablets(policy metastore.SpreadPolicy, incoming metasto
 
 // equallyLed truncates each leader's tablets in the list to the count of the leader with the fewest.
 func (l *layout) equallyLed(ordinals []int) []int {
-	leader := func(i int) catalog.NodeID { return l.snap.Leaders[l.table.Tablets[i].ID] }
+	leader := func(i int) catalog.NodeID { return l.snap.Leader(l.table.Tablets[i].ID) }
 	led, fewest := map[catalog.NodeID]int{}, len(ordinals)
 	for _, i := range ordinals {
 		led[leader(i)]++

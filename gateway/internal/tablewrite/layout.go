@@ -137,7 +137,7 @@ func (l *layout) place(ctx context.Context, tablet catalog.TabletID) (string, er
 	if err := l.cluster.AwaitQuorum(ctx, l.table, tablet); err != nil {
 		return "", err
 	}
-	if _, known := l.snap.Leaders[tablet]; !known && !l.searched { // The leader has the locks.
+	if l.snap.Leader(tablet) == 0 && !l.searched { // The leader has the locks.
 		l.snap, l.searched = l.cluster.Monitor.RefreshLeaders(ctx), true
 	}
 	return l.cluster.Workers().Place(l.snap, tablet)

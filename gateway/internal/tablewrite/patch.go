@@ -71,11 +71,11 @@ func NewPatch(ctx context.Context, table *catalog.Table, assigned []int) (*Patch
 // if they lack one of the table's tablets or may predate a large write of this gateway.
 func (c *Client) ManyRowsIn(ctx context.Context, table *catalog.Table) bool {
 	snap, least := c.cfg.Cluster.Current(), uint64(batchsize.PatchRows)
-	unknown := func(t catalog.Tablet) bool { _, known := snap.Sizes[t.ID]; return !known }
-	if snap.Stats[table.ID].Rows < least && (c.cfg.grown.Swap(false) || slices.ContainsFunc(table.Tablets, unknown)) {
+	unknown := func(t catalog.Tablet) bool { return !snap.Reported(t.ID) }
+	if snap.TableSize(table.ID).Rows < least && (c.cfg.grown.Swap(false) || slices.ContainsFunc(table.Tablets, unknown)) {
 		snap = c.cfg.Cluster.Monitor.RefreshLeaders(ctx)
 	}
-	return snap.Stats[table.ID].Rows >= least
+	return snap.TableSize(table.ID).Rows >= least
 }
 
 // patching is the state of a Writer that sends a Patch.

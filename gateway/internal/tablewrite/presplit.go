@@ -31,7 +31,7 @@ func (w *Writer) presplit(ctx context.Context, next *columnar.Batch) error {
 	policy, automatic := w.snap.Meta.SpreadPolicy(w.table)
 	tablet := &w.table.Tablets[0]
 	if !automatic || policy.Workers < 2 || len(w.parts) > 1 || w.table.Partitioning.Buckets < 2 || w.deleted > 0 ||
-		policy.Weight(w.snap.Sizes[tablet.ID]) >= 1 {
+		policy.Weight(w.snap.TabletSize(tablet.ID)) >= 1 {
 		w.DisablePresplit()
 		return nil
 	}

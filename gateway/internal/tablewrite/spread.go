@@ -36,7 +36,7 @@ func (l *layout) mayAddTablets() bool {
 	if len(unreachable) > 0 && majority <= 0 {
 		return false
 	}
-	return !slices.Contains(l.snap.Tables(), l.table) || !slices.ContainsFunc(l.table.Tablets, func(t catalog.Tablet) bool {
+	return metastore.VisibleTable(l.snap.Meta, l.table.ID) != l.table || !slices.ContainsFunc(l.table.Tablets, func(t catalog.Tablet) bool {
 		job, _ := l.snap.Meta.JobOf(t.ID)
 		return job.Kind == metastore.JobSplit ||
 			slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return slices.Contains(unreachable, r.Node) })
@@ -50,7 +50,7 @@ func (l *layout) addTablets(ctx context.Context, total int) error {
 	var reply metastore.TableReply
 	leaders := map[catalog.TabletID]catalog.NodeID{}
 	for _, t := range l.table.Tablets {
-		leaders[t.ID] = l.snap.Leaders[t.ID]
+		leaders[t.ID] = l.snap.Leader(t.ID)
 	}
 	request := metastore.AddTablets{Table: l.table.ID, Total: total, Leaders: leaders, Unreachable: l.snap.Unreachable()}
 	if err := l.cluster.Meta(ctx, request, &reply); err != nil {

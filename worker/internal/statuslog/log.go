@@ -3,6 +3,7 @@
 package statuslog
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"reflect"
@@ -51,35 +52,35 @@ type Log struct {
 
 	now      flightproto.StatusVersion
 	entries  []*entry // ascending by id
-	removed  uint64   // when a replica last left
+	removals removals
 	unions   unions
-	metadata uint64 // the version that labels come from
-	labels   map[catalog.TableID]label
+	metadata *metastore.MetaSnapshot // that the labels come from
 }
 
 type entry struct {
 	Replica
-	retired             bool
+	label               label
+	labelled            bool   // label is that of Log.metadata
 	changed, progressed uint64 // sequence numbers
 }
 
 // label is a table's description in the metadata.
 type label struct {
-	name    string
-	retired bool
+	name               string
+	retired, oneTablet bool
 }
 
 // New returns an empty log of a new epoch.
 func New() *Log {
 	return &Log{
 		turn: make(chan struct{}, 1), now: flightproto.StatusVersion{Epoch: rand.Uint64() | 1},
-		unions: unions{}, labels: map[catalog.TableID]label{},
+		unions: unions{}, metadata: &metastore.MetaSnapshot{},
 	}
 }
 
 // Changes reads the source and returns the changes after a version. In the worker's status it sets only Tablets. It
 // omits the sketches unless sketches is set. A cancelled call keeps the progress that it has made.
-func (l *Log) Changes(ctx context.Context, from Source, since flightproto.StatusVersion, sketches bool) (*flightproto.StatusChanges, error) {
+func (l *Log) Changes(ctx context.Context, from Source, request flightproto.StatusRequest, sketches bool) (*flightproto.StatusChanges, error) {
 	select {
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
@@ -89,10 +90,13 @@ func (l *Log) Changes(ctx context.Context, from Source, since flightproto.Status
 	if err := l.update(ctx, from); err != nil {
 		return nil, err
 	}
+	since := request.Since
 	out := &flightproto.StatusChanges{Version: l.now, Whole: since.Epoch != l.now.Epoch || since.Sequence > l.now.Sequence}
 	if out.Worker.Tablets = []flightproto.TabletStatus{}; out.Whole {
 		since.Sequence = 0
-	} else if l.removed > since.Sequence {
+	} else if removed, complete := l.removals.after(since.Sequence); complete && request.Removals {
+		out.Removed = removed
+	} else if len(removed) > 0 || !complete {
 		out.Present = make([]catalog.TabletID, 0, len(l.entries))
 	}
 	for _, e := range l.entries {
@@ -114,10 +118,7 @@ func (l *Log) Changes(ctx context.Context, from Source, since flightproto.Status
 
 func (l *Log) update(ctx context.Context, from Source) error {
 	l.now.Sequence++
-	if l.metadata != from.Metadata.Version {
-		l.metadata = from.Metadata.Version
-		clear(l.labels)
-	}
+	l.follow(from.Metadata)
 	replicas := from.Replicas()
 	l.align(replicas)
 	next := new(Replica)
@@ -125,12 +126,15 @@ func (l *Log) update(ctx context.Context, from Source) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		now, table := &replicas[i], l.label(from.Metadata, e.Table)
+		now, table := &replicas[i], e.label
+		if !e.labelled {
+			table, e.labelled = labelOf(l.metadata, e.Table), true
+		}
 		if e.Leader != now.Leader || e.Applied != now.Applied {
 			e.Leader, e.Applied, e.progressed = now.Leader, now.Applied, l.now.Sequence
 		}
 		*next = e.Replica
-		relabelled := e.Name != table.name || e.retired != table.retired || e.Failure != now.Failure
+		relabelled := e.label != table || e.Failure != now.Failure
 		if relabelled {
 			next.Name, next.Failure, next.Revision = table.name, now.Failure, storage.Revision{}
 		}
@@ -143,8 +147,13 @@ func (l *Log) update(ctx context.Context, from Source) error {
 		if !reflect.DeepEqual(&next.TabletStatus, &e.TabletStatus) {
 			e.changed = l.now.Sequence
 		}
-		l.unions.replace(e.Table, e.Sketches, next.Sketches, l.now.Sequence)
-		e.Replica, e.retired = *next, table.retired
+		// Sketches take a kilobyte per column here and on each gateway. Those that were sent once must stay current.
+		if table.oneTablet && l.unions[e.Table] == nil {
+			next.Sketches = nil
+		} else {
+			l.unions.replace(e.Table, e.Sketches, next.Sketches, l.now.Sequence)
+		}
+		e.Replica, e.label = *next, table
 	}
 	l.unions.rebuild(l.entries, l.now.Sequence)
 	return nil
@@ -155,34 +164,46 @@ func (l *Log) align(replicas []consensus.TabletStatus) {
 	if slices.EqualFunc(l.entries, replicas, func(e *entry, r consensus.TabletStatus) bool { return e.Tablet == r.Tablet && e.Table == r.Table }) {
 		return
 	}
-	old := make(map[catalog.TabletID]*entry, len(l.entries))
-	for _, e := range l.entries {
-		old[e.Tablet] = e
+	old := l.entries
+	drop := func() {
+		l.removals.add(old[0].Tablet, l.now.Sequence)
+		l.unions.invalidate(old[0].Table)
+		old = old[1:]
 	}
 	l.entries = make([]*entry, len(replicas))
 	for i, r := range replicas {
-		if e := old[r.Tablet]; e != nil && e.Table == r.Table {
-			l.entries[i] = e
-			delete(old, r.Tablet)
+		for len(old) > 0 && (old[0].Tablet < r.Tablet || old[0].Tablet == r.Tablet && old[0].Table != r.Table) {
+			drop()
+		}
+		if len(old) > 0 && old[0].Tablet == r.Tablet {
+			l.entries[i], old = old[0], old[1:]
 			continue
 		}
 		l.entries[i] = &entry{changed: l.now.Sequence}
 		l.entries[i].Tablet, l.entries[i].Table = r.Tablet, r.Table
 	}
-	for _, e := range old {
-		l.removed = l.now.Sequence
-		l.unions.invalidate(e.Table)
+	for len(old) > 0 {
+		drop()
 	}
 }
 
-func (l *Log) label(metadata *metastore.MetaSnapshot, id catalog.TableID) label {
-	found, ok := l.labels[id]
-	if !ok {
-		if table, ok := metadata.Table(id); ok {
-			found.name = table.QualifiedName()
-		}
-		_, found.retired = metadata.RetiredByID(id)
-		l.labels[id] = found
+// follow invalidates the labels of the tables that differ in other metadata.
+func (l *Log) follow(metadata *metastore.MetaSnapshot) {
+	changed := map[catalog.TableID]bool{}
+	for before, after := range metastore.ChangedTables(l.metadata, metadata) {
+		changed[cmp.Or(before, after).ID] = true
 	}
-	return found
+	if l.metadata = metadata; len(changed) > 0 {
+		for _, e := range l.entries {
+			e.labelled = e.labelled && !changed[e.Table]
+		}
+	}
+}
+
+func labelOf(metadata *metastore.MetaSnapshot, id catalog.TableID) label {
+	if table, ok := metadata.Table(id); ok {
+		return label{name: table.QualifiedName(), oneTablet: len(table.Tablets) == 1}
+	}
+	r, retired := metadata.RetiredByID(id)
+	return label{retired: retired, oneTablet: retired && len(r.Table.Tablets) == 1}
 }

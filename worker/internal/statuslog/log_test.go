@@ -15,6 +15,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/internal/base/hll"
+	"skein/internal/base/retention"
 	"skein/internal/metastore"
 	"skein/internal/testing/testtier"
 )
@@ -48,6 +49,7 @@ func (m model) tablets() (list []flightproto.TabletStatus) {
 
 // follower is a gateway.
 type follower struct {
+	removals bool
 	version  flightproto.StatusVersion
 	tablets  []flightproto.TabletStatus
 	sketches map[catalog.TableID]hll.Sketch // of column 1
@@ -55,7 +57,7 @@ type follower struct {
 
 func (f *follower) poll(t *testing.T, l *Log, m model) *flightproto.StatusChanges {
 	t.Helper()
-	sent, err := l.Changes(t.Context(), m.source(func() {}), f.version, true)
+	sent, err := l.Changes(t.Context(), m.source(func() {}), flightproto.StatusRequest{Since: f.version, Removals: f.removals}, true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +88,9 @@ func (f *follower) poll(t *testing.T, l *Log, m model) *flightproto.StatusChange
 func TestFollowersConverge(t *testing.T) {
 	testtier.Sequential(t)
 	random := rand.New(rand.NewPCG(1, 2))
-	l, m, followers := New(), model{}, make([]follower, 3)
+	l, m, followers := New(), model{}, []follower{{}, {removals: true}, {removals: true}}
+	defer func(bound int) { retention.RemovedReplicas = bound }(retention.RemovedReplicas)
+	retention.RemovedReplicas = 2
 	for step := range 3000 {
 		id := catalog.TabletID(1 + random.IntN(9))
 		r := m[id]
@@ -106,7 +110,7 @@ func TestFollowersConverge(t *testing.T) {
 			r.Rows, r.Sketches = r.Rows+1, map[int]*hll.Sketch{1: &s}
 		case choice < 19:
 			ctx, cancel := context.WithCancel(t.Context())
-			_, _ = l.Changes(ctx, m.source(cancel), flightproto.StatusVersion{}, false) // ends after one replica
+			_, _ = l.Changes(ctx, m.source(cancel), flightproto.StatusRequest{}, false) // ends after one replica
 			cancel()
 		case random.IntN(5) == 0:
 			l = New()
@@ -159,6 +163,26 @@ func TestOnlyChangesAreSent(t *testing.T) {
 	expect("a replica has left", [4]int{0, 0, 0, 2})
 	l = New()
 	expect("after a restart", [4]int{2, 0, 1, 0})
+	f.removals = true
+	delete(m, 1)
+	expect("a removal by id", [4]int{})
+}
+
+func TestLabelsAndSketchesFollowTheTable(t *testing.T) {
+	l, request := New(), flightproto.StatusRequest{}
+	source := model{1: {TabletStatus: flightproto.TabletStatus{Tablet: 1, Table: 7}}}.source(nil)
+	source.Describe = func(r *Replica) bool {
+		r.Sketches = map[int]*hll.Sketch{1: {5}}
+		return false
+	}
+	for added, name := range []string{"one", "two"} {
+		source.Metadata = &metastore.MetaSnapshot{Tables: []*catalog.Table{{ID: 7, Schema: "s", Name: name, Tablets: make([]catalog.Tablet, 1+added)}}}
+		c, err := l.Changes(t.Context(), source, request, true)
+		if err != nil || len(c.Worker.Tablets) != 1 || c.Worker.Tablets[0].Name != "s."+name || len(c.Sketches) != added {
+			t.Fatalf("table %s: %+v, %v", name, c, err)
+		}
+		request.Since = c.Version
+	}
 }
 
 func TestExtentsDifferAfterManyChanges(t *testing.T) {

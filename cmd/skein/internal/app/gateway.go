@@ -164,6 +164,7 @@ func (p *process) newGateway(address string, workers []string, statements config
 		}),
 		Address:      address,
 		Local:        p.workers,
+		LocalMeta:    p.localMeta,
 		Alone:        p.workers != nil,
 		Embedded:     p.embedded,
 		Files:        p.files,

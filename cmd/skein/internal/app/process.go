@@ -25,6 +25,7 @@ import (
 	"skein/internal/base/cpusched"
 	"skein/internal/config"
 	"skein/internal/files/store"
+	"skein/internal/metastore"
 )
 
 // errStarting is the readiness error of a process during startup.
@@ -52,6 +53,8 @@ type process struct {
 	fragments int
 	// workers maps Flight addresses to the workers in this process, which its gateway calls without the network.
 	workers map[string]*flightproto.Local
+	// localMeta returns the metadata of that worker.
+	localMeta func() *metastore.MetaSnapshot
 	// embedded says that the process serves only its own user, whose clients hold leases.
 	embedded bool
 	// files is the store that SQL may read and write.

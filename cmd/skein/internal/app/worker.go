@@ -221,6 +221,7 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 		return nil, nil, err
 	}
 	p.workers = map[string]*flightproto.Local{address: flightproto.NewLocal(w, rpc, rpc.Intercept)}
+	p.localMeta = node.Meta().Local
 	return node, &measuredWorker{w, rpc}, nil
 }
 
