@@ -52,7 +52,7 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 		Version: now.Version, ClusterID: now.ClusterID, Tables: permanent(now.Tables), Views: permanent(now.Views), Schemas: now.Schemas,
 		Comments: now.Comments, Settings: now.Settings, Users: now.Users, Policy: now.Policy, Nodes: now.InUse(), Objects: now.Objects,
 		Sequences: slices.DeleteFunc(slices.Clone(now.Sequences), func(q *metastore.SequenceState) bool {
-			return q.Temporary != nil || q.OwnerTable != 0 && !slices.ContainsFunc(now.Tables, func(t *catalog.Table) bool { return t.ID == q.OwnerTable })
+			return q.Temporary != nil || q.OwnerTable != 0 && metastore.VisibleTable(now, q.OwnerTable) == nil
 		}),
 	}
 	return dump, e.check(ctx, tx, func(a metastore.Access) error {

@@ -106,12 +106,13 @@ func exclude(c *metastore.MetaSnapshot, ids map[catalog.TableID]bool, note func(
 	})
 	gone := func(t *catalog.Table) bool { return ids[t.ID] }
 	c.Tables, c.Views = slices.DeleteFunc(c.Tables, gone), slices.DeleteFunc(c.Views, gone)
+	users := findSequenceUsers(c.Tables)
 	c.Sequences = slices.DeleteFunc(c.Sequences, func(q *metastore.SequenceState) bool {
 		if !ids[q.OwnerTable] {
 			return false
 		}
 		q.OwnerTable, q.OwnerColumn = 0, 0
-		return !slices.ContainsFunc(c.Tables, func(t *catalog.Table) bool { return usesSequence(t, q) })
+		return len(users.of(q)) == 0
 	})
 	return names
 }

@@ -178,7 +178,7 @@ func (r *restore) stagedObject(id catalog.ObjectID) *catalog.Object {
 // references returns a request with the current names of a member's dependencies.
 func (r *restore) references(id catalog.TableID) staging.Request {
 	request := staging.Request{Relations: map[catalog.TableID]staging.Name{}, Objects: map[catalog.ObjectID]string{}}
-	for _, other := range dependencies(r.source, id) {
+	for _, other := range dependencies(r.source, r.sourceOwners, id) {
 		if t := r.placed[other]; t != nil {
 			request.Relations[other] = staging.Name{Schema: r.staging(t.Schema), Name: t.Name}
 		} else if t = r.source.Relation(other); t != nil {

@@ -110,6 +110,7 @@ func (r *restore) findReplaced() error {
 		return sqlstate.New(sqlstate.DuplicateTable, "nothing was restored, because the cluster already has %s", firstNames(taken)).
 			WithHint("Overwrite with --replace, or restore single tables beside them with --table and --into.")
 	}
+	r.outsideUsers = findSequenceUsers(slices.DeleteFunc(slices.Clone(r.target.Tables), func(t *catalog.Table) bool { return replacement[t.ID] != 0 }))
 	return r.checkDependents(replacement)
 }
 
@@ -126,8 +127,9 @@ func (r *restore) checkDependents(replacement map[catalog.TableID]catalog.TableI
 		}
 	}
 	var dependents []string
+	owners := findSequenceOwners(r.target)
 	for _, id := range members(r.target) {
-		for _, needed := range dependencies(r.target, id) {
+		for _, needed := range dependencies(r.target, owners, id) {
 			by := replacement[needed]
 			switch o := r.source.Object(catalog.ObjectID(by)); {
 			case by == 0 || replacement[id] != 0:
@@ -148,7 +150,7 @@ func (r *restore) checkDependents(replacement map[catalog.TableID]catalog.TableI
 }
 
 // dependencies lists the members that cannot be dropped while one exists.
-func dependencies(c *metastore.MetaSnapshot, id catalog.TableID) []catalog.TableID {
+func dependencies(c *metastore.MetaSnapshot, owners sequenceOwners, id catalog.TableID) []catalog.TableID {
 	ids, t := needs(c, id), c.Relation(id)
 	if t == nil {
 		return ids
@@ -157,10 +159,5 @@ func dependencies(c *metastore.MetaSnapshot, id catalog.TableID) []catalog.Table
 	for _, key := range t.ForeignKeys {
 		ids = append(ids, key.Parent)
 	}
-	for _, q := range c.Sequences {
-		if q.OwnerTable != 0 && usesSequence(t, q) {
-			ids = append(ids, q.OwnerTable)
-		}
-	}
-	return ids
+	return append(ids, owners[id]...)
 }

@@ -42,6 +42,10 @@ type restore struct {
 	excluded map[catalog.TableID]bool
 	mu       sync.Mutex                 // guards skipped while several tables are worked on
 	skipped  map[catalog.TableID]string // with the reasons
+
+	sourceOwners sequenceOwners
+	// outsideUsers has the target's tables that are not replaced.
+	outsideUsers sequenceUsers
 }
 
 // Restore restores a backup, or some of its tables. It builds the tables and views in staging schemas,
@@ -105,6 +109,9 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 	if r.target, err = dumpCatalog(ctx, r.client); err != nil {
 		return err
 	}
+	metastore.Index(r.target, nil)
+	metastore.Index(r.manifest.Catalog, nil)
+	r.sourceOwners = findSequenceOwners(r.manifest.Catalog)
 	if err := r.requireSuperuser(ctx); err != nil {
 		return err
 	}

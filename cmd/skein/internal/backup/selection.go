@@ -55,11 +55,14 @@ func (r *restore) selectObjects() (*selection, error) {
 		}
 	}
 	s.substitutes = map[catalog.ObjectID]*catalog.Object{}
-	seen := map[catalog.TableID]bool{}
+	seen, isChosen := map[catalog.TableID]bool{}, map[catalog.TableID]bool{}
+	for _, t := range chosen {
+		isChosen[t.ID] = true
+	}
 	var place func(catalog.TableID)
 	place = func(id catalog.TableID) {
 		t, object := source.Relation(id), source.Object(catalog.ObjectID(id))
-		if seen[id] || object == nil && !slices.Contains(chosen, t) || r.excluded[id] || r.skipped[id] != "" {
+		if seen[id] || object == nil && !isChosen[id] || r.excluded[id] || r.skipped[id] != "" {
 			return
 		}
 		if seen[id] = true; object != nil {
@@ -96,11 +99,11 @@ func (r *restore) selectObjects() (*selection, error) {
 			place(catalog.TableID(object.ID))
 		}
 	}
+	users := findSequenceUsers(s.tables)
 	for _, q := range source.Sequences {
-		uses := func(t *catalog.Table) bool { return usesSequence(t, q) }
-		if own := len(o.Tables) == 0 && q.OwnerTable == 0 || s.placed[q.OwnerTable] != nil; own || slices.ContainsFunc(s.tables, uses) {
+		if own := len(o.Tables) == 0 && q.OwnerTable == 0 || s.placed[q.OwnerTable] != nil; own || len(users.of(q)) > 0 {
 			s.sequences, s.shared[q.ID] = append(s.sequences, q), !own
-			s.orphaned[q.ID] = !own && slices.Contains(chosen, source.Relation(q.OwnerTable))
+			s.orphaned[q.ID] = !own && isChosen[q.OwnerTable]
 		}
 	}
 	return s, nil
@@ -119,10 +122,6 @@ func notInBackup(source *metastore.MetaSnapshot, name client.Table) error {
 // stored returns the selected relations that have rows.
 func (s *selection) stored() []*catalog.Table {
 	return slices.DeleteFunc(slices.Concat(s.tables, s.views), func(t *catalog.Table) bool { return t.Kind() == catalog.KindView })
-}
-
-func usesSequence(t *catalog.Table, q *metastore.SequenceState) bool {
-	return slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.Default != "" && strings.Contains(c.Default, q.Reference()) })
 }
 
 // sequenceSchema returns the schema that a sequence is restored into.

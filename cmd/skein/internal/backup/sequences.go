@@ -73,5 +73,5 @@ func (r *restore) placeSequence(q *metastore.SequenceState) (s script) {
 
 // usedOutside reports whether a table that is not replaced takes defaults from a sequence.
 func (r *restore) usedOutside(q *metastore.SequenceState) bool {
-	return slices.ContainsFunc(r.target.Tables, func(t *catalog.Table) bool { return !slices.Contains(r.old, t) && usesSequence(t, q) })
+	return len(r.outsideUsers.of(q)) > 0
 }
