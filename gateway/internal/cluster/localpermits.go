@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/hlc"
+	"skein/internal/metastore"
 )
 
 // localPermitLife is how far ahead the only gateway permits a commit.
@@ -26,7 +27,7 @@ type permitted struct {
 }
 
 // grant returns the end of a permit that begins at the timestamp now.
-func (l *localPermits) grant(tables []*catalog.Table, now uint64) uint64 {
+func (l *localPermits) grant(meta *metastore.MetaSnapshot, tables []*catalog.Table, now uint64) uint64 {
 	until := hlc.TimestampOf(hlc.TimeOf(now).Add(localPermitLife))
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -34,6 +35,10 @@ func (l *localPermits) grant(tables []*catalog.Table, now uint64) uint64 {
 		l.until = map[permitted]uint64{}
 	}
 	for _, t := range tables {
+		// Only its creator writes a hidden table, and that write has committed before the table can be renamed.
+		if _, stored := meta.Table(t.ID); stored && metastore.VisibleTable(meta, t.ID) == nil {
+			continue
+		}
 		key := permitted{t.ID, t.Schema, t.Name}
 		l.until[key] = max(l.until[key], until)
 	}

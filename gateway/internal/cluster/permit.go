@@ -33,7 +33,7 @@ func (l *Lease) PermitWrite(ctx context.Context, tables ...*catalog.Table) (Perm
 		}
 	}
 	if l.alone {
-		p.until = l.local.grant(p.tables, l.clock.Now()) // before Current, so that a later rename finds it
+		p.until = l.local.grant(l.group.Current().Meta, p.tables, l.clock.Now()) // before Current, so that a later rename finds it
 	} else if len(p.tables) > 0 {
 		if err := l.requireLease(ctx, l.clock.Now()); err != nil {
 			return Permit{}, err

@@ -150,3 +150,15 @@ func TestWriteFollowsADefinitionAheadOfTheClock(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyWritesToVisibleTablesDelayARename(t *testing.T) {
+	table, now := &catalog.Table{ID: 1, Name: "t"}, hlc.TimestampOf(time.Now())
+	renamed := newSnapshot(&metastore.MetaSnapshot{Tables: []*catalog.Table{{ID: 1, Name: "u"}}}, nil)
+	for visible, meta := range map[bool]*metastore.MetaSnapshot{true: {Tables: []*catalog.Table{table}}, false: {Hidden: []metastore.HiddenTable{{Table: table}}}} {
+		var permits localPermits
+		permits.grant(meta, []*catalog.Table{table}, now)
+		if wait := permits.outstanding(renamed, now); (wait > 0) != visible {
+			t.Errorf("visible %t: the rename waits %v", visible, wait)
+		}
+	}
+}
