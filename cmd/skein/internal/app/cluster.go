@@ -153,7 +153,7 @@ func (a *metaClient) ask(ctx context.Context, address, command string, request, 
 	authority := a.authority
 	if a.secret == "" && command != metastore.CallSnapshot && command != consensus.MetaJoin && command != callVacancy {
 		var snapshot metastore.MetaSnapshot
-		if err := a.ask(ctx, address, metastore.CallSnapshot, metastore.SnapshotRequest{Stale: true}, &snapshot); err != nil {
+		if err := a.ask(ctx, address, metastore.CallSnapshot, metastore.RequestWithoutTables(), &snapshot); err != nil {
 			return err
 		}
 		authority = flightproto.NewAuthority(func() []catalog.SigningKey { return snapshot.Keys }, "", time.Now)

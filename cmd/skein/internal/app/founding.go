@@ -77,7 +77,7 @@ func (a *metaClient) askFounders(ctx context.Context, c config.Worker, others []
 	for _, address := range others {
 		go func() { // ends with ctx
 			var snapshot metastore.MetaSnapshot
-			err := a.ask(ctx, address, metastore.CallSnapshot, metastore.SnapshotRequest{Stale: true}, &snapshot)
+			err := a.ask(ctx, address, metastore.CallSnapshot, metastore.RequestWithoutTables(), &snapshot)
 			_, known := snapshot.Node(catalog.NodeID(c.NodeID))
 			answers <- answer{err == nil, err == nil && known}
 		}()

@@ -180,7 +180,7 @@ func (m *setMember) askPeer(ctx context.Context, ordinal int) (*metastore.MetaSn
 	var snapshot metastore.MetaSnapshot
 	var v vacancy
 	address := m.FlightOf(ordinal)
-	err := m.metaClient.ask(ctx, address, metastore.CallSnapshot, metastore.SnapshotRequest{Stale: true}, &snapshot)
+	err := m.metaClient.ask(ctx, address, metastore.CallSnapshot, metastore.RequestWithoutTables(), &snapshot)
 	switch {
 	case err == nil:
 		return &snapshot, nil
