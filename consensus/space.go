@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
 	"skein/internal/metastore"
+	"skein/internal/metastore/membership"
 	"skein/storage"
 )
 
@@ -134,11 +135,8 @@ func (s *diskSpace) reportedBytes(id catalog.TabletID) (bytes int64) {
 		return 0
 	}
 	for _, reports := range m.Reports {
-		for _, report := range reports {
-			if report.Tablet == id {
-				bytes = max(bytes, report.Bytes)
-			}
-		}
+		report, _ := membership.FindReport(reports, id)
+		bytes = max(bytes, report.Bytes)
 	}
 	return bytes
 }

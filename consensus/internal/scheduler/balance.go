@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -28,6 +29,8 @@ const (
 	movesPerNode = 2
 	// transfersPerRound bounds the leadership transfers of one node in a round.
 	transfersPerRound = 3
+	// planningWork bounds the planned transfers times the tablets, because the search for each visits all tablets.
+	planningWork = 1 << 17
 	// minTransferBackoff is the pause after an attempt to transfer a tablet's leadership, because each attempt briefly
 	// stalls its writers. The pause doubles with each failure, up to maxTransferBackoff.
 	minTransferBackoff = 5 * time.Second
@@ -52,6 +55,9 @@ type balancer struct {
 	reported time.Time        // when usage was last updated
 	backoffs map[catalog.TabletID]backoff
 	observer *observer
+	// resizing has the tables of examined that anyResizing has found.
+	resizing map[catalog.TableID]bool
+	examined *metastore.MetaSnapshot
 	// transferring says that the last round attempted a transfer from this node, or planned one to it.
 	transferring bool
 }
@@ -78,6 +84,7 @@ func newBalancer(cfg Config) *balancer {
 	return &balancer{
 		Config: cfg, lastSeen: map[catalog.NodeID]lastSeen{}, usage: map[uint64]usage{}, reported: time.Now(),
 		backoffs: map[catalog.TabletID]backoff{}, observer: newObserver(cfg),
+		resizing: map[catalog.TableID]bool{}, examined: &metastore.MetaSnapshot{},
 	}
 }
 
@@ -103,7 +110,7 @@ func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
 			fast = true
 			timer.Reset(min(d/fastRoundFactor, time.Until(end)))
 		}
-		if snapshot := b.Meta.Local(); b.Meta.IsLeader() && (slices.ContainsFunc(snapshot.Tables, resizing) || slices.ContainsFunc(snapshot.Internal, resizing)) {
+		if snapshot := b.Meta.Local(); b.Meta.IsLeader() && b.anyResizing(snapshot) {
 			b.updateLiveness(snapshot)
 			plan, _ := b.plan(snapshot)
 			for _, m := range plan.Moves {
@@ -130,6 +137,19 @@ func (b *balancer) progressing(snapshot *metastore.MetaSnapshot) bool {
 	})
 }
 
+// anyResizing reports whether a visible or internal table is resizing. It examines only the tables that have changed
+// since its last call.
+func (b *balancer) anyResizing(snapshot *metastore.MetaSnapshot) bool {
+	for was, is := range metastore.ChangedTables(b.examined, snapshot) {
+		delete(b.resizing, cmp.Or(is, was).ID)
+		if is != nil && resizing(is) && (metastore.IsInternal(is.ID) || slices.Contains(snapshot.Tables, is)) {
+			b.resizing[is.ID] = true
+		}
+	}
+	b.examined = snapshot
+	return len(b.resizing) > 0
+}
+
 // resizing reports whether a tablet has more or fewer replicas than its table asks for.
 func resizing(t *catalog.Table) bool {
 	return slices.ContainsFunc(t.Tablets, func(tablet catalog.Tablet) bool { return len(tablet.Replicas) != t.Replicas })
@@ -139,7 +159,8 @@ func resizing(t *catalog.Table) bool {
 func (b *balancer) plan(snapshot *metastore.MetaSnapshot) (plan placement.Plan, even bool) {
 	nodes, tablets := b.describe(snapshot)
 	plan = placement.Make(nodes, tablets, placement.Limits{
-		Moves: int(snapshot.SettingInt(metastore.SettingRebalanceMoves)) - len(snapshot.Moves), PerNode: movesPerNode, Transfers: len(tablets),
+		Moves: int(snapshot.SettingInt(metastore.SettingRebalanceMoves)) - len(snapshot.Moves), PerNode: movesPerNode,
+		Transfers: min(len(tablets), max(planningWork/max(len(tablets), 1), transfersPerRound*len(nodes))),
 	})
 	return plan, snapshot.SettingBool(metastore.SettingRebalance) && allReported(tablets)
 }
@@ -166,13 +187,22 @@ func (b *balancer) report(ctx context.Context) error {
 		list = append(list, report)
 	}
 	b.usage = now
-	if slices.Equal(list, b.Meta.Local().Reports[b.NodeID]) {
+	snapshot := b.Meta.Local()
+	if slices.Equal(list, snapshot.Reports[b.NodeID]) {
 		return nil
+	}
+	parts := []metastore.ReportTablets{{Node: b.NodeID, Tablets: list}}
+	if snapshot.Compatibility.Open(compat.SleepingGroups) {
+		parts = membership.PartialReports(b.NodeID, snapshot.Reports[b.NodeID], list)
 	}
 	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
-	_, err := b.Meta.Submit(ctx, metastore.ReportTablets{Node: b.NodeID, Tablets: list})
-	return err
+	for _, part := range parts {
+		if _, err := b.Meta.Submit(ctx, part); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // round makes a plan and executes this node's part of it.

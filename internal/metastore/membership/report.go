@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"slices"
 
 	"skein/catalog"
@@ -12,6 +13,56 @@ import (
 type ReportTablets struct {
 	Node    catalog.NodeID `json:"node"`
 	Tablets []TabletReport `json:"tablets"` // by id
+	// Partial keeps the tablets of the previous report that are in neither Tablets nor Gone. It needs the gate
+	// compat.SleepingGroups.
+	Partial bool               `json:"partial,omitempty"`
+	Gone    []catalog.TabletID `json:"gone,omitempty"` // ascending
+}
+
+// maxReportChanges bounds the tablets of a partial report, so that it fits a log entry.
+const maxReportChanges = 4096
+
+// PartialReports returns the reports that turn one list of a node into another. Both lists are ordered by id.
+func PartialReports(node catalog.NodeID, before, after []TabletReport) (parts []ReportTablets) {
+	part := func() *ReportTablets {
+		if n := len(parts); n == 0 || len(parts[n-1].Tablets)+len(parts[n-1].Gone) == maxReportChanges {
+			parts = append(parts, ReportTablets{Node: node, Partial: true})
+		}
+		return &parts[len(parts)-1]
+	}
+	for _, r := range after {
+		if was, ok := FindReport(before, r.Tablet); !ok || was != r {
+			p := part()
+			p.Tablets = append(p.Tablets, r)
+		}
+	}
+	for _, r := range before {
+		if _, ok := FindReport(after, r.Tablet); !ok {
+			p := part()
+			p.Gone = append(p.Gone, r.Tablet)
+		}
+	}
+	return parts
+}
+
+// FindReport finds a tablet in a list that is ordered by id.
+func FindReport(list []TabletReport, id catalog.TabletID) (TabletReport, bool) {
+	if at, ok := slices.BinarySearchFunc(list, id, func(r TabletReport, id catalog.TabletID) int { return cmp.Compare(r.Tablet, id) }); ok {
+		return list[at], true
+	}
+	return TabletReport{}, false
+}
+
+// over returns the whole report that a partial one makes of a previous list.
+func (r *ReportTablets) over(previous []TabletReport) *ReportTablets {
+	list := slices.DeleteFunc(slices.Clone(previous), func(was TabletReport) bool {
+		_, gone := slices.BinarySearch(r.Gone, was.Tablet)
+		_, changed := FindReport(r.Tablets, was.Tablet)
+		return gone || changed
+	})
+	list = append(list, r.Tablets...)
+	slices.SortStableFunc(list, func(a, b TabletReport) int { return cmp.Compare(a.Tablet, b.Tablet) })
+	return &ReportTablets{Node: r.Node, Tablets: list}
 }
 
 // TabletReport describes a tablet in rounded figures, so that small changes cause no new report.
@@ -32,6 +83,9 @@ func (r TabletReport) Stored() int64 { return r.Bytes + r.History }
 func (s *Set) Report(r *ReportTablets) *sqlstate.Error {
 	if _, err := s.get(r.Node); err != nil {
 		return err
+	}
+	if r.Partial {
+		r = r.over(s.reports[r.Node])
 	}
 	if !slices.Equal(s.reports[r.Node], r.Tablets) {
 		s.reports[r.Node] = r.Tablets
