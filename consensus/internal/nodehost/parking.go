@@ -10,8 +10,8 @@ import (
 )
 
 // Parking takes replicas off dragonboat's list without stopping them. dragonboat visits each listed replica fourteen
-// times a second. A parked replica gets no ticks and no messages, so it must be its group's only member. Requests for
-// it fail with ErrShardNotFound.
+// times a second. A parked replica gets no ticks and no messages, and requests for it
+// fail with ErrShardNotFound.
 //
 // A parked replica keeps its state, its leadership and the reference that holds it open, so unparking needs no election
 // and no write. Parking is safe for concurrent use.

@@ -51,21 +51,27 @@ func (l *link) SendMessageBatch(batch raftpb.MessageBatch) error {
 	for i := 0; i < len(batch.Requests) && l.transport.sending != nil; i++ {
 		l.transport.sending(&batch.Requests[i])
 	}
+	l.send(func(c *connection) error { return c.SendMessageBatch(batch) })
+	return nil
+}
+
+// send calls write with a connection, and reports whether that has succeeded.
+func (l *link) send(write func(*connection) error) bool {
 	for range 2 { // The existing connection may turn out to be closed.
 		if l.conn != nil && (syncutil.IsClosed(l.ended) || l.transport.book.IsLost(l.conn.peer)) {
 			l.Close()
 		}
 		if l.conn == nil && !l.connect() {
-			return nil
+			return false
 		}
-		err := l.conn.SendMessageBatch(batch)
+		err := write(l.conn)
 		if err == nil {
-			return nil
+			return true
 		}
 		l.transport.log.Info("sending Raft messages failed", "to", l.address, "error", err)
 		l.Close()
 	}
-	return nil
+	return false
 }
 
 // connect dials the peer, unless the link is backing off.

@@ -1,0 +1,39 @@
+package nodehost
+
+import "sync"
+
+// Progress is the Raft state of a running replica at one moment.
+type Progress struct {
+	Term, Leader uint64
+	// Index is the last committed entry.
+	Index uint64
+	// Idle says that the replica has applied that entry, and holds none in memory that follows it. Its group has no
+	// learner, and no leadership transfer is in progress.
+	Idle bool
+	// Matched has an element for each voter, by replica id. On a leader, it is the last entry that the voter has stored.
+	Matched map[uint64]uint64
+}
+
+// Progress returns the state of a replica. It returns the zero value if the replica is parked or stopped.
+func (p *Parking) Progress(group uint64) (now Progress, err error) {
+	replica, ok := p.starter.replicas.Load(group)
+	if !ok {
+		return now, nil
+	}
+	err = catch(func() error {
+		mu := field(replica, "raftMu").Addr().Interface().(*sync.Mutex)
+		mu.Lock()
+		defer mu.Unlock()
+		raft := field(replica, "p", "raft").Interface()
+		number := func(path ...string) uint64 { return field(raft, path...).Uint() }
+		now = Progress{Term: number("term"), Leader: number("leaderID"), Index: number("log", "committed"), Matched: map[uint64]uint64{}}
+		applied := field(replica, "sm").Interface().(interface{ GetLastApplied() uint64 }).GetLastApplied()
+		end := number("log", "inmem", "markerIndex") + uint64(field(raft, "log", "inmem", "entries").Len())
+		now.Idle = applied == now.Index && end <= now.Index+1 && number("leaderTransferTarget") == 0 && field(raft, "nonVotings").Len() == 0
+		for id, remote := range field(raft, "remotes").Seq2() {
+			now.Matched[id.Uint()] = field(remote.Interface(), "match").Uint()
+		}
+		return nil
+	})
+	return now, err
+}
