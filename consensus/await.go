@@ -17,8 +17,9 @@ func (h *Host) awaitLeaders(ctx context.Context, request metastore.AwaitLeaders)
 	for pending := request.Tablets; ; {
 		changed := h.changed.Next()
 		pending = slices.DeleteFunc(pending, func(id catalog.TabletID) bool {
+			_, err := h.running(id)
 			leader, led := h.Leader(id)
-			if _, err := h.replicas.running(id); err != nil || !led {
+			if err != nil || !led {
 				return false
 			}
 			reply.Leaders[id] = leader

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/catalog"
@@ -79,6 +78,7 @@ func (s *campaigner) onDisconnect(address string) {
 			return
 		}
 		for _, node := range s.host.book.NodesAt(address) {
+			s.host.sleepers.peers.Exited(node) // The sleeping groups presume other leaders, and need no election.
 			s.failOver(node)
 		}
 	})
@@ -97,14 +97,11 @@ func (s *campaigner) failOver(node catalog.NodeID) {
 // as soon as it has applied its committed entries.
 func (s *campaigner) started(g *group, members []uint64, term uint64) {
 	s.schedule(g, members, term)
-	starter := s.host.starter
-	if starter == nil {
+	if s.host.starter == nil {
 		return
 	}
 	s.host.background(func(ctx context.Context) {
-		if err := starter.Prime(ctx, g.id); err != nil {
-			g.log.Error("the replica starts slowly", "error", err)
-		}
+		g.prime(ctx)
 		s.mu.Lock()
 		var batch []raftpb.Message
 		if v := s.campaigns[g]; v != nil && v.first {
@@ -118,16 +115,24 @@ func (s *campaigner) started(g *group, members []uint64, term uint64) {
 	})
 }
 
-// schedule makes the local replica of a leaderless group campaign when its turn comes. For a new group, term is the
-// founding term, so that a leader that was just elected is not mistaken for the dead one. Otherwise term is 0, and the
+// woken makes a replica campaign for its group, which has slept in a term. It does nothing if the replica still leads, or
+// if an election has begun since.
+func (s *campaigner) woken(g *group, term uint64) {
+	if now := g.raftLeader(); now.Term == term && now.LeaderID != g.replica {
+		s.started(g, []uint64{g.replica}, term)
+	}
+}
+
+// schedule makes the local replica of a leaderless group campaign when its turn comes. term is the one in which the
+// group was founded or has slept, so that a leader that was just elected is not mistaken for the dead one. With 0, the
 // replica's last known term is used.
 func (s *campaigner) schedule(g *group, members []uint64, term uint64) {
 	now := time.Now()
 	v := &campaign{term: term, due: now, end: now.Add(campaignLimit), timeout: campaignTimeout}
-	if info := g.leader.Load(); info != nil && term == 0 {
+	if info := g.raftLeader(); term == 0 || term == info.Term {
 		v.leader, v.leaderTerm, v.term = info.LeaderID, info.Term, info.Term
 	}
-	// The former leader gets no turn, unless it is the local replica after quiescence.
+	// The former leader gets no turn, unless it is the local replica.
 	members = slices.DeleteFunc(members, func(id uint64) bool { return id == v.leader && id != g.replica })
 	at := slices.Index(members, g.replica)
 	if at < 0 {
@@ -185,10 +190,7 @@ func (s *campaigner) dueMessages(now time.Time) (batch []raftpb.Message) {
 // appendIfDue appends a campaign's TimeoutNow if it is due, and deletes the campaign if it is finished. The caller
 // holds s.mu.
 func (s *campaigner) appendIfDue(batch []raftpb.Message, g *group, v *campaign, now time.Time) []raftpb.Message {
-	var info raftio.LeaderInfo
-	if known := g.leader.Load(); known != nil {
-		info = *known
-	}
+	info := g.raftLeader()
 	led := info.LeaderID != 0 && (info.LeaderID != v.leader || info.Term != v.leaderTerm)
 	switch {
 	case led || syncutil.IsClosed(g.closed) || now.After(v.end):

@@ -59,8 +59,11 @@ func (h *Host) isBehind(ctx context.Context, id catalog.TabletID) bool {
 		return ok && metastore.HasReplica(tablet, h.cfg.NodeID)
 	case r.health() != nil:
 		return false
-	case r.singleReplica.Load():
+	case r.singleReplica.Load() || !r.isOpen():
 		return !r.isOpen()
+	}
+	if asleep, behind := r.sleeper.behind(); asleep {
+		return behind
 	}
 	ctx, cancel := context.WithTimeout(FailFast(ctx), minTimeout)
 	defer cancel()

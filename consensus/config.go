@@ -80,8 +80,8 @@ type Config struct {
 	InFlightBytes int64
 	// Drain is how long a move waits for the readers and writers of the old replica, 0 for the default.
 	Drain time.Duration
-	// RestAfter is how long a single-replica tablet must go without writes before it quiesces, 0 for the default. It is
-	// parked after a thirtieth of that time.
+	// RestAfter is how long a tablet stays parked before it quiesces, 0 for the default. It is parked when it has been
+	// idle for a thirtieth of that time.
 	RestAfter time.Duration
 	// BalanceEvery is the mean interval between rounds of the balancer, 0 for the default.
 	BalanceEvery time.Duration

@@ -18,6 +18,7 @@ func (h *Host) ReportDamage(id catalog.TabletID, cause error) bool {
 func (h *Host) damaged(r *replica, cause error) bool {
 	unreplicated := r.unreplicated()
 	err := fmt.Errorf("%w: %w", ErrReplicaDamaged, cause)
+	h.replicas.everDamaged.Store(true)
 	if !r.damage.CompareAndSwap(nil, &err) {
 		return !unreplicated
 	}

@@ -19,6 +19,8 @@
 //	group.propose       proposals, retries and deduplication
 //	readTracker         read leases and closed timestamps
 //	quiescence          parking and stopping of idle replicas
+//	sleeper             the presumed leader of such a replica, and its waking
+//	opener              replicas that open after the node has started
 //	campaigner          elections that do not wait for a timeout
 //	leaderships         leadership transfers before a stop or a full disk
 //	raftLogs            the log stores, which logTrimmer keeps small
@@ -43,6 +45,7 @@
 //	raftdir     dragonboat's files
 //	datadir     identity and lock of a data directory
 //	generation  detection of copied and rolled-back directories
+//	sleep       what a sleeping replica knows of its group
 //	transport   Raft messages over TCP and TLS
 //	scheduler   rebalancing, splits and merges
 //	recovery    groups that have lost their quorum

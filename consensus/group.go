@@ -38,7 +38,7 @@ type group struct {
 	removed atomic.Int64 // when the group removed this replica, in Unix nanoseconds; 0 while it is a member
 
 	// singleReplica enables the fast path of a group with one member: reads need no lease and no ReadIndex, the log
-	// retains nothing for followers, and the replica may quiesce. The path relies on two invariants:
+	// retains nothing for followers, and it is read while asleep. The path relies on two invariants:
 	//
 	//   - Every acknowledged write was applied here. After a start, that holds only once the replica has replayed its
 	//     log, which caughtUp records. Until then singleReplica itself comes from metadata that may be stale, so
@@ -53,8 +53,8 @@ type group struct {
 	// group that may grow. Both are set before the start.
 	learner, onlyVoter bool
 
-	quiescence  quiescence
-	unquiescing atomic.Bool // the replica has restarted after quiescence, and is not yet re-elected
+	quiescence quiescence
+	sleeper    sleeper
 
 	// releaseLease, if not nil, is called before a leadership transfer. Proposals wait for the transfer until paused
 	// (in Unix nanoseconds), or until the leader is no longer pausedBy.
@@ -80,6 +80,7 @@ func newGroup(h *Host, id, replica uint64, log *slog.Logger) *group {
 		host: h, id: id, replica: replica, log: log,
 		opened: make(chan struct{}), closed: make(chan struct{}), quiescence: quiescence{lockCh: make(chan struct{}, 1)},
 	}
+	g.sleeper.group = g
 	g.leaderless.Store(&leaderless{since: time.Now()})
 	return g
 }
@@ -182,10 +183,10 @@ func (g *group) recordApplied(index uint64, bytes int) {
 // singleReplicaLogDivisor divides Config.LogBytes for a group of one replica.
 const singleReplicaLogDivisor = 4
 
-// truncateLog syncs the state machine and deletes the log up to an index. It skips a quiesced replica.
+// truncateLog syncs the state machine and deletes the log up to an index.
 func (g *group) truncateLog(ctx context.Context, upTo uint64) {
 	const timeout = time.Minute
-	if g.quiescence.quiesced.Load() || g.acquire(ctx) != nil {
+	if g.acquire(ctx) != nil {
 		return
 	}
 	defer g.release()
@@ -205,12 +206,20 @@ func (g *group) truncateLog(ctx context.Context, upTo uint64) {
 	}
 }
 
-// leaderReplica is the group's leader as far as this replica knows, 0 for none.
+// leaderReplica is the group's leader as far as this replica knows, 0 for none. A sleeping group's leader is presumed.
 func (g *group) leaderReplica() uint64 {
-	if info := g.leader.Load(); info != nil {
-		return info.LeaderID
+	if presumed := g.sleeper.presumed.Load(); presumed != nil {
+		return *presumed
 	}
-	return 0
+	return g.raftLeader().LeaderID
+}
+
+// raftLeader is the leader and the term that dragonboat has last reported.
+func (g *group) raftLeader() raftio.LeaderInfo {
+	if info := g.leader.Load(); info != nil {
+		return *info
+	}
+	return raftio.LeaderInfo{}
 }
 
 func (g *group) isOpen() bool {

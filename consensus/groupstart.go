@@ -10,6 +10,7 @@ import (
 
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/config"
+	"github.com/lni/dragonboat/v4/raftio"
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
 	"skein/catalog"
@@ -85,6 +86,30 @@ func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied
 	}
 	h.startFirstElection(g, found, known)
 	return nil
+}
+
+// startAsleep opens a stored replica as quiesced, if its log needs no replay. It reports whether it has done so.
+func (h *Host) startAsleep(ctx context.Context, r *replica) (bool, error) {
+	if h.logs.shared == nil || h.replicas.logOwner(r.tabletID) != r.replica || !r.maySleep() {
+		return false, nil
+	}
+	applied := r.sm.tablet.Applied()
+	at, ok, err := h.logs.position(r.group, applied)
+	if !ok {
+		return false, err
+	}
+	if err := r.quiescence.lock(ctx); err != nil {
+		return false, err
+	}
+	defer r.quiescence.unlock()
+	r.quiescence.run = newRun(r.sm)
+	close(r.quiescence.run.closed)
+	r.quiescence.quiesced.Store(true)
+	r.leader.Store(&raftio.LeaderInfo{ShardID: r.id, ReplicaID: r.replica, Term: at.Term})
+	h.leaders.add(r.group)
+	r.sleeper.begin(at, false, 0)
+	r.open(nil, applied)
+	return true, nil
 }
 
 // startFirstElection campaigns at once in a group that cannot have a leader yet: a new group, or one whose only voter

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
@@ -24,6 +26,8 @@ const (
 	leaderHeadStart = 500 * time.Millisecond
 	// handOverFences bounds the tablets of one table that are fenced concurrently.
 	handOverFences = 64
+	// handOverTables bounds the tables whose tablets are woken concurrently, because a DROP SCHEMA can end thousands.
+	handOverTables = 16
 	// handOverBytes is about the size of the records in one HandOver.
 	handOverBytes = machine.MaxEntryBytes / 4
 )
@@ -42,14 +46,14 @@ type handOvers struct {
 func (o *handOvers) run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
-	known := map[catalog.TableID]*metastore.DroppedTable{}
+	known, turns := map[catalog.TableID]*metastore.DroppedTable{}, semaphore.NewWeighted(handOverTables)
 	for {
 		changed := o.meta.sm.version.Next()
 		dropped, differs := map[catalog.TableID]*metastore.DroppedTable{}, false
 		for _, d := range o.meta.Local().Dropped {
 			id := d.Table.ID
 			if dropped[id], differs = d, differs || known[id] != d; known[id] == nil {
-				tasks.Go(func() { o.drain(ctx, id) })
+				tasks.Go(func() { o.drain(ctx, id, turns) })
 			}
 		}
 		if differs || len(dropped) != len(known) {
@@ -65,18 +69,18 @@ func (o *handOvers) run(ctx context.Context) {
 }
 
 // drain retries the hand-over until a dropped table has no replicas here.
-func (o *handOvers) drain(ctx context.Context, id catalog.TableID) {
+func (o *handOvers) drain(ctx context.Context, id catalog.TableID, turns *semaphore.Weighted) {
 	began := time.Now()
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+	for pause := 10 * time.Millisecond; turns.Acquire(ctx, 1) == nil; pause = min(2*pause, 2*time.Second) {
 		list := o.meta.Local().Dropped
-		at := slices.IndexFunc(list, func(d *metastore.DroppedTable) bool { return d.Table.ID == id })
-		if at < 0 || !slices.ContainsFunc(list[at].Table.Tablets, func(t catalog.Tablet) bool { return metastore.HasReplica(&t, o.host.cfg.NodeID) }) {
-			return
+		at, ok := slices.BinarySearchFunc(list, id, func(d *metastore.DroppedTable, id catalog.TableID) int { return cmp.Compare(d.Table.ID, id) })
+		here := ok && slices.ContainsFunc(list[at].Table.Tablets, func(t catalog.Tablet) bool { return metastore.HasReplica(&t, o.host.cfg.NodeID) })
+		if here {
+			if err := o.attempt(ctx, list[at], time.Since(began) >= leaderHeadStart); err != nil && ctx.Err() == nil {
+				o.host.log.Warn("handing over the commit records of a dropped table failed, will retry", "table_id", uint64(id), "error", err)
+			}
 		}
-		if err := o.attempt(ctx, list[at], time.Since(began) >= leaderHeadStart); err != nil && ctx.Err() == nil {
-			o.host.log.Warn("handing over the commit records of a dropped table failed, will retry", "table_id", uint64(id), "error", err)
-		}
-		if !syncutil.Sleep(ctx, pause) {
+		if turns.Release(1); !here || !syncutil.Sleep(ctx, pause) {
 			return
 		}
 	}

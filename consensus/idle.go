@@ -2,8 +2,11 @@ package consensus
 
 import (
 	"context"
-	"math"
+	"slices"
 	"time"
+
+	"skein/consensus/internal/nodehost"
+	"skein/consensus/internal/sleep"
 )
 
 // defaultQuiesceAfter is the default of Config.RestAfter.
@@ -15,7 +18,10 @@ const retiredDivisor = 60
 // parkDivisor divides Config.RestAfter to give the idle time after which a replica is parked.
 const parkDivisor = 30
 
-// idleReplicas parks and quiesces the replicas that receive no writes (see quiescence). It also helps to close those
+// maxParked bounds the memory of parked replicas. Beyond it, those that were parked first quiesce early.
+const maxParked = 1024
+
+// idleReplicas parks and quiesces the replicas that have no requests (see quiescence). It also helps to close those
 // replicas when the host closes, because dragonboat does not list them.
 type idleReplicas struct {
 	replicas *replicaSet
@@ -32,35 +38,50 @@ func (d idleReplicas) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		for _, r := range d.list(time.Now()) {
-			if err := r.quiesceIfIdle(ctx); err != nil && ctx.Err() == nil {
+		running, parked := d.list(time.Now())
+		for _, r := range running {
+			if err := r.parkIfIdle(ctx); err != nil && ctx.Err() == nil {
+				r.log.Debug("parking the replica failed", "error", err)
+			}
+		}
+		for _, r := range parked {
+			if err := r.quiesce(ctx); err != nil && ctx.Err() == nil {
 				r.log.Debug("quiescing the replica failed", "error", err)
 			}
 		}
 	}
 }
 
-// list returns the candidates for parking or quiescence. It takes no replica's lock, so maybeQuiesce checks again.
-func (d idleReplicas) list(now time.Time) (list []*replica) {
+// list returns the running leaders that may be due for parking, and the parked replicas that are due to quiesce. It takes
+// no replica's lock, so group.park checks again.
+func (d idleReplicas) list(now time.Time) (running, parked []*replica) {
+	var staying []*replica
+	since := map[*replica]time.Time{}
 	for _, r := range d.replicas.all() {
-		if r.quiescence.quiesced.Load() || !r.singleReplica.Load() {
-			continue
-		}
-		after := r.quiesceAfter()
-		if r.quiescence.parked.Load() == nil {
-			after = min(after, d.after/parkDivisor)
-		}
-		if now.Sub(time.Unix(0, r.proposed.Load())) > after && r.unreplicated() && r.leads() && r.isOpen() && r.health() == nil {
-			list = append(list, r)
+		switch {
+		case r.quiescence.quiesced.Load():
+		case r.quiescence.parked.Load() != nil:
+			if since[r] = r.sleeper.asleepSince(); now.Sub(since[r]) > r.quiesceAfter() {
+				parked = append(parked, r)
+			} else {
+				staying = append(staying, r)
+			}
+		case now.Sub(time.Unix(0, r.proposed.Load())) > d.after/parkDivisor && r.leads() && r.isOpen() && r.health() == nil:
+			running = append(running, r)
 		}
 	}
-	return list
+	if excess := len(staying) - maxParked; excess > 0 {
+		slices.SortFunc(staying, func(a, b *replica) int { return since[a].Compare(since[b]) })
+		parked = append(parked, staying[:excess]...)
+	}
+	return running, parked
 }
 
 // unparkAll returns the parked replicas to dragonboat, so that it closes them. ctx is the host's, and has ended.
 func (d idleReplicas) unparkAll(ctx context.Context) {
 	for _, r := range d.replicas.all() {
 		r.quiescence.lockCh <- struct{}{}
+		r.quiescence.stopped = true // A late notice must not park it again.
 		r.unpark(ctx)
 		r.quiescence.unlock()
 	}
@@ -77,24 +98,78 @@ func (d idleReplicas) closeQuiesced() {
 	}
 }
 
-// quiesceAfter is how long the replica must have been idle before it quiesces.
+// quiesceAfter is how long the replica stays parked before it quiesces.
 func (r *replica) quiesceAfter() time.Duration {
-	if r.quiescence.truncationPending.Load() {
-		return math.MaxInt64
-	}
 	if r.sm.tablet.Retired() {
 		return r.host.cfg.RestAfter / retiredDivisor
 	}
 	return r.host.cfg.RestAfter
 }
 
-// quiesceIfIdle parks or quiesces an idle replica. It first prepares a read, which replays the log and resolves every
-// ambiguous write. Later reads then need nothing from dragonboat. Any entry that remains cannot change what they see.
-func (r *replica) quiesceIfIdle(ctx context.Context) error {
+// parkIfIdle parks an idle leader, and so its group.
+func (r *replica) parkIfIdle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()
-	if err := r.reads.awaitReadable(ctx, r.host.clock.Now()); err != nil {
-		return err
+	if r.singleReplica.Load() {
+		// Preparing a read replays the log and resolves every ambiguous write. Later reads then need nothing from
+		// dragonboat. Any entry that remains cannot change what they see.
+		if err := r.reads.awaitReadable(ctx, r.host.clock.Now()); err != nil {
+			return err
+		}
 	}
-	return r.maybeQuiesce(ctx, r.host.cfg.RestAfter/parkDivisor, r.quiesceAfter())
+	if !r.maySleep() {
+		return nil
+	}
+	_, err := r.park(ctx, r.host.cfg.RestAfter/parkDivisor, r.leadsIdleGroup)
+	return err
+}
+
+// maySleep reports whether nothing outside Raft needs the replica's group awake. Locks and prepared transactions rely on
+// an elected leader, and a membership change on all members.
+func (r *replica) maySleep() bool {
+	if r.singleReplica.Load() {
+		return r.unreplicated()
+	}
+	if !r.host.sleepers.enabled() || r.health() != nil {
+		return false
+	}
+	metadata := r.host.localMetadata()
+	_, moves := metadata.Move(r.tabletID)
+	_, repaired := metadata.Repair(r.tabletID)
+	return !moves && !repaired && len(r.sm.tablet.InDoubt()) == 0 && !(r.leads() && r.host.replicas.holdsLocks(r.tabletID))
+}
+
+// leadsIdleGroup reports whether the replica leads the members that the metadata lists, and all that are up have its whole
+// log. The others catch up when they return, so a dead node does not keep every group awake.
+func (r *replica) leadsIdleGroup(now nodehost.Progress) bool {
+	members, current := r.memberNodes(), 0
+	for id, node := range members {
+		matched, votes := now.Matched[id]
+		up := id == r.replica || r.host.sleepers.peers.Up(node)
+		if !votes || up && matched != now.Index {
+			return false
+		}
+		if up {
+			current++
+		}
+	}
+	return now.Leader == r.replica && len(now.Matched) == len(members) && 2*current > len(members)
+}
+
+// followToSleep parks a follower whose leader has gone to sleep. If the follower must stay awake, it wakes the leader
+// again, because it would otherwise call an election.
+func (r *replica) followToSleep(n sleep.Notice) {
+	ctx, cancel := context.WithTimeout(r.host.ctx, r.host.cfg.Heartbeat)
+	defer cancel()
+	parked, err := r.park(ctx, r.host.cfg.RestAfter/parkDivisor, func(now nodehost.Progress) bool {
+		return n.Position == sleep.Position{Term: now.Term, Index: now.Index, Leader: now.Leader} && r.maySleep()
+	})
+	switch {
+	case parked:
+	case r.sleeper.asleep():
+		r.sleeper.observe(n)
+	default:
+		r.log.Debug("the replica does not follow its leader to sleep", "error", err)
+		r.sleeper.tell(n.From, sleep.Wake, n.Position)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/catalog"
 	"skein/consensus/internal/nodehost"
 	"skein/internal/metastore/metastoretest"
 	"skein/storage"
@@ -23,24 +24,31 @@ func TestIdleReplicasAreParkedBeforeTheyQuiesce(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := newFakeHost(t)
-	single, written := h.addReplica(1, 1, 1), time.Now()
-	h.addReplica(2, 3, 1)
+	single, replicated, written := h.addReplica(1, 1, 1), h.addReplica(2, 3, 1), time.Now()
 	h.addReplica(3, 1, 0)
+	h.addReplica(4, 3, 2)
 	for _, r := range h.replicas.all() {
-		r.sm = &tabletSM{tablet: rows}
 		r.proposed.Store(written.UnixNano())
 	}
-	expect := func(when string, after time.Duration, want ...*replica) {
+	park := func(r *replica, after time.Duration) {
+		r.sm, r.sleeper.since = &tabletSM{tablet: rows}, written.Add(after)
+		r.quiescence.parked.Store(new(nodehost.Parked))
+	}
+	expect := func(when string, after time.Duration, toPark, toQuiesce []*replica) {
 		t.Helper()
-		if got := h.idle.list(written.Add(after)); !slices.Equal(got, want) {
-			t.Errorf("%s: %d replicas are idle, want %d", when, len(got), len(want))
+		if running, parked := h.idle.list(written.Add(after)); !slices.Equal(running, toPark) || !slices.Equal(parked, toQuiesce) {
+			t.Errorf("%s: %d replicas are to be parked and %d quiesced, want %d and %d", when, len(running), len(parked), len(toPark), len(toQuiesce))
 		}
 	}
-	expect("soon after a write", defaultQuiesceAfter/parkDivisor)
-	expect("when parking is due", defaultQuiesceAfter/parkDivisor+1, single)
-	single.quiescence.parked.Store(new(nodehost.Parked))
-	expect("while parked", defaultQuiesceAfter)
-	expect("when quiescence is due", defaultQuiesceAfter+1, single)
-	single.quiescence.truncationPending.Store(true)
-	expect("before the log is truncated", time.Hour)
+	both := []*replica{single, replicated}
+	expect("soon after a write", defaultQuiesceAfter/parkDivisor, nil, nil)
+	expect("when parking is due", defaultQuiesceAfter/parkDivisor+1, both, nil)
+	park(single, 1)
+	park(replicated, 0)
+	expect("while parked", defaultQuiesceAfter, nil, nil)
+	expect("when quiescence is due", defaultQuiesceAfter+2, nil, both)
+	for id := range catalog.TabletID(maxParked - 1) {
+		park(h.addReplica(5+id, 1, 1), 2)
+	}
+	expect("with one parked replica too many", 2, nil, both[1:])
 }

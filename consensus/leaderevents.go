@@ -25,16 +25,16 @@ func (l *leaderEvents) LeaderUpdated(info raftio.LeaderInfo) {
 	if !ok || g.replica != info.ReplicaID {
 		return
 	}
-	if info.LeaderID != 0 || !g.unquiescing.Load() { // A replica that unquiesces keeps counting as the leader.
-		if former := g.leaderReplica(); former != 0 && info.LeaderID == 0 {
-			g.leaderless.Store(&leaderless{former, time.Now()})
-		}
-		unquiesced := g.unquiescing.Swap(false)
-		if before := g.leader.Swap(&info); info.LeaderID == g.replica && !unquiesced && (before == nil || *before != info) {
-			l.elections.Add(1)
-		}
-		g.notify()
+	former, presumed := g.leaderReplica(), g.sleeper.presumed.Load() != nil
+	if former != 0 && info.LeaderID == 0 && !presumed {
+		g.leaderless.Store(&leaderless{former, time.Now()})
 	}
+	// The election of a presumed leader changes nothing that a client can see, so it is not counted.
+	if before := g.leader.Swap(&info); info.LeaderID == g.replica && !(presumed && former == g.replica) && (before == nil || *before != info) {
+		l.elections.Add(1)
+	}
+	g.sleeper.elected()
+	g.notify()
 }
 
 func (l *leaderEvents) add(g *group) {

@@ -16,6 +16,10 @@ import (
 // transferAllTimeout bounds the transfer of all leaderships when a host closes.
 const transferAllTimeout = 3 * time.Second
 
+// maxSleepingTransfers bounds the groups that one round of transfers wakes. The others presume another leader once this
+// node is down.
+const maxSleepingTransfers = 64
+
 // HandOver transfers the host's leaderships to other members, as far as possible within a few seconds. The host keeps
 // running, and a stop that follows causes no election timeout. Close does the same.
 func (h *Host) HandOver(ctx context.Context) { h.leaderships.transferAll(ctx) }
@@ -80,7 +84,8 @@ func (l *leaderships) shed(ctx context.Context) {
 	}
 }
 
-// led maps each group that this host leads to its other reachable members. It omits groups that have none.
+// led maps each group that this host leads to its other reachable members. It omits groups that have none, and the
+// sleeping ones beyond maxSleepingTransfers.
 func (l *leaderships) led() map[*group][]uint64 {
 	found := map[*group][]uint64{}
 	add := func(g *group, others []uint64) {
@@ -88,7 +93,16 @@ func (l *leaderships) led() map[*group][]uint64 {
 			found[g] = others
 		}
 	}
+	sleeping := 0
 	for _, r := range l.replicas.all() {
+		if !r.leads() || r.singleReplica.Load() {
+			continue
+		}
+		if r.quiescence.asleep() {
+			if sleeping++; sleeping > maxSleepingTransfers {
+				continue
+			}
+		}
 		add(r.group, r.reachablePeers())
 	}
 	if m := l.meta(); m != nil {

@@ -91,13 +91,15 @@ func (l *raftLogs) tablets() map[catalog.TabletID]uint64 {
 	return found
 }
 
-// has reports whether a replica has a log. dragonboat panics if its files are unreadable, which has returns as an
-// error.
+// has reports whether a replica has a log.
 func (l *raftLogs) has(g *group) (known bool, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("reading the Raft log of group %d in %s: %.300s", g.id, l.dir, fmt.Sprint(r))
-		}
-	}()
+	defer l.recoverRead(g, &err)
 	return l.raft.HasNodeInfo(g.id, g.replica), nil
+}
+
+// recoverRead turns dragonboat's panic at unreadable files into an error. It must be deferred.
+func (l *raftLogs) recoverRead(g *group, err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("reading the Raft log of group %d in %s: %.300s", g.id, l.dir, fmt.Sprint(r))
+	}
 }

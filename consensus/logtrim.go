@@ -5,6 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/consensus/internal/syncutil"
 	"skein/storage"
 )
 
@@ -28,8 +31,8 @@ const (
 const (
 	manyReplicas   = 256
 	smallTablet    = 1 << 20
-	smallBudget    = 96
-	truncationCost = 16
+	smallBudget    = 6 * truncationCost
+	truncationCost = 256
 )
 
 // truncationPacer rate-limits the truncations of small tablets, round-robin.
@@ -114,11 +117,11 @@ func (t *logTrimmer) round(ctx context.Context) {
 }
 
 func (r *replica) trimmable() bool {
-	return r.isOpen() && r.err() == nil && !r.quiescence.quiesced.Load()
+	return r.isOpen() && r.err() == nil
 }
 
 // trimLog truncates the entries that had been applied by the previous round, if they exceed the replica's allowance.
-// With postpone, it only records that the check is due, which keeps the replica from quiescing.
+// With postpone, it leaves that to a later round. Only a truncation wakes the replica.
 func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, postpone bool) (now logPosition, cost int) {
 	now = last
 	now.applied, now.streams = r.sm.tablet.Applied(), r.streams.Load()
@@ -127,13 +130,13 @@ func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, p
 	}
 	old, allowed := last.applied, share+r.sm.tablet.Bytes()/tabletLogDivisor
 	if r.singleReplica.Load() {
-		old, allowed = now.applied, 0 // No follower needs the entries, and a quiesced log cannot be truncated.
+		old, allowed = now.applied, 0 // No follower needs the entries.
 	}
 	due := old != last.checked || allowed < last.allowed
-	if r.quiescence.truncationPending.Store(due && postpone); !due || postpone {
+	if !due || postpone {
 		return now, 0
 	}
-	exceeds, err := r.logExceeds(old, max(allowed, smallEntry))
+	exceeds, err := r.logExceeds(ctx, old, max(allowed, smallEntry))
 	if cost = 1; exceeds {
 		cost, err = truncationCost, r.truncateIdleLog(ctx, old)
 	} else if err == nil {
@@ -145,9 +148,30 @@ func (r *replica) trimLog(ctx context.Context, last logPosition, share uint64, p
 	return now, cost
 }
 
+// entryReader reads a replica's log.
+type entryReader interface {
+	GetRange() (first, last uint64)
+	Entries(low, high, maxBytes uint64) ([]raftpb.Entry, error)
+}
+
+// logReader returns a reader that does not wake the replica.
+func (g *group) logReader(ctx context.Context) (entryReader, error) {
+	if err := g.quiescence.lock(ctx); err != nil {
+		return nil, err
+	}
+	defer g.quiescence.unlock()
+	if parked := g.quiescence.parked.Load(); parked != nil {
+		return parked.Log, nil
+	}
+	if g.quiescence.quiesced.Load() && !g.quiescence.stopped && syncutil.IsClosed(g.quiescence.run.closed) {
+		return g.host.logs.stored(g)
+	}
+	return g.host.raft.GetLogReader(g.id)
+}
+
 // logExceeds reports whether the entries up to an index take more than limit bytes.
-func (g *group) logExceeds(upTo, limit uint64) (bool, error) {
-	reader, err := g.logReader()
+func (g *group) logExceeds(ctx context.Context, upTo, limit uint64) (bool, error) {
+	reader, err := g.logReader(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -156,7 +180,7 @@ func (g *group) logExceeds(upTo, limit uint64) (bool, error) {
 	size := uint64(0)
 	for end := min(upTo, last) + 1; next < end && size <= limit; {
 		entries, err := reader.Entries(next, min(end, next+pageEntries), pageBytes)
-		if err != nil {
+		if err != nil || len(entries) == 0 { // The log may have been truncated meanwhile.
 			return false, err
 		}
 		for i := range entries {
@@ -170,7 +194,7 @@ func (g *group) logExceeds(upTo, limit uint64) (bool, error) {
 // truncateIdleLog truncates a log that may not have grown since its last truncation. dragonboat truncates only below
 // the index of a new snapshot, so a no-op entry is proposed first if necessary.
 func (r *replica) truncateIdleLog(ctx context.Context, upTo uint64) error {
-	if r.sm.tablet.Applied() == upTo {
+	if r.sm.tablet.Applied() == upTo || r.quiescence.quiesced.Load() {
 		if r.leaderReplica() == 0 {
 			return ErrUnavailable
 		}

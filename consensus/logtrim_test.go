@@ -59,7 +59,7 @@ func TestSmallTabletsTakeTurns(t *testing.T) {
 	}{
 		"few replicas": {manyReplicas, truncationCost, manyReplicas - 2},
 		"cuts":         {manyReplicas + 1, truncationCost, cuts},
-		"looks":        {manyReplicas + 1, 1, smallBudget},
+		"looks":        {4096, 1, smallBudget},
 		"thousands":    {4096, truncationCost, cuts},
 	} {
 		// Every log is due in every round, so a round that began at the same place would starve most.
@@ -92,21 +92,31 @@ func TestSmallTabletsTakeTurns(t *testing.T) {
 	}
 }
 
-// A replica whose truncation is postponed must not quiesce, because a round skips quiesced replicas.
-func TestPostponedLogIsTruncatedBeforeQuiescence(t *testing.T) {
+// A replica may quiesce before its turn. Measuring its log leaves it asleep, and only a truncation wakes it.
+func TestLogOfAQuiescedReplicaIsTruncated(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = defaultQuiesceAfter })
+	c := newCluster(t, 1, nil)
 	c.start(1)
 	c.ready()
 	tablet := c.create(1, metastoretest.PlainTable("t", 1)).Tablets[0].ID
 	c.propose(1, tablet, bulk("a", 4*smallEntry))
 	ctx := consensustest.Context(t)
 	r, _ := c.nodes[1].Host().replicas.get(tablet)
-	position, cost := r.trimLog(ctx, logPosition{}, 0, true)
-	if exceeds, err := r.logExceeds(position.applied, smallEntry); cost != 0 || !exceeds || err != nil || r.quiesceAfter() <= defaultQuiesceAfter {
-		t.Fatalf("postponed: cost %d, log kept %t, quiesces after %v, error %v", cost, exceeds, r.quiesceAfter(), err)
+	exceeds := func() bool {
+		t.Helper()
+		c.awaitQuiesced(1, tablet)
+		<-r.quiescence.run.closed
+		exceeds, err := r.logExceeds(ctx, r.sm.tablet.Applied(), smallEntry)
+		if err != nil || !r.quiescence.quiesced.Load() {
+			t.Fatalf("measuring the log has woken the replica, or failed: %v", err)
+		}
+		return exceeds
 	}
-	if _, cost := r.trimLog(ctx, position, 0, false); cost != truncationCost || r.quiesceAfter() != defaultQuiesceAfter {
-		t.Errorf("in its turn: cost %d, quiesces after %v", cost, r.quiesceAfter())
+	position, cost := r.trimLog(ctx, logPosition{}, 0, true)
+	if cost != 0 || !exceeds() {
+		t.Fatalf("a postponed log was truncated at the cost %d", cost)
+	}
+	if _, cost := r.trimLog(ctx, position, 0, false); cost != truncationCost || exceeds() {
+		t.Errorf("the log is not truncated in its turn, at the cost %d", cost)
 	}
 }

@@ -144,6 +144,7 @@ func (m *mover) forget(moves []metastore.Move) {
 
 // advanceMove takes this node's next step in a move.
 func (m *mover) advanceMove(ctx context.Context, move metastore.Move) error {
+	m.host.opener.open(move.Tablet)
 	r, ok := m.host.replicas.get(move.Tablet)
 	if !ok || !r.isOpen() {
 		return nil
@@ -171,18 +172,18 @@ func (m *mover) advanceMove(ctx context.Context, move metastore.Move) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 	defer cancel()
+	if err := r.acquire(ctx); err != nil {
+		return err
+	}
+	defer r.release()
 	if move.Round > 0 && !slices.Contains(move.Vouched, r.replica) && m.mayConfirm(r, move) {
 		if err := m.confirmHealth(ctx, r, move); err != nil {
 			return err
 		}
 	}
-	if !r.leads() {
+	if r.raftLeader().LeaderID != r.replica { // A presumed leader gets another pass once it is elected.
 		return nil
 	}
-	if err := r.acquire(ctx); err != nil {
-		return err
-	}
-	defer r.release()
 	members, err := m.host.raft.SyncGetShardMembership(ctx, r.id)
 	if err != nil {
 		return fmt.Errorf("reading the members: %w", err)

@@ -106,6 +106,8 @@ type Node struct {
 	caughtUp atomic.Bool
 	settled  atomic.Bool // see Settled
 
+	timestamps storedTimestamps
+
 	refusing sync.Once
 	refused  chan struct{} // closed once refusal is set
 	refusal  error
@@ -212,6 +214,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.logs.Store(n.host.logs)
+	if err := n.timestamps.restore(n.host); err != nil {
+		return err
+	}
 	if err := useVersion(n.host, *n.noted.Load()); err != nil {
 		return err
 	}
@@ -269,6 +274,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 
 // follow starts the loops that act on the metadata.
 func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
+	if !n.cfg.Standalone {
+		n.host.sleepers.connect()
+	}
 	n.loops.Go(func() { reconcile.run(ctx) })
 	n.loops.Go(func() { newRepairer(n.host, n.meta).run(ctx) })
 	n.loops.Go(func() { newMover(n.host, n.meta).run(ctx) })
@@ -322,25 +330,6 @@ func (n *Node) founding() MetaFounding {
 	return f
 }
 
-// WaitReady returns once the meta group has a quorum, this node is registered, and every replica placed here either has
-// failed or is open and has a leader.
-func (n *Node) WaitReady(ctx context.Context) error {
-	select {
-	case <-n.ready:
-	case <-ctx.Done():
-		return fmt.Errorf("node %d: %w: %w", n.identity.Node, ErrNotReady, context.Cause(ctx))
-	}
-	tables := make([]catalog.TableID, 0, 16)
-	metastore.EachTable(n.meta.Local(), func(t *catalog.Table) { tables = append(tables, t.ID) })
-	for _, id := range tables {
-		err := n.host.waitTablets(ctx, id, true)
-		if err != nil && !errors.Is(err, ErrTabletNotHere) { // dropped meanwhile
-			return err
-		}
-	}
-	return nil
-}
-
 // Ready reports whether the meta group has had a quorum, this node is registered, and its meta replica has not failed.
 func (n *Node) Ready() bool { return syncutil.IsClosed(n.ready) && n.meta.sm.err() == nil }
 
@@ -391,6 +380,9 @@ func (n *Node) Close(ctx context.Context) error {
 	if n.host != nil {
 		if err := n.host.Close(ctx); err != nil {
 			return err
+		}
+		if n.cfg.Standalone {
+			n.timestamps.save(n.host, *n.noted.Load())
 		}
 		n.host = nil
 	}

@@ -202,7 +202,7 @@ func (g *group) attempt(ctx context.Context, limit time.Duration, start startFun
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline))
 	}
-	leader, changed := g.leaderReplica(), g.changed.Next()
+	changed, leader := g.changed.Next(), g.raftLeader()
 	// dragonboat counts timeouts in ticks, and refuses less than one.
 	timeout = max(timeout, 2*g.host.cfg.RTT)
 	request, err := start(timeout)
@@ -222,7 +222,7 @@ func (g *group) attempt(ctx context.Context, limit time.Duration, start startFun
 			if err := g.err(); err != nil {
 				return sm.Result{}, err
 			}
-			if now := g.leaderReplica(); now != 0 && now != leader && leader != 0 {
+			if now := g.raftLeader(); now.LeaderID != 0 && now != leader && leader.LeaderID != 0 {
 				return sm.Result{}, errLeaderChanged
 			}
 		case <-ctx.Done():
@@ -236,6 +236,7 @@ func (g *group) outcome(request *dragonboat.RequestState, r dragonboat.RequestRe
 	case r.Completed():
 		result := r.GetResult()
 		request.Release()
+		g.sleeper.elected() // A parked replica gets no event if its leader has stayed.
 		if result.Value == resultFailed {
 			return sm.Result{}, g.err()
 		}

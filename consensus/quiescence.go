@@ -11,6 +11,7 @@ import (
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
 	"skein/consensus/internal/nodehost"
+	"skein/consensus/internal/sleep"
 )
 
 // quiescence takes an idle replica out of dragonboat, and puts it back for the next request. dragonboat visits every
@@ -18,15 +19,17 @@ import (
 //
 // There are two stages. A parked replica is only taken off dragonboat's list, which saves the CPU time and is undone
 // without an election. A quiesced replica is stopped, which also frees its memory, but a restart needs an election. In
-// both stages the state machine stays open and serves reads, and the replica counts as the leader.
+// both stages the replica is asleep: its state machine stays open, and its sleeper stands in for it. A single replica
+// serves reads meanwhile. One of several needs a lease for that, whose proposal wakes it.
+//
+// The leader decides when a group is parked, and tells the followers. Each replica then quiesces by itself.
 //
 // The invariants are:
 //
-//   - Only a single replica quiesces. No other member can append to its log, time out on it or replace it as the
-//     leader.
+//   - A sleeping replica has applied its whole log.
 //   - dragonboat runs the replica from acquire to release. A request that calls dragonboat outside that pair may fail
 //     with ErrShardNotFound.
-//   - The log of a quiesced replica holds no commit with an ambiguous outcome (see replica.quiesceIfIdle). Such a
+//   - The log of a sleeping single replica holds no commit with an ambiguous outcome (see replica.parkIfIdle). Such a
 //     commit could be applied after the restart, below a read that was served meanwhile.
 type quiescence struct {
 	lockCh   chan struct{} // a mutex for the fields below, whose wait a context can end
@@ -37,9 +40,6 @@ type quiescence struct {
 	run      *run
 	// parked is not nil while the replica is parked. It is written under the lock.
 	parked atomic.Pointer[nodehost.Parked]
-	// truncationPending says that logTrimmer has postponed this log. The replica must not quiesce meanwhile, because
-	// logTrimmer skips quiesced replicas.
-	truncationPending atomic.Bool
 }
 
 // run is one lifetime of a state machine in dragonboat: from when dragonboat opens it until dragonboat closes it. The
@@ -88,7 +88,10 @@ func (r *quiescence) lock(ctx context.Context) error {
 
 func (r *quiescence) unlock() { <-r.lockCh }
 
-// acquire unparks or unquiesces the replica, and keeps it running until release is called.
+// asleep reports whether the replica is parked or quiesced. Without the lock, the answer is only a hint.
+func (r *quiescence) asleep() bool { return r.quiesced.Load() || r.parked.Load() != nil }
+
+// acquire wakes the replica, and keeps it running until release is called.
 func (g *group) acquire(ctx context.Context) error {
 	if err := g.quiescence.lock(ctx); err != nil {
 		return err
@@ -97,12 +100,11 @@ func (g *group) acquire(ctx context.Context) error {
 	if g.quiescence.stopped {
 		return dragonboat.ErrShardClosed
 	}
-	if g.quiescence.quiesced.Load() {
-		if err := g.unquiesce(ctx); err != nil {
-			return fmt.Errorf("restarting a quiesced replica: %w", err)
+	if g.quiescence.asleep() {
+		if err := g.wakeGroup(ctx); err != nil {
+			return err
 		}
 	}
-	g.unpark(ctx)
 	g.quiescence.inFlight++
 	return nil
 }
@@ -115,24 +117,6 @@ func (g *group) release() {
 	g.quiescence.lastUsed = time.Now()
 }
 
-// unquiesce restarts a quiesced replica and starts its election. The caller holds the lock.
-func (g *group) unquiesce(ctx context.Context) error {
-	select {
-	case <-g.quiescence.run.closed:
-	case <-ctx.Done():
-		return fmt.Errorf("waiting until it has stopped: %w", unavailable(ctx))
-	}
-	g.unquiescing.Store(true)
-	if err := g.host.launch(ctx, g, nil, false, newRun(g.quiescence.run.IOnDiskStateMachine)); err != nil {
-		g.unquiescing.Store(false)
-		return err
-	}
-	g.quiescence.quiesced.Store(false)
-	g.host.campaigner.started(g, []uint64{g.replica}, 0)
-	g.log.Debug("the replica has unquiesced")
-	return nil
-}
-
 // unpark returns a parked replica to dragonboat. The caller holds the lock.
 func (g *group) unpark(ctx context.Context) {
 	if parked := g.quiescence.parked.Load(); parked != nil {
@@ -141,39 +125,55 @@ func (g *group) unpark(ctx context.Context) {
 	}
 }
 
-// logReader reads the log of a replica that runs or is parked.
-func (g *group) logReader() (dragonboat.ReadonlyLogReader, error) {
-	if parked := g.quiescence.parked.Load(); parked != nil {
-		return parked.Log, nil
+// park parks a running replica that has been unused for idle, if may accepts its state. A leader then tells its
+// followers. park reports whether it has parked the replica.
+func (g *group) park(ctx context.Context, idle time.Duration, may func(nodehost.Progress) bool) (bool, error) {
+	if err := g.quiescence.lock(ctx); err != nil {
+		return false, err
 	}
-	return g.host.raft.GetLogReader(g.id)
+	defer g.quiescence.unlock()
+	r := &g.quiescence
+	if r.asleep() || r.stopped || r.inFlight > 0 || g.err() != nil {
+		return false, nil
+	}
+	now, err := g.host.parking.Progress(g.id)
+	leads, quiet := now.Leader == g.replica, idle
+	if !leads {
+		quiet /= 2 // The leader's last message arrived later than it was sent.
+	}
+	at := sleep.Position{Term: now.Term, Index: now.Index, Leader: now.Leader}
+	if err != nil || !now.Idle || leads && time.Since(r.lastUsed) < idle || !may(now) || !g.sleeper.begin(at, true, quiet) {
+		return false, err
+	}
+	parked, err := g.host.parking.Park(g.id)
+	if r.parked.Store(parked); parked == nil {
+		g.sleeper.end(false)
+	} else if leads {
+		g.sleeper.tellAll(sleep.Sleep, at)
+	}
+	return parked != nil, err
 }
 
-// maybeQuiesce parks the replica if it has had no request for parkAfter, and quiesces it after quiesceAfter.
-func (g *group) maybeQuiesce(ctx context.Context, parkAfter, quiesceAfter time.Duration) error {
+// quiesce stops a replica in dragonboat, if it is parked.
+func (g *group) quiesce(ctx context.Context) error {
 	if err := g.quiescence.lock(ctx); err != nil {
 		return err
 	}
 	defer g.quiescence.unlock()
 	r := &g.quiescence
-	if r.quiesced.Load() || r.stopped || r.inFlight > 0 || !g.singleReplica.Load() || !g.leads() || g.err() != nil {
+	if r.parked.Load() == nil || g.err() != nil {
 		return nil
 	}
-	if idle := time.Since(r.lastUsed); idle < quiesceAfter {
-		if idle < parkAfter || r.parked.Load() != nil {
-			return nil
-		}
-		parked, err := g.host.parking.Park(g.id)
-		r.parked.Store(parked)
-		return err
-	}
+	r.quiesced.Store(true)
 	g.unpark(ctx)
 	r.run.keepOpen = true
 	if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {
 		r.run.keepOpen = false
+		r.quiesced.Store(false)
+		g.sleeper.end(false)
 		return fmt.Errorf("quiescing a replica: %w", err)
 	}
-	r.quiesced.Store(true)
+	g.host.registry.Forget(g.id)
 	g.log.Debug("the replica has quiesced")
 	return nil
 }
@@ -184,6 +184,10 @@ func (g *group) stop(ctx context.Context) error {
 		return err
 	}
 	defer g.quiescence.unlock()
+	if g.quiescence.asleep() && !g.quiescence.stopped && g.leads() { // The others would go on presuming that it leads.
+		at, _ := g.sleeper.plan()
+		g.sleeper.tellAll(sleep.Wake, at)
+	}
 	g.quiescence.stopped = true
 	g.unpark(ctx)
 	if g.quiescence.quiesced.Load() {

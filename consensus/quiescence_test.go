@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"math/rand/v2"
 	"sync/atomic"
@@ -24,6 +25,11 @@ func (c *testCluster) awaitQuiesced(on catalog.NodeID, tablet catalog.TabletID) 
 		c.t.Fatalf("node %d has no tablet %d", on, tablet)
 	}
 	c.eventually(c.nodes[on], r.quiescence.quiesced.Load, "tablet %d does not quiesce", tablet)
+}
+
+func parkNow(ctx context.Context, r *replica) error {
+	_, err := r.park(ctx, 0, r.leadsIdleGroup)
+	return err
 }
 
 func TestTabletOfADroppedTableQuiescesSoon(t *testing.T) {
@@ -159,7 +165,7 @@ func TestParkedTabletWorks(t *testing.T) {
 		h := c.nodes[1].Host()
 		r, _ := h.replicas.get(tablet)
 		for ctx := consensustest.Context(t); r.quiescence.parked.Load() == nil; syncutil.Sleep(ctx, time.Millisecond) {
-			if err := cmp.Or(ctx.Err(), r.maybeQuiesce(ctx, 0, time.Hour)); err != nil {
+			if err := cmp.Or(ctx.Err(), parkNow(ctx, r)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -172,7 +178,7 @@ func TestParkedTabletWorks(t *testing.T) {
 	elections := c.nodes[1].Host().Elections()
 	park()
 	c.commit(1, table, tablet, 1)
-	if _, err := park().logExceeds(1, 0); err != nil {
+	if _, err := park().logExceeds(t.Context(), 1, 0); err != nil {
 		t.Errorf("reading the log of a parked replica: %v", err)
 	}
 	const burst = 200 // more than the queue of proposals has room for at first

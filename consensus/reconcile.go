@@ -15,20 +15,23 @@ import (
 	"skein/storage"
 )
 
-// reconciler starts and deletes a host's replicas so that they match the metadata. Each pass compares the two and
-// corrects the difference, so a pass may be interrupted or repeated at any time. A replica may be started from stale
-// metadata, but is deleted only on a linearizable read (removeGone) or for a replica with a higher id
-// (Host.replaceOld).
+// reconciler starts and deletes a host's replicas so that they match the metadata. The first pass compares all
+// of them, and later ones only the tablets that have changed since. A pass may be interrupted or repeated at any time. A
+// replica may be started from stale metadata, but is deleted only on a linearizable read (remover) or for a replica with
+// a higher id (Host.replaceOld).
 type reconciler struct {
 	host *Host
 	meta *Meta
 	wake chan struct{} // capacity 1: a pass is due
-	// read holds the replicas whose deletion waits for readers, and the start of each wait. Only pass uses it.
-	read map[catalog.TabletID]time.Time
+
+	// Only pass uses these. last is the metadata of the last pass, and nil before the first.
+	last    *metastore.MetaSnapshot
+	remover remover
 }
 
 func newReconciler(h *Host, m *Meta) *reconciler {
-	r := &reconciler{host: h, meta: m, wake: make(chan struct{}, 1), read: map[catalog.TabletID]time.Time{}}
+	r := &reconciler{host: h, meta: m, wake: make(chan struct{}, 1)}
+	r.remover = remover{host: h, unplaced: map[catalog.TabletID]struct{}{}, read: map[catalog.TabletID]time.Time{}}
 	h.cfg.Store.SetRetention(func(t *catalog.Table) (storage.Retention, bool) { return retentionOf(r.meta.Local(), t) })
 	return r
 }
@@ -75,28 +78,66 @@ func (r *reconciler) run(ctx context.Context) {
 
 // pass starts the missing replicas, and deletes those that are no longer placed here.
 func (r *reconciler) pass(ctx context.Context) error {
-	var errs []error
-	snapshot := r.meta.Local()
-	r.host.book.Update(snapshot.Nodes, r.host.cfg.NodeID, r.host.cfg.Told)
-	metastore.EachPlacedTable(snapshot, func(t *catalog.Table) {
-		for i := range t.Tablets {
-			if tablet := snapshot.Running(&t.Tablets[i]); metastore.HasReplica(tablet, r.host.cfg.NodeID) {
-				// A permanent failure was already logged where it occurred.
-				if err := r.host.startTablet(ctx, t, *tablet, &t.Tablets[i]); err != nil && !permanentFailure(err) {
-					errs = append(errs, err)
-				}
-			}
+	h, first := r.host, r.last == nil
+	// The flag is cleared first, so that a replica which stops during this pass sets it again.
+	diverged, snapshot := h.replicas.diverged.Swap(false), r.meta.Local()
+	h.book.Update(snapshot.Nodes, h.cfg.NodeID, h.cfg.Told)
+	if first || diverged {
+		r.last = &metastore.MetaSnapshot{}
+		for id := range h.replicas.stored() {
+			r.remover.unplaced[id] = struct{}{}
 		}
-	})
-	for _, retired := range snapshot.Retired {
-		for i := range retired.Table.Tablets {
-			if tablet, ok := r.host.Tablet(retired.Table.Tablets[i].ID); ok {
+	}
+	changed, former := changedTablets(r.last, snapshot)
+	r.last = snapshot
+	for _, id := range former {
+		if _, stored := h.replicas.storedID(id); stored {
+			r.remover.unplaced[id] = struct{}{}
+		}
+	}
+	var local []placedReplica
+	for _, p := range changed {
+		if running := snapshot.Running(p.tablet); metastore.HasReplica(running, h.cfg.NodeID) {
+			local = append(local, placedReplica{p.table, running, p.tablet})
+			delete(r.remover.unplaced, p.tablet.ID)
+		}
+	}
+	if first {
+		local = h.opener.postpone(snapshot, local, r.retry)
+	}
+	err := r.start(ctx, snapshot, local)
+	if first {
+		h.opener.begin()
+	}
+	if h.Opening() > 0 && len(r.remover.unplaced) > 0 { // A removal would hold up the requests and messages that open replicas.
+		return errors.Join(err, fmt.Errorf("removing replicas: %w: others are still opening", ErrNotReady))
+	}
+	return errors.Join(err, r.remover.pass(ctx, r.meta, func() bool { return len(r.wake) > 0 }))
+}
+
+// retry asks for a pass over all replicas.
+func (r *reconciler) retry() {
+	r.host.replicas.diverged.Store(true)
+	r.changed()
+}
+
+// start starts replicas, or updates their descriptors. After an error, the next pass compares all replicas.
+func (r *reconciler) start(ctx context.Context, snapshot *metastore.MetaSnapshot, local []placedReplica) error {
+	var errs []error
+	for _, p := range local {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		// A permanent failure was already logged where it occurred.
+		if err := r.host.startTablet(ctx, p); err != nil && !permanentFailure(err) {
+			errs = append(errs, err)
+			r.host.replicas.diverged.Store(true)
+		}
+		if retired, ok := snapshot.RetiredByID(p.table.ID); ok {
+			if tablet, ok := r.host.Tablet(p.running.ID); ok {
 				tablet.NoteRetired(retired.At)
 			}
 		}
-	}
-	if err := r.removeGone(ctx); err != nil {
-		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
@@ -104,63 +145,4 @@ func (r *reconciler) pass(ctx context.Context) error {
 // permanentFailure reports whether a replica failed to start for a reason that a retry cannot fix.
 func permanentFailure(err error) bool {
 	return errors.Is(err, ErrReplicaFailed) || errors.Is(err, ErrReplicaDamaged) || sqlstate.CodeOf(err) == sqlstate.DataCorrupted
-}
-
-// removeGone deletes the replicas that are no longer placed here. After a crash the local metadata may be older than
-// the replicas, so it confirms with a linearizable read before it deletes anything.
-func (r *reconciler) removeGone(ctx context.Context) error {
-	candidates := r.unplaced(r.meta.Local())
-	if len(candidates) == 0 {
-		return nil
-	}
-	snapshot, err := r.meta.Snapshot(ctx)
-	if err != nil {
-		return fmt.Errorf("confirming that %d tablets are gone: %w", len(candidates), err)
-	}
-	var errs []error
-	for id, replica := range r.unplaced(snapshot) {
-		if snapshot.Replaced(id) && r.stillRead(id) {
-			errs = append(errs, fmt.Errorf("removing tablet %d, which others have replaced: %w: it is still read", id, ErrNotReady))
-			continue
-		}
-		r.host.log.Info("removing a replica that is not placed here", "tablet", uint64(id))
-		errs = append(errs, r.host.RemoveTablet(ctx, id, replica))
-	}
-	return errors.Join(errs...)
-}
-
-// readTimeout is how long the rows of a split or merged tablet are kept for its remaining readers.
-const readTimeout = 15 * time.Minute
-
-// stillRead reports whether a tablet has open storage snapshots, until readTimeout has passed.
-func (r *reconciler) stillRead(id catalog.TabletID) bool {
-	tablet, ok := r.host.Tablet(id)
-	if !ok || tablet.Pins() == 0 {
-		delete(r.read, id)
-		return false
-	}
-	if _, seen := r.read[id]; !seen {
-		r.read[id] = time.Now()
-	}
-	return time.Since(r.read[id]) < readTimeout
-}
-
-// unplaced returns the tablets that have a log or a replica on this host although the metadata does not place them
-// here, with their Raft replica ids.
-func (r *reconciler) unplaced(snapshot *metastore.MetaSnapshot) map[catalog.TabletID]uint64 {
-	found := map[catalog.TabletID]uint64{}
-	for _, status := range r.host.Tablets() {
-		found[status.Tablet] = status.Replica
-	}
-	for id, replica := range r.host.logs.tablets() {
-		found[id] = replica
-	}
-	metastore.EachPlacedTable(snapshot, func(t *catalog.Table) {
-		for i := range t.Tablets {
-			if metastore.HasReplica(snapshot.Running(&t.Tablets[i]), r.host.cfg.NodeID) {
-				delete(found, t.Tablets[i].ID)
-			}
-		}
-	})
-	return found
 }

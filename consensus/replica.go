@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -54,7 +55,9 @@ func (r *replica) setMembers(running, described *catalog.Tablet) {
 		m.nodes[member.ID] = member.Node
 	}
 	m.listed = slices.ContainsFunc(described.Replicas, func(member catalog.Replica) bool { return member.ID == r.replica })
-	r.members.Store(m)
+	if old := r.members.Swap(m); old != nil && !maps.Equal(old.nodes, m.nodes) {
+		r.sleeper.membersChanged()
+	}
 }
 
 // health returns the reason why a replica cannot serve, or nil if it can.

@@ -20,6 +20,10 @@ type replicaSet struct {
 	lifecycle sync.Mutex
 	// locked reports whether a replica holds row locks. It is nil before Host.ObserveLocks.
 	locked atomic.Pointer[func(catalog.TabletID) bool]
+	// diverged says that a replica was started or stopped without a change of the metadata. The reconciler clears it.
+	diverged atomic.Bool
+	// everDamaged spares the repairer a search of all replicas after each change.
+	everDamaged atomic.Bool
 
 	mu       sync.Mutex
 	started  map[catalog.TabletID]*replica
@@ -41,10 +45,16 @@ func newReplicaSet() *replicaSet {
 func (s *replicaSet) add(r *replica) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.closed {
-		s.started[r.tabletID], s.sorted = r, nil
+	if s.closed {
+		return false
 	}
-	return !s.closed
+	s.started[r.tabletID] = r
+	if n := len(s.sorted); n > 0 && s.sorted[n-1].tabletID < r.tabletID { // A new tablet has the highest id.
+		s.sorted = append(s.sorted, r)
+	} else {
+		s.sorted = nil
+	}
+	return true
 }
 
 // remove unregisters a replica that has stopped.
@@ -70,7 +80,7 @@ func (s *replicaSet) get(id catalog.TabletID) (*replica, bool) {
 	return r, ok
 }
 
-// all returns the started replicas by tablet id.
+// all returns the started replicas by tablet id. The caller must not modify the list.
 func (s *replicaSet) all() []*replica {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +93,7 @@ func (s *replicaSet) list() []*replica {
 	if s.sorted == nil {
 		s.sorted = slices.SortedFunc(maps.Values(s.started), func(a, b *replica) int { return cmp.Compare(a.tabletID, b.tabletID) })
 	}
-	return slices.Clone(s.sorted)
+	return slices.Clip(s.sorted)
 }
 
 // inventory returns the started and the unopened replicas as of one moment.
@@ -114,6 +124,25 @@ func (s *replicaSet) logOwner(id catalog.TabletID) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.logged[id]
+}
+
+// stored returns the Raft ids of the replicas that have a log, or are too damaged to open.
+func (s *replicaSet) stored() map[catalog.TabletID]uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found := maps.Clone(s.logged)
+	for id, d := range s.unopened {
+		found[id] = cmp.Or(found[id], d.replica)
+	}
+	return found
+}
+
+// storedID is stored for one tablet.
+func (s *replicaSet) storedID(id catalog.TabletID) (replica uint64, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	replica = cmp.Or(s.logged[id], s.unopened[id].replica)
+	return replica, replica != 0
 }
 
 // setLogOwner records that a replica has a Raft log on disk.
@@ -155,6 +184,9 @@ func (s *replicaSet) damages() []damage {
 		list = append(list, d)
 	}
 	for id, r := range s.started {
+		if !s.everDamaged.Load() {
+			break
+		}
 		if cause := r.damage.Load(); cause != nil && !r.unreplicated() {
 			list = append(list, damage{tablet: id, table: r.table, replica: r.replica, cause: *cause})
 		}

@@ -236,6 +236,11 @@ func (c *testCluster) truncateLogs(tablet catalog.TabletID) {
 // firstLogged is the first index that a node's log still has.
 func (c *testCluster) firstLogged(on catalog.NodeID, tablet catalog.TabletID) uint64 {
 	c.t.Helper()
+	r, _ := c.nodes[on].Host().replicas.get(tablet)
+	if err := r.acquire(consensustest.Context(c.t)); err != nil {
+		c.t.Fatal(err)
+	}
+	defer r.release()
 	reader, err := c.nodes[on].Host().raft.GetLogReader(uint64(tablet))
 	if err != nil {
 		c.t.Fatal(err)

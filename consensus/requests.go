@@ -66,7 +66,7 @@ func (h *Host) awaitSeal(ctx context.Context, id catalog.TabletID) error {
 		if h.replaced(id) {
 			return ErrTabletReplaced
 		}
-		r, err := h.replicas.running(id)
+		r, err := h.running(id)
 		if err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func (h *Host) awaitSeal(ctx context.Context, id catalog.TabletID) error {
 }
 
 func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error) {
-	r, err := h.replicas.running(id)
+	r, err := h.running(id)
 	if err != nil {
 		return storage.Result{}, err
 	}
@@ -116,7 +116,7 @@ func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command sto
 // ReadIndex returns once the local replica has applied everything that was
 // committed to the tablet before the call.
 func (h *Host) ReadIndex(ctx context.Context, id catalog.TabletID) error {
-	r, err := h.replicas.running(id)
+	r, err := h.running(id)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (h *Host) ReadIndex(ctx context.Context, id catalog.TabletID) error {
 // ReadAt returns once the local replica can be read at a timestamp: every write acknowledged at or below it is applied,
 // and no other will ever appear there. This node's clock must have observed the timestamp. See readTracker.
 func (h *Host) ReadAt(ctx context.Context, id catalog.TabletID, timestamp uint64) error {
-	r, err := h.replicas.running(id)
+	r, err := h.running(id)
 	if err != nil {
 		return err
 	}
@@ -144,9 +144,19 @@ func (h *Host) ReadAt(ctx context.Context, id catalog.TabletID, timestamp uint64
 // Tablet returns the storage of a local replica that is open and healthy. Call ReadIndex first for a read that must see
 // all committed rows.
 func (h *Host) Tablet(id catalog.TabletID) (*storage.Tablet, bool) {
-	r, err := h.replicas.running(id)
+	r, err := h.running(id)
 	if err != nil {
 		return nil, false
 	}
 	return r.sm.tablet, true
+}
+
+// TabletsWithTransactions lists the local replicas for which storage.Tablet.HasTransactions holds, by id.
+func (h *Host) TabletsWithTransactions() (ids []catalog.TabletID) {
+	for _, r := range h.replicas.all() {
+		if r.sm.tablet.HasTransactions() {
+			ids = append(ids, r.tabletID)
+		}
+	}
+	return ids
 }

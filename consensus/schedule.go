@@ -6,12 +6,16 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/scheduler"
+	"skein/consensus/internal/syncutil"
 	"skein/internal/metastore"
 )
 
 // schedule runs the node's scheduler until ctx ends.
 func (n *Node) schedule(ctx context.Context) {
 	h := n.host
+	// A report would otherwise drop the sizes of the tablets that are not open yet.
+	for _ = n.await(ctx, h.opener.begun); h.Opening() > 0 && syncutil.Sleep(ctx, h.cfg.RTT); {
+	}
 	scheduler.Run(ctx, scheduler.Config{
 		NodeID: h.cfg.NodeID, Host: schedulerHost{h}, Meta: schedulerMeta{n.meta},
 		Store: h.cfg.Store, Clock: h.clock, Logger: h.log,

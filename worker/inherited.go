@@ -77,8 +77,12 @@ func (r *resolver) applyCommitted(ctx context.Context, id catalog.TabletID) {
 	})
 }
 
-// forgetRemoved removes the tablets that this worker no longer hosts from inquired.
-func (r *resolver) forgetRemoved() {
+// forgetRemoved removes the tablets that this worker no longer hosts from inquired, at most once a minute.
+func (r *resolver) forgetRemoved(now time.Time) {
+	if now.Sub(r.forgot) < time.Minute {
+		return
+	}
+	r.forgot = now
 	for id := range r.inquired.Range {
 		if _, hosted := r.service.node.Tablet(id.(catalog.TabletID)); !hosted {
 			r.inquired.Delete(id)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/lockmode"
@@ -58,7 +59,7 @@ func (s *writeService) lockFound(ctx context.Context, request *pb.LockRequest, t
 
 // grant answers an authorized request.
 func (s *writeService) grant(ctx context.Context, request *pb.LockRequest, table *catalog.Table, wanted *locktable.Request) (_ *pb.LockResponse, err error) {
-	if leader, _ := s.node.Leader(wanted.Tablet); request.GetLeaderOnly() && leader != s.node.ID() {
+	if request.GetLeaderOnly() && !s.isElected(ctx, wanted.Tablet) {
 		return &pb.LockResponse{Outcome: pb.LockResponse_NOT_LEADER}, nil
 	}
 	if response, err := s.admitWriter(ctx, request, table); response != nil || err != nil {
@@ -77,6 +78,16 @@ func (s *writeService) grant(ctx context.Context, request *pb.LockRequest, table
 	}
 	response.Clock = s.node.Clock().Now()
 	return response, err
+}
+
+// isElected reports whether this worker leads a tablet. It wakes a sleeping one, of which two workers may each presume to
+// be the leader.
+func (s *writeService) isElected(ctx context.Context, id catalog.TabletID) bool {
+	if node, ok := s.node.(realNode); ok {
+		return node.node.Host().IsElected(consensus.FailFast(ctx), id)
+	}
+	leader, _ := s.node.Leader(id)
+	return leader == s.node.ID()
 }
 
 // decodeLocks returns the locks that a request asks for.

@@ -68,10 +68,10 @@ func (r releaser) leadsMeta() bool { return r.service.node.MetaStatus().Leader =
 // merge has replaced, because their successors have the records.
 func (r releaser) ledPrimaries() map[catalog.TabletID]recordKeeper {
 	node, led := r.service.node, map[catalog.TabletID]recordKeeper{}
-	for _, status := range node.Tablets() {
-		tablet, _ := node.Tablet(status.Tablet)
-		if keeper, ok := tablet.(recordKeeper); ok && status.Leader == node.ID() && keeper.CommitRecordCount() > 0 && !node.Metadata().Replaced(status.Tablet) {
-			led[status.Tablet] = keeper
+	for _, id := range ledWithTransactions(node) {
+		tablet, _ := node.Tablet(id)
+		if keeper, ok := tablet.(recordKeeper); ok && keeper.CommitRecordCount() > 0 && !node.Metadata().Replaced(id) {
+			led[id] = keeper
 		}
 	}
 	return led

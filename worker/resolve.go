@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,6 +41,7 @@ type resolver struct {
 	seen    map[pendingTxn]lastProgress // of the last round; only run uses it
 	// inquired has, by tablet, the term for which resolveInherited has run.
 	inquired sync.Map
+	forgot   time.Time // the last search of forgetRemoved
 
 	mu         sync.Mutex
 	heartbeats map[string]time.Time // time of the last heartbeat, by transaction
@@ -126,7 +128,7 @@ func (r *resolver) round(ctx context.Context) {
 	r.service.locks.Expire(lockLease)
 	r.service.retainHistory("", 0) // expires the snapshots of silent gateways
 	now := r.service.now()
-	r.forgetRemoved()
+	r.forgetRemoved(now)
 	r.mu.Lock()
 	for _, w := range r.renewed {
 		delete(r.seen, w)
@@ -136,11 +138,7 @@ func (r *resolver) round(ctx context.Context) {
 	seen, alive := map[pendingTxn]lastProgress{}, map[string]bool{}
 	var ending errgroup.Group
 	ending.SetLimit(releaseCalls)
-	for _, status := range r.service.node.Tablets() {
-		id := status.Tablet
-		if leader, ok := r.service.node.Leader(id); !ok || leader != r.service.node.ID() {
-			continue
-		}
+	for _, id := range ledWithTransactions(r.service.node) {
 		tablet, ok := r.service.node.Tablet(id)
 		if !ok {
 			continue
@@ -165,6 +163,21 @@ func (r *resolver) round(ctx context.Context) {
 	}
 	_ = ending.Wait() // Failures are logged.
 	r.seen = seen
+}
+
+// ledWithTransactions lists the tablets that a node leads and that may have unfinished transactions or commit records.
+func ledWithTransactions(node Node) (ids []catalog.TabletID) {
+	if real, ok := node.(realNode); ok {
+		ids = real.node.Host().TabletsWithTransactions()
+	} else {
+		for _, status := range node.Tablets() {
+			ids = append(ids, status.Tablet)
+		}
+	}
+	return slices.DeleteFunc(ids, func(id catalog.TabletID) bool {
+		leader, ok := node.Leader(id)
+		return !ok || leader != node.ID()
+	})
 }
 
 // mayIdle reports whether staged rows may stay idle for as long as their coordinator is alive. The rows of a

@@ -1,0 +1,118 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/raftio"
+
+	"skein/catalog"
+	"skein/consensus/internal/sleep"
+)
+
+// IsElected is IsLeader for a caller that cannot rely on a presumed leader, such as one that grants locks. It wakes the
+// group of a replicated tablet, and waits briefly for its election.
+func (h *Host) IsElected(ctx context.Context, id catalog.TabletID) bool {
+	r, err := h.running(id)
+	if err != nil || r.singleReplica.Load() {
+		return h.IsLeader(id)
+	}
+	if err = r.touch(ctx); err == nil && r.sleeper.presumed.Load() != nil {
+		ctx, cancel := context.WithTimeout(ctx, minTimeout)
+		defer cancel()
+		err = r.readIndex(ctx)
+	}
+	return err == nil && r.leads()
+}
+
+// touch wakes the replica and its group, or postpones their sleep.
+func (g *group) touch(ctx context.Context) error {
+	err := g.acquire(ctx)
+	if err == nil {
+		g.release()
+	}
+	return err
+}
+
+// wakeGroup wakes a sleeping replica and the other members, which thus start at the same time. The caller holds the lock
+// of g.quiescence.
+func (g *group) wakeGroup(ctx context.Context) error {
+	at, candidate := g.sleeper.plan()
+	g.sleeper.tellAll(sleep.Wake, sleep.Position{Term: at.Term, Index: at.Index, Leader: candidate})
+	return g.wake(ctx, at, candidate)
+}
+
+// wakeForPeer wakes the replica for another member's Wake, or for a Raft message if request is nil.
+func (g *group) wakeForPeer(ctx context.Context, request *sleep.Notice) error {
+	if err := g.quiescence.lock(ctx); err != nil {
+		return err
+	}
+	defer g.quiescence.unlock()
+	switch {
+	case g.quiescence.stopped || g.err() != nil:
+		return dragonboat.ErrShardClosed
+	case !g.quiescence.asleep():
+		if request != nil && request.Leader == g.replica {
+			g.host.campaigner.woken(g, request.Term)
+		}
+		return nil
+	}
+	at, _ := g.sleeper.plan()
+	switch {
+	case request == nil || request.Term > at.Term:
+		if at.Leader == g.replica && g.quiescence.quiesced.Load() { // The group may have another leader by now.
+			return g.wake(ctx, at, 0)
+		}
+		return g.wake(ctx, at, at.Leader)
+	case request.Leader == 0 || request.Term < at.Term: // The sender is stale.
+		return g.wakeGroup(ctx)
+	}
+	return g.wake(ctx, at, request.Leader)
+}
+
+// wake lets dragonboat run a sleeping replica again. The replica campaigns if it is the candidate and does not lead. The
+// caller holds the lock of g.quiescence.
+func (g *group) wake(ctx context.Context, at sleep.Position, candidate uint64) error {
+	restarts := g.quiescence.quiesced.Load()
+	if restarts {
+		if err := g.unquiesce(ctx, at); err != nil {
+			return fmt.Errorf("restarting a quiesced replica: %w", err)
+		}
+	}
+	g.unpark(ctx)
+	g.quiescence.lastUsed = time.Now()
+	g.sleeper.end(restarts || candidate != at.Leader)
+	switch {
+	case candidate == g.replica:
+		g.host.campaigner.woken(g, at.Term)
+	case restarts:
+		g.host.background(g.prime)
+	}
+	return nil
+}
+
+// unquiesce starts a quiesced replica in dragonboat, as a follower without a leader.
+func (g *group) unquiesce(ctx context.Context, at sleep.Position) error {
+	select {
+	case <-g.quiescence.run.closed:
+	case <-ctx.Done():
+		return fmt.Errorf("waiting until it has stopped: %w", unavailable(ctx))
+	}
+	g.leader.Store(&raftio.LeaderInfo{ShardID: g.id, ReplicaID: g.replica, Term: at.Term})
+	g.host.registry.Track(g.id)
+	if err := g.host.launch(ctx, g, nil, false, newRun(g.quiescence.run.IOnDiskStateMachine)); err != nil {
+		return err
+	}
+	g.quiescence.quiesced.Store(false)
+	g.log.Debug("the replica has unquiesced")
+	return nil
+}
+
+// prime returns when a replica that dragonboat has just started has applied its committed entries.
+func (g *group) prime(ctx context.Context) {
+	if err := g.host.starter.Prime(ctx, g.id); err != nil {
+		g.log.Error("the replica starts slowly", "error", err)
+	}
+}
