@@ -23,9 +23,6 @@ import (
 	"skein/worker"
 )
 
-// devStartTimeout bounds how long the components of `skein dev` may take to become ready.
-const devStartTimeout = 30 * time.Second
-
 // RunDev serves a gateway and one worker until ctx ends or one of them fails. ready is called once, when the gateway
 // accepts statements. An error from ready ends the process.
 func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logger, ready func(context.Context, Endpoints) error) (err error) {
@@ -59,10 +56,10 @@ func RunDev(ctx context.Context, c config.Dev, version string, logger *slog.Logg
 
 // startDev starts the worker, then the gateway on l, and waits for both.
 func (p *process) startDev(ctx context.Context, l listeners, data, version string, c *config.Dev) error {
-	ctx, cancel := context.WithTimeout(ctx, devStartTimeout)
-	defer cancel()
 	secret := rand.Text() // of this process alone
+	slow := time.AfterFunc(progressInterval, func() { p.logger.Warn("still starting: checking the store and reading the catalog") })
 	node, address, err := p.startDevWorker(ctx, data, secret, version, c)
+	slow.Stop()
 	// Another process can take the Raft port between its choice and its use.
 	for attempt := 1; errors.Is(err, syscall.EADDRINUSE) && attempt < portAttempts; attempt++ {
 		node, address, err = p.startDevWorker(ctx, data, secret, version, c)
@@ -70,7 +67,7 @@ func (p *process) startDev(ctx context.Context, l listeners, data, version strin
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
-	if err := node.WaitReady(ctx); err != nil {
+	if err := p.awaitStart(ctx, node, startStallTimeout); err != nil {
 		return errors.Join(fmt.Errorf("waiting for the worker: %w", err), l.Close())
 	}
 	g, err := p.startGateway(l, []string{address}, c.Statements, c.Clients, secret, nil, version)
@@ -81,6 +78,8 @@ func (p *process) startDev(ctx context.Context, l listeners, data, version strin
 	if err := p.startConsole(c.Console, c.Clients, g); err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, startStallTimeout)
+	defer cancel()
 	if err := poll(ctx, g.Ready); err != nil {
 		return fmt.Errorf("waiting for the gateway: %w", err)
 	}
