@@ -41,7 +41,7 @@ func (l *leaderships) transferAll(ctx context.Context) {
 	defer cancel()
 	var all errgroup.Group
 	all.SetLimit(64)
-	for g, members := range l.led() {
+	for g, members := range l.led(false) {
 		all.Go(func() error {
 			if withSpace := l.space.withSpace(g, members); len(withSpace) > 0 {
 				members = withSpace
@@ -67,7 +67,7 @@ func (l *leaderships) shed(ctx context.Context) {
 		}
 		var all errgroup.Group
 		all.SetLimit(64)
-		for g, members := range l.led() {
+		for g, members := range l.led(true) {
 			withSpace := l.space.withSpace(g, members)
 			if len(withSpace) == 0 || time.Since(since) < lockTimeout && l.replicas.holdsLocks(catalog.TabletID(g.id)) {
 				continue
@@ -85,8 +85,8 @@ func (l *leaderships) shed(ctx context.Context) {
 }
 
 // led maps each group that this host leads to its other reachable members. It omits groups that have none, and the
-// sleeping ones beyond maxSleepingTransfers.
-func (l *leaderships) led() map[*group][]uint64 {
+// sleeping ones beyond maxSleepingTransfers. With needSpace, a sleeping group counts only if another member has disk space.
+func (l *leaderships) led(needSpace bool) map[*group][]uint64 {
 	found := map[*group][]uint64{}
 	add := func(g *group, others []uint64) {
 		if len(others) > 0 && g.leads() && g.err() == nil {
@@ -98,12 +98,18 @@ func (l *leaderships) led() map[*group][]uint64 {
 		if !r.leads() || r.singleReplica.Load() {
 			continue
 		}
-		if r.quiescence.asleep() {
-			if sleeping++; sleeping > maxSleepingTransfers {
+		asleep := r.quiescence.asleep()
+		if asleep && sleeping == maxSleepingTransfers {
+			continue
+		}
+		others := r.reachablePeers()
+		if asleep {
+			if len(others) == 0 || needSpace && len(l.space.withSpace(r.group, others)) == 0 {
 				continue
 			}
+			sleeping++
 		}
-		add(r.group, r.reachablePeers())
+		add(r.group, others)
 	}
 	if m := l.meta(); m != nil {
 		add(m.sm.group, m.sm.reachableAmong(m.members()))

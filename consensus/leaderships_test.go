@@ -13,7 +13,7 @@ func TestLeadershipsOfAHost(t *testing.T) {
 	stopWith(h.addReplica(5, 3, 1), errVolumeFull)
 	h.registry.Remove(led.id, 2)
 
-	if got := h.leaderships.led(); len(got) != 1 || !slices.Equal(got[led.group], []uint64{3}) {
+	if got := h.leaderships.led(false); len(got) != 1 || !slices.Equal(got[led.group], []uint64{3}) {
 		t.Errorf("to hand over: %v", got)
 	}
 	if got := h.leaderships.ledBy(2); len(got) != 1 || !slices.Equal(got[followed.group], []uint64{1, 2, 3}) {

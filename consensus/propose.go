@@ -236,7 +236,7 @@ func (g *group) outcome(request *dragonboat.RequestState, r dragonboat.RequestRe
 	case r.Completed():
 		result := r.GetResult()
 		request.Release()
-		g.sleeper.elected() // A parked replica gets no event if its leader has stayed.
+		g.sleeper.confirm()
 		if result.Value == resultFailed {
 			return sm.Result{}, g.err()
 		}

@@ -165,14 +165,16 @@ func (g *group) quiesce(ctx context.Context) error {
 		return nil
 	}
 	r.quiesced.Store(true)
-	g.unpark(ctx)
 	r.run.keepOpen = true
+	g.host.parking.Relist(r.parked.Load())
 	if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {
 		r.run.keepOpen = false
 		r.quiesced.Store(false)
+		g.unpark(ctx)
 		g.sleeper.end(false)
 		return fmt.Errorf("quiescing a replica: %w", err)
 	}
+	r.parked.Store(nil)
 	g.host.registry.Forget(g.id)
 	g.log.Debug("the replica has quiesced")
 	return nil
@@ -185,8 +187,7 @@ func (g *group) stop(ctx context.Context) error {
 	}
 	defer g.quiescence.unlock()
 	if g.quiescence.asleep() && !g.quiescence.stopped && g.leads() { // The others would go on presuming that it leads.
-		at, _ := g.sleeper.plan()
-		g.sleeper.tellAll(sleep.Wake, at)
+		g.sleeper.tellAll(sleep.Awake, sleep.Position{})
 	}
 	g.quiescence.stopped = true
 	g.unpark(ctx)

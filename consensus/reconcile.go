@@ -109,7 +109,7 @@ func (r *reconciler) pass(ctx context.Context) error {
 	if first {
 		h.opener.begin()
 	}
-	if h.Opening() > 0 && len(r.remover.unplaced) > 0 { // A removal would hold up the requests and messages that open replicas.
+	if h.Opening() > 0 && len(r.remover.unplaced) > 0 && h.sleepers.enabled() { // A removal would hold up the messages that open replicas.
 		return errors.Join(err, fmt.Errorf("removing replicas: %w: others are still opening", ErrNotReady))
 	}
 	return errors.Join(err, r.remover.pass(ctx, r.meta, func() bool { return len(r.wake) > 0 }))

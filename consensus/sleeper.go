@@ -26,6 +26,8 @@ type sleeper struct {
 	// presumed, if not nil, replaces the leader that dragonboat has last reported. It is set while the replica sleeps, and
 	// afterwards until the election that follows has ended or is overdue.
 	presumed atomic.Pointer[uint64]
+	// unconfirmed says that no request has reached a quorum since the replica slept, so it may have missed an election.
+	unconfirmed atomic.Bool
 
 	mu       sync.Mutex
 	belief   *sleep.Belief // nil while the replica is awake
@@ -36,7 +38,7 @@ type sleeper struct {
 	due      bool          // the members have changed, so the belief is outdated
 
 	waking    bool          // a goroutine of wakeSoon is about to wake the replica
-	request   *sleep.Notice // the Wake for that goroutine, or nil
+	request   *sleep.Notice // the notice for that goroutine, or nil
 	held      []heldMessage
 	heldBytes int
 }
@@ -70,6 +72,7 @@ func (s *sleeper) begin(at sleep.Position, agreed bool, quiet time.Duration) boo
 		return false
 	}
 	s.belief = sleep.NewBelief(g.id, g.replica, at, g.nodes(), g.host.sleepers.peers.Up, agreed)
+	s.unconfirmed.Store(true)
 	s.since, s.rounds, s.due = time.Now(), 0, false
 	s.presume(s.belief.Presumed())
 	s.probe()
@@ -114,6 +117,14 @@ func (s *sleeper) elected() {
 	defer s.mu.Unlock()
 	if s.belief == nil && s.group.raftLeader().LeaderID != 0 {
 		s.dropPresumption()
+	}
+}
+
+// confirm records that a request has reached a quorum.
+func (s *sleeper) confirm() {
+	if s.unconfirmed.Load() {
+		s.elected() // A parked replica gets no event if its leader has stayed.
+		s.unconfirmed.Store(false)
 	}
 }
 
@@ -162,7 +173,7 @@ func (s *sleeper) observe(n sleep.Notice) {
 	defer s.mu.Unlock()
 	if s.belief == nil {
 		if n.Kind == sleep.Probe && s.group.isOpen() {
-			s.tell(n.From, sleep.Wake, sleep.Position{})
+			s.tell(n.From, sleep.Awake, sleep.Position{})
 		}
 		return
 	}
@@ -201,6 +212,8 @@ func (s *sleeper) tick(timeout time.Duration) (again, wake bool) {
 	case time.Since(s.probed) < timeout<<max(s.rounds-1, 0):
 		return true, false
 	case s.rounds < maxProbeRounds:
+		s.belief.TimeOut()
+		s.presume(s.belief.Presumed())
 		return s.probe(), false
 	}
 	wake = s.belief.Presumed() == 0 && s.belief.QuorumUp()
@@ -246,11 +259,11 @@ func (s *sleeper) hold(source string, m *raftpb.Message) bool {
 	return true
 }
 
-// woken handles a Wake.
+// woken handles a Wake or an Awake.
 func (s *sleeper) woken(n sleep.Notice) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.received = time.Now(); s.belief != nil || n.Leader == s.group.replica {
+	if s.received = time.Now(); n.Leader == s.group.replica || s.belief != nil && (s.request == nil || s.request.Kind == sleep.Awake) {
 		s.request = &n
 		s.wakeSoon()
 	}

@@ -140,15 +140,11 @@ func TestRestartLeavesAGroupAsleep(t *testing.T) {
 
 func TestOnlyAnElectedLeaderGrantsLocks(t *testing.T) {
 	t.Parallel()
-	c := newSleepCase(t, nil)
-	c.awaitAllQuiesced()
-	leader := c.leader(c.tablet)
-	for id := range c.members {
-		if id != leader {
-			c.nodes[id].Host().transport.Halt()
-		}
-	}
-	if c.nodes[leader].Host().IsElected(consensustest.Context(t), c.tablet) {
+	c := newSleepCase(t, func(cfg *NodeConfig) { cfg.Host.RestAfter = 15 * time.Second })
+	c.awaitAll("asleep", func(r *replica) bool { return r.quiescence.asleep() })
+	h := c.nodes[c.leader(c.tablet)].Host()
+	h.transport.Halt()
+	if h.IsElected(consensustest.Context(t), c.tablet) {
 		t.Error("a presumed leader that is cut off counts as elected")
 	}
 }
@@ -239,7 +235,7 @@ func TestAStopWakesFewSleepingGroups(t *testing.T) {
 	for id := range catalog.TabletID(2*maxSleepingTransfers + 1) {
 		h.addReplica(2+id, 3, 1).quiescence.quiesced.Store(id < 2*maxSleepingTransfers)
 	}
-	if led := h.leaderships.led(); len(led) != maxSleepingTransfers+1 {
+	if led := h.leaderships.led(false); len(led) != maxSleepingTransfers+1 {
 		t.Errorf("%d leaderships are to be transferred", len(led))
 	}
 }

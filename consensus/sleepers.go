@@ -93,7 +93,7 @@ func (s *sleepers) nodeChanged(node catalog.NodeID, up bool) {
 // received handles a notice, if it is from a member of a local replica's group.
 func (s *sleepers) received(from catalog.NodeID, n sleep.Notice) {
 	id := catalog.TabletID(n.Group)
-	if n.Kind == sleep.Wake { // A probe can wait, because a replica sends its own when it opens.
+	if n.Kind == sleep.Wake || n.Kind == sleep.Awake { // A probe can wait, because a replica sends its own when it opens.
 		s.host.opener.open(id)
 	}
 	r, ok := s.host.replicas.get(id)
@@ -103,7 +103,7 @@ func (s *sleepers) received(from catalog.NodeID, n sleep.Notice) {
 	switch n.Kind {
 	case sleep.Sleep:
 		r.followToSleep(n)
-	case sleep.Wake:
+	case sleep.Wake, sleep.Awake:
 		r.sleeper.woken(n)
 	default:
 		r.sleeper.observe(n)

@@ -106,7 +106,7 @@ func TestLowNodeLeadsNothing(t *testing.T) {
 	c.moveLeader(low, tablet, low)
 	c.setFree(free, low, 200<<20)
 	n, second, third := c.nodes[low], low%3+1, (low+1)%3+1
-	c.eventually(n, func() bool { return len(n.Host().leaderships.led()) == 0 && c.leader(tablet) != low }, "the node keeps leading")
+	c.eventually(n, func() bool { return len(n.Host().leaderships.led(false)) == 0 && c.leader(tablet) != low }, "the node keeps leading")
 	if err := c.nodes[second].Host().TransferLeader(t.Context(), tablet, low); sqlstate.CodeOf(err) != sqlstate.DiskFull {
 		t.Errorf("a transfer to the node: %v", err)
 	}

@@ -19,12 +19,12 @@ func (h *Host) IsElected(ctx context.Context, id catalog.TabletID) bool {
 	if err != nil || r.singleReplica.Load() {
 		return h.IsLeader(id)
 	}
-	if err = r.touch(ctx); err == nil && r.sleeper.presumed.Load() != nil {
+	if err = r.touch(ctx); err == nil && r.sleeper.unconfirmed.Load() {
 		ctx, cancel := context.WithTimeout(ctx, minTimeout)
 		defer cancel()
 		err = r.readIndex(ctx)
 	}
-	return err == nil && r.leads()
+	return err == nil && r.raftLeader().LeaderID == r.replica
 }
 
 // touch wakes the replica and its group, or postpones their sleep.
@@ -44,7 +44,7 @@ func (g *group) wakeGroup(ctx context.Context) error {
 	return g.wake(ctx, at, candidate)
 }
 
-// wakeForPeer wakes the replica for another member's Wake, or for a Raft message if request is nil.
+// wakeForPeer wakes the replica for another member's notice, or for a Raft message if request is nil.
 func (g *group) wakeForPeer(ctx context.Context, request *sleep.Notice) error {
 	if err := g.quiescence.lock(ctx); err != nil {
 		return err
@@ -54,22 +54,27 @@ func (g *group) wakeForPeer(ctx context.Context, request *sleep.Notice) error {
 	case g.quiescence.stopped || g.err() != nil:
 		return dragonboat.ErrShardClosed
 	case !g.quiescence.asleep():
-		if request != nil && request.Leader == g.replica {
+		// A leader that this replica hears stays, even if the sender cannot reach it.
+		node, led := g.nodes()[g.raftLeader().LeaderID]
+		if request != nil && request.Leader == g.replica && (!led || node != g.host.cfg.NodeID && !g.host.sleepers.peers.Up(node)) {
 			g.host.campaigner.woken(g, request.Term)
 		}
 		return nil
 	}
 	at, _ := g.sleeper.plan()
+	candidate := at.Leader
 	switch {
-	case request == nil || request.Term > at.Term:
+	case request == nil || request.Kind == sleep.Awake || request.Term > at.Term:
 		if at.Leader == g.replica && g.quiescence.quiesced.Load() { // The group may have another leader by now.
-			return g.wake(ctx, at, 0)
+			candidate = 0
 		}
-		return g.wake(ctx, at, at.Leader)
-	case request.Leader == 0 || request.Term < at.Term: // The sender is stale.
+	case request.Leader == 0 || request.Compare(at) < 0: // The sender is stale.
 		return g.wakeGroup(ctx)
+	default:
+		candidate = request.Leader
 	}
-	return g.wake(ctx, at, request.Leader)
+	g.sleeper.tellAll(sleep.Awake, sleep.Position{}) // A member that the sender cannot reach must not go on presuming.
+	return g.wake(ctx, at, candidate)
 }
 
 // wake lets dragonboat run a sleeping replica again. The replica campaigns if it is the candidate and does not lead. The

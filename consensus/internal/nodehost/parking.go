@@ -52,7 +52,7 @@ func NewParking(host *dragonboat.NodeHost, starter *Starter, queues *Queues) (*P
 }
 
 // Park parks a replica, which must have no requests in flight. It returns nil if the replica is not running, or is busy
-// with a snapshot. Call Unpark before stopping the replica or the host.
+// with a snapshot. Call Unpark or Relist before stopping the replica or the host.
 func (p *Parking) Park(group uint64) (parked *Parked, err error) {
 	p.listMu.Lock()
 	defer p.listMu.Unlock()
@@ -116,6 +116,10 @@ func (p *Parking) Unpark(ctx context.Context, r *Parked) {
 		p.snapshot.mark(ctx, r.group)
 	}
 }
+
+// Relist is Unpark for a replica that the caller stops at once. It tells no worker, so the replica hardly ever gets
+// another tick, whose heartbeat would wake its group.
+func (p *Parking) Relist(r *Parked) { p.starter.replicas.Store(r.group, r.replica) }
 
 // awaitList returns once a worker is certain to see a change of the list before it does more work. Concurrent callers
 // share the signals, because each signal may wait for a sync of the log.

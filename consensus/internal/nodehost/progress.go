@@ -8,7 +8,7 @@ type Progress struct {
 	// Index is the last committed entry.
 	Index uint64
 	// Idle says that the replica has applied that entry, and holds none in memory that follows it. Its group has no
-	// learner, and no leadership transfer is in progress.
+	// learner, and no leadership transfer or snapshot stream is in progress.
 	Idle bool
 	// Matched has an element for each voter, by replica id. On a leader, it is the last entry that the voter has stored.
 	Matched map[uint64]uint64
@@ -32,6 +32,8 @@ func (p *Parking) Progress(group uint64) (now Progress, err error) {
 		now.Idle = applied == now.Index && end <= now.Index+1 && number("leaderTransferTarget") == 0 && field(raft, "nonVotings").Len() == 0
 		for id, remote := range field(raft, "remotes").Seq2() {
 			now.Matched[id.Uint()] = field(remote.Interface(), "match").Uint()
+			// dragonboat would drop the outcome of the stream, and never send to that member again.
+			now.Idle = now.Idle && field(remote.Interface(), "snapshotIndex").Uint() == 0
 		}
 		return nil
 	})

@@ -58,7 +58,7 @@ func (b *Belief) Observe(id uint64, theirs Position) {
 	if at < 0 || id == b.own {
 		return
 	}
-	order := b.compare(theirs)
+	order := b.Compare(theirs)
 	if order == 0 {
 		b.Leader = cmp.Or(b.Leader, theirs.Leader)
 	}
@@ -84,6 +84,13 @@ func (b *Belief) Probes(send func(catalog.NodeID, Notice)) (sent int) {
 	return sent
 }
 
+// TimeOut stops counting on the members that have not answered the last probes. Their replicas may have failed.
+func (b *Belief) TimeOut() {
+	for i := range b.members {
+		b.members[i].agrees = b.members[i].agrees && b.members[i].answered
+	}
+}
+
 // Presumed returns the presumed leader. It returns 0 unless a majority is up and at the replica's position. That
 // majority also proves that the replica has every committed entry.
 func (b *Belief) Presumed() uint64 {
@@ -93,12 +100,13 @@ func (b *Belief) Presumed() uint64 {
 	return b.choose(func(m member) bool { return m.up && m.agrees })
 }
 
-// Candidate returns the member that should lead when the replica wakes the group, or 0 if the replica cannot tell.
+// Candidate returns the member that should lead when the replica wakes the group, or 0 if the replica cannot tell. It
+// names a successor only if a majority is known to sleep, because a campaign would depose a leader that is awake.
 func (b *Belief) Candidate() uint64 {
-	if leader := b.Presumed(); leader != 0 || b.stale || b.Leader == 0 {
+	if leader := b.Presumed(); leader != 0 || b.stale || b.choose(isUp) != b.Leader {
 		return leader
 	}
-	return b.choose(isUp)
+	return b.Leader
 }
 
 func isUp(m member) bool { return m.up }

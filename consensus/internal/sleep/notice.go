@@ -12,12 +12,14 @@ type Kind byte
 const (
 	// Sleep tells a follower that its leader has gone to sleep.
 	Sleep Kind = iota + 1
-	// Wake tells a member that the sender is awake. Its Leader is the member that should lead, or 0 if the receiver is
+	// Wake asks a member to wake. Its Leader is the member that should lead, or 0 if the receiver is
 	// to choose one.
 	Wake
+	// Awake tells a member that its group is awake. The member wakes, and leaves any election to others or to a timeout.
+	Awake
 	// Probe tells a member where the sender sleeps, and asks for a Reply.
 	Probe
-	// Reply answers a Probe. A replica that is awake answers with Wake instead.
+	// Reply answers a Probe. A replica that is awake answers with Awake instead.
 	Reply
 )
 
@@ -28,7 +30,8 @@ type Position struct {
 	Leader uint64
 }
 
-func (p Position) compare(other Position) int {
+// Compare orders two positions of one group by their age.
+func (p Position) Compare(other Position) int {
 	return cmp.Or(cmp.Compare(p.Term, other.Term), cmp.Compare(p.Index, other.Index))
 }
 

@@ -71,6 +71,17 @@ func TestBeliefAfterARestart(t *testing.T) {
 	}
 }
 
+func TestASuccessorNeedsASleepingMajority(t *testing.T) {
+	b := NewBelief(1, 12, here, threeNodes, allUp, true)
+	b.NodeChanged(1, false)
+	if b.TimeOut(); b.Presumed() != 0 || b.Candidate() != 0 {
+		t.Errorf("a member that does not answer makes %d the leader, and %d the candidate", b.Presumed(), b.Candidate())
+	}
+	if b.NodeChanged(1, true); b.Candidate() != 11 {
+		t.Errorf("the candidate is %d, although the leader's node is up", b.Candidate())
+	}
+}
+
 type linkFunc func([]byte) bool
 
 func (f linkFunc) Send(frame []byte) bool { return f(frame) }
