@@ -46,6 +46,8 @@ type WorkerStatus struct {
 	FreeBytes   int64 `json:"free_bytes,omitempty"`
 	VolumeBytes int64 `json:"volume_bytes,omitempty"`
 	LowDisk     bool  `json:"low_disk,omitempty"`
+	// Opening counts the stored replicas that the worker has yet to open after its start. Tablets may lack them.
+	Opening int `json:"opening,omitempty"`
 	// Seen is the time of the last contact with each node, in Unix milliseconds.
 	Seen map[catalog.NodeID]int64 `json:"seen,omitempty"`
 }

@@ -62,6 +62,9 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if system.ShowsHealth(scan.Table) || system.ShowsLiveRows(scan.Table) {
 		s.snap = s.gw.cluster.Monitor.Polled(ctx)
 	}
+	if system.ShowsReplicas(scan.Table) {
+		s.snap = s.gw.cluster.Monitor.Opened(ctx, s.snap)
+	}
 	in, err := s.gw.sessions.CachedScope(ctx, s.tx)
 	if err != nil {
 		return nil, err

@@ -57,7 +57,10 @@ func (s *Server) statusChangesAction(ctx context.Context, body []byte) ([][]byte
 func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequest, sketches bool) (*flightproto.StatusChanges, error) {
 	s.writes.committing.settle(ctx)
 	node := s.cfg.Node
-	metadata := node.Metadata()
+	metadata, opening := node.Metadata(), 0
+	if node, ok := node.(realNode); ok {
+		opening = node.node.Host().Opening() // before the replicas are listed, so that 0 means that none is missing
+	}
 	changes, err := s.status.Changes(ctx, statuslog.Source{
 		Metadata: metadata, Replicas: node.Tablets, Describe: func(r *statuslog.Replica) bool { return describe(node, r) },
 	}, request, sketches)
@@ -76,6 +79,7 @@ func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequ
 		Writes:          s.writes.openStreams(),
 		MemoryBytes:     s.fragments.budget.Used(),
 		Tablets:         status.Tablets,
+		Opening:         opening,
 		Build:           s.cfg.Version,
 		MetaLeader:      meta.Leader,
 		MetaApplied:     meta.Applied,

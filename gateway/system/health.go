@@ -14,6 +14,11 @@ import (
 // An older status would lack the newest tablets.
 func ShowsHealth(t *catalog.Table) bool { return t.Schema == Schema && t.Name == "health" }
 
+// ShowsReplicas reports whether a system table would mislead while the status lacks some replicas.
+func ShowsReplicas(t *catalog.Table) bool {
+	return ShowsHealth(t) || ShowsLiveRows(t) || t.Schema == Schema && t.Column("row_count") >= 0 && t.Column("table_name") >= 0
+}
+
 // The statuses of a check.
 const (
 	statusOK       = "ok"

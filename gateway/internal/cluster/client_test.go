@@ -155,3 +155,20 @@ func TestLateStatusMarksNoWorkerDown(t *testing.T) {
 	close(release)
 	f.Eventually("the status counts when it comes", func() bool { return c.Current().Status()[0].Queries == 1 })
 }
+
+func TestOpenedWaitsForTheReplicasOfAStartingWorker(t *testing.T) {
+	t.Parallel()
+	f := gatewaytest.NewCluster(t, 1)
+	var left atomic.Int64
+	f.Workers[0].OnReport = func(s *flightproto.WorkerStatus) {
+		if s.Opening = int(max(0, left.Add(-1))); s.Opening > 0 {
+			s.Tablets = nil
+		}
+	}
+	c := connect(t, f)
+	left.Store(4)
+	snap := c.Monitor.Opened(t.Context(), c.Monitor.Polled(t.Context()))
+	if rows := snap.TableSize(7).Rows; rows != 3*gatewaytest.TabletRows || c.Monitor.Opened(t.Context(), snap) != snap {
+		t.Errorf("the table has %d rows, or a complete snapshot was replaced", rows)
+	}
+}

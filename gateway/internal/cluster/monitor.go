@@ -17,6 +17,12 @@ const (
 	statusEvery = 2 * time.Second // how often sizes and leaders are read
 	// statusPause is the minimum interval between background rounds, such as those after writes.
 	statusPause = 250 * time.Millisecond
+	// A worker looks at each replica for a status. replicaPause lengthens the interval so that this takes about 2 % of
+	// a core, up to maxStatusPause.
+	replicaPause   = 100 * time.Microsecond
+	maxStatusPause = 10 * time.Second
+	// openingTimeout is how long Opened waits without progress.
+	openingTimeout = 5 * time.Second
 	// statusTimeout leaves time for the whole status of thousands of tablets.
 	statusTimeout = 30 * time.Second
 	// slowStatusTimeout is how long a round waits for slow workers. Their status is still applied when it arrives.
@@ -56,7 +62,7 @@ func (m *Monitor) poll(ctx context.Context) {
 	defer timer.Stop()
 	for {
 		_ = m.statuses.ask(ctx) // fails only when ctx ends
-		retry.Sleep(ctx, statusPause)
+		retry.Sleep(ctx, m.snapshots.current().statusPause())
 		select {
 		case <-ctx.Done():
 			return
@@ -65,6 +71,14 @@ func (m *Monitor) poll(ctx context.Context) {
 		case <-m.kick:
 		}
 	}
+}
+
+func (s *Snapshot) statusPause() time.Duration {
+	pause := statusPause
+	for i := range s.reports {
+		pause = max(pause, time.Duration(len(s.reports[i].replicas))*replicaPause)
+	}
+	return min(pause, maxStatusPause)
 }
 
 // RequestStatus schedules an early status poll, for example after a write has
@@ -92,6 +106,28 @@ func (m *Monitor) Polled(ctx context.Context) *Snapshot {
 	defer cancel()
 	_ = m.statuses.ask(ctx) // fails only when ctx ends
 	return m.snapshots.current()
+}
+
+// Opened returns snap, unless that lacks replicas which a starting worker has yet to open. In that case it polls for as
+// long as the workers make progress, and returns a newer snapshot.
+func (m *Monitor) Opened(ctx context.Context, snap *Snapshot) *Snapshot {
+	if len(snap.reports) == 0 {
+		snap = m.Polled(ctx)
+	}
+	for least, progressed := snap.opening(), time.Now(); least > 0 && ctx.Err() == nil && time.Since(progressed) < openingTimeout; {
+		retry.Sleep(ctx, statusPause)
+		if snap = m.Polled(ctx); snap.opening() < least {
+			least, progressed = snap.opening(), time.Now()
+		}
+	}
+	return snap
+}
+
+func (s *Snapshot) opening() (replicas int) {
+	for _, w := range s.Summaries() {
+		replicas += w.Opening
+	}
+	return replicas
 }
 
 // bulkRows is the size from which a load triggers its own status round.

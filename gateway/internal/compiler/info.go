@@ -111,7 +111,7 @@ func (c infoCatalog) Directory(ctx context.Context, class objectfn.Class) (objec
 func (c infoCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
 	state := asOwner(ctx, c.state())
 	if state.Status = c.sources.status; state.Status == nil {
-		state.Status = c.compiler.cluster.Monitor.Polled(ctx).Status()
+		state.Status = c.compiler.cluster.Monitor.Opened(ctx, c.compiler.cluster.Monitor.Polled(ctx)).Status()
 	}
 	if !c.sources.bound {
 		c.sources.status = state.Status
