@@ -112,7 +112,9 @@ func (c *Client) awaitFounders(ctx context.Context, t *catalog.Table) map[catalo
 			founded[tablet.Replicas[0].Node] = append(founded[tablet.Replicas[0].Node], tablet.ID)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, founderWait+statusPause)
+	// Among many tablets, the status rounds after a timeout would delay a busy founder further.
+	wait := min(founderWait+4*(snap.statusPause()-statusPause), MetaTimeout)
+	ctx, cancel := context.WithTimeout(ctx, wait+statusPause)
 	defer cancel()
 	var asking sync.WaitGroup
 	replies := make([]metastore.LeadersReply, len(snap.Meta.Nodes))
@@ -121,7 +123,7 @@ func (c *Client) awaitFounders(ctx context.Context, t *catalog.Table) map[catalo
 			continue
 		}
 		asking.Go(func() {
-			request := metastore.AwaitLeaders{Tablets: founded[n.ID], WaitMillis: founderWait.Milliseconds()}
+			request := metastore.AwaitLeaders{Tablets: founded[n.ID], WaitMillis: wait.Milliseconds()}
 			if err := c.MetaAt(ctx, []string{n.FlightAddress}, request, &replies[i]); err != nil {
 				c.log.Debug("waiting for the leaders of new tablets", "worker", n.FlightAddress, "err", err)
 			}
