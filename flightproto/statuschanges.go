@@ -97,6 +97,19 @@ func (c *StatusChanges) Apply(tablets []TabletStatus) (*WorkerStatus, error) {
 	return &status, nil
 }
 
+// emptyColumns has the statistics of an empty tablet.
+var emptyColumns [256]ColumnStatus
+
+// ShareEmptyColumns lets the statuses of empty tablets share the memory of their Columns, which must then not be modified.
+func (t *TabletStatus) ShareEmptyColumns() {
+	filled := func(c ColumnStatus) bool {
+		return c.Nulls|c.Bytes|c.Distinct != 0 || len(c.Min)+len(c.Max)+len(c.Frequent)+len(c.Runs) > 0
+	}
+	if n := len(t.Columns); n > 0 && n <= len(emptyColumns) && !slices.ContainsFunc(t.Columns, filled) {
+		t.Columns = emptyColumns[:n:n]
+	}
+}
+
 // FindTablet returns the position that a tablet has, or would have, among those of a WorkerStatus.
 func FindTablet(tablets []TabletStatus, id catalog.TabletID) (at int, found bool) {
 	return slices.BinarySearchFunc(tablets, id, func(t TabletStatus, id catalog.TabletID) int { return cmp.Compare(t.Tablet, id) })

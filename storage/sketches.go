@@ -29,7 +29,7 @@ type sketches struct {
 
 // columnSketch describes the values of a column in the segments seen.
 type columnSketch struct {
-	sketch   *hll.Sketch             // replaced, never changed, so that Stats can share it
+	sketch   hll.Compact
 	frequent []segment.FrequentValue // the most frequent first
 }
 
@@ -49,7 +49,7 @@ const (
 
 // sketchedColumn is what sketches say of a column.
 type sketchedColumn struct {
-	sketch   *hll.Sketch
+	sketch   *hll.Compact
 	distinct uint64
 	frequent []segment.FrequentValue // among rows
 	rows     uint64
@@ -90,7 +90,7 @@ func (s *Snapshot) sketched() map[int]sketchedColumn {
 		k.summary = make(map[int]sketchedColumn, len(k.columns))
 		for id, c := range k.columns {
 			most := c.frequent[:min(len(c.frequent), segment.MaxMostCommon)]
-			k.summary[id] = sketchedColumn{sketch: c.sketch, distinct: c.sketch.Estimate(), frequent: slices.Clone(most), rows: k.rows}
+			k.summary[id] = sketchedColumn{sketch: new(c.sketch), distinct: c.sketch.Sketch().Estimate(), frequent: slices.Clone(most), rows: k.rows}
 		}
 	}
 	return k.summary
@@ -142,12 +142,12 @@ func (k *sketches) merge(id int, s *hll.Sketch, frequent []segment.FrequentValue
 	}
 	c := k.columns[id]
 	if c == nil {
-		c = &columnSketch{sketch: s}
+		c = &columnSketch{}
 		k.columns[id] = c
 	}
-	if !c.sketch.Covers(s) {
-		s.Merge(c.sketch)
-		c.sketch = s
+	if known := c.sketch.Sketch(); !known.Covers(s) {
+		s.Merge(known)
+		c.sketch = hll.Compacted(s)
 	}
 	c.frequent = segment.MergeMostCommon(c.frequent, frequent, rememberedFrequent)
 }

@@ -123,7 +123,7 @@ func (s *Snapshot) Stats() Stats {
 		}
 		col.Distinct = min(sketched[id].distinct, out.Rows)
 		if sketch := sketched[id].sketch; sketch != nil && out.Rows > 0 {
-			out.Sketches[id] = sketch
+			out.Sketches[id] = sketch.Sketch()
 		}
 		col.Frequent = sketched[id].frequentOf(out.Rows)
 		out.Bytes += col.Bytes

@@ -146,5 +146,6 @@ func describe(node Node, r *statuslog.Replica) bool {
 			r.Columns[i].Frequent = append(r.Columns[i].Frequent, flightproto.FrequentValue(f))
 		}
 	}
+	r.ShareEmptyColumns()
 	return true
 }

@@ -25,6 +25,7 @@ func (l replicaList) find(id catalog.TabletID) *flightproto.TabletStatus {
 func (l replicaList) apply(changes *flightproto.StatusChanges) (_ replicaList, removed []catalog.TabletID, _ error) {
 	var put replicaList
 	for _, r := range changes.Worker.Tablets {
+		r.ShareEmptyColumns()
 		put = append(put, &r) // A pointer into the message would keep all of it alive.
 	}
 	for _, p := range changes.Progress {
