@@ -5,10 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
-	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/activity"
 	"skein/gateway/internal/cluster"
@@ -16,9 +13,11 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
+	"skein/gateway/internal/systemscan"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
+	"skein/internal/base/rules"
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql/bind"
@@ -31,10 +30,16 @@ type systemTables struct {
 	snap      *cluster.Snapshot
 	tx        *txn.Transaction // of the query, or nil
 	statement stmtstate.State
+	scans     *systemscan.Reader
 }
 
-func (g *Server) systemTables(state stmtstate.State, tx *txn.Transaction, snap *cluster.Snapshot) exec.TableReader {
-	return systemTables{g, snap, tx, state}
+func (g *Server) systemTables(state stmtstate.State, tx *txn.Transaction, snap *cluster.Snapshot, plan *planner.Plan, budget *exec.Budget) exec.TableReader {
+	s := systemTables{gw: g, snap: snap, tx: tx, statement: state}
+	if !state.Rules.On(rules.SystemLookup) {
+		plan = nil
+	}
+	s.scans = &systemscan.Reader{Plan: plan, State: s.stateFor, Budget: budget}
+	return s
 }
 
 // OpenScan makes the rows of a system table.
@@ -42,24 +47,29 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if !scan.Table.System {
 		return nil, sqlstate.New(sqlstate.InternalError, "a tablet scan was planned on the coordinator")
 	}
-	fields := make([]arrow.Field, len(scan.Projection))
-	for i, c := range scan.Projection {
-		column := &scan.Table.Columns[c]
-		fields[i] = arrow.Field{Name: column.Name, Type: catalog.PhysicalType(column.Type), Nullable: column.Nullable}
+	if !system.Computed(scan.Table) {
+		if stored, err := s.gw.history.Open(ctx, s.gw.checker.Queries(s.statement), s.reader(ctx), scan, systemscan.Schema(scan)); err != nil {
+			return nil, err
+		} else if stored != nil {
+			return []exec.Operator{stored}, nil
+		}
 	}
-	schema := arrow.NewSchema(fields, nil)
-	if stored, err := s.gw.history.Open(ctx, s.gw.checker.Queries(s.statement), s.reader(ctx), scan, schema); err != nil {
+	rows, err := s.scans.Open(ctx, scan)
+	if err != nil {
 		return nil, err
-	} else if stored != nil {
-		return []exec.Operator{stored}, nil
 	}
-	if system.ShowsPositions(scan.Table) || system.ShowsGateways(scan.Table) || system.ShowsExpiry(scan.Table, s.snap.Meta) {
+	return []exec.Operator{rows}, nil
+}
+
+// stateFor returns what the rows of a system table are computed from.
+func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.State, error) {
+	if system.ShowsPositions(t) || system.ShowsGateways(t) || system.ShowsExpiry(t, s.snap.Meta) {
 		var err error
 		if s.snap, err = s.gw.cluster.Fresh(ctx); err != nil {
 			return nil, err
 		}
 	}
-	if system.ShowsHealth(scan.Table) || system.ShowsLiveRows(scan.Table) {
+	if system.ShowsHealth(t) || system.ShowsLiveRows(t) {
 		s.snap = s.gw.cluster.Monitor.Polled(ctx)
 	}
 	if system.ShowsReplicas(scan.Table) {
@@ -69,36 +79,41 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 	if err != nil {
 		return nil, err
 	}
-	if scan.Table.Schema == system.Schema && scan.Table.Name == "transactions" {
+	if t.Schema == system.Schema && t.Name == "transactions" {
 		s.gw.txns.RefreshWaits(ctx)
 	}
 	state := s.state(ctx)
+	if !system.ShowsStatistics(t) {
+		state.Stats = func(t *catalog.Table) planner.TableStats {
+			size := s.snap.TableSize(t.ID)
+			return planner.TableStats{Rows: size.Rows, Bytes: size.Bytes}
+		}
+	}
+	if system.ShowsStatus(t) {
+		state.Status = s.snap.Status()
+	}
+	if system.ShowsSessions(t) {
+		s.addSessions(ctx, state)
+	}
 	// pg_stats reveals column values, so it must use the current privileges and not the transaction's snapshot.
-	if state.PostgreSQL && scan.Table.Schema != system.Schema && scan.Table.Name != "pg_stats" && !system.ShowsPositions(scan.Table) {
+	if state.PostgreSQL && t.Schema != system.Schema && t.Name != "pg_stats" && !system.ShowsPositions(t) {
 		state.Meta = cmp.Or(s.fixedCatalog(ctx), state.Meta)
 	}
 	state.Role, state.Path = in.Role, in.UsablePath(state.Meta, true)
 	if owner, ok := bind.OwnerIn(ctx); ok {
 		state.Role = owner
 	}
-	if system.ShowsColumnTypes(scan.Table) {
-		state.Meta = new(*state.Meta)
-		state.Meta.Views = s.gw.compiler.WithLakeTypes(ctx, s.statement, in, state.Meta.Views)
+	if system.ShowsColumnTypes(t) {
+		state.PresentViews = func(views []*catalog.Table) []*catalog.Table {
+			return s.gw.compiler.WithLakeTypes(ctx, s.statement, in, views)
+		}
 	}
-	if system.ShowsMirrors(scan.Table) {
+	if system.ShowsMirrors(t) {
 		if state.Mirrors, err = s.mirrors(ctx, state.Role); err != nil {
 			return nil, err
 		}
 	}
-	rows, err := system.Read(scan.Table, state)
-	if err != nil {
-		return nil, err
-	}
-	columns := make([]*columnar.Vector, len(scan.Projection))
-	for i, c := range scan.Projection {
-		columns[i] = rows.Cols[c]
-	}
-	return []exec.Operator{&heldBatch{schema, &columnar.Batch{Len: rows.Len, Cols: columns}}}, nil
+	return state, nil
 }
 
 // mirrors reads the committed state of the mirrors. It starts again if a state table changes.
@@ -133,7 +148,7 @@ func (s systemTables) fixedCatalog(ctx context.Context) *metastore.MetaSnapshot 
 }
 
 func (s systemTables) state(ctx context.Context) *system.State {
-	state := &system.State{Meta: s.gw.sessions.Catalog(ctx, s.tx, s.snap.Meta), Status: s.snap.Status(), Stats: func(t *catalog.Table) planner.TableStats { return s.snap.Stats(t.ID) }}
+	state := &system.State{Meta: s.gw.sessions.Catalog(ctx, s.tx, s.snap.Meta), Indexes: &s.gw.compiler.Indexes, Stats: func(t *catalog.Table) planner.TableStats { return s.snap.Stats(t.ID) }}
 	who := s.reader(ctx)
 	state.Version, state.User = s.gw.cfg.Version, who.User
 	state.Activity = func() []activity.Interval { return s.gw.activity.Intervals(time.Now()) }
@@ -146,6 +161,12 @@ func (s systemTables) state(ctx context.Context) *system.State {
 			return settings.Describe(s.gw.sessions.Shown(ctx, in, s.gw.sessions.Defaults(ctx, in)))
 		}
 	}
+	return state
+}
+
+// addSessions adds the gateway's statements, connections and transactions, and what the session has prepared.
+func (s systemTables) addSessions(ctx context.Context, state *system.State) {
+	who := s.reader(ctx)
 	asking, _ := s.gw.sessions.Session(ctx)
 	for _, p := range asking.AllPrepared() {
 		listed := system.PreparedStatement{Name: p.Name, Text: p.Text, At: p.At, ParamTypes: p.ParamTypes, ResultTypes: p.ResultTypes}
@@ -173,21 +194,4 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	for _, t := range s.gw.txns.List() {
 		state.Transactions = append(state.Transactions, system.Transaction(t))
 	}
-	return state
 }
-
-// heldBatch is an operator over a batch that is in memory already.
-type heldBatch struct {
-	schema *arrow.Schema
-	batch  *columnar.Batch // nil once it is emitted
-}
-
-func (h *heldBatch) Schema() *arrow.Schema { return h.schema }
-
-func (h *heldBatch) Next(ctx context.Context) (*columnar.Batch, error) {
-	b := h.batch
-	h.batch = nil
-	return b, ctx.Err()
-}
-
-func (h *heldBatch) Close() error { return nil }

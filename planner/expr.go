@@ -30,3 +30,9 @@ func ColumnsOf(e Expr, width int) (columns []int) {
 	}
 	return columns
 }
+
+// LazyText is the value of a text literal that is computed on demand. See [logical.LazyText].
+type LazyText = logical.LazyText
+
+// LazyArgument returns the LazyText that a call takes, or nil.
+func LazyArgument(c *Call) LazyText { return logical.LazyArgument(c) }

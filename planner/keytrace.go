@@ -3,6 +3,8 @@ package planner
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -17,6 +19,10 @@ type stream struct {
 	inputs    []*stream
 	sources   []*physical.ExchangeSource
 }
+
+// Streams returns how many streams an operator pops, and the schema of the one that it pushes.
+// The schema is nil if it is that of the only input.
+func Streams(op Operator) (inputs int, output *arrow.Schema) { return physical.Streams(op) }
 
 // streamsOf returns the streams of a fragment in the order of its program. The last is its output.
 func streamsOf(f *physical.Fragment) (all []*stream) {

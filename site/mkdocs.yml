@@ -139,6 +139,7 @@ nav:
           - internals/operators.md
           - internals/exchanges.md
           - internals/files.md
+          - internals/system-tables.md
           - internals/spilling.md
           - internals/scheduling.md
           - internals/sessions.md

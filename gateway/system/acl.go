@@ -123,7 +123,7 @@ func fillColumnPrivileges(public bool) func(*State, *rows) {
 func fillUsagePrivileges(public bool) func(*State, *rows) {
 	return func(s *State, r *rows) {
 		access := s.Meta.AccessOf(s.Role)
-		for _, q := range s.Meta.Sequences {
+		for _, q := range selected(s).sequences {
 			for _, g := range q.ACL.Entries(privilege.Sequence) {
 				if g.Privileges&privilege.Usage != 0 && concerns(access, g, public) {
 					r.row().setGrant(g).set("object_schema", q.Schema).set("object_name", q.Name).set("object_type", "SEQUENCE").

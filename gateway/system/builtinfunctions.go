@@ -66,6 +66,9 @@ func signatureType(name string) int64 {
 
 func fillBuiltInFunctions(r *rows) {
 	add := func(oid int64, f builtInFunction) {
+		if !r.wants(oid, "proname", f.Name) {
+			return
+		}
 		volatility := "i"
 		if f.Volatility == scalar.Stable {
 			volatility = "s"

@@ -3,7 +3,7 @@ package system
 import "skein/sql/bind"
 
 func fillCheckConstraints(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, check := range t.Checks {
 			if s.PostgreSQL {
 				check.Expr = postgresText(s).Condition(t, check)
@@ -16,7 +16,7 @@ func fillCheckConstraints(s *State, r *rows) {
 // ConstraintClauses lists the SQL of the constraints that the state's session sees.
 func ConstraintClauses(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(&s).tables {
 		for _, x := range s.keyConstraints(t) {
 			x.Options.Storage = nil // PostgreSQL has these only in pg_class.
 			text := bind.FormatUnique(t, x.Index)

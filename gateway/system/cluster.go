@@ -25,7 +25,7 @@ var jobStates = map[metastore.JobKind]string{metastore.JobSplit: "splitting", me
 
 // fillTablets has a row per tablet. The size is that of the replica with the highest applied index.
 func fillTablets(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for i := range t.Tablets {
 			tablet := &t.Tablets[i]
 			r.row().setTable(t).set("tablet_id", tablet.ID).set("generation", tablet.Generation).
@@ -47,7 +47,7 @@ func fillTablets(s *State, r *rows) {
 // fillReplicas has a row per replica of a tablet, including those that are being added or removed.
 // A replica's lag is the number of Raft log entries that the leader has applied and the replica has not.
 func fillReplicas(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for i := range t.Tablets {
 			tablet := s.Meta.Running(&t.Tablets[i])
 			leader := s.leader(tablet)

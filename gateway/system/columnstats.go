@@ -13,7 +13,7 @@ import (
 // fillColumnStatistics shows the planner's statistics of the columns that the role may read. There are no histograms.
 func fillColumnStatistics(s *State, r *rows) {
 	access := s.Meta.AccessOf(s.Role)
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		table := s.Stats(t)
 		total := float64(table.Rows)
 		for i := 0; i < min(len(table.Columns), len(t.Columns)) && total > 0; i++ {

@@ -42,7 +42,7 @@ func Comments(s State) (list []bind.ObjectText) {
 	for _, o := range s.functions() {
 		add("pg_proc", s.FunctionOID(o), 0, o.Comment)
 	}
-	for _, q := range s.Meta.Sequences {
+	for _, q := range selected(&s).sequences {
 		add("pg_class", s.sequenceOID(q), 0, q.Comment)
 	}
 	return list

@@ -19,7 +19,7 @@ import (
 
 func postgresText(s *State) bind.PostgreSQLText {
 	return bind.PostgreSQLText{
-		Relation: s.Meta.Relation, Object: s.Meta.Object,
+		Relation: s.relationOf, Object: s.Meta.Object,
 		FindsRelation: func(schema, name string) bool { return findsRelation(s, schema, name) },
 		FindsObject:   func(o *catalog.Object) bool { return findsObject(s, o) },
 	}
@@ -36,9 +36,10 @@ func findsRelation(s *State, schema, name string) bool {
 }
 
 func hasRelation(s *State, schema, name string) bool {
-	_, table := s.Meta.TableNamed(schema, name)
-	_, view := s.Meta.ViewNamed(schema, name)
-	return table || view || s.Meta.SequenceNamed(schema, name) != nil
+	t, table := s.Meta.TableNamed(schema, name)
+	v, view := s.Meta.ViewNamed(schema, name)
+	q := s.Meta.SequenceNamed(schema, name)
+	return table && !s.hidden.relation(t) || view && !s.hidden.relation(v) || q != nil && !s.hidden.sequence(q)
 }
 
 // findsObject reports whether the unqualified name of a function or a type resolves to it.
@@ -150,10 +151,11 @@ func structModifier(name string) int64 {
 // StructTypes has the names of the columns' struct types, and of their arrays, by their modifiers.
 func StructTypes(s State) map[int64]string {
 	s.hideTemporary()
+	s.only.restrict(&selector{keys: map[key]bool{{kind: byStruct}: true}})
 	names := map[int64]string{}
 	for _, t := range s.relations() {
 		for _, c := range t.Columns {
-			if leaf, _ := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT {
+			if hasStruct(c) {
 				name := postgresText(&s).TypeName(c.Type)
 				names[structModifier(name)] = name
 			}

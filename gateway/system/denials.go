@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/gateway/internal/valueset"
 	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -71,7 +72,7 @@ func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.Ta
 
 // existing returns all objects of a kind, with those that have no ACL: system schemas, system tables and indexes.
 func existing(s *State, kind privilege.Kind) []secured {
-	s.system = TablesOf(s.PostgreSQL)
+	s.only.system = true
 	all, _ := s.namedObjects(kind, nil, nil) // Only a name can be unknown.
 	switch kind {
 	case privilege.Schema:
@@ -145,7 +146,25 @@ func (o secured) keys(byOID bool, path []string) []any {
 
 // namedObjects returns the objects of a kind that an argument names, or all of them for nil.
 func (s *State) namedObjects(kind privilege.Kind, arg any, find func(bind.TableName) (*catalog.Table, error)) ([]secured, error) {
-	all := slices.DeleteFunc(s.securedObjects(), func(o secured) bool {
+	text, named := arg.(string)
+	var t *catalog.Table
+	candidates := *s
+	switch oid, numbered := arg.(int64); {
+	case kind != privilege.Table && kind != privilege.Sequence:
+		candidates.only.found = new(relationLists)
+	case numbered:
+		candidates.only.restrict(oidSelector(indexOf(s), valueset.Of(oid)))
+	case named:
+		name, err := bind.NameOf(sqllex.SplitName(text))
+		if err != nil {
+			return nil, err
+		}
+		if t, err = find(name); err != nil {
+			return nil, err
+		}
+		selectNamed(&candidates, valueset.Of(t.Schema), valueset.Of(t.Name))
+	}
+	all := slices.DeleteFunc(candidates.securedObjects(), func(o secured) bool {
 		return o.kind != kind && (kind != privilege.Table || o.kind != privilege.Sequence)
 	})
 	if kind == privilege.Role {
@@ -153,21 +172,12 @@ func (s *State) namedObjects(kind privilege.Kind, arg any, find func(bind.TableN
 			all = append(all, secured{kind: kind, name: u.Name, oid: roleOID(u.Name)})
 		}
 	}
-	text, named := arg.(string)
 	switch {
 	case arg == nil:
 		return all, nil
 	case !named:
 		return slices.DeleteFunc(all, func(o secured) bool { return o.oid != arg }), nil
-	case kind == privilege.Table || kind == privilege.Sequence:
-		name, err := bind.NameOf(sqllex.SplitName(text))
-		if err != nil {
-			return nil, err
-		}
-		t, err := find(name)
-		if err != nil {
-			return nil, err
-		}
+	case t != nil:
 		return slices.DeleteFunc(all, func(o secured) bool { return o.schema != t.Schema || o.name != t.Name }), nil
 	}
 	if all = slices.DeleteFunc(all, func(o secured) bool { return o.name != text }); len(all) > 0 || kind == privilege.Schema && catalog.ReservedSchema(text) {

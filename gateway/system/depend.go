@@ -46,8 +46,8 @@ type dependencies struct {
 // them.
 func fillDependencies(s *State, r *rows) {
 	d := dependencies{s, r, map[[2]catalogEntry]bool{}, map[catalog.TableID][]*catalog.Table{}}
-	for _, q := range s.Meta.Sequences {
-		if t, ok := s.Meta.Table(q.OwnerTable); ok {
+	for _, q := range selected(s).sequences {
+		if t := s.relationOf(q.OwnerTable); t != nil {
 			at, kind := t.ColumnByID(q.OwnerColumn), autoDependency
 			if t.Columns[at].Identity != "" {
 				kind = internalDependency
@@ -60,15 +60,15 @@ func fillDependencies(s *State, r *rows) {
 	}
 	own := catalogEntry{"pg_extension", ownExtensionOID, 0}
 	d.add(d.schema(Schema), extensionDependency, own)
-	for _, t := range s.system {
+	for _, t := range selected(s).system {
 		if t.Schema == Schema {
 			d.add(d.relation(t), extensionDependency, own)
 		}
 	}
-	for _, q := range s.Meta.Sequences {
+	for _, q := range selected(s).sequences {
 		d.add(catalogEntry{"pg_class", s.sequenceOID(q), 0}, normalDependency, d.schema(q.Schema))
 	}
-	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+	for _, t := range slices.Concat(selected(s).tables, selected(s).views) {
 		d.add(d.relation(t), normalDependency, d.schema(t.Schema))
 		d.add(catalogEntry{"pg_type", s.rowTypeOID(t), 0}, internalDependency, d.relation(t))
 		d.ofColumns(t)
@@ -149,7 +149,7 @@ func (d dependencies) ofColumns(t *catalog.Table) {
 		}
 		d.add(value, kind, column)
 		for _, name := range bind.DefaultSequences(c) {
-			if q := d.Meta.SequenceNamed(name[0], name[1]); q != nil {
+			if q := d.Meta.SequenceNamed(name[0], name[1]); q != nil && !d.hidden.sequence(q) {
 				d.add(value, normalDependency, catalogEntry{"pg_class", d.sequenceOID(q), 0})
 			}
 		}
@@ -180,7 +180,7 @@ func (d dependencies) ofConstraints(t *catalog.Table) {
 // ofQuery adds what the query of a view or a function names.
 func (d dependencies) ofQuery(dependent catalogEntry, query *catalog.View) {
 	for _, source := range query.Sources {
-		t := d.Meta.Relation(source.Table)
+		t := d.relationOf(source.Table)
 		if t == nil {
 			continue // a system table
 		}
@@ -211,7 +211,7 @@ func (d dependencies) ofView(v *catalog.Table) {
 	beneath := []*catalog.Table{v}
 	for i := 0; v.View.Materialized && i < len(beneath); i++ {
 		for _, source := range beneath[i].View.Sources {
-			if t := d.Meta.Relation(source.Table); t != nil && t.Kind() == catalog.KindView && !slices.Contains(beneath, t) {
+			if t := d.relationOf(source.Table); t != nil && t.Kind() == catalog.KindView && !slices.Contains(beneath, t) {
 				if beneath = append(beneath, t); d.keysOf(t) != nil {
 					d.add(d.rule(v), normalDependency, d.rule(t))
 				}
@@ -223,7 +223,7 @@ func (d dependencies) ofView(v *catalog.Table) {
 func (d dependencies) keysOf(v *catalog.Table) []*catalog.Table {
 	keys, known := d.keys[v.ID]
 	if !known {
-		keys = bind.KeysOfView(v, bind.StoredCatalog{Relation: d.Meta.Relation, Object: d.Meta.Object, System: Lookup})
+		keys = bind.KeysOfView(v, bind.StoredCatalog{Relation: d.relationOf, Object: d.Meta.Object, System: Lookup})
 		d.keys[v.ID] = keys
 	}
 	return keys

@@ -7,11 +7,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/gateway/internal/valueset"
 	"skein/internal/base/pgtypes"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/privilege"
-	"skein/planner"
 )
 
 // classTables has the table that lists each class, and its columns for the name and the schema's oid.
@@ -27,14 +27,30 @@ type listedObject struct {
 	tableName
 }
 
-func listObjects(s State, class objectfn.Class) ([]listedObject, error) {
-	s.Stats = func(*catalog.Table) planner.TableStats { return planner.TableStats{} }
+// listObjects returns the objects of a class whose OIDs, names and schemas' OIDs are in three sets, and maybe some from other schemas.
+func listObjects(s State, class objectfn.Class, oids, names, in *valueset.Set) (list []listedObject, _ error) {
 	from := classTables[class]
 	t, _ := LookupFor(s.PostgreSQL, ImplicitSchema, from.table)
-	rows, err := Read(t, &s)
+	scan, err := NewScan(t, &s)
 	if err != nil {
 		return nil, err
 	}
+	columns := []int{t.Column("oid"), t.Column(from.name)}
+	if from.schema != "" {
+		columns = append(columns, t.Column(from.schema))
+	}
+	for i, values := range []*valueset.Set{oids, names, in}[:len(columns)] {
+		scan.Restrict(columns[i], values)
+	}
+	rows, err := scan.Read(columns)
+	if err != nil {
+		return nil, err
+	}
+	var schemaOIDs []int64
+	if from.schema != "" {
+		schemaOIDs = columnar.Values[int64](rows.Cols[2])
+	}
+	s.only.schemas = valueset.Of(schemaOIDs...)
 	schemas := map[int64]string{}
 	for _, name := range s.schemas() {
 		schemas[s.SchemaOID(name)] = name
@@ -42,12 +58,13 @@ func listObjects(s State, class objectfn.Class) ([]listedObject, error) {
 	if s.Temporary != nil {
 		schemas[s.SchemaOID(s.Temporary.TempSchema())] = s.Temporary.TempSchema()
 	}
-	list := make([]listedObject, rows.Len)
-	oids, names := columnar.Values[int64](rows.Cols[t.Column("oid")]), rows.Cols[t.Column(from.name)]
-	for i := range list {
-		list[i].oid, list[i].name = oids[i], string(names.BytesAt(i))
+	for i := range rows.Len {
+		o := listedObject{columnar.Values[int64](rows.Cols[0])[i], tableName{name: string(rows.Cols[1].BytesAt(i))}}
 		if from.schema != "" {
-			list[i].schema = schemas[columnar.Values[int64](rows.Cols[t.Column(from.schema)])[i]]
+			o.schema = schemas[schemaOIDs[i]]
+		}
+		if oids.HasNumber(o.oid) && names.HasText(o.name) {
+			list = append(list, o)
 		}
 	}
 	// A table goes before an index of the same name.
@@ -55,12 +72,44 @@ func listObjects(s State, class objectfn.Class) ([]listedObject, error) {
 	return slices.Compact(list), nil
 }
 
+// askedObjects returns the objects that a state is asked about, with all others that decide how they are named. It also
+// returns the schemas in which it has searched.
+func askedObjects(s State, class objectfn.Class, path []string) (_ []listedObject, schemas *valueset.Set, _ error) {
+	if s.asked == nil {
+		all, err := listObjects(s, class, nil, nil, nil)
+		return all, nil, err
+	}
+	list, err := listObjects(s, class, valueset.Of(s.asked.OIDs...), nil, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, parts := range s.asked.Names {
+		parts = append([]string{""}, parts...)
+		list = append(list, listedObject{tableName: tableName{parts[len(parts)-2], parts[len(parts)-1]}})
+	}
+	names, schemas, schemaOIDs := new(valueset.Set), valueset.Of(path...), new(valueset.Set)
+	for _, o := range list {
+		names.Add(o.name)
+		names.Add(strings.TrimPrefix(o.name, "_")) // the elements of an array type
+		schemas.Add(o.schema)
+	}
+	if s.Temporary != nil {
+		schemas.Add(s.Temporary.TempSchema())
+	}
+	for schema := range schemas.Texts {
+		schemaOIDs.Add(s.SchemaOID(schema))
+	}
+	list, err = listObjects(s, class, nil, names, schemaOIDs)
+	return list, schemas, err
+}
+
 // Directory lists the objects of a class that the state's session sees. path has the schemas in lookup order.
 func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory, error) {
 	d, access := objectfn.Directory{Class: class, Database: Catalog}, s.Meta.AccessOf(s.Role)
+	list, searched, err := askedObjects(s, class, path)
+	s.only.schemas = searched
 	d.Denied = slices.DeleteFunc(s.schemas(), func(schema string) bool { return access.Schema(schema, privilege.Usage) == nil })
 	path = slices.DeleteFunc(slices.Concat(path, []string{""}), func(schema string) bool { return slices.Contains(d.Denied, schema) })
-	list, err := listObjects(s, class)
 	count := map[tableName]int{}
 	for _, o := range list {
 		count[o.tableName]++

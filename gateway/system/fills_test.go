@@ -133,7 +133,7 @@ func TestRowsRefuseMisspeltAndMissingColumns(t *testing.T) {
 		"there is no column is_caled":   func(r *rows) { r.row().set("last_value", 1).set("is_called", true).set("is_caled", true) },
 		"no value for column is_called": func(r *rows) { r.row().set("last_value", 1).set("is_called", true).row().set("last_value", 2) },
 	} {
-		r := newRows(sequenceLayout, false)
+		r := newRows(sequenceLayout, false, sequenceLayout.allColumns())
 		fill(r)
 		if _, err := r.batch(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

@@ -1,7 +1,6 @@
 package system
 
 import (
-	"cmp"
 	"slices"
 
 	"skein/catalog"
@@ -19,7 +18,7 @@ func (s *State) foreignKeysOf(t *catalog.Table) (list []foreignKey) {
 	if len(t.ForeignKeys) == 0 {
 		return nil
 	}
-	for i, r := range s.Meta.ReferencesFrom(t.ID) {
+	for i, r := range slices.DeleteFunc(s.Meta.ReferencesFrom(t.ID), func(r catalog.Reference) bool { return s.hidden.relation(r.Parent) }) {
 		keys := s.indexesOf(r.Parent)
 		at := slices.IndexFunc(keys, func(x index) bool { return x.Name == r.ParentKeyName() })
 		list = append(list, foreignKey{r, s.partOID(ofForeignKey, foreignKeyOIDs, t, i, r.Key.Name), keys[at]})
@@ -33,7 +32,7 @@ var actionCodes = map[catalog.ReferentialAction]string{
 }
 
 func fillReferentialConstraints(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, k := range s.foreignKeysOf(t) {
 			r.row().setConstraint(t, k.Key.Name).set("unique_constraint_schema", k.Parent.Schema).set("unique_constraint_name", k.parentKey.Name).
 				set("update_rule", string(k.Key.OnUpdate)).set("delete_rule", string(k.Key.OnDelete))
@@ -41,13 +40,13 @@ func fillReferentialConstraints(s *State, r *rows) {
 	}
 }
 
-// withForeignKeys marks the tables on either side of a foreign key.
-func (s *State) withForeignKeys() map[catalog.TableID]bool {
-	keyed := map[catalog.TableID]bool{}
-	for _, t := range s.Meta.Tables {
-		for _, k := range t.ForeignKeys {
-			keyed[t.ID], keyed[cmp.Or(k.Parent, t.ID)] = true, true
+// hasForeignKeys reports whether a table is on either side of a foreign key.
+func (s *State) hasForeignKeys(t *catalog.Table) bool {
+	for e := range indexOf(s).find(key{kind: byReference, number: int64(t.ID)}) {
+		if child := e.owner.table; child != nil && !s.hidden.relation(child) &&
+			slices.ContainsFunc(child.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Parent == t.ID }) {
+			return true
 		}
 	}
-	return keyed
+	return len(t.ForeignKeys) > 0
 }

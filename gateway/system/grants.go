@@ -24,10 +24,10 @@ func (s *State) securedObjects() []secured {
 	for _, schema := range append([]metastore.Schema{{Name: catalog.DefaultSchema}}, s.Meta.Schemas...) {
 		list = append(list, secured{privilege.Schema, "schema", "", schema.Name, s.SchemaOID(schema.Name), s.Meta.SchemaACL(schema.Name)})
 	}
-	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+	for _, t := range slices.Concat(selected(s).tables, selected(s).views) {
 		list = append(list, secured{privilege.Table, string(t.Kind()), t.Schema, t.Name, s.RelationOID(t), t.ACL})
 	}
-	for _, q := range s.Meta.Sequences {
+	for _, q := range selected(s).sequences {
 		list = append(list, secured{privilege.Sequence, "sequence", q.Schema, q.Name, s.sequenceOID(q), q.ACL})
 	}
 	for _, o := range s.functions() {
@@ -61,7 +61,7 @@ func fillGrants(s *State, r *rows) {
 			}
 		}
 	}
-	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+	for _, t := range slices.Concat(selected(s).tables, selected(s).views) {
 		for i := 0; len(t.ACL.ColumnGrants()) > 0 && i < len(t.Columns); i++ {
 			name := catalog.QuoteIdent(t.Name) + "." + catalog.QuoteIdent(t.Columns[i].Name)
 			for _, g := range t.ACL.OfColumn(t.ColumnID(i)) {
@@ -91,7 +91,7 @@ func concerns(access metastore.Access, g privilege.Grant, public bool) bool {
 func fillTablePrivileges(public bool) func(*State, *rows) {
 	return func(s *State, r *rows) {
 		access := s.Meta.AccessOf(s.Role)
-		for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+		for _, t := range slices.Concat(selected(s).tables, selected(s).views) {
 			for _, g := range t.ACL.Entries(privilege.Table) {
 				if !concerns(access, g, public) {
 					continue

@@ -40,7 +40,7 @@ func fillHistory(s *State, r *rows) {
 			r.set("row_count", count).set("bytes", bytes).set("history_bytes", history)
 		}
 	}
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		add(t, nil)
 	}
 	for _, retired := range s.Meta.Retired {

@@ -58,7 +58,7 @@ func (x index) constraintType() (name, code string) {
 }
 
 func fillIndex(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, x := range s.indexesOf(t) {
 			var expressions []string
 			for i, element := range bind.IndexElements(t, x.Index) {
@@ -105,7 +105,7 @@ func (x index) keyFlags() []int64 {
 }
 
 func fillIndexes(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, x := range s.indexesOf(t) {
 			r.row().set("schemaname", t.Schema).set("tablename", t.Name).set("indexname", x.Name).set("indexdef", s.indexDefinition(t, x))
 		}
@@ -156,7 +156,7 @@ func (x index) element(t *catalog.Table, part int) string {
 // by its columns and expressions.
 func IndexDefinitions(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(&s).tables {
 		for _, x := range s.indexesOf(t) {
 			list = append(list, bind.ObjectText{OID: x.oid, Text: s.indexDefinition(t, x)})
 			for i := range x.attributes() {

@@ -83,7 +83,7 @@ func fillInformationColumns(s *State, r *rows) {
 }
 
 func fillTableConstraints(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, x := range s.keyConstraints(t) {
 			kind, _ := x.constraintType()
 			r.row().setConstraint(t, x.Name).setTable(t).set("constraint_type", kind)
@@ -102,7 +102,7 @@ func fillTableConstraints(s *State, r *rows) {
 
 func fillKeyColumnUsage(s *State, r *rows) {
 	access := s.Meta.AccessOf(s.Role)
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, x := range s.keyConstraints(t) {
 			for i, c := range x.ordinals {
 				if access.SeesColumn(t, c) {
@@ -122,7 +122,7 @@ func fillKeyColumnUsage(s *State, r *rows) {
 }
 
 func fillConstraintColumnUsage(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, x := range s.keyConstraints(t) {
 			for _, c := range x.ordinals {
 				r.row().setColumn(t, c).setConstraint(t, x.Name)
@@ -142,7 +142,7 @@ func fillConstraintColumnUsage(s *State, r *rows) {
 }
 
 func fillConstraintTableUsage(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, x := range s.keyConstraints(t) {
 			r.row().setTable(t).setConstraint(t, x.Name)
 		}

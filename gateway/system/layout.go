@@ -47,6 +47,14 @@ type layout struct {
 	view bool
 }
 
+func (l *layout) allColumns() []int {
+	all := make([]int, len(l.defaults))
+	for i := range all {
+		all[i] = i
+	}
+	return all
+}
+
 // otherProtocol is the ordinal of a column that only the other protocol's layout has.
 const otherProtocol = -1
 

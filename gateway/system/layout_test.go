@@ -75,7 +75,7 @@ func TestOIDsSurviveOtherChanges(t *testing.T) {
 	table := state.Meta.Tables[2]
 	table.Indexes = append(table.Indexes, catalog.Index{Name: "second", Columns: []int{1}})
 	before := state.indexOID(table, 1)
-	table.Indexes, state.Meta.Tables, state.moved = table.Indexes[1:], state.Meta.Tables[2:], nil
+	table.Indexes, state.Meta.Tables, state.index = table.Indexes[1:], state.Meta.Tables[2:], nil
 	if after := state.indexOID(table, 0); after != before {
 		t.Errorf("the index's identifier changed from %d to %d", before, after)
 	}

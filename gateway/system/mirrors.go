@@ -7,7 +7,7 @@ import (
 )
 
 func fillMirroredTables(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		if t.Mirror != "" {
 			r.row().setTable(t).set("table_id", decimalText(int64(t.ID))).set("mirror_id", t.Mirror)
 		}

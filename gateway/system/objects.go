@@ -7,28 +7,16 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/gateway/internal/valueset"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
 	"skein/sql/bind"
 )
 
-// schemas are all schemas, sorted.
-func (s *State) schemas() []string {
-	names := append(Schemas(), catalog.DefaultSchema)
-	for _, made := range s.Meta.Schemas {
-		names = append(names, made.Name)
-	}
-	for _, t := range s.relations() {
-		names = append(names, t.Schema)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// relations are all tables and views, system tables included.
+// relations are the selected tables, views and system tables.
 func (s *State) relations() []*catalog.Table {
-	return slices.Concat(s.Meta.Tables, s.Meta.Views, s.system)
+	return slices.Concat(selected(s).tables, selected(s).views, selected(s).system)
 }
 
 // sqlType describes a type in the terms of the SQL standard and of PostgreSQL.
@@ -143,9 +131,20 @@ func (s *State) allTypes() []sqlType {
 // the schemas in lookup order.
 func VisibleRelations(s State, path []string) (oids []int64) {
 	s.hideTemporary()
-	s.system = TablesOf(s.PostgreSQL)
+	s.only.system = true
+	if s.asked != nil { // A namesake earlier in the path hides a relation.
+		names := new(valueset.Set)
+		for _, o := range indexOf(&s).search(s.only.selectors) {
+			for _, k := range o.keys {
+				if k.kind == byName {
+					names.Add(k.text)
+				}
+			}
+		}
+		selectNamed(&s, valueset.Of(path...), names)
+	}
 	relations := s.relations()
-	for _, q := range s.Meta.Sequences {
+	for _, q := range selected(&s).sequences {
 		relations = append(relations, SequenceTable(q))
 	}
 	found := map[string]string{} // the first schema that has each name

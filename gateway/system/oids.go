@@ -3,7 +3,6 @@ package system
 import (
 	"encoding/binary"
 	"hash/fnv"
-	"slices"
 	"strconv"
 
 	"skein/catalog"
@@ -70,68 +69,12 @@ func (k oidKey) attempt(n uint64) int64 {
 	return hashOID(string(binary.AppendUvarint(binary.AppendUvarint([]byte{byte(k.kind)}, k.id), n)) + k.part)
 }
 
-// assignOIDs resolves collisions: an object whose OID is taken by an earlier object gets its next free candidate. It
-// must see all objects, so that every session gets the same result.
-func (s *State) assignOIDs() {
-	if s.moved != nil || !s.PostgreSQL {
-		return
-	}
-	s.moved = map[oidKey]int64{}
-	taken := make(map[int64]bool, 4*len(s.Meta.Tables))
-	assign := func(kind oidKind, id uint64, part string) {
-		k := oidKey{kind, id, part}
-		oid := k.attempt(0)
-		for n := uint64(1); taken[oid]; n++ {
-			oid = k.attempt(n)
-			s.moved[k] = oid
-		}
-		taken[oid] = true
-	}
-	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
-		id := uint64(t.ID)
-		assign(ofObject, id, "")
-		if t.View != nil {
-			assign(ofRule, id, "")
-		}
-		if len(t.PrimaryKey) > 0 {
-			assign(ofIndex, id, "")
-		}
-		for _, x := range t.Indexes {
-			assign(ofIndex, id, x.Name)
-		}
-		for _, check := range t.Checks {
-			assign(ofCheck, id, check.Name)
-		}
-		for _, k := range t.ForeignKeys {
-			assign(ofForeignKey, id, k.Name)
-		}
-		for _, p := range t.RowSecurity.OrEmpty().Policies {
-			assign(ofPolicy, id, p.Name)
-		}
-		for i := range t.Columns {
-			if c := &t.Columns[i]; c.Default != "" || c.Generated != "" {
-				assign(ofDefault, id, strconv.Itoa(t.ColumnID(i)))
-			}
-		}
-	}
-	for _, q := range s.Meta.Sequences {
-		assign(ofSequence, uint64(q.ID), "")
-	}
-	for _, o := range s.Meta.Objects {
-		assign(ofObject, uint64(o.ID), "")
-		for i := 0; o.Enum != nil && i < len(o.Enum.Values); i++ {
-			assign(ofEnumValue, uint64(o.ID), o.Enum.Values[i].Key)
-		}
-	}
-}
-
 // oid returns the OID of an object. In a Flight session, that is the argument flight.
 func (s *State) oid(k oidKey, flight int64) int64 {
 	if !s.PostgreSQL {
 		return flight
 	}
-	s.assignOIDs()
-	if oid, ok := s.moved[k]; ok {
+	if oid, ok := indexOf(s).moved[k]; ok {
 		return oid
 	}
 	return k.attempt(0)
@@ -179,11 +122,13 @@ func RelationOID(t *catalog.Table) int64 {
 func FunctionOID(o *catalog.Object) int64 { return firstOID + int64(o.ID) }
 
 // SchemaOID returns the identifier of a schema in pg_namespace.
-func (s *State) SchemaOID(name string) int64 {
+func (s *State) SchemaOID(name string) int64 { return schemaOID(s.PostgreSQL, name) }
+
+func schemaOID(postgreSQL bool, name string) int64 {
 	switch {
-	case s.PostgreSQL && name == informationSchema:
+	case postgreSQL && name == informationSchema:
 		return informationSchemaOID
-	case s.PostgreSQL && name == Schema:
+	case postgreSQL && name == Schema:
 		return ownSchemaOID
 	}
 	return SchemaOID(name)

@@ -29,16 +29,16 @@ func fillClass(s *State, r *rows) {
 		return r.row().set("oid", oid).set("relfilenode", oid).set("relname", name).set("relkind", kind).
 			set("relnamespace", s.SchemaOID(schema)).set("relowner", roleOID(acl.OwnerName())).set("relpersistence", persistence(temporary))
 	}
-	keyed := s.withForeignKeys()
-	for _, q := range s.Meta.Sequences {
+	for _, q := range selected(s).sequences {
 		add(s.sequenceOID(q), q.Name, "S", q.Schema, q.ACL, q.Temporary).
 			set("reltuples", 1).set("relnatts", len(SequenceTable(q).Columns)).set("relacl", aclOf(privilege.Sequence, q.ACL))
 	}
 	for _, t := range s.relations() {
 		kind, pages, tuples := "v", int64(0), int64(-1)
 		if !t.System && t.Kind() != catalog.KindView {
-			if kind = "r"; !hidesRows(s, t) {
-				pages, tuples = int64(s.Stats(t).Bytes/bytesPerPage), int64(s.Stats(t).Rows)
+			if kind = "r"; (r.needs("relpages") || r.needs("reltuples")) && !hidesRows(s, t) {
+				size := s.Stats(t)
+				pages, tuples = int64(size.Bytes/bytesPerPage), int64(size.Rows)
 			}
 		}
 		if t.Kind() == catalog.KindMaterializedView {
@@ -51,8 +51,8 @@ func fillClass(s *State, r *rows) {
 			set("relrowsecurity", security.Enabled).set("relforcerowsecurity", security.Forced).
 			set("relispopulated", t.View == nil || !t.View.Unpopulated).set("relacl", aclOf(privilege.Table, t.ACL))
 		if s.PostgreSQL {
-			s.setRelation(r, t, keyed[t.ID])
-		} else {
+			s.setRelation(r, t)
+		} else if r.needs("reloptions") {
 			r.set("reloptions", relationOptions(t))
 		}
 		for _, x := range indexes {
@@ -67,10 +67,9 @@ func fillClass(s *State, r *rows) {
 	}
 }
 
-// setRelation completes the pg_class row of a table or view for a PostgreSQL session. keyed means that the table is
-// on one side of a foreign key. PostgreSQL enforces foreign keys with triggers, so clients look for them only
-// if relhastriggers is set.
-func (s *State) setRelation(r *rows, t *catalog.Table, keyed bool) {
+// setRelation completes the pg_class row of a table or view for a PostgreSQL session. PostgreSQL enforces foreign keys
+// with triggers, so clients look for them only if relhastriggers is set.
+func (s *State) setRelation(r *rows, t *catalog.Table) {
 	switch {
 	case isCatalogTable(t):
 		r.set("relkind", "r").set("relhasrules", false)
@@ -79,7 +78,12 @@ func (s *State) setRelation(r *rows, t *catalog.Table, keyed bool) {
 	default:
 		r.set("relreplident", "d")
 	}
-	r.set("relhastriggers", keyed).set("reloptions", storageOptions(s, t))
+	if r.needs("relhastriggers") {
+		r.set("relhastriggers", s.hasForeignKeys(t))
+	}
+	if r.needs("reloptions") {
+		r.set("reloptions", storageOptions(s, t))
+	}
 }
 
 // persistence is relpersistence.
@@ -110,6 +114,7 @@ func relationOptions(t *catalog.Table) any {
 }
 
 func fillAttribute(s *State, r *rows) {
+	relations := r.wanted["attrelid"]
 	add := func(relation int64, ordinal int, c *catalog.Column) *rows {
 		kind := s.typeOf(c)
 		r.row().set("attrelid", relation).set("attnum", ordinal+1).set("attname", c.Name).
@@ -122,7 +127,7 @@ func fillAttribute(s *State, r *rows) {
 	}
 	for _, t := range s.relations() {
 		oid := s.RelationOID(t)
-		for i := range listedColumns(t) {
+		for i := 0; relations.HasNumber(oid) && i < len(listedColumns(t)); i++ {
 			c := &t.Columns[i]
 			_, dims := coltype.Leaf(c.Type)
 			g := generationOf(c)
@@ -133,7 +138,7 @@ func fillAttribute(s *State, r *rows) {
 			}
 		}
 		for _, x := range s.indexesOf(t) {
-			for i := range x.attributes() {
+			for i := 0; relations.HasNumber(x.oid) && i < len(x.attributes()); i++ {
 				add(x.oid, i, x.column(t, i))
 			}
 		}
@@ -141,7 +146,7 @@ func fillAttribute(s *State, r *rows) {
 }
 
 func fillAttrDef(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for i := range t.Columns {
 			if d := valueOf(s, t, &t.Columns[i]); d != "" {
 				r.row().set("oid", s.defaultOID(t, i)).set("adrelid", s.RelationOID(t)).set("adnum", i+1).set("adbin", d)
@@ -160,17 +165,16 @@ func fillDatabase(s *State, r *rows) {
 }
 
 func fillPgTables(s *State, r *rows) {
-	keyed := s.withForeignKeys()
 	for _, t := range s.relations() {
 		if t.View == nil && !t.System || isCatalogTable(t) {
 			r.row().set("schemaname", t.Schema).set("tablename", t.Name).set("tableowner", ownerName(t.ACL)).set("hasindexes", len(s.indexesOf(t)) > 0).
-				set("hastriggers", s.PostgreSQL && keyed[t.ID]).set("rowsecurity", t.RowSecurity.OrEmpty().Enabled)
+				set("hastriggers", s.PostgreSQL && s.hasForeignKeys(t)).set("rowsecurity", t.RowSecurity.OrEmpty().Enabled)
 		}
 	}
 }
 
 func fillPgViews(s *State, r *rows) {
-	for _, v := range slices.Concat(s.Meta.Views, s.system) {
+	for _, v := range slices.Concat(selected(s).views, selected(s).system) {
 		if isCatalogTable(v) {
 			continue
 		}
@@ -182,7 +186,7 @@ func fillPgViews(s *State, r *rows) {
 }
 
 func fillConstraint(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		add := func(oid int64, name, kind string, columns []int) *rows {
 			return r.row().set("oid", oid).set("conname", name).set("contype", kind).set("conkey", columnList(columns)).
 				set("connamespace", s.SchemaOID(t.Schema)).set("conrelid", s.RelationOID(t)).

@@ -27,7 +27,7 @@ func conditionOf(s *State, t *catalog.Table, condition *catalog.View) any {
 }
 
 func fillPolicy(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for i, p := range t.RowSecurity.OrEmpty().Policies {
 			roles := make([]int64, len(p.Roles))
 			for k, role := range p.Roles {
@@ -43,7 +43,7 @@ func fillPolicy(s *State, r *rows) {
 }
 
 func fillPolicies(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, p := range t.RowSecurity.OrEmpty().Policies {
 			kind, roles := "PERMISSIVE", make([]string, len(p.Roles))
 			if p.Restrictive {
@@ -72,7 +72,7 @@ func (d dependencies) ofPolicies(t *catalog.Table) {
 // restrictedTables pairs the current role with the OID of each table whose policies restrict it.
 func restrictedTables(s *State) (pairs [][2]any) {
 	access := s.Meta.AccessOf(s.Role)
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		if t.Restricts(access.Actor) {
 			pairs = append(pairs, [2]any{s.Role, s.RelationOID(t)})
 		}

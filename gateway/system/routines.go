@@ -22,6 +22,9 @@ const (
 // FunctionTexts lists the results of pg_get_functiondef, or of a function like it.
 func FunctionTexts(s State, describer string) (list []bind.ObjectText) {
 	for _, o := range s.functions() {
+		if s.asked != nil && !slices.Contains(s.asked.OIDs, s.FunctionOID(o)) {
+			continue
+		}
 		text := s.functionText(o)
 		list = append(list, bind.ObjectText{OID: s.FunctionOID(o), Text: map[string]string{
 			"pg_get_functiondef": text.Create, "pg_get_function_result": text.Result,
@@ -48,7 +51,7 @@ func (s *State) functionText(o *catalog.Object) bind.FunctionText {
 	if s.PostgreSQL {
 		return postgresText(s).Function(o)
 	}
-	return bind.FormatFunction(o, s.Meta.Relation, s.Meta.Object)
+	return bind.FormatFunction(o, s.relationOf, s.Meta.Object)
 }
 
 func (s *State) specificName(o *catalog.Object) string {
@@ -84,6 +87,9 @@ func fillProc(s *State, r *rows) {
 		}
 	}
 	for _, o := range s.functions() {
+		if !r.wants(s.FunctionOID(o), "proname", o.Name) {
+			continue
+		}
 		f := o.Function
 		r.row().set("oid", s.FunctionOID(o)).set("proname", o.Name).set("pronamespace", s.SchemaOID(o.Schema)).set("proowner", roleOID(ownerName(o.ACL))).
 			set("prolang", sqlLanguageOID).set("procost", 100).set("prosrc", s.functionText(o).Body).setResult(s.resultType(f).oid, f.Set).

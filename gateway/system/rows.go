@@ -3,6 +3,7 @@ package system
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/gateway/internal/valueset"
 )
 
 // rows collects the rows of one table. A fill function begins each row with row, and passes its values to set.
@@ -19,13 +21,31 @@ type rows struct {
 	b          *array.RecordBuilder
 	layout     *layout
 	postgreSQL bool
+	projection []int // the columns of b
+	// wanted has the values that some columns are restricted to. A fill function may skip other rows.
+	wanted map[string]*valueset.Set
 
 	current []any // the values of the last row; empty before the first
+	count   int
 	err     error
 }
 
-func newRows(l *layout, postgreSQL bool) *rows {
-	return &rows{b: array.NewRecordBuilder(memory.DefaultAllocator, l.descriptor.ArrowSchema()), layout: l, postgreSQL: postgreSQL}
+func newRows(l *layout, postgreSQL bool, projection []int) *rows {
+	fields := make([]arrow.Field, len(projection))
+	for i, at := range projection {
+		fields[i] = arrow.Field{Name: l.descriptor.Columns[at].Name, Type: l.descriptor.Columns[at].Type, Nullable: true}
+	}
+	return &rows{b: array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema(fields, nil)), layout: l, postgreSQL: postgreSQL, projection: projection}
+}
+
+// needs reports whether a column is read. A fill function need not set the others.
+func (r *rows) needs(column string) bool {
+	return slices.Contains(r.projection, r.layout.columns[column])
+}
+
+// wants reports whether the row of an object with an oid and a name may be needed.
+func (r *rows) wants(oid int64, nameColumn, name string) bool {
+	return r.wanted["oid"].HasNumber(oid) && r.wanted[nameColumn].HasText(name)
 }
 
 // row begins a row, whose columns have the layout's defaults.
@@ -49,7 +69,12 @@ func (r *rows) set(column string, value any) *rows {
 // flush appends the current row to the builder. A value of the wrong type is an error in a PostgreSQL session,
 // and NULL in a Flight session.
 func (r *rows) flush() {
-	for i, v := range r.current {
+	if len(r.current) == 0 {
+		return
+	}
+	r.count++
+	for i, at := range r.projection {
+		v := r.current[at]
 		switch special := v.(type) {
 		case required:
 			r.err = fmt.Errorf("a row has no value for column %s", r.b.Schema().Field(i).Name)
@@ -99,6 +124,9 @@ func (r *rows) batch() (*columnar.Batch, error) {
 	defer r.b.Release()
 	if r.flush(); r.err != nil {
 		return nil, r.err
+	}
+	if len(r.projection) == 0 {
+		return &columnar.Batch{Len: r.count}, nil
 	}
 	rec := r.b.NewRecordBatch()
 	defer rec.Release()

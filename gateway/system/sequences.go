@@ -31,7 +31,7 @@ func decimalText(n int64) string { return strconv.FormatInt(n, 10) }
 
 func fillPgSequences(s *State, r *rows) {
 	access := s.Meta.AccessOf(s.Role)
-	for _, q := range s.Meta.Sequences {
+	for _, q := range selected(s).sequences {
 		var last any
 		if q.Called && access.Sequence(q, privilege.Usage|privilege.Select) == nil {
 			last = q.Last
@@ -47,7 +47,7 @@ func sequenceType(q *metastore.SequenceState) int64 {
 }
 
 func fillPgSequence(s *State, r *rows) {
-	for _, q := range s.Meta.Sequences {
+	for _, q := range selected(s).sequences {
 		r.row().set("seqrelid", s.sequenceOID(q)).set("seqtypid", sequenceType(q)).set("seqstart", q.Start).set("seqincrement", q.Increment).
 			set("seqmax", q.Max).set("seqmin", q.Min).set("seqcache", q.Cache).set("seqcycle", q.Cycle)
 	}
@@ -55,8 +55,8 @@ func fillPgSequence(s *State, r *rows) {
 
 // fillInformationSequences leaves out the sequences of identity columns.
 func fillInformationSequences(s *State, r *rows) {
-	for _, q := range s.Meta.Sequences {
-		if t, ok := s.Meta.Table(q.OwnerTable); ok && t.Columns[t.ColumnByID(q.OwnerColumn)].Identity != "" {
+	for _, q := range selected(s).sequences {
+		if t := s.relationOf(q.OwnerTable); t != nil && t.Columns[t.ColumnByID(q.OwnerColumn)].Identity != "" {
 			continue
 		}
 		r.row().set("sequence_schema", q.Schema).set("sequence_name", q.Name).set("data_type", q.TypeName()).set("numeric_precision", q.Bits).

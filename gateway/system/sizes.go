@@ -6,7 +6,7 @@ import "skein/catalog"
 func ShowsLiveRows(t *catalog.Table) bool { return t.Column("n_live_tup") >= 0 }
 
 func fillTableStatistics(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		r.row().set("relid", s.RelationOID(t)).set("schemaname", t.Schema).set("relname", t.Name)
 		if size, known := s.measure(t); known {
 			r.set("n_live_tup", size.rows)
@@ -15,13 +15,13 @@ func fillTableStatistics(s *State, r *rows) {
 }
 
 func fillTableIO(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		r.row().set("relid", s.RelationOID(t)).set("schemaname", t.Schema).set("relname", t.Name)
 	}
 }
 
 func fillIndexStatistics(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		for _, x := range s.indexesOf(t) {
 			r.row().set("relid", s.RelationOID(t)).set("indexrelid", x.oid).set("schemaname", t.Schema).set("relname", t.Name).
 				set("indexrelname", x.Name)
@@ -58,7 +58,7 @@ func (s *State) measure(t *catalog.Table) (size tableSize, known bool) {
 // of each. Unknown sizes are -1.
 func Sizes(s State) (own, indexes map[int64]int64) {
 	own, indexes = map[int64]int64{}, map[int64]int64{}
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(&s).tables {
 		size, known := s.measure(t)
 		add := func(to map[int64]int64, bytes int64, oids ...int64) {
 			for _, oid := range oids {

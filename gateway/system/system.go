@@ -3,23 +3,22 @@
 //
 // The files in layouts declare each table's columns for both protocols, and fills names the function that produces its
 // rows. To the binder and the planner, a system table is an ordinary catalog.Table whose scan runs on the coordinator.
-// Its rows are computed when a statement reads it, from the gateway's current state.
+// Its rows are computed when a statement reads it, from the gateway's current state. A Scan with restrictions
+// finds the relations to list in an index, which is derived from that of an earlier version of the catalog.
 //
 // The package must not depend on gRPC or the coordinator. The gateway passes it a State.
 package system
 
 import (
-	"slices"
 	"time"
 
 	"skein/catalog"
-	"skein/columnar"
 	"skein/flightproto"
 	"skein/gateway/internal/activity"
 	"skein/gateway/session"
+	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/metastore"
 	"skein/planner"
-	"skein/sqlstate"
 )
 
 // Schema is the SQL schema of the tables about the cluster.
@@ -75,10 +74,15 @@ type State struct {
 	Unconfirmed bool
 	// Logins means that the gateway authenticates its clients.
 	Logins bool
+	// Indexes keeps the indexes of the catalog between statements. If it is nil, each call builds its own.
+	Indexes *IndexCache
+	// PresentViews, unless nil, returns the listed views with their current column types.
+	PresentViews func([]*catalog.Table) []*catalog.Table
 
-	system []*catalog.Table // set by the functions that list relations
-	// moved has the OIDs of the objects whose first candidate collided. assignOIDs fills it.
-	moved map[oidKey]int64
+	only   selection
+	hidden hidden
+	asked  *objectfn.Keys // see About
+	index  *catalogIndex  // see indexOf
 	// reported indexes the replicas in Status. The method replica fills it.
 	reported map[replicaKey]*flightproto.TabletStatus
 }
@@ -127,44 +131,20 @@ func TablesOf(postgreSQL bool) (list []*catalog.Table) {
 	return list
 }
 
-// Read returns the rows of a system table or a sequence, in physical types. The descriptor, and not
-// state.PostgreSQL, decides which protocol's columns and values they have.
-func Read(t *catalog.Table, state *State) (*columnar.Batch, error) {
-	s := *state
-	s.PostgreSQL = hasPostgresLayout(t)
-	l, fill := layoutOf(s.PostgreSQL, tableName{t.Schema, t.Name}), fills[t.Schema][t.Name]
-	if q := s.Meta.SequenceNamed(t.Schema, t.Name); q != nil {
-		l, fill = sequenceLayout, func(_ *State, r *rows) { r.row().set("last_value", q.Last).set("is_called", q.Called) }
-	}
-	if l == nil {
-		return nil, sqlstate.New(sqlstate.UndefinedTable, "there is no system table %s", t.QualifiedName())
-	}
-	s.system = TablesOf(s.PostgreSQL)
-	if t.Schema != Schema { // The tables of schema skein are for operators, and show all sessions' tables.
-		s.hideTemporary()
-	}
-	s.hideForbidden(t.Schema == informationSchema)
-	r := newRows(l, s.PostgreSQL)
-	if fill != nil {
-		fill(&s, r)
-	}
-	batch, err := r.batch()
-	if err != nil {
-		return nil, sqlstate.New(sqlstate.InternalError, "reading %s: %w", t.QualifiedName(), err)
-	}
-	return batch, nil
+// Computed reports whether a Scan has the rows of a table in a system schema.
+func Computed(t *catalog.Table) bool {
+	return layoutOf(true, tableName{t.Schema, t.Name}) != nil && t.Name != QueryHistory && t.Name != StatementTotals
 }
 
-// hideTemporary removes the temporary tables of other sessions, which the calling session cannot read.
-func (s *State) hideTemporary() {
-	s.assignOIDs()
-	seen := *s.Meta
-	hidden := func(t *catalog.Table) bool {
-		return t.Temporary != nil && (s.Temporary == nil || *t.Temporary != *s.Temporary)
-	}
-	seen.Tables, seen.Views = slices.DeleteFunc(slices.Clone(seen.Tables), hidden), slices.DeleteFunc(slices.Clone(seen.Views), hidden)
-	seen.Sequences = slices.DeleteFunc(slices.Clone(seen.Sequences), func(q *metastore.SequenceState) bool {
-		return hidden(&catalog.Table{Temporary: q.Temporary})
-	})
-	s.Meta = &seen
+// ShowsStatus reports whether a system table needs State.Status.
+func ShowsStatus(t *catalog.Table) bool { return t.Schema == Schema || ShowsLiveRows(t) }
+
+// ShowsSessions reports whether a system table may list statements, transactions or cursors.
+func ShowsSessions(t *catalog.Table) bool {
+	return t.Schema == Schema || t.Name == "pg_stat_activity" || t.Name == "pg_prepared_statements" || t.Name == "pg_cursors"
+}
+
+// ShowsStatistics reports whether a system table needs more of State.Stats than the rows and bytes.
+func ShowsStatistics(t *catalog.Table) bool {
+	return t.Name == "pg_stats" || t.Schema == Schema && t.Name == "columns"
 }

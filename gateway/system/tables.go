@@ -13,7 +13,7 @@ import (
 
 // fillTables has a row per table. ddl is the statement that recreates the table, with every default spelled out.
 func fillTables(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		stats := s.Stats(t)
 		r.row().setTable(t).set("table_id", t.ID).set("version", t.Version).set("ddl", s.definition(t)).set("primary_key", columnNames(t, t.PrimaryKey)).
 			set("partition_kind", string(t.Partitioning.Kind)).set("partition_columns", columnNames(t, t.Partitioning.Columns)).
@@ -24,7 +24,7 @@ func fillTables(s *State, r *rows) {
 // PartitionKeys lists the partitioning of the tables that the state's session sees.
 func PartitionKeys(s State) (list []bind.ObjectText) {
 	s.hideTemporary()
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(&s).tables {
 		if key := bind.FormatPartitionKey(t); key != "" {
 			list = append(list, bind.ObjectText{OID: s.RelationOID(t), Text: key})
 		}
@@ -47,7 +47,7 @@ func columnNames(t *catalog.Table, ordinals []int) any {
 // fillColumns has a row per column, with the planner's statistics.
 func fillColumns(s *State, r *rows) {
 	access := s.Meta.AccessOf(s.Role)
-	for _, t := range slices.Concat(s.Meta.Tables, s.Meta.Views) {
+	for _, t := range slices.Concat(selected(s).tables, selected(s).views) {
 		table := s.Stats(t)
 		for i := range t.Columns {
 			c := &t.Columns[i]

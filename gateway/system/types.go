@@ -60,6 +60,9 @@ func fillType(s *State, r *rows) {
 
 func fillBuiltInTypes(s *State, r *rows) {
 	for _, t := range pgtypes.BuiltIn() {
+		if !r.wants(int64(t.OID), "typname", t.Name) && !r.wants(int64(t.ArrayOID), "typname", "_"+t.Name) {
+			continue
+		}
 		addType(s, r, builtInType(t), t.Input).set("typarray", t.ArrayOID).
 			set("typispreferred", slices.Contains([]string{"bool", "text", "oid", "float8", "timestamptz", "interval"}, t.Name))
 		if t.Category == 'P' || t.Category == 'X' {

@@ -11,15 +11,15 @@ func (s *State) viewQuery(v *catalog.Table) string {
 	if s.PostgreSQL {
 		return postgresText(s).ViewQuery(v)
 	}
-	return bind.FormatViewQuery(bind.WithObjectNames(v, s.Meta.Object), s.Meta.Relation)
+	return bind.FormatViewQuery(bind.WithObjectNames(v, s.Meta.Object), s.relationOf)
 }
 
 // definition is the statement that creates a table or view.
 func (s *State) definition(t *catalog.Table) string {
 	if t.View != nil {
-		return bind.FormatCreateView(bind.WithObjectNames(t, s.Meta.Object), s.Meta.Relation)
+		return bind.FormatCreateView(bind.WithObjectNames(t, s.Meta.Object), s.relationOf)
 	}
-	return bind.FormatCreateTableIn(t, s.Meta.Relation) + bind.FormatRowSecurity(t, s.Meta.Relation, s.Meta.Object)
+	return bind.FormatCreateTableIn(t, s.relationOf) + bind.FormatRowSecurity(t, s.relationOf, s.Meta.Object)
 }
 
 // ViewQueries lists the queries of the views that the state's session sees.
@@ -41,13 +41,13 @@ func viewQueries(s *State, wanted func(oid int64) bool) (list []bind.ObjectText)
 }
 
 func fillInformationViews(s *State, r *rows) {
-	for _, v := range s.Meta.Views {
+	for _, v := range selected(s).views {
 		r.row().setTable(v).set("view_definition", s.viewQuery(v))
 	}
 }
 
 func fillMaterializedViews(s *State, r *rows) {
-	for _, t := range s.Meta.Tables {
+	for _, t := range selected(s).tables {
 		if t.View != nil {
 			r.row().set("schemaname", t.Schema).set("matviewname", t.Name).set("matviewowner", ownerName(t.ACL)).set("definition", s.viewQuery(t)).
 				set("hasindexes", len(t.Indexes) > 0).set("ispopulated", !t.View.Unpopulated)
@@ -57,26 +57,26 @@ func fillMaterializedViews(s *State, r *rows) {
 
 // eachUsage calls f once for each relation that a view reads, with the used columns.
 func (s *State) eachUsage(f func(v, t *catalog.Table, ordinals []int)) {
-	for _, v := range s.Meta.Views {
+	for _, v := range selected(s).views {
 		var order []*catalog.Table
-		used := map[*catalog.Table][]int{}
+		used := map[catalog.TableID][]int{}
 		for _, source := range v.View.Sources {
-			t := s.Meta.Relation(source.Table)
+			t := s.relationOf(source.Table)
 			if t == nil {
 				continue // a system table
 			}
-			if !slices.Contains(order, t) {
+			if !slices.ContainsFunc(order, func(other *catalog.Table) bool { return other.ID == t.ID }) {
 				order = append(order, t)
 			}
 			for _, c := range source.Columns {
 				if c.Used() {
-					used[t] = append(used[t], c.Ordinal(t))
+					used[t.ID] = append(used[t.ID], c.Ordinal(t))
 				}
 			}
 		}
 		for _, t := range order {
-			slices.Sort(used[t])
-			f(v, t, slices.Compact(used[t]))
+			slices.Sort(used[t.ID])
+			f(v, t, slices.Compact(used[t.ID]))
 		}
 	}
 }

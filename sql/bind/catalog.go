@@ -87,6 +87,10 @@ type (
 	EnumCatalog = bindenv.EnumCatalog
 	// DirectoryCatalog is an ObjectCatalog that lists its objects.
 	DirectoryCatalog = bindenv.DirectoryCatalog
+	// LookupCatalog is an ObjectCatalog that can describe some objects without listing all.
+	LookupCatalog = bindenv.LookupCatalog
+	// PinnedCatalog is one version of a LookupCatalog.
+	PinnedCatalog = bindenv.PinnedCatalog
 )
 
 // AsOwner returns a context in which a Catalog must answer for the owner of a materialized view, and not

@@ -21,6 +21,13 @@ func EncodeExpr(e planner.Expr) (*pb.Expr, error) {
 	case *planner.Column:
 		return encodeColumn(e)
 	case *planner.Literal:
+		if lazy, ok := e.Value.(planner.LazyText); ok {
+			text, err := lazy.Text()
+			if err != nil {
+				return nil, err
+			}
+			e = &planner.Literal{Value: text, DataType: e.DataType}
+		}
 		literal, err := encodeLiteral(e)
 		if err != nil {
 			return nil, err

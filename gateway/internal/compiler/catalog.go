@@ -91,6 +91,7 @@ var (
 		bind.FunctionCatalog
 		bind.EnumCatalog
 		bind.DirectoryCatalog
+		bind.LookupCatalog
 	} = infoCatalog{}, bindCatalog{}
 	_, _ bind.VersionCatalog  = upgradeCatalog{}, bindCatalog{}
 	_    bind.IcebergCatalogs = lakes{}

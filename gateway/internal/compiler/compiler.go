@@ -16,6 +16,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
+	"skein/gateway/system"
 	"skein/internal/files/icebergrest"
 	"skein/planner"
 	"skein/sql"
@@ -40,6 +41,8 @@ type Config struct {
 type Compiler struct {
 	// Searcher must be set before the first statement is compiled.
 	Searcher Searcher
+	// Indexes serves the catalog functions, the system tables and the listings of the gateway.
+	Indexes system.IndexCache
 
 	cluster     *cluster.Client
 	sessions    *sessionctx.Manager

@@ -25,6 +25,11 @@ func (c *Compiler) CompileDeclared(ctx context.Context, known *Statement, text s
 	if known != nil && c.IsCurrent(known, in) {
 		return known, nil
 	}
+	if len(declared) == 0 {
+		if st := c.compileGeneric(ctx, in, text); st != nil {
+			return st, nil
+		}
+	}
 	st, err := c.variant(in, text, declaredKey(declared), func(version uint64) (*Statement, error) {
 		return c.bind(ctx, stmtstate.None, nil, in, text, version, declared)
 	})

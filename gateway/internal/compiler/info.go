@@ -3,12 +3,16 @@ package compiler
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"skein/catalog"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/system"
+	"skein/internal/base/rules"
 	"skein/internal/exec/scalar/objectfn"
+	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -77,26 +81,39 @@ func (c *binding) SearchPath(implicit bool) []string {
 }
 
 func (c *binding) state() system.State {
-	return system.State{Meta: c.in.Catalog(c.snapshot()), Path: c.SearchPath(true),
-		Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role, PostgreSQL: c.in.PostgreSQL}
+	return c.stateOf(c.in.Catalog(c.snapshot()))
+}
+
+func (c *binding) stateOf(meta *metastore.MetaSnapshot) system.State {
+	return system.About(system.State{Meta: meta, Indexes: &c.compiler.Indexes, Path: c.SearchPath(true),
+		Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role, PostgreSQL: c.in.PostgreSQL}, c.sources.asked)
 }
 
 // describedState returns the state from which functions such as pg_get_viewdef take their definitions.
 func (c *binding) describedState() system.State {
-	state := c.state()
-	state.Meta = c.in.Definitions(state.Meta)
-	return state
+	return c.stateOf(c.in.Definitions(c.in.Catalog(c.snapshot())))
 }
 
-// Directory refreshes the metadata first, so that it includes objects that other gateways have just created or dropped.
-func (c infoCatalog) Directory(ctx context.Context, class objectfn.Class) (objectfn.Directory, error) {
-	if !c.sources.directory {
-		if _, err := c.compiler.cluster.Fresh(ctx); err != nil {
-			return objectfn.Directory{}, err
-		}
-		if !c.sources.bound {
-			c.sources.directory = true
-		}
+func (c infoCatalog) LooksUp() bool { return c.in.Rules.On(rules.SystemLookup) }
+
+// Pin needs no refresh, because a scope's metadata has every acknowledged change.
+func (c infoCatalog) Pin() bind.PinnedCatalog {
+	compiler, in, snap := c.compiler, c.in, &cluster.Snapshot{Meta: c.snapshot().Meta}
+	if !c.sources.bound {
+		c.sources.pinned = len(snap.Meta.Tables) + len(snap.Meta.Views) + len(snap.Meta.Retired)
+	}
+	return bind.PinnedCatalog{
+		Scope: fmt.Sprintf("%t %q %q", in.PostgreSQL, in.Role, in.Schemas("")),
+		About: func(keys *objectfn.Keys) bind.Catalog {
+			return compiler.catalog(in, &sources{former: snap, asked: keys, bound: true})
+		},
+	}
+}
+
+// Directory keeps the statement out of the plan cache, which does not account for the list.
+func (c infoCatalog) Directory(_ context.Context, class objectfn.Class) (objectfn.Directory, error) {
+	if !c.sources.bound {
+		c.sources.directory = true
 	}
 	switch class { // A dump names functions and types through these two classes.
 	case objectfn.Signature:
@@ -114,7 +131,7 @@ func (c infoCatalog) Sizes(ctx context.Context) (own, indexes map[int64]int64) {
 		state.Status = c.compiler.cluster.Monitor.Opened(ctx, c.compiler.cluster.Monitor.Polled(ctx)).Status()
 	}
 	if !c.sources.bound {
-		c.sources.status = state.Status
+		c.sources.status, c.sources.directory = state.Status, true
 	}
 	return system.Sizes(state)
 }

@@ -31,6 +31,8 @@ const (
 	statementBase = 4 << 10
 	// constantFactor estimates the memory of a plan's constants from the text.
 	constantFactor = 4
+	// pinnedFactor estimates the memory that an old metadata version does not share with the present one, per relation.
+	pinnedFactor = 8
 	// growth is the factor by which the row count of a table, or the number of workers, may change before a query is
 	// optimized again.
 	growth = 2
@@ -76,7 +78,7 @@ func (c *planCache) statement(in *sessionctx.Scope, text, variant string, versio
 // history, which must be bound for each execution.
 func (c *planCache) keep(st *Statement) {
 	if st.Cacheable && !st.reads.unversioned() && len(st.Text) <= maxCachedText {
-		c.statements.Put(statementKey{st.Scope.Key, st.Text, st.variant}, st, statementBase+treeFactor*int64(len(st.Text))+int64(len(st.variant)))
+		c.statements.Put(statementKey{st.Scope.Key, st.Text, st.variant}, st, statementBase+treeFactor*int64(len(st.Text))+int64(len(st.variant))+pinnedFactor*int64(st.reads.pinned))
 	}
 }
 
@@ -142,6 +144,9 @@ func (o *openPlan) stillGood(snap clusterSizes) bool {
 // Plan returns the job that runs a query with one parameter set. It uses a cached
 // plan unless the best plan depends on the values.
 func (c *Compiler) Plan(ctx context.Context, state stmtstate.State, st *Statement, q *sql.Query, set []*planner.Literal) (*coordinator.Job, error) {
+	if g := st.generic; g != nil {
+		st, q, set = g.Statement, g.Bound.Statement.(*sql.Query), g.oids
+	}
 	state.Rules = st.Scope.Rules // The cache keeps the plan under this scope.
 	snap := c.cluster.Current()
 	if st.version != snap.Version() || !st.Bound.Templatable() || st.reads.unversioned() {
@@ -190,7 +195,7 @@ func (c *Compiler) template(ctx context.Context, state stmtstate.State, open *op
 	if err != nil {
 		return nil, err
 	}
-	bytes := t.Bytes()
+	bytes := t.Bytes() + pinnedFactor*int64(st.reads.pinned)
 	if len(st.Text) > maxCachedText { // The template holds its constants, which no cached statement accounts for.
 		bytes += constantFactor * int64(len(st.Text))
 	}

@@ -20,6 +20,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/notice"
 	"skein/internal/base/pgtypes"
+	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql"
@@ -70,6 +71,7 @@ type Statement struct {
 	// transaction, to undo the changes.
 	OneRowOnly error
 	reads      sources
+	generic    *genericQuery // whose plan the statement runs, or nil
 
 	declared []arrow.DataType // parameter types taken from arguments; nil entries are implied
 	variant  string           // distinguishes statements with the same text and different declared types in the plan cache
@@ -87,7 +89,7 @@ type sources struct {
 	custom    bool                        // the statement reads a custom setting
 	setConfig bool                        // the statement calls set_config
 	prepared  string                      // the text of the PREPARE that an EXECUTE names
-	directory bool                        // the statement holds a list of objects, which must be current in each execution
+	directory bool                        // the statement holds a list of objects or their sizes, which must be current in each execution
 	status    []*flightproto.WorkerStatus // the status from which table sizes were taken
 	backup    bool
 	postgres  bool // the client uses PostgreSQL's protocol
@@ -99,6 +101,8 @@ type sources struct {
 	needs      []privilege.Need
 	relations  []resolution
 	former     *cluster.Snapshot // replaces the current metadata, unless nil; only its Meta is set
+	asked      *objectfn.Keys    // the objects that lists must have, or nil for all
+	pinned     int               // the relations of the metadata that the statement keeps for its catalog functions
 	// These three belong to the call that binds. They are cleared afterwards, because the statement outlives the call.
 	tx        *txn.Transaction
 	statement stmtstate.State
@@ -126,6 +130,9 @@ func (st *Statement) Notices() []string { return st.reads.notices }
 
 // EncodedSchema returns the result schema in its wire encodings, with the statement's notices.
 func (st *Statement) EncodedSchema() *coordinator.ResultSchema {
+	if st.generic != nil {
+		return st.generic.EncodedSchema()
+	}
 	if r := st.result.Load(); r != nil {
 		return r
 	}

@@ -36,8 +36,9 @@ type Config struct {
 	Registry *Registry         // lists the running statements
 	Planner  planner.Options   // for distributing plans
 	Logger   *slog.Logger      // must not be nil
-	// SystemTables returns the reader of the system tables for a statement. The transaction may be nil.
-	SystemTables func(stmtstate.State, *txn.Transaction, *cluster.Snapshot) exec.TableReader
+	// SystemTables returns the reader of the system tables for one execution of a plan, whose coordinator fragments have
+	// no parameters. The transaction may be nil.
+	SystemTables func(stmtstate.State, *txn.Transaction, *cluster.Snapshot, *planner.Plan, *exec.Budget) exec.TableReader
 	// AdmissionWait receives the seconds that each queued plan has waited.
 	AdmissionWait prometheus.Observer
 

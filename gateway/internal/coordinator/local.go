@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime"
 	"slices"
+	"sync"
 
 	"skein/exec"
 	"skein/internal/exec/mem"
@@ -18,20 +19,49 @@ func (r *run) build(ctx context.Context, f *planner.Fragment) (exec.Operator, er
 }
 
 func (r *run) buildIn(ctx context.Context, f *planner.Fragment, env *exec.Env) (exec.Operator, error) {
-	operators := f.Operators
-	if r.bind != nil {
-		var err error
-		if operators, err = planner.BindOperators(operators, r.bind); err != nil {
-			return nil, err
+	l := &r.local
+	l.once.Do(func() {
+		if l.plan, l.err = bindLocal(r.plan, r.bind); l.err == nil {
+			l.tables = r.job.Results.reader(r.owner.cfg.SystemTables(r.state, r.tx, r.snap, l.plan, env.Budget))
+		}
+	})
+	if l.err != nil {
+		return nil, l.err
+	}
+	env.Tables = l.tables
+	return exec.Build(ctx, l.plan.Fragments[f.ID].Operators, env)
+}
+
+// localPlan is what the coordinator fragments of a run share. They are bound together, because a scan of a system table
+// in one restricts the scans in others.
+type localPlan struct {
+	once   sync.Once
+	plan   *planner.Plan
+	tables exec.TableReader
+	err    error
+}
+
+// bindLocal returns a plan whose coordinator fragments have the values of the parameters. bind may be nil.
+func bindLocal(plan *planner.Plan, bind planner.Binder) (_ *planner.Plan, err error) {
+	if bind == nil {
+		return plan, nil
+	}
+	bound := *plan
+	bound.Fragments = slices.Clone(plan.Fragments)
+	for i, f := range plan.Fragments {
+		if f.Assignment == planner.Coordinator {
+			bound.Fragments[i] = new(*f)
+			if bound.Fragments[i].Operators, err = planner.BindOperators(f.Operators, bind); err != nil {
+				return nil, err
+			}
 		}
 	}
-	return exec.Build(ctx, operators, env)
+	return &bound, nil
 }
 
 // env returns the environment of a coordinator fragment.
 func (r *run) env(ctx context.Context, f *planner.Fragment) *exec.Env {
 	env := &exec.Env{
-		Tables:      r.job.Results.reader(r.owner.cfg.SystemTables(r.state, r.tx, r.snap)),
 		Exchanges:   r,
 		Parallelism: 1,
 		Budget:      r.budget,

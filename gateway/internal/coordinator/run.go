@@ -45,10 +45,11 @@ type run struct {
 	brief         bool                               // see Template
 	inlineStart   *pb.StartRequest                   // the start request, if a ticket carries it
 	spools        map[planner.FragmentID]*exec.Spool // of coordinator fragments with several consumers
-	complete      atomic.Bool                        // every row was read
-	drained       atomic.Int32                       // exchanges that the root has read to their end
-	claimed       sync.Map                           // addresses of the workers that have no unclaimed exchange left
-	reported      atomic.Bool                        // fetching the reports or notices has ended the query on the workers
+	local         localPlan
+	complete      atomic.Bool  // every row was read
+	drained       atomic.Int32 // exchanges that the root has read to their end
+	claimed       sync.Map     // addresses of the workers that have no unclaimed exchange left
+	reported      atomic.Bool  // fetching the reports or notices has ended the query on the workers
 	finishing     sync.Once
 	analysis      *Analysis
 	wantsNotices  bool         // the workers are asked for their notices at the end

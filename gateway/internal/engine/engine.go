@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/statement"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
+	"skein/gateway/system"
 	"skein/internal/metastore"
 )
 
@@ -86,3 +87,6 @@ func (e *Engine) WithLakeTypes(ctx context.Context, relations []*catalog.Table) 
 	}
 	return e.compiler.WithLakeTypes(ctx, stmtstate.None, in, relations), nil
 }
+
+// Indexes returns the gateway's indexes of the catalog.
+func (e *Engine) Indexes() *system.IndexCache { return &e.compiler.Indexes }

@@ -41,7 +41,7 @@ type queryStatus struct {
 // ListFlights lists the tables, each with the descriptor path that reads it, its schema and its row count.
 func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_ListFlightsServer) error {
 	ctx := stream.Context()
-	tables, err := s.sql.visibleTables(ctx)
+	tables, err := s.sql.visibleTables(ctx, nil, nil)
 	if err != nil {
 		return fail(ctx, s.cfg.Engine, err)
 	}

@@ -52,7 +52,7 @@ func (s *metadataService) listIceberg(ctx context.Context, cmd flightsql.GetDBSc
 	} else if isOneName(cmd.GetDBSchemaFilterPattern()) {
 		// As in a statement, a schema without a catalog is Skein's own.
 		in, err := s.sessions.Scope(ctx, stmtstate.None, nil)
-		if err != nil || slices.ContainsFunc(schemaNames(s.cluster.Current(), in), filter.Namespace) {
+		if err != nil || slices.ContainsFunc(s.schemaNames(s.cluster.Current(), in), filter.Namespace) {
 			return nil, err
 		}
 	}

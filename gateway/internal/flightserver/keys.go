@@ -12,6 +12,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/catalog"
+	"skein/gateway/internal/valueset"
+	"skein/gateway/system"
 )
 
 // refersTo reports whether a request names a table.
@@ -19,12 +21,20 @@ func refersTo(ref flightsql.TableRef, t *catalog.Table) bool {
 	return t.Name == ref.Table && inCatalog(ref.Catalog) && (ref.DBSchema == nil || *ref.DBSchema == t.Schema)
 }
 
+// schemasOf returns the schemas in which a request names a table.
+func schemasOf(ref flightsql.TableRef) *valueset.Set {
+	if ref.DBSchema == nil {
+		return nil
+	}
+	return valueset.Of(*ref.DBSchema)
+}
+
 func (s *metadataService) GetFlightInfoPrimaryKeys(_ context.Context, _ flightsql.TableRef, d *flight.FlightDescriptor) (*flight.FlightInfo, error) {
 	return infoFor(d, schema_ref.PrimaryKeys), nil
 }
 
 func (s *metadataService) DoGetPrimaryKeys(ctx context.Context, ref flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	tables, err := s.visibleTables(ctx)
+	tables, err := s.visibleTables(ctx, schemasOf(ref), valueset.Of(ref.Table))
 	if err != nil {
 		return nil, nil, fail(ctx, s.engine, err)
 	}
@@ -75,21 +85,26 @@ var actionRules = map[catalog.ReferentialAction]uint8{
 	catalog.Cascade: 0, catalog.Restrict: 1, catalog.SetNull: 2, catalog.NoAction: 3, catalog.SetDefault: 4,
 }
 
-// foreignKeys lists the columns of the foreign keys between two tables. Nil stands for any table.
+// foreignKeys lists the columns of the foreign keys between two tables. One of them may be nil, for any table.
 // The list is ordered by the parent, then by the child and the name of the key.
 func (s *metadataService) foreignKeys(ctx context.Context, parent, child *flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	tables, err := s.visibleTables(ctx)
+	state, hidden, err := s.catalog(ctx)
 	if err != nil {
 		return nil, nil, fail(ctx, s.engine, err)
 	}
-	meta := s.sessions.Catalog(ctx, nil, s.cluster.Current().Meta)
+	named, referencesOf := child, state.Meta.ReferencesFrom
+	if child == nil {
+		named, referencesOf = parent, state.Meta.ReferencesTo
+	}
 	var references []catalog.Reference
-	for _, t := range tables {
-		if len(t.ForeignKeys) > 0 && (child == nil || refersTo(*child, t)) {
-			references = append(references, meta.ReferencesFrom(t.ID)...)
+	for _, t := range system.Relations(state, schemasOf(*named), valueset.Of(named.Table)) {
+		if refersTo(*named, t) {
+			references = append(references, referencesOf(t.ID)...)
 		}
 	}
-	references = slices.DeleteFunc(references, func(r catalog.Reference) bool { return parent != nil && !refersTo(*parent, r.Parent) })
+	references = slices.DeleteFunc(references, func(r catalog.Reference) bool {
+		return r.Hidden || hidden(r.Child) || parent != nil && !refersTo(*parent, r.Parent)
+	})
 	names := func(r catalog.Reference) []string {
 		return []string{r.Parent.Schema, r.Parent.Name, r.Child.Schema, r.Child.Name, r.Key.Name}
 	}

@@ -22,6 +22,7 @@ import (
 	"skein/gateway/internal/engine"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
+	"skein/gateway/internal/valueset"
 	"skein/gateway/system"
 	"skein/internal/files/icebergrest"
 	"skein/internal/metastore"
@@ -121,19 +122,37 @@ func matches(re *regexp.Regexp, s string) bool { return re == nil || re.MatchStr
 
 func inCatalog(name *string) bool { return name == nil || *name == "" || *name == catalogName }
 
-// visibleTables lists the tables and views that a session sees, ordered by schema and name.
-func (s *metadataService) visibleTables(ctx context.Context) ([]*catalog.Table, error) {
+// candidates returns at least the names that match a metadata pattern, which may be nil.
+func candidates(pattern *string) *valueset.Set {
+	if pattern == nil {
+		return nil
+	}
+	return valueset.Like(*pattern, false)
+}
+
+// catalog returns the session's current catalog, and a test for the relations that the session must not see.
+func (s *metadataService) catalog(ctx context.Context) (_ system.State, hidden func(*catalog.Table) bool, _ error) {
 	in, err := s.sessions.Scope(ctx, stmtstate.None, nil)
 	if err != nil {
-		return nil, err
+		return system.State{}, nil, err
 	}
 	snap, err := s.cluster.Fresh(ctx)
 	if err != nil {
-		return nil, err
+		return system.State{}, nil, err
 	}
 	meta := in.Catalog(snap)
 	access := meta.AccessOf(in.Role)
-	tables := slices.DeleteFunc(slices.Concat(meta.Tables, meta.Views), func(t *catalog.Table) bool { return !in.Visible(t) || !access.Sees(t) })
+	return system.State{Meta: meta, Indexes: s.engine.Indexes()}, func(t *catalog.Table) bool { return !in.Visible(t) || !access.Sees(t) }, nil
+}
+
+// visibleTables lists the tables and views that a session sees, ordered by schema and name. It may leave out those whose
+// schemas or names are not in the sets.
+func (s *metadataService) visibleTables(ctx context.Context, schemas, names *valueset.Set) ([]*catalog.Table, error) {
+	state, hidden, err := s.catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tables := slices.DeleteFunc(system.Relations(state, schemas, names), hidden)
 	sort.Slice(tables, func(i, j int) bool {
 		if tables[i].Schema != tables[j].Schema {
 			return tables[i].Schema < tables[j].Schema
@@ -175,7 +194,7 @@ func (s *metadataService) DoGetDBSchemas(ctx context.Context, cmd flightsql.GetD
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema_ref.DBSchemas)
 	defer b.Release()
 	pattern := likePattern(cmd.GetDBSchemaFilterPattern())
-	for _, name := range schemaNames(snap, in) {
+	for _, name := range s.schemaNames(snap, in) {
 		if inCatalog(cmd.GetCatalog()) && matches(pattern, name) {
 			appendTexts(b, catalogName, name)
 		}
@@ -204,7 +223,7 @@ func (s *metadataService) DoGetTables(ctx context.Context, cmd flightsql.GetTabl
 	if cmd.GetIncludeSchema() {
 		schema = schema_ref.TablesWithIncludedSchema
 	}
-	tables, err := s.visibleTables(ctx)
+	tables, err := s.visibleTables(ctx, candidates(cmd.GetDBSchemaFilterPattern()), candidates(cmd.GetTableNameFilterPattern()))
 	if err != nil {
 		return nil, nil, fail(ctx, s.engine, err)
 	}
@@ -297,16 +316,6 @@ func (s *metadataService) GetFlightInfoSqlInfo(_ context.Context, _ flightsql.Ge
 }
 
 // schemaNames are all schemas that a session sees, sorted.
-func schemaNames(snap *cluster.Snapshot, c *sessionctx.Scope) []string {
-	names := append([]string{catalog.DefaultSchema}, system.Schemas()...)
-	for _, schema := range snap.Meta.Schemas {
-		names = append(names, schema.Name)
-	}
-	for _, t := range snap.Relations() { // of an older release, without a record of their schema
-		if c.Visible(t) {
-			names = append(names, t.Schema)
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+func (s *metadataService) schemaNames(snap *cluster.Snapshot, c *sessionctx.Scope) []string {
+	return system.SchemaNames(system.State{Meta: snap.Meta, Indexes: s.engine.Indexes(), Temporary: c.Temporary()})
 }

@@ -93,4 +93,5 @@ var (
 	KeyRanges           = define("key_ranges")
 	RelayExchanges      = define("relay_exchanges")
 	KeyLookup           = define("key_lookup")
+	SystemLookup        = define("system_lookup")
 )

@@ -13,6 +13,7 @@ import (
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/exec/scalar/objectfn"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -237,6 +238,10 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 		if query := wrappedQuery(x); query != nil {
 			return c.queryItems(x, query)
 		}
+	}
+	if directory, ok := planner.LazyArgument(x).(*objectfn.Lazy); ok {
+		key, err := c.compile(x.Args[0])
+		return &callNode{fn: scalar.Call{Kernel: directory.Kernel()}, args: []node{key}, dt: catalog.Text}, err
 	}
 	x = shiftByElapsed(x)
 	f := scalar.Lookup(x.Func)

@@ -130,6 +130,9 @@ func safeCall(c *Call) bool {
 	case "substring":
 		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
 	}
+	if text := LazyArgument(c); text != nil {
+		return text.Total()
+	}
 	return safeFuncs[c.Func] || strings.HasPrefix(c.Func, "is ") || strings.HasPrefix(c.Func, "try ")
 }
 

@@ -66,6 +66,9 @@ func EqualValue(a, b any) bool {
 	case []byte:
 		y, ok := b.([]byte)
 		return ok && bytes.Equal(x, y)
+	case LazyText:
+		y, ok := b.(LazyText)
+		return ok && x.Identity() == y.Identity()
 	}
 	return a == b
 }

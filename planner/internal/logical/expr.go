@@ -31,6 +31,7 @@ type Column struct {
 // (their unit); float64 for real and double precision; decimal128.Num for
 // decimals (unscaled); string for text; []byte for bytea and uuid;
 // arrow.MonthDayNanoInterval for intervals; packed []byte for lists and structs (see Parts).
+// A text may also be a LazyText.
 type Literal struct {
 	Value    any
 	DataType arrow.DataType

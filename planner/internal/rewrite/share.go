@@ -2,7 +2,9 @@ package rewrite
 
 import (
 	"context"
+	"slices"
 
+	"skein/internal/base/rules"
 	"skein/internal/base/threshold"
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
@@ -71,7 +73,7 @@ func (s *sharing) replace(n logical.Node) (logical.Node, error) {
 	if err := s.ctx.Err(); err != nil {
 		return nil, err
 	}
-	if s.shapes.hasDuplicate(n) {
+	if s.shapes.hasDuplicate(n) && !(rules.From(s.ctx).On(rules.SystemLookup) && readsOnlyCatalog(n)) {
 		for _, f := range s.found {
 			if sameNode(f.node, n) {
 				f.uses++
@@ -87,6 +89,16 @@ func (s *sharing) replace(n logical.Node) (logical.Node, error) {
 		}
 	}
 	return s.replaceBelow(n)
+}
+
+// readsOnlyCatalog reports whether all leaves of a tree are system tables. The joins above each copy of such a tree
+// restrict its scans, while a shared one would list the whole catalog.
+func readsOnlyCatalog(n logical.Node) bool {
+	if scan, ok := n.(*logical.Scan); ok {
+		return scan.Table.System && scan.Table.ID == 0 // The stored result of a step has an id.
+	}
+	inputs := n.Inputs()
+	return len(inputs) > 0 && !slices.ContainsFunc(inputs, func(in logical.Node) bool { return !readsOnlyCatalog(in) })
 }
 
 func (s *sharing) share(n logical.Node) (logical.Node, error) {

@@ -16,6 +16,7 @@ type Info struct {
 	Functions   FunctionCatalog
 	Enums       EnumCatalog
 	Directory   DirectoryCatalog
+	Lookups     LookupCatalog
 }
 
 // ObjectCatalog is a Catalog that identifies objects by their oids in pg_catalog.
@@ -84,4 +85,21 @@ type DirectoryCatalog interface {
 	// Sizes returns the sizes in bytes of the relations and the database by oid, and the sizes of their indexes.
 	// An oid that is not listed has no size. Unknown sizes are negative.
 	Sizes(ctx context.Context) (own, indexes map[int64]int64)
+}
+
+// LookupCatalog is an ObjectCatalog that can describe some objects without listing all, also after the statement is bound.
+type LookupCatalog interface {
+	// LooksUp reports whether the binder should use Pin.
+	LooksUp() bool
+	// Pin returns the present version of the catalog.
+	Pin() PinnedCatalog
+}
+
+// PinnedCatalog is one version of a catalog, as one session sees it.
+type PinnedCatalog struct {
+	// Scope differs between the catalogs of one statement that may answer differently.
+	Scope string
+	// About returns a catalog whose lists are right for the objects that keys name, or with nil for all objects.
+	// It is safe for concurrent use.
+	About func(keys *objectfn.Keys) Catalog
 }

@@ -1,6 +1,7 @@
 package infobind
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,7 +40,7 @@ var objectFuncs = map[string]struct {
 }
 
 // objectCall binds the functions that describe an object. It returns nil for
-// other calls. The texts become constants, because a plan lasts for one metadata version.
+// other calls. The texts are those of the present metadata version, for which the plan lasts.
 func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	fn, ok := objectFuncs[name]
 	if !ok {
@@ -78,61 +79,75 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 		}
 	}
 	if name == "pg_table_is_visible" {
-		return b.isVisible(args[0], f.Location), nil
+		return b.isVisible(args[0], f.Location)
 	}
-	if c := b.env.Info.Definitions; c != nil && name == "pg_get_viewdef" { // pg_dump asks for each view.
+	if c := b.env.Info.Definitions; c != nil && !b.looksUp() && name == "pg_get_viewdef" { // pg_dump asks for each view.
 		if oid, constant := args[0].(*planner.Literal); constant && oid.Value != nil {
 			return b.chooseText(c.ViewQuery(oid.Value.(int64)), args, f.Location)
 		}
 	}
-	texts := b.objectTexts(name)
+	subject, texts := name, func(info bindenv.Info) []bindenv.ObjectText { return objectTexts(info, name) }
 	if name == "pg_get_constraintdef" && b.caller.PostgreSQL && nodes[len(nodes)-1].GetAConst().GetBoolval().GetBoolval() {
-		for i, t := range texts { // The pretty form has one pair of parentheses.
-			if rest, ok := strings.CutPrefix(t.Text, "CHECK (("); ok {
-				end := strings.LastIndex(rest, ")")
-				texts[i].Text = "CHECK (" + rest[:end] + rest[end+1:]
-			}
+		subject, texts = "pretty "+name, func(info bindenv.Info) []bindenv.ObjectText { return prettyChecks(objectTexts(info, name)) }
+	}
+	if b.looksUp() {
+		return b.lookUpText(subject, texts, args, f.Location)
+	}
+	return b.chooseText(texts(b.env.Info), args, f.Location)
+}
+
+// prettyChecks leaves one pair of parentheses around the condition of each CHECK.
+func prettyChecks(texts []bindenv.ObjectText) []bindenv.ObjectText {
+	for i, t := range texts {
+		if rest, ok := strings.CutPrefix(t.Text, "CHECK (("); ok {
+			end := strings.LastIndex(rest, ")")
+			texts[i].Text = "CHECK (" + rest[:end] + rest[end+1:]
 		}
 	}
-	return b.chooseText(texts, args, f.Location)
+	return texts
 }
 
 // isVisible tests whether the search path finds the relation with an identifier.
-func (b *Binder) isVisible(oid planner.Expr, location int32) planner.Expr {
+func (b *Binder) isVisible(oid planner.Expr, location int32) (planner.Expr, error) {
 	if b.env.Info.Objects == nil {
-		return b.At(&planner.Literal{Value: true, DataType: catalog.Boolean}, location)
+		return b.At(&planner.Literal{Value: true, DataType: catalog.Boolean}, location), nil
+	}
+	if b.looksUp() {
+		return among(b, oid, "visible relations", func(_ context.Context, env *bindenv.Env) ([]int64, error) {
+			return env.Info.Objects.VisibleRelations(), nil
+		}, location)
 	}
 	in := &planner.InList{Arg: oid}
 	for _, visible := range b.env.Info.Objects.VisibleRelations() {
 		in.List = append(in.List, &planner.Literal{Value: visible, DataType: catalog.BigInt})
 	}
-	return b.At(in, location)
+	return b.At(in, location), nil
 }
 
 // objectTexts lists the results that a function can have.
-func (b *Binder) objectTexts(function string) []bindenv.ObjectText {
-	switch functions := b.env.Info.Functions; {
-	case b.env.Info.Objects == nil:
+func objectTexts(info bindenv.Info, function string) []bindenv.ObjectText {
+	switch functions := info.Functions; {
+	case info.Objects == nil:
 		return nil
 	case functions != nil && strings.HasPrefix(function, "pg_get_function"):
 		return functions.FunctionTexts(function)
 	case function == "pg_get_ruledef":
-		if c := b.env.Info.Definitions; c != nil {
+		if c := info.Definitions; c != nil {
 			return c.RuleDefinitions()
 		}
 		return nil
 	case function == "pg_get_userbyid":
-		return b.env.Info.Objects.RoleNames()
+		return info.Objects.RoleNames()
 	case function == "pg_get_indexdef":
-		return b.env.Info.Objects.IndexDefinitions()
+		return info.Objects.IndexDefinitions()
 	case function == "pg_get_partkeydef":
-		return b.env.Info.Objects.PartitionKeys()
+		return info.Objects.PartitionKeys()
 	case function == "pg_get_viewdef":
-		return b.env.Info.Objects.ViewQueries()
+		return info.Objects.ViewQueries()
 	case function == "pg_get_constraintdef":
-		return b.env.Info.Objects.ConstraintClauses()
+		return info.Objects.ConstraintClauses()
 	}
-	return slices.DeleteFunc(b.env.Info.Objects.Comments(), func(t bindenv.ObjectText) bool {
+	return slices.DeleteFunc(info.Objects.Comments(), func(t bindenv.ObjectText) bool {
 		return (t.Column > 0) != (function == "col_description") || (t.Class == "pg_database") != (function == "shobj_description")
 	})
 }
@@ -148,7 +163,7 @@ func (b *Binder) chooseText(texts []bindenv.ObjectText, args []planner.Expr, loc
 		return b.At(null, location), nil
 	}
 	if b.caller.PostgresCatalog {
-		return b.lookUpText(texts, args, location)
+		return b.lookUpText("", func(bindenv.Info) []bindenv.ObjectText { return texts }, args, location)
 	}
 	shared := b.types.Let()
 	for i := range args {
@@ -169,16 +184,32 @@ func (b *Binder) chooseText(texts []bindenv.ObjectText, args []planner.Expr, loc
 	return shared.Around(b.At(out, location)), b.operands.Step(len(texts))
 }
 
-// lookUpText is like chooseText, but uses a hash table, so its time does not grow with the number of texts. Workers of
-// earlier releases may lack its kernel, so Flight sessions do not use it.
-func (b *Binder) lookUpText(texts []bindenv.ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
-	var d objectfn.Directory
-	for _, t := range texts { // The prefix keeps an empty text from being NULL.
-		d.Objects = append(d.Objects, objectfn.Object{OID: t.OID, Value: "." + t.Text})
-		if key := textKey(t); len(args) > 1 {
-			d.Objects[len(d.Objects)-1].Names = [][]string{{fmt.Sprint(key[0], " ", key[1])}}
+// textListing lists texts by their oids. If paired is set, their names are the two parts of textKey.
+func textListing(subject string, texts func(bindenv.Info) []bindenv.ObjectText, paired bool) listing {
+	l := listing{subject: subject, list: func(_ context.Context, env *bindenv.Env) (d objectfn.Directory, _ error) {
+		for _, t := range texts(env.Info) { // The prefix keeps an empty text from being NULL.
+			d.Objects = append(d.Objects, objectfn.Object{OID: t.OID, Value: "." + t.Text})
+			if key := textKey(t); paired {
+				d.Objects[len(d.Objects)-1].Names = [][]string{{fmt.Sprint(key[0], " ", key[1])}}
+			}
+		}
+		return d, nil
+	}}
+	if paired {
+		l.subject, l.asked = subject+" by two arguments", func(pairs *objectfn.Keys) *objectfn.Keys {
+			oids := new(objectfn.Keys)
+			for _, name := range pairs.Names {
+				digits, _, _ := strings.Cut(name[0], " ")
+				oids.Add("", digits)
+			}
+			return oids
 		}
 	}
+	return l
+}
+
+// lookUpText is like chooseText, but uses a directory, so its time does not grow with the number of texts.
+func (b *Binder) lookUpText(subject string, texts func(bindenv.Info) []bindenv.ObjectText, args []planner.Expr, location int32) (planner.Expr, error) {
 	key, err := b.types.Convert(args[0], catalog.Text)
 	if len(args) > 1 {
 		for _, part := range []planner.Expr{typecheck.UntypedString(" "), args[1]} {
@@ -193,7 +224,7 @@ func (b *Binder) lookUpText(texts []bindenv.ObjectText, args []planner.Expr, loc
 	if err != nil {
 		return nil, err
 	}
-	found, err := b.lookUp(key, d, location)
+	found, err := b.lookUp(key, textListing(subject, texts, len(args) > 1), location)
 	if err != nil {
 		return nil, err
 	}

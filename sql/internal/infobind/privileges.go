@@ -2,6 +2,7 @@ package infobind
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
@@ -85,6 +86,10 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 		q.Privileges = &text
 	}
 	q.Args, q.Column = [2]any(constants[:2]), constants[3]
+	onlyObject := constants[0] != nil && constants[1] == nil && !slices.Contains(constants[2:len(args)], nil)
+	if onlyObject && looksUpRelations(b, q.Kind, q.ByOID[1]) {
+		return b.heldOn(q, args[1], f.Location)
+	}
 	var denials [][2]any
 	if b.env.Access.Privileges != nil {
 		if denials, err = b.env.Access.Privileges.Denials(b.ctx, q); q.ByNumber && sqlstate.CodeOf(err) == sqlstate.UndefinedColumn {
@@ -102,10 +107,56 @@ func (b *Binder) privilegeCall(name string, f *pgquery.FuncCall) (_ planner.Expr
 	return b.unlessDenied(q, denials, args, f.Location)
 }
 
+// looksUpRelations reports whether an argument is the oid of a relation, for which the catalog can answer on demand.
+func looksUpRelations(b *Binder, kind privilege.Kind, byOID bool) bool {
+	return byOID && (kind == privilege.Table || kind == privilege.Sequence) && b.env.Access.Privileges != nil && b.looksUp()
+}
+
+// objectsIn returns a function that lists the oids of the objects in the answer to a question.
+func objectsIn(q bindenv.PrivilegeQuestion) func(context.Context, *bindenv.Env) ([]int64, error) {
+	return func(ctx context.Context, env *bindenv.Env) (oids []int64, _ error) {
+		pairs, err := env.Access.Privileges.Denials(ctx, q)
+		for _, pair := range pairs {
+			oids = append(oids, pair[1].(int64))
+		}
+		return oids, err
+	}
+}
+
+// heldOn is unlessDenied for a question whose only computed argument is the oid of a relation.
+func (b *Binder) heldOn(q bindenv.PrivilegeQuestion, oid planner.Expr, location int32) (planner.Expr, error) {
+	probe := q // An unknown role or privilege is an error even without rows.
+	probe.Args[1] = int64(0)
+	if _, err := b.env.Access.Privileges.Denials(b.ctx, probe); err != nil {
+		return nil, b.WithLocation(err, location)
+	}
+	shared := b.types.Let()
+	oid = shared.Share(oid, 2)
+	known, err := b.exists(q.Kind, oid, true, false, location)
+	if err != nil {
+		return nil, err
+	}
+	subject := fmt.Sprintf("%s denials of %q to %#v", q.Kind, *q.Privileges, q.Args[0])
+	if q.OnColumns {
+		subject += fmt.Sprintf(" on column %#v", q.Column)
+	}
+	denied, err := among(b, oid, subject, objectsIn(q), location)
+	if err != nil {
+		return nil, err
+	}
+	held := &planner.Call{Func: "not", Args: []planner.Expr{denied}, DataType: catalog.Boolean, Null: denied.Nullable()}
+	answer := &planner.Case{DataType: catalog.Boolean, Whens: []planner.When{{Cond: known, Then: held}}, Else: &planner.Literal{DataType: catalog.Boolean}}
+	return shared.Around(b.At(answer, location)), nil
+}
+
 // exists returns whether a computed argument names an object of a kind. It is NULL for NULL.
 // PUBLIC counts as a role only if it is the holder of the privileges.
-func (b *Binder) exists(kind privilege.Kind, arg planner.Expr, byOID, holder bool) (planner.Expr, error) {
-	known, err := b.env.Access.Privileges.Denials(b.ctx, bindenv.PrivilegeQuestion{Kind: kind, ByOID: [2]bool{false, byOID}, Existing: true})
+func (b *Binder) exists(kind privilege.Kind, arg planner.Expr, byOID, holder bool, location int32) (planner.Expr, error) {
+	q := bindenv.PrivilegeQuestion{Kind: kind, ByOID: [2]bool{false, byOID}, Existing: true}
+	if looksUpRelations(b, kind, byOID) {
+		return among(b, arg, "each "+string(kind), objectsIn(q), location)
+	}
+	known, err := b.env.Access.Privileges.Denials(b.ctx, q)
 	in := &planner.InList{Arg: arg}
 	for _, pair := range known {
 		if holder || kind != privilege.Role || pair[1] != privilege.Public {
@@ -119,7 +170,6 @@ func (b *Binder) exists(kind privilege.Kind, arg planner.Expr, byOID, holder boo
 // none of the denials. It is NULL if one of them is NULL or names nothing. An error would quote the value, which may
 // come from a hidden row.
 func (b *Binder) unlessDenied(q bindenv.PrivilegeQuestion, denials [][2]any, args []planner.Expr, location int32) (_ planner.Expr, err error) {
-	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
 	shared := b.types.Let()
 	kinds := [2]privilege.Kind{privilege.Role, q.Kind}
 	var valid []planner.Expr
@@ -128,14 +178,14 @@ func (b *Binder) unlessDenied(q bindenv.PrivilegeQuestion, denials [][2]any, arg
 			continue
 		}
 		if i < 2 && !q.ByOID[i] && kinds[i] != privilege.Role {
-			if args[i], err = b.types.Call("replace", []planner.Expr{args[i], text(`"`), text("")}, location); err != nil {
+			if args[i], err = b.types.Call("replace", []planner.Expr{args[i], textLiteral(`"`), textLiteral("")}, location); err != nil {
 				return nil, err
 			}
 		}
 		args[i] = shared.Share(args[i], len(denials)+1)
 		var cond planner.Expr = &planner.Call{Func: "is not null", Args: []planner.Expr{args[i]}, DataType: catalog.Boolean}
 		if i < 2 && kinds[i] != privilege.Function { // The catalog does not list the built-in functions.
-			if cond, err = b.exists(kinds[i], args[i], q.ByOID[i], i == 0); err != nil {
+			if cond, err = b.exists(kinds[i], args[i], q.ByOID[i], i == 0, location); err != nil {
 				return nil, err
 			}
 		}

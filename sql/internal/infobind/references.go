@@ -1,7 +1,6 @@
 package infobind
 
 import (
-	"encoding/json"
 	"strconv"
 	"strings"
 
@@ -82,7 +81,7 @@ func (b *Binder) ReferenceCast(cast *pgquery.TypeCast) (planner.Expr, error) {
 	}
 	target := castTarget(cast)
 	if class := referenceTypes[target]; class != "" {
-		return b.find(reference{class, cast.Arg, true, cast.Location}, true, nil)
+		return b.find(reference{class, cast.Arg, true, cast.Location}, "name", true, nil)
 	}
 	r, number := referenceOf(cast.Arg), catalog.BigInt
 	if target == "int4" {
@@ -91,7 +90,7 @@ func (b *Binder) ReferenceCast(cast *pgquery.TypeCast) (planner.Expr, error) {
 	if r.class == "" || target != "oid" && target != "int8" && target != "int4" {
 		return nil, nil
 	}
-	digits, err := b.find(r, r.required, func(oid int64) int64 { return oid })
+	digits, err := b.find(r, "oid", r.required, sameOID)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +104,7 @@ func (b *Binder) referenceCall(name string, f *pgquery.FuncCall) (planner.Expr, 
 	}
 	r := reference{classFoundBy(name), f.Args[0], false, f.Location}
 	if !b.caller.PostgresCatalog {
-		return b.find(r, false, nil)
+		return b.find(r, "name", false, nil)
 	}
 	key, err := b.keyOf(r)
 	if err != nil {
@@ -130,25 +129,32 @@ func (b *Binder) directories(location int32) (bindenv.DirectoryCatalog, error) {
 }
 
 // find returns the name of the referenced object. If number is set, it returns the digits of that number
-// instead, or NULL for a negative one.
-func (b *Binder) find(r reference, keepsOIDs bool, number func(oid int64) int64) (planner.Expr, error) {
-	d, err := b.directory(r.class, r.location)
-	if err != nil {
-		return nil, err
-	}
+// instead, or NULL for a negative one. subject names the result.
+func (b *Binder) find(r reference, subject string, keepsOIDs bool, number func(oid int64) int64) (planner.Expr, error) {
 	key, err := b.keyOf(r)
 	if err != nil {
 		return nil, err
 	}
-	d.Required, d.KeepsOIDs = r.required, keepsOIDs
-	for i := 0; number != nil && i < len(d.Objects); i++ {
-		o := &d.Objects[i]
-		if o.Value = ""; number(o.OID) >= 0 {
-			o.Value = strconv.FormatInt(number(o.OID), 10)
-		}
-	}
-	return b.lookUp(key, d, r.location)
+	return b.lookUp(key, numbered(r.class, subject, r.required, keepsOIDs, number), r.location)
 }
+
+// numbered returns the listing in which find looks.
+func numbered(class objectfn.Class, subject string, required, keepsOIDs bool, number func(oid int64) int64) listing {
+	if !required {
+		subject += " or null"
+	}
+	return objectsOf(class, subject, true, func(d *objectfn.Directory) {
+		d.Required, d.KeepsOIDs = required, keepsOIDs
+		for i := 0; number != nil && i < len(d.Objects); i++ {
+			o := &d.Objects[i]
+			if o.Value = ""; number(o.OID) >= 0 {
+				o.Value = strconv.FormatInt(number(o.OID), 10)
+			}
+		}
+	})
+}
+
+func sameOID(oid int64) int64 { return oid }
 
 func (b *Binder) directory(class objectfn.Class, location int32) (objectfn.Directory, error) {
 	objects, err := b.directories(location)
@@ -157,24 +163,6 @@ func (b *Binder) directory(class objectfn.Class, location int32) (objectfn.Direc
 	}
 	return objects.Directory(b.ctx, class)
 }
-
-// lookUp returns the value that a directory has for a name, or for the digits of an oid.
-func (b *Binder) lookUp(key planner.Expr, d objectfn.Directory, location int32) (planner.Expr, error) {
-	encoded, err := json.Marshal(d)
-	if err != nil {
-		return nil, err
-	}
-	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
-	found, err := b.types.CallInternal(objectfn.Find, []planner.Expr{key, text(string(encoded))}, location)
-	if err != nil {
-		return nil, err
-	}
-	value := b.At(&planner.Call{Func: "nullif", Args: []planner.Expr{found, text("")}, DataType: catalog.Text, Null: true}, location)
-	return value, b.operands.Step(len(d.Objects) / objectsPerStep)
-}
-
-// objectsPerStep is how many objects of a directory count as one expression of a statement.
-const objectsPerStep = 8
 
 // keyOf binds the name or the oid in a reference, as text.
 func (b *Binder) keyOf(r reference) (planner.Expr, error) {

@@ -31,18 +31,18 @@ func classOf(dt arrow.DataType) objectfn.Class {
 
 // NameOf returns the name of a referenced object, or the digits of its oid if no such object exists.
 func (b *Binder) NameOf(reference planner.Expr, location int32) (planner.Expr, error) {
-	d, err := b.directory(classOf(reference.Type()), location)
-	if err != nil {
-		return nil, err
-	}
-	if constant, ok := reference.(*planner.Literal); ok {
-		d.Objects = slices.DeleteFunc(d.Objects, func(o objectfn.Object) bool { return o.OID != constant.Value })
-	}
-	for i := range d.Objects {
-		d.Objects[i].Names = nil
-	}
-	d.KeepsOIDs, d.Objects = true, append(d.Objects, objectfn.Object{Value: noObject})
-	return b.lookUp(&planner.Cast{Arg: reference, DataType: catalog.Text}, d, location)
+	constant, trimmed := reference.(*planner.Literal)
+	trimmed = trimmed && !b.looksUp()
+	names := objectsOf(classOf(reference.Type()), "name by oid", false, func(d *objectfn.Directory) {
+		if trimmed {
+			d.Objects = slices.DeleteFunc(d.Objects, func(o objectfn.Object) bool { return o.OID != constant.Value })
+		}
+		for i := range d.Objects {
+			d.Objects[i].Names = nil
+		}
+		d.KeepsOIDs, d.Objects = true, append(d.Objects, objectfn.Object{Value: noObject})
+	})
+	return b.lookUp(&planner.Cast{Arg: reference, DataType: catalog.Text}, names, location)
 }
 
 // Named returns the identifier of the object that a text names. An unknown name is an error.
@@ -86,15 +86,7 @@ func (b *Binder) identifier(text planner.Expr, dt arrow.DataType, required bool,
 	if dt == pgtypes.RegProcedure {
 		return nil, b.Unsupported(location, "a cast of a computed text to regprocedure").WithHint("Cast a constant or an oid.")
 	}
-	d, err := b.directory(classOf(dt), location)
-	if err != nil {
-		return nil, err
-	}
-	for i, o := range d.Objects {
-		d.Objects[i].Value = strconv.FormatInt(o.OID, 10)
-	}
-	d.Required, d.KeepsOIDs = required, required
-	digits, err := b.lookUp(text, d, location)
+	digits, err := b.lookUp(text, numbered(classOf(dt), "oid", required, required, sameOID), location)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,9 @@
 package infobind
 
 import (
+	"fmt"
+	"sync"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -43,14 +46,16 @@ func (b *Binder) sizeCall(name string, f *pgquery.FuncCall) (planner.Expr, error
 		return nil, err
 	}
 	var own, indexes map[int64]int64
-	digits, err := b.find(reference{fn.class, f.Args[0], true, f.Location}, false, func(oid int64) int64 {
-		if own == nil { // The sizes must not be older than the directory.
-			own, indexes = objects.Sizes(b.ctx)
-		}
+	ctx := b.ctx
+	measure := sync.OnceFunc(func() { own, indexes = objects.Sizes(ctx) }) // The sizes must not be older than the directory.
+	subject := fmt.Sprintf("size: %d own, %d of indexes", fn.own, fn.indexes)
+	digits, err := b.find(reference{fn.class, f.Args[0], true, f.Location}, subject, false, func(oid int64) int64 {
+		measure()
 		return fn.own*own[oid] + fn.indexes*indexes[oid]
 	})
 	if err != nil {
 		return nil, err
 	}
+	measure() // A lazy directory is listed when the context may have ended.
 	return b.At(&planner.Cast{Arg: digits, DataType: catalog.BigInt}, f.Location), nil
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -60,15 +61,12 @@ func Location(n *pgquery.Node) int32 {
 
 // Relocate gives all nodes of a tree one location.
 func Relocate(tree protoreflect.ProtoMessage, location int32) {
-	// Range fails only if the callback does.
-	_ = protorange.Range(tree.ProtoReflect(), func(path protopath.Values) error {
-		if m, ok := path.Index(-1).Value.Interface().(protoreflect.Message); ok {
-			if field := m.Descriptor().Fields().ByName("location"); field != nil {
-				m.Set(field, protoreflect.ValueOfInt32(location))
-			}
+	for _, node := range parse.FindAll[protoreflect.ProtoMessage](tree) {
+		m := node.ProtoReflect()
+		if field := m.Descriptor().Fields().ByName("location"); field != nil {
+			m.Set(field, protoreflect.ValueOfInt32(location))
 		}
-		return nil
-	})
+	}
 }
 
 // messageLocation is the location of a node or of what it wraps.

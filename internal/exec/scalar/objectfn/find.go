@@ -1,6 +1,7 @@
 // Package objectfn has the functions that find catalog objects by name, and those that format sizes.
 //
-// A kernel has no catalog. The binder therefore passes the objects as a constant, the Directory.
+// A kernel has no catalog. The binder therefore passes the objects as a constant, the Directory. On the gateway that
+// constant is Lazy, and lists only the objects that rows ask about.
 package objectfn
 
 import (
@@ -40,6 +41,14 @@ const (
 	// Signature has the functions with their parameter types. It is searched only by oid.
 	Signature Class = "signature"
 )
+
+// split returns the dotted parts of a name, or nil if it is invalid.
+func (c Class) split(text string) []string {
+	if c == Type {
+		return splitTypeName(text)
+	}
+	return sqllex.SplitName(text)
+}
 
 var undefined = map[Class]sqlstate.Code{
 	Relation: sqlstate.UndefinedTable, Type: sqlstate.UndefinedObject, Function: sqlstate.UndefinedFunction,
@@ -110,10 +119,7 @@ func (f *finder) find(text string) (string, error) {
 		}
 		return text, nil
 	}
-	parts := sqllex.SplitName(text)
-	if f.Class == Type {
-		parts = splitTypeName(text)
-	}
+	parts := f.Class.split(text)
 	if len(parts) == 3 && parts[0] == f.Database {
 		parts = parts[1:]
 	}
