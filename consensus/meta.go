@@ -43,8 +43,8 @@ func (m *Meta) command(ctx context.Context, request metastore.Request) (metastor
 	if err != nil {
 		return metastore.TableReply{}, err
 	}
-	if len(entry) > machine.MaxEntryBytes {
-		return metastore.TableReply{}, sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition takes %d bytes, at most %d are possible", len(entry), machine.MaxEntryBytes)
+	if limit := machine.EntryLimit(m.Local().Compatibility, name); len(entry) > limit {
+		return metastore.TableReply{}, sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition takes %d bytes, at most %d are possible", len(entry), limit)
 	}
 	result, err := m.sm.propose(ctx, entry)
 	if err != nil {

@@ -32,6 +32,10 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, m.CreateTable)
 	case metastore.CmdAlterTable:
 		return handle(ctx, command, body, m.AlterTable)
+	case metastore.CallExtendDraft:
+		return handle(ctx, command, body, func(ctx context.Context, r metastore.ExtendDraft) (metastore.DraftReply, error) {
+			return m.extendDraft(ctx, r, len(body))
+		})
 	case metastore.CmdCloseCatalog:
 		return handle(ctx, command, body, m.closeCatalog)
 	case membership.CmdRegisterNode:

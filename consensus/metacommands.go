@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -10,6 +11,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
+	"skein/internal/metastore/machine"
 	"skein/sqlstate"
 )
 
@@ -62,7 +64,7 @@ func (m *Meta) AlterTable(ctx context.Context, r metastore.AlterTable) (metastor
 			return metastore.TableReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "column %q: type %s cannot be stored", a.Column.Name, catalog.TypeName(a.Column.Type))
 		}
 	}
-	if err := metastore.CheckColumnCapacity(m.Local(), r); err != nil {
+	if err := m.sm.inspect(func(s *machine.State) error { return s.CheckColumnCapacity(r) }); err != nil {
 		return metastore.TableReply{}, err
 	}
 	return m.command(ctx, r)
@@ -257,4 +259,21 @@ func (m *Meta) closeCatalog(ctx context.Context, r metastore.CloseCatalog) (meta
 		return metastore.TableReply{}, sqlstate.New(sqlstate.InvalidParameter, "the gateway's clock is %s ahead of the worker's", ahead).WithHint("Synchronize the clocks.")
 	}
 	return m.command(ctx, r)
+}
+
+// extendDraft previews a transaction's changes on the local replica, once that has all that was committed before the
+// call. size is that of the request.
+func (m *Meta) extendDraft(ctx context.Context, r metastore.ExtendDraft, size int) (reply metastore.DraftReply, err error) {
+	var unpacked int
+	if r.Changes, unpacked, err = metastore.UnpackChanges(r.Changes, r.Packed); err != nil {
+		return reply, sqlstate.New(sqlstate.InvalidParameter, "malformed changes: %w", err)
+	}
+	if _, err := m.Snapshot(ctx); err != nil {
+		return reply, err
+	}
+	err = m.sm.inspect(func(s *machine.State) (err error) {
+		reply, err = s.ExtendDraft(r, max(size, unpacked), rand.Text())
+		return err
+	})
+	return reply, err
 }

@@ -3,6 +3,7 @@ package consensus
 import (
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 
 	sm "github.com/lni/dragonboat/v4/statemachine"
@@ -19,8 +20,8 @@ type metaSM struct {
 	*group
 	records *storage.Records
 
-	// state needs no lock. After the start, only Update and RecoverFromSnapshot use it, and dragonboat never runs them
-	// concurrently.
+	// mu guards state against inspect. dragonboat never runs Update and RecoverFromSnapshot concurrently.
+	mu    sync.Mutex
 	state *machine.State
 	// logged is the last snapshot of state, which need not have been published.
 	logged *metastore.MetaSnapshot
@@ -51,6 +52,8 @@ func (m *metaSM) reload() error {
 	if err != nil {
 		return fmt.Errorf("loading the meta group's records: %w", err)
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	m.state, m.logged = state, nil
 	m.publish()
 	return nil
@@ -62,6 +65,16 @@ func (m *metaSM) snapshot() *metastore.MetaSnapshot {
 	metastore.Succeed(next, m.logged)
 	m.logged = next
 	return next
+}
+
+// inspect runs f between two batches of log entries. f must not change what is replicated.
+func (m *metaSM) inspect(f func(*machine.State) error) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.state == nil || m.err() != nil {
+		return fmt.Errorf("reading the meta group: %w", ErrNotReady)
+	}
+	return f(m.state)
 }
 
 // publish makes the state readable and wakes watchers.
@@ -80,6 +93,8 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	if m.err() != nil {
 		return failEntries(entries), nil
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	size := 0
 	for i := range entries {
 		if m.state.Counters.Version != m.logged.Version {

@@ -53,6 +53,9 @@ func (g gateChecks) expectTopValues() {
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
 func (g gateChecks) beforeFinalization() {
+	if err := execPostgres(g.T, g.postgres[0], manyWideViews()); !strings.Contains(fmt.Sprint(err), "54000") {
+		g.T.Errorf("definitions beyond one plain log entry: %v, want 54000", err)
+	}
 	for _, statement := range gatedOverFlight {
 		harness.Refused(g.T, g.client(), statement, "55000")
 	}
@@ -73,6 +76,7 @@ func (g gateChecks) afterGoingBack() {
 // afterFinalization runs when the gates are open.
 func (g gateChecks) afterFinalization() {
 	g.numbersAfterFinalization()
+	harness.NoError(g.T, execPostgres(g.T, g.postgres[0], manyWideViews()))
 	g.expectTopValues()
 	g.declaredAfterFinalization()
 	g.filesAfterFinalization()

@@ -12,6 +12,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/metastore/tableset"
 	"skein/sqlstate"
 )
 
@@ -145,6 +146,7 @@ func withCause(ctx context.Context, err error) error {
 // The metadata sent to gateways may be four times the size at which CREATE TABLE is refused, because existing tables
 // grow and the metadata holds more than tables.
 const _ = uint(flightproto.MaxMetaBytes - 4*metastore.MaxTableBytes)
+const _ = uint(flightproto.MaxMetaReplyBytes - 4*tableset.MaxBytes)
 
 // metaAction answers skein.meta.
 func (s *Server) metaAction(ctx context.Context, body []byte) ([][]byte, error) {

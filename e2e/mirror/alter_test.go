@@ -116,3 +116,15 @@ func TestChangesThatLeaveTheDefinition(t *testing.T) {
 		p.same("t", "parted")
 	}
 }
+
+func TestManyAlteredTablesAppearTogether(t *testing.T) {
+	each := func(statement string) string {
+		return "DO $$ BEGIN FOR i IN 1..40 LOOP EXECUTE format('" + statement + "', i); END LOOP; END $$"
+	}
+	p := startPair(t, each("CREATE TABLE t%s (id int PRIMARY KEY)"))
+	m := p.follow("--tables", "public.*")
+	p.sql(each("ALTER TABLE t%s ADD added int; INSERT INTO t%1$s VALUES (1, 2)"))
+	p.awaitOnly("SELECT count(*)::text FROM information_schema.columns WHERE column_name = 'added'", "0", "40")
+	p.same("t1", "t40")
+	steady(t, m)
+}

@@ -2,10 +2,9 @@ package metastore
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
-	"skein/catalog"
+	"skein/internal/base/sorted"
 )
 
 // Difference is a transaction's changes to a list of objects that is sorted by key.
@@ -15,85 +14,61 @@ type Difference[T any, K cmp.Ordered] struct {
 	Dropped []K `json:"dropped,omitempty"`
 }
 
-func find[T any, K cmp.Ordered](sorted []T, k K, key func(T) K) (found T, ok bool) {
-	at, ok := slices.BinarySearchFunc(sorted, k, func(o T, k K) int { return cmp.Compare(key(o), k) })
-	if ok {
-		found = sorted[at]
+func keyOrder[K cmp.Ordered]() sorted.Order[K, K] { return sorted.By(func(k K) K { return k }) }
+
+// then returns the difference in which next replaces all that d says of some keys.
+func (d Difference[T, K]) then(o sorted.Order[T, K], keys []K, next Difference[T, K]) Difference[T, K] {
+	return Difference[T, K]{o.Patch(d.Changed, keys, next.Changed), keyOrder[K]().Patch(d.Dropped, keys, next.Dropped)}
+}
+
+// since returns the keys of which d says something else than old.
+func (d Difference[T, K]) since(o sorted.Order[T, K], old Difference[T, K]) []K {
+	return append(differingKeys(o, old.Changed, d.Changed), differingKeys(keyOrder[K](), old.Dropped, d.Dropped)...)
+}
+
+func differingKeys[T any, K cmp.Ordered](o sorted.Order[T, K], before, after []T) (keys []K) {
+	for i, j := range o.Changes(before, after) {
+		if i >= 0 {
+			keys = append(keys, o.Key(before[i]))
+		} else {
+			keys = append(keys, o.Key(after[j]))
+		}
 	}
-	return found, ok
+	return keys
 }
 
-// apply returns the committed objects with the difference. It passes each changed object through merge,
-// with the committed one of its key or the zero value.
-func (d Difference[T, K]) apply(committed []T, key func(T) K, merge func(changed, committed T) T) []T {
-	if len(d.Changed)+len(d.Dropped) == 0 {
-		return committed
+// overlaid is a committed list with a Difference.
+type overlaid[T comparable, K cmp.Ordered] struct {
+	committed, list []T
+	difference      Difference[T, K]
+}
+
+// update returns the list for other inputs, and the elements that are new in it. It looks only at the keys whose inputs
+// differ from those of the last call, and at the stale ones. merge gets each changed object with the committed one or
+// the zero value, and may return the zero value to leave it out.
+func (l *overlaid[T, K]) update(o sorted.Order[T, K], committed []T, d Difference[T, K], stale []K, merge func(changed, committed T) T) (list, put []T) {
+	if len(l.difference.Changed)+len(l.difference.Dropped) == 0 {
+		l.committed, l.list = committed, committed
 	}
-	list := slices.DeleteFunc(slices.Clone(committed), func(o T) bool {
-		_, changed := find(d.Changed, key(o), key)
-		_, dropped := slices.BinarySearch(d.Dropped, key(o))
-		return changed || dropped
-	})
-	for _, o := range d.Changed {
-		was, _ := find(committed, key(o), key)
-		list = append(list, merge(o, was))
+	keys := slices.Concat(stale, d.since(o, l.difference), differingKeys(o, l.committed, committed))
+	slices.Sort(keys)
+	var removed []K
+	var none T
+	for _, key := range slices.Compact(keys) {
+		e, _ := o.Find(committed, key)
+		if changed, ok := o.Find(d.Changed, key); ok {
+			e = merge(changed, e)
+		} else if _, dropped := slices.BinarySearch(d.Dropped, key); dropped {
+			e = none
+		}
+		switch was, _ := o.Find(l.list, key); e {
+		case was:
+		case none:
+			removed = append(removed, key)
+		default:
+			put = append(put, e)
+		}
 	}
-	slices.SortFunc(list, func(a, b T) int { return cmp.Compare(key(a), key(b)) })
-	return list
-}
-
-// The functions below apply a Preview to the lists of a snapshot. Access rights stay as committed, so that an open
-// transaction does not escape a REVOKE.
-
-func (p *Preview) objects(s *MetaSnapshot) []*catalog.Object {
-	d := Difference[*catalog.Object, catalog.ObjectID]{p.Objects, p.DroppedObjects}
-	return d.apply(s.Objects, func(o *catalog.Object) catalog.ObjectID { return o.ID }, func(changed, committed *catalog.Object) *catalog.Object {
-		o := *changed
-		if committed != nil {
-			o.ACL = committed.ACL
-		}
-		return &o
-	})
-}
-
-func (p *Preview) schemas(s *MetaSnapshot) []Schema {
-	return p.Schemas.apply(s.Schemas, func(c Schema) string { return c.Name }, func(changed, committed Schema) Schema {
-		if committed.Name == "" || slices.Contains(p.ReplacedSchemas, committed.ID) {
-			return changed
-		}
-		return committed // It may be one that another session has created since.
-	})
-}
-
-func (p *Preview) sequences(s *MetaSnapshot) []*SequenceState {
-	return p.Sequences.apply(s.Sequences, func(q *SequenceState) catalog.SequenceID { return q.ID }, func(changed, committed *SequenceState) *SequenceState {
-		q := *changed
-		if committed != nil {
-			q.ACL, q.Version, q.Last, q.Called = committed.ACL, committed.Version, committed.Last, committed.Called
-		}
-		if own := p.Positions[q.ID]; own != nil {
-			q.Last, q.Called = own.Now()
-		}
-		return &q
-	})
-}
-
-func (p *Preview) users(s *MetaSnapshot) []User {
-	return p.Users.apply(s.Users, func(u User) string { return u.Name }, func(changed, committed User) User {
-		if changed.ID == committed.ID {
-			changed.Superuser, changed.BypassRLS, changed.PasswordHash = committed.Superuser, committed.BypassRLS, committed.PasswordHash
-		}
-		return changed
-	})
-}
-
-func (p *Preview) comments(s *MetaSnapshot) map[string]string {
-	if len(p.Comments) == 0 {
-		return s.Comments
-	}
-	all := map[string]string{}
-	maps.Copy(all, s.Comments)
-	maps.Copy(all, p.Comments)
-	maps.DeleteFunc(all, func(_, text string) bool { return text == "" })
-	return all
+	l.committed, l.difference, l.list = committed, d, o.Patch(l.list, removed, put)
+	return l.list, put
 }

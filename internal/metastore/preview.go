@@ -47,35 +47,30 @@ type Preview struct {
 
 	// Positions are those of the sequences that are private to the transaction. The gateway sets them.
 	Positions map[catalog.SequenceID]*sequences.Position `json:"-"`
+
+	// overlay is nil unless ExtendPreview has made the Preview. All its lists are then sorted.
+	overlay *overlay
 }
 
-// Apply returns a copy of a snapshot in which the changes are made. Its tables keep their
+// Apply returns a shared copy of a snapshot in which the changes are made. Its tables keep their
 // versions and tablets, so workers accept plans over them. Relations keep their committed
 // ACLs, so an open transaction does not escape a REVOKE. A nil Preview returns s.
 func (p *Preview) Apply(s *MetaSnapshot) *MetaSnapshot {
 	if p == nil {
 		return s
 	}
-	out := *s
-	out.Tables, out.Views, out.Objects = nil, nil, p.objects(s)
-	out.Schemas, out.Sequences, out.Users, out.Comments = p.schemas(s), p.sequences(s), p.users(s), p.comments(s)
-	for _, r := range p.Relations {
-		if r.Kind() == catalog.KindView {
-			v := *r
-			if stored := s.Relation(r.ID); stored != nil {
-				v.ACL = stored.ACL
-			}
-			out.Views = append(out.Views, &v)
-		} else if stored, ok := s.Table(r.ID); ok {
-			out.Tables = append(out.Tables, p.Table(stored))
-		}
+	if p.overlay == nil {
+		p = ExtendPreview(&Preview{overlay: &overlay{}, Positions: p.Positions}, DraftReply{Preview: p})
 	}
-	replaced := func(t *catalog.Table) bool { return p.Has(t.ID) || slices.Contains(p.Dropped, t.ID) }
-	out.Tables = append(out.Tables, slices.DeleteFunc(slices.Clone(s.Tables), replaced)...)
-	out.Views = append(out.Views, slices.DeleteFunc(slices.Clone(s.Views), replaced)...)
-	// The tables that the transaction has created are no longer hidden from it.
-	out.Hidden = slices.DeleteFunc(slices.Clone(s.Hidden), func(h HiddenTable) bool { return p.Has(h.Table.ID) })
-	return &out
+	return p.overlay.apply(p, s)
+}
+
+func (p *Preview) relations() Difference[*catalog.Table, catalog.TableID] {
+	return Difference[*catalog.Table, catalog.TableID]{p.Relations, p.Dropped}
+}
+
+func (p *Preview) objects() Difference[*catalog.Object, catalog.ObjectID] {
+	return Difference[*catalog.Object, catalog.ObjectID]{p.Objects, p.DroppedObjects}
 }
 
 // Position returns the position of a sequence that is private to the transaction, or nil. A nil Preview has none.
@@ -91,7 +86,7 @@ func (p *Preview) Table(stored *catalog.Table) *catalog.Table {
 	if p == nil || !p.Has(stored.ID) {
 		return stored
 	}
-	t := *p.Relations[slices.IndexFunc(p.Relations, func(r *catalog.Table) bool { return r.ID == stored.ID })]
+	t := *p.relation(stored.ID)
 	if t.Draft = slices.Contains(p.Drafts, t.ID); t.Draft {
 		t.ACL, t.Defined = stored.ACL, stored.Defined
 		return t.Over(stored)
@@ -110,6 +105,13 @@ func (p *Preview) Table(stored *catalog.Table) *catalog.Table {
 }
 
 // Has reports whether a relation is new or changed.
-func (p *Preview) Has(id catalog.TableID) bool {
-	return slices.ContainsFunc(p.Relations, func(t *catalog.Table) bool { return t.ID == id })
+func (p *Preview) Has(id catalog.TableID) bool { return p.relation(id) != nil }
+
+func (p *Preview) relation(id catalog.TableID) (found *catalog.Table) {
+	if p.overlay != nil {
+		found, _ = relationList.Find(p.Relations, id)
+	} else if at := slices.IndexFunc(p.Relations, func(t *catalog.Table) bool { return t.ID == id }); at >= 0 {
+		found = p.Relations[at]
+	}
+	return found
 }

@@ -1,13 +1,8 @@
 package metastore
 
 import (
-	"encoding/json"
-	"fmt"
-	"slices"
-
 	"skein/catalog"
 	"skein/internal/metastore/tablecheck"
-	"skein/sqlstate"
 )
 
 // Commands about tables. Each has a JSON request below and answers a TableReply.
@@ -66,29 +61,8 @@ type DropTable struct {
 func (DropTable) Command() string { return CmdDropTable }
 
 // MaxTableBytes limits the total size of the table descriptors. Above it no table can be created, but existing tables
-// can still gain columns and tablets.
+// can still gain columns and tablets. The gate compat.LargeCatalogs raises the limit to tableset.MaxBytes.
 const MaxTableBytes = 32 << 20
-
-// CheckColumnCapacity refuses new columns once the table descriptors exceed twice
-// MaxTableBytes. Call it before proposing the command. The state machine does not
-// check this, so that existing log entries replay with their original outcome.
-func CheckColumnCapacity(s *MetaSnapshot, r AlterTable) error {
-	has := func(kind AlterKind) bool {
-		return slices.ContainsFunc(r.Actions, func(a AlterAction) bool { return a.Kind == kind })
-	}
-	if !has(AlterAddColumn) && (r.Definition == nil || has(AlterDropColumn)) {
-		return nil
-	}
-	encoded, err := json.Marshal([]any{s.Tables, s.Hidden, r})
-	if err != nil {
-		return fmt.Errorf("measuring the table descriptions: %w", err)
-	}
-	if len(encoded) <= 2*MaxTableBytes {
-		return nil
-	}
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "with the new column the description of all tables would exceed %d MiB", 2*MaxTableBytes>>20).
-		WithHint("Drop tables or columns that are not needed, or use shorter defaults.")
-}
 
 // MaxTablets is the maximum number of tablets in a table.
 const MaxTablets = tablecheck.MaxTablets

@@ -132,6 +132,8 @@ type CommitTransaction struct {
 	// Written has the qualified names of the tables that take the rows. The commit is refused if one
 	// of them has lost its name.
 	Written map[catalog.TableID]string `json:"written,omitempty"`
+	// Packed may stand for Changes: see PackChanges.
+	Packed []byte `json:"packed,omitempty"`
 }
 
 func (CommitTransaction) Command() string { return CmdCommitTransaction }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"skein/catalog"
@@ -37,6 +38,8 @@ func IsLocked(err error) bool { return errors.As(err, new(lockedError)) }
 type LockWaiter interface {
 	// WaitsFor names the holder of the lock, or is called with "" when the wait has ended.
 	WaitsFor(holder string)
+	// Is reports whether the waiter is that holder.
+	Is(holder string) bool
 }
 
 // AwaitUnlocked waits until a table has no write lock or is gone. It releases a lock that
@@ -57,7 +60,10 @@ func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waite
 		if err := state.CheckLockTimeout(t, time.Since(began)); err != nil {
 			return err
 		}
-		if now := time.Now().UnixMilli(); now >= t.Lock.UntilUnixMS {
+		now := time.Now().UnixMilli()
+		if expired, err := c.lockExpired(ctx, waiter, t.Lock, now); err != nil {
+			return err
+		} else if expired {
 			request := metastore.UnlockTable{ID: id, Epoch: t.Lock.Epoch, ExpiredUnixMS: now}
 			var reply metastore.TableReply
 			if err := c.Meta(ctx, request, &reply); err != nil {
@@ -69,6 +75,24 @@ func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waite
 		}
 	}
 	return retry.Cause(ctx, ctx.Err())
+}
+
+// lockExpired reports whether a lock may be released. A transaction renews only one of its locks, which keeps the others.
+// If it waits for its own lock, it has failed to release that.
+func (c *Client) lockExpired(ctx context.Context, waiter LockWaiter, lock *catalog.WriteLock, now int64) (bool, error) {
+	if now < lock.UntilUnixMS || lock.Holder == "" || waiter != nil && waiter.Is(lock.Holder) {
+		return now >= lock.UntilUnixMS, nil
+	}
+	renewed := func(snap *Snapshot) bool {
+		return slices.ContainsFunc(metastore.TablesWith(snap.Meta, metastore.IsLocked), func(t *catalog.Table) bool {
+			return t.Lock.Holder == lock.Holder && now < t.Lock.UntilUnixMS
+		})
+	}
+	if renewed(c.Current()) {
+		return false, nil
+	}
+	fresh, err := c.Fresh(ctx)
+	return err == nil && !renewed(fresh), err
 }
 
 // Latest returns the snapshot's version of a table. That has another id if ALTER TABLE has

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"skein/catalog"
@@ -33,6 +34,8 @@ type Executor struct {
 	txns    *txn.Manager
 	commits *twophase.Client
 	log     *slog.Logger
+	// renewed maps the id of a transaction to the locked table whose lease stands for all its locks.
+	renewed sync.Map
 }
 
 // New returns an Executor.

@@ -37,12 +37,10 @@ func (e *Executor) lockParents(ctx context.Context, tx *txn.Transaction, parents
 		}
 		return f(ctx, &metastore.ParentLocks{Epochs: epochs})
 	}
-	visible := e.cluster.Current().Tables()
-	at := slices.IndexFunc(visible, func(t *catalog.Table) bool { return t.ID == parents[0] })
-	if at < 0 { // Only this transaction writes to a hidden one. The meta group reports a dropped one.
+	parent, epoch := metastore.VisibleTable(e.cluster.Current().Meta, parents[0]), uint64(0)
+	if parent == nil { // Only this transaction writes to a hidden one. The meta group reports a dropped one.
 		return e.lockParents(ctx, tx, parents[1:], epochs, f)
 	}
-	parent, epoch := visible[at], uint64(0)
 	if parent.Lock != nil {
 		return cluster.Locked(parent)
 	}

@@ -9,6 +9,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
@@ -53,13 +54,7 @@ func (e *Executor) acquire(ctx context.Context, tx *txn.Transaction, t *catalog.
 	}
 	renewing, stop := context.WithCancel(lasting)
 	var renewals sync.WaitGroup
-	renewals.Go(func() {
-		for retry.Sleep(renewing, lockRenewal); renewing.Err() == nil; retry.Sleep(renewing, lockRenewal) {
-			if _, err := e.lock(renewing, locked, holder); err != nil { // The commit detects a lost lock.
-				e.log.Debug("renewing a write lock", "table", t.QualifiedName(), "err", err)
-			}
-		}
-	})
+	renewals.Go(func() { e.renew(renewing, locked, holder) })
 	held := &txn.TableLock{Table: locked, Release: func(committed bool) {
 		stop()
 		if renewals.Wait(); !committed {
@@ -74,6 +69,23 @@ func (e *Executor) acquire(ctx context.Context, tx *txn.Transaction, t *catalog.
 		return nil, err
 	}
 	return held, nil
+}
+
+// renew extends the lease of a lock until ctx ends. The locks of a transaction last as long as any of them, so only one
+// is renewed. Another takes over if that one is released or lost.
+func (e *Executor) renew(ctx context.Context, locked *catalog.Table, holder string) {
+	defer e.renewed.CompareAndDelete(holder, locked)
+	for retry.Sleep(ctx, lockRenewal); ctx.Err() == nil; retry.Sleep(ctx, lockRenewal) {
+		if holder != "" && e.cluster.Current().Meta.Compatibility.Open(compat.LargeCatalogs) {
+			if chosen, _ := e.renewed.LoadOrStore(holder, locked); chosen != locked {
+				continue
+			}
+		}
+		if _, err := e.lock(ctx, locked, holder); err != nil { // The commit detects a lost lock.
+			e.renewed.CompareAndDelete(holder, locked)
+			e.log.Debug("renewing a write lock", "table", locked.QualifiedName(), "err", err)
+		}
+	}
 }
 
 // lock takes the lock of an unlocked table, or renews that of a locked one.

@@ -224,7 +224,7 @@ func (w *Worker) meta(ctx context.Context, request *pb.MetaRequest) ([]byte, err
 			return nil, err
 		}
 		return json.Marshal(reply)
-	case metastore.CmdPreviewChanges:
+	case metastore.CmdPreviewChanges, metastore.CallExtendDraft: // The reply names no step, so each request has all changes.
 		var r metastore.PreviewChanges
 		if err := json.Unmarshal(request.GetBody(), &r); err != nil {
 			return nil, err

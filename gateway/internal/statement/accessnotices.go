@@ -168,11 +168,19 @@ func securedObjects(meta *metastore.MetaSnapshot, named privilege.Object) (list 
 	}
 	switch named.Kind {
 	case privilege.Table:
-		for _, t := range slices.Concat(meta.Tables, meta.Views) {
+		relations := slices.Concat(metastore.TablesIn(meta, named.Name), metastore.ViewsIn(meta, named.Name))
+		if t := meta.Relation(catalog.TableID(named.ID)); t != nil {
+			relations = []*catalog.Table{t}
+		}
+		for _, t := range relations {
 			add(uint64(t.ID), t.Schema, t.ACL, t, func() string { return access.DescribeRelation(t) })
 		}
 	case privilege.Sequence:
-		for _, q := range meta.Sequences {
+		found := metastore.SequencesIn(meta, named.Name)
+		if q := meta.SequenceByID(catalog.SequenceID(named.ID)); q != nil {
+			found = []*metastore.SequenceState{q}
+		}
+		for _, q := range found {
 			add(uint64(q.ID), q.Schema, q.ACL, nil, func() string { return "sequence " + q.QualifiedName() })
 		}
 	case privilege.Function, privilege.Type:

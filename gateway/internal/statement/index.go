@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/txn"
+	"skein/internal/metastore"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -21,22 +22,12 @@ func createIndex(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	switch {
 	case err != nil:
 		return err
-	case len(tablesWithIndex(ctx, tx, e, t.Schema, b.Name)) == 0:
+	case len(metastore.TablesWithIndex(e.txns.Catalog(tx), t.Schema, b.Name)) == 0:
 		return alterTable(ctx, tx, e, b.Alter)
 	case b.IfNotExists:
 		return nil
 	}
 	return sqlstate.New(sqlstate.DuplicateTable, "index %q already exists", b.Name)
-}
-
-// tablesWithIndex returns the tables of a schema that have an index or a primary key of that name.
-func tablesWithIndex(ctx context.Context, tx *txn.Transaction, e *Executor, schema, name string) (tables []*catalog.Table) {
-	for _, t := range e.txns.Catalog(tx).Tables {
-		if t.Schema == schema && (t.IndexNamed(name) >= 0 || len(t.PrimaryKey) > 0 && t.PrimaryKeyName() == name) {
-			tables = append(tables, t)
-		}
-	}
-	return tables
 }
 
 // indexedTable returns the table that has an index, if the session may alter it. With ifExists,
@@ -51,7 +42,7 @@ func indexedTable(ctx context.Context, tx *txn.Transaction, e *Executor, name bi
 	}
 	var tables []*catalog.Table
 	for _, schema := range in.Schemas(name.Schema) {
-		if tables = slices.DeleteFunc(tablesWithIndex(ctx, tx, e, schema, name.Name), func(t *catalog.Table) bool { return !in.Visible(t) }); len(tables) > 0 {
+		if tables = slices.DeleteFunc(metastore.TablesWithIndex(e.txns.Catalog(tx), schema, name.Name), func(t *catalog.Table) bool { return !in.Visible(t) }); len(tables) > 0 {
 			break
 		}
 	}
@@ -72,7 +63,7 @@ func renameIndex(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	if t == nil || err != nil {
 		return err
 	}
-	if len(tablesWithIndex(ctx, tx, e, t.Schema, b.NewName)) > 0 {
+	if len(metastore.TablesWithIndex(e.txns.Catalog(tx), t.Schema, b.NewName)) > 0 {
 		return sqlstate.New(sqlstate.DuplicateTable, "index %q already exists", b.NewName)
 	}
 	return alterTable(ctx, tx, e, b.Of(t))

@@ -13,7 +13,7 @@ import (
 
 // noteLostPolicies adds a notice for each policy that a statement has dropped from a table that still exists.
 func noteLostPolicies(ctx context.Context, before, after *metastore.MetaSnapshot) {
-	for _, was := range before.Tables {
+	for _, was := range metastore.TablesWith(before, metastore.HasRowSecurity) {
 		if len(was.RowSecurity.OrEmpty().Policies) == 0 {
 			continue
 		}

@@ -71,13 +71,13 @@ func discardTemporary(ctx context.Context, tx *txn.Transaction, e *Executor, s *
 	}
 	meta, request := e.txns.Catalog(tx), metastore.DropRelations{Cascade: true}
 	own := func(mark *catalog.Temporary) bool { return mark != nil && *mark == *owner }
-	for _, t := range slices.Concat(meta.Tables, meta.Views) {
+	for _, t := range slices.Concat(metastore.TablesIn(meta, owner.TempSchema()), metastore.ViewsIn(meta, owner.TempSchema())) {
 		if own(t.Temporary) {
 			request.IDs = append(request.IDs, t.ID)
 		}
 	}
 	var sequences metastore.DropSequences
-	for _, q := range meta.Sequences {
+	for _, q := range metastore.SequencesIn(meta, owner.TempSchema()) {
 		if own(q.Temporary) && q.OwnerTable == 0 {
 			sequences.IDs = append(sequences.IDs, q.ID)
 		}

@@ -67,7 +67,10 @@ func dropSchemas(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	}
 	for _, request := range requests {
 		err := untilLocked(ctx, tx, e, func() (bool, error) {
-			tables := slices.DeleteFunc(slices.Clone(e.txns.Catalog(tx).Tables), func(t *catalog.Table) bool { return t.Schema != request.Name || !b.Cascade })
+			var tables []*catalog.Table
+			if b.Cascade {
+				tables = metastore.TablesIn(e.txns.Catalog(tx), request.Name)
+			}
 			return false, e.ddl.ExclusivelyToDrop(ctx, e.state, tx, tables, true, func() error { return e.ddl.Define(ctx, tx, metastore.CatalogChange{DropSchema: &request}) })
 		})
 		if b.IfExists && sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName { // A concurrent statement has dropped it.

@@ -273,8 +273,8 @@ func fitStaged(meta *metastore.MetaSnapshot, t, staged *catalog.Table) error {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		c.Added, c.Sequence = 0, nil
-		for _, q := range meta.Sequences {
-			if q.OwnerTable == staged.ID && q.OwnerColumn == c.ID && c.Default == q.NextValue() {
+		for _, q := range metastore.SequencesOwnedBy(meta, staged.ID) {
+			if q.OwnerColumn == c.ID && c.Default == q.NextValue() {
 				c.Sequence = &q.Sequence
 			}
 		}

@@ -81,8 +81,8 @@ func emptyTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Re
 
 // restartInTransaction restarts the sequences that the columns of some tables own.
 func restartInTransaction(ctx context.Context, tx *txn.Transaction, e *Executor, tables []*catalog.Table) error {
-	for _, q := range e.txns.Catalog(tx).Sequences {
-		if slices.ContainsFunc(tables, func(t *catalog.Table) bool { return t.ID == q.OwnerTable }) {
+	for _, t := range tables {
+		for _, q := range metastore.SequencesOwnedBy(e.txns.Catalog(tx), t.ID) {
 			if err := e.ddl.DefineSequence(ctx, tx, metastore.DefineSequence{Sequence: q.Sequence, Restart: &q.Start}); err != nil {
 				return err
 			}

@@ -269,7 +269,11 @@ func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error
 
 // decideInMetaGroup writes the commit point to the log of the meta group.
 func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, error) {
-	request := metastore.CommitTransaction{RequestID: t.ID, Changes: t.Catalog}
+	changes, packed, err := metastore.PackChanges(c.cluster.Current().Meta.Compatibility, t.Catalog)
+	if err != nil {
+		return decision{}, err
+	}
+	request := metastore.CommitTransaction{RequestID: t.ID, Changes: changes, Packed: packed}
 	if len(t.Participants) > 0 {
 		request.Timestamp, request.Since = t.timestamp, t.Since
 	}

@@ -16,12 +16,14 @@ import (
 // if and only if one of the definitions unlocks the table at the commit.
 type CatalogChanges struct {
 	manager  *Manager
+	id       string // the transaction's
 	snapshot *Snapshot
 	since    uint64 // the metadata version at the transaction's start
 
 	// The statement lock guards these.
 	level       int // the transaction's last one
 	definitions []definition
+	newTables   map[catalog.TableID]bool // those that the definitions publish
 	tableLocks  map[catalog.TableID]*TableLock
 
 	mu       *mutex
@@ -31,9 +33,12 @@ type CatalogChanges struct {
 
 // definition is one change of the catalog.
 type definition struct {
-	change  metastore.CatalogChange
-	preview *metastore.Preview // of all changes up to this one
-	level   int
+	change metastore.CatalogChange
+	level  int
+	// draft has all changes up to this one. Only the last definition of each level keeps it.
+	draft draft
+	// unmoved is Preview.Unmoved of the change.
+	unmoved []*sequences.Move
 	// positions belong to the sequences that the change has created, restarted or given other options.
 	positions []*sequences.Position
 	// dropOnCommit says that the table which the change publishes ends with the transaction.
@@ -53,40 +58,37 @@ func (c *CatalogChanges) Define(ctx context.Context, change metastore.CatalogCha
 // define is like Define, but first adds changes that release write locks at the commit. All the changes share one
 // preview and one level.
 func (c *CatalogChanges) define(ctx context.Context, unlocks []metastore.CatalogChange, change metastore.CatalogChange) error {
-	var reply metastore.TableReply
 	change.Since = c.since
-	request := metastore.PreviewChanges{Changes: append(append(c.list(), unlocks...), change)}
-	if err := c.manager.cluster.Meta(ctx, request, &reply); err != nil {
+	next, effect, err := c.extend(ctx, append(slices.Clip(unlocks), change))
+	if err != nil {
 		return err
 	}
-	change.ViewID = reply.Preview.ViewID
+	change.ViewID = effect.ViewID
 	// The copy of a rewritten table inherits ON COMMIT DROP.
 	expires := change.Copy != 0 && slices.ContainsFunc(c.definitions, func(d definition) bool { return d.dropOnCommit && d.publishes(change.Alter.ID) })
-	positions := c.takePositions(change, reply.Preview)
+	positions := c.beginPositions(change, effect, next.preview)
 	for _, unlock := range unlocks {
-		c.definitions = append(c.definitions, definition{change: unlock, preview: reply.Preview, level: c.level})
+		c.definitions = append(c.definitions, definition{change: unlock, level: c.level})
 	}
-	c.definitions = append(c.definitions, definition{change: change, preview: reply.Preview, level: c.level, positions: positions, dropOnCommit: expires})
+	c.definitions = append(c.definitions, definition{change: change, level: c.level, draft: next, unmoved: effect.Unmoved, positions: positions, dropOnCommit: expires})
+	if id := change.Creates(); id != 0 {
+		if c.newTables == nil {
+			c.newTables = map[catalog.TableID]bool{}
+		}
+		c.newTables[id] = true
+	}
 	c.publishPreview()
 	return nil
 }
 
-// takePositions sets the Positions of a change's preview, and returns the positions that the change creates. These
-// sequences are advanced on the gateway, because the meta group would allocate their values by their committed
-// definitions.
-func (c *CatalogChanges) takePositions(change metastore.CatalogChange, next *metastore.Preview) (begun []*sequences.Position) {
-	if len(next.Sequences.Changed) == 0 {
-		return nil
-	}
+// beginPositions adds the positions that a change creates to the next preview, and returns them. These sequences are
+// advanced on the gateway, because the meta group would allocate their values by their committed definitions.
+func (c *CatalogChanges) beginPositions(change metastore.CatalogChange, effect, next *metastore.Preview) (begun []*sequences.Position) {
 	before := c.present()
-	next.Positions = map[catalog.SequenceID]*sequences.Position{}
-	for _, q := range next.Sequences.Changed {
+	for _, q := range effect.Sequences.Changed {
 		created := change.Sequence != nil && change.ViewID == catalog.TableID(q.ID)
 		if was := before.SequenceByID(q.ID); created || change.Restarts(q.ID) || was != nil && was.SequenceOptions != q.SequenceOptions {
-			next.Positions[q.ID] = sequences.NewPosition(q)
-			begun = append(begun, next.Positions[q.ID])
-		} else if own := c.published().Position(q.ID); own != nil {
-			next.Positions[q.ID] = own
+			begun = append(begun, metastore.BeginPosition(next, q))
 		}
 	}
 	return begun
@@ -95,7 +97,7 @@ func (c *CatalogChanges) takePositions(change metastore.CatalogChange, next *met
 // list returns the changes in their order.
 func (c *CatalogChanges) list() (all []metastore.CatalogChange) {
 	for _, d := range c.definitions { // A sequence restart would repeat the values that other sessions have drawn since its statement.
-		for _, check := range d.preview.Unmoved {
+		for _, check := range d.unmoved {
 			all = append(all, metastore.CatalogChange{Move: check})
 		}
 	}
@@ -123,13 +125,15 @@ func (c *CatalogChanges) before(level int) int {
 func (c *CatalogChanges) merge(level int) {
 	c.level = level - 1
 	for i := c.before(level); i < len(c.definitions); i++ {
-		c.definitions[i].level = c.level
+		if c.definitions[i].level = c.level; i > 0 && c.definitions[i-1].level == c.level {
+			c.definitions[i-1].draft = draft{}
+		}
 	}
 }
 
 // detach discards the definitions without undoing them, because a commit may have stored them.
 func (c *CatalogChanges) detach(committed bool) {
-	c.definitions = nil
+	c.definitions, c.newTables = nil, nil
 	c.releaseTables(committed)
 }
 
@@ -144,10 +148,12 @@ func (c *CatalogChanges) undo(level int) {
 	for _, d := range slices.Backward(c.definitions[n:]) { // A later table may use the sequence of an earlier one.
 		if id := d.change.Creates(); id != 0 {
 			ids = append(ids, id)
+			delete(c.newTables, id)
 		}
 	}
 	c.manager.DiscardTable(ids...)
 	c.definitions = slices.Delete(c.definitions, n, len(c.definitions))
+	c.releaseTables(false)
 	c.publishPreview()
 }
 
@@ -173,9 +179,7 @@ func (c *CatalogChanges) dropExpiring(ctx context.Context) error {
 }
 
 // created reports whether the transaction has created a table.
-func (c *CatalogChanges) created(id catalog.TableID) bool {
-	return slices.ContainsFunc(c.definitions, func(d definition) bool { return d.publishes(id) })
-}
+func (c *CatalogChanges) created(id catalog.TableID) bool { return c.newTables[id] }
 
 // dropped reports whether the transaction has dropped a table, which may be one of its own.
 func (c *CatalogChanges) dropped(id catalog.TableID) bool {
@@ -184,12 +188,7 @@ func (c *CatalogChanges) dropped(id catalog.TableID) bool {
 }
 
 func (c *CatalogChanges) publishPreview() {
-	c.releaseTables(false)
-	var newest *metastore.Preview
-	if n := len(c.definitions); n > 0 {
-		newest = c.definitions[n-1].preview
-	}
-	c.mu.do(func() { c.preview, c.previews = newest, c.previews+1 })
+	c.mu.do(func() { c.preview, c.previews = c.lastDraft().preview, c.previews+1 })
 }
 
 // Preview returns the transaction's changes of the catalog, or nil, and a key that changes

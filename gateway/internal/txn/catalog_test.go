@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 
 	"skein/catalog"
@@ -127,4 +128,17 @@ func TestATableAfterTheSnapshotIsAConflict(t *testing.T) {
 	if err := f.write(func(context.Context) error { return f.tx.Catalog.use(&newer) }); !IsConflict(err) {
 		t.Errorf("error %v", err)
 	}
+}
+
+func TestTheDefinitionsOfATransactionAreBounded(t *testing.T) {
+	f := newFixture(t)
+	must(t, f.publish(10, "a"))
+	mustFail(t, f.publish(11, strings.Repeat("b", metastore.MaxDefinitionBytes)), sqlstate.ProgramLimitExceeded)
+	first := &f.tx.Catalog.definitions[0].draft
+	first.bytes = metastore.MaxChangeBytes - first.bytes // That leaves room for one more.
+	must(t, f.tx.Savepoint(t.Context(), stmtstate.None, "s"))
+	must(t, f.publish(11, "b"))
+	mustFail(t, f.publish(12, "c"), sqlstate.ProgramLimitExceeded)
+	must(t, f.tx.RollbackTo(t.Context(), stmtstate.None, "s"))
+	must(t, f.publish(12, "c"))
 }

@@ -1,6 +1,10 @@
 package txn
 
-import "slices"
+import (
+	"slices"
+
+	"skein/internal/metastore"
+)
 
 // waitGraph is the wait-for graph: for each waiting transaction, the transactions that block it.
 //
@@ -38,10 +42,8 @@ func (g waitGraph) isVictim(id string, spared []string) bool {
 
 // writeLockHolders returns the transactions that hold the write lock of a table.
 func (m *Manager) writeLockHolders() (ids []string) {
-	for _, table := range m.cluster.Current().Tables() {
-		if table.Lock != nil {
-			ids = append(ids, table.Lock.Holder)
-		}
+	for _, table := range metastore.TablesWith(m.cluster.Current().Meta, metastore.IsLocked) {
+		ids = append(ids, table.Lock.Holder)
 	}
 	return ids
 }
@@ -55,3 +57,6 @@ func (t *Transaction) WaitsFor(holder string) {
 		})
 	}
 }
+
+// Is reports whether the transaction has an id. T may be nil.
+func (t *Transaction) Is(id string) bool { return t != nil && t.id == id }

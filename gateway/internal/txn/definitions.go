@@ -57,11 +57,10 @@ func (c *CatalogChanges) use(table *catalog.Table) error {
 	if c.tableLocks[table.ID] != nil {
 		return c.checkLocked(table)
 	}
-	visible := func(known *catalog.Table) bool { return known.ID == table.ID }
-	if slices.ContainsFunc(c.snapshot.meta.Tables, visible) || c.created(table.ID) || metastore.IsInternal(table.ID) {
+	if metastore.VisibleTable(c.snapshot.meta, table.ID) != nil || c.created(table.ID) || metastore.IsInternal(table.ID) {
 		return nil
 	}
-	if !slices.ContainsFunc(c.manager.cluster.Current().Tables(), visible) {
+	if metastore.VisibleTable(c.manager.cluster.Current().Meta, table.ID) == nil {
 		return retry.AsStale(sqlstate.New(sqlstate.SerializationFailure, "table %s was dropped or replaced while the statement ran", table.QualifiedName()))
 	}
 	return Conflict(sqlstate.New(sqlstate.SerializationFailure, "table %s was created or replaced after the transaction's snapshot", table.QualifiedName()).

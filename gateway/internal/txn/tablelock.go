@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"slices"
 
 	"skein/catalog"
 	"skein/gateway/internal/constraint"
@@ -133,9 +132,14 @@ func (c *CatalogChanges) releaseTables(committed bool) {
 	if len(c.tableLocks) == 0 {
 		return
 	}
-	changes := c.list()
+	held := map[catalog.TableID]bool{}
+	for i := range c.definitions {
+		if unlock := c.definitions[i].change.Unlock; unlock != nil {
+			held[unlock.ID] = true
+		}
+	}
 	for id, lock := range c.tableLocks {
-		if !slices.ContainsFunc(changes, func(d metastore.CatalogChange) bool { return d.Unlock != nil && d.Unlock.ID == id }) {
+		if !held[id] {
 			lock.Release(committed)
 			c.snapshot.read = c.snapshot.read || lock.read
 			delete(c.tableLocks, id)

@@ -83,7 +83,7 @@ func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 	now := time.Now()
 	t := &Transaction{manager: m, id: id, user: user, started: now, idleSince: now, statementLock: make(chan struct{}, 1)}
 	t.Snapshot = Snapshot{cluster: m.cluster, mu: &t.mu, isolation: session.RepeatableRead}
-	t.Catalog = CatalogChanges{manager: m, snapshot: &t.Snapshot, mu: &t.mu, since: m.cluster.Current().Version()}
+	t.Catalog = CatalogChanges{manager: m, id: t.id, snapshot: &t.Snapshot, mu: &t.mu, since: m.cluster.Current().Version()}
 	t.Writes = newWriteSet(t.id, &t.collector, t, m.budget, m.log)
 	t.Locks = LockSet{
 		manager: m, id: t.id, snapshot: &t.Snapshot, catalog: &t.Catalog, writes: &t.Writes, mu: &t.mu,

@@ -76,10 +76,8 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 	if err != nil {
 		return metastore.Reject(err)
 	}
-	if t.ID != r.ID {
-		if err := checkOutlasts(s, record.Table, broken); err != nil {
-			return metastore.Reject(err)
-		}
+	if err := checkOutlasts(s, record.Table, broken); err != nil {
+		return metastore.Reject(err)
 	}
 	if s.cascade(broken...); len(broken) > 0 { // Its own policies may be among them.
 		passPolicies(s, r.ID, &t, nil)
@@ -119,7 +117,7 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 	return s.Accepted(s.tables.Stored(t.ID).Table)
 }
 
-// checkOutlasts refuses to rewrite a materialized view that depends on itself, if dropping the broken
+// checkOutlasts refuses to alter a materialized view that depends on itself, if dropping the broken
 // readers would remove its record. Earlier releases accept the rewrite if the history keeps the record.
 func checkOutlasts(s *Set, old *catalog.Table, broken []ref) *sqlstate.Error {
 	kept := s.Now != 0 && old.Temporary == nil && s.host.HistoryRetention(old) != 0

@@ -1,6 +1,9 @@
 package machine
 
 import (
+	"encoding/json"
+	"fmt"
+	"slices"
 	"time"
 
 	"skein/catalog"
@@ -45,9 +48,25 @@ func (h catalogHost) ReleaseTablets(id catalog.TableID) {
 // forkCatalog returns a copy of the catalog whose changes do not affect s. Its host has copies of all
 // that catalogHost changes.
 func (s *State) forkCatalog() *definitions.Set {
-	f := *s
+	f := State{nodes: s.nodes, settings: s.settings}
 	f.Journal, f.dropped = s.Fork(), s.dropped.Clone()
 	f.jobs, f.defs = s.jobs.Clone(jobHost{&f}), s.defs.Clone(f.Journal, catalogHost{&f})
 	f.tables = f.defs.Tables()
 	return f.defs
+}
+
+// CheckColumnCapacity refuses new columns in a full catalog. Call it before proposing the command. Apply does not
+// check this, so that existing log entries replay with their original outcome.
+func (s *State) CheckColumnCapacity(r metastore.AlterTable) error {
+	has := func(kind metastore.AlterKind) bool {
+		return slices.ContainsFunc(r.Actions, func(a metastore.AlterAction) bool { return a.Kind == kind })
+	}
+	if !has(metastore.AlterAddColumn) && (r.Definition == nil || has(metastore.AlterDropColumn)) {
+		return nil
+	}
+	encoded, err := json.Marshal(r)
+	if err != nil {
+		return fmt.Errorf("measuring the new columns: %w", err)
+	}
+	return s.tables.CheckGrowth(len(encoded))
 }

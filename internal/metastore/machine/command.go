@@ -97,6 +97,9 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	}
 	request := spec.newRequest()
 	malformed := strictjson.Unmarshal(c.Body, request)
+	if commit, ok := request.(*metastore.CommitTransaction); ok && malformed == nil {
+		malformed = s.unpack(commit)
+	}
 	// A later release wrote the field and applies the command, so a rejection here would diverge from its replicas.
 	// Entries without a clock come from a release that rejected unknown fields.
 	if strictjson.IsUnknownField(malformed) && c.Clock != 0 {
@@ -104,6 +107,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	}
 	before := s.Counters.Version
 	s.Begin(c.Clock)
+	s.drafts.age()
 	var dated string
 	var answer metastore.Answer
 	if malformed == nil {

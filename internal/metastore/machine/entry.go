@@ -9,6 +9,7 @@ import (
 
 	"skein/internal/base/compat"
 	"skein/internal/base/strictjson"
+	"skein/internal/metastore"
 )
 
 // A meta log entry is
@@ -28,7 +29,15 @@ const (
 
 // MaxEntryBytes is the maximum size of a log entry. A table with 1,600 columns and a
 // thousand tablets needs far less.
-const MaxEntryBytes = 1 << 20
+const MaxEntryBytes = metastore.MaxDefinitionBytes
+
+// EntryLimit returns the maximum size of a command's log entry. A commit has room for its packed changes, in base64.
+func EntryLimit(cluster compat.Cluster, command string) int {
+	if command == metastore.CmdCommitTransaction && cluster.Open(compat.LargeCatalogs) {
+		return MaxEntryBytes + metastore.MaxPackedBytes/3*4
+	}
+	return MaxEntryBytes
+}
 
 // errBadMetaEntry reports an entry that is corrupt or from a newer release. Skipping it would make the replicas
 // diverge, so it stops the replica.

@@ -11,6 +11,7 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/metastore/membership"
 	"skein/internal/metastore/metastoretest"
+	"skein/internal/metastore/tableset"
 	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
@@ -73,11 +74,12 @@ func TestAddedColumnsAreBounded(t *testing.T) {
 	testtier.LongSequential(t) // It encodes 64 MiB of metadata.
 	wide := metastoretest.PlainTable("t", 1)
 	wide.Columns[0].Default = strings.Repeat("x", 2*metastore.MaxTableBytes)
-	s := &metastore.MetaSnapshot{Tables: []*catalog.Table{wide}}
-	if err := metastore.CheckColumnCapacity(s, metastore.AlterTable{Actions: []metastore.AlterAction{{Kind: metastore.AlterAddColumn}}}); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
+	s := NewState()
+	s.tables.Put(&tableset.Record{Table: wide})
+	if err := s.CheckColumnCapacity(metastore.AlterTable{Actions: []metastore.AlterAction{{Kind: metastore.AlterAddColumn}}}); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
 		t.Errorf("adding a column: %v", err)
 	}
-	if err := metastore.CheckColumnCapacity(s, metastore.AlterTable{Actions: []metastore.AlterAction{{Kind: metastore.AlterDropColumn}}}); err != nil {
+	if err := s.CheckColumnCapacity(metastore.AlterTable{Actions: []metastore.AlterAction{{Kind: metastore.AlterDropColumn}}}); err != nil {
 		t.Errorf("dropping a column: %v", err)
 	}
 }

@@ -65,6 +65,8 @@ type State struct {
 
 	answers map[string]answerRecord // by request id
 	order   []string                // request ids in log order
+
+	drafts draftCache
 }
 
 // NewState returns the state of a new cluster.

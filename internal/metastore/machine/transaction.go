@@ -18,6 +18,7 @@ func init() {
 // The state has no undo, so every check precedes the first write, and the changes are tried on a fork first. Otherwise
 // a rejected change would leave the earlier ones applied, and the transaction recorded as committed.
 func (s *State) commitTransaction(r *metastore.CommitTransaction) metastore.Answer {
+	s.drafts.take(r.RequestID)
 	if answer, decided := s.priorOutcome(r); decided {
 		return answer
 	}
@@ -40,4 +41,13 @@ func (s *State) commitTransaction(r *metastore.CommitTransaction) metastore.Answ
 	s.defs.RevertRetired(before, r.Changes)
 	answer.Timestamp = r.Timestamp
 	return answer
+}
+
+// unpack decompresses the changes of a commit, unless it is a duplicate. A slow commit is often proposed again.
+func (s *State) unpack(r *metastore.CommitTransaction) (err error) {
+	id, _ := metastore.CutDate(r.RequestID)
+	if _, answered := s.answers[id]; !answered {
+		r.Changes, _, err = metastore.UnpackChanges(r.Changes, r.Packed)
+	}
+	return err
 }

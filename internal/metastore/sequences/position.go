@@ -2,6 +2,7 @@ package sequences
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"skein/catalog"
 	"skein/sqlstate"
@@ -10,19 +11,23 @@ import (
 // Position is the state of a sequence that is private to a transaction, which has created, restarted or altered it. It
 // is safe for concurrent use.
 type Position struct {
-	from SequenceState
+	from    SequenceState
+	updates *atomic.Uint64
 
 	mu  sync.Mutex
 	now SequenceState
 }
 
-// NewPosition returns the position of a sequence.
-func NewPosition(q *SequenceState) *Position { return &Position{from: *q, now: *q} }
+// NewPosition returns the position of a sequence. It counts the calls of Update in updates.
+func NewPosition(q *SequenceState, updates *atomic.Uint64) *Position {
+	return &Position{from: *q, now: *q, updates: updates}
+}
 
 // Update passes the sequence to a function that moves it, such as Allocate or Set.
 func (p *Position) Update(move func(*SequenceState) *sqlstate.Error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.updates.Add(1)
 	if err := move(&p.now); err != nil {
 		return err
 	}
@@ -37,12 +42,15 @@ func (p *Position) Now() (last int64, called bool) {
 }
 
 // Move returns the change that stores the position, or nil if that has not moved.
-func (p *Position) Move() *Move {
+func (p *Position) Move() *Move { return p.MoveFrom(&p.from) }
+
+// MoveFrom is Move for a sequence that has already made a part of the way.
+func (p *Position) MoveFrom(q *SequenceState) *Move {
 	last, called := p.Now()
-	if last == p.from.Last && called == p.from.Called {
+	if last == q.Last && called == q.Called {
 		return nil
 	}
-	return &Move{ID: p.from.ID, FromLast: p.from.Last, FromCalled: p.from.Called, Last: last, Called: called}
+	return &Move{ID: q.ID, FromLast: q.Last, FromCalled: q.Called, Last: last, Called: called}
 }
 
 // Move takes a sequence from one position to another.

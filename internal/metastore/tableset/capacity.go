@@ -59,6 +59,15 @@ func (s *Set) CheckCapacity() *sqlstate.Error {
 		WithHint("Drop tables that are not needed, or make them with fewer tablets.")
 }
 
+// CheckGrowth refuses further bytes in a table once the descriptors exceed twice their limit.
+func (s *Set) CheckGrowth(bytes int) error {
+	if s.measureNearLimit(); s.totals.bytes+bytes <= 2*s.limit() {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "with the new column the description of all tables would exceed %d MiB", 2*s.limit()>>20).
+		WithHint("Drop tables or columns that are not needed, or use shorter defaults.")
+}
+
 // measureNearLimit replaces the estimates once they could decide CheckCapacity, on which all replicas must agree.
 func (s *Set) measureNearLimit() {
 	if s.totals.estimated == 0 || s.totals.bytes < s.limit() {

@@ -32,6 +32,8 @@ type Set struct {
 	totals totals
 	load   membership.Load // of the active tables
 	lists  lists
+	// trial is set in a clone, whose records nobody stores.
+	trial bool
 }
 
 // New returns a Set without tables. Its capacity depends on the cluster's version.
@@ -43,11 +45,11 @@ func New(j *journal.Journal, cluster func() compat.Cluster) *Set {
 	}
 }
 
-// Clone returns an independent copy that writes to another journal.
+// Clone returns an independent copy for trying changes, with another journal.
 func (s *Set) Clone(j *journal.Journal) *Set {
 	s.measureNearLimit() // Otherwise each clone would.
 	return &Set{
-		Journal: j, cluster: s.cluster, totals: s.totals, load: maps.Clone(s.load),
+		Journal: j, cluster: s.cluster, totals: s.totals, load: maps.Clone(s.load), trial: true,
 		byID: s.byID.Clone(), names: s.names.Clone(), views: s.views.Clone(), successors: s.successors.Clone(),
 	}
 }
@@ -87,7 +89,9 @@ func (s *Set) Put(r *Record) {
 // Store stores a record as it is.
 func (s *Set) Store(r *Record) {
 	r.measure()
-	s.index(r)
+	if s.index(r); s.trial {
+		return
+	}
 	if r.Table.Kind() == catalog.KindView {
 		s.Write(recordView, uint64(r.Table.ID), r)
 		return

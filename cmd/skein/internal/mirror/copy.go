@@ -36,6 +36,7 @@ type copier struct {
 	// started is PostgreSQL's start time. After a restore, the same ctid and xmin may identify a different row.
 	started  string
 	existing map[client.Table]string // Skein's tables
+	schemas  map[string]bool         // those that are known to exist in Skein
 }
 
 // copyTables publishes tables, and stages them from one snapshot. Without --once it also returns the stream of the later
@@ -79,7 +80,7 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 		}
 		s.logf("creating a replication slot, which waits for PostgreSQL's open transactions")
 	}
-	c := &copier{session: s, transfer: transfer{parallel: s.Parallel, writers: []*target{s.target.target}}}
+	c := &copier{session: s, schemas: map[string]bool{}, transfer: transfer{parallel: s.Parallel, writers: []*target{s.target.target}}}
 	defer c.closeWriters()
 	err := pgsource.WithSnapshot(ctx, s.config, stream, func(ctx context.Context, snapshot *pgsource.Snapshot) (err error) {
 		asOf := time.Now()
@@ -131,8 +132,9 @@ func (c *copier) stage(ctx context.Context, staged *stagedCopy, private bool) er
 		leaves = slices.DeleteFunc(leaves, func(p part) bool { return staged.partial.kept.part(p.OID) != nil })
 	}
 	scans, err := planScans(ctx, c.snapshot, c.source.publication, t, leaves)
-	if err == nil {
-		err = c.target.createSchema(ctx, c.target.tableOf(t).Schema)
+	if schema := c.target.tableOf(t).Schema; err == nil && !c.schemas[schema] {
+		err = c.target.createSchema(ctx, schema)
+		c.schemas[schema] = err == nil
 	}
 	if err == nil {
 		err = c.createEnums(ctx, t)

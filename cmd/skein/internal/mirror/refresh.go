@@ -10,12 +10,8 @@ import (
 	"skein/cmd/skein/internal/pgsource"
 )
 
-// These bound the WAL, and the altered tables, of a transaction that changes columns.
-// Each statement of a transaction takes longer with every table that it has altered.
-const (
-	maxHeldBytes  = 1 << 30
-	maxHeldTables = 16
-)
+// maxHeldBytes bounds the WAL of a transaction that changes columns.
+const maxHeldBytes = 1 << 30
 
 // redefine returns the definitions that have changed in the catalog, the errors of the tables that need a new copy
 // instead, and the end of the WAL after the catalog was read.
@@ -60,8 +56,7 @@ func (f *follower) redefine(ctx context.Context, entries []*entry) (map[*entry]*
 }
 
 // alterTables gives the tables their current columns, ahead of the stream. Older tuples are mapped to these columns.
-// The changes commit together with the source transactions that made them, unless that exceeds maxHeldBytes or
-// maxHeldTables.
+// The changes commit together with the source transactions that made them, unless that exceeds maxHeldBytes.
 func (f *follower) alterTables(ctx context.Context) error {
 	next, problems, flushed, err := f.redefine(ctx, f.entries)
 	if err != nil {
@@ -75,14 +70,8 @@ func (f *follower) alterTables(ctx context.Context) error {
 			return asTableError(e, err)
 		}
 	}
-	altered := 0
 	for e, t := range next {
 		if !t.sameColumns(e.Table) {
-			if altered++; altered > maxHeldTables {
-				if err := f.commitColumns(ctx); err != nil {
-					return err
-				}
-			}
 			f.logf("following a change of the columns of %s", e)
 			if err := f.begin(ctx); err != nil {
 				return err

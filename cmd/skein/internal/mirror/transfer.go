@@ -72,7 +72,15 @@ func (t *transfer) run(ctx context.Context, l load, pieces []piece) (int64, erro
 			group.Go(func() error {
 				next, stop := iter.Pull2(l.rows(ctx, reader, share))
 				defer stop()
+				first, err, pending := next()
+				if err != nil || !pending { // An ingest without rows would cost as much as a small one.
+					return err
+				}
 				r := newRowReader(l.shape, func() (row, error) {
+					if pending {
+						pending = false
+						return first, nil
+					}
 					values, err, _ := next()
 					return values, err
 				})
