@@ -72,7 +72,7 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 	if system.ShowsHealth(t) || system.ShowsLiveRows(t) {
 		s.snap = s.gw.cluster.Monitor.Polled(ctx)
 	}
-	if system.ShowsReplicas(scan.Table) {
+	if system.ShowsReplicas(t) {
 		s.snap = s.gw.cluster.Monitor.Opened(ctx, s.snap)
 	}
 	in, err := s.gw.sessions.CachedScope(ctx, s.tx)
