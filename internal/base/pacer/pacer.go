@@ -41,7 +41,10 @@ var (
 func Start(percent int) {
 	configured.Store(int64(percent))
 	debug.SetGCPercent(percent)
-	started.Do(func() { afterCollection(&recent{}, time.Now(), percent) })
+	started.Do(func() {
+		afterCollection(&recent{}, time.Now(), percent)
+		releaseWhenIdle(sampleHeap())
+	})
 }
 
 // afterCollection adjusts the runtime's percentage, which is current, after every collection.
