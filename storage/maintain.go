@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"skein/catalog"
@@ -10,6 +11,7 @@ import (
 
 const (
 	maintainEvery = 10 * time.Second
+	idleTurns     = 1024 // see dueTablets
 	// reclaimPause is the wait between two rounds of compaction while garbage is
 	// being collected. Compaction would otherwise make garbage faster than it goes.
 	reclaimPause = time.Second
@@ -18,12 +20,13 @@ const (
 	restFactor, longestRest = 50, 100 * time.Millisecond
 )
 
-// scheduleCompaction queues a tablet for the maintenance goroutine. It does nothing if the queue is full, because that
-// goroutine also visits all tablets periodically.
+// scheduleCompaction queues a tablet for the maintenance goroutine. If the queue is full, that goroutine visits all
+// tablets at its next tick instead.
 func (s *Store) scheduleCompaction(id catalog.TabletID) {
 	select {
 	case s.work <- id:
 	default:
+		s.overflowed.Store(true)
 	}
 }
 
@@ -57,7 +60,7 @@ func (s *Store) maintain() {
 			pending[t.id] = true
 		}
 	}
-	for scheduled := true; ; {
+	for scheduled, ticks := true, uint64(0); ; {
 		select {
 		case <-s.stop:
 			return
@@ -81,7 +84,10 @@ func (s *Store) maintain() {
 			}
 		case <-ticker.C:
 			clear(resting)
-			all()
+			ticks++
+			for _, t := range s.dueTablets(ticks) {
+				pending[t.id] = true
+			}
 		case <-pressure:
 			if space, ok := s.Space(); ok && s.relieve(uint64(space.Free), uint64(space.Total), len(pending) > 0) {
 				all()
@@ -101,6 +107,19 @@ func (s *Store) maintain() {
 			scheduled = true
 		}
 	}
+}
+
+// dueTablets returns the tablets that get a periodic turn at a tick. Those that have long been idle wait only for their
+// history to expire, so about idleTurns of them get one.
+func (s *Store) dueTablets(tick uint64) []*Tablet {
+	tablets := s.openTablets()
+	period := uint64(len(tablets)/idleTurns + 1)
+	if s.overflowed.Swap(false) {
+		return tablets
+	}
+	return slices.DeleteFunc(tablets, func(t *Tablet) bool {
+		return (uint64(t.id)+tick)%period != 0 && t.expiry.idleFor(s.opts.QuietAfter+2*maintainEvery) && !t.compactor.compacting.Load()
+	})
 }
 
 // yield gives the processor to waiting queries, except under disk pressure. The caller may hold no lock but a

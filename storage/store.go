@@ -37,6 +37,7 @@ type Store struct {
 
 	instances  atomic.Uint64 // numbers tablet states for cache keys
 	work       chan catalog.TabletID
+	overflowed atomic.Bool    // work was full
 	background *cpusched.Task // of compaction and index builds
 	stop       chan struct{}
 	done       sync.WaitGroup
