@@ -27,15 +27,17 @@ type replicaSet struct {
 
 	mu       sync.Mutex
 	started  map[catalog.TabletID]*replica
-	sorted   []*replica                  // caches the result of list; nil when stale
-	unopened map[catalog.TabletID]damage // replicas that are too damaged to open
-	logged   map[catalog.TabletID]uint64 // Raft ids of the replicas that have a log here
+	sorted   []*replica                    // the last result of list
+	changed  map[catalog.TabletID]struct{} // added or removed since
+	unopened map[catalog.TabletID]damage   // replicas that are too damaged to open
+	logged   map[catalog.TabletID]uint64   // Raft ids of the replicas that have a log here
 	closed   bool
 }
 
 func newReplicaSet() *replicaSet {
 	return &replicaSet{
 		started:  map[catalog.TabletID]*replica{},
+		changed:  map[catalog.TabletID]struct{}{},
 		unopened: map[catalog.TabletID]damage{},
 		logged:   map[catalog.TabletID]uint64{},
 	}
@@ -45,16 +47,10 @@ func newReplicaSet() *replicaSet {
 func (s *replicaSet) add(r *replica) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed {
-		return false
+	if !s.closed {
+		s.started[r.tabletID], s.changed[r.tabletID] = r, struct{}{}
 	}
-	s.started[r.tabletID] = r
-	if n := len(s.sorted); n > 0 && s.sorted[n-1].tabletID < r.tabletID { // A new tablet has the highest id.
-		s.sorted = append(s.sorted, r)
-	} else {
-		s.sorted = nil
-	}
-	return true
+	return !s.closed
 }
 
 // remove unregisters a replica that has stopped.
@@ -62,7 +58,7 @@ func (s *replicaSet) remove(id catalog.TabletID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.started, id)
-	s.sorted = nil
+	s.changed[id] = struct{}{}
 }
 
 // close makes further calls of add fail.
@@ -90,10 +86,21 @@ func (s *replicaSet) all() []*replica {
 // list returns the started replicas by tablet id. It caches the order, because several loops call it each second. The
 // caller holds s.mu.
 func (s *replicaSet) list() []*replica {
-	if s.sorted == nil {
-		s.sorted = slices.SortedFunc(maps.Values(s.started), func(a, b *replica) int { return cmp.Compare(a.tabletID, b.tabletID) })
+	if len(s.changed) == 0 {
+		return s.sorted
 	}
-	return slices.Clip(s.sorted)
+	merged, rest := make([]*replica, 0, len(s.started)), s.sorted
+	for _, id := range slices.Sorted(maps.Keys(s.changed)) {
+		at, listed := slices.BinarySearchFunc(rest, id, func(r *replica, id catalog.TabletID) int { return cmp.Compare(r.tabletID, id) })
+		if merged, rest = append(merged, rest[:at]...), rest[at:]; listed {
+			rest = rest[1:]
+		}
+		if r, ok := s.started[id]; ok {
+			merged = append(merged, r)
+		}
+	}
+	s.sorted, s.changed = append(merged, rest...), map[catalog.TabletID]struct{}{}
+	return s.sorted
 }
 
 // inventory returns the started and the unopened replicas as of one moment.

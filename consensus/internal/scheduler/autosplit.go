@@ -33,20 +33,25 @@ type tabletLoad struct {
 }
 
 // survey starts the due splits and merges of the tablets that this node leads. One goroutine calls it.
-func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot) {
-	if time.Since(r.surveyed) < r.surveyEvery {
-		return
-	}
-	r.surveyed = time.Now()
-	loads := make(map[catalog.TabletID]*tabletLoad, len(r.loads))
-	for _, t := range snapshot.Tables {
-		for i := range t.Tablets {
-			if id := t.Tablets[i].ID; r.leads(id) {
-				loads[id] = r.loads[id].next(uint64(r.Host.Replica(id).Operations), uint64(snapshot.SettingInt(metastore.SettingSplitLoad)))
-			}
+func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot, replicas []Replica) {
+	large, bound := uint64(snapshot.SettingInt(metastore.SettingSplitBytes)), uint64(snapshot.SettingInt(metastore.SettingSplitLoad))
+	loads, now := r.loads, time.Now()
+	strained := map[catalog.TableID]bool{} // the tables with a tablet that is large or busy
+	for _, replica := range replicas {
+		if !replica.Healthy || !replica.Leader {
+			continue
+		}
+		load := loads[replica.Tablet]
+		next := load.next(now, uint64(replica.Operations), bound)
+		if load == nil {
+			load = new(tabletLoad)
+			loads[replica.Tablet] = load
+		}
+		if *load = next; load.busy >= busySurveys || replica.Data.LiveBytes() > large {
+			strained[replica.Data.Table().ID] = true
 		}
 	}
-	r.loads = loads
+	maps.DeleteFunc(loads, func(_ catalog.TabletID, l *tabletLoad) bool { return !l.at.Equal(now) })
 	maps.DeleteFunc(r.refused, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
 	maps.DeleteFunc(r.indivisible, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
 	shapes, gone := map[catalog.TableID]*shape{}, map[catalog.NodeID]bool{}
@@ -57,6 +62,9 @@ func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot)
 		shapes[s.table.ID] = s
 	}
 	for _, t := range snapshot.Tables {
+		if shapes[t.ID] == nil && !strained[t.ID] { // It is one small tablet.
+			continue
+		}
 		policy, automatic := snapshot.SpreadPolicy(t)
 		if !automatic || len(t.Tablets) >= metastore.MaxTablets {
 			continue
@@ -81,9 +89,8 @@ func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot)
 }
 
 // next returns the load after another survey. l is nil at the first survey.
-func (l *tabletLoad) next(operations, bound uint64) *tabletLoad {
-	now := time.Now()
-	next := &tabletLoad{operations: operations, at: now}
+func (l *tabletLoad) next(now time.Time, operations, bound uint64) tabletLoad {
+	next := tabletLoad{operations: operations, at: now}
 	if l == nil || operations < l.operations {
 		return next
 	}

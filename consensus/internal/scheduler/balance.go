@@ -29,6 +29,8 @@ const (
 	movesPerNode = 2
 	// transfersPerRound bounds the leadership transfers of one node in a round.
 	transfersPerRound = 3
+	// After an empty plan, the balancer skips one round for every tablesPerSkip tables, up to maxSkips.
+	tablesPerSkip, maxSkips = 2048, 12
 	// planningWork bounds the planned transfers times the tablets, because the search for each visits all tablets.
 	planningWork = 1 << 17
 	// minTransferBackoff is the pause after an attempt to transfer a tablet's leadership, because each attempt briefly
@@ -58,6 +60,9 @@ type balancer struct {
 	// resizing has the tables of examined that anyResizing has found.
 	resizing map[catalog.TableID]bool
 	examined *metastore.MetaSnapshot
+	// skips is the number of rounds that make no plan while the metadata version is still balanced.
+	skips    int
+	balanced uint64
 	// transferring says that the last round attempted a transfer from this node, or planned one to it.
 	transferring bool
 }
@@ -173,11 +178,13 @@ func (b *balancer) report(ctx context.Context) error {
 	seconds := max(time.Since(b.reported).Seconds(), 0.001)
 	b.reported = time.Now()
 	replicas := b.Host.Replicas()
-	list, now := []metastore.TabletReport{}, make(map[uint64]usage, len(replicas))
+	list, now := make([]metastore.TabletReport, 0, len(replicas)), make(map[uint64]usage, len(b.usage))
 	for _, r := range replicas {
 		last, this := b.usage[r.ID], usage{uses: r.Operations}
 		this.load = last.load + (float64(this.uses-last.uses)/seconds-last.load)*min(seconds/loadSpan.Seconds(), 1)
-		now[r.ID] = this
+		if this.uses > 0 {
+			now[r.ID] = this
+		}
 		if !r.Leader || !r.Healthy {
 			continue
 		}
@@ -213,7 +220,14 @@ func (b *balancer) round(ctx context.Context) {
 	if leads {
 		b.abortMoves(ctx, snapshot)
 	}
+	if b.skips > 0 && snapshot.Version == b.balanced {
+		b.skips--
+		return
+	}
 	plan, even := b.plan(snapshot)
+	if len(plan.Moves)+len(plan.Transfers)+len(snapshot.Moves) == 0 {
+		b.skips, b.balanced = min(len(snapshot.Tables)/tablesPerSkip, maxSkips), snapshot.Version
+	}
 	if leads {
 		b.endStranded(ctx, snapshot, plan.Stuck)
 		for _, m := range plan.Stuck {
@@ -269,23 +283,24 @@ func (b *balancer) describe(snapshot *metastore.MetaSnapshot) ([]placement.Node,
 			Takes: n.Status() == metastore.NodeActive && !quiet && !lost, Keeps: n.State != metastore.NodeDraining && !lost,
 		})
 	}
-	reports, leaders := leadersReports(snapshot, gone)
+	reports := newLeadersReports(snapshot, gone)
 	roles := rolesOf(b.observer.observe(snapshot, gone, time.Now()))
 	for _, m := range snapshot.Moves {
 		if at := slices.IndexFunc(nodes, func(n placement.Node) bool { return n.ID == m.New.Node }); at >= 0 {
 			nodes[at].Arriving++
-			nodes[at].Room -= membership.CopySpace(reports[m.Tablet].Stored())
+			report, _ := reports.of(m.Tablet)
+			nodes[at].Room -= membership.CopySpace(report.Stored())
 		}
 	}
 	changing := b.changing(snapshot)
-	var tablets []placement.Tablet
+	tablets := make([]placement.Tablet, 0, len(snapshot.Tables))
 	metastore.EachTable(snapshot, func(t *catalog.Table) {
 		_, retired := snapshot.RetiredByID(t.ID)
 		for i := range t.Tablets {
 			if (retired || metastore.IsInternal(t.ID) && !resizing(t)) && !mustLeave(nodes, &t.Tablets[i]) {
 				continue
 			}
-			tablet := describeTablet(snapshot, &t.Tablets[i], reports, leaders, gone)
+			tablet := describeTablet(snapshot, &t.Tablets[i], reports, gone)
 			tablet.Want = t.Replicas
 			role := roles[tablet.ID]
 			tablet.Set, tablet.Weight, tablet.Anchor, tablet.Fixed = role.set, role.weight, role.anchor, role.fixed || changing[t.ID]
@@ -359,11 +374,10 @@ func (b *balancer) endStranded(ctx context.Context, snapshot *metastore.MetaSnap
 	b.Logger.Warn("ending the history of dropped tables or of queries that cannot leave a draining node", "tables", len(until), "error", err)
 }
 
-func describeTablet(snapshot *metastore.MetaSnapshot, tablet *catalog.Tablet, reports map[catalog.TabletID]metastore.TabletReport,
-	leaders map[catalog.TabletID]catalog.NodeID, gone map[catalog.NodeID]bool,
-) placement.Tablet {
-	out := placement.Tablet{ID: tablet.ID, Leader: leaders[tablet.ID], Bytes: reports[tablet.ID].Bytes, Load: reports[tablet.ID].Load}
-	out.Needs = membership.CopySpace(reports[tablet.ID].Stored())
+func describeTablet(snapshot *metastore.MetaSnapshot, tablet *catalog.Tablet, reports leadersReports, gone map[catalog.NodeID]bool) placement.Tablet {
+	report, leader := reports.of(tablet.ID)
+	out := placement.Tablet{ID: tablet.ID, Leader: leader, Bytes: report.Bytes, Load: report.Load}
+	out.Needs = membership.CopySpace(report.Stored())
 	move, moving := snapshot.Move(tablet.ID)
 	_, repairing := snapshot.Repair(tablet.ID)
 	_, working := snapshot.JobOf(tablet.ID)

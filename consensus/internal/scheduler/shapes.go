@@ -9,6 +9,7 @@ import (
 	"skein/consensus/placement"
 	"skein/internal/metastore"
 	"skein/internal/metastore/colocation"
+	"skein/internal/metastore/membership"
 )
 
 const (
@@ -56,7 +57,7 @@ func newObserver(cfg Config) *observer { return &observer{timeout: cfg.BalanceEv
 
 // observe returns the shapes of the visible and hidden tables, except those that are one small tablet.
 func (o *observer) observe(snapshot *metastore.MetaSnapshot, gone map[catalog.NodeID]bool, now time.Time) []*shape {
-	reports, leaders := leadersReports(snapshot, gone)
+	latest, reports := newLeadersReports(snapshot, gone), map[catalog.TabletID]metastore.TabletReport{}
 	successors := map[catalog.TabletID]bool{}
 	for _, s := range snapshot.Successors {
 		for _, id := range s.Followers {
@@ -71,20 +72,27 @@ func (o *observer) observe(snapshot *metastore.MetaSnapshot, gone map[catalog.No
 	var shapes []*shape
 	trends := map[catalog.TableID]trend{}
 	for _, t := range tables {
+		if len(t.Tablets) == 1 {
+			if r, leader := latest.of(t.Tablets[0].ID); leader != 0 && policy.Weight(metastore.Size{Rows: uint64(r.Rows), Bytes: uint64(r.Bytes)}) < 1 {
+				continue
+			}
+		}
 		s := &shape{table: t, policy: policy, spreads: automatic && !t.ManualSplit}
 		complete := true
 		for i := range t.Tablets {
 			id := t.Tablets[i].ID
-			report, ok := reports[id]
+			report, leader := latest.of(id)
+			ok := leader != 0
 			if !ok { // The leader has changed, so use the previous report.
-				if report, ok = o.reports[id]; ok {
-					reports[id] = report
-				}
+				report, ok = o.reports[id]
+			}
+			if ok {
+				reports[id] = report
 			}
 			complete = complete && ok
 			s.spreads = s.spreads && (len(t.Tablets) == 1 || t.Keyless() || successors[id] || inherited(t, &t.Tablets[i]))
 			s.size = s.size.Plus(metastore.Size{Rows: uint64(report.Rows), Bytes: uint64(report.Bytes)})
-			s.rows, s.leader = append(s.rows, report.Rows), append(s.leader, leaders[id])
+			s.rows, s.leader = append(s.rows, report.Rows), append(s.leader, leader)
 		}
 		if len(t.Tablets) < 2 && policy.Weight(s.size) < 1 {
 			continue
@@ -113,18 +121,31 @@ func inherited(t *catalog.Table, tablet *catalog.Tablet) bool {
 	return !t.Keyless() && tablet.Added != 0
 }
 
-// leadersReports returns the last report of each tablet, and the node that made it. The report
-// of a node that is gone counts only for the tablets that no other node leads.
-func leadersReports(snapshot *metastore.MetaSnapshot, gone map[catalog.NodeID]bool) (map[catalog.TabletID]metastore.TabletReport, map[catalog.TabletID]catalog.NodeID) {
-	reports, leaders := map[catalog.TabletID]metastore.TabletReport{}, map[catalog.TabletID]catalog.NodeID{}
+// leadersReports finds the last reports of tablets.
+type leadersReports []nodeReport
+
+type nodeReport struct {
+	node    catalog.NodeID
+	gone    bool
+	tablets []metastore.TabletReport
+}
+
+func newLeadersReports(snapshot *metastore.MetaSnapshot, gone map[catalog.NodeID]bool) (all leadersReports) {
 	for _, node := range slices.Sorted(maps.Keys(snapshot.Reports)) {
-		for _, r := range snapshot.Reports[node] {
-			if !gone[node] || leaders[r.Tablet] == 0 {
-				reports[r.Tablet], leaders[r.Tablet] = r, node
-			}
+		all = append(all, nodeReport{node, gone[node], snapshot.Reports[node]})
+	}
+	return all
+}
+
+// of returns a tablet's report and the node that made it, or 0. The report of a node that is gone counts only if no other
+// node leads the tablet.
+func (l leadersReports) of(id catalog.TabletID) (report metastore.TabletReport, leader catalog.NodeID) {
+	for _, n := range l {
+		if r, ok := membership.FindReport(n.tablets, id); ok && (!n.gone || leader == 0) {
+			report, leader = r, n.node
 		}
 	}
-	return reports, leaders
+	return report, leader
 }
 
 // chooseGrids assigns a grid to each hashed table that spreads. The tables of a colocation family get the grid for

@@ -95,7 +95,7 @@ func newReshaper(cfg Config) *reshaper {
 	return &reshaper{
 		Config: cfg, driving: map[uint64]bool{}, failed: map[uint64]time.Time{},
 		surveyEvery: cmp.Or(cfg.SurveyEvery, surveyEvery), refused: map[catalog.TabletID]uint64{},
-		indivisible: map[catalog.TabletID]uint64{}, observer: newObserver(cfg),
+		indivisible: map[catalog.TabletID]uint64{}, observer: newObserver(cfg), loads: map[catalog.TabletID]*tabletLoad{},
 	}
 }
 
@@ -120,8 +120,15 @@ func (r *reshaper) run(ctx context.Context) {
 // pass starts a driver for each job that this node leads, releases stale seals, and runs a survey.
 func (r *reshaper) pass(ctx context.Context) {
 	snapshot := r.Meta.Local()
+	var aborted []Replica
 	for _, job := range snapshot.Jobs {
-		if _, ok := job.Reshape(); !ok || job.State != metastore.JobRunning || !r.leads(job.Tablets[0]) || !r.begin(job.ID) {
+		for i := 0; job.State == metastore.JobAborted && i < len(job.Tablets); i++ {
+			aborted = append(aborted, r.Host.Replica(job.Tablets[i]))
+		}
+		if job.State != metastore.JobRunning {
+			continue
+		}
+		if _, ok := job.Reshape(); !ok || !r.leads(job.Tablets[0]) || !r.begin(job.ID) {
 			continue
 		}
 		r.drivers.Go(func() {
@@ -132,8 +139,13 @@ func (r *reshaper) pass(ctx context.Context) {
 			}
 		})
 	}
-	r.releaseStaleSeals(ctx, snapshot)
-	r.survey(ctx, snapshot)
+	r.releaseStaleSeals(ctx, snapshot, aborted)
+	if time.Since(r.surveyed) >= r.surveyEvery {
+		r.surveyed = time.Now()
+		all := r.Host.Replicas()
+		r.releaseStaleSeals(ctx, snapshot, all) // The metadata lists only the newest jobs.
+		r.survey(ctx, snapshot, all)
+	}
 }
 
 func (r *reshaper) leads(id catalog.TabletID) bool {
@@ -164,8 +176,8 @@ func (r *reshaper) end(id uint64, err error) {
 }
 
 // releaseStaleSeals releases the seals of jobs that have ended without being published.
-func (r *reshaper) releaseStaleSeals(ctx context.Context, snapshot *metastore.MetaSnapshot) {
-	for _, status := range r.Host.Replicas() {
+func (r *reshaper) releaseStaleSeals(ctx context.Context, snapshot *metastore.MetaSnapshot, replicas []Replica) {
+	for _, status := range replicas {
 		if !status.Healthy || !status.Leader {
 			continue
 		}
