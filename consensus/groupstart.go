@@ -11,6 +11,7 @@ import (
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/config"
 	"github.com/lni/dragonboat/v4/raftio"
+	"github.com/lni/dragonboat/v4/raftpb"
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
 	"skein/catalog"
@@ -73,6 +74,10 @@ func (h *Host) startGroup(ctx context.Context, g *group, found founding, applied
 			return err
 		}
 		defer func() { _ = next.dirSynced() }() // run.Open reports a failure
+		// dragonboat would sync this record under a lock that the requests of all groups need.
+		if err := h.logs.shared.SaveBootstrapInfo(g.id, g.replica, raftpb.NewBootstrapInfo(join, raftpb.OnDiskStateMachine, members)); err != nil {
+			return fmt.Errorf("recording the members of group %d: %w", g.id, err)
+		}
 	}
 	h.leaders.add(g)
 	h.registry.Track(g.id)

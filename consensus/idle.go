@@ -7,6 +7,7 @@ import (
 
 	"skein/consensus/internal/nodehost"
 	"skein/consensus/internal/sleep"
+	"skein/consensus/internal/syncutil"
 )
 
 // defaultQuiesceAfter is the default of Config.RestAfter.
@@ -30,15 +31,12 @@ type idleReplicas struct {
 
 // run parks and quiesces idle replicas until ctx ends.
 func (d idleReplicas) run(ctx context.Context) {
-	ticker := time.NewTicker(min(max(d.after/4, time.Millisecond), defaultQuiesceAfter/retiredDivisor))
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
+	interval := min(max(d.after/4, time.Millisecond), defaultQuiesceAfter/retiredDivisor)
+	for pause := interval; syncutil.Sleep(ctx, pause); {
 		running, parked := d.list(time.Now())
+		if pause = interval; len(running) > 0 {
+			pause /= 4
+		}
 		for _, r := range running {
 			if err := r.parkIfIdle(ctx); err != nil && ctx.Err() == nil {
 				r.log.Debug("parking the replica failed", "error", err)
@@ -98,6 +96,16 @@ func (d idleReplicas) closeQuiesced() {
 	}
 }
 
+// parkAfter is how long the replica must have been idle before it is parked. A new tablet waits only briefly for its
+// first write, because each running group slows down the start of the next.
+func (r *replica) parkAfter() time.Duration {
+	const unusedDivisor = 8
+	if r.sm.tablet.Applied() == 0 {
+		return r.host.cfg.RestAfter / parkDivisor / unusedDivisor
+	}
+	return r.host.cfg.RestAfter / parkDivisor
+}
+
 // quiesceAfter is how long the replica stays parked before it quiesces.
 func (r *replica) quiesceAfter() time.Duration {
 	if r.sm.tablet.Retired() {
@@ -120,7 +128,7 @@ func (r *replica) parkIfIdle(ctx context.Context) error {
 	if !r.maySleep() {
 		return nil
 	}
-	_, err := r.park(ctx, r.host.cfg.RestAfter/parkDivisor, r.leadsIdleGroup)
+	_, err := r.park(ctx, r.parkAfter(), r.leadsIdleGroup)
 	return err
 }
 
@@ -161,7 +169,7 @@ func (r *replica) leadsIdleGroup(now nodehost.Progress) bool {
 func (r *replica) followToSleep(n sleep.Notice) {
 	ctx, cancel := context.WithTimeout(r.host.ctx, r.host.cfg.Heartbeat)
 	defer cancel()
-	parked, err := r.park(ctx, r.host.cfg.RestAfter/parkDivisor, func(now nodehost.Progress) bool {
+	parked, err := r.park(ctx, r.parkAfter(), func(now nodehost.Progress) bool {
 		return n.Position == sleep.Position{Term: now.Term, Index: now.Index, Leader: now.Leader} && r.maySleep()
 	})
 	switch {
