@@ -80,7 +80,7 @@ func newGroup(h *Host, id, replica uint64, log *slog.Logger) *group {
 		host: h, id: id, replica: replica, log: log,
 		opened: make(chan struct{}), closed: make(chan struct{}), quiescence: quiescence{lockCh: make(chan struct{}, 1)},
 	}
-	g.sleeper.group = g
+	g.quiescence.group, g.sleeper.group = g, g
 	g.leaderless.Store(&leaderless{since: time.Now()})
 	return g
 }
@@ -134,7 +134,7 @@ func (g *group) fail(what string, cause error) {
 	g.notify()
 	g.host.background(func(ctx context.Context) {
 		if g.quiescence.lock(ctx) == nil { // Otherwise the host is closing.
-			g.unpark(ctx) // A failed replica is never parked again.
+			g.quiescence.unpark(ctx) // A failed replica is never parked again.
 			g.quiescence.unlock()
 		}
 		if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {

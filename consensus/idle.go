@@ -38,12 +38,12 @@ func (d idleReplicas) run(ctx context.Context) {
 			pause /= 4
 		}
 		for _, r := range running {
-			if err := r.parkIfIdle(ctx); err != nil && ctx.Err() == nil {
+			if err := d.park(ctx, r); err != nil && ctx.Err() == nil {
 				r.log.Debug("parking the replica failed", "error", err)
 			}
 		}
 		for _, r := range parked {
-			if err := r.quiesce(ctx); err != nil && ctx.Err() == nil {
+			if err := r.quiescence.quiesce(ctx); err != nil && ctx.Err() == nil {
 				r.log.Debug("quiescing the replica failed", "error", err)
 			}
 		}
@@ -51,7 +51,7 @@ func (d idleReplicas) run(ctx context.Context) {
 }
 
 // list returns the running leaders that may be due for parking, and the parked replicas that are due to quiesce. It takes
-// no replica's lock, so group.park checks again.
+// no replica's lock, so quiescence.park checks again.
 func (d idleReplicas) list(now time.Time) (running, parked []*replica) {
 	var staying []*replica
 	since := map[*replica]time.Time{}
@@ -80,7 +80,7 @@ func (d idleReplicas) unparkAll(ctx context.Context) {
 	for _, r := range d.replicas.all() {
 		r.quiescence.lockCh <- struct{}{}
 		r.quiescence.stopped = true // A late notice must not park it again.
-		r.unpark(ctx)
+		r.quiescence.unpark(ctx)
 		r.quiescence.unlock()
 	}
 }
@@ -114,8 +114,8 @@ func (r *replica) quiesceAfter() time.Duration {
 	return r.host.cfg.RestAfter
 }
 
-// parkIfIdle parks an idle leader, and so its group.
-func (r *replica) parkIfIdle(ctx context.Context) error {
+// park parks a leader if it is idle, and so its group.
+func (d idleReplicas) park(ctx context.Context, r *replica) error {
 	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()
 	if r.singleReplica.Load() {
@@ -128,7 +128,7 @@ func (r *replica) parkIfIdle(ctx context.Context) error {
 	if !r.maySleep() {
 		return nil
 	}
-	_, err := r.park(ctx, r.parkAfter(), r.leadsIdleGroup)
+	_, err := r.quiescence.park(ctx, r.parkAfter(), r.leadsIdleGroup)
 	return err
 }
 
@@ -164,12 +164,12 @@ func (r *replica) leadsIdleGroup(now nodehost.Progress) bool {
 	return now.Leader == r.replica && len(now.Matched) == len(members) && 2*current > len(members)
 }
 
-// followToSleep parks a follower whose leader has gone to sleep. If the follower must stay awake, it wakes the leader
+// follow parks a follower whose leader has gone to sleep. If the follower must stay awake, it wakes the leader
 // again, because it would otherwise call an election.
-func (r *replica) followToSleep(n sleep.Notice) {
+func (d idleReplicas) follow(r *replica, n sleep.Notice) {
 	ctx, cancel := context.WithTimeout(r.host.ctx, r.host.cfg.Heartbeat)
 	defer cancel()
-	parked, err := r.park(ctx, r.parkAfter(), func(now nodehost.Progress) bool {
+	parked, err := r.quiescence.park(ctx, r.parkAfter(), func(now nodehost.Progress) bool {
 		return n.Position == sleep.Position{Term: now.Term, Index: now.Index, Leader: now.Leader} && r.maySleep()
 	})
 	switch {

@@ -155,15 +155,16 @@ type entryReader interface {
 }
 
 // logReader returns a reader that does not wake the replica.
-func (g *group) logReader(ctx context.Context) (entryReader, error) {
-	if err := g.quiescence.lock(ctx); err != nil {
+func (q *quiescence) logReader(ctx context.Context) (entryReader, error) {
+	g := q.group
+	if err := q.lock(ctx); err != nil {
 		return nil, err
 	}
-	defer g.quiescence.unlock()
-	if parked := g.quiescence.parked.Load(); parked != nil {
+	defer q.unlock()
+	if parked := q.parked.Load(); parked != nil {
 		return parked.Log, nil
 	}
-	if g.quiescence.quiesced.Load() && !g.quiescence.stopped && syncutil.IsClosed(g.quiescence.run.closed) {
+	if q.quiesced.Load() && !q.stopped && syncutil.IsClosed(q.run.closed) {
 		return g.host.logs.stored(g)
 	}
 	return g.host.raft.GetLogReader(g.id)
@@ -171,7 +172,7 @@ func (g *group) logReader(ctx context.Context) (entryReader, error) {
 
 // logExceeds reports whether the entries up to an index take more than limit bytes.
 func (g *group) logExceeds(ctx context.Context, upTo, limit uint64) (bool, error) {
-	reader, err := g.logReader(ctx)
+	reader, err := g.quiescence.logReader(ctx)
 	if err != nil {
 		return false, err
 	}

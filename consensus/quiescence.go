@@ -29,9 +29,10 @@ import (
 //   - A sleeping replica has applied its whole log.
 //   - dragonboat runs the replica from acquire to release. A request that calls dragonboat outside that pair may fail
 //     with ErrShardNotFound.
-//   - The log of a sleeping single replica holds no commit with an ambiguous outcome (see replica.parkIfIdle). Such a
+//   - The log of a sleeping single replica holds no commit with an ambiguous outcome (see idleReplicas.park). Such a
 //     commit could be applied after the restart, below a read that was served meanwhile.
 type quiescence struct {
+	group    *group
 	lockCh   chan struct{} // a mutex for the fields below, whose wait a context can end
 	inFlight int           // requests between acquire and release
 	lastUsed time.Time     // when the last request ended
@@ -77,19 +78,19 @@ func (s *run) Close() (err error) {
 }
 
 // lock acquires the lock, unless ctx ends first.
-func (r *quiescence) lock(ctx context.Context) error {
+func (q *quiescence) lock(ctx context.Context) error {
 	select {
-	case r.lockCh <- struct{}{}:
+	case q.lockCh <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("waiting for a replica that starts or stops: %w", unavailable(ctx))
 	}
 }
 
-func (r *quiescence) unlock() { <-r.lockCh }
+func (q *quiescence) unlock() { <-q.lockCh }
 
 // asleep reports whether the replica is parked or quiesced. Without the lock, the answer is only a hint.
-func (r *quiescence) asleep() bool { return r.quiesced.Load() || r.parked.Load() != nil }
+func (q *quiescence) asleep() bool { return q.quiesced.Load() || q.parked.Load() != nil }
 
 // acquire wakes the replica, and keeps it running until release is called.
 func (g *group) acquire(ctx context.Context) error {
@@ -101,7 +102,7 @@ func (g *group) acquire(ctx context.Context) error {
 		return dragonboat.ErrShardClosed
 	}
 	if g.quiescence.asleep() {
-		if err := g.wakeGroup(ctx); err != nil {
+		if err := g.quiescence.wakeGroup(ctx); err != nil {
 			return err
 		}
 	}
@@ -118,22 +119,23 @@ func (g *group) release() {
 }
 
 // unpark returns a parked replica to dragonboat. The caller holds the lock.
-func (g *group) unpark(ctx context.Context) {
-	if parked := g.quiescence.parked.Load(); parked != nil {
+func (q *quiescence) unpark(ctx context.Context) {
+	g := q.group
+	if parked := q.parked.Load(); parked != nil {
 		g.host.parking.Unpark(ctx, parked)
-		g.quiescence.parked.Store(nil)
+		q.parked.Store(nil)
 	}
 }
 
 // park parks a running replica that has been unused for idle, if may accepts its state. A leader then tells its
 // followers. park reports whether it has parked the replica.
-func (g *group) park(ctx context.Context, idle time.Duration, may func(nodehost.Progress) bool) (bool, error) {
-	if err := g.quiescence.lock(ctx); err != nil {
+func (q *quiescence) park(ctx context.Context, idle time.Duration, may func(nodehost.Progress) bool) (bool, error) {
+	g := q.group
+	if err := q.lock(ctx); err != nil {
 		return false, err
 	}
-	defer g.quiescence.unlock()
-	r := &g.quiescence
-	if r.asleep() || r.stopped || r.inFlight > 0 || g.err() != nil {
+	defer q.unlock()
+	if q.asleep() || q.stopped || q.inFlight > 0 || g.err() != nil {
 		return false, nil
 	}
 	now, err := g.host.parking.Progress(g.id)
@@ -142,11 +144,11 @@ func (g *group) park(ctx context.Context, idle time.Duration, may func(nodehost.
 		quiet /= 2 // The leader's last message arrived later than it was sent.
 	}
 	at := sleep.Position{Term: now.Term, Index: now.Index, Leader: now.Leader}
-	if err != nil || !now.Idle || leads && time.Since(r.lastUsed) < idle || !may(now) || !g.sleeper.begin(at, true, quiet) {
+	if err != nil || !now.Idle || leads && time.Since(q.lastUsed) < idle || !may(now) || !g.sleeper.begin(at, true, quiet) {
 		return false, err
 	}
 	parked, err := g.host.parking.Park(g.id)
-	if r.parked.Store(parked); parked == nil {
+	if q.parked.Store(parked); parked == nil {
 		g.sleeper.end(false)
 	} else if leads {
 		g.sleeper.tellAll(sleep.Sleep, at)
@@ -155,26 +157,26 @@ func (g *group) park(ctx context.Context, idle time.Duration, may func(nodehost.
 }
 
 // quiesce stops a replica in dragonboat, if it is parked.
-func (g *group) quiesce(ctx context.Context) error {
-	if err := g.quiescence.lock(ctx); err != nil {
+func (q *quiescence) quiesce(ctx context.Context) error {
+	g := q.group
+	if err := q.lock(ctx); err != nil {
 		return err
 	}
-	defer g.quiescence.unlock()
-	r := &g.quiescence
-	if r.parked.Load() == nil || g.err() != nil {
+	defer q.unlock()
+	if q.parked.Load() == nil || g.err() != nil {
 		return nil
 	}
-	r.quiesced.Store(true)
-	r.run.keepOpen = true
-	g.host.parking.Relist(r.parked.Load())
+	q.quiesced.Store(true)
+	q.run.keepOpen = true
+	g.host.parking.Relist(q.parked.Load())
 	if err := g.host.raft.StopReplica(g.id, g.replica); err != nil {
-		r.run.keepOpen = false
-		r.quiesced.Store(false)
-		g.unpark(ctx)
+		q.run.keepOpen = false
+		q.quiesced.Store(false)
+		q.unpark(ctx)
 		g.sleeper.end(false)
 		return fmt.Errorf("quiescing a replica: %w", err)
 	}
-	r.parked.Store(nil)
+	q.parked.Store(nil)
 	g.host.registry.Forget(g.id)
 	g.log.Debug("the replica has quiesced")
 	return nil
@@ -190,7 +192,7 @@ func (g *group) stop(ctx context.Context) error {
 		g.sleeper.tellAll(sleep.Awake, sleep.Position{})
 	}
 	g.quiescence.stopped = true
-	g.unpark(ctx)
+	g.quiescence.unpark(ctx)
 	if g.quiescence.quiesced.Load() {
 		select {
 		case <-g.quiescence.run.closed:

@@ -28,7 +28,7 @@ func (c *testCluster) awaitQuiesced(on catalog.NodeID, tablet catalog.TabletID) 
 }
 
 func parkNow(ctx context.Context, r *replica) error {
-	_, err := r.park(ctx, 0, r.leadsIdleGroup)
+	_, err := r.quiescence.park(ctx, 0, r.leadsIdleGroup)
 	return err
 }
 

@@ -151,10 +151,10 @@ func (h *Host) Tablet(id catalog.TabletID) (*storage.Tablet, bool) {
 	return r.sm.tablet, true
 }
 
-// TabletsWithTransactions lists the local replicas for which storage.Tablet.HasTransactions holds, by id.
+// TabletsWithTransactions lists the local replicas with a staged or prepared transaction, or a commit record, by id.
 func (h *Host) TabletsWithTransactions() (ids []catalog.TabletID) {
 	for _, r := range h.replicas.all() {
-		if r.sm.tablet.HasTransactions() {
+		if r.sm.tablet.Seal().Unfinished > 0 || r.sm.tablet.CommitRecordCount() > 0 {
 			ids = append(ids, r.tabletID)
 		}
 	}

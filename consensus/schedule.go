@@ -14,7 +14,10 @@ import (
 func (n *Node) schedule(ctx context.Context) {
 	h := n.host
 	// A report would otherwise drop the sizes of the tablets that are not open yet.
-	for _ = n.await(ctx, h.opener.begun); h.Opening() > 0 && syncutil.Sleep(ctx, h.cfg.RTT); {
+	if StartupOf(n).await(ctx, h.opener.begun) != nil {
+		return
+	}
+	for h.Opening() > 0 && syncutil.Sleep(ctx, h.cfg.RTT) {
 	}
 	scheduler.Run(ctx, scheduler.Config{
 		NodeID: h.cfg.NodeID, Host: schedulerHost{h}, Meta: schedulerMeta{n.meta},

@@ -285,7 +285,7 @@ func (s *sleeper) wakeSoon() {
 			if request == nil && held == nil {
 				return
 			}
-			if err := g.wakeForPeer(ctx, request); err != nil {
+			if err := g.quiescence.wakeForPeer(ctx, request); err != nil {
 				g.log.Debug("waking the replica for its group failed", "error", err)
 				continue
 			}

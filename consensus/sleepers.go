@@ -102,7 +102,7 @@ func (s *sleepers) received(from catalog.NodeID, n sleep.Notice) {
 	}
 	switch n.Kind {
 	case sleep.Sleep:
-		r.followToSleep(n)
+		s.host.idle.follow(r, n)
 	case sleep.Wake, sleep.Awake:
 		r.sleeper.woken(n)
 	default:

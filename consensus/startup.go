@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,7 @@ import (
 // WaitReady returns once the meta group has a quorum, this node is registered, and every replica placed here either has
 // failed or is open and has a leader.
 func (n *Node) WaitReady(ctx context.Context) error {
-	if err := n.await(ctx, n.ready); err != nil {
+	if err := StartupOf(n).await(ctx, n.ready); err != nil {
 		return err
 	}
 	tables := make([]catalog.TableID, 0, 16)
@@ -31,10 +32,17 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	return nil
 }
 
+// Startup follows the start of a node.
+type Startup struct{ node *Node }
+
+// StartupOf returns the Startup of a node that StartNode has returned.
+func StartupOf(n *Node) Startup { return Startup{n} }
+
 // WaitServing returns once a standalone node can run any statement. After a clean stop, it does not wait for thousands of
 // small replicas, which open in the background or at their first use. Otherwise it is WaitReady.
-func (n *Node) WaitServing(ctx context.Context) error {
-	if err := errors.Join(n.await(ctx, n.ready), n.await(ctx, n.host.opener.begun)); err != nil {
+func (s Startup) WaitServing(ctx context.Context) error {
+	n := s.node
+	if err := cmp.Or(s.await(ctx, n.ready), s.await(ctx, n.host.opener.begun)); err != nil {
 		return err
 	}
 	if n.timestamps.covered.Load() && n.host.Opening() > 0 {
@@ -43,12 +51,12 @@ func (n *Node) WaitServing(ctx context.Context) error {
 	return n.WaitReady(ctx)
 }
 
-func (n *Node) await(ctx context.Context, event <-chan struct{}) error {
+func (s Startup) await(ctx context.Context, event <-chan struct{}) error {
 	select {
 	case <-event:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("node %d: %w: %w", n.identity.Node, ErrNotReady, context.Cause(ctx))
+		return fmt.Errorf("node %d: %w: %w", s.node.ID(), ErrNotReady, context.Cause(ctx))
 	}
 }
 
@@ -60,8 +68,9 @@ type StartProgress struct {
 	Applied uint64
 }
 
-// StartProgress measures the start. Its cost grows with the number of replicas.
-func (n *Node) StartProgress() StartProgress {
+// Progress measures the start. Its cost grows with the number of replicas.
+func (s Startup) Progress() StartProgress {
+	n := s.node
 	replicas := n.host.replicas.all()
 	p := StartProgress{Replicas: max(len(n.host.replicas.stored()), len(replicas))}
 	if !n.Ready() { // Afterwards, the meta group's entries are periodic ones.

@@ -54,13 +54,13 @@ func TestReplicasOpenOnDemand(t *testing.T) {
 	store, _ := h.Tablet(read)
 
 	h, resume = restart(func(string) {})
-	if err := c.nodes[1].WaitServing(consensustest.Context(t)); err != nil || h.Opening() != 3 {
+	if err := StartupOf(c.nodes[1]).WaitServing(consensustest.Context(t)); err != nil || h.Opening() != 3 {
 		t.Fatalf("the node serves with %d replicas to open: %v", h.Opening(), err)
 	}
 	if h.Clock().Now() <= store.LastTimestamp() {
 		t.Error("the clock is behind a commit of a replica that is not open")
 	}
-	if p := c.nodes[1].StartProgress(); p.Replicas != eagerReplicas+3 || p.Ready > eagerReplicas {
+	if p := StartupOf(c.nodes[1]).Progress(); p.Replicas != eagerReplicas+3 || p.Ready > eagerReplicas {
 		t.Errorf("the progress is %+v", p)
 	}
 	c.expectRows(read, 1)
@@ -82,11 +82,11 @@ func TestReplicasOpenOnDemand(t *testing.T) {
 	<-c.nodes[1].ready
 	brief, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if err := c.nodes[1].WaitServing(brief); !errors.Is(err, ErrNotReady) {
+	if err := StartupOf(c.nodes[1]).WaitServing(brief); !errors.Is(err, ErrNotReady) {
 		t.Errorf("the node serves after a crash before its replicas are open: %v", err)
 	}
 	resume()
-	if err := c.nodes[1].WaitServing(consensustest.Context(t)); err != nil {
+	if err := StartupOf(c.nodes[1]).WaitServing(consensustest.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 	c.expectRows(read, 1)

@@ -36,24 +36,25 @@ func (g *group) touch(ctx context.Context) error {
 	return err
 }
 
-// wakeGroup wakes a sleeping replica and the other members, which thus start at the same time. The caller holds the lock
-// of g.quiescence.
-func (g *group) wakeGroup(ctx context.Context) error {
+// wakeGroup wakes a sleeping replica and the other members, which thus start at the same time. The caller holds the lock.
+func (q *quiescence) wakeGroup(ctx context.Context) error {
+	g := q.group
 	at, candidate := g.sleeper.plan()
 	g.sleeper.tellAll(sleep.Wake, sleep.Position{Term: at.Term, Index: at.Index, Leader: candidate})
-	return g.wake(ctx, at, candidate)
+	return q.wake(ctx, at, candidate)
 }
 
 // wakeForPeer wakes the replica for another member's notice, or for a Raft message if request is nil.
-func (g *group) wakeForPeer(ctx context.Context, request *sleep.Notice) error {
-	if err := g.quiescence.lock(ctx); err != nil {
+func (q *quiescence) wakeForPeer(ctx context.Context, request *sleep.Notice) error {
+	g := q.group
+	if err := q.lock(ctx); err != nil {
 		return err
 	}
-	defer g.quiescence.unlock()
+	defer q.unlock()
 	switch {
-	case g.quiescence.stopped || g.err() != nil:
+	case q.stopped || g.err() != nil:
 		return dragonboat.ErrShardClosed
-	case !g.quiescence.asleep():
+	case !q.asleep():
 		// A leader that this replica hears stays, even if the sender cannot reach it.
 		node, led := g.nodes()[g.raftLeader().LeaderID]
 		if request != nil && request.Leader == g.replica && (!led || node != g.host.cfg.NodeID && !g.host.sleepers.peers.Up(node)) {
@@ -65,29 +66,30 @@ func (g *group) wakeForPeer(ctx context.Context, request *sleep.Notice) error {
 	candidate := at.Leader
 	switch {
 	case request == nil || request.Kind == sleep.Awake || request.Term > at.Term:
-		if at.Leader == g.replica && g.quiescence.quiesced.Load() { // The group may have another leader by now.
+		if at.Leader == g.replica && q.quiesced.Load() { // The group may have another leader by now.
 			candidate = 0
 		}
 	case request.Leader == 0 || request.Compare(at) < 0: // The sender is stale.
-		return g.wakeGroup(ctx)
+		return q.wakeGroup(ctx)
 	default:
 		candidate = request.Leader
 	}
 	g.sleeper.tellAll(sleep.Awake, sleep.Position{}) // A member that the sender cannot reach must not go on presuming.
-	return g.wake(ctx, at, candidate)
+	return q.wake(ctx, at, candidate)
 }
 
 // wake lets dragonboat run a sleeping replica again. The replica campaigns if it is the candidate and does not lead. The
-// caller holds the lock of g.quiescence.
-func (g *group) wake(ctx context.Context, at sleep.Position, candidate uint64) error {
-	restarts := g.quiescence.quiesced.Load()
+// caller holds the lock.
+func (q *quiescence) wake(ctx context.Context, at sleep.Position, candidate uint64) error {
+	g := q.group
+	restarts := q.quiesced.Load()
 	if restarts {
-		if err := g.unquiesce(ctx, at); err != nil {
+		if err := q.unquiesce(ctx, at); err != nil {
 			return fmt.Errorf("restarting a quiesced replica: %w", err)
 		}
 	}
-	g.unpark(ctx)
-	g.quiescence.lastUsed = time.Now()
+	q.unpark(ctx)
+	q.lastUsed = time.Now()
 	g.sleeper.end(restarts || candidate != at.Leader)
 	switch {
 	case candidate == g.replica:
@@ -99,18 +101,19 @@ func (g *group) wake(ctx context.Context, at sleep.Position, candidate uint64) e
 }
 
 // unquiesce starts a quiesced replica in dragonboat, as a follower without a leader.
-func (g *group) unquiesce(ctx context.Context, at sleep.Position) error {
+func (q *quiescence) unquiesce(ctx context.Context, at sleep.Position) error {
+	g := q.group
 	select {
-	case <-g.quiescence.run.closed:
+	case <-q.run.closed:
 	case <-ctx.Done():
 		return fmt.Errorf("waiting until it has stopped: %w", unavailable(ctx))
 	}
 	g.leader.Store(&raftio.LeaderInfo{ShardID: g.id, ReplicaID: g.replica, Term: at.Term})
 	g.host.registry.Track(g.id)
-	if err := g.host.launch(ctx, g, nil, false, newRun(g.quiescence.run.IOnDiskStateMachine)); err != nil {
+	if err := g.host.launch(ctx, g, nil, false, newRun(q.run.IOnDiskStateMachine)); err != nil {
 		return err
 	}
-	g.quiescence.quiesced.Store(false)
+	q.quiesced.Store(false)
 	g.log.Debug("the replica has unquiesced")
 	return nil
 }

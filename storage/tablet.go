@@ -120,13 +120,6 @@ func (t *Tablet) LastTimestamp() uint64 { return t.views.current().lastTS }
 // InDoubt lists the transactions that are prepared and undecided, ordered by id.
 func (t *Tablet) InDoubt() []InDoubt { return slices.Clone(t.views.current().prepared) }
 
-// HasTransactions reports whether the tablet has a staged or prepared transaction, or a commit record. It does not wait for
-// Apply.
-func (t *Tablet) HasTransactions() bool {
-	v := t.views.current()
-	return v.unfinished+v.commits > 0
-}
-
 // Prepared reports whether InDoubt lists a transaction.
 func (t *Tablet) Prepared(txn string) bool {
 	return slices.ContainsFunc(t.views.current().prepared, func(p InDoubt) bool { return p.Txn == txn })

@@ -25,6 +25,7 @@ var largeTypes = map[string]struct {
 	"cmd/skein/internal/mirror.follower":         {70, "embeds the session, the decoder and the cursor of one stream"},
 	"cmd/skein/internal/mirror.planner":          {80, "is one phase of the coordinator, which it embeds"},
 	"cmd/skein/internal/mirror.store":            {70, "adds the stored state to a connection to Skein"},
+	"consensus.schedulerHost":                    {65, "embeds the Host that it adapts"},
 	"gateway/internal/compiler.alteredCatalog":   {72, "overrides a few methods of bindCatalog"},
 	"gateway/internal/compiler.bindCatalog":      {72, "combines one part per subject into the single Catalog that the released API takes"},
 	"gateway/internal/flightserver.sqlService":   {85, "combines one part per subject into the single server that Flight SQL takes"},

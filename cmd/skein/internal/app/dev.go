@@ -67,7 +67,7 @@ func (p *process) startDev(ctx context.Context, l listeners, data, version strin
 	if err != nil {
 		return errors.Join(err, l.Close())
 	}
-	if err := p.awaitStart(ctx, node, startStallTimeout); err != nil {
+	if err := p.awaitStart(ctx, consensus.StartupOf(node), startStallTimeout); err != nil {
 		return errors.Join(fmt.Errorf("waiting for the worker: %w", err), l.Close())
 	}
 	g, err := p.startGateway(l, []string{address}, c.Statements, c.Clients, secret, nil, version)

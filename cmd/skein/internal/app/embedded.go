@@ -112,7 +112,7 @@ func (p *process) startEmbedded(ctx context.Context, server *embedded.Server, id
 	if err != nil {
 		return nil, err
 	}
-	if err := p.awaitStart(ctx, node, 0); err != nil {
+	if err := p.awaitStart(ctx, consensus.StartupOf(node), 0); err != nil {
 		return nil, err
 	}
 	if c.Data != embedded.InMemory {

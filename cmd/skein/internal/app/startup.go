@@ -16,10 +16,10 @@ const (
 	progressInterval = 3 * time.Second
 )
 
-// startingNode is the part of a consensus.Node that awaitStart uses.
+// startingNode is a consensus.Startup.
 type startingNode interface {
 	WaitServing(context.Context) error
-	StartProgress() consensus.StartProgress
+	Progress() consensus.StartProgress
 }
 
 // awaitStart waits until a standalone node serves, however long that takes. Meanwhile it reports the progress in the log
@@ -38,7 +38,7 @@ func (p *process) awaitStart(ctx context.Context, node startingNode, stall time.
 			return err
 		case <-ticker.C:
 		}
-		now := node.StartProgress()
+		now := node.Progress()
 		if stalled += progressInterval; now != last { // Counting ticks leaves out the time in which the machine was suspended.
 			last, stalled = now, 0
 		}

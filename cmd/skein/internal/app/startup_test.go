@@ -18,12 +18,12 @@ type slowNode struct {
 	limit int
 }
 
-func (n slowNode) StartProgress() consensus.StartProgress {
+func (n slowNode) Progress() consensus.StartProgress {
 	return consensus.StartProgress{Replicas: 100, Ready: min(int(time.Since(n.began)/(20*time.Second)), n.limit)}
 }
 
 func (n slowNode) WaitServing(ctx context.Context) error {
-	for n.StartProgress().Ready < 100 {
+	for n.Progress().Ready < 100 {
 		if sleep(ctx, time.Second) != nil {
 			return context.Cause(ctx)
 		}
