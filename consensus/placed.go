@@ -14,42 +14,16 @@ type placedTablet struct {
 	tablet *catalog.Tablet
 }
 
-func appendTablets(list []placedTablet, table *catalog.Table, tablets []catalog.Tablet) []placedTablet {
-	for i := range tablets {
-		list = append(list, placedTablet{table, &tablets[i]})
-	}
-	return list
-}
-
-// transientTablets returns the tablets whose replicas can change without a change of their table: those that move, the
-// targets of running splits and merges, replaced sources that may still have readers, and dropped tablets that await
-// their hand-over.
+// transientTablets returns the tablets whose replicas can change without a change of their table: those that move, and
+// those that no table lists.
 func transientTablets(s *metastore.MetaSnapshot) map[catalog.TabletID]placedTablet {
-	var list []placedTablet
-	for i := range s.Jobs {
-		job := &s.Jobs[i]
-		if job.State != metastore.JobRunning {
-			continue
-		}
-		r, reshapes := job.Reshape()
-		if table, ok := s.Stored(job.Table); ok && reshapes && job.Phase == metastore.PhasePublished {
-			list = appendTablets(list, table, r.Sources)
-		} else if ok && reshapes {
-			list = appendTablets(list, table, r.Targets)
-		}
-	}
+	byID := map[catalog.TabletID]placedTablet{}
+	metastore.EachUnlistedTablet(s, func(table *catalog.Table, tablet *catalog.Tablet) { byID[tablet.ID] = placedTablet{table, tablet} })
 	for _, move := range s.Moves {
 		if table := s.TableOf(move.Tablet); table != nil {
 			tablet, _ := table.Tablet(move.Tablet)
-			list = append(list, placedTablet{table, tablet})
+			byID[tablet.ID] = placedTablet{table, tablet}
 		}
-	}
-	for _, d := range s.Dropped {
-		list = appendTablets(list, d.Table, d.Table.Tablets)
-	}
-	byID := make(map[catalog.TabletID]placedTablet, len(list))
-	for _, p := range list {
-		byID[p.tablet.ID] = p
 	}
 	return byID
 }
@@ -61,8 +35,8 @@ func changedTablets(before, after *metastore.MetaSnapshot) (placed []placedTable
 		for i := 0; was != nil && i < len(was.Tablets); i++ {
 			former = append(former, was.Tablets[i].ID)
 		}
-		if is != nil {
-			placed = appendTablets(placed, is, is.Tablets)
+		for i := 0; is != nil && i < len(is.Tablets); i++ {
+			placed = append(placed, placedTablet{is, &is.Tablets[i]})
 		}
 	}
 	for _, p := range transientTablets(after) {

@@ -1,8 +1,6 @@
 package metastore
 
 import (
-	"slices"
-
 	"skein/catalog"
 )
 
@@ -72,31 +70,30 @@ func (s *MetaSnapshot) TableOf(id catalog.TabletID) *catalog.Table {
 	return t
 }
 
-// EachPlacedTable is EachTable with all tablets that nodes must run. These include
-// the targets of running splits and merges, replaced sources that may still have
-// readers, and dropped tablets that await their hand-over.
-func EachPlacedTable(s *MetaSnapshot, f func(*catalog.Table)) {
-	more := map[catalog.TableID][]catalog.Tablet{}
-	for i := range s.Jobs {
-		r, ok := s.Jobs[i].Reshape()
-		switch {
-		case !ok || s.Jobs[i].State != JobRunning:
-		case s.Jobs[i].Phase == PhasePublished:
-			more[s.Jobs[i].Table] = append(more[s.Jobs[i].Table], r.Sources...)
-		default:
-			more[s.Jobs[i].Table] = append(more[s.Jobs[i].Table], r.Targets...)
+// EachUnlistedTablet calls f with the tablets that nodes must run although no table of EachTable lists them: the targets of
+// running splits and merges, replaced sources that may still have readers, and dropped tablets that await their hand-over.
+func EachUnlistedTablet(s *MetaSnapshot, f func(*catalog.Table, *catalog.Tablet)) {
+	each := func(table *catalog.Table, tablets []catalog.Tablet) {
+		for i := range tablets {
+			f(table, &tablets[i])
 		}
 	}
-	EachTable(s, func(t *catalog.Table) {
-		if len(more[t.ID]) > 0 {
-			with := *t
-			with.Tablets = slices.Concat(t.Tablets, more[t.ID])
-			t = &with
+	for i := range s.Jobs {
+		job := &s.Jobs[i]
+		if job.State != JobRunning {
+			continue
 		}
-		f(t)
-	})
+		r, reshapes := job.Reshape()
+		switch table, stored := s.Stored(job.Table); {
+		case !reshapes || !stored:
+		case job.Phase == PhasePublished:
+			each(table, r.Sources)
+		default:
+			each(table, r.Targets)
+		}
+	}
 	for _, d := range s.Dropped {
-		f(d.Table)
+		each(d.Table, d.Table.Tablets)
 	}
 }
 

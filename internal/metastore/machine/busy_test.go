@@ -146,7 +146,7 @@ func TestDroppedTablesEndTheWorkOnTheirTablets(t *testing.T) {
 		t.Errorf("the dropped tablets are %+v", tablets)
 	}
 	mustAccept(t, c.do(metastore.CmdHandOver, metastore.HandOver{Table: c.table.ID, Complete: metastore.TabletIDs(c.table.Tablets)}))
-	metastore.EachPlacedTable(c.s.Snapshot(), func(left *catalog.Table) { t.Errorf("nodes are to run %+v", left) })
+	eachPlacedTablet(c.s.Snapshot(), func(_ *catalog.Table, left *catalog.Tablet) { t.Errorf("nodes are to run %+v", left) })
 	mustReject(t, c.do(metastore.CmdPublishReshape, metastore.PublishReshape{RequestID: c.id(), ID: split.ID, Epoch: 1}), sqlstate.SerializationFailure)
 	mustReject(t, c.do(jobs.CmdClaimJob, metastore.ClaimJob{RequestID: c.id(), ID: split.ID, Epoch: 1, Owner: 2}), sqlstate.SerializationFailure)
 	mustReject(t, c.do(jobs.CmdAdvanceMove, metastore.AdvanceMove{RequestID: c.id(), Tablet: under.Tablet, New: under.New.ID, To: metastore.MovePromoting}), sqlstate.UndefinedObject)

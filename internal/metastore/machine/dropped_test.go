@@ -131,5 +131,5 @@ func TestDropOfAnEarlierReleaseLeavesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	metastore.EachPlacedTable(c.s.Snapshot(), func(left *catalog.Table) { t.Errorf("nodes are to run %+v", left) })
+	eachPlacedTablet(c.s.Snapshot(), func(_ *catalog.Table, left *catalog.Tablet) { t.Errorf("nodes are to run %+v", left) })
 }

@@ -85,9 +85,9 @@ func TestReshapesReplaceTabletsInOneStep(t *testing.T) {
 		t.Fatalf("targets %+v, then %+v", first.Targets, second.Targets)
 	}
 	placed := func() (ids []catalog.TabletID) {
-		metastore.EachPlacedTable(s.Snapshot(), func(of *catalog.Table) {
+		eachPlacedTablet(s.Snapshot(), func(of *catalog.Table, tablet *catalog.Tablet) {
 			if of.ID == table.ID {
-				ids = metastore.TabletIDs(of.Tablets)
+				ids = append(ids, tablet.ID)
 			}
 		})
 		return ids
@@ -189,4 +189,14 @@ func TestCancelledJobs(t *testing.T) {
 	job := split(metastore.PhaseCatching)
 	mustAccept(t, publish(job))
 	mustReject(t, cancel(job), sqlstate.ObjectNotInState)
+}
+
+// eachPlacedTablet visits all tablets that nodes must run.
+func eachPlacedTablet(s *metastore.MetaSnapshot, f func(*catalog.Table, *catalog.Tablet)) {
+	metastore.EachTable(s, func(t *catalog.Table) {
+		for i := range t.Tablets {
+			f(t, &t.Tablets[i])
+		}
+	})
+	metastore.EachUnlistedTablet(s, f)
 }
