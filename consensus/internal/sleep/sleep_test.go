@@ -3,6 +3,7 @@ package sleep
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -127,7 +128,8 @@ func TestPeersNeedBothDirections(t *testing.T) {
 
 func FuzzFrame(f *testing.F) {
 	valid := frame{true, []Notice{{Wake, 1, 2, 3, here}}}
-	if got, err := decodeFrame(valid.encode()); err != nil || !got.hears || !slices.Equal(got.notices, valid.notices) {
+	format1, _ := hex.DecodeString("010102" + "000000000000000100000000000000020000000000000003" + "00000000000000040000000000000009000000000000000b")
+	if got, err := decodeFrame(format1); err != nil || !got.hears || !slices.Equal(got.notices, valid.notices) {
 		f.Fatalf("decoded %v: %v", got, err)
 	}
 	f.Add(valid.encode())
