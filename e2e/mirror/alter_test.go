@@ -121,10 +121,12 @@ func TestManyAlteredTablesAppearTogether(t *testing.T) {
 	each := func(statement string) string {
 		return "DO $$ BEGIN FOR i IN 1..40 LOOP EXECUTE format('" + statement + "', i); END LOOP; END $$"
 	}
-	p := startPair(t, each("CREATE TABLE t%s (id int PRIMARY KEY)"))
+	p := startPair(t, each("CREATE TABLE t%s (id int PRIMARY KEY)"), "INSERT INTO t40 VALUES (7)",
+		"CREATE TABLE large (id int PRIMARY KEY, pad text); INSERT INTO large SELECT generate_series(1, 5000), repeat('x', 1000)")
 	m := p.follow("--tables", "public.*")
 	p.sql(each("ALTER TABLE t%s ADD added int; INSERT INTO t%1$s VALUES (1, 2)"))
 	p.awaitOnly("SELECT count(*)::text FROM information_schema.columns WHERE column_name = 'added'", "0", "40")
-	p.same("t1", "t40")
+	p.same("t1", "t40", "large")
+	harness.ExpectRows(t, p.skein, "SELECT count(*) FROM skein.tables WHERE starts_with(table_name, '_mirror_')", "0")
 	steady(t, m)
 }

@@ -37,20 +37,30 @@ type copier struct {
 	started  string
 	existing map[client.Table]string // Skein's tables
 	schemas  map[string]bool         // those that are known to exist in Skein
+	unused   map[client.Table]bool   // see createAhead
 }
 
 // copyTables publishes tables, and stages them from one snapshot. Without --once it also returns the stream of the later
 // transactions, which the caller closes even after an error. A table is left out if fail returns nil for its error.
 func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*entry, error) error) (copies []*stagedCopy, stream *pgsource.Stream, _ error) {
-	// each calls f with the prepared tables, and keeps the entries for which it succeeds.
-	each := func(ctx context.Context, from *source, f func(*entry, *table) error) error {
+	// each calls f with the prepared tables, and keeps the entries for which it succeeds. ahead may be nil, and first sees them all.
+	each := func(ctx context.Context, from *source, ahead func(context.Context, map[*entry]*table), f func(*entry, *table) error) error {
 		tables, err := from.describe(ctx, entries)
+		prepared := map[*entry]*table{}
+		for _, e := range entries {
+			if t := tables[e.OID]; err == nil && t != nil && s.prepare(e, t) == nil {
+				prepared[e] = t
+			}
+		}
+		if ahead != nil {
+			ahead(ctx, prepared)
+		}
 		entries = slices.DeleteFunc(slices.Clone(entries), func(e *entry) bool {
 			if err != nil {
 				return false
 			}
 			problem := errChanged // The planner accepted the table, so it must have changed since.
-			if t := tables[e.OID]; t != nil && s.prepare(e, t) == nil {
+			if t := prepared[e]; t != nil {
 				problem = f(e, t)
 			}
 			if problem != nil {
@@ -65,7 +75,7 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 	}
 	published := map[*entry]*table{}
 	if !s.Once {
-		err := each(ctx, s.source, func(e *entry, t *table) error {
+		err := each(ctx, s.source, nil, func(e *entry, t *table) error {
 			published[e] = t
 			return s.source.publish(ctx, t)
 		})
@@ -91,7 +101,7 @@ func (s *session) copyTables(ctx context.Context, entries []*entry, fail func(*e
 		if c.existing, err = s.target.tableIDs(ctx); err != nil {
 			return err
 		}
-		return each(ctx, s.source.on(snapshot.Conn), func(e *entry, t *table) error {
+		return each(ctx, s.source.on(snapshot.Conn), c.createAhead, func(e *entry, t *table) error {
 			// A transaction that began while the slot was created can have values from before a change of their type.
 			if !s.Once && (t.publicationProblem() != "" || !t.sameTypes(published[e])) {
 				return errChanged
@@ -132,9 +142,8 @@ func (c *copier) stage(ctx context.Context, staged *stagedCopy, private bool) er
 		leaves = slices.DeleteFunc(leaves, func(p part) bool { return staged.partial.kept.part(p.OID) != nil })
 	}
 	scans, err := planScans(ctx, c.snapshot, c.source.publication, t, leaves)
-	if schema := c.target.tableOf(t).Schema; err == nil && !c.schemas[schema] {
-		err = c.target.createSchema(ctx, schema)
-		c.schemas[schema] = err == nil
+	if err == nil {
+		err = c.ensureSchema(ctx, t)
 	}
 	if err == nil {
 		err = c.createEnums(ctx, t)

@@ -50,19 +50,27 @@ func (t *store) discard(ctx context.Context, name client.Table) error {
 	return t.exec(ctx, "DROP TABLE %s", quoted(name))
 }
 
-// openStaging returns the staging table of an interrupted copy of the same definition, or else a new one.
-func (c *copier) openStaging(ctx context.Context, t *table, resumable, private bool) (name client.Table, resumed bool, err error) {
+// stagingName returns a new name for a staging table, and the prefix that it shares with those of the same definition.
+func (c *copier) stagingName(t *table, private bool) (_ client.Table, same string) {
 	meaning := []any{c.started, t.Columns, t.key(), private}
 	if slices.ContainsFunc(t.Columns, func(c column) bool { return c.Generated == "v" }) {
 		meaning = append(meaning, t.Fingerprints) // A new expression changes the values, but not the rows' versions.
 	}
 	encoded, _ := json.Marshal(meaning) // these types have no value that fails
 	ours := c.target.stagingPrefixOf(t.OID)
-	same := fmt.Sprintf("%s%.5x_", ours, sha256.Sum256(encoded))
-	name = client.Table{Schema: c.target.tableOf(t).Schema, Name: same + newID()[:6]}
+	same = fmt.Sprintf("%s%.5x_", ours, sha256.Sum256(encoded))
+	return client.Table{Schema: c.target.tableOf(t).Schema, Name: same + newID()[:6]}, same
+}
+
+// openStaging returns the staging table of an interrupted copy of the same definition, or else a new one.
+func (c *copier) openStaging(ctx context.Context, t *table, resumable, private bool) (name client.Table, resumed bool, err error) {
+	name, same := c.stagingName(t, private)
+	ours, created := c.target.stagingPrefixOf(t.OID), false
 	for old := range c.existing {
 		switch {
 		case err != nil || !strings.HasPrefix(old.Name, ours):
+		case c.unused[old] && strings.HasPrefix(old.Name, same):
+			name, created = old, true
 		case resumable && !resumed && old.Schema == name.Schema && strings.HasPrefix(old.Name, same):
 			// The rename fences off writes of the interrupted copy that are still in flight.
 			if resumed, err = true, c.target.protect(ctx, old); err == nil {
@@ -72,7 +80,7 @@ func (c *copier) openStaging(ctx context.Context, t *table, resumable, private b
 			err = c.target.discard(ctx, old)
 		}
 	}
-	if err == nil && !resumed {
+	if err == nil && !resumed && !created {
 		err = c.target.create(ctx, name, t.Columns, t.key())
 	}
 	if err == nil && private {
