@@ -64,7 +64,7 @@ func (m *Meta) AlterTable(ctx context.Context, r metastore.AlterTable) (metastor
 			return metastore.TableReply{}, sqlstate.New(sqlstate.FeatureNotSupported, "column %q: type %s cannot be stored", a.Column.Name, catalog.TypeName(a.Column.Type))
 		}
 	}
-	if err := m.sm.inspect(func(s *machine.State) error { return s.CheckColumnCapacity(r) }); err != nil {
+	if err := inspect(m.sm, func(s *machine.State) error { return s.CheckColumnCapacity(r) }); err != nil {
 		return metastore.TableReply{}, err
 	}
 	return m.command(ctx, r)
@@ -271,7 +271,7 @@ func (m *Meta) extendDraft(ctx context.Context, r metastore.ExtendDraft, size in
 	if _, err := m.Snapshot(ctx); err != nil {
 		return reply, err
 	}
-	err = m.sm.inspect(func(s *machine.State) (err error) {
+	err = inspect(m.sm, func(s *machine.State) (err error) {
 		reply, err = s.ExtendDraft(r, max(size, unpacked), rand.Text())
 		return err
 	})

@@ -68,7 +68,7 @@ func (m *metaSM) snapshot() *metastore.MetaSnapshot {
 }
 
 // inspect runs f between two batches of log entries. f must not change what is replicated.
-func (m *metaSM) inspect(f func(*machine.State) error) error {
+func inspect(m *metaSM, f func(*machine.State) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.state == nil || m.err() != nil {

@@ -38,8 +38,8 @@ func IsLocked(err error) bool { return errors.As(err, new(lockedError)) }
 type LockWaiter interface {
 	// WaitsFor names the holder of the lock, or is called with "" when the wait has ended.
 	WaitsFor(holder string)
-	// Is reports whether the waiter is that holder.
-	Is(holder string) bool
+	// ID is the Holder of its own locks.
+	ID() string
 }
 
 // AwaitUnlocked waits until a table has no write lock or is gone. It releases a lock that
@@ -80,7 +80,7 @@ func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waite
 // lockExpired reports whether a lock may be released. A transaction renews only one of its locks, which keeps the others.
 // If it waits for its own lock, it has failed to release that.
 func (c *Client) lockExpired(ctx context.Context, waiter LockWaiter, lock *catalog.WriteLock, now int64) (bool, error) {
-	if now < lock.UntilUnixMS || lock.Holder == "" || waiter != nil && waiter.Is(lock.Holder) {
+	if now < lock.UntilUnixMS || lock.Holder == "" || waiter != nil && waiter.ID() == lock.Holder {
 		return now >= lock.UntilUnixMS, nil
 	}
 	renewed := func(snap *Snapshot) bool {

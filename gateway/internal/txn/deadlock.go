@@ -57,6 +57,3 @@ func (t *Transaction) WaitsFor(holder string) {
 		})
 	}
 }
-
-// Is reports whether the transaction has an id. T may be nil.
-func (t *Transaction) Is(id string) bool { return t != nil && t.id == id }

@@ -100,8 +100,13 @@ func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 // statementLockKey is the context key that marks a statement as holding the statement lock.
 type statementLockKey struct{}
 
-// ID names the transaction to clients and workers.
-func (t *Transaction) ID() string { return t.id }
+// ID names the transaction to clients and workers. It is "" for nil.
+func (t *Transaction) ID() string {
+	if t == nil {
+		return ""
+	}
+	return t.id
+}
 
 // SetAttached records whether a session will end the transaction. Without a session, the Manager rolls the transaction
 // back after an idle hour.

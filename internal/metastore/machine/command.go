@@ -98,7 +98,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	request := spec.newRequest()
 	malformed := strictjson.Unmarshal(c.Body, request)
 	if commit, ok := request.(*metastore.CommitTransaction); ok && malformed == nil {
-		malformed = s.unpack(commit)
+		malformed = unpack(s, commit)
 	}
 	// A later release wrote the field and applies the command, so a rejection here would diverge from its replicas.
 	// Entries without a clock come from a release that rejected unknown fields.

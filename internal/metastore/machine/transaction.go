@@ -44,7 +44,7 @@ func (s *State) commitTransaction(r *metastore.CommitTransaction) metastore.Answ
 }
 
 // unpack decompresses the changes of a commit, unless it is a duplicate. A slow commit is often proposed again.
-func (s *State) unpack(r *metastore.CommitTransaction) (err error) {
+func unpack(s *State, r *metastore.CommitTransaction) (err error) {
 	id, _ := metastore.CutDate(r.RequestID)
 	if _, answered := s.answers[id]; !answered {
 		r.Changes, _, err = metastore.UnpackChanges(r.Changes, r.Packed)

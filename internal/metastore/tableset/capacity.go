@@ -21,7 +21,7 @@ type totals struct {
 }
 
 // count adds a record, which may be nil, to the totals n times.
-func (s *Set) count(r *Record, n int) {
+func count(s *Set, r *Record, n int) {
 	if r == nil {
 		return
 	}
@@ -43,7 +43,7 @@ func (s *Set) count(r *Record, n int) {
 // RetiredBytes returns the size of all retired tables.
 func (s *Set) RetiredBytes() int { return s.totals.retiredBytes }
 
-func (s *Set) limit() int {
+func limitOf(s *Set) int {
 	if s.cluster().Open(compat.LargeCatalogs) {
 		return MaxBytes
 	}
@@ -52,25 +52,25 @@ func (s *Set) limit() int {
 
 // CheckCapacity refuses a new table once the descriptors exceed their limit.
 func (s *Set) CheckCapacity() *sqlstate.Error {
-	if s.measureNearLimit(); s.totals.bytes < s.limit() {
+	if s.measureNearLimit(); s.totals.bytes < limitOf(s) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all %d tables takes %d MiB, at most %d are possible", s.totals.tables, s.totals.bytes>>20, s.limit()>>20).
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the description of all %d tables takes %d MiB, at most %d are possible", s.totals.tables, s.totals.bytes>>20, limitOf(s)>>20).
 		WithHint("Drop tables that are not needed, or make them with fewer tablets.")
 }
 
 // CheckGrowth refuses further bytes in a table once the descriptors exceed twice their limit.
 func (s *Set) CheckGrowth(bytes int) error {
-	if s.measureNearLimit(); s.totals.bytes+bytes <= 2*s.limit() {
+	if s.measureNearLimit(); s.totals.bytes+bytes <= 2*limitOf(s) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "with the new column the description of all tables would exceed %d MiB", 2*s.limit()>>20).
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "with the new column the description of all tables would exceed %d MiB", 2*limitOf(s)>>20).
 		WithHint("Drop tables or columns that are not needed, or use shorter defaults.")
 }
 
 // measureNearLimit replaces the estimates once they could decide CheckCapacity, on which all replicas must agree.
 func (s *Set) measureNearLimit() {
-	if s.totals.estimated == 0 || s.totals.bytes < s.limit() {
+	if s.totals.estimated == 0 || s.totals.bytes < limitOf(s) {
 		return
 	}
 	for _, in := range []*recordset.Set[catalog.TableID, *Record]{s.byID, s.views} {

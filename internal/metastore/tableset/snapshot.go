@@ -38,10 +38,10 @@ func (s *Set) Snapshot(snap *metastore.MetaSnapshot) {
 		return r.Public(), true
 	})
 	snap.Successors = l.successors.Of(s.successors, func(x metastore.Successor) catalog.TabletID { return x.Tablet }, recordset.Pointee)
-	snap.Histories = s.histories()
+	snap.Histories = historiesOf(s)
 }
 
-func (s *Set) histories() map[catalog.TableID]*catalog.History {
+func historiesOf(s *Set) map[catalog.TableID]*catalog.History {
 	all, shared := s.lists.histories, true
 	for _, c := range s.Advance(&s.lists.historiesAt) {
 		var now *catalog.History

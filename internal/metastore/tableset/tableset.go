@@ -113,8 +113,8 @@ func (s *Set) index(r *Record) {
 
 // replace stores a record, or deletes one for nil, and updates the totals.
 func (s *Set) replace(in *recordset.Set[catalog.TableID, *Record], id catalog.TableID, r *Record) {
-	s.count(in.Put(id, r), -1)
-	s.count(r, 1)
+	count(s, in.Put(id, r), -1)
+	count(s, r, 1)
 }
 
 // RemoveView deletes a view.
