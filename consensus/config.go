@@ -174,6 +174,8 @@ func (c *Config) raft(book *transport.AddressBook) config.NodeHostConfig {
 	logDB.Shards = logStores
 	logDB.KVWriteBufferSize = memtableSize
 	logDB.KVMaxWriteBufferNumber = memtables
+	// The stores have no block cache, and opening a replica reads several small records.
+	logDB.KVBlockSize = 4 << 10
 	// Logs of tens of MiB are truncated before a compaction moves them to a deeper level.
 	logDB.KVMaxBytesForLevelBase = 256 << 20
 	return config.NodeHostConfig{

@@ -13,14 +13,17 @@ import (
 	"skein/consensus/internal/transport"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
+	"skein/internal/metastore/membership"
 	"skein/sqlstate"
 )
 
-// storedMetadata reads the metadata in the node's store, before the meta group runs.
+// storedMetadata reads the cluster's id and nodes from the node's store, before the meta group runs.
 func (n *Node) storedMetadata() (*metastore.MetaSnapshot, error) {
 	state := machine.NewState()
-	if err := n.store.Records(catalog.MetaGroupID).Scan(nil, state.Load); err != nil {
-		return nil, fmt.Errorf("loading the meta group's records: %w", err)
+	for _, kind := range []byte{membership.ClusterRecord, membership.NodeRecord} {
+		if err := n.store.Records(catalog.MetaGroupID).Scan([]byte{kind}, state.Load); err != nil {
+			return nil, fmt.Errorf("loading the meta group's records: %w", err)
+		}
 	}
 	return state.Snapshot(), nil
 }
