@@ -18,11 +18,14 @@ const (
 	MaxMetaBytes = 128 << 20
 )
 
+// metaLimit is a variable so that a test can exceed it without gigabytes of memory.
+var metaLimit = MaxMetaReplyBytes
+
 // EncodeMeta returns the results that answer ActionMeta.
 func EncodeMeta(response *pb.MetaResponse) ([][]byte, error) {
 	rest := response.GetBody()
-	if len(rest) > MaxMetaReplyBytes {
-		return nil, &wire.SizeError{What: "MetaResponse", Size: len(rest), Limit: MaxMetaReplyBytes}
+	if len(rest) > metaLimit {
+		return nil, &wire.SizeError{What: "MetaResponse", Size: len(rest), Limit: metaLimit}
 	}
 	var results [][]byte
 	for {
@@ -56,8 +59,8 @@ func (c *Conn) Meta(ctx context.Context, command string, body, authorization []b
 		if over {
 			return wire.Malformed("worker %s answered %s twice", c.address, ActionMeta)
 		}
-		if size := len(whole.Body) + len(part.Body); size > MaxMetaReplyBytes {
-			return &wire.SizeError{What: "MetaResponse", Size: size, Limit: MaxMetaReplyBytes}
+		if size := len(whole.Body) + len(part.Body); size > metaLimit {
+			return &wire.SizeError{What: "MetaResponse", Size: size, Limit: metaLimit}
 		}
 		whole.Body, whole.Clock = append(whole.Body, part.Body...), part.Clock
 		over = len(part.Body) != metaPart // earlier releases send one part

@@ -14,6 +14,8 @@ import (
 // The metadata of many tables takes several messages, which come as one answer.
 func TestLongAnswersOfTheMetaGroup(t *testing.T) {
 	testtier.Sequential(t)
+	*flightproto.MetaLimit = 128 << 20
+	t.Cleanup(func() { *flightproto.MetaLimit = flightproto.MaxMetaReplyBytes })
 	overBoth(t, testLongAnswersOfTheMetaGroup)
 }
 
@@ -44,7 +46,7 @@ func testLongAnswersOfTheMetaGroup(t *testing.T, serve serving) {
 	if _, err := conn.Meta(t.Context(), "snapshot", nil, nil); !errors.As(err, &size) {
 		t.Errorf("more than all parts may have: %v", err)
 	}
-	if _, err := flightproto.EncodeMeta(&pb.MetaResponse{Body: make([]byte, flightproto.MaxMetaReplyBytes+1)}); !errors.As(err, &size) {
+	if _, err := flightproto.EncodeMeta(&pb.MetaResponse{Body: make([]byte, *flightproto.MetaLimit+1)}); !errors.As(err, &size) {
 		t.Errorf("sending more than that: %v", err)
 	}
 }

@@ -1,0 +1,3 @@
+package flightproto
+
+var MetaLimit = &metaLimit
