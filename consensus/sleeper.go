@@ -55,8 +55,8 @@ func (s *sleeper) asleep() bool {
 	return s.belief != nil
 }
 
-// asleepSince returns when a sleeping replica fell asleep.
-func (s *sleeper) asleepSince() time.Time {
+// changedAt returns when the replica last fell asleep or woke.
+func (s *sleeper) changedAt() time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.since
@@ -285,7 +285,7 @@ func (s *sleeper) wakeSoon() {
 			if request == nil && held == nil {
 				return
 			}
-			if err := g.quiescence.wakeForPeer(ctx, request); err != nil {
+			if err := g.quiescence.wakeForPeer(ctx, request, held); err != nil {
 				g.log.Debug("waking the replica for its group failed", "error", err)
 				continue
 			}

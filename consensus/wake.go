@@ -3,10 +3,12 @@ package consensus
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/raftio"
+	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/catalog"
 	"skein/consensus/internal/sleep"
@@ -24,7 +26,15 @@ func (h *Host) IsElected(ctx context.Context, id catalog.TabletID) bool {
 		defer cancel()
 		err = r.readIndex(ctx)
 	}
-	return err == nil && r.raftLeader().LeaderID == r.replica
+	if err != nil || r.raftLeader().LeaderID != r.replica {
+		return false
+	}
+	if h.parking == nil || time.Since(r.sleeper.changedAt()) > h.sleepers.timeout {
+		return true
+	}
+	// ReadIndex succeeds on a follower too, and dragonboat may not have reported the new leader yet.
+	now, err := h.parking.Progress(r.id)
+	return err == nil && now.Leader == r.replica
 }
 
 // touch wakes the replica and its group, or postpones their sleep.
@@ -44,8 +54,8 @@ func (q *quiescence) wakeGroup(ctx context.Context) error {
 	return q.wake(ctx, at, candidate)
 }
 
-// wakeForPeer wakes the replica for another member's notice, or for a Raft message if request is nil.
-func (q *quiescence) wakeForPeer(ctx context.Context, request *sleep.Notice) error {
+// wakeForPeer wakes the replica for another member's notice, or for Raft messages if request is nil.
+func (q *quiescence) wakeForPeer(ctx context.Context, request *sleep.Notice, held []heldMessage) error {
 	g := q.group
 	if err := q.lock(ctx); err != nil {
 		return err
@@ -74,7 +84,11 @@ func (q *quiescence) wakeForPeer(ctx context.Context, request *sleep.Notice) err
 	default:
 		candidate = request.Leader
 	}
-	g.sleeper.tellAll(sleep.Awake, sleep.Position{}) // A member that the sender cannot reach must not go on presuming.
+	// A member that the sender cannot reach must not go on presuming. But a heartbeat may be the last of a leader that
+	// sleeps, which then sends this replica back to sleep.
+	if request != nil || slices.ContainsFunc(held, func(m heldMessage) bool { return m.Type != raftpb.Heartbeat || m.Term != at.Term }) {
+		g.sleeper.tellAll(sleep.Awake, sleep.Position{})
+	}
 	return q.wake(ctx, at, candidate)
 }
 
