@@ -238,6 +238,17 @@ func TestLookups(t *testing.T) {
 		mustExec(t, conn, "CREATE TABLE wanted AS SELECT 'customers'::regclass::bigint AS id")
 		expectRows(t, conn, "SELECT obj_description(id), id::regclass::text FROM wanted WHERE pg_table_is_visible(id) GROUP BY obj_description(id), 2", "Who buys|customers")
 	})
+	t.Run("copies of a directory are bounded", func(t *testing.T) {
+		mustExec(t, conn, "CREATE TABLE asked AS SELECT 1::bigint AS id")
+		mustExec(t, conn, "COMMENT ON TABLE asked IS '"+strings.Repeat("x", 60_000)+"'")
+		calls := make([]string, 1500)
+		for i := range calls {
+			calls[i] = fmt.Sprintf("obj_description(id + %d)", i)
+		}
+		if _, err := query(t, conn, "SELECT "+strings.Join(calls, ",")+" FROM asked"); !strings.Contains(fmt.Sprint(err), "54000") {
+			t.Errorf("a plan with 90 MB of comments: %v", err)
+		}
+	})
 	t.Run("queries that differ in an OID", func(t *testing.T) {
 		const text = "SELECT relname, 'a = ''1''.' FROM pg_catalog.pg_class WHERE oid = "
 		expectRows(t, conn, text+"'1259'", "pg_class|a = '1'.")

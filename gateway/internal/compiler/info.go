@@ -99,11 +99,19 @@ func (c infoCatalog) LooksUp() bool { return c.in.Rules.On(rules.SystemLookup) }
 // Pin needs no refresh, because a scope's metadata has every acknowledged change.
 func (c infoCatalog) Pin() bind.PinnedCatalog {
 	compiler, in, snap := c.compiler, c.in, &cluster.Snapshot{Meta: c.snapshot().Meta}
+	var directories map[string]*objectfn.Lazy
 	if !c.sources.bound {
 		c.sources.pinned = len(snap.Meta.Tables) + len(snap.Meta.Views) + len(snap.Meta.Retired)
+		if own := in.Definitions(in.Catalog(snap)); own != snap.Meta { // The scope keeps a transaction's catalog too.
+			c.sources.pinned += len(own.Tables) + len(own.Views)
+		}
+		if c.sources.directories == nil {
+			c.sources.directories = map[string]*objectfn.Lazy{}
+		}
+		directories = c.sources.directories
 	}
 	return bind.PinnedCatalog{
-		Scope: fmt.Sprintf("%t %q %q", in.PostgreSQL, in.Role, in.Schemas("")),
+		Scope: fmt.Sprintf("%t %q %q", in.PostgreSQL, in.Role, in.Schemas("")), Directories: directories,
 		About: func(keys *objectfn.Keys) bind.Catalog {
 			return compiler.catalog(in, &sources{former: snap, asked: keys, bound: true})
 		},

@@ -96,13 +96,14 @@ type sources struct {
 	volatile  []volatileRead
 	past      historicalReads
 	// searchedAt is when the binder first ran a query, or 0. Outside a transaction, it is that query's snapshot.
-	searchedAt uint64
-	text       string // the text under which that query is listed
-	needs      []privilege.Need
-	relations  []resolution
-	former     *cluster.Snapshot // replaces the current metadata, unless nil; only its Meta is set
-	asked      *objectfn.Keys    // the objects that lists must have, or nil for all
-	pinned     int               // the relations of the metadata that the statement keeps for its catalog functions
+	searchedAt  uint64
+	text        string // the text under which that query is listed
+	needs       []privilege.Need
+	relations   []resolution
+	former      *cluster.Snapshot         // replaces the current metadata, unless nil; only its Meta is set
+	asked       *objectfn.Keys            // the objects that lists must have, or nil for all
+	pinned      int                       // the relations of the metadata that the statement keeps for its catalog functions
+	directories map[string]*objectfn.Lazy // see bind.PinnedCatalog
 	// These three belong to the call that binds. They are cleared afterwards, because the statement outlives the call.
 	tx        *txn.Transaction
 	statement stmtstate.State

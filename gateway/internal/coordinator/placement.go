@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"google.golang.org/protobuf/proto"
+
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
@@ -63,9 +65,13 @@ func (p *placement) anyDown(w *cluster.Workers) bool {
 	return false
 }
 
+// maxEncodedBytes is the size from which a plan is refused without an attempt to encode it.
+const maxEncodedBytes = 4 * flightproto.MaxMessageBytes
+
 // prepare groups fragments and the exchanges that touch them by worker.
 func (t *Template) prepare(p *placement) error {
 	p.starts = make(map[string]*start)
+	sizes := map[string]int{}
 	for i, f := range t.plan.Fragments {
 		addr := p.address[i]
 		if addr == "" {
@@ -78,6 +84,11 @@ func (t *Template) prepare(p *placement) error {
 		fragment, err := flightproto.EncodeFragment(f, p.snap.Generation(f.Assignment.Tablet))
 		if err != nil {
 			return fmt.Errorf("encoding fragment %d: %w", f.ID, err)
+		}
+		// Fragments share their constants, such as a list of all relations. Their encoding would copy each use.
+		if sizes[addr] += proto.Size(fragment); sizes[addr] > maxEncodedBytes {
+			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the plan for one worker takes more than %d MiB, and at most %d are possible", maxEncodedBytes>>20, flightproto.MaxMessageBytes>>20).
+				WithHint("Use fewer large constants, or fewer catalog functions on the columns of stored tables.")
 		}
 		p.starts[addr].fragments = append(p.starts[addr].fragments, fragment)
 	}

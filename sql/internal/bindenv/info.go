@@ -102,4 +102,6 @@ type PinnedCatalog struct {
 	// About returns a catalog whose lists are right for the objects that keys name, or with nil for all objects.
 	// It is safe for concurrent use.
 	About func(keys *objectfn.Keys) Catalog
+	// Directories, if not nil, has the statement's directories by their identities, so that its calls share them.
+	Directories map[string]*objectfn.Lazy
 }

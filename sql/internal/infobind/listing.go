@@ -109,5 +109,12 @@ func lazyDirectory(b *Binder, l listing) *objectfn.Lazy {
 		}
 		return l.list(ctx, bindenv.New(ctx, pinned.About(keys)))
 	}
-	return &objectfn.Lazy{Class: l.class, Subject: l.subject, Scope: pinned.Scope, ByName: l.byName, List: list}
+	d := &objectfn.Lazy{Class: l.class, Subject: l.subject, Scope: pinned.Scope, ByName: l.byName, List: list}
+	if known := pinned.Directories[d.Identity()]; known != nil && known.ByName == d.ByName {
+		return known
+	}
+	if pinned.Directories != nil {
+		pinned.Directories[d.Identity()] = d
+	}
+	return d
 }

@@ -3,6 +3,9 @@ package objectfn
 import (
 	"encoding/json"
 	"strconv"
+	"sync"
+	"unsafe"
+	"weak"
 
 	"skein/internal/exec/kernel"
 )
@@ -33,6 +36,11 @@ type Lazy struct {
 	// List returns a directory that answers for the keys as the whole one does. Nil asks for the whole one.
 	// It must be safe for concurrent use.
 	List func(*Keys) (Directory, error)
+
+	// The last result of Text is kept only while a caller has it, because the plan cache does not count its bytes.
+	mu     sync.Mutex
+	text   weak.Pointer[byte]
+	length int
 }
 
 func (l *Lazy) String() string { return "<" + l.Subject + ">" }
@@ -43,14 +51,23 @@ func (l *Lazy) Identity() string { return l.Subject + "\x00" + l.Scope }
 // Total implements planner.LazyText.
 func (l *Lazy) Total() bool { return !l.ByName }
 
-// Text returns the JSON of the whole directory.
+// Text returns the JSON of the whole directory. All calls and fragments of a plan share one copy.
 func (l *Lazy) Text() (string, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if first := l.text.Value(); first != nil {
+		return unsafe.String(first, l.length), nil
+	}
 	d, err := l.List(nil)
 	if err != nil {
 		return "", err
 	}
 	encoded, err := json.Marshal(d)
-	return string(encoded), err
+	if err != nil {
+		return "", err
+	}
+	l.text, l.length = weak.Make(&encoded[0]), len(encoded)
+	return unsafe.String(&encoded[0], len(encoded)), nil
 }
 
 // Kernel returns Find with this directory. It lists the objects of a batch at once, unless its last list has them all.
