@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"skein/internal/base/compat"
 	"skein/internal/base/strictjson"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
@@ -35,6 +36,17 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 	case metastore.CallExtendDraft:
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.ExtendDraft) (metastore.DraftReply, error) {
 			return m.extendDraft(ctx, r, len(body))
+		})
+	case metastore.CmdReserveID:
+		if err := checkLargeCatalogs(ctx, m.Local(), m.Snapshot); err != nil {
+			return nil, err
+		}
+	case metastore.CmdCommitTransaction:
+		return handle(ctx, command, body, func(ctx context.Context, r metastore.CommitTransaction) (metastore.TableReply, error) {
+			if err := checkPacked(ctx, m, r.Packed); err != nil {
+				return metastore.TableReply{}, err
+			}
+			return m.command(ctx, r)
 		})
 	case metastore.CmdCloseCatalog:
 		return handle(ctx, command, body, m.closeCatalog)
@@ -86,6 +98,31 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unknown meta command %q", command)
 	}
 	return serveJSON(command, body, request, func() (any, error) { return m.command(ctx, request.(metastore.Request)) })
+}
+
+// checkPacked keeps compressed changes out of the log unless every replica can decode them. One that cannot would stop.
+func checkPacked(ctx context.Context, m *Meta, packed []byte) error {
+	if packed == nil {
+		return nil
+	}
+	if _, _, err := metastore.UnpackChanges(nil, packed); err != nil {
+		return sqlstate.New(sqlstate.ProtocolViolation, "malformed changes of a transaction: %v", err)
+	}
+	return checkLargeCatalogs(ctx, m.Local(), m.Snapshot)
+}
+
+// checkLargeCatalogs refuses a request behind compat.LargeCatalogs while a replica may run release 0.4. The local
+// metadata may lag the gateway's, so only the latest can refuse.
+func checkLargeCatalogs(ctx context.Context, local *metastore.MetaSnapshot, latest func(context.Context) (*metastore.MetaSnapshot, error)) error {
+	if local.Compatibility.Open(compat.LargeCatalogs) {
+		return nil
+	}
+	s, err := latest(ctx)
+	if err != nil || s.Compatibility.Required >= int(compat.LargeCatalogs) {
+		return err
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "this request is not available until the cluster's upgrade is finalized").
+		WithHint("Run skein admin upgrade finalize.")
 }
 
 func handle[Q, A any](ctx context.Context, command string, body []byte, serve func(context.Context, Q) (A, error)) ([]byte, error) {
