@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tablecheck"
 	"skein/internal/metastore/tableset"
@@ -76,10 +77,13 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 	if err != nil {
 		return metastore.Reject(err)
 	}
-	if err := checkOutlasts(s, record.Table, broken); err != nil {
-		return metastore.Reject(err)
+	// Without a rewrite, release 0.3 accepts what this refuses. Release 0.4, which has the gate, panics there.
+	if t.ID != r.ID || s.host.Compatibility().Open(compat.RowSecurity) {
+		if err := checkOutlasts(s, record.Table, broken); err != nil {
+			return metastore.Reject(err)
+		}
 	}
-	if s.cascade(broken...); len(broken) > 0 { // Its own policies may be among them.
+	if s.cascade(broken...); len(broken) > 0 && s.tables.Stored(r.ID) != nil { // Its own policies may be among them.
 		passPolicies(s, r.ID, &t, nil)
 	}
 	if t.ID != r.ID {

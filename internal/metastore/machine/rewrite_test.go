@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/metastoretest"
 	"skein/sqlstate"
@@ -89,4 +90,21 @@ func TestARewriteDoesNotCascadeToItsOwnTable(t *testing.T) {
 	request := rewrite(c.table)
 	c.rejectUntouched(metastore.CommitTransaction{RequestID: c.id(), Changes: []metastore.CatalogChange{{Alter: &request}}}, sqlstate.InvalidObjectDefinition)
 	c.accept(metastore.CmdAlterTable, request) // as replicas of earlier releases do if the table has a history
+}
+
+func TestADroppedColumnDoesNotCascadeToItsOwnTable(t *testing.T) {
+	for _, version := range []compat.Gate{compat.RowSecurity - 1, compat.RowSecurity, compat.LargeCatalogs} {
+		c := newHistoryCase(t)
+		c.s = newCaseOf(t, version).s
+		v := c.readingItself(c.create(metastoretest.PlainTable("forgotten", 1), false), 2)
+		request := metastore.AlterTable{
+			RequestID: c.id(), ID: v.ID, Actions: []metastore.AlterAction{{Kind: metastore.AlterDropColumn, Name: "v", Cascade: true}},
+			Definition: &metastore.Definition{Version: v.Version, Columns: v.Columns[:1]},
+		}
+		if version < compat.RowSecurity {
+			c.accept(metastore.CmdAlterTable, request) // as release 0.3 does
+		} else {
+			c.rejectUntouched(request, sqlstate.InvalidObjectDefinition)
+		}
+	}
 }
