@@ -27,7 +27,7 @@ type overlay struct {
 	sequences     overlaid[*SequenceState, catalog.SequenceID]
 	schemas       overlaid[Schema, string]
 	users         overlaid[User, string]
-	contested     []*catalog.Table // see hideRivals
+	contested     []*catalog.Table // see shadowRivals
 }
 
 func (o *overlay) apply(p *Preview, s *MetaSnapshot) *MetaSnapshot {
@@ -53,7 +53,7 @@ func (o *overlay) apply(p *Preview, s *MetaSnapshot) *MetaSnapshot {
 	out.Users, _ = o.users.update(userList, s.Users, p.Users, nil, mergeUser)
 	out.Comments = p.comments(s)
 	Index(&out, cmp.Or(o.result, s))
-	o.contested = hideRivals(p, &out, append(put, o.contested...))
+	o.contested = shadowRivals(p, &out, append(put, o.contested...))
 	o.preview, o.committed, o.result, o.movesSeen = p, s, &out, moves
 	return &out
 }
@@ -79,23 +79,17 @@ func (o *overlay) applyRelations(p *Preview, s, out *MetaSnapshot) []*catalog.Ta
 	return append(tables, views...)
 }
 
-// hideRivals keeps a name for the transaction's relation after another session has committed one of that name. It
-// checks the names of some relations, and returns those for which it had to.
-func hideRivals(p *Preview, s *MetaSnapshot, check []*catalog.Table) (contested []*catalog.Table) {
+// shadowRivals keeps a name for the transaction's relation after another session has given it to a rival. It
+// checks the names of some relations, and returns the rivals.
+func shadowRivals(p *Preview, s *MetaSnapshot, check []*catalog.Table) (rivals []*catalog.Table) {
+	s.shadowed = map[catalog.TableID]bool{}
 	for _, t := range check {
-		term, same := nameTerm(byName, t.Schema, t.Name), func(other *catalog.Table) bool { return other.Schema == t.Schema && other.Name == t.Name }
+		term, same := nameTerm(byName, t.Schema, t.Name), func(other *catalog.Table) bool { return answersTo(s, other, t.Schema, t.Name) }
 		for _, rival := range rivalsAmong(p, slices.Concat(relationList.all(s.Tables, s.by.tables, term, same), relationList.all(s.Views, s.by.views, term, same))) {
-			id := []catalog.TableID{rival.ID}
-			if rival.Kind() == catalog.KindView {
-				s.Views = relationList.Patch(s.Views, id, nil)
-			} else { // Views and foreign keys still find it by its id.
-				s.Tables, s.Hidden = relationList.Patch(s.Tables, id, nil), hiddenList.Patch(s.Hidden, nil, []HiddenTable{{Table: rival}})
-			}
-			Index(s, s)
-			contested = append(contested, t)
+			s.shadowed[rival.ID], rivals = true, append(rivals, rival)
 		}
 	}
-	return contested
+	return rivals
 }
 
 func rivalsAmong(p *Preview, namesakes []*catalog.Table) []*catalog.Table {

@@ -86,6 +86,8 @@ type MetaSnapshot struct {
 	leases []GatewayLease
 	by     indexes
 	log    changeLog
+	// shadowed has the relations whose names lead to others in an open transaction. They are visible in every other way.
+	shadowed map[catalog.TableID]bool
 	// Successors are the tablets that were split or merged, by id.
 	Successors []Successor `json:"successors,omitempty"`
 }
@@ -110,7 +112,11 @@ func (s *MetaSnapshot) Table(id catalog.TableID) (*catalog.Table, bool) {
 
 // TableNamed returns a visible table.
 func (s *MetaSnapshot) TableNamed(schema, name string) (*catalog.Table, bool) {
-	return relationList.first(s.Tables, s.by.tables, nameTerm(byName, schema, name), func(t *catalog.Table) bool { return t.Schema == schema && t.Name == name })
+	return relationList.first(s.Tables, s.by.tables, nameTerm(byName, schema, name), func(t *catalog.Table) bool { return answersTo(s, t, schema, name) })
+}
+
+func answersTo(s *MetaSnapshot, t *catalog.Table, schema, name string) bool {
+	return t.Schema == schema && t.Name == name && !s.shadowed[t.ID]
 }
 
 // Node returns what is known of a node.

@@ -21,7 +21,7 @@ func (CreateView) Command() string { return CmdCreateView }
 
 // ViewNamed returns a view that is not materialized.
 func (s *MetaSnapshot) ViewNamed(schema, name string) (*catalog.Table, bool) {
-	return relationList.first(s.Views, s.by.views, nameTerm(byName, schema, name), func(v *catalog.Table) bool { return v.Schema == schema && v.Name == name })
+	return relationList.first(s.Views, s.by.views, nameTerm(byName, schema, name), func(v *catalog.Table) bool { return answersTo(s, v, schema, name) })
 }
 
 // Relation returns the table or view with an id, or nil.

@@ -3,6 +3,7 @@ package machine
 import (
 	"cmp"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -16,6 +17,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/metastore/metastoretest"
 	"skein/sqlstate"
 )
 
@@ -61,12 +63,19 @@ func catalogText(s *metastore.MetaSnapshot) string {
 			text = append(text, encoded...)
 		}
 	}
+	for _, t := range slices.Concat(s.Tables, s.Views) {
+		table, _ := s.TableNamed(t.Schema, t.Name)
+		view, _ := s.ViewNamed(t.Schema, t.Name)
+		text = fmt.Appendln(text, t.ID, "is found by name:", t == table || t == view)
+	}
 	return provisional.ReplaceAllString(string(text), "")
 }
 
+var draftSeeds = flag.Uint64("draft-seeds", 5, "the number of random histories in which drafts are compared with a full replay")
+
 func TestADraftShowsWhatAllItsChangesWould(t *testing.T) {
 	continued := 0
-	for seed := range uint64(5) {
+	for seed := range *draftSeeds {
 		c := newLargeCatalog(t, 0)
 		r := randomCatalog{rand.New(rand.NewPCG(seed, 2)), c.s}
 		var d, savepoint drafting
@@ -103,11 +112,13 @@ func TestADraftShowsWhatAllItsChangesWould(t *testing.T) {
 			}
 			whole, err := c.s.ExtendDraft(metastore.ExtendDraft{Txn: "whole", Changes: overTheWire(t, d.changes)}, 1, c.name())
 			if err != nil {
-				t.Fatalf("seed %d, step %d: the draft accepts changes that fail together: %v", seed, step, err)
+				t.Errorf("seed %d, step %d: the draft accepts changes that fail together: %v", seed, step, err)
+				break
 			}
 			s := c.s.Snapshot()
 			if diff := gocmp.Diff(catalogText(overTheWire(t, whole.Preview).Apply(s)), catalogText(d.preview.Apply(s))); diff != "" {
-				t.Fatalf("seed %d, step %d: %s", seed, step, diff)
+				t.Errorf("seed %d, step %d: %s", seed, step, diff)
+				break
 			}
 		}
 	}
@@ -160,6 +171,35 @@ func TestATransactionKeepsANameThatAnotherCommits(t *testing.T) {
 	}
 	if _, err := d.define(c, metastore.CatalogChange{View: c.viewOf(own)}); sqlstate.CodeOf(err) != sqlstate.DuplicateTable {
 		t.Errorf("the next change: %v", err)
+	}
+}
+
+func TestARivalForANameKeepsItsForeignKeys(t *testing.T) {
+	for _, role := range []string{"parent", "child"} {
+		c, d := newLargeCatalog(t, 0), drafting{txn: "own"}
+		parent, child := metastoretest.PlainTable("parent", 1), metastoretest.PlainTable("child", 1)
+		parent.PrimaryKey = []int{0}
+		parent = c.do(metastore.CreateTable{Table: parent}).Table
+		lock := c.do(metastore.LockTable{ID: parent.ID, Version: parent.Version}).Table.Lock
+		child.ForeignKeys = []catalog.ForeignKey{{Name: "up", Columns: []int{1}, Parent: parent.ID, ParentColumns: []int{1}}}
+		child = c.do(metastore.CreateTable{Table: child, ParentLocks: &metastore.ParentLocks{Epochs: []uint64{lock.Epoch}}}).Table
+		c.do(metastore.UnlockTable{ID: parent.ID, Epoch: lock.Epoch})
+		own := c.create(false, false)
+		if _, err := d.define(c, metastore.CatalogChange{Comment: &metastore.Comment{Relation: own.ID, Text: "mine"}}); err != nil {
+			t.Fatal(err)
+		}
+		rival, _ := c.s.Snapshot().TableNamed(own.Schema, role)
+		c.do(renaming(own.ID, "old").Rename)
+		for _, holder := range []*catalog.Table{own, rival} {
+			c.do(renaming(rival.ID, holder.Name).Rename)
+			s := d.preview.Apply(c.s.Snapshot())
+			if found, ok := s.TableNamed(holder.Schema, holder.Name); !ok || found.ID != holder.ID {
+				t.Errorf("%s: the name %s leads to %v", role, holder.Name, found)
+			}
+			if keys := append(s.ReferencesFrom(child.ID), s.ReferencesTo(parent.ID)...); len(keys) != 2 || keys[0].Hidden || keys[1].Hidden {
+				t.Errorf("%s as %s: references %+v", role, holder.Name, keys)
+			}
+		}
 	}
 }
 
