@@ -16,6 +16,9 @@ import (
 // lockPoll is how often a waiting statement checks the lock in the gateway's metadata.
 const lockPoll = 10 * time.Millisecond
 
+// lockRecheck is the pause after the meta group could not confirm that a lock has expired.
+const lockRecheck = 200 * time.Millisecond
+
 type lockedError struct {
 	error
 	table catalog.TableID
@@ -61,9 +64,7 @@ func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waite
 			return err
 		}
 		now := time.Now().UnixMilli()
-		if expired, err := c.lockExpired(ctx, waiter, t.Lock, now); err != nil {
-			return err
-		} else if expired {
+		if c.lockExpired(ctx, waiter, t.Lock, now) {
 			request := metastore.UnlockTable{ID: id, Epoch: t.Lock.Epoch, ExpiredUnixMS: now}
 			var reply metastore.TableReply
 			if err := c.Meta(ctx, request, &reply); err != nil {
@@ -79,9 +80,9 @@ func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waite
 
 // lockExpired reports whether a lock may be released. A transaction renews only one of its locks, which keeps the others.
 // If it waits for its own lock, it has failed to release that.
-func (c *Client) lockExpired(ctx context.Context, waiter LockWaiter, lock *catalog.WriteLock, now int64) (bool, error) {
+func (c *Client) lockExpired(ctx context.Context, waiter LockWaiter, lock *catalog.WriteLock, now int64) bool {
 	if now < lock.UntilUnixMS || lock.Holder == "" || waiter != nil && waiter.ID() == lock.Holder {
-		return now >= lock.UntilUnixMS, nil
+		return now >= lock.UntilUnixMS
 	}
 	renewed := func(snap *Snapshot) bool {
 		return slices.ContainsFunc(metastore.TablesWith(snap.Meta, metastore.IsLocked), func(t *catalog.Table) bool {
@@ -89,10 +90,16 @@ func (c *Client) lockExpired(ctx context.Context, waiter LockWaiter, lock *catal
 		})
 	}
 	if renewed(c.Current()) {
-		return false, nil
+		return false
 	}
-	fresh, err := c.Fresh(ctx)
-	return err == nil && !renewed(fresh), err
+	asking, cancel := context.WithTimeout(ctx, MetaTimeout)
+	defer cancel()
+	if err := c.Refresh(asking, false); err != nil { // Stale metadata may lack a renewal.
+		c.log.Debug("checking whether a write lock has expired", "err", err)
+		retry.Sleep(ctx, lockRecheck)
+		return false
+	}
+	return !renewed(c.Current())
 }
 
 // Latest returns the snapshot's version of a table. That has another id if ALTER TABLE has

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"skein/catalog"
@@ -34,18 +33,19 @@ type Executor struct {
 	txns    *txn.Manager
 	commits *twophase.Client
 	log     *slog.Logger
-	// renewed maps the id of a transaction to the locked table whose lease stands for all its locks.
-	renewed sync.Map
+	leases  *lockLeases
 }
 
 // New returns an Executor.
 func New(cfg Config) *Executor {
-	return &Executor{
+	e := &Executor{
 		cluster: cfg.Cluster,
 		txns:    cfg.Transactions,
 		commits: cfg.Commits,
 		log:     cfg.Logger,
 	}
+	e.leases = newLockLeases(e)
+	return e
 }
 
 // CreateTable creates a table and waits until its tablets have leaders. A hidden

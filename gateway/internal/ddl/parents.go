@@ -48,7 +48,7 @@ func (e *Executor) lockParents(ctx context.Context, tx *txn.Transaction, parents
 		epoch = locked.Lock.Epoch
 		err := e.lockParents(ctx, tx, parents[1:], append(epochs, epoch), f)
 		if err == nil {
-			e.unlock(ctx, locked)
+			e.unlock(context.WithoutCancel(ctx), locked)
 		}
 		return err
 	})

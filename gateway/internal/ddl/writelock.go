@@ -2,12 +2,10 @@ package ddl
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
-	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
@@ -52,15 +50,7 @@ func (e *Executor) acquire(ctx context.Context, tx *txn.Transaction, t *catalog.
 	if err != nil {
 		return nil, err
 	}
-	renewing, stop := context.WithCancel(lasting)
-	var renewals sync.WaitGroup
-	renewals.Go(func() { e.renew(renewing, locked, holder) })
-	held := &txn.TableLock{Table: locked, Release: func(committed bool) {
-		stop()
-		if renewals.Wait(); !committed {
-			e.unlock(lasting, locked)
-		}
-	}}
+	held := &txn.TableLock{Table: locked, Release: e.leases.keep(lasting, locked)}
 	if err = e.cluster.SyncVersion(ctx, locked.Version); err == nil && fence {
 		held.LastCommit, err = e.commits.Fence(ctx, locked)
 	}
@@ -71,21 +61,16 @@ func (e *Executor) acquire(ctx context.Context, tx *txn.Transaction, t *catalog.
 	return held, nil
 }
 
-// renew extends the lease of a lock until ctx ends. The locks of a transaction last as long as any of them, so only one
-// is renewed. Another takes over if that one is released or lost.
-func (e *Executor) renew(ctx context.Context, locked *catalog.Table, holder string) {
-	defer e.renewed.CompareAndDelete(holder, locked)
-	for retry.Sleep(ctx, lockRenewal); ctx.Err() == nil; retry.Sleep(ctx, lockRenewal) {
-		if holder != "" && e.cluster.Current().Meta.Compatibility.Open(compat.LargeCatalogs) {
-			if chosen, _ := e.renewed.LoadOrStore(holder, locked); chosen != locked {
-				continue
-			}
-		}
-		if _, err := e.lock(ctx, locked, holder); err != nil { // The commit detects a lost lock.
-			e.renewed.CompareAndDelete(holder, locked)
-			e.log.Debug("renewing a write lock", "table", locked.QualifiedName(), "err", err)
-		}
+func (e *Executor) sharesLeases() bool {
+	return e.cluster.Current().Meta.Compatibility.Open(compat.LargeCatalogs)
+}
+
+func (e *Executor) renew(ctx context.Context, locked *catalog.Table) bool {
+	_, err := e.lock(ctx, locked, locked.Lock.Holder)
+	if err != nil { // The commit detects a lost lock.
+		e.log.Debug("renewing a write lock", "table", locked.QualifiedName(), "err", err)
 	}
+	return err == nil
 }
 
 // lock takes the lock of an unlocked table, or renews that of a locked one.
@@ -100,11 +85,12 @@ func (e *Executor) lock(ctx context.Context, t *catalog.Table, holder string) (*
 	return reply.Table, err
 }
 
-func (e *Executor) unlock(ctx context.Context, locked *catalog.Table) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.MetaTimeout)
+func (e *Executor) unlock(ctx context.Context, locked *catalog.Table) bool {
+	ctx, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
 	defer cancel()
-	request := metastore.UnlockTable{ID: locked.ID, Epoch: locked.Lock.Epoch}
-	if err := e.cluster.Apply(ctx, request); err != nil {
-		e.log.Warn("a write lock could not be released and will expire", "table", locked.QualifiedName(), "err", err)
+	err := e.cluster.Apply(ctx, metastore.UnlockTable{ID: locked.ID, Epoch: locked.Lock.Epoch})
+	if err != nil {
+		e.log.Warn("a write lock could not be released yet", "table", locked.QualifiedName(), "err", err)
 	}
+	return err == nil
 }

@@ -43,6 +43,8 @@ type Worker struct {
 	OnLock func(*pb.LockRequest) (*pb.LockResponse, error)
 	// OnKeep receives the heartbeats and the ends of transactions.
 	OnKeep func(*pb.KeepRequest)
+	// OnMeta may fail any meta command.
+	OnMeta func(command string) error
 	// OnPreview answers a transaction's changes of the catalog.
 	OnPreview func([]metastore.CatalogChange) (*metastore.Preview, error)
 	// OnDrop receives the id of a table to drop.
@@ -188,6 +190,11 @@ func (w *Worker) report() *flightproto.WorkerStatus {
 }
 
 func (w *Worker) meta(ctx context.Context, request *pb.MetaRequest) ([]byte, error) {
+	if w.OnMeta != nil {
+		if err := w.OnMeta(request.GetCommand()); err != nil {
+			return nil, err
+		}
+	}
 	switch request.GetCommand() {
 	case metastore.CallSnapshot:
 		var r metastore.SnapshotRequest
