@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"flag"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -100,4 +101,27 @@ func TestUpgradeOfFormat1(t *testing.T) {
 		u.launch(strings.Fields("--name gated --schema gated "+flags)...).AwaitRefusal("55000", "finalize")
 	}
 	u.finish()
+}
+
+// The definitions of this migration exceed the 1 MiB that a transaction may have before the finalization.
+func TestALargeMigrationBeforeTheFinalization(t *testing.T) {
+	t.Parallel()
+	p := &pair{postgres: startPostgres(t), data: harness.Unpack(t, "512b66b", "dev"), addr: harness.FreePorts(t, 1)[0]}
+	p.startSkein()
+	var columns, tables, migration []string
+	for i := range 300 {
+		columns = append(columns, fmt.Sprintf("c%060d int", i))
+	}
+	for i := range 40 {
+		p.sql(fmt.Sprintf("CREATE TABLE wide%d (id int PRIMARY KEY, %s)", i, strings.Join(columns, ", ")))
+		tables = append(tables, fmt.Sprint("wide", i))
+		migration = append(migration, fmt.Sprintf("ALTER TABLE wide%d ADD added int DEFAULT 1; INSERT INTO wide%[1]d VALUES (1)", i))
+	}
+	m := p.follow("--tables", strings.Join(tables, ","))
+	p.sql(strings.Join(migration, "; "))
+	for _, table := range tables {
+		p.sameRows("SELECT count(*)::text FROM "+table, "SELECT count(*)::text FROM "+table)
+	}
+	harness.ExpectRows(t, p.skein, "SELECT count(*) FROM information_schema.columns WHERE column_name = 'added'", "40")
+	steady(t, m)
 }

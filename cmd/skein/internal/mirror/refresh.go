@@ -8,10 +8,15 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"skein/cmd/skein/internal/pgsource"
+	"skein/internal/base/compat"
 )
 
 // maxHeldBytes bounds the WAL of a transaction that changes columns.
 const maxHeldBytes = 1 << 30
+
+// maxHeldTables bounds the tables that it alters while the gate compat.LargeCatalogs is closed. Its definitions must
+// then fit into 1 MiB, and each statement takes longer with every altered table.
+const maxHeldTables = 16
 
 // redefine returns the definitions that have changed in the catalog, the errors of the tables that need a new copy
 // instead, and the end of the WAL after the catalog was read.
@@ -56,7 +61,8 @@ func (f *follower) redefine(ctx context.Context, entries []*entry) (map[*entry]*
 }
 
 // alterTables gives the tables their current columns, ahead of the stream. Older tuples are mapped to these columns.
-// The changes commit together with the source transactions that made them, unless that exceeds maxHeldBytes.
+// The changes commit together with the source transactions that made them, unless that exceeds maxHeldBytes or
+// maxHeldTables.
 func (f *follower) alterTables(ctx context.Context) error {
 	next, problems, flushed, err := f.redefine(ctx, f.entries)
 	if err != nil {
@@ -70,17 +76,8 @@ func (f *follower) alterTables(ctx context.Context) error {
 			return asTableError(e, err)
 		}
 	}
-	for e, t := range next {
-		if !t.sameColumns(e.Table) {
-			f.logf("following a change of the columns of %s", e)
-			if err := f.begin(ctx); err != nil {
-				return err
-			}
-			if err := f.target.alter(ctx, e.Table, t, false); err != nil {
-				return asTableError(e, err)
-			}
-		}
-		f.adopt(e, t)
+	if err := alterEach(ctx, f, next); err != nil {
+		return err
 	}
 	for _, e := range f.entries {
 		f.warnOfColumns(e)
@@ -93,6 +90,34 @@ func (f *follower) alterTables(ctx context.Context) error {
 	}
 	f.holdUntil = flushed
 	return f.target.recordIDs(ctx, f.entries)
+}
+
+// alterEach applies new definitions, and leaves the last transaction open.
+func alterEach(ctx context.Context, f *follower, next map[*entry]*table) (err error) {
+	together, altered := len(next) <= maxHeldTables, 0
+	if !together {
+		if together, err = gateOpen(ctx, f.target.target, compat.LargeCatalogs); err != nil {
+			return err
+		}
+	}
+	for e, t := range next {
+		if !t.sameColumns(e.Table) {
+			if altered++; !together && altered > maxHeldTables {
+				if err := f.commitColumns(ctx); err != nil {
+					return err
+				}
+			}
+			f.logf("following a change of the columns of %s", e)
+			if err := f.begin(ctx); err != nil {
+				return err
+			}
+			if err := f.target.alter(ctx, e.Table, t, false); err != nil {
+				return asTableError(e, err)
+			}
+		}
+		f.adopt(e, t)
+	}
+	return nil
 }
 
 func (f *follower) commitColumns(ctx context.Context) error {

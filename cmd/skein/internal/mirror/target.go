@@ -63,11 +63,19 @@ func (t *target) allowedFormat(ctx context.Context) (int, error) {
 	if !t.finalized {
 		return 1, nil
 	}
-	rows, err := t.query(ctx, "SELECT min(active_version)::text FROM skein.versions", nil)
-	if err != nil || !(compat.Cluster{Active: int(rows[0][0].integer())}).Open(compat.MirroredPartitions) {
+	if open, err := gateOpen(ctx, t, compat.MirroredPartitions); !open {
 		return 2, err
 	}
 	return stateVersion, nil
+}
+
+// gateOpen reports whether the server has opened a gate that is newer than release 0.4.
+func gateOpen(ctx context.Context, t *target, gate compat.Gate) (bool, error) {
+	if !t.finalized {
+		return false, nil
+	}
+	rows, err := t.query(ctx, "SELECT min(active_version)::text FROM skein.versions", nil)
+	return err == nil && compat.Cluster{Active: int(rows[0][0].integer())}.Open(gate), err
 }
 
 // setMarker sets the session's marker, if the server supports read-only tables.
