@@ -33,6 +33,7 @@ func (g gateChecks) whileMixed() {
 	g.declaredWhileMixed()
 	g.filesWhileMixed()
 	g.rangesWhileMixed()
+	g.expectSharedCatalog()
 	runEach(g.T, g.client(), shortTables, 3)
 	g.payEverywhere()
 	checkGatedForms(fileQueries{g.T, harness.Dial(g.T, g.Flights[0])}, false)
@@ -48,6 +49,21 @@ func (g gateChecks) whileMixed() {
 func (g gateChecks) expectTopValues() {
 	for _, gateway := range g.Flights {
 		harness.ExpectAnswer(g.T, harness.Dial(g.T, gateway), "SELECT (max(id, 3))[3], (arg_min(id, -id, 2))[2] FROM digits", "28,29")
+	}
+}
+
+// expectSharedCatalog checks that each gateway sees the other's DDL, which arrives in another form behind compat.CatalogDeltas.
+func (g gateChecks) expectSharedCatalog() {
+	for i, gateway := range g.Flights {
+		writer, reader := harness.Dial(g.T, gateway), harness.Dial(g.T, g.Flights[(i+1)%len(g.Flights)])
+		harness.MustExec(g.T, writer, "CREATE SCHEMA deltas; CREATE TABLE deltas.t (id serial); INSERT INTO deltas.t DEFAULT VALUES; CREATE VIEW deltas.v AS SELECT id FROM deltas.t")
+		harness.ExpectAnswer(g.T, reader, "TABLE deltas.v", "1")
+		harness.MustExec(g.T, writer, "ALTER TABLE deltas.t ADD n int DEFAULT 2; ALTER TABLE deltas.t RENAME TO u; DROP VIEW deltas.v")
+		harness.ExpectAnswer(g.T, reader, "TABLE deltas.u", "1,2")
+		harness.Refused(g.T, reader, "TABLE deltas.t", "42P01")
+		harness.Refused(g.T, reader, "TABLE deltas.v", "42P01")
+		harness.MustExec(g.T, writer, "DROP SCHEMA deltas CASCADE")
+		harness.ExpectAnswer(g.T, reader, "SELECT count(*) FROM information_schema.tables WHERE table_schema = 'deltas'", "0")
 	}
 }
 
@@ -81,6 +97,7 @@ func (g gateChecks) afterFinalization() {
 	g.declaredAfterFinalization()
 	g.filesAfterFinalization()
 	g.rangesAfterFinalization()
+	g.expectSharedCatalog()
 	g.payEverywhere()
 	checkGatedForms(fileQueries{g.T, g.client()}, true)
 	for _, statement := range gatedOverFlight {
