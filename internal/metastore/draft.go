@@ -65,6 +65,7 @@ func ExtendPreview(before *Preview, r DraftReply) *Preview {
 	p := *r.Preview
 	p.overlay, p.Dropped = before.overlay, slices.Sorted(slices.Values(p.Dropped))
 	p.Relations = slices.SortedFunc(slices.Values(p.Relations), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	p.originals = before.originals
 	var maybeGone []catalog.SequenceID
 	if t := r.Touched; t != nil {
 		relations := before.relations().then(relationList.Order, t.Relations, p.relations())
@@ -88,6 +89,18 @@ func ExtendPreview(before *Preview, r DraftReply) *Preview {
 		}
 	}
 	return &p
+}
+
+// NoteRewrites lets the copies that some changes have rewritten tables into keep the committed grants of those tables. p
+// is a result of ExtendPreview that is not shared yet.
+func NoteRewrites(p *Preview, changes []CatalogChange) {
+	for _, c := range changes {
+		if c.Alter != nil && c.Copy != 0 && !c.Alter.Restores {
+			originals := map[catalog.TableID]catalog.TableID{c.Copy: cmp.Or(p.originals[c.Alter.ID], c.Alter.ID)}
+			maps.Copy(originals, p.originals)
+			p.originals = originals
+		}
+	}
 }
 
 // withStoredKeys returns the union of two maps, and modifies neither. An absent table has no keys.

@@ -62,12 +62,23 @@ func (o *overlay) apply(p *Preview, s *MetaSnapshot) *MetaSnapshot {
 func (o *overlay) applyRelations(p *Preview, s, out *MetaSnapshot) []*catalog.Table {
 	last := cmp.Or(o.preview, &Preview{})
 	stale := append(differingKeys(hiddenList.Order, cmp.Or(o.committed, s).Hidden, s.Hidden), differingKeys(keyOrder[catalog.TableID](), last.Drafts, p.Drafts)...)
+	for id, original := range p.originals {
+		was, _ := cmp.Or(o.committed, s).Table(original)
+		if now, _ := s.Table(original); now != was {
+			stale = append(stale, id)
+		}
+	}
 	var tables, views []*catalog.Table
 	out.Tables, tables = o.tables.update(relationList.Order, s.Tables, p.relations(), stale, func(changed, _ *catalog.Table) *catalog.Table {
-		if stored, ok := s.Table(changed.ID); ok {
-			return p.Table(stored)
+		stored, ok := s.Table(changed.ID)
+		if !ok {
+			return nil
 		}
-		return nil
+		t := p.Table(stored)
+		if original, ok := s.Table(p.originals[t.ID]); ok && t != stored { // A rewrite keeps the ids of the columns.
+			t.ACL = original.ACL
+		}
+		return t
 	})
 	out.Views, views = o.views.update(relationList.Order, s.Views, p.relations(), nil, mergeView)
 

@@ -48,6 +48,8 @@ type Preview struct {
 	// Positions are those of the sequences that are private to the transaction. The gateway sets them.
 	Positions map[catalog.SequenceID]*sequences.Position `json:"-"`
 
+	// originals has, for each table that a rewrite has made, the table from before the first rewrite. See NoteRewrites.
+	originals map[catalog.TableID]catalog.TableID
 	// overlay is nil unless ExtendPreview has made the Preview. All its lists are then sorted.
 	overlay *overlay
 }

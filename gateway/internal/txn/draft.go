@@ -48,7 +48,9 @@ func (c *CatalogChanges) extend(ctx context.Context, changes []metastore.Catalog
 	if err != nil {
 		return draft{}, nil, err
 	}
-	return draft{metastore.ExtendPreview(last.preview, reply), reply.Step, last.bytes + len(encoded)}, reply.Preview, nil
+	next := metastore.ExtendPreview(last.preview, reply)
+	metastore.NoteRewrites(next, changes)
+	return draft{next, reply.Step, last.bytes + len(encoded)}, reply.Preview, nil
 }
 
 // extendOnWorker sends only the new changes, unless the worker cannot continue the last draft.
