@@ -196,7 +196,7 @@ func newPlanner(nodes []Node, tablets []Tablet, limits Limits) *planner {
 			}
 		}
 		if n := p.node(t.Leader); n != nil {
-			n.leaderCost += cost
+			n.leaderCost += p.leadCost(t)
 		}
 	}
 	return p
@@ -311,9 +311,9 @@ func (p *planner) transfer(t *Tablet, to *nodeState) {
 
 func (p *planner) setLeader(t *Tablet, id catalog.NodeID) {
 	if from := p.node(t.Leader); from != nil {
-		from.leaderCost -= p.cost[t.ID]
+		from.leaderCost -= p.leadCost(t)
 	}
-	p.node(id).leaderCost += p.cost[t.ID]
+	p.node(id).leaderCost += p.leadCost(t)
 	p.led.reassign(t, t.Leader, id)
 	t.Leader = id
 }
@@ -419,6 +419,21 @@ func (p *planner) slack() int64 {
 	return all / max(keep, 1) / 20
 }
 
+// Among more than manyTablets, the leadership of a table below smallTable bytes and without load costs nothing. Its
+// tablet sleeps, and evening out thousands of those would keep an idle cluster busy for minutes.
+const (
+	manyTablets = 1024
+	smallTable  = 1 << 20
+)
+
+// leadCost is the cost of leading a tablet.
+func (p *planner) leadCost(t *Tablet) int64 {
+	if len(p.tablets) > manyTablets && t.Load == 0 && t.Bytes < smallTable && t.Set == 0 && t.Anchor == 0 {
+		return 0
+	}
+	return p.cost[t.ID]
+}
+
 // lead balances the cost of leaderships by transfers, with the same rule as even.
 func (p *planner) lead() {
 	var all int64
@@ -433,6 +448,9 @@ func (p *planner) lead() {
 			to     *nodeState
 		}
 		for _, t := range p.tablets {
+			if p.leadCost(t) == 0 {
+				continue
+			}
 			from := p.node(t.Leader)
 			if from == nil || !p.optional(t) || !slices.Contains(t.Replicas, t.Leader) {
 				continue

@@ -217,3 +217,18 @@ func TestPlansConverge(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyUsedLeadershipsAreBalancedAmongManyTablets(t *testing.T) {
+	nodes := []Node{{ID: 1, Takes: true, Keeps: true}, {ID: 2, Takes: true, Keeps: true}}
+	tablets := make([]Tablet, manyTablets+1)
+	for i := range tablets {
+		tablets[i] = Tablet{ID: catalog.TabletID(i + 1), Replicas: []catalog.NodeID{1, 2}, Leader: 1}
+	}
+	tablets[0].Load, tablets[1].Load = 100, 100
+	if got := Make(nodes, tablets, Limits{Transfers: 5}).Transfers; len(got) != 1 || got[0].Tablet > 2 {
+		t.Errorf("the transfers are %v, want one of the two used tablets", got)
+	}
+	if got := Make(nodes, tablets[1:], Limits{Transfers: 5}).Transfers; len(got) != 5 {
+		t.Errorf("among fewer tablets, the transfers are %v", got)
+	}
+}
