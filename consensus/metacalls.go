@@ -82,6 +82,9 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		})
 	case metastore.CallVersion:
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.SnapshotRequest) (_ metastore.WatchReply, err error) {
+			if r.Delta { // A gateway in this process is about to take the changes from the snapshot, with the sequences' positions.
+				defer m.blocks.suspend(ctx)()
+			}
 			if !r.Stale {
 				_, err = m.Snapshot(ctx)
 			}

@@ -86,7 +86,8 @@ func (c *Client) readSnapshot(ctx context.Context, addresses []string, stale boo
 // shareSnapshot is readSnapshot for a worker in this process, whose descriptors and indexes need no copy.
 func (c *Client) shareSnapshot(ctx context.Context, addresses []string, stale bool) (*metastore.MetaSnapshot, error) {
 	var reply metastore.WatchReply
-	if err := c.MetaAt(ctx, addresses, metastore.VersionRequest{Stale: stale}, &reply); err != nil {
+	// Delta tells this call from a ping, so that the worker first returns the unused values of sequences.
+	if err := c.MetaAt(ctx, addresses, metastore.VersionRequest{Stale: stale, Delta: true}, &reply); err != nil {
 		return nil, err
 	}
 	meta := metastore.ForGateway(c.localMeta())
