@@ -27,7 +27,9 @@ func RequestAfter(known *MetaSnapshot, stale bool) SnapshotRequest {
 
 // RequestWithoutTables asks any replica for the nodes, keys and settings. It claims to know all tables, so a worker of
 // any release omits their descriptors.
-func RequestWithoutTables() SnapshotRequest { return SnapshotRequest{Stale: true, Known: math.MaxUint64} }
+func RequestWithoutTables() SnapshotRequest {
+	return SnapshotRequest{Stale: true, Known: math.MaxUint64}
+}
 
 // ReplyTo answers a request from a snapshot. The reply has everything if the difference is not known.
 func ReplyTo(r SnapshotRequest, s *MetaSnapshot) *SnapshotReply {
