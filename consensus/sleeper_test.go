@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -58,9 +59,10 @@ func (c sleepCase) awaitAllQuiesced() {
 
 // vanish stops a node without a word to the others, as a machine that loses its power.
 func (c sleepCase) vanish(id catalog.NodeID) {
-	h := c.nodes[id].Host()
-	h.transport.Halt()
-	h.leaderships.replicas = newReplicaSet()
+	c.nodes[id].Host().transport.Halt()
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = c.nodes[id].Close(ended) // It has no time to transfer its leaderships, and stop waits for the rest.
 	c.stop(id)
 }
 
