@@ -98,13 +98,16 @@ func (t sqlType) byValue() bool { return t.length > 0 && t.length <= 8 }
 // firstTypeRoutine begins the identifiers of typeRoutines.
 const firstTypeRoutine = 5000
 
+// binaryPseudoTypes are the pseudo-types that have a binary format.
+var binaryPseudoTypes = []string{"anyarray", "anycompatiblearray", "cstring", "pg_ddl_command", "record", "void"}
+
 // typeRoutines has the identifiers of the functions that pg_type names. Clients choose their codecs by these
 // names. No statement can call the functions.
 var typeRoutines = sync.OnceValue(func() map[string]int64 {
 	oids := map[string]int64{"array_subscript_handler": firstTypeRoutine}
 	for _, t := range append([]pgtypes.Type{{Input: "array_in"}, {Input: "enum_in"}}, pgtypes.BuiltIn()...) {
 		suffixes := []string{"in", "out", "recv", "send"}
-		if slices.Contains([]string{"aclitem", "any", "anyelement", "anyenum", "internal"}, t.Name) { // no binary format
+		if t.Name == "aclitem" || t.Category == 'P' && !slices.Contains(binaryPseudoTypes, t.Name) { // no binary format
 			suffixes = suffixes[:2]
 		}
 		for _, suffix := range suffixes {

@@ -14,8 +14,8 @@ type Type struct {
 	Input string
 }
 
-// BuiltIn lists the types that a column, a parameter or a catalog can have, and the pseudo-types
-// of function signatures. Callers must not change the list.
+// BuiltIn lists the types that a column, a parameter or a catalog can have, and all pseudo-types.
+// Callers must not change the list.
 func BuiltIn() []Type { return builtIn }
 
 var builtIn = []Type{
@@ -32,8 +32,11 @@ var builtIn = []Type{
 	{26, 1028, "oid", "oid", 4, 'N', 'i', 'p', "oidin"},
 	{28, 1011, "xid", "xid", 4, 'U', 'i', 'p', "xidin"},
 	{30, 1013, "oidvector", "oidvector", -1, 'A', 'i', 'p', "oidvectorin"},
+	{32, 0, "pg_ddl_command", "pg_ddl_command", 8, 'P', 'd', 'p', "pg_ddl_command_in"},
 	{114, 199, "json", "json", -1, 'U', 'i', 'x', "json_in"},
 	{194, 0, "pg_node_tree", "pg_node_tree", -1, 'Z', 'i', 'x', "pg_node_tree_in"},
+	{269, 0, "table_am_handler", "table_am_handler", 4, 'P', 'i', 'p', "table_am_handler_in"},
+	{325, 0, "index_am_handler", "index_am_handler", 4, 'P', 'i', 'p', "index_am_handler_in"},
 	{700, 1021, "float4", "real", 4, 'N', 'i', 'p', "float4in"},
 	{701, 1022, "float8", "double precision", 8, 'N', 'd', 'p', "float8in"},
 	{705, 0, "unknown", "unknown", -2, 'X', 'c', 'p', "unknownin"},
@@ -54,13 +57,26 @@ var builtIn = []Type{
 	{2276, 0, "any", `"any"`, 4, 'P', 'i', 'p', "any_in"},
 	{2277, 0, "anyarray", "anyarray", -1, 'P', 'd', 'x', "anyarray_in"},
 	{2278, 0, "void", "void", 4, 'P', 'i', 'p', "void_in"},
+	{2279, 0, "trigger", "trigger", 4, 'P', 'i', 'p', "trigger_in"},
+	{2280, 0, "language_handler", "language_handler", 4, 'P', 'i', 'p', "language_handler_in"},
 	{2281, 0, "internal", "internal", 8, 'P', 'd', 'p', "internal_in"},
 	{2283, 0, "anyelement", "anyelement", 4, 'P', 'i', 'p', "anyelement_in"},
+	{2776, 0, "anynonarray", "anynonarray", 4, 'P', 'i', 'p', "anynonarray_in"},
 	{2950, 2951, "uuid", "uuid", 16, 'U', 'c', 'p', "uuid_in"},
+	{3115, 0, "fdw_handler", "fdw_handler", 4, 'P', 'i', 'p', "fdw_handler_in"},
+	{3310, 0, "tsm_handler", "tsm_handler", 4, 'P', 'i', 'p', "tsm_handler_in"},
 	{3500, 0, "anyenum", "anyenum", 4, 'P', 'i', 'p', "anyenum_in"},
 	{3802, 3807, "jsonb", "jsonb", -1, 'U', 'i', 'x', "jsonb_in"},
+	{3831, 0, "anyrange", "anyrange", -1, 'P', 'd', 'x', "anyrange_in"},
+	{3838, 0, "event_trigger", "event_trigger", 4, 'P', 'i', 'p', "event_trigger_in"},
 	{4089, 4090, "regnamespace", "regnamespace", 4, 'N', 'i', 'p', "regnamespacein"},
 	{4096, 4097, "regrole", "regrole", 4, 'N', 'i', 'p', "regrolein"},
+	{4537, 0, "anymultirange", "anymultirange", -1, 'P', 'd', 'x', "anymultirange_in"},
+	{4538, 0, "anycompatiblemultirange", "anycompatiblemultirange", -1, 'P', 'd', 'x', "anycompatiblemultirange_in"},
+	{5077, 0, "anycompatible", "anycompatible", 4, 'P', 'i', 'p', "anycompatible_in"},
+	{5078, 0, "anycompatiblearray", "anycompatiblearray", -1, 'P', 'd', 'x', "anycompatiblearray_in"},
+	{5079, 0, "anycompatiblenonarray", "anycompatiblenonarray", 4, 'P', 'i', 'p', "anycompatiblenonarray_in"},
+	{5080, 0, "anycompatiblerange", "anycompatiblerange", -1, 'P', 'd', 'x', "anycompatiblerange_in"},
 }
 
 // Named returns the built-in type with a name in pg_type.
