@@ -51,6 +51,9 @@ func (o *overlay) apply(p *Preview, s *MetaSnapshot) *MetaSnapshot {
 	out.Objects, _ = o.objects.update(objectList.Order, s.Objects, p.objects(), nil, mergeObject)
 	out.Schemas, _ = o.schemas.update(schemaList.Order, s.Schemas, p.Schemas, nil, p.mergeSchema)
 	out.Users, _ = o.users.update(userList, s.Users, p.Users, nil, mergeUser)
+	if p.DropsInitialSchema {
+		out.Policy = s.Policy.OrInitial().WithoutInitialSchema()
+	}
 	out.Comments = p.comments(s)
 	Index(&out, cmp.Or(o.result, s))
 	o.contested = shadowRivals(p, &out, append(put, o.contested...))

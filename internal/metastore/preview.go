@@ -39,6 +39,8 @@ type Preview struct {
 	Users     Difference[User, string]                       `json:"users,omitzero"` // without passwords
 	// ReplacedSchemas are the ids of the stored schemas that were dropped and created again.
 	ReplacedSchemas []uint64 `json:"replaced_schemas,omitempty"`
+	// DropsInitialSchema needs the gate compat.DroppedDefaultSchema.
+	DropsInitialSchema bool `json:"drops_initial_schema,omitempty"`
 	// Unmoved are no-op moves. They fail if another session has taken a value from a sequence that the last change
 	// restarts.
 	Unmoved []*sequences.Move `json:"unmoved,omitempty"`

@@ -1,6 +1,8 @@
 package metastore
 
 import (
+	"math"
+
 	"skein/catalog"
 	"skein/internal/privilege"
 )
@@ -12,8 +14,7 @@ const (
 	CmdDropSchema   = "drop_schema"   // DropSchema
 )
 
-// Schema is a name space of tables. catalog.DefaultSchema always exists and has
-// no record.
+// Schema is a name space of tables. The initial schema has no record: see IsInitialSchema.
 type Schema struct {
 	ID   uint64 `json:"id"`
 	Name string `json:"name"`
@@ -41,21 +42,45 @@ type DropSchema struct {
 
 func (DropSchema) Command() string { return CmdDropSchema }
 
+// IsInitialSchema reports whether a name is that of the schema public that a new cluster has, and that schema still
+// exists. The policy may be nil.
+func IsInitialSchema(p *privilege.Policy, name string) bool {
+	return name == catalog.DefaultSchema && !p.OrInitial().InitialSchemaDropped
+}
+
+// initialSchemaID differs from the id of every created schema.
+const initialSchemaID = math.MaxInt64
+
+// NoStandardComment is a key of MetaSnapshot.Comments that no schema has. It is present once the comment on the initial
+// schema has been removed.
+const NoStandardComment = "pg_no_standard_comment"
+
+// PostgresSchemaComment returns the comment on a schema. The initial schema begins with the one that pg_dump expects.
+func PostgresSchemaComment(s *MetaSnapshot, name string) string {
+	if s.Comments[name] == "" && s.Comments[NoStandardComment] == "" && IsInitialSchema(s.Policy, name) {
+		return "standard public schema"
+	}
+	return s.Comments[name]
+}
+
 // HasSchema reports whether a schema exists. It ignores temporary and system schemas.
 func (s *MetaSnapshot) HasSchema(name string) bool {
 	_, ok := schemaList.find(s.Schemas, s.by.schemas, name)
-	return ok || name == catalog.DefaultSchema
+	return ok || IsInitialSchema(s.Policy, name)
 }
 
-// SchemaID returns the id of a schema, or 0 if it has no record.
+// SchemaID returns the id of a schema, or 0 if HasSchema is false.
 func (s *MetaSnapshot) SchemaID(name string) uint64 {
+	if IsInitialSchema(s.Policy, name) {
+		return initialSchemaID
+	}
 	schema, _ := schemaList.find(s.Schemas, s.by.schemas, name)
 	return schema.ID
 }
 
 // SchemaACL returns the ACL of a schema.
 func (s *MetaSnapshot) SchemaACL(name string) *privilege.ACL {
-	if name == catalog.DefaultSchema {
+	if IsInitialSchema(s.Policy, name) {
 		return s.Policy.OrInitial().DefaultSchema
 	}
 	schema, _ := schemaList.find(s.Schemas, s.by.schemas, name)

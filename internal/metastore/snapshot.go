@@ -60,7 +60,7 @@ type MetaSnapshot struct {
 	Repairs []Repair `json:"repairs,omitempty"`
 	// Jobs are the running jobs and the newest finished ones, by id.
 	Jobs []Job `json:"jobs,omitempty"`
-	// Schemas are those besides catalog.DefaultSchema, by name.
+	// Schemas are those besides the initial schema, by name.
 	Schemas []Schema `json:"schemas,omitempty"`
 	// Moves are the replicas that are on their way to another node, by tablet.
 	Moves []Move `json:"moves,omitempty"`

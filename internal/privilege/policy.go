@@ -13,6 +13,10 @@ const (
 	// authentication act as it. Listings call it SystemName.
 	System     = ""
 	SystemName = "skein"
+	// Anonymous is the current user of those clients. In their statements it is a name of System.
+	Anonymous = "anonymous"
+	// DatabaseOwner is PostgreSQL's name for the role that owns the database.
+	DatabaseOwner = "pg_database_owner"
 	// Public has every role as a member.
 	Public = "public"
 	// Nobody is a role that has only the privileges of Public.
@@ -49,8 +53,10 @@ type Policy struct {
 	Members  []Membership `json:"members,omitempty"`
 	Defaults []Default    `json:"defaults,omitempty"`
 	Database *ACL         `json:"database"`
-	// DefaultSchema is the ACL of the schema public.
+	// DefaultSchema is the ACL of the initial schema: the schema public that a new cluster has.
 	DefaultSchema *ACL `json:"default_schema"`
+	// InitialSchemaDropped needs the gate compat.DroppedDefaultSchema. A later schema public is a created one.
+	InitialSchemaDropped bool `json:"initial_schema_dropped,omitempty"`
 	// Settings are ordered by role and name.
 	Settings []Setting `json:"settings,omitempty"`
 }
@@ -111,6 +117,12 @@ func (p Policy) WithoutMember(m Membership) *Policy {
 func (p Policy) WithoutRole(role string) *Policy {
 	p.Members = slices.DeleteFunc(slices.Clone(p.Members), func(m Membership) bool { return m.Role == role || m.Member == role })
 	return p.WithoutSettings(func(s Setting) bool { return s.Role == role })
+}
+
+// WithoutInitialSchema returns the policy of a cluster that has dropped its initial schema.
+func (p Policy) WithoutInitialSchema() *Policy {
+	p.DefaultSchema, p.InitialSchemaDropped = nil, true
+	return &p
 }
 
 // WithDefault returns the policy with a default granted or revoked.

@@ -80,6 +80,9 @@ const StoredForms Gate = 5
 // MirroredPartitions gates the format of a mirror's state that lists the partitions of its tables.
 const MirroredPartitions Gate = 5
 
+// DroppedDefaultSchema gates the removal of the schema public, and of its standard comment.
+const DroppedDefaultSchema Gate = 5
+
 // KeyRanges gates the scans and exchanges that divide rows by ranges of an integer column.
 const KeyRanges Gate = 5
 

@@ -94,6 +94,7 @@ func previewOthers(s, after *Set, p *metastore.Preview) {
 			p.ReplacedSchemas = append(p.ReplacedSchemas, stored.ID)
 		}
 	}
+	p.DropsInitialSchema = isInitialSchema(s, catalog.DefaultSchema) && !isInitialSchema(after, catalog.DefaultSchema)
 	p.Sequences = differenceOf(s.sequences.byID, after.sequences.byID)
 	p.Users = differenceOf(s.roles.users, after.roles.users)
 	for i := range p.Users.Changed {

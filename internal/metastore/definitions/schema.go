@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/access"
 	"skein/internal/metastore/journal"
@@ -33,7 +34,7 @@ var (
 )
 
 // schemaSet is the kind of schemas, and of the database, which has the name "". The database and
-// catalog.DefaultSchema have no record, and their ACLs are in the policy.
+// the initial schema have no record, and their ACLs are in the policy.
 type schemaSet struct {
 	standalone
 	*journal.Journal
@@ -47,6 +48,15 @@ func newSchemaSet(s *Set) kind {
 }
 
 func schemaRef(name string) ref { return ref{kind: schemaKind, name: name} }
+
+func isInitialSchema(s *Set, name string) bool {
+	return metastore.IsInitialSchema(s.roles.policy, name)
+}
+
+func hasSchema(s *Set, name string) bool {
+	_, created := s.schemas.byName.Lookup(name)
+	return created || isInitialSchema(s, name)
+}
 
 func (s *schemaSet) clone(into *Set) kind {
 	return &schemaSet{Journal: into.Journal, byName: s.byName.Clone(), comments: s.comments}
@@ -69,10 +79,14 @@ func (s *schemaSet) snapshot(snap *metastore.MetaSnapshot) {
 func (s *schemaSet) list(set *Set, in *scope) []entry {
 	p := set.roles.policy.OrInitial()
 	list := []entry{{Object: privilege.Object{Kind: privilege.Database}, ref: schemaRef(""), acl: p.Database, permanent: true}}
-	for _, schema := range append(s.inScope(in), metastore.Schema{Name: catalog.DefaultSchema, ACL: p.DefaultSchema}) {
+	schemas := s.inScope(in)
+	if !p.InitialSchemaDropped {
+		schemas = append(schemas, metastore.Schema{Name: catalog.DefaultSchema, ACL: p.DefaultSchema})
+	}
+	for _, schema := range schemas {
 		list = append(list, entry{
 			Object: privilege.Object{Kind: privilege.Schema, Name: schema.Name}, ref: schemaRef(schema.Name),
-			acl: schema.ACL, permanent: schema.Name == catalog.DefaultSchema,
+			acl: schema.ACL, permanent: isInitialSchema(set, schema.Name),
 		})
 	}
 	return list
@@ -86,11 +100,11 @@ func (*schemaSet) describe(r ref) string {
 }
 
 func (s *schemaSet) setACL(set *Set, r ref, acl *privilege.ACL) {
-	switch p := *set.roles.policy.OrInitial(); r.name {
-	case "":
+	switch p := *set.roles.policy.OrInitial(); {
+	case r.name == "":
 		p.Database = acl
 		set.roles.setPolicy(&p)
-	case catalog.DefaultSchema:
+	case isInitialSchema(set, r.name):
 		p.DefaultSchema = acl
 		set.roles.setPolicy(&p)
 	default:
@@ -104,13 +118,16 @@ func (s *schemaSet) comment(set *Set, r *metastore.Comment) (bool, *sqlstate.Err
 	if catalog.ReservedSchema(r.Schema) {
 		return true, sqlstate.New(sqlstate.InsufficientPrivilege, "schema %q belongs to the system", r.Schema)
 	}
-	if _, ok := s.byName.Lookup(r.Schema); !ok && r.Schema != "" && r.Schema != catalog.DefaultSchema {
+	if r.Schema != "" && !hasSchema(set, r.Schema) {
 		return true, undefinedSchema(r.Schema)
 	}
 	if err := checkCommentCapacity(set, len(r.Text)-len(s.comments[r.Schema])); err != nil {
 		return true, err
 	}
 	s.setComment(r.Schema, r.Text)
+	if r.Text == "" && isInitialSchema(set, r.Schema) && set.host.Compatibility().Open(compat.DroppedDefaultSchema) {
+		s.setComment(metastore.NoStandardComment, "true")
+	}
 	return true, nil
 }
 
@@ -137,10 +154,10 @@ func (s *schemaSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.
 		if r.kind != schemaKind {
 			continue
 		}
-		switch _, exists := s.byName.Lookup(r.name); {
-		case r.name == catalog.DefaultSchema || catalog.ReservedSchema(r.name):
+		switch {
+		case r.name == catalog.DefaultSchema && !set.host.Compatibility().Open(compat.DroppedDefaultSchema), catalog.ReservedSchema(r.name):
 			return sqlstate.New(sqlstate.FeatureNotSupported, "schema %q cannot be dropped: it belongs to the system", r.name)
-		case !exists:
+		case !hasSchema(set, r.name):
 			return undefinedSchema(r.name)
 		}
 		inside := members(set, r.name)
@@ -158,8 +175,7 @@ func (s *schemaSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.
 }
 
 func (s *schemaSet) remove(set *Set, r ref) {
-	schema, exists := s.byName.Lookup(r.name)
-	if !exists {
+	if !hasSchema(set, r.name) {
 		return
 	}
 	inside := members(set, r.name)
@@ -171,8 +187,12 @@ func (s *schemaSet) remove(set *Set, r ref) {
 	if p := set.roles.policy; p != nil {
 		set.roles.setPolicy(p.WithoutDefaults(func(d privilege.Default) bool { return d.Schema == r.name }))
 	}
+	if isInitialSchema(set, r.name) {
+		set.roles.setPolicy(set.roles.policy.OrInitial().WithoutInitialSchema())
+		return
+	}
+	s.Erase(recordSchema, s.byName.Get(r.name).ID)
 	s.byName.Delete(r.name)
-	s.Erase(recordSchema, schema.ID)
 }
 
 func dropSchema(s *Set, r *metastore.DropSchema) metastore.Answer {
@@ -197,7 +217,7 @@ func (s *schemaSet) setComment(name, text string) {
 }
 
 func schemaACL(s *Set, name string) *privilege.ACL {
-	if name == catalog.DefaultSchema {
+	if isInitialSchema(s, name) {
 		return s.roles.policy.OrInitial().DefaultSchema
 	}
 	return s.schemas.byName.Get(name).ACL
@@ -207,14 +227,13 @@ func createSchema(s *Set, r *metastore.CreateSchema) metastore.Answer {
 	if err := tablecheck.Name("schema", r.Name); err != nil {
 		return metastore.Reject(err)
 	}
-	_, taken := s.schemas.byName.Lookup(r.Name)
 	switch {
 	case r.Name == "":
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidSchemaName, "a schema needs a name"))
 	case catalog.ReservedSchema(r.Name):
 		return metastore.Reject(sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", r.Name).
 			WithHint("Names that begin with pg_, skein and information_schema belong to the system."))
-	case taken || r.Name == catalog.DefaultSchema:
+	case hasSchema(s, r.Name):
 		return metastore.Reject(sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", r.Name))
 	case s.schemas.byName.Len() >= maxSchemas:
 		return metastore.Reject(sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d schemas", s.schemas.byName.Len()))
@@ -240,7 +259,7 @@ func (s *Set) checkSchema(t *catalog.Table) *sqlstate.Error {
 	if t.Temporary != nil {
 		return s.leases.checkTemporary(t)
 	}
-	if _, ok := s.schemas.byName.Lookup(t.Schema); !ok && t.Schema != catalog.DefaultSchema {
+	if !hasSchema(s, t.Schema) {
 		return undefinedSchema(t.Schema)
 	}
 	return nil
