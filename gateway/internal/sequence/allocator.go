@@ -109,12 +109,20 @@ func (a *Allocator) drawCached(ctx context.Context, q *catalog.Sequence, least i
 
 // find returns a sequence of the current metadata, or nil.
 func (a *Allocator) find(id catalog.SequenceID) *catalog.Sequence {
-	all := a.cluster.Current().Meta.Sequences
+	if q := stateIn(a.cluster.Current().Meta, id); q != nil {
+		return &q.Sequence
+	}
+	return nil
+}
+
+// stateIn returns a sequence of a snapshot, or nil.
+func stateIn(meta *metastore.MetaSnapshot, id catalog.SequenceID) *metastore.SequenceState {
+	all := meta.Sequences
 	at, ok := slices.BinarySearchFunc(all, id, func(q *metastore.SequenceState, id catalog.SequenceID) int { return cmp.Compare(q.ID, id) })
 	if !ok {
 		return nil
 	}
-	return &all[at].Sequence
+	return all[at]
 }
 
 func (a *Allocator) set(ctx context.Context, id catalog.SequenceID, value int64, called bool) error {

@@ -41,6 +41,8 @@ type source struct {
 	byName  map[string]*use
 	uses    map[catalog.SequenceID]*use
 	last    *use // of the last nextval
+	// positions is the metadata that Position has read since the statement last moved a sequence, or nil.
+	positions *metastore.MetaSnapshot
 }
 
 // use is a statement's state for one sequence.
@@ -157,6 +159,7 @@ func (s *source) Next(ctx context.Context, name string, values []int64) error {
 		if u.denied.next != nil {
 			return u.denied.next
 		}
+		s.positions = nil
 		switch own, least := s.preview.Position(u.sequence.ID), min(growth*u.drawn, maxAhead); {
 		case own != nil:
 			err = drawOwn(own, values)
@@ -228,6 +231,7 @@ func (s *source) Set(ctx context.Context, name string, value int64, called bool)
 		if u.denied.set != nil {
 			return u.denied.set
 		}
+		s.positions = nil
 		var err error
 		if own := s.preview.Position(u.sequence.ID); own != nil {
 			err = own.Update(func(q *metastore.SequenceState) *sqlstate.Error { return sequences.Set(q, value, called) })
@@ -243,6 +247,39 @@ func (s *source) Set(ctx context.Context, name string, value int64, called bool)
 		}
 		return nil
 	})
+}
+
+func (s *source) Position(ctx context.Context, name string) (value int64, called bool, err error) {
+	err = s.with(ctx, name, func(u *use) (err error) {
+		switch own := s.preview.Position(u.sequence.ID); {
+		case u.denied.current != nil:
+			return u.denied.current
+		case own != nil:
+			value, called = own.Now()
+		case u.ahead.Count > 0: // The statement will give these back.
+			value, called = u.ahead.First-u.ahead.Increment, true
+		default:
+			value, called, err = s.sharedPosition(ctx, u.sequence)
+		}
+		return err
+	})
+	return value, called, err
+}
+
+// sharedPosition asks the meta group, because positions change without a new metadata version.
+func (s *source) sharedPosition(ctx context.Context, of *catalog.Sequence) (value int64, called bool, _ error) {
+	if s.positions == nil || stateIn(s.positions, of.ID) == nil {
+		snap, err := s.cluster.Fresh(ctx)
+		if err != nil {
+			return 0, false, err
+		}
+		s.positions = snap.Meta
+	}
+	q := stateIn(s.positions, of.ID)
+	if q == nil {
+		return 0, false, sqlstate.New(sqlstate.UndefinedTable, "another statement has dropped sequence %s", of.QualifiedName())
+	}
+	return q.Last, q.Called, nil
 }
 
 func (s *source) OwnedBy(ctx context.Context, table, column string) (string, error) {

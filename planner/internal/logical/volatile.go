@@ -13,7 +13,7 @@ func Volatile(function string) bool {
 // UsesSession reports whether a function needs the client's session.
 func UsesSession(function string) bool {
 	switch function {
-	case "currval", "lastval", "pg_get_serial_sequence", "current_setting":
+	case "currval", "lastval", "pg_get_serial_sequence", "sequence_position", "current_setting":
 		return true
 	}
 	return hasEffect(function)

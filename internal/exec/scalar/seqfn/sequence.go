@@ -24,9 +24,14 @@ type Source interface {
 	Last(ctx context.Context, values []int64) error
 	// Set moves a sequence to a value. With called set, the value counts as drawn.
 	Set(ctx context.Context, name string, value int64, called bool) error
+	// Position returns the value that any session has taken last from a sequence. It reports false if none has been taken.
+	Position(ctx context.Context, name string) (value int64, called bool, _ error)
 	// OwnedBy returns the name of the sequence that a column owns, or "".
 	OwnedBy(ctx context.Context, table, column string) (string, error)
 }
+
+// Position names the function behind pg_sequence_last_value. It takes the name of a sequence.
+const Position = "sequence_position"
 
 type sourceKey struct{}
 
@@ -55,6 +60,8 @@ func init() {
 			Overloads: []scalar.Overload{
 				form(bigint, set, scalar.Text, scalar.Int8), form(bigint, set, scalar.Text, scalar.Int8, scalar.Bool),
 			}},
+		&scalar.Function{Name: Position, Internal: true, Volatility: scalar.Volatile, MayBeNull: true,
+			Overloads: []scalar.Overload{form(bigint, position, scalar.Text)}},
 		&scalar.Function{Name: "pg_get_serial_sequence", Volatility: scalar.Volatile, MayBeNull: true,
 			Doc:       "The name of the sequence that a table's column owns, or NULL.",
 			Overloads: []scalar.Overload{form(scalar.Returns(catalog.Text), ownedBy, scalar.Text, scalar.Text)}},
@@ -118,6 +125,17 @@ func set(ctx context.Context, s Source, f *kernel.Frame) error {
 	return f.Each(func(i int) error {
 		out[i] = kernel.At[int64](f.Args[1], i)
 		return s.Set(ctx, string(f.Args[0].BytesAt(i)), out[i], len(f.Args) < 3 || kernel.At[byte](f.Args[2], i) != 0)
+	})
+}
+
+func position(ctx context.Context, s Source, f *kernel.Frame) error {
+	out, valid := kernel.FixedOut[int64](f), f.WritableValid()
+	return f.Each(func(i int) error {
+		value, called, err := s.Position(ctx, string(f.Args[0].BytesAt(i)))
+		if out[i] = value; !called {
+			bitutil.ClearBit(valid, i)
+		}
+		return err
 	})
 }
 
