@@ -18,6 +18,8 @@ type ForeignKey struct {
 	ParentColumns []int             `json:"parent_columns"`
 	OnDelete      ReferentialAction `json:"on_delete"`
 	OnUpdate      ReferentialAction `json:"on_update"`
+	// Deferral applies to new children and to NO ACTION. The other actions always run with their statement.
+	Deferral Deferral `json:"deferral,omitempty"`
 	// NotValid says that rows older than the constraint may violate it.
 	NotValid bool `json:"not_valid,omitempty"`
 	// Comment is the text of COMMENT ON CONSTRAINT.
@@ -56,7 +58,7 @@ func (r Reference) ChildOrdinals() []int { return r.Child.Ordinals(r.Key.Columns
 func (r Reference) ParentOrdinals() []int { return r.Parent.Ordinals(r.Key.ParentColumns) }
 
 // ParentKeyName returns the name of the primary key or unique index that has exactly the
-// referenced columns, or "" if there is none.
+// referenced columns, or "" if there is none. A deferrable key cannot be referenced.
 func (r Reference) ParentKeyName() string {
 	wanted := slices.Sorted(slices.Values(r.ParentOrdinals()))
 	matches := func(ordinals []int) bool { return slices.Equal(slices.Sorted(slices.Values(ordinals)), wanted) }
@@ -64,7 +66,7 @@ func (r Reference) ParentKeyName() string {
 		return r.Parent.PrimaryKeyName()
 	}
 	for _, x := range r.Parent.Indexes {
-		if x.Unique && !x.NotValid && !x.Computed() && matches(r.Parent.Ordinals(x.Columns)) {
+		if x.Unique && !x.NotValid && !x.Computed() && !x.Deferral.Deferrable() && matches(r.Parent.Ordinals(x.Columns)) {
 			return x.Name
 		}
 	}

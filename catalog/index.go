@@ -29,6 +29,8 @@ type Index struct {
 	Unique bool `json:"unique,omitempty"`
 	// Constraint says that the index was declared as a UNIQUE constraint.
 	Constraint bool `json:"constraint,omitempty"`
+	// Deferral is set only for a Constraint. A transaction may see duplicates in a deferrable one.
+	Deferral Deferral `json:"deferral,omitempty"`
 	// NotValid says that rows older than a unique index have not been checked yet.
 	NotValid bool `json:"not_valid,omitempty"`
 	// Comment is the text of COMMENT ON CONSTRAINT.
@@ -52,7 +54,7 @@ func (x Index) Rewritten(rewrite func(sql string) (string, error)) (_ Index, err
 	return x, err
 }
 
-// ComputedUniqueIndexes returns the unique indexes that UniqueKeys leaves out.
+// ComputedUniqueIndexes returns the unique indexes that are partial or have an expression.
 func (t *Table) ComputedUniqueIndexes() (list []Index) {
 	for _, x := range t.Indexes {
 		if x.Unique && x.Computed() {
@@ -81,13 +83,14 @@ func (t *Table) Ordinals(ids []int) []int {
 	return ordinals
 }
 
-// UniqueKeys returns the column ordinals of the primary key and of each unique index that is not computed.
+// UniqueKeys returns the column ordinals of the primary key and of each unique index that is neither computed nor
+// deferrable.
 func (t *Table) UniqueKeys() (keys [][]int) {
 	if len(t.PrimaryKey) > 0 {
 		keys = append(keys, t.PrimaryKey)
 	}
 	for _, x := range t.Indexes {
-		if x.Unique && !x.Computed() {
+		if x.Unique && !x.Computed() && !x.Deferral.Deferrable() {
 			keys = append(keys, t.Ordinals(x.Columns))
 		}
 	}

@@ -44,6 +44,7 @@ const (
 	byName termKind = iota
 	bySchema
 	byIndexName
+	byConstraintName // of a foreign key or a CHECK
 	byTablet
 	byParent
 	bySource
@@ -106,6 +107,12 @@ func relationTerms(terms []term, t *catalog.Table) []term {
 	}
 	for i := range t.Indexes {
 		terms = append(terms, nameTerm(byIndexName, t.Schema, t.Indexes[i].Name))
+	}
+	for i := range t.ForeignKeys {
+		terms = append(terms, nameTerm(byConstraintName, t.Schema, t.ForeignKeys[i].Name))
+	}
+	for i := range t.Checks {
+		terms = append(terms, nameTerm(byConstraintName, t.Schema, t.Checks[i].Name))
 	}
 	if t.View != nil {
 		for _, source := range t.View.Sources {

@@ -59,6 +59,16 @@ func TablesWithIndex(s *MetaSnapshot, schema, name string) []*catalog.Table {
 	return orderedByID(found)
 }
 
+// TablesWithConstraint returns the visible tables of a schema that have a constraint with a name.
+func TablesWithConstraint(s *MetaSnapshot, schema, name string) []*catalog.Table {
+	has := func(t *catalog.Table) bool {
+		_, exists := t.DeferralOf(name)
+		return exists && t.Schema == schema
+	}
+	keyed := slices.DeleteFunc(TablesWithIndex(s, schema, name), func(t *catalog.Table) bool { return !has(t) })
+	return orderedByID(append(keyed, relationList.all(s.Tables, s.by.tables, nameTerm(byConstraintName, schema, name), has)...))
+}
+
 // ViewsOn returns the views, including materialized ones, whose queries name a relation.
 func ViewsOn(s *MetaSnapshot, id catalog.TableID) []*catalog.Table {
 	reads := func(t *catalog.Table) bool {

@@ -47,6 +47,9 @@ const LockModes Gate = 5
 // DeclaredTypes gates what a definition records of its declaration: the spelling of types, and the options of indexes.
 const DeclaredTypes Gate = 5
 
+// DeferrableConstraints gates the foreign keys and UNIQUE constraints that are DEFERRABLE.
+const DeferrableConstraints Gate = 5
+
 // NumericChecks gates the casts, functions and column options that keep a number from losing digits.
 const NumericChecks Gate = 5
 
