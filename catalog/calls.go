@@ -18,7 +18,14 @@ type Calls struct {
 	Named []*Object `json:"named"`
 	// Inner are the functions that the bodies of Named call, at any depth.
 	Inner []*Object `json:"inner,omitempty"`
+	// Live marks a default that only a gateway can bind, with the writer's settings and the present definitions of
+	// its functions, which may read relations. Named then has only their signatures, and may be empty. Inner is nil.
+	// Live needs the gate compat.LiveDefaults.
+	Live bool `json:"live,omitempty"`
 }
+
+// IsLive is Live for a Calls that may be nil.
+func (c *Calls) IsLive() bool { return c != nil && c.Live }
 
 // All returns the named functions and the inner ones.
 func (c *Calls) All() []*Object {
@@ -42,7 +49,7 @@ func (c *Calls) Map(f func(*Object) *Object) *Calls {
 	if c == nil {
 		return nil
 	}
-	out := &Calls{Named: slices.Clone(c.Named), Inner: slices.Clone(c.Inner)}
+	out := &Calls{Named: slices.Clone(c.Named), Inner: slices.Clone(c.Inner), Live: c.Live}
 	for _, list := range [][]*Object{out.Named, out.Inner} {
 		for i, o := range list {
 			list[i] = f(o)
@@ -65,7 +72,7 @@ func (c *Calls) Overloaded() *Object {
 // Stale returns a copied function that has been dropped or changed in a catalog, or nil.
 func (c *Calls) Stale(object func(ObjectID) *Object) *Object {
 	for _, o := range c.All() {
-		if now := object(o.ID); now == nil || !o.Function.StandsFor(now.Function) || !slices.Equal(o.Function.Body.Objects, now.Function.Body.Objects) {
+		if now := object(o.ID); now == nil || !c.Live && (!o.Function.StandsFor(now.Function) || !slices.Equal(o.Function.Body.Objects, now.Function.Body.Objects)) {
 			return o
 		}
 	}
@@ -76,7 +83,7 @@ func (c *Calls) Stale(object func(ObjectID) *Object) *Object {
 // bodies call.
 func (f *Function) StandsFor(other *Function) bool {
 	return other != nil && f.Body.Query == other.Body.Query && f.Body.NumericRules == other.Body.NumericRules && len(other.Body.Sources) == 0 &&
-		f.Set == other.Set && f.Strict == other.Strict &&
+		f.Set == other.Set && f.Strict == other.Strict && f.Definer == other.Definer &&
 		sameParams(f.Params, other.Params) && sameParams(f.Results, other.Results) &&
 		(f.SequenceSchema() == other.SequenceSchema() || !f.namesSequence())
 }

@@ -59,6 +59,8 @@ type Function struct {
 	// Quoted says that the body was a string that names relations, functions or types. PostgreSQL looks those up
 	// for each call. It needs the gate compat.DefinitionSettings.
 	Quoted bool `json:"quoted,omitempty"`
+	// Definer says that the body runs with the privileges of the function's owner. It needs the gate compat.SecurityDefiner.
+	Definer bool `json:"definer,omitempty"`
 }
 
 // SequenceSchema returns the one schema of the function's search path that can hold sequences, or "".
@@ -83,6 +85,9 @@ func (o *Object) Kind() privilege.Kind {
 	}
 	return privilege.Type
 }
+
+// IsDefiner reports whether the object, which may be nil, is a SECURITY DEFINER function.
+func (o *Object) IsDefiner() bool { return o != nil && o.Function != nil && o.Function.Definer }
 
 // QualifiedName is schema.name, quoted where SQL needs it.
 func (o *Object) QualifiedName() string {

@@ -29,14 +29,11 @@ func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
 			}
 			continue
 		}
-		if n.View != 0 {
-			v := s.Relation(catalog.TableID(n.View))
-			if v == nil {
-				return gone
-			}
-			n.Role = v.ACL.OwnerName()
+		role, ok := roleOfNeed(s, n)
+		if !ok {
+			return gone
 		}
-		a, err := s.AccessOf(n.Role), gone
+		a, err := s.AccessOf(role), gone
 		switch n.Kind {
 		case privilege.Table:
 			if t := s.Relation(catalog.TableID(n.ID)); t != nil {
@@ -68,6 +65,21 @@ func (s *MetaSnapshot) CheckNeeds(needs []privilege.Need) error {
 		}
 	}
 	return nil
+}
+
+// roleOfNeed returns the role that must meet a need. It reports false if that is the owner of a view or of a
+// SECURITY DEFINER function that no longer exists as such.
+func roleOfNeed(s *MetaSnapshot, n privilege.Need) (string, bool) {
+	if n.View == 0 {
+		return n.Role, true
+	}
+	if v := s.Relation(catalog.TableID(n.View)); v != nil {
+		return v.ACL.OwnerName(), true
+	}
+	if o := s.Object(catalog.ObjectID(n.View)); o.IsDefiner() {
+		return o.ACL.OwnerName(), true
+	}
+	return "", false
 }
 
 func relationGone() error {

@@ -32,12 +32,9 @@ type RowPolicies struct {
 
 // PoliciesFor returns the policies that apply today to the role and the table of a need.
 func PoliciesFor(s *MetaSnapshot, n privilege.Need) (RowPolicies, error) {
-	if n.View != 0 {
-		v := s.Relation(catalog.TableID(n.View))
-		if v == nil {
-			return RowPolicies{}, relationGone()
-		}
-		n.Role = v.ACL.OwnerName()
+	var ok bool
+	if n.Role, ok = roleOfNeed(s, n); !ok {
+		return RowPolicies{}, relationGone()
 	}
 	t, ok := s.Table(catalog.TableID(n.ID))
 	if r, retired := s.RetiredByID(catalog.TableID(n.ID)); !ok && retired && n.Past {

@@ -29,6 +29,10 @@ type User struct {
 	BypassRLS bool `json:"bypass_rls,omitempty"`
 	// Link is nil unless the user logs in through an identity provider. It needs the gate compat.SingleSignOn.
 	Link *Link `json:"link,omitempty"`
+	// NoInherit says that privilege.Policy.NoInherit lists the role. It needs the gate compat.RoleAttributes.
+	NoInherit bool `json:"no_inherit,omitempty"`
+	// ValidUntil is the TIMESTAMPTZ after which the password is refused, or nil. It needs the same gate.
+	ValidUntil *int64 `json:"valid_until,omitempty"`
 }
 
 // CanLogIn reports whether the user may log in and has a password.
@@ -47,6 +51,9 @@ type PutUser struct {
 	ConnectionLimit *int `json:"connection_limit,omitempty"`
 	// BypassRLS needs the gate compat.RowSecurity.
 	BypassRLS *bool `json:"bypass_rls,omitempty"`
+	// NoInherit and ValidUntil need the gate compat.RoleAttributes.
+	NoInherit  *bool  `json:"no_inherit,omitempty"`
+	ValidUntil *int64 `json:"valid_until,omitempty"`
 }
 
 func (PutUser) Command() string { return CmdPutUser }

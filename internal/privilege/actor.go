@@ -8,7 +8,8 @@ type Actor struct {
 	Superuser bool
 	// BypassRLS exempts the role from row-level security. Like Superuser, it is not inherited.
 	BypassRLS bool
-	roles     map[string]bool
+	roles     map[string]bool // those whose privileges it has
+	policy    *Policy
 }
 
 // Actor resolves the memberships of a role. Being a superuser is not inherited.
@@ -16,18 +17,29 @@ func (p *Policy) Actor(role string, superuser bool) Actor {
 	if superuser {
 		return Actor{Name: role, Superuser: true}
 	}
-	return Actor{Name: role, roles: p.rolesOf(role, Public)}
+	return Actor{Name: role, roles: p.reachable(p.NoInherit, role, Public), policy: p}
 }
 
 // Is reports whether the actor has the privileges of a role.
 func (a Actor) Is(role string) bool { return a.Superuser || a.roles[role] }
+
+// MemberOf reports whether the actor may SET ROLE to a role. With NOINHERIT, it may lack that role's privileges.
+func (a Actor) MemberOf(role string) bool { return a.Is(role) || a.memberships()[role] }
+
+func (a Actor) memberships() map[string]bool {
+	if a.policy == nil || len(a.policy.NoInherit) == 0 {
+		return a.roles
+	}
+	return a.policy.rolesOf(a.Name, Public)
+}
 
 // Owns reports whether the actor may alter and drop an object.
 func (a Actor) Owns(acl *ACL) bool { return a.Is(acl.OwnerName()) || a.Is(AllAccess) }
 
 // Administers reports whether the actor has the admin option of a role.
 func (a Actor) Administers(p *Policy, role string) bool {
-	return a.Superuser || slices.ContainsFunc(p.Members, func(m Membership) bool { return m.Admin && m.Role == role && a.roles[m.Member] })
+	roles := a.memberships()
+	return a.Superuser || slices.ContainsFunc(p.Members, func(m Membership) bool { return m.Admin && m.Role == role && roles[m.Member] })
 }
 
 // predefined lists what each predefined role may do with all objects of a kind.

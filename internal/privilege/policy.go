@@ -59,6 +59,8 @@ type Policy struct {
 	InitialSchemaDropped bool `json:"initial_schema_dropped,omitempty"`
 	// Settings are ordered by role and name.
 	Settings []Setting `json:"settings,omitempty"`
+	// NoInherit lists, in order, the roles that get the privileges of their roles only through SET ROLE.
+	NoInherit []string `json:"no_inherit,omitempty"`
 }
 
 // Membership gives Member the privileges of Role.
@@ -116,7 +118,17 @@ func (p Policy) WithoutMember(m Membership) *Policy {
 // WithoutRole returns the policy without the settings of a role, and the memberships of and in it.
 func (p Policy) WithoutRole(role string) *Policy {
 	p.Members = slices.DeleteFunc(slices.Clone(p.Members), func(m Membership) bool { return m.Role == role || m.Member == role })
-	return p.WithoutSettings(func(s Setting) bool { return s.Role == role })
+	return p.WithInherit(role, true).WithoutSettings(func(s Setting) bool { return s.Role == role })
+}
+
+// WithInherit returns the policy in which a role has INHERIT or NOINHERIT.
+func (p Policy) WithInherit(role string, inherit bool) *Policy {
+	if at, listed := slices.BinarySearch(p.NoInherit, role); listed && inherit {
+		p.NoInherit = slices.Concat(p.NoInherit[:at], p.NoInherit[at+1:])
+	} else if !listed && !inherit {
+		p.NoInherit = slices.Insert(slices.Clone(p.NoInherit), at, role)
+	}
+	return &p
 }
 
 // WithoutInitialSchema returns the policy of a cluster that has dropped its initial schema.
@@ -175,7 +187,10 @@ func (p *Policy) NewACL(k Kind, owner, schema string) *ACL {
 }
 
 // rolesOf returns the roles that start are members of, directly or not, and those themselves.
-func (p *Policy) rolesOf(start ...string) map[string]bool {
+func (p *Policy) rolesOf(start ...string) map[string]bool { return p.reachable(nil, start...) }
+
+// reachable is rolesOf without the memberships of the roles in the sorted list ends.
+func (p *Policy) reachable(ends []string, start ...string) map[string]bool {
 	roles := map[string]bool{}
 	for _, role := range start {
 		roles[role] = true
@@ -183,7 +198,10 @@ func (p *Policy) rolesOf(start ...string) map[string]bool {
 	for grown := true; grown; {
 		grown = false
 		for _, m := range p.Members {
-			if roles[m.Member] && !roles[m.Role] {
+			if !roles[m.Member] || roles[m.Role] {
+				continue
+			}
+			if _, end := slices.BinarySearch(ends, m.Member); !end {
 				roles[m.Role], grown = true, true
 			}
 		}

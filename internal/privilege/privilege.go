@@ -119,7 +119,7 @@ type Object struct {
 type Need struct {
 	Object
 	Privileges Set `json:"privileges,omitempty"`
-	// Role must hold the privileges, or else the owner of View if that is not 0.
+	// Role must hold the privileges, or else the owner of View if that is not 0. View may be a SECURITY DEFINER function.
 	Role string `json:"role,omitempty"`
 	View uint64 `json:"view,omitempty"`
 	// Past says that the statement reads the table's history, which a dropped or replaced table still has.

@@ -68,6 +68,15 @@ const NearestConditions Gate = 5
 // DefinitionSettings gates the record that a function's body was quoted, by which a call checks the names in it.
 const DefinitionSettings Gate = 5
 
+// SecurityDefiner gates the functions that run with the privileges of their owner.
+const SecurityDefiner Gate = 5
+
+// LiveDefaults gates the defaults that are bound with the writer's settings and catalog.
+const LiveDefaults Gate = 5
+
+// RoleAttributes gates NOINHERIT and VALID UNTIL.
+const RoleAttributes Gate = 5
+
 // FileIdentity gates what a plan says about a file beyond its size and time.
 const FileIdentity Gate = 5
 

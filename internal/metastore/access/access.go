@@ -126,9 +126,9 @@ func (a Access) Files(wanted privilege.Set) error {
 		WithHint("A superuser can run GRANT %s TO %s.", role, catalog.QuoteIdent(a.Name))
 }
 
-// Member checks that the role has the privileges of another.
+// Member checks that the role may SET ROLE to another.
 func (a Access) Member(role string) error {
-	if a.Is(role) {
+	if a.MemberOf(role) {
 		return nil
 	}
 	return NotMember(a.Actor, role)
@@ -177,6 +177,10 @@ func NotOwner(what string, acl *privilege.ACL) *sqlstate.Error {
 
 // NotMember refuses a role that lacks the privileges of another.
 func NotMember(a privilege.Actor, role string) *sqlstate.Error {
+	if a.MemberOf(role) {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "must have the privileges of role %q", role).
+			WithHint("NOINHERIT withholds them. Run SET ROLE %s first.", catalog.QuoteIdent(role))
+	}
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be a member of role %q", privilege.Shown(role)).
 		WithHint("A superuser can run GRANT %s TO %s.", catalog.QuoteIdent(privilege.Shown(role)), catalog.QuoteIdent(a.Name))
 }

@@ -48,7 +48,7 @@ func (s Seal) Admits(role string, present *privilege.ACL, p *privilege.Policy, j
 	for _, j := range joins {
 		late[privilege.Membership{Role: j.Role, Member: j.Member}] = j.At >= s.At
 	}
-	then := privilege.Policy{Members: slices.DeleteFunc(slices.Clone(p.Members), func(m privilege.Membership) bool {
+	then := privilege.Policy{NoInherit: p.NoInherit, Members: slices.DeleteFunc(slices.Clone(p.Members), func(m privilege.Membership) bool {
 		return late[privilege.Membership{Role: m.Role, Member: m.Member}]
 	})}
 	grants := slices.DeleteFunc(slices.Clone(present.Entries(privilege.Table)), func(g privilege.Grant) bool { return !slices.Contains(s.Readers, g.Grantee) })

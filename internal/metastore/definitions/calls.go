@@ -83,3 +83,23 @@ func checkUncalled(s *Set, o *catalog.Object, dropping []ref) *sqlstate.Error {
 	}
 	return nil
 }
+
+// dropLiveDefaults removes the defaults that call a dropped function. Only a live default can be left by then, because
+// its function may be dropped with a relation, a column or another function that it depends on.
+func dropLiveDefaults(s *Set, function catalog.ObjectID) {
+	calls := func(c catalog.Column) bool { return c.Calls.IsLive() && c.Calls.Function(function) != nil }
+	for _, id := range tablesCalling(s, function) {
+		r := *s.tables.Stored(id)
+		if !slices.ContainsFunc(r.Table.Columns, calls) {
+			continue
+		}
+		r.Table = new(*r.Table)
+		r.Table.Columns = slices.Clone(r.Table.Columns)
+		for i, c := range r.Table.Columns {
+			if calls(c) {
+				r.Table.Columns[i].SetDefault("")
+			}
+		}
+		s.tables.Store(&r)
+	}
+}

@@ -165,7 +165,7 @@ func grantDefaults(s *Set, actor privilege.Actor, c *privilege.Change) (err *sql
 			return err
 		}
 		for _, creator := range creators {
-			if !actor.Is(creator) {
+			if !actor.MemberOf(creator) {
 				return access.NotMember(actor, creator)
 			}
 			for _, grantee := range c.Grantees {

@@ -93,7 +93,7 @@ func (s *roleSet) checkSignOn(r *metastore.SignOn) *sqlstate.Error {
 // reachesSuperuser reports whether SET ROLE could make a user a superuser.
 func (s *roleSet) reachesSuperuser(name string) bool {
 	actor := s.actor(name)
-	return slices.ContainsFunc(s.policy.OrInitial().Members, func(m privilege.Membership) bool { return s.users.Get(m.Role).Superuser && actor.Is(m.Member) })
+	return slices.ContainsFunc(s.policy.OrInitial().Members, func(m privilege.Membership) bool { return s.users.Get(m.Role).Superuser && actor.MemberOf(m.Member) })
 }
 
 func linkUser(s *Set, r *metastore.LinkUser) metastore.Answer {

@@ -97,10 +97,11 @@ func (s *objectSet) setACL(_ *Set, r ref, acl *privilege.ACL) {
 // comment takes no request, because DefineObject sets the comments of functions and types.
 func (*objectSet) comment(*Set, *metastore.Comment) (bool, *sqlstate.Error) { return false, nil }
 
-func (s *objectSet) remove(_ *Set, r ref) {
+func (s *objectSet) remove(set *Set, r ref) {
 	if id := catalog.ObjectID(r.id); s.get(id) != nil {
 		s.replace(id, storedObject{})
 		s.Erase(recordObject, r.id)
+		dropLiveDefaults(set, id)
 	}
 }
 
@@ -185,7 +186,8 @@ func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
 		o.ACL, o.Relabeled = s.roles.policy.OrInitial().NewACL(o.Kind(), o.ACL.OwnerName(), o.Schema), 0
 	case old == nil || old.Revision != o.Revision || old.Kind() != o.Kind():
 		return metastore.Reject(sqlstate.New(sqlstate.SerializationFailure, "another statement has changed or dropped %s", &o).WithHint("Run the statement again."))
-	case !s.roles.actor(o.ACL.OwnerName()).Owns(old.ACL):
+	case !s.roles.actor(o.ACL.OwnerName()).Owns(old.ACL),
+		o.IsDefiner() && !s.roles.actor(o.ACL.OwnerName()).Is(old.ACL.OwnerName()): // pg_all_access must not lend the owner's identity.
 		return metastore.Reject(access.NotOwner(old.String(), old.ACL))
 	default:
 		o.ACL, o.Relabeled = old.ACL, old.Relabeled

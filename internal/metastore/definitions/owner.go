@@ -76,7 +76,7 @@ func alterOwner(s *Set, actor privilege.Actor, named []privilege.Object, owner s
 		switch {
 		case !actor.Is(o.acl.OwnerName()):
 			return access.NotOwner(s.describe(o.ref), o.acl)
-		case !actor.Is(owner):
+		case !actor.MemberOf(owner):
 			return access.NotMember(actor, owner)
 		case o.part && o.acl.OwnerName() != owner:
 			return sqlstate.New(sqlstate.FeatureNotSupported, "%s belongs to a column", s.describe(o.ref)).WithHint("Change the owner of its table.")
@@ -190,7 +190,7 @@ func mayRevokeAll(s *Set, actor privilege.Actor, roles []string) *sqlstate.Error
 }
 
 // dropUser refuses a role that has privileges or owns objects. While PUBLIC has all access,
-// ownership decides nothing, and the objects pass to the system role.
+// ownership decides nothing, and the objects pass to the system role. A SECURITY DEFINER function never does.
 func dropUser(s *Set, r *metastore.DropUser) metastore.Answer {
 	p := s.roles.policy.OrInitial()
 	if _, known := s.roles.users.Lookup(r.Name); !known {
@@ -208,7 +208,7 @@ func dropUser(s *Set, r *metastore.DropUser) metastore.Answer {
 		case o.acl.Mentions(r.Name):
 			return inUse("It has privileges on " + s.describe(o.ref) + ".")
 		case o.acl.OwnerName() != r.Name:
-		case !open && !o.hidden:
+		case !open && !o.hidden, o.Kind == privilege.Function && s.objects.get(catalog.ObjectID(o.ID)).IsDefiner():
 			return inUse("It owns " + s.describe(o.ref) + ".")
 		default:
 			owned = append(owned, o)

@@ -123,6 +123,9 @@ func (s *roleSet) put(r *metastore.PutUser) metastore.Answer {
 	if r.BypassRLS != nil {
 		user.BypassRLS = *r.BypassRLS
 	}
+	if r.ValidUntil != nil {
+		user.ValidUntil = r.ValidUntil
+	}
 	if r.PasswordHash != nil {
 		user.PasswordHash = *r.PasswordHash
 	}
@@ -150,6 +153,10 @@ func (s *roleSet) put(r *metastore.PutUser) metastore.Answer {
 	}
 	if r.Create || r.PasswordHash != nil {
 		user.Credential = s.Counters.Version
+	}
+	if r.NoInherit != nil && *r.NoInherit != user.NoInherit {
+		user.NoInherit = *r.NoInherit
+		s.setPolicy(s.policy.OrInitial().WithInherit(user.Name, !user.NoInherit))
 	}
 	s.store(user)
 	return s.Accepted(nil)
