@@ -67,7 +67,7 @@ func parseEnum(s string) (arrow.DataType, error) {
 	return coltype.NewEnum(id, words[1], words[2], values), nil
 }
 
-// EnumName is an enum type, or the type of its arrays, as a session's pg_type has it.
+// EnumName is a domain, an enum type or the type of its arrays, as a session's pg_type has it.
 type EnumName struct {
 	Type  *Object
 	OID   int64

@@ -14,7 +14,7 @@ import (
 // ObjectID identifies an Object, and is never reused. No relation has the same number.
 type ObjectID uint64
 
-// Object is a member of a schema that is not a relation. Exactly one of Function and Enum is set.
+// Object is a member of a schema that is not a relation. Exactly one of Function, Enum and Domain is set.
 // A stored Object is immutable.
 type Object struct {
 	ID     ObjectID `json:"id"`
@@ -30,6 +30,7 @@ type Object struct {
 
 	Function *Function `json:"function,omitempty"`
 	Enum     *Enum     `json:"enum,omitempty"`
+	Domain   *Domain   `json:"domain,omitempty"`
 }
 
 // Enum is the definition of an enum type.
@@ -48,6 +49,8 @@ type Function struct {
 	Set bool `json:"set,omitempty"`
 	// Strict says that a NULL argument gives NULL, or no rows.
 	Strict bool `json:"strict,omitempty"`
+	// Extension is the extension that the function belongs to, or nil.
+	Extension *Extension `json:"extension,omitempty"`
 	// Volatility is as declared: immutable, stable or volatile.
 	Volatility string `json:"volatility"`
 	// Body is a query whose names are resolved as those of a view are.
@@ -101,7 +104,7 @@ func (o *Object) Signature() string {
 	}
 	types := make([]string, len(o.Function.Params))
 	for i, p := range o.Function.Params {
-		types[i] = FunctionTypeName(p.Type)
+		types[i] = p.SignatureType()
 	}
 	return o.QualifiedName() + "(" + strings.Join(types, ", ") + ")"
 }
@@ -115,6 +118,14 @@ func FunctionTypeName(dt arrow.DataType) string {
 		return "numeric" + strings.Repeat("[]", dims)
 	}
 	return QualifiedTypeName(dt)
+}
+
+// SignatureType is FunctionTypeName for a parameter or a result that may have a domain.
+func (c *Column) SignatureType() string {
+	if c.Domain != nil {
+		return c.Domain.QualifiedName()
+	}
+	return FunctionTypeName(c.Type)
 }
 
 // SameSignature reports whether two objects of one schema would collide.
@@ -131,13 +142,15 @@ func SameTypes(a, b []Column) bool {
 // returns "" if there is none.
 func (f *Function) BrokenBy(next *Function) string {
 	same := func(a, b Column) bool {
-		return a.Name == b.Name && QualifiedTypeName(a.Type) == QualifiedTypeName(b.Type)
+		return a.Name == b.Name && QualifiedTypeName(a.Type) == QualifiedTypeName(b.Type) && a.SignatureType() == b.SignatureType()
 	}
 	if f.Set != next.Set || !slices.EqualFunc(f.Results, next.Results, same) {
 		return "change the return type"
 	}
 	for i, was := range f.Params {
 		switch {
+		case (was.Domain != nil || next.Params[i].Domain != nil) && was.SignatureType() != next.Params[i].SignatureType():
+			return "change the domain of a parameter"
 		case was.Name != "" && was.Name != next.Params[i].Name:
 			return "change the name of a parameter"
 		case was.Default != "" && next.Params[i].Default == "":
@@ -156,6 +169,9 @@ func (v *View) Uses(columns []Column) (ids []ObjectID) {
 		ids = append(ids, use.ID)
 	}
 	for i := range columns {
+		if d := columns[i].Domain; d != nil {
+			ids = append(ids, d.ID)
+		}
 		for _, t := range coltype.Enums(columns[i].Type) {
 			ids = append(ids, ObjectID(t.Object))
 		}

@@ -127,6 +127,8 @@ type Column struct {
 	MaxLength int
 	// Declared has the rest of the type's declaration.
 	Declared Declared
+	// Domain is a copy of the column's domain, or nil. Type, MaxLength and Declared are then those of its base.
+	Domain *Object
 	// WrittenDefault is the SQL that a constant Default was computed from, or "". Only the catalog's
 	// tables show it. It needs the gate compat.DeclaredTypes.
 	WrittenDefault string
@@ -312,6 +314,7 @@ type columnJSON struct {
 
 	Declared       Declared `json:"declared,omitzero"`
 	WrittenDefault string   `json:"written_default,omitempty"`
+	Domain         *Object  `json:"domain,omitempty"`
 }
 
 // MarshalJSON writes the type as its SQL name.
@@ -319,7 +322,7 @@ func (c Column) MarshalJSON() ([]byte, error) {
 	return json.Marshal(columnJSON{
 		c.Name, TypeDefinition(c.Type), c.Nullable, c.Default, c.MaxLength, c.ID,
 		c.Comment, c.Missing, c.Generated, c.Zone, c.Identity, c.Sequence, c.ArrowType, c.Added, c.NumericRules, c.Calls,
-		c.Declared, c.WrittenDefault,
+		c.Declared, c.WrittenDefault, c.Domain,
 	})
 }
 
@@ -340,6 +343,9 @@ func decodeColumn(b []byte) (Column, error) {
 	if err := decoder.Decode(&j); err != nil {
 		return Column{}, err
 	}
+	if j.Domain != nil && j.Domain.Domain == nil {
+		return Column{}, fmt.Errorf("the domain of column %q has no definition", j.Name)
+	}
 	dt, err := ParseTypeDefinition(j.Type)
 	if err != nil {
 		return Column{}, fmt.Errorf("column %q: %w", j.Name, err)
@@ -348,7 +354,7 @@ func decodeColumn(b []byte) (Column, error) {
 		Name: j.Name, Type: dt, Nullable: j.Nullable, Default: j.Default, MaxLength: j.MaxLength, ID: j.ID,
 		Comment: j.Comment, Missing: j.Missing, Generated: j.Generated, Zone: j.Zone, Identity: j.Identity, Sequence: j.Sequence, ArrowType: j.ArrowType,
 		Added: j.Added, NumericRules: j.NumericRules, Calls: j.Calls,
-		Declared: j.Declared, WrittenDefault: j.WrittenDefault,
+		Declared: j.Declared, WrittenDefault: j.WrittenDefault, Domain: j.Domain,
 	}, nil
 }
 

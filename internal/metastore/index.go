@@ -50,6 +50,7 @@ const (
 	bySource
 	byOwner
 	byTrait
+	byDomain
 )
 
 var termSeed = maphash.MakeSeed()
@@ -113,6 +114,11 @@ func relationTerms(terms []term, t *catalog.Table) []term {
 	}
 	for i := range t.Checks {
 		terms = append(terms, nameTerm(byConstraintName, t.Schema, t.Checks[i].Name))
+	}
+	for i := range t.Columns {
+		for _, d := range t.Columns[i].Domains() {
+			terms = append(terms, idTerm(byDomain, d.ID))
+		}
 	}
 	if t.View != nil {
 		for _, source := range t.View.Sources {

@@ -69,6 +69,14 @@ func TablesWithConstraint(s *MetaSnapshot, schema, name string) []*catalog.Table
 	return orderedByID(append(keyed, relationList.all(s.Tables, s.by.tables, nameTerm(byConstraintName, schema, name), has)...))
 }
 
+// TablesWithDomain returns the visible tables, apart from materialized views, that have a column of a domain or of one
+// that is based on it.
+func TablesWithDomain(s *MetaSnapshot, id catalog.ObjectID) []*catalog.Table {
+	return orderedByID(relationList.all(s.Tables, s.by.tables, idTerm(byDomain, id), func(t *catalog.Table) bool {
+		return t.View == nil && slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.HasDomain(id) })
+	}))
+}
+
 // ViewsOn returns the views, including materialized ones, whose queries name a relation.
 func ViewsOn(s *MetaSnapshot, id catalog.TableID) []*catalog.Table {
 	reads := func(t *catalog.Table) bool {

@@ -50,6 +50,12 @@ const DeclaredTypes Gate = 5
 // DeferrableConstraints gates the foreign keys and UNIQUE constraints that are DEFERRABLE.
 const DeferrableConstraints Gate = 5
 
+// Domains gates domains, and the function by which a plan checks their values.
+const Domains Gate = 5
+
+// Extensions gates the functions of extensions.
+const Extensions Gate = 5
+
 // NumericChecks gates the casts, functions and column options that keep a number from losing digits.
 const NumericChecks Gate = 5
 

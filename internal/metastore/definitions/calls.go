@@ -17,10 +17,11 @@ func updateCopies(s *Set, t *catalog.Table) *sqlstate.Error {
 	if err == nil {
 		current, err = current.WithFunctions(s.objects.get)
 	}
-	if err == nil {
-		*t = *current
+	if err != nil {
+		return err
 	}
-	return err
+	*t = *current
+	return updateDomains(s, t)
 }
 
 // callerOf returns the first part of a table's definition that calls a function.

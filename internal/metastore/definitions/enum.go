@@ -53,7 +53,7 @@ func followEnum(s *Set, old, o *catalog.Object) *sqlstate.Error {
 		}
 	}
 	for _, r := range changed {
-		if len(r.Table.Checks) > 0 && r.Retired == nil { // Only a check can make a worker read its own copy of the labels.
+		if (len(r.Table.Checks) > 0 || catalog.HasDomains(r.Table.Columns)) && r.Retired == nil { // Only a check can make a worker read its own copy of the labels.
 			r.Table.Version = s.Counters.Version + 1
 		}
 		if was := s.tables.Stored(r.Table.ID); was != nil {

@@ -37,6 +37,14 @@ func (o storedObject) terms() []tableset.Term {
 	if o.Relabeled != 0 {
 		terms = append(terms, tableset.Relabeled)
 	}
+	if name := o.ExtensionName(); name != "" {
+		terms = append(terms, tableset.InExtension(name))
+	}
+	if o.Domain != nil {
+		for _, id := range o.DomainUses() {
+			terms = append(terms, tableset.Uses(id))
+		}
+	}
 	if f := o.Function; f != nil {
 		terms = append(terms, tableset.QueryTerms(&f.Body, f.Uses())...)
 	}
@@ -45,7 +53,7 @@ func (o storedObject) terms() []tableset.Term {
 
 var recordObject = journal.Reserve('O')
 
-// objectSet is the kind of functions and enum types.
+// objectSet is the kind of functions, enum types and domains.
 type objectSet struct {
 	standalone
 	*journal.Journal
@@ -122,7 +130,18 @@ func (s *objectSet) setQuery(r reader) {
 	s.put(&o)
 }
 
-func (s *objectSet) dependents(of ref) []ref { return readerRefs(needing(s, of)) }
+func (s *objectSet) dependents(of ref) []ref {
+	list := readerRefs(needing(s, of))
+	if of.kind != objectKind {
+		return list
+	}
+	for _, o := range s.domainsUsing(catalog.ObjectID(of.id)) {
+		if s.get(catalog.ObjectID(of.id)).Function == nil { // See checkDomainDrops.
+			list = append(list, objectRef(o.ID))
+		}
+	}
+	return list
+}
 
 // checkDrop refuses to drop a type while a table that stays has a column of it. That holds with
 // CASCADE too, because only a gateway knows what else depends on a column.
@@ -149,7 +168,7 @@ func (s *objectSet) checkDrop(set *Set, dropping []ref, cascade bool) *sqlstate.
 				WithHint("Use DROP TYPE ... CASCADE to drop the column too, or change the column's type.")
 		}
 	}
-	return nil
+	return checkDomainDrops(set, dropping, cascade)
 }
 
 // find returns the objects with a term, by id.
@@ -180,11 +199,11 @@ func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
 	}
 	o, old := r.Object, s.objects.get(r.Object.ID)
 	switch {
-	case o.Name == "" || (o.Function == nil) == (o.Enum == nil):
+	case o.Name == "" || (o.Function == nil) == (o.Enum == nil && o.Domain == nil) || o.Enum != nil && o.Domain != nil:
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidObjectDefinition, "an object has a name, and is either a function or a type"))
 	case o.ID == 0:
 		o.ACL, o.Relabeled = s.roles.policy.OrInitial().NewACL(o.Kind(), o.ACL.OwnerName(), o.Schema), 0
-	case old == nil || old.Revision != o.Revision || old.Kind() != o.Kind():
+	case old == nil || old.Revision != o.Revision || old.Kind() != o.Kind() || (old.Domain == nil) != (o.Domain == nil):
 		return metastore.Reject(sqlstate.New(sqlstate.SerializationFailure, "another statement has changed or dropped %s", &o).WithHint("Run the statement again."))
 	case !s.roles.actor(o.ACL.OwnerName()).Owns(old.ACL),
 		o.IsDefiner() && !s.roles.actor(o.ACL.OwnerName()).Is(old.ACL.OwnerName()): // pg_all_access must not lend the owner's identity.
@@ -195,7 +214,16 @@ func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
 	if o.Function != nil {
 		o.Function = functionWithEnums(*o.Function, s.objects.get)
 	}
-	if err := cmp.Or(tablecheck.Name(string(o.Kind()), o.Name), s.checkSchema(&catalog.Table{Schema: o.Schema}), checkObject(s, &o)); err != nil {
+	if err := cmp.Or(tablecheck.Name(string(o.Kind()), o.Name), s.checkSchema(&catalog.Table{Schema: o.Schema}), checkNewMember(s, &o), checkObject(s, &o)); err != nil {
+		return metastore.Reject(err)
+	}
+	current, err := withCurrentCopies(&o, s.objects.get)
+	if err != nil {
+		return metastore.Reject(err)
+	}
+	o = *current
+	domains, err := changedDomains(s, old, &o, r.Checked)
+	if err != nil {
 		return metastore.Reject(err)
 	}
 	if err := cmp.Or(followEnum(s, old, &o), followFunction(s, old, &o)); err != nil {
@@ -208,6 +236,7 @@ func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
 	s.Counters.Version++
 	o.Revision++
 	s.objects.put(&o)
+	storeDomains(s, domains)
 	return s.Accepted(nil)
 }
 
@@ -221,6 +250,8 @@ func checkObject(s *Set, o *catalog.Object) *sqlstate.Error {
 	for _, other := range s.objects.find(tableset.Called(tableset.Name{Schema: o.Schema, Name: o.Name})) {
 		switch {
 		case other.ID == o.ID || !other.SameSignature(o):
+		case o.Function != nil && catalog.HasDomains(slices.Concat(o.Function.Params, other.Function.Params)) && o.Signature() != other.Signature():
+			return sqlstate.New(sqlstate.FeatureNotSupported, "%s would differ from %s only by domains", o, other).WithHint("Give it another name.")
 		case o.Kind() == privilege.Function:
 			return sqlstate.New(sqlstate.DuplicateFunction, "%s already exists", o)
 		default:

@@ -34,7 +34,7 @@ func storeRebound(s *Set, t *catalog.Table, d *metastore.Definition) *sqlstate.E
 			return outdated
 		}
 		for i, c := range r.Columns {
-			v.Columns[i].Type, v.Columns[i].MaxLength, v.Columns[i].Declared = c.Type, c.MaxLength, c.Declared
+			v.Columns[i].Type, v.Columns[i].MaxLength, v.Columns[i].Declared, v.Columns[i].Domain = c.Type, c.MaxLength, c.Declared, c.Domain
 		}
 		if err := updateCopies(s, &v); err != nil {
 			return err

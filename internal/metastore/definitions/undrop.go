@@ -94,7 +94,7 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 func undropCopies(s *Set, t *catalog.Table, actor string, left *metastore.Undropped) *sqlstate.Error {
 	var revived []*catalog.Object
 	taken := func(name string) bool {
-		return slices.ContainsFunc(append(s.objects.find(tableset.Called(tableset.Name{Schema: t.Schema, Name: name})), revived...), func(o *catalog.Object) bool { return o.Enum != nil && o.Schema == t.Schema && o.Name == name })
+		return slices.ContainsFunc(append(s.objects.find(tableset.Called(tableset.Name{Schema: t.Schema, Name: name})), revived...), func(o *catalog.Object) bool { return o.Function == nil && o.Schema == t.Schema && o.Name == name })
 	}
 	owner := t.ACL.OwnerName()
 	if owner == privilege.Nobody {
@@ -145,6 +145,7 @@ func undropCopies(s *Set, t *catalog.Table, actor string, left *metastore.Undrop
 		return err
 	}
 	*t = *current
+	undropDomains(s, t, left)
 	for _, o := range revived {
 		s.objects.put(o)
 	}

@@ -73,7 +73,8 @@ func (s *Set) FollowHistory(r, was *Record) {
 	// Added columns carry their own timestamps. A renamed label changes rows without a write, which
 	// a reader of changes must notice.
 	alike := func(a, b catalog.Column) bool {
-		return a.Nullable == b.Nullable && a.MaxLength == b.MaxLength && a.Declared == b.Declared && a.Generated == b.Generated && a.Identity == b.Identity && a.SameLabels(b)
+		return a.Nullable == b.Nullable && a.MaxLength == b.MaxLength && a.Declared == b.Declared && a.Generated == b.Generated && a.Identity == b.Identity &&
+			a.SameLabels(b) && a.DomainID() == b.DomainID()
 	}
 	if old := was.Table.Columns; !readsAlike(was.Table, r.Table) || !slices.EqualFunc(old, r.Table.Columns[:len(old)], alike) {
 		r.History, s.HistoryGrew = was.History.Superseded(was.Table, s.Now), true

@@ -30,6 +30,7 @@ const (
 	fieldObject
 	fieldOwner
 	fieldSequence
+	fieldExtension
 )
 
 var (
@@ -44,6 +45,9 @@ func InSchema(name string) Term { return Term{Field: fieldSchema, Text: name} }
 
 // Called finds the functions and types of a name.
 func Called(name Name) Term { return Term{Field: fieldName, Text: name.key()} }
+
+// InExtension finds the functions of an extension.
+func InExtension(name string) Term { return Term{Field: fieldExtension, Text: name} }
 
 // OnGateway finds the temporary objects of a gateway's sessions.
 func OnGateway(id string) Term { return Term{Field: fieldGateway, Text: id} }
@@ -124,6 +128,9 @@ func appendDependencies(terms []Term, t *catalog.Table) []Term {
 	}
 	for i := range t.Columns {
 		terms = append(terms, SequencesIn(t.Columns[i].Default)...)
+		if d := t.Columns[i].Domain; d != nil {
+			terms = append(terms, Uses(d.ID))
+		}
 	}
 	for _, e := range catalog.EnumsOf(t.Columns) {
 		terms = append(terms, Uses(catalog.ObjectID(e.Object)))
