@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"skein/flightproto"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -20,6 +21,11 @@ var (
 	errWentBack = sqlstate.New(sqlstate.CannotConnectNow, "the workers have older metadata than this gateway has served").
 			WithHint("If their data directories were restored from a copy, restart this gateway.")
 )
+
+// errNoMetadata rejects the empty answer that a worker of release 0.4 gives to any read while it looks for the other
+// founders. That answer says nothing about the quorum.
+var errNoMetadata = flightproto.WithReason(flightproto.Unavailable,
+	sqlstate.New(sqlstate.CannotConnectNow, "a worker has no metadata yet").WithHint("Retry in a moment."))
 
 // replacement notes that the workers no longer run the cluster whose metadata the gateway has.
 type replacement struct {
@@ -45,6 +51,9 @@ func (r *replacement) err(version uint64) error {
 func (r *replacement) check(known, reply *metastore.MetaSnapshot, ofQuorum bool) error {
 	if !sameCluster(known, reply) {
 		return errOtherCluster
+	}
+	if ofQuorum && reply.Version == 0 && known.Version != 0 {
+		return errNoMetadata
 	}
 	if r.other.Store(false); ofQuorum && reply.Version < known.Version {
 		r.lost.Store(known.Version)

@@ -22,6 +22,7 @@ func TestMetadataOfAnotherHistoryIsRefused(t *testing.T) {
 		{"another cluster", meta("b", "first", 60), true, errOtherCluster},
 		{"a cluster founded again", meta("a", "second", 60), true, errOtherCluster},
 		{"a replica that lags", meta("a", "first", 40), false, nil},
+		{"a worker with an empty directory", &metastore.MetaSnapshot{}, true, errNoMetadata},
 		{"a later version", meta("a", "first", 51), true, nil},
 		{"a restored copy", meta("a", "first", 40), true, errWentBack},
 		{"the copy, which has passed the known version", meta("a", "first", 70), true, errWentBack},

@@ -123,7 +123,7 @@ func (n *bootstrapServer) serve(address string, t *nodeTLS) (stop func(), err er
 func (n *bootstrapServer) DoAction(action *flight.Action, stream flight.FlightService_DoActionServer) error {
 	request := &pb.MetaRequest{}
 	if action.GetType() != flightproto.ActionMeta || flightproto.Decode(action.GetBody(), request, flightproto.MaxMessageBytes) != nil ||
-		request.GetCommand() != n.command {
+		request.GetCommand() != n.command || readsQuorum(request) {
 		return bootstrapping()
 	}
 	body, err := json.Marshal(n.answer)
@@ -135,6 +135,13 @@ func (n *bootstrapServer) DoAction(action *flight.Action, stream flight.FlightSe
 		return err
 	}
 	return stream.Send(&flight.Result{Body: encoded})
+}
+
+// readsQuorum reports whether a request asks for the metadata that a quorum has committed. An empty answer to it would
+// tell a gateway that the cluster has lost its metadata.
+func readsQuorum(request *pb.MetaRequest) bool {
+	var r metastore.SnapshotRequest
+	return request.GetCommand() == metastore.CallSnapshot && (json.Unmarshal(request.GetBody(), &r) != nil || !r.Stale)
 }
 
 func bootstrapping() error {
