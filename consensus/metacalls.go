@@ -9,6 +9,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/strictjson"
 	"skein/internal/metastore"
+	"skein/internal/metastore/advisory"
 	"skein/internal/metastore/machine"
 	"skein/internal/metastore/membership"
 	"skein/sqlstate"
@@ -38,7 +39,7 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 			return m.extendDraft(ctx, r, len(body))
 		})
 	case metastore.CmdReserveID:
-		if err := checkLargeCatalogs(ctx, m.Local(), m.Snapshot); err != nil {
+		if err := checkGate(ctx, compat.LargeCatalogs, m.Local(), m.Snapshot); err != nil {
 			return nil, err
 		}
 	case metastore.CmdCommitTransaction:
@@ -48,6 +49,14 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 			}
 			return m.command(ctx, r)
 		})
+	case advisory.CmdOpen:
+		return handle(ctx, command, body, advisoryLocks{m}.open)
+	case advisory.CmdUpdate:
+		return handle(ctx, command, body, advisoryLocks{m}.update)
+	case advisory.CallAwait:
+		return handle(ctx, command, body, advisoryLocks{m}.await)
+	case advisory.CallList:
+		return handle(ctx, command, body, advisoryLocks{m}.list)
 	case metastore.CmdCloseCatalog:
 		return handle(ctx, command, body, m.closeCatalog)
 	case membership.CmdRegisterNode:
@@ -111,17 +120,17 @@ func checkPacked(ctx context.Context, m *Meta, packed []byte) error {
 	if _, _, err := metastore.UnpackChanges(nil, packed); err != nil {
 		return sqlstate.New(sqlstate.ProtocolViolation, "malformed changes of a transaction: %v", err)
 	}
-	return checkLargeCatalogs(ctx, m.Local(), m.Snapshot)
+	return checkGate(ctx, compat.LargeCatalogs, m.Local(), m.Snapshot)
 }
 
-// checkLargeCatalogs refuses a request behind compat.LargeCatalogs while a replica may run release 0.4. The local
+// checkGate refuses a request behind a gate while a replica may run release 0.4. The local
 // metadata may lag the gateway's, so only the latest can refuse.
-func checkLargeCatalogs(ctx context.Context, local *metastore.MetaSnapshot, latest func(context.Context) (*metastore.MetaSnapshot, error)) error {
-	if local.Compatibility.Open(compat.LargeCatalogs) {
+func checkGate(ctx context.Context, gate compat.Gate, local *metastore.MetaSnapshot, latest func(context.Context) (*metastore.MetaSnapshot, error)) error {
+	if local.Compatibility.Open(gate) {
 		return nil
 	}
 	s, err := latest(ctx)
-	if err != nil || s.Compatibility.Required >= int(compat.LargeCatalogs) {
+	if err != nil || s.Compatibility.Required >= int(gate) {
 		return err
 	}
 	return sqlstate.New(sqlstate.ObjectNotInState, "this request is not available until the cluster's upgrade is finalized").

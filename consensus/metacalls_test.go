@@ -52,7 +52,7 @@ func TestMalformedPackedChangesStayOutOfTheLog(t *testing.T) {
 func TestLargeCatalogsNeedTheRequiredVersion(t *testing.T) {
 	local := &metastore.MetaSnapshot{Compatibility: compat.Cluster{Active: 4, Required: 4}}
 	check := func(required int) error {
-		return checkLargeCatalogs(t.Context(), local, func(context.Context) (*metastore.MetaSnapshot, error) {
+		return checkGate(t.Context(), compat.LargeCatalogs, local, func(context.Context) (*metastore.MetaSnapshot, error) {
 			return &metastore.MetaSnapshot{Compatibility: compat.Cluster{Active: 4, Required: required}}, nil
 		})
 	}

@@ -28,6 +28,7 @@ type metaSM struct {
 	// current is what readers see; it is replaced after every change.
 	current atomic.Pointer[metastore.MetaSnapshot]
 	version syncutil.Notifier
+	granted syncutil.Notifier // of advisory locks
 	// onChange is called after a change of version became readable.
 	onChange func(*metastore.MetaSnapshot)
 }
@@ -125,6 +126,9 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 		m.version.Notify()
 	case journal.StatusChanged:
 		m.current.Store(m.snapshot()) // No watcher waits for a status change.
+	}
+	if m.state.Advisory.TakeGranted() {
+		m.granted.Notify()
 	}
 	m.recordApplied(last, size)
 	return entries, nil

@@ -55,6 +55,7 @@ func (n *Node) register(ctx context.Context) {
 		n.loops.Go(func() { n.catchUp(ctx) })
 	}
 	n.loops.Go(func() { n.followVersion(ctx) })
+	n.loops.Go(func() { expireAdvisoryLeases(ctx, n) })
 	n.sweep(ctx)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/metastore/advisory"
 )
 
 const (
@@ -158,7 +159,8 @@ func (b *sequenceBlocks) giveAllBack(ctx context.Context) {
 // ignoresPositions reports whether a frequent call can leave the blocks in place.
 func ignoresPositions(command string) bool {
 	switch command {
-	case MetaAllocateValues, MetaReturnValues, metastore.CmdCloseCatalog, metastore.CallVersion, metastore.CallWatch:
+	case MetaAllocateValues, MetaReturnValues, metastore.CmdCloseCatalog, metastore.CallVersion, metastore.CallWatch,
+		advisory.CmdOpen, advisory.CmdUpdate, advisory.CallAwait, advisory.CallList:
 		return true
 	}
 	return false

@@ -215,8 +215,10 @@ func (b *builder) unary(op planner.Operator) error {
 	budget := b.env.Budget
 	switch op := op.(type) {
 	case *planner.FilterOp:
+		b.rowByRow(op.Predicate)
 		return b.filter(op.Predicate)
 	case *planner.ProjectOp:
+		b.rowByRow(op.Exprs...)
 		return b.each(func(in operator.Operator) (operator.Operator, error) { return operator.NewProject(in, op, budget) })
 	case *planner.PartialAggregate:
 		return b.partial(op)
@@ -248,6 +250,13 @@ func (b *builder) unary(op planner.Operator) error {
 		})
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "operator %T cannot be executed", op)
+}
+
+// rowByRow makes the top stream one part of single rows, if the expressions affect other sessions.
+func (b *builder) rowByRow(exprs ...planner.Expr) {
+	if s := b.top(); planner.AffectsOthers(exprs...) {
+		*s = stream{parts: []operator.Operator{operator.NewSingleRows(operator.MeteredUnion(b.profile, s.parts))}}
+	}
 }
 
 func (b *builder) filter(predicate planner.Expr) error {

@@ -12,7 +12,7 @@ func NeedsSession(n Node) bool {
 	return callsSession(logical.NodeExprs(n)...) || slices.ContainsFunc(n.Inputs(), NeedsSession)
 }
 
-// ChangesState reports whether a tree calls a function that changes a setting or a sequence.
+// ChangesState reports whether a tree calls a function that changes a setting, a sequence, a lock or another session.
 func ChangesState(n Node) bool {
 	return callsAny(logical.ChangesState, logical.NodeExprs(n)) || slices.ContainsFunc(n.Inputs(), ChangesState)
 }
@@ -43,3 +43,10 @@ func (p *distributor) planSessionScan(n *logical.Scan) (*stage, error) {
 
 // HasEffect reports whether an expression calls a function for its effect, such as set_config.
 func HasEffect(e Expr) bool { return logical.HasEffect(e) }
+
+// AffectsOthers reports whether expressions take or release an advisory lock, or signal a session. Such a call must not
+// run for a row that the query does not need.
+func AffectsOthers(exprs ...Expr) bool { return callsAny(logical.AffectsOthers, exprs) }
+
+// NodeAffectsOthers is AffectsOthers for a node's own expressions.
+func NodeAffectsOthers(n Node) bool { return AffectsOthers(logical.NodeExprs(n)...) }

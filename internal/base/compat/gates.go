@@ -44,6 +44,10 @@ const MirroredTables Gate = 4
 // LockModes gates the lock requests with modes that release 0.4 lacks, sets of keys, seals, and the release of locks by savepoint.
 const LockModes Gate = 5
 
+// AdvisoryLocks gates the meta group's table of advisory locks, the calls between gateways, and the functions on locks
+// and other sessions, with hashtext.
+const AdvisoryLocks Gate = 5
+
 // DeclaredTypes gates what a definition records of its declaration: the spelling of types, and the options of indexes.
 const DeclaredTypes Gate = 5
 

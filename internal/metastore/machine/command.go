@@ -7,6 +7,7 @@ import (
 
 	"skein/internal/base/strictjson"
 	"skein/internal/metastore"
+	"skein/internal/metastore/advisory"
 	"skein/internal/metastore/journal"
 	"skein/sqlstate"
 )
@@ -57,7 +58,7 @@ func addCommand(flags commandFlags, newRequest func() metastore.Request, apply f
 			return "", apply(s, request)
 		}
 		field := reflect.ValueOf(request).Elem().FieldByIndex(idField.Index)
-		dated := field.String()
+		dated, lease := advisory.CutFence(field.String())
 		id, version := metastore.CutDate(dated)
 		if id == "" {
 			return "", metastore.Reject(sqlstate.New(sqlstate.InvalidParameter, "the request has no request_id"))
@@ -67,6 +68,9 @@ func addCommand(flags commandFlags, newRequest func() metastore.Request, apply f
 		}
 		if version != 0 && version < s.Counters.ForgottenAnswer {
 			return "", metastore.Reject(errAnswerForgotten(id))
+		}
+		if lease != "" && !s.Advisory.Live(lease) {
+			return dated, metastore.Reject(errLocksLost())
 		}
 		field.SetString(id)
 		return dated, apply(s, request)

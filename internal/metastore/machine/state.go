@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/metastore/advisory"
 	"skein/internal/metastore/definitions"
 	"skein/internal/metastore/jobs"
 	"skein/internal/metastore/journal"
@@ -48,6 +49,8 @@ func init() {
 // several of its parts. It is not safe for concurrent use.
 type State struct {
 	*journal.Journal
+	// Advisory is in no snapshot, because it changes with every lock.
+	Advisory *advisory.Table
 
 	defs   *definitions.Set
 	tables *tableset.Set // that of defs
@@ -73,11 +76,12 @@ type State struct {
 func NewState() *State {
 	j := journal.New()
 	s := &State{
-		Journal: j,
-		nodes:   membership.NewSet(nodeJournal{j}),
-		answers: map[string]answerRecord{},
-		commits: map[string]storedCommit{},
-		dropped: recordset.New[catalog.TableID](nodesOf),
+		Journal:  j,
+		Advisory: advisory.NewTable(j),
+		nodes:    membership.NewSet(nodeJournal{j}),
+		answers:  map[string]answerRecord{},
+		commits:  map[string]storedCommit{},
+		dropped:  recordset.New[catalog.TableID](nodesOf),
 	}
 	s.jobs, s.defs = jobs.NewSet(jobHost{s}), definitions.NewSet(j, catalogHost{s})
 	s.tables = s.defs.Tables()
@@ -98,6 +102,8 @@ func (s *State) Load(key, value []byte) error {
 		if number > metaFormat5 {
 			err = fmt.Errorf("this release reads formats up to %d", metaFormat5)
 		}
+	case recordAdvisory:
+		err = s.Advisory.Load(value)
 	case recordKeyring:
 		err = json.Unmarshal(value, &s.keys)
 	case recordSettings:

@@ -1,6 +1,9 @@
 package logical
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Volatile reports whether a function may return different results for the same arguments. The optimizer never
 // duplicates, moves or folds a call of such a function.
@@ -13,7 +16,7 @@ func Volatile(function string) bool {
 // UsesSession reports whether a function needs the client's session.
 func UsesSession(function string) bool {
 	switch function {
-	case "currval", "lastval", "pg_get_serial_sequence", "sequence_position", "current_setting":
+	case "currval", "lastval", "pg_get_serial_sequence", "sequence_position", "current_setting", "skein_blocking_pids":
 		return true
 	}
 	return hasEffect(function)
@@ -23,9 +26,15 @@ func hasEffect(function string) bool {
 	return ChangesState(function) || function == "pg_sleep" || function == "pg_sleep_until"
 }
 
-// ChangesState reports whether a function changes a setting or a sequence.
+// ChangesState reports whether a function changes a setting, a sequence, a lock or another session.
 func ChangesState(function string) bool {
-	return function == "set_config" || function == "nextval" || function == "setval"
+	return function == "set_config" || function == "nextval" || function == "setval" || AffectsOthers(function)
+}
+
+// AffectsOthers reports whether a function takes or releases an advisory lock, or signals a session.
+func AffectsOthers(function string) bool {
+	return strings.HasPrefix(function, "pg_advisory_") || strings.HasPrefix(function, "pg_try_advisory_") ||
+		function == "pg_cancel_backend" || function == "pg_terminate_backend"
 }
 
 // HasEffect reports whether e calls a function that is called for its effect. Such a call runs even if nothing reads its result.

@@ -43,8 +43,6 @@ func infoFuncs(name string) (infoFunc, bool) {
 		return infoFunc{3, 3, (*Binder).setConfig}, true
 	case "pg_sleep_for":
 		return infoFunc{1, 1, (*Binder).sleepFor}, true
-	case "pg_advisory_unlock_all": // No session has an advisory lock.
-		return infoFunc{0, 0, constantly("")}, true
 	case "pg_encoding_to_char":
 		return infoFunc{1, 1, constantly("UTF8")}, true
 	case "pg_get_expr":
@@ -105,7 +103,7 @@ func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (p
 	}
 	fn, ok := infoFuncs(name)
 	if !ok {
-		return nil, nil
+		return lockCall(b, name, args, location)
 	}
 	if len(args) < fn.least || len(args) > fn.most {
 		return b.types.Call(name, args, location) // this reports that the function does not exist

@@ -17,7 +17,7 @@ import (
 // foreignFunctions are the PostgreSQL functions that need a feature which Skein lacks. "Not supported" helps the user
 // more than "does not exist".
 var foreignFunctions = []string{
-	"setseed", "to_ascii", "hashtext",
+	"setseed", "to_ascii",
 	"to_regprocedure", "to_regoper", "to_regoperator", "to_regcollation", "to_regtypemod", "pg_column_size", "pg_tablespace_size",
 	"xmlexists",
 }

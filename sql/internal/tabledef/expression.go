@@ -31,7 +31,7 @@ func (b *Binder) selfContained(n *pgquery.Node, what string) error {
 		return b.Unsupported(found[0].Location, "a subquery in %s", what)
 	}
 	for _, f := range parse.FindAll[*pgquery.FuncCall](n) {
-		if name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval(); name == "current_setting" || name == "set_config" || strings.HasPrefix(name, "pg_sleep") || infobind.ReadsDirectory(name) {
+		if name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval(); name == "current_setting" || name == "set_config" || strings.HasPrefix(name, "pg_sleep") || infobind.ReadsDirectory(name) || infobind.UsesLocks(name) && name != "pg_advisory_unlock_all" {
 			return b.Unsupported(f.Location, "%s in %s", name, what)
 		}
 	}

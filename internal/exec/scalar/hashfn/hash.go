@@ -1,4 +1,4 @@
-// Package hashfn holds the SQL function that hashes values of any type.
+// Package hashfn holds the SQL functions that hash values.
 package hashfn
 
 import (

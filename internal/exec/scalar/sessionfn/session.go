@@ -1,4 +1,4 @@
-// Package sessionfn registers the functions that read or change a session's settings, and those that sleep.
+// Package sessionfn registers the functions that read or change a session's settings, lock, signal or sleep.
 // They run only on the gateway.
 package sessionfn
 
