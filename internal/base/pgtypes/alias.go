@@ -14,6 +14,8 @@ var (
 	XID = integer()
 	// TableOID is the type of the column tableoid, which a star omits. Its values have the type OID.
 	TableOID = integer()
+	// XMin is the type of the column xmin, which a star omits too. Its values have the type XID.
+	XMin = integer()
 
 	// The values of the reference types are identifiers, whose text is the object's name.
 	RegClass     = integer()
@@ -56,7 +58,7 @@ var aliases = [...]struct {
 	dt   arrow.DataType
 	name string
 }{
-	{OID, "oid"}, {XID, "xid"}, {TableOID, "oid"}, {RegClass, "regclass"}, {RegType, "regtype"}, {RegProc, "regproc"},
+	{OID, "oid"}, {XID, "xid"}, {TableOID, "oid"}, {XMin, "xid"}, {RegClass, "regclass"}, {RegType, "regtype"}, {RegProc, "regproc"},
 	{RegProcedure, "regprocedure"}, {RegNamespace, "regnamespace"}, {RegRole, "regrole"},
 	{Name, "name"}, {Char, "char"}, {Varchar, "varchar"}, {ACLItem, "aclitem"}, {NodeTree, "pg_node_tree"},
 	{Int2Vector, "int2vector"}, {OIDVector, "oidvector"},

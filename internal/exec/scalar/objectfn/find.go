@@ -38,20 +38,23 @@ const (
 	Schema   Class = "schema"
 	Role     Class = "role"
 	Database Class = "database"
-	// Signature has the functions with their parameter types. It is searched only by oid.
+	// Signature has the functions with their parameter types.
 	Signature Class = "signature"
 )
 
 // split returns the dotted parts of a name, or nil if it is invalid.
 func (c Class) split(text string) []string {
-	if c == Type {
+	switch c {
+	case Type:
 		return splitTypeName(text)
+	case Signature:
+		return splitSignature(text)
 	}
 	return sqllex.SplitName(text)
 }
 
 var undefined = map[Class]sqlstate.Code{
-	Relation: sqlstate.UndefinedTable, Type: sqlstate.UndefinedObject, Function: sqlstate.UndefinedFunction,
+	Relation: sqlstate.UndefinedTable, Type: sqlstate.UndefinedObject, Function: sqlstate.UndefinedFunction, Signature: sqlstate.UndefinedFunction,
 	Schema: sqlstate.InvalidSchemaName, Role: sqlstate.UndefinedObject, Database: sqlstate.InvalidCatalogName,
 }
 
