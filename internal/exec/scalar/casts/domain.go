@@ -21,9 +21,9 @@ func domainViolation(f *kernel.Frame) error {
 		if out[i] = 0; kernel.At[byte](f.Args[0], i) == 0 {
 			return nil
 		}
-		code := sqlstate.CheckViolation
-		if sqlstate.Code(f.Args[1].BytesAt(i)) == sqlstate.NotNullViolation {
-			code = sqlstate.NotNullViolation
+		code := sqlstate.Code(f.Args[1].BytesAt(i))
+		if code != sqlstate.NotNullViolation && code != sqlstate.StringTooLong {
+			code = sqlstate.CheckViolation
 		}
 		return sqlstate.New(code, "%s", f.Args[2].BytesAt(i))
 	})
