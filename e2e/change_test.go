@@ -82,7 +82,6 @@ func TestAlterTable(t *testing.T) {
 		{"ALTER TABLE a DROP COLUMN x", ""},
 		{"ALTER TABLE a DROP COLUMN x", "42703"},
 		{"ALTER TABLE a DROP COLUMN IF EXISTS x", ""},
-		{"ALTER TABLE a DROP COLUMN id", "0A000"},
 		{"SELECT * FROM a ORDER BY id", "1,one,6 2,two,5 3,three,5"},
 		{"ALTER TABLE a ADD COLUMN x TEXT, DROP COLUMN y", ""},
 		{"SELECT * FROM a ORDER BY id", "1,6, 2,5, 3,5,"},

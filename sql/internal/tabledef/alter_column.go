@@ -135,10 +135,10 @@ func (a *alterer) drop(action AlterAction) error {
 		}
 	}
 	t, before, at := a.table, *a.table, a.table.Column(action.Name)
+	if slices.Contains(t.PrimaryKey, at) {
+		a.dropKey()
+	}
 	switch {
-	case slices.Contains(t.PrimaryKey, at):
-		return a.columnError(sqlstate.FeatureNotSupported, action.Name, "belongs to the primary key and cannot be dropped").
-			WithHint("Drop constraint %q first.", t.PrimaryKeyName())
 	case slices.Contains(t.Partitioning.Columns, at):
 		return a.columnError(sqlstate.FeatureNotSupported, action.Name, "partitions it and cannot be dropped")
 	case len(t.Columns) == 1:
