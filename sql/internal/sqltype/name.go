@@ -97,6 +97,7 @@ var foreignTypes = []string{
 	"inet", "cidr", "macaddr", "macaddr8", "bit", "varbit", "char", "name", "oid", "regclass", "regtype", "timetz", "point",
 	"line", "lseg", "box", "path", "polygon", "circle", "tsvector", "tsquery", "int4range", "int8range", "numrange",
 	"daterange", "tsrange", "tstzrange", "hstore", "citext", "geometry", "vector", "record", "void", "any", "pg_lsn",
+	"regconfig",
 }
 
 // IsBuiltIn reports whether a name without a schema always means a type of the system.

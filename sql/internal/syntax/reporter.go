@@ -64,7 +64,12 @@ func (r *Reporter) ErrorAt(code sqlstate.Code, location int32, format string, ar
 
 // Unsupported returns the FeatureNotSupported error for the construct that format names.
 func (r *Reporter) Unsupported(location int32, format string, args ...any) *sqlstate.Error {
-	return r.ErrorAt(sqlstate.FeatureNotSupported, location, "%s is not supported", fmt.Sprintf(format, args...))
+	construct := fmt.Sprintf(format, args...)
+	err := r.ErrorAt(sqlstate.FeatureNotSupported, location, "%s is not supported", construct)
+	if hint := alternativeTo(construct); hint != "" {
+		return err.WithHint("%s", hint)
+	}
+	return err
 }
 
 // At records the location of e, unless it has one, and returns e.

@@ -122,6 +122,9 @@ func (r *Reporter) UnsupportedNode(n *pgquery.Node, prefix string) error {
 		name = NodeName(string(v.Message().Descriptor().Name()))
 		return false
 	})
+	if define := n.GetDefineStmt(); define != nil {
+		name += " " + ObjectName(define.Kind)
+	}
 	return r.Unsupported(Location(n), "%s%s", prefix, name)
 }
 
@@ -162,7 +165,12 @@ func NodeName(message string) string {
 		return "CREATE"
 	case "CreatedbStmt":
 		return "CREATE DATABASE"
+	case "DropdbStmt":
+		return "DROP DATABASE"
+	case "AlterTSConfigurationStmt", "AlterTSDictionaryStmt":
+		return "ALTER TEXT SEARCH"
 	}
+	message = strings.Replace(message, "Trig", "Trigger", 1)
 	var out strings.Builder
 	for i, r := range strings.TrimSuffix(strings.TrimSuffix(message, "Stmt"), "Expr") {
 		if i > 0 && r >= 'A' && r <= 'Z' {
@@ -175,7 +183,8 @@ func NodeName(message string) string {
 
 // ObjectName returns the SQL name of an object type, such as TABLE.
 func ObjectName(t pgquery.ObjectType) string {
-	return strings.ReplaceAll(strings.TrimPrefix(t.String(), "OBJECT_"), "_", " ")
+	name := strings.Replace(t.String(), "OBJECT_TS", "TEXT_SEARCH_", 1)
+	return strings.ReplaceAll(strings.TrimPrefix(name, "OBJECT_"), "_", " ")
 }
 
 // CheckTableRef fails if a table reference has more than a name and the handled fields.

@@ -9,12 +9,18 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
 	"skein/planner"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
 )
 
 // Call resolves a scalar function and converts the arguments to its signature. It folds
 // an immutable call on literals.
 func (c *Checker) Call(name string, args []planner.Expr, location int32) (planner.Expr, error) {
-	return c.call(func(types []arrow.DataType) (exec.Signature, error) { return exec.ResolveScalar(name, types) }, args, location)
+	e, err := c.call(func(types []arrow.DataType) (exec.Signature, error) { return exec.ResolveScalar(name, types) }, args, location)
+	if missing, ok := err.(*sqlstate.Error); ok && missing.Code == sqlstate.UndefinedFunction && syntax.IsTextSearch(name) {
+		return nil, missing.WithHint("%s %s", missing.Hint, syntax.TextSearchHint)
+	}
+	return e, err
 }
 
 // CallInternal is Call for a function that SQL text cannot name.
