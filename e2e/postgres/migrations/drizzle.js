@@ -51,6 +51,7 @@ exports.post = p.pgTable(
     day: p.date().default("2020-01-01"),
     clock: p.time(),
     exact_clock: p.time({ precision: 6 }),
+    rough_clock: p.time({ precision: 3 }),
     span: p.interval(),
     days: p.interval({ fields: "day to second" }),
     hundredth: p.timestamp({ precision: 2 }),

@@ -52,6 +52,7 @@ const post = new EntitySchema({
     day: { type: "date", default: () => "CURRENT_DATE" },
     clock: optional("time"),
     exactClock: optional("time", { precision: 6 }),
+    roughClock: optional("time", { precision: 3 }),
     span: optional("interval"),
     sent: { type: "timestamptz", default: () => "CURRENT_TIMESTAMP" },
     seen: { type: "timestamp", precision: 3, default: () => "CURRENT_TIMESTAMP(3)" },
@@ -59,7 +60,7 @@ const post = new EntitySchema({
     hundredth: optional("timestamp", { precision: 2 }),
   },
   relations: {
-    author: { type: "many-to-one", target: "Author", onDelete: "CASCADE", nullable: false },
+    author: { type: "many-to-one", target: "Author", onDelete: "CASCADE", nullable: false, deferrable: "INITIALLY DEFERRED" },
     readers: { type: "many-to-many", target: "Author", joinTable: true },
   },
   uniques: [{ columns: ["title", "day"] }],
@@ -67,7 +68,7 @@ const post = new EntitySchema({
 });
 
 async function main() {
-  const source = new DataSource({ type: "postgres", url: process.env.SKEIN_POSTGRES_URL, entities: [author, post], installExtensions: false, uuidExtension: "pgcrypto" });
+  const source = new DataSource({ type: "postgres", url: process.env.SKEIN_POSTGRES_URL, entities: [author, post] });
   await source.initialize();
   await source.synchronize();
   const ann = await source.getRepository(author).save({ name: "Ann", email: "ann@example.com" });
@@ -78,6 +79,9 @@ async function main() {
   await source.synchronize();
   const [stored] = await source.getRepository(post).find({ relations: { author: true } });
   assert.deepStrictEqual([stored.title, stored.author.name, stored.author.country], ["First", "Ann", "NO"]);
+  assert.match(stored.token, /^[0-9a-f-]{14}4[0-9a-f-]{21}$/);
+  await source.synchronize(true); // drops everything first
+  assert.strictEqual(await source.getRepository(post).count(), 0);
   await source.destroy();
 }
 
