@@ -13,6 +13,8 @@ var (
 	gatedOverFlight = []string{
 		`CREATE VIEW letter AS /* skein: value_rules=postgresql */ SELECT 'é' ~ '\w' AS found`,
 		"CREATE VIEW names AS SELECT name FROM all_new.guarded GROUP BY name::varchar(9)",
+		"CREATE TABLE deferred_unique (n int UNIQUE DEFERRABLE)",
+		"CREATE TABLE deferred_tree (id int PRIMARY KEY, up int REFERENCES deferred_tree INITIALLY DEFERRED)",
 	}
 
 	gatedOverPostgres = []string{}

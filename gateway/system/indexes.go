@@ -67,7 +67,7 @@ func fillIndex(s *State, r *rows) {
 				}
 			}
 			r.row().set("indexrelid", x.oid).set("indrelid", s.RelationOID(t)).set("indnatts", len(x.attributes())).set("indnkeyatts", len(x.ordinals)).
-				set("indisunique", x.Unique).set("indisprimary", x.primary).set("indisvalid", !x.NotValid).
+				set("indisunique", x.Unique).set("indisprimary", x.primary).set("indisvalid", !x.NotValid).set("indimmediate", !x.Deferral.Deferrable()).
 				set("indkey", vector(columnNumbers(x.attributes()))).set("indoption", vector(x.keyFlags())).set("indexprs", unlessZero(strings.Join(expressions, ", ")))
 			if x.Where != "" {
 				r.set("indpred", "("+x.Where+")")

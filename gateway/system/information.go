@@ -86,7 +86,7 @@ func fillTableConstraints(s *State, r *rows) {
 	for _, t := range selected(s).tables {
 		for _, x := range s.keyConstraints(t) {
 			kind, _ := x.constraintType()
-			r.row().setConstraint(t, x.Name).setTable(t).set("constraint_type", kind)
+			r.row().setConstraint(t, x.Name).setTable(t).set("constraint_type", kind).setStandardDeferral(x.Deferral)
 			if !x.primary && s.PostgreSQL {
 				r.set("nulls_distinct", "YES")
 			}
@@ -95,7 +95,7 @@ func fillTableConstraints(s *State, r *rows) {
 			r.row().setConstraint(t, check.Name).setTable(t).set("constraint_type", "CHECK")
 		}
 		for _, k := range s.foreignKeysOf(t) {
-			r.row().setConstraint(t, k.Key.Name).setTable(t).set("constraint_type", "FOREIGN KEY")
+			r.row().setConstraint(t, k.Key.Name).setTable(t).set("constraint_type", "FOREIGN KEY").setStandardDeferral(k.Key.Deferral)
 		}
 	}
 }

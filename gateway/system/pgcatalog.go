@@ -194,14 +194,14 @@ func fillConstraint(s *State, r *rows) {
 		}
 		for _, x := range s.keyConstraints(t) {
 			_, code := x.constraintType()
-			add(x.oid, x.Name, code, x.ordinals).set("convalidated", !x.NotValid).set("conindid", x.oid)
+			add(x.oid, x.Name, code, x.ordinals).setDeferral(x.Deferral).set("convalidated", !x.NotValid).set("conindid", x.oid)
 		}
 		for i, check := range t.Checks {
 			add(s.checkOID(t, i), check.Name, "c", t.Ordinals(check.Columns)).
 				set("convalidated", !check.NotValid).set("conbin", check.Expr).set("connoinherit", check.NoInherit)
 		}
 		for _, k := range s.foreignKeysOf(t) {
-			add(k.oid, k.Key.Name, "f", k.ChildOrdinals()).set("convalidated", !k.Key.NotValid).
+			add(k.oid, k.Key.Name, "f", k.ChildOrdinals()).setDeferral(k.Key.Deferral).set("convalidated", !k.Key.NotValid).
 				set("conindid", k.parentKey.oid).set("confrelid", s.RelationOID(k.Parent)).set("confkey", columnList(k.ParentOrdinals())).
 				set("confupdtype", actionCodes[k.Key.OnUpdate]).set("confdeltype", actionCodes[k.Key.OnDelete]).set("confmatchtype", "s")
 		}

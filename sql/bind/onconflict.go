@@ -11,6 +11,7 @@ import (
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/tabledef"
 	"skein/sqlstate"
 )
 
@@ -174,6 +175,11 @@ func (n *insertion) replaces(set []planner.Expr) bool {
 // conflictTarget returns the unique key that the columns or the constraint name, or all keys.
 func (n *insertion) conflictTarget(infer *pgquery.InferClause, alias *pgquery.Alias) ([][]int, []catalog.Index, error) {
 	t := n.table
+	for _, x := range t.Indexes {
+		if x.Deferral.Deferrable() && (infer == nil || infer.Conname == x.Name) {
+			return nil, nil, tabledef.DeferrableArbiter(x.Name)
+		}
+	}
 	if infer == nil {
 		return t.UniqueKeys(), t.ComputedUniqueIndexes(), nil
 	}

@@ -21,6 +21,7 @@ type ReferenceCheck struct {
 	Removed bool // Keys were removed from the parent table; otherwise they were added to the child table
 
 	replaced *Keys // of the children that the new ones replace, or nil
+	acted    *Keys // those of the removed Keys for which a deferrable foreign key has run an action, or nil
 }
 
 // Locked returns the keys to lock. As in PostgreSQL, a child row that replaces one with the same parent needs no lock.

@@ -32,6 +32,7 @@ type References struct {
 	added    keysByColumns // the keys of new children
 	removed  keysByColumns // the keys removed from parent rows
 	replaced keysByColumns // the keys of the children that updates have replaced
+	acted    keysByColumns // the removed keys for which a deferrable foreign key runs an action, by actedName
 }
 
 // keysByColumns holds keys by the ColumnsName of their columns. An entry serves all constraints on those columns,
@@ -203,6 +204,7 @@ func (r *References) Merge(other References) {
 	mergeAll(&r.added, other.added)
 	mergeAll(&r.removed, other.removed)
 	mergeAll(&r.replaced, other.replaced)
+	mergeAll(&r.acted, other.acted)
 }
 
 // Each calls f for each foreign key that the writes to a table affect. It fails if the metadata lacks the foreign key
@@ -212,7 +214,7 @@ func (r *References) Each(meta *metastore.MetaSnapshot, table *catalog.Table, f 
 	if len(r.removed) > 0 {
 		for _, ref := range meta.ReferencesTo(table.ID) {
 			if keys := r.removed[ColumnsName(ref.Key.ParentColumns)]; keys != nil {
-				checks = append(checks, ReferenceCheck{Reference: ref, Keys: keys, Removed: true})
+				checks = append(checks, ReferenceCheck{Reference: ref, Keys: keys, Removed: true, acted: r.actedOn(ref)})
 			}
 		}
 	}

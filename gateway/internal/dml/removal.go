@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/tablewrite"
 )
 
 // errNeedsLocks says that a statement needs locks that only a transaction can hold, such as those on removed keys.
@@ -138,6 +139,11 @@ func (w *keyWatch) note(ctx context.Context, rows *columnar.Batch, updates bool)
 		keys.Add(lost, places)
 		w.c.w.RemoveKeys(group[0], &keys)
 		r := w.c.removal(ctx, group, updates)
+		for _, ref := range group {
+			if ref.Key.Deferral.Deferrable() && r.action(ref.Key) != catalog.NoAction {
+				tablewrite.ActOnKeys(w.c.w, ref, &keys)
+			}
+		}
 		if r.keys.Merge(&keys); r.rows != nil {
 			err = errors.Join(err, r.append(lost))
 		}

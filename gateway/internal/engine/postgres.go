@@ -81,12 +81,15 @@ func (e *Engine) Fail(ctx context.Context, err error) {
 func (e *Engine) predictOutcome(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) (warning *sqlstate.Error, rollsBack bool) {
 	control, _ := st.Bound.Statement.(*bind.Transaction)
 	set, _ := st.Bound.Statement.(*bind.Set)
-	if control == nil && (set == nil || !set.Local) {
+	_, constraints := st.Bound.Statement.(*bind.SetConstraints)
+	if control == nil && !constraints && (set == nil || !set.Local) {
 		return nil, false
 	}
 	t, _ := e.sessions.Transaction(ctx, tx) // The statement reports an ended session.
 	explicit := t != nil && !t.IsImplicit()
 	switch {
+	case constraints && t == nil:
+		return sqlstate.New(sqlstate.NoActiveTransaction, "SET CONSTRAINTS can only be used in transaction blocks"), false
 	case control == nil && t == nil:
 		return sqlstate.New(sqlstate.NoActiveTransaction, "SET LOCAL can only be used in transaction blocks"), false
 	case control == nil:

@@ -75,7 +75,7 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 		return err
 	}
 	if tx != nil {
-		return alterInTransaction(ctx, e, tx, plan, t)
+		return alterWithDeferred(ctx, e, tx, b.Actions, plan, t)
 	}
 	if rebindsReaders(plan) {
 		return e.txns.Implicit(ctx, e.state, false, func(ctx context.Context, tx *txn.Transaction) error { return alterInTransaction(ctx, e, tx, plan, t) })

@@ -143,6 +143,9 @@ func (r *restoration) rewrite(ctx context.Context, target bind.RestoredTable) er
 	if err != nil {
 		return err
 	}
+	if err := r.tx.Deferred.Settle(ctx, "restore", t); err != nil {
+		return err
+	}
 	if err := alterInTransaction(ctx, r.Executor, r.tx, plan, t); err != nil {
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable && rewritten(ctx, r.Executor, t) {
 			return cluster.TabletsChanged(t)

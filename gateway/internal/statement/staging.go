@@ -32,6 +32,10 @@ func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Ca
 		return sqlstate.New(sqlstate.ObjectNotInState, "the declared types and index options of %q cannot be restored while the cluster's upgrade is not finalized", r.Table.Name).
 			WithHint("Run skein admin upgrade finalize.")
 	}
+	if r.Table != nil && r.Table.HasDeferrable() && !e.cluster.Current().Meta.Compatibility.Open(compat.DeferrableConstraints) {
+		return sqlstate.New(sqlstate.ObjectNotInState, "the deferrable constraints of %q cannot be restored while the cluster's upgrade is not finalized", r.Table.Name).
+			WithHint("Run skein admin upgrade finalize.")
+	}
 	if err == nil && call.Procedure == bind.StageDefinition && r.Object != nil && staging.IsSchema(r.Object.Schema) {
 		return e.stageObject(ctx, tx, r)
 	}

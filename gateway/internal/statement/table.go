@@ -141,6 +141,9 @@ func dropFound(ctx context.Context, tx *txn.Transaction, e *Executor, tables []*
 	case len(tables) == 0:
 		return nil
 	case tx != nil:
+		if err := tx.Deferred.Settle(ctx, "drop", tables...); err != nil {
+			return err
+		}
 		return tx.Catalog.Define(ctx, metastore.CatalogChange{Drop: &request})
 	}
 	return e.cluster.Apply(ctx, request)

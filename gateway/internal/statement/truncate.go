@@ -71,6 +71,9 @@ func emptyTables(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Re
 	tables := slices.DeleteFunc(slices.Clone(r.Statement.Bound.Statement.(*bind.Truncate).Tables), func(t *catalog.Table) bool { return !ddl.HasWriters(t) })
 	return e.ddl.Exclusively(ctx, e.state, tx, txn.Exclusion{Named: tables}, func() (err error) {
 		if tx != nil {
+			if err := tx.Deferred.Settle(ctx, "truncate", r.Statement.Bound.Statement.(*bind.Truncate).Tables...); err != nil {
+				return err
+			}
 			if r.Statement, err = e.compiler.BindUnderLocks(ctx, e.state, tx, r.Statement); err != nil {
 				return err
 			}

@@ -121,6 +121,11 @@ func (w *Writer) RemoveKeys(r catalog.Reference, keys *constraint.Keys) {
 	w.pending.References.Remove(r, keys)
 }
 
+// ActOnKeys is constraint.References.Act for keys of RemoveKeys.
+func ActOnKeys(w *Writer, r catalog.Reference, keys *constraint.Keys) {
+	w.pending.References.Act(r, keys)
+}
+
 // Replaces is constraint.References.Replace for the write.
 func (w *Writer) Replaces(old *columnar.Batch, ordinals []int) {
 	if len(ordinals) > 0 {

@@ -73,7 +73,13 @@ func (k *keyChecker) checkReferences(ctx context.Context) error {
 		if writes.unchecked.Empty() {
 			continue
 		}
-		if err := writes.unchecked.Each(k.catalog.present(), writes.table, func(c constraint.ReferenceCheck) error { return k.checkReference(ctx, c) }); err != nil {
+		err := writes.unchecked.Each(k.catalog.present(), writes.table, func(c constraint.ReferenceCheck) error {
+			if k.tx.Deferred.defersReference(c.Reference) {
+				return k.tx.Deferred.addReference(ctx, c)
+			}
+			return k.checkReference(ctx, c)
+		})
+		if err != nil {
 			return err
 		}
 		writes.pending.References.Merge(writes.unchecked)
@@ -82,12 +88,17 @@ func (k *keyChecker) checkReferences(ctx context.Context) error {
 	return nil
 }
 
-// checkReference locks and checks the keys of one foreign key.
-func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceCheck) error {
+// findOrphan is checkLatest for the keys of one foreign key.
+func (k *keyChecker) findOrphan(ctx context.Context, c constraint.ReferenceCheck) (concurrent bool, err error) {
 	if c.Hidden || !c.Removed && k.buffersParents(c) {
-		return nil
+		return false, nil
 	}
-	concurrent, err := k.checkLatest(ctx, sqlstate.ForeignKeyViolation, func() error { return k.locks.lockReference(ctx, c, false) }, c.Run)
+	return k.checkLatest(ctx, sqlstate.ForeignKeyViolation, func() error { return k.locks.lockReference(ctx, c, false) }, c.Run)
+}
+
+// checkReference locks and checks the keys of one foreign key, for a statement that can run again.
+func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceCheck) error {
+	concurrent, err := k.findOrphan(ctx, c)
 	switch {
 	case !concurrent:
 		return err

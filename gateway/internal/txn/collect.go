@@ -23,14 +23,15 @@ import (
 // have committed, and implements the store of the WriteSet. Its methods need the statement lock.
 //
 // Invariant: when collect succeeds, the transaction has locked the statement's deleted rows and new keys, and has
-// checked its unique values. Foreign keys are checked when the statement ends.
+// checked or deferred its unique values. Foreign keys are checked when the statement ends.
 type collector struct {
-	manager *Manager
-	id      string // of the transaction
-	catalog *CatalogChanges
-	writes  *WriteSet
-	locks   *LockSet
-	keys    *keyChecker
+	manager  *Manager
+	id       string // of the transaction
+	catalog  *CatalogChanges
+	writes   *WriteSet
+	locks    *LockSet
+	keys     *keyChecker
+	deferred *DeferredChecks
 
 	mu      *mutex
 	written int64 // rows, including those that were undone
@@ -118,7 +119,8 @@ func (c *collector) collect(ctx context.Context, w *tablewrite.Writer) error {
 
 // addRows takes over the new rows of a statement, and takes its locks.
 func (c *collector) addRows(ctx context.Context, w *tablewrite.Writer, changes tablewrite.Changes, top *tableWrites, wanted claims) (err error) {
-	table, values := w.Table(), changes.Pending.Unique
+	table := w.Table()
+	values, later := c.deferred.divideUnique(table, changes.Pending.Unique)
 	// A short list of values is checked before the rows are added, so that the check does not force the rows to be
 	// staged.
 	early := len(values) > 0 && !w.Large() && values.Listed()
@@ -142,7 +144,10 @@ func (c *collector) addRows(ctx context.Context, w *tablewrite.Writer, changes t
 	if err == nil {
 		err = c.locks.lock(ctx, table, LockMode{}, wanted)
 	}
-	if top.pending.Merge(constraint.Pending{Unique: values}); err != nil || early || len(values) == 0 {
+	if err == nil {
+		err = c.deferred.addUnique(ctx, table, later)
+	}
+	if top.pending.Merge(constraint.Pending{Unique: changes.Pending.Unique}); err != nil || early || len(values) == 0 {
 		return err
 	}
 	return c.keys.checkUnique(ctx, table, values, claims{}, values.Collisions)

@@ -28,8 +28,11 @@ func (t *Transaction) Commit(ctx context.Context, state stmtstate.State) error {
 			WithDetail("%s", describeCause(cause)).WithHint("Run the transaction again.")
 	}
 	err := t.withStatementLock(ctx, state, func(ctx context.Context) error {
-		t.mu.do(func() { t.writtenVersions.list = nil }) // The commit changes tables itself, and must not be cancelled for that.
 		t.merge(1)
+		if err := t.Deferred.checkAll(ctx); err != nil {
+			return err
+		}
+		t.mu.do(func() { t.writtenVersions.list = nil }) // The commit changes tables itself, and must not be cancelled for that.
 		err := redactCommitError(ctx, t, t.commit(ctx))
 		if !twophase.MustAbort(err) {
 			t.Writes.detach()

@@ -88,6 +88,7 @@ func (t *Transaction) merge(at int) {
 	t.levels = t.levels[:at]
 	t.Catalog.merge(at)
 	t.Writes.merge(at)
+	t.Deferred.levels.merge(at)
 }
 
 // undo removes the levels from at on, and drops what they have staged and created.
@@ -100,5 +101,6 @@ func (t *Transaction) undo(at int) {
 	})
 	t.levels = t.levels[:at]
 	t.Writes.undo(at)
+	t.Deferred.levels.undo(at)
 	t.Catalog.undo(at)
 }

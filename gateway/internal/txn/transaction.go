@@ -31,6 +31,7 @@ type Transaction struct {
 	Locks    LockSet
 	Cursors  CursorSet
 	Outcomes Outcomes
+	Deferred DeferredChecks
 
 	keys      keyChecker
 	collector collector
@@ -91,8 +92,9 @@ func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 		protected: func() bool { return t.Snapshot.readCommitted() || t.FollowsPostgreSQL() },
 	}
 	t.keys = keyChecker{cluster: m.cluster, tx: t, snapshot: &t.Snapshot, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks}
-	t.collector = collector{manager: m, id: t.id, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks, keys: &t.keys, mu: &t.mu}
+	t.collector = collector{manager: m, id: t.id, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks, keys: &t.keys, deferred: &t.Deferred, mu: &t.mu}
 	t.Cursors = CursorSet{t: t}
+	t.Deferred = DeferredChecks{t: t}
 	t.beginLevel("")
 	return t
 }

@@ -21,7 +21,11 @@ func FormatCheck(check catalog.Check) string {
 
 // FormatUnique writes the clause that declares a UNIQUE constraint.
 func FormatUnique(t *catalog.Table, x catalog.Index) string {
-	return "UNIQUE (" + ColumnNames(t, t.Ordinals(x.Columns)) + ")" + FormatIndexOptions(t, x.Options)
+	return "UNIQUE (" + ColumnNames(t, t.Ordinals(x.Columns)) + ")" + FormatIndexOptions(t, x.Options) + deferralClauses[x.Deferral]
+}
+
+var deferralClauses = map[catalog.Deferral]string{
+	catalog.InitiallyImmediate: " DEFERRABLE", catalog.InitiallyDeferred: " DEFERRABLE INITIALLY DEFERRED",
 }
 
 // FormatForeignKey writes the clause that declares a foreign key.
@@ -41,6 +45,7 @@ func formatForeignKey(r catalog.Reference, parent string) string {
 	if r.Key.OnDelete != catalog.NoAction {
 		out += " ON DELETE " + string(r.Key.OnDelete)
 	}
+	out += deferralClauses[r.Key.Deferral]
 	if r.Key.NotValid {
 		out += " NOT VALID"
 	}

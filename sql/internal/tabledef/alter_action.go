@@ -30,7 +30,7 @@ const (
 	SetMirror           AlterKind = "set mirror"
 
 	AlterColumn      AlterKind = "alter column"
-	AlterConstraint  AlterKind = "alter constraint" // ADD, DROP or VALIDATE
+	AlterConstraint  AlterKind = "alter constraint" // ADD, ALTER, DROP or VALIDATE
 	RenameConstraint AlterKind = "rename constraint"
 	AddIndex         AlterKind = "add index"
 
@@ -117,7 +117,8 @@ func (b *Binder) Actions(stmt *pgquery.AlterTableStmt) (out []AlterAction, err e
 			}
 			out = append(out, actions...)
 			continue
-		case pgquery.AlterTableType_AT_AddConstraint, pgquery.AlterTableType_AT_DropConstraint, pgquery.AlterTableType_AT_ValidateConstraint:
+		case pgquery.AlterTableType_AT_AddConstraint, pgquery.AlterTableType_AT_DropConstraint, pgquery.AlterTableType_AT_ValidateConstraint,
+			pgquery.AlterTableType_AT_AlterConstraint:
 			action = AlterAction{Kind: AlterConstraint, Name: cmd.Name, Cascade: cmd.Behavior == pgquery.DropBehavior_DROP_CASCADE, cmd: cmd}
 			if k := cmd.Def.GetConstraint(); k.GetContype() == pgquery.ConstrType_CONSTR_EXCLUSION {
 				err = b.Unsupported(k.Location, "%s", constraintName(k.Contype))

@@ -48,8 +48,12 @@ func (a *alterer) add(action AlterAction) error {
 	a.table.Columns = append(a.table.Columns, *action.Column)
 	a.table.AssignColumnIDs()
 	c := &a.table.Columns[len(a.table.Columns)-1]
-	for _, n := range action.cmd.Def.GetColumnDef().Constraints {
-		switch k := n.GetConstraint(); k.Contype {
+	clauses, err := columnClauses(a.Binder, action.cmd.Def.GetColumnDef())
+	if err != nil {
+		return err
+	}
+	for _, k := range clauses {
+		switch k.Contype {
 		case pgquery.ConstrType_CONSTR_GENERATED:
 			if err := a.generate(c, k.RawExpr); err != nil {
 				return err

@@ -11,10 +11,12 @@ import (
 	"skein/sqlstate"
 )
 
-// alterConstraint is ADD, DROP or VALIDATE CONSTRAINT.
+// alterConstraint is ADD, ALTER, DROP or VALIDATE CONSTRAINT.
 func (a *alterer) alterConstraint(cmd *pgquery.AlterTableCmd) error {
 	a.needs(ByDefinition)
 	switch at, k := a.checkNamed(cmd.Name), cmd.Def.GetConstraint(); {
+	case cmd.Subtype == pgquery.AlterTableType_AT_AlterConstraint:
+		a.last = append(a.last, func() error { return alterDeferral(a, k) })
 	case k.GetContype() == pgquery.ConstrType_CONSTR_FOREIGN:
 		a.last = append(a.last, func() error { return a.addForeignKey(k, syntax.Strings(k.FkAttrs)) })
 	case k != nil:

@@ -16,8 +16,11 @@ import (
 // columnConstraints applies the clauses of a column that need no other column.
 func (c *creation) columnConstraints(def *pgquery.ColumnDef, at int) (err error) {
 	column, declaredNull := &c.table.Columns[at], false
-	for _, n := range def.Constraints {
-		k := n.GetConstraint()
+	clauses, err := columnClauses(c.Binder, def)
+	if err != nil {
+		return err
+	}
+	for _, k := range clauses {
 		switch k.Contype {
 		case pgquery.ConstrType_CONSTR_NULL:
 			declaredNull = true
@@ -28,7 +31,6 @@ func (c *creation) columnConstraints(def *pgquery.ColumnDef, at int) (err error)
 		case pgquery.ConstrType_CONSTR_PRIMARY:
 			err = c.primaryKey(k, []int{at})
 		case pgquery.ConstrType_CONSTR_CHECK, pgquery.ConstrType_CONSTR_UNIQUE, pgquery.ConstrType_CONSTR_FOREIGN:
-		case pgquery.ConstrType_CONSTR_ATTR_NOT_DEFERRABLE, pgquery.ConstrType_CONSTR_ATTR_IMMEDIATE: // as all constraints are
 		default:
 			err = c.Unsupported(k.Location, "%s", constraintName(k.Contype))
 		}
@@ -68,14 +70,18 @@ func constraintName(t pgquery.ConstrType) string {
 	if t == pgquery.ConstrType_CONSTR_EXCLUSION {
 		return "an exclusion constraint"
 	}
-	return "a deferrable constraint"
+	return "this kind of constraint"
 }
 
 // tableConstraints binds the clauses that may refer to any column.
-func (c *creation) tableConstraints() (err error) {
+func (c *creation) tableConstraints() error {
 	for _, n := range c.stmt.TableElts {
-		for _, clause := range n.GetColumnDef().GetConstraints() {
-			switch k := clause.GetConstraint(); k.Contype {
+		clauses, err := columnClauses(c.Binder, n.GetColumnDef())
+		if err != nil {
+			return err
+		}
+		for _, k := range clauses {
+			switch k.Contype {
 			case pgquery.ConstrType_CONSTR_CHECK:
 				_, err = c.check(k)
 			case pgquery.ConstrType_CONSTR_UNIQUE:
@@ -115,6 +121,9 @@ func (c *creation) namedKey(k *pgquery.Constraint, columns []string) error {
 }
 
 func (c *creation) primaryKey(k *pgquery.Constraint, ordinals []int) error {
+	if k.Deferrable { // A tablet finds, locks and replaces its rows by this key.
+		return c.Unsupported(k.Location, "a deferrable primary key").WithHint("Declare the columns NOT NULL and UNIQUE ... DEFERRABLE instead.")
+	}
 	if err := cmp.Or(c.OnlyFields(k, "contype", "conname", "keys", "options"), c.IndexOptions(k.Options)); err != nil {
 		return err
 	}

@@ -23,12 +23,16 @@ var referentialActions = map[string]catalog.ReferentialAction{
 // foreignKeys binds the foreign keys of CREATE TABLE, which may reference any of its keys.
 func (c *creation) foreignKeys() error {
 	for _, n := range c.stmt.TableElts {
-		clauses, columns := n.GetColumnDef().GetConstraints(), []string{n.GetColumnDef().GetColname()}
-		if k := n.GetConstraint(); k != nil {
-			clauses, columns = []*pgquery.Node{n}, syntax.Strings(k.FkAttrs)
+		clauses, err := columnClauses(c.Binder, n.GetColumnDef())
+		if err != nil {
+			return err
 		}
-		for _, clause := range clauses {
-			if k := clause.GetConstraint(); k.Contype == pgquery.ConstrType_CONSTR_FOREIGN {
+		columns := []string{n.GetColumnDef().GetColname()}
+		if k := n.GetConstraint(); k != nil {
+			clauses, columns = []*pgquery.Constraint{k}, syntax.Strings(k.FkAttrs)
+		}
+		for _, k := range clauses {
+			if k.Contype == pgquery.ConstrType_CONSTR_FOREIGN {
 				if err := c.foreignKey(k, columns); err != nil {
 					return err
 				}
@@ -42,8 +46,6 @@ func (c *creation) foreignKeys() error {
 func (c *creation) foreignKey(k *pgquery.Constraint, columns []string) error {
 	t := c.table
 	switch {
-	case k.Deferrable:
-		return c.Unsupported(k.Location, "a deferrable constraint")
 	case k.FkMatchtype == "f" && len(columns) > 1:
 		return c.Unsupported(k.Location, "MATCH FULL on several columns").WithHint("Add a CHECK that all of them are NULL or none is.")
 	case len(k.FkDelSetCols) > 0:
@@ -51,13 +53,17 @@ func (c *creation) foreignKey(k *pgquery.Constraint, columns []string) error {
 	case len(t.ForeignKeys) == maxForeignKeys:
 		return c.ErrorAt(sqlstate.ProgramLimitExceeded, k.Location, "a table can have at most %d foreign keys", maxForeignKeys)
 	}
-	err := c.OnlyFields(k, "contype", "conname", "pktable", "fk_attrs", "pk_attrs", "fk_matchtype", "fk_upd_action", "fk_del_action", "initially_valid", "skip_validation")
+	err := c.OnlyFields(k, "contype", "conname", "pktable", "fk_attrs", "pk_attrs", "fk_matchtype", "fk_upd_action", "fk_del_action", "initially_valid", "skip_validation",
+		"deferrable", "initdeferred")
 	if err != nil {
 		return err
 	}
 	r := catalog.Reference{Child: t, Key: catalog.ForeignKey{
 		Name: k.Conname, OnDelete: referentialActions[k.FkDelAction], OnUpdate: referentialActions[k.FkUpdAction],
 	}}
+	if r.Key.Deferral, err = deferralOf(c.Binder, k); err != nil {
+		return err
+	}
 	ordinals, err := c.ordinals(columns, k.Location)
 	if err != nil {
 		return err
@@ -107,6 +113,11 @@ func (c *creation) referencedKey(r *catalog.Reference, k *pgquery.Constraint) (e
 	case len(ordinals) != len(r.Key.Columns):
 		return c.ErrorAt(sqlstate.InvalidForeignKey, location, "foreign key %q has %d columns, but references %d", r.Key.Name, len(r.Key.Columns), len(ordinals))
 	case r.ParentKeyName() == "":
+		wanted := slices.Sorted(slices.Values(ordinals))
+		if name := deferrableKeyOn(r.Parent, func(key []int) bool { return slices.Equal(slices.Sorted(slices.Values(key)), wanted) }); name != "" {
+			return c.ErrorAt(sqlstate.ObjectNotInState, location, "cannot reference the deferrable unique constraint %q of table %q", name, r.Parent.Name).
+				WithHint("Reference a key that is not deferrable.")
+		}
 		return c.ErrorAt(sqlstate.InvalidForeignKey, location, "referenced table %q has no unique key on (%s)", r.Parent.Name, ddltext.ColumnNames(r.Parent, ordinals)).
 			WithHint("Add one with ALTER TABLE %s ADD UNIQUE (%s).", ddltext.QuoteIdent(r.Parent.Name), ddltext.ColumnNames(r.Parent, ordinals))
 	case r.Parent != r.Child:

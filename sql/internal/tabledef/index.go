@@ -26,10 +26,14 @@ func (c *creation) unique(k *pgquery.Constraint, columns []string) error {
 		return c.Unsupported(k.Location, "NULLS NOT DISTINCT")
 	}
 	options, err := c.constraintOptions(syntax.Strings(k.Including), k.Options, k.Location)
-	if err := cmp.Or(c.OnlyFields(k, "contype", "conname", "keys", "including", "options"), err); err != nil {
+	if err := cmp.Or(c.OnlyFields(k, "contype", "conname", "keys", "including", "options", "deferrable", "initdeferred"), err); err != nil {
 		return err
 	}
-	return c.addIndex(catalog.Index{Name: k.Conname, Unique: true, Constraint: true, Options: options}, columns, k.Location)
+	deferral, err := deferralOf(c.Binder, k)
+	if err != nil {
+		return err
+	}
+	return c.addIndex(catalog.Index{Name: k.Conname, Unique: true, Constraint: true, Deferral: deferral, Options: options}, columns, k.Location)
 }
 
 // addIndex appends an index on the named columns.

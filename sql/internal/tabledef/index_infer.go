@@ -42,12 +42,18 @@ func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	fits := func(parts []planner.Expr) bool {
 		return containsAll(parts, target.Parts) && containsAll(target.Parts, parts)
 	}
-	for _, key := range t.UniqueKeys() {
+	fitsColumns := func(key []int) bool {
 		var parts []planner.Expr
 		for _, at := range key {
 			parts = append(parts, &planner.Column{Index: at})
 		}
-		if fits(parts) {
+		return fits(parts)
+	}
+	if name := deferrableKeyOn(t, fitsColumns); name != "" {
+		return nil, nil, DeferrableArbiter(name)
+	}
+	for _, key := range t.UniqueKeys() {
+		if fitsColumns(key) {
 			return [][]int{key}, nil, nil
 		}
 	}

@@ -25,7 +25,7 @@ import (
 //     materialized views, SCRAM verifiers and the role pg_backup.
 //   - Format 3 adds infinite intervals, functions in table definitions, row-level security, column grants, the search
 //     paths of functions, and the columns of lake tables in views and functions.
-//   - Format 4 adds declared types, written defaults, index options, and stored SQL with PostgreSQL's rules for values.
+//   - Format 4 adds declared types, written defaults, index options, deferrable constraints, and stored SQL with PostgreSQL's rules for values.
 const format = 4
 
 // manifest describes one complete backup.
@@ -94,6 +94,9 @@ func seal(format int, body []byte) []byte {
 func formatOf(m *manifest, body []byte) int {
 	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), (*catalog.Table).HasDeclarations) || bytes.Contains(body, []byte("value_rules=postgresql")) {
 		return format
+	}
+	if slices.ContainsFunc(m.Catalog.Tables, (*catalog.Table).HasDeferrable) {
+		return 4
 	}
 	if slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.Link != nil }) {
 		return 3
