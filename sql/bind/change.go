@@ -80,8 +80,10 @@ func (b *binder) change(r *pgquery.RangeVar, others []*pgquery.Node, where *pgqu
 }
 
 // location returns the tablet and the id of the changed row.
-func (c *change) location() []querybind.Target {
-	n := len(c.table.Columns)
+func (c *change) location() []querybind.Target { return locationAt(len(c.table.Columns)) }
+
+// locationAt returns the tablet and the id of a row, which are in column n and the next one.
+func locationAt(n int) []querybind.Target {
 	return []querybind.Target{
 		{Expr: &planner.Column{Index: n, Name: planner.TabletName, DataType: catalog.BigInt}, Name: planner.TabletName},
 		{Expr: &planner.Column{Index: n + 1, Name: planner.RowIDName, DataType: catalog.BigInt}, Name: planner.RowIDName},

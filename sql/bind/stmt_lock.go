@@ -8,11 +8,10 @@ import (
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
-	"skein/sqlstate"
 )
 
-// LockRows is a SELECT with a locking clause. The columns of Source are those of Schema, then the
-// tablet and the id of the row of Table, and then the Referenced columns.
+// LockRows is a SELECT with a locking clause. The columns of Source are those of Schema, and then those of each
+// of its Tables. Table, NoWait and Shared describe the first of them.
 type LockRows struct {
 	Table  *catalog.Table
 	Source planner.Node
@@ -22,17 +21,38 @@ type LockRows struct {
 	Shared bool
 	// SkipLocked skips the rows that cannot be locked at once. LIMIT and OFFSET count only the remaining rows.
 	SkipLocked bool
+	// Joins says that FROM has several entries, so that a locked row may be part of several result rows.
+	Joins bool
 
-	referenced *[]int // a pointer, because released programs may compare the struct
+	tables *[]LockedTable // a pointer, because released programs may compare the struct
 }
 
-// Referenced returns the ordinals of the columns that foreign keys reference. Only FOR UPDATE has them, because it also
-// blocks new rows that would reference the locked rows.
-func (l *LockRows) Referenced() []int {
-	if l.referenced == nil {
+// LockedTable is an entry of FROM whose rows a query locks.
+type LockedTable struct {
+	Table *catalog.Table
+	// Column is the column of Source that has the row's tablet. The row's id and the Referenced columns follow.
+	Column int
+	// Referenced are the ordinals of the columns that foreign keys reference. Only FOR UPDATE has them, because it also
+	// blocks new rows that would reference the locked rows.
+	Referenced []int
+	// These are as in LockRows.
+	NoWait, Shared, SkipLocked bool
+}
+
+// Tables returns the locked entries of FROM, in the order in which they are locked.
+func (l *LockRows) Tables() []LockedTable {
+	if l.tables == nil {
 		return nil
 	}
-	return *l.referenced
+	return *l.tables
+}
+
+// Referenced returns LockedTable.Referenced for Table.
+func (l *LockRows) Referenced() []int {
+	if l.tables == nil {
+		return nil
+	}
+	return l.Tables()[0].Referenced
 }
 
 // Command returns the statement's name in EXPLAIN.
@@ -68,7 +88,7 @@ func (l *LockRows) Candidates(limit int64) planner.Node {
 	})
 }
 
-// replaceLimit returns a copy of a query of one table, in which f has replaced the outermost LIMIT.
+// replaceLimit returns a copy of a locking query, in which f has replaced the outermost LIMIT.
 func replaceLimit(node planner.Node, f func(*planner.Limit) planner.Node) planner.Node {
 	switch n := node.(type) {
 	case *planner.With:
@@ -91,44 +111,35 @@ func (l *LockRows) substitute(s *substitution) (Statement, error) {
 }
 
 func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*LockRows, error) {
-	for _, n := range stmt.FromClause {
-		if at, _ := b.Statement().AsOf(n.GetRangeTableSample()); at != nil {
-			return nil, b.Unsupported(n.GetRangeTableSample().Location, "FOR UPDATE or FOR SHARE with AS OF SYSTEM TIME").
-				WithHint("Only current rows can be locked. Use AS OF SYSTEM TIME in a subquery.")
-		}
-	}
-	if len(stmt.FromClause) != 1 || stmt.FromClause[0].GetRangeVar() == nil || len(stmt.LockingClause) > 1 {
-		return nil, b.Unsupported(-1, "FOR UPDATE of anything but one table").WithHint("Name one table in FROM, and the others in subqueries.")
-	}
-	clause := stmt.LockingClause[0].GetLockingClause()
 	restore, err := b.CTEs.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
 		return nil, err
 	}
-	from, t, err := b.targetScan(stmt.FromClause[0].GetRangeVar(), privilege.Select|privilege.Update)
+	entries, err := querybind.LockedEntries(b.Binder, stmt)
 	if err != nil {
 		return nil, err
 	}
-	policies, err := policiesOf(b, t, stmt.FromClause[0].GetRangeVar().Location, true)
-	if err == nil {
-		err = policies.restrict(from, privilege.Update)
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range clause.LockedRels {
-		if named := n.GetRangeVar(); named.Relname != from.Scope.Relations[0].Alias {
-			return nil, b.ErrorAt(sqlstate.UndefinedTable, named.Location, "relation %q in FOR UPDATE is not in FROM", named.Relname)
+	tables, scans := make([]LockedTable, len(entries)), map[*pgquery.RangeVar]*querybind.Source{}
+	for i, entry := range entries {
+		if tables[i], scans[entry.Name], err = lockedScan(b, entry); err != nil {
+			return nil, err
 		}
 	}
-	location := (&change{table: t}).location()
-	var referenced []int
-	if clause.Strength == pgquery.LockClauseStrength_LCS_FORUPDATE {
-		referenced = b.referenced(t, nil)
+	from, err := querybind.FromLocking(b.Binder, stmt.FromClause, scans)
+	if err != nil {
+		return nil, err
 	}
-	for _, at := range referenced {
-		location = append(location, querybind.Target{Expr: b.Scalar.Columns.Column(from.Scope.Relations[0].Columns[at].Unguarded(), -1), Name: t.Columns[at].Name})
+	var location []querybind.Target
+	for i, entry := range entries {
+		rel, err := querybind.LockedRelation(b.Binder, from, entry.Name)
+		if err != nil {
+			return nil, err
+		}
+		tables[i].Column, location = len(location), append(location, locationAt(rel.Columns[0].Index+len(tables[i].Table.Columns))...)
+		for _, at := range tables[i].Referenced { // ORDER BY must not find these under the names of the columns.
+			location = append(location, querybind.Target{Expr: b.Scalar.Columns.Column(rel.Columns[at].Unguarded(), -1), Name: "$referenced"})
+		}
 	}
 	out, err := b.SelectLocking(stmt, from, location, wanted)
 	if err != nil {
@@ -138,12 +149,38 @@ func (b *binder) lockRows(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*L
 	if schema.NumFields() == 0 {
 		return nil, b.Unsupported(-1, "a SELECT without output columns")
 	}
-	return &LockRows{
-		Table: t, Source: b.Build.WithCTEs(out.Node), Schema: schema, referenced: &referenced,
-		Shared:     clause.Strength < pgquery.LockClauseStrength_LCS_FORNOKEYUPDATE,
-		NoWait:     clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitError,
-		SkipLocked: clause.WaitPolicy == pgquery.LockWaitPolicy_LockWaitSkip,
-	}, nil
+	first := tables[0]
+	bound := &LockRows{
+		Table: first.Table, Source: b.Build.WithCTEs(out.Node), Schema: schema, Shared: first.Shared, NoWait: first.NoWait,
+		Joins: from != scans[entries[0].Name], tables: &tables,
+	}
+	for i := range tables {
+		tables[i].Column += schema.NumFields()
+		bound.SkipLocked = bound.SkipLocked || tables[i].SkipLocked
+	}
+	return bound, nil
+}
+
+// lockedScan binds the rows of a table that the role may lock.
+func lockedScan(b *binder, entry querybind.LockedEntry) (LockedTable, *querybind.Source, error) {
+	scan, t, err := b.targetScan(entry.Name, privilege.Select|privilege.Update)
+	if err != nil {
+		return LockedTable{}, nil, err
+	}
+	locked := LockedTable{
+		Table:      t,
+		Shared:     entry.Strength < pgquery.LockClauseStrength_LCS_FORNOKEYUPDATE,
+		NoWait:     entry.Wait == pgquery.LockWaitPolicy_LockWaitError,
+		SkipLocked: entry.Wait == pgquery.LockWaitPolicy_LockWaitSkip,
+	}
+	if entry.Strength == pgquery.LockClauseStrength_LCS_FORUPDATE {
+		locked.Referenced = b.referenced(t, nil)
+	}
+	policies, err := policiesOf(b, t, entry.Name.Location, true)
+	if err == nil {
+		err = policies.restrict(scan, privilege.Update)
+	}
+	return locked, scan, err
 }
 
 // allowLocks lets the subqueries of a statement lock rows.

@@ -186,14 +186,11 @@ func statementTime(ctx context.Context, r Request) (time.Time, error) {
 
 // joinTargets takes the Write lock of each target table, which the statement lacks if it has found no row there.
 func joinTargets(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) error {
-	tables := []*catalog.Table{st.Target}
+	tables := append(lockedTables(st.Bound.Statement), st.Target)
 	if with, ok := st.Bound.Statement.(*bind.ModifyingWith); ok {
 		for _, step := range with.Steps {
 			table, _ := step.Target()
-			if lock, ok := step.Statement.(*bind.LockRows); ok {
-				table = lock.Table
-			}
-			tables = append(tables, table)
+			tables = append(append(tables, table), lockedTables(step.Statement)...)
 		}
 	}
 	for _, table := range tables {

@@ -39,6 +39,16 @@ func locksRows(statement sql.Bound) bool {
 	return ok
 }
 
+// lockedTables returns the tables of a locking query, and nil for any other statement.
+func lockedTables(statement sql.Bound) (tables []*catalog.Table) {
+	if lock, ok := statement.(*bind.LockRows); ok {
+		for _, t := range lock.Tables() {
+			tables = append(tables, t.Table)
+		}
+	}
+	return tables
+}
+
 func attemptLock(ctx context.Context, c *change, sets [][]*planner.Literal) (Result, error) {
 	result := c.newRowBuffer()
 	err := c.eachSet(func(ctx context.Context, bound sql.Bound) error {
@@ -54,25 +64,60 @@ func attemptLock(ctx context.Context, c *change, sets [][]*planner.Literal) (Res
 
 // lockRows runs a query in the statement's transaction, and locks the rows that it emits.
 func (c *change) lockRows(ctx context.Context, b *bind.LockRows, emit coordinator.BatchFunc) error {
-	if b.SkipLocked {
+	switch {
+	case b.SkipLocked && b.Joins:
+		return lockAvailableJoined(ctx, c, b, emit)
+	case b.SkipLocked:
 		return c.lockAvailable(ctx, b, emit)
 	}
-	found, width := txn.RowSet{}, b.Schema.NumFields()
-	keys, referenced := c.referencedKeys(b), constraint.ReferencedKeys{}
-	err := c.query(ctx, b.Source, func(rows *columnar.Batch) error {
-		keys.add(referenced, rows)
-		if err := txn.EachRow(rows, width, func(_ int, r txn.Row) { found.Add(r) }); err != nil {
-			return err
-		}
-		return emit(&columnar.Batch{Cols: rows.Cols[:width], Len: rows.Len, Sel: rows.Sel})
-	})
-	if err != nil {
-		return err
+	var tables []*foundRows
+	for _, t := range b.Tables() {
+		tables = append(tables, newFoundRows(t, c.referencedKeys(t)))
 	}
-	return c.tx.Locks.LockRows(ctx, b.Table, txn.LockMode{Mode: rowMode(b), NoWait: b.NoWait}, found, referenced)
+	err := c.query(ctx, b.Source, func(rows *columnar.Batch) error {
+		for _, found := range tables {
+			if err := found.add(rows); err != nil {
+				return err
+			}
+		}
+		return emit(&columnar.Batch{Cols: rows.Cols[:b.Schema.NumFields()], Len: rows.Len, Sel: rows.Sel})
+	})
+	for i := 0; i < len(tables) && err == nil; i++ {
+		err = tables[i].lock(ctx, c.tx)
+	}
+	return err
 }
 
-func rowMode(b *bind.LockRows) lockmode.Mode {
+// foundRows collects the rows of one table that a query must lock, with their referenced values.
+type foundRows struct {
+	bind.LockedTable
+	keys   keyColumns
+	rows   txn.RowSet
+	values constraint.ReferencedKeys
+}
+
+func newFoundRows(t bind.LockedTable, keys keyColumns) *foundRows {
+	return &foundRows{t, keys, txn.RowSet{}, constraint.ReferencedKeys{}}
+}
+
+func (f *foundRows) add(rows *columnar.Batch) error {
+	first := &columnar.Batch{Cols: rows.Cols, Len: rows.Len} // A join repeats rows, whose values must count only once.
+	err := txn.EachRow(rows, f.Column, func(at int, r txn.Row) {
+		if f.rows.Add(r) && len(f.keys) > 0 {
+			first.Sel = append(first.Sel, int32(at))
+		}
+	})
+	if first.Sel != nil {
+		f.keys.add(f.values, first)
+	}
+	return err
+}
+
+func (f *foundRows) lock(ctx context.Context, tx *txn.Transaction) error {
+	return tx.Locks.LockRows(ctx, f.Table, txn.LockMode{Mode: rowMode(f.LockedTable), NoWait: f.NoWait}, f.rows, f.values)
+}
+
+func rowMode(b bind.LockedTable) lockmode.Mode {
 	if b.Shared {
 		return lockmode.Share
 	}
@@ -83,15 +128,15 @@ func rowMode(b *bind.LockRows) lockmode.Mode {
 type keyColumns map[string][]int
 
 // referencedKeys returns the keys whose values a query locks, so that their rows get no new children.
-func (c *change) referencedKeys(b *bind.LockRows) keyColumns {
-	if len(b.Referenced()) == 0 {
+func (c *change) referencedKeys(b bind.LockedTable) keyColumns {
+	if len(b.Referenced) == 0 {
 		return nil
 	}
-	keys, first := keyColumns{}, b.Schema.NumFields()+2
+	keys, first := keyColumns{}, b.Column+2
 	for _, r := range c.executor.txns.Catalog(c.tx).ReferencesTo(b.Table.ID) {
 		var columns []int
 		for _, at := range b.Table.Ordinals(r.Key.ParentColumns) {
-			if i := slices.Index(b.Referenced(), at); i >= 0 {
+			if i := slices.Index(b.Referenced, at); i >= 0 {
 				columns = append(columns, first+i)
 			}
 		}
@@ -112,7 +157,7 @@ func (k keyColumns) add(to constraint.ReferencedKeys, rows *columnar.Batch) {
 	}
 }
 
-// lockAvailable is lockRows for SKIP LOCKED. It applies OFFSET and LIMIT itself, to the rows that it
+// lockAvailable is lockRows for SKIP LOCKED of one table. It applies OFFSET and LIMIT itself, to the rows that it
 // could lock. It repeats the query with a larger limit until it has enough of them, or has seen all.
 func (c *change) lockAvailable(ctx context.Context, b *bind.LockRows, emit coordinator.BatchFunc) error {
 	offset, limit := b.Bounds()
@@ -120,7 +165,8 @@ func (c *change) lockAvailable(ctx context.Context, b *bind.LockRows, emit coord
 	if limit >= 0 && limit < math.MaxInt64/2-offset {
 		missing, window = offset+limit, offset+limit+spareCandidates
 	}
-	seen, width, keys := txn.RowSet{}, b.Schema.NumFields(), c.referencedKeys(b)
+	table := b.Tables()[0]
+	seen, width, keys := txn.RowSet{}, b.Schema.NumFields(), c.referencedKeys(table)
 	var candidates []txn.Row
 	var positions []int32
 	for ; missing > 0; window = min(window, math.MaxInt64/candidateGrowth) * candidateGrowth {
@@ -138,7 +184,7 @@ func (c *change) lockAvailable(ctx context.Context, b *bind.LockRows, emit coord
 			if err != nil {
 				return err
 			}
-			places, err := c.lockCandidates(ctx, b, keys, rows, candidates, positions, int(missing))
+			places, err := c.lockCandidates(ctx, table, keys, rows, candidates, positions, int(missing))
 			skipped := min(offset, int64(len(places)))
 			if missing, offset = missing-int64(len(places)), offset-skipped; err != nil || int(skipped) == len(places) {
 				return err
@@ -154,7 +200,7 @@ func (c *change) lockAvailable(ctx context.Context, b *bind.LockRows, emit coord
 
 // lockCandidates locks the first n candidates whose rows and referenced values are free. positions has the index in
 // rows of each candidate. The result has the positions of the locked candidates.
-func (c *change) lockCandidates(ctx context.Context, b *bind.LockRows, keys keyColumns, rows *columnar.Batch, candidates []txn.Row, positions []int32, n int) ([]int32, error) {
+func (c *change) lockCandidates(ctx context.Context, b bind.LockedTable, keys keyColumns, rows *columnar.Batch, candidates []txn.Row, positions []int32, n int) ([]int32, error) {
 	positionsOf := func(places []int) (selected []int32) {
 		for _, place := range places {
 			selected = append(selected, positions[place])

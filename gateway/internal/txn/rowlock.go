@@ -43,7 +43,8 @@ type RowSet map[catalog.TabletID]*roaring64.Bitmap
 // Add adds a row, and reports whether it is new.
 func (s RowSet) Add(r Row) bool { return s.of(r.Tablet).CheckedAdd(r.ID) }
 
-func (s RowSet) has(r Row) bool { return s[r.Tablet] != nil && s[r.Tablet].Contains(r.ID) }
+// Has reports whether the set contains a row.
+func (s RowSet) Has(r Row) bool { return s[r.Tablet] != nil && s[r.Tablet].Contains(r.ID) }
 
 func (s RowSet) of(id catalog.TabletID) *roaring64.Bitmap {
 	if s[id] == nil {
@@ -99,7 +100,7 @@ func (l *LockSet) LockAvailable(ctx context.Context, table *catalog.Table, mode 
 	for next := 0; next < len(candidates) && len(places) < n; {
 		from, asked, further := next, RowSet{}, RowSet{}
 		for count := len(places); next < len(candidates) && count < n; next++ {
-			if row := candidates[next]; !busy.has(row) && !changed.has(row) {
+			if row := candidates[next]; !busy.Has(row) && !changed.Has(row) {
 				asked.Add(row)
 				count++
 			}
@@ -116,9 +117,9 @@ func (l *LockSet) LockAvailable(ctx context.Context, table *catalog.Table, mode 
 		}
 		for at := from; at < next; at++ {
 			switch row := candidates[at]; {
-			case changed.has(row) && !l.snapshot.isFresh():
+			case changed.Has(row) && !l.snapshot.isFresh():
 				return nil, ConcurrentUpdate(table)
-			case !changed.has(row) && !busy.has(row):
+			case !changed.Has(row) && !busy.Has(row):
 				taken.Add(row)
 				places = append(places, at)
 			}

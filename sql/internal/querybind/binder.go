@@ -42,6 +42,7 @@ type Binder struct {
 	History  HistoryBinder
 	setOps   setOpBinder
 	budget   refBudget
+	locked   map[*pgquery.RangeVar]*Source // see FromLocking
 	rowNames wholeRowNames
 
 	RowSecurity RowSecurity

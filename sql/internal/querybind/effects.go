@@ -13,7 +13,9 @@ import (
 // checkLockedEffects refuses a locking query that would pass set_config or setval a value from a row that it does not
 // return. With SKIP LOCKED, the select list runs for more rows than the query locks.
 func checkLockedEffects(s *Selection, stmt *pgquery.SelectStmt) error {
-	skips := stmt.LockingClause[0].GetLockingClause().WaitPolicy == pgquery.LockWaitPolicy_LockWaitSkip
+	skips := slices.ContainsFunc(stmt.LockingClause, func(n *pgquery.Node) bool {
+		return n.GetLockingClause().WaitPolicy == pgquery.LockWaitPolicy_LockWaitSkip
+	})
 	stores := func(x planner.Expr) bool {
 		c, ok := x.(*planner.Call)
 		return ok && (c.Func == "set_config" || c.Func == "setval") && ir.HasColumn(c)

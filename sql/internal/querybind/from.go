@@ -94,6 +94,9 @@ func (b *Binder) FromItem(n *pgquery.Node) (*Source, error) {
 }
 
 func (b *Binder) rangeVar(r *pgquery.RangeVar) (*Source, error) {
+	if scan := b.locked[r]; scan != nil {
+		return scan, nil
+	}
 	if r.Catalogname != "" {
 		return b.Files.catalogTable(r, nil)
 	}

@@ -42,8 +42,9 @@ type Relation struct {
 	catalog  string // of a table of an Iceberg catalog
 	Columns  []ScopeColumn
 	Location int32
-	table    *catalog.Table // nil if it is not a table
-	scan     *planner.Scan  // of all rows of that table; nil for a view
+	table    *catalog.Table    // nil if it is not a table
+	scan     *planner.Scan     // of all rows of that table; nil for a view
+	locked   *pgquery.RangeVar // the entry of FROM, if the query locks its rows
 	// scalar says that the entry is a function whose row is its one value.
 	scalar bool
 	// nullExtended says that an outer join may fill the columns with NULLs.
