@@ -49,6 +49,11 @@ func testInterleavings(t *testing.T, skein, postgres *interleave.Database, share
 	t.Run("fixed", func(t *testing.T) {
 		compareSchedules(t, skein, postgres, readSchedules(t, "testdata/schedules/exact.txt"), 1)
 	})
+	for _, name := range []string{"deferred", "joins"} {
+		t.Run(name, func(t *testing.T) {
+			compareSchedules(t, skein, postgres, readSchedules(t, "testdata/schedules/"+name+".txt"), 1)
+		})
+	}
 	t.Run("slow", func(t *testing.T) {
 		required(t, "E2E_THOROUGH")
 		compareSchedules(t, skein, postgres, readSchedules(t, "testdata/schedules/slow.txt"), 1)

@@ -47,14 +47,6 @@ func (l *LockRows) Tables() []LockedTable {
 	return *l.tables
 }
 
-// Referenced returns LockedTable.Referenced for Table.
-func (l *LockRows) Referenced() []int {
-	if l.tables == nil {
-		return nil
-	}
-	return l.Tables()[0].Referenced
-}
-
 // Command returns the statement's name in EXPLAIN.
 func (l *LockRows) Command() string {
 	command := "SELECT FOR UPDATE"

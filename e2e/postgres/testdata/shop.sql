@@ -9,7 +9,7 @@ CREATE FUNCTION plus(a integer, b integer DEFAULT 1) RETURNS integer LANGUAGE sq
 
 CREATE TABLE customers (
     id     serial PRIMARY KEY,
-    email  varchar(40) NOT NULL UNIQUE,
+    email  varchar(40) NOT NULL UNIQUE DEFERRABLE,
     mood   shop.mood DEFAULT 'ok',
     sizes  size[] DEFAULT '{small}',
     tags   text[] DEFAULT '{}',
@@ -24,7 +24,7 @@ CREATE TABLE customers (
     "order" real,
     active boolean DEFAULT true,
     state  varchar(5) DEFAULT 'new' CHECK (state IN ('new', 'old')),
-    boss   integer REFERENCES customers
+    boss   integer REFERENCES customers DEFERRABLE INITIALLY DEFERRED
 );
 CREATE TABLE shop."Orders" (
     id       bigint GENERATED ALWAYS AS IDENTITY (START 10),

@@ -49,6 +49,8 @@ func constrainedTables(in *sessionctx.Scope, meta *metastore.MetaSnapshot, name 
 	schemas := in.Schemas(name.Schema)
 	if name.Schema == "" {
 		schemas = in.UsablePath(meta, true)
+	} else if name.Schema != sessionctx.TempSchema && !catalog.ReservedSchema(name.Schema) && !meta.HasSchema(name.Schema) {
+		return nil, sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", name.Schema)
 	} else if err := meta.AccessOf(in.Role).Schema(name.Schema, privilege.Usage); err != nil {
 		return nil, err
 	}
