@@ -11,6 +11,10 @@ import (
 // finalized, and succeeds afterwards, in this order. They may use the tables of changeDefinitions in the schema all_new.
 var (
 	gatedOverFlight = []string{
+		"CREATE FUNCTION owners_name() RETURNS text SECURITY DEFINER RETURN current_user",
+		"CREATE TABLE by_tenant (tenant text DEFAULT current_setting('app.tenant'))",
+		"CREATE ROLE authenticator NOINHERIT",
+		"CREATE ROLE contractor VALID UNTIL '2100-01-01'",
 		`CREATE VIEW letter AS /* skein: value_rules=postgresql */ SELECT 'é' ~ '\w' AS found`,
 		"CREATE VIEW names AS SELECT name FROM all_new.guarded GROUP BY name::varchar(9)",
 		"CREATE TABLE deferred_unique (n int UNIQUE DEFERRABLE)",

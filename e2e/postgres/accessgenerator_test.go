@@ -37,6 +37,16 @@ func (g accessGenerator) setup() []string {
 	texts := []string{
 		"CREATE FUNCTION total(g int) RETURNS bigint STABLE LANGUAGE sql AS 'SELECT count(*) FROM b WHERE grp = g'",
 		"CREATE FUNCTION members(g int) RETURNS TABLE (id int, who text) STABLE LANGUAGE sql AS 'SELECT id, who FROM a WHERE grp = g'",
+		"CREATE FUNCTION all_of(g int) RETURNS SETOF a STABLE SECURITY DEFINER LANGUAGE sql AS 'SELECT * FROM a WHERE grp = g OR who = current_user'",
+		"CREATE FUNCTION amount_of(n int) RETURNS int STABLE SECURITY DEFINER RETURN (SELECT max(amount) FROM b WHERE id = n)",
+		"CREATE FUNCTION summary(g int) RETURNS text STABLE SECURITY DEFINER RETURN concat(current_user, total(g))",
+		// Policies call these two. Their owner has BYPASSRLS, so they do not recurse.
+		"CREATE FUNCTION groups_of(name text) RETURNS SETOF int STABLE SECURITY DEFINER LANGUAGE sql AS 'SELECT grp FROM a WHERE who = name AND id < 6'",
+		"CREATE FUNCTION is_rich(n int) RETURNS bool STABLE SECURITY DEFINER RETURN EXISTS (SELECT FROM a WHERE id = n AND amount > 3)",
+		"ALTER FUNCTION groups_of OWNER TO cy", "ALTER FUNCTION is_rich OWNER TO cy",
+		"ALTER FUNCTION all_of OWNER TO {boss|ann}", "ALTER FUNCTION amount_of OWNER TO {boss|cy}", "ALTER FUNCTION summary OWNER TO {boss|ann|cy}",
+		"ALTER TABLE a ALTER grp SET DEFAULT current_setting('app.grp')::int, ALTER amount SET DEFAULT amount_of(3)",
+		"ALTER TABLE b ALTER grp SET DEFAULT current_setting('app.grp')::int, ALTER who SET DEFAULT current_user",
 		"CREATE VIEW plain AS SELECT * FROM a WHERE grp < 2",
 		"CREATE VIEW barrier WITH (security_barrier) AS SELECT * FROM a WHERE amount > 3 OR who = current_user",
 		"CREATE VIEW invoker WITH (security_invoker) AS SELECT * FROM a WHERE id > 2",
@@ -66,10 +76,12 @@ func (g accessGenerator) condition(table string) string {
 	switch other := map[string]string{"a": "b", "b": "{b|b|b|b|b|a}"}[table]; {
 	case table == "a" && g.IntN(4) == 0, g.IntN(40) == 0:
 		return "{id IN (SELECT id FROM " + other + " WHERE grp <> 1)|{|NOT }EXISTS (SELECT FROM " + other + " o WHERE o.id = " + table + ".id + 1 AND o.who = current_user)|grp <= (SELECT max(grp) FROM " + other + ")}"
+	case g.IntN(6) == 0:
+		return "{grp IN (SELECT groups_of(current_user))|{|NOT }is_rich(id{| + 1})}"
 	case g.IntN(5) == 0:
 		return "(" + g.condition(table) + " {AND|OR} " + g.condition(table) + ")"
 	}
-	return "{who = current_user|who = current_user|amount {<|>} #|grp = current_setting('app.grp')::int|grp <> {0|1|2}|id % 3 <> 0|who IS NOT NULL|upper(who) LIKE 'B%'|pg_has_role('staff', 'member')|true}"
+	return "{who = current_user|who = current_user|amount {<|>} #|grp = current_setting('app.grp')::int|grp <> {0|1|2}|id % 3 <> 0|who IS NOT NULL|upper(who) LIKE 'B%'|pg_has_role('staff', '{member|usage}')|true}"
 }
 
 func (g accessGenerator) definition() string {
@@ -87,6 +99,10 @@ func (g accessGenerator) definition() string {
 		"ALTER TABLE "+table+" {ENABLE|ENABLE|DISABLE|FORCE|FORCE|NO FORCE} ROW LEVEL SECURITY",
 		"GRANT {SELECT|UPDATE|INSERT} ("+anyColumn+", "+anyColumn+") ON "+table+" TO "+anyRole,
 		"{REVOKE {SELECT|UPDATE|INSERT}{| ("+anyColumn+")} ON "+table+" FROM {bo|staff}|GRANT ALL ON "+table+" TO {bo|staff}}",
+		// From PostgreSQL 16 on, the attribute applies only to later grants.
+		"REVOKE staff, boss FROM bo; ALTER ROLE bo {|NO}INHERIT; GRANT {staff|staff|boss} TO bo",
+		"ALTER FUNCTION {all_of|summary} {SECURITY {DEFINER|INVOKER}|OWNER TO {boss|ann|cy}}",
+		"{REVOKE ALL ON FUNCTION summary FROM PUBLIC|GRANT ALL ON FUNCTION summary TO "+anyRole+"}",
 		"{GRANT staff TO bo|REVOKE staff FROM bo|ALTER VIEW {plain|barrier|nested} OWNER TO {boss|ann|bo|cy}}",
 	))
 }
@@ -123,6 +139,11 @@ func (g accessGenerator) query(hidden map[string]int) string {
 		"SELECT x.id FROM "+x+" ORDER BY "+key+"{| DESC} LIMIT 3",
 		"SELECT x.id, rank() OVER (PARTITION BY grp ORDER BY "+key+") FROM "+x,
 		"SELECT * FROM (WITH c AS (SELECT id, grp FROM "+x+") SELECT l.id, count(*) FROM c l JOIN c r USING (grp) GROUP BY 1) s",
+		"SELECT summary({0|1|2}), pg_has_role('staff', 'usage'), pg_has_role('boss', 'member')",
+		"SELECT x.* FROM all_of(1) x WHERE "+g.filter("x", "all_of(1)", hidden),
+		"SELECT x.id, {amount_of|is_rich}("+key+") FROM "+x+"{| WHERE amount_of(x.id + 1) > #| WHERE is_rich(x.id)}",
+		"SELECT n, y.id FROM generate_series(0, 3) n {|LEFT }JOIN LATERAL all_of(n) y ON y.amount > #",
+		"SELECT x.id, (SELECT count(*) FROM "+y+" WHERE y.grp = x.grp AND is_rich(y.id)) FROM "+x,
 		"SELECT {total({0|1|2})|(SELECT max(id) FROM members({0|1|2}))}",
 		"SELECT x.id FROM "+table+" x WHERE "+g.filter("x", table, hidden)+" FOR {UPDATE|SHARE}",
 	))
@@ -135,7 +156,7 @@ func (g accessGenerator) write(hidden map[string]int) string {
 	fx, fy := g.filter("x", table, hidden), g.filter("y", other, hidden)
 	const (
 		returning = "{||| RETURNING 1| RETURNING x.id| RETURNING x.*}"
-		set       = " SET {amount = #|amount = x.amount + 1|who = " + anyOwner + "|grp = {0|1|2}, amount = #}"
+		set       = " SET {amount = #|grp = DEFAULT, amount = DEFAULT|amount = x.amount + 1|who = " + anyOwner + "|grp = {0|1|2}, amount = #}"
 	)
 	return g.expand(g.pick(
 		"INSERT INTO "+table+" AS x {VALUES (@, "+anyRow+")|(id, who) VALUES (@, "+anyOwner+")}"+returning,

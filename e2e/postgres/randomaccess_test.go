@@ -118,7 +118,7 @@ func (w *accessWorld) play(schema, layout string) {
 // hiddenIDs asks PostgreSQL for the id of a row that a role does not see, in each relation that has one.
 func (w *accessWorld) hiddenIDs(role string) map[string]int {
 	hidden := map[string]int{}
-	for relation, table := range map[string]string{"a": "a", "b": "b", "barrier": "a"} {
+	for relation, table := range map[string]string{"a": "a", "b": "b", "barrier": "a", "all_of(1)": "a"} {
 		all, _ := query(w.t, w.oracle, "RESET ROLE; SELECT id FROM "+table+" ORDER BY 1")
 		seen, err := query(w.t, w.oracle, "SET ROLE "+role+"; SELECT id FROM "+relation)
 		if at := slices.IndexFunc(all, func(id string) bool { return !slices.Contains(seen, id) }); err == nil && at >= 0 {

@@ -255,8 +255,16 @@ func (a *Authenticator) Password(ctx context.Context, user, password, host strin
 // finishLogin takes the result of a password check, verifies that the user may connect, and reports and returns the
 // login's outcome.
 func (a *Authenticator) finishLogin(ctx context.Context, who attempt, method string, found metastore.User, err error) error {
+	if err == nil && checkValidity(found, a.cfg.Now()) != nil { // Another gateway may just have extended it.
+		renewing, cancel := context.WithTimeout(ctx, renewalTimeout)
+		defer cancel()
+		a.renewMetadata(renewing)
+		if now, _ := a.cfg.Directory.Metadata().User(found.Name); now.ID == found.ID && now.Credential == found.Credential {
+			found = now
+		}
+	}
 	if err == nil {
-		err = admit(a.cfg.Directory.Metadata(), found)
+		err = cmp.Or(checkValidity(found, a.cfg.Now()), admit(a.cfg.Directory.Metadata(), found))
 	}
 	a.report(ctx, who, method, err)
 	return err
@@ -274,6 +282,15 @@ func (a *Authenticator) report(ctx context.Context, who attempt, method string, 
 		a.counted(LoginFailed)
 		a.cfg.Logger.Info("a login failed", "user", clip(who.user), "host", who.host)
 	}
+}
+
+// checkValidity refuses a password after its VALID UNTIL. Only a client that has proven the password learns the reason.
+func checkValidity(u metastore.User, now time.Time) error {
+	if u.ValidUntil == nil || u.Link != nil || now.UnixMicro() <= *u.ValidUntil {
+		return nil
+	}
+	return sqlstate.New(sqlstate.InvalidPassword, "password authentication failed for user %q", u.Name).
+		WithDetail("The password has expired.").WithHint("A superuser can run ALTER ROLE ... VALID UNTIL.")
 }
 
 // admit refuses a user who is authenticated but not allowed to connect.
@@ -454,6 +471,9 @@ func (a *Authenticator) Token(ctx context.Context, token string) (_ Identity, _ 
 		id := identityOf(u)
 		id.Until = opened.expires
 		return id, "", nil
+	}
+	if checkValidity(u, now) != nil { // Renewals would otherwise outlive the password forever.
+		return Identity{}, "", refusedToken("is void: the password of its user has expired")
 	}
 	if now.Sub(opened.issued) < opened.expires.Sub(opened.issued)/2 {
 		return identityOf(u), "", nil

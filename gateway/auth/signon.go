@@ -222,7 +222,7 @@ func isUpToDate(meta *metastore.MetaSnapshot, user string, token *metastore.Link
 	lost := func(role string) bool { return !slices.Contains(token.Roles, role) }
 	gained := func(role string) bool {
 		_, exists := meta.User(role)
-		return (exists || privilege.IsPredefined(role)) && !member.Is(role)
+		return (exists || privilege.IsPredefined(role)) && !member.MemberOf(role)
 	}
 	return !slices.ContainsFunc(u.Link.Roles, lost) && !slices.ContainsFunc(token.Roles, gained)
 }
@@ -230,7 +230,7 @@ func isUpToDate(meta *metastore.MetaSnapshot, user string, token *metastore.Link
 // reachesSuperuser reports whether a role is a superuser or a member of one.
 func reachesSuperuser(meta *metastore.MetaSnapshot, role string) bool {
 	member := meta.Policy.OrInitial().Actor(role, false)
-	return slices.ContainsFunc(meta.Users, func(u metastore.User) bool { return u.Superuser && member.Is(u.Name) })
+	return slices.ContainsFunc(meta.Users, func(u metastore.User) bool { return u.Superuser && member.MemberOf(u.Name) })
 }
 
 // auditChange records what a login has done to its user.

@@ -52,7 +52,7 @@ func (s *Settings) ForUser(p *privilege.Policy, user string, superuser bool) *Se
 	out, changed := *s, false
 	for _, d := range slices.Concat(all, own) {
 		// As in PostgreSQL, a default role is ignored while the user is no member of it.
-		if d.Limit || d.Name == "role" && !slices.ContainsFunc(d.Values, p.Actor(user, superuser).Is) {
+		if d.Limit || d.Name == "role" && !slices.ContainsFunc(d.Values, p.Actor(user, superuser).MemberOf) {
 			continue
 		}
 		changed = out.Set(d.Name, d.Values...) == nil || changed // RoleSetting has checked it.

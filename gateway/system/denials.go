@@ -195,6 +195,7 @@ func privilegeTest(s *State, q bind.PrivilegeQuestion) (func(metastore.Access, s
 		}, nil
 	}
 	var plain, grantable privilege.Set
+	inRole := privilege.Actor.Is
 	for item := range strings.SplitSeq(strings.ToUpper(*q.Privileges), ",") {
 		name, option := strings.CutSuffix(strings.Replace(strings.TrimSpace(item), "ADMIN", "GRANT", 1), " WITH GRANT OPTION")
 		one := privilege.Named(name) & q.Kind.All()
@@ -202,7 +203,9 @@ func privilegeTest(s *State, q bind.PrivilegeQuestion) (func(metastore.Access, s
 			one &= privilege.OnColumns
 		}
 		if q.Kind == privilege.Role && slices.Contains([]string{"MEMBER", "USAGE", "SET"}, name) {
-			one = privilege.Usage
+			if one = privilege.Usage; name != "USAGE" && !option {
+				inRole = privilege.Actor.MemberOf
+			}
 		}
 		switch {
 		case one == 0:
@@ -215,7 +218,7 @@ func privilegeTest(s *State, q bind.PrivilegeQuestion) (func(metastore.Access, s
 	}
 	return func(a metastore.Access, o secured) bool {
 		if o.kind == privilege.Role {
-			return plain != 0 && a.Is(o.name) || grantable != 0 && a.Administers(s.Meta.Policy.OrInitial(), o.name)
+			return plain != 0 && inRole(a.Actor, o.name) || grantable != 0 && a.Administers(s.Meta.Policy.OrInitial(), o.name)
 		}
 		for one := range grantable.Each() {
 			if _, ok := a.Grantor(o.kind, o.acl, one); ok {

@@ -148,6 +148,9 @@ func (d dependencies) ofColumns(t *catalog.Table) {
 			kind = internalDependency
 		}
 		d.add(value, kind, column)
+		for _, o := range c.Calls.All() {
+			d.add(value, normalDependency, catalogEntry{"pg_proc", d.FunctionOID(o), 0})
+		}
 		for _, name := range bind.DefaultSequences(c) {
 			if q := d.Meta.SequenceNamed(name[0], name[1]); q != nil && !d.hidden.sequence(q) {
 				d.add(value, normalDependency, catalogEntry{"pg_class", d.sequenceOID(q), 0})

@@ -2,7 +2,10 @@ package system
 
 import (
 	"slices"
+	"strings"
+	"time"
 
+	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sql/bind"
@@ -41,13 +44,26 @@ func canLogIn(s *State, u metastore.User) bool {
 	return u.CanLogIn() || (u.Link != nil || s.PostgreSQL) && !u.NoLogin
 }
 
+// validUntil returns the time at which a password expires, or nil.
+func validUntil(u metastore.User) any {
+	if u.ValidUntil == nil {
+		return nil
+	}
+	return time.UnixMicro(*u.ValidUntil)
+}
+
+// DependsOnRole reports whether the rows of a system table depend on the role that reads it.
+func DependsOnRole(t *catalog.Table) bool {
+	return t.Schema != ImplicitSchema || strings.HasPrefix(t.Name, "pg_stat") || ShowsSessions(t) || ShowsPositions(t)
+}
+
 func fillRoles(s *State, r *rows) {
 	for _, u := range s.roles() {
 		system := u.Name == privilege.SystemName
 		createsRoles := system || u.Superuser && !s.PostgreSQL // PostgreSQL shows the attribute, which a superuser does not need.
 		r.row().set("oid", roleOID(u.Name)).set("rolname", u.Name).set("rolsuper", u.Superuser).set("rolcreaterole", createsRoles).
 			set("rolcreatedb", system).set("rolcanlogin", canLogIn(s, u)).set("rolbypassrls", system || u.BypassRLS).
-			set("rolconnlimit", connectionLimit(u)).set("rolconfig", s.roleConfig(u.Name))
+			set("rolinherit", !u.NoInherit).set("rolvaliduntil", validUntil(u)).set("rolconnlimit", connectionLimit(u)).set("rolconfig", s.roleConfig(u.Name))
 	}
 }
 
@@ -55,7 +71,7 @@ func fillUser(s *State, r *rows) {
 	for _, u := range s.users() {
 		if !u.NoLogin {
 			r.row().set("usename", u.Name).set("usesysid", roleOID(u.Name)).set("usesuper", u.Superuser).set("usebypassrls", u.BypassRLS).
-				set("useconfig", s.roleConfig(u.Name))
+				set("valuntil", validUntil(u)).set("useconfig", s.roleConfig(u.Name))
 		}
 	}
 }

@@ -93,7 +93,7 @@ func fillProc(s *State, r *rows) {
 		f := o.Function
 		r.row().set("oid", s.FunctionOID(o)).set("proname", o.Name).set("pronamespace", s.SchemaOID(o.Schema)).set("proowner", roleOID(ownerName(o.ACL))).
 			set("prolang", sqlLanguageOID).set("procost", 100).set("prosrc", s.functionText(o).Body).setResult(s.resultType(f).oid, f.Set).
-			set("proisstrict", f.Strict).set("provolatile", fmt.Sprintf("%.1s", f.Volatility)).
+			set("proisstrict", f.Strict).set("prosecdef", f.Definer).set("provolatile", fmt.Sprintf("%.1s", f.Volatility)).
 			set("proacl", either{flight: o.ACL.Text(o.Kind()), postgres: aclOf(o.Kind(), o.ACL).postgres})
 		s.setParameters(r, f)
 		if f.SearchPath != nil {
@@ -145,7 +145,8 @@ func fillRoutines(s *State, r *rows) {
 		f, result := o.Function, s.resultType(o.Function)
 		r.row().set("specific_schema", o.Schema).set("specific_name", s.specificName(o)).set("routine_schema", o.Schema).set("routine_name", o.Name).
 			set("data_type", result.name).set("type_udt_schema", cmp.Or(result.schema, ImplicitSchema)).set("type_udt_name", result.udt).
-			set("routine_definition", s.functionText(o).Body).set("is_deterministic", yesNo(f.Volatility == "immutable")).set("is_null_call", yesNo(f.Strict))
+			set("routine_definition", s.functionText(o).Body).set("security_type", map[bool]string{false: "INVOKER", true: "DEFINER"}[o.IsDefiner()]).
+			set("is_deterministic", yesNo(f.Volatility == "immutable")).set("is_null_call", yesNo(f.Strict))
 	}
 }
 

@@ -99,3 +99,6 @@ func AsOwner(ctx context.Context, owner string) context.Context { return bindenv
 
 // OwnerIn returns the role of AsOwner, or false if the Catalog should answer for the session's role.
 func OwnerIn(ctx context.Context) (string, bool) { return bindenv.OwnerIn(ctx) }
+
+// DefinerCatalog is an AccessCatalog that has SECURITY DEFINER functions.
+type DefinerCatalog = bindenv.DefinerCatalog

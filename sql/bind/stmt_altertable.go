@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -29,8 +30,13 @@ func (a *AlterTable) substitute(*substitution) (Statement, error) { return a, ni
 
 // Plan applies the actions to a copy of a table's description.
 func (a *AlterTable) Plan(ctx context.Context, old *catalog.Table) (*AlterPlan, error) {
+	return a.PlanWith(ctx, old, func(c *catalog.Column) (planner.Expr, error) { return DefaultIn(ctx, a.origin.Session, c) })
+}
+
+// PlanWith is Plan with a function that binds the defaults of new columns, such as WriterDefault.
+func (a *AlterTable) PlanWith(ctx context.Context, old *catalog.Table, defaultOf func(*catalog.Column) (planner.Expr, error)) (*AlterPlan, error) {
 	b := newBinder(ctx, a.origin.Statement(), a.origin.Session, a.origin.Env.Catalog, nil)
-	return b.ddl().definitions().Plan(old, a.Actions)
+	return b.ddl().definitions().Plan(old, a.Actions, defaultOf)
 }
 
 // alterRelation binds ALTER TABLE, SET LOGGED of a sequence, SET and RESET of a view, or OWNER TO of any relation.

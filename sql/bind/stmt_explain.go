@@ -23,7 +23,7 @@ type Explain struct {
 	Summary   bool // how long planning and execution take
 	JSON      bool // instead of text
 	Rules     bool // list the rules that the plan depends on, instead of the plan
-	// NoStatistics says that row-level security hides rows from the role. The plan must not depend on them.
+	// NoStatistics says that row-level security or a SECURITY DEFINER function hides rows from the role. The plan must not depend on them.
 	NoStatistics bool
 }
 
@@ -73,10 +73,10 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e.NoStatistics = b.RowSecurity.Applies; e.NoStatistics {
+	if e.NoStatistics = b.RowSecurity.Applies || b.Resolver.HidesStatistics; e.NoStatistics {
 		if e.Costs = false; e.Analyze || e.Rules {
 			return nil, b.ErrorAt(sqlstate.InsufficientPrivilege, -1, "EXPLAIN with ANALYZE or RULES would show rows that row-level security hides").
-				WithHint("Use plain EXPLAIN, or a role with BYPASSRLS.")
+				WithHint("Use plain EXPLAIN, or a role with SELECT on all tables and BYPASSRLS.")
 		}
 	}
 	if _, ok := inner.(explainable); ok {

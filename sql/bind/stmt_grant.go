@@ -21,6 +21,8 @@ func init() {
 // The meta group checks the roles and the authority.
 type ChangeAccess struct {
 	Change privilege.Change
+	// Inherit is the option INHERIT of a membership, or nil. It must agree with the attribute of each member.
+	Inherit *bool
 }
 
 func (c *ChangeAccess) substitute(*substitution) (Statement, error) { return c, nil }
@@ -76,7 +78,7 @@ func (b *roleBinder) grantClauses(stmt *pgquery.GrantStmt, action privilege.Acti
 			c.Privileges |= named
 		}
 	}
-	return &ChangeAccess{c}, kind, nil
+	return &ChangeAccess{Change: c}, kind, nil
 }
 
 func (b *ddlBinder) grant(stmt *pgquery.GrantStmt) (*ChangeAccess, error) {
@@ -184,15 +186,18 @@ func (b *roleBinder) grantRole(stmt *pgquery.GrantRoleStmt) (*ChangeAccess, erro
 		}
 		c.Roles = append(c.Roles, role.PrivName)
 	}
+	var inherit *bool
 	for _, n := range stmt.Opt {
 		switch def := n.GetDefElem(); {
 		case def.Defname == "admin" && (c.Revoke || def.Arg.GetBoolean().GetBoolval()):
 			c.Option = true
-		case c.Revoke || def.Defname != "inherit" && def.Defname != "set" || !def.Arg.GetBoolean().GetBoolval():
-			return nil, b.Unsupported(def.Location, "this option of a membership").WithHint("Members always inherit privileges. The only option is WITH ADMIN OPTION.")
+		case def.Defname == "inherit" && !c.Revoke:
+			inherit = new(def.Arg.GetBoolean().GetBoolval())
+		case c.Revoke || def.Defname != "set" || !def.Arg.GetBoolean().GetBoolval():
+			return nil, b.Unsupported(def.Location, "this option of a membership").WithHint("Every member may SET ROLE. To withhold the privileges until then, use ALTER ROLE ... NOINHERIT.")
 		}
 	}
-	return &ChangeAccess{c}, nil
+	return &ChangeAccess{Change: c, Inherit: inherit}, nil
 }
 
 func (b *roleBinder) alterDefaultPrivileges(stmt *pgquery.AlterDefaultPrivilegesStmt) (*ChangeAccess, error) {

@@ -15,7 +15,7 @@ func init() {
 }
 
 func (b *roleBinder) newOwner(role *pgquery.RoleSpec, objects ...privilege.Object) *ChangeAccess {
-	return &ChangeAccess{privilege.Change{Action: privilege.SetOwner, Objects: objects, Grantees: []string{b.roleName(role)}}}
+	return &ChangeAccess{Change: privilege.Change{Action: privilege.SetOwner, Objects: objects, Grantees: []string{b.roleName(role)}}}
 }
 
 func (b *ddlBinder) alterRelationOwner(stmt *pgquery.AlterTableStmt, role *pgquery.RoleSpec) (*ChangeAccess, error) {
@@ -36,9 +36,9 @@ func (b *roleBinder) alterOwner(stmt *pgquery.AlterOwnerStmt) (*ChangeAccess, er
 }
 
 func (b *roleBinder) reassignOwned(stmt *pgquery.ReassignOwnedStmt) (*ChangeAccess, error) {
-	return &ChangeAccess{privilege.Change{Action: privilege.ReassignOwned, Roles: b.roleNames(stmt.Roles), Grantees: []string{b.roleName(stmt.Newrole)}}}, nil
+	return &ChangeAccess{Change: privilege.Change{Action: privilege.ReassignOwned, Roles: b.roleNames(stmt.Roles), Grantees: []string{b.roleName(stmt.Newrole)}}}, nil
 }
 
 func (b *roleBinder) dropOwned(stmt *pgquery.DropOwnedStmt) (*ChangeAccess, error) {
-	return &ChangeAccess{privilege.Change{Action: privilege.DropOwned, Roles: b.roleNames(stmt.Roles), Cascade: stmt.Behavior == pgquery.DropBehavior_DROP_CASCADE}}, nil
+	return &ChangeAccess{Change: privilege.Change{Action: privilege.DropOwned, Roles: b.roleNames(stmt.Roles), Cascade: stmt.Behavior == pgquery.DropBehavior_DROP_CASCADE}}, nil
 }

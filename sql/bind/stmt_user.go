@@ -5,7 +5,12 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
+	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -35,6 +40,9 @@ type CreateUser struct {
 	InRoles *ChangeAccess
 	// ConnectionLimit is nil or -1 for none.
 	ConnectionLimit *int
+	NoInherit       bool
+	// ValidUntil is the TIMESTAMPTZ at which the password expires, or nil.
+	ValidUntil *int64
 }
 
 func (c *CreateUser) substitute(*substitution) (Statement, error) { return c, nil }
@@ -48,6 +56,8 @@ type AlterUser struct {
 	BypassRLS *bool
 	// ConnectionLimit is -1 for none.
 	ConnectionLimit *int
+	NoInherit       *bool
+	ValidUntil      *int64
 }
 
 func (a *AlterUser) substitute(*substitution) (Statement, error) { return a, nil }
@@ -68,6 +78,8 @@ type userOptions struct {
 	bypassRLS   *bool
 	inRoles     []string
 	connections *int
+	noInherit   *bool
+	validUntil  *int64
 }
 
 func (b *roleBinder) createUser(stmt *pgquery.CreateRoleStmt) (*CreateUser, error) {
@@ -80,12 +92,13 @@ func (b *roleBinder) createUser(stmt *pgquery.CreateRoleStmt) (*CreateUser, erro
 	}
 	out := &CreateUser{Name: stmt.Role, Superuser: options.superuser != nil && *options.superuser, ConnectionLimit: options.connections}
 	out.BypassRLS = options.bypassRLS != nil && *options.bypassRLS
+	out.NoInherit, out.ValidUntil = options.noInherit != nil && *options.noInherit, options.validUntil
 	out.NoLogin = stmt.StmtType != pgquery.RoleStmtType_ROLESTMT_USER
 	if options.noLogin != nil {
 		out.NoLogin = *options.noLogin
 	}
 	if options.inRoles != nil {
-		out.InRoles = &ChangeAccess{privilege.Change{Action: privilege.OnRoles, Roles: options.inRoles, Grantees: []string{stmt.Role}}}
+		out.InRoles = &ChangeAccess{Change: privilege.Change{Action: privilege.OnRoles, Roles: options.inRoles, Grantees: []string{stmt.Role}}}
 	}
 	if options.password != nil {
 		out.Password = *options.password
@@ -108,7 +121,8 @@ func (b *roleBinder) alterUser(stmt *pgquery.AlterRoleStmt) (*AlterUser, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &AlterUser{Name: name, Password: options.password, Superuser: options.superuser, NoLogin: options.noLogin, BypassRLS: options.bypassRLS, ConnectionLimit: options.connections}, nil
+	return &AlterUser{Name: name, Password: options.password, Superuser: options.superuser, NoLogin: options.noLogin, BypassRLS: options.bypassRLS,
+		NoInherit: options.noInherit, ValidUntil: options.validUntil, ConnectionLimit: options.connections}, nil
 }
 
 func (b *roleBinder) dropUser(stmt *pgquery.DropRoleStmt) (*DropUser, error) {
@@ -144,7 +158,7 @@ func isMD5Hash(text Password) bool {
 }
 
 // fixedRoleOptions are the attributes that have the same value for all roles. A statement may specify that value.
-var fixedRoleOptions = map[string]bool{"inherit": true, "createdb": false, "createrole": false, "isreplication": false}
+var fixedRoleOptions = map[string]bool{"createdb": false, "createrole": false, "isreplication": false}
 
 func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 	var out userOptions
@@ -177,12 +191,21 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 			if *out.connections < -1 {
 				return out, b.ErrorAt(sqlstate.InvalidParameter, option.Location, "invalid connection limit: %d", *out.connections).WithHint("-1 is no limit.")
 			}
+		case "inherit":
+			again, out.noInherit = out.noInherit != nil, new(!option.Arg.GetBoolean().GetBoolval())
+		case "validUntil":
+			text := &planner.Literal{Value: option.Arg.GetString_().GetSval(), DataType: catalog.Text}
+			until, err := ir.Evaluate(typecheck.CastIn(b.session.Zone, text, catalog.TimestampTZ))
+			if err != nil {
+				return out, b.WithLocation(err, option.Location)
+			}
+			again, out.validUntil = out.validUntil != nil, new(until.Value.(int64))
 		case "addroleto":
 			again, out.inRoles = out.inRoles != nil, b.roleNames(option.Arg.GetList().GetItems())
 		default:
 			if always, fixed := fixedRoleOptions[option.GetDefname()]; !fixed || always != option.Arg.GetBoolean().GetBoolval() {
 				return out, b.Unsupported(option.GetLocation(), "the user option %s", strings.ToUpper(option.GetDefname())).
-					WithHint("The options are PASSWORD, SUPERUSER, NOSUPERUSER, LOGIN, NOLOGIN, BYPASSRLS, NOBYPASSRLS, CONNECTION LIMIT and IN ROLE.")
+					WithHint("The options are PASSWORD, VALID UNTIL, [NO]SUPERUSER, [NO]LOGIN, [NO]INHERIT, [NO]BYPASSRLS, CONNECTION LIMIT and IN ROLE.")
 			}
 		}
 		if again {
@@ -190,4 +213,10 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 		}
 	}
 	return out, nil
+}
+
+// FormatValidUntil returns the clause that lets a password expire at a TIMESTAMPTZ.
+func FormatValidUntil(until int64) string {
+	text, _ := ir.Evaluate(&planner.Cast{Arg: &planner.Literal{Value: until, DataType: catalog.TimestampTZ}, DataType: catalog.Text}) // Every value has a text.
+	return "VALID UNTIL " + sqllex.QuoteString(text.Value.(string))
 }

@@ -43,8 +43,8 @@ type columnConverter struct {
 }
 
 // NewConverter returns a Converter for batches of the incoming schema. Values
-// without a time zone are read in the session's. Defaults are evaluated with ctx.
-func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema, session sql.Session) (*Converter, error) {
+// without a time zone are read in the session's. The results of defaultOf are evaluated with ctx.
+func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema, session sql.Session, defaultOf func(*catalog.Column) (planner.Expr, error)) (*Converter, error) {
 	c := &Converter{table: t, incoming: incoming}
 	fields := make([]arrow.Field, incoming.NumFields())
 	public := make([]arrow.DataType, len(fields))
@@ -85,7 +85,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 			cc.cast, err = assign.NewCast(col.Name, public[source], col.Type, session.Zone)
 		} else {
 			var def planner.Expr
-			if def, err = bind.DefaultIn(ctx, session, col); err == nil {
+			if def, err = defaultOf(col); err == nil {
 				cc.eval, err = exec.Compile(def, c.physical)
 				eval.SetContext(ctx, cc.eval)
 			}

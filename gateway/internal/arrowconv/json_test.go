@@ -39,7 +39,7 @@ func TestConvertValidatesAndNormalizesJSON(t *testing.T) {
 			schema := arrow.NewSchema([]arrow.Field{{Name: "c", Type: c.from, Nullable: true}}, nil)
 			sent, _, err := array.RecordFromJSON(memory.DefaultAllocator, schema, strings.NewReader(`[{"c": `+c.sent+`}]`))
 			check(err)
-			converter, err := NewConverter(t.Context(), table, schema, sql.Session{})
+			converter, err := NewConverter(t.Context(), table, schema, sql.Session{}, nil)
 			check(err)
 			batch, err := converter.Convert(sent)
 			if c.want == "" && sqlstate.CodeOf(err) == sqlstate.InvalidText {

@@ -28,7 +28,6 @@ func (c accessCatalog) Require(t *catalog.Table, wanted privilege.Set, view *cat
 	if view != nil {
 		need.View = uint64(view.ID)
 	}
-	var schema []privilege.Need
 	if t != nil {
 		need.Object = privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}
 		if q := meta.SequenceNamed(t.Schema, t.Name); t.System && q != nil {
@@ -36,11 +35,11 @@ func (c accessCatalog) Require(t *catalog.Table, wanted privilege.Set, view *cat
 		} else if t.System {
 			return nil
 		}
-		if view == nil { // A view has resolved its names already.
-			schema = []privilege.Need{{Object: privilege.Object{Kind: privilege.Schema, Name: t.Schema}, Privileges: privilege.Usage, Role: c.in.Role}}
+		if err := c.needSchema(t, view); err != nil {
+			return err
 		}
 	}
-	return cmp.Or(c.need(append(schema, need)...), c.checkMirror(t, wanted))
+	return cmp.Or(c.need(need), c.checkMirror(t, wanted))
 }
 
 // checkMirror applies Scope.MayChange to a statement that writes or locks rows. t is nil for files.
@@ -60,8 +59,9 @@ func (c accessCatalog) RequireColumns(t *catalog.Table, wanted privilege.Set, vi
 	need := privilege.Need{Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, Privileges: wanted, Role: c.in.Role, Past: t.AsOf != 0, OnColumns: true}
 	if view != nil {
 		need.View = uint64(view.ID)
-	} else if !need.Past { // TableAt has checked the schemas.
-		if err := c.need(privilege.Need{Object: privilege.Object{Kind: privilege.Schema, Name: t.Schema}, Privileges: privilege.Usage, Role: c.in.Role}); err != nil {
+	}
+	if !need.Past { // TableAt has checked the schemas.
+		if err := c.needSchema(t, view); err != nil {
 			return err
 		}
 	}
@@ -98,7 +98,7 @@ func (c accessCatalog) Denials(ctx context.Context, q bind.PrivilegeQuestion) ([
 // asOwner returns state with the role of bind.AsOwner, if the context has one.
 func asOwner(ctx context.Context, state system.State) system.State {
 	if owner, ok := bind.OwnerIn(ctx); ok {
-		state.User, state.Role = owner, owner
+		state.User, state.Role = privilege.Shown(owner), owner
 	}
 	return state
 }

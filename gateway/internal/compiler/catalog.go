@@ -64,6 +64,7 @@ var (
 		bind.ColumnAccessCatalog
 		bind.RowSecurityCatalog
 		bind.NamesakeCatalog
+		bind.DefinerCatalog
 	} = accessCatalog{}, bindCatalog{}
 	_, _ interface {
 		bind.ChangeCatalog

@@ -15,7 +15,7 @@ import (
 // query's state, the transaction to read in, which is tx or else the session's, and an id for the query.
 type Searcher func(ctx context.Context, state stmtstate.State, tx *txn.Transaction, text string, f func(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string) error) error
 
-// Search runs a query whose rows decide the columns of the statement. The binder has checked the privileges.
+// Search runs a query whose rows decide the columns of the statement, or a default. The binder has checked the privileges.
 func (c historyCatalog) Search(ctx context.Context, query planner.Node, emit func(string) error) error {
 	c.Now() // No cache may keep the statement.
 	root, err := c.compiler.Optimize(ctx, c.sources.statement.WithRules(c.in.Rules), query)

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"skein/catalog"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/audit"
@@ -22,6 +23,7 @@ import (
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/internal/privilege"
+	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -190,7 +192,9 @@ func (l *Loader) ingestRows(ctx context.Context, state stmtstate.State, tx *txn.
 	if err := in.MayChange(l.cluster.Current(), table); err != nil && !target.created {
 		return 0, err
 	}
-	convert, err := arrowconv.NewConverter(state.Context(ctx), table, sent, in.Session)
+	convert, err := arrowconv.NewConverter(state.Context(ctx), table, sent, in.Session, func(c *catalog.Column) (planner.Expr, error) {
+		return l.compiler.Default(ctx, state, tx, table, c)
+	})
 	if err == nil {
 		err = mayWrite(access, table, convert.Sent(), wanted&privilege.Update != 0)
 	}

@@ -9,6 +9,7 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/metastore/access"
 	"skein/sql/bind"
+	"skein/sqlstate"
 )
 
 func init() {
@@ -23,6 +24,12 @@ func changeAccess(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if len(b.Change.Columns) > 0 {
 		if err := access.CheckColumnGate(e.cluster.Current().Meta.Compatibility); err != nil {
 			return err
+		}
+	}
+	for _, name := range b.Change.Grantees {
+		if member, _ := e.txns.Catalog(tx).User(name); b.Inherit != nil && *b.Inherit == member.NoInherit {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "a membership whose INHERIT differs from that of role %q is not supported", name).
+				WithHint("ALTER ROLE ... INHERIT or NOINHERIT decides for all memberships of a role.")
 		}
 	}
 	request := metastore.ChangeAccess{Actor: in.Role, Change: b.Change}

@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
+	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -70,7 +71,7 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if t.Lock != nil {
 		return cluster.Locked(t)
 	}
-	plan, err := b.Plan(e.state.Context(ctx), t)
+	plan, err := b.PlanWith(e.state.Context(ctx), t, func(c *catalog.Column) (planner.Expr, error) { return e.compiler.Default(ctx, e.state, tx, t, c) })
 	if err != nil {
 		return err
 	}

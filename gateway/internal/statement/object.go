@@ -20,6 +20,11 @@ func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err != nil {
 		return err
 	}
+	if b.Object.IsDefiner() {
+		if err := requireGate(e, compat.SecurityDefiner, "SECURITY DEFINER"); err != nil {
+			return err
+		}
+	}
 	request := metastore.DefineObject{Object: b.Object, Mirror: relabelingMirror(e, in, b.Object.ID)}
 	if f := b.Object.Function; f != nil && f.Quoted && !e.cluster.Current().Meta.Compatibility.Open(compat.DefinitionSettings) {
 		request.Object.Function = new(*f)

@@ -96,6 +96,11 @@ func (e *Executor) stageDefinition(ctx context.Context, tx *txn.Transaction, r s
 	if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(t.Callers(), catalog.Caller.IsLive) {
+		if err := requireGate(e, compat.LiveDefaults, "a default that reads the writer's session"); err != nil {
+			return err
+		}
+	}
 	if t.Kind() == catalog.KindView {
 		if err := requireRowSecurity(e); err != nil && (t.View.Barrier || t.View.Invoker) {
 			return err

@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sql/bind"
@@ -36,7 +37,10 @@ func describeCreateUser(b *bind.CreateUser) (d compiler.Description, err error) 
 		if b.BypassRLS {
 			d.Redacted += " BYPASSRLS"
 		}
-		d.Redacted += connectionClause(b.ConnectionLimit)
+		if b.NoInherit {
+			d.Redacted += " NOINHERIT"
+		}
+		d.Redacted += connectionClause(b.ConnectionLimit) + validityClause(b.ValidUntil)
 		if b.InRoles != nil {
 			d.Redacted += " IN ROLE " + strings.Join(b.InRoles.Change.Roles, ", ")
 		}
@@ -61,7 +65,10 @@ func describeAlterUser(b *bind.AlterUser) (d compiler.Description, err error) {
 		if b.BypassRLS != nil {
 			d.Redacted += map[bool]string{true: " BYPASSRLS", false: " NOBYPASSRLS"}[*b.BypassRLS]
 		}
-		d.Redacted += connectionClause(b.ConnectionLimit)
+		if b.NoInherit != nil {
+			d.Redacted += map[bool]string{true: " NOINHERIT", false: " INHERIT"}[*b.NoInherit]
+		}
+		d.Redacted += connectionClause(b.ConnectionLimit) + validityClause(b.ValidUntil)
 	}
 	return d, nil
 }
@@ -71,6 +78,23 @@ func connectionClause(limit *int) string {
 		return ""
 	}
 	return fmt.Sprintf(" CONNECTION LIMIT %d", *limit)
+}
+
+func validityClause(until *int64) string {
+	if until == nil {
+		return ""
+	}
+	return " " + bind.FormatValidUntil(*until)
+}
+
+// setAttributes adds NOINHERIT and VALID UNTIL to a request. All roles have INHERIT while the gate is closed.
+func setAttributes(e *Executor, request *metastore.PutUser, noInherit *bool, validUntil *int64) error {
+	if err := requireGate(e, compat.RoleAttributes, "NOINHERIT or VALID UNTIL"); err == nil {
+		request.NoInherit, request.ValidUntil = noInherit, validUntil
+	} else if noInherit != nil && *noInherit || validUntil != nil {
+		return err
+	}
+	return nil
 }
 
 // createUser runs CREATE USER.
@@ -84,6 +108,9 @@ func createUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.C
 			return err
 		}
 		request.BypassRLS = &b.BypassRLS
+	}
+	if err := setAttributes(e, &request, &b.NoInherit, b.ValidUntil); err != nil {
+		return err
 	}
 	if b.InRoles != nil {
 		for _, role := range b.InRoles.Change.Roles {
@@ -116,10 +143,13 @@ func alterUser(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Al
 		}
 		request.Name = cmp.Or(in.User, own)
 	}
-	if request.Name != own || b.Superuser != nil || b.NoLogin != nil || b.BypassRLS != nil || b.ConnectionLimit != nil {
+	if request.Name != own || b.Superuser != nil || b.NoLogin != nil || b.BypassRLS != nil || b.ConnectionLimit != nil || b.NoInherit != nil || b.ValidUntil != nil {
 		if err := e.requireSuperuser(ctx, tx, "change users"); err != nil {
 			return err
 		}
+	}
+	if err := setAttributes(e, &request, b.NoInherit, b.ValidUntil); err != nil {
+		return err
 	}
 	// No role has BYPASSRLS while the gate is closed, so NOBYPASSRLS then changes nothing.
 	if err := requireRowSecurity(e); err == nil {

@@ -13,6 +13,7 @@ type Access struct {
 	Columns    ColumnAccessCatalog
 	Policies   RowSecurityCatalog
 	Namesakes  NamesakeCatalog
+	Definers   DefinerCatalog
 }
 
 // AccessCatalog is a Catalog that enforces privileges.
@@ -62,4 +63,16 @@ type RowSecurityCatalog interface {
 type NamesakeCatalog interface {
 	// Namesakes returns the tables that have since taken the name of a historical table. Their policies apply to it too.
 	Namesakes(past *catalog.Table) []*catalog.Table
+}
+
+// DefinerCatalog is an AccessCatalog that has SECURITY DEFINER functions. Where its methods take a view, they also
+// accept a Table that has only the ID and the ACL of such a function.
+type DefinerCatalog interface {
+	// ForOwner returns the catalog as a function's owner sees it on the function's search path, without temporary
+	// relations. It is for looking names up, and not for checking privileges.
+	ForOwner(function *catalog.Object) Catalog
+	// SessionReads reports whether the session's role has SELECT on a whole relation. The statement does not need it.
+	SessionReads(*catalog.Table) bool
+	// DependsOnRole reports whether the rows of a system table depend on the role that reads it.
+	DependsOnRole(*catalog.Table) bool
 }

@@ -50,6 +50,7 @@ func (e *Env) use(c Catalog) {
 		Info:    Info{Objects: as[ObjectCatalog](c)},
 		Upgrade: Upgrade{Version: as[VersionCatalog](c)},
 	}
+	e.Access.Definers = as[DefinerCatalog](e.Access.Privileges)
 	e.Access.Namesakes = as[NamesakeCatalog](e.Access.Policies)
 	e.Session.SetConfig = as[SetConfigCatalog](e.Session.Settings)
 	e.Info.Definitions, e.Info.Functions = as[DefinitionCatalog](e.Info.Objects), as[FunctionCatalog](e.Info.Objects)

@@ -83,6 +83,9 @@ func formatFunction(o *catalog.Object, body string, typeName func(arrow.DataType
 	if f.Strict {
 		options += " STRICT"
 	}
+	if f.Definer {
+		options += " SECURITY DEFINER"
+	}
 	if options != "" {
 		options += "\n"
 	}

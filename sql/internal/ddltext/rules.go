@@ -59,6 +59,9 @@ func commented(s querybind.Session, text string) string {
 // meaning.
 func withNeededRules(s querybind.Session, text string, calls *catalog.Calls, bind func(*querybind.ExprBinder, *pgquery.Node) (planner.Expr, error)) string {
 	text, s.PostgresValues = syntax.CutValueRules(text)
+	if calls.IsLive() && impliesPostgresValues(s) { // It cannot be bound here. Its text would name the rules if they mattered.
+		s.PostgresValues = true
+	}
 	means := func(other querybind.Session) bool {
 		if other == s {
 			return true

@@ -241,6 +241,9 @@ func (d *domain) carry(n planner.Node) (planner.Node, error) {
 			exprs[i] = d.over(e, ir.Width(n.Input))
 		}
 		return d.withDomain(in, exprs, n.Names, ir.Width(n.Input)), nil
+	case *planner.Barrier:
+		in, err := d.carry(n.Input)
+		return &planner.Barrier{Input: in}, err
 	case *planner.Values:
 		return d.values(n), nil
 	case *planner.Join:

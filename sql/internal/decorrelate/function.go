@@ -31,11 +31,39 @@ func MarkBody(e planner.Expr, body int) {
 	})
 }
 
+// Seal hides from the enclosing query the rows that the subqueries of e read. The barrier lies above the join of each
+// subquery, because the correlated conditions that hide rows become conditions of that join.
+func Seal(e planner.Expr) {
+	planner.ContainsExpr(e, func(x planner.Expr) bool {
+		if s, ok := x.(*subqueryRef); ok {
+			s.scope.sealed = true
+		}
+		return false
+	})
+}
+
+// behindBarrier returns the join of a subquery, with a barrier if the subquery is sealed.
+func (s *subqueryRef) behindBarrier(joined planner.Node) planner.Node {
+	if s.scope.sealed {
+		return &planner.Barrier{Input: joined}
+	}
+	return joined
+}
+
 // HasVolatileSubquery reports whether a subquery of e calls a volatile function.
 func (d *Decorrelator) HasVolatileSubquery(e planner.Expr) bool {
 	return planner.ContainsExpr(e, func(x planner.Expr) bool {
 		s, ok := x.(*subqueryRef)
 		return ok && d.Volatile(s.plan)
+	})
+}
+
+// Varies is planner.IsVolatile without current_setting. A custom setting that has no value yet is read at run time, and
+// that must not change which statements are accepted.
+func Varies(e planner.Expr) bool {
+	return planner.ContainsExpr(e, func(x planner.Expr) bool {
+		call, ok := x.(*planner.Call)
+		return ok && call.Func != "current_setting" && planner.IsVolatile(&planner.Call{Func: call.Func})
 	})
 }
 
@@ -48,7 +76,7 @@ func (d *Decorrelator) Volatile(plan planner.Node) bool {
 			seen[scan.ID] = true
 			return volatile(d.build.CTE(scan.ID).Input)
 		}
-		return slices.ContainsFunc(planner.NodeExprs(n), planner.IsVolatile) || slices.ContainsFunc(n.Inputs(), volatile)
+		return slices.ContainsFunc(planner.NodeExprs(n), Varies) || slices.ContainsFunc(n.Inputs(), volatile)
 	}
 	return volatile(plan)
 }

@@ -78,7 +78,7 @@ func (d *Decorrelator) filterJoin(node planner.Node, s *subqueryRef, negated boo
 	}
 	joined := d.build.Join(kind, p.outerInput, p.node, append(p.on, p.compared...))
 	d.build.NoteSubqueryJoins(joined, node)
-	return joined, nil
+	return s.behindBarrier(joined), nil
 }
 
 func isInequality(e planner.Expr) bool {
@@ -191,7 +191,7 @@ func (d *Decorrelator) value(node planner.Node, s *subqueryRef, g guard) (planne
 		joined, value = d.markValue(s, p)
 	}
 	d.build.NoteSubqueryJoins(joined, node)
-	return joined, p.withErrors(value), nil
+	return s.behindBarrier(joined), p.withErrors(value), nil
 }
 
 // fixOperands makes the volatile operands of IN, ANY and ALL columns of node. In the condition of

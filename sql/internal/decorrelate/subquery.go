@@ -18,6 +18,7 @@ type OuterRefs struct {
 
 	args   []planner.Expr // over the columns of the enclosing query
 	origin origin
+	sealed bool // see Seal
 }
 
 // Ref returns an outer reference to value. Equal values share one reference.

@@ -71,9 +71,7 @@ func (b Binder) Options(f *catalog.Function, options []*pgquery.Node) error {
 		case "strict":
 			f.Strict = def.Arg.GetBoolean().GetBoolval()
 		case "security":
-			if def.Arg.GetBoolean().GetBoolval() {
-				return b.Unsupported(def.Location, "SECURITY DEFINER").WithHint("Let the function read a view, which has the privileges of its owner.")
-			}
+			f.Definer = def.Arg.GetBoolean().GetBoolval()
 		case "set":
 			if err := b.setting(f, def); err != nil {
 				return err

@@ -34,6 +34,8 @@ type Caller struct {
 	InView bool
 	// PostgresCatalog says that the expression sees the catalog of a PostgreSQL session.
 	PostgresCatalog bool
+	// ReadsNoSettings says that the expression is only checked, so that current_setting must not become a constant.
+	ReadsNoSettings bool
 }
 
 // Binder binds the system information functions in one place of a statement.

@@ -42,7 +42,7 @@ func (b *Binder) currentSetting(args []planner.Expr, location int32) (_ planner.
 	case name == nil || missingOK == nil:
 	case name.Value == nil || missingOK.Value == nil:
 		return b.At(&planner.Literal{DataType: catalog.Text}, location), nil
-	case running != nil && running.SetsConfig():
+	case running != nil && running.SetsConfig(), b.caller.ReadsNoSettings:
 	default:
 		value, err := b.env.Session.Settings.Setting(b.ctx, name.Value.(string))
 		switch unknown := sqlstate.CodeOf(err) == sqlstate.UndefinedObject; {

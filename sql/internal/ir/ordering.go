@@ -223,6 +223,8 @@ func (b *Builder) singleRow(n planner.Node) bool {
 	switch n := n.(type) {
 	case *planner.Project:
 		return b.singleRow(n.Input)
+	case *planner.Barrier:
+		return b.singleRow(n.Input)
 	case *planner.Join:
 		return b.orders.subqueryJoins[n] && b.singleRow(n.Left)
 	}

@@ -17,15 +17,16 @@ func (b *Resolver) Require(t *catalog.Table, wanted privilege.Set, location int3
 	if access == nil || wanted == 0 {
 		return nil
 	}
-	return b.asReader(location, func(view *catalog.Table) error { return access.Require(t, wanted, view) })
+	return b.asReader(t, location, func(view *catalog.Table) error { return access.Require(t, wanted, view) })
 }
 
 // asReader runs a privilege check for each role that must pass it. The argument of check is the view whose owner is
 // checked, or nil for the session's role. A view reads with the privileges of its owner. EXPLAIN shows statistics of
-// the tables beneath a view, so it needs the privileges of the session's role too.
-func (b *Resolver) asReader(location int32, check func(view *catalog.Table) error) error {
+// the tables beneath a view, so it needs the privileges of the session's role too. Beneath a SECURITY DEFINER function it
+// hides the statistics instead, except those of files, for which t is nil.
+func (b *Resolver) asReader(t *catalog.Table, location int32, check func(view *catalog.Table) error) error {
 	if view := b.view; view != nil && view.View != nil {
-		if err := check(view.View); err != nil || !b.Explaining {
+		if err := check(view.View); err != nil || !b.Explaining || b.definer != nil && t != nil {
 			return b.WithLocation(err, location)
 		}
 	}

@@ -20,7 +20,7 @@ func (b *Resolver) RequireColumns(t *catalog.Table, wanted privilege.Set, locati
 	if access == nil || wanted == 0 || len(t.ACL.ColumnGrants()) == 0 {
 		return b.Require(t, wanted, location)
 	}
-	return b.asReader(location, func(view *catalog.Table) error { return access.RequireColumns(t, wanted, view, ordinals) })
+	return b.asReader(t, location, func(view *catalog.Table) error { return access.RequireColumns(t, wanted, view, ordinals) })
 }
 
 // columnGuard names the column of a table or view that a ScopeColumn stands for.

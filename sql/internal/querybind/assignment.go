@@ -29,7 +29,7 @@ func (b *Binder) PartialAssignment(c *catalog.Column, old planner.Expr, r *pgque
 
 // ColumnDefault is a column's default within the statement that is being bound.
 func (b *Binder) ColumnDefault(c *catalog.Column) (planner.Expr, error) {
-	e, err := StoredDefault(b.Ctx, b.Session, c)
+	e, err := DefaultOf(b, b.Resolver.target, c)
 	if err == nil && planner.HasParams(e) {
 		b.Scalar.Clock = true
 	}

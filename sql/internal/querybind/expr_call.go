@@ -42,6 +42,9 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if e, err := b.json(c).Call(name, f); e != nil || err != nil {
 		return e, err
 	}
+	if err := b.names.checkDefinerCall(name, f.Location); err != nil {
+		return nil, err
+	}
 	if b.names.view != nil && (!b.names.inFunction() || b.names.view.View != nil) && (name == "nextval" || name == "currval" || name == "setval") {
 		// The name of the sequence is resolved at run time, so it could change its meaning.
 		return nil, b.Unsupported(f.Location, "function %s in a view", name)

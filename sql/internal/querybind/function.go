@@ -39,11 +39,13 @@ type inliner struct {
 	stored map[int32]*catalog.Object
 	// depth counts the bodies that are being bound, and inner the calls within the outermost one.
 	depth, inner int
+	// live is set if the statement is a live default.
+	live *liveDefault
 }
 
 // callScope is the scope of a stored function's body.
 func (b *inliner) callScope(call inline.Call) *ViewScope {
-	return &ViewScope{Sources: call.Function.Body.Sources, Objects: call.Function.Body.Objects, Lakes: call.Function.Body.Lakes, View: b.Resolver.refreshed, call: &call}
+	return &ViewScope{Sources: call.Function.Body.Sources, Objects: call.Function.Body.Objects, Lakes: call.Function.Body.Lakes, View: b.Resolver.caller, call: &call}
 }
 
 // DefineBody checks the body of a new function, and records in it what its names mean.
@@ -83,11 +85,18 @@ func (b *inliner) inBody(scope *ViewScope, location int32, bind func(*pgquery.Se
 		}
 		b.parsed[call.ID] = stmt
 	}
+	leaveDefiner := func(err error) error { return err }
+	if call.Function.Definer {
+		if leaveDefiner, err = b.enterDefiner(scope, location); err != nil {
+			return err
+		}
+	}
 	leave := b.enterStored(stmt, scope, call.Function.Body.NumericRules)
 	b.depth++
 	err = bind(stmt.Tree.GetSelectStmt())
 	b.depth--
 	leave()
+	err = leaveDefiner(err)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && !scope.Defining {
 		if cause.Detail == "" {
 			cause = cause.WithDetail("The error is in the body of %s.", call.Object)
@@ -132,6 +141,12 @@ func (b *inliner) rows(scope *ViewScope, location int32) (node planner.Node, err
 // value inlines a call into an expression.
 func (b *inliner) value(call inline.Call, c *ExprContext, location int32) (e planner.Expr, err error) {
 	hasSet := slices.ContainsFunc(call.Args, typecheck.HasSet)
+	var failures []planner.Expr
+	if call.Function.Definer {
+		if failures, err = b.shieldArguments(&call); err != nil {
+			return nil, err
+		}
+	}
 	call = call.WithPlaceholders(b.Scalar.Columns.mayBeNulled(c.Scope))
 	err = b.inBody(b.callScope(call), location, func(stmt *pgquery.SelectStmt) (err error) {
 		if e, err = b.plainBody(&call, stmt); e == nil && err == nil {
@@ -145,6 +160,9 @@ func (b *inliner) value(call inline.Call, c *ExprContext, location int32) (e pla
 	case !decorrelate.HasSubquery(e):
 	case !c.Subqueries:
 		return nil, b.Unsupported(location, "%s, which runs a query, in %s", call.Object, c.Clause)
+	case c.stored && (b.Decorrelator.HasVolatileSubquery(e) || decorrelate.Varies(call.Substitute(e))):
+		return nil, b.Unsupported(location, "%s, which both runs a query and calls a volatile function, in %s", call.Object, c.Clause).
+			WithHint("The query runs once for a statement. Call the volatile function outside it, in the default itself.")
 	case hasSet:
 		return nil, b.Unsupported(location, "a set-returning function as an argument of %s, which runs a query,", call.Object).WithHint("Move it to FROM.")
 	case (len(c.Scope.Columns) > 0 || b.Scalar.Columns.frame != nil || len(b.Scalar.aliasUses) > 0) && b.Decorrelator.HasVolatileSubquery(e):
@@ -154,11 +172,23 @@ func (b *inliner) value(call inline.Call, c *ExprContext, location int32) (e pla
 			b.bodies = append(b.bodies, call)
 		}
 		decorrelate.MarkBody(e, slices.IndexFunc(b.bodies, call.SameBody))
+		if call.Function.Definer {
+			e = sealed(e)
+		}
 	}
 	if guard := call.Guard(); guard != nil {
 		e = &planner.Case{Whens: []planner.When{{Cond: guard, Then: e}}, Else: &planner.Literal{DataType: e.Type()}, DataType: e.Type()}
 	}
-	e = b.At(call.Substitute(e), location)
+	e = call.Substitute(e)
+	for _, failure := range failures {
+		e = planner.UnlessError(e, failure)
+	}
+	if b.live != nil && c.stored && decorrelate.HasSubquery(e) {
+		if e, err = b.live.evaluate(call, e); err != nil {
+			return nil, err
+		}
+	}
+	e = b.At(e, location)
 	if err := b.Scalar.step(inline.Size(e)); err != nil || !call.Function.Set {
 		return e, err
 	}

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/privilege"
 	"skein/planner"
+	"skein/sql/internal/infobind"
 	"skein/sql/internal/inline"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -84,7 +85,12 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 }
 
 func (b *inliner) defaultArgument(p *catalog.Column) (e planner.Expr, err error) {
-	if session := b.Session; arrow.IsDecimal(p.Type.ID()) { // The default keeps its digits.
+	session := b.Session
+	if d := b.Resolver.definer; d != nil && d.reader != nil {
+		as := infobind.Caller{User: session.User, Login: session.Login}.As(privilege.Shown(d.ACL.OwnerName()))
+		session.User, session.Login = as.User, as.Login
+	}
+	if arrow.IsDecimal(p.Type.ID()) { // The default keeps its digits.
 		session.NumericRules = p.NumericRules
 		e, err = BindStored(b.Ctx, session, p.Default, nil, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 			e, err := b.Expr(n, &ExprContext{Scope: &Scope{}})

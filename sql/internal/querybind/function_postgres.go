@@ -28,8 +28,11 @@ func (b *Resolver) postgresCaller() bindenv.CallerCatalog {
 // quotedBody returns postgresCaller inside the stored, quoted body of a function. The search path of a
 // session has no bearing on a materialized view.
 func (b *Resolver) quotedBody() bindenv.CallerCatalog {
-	if !b.inFunction() || !b.view.call.Function.Quoted || b.refreshed != nil {
+	if !b.inFunction() || !b.view.call.Function.Quoted || b.caller != nil && b.definer == nil {
 		return nil
+	}
+	if b.definer != nil && b.postgresCaller() != nil {
+		return b.definer.env.Session.Caller
 	}
 	return b.postgresCaller()
 }

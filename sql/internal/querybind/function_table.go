@@ -83,7 +83,13 @@ func (b *inliner) table(call inline.Call, c *ExprContext, location int32) (_ pla
 	}
 	var outer decorrelate.OuterRefs
 	for i, a := range call.Args {
-		if !inline.Copyable(a) {
+		if call.Function.Definer {
+			if a, err = b.Build.Fold(a); err != nil {
+				return nil, err
+			}
+			call.Args[i] = a
+		}
+		if !b.copyableInFrom(&call, a) {
 			if a, err = compute(a); err != nil {
 				return nil, err
 			}
@@ -91,6 +97,9 @@ func (b *inliner) table(call inline.Call, c *ExprContext, location int32) (_ pla
 		}
 	}
 	node, err := b.rows(b.callScope(call), location)
+	if err == nil && call.Function.Definer {
+		node = barrierOver(b.Binder, node)
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -72,11 +72,14 @@ func (b *ExprBinder) json(c *ExprContext) *jsonbind.Binder {
 func (b *ExprBinder) info(c *ExprContext) *infobind.Binder {
 	caller := infobind.Caller{
 		User: b.session.User, Login: b.session.Login, Schema: CurrentSchema(b.session), InView: b.names.view != nil,
-		PostgreSQL: b.session.PostgreSQL, PostgresCatalog: b.postgresCatalog() && !c.stored,
+		PostgreSQL: b.session.PostgreSQL, PostgresCatalog: b.postgresCatalog() && !c.stored, ReadsNoSettings: b.names.readsNoSettings,
 	}
-	ctx := b.Ctx
-	if v := b.names.refreshed; v != nil && v.ACL.OwnerName() != privilege.System {
-		ctx, caller = bindenv.AsOwner(ctx, v.ACL.OwnerName()), caller.As(v.ACL.OwnerName())
+	ctx, env := b.Ctx, b.Env
+	if d := b.names.definer; d != nil {
+		env = d.env
 	}
-	return infobind.New(ctx, b.Reporter, b.types, b.build, operands{b, c}, b.Env, caller)
+	if v := b.names.caller; v != nil && (v.ACL.OwnerName() != privilege.System || b.names.definer != nil) {
+		ctx, caller = bindenv.AsOwner(ctx, v.ACL.OwnerName()), caller.As(privilege.Shown(v.ACL.OwnerName()))
+	}
+	return infobind.New(ctx, b.Reporter, b.types, b.build, operands{b, c}, env, caller)
 }

@@ -36,6 +36,7 @@ type boundCondition struct {
 	table     catalog.TableID
 	condition *catalog.View
 	reader    *catalog.Table
+	definer   *definer
 }
 
 // RowPolicies are the policies of one table for the role that reads it at one place of a statement.
@@ -246,7 +247,7 @@ func (p *RowPolicies) bind(policy catalog.Policy, condition *catalog.View, row [
 	if p.recurses(policy, condition) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, p.location, "infinite recursion detected in policy for relation %q", p.table.Name).
 			WithDetail("Policy %q reads a relation whose policies lead back to it.", policy.Name).
-			WithHint("Let the policy read a view, which has the policies of its owner.")
+			WithHint("Let the policy read a view or call a SECURITY DEFINER function, which has the policies of its owner.")
 	}
 	scope, err := p.scope(policy, &condition.Sources[0], row)
 	if err != nil {
@@ -257,7 +258,7 @@ func (p *RowPolicies) bind(policy catalog.Policy, condition *catalog.View, row [
 		return nil, p.explain(err)
 	}
 	outer := b.RowSecurity.binding
-	b.RowSecurity.binding = append(outer, boundCondition{p.table.ID, condition, p.reader})
+	b.RowSecurity.binding = append(outer, boundCondition{p.table.ID, condition, p.reader, b.Resolver.definer})
 	leave := b.enterStored(stmt, &ViewScope{Sources: condition.Sources, Objects: condition.Objects, Lakes: condition.Lakes, View: p.reader}, condition.NumericRules)
 	s := &Selection{Binder: b, Stmt: stmt.Tree.GetSelectStmt(), From: &Source{Scope: scope}}
 	e, err := columnsBinder{s}.forAllColumns(s.Stmt.WhereClause, &ExprContext{Scope: scope, Clause: "POLICY", Subqueries: true})
@@ -285,13 +286,15 @@ func (p *RowPolicies) explain(err error) error {
 }
 
 // recurses reports whether binding a condition requires that same condition. As in PostgreSQL, a policy with a subquery
-// also must not be needed within another such policy of its table.
+// also must not be needed within another such policy of its table, unless a SECURITY DEFINER function lies between them.
 func (p *RowPolicies) recurses(policy catalog.Policy, condition *catalog.View) bool {
 	return slices.ContainsFunc(p.b.RowSecurity.binding, func(outer boundCondition) bool {
-		return outer.table == p.table.ID && (outer.condition == condition && outer.reader == p.reader ||
-			hasSublink(outer.condition) && slices.ContainsFunc(policy.Conditions(), hasSublink))
+		return outer.table == p.table.ID && (outer.condition == condition && sameReader(outer.reader, p.reader) ||
+			outer.definer == p.b.Resolver.definer && hasSublink(outer.condition) && slices.ContainsFunc(policy.Conditions(), hasSublink))
 	})
 }
+
+func sameReader(a, b *catalog.Table) bool { return a == b || a != nil && b != nil && a.ID == b.ID }
 
 func hasSublink(condition *catalog.View) bool {
 	stmt, err := parseQuery(condition.Query)

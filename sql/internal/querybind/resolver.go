@@ -21,10 +21,17 @@ type Resolver struct {
 	Env *bindenv.Env
 	// Explaining says that the statement is bound for EXPLAIN.
 	Explaining bool
+	// HidesStatistics says that EXPLAIN reads a relation on which only a function's owner has SELECT.
+	HidesStatistics bool
 
 	view *ViewScope // nil outside the query of a view or function
-	// refreshed is the materialized view whose query is being bound, or nil. Its owner counts as the caller.
-	refreshed *catalog.Table
+	// caller is the materialized view or the SECURITY DEFINER function whose query is being bound, or nil. Its owner
+	// counts as the caller.
+	caller          *catalog.Table
+	definer         *definer // the innermost one, or nil
+	readsNoSettings bool     // see OnlyCheck
+	// target is the table that is being changed.
+	target *catalog.Table
 	// volatile is the outermost volatile function whose body is being bound for each row, or nil.
 	volatile *catalog.Object
 	// targetAlias is the name by which expressions refer to the table that is being changed.
@@ -57,6 +64,7 @@ func (b *Resolver) Table(r *pgquery.RangeVar) (*catalog.Table, error) {
 func (b *Resolver) TargetTable(r *pgquery.RangeVar) (*catalog.Table, error) {
 	b.targetAlias = cmp.Or(r.Alias.GetAliasname(), r.Relname)
 	t, err := b.Table(r)
+	b.target = t
 	if err == nil && t.Kind() == catalog.KindView {
 		return nil, b.Unsupported(r.Location, "writing to view %s", t.QualifiedName()).WithHint("Write to the table that it reads.")
 	}
@@ -79,6 +87,7 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 				return nil, nil, b.Unsupported(r.Location, "reading a sequence in a %s", view.kind())
 			}
 			view.record(t, offset, r.Alias != nil)
+			err = b.checkDefinerRead(t, r.Location)
 		}
 		return t, nil, err
 	}
@@ -92,7 +101,7 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 	if t == nil && err == nil {
 		err = b.ErrorAt(sqlstate.UndefinedTable, r.Location, "relation %q was dropped or replaced", r.Relname)
 	} else if err == nil {
-		err = b.checkSource(r, t, pinned)
+		err = cmp.Or(b.checkSource(r, t, pinned), b.checkDefinerRead(t, r.Location))
 	}
 	return t, pinned, err
 }

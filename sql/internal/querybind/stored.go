@@ -28,6 +28,9 @@ func ParseStored(text string) (*parse.Statement, *pgquery.Node, error) {
 // BindStored binds a stored expression with a binder of its own. calls may be nil. Errors have no
 // position, because the text is not the client's.
 func BindStored(ctx context.Context, session Session, text string, calls *catalog.Calls, bind func(*ExprBinder, *pgquery.Node) (planner.Expr, error)) (planner.Expr, error) {
+	if calls.IsLive() {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the default %.200s needs the session that writes the row", text)
+	}
 	stmt, n, err := ParseStored(text)
 	if err != nil {
 		return nil, err
@@ -59,7 +62,7 @@ func StoredDefault(ctx context.Context, session Session, c *catalog.Column) (pla
 
 // DefaultValue binds a DEFAULT expression.
 func (b *ExprBinder) DefaultValue(n *pgquery.Node, column *catalog.Column) (planner.Expr, error) {
-	return b.ColumnValue(n, column, &ExprContext{Scope: &Scope{}, Clause: "DEFAULT expressions", noColumns: "a DEFAULT expression", stored: true})
+	return b.ColumnValue(n, column, &ExprContext{Scope: &Scope{}, Clause: "DEFAULT expressions", noColumns: "a DEFAULT expression", stored: true, Subqueries: true})
 }
 
 // ColumnValue binds an expression and converts it to the type of a column.

@@ -21,7 +21,7 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	rules := b.Types.Decimals.Rules
 	if view.View != nil {
 		if rules = view.View.View.NumericRules; view.View.View.Invoker { // A security_invoker view reads with the caller's privileges, as a function does, even within another view.
-			view.View = b.Resolver.refreshed
+			view.View = b.Resolver.caller
 		}
 	}
 	defer b.enterStored(stmt, view, rules)()
@@ -52,10 +52,10 @@ func parseQuery(text string) (*parse.Statement, error) {
 // called.
 func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules catalog.NumericRules) (leave func()) {
 	s, leaveText := b.Scalar, b.Enter(stmt)
-	ctes, frame, outer, ownRules, refreshed := b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules, b.Resolver.refreshed
+	ctes, frame, outer, ownRules, caller := b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules, b.Resolver.caller
 	b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules = nil, nil, scope, rules
-	if scope.View != nil && scope.View.View.Materialized {
-		b.Resolver.refreshed = scope.View
+	if scope.View != nil && scope.View.View != nil && scope.View.View.Materialized {
+		b.Resolver.caller = scope.View
 	}
 	if scope.Defining || scope.rebinding {
 		b.TrackConstants()
@@ -69,7 +69,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 		if scope.Defining || scope.rebinding {
 			b.Resolver.useEnumConstants()
 		}
-		b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules, b.Resolver.refreshed = ctes, frame, outer, ownRules, refreshed
+		b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules, b.Resolver.caller = ctes, frame, outer, ownRules, caller
 		leaveText()
 	}
 }
@@ -78,12 +78,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	before := b.Files.Scans
 	out, err := storedViewQuery(b, &ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, Lakes: v.View.Lakes, View: v})
-	// The error may reveal column names of the files. An error about a privilege or a missing object reveals only names
-	// that the view contains.
-	aboutCatalog := slices.Contains([]sqlstate.Code{sqlstate.InsufficientPrivilege, sqlstate.UndefinedTable, sqlstate.UndefinedObject}, sqlstate.CodeOf(err))
-	if opened := b.Files.Opened; err != nil && !aboutCatalog && b.Files.Scans > before && opened[len(opened)-1].set.Redacted {
-		err = planner.WithoutFileContents(err)
-	}
+	err = redactFiles(b, before, err)
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
 		if cause.Detail == "" {
 			cause = cause.WithDetail("The error is in the query of view %s.", v.QualifiedName())
@@ -104,4 +99,15 @@ func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 		out.Node = barrierOver(b, out.Node)
 	}
 	return out, nil
+}
+
+// redactFiles returns what the session may see of an error in stored SQL. before is the number of file scans before that SQL.
+func redactFiles(b *Binder, before int, err error) error {
+	// The error may reveal column names of the files. An error about a privilege or a missing object reveals only names
+	// that the SQL contains.
+	aboutCatalog := slices.Contains([]sqlstate.Code{sqlstate.InsufficientPrivilege, sqlstate.UndefinedTable, sqlstate.UndefinedObject}, sqlstate.CodeOf(err))
+	if opened := b.Files.Opened; err != nil && !aboutCatalog && b.Files.Scans > before && opened[len(opened)-1].set.Redacted {
+		err = planner.WithoutFileContents(err)
+	}
+	return err
 }

@@ -73,7 +73,7 @@ func (a *alterer) fill(c *catalog.Column) error {
 		a.needs(ByRewrite)
 		return nil
 	}
-	value, err := DefaultIn(a.scalar.Ctx, a.session, c)
+	value, err := a.defaultOf(c)
 	if err != nil {
 		return err
 	}

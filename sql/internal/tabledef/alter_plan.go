@@ -71,8 +71,9 @@ func validation(rows planner.Node, violation planner.Expr, failure *sqlstate.Err
 // alterer builds an AlterPlan. Its table is the new definition.
 type alterer struct {
 	*creation
-	plan *AlterPlan
-	old  *catalog.Table
+	defaultOf func(*catalog.Column) (planner.Expr, error) // of a new column
+	plan      *AlterPlan
+	old       *catalog.Table
 	// later are the steps that run once all columns exist.
 	later []func() error
 	// last are the steps that run once all keys exist.
@@ -82,13 +83,13 @@ type alterer struct {
 }
 
 // Plan applies actions to a copy of a table's description.
-func (b *Binder) Plan(old *catalog.Table, actions []AlterAction) (*AlterPlan, error) {
+func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(*catalog.Column) (planner.Expr, error)) (*AlterPlan, error) {
 	t := *old
 	t.Columns, t.Checks, t.Indexes = slices.Clone(t.Columns), slices.Clone(t.Checks), slices.Clone(t.Indexes)
 	t.ForeignKeys = slices.Clone(t.ForeignKeys)
 	t.AssignColumnIDs()
 	a := &alterer{
-		creation: &creation{Binder: b, table: &t}, old: old,
+		creation: &creation{Binder: b, table: &t}, old: old, defaultOf: defaultOf,
 		plan: &AlterPlan{Table: &t, Restarts: map[catalog.SequenceID]int64{}, values: map[int]planner.Expr{}},
 	}
 	for _, action := range actions {

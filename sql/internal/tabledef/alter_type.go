@@ -108,7 +108,11 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 		return nil
 	}
 	c := &a.table.Columns[at]
-	value, err := querybind.StoredDefault(a.scalar.Ctx, a.session, was)
+	var value planner.Expr
+	var err error
+	if !was.Calls.IsLive() {
+		value, err = querybind.StoredDefault(a.scalar.Ctx, a.session, was)
+	}
 	if err != nil {
 		return err
 	}

@@ -35,6 +35,9 @@ func (b *Binder) Ordinal(t *catalog.Table, name string, location int32) (int, er
 // Default checks the default of a function's parameter, and returns its stored form.
 func (b *Binder) Default(n *pgquery.Node, param *catalog.Column) (string, error) {
 	d, err := b.defaultSQL(n, param)
+	if d.calls != nil && d.calls.Named == nil {
+		return "", b.Unsupported(syntax.Location(n), "current_setting in the default of a parameter").WithHint("Read the setting in the body.")
+	}
 	if d.calls != nil {
 		return "", b.Unsupported(syntax.Location(n), "user-defined %s in the default of a parameter", d.calls.Named[0]).WithHint("Write its expression in place of the call.")
 	}

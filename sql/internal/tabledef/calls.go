@@ -43,7 +43,7 @@ func (b *Binder) calls(what string, immutable bool, exprs ...*pgquery.Node) (*ca
 				return nil, err
 			}
 			if out.Overloaded() != nil {
-				return nil, b.Unsupported(f.Location, "calling two functions named %s in %s", o.QualifiedName(), what).WithHint("Rename one of them.")
+				return nil, b.overloadedCall(o, what, f.Location)
 			}
 		}
 	}
@@ -53,9 +53,16 @@ func (b *Binder) calls(what string, immutable bool, exprs ...*pgquery.Node) (*ca
 	return out, nil
 }
 
+func (b *Binder) overloadedCall(o *catalog.Object, what string, location int32) error {
+	return b.Unsupported(location, "calling two functions named %s in %s", o.QualifiedName(), what).WithHint("Rename one of them.")
+}
+
 // checkCallable refuses a function that cannot be bound without a catalog.
 func (b *Binder) checkCallable(o *catalog.Object, what string, immutable bool, location int32) error {
 	f := o.Function
+	if f.Definer {
+		return b.Unsupported(location, "%s, which is SECURITY DEFINER, in %s", o, what).WithHint("Make it SECURITY INVOKER.")
+	}
 	if len(f.Body.Sources) > 0 {
 		return b.Unsupported(location, "%s, which runs a query, in %s", o, what)
 	}
@@ -75,7 +82,7 @@ func (b *Binder) checkCallable(o *catalog.Object, what string, immutable bool, l
 			return err
 		}
 		body := statements[0].Tree
-		refused := b.selfContained(withoutParams(body), what) != nil || b.scalar.ReadsSession(body) && what != inDefault
+		refused := b.selfContained(withoutParams(body), what) != nil || readsSetting(body) || b.scalar.ReadsSession(body) && what != inDefault
 		switch {
 		case immutable && (refused || readsCatalog(body)):
 			return b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "%s in %s is not immutable, because it reads the session or the catalog", o, what)

@@ -23,6 +23,7 @@ import (
 )
 
 // selfContained refuses parameters, subqueries, settings and catalog lookups in an expression of a definition.
+// A default may read settings.
 func (b *Binder) selfContained(n *pgquery.Node, what string) error {
 	if found := parse.FindAll[*pgquery.ParamRef](n); found != nil {
 		return b.ErrorAt(sqlstate.UndefinedParameter, found[0].Location, "%s cannot have parameters", what)
@@ -31,7 +32,7 @@ func (b *Binder) selfContained(n *pgquery.Node, what string) error {
 		return b.Unsupported(found[0].Location, "a subquery in %s", what)
 	}
 	for _, f := range parse.FindAll[*pgquery.FuncCall](n) {
-		if name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval(); name == "current_setting" || name == "set_config" || strings.HasPrefix(name, "pg_sleep") || infobind.ReadsDirectory(name) || infobind.UsesLocks(name) && name != "pg_advisory_unlock_all" {
+		if name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval(); name == "current_setting" && what != inDefault || name == "set_config" || strings.HasPrefix(name, "pg_sleep") || infobind.ReadsDirectory(name) || infobind.UsesLocks(name) && name != "pg_advisory_unlock_all" {
 			return b.Unsupported(f.Location, "%s in %s", name, what)
 		}
 	}
@@ -78,11 +79,12 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 		return d, err
 	}
 	column.NumericRules = catalog.SkeinNumerics
+	defer querybind.OnlyCheck(b.lookup)()
 	n, e, err := b.bindDefinition(n, func(n *pgquery.Node) (planner.Expr, error) { return b.scalar.DefaultValue(n, column) })
 	if err != nil {
 		return d, err
 	}
-	if d.calls, err = b.calls(inDefault, false, n); err != nil {
+	if d.calls, err = b.defaultCalls(n, e); err != nil {
 		return d, err
 	}
 	if d.calls == nil && !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) && !b.dependsOnWriterZone(n, column) {
@@ -236,7 +238,7 @@ func (c *creation) verifyExpressions() (err error) {
 	for i := range c.table.Columns {
 		if column := &c.table.Columns[i]; column.Generated != "" {
 			_, err = Generated(c.scalar.Ctx, c.table, column)
-		} else if column.Missing != "" {
+		} else if column.Missing != "" && !column.Calls.IsLive() {
 			_, err = querybind.StoredDefault(c.scalar.Ctx, c.session, column)
 		}
 		if err != nil {

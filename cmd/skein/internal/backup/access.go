@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,9 +9,11 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -51,22 +54,19 @@ func (r *restore) addRoles(s *script, me string) {
 	for _, u := range r.source.Users {
 		verb, options, to := "CREATE", "LOGIN NOSUPERUSER", &others
 		existing, exists := r.target.User(u.Name)
-		limit, bypass := connectionLimit(u), ""
-		if u.BypassRLS != existing.BypassRLS {
-			bypass = map[bool]string{true: " BYPASSRLS", false: " NOBYPASSRLS"}[u.BypassRLS]
-		}
+		limit, changed := connectionLimit(u), changedAttributes(existing, u)
 		// The link restores an attribute that a group has given.
 		u.Superuser, existing.Superuser = manualSuperuser(u), manualSuperuser(existing)
 		if exists {
 			same := sameLink(existing.Link, u.Link) && existing.PasswordHash == u.PasswordHash && existing.Superuser == u.Superuser && existing.NoLogin == u.NoLogin
 			switch verb = "ALTER"; {
-			case same && connectionLimit(existing) == limit && bypass == "":
+			case same && connectionLimit(existing) == limit && changed == "":
 				continue
 			case !r.Replace || u.Name == me || slices.Contains(r.KeepUsers, u.Name):
 				r.note("role %q exists, and keeps its password and attributes", u.Name)
 				continue
 			case same: // Setting the password again would end the user's logins.
-				others.add("ALTER ROLE %s CONNECTION LIMIT %d%s", sqllex.QuoteName(u.Name), limit, bypass)
+				others.add("ALTER ROLE %s CONNECTION LIMIT %d%s", sqllex.QuoteName(u.Name), limit, changed)
 				continue
 			}
 		}
@@ -91,7 +91,7 @@ func (r *restore) addRoles(s *script, me string) {
 			to.add("ALTER ROLE %s NOLOGIN", sqllex.QuoteName(u.Name))
 			to.link(u.Name, nil)
 		}
-		to.add("%s ROLE %s %s PASSWORD %s", verb, sqllex.QuoteName(u.Name), options+bypass, password)
+		to.add("%s ROLE %s %s PASSWORD %s", verb, sqllex.QuoteName(u.Name), options+changed, password)
 		if u.Link != nil {
 			links.link(u.Name, u.Link)
 		}
@@ -100,6 +100,21 @@ func (r *restore) addRoles(s *script, me string) {
 		}
 	}
 	*s = slices.Concat(*s, admins, others, links)
+}
+
+// changedAttributes returns the options that older releases lack, as far as two users differ in them.
+func changedAttributes(from, to metastore.User) (options string) {
+	if to.BypassRLS != from.BypassRLS {
+		options += map[bool]string{true: " BYPASSRLS", false: " NOBYPASSRLS"}[to.BypassRLS]
+	}
+	if to.NoInherit != from.NoInherit {
+		options += map[bool]string{true: " NOINHERIT", false: " INHERIT"}[to.NoInherit]
+	}
+	never := new(int64(coltype.InfiniteTimestamp)) // No statement removes an expiry.
+	if until := *cmp.Or(to.ValidUntil, never); until != *cmp.Or(from.ValidUntil, never) || from.ValidUntil == nil && to.ValidUntil != nil {
+		options += " " + bind.FormatValidUntil(until)
+	}
+	return options
 }
 
 func connectionLimit(u metastore.User) int {

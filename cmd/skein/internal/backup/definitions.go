@@ -184,6 +184,7 @@ func (r *restore) define(ctx context.Context) error {
 	err := r.inSessions(ctx, r.tables, func(c *client.Client, t *catalog.Table) error {
 		request := r.request(t)
 		request.Table.ForeignKeys = nil
+		postponeDefaults(request.Table)
 		return call(ctx, c, bind.StageDefinition, t, request)
 	})
 	if err != nil {
@@ -191,6 +192,7 @@ func (r *restore) define(ctx context.Context) error {
 	}
 	for _, t := range r.tables {
 		if request := r.request(t); len(request.Table.ForeignKeys) > 0 {
+			postponeDefaults(request.Table)
 			if err := call(ctx, r.client, bind.StageDefinition, t, request); err != nil {
 				return err
 			}
@@ -205,6 +207,9 @@ func (r *restore) define(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+	}
+	if err := defineLiveDefaults(ctx, r); err != nil {
+		return err
 	}
 	for _, t := range slices.Concat(r.tables, r.views) {
 		if err := r.secure(ctx, t); err != nil {

@@ -91,6 +91,7 @@ func exclude(c *metastore.MetaSnapshot, ids map[catalog.TableID]bool, note func(
 		for _, p := range t.RowSecurity.OrEmpty().Policies {
 			t.RowSecurity = t.RowSecurity.With(withoutLost(c, t, p, func(id catalog.TableID) bool { return ids[id] }, note))
 		}
+		dropLostDefaults(t, func(id catalog.TableID) bool { return ids[id] }, note)
 		t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool {
 			if ids[k.Parent] {
 				note("foreign key %q of %s is left out, because it references %s", k.Name, described(t), c.Relation(k.Parent).QualifiedName())

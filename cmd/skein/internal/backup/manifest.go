@@ -26,6 +26,7 @@ import (
 //   - Format 3 adds infinite intervals, functions in table definitions, row-level security, column grants, the search
 //     paths of functions, and the columns of lake tables in views and functions.
 //   - Format 4 adds declared types, written defaults, index options, deferrable constraints, and stored SQL with PostgreSQL's rules for values.
+//     It also adds SECURITY DEFINER, live defaults, NOINHERIT and VALID UNTIL.
 const format = 4
 
 // manifest describes one complete backup.
@@ -92,6 +93,11 @@ func seal(format int, body []byte) []byte {
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
 func formatOf(m *manifest, body []byte) int {
+	if slices.ContainsFunc(m.Catalog.Objects, (*catalog.Object).IsDefiner) ||
+		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return slices.ContainsFunc(t.Callers(), catalog.Caller.IsLive) }) ||
+		slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.NoInherit || u.ValidUntil != nil }) {
+		return format
+	}
 	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), (*catalog.Table).HasDeclarations) || bytes.Contains(body, []byte("value_rules=postgresql")) {
 		return format
 	}

@@ -59,9 +59,10 @@ func needs(c *metastore.MetaSnapshot, id catalog.TableID) (ids []catalog.TableID
 }
 
 // called lists the functions that the definitions of some tables call, at any depth. They read no relation.
+// It omits the defaultNeeds.
 func called(tables ...*catalog.Table) (ids []catalog.TableID) {
 	for _, t := range tables {
-		for _, c := range t.Callers() {
+		for _, c := range slices.DeleteFunc(t.Callers(), catalog.Caller.IsLive) {
 			for _, o := range c.All() {
 				ids = append(ids, catalog.TableID(o.ID))
 			}
@@ -215,6 +216,14 @@ func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
 	var s script
 	s.add("REVOKE ALL ON %s %s FROM PUBLIC", staged.Kind(), bind.FormatSignature(staged))
 	r.addACL(&s, staged.Kind(), bind.FormatSignature(staged), stored.String(), nil, stored.ACL)
+	if stored.IsDefiner() { // It must never run as the restoring superuser in place of its owner.
+		request.Object.Function.Definer = false
+		if owner := stored.ACL.OwnerName(); keepsPowers(r, owner) {
+			s.add("ALTER FUNCTION %s SECURITY DEFINER", bind.FormatSignature(staged))
+		} else {
+			r.note("%s becomes SECURITY INVOKER, because its owner %q is missing here, or has gained SUPERUSER or BYPASSRLS; check its owner, and run ALTER FUNCTION ... SECURITY DEFINER", stored, owner)
+		}
+	}
 	err := send(ctx, r.client, bind.StageDefinition, request)
 	if err == nil {
 		err = r.run(ctx, s...)
@@ -226,6 +235,13 @@ func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
 		return err
 	}
 	return &relationError{catalog.TableID(id), err}
+}
+
+// keepsPowers reports whether the cluster has a role after the restore, with no attribute that it lacks in the backup.
+func keepsPowers(r *restore, role string) bool {
+	was, _ := r.source.User(role)
+	now, _ := r.target.User(role)
+	return r.hasRole(role) && (was.Superuser || !now.Superuser && (was.BypassRLS || !now.BypassRLS))
 }
 
 // checkObjects fails if a member needs one that the catalog lacks.

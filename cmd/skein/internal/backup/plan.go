@@ -155,7 +155,7 @@ func dependencies(c *metastore.MetaSnapshot, owners sequenceOwners, id catalog.T
 	if t == nil {
 		return ids
 	}
-	ids = append(ids, policyNeeds(t)...)
+	ids = slices.Concat(ids, policyNeeds(t), defaultNeeds(t))
 	for _, key := range t.ForeignKeys {
 		ids = append(ids, key.Parent)
 	}

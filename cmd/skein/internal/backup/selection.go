@@ -90,7 +90,7 @@ func (r *restore) selectObjects() (*selection, error) {
 		place(t.ID)
 	}
 	for _, t := range s.tables { // They come last, because they may read the views of their table.
-		for _, needed := range policyNeeds(t) {
+		for _, needed := range append(policyNeeds(t), defaultNeeds(t)...) {
 			place(needed)
 		}
 	}

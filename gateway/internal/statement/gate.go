@@ -1,0 +1,15 @@
+package statement
+
+import (
+	"skein/internal/base/compat"
+	"skein/sqlstate"
+)
+
+// requireGate refuses a feature that has no old form while its gate is closed.
+func requireGate(e *Executor, gate compat.Gate, feature string) error {
+	if e.cluster.Current().Meta.Compatibility.Open(gate) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "%s is not available while the cluster's upgrade is not finalized", feature).
+		WithHint("Run skein admin upgrade finalize.")
+}
