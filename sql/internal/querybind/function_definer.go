@@ -31,6 +31,9 @@ type definer struct {
 // error of binding the body, and returns what the session may see of it.
 func (b *inliner) enterDefiner(scope *ViewScope, location int32) (leave func(error) error, _ error) {
 	o, names, tables := scope.call.Object, b.Resolver, b.Env.Access.Definers
+	if tables == nil && b.ReadsNoRows {
+		return func(err error) error { return err }, nil
+	}
 	if tables == nil {
 		return nil, b.Unsupported(location, "%s, which is SECURITY DEFINER, without a cluster's roles", o)
 	}
