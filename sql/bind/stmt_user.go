@@ -2,6 +2,7 @@ package bind
 
 import (
 	"strings"
+	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -10,6 +11,7 @@ import (
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
@@ -194,8 +196,7 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 		case "inherit":
 			again, out.noInherit = out.noInherit != nil, new(!option.Arg.GetBoolean().GetBoolval())
 		case "validUntil":
-			text := &planner.Literal{Value: option.Arg.GetString_().GetSval(), DataType: catalog.Text}
-			until, err := ir.Evaluate(typecheck.CastIn(b.session.Zone, text, catalog.TimestampTZ))
+			until, err := b.instant(option.Arg.GetString_().GetSval())
 			if err != nil {
 				return out, b.WithLocation(err, option.Location)
 			}
@@ -213,6 +214,17 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 		}
 	}
 	return out, nil
+}
+
+// instant reads a TIMESTAMPTZ in the session's time zone. It may be a word such as tomorrow.
+func (b *roleBinder) instant(text string) (*planner.Literal, error) {
+	types := typecheck.New(b.Reporter, ir.NewBuilder(b.Reporter), b.session.Zone, nil)
+	types.Now = func(int32) planner.Expr { return querybind.TimeValue(time.Now()) }
+	value, err := types.Convert(typecheck.UntypedString(text), catalog.TimestampTZ)
+	if err != nil {
+		return nil, err
+	}
+	return ir.Evaluate(value)
 }
 
 // FormatValidUntil returns the clause that lets a password expire at a TIMESTAMPTZ.

@@ -44,10 +44,15 @@ func Seal(e planner.Expr) {
 
 // behindBarrier returns the join of a subquery, with a barrier if the subquery is sealed.
 func (s *subqueryRef) behindBarrier(joined planner.Node) planner.Node {
-	if s.scope.sealed {
-		return &planner.Barrier{Input: joined}
+	if !s.scope.sealed {
+		return joined
 	}
-	return joined
+	// A subquery that reads no outer value has all its conditions below the join, which the optimizer may then reorder.
+	if join, ok := joined.(*planner.Join); ok && s.kind != anySubquery && !Correlated(s.plan) {
+		join.Right = &planner.Barrier{Input: join.Right}
+		return join
+	}
+	return &planner.Barrier{Input: joined}
 }
 
 // HasVolatileSubquery reports whether a subquery of e calls a volatile function.

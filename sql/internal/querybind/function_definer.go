@@ -25,6 +25,9 @@ type definer struct {
 	reader *catalog.Table
 	// env looks names up as the owner.
 	env *bindenv.Env
+	// unchecked says that the call is part of a new definition, and will not run. The owner may get its privileges later,
+	// as in the restore of a dump.
+	unchecked bool
 }
 
 // enterDefiner makes the owner of a function the caller in the scope of its body, until leave is called. Leave takes the
@@ -38,6 +41,7 @@ func (b *inliner) enterDefiner(scope *ViewScope, location int32) (leave func(err
 		return nil, b.Unsupported(location, "%s, which is SECURITY DEFINER, without a cluster's roles", o)
 	}
 	d := &definer{Object: o, env: b.Env}
+	d.unchecked = names.skipsChecks() || b.ReadsNoRows && !scope.Defining && (names.defining || names.readsNoSettings)
 	if !scope.Defining { // A new body is checked with the privileges of the role that defines it.
 		d.reader, d.env = &catalog.Table{ID: catalog.TableID(o.ID), ACL: o.ACL}, bindenv.New(b.Ctx, tables.ForOwner(o))
 		d.env.EnterFlight() // Stored SQL sees the system tables of a Flight session.
@@ -49,6 +53,8 @@ func (b *inliner) enterDefiner(scope *ViewScope, location int32) (leave func(err
 		return redactFiles(b.Binder, scans, err)
 	}, nil
 }
+
+func (b *Resolver) skipsChecks() bool { return b.definer != nil && b.definer.unchecked }
 
 // checkDefinerRead checks a relation, if it is read beneath a SECURITY DEFINER function.
 func (b *Resolver) checkDefinerRead(t *catalog.Table, location int32) error {

@@ -63,7 +63,11 @@ func (b *Resolver) UseObject(o *catalog.Object, location int32) error {
 	if b.view != nil && b.view.Defining {
 		b.view.use(catalog.ObjectUse{Offset: b.Statement().Offset(location), ID: o.ID})
 	}
-	return b.WithLocation(b.Env.Relations.Objects.RequireObject(o, o.Kind().All()&privilege.Execute, b.caller), location)
+	wanted := o.Kind().All() & privilege.Execute
+	if b.skipsChecks() {
+		wanted = 0
+	}
+	return b.WithLocation(b.Env.Relations.Objects.RequireObject(o, wanted, b.caller), location)
 }
 
 // useEnumConstants records the strings of a new view or function that are constants of enum types.
