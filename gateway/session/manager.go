@@ -34,7 +34,7 @@ func NewManager(cfg Config) *Manager {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	cfg.Defaults.maxSessions = cfg.Limit
+	cfg.Defaults.maxSessions, cfg.Defaults.started = cfg.Limit, cfg.Now().UnixMicro()
 	return &Manager{cfg: cfg, sessions: make(map[string]*Session), lost: make(map[string]bool)}
 }
 
@@ -45,6 +45,8 @@ type Session struct {
 	User string // the owner
 	// ProcessID is the process id that a PostgreSQL client was given for its connection, or 0.
 	ProcessID atomic.Uint32
+	// Socket describes the connection of a PostgreSQL client, or is nil.
+	Socket atomic.Pointer[Socket]
 
 	settings    atomic.Pointer[Settings]
 	set         sync.Mutex // held while settings or declared change; guards named and drawn

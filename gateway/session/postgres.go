@@ -156,7 +156,7 @@ var unlisted = slices.Concat([]variable{
 	amount("effective_cache_size", "4GB", "kB", memoryUnits),
 	amount("maintenance_work_mem", "64MB", "kB", memoryUnits),
 	amount("temp_buffers", "8MB", "kB", memoryUnits),
-}, ignored(`check_function_bodies=on default_transaction_deferrable=off escape_string_warning=on geqo=on jit=off
+}, serverFacts, ignored(`check_function_bodies=on default_transaction_deferrable=off escape_string_warning=on geqo=on jit=off
 	synchronize_seqscans=on transaction_deferrable=off
 
 	enable_async_append=on enable_bitmapscan=on enable_gathermerge=on enable_hashagg=on enable_hashjoin=on enable_incremental_sort=on

@@ -70,6 +70,8 @@ type Settings struct {
 	Declared  []string
 	// ProcessID is Session.ProcessID, for Show.
 	ProcessID uint32
+	// Socket is Session.Socket, for Show.
+	Socket *Socket
 	// ServerVersion and TokenLife are only reported by SHOW.
 	ServerVersion string
 	TokenLife     time.Duration
@@ -78,7 +80,8 @@ type Settings struct {
 
 	// texts are the values that have no field, by name.
 	texts       []namedText
-	maxSessions int // of the gateway
+	maxSessions int   // of the gateway
+	started     int64 // when the gateway started, in Unix microseconds
 	// explicit names the settings that Set has changed. The others follow the defaults.
 	explicit []string
 	// defaults is the result of ForUser on which the other values are based, or nil for the gateway's defaults.

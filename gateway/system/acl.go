@@ -56,8 +56,16 @@ func aclName(role string) string {
 	return name
 }
 
-// fillDefaultACLs has a row for each role, schema and kind. A row for all schemas includes the initial grants.
-func fillDefaultACLs(s *State, r *rows) {
+// defaultACL is a row of pg_default_acl.
+type defaultACL struct {
+	oid          int64
+	role, schema string
+	kind         privilege.Kind
+	grants       []privilege.Grant
+}
+
+// defaultACLs has an entry for each role, schema and kind. One for all schemas includes the initial grants.
+func defaultACLs(s *State) (list []defaultACL) {
 	type key struct {
 		role, schema string
 		kind         privilege.Kind
@@ -73,14 +81,21 @@ func fillDefaultACLs(s *State, r *rows) {
 		}
 		grants[k] = append(grants[k], d.Grant)
 	}
-	codes := map[privilege.Kind]string{privilege.Table: "r", privilege.Sequence: "S", privilege.Function: "f", privilege.Type: "T", privilege.Schema: "n"}
 	for _, k := range keys {
+		list = append(list, defaultACL{hashOID(k.role + "\x00" + k.schema + "\x00" + string(k.kind)), k.role, k.schema, k.kind, grants[k]})
+	}
+	return list
+}
+
+func fillDefaultACLs(s *State, r *rows) {
+	codes := map[privilege.Kind]string{privilege.Table: "r", privilege.Sequence: "S", privilege.Function: "f", privilege.Type: "T", privilege.Schema: "n"}
+	for _, k := range defaultACLs(s) {
 		var schema int64
 		if k.schema != "" {
 			schema = s.SchemaOID(k.schema)
 		}
-		r.row().set("oid", hashOID(k.role+"\x00"+k.schema+"\x00"+string(k.kind))).set("defaclrole", roleOID(k.role)).set("defaclnamespace", schema).
-			set("defaclobjtype", codes[k.kind]).set("defaclacl", aclItems(k.kind, grants[k]))
+		r.row().set("oid", k.oid).set("defaclrole", roleOID(k.role)).set("defaclnamespace", schema).
+			set("defaclobjtype", codes[k.kind]).set("defaclacl", aclItems(k.kind, k.grants))
 	}
 }
 

@@ -8,12 +8,13 @@ import (
 
 // Connection is a PostgreSQL client of this gateway. What the reader may not see is zero.
 type Connection struct {
-	PID               uint32
-	User, Application string
-	Host              string
-	Port              int
-	State             string
-	Query             string // the last one
+	PID                uint32
+	User, Application  string
+	Host               string
+	Port               int
+	TLSVersion, Cipher string
+	State              string
+	Query              string // the last one
 
 	Started, TransactionStarted, QueryStarted, Changed time.Time
 }
@@ -27,10 +28,7 @@ func fillActivity(s *State, r *rows) {
 		}
 		return
 	}
-	var list []Connection
-	if s.Connections != nil {
-		list = s.Connections()
-	}
+	list := connectionsOf(s)
 	for _, q := range s.Queries {
 		if !q.PostgreSQL {
 			list = append(list, Connection{User: q.User, State: "active", Query: q.Text, QueryStarted: q.Started, Changed: q.Started})

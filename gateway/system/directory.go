@@ -151,22 +151,3 @@ func standardTypeName(oid int64) string {
 	}
 	return t.SQLName
 }
-
-// Signatures lists the functions as regprocedure prints them. path has the schemas in lookup order.
-func Signatures(s State, path []string) (objectfn.Directory, error) {
-	d, err := Directory(s, objectfn.Function, path)
-	// Clients recognize the array types by this one.
-	d.Objects = slices.Insert(d.Objects, 0, objectfn.Object{OID: typeRoutines()["array_in"], Value: "array_in(cstring,oid,integer)"})
-	for _, o := range s.functions() {
-		name, types := o.QualifiedName(), make([]string, len(o.Function.Params))
-		if slices.Contains(path, o.Schema) {
-			name = sqllex.QuoteIfNeeded(o.Name)
-		}
-		for i, p := range o.Function.Params {
-			types[i] = cmp.Or(standardTypeName(s.typeOf(&p).oid), catalog.TypeName(p.Type))
-		}
-		// The first entry of an identifier counts.
-		d.Objects = slices.Insert(d.Objects, 0, objectfn.Object{OID: s.FunctionOID(o), Value: name + "(" + strings.Join(types, ",") + ")"})
-	}
-	return d, err
-}

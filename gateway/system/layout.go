@@ -42,7 +42,7 @@ type layout struct {
 	columns    map[string]int // the ordinals by name, or otherProtocol
 	defaults   []any          // the values with which a row begins
 
-	// Only PostgreSQL's layouts have these. Their descriptors end with the column tableoid.
+	// Only PostgreSQL's layouts have these. Their descriptors end with the column tableoid, which in a table follows xmin.
 	oid  int64
 	view bool
 }
@@ -105,6 +105,9 @@ func (all *layoutSet) parseTable(schema, paragraph string) {
 	if shared {
 		flight = flightColumns(columns, parseColumns(second))
 		all.flight[name] = newLayout(name, flight, columns...)
+	}
+	if header[1] == "table" { // Browsers select it. It is NULL, because transactions have no such numbers.
+		columns = append(columns, layoutColumn{"xmin", "xmin", "?"})
 	}
 	l := newLayout(name, append(columns, layoutColumn{"tableoid", "tableoid", "=" + header[2]}), flight...)
 	l.oid, l.view = layoutNumber(header[2]), header[1] == "view"
@@ -210,7 +213,7 @@ func layoutType(name string) arrow.DataType {
 	return dt
 }
 
-var layoutTypes = map[string]arrow.DataType{"timestamptz": catalog.TimestampTZ, "tableoid": pgtypes.TableOID}
+var layoutTypes = map[string]arrow.DataType{"timestamptz": catalog.TimestampTZ, "tableoid": pgtypes.TableOID, "xmin": pgtypes.XMin}
 
 // hasPostgresLayout reports whether a descriptor has the columns of PostgreSQL's catalog.
 func hasPostgresLayout(t *catalog.Table) bool {
@@ -222,10 +225,14 @@ func isCatalogTable(t *catalog.Table) bool {
 	return hasPostgresLayout(t) && !layouts().postgres[tableName{t.Schema, t.Name}].view
 }
 
-// listedColumns are a relation's columns without tableoid.
+// listedColumns are a relation's columns without xmin and tableoid.
 func listedColumns(t *catalog.Table) []catalog.Column {
-	if hasPostgresLayout(t) {
-		return t.Columns[:len(t.Columns)-1]
+	switch n := len(t.Columns); {
+	case !hasPostgresLayout(t):
+		return t.Columns
+	case t.Columns[n-2].Type == pgtypes.XMin:
+		return t.Columns[:n-2]
+	default:
+		return t.Columns[:n-1]
 	}
-	return t.Columns
 }

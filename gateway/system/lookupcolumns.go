@@ -27,6 +27,7 @@ var lookupColumns = func() map[tableName]map[string]keyKind {
 
 	add(ImplicitSchema, "pg_attrdef", columns{"oid": byOID, "adrelid": byOID})
 	add(ImplicitSchema, "pg_attribute", columns{"attrelid": byOID})
+	add(ImplicitSchema, "pg_authid", columns{"oid": byOID, "rolname": byName})
 	add(ImplicitSchema, "pg_class", columns{"oid": byOID, "relname": byName, "relnamespace": bySchema})
 	add(ImplicitSchema, "pg_constraint", columns{"oid": byOID, "conrelid": byOID, "conname": byName, "connamespace": bySchema, "confrelid": byReference})
 	add(ImplicitSchema, "pg_depend", columns{"objid": byOID, "refobjid": byReference})
@@ -41,9 +42,10 @@ var lookupColumns = func() map[tableName]map[string]keyKind {
 	add(ImplicitSchema, "pg_rewrite", columns{"oid": byOID, "ev_class": byOID})
 	add(ImplicitSchema, "pg_sequence", columns{"seqrelid": byOID})
 	add(ImplicitSchema, "pg_sequences", columns{"schemaname": bySchema, "sequencename": byName})
+	add(ImplicitSchema, "pg_shdepend", columns{"objid": byOID})
 	add(ImplicitSchema, "pg_stat_all_indexes pg_stat_user_indexes pg_statio_all_indexes pg_statio_user_indexes",
 		columns{"relid": byOID, "indexrelid": byOID, "schemaname": bySchema, "relname": byName, "indexrelname": byName})
-	add(ImplicitSchema, "pg_stat_all_tables pg_stat_user_tables pg_statio_all_tables pg_statio_user_tables",
+	add(ImplicitSchema, "pg_stat_all_tables pg_stat_user_tables pg_statio_all_tables pg_statio_user_tables pg_statio_all_sequences pg_statio_user_sequences",
 		columns{"relid": byOID, "schemaname": bySchema, "relname": byName})
 	add(ImplicitSchema, "pg_type", columns{"oid": byOID, "typrelid": byOID, "typname": byName, "typnamespace": bySchema})
 	add(ImplicitSchema, "pg_views", columns{"schemaname": bySchema, "viewname": byName})

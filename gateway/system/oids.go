@@ -14,7 +14,6 @@ import (
 // These OIDs have PostgreSQL's values, because clients hard-code them.
 const (
 	ownerOID             = 10
-	databaseOID          = 1
 	amHeap               = 2
 	amBtree              = 403
 	amHash               = 405
@@ -86,8 +85,16 @@ func hashOID(name string) int64 {
 	return hashedOID | int64(h.Sum32()>>2)
 }
 
-// DatabaseOID identifies the one database in pg_catalog.
-const DatabaseOID = databaseOID
+// databaseOID is that of a user's object, because pgAdmin hides a database with a lower one. No relation has the id 0.
+const databaseOID = firstOID
+
+// CurrentDatabaseOID identifies the one database in pg_catalog.
+const CurrentDatabaseOID = databaseOID
+
+// DatabaseOID identified the database up to release 0.4.
+//
+// Deprecated: Use CurrentDatabaseOID.
+const DatabaseOID = 1
 
 // RoleOID identifies a role in pg_catalog.
 func RoleOID(role string) int64 { return roleOID(role) }

@@ -24,6 +24,10 @@ func fillNamespace(s *State, r *rows) {
 // bytesPerPage is the unit of relpages.
 const bytesPerPage = 8192
 
+// noPages is a table's relpages in a PostgreSQL session. A client that finds pages reads them by ranges of ctid, which
+// Skein lacks.
+const noPages = 0
+
 func fillClass(s *State, r *rows) {
 	add := func(oid int64, name, kind, schema string, acl *privilege.ACL, temporary *catalog.Temporary) *rows {
 		return r.row().set("oid", oid).set("relfilenode", oid).set("relname", name).set("relkind", kind).
@@ -36,7 +40,7 @@ func fillClass(s *State, r *rows) {
 	for _, t := range s.relations() {
 		kind, pages, tuples := "v", int64(0), int64(-1)
 		if !t.System && t.Kind() != catalog.KindView {
-			if kind = "r"; (r.needs("relpages") || r.needs("reltuples")) && !hidesRows(s, t) {
+			if kind = "r"; (r.needs("relpages") && !s.PostgreSQL || r.needs("reltuples")) && !hidesRows(s, t) {
 				size := s.Stats(t)
 				pages, tuples = int64(size.Bytes/bytesPerPage), int64(size.Rows)
 			}
@@ -46,7 +50,7 @@ func fillClass(s *State, r *rows) {
 		}
 		indexes, security := s.indexesOf(t), t.RowSecurity.OrEmpty()
 		add(s.RelationOID(t), t.Name, kind, t.Schema, t.ACL, t.Temporary).
-			set("reltype", s.rowTypeOID(t)).set("relam", amHeap).set("relpages", pages).set("reltuples", tuples).
+			set("reltype", s.rowTypeOID(t)).set("relam", amHeap).set("relpages", either{flight: pages, postgres: noPages}).set("reltuples", tuples).
 			set("relnatts", len(listedColumns(t))).set("relchecks", len(t.Checks)).set("relhasindex", len(indexes) > 0).set("relhasrules", t.ReadOnly()).
 			set("relrowsecurity", security.Enabled).set("relforcerowsecurity", security.Forced).
 			set("relispopulated", t.View == nil || !t.View.Unpopulated).set("relacl", aclOf(privilege.Table, t.ACL))

@@ -59,12 +59,17 @@ func DependsOnRole(t *catalog.Table) bool {
 
 func fillRoles(s *State, r *rows) {
 	for _, u := range s.roles() {
-		system := u.Name == privilege.SystemName
-		createsRoles := system || u.Superuser && !s.PostgreSQL // PostgreSQL shows the attribute, which a superuser does not need.
-		r.row().set("oid", roleOID(u.Name)).set("rolname", u.Name).set("rolsuper", u.Superuser).set("rolcreaterole", createsRoles).
-			set("rolcreatedb", system).set("rolcanlogin", canLogIn(s, u)).set("rolbypassrls", system || u.BypassRLS).
-			set("rolinherit", !u.NoInherit).set("rolvaliduntil", validUntil(u)).set("rolconnlimit", connectionLimit(u)).set("rolconfig", s.roleConfig(u.Name))
+		addRole(s, r, u).set("rolconfig", s.roleConfig(u.Name))
 	}
+}
+
+// addRole begins a row of pg_roles or pg_authid.
+func addRole(s *State, r *rows, u metastore.User) *rows {
+	system := u.Name == privilege.SystemName
+	createsRoles := system || u.Superuser && !s.PostgreSQL // PostgreSQL shows the attribute, which a superuser does not need.
+	return r.row().set("oid", roleOID(u.Name)).set("rolname", u.Name).set("rolsuper", u.Superuser).set("rolcreaterole", createsRoles).
+		set("rolcreatedb", system).set("rolcanlogin", canLogIn(s, u)).set("rolbypassrls", system || u.BypassRLS).
+		set("rolinherit", !u.NoInherit).set("rolvaliduntil", validUntil(u)).set("rolconnlimit", connectionLimit(u))
 }
 
 func fillUser(s *State, r *rows) {

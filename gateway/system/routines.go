@@ -116,8 +116,8 @@ func (r *rows) setResult(typeOID int64, set bool) *rows {
 
 // setParameters describes the parameters of a user-defined function in pg_proc.
 func (s *State) setParameters(r *rows, f *catalog.Function) {
-	types, defaults := []int64{}, 0
-	var modes, names, quoted []string
+	types := []int64{}
+	var modes, names, quoted, defaults []string
 	for i, p := range parameters(f) {
 		mode, element := "i", p.Name
 		if i >= len(f.Params) {
@@ -127,11 +127,12 @@ func (s *State) setParameters(r *rows, f *catalog.Function) {
 			element = quoteElement(p.Name)
 		}
 		if p.Default != "" {
-			defaults++
+			defaults = append(defaults, p.Default)
 		}
 		types, modes, names, quoted = append(types, s.typeOf(&p).oid), append(modes, mode), append(names, p.Name), append(quoted, element)
 	}
-	r.set("pronargs", len(f.Params)).set("pronargdefaults", defaults).set("proargtypes", vector(types[:len(f.Params)]))
+	r.set("pronargs", len(f.Params)).set("proargtypes", vector(types[:len(f.Params)])).
+		set("pronargdefaults", len(defaults)).set("proargdefaults", unlessZero(strings.Join(defaults, ", ")))
 	if len(types) > len(f.Params) {
 		r.set("proallargtypes", types).set("proargmodes", modes)
 	}

@@ -28,6 +28,7 @@ type rows struct {
 	current []any // the values of the last row; empty before the first
 	count   int
 	err     error
+	refusal error // set by a fill function whose rows the statement must not read
 }
 
 func newRows(l *layout, postgreSQL bool, projection []int) *rows {

@@ -107,6 +107,9 @@ func (s *Scan) Read(projection []int) (*columnar.Batch, error) {
 		s.fill(&s.state, r)
 	}
 	batch, err := r.batch()
+	if r.refusal != nil {
+		return nil, r.refusal
+	}
 	if err != nil {
 		return nil, sqlstate.New(sqlstate.InternalError, "reading %s: %w", s.table.QualifiedName(), err)
 	}

@@ -20,6 +20,12 @@ func fillTableIO(s *State, r *rows) {
 	}
 }
 
+func fillSequenceIO(s *State, r *rows) {
+	for _, q := range selected(s).sequences {
+		r.row().set("relid", s.sequenceOID(q)).set("schemaname", q.Schema).set("relname", q.Name)
+	}
+}
+
 func fillIndexStatistics(s *State, r *rows) {
 	for _, t := range selected(s).tables {
 		for _, x := range s.indexesOf(t) {

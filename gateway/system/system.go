@@ -141,7 +141,8 @@ func ShowsStatus(t *catalog.Table) bool { return t.Schema == Schema || ShowsLive
 
 // ShowsSessions reports whether a system table may list statements, transactions or cursors.
 func ShowsSessions(t *catalog.Table) bool {
-	return t.Schema == Schema || t.Name == "pg_stat_activity" || t.Name == "pg_prepared_statements" || t.Name == "pg_cursors"
+	return t.Schema == Schema || t.Name == "pg_stat_activity" || t.Name == "pg_prepared_statements" || t.Name == "pg_cursors" ||
+		t.Name == "pg_stat_database" || t.Name == "pg_stat_ssl" || t.Name == "pg_stat_gssapi"
 }
 
 // ShowsStatistics reports whether a system table needs more of State.Stats than the rows and bytes.

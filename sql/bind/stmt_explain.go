@@ -98,6 +98,9 @@ func explainOption(report *syntax.Reporter, e *Explain, def *pgquery.DefElem) er
 	case def.Defname == "format":
 		return explainFormat(report, e, def)
 	case explainUnsupported[def.Defname]:
+		if on, err := report.BoolOption(def); err == nil && !on { // Tools list every option.
+			return nil
+		}
 		return report.Unsupported(def.Location, "EXPLAIN option %s", strings.ToUpper(def.Defname))
 	}
 	err := report.ErrorAt(sqlstate.SyntaxError, def.Location, "unrecognized EXPLAIN option %q", def.Defname)

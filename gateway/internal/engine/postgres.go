@@ -8,13 +8,14 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
+	"skein/gateway/session"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 // ConnectPostgres is Connect for a PostgreSQL client, whose session has PostgreSQL's defaults. The startup
 // parameters are names and values of settings. A later one overrides an earlier one, and RESET returns to them.
-func (e *Engine) ConnectPostgres(ctx context.Context, id auth.Identity, host string, processID uint32, parameters [][2]string) (*Conn, error) {
+func (e *Engine) ConnectPostgres(ctx context.Context, id auth.Identity, host string, socket *session.Socket, processID uint32, parameters [][2]string) (*Conn, error) {
 	c, err := e.Connect(ctx, id, host)
 	if err != nil {
 		return nil, err
@@ -22,6 +23,7 @@ func (e *Engine) ConnectPostgres(ctx context.Context, id auth.Identity, host str
 	opened, err := e.sessions.Session(c.ctx)
 	if err == nil {
 		opened.ProcessID.Store(processID)
+		opened.Socket.Store(socket)
 		err = e.sessions.StartPostgreSQL(c.ctx, opened, parameters)
 	}
 	if err != nil {

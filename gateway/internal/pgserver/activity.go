@@ -2,7 +2,6 @@ package pgserver
 
 import (
 	"cmp"
-	"net"
 	"strings"
 	"sync"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/engine"
 	"skein/gateway/internal/sessionctx"
+	"skein/gateway/session"
 	"skein/gateway/system"
 )
 
@@ -24,15 +24,13 @@ type activity struct {
 	shown   system.Connection
 }
 
-func (a *activity) open(id auth.Identity, processID uint32, from net.Addr) {
+func (a *activity) open(id auth.Identity, processID uint32, socket *session.Socket) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	id.User = cmp.Or(id.User, sessionctx.AnonymousUser)
 	a.account = id.Account()
 	a.shown = system.Connection{PID: processID, User: id.User, Started: time.Now()}
-	if address, ok := from.(*net.TCPAddr); ok {
-		a.shown.Host, a.shown.Port = address.IP.String(), address.Port
-	}
+	a.shown.Host, a.shown.Port, a.shown.TLSVersion, a.shown.Cipher = socket.ClientAddress, socket.ClientPort, socket.TLSVersion, socket.Cipher
 }
 
 // run records that a statement begins or resumes.

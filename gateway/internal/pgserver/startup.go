@@ -97,11 +97,12 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 			WithHint("Connect to the database %s, which is the only one. Schemas keep applications apart.", system.Catalog)
 	}
 	s.register(c, asked.version)
-	session, err := s.cfg.Engine.ConnectPostgres(ctx, id, host, c.processID, asked.settings)
+	socket := describeSocket(c.socket)
+	session, err := s.cfg.Engine.ConnectPostgres(ctx, id, host, socket, c.processID, asked.settings)
 	if err != nil {
 		return err
 	}
-	c.activity.open(id, c.processID, c.socket.RemoteAddr())
+	c.activity.open(id, c.processID, socket)
 	s.mu.Lock()
 	c.session = session
 	s.mu.Unlock()

@@ -35,7 +35,7 @@ type view struct {
 var views = map[string]view{
 	system.QueryHistory: {listedName, map[string]string{"error": "nullif(error, '')"}, func(*metastore.MetaSnapshot) string { return "" }},
 	system.StatementTotals: {totalsName, map[string]string{
-		"dbid": fmt.Sprint(system.DatabaseOID), "toplevel": "true", "query": "min(query)", "plans": "0", "total_plan_time": "0",
+		"dbid": fmt.Sprint(system.CurrentDatabaseOID), "toplevel": "true", "query": "min(query)", "plans": "0", "total_plan_time": "0",
 		"calls": "sum(calls)", "total_exec_time": "sum(sum_ms)", "min_exec_time": "min(min_ms)", "max_exec_time": "max(max_ms)",
 		"mean_exec_time":   "sum(sum_ms) / sum(calls)",
 		"stddev_exec_time": "sqrt(greatest(sum(squares_ms) / sum(calls) - power(sum(sum_ms) / sum(calls), 2), 0))",

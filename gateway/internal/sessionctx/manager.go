@@ -151,7 +151,7 @@ func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Set
 	settings := *of
 	settings.NumericRules, settings.Declared = m.numericRules(of).String(), s.Declared()
 	if s != nil {
-		settings.ProcessID = s.ProcessID.Load()
+		settings.ProcessID, settings.Socket = s.ProcessID.Load(), s.Socket.Load()
 	}
 	who := m.cluster.Signer.Caller(ctx)
 	if settings.User, settings.Superuser = cmp.Or(who.User, AnonymousUser), who.Superuser; of.Role != "" {

@@ -32,6 +32,8 @@ type Caller struct {
 	PostgreSQL bool
 	// InView says that the expression belongs to a view, and must not depend on the search path.
 	InView bool
+	// InTable says that the expression belongs to the definition of a table.
+	InTable bool
 	// PostgresCatalog says that the expression sees the catalog of a PostgreSQL session.
 	PostgresCatalog bool
 	// ReadsNoSettings says that the expression is only checked, so that current_setting must not become a constant.
@@ -74,6 +76,9 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	}
 	if classFoundBy(name) != "" {
 		return b.referenceCall(name, f)
+	}
+	if e, err := b.statementCall(name, f); e != nil || err != nil {
+		return e, err
 	}
 	return b.objectCall(name, f)
 }

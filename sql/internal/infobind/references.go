@@ -156,14 +156,6 @@ func numbered(class objectfn.Class, subject string, required, keepsOIDs bool, nu
 
 func sameOID(oid int64) int64 { return oid }
 
-func (b *Binder) directory(class objectfn.Class, location int32) (objectfn.Directory, error) {
-	objects, err := b.directories(location)
-	if err != nil {
-		return objectfn.Directory{}, err
-	}
-	return objects.Directory(b.ctx, class)
-}
-
 // keyOf binds the name or the oid in a reference, as text.
 func (b *Binder) keyOf(r reference) (planner.Expr, error) {
 	if name := r.arg.GetAConst().GetSval().GetSval(); b.caller.InView && r.required && r.class == objectfn.Relation &&

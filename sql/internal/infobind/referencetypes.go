@@ -3,12 +3,12 @@ package infobind
 import (
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/planner"
@@ -62,9 +62,8 @@ func (b *Binder) Named(text planner.Expr, dt arrow.DataType, location int32) (pl
 		found = oidConstant(int64(oid), location)
 	case dt == pgtypes.RegProcedure:
 		if found, err = b.signatureOID(name, location); err != nil { // The signature may have types that only built-in functions take.
-			d, _ := b.directory(objectfn.Signature, location) // If this fails too, the first error is more informative.
-			if at := slices.IndexFunc(d.Objects, func(o objectfn.Object) bool { return o.Value == name && strings.HasSuffix(name, ")") }); at >= 0 {
-				found, err = oidConstant(d.Objects[at].OID, location), nil
+			if e, unknown := b.identifier(text, dt, true, location); unknown == nil { // Otherwise the first error is more informative.
+				return e, nil
 			}
 		}
 	case dt == pgtypes.RegClass: // The plan can be cached, unless the name is that of an index.
@@ -81,10 +80,24 @@ func (b *Binder) Named(text planner.Expr, dt arrow.DataType, location int32) (pl
 	return b.At(&planner.Literal{Value: number, DataType: dt}, location), err
 }
 
+// signatureCall binds to_regprocedure.
+func (b *Binder) signatureCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	if err := b.plainCall(name, f, 1); err != nil {
+		return nil, err
+	}
+	key, err := b.keyOf(reference{objectfn.Signature, f.Args[0], false, f.Location})
+	if err != nil {
+		return nil, err
+	}
+	return b.identifier(key, pgtypes.RegProcedure, false, f.Location)
+}
+
 // identifier looks a name up. Unless it is required, an unknown one gives NULL.
 func (b *Binder) identifier(text planner.Expr, dt arrow.DataType, required bool, location int32) (planner.Expr, error) {
-	if dt == pgtypes.RegProcedure {
-		return nil, b.Unsupported(location, "a cast of a computed text to regprocedure").WithHint("Cast a constant or an oid.")
+	// A worker of release 0.4 cannot read a signature. It never gets a constant one, which is folded here.
+	if _, constant := text.(*planner.Literal); dt == pgtypes.RegProcedure && !constant && !b.env.Upgrade.Open(compat.PostgresValues) {
+		return nil, b.ErrorAt(sqlstate.ObjectNotInState, location, "a computed regprocedure is not available while the cluster's upgrade is not finalized").
+			WithHint("Run skein admin upgrade finalize.")
 	}
 	digits, err := b.lookUp(text, numbered(classOf(dt), "oid", required, required, sameOID), location)
 	if err != nil {

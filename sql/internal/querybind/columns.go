@@ -36,8 +36,11 @@ func (b *ColumnResolver) Column(c ScopeColumn, location int32) planner.Expr {
 // candidate is like Column for a column that the statement may still omit, and checks no privilege. Pass the result to
 // Resolver.read if the column is used.
 func (b *ColumnResolver) candidate(c ScopeColumn, location int32) planner.Expr {
-	if c.hidden() {
+	switch c.Type {
+	case pgtypes.TableOID:
 		c.Type = pgtypes.OID
+	case pgtypes.XMin:
+		c.Type = pgtypes.XID
 	}
 	e := b.At(&planner.Column{Index: c.Index, Name: c.Name, DataType: c.Type, Null: c.Null}, location)
 	b.names.columns.offer(e, c.guard, location)
@@ -121,6 +124,9 @@ func (b *ColumnResolver) plainColumn(name string, s *Scope, location int32) (pla
 // NoColumn returns the error for an unknown column. Its hint names a similar one of columns.
 func (b *ColumnResolver) NoColumn(shown, name string, columns []ScopeColumn, location int32) error {
 	err := b.ErrorAt(sqlstate.UndefinedColumn, location, "column %q does not exist", shown)
+	if name == "ctid" {
+		return err.WithHint("Rows have no physical address. Find them by a key. In DuckDB, send UPDATE and DELETE with postgres_execute.")
+	}
 	if near := syntax.Suggest(name, NamesOf(columns)); near != "" {
 		err = err.WithHint("Perhaps you meant %q.", near)
 	}

@@ -18,7 +18,7 @@ import (
 // more than "does not exist".
 var foreignFunctions = []string{
 	"setseed", "to_ascii",
-	"to_regprocedure", "to_regoper", "to_regoperator", "to_regcollation", "to_regtypemod", "pg_column_size", "pg_tablespace_size",
+	"to_regprocedure", "to_regoper", "to_regoperator", "to_regcollation", "to_regtypemod", "pg_column_size",
 	"xmlexists",
 }
 

@@ -71,7 +71,7 @@ func (b *ExprBinder) json(c *ExprContext) *jsonbind.Binder {
 
 func (b *ExprBinder) info(c *ExprContext) *infobind.Binder {
 	caller := infobind.Caller{
-		User: b.session.User, Login: b.session.Login, Schema: CurrentSchema(b.session), InView: b.names.view != nil,
+		User: b.session.User, Login: b.session.Login, Schema: CurrentSchema(b.session), InView: b.names.view != nil, InTable: c.stored,
 		PostgreSQL: b.session.PostgreSQL, PostgresCatalog: b.postgresCatalog() && !c.stored, ReadsNoSettings: b.names.readsNoSettings,
 	}
 	ctx, env := b.Ctx, b.Env

@@ -25,7 +25,7 @@ type ScopeColumn struct {
 }
 
 // hidden reports whether a star omits the column.
-func (c ScopeColumn) hidden() bool { return c.Type == pgtypes.TableOID }
+func (c ScopeColumn) hidden() bool { return c.Type == pgtypes.TableOID || c.Type == pgtypes.XMin }
 
 // shown returns the columns that are not hidden.
 func shown(columns []ScopeColumn) []ScopeColumn {

@@ -42,6 +42,9 @@ func splitSignature(text string) []string {
 		case len(types[i]) == 2 && types[i][0] == "pg_catalog":
 			types[i] = types[i][1:]
 		}
+		if t := types[i]; len(t) == 1 && strings.TrimPrefix(t[0], "_") == "varchar" { // A function stores such a parameter as text.
+			t[0] = strings.TrimSuffix(t[0], "varchar") + "text"
+		}
 	}
 	name[len(name)-1] = SignatureName(name[len(name)-1], types)
 	return name

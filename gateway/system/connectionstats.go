@@ -1,0 +1,43 @@
+package system
+
+import "strings"
+
+func connectionsOf(s *State) []Connection {
+	if s.Connections == nil {
+		return nil
+	}
+	return s.Connections()
+}
+
+func fillDatabaseStatistics(s *State, r *rows) {
+	r.row().set("datid", databaseOID).set("numbackends", len(connectionsOf(s)))
+}
+
+// fillTLSStatus fills pg_stat_ssl. As in PostgreSQL, it omits the connections whose details the reader may not see.
+func fillTLSStatus(s *State, r *rows) {
+	for _, c := range connectionsOf(s) {
+		if c.Started.IsZero() {
+			continue
+		}
+		if r.row().set("pid", c.PID).set("ssl", c.TLSVersion != ""); c.TLSVersion != "" {
+			r.set("version", c.TLSVersion).set("cipher", c.Cipher).set("bits", keyBits(c.Cipher))
+		}
+	}
+}
+
+// keyBits returns the key length of a cipher suite. Those that Go enables have AES or ChaCha20.
+func keyBits(cipher string) int {
+	if strings.Contains(cipher, "AES_128") {
+		return 128
+	}
+	return 256
+}
+
+// fillGSSStatus fills pg_stat_gssapi. No connection uses GSSAPI.
+func fillGSSStatus(s *State, r *rows) {
+	for _, c := range connectionsOf(s) {
+		if !c.Started.IsZero() {
+			r.row().set("pid", c.PID)
+		}
+	}
+}

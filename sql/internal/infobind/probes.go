@@ -1,0 +1,89 @@
+package infobind
+
+import (
+	"strconv"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// probes are the formulas by which administration tools ask about the server and their connection.
+var probes = map[string]string{
+	"pg_postmaster_start_time": "current_setting('skein.start_time')::timestamptz",
+	"pg_conf_load_time":        "current_setting('skein.start_time')::timestamptz", // A gateway reads its configuration once.
+	"inet_server_addr":         "nullif(current_setting('skein.server_address'), '')",
+	"inet_server_port":         "nullif(current_setting('port')::integer, 0)",
+	"inet_client_addr":         "nullif(current_setting('skein.client_address'), '')",
+	"inet_client_port":         "nullif(current_setting('skein.client_port')::integer, 0)",
+
+	// Skein has no standby, JIT compiler, logging collector or trigger.
+	"pg_is_wal_replay_paused":       "false",
+	"pg_last_wal_receive_lsn":       "NULL::text",
+	"pg_last_wal_replay_lsn":        "NULL::text",
+	"pg_last_xact_replay_timestamp": "NULL::timestamptz",
+	"pg_jit_available":              "false",
+	"pg_current_logfile":            "NULL::text",
+	"pg_trigger_depth":              "0::integer",
+
+	// PostgreSQL defines these views by the functions. Here the views come first.
+	"pg_show_all_settings":    rowsOf("pg_settings", "*"),
+	"pg_timezone_names":       rowsOf("pg_timezone_names", "*"),
+	"pg_timezone_abbrevs":     rowsOf("pg_timezone_abbrevs", "*"),
+	"pg_prepared_statement":   rowsOf("pg_prepared_statements", "*"),
+	"pg_cursor":               rowsOf("pg_cursors", "*"),
+	"pg_lock_status":          rowsOf("pg_locks", "*"),
+	"pg_available_extensions": rowsOf("pg_available_extensions", "name, default_version, comment"),
+	"pg_available_extension_versions": rowsOf("pg_available_extension_versions",
+		"name, version, superuser, trusted, relocatable, schema, requires, comment"),
+}
+
+// rowsOf returns the formula of a function that returns some columns of a system view.
+func rowsOf(view, columns string) string {
+	return "unnest(ARRAY(SELECT _view_row FROM (SELECT " + columns + " FROM pg_catalog." + view + ") _view_row))"
+}
+
+// statementCall binds the functions that a statement can call, and a stored definition cannot. It returns nil for
+// other calls.
+func (b *Binder) statementCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	var bind func(string, *pgquery.FuncCall) (planner.Expr, error)
+	switch {
+	case probes[name] != "":
+		bind = b.probeCall
+	case name == "pg_tablespace_size":
+		bind = b.tablespaceSize
+	case name == "to_regprocedure" && b.caller.PostgreSQL:
+		bind = b.signatureCall
+	case isCastFunction(name) && len(f.Args) == 1 && b.caller.PostgreSQL:
+		bind = b.castCall
+	default:
+		return nil, nil
+	}
+	b.NoteNewForm() // A user may have defined the function for an earlier release.
+	if b.caller.InView || b.caller.InTable {
+		err := b.Unsupported(f.Location, "function %s in a definition", name)
+		if isCastFunction(name) {
+			return nil, err.WithHint("Write CAST(x AS %s).", name)
+		}
+		return nil, err.WithHint("Call it in the statement itself.")
+	}
+	return bind(name, f)
+}
+
+func (b *Binder) probeCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	return b.formulaCall(name, formula{0, always(probes[name])}, f)
+}
+
+// tablespaceSize binds pg_tablespace_size. The only tablespace holds the whole database.
+func (b *Binder) tablespaceSize(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	if err := b.plainCall(name, f, 1); err != nil {
+		return nil, err
+	}
+	if given := f.Args[0].GetAConst().GetSval(); given != nil && given.Sval != "pg_default" {
+		if _, err := strconv.Atoi(given.Sval); err != nil {
+			return nil, b.ErrorAt(sqlstate.UndefinedObject, f.Location, "tablespace %q does not exist", given.Sval).WithHint("The only one is pg_default.")
+		}
+	}
+	return b.formulaCall(name, formula{1, always("CASE WHEN $1::text IN ('pg_default', '1663') THEN pg_database_size(current_database()) END")}, f)
+}
