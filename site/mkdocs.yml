@@ -100,6 +100,7 @@ nav:
           - sql/alter.md
           - sql/indexes.md
           - sql/foreign-keys.md
+          - sql/deferred-constraints.md
           - sql/expiry.md
           - sql/mirrored-tables.md
           - sql/views.md

@@ -36,6 +36,16 @@ func TestDeferredConstraints(t *testing.T) {
 		expectRows(t, conn, "TABLE c", "1|1|1")
 	})
 
+	t.Run("backup", func(t *testing.T) {
+		place, restored := t.TempDir()+"/backup", start(t)
+		for _, args := range [][]string{{"backup", place, "--addr", s.Flight}, {"restore", place, "--addr", restored.Flight}} {
+			if _, stderr, code := harness.Command(t, "", args...); code != 0 {
+				t.Fatalf("%s: %s", args[0], stderr)
+			}
+		}
+		expectRows(t, restored.connect(t), "SELECT conname FROM pg_constraint WHERE condeferred ORDER BY 1", "c_p_fkey", "c_place_key")
+	})
+
 	t.Run("hidden rows count, and their values stay hidden", func(t *testing.T) {
 		conn := s.connect(t)
 		mustExec(t, conn, `CREATE ROLE clerk; REVOKE pg_all_access FROM PUBLIC; GRANT ALL ON c TO clerk; GRANT SELECT ON p TO clerk;
