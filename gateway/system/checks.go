@@ -3,6 +3,11 @@ package system
 import "skein/sql/bind"
 
 func fillCheckConstraints(s *State, r *rows) {
+	for _, o := range usableDomains(s) {
+		for _, check := range o.Domain.Checks {
+			r.row().set("constraint_schema", o.Schema).set("constraint_name", check.Name).set("check_clause", domainCondition(s, o, check))
+		}
+	}
 	for _, t := range selected(s).tables {
 		for _, check := range t.Checks {
 			if s.PostgreSQL {
@@ -40,5 +45,5 @@ func ConstraintClauses(s State) (list []bind.ObjectText) {
 			list = append(list, bind.ObjectText{OID: k.oid, Text: text})
 		}
 	}
-	return list
+	return append(list, domainClauses(&s)...)
 }

@@ -39,6 +39,15 @@ func Comments(s State) (list []bind.ObjectText) {
 	for _, o := range s.enums() {
 		add("pg_type", s.objectOID(o.ID), 0, o.Comment)
 	}
+	for _, o := range domains(&s) {
+		add("pg_type", s.objectOID(o.ID), 0, o.Comment)
+		for i, check := range o.Domain.Checks {
+			add("pg_constraint", domainCheckOID(&s, o, i), 0, check.Comment)
+		}
+	}
+	for _, o := range installedExtensions(&s) {
+		add("pg_extension", extensionOID(o.ExtensionName()), 0, o.Function.Extension.Comment)
+	}
 	for _, o := range s.functions() {
 		add("pg_proc", s.FunctionOID(o), 0, o.Comment)
 	}

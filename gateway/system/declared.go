@@ -21,7 +21,7 @@ func (s *State) characterType(c *catalog.Column) (sqlType, bool) {
 	return sqlType{}, false
 }
 
-// setStandardDeclaration completes the row of a column in information_schema.columns, for a PostgreSQL client.
+// setStandardDeclaration completes the row of a column in information_schema.columns with its Declared.
 func setStandardDeclaration(r *rows, c *catalog.Column, kind sqlType) {
 	d := c.Declared
 	if d.Collation != "" {

@@ -122,8 +122,8 @@ func (s *State) columnModifier(t *catalog.Table, c *catalog.Column) int64 {
 	return s.typeModifier(c)
 }
 
-// setDeclaration completes the row of a column in pg_attribute.
-func setDeclaration(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
+// declaredModifier is columnModifier with the parameters that PostgreSQL's types lack.
+func declaredModifier(s *State, t *catalog.Table, c *catalog.Column) int64 {
 	modifier := s.columnModifier(t, c)
 	leaf, dims := coltype.Leaf(c.Type)
 	switch decimal, _ := c.Type.(*arrow.Decimal128Type); {
@@ -134,7 +134,14 @@ func setDeclaration(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
 	case t.Kind() == catalog.KindView && decimal != nil && decimal.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise: // such as a sum
 		modifier = noTypeModifier
 	}
-	r.set("atttypmod", modifier)
+	return modifier
+}
+
+// setDeclaration completes the row of a column in pg_attribute.
+func setDeclaration(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
+	if c.Domain == nil {
+		r.set("atttypmod", declaredModifier(s, t, c))
+	}
 	if c.ArrowType != "" && t.View == nil { // pg_dump adds no quotes.
 		r.set("attoptions", []string{"arrow_type=" + sqllex.QuoteString(c.ArrowType)})
 	}
@@ -152,8 +159,11 @@ func structModifier(name string) int64 {
 func StructTypes(s State) map[int64]string {
 	s.hideTemporary()
 	s.only.restrict(&selector{keys: map[key]bool{{kind: byStruct}: true}})
-	names := map[int64]string{}
-	for _, t := range s.relations() {
+	names, tables := map[int64]string{}, s.relations()
+	for _, o := range domains(&s) {
+		tables = append(tables, o.DomainTable())
+	}
+	for _, t := range tables {
 		for _, c := range t.Columns {
 			if hasStruct(c) {
 				name := postgresText(&s).TypeName(c.Type)

@@ -3,8 +3,6 @@ package system
 import (
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/sql/bind"
@@ -21,11 +19,6 @@ const (
 // ownExtensionOID identifies the extension whose members are the schema skein and its tables. pg_dump
 // leaves out the members of an extension, and an extension with an identifier this low.
 const ownExtensionOID = ownSchemaOID
-
-func fillExtensions(s *State, r *rows) {
-	r.row().set("oid", ownExtensionOID).set("extname", Schema).set("extowner", ownerOID).set("extnamespace", ownSchemaOID).set("extrelocatable", false).
-		set("extversion", s.Version)
-}
 
 // catalogEntry is an object, or one of its columns, as pg_depend names it.
 type catalogEntry struct {
@@ -80,11 +73,18 @@ func fillDependencies(s *State, r *rows) {
 	}
 	for _, o := range s.Meta.Objects {
 		d.add(d.object(o), normalDependency, d.schema(o.Schema))
+		if name := o.ExtensionName(); name != "" {
+			x := catalogEntry{"pg_extension", extensionOID(name), 0}
+			d.add(d.object(o), extensionDependency, x)
+			d.add(x, normalDependency, d.schema(o.Schema))
+		}
 		if f := o.Function; f != nil {
 			d.ofQuery(d.object(o), &f.Body)
 			for _, p := range slices.Concat(f.Params, f.Results) {
-				d.ofType(d.object(o), p.Type)
+				d.ofType(d.object(o), &p)
 			}
+		} else if o.Domain != nil {
+			d.ofDomain(o)
 		} else {
 			d.add(catalogEntry{"pg_type", s.arrayOID(s.enumType(o.EnumType())), 0}, internalDependency, d.object(o))
 		}
@@ -131,8 +131,12 @@ func (d dependencies) columns(t *catalog.Table, ordinals ...int) (list []catalog
 	return list
 }
 
-func (d dependencies) ofType(dependent catalogEntry, dt arrow.DataType) {
-	for _, e := range coltype.Enums(dt) {
+func (d dependencies) ofType(dependent catalogEntry, c *catalog.Column) {
+	if c.Domain != nil {
+		d.add(dependent, normalDependency, d.object(c.Domain))
+		return
+	}
+	for _, e := range coltype.Enums(c.Type) {
 		d.add(dependent, normalDependency, catalogEntry{"pg_type", d.objectOID(catalog.ObjectID(e.Object)), 0})
 	}
 }
@@ -140,7 +144,7 @@ func (d dependencies) ofType(dependent catalogEntry, dt arrow.DataType) {
 func (d dependencies) ofColumns(t *catalog.Table) {
 	for i := range t.Columns {
 		c, column := &t.Columns[i], d.columns(t, i)[0]
-		if d.ofType(column, c.Type); c.DeclaredDefault() == "" && c.Generated == "" {
+		if d.ofType(column, c); c.DeclaredDefault() == "" && c.Generated == "" {
 			continue
 		}
 		value, kind := catalogEntry{"pg_attrdef", d.defaultOID(t, i), 0}, autoDependency

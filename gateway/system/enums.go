@@ -41,11 +41,14 @@ func fillEnum(s *State, r *rows) {
 	}
 }
 
-// EnumNames lists the enum types and their arrays. visible tells which types the search path finds.
+// EnumNames lists the domains, and the enum types and their arrays. visible tells which types the search path finds.
 func EnumNames(s State, visible func(*catalog.Object) bool) (names []catalog.EnumName) {
 	for _, o := range s.enums() {
 		t, found := s.enumType(o.EnumType()), visible(o)
 		names = append(names, catalog.EnumName{Type: o, OID: t.oid, Visible: found}, catalog.EnumName{Type: o, OID: s.arrayOf(t).oid, Array: true, Visible: found})
+	}
+	for _, o := range domains(&s) {
+		names = append(names, catalog.EnumName{Type: o, OID: s.objectOID(o.ID), Visible: visible(o)})
 	}
 	return names
 }

@@ -49,36 +49,50 @@ func fillInformationColumns(s *State, r *rows) {
 				continue
 			}
 			c := &t.Columns[i]
-			kind, g := s.typeOf(c), generationOf(c)
+			g := generationOf(c)
 			r.row().setTable(t).set("column_name", c.Name).set("ordinal_position", i+1).set("dtd_identifier", strconv.Itoa(i+1)).
 				set("column_default", unlessZero(defaultOf(s, c))).set("is_nullable", yesNo(c.Nullable)).set("is_updatable", yesNo(!t.ReadOnly())).
-				set("data_type", kind.name).setUDT(kind).set("is_generated", g.generated).
+				set("is_generated", g.generated).
 				set("is_identity", yesNo(c.Identity != "")).set("identity_generation", g.identity).set("identity_cycle", yesNo(g.cycle)).
 				set("identity_start", g.start).set("identity_increment", g.increment).set("identity_maximum", g.maximum).set("identity_minimum", g.minimum)
-			switch d, decimal := c.Type.(*arrow.Decimal128Type); {
-			case decimal && s.columnModifier(t, c) == noTypeModifier:
-				r.set("numeric_precision_radix", 10)
-			case decimal:
-				r.set("numeric_precision", int64(d.Precision)).set("numeric_precision_radix", 10).set("numeric_scale", int64(d.Scale))
-			case kind.bits > 0:
-				r.set("numeric_precision", kind.bits).set("numeric_precision_radix", 2)
-				if !arrow.IsFloating(c.Type.ID()) {
-					r.set("numeric_scale", 0)
-				}
-			case kind.timed:
-				r.set("datetime_precision", kind.digits)
-			case c.MaxLength > 0 && c.Type.ID() == arrow.STRING:
-				r.set("character_maximum_length", int64(c.MaxLength)).set("character_octet_length", int64(octetsPerCharacter*c.MaxLength))
-			case c.Type.ID() == arrow.STRING:
-				r.set("character_octet_length", 1<<30)
+			if c.Domain == nil {
+				setStandardType(s, r, t, c)
+			} else {
+				base := &c.Domain.Domain.Base
+				setStandardType(s, r.setDomain(c.Domain).set("is_nullable", yesNo(c.Nullable && base.Nullable)), t, base)
 			}
 			if c.Generated != "" {
 				r.set("generation_expression", valueOf(s, t, c))
 			}
-			if s.PostgreSQL {
-				setStandardDeclaration(r, c, kind)
-			}
 		}
+	}
+}
+
+// setStandardType describes the type of a column, or the base of a domain.
+func setStandardType(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
+	kind := declaredType(s, c)
+	if r.set("data_type", kind.name).setUDT(kind); c.Domain != nil {
+		return
+	}
+	switch d, decimal := c.Type.(*arrow.Decimal128Type); {
+	case decimal && s.columnModifier(t, c) == noTypeModifier:
+		r.set("numeric_precision_radix", 10)
+	case decimal:
+		r.set("numeric_precision", int64(d.Precision)).set("numeric_precision_radix", 10).set("numeric_scale", int64(d.Scale))
+	case kind.bits > 0:
+		r.set("numeric_precision", kind.bits).set("numeric_precision_radix", 2)
+		if !arrow.IsFloating(c.Type.ID()) {
+			r.set("numeric_scale", 0)
+		}
+	case kind.timed:
+		r.set("datetime_precision", kind.digits)
+	case c.MaxLength > 0 && c.Type.ID() == arrow.STRING:
+		r.set("character_maximum_length", int64(c.MaxLength)).set("character_octet_length", int64(octetsPerCharacter*c.MaxLength))
+	case c.Type.ID() == arrow.STRING:
+		r.set("character_octet_length", 1<<30)
+	}
+	if s.PostgreSQL || kind.udt == "time" {
+		setStandardDeclaration(r, c, kind)
 	}
 }
 

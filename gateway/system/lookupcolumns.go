@@ -15,7 +15,7 @@ var lookupColumns = func() map[tableName]map[string]keyKind {
 	ofTable := columns{"table_schema": bySchema, "table_name": byName}
 	add(Schema, "columns ranges table_history tables tablets", ofTable)
 
-	add(informationSchema, "column_privileges column_udt_usage columns role_column_grants role_table_grants table_privileges tables views", ofTable)
+	add(informationSchema, "column_domain_usage column_privileges column_udt_usage columns role_column_grants role_table_grants table_privileges tables views", ofTable)
 	add(informationSchema, "key_column_usage table_constraints",
 		columns{"table_schema": bySchema, "table_name": byName, "constraint_schema": bySchema, "constraint_name": byName})
 	add(informationSchema, "check_constraints constraint_column_usage constraint_table_usage referential_constraints",

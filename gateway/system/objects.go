@@ -172,7 +172,7 @@ const noTypeModifier = -1
 
 // typeModifier is atttypmod: a type's parameters in PostgreSQL's encoding.
 func (s *State) typeModifier(c *catalog.Column) int64 {
-	if modifier, declared := bind.TypeModifier(c); declared && s.PostgreSQL {
+	if modifier, declared := bind.TypeModifier(c); declared && (s.PostgreSQL || itemOf(c).Type.ID() == arrow.TIME64 && modifier < 6) {
 		return int64(modifier)
 	}
 	switch t := itemOf(c).Type.(type) {

@@ -148,6 +148,9 @@ func (m *keyMaker) sequence(q *metastore.SequenceState) *owner {
 func (m *keyMaker) object(of *catalog.Object) *owner {
 	o := &owner{list: inObjects, id: uint64(of.ID)}
 	m.addPart(o, ofObject, "", FunctionOID(of))
+	for i := 0; of.Domain != nil && i < len(of.Domain.Checks); i++ {
+		m.addPart(o, ofCheck, of.Domain.Checks[i].Name, domainCheckOID(&m.flight, of, i))
+	}
 	for i := 0; of.Enum != nil && i < len(of.Enum.Values); i++ {
 		m.addPart(o, ofEnumValue, of.Enum.Values[i].Key, m.flight.enumValueOID(of, i))
 	}

@@ -123,6 +123,9 @@ func fillAttribute(s *State, r *rows) {
 		kind := s.typeOf(c)
 		r.row().set("attrelid", relation).set("attnum", ordinal+1).set("attname", c.Name).
 			set("atttypid", kind.oid).set("atttypmod", s.typeModifier(c)).set("attlen", kind.length).set("attbyval", kind.byValue())
+		if c.Domain != nil {
+			r.set("atttypid", typeOID(s, c)).set("atttypmod", noTypeModifier)
+		}
 		if s.PostgreSQL {
 			alignment, storage := kind.physical()
 			r.set("attalign", alignment).set("attstorage", storage).set("attcollation", kind.collation())
@@ -190,6 +193,7 @@ func fillPgViews(s *State, r *rows) {
 }
 
 func fillConstraint(s *State, r *rows) {
+	fillDomainChecks(s, r)
 	for _, t := range selected(s).tables {
 		add := func(oid int64, name, kind string, columns []int) *rows {
 			return r.row().set("oid", oid).set("conname", name).set("contype", kind).set("conkey", columnList(columns)).

@@ -62,7 +62,7 @@ func (s *State) resultType(f *catalog.Function) sqlType {
 	if len(f.Results) > 1 {
 		return recordType
 	}
-	return s.typeOf(&f.Results[0])
+	return declaredType(s, &f.Results[0])
 }
 
 // parameters returns the inputs, and then the results that have names.
@@ -129,7 +129,7 @@ func (s *State) setParameters(r *rows, f *catalog.Function) {
 		if p.Default != "" {
 			defaults = append(defaults, p.Default)
 		}
-		types, modes, names, quoted = append(types, s.typeOf(&p).oid), append(modes, mode), append(names, p.Name), append(quoted, element)
+		types, modes, names, quoted = append(types, typeOID(s, &p)), append(modes, mode), append(names, p.Name), append(quoted, element)
 	}
 	r.set("pronargs", len(f.Params)).set("proargtypes", vector(types[:len(f.Params)])).
 		set("pronargdefaults", len(defaults)).set("proargdefaults", unlessZero(strings.Join(defaults, ", ")))
@@ -160,7 +160,7 @@ func fillParameters(s *State, r *rows) {
 			}
 			r.row().set("specific_schema", o.Schema).set("specific_name", s.specificName(o)).set("ordinal_position", i+1).set("dtd_identifier", strconv.Itoa(i+1)).
 				set("parameter_mode", mode).set("parameter_name", unlessZero(p.Name)).set("parameter_default", unlessZero(p.Default)).
-				set("data_type", s.typeOf(&p).name).setUDT(s.typeOf(&p))
+				set("data_type", declaredType(s, &p).name).setUDT(declaredType(s, &p))
 		}
 	}
 }

@@ -52,6 +52,7 @@ func fillType(s *State, r *rows) {
 		}
 	}
 	fillEnumTypes(s, r)
+	fillDomainTypes(s, r)
 	for _, t := range s.relations() {
 		addType(s, r, sqlType{oid: s.rowTypeOID(t), udt: t.Name, length: -1, category: "C"}, "record_in").
 			set("typnamespace", s.SchemaOID(t.Schema)).set("typowner", roleOID(t.ACL.OwnerName())).set("typtype", "c").set("typrelid", s.RelationOID(t))
@@ -113,6 +114,9 @@ var typeRoutines = sync.OnceValue(func() map[string]int64 {
 		for _, suffix := range suffixes {
 			oids[strings.TrimSuffix(t.Input, "in")+suffix] = firstTypeRoutine + int64(len(oids))
 		}
+	}
+	for _, name := range []string{"domain_in", "domain_recv"} {
+		oids[name] = firstTypeRoutine + int64(len(oids))
 	}
 	return oids
 })

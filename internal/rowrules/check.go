@@ -38,8 +38,8 @@ func (r *Rules) check(ctx context.Context, b *columnar.Batch) (err error) {
 			return err
 		}
 	}
-	if len(r.violated) == 0 {
-		return nil
+	if err := r.domains.Check(ctx, b); err != nil || len(r.violated) == 0 {
+		return err
 	}
 	quota := &kernel.TextQuota{Budget: r.budget}
 	defer quota.Close()

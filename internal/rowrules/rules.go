@@ -1,5 +1,5 @@
 // Package rowrules applies a table's definition to the rows that are written to it. It
-// trims the values of CHAR, rounds timestamps, computes generated columns, and enforces NOT NULL, lengths and CHECK constraints. It refuses a
+// trims the values of CHAR, rounds times, computes generated columns, and enforces NOT NULL, lengths, domains and CHECK constraints. It refuses a
 // row for which the expression of an index fails.
 // Every write path calls it before routing rows to tablets.
 package rowrules
@@ -25,6 +25,7 @@ type Rules struct {
 	budget    *exec.Budget
 	fitted    computed // the columns whose values are trimmed or rounded
 	generated computed
+	domains   Domains
 	violated  []*exec.Evaluator // true where the CHECK at the same place fails
 	keys      []*indexkey.Key   // of the indexes whose expressions can fail
 	failed    []int32           // scratch of check
@@ -44,7 +45,11 @@ func (c *computed) add(ordinal int, e planner.Expr, schema *arrow.Schema) error 
 
 // New compiles the rules of a table. Computed text is charged to the budget.
 func New(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, error) {
-	r := &Rules{table: t, budget: budget}
+	domains, err := NewDomains(ctx, t, budget)
+	if err != nil {
+		return nil, err
+	}
+	r := &Rules{table: t, budget: budget, domains: domains}
 	for _, x := range t.Indexes {
 		if !x.Computed() {
 			continue

@@ -26,7 +26,7 @@ const maxLabels, maxLabelBytes = 1024, 63
 func (b *ddlBinder) createEnum(stmt *pgquery.CreateEnumStmt) (*DefineObject, error) {
 	o, err := b.newObject(syntax.Strings(stmt.TypeName))
 	o.Enum = &catalog.Enum{Values: coltype.EnumValues(syntax.Strings(stmt.Vals))}
-	return &DefineObject{Object: o}, cmp.Or(err, checkEnum(&o))
+	return &DefineObject{Object: o}, cmp.Or(err, checkType(&o))
 }
 
 // alterEnum binds ADD VALUE and RENAME VALUE.
@@ -34,6 +34,9 @@ func (b *ddlBinder) alterEnum(stmt *pgquery.AlterEnumStmt) (*DefineObject, error
 	old, err := b.typeNamed(syntax.Strings(stmt.TypeName))
 	if err != nil {
 		return nil, err
+	}
+	if old.Enum == nil {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not an enum", old)
 	}
 	o, values := *old, old.Enum.Values
 	find := func(label string) int {
@@ -55,7 +58,7 @@ func (b *ddlBinder) alterEnum(stmt *pgquery.AlterEnumStmt) (*DefineObject, error
 		values = coltype.InsertEnumValue(values, at, stmt.NewVal)
 	}
 	o.Enum = &catalog.Enum{Values: values}
-	return &DefineObject{Object: o}, checkEnum(&o)
+	return &DefineObject{Object: o}, checkType(&o)
 }
 
 // wordAfterString distinguishes the forms of ALTER TYPE. The syntax tree has "" both for an empty label and for a
@@ -71,13 +74,15 @@ func (b *ddlBinder) wordAfterString() (word string) {
 	return word
 }
 
-// checkEnum checks the name and the labels of an object, if it is a type.
-func checkEnum(o *catalog.Object) error {
+// checkType checks the name and the labels of an object, if it is a type.
+func checkType(o *catalog.Object) error {
 	switch {
-	case o.Enum == nil:
+	case o.Function != nil:
 		return nil
 	case sqltype.IsBuiltIn(o.Name):
 		return sqlstate.New(sqlstate.DuplicateObject, "type %q is built in", o.Name).WithHint("Choose another name.")
+	case o.Enum == nil:
+		return nil
 	case len(o.Enum.Values) > maxLabels:
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "%s would have %d labels, the limit is %d", o, len(o.Enum.Values), maxLabels).
 			WithHint("Use a text column with a foreign key.")

@@ -31,6 +31,7 @@ var privilegeKinds = map[pgquery.ObjectType]privilege.Kind{
 	pgquery.ObjectType_OBJECT_TABLE: privilege.Table, pgquery.ObjectType_OBJECT_SEQUENCE: privilege.Sequence,
 	pgquery.ObjectType_OBJECT_SCHEMA: privilege.Schema, pgquery.ObjectType_OBJECT_DATABASE: privilege.Database,
 	pgquery.ObjectType_OBJECT_TYPE: privilege.Type, pgquery.ObjectType_OBJECT_FUNCTION: privilege.Function, pgquery.ObjectType_OBJECT_ROUTINE: privilege.Function,
+	pgquery.ObjectType_OBJECT_DOMAIN: privilege.Type,
 }
 
 func (b *roleBinder) roleName(role *pgquery.RoleSpec) string {

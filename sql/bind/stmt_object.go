@@ -100,7 +100,7 @@ func (b *ddlBinder) alterObject(n *pgquery.Node, change func(*catalog.Object)) (
 	}
 	out := &DefineObject{*old}
 	change(&out.Object)
-	return out, checkEnum(&out.Object)
+	return out, checkType(&out.Object)
 }
 
 func (b *ddlBinder) renameObject(stmt *pgquery.RenameStmt) (*DefineObject, error) {

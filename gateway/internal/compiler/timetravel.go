@@ -121,6 +121,7 @@ func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when t
 		} else { // A query evaluates no expression of the table.
 			past.Columns, past.EnumConflict = meta.ColumnsWithEnums(t.Columns), err.Message
 		}
+		past.Columns = catalog.ColumnsWithDomains(past.Columns, meta.Object)
 		if err := c.requirePast(snap.Meta, t, schema); err != nil {
 			return nil, err
 		}

@@ -120,6 +120,13 @@ func (w Written) quotedBy(meta *metastore.MetaSnapshot, cause *sqlstate.Error) (
 	switch {
 	case inExpression(cause):
 		blamed(rowrules.InGenerated, t.Name, firstColumns(len(t.Columns)))
+		for at := range t.Columns {
+			for _, o := range t.Columns[at].Domains() {
+				for _, check := range o.Domain.Checks {
+					blamed(rowrules.InCheck, check.Name, []int{at})
+				}
+			}
+		}
 		for _, check := range t.Checks {
 			blamed(rowrules.InCheck, check.Name, t.Ordinals(check.Columns))
 		}

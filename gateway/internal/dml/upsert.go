@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/batchsize"
 	"skein/internal/indexkey"
+	"skein/internal/rowrules"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -57,7 +58,16 @@ func (c *change) upsertRows(ctx context.Context, b *sql.Insert, later bool) erro
 	if u.watch, err = c.watchKeys(c.changedByUpsert(b)); err != nil {
 		return err
 	}
-	generate := c.withGenerated(ctx, u.add)
+	domains, err := rowrules.NewDomains(c.state.Context(ctx), u.table, c.executor.budget)
+	if err != nil {
+		return err
+	}
+	generate := c.withGenerated(ctx, func(ctx context.Context, rows *columnar.Batch) error {
+		if err := domains.Check(ctx, rows); err != nil { // The writer does not see the rows that conflict.
+			return err
+		}
+		return u.add(ctx, rows)
+	})
 	add := func(_ context.Context, rows *columnar.Batch) error { return generate(rows) }
 	if err := c.query(ctx, b.Source, c.checked(ctx, b.Check, add)); err != nil {
 		return err

@@ -37,7 +37,7 @@ func columnDrops(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 			}
 		}
 		for _, c := range t.Columns {
-			if t.View == nil && slices.ContainsFunc(b.Objects, func(o *catalog.Object) bool { return c.Enum(o.ID) != nil }) {
+			if t.View == nil && slices.ContainsFunc(b.Objects, func(o *catalog.Object) bool { return c.Enum(o.ID) != nil || c.HasDomain(o.ID) }) {
 				actions = append(actions, "DROP COLUMN IF EXISTS "+sqllex.QuoteName(c.Name)+" CASCADE")
 			}
 		}
@@ -45,7 +45,7 @@ func columnDrops(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 			statements = append(statements, "ALTER TABLE "+sqllex.QuoteName(t.Schema, t.Name)+" "+strings.Join(actions, ", "))
 		}
 	}
-	return statements, nil
+	return append(statements, domainDrops(e.txns.Catalog(tx), b.Objects)...), nil
 }
 
 // dropWithColumns runs the result of columnDrops and then drop, in one transaction.
@@ -56,10 +56,15 @@ func dropWithColumns(ctx context.Context, tx *txn.Transaction, e *Executor, stat
 			if err != nil {
 				return err
 			}
-			if index, ok := st.Bound.Statement.(*bind.DropIndex); ok {
-				err = dropIndexes(ctx, tx, e, index)
-			} else {
-				err = alterTable(ctx, tx, e, st.Bound.Statement.(*bind.AlterTable))
+			switch b := st.Bound.Statement.(type) {
+			case *bind.DropIndex:
+				err = dropIndexes(ctx, tx, e, b)
+			case *bind.AlterDomain:
+				err = alterDomain(ctx, tx, e, b)
+			case *bind.DefineObject:
+				err = defineObject(ctx, tx, e, b)
+			default:
+				err = alterTable(ctx, tx, e, b.(*bind.AlterTable))
 			}
 			if err != nil {
 				return err

@@ -3,6 +3,7 @@ package statement
 import (
 	"context"
 
+	"skein/catalog"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
@@ -16,17 +17,38 @@ func init() {
 }
 
 func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DefineObject) error {
+	if err := checkNoMember(e.txns.Catalog(tx).Object(b.Object.ID)); err != nil {
+		return err
+	}
+	return storeObject(ctx, tx, e, metastore.DefineObject{Object: b.Object})
+}
+
+// checkObjectKind refuses a kind of object that the previous release cannot read.
+func checkObjectKind(e *Executor, o *catalog.Object) error {
+	switch {
+	case o.Domain != nil:
+		return requireGate(e, compat.Domains, "a domain")
+	case o.ExtensionName() != "":
+		return requireGate(e, compat.Extensions, "an extension")
+	case o.IsDefiner():
+		return requireGate(e, compat.SecurityDefiner, "SECURITY DEFINER")
+	}
+	return nil
+}
+
+// storeObject checks the caller's privileges, and completes and sends a request.
+func storeObject(ctx context.Context, tx *txn.Transaction, e *Executor, request metastore.DefineObject) error {
+	if err := checkObjectKind(e, &request.Object); err != nil {
+		return err
+	}
 	in, err := e.sessions.Scope(ctx, e.state, tx)
 	if err != nil {
 		return err
 	}
-	if b.Object.IsDefiner() {
-		if err := requireGate(e, compat.SecurityDefiner, "SECURITY DEFINER"); err != nil {
-			return err
-		}
+	if request.Object.Enum != nil {
+		request.Mirror = relabelingMirror(e, in, request.Object.ID)
 	}
-	request := metastore.DefineObject{Object: b.Object, Mirror: relabelingMirror(e, in, b.Object.ID)}
-	if f := b.Object.Function; f != nil && f.Quoted && !e.cluster.Current().Meta.Compatibility.Open(compat.DefinitionSettings) {
+	if f := request.Object.Function; f != nil && f.Quoted && !e.cluster.Current().Meta.Compatibility.Open(compat.DefinitionSettings) {
 		request.Object.Function = new(*f)
 		request.Object.Function.Quoted = false
 	}
@@ -47,6 +69,15 @@ func defineObject(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 }
 
 func dropObjects(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropObjects) error {
+	for _, o := range b.Objects {
+		if err := checkNoMember(o); err != nil {
+			return err
+		}
+	}
+	return removeObjects(ctx, tx, e, b)
+}
+
+func removeObjects(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.DropObjects) error {
 	request := metastore.DropRelations{IfExists: b.IfExists, Cascade: b.Cascade}
 	for _, o := range b.Objects {
 		if err := e.check(ctx, tx, func(a metastore.Access) error { return e.mayDrop(a, o.String(), o.Schema, o.ACL) }); err != nil {

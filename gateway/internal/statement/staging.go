@@ -155,6 +155,14 @@ func (e *Executor) stageObject(ctx context.Context, tx *txn.Transaction, r stagi
 		}
 		f.Params, f.Results, f.Body = v.Columns[:len(f.Params)], v.Columns[len(f.Params):], *v.View
 	}
+	if r.Object.Domain != nil {
+		r.Table = r.Object.DomainTable()
+		t, err := withCurrentIDs(snap.Meta, r)
+		if err != nil {
+			return err
+		}
+		r.Object = r.Object.WithDomainTable(t)
+	}
 	r.Object.ID = 0
 	return defineObject(ctx, tx, e, &bind.DefineObject{Object: *r.Object})
 }
@@ -196,6 +204,9 @@ func currentObject(meta *metastore.MetaSnapshot, r staging.Request, id catalog.O
 // withCurrentIDs returns a copy of the request's relation that refers to others by their ids in this cluster.
 func withCurrentIDs(meta *metastore.MetaSnapshot, r staging.Request) (_ *catalog.Table, err error) {
 	if r.Table, err = withCurrentEnums(meta, r); err != nil {
+		return nil, err
+	}
+	if err := useCurrentDomains(meta, r); err != nil {
 		return nil, err
 	}
 	if r.Table.Callers() != nil {

@@ -41,7 +41,7 @@ func NewPatch(ctx context.Context, table *catalog.Table, assigned []int) (*Patch
 		if c := &rules.Columns[at]; c.Generated != "" || slices.Contains(assigned, at) {
 			p.Changed = append(p.Changed, at)
 		} else {
-			c.Nullable, c.MaxLength, c.Declared = true, 0, catalog.Declared{}
+			c.Nullable, c.MaxLength, c.Declared, c.Domain = true, 0, catalog.Declared{}, nil
 		}
 	}
 	inputs, err := rowrules.GeneratedFrom(ctx, table)

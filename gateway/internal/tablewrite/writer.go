@@ -162,6 +162,7 @@ func (w *Writer) Write(ctx context.Context, b *columnar.Batch) error {
 		if w.rules, err = rowrules.New(w.opts.State.Context(ctx), w.table, w.cfg.Budget); err != nil {
 			return err
 		}
+		w.rules.OnlyAssigned(w.Assigns)
 	}
 	return w.rules.Apply(ctx, b, func(rows *columnar.Batch) error { return w.add(ctx, rows) })
 }

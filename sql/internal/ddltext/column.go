@@ -18,7 +18,9 @@ func formatColumn(c *catalog.Column) string {
 		return QuoteIdent(c.Name) + " " + serial + " NOT NULL"
 	}
 	out := QuoteIdent(c.Name) + " " + DeclaredType(c)
-	if leaf, _ := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT {
+	if leaf, _ := coltype.Leaf(c.Type); c.Domain != nil {
+		out = QuoteIdent(c.Name) + " " + c.Domain.QualifiedName()
+	} else if leaf.ID() == arrow.STRUCT {
 		out = QuoteIdent(c.Name) + " " + sqltype.FormatStruct(c.Type)
 	} else if coltype.IsEnum(leaf) {
 		out = QuoteIdent(c.Name) + " " + catalog.QualifiedTypeName(c.Type)
@@ -79,7 +81,7 @@ func ColumnType(c *catalog.Column) string {
 
 // serialType returns the serial type that declares a column, or "" if none does.
 func serialType(c *catalog.Column) string {
-	if c.Sequence == nil || c.Identity != "" || c.Nullable || !sqltype.IsInteger(c.Type) || c.Sequence.SequenceOptions != sqltype.PlainSequence(c.Type) {
+	if c.Sequence == nil || c.Domain != nil || c.Identity != "" || c.Nullable || !sqltype.IsInteger(c.Type) || c.Sequence.SequenceOptions != sqltype.PlainSequence(c.Type) {
 		return ""
 	}
 	return map[int]string{16: "smallserial", 32: "serial", 64: "bigserial"}[c.Sequence.Bits]

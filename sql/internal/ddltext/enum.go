@@ -7,8 +7,11 @@ import (
 	"skein/internal/base/sqllex"
 )
 
-// FormatCreateType returns the statement that creates an enum type.
+// FormatCreateType returns the statement that creates an enum type or a domain.
 func FormatCreateType(o *catalog.Object) string {
+	if o.Domain != nil {
+		return formatDomain(o)
+	}
 	labels := make([]string, len(o.Enum.Values))
 	for i, v := range o.Enum.Values {
 		labels[i] = sqllex.QuoteString(v.Label)

@@ -50,13 +50,13 @@ func bodyOf(o *catalog.Object, object func(catalog.ObjectID) *catalog.Object, ba
 	return edited(f.Body, edits)
 }
 
-func formatFunction(o *catalog.Object, body string, typeName func(arrow.DataType) string, defaultOf func(*catalog.Column) string) (text FunctionText) {
+func formatFunction(o *catalog.Object, body string, typeName func(catalog.Column) string, defaultOf func(*catalog.Column) string) (text FunctionText) {
 	f := o.Function
 	parameter := func(p catalog.Column) string {
 		if p.Name == "" {
-			return typeName(p.Type)
+			return typeName(p)
 		}
-		return sqllex.QuoteIfNeeded(p.Name) + " " + typeName(p.Type)
+		return sqllex.QuoteIfNeeded(p.Name) + " " + typeName(p)
 	}
 	var plain, full, results []string
 	for _, p := range f.Params {
@@ -67,7 +67,7 @@ func formatFunction(o *catalog.Object, body string, typeName func(arrow.DataType
 			plain, full = append(plain, "OUT "+parameter(r)), append(full, "OUT "+parameter(r))
 		}
 	}
-	switch text.Result = typeName(f.Results[0].Type); {
+	switch text.Result = typeName(f.Results[0]); {
 	case f.Set && f.Results[0].Name != "":
 		text.Result = "TABLE(" + strings.Join(results, ", ") + ")"
 	case f.Set:
@@ -110,16 +110,16 @@ func FormatSignature(o *catalog.Object) string {
 	}
 	var types []string
 	for _, p := range o.Function.Params {
-		types = append(types, functionType(p.Type))
+		types = append(types, functionType(p))
 	}
 	return o.QualifiedName() + "(" + strings.Join(types, ", ") + ")"
 }
 
-func functionType(dt arrow.DataType) string {
-	if leaf, _ := coltype.Leaf(dt); leaf.ID() == arrow.STRUCT {
-		return sqltype.FormatStruct(dt)
+func functionType(c catalog.Column) string {
+	if leaf, _ := coltype.Leaf(c.Type); leaf.ID() == arrow.STRUCT && c.Domain == nil {
+		return sqltype.FormatStruct(c.Type)
 	}
-	return catalog.FunctionTypeName(dt)
+	return c.SignatureType()
 }
 
 // edit replaces a part of a query.

@@ -14,6 +14,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/planner"
+	"skein/sql/internal/inline"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -86,7 +87,7 @@ func (p PostgreSQL) bareIn(view *catalog.View) func(*catalog.Table) bool {
 func (p PostgreSQL) Function(o *catalog.Object) FunctionText {
 	body := bodyOf(o, p.Object, unlessOwnPath(o, p.FindsObject))
 	query := withRules(querybind.Session{NumericRules: body.NumericRules}, currentQuery(body, p.Relation, unlessOwnPath(o, p.bareIn(body))))
-	return formatFunction(o, query, p.TypeName, p.Default)
+	return formatFunction(o, query, p.signatureType, p.Default)
 }
 
 // ForeignKey writes the clause that declares a foreign key.
@@ -118,6 +119,11 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	}
 	if value, ok := constantText(c, n); ok && !postgres {
 		return sqllex.QuoteString(value) + "::" + p.constantType(c)
+	}
+	if call := n.GetFuncCall(); call != nil && call.Args == nil && c.Calls != nil { // ORMs recognize generated keys by the bare name.
+		if o := c.Calls.Named[0]; o.ExtensionName() != "" && !inline.IsPostgresName(o.Name) && p.FindsObject(o) {
+			return o.Name + "()"
+		}
 	}
 	draws := false
 	for _, name := range querybind.SequenceNames(n) {

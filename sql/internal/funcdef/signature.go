@@ -34,13 +34,13 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 	if !n.ArgsUnspecified {
 		params, shown := make([]catalog.Column, len(n.Objargs)), make([]string, len(n.Objargs))
 		for i, arg := range n.Objargs {
-			if params[i].Type, err = b.valueType(arg.GetTypeName()); err != nil {
+			if params[i], err = b.valueType(arg.GetTypeName()); err != nil {
 				return nil, err
 			}
-			shown[i] = catalog.FunctionTypeName(params[i].Type)
+			shown[i] = params[i].SignatureType()
 		}
 		name += "(" + strings.Join(shown, ", ") + ")"
-		found = slices.DeleteFunc(found, func(o *catalog.Object) bool { return !catalog.SameTypes(o.Function.Params, params) })
+		found = slices.DeleteFunc(found, func(o *catalog.Object) bool { return !inline.SameParams(o.Function.Params, params) })
 	}
 	switch len(found) {
 	case 0:
@@ -52,19 +52,21 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 }
 
 // valueType resolves the type of a parameter or of one result.
-func (b Binder) valueType(t *pgquery.TypeName) (arrow.DataType, error) {
-	resolved, err := sqltype.Resolve(b.Reporter, t)
+func (b Binder) valueType(t *pgquery.TypeName) (c catalog.Column, _ error) {
+	resolved, err := sqltype.ResolveWithDomains(b.Reporter, t)
 	switch name := strings.Join(syntax.Strings(t.Names), "."); {
+	case resolved.Domain != nil && resolved.MaxLength > 0 && resolved.ID() == arrow.LIST:
+		return c, b.Unsupported(t.Location, "a domain over an array of texts with a length, in a signature,").WithHint("Take text[].")
 	case err == nil:
-		return inline.Unmodified(resolved.DataType), nil
+		return catalog.Column{Type: inline.Unmodified(resolved.DataType), Domain: resolved.Domain, Nullable: true}, nil
 	case t.PctType:
-		return nil, b.Unsupported(t.Location, "%%TYPE").WithHint("Write the type of the column.")
+		return c, b.Unsupported(t.Location, "%%TYPE").WithHint("Write the type of the column.")
 	case slices.Contains(pseudoTypes, name):
-		return nil, b.Unsupported(t.Location, "the pseudo-type %s", name)
+		return c, b.Unsupported(t.Location, "the pseudo-type %s", name)
 	case b.rowType(t) != nil:
-		return nil, b.Unsupported(t.Location, "a parameter of the row type %s", name).WithHint("Pass the columns.")
+		return c, b.Unsupported(t.Location, "a parameter of the row type %s", name).WithHint("Pass the columns.")
 	}
-	return nil, err
+	return c, err
 }
 
 // rowType returns the columns of the relation that a type names, or nil.
@@ -96,15 +98,15 @@ func (b Binder) signature(stmt *pgquery.CreateFunctionStmt, f *catalog.Function)
 	t := proto.CloneOf(stmt.ReturnType)
 	f.Set, t.Setof = t.Setof, false
 	record := syntax.Strings(t.Names)[len(t.Names)-1] == "record"
-	dt, err := b.valueType(t)
+	result, err := b.valueType(t)
 	switch {
 	case record && f.Results == nil:
 		return b.Unsupported(t.Location, "RETURNS record without OUT parameters").WithHint("Use RETURNS TABLE.")
-	case record && len(f.Results) > 1, err == nil && len(f.Results) == 1 && arrow.TypeEqual(dt, f.Results[0].Type):
+	case record && len(f.Results) > 1, err == nil && inline.SameParams(f.Results, []catalog.Column{result}):
 	case f.Results != nil:
 		return b.ErrorAt(sqlstate.InvalidFunction, t.Location, "the return type does not match the OUT parameters").WithHint("Omit RETURNS.")
 	case err == nil:
-		f.Results = []catalog.Column{{Type: dt, Nullable: true}}
+		f.Results = []catalog.Column{result}
 	default:
 		if f.Results = b.rowType(t); f.Results == nil {
 			return err
@@ -115,11 +117,12 @@ func (b Binder) signature(stmt *pgquery.CreateFunctionStmt, f *catalog.Function)
 
 // parameter adds a parameter to the inputs, the results or both.
 func (b Binder) parameter(p *pgquery.FunctionParameter, f *catalog.Function) error {
-	dt, err := b.valueType(p.ArgType)
+	c, err := b.valueType(p.ArgType)
 	if err != nil {
 		return err
 	}
-	c, location := catalog.Column{Name: p.Name, Type: dt, Nullable: true}, p.ArgType.Location
+	c.Name = p.Name
+	location := p.ArgType.Location
 	in := p.Mode != pgquery.FunctionParameterMode_FUNC_PARAM_OUT && p.Mode != pgquery.FunctionParameterMode_FUNC_PARAM_TABLE
 	out := !in || p.Mode == pgquery.FunctionParameterMode_FUNC_PARAM_INOUT
 	sameName := func(other catalog.Column) bool { return p.Name != "" && other.Name == p.Name }
@@ -155,7 +158,7 @@ func (b Binder) setDefault(c *catalog.Column, n *pgquery.Node) (err error) {
 	}
 	if c.Default, err = b.Definitions.Default(n, c); err == nil && sqltype.IsDecimal(c.Type) { // The default keeps its digits.
 		c.NumericRules = b.Session.NumericRules
-		c.Default, err = parse.FormatExpr(n)
+		c.Default, err = parse.FormatExpr(tabledef.WithoutOwnDomain(b.Reporter, n, c))
 	}
 	return err
 }

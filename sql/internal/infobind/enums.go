@@ -41,3 +41,15 @@ func (b *Binder) enumTypeOf(e planner.Expr, location int32) planner.Expr {
 	}
 	return nil
 }
+
+// domainTypeOf is pg_typeof for a column of a domain, or a cast to one. It returns nil for other expressions.
+func domainTypeOf(b *Binder, e planner.Expr, location int32) planner.Expr {
+	if o := b.types.Traits.Of(e).Domain; o != nil {
+		for _, n := range b.enumNames() {
+			if n.Type.ID == o.ID {
+				return b.At(&planner.Literal{Value: n.String(), DataType: catalog.Text}, location)
+			}
+		}
+	}
+	return nil
+}

@@ -31,11 +31,11 @@ func (b *Binder) signatureOID(text string, location int32) (*pgquery.Node, error
 	params := make([]catalog.Column, len(named.Objargs))
 	for i, n := range named.Objargs {
 		n.GetTypeName().Location = location
-		t, err := sqltype.Resolve(b.Reporter, n.GetTypeName())
+		t, err := sqltype.ResolveWithDomains(b.Reporter, n.GetTypeName())
 		if err != nil {
 			return nil, err
 		}
-		params[i].Type = inline.Unmodified(t.DataType)
+		params[i].Type, params[i].Domain = inline.Unmodified(t.DataType), t.Domain
 	}
 	name := append([]string{""}, syntax.Strings(named.Objname)...)
 	found, err := functions.ObjectsNamed(privilege.Function, name[len(name)-2], name[len(name)-1])
@@ -43,7 +43,7 @@ func (b *Binder) signatureOID(text string, location int32) (*pgquery.Node, error
 		return nil, b.WithLocation(err, location)
 	}
 	for _, o := range found {
-		if catalog.SameTypes(o.Function.Params, params) {
+		if inline.SameParams(o.Function.Params, params) {
 			return oidConstant(functions.FunctionOID(o), location), nil
 		}
 	}

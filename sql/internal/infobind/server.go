@@ -95,6 +95,9 @@ func constantly(value any) func(*Binder, []planner.Expr, int32) (planner.Expr, e
 // returns nil for other functions.
 func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (planner.Expr, error) {
 	if name == "pg_typeof" && len(args) == 1 {
+		if name := domainTypeOf(b, args[0], location); name != nil {
+			return name, nil
+		}
 		// For a Flight client, all character types are text.
 		if dt := args[0].Type(); pgtypes.IsAlias(dt) && (b.caller.PostgreSQL || !typecheck.IsVarchar(dt) && !pgtypes.IsCharacter(dt)) {
 			return b.At(&planner.Literal{Value: sqltype.AliasName(dt), DataType: catalog.Text}, location), nil
@@ -144,6 +147,9 @@ func (b *Binder) formatType(args []planner.Expr, location int32) (planner.Expr, 
 			precision := print(call("/", call("-", mod, number(4)), number(1<<16)))
 			scale := print(call("%", call("-", mod, number(4)), number(1<<16)))
 			parameters, given = call("||", call("||", precision, text(",")), scale), call(">=", mod, number(4))
+		case "time without time zone":
+			base, rest = "time", " without time zone"
+			parameters, given = print(mod), call(">=", mod, number(0))
 		case "timestamp without time zone", "timestamp with time zone":
 			// A column without a declared precision has the modifier 6.
 			base, rest = "timestamp", strings.TrimPrefix(t.Name, "timestamp")

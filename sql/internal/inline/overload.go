@@ -138,3 +138,8 @@ func (c Call) Results(types *typecheck.Checker, columns []planner.Expr) (_ []pla
 	}
 	return out, nil
 }
+
+// SameParams reports whether two lists of parameters have the same types and domains.
+func SameParams(a, b []catalog.Column) bool {
+	return catalog.SameTypes(a, b) && slices.EqualFunc(a, b, func(a, b catalog.Column) bool { return a.DomainID() == b.DomainID() })
+}

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/decorrelate"
@@ -61,6 +62,9 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables bin
 	b.Reporter, b.Env, b.Scalar, b.Resolver, b.Types, b.Build = report, scalar.Env, scalar, names, types, build
 
 	report.FindType = names.findType
+	if cluster := b.Env.Upgrade.Version; cluster != nil {
+		report.Open = func(gate compat.Gate) bool { return cluster.Compatibility().Open(gate) }
+	}
 	types.Now, types.Decimals.Rules = scalar.now, session.NumericRules
 	if session.PostgreSQL {
 		types.Aliases.References = scalar.info(&ExprContext{})

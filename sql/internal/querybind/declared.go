@@ -43,19 +43,34 @@ func DeclareColumns(b *Binder, columns []catalog.Column, fields []arrow.Field, n
 		switch from, cast := origins[i], computed[f.Name].GetTypeCast(); {
 		case from.Table != nil && computed[f.Name] == nil && sqltype.SameCharacters(f.Type, typecheck.ValueType(&from.Table.Columns[from.Column])):
 			c.MaxLength, c.Declared = from.Table.Columns[from.Column].MaxLength, from.Table.Columns[from.Column].Declared
+			c.Domain = from.Table.Columns[from.Column].Domain
+		case declareDomain(b, c, cast):
 		case !Declares(b):
 		case padded:
 			c.MaxLength, c.Declared.Text = length, catalog.Char
 		case !b.Session.PostgreSQL:
 		case cast != nil:
 			// Catalog types such as regclass are stored as other types.
-			if t, err := sqltype.Resolve(b.Reporter, cast.TypeName); err == nil && t.Declared.Text != catalog.Char && !t.RoundsIntervals() {
+			if t, err := sqltype.Resolve(b.Reporter, cast.TypeName); err == nil && t.Declared.Text != catalog.Char && (!t.RoundsIntervals() || t.IntervalField == "second") {
 				c.MaxLength, c.Declared = t.MaxLength, t.OfColumn()
 			}
 		case typecheck.IsVarchar(f.Type):
 			c.Declared.Text = catalog.Varchar
 		}
 	}
+}
+
+// declareDomain gives a column the domain of a cast, which may be nil, and reports whether it has done so.
+func declareDomain(b *Binder, c *catalog.Column, cast *pgquery.TypeCast) bool {
+	if cast == nil {
+		return false
+	}
+	o, _ := sqltype.FindDomain(b.Reporter, cast.TypeName) // The query is bound, so the name is valid.
+	if o == nil || !arrow.TypeEqual(c.Type, o.Domain.Base.Type) {
+		return false
+	}
+	c.Domain, c.MaxLength, c.Declared = o, o.Domain.Base.MaxLength, o.Domain.Base.Declared
+	return true
 }
 
 // isAggregated reports whether a column of n may be the result of an aggregate or a window function. Such a CHAR(n)

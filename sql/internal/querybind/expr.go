@@ -306,6 +306,9 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 	if e, err := b.info(c).ReferenceCast(t); e != nil || err != nil {
 		return e, err
 	}
+	if e, err := castToDomain(b, t, c); e != nil || err != nil {
+		return e, err
+	}
 	target, err := b.castTarget(t.TypeName, c)
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 
 	"skein/internal/aggregate"
 	"skein/planner"
+	"skein/sql/internal/extension"
 	"skein/sql/internal/funcbind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -90,7 +91,11 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if e, err := b.info(c).ServerCall(name, args, f.Location); e != nil || err != nil {
 		return e, err
 	}
-	return b.functions(c).Call(name, args, f.Location)
+	if extension.IsPrimitive(name) && b.names.inFunction() && b.names.view.call.Function.Extension != nil {
+		return b.types.CallInternal(name, args, f.Location)
+	}
+	e, err := b.functions(c).Call(name, args, f.Location)
+	return e, extension.Explain(name, err)
 }
 
 // functionName is the plain name of a function; the grammar's own calls are
@@ -105,7 +110,7 @@ func (b *ExprBinder) functionName(f *pgquery.FuncCall) (string, error) {
 		parts = parts[1:]
 	}
 	if len(parts) != 1 {
-		return "", b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s does not exist", strings.Join(parts, "."))
+		return "", extension.Explain(parts[len(parts)-1], b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s does not exist", strings.Join(parts, ".")))
 	}
 	if parts[0] == "position" {
 		// POSITION(a IN b) arrives with its arguments in strpos order.

@@ -132,6 +132,9 @@ func (b *Binder) recordType(defs []*pgquery.Node) (*arrow.StructType, error) {
 		if leaf, _ := coltype.Leaf(t.DataType); leaf.ID() == arrow.TIMESTAMP && t.Declared.Precise && t.Declared.Digits != 6 && b.FollowsPostgreSQL() {
 			return nil, b.Unsupported(def.Location, "timestamp(%d) in a column definition list", t.Declared.Digits).WithHint("Declare it as timestamp, and cast the column.")
 		}
+		if t.IntervalField == "" && sqltype.RoundsSeconds(t.DataType, t.Declared) {
+			return nil, b.Unsupported(def.Location, "time(%d) in a column definition list", t.Declared.Digits).WithHint("Declare it as time, and cast the column.")
+		}
 		fields = append(fields, arrow.Field{Name: def.Colname, Type: b.Types.Decimals.Declared(t).DataType, Nullable: true})
 	}
 	return arrow.StructOf(fields...), nil

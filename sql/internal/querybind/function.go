@@ -122,7 +122,7 @@ func (b *inliner) query(call *inline.Call, stmt *pgquery.SelectStmt) (*planner.P
 			return nil, err
 		}
 	}
-	p.Exprs, err = call.Results(b.Types, ir.Identity(p.Input).Exprs[:len(out.Fields)])
+	p.Exprs, err = resultsOf(b.Scalar, call, ir.Identity(p.Input).Exprs[:len(out.Fields)])
 	return p, err
 }
 
@@ -179,6 +179,9 @@ func (b *inliner) value(call inline.Call, c *ExprContext, location int32) (e pla
 	if guard := call.Guard(); guard != nil {
 		e = &planner.Case{Whens: []planner.When{{Cond: guard, Then: e}}, Else: &planner.Literal{DataType: e.Type()}, DataType: e.Type()}
 	}
+	if e, err = afterArgumentTests(b.Scalar, call, e); err != nil {
+		return nil, err
+	}
 	e = call.Substitute(e)
 	for _, failure := range failures {
 		e = planner.UnlessError(e, failure)
@@ -214,7 +217,7 @@ func (b *inliner) plainBody(call *inline.Call, stmt *pgquery.SelectStmt) (planne
 	if err != nil || len(c.aggregates.calls) > 0 || typecheck.HasSet(e) || planner.ContainsExpr(e, isWindow) {
 		return nil, err
 	}
-	results, err := call.Results(b.Types, []planner.Expr{e})
+	results, err := resultsOf(b.Scalar, call, []planner.Expr{e})
 	if err != nil {
 		return nil, err
 	}

@@ -77,6 +77,9 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 		} else {
 			call.Args[i], err = inline.Convert(b.Types, call.Args[i], p.Type, f.Location)
 		}
+		if err == nil && p.Domain != nil {
+			call.Args[i], err = domainArgument(b.Scalar, call.Function, call.Args[i], p.Domain, f.Location)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
+	"skein/sql/internal/sqltype"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -45,17 +46,22 @@ func (b *Resolver) FindObjects(kind privilege.Kind, name []string, location int3
 	return found, b.WithLocation(err, location)
 }
 
-// findType returns the enum type that a name means, or nil. A definition needs USAGE on it.
+// findType returns the enum type or the domain that a name means, or nil. A definition needs USAGE on it.
 func (b *Resolver) findType(name []string, location int32) (arrow.DataType, error) {
 	found, err := b.FindObjects(privilege.Type, name, location)
 	if len(found) == 0 {
 		return nil, err
 	}
 	switch b.Statement().Tree.GetNode().(type) {
-	case *pgquery.Node_CreateStmt, *pgquery.Node_AlterTableStmt, *pgquery.Node_CreateTableAsStmt, *pgquery.Node_ViewStmt, *pgquery.Node_CreateFunctionStmt:
+	case *pgquery.Node_CreateStmt, *pgquery.Node_AlterTableStmt, *pgquery.Node_CreateTableAsStmt, *pgquery.Node_ViewStmt, *pgquery.Node_CreateFunctionStmt,
+		*pgquery.Node_CreateDomainStmt:
 		err = b.Env.Relations.Objects.RequireObject(found[0], privilege.Usage, nil)
 	}
-	return found[0].EnumType(), cmp.Or(err, b.UseObject(found[0], location))
+	err = cmp.Or(err, b.UseObject(found[0], location))
+	if d := found[0].Domain; d != nil {
+		return sqltype.DomainType{DataType: d.Base.Type, Domain: found[0]}, err
+	}
+	return found[0].EnumType(), err
 }
 
 // UseObject records that the name at a location means an object. It checks EXECUTE on a function.

@@ -47,6 +47,14 @@ type traitRules struct {
 
 // derive records the traits of e, to which n is bound. Columns, subscripts and subqueries have theirs already.
 func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
+	if cast := n.GetTypeCast(); cast != nil && r.known[e].Domain != nil {
+		if r.known[e].Domain.Name == lastName(cast.TypeName.Names) {
+			return // See castToDomain.
+		}
+		base := r.known[e]
+		base.Domain = nil
+		r.known.Set(e, base)
+	}
 	leaf, _ := coltype.Leaf(e.Type())
 	if !sqltype.IsNumeric(leaf) && leaf.ID() != arrow.STRUCT && (!sqltype.IsText(leaf) || n.GetTypeCast() == nil) {
 		return
@@ -82,6 +90,7 @@ func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
 	case *pgquery.Node_RowExpr:
 		t = r.row(e)
 	}
+	t.Domain = nil
 	r.known.Set(e, t.Resolved(e.Type()))
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
 	"skein/sql/internal/syntax"
@@ -35,6 +36,8 @@ type Type struct {
 	IntervalDigits int    // of the seconds, if IntervalField is set
 	// Declared is what a column of the type records.
 	Declared catalog.Declared
+	// Domain is set if the other fields describe the base of a domain.
+	Domain *catalog.Object
 }
 
 // RoundsIntervals reports whether the type is an interval that does not keep microseconds, or
@@ -119,9 +122,12 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	name := parts[len(parts)-1]
 	system := len(parts) == 2 && parts[0] == "pg_catalog"
 	if r.FindType != nil && !system && (len(parts) > 1 || !IsBuiltIn(name)) {
-		switch dt, err := r.FindType(parts, t.Location); {
+		dt, err := r.FindType(parts, t.Location)
+		switch found, domain := dt.(DomainType); {
 		case err != nil:
 			return Type{}, r.WithLocation(err, t.Location)
+		case domain:
+			return Type{}, r.Unsupported(t.Location, "domain %s in this place", found.Domain.QualifiedName()).WithHint("Use its base type, and cast the value to the domain.")
 		case dt != nil && len(t.Typmods) > 0:
 			return Type{}, r.ErrorAt(sqlstate.SyntaxError, t.Location, "type %s takes no modifier", catalog.TypeName(dt))
 		case dt != nil:
@@ -183,6 +189,8 @@ func structOfFields(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 		case field.MaxLength > 0, field.RoundsIntervals(), coltype.HasEnum(field.DataType):
 			return Type{}, r.Unsupported(cast.TypeName.Location, "a struct field with a maximum length, interval fields or an enum type").
 				WithHint("Declare it as text or interval.")
+		case RoundsSeconds(field.DataType, field.Declared):
+			return Type{}, r.Unsupported(cast.TypeName.Location, "a struct field of type time(%d)", field.Declared.Digits).WithHint("Declare it as time.")
 		case !declarable(field.DataType, 1):
 			return Type{}, r.ErrorAt(sqlstate.ProgramLimitExceeded, location, "the type is nested more than %d levels deep", maxNesting)
 		}
@@ -245,18 +253,32 @@ func applyModifiers(r *syntax.Reporter, name string, dt arrow.DataType, mods []i
 			return Type{DataType: precise}, nil
 		}
 	case "time":
-		if len(mods) == 1 && mods[0] != 6 {
-			return Type{}, r.Unsupported(location, "time(%d), other than time(6),", mods[0])
-		}
 		if len(mods) == 1 {
-			return Type{DataType: dt, Declared: catalog.Declared{Precise: true, Digits: mods[0]}}, nil
+			return timeType(r, mods[0], location)
 		}
-		return Type{DataType: dt}, nil
 	}
 	if len(mods) > 0 {
 		return Type{}, r.ErrorAt(sqlstate.SyntaxError, location, "type %s takes no such modifier", name)
 	}
 	return Type{DataType: dt}, nil
+}
+
+// timeType returns TIME(p). As in PostgreSQL, a precision above 6 means 6.
+func timeType(r *syntax.Reporter, digits int, location int32) (Type, error) {
+	t := Type{DataType: catalog.Time, Declared: catalog.Declared{Precise: true, Digits: min(digits, 6)}}
+	switch {
+	case digits < 0:
+		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location, "the precision of type time must not be negative")
+	case digits == 6:
+		return t, nil
+	}
+	return t, syntax.RequireGate(r, compat.DeclaredTypes, location, "a time with a precision")
+}
+
+// RoundsSeconds reports whether a declared type is a TIME(p) or an INTERVAL(p) that does not keep microseconds, or an array of one.
+func RoundsSeconds(dt arrow.DataType, d catalog.Declared) bool {
+	leaf, _ := coltype.Leaf(dt)
+	return d.Precise && d.Digits < 6 && (leaf.ID() == arrow.TIME64 || leaf.ID() == catalog.Interval.ID())
 }
 
 func characterType(r *syntax.Reporter, name string, mods []int, location int32) (Type, error) {

@@ -7,6 +7,7 @@ import (
 	"github.com/agnivade/levenshtein"
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -21,6 +22,8 @@ type Reporter struct {
 	FindType func(name []string, location int32) (arrow.DataType, error)
 	// Inspect, unless nil, gets each expression that is given a location.
 	Inspect func(e planner.Expr, location int32)
+	// Open, unless nil, reports whether a gate of the cluster is open.
+	Open func(compat.Gate) bool
 	// OnNewForm, unless nil, is called by NoteNewForm.
 	OnNewForm func()
 
@@ -50,7 +53,7 @@ func (r *Reporter) Statement() *parse.Statement { return r.stmt }
 func (r *Reporter) Enter(stmt *parse.Statement) (leave func()) {
 	outer := *r
 	*r = *NewReporter(stmt)
-	r.FindType, r.Inspect, r.OnNewForm = outer.FindType, outer.Inspect, outer.OnNewForm
+	r.FindType, r.Inspect, r.OnNewForm, r.Open = outer.FindType, outer.Inspect, outer.OnNewForm, outer.Open
 	return func() {
 		outer.Entered = r.Notes
 		*r = outer
@@ -119,4 +122,13 @@ func (r *Reporter) NoteNewForm() {
 	if r.OnNewForm != nil {
 		r.OnNewForm()
 	}
+}
+
+// RequireGate refuses a feature while its gate is closed.
+func RequireGate(r *Reporter, gate compat.Gate, location int32, feature string) error {
+	if r.Open == nil || r.Open(gate) {
+		return nil
+	}
+	return r.ErrorAt(sqlstate.ObjectNotInState, location, "%s is not available while the cluster's upgrade is not finalized", feature).
+		WithHint("Run skein admin upgrade finalize.")
 }

@@ -89,7 +89,7 @@ func (a *alterer) fill(c *catalog.Column) error {
 		return a.columnError(sqlstate.StringTooLong, c.Name, "holds %d characters, but its default has %d", c.MaxLength, n).
 			WithHint("Shorten the default, or give the column a greater length.")
 	}
-	if c.Missing != "" { // the default is an expression
+	if validateDomain(a, c); c.Missing != "" || c.Domain != nil { // The default is an expression, or may be that of the domain.
 		c.Missing = sqltype.FormatLiteral(constant)
 		a.needs(ByDefinition)
 	}
@@ -190,7 +190,7 @@ func (a *alterer) setDefault(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err
 		return err
 	}
 	var d storedDefault
-	if cmd.Def != nil && !cmd.Def.GetAConst().GetIsnull() {
+	if cmd.Def != nil && (!cmd.Def.GetAConst().GetIsnull() || c.Domain != nil) { // NULL overrides the default of a domain.
 		d, err = a.defaultSQL(cmd.Def, c)
 	}
 	d.replace(c)

@@ -46,11 +46,12 @@ type AlterPlan struct {
 	// Past is set for RESTORE TABLE. The rewrite copies the rows of this historical table instead of the current rows.
 	Past *catalog.Table
 
-	unchecked []string             // names of the constraints that the rows of Past are exempt from
-	values    map[int]planner.Expr // of new and converted columns by id, over the old columns
-	notNull   []int                // ids of the columns to validate
-	checks    []string             // names of the constraints to validate
-	aging     *aging               // of the ttl's converted column, or nil
+	unchecked []string                // names of the constraints that the rows of Past are exempt from
+	values    map[int]planner.Expr    // of new and converted columns by id, over the old columns
+	notNull   []int                   // ids of the columns to validate
+	checks    []string                // names of the constraints to validate
+	domains   map[int]*catalog.Object // the constraints to validate, by column id
+	aging     *aging                  // of the ttl's converted column, or nil
 }
 
 // Validation is a query that must have no rows.
@@ -90,7 +91,7 @@ func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(
 	t.AssignColumnIDs()
 	a := &alterer{
 		creation: &creation{Binder: b, table: &t}, old: old, defaultOf: defaultOf,
-		plan: &AlterPlan{Table: &t, Restarts: map[catalog.SequenceID]int64{}, values: map[int]planner.Expr{}},
+		plan: &AlterPlan{Table: &t, Restarts: map[catalog.SequenceID]int64{}, values: map[int]planner.Expr{}, domains: map[int]*catalog.Object{}},
 	}
 	for _, action := range actions {
 		if err := a.apply(action); err != nil {
@@ -166,6 +167,7 @@ func (a *alterer) applyToColumn(action AlterAction) error {
 // constraints that stored rows need not satisfy.
 func (p *AlterPlan) Copy(locked *catalog.Table) *catalog.Table {
 	t := *p.Table
+	t.Columns = copiedColumns(p, locked)
 	t.Layout, t.WriteEpoch, t.Tablets, t.ForeignKeys, t.Lock = 0, 0, nil, nil, locked.Lock
 	t.Checks = slices.DeleteFunc(slices.Clone(t.Checks), func(c catalog.Check) bool { return c.NotValid || slices.Contains(p.unchecked, c.Name) })
 	t.Indexes = slices.DeleteFunc(slices.Clone(t.Indexes), func(x catalog.Index) bool { return x.NotValid })
@@ -217,6 +219,9 @@ func (p *AlterPlan) Validations(ctx context.Context, locked *catalog.Table) (lis
 	t := p.Table
 	rows, err := p.Rows(ctx, locked, t)
 	if err != nil {
+		return nil, err
+	}
+	if list, err = domainValidations(ctx, p, rows); err != nil {
 		return nil, err
 	}
 	refuse := func(violation planner.Expr, failure *sqlstate.Error) {

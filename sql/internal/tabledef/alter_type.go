@@ -18,10 +18,9 @@ import (
 )
 
 // setType is ALTER COLUMN TYPE. It rewrites the table unless all values stay as they are.
-func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
+func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err error) {
 	def, was := cmd.Def.GetColumnDef(), *c
-	to, err := sqltype.ResolveColumn(a.Reporter, def)
-	if err := cmp.Or(err, a.OnlyFields(def, "type_name", "raw_default", "coll_clause")); err != nil {
+	if err := cmp.Or(declareType(a.Binder, c, def), a.OnlyFields(def, "type_name", "raw_default", "coll_clause")); err != nil {
 		return err
 	}
 	switch readers, err := a.generatedFrom(c.Name); {
@@ -29,13 +28,15 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) error {
 		return err
 	case len(readers) > 0:
 		return a.Unsupported(def.Location, "changing the type of column %q, which generated column %q reads,", c.Name, readers[0])
-	case to.RoundsIntervals():
-		return a.Unsupported(def.TypeName.Location, "an interval with fields or a precision as a column type")
+	case c.Identity != "" && c.Domain != nil:
+		return a.columnError(sqlstate.InvalidParameter, c.Name, "is an identity column and cannot have a domain")
 	case a.old.ColumnByID(c.ID) < 0 || c.Generated == "" && a.plan.values[c.ID] != nil:
 		return a.Unsupported(def.Location, "giving column %q two types in one statement", c.Name)
 	}
-	c.Type, c.MaxLength, c.ArrowType = a.types.Decimals.Declared(to).DataType, to.MaxLength, ""
-	c.Declared = a.declaration(c.Name, def, to)
+	c.ArrowType = ""
+	if c.DomainID() != was.DomainID() {
+		validateDomain(a, c)
+	}
 	// The padding of CHAR(n) may matter to the expressions that read it.
 	repads := was.Declared.Text == catalog.Char && (a.old.HasRowExpressions() || slices.ContainsFunc(a.old.Indexes, catalog.Index.Computed)) &&
 		(c.Declared.Text != catalog.Char || c.MaxLength != was.MaxLength)
@@ -93,7 +94,7 @@ func (a *alterer) converted(was, c *catalog.Column, using *pgquery.Node) (planne
 	if err := a.selfContained(using, "USING"); err != nil {
 		return nil, err
 	}
-	value, err := a.scalar.ColumnValue(using, c, querybind.RowContext(a.old, "USING"))
+	value, err := a.scalar.ColumnValue(using, c, querybind.RowContext(a.old, querybind.UsingClause))
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +119,7 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 	}
 	constant, _ := value.(*planner.Literal)
 	switch {
-	case constant != nil && constant.Value == nil && c.Calls == nil:
+	case constant != nil && constant.Value == nil && c.Calls == nil && c.Domain == nil:
 		c.Default, c.WrittenDefault = "", ""
 		return nil
 	case !sqltype.Assignable(was.Type, c.Type):

@@ -70,7 +70,7 @@ func (b *Binder) checkCallable(o *catalog.Object, what string, immutable bool, l
 		used := b.lookup.Resolver.ObjectByID(id)
 		return used == nil || used.Function == nil
 	}) {
-		return b.Unsupported(location, "%s, which uses an enum type, in %s", o, what).WithHint("Write its expression in place of the call.")
+		return b.Unsupported(location, "%s, which uses an enum type or a domain, in %s", o, what).WithHint("Write its expression in place of the call.")
 	}
 	texts := []string{f.Body.Query}
 	for _, p := range f.Params {

@@ -111,15 +111,10 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 		c.table.Columns = append(c.table.Columns, column)
 		return c.columnConstraints(def, len(c.table.Columns)-1)
 	}
-	t, err := sqltype.ResolveColumn(c.Reporter, def)
-	if err != nil {
+	column := catalog.Column{Name: def.Colname, Nullable: true}
+	if err := declareType(c.Binder, &column, def); err != nil {
 		return err
 	}
-	if t.RoundsIntervals() {
-		return c.Unsupported(def.TypeName.Location, "an interval with fields or a precision as a column type")
-	}
-	c.table.Columns = append(c.table.Columns, catalog.Column{
-		Name: def.Colname, Type: c.types.Decimals.Declared(t).DataType, Nullable: true, MaxLength: t.MaxLength, Declared: c.declaration(def.Colname, def, t),
-	})
+	c.table.Columns = append(c.table.Columns, column)
 	return c.columnConstraints(def, len(c.table.Columns)-1)
 }

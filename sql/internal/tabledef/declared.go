@@ -1,6 +1,7 @@
 package tabledef
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/ir"
@@ -17,6 +19,26 @@ import (
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
+
+// declareType gives a column the type of its definition.
+func declareType(b *Binder, c *catalog.Column, def *pgquery.ColumnDef) error {
+	t, err := sqltype.ResolveWithDomains(b.Reporter, def.TypeName)
+	switch {
+	case err != nil:
+		return err
+	case t.RoundsIntervals() && t.IntervalField != "second": // Such fields change how COPY would have to read a text.
+		return b.Unsupported(def.TypeName.Location, "interval %s as a column type", t.Declared.Fields).WithHint("Declare it as interval, and cast the values.")
+	case t.RoundsIntervals():
+		err = syntax.RequireGate(b.Reporter, compat.DeclaredTypes, def.TypeName.Location, "an interval with a precision")
+	}
+	if c.Domain, c.MaxLength = t.Domain, t.MaxLength; t.Domain == nil {
+		c.Type, c.Declared = b.types.Decimals.Declared(t).DataType, b.declaration(c.Name, def, t)
+	} else {
+		c.Type, c.Declared = t.DataType, t.Domain.Domain.Base.Declared
+		c.Declared.Collation = cmp.Or(collationName(def.CollClause.GetCollname()), c.Declared.Collation)
+	}
+	return cmp.Or(err, sqltype.CheckCollation(b.Reporter, def.CollClause.GetCollname(), t.DataType, def.CollClause.GetLocation()))
+}
 
 // declaration returns what a column records of its definition, which has the type t. Until the
 // upgrade is finalized, that is nothing.

@@ -73,6 +73,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 	if err := b.selfContained(n, inDefault); err != nil {
 		return d, err
 	}
+	n = WithoutOwnDomain(b.Reporter, n, column)
 	if clock, written := b.clockDefault(n); clock != nil {
 		d, err = b.defaultSQL(clock, column)
 		d.written = written
@@ -277,7 +278,7 @@ func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (plann
 	})
 }
 
-// ChecksReadClock reports whether a check of a table calls now() or one of its relatives.
+// ChecksReadClock reports whether a check of a table, or of one of its domains, calls now() or one of its relatives.
 func ChecksReadClock(ctx context.Context, t *catalog.Table) (bool, error) {
 	for _, check := range t.Checks {
 		e, err := bindCheck(ctx, t, check, func(e planner.Expr) (planner.Expr, error) { return e, nil })
@@ -285,7 +286,7 @@ func ChecksReadClock(ctx context.Context, t *catalog.Table) (bool, error) {
 			return err == nil, err
 		}
 	}
-	return false, nil
+	return domainsReadClock(ctx, t)
 }
 
 // bindCheck binds the condition of a check, and passes it to finish. The clock is still a parameter there.

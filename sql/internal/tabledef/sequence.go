@@ -127,6 +127,9 @@ func (b *Binder) applyClauses(q *catalog.Sequence, given sequenceClauses) (resta
 
 // identity makes a column an identity column with a new sequence.
 func (c *creation) identity(column *catalog.Column, k *pgquery.Constraint) error {
+	if column.Domain != nil {
+		return c.ErrorAt(sqlstate.InvalidParameter, k.Location, "identity column %q cannot have a domain", column.Name).WithHint("Use smallint, integer or bigint.")
+	}
 	q := &catalog.Sequence{SequenceOptions: sqltype.PlainSequence(catalog.BigInt)}
 	given, err := c.sequenceClauses(k.Options, "sequence_name")
 	if err := cmp.Or(err, c.setSequenceType(&q.SequenceOptions, column.Type, k.Location)); err != nil {

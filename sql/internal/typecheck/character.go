@@ -74,7 +74,7 @@ func withoutTrailingSpaces(e planner.Expr) planner.Expr {
 // unchanged.
 func Fitted(e planner.Expr, c *catalog.Column) planner.Expr {
 	leaf, _ := coltype.Leaf(c.Type)
-	if t, ok := leaf.(*arrow.TimestampType); ok && c.Declared.Precise && c.Declared.Digits < unitPlaces(t) {
+	if t, ok := leaf.(*arrow.TimestampType); ok && c.Declared.Precise && c.Declared.Digits < unitPlaces(t) || sqltype.RoundsSeconds(c.Type, c.Declared) {
 		return roundElements(e, c.Declared.Digits)
 	}
 	if c.Declared.Text != catalog.Char || pgtypes.IsCharacter(e.Type()) {

@@ -34,19 +34,17 @@ func (c *Checker) roundedForCast(e planner.Expr, dt arrow.DataType, declared cat
 	return c.roundedTime(e, dt, declared)
 }
 
-// roundedTime prepares e for its conversion to dt, if that is a timestamp type or an array of one.
+// roundedTime prepares e for its conversion to dt, if that is a timestamp, a time, an interval or an array of one.
 // A declared precision holds under all value rules.
 func (c *Checker) roundedTime(e planner.Expr, dt arrow.DataType, declared catalog.Declared) (planner.Expr, error) {
 	leaf, _ := coltype.Leaf(dt)
-	t, ok := leaf.(*arrow.TimestampType)
-	if !ok {
+	places := declared.Digits
+	switch t, ok := leaf.(*arrow.TimestampType); {
+	case sqltype.RoundsSeconds(dt, declared), ok && declared.Precise && places < unitPlaces(t):
+	case !ok || t.Unit >= arrow.Microsecond || !c.mayRoundDifferently(e, dt) || !c.report.FollowsPostgreSQL():
 		return e, nil
-	}
-	places := unitPlaces(t)
-	if declared.Precise && declared.Digits < places {
-		places = declared.Digits
-	} else if t.Unit >= arrow.Microsecond || !c.mayRoundDifferently(e, dt) || !c.report.FollowsPostgreSQL() {
-		return e, nil
+	default:
+		places = unitPlaces(t)
 	}
 	exact, err := c.Convert(e, UnroundedType(dt))
 	if err != nil {
@@ -81,10 +79,14 @@ func (c *Checker) mayRoundDifferently(e planner.Expr, dt arrow.DataType) bool {
 	return err != nil || failed != nil || !planner.EqualExpr(plain, rounded)
 }
 
-// roundElements rounds a timestamp, or those of an array.
+// roundElements rounds a timestamp, a time or an interval, or those of an array.
 func roundElements(e planner.Expr, places int) planner.Expr {
 	if e.Type().ID() == arrow.LIST {
 		return mapElements(e, roundElements(elementOf(e), places))
+	}
+	if e.Type().ID() == catalog.Interval.ID() {
+		second := &planner.Literal{Value: "second", DataType: catalog.Text}
+		return &planner.Call{Func: "interval_fields", Args: []planner.Expr{e, second, IntegerLiteral(places)}, DataType: e.Type(), Null: e.Nullable()}
 	}
 	return &planner.Call{Func: casts.RoundTime, Args: []planner.Expr{e, IntegerLiteral(places)}, DataType: e.Type(), Null: e.Nullable()}
 }

@@ -25,6 +25,8 @@ type Traits struct {
 	Length int
 	// Fields has the traits of a struct's fields, or is nil.
 	Fields *[]Traits
+	// Domain is the domain of a column or a cast, or nil.
+	Domain *catalog.Object
 }
 
 // NumberKind says whether a value is an integer in DuckDB.
@@ -84,7 +86,7 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 
 // ColumnTraits returns the traits of a table's column.
 func ColumnTraits(c *catalog.Column) Traits {
-	t := Traits{Plain: c.Declared.Plain, Exact: true, Text: c.TextKind(), Length: c.MaxLength}
+	t := Traits{Plain: c.Declared.Plain, Exact: true, Text: c.TextKind(), Length: c.MaxLength, Domain: c.Domain}
 	leaf, _ := coltype.Leaf(c.Type)
 	if d, ok := leaf.(*arrow.Decimal128Type); ok && d.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise {
 		t.Plain = t.Plain || d.Scale == scalar.UnboundedScale
@@ -114,7 +116,7 @@ func (m TraitTable) Of(e planner.Expr) Traits {
 // Set records the traits of an expression, if they say something about its type, and returns the expression.
 func (m TraitTable) Set(e planner.Expr, t Traits) planner.Expr {
 	switch leaf, _ := coltype.Leaf(e.Type()); {
-	case sqltype.IsDecimal(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "",
+	case sqltype.IsDecimal(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "", t.Domain != nil,
 		sqltype.IsInteger(leaf) && t.Number == NonInteger, t.Number == AnyNumber && !IsUntyped(e):
 		m[e] = t
 	default:

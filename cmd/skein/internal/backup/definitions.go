@@ -144,7 +144,7 @@ func (r *restore) createTables(ctx context.Context) error {
 		t := record(placed)
 		t.Schema, t.Checks, t.View = r.staging(t.Schema), nil, nil
 		for i := range t.Columns { // The tablets need the room in the request.
-			t.Columns[i].Default, t.Columns[i].Missing, t.Columns[i].Calls = "", "", nil
+			t.Columns[i].Default, t.Columns[i].Missing, t.Columns[i].Calls, t.Columns[i].Domain = "", "", nil, nil
 		}
 		for _, from := range placed.Tablets {
 			t.Tablets = append(t.Tablets, catalog.Tablet{BucketLow: from.BucketLow, BucketHigh: from.BucketHigh, KeyLow: from.KeyLow, KeyHigh: from.KeyHigh})
@@ -172,7 +172,7 @@ func (r *restore) define(ctx context.Context) error {
 		}
 	}
 	r.toStaged = strings.NewReplacer(renames...)
-	early, later := called(slices.Concat(r.tables, r.views)...), []catalog.TableID(nil)
+	early, later := append(called(slices.Concat(r.tables, r.views)...), domainMembers(r.objects)...), []catalog.TableID(nil)
 	for _, id := range r.queries {
 		if !slices.Contains(early, id) {
 			later = append(later, id)

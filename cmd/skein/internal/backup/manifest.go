@@ -26,7 +26,7 @@ import (
 //   - Format 3 adds infinite intervals, functions in table definitions, row-level security, column grants, the search
 //     paths of functions, and the columns of lake tables in views and functions.
 //   - Format 4 adds declared types, written defaults, index options, deferrable constraints, and stored SQL with PostgreSQL's rules for values.
-//     It also adds SECURITY DEFINER, live defaults, NOINHERIT and VALID UNTIL.
+//     It also adds domains, extensions, SECURITY DEFINER, live defaults, NOINHERIT and VALID UNTIL.
 const format = 4
 
 // manifest describes one complete backup.
@@ -103,6 +103,9 @@ func formatOf(m *manifest, body []byte) int {
 	}
 	if slices.ContainsFunc(m.Catalog.Tables, (*catalog.Table).HasDeferrable) {
 		return 4
+	}
+	if slices.ContainsFunc(m.Catalog.Objects, func(o *catalog.Object) bool { return o.Domain != nil || o.ExtensionName() != "" }) {
+		return format
 	}
 	if slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.Link != nil }) {
 		return 3

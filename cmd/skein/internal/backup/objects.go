@@ -38,6 +38,9 @@ func definitionOf(c *metastore.MetaSnapshot, id catalog.TableID) (*catalog.View,
 	if o := c.Object(catalog.ObjectID(id)); o != nil && o.Function != nil {
 		return &o.Function.Body, slices.Concat(o.Function.Params, o.Function.Results)
 	}
+	if o := c.Object(catalog.ObjectID(id)); o != nil && o.Domain != nil {
+		return &catalog.View{}, o.DomainTable().Columns
+	}
 	return &catalog.View{}, nil
 }
 
@@ -54,6 +57,8 @@ func needs(c *metastore.MetaSnapshot, id catalog.TableID) (ids []catalog.TableID
 	}
 	if t := c.Relation(id); t != nil {
 		ids = append(ids, called(t)...)
+	} else if o := c.Object(catalog.ObjectID(id)); o != nil && o.Domain != nil {
+		ids = append(ids, called(o.DomainTable())...)
 	}
 	return ids
 }
@@ -111,6 +116,9 @@ func canSubstitute(existing, o *catalog.Object) bool {
 	if o.Function != nil {
 		return o.Function.BrokenBy(existing.Function) == ""
 	}
+	if o.Domain != nil || existing.Domain != nil {
+		return sameDomain(existing, o)
+	}
 	missing := o.Enum.Values // They must keep their order.
 	for _, v := range existing.Enum.Values {
 		if len(missing) > 0 && missing[0].Label == v.Label {
@@ -123,17 +131,23 @@ func canSubstitute(existing, o *catalog.Object) bool {
 // substitute returns the target's object that the restore uses instead of the backup's object o, or nil. A function
 // that is restored into another schema is always copied, so that it reads the restored tables.
 func (r *restore) substitute(o *catalog.Object) *catalog.Object {
+	for _, existing := range catalog.ExtensionMembers(r.target.Objects, o.ExtensionName()) { // A cluster has an extension once.
+		if existing.SameSignature(o) {
+			return existing
+		}
+	}
 	if creates, decided := r.creates[o.ID]; creates || !decided && len(r.Tables) == 0 {
 		return nil
 	}
 	if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); canSubstitute(existing, o) {
 		// Stored values and keys follow from the backup's definition.
-		if o.Function != nil && slices.Contains(called(r.manifest.Catalog.Tables...), catalog.TableID(o.ID)) && !o.Function.StandsFor(existing.Function) {
+		inDefinitions := slices.Concat(called(r.manifest.Catalog.Tables...), domainMembers(r.manifest.Catalog.Objects))
+		if o.Function != nil && slices.Contains(inDefinitions, catalog.TableID(o.ID)) && !o.Function.StandsFor(existing.Function) {
 			return nil
 		}
 		return existing
 	}
-	if existing := conflictingObject(r.target, o, o.Schema); o.Enum != nil && canSubstitute(existing, o) {
+	if existing := conflictingObject(r.target, o, o.Schema); o.Function == nil && canSubstitute(existing, o) {
 		return existing
 	}
 	return nil
@@ -142,7 +156,7 @@ func (r *restore) substitute(o *catalog.Object) *catalog.Object {
 // reconcile tries to resolve a conflict in which a member that stays in the target depends on a member that the backup
 // replaces. It may keep the needed type, or restore the dependent function too.
 func (r *restore) reconcile(stays, needed, by catalog.TableID) bool {
-	if o := r.source.Object(catalog.ObjectID(by)); o != nil && o.Enum != nil && !r.creates[o.ID] && canSubstitute(r.target.Object(catalog.ObjectID(needed)), o) {
+	if o := r.source.Object(catalog.ObjectID(by)); o != nil && o.Function == nil && !r.creates[o.ID] && canSubstitute(r.target.Object(catalog.ObjectID(needed)), o) {
 		r.creates[o.ID] = false
 		return true
 	}
@@ -168,6 +182,9 @@ func (r *restore) stagedObject(id catalog.ObjectID) *catalog.Object {
 	}
 	o.Function = &catalog.Function{Params: slices.Clone(o.Function.Params)}
 	for i, p := range o.Function.Params {
+		if p.Domain != nil {
+			o.Function.Params[i].Domain = r.stagedObject(p.Domain.ID)
+		}
 		o.Function.Params[i].Type = coltype.MapEnums(p.Type, func(t *coltype.EnumType) arrow.DataType {
 			staged := r.stagedObject(catalog.ObjectID(t.Object))
 			return coltype.NewEnum(t.Object, staged.Schema, staged.Name, t.Values)
@@ -191,7 +208,7 @@ func (r *restore) references(id catalog.TableID) staging.Request {
 	return request
 }
 
-// createTypes creates the staged types. A later plan cannot do without them.
+// createTypes creates the staged enum types. A later plan cannot do without them.
 func (r *restore) createTypes(ctx context.Context) error {
 	for _, o := range r.objects {
 		if o.Enum != nil {
@@ -207,7 +224,7 @@ func (r *restore) createTypes(ctx context.Context) error {
 // createObject creates a staged function or type with its comment, its owner and its grants.
 func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
 	stored, staged, request := r.source.Object(id), r.stagedObject(id), r.references(catalog.TableID(id))
-	request.Object = &catalog.Object{Schema: staged.Schema, Name: stored.Name, Comment: stored.Comment, Enum: stored.Enum}
+	request.Object = &catalog.Object{Schema: staged.Schema, Name: stored.Name, Comment: stored.Comment, Enum: stored.Enum, Domain: stored.Domain}
 	if stored.Function != nil {
 		request.Object.Function = new(*stored.Function)
 		request.Object.Function.Body = r.stagedQuery(stored.Function.Body)
@@ -231,7 +248,7 @@ func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
 	if err == nil {
 		return nil
 	}
-	if err = fmt.Errorf("defining %s: %w", stored, err); stored.Enum != nil || concernsAll(ctx, err) {
+	if err = fmt.Errorf("defining %s: %w", stored, err); stored.Function == nil || concernsAll(ctx, err) {
 		return err
 	}
 	return &relationError{catalog.TableID(id), err}

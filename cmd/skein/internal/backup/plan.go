@@ -135,7 +135,7 @@ func (r *restore) checkDependents(replacement map[catalog.TableID]catalog.TableI
 			case by == 0 || replacement[id] != 0:
 			case r.reconcile(id, needed, by):
 				return nil // The caller plans again.
-			case spared[id] && (o == nil || o.Enum == nil):
+			case spared[id] && (o == nil || o.Function != nil):
 				r.skipped[by] = fmt.Sprintf("it cannot be replaced, because the cluster's %s stays and depends on it", describedMember(r.target, id))
 			default:
 				dependents = append(dependents, memberName(r.target, id))

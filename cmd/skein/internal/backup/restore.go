@@ -292,9 +292,9 @@ func (r *restore) swap(ctx context.Context) error {
 	s := script{"BEGIN"}
 	var oldTables, oldTypes []string
 	var afterTables script
-	inTables := called(r.old...)
+	inTables := append(called(r.old...), domainMembers(r.oldObjects)...)
 	for _, o := range r.oldObjects {
-		if o.Enum != nil {
+		if o.Function == nil {
 			oldTypes = append(oldTypes, o.QualifiedName())
 		} else if slices.Contains(inTables, catalog.TableID(o.ID)) {
 			afterTables.add("DROP FUNCTION IF EXISTS %s CASCADE", bind.FormatSignature(o))

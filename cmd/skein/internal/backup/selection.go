@@ -22,7 +22,7 @@ type selection struct {
 	objects []*catalog.Object
 	// substitutes are the target's objects that are used instead of the backup's.
 	substitutes map[catalog.ObjectID]*catalog.Object
-	// queries are the views and functions, each after those that it needs.
+	// queries are the views, functions and domains, each after those that it needs.
 	queries []catalog.TableID
 	// sequences are the backup's own. See sequenceSchema.
 	sequences []*metastore.SequenceState
@@ -74,8 +74,11 @@ func (r *restore) selectObjects() (*selection, error) {
 			place(needed)
 		}
 		if object != nil {
-			if s.objects = append(s.objects, object); object.Function != nil {
+			if s.objects = append(s.objects, object); object.Enum == nil {
 				s.queries = append(s.queries, id)
+			}
+			for _, member := range catalog.ExtensionMembers(source.Objects, object.ExtensionName()) {
+				place(catalog.TableID(member.ID))
 			}
 			return
 		}

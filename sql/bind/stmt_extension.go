@@ -1,0 +1,101 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/sql/internal/extension"
+	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+func init() {
+	registerDDL(createExtension)
+	registerDDL(updateExtension)
+	registerDDL(moveExtension, pgquery.ObjectType_OBJECT_EXTENSION)
+	registerDDL(commentOnExtension, pgquery.ObjectType_OBJECT_EXTENSION)
+	registerDDL(dropExtensions, pgquery.ObjectType_OBJECT_EXTENSION)
+}
+
+// AvailableExtensions lists what CREATE EXTENSION can install.
+func AvailableExtensions() []catalog.Extension { return slices.Clone(extension.Available) }
+
+// CreateExtension creates the functions of an extension.
+type CreateExtension struct {
+	Name        string
+	Functions   []catalog.Object
+	IfNotExists bool
+}
+
+func (c *CreateExtension) substitute(*substitution) (Statement, error) { return c, nil }
+
+// AlterExtension changes the functions of an extension.
+type AlterExtension struct {
+	Name    string
+	Schema  string  // "" keeps it
+	Comment *string // nil keeps it
+}
+
+func (a *AlterExtension) substitute(*substitution) (Statement, error) { return a, nil }
+
+// DropExtensions drops the functions of extensions.
+type DropExtensions struct {
+	Names             []string
+	IfExists, Cascade bool
+}
+
+func (d *DropExtensions) substitute(*substitution) (Statement, error) { return d, nil }
+
+// availableExtension finds an extension in the version that the options name. It also returns their schema, or "".
+func availableExtension(b *ddlBinder, name string, options []*pgquery.Node) (x catalog.Extension, schema string, _ error) {
+	at := slices.IndexFunc(extension.Available, func(x catalog.Extension) bool { return x.Name == name })
+	if at < 0 {
+		return x, "", b.ErrorAt(sqlstate.FeatureNotSupported, -1, "extension %q is not available", name).
+			WithHint(`Skein has only "uuid-ossp", and gen_random_uuid of pgcrypto. Remove the statement, and what needs the extension.`)
+	}
+	x, given := extension.Available[at], map[string]string{}
+	for _, n := range options {
+		def := n.GetDefElem()
+		if _, twice := given[def.Defname]; twice {
+			return x, "", b.ErrorAt(sqlstate.SyntaxError, def.Location, "conflicting or redundant options")
+		}
+		given[def.Defname] = def.Arg.GetString_().GetSval()
+	}
+	if version, ok := given["new_version"]; ok && version != x.Version {
+		return x, "", b.ErrorAt(sqlstate.InvalidParameter, -1, "extension %q has no version %q", name, version).WithHint("Its only version is %s.", x.Version)
+	}
+	return x, given["schema"], nil
+}
+
+func createExtension(b *ddlBinder, stmt *pgquery.CreateExtensionStmt) (*CreateExtension, error) {
+	x, schema, err := availableExtension(b, stmt.Extname, stmt.Options)
+	if err != nil {
+		return nil, err
+	}
+	if schema = cmp.Or(schema, querybind.CurrentSchema(b.session)); catalog.ReservedSchema(schema) {
+		return nil, b.Unsupported(-1, "an extension in schema %q", schema).WithHint("Name another one, as in WITH SCHEMA public.")
+	}
+	return &CreateExtension{Name: x.Name, Functions: extension.Functions(x, schema), IfNotExists: stmt.IfNotExists}, nil
+}
+
+// updateExtension binds ALTER EXTENSION ... UPDATE. Each extension has one version.
+func updateExtension(b *ddlBinder, stmt *pgquery.AlterExtensionStmt) (*AlterExtension, error) {
+	_, _, err := availableExtension(b, stmt.Extname, stmt.Options)
+	return &AlterExtension{Name: stmt.Extname}, err
+}
+
+func moveExtension(_ *ddlBinder, stmt *pgquery.AlterObjectSchemaStmt) (*AlterExtension, error) {
+	return &AlterExtension{Name: stmt.Object.GetString_().GetSval(), Schema: stmt.Newschema}, nil
+}
+
+func commentOnExtension(_ *ddlBinder, stmt *pgquery.CommentStmt) (*AlterExtension, error) {
+	return &AlterExtension{Name: stmt.Object.GetString_().GetSval(), Comment: &stmt.Comment}, nil
+}
+
+func dropExtensions(_ *ddlBinder, stmt *pgquery.DropStmt) (*DropExtensions, error) {
+	return &DropExtensions{Names: syntax.Strings(stmt.Objects), IfExists: stmt.MissingOk, Cascade: stmt.Behavior == pgquery.DropBehavior_DROP_CASCADE}, nil
+}
