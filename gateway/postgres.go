@@ -27,6 +27,7 @@ func (g *Server) newPostgres() *pgserver.Server {
 // ServePostgres serves PostgreSQL's protocol on l until StopPostgres. If secure is not nil, logins
 // require TLS. It must have GetCertificate, and PostgresALPN as its protocol.
 func (g *Server) ServePostgres(l net.Listener, secure *tls.Config) error {
+	g.backends.Start()
 	return g.postgres.Serve(l, secure)
 }
 

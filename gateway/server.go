@@ -16,6 +16,7 @@ import (
 	"skein/gateway/auth"
 	"skein/gateway/internal/activity"
 	"skein/gateway/internal/admission"
+	"skein/gateway/internal/backend"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/constraint"
@@ -53,6 +54,7 @@ type Server struct {
 	ledger   *admission.Ledger
 	queries  *coordinator.Registry
 	sessions *sessionctx.Manager
+	backends *backend.Directory
 	commits  *twophase.Client
 	checker  *constraint.Checker
 	writes   *tablewrite.Client
@@ -103,8 +105,14 @@ func New(cfg Config) (*Server, error) {
 	g.txns = txn.New(txn.Config{Cluster: g.cluster, Commits: g.commits, Writes: g.writes, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
 	g.sessions = sessionctx.New(sessionctx.Config{Cluster: g.cluster, Transactions: g.txns, Logger: cfg.Logger, AuditLogger: cfg.AuditLogger, Store: session.Config{
 		Limit: cfg.MaxSessions, Idle: cfg.SessionIdle, Defaults: cfg.sessionDefaults(),
-		Ended: func(ended *session.Session) { g.service.ReleaseSession(ended) },
+		Ended: func(ended *session.Session) {
+			g.service.ReleaseSession(ended)
+			g.backends.Ended(ended)
+		},
 	}})
+	g.backends = backend.New(life, backend.Config{
+		Cluster: g.cluster, Sessions: g.sessions, Transactions: g.txns, Registry: g.queries, Background: &g.background, Logger: cfg.Logger,
+	})
 	if err := g.assemble(life); err != nil {
 		return nil, errors.Join(err, g.Close(context.Background()))
 	}
@@ -163,7 +171,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	g.activity = activity.NewRecorder(time.Now())
 	executor := statement.New(statement.Config{
-		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries,
+		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries, Backends: g.backends,
 		History: g.history, Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
 		Metrics:  statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
 		Catalogs: cfg.Catalogs, SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
@@ -171,7 +179,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	g.compiler.Searcher = executor.Search
 	g.engine = engine.New(engine.Config{
 		Auth: g.auth, Authenticate: cfg.Authenticate, Cluster: g.cluster, Sessions: g.sessions, Transactions: txns,
-		Compiler: g.compiler, Executor: executor, Loader: loader, Coordinator: coord,
+		Compiler: g.compiler, Executor: executor, Loader: loader, Coordinator: coord, Backends: g.backends,
 	})
 	feeds := feed.New(feed.Config{
 		Cluster: g.cluster, Compiler: g.compiler, Executor: executor, Background: &g.background,

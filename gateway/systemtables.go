@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"skein/catalog"
@@ -95,6 +96,9 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 	if system.ShowsSessions(t) {
 		s.addSessions(ctx, state)
 	}
+	if err := s.addOtherGateways(ctx, t, state); err != nil {
+		return nil, err
+	}
 	// pg_stats reveals column values, so it must use the current privileges and not the transaction's snapshot.
 	if state.PostgreSQL && t.Schema != system.Schema && t.Name != "pg_stats" && !system.ShowsPositions(t) {
 		state.Meta = cmp.Or(s.fixedCatalog(ctx), state.Meta)
@@ -164,7 +168,7 @@ func (s systemTables) state(ctx context.Context) *system.State {
 	return state
 }
 
-// addSessions adds the gateway's statements, connections and transactions, and what the session has prepared.
+// addSessions adds the gateway's statements and transactions, and what the session has prepared.
 func (s systemTables) addSessions(ctx context.Context, state *system.State) {
 	who := s.reader(ctx)
 	asking, _ := s.gw.sessions.Session(ctx)
@@ -182,7 +186,6 @@ func (s systemTables) addSessions(ctx context.Context, state *system.State) {
 	for _, q := range s.gw.queries.List() {
 		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started, PostgreSQL: q.OfPostgreSQL()})
 	}
-	state.Connections = func() []system.Connection { return s.gw.postgres.Activity(who) }
 	state.Recent = func() (list []system.RecentQuery) {
 		for _, q := range s.gw.queries.History.List(who) {
 			list = append(list, system.RecentQuery{
@@ -194,4 +197,17 @@ func (s systemTables) addSessions(ctx context.Context, state *system.State) {
 	for _, t := range s.gw.txns.List() {
 		state.Transactions = append(state.Transactions, system.Transaction(t))
 	}
+}
+
+// addOtherGateways adds what a table shows of all gateways' sessions.
+func (s systemTables) addOtherGateways(ctx context.Context, t *catalog.Table, state *system.State) (err error) {
+	switch {
+	case t.Name == system.LocksTable:
+		state.Locks, err = s.gw.backends.Locks(ctx)
+	case state.PostgreSQL && system.ShowsSessions(t) && strings.HasPrefix(t.Name, "pg_stat_"):
+		var list []system.Connection
+		list, err = s.gw.backends.Activity(ctx, s.reader(ctx))
+		state.Connections = func() []system.Connection { return list }
+	}
+	return err
 }

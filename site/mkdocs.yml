@@ -92,6 +92,7 @@ nav:
           - sql/dml.md
           - sql/transactions.md
           - sql/locks.md
+          - sql/advisory-locks.md
           - sql/undo.md
           - sql/changes.md
       - Definitions:
@@ -148,6 +149,7 @@ nav:
           - internals/mirror.md
       - Writes and storage:
           - internals/transactions.md
+          - internals/advisory-locks.md
           - internals/indexes.md
           - internals/forgetting.md
           - internals/time.md

@@ -13,6 +13,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tableset"
+	"skein/internal/peercall"
 	"skein/sqlstate"
 )
 
@@ -166,7 +167,7 @@ func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaRes
 	if err := s.auth.authorizeMeta(ctx, request); err != nil {
 		return nil, err
 	}
-	if command := request.GetCommand(); command == metastore.CallWatch || command == metastore.CallAwaitLeaders {
+	if command := request.GetCommand(); command == metastore.CallWatch || command == metastore.CallAwaitLeaders || command == peercall.Call {
 		if s.draining() {
 			return nil, errShuttingDown()
 		}
@@ -181,7 +182,13 @@ func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaRes
 		})
 		ctx = watching
 	}
-	body, err := s.cfg.Node.DoMeta(ctx, request.GetCommand(), request.GetBody())
+	var body []byte
+	var err error
+	if request.GetCommand() == peercall.Call {
+		body, err = s.gateways.Serve(ctx, request.GetBody())
+	} else {
+		body, err = s.cfg.Node.DoMeta(ctx, request.GetCommand(), request.GetBody())
+	}
 	s.auditOperator(ctx, request, err)
 	if err != nil {
 		return nil, err

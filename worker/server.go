@@ -13,6 +13,7 @@ import (
 
 	"skein/flightproto"
 	"skein/internal/base/cpusched"
+	"skein/internal/peercall"
 	"skein/sqlstate"
 	"skein/worker/internal/statuslog"
 )
@@ -28,6 +29,7 @@ type Server struct {
 	fragments *fragmentService
 	writes    *writeService
 	status    *statuslog.Log
+	gateways  *peercall.Hub
 	actions   []actionType
 	pool      *flightproto.Pool
 
@@ -51,14 +53,15 @@ func New(cfg Config) (*Server, error) {
 	cfg = cfg.withDefaults()
 	ctx, cancel := context.WithCancelCause(context.Background())
 	s := &Server{
-		cfg:     cfg,
-		status:  statuslog.New(),
-		auth:    &authorizer{authority: cfg.Authority, node: cfg.Node, now: cfg.Now},
-		pool:    flightproto.NewPool(cfg.DialOptions...),
-		ctx:     ctx,
-		cancel:  cancel,
-		idle:    make(chan struct{}),
-		closing: make(chan struct{}),
+		cfg:      cfg,
+		status:   statuslog.New(),
+		gateways: peercall.NewHub(),
+		auth:     &authorizer{authority: cfg.Authority, node: cfg.Node, now: cfg.Now},
+		pool:     flightproto.NewPool(cfg.DialOptions...),
+		ctx:      ctx,
+		cancel:   cancel,
+		idle:     make(chan struct{}),
+		closing:  make(chan struct{}),
 	}
 	env := serviceEnv{
 		node: cfg.Node, replicas: &localReplicas{node: cfg.Node, wait: cfg.MetadataWait}, auth: s.auth, pool: s.pool,

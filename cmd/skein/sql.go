@@ -72,6 +72,7 @@ func runSQL(cmd *cobra.Command, o *sqlOptions, stdin *os.File) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
+	defer c.EndSession()
 	script, interactive := o.commands, !given && o.file == "" && isTerminal(stdin)
 	if !given && !interactive {
 		if script, err = readScript(o.file, stdin); err != nil {

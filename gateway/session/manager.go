@@ -43,7 +43,7 @@ type Session struct {
 	ID   string // the id of its token, which is secret
 	Name string // a public name
 	User string // the owner
-	// ProcessID is the process id that a PostgreSQL client was given for its connection, or 0.
+	// ProcessID identifies the session to others. It is 0 until a Flight session has run a statement.
 	ProcessID atomic.Uint32
 	// Socket describes the connection of a PostgreSQL client, or is nil.
 	Socket atomic.Pointer[Socket]

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Connection is a PostgreSQL client of this gateway. What the reader may not see is zero.
+// Connection is a session of any gateway. What the reader may not see is zero.
 type Connection struct {
 	PID                uint32
 	User, Application  string
@@ -15,11 +15,13 @@ type Connection struct {
 	TLSVersion, Cipher string
 	State              string
 	Query              string // the last one
+	QueryID            string // of the running statement of a Flight session
+	WaitEvent          string // the type of the lock that it waits for, or ""
 
 	Started, TransactionStarted, QueryStarted, Changed time.Time
 }
 
-// fillActivity has a row for each PostgreSQL client, and one without a pid for each running Flight statement.
+// fillActivity has a row for each Connection, and one without a pid for each other running Flight statement.
 // A Flight session sees a row for each running statement instead, without its user.
 func fillActivity(s *State, r *rows) {
 	if !s.PostgreSQL {
@@ -30,7 +32,7 @@ func fillActivity(s *State, r *rows) {
 	}
 	list := connectionsOf(s)
 	for _, q := range s.Queries {
-		if !q.PostgreSQL {
+		if !q.PostgreSQL && !slices.ContainsFunc(list, func(c Connection) bool { return c.QueryID != "" && c.QueryID == q.ID }) {
 			list = append(list, Connection{User: q.User, State: "active", Query: q.Text, QueryStarted: q.Started, Changed: q.Started})
 		}
 	}
@@ -40,5 +42,8 @@ func fillActivity(s *State, r *rows) {
 			set("application_name", c.Application).set("client_addr", unlessZero(c.Host)).set("client_port", unlessZero(c.Port)).
 			set("backend_type", "client backend").set("backend_start", unlessZero(c.Started)).set("xact_start", unlessZero(c.TransactionStarted)).
 			set("query", c.Query).set("query_start", unlessZero(c.QueryStarted)).set("state", unlessZero(c.State)).set("state_change", unlessZero(c.Changed))
+		if c.WaitEvent != "" {
+			r.set("wait_event_type", "Lock").set("wait_event", c.WaitEvent)
+		}
 	}
 }

@@ -33,7 +33,7 @@ var fills = map[string]map[string]func(*State, *rows){
 		"pg_class": fillClass, "pg_collation": emptyInFlight(fillCollations), "pg_constraint": fillConstraint, "pg_cursors": fillCursors,
 		"pg_database": fillDatabase, "pg_db_role_setting": fillRoleSettings, "pg_default_acl": fillDefaultACLs, "pg_depend": fillDependencies,
 		"pg_description": fillDescription, "pg_enum": fillEnum, "pg_extension": fillExtensions, "pg_group": fillGroups,
-		"pg_index": fillIndex, "pg_indexes": fillIndexes, "pg_language": fillLanguages, "pg_matviews": fillMaterializedViews,
+		"pg_index": fillIndex, "pg_indexes": fillIndexes, "pg_language": fillLanguages, "pg_locks": fillLocks, "pg_matviews": fillMaterializedViews,
 		"pg_namespace": fillNamespace, "pg_opclass": fillOperatorClasses, "pg_opfamily": fillOperatorFamilies, "pg_policies": fillPolicies,
 		"pg_policy": fillPolicy, "pg_prepared_statements": fillPrepared, "pg_proc": fillProc, "pg_rewrite": fillRewrite,
 		"pg_roles": fillRoles, "pg_sequence": fillPgSequence, "pg_sequences": fillPgSequences, "pg_settings": fillSettings,

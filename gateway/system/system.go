@@ -42,6 +42,7 @@ type State struct {
 	Status       []*flightproto.WorkerStatus // of the reachable workers
 	Queries      []Query
 	Transactions []Transaction // the oldest first
+	Locks        []Lock        // only for LocksTable
 	Version      string        // of the server
 	User         string        // the calling user
 	// Role is the role whose privileges apply. "" is a superuser.

@@ -14,7 +14,7 @@ import (
 // YieldsName reports whether, in a Flight session, a user's table on the search path takes precedence over the system
 // table of the same name. Earlier releases lack these system tables, so users may have tables with their names.
 func YieldsName(name string) bool {
-	return slices.Contains([]string{"pg_timezone_names", "pg_timezone_abbrevs", "pg_policy", "pg_policies"}, name)
+	return slices.Contains([]string{"pg_timezone_names", "pg_timezone_abbrevs", "pg_policy", "pg_policies", LocksTable}, name)
 }
 
 // fillZoneNames gives each zone the offset that it has now.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -32,6 +33,7 @@ type Client struct {
 	sql      *flightsql.Client
 	addr     string
 	signedOn bool
+	served   atomic.Bool // the server has accepted a statement of Run
 
 	mu     sync.Mutex
 	others map[string]*Client // to workers, by URI
@@ -108,6 +110,7 @@ func (c *Client) run(ctx context.Context, statement string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.served.Store(true)
 	defer func() {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 		defer cancel()

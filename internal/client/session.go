@@ -7,6 +7,8 @@ import (
 	"io"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow/flight"
+
 	"skein/internal/base/sqllex"
 	"skein/sqlstate"
 )
@@ -56,4 +58,13 @@ func (c *Client) Ask(ctx context.Context, query string) (string, error) {
 		return "", fmt.Errorf("%s: %w", query, cmp.Or(err, io.ErrUnexpectedEOF))
 	}
 	return strings.Clone(batch.Column(0).ValueStr(0)), nil
+}
+
+// EndSession frees the locks and temporary tables of the statements of Run.
+func (c *Client) EndSession() {
+	if c.served.Load() {
+		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+		defer cancel()
+		_, _ = c.sql.CloseSession(ctx, &flight.CloseSessionRequest{}) // Otherwise the session expires.
+	}
 }

@@ -99,11 +99,12 @@ func NewLedger(limits Limits) *Ledger {
 	return &Ledger{Users: newSlots(limits), limits: limits, denied: make(map[string]uint64)}
 }
 
-// Permit is the reservation of an admitted plan.
+// Permit is the reservation of an admitted plan. It is safe for concurrent use.
 type Permit struct {
-	ledger *Ledger
-	cost   Cost
-	paused bool
+	ledger           *Ledger
+	cost             Cost
+	mu               sync.Mutex // is held during a wait in Resume
+	paused, released bool
 	// Waited is the time that the plan spent in the queue.
 	Waited time.Duration
 }
@@ -212,28 +213,37 @@ func (l *Ledger) admit() {
 // Pause frees the reservation until Resume. p may be nil. A Permit is not safe for concurrent use.
 func (p *Permit) Pause() {
 	if p != nil {
-		p.Release()
-		p.paused = true
+		p.free(false)
 	}
 }
 
 // Resume reserves the cost again after Pause. It waits and fails as Reserve does. p may be nil.
 func (p *Permit) Resume(ctx context.Context) error {
-	if p == nil || !p.paused {
+	if p == nil {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.paused || p.released {
 		return nil
 	}
 	again, err := p.ledger.Reserve(ctx, p.cost, false)
 	if err == nil {
-		*p = *again
+		p.cost, p.paused = again.cost, false
 	}
 	return err
 }
 
-// Release frees the reservation. Call it exactly once.
-func (p *Permit) Release() {
-	if p.paused {
+// Release frees the reservation.
+func (p *Permit) Release() { p.free(true) }
+
+func (p *Permit) free(released bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.released = p.released || released; p.paused {
 		return
 	}
+	p.paused = true
 	l := p.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -43,6 +43,29 @@ func (c *Client) addresses() []string {
 	return append(c.workers.order(list), silent...)
 }
 
+// Responsive lists the workers that answer pings, or all if none does.
+func (c *Client) Responsive() []string {
+	var list []string
+	for _, n := range c.Current().Meta.InUse() {
+		if c.Monitor.silence(n.FlightAddress) == 0 {
+			list = append(list, n.FlightAddress)
+		}
+	}
+	if list == nil {
+		return c.allAddresses()
+	}
+	return list
+}
+
+// InTurn returns at most one of Responsive, for MetaAt. Successive turns give different workers.
+func (c *Client) InTurn(turn uint32) []string {
+	list := c.Responsive()
+	if len(list) == 0 {
+		return nil
+	}
+	return list[turn%uint32(len(list)):][:1]
+}
+
 // Meta sends a command to the meta group, trying the workers in turn. A request
 // without an id gets one, so that the meta group runs it once. The error is ambiguous (see
 // retry.IsAmbiguous) if a worker may have applied the command.
@@ -53,7 +76,7 @@ func (c *Client) Meta(ctx context.Context, request metastore.Request, reply any)
 // MetaAt is Meta restricted to the given workers.
 func (c *Client) MetaAt(ctx context.Context, addresses []string, request metastore.Request, reply any) error {
 	command := request.Command()
-	body, err := json.Marshal(c.stamped(request))
+	body, err := json.Marshal(fenced(ctx, c.stamped(request)))
 	if err != nil {
 		return fmt.Errorf("encoding %s: %w", command, err)
 	}

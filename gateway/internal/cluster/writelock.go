@@ -40,7 +40,7 @@ func IsLocked(err error) bool { return errors.As(err, new(lockedError)) }
 // deadlock detector. It is nil outside a transaction, and for operations that never fail with Locked.
 type LockWaiter interface {
 	// WaitsFor names the holder of the lock, or is called with "" when the wait has ended.
-	WaitsFor(holder string)
+	WaitsFor(table catalog.TableID, holder string)
 	// ID is the Holder of its own locks.
 	ID() string
 }
@@ -49,7 +49,7 @@ type LockWaiter interface {
 // has expired, whose holder may have crashed.
 func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waiter LockWaiter, id catalog.TableID) error {
 	if waiter != nil {
-		defer waiter.WaitsFor("")
+		defer waiter.WaitsFor(0, "")
 	}
 	for began := time.Now(); ctx.Err() == nil; retry.Sleep(ctx, lockPoll) {
 		t, ok := c.Current().TableByID(id)
@@ -58,7 +58,7 @@ func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waite
 		}
 		state.Slot.Pause()
 		if waiter != nil {
-			waiter.WaitsFor(t.Lock.Holder)
+			waiter.WaitsFor(id, t.Lock.Holder)
 		}
 		if err := state.CheckLockTimeout(t, time.Since(began)); err != nil {
 			return err

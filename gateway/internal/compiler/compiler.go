@@ -238,7 +238,7 @@ func (c *Compiler) Optimize(ctx context.Context, state stmtstate.State, node pla
 	if err != nil {
 		return nil, fmt.Errorf("optimizing the plan: %w", err)
 	}
-	return root, nil
+	return root, CheckLockCalls(root, false)
 }
 
 // Planning runs f, which binds or plans a statement, under the session's statement

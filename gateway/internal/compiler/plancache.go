@@ -108,6 +108,9 @@ func (c *Compiler) open(ctx context.Context, state stmtstate.State, st *Statemen
 	if err != nil {
 		return nil, fmt.Errorf("optimizing the plan: %w", err)
 	}
+	if err := CheckLockCalls(root, false); err != nil {
+		return nil, err
+	}
 	o := &openPlan{root: root, valueDependent: planner.ParamsSteer(root), workers: snap.WorkerCount()}
 	for _, t := range coordinator.ScannedTables(root, nil) {
 		o.sizes = append(o.sizes, tableSize{t.ID, snap.TableSize(t.ID).Rows})

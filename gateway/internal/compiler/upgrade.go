@@ -7,8 +7,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/gateway/system"
 	"skein/internal/base/compat"
 	"skein/sql"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -36,6 +38,11 @@ func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []
 	session := c.in.Session
 	session.AsLastRelease = true
 	_, err := sql.BindIn(c.sources.statement.Context(ctx), s, session, c.compiler.catalog(c.in, c.sources), declared)
+	for _, named := range parse.FindAll[*pgquery.RangeVar](t) {
+		if found, ok := c.in.Find(c.snapshot(), named.Schemaname, named.Relname); ok && found.System && found.Name == system.LocksTable {
+			err = UndefinedTable(named.Schemaname, named.Relname)
+		}
+	}
 	if err == nil || !blamesStatement(err) {
 		return err
 	}

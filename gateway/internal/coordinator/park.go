@@ -6,10 +6,10 @@ import (
 	"skein/gateway/internal/stmtstate"
 )
 
-// park frees a statement's resources while it waits for its client: the plan's permit, the user's slot, and its count
+// Park frees a statement's resources while it waits for its client or a lock: the plan's permit, the user's slot, and its count
 // against the registry's limit. The statement stays listed. It must call resume before it continues, but not before it
 // ends. If resume fails, it may be called again.
-func (c *Coordinator) park(ctx context.Context, state stmtstate.State) (resume func() error) {
+func (c *Coordinator) Park(ctx context.Context, state stmtstate.State) (resume func() error) {
 	if !state.Running() {
 		return func() error { return nil }
 	}

@@ -81,7 +81,7 @@ func (s *Spool) Put(ctx context.Context, state stmtstate.State, b *columnar.Batc
 	for {
 		stored, idle, err := s.store(state, b)
 		if resume == nil && idle >= parkAfter && !s.whole { // After a stored batch, this lets waiting statements go first.
-			resume = s.owner.park(ctx, state)
+			resume = s.owner.Park(ctx, state)
 		}
 		if err == nil && !stored {
 			err = s.awaitReader(ctx, idle)

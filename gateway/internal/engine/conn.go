@@ -7,6 +7,7 @@ import (
 
 	"skein/gateway/auth"
 	"skein/gateway/internal/audit"
+	"skein/gateway/internal/backend"
 	"skein/gateway/internal/caller"
 	"skein/sqlstate"
 )
@@ -25,7 +26,8 @@ type Conn struct {
 	ctx     context.Context
 	check   func() error // fails if the user could not log in any more
 	close   func() error
-	running sync.WaitGroup // counts the calls
+	running sync.WaitGroup   // counts the calls
+	backend *backend.Backend // set by ConnectPostgres
 
 	mu     sync.Mutex
 	calls  context.Context // the parent of the running calls
@@ -109,14 +111,19 @@ func (c *Conn) Cancel() {
 	}
 }
 
+// Refuse fails the running calls and all later ones with cause.
+func (c *Conn) Refuse(cause error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	c.cancel(cause)
+}
+
 // Close cancels the running calls and waits for them. It then ends the session, and stops counting the connection
 // against its user's limit. The session's transaction is rolled back, and its temporary tables are dropped, in the
 // background. Close is idempotent.
 func (c *Conn) Close() error {
-	c.mu.Lock()
-	c.closed = true
-	c.cancel(sqlstate.New(sqlstate.QueryCanceled, "the client went away"))
-	c.mu.Unlock()
+	c.Refuse(sqlstate.New(sqlstate.QueryCanceled, "the client went away"))
 	c.running.Wait()
 	return c.close()
 }

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/auth"
+	"skein/gateway/internal/backend"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
@@ -23,6 +24,7 @@ type Config struct {
 	Auth         *auth.Authenticator      // checks passwords and counts connections
 	Cluster      *cluster.Client          // provides the metadata
 	Sessions     *sessionctx.Manager      // finds the session of a call
+	Backends     *backend.Directory       // lets other sessions find a connection
 	Transactions *txn.Manager             // finds transactions, and drains them
 	Compiler     *compiler.Compiler       // compiles SQL text
 	Executor     *statement.Executor      // runs statements
@@ -36,6 +38,7 @@ type Engine struct {
 	auth        *auth.Authenticator
 	cluster     *cluster.Client
 	sessions    *sessionctx.Manager
+	backends    *backend.Directory
 	txns        *txn.Manager
 	compiler    *compiler.Compiler
 	executor    *statement.Executor
@@ -48,7 +51,7 @@ type Engine struct {
 // New returns an Engine.
 func New(cfg Config) *Engine {
 	return &Engine{
-		auth: cfg.Auth, cluster: cfg.Cluster, sessions: cfg.Sessions, txns: cfg.Transactions,
+		auth: cfg.Auth, cluster: cfg.Cluster, sessions: cfg.Sessions, backends: cfg.Backends, txns: cfg.Transactions,
 		compiler: cfg.Compiler, executor: cfg.Executor, loader: cfg.Loader, coordinator: cfg.Coordinator,
 		authenticate: cfg.Authenticate,
 	}

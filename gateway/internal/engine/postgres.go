@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"skein/gateway/auth"
+	"skein/gateway/internal/backend"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
@@ -26,12 +27,18 @@ func (e *Engine) ConnectPostgres(ctx context.Context, id auth.Identity, host str
 		opened.Socket.Store(socket)
 		err = e.sessions.StartPostgreSQL(c.ctx, opened, parameters)
 	}
+	if err == nil {
+		c.backend, err = e.backends.Of(c.ctx, opened)
+	}
 	if err != nil {
 		e.executor.LogFault(c.ctx, err)
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
 }
+
+// Publish lets the sessions of all gateways list, cancel and terminate a connection.
+func (c *Conn) Publish(as backend.Connection) { c.backend.Attach(as) }
 
 // ReportedSettings returns the names and values for PostgreSQL's ParameterStatus messages, in a fixed order.
 func (e *Engine) ReportedSettings(ctx context.Context) ([][2]string, error) {

@@ -6,38 +6,31 @@ import (
 	"sync"
 	"time"
 
-	"skein/gateway/auth"
+	"skein/gateway/internal/backend"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/engine"
-	"skein/gateway/internal/sessionctx"
 	"skein/gateway/session"
 	"skein/gateway/system"
 )
 
-// maxShownQuery bounds the bytes that a connection keeps of its last statement.
-const maxShownQuery = 1024
-
 // activity is what pg_stat_activity shows of a connection. It is safe for concurrent use.
 type activity struct {
-	mu      sync.Mutex
-	account string
-	shown   system.Connection
+	mu    sync.Mutex
+	shown system.Connection
 }
 
-func (a *activity) open(id auth.Identity, processID uint32, socket *session.Socket) {
+func (a *activity) open(socket *session.Socket) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	id.User = cmp.Or(id.User, sessionctx.AnonymousUser)
-	a.account = id.Account()
-	a.shown = system.Connection{PID: processID, User: id.User, Started: time.Now()}
+	a.shown = system.Connection{Started: time.Now()}
 	a.shown.Host, a.shown.Port, a.shown.TLSVersion, a.shown.Cipher = socket.ClientAddress, socket.ClientPort, socket.TLSVersion, socket.Cipher
 }
 
 // run records that a statement begins or resumes.
 func (a *activity) run(st *compiler.Statement) {
 	text := cmp.Or(st.Redacted, st.Text)
-	if len(text) > maxShownQuery {
-		text = strings.Clone(strings.ToValidUTF8(text[:maxShownQuery], ""))
+	if len(text) > backend.MaxShownQuery {
+		text = strings.Clone(strings.ToValidUTF8(text[:backend.MaxShownQuery], ""))
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -65,21 +58,9 @@ func (a *activity) endRequest(status engine.Status, settings [][2]string) {
 	}
 }
 
-// Activity lists the clients that have logged in. Only a superuser sees the details of other users' connections.
-func (s *Server) Activity(reader auth.Identity) (list []system.Connection) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, c := range s.clients {
-		if c.session == nil {
-			continue
-		}
-		c.activity.mu.Lock()
-		shown, account := c.activity.shown, c.activity.account
-		c.activity.mu.Unlock()
-		if !reader.Superuser && account != reader.Account() {
-			shown = system.Connection{PID: shown.PID, User: shown.User, Application: shown.Application, Query: "<insufficient privilege>"}
-		}
-		list = append(list, shown)
-	}
-	return list
+// Describe implements backend.Connection.
+func (c *client) Describe() system.Connection {
+	c.activity.mu.Lock()
+	defer c.activity.mu.Unlock()
+	return c.activity.shown
 }

@@ -1,10 +1,13 @@
 package pgserver
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/subtle"
 	"encoding/binary"
+	"errors"
 	"math"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 )
@@ -41,4 +44,22 @@ func (s *Server) cancel(body []byte, host string) {
 		return
 	}
 	c.session.Cancel()
+}
+
+// Cancel implements backend.Connection.
+func (c *client) Cancel() { c.session.Cancel() }
+
+// Terminate implements backend.Connection.
+func (c *client) Terminate(cause error) {
+	c.end(cause)
+	c.session.Refuse(cause)
+	_ = c.socket.SetReadDeadline(time.Now()) // It fails only for a closed socket.
+}
+
+// termination returns the cause of Terminate, or nil.
+func (c *client) termination() error {
+	if cause := context.Cause(c.life); !errors.Is(cause, context.Canceled) {
+		return cause
+	}
+	return nil
 }

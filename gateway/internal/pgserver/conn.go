@@ -6,10 +6,12 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"skein/gateway/internal/backend"
 	"skein/gateway/internal/engine"
 	"skein/internal/base/notice"
 	"skein/sqlstate"
@@ -187,7 +189,7 @@ func (c *conn) call(f func(context.Context) error) error {
 	if err = c.engine.Report(ctx, f(ctx)); err == nil {
 		return nil
 	}
-	if fatal := cmp.Or(c.broken, c.out.err, c.in.failure()); fatal != nil {
+	if fatal := cmp.Or(c.termination(), c.broken, c.out.err, c.in.failure()); fatal != nil {
 		return fatal
 	}
 	c.engine.Fail(context.WithoutCancel(ctx), err)
@@ -205,12 +207,18 @@ func (c *conn) endImplicit(ctx context.Context) error {
 	return c.withNotices(ctx, c.engine.EndImplicit)
 }
 
+const generalWarning sqlstate.Code = "01000"
+
 // withNotices runs f, and sends its notices.
 func (c *conn) withNotices(ctx context.Context, f func(context.Context) error) error {
 	var notices notice.List
 	err := f(notice.With(ctx, &notices))
 	for _, text := range notices.All() {
-		c.notify(ctx, "NOTICE", sqlstate.New(successfulCompletion, "%s", text))
+		if text, warns := strings.CutPrefix(text, backend.WarningPrefix); warns {
+			c.notify(ctx, "WARNING", sqlstate.New(generalWarning, "%s", text))
+		} else {
+			c.notify(ctx, "NOTICE", sqlstate.New(successfulCompletion, "%s", text))
+		}
 	}
 	return err
 }

@@ -25,7 +25,7 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 // output collects the messages for a client. Its first error is final.
 type output struct {
 	socket net.Conn
-	life   context.Context // the Server's
+	life   context.Context // the client's
 	buf    []byte          // whole messages
 	pooled *[]byte         // where buf came from, or nil
 	err    error

@@ -1,6 +1,7 @@
 package pgserver
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"crypto/tls"
@@ -80,7 +81,8 @@ type client struct {
 
 	processID uint32
 	secret    []byte
-	life      context.Context // the Server's
+	life      context.Context // ends with the Server's, or by Terminate
+	end       context.CancelCauseFunc
 	idle      atomic.Bool
 	activity  activity
 }
@@ -148,7 +150,9 @@ func (s *Server) admit(socket net.Conn, secure *tls.Config) {
 
 // handle serves a connection from its first byte to its end.
 func (s *Server) handle(socket net.Conn, secure *tls.Config, place *list.Element) {
-	c := &client{socket: socket, life: s.life}
+	c := &client{socket: socket}
+	c.life, c.end = context.WithCancelCause(s.life)
+	defer c.end(nil)
 	err := s.recovering(func() error {
 		if err := s.open(c, secure); err != nil || c.session == nil {
 			return err
@@ -158,8 +162,8 @@ func (s *Server) handle(socket net.Conn, secure *tls.Config, place *list.Element
 		s.mu.Unlock()
 		return s.serve(c)
 	})
-	if err != nil && c.session != nil && s.life.Err() != nil {
-		err = errShutdown
+	if err != nil && c.session != nil && c.life.Err() != nil {
+		err = cmp.Or[error](c.termination(), errShutdown)
 	}
 	if c.session != nil { // Close the session first, so that a client that reconnects at once is within its limits.
 		if err := s.recovering(c.session.Close); err != nil {

@@ -102,10 +102,11 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 	if err != nil {
 		return err
 	}
-	c.activity.open(id, c.processID, socket)
+	c.activity.open(socket)
 	s.mu.Lock()
 	c.session = session
 	s.mu.Unlock()
+	session.Publish(c)
 	if err := send(c.socket, &pgproto3.AuthenticationOk{}, &pgproto3.BackendKeyData{ProcessID: c.processID, SecretKey: c.secret}); err != nil {
 		return err
 	}

@@ -64,6 +64,9 @@ func (m *Manager) Run(ctx context.Context) { m.cleaner.run(ctx, m.store, m.idle)
 // Close drops the temporary tables of all sessions. Call it after Run has returned.
 func (m *Manager) Close(ctx context.Context) { m.cleaner.close(ctx) }
 
+// Terminate ends a session against its client's will. The client's next call reports that.
+func (m *Manager) Terminate(s *session.Session) { m.store.Close(s) }
+
 // Count returns the number of open sessions.
 func (m *Manager) Count() int { return m.store.Count() }
 
@@ -85,7 +88,7 @@ func (m *Manager) Session(ctx context.Context) (*session.Session, error) {
 		return found, nil
 	}
 	return nil, sqlstate.New(sqlstate.SessionExpired, "the session has ended: it was closed, idle for longer than %s, or of another gateway", m.idle).
-		WithHint("Its settings and temporary tables are gone, and the next statement begins a new session. A proxy must send all calls of a connection to one gateway.")
+		WithHint("Its settings and temporary tables are gone with its advisory locks, and the next statement begins a new session. A proxy must send all calls of a connection to one gateway.")
 }
 
 // Require returns the call's session, or creates one. If the client sent no token, it fails, and names why in the

@@ -6,6 +6,7 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/stmtstate"
+	"skein/internal/base/notice"
 )
 
 // Complete runs a query to its end, and returns a query with the buffered rows. Fetching those repeats no side effect.
@@ -14,9 +15,14 @@ func (e *Executor) Complete(ctx context.Context, q *Query) (*Query, error) {
 	spool := e.coordinator.NewSpool(q.stmt.Schema(), true)
 	done := &Query{ID: q.ID, Text: q.Text, script: q.script, source: spooledRows{spool}}
 	q.script, q.unsent = nil, true // The caller adds the outcome of a script to an error.
-	if err := e.Fetch(ctx, q.ID, q, &storingWriter{to: done, spool: spool}); err != nil {
+	var raised notice.List
+	if err := e.Fetch(notice.With(ctx, &raised), q.ID, q, &storingWriter{to: done, spool: spool}); err != nil {
 		done.Close()
 		return nil, err
+	}
+	if texts := raised.All(); len(texts) > 0 {
+		notice.From(ctx).Add(texts...)
+		done.Schema = q.stmt.EncodedSchemaWith(append(notice.Of(done.Schema.Stream.Schema()), texts...))
 	}
 	return done, nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/gateway/auth"
+	"skein/gateway/internal/backend"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
@@ -27,6 +28,7 @@ import (
 type Config struct {
 	Cluster      *cluster.Client          // reaches the workers and the meta group
 	Sessions     *sessionctx.Manager      // finds the session of a call
+	Backends     *backend.Directory       // has the advisory locks, and reaches other sessions
 	Compiler     *compiler.Compiler       // plans queries and resolves table names
 	Coordinator  *coordinator.Coordinator // runs queries
 	Registry     *coordinator.Registry    // lists the running statements
@@ -52,6 +54,7 @@ type Executor struct {
 
 	cluster     *cluster.Client
 	sessions    *sessionctx.Manager
+	backends    *backend.Directory
 	compiler    *compiler.Compiler
 	coordinator *coordinator.Coordinator
 	queries     *coordinator.Registry
@@ -73,7 +76,7 @@ type Executor struct {
 // New returns an Executor.
 func New(cfg Config) *Executor {
 	return &Executor{
-		cluster: cfg.Cluster, sessions: cfg.Sessions, compiler: cfg.Compiler, coordinator: cfg.Coordinator,
+		cluster: cfg.Cluster, sessions: cfg.Sessions, backends: cfg.Backends, compiler: cfg.Compiler, coordinator: cfg.Coordinator,
 		queries: cfg.Registry, history: cfg.History, txns: cfg.Transactions, ddl: cfg.DDL, dml: cfg.DML,
 		sequences: sequence.New(cfg.Cluster, cfg.Sessions, cfg.Compiler), procedures: cfg.Procedures,
 		auth: cfg.Auth, files: cfg.Files, catalogs: cfg.Catalogs,

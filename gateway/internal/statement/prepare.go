@@ -58,6 +58,13 @@ func discardState(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 		return nil
 	}
 	s.CloseCursors()
+	own, err := e.backends.Of(ctx, s)
+	if err == nil {
+		err = own.Locks.UnlockAll(ctx)
+	}
+	if err != nil {
+		return err
+	}
 	_, err = e.sessions.Change(ctx, tx, s, sessionctx.Change{Name: "role"})
 	return cmp.Or(err, s.Deallocate(""), e.sessions.ResetAll(ctx, tx, s))
 }

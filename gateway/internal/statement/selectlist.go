@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/flightproto"
+	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/planner"
 	"skein/sql/bind"
@@ -71,7 +72,7 @@ func deferSelectList(ctx context.Context, e *Executor, q *Query) error {
 	}
 	projections, rest := splitEffects(bound.(*bind.Query).Node)
 	if rest == nil {
-		return nil
+		return compiler.CheckLockCalls(q.jobs()[0].Root, true)
 	}
 	list := &selectList{input: rest.Schema(), projections: make([][]*exec.Evaluator, len(projections))}
 	for i, p := range projections {

@@ -128,8 +128,15 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	}
 	ctx, release := e.sequences.Begin(ctx, &e.state, t)
 	defer release()
-	config := &statementSettings{sessions: e.sessions, settings: settings}
-	ctx = sessionfn.WithSource(ctx, config)
+	calls := &sessionCalls{statementSettings: statementSettings{sessions: e.sessions, settings: settings}, e: e}
+	if !how.autocommit {
+		calls.tx = t
+	}
+	if err := calls.enter(ctx, in); err != nil {
+		return err
+	}
+	defer calls.leave()
+	ctx, e.state.PID = cluster.WithFence(sessionfn.WithSource(ctx, calls), calls), calls.pid()
 	if t != nil {
 		t.SetIdleCeiling(settings.UserLimits().IdleInTransaction)
 	}
@@ -162,8 +169,8 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	default:
 		err = t.Run(ctx, settings.IdleInTransaction, func(ctx context.Context) error { return f(ctx, t, e) })
 	}
-	if err != nil {
-		config.undo(ctx, t)
+	if err = cmp.Or(err, calls.checkRetry()); err != nil {
+		calls.undo(ctx, t)
 	}
 	return coordinator.NameLimit(settings.UserLimits(), retry.Cause(ctx, err))
 }

@@ -20,6 +20,8 @@ import (
 type State struct {
 	// ID is the statement's id in the coordinator's registry. It is empty until the statement runs.
 	ID string
+	// PID is the process id of its session, or 0.
+	PID uint32
 	// Settings are the session's settings at the start of the statement, or nil.
 	Settings *session.Settings
 	// Rules says which of the planner's optional rewrites are enabled.

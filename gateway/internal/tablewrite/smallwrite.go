@@ -7,6 +7,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/twophase"
 )
@@ -108,7 +109,7 @@ func (w *Writer) sendHeldOnce(ctx context.Context, since uint64) error {
 		}
 	}
 	parts := w.partsWith(func(*writePart) bool { return true })
-	w.autoCommit = len(parts) == 1 && !w.grouped && w.pending.Empty()
+	w.autoCommit = len(parts) == 1 && !w.grouped && w.pending.Empty() && cluster.FenceOf(ctx) == nil
 	if mayInline(w, rows) {
 		if done, err := inline(ctx, w, parts, receivers, rows); done {
 			return err

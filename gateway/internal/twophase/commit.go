@@ -89,7 +89,8 @@ type Commit struct {
 
 	timestamp uint64 // lower bound of the commit timestamp
 	permit    cluster.Permit
-	envelope  []byte // of all steps
+	fence     cluster.Fence // of a session with advisory locks, or nil
+	envelope  []byte        // of all steps
 }
 
 // Commit runs all phases. After an error for which MustAbort holds, the caller aborts the participants.
@@ -100,6 +101,7 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 	if t.envelope, err = c.cluster.Signer.SignFor(ctx, t.ID, t.inlineTables()); err != nil {
 		return err
 	}
+	t.fence = cluster.FenceOf(ctx)
 	if err := c.prepare(ctx, t); err != nil {
 		return retry.Cause(ctx, err)
 	}
@@ -157,7 +159,7 @@ func (t *Commit) primary() catalog.TabletID {
 }
 
 func (t *Commit) prepares() bool {
-	return len(t.Participants) > 1 || t.Validate != nil || t.Confirm != nil || len(t.Catalog) > 0 || t.Participants[0].Inline != nil
+	return len(t.Participants) > 1 || t.Validate != nil || t.Confirm != nil || t.fence != nil || len(t.Catalog) > 0 || t.Participants[0].Inline != nil
 }
 
 // inlineTables lists the tables whose rows the steps carry.
@@ -204,6 +206,9 @@ func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 		if err := t.Confirm(ctx); err != nil {
 			return err
 		}
+	}
+	if t.fence != nil && ctx.Err() == nil {
+		return t.fence.Confirm(ctx)
 	}
 	return ctx.Err()
 }

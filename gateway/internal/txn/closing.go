@@ -57,6 +57,7 @@ func (m *Manager) AwaitWriters(ctx context.Context, state stmtstate.State, tx *T
 		return nil, reopen, nil
 	}
 	err = m.Waiting(ctx, state, tx, func(ctx context.Context, tx *Transaction) error {
+		tx.mu.do(func() { tx.Locks.shown.excludes = true })
 		c := &closing{manager: m, state: state, tx: tx, noPreempt: x.NoPreempt, began: time.Now()}
 		for {
 			if err := c.awaitUnlocked(ctx, x); err != nil {
@@ -118,7 +119,7 @@ func (c *closing) seal(ctx context.Context) error {
 		return c.unchanged(c.manager.cluster.Current())
 	}
 	locks := &c.tx.Locks
-	c.tx.mu.do(func() { locks.preempt = &c.preempt })
+	c.tx.mu.do(func() { locks.preempt, locks.shown.closing = &c.preempt, c.tables })
 	defer c.tx.mu.do(func() { locks.preempt, locks.queued = nil, false })
 	if !c.noPreempt {
 		timer := time.AfterFunc(preemptionDelay(ctx, c.state)-time.Since(c.began), func() { c.preempt.Store(true) })

@@ -3,6 +3,7 @@ package txn
 import (
 	"slices"
 
+	"skein/catalog"
 	"skein/internal/metastore"
 )
 
@@ -49,10 +50,10 @@ func (m *Manager) writeLockHolders() (ids []string) {
 }
 
 // WaitsFor implements cluster.LockWaiter. T may be nil.
-func (t *Transaction) WaitsFor(holder string) {
+func (t *Transaction) WaitsFor(table catalog.TableID, holder string) {
 	if t != nil {
 		t.mu.do(func() {
-			t.Locks.waitsFor = holder
+			t.Locks.waitsFor, t.Locks.shown.table = holder, table
 			t.abortIfDoomed()
 		})
 	}

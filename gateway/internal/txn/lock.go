@@ -71,6 +71,7 @@ type LockSet struct {
 	blocked  bool         // a worker has reported that it waits for a lock
 	queued   bool         // it waits at a closed table, or for the writers of one
 	preempt  *atomic.Bool // makes its wait for the writers of tables ignore those that are not protected; nil outside that wait
+	shown    shownWait
 }
 
 // Optimistic reports whether the transaction takes no locks.
@@ -209,6 +210,7 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 	if l.hasModes() {
 		request.Savepoint = l.savepoint
 	}
+	l.mu.do(func() { l.shown.table = catalog.TableID(request.GetTableId()) })
 	mode := request.GetMode()
 	locks, waits := mode != pb.LockRequest_CHECK && mode != pb.LockRequest_AWAIT, mode == pb.LockRequest_WAIT || mode == pb.LockRequest_AWAIT
 	waited, searches := false, 0

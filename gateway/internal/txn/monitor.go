@@ -85,6 +85,7 @@ func (m *Manager) round(ctx context.Context) {
 	for _, t := range open {
 		t.mu.do(func() {
 			t.Locks.blocked = t.cancel != nil && t.writing.Before(began) && len(graph[t.id]) > 0
+			t.Locks.shown.blockers = graph[t.id]
 			switch {
 			case !t.Locks.blocked || !graph.isVictim(t.id, spared):
 			case t.Locks.preempt != nil && !t.Locks.preempt.Swap(true): // Preempting the writers ends the deadlock, unless they are protected.

@@ -84,6 +84,7 @@ func (t *Transaction) beginLevel(name string) {
 func (t *Transaction) merge(at int) {
 	t.mu.do(func() { t.local.merge(at) })
 	t.Cursors.merge(at)
+	t.Advisory.merge(at)
 	t.Outcomes.merge(at)
 	t.levels = t.levels[:at]
 	t.Catalog.merge(at)
@@ -103,4 +104,5 @@ func (t *Transaction) undo(at int) {
 	t.Writes.undo(at)
 	t.Deferred.levels.undo(at)
 	t.Catalog.undo(at)
+	t.Advisory.undo(at)
 }

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -31,6 +32,7 @@ type Transaction struct {
 	Locks    LockSet
 	Cursors  CursorSet
 	Outcomes Outcomes
+	Advisory HeldLocks
 	Deferred DeferredChecks
 
 	keys      keyChecker
@@ -93,7 +95,7 @@ func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 	}
 	t.keys = keyChecker{cluster: m.cluster, tx: t, snapshot: &t.Snapshot, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks}
 	t.collector = collector{manager: m, id: t.id, catalog: &t.Catalog, writes: &t.Writes, locks: &t.Locks, keys: &t.keys, deferred: &t.Deferred, mu: &t.mu}
-	t.Cursors = CursorSet{t: t}
+	t.Cursors, t.Advisory = CursorSet{t: t}, HeldLocks{t: t}
 	t.Deferred = DeferredChecks{t: t}
 	t.beginLevel("")
 	return t
@@ -199,6 +201,7 @@ func (t *Transaction) withStatementLock(ctx context.Context, state stmtstate.Sta
 	t.mu.Lock()
 	err := t.usable()
 	t.cancel, t.writing = cancel, time.Now()
+	t.Locks.shown = shownWait{pid: cmp.Or(state.PID, t.Locks.shown.pid)}
 	t.mu.Unlock()
 	defer t.mu.do(func() {
 		t.cancel, t.Locks.blocked = nil, false
@@ -311,6 +314,7 @@ func (t *Transaction) end() {
 		t.ended = true
 		t.lease.Forget(t)
 	})
+	t.Advisory.undo(0) // A concurrent query may have taken one during the commit.
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
 	delete(t.manager.open, t.id)

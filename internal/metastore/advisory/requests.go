@@ -56,7 +56,8 @@ type Request struct {
 	ID  uint64 `json:"id"`
 	PID uint32 `json:"pid"`
 	Lock
-	Wait bool `json:"wait,omitempty"`
+	Wait  bool      `json:"wait,omitempty"`
+	Since time.Time `json:"since,omitzero"` // only for display
 }
 
 // Status is what has become of a Request.

@@ -53,13 +53,13 @@ var order = strings.Fields(`
 
 	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/xlsxtable internal/files/reader internal/files/lakescan internal/files/delta
 
-	internal/indexkey internal/rowrules worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
+	internal/indexkey internal/rowrules internal/peercall worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
 
 	gateway/internal/caller gateway/internal/callheader gateway/internal/redact gateway/internal/audit gateway/internal/activity gateway/internal/provider gateway/auth gateway/session
 	gateway/internal/valueset gateway/system gateway/internal/systemscan
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/pgcodec gateway/internal/admission gateway/internal/stmtstate
 	gateway/internal/cluster gateway/internal/twophase gateway/internal/constraint gateway/internal/tablewrite
-	gateway/internal/txn gateway/internal/lookup gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/fileset
+	gateway/internal/txn gateway/internal/lookup gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/advisorylock gateway/internal/backend gateway/internal/fileset
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/expiry gateway/internal/queryhistory gateway/internal/mirrorstate gateway/internal/ingest gateway/internal/sequence
 	gateway/internal/procedure gateway/internal/ipcstream gateway/internal/statement gateway/internal/engine gateway/internal/feed gateway/internal/flightserver
 	gateway/internal/pgserver gateway

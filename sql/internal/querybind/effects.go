@@ -7,7 +7,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/internal/infobind"
 	"skein/sql/internal/ir"
+	"skein/sql/parse"
 )
 
 // checkLockedEffects refuses a locking query that would pass set_config or setval a value from a row that it does not
@@ -22,6 +24,11 @@ func checkLockedEffects(s *Selection, stmt *pgquery.SelectStmt) error {
 	}
 	if skips && slices.ContainsFunc(s.Targets, func(t Target) bool { return planner.ContainsExpr(t.Expr, stores) }) {
 		return s.Binder.Unsupported(-1, "set_config or setval of a column beside SKIP LOCKED").WithHint("Lock the rows in a subquery, and call the function outside it.")
+	}
+	for _, f := range parse.FindAll[*pgquery.FuncCall](&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: stmt}}) {
+		if name := f.Funcname[len(f.Funcname)-1].GetString_().GetSval(); skips && infobind.UsesLocks(name) {
+			return s.Binder.Unsupported(f.Location, "%s beside SKIP LOCKED", name).WithHint("Lock the rows in a subquery, and call the function outside it.")
+		}
 	}
 	return nil
 }

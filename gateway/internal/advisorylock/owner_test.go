@@ -1,0 +1,48 @@
+package advisorylock
+
+import (
+	"log/slog"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"skein/internal/metastore/advisory"
+	"skein/sqlstate"
+)
+
+// The clock of a suspended machine stands still, so only the meta group can tell it that its lease has ended.
+func TestConfirmDoesNotTrustTheClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, table, lost := t.Context(), newMemoryStore(), make(chan error, 2)
+		c := &Client{life: ctx, store: table, trust: leaseTrust, background: new(sync.WaitGroup), log: slog.New(slog.DiscardHandler)}
+		holder, other := c.NewOwner(1, func(err error) { lost <- err }), c.NewOwner(2, func(error) { t.Error("a session without locks was ended") })
+		try := func(o *Owner, want bool) {
+			t.Helper()
+			if taken, _, err := o.Acquire(ctx, Request{}); taken != want || err != nil {
+				t.Fatalf("taken: %v, %v", taken, err)
+			}
+		}
+		try(holder, true)
+		time.Sleep(3 * leaseTrust)
+		try(other, false)
+		lease := holder.Lease()
+		if err := holder.Confirm(ctx); err != nil || lease == "" || other.Lease() != "" {
+			t.Fatalf("%v, with the leases %q and %q", err, lease, other.Lease())
+		}
+		_, _ = table.update(ctx, advisory.Update{Lease: lease, End: true})
+		if err := holder.Confirm(ctx); sqlstate.CodeOf(err) != sqlstate.AdminShutdown || err != <-lost {
+			t.Fatalf("after the expiry: %v", err)
+		}
+		try(other, true)
+		if holder.Lease() != lease || holder.Confirm(ctx) == nil {
+			t.Error("the next lease has lifted the fence")
+		}
+		<-other.Close()
+		time.Sleep(leaseTrust)
+		synctest.Wait()
+		if left := table.table.Leases(); left != nil {
+			t.Errorf("unused leases: %v", left)
+		}
+	})
+}
