@@ -19,6 +19,8 @@ var (
 		"CREATE VIEW waiters AS SELECT pid FROM pg_locks WHERE NOT granted",
 		"CREATE VIEW lock_key AS SELECT hashtext('a') AS k",
 		`CREATE VIEW letter AS /* skein: value_rules=postgresql */ SELECT 'é' ~ '\w' AS found`,
+		"CREATE VIEW described AS SELECT pg_describe_object(1259, 1259, 0)",
+		"ALTER ROLE anonymous SET timezone = 'UTC'",
 		"CREATE VIEW names AS SELECT name FROM all_new.guarded GROUP BY name::varchar(9)",
 		"CREATE TABLE deferred_unique (n int UNIQUE DEFERRABLE)",
 		"CREATE TABLE deferred_tree (id int PRIMARY KEY, up int REFERENCES deferred_tree INITIALLY DEFERRED)",
@@ -42,6 +44,7 @@ func (g gateChecks) whileMixed() {
 	g.declaredWhileMixed()
 	g.filesWhileMixed()
 	g.rangesWhileMixed()
+	harness.Refused(g.T, harness.Dial(g.T, g.Flights[0]), "DROP SCHEMA public", "55000")
 	g.expectSharedCatalog()
 	runEach(g.T, g.client(), shortTables, 3)
 	g.payEverywhere()
@@ -106,6 +109,7 @@ func (g gateChecks) afterFinalization() {
 	g.declaredAfterFinalization()
 	g.filesAfterFinalization()
 	g.rangesAfterFinalization()
+	harness.Refused(g.T, g.client(), "DROP SCHEMA public", "2BP01") // Only its tables keep it.
 	g.expectSharedCatalog()
 	g.payEverywhere()
 	checkGatedForms(fileQueries{g.T, g.client()}, true)

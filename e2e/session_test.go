@@ -118,7 +118,7 @@ func TestSchemas(t *testing.T) {
 		{"ALTER TABLE t SET SCHEMA nowhere", "3F000"},
 		{"ALTER TABLE IF EXISTS nothing SET SCHEMA sales", ""},
 		{"DROP SCHEMA sales", "2BP01"},
-		{"DROP SCHEMA public", "0A000"},
+		{"DROP SCHEMA pg_catalog", "0A000"},
 		{"DROP SCHEMA nowhere", "3F000"},
 		{"DROP SCHEMA IF EXISTS nowhere", ""},
 		{"TRUNCATE sales.t", ""},

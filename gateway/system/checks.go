@@ -28,7 +28,7 @@ func ConstraintClauses(s State) (list []bind.ObjectText) {
 			if x.primary {
 				text = bind.FormatPrimaryKey(t)
 			}
-			list = append(list, bind.ObjectText{OID: x.oid, Text: text})
+			list = append(list, bind.ObjectText{OID: x.constraintOID, Text: text})
 		}
 		for i, check := range t.Checks {
 			if s.PostgreSQL {

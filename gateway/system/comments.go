@@ -12,13 +12,13 @@ func Comments(s State) (list []bind.ObjectText) {
 	}
 	add("pg_database", databaseOID, 0, s.Meta.Comments[""])
 	for _, name := range s.schemas() {
-		add("pg_namespace", s.SchemaOID(name), 0, s.Meta.Comments[name])
+		add("pg_namespace", s.SchemaOID(name), 0, shownSchemaComment(&s, name))
 	}
 	for _, t := range s.relations() {
 		add("pg_class", s.RelationOID(t), 0, t.Comment)
 		for _, x := range s.indexesOf(t) {
 			if x.Constraint {
-				add("pg_constraint", x.oid, 0, x.Comment)
+				add("pg_constraint", x.constraintOID, 0, x.Comment)
 			} else {
 				add("pg_class", x.oid, 0, x.Comment)
 			}

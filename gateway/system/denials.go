@@ -50,6 +50,8 @@ func Denials(s State, q bind.PrivilegeQuestion, path []string, find func(bind.Ta
 		name := role.name
 		if _, stored := s.Meta.User(name); !stored && (name == privilege.SystemName || name == s.User && s.Role == privilege.System) {
 			name = privilege.System
+		} else if name == privilege.DatabaseOwner && q.Kind == privilege.Schema { // It is listed only as a schema's owner.
+			name = s.Meta.Policy.OrInitial().Database.OwnerName()
 		}
 		access := s.Meta.AccessOf(name)
 		for _, o := range objects {

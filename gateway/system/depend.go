@@ -167,7 +167,7 @@ func (d dependencies) ofConstraints(t *catalog.Table) {
 	for _, x := range d.indexesOf(t) {
 		owner, ordinals := catalogEntry{"pg_class", x.oid, 0}, x.ordinals
 		if x.Constraint {
-			owner.class = "pg_constraint"
+			owner = catalogEntry{"pg_constraint", x.constraintOID, 0}
 			d.add(catalogEntry{"pg_class", x.oid, 0}, internalDependency, owner)
 		} else {
 			ordinals = t.Ordinals(x.Columns)
@@ -213,7 +213,7 @@ func (d dependencies) ofView(v *catalog.Table) {
 	d.add(d.rule(v), internalDependency, d.relation(v))
 	d.ofQuery(d.rule(v), v.View)
 	for _, t := range d.keysOf(v) {
-		d.add(d.rule(v), normalDependency, catalogEntry{"pg_constraint", d.keyOID(t), 0})
+		d.add(d.rule(v), normalDependency, catalogEntry{"pg_constraint", d.indexesOf(t)[0].constraintOID, 0})
 	}
 	beneath := []*catalog.Table{v}
 	for i := 0; v.View.Materialized && i < len(beneath); i++ {

@@ -21,7 +21,11 @@ type secured struct {
 // securedObjects lists the objects that have an ACL.
 func (s *State) securedObjects() []secured {
 	list := []secured{{privilege.Database, "database", "", Catalog, databaseOID, s.Meta.Policy.OrInitial().Database}}
-	for _, schema := range append([]metastore.Schema{{Name: catalog.DefaultSchema}}, s.Meta.Schemas...) {
+	schemas := s.Meta.Schemas
+	if metastore.IsInitialSchema(s.Meta.Policy, catalog.DefaultSchema) {
+		schemas = append([]metastore.Schema{{Name: catalog.DefaultSchema}}, schemas...)
+	}
+	for _, schema := range schemas {
 		list = append(list, secured{privilege.Schema, "schema", "", schema.Name, s.SchemaOID(schema.Name), s.Meta.SchemaACL(schema.Name)})
 	}
 	for _, t := range slices.Concat(selected(s).tables, selected(s).views) {

@@ -18,12 +18,15 @@ type index struct {
 	ordinals []int // -1 for an expression
 	primary  bool
 	included []int // the ordinals of INCLUDE; a Flight client would take them for a part of the key
+
+	constraintOID int64 // if Constraint is set
 }
 
 // indexesOf lists a table's primary key, and then its secondary indexes.
 func (s *State) indexesOf(t *catalog.Table) (list []index) {
 	if len(t.PrimaryKey) > 0 {
-		list = append(list, index{catalog.Index{Name: t.PrimaryKeyName(), Unique: true, Constraint: true, Comment: t.KeyComment}, s.keyOID(t), t.PrimaryKey, true, nil})
+		list = append(list, index{catalog.Index{Name: t.PrimaryKeyName(), Unique: true, Constraint: true, Comment: t.KeyComment}, s.keyOID(t), t.PrimaryKey, true, nil,
+			keyConstraintOID(s, t, "", s.keyOID(t))})
 	}
 	for i, x := range t.Indexes {
 		var key []int
@@ -31,6 +34,9 @@ func (s *State) indexesOf(t *catalog.Table) (list []index) {
 			key = append(key, element.Ordinal)
 		}
 		listed := index{Index: x, oid: s.indexOID(t, i), ordinals: key}
+		if x.Constraint {
+			listed.constraintOID = keyConstraintOID(s, t, x.Name, listed.oid)
+		}
 		if s.PostgreSQL {
 			listed.included = t.Ordinals(x.Options.Include)
 		}

@@ -14,7 +14,7 @@ import (
 
 func fillSchemata(s *State, r *rows) {
 	for _, name := range s.schemas() {
-		r.row().set("schema_name", name).set("schema_owner", ownerName(s.Meta.SchemaACL(name)))
+		r.row().set("schema_name", name).set("schema_owner", ownerName(shownSchemaACL(s, name)))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 // These OIDs have PostgreSQL's values, because clients hard-code them.
 const (
 	ownerOID             = 10
+	databaseOwnerOID     = 6171
 	amHeap               = 2
 	amBtree              = 403
 	amHash               = 405
@@ -58,6 +59,7 @@ const (
 	ofRule
 	ofEnumValue
 	ofPolicy
+	ofKeyConstraint // The primary key has no part.
 )
 
 // attempt returns an object's candidate OID after n collisions.
@@ -100,8 +102,11 @@ const DatabaseOID = 1
 func RoleOID(role string) int64 { return roleOID(role) }
 
 func roleOID(role string) int64 {
-	if role == privilege.System || role == privilege.SystemName {
+	switch role {
+	case privilege.System, privilege.SystemName:
 		return ownerOID
+	case privilege.DatabaseOwner:
+		return databaseOwnerOID
 	}
 	return hashOID(role)
 }
@@ -190,7 +195,12 @@ func (s *State) arrayOID(item sqlType) int64 {
 	return enumArrayOIDs + item.oid
 }
 
-// keyOID identifies a primary key, and its index.
+// keyConstraintOID identifies a primary key or a UNIQUE constraint. In a Flight session it has the OID of its index.
+func keyConstraintOID(s *State, t *catalog.Table, part string, index int64) int64 {
+	return s.oid(oidKey{ofKeyConstraint, uint64(t.ID), part}, index)
+}
+
+// keyOID identifies the index of a primary key.
 func (s *State) keyOID(t *catalog.Table) int64 {
 	return s.oid(oidKey{ofIndex, uint64(t.ID), ""}, keyOIDs+RelationOID(t))
 }

@@ -118,6 +118,14 @@ func (m *keyMaker) relation(list ownerList, t *catalog.Table) *owner {
 			m.addPart(o, ofDefault, strconv.Itoa(t.ColumnID(i)), m.flight.defaultOID(t, i))
 		}
 	}
+	if m.postgreSQL && len(t.PrimaryKey) > 0 {
+		m.addPart(o, ofKeyConstraint, "", 0)
+	}
+	for _, x := range t.Indexes {
+		if m.postgreSQL && x.Constraint {
+			m.addPart(o, ofKeyConstraint, x.Name, 0)
+		}
+	}
 	for _, k := range t.ForeignKeys {
 		o.addReference(k.Parent)
 	}

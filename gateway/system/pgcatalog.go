@@ -16,7 +16,7 @@ import (
 
 func fillNamespace(s *State, r *rows) {
 	for _, name := range s.schemas() {
-		acl := s.Meta.SchemaACL(name)
+		acl := shownSchemaACL(s, name)
 		r.row().set("oid", s.SchemaOID(name)).set("nspname", name).set("nspowner", roleOID(acl.OwnerName())).set("nspacl", aclOf(privilege.Schema, acl))
 	}
 }
@@ -132,6 +132,11 @@ func fillAttribute(s *State, r *rows) {
 		}
 		return r
 	}
+	for _, q := range selected(s).sequences {
+		for i, columns := 0, sequenceLayout.descriptor.Columns; s.PostgreSQL && i < len(columns); i++ {
+			add(s.sequenceOID(q), i, &columns[i]).set("attnotnull", true)
+		}
+	}
 	for _, t := range s.relations() {
 		oid := s.RelationOID(t)
 		for i := 0; relations.HasNumber(oid) && i < len(listedColumns(t)); i++ {
@@ -202,7 +207,7 @@ func fillConstraint(s *State, r *rows) {
 		}
 		for _, x := range s.keyConstraints(t) {
 			_, code := x.constraintType()
-			add(x.oid, x.Name, code, x.ordinals).setDeferral(x.Deferral).set("convalidated", !x.NotValid).set("conindid", x.oid)
+			add(x.constraintOID, x.Name, code, x.ordinals).setDeferral(x.Deferral).set("convalidated", !x.NotValid).set("conindid", x.oid)
 		}
 		for i, check := range t.Checks {
 			add(s.checkOID(t, i), check.Name, "c", t.Ordinals(check.Columns)).

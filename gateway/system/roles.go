@@ -28,6 +28,9 @@ func (s *State) roles() []metastore.User {
 	for _, name := range privilege.Predefined() {
 		roles = append(roles, metastore.User{Name: name, NoLogin: true})
 	}
+	if s.PostgreSQL {
+		roles = append(roles, metastore.User{Name: privilege.DatabaseOwner, NoLogin: true})
+	}
 	return roles
 }
 

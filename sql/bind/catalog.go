@@ -79,6 +79,10 @@ type (
 	ObjectCatalog = bindenv.ObjectCatalog
 	// ObjectText is a text that belongs to an object, such as its comment or its definition.
 	ObjectText = bindenv.ObjectText
+	// IdentityCatalog is an ObjectCatalog that names the objects of all classes.
+	IdentityCatalog = bindenv.IdentityCatalog
+	// ObjectIdentity has the names of an object.
+	ObjectIdentity = bindenv.ObjectIdentity
 	// DefinitionCatalog is an ObjectCatalog that provides what PostgreSQL's tools also query.
 	DefinitionCatalog = bindenv.DefinitionCatalog
 	// FunctionCatalog is an ObjectCatalog that has user-defined functions.

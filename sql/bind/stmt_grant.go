@@ -35,15 +35,19 @@ var privilegeKinds = map[pgquery.ObjectType]privilege.Kind{
 }
 
 func (b *roleBinder) roleName(role *pgquery.RoleSpec) string {
+	name, login := b.session.User, cmp.Or(b.session.Login, b.session.User, privilege.Anonymous)
 	switch role.GetRoletype() {
 	case pgquery.RoleSpecType_ROLESPEC_CSTRING:
-		return role.Rolename
+		name = role.Rolename
 	case pgquery.RoleSpecType_ROLESPEC_PUBLIC:
 		return privilege.Public
 	case pgquery.RoleSpecType_ROLESPEC_SESSION_USER:
-		return cmp.Or(b.session.Login, b.session.User)
+		name = login
 	}
-	return b.session.User
+	if name == privilege.Anonymous && name == login {
+		return privilege.System
+	}
+	return name
 }
 
 func (b *roleBinder) roleNames(roles []*pgquery.Node) (names []string) {

@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/privilege"
 	"skein/sql/internal/syntax"
 )
 
@@ -40,7 +41,7 @@ func (b *ddlBinder) createSchema(stmt *pgquery.CreateSchemaStmt) (*CreateSchema,
 	}
 	out := &CreateSchema{Name: stmt.Schemaname, IfNotExists: stmt.IfNotExists}
 	if stmt.Authrole != nil {
-		out.Owner = b.roles.roleName(stmt.Authrole)
+		out.Owner = cmp.Or(b.roles.roleName(stmt.Authrole), privilege.Anonymous)
 		out.Name = cmp.Or(out.Name, out.Owner)
 	}
 	return out, nil

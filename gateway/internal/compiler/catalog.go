@@ -90,6 +90,7 @@ var (
 		bind.ObjectCatalog
 		bind.DefinitionCatalog
 		bind.FunctionCatalog
+		bind.IdentityCatalog
 		bind.EnumCatalog
 		bind.DirectoryCatalog
 		bind.LookupCatalog

@@ -46,6 +46,10 @@ func (c infoCatalog) SchemaOID(name string) (int64, error) {
 
 func (c infoCatalog) Comments() []bind.ObjectText { return system.Comments(c.describedState()) }
 
+func (c infoCatalog) Identities() ([]bind.ObjectIdentity, error) {
+	return system.Identities(c.describedState(), c.in.Schemas(""))
+}
+
 func (c infoCatalog) ViewQueries() []bind.ObjectText { return system.ViewQueries(c.describedState()) }
 
 func (c infoCatalog) ViewQuery(oid int64) []bind.ObjectText {

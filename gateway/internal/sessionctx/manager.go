@@ -159,7 +159,7 @@ func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Set
 	who := m.cluster.Signer.Caller(ctx)
 	if settings.User, settings.Superuser = cmp.Or(who.User, AnonymousUser), who.Superuser; of.Role != "" {
 		role, _ := m.cluster.Current().Meta.User(of.Role)
-		settings.Superuser = role.Superuser
+		settings.Superuser = role.Superuser || m.isOwnSystemRole(ctx, of.Role)
 	}
 	return &settings
 }

@@ -1,6 +1,7 @@
 package sessionctx
 
 import (
+	"cmp"
 	"context"
 
 	"skein/gateway/internal/cluster"
@@ -24,8 +25,18 @@ func (m *Manager) loginRole(ctx context.Context) string {
 	return who.User
 }
 
+// isOwnSystemRole reports whether the caller acts as the system role, and a name is the caller's own or that role's.
+func (m *Manager) isOwnSystemRole(ctx context.Context, name string) bool {
+	_, stored := m.cluster.Current().Meta.User(name)
+	return !stored && m.loginRole(ctx) == privilege.System &&
+		(name == privilege.SystemName || name == cmp.Or(m.cluster.Signer.Caller(ctx).User, AnonymousUser))
+}
+
 // CheckRole fails unless the caller may SET ROLE to a role.
 func (m *Manager) CheckRole(ctx context.Context, role string) error {
+	if m.isOwnSystemRole(ctx, role) {
+		return nil
+	}
 	meta := m.cluster.Current().Meta
 	if _, ok := meta.User(role); !ok && !privilege.IsPredefined(role) {
 		return sqlstate.New(sqlstate.InvalidParameter, "role %q does not exist", role).WithHint("skein.roles lists the roles.")
@@ -45,6 +56,9 @@ func (m *Manager) as(ctx context.Context, c *Scope, role string) *Scope {
 		c.Needs = []privilege.Need{{Object: privilege.Object{Kind: privilege.Role, Name: role}, Role: c.Role}}
 	}
 	c.Login, c.User, c.Role, c.Key = m.cluster.Signer.Caller(ctx).User, role, role, role+"\x04"+c.Key
+	if m.isOwnSystemRole(ctx, role) {
+		c.Role = privilege.System
+	}
 	return c
 }
 

@@ -24,7 +24,7 @@ import (
 )
 
 // AnonymousUser is the user of unauthenticated calls.
-const AnonymousUser = "anonymous"
+const AnonymousUser = privilege.Anonymous
 
 // Scope is a session's context for binding: user, time zone, search path and temporary tables. It is immutable.
 type Scope struct {
@@ -158,7 +158,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 		}
 	}
 	// If no schema of the path exists, CREATE reports the first one as missing.
-	out.CreateIn = cmp.Or(append(slices.Clone(out.path), settings.SearchPath...)...)
+	out.CreateIn = cmp.Or(slices.DeleteFunc(slices.Concat(out.path, settings.SearchPath), func(name string) bool { return name == session.UserSchema })...)
 	if out.CreateIn == "" {
 		out.CreateIn = NoSchema
 	}

@@ -32,7 +32,11 @@ func changeAccess(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 				WithHint("ALTER ROLE ... INHERIT or NOINHERIT decides for all memberships of a role.")
 		}
 	}
-	request := metastore.ChangeAccess{Actor: in.Role, Change: b.Change}
+	change, err := withStoredRoles(ctx, e.txns.Catalog(tx), b.Change)
+	if err != nil {
+		return err
+	}
+	request := metastore.ChangeAccess{Actor: in.Role, Change: change}
 	if err := e.ddl.Define(ctx, tx, metastore.CatalogChange{Access: &request}); err != nil {
 		return err
 	}
@@ -40,6 +44,6 @@ func changeAccess(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if tx != nil {
 		pending = tx.Catalog.AccessChanges()
 	}
-	notice.From(ctx).Add(accessNotices(e.txns.Catalog(tx), pending, &b.Change)...)
+	notice.From(ctx).Add(accessNotices(e.txns.Catalog(tx), pending, &change)...)
 	return nil
 }

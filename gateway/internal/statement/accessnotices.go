@@ -19,7 +19,7 @@ func accessNotices(meta *metastore.MetaSnapshot, pending pendingAccess, c *privi
 	}
 	meta = pending.withMembers(meta)
 	for _, name := range c.Grantees {
-		if name == privilege.SystemName {
+		if privilege.Shown(name) == privilege.SystemName {
 			continue
 		}
 		g := grantee{meta, name, meta.AccessOf(name).Actor}

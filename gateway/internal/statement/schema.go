@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sql/bind"
@@ -25,12 +26,14 @@ func createSchema(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err != nil {
 		return err
 	}
-	meta, owner := e.txns.Catalog(tx), cmp.Or(b.Owner, access.Name)
+	meta, owner := e.txns.Catalog(tx), access.Name
 	if b.IfNotExists && meta.HasSchema(b.Name) { // Tools send this whether or not they may create.
 		return nil
 	}
-	if _, known := meta.User(b.Owner); b.Owner != "" && !known {
-		return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", b.Owner)
+	if b.Owner != "" {
+		if owner, err = ownerNamed(meta, b.Owner); err != nil {
+			return err
+		}
 	}
 	if err := cmp.Or(access.Database(privilege.Create), access.Member(owner)); err != nil {
 		return err
@@ -52,6 +55,9 @@ func dropSchemas(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 			}
 		}
 		switch meta := e.txns.Catalog(tx); {
+		case name == catalog.DefaultSchema && !meta.Compatibility.Open(compat.DroppedDefaultSchema):
+			return sqlstate.New(sqlstate.ObjectNotInState, "schema %q cannot be dropped while the cluster's upgrade is not finalized", name).
+				WithHint("Run skein admin upgrade finalize.")
 		case meta.HasSchema(name) || slices.Contains(system.Schemas(), name):
 			if err := e.ownSchema(ctx, tx, name); err != nil {
 				return err

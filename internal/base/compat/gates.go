@@ -105,6 +105,9 @@ const MirroredPartitions Gate = 5
 // DroppedDefaultSchema gates the removal of the schema public, and of its standard comment.
 const DroppedDefaultSchema Gate = 5
 
+// AnonymousDefaults gates the role settings of the user of a gateway without authentication.
+const AnonymousDefaults Gate = 5
+
 // KeyRanges gates the scans and exchanges that divide rows by ranges of an integer column.
 const KeyRanges Gate = 5
 

@@ -60,7 +60,7 @@ func changeAccess(s *Set, r *metastore.ChangeAccess) metastore.Answer {
 	case c.Action == privilege.DropOwned:
 		err = dropOwned(s, actor, c.Roles, c.Cascade)
 	case c.Action == privilege.OnSettings && c.Setting != nil:
-		err = s.roles.changeSetting(actor, *c.Setting, c.Revoke)
+		err = s.roles.changeSetting(s.host.Compatibility(), actor, *c.Setting, c.Revoke)
 	}
 	if err != nil {
 		return metastore.Reject(err)

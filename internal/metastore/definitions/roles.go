@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
 	"skein/internal/metastore/recordset"
@@ -190,8 +191,9 @@ func (s *roleSet) drop(r *metastore.DropUser) metastore.Answer {
 }
 
 // changeSetting sets or resets a setting of a role. Every role may change its own defaults.
-func (s *roleSet) changeSetting(actor privilege.Actor, setting privilege.Setting, reset bool) (err *sqlstate.Error) {
-	if _, known := s.users.Lookup(setting.Role); !known && setting.Role != privilege.Public {
+func (s *roleSet) changeSetting(cluster compat.Cluster, actor privilege.Actor, setting privilege.Setting, reset bool) (err *sqlstate.Error) {
+	anonymous := setting.Role == privilege.Anonymous && cluster.Open(compat.AnonymousDefaults)
+	if _, known := s.users.Lookup(setting.Role); !known && !anonymous && setting.Role != privilege.Public {
 		return undefinedUser(setting.Role)
 	}
 	switch {

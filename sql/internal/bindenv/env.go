@@ -54,6 +54,7 @@ func (e *Env) use(c Catalog) {
 	e.Access.Namesakes = as[NamesakeCatalog](e.Access.Policies)
 	e.Session.SetConfig = as[SetConfigCatalog](e.Session.Settings)
 	e.Info.Definitions, e.Info.Functions = as[DefinitionCatalog](e.Info.Objects), as[FunctionCatalog](e.Info.Objects)
+	e.Info.Identities = as[IdentityCatalog](e.Info.Objects)
 	e.Info.Enums, e.Info.Directory = as[EnumCatalog](e.Info.Objects), as[DirectoryCatalog](e.Info.Objects)
 	e.Info.Lookups = as[LookupCatalog](e.Info.Objects)
 }

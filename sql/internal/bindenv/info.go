@@ -14,6 +14,7 @@ type Info struct {
 	Objects     ObjectCatalog
 	Definitions DefinitionCatalog
 	Functions   FunctionCatalog
+	Identities  IdentityCatalog
 	Enums       EnumCatalog
 	Directory   DirectoryCatalog
 	Lookups     LookupCatalog

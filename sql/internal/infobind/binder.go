@@ -38,6 +38,8 @@ type Caller struct {
 	PostgresCatalog bool
 	// ReadsNoSettings says that the expression is only checked, so that current_setting must not become a constant.
 	ReadsNoSettings bool
+	// AsLastRelease refuses the functions that release 0.4 lacks.
+	AsLastRelease bool
 }
 
 // Binder binds the system information functions in one place of a statement.
@@ -64,6 +66,9 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	}
 	if name == rowSecurityActive {
 		return b.rowSecurityCall(f)
+	}
+	if addressFuncs[name] > 0 {
+		return addressCall(b, name, f)
 	}
 	if _, ok := sizeFuncs[name]; ok {
 		return b.sizeCall(name, f)
@@ -95,5 +100,5 @@ func IsFunction(name string) bool {
 // ReadsDirectory reports whether a function looks an object up in each execution.
 func ReadsDirectory(name string) bool {
 	_, measures := sizeFuncs[name]
-	return measures || classFoundBy(name) != ""
+	return measures || addressFuncs[name] > 0 || classFoundBy(name) != ""
 }

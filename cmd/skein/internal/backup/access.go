@@ -127,9 +127,12 @@ func connectionLimit(u metastore.User) int {
 // addSchemas creates the schemas that the target lacks. The owners and grants of the others
 // change only if the target adopts the backup.
 func (r *restore) addSchemas(s *script) {
+	addInitialSchema(r, s)
 	names := r.schemas()
 	if len(r.Tables) == 0 {
-		names = append(names, catalog.DefaultSchema)
+		if r.source.HasSchema(catalog.DefaultSchema) {
+			names = append(names, catalog.DefaultSchema)
+		}
 		for _, schema := range r.source.Schemas {
 			names = append(names, schema.Name)
 		}
