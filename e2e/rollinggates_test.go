@@ -26,7 +26,9 @@ var (
 		"CREATE TABLE deferred_tree (id int PRIMARY KEY, up int REFERENCES deferred_tree INITIALLY DEFERRED)",
 	}
 
-	gatedOverPostgres = []string{}
+	gatedOverPostgres = []string{
+		"SELECT to_regprocedure('f' || id || '()') FROM digits",
+	}
 )
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with

@@ -82,7 +82,7 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	if classFoundBy(name) != "" {
 		return b.referenceCall(name, f)
 	}
-	if e, err := b.statementCall(name, f); e != nil || err != nil {
+	if e, err := statementCall(b, name, f); e != nil || err != nil {
 		return e, err
 	}
 	return b.objectCall(name, f)

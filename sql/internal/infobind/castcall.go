@@ -19,7 +19,7 @@ func isCastFunction(name string) bool {
 }
 
 // castCall binds a call such as text(x).
-func (b *Binder) castCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+func castCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	if err := b.plainCall(name, f, 1); err != nil {
 		return nil, err
 	}

@@ -46,17 +46,17 @@ func rowsOf(view, columns string) string {
 
 // statementCall binds the functions that a statement can call, and a stored definition cannot. It returns nil for
 // other calls.
-func (b *Binder) statementCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
-	var bind func(string, *pgquery.FuncCall) (planner.Expr, error)
+func statementCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	var bind func(*Binder, string, *pgquery.FuncCall) (planner.Expr, error)
 	switch {
 	case probes[name] != "":
-		bind = b.probeCall
+		bind = probeCall
 	case name == "pg_tablespace_size":
-		bind = b.tablespaceSize
+		bind = tablespaceSize
 	case name == "to_regprocedure" && b.caller.PostgreSQL:
-		bind = b.signatureCall
+		bind = signatureCall
 	case isCastFunction(name) && len(f.Args) == 1 && b.caller.PostgreSQL:
-		bind = b.castCall
+		bind = castCall
 	default:
 		return nil, nil
 	}
@@ -68,15 +68,15 @@ func (b *Binder) statementCall(name string, f *pgquery.FuncCall) (planner.Expr, 
 		}
 		return nil, err.WithHint("Call it in the statement itself.")
 	}
-	return bind(name, f)
+	return bind(b, name, f)
 }
 
-func (b *Binder) probeCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+func probeCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	return b.formulaCall(name, formula{0, always(probes[name])}, f)
 }
 
 // tablespaceSize binds pg_tablespace_size. The only tablespace holds the whole database.
-func (b *Binder) tablespaceSize(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+func tablespaceSize(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	if err := b.plainCall(name, f, 1); err != nil {
 		return nil, err
 	}

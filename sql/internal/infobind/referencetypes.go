@@ -81,7 +81,7 @@ func (b *Binder) Named(text planner.Expr, dt arrow.DataType, location int32) (pl
 }
 
 // signatureCall binds to_regprocedure.
-func (b *Binder) signatureCall(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+func signatureCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	if err := b.plainCall(name, f, 1); err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ func (r *Reporter) OnlyFields(m protoreflect.ProtoMessage, handled ...string) er
 	msg := m.ProtoReflect()
 	msg.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		name := string(f.Name())
-		if name == "location" || slices.Contains(handled, name) {
+		if name == "location" || slices.Contains(handled, name) || isDefaultTablespace(name, v) {
 			return true
 		}
 		if f.Kind() == protoreflect.EnumKind && neutralEnum(string(f.Enum().Values().ByNumber(v.Enum()).Name())) {
@@ -36,6 +36,11 @@ func (r *Reporter) OnlyFields(m protoreflect.ProtoMessage, handled ...string) er
 		return refused
 	}
 	return nil
+}
+
+// isDefaultTablespace reports whether a field names the tablespace that every relation has. Generated scripts spell it out.
+func isDefaultTablespace(field string, v protoreflect.Value) bool {
+	return slices.Contains([]string{"tablespacename", "table_space", "table_space_name", "indexspace"}, field) && v.String() == "pg_default"
 }
 
 // neutralEnum reports whether an enum value is what the grammar sets when the
