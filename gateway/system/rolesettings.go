@@ -40,7 +40,7 @@ func fillRoleSettings(s *State, r *rows) {
 	if all := s.roleConfig(privilege.Public); all != nil {
 		r.row().set("setrole", 0).set("setconfig", all)
 	}
-	for _, u := range s.Meta.Users {
+	for _, u := range s.roles() {
 		if config := s.roleConfig(u.Name); config != nil {
 			r.row().set("setrole", roleOID(u.Name)).set("setconfig", config)
 		}

@@ -59,6 +59,9 @@ func addressCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, err
 
 // sequencePosition binds pg_sequence_last_value.
 func sequencePosition(b *Binder, f *pgquery.FuncCall) (planner.Expr, error) {
+	if _, asOwner := bindenv.OwnerIn(b.ctx); asOwner { // The call would have the privileges of whoever refreshes the view.
+		return nil, b.Unsupported(f.Location, "pg_sequence_last_value in a materialized view").WithHint("Read last_value from pg_sequences.")
+	}
 	key, err := b.keyOf(reference{objectfn.Relation, f.Args[0], true, f.Location})
 	if err != nil {
 		return nil, err
