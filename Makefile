@@ -283,6 +283,16 @@ test-postgres-race: postgresql $(POSTGRES_CLIENTS) ## The same against a server 
 test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) .cache/node/migrations/installed $(RUNPART) ## The same with the slow clients; also needs a JDK, Maven and Node
 	$(POSTGRES_ENV) E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_MIGRATIONS=$(CURDIR)/.cache/node/migrations E2E_THOROUGH=1 $(GOTEST) $(BY_TEST) ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
 
+.cache/java/tools/installed: e2e/postgres/java/pom.xml $(wildcard e2e/postgres/java/*.java)
+	rm -rf $(@D)
+	mvn --batch-mode --quiet --file $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$(@D)
+	javac -proc:none -cp '$(@D)/*' -d $(@D) $(filter %.java,$^)
+	touch $@
+
+.PHONY: test-postgres-java
+test-postgres-java: build postgresql .cache/java/tools/installed ## Compare Flyway, Liquibase and Hibernate on Skein and on PostgreSQL; also needs JDK 17 and Maven
+	$(POSTGRES_ENV) E2E_JAVA_TOOLS=$(CURDIR)/.cache/java/tools $(GOTEST) ./e2e/postgres -count=1 -timeout 20m -run '^TestTool(Flyway|Liquibase|Hibernate)$$' $(TEST_FLAGS)
+
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
 
 .PHONY: test-seaweedfs

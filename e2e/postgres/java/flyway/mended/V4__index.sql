@@ -1,0 +1,1 @@
+CREATE INDEX CONCURRENTLY by_fee ON audit.loan (fee);
