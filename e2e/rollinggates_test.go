@@ -11,6 +11,10 @@ import (
 // finalized, and succeeds afterwards, in this order. They may use the tables of changeDefinitions in the schema all_new.
 var (
 	gatedOverFlight = []string{
+		"CREATE DOMAIN vintage AS int CHECK (VALUE > 1900)",
+		`CREATE EXTENSION "uuid-ossp"`,
+		"CREATE TABLE laps (at time(3))",
+		"CREATE TABLE pauses (took interval(3))",
 		"CREATE FUNCTION owners_name() RETURNS text SECURITY DEFINER RETURN current_user",
 		"CREATE TABLE by_tenant (tenant text DEFAULT current_setting('app.tenant'))",
 		"CREATE ROLE authenticator NOINHERIT",

@@ -82,6 +82,8 @@ nav:
           - sql/arrays.md
           - sql/json.md
           - sql/enums.md
+          - sql/domains.md
+          - sql/extensions.md
       - Queries:
           - sql/queries.md
           - sql/aggregates.md

@@ -55,8 +55,11 @@ func userSignature(s *State, o *catalog.Object, path []string) objectfn.Object {
 	var printed []string
 	var long, short [][]string
 	for i, p := range o.Function.Params {
-		t := s.typeOf(&p)
+		t := declaredType(s, &p)
 		printed = append(printed, cmp.Or(standardTypeName(t.oid), catalog.TypeName(p.Type)))
+		if p.Domain != nil {
+			printed[i] = catalog.EnumName{Type: p.Domain, Visible: slices.Contains(path, t.schema)}.String()
+		}
 		if long, short = append(long, []string{t.udt}), append(short, []string{t.udt}); t.schema != "" {
 			if long[i] = []string{t.schema, t.udt}; !slices.Contains(path, t.schema) {
 				short[i] = long[i]

@@ -5,13 +5,14 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/tabledef"
 	"skein/sql/parse"
 )
 
 // WriterDefault is DefaultIn for any default of a column of t, including one that needs the writer's settings and catalog.
 func WriterDefault(ctx context.Context, session Session, tables Catalog, t *catalog.Table, c *catalog.Column) (planner.Expr, error) {
-	if !c.Calls.IsLive() {
+	if !querybind.DefaultSource(c).Calls.IsLive() {
 		return DefaultIn(ctx, session, c)
 	}
 	statements, err := parse.Parse("SELECT")

@@ -43,7 +43,8 @@ type Prepare struct {
 	// ParamTypes and ResultTypes are SQL names. ResultTypes is nil without a result set.
 	ParamTypes, ResultTypes, ResultNames []string
 
-	fixed string // replaces Text in executions, unless it is empty; see WithFixedTimes
+	domains map[int]*catalog.Object // of the parameters that have one, from 0
+	fixed   string                  // replaces Text in executions, unless it is empty; see WithFixedTimes
 }
 
 func (p *Prepare) substitute(*substitution) (Statement, error) { return p, nil }
@@ -80,7 +81,15 @@ func (b *Bound) WithFixedTimes(ctx context.Context, session Session, text string
 func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, _ *Bound, err error) {
 	stmt := s.Tree.GetPrepareStmt()
 	var declared []arrow.DataType
-	for _, n := range stmt.Argtypes {
+	domains := map[int]*catalog.Object{}
+	for i, n := range stmt.Argtypes {
+		switch o, err := sqltype.FindDomain(b.Reporter, n.GetTypeName()); {
+		case err != nil:
+			return nil, nil, err
+		case o != nil:
+			declared, domains[i] = append(declared, o.Domain.Base.Type), o
+			continue
+		}
 		var t sqltype.Type
 		if name := n.GetTypeName(); jsonbind.IsPathType(name) {
 			t.DataType = catalog.Text
@@ -96,7 +105,7 @@ func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, _ *Bound, err err
 	if err != nil {
 		return nil, nil, err
 	}
-	p := &Prepare{Name: stmt.Name, Text: strings.Clone(strings.TrimSpace(s.Text[s.Start:s.End]))}
+	p := &Prepare{Name: stmt.Name, Text: strings.Clone(strings.TrimSpace(s.Text[s.Start:s.End])), domains: domains}
 	p.describe(bound)
 	return p, bound, nil
 }
@@ -175,7 +184,7 @@ func bindPrepared[S Statement](b *binder, stmt *pgquery.ExecuteStmt, bind func(*
 	args, err := b.Scalar.Constants(stmt.Params, "an argument of EXECUTE")
 	for i := 0; i < len(args) && err == nil; i++ {
 		// As in PostgreSQL, a parameter has no length, precision or scale.
-		args[i], err = b.executeArgument(args[i], i+1, sqltype.Type{DataType: params[i], Unbounded: sqltype.IsDecimal(params[i])})
+		args[i], err = b.executeArgument(args[i], i+1, sqltype.Type{DataType: params[i], Unbounded: sqltype.IsDecimal(params[i]), Domain: now.domains[i]})
 	}
 	if err != nil {
 		return none, err
@@ -211,6 +220,9 @@ func (b *binder) executeArgument(e planner.Expr, ordinal int, t sqltype.Type) (p
 		return nil, b.Unsupported(location, "a random value beside placeholders or the current time in EXECUTE").WithHint("Compute it in the prepared statement.")
 	}
 	e, err := b.Types.ExplicitCast(e, t, location)
+	if err == nil && t.Domain != nil {
+		e, err = querybind.AssignToDomain(b.Scalar, e, t.Domain, location)
+	}
 	if err != nil || planner.HasParams(e) {
 		return e, err
 	}

@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/sqllex"
+	"skein/internal/metastore"
 	"skein/sql/bind"
 )
 
@@ -18,7 +20,7 @@ func columnDrops(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 	if err != nil || !b.Cascade {
 		return nil, err
 	}
-	for _, t := range e.txns.Catalog(tx).Tables {
+	for _, t := range possibleUsers(e.txns.Catalog(tx), b.Objects) {
 		if !in.Visible(t) { // The meta group refuses the drop if another session's table depends on the object.
 			continue
 		}
@@ -46,6 +48,18 @@ func columnDrops(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 		}
 	}
 	return append(statements, domainDrops(e.txns.Catalog(tx), b.Objects)...), nil
+}
+
+// possibleUsers returns at least the tables whose definitions use one of some objects, by id.
+func possibleUsers(meta *metastore.MetaSnapshot, objects []*catalog.Object) (tables []*catalog.Table) {
+	for _, o := range objects {
+		if o.Domain == nil {
+			return meta.Tables
+		}
+		tables = append(tables, metastore.TablesWithDomain(meta, o.ID)...)
+	}
+	slices.SortFunc(tables, func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.Compact(tables)
 }
 
 // dropWithColumns runs the result of columnDrops and then drop, in one transaction.

@@ -35,7 +35,7 @@ type DomainTest struct {
 // Each has copies of value.
 func DomainTests(ctx context.Context, o *catalog.Object, value planner.Expr) (tests []DomainTest, _ error) {
 	name := catalog.EnumName{Type: o, Visible: o.Schema == catalog.DefaultSchema}
-	if RefusesNull(o) {
+	if refusesNull(o) {
 		tests = append(tests, DomainTest{
 			Violated: &planner.Call{Func: "is null", Args: []planner.Expr{value}, DataType: catalog.Boolean},
 			Code:     sqlstate.NotNullViolation, Message: fmt.Sprintf("domain %s does not allow null values", name),
@@ -66,9 +66,19 @@ func DomainTests(ctx context.Context, o *catalog.Object, value planner.Expr) (te
 	return tests, nil
 }
 
-// RefusesNull reports whether a domain, which may be nil, or one of its bases is NOT NULL.
-func RefusesNull(o *catalog.Object) bool {
-	return o != nil && (!o.Domain.Base.Nullable || RefusesNull(o.Domain.Base.Domain))
+// DefaultSource returns c, or its domain's base under its name if c takes the default from there.
+func DefaultSource(c *catalog.Column) *catalog.Column {
+	if c.Domain == nil || c.Default != "" || c.Generated != "" {
+		return c
+	}
+	base := c.Domain.Domain.Base
+	base.Name, base.Domain = c.Name, nil
+	return &base
+}
+
+// refusesNull reports whether a domain, which may be nil, or one of its bases is NOT NULL.
+func refusesNull(o *catalog.Object) bool {
+	return o != nil && (!o.Domain.Base.Nullable || refusesNull(o.Domain.Base.Domain))
 }
 
 // afterTests returns an expression that fails if a test does, and otherwise has the value of e.
@@ -153,6 +163,15 @@ func toDomainBase(b *ExprBinder, e planner.Expr, o *catalog.Object, location int
 	return b.types.ExplicitCast(e, base, location)
 }
 
+// AssignToDomain is toDomainBase with the tests of the domain.
+func AssignToDomain(b *ExprBinder, e planner.Expr, o *catalog.Object, location int32) (planner.Expr, error) {
+	e, err := toDomainBase(b, e, o, location)
+	if err != nil {
+		return nil, err
+	}
+	return inDomain(b, e, o, location)
+}
+
 // domainArgument converts the argument of a parameter with a domain. The argument of a set-returning function carries
 // its own tests. For other functions, see afterArgumentTests.
 func domainArgument(b *ExprBinder, f *catalog.Function, e planner.Expr, o *catalog.Object, location int32) (planner.Expr, error) {
@@ -187,19 +206,27 @@ func resultsOf(b *ExprBinder, call *inline.Call, columns []planner.Expr) ([]plan
 	out, err := call.Results(b.types, columns)
 	for i := 0; err == nil && i < len(out); i++ {
 		if o := call.Function.Results[i].Domain; o != nil {
-			if out[i], err = toDomainBase(b, out[i], o, -1); err == nil {
-				out[i], err = inDomain(b, out[i], o, -1)
-			}
+			out[i], err = AssignToDomain(b, out[i], o, -1)
 		}
 	}
 	return out, err
 }
 
-// DropUnfitDomains gives its base type to each column of CREATE TABLE AS whose domain is NOT NULL, if the query has an
-// outer join, which may put NULL into the column all the same.
-func DropUnfitDomains(columns []catalog.Column, query planner.Node) {
+// dropLostDomains gives the base type to the columns that a subquery has cast to it. Such a cast leaves no trace in the plan.
+func dropLostDomains(columns []catalog.Column, out *Output) {
 	for i := range columns {
-		if RefusesNull(columns[i].Domain) && hasOuterJoin(query) {
+		if c := &columns[i]; c.Domain != nil && (out.Traits(i).Domain == nil || out.Traits(i).Domain.ID != c.Domain.ID) {
+			c.Domain = nil
+		}
+	}
+}
+
+// DropUnfitDomains is dropLostDomains for CREATE TABLE AS. A column also loses a NOT NULL domain if the query has an
+// outer join, which may put NULL into it all the same.
+func DropUnfitDomains(columns []catalog.Column, out *Output, query planner.Node) {
+	dropLostDomains(columns, out)
+	for i := range columns {
+		if refusesNull(columns[i].Domain) && hasOuterJoin(query) {
 			columns[i].Domain = nil
 		}
 	}

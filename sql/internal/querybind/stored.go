@@ -50,9 +50,7 @@ func BindStored(ctx context.Context, session Session, text string, calls *catalo
 
 // StoredDefault binds the default of a column, or else that of its domain. The clock remains a parameter.
 func StoredDefault(ctx context.Context, session Session, c *catalog.Column) (planner.Expr, error) {
-	if c.Default == "" && c.Domain != nil && c.Generated == "" {
-		c = &c.Domain.Domain.Base
-	}
+	c = DefaultSource(c)
 	if c.Default == "" {
 		return &planner.Literal{DataType: c.Type}, nil
 	}

@@ -18,6 +18,7 @@ import (
 // DefaultOf binds the default of a column of t for the session of b. The clock remains a parameter. An error that
 // depends on the session's settings is left in b.RowSecurity.Failure, because a statement may be prepared before the SET.
 func DefaultOf(b *Binder, t *catalog.Table, c *catalog.Column) (planner.Expr, error) {
+	c = DefaultSource(c)
 	if !c.Calls.IsLive() || b.Env.Relations.Objects == nil {
 		return StoredDefault(b.Ctx, b.Session, c)
 	}

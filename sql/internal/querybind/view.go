@@ -34,6 +34,7 @@ func ViewColumns(b *Binder, out *Output, query *pgquery.SelectStmt) (columns []c
 		columns = append(columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
 	}
 	DeclareColumns(b, columns, out.Fields, b.Build.WithCTEs(out.Node), query)
+	dropLostDomains(columns, out)
 	return columns
 }
 

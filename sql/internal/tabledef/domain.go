@@ -224,6 +224,10 @@ func (d *domainBinder) setDefault(n *pgquery.Node) (err error) {
 		}
 		value, err = d.definition.defaultSQL(n, d.base)
 	}
+	if value.calls.IsLive() && value.calls.Named != nil { // It could read a table that has the domain.
+		return d.definition.Unsupported(syntax.Location(n), "%s, which reads the session or the catalog, in the default of a domain", value.calls.Named[0]).
+			WithHint("Give the default to the columns.")
+	}
 	value.replace(d.base)
 	d.base.Missing = "NULL" // A domain has no rows.
 	return err
