@@ -239,7 +239,7 @@ func (c *creation) verifyExpressions() (err error) {
 	for i := range c.table.Columns {
 		if column := &c.table.Columns[i]; column.Generated != "" {
 			_, err = Generated(c.scalar.Ctx, c.table, column)
-		} else if column.Missing != "" && !column.Calls.IsLive() {
+		} else if column.Missing != "" && !querybind.DefaultSource(column).Calls.IsLive() {
 			_, err = querybind.StoredDefault(c.scalar.Ctx, c.session, column)
 		}
 		if err != nil {
