@@ -1,5 +1,7 @@
 package txn
 
+import "skein/gateway/session"
+
 // heldLock is an advisory lock that ends with a level of the transaction.
 type heldLock struct {
 	level   int
@@ -55,4 +57,13 @@ func (h *HeldLocks) undo(at int) {
 	for _, done := range released {
 		<-done
 	}
+}
+
+// mayIdle reports whether the transaction is exempt from the default idle timeout, because it holds only advisory locks.
+// Flyway keeps its lock in such a transaction while another connection migrates, and would not notice the loss. The
+// caller holds the mutex.
+func (h *HeldLocks) mayIdle() bool {
+	t := h.t
+	return len(h.list) > 0 && t.idleLimit == session.DefaultIdleInTransaction && t.ceiling.Value == 0 &&
+		len(t.writtenVersions.list) == 0 && t.Catalog.preview == nil && t.Snapshot.isolation != session.RepeatableRead && t.Cursors.oldest(0) == 0
 }

@@ -106,7 +106,7 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	active = t.Snapshot.at != 0 || t.cancel != nil || t.Catalog.preview != nil
 	switch idle := now.Sub(t.idleSince); {
 	case t.running > 0:
-	case active && t.failure == nil && t.idleLimit > 0 && idle > t.idleLimit:
+	case active && t.failure == nil && t.idleLimit > 0 && idle > t.idleLimit && !t.Advisory.mayIdle():
 		t.failure = sqlstate.New(sqlstate.IdleTransaction, "the transaction was aborted after it had been idle for %s", t.idleLimit).
 			WithHint("Roll back, and run the transaction again. idle_in_transaction_session_timeout sets the limit.")
 		if time.Duration(t.ceiling.Value) == t.idleLimit {
