@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -169,6 +170,21 @@ func checkLocksOfSessions(t *testing.T, one, two *server) {
 		harness.Refused(t, flight, "SELECT 1", "57P05")
 		_, stderr, _ := harness.Command(t, "", "sql", "--addr", two.Flight, "-c", "SELECT pg_advisory_lock(1), pg_advisory_unlock(2)")
 		harness.NoError(t, harness.ContainsAll(stderr, "you don't own a lock"))
+	})
+
+	scenario("the commits of a holder pass the fence", func(t *testing.T, a, b *pgx.Conn) {
+		mustExec(t, a, "SELECT pg_advisory_lock(1)", "CREATE SCHEMA f", "CREATE TABLE f.t (id serial PRIMARY KEY, n int)",
+			"INSERT INTO f.t (n) SELECT generate_series(1, 3)", "INSERT INTO f.t VALUES (1, 0) ON CONFLICT (id) DO UPDATE SET n = 10",
+			"UPDATE f.t SET n = 20 WHERE id = 2", "DELETE FROM f.t WHERE id = 3", "ALTER TABLE f.t ALTER n TYPE numeric(5, 1)",
+			"BEGIN; ALTER TABLE f.t ADD m int; INSERT INTO f.t (n) VALUES (40); COMMIT", "CREATE TABLE f.u AS SELECT n FROM f.t")
+		if tag, err := a.Exec(t.Context(), "INSERT INTO f.t VALUES (1), (9) ON CONFLICT DO NOTHING"); err != nil || tag.RowsAffected() != 1 {
+			t.Errorf("%v, %v", tag, err)
+		}
+		expectCode(t, errorOf(t, a, "INSERT INTO f.t VALUES (1)"), "23505")
+		_, err := a.PgConn().CopyFrom(t.Context(), strings.NewReader("5\n"), "COPY f.u FROM STDIN")
+		harness.NoError(t, err)
+		expectRows(t, b, "SELECT sum(n) FROM f.u", "75.0")
+		mustExec(t, a, "TRUNCATE f.t", "DROP SCHEMA f CASCADE")
 	})
 
 	scenario("no update is lost", func(t *testing.T, a, b *pgx.Conn) {

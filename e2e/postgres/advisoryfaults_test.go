@@ -40,12 +40,32 @@ func TestAdvisoryLocksUnderFaults(t *testing.T) {
 	definer, bystander := gateways[0].connect(t), gateways[0].connect(t)
 	mustExec(t, holder, take, "INSERT INTO work VALUES (1)", "BEGIN; INSERT INTO work VALUES (2)")
 	mustExec(t, definer, "SELECT pg_advisory_lock(2)", "CREATE TABLE early (a int)")
+	// These holders are in the middle of their commits.
+	stopped := make(chan error, 8)
+	for range cap(stopped) {
+		writer := gateways[0].connect(t)
+		mustExec(t, writer, "SELECT pg_advisory_lock_shared(3)")
+		go func() {
+			var err error
+			for err == nil {
+				err = errorOf(t, writer, "INSERT INTO early VALUES (1)")
+			}
+			stopped <- err
+		}()
+	}
+	awaitRows(t, observer, "SELECT count(*) > 20 FROM early", "t")
 	harness.NoError(t, c.Gateways[0].Cmd.Process.Signal(syscall.SIGSTOP))
 	mustExec(t, waiter, take)
+	written, err := query(t, waiter, "SELECT count(*) FROM early")
+	harness.NoError(t, err)
 	commit, create := holder.PgConn().Exec(harness.Context(t), "COMMIT"), definer.PgConn().Exec(harness.Context(t), "CREATE TABLE late (a int)")
 	harness.NoError(t, c.Gateways[0].Cmd.Process.Signal(syscall.SIGCONT))
 	expectCode(t, commit.Close(), "57P01")
 	expectCode(t, create.Close(), "57P01")
+	for range cap(stopped) {
+		<-stopped
+	}
+	expectRows(t, waiter, "SELECT count(*) FROM early", written...)
 	expectRows(t, waiter, "SELECT a, to_regclass('late') FROM work", "1|NULL")
 	expectRows(t, bystander, "SELECT pg_try_advisory_lock(1), pg_try_advisory_lock(2)", "f|t")
 
@@ -56,7 +76,7 @@ func TestAdvisoryLocksUnderFaults(t *testing.T) {
 	for _, w := range c.Workers {
 		w.Kill()
 	}
-	_, err := waiter.PgConn().ReceiveMessage(harness.Context(t))
+	_, err = waiter.PgConn().ReceiveMessage(harness.Context(t))
 	expectCode(t, err, "57P01")
 	for i := range c.Workers {
 		c.StartWorker(i)
