@@ -141,3 +141,25 @@ func TestDeferredConstraintsOnThreeWorkers(t *testing.T) {
 		expectRows(t, admin, "SELECT v, count(*) FROM p WHERE id >= 100 GROUP BY v", "1|40")
 	})
 }
+
+// TestRowsOfALockedJoin covers two documented differences from PostgreSQL.
+func TestRowsOfALockedJoin(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	a, b := s.connect(t), s.connect(t)
+	const join, free = "SELECT 1 FROM c JOIN p ON p.id = c.p ORDER BY c.id ", "SELECT id FROM c ORDER BY id FOR UPDATE SKIP LOCKED"
+	mustExec(t, a, deferredTables, "INSERT INTO p VALUES (1), (2); INSERT INTO c VALUES (1, 1), (2, 2)", "BEGIN", join+"OFFSET 1 FOR UPDATE")
+	expectRows(t, b, free, "1")
+	mustExec(t, a, "ROLLBACK")
+
+	observer := s.connect(t)
+	for clause, want := range map[string][]string{"FOR UPDATE": nil, "FOR UPDATE OF p, c": {"1", "2"}} {
+		mustExec(t, a, "BEGIN; SELECT 1 FROM p WHERE id = 1 FOR UPDATE")
+		var waiter errgroup.Group
+		waiter.Go(func() error { _, err := query(t, b, join+clause); return err })
+		eventuallyRows(t, observer, "SELECT count(*) FROM pg_locks WHERE NOT granted", "1")
+		expectRows(t, a, free, want...) // The join holds all its rows of the tables before p.
+		mustExec(t, a, "COMMIT")
+		harness.NoError(t, waiter.Wait())
+	}
+}

@@ -22,11 +22,11 @@ func (r *References) actedOn(ref catalog.Reference) *Keys {
 	return r.acted[actedName(ref)]
 }
 
-// Defer divides the keys of one statement's check of a deferred foreign key. Either result may be nil.
+// Defer divides one statement's check of a deferred foreign key. Either result may be nil.
 //
 // The keys of a referential action are checked now, so that the statement can run again if the action has missed a
 // concurrent child. A child that keeps its parent needs no check: it was valid, or is pending already.
-func (c ReferenceCheck) Defer() (now, later *Keys) {
+func (c ReferenceCheck) Defer() (now *ReferenceCheck, later *Keys) {
 	switch later = c.Keys; {
 	case !c.Removed && !c.Key.NotValid:
 		later = c.Locked()
@@ -36,7 +36,10 @@ func (c ReferenceCheck) Defer() (now, later *Keys) {
 	if later.Listed() && later.rows == 0 {
 		later = nil
 	}
-	return c.acted, later
+	if c.acted != nil {
+		now = &ReferenceCheck{Reference: c.Reference, Keys: c.acted, Removed: true, partial: true}
+	}
+	return now, later
 }
 
 // Defer divides the values by whether all the unique indexes on their columns are deferred.

@@ -2,6 +2,8 @@ package constraint
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
 
 	"skein/catalog"
@@ -22,6 +24,7 @@ type ReferenceCheck struct {
 
 	replaced *Keys // of the children that the new ones replace, or nil
 	acted    *Keys // those of the removed Keys for which a deferrable foreign key has run an action, or nil
+	partial  bool  // orphans with other keys are allowed, because their check is deferred
 }
 
 // Locked returns the keys to lock. As in PostgreSQL, a child row that replaces one with the same parent needs no lock.
@@ -58,12 +61,21 @@ func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) err
 	if orphans == nil {
 		return err
 	}
+	hashed := sync.OnceValues(c.Keys.Hashes)
 	return eachKey(orphans, func(key []byte, b *columnar.Batch, row int) error {
 		switch {
 		case c.Keys.Listed() && !suspects[string(key)]: // A lookup by several columns returns false positives.
 			return nil
 		case !c.Removed:
 			return NotPresent(c.Reference, key)
+		case c.partial && !c.Keys.Listed():
+			hashes, all := hashed()
+			if all {
+				return StillReferenced(c.Reference, key).WithHint("A referential action for so many keys checks all rows. Correct the deferred violations first, or change fewer rows at a time.")
+			}
+			if _, removed := slices.BinarySearch(hashes, Hash(key)); !removed {
+				return nil
+			}
 		case c.Key.NotValid && !c.Keys.Listed():
 			return StillReferenced(c.Reference, key).WithHint("The constraint is NOT VALID, and a large change checks all rows. Remove the older violations first.")
 		}

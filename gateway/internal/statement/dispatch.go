@@ -24,6 +24,8 @@ import (
 type handler[S bind.Statement] struct {
 	// kind labels the statement in metrics and logs.
 	kind string
+	// waits says that a statement of kind "set" runs queries or waits for locks, so that statement_timeout applies to it.
+	waits bool
 	// event is the statement's record in the audit log. It is audit.DDL by default for kind "ddl".
 	event audit.Event
 	// superuser, if set, reserves the statement for superusers. It completes the
@@ -55,6 +57,7 @@ type updateFunc func(context.Context, *txn.Transaction, *Executor, dml.Request) 
 // entry is a handler of any statement type.
 type entry interface {
 	metricKind() string
+	untimed() bool
 	description(bind.Statement) (compiler.Description, error)
 	runUpdate(context.Context, *txn.Transaction, *Executor, dml.Request) (dml.Result, error)
 	planQuery(context.Context, *txn.Transaction, *Executor, *Query, []*planner.Literal) error
@@ -99,6 +102,9 @@ func Describe(b bind.Statement) (compiler.Description, error) {
 }
 
 func (h *handler[S]) metricKind() string { return h.kind }
+
+// untimed reports whether the statement is exempt from statement_timeout. SET must be able to lift any timeout.
+func (h *handler[S]) untimed() bool { return h.kind == setKind && !h.waits }
 
 func (h *handler[S]) description(b bind.Statement) (d compiler.Description, err error) {
 	if h.describe != nil {

@@ -14,8 +14,7 @@ import (
 )
 
 func init() {
-	// The statement runs queries and waits for locks. Unlike setKind, it is therefore subject to the timeout.
-	register(handler[*bind.SetConstraints]{kind: "constraints", exec: setConstraints})
+	register(handler[*bind.SetConstraints]{kind: setKind, waits: true, exec: setConstraints})
 }
 
 // setConstraints only checks the names outside a transaction.
@@ -83,11 +82,14 @@ func alterWithDeferred(ctx context.Context, e *Executor, tx *txn.Transaction, ac
 		return err
 	}
 	renamed := map[string]string{}
+	var dropped []string
 	for _, a := range actions {
 		if a.Kind == bind.RenameConstraint {
 			renamed[a.Name] = a.NewName
+		} else if a.DropsConstraint() {
+			dropped = append(dropped, a.Name)
 		}
 	}
-	tx.Deferred.Follow(t, renamed)
+	tx.Deferred.Follow(t, renamed, dropped)
 	return nil
 }

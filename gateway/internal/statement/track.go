@@ -72,6 +72,8 @@ type tracking struct {
 	monitoring bool
 	// planned says that the query runs no plan, as with SHOW, and so needs no slot.
 	planned bool
+	// untimed exempts the statement from statement_timeout.
+	untimed bool
 	// registered, unless nil, is called once the statement can be listed and cancelled.
 	registered func()
 	// prepared is the text of the PREPARE that the statement executes, or "".
@@ -102,7 +104,7 @@ func (e *Executor) trackQuery(ctx context.Context, id string, q *Query, rows *in
 // inSession runs f as one registered statement of a session, which may be nil, in tx or else the session's transaction.
 func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *session.Session, how tracking, id, kind, text string, f body) error {
 	settings := e.sessions.SettingsOf(ctx, tx, in)
-	if (kind == setKind || how.fillsCursor) && settings.Timeout > 0 { // SET must be able to lift any timeout.
+	if (how.untimed || how.fillsCursor) && settings.Timeout > 0 {
 		settings = new(*settings)
 		settings.Timeout = 0
 	}

@@ -53,11 +53,19 @@ func (k *keyChecker) checkLatest(ctx context.Context, violation sqlstate.Code, l
 	return err != nil && sqlstate.CodeOf(err) == violation && at(k.snapshot.At()) == nil, err
 }
 
+// uniqueCheck is constraint.UniqueKeys.Taken or Collisions.
+type uniqueCheck func(context.Context, constraint.QueryFunc, constraint.Read, *catalog.Table) error
+
 // checkUnique locks new values of a table's unique keys together with other claims, and checks them with
 // checkLatest. The error has ErrKeyTaken if the check passes on the snapshot.
-func (k *keyChecker) checkUnique(ctx context.Context, table *catalog.Table, values constraint.UniqueKeys, wanted claims, check func(context.Context, constraint.QueryFunc, constraint.Read, *catalog.Table) error) error {
+func (k *keyChecker) checkUnique(ctx context.Context, table *catalog.Table, values constraint.UniqueKeys, wanted claims, check uniqueCheck) error {
 	k.locks.claimValues(wanted, table, values)
 	lock := func() error { return k.locks.lock(ctx, table, LockMode{}, wanted) }
+	return k.findDuplicate(ctx, table, lock, check)
+}
+
+// findDuplicate is checkUnique with the caller's way to lock.
+func (k *keyChecker) findDuplicate(ctx context.Context, table *catalog.Table, lock func() error, check uniqueCheck) error {
 	concurrent, err := k.checkLatest(ctx, sqlstate.UniqueViolation, lock, func(ctx context.Context, query constraint.QueryFunc, read constraint.Read) error {
 		return check(ctx, query, read, table)
 	})
@@ -89,16 +97,16 @@ func (k *keyChecker) checkReferences(ctx context.Context) error {
 }
 
 // findOrphan is checkLatest for the keys of one foreign key.
-func (k *keyChecker) findOrphan(ctx context.Context, c constraint.ReferenceCheck) (concurrent bool, err error) {
+func (k *keyChecker) findOrphan(ctx context.Context, c constraint.ReferenceCheck, lock func() error) (concurrent bool, err error) {
 	if c.Hidden || !c.Removed && k.buffersParents(c) {
 		return false, nil
 	}
-	return k.checkLatest(ctx, sqlstate.ForeignKeyViolation, func() error { return k.locks.lockReference(ctx, c, false) }, c.Run)
+	return k.checkLatest(ctx, sqlstate.ForeignKeyViolation, lock, c.Run)
 }
 
 // checkReference locks and checks the keys of one foreign key, for a statement that can run again.
 func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceCheck) error {
-	concurrent, err := k.findOrphan(ctx, c)
+	concurrent, err := k.findOrphan(ctx, c, func() error { return k.locks.lockReference(ctx, c, false) })
 	switch {
 	case !concurrent:
 		return err

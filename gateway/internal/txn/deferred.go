@@ -34,7 +34,7 @@ func (d *DeferredChecks) divideUnique(table *catalog.Table, values constraint.Un
 	return values.Defer(table, func(x catalog.Index) bool { return d.levels.modes().defers(Constraint{table.ID, x.Name}, x.Deferral) })
 }
 
-// addUnique defers the check of new values. It locks them if that takes no wait, so that the first writer of a value
+// addUnique defers the check of new values. It locks those that are free, so that the first writer of a value
 // keeps it, and the second waits at its commit.
 func (d *DeferredChecks) addUnique(ctx context.Context, table *catalog.Table, values constraint.UniqueKeys) error {
 	if len(values) == 0 {
@@ -43,13 +43,7 @@ func (d *DeferredChecks) addUnique(ctx context.Context, table *catalog.Table, va
 	for name, keys := range values {
 		d.top().add(deferredKey{table.ID, addsUnique, name}, keys)
 	}
-	wanted := claims{}
-	d.t.Locks.claimValues(wanted, table, values)
-	_, err := d.t.Locks.lockTablets(ctx, table, LockMode{NoWait: true, keysOnly: true}, wanted)
-	if sqlstate.CodeOf(err) == sqlstate.LockNotAvailable {
-		return nil
-	}
-	return err
+	return d.lockFree(ctx, table, values)
 }
 
 // addReference defers as much of a statement's check as it can, and runs the rest.
@@ -61,12 +55,7 @@ func (d *DeferredChecks) addReference(ctx context.Context, c constraint.Referenc
 	if now == nil {
 		return nil
 	}
-	c.Keys = now
-	err := d.t.keys.checkReference(ctx, c)
-	if !now.Listed() && sqlstate.CodeOf(err) == sqlstate.ForeignKeyViolation {
-		return nil // A check of all children also finds those that may still get a parent. It is repeated later.
-	}
-	return err
+	return d.t.keys.checkReference(ctx, *now)
 }
 
 func keyOf(r catalog.Reference, removed bool) deferredKey {
@@ -118,20 +107,26 @@ func (d *DeferredChecks) Settle(ctx context.Context, verb string, tables ...*cat
 		if at < 0 {
 			continue
 		}
-		err := d.check(ctx, key, true)
-		if code := sqlstate.CodeOf(err); code == sqlstate.ForeignKeyViolation || code == sqlstate.UniqueViolation {
-			return sqlstate.New(sqlstate.ObjectInUse, "cannot %s table %q because it has pending checks of deferred constraints", verb, tables[at].Name).
-				WithDetail("%s", describeCause(err)).WithHint("Correct the rows first.")
-		} else if err != nil {
-			return err
+		if err := d.check(ctx, key, true); err != nil {
+			return refusePending(err, verb, tables[at])
 		}
 	}
 	return nil
 }
 
+// refusePending turns the violation of a constraint that is still deferred into error 55006. It returns any other err as is.
+func refusePending(err error, verb string, table *catalog.Table) error {
+	if code := sqlstate.CodeOf(err); code != sqlstate.ForeignKeyViolation && code != sqlstate.UniqueViolation {
+		return err
+	}
+	return sqlstate.New(sqlstate.ObjectInUse, "cannot %s table %q because it has pending checks of deferred constraints", verb, table.Name).
+		WithDetail("%s", describeCause(err)).WithHint("Correct the rows first.")
+}
+
 // Follow keeps the modes of a table's constraints through an ALTER TABLE, which may have given the table a new id, and
-// renamed or dropped constraints. The caller runs inside Write.
-func (d *DeferredChecks) Follow(before *catalog.Table, renamed map[string]string) {
+// renamed or dropped constraints. A new constraint does not inherit the mode of a dropped one with its name.
+// The caller runs inside Write.
+func (d *DeferredChecks) Follow(before *catalog.Table, renamed map[string]string, dropped []string) {
 	old := d.levels.modes().named
 	if len(old) == 0 {
 		return
@@ -147,11 +142,23 @@ func (d *DeferredChecks) Follow(before *catalog.Table, renamed map[string]string
 		}
 		delete(named, c)
 		name := cmp.Or(renamed[c.Name], c.Name)
-		if _, exists := now.DeferralOf(name); exists {
+		// A constraint is also dropped with one of its columns, or earlier with its parent.
+		if columns := constrainedColumns(before, c.Name); columns != nil && slices.Equal(columns, constrainedColumns(now, name)) && !slices.Contains(dropped, c.Name) {
 			named[Constraint{now.ID, name}] = deferred
 		}
 	}
 	d.top().modes.named = named
+}
+
+// constrainedColumns returns the column ids of a foreign key or an index, or nil.
+func constrainedColumns(table *catalog.Table, name string) []int {
+	if at := table.ForeignKeyNamed(name); at >= 0 {
+		return table.ForeignKeys[at].Columns
+	}
+	if at := table.IndexNamed(name); at >= 0 {
+		return table.Indexes[at].Columns
+	}
+	return nil
 }
 
 // check runs the pending checks of a key, and skips those of deferred constraints unless forced.
@@ -185,7 +192,7 @@ func (d *DeferredChecks) checkUnique(ctx context.Context, table *catalog.Table, 
 	if _, later := d.divideUnique(table, values); len(later) > 0 && !forced {
 		return true, nil
 	}
-	return false, d.t.keys.checkUnique(ctx, table, values, claims{}, values.Collisions)
+	return false, d.t.keys.findDuplicate(ctx, table, func() error { return d.lockUnique(ctx, table, values) }, values.Collisions)
 }
 
 func (d *DeferredChecks) checkReferences(ctx context.Context, key deferredKey, values *constraint.Keys, forced bool) (remains bool, _ error) {
@@ -203,7 +210,7 @@ func (d *DeferredChecks) checkReferences(ctx context.Context, key deferredKey, v
 			continue
 		}
 		c := constraint.ReferenceCheck{Reference: r, Keys: values, Removed: removed}
-		concurrent, err := d.t.keys.findOrphan(ctx, c)
+		concurrent, err := d.t.keys.findOrphan(ctx, c, func() error { return d.lockReference(ctx, c) })
 		if concurrent && !removed && !d.t.Snapshot.readCommitted() { // The transaction still sees the parent.
 			err = c.ConcurrentChange()
 		}

@@ -116,14 +116,20 @@ func (l *LockSet) lockWithKeys(ctx context.Context, table *catalog.Table, how Lo
 // BusyKeys reports, for each of some values of a referenced key, whether another transaction has locked it. name is the
 // key's constraint.ColumnsName, and hashes has the constraint.Hash of each value.
 func (l *LockSet) BusyKeys(ctx context.Context, table *catalog.Table, name string, hashes []uint64) (busy []bool, err error) {
-	if busy = make([]bool, len(hashes)); !l.hasModes() || l.catalog.created(table.ID) {
+	keys, prefix := make([][]byte, len(hashes)), slices.Clip(append([]byte{referencedValue}, name...))
+	for i, hash := range hashes {
+		keys[i] = binary.BigEndian.AppendUint64(prefix, hash)
+	}
+	return l.busyValues(ctx, table, keys)
+}
+
+// busyValues is BusyKeys for the names of any locks on values.
+func (l *LockSet) busyValues(ctx context.Context, table *catalog.Table, keys [][]byte) (busy []bool, err error) {
+	if busy = make([]bool, len(keys)); !l.hasModes() || l.catalog.created(table.ID) {
 		return busy, nil
 	}
 	request := l.lockRequest(table, table.Tablets[0].ID, pb.LockRequest_SKIP, 0, roaring64.New())
-	prefix := slices.Clip(append([]byte{referencedValue}, name...))
-	for _, hash := range hashes {
-		request.Keys = append(request.Keys, binary.BigEndian.AppendUint64(prefix, hash))
-	}
+	request.Keys = keys
 	response, err := l.requestLocks(ctx, request)
 	for _, at := range response.GetBusyKeys() {
 		if int(at) < len(busy) {

@@ -100,7 +100,13 @@ func (t *Transaction) Recheck(ctx context.Context, table *catalog.Table) error {
 		pending.Merge(writes.pending)
 	}
 	pending.Retain(table)
-	return pending.References.Each(t.Catalog.present(), table, func(c constraint.ReferenceCheck) error { return t.keys.checkReference(ctx, c) })
+	return pending.References.Each(t.Catalog.present(), table, func(c constraint.ReferenceCheck) error {
+		err := t.keys.checkReference(ctx, c)
+		if err != nil && t.Deferred.defersReference(c.Reference) { // A write to the other table has left the orphan.
+			return refusePending(err, "rewrite", table)
+		}
+		return err
+	})
 }
 
 // checkLocked fails if the transaction has lost its lock of a table.

@@ -75,7 +75,12 @@ type AlterAction struct {
 
 // changesIndex reports whether the action creates, renames or drops an index of t.
 func (a AlterAction) changesIndex(t *catalog.Table) bool {
-	return a.Kind == AddIndex || t.IndexNamed(a.Name) >= 0 && (a.Kind == RenameConstraint || a.cmd.GetSubtype() == pgquery.AlterTableType_AT_DropConstraint)
+	return a.Kind == AddIndex || t.IndexNamed(a.Name) >= 0 && (a.Kind == RenameConstraint || a.DropsConstraint())
+}
+
+// DropsConstraint reports whether the action drops the constraint or index Name.
+func (a AlterAction) DropsConstraint() bool {
+	return a.cmd.GetSubtype() == pgquery.AlterTableType_AT_DropConstraint
 }
 
 // IndexAction returns the action of a CREATE INDEX.
