@@ -39,6 +39,7 @@ func (a advisoryLocks) open(ctx context.Context, r advisory.Open) (lease string,
 
 func (a advisoryLocks) update(ctx context.Context, r advisory.Update) (outcome advisory.Outcome, err error) {
 	err = a.apply(ctx, r, func(t *advisory.Table) { outcome = t.Outcome(&r) })
+	outcome.Version = a.meta.Local().Version
 	return outcome, err
 }
 
@@ -55,6 +56,7 @@ func (a advisoryLocks) await(ctx context.Context, r advisory.Await) (grants advi
 	for {
 		granted := a.meta.sm.granted.Next()
 		if err := a.read(func(t *advisory.Table) { grants = t.Grants(r) }); err != nil || grants.Count > r.After {
+			grants.Version = a.meta.Local().Version
 			return grants, err
 		}
 		select {

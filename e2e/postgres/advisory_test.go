@@ -55,6 +55,8 @@ func TestLocksOfSessions(t *testing.T) {
 		"SELECT id FROM counter WHERE pg_try_advisory_lock(id) ORDER BY n LIMIT 1",
 		"SELECT 1 FROM counter a LEFT JOIN counter b ON pg_try_advisory_lock(a.id + b.id)",
 		"SELECT pg_try_advisory_xact_lock(id) FROM counter LIMIT 1 FOR UPDATE SKIP LOCKED",
+		"SELECT id FROM counter WHERE pg_try_advisory_lock(id) LIMIT (SELECT 1)",
+		"SELECT pg_try_advisory_lock(id) FROM counter ORDER BY id FETCH FIRST 1 ROW WITH TIES",
 		"UPDATE counter SET n = 0 WHERE pg_try_advisory_lock(id)",
 		"SELECT 1; DECLARE c CURSOR FOR SELECT id FROM counter WHERE pg_try_advisory_lock(id)",
 		"CREATE TABLE d (a boolean DEFAULT pg_try_advisory_lock(1))",
@@ -113,6 +115,12 @@ func checkLocksOfSessions(t *testing.T, one, two *server) {
 		expectRows(t, a, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE wait_event = 'advisory'", "t")
 		expectCode(t, <-done, "57P01")
 		expectCode(t, errorOf(t, a, "SELECT pg_terminate_backend(pg_backend_pid())"), "57P01")
+	})
+
+	scenario("idle timeout", func(t *testing.T, a, b *pgx.Conn) {
+		mustExec(t, a, "BEGIN; SELECT pg_advisory_xact_lock(1); SET idle_in_transaction_session_timeout = 200; SELECT 1")
+		mustExec(t, b, "SELECT pg_advisory_xact_lock(1)")
+		expectCode(t, errorOf(t, a, "SELECT 1"), "25P03")
 	})
 
 	scenario("deadlock", func(t *testing.T, a, b *pgx.Conn) {

@@ -19,11 +19,13 @@ import (
 
 // Client is safe for concurrent use.
 type Client struct {
-	life       context.Context
-	store      store
-	trust      time.Duration // how long a lease is relied on after a renewal was sent; 0 if it cannot expire
-	background *sync.WaitGroup
-	log        *slog.Logger
+	life        context.Context
+	store       store
+	trust       time.Duration // how long a lease is relied on after a renewal was sent; 0 if it cannot expire
+	syncVersion func(context.Context, uint64) error
+	queued      chan struct{} // gets a token when a claim begins to wait
+	background  *sync.WaitGroup
+	log         *slog.Logger
 
 	// mu also guards the leases, the claims and the Owners.
 	mu    sync.Mutex
@@ -33,6 +35,7 @@ type Client struct {
 // New returns a Client, which releases all locks when life ends.
 func New(life context.Context, workers *cluster.Client, background *sync.WaitGroup, log *slog.Logger) *Client {
 	c := &Client{life: life, store: &metaStore{cluster: workers}, trust: leaseTrust, background: background, log: log}
+	c.syncVersion, c.queued = workers.SyncVersion, make(chan struct{}, 1)
 	if workers.Alone() {
 		c.store, c.trust = newMemoryStore(), 0
 	}
@@ -53,6 +56,16 @@ func (c *Client) List(ctx context.Context, r advisory.List) ([]*advisory.Claim, 
 func errUnreachable(cause error) error {
 	return sqlstate.New(sqlstate.ConnectionFailure, "the advisory locks cannot be reached: %v", cause).
 		WithHint("Check that a majority of the workers is running, and retry.")
+}
+
+// AwaitWaiter returns when a session waits for a lock, or ctx ends. Only one goroutine may call it.
+func (c *Client) AwaitWaiter(ctx context.Context) {
+	for ctx.Err() == nil && !c.Waited(0) {
+		select {
+		case <-c.queued:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // Waited reports whether a session has been waiting for at least d.

@@ -58,6 +58,7 @@ type claim struct {
 	queued  chan struct{} // is closed if it has to wait
 	decided chan struct{} // is closed when status is no longer Waiting
 	status  advisory.Status
+	version uint64 // of the metadata at the grant
 	err     error
 }
 
@@ -197,7 +198,12 @@ func (l *lease) send(seq uint64) {
 		case status == advisory.Waiting:
 			l.waiting[c] = true
 			close(c.queued)
+			select {
+			case l.client.queued <- struct{}{}:
+			default:
+			}
 		default:
+			c.version = outcome.Version
 			c.decide(status, nil)
 		}
 	}
@@ -222,7 +228,8 @@ func (l *lease) poll() {
 		}
 		l.grants = grants.Count
 		for _, id := range grants.Claims {
-			if granted := l.claims[id]; granted != nil {
+			if granted := l.claims[id]; granted != nil && granted.status == advisory.Waiting {
+				granted.version = grants.Version
 				granted.decide(advisory.Granted, nil)
 			}
 		}

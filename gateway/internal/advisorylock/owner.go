@@ -24,6 +24,7 @@ type Owner struct {
 	held  map[advisory.Lock]*holding
 	lease *lease // of held, or of the locks that were lost
 	waits int
+	lost  bool
 	ended error // why it can have no locks any more
 }
 
@@ -94,6 +95,10 @@ func (o *Owner) claim(ctx context.Context, r Request) (bool, error) {
 	c := client.lease.request(o, r.Lock, r.Wait)
 	client.mu.Unlock()
 	err := o.await(ctx, c, r)
+	if err == nil && c.status == advisory.Granted {
+		// The previous holder has released the lock without waiting for this gateway's metadata lease.
+		err = client.syncVersion(ctx, c.version)
+	}
 	client.mu.Lock()
 	client.checkLease()
 	switch err = cmp.Or(o.ended, err, c.err); {
@@ -239,7 +244,7 @@ func (o *Owner) lose(l *lease, cause error) {
 	}
 	lost := sqlstate.New(sqlstate.AdminShutdown, "terminating the session because it may have lost its advisory locks: %v", cause).
 		WithHint("Connect again, take the locks, and repeat the work that was not committed.")
-	o.ended, o.lease, o.held = lost, l, nil
+	o.ended, o.lease, o.held, o.lost = lost, l, nil, true
 	o.client.background.Go(func() { o.onLoss(lost) })
 }
 
@@ -261,17 +266,28 @@ func (o *Owner) State() (holds, waits bool) {
 	return len(o.held) > 0, o.waits > 0
 }
 
-// Lease implements cluster.Fence.
-func (o *Owner) Lease() string {
+// Active implements cluster.Fence.
+func (o *Owner) Active() bool {
 	if !o.used.Load() || o.client.trust == 0 {
-		return ""
+		return false
 	}
 	o.client.mu.Lock()
 	defer o.client.mu.Unlock()
-	if o.lease == nil || len(o.held) == 0 && o.ended == nil {
-		return ""
+	return len(o.held) > 0 || o.lost
+}
+
+// Token implements cluster.Fence.
+func (o *Owner) Token() string {
+	o.client.mu.Lock()
+	defer o.client.mu.Unlock()
+	var claims []uint64
+	if o.lost {
+		claims = []uint64{0} // No claim has this id.
 	}
-	return o.lease.id
+	for _, h := range o.held {
+		claims = append(claims, h.claim.id)
+	}
+	return advisory.Token(o.lease.id, claims...)
 }
 
 // Confirm implements cluster.Fence, with a renewal.

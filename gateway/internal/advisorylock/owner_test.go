@@ -1,6 +1,7 @@
 package advisorylock
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"testing"
@@ -15,7 +16,9 @@ import (
 func TestConfirmDoesNotTrustTheClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, table, lost := t.Context(), newMemoryStore(), make(chan error, 2)
-		c := &Client{life: ctx, store: table, trust: leaseTrust, background: new(sync.WaitGroup), log: slog.New(slog.DiscardHandler)}
+		c := &Client{life: ctx, store: versioned{table}, trust: leaseTrust, background: new(sync.WaitGroup), log: slog.New(slog.DiscardHandler)}
+		var synced uint64
+		c.syncVersion = func(_ context.Context, version uint64) error { synced = version; return nil }
 		holder, other := c.NewOwner(1, func(err error) { lost <- err }), c.NewOwner(2, func(error) { t.Error("a session without locks was ended") })
 		try := func(o *Owner, want bool) {
 			t.Helper()
@@ -26,16 +29,16 @@ func TestConfirmDoesNotTrustTheClock(t *testing.T) {
 		try(holder, true)
 		time.Sleep(3 * leaseTrust)
 		try(other, false)
-		lease := holder.Lease()
-		if err := holder.Confirm(ctx); err != nil || lease == "" || other.Lease() != "" {
-			t.Fatalf("%v, with the leases %q and %q", err, lease, other.Lease())
+		lease := holder.lease.id
+		if err := holder.Confirm(ctx); err != nil || !holder.Active() || other.Active() || synced != 7 {
+			t.Fatalf("%v, with the token %q and metadata version %d", err, holder.Token(), synced)
 		}
 		_, _ = table.update(ctx, advisory.Update{Lease: lease, End: true})
 		if err := holder.Confirm(ctx); sqlstate.CodeOf(err) != sqlstate.AdminShutdown || err != <-lost {
 			t.Fatalf("after the expiry: %v", err)
 		}
 		try(other, true)
-		if holder.Lease() != lease || holder.Confirm(ctx) == nil {
+		if !holder.Active() || holder.Token() != advisory.Token(lease, 0) || holder.Confirm(ctx) == nil {
 			t.Error("the next lease has lifted the fence")
 		}
 		<-other.Close()
@@ -45,4 +48,13 @@ func TestConfirmDoesNotTrustTheClock(t *testing.T) {
 			t.Errorf("unused leases: %v", left)
 		}
 	})
+}
+
+// versioned answers as a meta group that is ahead of the gateway's metadata.
+type versioned struct{ store }
+
+func (v versioned) update(ctx context.Context, r advisory.Update) (advisory.Outcome, error) {
+	outcome, err := v.store.update(ctx, r)
+	outcome.Version = 7
+	return outcome, err
 }

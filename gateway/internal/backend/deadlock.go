@@ -18,7 +18,7 @@ const deadlockInterval = 400 * time.Millisecond
 func (d *Directory) resolveDeadlocks(ctx context.Context) {
 	var victims map[uint64]bool
 	for ; ctx.Err() == nil; retry.Sleep(ctx, deadlockInterval) {
-		if !d.locks.Waited(deadlockInterval) {
+		if d.locks.AwaitWaiter(ctx); !d.locks.Waited(deadlockInterval) {
 			continue
 		}
 		w, err := d.Waits(ctx)

@@ -68,6 +68,10 @@ func (l lockCalls) exact(n planner.Node, needed demand) bool {
 		if n.Limit >= 0 {
 			below = someRows
 		}
+	case *planner.Window: // A computed LIMIT and WITH TIES are filters on these numbers.
+		if slices.ContainsFunc(n.Calls, func(c planner.WindowCall) bool { return c.Func == planner.RowNumber || c.Func == planner.Rank }) {
+			below = someRows
+		}
 	case *planner.Join:
 		if (n.Kind == planner.SemiJoin || n.Kind == planner.AntiJoin || n.Kind == planner.MarkJoin) && !hasLimit(n.Right) {
 			return !planner.NodeAffectsOthers(n) && l.exact(n.Left, below) && l.exact(n.Right, someRows)

@@ -21,7 +21,7 @@ type sessionCalls struct {
 	tx      *txn.Transaction                // or nil
 	backend atomic.Pointer[backend.Backend] // nil without a session
 
-	// A retry cannot undo the locks of session level. lasting says that the statement has changed some, failed that a
+	// A retry cannot undo signals, or locks of session level. lasting says that there was such a call, failed that a
 	// query has failed since, and repeated that another has started after that.
 	lasting, failed, repeated atomic.Bool
 
@@ -75,12 +75,12 @@ func (s *sessionCalls) pid() uint32 {
 	return 0
 }
 
-func (s *sessionCalls) Lease() string {
-	if b := s.backend.Load(); b != nil {
-		return b.Locks.Lease()
-	}
-	return ""
+func (s *sessionCalls) Active() bool {
+	b := s.backend.Load()
+	return b != nil && b.Locks.Active()
 }
+
+func (s *sessionCalls) Token() string { return s.backend.Load().Locks.Token() }
 
 func (s *sessionCalls) Confirm(ctx context.Context) error { return s.backend.Load().Locks.Confirm(ctx) }
 
@@ -99,8 +99,8 @@ func (s *sessionCalls) checkRetry() error {
 	if !s.repeated.Load() {
 		return nil
 	}
-	return sqlstate.New(sqlstate.SerializationFailure, "the query was interrupted after it had taken or released advisory locks").
-		WithHint("Call pg_advisory_unlock_all, and start again.")
+	return sqlstate.New(sqlstate.SerializationFailure, "the query was interrupted after it had changed advisory locks or signalled a session").
+		WithHint("Check pg_locks or pg_stat_activity before you repeat it.")
 }
 
 // checkOnce refuses an effect in a statement that runs again after a conflict.
@@ -166,8 +166,16 @@ func (s *sessionCalls) acquire(ctx context.Context, lock advisory.Lock, call ses
 }
 
 func (s *sessionCalls) UnlockAll(ctx context.Context) error {
-	if b := s.backend.Load(); b != nil {
-		return b.Locks.UnlockAll(ctx)
+	b := s.backend.Load()
+	if b == nil {
+		return nil
 	}
-	return nil
+	if holds, _ := b.Locks.State(); !holds {
+		return nil
+	}
+	if err := s.checkOnce("pg_advisory_unlock_all", ""); err != nil {
+		return err
+	}
+	s.lasting.Store(true)
+	return b.Locks.UnlockAll(ctx)
 }

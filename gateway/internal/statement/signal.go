@@ -33,6 +33,7 @@ func (s *sessionCalls) Signal(ctx context.Context, pid int32, terminate bool, wa
 	if err := s.maySignal(ctx, target, terminate); err != nil {
 		return false, err
 	}
+	s.lasting.Store(true)
 	s.e.record(ctx, s.tx, audit.Call, s.e.state.ID, fmt.Sprintf("SELECT %s(%d)", function, pid), nil)
 	for began := time.Now(); ; {
 		gone, err := s.e.backends.Signal(ctx, target, terminate)

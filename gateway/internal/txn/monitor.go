@@ -103,7 +103,7 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.abortIfDoomed()
-	active = t.Snapshot.at != 0 || t.cancel != nil || t.Catalog.preview != nil
+	active = t.Snapshot.at != 0 || t.cancel != nil || t.Catalog.preview != nil || len(t.Advisory.list) > 0
 	switch idle := now.Sub(t.idleSince); {
 	case t.running > 0:
 	case active && t.failure == nil && t.idleLimit > 0 && idle > t.idleLimit && !t.Advisory.mayIdle():

@@ -1,6 +1,7 @@
 package advisory
 
 import (
+	"strconv"
 	"strings"
 	"time"
 )
@@ -75,6 +76,7 @@ const (
 type Outcome struct {
 	Ended    bool     `json:"ended,omitempty"`    // The lease no longer exists.
 	Statuses []Status `json:"statuses,omitempty"` // one for each of Update.Acquire
+	Version  uint64   `json:"version,omitempty"`  // of the metadata, with all changes of the previous holders
 }
 
 // Expire ends a lease, unless it has had an Update after the one numbered Seq.
@@ -98,8 +100,9 @@ const AwaitTimeout = time.Second
 
 // Grants lists the claims of a lease that were granted after a wait.
 type Grants struct {
-	Count  uint64   `json:"count"`            // of all such grants so far
-	Claims []uint64 `json:"claims,omitempty"` // those after Await.After
+	Count   uint64   `json:"count"`             // of all such grants so far
+	Claims  []uint64 `json:"claims,omitempty"`  // those after Await.After
+	Version uint64   `json:"version,omitempty"` // as in Outcome
 }
 
 // List reads the claims linearizably.
@@ -112,16 +115,20 @@ func (List) Command() string { return CallList }
 
 const fenceSeparator = "@lease:"
 
-// Fenced returns the request id of a meta command that must fail once a lease has ended.
-func Fenced(requestID, lease string) string {
-	if strings.Contains(requestID, fenceSeparator) {
-		return requestID
+// Token names some claims of a lease, for Table.Holds.
+func Token(lease string, claims ...uint64) string {
+	token := []byte(lease)
+	for _, id := range claims {
+		token = strconv.AppendUint(append(token, ' '), id, 10)
 	}
-	return requestID + fenceSeparator + lease
+	return string(token)
 }
 
-// CutFence reverses Fenced. The lease is "" for any other id.
-func CutFence(fenced string) (requestID, lease string) {
-	requestID, lease, _ = strings.Cut(fenced, fenceSeparator)
-	return requestID, lease
+// Fenced returns the request id of a meta command that must fail once a claim of a Token has ended.
+func Fenced(requestID, token string) string { return requestID + fenceSeparator + token }
+
+// CutFence reverses Fenced. The token is "" for any other id.
+func CutFence(fenced string) (requestID, token string) {
+	requestID, token, _ = strings.Cut(fenced, fenceSeparator)
+	return requestID, token
 }

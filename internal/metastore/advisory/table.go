@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // MaxClaims bounds the held and awaited locks of a cluster. It decides the outcome of log entries.
@@ -264,8 +266,15 @@ func (t *Table) TakeGranted() (granted bool) {
 	return granted
 }
 
-// Live reports whether a lease exists.
-func (t *Table) Live(lease string) bool { return t.leases[lease] != nil }
+// Holds reports whether all claims of a Token exist.
+func (t *Table) Holds(token string) bool {
+	lease, claims, _ := strings.Cut(token, " ")
+	l := t.leases[lease]
+	return l != nil && !slices.ContainsFunc(strings.Fields(claims), func(text string) bool {
+		id, err := strconv.ParseUint(text, 10, 64)
+		return err != nil || l.claims[id] == nil
+	})
+}
 
 // Leases returns, for each lease, the request that would expire it now.
 func (t *Table) Leases() (list []Expire) {

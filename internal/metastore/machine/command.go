@@ -58,7 +58,7 @@ func addCommand(flags commandFlags, newRequest func() metastore.Request, apply f
 			return "", apply(s, request)
 		}
 		field := reflect.ValueOf(request).Elem().FieldByIndex(idField.Index)
-		dated, lease := advisory.CutFence(field.String())
+		dated, token := advisory.CutFence(field.String())
 		id, version := metastore.CutDate(dated)
 		if id == "" {
 			return "", metastore.Reject(sqlstate.New(sqlstate.InvalidParameter, "the request has no request_id"))
@@ -69,7 +69,7 @@ func addCommand(flags commandFlags, newRequest func() metastore.Request, apply f
 		if version != 0 && version < s.Counters.ForgottenAnswer {
 			return "", metastore.Reject(errAnswerForgotten(id))
 		}
-		if lease != "" && !s.Advisory.Live(lease) {
+		if token != "" && !s.Advisory.Holds(token) {
 			return dated, metastore.Reject(errLocksLost())
 		}
 		field.SetString(id)

@@ -41,7 +41,7 @@ func numbered(node planner.Node, s *subqueryRef, g guard) (planner.Node, *subque
 // pairIfReached is pairUp for an uncorrelated subquery with an effect that g may skip. The subquery gets a constant
 // argument, whose domain has one row if any row of node passes g, and none otherwise. It returns nil for other subqueries.
 func (d *Decorrelator) pairIfReached(node planner.Node, s *subqueryRef, g guard) (*pair, error) {
-	if len(g.skips) == 0 || !planner.ChangesState(s.plan) || Correlated(s.plan) || !Shareable(node) || slices.ContainsFunc(g.conditions(), HasOuter) {
+	if len(g.skips) == 0 && (withoutFrom(node) || !onlyLocks(s.plan)) || !planner.ChangesState(s.plan) || Correlated(s.plan) || !Shareable(node) || slices.ContainsFunc(g.conditions(), HasOuter) {
 		return nil, nil
 	}
 	reached := *s
@@ -52,6 +52,17 @@ func (d *Decorrelator) pairIfReached(node planner.Node, s *subqueryRef, g guard)
 		return nil, err
 	}
 	return d.newPair(around, &reached, p, unchanged(p.node, false), g, forValue), nil
+}
+
+// onlyLocks reports whether a subquery without FROM locks or signals. It must not run for an outer query without rows.
+func onlyLocks(plan planner.Node) bool { return planner.NodeAffectsOthers(plan) && withoutFrom(plan) }
+
+func withoutFrom(n planner.Node) bool {
+	if list, ok := n.(*planner.Project); ok {
+		return withoutFrom(list.Input)
+	}
+	values, ok := n.(*planner.Values)
+	return ok && len(values.Rows) == 1
 }
 
 // withoutSelectList drops the select list of EXISTS if it has a side effect. As in PostgreSQL, the select list of an
