@@ -222,6 +222,9 @@ func cannotRestore(t *catalog.Table, err error) error {
 	switch cause.Code {
 	case sqlstate.UniqueViolation, sqlstate.CheckViolation, sqlstate.UndefinedFunction, sqlstate.DatatypeMismatch:
 		told.Hint = "The table at that time does not satisfy this constraint. Drop the constraint, or copy the rows with CREATE TABLE AS."
+		if catalog.HasDomains(t.Columns) {
+			told.Hint += " In that query, cast the columns of domains to their base types."
+		}
 	case sqlstate.DependentObjects, sqlstate.FeatureNotSupported:
 		told.Hint = "The table did not have that column, type or key then. Drop what depends on it first."
 	default:

@@ -78,8 +78,12 @@ func checkUncalled(s *Set, o *catalog.Object, dropping []ref) *sqlstate.Error {
 	for _, id := range tablesCalling(s, o.ID) {
 		if t := s.tables.Relation(id); !slices.Contains(dropping, relationRef(id)) {
 			c, _ := callerOf(t, o.ID)
+			kind := "FUNCTION"
+			if o.ExtensionName() != "" {
+				kind = "EXTENSION"
+			}
 			return sqlstate.New(sqlstate.DependentObjects, "cannot drop %s because %s of %s depends on it", o, c, t.QualifiedName()).
-				WithHint("Use DROP FUNCTION ... CASCADE to drop that too.")
+				WithHint("Use DROP %s ... CASCADE to drop that too.", kind)
 		}
 	}
 	return nil

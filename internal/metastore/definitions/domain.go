@@ -159,7 +159,8 @@ func undropDomains(s *Set, t *catalog.Table, left *metastore.Undropped) {
 	for i, c := range t.Columns {
 		if o := c.StaleDomain(s.objects.get); o != nil {
 			current[i].Domain = nil
-			notef(left, "column %q came back as %s, because domain %s was dropped or has new constraints", c.Name, catalog.TypeName(c.Type), o.QualifiedName())
+			notef(left, "column %q came back with its base type, and without the default and constraints of domain %s, which was dropped or has new constraints; "+
+				"ALTER COLUMN ... TYPE gives it a domain again", c.Name, o.QualifiedName())
 		}
 	}
 	t.Columns = current

@@ -18,6 +18,8 @@ import (
 type Call struct {
 	*catalog.Object
 	Args []planner.Expr
+	// Untested has the positions of the arguments that are yet to be tested against the domains of their parameters.
+	Untested []int
 }
 
 // Resolve chooses among the functions of a name, by PostgreSQL's rules. names has "" for a positional
@@ -58,7 +60,7 @@ func Resolve(candidates []*catalog.Object, args []planner.Expr, names []string) 
 // arrange puts arguments into the order of the parameters, and reports whether they fit.
 func arrange(o *catalog.Object, args []planner.Expr, names []string) (Call, bool) {
 	params := o.Function.Params
-	call := Call{o, make([]planner.Expr, len(params))}
+	call := Call{Object: o, Args: make([]planner.Expr, len(params))}
 	for at, a := range args {
 		if name := names[at]; name != "" {
 			at = slices.IndexFunc(params, func(p catalog.Column) bool { return p.Name == name })

@@ -111,6 +111,13 @@ func tested(b *ExprBinder, e planner.Expr, location int32, testsOf func(value pl
 	return out, b.step(inline.Size(out))
 }
 
+// hasDomain reports whether e is a column of a domain, or a cast to it. As in PostgreSQL, such a value is not tested again.
+// It may be the NULL of an outer join, or older than a check.
+func hasDomain(b *ExprBinder, e planner.Expr, o *catalog.Object) bool {
+	own := b.types.Traits.Of(e).Domain
+	return own != nil && own.ID == o.ID
+}
+
 // inDomain makes a value of a domain's base type one of the domain.
 func inDomain(b *ExprBinder, e planner.Expr, o *catalog.Object, location int32) (planner.Expr, error) {
 	return tested(b, e, location, func(value planner.Expr) ([]DomainTest, error) { return DomainTests(b.Ctx, o, value) })
@@ -129,6 +136,9 @@ func castToDomain(b *ExprBinder, cast *pgquery.TypeCast, c *ExprContext) (e plan
 	if array := cast.Arg.GetAArrayExpr(); array != nil && base.ID() == arrow.LIST {
 		e, err = b.operators(c).Array(array, &base)
 	} else if e, err = b.Expr(cast.Arg, c); err == nil {
+		if hasDomain(b, e, o) {
+			return e, nil
+		}
 		e, err = b.types.ExplicitCast(e, base, location)
 	}
 	if err == nil {
@@ -174,9 +184,11 @@ func AssignToDomain(b *ExprBinder, e planner.Expr, o *catalog.Object, location i
 
 // domainArgument converts the argument of a parameter with a domain. The argument of a set-returning function carries
 // its own tests. For other functions, see afterArgumentTests.
-func domainArgument(b *ExprBinder, f *catalog.Function, e planner.Expr, o *catalog.Object, location int32) (planner.Expr, error) {
-	e, err := toDomainBase(b, e, o, location)
-	if err != nil || !f.Set {
+func domainArgument(b *ExprBinder, call *inline.Call, at int, location int32) (planner.Expr, error) {
+	o := call.Function.Params[at].Domain
+	e, err := toDomainBase(b, call.Args[at], o, location)
+	if err != nil || !call.Function.Set {
+		call.Untested = append(call.Untested, at)
 		return e, err
 	}
 	if e, err = inDomain(b, e, o, location); err != nil || !inline.Constant(e) || planner.HasParams(e) {
@@ -188,11 +200,8 @@ func domainArgument(b *ExprBinder, f *catalog.Function, e planner.Expr, o *catal
 // afterArgumentTests returns the body of a call that first tests the domains of its arguments, whether or not it reads them.
 func afterArgumentTests(b *ExprBinder, call inline.Call, body planner.Expr) (planner.Expr, error) {
 	var all []DomainTest
-	for i, p := range call.Function.Params {
-		if p.Domain == nil || call.Function.Set {
-			continue
-		}
-		tests, err := DomainTests(b.Ctx, p.Domain, call.Args[i])
+	for _, i := range call.Untested {
+		tests, err := DomainTests(b.Ctx, call.Function.Params[i].Domain, call.Args[i])
 		if err != nil {
 			return nil, err
 		}

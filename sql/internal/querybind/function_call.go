@@ -72,13 +72,14 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 		b.stored[f.Location] = call.Object
 	}
 	for i, p := range call.Function.Params {
+		converts := p.Domain != nil && (call.Args[i] == nil || !hasDomain(b.Scalar, call.Args[i], p.Domain))
 		if call.Args[i] == nil {
 			call.Args[i], err = b.defaultArgument(&p)
 		} else {
 			call.Args[i], err = inline.Convert(b.Types, call.Args[i], p.Type, f.Location)
 		}
-		if err == nil && p.Domain != nil {
-			call.Args[i], err = domainArgument(b.Scalar, call.Function, call.Args[i], p.Domain, f.Location)
+		if err == nil && converts {
+			call.Args[i], err = domainArgument(b.Scalar, &call, i, f.Location)
 		}
 		if err != nil {
 			return nil, err

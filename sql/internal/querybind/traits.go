@@ -47,8 +47,8 @@ type traitRules struct {
 
 // derive records the traits of e, to which n is bound. Columns, subscripts and subqueries have theirs already.
 func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
-	if cast := n.GetTypeCast(); cast != nil && r.known[e].Domain != nil {
-		if r.known[e].Domain.Name == lastName(cast.TypeName.Names) {
+	if cast := n.GetTypeCast(); (cast != nil || n.GetAIndirection() != nil || n.GetSubLink().GetSubLinkType() == pgquery.SubLinkType_ARRAY_SUBLINK) && r.known[e].Domain != nil {
+		if cast != nil && r.known[e].Domain.Name == lastName(cast.TypeName.Names) {
 			return // See castToDomain.
 		}
 		base := r.known[e]
