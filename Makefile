@@ -293,6 +293,16 @@ test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) .cache/node/mi
 test-postgres-java: build postgresql .cache/java/tools/installed ## Compare Flyway, Liquibase and Hibernate on Skein and on PostgreSQL; also needs JDK 17 and Maven
 	$(POSTGRES_ENV) E2E_JAVA_TOOLS=$(CURDIR)/.cache/java/tools $(GOTEST) ./e2e/postgres -count=1 -timeout 20m -run '^TestTool(Flyway|Liquibase|Hibernate)$$' $(TEST_FLAGS)
 
+.PHONY: test-postgres-browsers
+test-postgres-browsers: .cache/venv/e2e/postgres/browsers/installed build postgresql ## Compare DuckDB's ATTACH and pgcli on Skein and PostgreSQL; also needs python3 with venv
+	$(POSTGRES_ENV) E2E_BROWSERS=$(CURDIR)/$(<D)/bin/python $(GOTEST) ./e2e/postgres -run '^TestTool(DuckDB|Pgcli)$$' -count=1 $(TEST_FLAGS)
+
+.PHONY: test-pgadmin
+test-pgadmin: .cache/venv/e2e/postgres/pgadmin/installed build postgresql chromium ## The same for pgAdmin, and use it in a headless browser. SCREENSHOTS=DIR saves pictures
+	$(if $(SCREENSHOTS),mkdir -p $(SCREENSHOTS))
+	$(POSTGRES_ENV) E2E_PGADMIN=$(CURDIR)/$(<D)/bin/python E2E_CHROMIUM=$$(command -v $(CHROMIUM)) E2E_SCREENSHOTS=$(abspath $(SCREENSHOTS)) \
+	  $(GOTEST) ./e2e/postgres -run '^TestToolPgAdmin$$' -count=1 -timeout 20m $(TEST_FLAGS)
+
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
 
 .PHONY: test-seaweedfs
