@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -18,6 +19,9 @@ func TestBrowserProbes(t *testing.T) {
 	mustExec(t, ann, "CREATE TABLE hits AS SELECT n, md5(n::text) AS url FROM generate_series(1, 5000) n", "ANALYZE hits",
 		"CREATE USER bob PASSWORD 'the password of bob'", "EXPLAIN (FORMAT JSON, BUFFERS false, SETTINGS off, WAL false) TABLE hits")
 	expectRows(t, ann, "SELECT relpages, reltuples, xmin FROM pg_class WHERE relname = 'hits'", "0|5000|NULL")
+	for pages, rows := range map[[2]uint32]string{{0, 0}: "0", {0, 1000}: "5000", {1000, 1<<32 - 1}: "0"} {
+		expectRows(t, ann, fmt.Sprintf("SELECT count(*) FROM hits WHERE ctid BETWEEN '(%d,0)'::tid AND '(%d,0)'::tid", pages[0], pages[1]), rows)
+	}
 
 	bob := connectTo(t, s.as("bob", "the password of bob"))
 	expectRows(t, bob, "SELECT pid = pg_backend_pid(), ssl, version, bits >= 128, current_setting('ssl'), inet_server_port() FROM pg_stat_ssl", "t|t|TLSv1.3|t|on|"+s.port)
@@ -28,14 +32,15 @@ func TestBrowserProbes(t *testing.T) {
 	expectRows(t, connectTo(t, s.as("ann", annsPassword)), ownPort, "t")
 
 	for statement, code := range map[string]string{
-		"SELECT rolpassword FROM pg_authid":                             "0A000",
-		"SELECT ctid FROM hits":                                         "42703",
-		"SELECT text(hits) FROM hits":                                   "42883",
-		"CREATE VIEW v AS SELECT * FROM pg_show_all_settings()":         "0A000",
-		"CREATE TABLE t (a int CHECK (text(a) <> ''))":                  "0A000",
-		"CREATE TABLE t (a text DEFAULT inet_client_addr())":            "0A000",
-		"CREATE POLICY p ON hits USING (inet_client_port() = n)":        "0A000",
-		"CREATE FUNCTION f() RETURNS int LANGUAGE sql RETURN int4('1')": "0A000",
+		"SELECT rolpassword FROM pg_authid":                                 "0A000",
+		"SELECT ctid FROM hits":                                             "42703",
+		"DELETE FROM hits WHERE ctid BETWEEN '(0,0)'::tid AND '(0,5)'::tid": "42703",
+		"SELECT text(hits) FROM hits":                                       "42883",
+		"CREATE VIEW v AS SELECT * FROM pg_show_all_settings()":             "0A000",
+		"CREATE TABLE t (a int CHECK (text(a) <> ''))":                      "0A000",
+		"CREATE TABLE t (a text DEFAULT inet_client_addr())":                "0A000",
+		"CREATE POLICY p ON hits USING (inet_client_port() = n)":            "0A000",
+		"CREATE FUNCTION f() RETURNS int LANGUAGE sql RETURN int4('1')":     "0A000",
 	} {
 		t.Run(statement, func(t *testing.T) {
 			_, err := query(t, ann, statement)

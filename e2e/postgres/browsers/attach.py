@@ -16,7 +16,6 @@ CALL postgres_execute('pg', $$INSERT INTO kinds VALUES (true, -2, 3, 90071992547
     '2024-02-29', '23:59:58.5', '1999-12-31 01:02:03.456789', '2020-01-01 00:00:00.123', '2020-06-01 12:00+02', '1 year 2 days 3 s',
     'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', '{"a":  1}', '{"b": [null]}', '{1,NULL,3}', '{sad,glad}')$$);
 CALL pg_clear_cache();
-SET pg_pages_per_task = 100;
 SELECT count(*), sum(n), count(DISTINCT url), max(url) FROM pg.hits;
 SELECT count(*) FROM pg.hits;
 SELECT * FROM pg.hits WHERE n BETWEEN 10 AND 40 AND day IN (1, 3) AND url > '8' ORDER BY n;
@@ -38,6 +37,8 @@ FROM pg.totals;
 FROM pg.shop.shelves;
 CREATE SCHEMA pg.made;
 CREATE TABLE pg.made.copied AS FROM pg.hits WHERE day = 0;
+SELECT count(*), sum(n) FROM pg.made.copied;
+INSERT INTO pg.made.copied FROM pg.hits WHERE day IN (1, 2, 3, 4);
 SELECT count(*), sum(n) FROM pg.made.copied;
 CREATE TABLE pg.made.kinds AS SELECT * EXCLUDE u, 1::tinyint AS tiny, 4000000000::uinteger AS unsigned, -0.001::decimal(4, 3) AS small,
     12345678901234567890.12::decimal(30, 2) AS wide, [[1, 2], [3, 4]] AS matrix, [DATE '2020-01-01'] AS days FROM pg.kinds;

@@ -59,8 +59,9 @@ def is_built_in(node):
 def print_tabs(kind, ids):
     text = re.sub(r"(?m)^--.*", "", str(call(f"/browser/{kind}/sql/{ids}")))
     if kind != "database":  # Its locale differs.
-        for statement in text.split(";")[:-1]:
-            print("   ", *statement.split())
+        # Sorted, because pgAdmin collects those of a role from a UNION ALL without an order.
+        for words in sorted(map(str.split, text.split(";")[:-1])):
+            print("   ", *words)
     call(f"/browser/{kind}/dependency/{ids}")
     dependents = call(f"/browser/{kind}/dependent/{ids}")
     if kind == "role":
@@ -97,9 +98,9 @@ def use_table_dialog(schema):
     table = {
         "name": "made",
         "schema": "shop",
-        "relowner": "reader",
+        "relowner": "Odd-Name",
         "columns": [{"name": "id", "cltype": "integer"}],
-        "primary_key": [{"columns": [{"column": "id"}]}],
+        "primary_key": [{"name": "by_id", "columns": [{"column": "id"}]}],
     }
     if made := call(f"/browser/table/obj/{schema}/", table):
         ids = f"{schema}/{made['node']['_id']}"

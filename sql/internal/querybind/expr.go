@@ -176,6 +176,9 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		}
 		return b.types.Params.Ref(e.ParamRef)
 	case *pgquery.Node_AExpr:
+		if pages := pageRange(b, e.AExpr, c); pages != nil {
+			return pages, nil
+		}
 		operation, err := b.info(c).ComparedOIDs(e.AExpr)
 		if err != nil {
 			return nil, err
