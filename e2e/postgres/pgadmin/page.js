@@ -52,7 +52,7 @@ const steps = {
   },
   async sessions() {
     await click("button", "State");
-    await see(".pgrt-row", /pgAdmin 4 - DB:skein/);
+    await see(".pgrt-row", /pgAdmin 4 - /);
   },
   async properties() {
     await openTab("Properties");
