@@ -22,6 +22,7 @@ var (
 		"SELECT pg_try_advisory_xact_lock(1)",
 		"CREATE VIEW waiters AS SELECT pid FROM pg_locks WHERE NOT granted",
 		"CREATE VIEW lock_key AS SELECT hashtext('a') AS k",
+		"ALTER DEFAULT PRIVILEGES REVOKE USAGE ON TYPES FROM PUBLIC",
 		`CREATE VIEW letter AS /* skein: value_rules=postgresql */ SELECT 'é' ~ '\w' AS found`,
 		"CREATE VIEW described AS SELECT pg_describe_object(1259, 1259, 0)",
 		"ALTER ROLE anonymous SET timezone = 'UTC'",

@@ -19,7 +19,7 @@ func TestTenantSchemaSurvivesRestartAndBackup(t *testing.T) {
 		CREATE FUNCTION my_team() RETURNS int STABLE SECURITY DEFINER RETURN (SELECT team FROM member WHERE who = current_setting('app.who'));
 		ALTER FUNCTION my_team OWNER TO keeper; ALTER TABLE member ALTER team SET DEFAULT my_team();
 		CREATE TABLE doc (id bigint, team int DEFAULT my_team() REFERENCES member, who text DEFAULT current_setting('app.who'));
-		GRANT ALL ON doc TO ann; DROP TABLE doc; UNDROP TABLE doc`)
+		GRANT ALL ON doc TO ann; DROP TABLE doc; UNDROP TABLE doc; ALTER DEFAULT PRIVILEGES FOR ROLE keeper REVOKE ALL ON FUNCTIONS FROM PUBLIC`)
 	from.Stop()
 	from = harness.StartDev(t, data)
 	succeeds(t, "1 row", "backup", folder, "--addr", from.Flight)
@@ -46,6 +46,8 @@ func TestTenantSchemaSurvivesRestartAndBackup(t *testing.T) {
 		harness.Refused(t, target, "TABLE member", "42501")
 		harness.MustExec(t, target, "RESET ROLE")
 	}
+	harness.MustExec(t, target, "GRANT CREATE ON SCHEMA public TO keeper; SET ROLE keeper; CREATE FUNCTION closed() RETURNS int RETURN 1; RESET ROLE")
+	harness.ExpectRows(t, target, "SELECT has_function_privilege('ann', 'closed()', 'EXECUTE')", "false")
 	harness.MustExec(t, target, "ALTER ROLE keeper VALID UNTIL '2100-01-02'; DROP TABLE doc, member CASCADE")
 	restore(`role "keeper" exists`, "--exclude", "member")
 	harness.ExpectRows(t, target, "INSERT INTO doc (id) VALUES (2) RETURNING team IS NULL, who", "true,ann")

@@ -79,7 +79,11 @@ func defaultACLs(s *State) (list []defaultACL) {
 				grants[k] = initialGrants(d.Kind, d.Grantor)
 			}
 		}
-		grants[k] = append(grants[k], d.Grant)
+		if d.Closes() {
+			grants[k] = slices.DeleteFunc(grants[k], func(g privilege.Grant) bool { return g.Grantee == privilege.Public })
+		} else {
+			grants[k] = append(grants[k], d.Grant)
+		}
 	}
 	for _, k := range keys {
 		list = append(list, defaultACL{hashOID(k.role + "\x00" + k.schema + "\x00" + string(k.kind)), k.role, k.schema, k.kind, grants[k]})

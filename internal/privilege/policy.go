@@ -78,6 +78,12 @@ type Default struct {
 	Schema string `json:"schema,omitempty"` // "" is all schemas
 }
 
+// IsInitial reports whether the default is about the grant that PUBLIC gets on every new function or type.
+func (d Default) IsInitial() bool { return d.Kind.Open() && d.Grantee == Public && d.Schema == "" }
+
+// Closes reports whether the default withholds that grant. It needs the gate compat.SecurityDefiner.
+func (d Default) Closes() bool { return d.IsInitial() && d.Privileges == 0 }
+
 var initial = &Policy{
 	Members:       []Membership{{Role: AllAccess, Member: Public}},
 	Database:      &ACL{Grants: []Grant{{Privileges: Database.All()}, {Grantee: Public, Privileges: Connect | Temporary}}},
@@ -139,28 +145,29 @@ func (p Policy) WithoutInitialSchema() *Policy {
 
 // WithDefault returns the policy with a default granted or revoked.
 func (p Policy) WithDefault(d Default, revoke bool) (*Policy, *sqlstate.Error) {
-	if revoke && d.Kind.Open() && d.Grantee == Public && d.Schema == "" {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "revoking the default %s from PUBLIC is not supported", d.Kind.All()).
-			WithHint("Revoke it in the transaction that creates the %s.", d.Kind)
-	}
 	p.Defaults = slices.Clone(p.Defaults)
 	at := slices.IndexFunc(p.Defaults, func(old Default) bool {
 		return old.Grantor == d.Grantor && old.Grantee == d.Grantee && old.Kind == d.Kind && old.Schema == d.Schema
 	})
 	switch {
+	case at >= 0 && !revoke && p.Defaults[at].Closes():
+		p.Defaults = slices.Delete(p.Defaults, at, at+1)
 	case at >= 0 && revoke:
 		p.Defaults[at].Privileges &^= d.Privileges
 		p.Defaults[at].Options &^= d.Privileges | d.Options
 	case at >= 0:
 		p.Defaults[at].Privileges |= d.Privileges
 		p.Defaults[at].Options |= d.Options
-	case revoke:
+	case revoke && (!d.IsInitial() || d.Privileges == 0):
 	case len(p.Defaults) == maxEntries:
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d default privileges", maxEntries)
 	default:
+		if revoke {
+			d.Privileges = 0
+		}
 		p.Defaults = append(p.Defaults, d)
 	}
-	return p.WithoutDefaults(func(d Default) bool { return d.Privileges == 0 }), nil
+	return p.WithoutDefaults(func(d Default) bool { return d.Privileges == 0 && !d.Closes() }), nil
 }
 
 // WithoutDefaults returns the policy without the defaults that match.
@@ -172,11 +179,11 @@ func (p Policy) WithoutDefaults(match func(Default) bool) *Policy {
 // NewACL returns the ACL of an object that owner creates in a schema.
 func (p *Policy) NewACL(k Kind, owner, schema string) *ACL {
 	grants := []Grant{{Grantee: owner, Grantor: owner, Privileges: k.All()}}
-	if k.Open() {
+	if k.Open() && !slices.ContainsFunc(p.Defaults, func(d Default) bool { return d.Grantor == owner && d.Kind == k && d.Closes() }) {
 		grants = append(grants, Grant{Grantee: Public, Grantor: owner, Privileges: k.All()})
 	}
 	for _, d := range p.Defaults {
-		if d.Grantor == owner && d.Kind == k && (d.Schema == "" || d.Schema == schema) {
+		if d.Grantor == owner && d.Kind == k && !d.Closes() && (d.Schema == "" || d.Schema == schema) {
 			grants = add(grants, d.Grant)
 		}
 	}

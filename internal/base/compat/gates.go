@@ -78,7 +78,8 @@ const NearestConditions Gate = 5
 // DefinitionSettings gates the record that a function's body was quoted, by which a call checks the names in it.
 const DefinitionSettings Gate = 5
 
-// SecurityDefiner gates the functions that run with the privileges of their owner.
+// SecurityDefiner gates the functions that run with the privileges of their owner, and the default privileges that
+// keep new functions and types from PUBLIC.
 const SecurityDefiner Gate = 5
 
 // LiveDefaults gates the defaults that are bound with the writer's settings and catalog.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/access"
 	"skein/internal/privilege"
@@ -169,7 +170,12 @@ func grantDefaults(s *Set, actor privilege.Actor, c *privilege.Change) (err *sql
 				return access.NotMember(actor, creator)
 			}
 			for _, grantee := range c.Grantees {
-				if p, err = p.WithDefault(privilege.Default{Grant: c.Grant(o.Kind, creator, grantee), Kind: o.Kind, Schema: o.Name}, c.Revoke); err != nil {
+				d := privilege.Default{Grant: c.Grant(o.Kind, creator, grantee), Kind: o.Kind, Schema: o.Name}
+				if c.Revoke && d.IsInitial() && !s.host.Compatibility().Open(compat.SecurityDefiner) {
+					return sqlstate.New(sqlstate.ObjectNotInState, "revoking the default %s from PUBLIC is not available while the cluster's upgrade is not finalized", d.Kind.All()).
+						WithHint("Run skein admin upgrade finalize.")
+				}
+				if p, err = p.WithDefault(d, c.Revoke); err != nil {
 					return err
 				}
 			}

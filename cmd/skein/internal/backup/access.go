@@ -278,6 +278,9 @@ func (r *restore) addRoleGrants(s *script) {
 		}
 		var grants script
 		addGrant(&grants, prefix, string(d.Kind)+"s", d.Grant, "")
+		if d.Closes() {
+			grants.add("%sREVOKE ALL ON %ss FROM PUBLIC", prefix, d.Kind)
+		}
 		if applies(d.Grantor) {
 			*s = append(*s, grants...)
 		} else if !slices.Contains(to.Defaults, d) {
