@@ -37,6 +37,11 @@ func TestTenantSchemaSurvivesRestartAndBackup(t *testing.T) {
 		harness.ExpectRows(t, target, "SELECT prosecdef FROM pg_proc WHERE proname = 'my_team'", "false")
 		harness.MustExec(t, target, "DROP SCHEMA part CASCADE; DROP ROLE IF EXISTS keeper")
 	}
+	harness.MustExec(t, target, "CREATE ROLE keeper; CREATE ROLE other; CREATE FUNCTION my_team() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION my_team OWNER TO other")
+	failsWith(t, "my_team", "restore", folder, "--addr", to.Flight, "--table", "doc", "--table", "member")
+	harness.MustExec(t, target, "DROP FUNCTION my_team; CREATE TABLE member (team int PRIMARY KEY, who text); ALTER TABLE member OWNER TO other")
+	restore("which has another owner here", "--table", "doc")
+	harness.MustExec(t, target, "DROP TABLE doc, member CASCADE; DROP ROLE keeper, other")
 	for range 2 {
 		restore("1 row", "--replace")
 		harness.MustExec(t, target, "SET ROLE ann; SET app.who = 'ann'")

@@ -167,7 +167,7 @@ func (c *change) updateChildren(ctx context.Context, a action, kind catalog.Refe
 		case kind == catalog.SetNull:
 			value = &planner.Literal{DataType: child.Columns[at].Type}
 		default:
-			if value, err = c.executor.compiler.Default(ctx, c.state, c.tx, child, &child.Columns[at]); err != nil {
+			if value, err = c.executor.compiler.ActionDefault(ctx, c.state, c.tx, child, &child.Columns[at]); err != nil {
 				return err
 			}
 		}

@@ -1,6 +1,7 @@
 package querybind
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -89,7 +90,7 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 		return nil, err
 	}
 	if e, err := b.info(c).ServerCall(name, args, f.Location); e != nil || err != nil {
-		return e, err
+		return e, cmp.Or(err, checkDefinerSetting(b, e, f.Location))
 	}
 	if extension.IsPrimitive(name) && b.names.inFunction() && b.names.view.call.Function.Extension != nil {
 		return b.types.CallInternal(name, args, f.Location)

@@ -3,6 +3,7 @@ package querybind
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/planner"
@@ -25,7 +26,7 @@ type definer struct {
 	reader *catalog.Table
 	// env looks names up as the owner.
 	env *bindenv.Env
-	// unchecked says that the call is part of a new definition, and will not run. The owner may get its privileges later,
+	// unchecked says that the call will not run, and that its scans are empty. The owner may get its privileges later,
 	// as in the restore of a dump.
 	unchecked bool
 }
@@ -41,7 +42,7 @@ func (b *inliner) enterDefiner(scope *ViewScope, location int32) (leave func(err
 		return nil, b.Unsupported(location, "%s, which is SECURITY DEFINER, without a cluster's roles", o)
 	}
 	d := &definer{Object: o, env: b.Env}
-	d.unchecked = names.skipsChecks() || b.ReadsNoRows && !scope.Defining && (names.defining || names.readsNoSettings)
+	d.unchecked = b.ReadsNoRows && !scope.Defining
 	if !scope.Defining { // A new body is checked with the privileges of the role that defines it.
 		d.reader, d.env = &catalog.Table{ID: catalog.TableID(o.ID), ACL: o.ACL}, bindenv.New(b.Ctx, tables.ForOwner(o))
 		d.env.EnterFlight() // Stored SQL sees the system tables of a Flight session.
@@ -82,6 +83,23 @@ func (b *Resolver) checkDefinerCall(name string, location int32) error {
 	case b.Explaining && infobind.ReadsDirectory(name):
 		return b.ErrorAt(sqlstate.InsufficientPrivilege, location, "EXPLAIN would show what %s returns to the owner of %s", name, b.definer.Object).
 			WithHint("Explain the function's query instead.")
+	}
+	return nil
+}
+
+// checkDefinerSetting refuses a call of set_config by which a SECURITY DEFINER function could change the session's role.
+func checkDefinerSetting(b *ExprBinder, e planner.Expr, location int32) error {
+	call, ok := e.(*planner.Call)
+	if d := b.names.definer; d == nil || d.reader == nil || d.unchecked || !ok || call.Func != "set_config" {
+		return nil
+	}
+	folded, err := b.build.Fold(call.Args[0])
+	constant, ok := folded.(*planner.Literal)
+	if !ok {
+		return cmp.Or[error](err, b.Unsupported(location, "set_config of a computed name in a SECURITY DEFINER function").WithHint("Pass the name as a constant."))
+	}
+	if name, _ := constant.Value.(string); slices.Contains([]string{"role", "session_authorization"}, strings.ToLower(strings.TrimSpace(name))) {
+		return b.ErrorAt(sqlstate.InsufficientPrivilege, location, "cannot set parameter %q within security-definer function", name).WithHint("Run SET ROLE outside it.")
 	}
 	return nil
 }

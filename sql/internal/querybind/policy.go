@@ -134,7 +134,7 @@ func (p *RowPolicies) Restrict(scan *planner.Scan, commands privilege.Set) (plan
 		cleared := *scan.Table
 		cleared.RowSecurity, out.Table = nil, &cleared
 	}
-	if p.b.ReadsNoRows && (out.Table != scan.Table || scan.Table.AsOf != 0) { // A PIVOT still searches for its values.
+	if p.b.ReadsNoRows && (out.Table != scan.Table || scan.Table.AsOf != 0 || p.b.Resolver.skipsChecks()) { // A PIVOT still searches for its values.
 		out.Filter = planner.BoolLiteral(false)
 	}
 	if !p.Apply() {

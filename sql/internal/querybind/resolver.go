@@ -30,7 +30,6 @@ type Resolver struct {
 	caller          *catalog.Table
 	definer         *definer // the innermost one, or nil
 	readsNoSettings bool     // see OnlyCheck
-	defining        bool     // an enclosing scope is Defining
 	// target is the table that is being changed.
 	target *catalog.Table
 	// volatile is the outermost volatile function whose body is being bound for each row, or nil.

@@ -75,13 +75,14 @@ func (c liveFunctions) ObjectsNamed(kind privilege.Kind, schema, name string) ([
 
 // liveDefault is a default of a table while it is bound for a write.
 type liveDefault struct {
-	*Binder
-	table *catalog.Table
+	binder *Binder
+	table  *catalog.Table
 }
 
 // evaluate runs the queries of e, to which a call is bound, and returns its value. A default reads no row, so one value
 // serves the whole statement, also on the write paths that cannot join.
-func (b *liveDefault) evaluate(call inline.Call, e planner.Expr) (planner.Expr, error) {
+func (d *liveDefault) evaluate(call inline.Call, e planner.Expr) (planner.Expr, error) {
+	b := d.binder
 	rows, value, err := b.Decorrelator.Attach(ir.OneRow(), e)
 	if err = cmp.Or(err, b.Resolver.Denied()); err != nil {
 		return nil, err
@@ -91,13 +92,13 @@ func (b *liveDefault) evaluate(call inline.Call, e planner.Expr) (planner.Expr, 
 	switch {
 	case cluster == nil || b.Substitute == nil:
 		return nil, b.Unsupported(-1, "%s, which runs a query, in a default without a cluster", call.Object)
-	case call.Function.Volatility == "volatile" && scansTable(query, b.table.ID):
-		return nil, b.Unsupported(-1, "%s, which is volatile and reads %s, in a default of that table", call.Object, b.table.QualifiedName()).
+	case call.Function.Volatility == "volatile" && scansTable(query, d.table.ID):
+		return nil, b.Unsupported(-1, "%s, which is volatile and reads %s, in a default of that table", call.Object, d.table.QualifiedName()).
 			WithHint("Use a sequence, or declare the function STABLE to give all rows of a statement the same value.")
 	case settings != nil && settings.SetsConfig() && planner.NeedsSession(query):
 		return nil, b.Unsupported(-1, "set_config beside a default whose query reads a setting").WithHint("Call set_config in an earlier statement.")
 	}
-	if b.RowSecurity.Failure = cmp.Or(b.RowSecurity.Failure, constantFailure(b.Binder, query)); b.RowSecurity.Failure != nil {
+	if b.RowSecurity.Failure = cmp.Or(b.RowSecurity.Failure, constantFailure(b, query)); b.RowSecurity.Failure != nil {
 		return &planner.Literal{DataType: e.Type()}, nil
 	}
 	query, err = b.Substitute(query, ClockIn(b.Ctx), func(p *planner.Param) (*planner.Literal, error) {

@@ -61,15 +61,12 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 	if scope.Defining || scope.rebinding {
 		b.TrackConstants()
 	}
-	defining := b.Resolver.defining
-	b.Resolver.defining = defining || scope.Defining
 	leaveFlight := func() {}
 	if b.Session.PostgreSQL {
 		leaveFlight = b.Env.EnterFlight()
 	}
 	return func() {
 		leaveFlight()
-		b.Resolver.defining = defining
 		if scope.Defining || scope.rebinding {
 			b.Resolver.useEnumConstants()
 		}

@@ -43,7 +43,7 @@ func (b *Binder) calls(what string, immutable bool, exprs ...*pgquery.Node) (*ca
 				return nil, err
 			}
 			if out.Overloaded() != nil {
-				return nil, b.overloadedCall(o, what, f.Location)
+				return nil, overloadedCall(b, o, what, f.Location)
 			}
 		}
 	}
@@ -53,7 +53,7 @@ func (b *Binder) calls(what string, immutable bool, exprs ...*pgquery.Node) (*ca
 	return out, nil
 }
 
-func (b *Binder) overloadedCall(o *catalog.Object, what string, location int32) error {
+func overloadedCall(b *Binder, o *catalog.Object, what string, location int32) error {
 	return b.Unsupported(location, "calling two functions named %s in %s", o.QualifiedName(), what).WithHint("Rename one of them.")
 }
 

@@ -85,7 +85,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 	if err != nil {
 		return d, err
 	}
-	if d.calls, err = b.defaultCalls(n, e); err != nil {
+	if d.calls, err = defaultCalls(b, n, e); err != nil {
 		return d, err
 	}
 	if d.calls == nil && !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) && !b.dependsOnWriterZone(n, column) {

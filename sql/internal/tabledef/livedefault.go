@@ -17,7 +17,7 @@ import (
 )
 
 // defaultCalls is calls for a default that is bound to e. A default that copies of functions cannot serve becomes live.
-func (b *Binder) defaultCalls(n *pgquery.Node, e planner.Expr) (*catalog.Calls, error) {
+func defaultCalls(b *Binder, n *pgquery.Node, e planner.Expr) (*catalog.Calls, error) {
 	if copies, err := b.calls(inDefault, false, n); err == nil && !readsSetting(n) && !decorrelate.HasSubquery(e) {
 		return copies, nil
 	}
@@ -32,7 +32,7 @@ func (b *Binder) defaultCalls(n *pgquery.Node, e planner.Expr) (*catalog.Calls, 
 		}
 		out.Named = append(out.Named, &catalog.Object{ID: o.ID, Schema: o.Schema, Name: o.Name, Function: &catalog.Function{Params: o.Function.Params}})
 		if out.Overloaded() != nil {
-			return nil, b.overloadedCall(o, inDefault, f.Location)
+			return nil, overloadedCall(b, o, inDefault, f.Location)
 		}
 	}
 	switch env := b.lookup.Env; {

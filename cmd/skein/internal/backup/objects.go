@@ -140,6 +140,9 @@ func (r *restore) substitute(o *catalog.Object) *catalog.Object {
 		return nil
 	}
 	if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); canSubstitute(existing, o) {
+		if o.Function != nil && !mayReuse(r, existing, o) {
+			return nil
+		}
 		// Stored values and keys follow from the backup's definition.
 		inDefinitions := slices.Concat(called(r.manifest.Catalog.Tables...), domainMembers(r.manifest.Catalog.Objects))
 		if o.Function != nil && slices.Contains(inDefinitions, catalog.TableID(o.ID)) && !o.Function.StandsFor(existing.Function) {
@@ -235,10 +238,10 @@ func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
 	r.addACL(&s, staged.Kind(), bind.FormatSignature(staged), stored.String(), nil, stored.ACL)
 	if stored.IsDefiner() { // It must never run as the restoring superuser in place of its owner.
 		request.Object.Function.Definer = false
-		if owner := stored.ACL.OwnerName(); keepsPowers(r, owner) {
+		if reason := unsafeDefiner(r, stored); reason == "" {
 			s.add("ALTER FUNCTION %s SECURITY DEFINER", bind.FormatSignature(staged))
 		} else {
-			r.note("%s becomes SECURITY INVOKER, because its owner %q is missing here, or has gained SUPERUSER or BYPASSRLS; check its owner, and run ALTER FUNCTION ... SECURITY DEFINER", stored, owner)
+			r.note("%s becomes SECURITY INVOKER, because %s; check that, and run ALTER FUNCTION ... SECURITY DEFINER", stored, reason)
 		}
 	}
 	err := send(ctx, r.client, bind.StageDefinition, request)
@@ -252,13 +255,6 @@ func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
 		return err
 	}
 	return &relationError{catalog.TableID(id), err}
-}
-
-// keepsPowers reports whether the cluster has a role after the restore, with no attribute that it lacks in the backup.
-func keepsPowers(r *restore, role string) bool {
-	was, _ := r.source.User(role)
-	now, _ := r.target.User(role)
-	return r.hasRole(role) && (was.Superuser || !now.Superuser && (was.BypassRLS || !now.BypassRLS))
 }
 
 // checkObjects fails if a member needs one that the catalog lacks.

@@ -1,0 +1,54 @@
+package backup
+
+import (
+	"fmt"
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/privilege"
+)
+
+// unsafeDefiner says why a restored function must not run with the privileges of its owner, or returns "".
+func unsafeDefiner(r *restore, o *catalog.Object) string {
+	if owner := o.ACL.OwnerName(); !keepsPowers(r, owner) {
+		return fmt.Sprintf("its owner %q is missing here, or has gained SUPERUSER or BYPASSRLS", owner)
+	}
+	seen := map[catalog.TableID]bool{}
+	for queue := needs(r.source, catalog.TableID(o.ID)); len(queue) > 0; queue = queue[1:] {
+		id := queue[0]
+		if seen[id] {
+			continue
+		}
+		seen[id], queue = true, append(queue, needs(r.source, id)...)
+		if t := r.source.Relation(id); t != nil && r.placed[id] != nil {
+			queue = append(queue, policyNeeds(t)...)
+		} else if t != nil {
+			if now := relationNamed(r.target, t.Schema, t.Name); now != nil && !trustsOwner(r, t.ACL, now.ACL) {
+				return "it reads " + described(now) + ", which has another owner here"
+			}
+		}
+	}
+	return ""
+}
+
+// keepsPowers reports whether the cluster has a role after the restore, with no attribute that it lacks in the backup.
+func keepsPowers(r *restore, role string) bool {
+	was, _ := r.source.User(role)
+	now, _ := r.target.User(role)
+	return r.hasRole(role) && (was.Superuser || !now.Superuser && (was.BypassRLS || !now.BypassRLS))
+}
+
+// trustsOwner reports whether an object of the target belongs to its owner in the backup, or to a superuser.
+func trustsOwner(r *restore, was, now *privilege.ACL) bool {
+	return was.OwnerName() == now.OwnerName() || r.target.AccessOf(now.OwnerName()).Superuser
+}
+
+// mayReuse reports whether a function of the target may stand for the backup's function o. Beneath a SECURITY DEFINER
+// function or a live default, its owner would decide what runs with the privileges of other roles.
+func mayReuse(r *restore, existing, o *catalog.Object) bool {
+	if existing.IsDefiner() == o.IsDefiner() && trustsOwner(r, o.ACL, existing.ACL) {
+		return true
+	}
+	return !existing.IsDefiner() && !slices.ContainsFunc(r.source.Objects, (*catalog.Object).IsDefiner) &&
+		!slices.ContainsFunc(r.source.Tables, func(t *catalog.Table) bool { return defaultNeeds(t) != nil })
+}
