@@ -64,6 +64,9 @@ type Function struct {
 	Quoted bool `json:"quoted,omitempty"`
 	// Definer says that the body runs with the privileges of the function's owner. It needs the gate compat.SecurityDefiner.
 	Definer bool `json:"definer,omitempty"`
+	// Unresolved says that Body named something that did not exist yet. It has no sources or objects, and each statement
+	// resolves its names. It needs the gate compat.DefinitionSettings.
+	Unresolved bool `json:"unresolved,omitempty"`
 }
 
 // SequenceSchema returns the one schema of the function's search path that can hold sequences, or "".

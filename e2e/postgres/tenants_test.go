@@ -81,3 +81,27 @@ func TestAuthenticatorRole(t *testing.T) {
 	mustExec(t, ann, "ALTER ROLE gate VALID UNTIL 'infinity'", "ALTER ROLE gate SET role = web")
 	expectRows(t, connectTo(t, s.as("gate", "p")), "SELECT current_user", "web")
 }
+
+// PostgreSQL's dump has the functions before the tables and functions that they name, and the grants last.
+func TestTenantSchemaFromPostgreSQL(t *testing.T) {
+	t.Parallel()
+	required(t, "E2E_PG_BIN")
+	source, target := withRoles(t, startPostgreSQL(t)), withRoles(t, start(t))
+	mustExec(t, source.connect(t), tenantSchema, `CREATE FUNCTION mates(but text) RETURNS TABLE (name text) LANGUAGE sql STABLE SECURITY DEFINER
+		AS 'SELECT who FROM member WHERE team = my_team() AND who <> mates.but'; ALTER FUNCTION mates OWNER TO keeper;
+		CREATE VIEW crew AS SELECT name FROM mates('bo'); ALTER VIEW crew OWNER TO keeper; GRANT SELECT ON crew TO PUBLIC`)
+	target.restore(t, source.dump(t))
+	conn := target.connect(t)
+	mustExec(t, conn, `SET ROLE "the reader"; SET app.who = 'bo'`, "INSERT INTO member (who) VALUES ('cy')")
+	expectRows(t, conn, "SELECT * FROM member ORDER BY who", "2|bo|", "2|cy|bo")
+	mustExec(t, conn, "CREATE TEMP TABLE member AS SELECT 2 AS team, 'other' AS who")
+	expectRows(t, conn, "TABLE crew", "cy")
+
+	mustExec(t, conn, "RESET ROLE; SET check_function_bodies = off", "CREATE FUNCTION ping() RETURNS int LANGUAGE sql AS 'SELECT pong()'",
+		"CREATE FUNCTION pong() RETURNS int LANGUAGE sql AS 'SELECT ping()'", "CREATE FUNCTION lost() RETURNS int LANGUAGE sql AS 'SELECT n FROM nowhere'",
+		"CREATE FUNCTION peek() RETURNS int LANGUAGE sql AS 'SELECT n FROM later'", "CREATE TABLE later (n int)", `SET ROLE "the reader"`)
+	for call, code := range map[string]string{"ping()": "54000", "lost()": "42P01", "peek()": "42501"} {
+		_, err := query(t, conn, "SELECT "+call)
+		expectCode(t, err, code)
+	}
+}

@@ -30,6 +30,8 @@ func checkObjectKind(e *Executor, o *catalog.Object) error {
 		return requireGate(e, compat.Domains, "a domain")
 	case o.ExtensionName() != "":
 		return requireGate(e, compat.Extensions, "an extension")
+	case o.Function != nil && o.Function.Unresolved:
+		return requireGate(e, compat.DefinitionSettings, "a function with an unresolved body")
 	case o.IsDefiner():
 		return requireGate(e, compat.SecurityDefiner, "SECURITY DEFINER")
 	}

@@ -75,7 +75,8 @@ const PivotCells Gate = 5
 // NearestConditions gates the nearest joins that test a further condition.
 const NearestConditions Gate = 5
 
-// DefinitionSettings gates the record that a function's body was quoted, by which a call checks the names in it.
+// DefinitionSettings gates the record that a function's body was quoted, by which a call checks the names in it,
+// and the bodies that check_function_bodies leaves unresolved.
 const DefinitionSettings Gate = 5
 
 // SecurityDefiner gates the functions that run with the privileges of their owner, and the default privileges that

@@ -9,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ddltext"
@@ -73,6 +74,10 @@ func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session qu
 	body.Query = syntax.WithValueRules(written, session.PostgresValues)
 	comment := len(body.Query) - len(written)
 	notes, err := b.checkQuery(o, tables)
+	if !standard && mayResolveLater(b, err) {
+		o.Function.Unresolved, o.Function.Qualifiers = true, nil
+		return nil
+	}
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Position > comment {
 		return cause.At(cause.Position - comment)
 	} else if err != nil {
@@ -86,6 +91,22 @@ func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session qu
 		_, err = b.checkQuery(o, tables)
 	}
 	return err
+}
+
+// mayResolveLater reports whether a body has failed on a missing name while check_function_bodies is off. pg_dump turns
+// it off, and writes functions before the tables that they read.
+func mayResolveLater(b Binder, err error) bool {
+	missing := []sqlstate.Code{sqlstate.UndefinedTable, sqlstate.UndefinedFunction, sqlstate.UndefinedObject}
+	if !slices.Contains(missing, sqlstate.CodeOf(err)) || b.Env.Session.Settings == nil || !b.Env.Upgrade.Open(compat.DefinitionSettings) {
+		return false
+	}
+	if value, unknown := b.Env.Session.Settings.Setting(b.Ctx, "check_function_bodies"); unknown != nil || value != "off" {
+		return false
+	}
+	if notices := b.Env.Session.Notices; notices != nil {
+		notices.Notice("the function's body is not checked, and each call resolves its names: " + err.Error())
+	}
+	return true
 }
 
 // checkQuery binds the body. Positions in its errors are those of the stored query.

@@ -87,7 +87,7 @@ func (b Binder) Alter(o *catalog.Object, options []*pgquery.Node) error {
 	trial := *o
 	trial.Function = new(*o.Function)
 	trial.Function.Qualifiers = nil
-	if _, err := b.checkQuery(&trial, b.onOwnPath(o.Function)); err == nil {
+	if _, err := b.checkQuery(&trial, b.onOwnPath(o.Function)); err == nil && !was.Unresolved {
 		now := trial.Function.Body
 		sameTable := func(a, b catalog.ViewSource) bool { return a.Table == b.Table }
 		if !slices.EqualFunc(now.Sources, was.Body.Sources, sameTable) || !slices.Equal(now.Objects, was.Body.Objects) {

@@ -25,6 +25,9 @@ func (b *Resolver) Require(t *catalog.Table, wanted privilege.Set, location int3
 // the tables beneath a view, so it needs the privileges of the session's role too. Beneath a SECURITY DEFINER function it
 // hides the statistics instead, except those of files, for which t is nil.
 func (b *Resolver) asReader(t *catalog.Table, location int32, check func(view *catalog.Table) error) error {
+	if b.resolving && t == nil {
+		return b.Unsupported(location, "reading files in a body that check_function_bodies has left unresolved").WithHint("Run CREATE OR REPLACE FUNCTION again.")
+	}
 	if b.skipsChecks() && t != nil { // Binding itself reads files.
 		return nil
 	}

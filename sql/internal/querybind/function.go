@@ -73,7 +73,7 @@ func (b *inliner) inBody(scope *ViewScope, location int32, bind func(*pgquery.Se
 			WithHint("Functions are inlined. Let them call fewer other functions.")
 	}
 	stmt := b.parsed[call.ID]
-	if stmt == nil {
+	if stmt == nil || call.Function.Unresolved { // resolveBody may have replaced the text.
 		if stmt, err = parseQuery(call.Function.Body.Query); err != nil {
 			return err
 		}

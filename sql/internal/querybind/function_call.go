@@ -71,6 +71,11 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 		}
 		b.stored[f.Location] = call.Object
 	}
+	if call.Function.Unresolved {
+		if call.Object, err = resolveBody(b.Binder, call.Object, f.Location); err != nil {
+			return nil, err
+		}
+	}
 	for i, p := range call.Function.Params {
 		converts := p.Domain != nil && (call.Args[i] == nil || !hasDomain(b.Scalar, call.Args[i], p.Domain))
 		if call.Args[i] == nil {

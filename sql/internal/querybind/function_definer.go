@@ -55,7 +55,7 @@ func (b *inliner) enterDefiner(scope *ViewScope, location int32) (leave func(err
 	}, nil
 }
 
-func (b *Resolver) skipsChecks() bool { return b.definer != nil && b.definer.unchecked }
+func (b *Resolver) skipsChecks() bool { return b.resolving || b.definer != nil && b.definer.unchecked }
 
 // checkDefinerRead checks a relation, if it is read beneath a SECURITY DEFINER function.
 func (b *Resolver) checkDefinerRead(t *catalog.Table, location int32) error {

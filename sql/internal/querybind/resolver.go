@@ -30,6 +30,8 @@ type Resolver struct {
 	caller          *catalog.Table
 	definer         *definer // the innermost one, or nil
 	readsNoSettings bool     // see OnlyCheck
+	// resolving says that the binder only finds the names of an unresolved body. Its call checks the privileges.
+	resolving bool
 	// target is the table that is being changed.
 	target *catalog.Table
 	// volatile is the outermost volatile function whose body is being bound for each row, or nil.

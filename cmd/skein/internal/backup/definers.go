@@ -14,12 +14,15 @@ func unsafeDefiner(r *restore, o *catalog.Object) string {
 		return fmt.Sprintf("its owner %q is missing here, or has gained SUPERUSER or BYPASSRLS", owner)
 	}
 	seen := map[catalog.TableID]bool{}
-	for queue := needs(r.source, catalog.TableID(o.ID)); len(queue) > 0; queue = queue[1:] {
+	for queue := []catalog.TableID{catalog.TableID(o.ID)}; len(queue) > 0; queue = queue[1:] {
 		id := queue[0]
 		if seen[id] {
 			continue
 		}
 		seen[id], queue = true, append(queue, needs(r.source, id)...)
+		if len(r.Tables) > 0 && isUnresolved(r.source.Object(catalog.ObjectID(id))) {
+			return "the backup does not record what it reads"
+		}
 		if t := r.source.Relation(id); t != nil && r.placed[id] != nil {
 			queue = append(queue, policyNeeds(t)...)
 		} else if t != nil {
@@ -29,6 +32,10 @@ func unsafeDefiner(r *restore, o *catalog.Object) string {
 		}
 	}
 	return ""
+}
+
+func isUnresolved(o *catalog.Object) bool {
+	return o != nil && o.Function != nil && o.Function.Unresolved
 }
 
 // keepsPowers reports whether the cluster has a role after the restore, with no attribute that it lacks in the backup.

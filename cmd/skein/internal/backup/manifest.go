@@ -27,7 +27,7 @@ import (
 //     paths of functions, and the columns of lake tables in views and functions.
 //   - Format 4 adds declared types, written defaults, index options, deferrable constraints, and stored SQL with PostgreSQL's rules for values.
 //     It also adds domains, extensions, SECURITY DEFINER, live defaults, NOINHERIT and VALID UNTIL.
-//     Default privileges revoked from PUBLIC, a dropped schema public and settings of the anonymous user need it too.
+//     Unresolved bodies, default privileges revoked from PUBLIC, a dropped schema public and settings of the anonymous user need it too.
 const format = 4
 
 // manifest describes one complete backup.
@@ -98,6 +98,7 @@ func formatOf(m *manifest, body []byte) int {
 		return format
 	}
 	if slices.ContainsFunc(m.Catalog.Objects, (*catalog.Object).IsDefiner) || slices.ContainsFunc(m.Catalog.Policy.OrInitial().Defaults, privilege.Default.Closes) ||
+		slices.ContainsFunc(m.Catalog.Objects, isUnresolved) ||
 		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return slices.ContainsFunc(t.Callers(), catalog.Caller.IsLive) }) ||
 		slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.NoInherit || u.ValidUntil != nil }) {
 		return format
