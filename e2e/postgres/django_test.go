@@ -14,7 +14,7 @@ import (
 // same run on PostgreSQL.
 func TestToolDjango(t *testing.T) {
 	t.Parallel()
-	required(t, "E2E_PYTHON")
+	required(t, "E2E_THOROUGH")
 	want, got := runDjango(t, startPostgreSQL(t)), runDjango(t, start(t))
 	// inspectdb reports that Skein orders text by its bytes.
 	got = strings.NewReplacer(", db_collation='C'", "", "db_collation='C', ", "", "db_collation='C'", "").Replace(got)
