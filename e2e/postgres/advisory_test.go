@@ -230,4 +230,9 @@ func TestWhoMaySignal(t *testing.T) {
 		expectRows(t, cy, function+pidOf(bob)+")", "t")
 	}
 	expectCode(t, errorOf(t, bob, "SELECT 1"), "57P01")
+
+	mustExec(t, ann, "GRANT pg_signal_backend TO bob")
+	bob = connectTo(t, s.as("bob", "a long secret"))
+	expectCode(t, errorOf(t, bob, "SELECT pg_terminate_backend("+pidOf(ann)+")"), "42501")
+	expectRows(t, bob, "SELECT pg_terminate_backend("+pidOf(cy)+")", "t")
 }

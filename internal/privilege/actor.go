@@ -44,12 +44,13 @@ func (a Actor) Administers(p *Policy, role string) bool {
 
 // predefined lists what each predefined role may do with all objects of a kind.
 var predefined = map[string]map[Kind]Set{
-	AllAccess:    {Table: Table.All(), Sequence: Sequence.All(), Schema: Schema.All(), Database: Create | Temporary, Files: Files.All(), Function: Execute, Type: Usage},
-	Backup:       {Table: Select, Sequence: Select, Schema: Usage},
-	ReadAllData:  {Table: Select, Sequence: Select, Schema: Usage},
-	WriteAllData: {Table: Insert | Update | Delete, Sequence: Update, Schema: Usage},
-	ReadFiles:    {Files: Select},
-	WriteFiles:   {Files: Insert},
+	AllAccess:     {Table: Table.All(), Sequence: Sequence.All(), Schema: Schema.All(), Database: Create | Temporary, Files: Files.All(), Function: Execute, Type: Usage},
+	Backup:        {Table: Select, Sequence: Select, Schema: Usage},
+	ReadAllData:   {Table: Select, Sequence: Select, Schema: Usage},
+	WriteAllData:  {Table: Insert | Update | Delete, Sequence: Update, Schema: Usage},
+	ReadFiles:     {Files: Select},
+	SignalBackend: {},
+	WriteFiles:    {Files: Insert},
 }
 
 // Held returns the actor's privileges on an object.

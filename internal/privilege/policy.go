@@ -32,11 +32,13 @@ const (
 
 	// Backup may read all data and the whole catalog, password hashes included. AllAccess lacks the latter.
 	Backup = "pg_backup"
+	// SignalBackend may cancel and end the sessions of all users but superusers. AllAccess does not include it.
+	SignalBackend = "pg_signal_backend"
 )
 
 // Predefined lists the roles that carry privileges of their own.
 func Predefined() []string {
-	return []string{AllAccess, Backup, ReadAllData, ReadFiles, WriteAllData, WriteFiles}
+	return []string{AllAccess, Backup, ReadAllData, ReadFiles, SignalBackend, WriteAllData, WriteFiles}
 }
 
 // IsPredefined reports whether a role is one of Predefined.

@@ -8,6 +8,7 @@ import (
 
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/backend"
+	"skein/internal/privilege"
 	"skein/sqlstate"
 )
 
@@ -47,7 +48,7 @@ func (s *sessionCalls) Signal(ctx context.Context, pid int32, terminate bool, wa
 	}
 }
 
-// maySignal requires the privileges of the target's login role. Only a superuser may signal a superuser.
+// maySignal requires the privileges of the target's login role, or of pg_signal_backend. Only a superuser may signal a superuser.
 func (s *sessionCalls) maySignal(ctx context.Context, target *backend.Session, terminate bool) error {
 	access, err := s.sessions.Access(ctx, s.e.state, s.tx)
 	if err != nil || access.Superuser {
@@ -61,8 +62,9 @@ func (s *sessionCalls) maySignal(ctx context.Context, target *backend.Session, t
 	switch user, _ := s.e.cluster.Current().Meta.User(target.User); {
 	case target.Superuser || user.Superuser:
 		return denied.WithHint("Only a superuser may signal the session of a superuser.")
+	case access.Is(privilege.SignalBackend):
 	case !access.Is(target.User) || user.ID != target.UserID: // A dropped user may have had the same name.
-		return denied.WithHint("A superuser may, or a role with the privileges of %q.", target.User)
+		return denied.WithHint("A superuser may, or a role with the privileges of %q or %s.", target.User, privilege.SignalBackend)
 	}
 	return nil
 }

@@ -193,7 +193,7 @@ func (s *roleSet) followRoles(user string, had, want []string, change *metastore
 			}
 			continue
 		}
-		if _, known := s.users.Lookup(role); !known && !privilege.IsPredefined(role) {
+		if _, known := s.users.Lookup(role); !known && !s.isPredefined(role) {
 			change.Skipped = append(change.Skipped, "role "+catalog.QuoteIdent(role)+" does not exist")
 		} else if next, err := p.WithMember(privilege.Membership{Role: role, Member: user}); err != nil {
 			change.Skipped = append(change.Skipped, err.Message)

@@ -41,6 +41,7 @@ var (
 // user can log in, so can a superuser.
 type roleSet struct {
 	*journal.Journal
+	host   Host
 	users  *recordset.Set[string, metastore.User] // by name
 	shown  recordset.List[string, metastore.User, metastore.User]
 	policy *privilege.Policy // nil until it is first changed; replaced, never modified
@@ -79,7 +80,7 @@ func (s *roleSet) resolve(names []string, public bool) ([]string, *sqlstate.Erro
 	roles := slices.Clone(names)
 	for i, name := range names {
 		// The entries of earlier releases replay as they did, without pg_backup.
-		predefined := privilege.IsPredefined(name) && (name != privilege.Backup || s.Now != 0 || s.Counters.Timestamp != 0)
+		predefined := s.isPredefined(name) && (name != privilege.Backup || s.Now != 0 || s.Counters.Timestamp != 0)
 		switch _, known := s.users.Lookup(name); {
 		case known, predefined, public && name == privilege.Public:
 		case name == privilege.System, name == privilege.SystemName:
@@ -217,4 +218,9 @@ func (s *roleSet) changeSetting(cluster compat.Cluster, actor privilege.Actor, s
 
 func undefinedUser(name string) *sqlstate.Error {
 	return sqlstate.New(sqlstate.UndefinedObject, "user %q does not exist", name)
+}
+
+// isPredefined leaves out a role that a replica of release 0.4 would not know.
+func (s *roleSet) isPredefined(name string) bool {
+	return privilege.IsPredefined(name) && (name != privilege.SignalBackend || s.host.Compatibility().Open(compat.AdvisoryLocks))
 }

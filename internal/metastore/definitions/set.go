@@ -64,7 +64,7 @@ type Set struct {
 func NewSet(j *journal.Journal, host Host) *Set {
 	s := &Set{
 		Journal: j, host: host, tables: tableset.New(j, host.Compatibility),
-		roles:  &roleSet{Journal: j, users: recordset.New[string, metastore.User](nil)},
+		roles:  &roleSet{Journal: j, host: host, users: recordset.New[string, metastore.User](nil)},
 		leases: &leaseSet{byGateway: map[string]metastore.GatewayLease{}},
 	}
 	s.history = &History{Journal: j, host: host, tables: s.tables}
@@ -78,7 +78,7 @@ func NewSet(j *journal.Journal, host Host) *Set {
 func (s *Set) Clone(j *journal.Journal, host Host) *Set {
 	c := &Set{
 		Journal: j, host: host, tables: s.tables.Clone(j),
-		roles:  &roleSet{Journal: j, users: s.roles.users.Clone(), policy: s.roles.policy, ended: s.roles.ended},
+		roles:  &roleSet{Journal: j, host: host, users: s.roles.users.Clone(), policy: s.roles.policy, ended: s.roles.ended},
 		leases: &leaseSet{byGateway: maps.Clone(s.leases.byGateway)},
 	}
 	c.history = &History{Journal: j, host: host, tables: c.tables, joins: s.history.joins}

@@ -28,6 +28,7 @@ import (
 //   - Format 4 adds declared types, written defaults, index options, deferrable constraints, and stored SQL with PostgreSQL's rules for values.
 //     It also adds domains, extensions, SECURITY DEFINER, live defaults, NOINHERIT and VALID UNTIL.
 //     Unresolved bodies, default privileges revoked from PUBLIC, a dropped schema public and settings of the anonymous user need it too.
+//     So does the role pg_signal_backend.
 const format = 4
 
 // manifest describes one complete backup.
@@ -94,6 +95,9 @@ func seal(format int, body []byte) []byte {
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
 func formatOf(m *manifest, body []byte) int {
+	if bytes.Contains(body, []byte(`"`+privilege.SignalBackend+`"`)) {
+		return format
+	}
 	if p := m.Catalog.Policy.OrInitial(); p.InitialSchemaDropped || len(p.SettingsOf(privilege.Anonymous)) > 0 {
 		return format
 	}
