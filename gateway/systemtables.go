@@ -49,7 +49,8 @@ func (s systemTables) OpenScan(ctx context.Context, scan *planner.TabletScan, _ 
 		return nil, sqlstate.New(sqlstate.InternalError, "a tablet scan was planned on the coordinator")
 	}
 	if !system.Computed(scan.Table) {
-		if stored, err := s.gw.history.Open(ctx, s.gw.checker.Queries(s.statement), s.reader(ctx), scan, systemscan.Schema(scan)); err != nil {
+		databaseOID := func() int64 { return system.DatabaseOIDFor(s.state(ctx).PostgreSQL) }
+		if stored, err := s.gw.history.Open(ctx, s.gw.checker.Queries(s.statement), s.reader(ctx), databaseOID, scan, systemscan.Schema(scan)); err != nil {
 			return nil, err
 		} else if stored != nil {
 			return []exec.Operator{stored}, nil

@@ -10,7 +10,7 @@ func Comments(s State) (list []bind.ObjectText) {
 			list = append(list, bind.ObjectText{OID: oid, Class: class, Column: int64(column), Text: text})
 		}
 	}
-	add("pg_database", databaseOID, 0, s.Meta.Comments[""])
+	add("pg_database", DatabaseOIDFor(s.PostgreSQL), 0, s.Meta.Comments[""])
 	for _, name := range s.schemas() {
 		add("pg_namespace", s.SchemaOID(name), 0, shownSchemaComment(&s, name))
 	}
@@ -67,6 +67,6 @@ func fillDescription(s *State, r *rows) {
 
 func fillSharedDescription(s *State, r *rows) {
 	if text := s.Meta.Comments[""]; text != "" {
-		r.row().set("objoid", databaseOID).set("classoid", s.classOID("pg_database")).set("description", text)
+		r.row().set("objoid", DatabaseOIDFor(s.PostgreSQL)).set("classoid", s.classOID("pg_database")).set("description", text)
 	}
 }

@@ -38,7 +38,7 @@ func fillActivity(s *State, r *rows) {
 	}
 	slices.SortFunc(list, func(a, b Connection) int { return cmp.Compare(a.PID, b.PID) })
 	for _, c := range list {
-		r.row().set("datid", databaseOID).set("pid", unlessZero(c.PID)).set("usesysid", roleOID(c.User)).set("usename", c.User).
+		r.row().set("datid", DatabaseOIDFor(s.PostgreSQL)).set("pid", unlessZero(c.PID)).set("usesysid", roleOID(c.User)).set("usename", c.User).
 			set("application_name", c.Application).set("client_addr", unlessZero(c.Host)).set("client_port", unlessZero(c.Port)).
 			set("backend_type", "client backend").set("backend_start", unlessZero(c.Started)).set("xact_start", unlessZero(c.TransactionStarted)).
 			set("query", c.Query).set("query_start", unlessZero(c.QueryStarted)).set("state", unlessZero(c.State)).set("state_change", unlessZero(c.Changed))

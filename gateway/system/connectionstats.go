@@ -10,7 +10,7 @@ func connectionsOf(s *State) []Connection {
 }
 
 func fillDatabaseStatistics(s *State, r *rows) {
-	r.row().set("datid", databaseOID).set("numbackends", len(connectionsOf(s)))
+	r.row().set("datid", DatabaseOIDFor(s.PostgreSQL)).set("numbackends", len(connectionsOf(s)))
 }
 
 // fillTLSStatus fills pg_stat_ssl. As in PostgreSQL, it omits the connections whose details the reader may not see.

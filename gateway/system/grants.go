@@ -20,7 +20,7 @@ type secured struct {
 
 // securedObjects lists the objects that have an ACL.
 func (s *State) securedObjects() []secured {
-	list := []secured{{privilege.Database, "database", "", Catalog, databaseOID, s.Meta.Policy.OrInitial().Database}}
+	list := []secured{{privilege.Database, "database", "", Catalog, DatabaseOIDFor(s.PostgreSQL), s.Meta.Policy.OrInitial().Database}}
 	schemas := s.Meta.Schemas
 	if metastore.IsInitialSchema(s.Meta.Policy, catalog.DefaultSchema) {
 		schemas = append([]metastore.Schema{{Name: catalog.DefaultSchema}}, schemas...)

@@ -46,11 +46,11 @@ func fillLocks(s *State, r *rows) {
 			set("mode", l.Mode).set("granted", l.Granted).set("fastpath", false).set("waitstart", unlessZero(l.Since))
 		switch l.Type {
 		case AdvisoryLock:
-			if r.set("database", databaseOID).set("classid", uint32(l.Key>>32)).set("objid", uint32(l.Key)).set("objsubid", 1); l.Pair {
+			if r.set("database", DatabaseOIDFor(s.PostgreSQL)).set("classid", uint32(l.Key>>32)).set("objid", uint32(l.Key)).set("objsubid", 1); l.Pair {
 				r.set("objsubid", 2)
 			}
 		case RelationLock:
-			r.set("database", databaseOID).set("relation", s.RelationOID(table))
+			r.set("database", DatabaseOIDFor(s.PostgreSQL)).set("relation", s.RelationOID(table))
 		case TransactionLock:
 			r.set("transactionid", xidOf(l.Transaction))
 		}

@@ -87,16 +87,17 @@ func hashOID(name string) int64 {
 	return hashedOID | int64(h.Sum32()>>2)
 }
 
-// databaseOID is that of a user's object, because pgAdmin hides a database with a lower one. No relation has the id 0.
-const databaseOID = firstOID
-
-// CurrentDatabaseOID identifies the one database in pg_catalog.
-const CurrentDatabaseOID = databaseOID
-
-// DatabaseOID identified the database up to release 0.4.
-//
-// Deprecated: Use CurrentDatabaseOID.
+// DatabaseOID identifies the one database in the pg_catalog of a Flight session.
 const DatabaseOID = 1
+
+// DatabaseOIDFor identifies the database in a PostgreSQL or a Flight session. PostgreSQL's tools take a database with
+// a lower OID than a user's objects for a template, and hide it. No relation has firstOID, because none has the id 0.
+func DatabaseOIDFor(postgreSQL bool) int64 {
+	if postgreSQL {
+		return firstOID
+	}
+	return DatabaseOID
+}
 
 // RoleOID identifies a role in pg_catalog.
 func RoleOID(role string) int64 { return roleOID(role) }

@@ -172,7 +172,7 @@ const utf8Encoding = 6
 
 func fillDatabase(s *State, r *rows) {
 	acl := s.Meta.Policy.OrInitial().Database
-	r.row().set("oid", databaseOID).set("datname", Catalog).set("datdba", roleOID(acl.OwnerName())).set("encoding", utf8Encoding).
+	r.row().set("oid", DatabaseOIDFor(s.PostgreSQL)).set("datname", Catalog).set("datdba", roleOID(acl.OwnerName())).set("encoding", utf8Encoding).
 		set("datacl", either{postgres: aclOf(privilege.Database, acl).postgres})
 }
 

@@ -24,7 +24,7 @@ func fillRoleDependencies(s *State, r *rows) {
 			}
 			r.row().set("classid", s.classOID(e.class)).set("objid", e.oid).set("objsubid", e.column).set("refobjid", roleOID(role)).set("deptype", kind)
 			if e.class != "pg_database" {
-				r.set("dbid", databaseOID)
+				r.set("dbid", DatabaseOIDFor(s.PostgreSQL))
 			}
 		}
 	}

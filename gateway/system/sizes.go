@@ -75,11 +75,11 @@ func Sizes(s State) (own, indexes map[int64]int64) {
 				}
 			}
 		}
-		add(own, size.bytes, s.RelationOID(t), databaseOID)
-		add(indexes, 0, s.RelationOID(t), databaseOID)
+		add(own, size.bytes, s.RelationOID(t), DatabaseOIDFor(s.PostgreSQL))
+		add(indexes, 0, s.RelationOID(t), DatabaseOIDFor(s.PostgreSQL))
 		for _, x := range s.indexesOf(t) {
 			add(own, size.indexes[x.Name], x.oid)
-			add(indexes, size.indexes[x.Name], s.RelationOID(t), databaseOID)
+			add(indexes, size.indexes[x.Name], s.RelationOID(t), DatabaseOIDFor(s.PostgreSQL))
 		}
 	}
 	return own, indexes

@@ -35,7 +35,7 @@ type view struct {
 var views = map[string]view{
 	system.QueryHistory: {listedName, map[string]string{"error": "nullif(error, '')"}, func(*metastore.MetaSnapshot) string { return "" }},
 	system.StatementTotals: {totalsName, map[string]string{
-		"dbid": fmt.Sprint(system.CurrentDatabaseOID), "toplevel": "true", "query": "min(query)", "plans": "0", "total_plan_time": "0",
+		"toplevel": "true", "query": "min(query)", "plans": "0", "total_plan_time": "0",
 		"calls": "sum(calls)", "total_exec_time": "sum(sum_ms)", "min_exec_time": "min(min_ms)", "max_exec_time": "max(max_ms)",
 		"mean_exec_time":   "sum(sum_ms) / sum(calls)",
 		"stddev_exec_time": "sqrt(greatest(sum(squares_ms) / sum(calls) - power(sum(sum_ms) / sum(calls), 2), 0))",
@@ -48,7 +48,7 @@ var views = map[string]view{
 
 // Open returns the rows of a history table that a user may see, with the columns of schema. They include this gateway's
 // buffered statements, if those can be flushed. Open returns nil for any other system table, and if nothing is stored.
-func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who auth.Identity, scan *planner.TabletScan, schema *arrow.Schema) (exec.Operator, error) {
+func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who auth.Identity, databaseOID func() int64, scan *planner.TabletScan, schema *arrow.Schema) (exec.Operator, error) {
 	v, ok := views[scan.Table.Name]
 	if !ok || !catalog.ReservedSchema(scan.Table.Schema) || scan.Table.Temporary != nil {
 		return nil, nil
@@ -62,7 +62,11 @@ func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who aut
 	var outputs []string
 	for _, i := range scan.Projection {
 		c := &scan.Table.Columns[i]
-		outputs = append(outputs, fmt.Sprintf("CAST(%s AS %s)", cmp.Or(v.exprs[c.Name], c.Name), catalog.TypeName(c.Type)))
+		value := cmp.Or(v.exprs[c.Name], c.Name)
+		if c.Name == "dbid" {
+			value = fmt.Sprint(databaseOID())
+		}
+		outputs = append(outputs, fmt.Sprintf("CAST(%s AS %s)", value, catalog.TypeName(c.Type)))
 	}
 	outputs = append(outputs, "true") // The scan may need no column.
 	oldest := time.Now().Add(-time.Duration(table.TTL.Nanos)).UTC().Format(time.RFC3339Nano)
