@@ -151,6 +151,9 @@ func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.
 		if owner := s.tables.Named(name); owner != 0 && (owner != t.ID || a.NewName == t.Name) {
 			return false, duplicateTable(name)
 		}
+		if err := checkRelationName(s, &catalog.Table{Schema: t.Schema, Name: a.NewName, View: t.View}); err != nil {
+			return false, err
+		}
 		t.Name = a.NewName
 		return true, nil
 	case metastore.AlterSetSchema:
@@ -186,7 +189,7 @@ func setSchema(s *Set, t *catalog.Table, schema string) (bool, *sqlstate.Error) 
 		return false, sqlstate.New(sqlstate.FeatureNotSupported, "temporary table %q cannot leave its schema", t.Name)
 	}
 	t.Schema = schema
-	if err := s.checkSchema(t); err != nil {
+	if err := cmp.Or(s.checkSchema(t), checkRelationName(s, t)); err != nil {
 		return false, err
 	}
 	if name := (tableset.Name{Schema: schema, Name: t.Name}); s.tables.Named(name) != 0 {

@@ -165,3 +165,27 @@ func undropDomains(s *Set, t *catalog.Table, left *metastore.Undropped) {
 	}
 	t.Columns = current
 }
+
+// In PostgreSQL each table and view has a type of its name, so it could not restore a dump in which a domain has that name too.
+
+// checkDomainName refuses a domain with the name of a table or view.
+func checkDomainName(s *Set, o *catalog.Object) *sqlstate.Error {
+	if t := s.tables.Relation(s.tables.Named(tableset.Name{Schema: o.Schema, Name: o.Name})); t != nil && o.Domain != nil {
+		return sharedName(o, t)
+	}
+	return nil
+}
+
+// checkRelationName refuses a table or view with the name of a domain.
+func checkRelationName(s *Set, t *catalog.Table) *sqlstate.Error {
+	for _, o := range s.objects.find(tableset.Called(tableset.Name{Schema: t.Schema, Name: t.Name})) {
+		if o.Domain != nil {
+			return sharedName(o, t)
+		}
+	}
+	return nil
+}
+
+func sharedName(o *catalog.Object, t *catalog.Table) *sqlstate.Error {
+	return sqlstate.New(sqlstate.DuplicateObject, "%s already exists", o).WithHint("A domain and a %s of one schema need different names.", t.Kind())
+}

@@ -214,7 +214,7 @@ func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
 	if o.Function != nil {
 		o.Function = functionWithEnums(*o.Function, s.objects.get)
 	}
-	if err := cmp.Or(tablecheck.Name(string(o.Kind()), o.Name), s.checkSchema(&catalog.Table{Schema: o.Schema}), checkNewMember(s, &o), checkObject(s, &o)); err != nil {
+	if err := cmp.Or(tablecheck.Name(string(o.Kind()), o.Name), s.checkSchema(&catalog.Table{Schema: o.Schema}), checkNewMember(s, &o), checkDomainName(s, &o), checkObject(s, &o)); err != nil {
 		return metastore.Reject(err)
 	}
 	current, err := withCurrentCopies(&o, s.objects.get)

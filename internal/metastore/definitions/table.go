@@ -38,6 +38,9 @@ func createTable(s *Set, r *metastore.CreateTable) metastore.Answer {
 	if err := s.checkSchema(&t); err != nil && !(r.Hidden && r.NewSchema) {
 		return metastore.Reject(err)
 	}
+	if err := checkRelationName(s, &t); err != nil && !r.Hidden {
+		return metastore.Reject(err)
+	}
 	name := tableset.Name{Schema: t.Schema, Name: t.Name}
 	if s.tables.Named(name) != 0 && !r.Hidden {
 		return metastore.Reject(duplicateTable(name))
@@ -90,7 +93,7 @@ func publishTable(s *Set, r *metastore.PublishTable) metastore.Answer {
 	}
 	t := *record.Table
 	t.Schema, t.Name = cmp.Or(r.Schema, t.Schema), cmp.Or(r.Name, t.Name)
-	if err := cmp.Or(s.checkSchema(&t), updateCopies(s, &t)); err != nil {
+	if err := cmp.Or(s.checkSchema(&t), checkRelationName(s, &t), updateCopies(s, &t)); err != nil {
 		return metastore.Reject(err)
 	}
 	name := tableset.Name{Schema: t.Schema, Name: t.Name}

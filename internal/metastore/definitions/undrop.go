@@ -32,6 +32,9 @@ func undropTable(s *Set, r *metastore.UndropTable) metastore.Answer {
 	if err := s.checkSchema(&t); err != nil {
 		return metastore.Reject(err.WithHint("Create the schema, or name another one with UNDROP TABLE ... AS schema.name."))
 	}
+	if err := checkRelationName(s, &t); err != nil {
+		return metastore.Reject(err.WithHint("Rename that domain first, or use UNDROP TABLE ... AS new_name."))
+	}
 	if s.tables.Named(name) != 0 {
 		return metastore.Reject(duplicateTable(name).WithHint("Rename that relation first, or use UNDROP TABLE ... AS new_name."))
 	}

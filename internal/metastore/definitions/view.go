@@ -28,7 +28,7 @@ func createView(s *Set, r *metastore.CreateView) metastore.Answer {
 	v := *r.View
 	v.Columns = slices.Clone(v.Columns)
 	v.AssignColumnIDs()
-	if err := cmp.Or(tablecheck.Table(&v), s.checkSchema(&v), checkSources(s, &v), updateCopies(s, &v), s.tables.CheckCapacity()); err != nil {
+	if err := cmp.Or(tablecheck.Table(&v), s.checkSchema(&v), checkRelationName(s, &v), checkSources(s, &v), updateCopies(s, &v), s.tables.CheckCapacity()); err != nil {
 		return metastore.Reject(err)
 	}
 	name := tableset.Name{Schema: v.Schema, Name: v.Name}
