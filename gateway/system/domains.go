@@ -63,6 +63,9 @@ func fillDomainTypes(s *State, r *rows) {
 			set("typowner", roleOID(o.ACL.OwnerName())).set("typacl", aclOf(privilege.Type, o.ACL)).
 			set("typinput", either{flight: "domain_in", postgres: typeRoutines()["domain_in"]}).set("typreceive", typeRoutines()["domain_recv"]).
 			set("typbasetype", typeOID(s, base)).set("typnotnull", !base.Nullable).set("typdefault", value).set("typdefaultbin", value)
+		if s.PostgreSQL {
+			r.set("typcollation", collationOf(t, o))
+		}
 		if _, dims := coltype.Leaf(base.Type); base.Domain == nil {
 			r.set("typndims", dims).set("typtypmod", either{flight: s.typeModifier(base), postgres: declaredModifier(s, o.DomainTable(), base)})
 		}
@@ -142,5 +145,38 @@ func (d dependencies) ofDomain(o *catalog.Object) {
 	}
 	for i := range o.Domain.Checks {
 		d.add(catalogEntry{"pg_constraint", domainCheckOID(d.State, o, i), 0}, autoDependency, d.object(o))
+	}
+}
+
+// domainCollations are listed in pg_collation only while a domain declares them. pg_dump and psql show a domain's collation
+// if its OID is not that of the base type, and text has cCollation. So a declared "C" is a second entry, for UTF-8 only.
+var domainCollations = map[string]int64{"C": 12340, "C.utf8": 12341, "C.UTF-8": 12342, "pg_c_utf8": 811}
+
+// collationOf identifies the collation of a value of type t, whose domain may be nil.
+func collationOf(t sqlType, o *catalog.Object) int64 {
+	if o == nil {
+		return t.collation()
+	}
+	name := o.Domain.Base.Declared.Collation
+	if oid, ok := domainCollations[name]; ok {
+		return oid
+	}
+	for _, c := range collations {
+		if c.name == name {
+			return c.oid
+		}
+	}
+	return t.collation()
+}
+
+func fillDomainCollations(s *State, r *rows) {
+	const utf8Encoding = 6
+	listed := map[string]bool{}
+	for _, o := range domains(s) {
+		name := o.Domain.Base.Declared.Collation
+		if oid, ok := domainCollations[name]; ok && !listed[name] {
+			listed[name] = true
+			r.row().set("oid", oid).set("collname", name).set("collprovider", "c").set("collencoding", utf8Encoding).set("collcollate", "C").set("collctype", "C")
+		}
 	}
 }

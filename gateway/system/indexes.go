@@ -82,7 +82,7 @@ func fillIndex(s *State, r *rows) {
 				collations, classes := make([]int64, len(x.ordinals)), make([]int64, len(x.ordinals))
 				for part := range x.ordinals {
 					kind := s.typeOf(x.column(t, part))
-					collations[part], classes[part] = kind.collation(), operatorClassOf(kind, x.Options.Key(part).Class)
+					collations[part], classes[part] = collationOf(kind, x.column(t, part).Domain), operatorClassOf(kind, x.Options.Key(part).Class)
 				}
 				r.set("indcollation", collations).set("indclass", classes)
 			}

@@ -128,7 +128,7 @@ func fillAttribute(s *State, r *rows) {
 		}
 		if s.PostgreSQL {
 			alignment, storage := kind.physical()
-			r.set("attalign", alignment).set("attstorage", storage).set("attcollation", kind.collation())
+			r.set("attalign", alignment).set("attstorage", storage).set("attcollation", collationOf(kind, c.Domain))
 		}
 		return r
 	}

@@ -126,7 +126,8 @@ var collations = []struct {
 	name, provider string
 }{{100, "default", "d"}, {cCollation, "C", "c"}, {951, "POSIX", "c"}, {962, "ucs_basic", "c"}}
 
-func fillCollations(_ *State, r *rows) {
+func fillCollations(s *State, r *rows) {
+	fillDomainCollations(s, r)
 	for _, c := range collations {
 		r.row().set("oid", c.oid).set("collname", c.name).set("collprovider", c.provider)
 		if c.provider == "c" {
