@@ -112,6 +112,7 @@ func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectS
 		return nil, err
 	}
 	querybind.DeclareColumns(b.Binder, c.Table.Columns, rows.Schema.Fields(), rows.Node, query)
+	querybind.DeclareSeconds(b.Binder, c.Table.Columns, rows.output)
 	querybind.DropUnfitDomains(c.Table.Columns, rows.output, rows.Node)
 	layout, tablets, err := b.ddl().definitions().CreateKeyless(c.Table, into.Options)
 	if err != nil {

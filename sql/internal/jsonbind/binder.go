@@ -23,8 +23,10 @@ type Operands interface {
 	RecordType() *arrow.StructType
 	// HasCatalog reports whether RowType may be called.
 	HasCatalog() bool
-	// RowType returns the type of a relation's rows.
-	RowType(table *pgquery.Node, location int32) (*arrow.StructType, error)
+	// NullRow returns a NULL of the type of a relation's rows.
+	NullRow(table *pgquery.Node, location int32) (planner.Expr, error)
+	// FitRecord applies the precisions and domains of the fields of like to a row.
+	FitRecord(row, like planner.Expr, location int32) (planner.Expr, error)
 }
 
 // Binder binds the JSON constructs in one place of a statement.

@@ -272,7 +272,11 @@ func (b *Binder) arrayOf(text planner.Expr, t sqltype.Type, orNull bool, locatio
 	if orNull {
 		row = planner.OrNull(row)
 	}
-	return planner.Let([]planner.Expr{text}, typecheck.Field(row, 0)), nil
+	value := planner.Let([]planner.Expr{text}, typecheck.Field(row, 0))
+	if sqltype.RoundsSeconds(t.DataType, t.Declared) {
+		value = typecheck.SecondsOf(t.DataType, t.Declared).Round(value)
+	}
+	return value, nil
 }
 
 func textLiteral(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }

@@ -4,10 +4,12 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
 	"skein/sql/internal/syntax"
+	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
 
@@ -35,11 +37,35 @@ func (b *Binder) jsonRecord(name string, f *pgquery.FuncCall) (planner.Expr, err
 	if err != nil {
 		return nil, err
 	}
-	e, err := b.types.CallInternal(populate, []planner.Expr{base, doc, b.types.Zone()}, f.Location)
-	if err == nil && strings.HasSuffix(name, "set") {
-		return b.operands.SetOf(e, f.Location)
+	e, err := b.unrounded(base)
+	if err == nil {
+		e, err = b.types.CallInternal(populate, []planner.Expr{e, doc, b.types.Zone()}, f.Location)
 	}
-	return e, err
+	if err == nil && strings.HasSuffix(name, "set") {
+		e, err = b.operands.SetOf(e, f.Location)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return b.operands.FitRecord(e, base, f.Location)
+}
+
+// unrounded gives microseconds to the fields of a row that FitRecord rounds, so that they are rounded only once.
+func (b *Binder) unrounded(row planner.Expr) (planner.Expr, error) {
+	dt, ok := row.Type().(*arrow.StructType)
+	if !ok {
+		return row, nil
+	}
+	fields, traits := dt.Fields(), b.types.Traits.Of(row)
+	for i, f := range fields {
+		if traits.Field(i).Seconds.Rounds() {
+			fields[i].Type = typecheck.UnroundedType(f.Type)
+		}
+	}
+	if exact := arrow.StructOf(fields...); !arrow.TypeEqual(dt, exact) {
+		return b.types.Convert(row, exact)
+	}
+	return row, nil
 }
 
 // definedRow returns a NULL of the type of the column definition list.
@@ -66,9 +92,5 @@ func (b *Binder) baseRow(name string, n *pgquery.Node) (planner.Expr, error) {
 	} else if parts[0] == "record" {
 		return b.definedRow(name, location)
 	}
-	row, err := b.operands.RowType(table, location)
-	if err != nil {
-		return nil, err
-	}
-	return &planner.Literal{DataType: row}, nil
+	return b.operands.NullRow(table, location)
 }

@@ -33,12 +33,12 @@ func checkLockedEffects(s *Selection, stmt *pgquery.SelectStmt) error {
 	return nil
 }
 
-// computeVolatileRows turns the volatile values of a struct type into columns of node. Otherwise each access to a field
+// computeRowsOnce turns the volatile or large values of a struct type into columns of node. Otherwise each access to a field
 // would evaluate the value again.
-func computeVolatileRows(node planner.Node, values []planner.Expr) planner.Node {
+func computeRowsOnce(node planner.Node, values []planner.Expr) planner.Node {
 	p := ir.Identity(node)
 	for i, e := range values {
-		if e.Type().ID() == arrow.STRUCT && planner.IsVolatile(e) {
+		if e.Type().ID() == arrow.STRUCT && (planner.IsVolatile(e) || isLargeRow(e)) {
 			p.Exprs, p.Names = append(p.Exprs, e), append(p.Names, "row")
 			values[i], node = &planner.Column{Index: len(p.Exprs) - 1, Name: "row", DataType: e.Type(), Null: e.Nullable()}, p
 		}

@@ -131,7 +131,9 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	if sets != nil && len(parts) == 1 {
 		before = b.types.Traits.Of(parts[0].expr)
 	}
-	traitRules{b.types.Traits, parts}.derive(n, e)
+	traits := traitRules{b.types.Traits, parts}
+	traits.derive(n, e)
+	traits.deriveSeconds(b.Reporter, n, e)
 	if sets != nil {
 		sets.noteWritten(n, e)
 		sets.noteSpelling(n, e, parts, before, b.types.Traits.Of(e))

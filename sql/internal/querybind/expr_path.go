@@ -67,7 +67,7 @@ func (b *ExprBinder) wholeRow(name []string, s *Scope, f *frame, location int32)
 		if row == nil {
 			return nil, err
 		}
-		return b.At(f.refs.Ref(row, name[len(name)-1]), location), nil
+		return b.types.Traits.Set(b.At(f.refs.Ref(row, name[len(name)-1]), location), typecheck.Traits{Fields: b.types.Traits.Of(row).Fields}), nil
 	}
 	if err := b.step(len(r.Columns)); err != nil {
 		return nil, err
@@ -82,13 +82,17 @@ func (b *ExprBinder) wholeRow(name []string, s *Scope, f *frame, location int32)
 		return values[0], nil
 	}
 	row, err := b.types.Row(values, NamesOf(columns), location)
-	if err != nil || !r.nullExtended {
-		return row, err
+	if err != nil {
+		return nil, err
+	}
+	traits := rowTraits(columns)
+	if !r.nullExtended {
+		return b.types.Traits.Set(row, traits), nil
 	}
 	if present, ok := presenceOf(r, s); ok {
 		values = []planner.Expr{b.Columns.Column(present, location)}
 	}
-	return b.At(typecheck.NullWith(row, values...), location), nil
+	return b.types.Traits.Set(b.At(typecheck.NullWith(row, values...), location), traits), nil
 }
 
 // rowExpr binds ROW(...) and (a, b).

@@ -65,7 +65,8 @@ func (b *Binder) functionEntry(r *pgquery.RangeFunction, s *Scope) (*functionEnt
 	entry := &functionEntry{syntax: r}
 	for _, item := range r.Functions {
 		pair := item.GetList().GetItems() // the call and its column definitions
-		record, err := b.recordType(slices.Concat(r.Coldeflist, pair[1].GetList().GetItems()))
+		defs := slices.Concat(r.Coldeflist, pair[1].GetList().GetItems())
+		record, err := b.recordType(defs)
 		if err != nil {
 			return nil, err
 		}
@@ -84,7 +85,7 @@ func (b *Binder) functionEntry(r *pgquery.RangeFunction, s *Scope) (*functionEnt
 		for _, call := range calls {
 			e, err := b.Scalar.fromCall(call, &ExprContext{Scope: s, Clause: "FROM", Subqueries: true, Sets: true, record: record})
 			if err == nil && record != nil {
-				e, err = b.asRecord(e, record, location)
+				e, err = b.asRecord(e, record, defs, location)
 			}
 			if err != nil {
 				return nil, err
@@ -132,16 +133,13 @@ func (b *Binder) recordType(defs []*pgquery.Node) (*arrow.StructType, error) {
 		if leaf, _ := coltype.Leaf(t.DataType); leaf.ID() == arrow.TIMESTAMP && t.Declared.Precise && t.Declared.Digits != 6 && b.FollowsPostgreSQL() {
 			return nil, b.Unsupported(def.Location, "timestamp(%d) in a column definition list", t.Declared.Digits).WithHint("Declare it as timestamp, and cast the column.")
 		}
-		if t.IntervalField == "" && sqltype.RoundsSeconds(t.DataType, t.Declared) {
-			return nil, b.Unsupported(def.Location, "time(%d) in a column definition list", t.Declared.Digits).WithHint("Declare it as time, and cast the column.")
-		}
 		fields = append(fields, arrow.Field{Name: def.Colname, Type: b.Types.Decimals.Declared(t).DataType, Nullable: true})
 	}
 	return arrow.StructOf(fields...), nil
 }
 
 // asRecord converts the rows of a function to its column definition list.
-func (b *Binder) asRecord(e planner.Expr, record *arrow.StructType, location int32) (planner.Expr, error) {
+func (b *Binder) asRecord(e planner.Expr, record *arrow.StructType, defs []*pgquery.Node, location int32) (planner.Expr, error) {
 	if e.Type().ID() != arrow.STRUCT {
 		return nil, b.ErrorAt(sqlstate.SyntaxError, location, "only a function that returns rows of fields takes a column definition list").
 			WithHint("Name the columns without their types.")
@@ -149,7 +147,18 @@ func (b *Binder) asRecord(e planner.Expr, record *arrow.StructType, location int
 	if !sqltype.Implicit(e.Type(), record) {
 		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "the function returns %s, which does not match its column definition list", catalog.TypeName(e.Type()))
 	}
-	return b.Types.Convert(e, record)
+	e, err := b.Types.Convert(e, record)
+	if err != nil {
+		return nil, err
+	}
+	fields := make([]typecheck.Traits, len(defs))
+	for i, def := range defs {
+		// Under Skein's rules an interval keeps its places, as it does in the views of earlier releases.
+		if s := castSeconds(b.Reporter, def.GetColumnDef().TypeName); s.Rounds() && (record.Field(i).Type.ID() != catalog.Interval.ID() || b.FollowsPostgreSQL()) {
+			fields[i].Seconds = s
+		}
+	}
+	return fitRecord(b.Scalar, e, record, typecheck.Traits{Fields: &fields}, location)
 }
 
 // planFunctions expands the entry for each row of left, or once if left is nil. With
@@ -180,6 +189,8 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 		rel.Columns = append(rel.Columns, ScopeColumn{Name: c.Name, Index: i, Type: c.Expr.Type(), Null: c.Expr.Nullable()})
 		if i < len(entry.traits) && !slices.ContainsFunc(entry.values, func(e planner.Expr) bool { return e.Type().ID() == arrow.STRUCT }) {
 			rel.Columns[i].traits = entry.traits[i]
+		} else if len(entry.traits) == 1 {
+			rel.Columns[i].traits.Seconds = entry.traits[0].Field(i).Seconds
 		}
 	}
 	if err := b.Resolver.ApplyAlias(rel, entry.syntax.Alias); err != nil {
@@ -196,7 +207,7 @@ func (entry *functionEntry) expandSets(report *syntax.Reporter, input planner.No
 	if typecheck.ExpandSets(u, entry.values); slices.ContainsFunc(entry.values, typecheck.HasSet) {
 		return nil, nil, report.Unsupported(entry.rel.Location, "a set-returning function as an argument of a function in FROM")
 	}
-	node := computeVolatileRows(u, entry.values)
+	node := computeRowsOnce(u, entry.values)
 	for i, e := range entry.values {
 		columns = append(columns, fieldsOf(e, entry.names[i])...)
 	}

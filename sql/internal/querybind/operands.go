@@ -11,6 +11,7 @@ import (
 	"skein/sql/internal/infobind"
 	"skein/sql/internal/jsonbind"
 	"skein/sql/internal/opbind"
+	"skein/sql/internal/typecheck"
 )
 
 // operandBinder binds the operands of a construct in a given place. ExprBinder implements it.
@@ -41,7 +42,7 @@ func (o operands) SetOf(list planner.Expr, location int32) (planner.Expr, error)
 	return o.b.setOf(list, o.c, location)
 }
 
-func (o operands) RowType(table *pgquery.Node, location int32) (*arrow.StructType, error) {
+func (o operands) NullRow(table *pgquery.Node, location int32) (planner.Expr, error) {
 	star := pgquery.MakeColumnRefNode([]*pgquery.Node{pgquery.MakeAStarNode()}, location)
 	all, err := o.b.sublinks.bindSubquery(&pgquery.SelectStmt{
 		TargetList: []*pgquery.Node{pgquery.MakeResTargetNodeWithVal(star, location)},
@@ -54,7 +55,11 @@ func (o operands) RowType(table *pgquery.Node, location int32) (*arrow.StructTyp
 	for _, f := range all.Node.Schema().Fields() {
 		fields = append(fields, arrow.Field{Name: f.Name, Type: f.Type, Nullable: true})
 	}
-	return arrow.StructOf(fields...), nil
+	return o.b.types.Traits.Set(&planner.Literal{DataType: arrow.StructOf(fields...)}, typecheck.Traits{Fields: &all.traits}), nil
+}
+
+func (o operands) FitRecord(row, like planner.Expr, location int32) (planner.Expr, error) {
+	return fitRecord(o.b, row, like.Type(), o.b.types.Traits.Of(like), location)
 }
 
 func (b *ExprBinder) operators(c *ExprContext) operatorBinder {

@@ -79,19 +79,23 @@ func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
 		}
 		t = r.call(x.FuncCall, e)
 	case *pgquery.Node_CaseExpr:
-		var results []*pgquery.Node
-		for _, when := range x.CaseExpr.Args {
-			results = append(results, when.GetCaseWhen().Result)
-		}
-		t = r.known.OneOf(r.find(append(results, x.CaseExpr.Defresult)...)...)
+		t = r.caseResults(x.CaseExpr)
 		t.Plain = t.Plain || x.CaseExpr.Defresult == nil
 	case *pgquery.Node_CoalesceExpr, *pgquery.Node_MinMaxExpr, *pgquery.Node_AArrayExpr:
 		t = r.known.OneOf(r.all()...)
 	case *pgquery.Node_RowExpr:
 		t = r.row(e)
 	}
-	t.Domain = nil
+	t.Domain, t.Seconds = nil, typecheck.Seconds{}
 	r.known.Set(e, t.Resolved(e.Type()))
+}
+
+func (r traitRules) caseResults(x *pgquery.CaseExpr) typecheck.Traits {
+	var results []*pgquery.Node
+	for _, when := range x.Args {
+		results = append(results, when.GetCaseWhen().Result)
+	}
+	return r.known.OneOf(r.find(append(results, x.Defresult)...)...)
 }
 
 // find returns the bound expressions of those nodes that are among the operands. The nodes must be in the order in
@@ -211,6 +215,8 @@ func (r traitRules) call(f *pgquery.FuncCall, e planner.Expr) typecheck.Traits {
 		return r.cast(f.Args[0].GetTypeCast(), leaf)
 	case name == "struct_pack", name == "row":
 		return r.row(e)
+	case strings.Contains(name, "_populate_record"): // See fitRecord.
+		t.Fields = r.known[e].Fields
 	case len(args) == 0:
 	case name == "struct_extract" && len(args) == 2:
 		if fields, ok := args[0].Type().(*arrow.StructType); ok {

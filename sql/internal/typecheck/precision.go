@@ -90,3 +90,35 @@ func roundElements(e planner.Expr, places int) planner.Expr {
 	}
 	return &planner.Call{Func: casts.RoundTime, Args: []planner.Expr{e, IntegerLiteral(places)}, DataType: e.Type(), Null: e.Nullable()}
 }
+
+// Seconds is the part of a catalog.Declared that gives the precision of seconds.
+type Seconds struct {
+	Precise bool
+	Digits  int
+	Fields  string
+}
+
+// HasSeconds reports whether dt is a time, a timestamp, an interval or an array of one.
+func HasSeconds(dt arrow.DataType) bool {
+	leaf, _ := coltype.Leaf(dt)
+	return leaf.ID() == arrow.TIME64 || leaf.ID() == arrow.TIMESTAMP || leaf.ID() == catalog.Interval.ID()
+}
+
+// SecondsOf returns the precision in the declaration of a type, or the zero value.
+func SecondsOf(dt arrow.DataType, d catalog.Declared) Seconds {
+	if !d.Precise || !HasSeconds(dt) {
+		return Seconds{}
+	}
+	return Seconds{true, d.Digits, d.Fields}
+}
+
+// Rounds reports whether the precision is less than microseconds.
+func (s Seconds) Rounds() bool { return s.Precise && s.Digits < 6 }
+
+// Round rounds a value, or the elements of an array, to the precision.
+func (s Seconds) Round(e planner.Expr) planner.Expr {
+	if !s.Rounds() {
+		return e
+	}
+	return roundElements(e, s.Digits)
+}

@@ -27,6 +27,8 @@ type Traits struct {
 	Fields *[]Traits
 	// Domain is the domain of a column or a cast, or nil.
 	Domain *catalog.Object
+	// Seconds is the declared precision of a time, a timestamp or an interval.
+	Seconds Seconds
 }
 
 // NumberKind says whether a value is an integer in DuckDB.
@@ -71,6 +73,9 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 	if a.Text == b.Text && a.Length == b.Length {
 		out.Text, out.Length = a.Text, a.Length
 	}
+	if a.Seconds == b.Seconds && a.Seconds.Precise && arrow.TypeEqual(x, y) {
+		out.Seconds = a.Seconds
+	}
 	x, _ = coltype.Leaf(x)
 	y, _ = coltype.Leaf(y)
 	if x.ID() == arrow.STRUCT && y.ID() == arrow.STRUCT {
@@ -86,7 +91,7 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 
 // ColumnTraits returns the traits of a table's column.
 func ColumnTraits(c *catalog.Column) Traits {
-	t := Traits{Plain: c.Declared.Plain, Exact: true, Text: c.TextKind(), Length: c.MaxLength, Domain: c.Domain}
+	t := Traits{Plain: c.Declared.Plain, Exact: true, Text: c.TextKind(), Length: c.MaxLength, Domain: c.Domain, Seconds: SecondsOf(c.Type, c.Declared)}
 	leaf, _ := coltype.Leaf(c.Type)
 	if d, ok := leaf.(*arrow.Decimal128Type); ok && d.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise {
 		t.Plain = t.Plain || d.Scale == scalar.UnboundedScale
@@ -116,7 +121,7 @@ func (m TraitTable) Of(e planner.Expr) Traits {
 // Set records the traits of an expression, if they say something about its type, and returns the expression.
 func (m TraitTable) Set(e planner.Expr, t Traits) planner.Expr {
 	switch leaf, _ := coltype.Leaf(e.Type()); {
-	case sqltype.IsDecimal(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "", t.Domain != nil,
+	case sqltype.IsDecimal(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "", t.Domain != nil, t.Seconds.Precise,
 		sqltype.IsInteger(leaf) && t.Number == NonInteger, t.Number == AnyNumber && !IsUntyped(e):
 		m[e] = t
 	default:
