@@ -167,7 +167,12 @@ func (c *change) updateChildren(ctx context.Context, a action, kind catalog.Refe
 		case kind == catalog.SetNull:
 			value = &planner.Literal{DataType: child.Columns[at].Type}
 		default:
-			if value, err = c.executor.compiler.ActionDefault(ctx, c.state, c.tx, child, &child.Columns[at]); err != nil {
+			value, err = c.executor.compiler.ActionDefault(ctx, c.state, c.tx, child, &child.Columns[at])
+			if sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege { // A key without children needs no default.
+				return c.query(ctx, rows, func(b *columnar.Batch) error {
+					return batchutil.EachRow(b, func(int) error { return err })
+				})
+			} else if err != nil {
 				return err
 			}
 		}
