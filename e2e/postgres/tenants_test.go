@@ -105,3 +105,20 @@ func TestTenantSchemaFromPostgreSQL(t *testing.T) {
 		expectCode(t, err, code)
 	}
 }
+
+// The caller cannot see the table of the body, which must not look like a change of that table.
+func TestUnrelatedDDLDoesNotRestartUnresolvedBody(t *testing.T) {
+	t.Parallel()
+	s := withRoles(t, start(t))
+	admin, writer := s.connect(t), s.connect(t)
+	mustExec(t, admin, "SET check_function_bodies = off", "CREATE SCHEMA private",
+		`CREATE FUNCTION allowed(n int) RETURNS bool LANGUAGE sql STABLE SECURITY DEFINER SET search_path = private
+			AS 'SELECT EXISTS (SELECT FROM team WHERE id = n)'`, "CREATE TABLE private.team AS SELECT 1 AS id",
+		`CREATE TABLE doc (team int, attempt text); ALTER TABLE doc ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON doc USING (allowed(team));
+		CREATE SEQUENCE attempts; GRANT ALL ON doc TO PUBLIC; GRANT ALL ON SEQUENCE attempts TO PUBLIC`, "SELECT pg_advisory_lock(1)")
+	mustExec(t, writer, `SET ROLE "the reader"`, "BEGIN")
+	done := blockOn(t, admin, writer, "INSERT INTO doc VALUES (1, nextval('attempts')::text || pg_advisory_xact_lock(1)::text)")
+	mustExec(t, admin, "CREATE TABLE unrelated (n int)", "SELECT pg_advisory_unlock(1)")
+	harness.NoError(t, <-done)
+	expectRows(t, writer, "SELECT attempt FROM doc", "1")
+}

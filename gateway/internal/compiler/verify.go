@@ -4,6 +4,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/sqlstate"
 )
@@ -13,6 +14,8 @@ type resolution struct {
 	schema, name string
 	relation     *catalog.Table
 	object       *catalog.Object // a function or type, in place of the other fields
+	// in is where the name was looked up. An unresolved function body has another role and path than its statement.
+	in *sessionctx.Scope
 }
 
 // resolved records a relation for Verifier. It advances the gateway's clock past the commit of the relation's
@@ -21,7 +24,7 @@ func (c relationCatalog) resolved(schema, name string, t *catalog.Table) {
 	if t == nil || t.System || c.sources.bound {
 		return
 	}
-	c.sources.relations = append(c.sources.relations, resolution{schema, name, t, nil})
+	c.sources.relations = append(c.sources.relations, resolution{schema, name, t, nil, c.in})
 	c.compiler.cluster.Clock.Observe(t.Defined)
 	for i := range t.Columns {
 		c.compiler.cluster.Clock.Observe(t.Columns[i].Added)
@@ -49,7 +52,7 @@ func (c *Compiler) Verifier(st *Statement) func(at uint64) error {
 			case r.name == "":
 				now = st.Scope.Catalog(snap).Relation(bound.ID)
 			default:
-				now, _ = st.Scope.Find(snap, r.schema, r.name)
+				now, _ = r.in.Find(snap, r.schema, r.name)
 			}
 			if now == nil || now.ID != bound.ID || now.Defined != bound.Defined || len(now.Columns) != len(bound.Columns) {
 				return coordinator.Redefined(bound)
