@@ -24,6 +24,9 @@ func fill(v reflect.Value, depth int) {
 				fill(value, depth)
 			}
 		}
+		if c, ok := v.Addr().Interface().(*catalog.Column); ok && c.Domain != nil && c.Domain.Domain == nil {
+			c.Domain = nil // The depth has cut off its definition.
+		}
 	case reflect.Pointer:
 		if depth > 0 {
 			v.Set(reflect.New(v.Type().Elem()))
