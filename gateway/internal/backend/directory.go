@@ -5,10 +5,10 @@ package backend
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"log/slog"
 	"maps"
-	"math"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -107,13 +107,20 @@ func (d *Directory) Of(ctx context.Context, s *session.Session) (*Backend, error
 		return b, nil
 	}
 	for pid == 0 || d.backends[pid] != nil { // Random ids rarely collide with those of other gateways.
-		pid = rand.Uint32N(math.MaxInt32)
+		pid = randomPID()
 	}
 	b := &Backend{PID: pid, directory: d, session: s, user: d.cfg.Cluster.Signer.Caller(ctx), started: time.Now(), gone: make(chan struct{})}
 	b.Locks, d.backends[pid] = d.locks.NewOwner(pid, b.Terminate), b
 	s.ProcessID.Store(pid)
 	d.Start()
 	return b, nil
+}
+
+// randomPID returns 31 random bits. It avoids math/rand, which repeats itself while the simulation's clock stands still.
+func randomPID() uint32 {
+	var b [4]byte
+	rand.Read(b[:]) // never fails
+	return binary.LittleEndian.Uint32(b[:]) >> 1
 }
 
 // Ended releases the locks of a closed session, once its statements can no longer commit.

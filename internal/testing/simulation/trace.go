@@ -15,6 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/metastore"
+	"skein/internal/peercall"
 	"skein/storage"
 )
 
@@ -44,7 +45,7 @@ func describeAction(action *flight.Action) subject {
 	case kind == flightproto.ActionMeta && flightproto.Decode(body, &command, len(body)) == nil:
 		text := "meta " + command.GetCommand()
 		switch command.GetCommand() {
-		case metastore.CallSnapshot, metastore.CallVersion, metastore.CallWatch, metastore.CallAwaitLeaders:
+		case metastore.CallSnapshot, metastore.CallVersion, metastore.CallWatch, metastore.CallAwaitLeaders, peercall.Call:
 			return subject{text: text}
 		case metastore.CmdCommitTransaction:
 			return subject{text, commitStep, true}
