@@ -113,7 +113,7 @@ func isFunction(t *testing.T, c *client.Client, name string) bool {
 }
 
 var (
-	unknownName  = regexp.MustCompile(`SQLSTATE 42883.*(No function of this name|Perhaps you meant)`)
+	unknownName  = regexp.MustCompile(`SQLSTATE 42883.*(No function of this name|Perhaps you meant|pgcrypto has only)`)
 	functionName = regexp.MustCompile(`^[a-z][a-z0-9_]+$`)
 	sectionLink  = regexp.MustCompile(`\]\((sql/[\w-]+\.md)#([\w-]+)\)`)
 	heading      = regexp.MustCompile(`^(#+) (.*)`)

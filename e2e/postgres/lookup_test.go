@@ -254,7 +254,7 @@ func TestLookups(t *testing.T) {
 		expectRows(t, conn, text+"'1259'", "pg_class|a = '1'.")
 		expectRows(t, conn, text+"'1247'", "pg_type|a = '1'.")
 		expectRows(t, conn, text+"'1247' AND '01' = '01'", "pg_type|a = '1'.")
-		const listed = "SELECT query FROM pg_catalog.pg_stat_activity WHERE state = 'active' AND datid = '1'"
+		const listed = "SELECT query FROM pg_catalog.pg_stat_activity WHERE state = 'active' AND datid = '16384'"
 		expectRows(t, conn, listed, listed)
 		_, err := query(t, conn, text+"'1259' AND nothing")
 		if got := expectCode(t, err, "42703").Position; int(got) != len(text+"'1259' AND n") {
