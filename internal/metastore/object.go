@@ -24,7 +24,8 @@ type DefineObject struct {
 	// Mirror is the session's catalog.MirrorSetting.
 	Mirror string `json:"mirror,omitempty"`
 	// Checked lists the tables whose rows satisfy a domain with a new Epoch. The transaction has their write locks.
-	Checked []catalog.TableID `json:"checked,omitempty"`
+	// It is a pointer because the released type is comparable.
+	Checked *[]catalog.TableID `json:"checked,omitempty"`
 }
 
 func (DefineObject) Command() string { return CmdDefineObject }

@@ -41,7 +41,7 @@ func alterDomain(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 				}
 				checked = append(checked, t.ID)
 			}
-			return storeObject(ctx, tx, e, metastore.DefineObject{Object: b.Object, Checked: checked})
+			return storeObject(ctx, tx, e, metastore.DefineObject{Object: b.Object, Checked: &checked})
 		})
 		return retry.CanRerun(err) && !txn.IsConflict(err), err
 	})

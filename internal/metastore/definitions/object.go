@@ -222,7 +222,11 @@ func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
 		return metastore.Reject(err)
 	}
 	o = *current
-	domains, err := changedDomains(s, old, &o, r.Checked)
+	var checked []catalog.TableID
+	if r.Checked != nil {
+		checked = *r.Checked
+	}
+	domains, err := changedDomains(s, old, &o, checked)
 	if err != nil {
 		return metastore.Reject(err)
 	}
