@@ -146,3 +146,7 @@ const CatalogDeltas Gate = 5
 // LargeCatalogs gates the higher limit of the table descriptors, the drafts and compressed commits of transactions that
 // change the catalog, and the lease that the write locks of one transaction share.
 const LargeCatalogs Gate = 5
+
+// LenientFiles gates the layouts of files that skip bad rows, pad short ones, or read dates by a pattern. Release 0.4
+// would ignore those fields.
+const LenientFiles Gate = 5
