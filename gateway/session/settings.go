@@ -29,6 +29,12 @@ type Settings struct {
 	Rules rules.Switches
 	// DivisionNotice reports an integer division that PostgreSQL computes with a fraction.
 	DivisionNotice bool
+	// FloatDivision says that skein.integer_division is off.
+	FloatDivision bool
+	// PreserveNames says that skein.column_names is preserve.
+	PreserveNames bool
+	// NoWrites is skein.read_only. Neither Set nor Reset clears it.
+	NoWrites bool
 	// Timeout ends statements that run longer; 0 is no limit.
 	Timeout time.Duration
 	// LockTimeout ends statements that wait longer for a lock; 0 is no limit.
@@ -158,12 +164,18 @@ func (s *Settings) Only(name string) *Settings {
 func (s *Settings) Reset(name string, defaults *Settings) error {
 	if name == "" {
 		before := *s
-		*s = *defaults
+		if *s = *defaults; before.NoWrites {
+			s.NoWrites = true
+			s.setExplicit(noWritesSetting, true)
+		}
 		return s.Reset("role", &before) // RESET ALL keeps the role, as in PostgreSQL.
 	}
 	v, err := find(name)
 	if err == nil && v.set == nil {
 		err = v.unchangeable()
+	}
+	if err == nil && v.name == noWritesSetting && s.NoWrites && !defaults.NoWrites {
+		err = staysReadOnly()
 	}
 	if err == nil {
 		v.copy(s, defaults)

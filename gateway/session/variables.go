@@ -105,8 +105,10 @@ var variables = []variable{
 		return s.ServerVersion
 	}),
 	flag("skein.arrow_types", "whether columns are returned in the Arrow types that they were ingested as", func(s *Settings) *bool { return &s.ArrowTypes }),
+	columnNames,
 	flag("skein.direct_endpoints", "whether results may come from the workers themselves", func(s *Settings) *bool { return &s.Direct }),
 	flag("skein.division_notice", "whether an integer division that PostgreSQL computes with a fraction gives a notice", func(s *Settings) *bool { return &s.DivisionNotice }),
+	integerDivision,
 	flag("skein.narrow_offsets", "whether columns that were ingested as large strings or binaries are returned as plain ones", func(s *Settings) *bool { return &s.NarrowOffsets }),
 	{
 		name: "skein.query_memory", doc: "memory that the operators of one query may hold on each node, 0 for what the nodes allow",
@@ -115,6 +117,7 @@ var variables = []variable{
 		copy: func(to, from *Settings) { to.QueryMemory = from.QueryMemory },
 		show: func(s *Settings) string { return spellUnits(s.QueryMemory, memoryUnits) },
 	},
+	noWrites,
 	fixed("standard_conforming_strings", "whether backslashes in '...' are literal", "on"),
 	duration("statement_timeout", "statements that run longer are ended, 0 for never", func(s *Settings) *time.Duration { return &s.Timeout }),
 	{

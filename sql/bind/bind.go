@@ -31,7 +31,7 @@ type binder struct {
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {
 	b := &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
 	b.prepared, _ = tables.(PreparedCatalog)
-	b.PostgresValues = session.PostgresValues
+	b.PostgresValues, b.Dialect = session.PostgresValues, session.Dialect
 	b.Substitute = func(n planner.Node, now querybind.Clock, argument func(*planner.Param) (*planner.Literal, error)) (planner.Node, error) {
 		if err := cmp.Or(b.RowSecurity.Failure, querybind.CheckScan(n)); err != nil {
 			return nil, err

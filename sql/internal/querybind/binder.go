@@ -102,6 +102,8 @@ type Session struct {
 	PostgreSQL bool
 	// PostgresValues says that the statement's own text has PostgreSQL's value rules. Stored SQL has its own.
 	PostgresValues bool
+	// Dialect is that of the statement's own text. Stored SQL has its own, so the binder asks its Reporter.
+	syntax.Dialect
 	// NoCopyHeader turns the default of HEADER off, for COPY TO a CSV file.
 	NoCopyHeader bool
 	// NoRowSecurity makes a statement fail if policies would apply to it.

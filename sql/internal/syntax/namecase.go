@@ -22,7 +22,7 @@ func (r *Reporter) MatchColumn(name string, location int32, columns []string) (s
 	for _, c := range columns {
 		switch {
 		case c == found || !strings.EqualFold(c, name):
-		case r.quoted(name, location):
+		case r.quoted(name, location) && !r.PreservesNames():
 			return name, nil
 		case found != name:
 			return "", r.ErrorAt(sqlstate.AmbiguousColumn, location, "the column name %q matches both %q and %q", name, found, c).

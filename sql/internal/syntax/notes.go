@@ -10,6 +10,8 @@ import (
 type Notes struct {
 	// NeedsRules says that the text means something else under the other value rules.
 	NeedsRules bool
+	// Dialect has the settings that the meaning depends on.
+	Dialect Dialect
 	// Times has the strings whose values may depend on the time zone or the clock, by their offsets.
 	Times map[int]TimeConstant
 }

@@ -29,6 +29,8 @@ type Reporter struct {
 
 	// PostgresValues says that the text has PostgreSQL's value rules. The binder reads it through FollowsPostgreSQL.
 	PostgresValues bool
+	// Dialect is that of the text. The binder reads it through DividesAsFloats and PreservesNames.
+	Dialect Dialect
 	// InIndex says that an expression of an index is being bound, which must not depend on the time zone.
 	InIndex bool
 	// Notes describe the text that has been bound so far. Entered has the notes of the statement of the last Enter,
