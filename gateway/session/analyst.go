@@ -17,21 +17,30 @@ var integerDivision = variable{
 	show: func(s *Settings) string { return onOff(!s.FloatDivision) },
 }
 
-var columnNames = variable{
-	name: "skein.column_names", doc: "fold makes unquoted column names lower case; preserve keeps them as written, and matches them in any case",
-	set: func(s *Settings, v []string) error {
-		if s.PreserveNames = strings.EqualFold(v[0], "preserve"); s.PreserveNames || strings.EqualFold(v[0], "fold") {
-			return nil
-		}
-		return invalidValue("skein.column_names", v[0]).WithHint("Use fold or preserve.")
-	},
-	copy: func(to, from *Settings) { to.PreserveNames = from.PreserveNames },
-	show: func(s *Settings) string {
-		if s.PreserveNames {
-			return "preserve"
-		}
-		return "fold"
-	},
+var columnNames = either("skein.column_names", "fold makes unquoted column names lower case; preserve keeps them as written, and matches them in any case",
+	"fold", "preserve", func(s *Settings) *bool { return &s.PreserveNames })
+
+var dialect = either("skein.dialect", "whether SQL that means something else in the two systems follows postgresql or duckdb",
+	"postgresql", "duckdb", func(s *Settings) *bool { return &s.DuckDB })
+
+// either is a setting with two values. Its field is true for the second.
+func either(name, doc, first, second string, field func(*Settings) *bool) variable {
+	return variable{
+		name: name, doc: doc,
+		set: func(s *Settings, v []string) error {
+			if *field(s) = strings.EqualFold(v[0], second); *field(s) || strings.EqualFold(v[0], first) {
+				return nil
+			}
+			return invalidValue(name, v[0]).WithHint("Use %s or %s.", first, second)
+		},
+		copy: func(to, from *Settings) { *field(to) = *field(from) },
+		show: func(s *Settings) string {
+			if *field(s) {
+				return second
+			}
+			return first
+		},
+	}
 }
 
 const noWritesSetting = "skein.read_only"

@@ -33,6 +33,8 @@ type Settings struct {
 	FloatDivision bool
 	// PreserveNames says that skein.column_names is preserve.
 	PreserveNames bool
+	// DuckDB says that skein.dialect is duckdb.
+	DuckDB bool
 	// NoWrites is skein.read_only. Neither Set nor Reset clears it.
 	NoWrites bool
 	// Timeout ends statements that run longer; 0 is no limit.

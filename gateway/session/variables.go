@@ -106,6 +106,7 @@ var variables = []variable{
 	}),
 	flag("skein.arrow_types", "whether columns are returned in the Arrow types that they were ingested as", func(s *Settings) *bool { return &s.ArrowTypes }),
 	columnNames,
+	dialect,
 	flag("skein.direct_endpoints", "whether results may come from the workers themselves", func(s *Settings) *bool { return &s.Direct }),
 	flag("skein.division_notice", "whether an integer division that PostgreSQL computes with a fraction gives a notice", func(s *Settings) *bool { return &s.DivisionNotice }),
 	integerDivision,

@@ -139,7 +139,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	}
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules, Mirror: settings.Mirror()}
 	out.NumericRules, out.NoDivisionNotice = numerics, !settings.DivisionNotice
-	out.FloatDivision, out.PreserveNames = settings.FloatDivision, settings.PreserveNames
+	out.FloatDivision, out.PreserveNames, out.DuckDB = settings.FloatDivision, settings.PreserveNames, settings.DuckDB
 	out.PostgreSQL, out.NoCopyHeader, out.NoRowSecurity = settings.PostgreSQL, settings.NoCopyHeader, settings.NoRowSecurity
 	out.Styled = bind.Styled{Intervals: settings.ISOIntervals(), Bytea: settings.EscapeBytea(), Floats: settings.FloatDigits() < 1}
 	if settings.Zone != defaults.Zone {
@@ -207,6 +207,9 @@ func (c *Scope) cacheKey() string {
 	}
 	if c.PreserveNames {
 		parts = append(parts, "\x1d")
+	}
+	if c.DuckDB {
+		parts = append(parts, "\x1e")
 	}
 	if c.NoCopyHeader {
 		parts = append(parts, "\x12")

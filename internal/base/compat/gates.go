@@ -101,6 +101,10 @@ const BoundAccounts Gate = 5
 // StoredForms gates the views, functions and table definitions with SQL that release 0.4 cannot bind.
 const StoredForms Gate = 5
 
+// AnalystSettings gates the division that cannot fail, and the stored SQL whose meaning depends on skein.integer_division,
+// skein.column_names or skein.dialect.
+const AnalystSettings Gate = 5
+
 // MirroredPartitions gates the format of a mirror's state that lists the partitions of its tables.
 const MirroredPartitions Gate = 5
 

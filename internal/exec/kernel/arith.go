@@ -289,6 +289,17 @@ func FloatArith[T Float](op string) Func {
 	return nil
 }
 
+// FloatDivide makes the kernel of IEEE 754's division, which never fails.
+func FloatDivide[T Float]() Func {
+	return binaryLoop(func(a, b, out []T) bool {
+		b, out = b[:len(a)], out[:len(a)]
+		for i, x := range a {
+			out[i] = x / b[i]
+		}
+		return false
+	}, func(_, _ T) error { return nil })
+}
+
 // forDoubles returns doubles if T is float64, and reals otherwise.
 func forDoubles[T Float](doubles func(a, b, out []float64) bool, reals func(a, b, out []T) bool) func(a, b, out []T) bool {
 	if loop, ok := any(doubles).(func(a, b, out []T) bool); ok {

@@ -98,7 +98,7 @@ var safeFuncs = func() map[string]bool {
 	for _, name := range strings.Fields(`and or not = <> < <= > >= coalesce nullif greatest least let any all map
 		|| concat lower upper length octet_length btrim ltrim rtrim left right reverse replace position strpos
 		starts_with ends_with contains md5 -> ->> #> #>> @> <@ && ? json_typeof jsonb_typeof cardinality array_length
-		value_digest try_cast isfinite isinf`) {
+		value_digest try_cast isfinite isinf float_divide`) {
 		set[name] = true
 	}
 	return set

@@ -9,7 +9,7 @@ import (
 // strictFuncs are the functions that are NULL when any argument is.
 var strictFuncs = map[string]bool{
 	"=": true, "<>": true, "!=": true, "<": true, "<=": true, ">": true, ">=": true,
-	"+": true, "-": true, "*": true, "/": true, "%": true, "||": true, "not": true,
+	"+": true, "-": true, "*": true, "/": true, "float_divide": true, "%": true, "||": true, "not": true,
 	"like": true, "ilike": true, "not like": true, "not ilike": true,
 	"abs": true, "lower": true, "upper": true, "length": true, "substring": true, "round": true,
 	"->": true, "->>": true, "#>": true, "#>>": true, "sqrt": true, "ln": true,

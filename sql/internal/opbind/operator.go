@@ -103,6 +103,8 @@ func (b *Binder) binaryOperator(name string, left, right planner.Expr, location 
 	switch name {
 	case "=", "<>", "<", "<=", ">", ">=":
 		return b.types.Operators.Compare(name, left, right, location)
+	case "/":
+		return b.types.Operators.Divide(left, right, location)
 	case "//":
 		return b.types.Operators.Quotient(left, right, location)
 	case "**":

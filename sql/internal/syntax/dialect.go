@@ -6,6 +6,8 @@ type Dialect struct {
 	FloatDivision bool
 	// PreserveNames keeps the names of columns as they are written, and lets quoted names match in any case.
 	PreserveNames bool
+	// DuckDB gives DuckDB's meaning to the other forms that both systems accept.
+	DuckDB bool
 }
 
 // DividesAsFloats reports whether the text has FloatDivision. Call it only where the answer changes the meaning,
@@ -19,4 +21,10 @@ func (r *Reporter) DividesAsFloats() bool {
 func (r *Reporter) PreservesNames() bool {
 	r.Notes.Dialect.PreserveNames = r.Dialect.PreserveNames
 	return r.Dialect.PreserveNames
+}
+
+// FollowsDuckDB is like DividesAsFloats, for DuckDB.
+func (r *Reporter) FollowsDuckDB() bool {
+	r.Notes.Dialect.DuckDB = r.Dialect.DuckDB
+	return r.Dialect.DuckDB
 }

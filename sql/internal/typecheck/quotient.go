@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/parse"
@@ -93,6 +94,30 @@ func (o *Operators) truncatedQuotient(operands []planner.Expr, location int32) (
 		return nil, err
 	}
 	return o.Arithmetic("+", e, &planner.Literal{Value: 0.0, DataType: catalog.Double}, location) // -0 becomes 0
+}
+
+// Divide applies the / that a statement has written. Under FloatDivision it follows DuckDB: the quotient of two numbers is
+// a REAL if that is their only float type, and otherwise a DOUBLE PRECISION.
+func (o *Operators) Divide(left, right planner.Expr, location int32) (_ planner.Expr, err error) {
+	number := func(e planner.Expr) bool { return IsUntyped(e) || sqltype.IsNumeric(e.Type()) }
+	if !number(left) || !number(right) || !o.report.DividesAsFloats() {
+		return o.Arithmetic("/", left, right, location)
+	}
+	o.types.Params.noteArithmetic("/", left, right)
+	has := func(id arrow.Type) bool { return left.Type().ID() == id || right.Type().ID() == id }
+	operands, dt := []planner.Expr{left, right}, catalog.Double
+	if has(arrow.FLOAT32) && !has(arrow.FLOAT64) && !slices.ContainsFunc(operands, IsUntypedParam) {
+		dt = catalog.Real
+	}
+	for i, e := range operands {
+		if operands[i], err = o.types.Convert(e, dt); err != nil {
+			return nil, err
+		}
+	}
+	if open := o.report.Open; open != nil && !open(compat.AnalystSettings) { // Release 0.4 has only the division that fails for a zero divisor.
+		return o.types.Call("/", operands, location)
+	}
+	return o.types.CallInternal("float_divide", operands, location)
 }
 
 // Power applies DuckDB's **, whose result is a DOUBLE PRECISION under all numeric rules.

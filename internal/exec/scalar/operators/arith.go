@@ -32,7 +32,13 @@ func arithmeticFunctions() []*scalar.Function {
 		}
 		fs = append(fs, f)
 	}
-	return fs
+	return append(fs, &scalar.Function{Name: "float_divide", Internal: true, Total: true, Doc: "Division that gives an infinity or NaN for a zero divisor.",
+		Overloads: []scalar.Overload{
+			{Params: []scalar.Kind{scalar.Real, scalar.Real}, Result: scalar.Returns(catalog.Real),
+				Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.FloatDivide[float32](), nil }},
+			{Params: []scalar.Kind{scalar.Double, scalar.Double}, Result: scalar.Returns(catalog.Double),
+				Make: func(*kernel.CallSite) (kernel.Func, error) { return kernel.FloatDivide[float64](), nil }},
+		}})
 }
 
 // arithmeticResult is the typing rule of numbers.
