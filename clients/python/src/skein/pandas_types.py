@@ -1,0 +1,186 @@
+"""Converts results to the types that DuckDB gives pandas, NumPy and polars."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from .categories import polars_frame, restored
+from .errors import error
+from .infinity import finite, python_values
+from .labels import unique
+
+if TYPE_CHECKING:
+    import pandas
+    import polars
+
+_DAY_MICROSECONDS = 86_400_000_000
+_MONTH_DAYS = 30
+
+
+def to_pandas(table: pa.Table) -> pandas.DataFrame:
+    """Return a frame. Dates are datetime64, decimals floats and intervals timedelta64."""
+    import pandas
+
+    table = finite(_named(table))
+    series = map(_series, table.columns)
+    return pandas.DataFrame(dict(zip(table.column_names, series, strict=True)))
+
+
+def to_numpy(table: pa.Table) -> dict[str, Any]:
+    """Return an array for each column, which is masked if the column has NULLs."""
+    table = finite(_named(table))
+    return dict(zip(table.column_names, map(_array, table.columns), strict=True))
+
+
+def to_polars(table: pa.Table) -> polars.DataFrame:
+    """Return a frame. Intervals are durations and UUIDs text, as polars has neither."""
+    table = _named(table)
+    columns = [_mapped(column, _for_polars) for column in table.columns]
+    return polars_frame(pa.table(columns, names=table.column_names))
+
+
+def _named(table: pa.Table) -> pa.Table:
+    return restored(table, enums=True).rename_columns(unique(table.column_names))
+
+
+def _series(column: pa.ChunkedArray) -> Any:
+    import pandas
+
+    if _has_objects(column.type):
+        return pandas.Series(_objects(column), dtype=object)
+    if column.null_count and pa.types.is_integer(column.type):
+        values = _array(column)
+        return pandas.arrays.IntegerArray(values.data, values.mask)
+    if column.null_count and pa.types.is_boolean(column.type):
+        values = _array(column)
+        return pandas.arrays.BooleanArray(values.data, values.mask)
+    # Only the conversion of a table keeps the time zone in all versions of pyarrow.
+    return pa.table({"x": _mapped(column, _computable)}).to_pandas()["x"]
+
+
+def _array(column: pa.ChunkedArray) -> Any:
+    import numpy
+
+    if pa.types.is_dictionary(column.type):
+        column = column.cast(column.type.value_type)
+    if _has_objects(column.type):
+        values = _objects(column)
+    elif pa.types.is_integer(column.type) or pa.types.is_boolean(column.type):
+        values = column.fill_null(pa.scalar(0).cast(column.type)).to_numpy()
+    else:
+        values = _mapped(column, _computable).to_numpy()
+    values = numpy.require(values, requirements="W")
+    if column.null_count:
+        return numpy.ma.masked_array(values, column.is_null().to_numpy())
+    return values
+
+
+def _has_objects(kind: pa.DataType) -> bool:
+    return bool(pa.types.is_nested(kind) or kind == pa.uuid())
+
+
+def _objects(column: pa.ChunkedArray) -> Any:
+    """Convert by value. pyarrow would make floats of nested integers beside a NULL."""
+    import numpy
+
+    values = (value for chunk in column.chunks for value in _values(chunk))
+    return numpy.fromiter(values, object, len(column))
+
+
+def _values(array: pa.Array) -> list[Any]:
+    if pa.types.is_map(array.type):
+        maps = python_values(_leaves(array, _durations))
+        if pa.types.is_nested(array.type.key_type):  # Such keys cannot be hashed.
+            return maps
+        return [None if entries is None else dict(entries) for entries in maps]
+    if not _is_list(array.type):
+        return python_values(_leaves(array, _durations))
+    elements, at = _array(pa.chunked_array([array.flatten()])), 0
+    lists: list[Any] = []
+    for length in array.value_lengths().to_pylist():
+        lists.append(None if length is None else elements[at : at + length])
+        at += length or 0
+    return lists
+
+
+def _is_list(kind: pa.DataType) -> bool:
+    return isinstance(kind, (pa.ListType, pa.LargeListType, pa.FixedSizeListType))
+
+
+def _mapped(
+    column: pa.ChunkedArray, convert: Callable[[pa.Array], pa.Array]
+) -> pa.ChunkedArray:
+    chunks = column.chunks or [pa.nulls(0, column.type)]
+    return pa.chunked_array(_leaves(chunk, convert) for chunk in chunks)
+
+
+def _leaves(array: pa.Array, convert: Callable[[pa.Array], pa.Array]) -> pa.Array:
+    """Convert the values that are not nested, at any depth."""
+    kind = array.type
+    if pa.types.is_struct(kind):
+        fields = [_leaves(field, convert) for field in array.flatten()]
+        names = [field.name for field in kind]
+        return pa.StructArray.from_arrays(fields, names, mask=array.is_null())
+    if not (_is_list(kind) or pa.types.is_map(kind)):
+        return convert(array)
+    values = _leaves(array.values, convert)
+    if values.type == array.values.type:
+        return array
+    if pa.types.is_map(kind):
+        changed = pa.map_(values.type[0].type, values.type[1].type)
+        values = values.cast(changed.field(0).type)
+    elif pa.types.is_large_list(kind):
+        changed = pa.large_list(values.type)
+    else:
+        changed = pa.list_(values.type, getattr(kind, "list_size", -1))
+    own = array.buffers()[: kind.num_buffers]
+    return pa.Array.from_buffers(
+        changed, len(array), own, offset=array.offset, children=[values]
+    )
+
+
+def _computable(array: pa.Array) -> pa.Array:
+    if pa.types.is_date(array.type):
+        return array.cast(pa.timestamp("us"))
+    if pa.types.is_decimal(array.type):
+        # The direct cast can miss the nearest float, so that 0.35 would not equal 0.35.
+        return array.cast(pa.string()).cast(pa.float64())
+    return _durations(array)
+
+
+def _for_polars(array: pa.Array) -> pa.Array:
+    if array.type == pa.uuid():
+        return pa.array([v and str(v) for v in array.to_pylist()], pa.string())
+    return _durations(array)
+
+
+def _durations(array: pa.Array) -> pa.Array:
+    """Convert intervals, with 30 days for a month. Other arrays stay as they are."""
+    if array.type != pa.month_day_nano_interval():
+        return array
+
+    def part(kind: pa.DataType, at: int) -> pa.Array:
+        width = array.type.bit_width // kind.bit_width
+        valid, data = array.buffers()
+        count = (array.offset + len(array)) * width
+        words = pa.Array.from_buffers(kind, count, [None, data])
+        rows = pa.Array.from_buffers(
+            pa.list_(kind, width), len(array), [valid], -1, array.offset, [words]
+        )
+        return pc.list_element(rows, at).cast(pa.int64())
+
+    days = pc.add(pc.multiply(part(pa.int32(), 0), _MONTH_DAYS), part(pa.int32(), 1))
+    try:
+        whole = pc.multiply_checked(days, _DAY_MICROSECONDS)
+        total = pc.add_checked(whole, pc.divide(part(pa.int64(), 1), 1000))
+    except pa.ArrowInvalid as cause:
+        raise error(
+            "22015",
+            "an interval is infinite, or too long for a duration (SQLSTATE 22015). "
+            "Hint: Cast it to text, or leave it out with WHERE isfinite(...).",
+        ) from cause
+    return total.cast(pa.duration("us"))
