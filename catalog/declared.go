@@ -78,7 +78,7 @@ func (o IndexOptions) Key(part int) KeyOptions {
 
 // HasDeclarations reports whether a definition has a field that needs the gate compat.DeclaredTypes.
 func (t *Table) HasDeclarations() bool {
-	return slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Declared != Declared{} || c.WrittenDefault != "" }) ||
+	return slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Declared != Declared{} || c.WrittenDefault != "" || c.Categories() != "" }) ||
 		slices.ContainsFunc(t.Indexes, func(x Index) bool { return !x.Options.IsZero() }) ||
 		slices.ContainsFunc(t.Checks, func(k Check) bool { return k.NoInherit })
 }

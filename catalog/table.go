@@ -152,7 +152,7 @@ type Column struct {
 	// Sequence describes the sequence of a serial or identity column. The meta group
 	// keeps it current, and creates the sequence and the Default if its ID is 0.
 	Sequence *Sequence
-	// ArrowType records the Arrow type that the column was ingested as, or is "". It is opaque here.
+	// ArrowType records the Arrow type that the column was ingested as, or is "". Only its Categories are read here.
 	ArrowType string
 	// Added is the commit timestamp of the ALTER TABLE that added the column, or 0.
 	Added uint64
