@@ -53,6 +53,7 @@ type Server struct {
 	activity *activity.Recorder
 	ledger   *admission.Ledger
 	queries  *coordinator.Registry
+	coord    *coordinator.Coordinator
 	sessions *sessionctx.Manager
 	backends *backend.Directory
 	commits  *twophase.Client
@@ -149,6 +150,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		DirectLife: cfg.DirectLife, ClosedWorkers: cfg.ClosedWorkers,
 		AdmissionWait: m.admission, Background: &g.background,
 	})
+	g.coord = coord
 	files := fileset.NewResolver(cfg.Files, cfg.Memory)
 	files.Formats["iceberg"] = cfg.Catalogs.Open
 	files.Compatibility = g.Compatibility

@@ -187,6 +187,14 @@ func (s systemTables) addSessions(ctx context.Context, state *system.State) {
 	for _, q := range s.gw.queries.List() {
 		state.Queries = append(state.Queries, system.Query{ID: q.ID, User: q.User, Text: q.TextFor(who), Started: q.Started, PostgreSQL: q.OfPostgreSQL()})
 	}
+	state.Progress = func() (list []system.QueryProgress) {
+		for _, q := range s.gw.queries.List() {
+			if q.VisibleTo(who) {
+				list = append(list, system.QueryProgress{ID: q.ID, Text: q.TextFor(who), Fraction: s.gw.coord.Progress(ctx, q.ID)})
+			}
+		}
+		return list
+	}
 	state.Recent = func() (list []system.RecentQuery) {
 		for _, q := range s.gw.queries.History.List(who) {
 			list = append(list, system.RecentQuery{

@@ -63,6 +63,8 @@ type State struct {
 	Cursors []Cursor
 	// Connections lists the gateway's PostgreSQL clients. It may be nil.
 	Connections func() []Connection
+	// Progress asks the workers about the running statements that the user may see. It may be nil.
+	Progress func() []QueryProgress
 	// Recent lists the ended statements that the user may see. It may be nil.
 	Recent func() []RecentQuery
 	// Stats returns the size of a table as the workers last reported it.

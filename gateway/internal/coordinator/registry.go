@@ -88,9 +88,14 @@ func statementContext(parent context.Context, settings *session.Settings) (ctx c
 	}
 }
 
+// VisibleTo reports whether who is the statement's user or a superuser.
+func (r *RunningStatement) VisibleTo(who auth.Identity) bool {
+	return who.Superuser || r.account == who.Account()
+}
+
 // TextFor returns the SQL text if who is the statement's user or a superuser, and a placeholder otherwise.
 func (r *RunningStatement) TextFor(who auth.Identity) string {
-	if who.Superuser || r.account == who.Account() {
+	if r.VisibleTo(who) {
 		return r.text
 	}
 	return "<insufficient privilege>"

@@ -62,7 +62,7 @@ func (s *preparedService) CreatePreparedStatement(ctx context.Context, req fligh
 		return result, nil
 	}
 	if stmt.Script == nil || !stmt.Script.SchemaUnknown || isJava(ctx) {
-		result.DatasetSchema = stmt.SchemaWithMetadata()
+		result.DatasetSchema = markEffect(stmt.SchemaWithMetadata(), stmt)
 	}
 	result.ParameterSchema = coltype.StorageSchema(announcedParameters(ctx, stmt.ParameterSchema(), stmt.Bound.ParamUse))
 	if mayHaveNotices(stmt) {
