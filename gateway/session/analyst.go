@@ -63,9 +63,9 @@ func staysReadOnly() error {
 	return sqlstate.New(sqlstate.ReadOnlyTransaction, "%s cannot be turned off", noWritesSetting).WithHint("Open another connection to write.")
 }
 
-// CheckWrite returns the error of a write to the database if skein.read_only is on.
+// CheckWrite returns the error of a write to the database if skein.read_only is on. s may be nil.
 func (s *Settings) CheckWrite() error {
-	if !s.NoWrites {
+	if s == nil || !s.NoWrites {
 		return nil
 	}
 	return sqlstate.New(sqlstate.ReadOnlyTransaction, "cannot change the database in a read-only session").

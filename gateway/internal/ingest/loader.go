@@ -173,6 +173,9 @@ func sentSchema(r Reader) (schema *arrow.Schema, err error) {
 
 func (l *Loader) ingestRows(ctx context.Context, state stmtstate.State, tx *txn.Transaction, target *ingestTarget, r Reader) (int64, error) {
 	table := target.table
+	if err := state.Settings.CheckWrite(); err != nil && table.Temporary == nil {
+		return 0, err
+	}
 	sent, err := sentSchema(r)
 	if err != nil {
 		return 0, err

@@ -51,6 +51,9 @@ func (l *Loader) ingestTarget(ctx context.Context, state stmtstate.State, tx *tx
 	if replace { // The replacement goes into the schema of the replaced table.
 		definition.Schema, definition.Temporary = table.Schema, table.Temporary
 	}
+	if err := state.Settings.CheckWrite(); err != nil && definition.Temporary == nil {
+		return nil, err
+	}
 	access := name.scope.Access(l.cluster.Current())
 	if err := access.Create(definition, replace); err != nil {
 		return nil, err

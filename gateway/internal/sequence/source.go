@@ -146,6 +146,9 @@ func (s *source) with(ctx context.Context, text string, f func(*use) error) erro
 	if s.uses[q.ID] == nil {
 		s.uses[q.ID] = newUse(q, in.Catalog(s.cluster.Current()), in.Role)
 		s.byName[text] = s.uses[q.ID]
+		if err := s.state.Settings.CheckWrite(); err != nil && q.Temporary == nil {
+			s.uses[q.ID].denied.next, s.uses[q.ID].denied.set = err, err
+		}
 		// A Flight client's BEGIN READ ONLY lets it draw values.
 		if s.state.Settings.IsReadOnly() && (s.state.Settings.PostgreSQL || s.state.Settings.DefaultReadOnly) {
 			s.uses[q.ID].denied.next, s.uses[q.ID].denied.set = txn.ReadOnlyError(), txn.ReadOnlyError()

@@ -116,13 +116,16 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 // plain files into its folder. It may export to any other path, as in PostgreSQL.
 func checkWritable(ctx context.Context, tx *txn.Transaction, e *Executor, files *store.Store, path string, toTable bool) error {
 	settings, err := e.sessions.Settings(ctx, tx)
-	if err != nil || !settings.IsReadOnly() {
+	if err != nil || !settings.IsReadOnly() && !settings.NoWrites {
 		return err
 	}
 	if !toTable {
 		if toTable, err = files.InTable(ctx, path); err != nil || !toTable {
 			return err
 		}
+	}
+	if settings.NoWrites {
+		return settings.CheckWrite()
 	}
 	return txn.ReadOnlyError()
 }

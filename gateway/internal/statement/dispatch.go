@@ -142,6 +142,9 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 	if err := h.authorize(ctx, tx, e); err != nil {
 		return dml.Result{}, err
 	}
+	if err := checkReadOnly(tx, e, h.kind, r.Statement.Bound.Statement); err != nil {
+		return dml.Result{}, err
+	}
 	switch {
 	case len(r.Sets) == 0:
 		return dml.Result{}, nil

@@ -40,6 +40,9 @@ func (e *Executor) authorizeCreate(ctx context.Context, tx *txn.Transaction, t *
 
 // mayAlter checks that the caller owns a relation, and has CREATE on the schema of its new name, if it gets one.
 func (e *Executor) mayAlter(ctx context.Context, tx *txn.Transaction, t *catalog.Table, actions ...bind.AlterAction) error {
+	if err := checkReadOnlyRelation(e, t); err != nil {
+		return err
+	}
 	return e.check(ctx, tx, func(a metastore.Access) error {
 		err := a.OwnTable(t)
 		for _, action := range actions {

@@ -127,7 +127,7 @@ func dropNamed(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Dr
 			continue
 		}
 		if err := e.check(ctx, tx, func(a metastore.Access) error {
-			return cmp.Or(e.mayDrop(a, string(t.Kind())+" "+t.QualifiedName(), t.Schema, t.ACL), in.MayChange(e.cluster.Current(), t))
+			return cmp.Or(checkReadOnlyRelation(e, t), e.mayDrop(a, string(t.Kind())+" "+t.QualifiedName(), t.Schema, t.ACL), in.MayChange(e.cluster.Current(), t))
 		}); err != nil {
 			return err
 		}
