@@ -24,6 +24,10 @@ var (
 		"CREATE VIEW lock_key AS SELECT hashtext('a') AS k",
 		"ALTER DEFAULT PRIVILEGES REVOKE USAGE ON TYPES FROM PUBLIC",
 		`CREATE VIEW letter AS /* skein: value_rules=postgresql */ SELECT 'é' ~ '\w' AS found`,
+		"CREATE VIEW halved AS /* skein: integer_division=off */ SELECT 1 / 2 AS half",
+		"CREATE VIEW capitals AS /* skein: column_names=preserve */ SELECT 1 AS One",
+		"CREATE TABLE halves (n int CHECK (/* skein: integer_division=off */ n / 2 > 0))",
+		"CREATE FUNCTION half_of(n int) RETURNS float8 LANGUAGE sql AS '/* skein: integer_division=off */ SELECT n / 2'",
 		"CREATE VIEW described AS SELECT pg_describe_object(1259, 1259, 0)",
 		"ALTER ROLE anonymous SET timezone = 'UTC'",
 		"CREATE VIEW names AS SELECT name FROM all_new.guarded GROUP BY name::varchar(9)",
@@ -52,6 +56,7 @@ func (g gateChecks) whileMixed() {
 	g.filesWhileMixed()
 	g.rangesWhileMixed()
 	harness.Refused(g.T, harness.Dial(g.T, g.Flights[0]), "DROP SCHEMA public", "55000")
+	harness.NoError(g.T, execPostgres(g.T, g.postgres[0], "SET skein.integer_division = off; SELECT sum(id / 2) FROM digits"))
 	g.expectSharedCatalog()
 	runEach(g.T, g.client(), shortTables, 3)
 	g.payEverywhere()

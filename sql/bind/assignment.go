@@ -82,7 +82,7 @@ func (b assigner) assignments(t *catalog.Table, list []*pgquery.Node, value valu
 
 // targetColumn returns the ordinal of a column that a statement writes.
 func (b assigner) targetColumn(t *catalog.Table, name string, location int32) (int, error) {
-	if at := t.Column(name); at >= 0 {
+	if at := t.Column(name); at >= 0 && !b.Dialect.PreserveNames {
 		return at, nil
 	}
 	name, err := b.MatchColumn(name, location, targetNames(t))

@@ -82,6 +82,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if len(params) > parse.MaxParams {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement declares %d parameters, the limit is %d", len(params), parse.MaxParams)
 	}
+	stmt = session.Dialect.Spelled(stmt)
 	b := newBinder(ctx, stmt, session, tables, params)
 	var ignored error
 	if session.Styled != (Styled{}) {

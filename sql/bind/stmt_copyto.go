@@ -57,6 +57,11 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 		if isIceberg(o) {
 			continue
 		}
+		if o.name == "partition_by" && b.PreservesNames() {
+			if o.values, err = matchFields(b, o.values, rows); err != nil {
+				return nil, err
+			}
+		}
 		if err := c.set(o, &format, iceberg); err != nil {
 			if known := (*sqlstate.Error)(nil); errors.As(err, &known) {
 				err = b.ErrorAt(known.Code, o.location, "%s", known.Message).WithHint("%s", known.Hint)
@@ -187,6 +192,21 @@ func partitionTransform(call string) (transform, column string, err error) {
 		transform = m[2] + "[" + m[3] + "]"
 	}
 	return strings.ToLower(transform), strings.ReplaceAll(m[4], `""`, `"`) + strings.ToLower(m[5]), nil
+}
+
+// matchFields returns names as the columns of a result spell them.
+func matchFields(b *binder, names []string, rows *Query) (matched []string, err error) {
+	var columns []string
+	for _, f := range rows.Schema.Fields() {
+		columns = append(columns, f.Name)
+	}
+	for _, name := range names {
+		if name, err = b.MatchColumn(name, -1, columns); err != nil {
+			return nil, err
+		}
+		matched = append(matched, name)
+	}
+	return matched, nil
 }
 
 // partitionBy sets the columns of the Hive folders. The target is then always a folder.

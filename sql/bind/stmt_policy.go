@@ -119,7 +119,7 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 		Op: pgquery.SetOperation_SETOP_NONE, LimitOption: pgquery.LimitOption_LIMIT_OPTION_DEFAULT,
 	}
 	first := checker()
-	if _, err := first.SelectStmt(query, nil); err != nil {
+	if err := checkStoredQuery(first, query, session.Dialect); err != nil {
 		return nil, err
 	}
 	text = first.Stored(ddltext.ConditionQuery(t, ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)))

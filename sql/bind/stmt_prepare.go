@@ -190,8 +190,9 @@ func bindPrepared[S Statement](b *binder, stmt *pgquery.ExecuteStmt, bind func(*
 		return none, err
 	}
 	parsed[0].ReplacesTable = b.ReplacesTable()
+	parsed[0] = b.Session.Dialect.Spelled(parsed[0])
 	defer b.Enter(parsed[0])()
-	b.Types.Params.Arguments, b.PostgresValues = args, b.Session.PostgresValues
+	b.Types.Params.Arguments, b.PostgresValues, b.Dialect = args, b.Session.PostgresValues, b.Session.Dialect
 	bound, err := bind(parsed[0].Tree.GetPrepareStmt().Query)
 	return bound, kept.locate(err)
 }

@@ -65,7 +65,9 @@ func (b *binder) list(query string) (Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	bound, err := Bind(b.Ctx, statements[0], b.Session, b.Env.Catalog, nil)
+	session := b.Session
+	session.Dialect = Session{}.Dialect
+	bound, err := Bind(b.Ctx, statements[0], session, b.Env.Catalog, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -134,7 +134,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	// The first pass reports errors at their place in the statement. The second records
 	// the sources at their offsets in the stored text.
 	first := b.checker()
-	if _, err := first.SelectStmt(query.GetSelectStmt(), nil); err != nil {
+	if err := checkStoredQuery(first, query.GetSelectStmt(), session.Dialect); err != nil {
 		return nil, err
 	}
 	text = ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)
@@ -181,6 +181,17 @@ func (b *binder) checker() *binder {
 	c := newBinder(b.Ctx, b.Statement(), b.Session, b.Env.Catalog, nil)
 	c.ReadsNoRows = true
 	return c
+}
+
+// checkStoredQuery binds a query of the statement in the dialect under which it will be stored.
+func checkStoredQuery(b *binder, query *pgquery.SelectStmt, dialect syntax.Dialect) error {
+	if b.Dialect = dialect; dialect.PreserveNames && !b.Session.PreserveNames { // A comment asks for it, so the tree has lost the names that need it.
+		b.Notes.Dialect.PreserveNames = true
+	}
+	if _, err := b.SelectStmt(query, nil); err != nil {
+		return err
+	}
+	return syntax.CheckStorable(b.Reporter, b.Notes.Dialect)
 }
 
 // recursiveViewQuery is the query that CREATE RECURSIVE VIEW stands for.

@@ -41,3 +41,10 @@ func Keywords() (list []Keyword) {
 	slices.SortFunc(list, func(a, b Keyword) int { return strings.Compare(a.Word, b.Word) })
 	return list
 }
+
+// IsKeyword reports whether a word is a keyword of any kind, in any case.
+func IsKeyword(word string) bool {
+	word = strings.ToUpper(word)
+	token := pgquery.Token(max(pgquery.Token_value[word], pgquery.Token_value[word+"_P"]))
+	return pgquery.Token_ABORT_P <= token && token <= pgquery.Token_ZONE && !strings.HasSuffix(word, "_P")
+}

@@ -32,6 +32,7 @@ type Statement struct {
 	rewritten dialect.Rewritten     // what the grammar saw
 	columns   bool                  // the request may call COLUMNS
 	stored    bool                  // the text comes from the catalog
+	respelled bool                  // see WithWrittenNames
 	keywords  []dialect.BareKeyword // of the request
 	joins     []keywordJoin
 }

@@ -36,8 +36,8 @@ func FormatRowSecurity(t *catalog.Table, relation func(catalog.TableID) *catalog
 	}
 	condition := func(v *catalog.View) string {
 		text := conditionText(t, v, relation, object, func(t *catalog.Table) bool { return t.Temporary != nil }, func(*catalog.Object) bool { return false })
-		_, postgres := syntax.CutValueRules(v.Query)
-		if text = syntax.WithValueRules(text, postgres); v.NumericRules == catalog.PostgreSQLNumerics {
+		_, rules := syntax.CutRules(v.Query)
+		if text = syntax.WithRules(text, rules); v.NumericRules == catalog.PostgreSQLNumerics {
 			text = rulesOpen + catalog.NumericRulesSetting + "=" + v.NumericRules.String() + rulesClose + " " + text
 		}
 		return "(" + text + ")"
@@ -77,11 +77,11 @@ func (p PostgreSQL) PolicyCondition(t *catalog.Table, v *catalog.View) string {
 	if !enclosed(text) && !slices.Contains([]string{"true", "false"}, text) {
 		text = "(" + text + ")"
 	}
-	_, postgres := syntax.CutValueRules(v.Query)
-	if !postgres && !mayComputeDecimals(v) && !strings.Contains(v.Query, "~") {
+	_, rules := syntax.CutRules(v.Query)
+	if rules == (syntax.Rules{}) && !mayComputeDecimals(v) && !strings.Contains(v.Query, "~") {
 		return text
 	}
-	return withRules(querybind.Session{NumericRules: v.NumericRules}, syntax.WithValueRules(text, postgres))
+	return withRules(querybind.Session{NumericRules: v.NumericRules}, syntax.WithRules(text, rules))
 }
 
 // mayComputeDecimals reports whether the numeric rules could matter to a condition. They do not if it has no
@@ -166,7 +166,11 @@ func rowReferences(t *catalog.Table, v *catalog.View) (refs []rowReference) {
 		names, ends := dottedNames(v.Query[at:])
 		// The column's name may be followed by the fields of a struct.
 		for i := min(len(names), 4) - 1; i >= 0; i-- {
-			k := slices.IndexFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Name == names[i] })
+			exact := names[i]
+			if before := v.Query[:at+ends[i]]; syntax.RulesOf(v.Query).PreserveNames && !strings.HasSuffix(before, `"`) {
+				exact = before[len(before)-len(exact):]
+			}
+			k := slices.IndexFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Name == exact })
 			if k < 0 {
 				k = slices.IndexFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Used() && strings.EqualFold(c.Name, names[i]) })
 			}

@@ -105,7 +105,7 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	if err != nil {
 		return text
 	}
-	text, postgres := syntax.CutValueRules(text)
+	text, rules := syntax.CutRules(text)
 	if number, ok := p.numberDefault(c, n); ok {
 		return number
 	}
@@ -117,7 +117,7 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	case c.WrittenDefault != "":
 		return "(" + text + ")"
 	}
-	if value, ok := constantText(c, n); ok && !postgres {
+	if value, ok := constantText(c, n); ok && rules == (syntax.Rules{}) {
 		return sqllex.QuoteString(value) + "::" + p.constantType(c)
 	}
 	if call := n.GetFuncCall(); call != nil && call.Args == nil && c.Calls != nil { // ORMs recognize generated keys by the bare name.
@@ -136,7 +136,7 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	if !isOperand(n) {
 		text = "(" + text + ")"
 	}
-	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, syntax.WithValueRules(text, postgres), c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, syntax.WithRules(text, rules), c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.DefaultValue(n, c)
 	})
 }

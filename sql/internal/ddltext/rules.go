@@ -14,7 +14,7 @@ import (
 	"skein/sqlstate"
 )
 
-// Stored SQL keeps the numeric rules, the value rules and the time zone of the session that declared it. A dump is
+// Stored SQL keeps the numeric rules, the value rules, the dialect and the time zone of the session that declared it. A dump is
 // restored in one session with PostgreSQL's rules. A comment before the SQL therefore names any other rules, as in /*
 // skein: numeric_rules=skein time_zone=Europe/Berlin */. PostgreSQL can read such a dump too. Skein's numeric rules
 // imply Skein's value rules, unless the comment names the value rules.
@@ -28,8 +28,8 @@ const (
 // withRules applies the function commented to a stored query. A query that names no value rules gets those that its
 // numeric rules imply.
 func withRules(s querybind.Session, stored string) string {
-	text, postgres := syntax.CutValueRules(stored)
-	s.PostgresValues = postgres || impliesPostgresValues(s)
+	text, rules := syntax.CutRules(stored)
+	s.PostgresValues, s.Dialect = rules.PostgresValues || impliesPostgresValues(s), rules.Dialect
 	return commented(s, text)
 }
 
@@ -49,7 +49,7 @@ func commented(s querybind.Session, text string) string {
 	if s.Zone != "" {
 		words = append(words, zoneWord+"="+s.Zone)
 	}
-	if words == nil {
+	if words = append(words, s.Dialect.Words()...); words == nil {
 		return text
 	}
 	return rulesOpen + strings.Join(words, " ") + rulesClose + " " + text
@@ -58,7 +58,8 @@ func commented(s querybind.Session, text string) string {
 // withNeededRules applies the function commented to a stored expression, and omits the rules that do not change its
 // meaning.
 func withNeededRules(s querybind.Session, text string, calls *catalog.Calls, bind func(*querybind.ExprBinder, *pgquery.Node) (planner.Expr, error)) string {
-	text, s.PostgresValues = syntax.CutValueRules(text)
+	text, rules := syntax.CutRules(text)
+	s.PostgresValues, s.Dialect = rules.PostgresValues, rules.Dialect
 	if calls.IsLive() && impliesPostgresValues(s) { // It cannot be bound here. Its text would name the rules if they mattered.
 		s.PostgresValues = true
 	}
@@ -66,8 +67,8 @@ func withNeededRules(s querybind.Session, text string, calls *catalog.Calls, bin
 		if other == s {
 			return true
 		}
-		own, err := querybind.BindStored(context.Background(), s, syntax.WithValueRules(text, s.PostgresValues), calls, bind)
-		e, failed := querybind.BindStored(context.Background(), other, syntax.WithValueRules(text, other.PostgresValues), calls, bind)
+		own, err := querybind.BindStored(context.Background(), s, syntax.WithRules(text, querybind.RulesOf(s)), calls, bind)
+		e, failed := querybind.BindStored(context.Background(), other, syntax.WithRules(text, querybind.RulesOf(other)), calls, bind)
 		return err == nil && failed == nil && planner.EqualExpr(own, e)
 	}
 	for _, simpler := range []func(*querybind.Session){
@@ -110,6 +111,8 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 			if s.Zone, err = exec.CheckZone(value); err != nil {
 				return s, err
 			}
+		default:
+			s.Dialect = s.Dialect.With(word)
 		}
 	}
 	return s, nil

@@ -26,8 +26,8 @@ func onDefaultPath(t *catalog.Table) bool {
 func viewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table, bare func(*catalog.Table) bool) string {
 	query := currentQuery(v.View, relation, bare)
 	if list := viewColumnList(v); list != "" {
-		text, postgres := syntax.CutValueRules(query)
-		return syntax.WithValueRules("SELECT * FROM ("+text+") AS "+QuoteIdent(v.Name)+list, postgres)
+		text, rules := syntax.CutRules(query)
+		return syntax.WithRules("SELECT * FROM ("+text+") AS "+QuoteIdent(v.Name)+list, rules)
 	}
 	return query
 }

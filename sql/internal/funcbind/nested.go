@@ -25,8 +25,10 @@ func (b *Binder) StructPack(f *pgquery.FuncCall) (planner.Expr, error) {
 			name, n = named.Name, named.Arg
 		} else if n.GetColumnRef() == nil || syntax.EndsInStar(n) {
 			return nil, b.ErrorAt(sqlstate.SyntaxError, location, "a field of struct_pack needs a name").WithHint("Write name := value.")
+		} else {
+			name = syntax.NewName(b.Reporter, name, location)
 		}
-		if slices.Contains(names, name) {
+		if slices.ContainsFunc(names, func(other string) bool { return syntax.SameName(b.Reporter, other, name) }) {
 			return nil, b.ErrorAt(sqlstate.DuplicateColumn, location, "the struct has several fields named %q", name)
 		}
 		e, err := b.operands.Expr(n)

@@ -71,22 +71,25 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 // errors refer to the written query.
 func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session querybind.Session, standard bool) error {
 	body, written := &o.Function.Body, o.Function.Body.Query
-	body.Query = syntax.WithValueRules(written, session.PostgresValues)
+	body.Query = syntax.WithRules(written, querybind.RulesOf(session))
 	comment := len(body.Query) - len(written)
 	notes, err := b.checkQuery(o, tables)
 	if !standard && mayResolveLater(b, err) {
 		o.Function.Unresolved, o.Function.Qualifiers = true, nil
-		return nil
+		return syntax.CheckStorable(b.Reporter, session.Dialect)
 	}
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Position > comment {
 		return cause.At(cause.Position - comment)
 	} else if err != nil {
 		return err
 	}
+	if err := syntax.CheckStorable(b.Reporter, notes.Dialect); err != nil {
+		return err
+	}
 	if standard {
 		written = ddltext.NewTimeFixer(b.Ctx, session).Text(notes, written, comment)
 	}
-	if stored := syntax.WithValueRules(written, session.PostgresValues && notes.NeedsRules); stored != body.Query {
+	if stored := syntax.WithRules(written, syntax.Rules{PostgresValues: session.PostgresValues && notes.NeedsRules, Dialect: notes.Dialect}); stored != body.Query {
 		body.Query, o.Function.Qualifiers = stored, nil
 		_, err = b.checkQuery(o, tables)
 	}

@@ -159,6 +159,9 @@ func (b Binder) setDefault(c *catalog.Column, n *pgquery.Node) (err error) {
 	if c.Default, err = b.Definitions.Default(n, c); err == nil && sqltype.IsDecimal(c.Type) { // The default keeps its digits.
 		c.NumericRules = b.Session.NumericRules
 		c.Default, err = parse.FormatExpr(tabledef.WithoutOwnDomain(b.Reporter, n, c))
+		if c.Default = syntax.WithRules(c.Default, syntax.Rules{Dialect: b.Notes.Dialect}); err == nil {
+			err = syntax.CheckStorable(b.Reporter, b.Notes.Dialect)
+		}
 	}
 	return err
 }

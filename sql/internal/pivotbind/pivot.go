@@ -45,6 +45,10 @@ func (c *Clause) Cells() ([]Cell, error) {
 		if values[i] = (Cell{Name: t.Name, Value: cmp.Or(c.condensed[n], t.Val)}); t.Name != "" || len(values) == 1 && len(c.Keys) > 0 {
 			continue
 		}
+		if c.report.PreservesNames() {
+			values[i].Name = syntax.ExpressionName(c.report.Statement(), t.Val)
+			continue
+		}
 		text, err := parse.FormatExpr(t.Val)
 		if err != nil {
 			return nil, c.malformed(t.Location, "this aggregate of PIVOT needs an alias")

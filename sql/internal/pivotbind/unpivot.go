@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 )
 
@@ -61,7 +62,7 @@ func (c *Clause) Unpivot(types *typecheck.Checker, p *planner.Project, rows []Ro
 func (c *Clause) newColumns() (names []string, _ error) {
 	values := c.values[0].GetResTarget()
 	for _, n := range slices.Concat(c.Keys[0].Exprs, Parts(values.Val)) {
-		names = append(names, plainName(n))
+		names = append(names, syntax.NewName(c.report, plainName(n), syntax.Location(n)))
 	}
 	if len(c.values) > 1 || values.Name != "" || len(c.Keys) > 1 || len(c.Keys[0].Exprs) > 1 || len(c.query.GroupClause) > 0 || slices.Contains(names, "") {
 		return nil, c.malformed(c.Location, "UNPIVOT takes the names of its value columns, FOR, one name, IN and a list")

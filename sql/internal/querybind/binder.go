@@ -121,3 +121,8 @@ type Session struct {
 
 // CurrentSchema is where tables are created whose names have no schema.
 func CurrentSchema(s Session) string { return cmp.Or(s.CreateIn, catalog.DefaultSchema) }
+
+// RulesOf returns the rules of a session's own statements.
+func RulesOf(s Session) syntax.Rules {
+	return syntax.Rules{PostgresValues: s.PostgresValues, Dialect: s.Dialect}
+}

@@ -11,6 +11,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/inline"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
 
@@ -253,7 +254,7 @@ func (s *Selection) expectSets() {
 			collect(n.GetGroupingSet().GetContent())
 			collect(n.GetRowExpr().GetArgs())
 			positions[int(n.GetAConst().GetIval().GetIval())] = true
-			if name, ref := plainName(n); ref != nil && len(find(s.From.Scope.Columns, name)) == 0 {
+			if name, ref := plainName(n); ref != nil && len(namesakes(s.Binder.Reporter, s.From.Scope.Columns, name)) == 0 {
 				names[name] = true
 			}
 		}
@@ -262,6 +263,9 @@ func (s *Selection) expectSets() {
 	for i, n := range s.Stmt.TargetList {
 		t := n.GetResTarget()
 		sets.named[t.Val] = positions[i+1] || names[t.Name]
+		for name := range names {
+			sets.named[t.Val] = sets.named[t.Val] || syntax.SameName(s.Binder.Reporter, name, t.Name)
+		}
 	}
 	if s.Binder.Scalar.Columns.groupingSets == nil {
 		s.Binder.Scalar.Columns.groupingSets = map[*Scope]*setOperands{}

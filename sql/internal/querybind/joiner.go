@@ -40,7 +40,7 @@ func (b *Joiner) joinSources(kind planner.JoinKind, left, right *Source, j *pgqu
 	case j == nil:
 	case j.IsNatural:
 		for _, c := range shown(left.Scope.Columns) {
-			if len(find(right.Scope.Columns, c.Name)) > 0 {
+			if len(namesakes(b.Reporter, right.Scope.Columns, c.Name)) > 0 {
 				names = append(names, c.Name)
 			}
 		}
@@ -128,6 +128,9 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 		r, err := b.usingColumn(right.Scope.Columns, name, "right", location)
 		if err != nil {
 			return nil, err
+		}
+		if slices.ContainsFunc(pairs, func(p [2]ScopeColumn) bool { return p[0].Index == l.Index }) && b.PreservesNames() {
+			return nil, b.ErrorAt(sqlstate.DuplicateColumn, location, "column %q appears twice in USING", name)
 		}
 		r.Index += left.Width
 		b.scalar.names.dependOn(s, l, r)

@@ -18,6 +18,13 @@ import (
 // statement writes it.
 func (b *ColumnResolver) spelling(parts []string, location int32, columns []ScopeColumn) (string, error) {
 	name := parts[len(parts)-1]
+	if b.Dialect.PreserveNames { // The innermost query that has the name in any case wins.
+		found, err := b.MatchColumn(name, location, NamesOf(columns))
+		if found != name && b.frame != nil {
+			b.Notes.Dialect.PreserveNames = true
+		}
+		return found, err
+	}
 	if len(find(columns, name)) > 0 {
 		return name, nil
 	}
@@ -59,6 +66,16 @@ func (s *Scope) has(parts []string) bool {
 	})
 }
 
+// namesakes is like find, and ignores case if names are preserved.
+func namesakes(r *syntax.Reporter, columns []ScopeColumn, name string) (found []ScopeColumn) {
+	for _, c := range columns {
+		if syntax.SameName(r, c.Name, name) {
+			found = append(found, c)
+		}
+	}
+	return found
+}
+
 // NamesOf returns the names of columns.
 func NamesOf(columns []ScopeColumn) []string {
 	names := make([]string, len(columns))
@@ -69,9 +86,11 @@ func NamesOf(columns []ScopeColumn) []string {
 }
 
 // outputSpelling is spelling for the names of the select list. An input column with
-// exactly that name takes precedence.
+// exactly that name takes precedence, unless names are preserved.
 func (s *Selection) outputSpelling(name string, location int32) (string, error) {
-	if s.From.Scope.has([]string{name}) {
+	if s.From.Scope.has([]string{name}) && !slices.ContainsFunc(s.Targets[:s.visible], func(t Target) bool {
+		return t.Name != name && syntax.SameName(s.Binder.Reporter, t.Name, name)
+	}) {
 		return name, nil
 	}
 	outputs := make([]ScopeColumn, s.visible)
@@ -86,9 +105,15 @@ func (s *Selection) outputName(n *pgquery.Node, e planner.Expr) string {
 	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Binder.Session.PostgreSQL { // Released versions give CURRENT_USER no column name over Flight.
 		return strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(keyword.Op.String(), "SVFOP_"), "_N"))
 	}
+	if n.GetColumnRef() == nil && s.Binder.PreservesNames() {
+		return syntax.ExpressionName(s.Binder.Statement(), n)
+	}
 	name := syntax.ColumnName(n)
 	if c, ok := e.(*planner.Column); ok && n.GetColumnRef() != nil && strings.EqualFold(c.Name, name) {
 		return c.Name
+	}
+	if ref := n.GetColumnRef(); ref != nil {
+		return syntax.NewName(s.Binder.Reporter, name, ref.Location)
 	}
 	return name
 }

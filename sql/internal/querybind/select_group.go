@@ -173,7 +173,7 @@ func (s *Selection) groupKey(n *pgquery.Node) (planner.Expr, string, error) {
 		}
 		return t.Expr, t.Name, nil
 	}
-	if name, ref := plainName(n); ref != nil && len(find(s.From.Scope.Columns, name)) == 0 {
+	if name, ref := plainName(n); ref != nil && len(namesakes(s.Binder.Reporter, s.From.Scope.Columns, name)) == 0 {
 		i, err := s.outputNamed(name, ref.Location)
 		if err != nil {
 			return nil, "", err

@@ -98,7 +98,7 @@ func (s *Selection) hiddenKey(ref *pgquery.ColumnRef, star *pgquery.Node) (key *
 		return nil, nil
 	}
 	for _, r := range s.From.Scope.Relations {
-		sides = append(sides, find(r.Columns, key.Name)...)
+		sides = append(sides, namesakes(s.Binder.Reporter, r.Columns, key.Name)...)
 	}
 	return key, sides
 }

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
 )
@@ -46,7 +47,7 @@ func parseQuery(text string) (*parse.Statement, error) {
 	if len(statements) != 1 || statements[0].Tree.GetSelectStmt() == nil {
 		return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "the definition of a view must be one query")
 	}
-	return statements[0], nil
+	return syntax.RulesOf(text).Spelled(statements[0]), nil
 }
 
 // enterStored switches to the text and scope of a view or function, and hides the enclosing statement until leave is

@@ -15,6 +15,9 @@ import (
 //
 // location is the start of the name or of its qualifier, or -1 if unknown.
 func (r *Reporter) MatchColumn(name string, location int32, columns []string) (string, error) {
+	if r.Dialect.PreserveNames {
+		return matchInAnyCase(r, name, location, columns)
+	}
 	if slices.Contains(columns, name) {
 		return name, nil
 	}
@@ -22,16 +25,64 @@ func (r *Reporter) MatchColumn(name string, location int32, columns []string) (s
 	for _, c := range columns {
 		switch {
 		case c == found || !strings.EqualFold(c, name):
-		case r.quoted(name, location) && !r.PreservesNames():
+		case r.quoted(name, location):
 			return name, nil
 		case found != name:
-			return "", r.ErrorAt(sqlstate.AmbiguousColumn, location, "the column name %q matches both %q and %q", name, found, c).
-				WithHint("Write the exact name in double quotes.")
+			return "", matchesBoth(r, name, location, found, c)
 		default:
 			found = c
 		}
 	}
 	return found, nil
+}
+
+// matchInAnyCase is MatchColumn under PreserveNames. Quotes make no difference. Among several spellings, the one that the
+// statement has written is chosen.
+func matchInAnyCase(r *Reporter, name string, location int32, columns []string) (string, error) {
+	var found []string
+	for _, c := range columns {
+		if strings.EqualFold(c, name) && !slices.Contains(found, c) {
+			found = append(found, c)
+		}
+	}
+	switch len(found) {
+	case 0:
+		return name, nil
+	case 1:
+		if found[0] != name && r.quoted(name, location) {
+			r.Notes.Dialect.PreserveNames = true
+		}
+		return found[0], nil
+	}
+	r.Notes.Dialect.PreserveNames = true
+	written := r.stmt.Spellings(name, location)
+	if written == nil { // It comes from a string or from another column.
+		written = []string{name}
+	}
+	if len(written) > 1 || !slices.Contains(found, written[0]) {
+		return "", matchesBoth(r, written[0], location, found[0], found[1])
+	}
+	return written[0], nil
+}
+
+func matchesBoth(r *Reporter, name string, location int32, one, other string) error {
+	return r.ErrorAt(sqlstate.AmbiguousColumn, location, "the column name %q matches both %q and %q", name, one, other).
+		WithHint("Write the exact name in double quotes.")
+}
+
+// SameName reports whether two columns count as having one name.
+func SameName(r *Reporter, a, b string) bool {
+	return a == b || r.Dialect.PreserveNames && strings.EqualFold(a, b) && r.PreservesNames()
+}
+
+// NewName returns the name of a new column that a statement writes like a reference, at a location.
+func NewName(r *Reporter, name string, location int32) string {
+	if r.Dialect.PreserveNames {
+		if written := r.stmt.SpellingAt(name, location); written != "" && written != name && r.PreservesNames() {
+			return written
+		}
+	}
+	return name
 }
 
 // Written returns the last part of the dotted name at location as the statement spells it.

@@ -45,7 +45,11 @@ type Reporter struct {
 
 // NewReporter returns a Reporter for stmt.
 func NewReporter(stmt *parse.Statement) *Reporter {
-	return &Reporter{stmt: stmt, loc: make(map[planner.Expr]int32), PostgresValues: storedUnderPostgres(stmt.Text)}
+	rules := RulesOf(stmt.Text)
+	return &Reporter{
+		stmt: stmt, loc: make(map[planner.Expr]int32), PostgresValues: rules.PostgresValues, Dialect: rules.Dialect,
+		Notes: Notes{Dialect: Dialect{PreserveNames: stmt.Respelled()}},
+	}
 }
 
 // Statement returns the statement that locations refer to.

@@ -1,29 +1,62 @@
 package syntax
 
-import "strings"
+import (
+	"strings"
 
-// Some operations on text, times, arrays and rows have two meanings. Skein's value rules give the results that Flight
-// clients have always had, and PostgreSQL's give those of PostgreSQL. A statement has the rules of its session.
-// Stored SQL has Skein's, unless it begins with this comment.
-const postgresComment = "/* skein: value_rules=postgresql */ "
+	"skein/internal/base/compat"
+)
 
-// WithValueRules returns SQL in the form in which it is stored under Skein's or PostgreSQL's value rules.
-func WithValueRules(text string, postgres bool) string {
-	if text, _ = CutValueRules(text); postgres {
-		return postgresComment + text
+// Rules are what stored SQL records in a comment before its text. A text without the comment has the zero value.
+type Rules struct {
+	// Some operations on text, times, arrays and rows have two meanings. Skein's value rules give the results that Flight
+	// clients have always had, and PostgreSQL's give those of PostgreSQL. A statement has the rules of its session.
+	PostgresValues bool
+	Dialect
+}
+
+const (
+	commentOpen  = "/* skein: "
+	commentClose = " */ "
+	postgresWord = "value_rules=postgresql"
+)
+
+func (r Rules) comment() string {
+	words := r.Words()
+	if r.PostgresValues {
+		words = append(words, postgresWord)
 	}
-	return text
+	if words == nil {
+		return ""
+	}
+	return commentOpen + strings.Join(words, " ") + commentClose
 }
 
-// CutValueRules reverses WithValueRules.
-func CutValueRules(stored string) (text string, postgres bool) {
-	return strings.CutPrefix(stored, postgresComment)
+// WithRules returns SQL in the form in which it is stored under some rules.
+func WithRules(text string, rules Rules) string {
+	text, _ = CutRules(text)
+	return rules.comment() + text
 }
 
-// storedUnderPostgres reports whether a stored query, or the SELECT of a stored expression, has PostgreSQL's value rules.
-func storedUnderPostgres(query string) bool {
-	_, postgres := CutValueRules(strings.TrimPrefix(query, "SELECT "))
-	return postgres
+// CutRules reverses WithRules.
+func CutRules(stored string) (text string, rules Rules) {
+	words, found := strings.CutPrefix(stored, commentOpen)
+	if !found {
+		return stored, Rules{}
+	}
+	words, _, _ = strings.Cut(words, commentClose)
+	for word := range strings.FieldsSeq(words) {
+		rules.PostgresValues, rules.Dialect = rules.PostgresValues || word == postgresWord, rules.With(word)
+	}
+	if text, found = strings.CutPrefix(stored, rules.comment()); !found {
+		return stored, Rules{}
+	}
+	return text, rules
+}
+
+// RulesOf returns the rules of a stored query, of a stored expression, or of the SELECT of one.
+func RulesOf(stored string) Rules {
+	_, rules := CutRules(strings.TrimPrefix(stored, "SELECT "))
+	return rules
 }
 
 // FollowsPostgreSQL reports whether the text has PostgreSQL's value rules. Call it only where the answer changes the
@@ -33,7 +66,15 @@ func (r *Reporter) FollowsPostgreSQL() bool {
 	return r.PostgresValues
 }
 
-// Stored returns the stored form of SQL that has been bound with this Reporter.
+// Stored returns the stored form of SQL that has been bound with this Reporter. See also CheckStorable.
 func (r *Reporter) Stored(text string) string {
-	return WithValueRules(text, r.PostgresValues && r.Notes.NeedsRules)
+	return WithRules(text, Rules{r.PostgresValues && r.Notes.NeedsRules, r.Notes.Dialect})
+}
+
+// CheckStorable refuses a definition that needs a dialect, as long as release 0.4 may read it. That release would ignore the comment.
+func CheckStorable(r *Reporter, needed Dialect) error {
+	if needed == (Dialect{}) {
+		return nil
+	}
+	return RequireGate(r, compat.AnalystSettings, -1, "a definition that depends on skein."+needed.Words()[0])
 }

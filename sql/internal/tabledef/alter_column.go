@@ -38,7 +38,7 @@ func (a *alterer) columnError(code sqlstate.Code, column, format string, args ..
 }
 
 func (a *alterer) add(action AlterAction) error {
-	if a.table.Column(action.Name) >= 0 {
+	if hasColumn(a.creation, action.Name, "") {
 		if action.Quiet {
 			return nil
 		}
@@ -161,7 +161,7 @@ func (a *alterer) drop(action AlterAction) error {
 
 func (a *alterer) renameColumn(action AlterAction) (err error) {
 	t := a.table
-	if t.Column(action.NewName) >= 0 {
+	if hasColumn(a.creation, action.NewName, action.Name) {
 		return a.columnError(sqlstate.DuplicateColumn, action.NewName, "already exists")
 	}
 	t.Columns[t.Column(action.Name)].Name = action.NewName

@@ -3,6 +3,7 @@ package tabledef
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -178,16 +179,25 @@ func (c *creation) addCheck(check catalog.Check, location int32) error {
 
 // ordinal resolves a column name. An unquoted name may differ from the column's in case.
 func (c *creation) ordinal(name string, location int32) (int, error) {
-	if at := c.table.Column(name); at >= 0 {
+	written := int32(-1) // The location may be that of a whole clause.
+	if c.Dialect.PreserveNames {
+		written = location
+	} else if at := c.table.Column(name); at >= 0 {
 		return at, nil
 	}
 	rel, _ := querybind.TableRelation(c.table, location)
-	spelling, err := c.MatchColumn(name, -1, querybind.NamesOf(rel.Columns))
+	spelling, err := c.MatchColumn(name, written, querybind.NamesOf(rel.Columns))
 	at := c.table.Column(spelling)
 	if err == nil && at < 0 {
 		err = c.scalar.Columns.NoColumn(name, name, rel.Columns, location)
 	}
 	return at, err
+}
+
+// hasColumn reports whether the name of a new column is taken by one of the table, other than except.
+func hasColumn(c *creation, name, except string) bool {
+	return c.table.Column(name) >= 0 || c.Dialect.PreserveNames &&
+		slices.ContainsFunc(c.table.Columns, func(other catalog.Column) bool { return other.Name != except && strings.EqualFold(other.Name, name) })
 }
 
 // ordinals resolves the columns of a key.

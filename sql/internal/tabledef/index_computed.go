@@ -96,7 +96,7 @@ func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (c
 		}
 		if session, err := c.sessionOf(n); err != nil {
 			return "", err
-		} else if session != c.session {
+		} else if session.Zone != c.session.Zone || session.NumericRules != c.session.NumericRules {
 			x.Zone, x.NumericRules = session.Zone, session.NumericRules
 		}
 		_, column := e.(*planner.Column)

@@ -69,7 +69,9 @@ func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	bound := map[string]BoundIndex{}
 	for _, x := range candidates {
 		// The clause repeats the text of an index, so compare the two under the same value rules.
-		alike, _ := x.Rewritten(func(text string) (string, error) { return syntax.WithValueRules(text, b.PostgresValues), nil })
+		alike, _ := x.Rewritten(func(text string) (string, error) {
+			return syntax.WithRules(text, syntax.Rules{PostgresValues: b.PostgresValues, Dialect: syntax.RulesOf(text).Dialect}), nil
+		})
 		own, err := BindIndex(b.scalar.Ctx, t, alike)
 		if err != nil {
 			return nil, nil, err

@@ -20,6 +20,7 @@ func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (plann
 		return nil, nil, err
 	}
 	b.PostgresValues, b.Notes.NeedsRules = session.PostgresValues, false
+	b.Dialect, b.Notes.Dialect = session.Dialect, syntax.Dialect{}
 	e, err := bind(n)
 	if len(b.Notes.Times) == 0 {
 		return n, e, err
@@ -48,7 +49,7 @@ func (b *Binder) dependsOnWriterZone(n *pgquery.Node, column *catalog.Column) bo
 		return false
 	}
 	trial := *column
-	trial.Default, trial.NumericRules = syntax.WithValueRules(text, true), b.session.NumericRules
+	trial.Default, trial.NumericRules = syntax.WithRules(text, syntax.Rules{PostgresValues: true, Dialect: b.Dialect}), b.session.NumericRules
 	var values []planner.Expr
 	for _, zone := range []string{"Pacific/Kiritimati", "Pacific/Pago_Pago", "Europe/Berlin"} {
 		value, err := querybind.StoredDefault(b.scalar.Ctx, querybind.Session{Zone: zone}, &trial)
@@ -62,9 +63,9 @@ func (b *Binder) dependsOnWriterZone(n *pgquery.Node, column *catalog.Column) bo
 	return false
 }
 
-// formatLike returns the SQL of an expression with the value rules of a stored one.
+// formatLike returns the SQL of an expression with the rules of a stored one.
 func formatLike(n *pgquery.Node, stored string) (string, error) {
-	_, postgres := syntax.CutValueRules(stored)
+	_, rules := syntax.CutRules(stored)
 	text, err := parse.FormatExpr(n)
-	return syntax.WithValueRules(text, postgres), err
+	return syntax.WithRules(text, rules), err
 }

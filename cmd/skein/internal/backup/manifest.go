@@ -107,7 +107,7 @@ func formatOf(m *manifest, body []byte) int {
 		slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.NoInherit || u.ValidUntil != nil }) {
 		return format
 	}
-	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), (*catalog.Table).HasDeclarations) || bytes.Contains(body, []byte("value_rules=postgresql")) {
+	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), (*catalog.Table).HasDeclarations) || namesRules(body) {
 		return format
 	}
 	if slices.ContainsFunc(m.Catalog.Tables, (*catalog.Table).HasDeferrable) {
@@ -142,6 +142,12 @@ func formatOf(m *manifest, body []byte) int {
 		return 2
 	}
 	return 1
+}
+
+// namesRules reports whether stored SQL begins with a comment that release 0.4 would ignore.
+func namesRules(body []byte) bool {
+	return slices.ContainsFunc([]string{"value_rules=postgresql", "integer_division=off", "column_names=preserve", "dialect=duckdb"},
+		func(word string) bool { return bytes.Contains(body, []byte(word)) })
 }
 
 func (m *manifest) encode() ([]byte, error) {
