@@ -1,6 +1,7 @@
 """Raises the notices in a schema's metadata as warnings."""
 
 import json
+import sys
 import warnings
 
 import pyarrow as pa
@@ -15,4 +16,12 @@ class NoticeWarning(UserWarning):
 def warn(schema: pa.Schema) -> None:
     """Warn of each notice, at the line that has called a method of the cursor."""
     for text in json.loads((schema.metadata or {}).get(KEY, b"[]")):
-        warnings.warn(text, NoticeWarning, stacklevel=3)
+        warnings.warn(text, NoticeWarning, stacklevel=_caller_level())
+
+
+def _caller_level() -> int:
+    """Skip the calls within skein.open(). Python shows a text only once for each line."""
+    level, call = 3, sys._getframe(2).f_back
+    while call and call.f_globals.get("__package__") == "skein.notebook":
+        level, call = level + 1, call.f_back
+    return level

@@ -1,0 +1,329 @@
+"""Runs the statements of a session on its connection."""
+
+from __future__ import annotations
+
+import re
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from functools import partial
+from typing import Any, TypeVar
+
+import pyarrow as pa
+from adbc_driver_manager import Error, NotSupportedError
+
+from .. import forks, interrupts
+from ..connection import Connection
+from ..cursor import Cursor, EmbeddedCursor
+from ..errors import driver_text, error
+from ..registered import _table_of
+from . import rivals
+from .exceptions import named, refusal
+from .progress import Progress
+from .query import ROW_WRITES, Query, Text, positional, value_of
+from .references import Resolver
+from .rows import Rows
+from .tokens import split
+from .uploads import Uploads
+from .variables import Frame
+
+T = TypeVar("T")
+
+# A smaller result is complete when execute() returns, and holds nothing on the server.
+PREFETCH_BYTES = 4 << 20
+
+_HAS_EFFECT = b"skein.has_effect"
+_SESSION_ENDED = "57P05"
+_NEVER_WAIT = (
+    "set",
+    "reset",
+    "show",
+    "begin",
+    "start",
+    "commit",
+    "end",
+    "rollback",
+    "abort",
+)
+_MISSING = re.compile(r'table ".*" does not exist \(SQLSTATE 42P01', re.DOTALL)
+
+
+class _RemoteCursor(EmbeddedCursor):
+    """A cursor of a cluster that stops at Ctrl-C too."""
+
+    def _follow_directory(self) -> None:
+        """Do nothing, because a cluster has its own files."""
+
+    @contextmanager
+    def _watched(self) -> Iterator[None]:
+        try:
+            with super()._watched():
+                yield
+        finally:
+            interrupts.deliver()
+
+
+class Runner:
+    """A connection that finds variables, shows progress and outlasts its server session."""
+
+    def __init__(self, connection: Connection, progress: bool) -> None:
+        self.connection = connection
+        self.embedded = connection._lease is not None
+        self.progress = Progress(connection, progress)
+        self._uploads = Uploads(connection)
+        self._lock = threading.RLock()
+        # The frames of register(), and those that a new server session still lacks.
+        self._registered: dict[str, tuple[str, Frame]] = {}
+        self._lost: set[str] = set()
+        self._has_state = False  # The server session has more than that.
+        forks.track(self)
+
+    def _after_fork(self) -> None:
+        self._lock = threading.RLock()
+
+    @contextmanager
+    def working(self, sql: str = "") -> Iterator[None]:
+        """Wrap the use of the connection. sql is the statement that it waits for."""
+        with self._lock:
+            if self.connection._closed:
+                raise refusal(
+                    "08003",
+                    "the session is closed, or belongs to the parent process",
+                    "Call skein.open() again.",
+                )
+            try:
+                with self.progress.watching(sql):
+                    yield
+            except Error as failure:
+                raise named(failure).with_traceback(None) from None
+
+    def call(self, action: Callable[[], T]) -> T:
+        """Make a call. If the server session had ended, repeat it where that is safe."""
+        with self.working():
+            in_transaction = self.connection.in_transaction
+            try:
+                self._restore()
+                return action()
+            except Error as failure:
+                if failure.sqlstate != _SESSION_ENDED:
+                    raise
+                had_state, self._has_state = self._has_state, False
+                if in_transaction or had_state:
+                    raise refusal(
+                        _SESSION_ENDED,
+                        "the server has ended the session, with its transaction, "
+                        "temporary tables and SET values. The statement has not run",
+                        "Call rollback() if a transaction was open, and set these up "
+                        "again. Frames are kept.",
+                    ) from None
+            self._restore()
+            return action()
+
+    def _restore(self) -> None:
+        transaction = self.connection._transaction
+        if transaction._session_ended:
+            self._uploads.forget()
+            self._lost = set(self._registered)
+        if transaction._failure:  # Only a rollback can run.
+            return
+        transaction.renew()
+        for table in list(self._lost):
+            if table in self._registered:
+                name, frame = self._registered[table]
+                self.connection.register(name, frame.data)
+            self._lost.remove(table)
+
+    def register(self, name: str, frame: Frame) -> None:
+        """Copy a frame into a temporary table."""
+        self.call(lambda: self.connection.register(name, frame.data))
+        if not self.embedded:  # An embedded session never expires.
+            self._registered[_table_of(name)] = name, frame
+
+    def unregister(self, name: str) -> None:
+        """Drop the table of register()."""
+        self.call(lambda: self.connection.unregister(name))
+        self._registered.pop(_table_of(name), None)
+
+    def tidy(self) -> None:
+        """Make the connection ready for a call that does not pass through this object."""
+        self.call(lambda: self._uploads.provide([]))
+
+    def interrupt(self) -> None:
+        """Cancel the running statements. Any thread may call this."""
+        for cursor in list(self.connection._cursors):
+            if not cursor._closed:
+                with suppress(Error):  # It is not running.
+                    cursor.adbc_cancel()
+
+    def _cursor(self) -> Cursor:
+        if self.embedded:
+            return self.connection.cursor()
+        cursor = _RemoteCursor(self.connection, None)
+        self.connection._cursors.add(cursor)
+        return cursor
+
+    def _send(self, query: Query, action: Callable[[Cursor, Text], T]) -> T:
+        """Call action with a new cursor, and again after each variable that was missing."""
+        resolver = Resolver(self)
+        may_wait = query.key(0) not in _NEVER_WAIT
+
+        def attempt() -> T:
+            nonlocal query
+            while True:
+                text = query.render(self._uploads.provide(query.frames))
+                cursor = self._cursor()
+                try:
+                    with (
+                        self.progress.watching(text.sql),
+                        rivals.bounded(self.connection, may_wait),
+                    ):
+                        return action(cursor, text)
+                except BaseException as failure:
+                    cursor.close()
+                    if not isinstance(failure, Error) or not failure.sqlstate:
+                        raise
+                    code, message = failure.sqlstate, str(failure)
+                at = text.culprit(message) if _MISSING.match(message) else None
+                if at is None or not (resolved := resolver.resolve(query, at)):
+                    raise error(code, text.relocated(message))
+                query = resolved
+
+        return self.call(attempt)
+
+    def describe(self, query: Query) -> tuple[Query, pa.Schema | None]:
+        """Resolve a query. Return its columns too, if it can be deferred and repeated."""
+
+        def action(cursor: Cursor, text: Text) -> tuple[Query, pa.Schema | None]:
+            with cursor:
+                try:
+                    schema = cursor.adbc_execute_schema(text.sql)
+                except NotSupportedError as failure:
+                    if failure.sqlstate:
+                        raise
+                    return text.query, None  # Its parameters decide what it does.
+            if _HAS_EFFECT in (schema.metadata or ()):
+                self._has_state = True
+                return text.query, None
+            return text.query, schema if len(schema) else None
+
+        return self._send(query, action)
+
+    def run(self, query: Query) -> Rows:
+        """Run a statement, and receive its first rows."""
+
+        def action(cursor: Cursor, text: Text) -> Rows:
+            cursor.execute(text.sql, text.query.values)
+            self._has_state = self._has_state or self._leaves_state(query)
+            self._uploads.keep_for(cursor, text.query.frames)
+            changed, reader = cursor.rowcount, cursor.fetch_record_batch()
+            waiting = partial(self.working, text.sql)
+            rows = Rows(reader.schema, _batches(cursor, reader), waiting)
+            rows.changed = changed
+            rows.load(size=PREFETCH_BYTES)
+            return (
+                Rows.counting(changed) if not rows.schema and _counts(query) else rows
+            )
+
+        return self._send(query, action)
+
+    def _leaves_state(self, query: Query) -> bool:
+        first, keys = query.key(0), {token.key for token in query.tokens}
+        defines = first == "create" or "into" in keys and first != "insert"
+        return (
+            first in ("set", "prepare", "declare", "use")
+            or any(k == "set_config" or "advisory_lock" in k for k in keys)
+            or (defines and bool(keys & {"temp", "temporary", "pg_temp"}))
+            or (first not in ("select", "from") and bool(keys & set(self._registered)))
+        )
+
+    def run_many(self, sql: str, sets: Any) -> Rows:
+        """Run a statement for each set of parameters, all or none."""
+        statements = split(_text(sql))
+        if len(statements) != 1:
+            raise refusal(
+                "42601",
+                "executemany() takes one statement",
+                "Use execute() for a script.",
+            )
+        sets = [
+            s if isinstance(s, Mapping) else positional(s) for s in positional(sets)
+        ]
+        if not sets:
+            return Rows.counting(0)
+        query = Query.bind(statements[0], sets[0])
+        own = set(query.parameters)
+        if isinstance(sets[0], list) and any(
+            len(positional(s)) != len(sets[0]) for s in sets
+        ):
+            raise refusal(
+                "42P02",
+                "the parameter sets differ in length",
+                "Give each set one value for each parameter.",
+            )
+
+        def action(cursor: Cursor, text: Text) -> Rows:
+            wanted = text.query.parameters
+            values = (
+                [value_of(p.key, s) if p in own else p.value for p in wanted]
+                for s in sets
+            )
+            with cursor:
+                cursor.executemany(text.sql, sets if query.unassigned else values)
+                return Rows.counting(cursor.rowcount)
+
+        return self._send(query, action)
+
+    def script(self, sql: str, values: Any, finish: Callable[[Query], T]) -> T:
+        """Run the statements of a text, and pass the last one to finish."""
+        *earlier, last = split(_text(sql)) or [[]]
+        shared = values if isinstance(values, Mapping) else None
+        queries = [Query.bind(tokens, shared) for tokens in earlier]
+        final = Query.bind(last, values)
+        with self.working():
+            if not queries:
+                return finish(final)
+            if values is None:
+                self.call(partial(self._check_syntax, sql))
+            inherited = self.connection.in_transaction
+            try:
+                for query in queries:
+                    for _ in self.run(query).reader():
+                        pass
+                    inherited &= self.connection.in_transaction
+                return finish(final)
+            except BaseException:
+                if self.connection.in_transaction and not inherited:
+                    with suppress(Error):  # The statement's error says more.
+                        self.connection.rollback()
+                raise
+
+    def _check_syntax(self, script: str) -> None:
+        with self._cursor() as cursor:
+            try:
+                cursor.adbc_prepare(script)
+            except Error as failure:
+                # Other errors may be gone when their statement's turn comes.
+                if failure.sqlstate in ("42601", _SESSION_ENDED):
+                    raise
+
+
+def _text(sql: str) -> str:
+    if not isinstance(sql, str):
+        raise TypeError(f"a query is a str, not a {type(sql).__name__}")
+    return driver_text(sql)
+
+
+def _batches(cursor: Cursor, reader: pa.RecordBatchReader) -> Iterator[pa.RecordBatch]:
+    with cursor:
+        yield from reader
+
+
+def _counts(query: Query) -> bool:
+    """Return whether the result of a statement is the number of rows that it has written."""
+    if query.creates_table:
+        depth = 0
+        for token in query.tokens:
+            depth += (token.text == "(") - (token.text == ")")
+            if token.key == "as" and not depth:
+                return True
+    return query.key(0) in ROW_WRITES | {"copy", "with"}
