@@ -42,6 +42,7 @@ nav:
           - clients/formats.md
           - clients/mirror.md
           - clients/python.md
+          - clients/notebooks.md
           - clients/sqlalchemy.md
           - clients/dbt.md
           - clients/go.md

@@ -38,3 +38,17 @@ def engine(address, schema):
     engine = sa.create_engine(f"skein://{address}?search_path={schema}")
     yield engine
     engine.dispose()
+
+
+@pytest.fixture(scope="session")
+def local_database():
+    with skein.open() as session:
+        yield session
+
+
+@pytest.fixture
+def db(local_database):
+    """A session of skein.open() in embedded mode, on an empty schema."""
+    with local_database.cursor() as session:
+        yield session.execute("CREATE SCHEMA own; SET search_path = own")
+    local_database.execute("DROP SCHEMA own CASCADE")
