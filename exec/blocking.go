@@ -83,6 +83,9 @@ func (b *builder) aggregate(groupBy []int, wrap func(operator.Operator) (operato
 }
 
 func (b *builder) window(op *planner.WindowOp) error {
+	if b.top().order != nil {
+		b.unite(true)
+	}
 	if filter, ok := b.neighbour(1).(*planner.FilterOp); ok {
 		if rank, n := planner.RankLimit(op, filter.Predicate); n > 0 {
 			if err := b.each(func(in operator.Operator) (operator.Operator, error) {

@@ -67,6 +67,8 @@ type stream struct {
 	// received is an exchange of the input whose sources are still the parts, below
 	// filters and projections at most. It is nil if the parts must stay as they are.
 	received *planner.Exchange
+	// order divides the parts into branches. It is nil if the order of the rows does not matter.
+	order []branch
 }
 
 type builder struct {
@@ -99,6 +101,9 @@ func (b *builder) run(ctx context.Context, ops []planner.Operator) (operator.Ope
 	}
 	if len(b.stack) != 1 {
 		return nil, execerr.Malformed("the program leaves %d streams instead of one", len(b.stack))
+	}
+	if b.top().order != nil { // Compaction would mix the morsels of a part.
+		b.unite(sinks)
 	}
 	if sinks {
 		if err := b.each(func(in operator.Operator) (operator.Operator, error) { return operator.NewCompact(in, b.env.Budget) }); err != nil {
@@ -255,7 +260,7 @@ func (b *builder) unary(op planner.Operator) error {
 // rowByRow makes the top stream one part of single rows, if the expressions affect other sessions.
 func (b *builder) rowByRow(exprs ...planner.Expr) {
 	if s := b.top(); planner.AffectsOthers(exprs...) {
-		*s = stream{parts: []operator.Operator{operator.NewSingleRows(operator.MeteredUnion(b.profile, s.parts))}}
+		*s = stream{parts: []operator.Operator{operator.NewSingleRows(b.unite(false))}}
 	}
 }
 
@@ -285,8 +290,7 @@ func (b *builder) each(wrap func(operator.Operator) (operator.Operator, error)) 
 
 // single puts an operator on top of the union of the parts.
 func (b *builder) single(wrap func(operator.Operator) (operator.Operator, error)) error {
-	s := b.top()
-	s.parts = []operator.Operator{operator.MeteredUnion(b.profile, s.parts)}
+	b.unite(false)
 	return b.each(wrap)
 }
 
@@ -374,6 +378,9 @@ func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 		return execerr.Malformed("the scan of tablet %d has no parts", op.Tablet)
 	}
 	b.push(&stream{parts: slices.Clone(parts)})
+	if op.InOrder {
+		b.top().keepScanOrder()
+	}
 	if err := b.checkScan(op, parts[0].Schema()); err != nil {
 		return err
 	}
@@ -437,16 +444,20 @@ func (b *builder) join(op *planner.HashJoin) error {
 	}
 	n := len(b.stack)
 	left, right := b.stack[n-2], b.stack[n-1]
+	probe := left
 	if op.Build == planner.BuildLeft {
-		b.localShuffle(right)
-	} else {
-		b.localShuffle(left)
+		probe = right
 	}
-	parts, err := join.New(op, left.parts, right.parts, b.columnsRead(op.Schema), b.env)
+	b.localShuffle(probe)
+	order, newJoin := probe.orderAfter(op), join.New
+	if order != nil {
+		newJoin = join.NewStreaming
+	}
+	parts, err := newJoin(op, left.parts, right.parts, b.columnsRead(op.Schema), b.env)
 	if err != nil {
 		return err
 	}
-	b.stack = append(b.stack[:n-2], &stream{parts: parts})
+	b.stack = append(b.stack[:n-2], &stream{parts: parts, order: order})
 	return nil
 }
 
@@ -465,8 +476,11 @@ func (b *builder) unionAll(op *planner.UnionAll) error {
 			}
 		}
 		all.parts = append(all.parts, s.parts...)
+		if op.InOrder {
+			all.order = append(all.order, s.branches()...)
+		}
 	}
-	if scan, ok := b.neighbour(-2).(*planner.TabletScan); ok && scan.Keys != nil && op.Inputs == 2 && b.top().group {
+	if scan, ok := b.neighbour(-2).(*planner.TabletScan); ok && scan.Keys != nil && op.Inputs == 2 && b.top().group && !op.InOrder {
 		// The exchange brings the few rows of the scan's key ranges that other workers store.
 		last := len(all.parts) - 2
 		all.parts = append(all.parts[:last], operator.NewConcat(all.parts[last], all.parts[last+1]))

@@ -13,6 +13,9 @@ func (b *builder) fileScan(op *planner.FileScan) error {
 		return execerr.Malformed("files cannot be read here")
 	}
 	b.push(&stream{parts: b.env.Files(op, b.scans.Acquire(filePartBytes(op), b.parallelism))})
+	if op.InOrder {
+		b.top().keepScanOrder()
+	}
 	if scan, ok := b.top().parts[0].(operator.SpillingScan); ok {
 		scan.SpillWith(b.env)
 	}

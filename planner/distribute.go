@@ -43,6 +43,8 @@ type Options struct {
 	FrequentRows uint64
 	// KeyRanges says that all workers can scan and route rows by key ranges.
 	KeyRanges bool
+	// KeepOrder says that there is only one worker, and that it can return rows in their stored order.
+	KeepOrder bool
 }
 
 // DefaultOptions are the Options to use when nothing else is asked for.
@@ -66,7 +68,7 @@ func Distribute(d Description, locator Locator, metadata Metadata) (*Plan, error
 // DistributeContext is Distribute with cancellation: it returns the cause of a context that has ended. It skips the
 // rules that ctx disables.
 func DistributeContext(ctx context.Context, d Description, locator Locator, metadata Metadata) (*Plan, error) {
-	p, s, err := distribute(ctx, d, locator, metadata, nil)
+	p, s, err := distribute(ctx, d, locator, metadata, nil, true)
 	if err != nil {
 		return nil, err
 	}
@@ -75,8 +77,8 @@ func DistributeContext(ctx context.Context, d Description, locator Locator, meta
 }
 
 // distribute validates and lowers a tree, up to the stage that yields its rows. to is nil
-// unless workers write those rows.
-func distribute(ctx context.Context, d Description, locator Locator, metadata Metadata, to *WriteTarget) (*distributor, *stage, error) {
+// unless workers write those rows. inOrder says whether their order matters.
+func distribute(ctx context.Context, d Description, locator Locator, metadata Metadata, to *WriteTarget, inOrder bool) (*distributor, *stage, error) {
 	if _, err := logical.Validate(d.Root, d.Bind != nil); err != nil {
 		return nil, nil, err
 	}
@@ -89,8 +91,9 @@ func distribute(ctx context.Context, d Description, locator Locator, metadata Me
 		root = rewrite.NearestJoins(root)
 	}
 	env.keyColumns = sync.OnceValue(func() map[logical.Origin]bool { return keyColumnsOf(root) })
+	order := newRowOrder(env, root, inOrder)
 	pass := func(c choices) (*distributor, *stage, error) {
-		p := &distributor{environment: env, choices: c, ctx: ctx, bind: d.Bind, graph: &graph{environment: env}}
+		p := &distributor{environment: env, choices: c, ctx: ctx, bind: d.Bind, order: order, graph: &graph{environment: env}}
 		p.scans = &scanPlanner{environment: env, graph: p.graph, only: c.only, workers: c.workers, scanOf: make(map[*physical.TabletScan]*tableScan)}
 		p.joins = &joinPlanner{environment: env, graph: p.graph, scans: p.scans}
 		s, err := p.plan(root)
@@ -135,6 +138,7 @@ type distributor struct {
 	graph *graph
 	scans *scanPlanner
 	joins *joinPlanner
+	order rowOrder
 
 	tableScans []*tableScan // in planning order
 	commons    map[logical.CommonID]*commonTable
@@ -147,7 +151,10 @@ func (p *distributor) plan(n logical.Node) (*stage, error) {
 	if err := context.Cause(p.ctx); err != nil {
 		return nil, err
 	}
+	wanted := p.order.wanted
+	p.order.wanted = p.order.below(n, wanted)
 	s, err := p.lowerNode(n)
+	p.order.wanted = wanted
 	if err != nil {
 		return nil, err
 	}

@@ -72,7 +72,7 @@ func (p *distributor) planFileScan(n *logical.Scan) (_ *stage, err error) {
 			continue
 		}
 		slot := physical.Assignment{Tablet: physical.Slot((first + i) % workers)}
-		scan := &physical.FileScan{Schema: schema, Projection: n.Projection, Filter: n.Filter, Files: share, PacksPaths: n.Files.PacksPaths, Summary: summary}
+		scan := &physical.FileScan{Schema: schema, Projection: n.Projection, Filter: n.Filter, Files: share, PacksPaths: n.Files.PacksPaths, Summary: summary, InOrder: p.order.wanted}
 		s.producers = append(s.producers, p.graph.newFragment(slot, 0, 0, scan))
 		s.places = append(s.places, slot)
 	}

@@ -27,7 +27,7 @@ func FileWriteSchema() *arrow.Schema { return physical.FileWriteSchema() }
 // the result. The coordinator may restart such a fragment, because only the files that a
 // fragment reports become visible.
 func DistributeFileWrite(ctx context.Context, d Description, to *FileWrite, locator Locator, metadata Metadata) (*Plan, error) {
-	p, s, err := distribute(ctx, d, locator, metadata, nil)
+	p, s, err := distribute(ctx, d, locator, metadata, nil, !strings.HasSuffix(to.URL, "/"))
 	if err != nil {
 		return nil, err
 	}

@@ -25,14 +25,18 @@ type joinPlan struct {
 	est         cost.Estimate
 	switches    rules.Switches
 
-	storesRight bool // only the right input can be the build side
+	storesRight bool              // only the right input can be the build side
+	scalar      logical.BuildSide // if set, it has one row, and is the build side so that the other keeps its order
 }
 
 func (p *distributor) planJoin(n *logical.Join, storesRight bool) (*stage, error) {
+	streamed, scalar := p.order.streamedSide(n, p.order.wanted)
+	p.order.wanted = streamed == logical.BuildLeft
 	left, err := p.plan(n.Left)
 	if err != nil {
 		return nil, err
 	}
+	p.order.wanted = streamed == logical.BuildRight
 	right, err := p.plan(n.Right)
 	if err != nil {
 		return nil, err
@@ -41,6 +45,9 @@ func (p *distributor) planJoin(n *logical.Join, storesRight bool) (*stage, error
 		node: n, left: left, right: right, switches: rules.From(p.ctx), storesRight: storesRight,
 		schema: arrow.NewSchema(logical.JoinFields(n.Kind, left.schema.Fields(), right.schema.Fields()), nil),
 		est:    left.est.Join(n.Kind, right.est, n.On, n.Residual),
+	}
+	if scalar {
+		j.scalar = otherSide(streamed)
 	}
 	if n.Nearest != nil {
 		j.est = left.est.NearestJoin(n, right.est)
@@ -187,6 +194,9 @@ func (j *joinPlan) grain(partitions int) uint {
 
 // smaller is the side to build the hash table from; the right one in a tie.
 func (j *joinPlan) smaller() logical.BuildSide {
+	if j.scalar != "" {
+		return j.scalar
+	}
 	left, right := j.left.est.HashedBytes(), j.right.est.HashedBytes()
 	if max(j.left.est.Rows, j.right.est.Rows) <= threshold.CachedBuildRows.Uint() { // Either fits the cache, and the decoded sizes are guesses.
 		left, right = j.left.est.Bytes, j.right.est.Bytes

@@ -30,6 +30,7 @@ type tableScan struct {
 	tablets []catalog.Tablet
 	states  []TabletState // by tablet
 	rows    uint64        // stored in them
+	inOrder bool
 	ops     []*physical.TabletScan
 	ranges  *scanRanges // nil unless the scan is placed by key ranges
 	// constrained says that the scan could be balanced better without its placement. placementUsed says that an
@@ -68,10 +69,10 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	scan := &tableScan{tablets: tablets, states: p.scans.states(tablets)}
+	scan := &tableScan{tablets: tablets, states: p.scans.states(tablets), inOrder: p.order.wanted && hasOrder(n)}
 	s := &stage{schema: n.Schema(), est: cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)}
-	shared := p.scans.mayShare(n, scan.measure(), s.est.Rows)
-	if !p.unplaced[len(p.tableScans)] {
+	shared := p.scans.mayShare(n, scan.measure(), s.est.Rows) && !scan.inOrder
+	if !p.unplaced[len(p.tableScans)] && !scan.inOrder {
 		if s.placement = scanPlacement(n, scan, partitioning); s.placement == nil && !p.packs {
 			s.placement = p.scans.rangePlacement(n, scan, stats, s.est.Rows)
 		}
@@ -79,6 +80,9 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	p.tableScans = append(p.tableScans, scan)
 	pieces := p.scans.divide(scan, s, shared)
 	groups := groupByNode(len(pieces), func(i int) catalog.NodeID { return pieces[i].node })
+	if scan.inOrder && p.cluster != nil {
+		groups = oneGroup(groups)
+	}
 	for _, group := range groups {
 		p.scans.addScanner(s, scan, n, pick(pieces, group))
 	}
@@ -138,7 +142,7 @@ func (p *scanPlanner) addScanner(s *stage, scan *tableScan, n *logical.Scan, pie
 		b.restrict(nodes)
 		b.tablets, b.scanned = append(b.tablets, pc.Tablet), b.scanned+pc.rows
 	}
-	op := (&physical.TabletScan{Table: n.Table, Projection: n.Projection, Filter: n.Filter}).Reading(ranges)
+	op := (&physical.TabletScan{Table: n.Table, Projection: n.Projection, Filter: n.Filter, InOrder: scan.inOrder}).Reading(ranges)
 	b.Operators, scan.ops, p.scanOf[op] = []physical.Operator{op}, append(scan.ops, op), scan
 	s.producers, s.places = append(s.producers, b), append(s.places, b.Assignment)
 	if s.placement != nil && scan.ranges == nil {

@@ -25,6 +25,9 @@ func (p *distributor) planUnion(n *logical.Union) (*stage, error) {
 		branches[i], estimates[i] = s, s.est
 	}
 	p.spreadBranches(branches)
+	if p.order.wanted && p.cluster != nil && !affectsOthers(n) {
+		return p.concatenate(branches, schema), nil
+	}
 	if p.packs || p.cluster != nil && !slices.ContainsFunc(branches, func(s *stage) bool { return s.coordinator() != nil }) {
 		branches = p.pack(branches)
 	}

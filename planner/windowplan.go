@@ -10,6 +10,7 @@ import (
 // planWindow lowers a window. It adds an exchange unless each partition is already within one fragment. filter is the
 // condition above the window, or nil.
 func (p *distributor) planWindow(n *logical.Window, filter logical.Expr) (*stage, error) {
+	p.order.wanted = p.order.below(n, false) // planFilter bypasses plan
 	s, err := p.plan(n.Input)
 	if err != nil {
 		return nil, err

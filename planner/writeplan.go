@@ -30,6 +30,8 @@ type WriteTarget struct {
 	Tablets []catalog.Tablet
 	// RunRows is how many consecutive rows go to one tablet of a keyless table.
 	RunRows uint32
+	// InOrder gives each tablet one run, and the last one the rest. All must be on one worker.
+	InOrder bool
 	// MaxRows and MaxBytes are the bounds of each TabletWrite.
 	MaxRows, MaxBytes uint64
 }
@@ -45,7 +47,7 @@ type WriteEstimate struct {
 
 // EstimateWrite plans the query of a write to a table with so many tablets.
 func EstimateWrite(ctx context.Context, d Description, tablets int, locator Locator, metadata Metadata) (WriteEstimate, error) {
-	p, s, err := distribute(ctx, d, locator, metadata, nil)
+	p, s, err := distribute(ctx, d, locator, metadata, nil, false)
 	if err != nil {
 		return WriteEstimate{}, err
 	}
@@ -62,7 +64,7 @@ func EstimateWrite(ctx context.Context, d Description, tablets int, locator Loca
 // DistributeWrite is DistributeContext for a query whose rows workers stage in a table.
 // The root receives only the results of the TabletWrite operators.
 func DistributeWrite(ctx context.Context, d Description, to *WriteTarget, locator Locator, metadata Metadata) (*Plan, error) {
-	p, s, err := distribute(ctx, d, locator, metadata, to)
+	p, s, err := distribute(ctx, d, locator, metadata, to, to.Table.Keyless())
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +73,9 @@ func DistributeWrite(ctx context.Context, d Description, to *WriteTarget, locato
 	out := &stage{schema: WriteSchema(), est: cost.Estimate{Rows: uint64(len(to.Tablets))}}
 	states := p.scans.states(to.Tablets)
 	groups := groupByNode(len(states), func(i int) catalog.NodeID { return states[i].leader() })
+	if to.InOrder {
+		groups = oneGroup(groups)
+	}
 	ranges := make([][]catalog.Tablet, len(groups))
 	for i, group := range groups {
 		at := physical.Assignment{Tablet: to.Tablets[group[0]].ID, Node: states[group[0]].leader()}
@@ -90,7 +95,7 @@ func DistributeWrite(ctx context.Context, d Description, to *WriteTarget, locato
 func (to *WriteTarget) operator(group []int) *TabletWrite {
 	op := &TabletWrite{Table: to.Table, Tablet: to.Tablets[group[0]].ID, MaxRows: to.MaxRows, MaxBytes: to.MaxBytes}
 	if len(group) > 1 {
-		op.Group = &WriteGroup{RunRows: to.RunRows}
+		op.Group = &WriteGroup{RunRows: to.RunRows, InOrder: to.InOrder}
 		for _, at := range group {
 			op.Group.Tablets = append(op.Group.Tablets, to.Tablets[at].ID)
 		}

@@ -87,6 +87,7 @@ nav:
           - sql/extensions.md
       - Queries:
           - sql/queries.md
+          - sql/row-order.md
           - sql/aggregates.md
           - sql/duckdb.md
           - sql/parameters.md

@@ -22,6 +22,9 @@ type Snapshot struct {
 	held    atomic.Int64 // bytes of decoded chunks that scans hold and the cache does not keep
 
 	buffered *manifest.Entry // of Uncommitted.Buffered, or nil
+	// staged has the FirstRow of each uncommitted segment, in the order of writing. The manifest ends with them, but in
+	// the order in which they were staged.
+	staged []uint64
 }
 
 // Snapshot pins the state at a timestamp. It returns an *InDoubtError if a prepared transaction could still commit at
@@ -51,7 +54,7 @@ func (t *Tablet) Snapshot(ts uint64) (*Snapshot, error) {
 // need it.
 func (s *Snapshot) segments() []*manifest.Entry {
 	s.list.Do(func() {
-		for _, list := range [...][]*manifest.Entry{s.history, s.view.manifest} {
+		for _, list := range [...][]*manifest.Entry{s.history, s.inWrittenOrder()} {
 			for _, seg := range list {
 				if seg.MinTS <= s.ts && !seg.AllDeleted(s.ts) {
 					s.listed = append(s.listed, seg)

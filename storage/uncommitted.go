@@ -69,6 +69,9 @@ func (s *Snapshot) overlay(own *Uncommitted) error {
 				added[i].Deletes, _ = added[i].Deletes.WithAll(s.meta.Rows, holes, minTimestamp)
 			}
 		}
+		for _, entry := range added {
+			s.staged = append(s.staged, entry.FirstRow)
+		}
 		v.add(added)
 	}
 	if own.Buffered != nil {
@@ -79,6 +82,7 @@ func (s *Snapshot) overlay(own *Uncommitted) error {
 		id := firstBufferedID + bufferedSegments.Add(1)%firstBufferedID
 		s.buffered = manifest.NewEntry(id, meta, firstUncommitted(id), []manifest.CommitRun{{TS: minTimestamp}})
 		v.add([]*manifest.Entry{s.buffered})
+		s.staged = append(s.staged, s.buffered.FirstRow)
 	}
 	s.view = &v
 	s.hide(&own.Deleted)
@@ -155,6 +159,21 @@ func (v *view) add(entries []*manifest.Entry) {
 	for _, entry := range entries {
 		v.manifest, v.keys, v.rows = append(v.manifest, entry), v.keys.Add(entry), v.rows+uint64(entry.Meta.Rows)
 	}
+}
+
+// inWrittenOrder returns the manifest with the uncommitted segments in the order that their commit gives them.
+func (s *Snapshot) inWrittenOrder() []*manifest.Entry {
+	all := s.view.manifest
+	if slices.IsSorted(s.staged) {
+		return all
+	}
+	place := make(map[uint64]int, len(s.staged)) // 0 for the other segments
+	for i, first := range s.staged {
+		place[first] = i + 1
+	}
+	ordered := slices.Clone(all)
+	slices.SortStableFunc(ordered, func(a, b *manifest.Entry) int { return cmp.Compare(place[a.FirstRow], place[b.FirstRow]) })
+	return ordered
 }
 
 // hide deletes rows from a snapshot that has a private copy of its view.

@@ -13,6 +13,7 @@ import (
 	"skein/exec"
 	"skein/flightproto"
 	"skein/internal/base/notice"
+	"skein/internal/exec/operator"
 	"skein/internal/files/lakescan"
 	"skein/internal/files/reader"
 	"skein/internal/files/source"
@@ -73,16 +74,31 @@ func (f *sharedFile) open(ctx context.Context, files *store.Store, planned *plan
 // tasksPerCore balances the cores against the cost of a task, which opens a reader.
 const tasksPerCore = 8
 
+// A scan that keeps its order buffers the rows of later tasks, so it wants tasks of orderedTaskBytes in the projected
+// columns. A task above largeTaskBytes may not fit the buffer. It then runs alone, and needs several decoders.
+const (
+	orderedTaskBytes  = 512 << 10
+	largeTaskBytes    = 16 << 20
+	largeTaskDecoders = 4
+)
+
 // openFiles implements exec.Env.Files for a query.
 func (s *fragmentService) openFiles(q *query, plan *planner.FileScan, parallelism int) []exec.Operator {
 	scan := &fileScan{service: s, plan: plan, schema: flightproto.PhysicalSchema(plan.Output())}
 	if len(plan.Files) > 0 && lakescan.HasHeader(plan.Files[0].Layout) {
 		scan.table, scan.malformed = lakescan.NewScanner(s.cfg.files.Cached(s.fileCache, plan.Files[0].Version), plan.Files, q.budget)
 	}
-	scan.tasks = fileTasks(plan.Files, scan.table, parallelism*tasksPerCore)
+	tasks, orderedBytes := parallelism*tasksPerCore, int64(0)
+	if plan.InOrder && parallelism > 1 {
+		orderedBytes = storedBytes(plan.Files) / int64(max(plan.Schema.NumFields(), 1)) * int64(len(plan.Projection))
+	}
+	scan.tasks = fileTasks(plan.Files, scan.table, max(tasks, int(orderedBytes/orderedTaskBytes)))
 	scan.notices = s.registry.noticesOf(q.id)
 	operators := make([]exec.Operator, max(min(parallelism, len(scan.tasks)), 1))
 	scan.decoders = (parallelism + len(operators) - 1) / len(operators)
+	if orderedBytes > int64(len(scan.tasks))*largeTaskBytes {
+		scan.decoders = max(scan.decoders, min(parallelism, largeTaskDecoders))
+	}
 	scan.operators.Store(int64(len(operators)))
 	for i := range operators {
 		operators[i] = &fileScanOp{fileScan: scan}
@@ -98,14 +114,18 @@ func (s *fileScan) SpillWith(env *exec.Env) {
 	}
 }
 
-// fileTasks cuts files into tasks of about one nth of all bytes, or of one whole file.
-func fileTasks(files []planner.File, table *lakescan.Scanner, n int) (tasks []fileTask) {
-	var total int64
+func storedBytes(files []planner.File) (total int64) {
 	for _, f := range files {
 		for _, p := range f.Parts {
 			total += p.Bytes
 		}
 	}
+	return total
+}
+
+// fileTasks cuts files into tasks of about one nth of all bytes, or of one whole file.
+func fileTasks(files []planner.File, table *lakescan.Scanner, n int) (tasks []fileTask) {
+	total := storedBytes(files)
 	for i := range files {
 		bytes, shared := int64(0), new(sharedFile)
 		if table != nil {
@@ -186,6 +206,7 @@ type fileScanOp struct {
 	*fileScan
 	batches source.Batches // nil between tasks
 	hints   fileHints
+	morsels operator.Morsels // nil unless the scan keeps its order
 	closed  bool
 }
 
@@ -210,8 +231,8 @@ func (o *fileScanOp) Next(ctx context.Context) (*columnar.Batch, error) {
 func (o *fileScanOp) next(ctx context.Context) (*columnar.Batch, error) {
 	for ctx.Err() == nil {
 		if o.batches == nil {
-			task := int(o.taken.Add(1)) - 1
-			if task >= len(o.tasks) {
+			task, ok := o.claim()
+			if !ok {
 				break
 			}
 			batches, err := o.open(ctx, o.take(ctx, task, o.hints), o.hints)
@@ -229,6 +250,26 @@ func (o *fileScanOp) next(ctx context.Context) (*columnar.Batch, error) {
 		}
 	}
 	return nil, nil
+}
+
+// KeepOrder implements operator.OrderedScan. A morsel is one task.
+func (o *fileScanOp) KeepOrder(morsels operator.Morsels) bool {
+	o.morsels = morsels
+	return false
+}
+
+// claim takes the next task, if one is left.
+func (o *fileScanOp) claim() (task int, ok bool) {
+	next := func() bool {
+		task = int(o.taken.Add(1)) - 1
+		return task < len(o.tasks)
+	}
+	if o.morsels == nil {
+		ok = next()
+	} else {
+		ok = o.morsels.Begin(next)
+	}
+	return task, ok
 }
 
 // Close ends the current task. The last operator also frees the deletes of a table.

@@ -98,7 +98,7 @@ func routeToTablets(plan *planner.TabletWrite, table catalog.Partitioning) exec.
 			by.KeyLows = append(by.KeyLows, t.KeyLow)
 		}
 	default:
-		by.RunRows = int(plan.Group.RunRows)
+		by.RunRows, by.InOrder = int(plan.Group.RunRows), plan.Group.InOrder
 	}
 	return by
 }

@@ -2208,7 +2208,9 @@ type FileScan struct {
 	Files      []*File                `protobuf:"bytes,4,rep,name=files,proto3" json:"files,omitempty"`
 	// The layouts of all files, concatenated and compressed with DEFLATE. They are nearly
 	// equal, so thousands of files fit into one message.
-	Layouts       []byte `protobuf:"bytes,5,opt,name=layouts,proto3" json:"layouts,omitempty"`
+	Layouts []byte `protobuf:"bytes,5,opt,name=layouts,proto3" json:"layouts,omitempty"`
+	// The fragment keeps the order of the rows. Needs compatibility version 5.
+	InOrder       bool `protobuf:"varint,6,opt,name=in_order,json=inOrder,proto3" json:"in_order,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2276,6 +2278,13 @@ func (x *FileScan) GetLayouts() []byte {
 		return x.Layouts
 	}
 	return nil
+}
+
+func (x *FileScan) GetInOrder() bool {
+	if x != nil {
+		return x.InOrder
+	}
+	return false
 }
 
 type File struct {
@@ -2433,8 +2442,10 @@ type TabletWrite struct {
 	MaxBytes uint64 `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
 	// If there are tablet_ids, the rows are divided among them. Those of a keyless table take
 	// runs of run_rows rows in turn.
-	TabletIds     []uint64 `protobuf:"varint,5,rep,packed,name=tablet_ids,json=tabletIds,proto3" json:"tablet_ids,omitempty"`
-	RunRows       uint32   `protobuf:"varint,6,opt,name=run_rows,json=runRows,proto3" json:"run_rows,omitempty"`
+	TabletIds []uint64 `protobuf:"varint,5,rep,packed,name=tablet_ids,json=tabletIds,proto3" json:"tablet_ids,omitempty"`
+	RunRows   uint32   `protobuf:"varint,6,opt,name=run_rows,json=runRows,proto3" json:"run_rows,omitempty"`
+	// Each tablet takes one run, and the last one takes the rest. Needs compatibility version 5.
+	InOrder       bool `protobuf:"varint,7,opt,name=in_order,json=inOrder,proto3" json:"in_order,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2509,6 +2520,13 @@ func (x *TabletWrite) GetRunRows() uint32 {
 		return x.RunRows
 	}
 	return 0
+}
+
+func (x *TabletWrite) GetInOrder() bool {
+	if x != nil {
+		return x.InOrder
+	}
+	return false
 }
 
 // Writes its input to hidden files in a folder. The worker checks the folder against its
@@ -2711,9 +2729,11 @@ type TabletScan struct {
 	// If there are ranges, the scan reads them and not the whole of tablet_id, which is the first one's tablet.
 	Ranges []*TabletRange `protobuf:"bytes,8,rep,name=ranges,proto3" json:"ranges,omitempty"`
 	// If not 0, the scan's number in its plan. Its peers may then take rows from it with skein.steal.
-	Share         uint32      `protobuf:"varint,9,opt,name=share,proto3" json:"share,omitempty"`
-	Peers         []*ScanPeer `protobuf:"bytes,10,rep,name=peers,proto3" json:"peers,omitempty"`
-	Keys          *KeyFilter  `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
+	Share uint32      `protobuf:"varint,9,opt,name=share,proto3" json:"share,omitempty"`
+	Peers []*ScanPeer `protobuf:"bytes,10,rep,name=peers,proto3" json:"peers,omitempty"`
+	Keys  *KeyFilter  `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
+	// The fragment keeps the order of the rows. Needs compatibility version 5.
+	InOrder       bool `protobuf:"varint,12,opt,name=in_order,json=inOrder,proto3" json:"in_order,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2823,6 +2843,13 @@ func (x *TabletScan) GetKeys() *KeyFilter {
 		return x.Keys
 	}
 	return nil
+}
+
+func (x *TabletScan) GetInOrder() bool {
+	if x != nil {
+		return x.InOrder
+	}
+	return false
 }
 
 // KeyFilter keeps the rows whose value of an integer column lies in every other range.
@@ -3518,9 +3545,11 @@ func (x *WindowOp) GetSchema() *Schema {
 }
 
 type UnionAll struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Inputs        uint32                 `protobuf:"varint,1,opt,name=inputs,proto3" json:"inputs,omitempty"`
-	Schema        *Schema                `protobuf:"bytes,2,opt,name=schema,proto3" json:"schema,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Inputs uint32                 `protobuf:"varint,1,opt,name=inputs,proto3" json:"inputs,omitempty"`
+	Schema *Schema                `protobuf:"bytes,2,opt,name=schema,proto3" json:"schema,omitempty"`
+	// The fragment keeps the order of the rows. Needs compatibility version 5.
+	InOrder       bool `protobuf:"varint,3,opt,name=in_order,json=inOrder,proto3" json:"in_order,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3567,6 +3596,13 @@ func (x *UnionAll) GetSchema() *Schema {
 		return x.Schema
 	}
 	return nil
+}
+
+func (x *UnionAll) GetInOrder() bool {
+	if x != nil {
+		return x.InOrder
+	}
+	return false
 }
 
 type MergeSort struct {
@@ -8378,7 +8414,7 @@ const file_skein_proto_rawDesc = "" +
 	"\tfile_scan\x18\x15 \x01(\v2\x12.skein.v1.FileScanH\x00R\bfileScan\x124\n" +
 	"\n" +
 	"file_write\x18\x16 \x01(\v2\x13.skein.v1.FileWriteH\x00R\tfileWriteB\x06\n" +
-	"\x04kind\"\xbc\x01\n" +
+	"\x04kind\"\xd7\x01\n" +
 	"\bFileScan\x12(\n" +
 	"\x06schema\x18\x01 \x01(\v2\x10.skein.v1.SchemaR\x06schema\x12\x1e\n" +
 	"\n" +
@@ -8386,7 +8422,8 @@ const file_skein_proto_rawDesc = "" +
 	"projection\x12&\n" +
 	"\x06filter\x18\x03 \x01(\v2\x0e.skein.v1.ExprR\x06filter\x12$\n" +
 	"\x05files\x18\x04 \x03(\v2\x0e.skein.v1.FileR\x05files\x12\x18\n" +
-	"\alayouts\x18\x05 \x01(\fR\alayouts\"\xb0\x01\n" +
+	"\alayouts\x18\x05 \x01(\fR\alayouts\x12\x19\n" +
+	"\bin_order\x18\x06 \x01(\bR\ainOrder\"\xb0\x01\n" +
 	"\x04File\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\fR\x03url\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x03R\x04size\x12\x18\n" +
@@ -8397,7 +8434,7 @@ const file_skein_proto_rawDesc = "" +
 	"\bFilePart\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
 	"\x04rows\x18\x02 \x01(\x03R\x04rows\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xb7\x01\n" +
+	"\x05bytes\x18\x03 \x01(\x03R\x05bytes\"\xd2\x01\n" +
 	"\vTabletWrite\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
 	"\ttablet_id\x18\x02 \x01(\x04R\btabletId\x12\x19\n" +
@@ -8405,7 +8442,8 @@ const file_skein_proto_rawDesc = "" +
 	"\tmax_bytes\x18\x04 \x01(\x04R\bmaxBytes\x12\x1d\n" +
 	"\n" +
 	"tablet_ids\x18\x05 \x03(\x04R\ttabletIds\x12\x19\n" +
-	"\brun_rows\x18\x06 \x01(\rR\arunRows\"\xba\x02\n" +
+	"\brun_rows\x18\x06 \x01(\rR\arunRows\x12\x19\n" +
+	"\bin_order\x18\a \x01(\bR\ainOrder\"\xba\x02\n" +
 	"\tFileWrite\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12(\n" +
@@ -8422,7 +8460,7 @@ const file_skein_proto_rawDesc = "" +
 	"\bUnnestOp\x12\x14\n" +
 	"\x05lists\x18\x01 \x01(\rR\x05lists\x12\x14\n" +
 	"\x05outer\x18\x02 \x01(\bR\x05outer\x12(\n" +
-	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"\x84\x03\n" +
+	"\x06schema\x18\x03 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"\x9f\x03\n" +
 	"\n" +
 	"TabletScan\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x1b\n" +
@@ -8438,7 +8476,8 @@ const file_skein_proto_rawDesc = "" +
 	"\x05share\x18\t \x01(\rR\x05share\x12(\n" +
 	"\x05peers\x18\n" +
 	" \x03(\v2\x12.skein.v1.ScanPeerR\x05peers\x12'\n" +
-	"\x04keys\x18\v \x01(\v2\x13.skein.v1.KeyFilterR\x04keys\"Q\n" +
+	"\x04keys\x18\v \x01(\v2\x13.skein.v1.KeyFilterR\x04keys\x12\x19\n" +
+	"\bin_order\x18\f \x01(\bR\ainOrder\"Q\n" +
 	"\tKeyFilter\x12\x16\n" +
 	"\x06column\x18\x01 \x01(\rR\x06column\x12\x16\n" +
 	"\x06bounds\x18\x02 \x03(\x12R\x06bounds\x12\x14\n" +
@@ -8482,10 +8521,11 @@ const file_skein_proto_rawDesc = "" +
 	"\fpartition_by\x18\x01 \x03(\rR\vpartitionBy\x12,\n" +
 	"\border_by\x18\x02 \x03(\v2\x11.skein.v1.SortKeyR\aorderBy\x12*\n" +
 	"\x05calls\x18\x03 \x03(\v2\x14.skein.v1.WindowCallR\x05calls\x12(\n" +
-	"\x06schema\x18\x04 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"L\n" +
+	"\x06schema\x18\x04 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"g\n" +
 	"\bUnionAll\x12\x16\n" +
 	"\x06inputs\x18\x01 \x01(\rR\x06inputs\x12(\n" +
-	"\x06schema\x18\x02 \x01(\v2\x10.skein.v1.SchemaR\x06schema\"`\n" +
+	"\x06schema\x18\x02 \x01(\v2\x10.skein.v1.SchemaR\x06schema\x12\x19\n" +
+	"\bin_order\x18\x03 \x01(\bR\ainOrder\"`\n" +
 	"\tMergeSort\x12%\n" +
 	"\x04keys\x18\x01 \x03(\v2\x11.skein.v1.SortKeyR\x04keys\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x12R\x05limit\x12\x16\n" +

@@ -23,7 +23,7 @@ func encodeFileScan(op *planner.FileScan) (*pb.Operator, error) {
 	if err = errors.Join(schemaErr, projectionErr, filterErr, err); err != nil {
 		return nil, err
 	}
-	out := &pb.FileScan{Schema: schema, Projection: projection, Filter: filter}
+	out := &pb.FileScan{Schema: schema, Projection: projection, Filter: filter, InOrder: op.InOrder}
 	for _, f := range op.Files {
 		file := &pb.File{Url: []byte(f.URL), Size: f.Size, Version: []byte(f.Version), LayoutBytes: uint32(len(f.Layout))}
 		for _, p := range f.Parts {
@@ -48,7 +48,7 @@ func encodeFileScan(op *planner.FileScan) (*pb.Operator, error) {
 }
 
 func decodeFileScan(p *pb.FileScan) (planner.Operator, error) {
-	out := &planner.FileScan{}
+	out := &planner.FileScan{InOrder: p.GetInOrder()}
 	var err error
 	if out.Schema, err = DecodeSchema(p.GetSchema()); err != nil {
 		return nil, err

@@ -90,7 +90,7 @@ func encodeScan(op *planner.TabletScan) (*pb.Operator, error) {
 	}
 	out := &pb.TabletScan{
 		TableId: uint64(op.Table.ID), TabletId: uint64(op.Tablet), Projection: projection, Filter: filter,
-		TableVersion: op.Table.Version, Draft: draft, ChangesAfter: op.Table.ChangesAfter,
+		TableVersion: op.Table.Version, Draft: draft, ChangesAfter: op.Table.ChangesAfter, InOrder: op.InOrder,
 		Ranges: EncodeRanges(op.Ranges), Share: op.Share, Keys: encodeKeyFilter(op.Keys),
 	}
 	for _, peer := range op.Peers {
@@ -284,7 +284,7 @@ func decodeScan(p *pb.TabletScan, tables TableResolver) (planner.Operator, error
 	if err != nil {
 		return nil, err
 	}
-	scan := &planner.TabletScan{Table: table, Tablet: catalog.TabletID(p.GetTabletId()), Ranges: DecodeRanges(p.GetRanges()), Share: p.GetShare()}
+	scan := &planner.TabletScan{Table: table, Tablet: catalog.TabletID(p.GetTabletId()), Ranges: DecodeRanges(p.GetRanges()), Share: p.GetShare(), InOrder: p.GetInOrder()}
 	if err := checkRanges(scan); err != nil {
 		return nil, err
 	}

@@ -74,7 +74,7 @@ func encodeUnion(op *planner.UnionAll) (*pb.Operator, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &pb.Operator{Kind: &pb.Operator_UnionAll{UnionAll: &pb.UnionAll{Inputs: inputs, Schema: schema}}}, nil
+	return &pb.Operator{Kind: &pb.Operator_UnionAll{UnionAll: &pb.UnionAll{Inputs: inputs, Schema: schema, InOrder: op.InOrder}}}, nil
 }
 
 func decodeWindow(p *pb.WindowOp) (planner.Operator, error) {
@@ -121,5 +121,5 @@ func decodeUnion(p *pb.UnionAll) (planner.Operator, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &planner.UnionAll{Inputs: int(p.GetInputs()), Schema: schema}, nil
+	return &planner.UnionAll{Inputs: int(p.GetInputs()), Schema: schema, InOrder: p.GetInOrder()}, nil
 }

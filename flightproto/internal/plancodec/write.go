@@ -12,7 +12,7 @@ import (
 func encodeWrite(op *planner.TabletWrite) *pb.Operator {
 	out := &pb.TabletWrite{TableId: uint64(op.Table.ID), TabletId: uint64(op.Tablet), MaxRows: op.MaxRows, MaxBytes: op.MaxBytes}
 	if op.Group != nil {
-		out.RunRows = op.Group.RunRows
+		out.RunRows, out.InOrder = op.Group.RunRows, op.Group.InOrder
 		for _, id := range op.Group.Tablets {
 			out.TabletIds = append(out.TabletIds, uint64(id))
 		}
@@ -29,7 +29,7 @@ func decodeWrite(p *pb.TabletWrite, tables TableResolver) (planner.Operator, err
 	if len(p.GetTabletIds()) == 0 {
 		return out, nil
 	}
-	out.Group = &planner.WriteGroup{RunRows: p.GetRunRows()}
+	out.Group = &planner.WriteGroup{RunRows: p.GetRunRows(), InOrder: p.GetInOrder()}
 	for _, id := range p.GetTabletIds() {
 		out.Group.Tablets = append(out.Group.Tablets, catalog.TabletID(id))
 	}

@@ -17,6 +17,7 @@ func (c *Coordinator) describe(root planner.Node, bind planner.Binder, snap *clu
 	layout := c.cluster.Workers().Layout(snap)
 	options := c.cfg.Planner
 	options.KeyRanges = snap.Meta.Compatibility.Open(compat.KeyRanges)
+	options.KeepOrder = snap.KeepsOrder()
 	return planner.Description{Root: root, Options: options, Bind: bind, Cluster: layout}, layout
 }
 

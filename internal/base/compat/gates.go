@@ -117,6 +117,9 @@ const AnonymousDefaults Gate = 5
 // KeyRanges gates the scans and exchanges that divide rows by ranges of an integer column.
 const KeyRanges Gate = 5
 
+// RowOrder gates the scans and unions that keep the order of their rows.
+const RowOrder Gate = 5
+
 // FastPathReports gates the request for the fast paths of operators, which EXPLAIN ANALYZE lists.
 const FastPathReports Gate = 5
 

@@ -94,4 +94,5 @@ var (
 	RelayExchanges      = define("relay_exchanges")
 	KeyLookup           = define("key_lookup")
 	SystemLookup        = define("system_lookup")
+	KeepOrder           = define("keep_order")
 )

@@ -8,6 +8,8 @@ var (
 	BatchBytes = Size{1 << 20, 256}
 	// CompactedRows is the size to which small batches are coalesced. A batch of half that size passes unchanged.
 	CompactedRows = Size{2048, 4}
+	// ReorderBytes is how much one part of an ordered stream may buffer while earlier rows are still to come.
+	ReorderBytes = Size{32 << 20, 2048}
 	// DictionaryEntries is the most entries of a dictionary that a row store or a grouper keeps as codes.
 	DictionaryEntries = Size{1 << 10, 4}
 	// PoolEntries is the most entries of a stored column's own dictionary. It is at least DictionaryEntries.

@@ -73,6 +73,8 @@ type Partitioning struct {
 	Ranges *keyrange.Map
 	// RunRows, if above 0, sends runs of that many rows to the partitions round-robin.
 	RunRows int
+	// InOrder gives each partition one run, and the last one the rest.
+	InOrder bool
 	// KeyLows, without Owners and RunRows, are the lowest encoded keys of the partitions.
 	KeyLows [][]byte
 	// KeyOwners, if set, maps each of KeyLows to a partition. Ranges may then outnumber partitions.

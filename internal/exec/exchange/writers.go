@@ -24,7 +24,7 @@ func newDivider(by Partitioning) divider {
 	case len(by.Owners) > 0:
 		return newBucketDivider(by)
 	case by.RunRows > 0:
-		return &runDivider{partitions: int32(by.Partitions), length: by.RunRows}
+		return &runDivider{partitions: int32(by.Partitions), length: by.RunRows, once: by.InOrder}
 	case len(by.KeyLows) > 0:
 		return newRangeDivider(by)
 	}
@@ -38,12 +38,20 @@ const runBytes = 64 << 20
 type runDivider struct {
 	partitions, current int32
 	length              int
-	rows, bytes         int // of the current run
+	rows, bytes         int  // of the current run
+	once                bool // see Partitioning.InOrder
+}
+
+func (d *runDivider) runEnds() bool {
+	if d.once {
+		return d.rows == d.length && d.current < d.partitions-1
+	}
+	return d.rows == d.length || d.bytes >= runBytes
 }
 
 func (d *runDivider) divide(b *columnar.Batch, parts []int32) []int32 {
 	for range b.Rows() {
-		if d.rows == d.length || d.bytes >= runBytes {
+		if d.runEnds() {
 			d.current, d.rows, d.bytes = (d.current+1)%d.partitions, 0, 0
 		}
 		d.rows++

@@ -47,16 +47,28 @@ type joinSpec struct {
 	markBuild bool // matches are tracked per build row
 	single    bool
 	dropProbe bool // unmatched probe rows do not affect the result
+
+	streaming bool // see NewStreaming
 }
 
 // New returns one join operator per part of the probe side. The first operator to run
 // reads the build side for all of them. read, if not nil, marks the output columns that
 // the consumer uses. The others may be NULL.
 func New(op *planner.HashJoin, left, right []operator.Operator, read []bool, env *operator.Env) ([]operator.Operator, error) {
+	return newParts(op, left, right, read, env, false)
+}
+
+// NewStreaming is New for parts that finish each probe batch before they read the next, unless the join spills.
+func NewStreaming(op *planner.HashJoin, left, right []operator.Operator, read []bool, env *operator.Env) ([]operator.Operator, error) {
+	return newParts(op, left, right, read, env, true)
+}
+
+func newParts(op *planner.HashJoin, left, right []operator.Operator, read []bool, env *operator.Env, streaming bool) ([]operator.Operator, error) {
 	spec, err := newJoinSpec(op, left[0].Schema(), right[0].Schema())
 	if err != nil {
 		return nil, err
 	}
+	spec.streaming = streaming
 	if read != nil && spec.pairs {
 		unread := make([]bool, len(read))
 		for i := range read {

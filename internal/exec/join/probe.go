@@ -108,7 +108,7 @@ func (j *joinOp) prepare() error {
 	if _, err := rowstore.New(j.build.input.Schema(), &mem.Account{}); err != nil {
 		return err
 	}
-	if j.coder != nil {
+	if j.coder != nil && !j.spec.streaming {
 		if j.probe, err = operator.NewGrowingCompact(j.probe, threshold.SmallProbeRows.Int(), j.build.env.Budget); err != nil {
 			return err
 		}

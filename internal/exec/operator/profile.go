@@ -78,8 +78,15 @@ func MeterScan(p *Profile, i int, op Operator) Operator {
 // MeteredUnion is like NewUnion, but excludes the wait for the parts from the consumer's
 // own time. p may be nil.
 func MeteredUnion(p *Profile, parts []Operator) Operator {
-	op := NewUnion(parts)
-	if p == nil || len(parts) == 1 {
+	if len(parts) == 1 {
+		return parts[0]
+	}
+	return MeterWait(p, NewUnion(parts))
+}
+
+// MeterWait keeps the time in which op waits for its goroutines out of its consumer's own time. p may be nil.
+func MeterWait(p *Profile, op Operator) Operator {
+	if p == nil {
 		return op
 	}
 	return &meterOp{input: op, source: op, profile: p}

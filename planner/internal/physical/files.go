@@ -20,6 +20,8 @@ type FileScan struct {
 	PacksPaths bool
 	// Summary is for EXPLAIN, and is not sent to workers.
 	Summary *FileScanSummary
+	// InOrder says that the fragment keeps the rows in the order of the files.
+	InOrder bool
 }
 
 func (s *FileScan) streams() (int, *arrow.Schema) { return 0, s.Output() }

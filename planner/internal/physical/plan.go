@@ -69,6 +69,8 @@ type (
 		Peers []ScanPeer
 		// Keys, if not nil, restricts the scan to some ranges of an integer column.
 		Keys *keyrange.Filter
+		// InOrder says that the fragment keeps the rows in stored order, tablet after tablet.
+		InOrder bool
 	}
 	// ValuesSource pushes constant rows.
 	ValuesSource struct {
@@ -133,8 +135,9 @@ type (
 	}
 	// UnionAll pops Inputs streams of equal types and pushes all their rows.
 	UnionAll struct {
-		Inputs int
-		Schema *arrow.Schema
+		Inputs  int
+		Schema  *arrow.Schema
+		InOrder bool // the fragment returns one input after the other
 	}
 	// HashJoin joins the two top streams, as described at Join. For each row of a preserved side, all rows that may
 	// match it must be in this fragment. Build may be either side for every kind of join.

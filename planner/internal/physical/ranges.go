@@ -25,7 +25,7 @@ func (op *TabletScan) Reads() []TabletRange {
 
 // Reading returns a copy of the scan that reads other ranges, and shares them with no peer.
 func (op *TabletScan) Reading(ranges []TabletRange) *TabletScan {
-	out := &TabletScan{Table: op.Table, Tablet: ranges[0].Tablet, Projection: op.Projection, Filter: op.Filter, Keys: op.Keys}
+	out := &TabletScan{Table: op.Table, Tablet: ranges[0].Tablet, Projection: op.Projection, Filter: op.Filter, Keys: op.Keys, InOrder: op.InOrder}
 	if len(ranges) > 1 || ranges[0] != (TabletRange{Tablet: out.Tablet}) {
 		out.Ranges = ranges
 	}

@@ -25,6 +25,8 @@ type WriteGroup struct {
 	Tablets []catalog.TabletID
 	// RunRows is how many consecutive rows go to one tablet of a keyless table.
 	RunRows uint32
+	// InOrder gives each tablet one run, and the last one the rest.
+	InOrder bool
 }
 
 func (*TabletWrite) streams() (int, *arrow.Schema) { return 1, WriteSchema() }

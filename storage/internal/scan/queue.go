@@ -15,6 +15,7 @@ type queue struct {
 	units   []*scanUnit  // in the order of the scans and their row ids
 	ordered []*scanUnit  // in reading order
 	next    atomic.Int64 // index in ordered of the first unstarted unit
+	cursor  orderedCursor
 	// Set by ReadInOrder.
 	order *segment.Order
 	bound *atomic.Pointer[[]byte]

@@ -97,6 +97,7 @@ type scanUnit struct {
 	skipped  atomic.Int64 // blocks that were left out after planning
 	read     atomic.Int64 // blocks that were read under a bound
 	order    []int32      // the blocks in reading order, if the scan has one
+	users    int          // scanners that keep the order and are at the unit
 	ordering sync.Once
 	decoding sync.Mutex
 	vectors  atomic.Pointer[decodedUnit] // set by the first scanner that decodes the unit
@@ -179,6 +180,8 @@ type Scanner struct {
 	rows  manifest.Selector
 	tests []blockTest
 
+	inOrder *orderedReader // set by KeepOrder
+
 	reuse, late bool              // see ReuseMemory and FillLate
 	windows     []encoding.Window // by column
 	windowed    bool              // the current batch has the vectors of the windows
@@ -246,13 +249,16 @@ func (s *Scanner) closeGaps() bool {
 // end. The vectors are immutable and the batch may be kept, unless ReuseMemory was
 // called. Sel is set only where some rows are too new or deleted.
 func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
+	if s.inOrder != nil {
+		return s.inOrder.next(ctx)
+	}
 	for {
 		if err := ctx.Err(); err != nil {
 			return nil, context.Cause(ctx)
 		}
 		if s.unit == nil {
 			if s.unit = s.queue.take(); s.unit == nil {
-				s.windows, s.vectors, s.dense, s.windowed, s.gapless = nil, nil, nil, false, false
+				s.dropBuffers()
 				return nil, nil
 			}
 			s.scan = s.unit.scan
@@ -281,6 +287,10 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 			return batch, nil
 		}
 	}
+}
+
+func (s *Scanner) dropBuffers() {
+	s.windows, s.vectors, s.dense, s.windowed, s.gapless = nil, nil, nil, false, false
 }
 
 // batch returns the rows [from, to) of a unit, nil when none is visible.

@@ -45,6 +45,12 @@ func (s hintedScan) ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byt
 	}
 }
 
+// KeepOrder implements operator.OrderedScan. A morsel is one block.
+func (s hintedScan) KeepOrder(morsels operator.Morsels) bool {
+	s.scanner.KeepOrder(morsels.Begin)
+	return true
+}
+
 // Progress implements operator.Progressor.
 func (s hintedScan) Progress() float64 {
 	done, blocks := s.scanner.Progress()

@@ -1,0 +1,63 @@
+package exec
+
+import (
+	"skein/internal/exec/operator"
+	"skein/planner"
+)
+
+// branch is adjacent parts of a stream whose order matters. Its rows come before those of the next branch.
+type branch struct {
+	parts int
+	// scans has the scan below each part. It is nil if the rows of the parts may mix.
+	scans []operator.OrderedScan
+}
+
+// keepScanOrder marks a stream whose parts are those of one scan.
+func (s *stream) keepScanOrder() {
+	var scans []operator.OrderedScan
+	for _, part := range s.parts {
+		if scan, ok := part.(operator.OrderedScan); ok {
+			scans = append(scans, scan)
+		}
+	}
+	s.order = []branch{{len(s.parts), scans}}
+}
+
+// branches returns what the stream adds to a union that keeps its order.
+func (s *stream) branches() []branch {
+	if s.order == nil {
+		return []branch{{parts: len(s.parts)}}
+	}
+	return s.order
+}
+
+// orderAfter returns the order that a join keeps of its probe side, or nil.
+func (s *stream) orderAfter(op *planner.HashJoin) []branch {
+	if op.Kind != planner.InnerJoin && op.Kind != planner.CrossJoin && op.Build == planner.BuildLeft {
+		return nil // The join returns build rows.
+	}
+	if len(s.order) > 1 && (op.Kind == planner.SemiJoin || op.Kind == planner.AntiJoin) && len(op.On) > 0 {
+		return nil // After a spill, one branch could wait for another.
+	}
+	return s.order
+}
+
+// unite makes the top stream one part, in its order if it has one. With batched, a few rows may wait for more.
+func (b *builder) unite(batched bool) operator.Operator {
+	s := b.top()
+	if s.order == nil || len(s.parts) == 1 {
+		s.parts, s.order = []operator.Operator{operator.MeteredUnion(b.profile, s.parts)}, nil
+		return s.parts[0]
+	}
+	merged, rest := make([]operator.Operator, len(s.order)), s.parts
+	for i, br := range s.order {
+		if br.scans == nil {
+			merged[i] = operator.NewUnion(rest[:br.parts])
+		} else {
+			merged[i] = operator.NewOrderedMerge(rest[:br.parts], br.scans, batched, b.whole.Budget)
+		}
+		rest = rest[br.parts:]
+	}
+	*s = stream{parts: []operator.Operator{operator.MeterWait(b.profile, operator.NewOrderedUnion(merged, b.whole.Budget))}}
+	return s.parts[0]
+}
