@@ -31,7 +31,7 @@ type Copy struct {
 	splitter *catalog.Splitter
 	next     []uint64
 	since    uint64
-	// A keyless split assigns rows round-robin, run rows at a time, and counts deleted rows separately. A split at a
+	// A keyless split gives run live rows to each target in order, and deals deleted rows round-robin. A split at a
 	// position assigns firstRun rows to the first target, and run rows to the second.
 	run, assigned, assignedDeleted uint64
 	firstRun                       uint64
@@ -328,7 +328,12 @@ func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columna
 				assigned = &c.assignedDeleted
 			}
 			if route != copyNone {
-				if at := *assigned % (c.firstRun + c.run*uint64(len(c.targets)-1)); at >= c.firstRun {
+				all := c.firstRun + c.run*uint64(len(c.targets)-1)
+				at := *assigned % all
+				if died[row] == rowAlive { // Rows that were appended during the split stay last.
+					at = min(*assigned, all-1)
+				}
+				if at >= c.firstRun {
 					done.route[row] = uint8(1 + (at-c.firstRun)/c.run)
 				}
 				*assigned++

@@ -151,9 +151,10 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 		}
 		return err
 	}
+	anyPair := t.Keyless() && len(snapshot.InUse()) > 1 // One node keeps the order of the rows.
 	for i := range t.Tablets[:len(t.Tablets)-1] {
 		next := i + 1
-		for t.Keyless() && r.loads[t.Tablets[i].ID] != nil && r.loads[t.Tablets[next].ID] == nil && next+1 < len(t.Tablets) {
+		for anyPair && r.loads[t.Tablets[i].ID] != nil && r.loads[t.Tablets[next].ID] == nil && next+1 < len(t.Tablets) {
 			next++ // Any two tablets of a keyless table can be merged.
 		}
 		if lower, upper := &t.Tablets[i], &t.Tablets[next]; r.small(snapshot, lower, upper, large) && mayMerge(i, next) {

@@ -77,6 +77,12 @@ func moveSince(earlier, later *metastore.MetaSnapshot, tablets []catalog.TabletI
 
 func (e *Executor) beginSplitOrMerge(ctx context.Context, state stmtstate.State, c *sql.Call, snap *cluster.Snapshot, tablets []catalog.TabletID) (reply metastore.TableReply, err error) {
 	if c.Procedure == sql.MergeTablets {
+		if table := snap.Meta.TableOf(tablets[0]); table != nil && table.Keyless() { // The rows of the first source come first.
+			place := func(id catalog.TabletID) int {
+				return slices.IndexFunc(table.Tablets, func(t catalog.Tablet) bool { return t.ID == id })
+			}
+			tablets = slices.SortedFunc(slices.Values(tablets), func(a, b catalog.TabletID) int { return place(a) - place(b) })
+		}
 		request := metastore.ReshapeTablets{Kind: metastore.JobMerge, Tablets: tablets, AtUnixMS: time.Now().UnixMilli()}
 		err = e.cluster.Meta(ctx, request, &reply)
 		return reply, err

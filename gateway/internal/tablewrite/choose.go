@@ -45,6 +45,9 @@ func (l *layout) chooseTablet(policy metastore.SpreadPolicy, stay bool, named *I
 	if len(l.parts) == 1 {
 		return 0
 	}
+	if l.snap.KeepsOrder() {
+		return l.lastTablet(stay, named)
+	}
 	fenced := l.snap.FencedVersion(l.table)
 	if named != nil {
 		if anchor, ok := named.anchor(l.snap.Meta, l.table, fenced); ok {

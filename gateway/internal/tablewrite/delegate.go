@@ -54,7 +54,8 @@ func (w *Writer) Spread(ctx context.Context, e Expected) error {
 	switch size := e.size(policy); {
 	case !automatic:
 	case w.table.Keyless():
-		if want := policy.KeylessTablets(w.tableSize().Plus(size)); want > len(w.parts) && w.mayAddTablets() {
+		w.run.end = w.table.Tablets[len(w.parts)-1].ID
+		if want := w.wantedTablets(policy, size); want > len(w.parts) && w.mayAddTablets() {
 			err = w.addTablets(ctx, want)
 		}
 	case w.awaitsSpread(w.isSubtransaction()) && policy.Weight(size) >= 1:
@@ -78,7 +79,11 @@ func (w *Writer) Target(e Expected) *planner.WriteTarget {
 	if w.awaitsSpread(w.isSubtransaction()) && policy.Weight(size) < 1 { // the estimate may be too low
 		to.MaxRows, to.MaxBytes = policy.Restart().Rows, policy.Restart().Bytes*assumedCompression
 	}
-	if w.table.Keyless() && len(w.parts) > 1 {
+	switch {
+	case !w.table.Keyless() || len(w.parts) == 1:
+	case w.snap.KeepsOrder():
+		w.appendTarget(to, w.run.end, size.Rows)
+	default:
 		to.Tablets = w.smallestTablets(policy, size, max(uint64(policy.Workers), size.Rows/uint64(to.RunRows)+1))
 	}
 	return to

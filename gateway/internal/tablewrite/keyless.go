@@ -3,6 +3,7 @@ package tablewrite
 import (
 	"context"
 
+	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
 	"skein/internal/metastore"
@@ -20,9 +21,10 @@ const (
 // keylessRun is a run of consecutive rows that go to one tablet of a keyless table.
 type keylessRun struct {
 	part  *writePart
-	rows  int   // left in the run
-	bytes int64 // left in the run
-	asked int   // the most tablets that this write has asked for
+	rows  int              // left in the run
+	bytes int64            // left in the run
+	asked int              // the most tablets that this write has asked for
+	end   catalog.TabletID // the last tablet before Spread
 }
 
 // sendKeyless streams a batch, cutting it where runs end.
@@ -56,7 +58,7 @@ func (w *Writer) startRun(ctx context.Context, small bool) {
 	current := w.follow(w.cluster.Current())
 	policy, automatic := w.snap.Meta.SpreadPolicy(w.table)
 	if current && automatic {
-		if want := policy.KeylessTablets(w.tableSize()); want > max(len(w.parts), w.run.asked) && w.mayAddTablets() {
+		if want := w.wantedTablets(policy, metastore.Size{}); want > max(len(w.parts), w.run.asked) && w.mayAddTablets() {
 			w.run.asked = want
 			if err := w.addTablets(ctx, want); err != nil && ctx.Err() == nil {
 				w.cfg.Logger.Warn("new tablets are not ready, the write continues without them", "table", w.table.QualifiedName(), "err", err)

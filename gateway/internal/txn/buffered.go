@@ -49,8 +49,12 @@ func (s *WriteSet) encodeOrStage(ctx context.Context, table *catalog.Table) (map
 	if err != nil {
 		return nil, err
 	}
-	ordinals := make([]int32, rows.Len) // Every scan of a keyless table reads its first tablet.
-	if len(table.Tablets) > 1 && !table.Keyless() {
+	ordinals := make([]int32, rows.Len)
+	if table.Keyless() { // Every scan reads the last tablet, and an ordered scan reads it last.
+		for row := range ordinals {
+			ordinals[row] = int32(len(table.Tablets) - 1)
+		}
+	} else if len(table.Tablets) > 1 {
 		router, err := catalog.NewRouter(table)
 		if err == nil {
 			ordinals, err = router.Route(rows.Cols, rows.Len, ordinals[:0])

@@ -35,6 +35,9 @@ func (s *WriteSet) compact(ctx context.Context, writes *tableWrites, least int) 
 	alone := s.readers.alone() // A running query may still have to open the old subtransactions.
 	var due []catalog.TabletID
 	for id, tablet := range writes.tablets {
+		if writes.table.Keyless() {
+			tablet.keepLastSmall()
+		}
 		if alone && len(tablet.small) >= least {
 			due = append(due, id)
 		}
@@ -53,6 +56,15 @@ func (s *WriteSet) compact(ctx context.Context, writes *tableWrites, least int) 
 		}
 		due, n = due[len(ids):], max(min(int(float64(len(ids))/max(fill, 0.25)), compactedTablets), 1)
 	}
+}
+
+// keepLastSmall exempts the small subtransactions before a large one from compaction, which would move their rows behind it.
+func (t *tabletWrites) keepLastSmall() {
+	n := 0
+	for n < len(t.small) && t.small[len(t.small)-1-n] == t.staged[len(t.staged)-1-n] {
+		n++
+	}
+	t.small = t.small[len(t.small)-n:]
 }
 
 // compactTablets compacts some tablets, and returns the size of the moved rows as a fraction of one small write.

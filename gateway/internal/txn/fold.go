@@ -47,9 +47,16 @@ func (s *WriteSet) fold(ctx context.Context) {
 // itself, so the fold consumes that layer, and copies the others.
 func (s *WriteSet) foldRun(ctx context.Context, run []*tableWrites) (*tableWrites, error) {
 	covered, last := run[:len(run)-1], run[len(run)-1]
+	for _, layer := range covered { // This may stage earlier layers too, so it precedes the copies.
+		if layer.bytes > coveredBytes {
+			if err := s.flush(ctx, layer); err != nil {
+				return nil, err
+			}
+		}
+	}
 	folded := newLayer(run[0].table, last.level)
 	for _, layer := range covered {
-		if err := s.copyLayer(ctx, folded, layer); err != nil {
+		if err := s.copyLayer(folded, layer); err != nil {
 			s.drop(folded)
 			return nil, err
 		}
@@ -65,12 +72,7 @@ func (s *WriteSet) foldRun(ctx context.Context, run []*tableWrites) (*tableWrite
 }
 
 // copyLayer adds the writes of one layer to another. The two then share its subtransactions.
-func (s *WriteSet) copyLayer(ctx context.Context, to, from *tableWrites) error {
-	if from.bytes > coveredBytes {
-		if err := s.flush(ctx, from); err != nil {
-			return err
-		}
-	}
+func (s *WriteSet) copyLayer(to, from *tableWrites) error {
 	copied := *from
 	copied.keys = maps.Clone(from.keys)
 	if err := s.buffer(to, &copied); err != nil {

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -119,6 +120,12 @@ func (s *WriteSet) flush(ctx context.Context, all ...*tableWrites) error {
 	for _, writes := range all {
 		if writes.rows == 0 {
 			continue
+		}
+		stack := s.layers[writes.table.ID]
+		if at := slices.Index(stack, writes); at > 0 && writes.table.Keyless() { // Its rows must not overtake earlier ones.
+			if err := s.flush(ctx, stack[:at]...); err != nil {
+				return err
+			}
 		}
 		table, err := s.store.latest(writes.table)
 		if err != nil {

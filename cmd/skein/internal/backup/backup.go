@@ -191,7 +191,7 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 		}
 		r := &rows{ID: t.ID, Schema: t.Schema, Name: t.Name, Materialized: t.View != nil}
 		err := b.retry(ctx, "reading table "+t.QualifiedName()+" again", sameSnapshotMayDo, func() (err error) {
-			r.Files, err = b.copyTable(ctx, c, t)
+			r.Files, err = b.copyTable(ctx, c, t, keepsOrder(m.Catalog, t))
 			return err
 		})
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {

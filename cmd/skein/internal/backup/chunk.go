@@ -80,8 +80,11 @@ func listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks
 }
 
 // copyTable returns the files of a table, and writes those of which the location has no intact copy.
-func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Table) ([]file, error) {
+func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Table, inOrder bool) ([]file, error) {
 	chunks, err := listChunks(ctx, c, t)
+	if err == nil && inOrder {
+		err = sortChunks(ctx, c, t, chunks)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -22,18 +22,22 @@ func (r *restore) loadRows(ctx context.Context) error {
 		file
 		into *catalog.Table
 	}
-	var loads []load
+	var jobs [][]load // Each loads its files one after the other.
 	total := int64(0)
 	for _, t := range r.rows() {
-		for _, f := range t.Files {
-			loads, total = append(loads, load{f, r.placed[t.ID]}), total+f.Bytes
+		into := r.placed[t.ID]
+		for i, f := range t.Files {
+			if i == 0 || !keepsOrder(r.source, into) || !keepsOrder(r.target, into) {
+				jobs = append(jobs, nil)
+			}
+			jobs[len(jobs)-1], total = append(jobs[len(jobs)-1], load{f, into}), total+f.Bytes
 		}
 	}
 	meter := r.startMeter("restore", total)
 	defer meter.Stop()
 	retry := client.Retry{Elapsed: r.Retry, Notify: func(err error) { meter.Note(fmt.Sprintf("trying again after: %q", err)) }}
 	connect := func() (*client.Client, error) { return r.connect(ctx) }
-	return each(ctx, r.Jobs, loads, func(ctx context.Context, l load) error {
+	loadFile := func(ctx context.Context, l load) error {
 		r.mu.Lock()
 		skipped := r.skipped[l.into.ID] != ""
 		r.mu.Unlock()
@@ -49,6 +53,14 @@ func (r *restore) loadRows(ctx context.Context) error {
 			return r.tolerate(blame(ctx, l.into, fmt.Errorf("loading %s%s into %s: %w", r.from.root, l.Path, described(l.into), err)))
 		}
 		meter.rows.Add(n)
+		return nil
+	}
+	return each(ctx, r.Jobs, jobs, func(ctx context.Context, loads []load) error {
+		for _, l := range loads {
+			if err := loadFile(ctx, l); err != nil {
+				return err
+			}
+		}
 		return nil
 	})
 }
