@@ -155,6 +155,7 @@ func TestReadFiles(t *testing.T) {
 	q.sales()
 	q.archives(put)
 	q.workbooks(put)
+	q.badRows(put)
 
 	q.fails("SELECT * FROM read_csv('nothing.csv')", "58P01", "nothing.csv")
 	q.fails("SELECT * FROM read_csv('../items.csv')", "42501", "file_roots")
@@ -329,6 +330,7 @@ func TestWorkersReadFromS3(t *testing.T) {
 	q.archives(s3.Put)
 	q.workbooks(s3.Put)
 	q.workerNotices(s3.Put)
+	q.badRows(s3.Put)
 	q.foreignFiles(s3.Put)
 
 	s3.Requests()
@@ -391,6 +393,7 @@ func TestWorkersReadLocalFiles(t *testing.T) {
 	q := fileQueries{t, harness.Dial(t, f.Flights[0])}
 	q.awaitReaders("SELECT id FROM read_parquet('sales/year=2020/part.parquet')")
 	q.sales()
+	q.badRows(putIn(t, root))
 
 	f.Workers[1].Stop()
 	f.WorkerArgs[1][len(f.WorkerArgs[1])-1] = t.TempDir()

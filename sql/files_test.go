@@ -27,7 +27,15 @@ func (m memoryCatalog) Files(_ context.Context, r sqlbind.FileRequest) (*planner
 	case "empty":
 		fields = nil
 	}
-	set := &planner.FileSet{Source: fmt.Sprintf("%s format=%s %q %q", r.Function, r.Format, r.Paths, r.Options)}
+	type option struct {
+		name   string
+		values []string
+	}
+	var options []option
+	for _, o := range r.Options {
+		options = append(options, option{o.Name, append(o.Keys, o.Values...)})
+	}
+	set := &planner.FileSet{Source: fmt.Sprintf("%s format=%s %q %q", r.Function, r.Format, r.Paths, options)}
 	set.MayMatch = func([]int, planner.Expr) []bool { return nil }
 	return set, arrow.NewSchema(fields, nil), nil
 }

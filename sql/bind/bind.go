@@ -127,6 +127,10 @@ type Bound struct {
 	failure        error            // the error that each execution must return; see querybind.RowSecurity
 }
 
+// ErrNeedsValue is in the chain of the error of a statement that has a parameter in the path or an option of a file.
+// Bind it again with a HistoryCatalog that has the argument.
+var ErrNeedsValue = querybind.ErrNeedsValue
+
 // Styled names the types whose text form a session has changed.
 type Styled = querybind.Styled
 

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/sql/internal/syntax"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -42,15 +43,21 @@ func (b *binder) copy(stmt *pgquery.CopyStmt) (Statement, error) {
 	if err != nil {
 		return nil, err
 	}
+	path := stmt.Filename
+	if ordinal, ok := parse.CopyParameter(stmt); ok {
+		if path, err = b.Files.CopyPath(ordinal); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case stmt.Filename == "" && stmt.IsFrom:
 		return b.copyIn(stmt, options)
 	case stmt.Filename == "":
 		return b.copyOut(stmt, options)
 	case stmt.IsFrom:
-		return b.copyFrom(stmt, options)
+		return b.copyFrom(stmt, path, options)
 	}
-	return b.copyTo(stmt, options)
+	return b.copyTo(stmt, path, options)
 }
 
 func copyOptions(report *syntax.Reporter, nodes []*pgquery.Node) ([]copyOption, error) {

@@ -39,12 +39,12 @@ func (b *binder) copyTarget(stmt *pgquery.CopyStmt) (*insertion, error) {
 }
 
 // copyFrom binds COPY FROM as an INSERT of the files' rows.
-func (b *binder) copyFrom(stmt *pgquery.CopyStmt, options []copyOption) (Statement, error) {
+func (b *binder) copyFrom(stmt *pgquery.CopyStmt, path string, options []copyOption) (Statement, error) {
 	into, err := b.copyTarget(stmt)
 	if err != nil {
 		return nil, err
 	}
-	request := FileRequest{Function: "copy", Paths: []string{stmt.Filename}, Listed: into.explicit}
+	request := FileRequest{Function: "copy", Paths: []string{path}, Listed: into.explicit}
 	for _, o := range options {
 		request.Options = append(request.Options, FileOption{Name: o.name, Values: o.values})
 	}

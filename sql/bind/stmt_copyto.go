@@ -35,7 +35,7 @@ func (c *CopyTo) substitute(s *substitution) (Statement, error) {
 	return &out, err
 }
 
-func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement, error) {
+func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOption) (Statement, error) {
 	if err := b.Resolver.Require(nil, privilege.Insert, -1); err != nil {
 		return nil, err
 	}
@@ -47,11 +47,11 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	if err != nil {
 		return nil, err
 	}
-	c := &CopyTo{Source: rows.Node, Target: planner.FileWrite{URL: stmt.Filename, Schema: rows.Schema}}
-	format, _ := writer.OptionsFor(strings.TrimSuffix(stmt.Filename, "/"))
-	iceberg := slices.ContainsFunc(options, isIceberg) || strings.HasPrefix(stmt.Filename, "iceberg://")
+	c := &CopyTo{Source: rows.Node, Target: planner.FileWrite{URL: path, Schema: rows.Schema}}
+	format, _ := writer.OptionsFor(strings.TrimSuffix(path, "/"))
+	iceberg := slices.ContainsFunc(options, isIceberg) || strings.HasPrefix(path, "iceberg://")
 	if iceberg {
-		c.Target.URL, format = strings.TrimSuffix(stmt.Filename, "/")+"/", writer.Options{Format: writer.Parquet}
+		c.Target.URL, format = strings.TrimSuffix(path, "/")+"/", writer.Options{Format: writer.Parquet}
 	}
 	for _, o := range options {
 		if isIceberg(o) {
@@ -72,14 +72,14 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	folder := strings.HasSuffix(c.Target.URL, "/")
 	switch {
 	case iceberg && format.Format != writer.Parquet:
-		return nil, sqlstate.New(sqlstate.InvalidParameter, "the Iceberg table %s cannot have the format %s", stmt.Filename, format.Format).WithHint("Omit the option format.")
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "the Iceberg table %s cannot have the format %s", path, format.Format).WithHint("Omit the option format.")
 	case c.Append && c.Overwrite:
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "options append and overwrite contradict each other")
 	case c.Append && !folder:
-		return nil, sqlstate.New(sqlstate.InvalidParameter, "option append adds files to a folder, but %s is a file", stmt.Filename).
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "option append adds files to a folder, but %s is a file", path).
 			WithHint("End the path with a slash.")
 	case format.Format == "" && !folder:
-		return nil, sqlstate.New(sqlstate.InvalidParameter, "the name %s does not indicate a format", stmt.Filename).
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "the name %s does not indicate a format", path).
 			WithHint("End it in .parquet, .csv, .jsonl, .arrow or .xlsx, or add (FORMAT csv). End it with a slash to write a folder.")
 	case format.Format == "":
 		format.Format = writer.Parquet

@@ -3,6 +3,7 @@ package compiler
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,6 +54,9 @@ func isTypeError(err error) bool {
 // NeedsArguments reports whether a text that failed to compile with err may be valid once its arguments are known. For
 // example, "SELECT ? + ?" needs their types, and "AS OF SYSTEM TIME ?" needs a value.
 func (c *Compiler) NeedsArguments(ctx context.Context, tx *txn.Transaction, text string, err error) bool {
+	if errors.Is(err, bind.ErrNeedsValue) {
+		return true
+	}
 	typeError := isTypeError(err)
 	if !typeError && sqlstate.CodeOf(err) != sqlstate.UndefinedColumn {
 		return false

@@ -228,7 +228,7 @@ func (c *Compiler) BindUnderLocks(ctx context.Context, state stmtstate.State, tx
 		return nil, err
 	}
 	return c.variant(in, st.Text, st.variant, func(version uint64) (*Statement, error) {
-		return c.bind(ctx, state, tx, in, st.Text, version, st.declared)
+		return c.bind(ctx, state, tx, in.WithArguments(st.Scope.Arguments), st.Text, version, st.declared)
 	})
 }
 

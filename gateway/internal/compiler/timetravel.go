@@ -25,7 +25,7 @@ import (
 // historicalReads records how a statement has used AS OF SYSTEM TIME.
 type historicalReads struct {
 	now        time.Time // the time that relative times count from; zero if the statement has none
-	parameters []int     // the ordinals of the parameters in its times, or in the target of ON CONFLICT
+	parameters []int     // the ordinals of the parameters whose values the binder has asked for
 	// changes is the table of its last call of changes(), or nil.
 	changes *catalog.Table
 	guarded []guardedRead
@@ -62,7 +62,7 @@ func (c *Compiler) withTimes(ctx context.Context, tx *txn.Transaction, st *State
 			continue
 		}
 		if slices.ContainsFunc(sets, func(set []*planner.Literal) bool { return !reflect.DeepEqual(set[ordinal-1], sets[0][ordinal-1]) }) {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "parameter $%d is in AS OF SYSTEM TIME, changes() or the target of ON CONFLICT, and cannot differ between the parameter sets", ordinal).
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "parameter $%d is in AS OF SYSTEM TIME, changes(), the target of ON CONFLICT, or the path or an option of a file, and cannot differ between the parameter sets", ordinal).
 				WithHint("Execute the statement once for each value.")
 		}
 	}

@@ -32,18 +32,25 @@ var implied = map[string][]string{
 
 // refused has a hint for each option of DuckDB and PostgreSQL that the reader lacks.
 var refused = map[string]string{
-	"on_error": rejectsHint, "ignore_errors": rejectsHint, "log_verbosity": rejectsHint,
-	"force_null": nullsHint, "force_not_null": nullsHint,
+	"on_error": rejectsHint, "log_verbosity": rejectsHint, "store_rejects": rejectsHint, "rejects_table": rejectsHint,
+	"rejects_scan": rejectsHint, "rejects_limit": rejectsHint, "rejects_line_size_limit": rejectsHint,
+	"auto_type_candidates": typesHint, "hive_types_autocast": typesHint, "binary_as_string": typesHint, "schema": typesHint,
+	"convert_strings_to_integers": typesHint, "maximum_depth": typesHint, "map_inference_threshold": typesHint, "field_appearance_threshold": typesHint,
+	"buffer_size": omitHint, "files_to_sniff": omitHint, "maximum_sample_files": omitHint, "freeze": omitHint,
+	"strict_mode":        "null_padding => true accepts short and long rows, quote => 'none' accepts stray quotes, and ignore_errors => true skips bad rows.",
+	"allow_quoted_nulls": "A quoted field of a text column is a value. Use nullif(name, '') to make it NULL.",
+	"file_row_number":    "Select row_number() OVER () - 1.",
+	"records":            "Leave the option out. Each record must be an object, whose keys are the columns.",
+	"force_null":         nullsHint, "force_not_null": nullsHint,
 	"default":          "Leave the column out of the file.",
-	"freeze":           "Leave the option out.",
 	"union_by_name":    "The columns of several files are always matched by name.",
 	"empty_as_varchar": "A column without values is always text.",
-	"auto_detect":      "Whatever no option states is detected.",
-	"sample_size":      "Types are always inferred from all rows.",
 }
 
 const (
-	rejectsHint = "Use `skein load --rejects FILE` to keep bad rows aside."
+	rejectsHint = "The option ignore_errors skips bad rows and counts them. `skein load --rejects FILE` keeps them aside."
+	typesHint   = "State the types, as in types = {'zip': 'VARCHAR'}."
+	omitHint    = "Leave the option out."
 	nullsHint   = "Use INSERT ... SELECT over read_csv, with nullif or coalesce."
 )
 
@@ -53,7 +60,9 @@ var repeatable = []string{"null", "true", "false", "types", "member"}
 // options are the reader's options for a request.
 type options struct {
 	reader.Options
-	given map[string][]string // by the reader's name
+	given      map[string][]string // by the reader's name
+	duckDB     bool                // the statement follows DuckDB
+	undetected bool                // auto_detect is off
 }
 
 // value returns the value of an option that has one, or "".
@@ -61,6 +70,8 @@ func (o *options) value(name string) string { return strings.Join(o.given[name],
 
 func optionsOf(r bind.FileRequest) (*options, error) {
 	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns)}, given: map[string][]string{}}
+	o.PreserveNames, o.LeadingNames = r.PreserveNames, r.Columns == nil && !r.AsLastRelease
+	o.duckDB, o.KeepEmpty = r.DuckDB, r.DuckDB
 	if r.Columns != nil {
 		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL
 	} else {
@@ -75,9 +86,16 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 		if option.Name == "ignore_errors" && o.Format == reader.XLSX {
 			option.Name = "errors_as_null"
 		}
-		if err := o.add(cmp.Or(aliases[option.Name], option.Name), option.Values); err != nil {
+		if !r.AsLastRelease {
+			option.Name = cmp.Or(extendedAliases[option.Name], option.Name)
+		}
+		option.Name = cmp.Or(aliases[option.Name], option.Name)
+		if err := o.add(option, !r.AsLastRelease); err != nil {
 			return nil, err
 		}
+	}
+	if err := o.finishExtended(); err != nil {
+		return nil, err
 	}
 	if r.Columns != nil && strings.EqualFold(o.value("format"), "csv") && o.given["delimiter"] == nil {
 		if err := o.Set("delimiter", ","); err != nil {
@@ -91,17 +109,22 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	return o, nil
 }
 
-func (o *options) add(name string, values []string) error {
+func (o *options) add(option bind.FileOption, extended bool) error {
+	name, values := option.Name, option.Values
 	if _, twice := o.given[name]; twice && !slices.Contains(repeatable, name) {
 		return sqlstate.New(sqlstate.SyntaxError, "option %s is given twice", name)
 	}
-	if name == "names" && len(values) > 1 {
+	if o.given[name] = values; extended {
+		if known, err := o.extend(option); known {
+			return err
+		}
+	}
+	if name == "names" && (len(values) > 1 || option.List && o.PreserveNames) {
 		values = []string{nameList(values)}
 	}
 	if len(values) != 1 && !slices.Contains(repeatable, name) && refused[name] == "" {
 		return sqlstate.New(sqlstate.InvalidParameter, "option %s takes one value", name)
 	}
-	o.given[name] = values
 	switch value := strings.ToLower(o.value(name)); {
 	case slices.Contains(implied[name], value):
 		return nil
@@ -111,6 +134,8 @@ func (o *options) add(name string, values []string) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "PostgreSQL's format %s is not supported", value).WithHint("Export the rows with FORMAT csv.")
 	case name == "header" && value == headerMatch && o.Table != nil:
 		values = []string{"true"}
+	case !slices.Contains(readerOptions(), name):
+		return sqlstate.New(sqlstate.InvalidParameter, "unknown option %q", name).WithHint("The options are %s, %s.", extendedNames, strings.Join(readerOptions(), ", "))
 	}
 	for _, v := range values {
 		if err := o.Set(name, v); err != nil {
@@ -118,6 +143,13 @@ func (o *options) add(name string, values []string) error {
 		}
 	}
 	return nil
+}
+
+func readerOptions() (names []string) {
+	for _, option := range reader.AllOptions() {
+		names = append(names, option.Name)
+	}
+	return names
 }
 
 // nameList formats names as the value of the option "names".

@@ -76,6 +76,10 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 	if err != nil {
 		return nil, nil, err
 	}
+	if options.changesLayouts() && !r.Compatibility().Open(compat.LenientFiles) {
+		return nil, nil, sqlstate.New(sqlstate.ObjectNotInState, "ignore_errors, null_padding and formats of strptime are not available while the cluster's upgrade is not finalized").
+			WithHint("Run skein admin upgrade finalize.")
+	}
 	var entries []store.Entry
 	named := len(request.Paths) == 1
 	seen := r.storeOf(ctx)
@@ -107,6 +111,9 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 	for i, f := range files {
 		entries[i] = byName[reader.Container(f).Name()]
 	}
+	if request.DuckDB && options.given["filename"] != nil {
+		options.ShowPath = asWritten(seen, request.Paths)
+	}
 	var data *reader.Dataset
 	if request.Columns == nil {
 		data, err = reader.Inspect(ctx, files, options.Options)
@@ -125,6 +132,11 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 		}
 	}
 	data.Notices = append(skipped, data.Notices...)
+	if options.IgnoreErrors {
+		if err := reader.SkipBadRows(ctx, files, data); err != nil {
+			return nil, nil, err
+		}
+	}
 	set, bytes, err := newFileSet(describe(request), entries, data)
 	if err != nil {
 		return nil, nil, err
@@ -155,7 +167,10 @@ func (r *Resolver) storeOf(ctx context.Context) *store.Store {
 // cacheKey hashes everything that an inspection depends on.
 func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q %q %q %t %t %q\n", r.Function, r.Paths, r.Format, r.Options, r.Listed, r.PostgreSQL, r.Zone)
+	fmt.Fprintf(h, "%q %q %q %t %q\n", r.Function, r.Paths, r.Format, []bool{r.Listed, r.PostgreSQL, r.PreserveNames, r.DuckDB, r.AsLastRelease}, r.Zone)
+	for _, o := range r.Options {
+		fmt.Fprintf(h, "option %q %q %q %t\n", o.Name, o.Keys, o.Values, o.List)
+	}
 	for _, c := range r.Columns {
 		fmt.Fprintf(h, "column %q %q %t %d %t\n", c.Name, catalog.TypeName(c.Type), c.Nullable, c.MaxLength, c.Declared.Plain)
 	}

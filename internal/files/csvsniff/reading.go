@@ -75,6 +75,9 @@ func (s *sniffer) read(d textrows.Dialect) *reading {
 		}
 	}
 	r.share = float64(fitting) / float64(len(r.rows)+r.malformed)
+	if s.Ragged != nil && r.share < 1 {
+		r.relocate(s)
+	}
 	return r
 }
 
@@ -88,7 +91,7 @@ func (r *reading) parse(s *sniffer) {
 		}
 		end := int64(-1) // the line at which the sample stops making sense
 		for _, bad := range b.Bad {
-			if errors.Is(bad.Err, textrows.ErrUnclosed) && !s.whole && len(b.Rows) > 0 && bad.Line > b.Rows[0].Line {
+			if errors.Is(bad.Err, textrows.ErrUnclosed) && !s.whole && s.Ragged == nil && len(b.Rows) > 0 && bad.Line > b.Rows[0].Line {
 				end = bad.Line
 				break
 			}

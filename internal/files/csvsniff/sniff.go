@@ -36,6 +36,7 @@ type Given struct {
 	// First returns the layout of the first file of the set, or nil. It is nil for that file.
 	First       func() *Result
 	Conventions *textcol.Conventions
+	Ragged      *Ragged
 }
 
 // Result is the layout of a file. Its Shape leaves empty rows to the caller.
@@ -203,7 +204,8 @@ func (r *reading) spaced(nulls []string) bool {
 func (s *sniffer) result(r *reading) Result {
 	out := Result{Dialect: r.dialect, Shape: textrows.Shape{Width: r.width, SkipLines: s.skip}, AllQuoted: r.allQuoted && r.needless, Typed: r.typed > 0}
 	// A malformed line above the first row may be the header, so it cannot be passed over.
-	if r.firstBad != nil && (len(r.rows) == 0 || r.firstBad.Line < r.rows[r.start].line && !r.named && !r.provenHeader()) {
+	skipsBad := s.Ragged != nil && s.Header != nil && !*s.Header && len(r.rows) > 0
+	if r.firstBad != nil && !skipsBad && (len(r.rows) == 0 || r.firstBad.Line < r.rows[r.start].line && !r.named && !r.provenHeader()) {
 		out.Broken = r.firstBad
 		return out
 	}
@@ -217,7 +219,7 @@ func (s *sniffer) result(r *reading) Result {
 	}
 	first := r.rows[r.start]
 	switch line := s.dataAbove(r); {
-	case line > 0:
+	case line > 0 && !skipsBad:
 		out.Unclear = sqlstate.New(sqlstate.BadCopyFormat, "line %d looks like data, but is above the table that starts in line %d", line, first.line).
 			WithHint("%s ignores the lines above that table, and %s starts with them. Tables with different columns need separate files.",
 				s.option("skip", strconv.FormatInt(first.line-1, 10)), s.option("skip", strconv.Itoa(s.skip)))
@@ -268,7 +270,7 @@ func (s *sniffer) headerOptions(r *reading) string {
 // addNotices reports the guesses in a reading.
 func (s *sniffer) addNotices(r *reading) {
 	first, d := &r.rows[r.start], r.dialect
-	if r.start > 0 || r.firstBad != nil && r.firstBad.Line < first.line {
+	if r.start > 0 || r.firstBad != nil && r.firstBad.Line < first.line && (r.header || s.Ragged == nil) {
 		s.notice("the table starts in line %d, and the lines above are ignored; %s overrides this", first.line, s.option("skip", ""))
 	}
 	switch {

@@ -241,6 +241,12 @@ func (u *union) decideTypes() (notices []string, err error) {
 		given = nil
 		notices = append(notices, fmt.Sprintf("the table exists, so its types apply, and not %s or %s", u.Syntax.Option("types", ""), u.Syntax.Option("all_text", "")))
 	}
+	if len(u.LeadingTypes) > len(u.columns) {
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "%s has %d types, but the files have %s", u.Syntax.Option("types", ""), len(u.LeadingTypes), counted(int64(len(u.columns)), "column"))
+	}
+	for i, dt := range u.LeadingTypes {
+		u.columns[i].Type = dt
+	}
 	for _, f := range given {
 		at := u.names.findFolded(f.Name)
 		if at < 0 {

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"cmp"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -34,10 +35,14 @@ func (in *inspection) addPathColumns(info *fileInfo) error {
 	if !in.filename {
 		return nil
 	}
-	if slices.ContainsFunc(info.columns, func(c *fileColumn) bool { return strings.EqualFold(c.name, filenameColumn) }) {
-		return sqlstate.New(sqlstate.DuplicateColumn, "the file has a column %q, so %s cannot add one", filenameColumn, in.Syntax.Option("filename", ""))
+	name, path := cmp.Or(in.FilenameColumn, filenameColumn), info.file.Name()
+	if in.ShowPath != nil {
+		path = in.ShowPath(path)
 	}
-	c := &fileColumn{name: filenameColumn, from: Source{Field: -1, Partition: new(strings.ToValidUTF8(info.file.Name(), "\ufffd"))}, profile: new(textcol.Profile), partition: true}
+	if slices.ContainsFunc(info.columns, func(c *fileColumn) bool { return strings.EqualFold(c.name, name) }) {
+		return sqlstate.New(sqlstate.DuplicateColumn, "the file has a column %q, so %s cannot add one", name, in.Syntax.Option("filename", ""))
+	}
+	c := &fileColumn{name: name, from: Source{Field: -1, Partition: new(strings.ToValidUTF8(path, "\ufffd"))}, profile: new(textcol.Profile), partition: true}
 	c.profile.Add([]byte("any text"), textrows.Quoted, -1, new(partitionConventions(info.layout))) // also for a file named 2024
 	info.columns = append(info.columns, c)
 	return nil

@@ -69,7 +69,8 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 	if len(files) == 0 {
 		return nil, sqlstate.New(sqlstate.UndefinedFile, "there is no file to read")
 	}
-	in := &inspection{Options: &o, whole: o.Table == nil && !o.Guess, parallelism: max(1, runtime.GOMAXPROCS(0)/len(files))}
+	o.extend()
+	in := &inspection{Options: &o, whole: o.Table == nil && !o.Guess || o.ragged() || o.Patterns != textcol.Patterns{}, parallelism: max(1, runtime.GOMAXPROCS(0)/len(files))}
 	in.firstName, in.firstCSV = files[0].Name(), sync.OnceValue(func() *csvsniff.Result { return in.sniffFirst(ctx, files[0]) })
 	in.members = map[string]int{}
 	for _, f := range files {
@@ -146,7 +147,7 @@ func (in *inspection) inspect(ctx context.Context, info *fileInfo) (err error) {
 	if err := detectFormat(ctx, info.file, in.Options, l); err != nil {
 		return err
 	}
-	if err := in.refuseWorkbookOptions(l); err != nil {
+	if err := cmp.Or(in.refuseWorkbookOptions(l), in.refuseExtended(l.Format)); err != nil {
 		return err
 	}
 	if l.Format == CSV || l.Format == JSON {
@@ -167,6 +168,9 @@ func (in *inspection) inspect(ctx context.Context, info *fileInfo) (err error) {
 	}
 	if err != nil || len(info.columns) == 0 {
 		return err
+	}
+	if l.Format != CSV && l.Format != XLSX {
+		in.renameStored(info.columns)
 	}
 	return in.addPathColumns(info)
 }
@@ -211,7 +215,7 @@ func survey[T task](ctx context.Context, in *inspection, info *fileInfo, newTask
 	var firstBad error
 	for {
 		t, block, err := blocks.next()
-		if block == nil && err == nil && l.Format == JSON && part.Rows == 0 {
+		if block == nil && err == nil && l.Format == JSON && part.Rows == 0 && !in.IgnoreErrors {
 			return firstBad // no valid record defines the columns
 		}
 		if block == nil {

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/internal/files/csvsniff"
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
@@ -64,6 +66,13 @@ func (in *inspection) sniff(ctx context.Context, info *fileInfo) (csvsniff.Resul
 		names := newMatcher(in.Table)
 		given.IsColumn = func(name string) bool { return names.find(name) >= 0 }
 		given.Columns = func(width int) []textcol.Family { return in.families(info, width) }
+	}
+	if in.Columns != nil {
+		names := newMatcher(arrow.NewSchema(in.Columns, nil))
+		given.IsColumn = func(name string) bool { return names.find(name) >= 0 }
+	}
+	if in.ragged() {
+		given.Ragged = &csvsniff.Ragged{Pad: in.NullPadding, Width: len(in.Columns)}
 	}
 	if in.PostgreSQL && in.skipSpace == nil && in.Format == CSV {
 		given.SkipSpace = new(false)
@@ -141,12 +150,15 @@ func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
 	if err != nil {
 		return err
 	}
-	if found.ShortHeader && !in.SkipBad {
+	if found.ShortHeader && !in.SkipBad && !in.NullPadding {
 		return sqlstate.New(sqlstate.BadCopyFormat, "line %d has %d fields, but the rows below have %d", found.Shape.SkipLines+1, found.Shape.Width, found.Shape.Width+1).
 			WithHint("If the rows start with row names, give %s. If that line is a title, give %s.", in.Syntax.Option("index", "true"), in.Syntax.Option("skip", strconv.Itoa(found.Shape.SkipLines+1)))
 	}
 	if found.Empty && in.Table != nil && !orElse(in.header, true) {
 		found.Empty, found.Shape.Width = false, len(in.positions(info, in.Table.NumFields()))
+	}
+	if found.Empty && in.Columns != nil {
+		found.Empty, found.Shape.Width = false, len(in.Columns)
 	}
 	if l.continues = found.Inherited != nil; l.continues {
 		found.Header = found.Inherited
@@ -158,6 +170,11 @@ func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
 	l.Conventions.QuotedEmpty = found.AllQuoted && found.Typed && l.Conventions.Nulls == nil
 	if l.Conventions.QuotedEmpty {
 		info.notice(`every field has quotes, so "" is read as NULL; %s keeps it as empty text`, in.Syntax.Option("null", textcol.Empty))
+	}
+	if in.ragged() {
+		if err := in.widenRagged(ctx, info, &found); err != nil {
+			return err
+		}
 	}
 	if l.Shape.Width > sql.MaxColumns+1 {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "line %d has %d fields, but a table can have only %d columns", l.Shape.SkipLines+1, l.Shape.Width, sql.MaxColumns)
@@ -190,15 +207,25 @@ func (in *inspection) surveyCSV(ctx context.Context, info *fileInfo) ([]textcol.
 	l := info.layout
 	// Skein writes a row of NULLs as an empty row, so such rows load into an existing table.
 	// A spreadsheet has them as padding, which a new table does not get.
-	l.Shape.SkipEmpty = orElse(in.skipEmpty, in.Table == nil && l.Shape.Width > 1)
+	l.Shape.SkipEmpty = orElse(in.skipEmpty, in.Table == nil && l.Shape.Width > 1 && !in.KeepEmpty)
 	profiles := make([]textcol.Profile, l.Shape.Width)
 	newSurvey := func() (*csvSurvey, error) {
 		return &csvSurvey{&l.Conventions, make([]textcol.Profile, len(profiles))}, nil
+	}
+	var ragged *raggedSurvey
+	if in.ragged() {
+		ragged = &raggedSurvey{layout: l, sample: make([]textcol.Profile, len(profiles))}
+		if in.IgnoreErrors {
+			ragged.wanted = in.sampleRows()
+		}
 	}
 	var lastValue int64
 	err := survey(ctx, in, info, newSurvey, func(s *csvSurvey, b *textrows.Block) error {
 		for i := range profiles {
 			profiles[i].Merge(&s.profiles[i], "")
+		}
+		if ragged != nil {
+			ragged.add(b, s.profiles)
 		}
 		for _, row := range slices.Backward(b.Rows) {
 			if len(b.Raw(row)) > 0 {
@@ -212,9 +239,12 @@ func (in *inspection) surveyCSV(ctx context.Context, info *fileInfo) ([]textcol.
 		}
 		return nil
 	})
-	if in.skipEmpty == nil && in.Table == nil && l.Shape.Width == 1 {
+	if in.skipEmpty == nil && in.Table == nil && l.Shape.Width == 1 && !in.KeepEmpty {
 		// In a single column, an empty line between values is a missing value.
 		l.Shape.SkipEmpty, l.Shape.EmptyAfter = true, lastValue
+	}
+	if ragged != nil {
+		ragged.finish(info, profiles)
 	}
 	return profiles, err
 }
@@ -226,8 +256,13 @@ var pandasUnnamed = regexp.MustCompile(`^unnamed: \d+$`)
 func (in *inspection) nameColumns(info *fileInfo, header []string, profiles []textcol.Profile) error {
 	l, option := info.layout, in.Syntax.Option
 	names := slices.Clone(header)
+	written, listed := in.writtenNames(header, len(profiles)), 0
+	if written != nil {
+		names = written
+	}
 	if in.names != nil || header == nil && in.Table != nil {
 		names = in.positions(info, len(profiles))
+		listed = len(names)
 	}
 	// A delimiter at the end of each row makes a last field without a name or a value.
 	width := len(profiles)
@@ -235,21 +270,30 @@ func (in *inspection) nameColumns(info *fileInfo, header []string, profiles []te
 		width--
 		l.Blank = append(l.Blank, width)
 	}
-	if header == nil && names != nil || in.names != nil {
-		if len(names) != width {
-			return sqlstate.New(sqlstate.BadCopyFormat, "the rows have %d fields, but there are %d columns to load", width, len(names)).
-				WithHint("%s lists the columns of the file.", option("names", ""))
+	if listed > 0 && listed < width && in.LeadingNames {
+		all := make([]string, width)
+		copy(all, header)
+		copy(all, written)
+		copy(all, names)
+		names = all
+	}
+	if listed > 0 && len(names) != width {
+		list := "names"
+		if in.Columns != nil {
+			list = "columns"
 		}
+		return sqlstate.New(sqlstate.BadCopyFormat, "the rows have %d fields, but there are %d columns to load", width, len(names)).
+			WithHint("%s lists the columns of the file.", option(list, ""))
 	}
 	for i := range width {
 		c := &fileColumn{from: Source{Field: i}, profile: &profiles[i]}
 		if i < len(names) {
 			c.name = names[i]
 		}
-		if header != nil && in.names == nil && in.Table == nil {
+		if i >= listed && written == nil && in.Table == nil {
 			c.name = strings.ToLower(c.name)
 		}
-		unnamed := c.name == "" || pandasUnnamed.MatchString(strings.ToLower(c.name)) && (in.Table == nil || newMatcher(in.Table).find(c.name) < 0)
+		unnamed := c.name == "" || written == nil && in.Columns == nil && pandasUnnamed.MatchString(strings.ToLower(c.name)) && (in.Table == nil || newMatcher(in.Table).find(c.name) < 0)
 		switch {
 		case i == 0 && unnamed && header != nil && width > 1:
 			if !orElse(in.index, true) {

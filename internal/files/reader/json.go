@@ -231,6 +231,8 @@ func (in *inspection) inspectJSON(ctx context.Context, info *fileInfo) error {
 	if nonFinite > 0 {
 		info.notice("line %d has NaN or Infinity, which JSON lacks; it is read as that number, or as that word in text and in JSON", nonFinite)
 	}
-	info.columns = keys.columns
+	if info.columns = keys.columns; in.Columns != nil {
+		info.columns = keys.selected(in.Columns)
+	}
 	return err
 }

@@ -49,6 +49,7 @@ type Options struct {
 	Alone bool
 	// PostgreSQL says that a PostgreSQL client runs COPY. Detection then changes no text that PostgreSQL would store.
 	PostgreSQL bool
+	Extended
 
 	// The rest is set by Set. A nil pointer or an empty value leaves it to detection.
 	conventions               textcol.Conventions
@@ -143,7 +144,7 @@ var commonOptions = []Option{
 	}},
 	{Name: "types", Help: "types that replace the inferred ones, as in 'zip text, price decimal(9,2)'", want: "a list of names and SQL types, as in 'zip text, price decimal(9,2)'", set: func(o *Options, v string) bool {
 		fields, ok := parseTypes(v)
-		o.types = append(slices.Clip(o.types), fields...)
+		o.AddTypes(fields...)
 		return ok
 	}},
 	flag("all_text", "infer no types: every column is text", func(o *Options, v bool) { o.allText = v }),
@@ -218,9 +219,15 @@ func isMarker(s string) bool {
 	return s != "" && len(s) <= 8 && utf8.ValidString(s) && !strings.ContainsAny(s, "\r\n\x00")
 }
 
+// ParseFlag reads the value of a boolean option.
+func ParseFlag(text string) (on, ok bool) {
+	on, ok = map[string]bool{"true": true, "t": true, "on": true, "yes": true, "1": true, "false": false, "f": false, "off": false, "no": false, "0": false}[strings.ToLower(text)]
+	return on, ok
+}
+
 func flag(name, help string, set func(*Options, bool)) Option {
 	return Option{Name: name, Help: help, Boolean: true, want: boolean, set: func(o *Options, v string) bool {
-		b, ok := map[string]bool{"true": true, "t": true, "on": true, "yes": true, "1": true, "false": false, "f": false, "off": false, "no": false, "0": false}[strings.ToLower(v)]
+		b, ok := ParseFlag(v)
 		set(o, b)
 		return ok
 	}}

@@ -54,6 +54,7 @@ type Layout struct {
 	Encoding string `json:",omitempty"` // "" to detect it
 	Detected string `json:"-"`          // the encoding of what Inspect has read
 	MaxRow   int    `json:",omitempty"`
+	SkipBad  bool   `json:",omitempty"` // see SkipBadRows
 	// These apply to CSV.
 	Dialect   textrows.Dialect `json:",omitzero"`
 	Shape     textrows.Shape   `json:",omitzero"`
@@ -92,6 +93,8 @@ type Source struct {
 	MaxLength int  `json:",omitempty"`
 	// PlainNumeric refuses the values that would be rounded. It needs the gate compat.NumericChecks.
 	PlainNumeric bool `json:",omitempty"`
+	// Checked says that the column has bad values, whose rows are skipped even if the column is not read.
+	Checked bool `json:",omitempty"`
 
 	guessedFrom *textcol.Profile // the values that Inspect has seen, if it has not seen all
 }

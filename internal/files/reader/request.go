@@ -23,6 +23,7 @@ type request struct {
 	file    source.File
 	layout  *Layout
 	outputs []output
+	hidden  int // how many of the last outputs are only checked
 }
 
 type output struct {
@@ -38,6 +39,9 @@ func newRequest(f source.File, schema *arrow.Schema, l *Layout, o ReadOptions) (
 	r := &request{ReadOptions: o, file: f, layout: l}
 	if r.Columns == nil {
 		r.Columns = upTo(len(l.Columns))
+	}
+	if l.SkipBad {
+		r.skipBad()
 	}
 	for _, c := range r.Columns {
 		out := output{Field: schema.Field(c), from: l.Columns[c]}
@@ -147,6 +151,7 @@ func (a *assembly) add(out *output, v *columnar.Vector) {
 // finish removes the bad rows from the batch. It leaves the first failure of each in
 // failures, ordered by row.
 func (a *assembly) finish() {
+	a.batch.Cols = a.batch.Cols[:len(a.batch.Cols)-a.hidden]
 	if len(a.failures) == 0 {
 		return
 	}
@@ -178,7 +183,7 @@ func (r *request) report(line int64, column string, cause error, text []byte) er
 }
 
 // at returns err with its place.
-func (l *Layout) at(f source.File, line int64, column string, err *sqlstate.Error) error {
+func (l *Layout) at(f source.File, line int64, column string, err *sqlstate.Error) *RowError {
 	unit := "line"
 	if l.Format.typed() || l.Format == XLSX {
 		unit = "row"
@@ -204,6 +209,9 @@ func (l *Layout) withHint(cause error) *sqlstate.Error {
 	case errors.Is(err, textrows.ErrWidth) && l.Shape.Width == 1:
 		return err.WithHint("If the first line is a title, give %s. If each line is one value, give a delimiter that none contains, such as %s.",
 			option("skip", "1"), option("delimiter", "tab"))
+	case errors.Is(err, textrows.ErrWidth) && l.Conventions.Syntax != Flags:
+		return err.WithHint("%s fills short rows, and %s skips bad ones. The delimiter is %q. The options delimiter, skip and header override what was detected.",
+			option("null_padding", "true"), option("ignore_errors", "true"), l.Dialect.Delimiter)
 	case errors.Is(err, textrows.ErrWidth):
 		return err.WithHint("The delimiter is %q. %s, %s and %s override what was detected.", l.Dialect.Delimiter, option("delimiter", ""), option("skip", ""), option("header", ""))
 	case errors.Is(err, textrows.ErrUnclosed), errors.Is(err, textrows.ErrAfterQuote):

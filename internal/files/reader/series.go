@@ -54,15 +54,16 @@ func (in *inspection) findMerged(ctx context.Context, infos []*fileInfo) (undeci
 	for _, info := range infos {
 		for _, c := range info.columns {
 			if isField(info, c) {
-				if profiles[c.name] == nil {
-					profiles[c.name], fractions[c.name] = new(textcol.Profile), new(textcol.Fractions)
+				name := strings.ToLower(c.name)
+				if profiles[name] == nil {
+					profiles[name], fractions[name] = new(textcol.Profile), new(textcol.Fractions)
 				}
-				profiles[c.name].Merge(c.profile, "")
+				profiles[name].Merge(c.profile, "")
 			}
 		}
 	}
 	for _, info := range infos {
-		open := slices.DeleteFunc(slices.Clone(info.columns), func(c *fileColumn) bool { return !isField(info, c) || !profiles[c.name].MayMerge() })
+		open := slices.DeleteFunc(slices.Clone(info.columns), func(c *fileColumn) bool { return !isField(info, c) || !profiles[strings.ToLower(c.name)].MayMerge() })
 		if len(open) == 0 {
 			continue
 		}
@@ -73,7 +74,7 @@ func (in *inspection) findMerged(ctx context.Context, infos []*fileInfo) (undeci
 		newTask := func() (*csvSurvey, error) { return &csvSurvey{}, nil }
 		err := survey(ctx, in, again, newTask, func(_ *csvSurvey, b *textrows.Block) error {
 			open = slices.DeleteFunc(open, func(c *fileColumn) bool {
-				return !fractions[c.name].AddColumn(b, c.from.Field, info.layout.Shape.Width, c.profile)
+				return !fractions[strings.ToLower(c.name)].AddColumn(b, c.from.Field, info.layout.Shape.Width, c.profile)
 			})
 			if len(open) == 0 {
 				return errEnough

@@ -73,10 +73,11 @@ type Conventions struct {
 	Decimal     string // "." or ","
 	Thousands   string // a mark, or None
 	DateOrder   Order
-	Zone        string // of timestamps without an offset; "" is UTC
-	JSON        bool   // the values come from JSON, which has its own null
-	Path        bool   // the values come from the names of folders, and are never NULL
-	Sheet       bool   `json:",omitempty"` // the values come from the cells of a workbook
+	Patterns    Patterns `json:"-"` // a Spelling has the one that applies
+	Zone        string   // of timestamps without an offset; "" is UTC
+	JSON        bool     // the values come from JSON, which has its own null
+	Path        bool     // the values come from the names of folders, and are never NULL
+	Sheet       bool     `json:",omitempty"` // the values come from the cells of a workbook
 	Syntax      Syntax
 }
 
@@ -90,6 +91,8 @@ func (c *Conventions) isNull(p []byte, kind textrows.Kind, typed bool) bool {
 		return kind == textrows.Null
 	case c.Sheet:
 		return c.isNullCell(p, kind, typed)
+	case kind == textrows.Null:
+		return true
 	case c.Nulls == nil:
 		return len(p) == 0 && (kind == textrows.Bare || c.QuotedEmpty) || typed && spellsNull(trim(p))
 	case kind == textrows.Bare || typed || c.QuotedNulls && len(p) > 0:

@@ -17,6 +17,7 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/scalar/timefn"
 	"skein/internal/files/textrows"
 	"skein/sqlstate"
 )
@@ -31,6 +32,7 @@ type Fail func(row int, err error) bool
 type Converter struct {
 	public      arrow.DataType
 	spelling    Spelling
+	pattern     *timefn.Layout // of the spelling, or nil
 	conventions *Conventions
 	convert     func(Fail) *columnar.Vector
 
@@ -67,6 +69,12 @@ func NewConverter(name string, dt arrow.DataType, s Spelling, conventions *Conve
 
 func newConverter(name string, dt arrow.DataType, s Spelling, conventions *Conventions) (*Converter, error) {
 	c := &Converter{public: dt, spelling: s, conventions: conventions}
+	if s.Pattern != "" {
+		var err error
+		if c.pattern, err = timefn.NewLayout(s.Pattern); err != nil {
+			return nil, err
+		}
+	}
 	physical := catalog.PhysicalType(dt)
 	c.out.Type = physical
 	switch kind := scalar.KindOf(physical); kind {
@@ -220,6 +228,9 @@ func (c *Converter) parseBool(p []byte) (byte, error) {
 // errAmbiguous marks a value that the cast would accept, but perhaps misread.
 var errAmbiguous = errors.New("is ambiguous as type")
 
+// ErrUndecided is in the chain of the error for a value that has two valid readings, of which an option must choose one.
+var ErrUndecided = fmt.Errorf("%w", errAmbiguous)
+
 // number returns a parser that first applies the column's marks.
 func number[T any](c *Converter, parse func([]byte) (T, error)) func([]byte) (T, error) {
 	if c.conventions.Sheet {
@@ -243,6 +254,9 @@ func marked[T any](c *Converter, parse func([]byte) (T, error)) func([]byte) (T,
 
 // dated returns a parser that first applies the column's order of day and month.
 func dated[T any](c *Converter, parse func([]byte) (T, error)) func([]byte) (T, error) {
+	if c.pattern != nil {
+		return patterned(c, parse)
+	}
 	return func(p []byte) (x T, err error) {
 		if len(p) > 4 && p[4] == '-' && casts.IsDigit(p[0]) && casts.IsDigit(p[1]) && casts.IsDigit(p[2]) {
 			return parse(p)
@@ -286,7 +300,12 @@ func (c *Converter) explain(p []byte, cause error) error {
 	err := sqlstate.New(code, "%s %s %s", value, problem, catalog.TypeName(c.public)).WithDetail("%s", detail)
 	_, numericDate := scanNumericDate(trim(p))
 	k := classifyNumber(trim(p), new(magnitude))
+	if errors.Is(cause, errAmbiguous) && (isDate || c.spelling.Marks.Ambiguous) {
+		err = sqlstate.New(code, "%s %w %s", value, ErrUndecided, catalog.TypeName(c.public))
+	}
 	switch {
+	case c.pattern != nil:
+		return err.WithHint("The column is read with the format %s.", c.pattern.Text)
 	case c.conventions.JSON && !isDate:
 	case c.conventions.Sheet && c.kind == textrows.Bare && k.has(numbers): // a number cell has no marks
 	case isDate && numericDate && !slices.ContainsFunc(trim(p)[:3], func(b byte) bool { return !casts.IsDigit(b) }):

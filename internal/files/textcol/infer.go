@@ -19,6 +19,8 @@ type Spelling struct {
 	// Inferred is set if all values have decided the type. In a JSON column that was not
 	// inferred, a JSON string that holds a valid document stands for that document.
 	Inferred bool
+	// Pattern is the format of strptime that the values have, or "".
+	Pattern string `json:",omitempty"`
 }
 
 // Column is a column whose type and spelling are to be decided.
@@ -130,6 +132,13 @@ func DecideShares(columns []*Column, c *Conventions, origins []Origin) (notices 
 	var nulls, kept []*Column
 	for _, col := range columns {
 		p, inferred := col.Profile, col.Type == nil
+		if pattern := col.takePattern(&c.Patterns); pattern != "" {
+			col.Spelling = Spelling{Pattern: pattern}
+			for _, s := range col.Shares {
+				s.Spelling = col.Spelling
+			}
+			continue
+		}
 		why := ""
 		if inferred {
 			col.Type, why = infer(col, c)

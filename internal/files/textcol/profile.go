@@ -17,6 +17,7 @@ type Profile struct {
 	classes   class
 	magnitude magnitude
 	ruledOut  Order
+	patterns  matches
 	// typed and texts count the values that look like another type, and the rest.
 	typed, texts int64
 	// The first value that is text, that is padded, that needs a decision, that spells NULL.
@@ -54,6 +55,7 @@ func (e example) String() string {
 func (p *Profile) Merge(o *Profile, file string) {
 	p.classes |= o.classes
 	p.ruledOut |= o.ruledOut
+	p.patterns = matches{p.patterns.fit | o.patterns.fit, p.patterns.miss | o.patterns.miss}
 	p.merged = cmp.Or(p.merged, o.merged)
 	p.magnitude.merge(o.magnitude)
 	p.typed, p.texts = p.typed+o.typed, p.texts+o.texts
@@ -103,7 +105,7 @@ func (p *Profile) Covers(o *Profile) bool {
 // column that is plainly text.
 func (p *Profile) AddColumn(b *textrows.Block, column, width int, c *Conventions) {
 	const enoughText = 16
-	fast := c.Nulls == nil && c.True == nil && c.False == nil
+	fast := c.Nulls == nil && c.True == nil && c.False == nil && c.Patterns == Patterns{}
 	cells, data := b.Cells, b.Data
 	for r, i := 0, column; i < len(cells); r, i = r+1, i+width {
 		text := cells[i].Text(data)
@@ -120,7 +122,7 @@ func (p *Profile) AddColumn(b *textrows.Block, column, width int, c *Conventions
 			}
 		}
 		p.Add(text, cells[i].Kind(), b.Rows[r].Line, c)
-		if p.texts > enoughText && (p.texts > p.typed || !p.classes.has(numbers|dates|trueFalse)) {
+		if p.texts > enoughText && p.patterns.all() == 0 && (p.texts > p.typed || !p.classes.has(numbers|dates|trueFalse)) {
 			return
 		}
 	}
@@ -138,6 +140,7 @@ func (p *Profile) Add(text []byte, kind textrows.Kind, line int64, c *Convention
 		}
 		return
 	}
+	p.patterns.add(text, &c.Patterns)
 	p.note(p.classify(trim(text), c), text, line)
 }
 
@@ -178,6 +181,10 @@ func (p *Profile) note(k class, text []byte, line int64) {
 // AddJSON adds a JSON value. Of strings, only dates and non-finite numbers get a type.
 func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) {
 	raw := v.Raw()
+	if c.Patterns != (Patterns{}) && v.Kind() != jsondoc.Null {
+		text, _ := v.Text() // Reading reports a bad escape.
+		p.patterns.add(text, &c.Patterns)
+	}
 	switch v.Kind() {
 	case jsondoc.Number:
 		k := classifyNumber(raw, &p.magnitude)
@@ -246,7 +253,7 @@ func FamilyOf(text []byte, c *Conventions) Family {
 		return Missing
 	case p.classes.has(numbers&^nonFinite | padded):
 		return Number
-	case p.classes.has(date):
+	case p.classes.has(date), p.patterns.fit != 0:
 		return Datetime
 	case p.classes.has(trueFalse):
 		return Boolean

@@ -36,7 +36,7 @@ type Kind uint8
 const (
 	Bare     Kind = iota // an unquoted CSV field, or a JSON number or boolean
 	Quoted               // a quoted CSV field or a JSON string, without quotes and escapes
-	Null                 // a JSON null or a missing key
+	Null                 // a JSON null, or a missing key or field
 	Document             // a JSON array or object
 )
 

@@ -36,6 +36,10 @@ type Shape struct {
 	// SkipEmpty ignores the rows after line EmptyAfter in which no field has a value.
 	SkipEmpty  bool
 	EmptyAfter int64
+	// Ragged expects rows of other widths. Empty fields beyond Width are dropped, and a row that Dialect.HidesRows is
+	// taken to be one malformed line. With Pad, the fields that a row lacks are Null.
+	Ragged bool `json:",omitempty"`
+	Pad    bool `json:",omitempty"`
 }
 
 // CSV is the Scanner of delimited text.
@@ -79,6 +83,9 @@ func (s *CSV) Next(b *Block) (bool, error) {
 	for pos < len(text) && pos < blockBytes && len(b.Rows)+len(b.Bad) < blockRows && len(b.Cells) < blockCells {
 		first, size := len(b.Cells), len(b.Data)
 		e, result := s.scan(b, text, pos)
+		if s.shape.Ragged && result == complete && e.fields != s.shape.Width {
+			result = s.fit(b, text[pos:e.end], first, &e)
+		}
 		if result == complete {
 			s.accept(b, Row{s.line, int32(pos), int32(e.end), int32(first), int32(len(b.Cells) - first)}, e.fields)
 			pos, s.line = e.next, s.line+1+int64(e.breaks)

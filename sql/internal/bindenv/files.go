@@ -42,12 +42,18 @@ type FileRequest struct {
 	Zone       string
 	// AsOf is the time at which a Delta or Iceberg table is read, unless it is zero.
 	AsOf time.Time
+	// PreserveNames keeps the names of columns as the files have them. DuckDB selects that system's defaults.
+	PreserveNames, DuckDB bool
+	// AsLastRelease refuses the options that release 0.4 lacks.
+	AsLastRelease bool
 }
 
 // FileOption is a named argument or an option of COPY. A list has one value per element.
 type FileOption struct {
 	Name   string
 	Values []string
+	Keys   []string // the names of the values, if the argument is a struct
+	List   bool     // the argument is a list
 }
 
 // LakeCatalog is a Catalog that has Delta and Iceberg tables.

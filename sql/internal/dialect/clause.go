@@ -13,7 +13,7 @@ var clauses = []func(*text){
 	summarize, pivotStatement, usingSample,
 	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, filePath, pivot,
 	bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, semiJoin,
-	notNull, chainedCall, copyPartition,
+	notNull, chainedCall, copyPartition, copyPath,
 	asOf, byAll, copyFormat, fileArguments, bareFilter, nullTreatment, qualify, tryCast, listLiteral, subscript, inList,
 }
 

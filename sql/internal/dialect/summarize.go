@@ -30,6 +30,9 @@ func summarize(x *text) {
 			PivotVerbs[before] != "" || before == "summarize"
 		switch next, table := x.at(i+1), x.endOfTable(i+1); {
 		case !isQuery:
+		case next.word == "table" && x.at(i+2).Kind == sqllex.String && i+3 == end:
+			x.replace(t, "SELECT DEFAULT FROM ")
+			x.replace(next, " ")
 		case x.word(table) == "as" && (x.endOfAlias(table) == end || x.are(table, "as", "of", "system", "time")):
 			x.replace(t, "SELECT DEFAULT FROM ")
 		case x.startsQuery(first), PivotVerbs[next.word] != "" && x.endOfPivotSource(i+2) > 0:

@@ -1,7 +1,6 @@
 package querybind
 
 import (
-	"fmt"
 	"path"
 	"reflect"
 	"strconv"
@@ -12,11 +11,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/datum"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
-	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
@@ -65,6 +62,9 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 	if err := b.OnlyFields(call, "funcname", "args"); err != nil {
 		return nil, err
 	}
+	if s := b.Statement(); b.session.AsLastRelease && strings.HasSuffix(strings.ToLower(strings.TrimSpace(s.Text[:s.Offset(call.Location)])), "table") {
+		return nil, b.Unsupported(call.Location, "TABLE before a path")
+	}
 	request := bindenv.FileRequest{Function: name, Format: parse.FileFormat(name)}
 	var at *pgquery.Node
 	for i, arg := range call.Args {
@@ -79,14 +79,15 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 			at = value
 			continue
 		}
-		values, err := b.fileArgument(value, name, i == 0)
+		given, err := b.fileArgument(value, name, i == 0)
 		switch {
 		case err != nil:
 			return nil, err
 		case i == 0:
-			request.Paths = values
+			request.Paths = given.Values
 		default:
-			request.Options = append(request.Options, bindenv.FileOption{Name: strings.ToLower(option), Values: values})
+			given.Name = strings.ToLower(option)
+			request.Options = append(request.Options, given)
 		}
 	}
 	if len(request.Paths) == 0 {
@@ -148,52 +149,6 @@ func namedArgument(n *pgquery.Node) (name string, value *pgquery.Node) {
 	return "", n
 }
 
-// fileArgument evaluates an argument to text, or to one text per element of an array.
-func (b *FileBinder) fileArgument(n *pgquery.Node, function string, isPath bool) ([]string, error) {
-	what, location := "an option of "+function, syntax.Location(n)
-	if isPath {
-		what = "the path of " + function
-	}
-	e, err := b.scalar.Expr(n, &ExprContext{Scope: &Scope{}, Clause: what, noColumns: what})
-	if err != nil {
-		return nil, err
-	}
-	to := arrow.DataType(catalog.Text)
-	if !typecheck.IsUntyped(e) && e.Type().ID() == arrow.LIST {
-		to = arrow.ListOf(catalog.Text)
-	}
-	if e, err = b.types.Convert(e, to); err != nil {
-		return nil, err
-	}
-	if planner.HasParams(e) {
-		return nil, b.Unsupported(location, "a parameter or the current time in %s", what).
-			WithHint("The files decide the columns of the statement. Write a constant.")
-	}
-	l, err := ir.Evaluate(e)
-	if err != nil {
-		return nil, b.WithLocation(err, location)
-	}
-	null := b.ErrorAt(sqlstate.NullValueNotAllowed, location, "%s cannot be NULL", what)
-	switch v := l.Value.(type) {
-	case string:
-		return []string{v}, nil
-	case []byte:
-		list, err := datum.Unpack(to, v, 1)
-		if err != nil {
-			return nil, fmt.Errorf("reading %s: %w", what, err)
-		}
-		values := make([]string, datum.Len(v))
-		for i := range values {
-			if list.Children[0].IsNull(i) {
-				return nil, null
-			}
-			values[i] = string(list.Children[0].BytesAt(i))
-		}
-		return values, nil
-	}
-	return nil, null
-}
-
 // OpenedFiles is the catalog's answer to a FileRequest.
 type OpenedFiles struct {
 	request bindenv.FileRequest
@@ -221,6 +176,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		return nil, err
 	}
 	r.Zone, r.PostgreSQL = b.session.Zone, b.session.PostgreSQL && r.Columns != nil
+	if !isLake(r) {
+		r.PreserveNames, r.DuckDB, r.AsLastRelease = b.PreservesNames(), b.FollowsDuckDB(), b.session.AsLastRelease
+	}
 	opened, err := b.openFiles(files, r)
 	if err != nil {
 		return nil, b.WithLocation(err, location)

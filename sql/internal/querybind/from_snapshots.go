@@ -48,7 +48,7 @@ func (b *FileBinder) snapshots(r *pgquery.RangeFunction, call *pgquery.FuncCall)
 	paths, err := b.fileArgument(call.Args[0], name, true)
 	if err != nil {
 		return nil, err
-	} else if len(paths) != 1 {
+	} else if len(paths.Values) != 1 {
 		return nil, usage
 	}
 	if err := b.names.Require(nil, privilege.Select, call.Location); err != nil {
@@ -58,7 +58,7 @@ func (b *FileBinder) snapshots(r *pgquery.RangeFunction, call *pgquery.FuncCall)
 		return nil, err
 	}
 	format, list, _ := strings.Cut(name, "_")
-	path := paths[0]
+	path := paths.Values[0]
 	if parts := sqllex.SplitName(path); format == "iceberg" && len(parts) == 3 && !strings.Contains(path, "/") {
 		path = catalogPath(parts[0], parts[1], parts[2])
 	}
