@@ -32,7 +32,7 @@ AS_DUCKDB = [
         "cafe_au_x,_1st,_name/1,2,3",
         0,
     ),
-    ("a/1", "filename = 'f', sample_size = 5", "a,f/1,a.csv", 0),
+    ("a/1", "filename = 'p', sample_size = 5", "a,p/1,a.csv", 0),
     (
         "d,n/20240131,20240131/,7",
         "dateformat = '%Y%m%d'",
@@ -49,8 +49,11 @@ AS_DUCKDB = [
     (RAGGED, f"{SKIP}, types = ['INT']", "a,b,c/1,2,3/1,2,3", 4),
     ("a,b/1,2,3/4,5,6/1,2", SKIP, "a,b/1,2", 2),
     ("1,a/two,b/3,c", f"{SKIP}, {XY}", "X,Y/1,a/3,c", 1),
+    ("31,Ann/three,Bo", f"{SKIP}, {XY}", "X,Y/31,Ann", 1),
+    ("1,2,3/4", SKIP, "column0,column1,column2/1,2,3", 1),
 ]
 OWN = [
+    ("1/2,3/4,5", SKIP, "column0,column1/2,3/4,5", 1),
     ("Sales report/a,b/1,2/4/5,6", SKIP, "a,b/1,2/5,6", 1),
     ('a,b/1,"x/2,y/3,"z"/4,w', SKIP, "a,b/2,y/3,z/4,w", 1),
     ('a,b/1,"x/2,y/3,z",0/4,w', SKIP, "a,b/2,y/4,w", 2),

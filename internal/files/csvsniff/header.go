@@ -60,6 +60,21 @@ func (t *table) judge(i int) verdict {
 	return t.judgeText(i)
 }
 
+// hasFamilies reports whether a row has a number or a date where one is declared, and no other value there. A year does
+// not count, because it may name a column.
+func (r *row) hasFamilies(declared []textcol.Family) (found bool) {
+	for field := range min(len(declared), len(r.fields)) {
+		switch own := r.families[field]; {
+		case declared[field] == textcol.Text, own == textcol.Missing:
+		case own != declared[field]:
+			return false
+		case !year.MatchString(r.fields[field]):
+			found = true
+		}
+	}
+	return found
+}
+
 // judgeCounted judges a row such as ,0,1,2, which pandas writes for columns without names.
 func (t *table) judgeCounted(i int) (_ verdict, counted bool) {
 	names, first := t.rows[i].fields, 0

@@ -14,8 +14,9 @@ func (r *reading) relocate(s *sniffer) {
 		r.start = 0
 	}
 	titles, rows := r.rows[:r.start], r.rows[r.start:]
-	own, widest, split := len(rows[0].fields), 0, 0
+	own, widest, split, widths := len(rows[0].fields), 0, 0, map[int]int{}
 	for _, o := range rows {
+		widths[len(o.fields)]++
 		if widest = max(widest, len(o.fields)); len(o.fields) > 1 {
 			split++
 		}
@@ -31,16 +32,14 @@ func (r *reading) relocate(s *sniffer) {
 	case r.rowNames && r.header:
 	case s.Ragged.Pad && own == 1 && split*2 >= len(rows):
 		r.width = widest
-	case s.Ragged.Pad || r.header || usual == 0:
+	case s.Ragged.Pad || r.header || widths[own] > 1 || widths[usual]*2 <= len(rows):
 		r.width = own
-	default:
+	default: // The first row is the bad one.
 		r.width = usual
 	}
 	fitting := 0
-	for _, o := range rows {
-		if len(o.fields) == r.width && (s.Ragged.Width == 0 || s.Ragged.Width == r.width) {
-			fitting++
-		}
+	if s.Ragged.Width == 0 || s.Ragged.Width == r.width {
+		fitting = widths[r.width]
 	}
 	if r.width == 1 {
 		split = fitting

@@ -33,6 +33,8 @@ type Given struct {
 	// Columns returns the families of the columns that take a row of width fields by position,
 	// or nil if the width is wrong. It is nil if the columns are not known.
 	Columns func(width int) []textcol.Family
+	// Declared are the families of the first fields, if bad values may hide them.
+	Declared []textcol.Family
 	// First returns the layout of the first file of the set, or nil. It is nil for that file.
 	First       func() *Result
 	Conventions *textcol.Conventions

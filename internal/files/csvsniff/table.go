@@ -102,7 +102,9 @@ func (r *reading) locate(s *sniffer) {
 	case s.Header != nil || r.named || countFunc(first.fields, s.isColumn)*2 > first.filled:
 		r.verdict = isHeader
 	default:
-		r.verdict = t.judge(r.start)
+		if r.verdict = t.judge(r.start); r.verdict != isHeader && first.hasFamilies(s.Declared) {
+			r.verdict = isData
+		}
 	}
 	if r.header = r.verdict != isData; !r.header {
 		r.named, r.width = false, len(first.fields)

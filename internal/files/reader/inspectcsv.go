@@ -73,6 +73,7 @@ func (in *inspection) sniff(ctx context.Context, info *fileInfo) (csvsniff.Resul
 	}
 	if in.ragged() {
 		given.Ragged = &csvsniff.Ragged{Pad: in.NullPadding, Width: len(in.Columns)}
+		given.Declared = in.declaredFamilies(info)
 	}
 	if in.PostgreSQL && in.skipSpace == nil && in.Format == CSV {
 		given.SkipSpace = new(false)

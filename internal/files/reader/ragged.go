@@ -9,6 +9,20 @@ import (
 	"skein/sql"
 )
 
+// declaredFamilies returns the families of the first fields, as far as the options or the table give their types.
+func (in *inspection) declaredFamilies(info *fileInfo) (families []textcol.Family) {
+	if in.Table != nil {
+		return in.families(info, in.Table.NumFields())
+	}
+	for _, dt := range in.LeadingTypes {
+		families = append(families, textcol.FamilyOfType(dt))
+	}
+	for _, f := range in.Columns {
+		families = append(families, textcol.FamilyOfType(f.Type))
+	}
+	return families
+}
+
 // widenRagged decides the width of a CSV file whose rows may differ in theirs.
 func (in *inspection) widenRagged(ctx context.Context, info *fileInfo, found *csvsniff.Result) error {
 	shape := &info.layout.Shape
