@@ -14,6 +14,7 @@ var (
 		"CREATE DOMAIN vintage AS int CHECK (VALUE > 1900)",
 		`CREATE EXTENSION "uuid-ossp"`,
 		"CREATE TABLE laps (at time(3))",
+		`ALTER TABLE all_new.guarded ALTER name SET (arrow_type = '{"categories": ["b", "a"]}')`,
 		"CREATE TABLE pauses (took interval(3))",
 		"CREATE FUNCTION owners_name() RETURNS text SECURITY DEFINER RETURN current_user",
 		"CREATE TABLE by_tenant (tenant text DEFAULT current_setting('app.tenant'))",

@@ -133,6 +133,9 @@ func queryColumns(report *syntax.Reporter, t *catalog.Table, rows *Query, names 
 	}
 	for i, f := range rows.Schema.Fields() {
 		column := catalog.Column{Name: f.Name, Type: pgtypes.Plain(f.Type), Nullable: true}
+		if rows.output != nil {
+			column.SetCategories(rows.output.Categories(i))
+		}
 		if i < len(names) {
 			column.Name = names[i]
 		}

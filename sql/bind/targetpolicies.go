@@ -126,7 +126,7 @@ func (p targetPolicies) check(subject, note string, tests ...policyTest) (*RowCh
 	}
 	c := &RowCheck{Table: p.table, Rows: &catalog.Table{ID: math.MaxInt64, Schema: "checked", Name: "rows", System: true}}
 	for _, column := range p.table.Columns {
-		c.Rows.Columns = append(c.Rows.Columns, catalog.Column{Name: column.Name, Type: column.Type, Nullable: true, MaxLength: column.MaxLength, Declared: column.Declared})
+		c.Rows.Columns = append(c.Rows.Columns, catalog.Column{Name: column.Name, Type: column.Type, Nullable: true, MaxLength: column.MaxLength, Declared: column.Declared, ArrowType: column.ArrowType})
 	}
 	row, projection := querybind.TableRelation(c.Rows, -1)
 	for _, test := range tests {

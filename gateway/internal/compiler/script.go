@@ -64,9 +64,9 @@ func (c *Compiler) script(ctx context.Context, state stmtstate.State, tx *txn.Tr
 		if err != nil {
 			return nil, s.Refused(last, err)
 		}
-		st.Result, st.Origins = final.Result, final.Origins
+		st.Result, st.Origins, st.Categories = final.Result, final.Origins, final.Categories
 		if final.Snapshot() != 0 { // The earlier statements may change the rows that decide its columns.
-			st.Result, st.Origins, s.SchemaUnknown = unknownResult, nil, true
+			st.Result, st.Origins, st.Categories, s.SchemaUnknown = unknownResult, nil, nil, true
 		}
 	}
 	return st, nil

@@ -33,6 +33,8 @@ type Description struct {
 	Result *arrow.Schema
 	// Origins returns the table column behind each result column. It may be nil.
 	Origins func() []planner.Origin
+	// Categories is that method of a bind.Query. It may be nil.
+	Categories func(column int) (_ catalog.Categories, enum bool)
 	// Target is the table whose rows the statement changes, or nil.
 	Target *catalog.Table
 	// Redacted, if not empty, replaces the statement's text in logs and listings.
@@ -234,6 +236,10 @@ func (st *Statement) clientSchema() (_ *arrow.Schema, ingested bool) {
 	fields := schema.Fields()
 	for i := range fields {
 		fields[i].Metadata = arrowconv.ColumnMetadata(fields[i].Type, from[i])
+		if st.Scope != nil && st.Scope.ArrowTypes && st.Categories != nil {
+			labels, enum := st.Categories(i)
+			fields[i].Metadata = arrowconv.WithCategories(fields[i].Metadata, labels, enum)
+		}
 		if st.Scope != nil && st.Scope.PostgreSQL {
 			fields[i].Metadata = withPostgresKeys(fields[i].Metadata, schema.Field(i), from[i])
 		}

@@ -68,6 +68,9 @@ func (l *Loader) ingestTarget(ctx context.Context, state stmtstate.State, tx *tx
 	if err := define(definition, sent, settings); err != nil {
 		return nil, err
 	}
+	if err := declareCategories(definition, sent, l.cluster.Current().Meta.Compatibility); err != nil {
+		return nil, err
+	}
 	created, err := l.ddl.CreateTable(ctx, state, tx, definition, true)
 	if err != nil {
 		return nil, err

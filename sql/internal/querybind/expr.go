@@ -132,8 +132,10 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		before = b.types.Traits.Of(parts[0].expr)
 	}
 	traits := traitRules{b.types.Traits, parts}
+	categories := traits.categories(&b.types.Orders, n, e)
 	traits.derive(n, e)
 	traits.deriveSeconds(b.Reporter, n, e)
+	b.types.Orders.Set(e, categories)
 	if sets != nil {
 		sets.noteWritten(n, e)
 		sets.noteSpelling(n, e, parts, before, b.types.Traits.Of(e))
@@ -358,8 +360,12 @@ func (b *ExprBinder) variadic(name, shown string, nodes []*pgquery.Node, locatio
 	if err != nil {
 		return nil, err
 	}
+	categories := b.types.Orders.Shared(args...)
 	if args, _, err = b.types.UnifyBranches(shown, args); err != nil {
 		return nil, err
+	}
+	if categories != "" && name != "coalesce" {
+		return b.types.Orders.Choose(args, categories, func(keys []planner.Expr) (planner.Expr, error) { return b.types.Call(name, keys, location) })
 	}
 	return b.types.Call(name, args, location)
 }

@@ -73,12 +73,14 @@ type aggregateCall struct {
 	dt       arrow.DataType
 	operands []planner.Expr // the expressions that decide which query owns the call
 	direct   []planner.Expr // the arguments that must have one value per group
+	keysOf   arrow.DataType // the type of the categorical whose keys fn returns, or nil
 }
 
 // aggregateOrder is an entry of ORDER BY in an aggregate.
 type aggregateOrder struct {
-	expr planner.Expr
-	key  planner.SortKey // without its column
+	expr       planner.Expr
+	key        planner.SortKey // without its column
+	categories catalog.Categories
 }
 
 func (o aggregateOrder) equal(p aggregateOrder) bool {
@@ -102,7 +104,7 @@ func (b *aggregateBinder) aggregate(fn *aggregate.Func, f *pgquery.FuncCall, c *
 			return nil, err
 		}
 		return call.operands, nil
-	}, func(a *aggregates) (planner.Expr, error) { return a.add(call), nil })
+	}, func(a *aggregates) (planner.Expr, error) { return call.value(&b.types.Orders, a.add(call)) })
 }
 
 // variant is an aggregate with the type of its argument.
@@ -164,6 +166,9 @@ func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall,
 	if err := b.orderAggregate(call, args, order, f.Location); err != nil {
 		return nil, err
 	}
+	if err := call.compareByCategories(&b.types.Orders, args); err != nil {
+		return nil, err
+	}
 	return call, b.aggregateFilter(f, c, call)
 }
 
@@ -207,6 +212,7 @@ func (b *aggregateBinder) sortEntries(nodes []*pgquery.Node, c *ExprContext) ([]
 func (b *aggregateBinder) sortEntry(n *pgquery.Node, c *ExprContext) (o aggregateOrder, err error) {
 	if o.key, err = b.sortKey(n.GetSortBy()); err == nil {
 		o.expr, err = b.operands.Expr(n.GetSortBy().Node, c)
+		o.categories = b.types.Orders.Of(o.expr)
 	}
 	return o, err
 }

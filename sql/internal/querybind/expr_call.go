@@ -95,6 +95,11 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if extension.IsPrimitive(name) && b.names.inFunction() && b.names.view.call.Function.Extension != nil {
 		return b.types.CallInternal(name, args, f.Location)
 	}
+	if len(args) > 0 && b.types.Orders.Of(args[0]) != "" && slices.Contains(sortingFunctions, name) {
+		return b.types.Orders.Choose(args[:1], b.types.Orders.Of(args[0]), func(keys []planner.Expr) (planner.Expr, error) {
+			return b.functions(c).Call(name, append(keys, args[1:]...), f.Location)
+		})
+	}
 	e, err := b.functions(c).Call(name, args, f.Location)
 	return e, extension.Explain(name, err)
 }

@@ -132,7 +132,8 @@ func (b *sublinkBinder) quantified(e *pgquery.SubLink, query *Output, outer *dec
 		if err != nil {
 			return nil, err
 		}
-		cond, err := b.operands.operators(c).QuantifiedTest(rowOp, left, b.At(decorrelate.OutputColumn(i, query.Fields[i]), e.Location), e.Location)
+		right := b.types.Orders.Set(decorrelate.OutputColumn(i, query.Fields[i]), query.Traits(i).Order)
+		cond, err := b.operands.operators(c).QuantifiedTest(rowOp, left, b.At(right, e.Location), e.Location)
 		if err == nil && all && !cmpop.Is(op) {
 			cond, err = b.build.Predicate("not", e.Location, cond.Nullable(), cond)
 		}

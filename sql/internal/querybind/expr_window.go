@@ -133,9 +133,10 @@ func (b *windowBinder) windowCall(name string, fn *aggregate.Func, f *pgquery.Fu
 			w.ignoreNulls, fields = word == "ignore", append(fields, "agg_filter")
 		}
 	}
+	var call *aggregateCall
 	if fn != nil {
-		call, err := b.aggregateCallIn(fn, f, &inner)
-		if err != nil {
+		var err error
+		if call, err = b.aggregateCallIn(fn, f, &inner); err != nil {
 			return nil, err
 		}
 		w.fn, w.args, w.dt = planner.WindowFunc(call.fn.Name), call.args, call.dt
@@ -164,7 +165,7 @@ func (b *windowBinder) windowCall(name string, fn *aggregate.Func, f *pgquery.Fu
 	if err := b.windowDefinition(w, f.Over, &inner); err != nil {
 		return nil, err
 	}
-	return b.At(w, f.Location), nil
+	return call.value(&b.types.Orders, b.At(w, f.Location))
 }
 
 // aggregateCallIn binds an aggregate that is called with OVER. Unlike the argument of a grouped aggregate, its argument
@@ -313,7 +314,10 @@ func (b *windowBinder) windowDefinition(w *windowRef, def *pgquery.WindowDef, c 
 	}
 	frame, open, err := windowframe.Bind(b.Reporter, b.types, b.constants, whole, keys)
 	w.frame, b.openFrames = frame, b.openFrames || open
-	return err
+	if err != nil || frame.Mode == planner.RangeFrame && (frame.Start.Offset != nil || frame.End.Offset != nil) {
+		return err // An offset is a distance between the values themselves.
+	}
+	return useCategoryKeys(&b.types.Orders, w.order)
 }
 
 func isWindow(e planner.Expr) bool { _, ok := e.(*windowRef); return ok }

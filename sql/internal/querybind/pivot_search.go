@@ -1,8 +1,6 @@
 package querybind
 
 import (
-	"slices"
-
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -62,7 +60,7 @@ func (s pivotBinder) pivotValues(clause *pivotbind.Clause, key *pivotbind.Key, e
 		return nil
 	})
 	if key.Query == nil {
-		slices.Sort(values)
+		sortLabels(values, s.Binder.Types.Orders.Of(e))
 	}
 	return values, err
 }

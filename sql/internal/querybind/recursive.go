@@ -227,7 +227,7 @@ func (b *WithBinder) recursion(c *cte) (*Output, error) {
 	}
 	c.working = &workingTable{id: node.ID, name: c.name, traversal: walk}
 	for i, f := range seed.Fields {
-		c.working.traits = append(c.working.traits, typecheck.Traits{Number: seed.Traits(i).Resolved(f.Type).Number, Plain: true})
+		c.working.traits = append(c.working.traits, typecheck.Traits{Number: seed.Traits(i).Resolved(f.Type).Number, Plain: true, Order: seed.Traits(i).Order})
 	}
 	defer func() { c.working = nil }()
 	term := q.Rarg

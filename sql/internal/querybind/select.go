@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -45,6 +46,8 @@ type Selection struct {
 	types   []arrow.DataType   // of the visible targets as they were bound
 	on      []int              // targets of DISTINCT ON
 	check   planner.Expr       // stands for the HAVING of a PIVOT, or is nil
+
+	categories []catalog.Categories // of the keys that ORDER BY has written
 
 	candidates bool // the caller picks among the columns of the stars
 }
@@ -163,9 +166,12 @@ func (s *Selection) bind(wanted []arrow.DataType) (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := sortByCategories(s); err != nil {
+		return nil, err
+	}
 	s.project()
 	if distinct {
-		s.Node = ir.Distinct(s.Node, s.visible)
+		s.Node = ir.Distinct(s.Node, len(s.Targets))
 	}
 	if err := s.distinctOn(); err != nil {
 		return nil, err

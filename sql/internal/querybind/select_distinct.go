@@ -30,7 +30,7 @@ func (s *Selection) bindDistinctOn() error {
 		if n.GetNode() == nil {
 			return nil
 		}
-		at, err := s.sortColumn(n)
+		at, _, err := s.sortColumn(n)
 		if err != nil {
 			return err
 		}

@@ -25,7 +25,7 @@ type setOpBinder struct {
 	step    func(exprs int) error // see ExprBinder.step
 	queries interface {
 		queryBinder
-		orderedRows(*pgquery.SelectStmt, planner.Node) (*Output, error)
+		orderedRows(*pgquery.SelectStmt, planner.Node, []typecheck.Traits) (*Output, error)
 	}
 
 	// inferred reports whether a parameter takes its type from the other operand, as a constant does.
@@ -73,17 +73,17 @@ func (b *setOpBinder) combine(stmt *pgquery.SelectStmt, name string, left, right
 		return nil, err
 	}
 	node := b.combined(stmt.Op, stmt.All, l, r)
-	out := &Output{Node: node}
+	out, traits := &Output{Node: node}, eitherTraits(left, right)
 	if name == "UNION" && len(stmt.SortClause) == 0 && stmt.LimitCount == nil && stmt.LimitOffset == nil {
 		// Asking the node for its schema would visit all earlier branches again.
 		out.Fields = slices.Clone(left.fieldsAs(l))
 		for i, f := range right.fieldsAs(r) {
 			out.Fields[i].Nullable = out.Fields[i].Nullable || f.Nullable
 		}
-	} else if out, err = b.queries.orderedRows(stmt, node); err != nil {
+	} else if out, err = b.queries.orderedRows(stmt, node, traits); err != nil {
 		return nil, err
 	}
-	out.traits = eitherTraits(left, right)
+	out.traits = traits
 	out.places = make([]int, len(left.Fields))
 	for i := range out.places {
 		out.places[i] = max(b.neededPlaces(left, i), b.neededPlaces(right, i))

@@ -27,41 +27,48 @@ func (s *Selection) orderBy() error {
 			s.orderByAll(key)
 			continue
 		}
-		if key.Column, err = s.sortColumn(by.Node); err != nil {
+		var categories catalog.Categories
+		if key.Column, categories, err = s.sortColumn(by.Node); err != nil {
 			return err
 		}
-		s.keys = append(s.keys, key)
+		s.keys, s.categories = append(s.keys, key), append(s.categories, categories)
 	}
 	return nil
 }
 
-func (s *Selection) sortColumn(n *pgquery.Node) (int, error) {
+// sortColumn returns the target to sort by, and the categories that apply. A cast may have removed those of the target.
+func (s *Selection) sortColumn(n *pgquery.Node) (int, catalog.Categories, error) {
 	if c := n.GetAConst(); c != nil {
 		if _, err := s.ordinal(c, "ORDER BY"); err != nil {
-			return 0, err
+			return 0, "", err
 		}
-		return int(c.GetIval().Ival) - 1, nil
+		i := int(c.GetIval().Ival) - 1
+		return i, s.traits[i].Order, nil
 	}
 	if name, ref := plainName(n); ref != nil {
 		i, err := s.outputNamed(name, ref.Location)
-		if err != nil || i >= 0 {
-			return i, err
+		if err != nil {
+			return 0, "", err
+		}
+		if i >= 0 {
+			return i, s.traits[i].Order, nil
 		}
 	}
 	e, err := s.Binder.Scalar.Expr(n, s.Context)
 	if err != nil {
-		return 0, err
+		return 0, "", err
 	}
 	if e, err = s.Binder.Types.DefaultToText(e); err != nil {
-		return 0, err
+		return 0, "", err
 	}
+	categories := s.Binder.Types.Orders.Of(e)
 	for i, t := range s.Targets {
 		if s.sameOutput(t.Expr, e) {
-			return i, nil
+			return i, categories, nil
 		}
 	}
 	s.Targets = append(s.Targets, Target{e, syntax.ColumnName(n)})
-	return len(s.Targets) - 1, nil
+	return len(s.Targets) - 1, categories, nil
 }
 
 // inputOrder adds the sort keys of an order to the rows of the SELECT as columns, and returns those keys.
@@ -72,7 +79,7 @@ func (s *Selection) inputOrder(order *ir.Order) (entries []aggregateOrder, err e
 	}
 	schema := s.Node.Schema()
 	for _, k := range keys {
-		entries = append(entries, aggregateOrder{planner.ColumnOf(schema, k.Column), planner.SortKey{Descending: k.Descending, NullsFirst: k.NullsFirst}})
+		entries = append(entries, aggregateOrder{expr: planner.ColumnOf(schema, k.Column), key: planner.SortKey{Descending: k.Descending, NullsFirst: k.NullsFirst}})
 	}
 	return entries, nil
 }

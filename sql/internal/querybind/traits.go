@@ -91,11 +91,15 @@ func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
 }
 
 func (r traitRules) caseResults(x *pgquery.CaseExpr) typecheck.Traits {
+	return r.known.OneOf(r.caseValues(x)...)
+}
+
+func (r traitRules) caseValues(x *pgquery.CaseExpr) []planner.Expr {
 	var results []*pgquery.Node
 	for _, when := range x.Args {
 		results = append(results, when.GetCaseWhen().Result)
 	}
-	return r.known.OneOf(r.find(append(results, x.Defresult)...)...)
+	return r.find(append(results, x.Defresult)...)
 }
 
 // find returns the bound expressions of those nodes that are among the operands. The nodes must be in the order in

@@ -41,7 +41,7 @@ func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Out
 	if err != nil {
 		return nil, err
 	}
-	out, err := b.orderedRows(stmt, node)
+	out, err := b.orderedRows(stmt, node, traits)
 	if err == nil {
 		out.traits = traits
 	}
@@ -98,7 +98,7 @@ func (b *Binder) UnevenRows(items []*pgquery.Node) error {
 
 // orderedRows sorts and limits the rows of VALUES or of a set operation. ORDER BY sees their columns as it sees the
 // output of a SELECT.
-func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node) (*Output, error) {
+func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node, traits []typecheck.Traits) (*Output, error) {
 	schema := node.Schema()
 	if len(stmt.SortClause) == 0 {
 		limited, err := b.Limits.limit(stmt, &Scope{}, node)
@@ -106,11 +106,11 @@ func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node) (*Outp
 	}
 	rel := &Relation{Alias: "*VALUES*", Location: -1}
 	for i, f := range schema.Fields() {
-		rel.Columns = append(rel.Columns, ScopeColumn{Name: f.Name, Index: i, Type: f.Type, Null: f.Nullable})
+		rel.Columns = append(rel.Columns, ScopeColumn{Name: f.Name, Index: i, Type: f.Type, Null: f.Nullable, traits: typecheck.Traits{Order: traits[i].Order}})
 	}
 	names := &Scope{[]*Relation{rel}, rel.Columns}
 	s := &Selection{
-		Binder: b, Stmt: stmt, Node: node,
+		Binder: b, Stmt: stmt, Node: node, traits: traits,
 		From:    &Source{node, names, len(rel.Columns)},
 		Context: &ExprContext{Scope: names, Clause: "ORDER BY"},
 	}
@@ -119,6 +119,9 @@ func (b *Binder) orderedRows(stmt *pgquery.SelectStmt, node planner.Node) (*Outp
 	}
 	s.visible = len(s.Targets)
 	if err := s.orderBy(); err != nil {
+		return nil, err
+	}
+	if err := sortByCategories(s); err != nil {
 		return nil, err
 	}
 	if len(s.Targets) > s.visible {

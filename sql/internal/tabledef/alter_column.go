@@ -298,9 +298,13 @@ func (a *alterer) setArrowType(c *catalog.Column, cmd *pgquery.AlterTableCmd) er
 		if def.Defname != "arrow_type" {
 			return a.Unsupported(def.Location, "the column option %s", def.Defname)
 		}
+		was := c.Categories()
 		c.ArrowType = def.Arg.GetString_().GetSval()
 		if _, err := arrowtype.Ingested(arrow.Field{Type: c.Type}, c.ArrowType); err != nil {
 			return a.ErrorAt(sqlstate.InvalidParameter, def.Location, "%v", err)
+		}
+		if err := changeCategories(a, c, was, def.Location); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -34,6 +34,9 @@ func (a *alterer) setType(c *catalog.Column, cmd *pgquery.AlterTableCmd) (err er
 		return a.Unsupported(def.Location, "giving column %q two types in one statement", c.Name)
 	}
 	c.ArrowType = ""
+	if err := changeCategories(a, c, was.Categories(), def.Location); err != nil {
+		return err
+	}
 	if c.DomainID() != was.DomainID() {
 		validateDomain(a, c)
 	}

@@ -65,6 +65,7 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 
 func likeColumn(from *catalog.Column, options uint32) catalog.Column {
 	column := catalog.Column{Name: from.Name, Type: from.Type, Nullable: from.Nullable, MaxLength: from.MaxLength, Declared: from.Declared, Domain: from.Domain}
+	column.SetCategories(from.Categories())
 	if options&likeComments != 0 {
 		column.Comment = from.Comment
 	}

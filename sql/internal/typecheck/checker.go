@@ -26,6 +26,7 @@ type Checker struct {
 	Constructors Constructors
 	Operators    Operators
 	Lists        Lists
+	Orders       Orders
 	Parts        Parts
 	Aliases      Aliases
 	Places       Places
@@ -46,6 +47,7 @@ func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow
 	c.Decimals = Decimals{report: report, build: build}
 	c.Operators = Operators{report: report, types: c}
 	c.Parts = Parts{report: report, build: build, convert: c.Convert, aliases: &c.Aliases}
+	c.Orders = Orders{types: c}
 	c.Lists = Lists{types: c}
 	c.Aliases = Aliases{types: c}
 	c.Constructors = Constructors{report: report, cast: c.Cast, rows: map[planner.Expr][]planner.Expr{}, nested: map[planner.Expr]bool{}}

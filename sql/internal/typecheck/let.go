@@ -20,24 +20,26 @@ const (
 // Let collects the shared operands of one construct.
 type Let struct {
 	report *syntax.Reporter
+	orders *Orders
 	values []planner.Expr
 }
 
 // Let returns a Let without operands.
-func (c *Checker) Let() Let { return Let{report: c.report} }
+func (c *Checker) Let() Let { return Let{report: c.report, orders: &c.Orders} }
 
 // Share returns the expression to write for each use of an operand. The result is
 // valid only in the body given to Around, and not within another Let in that body.
 func (l *Let) Share(e planner.Expr, uses int) planner.Expr {
-	if uses < 2 || IsUntyped(e) {
-		return e
-	}
-	size := planner.ExprSize(e)
-	if (size <= trivialTerms || size*(uses-1) <= maxCopiedTerms) && !decorrelate.HasSubquery(e) && !planner.IsVolatile(e) {
+	if uses < 2 || IsUntyped(e) || !needsSharing(e, uses) {
 		return e
 	}
 	l.values = append(l.values, e)
-	return l.report.At(planner.LetValue(len(l.values)-1, e), l.report.LocationOf(e))
+	return l.report.At(l.orders.Set(planner.LetValue(len(l.values)-1, e), l.orders.Of(e)), l.report.LocationOf(e))
+}
+
+func needsSharing(e planner.Expr, uses int) bool {
+	size := planner.ExprSize(e)
+	return size > trivialTerms && size*(uses-1) > maxCopiedTerms || decorrelate.HasSubquery(e) || planner.IsVolatile(e)
 }
 
 // Around wraps a body in a let expression that defines the shared operands.

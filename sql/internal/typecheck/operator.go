@@ -24,6 +24,7 @@ type Operators struct {
 // if that keeps its value, so that a column needs no cast.
 func (o *Operators) Compare(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
 	o.types.Params.noteComparison(op, left, right)
+	categories := o.types.Orders.compared(op, left, right)
 	left, right, err := o.InferOperands(left, right)
 	if err != nil {
 		return nil, err
@@ -35,6 +36,9 @@ func (o *Operators) Compare(op string, left, right planner.Expr, location int32)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if categories != "" {
+		return o.types.Orders.compare(op, []planner.Expr{left, right}, categories, location)
 	}
 	return o.types.Call(op, []planner.Expr{left, right}, location)
 }

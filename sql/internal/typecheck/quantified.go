@@ -47,6 +47,8 @@ func (o *Operators) QuantifiedOperands(operand, array planner.Expr, location int
 // Quantified builds "operand op ANY (array)" or ALL from the results of QuantifiedOperands.
 // test applies the operator.
 func (o *Operators) Quantified(all bool, operand, array planner.Expr, location int32, test func(left, right planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
+	orders := &o.types.Orders
+	ofOperand, ofArray := orders.Of(operand), orders.Of(array)
 	// Casts outside the loop let a constant array fold to an IN list.
 	leaf, _ := coltype.Leaf(array.Type())
 	if common, ok := sqltype.Common(operand.Type(), leaf); ok && !sqltype.IsDecimal(common) && !isNanoseconds(common) {
@@ -58,7 +60,7 @@ func (o *Operators) Quantified(all bool, operand, array planner.Expr, location i
 			return nil, err
 		}
 	}
-	body, err := test(&planner.Call{Func: planner.OperandFunc, DataType: operand.Type(), Null: true}, elementOf(array))
+	body, err := test(orders.Set(&planner.Call{Func: planner.OperandFunc, DataType: operand.Type(), Null: true}, ofOperand), orders.Set(elementOf(array), ofArray))
 	if err != nil {
 		return nil, err
 	}

@@ -29,6 +29,10 @@ type Traits struct {
 	Domain *catalog.Object
 	// Seconds is the declared precision of a time, a timestamp or an interval.
 	Seconds Seconds
+	// Order has the categories of an ordered categorical. See Orders.
+	Order catalog.Categories
+	// Null marks the constant NULL, which fits any Order.
+	Null bool
 }
 
 // NumberKind says whether a value is an integer in DuckDB.
@@ -70,6 +74,12 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 	case b.Number == AnyNumber, a.Number == b.Number:
 		out.Number, out.Fields = a.Number, a.Fields
 	}
+	switch out.Null = a.Null && b.Null; {
+	case a.Null:
+		out.Order = b.Order
+	case b.Null, a.Order == b.Order:
+		out.Order = a.Order
+	}
 	if a.Text == b.Text && a.Length == b.Length {
 		out.Text, out.Length = a.Text, a.Length
 	}
@@ -91,7 +101,7 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 
 // ColumnTraits returns the traits of a table's column.
 func ColumnTraits(c *catalog.Column) Traits {
-	t := Traits{Plain: c.Declared.Plain, Exact: true, Text: c.TextKind(), Length: c.MaxLength, Domain: c.Domain, Seconds: SecondsOf(c.Type, c.Declared)}
+	t := Traits{Plain: c.Declared.Plain, Exact: true, Text: c.TextKind(), Length: c.MaxLength, Domain: c.Domain, Seconds: SecondsOf(c.Type, c.Declared), Order: c.Categories()}
 	leaf, _ := coltype.Leaf(c.Type)
 	if d, ok := leaf.(*arrow.Decimal128Type); ok && d.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise {
 		t.Plain = t.Plain || d.Scale == scalar.UnboundedScale
@@ -108,8 +118,8 @@ type TraitTable map[planner.Expr]Traits
 
 // Of returns the traits of an expression.
 func (m TraitTable) Of(e planner.Expr) Traits {
-	if IsUntyped(e) {
-		return Traits{Number: AnyNumber, Plain: true, Exact: true}
+	if u, ok := e.(*untyped); ok {
+		return Traits{Number: AnyNumber, Plain: true, Exact: true, Null: u.null}
 	}
 	t := m[e]
 	if sqltype.IsInteger(e.Type()) && t.Number != NonInteger {
@@ -121,7 +131,7 @@ func (m TraitTable) Of(e planner.Expr) Traits {
 // Set records the traits of an expression, if they say something about its type, and returns the expression.
 func (m TraitTable) Set(e planner.Expr, t Traits) planner.Expr {
 	switch leaf, _ := coltype.Leaf(e.Type()); {
-	case sqltype.IsDecimal(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "", t.Domain != nil, t.Seconds.Precise,
+	case sqltype.IsDecimal(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "", t.Domain != nil, t.Seconds.Precise, t.Order != "",
 		sqltype.IsInteger(leaf) && t.Number == NonInteger, t.Number == AnyNumber && !IsUntyped(e):
 		m[e] = t
 	default:
