@@ -2,6 +2,7 @@
 
 import pytest
 import sqlglot
+from sqlglot.optimizer.scope import traverse_scope
 
 from skein.sqlglot import Skein
 
@@ -58,3 +59,31 @@ def test_operands_stay_visible_to_the_checks_of_superset():
         json_value(j, '$' DEFAULT (SELECT n FROM d) ON EMPTY)"""
     tables = sqlglot.parse_one(query, read=Skein).find_all(sqlglot.exp.Table)
     assert sorted(table.name for table in tables) == ["a", "b", "c", "d"]
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "PIVOT w ON k USING sum(v)",
+        "PIVOT w AS x ON x.k USING sum(v) GROUP BY n ORDER BY n DESC LIMIT 5",
+        "WITH u AS (FROM w) PIVOT u ON k",
+        "FROM (PIVOT (FROM w) ON k IN (0, 1) USING sum(v)) AS p",
+        "UNPIVOT w ON k, v INTO NAME a VALUE b",
+        "SUMMARIZE w",
+        "SUMMARIZE SELECT *, 1 AS summarize FROM w LIMIT 4",
+        "FROM (SUMMARIZE TABLE w) AS s",
+        "FROM w SELECT n",
+        "TABLE w ORDER BY n",
+        "TABLE w UNION ALL TABLE w",
+    ],
+)
+def test_superset_can_limit_a_query_and_find_its_tables(connection, query):
+    connection.execute("CREATE TABLE w AS SELECT range n, n % 2 k, 1 v FROM range(9)")
+    parsed = sqlglot.parse_one(query, read=Skein)
+    sources = (s for scope in traverse_scope(parsed) for s in scope.sources.values())
+    assert {s.name for s in sources if isinstance(s, sqlglot.exp.Table)} == {"w"}
+    parsed.args["limit"] = sqlglot.exp.Limit(expression=sqlglot.exp.Literal.number(2))
+    (again,) = sqlglot.transpile(parsed.sql(Skein), read=Skein)
+    found = set(connection.execute(again).fetchall())
+    assert connection.execute(f"SELECT count(*) FROM ({again})").fetchone() == (2,)
+    assert found < set(connection.execute(query).fetchall())

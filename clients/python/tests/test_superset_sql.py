@@ -4,7 +4,7 @@ from datetime import datetime
 
 import pytest
 
-from skein.superset.sql import TIME_GRAINS, type_name
+from skein.superset.sql import TIME_GRAINS, first_rows, type_name
 
 SUNDAY = "2024-08-18 23:59:58.7"
 STARTS = {
@@ -59,3 +59,8 @@ def test_type_names(connection):
     with connection.execute("SET skein.arrow_types = off") as cursor:
         cursor.execute("SELECT " + ", ".join(f"NULL::{name}" for name in names))
         assert [type_name(column[1]) for column in cursor.description] == names
+
+
+def test_the_row_limit_holds_without_a_limit_clause(connection):
+    assert len(first_rows(connection.execute("SHOW ALL"), 2)) == 2
+    assert len(first_rows(connection.execute("FROM range(5)"), None)) == 5

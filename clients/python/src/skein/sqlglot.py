@@ -83,6 +83,33 @@ def _json_query(name: str) -> Any:
     return parse
 
 
+def _as_select(operation: Any) -> Any:
+    """Return a PIVOT, UNPIVOT or SUMMARIZE as the select list of a query of its source.
+
+    Superset sets a LIMIT, finds the tables and adds its row filters only in a SELECT.
+    """
+    source = operation.this.pop()
+    if isinstance(source, exp.Table):
+        alias = source.args.get("alias") or source
+        name = alias.this.copy() if isinstance(alias.this, exp.Identifier) else "source"
+        source = exp.select("*").from_(source).subquery(name)
+    elif not isinstance(source, exp.Subquery):
+        source = exp.Subquery(this=source)
+    return exp.Select(expressions=[operation]).from_(source)
+
+
+def _operation_in_from(select: Any) -> Any:
+    """Turn a result of _as_select() into SELECT * FROM (operation)."""
+    operation = next(iter(select.expressions), None)
+    if isinstance(operation, (exp.Pivot, exp.Summarize)):
+        select.set("expressions", [exp.Star()])
+        source = select.args["from_"].this
+        is_pivot = isinstance(operation, exp.Pivot)
+        operation.set("this", source if is_pivot else source.this)
+        select.set("from_", exp.From(this=exp.Subquery(this=operation)))
+    return select
+
+
 class Skein(Postgres):
     """PostgreSQL's SQL with Skein's extensions."""
 
@@ -111,6 +138,36 @@ class Skein(Postgres):
             token: _JSON_PARSERS.get(token, parse)
             for token, parse in Postgres.Parser.COLUMN_OPERATORS.items()
         }
+
+        def _parse_simplified_pivot(self, *arguments: Any, **options: Any) -> Any:
+            pivot = super()._parse_simplified_pivot(*arguments, **options)
+            return self._parse_query_modifiers(_as_select(pivot))
+
+        def _parse_statement(self) -> Any:
+            return self._parse_short_query() or super()._parse_statement()
+
+        def _parse_wrapped_select(self, *arguments: Any, **options: Any) -> Any:
+            parse = super()._parse_wrapped_select
+            return self._parse_short_query() or parse(*arguments, **options)
+
+        def _parse_select(self, *arguments: Any, **options: Any) -> Any:
+            operator = (*self.SET_OPERATIONS, TokenType.ALL)
+            follows = self._prev and self._prev.token_type in operator
+            if follows and self._match(TokenType.TABLE):
+                table = exp.select("*").from_(self._parse_table_parts())
+                return self._parse_query_modifiers(table)
+            return super()._parse_select(*arguments, **options)
+
+        def _parse_short_query(self) -> Any:
+            """Parse TABLE t or SUMMARIZE, which SQLGlot takes for a column and its alias."""
+            if self._match(TokenType.TABLE):
+                query = exp.select("*").from_(self._parse_table_parts())
+                return self._parse_set_operations(self._parse_query_modifiers(query))
+            is_word = self._match(TokenType.VAR, advance=False)
+            if is_word and self._next and self._match_text_seq("SUMMARIZE"):
+                source = self._parse_short_query() or self._parse_table()
+                return _as_select(exp.Summarize(this=source))
+            return None
 
         def _parse_bracket(self, this: Any = None) -> Any:
             """Distinguish [1, 2], whose subscripts can count from the end, from ARRAY[1, 2]."""
@@ -186,7 +243,7 @@ class Skein(Postgres):
             exp.DateFromParts: rename_func("make_date"),
             exp.RegexpSplit: rename_func("regexp_split_to_array"),
             exp.Select: transforms.preprocess(
-                [transforms.eliminate_semi_and_anti_joins]
+                [_operation_in_from, transforms.eliminate_semi_and_anti_joins]
             ),
         }
 

@@ -2,7 +2,6 @@
 
 import re
 from datetime import datetime
-from itertools import chain
 from typing import Any, ClassVar
 from uuid import uuid4
 
@@ -17,8 +16,8 @@ from superset.utils.core import GenericDataType, create_ssl_cert_file
 
 from .. import Cursor, Error
 from ..sqlglot import Skein
-from ..values import Row, rows_of
-from .sql import TIME_GRAINS, type_name
+from ..values import Row
+from .sql import TIME_GRAINS, first_rows, type_name
 
 _NO_SUCH_QUERY = "42704"
 
@@ -128,8 +127,7 @@ class SkeinEngineSpec(PostgresEngineSpec):
 
     @classmethod
     def fetch_data(cls, cursor: Cursor, limit: int | None = None) -> list[Row]:
-        batches = cursor.fetch_arrow_table().to_batches()
-        return list(chain.from_iterable(map(rows_of, batches)))
+        return first_rows(cursor, limit)
 
     @classmethod
     def df_to_sql(

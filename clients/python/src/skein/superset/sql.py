@@ -1,6 +1,11 @@
-"""The SQL and the type names of the engine spec. This module does not need Superset."""
+"""The SQL, type names and rows of the engine spec. This module does not need Superset."""
+
+from itertools import chain
 
 import pyarrow as pa
+
+from ..cursor import Cursor
+from ..values import Row, rows_of
 
 
 def _truncated(unit: str) -> str:
@@ -51,6 +56,15 @@ _TYPE_NAMES = {
     pa.time64("us"): "TIME",
     pa.month_day_nano_interval(): "INTERVAL",
 }
+
+
+def first_rows(cursor: Cursor, limit: int | None) -> list[Row]:
+    """Return at most limit rows, also of a statement that takes no LIMIT, such as SHOW.
+
+    The rest is read too, so that a write with RETURNING completes or reports its error.
+    """
+    batches = cursor.fetch_arrow_table().slice(0, limit).to_batches()
+    return list(chain.from_iterable(map(rows_of, batches)))
 
 
 def type_name(kind: pa.DataType) -> str | None:
