@@ -1,7 +1,7 @@
 """Quick tests of the dbt adapter. The long ones are in suites/dbt."""
 
 import json
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from decimal import Decimal
 
 import pytest
@@ -150,7 +150,7 @@ def test_seeds(project):
     config = {"column_types": types, "primary_key": '"select"', "tablets": 2}
     project.write("seeds/s.yml", {"seeds": [{"name": "odd", "config": config}]})
     project.dbt("seed")
-    at = datetime(2024, 3, 1, 10, tzinfo=timezone.utc)
+    at = datetime(2024, 3, 1, 10, tzinfo=UTC)
     first = (1, "it's 5% $1 ?\n\\n", 3000000000, 0.5, None, date(2024, 3, 1), at, True)
     expected = [(*first, "007", Decimal("1.10")), (2, None, 1000, 2.0, *[None] * 6)]
     assert project.rows("SELECT * FROM odd ORDER BY 1") == expected

@@ -1,7 +1,7 @@
 """Subclasses of str on the way in, and infinities on the way out."""
 
 import enum
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 
 import pyarrow as pa
 import pytest
@@ -36,7 +36,7 @@ def test_infinities_are_the_extremes_of_python(connection, engine):
     query = """SELECT v::date, v::timestamp(0), ARRAY[v::timestamptz, NULL], ROW(v::date)
         FROM unnest(ARRAY['infinity', '2024-01-02', '-infinity']) AS v ORDER BY 1"""
     rows = [
-        (t.date(), t, [t.replace(tzinfo=timezone.utc), None], {"f1": t.date()})
+        (t.date(), t, [t.replace(tzinfo=UTC), None], {"f1": t.date()})
         for t in map(
             datetime.fromisoformat,
             ["0001-01-01", "2024-01-02", "9999-12-31 23:59:59.999999"],

@@ -1,6 +1,6 @@
 """Converts Arrow values for Python and pandas, which have no infinite dates and timestamps."""
 
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from typing import Any
 
 import pyarrow as pa
@@ -38,7 +38,7 @@ def python_value(scalar: pa.Scalar) -> Any:
             isinstance(scalar, pa.TimestampScalar)
             and abs(scalar.value) == _INFINITE_TIMESTAMP
         ):
-            zone = timezone.utc if scalar.type.tz else None
+            zone = UTC if scalar.type.tz else None
             if scalar.value > 0:
                 return datetime.max.replace(tzinfo=zone)
             return datetime.min.replace(tzinfo=zone)

@@ -66,7 +66,8 @@ def test_wheels_hold_what_their_tags_say(wheels):
 
 
 def test_git_url(new, repository):
-    new.install(f"git+{repository.as_uri()}#subdirectory=clients/python", **WITH_GO)
+    url = repository.as_uri().replace("file://", "git+file://localhost")
+    new.install(f"skein-client @ {url}#subdirectory=clients/python", **WITH_GO)
     assert new.use_server().samefile(new.bin / "skein")
 
 

@@ -1,6 +1,6 @@
 import json
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 import superset_server
@@ -101,8 +101,7 @@ def chart(dataset, column, grain="P1M", *filters, by=(), **query):
 def points(reply):
     rows = (row.values() for row in reply["result"][0]["data"])
     return sorted(
-        (f"{datetime.fromtimestamp(t / 1000, timezone.utc):%F}", *rest)
-        for t, *rest in rows
+        (f"{datetime.fromtimestamp(t / 1000, UTC):%F}", *rest) for t, *rest in rows
     )
 
 
