@@ -136,7 +136,9 @@ def test_a_host_name_stays_an_address(monkeypatch):
         raise error("08006", "unreachable")
 
     monkeypatch.setattr(connection_module._Session, "open", unreachable)
-    with pytest.raises(skein.OperationalError, match="my.db:8815.*path='my.db'"):
+    with pytest.raises(
+        skein.OperationalError, match="my.db:8815.*skein.open.*path='my.db'"
+    ):
         skein.connect("my.db")
     assert os.listdir() == []
 

@@ -1,6 +1,6 @@
 """register() and unregister()."""
 
-from datetime import datetime, timezone
+from datetime import UTC, date, datetime
 
 import pandas
 import polars
@@ -67,7 +67,7 @@ def test_kinds_of_frames(c):
 def test_pandas(connection):
     noon = pandas.Timestamp("2024-07-01 12:00", tz="Europe/Berlin")
     frame = pandas.DataFrame({"k": ["a", "b"], 0: [1.5, None], "at": [noon, None]})
-    instant = datetime(2024, 7, 1, 10, tzinfo=timezone.utc)
+    instant = datetime(2024, 7, 1, 10, tzinfo=UTC)
     for variant in frame, frame.set_index("k"), frame.set_index("k", drop=False):
         cursor = connection.register("f", variant[::-1]).execute("FROM f ORDER BY k")
         assert [column[0] for column in cursor.description] == ["k", "0", "at"]
@@ -104,8 +104,8 @@ def test_names(c):
 
 def test_a_failure_keeps_the_old_frame(c):
     c.register("F", of(1))
-    mixed = pandas.DataFrame({"n": [1, "a"]})
-    for bad in failing(), mixed, of("\0"), [1, 2], pa.array([1]), None:
+    imaginary = pandas.DataFrame({"n": [1j]})
+    for bad in failing(), imaginary, of("\0"), [1, 2], pa.array([1]), None:
         with pytest.raises((skein.Error, OSError)):
             c.register("F", bad)
     for name in "", "x" * 64, "a\0b", TABLE:
@@ -162,3 +162,31 @@ def test_a_clone_has_a_session_of_its_own(connection, schema):
     with connection.register("f", TABLE).adbc_clone() as clone:
         assert rows(clone, "SELECT current_schema") == [(schema,)]
         assert is_missing(clone, "f")
+
+
+@pytest.mark.parametrize(
+    ("usual", "odd"),
+    [
+        (17, "B4"),
+        (1.5, True),
+        ("a", b"b"),
+        (1, 2**70),
+        (date(2024, 1, 2), 3),
+        ([1], "ab"),
+    ],
+)
+def test_mixed_objects_become_text(connection, usual, odd):
+    values = [usual] * 3000 + [None, float("nan"), pandas.NA, odd]
+    for column in values, values[::-1]:
+        connection.register("f", pandas.Series(column, dtype=object, name="x"))
+        counts = dict(rows(connection, "SELECT x, count(*) FROM f GROUP BY x"))
+        assert counts == {str(usual): 3000, None: 3, str(odd): 1}
+
+
+def test_repeated_column_names_get_a_suffix(connection, address):
+    frame = pandas.DataFrame([range(6)], columns=["a", "a", "A", "", 0, "0"])
+    found = connection.register("f", frame).execute("FROM f").df()
+    assert list(found) == ["a", "a_1", "A", "C3", "0", "0_1"]
+    with skein.connect(address, settings={"skein.column_names": "preserve"}) as c:
+        c.register("f", pa.table([[1], [2], [3]], names=["a", "a", "A"]))
+        assert list(c.execute("FROM f").df()) == ["a", "a_1", "A_2"]

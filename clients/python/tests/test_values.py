@@ -7,7 +7,7 @@ import pyarrow as pa
 import pytest
 
 
-class Text(str, enum.Enum):
+class Text(str, enum.Enum):  # noqa: UP042
     QUERY = "SELECT n FROM t WHERE n > ?"
     INSERT = "INSERT INTO t VALUES (?)"
     DELETE = "DELETE FROM t WHERE n = 3"

@@ -7,6 +7,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 if TYPE_CHECKING:
+    import pandas
     import polars
 
 # Each has a JSON array of texts in ascending order.
@@ -50,6 +51,18 @@ def _encoded(column: pa.ChunkedArray, labels: pa.Array) -> pa.ChunkedArray:
 def is_ordered(kind: pa.DataType) -> bool:
     """Return whether a type is that of an ordered categorical."""
     return bool(pa.types.is_dictionary(kind) and kind.ordered)
+
+
+def pandas_frame(table: pa.Table) -> "pandas.DataFrame":
+    """Convert a table of restored(). pyarrow alone drops the time zone of categories."""
+    frame = table.to_pandas()
+    for i, kind in enumerate(table.schema.types):
+        if is_ordered(kind) and (zone := getattr(kind.value_type, "tz", None)):
+            column = frame.iloc[:, i].cat
+            if column.categories.tz is None:
+                zoned = column.categories.tz_localize("UTC").tz_convert(zone)
+                frame.isetitem(i, column.rename_categories(zoned))
+    return frame
 
 
 def polars_frame(table: pa.Table) -> "polars.DataFrame":

@@ -20,6 +20,7 @@ from adbc_driver_manager import (
 )
 
 from . import forks, signon
+from .advice import Adviser, is_interactive
 from .cursor import Cursor, EmbeddedCursor
 from .embedded import PATH_PREFIXES, Database, Lease, resolve
 from .errors import (
@@ -77,8 +78,13 @@ class Connection(dbapi.Connection):
             self._transaction.check = self._lease.check
         # DuckDB autocommits, so its users expect the same of a path.
         self._warn_of_loss = weakref.finalize(self, self._transaction.warn_of_loss)
-        if not self._lease:
+        if not (self._lease or is_interactive()):
             self._warn_of_loss.detach()
+        database = str(self._lease.pid if self._lease else target)
+        self._adviser = Adviser(self._transaction, database, bool(self._lease))
+        self._adviser.chose_isolation = (
+            "default_transaction_isolation" in self._settings
+        )
         self._registry = Registry(weak)
         self._clearing: Clearing | None = None
         forks.track(self)
@@ -156,7 +162,10 @@ class Connection(dbapi.Connection):
     def commit(self) -> None:
         """Commit. After a failure, the connection is ready for the next transaction."""
         if not (self.autocommit and called_by_frames()):
+            wrote = self._transaction.has_writes
             self._transaction.commit()
+            if wrote:
+                self._adviser.committed()
 
     def rollback(self) -> None:
         """Roll back the open transaction, if there is one."""
@@ -207,6 +216,7 @@ class Connection(dbapi.Connection):
     def close(self) -> None:
         """End the session. Closing an embedded server's last connection stops it."""
         try:
+            self._adviser.close()
             self._warn_of_loss()
             super().close()
         finally:
@@ -228,6 +238,7 @@ class Connection(dbapi.Connection):
         if self._closed:
             return
         self._warn_of_loss.detach()
+        self._adviser.close()
         forks.leak(vars(self).copy())
         for cursor in self._cursors:
             forks.leak(vars(cursor).copy())
@@ -360,7 +371,10 @@ def connect(
     if "error reading server preface" in reasons:
         reasons += ". Hint: If the gateway uses TLS, pass tls=True or tls_ca."
     elif isinstance(address, str) and address and not set(address) & set(":,"):
-        reasons += f". Hint: To open a data directory, pass path={address!r}."
+        reasons += (
+            f". Hint: To open a local database, call skein.open({address!r}), "
+            f"or pass path={address!r}."
+        )
     raise error(
         CONNECTION_FAILURE,
         f"no gateway answers (SQLSTATE {CONNECTION_FAILURE}). {reasons}",

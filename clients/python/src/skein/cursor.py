@@ -15,6 +15,7 @@ from adbc_driver_manager._lib import _blocking_call
 
 from . import interrupts, notices
 from .batches import reader_of
+from .categories import pandas_frame, polars_frame, restored
 from .errors import driver_text
 from .frames import called_by_frames, checked
 from .infinity import finite, python_value, python_values
@@ -82,12 +83,13 @@ class Cursor(dbapi.Cursor):
                 raise
 
         reused = self._last_query is not None
-        try:
-            return self._conn._transaction.run(attempt, sql)
-        except dbapi.NotSupportedError as error:
-            if not reused or "cached plan must not change" not in str(error):
-                raise
-            return self._conn._transaction.run(attempt, sql)
+        with self._conn._adviser.statement(sql):
+            try:
+                return self._conn._transaction.run(attempt, sql)
+            except dbapi.NotSupportedError as error:
+                if not reused or "cached plan must not change" not in str(error):
+                    raise
+                return self._conn._transaction.run(attempt, sql)
 
     def execute(self, operation: bytes | str, parameters: Any = None) -> Cursor:
         """Run a statement. Parameters are written ? or $1."""
@@ -181,6 +183,7 @@ class Cursor(dbapi.Cursor):
         self._last_query = None
         try:
             with (
+                self._conn._adviser.statement(operation),
                 self._conn._transaction.script(operation),
                 self._watched(),
             ):  # Only the reply to a query has notices.
@@ -218,7 +221,11 @@ class Cursor(dbapi.Cursor):
             mode = "create_append"
         data = checked(data, call.f_locals.get("frame") if call else data)
         by_frames = called_by_frames()
-        with self._conn._transaction.ingest(clearing, by_frames), self._watched():
+        with (
+            self._conn._adviser.statement(None, ingest=True),
+            self._conn._transaction.ingest(clearing, by_frames),
+            self._watched(),
+        ):
             self._rowcount = super().adbc_ingest(
                 table_name,
                 reader_of(data),
@@ -319,6 +326,7 @@ class Cursor(dbapi.Cursor):
         for i, field in enumerate(map(_widened, table.schema)):
             if field.type != table[i].type:
                 table = table.set_column(i, field, table[i].cast(field.type))
+        table = restored(table)
         return finite(table) if _pandas_converts() else table
 
     def fetch_record_batch(self) -> pa.RecordBatchReader:
@@ -331,13 +339,11 @@ class Cursor(dbapi.Cursor):
     def fetch_df(self) -> pandas.DataFrame:
         """Return the rows as a pandas frame."""
         with self._watched():
-            return finite(super().fetch_arrow_table()).to_pandas()
+            return pandas_frame(finite(restored(super().fetch_arrow_table())))
 
     def fetch_polars(self) -> polars.DataFrame:
         """Return the rows as a polars frame."""
-        import polars
-
-        return polars.DataFrame(self.fetch_arrow_table())
+        return polars_frame(self.fetch_arrow_table())
 
     # DuckDB's names.
     df = fetchdf = fetch_df

@@ -10,7 +10,7 @@ KEY = b"skein.notices"
 
 
 class NoticeWarning(UserWarning):
-    """The server has guessed something about a file. The text names the deciding option."""
+    """Skein has guessed or left out something of a file or a frame. The text says what to do."""
 
 
 def warn(schema: pa.Schema) -> None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from .categories import polars_frame, restored
+from .categories import pandas_frame, polars_frame, restored
 from .errors import error
 from .infinity import finite, python_values
 from .labels import unique
@@ -58,8 +58,7 @@ def _series(column: pa.ChunkedArray) -> Any:
     if column.null_count and pa.types.is_boolean(column.type):
         values = _array(column)
         return pandas.arrays.BooleanArray(values.data, values.mask)
-    # Only the conversion of a table keeps the time zone in all versions of pyarrow.
-    return pa.table({"x": _mapped(column, _computable)}).to_pandas()["x"]
+    return pandas_frame(pa.table({"x": _mapped(column, _computable)}))["x"]
 
 
 def _array(column: pa.ChunkedArray) -> Any:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import string
 import sys
+import warnings
 import weakref
 from collections.abc import Callable
 from tempfile import SpooledTemporaryFile
@@ -14,9 +15,12 @@ import pyarrow as pa
 import pyarrow.dataset
 from adbc_driver_manager import dbapi
 
-from .batches import reader_of
+from .categories import CATEGORIES
+from .category_order import OrderedFrame
 from .errors import driver_text, error
-from .frames import checked
+from .from_pandas import arrow_table
+from .labels import unique
+from .notices import NoticeWarning
 
 if TYPE_CHECKING:
     from .connection import Connection
@@ -45,7 +49,12 @@ class Registry:
         table, connection = _table_of(name), self._connection
         name = driver_text(name)
         connection._transaction.prepare()
-        reader = reader_of(_arrow(frame))
+        source = OrderedFrame(_arrow(frame))
+        columns = unique(
+            (field.name or f"C{i}" for i, field in enumerate(source.fields)),
+            any_case=connection._settings.get("skein.column_names") == "preserve",
+        )
+        reader = source.reader(columns)
         rows = _spooled(reader) if connection.in_transaction else lambda: reader
         views = self._views.setdefault(table, set())
         views |= {name} - {table}
@@ -64,6 +73,25 @@ class Registry:
 
         connection._transaction.lasting(table, create)
         self._registered.add(table)
+        if source.declared and not self._has_categories(table):
+            reason = "the cluster has not finalized its upgrade to release 0.5"
+            source.lost |= dict.fromkeys(source.declared, reason)
+        for i, reason in source.lost.items():
+            warnings.warn(
+                f"column {columns[i]!r} of {name!r} does not sort by its categories, "
+                f"because {reason}. Add a column with their codes, and sort by that.",
+                NoticeWarning,
+                stacklevel=3,
+            )
+
+    def _has_categories(self, table: str) -> bool:
+        """Return whether the server has kept categories. This begins no transaction."""
+        with self._connection.cursor() as cursor, cursor._watched():
+            query = f"TABLE {_temporary(table)}"
+            schema = dbapi.Cursor.adbc_execute_schema(cursor, query)
+        # With skein.arrow_types off, a result shows neither dictionaries nor categories.
+        shown = [f.metadata or {} for f in schema if pa.types.is_dictionary(f.type)]
+        return not shown or any(CATEGORIES in metadata for metadata in shown)
 
     def unregister(self, name: str) -> None:
         """Drop the table of a frame, if there is one."""
@@ -95,7 +123,7 @@ def _arrow(frame: Any) -> Any:
     """Return a frame in a form that reader_of() takes."""
     pandas, polars = sys.modules.get("pandas"), sys.modules.get("polars")
     if pandas and isinstance(frame, (pandas.DataFrame, pandas.Series)):
-        return _from_pandas(pandas.DataFrame(frame).copy(deep=False))
+        return arrow_table(pandas.DataFrame(frame))
     if polars and isinstance(frame, polars.LazyFrame):
         return frame.collect()
     if polars and isinstance(frame, polars.Series):
@@ -112,34 +140,6 @@ def _arrow(frame: Any) -> Any:
         f"a {type(frame).__name__} cannot be registered (SQLSTATE 42804). Hint: Pass a "
         "frame of pandas or polars, or Arrow data such as pyarrow.table(columns).",
     )
-
-
-def _from_pandas(frame: Any) -> Any:
-    """Convert a frame. The named levels of its index become its first columns."""
-    levels = [n for n in frame.index.names if n is not None and n not in frame.columns]
-    try:
-        if levels:
-            frame = frame.reset_index(levels)
-        frame.columns = [_label(column) for column in frame.columns]
-        for name, dtype in frame.dtypes.items():
-            # Arrow would make a period a count since 1970, and an interval a struct.
-            kind = dtype.categories.dtype if dtype.name == "category" else dtype
-            if kind.name.startswith(("period", "interval")):
-                frame[name] = frame[name].map(str, na_action="ignore")
-        table = pa.Table.from_pandas(frame, preserve_index=False)
-    except (pa.ArrowException, ValueError, TypeError, OverflowError) as cause:
-        raise error(
-            "42804",
-            f"the frame has no Arrow form: {'; '.join(map(str, cause.args))} "
-            "(SQLSTATE 42804). Hint: Give each column one type and a name of its own.",
-        ) from cause
-    return checked(table, frame)
-
-
-def _label(column: Any) -> str:
-    """Return a column's name. Several levels are joined, as in amount_sum."""
-    parts = column if isinstance(column, tuple) else (column,)
-    return "_".join(text for text in map(str, parts) if text)
 
 
 def _spooled(reader: pa.RecordBatchReader) -> Callable[[], pa.RecordBatchReader]:

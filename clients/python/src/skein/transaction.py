@@ -168,12 +168,18 @@ class Transaction:
     def _note_writes(self, sql: object) -> None:
         self._written = self.open and leaves_writes(sql, self._written)
 
+    @property
+    def has_writes(self) -> bool:
+        """Whether a rollback would undo writes."""
+        return self.open and self._written
+
     def warn_of_loss(self) -> None:
         """Log a warning if closing the connection rolls back writes."""
-        if self.open and self._written:
+        if self.has_writes:
             _log.warning(
                 "A Skein connection has ended without commit(), so its last writes are "
-                "rolled back. Call commit() or rollback(), or connect with autocommit=True."
+                "rolled back. Call commit() or rollback(), or commit each statement with "
+                "skein.open(...) or connect(autocommit=True)."
             )
 
     def _run_controls(

@@ -144,7 +144,9 @@ class SkeinDialect(ToSQLDialect, ReflectingDialect):
             options["path"] = self._database(options["path"])
         if isinstance(options.get("address"), str):  # A host never stands for a path.
             options["address"] = options["address"].split(",")
-        return skein.connect(*arguments, settings=settings, **options)
+        connection = skein.connect(*arguments, settings=settings, **options)
+        connection._adviser.managed = True
+        return connection
 
     def do_commit(self, dbapi_connection: Any) -> None:
         try:

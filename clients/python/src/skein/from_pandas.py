@@ -1,0 +1,84 @@
+"""Converts a pandas frame for register()."""
+
+import sys
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import Any
+
+import pyarrow as pa
+from adbc_driver_manager import Error
+
+from .errors import error
+from .frames import checked
+
+_UNCONVERTIBLE = (pa.ArrowException, ValueError, TypeError, OverflowError)
+
+
+def arrow_table(frame: Any) -> pa.Table:
+    """Convert a frame. The named levels of its index become its first columns."""
+    levels = [
+        (name, frame.index.get_level_values(i).to_series())
+        for i, name in enumerate(frame.index.names)
+        if name is not None and name not in frame.columns
+    ]
+    names, columns = [], []
+    for label, values in [*levels, *frame.items()]:
+        names.append(_name(label))
+        try:
+            columns.append(_column(values))
+        except _UNCONVERTIBLE as cause:
+            raise error(
+                "42804",
+                f"column {names[-1]!r} has no Arrow form: {cause} (SQLSTATE 42804). "
+                "Hint: Convert it, as with astype(str).",
+            ) from cause
+    return pa.table(columns, names=names)
+
+
+def _name(label: Any) -> str:
+    """Return a column's name. Several levels are joined, as in amount_sum."""
+    parts = label if isinstance(label, tuple) else (label,)
+    return "_".join(text for text in map(str, parts) if text)
+
+
+def _column(values: Any) -> Any:
+    if values.dtype.name == "category":
+        codes = values.cat.codes.to_numpy()
+        categories = _column(values.cat.categories.to_series())
+        if isinstance(categories, pa.ChunkedArray):
+            categories = categories.combine_chunks()
+        return pa.DictionaryArray.from_arrays(
+            pa.array(codes, mask=codes < 0), categories, ordered=values.cat.ordered
+        )
+    # Arrow would make a period a count since 1970, and an interval a struct.
+    if values.dtype.name.startswith(("period", "interval")):
+        return _texts(values)
+    if values.dtype.name == "object":
+        return _objects(values)
+    return pa.array(values, from_pandas=True)
+
+
+def _objects(values: Any) -> Any:
+    """Convert Python objects. They become text unless one type holds them all."""
+    present = values.dropna().to_numpy()
+    classes = set(map(type, present))
+    if len(set(map(_family, classes))) > 1:
+        return _texts(values)
+    if {float, Decimal} <= classes:
+        values = values.map(float, na_action="ignore")
+    try:
+        table = pa.table({"x": pa.array(values, from_pandas=True)})
+        return checked(table, values.to_frame())["x"]
+    except (*_UNCONVERTIBLE, Error):
+        return _texts(values)
+
+
+def _family(kind: type) -> object:
+    """Tell apart the classes that Arrow would merge, as it makes 1.0 of True."""
+    booleans = (bool, sys.modules["numpy"].bool_)
+    return next((f for f in (str, booleans, Mapping) if issubclass(kind, f)), None)
+
+
+def _texts(values: Any) -> Any:
+    pairs = zip(values, values.isna(), strict=True)
+    return pa.array([None if missing else str(v) for v, missing in pairs], pa.string())
