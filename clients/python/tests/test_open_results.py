@@ -57,7 +57,8 @@ def test_an_effect_happens_at_once_and_once(db, sql):
 
 
 @pytest.mark.parametrize("begin", [False, True])
-def test_a_partial_fetch_blocks_nothing(db, begin):
+def test_a_partial_fetch_blocks_nothing(db, begin, monkeypatch):
+    monkeypatch.setattr(skein.notebook.stream, "KEPT_BYTES", 1 << 20)
     db.sql("CREATE TABLE t AS FROM range(3000)")
     if begin:
         db.begin()
@@ -65,6 +66,9 @@ def test_a_partial_fetch_blocks_nothing(db, begin):
     assert r.fetchone() and db.execute("FROM r").fetchone()
     db.sql("INSERT INTO t VALUES (1); CREATE OR REPLACE TABLE t AS SELECT 1")
     assert db.commit().table("t").fetchall() == [(1,)]
+    assert r.fetchone()
+    with pytest.raises(skein.Error, match="a later statement"):
+        r.fetchall()
 
 
 def test_a_failed_fetch_does_not_look_complete(db):

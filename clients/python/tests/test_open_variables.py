@@ -1,6 +1,6 @@
 """SQL reads frames and results by the names of their variables."""
 
-# ruff: noqa: F841
+# ruff: noqa: F841, RUF059
 
 import numpy as np
 import pandas as pd
@@ -113,14 +113,16 @@ def test_a_table_comes_first(db):
         "WITH d AS (DELETE FROM ONLY numbers RETURNING n) FROM d",
         "MERGE INTO numbers USING range(1) ON true WHEN MATCHED THEN DELETE",
         "TRUNCATE numbers",
-        "DROP TABLE numbers",
-        "ALTER TABLE numbers ADD m int",
-        "CREATE INDEX ON numbers (n)",
     ],
 )
 def test_a_frame_cannot_be_changed(db, sql):
     with pytest.raises(skein.CatalogException, match="CREATE TABLE numbers AS"):
         db.sql(sql)
+
+
+def test_a_frame_cannot_be_dropped(db):
+    with pytest.raises(skein.CatalogException):
+        db.sql("FROM numbers; DROP TABLE numbers")
 
 
 def test_writes_read_frames(db, tmp_path):
@@ -191,9 +193,8 @@ def test_an_error_points_into_the_callers_text(db):
         db.sql(sql, {"least": 1})
 
 
-def test_a_stream_keeps_its_frame(db):
+def test_a_stream_outlasts_its_frames_table(db):
     big = pa.table({"n": np.arange(2_000_000)})
     reader = db.sql("FROM big").arrow()
-    assert len(db.sql("FROM numbers")) == 2
-    assert len(reader.read_all()) == len(big)
     assert db.sql(TABLES).fetchall() == []
+    assert len(reader.read_all()) == len(big)

@@ -63,7 +63,7 @@ _CODES: dict[type[adbc.DatabaseError], str] = {
     OutOfRangeException: "22003",
     TransactionException: "40001 40P01 25P02 25P03",
     IOException: "58",
-    ConnectionException: "08 57P05",
+    ConnectionException: "08001 08003 08006 57P05",
     OutOfMemoryException: "53200",
     InterruptException: "57014",
 }
@@ -78,6 +78,8 @@ def named(failure: adbc.Error) -> adbc.Error:
     kind = _BY_CODE.get(code) or _BY_CODE.get(code[:2])
     if kind is CatalogException and str(failure).startswith(_OF_BINDER):
         kind = BinderException
+    if code == "08P01" and " parameters, " in str(failure):
+        kind = InvalidInputException
     if kind is None or isinstance(failure, kind):
         return failure
     return kind(str(failure), status_code=failure.status_code, sqlstate=code)

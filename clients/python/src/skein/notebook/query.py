@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from bisect import bisect_right
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass, replace
 from itertools import accumulate
@@ -12,7 +13,7 @@ from pathlib import PurePath
 from typing import Any
 
 from .exceptions import refusal
-from .tokens import Token, generated
+from .tokens import Token, generated, literal
 from .variables import Frame
 
 # The first words of the statements that can be subqueries.
@@ -20,6 +21,9 @@ QUERIES = {"select", "with", "from", "values", "table", "(", "pivot", "unpivot"}
 QUERIES |= {"pivot_wider", "pivot_longer"}
 ROW_WRITES = {"insert", "update", "delete", "merge"}
 
+_FILE_FUNCTION = re.compile(
+    r"read_(csv|parquet|(nd)?json|avro|xlsx|files)(_auto)?|parquet_scan"
+)
 _POSITION = re.compile(r"(?<=\(SQLSTATE \w{5}), at character (\d+)")
 
 
@@ -106,6 +110,17 @@ class Query:
         """Return a statement that has this one in parentheses."""
         inner = (token._replace(at=None) for token in self.tokens)
         tokens = [*generated(before + " ("), *inner, *generated(") " + after)]
+        return replace(self, tokens=tokens)
+
+    def with_literal_paths(self) -> Query:
+        """Spell out the arguments of file functions, which decide a query's columns."""
+        tokens, depth = list(self.tokens), 0
+        for i, token in enumerate(tokens):
+            if depth or _FILE_FUNCTION.fullmatch(self.key(i - 1)) and token.text == "(":
+                depth += (token.text == "(") - (token.text == ")")
+            if depth and isinstance(token.bound, Parameter):
+                with suppress(TypeError):  # The server judges such a value.
+                    tokens[i] = Token("string", literal(token.bound.value), at=token.at)
         return replace(self, tokens=tokens)
 
     def render(self, tables: Mapping[Frame, str]) -> Text:

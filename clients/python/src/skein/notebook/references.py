@@ -153,11 +153,13 @@ def _names_cte(query: Query, i: int) -> bool:
 def _replaced(query: Query, i: int, source: list[Token]) -> list[Token]:
     """Put a table or a subquery in place of a name, in the syntax that fits there."""
     head, tail = list(query.tokens[:i]), list(query.tokens[i + 1 :])
+    tail[:1] = [t._replace(space=t.space or " ") for t in tail[:1]]
     aliased = [*source, *generated(f"AS {query.tokens[i].text}")]
     before = query.key(i - 1)
     if before == "copy":
         end = _after_list(query, i + 1)
-        columns = query.tokens[i + 2 : end - 1] or generated("*")
+        columns = [t._replace(space=" ") for t in query.tokens[i + 2 : end - 1]]
+        columns = columns or generated("*")
         select = [*generated("(SELECT"), *columns, *generated("FROM"), *aliased]
         return [*head, *select, *generated(")"), *query.tokens[end:]]
     if before == "table" or before in _INSPECTIONS:

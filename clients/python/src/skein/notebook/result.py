@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator
+from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import pyarrow as pa
@@ -37,7 +38,7 @@ class Result(Fetching, Source):
         self._position: Rows | None = None  # Of fetchone() and fetchmany().
         schema = None
         if query.key(0) in QUERIES:
-            query, schema = runner.describe(query)
+            query, schema = runner.describe(query.with_literal_paths())
         if schema is None:
             self._stored = spooled(runner.run(query).reader())
             query, schema = select_from(Frame(self._stored)), self._stored.schema
@@ -62,10 +63,17 @@ class Result(Fetching, Source):
         self._position = None if to_end else rows
         return rows
 
+    def fetchall(self) -> list[Row]:
+        """Return the rows that fetchone() and fetchmany() have not returned."""
+        with self._uninterrupted():
+            return super().fetchall()
+
+    def _uninterrupted(self) -> AbstractContextManager[None]:
+        """Keep another thread's statement from ending a fetch."""
+        return self._runner.working() if self._stored is None else nullcontext()
+
     def _table(self) -> pa.Table:
-        if self._stored is not None:
-            return self._stored
-        with self._runner.working():
+        with self._uninterrupted():
             return self._run().take()
 
     def to_arrow_reader(self, batch_size: int | None = None) -> pa.RecordBatchReader:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import threading
+import weakref
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
@@ -23,6 +24,7 @@ from .progress import Progress
 from .query import ROW_WRITES, Query, Text, positional, value_of
 from .references import Resolver
 from .rows import Rows
+from .stream import Stream
 from .tokens import split
 from .uploads import Uploads
 from .variables import Frame
@@ -71,6 +73,7 @@ class Runner:
         self.embedded = connection._lease is not None
         self.progress = Progress(connection, progress)
         self._uploads = Uploads(connection)
+        self._stream: weakref.ref[Stream] | None = None
         self._lock = threading.RLock()
         # The frames of register(), and those that a new server session still lacks.
         self._registered: dict[str, tuple[str, Frame]] = {}
@@ -100,6 +103,8 @@ class Runner:
     def call(self, action: Callable[[], T]) -> T:
         """Make a call. If the server session had ended, repeat it where that is safe."""
         with self.working():
+            if self._stream and (unfinished := self._stream()):
+                unfinished.detach()
             in_transaction = self.connection.in_transaction
             try:
                 self._restore()
@@ -210,14 +215,15 @@ class Runner:
 
     def run(self, query: Query) -> Rows:
         """Run a statement, and receive its first rows."""
+        if not query.tokens:
+            return Rows.of(pa.table({}))
 
         def action(cursor: Cursor, text: Text) -> Rows:
             cursor.execute(text.sql, text.query.values)
             self._has_state = self._has_state or self._leaves_state(query)
-            self._uploads.keep_for(cursor, text.query.frames)
-            changed, reader = cursor.rowcount, cursor.fetch_record_batch()
-            waiting = partial(self.working, text.sql)
-            rows = Rows(reader.schema, _batches(cursor, reader), waiting)
+            changed, stream = cursor.rowcount, Stream(cursor)
+            self._stream = weakref.ref(stream)
+            rows = Rows(stream.schema, stream, partial(self.working, text.sql))
             rows.changed = changed
             rows.load(size=PREFETCH_BYTES)
             return (
@@ -311,11 +317,6 @@ def _text(sql: str) -> str:
     if not isinstance(sql, str):
         raise TypeError(f"a query is a str, not a {type(sql).__name__}")
     return driver_text(sql)
-
-
-def _batches(cursor: Cursor, reader: pa.RecordBatchReader) -> Iterator[pa.RecordBatch]:
-    with cursor:
-        yield from reader
 
 
 def _counts(query: Query) -> bool:

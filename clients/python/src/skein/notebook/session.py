@@ -154,15 +154,15 @@ class Session(Fetching):
 
     from_arrow = from_df
 
-    def read_csv(self, path: Any, **options: Any) -> Result:
+    def read_csv(self, /, path: Any, **options: Any) -> Result:
         """Return the rows of CSV files, with the options of SQL's read_csv."""
         return self.sql(files.read_query("read_csv", path, options))
 
-    def read_parquet(self, path: Any, **options: Any) -> Result:
+    def read_parquet(self, /, path: Any, **options: Any) -> Result:
         """Return the rows of Parquet files, with the options of SQL's read_parquet."""
         return self.sql(files.read_query("read_parquet", path, options))
 
-    def read_json(self, path: Any, **options: Any) -> Result:
+    def read_json(self, /, path: Any, **options: Any) -> Result:
         """Return the rows of JSON files, with the options of SQL's read_json."""
         return self.sql(files.read_query("read_json", path, options))
 

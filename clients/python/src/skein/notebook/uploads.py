@@ -1,13 +1,11 @@
 """Keeps frames on the server for as long as statements read them."""
 
 import weakref
-from collections.abc import Iterable
 from itertools import count
 
 from adbc_driver_manager import Error
 
 from ..connection import Connection
-from ..cursor import Cursor
 from .variables import Frame
 
 
@@ -21,17 +19,12 @@ class Uploads:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self._tables: dict[str, weakref.ref[Frame] | None] = {}
-        self._readers = weakref.WeakKeyDictionary[Cursor, list[Frame]]()
 
-    def provide(self, frames: Iterable[Frame]) -> dict[Frame, str]:
-        """Return the table of each frame, and drop the tables that nothing reads."""
-        frames = list(frames)
-        needed = set(frames).union(
-            *(f for c, f in self._readers.items() if not c._closed)
-        )
+    def provide(self, frames: list[Frame]) -> dict[Frame, str]:
+        """Return the table of each frame, and drop the others."""
         names = {}
         for name, held in list(self._tables.items()):
-            if held and (frame := held()) and frame in needed:
+            if held and (frame := held()) and frame in frames:
                 names[frame] = name
             else:
                 self._drop(name)
@@ -56,10 +49,6 @@ class Uploads:
                 raise
         else:
             del self._tables[name]
-
-    def keep_for(self, cursor: Cursor, frames: list[Frame]) -> None:
-        """Keep the tables of frames until a cursor is closed."""
-        self._readers[cursor] = frames
 
     def forget(self) -> None:
         """Note that the server may have lost the tables."""
