@@ -203,22 +203,24 @@ func (o *Orders) compared(op string, left, right planner.Expr) catalog.Categorie
 	return ""
 }
 
-// compare compares two values by their categories. If one is no category, they compare as their type does.
+// compare compares two values by their categories. A plain value that is no category compares as its type does.
 func (o *Orders) compare(op string, operands []planner.Expr, categories catalog.Categories, location int32) (planner.Expr, error) {
 	dt, _ := sqltype.Common(operands[0].Type(), operands[1].Type()) // Decimals may still differ.
 	list, err := o.list(categories, dt)
 	if err != nil {
 		return nil, err
 	}
+	// Two categoricals compare as they sort. That is a plain inequality, which an ASOF JOIN needs.
+	byKeys := dt.ID() == arrow.LIST || o.Of(operands[0]) == categories && o.Of(operands[1]) == categories
 	for i := 0; i < len(operands) && !list.ascending; i++ {
-		if operands[i], err = o.types.Convert(operands[i], dt); err == nil && dt.ID() == arrow.LIST {
+		if operands[i], err = o.types.Convert(operands[i], dt); err == nil && byKeys {
 			operands[i], err = o.Key(operands[i], categories)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	if list.ascending || dt.ID() == arrow.LIST {
+	if list.ascending || byKeys {
 		return o.types.Call(op, operands, location)
 	}
 	return evaluatedOnce(operands, func(v []planner.Expr) (planner.Expr, error) {
