@@ -74,7 +74,8 @@ def test_a_table_keeps_the_order_over_a_restart(tmp_path):
     with skein.connect(tmp_path / "db", autocommit=True) as c:
         assert extremes(c, "t") == ("low", "high")
         c.execute("INSERT INTO t VALUES ('added')")
-        x = c.execute("FROM t WHERE x IS NOT NULL ORDER BY x").df().x
+        rows = c.execute("FROM t WHERE x IS NOT NULL ORDER BY x").fetch_arrow_table()
+        x = to_pandas(rows).x
         assert list(x.cat.categories) == [*RISKS, "added"]
         assert x.is_monotonic_increasing
 
@@ -99,3 +100,10 @@ def test_enums_are_categoricals_only_for_open(connection):
     assert table["x"].type == pa.string()
     assert to_pandas(table).x.dtype == FRAME.x.dtype
     assert to_polars(table).schema == ENUMS.schema
+
+
+def test_connect_keeps_the_type_of_a_computed_column(connection):
+    cursor = connection.register("f", FRAME).execute("SELECT max(x) AS x FROM f")
+    table = cursor.fetch_arrow_table()
+    assert table["x"].type == pa.string()
+    assert to_pandas(table).x.dtype == FRAME.x.dtype

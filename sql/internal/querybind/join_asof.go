@@ -60,6 +60,7 @@ func (b *Binder) asOfJoin(kind planner.JoinKind, left *Source, j *pgquery.JoinEx
 	if err != nil {
 		return nil, err
 	}
+	defer b.Types.Orders.CompareAsSorted()()
 	if j.Quals == nil {
 		return b.Joins.joinUsing(kind, left, right, syntax.Strings(j.UsingClause), location, true)
 	}

@@ -20,6 +20,16 @@ import (
 type Orders struct {
 	types *Checker
 	lists map[typedCategories]*categoryList
+	// asSorted makes every comparison with a categorical follow the order of ORDER BY.
+	asSorted bool
+}
+
+// CompareAsSorted makes a value that is no category greater than all categories, until restore is called. Such
+// comparisons form a total order, which an ASOF JOIN needs to find the nearest row.
+func (o *Orders) CompareAsSorted() (restore func()) {
+	was := o.asSorted
+	o.asSorted = true
+	return func() { o.asSorted = was }
 }
 
 type typedCategories struct {
@@ -210,8 +220,8 @@ func (o *Orders) compare(op string, operands []planner.Expr, categories catalog.
 	if err != nil {
 		return nil, err
 	}
-	// Two categoricals compare as they sort. That is a plain inequality, which an ASOF JOIN needs.
-	byKeys := dt.ID() == arrow.LIST || o.Of(operands[0]) == categories && o.Of(operands[1]) == categories
+	// Two categoricals compare as they sort.
+	byKeys := o.asSorted || dt.ID() == arrow.LIST || o.Of(operands[0]) == categories && o.Of(operands[1]) == categories
 	for i := 0; i < len(operands) && !list.ascending; i++ {
 		if operands[i], err = o.types.Convert(operands[i], dt); err == nil && byKeys {
 			operands[i], err = o.Key(operands[i], categories)

@@ -15,12 +15,18 @@ CATEGORIES = b"skein.categories"
 ENUM_LABELS = b"skein.enum_labels"
 
 
-def restored(table: pa.Table, enums: bool = False) -> pa.Table:
-    """Turn the columns with categories, and enums if asked, into ordered dictionaries."""
+def restored(table: pa.Table, plain: bool = False) -> pa.Table:
+    """Give the dictionaries of ordered categoricals all their categories, in order.
+
+    With plain, enums and computed categoricals become such dictionaries too.
+    connect() leaves them alone, because programs rely on the types of its results.
+    """
     for i, field in enumerate(table.schema):
+        if not plain and not pa.types.is_dictionary(field.type):
+            continue
         metadata = field.metadata or {}
         labels = metadata.pop(CATEGORIES, None)
-        if labels := labels or enums and metadata.pop(ENUM_LABELS, None):
+        if labels := labels or plain and metadata.pop(ENUM_LABELS, None):
             column = _encoded(table[i], pa.array(json.loads(labels), pa.string()))
             metadata.pop(b"skein.large", None)
             field = field.with_type(column.type).with_metadata(metadata)

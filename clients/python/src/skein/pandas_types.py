@@ -44,7 +44,7 @@ def to_polars(table: pa.Table) -> polars.DataFrame:
 
 
 def _named(table: pa.Table) -> pa.Table:
-    return restored(table, enums=True).rename_columns(unique(table.column_names))
+    return restored(table, plain=True).rename_columns(unique(table.column_names))
 
 
 def _series(column: pa.ChunkedArray) -> Any:

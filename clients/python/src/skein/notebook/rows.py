@@ -95,14 +95,14 @@ class Rows:
         if size is not None and size < 1:
             raise ValueError(f"a batch has at least 1 row, not {size}")
 
-        schema = restored(self.take(0), enums=True).schema
+        schema = restored(self.take(0), plain=True).schema
 
         def batches() -> Iterator[pa.RecordBatch]:
             self.load(1)
             while self._count:
                 table = self.take(size or self._count)
                 if schema != self.schema:
-                    table = restored(table, enums=True)
+                    table = restored(table, plain=True)
                 if schema != table.schema:
                     table = table.cast(schema)
                 yield from (table.combine_chunks() if size else table).to_batches()
@@ -136,7 +136,7 @@ class Fetching(ABC):
     def to_arrow_table(self, batch_size: int | None = None) -> pa.Table:
         """Return an Arrow table."""
         if batch_size is None:
-            return restored(self._table(), enums=True)
+            return restored(self._table(), plain=True)
         return self.to_arrow_reader(batch_size).read_all()
 
     def to_arrow_reader(self, batch_size: int | None = None) -> pa.RecordBatchReader:
