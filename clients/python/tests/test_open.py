@@ -91,7 +91,7 @@ def test_a_server_without_the_settings(address, monkeypatch):
 DEFAULT = """
 import os, skein
 skein.execute("CREATE TABLE t AS SELECT 1 AS n")
-unfinished = skein.sql("FROM range(1000000000000)")
+unfinished = skein.sql("FROM range(10000000)")
 unfinished.fetchone()
 skein.execute("FROM unfinished")
 if os.fork():

@@ -38,16 +38,17 @@ def test_values(db):
     "sql",
     [
         "SELECT nextval('s')",
-        "FROM hidden",
-        "INSERT INTO t FROM hidden",
-        "INSERT INTO t FROM hidden RETURNING n",
-        "WITH i AS (INSERT INTO t FROM hidden RETURNING n) FROM i",
-        "WITH h AS (FROM hidden) INSERT INTO t FROM h RETURNING n",
+        "SELECT hidden()",
+        "INSERT INTO t SELECT hidden()",
+        "INSERT INTO t SELECT hidden() RETURNING n",
+        "WITH i AS (INSERT INTO t SELECT hidden() RETURNING n) FROM i",
+        "WITH h AS (SELECT hidden()) INSERT INTO t FROM h RETURNING n",
     ],
 )
 def test_an_effect_happens_at_once_and_once(db, sql):
     db.sql(
-        "CREATE SEQUENCE s; CREATE VIEW hidden AS SELECT nextval('s'); CREATE TABLE t (n int)"
+        "CREATE SEQUENCE s; "
+        "CREATE FUNCTION hidden() RETURNS bigint RETURN nextval('s'); CREATE TABLE t (n int)"
     )
     r = db.sql(sql)
     assert db.execute("SELECT nextval('s')").fetchone() == (2,)

@@ -58,7 +58,7 @@ def test_kinds_of_frames(db, frame):
         "UNPIVOT x ON n",
         "FROM x PIVOT (count(*) FOR n IN (1, 2))",
         "SUMMARIZE x",
-        "DESCRIBE x",
+        "SELECT column_name FROM (DESCRIBE x)",
     ],
 )
 def test_a_variable_acts_like_a_table(db, sql):

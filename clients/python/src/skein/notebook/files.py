@@ -43,7 +43,7 @@ def read_query(function: str, path: Any, options: Mapping[str, Any]) -> str:
     options = sql_options(options)
     if isinstance(types := options.get("types"), Mapping):
         options["types"] = {k: _TYPES.get(v, v) for k, v in types.items()}
-    if type(include_header=options.get("header")) is int:
+    if not isinstance(options.get("header", True), bool):
         raise TypeError("header is True or False. To skip lines, pass skiprows.")
     arguments = (f", {quote(k)} => {literal(v)}" for k, v in options.items())
     return f"SELECT * FROM {function}({literal(path)}{''.join(arguments)})"
@@ -96,7 +96,8 @@ def save(
             else:
                 sink = stack.enter_context(pa.output_stream(partial, codec))
                 style = pyarrow.csv.WriteOptions(
-                    options.get("header", True), delimiter=options.get("delimiter", ",")
+                    include_header=options.get("header", True),
+                    delimiter=options.get("delimiter", ","),
                 )
                 writer = pyarrow.csv.CSVWriter(sink, schema, write_options=style)
             with writer:
