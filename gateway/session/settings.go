@@ -285,6 +285,9 @@ func find(name string) (*variable, error) {
 	if len(name) > maxCustomName {
 		return nil, err
 	}
+	if hint := duckDBAlternative(lower); hint != "" {
+		return nil, err.WithHint("%s", hint)
+	}
 	best, distance := "", len(name)/2+1
 	for _, v := range slices.Concat(variables, unlisted) {
 		if d := levenshtein.ComputeDistance(strings.ToLower(name), strings.ToLower(v.name)); d < distance {

@@ -158,6 +158,10 @@ func (c *CopyTo) set(o copyOption, format *writer.Options, iceberg bool) error {
 	switch word := strings.ToLower(o.values[0]); o.name {
 	case "format", "compression", "header", "delimiter", "null":
 		return format.Set(o.name, o.values[0])
+	case "sep", "delim":
+		return format.Set("delimiter", o.values[0])
+	case "codec":
+		return format.Set("compression", o.values[0])
 	case "encoding":
 		if word != "utf8" && word != "utf-8" {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "COPY TO writes only the encoding UTF8")

@@ -42,6 +42,9 @@ func (b *describer) describe(n *pgquery.Node) (*Query, error) {
 		if err != nil {
 			return nil, err
 		}
+		if b.FollowsDuckDB() {
+			return describeQueryAsDuckDB(q), nil
+		}
 		return describeQuery(q), nil
 	case *pgquery.Node_ReindexStmt: // see parse.Description
 		if err := b.OnlyFields(s.ReindexStmt, "kind", "relation"); err != nil {
@@ -107,6 +110,9 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 	}
 	rows := make([][]any, len(t.Columns))
 	columns := b.currentColumns(t, r.Location)
+	if b.FollowsDuckDB() {
+		return describeAsDuckDB(t, columns), nil
+	}
 	for i := range columns {
 		c := &columns[i]
 		rows[i] = []any{c.Name, ddltext.ColumnType(c), c.Nullable, nil, nil}

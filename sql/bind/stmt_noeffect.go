@@ -6,6 +6,7 @@ import (
 
 func init() {
 	registerOn((*binder).session, (*sessionBinder).unlisten)
+	registerOn((*binder).session, (*sessionBinder).load)
 }
 
 // NoEffect is a statement about something that no session has. Pools and frameworks send these.
@@ -15,3 +16,12 @@ func (n *NoEffect) substitute(*substitution) (Statement, error) { return n, nil 
 
 // unlisten has nothing to do, because LISTEN is refused.
 func (b *sessionBinder) unlisten(*pgquery.UnlistenStmt) (*NoEffect, error) { return &NoEffect{}, nil }
+
+// load accepts the extensions of DuckDB whose subject is built into Skein.
+func (b *sessionBinder) load(s *pgquery.LoadStmt) (*NoEffect, error) {
+	switch s.Filename {
+	case "json", "parquet", "excel", "icu", "httpfs", "aws", "delta", "iceberg":
+		return &NoEffect{}, nil
+	}
+	return nil, b.Unsupported(-1, "the statement LOAD").WithHint("Skein has no loadable extensions. JSON, Parquet, Excel, S3, Delta Lake and Iceberg are built in.")
+}

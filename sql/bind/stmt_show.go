@@ -24,6 +24,9 @@ func (b *binder) show(stmt *pgquery.VariableShowStmt) (Statement, error) {
 		return nil, err
 	}
 	name := strings.ToLower(stmt.Name)
+	if name == "tables" && b.FollowsDuckDB() {
+		return b.list(`SELECT table_name AS name FROM (` + listing(name) + `) t WHERE table_schema = 'pg_temp' OR table_schema = ANY (current_schemas(false)) ORDER BY 1`)
+	}
 	if query := listing(name); query != "" {
 		return b.list(query)
 	}

@@ -43,6 +43,8 @@ type CreateView struct {
 	Temporary bool
 	// Interim, if not nil, must replace the old view first. It is View with the old view's types of decimals.
 	Interim *catalog.Table
+	// Superseded, if not nil, must run first, in the same transaction.
+	Superseded *DropTable
 }
 
 func (c *CreateView) substitute(*substitution) (Statement, error) { return c, nil }
@@ -72,6 +74,7 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 	if err != nil {
 		return nil, err
 	}
+	anyColumns := stmt.Replace && b.Dialect.DuckDB
 	v, err := b.defineView(stmt.View, stmt.Aliases, stmt.Query)
 	if err != nil {
 		return nil, err
@@ -79,7 +82,10 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 	v.View.Barrier = slices.Contains(options, AlterAction{Kind: SetBarrier, On: true})
 	v.View.Invoker = slices.Contains(options, AlterAction{Kind: SetInvoker, On: true})
 	out := &CreateView{View: v, Replace: stmt.Replace, Temporary: v.Schema == ""}
-	if out.Replace && !out.Temporary {
+	if anyColumns {
+		out.Superseded = supersededView(b, v)
+	}
+	if out.Replace && !out.Temporary && out.Superseded == nil {
 		out.Interim = b.interimView(v)
 	}
 	return out, nil

@@ -62,6 +62,10 @@ func (s *scanner) opening(at int) opening {
 // hint says what to write instead of a statement that other systems have.
 func (o opening) hint() string {
 	switch o.Word {
+	case "attach", "detach":
+		return "A connection has one database. Group tables with CREATE SCHEMA, or open a second connection. Read another system's tables from Parquet files."
+	case "export", "import":
+		return "COPY t TO 't.parquet' exports a table. The commands skein backup and skein restore copy a database."
 	case "pivot", "unpivot", "pivot_wider", "pivot_longer":
 		return dialect.PivotStatementHint
 	case "pragma":

@@ -119,7 +119,7 @@ func (s *scanner) parse(keywords []dialect.BareKeyword) ([]*Statement, error) {
 		if extended || s.asOf || s.operators || s.opening(at).Form == dialect.Undrop {
 			message, hint = s.asWritten(message, at, edit)
 		}
-		return nil, refusal(message).At(characters(text, at)).WithHint("%s", cmp.Or(s.opening(at).hint(), hint))
+		return nil, refusal(message).At(characters(text, at)).WithHint("%s", cmp.Or(s.opening(at).hint(), hint, dialect.Alternative(text, at)))
 	}
 	if err != nil {
 		return nil, err

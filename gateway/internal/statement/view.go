@@ -15,6 +15,18 @@ func init() {
 }
 
 func createView(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.CreateView) error {
+	if b.Superseded == nil {
+		return defineView(ctx, tx, e, b)
+	}
+	return atomically(ctx, tx, e, func(ctx context.Context, tx *txn.Transaction) error {
+		if err := dropTables(ctx, tx, e, b.Superseded); err != nil {
+			return err
+		}
+		return defineView(ctx, tx, e, b)
+	})
+}
+
+func defineView(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.CreateView) error {
 	view := *b.View
 	if err := requireRowSecurity(e); err != nil && (view.View.Barrier || view.View.Invoker) {
 		return err

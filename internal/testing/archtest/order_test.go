@@ -48,7 +48,7 @@ var order = strings.Fields(`
 	flightproto/pb flightproto/internal/wire flightproto/internal/arrowipc flightproto/internal/plancodec flightproto
 
 	sql/internal/dialect sql/parse sql/internal/syntax sql/internal/sqltype sql/internal/ir sql/internal/decorrelate
-	sql/internal/typecheck sql/internal/inline sql/internal/opbind sql/internal/funcbind sql/internal/jsonbind sql/internal/bindenv sql/internal/infobind sql/internal/windowframe sql/internal/pivotbind
+	sql/internal/typecheck sql/internal/inline sql/internal/duckbind sql/internal/opbind sql/internal/funcbind sql/internal/jsonbind sql/internal/bindenv sql/internal/infobind sql/internal/windowframe sql/internal/pivotbind
 	sql/internal/extension sql/internal/querybind sql/internal/ddltext sql/internal/tabledef sql/internal/funcdef sql/bind sql
 
 	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/xlsxtable internal/files/reader internal/files/lakescan internal/files/delta

@@ -10,7 +10,7 @@ import (
 
 // clauses lists the rewrites within a statement. Each reads the text that the previous rewrite produced.
 var clauses = []func(*text){
-	summarize, pivotStatement, usingSample,
+	summarize, pivotStatement, usingSample, lambda, comprehension,
 	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, filePath, pivot,
 	bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, semiJoin,
 	notNull, chainedCall, copyPartition, copyPath,

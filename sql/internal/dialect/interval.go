@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -12,6 +13,13 @@ var intervalUnits = map[string]string{
 	"microsecond": "1 microsecond", "millisecond": "1 millisecond", "second": "1 second", "minute": "1 minute",
 	"hour": "1 hour", "day": "1 day", "week": "7 days", "month": "1 month", "quarter": "3 months", "year": "1 year",
 	"decade": "10 years", "century": "100 years", "centuries": "100 years", "millennium": "1000 years", "millennia": "1000 years",
+}
+
+// IntervalUnit returns the length of a unit, or "" for another word. fractional says that a count keeps its fraction.
+func IntervalUnit(word string) (length string, fractional bool) {
+	word = strings.ToLower(word)
+	length = cmp.Or(intervalUnits[strings.TrimSuffix(word, "s")], intervalUnits[word])
+	return length, length == "1 second" || length == "1 millisecond"
 }
 
 // intervalCount rewrites
@@ -31,15 +39,12 @@ func intervalCount(x *text) {
 		}
 		at := x.skip(count)
 		unit := x.at(at)
-		length, known := intervalUnits[strings.TrimSuffix(unit.word, "s")]
-		if !known {
-			length, known = intervalUnits[unit.word]
-		}
+		length, fractional := IntervalUnit(unit.word)
 		field := slices.Contains(intervalFields, unit.word)
 		// PostgreSQL takes the last word of SELECT INTERVAL '7' DAYS for an alias.
 		alias := !field && (t.clause == "select" || t.clause == "returning") && (x.word(at+1) == "," || x.endsList(at+1))
 		switch value := x.at(count); {
-		case !known:
+		case length == "":
 			continue
 		case value.Kind == sqllex.String, value.Kind == sqllex.Parameter:
 			if field || alias {
@@ -48,7 +53,7 @@ func intervalCount(x *text) {
 		case signed && alias, value.Kind != sqllex.Number && value.word != "(":
 			continue
 		}
-		if length == "1 second" || length == "1 millisecond" {
+		if fractional {
 			x.replace(t, "CAST((CAST(")
 		} else {
 			x.replace(t, "CAST(trunc(CAST(")

@@ -27,6 +27,8 @@ var openers = map[string]func(cursor) (Form, []Edit){
 	"desc":     describe,
 	"describe": describe,
 	"explain":  orReplace,
+	"install":  load,
+	"load":     load,
 	"restore":  restore,
 	"select":   resetTotals,
 	"show":     show,

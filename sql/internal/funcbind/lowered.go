@@ -10,6 +10,7 @@ import (
 	"skein/internal/exec/numformat"
 	"skein/internal/exec/scalar"
 	"skein/planner"
+	"skein/sql/internal/duckbind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -141,6 +142,9 @@ func (b *Binder) TryCast(f *pgquery.FuncCall) (planner.Expr, error) {
 	arg, err := b.operands.Expr(cast.Arg)
 	if err != nil {
 		return nil, err
+	}
+	if e, err := duckbind.At(b.Reporter, b.types, f.Location).TryCast(arg, target); e != nil || err != nil {
+		return e, err
 	}
 	return b.types.TryCast(arg, target, f.Location)
 }

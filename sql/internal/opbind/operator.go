@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/duckbind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -97,6 +98,9 @@ func (b *Binder) plainOperator(e *pgquery.A_Expr) (planner.Expr, error) {
 
 // binaryOperator applies an operator to bound operands.
 func (b *Binder) binaryOperator(name string, left, right planner.Expr, location int32) (planner.Expr, error) {
+	if e, err := duckbind.At(b.Reporter, b.types, location).Operator(name, left, right); e != nil || err != nil {
+		return e, err
+	}
 	if result, err := b.jsonOperator(name, left, right, location); result != nil || err != nil {
 		return result, err
 	}

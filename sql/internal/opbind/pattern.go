@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/planner"
+	"skein/sql/internal/duckbind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -58,6 +59,11 @@ func (b *Binder) like(e *pgquery.A_Expr) (planner.Expr, error) {
 			return nil, err
 		}
 	}
+	if len(args) == 2 {
+		if args[1], err = duckbind.At(b.Reporter, b.types, e.Location).LikePattern(args[1]); err != nil {
+			return nil, err
+		}
+	}
 	return b.types.Call(name, args, e.Location)
 }
 
@@ -75,6 +81,14 @@ func isLikeEscape(f *pgquery.FuncCall) bool {
 
 // similarTo binds [NOT] SIMILAR TO. The grammar wraps the pattern in similar_to_escape.
 func (b *Binder) similarTo(e *pgquery.A_Expr) (planner.Expr, error) {
+	if written := e.Rexpr.GetFuncCall().GetArgs(); len(written) == 1 && b.FollowsDuckDB() {
+		name := []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode("regexp_full_match")}
+		match := pgquery.MakeFuncCallNode(name, []*pgquery.Node{e.Lexpr, written[0]}, e.Location)
+		if syntax.Strings(e.Name)[0] != "~" {
+			match = pgquery.MakeBoolExprNode(pgquery.BoolExprType_NOT_EXPR, []*pgquery.Node{match}, e.Location)
+		}
+		return b.operands.Expr(match)
+	}
 	text, pattern, err := b.pair(e)
 	if err == nil {
 		text, err = b.types.DefaultToText(text)

@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
+	"skein/sql/internal/duckbind"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/jsonbind"
 	"skein/sql/internal/sqltype"
@@ -102,6 +103,10 @@ type ExprContext struct {
 	Subqueries bool
 	// Sets says that set-returning functions are allowed.
 	Sets bool
+	// entry is the call that is an entry of FROM, or nil.
+	entry *pgquery.FuncCall
+	// lambdas has the parameters of the enclosing lambdas, innermost last.
+	lambdas []lambdaParameter
 	// record is the column definition list of a function in FROM, or nil.
 	record *arrow.StructType
 	// stored says that the expression belongs to a definition, which is bound again without a catalog.
@@ -149,6 +154,9 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error) {
 	switch e := n.GetNode().(type) {
 	case *pgquery.Node_ColumnRef:
+		if e, err := (lambdaBinder{b, c}).parameter(e.ColumnRef); e != nil || err != nil {
+			return e, err
+		}
 		if c.noColumns != "" || c.parametersFirst {
 			if arg, err := b.namedArgument(e.ColumnRef, c); arg != nil || err != nil {
 				return arg, err
@@ -330,6 +338,9 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 	location := t.Location
 	if location < 0 {
 		location = t.TypeName.Location
+	}
+	if e, err := duckbind.At(b.Reporter, b.types, location).Cast(arg, target); e != nil || err != nil {
+		return e, err
 	}
 	return b.types.ExplicitCast(arg, target, location)
 }

@@ -422,7 +422,7 @@ func (b *aggregateBinder) groupingFunc(f *pgquery.GroupingFunc, c *ExprContext) 
 }
 
 // sortKey is the direction of an ORDER BY entry; NULLs sort as if larger than
-// any value.
+// any value, or last in DuckDB's dialect.
 func (b *aggregateBinder) sortKey(by *pgquery.SortBy) (planner.SortKey, error) {
 	if err := b.OnlyFields(by, "node", "sortby_dir", "sortby_nulls"); err != nil {
 		return planner.SortKey{}, err
@@ -436,7 +436,7 @@ func (b *aggregateBinder) sortKey(by *pgquery.SortBy) (planner.SortKey, error) {
 		key.NullsFirst = true
 	case pgquery.SortByNulls_SORTBY_NULLS_LAST:
 	default:
-		key.NullsFirst = key.Descending
+		key.NullsFirst = key.Descending && !b.FollowsDuckDB()
 	}
 	return key, nil
 }

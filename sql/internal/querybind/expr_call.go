@@ -10,6 +10,7 @@ import (
 
 	"skein/internal/aggregate"
 	"skein/planner"
+	"skein/sql/internal/duckbind"
 	"skein/sql/internal/extension"
 	"skein/sql/internal/funcbind"
 	"skein/sql/internal/syntax"
@@ -99,6 +100,9 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 		return b.types.Orders.Choose(args[:1], b.types.Orders.Of(args[0]), func(keys []planner.Expr) (planner.Expr, error) {
 			return b.functions(c).Call(name, append(keys, args[1:]...), f.Location)
 		})
+	}
+	if e, err := duckbind.At(b.Reporter, b.types, f.Location).Call(name, args); e != nil || err != nil {
+		return e, err
 	}
 	e, err := b.functions(c).Call(name, args, f.Location)
 	return e, extension.Explain(name, err)

@@ -172,7 +172,7 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 	isElement := false // In PostgreSQL, a further subscript means a dimension.
 	for len(steps) > 0 {
 		var p part
-		if index := steps[0].GetAIndices(); index != nil && sqltype.IsText(e.Type()) && !isElement {
+		if index := steps[0].GetAIndices(); index != nil && (sqltype.IsText(e.Type()) && (!isElement || b.FollowsDuckDB()) || mayCountFromEnd(e, index) && b.FollowsDuckDB()) {
 			p.value, err = b.characters(e, index, c, location)
 			steps = steps[1:]
 		} else {
@@ -187,7 +187,12 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 	return e, nil
 }
 
-// characters binds a subscript or a slice of a text.
+// mayCountFromEnd reports whether a step into an array is anything but a positive constant.
+func mayCountFromEnd(e planner.Expr, index *pgquery.A_Indices) bool {
+	return e.Type().ID() == arrow.LIST && !pgtypes.FromZero(e.Type()) && (index.IsSlice || index.Uidx.GetAConst().GetIval().GetIval() <= 0)
+}
+
+// characters binds a subscript or a slice of a text, or of a list in DuckDB's dialect.
 func (b *ExprBinder) characters(text planner.Expr, index *pgquery.A_Indices, c *ExprContext, location int32) (planner.Expr, error) {
 	function, bounds := "list_extract", []*pgquery.Node{index.Uidx}
 	if index.IsSlice {

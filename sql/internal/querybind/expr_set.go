@@ -22,6 +22,12 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 		return e, err
 	}
 	name, _ := b.functionName(f) // funcCall reports a bad name
+	if e, err := (lambdaBinder{b, c}).call(name, f); e != nil || err != nil {
+		return e, err
+	}
+	if name == "generate_series" && len(f.Funcname) == 1 && (f != c.entry || len(f.Args) == 1) && b.FollowsDuckDB() { // Generated SQL names pg_catalog.
+		return duckDBSeries(b, f, c)
+	}
 	if name == "generate_series" {
 		if err := cmp.Or(b.OnlyFields(f, "funcname", "args"), b.checkSetAllowed(c, f.Location)); err != nil {
 			return nil, err
@@ -35,7 +41,7 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 	if name == "range" {
 		return b.rangeCall(f, c, false)
 	}
-	if name == "regexp_matches" && !c.Sets { // DuckDB's function of this name is a predicate.
+	if name == "regexp_matches" && (!c.Sets || f != c.entry && b.FollowsDuckDB()) { // DuckDB's function of this name is a predicate.
 		b.NoteNewForm()
 		f = proto.CloneOf(f)
 		name, f.Funcname = "regexp_like", []*pgquery.Node{pgquery.MakeStrNode("regexp_like")}

@@ -83,7 +83,7 @@ func (b *Binder) functionEntry(r *pgquery.RangeFunction, s *Scope) (*functionEnt
 			name = r.Alias.Aliasname
 		}
 		for _, call := range calls {
-			e, err := b.Scalar.fromCall(call, &ExprContext{Scope: s, Clause: "FROM", Subqueries: true, Sets: true, record: record})
+			e, err := b.Scalar.fromCall(call, &ExprContext{Scope: s, Clause: "FROM", Subqueries: true, Sets: true, entry: call.GetFuncCall(), record: record})
 			if err == nil && record != nil {
 				e, err = b.asRecord(e, record, defs, location)
 			}

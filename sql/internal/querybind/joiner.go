@@ -152,7 +152,7 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 	} else if out.Node, err = b.decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, false, location); err != nil {
 		return nil, err
 	}
-	if asOf { // The left columns keep their places, as in DuckDB.
+	if asOf || b.FollowsDuckDB() { // The left columns keep their places, as in DuckDB.
 		out.Scope.Columns = slices.DeleteFunc(slices.Clone(out.Scope.Columns), func(c ScopeColumn) bool {
 			return slices.ContainsFunc(pairs, func(p [2]ScopeColumn) bool { return c.Index == p[1].Index })
 		})

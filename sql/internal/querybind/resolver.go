@@ -3,6 +3,7 @@ package querybind
 import (
 	"cmp"
 	"context"
+	"path"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -58,6 +59,10 @@ func (b *Resolver) Table(r *pgquery.RangeVar) (*catalog.Table, error) {
 	missing := b.ErrorAt(sqlstate.UndefinedTable, r.Location, "table %q does not exist", shown)
 	if near := syntax.Suggest(r.Relname, b.Env.Catalog.TableNames(b.Ctx, schema)); near != "" {
 		missing = missing.WithHint("Perhaps you meant %q.", near)
+	} else if schema == "main" {
+		missing = missing.WithHint("The default schema is public.")
+	} else if ending := path.Ext(shown); ending == ".csv" || ending == ".parquet" || ending == ".json" {
+		missing = missing.WithHint("Write the path of a file in single quotes.")
 	}
 	return nil, missing
 }

@@ -263,6 +263,11 @@ func (s *Selection) SelectList(wanted []arrow.DataType) error {
 		} else if done {
 			continue
 		}
+		if done, err := selectUnnested(s, t); err != nil {
+			return err
+		} else if done {
+			continue
+		}
 		if ref, ok := isStar(t.Val); ok {
 			columns, err := s.Binder.Scalar.Columns.starTargets(ref, s.From.Scope)
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/planner"
+	"skein/sql/internal/duckbind"
 	"skein/sql/internal/sqltype"
 )
 
@@ -21,9 +22,13 @@ var summaryColumns = strings.Fields("column_name column_type min max approx_uniq
 func (s *Selection) summarize() (*Output, error) {
 	s.Binder.Resolver.dependOn(s.From.Scope, s.From.Scope.Columns...)
 	numbered, lists := &Scope{}, make([][]string, len(summaryColumns))
+	typeName, duckDB := catalog.TypeName, s.Binder.FollowsDuckDB()
+	if duckDB {
+		typeName = duckbind.TypeName
+	}
 	for i, c := range s.From.Scope.Columns {
 		name := fmt.Sprint("c", i)
-		for k, e := range summaryOf(c, name) {
+		for k, e := range summaryOf(c, name, typeName(c.Type)) {
 			lists[k] = append(lists[k], e)
 		}
 		c.Name = name
@@ -38,13 +43,14 @@ func (s *Selection) summarize() (*Output, error) {
 		return nil, err
 	}
 	defer s.Binder.enterStored(stmt, &ViewScope{}, s.Binder.Types.Decimals.Rules)()
+	s.Binder.Dialect.DuckDB = duckDB // for the text of floats
 	s.Stmt, s.From = stmt.Tree.GetSelectStmt(), &Source{s.From.Node, numbered, s.From.Width}
 	s.Context.Scope = numbered
 	return s.bind(nil)
 }
 
 // summaryOf returns the SQL of the summaryColumns for a column that goes by a name.
-func summaryOf(c ScopeColumn, name string) []string {
+func summaryOf(c ScopeColumn, name, typeName string) []string {
 	value, number := name, sqltype.IsNumeric(c.Type)
 	if !catalog.KeyableType(c.Type) || coltype.IsJSON(c.Type) {
 		value += "::text"
@@ -64,7 +70,7 @@ func summaryOf(c ScopeColumn, name string) []string {
 		mean = text(true, "avg(%s)")
 	}
 	return []string{
-		sqllex.QuoteString(c.Name), sqllex.QuoteString(catalog.TypeName(c.Type)), text(true, "min(%s)"), text(true, "max(%s)"),
+		sqllex.QuoteString(c.Name), sqllex.QuoteString(typeName), text(true, "min(%s)"), text(true, "max(%s)"),
 		"approx_count_distinct(" + value + ")", mean, text(number, "stddev_samp(%s::float8)"), quantile("0.25"), quantile("0.5"), quantile("0.75"),
 		"count(*)", "(100 - 100 * count(" + name + ")::float8 / nullif(count(*), 0))::decimal(9, 2)",
 	}
@@ -73,6 +79,14 @@ func summaryOf(c ScopeColumn, name string) []string {
 // describe binds DESCRIBE as a subquery, whose FROM is bound. It has the result of DESCRIBE for a query.
 func (s *Selection) describe() *Output {
 	s.Binder.Resolver.dependOn(s.From.Scope, s.From.Scope.Columns...)
+	if s.Binder.FollowsDuckDB() {
+		var columns []duckbind.Column
+		for _, c := range s.From.Scope.Columns {
+			columns = append(columns, duckbind.Column{Name: c.Name, Type: c.Type})
+		}
+		values := duckbind.Describe(columns)
+		return &Output{Node: values, Fields: values.Fields.Fields()}
+	}
 	fields := []arrow.Field{{Name: "column_name", Type: catalog.Text}, {Name: "type", Type: catalog.Text}, {Name: "nullable", Type: catalog.Boolean}}
 	values := &planner.Values{Fields: arrow.NewSchema(fields, nil)}
 	for _, c := range s.From.Scope.Columns {

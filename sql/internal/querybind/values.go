@@ -13,7 +13,7 @@ import (
 )
 
 // values binds a VALUES list with its ORDER BY and LIMIT; the columns are named
-// column1, column2, ...
+// column1, column2, ..., or col0, col1, ... in DuckDB's dialect.
 func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Output, error) {
 	rows, err := b.valuesRows(stmt.ValuesLists, &ExprContext{Scope: &Scope{}, Clause: "VALUES", Subqueries: true})
 	if err != nil {
@@ -32,6 +32,9 @@ func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Out
 			return nil, err
 		}
 		fields[i] = arrow.Field{Name: fmt.Sprintf("column%d", i+1), Type: dt}
+		if b.FollowsDuckDB() {
+			fields[i].Name = fmt.Sprintf("col%d", i)
+		}
 		for r := range rows {
 			rows[r][i] = column[r]
 			fields[i].Nullable = fields[i].Nullable || column[r].Nullable()

@@ -216,6 +216,9 @@ func unknownType(r *syntax.Reporter, name string, location int32) error {
 		return r.Unsupported(location, "type %s", name)
 	}
 	err := r.ErrorAt(sqlstate.UndefinedObject, location, "type %q does not exist", name)
+	if hint := syntax.TypeAlternative(name); hint != "" {
+		return err.WithHint("%s", hint)
+	}
 	if near := syntax.Suggest(name, knownTypeNames); near != "" {
 		err = err.WithHint("Perhaps you meant %s.", near)
 	}

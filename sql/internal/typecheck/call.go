@@ -19,6 +19,8 @@ func (c *Checker) Call(name string, args []planner.Expr, location int32) (planne
 	e, err := c.call(func(types []arrow.DataType) (exec.Signature, error) { return exec.ResolveScalar(name, types) }, args, location)
 	if missing, ok := err.(*sqlstate.Error); ok && missing.Code == sqlstate.UndefinedFunction && syntax.IsTextSearch(name) {
 		return nil, missing.WithHint("%s %s", missing.Hint, syntax.TextSearchHint)
+	} else if ok && missing.Code == sqlstate.UndefinedFunction && syntax.FunctionAlternative(name) != "" {
+		return nil, missing.WithHint("%s", syntax.FunctionAlternative(name))
 	}
 	return e, err
 }

@@ -1,0 +1,49 @@
+package dialect
+
+import (
+	"strings"
+
+	"skein/internal/base/sqllex"
+)
+
+// MapHint says what replaces DuckDB's maps.
+const MapHint = "Skein has no maps. Use a struct such as {'a': 1}, or jsonb."
+
+// alternatives has a hint for the words of DuckDB's syntax that no rewrite accepts. The grammar fails at one of those
+// words, or at the next token.
+var alternatives = []struct{ words, hint string }{
+	{"macro", "Write a function with types, as in CREATE FUNCTION twice(x bigint) RETURNS bigint RETURN x * 2."},
+	{"create secret", "The credentials of S3 come from the server's s3_ settings, or in embedded mode from the AWS_ variables."},
+	{"set variable", "Pass the value as a parameter, or run SET app.name = 'value' and read current_setting('app.name')."},
+	{"view if not", "Write CREATE OR REPLACE VIEW."},
+	{"replace sequence", "Run DROP SEQUENCE IF EXISTS first."},
+	{"replace type", "Run DROP TYPE IF EXISTS first."},
+	{"positional join", "Number the rows of both sides with row_number() OVER (ORDER BY ...), and join on that."},
+	{"using sample", "Write USING SAMPLE 100 or USING SAMPLE 10%. For a seed, write TABLESAMPLE BERNOULLI (10) REPEATABLE (1)."},
+	{"glob", "Use LIKE, or a regular expression with ~."},
+	{"map {", MapHint},
+	{"* like", "Write COLUMNS('regular expression')."},
+}
+
+// Alternative returns a hint for a syntax error at a byte offset, or "".
+func Alternative(sql string, offset int) string {
+	var near [5]string // two tokens on each side of the offset
+	lexer := sqllex.New(sql)
+	for ahead := 0; ahead < 3; {
+		t := lexer.Next()
+		if t.Start >= offset || t.Kind == sqllex.EOF {
+			ahead++
+		}
+		copy(near[:], near[1:])
+		near[len(near)-1] = strings.ToLower(t.Text)
+	}
+	for _, a := range alternatives {
+		length := strings.Count(a.words, " ") + 1
+		for first := max(2-length, 0); first <= 2; first++ {
+			if strings.Join(near[first:first+length], " ") == a.words {
+				return a.hint
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,116 @@
+package duckbind
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
+)
+
+// Call binds a scalar function.
+func (b *Binder) Call(name string, args []planner.Expr) (planner.Expr, error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
+	return b.lower(func() planner.Expr { return b.function(name, args) })
+}
+
+func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
+	switch x, dt, n := args[0], args[0].Type(), len(args); {
+	case (name == "substr" || name == "substring") && (n == 2 || n == 3):
+		return b.substring(x, args[1:])
+	case name == "format":
+		return b.format(x, args[1:])
+	case (name == "concat" || name == "concat_ws") && slices.ContainsFunc(args, hasOwnText):
+		texts := make([]planner.Expr, n)
+		for i, a := range args {
+			texts[i] = b.text(a)
+		}
+		return b.call(name, texts...)
+	case name == "string_split_regex", name == "str_split_regex":
+		return b.call("regexp_split_to_array", args...)
+	case (name == "date_part" || name == "datepart" || name == "extract") && n == 2:
+		return b.datePart(name, x, args[1])
+	case name == "date_add" && n == 2 && !typecheck.IsUntyped(x):
+		return b.add(x, args[1])
+	case (name == "round" || name == "trunc") && n <= 2 && sqltype.IsInteger(dt):
+		return b.cast(b.call(name, append([]planner.Expr{b.cast(x, sqltype.IntegerDecimal(dt))}, args[1:]...)...), dt)
+	case n != 1:
+	case name == "round" && sqltype.IsFloat(dt): // With places, a half rounds away from zero.
+		return b.call(name, x, integer(0))
+	case name == "sign":
+		return b.cast(b.call(name, x), catalog.SmallInt)
+	case name == "typeof":
+		return &planner.Literal{Value: TypeName(b.typed(x).Type()), DataType: catalog.Text}
+	case (name == "hex" || name == "to_hex") && sqltype.IsInteger(dt):
+		return b.call("upper", b.call("to_hex", b.cast(x, catalog.BigInt)))
+	case name == "sha256":
+		if isText(x) {
+			x = b.call("convert_to", x, quoted("UTF8"))
+		}
+		return b.call("encode", b.call(name, x), quoted("hex"))
+	case name == "unnest" && dt.ID() == arrow.LIST && dt.(*arrow.ListType).Elem().ID() == arrow.LIST:
+		// The caller makes a set of the result. The copy keeps it from mistaking a set of lists for that set.
+		return b.call("list_slice", x, integer(1), integer(-1))
+	}
+	return nil
+}
+
+// substring counts a negative start from the end, and a negative length backwards from the start.
+func (b *Binder) substring(text planner.Expr, bounds []planner.Expr) planner.Expr {
+	if !isText(text) || !isInteger(bounds[0]) || !isInteger(bounds[len(bounds)-1]) || !slices.ContainsFunc(bounds, mayBeNegative) {
+		return nil
+	}
+	shared := b.types.Let()
+	text, start := shared.Share(b.typed(text), 2), shared.Share(b.cast(bounds[0], catalog.Integer), 3)
+	start = b.ifNegative(start, b.add(b.cast(b.call("length", text), catalog.Integer), b.add(start, integer(1))), start)
+	if len(bounds) == 1 {
+		return shared.Around(b.call("substr", text, start))
+	}
+	length := shared.Share(b.cast(bounds[1], catalog.Integer), 2)
+	return shared.Around(b.call("substr", text, b.add(start, b.call("least", length, integer(0))), b.call("abs", length)))
+}
+
+func mayBeNegative(e planner.Expr) bool {
+	if l, ok := e.(*planner.Literal); ok {
+		n, _ := l.Value.(int64)
+		return n < 0
+	}
+	return true
+}
+
+// datePart makes the epoch a double, and all other fields but the Julian day integers. Those are NULL for infinity.
+func (b *Binder) datePart(function string, field, value planner.Expr) planner.Expr {
+	switch name := typecheck.Keyword(field); {
+	case name == "", strings.HasPrefix(name, "j"):
+		return nil
+	case name == "epoch":
+		return b.call("date_part", field, value)
+	case function == "extract" && !strings.Contains(name, "sec") && name != "s" && name != "ms" && name != "us":
+		return nil
+	}
+	return b.tryCast(b.call("trunc", b.call("date_part", field, value)), catalog.BigInt)
+}
+
+// Series returns the list that generate_series is outside FROM. set is the result of the same call in FROM.
+func (b *Binder) Series(args []planner.Expr, set planner.Expr) (planner.Expr, error) {
+	return b.lower(func() planner.Expr {
+		if list := typecheck.SetList(set); list != nil {
+			return list
+		}
+		if !sqltype.IsInteger(set.Type()) {
+			return b.refuse("generate_series of decimals as a list", "Move the call to FROM.")
+		}
+		step := integer(1)
+		if len(args) == 3 {
+			step = b.cast(args[2], catalog.BigInt)
+		}
+		stop := b.add(b.cast(args[1], catalog.BigInt), b.ifNegative(step, integer(-1), integer(1)))
+		return b.call("range", b.cast(args[0], catalog.BigInt), stop, step)
+	})
+}

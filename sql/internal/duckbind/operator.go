@@ -1,0 +1,39 @@
+package duckbind
+
+import (
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+)
+
+var jsonExtractors = map[string]string{"->": "json_extract", "->>": "json_extract_string"}
+
+// Operator binds a binary operator.
+func (b *Binder) Operator(name string, left, right planner.Expr) (planner.Expr, error) {
+	return b.lower(func() planner.Expr {
+		switch l, r := left.Type(), right.Type(); {
+		case jsonExtractors[name] != "" && (isText(left) || b.mayBePath(right)):
+			return b.call(jsonExtractors[name], b.typed(left), b.typed(right))
+		case name != "||", l.ID() == arrow.LIST, r.ID() == arrow.LIST:
+		case sqltype.IsFloat(l), sqltype.IsFloat(r), sqltype.IsNumeric(l) && sqltype.IsNumeric(r):
+			return b.call(name, b.text(left), b.text(right))
+		}
+		return nil
+	})
+}
+
+func (b *Binder) mayBePath(key planner.Expr) bool {
+	text, known := b.constant(key)
+	return isText(key) && !known || strings.HasPrefix(text, "$") || strings.HasPrefix(text, "/")
+}
+
+// LikePattern returns the pattern of a LIKE without ESCAPE. DuckDB has no default escape character.
+func (b *Binder) LikePattern(pattern planner.Expr) (planner.Expr, error) {
+	if text, known := b.constant(pattern); known && !strings.Contains(text, `\`) || !b.report.FollowsDuckDB() {
+		return pattern, nil
+	}
+	return b.lower(func() planner.Expr { return b.call("replace", pattern, quoted(`\`), quoted(`\\`)) })
+}

@@ -1,0 +1,111 @@
+package querybind
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/decorrelate"
+	"skein/sql/internal/dialect"
+	"skein/sql/internal/duckbind"
+	"skein/sqlstate"
+)
+
+// lambdaParameter is a name that the body of a lambda sees before any column.
+type lambdaParameter struct {
+	name  string
+	value planner.Expr
+	// aliasDepth is the length of aliasUses at the lambda. The expression behind an alias is not part of the body.
+	aliasDepth int
+}
+
+// lambdaBinder binds the functions that take a lambda, and list comprehensions.
+type lambdaBinder struct {
+	scalar  *ExprBinder
+	context *ExprContext
+}
+
+// listOperation is duckbind's Filter or Transform.
+type listOperation = func(*duckbind.Binder, planner.Expr, duckbind.Lambda) (planner.Expr, error)
+
+// call returns nil for another function.
+func (l lambdaBinder) call(name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	b, operation := l.scalar, (*duckbind.Binder).Transform
+	switch name {
+	case "list_filter", "array_filter":
+		operation = (*duckbind.Binder).Filter
+	case "list_transform", "array_transform", "list_apply", "array_apply", dialect.Comprehension:
+	case dialect.Lambda:
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "only list_transform and list_filter take a lambda").
+			WithHint("To reduce a list, use list_sum or list_aggregate. COLUMNS takes a regular expression.")
+	default:
+		return nil, nil
+	}
+	if !b.FollowsDuckDB() {
+		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "lambdas and list comprehensions need DuckDB's dialect").WithHint("Run SET skein.dialect = duckdb.")
+	}
+	if err := b.OnlyFields(f, "funcname", "args"); err != nil {
+		return nil, err
+	}
+	if name == dialect.Comprehension {
+		return l.comprehension(f)
+	}
+	if len(f.Args) != 2 || f.Args[1].GetFuncCall() == nil || lastName(f.Args[1].GetFuncCall().Funcname) != dialect.Lambda {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, f.Location, "%s takes a list and a lambda", name).WithHint("Write %s(list, lambda x: x > 0).", name)
+	}
+	parts := f.Args[1].GetFuncCall().Args
+	if len(parts) != 2 {
+		return nil, b.Unsupported(f.Location, "a lambda with several parameters").WithHint(duckbind.SubqueryHint)
+	}
+	list, err := b.Expr(f.Args[0], l.context)
+	if err != nil {
+		return nil, err
+	}
+	return l.apply(operation, list, parts[0], parts[1], f.Location)
+}
+
+func (l lambdaBinder) comprehension(f *pgquery.FuncCall) (planner.Expr, error) {
+	if len(f.Args) != 3 && len(f.Args) != 4 {
+		return nil, l.scalar.ErrorAt(sqlstate.SyntaxError, f.Location, "a list comprehension has the form [value FOR x IN list IF condition]")
+	}
+	list, err := l.scalar.Expr(f.Args[2], l.context)
+	if err == nil && len(f.Args) == 4 {
+		list, err = l.apply((*duckbind.Binder).Filter, list, f.Args[1], f.Args[3], f.Location)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return l.apply((*duckbind.Binder).Transform, list, f.Args[1], f.Args[0], f.Location)
+}
+
+func (l lambdaBinder) apply(operation listOperation, list planner.Expr, parameter, body *pgquery.Node, location int32) (_ planner.Expr, err error) {
+	b, name := l.scalar, parameter.GetAConst().GetSval().GetSval()
+	dt, ok := list.Type().(*arrow.ListType)
+	if !ok {
+		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "a lambda needs a list, not a value of type %s", catalog.TypeName(list.Type())).
+			WithHint("Cast the value, as in $1::integer[].")
+	}
+	inner := *l.context
+	f := duckbind.Lambda{Parameter: decorrelate.OutputColumn(len(inner.lambdas), arrow.Field{Name: name, Type: dt.Elem(), Nullable: true})}
+	inner.lambdas = append(slices.Clip(inner.lambdas), lambdaParameter{name, f.Parameter, len(b.aliasUses)})
+	inner.Clause, inner.aggregates, inner.windows, inner.Subqueries, inner.Sets = "a lambda", nil, false, false, false
+	if f.Body, err = b.Expr(body, &inner); err != nil {
+		return nil, err
+	}
+	e, err := operation(duckbind.At(b.Reporter, b.types, location), list, f)
+	return e, cmp.Or(err, b.step(planner.ExprSize(f.Body)))
+}
+
+// parameter binds a name that begins with a lambda's parameter. It returns nil for another name.
+func (l lambdaBinder) parameter(ref *pgquery.ColumnRef) (planner.Expr, error) {
+	for _, p := range slices.Backward(l.context.lambdas) {
+		if p.name == ref.Fields[0].GetString_().GetSval() && p.aliasDepth == len(l.scalar.aliasUses) {
+			return l.scalar.path(p.value, ref.Fields[1:], l.context, ref.Location)
+		}
+	}
+	return nil, nil
+}
