@@ -429,7 +429,7 @@ test-python: build python-package test-python-oldest ## Run the quick tests of t
 	cd clients/python && $(PYTEST)
 
 # Each of these directories of clients/python/suites has an environment of its own.
-PYTHON_SUITES := $(addprefix test-python-,oldest superset ibis dlt marimo)
+PYTHON_SUITES := $(addprefix test-python-,oldest superset ibis dlt marimo notebook)
 
 .PHONY: $(PYTHON_SUITES)
 $(PYTHON_SUITES): test-python-%: .cache/venv/clients/python/suites/%/installed build python-wheel
