@@ -42,7 +42,7 @@ func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
 		return b.cast(b.call(name, append([]planner.Expr{b.cast(x, sqltype.IntegerDecimal(dt))}, args[1:]...)...), dt)
 	case n != 1:
 	case name == "round" && sqltype.IsFloat(dt): // With places, a half rounds away from zero.
-		return b.call(name, x, integer(0))
+		return b.cast(b.call(name, x, integer(0)), dt)
 	case name == "sign":
 		return b.cast(b.call(name, x), catalog.SmallInt)
 	case name == "typeof":

@@ -7,6 +7,7 @@ import (
 
 	"skein/planner"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
 )
 
 var jsonExtractors = map[string]string{"->": "json_extract", "->>": "json_extract_string"}
@@ -17,12 +18,22 @@ func (b *Binder) Operator(name string, left, right planner.Expr) (planner.Expr, 
 		switch l, r := left.Type(), right.Type(); {
 		case jsonExtractors[name] != "" && (isText(left) || b.mayBePath(right)):
 			return b.call(jsonExtractors[name], b.typed(left), b.typed(right))
+		case name == "||" && l.ID() == arrow.LIST && r.ID() == arrow.LIST:
+			return b.concatenate(left, right)
 		case name != "||", l.ID() == arrow.LIST, r.ID() == arrow.LIST:
 		case sqltype.IsFloat(l), sqltype.IsFloat(r), sqltype.IsNumeric(l) && sqltype.IsNumeric(r):
 			return b.call(name, b.text(left), b.text(right))
 		}
 		return nil
 	})
+}
+
+// concatenate joins two lists, and is NULL if either is.
+func (b *Binder) concatenate(left, right planner.Expr) planner.Expr {
+	shared := b.types.Let()
+	left, right = shared.Share(left, 2), shared.Share(right, 2)
+	both := b.step(func() (planner.Expr, error) { return b.types.Operators.Concatenate(left, right, b.location) })
+	return shared.Around(typecheck.NullWith(typecheck.NullWith(both, left), right))
 }
 
 func (b *Binder) mayBePath(key planner.Expr) bool {

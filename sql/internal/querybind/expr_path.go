@@ -172,7 +172,7 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 	isElement := false // In PostgreSQL, a further subscript means a dimension.
 	for len(steps) > 0 {
 		var p part
-		if index := steps[0].GetAIndices(); index != nil && (sqltype.IsText(e.Type()) && (!isElement || b.FollowsDuckDB()) || mayCountFromEnd(e, index) && b.FollowsDuckDB()) {
+		if index := steps[0].GetAIndices(); index != nil && (sqltype.IsText(e.Type()) && (!isElement || b.FollowsDuckDB()) || differsInDuckDB(e, index) && b.FollowsDuckDB()) {
 			p.value, err = b.characters(e, index, c, location)
 			steps = steps[1:]
 		} else {
@@ -187,9 +187,11 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 	return e, nil
 }
 
-// mayCountFromEnd reports whether a step into an array is anything but a positive constant.
-func mayCountFromEnd(e planner.Expr, index *pgquery.A_Indices) bool {
-	return e.Type().ID() == arrow.LIST && !pgtypes.FromZero(e.Type()) && (index.IsSlice || index.Uidx.GetAConst().GetIval().GetIval() <= 0)
+// differsInDuckDB reports whether a step into an array may count from the end, or may be part of a slice of several
+// dimensions, which DuckDB lacks.
+func differsInDuckDB(e planner.Expr, index *pgquery.A_Indices) bool {
+	list, ok := e.Type().(*arrow.ListType)
+	return ok && !pgtypes.FromZero(list) && (list.Elem().ID() == arrow.LIST || index.IsSlice || index.Uidx.GetAConst().GetIval().GetIval() <= 0)
 }
 
 // characters binds a subscript or a slice of a text, or of a list in DuckDB's dialect.
