@@ -12,21 +12,28 @@ import (
 // With one worker, a scan reads the tablets of a keyless table one after the other. Writes therefore append to the last
 // tablet, and add another when that is full.
 
+// maxEmptyTablets bounds the tablets that reloads of a truncated table leave behind. Such a table then grows by splits,
+// whose tablets are merged again.
+const maxEmptyTablets = 64
+
 // wantedTablets returns how many tablets a keyless table should have for some more rows.
-func (l *layout) wantedTablets(policy metastore.SpreadPolicy, incoming metastore.Size) int {
+func wantedTablets(l *layout, policy metastore.SpreadPolicy, incoming metastore.Size) int {
 	if !l.snap.KeepsOrder() {
 		return policy.KeylessTablets(l.tableSize().Plus(incoming))
 	}
-	last := len(l.parts) - 1
-	if last > 0 && l.tabletSize(0).Rows == 0 {
-		// Each reload of a truncated table would leave more empty tablets. Those of a split are merged again.
+	last := l.tabletSize(len(l.parts) - 1)
+	if policy.KeylessTablets(last.Plus(incoming)) == 1 || len(l.parts) > maxEmptyTablets && l.tabletSize(maxEmptyTablets-1).Rows == 0 {
 		return len(l.parts)
 	}
-	return min(last+policy.KeylessTablets(l.tabletSize(last).Plus(incoming)), metastore.MaxTablets)
+	want := len(l.parts) + policy.KeylessTablets(incoming)
+	if last.Rows == 0 {
+		want--
+	}
+	return min(want, metastore.MaxTablets)
 }
 
 // lastTablet is chooseTablet for one worker. The anchor of a key is the last tablet that stems from those that it lists.
-func (l *layout) lastTablet(stay bool, named *IdempotencyKey) int {
+func lastTablet(l *layout, stay bool, named *IdempotencyKey) int {
 	anchors := map[catalog.TabletID]bool{}
 	if named != nil {
 		for _, listed := range named.Tablets {
@@ -48,13 +55,15 @@ func (l *layout) lastTablet(stay bool, named *IdempotencyKey) int {
 	return last
 }
 
-// appendTarget lets a delegated write fill the last tablet, and then those that were added for it. end was the
-// last one before that.
-func (l *layout) appendTarget(to *planner.WriteTarget, end catalog.TabletID, rows uint64) {
-	last := l.lastTablet(false, nil)
+// appendTarget lets a delegated write fill the tablets that were added for it, or else the last one. end was the last
+// one before that, and takes part if it is empty.
+func appendTarget(l *layout, to *planner.WriteTarget, end catalog.TabletID, rows uint64) {
+	last := lastTablet(l, false, nil)
 	first := slices.IndexFunc(l.table.Tablets[:last], func(t catalog.Tablet) bool { return t.ID == end })
 	if first < 0 {
 		first = last
+	} else if l.tabletSize(first).Rows > 0 {
+		first++
 	}
 	to.Tablets, to.InOrder = l.table.Tablets[first:last+1], true
 	to.RunRows = uint32(min(rows/uint64(len(to.Tablets))+1, math.MaxInt32))

@@ -46,7 +46,7 @@ func (l *layout) chooseTablet(policy metastore.SpreadPolicy, stay bool, named *I
 		return 0
 	}
 	if l.snap.KeepsOrder() {
-		return l.lastTablet(stay, named)
+		return lastTablet(l, stay, named)
 	}
 	fenced := l.snap.FencedVersion(l.table)
 	if named != nil {

@@ -55,7 +55,7 @@ func (w *Writer) Spread(ctx context.Context, e Expected) error {
 	case !automatic:
 	case w.table.Keyless():
 		w.run.end = w.table.Tablets[len(w.parts)-1].ID
-		if want := w.wantedTablets(policy, size); want > len(w.parts) && w.mayAddTablets() {
+		if want := wantedTablets(&w.layout, policy, size); want > len(w.parts) && w.mayAddTablets() {
 			err = w.addTablets(ctx, want)
 		}
 	case w.awaitsSpread(w.isSubtransaction()) && policy.Weight(size) >= 1:
@@ -82,7 +82,7 @@ func (w *Writer) Target(e Expected) *planner.WriteTarget {
 	switch {
 	case !w.table.Keyless() || len(w.parts) == 1:
 	case w.snap.KeepsOrder():
-		w.appendTarget(to, w.run.end, size.Rows)
+		appendTarget(&w.layout, to, w.run.end, size.Rows)
 	default:
 		to.Tablets = w.smallestTablets(policy, size, max(uint64(policy.Workers), size.Rows/uint64(to.RunRows)+1))
 	}

@@ -58,7 +58,7 @@ func (w *Writer) startRun(ctx context.Context, small bool) {
 	current := w.follow(w.cluster.Current())
 	policy, automatic := w.snap.Meta.SpreadPolicy(w.table)
 	if current && automatic {
-		if want := w.wantedTablets(policy, metastore.Size{}); want > max(len(w.parts), w.run.asked) && w.mayAddTablets() {
+		if want := wantedTablets(&w.layout, policy, metastore.Size{}); want > max(len(w.parts), w.run.asked) && w.mayAddTablets() {
 			w.run.asked = want
 			if err := w.addTablets(ctx, want); err != nil && ctx.Err() == nil {
 				w.cfg.Logger.Warn("new tablets are not ready, the write continues without them", "table", w.table.QualifiedName(), "err", err)
