@@ -120,6 +120,7 @@ nav:
           - sql/iceberg-write.md
       - Administration:
           - sql/sessions.md
+          - sql/analyst-settings.md
           - sql/users.md
           - sql/privileges.md
           - sql/row-security.md
