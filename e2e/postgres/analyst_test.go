@@ -24,6 +24,7 @@ const halving = `CREATE DOMAIN WHO_small AS int CHECK (VALUE / 2 <= 4);
 // spelled has definitions whose meaning depends on skein.column_names.
 const spelled = `CREATE VIEW WHO_natural AS SELECT count(*) AS n FROM (VALUES (1), (2)) a ("ID") NATURAL JOIN (VALUES (1)) b (id);
 	CREATE VIEW WHO_names (First) AS SELECT 0, sum(x), 2 AS Total FROM (VALUES (1)) v (X);
+	CREATE VIEW WHO_scalar AS SELECT (SELECT count(*) FROM twins);
 	CREATE POLICY WHO ON twins USING (Twin = 1)`
 
 func TestDefinitionsKeepTheirDialect(t *testing.T) {
@@ -45,6 +46,7 @@ func TestDefinitionsKeepTheirDialect(t *testing.T) {
 			expectRows(t, conn, "SELECT *, plain_f(1), 9::plain_small FROM plain_v, plain_m, plain_natural", "0|0|2|0|9")
 			expectRows(t, conn, "SELECT *, analyst_f(1) FROM analyst_v, analyst_m, analyst_natural", "0.5|0.5|1|0.75")
 			expectRows(t, conn, "SELECT row_to_json(p), row_to_json(a) FROM plain_names p, analyst_names a", `{"first":0,"sum":1,"total":2}|{"First":0,"sum(x)":1,"Total":2}`)
+			expectRows(t, conn, `SELECT "(SELECT count(*) FROM twins)" FROM analyst_scalar`, "3")
 			mustExec(t, conn, "INSERT INTO analyst_t VALUES (5), (10), (11)")
 			for sql, code := range map[string]string{"INSERT INTO plain_t VALUES (5)": "23514", "INSERT INTO plain_t VALUES (10), (11)": "23505", "SELECT 9::analyst_small": "23514"} {
 				_, err := query(t, conn, sql)
@@ -65,7 +67,7 @@ func TestAnotherSpellingNeedsTheSameGrant(t *testing.T) {
 	t.Parallel()
 	conn := start(t).connect(t)
 	mustExec(t, conn, asAnalyst+`CREATE TABLE staff (Id int PRIMARY KEY, Pay int); INSERT INTO staff VALUES (1, 2);
-		CREATE ROLE clerk; GRANT SELECT ("ID"), UPDATE (id), INSERT (ID), DELETE ON staff TO clerk`, "SET ROLE clerk")
+		CREATE ROLE clerk; REVOKE pg_all_access FROM PUBLIC; GRANT SELECT ("ID"), UPDATE (id), INSERT (ID), DELETE ON staff TO clerk`, "SET ROLE clerk")
 	expectRows(t, conn, `SELECT * EXCLUDE ("PAY") FROM staff WHERE "id" = 1`, "1")
 	for _, sql := range []string{
 		`SELECT "PAY" FROM staff`, `SELECT id FROM staff ORDER BY "pay"`, `SELECT id FROM staff NATURAL JOIN (SELECT 2 AS PAY) p`,

@@ -52,7 +52,11 @@ func (s *Statement) SpellingAt(name string, location int32) (written string) {
 	lexer := sqllex.New(s.Source(location, int32(len(s.rewritten.SQL))))
 	for more := location >= 0; more; more = lexer.Next().Text == "." {
 		if t := lexer.Next(); nameOf(t) == name {
-			if written = name; t.Kind == sqllex.Word {
+			if t.Kind == sqllex.QuotedName { // The dialect may have added the quotes.
+				original := sqllex.New(s.Text[s.Offset(location+int32(t.Start)):])
+				t = original.Next()
+			}
+			if written = name; t.Kind == sqllex.Word && nameOf(t) == name {
 				written = t.Text
 			}
 		}

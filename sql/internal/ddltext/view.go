@@ -25,7 +25,7 @@ func onDefaultPath(t *catalog.Table) bool {
 // viewQuery is like FormatViewQuery. bare reports whether a relation needs no schema.
 func viewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table, bare func(*catalog.Table) bool) string {
 	query := currentQuery(v.View, relation, bare)
-	if list := viewColumnList(v); list != "" {
+	if list := viewColumnList(v); list != "" && !(hasUnstableNames(v.View) && strings.HasSuffix(query, ") AS "+QuoteIdent(v.Name)+list)) {
 		text, rules := syntax.CutRules(query)
 		return syntax.WithRules("SELECT * FROM ("+text+") AS "+QuoteIdent(v.Name)+list, rules)
 	}
@@ -46,7 +46,7 @@ func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.
 
 // viewColumnList is "" if the columns have the names that the query gives them.
 func viewColumnList(v *catalog.Table) string {
-	if slices.EqualFunc(v.Columns, v.View.Outputs, func(c catalog.Column, name string) bool { return c.Name == name }) {
+	if slices.EqualFunc(v.Columns, v.View.Outputs, func(c catalog.Column, name string) bool { return c.Name == name }) && !hasUnstableNames(v.View) {
 		return ""
 	}
 	names := make([]string, len(v.Columns))
@@ -54,6 +54,14 @@ func viewColumnList(v *catalog.Table) string {
 		names[i] = QuoteIdent(c.Name)
 	}
 	return " (" + strings.Join(names, ", ") + ")"
+}
+
+// hasUnstableNames reports whether a column may be named by the text of an expression in which printing qualifies or
+// renames a relation, a function or a type.
+func hasUnstableNames(v *catalog.View) bool {
+	return syntax.RulesOf(v.Query).PreserveNames && slices.ContainsFunc(v.Outputs, func(name string) bool {
+		return strings.Contains(name, "(") && (len(v.Objects) > 0 || mentions(name, "from"))
+	})
 }
 
 // currentQuery replaces each name of a table or view by an equivalent FROM entry.

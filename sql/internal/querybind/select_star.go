@@ -74,6 +74,9 @@ func (s *Selection) modifyStar(t *pgquery.ResTarget, star *pgquery.Node, first i
 				return s.Binder.ErrorAt(sqlstate.AmbiguousColumn, entry.Location, "column %q of REPLACE is ambiguous", entry.Name).
 					WithHint("Put REPLACE after the star of one table, as in t.* REPLACE.")
 			default:
+				if syntax.SameName(s.Binder.Reporter, target.Name, entry.Name) {
+					target.Name = entry.Name
+				}
 				target.Expr, err = s.outputValue(entry.Val, first+i, wanted)
 			}
 			listed[i] = true
