@@ -122,7 +122,7 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 	if err := checkStoredQuery(first, query, session.Dialect); err != nil {
 		return nil, err
 	}
-	text = first.Stored(ddltext.ConditionQuery(t, ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)))
+	text = syntax.Stored(first.Reporter, ddltext.ConditionQuery(t, ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)))
 	text = parse.ForStorage(text)
 	recorded := &querybind.ViewScope{Defining: true}
 	_, err = checker().ViewQuery(text, recorded)

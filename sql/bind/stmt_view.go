@@ -147,7 +147,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	if recursive {
 		text = recursiveViewQuery(name.Relname, names, text)
 	}
-	text = first.Stored(parse.ForStorage(text))
+	text = syntax.Stored(first.Reporter, parse.ForStorage(text))
 	second, recorded := b.checker(), &querybind.ViewScope{Defining: true}
 	out, err := second.ViewQuery(text, recorded)
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {

@@ -119,10 +119,12 @@ func (s *Statement) foldedNames() map[*string]string {
 }
 
 func lastLocation(tree proto.Message) (last int32) {
-	for _, m := range FindAll[proto.Message](tree) {
-		if located, ok := m.(interface{ GetLocation() int32 }); ok {
-			last = max(last, located.GetLocation())
-		}
+	type located interface {
+		proto.Message
+		GetLocation() int32
+	}
+	for _, m := range FindAll[located](tree) {
+		last = max(last, m.GetLocation())
 	}
 	return last
 }

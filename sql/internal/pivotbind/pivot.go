@@ -92,7 +92,7 @@ func (c *Clause) entries(key Key) ([]Cell, error) {
 		names := make([]string, len(values))
 		for k, value := range values {
 			if name, at := plainName(value), syntax.Location(value); name != "" {
-				value = pgquery.MakeAConstStrNode(cmp.Or(c.report.Written(at, 1), name), at)
+				value = pgquery.MakeAConstStrNode(cmp.Or(syntax.Written(c.report, at, 1), name), at)
 			}
 			literals := []*pgquery.A_Const{value.GetAConst()}
 			if literals[0] == nil { // A walk of the tree is too slow for thousands of plain values.

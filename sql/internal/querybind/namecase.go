@@ -32,7 +32,7 @@ func (b *ColumnResolver) spelling(parts []string, location int32, columns []Scop
 		if !f.context.Scope.has(parts) {
 			continue
 		}
-		if written := b.Written(location, len(parts)); strings.EqualFold(written, name) && len(find(columns, written)) > 0 {
+		if written := syntax.Written(b.Reporter, location, len(parts)); strings.EqualFold(written, name) && len(find(columns, written)) > 0 {
 			return written, b.checkFolded(name, written, "a column of the outer query", location)
 		}
 		return name, nil

@@ -44,7 +44,7 @@ func (d Dialect) Spelled(stmt *parse.Statement) *parse.Statement {
 
 // DividesAsFloats reports whether the text has FloatDivision. Call it only where the answer changes the meaning,
 // because each call makes a definition store the setting.
-func (r *Reporter) DividesAsFloats() bool {
+func DividesAsFloats(r *Reporter) bool {
 	r.Notes.Dialect.FloatDivision = r.Dialect.FloatDivision
 	return r.Dialect.FloatDivision
 }

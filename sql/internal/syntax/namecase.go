@@ -87,7 +87,7 @@ func NewName(r *Reporter, name string, location int32) string {
 
 // Written returns the last part of the dotted name at location as the statement spells it.
 // It returns "" if that part is quoted, or the location is unknown.
-func (r *Reporter) Written(location int32, parts int) string {
+func Written(r *Reporter, location int32, parts int) string {
 	if location < 0 {
 		return ""
 	}

@@ -66,8 +66,8 @@ func (r *Reporter) FollowsPostgreSQL() bool {
 	return r.PostgresValues
 }
 
-// Stored returns the stored form of SQL that has been bound with this Reporter. See also CheckStorable.
-func (r *Reporter) Stored(text string) string {
+// Stored returns the stored form of SQL that has been bound with r. See also CheckStorable.
+func Stored(r *Reporter, text string) string {
 	return WithRules(text, Rules{r.PostgresValues && r.Notes.NeedsRules, r.Notes.Dialect})
 }
 

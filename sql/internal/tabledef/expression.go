@@ -117,7 +117,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 	b.markEnums(n)
 	b.qualifyCalls(n)
 	d.text, err = parse.FormatExpr(n)
-	d.text = b.Stored(d.text)
+	d.text = syntax.Stored(b.Reporter, d.text)
 	return d, cmp.Or(err, syntax.CheckStorable(b.Reporter, b.Notes.Dialect))
 }
 
@@ -143,7 +143,7 @@ func (c *creation) rowSQL(n *pgquery.Node) (text string, ids []int, err error) {
 	c.markEnums(n)
 	c.qualifyCalls(n)
 	text, err = parse.FormatExpr(n)
-	return c.Stored(text), ids, cmp.Or(err, syntax.CheckStorable(c.Reporter, c.Notes.Dialect))
+	return syntax.Stored(c.Reporter, text), ids, cmp.Or(err, syntax.CheckStorable(c.Reporter, c.Notes.Dialect))
 }
 
 // renameIn replaces a column's name in a stored expression, which may be "". found

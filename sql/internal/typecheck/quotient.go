@@ -9,6 +9,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
@@ -100,7 +101,7 @@ func (o *Operators) truncatedQuotient(operands []planner.Expr, location int32) (
 // a REAL if that is their only float type, and otherwise a DOUBLE PRECISION.
 func (o *Operators) Divide(left, right planner.Expr, location int32) (_ planner.Expr, err error) {
 	number := func(e planner.Expr) bool { return IsUntyped(e) || sqltype.IsNumeric(e.Type()) }
-	if !number(left) || !number(right) || !o.report.DividesAsFloats() {
+	if !number(left) || !number(right) || !syntax.DividesAsFloats(o.report) {
 		return o.Arithmetic("/", left, right, location)
 	}
 	o.types.Params.noteArithmetic("/", left, right)
