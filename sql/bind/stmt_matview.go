@@ -31,7 +31,7 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 		}
 	}
 	b.ReadsNoRows = stmt.Into.SkipData
-	out, err := b.tableFromQuery(stmt.Into, stmt.Query.GetSelectStmt(), stmt.IfNotExists)
+	out, err := b.tableFromQuery(stmt.Into, spelledQuery(b, stmt.Query.GetSelectStmt()), stmt.IfNotExists)
 	if err != nil {
 		return nil, err
 	}

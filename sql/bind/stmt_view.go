@@ -135,6 +135,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	if err != nil {
 		return nil, b.WithLocation(err, name.Location)
 	}
+	b.Dialect = session.Dialect
 	b.Session.NumericRules, b.Types.Decimals.Rules = session.NumericRules, session.NumericRules
 	b.Session.PostgresValues, b.PostgresValues = session.PostgresValues, session.PostgresValues
 	// The first pass reports errors at their place in the statement. The second records
@@ -191,13 +192,18 @@ func (b *binder) checker() *binder {
 
 // checkStoredQuery binds a query of the statement in the dialect under which it will be stored.
 func checkStoredQuery(b *binder, query *pgquery.SelectStmt, dialect syntax.Dialect) error {
-	if b.Dialect = dialect; dialect.PreserveNames && !b.Session.PreserveNames { // A comment asks for it, so the tree has lost the names that need it.
-		b.Notes.Dialect.PreserveNames = true
-	}
-	if _, err := b.SelectStmt(query, nil); err != nil {
+	b.Dialect = dialect
+	if _, err := b.SelectStmt(spelledQuery(b, query), nil); err != nil {
 		return err
 	}
 	return syntax.CheckStorable(b.Reporter, b.Notes.Dialect)
+}
+
+// spelledQuery returns a query of the statement with the names of the binder's dialect, which a comment may have changed.
+func spelledQuery(b *binder, query *pgquery.SelectStmt) *pgquery.SelectStmt {
+	part := b.Dialect.Spelled(b.Statement().WithTree(&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: query}}))
+	b.Notes.Dialect.PreserveNames = b.Notes.Dialect.PreserveNames || part.Respelled()
+	return part.Tree.GetSelectStmt()
 }
 
 // recursiveViewQuery is the query that CREATE RECURSIVE VIEW stands for.
