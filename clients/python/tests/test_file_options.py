@@ -51,6 +51,8 @@ AS_DUCKDB = [
     ("1,a/two,b/3,c", f"{SKIP}, {XY}", "X,Y/1,a/3,c", 1),
     ("31,Ann/three,Bo", f"{SKIP}, {XY}", "X,Y/31,Ann", 1),
     ("1,2,3/4", SKIP, "column0,column1,column2/1,2,3", 1),
+    ("a,b/1,x/NA,y/,z", f"{SKIP}, {XY}", "X,Y/1,x/,z", 1),
+    ("a,b/1,x/NA,y", f"{SKIP}, {XY}, nullstr = 'NA'", "X,Y/1,x/,y", 0),
 ]
 OWN = [
     ("1/2,3/4,5", SKIP, "column0,column1/2,3/4,5", 1),

@@ -64,6 +64,8 @@ type badRows struct {
 func (b *badRows) find(ctx context.Context, f source.File, schema *arrow.Schema, l *Layout, parallelism int) error {
 	for i := range l.Columns {
 		l.Columns[i].NotNull = false // A violated constraint fails the statement, when the row is written.
+		// As in DuckDB, N/A is a bad value of a declared type.
+		l.Columns[i].Spelling.Strict = !l.Columns[i].Spelling.Inferred
 	}
 	failed := map[string]bool{}
 	reject := func(r Rejected) error {

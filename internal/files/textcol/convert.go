@@ -156,6 +156,9 @@ func (c *Converter) setNull(row int) {
 func (c *Converter) isNull(p []byte, kind textrows.Kind, typed bool) bool {
 	null := c.conventions.isNull(p, kind, typed) && !(kind == textrows.Quoted && slices.Contains(c.values, string(p)))
 	if null && !c.spelling.Inferred && c.conventions.Nulls == nil && len(trim(p)) > 0 {
+		if c.spelling.Strict {
+			return false
+		}
 		c.Nulls++
 	}
 	return null

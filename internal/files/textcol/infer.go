@@ -19,6 +19,8 @@ type Spelling struct {
 	// Inferred is set if all values have decided the type. In a JSON column that was not
 	// inferred, a JSON string that holds a valid document stands for that document.
 	Inferred bool
+	// Strict turns off the detected spellings of NULL, such as NA.
+	Strict bool `json:",omitempty"`
 	// Pattern is the format of strptime that the values have, or "".
 	Pattern string `json:",omitempty"`
 }
@@ -133,7 +135,10 @@ func DecideShares(columns []*Column, c *Conventions, origins []Origin) (notices 
 	for _, col := range columns {
 		p, inferred := col.Profile, col.Type == nil
 		if pattern := col.takePattern(&c.Patterns); pattern != "" {
-			col.Spelling = Spelling{Pattern: pattern}
+			col.Spelling = Spelling{Pattern: pattern, Inferred: inferred}
+			if inferred && p.null.line != 0 {
+				nulls = append(nulls, col)
+			}
 			for _, s := range col.Shares {
 				s.Spelling = col.Spelling
 			}
