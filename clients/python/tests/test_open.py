@@ -233,3 +233,11 @@ def test_progress_and_interrupts(db, address, remote, sql, stop, monkeypatch):
         signal.signal(signal.SIGINT, handler)
         assert "%" in "".join(lines) and lines[-1] == ""
         assert len(session.table("t")) == 5000
+
+
+@pytest.mark.parametrize(
+    "sql", ["RESET ALL", "DISCARD ALL", "RESET skein.integer_division"]
+)
+def test_a_reset_returns_to_the_settings_of_open(db, sql):
+    db.sql(f"SET skein.integer_division = on; {sql}")
+    assert db.sql("SELECT 7 / 2").fetchall() == [(3.5,)]

@@ -162,3 +162,9 @@ def test_advice(db):
     for owner in db, skein:
         with pytest.raises(AttributeError, match="CREATE FUNCTION"):
             owner.create_function("f", abs)
+
+
+def test_columns_follow_the_table(db):
+    r = db.sql("CREATE TABLE t AS SELECT 1 AS a; FROM t")
+    db.sql("ALTER TABLE t ADD b int")
+    assert (r.columns, r.shape, r.fetchall()) == (["a", "b"], (1, 2), [(1, None)])

@@ -46,7 +46,20 @@ class Result(Fetching, Source):
             # The values may be invalid, and may change the types.
             schema = runner.run(_limited(query, 0)).schema
         self._query = query
-        self._schema: pa.Schema = schema
+        self._seen: tuple[pa.Schema, int] = schema, runner.definitions
+
+    @property
+    def _schema(self) -> pa.Schema:
+        if self._position:
+            return self._position.schema
+        if self._stored is None and self._seen[1] != self._runner.definitions:
+            self._start(_limited(self._query, 0))
+        return self._seen[0]
+
+    def _start(self, query: Query) -> Rows:
+        rows = self._runner.run(query)
+        self._seen = rows.schema, self._runner.definitions
+        return rows
 
     def _subquery(self, runner: object) -> tuple[Query, list[str]] | None:
         if runner is self._runner and self._stored is None:
@@ -56,7 +69,7 @@ class Result(Fetching, Source):
     def _run(self) -> Rows:
         if self._stored is not None:
             return Rows.of(self._stored)
-        return self._runner.run(self._query)
+        return self._start(self._query)
 
     def _rows(self, to_end: bool) -> Rows:
         rows = self._position or self._run()
@@ -136,7 +149,7 @@ class Result(Fetching, Source):
         if self._stored is not None:
             return display.Preview(self._stored, True, max_rows, null)
         limit = max(max_rows, display.COUNTED_ROWS)
-        table = self._runner.run(_limited(self._query, limit + 1)).take()
+        table = self._start(_limited(self._query, limit + 1)).take()
         return display.Preview(
             table.slice(0, limit), len(table) <= limit, max_rows, null
         )

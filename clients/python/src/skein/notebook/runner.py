@@ -14,7 +14,7 @@ import pyarrow as pa
 from adbc_driver_manager import Error, NotSupportedError
 
 from .. import forks, interrupts
-from ..connection import Connection
+from ..connection import Connection, _set_statement
 from ..cursor import Cursor, EmbeddedCursor
 from ..errors import driver_text, error
 from ..registered import _table_of
@@ -72,6 +72,8 @@ class Runner:
         self.connection = connection
         self.embedded = connection._lease is not None
         self.progress = Progress(connection, progress)
+        # Counts the statements that may have changed the columns of a query.
+        self.definitions = 0
         self._uploads = Uploads(connection)
         self._stream: weakref.ref[Stream] | None = None
         self._lock = threading.RLock()
@@ -226,11 +228,20 @@ class Runner:
             rows = Rows(stream.schema, stream, partial(self.working, text.sql))
             rows.changed = changed
             rows.load(size=PREFETCH_BYTES)
+            self.definitions += query.key(0) in ("create", "alter", "drop")
+            if query.key(0) in ("reset", "discard"):
+                self._reset("".join(t.name or t.text for t in query.tokens[1:]).lower())
             return (
                 Rows.counting(changed) if not rows.schema and _counts(query) else rows
             )
 
         return self._send(query, action)
+
+    def _reset(self, target: str) -> None:
+        """Return to the settings of open(). The server has returned to its own."""
+        for name, value in self.connection._settings.items():
+            if target in ("all", name.lower()):
+                self.connection._send(_set_statement(name, value))
 
     def _leaves_state(self, query: Query) -> bool:
         first, keys = query.key(0), {token.key for token in query.tokens}
