@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -37,6 +38,9 @@ func (b *ExprBinder) reference(ref *pgquery.ColumnRef, c *ExprContext) (planner.
 		column, err := b.Columns.columnRef(&pgquery.ColumnRef{Fields: name[:n], Location: ref.Location}, c.Scope)
 		if sqlstate.CodeOf(err) == sqlstate.AmbiguousColumn {
 			return nil, err
+		}
+		if cause, ok := missing.(*sqlstate.Error); ok && err == nil && coltype.IsJSON(column.Type()) {
+			missing = cause.WithHint("The column is JSON, not a struct. Read a field with ->>, as in doc->>'name'.")
 		}
 		if err == nil && column.Type().ID() == arrow.STRUCT {
 			return b.path(column, name[n:], c, ref.Location)
