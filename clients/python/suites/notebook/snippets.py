@@ -116,7 +116,7 @@ def rollback(con):
     con.begin()
     con.execute("INSERT INTO t VALUES (1)")
     con.rollback()
-    return con.sql("SELECT count(*) FROM t").fetchone()
+    return con.execute("SELECT count(*) FROM t").fetchone()
 
 
 def caught_error(db, con):

@@ -35,7 +35,7 @@ generate_series(1, n); generate_series(2); generate_series(1, n, -3); generate_s
 [v + n FOR v IN l]; [v FOR v IN l IF v > id]; [s FOR v IN l]; [1 FOR v IN l]; [n * 2 FOR n IN l][-1]
 [[w + len(v) + id FOR w IN v] FOR v IN ll]; [[v + 1 FOR v IN v] FOR v IN ll]; [v.a FOR v IN [{'a': n}]]
 list_filter(l, lambda v: v IN (1, 7)); list_transform(l, lambda V: CASE WHEN n <> 0 THEN v // n END)
-l.list_transform(lambda v: v = ANY (l)); list_transform([1, 2], lambda v: v + n); [range(v) FOR v IN l]
+l.list_transform(lambda v: list_contains(l, v + 1)); list_transform([1, 2], lambda v: v + n); [range(v) FOR v IN l]
 [abs(v * 2) + 1 FOR v IN l] || [abs(v * 2) + 2 FOR v IN ll[1]]; [substr(s, v - 3) FOR v IN l]
 (SELECT list_sum([v * t.id FOR v IN u.l]) FROM t u WHERE u.id = 1)::int; [upper(v) || upper(v) FOR v IN [s, 'a']]
 """

@@ -118,7 +118,7 @@ class Preview:
         columns = []
         for column in self._visible(_HTML_COLUMNS, _CELL_WIDTH):
             name, kind, *values = map(html.escape, column.cells)
-            style = f'style="text-align:{"right" if column.numeric else "left"}"'
+            style = f'style="white-space:nowrap;text-align:{"right" if column.numeric else "left"}"'
             kind = f'<small style="font-weight:normal;opacity:0.7">{kind}</small>'
             cells = (f"<td {style}>{value}</td>" for value in values)
             columns.append([f"<th {style}>{name}<br>{kind}</th>", *cells])
