@@ -68,6 +68,9 @@ type Table struct {
 	Temporary *Temporary `json:"temporary,omitempty"`
 	// View is the definition of a view or materialized view, and nil for a table.
 	View *View `json:"view,omitempty"`
+	// StateOf is the id of the maintained view whose checkpoint and intermediate results the table holds, or 0. No name in
+	// SQL leads to such a table. It needs the gate compat.MaintainedViews.
+	StateOf TableID `json:"state_of,omitempty"`
 	// Comment is the text of COMMENT ON.
 	Comment string `json:"comment,omitempty"`
 	// KeyName is the declared name of the primary key. See PrimaryKeyName.
@@ -99,6 +102,8 @@ type Table struct {
 	// ChangesAfter, if not 0, makes a scan return the rows that were inserted or deleted after this
 	// timestamp, up to AsOf. See ChangesSince.
 	ChangesAfter uint64 `json:"-"`
+	// ChangeCount is the number of rows that a scan with ChangesAfter is expected to return, or 0 if it is unknown.
+	ChangeCount int64 `json:"-"`
 	// EnumConflict says why the columns of a historical table cannot be restored with the current enum types, or is "".
 	EnumConflict string `json:"-"`
 	// System marks a table without tablets, whose rows a gateway generates when it is read. The meta group stores no

@@ -20,6 +20,8 @@ type View struct {
 	Materialized bool `json:"materialized,omitempty"`
 	// Unpopulated says that a materialized view cannot be read until it is refreshed.
 	Unpopulated bool `json:"unpopulated,omitempty"`
+	// Refresh is set for a materialized view that is refreshed in place. It needs the gate compat.MaintainedViews.
+	Refresh *RefreshOptions `json:"refresh,omitempty"`
 	// Barrier says that a reader's conditions see only the rows that Query returns. It needs the gate compat.RowSecurity.
 	Barrier bool `json:"barrier,omitempty"`
 	// Invoker says that Query reads with the privileges of the current role, and not of the view's owner. It needs the

@@ -102,6 +102,7 @@ const (
 	IsLocked
 	IsTemporary
 	ListsMirrors // it has the name catalog.MirrorsTable
+	IsMaintained
 )
 
 var traits = [...]func(*catalog.Table) bool{
@@ -110,6 +111,7 @@ var traits = [...]func(*catalog.Table) bool{
 	IsLocked:       func(t *catalog.Table) bool { return t.Lock != nil },
 	IsTemporary:    func(t *catalog.Table) bool { return t.Temporary != nil },
 	ListsMirrors:   func(t *catalog.Table) bool { return t.Name == catalog.MirrorsTable },
+	IsMaintained:   (*catalog.Table).Maintained,
 }
 
 // TablesWith returns the visible tables that have a trait.

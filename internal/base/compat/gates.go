@@ -157,3 +157,6 @@ const LargeCatalogs Gate = 5
 // LenientFiles gates the layouts of files that skip bad rows, pad short ones, or read dates by a pattern. Release 0.4
 // would ignore those fields.
 const LenientFiles Gate = 5
+
+// MaintainedViews gates the materialized views that are refreshed in place, with their options and state tables.
+const MaintainedViews Gate = 5
