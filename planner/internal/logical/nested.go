@@ -15,7 +15,7 @@ import (
 // The calls below evaluate a body for each element of an array. Like a let expression,
 // they need no case in tree walks, and SQL text cannot name them. A body reads no columns.
 const (
-	// MapFunc takes an array and a body. It returns the array of the body's results.
+	// MapFunc takes an array, optionally an operand, and a body. It returns the array of the body's results.
 	MapFunc = "map"
 	// AnyFunc and AllFunc take an array, an operand and a boolean body. They combine the
 	// body's results with OR and with AND.
