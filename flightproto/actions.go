@@ -70,6 +70,8 @@ type TabletStatus struct {
 	EndRow   uint64 `json:"end_row,omitempty"`
 	// Oldest is the least timestamp at which the replica can be read. It is 0 if no history is gone.
 	Oldest uint64 `json:"oldest,omitempty"`
+	// LastCommit is the greatest commit timestamp that the replica has applied. Release 0.4 neither sets nor reads it.
+	LastCommit uint64 `json:"last_commit,omitempty"`
 	// Failure is why the replica serves nothing, "" if it works. Its sizes are then unknown.
 	Failure string `json:"failure,omitempty"`
 	// Columns has statistics per table column, where the replica keeps them.

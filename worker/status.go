@@ -106,18 +106,17 @@ func describe(node Node, r *statuslog.Replica) bool {
 		return true
 	}
 	var revision storage.Revision
-	var newest uint64
 	if stored, ok := tablet.(realTablet); ok {
 		indexes := stored.IndexBytes()
 		if revision = stored.Revision(); revision == r.Revision && maps.Equal(indexes, r.IndexBytes) {
 			return false
 		}
 		r.HistoryBytes, r.Oldest = stored.HistoryBytes(), stored.OldestTimestamp()
-		r.Bytes, r.IndexBytes, newest = stored.LiveBytes(), indexes, stored.LastTimestamp()
+		r.Bytes, r.IndexBytes, r.LastCommit = stored.LiveBytes(), indexes, stored.LastTimestamp()
 		r.FirstRow, r.EndRow = stored.RowIDs()
 	}
 	r.Rows, r.Revision = tablet.Rows(), storage.Revision{}
-	snapshot, err := tablet.Snapshot(max(node.Clock().Now(), newest))
+	snapshot, err := tablet.Snapshot(max(node.Clock().Now(), r.LastCommit))
 	if err != nil {
 		if len(r.Columns) != len(tablet.Table().Columns) {
 			r.Columns = nil

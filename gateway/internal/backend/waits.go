@@ -42,6 +42,7 @@ func (d *Directory) waits(ctx context.Context, which advisory.List) (*Waits, err
 	if err != nil {
 		return nil, err
 	}
+	claims = slices.DeleteFunc(claims, func(c *advisory.Claim) bool { return c.Task != "" })
 	return newWaits(claims, all.Transactions), nil
 }
 

@@ -50,6 +50,9 @@ type Lock struct {
 type Key struct {
 	Value int64 `json:"key"`
 	Pair  bool  `json:"pair,omitempty"`
+	// Task names background work that one gateway does at a time. No session can take such a key. It is behind
+	// compat.MaintainedViews.
+	Task string `json:"task,omitempty"`
 }
 
 // Request asks for a lock for the session with a process id. Its ID is never reused within a lease.
