@@ -111,6 +111,31 @@ func TestChangesReadOnlyTheirBlocks(t *testing.T) {
 	}
 }
 
+func TestScatteredChangesShareBatches(t *testing.T) {
+	const rows = 200_000
+	for _, updates := range []int{100, 5000, 20_000} {
+		_, tab, after, upTo := changedTablet(t, rows, updates)
+		s := mustSnapshot(t, tab, upTo)
+		got, _, err := readChanges(s, after)
+		if err != nil || len(got) != 2*updates {
+			t.Fatalf("%d updates: %d changes, %v", updates, len(got), err)
+		}
+		for i, c := range sortedChanges(got) {
+			if c[1] != int64(i/updates) || c[2] != int64(i%updates*(rows/updates)) {
+				t.Fatalf("%d updates: change %d is %v", updates, i, c)
+			}
+		}
+		scanners, err := s.ScanChanges(after, ScanOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if b, err := scanners[0].Next(t.Context()); err != nil || b.Rows() < 200 {
+			t.Errorf("%d updates: the first batch is %+v, %v", updates, b, err)
+		}
+		s.Release()
+	}
+}
+
 // BenchmarkChanges reads the changes of evenly spread updates. The time follows their number, and
 // not the size of the tablet.
 func BenchmarkChanges(b *testing.B) {

@@ -19,9 +19,9 @@ type Changes struct {
 
 func (c Changes) covers(ts uint64) bool { return c.After < ts && ts <= c.UpTo }
 
-// Each visits the changed rows of a segment within [from, to) in order, with the microsecond of
+// Each visits runs of changed rows of a segment within [from, to) in order, with the microsecond of
 // the change. It skips the commit runs and the pages of deletes that have no change.
-func (c Changes) Each(s *Entry, from, to int, visit func(row int, micros int64)) {
+func (c Changes) Each(s *Entry, from, to int, visit func(first, end int, micros int64)) {
 	switch {
 	case s.MinTS > c.UpTo:
 	case !c.Deletes && s.MaxTS > c.After:
@@ -31,27 +31,37 @@ func (c Changes) Each(s *Entry, from, to int, visit func(row int, micros int64))
 	}
 }
 
-func (c Changes) eachInsert(s *Entry, from, to int, visit func(int, int64)) {
+func (c Changes) eachInsert(s *Entry, from, to int, visit func(int, int, int64)) {
 	for i := s.runOf(from); i < len(s.Commits) && int(s.Commits[i].Row) < to; i++ {
 		run := s.Commits[i]
 		if !c.covers(run.TS) {
 			continue
 		}
-		for row, end := max(from, int(run.Row)), min(to, s.runEnd(i)); row < end; row++ {
-			if deleted := s.deletedAt(row); deleted == 0 || deleted>>logicalBits > run.TS>>logicalBits {
-				visit(row, int64(run.TS>>logicalBits))
+		first, end, micros := max(from, int(run.Row)), min(to, s.runEnd(i)), run.TS>>logicalBits
+		later := func(deleted uint64) bool { return deleted == 0 || deleted>>logicalBits > micros }
+		if first < end && later(s.Dropped) && (s.Deletes == nil || s.Deletes.MinTS>>logicalBits > micros) {
+			visit(first, end, int64(micros))
+			continue
+		}
+		for row := first; row < end; row++ {
+			if later(s.deletedAt(row)) {
+				visit(row, row+1, int64(micros))
 			}
 		}
 	}
 }
 
-func (c Changes) eachDelete(s *Entry, from, to int, visit func(int, int64)) {
+func (c Changes) eachDelete(s *Entry, from, to int, visit func(int, int, int64)) {
 	check := func(row int) {
 		if deleted := s.deletedAt(row); c.covers(deleted) && deleted>>logicalBits > s.Commits[s.runOf(row)].TS>>logicalBits {
-			visit(row, int64(deleted>>logicalBits))
+			visit(row, row+1, int64(deleted>>logicalBits))
 		}
 	}
 	if c.covers(s.Dropped) {
+		if from < to && s.Deletes == nil && s.Dropped>>logicalBits > s.MaxTS>>logicalBits {
+			visit(from, to, int64(s.Dropped>>logicalBits))
+			return
+		}
 		for row := from; row < to; row++ {
 			check(row)
 		}

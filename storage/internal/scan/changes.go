@@ -15,11 +15,54 @@ import (
 
 // ChangeScanner returns part of the inserted and deleted rows of an interval. It offers none of a
 // Scanner's shortcuts, because those describe the visible rows.
-type ChangeScanner struct{ rows *Scanner }
+type ChangeScanner struct {
+	rows *Scanner
+	few  *coalescer
+}
 
 // Next returns the next batch, nil at the end. The batch has two columns after those of the
-// options: the text insert or delete, and the time of the commit.
-func (s ChangeScanner) Next(ctx context.Context) (*columnar.Batch, error) { return s.rows.Next(ctx) }
+// options: the text insert or delete, and the time of the commit. It may have rows of several tablets.
+func (s ChangeScanner) Next(ctx context.Context) (*columnar.Batch, error) {
+	database := s.rows.scan.db.NewReader()
+	defer database.Close()
+	for {
+		if full, err := s.few.fill(); full != nil || err != nil {
+			return full, err
+		}
+		from, to, err := s.rows.nextBlock(ctx)
+		if err != nil {
+			return nil, err
+		}
+		u := s.rows.unit
+		if u == nil {
+			return s.few.finish(), nil
+		}
+		runs, rows := u.changeRuns(from, to)
+		r := u.scan.reader.Through(database.Read)
+		if rows >= fewChanges {
+			return u.changed(r, runs)
+		}
+		for len(runs) > 0 {
+			n := 1
+			for n < len(runs) && runs[n].first-runs[n-1].end <= longestGap {
+				n++
+			}
+			b, err := u.changed(r, runs[:n])
+			if err != nil {
+				return nil, err
+			}
+			s.few.add(b)
+			runs = runs[n:]
+		}
+	}
+}
+
+const (
+	// A block with fewer than fewChanges shares a batch with others, because each batch has a fixed cost in every operator.
+	fewChanges = 128
+	// longestGap is the most unchanged rows that are decoded between two changes of such a block.
+	longestGap = 256
+)
 
 // ScanStats is Scanner.ScanStats.
 func (s ChangeScanner) ScanStats() ScanStats { return s.rows.ScanStats() }
@@ -61,7 +104,7 @@ func JoinChanges(scanners []ChangeScanner, parallelism int) []ChangeScanner {
 
 func changeScanners(rows []*Scanner) (scanners []ChangeScanner) {
 	for _, s := range rows {
-		scanners = append(scanners, ChangeScanner{s})
+		scanners = append(scanners, ChangeScanner{s, &coalescer{}})
 	}
 	return scanners
 }
@@ -70,11 +113,11 @@ func changeScanners(rows []*Scanner) (scanners []ChangeScanner) {
 func (s *scan) planChanges(seg *manifest.Entry, deletes bool) {
 	var skip []bool
 	rows, changed := seg.Meta.Rows, 0
-	manifest.Changes{After: s.after, UpTo: s.ts, Deletes: deletes}.Each(seg, 0, rows, func(row int, _ int64) {
-		if changed++; skip == nil {
+	manifest.Changes{After: s.after, UpTo: s.ts, Deletes: deletes}.Each(seg, 0, rows, func(first, end int, _ int64) {
+		if changed += end - first; skip == nil {
 			skip = slices.Repeat([]bool{true}, (rows+segment.BlockRows-1)/segment.BlockRows)
 		}
-		skip[row/segment.BlockRows] = false
+		clear(skip[first/segment.BlockRows : (end-1)/segment.BlockRows+1])
 	})
 	if changed > 0 {
 		u := newScanUnit(seg, 0, rows, skip)
@@ -83,27 +126,43 @@ func (s *scan) planChanges(seg *manifest.Entry, deletes bool) {
 	}
 }
 
-// changed returns the changes among the rows [from, to) of a unit, which has some there. It
-// decodes from the first changed row to the last.
-func (s *scan) changed(u *scanUnit, from, to int) (*columnar.Batch, error) {
-	var sel []int32
-	var times []int64
-	manifest.Changes{After: s.after, UpTo: s.ts, Deletes: u.deletes}.Each(u.segment, from, to, func(row int, micros int64) {
-		if sel == nil {
-			from = row
+// changeRun is the rows [first, end) of a segment, which changed in one microsecond.
+type changeRun struct {
+	first, end int
+	micros     int64
+}
+
+// changeRuns lists and counts the changes among the rows [from, to) of a unit.
+func (u *scanUnit) changeRuns(from, to int) (runs []changeRun, rows int) {
+	manifest.Changes{After: u.scan.after, UpTo: u.scan.ts, Deletes: u.deletes}.Each(u.segment, from, to, func(first, end int, micros int64) {
+		rows += end - first
+		if last := len(runs) - 1; last >= 0 && runs[last].end == first && runs[last].micros == micros {
+			runs[last].end = end
+		} else {
+			runs = append(runs, changeRun{first, end, micros})
 		}
-		sel, times = append(sel, int32(row-from)), append(times, make([]int64, row-from+1-len(times))...)
-		times[row-from] = micros
 	})
-	b := &columnar.Batch{Len: len(times)}
-	if len(sel) < b.Len {
-		b.Sel = sel
+	return runs, rows
+}
+
+// changed returns the rows of some runs of one block. It decodes from the first of them to the last.
+func (u *scanUnit) changed(r *chunks.Reader, runs []changeRun) (*columnar.Batch, error) {
+	s, from := u.scan, runs[0].first
+	b := &columnar.Batch{Len: runs[len(runs)-1].end - from}
+	times := make([]int64, b.Len)
+	for _, run := range runs {
+		for row := run.first - from; row < run.end-from; row++ {
+			if times[row] = run.micros; len(runs) > 1 {
+				b.Sel = append(b.Sel, int32(row))
+			}
+		}
+	}
+	if len(b.Sel) == b.Len {
+		b.Sel = nil
 	}
 	if u.sparse {
-		database := s.db.NewReader()
-		defer database.Close()
 		var err error
-		if b.Cols, err = s.rowsOf(s.reader.Through(database.Read), u, from, from+b.Len); err != nil {
+		if b.Cols, err = s.rowsOf(r, u, from, from+b.Len); err != nil {
 			return nil, err
 		}
 	} else {

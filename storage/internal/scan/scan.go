@@ -253,13 +253,26 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 		return s.inOrder.next(ctx)
 	}
 	for {
+		from, to, err := s.nextBlock(ctx)
+		if err != nil || s.unit == nil {
+			return nil, err
+		}
+		if batch, err := s.batch(s.unit, from, to); batch != nil || err != nil {
+			return batch, err
+		}
+	}
+}
+
+// nextBlock claims a block and returns its rows in s.unit, which is nil at the end.
+func (s *Scanner) nextBlock(ctx context.Context) (from, to int, _ error) {
+	for {
 		if err := ctx.Err(); err != nil {
-			return nil, context.Cause(ctx)
+			return 0, 0, context.Cause(ctx)
 		}
 		if s.unit == nil {
 			if s.unit = s.queue.take(); s.unit == nil {
 				s.dropBuffers()
-				return nil, nil
+				return 0, 0, nil
 			}
 			s.scan = s.unit.scan
 		}
@@ -277,15 +290,7 @@ func (s *Scanner) Next(ctx context.Context) (*columnar.Batch, error) {
 			s.unit.skipped.Add(1)
 			continue
 		}
-		from := max(block*segment.BlockRows, s.unit.from)
-		to := min((block+1)*segment.BlockRows, s.unit.to)
-		batch, err := s.batch(s.unit, from, to)
-		if err != nil {
-			return nil, err
-		}
-		if batch != nil {
-			return batch, nil
-		}
+		return max(block*segment.BlockRows, s.unit.from), min((block+1)*segment.BlockRows, s.unit.to), nil
 	}
 }
 
@@ -295,9 +300,6 @@ func (s *Scanner) dropBuffers() {
 
 // batch returns the rows [from, to) of a unit, nil when none is visible.
 func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
-	if s.scan.after != 0 {
-		return s.scan.changed(u, from, to)
-	}
 	wanted, err := s.wanted(u, from, to)
 	if err != nil || wanted.n == 0 {
 		return nil, err

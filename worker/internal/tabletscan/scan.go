@@ -182,7 +182,7 @@ func (p *part) ScanStats() (sum planner.ScanStats) {
 // Schema is the projection, with physical types.
 func (p *part) Schema() *arrow.Schema { return p.scan.schema }
 
-// Next returns the next batch. All its rows are of one tablet.
+// Next returns the next batch. All its rows are of one tablet, unless they are changes.
 func (p *part) Next(ctx context.Context) (*columnar.Batch, error) {
 	for {
 		cpusched.Yield(ctx)
