@@ -10,7 +10,6 @@ import (
 	"skein/catalog"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
-	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -26,23 +25,6 @@ func (s *Snapshot) LastNamed(schema, name string) *catalog.Table {
 		}
 	}
 	return last.Table
-}
-
-// historicalStats estimates the size of a table at an earlier time. Any row in its history may have existed then, so a
-// table that has since been emptied is not mistaken for a small one.
-func (s *Snapshot) historicalStats(t *catalog.Table) (planner.TableStats, error) {
-	stored, ok := s.Meta.Stored(t.ID)
-	if !ok {
-		return planner.TableStats{}, &planner.UnknownTableError{Table: t.Name}
-	}
-	stats := planner.TableStats{Rows: s.TableSize(t.ID).Rows, Bytes: s.TableSize(t.ID).Bytes}
-	width := uint64(4 * len(t.Columns)) // a guess at the stored bytes of a row
-	if stats.Rows >= 1000 {
-		width = max(stats.Bytes/stats.Rows, 1)
-	}
-	_, bytes := s.history(stored)
-	stats.Rows, stats.Bytes = stats.Rows+bytes/width, stats.Bytes+bytes
-	return stats, nil
 }
 
 // history returns the oldest timestamp that every replica of a stored table serves, and the size

@@ -108,6 +108,17 @@ func Scan(table *catalog.Table, projection []int, stats logical.TableStats) Esti
 	default:
 		e.Bytes = ToCount(float64(stats.Bytes) * kept / total)
 	}
+	if table.ChangesAfter != 0 && table.ChangeCount > 0 {
+		return e.changes(uint64(table.ChangeCount))
+	}
+	return e
+}
+
+// changes estimates a number of changes of a table as a sample of its rows, so that a join
+// with them is as selective as one with a filtered table.
+func (e Estimate) changes(count uint64) Estimate {
+	e = e.atLeast(count)
+	e.Rows, e.Bytes, e.fraction = count, scaledBytes(e.Bytes, e.Rows, count), float64(count)/float64(e.Rows)
 	return e
 }
 
