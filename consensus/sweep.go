@@ -54,7 +54,7 @@ func (m *Meta) SweepHidden(ctx context.Context, now time.Time) (int, error) {
 	}
 	dropped := 0
 	for _, hidden := range slices.Backward(m.Local().Hidden) { // A later table may use the sequence of an earlier one.
-		if now.Sub(time.UnixMilli(hidden.CreatedUnixMS)) < HiddenTableLife {
+		if hidden.Table.StateOf != 0 || now.Sub(time.UnixMilli(hidden.CreatedUnixMS)) < HiddenTableLife {
 			continue
 		}
 		id := hidden.Table.ID

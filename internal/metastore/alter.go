@@ -43,7 +43,8 @@ const (
 
 	AlterHistoryRetention AlterKind = "history_retention"
 	AlterTTL              AlterKind = "ttl"
-	AlterMirror           AlterKind = "mirror" // to NewName; it needs the gate compat.MirroredTables
+	AlterMirror           AlterKind = "mirror"  // to NewName; it needs the gate compat.MirroredTables
+	AlterRefresh          AlterKind = "refresh" // it needs the gate compat.MaintainedViews
 )
 
 // The kinds that change row-level security. They need the gate compat.RowSecurity.
@@ -90,6 +91,8 @@ type AlterAction struct {
 	// Retention is the value of AlterHistoryRetention, and TTL that of AlterTTL. Nil resets the option.
 	Retention *time.Duration `json:"retention,omitempty"`
 	TTL       *catalog.TTL   `json:"ttl,omitempty"`
+	// Refresh is the value of AlterRefresh. Nil resets all its options.
+	Refresh *catalog.RefreshOptions `json:"refresh,omitempty"`
 	// Policy has what the action sets of the policy Name.
 	Policy *catalog.Policy `json:"policy,omitempty"`
 }

@@ -98,6 +98,9 @@ func storedTerms(terms []term, t *catalog.Table) []term {
 	for _, key := range t.ForeignKeys {
 		terms = append(terms, idTerm(byParent, parentOf(t, key)))
 	}
+	if t.StateOf != 0 {
+		terms = append(terms, idTerm(byOwner, t.StateOf))
+	}
 	return append(terms, nameTerm(byName, t.Schema, t.Name))
 }
 

@@ -92,7 +92,7 @@ type MetaSnapshot struct {
 	Successors []Successor `json:"successors,omitempty"`
 }
 
-// HiddenTable is a table that was created hidden and not published yet.
+// HiddenTable is a table that was created hidden and not published yet, or the state table of a view.
 type HiddenTable struct {
 	Table         *catalog.Table `json:"table"`
 	CreatedUnixMS int64          `json:"created_unix_ms"`

@@ -3,6 +3,7 @@ package scheduler
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -61,7 +62,7 @@ func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot,
 	for _, s := range r.observer.observe(snapshot, gone, time.Now()) {
 		shapes[s.table.ID] = s
 	}
-	for _, t := range snapshot.Tables {
+	for _, t := range append(slices.Clip(snapshot.Tables), metastore.StateTables(snapshot)...) {
 		if shapes[t.ID] == nil && !strained[t.ID] { // It is one small tablet.
 			continue
 		}

@@ -142,12 +142,12 @@ func (b *balancer) progressing(snapshot *metastore.MetaSnapshot) bool {
 	})
 }
 
-// anyResizing reports whether a visible or internal table is resizing. It examines only the tables that have changed
+// anyResizing reports whether a visible, internal or state table is resizing. It examines only the tables that have changed
 // since its last call.
 func (b *balancer) anyResizing(snapshot *metastore.MetaSnapshot) bool {
 	for was, is := range metastore.ChangedTables(b.examined, snapshot) {
 		delete(b.resizing, cmp.Or(is, was).ID)
-		if is != nil && resizing(is) && (metastore.IsInternal(is.ID) || slices.Contains(snapshot.Tables, is)) {
+		if is != nil && resizing(is) && (metastore.IsInternal(is.ID) || is.StateOf != 0 || slices.Contains(snapshot.Tables, is)) {
 			b.resizing[is.ID] = true
 		}
 	}

@@ -44,7 +44,11 @@ func (e *Executor) awaitReplicas(ctx context.Context, t *catalog.Table) error {
 		if now.Replicas >= 3 && e.votersPending(meta) {
 			return false, nil
 		}
-		return !slices.ContainsFunc(now.Tablets, func(tablet catalog.Tablet) bool {
+		tablets := now.Tablets
+		if state := metastore.StateTable(meta, now.ID); state != nil {
+			tablets = slices.Concat(tablets, state.Tablets)
+		}
+		return !slices.ContainsFunc(tablets, func(tablet catalog.Tablet) bool {
 			move, moving := meta.Move(tablet.ID)
 			return len(tablet.Replicas) != now.Replicas || moving && move.Resizes()
 		}), nil

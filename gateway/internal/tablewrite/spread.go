@@ -36,7 +36,8 @@ func (l *layout) mayAddTablets() bool {
 	if len(unreachable) > 0 && majority <= 0 {
 		return false
 	}
-	return metastore.VisibleTable(l.snap.Meta, l.table.ID) != l.table || !slices.ContainsFunc(l.table.Tablets, func(t catalog.Tablet) bool {
+	inUse := l.table.StateOf != 0 || metastore.VisibleTable(l.snap.Meta, l.table.ID) == l.table
+	return !inUse || !slices.ContainsFunc(l.table.Tablets, func(t catalog.Tablet) bool {
 		job, _ := l.snap.Meta.JobOf(t.ID)
 		return job.Kind == metastore.JobSplit ||
 			slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return slices.Contains(unreachable, r.Node) })

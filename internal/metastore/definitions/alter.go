@@ -168,6 +168,8 @@ func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.
 		changed := !reflect.DeepEqual(t.TTL, a.TTL)
 		t.TTL = a.TTL
 		return changed, nil
+	case metastore.AlterRefresh:
+		return setRefresh(t, a.Refresh)
 	case metastore.AlterMirror:
 		changed := t.Mirror != a.NewName
 		t.Mirror = a.NewName
@@ -178,6 +180,17 @@ func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.
 		return changed, nil
 	}
 	return false, sqlstate.New(sqlstate.InvalidParameter, "unknown way %q to alter a table", a.Kind)
+}
+
+// setRefresh replaces the refresh options of a materialized view.
+func setRefresh(t *catalog.Table, options *catalog.RefreshOptions) (bool, *sqlstate.Error) {
+	if t.Kind() != catalog.KindMaterializedView {
+		return false, sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a materialized view", t.QualifiedName(), t.Kind())
+	}
+	changed := !reflect.DeepEqual(t.View.Refresh, options)
+	t.View = new(*t.View)
+	t.View.Refresh = options
+	return changed, nil
 }
 
 // setSchema moves a table to another schema.

@@ -40,7 +40,7 @@ func (k relationSet) load(record byte, number uint64, value []byte) (bool, error
 
 func (k relationSet) snapshot(snap *metastore.MetaSnapshot) { k.tables.Snapshot(snap) }
 
-// list leaves out the retired and the internal tables.
+// list leaves out the retired tables, the internal ones and the state tables.
 func (k relationSet) list(_ *Set, in *scope) (list []entry) {
 	var relations []*catalog.Table
 	if in == nil {
@@ -53,6 +53,9 @@ func (k relationSet) list(_ *Set, in *scope) (list []entry) {
 		}
 	}
 	for _, t := range relations {
+		if t.StateOf != 0 {
+			continue
+		}
 		list = append(list, entry{
 			Object: privilege.Object{Kind: privilege.Table, ID: uint64(t.ID)}, ref: relationRef(t.ID),
 			acl: t.ACL, schema: t.Schema, temporary: t.Temporary, hidden: k.tables.Relation(t.ID) == nil,

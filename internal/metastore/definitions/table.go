@@ -86,7 +86,7 @@ func publishAlone(s *Set, r *metastore.PublishTable) metastore.Answer {
 func publishTable(s *Set, r *metastore.PublishTable) metastore.Answer {
 	record := s.tables.Active(r.ID)
 	switch {
-	case record == nil:
+	case record == nil || record.Table.StateOf != 0:
 		return metastore.Reject(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", r.ID))
 	case !record.Hidden:
 		return metastore.Reject(sqlstate.New(sqlstate.InvalidParameter, "table %s is already published", record.Table.QualifiedName()))
@@ -147,7 +147,7 @@ func dropTable(s *Set, r *metastore.DropTable) metastore.Answer {
 		}
 	}
 	record := s.tables.Active(id)
-	if record == nil {
+	if record == nil || record.Table.StateOf != 0 {
 		return metastore.Reject(sqlstate.New(sqlstate.UndefinedTable, "table with id %d does not exist", id))
 	}
 	if err := record.Table.CheckMirror(""); err != nil && !record.Hidden {

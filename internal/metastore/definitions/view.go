@@ -126,7 +126,7 @@ func alterView(s *Set, old *catalog.Table, actions []metastore.AlterAction) meta
 // checkViewAction refuses an action that would make a view differ from its query.
 func checkViewAction(t *catalog.Table, kind metastore.AlterKind) *sqlstate.Error {
 	renames := kind == metastore.AlterRenameTable || kind == metastore.AlterRenameColumn || kind == metastore.AlterSetSchema
-	if t.View == nil || renames || t.View.Materialized && (kind == metastore.AlterReplicas || kind == metastore.AlterAutoSplit || kind == metastore.AlterHistoryRetention) {
+	if t.View == nil || renames || t.View.Materialized && (kind == metastore.AlterReplicas || kind == metastore.AlterAutoSplit || kind == metastore.AlterHistoryRetention || kind == metastore.AlterRefresh) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a table", t.QualifiedName(), t.Kind())

@@ -41,7 +41,7 @@ func (s *State) addTablets(r *metastore.AddTablets) metastore.Answer {
 	t.Tablets, t.Layout = slices.Clone(t.Tablets), s.Counters.Version
 	for len(t.Tablets) < r.Total {
 		var tablet catalog.Tablet
-		if !record.Hidden { // no plan reads a hidden table
+		if record.InUse() {
 			tablet.Added = t.Layout
 		}
 		s.tables.Assign(&tablet, p.Place(replicas))

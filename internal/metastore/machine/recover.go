@@ -56,6 +56,10 @@ func (s *State) recover(r *metastore.Recover) metastore.Answer {
 			s.defs.History().Discard(found)
 		}
 	}
+	// No change feed reports the rows that a table has lost, so every maintained view must be computed again.
+	for _, state := range metastore.StateTables(before) {
+		s.defs.History().Remove(state.ID)
+	}
 	s.jobs.AbortPromotions(r.Lost, cause, r.AtUnixMS)
 	// This record also ends the jobs that only the lost entries recorded; see JobEnded.
 	return s.jobReply(s.jobs.Add(metastore.Job{

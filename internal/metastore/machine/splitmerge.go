@@ -53,11 +53,11 @@ func (s *State) reshapeTablets(r *metastore.ReshapeTablets) metastore.Answer {
 	return s.jobReply(s.jobs.Create(&metastore.CreateJob{Kind: r.Kind, Tablets: tablets, Phase: metastore.PhasePlanned, Detail: encoded, AtUnixMS: r.AtUnixMS}))
 }
 
-// reshapable returns the visible table that has all the given tablets, or nil, and their ascending positions in it.
+// reshapable returns the visible table or state table that has all the given tablets, or nil, and their ascending positions in it.
 func reshapable(tables *tableset.Set, tablets []catalog.TabletID) (record *tableset.Record, at []int) {
 	for _, id := range tablets {
 		of, ordinal := tables.FindTablet(id)
-		if of == nil || of.Hidden || (record != nil && of != record) || slices.Contains(at, ordinal) {
+		if of == nil || !of.InUse() || (record != nil && of != record) || slices.Contains(at, ordinal) {
 			return nil, nil
 		}
 		record, at = of, append(at, ordinal)
@@ -201,7 +201,7 @@ func (s *State) publishReshape(r *metastore.PublishReshape) metastore.Answer {
 		s.jobs.DropRepair(detail.Sources[i].ID) // nobody needs the replica any more
 		s.tables.PutSuccessor(metastore.Successor{Tablet: detail.Sources[i].ID, Table: t.ID, Followers: metastore.TabletIDs(detail.Targets)})
 	}
-	s.tables.Put(&tableset.Record{Table: &t, CreatedUnixMS: record.CreatedUnixMS})
+	s.tables.Put(&tableset.Record{Table: &t, Hidden: record.Hidden, CreatedUnixMS: record.CreatedUnixMS})
 	answer := s.jobReply(s.jobs.Store(job), nil)
 	answer.Table = &t
 	return answer

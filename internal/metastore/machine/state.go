@@ -70,6 +70,8 @@ type State struct {
 	order   []string                // request ids in log order
 
 	drafts draftCache
+	// aligned is how far alignStates has followed the tables.
+	aligned tableset.Cursor
 }
 
 // NewState returns the state of a new cluster.

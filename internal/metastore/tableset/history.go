@@ -131,6 +131,16 @@ func readsAlike(was, now *catalog.Table) bool {
 	same := func(a, b catalog.Column) bool {
 		return a.Name == b.Name && (a.ID == b.ID || a.ID == 0) && arrow.TypeEqual(a.Type, b.Type)
 	}
-	return was.Schema == now.Schema && was.Name == now.Name && reflect.DeepEqual(was.View, now.View) &&
+	return was.Schema == now.Schema && was.Name == now.Name && reflect.DeepEqual(withoutRefresh(was.View), withoutRefresh(now.View)) &&
 		len(was.Columns) <= len(now.Columns) && slices.EqualFunc(was.Columns, now.Columns[:len(was.Columns)], same)
+}
+
+// withoutRefresh leaves out the options that no reader of a view depends on.
+func withoutRefresh(v *catalog.View) *catalog.View {
+	if v == nil || v.Refresh == nil {
+		return v
+	}
+	plain := *v
+	plain.Refresh = nil
+	return &plain
 }

@@ -69,8 +69,11 @@ type Record struct {
 	estimated bool
 }
 
-// IsActive reports whether the relation is visible or unpublished.
+// IsActive reports whether the relation is visible, unpublished or a state table.
 func (r *Record) IsActive() bool { return r.Retired == nil && !metastore.IsInternal(r.Table.ID) }
+
+// InUse reports whether plans read and write the table: it is visible or a state table.
+func (r *Record) InUse() bool { return !r.Hidden || r.Table.StateOf != 0 }
 
 // Lineage returns the id that a table shares with those that it has replaced or was rewritten from.
 func (r *Record) Lineage() catalog.TableID { return r.History.LineageOf(r.Table) }

@@ -67,7 +67,7 @@ func Reads(id catalog.TableID) Term { return Term{Field: fieldSource, Number: ui
 // Uses finds what names a function or type in a query, an expression or a column.
 func Uses(id catalog.ObjectID) Term { return Term{Field: fieldObject, Number: uint64(id)} }
 
-// OwnedBy finds the sequences or the successors of a table.
+// OwnedBy finds the sequences, the successors or the state table of a relation.
 func OwnedBy(id catalog.TableID) Term { return Term{Field: fieldOwner, Number: uint64(id)} }
 
 // SequencesIn returns a term for each catalog.Sequence.Reference in a text. Names with quotes may share a term.
@@ -98,6 +98,9 @@ func (r *Record) terms() []Term {
 	terms := make([]Term, 0, len(t.Tablets)+1)
 	for i := range t.Tablets {
 		terms = append(terms, Term{Field: fieldTablet, Number: uint64(t.Tablets[i].ID)})
+	}
+	if t.StateOf != 0 { // It is in no schema, and holds on to no type.
+		return append(terms, OwnedBy(t.StateOf))
 	}
 	if metastore.IsInternal(t.ID) {
 		terms = append(terms, Term{Field: fieldInternal})
