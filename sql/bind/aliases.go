@@ -158,6 +158,7 @@ const (
 	RenameConstraint = tabledef.RenameConstraint
 	AddIndex         = tabledef.AddIndex
 
+	SetRefresh          = tabledef.SetRefresh
 	SetHistoryRetention = tabledef.SetHistoryRetention
 	SetMirror           = tabledef.SetMirror
 	SetTTL              = tabledef.SetTTL

@@ -3,10 +3,12 @@ package bind
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/tabledef"
 	"skein/sqlstate"
 )
 
@@ -30,8 +32,12 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 				WithHint("Filter out the old rows in the view's query.")
 		}
 	}
+	into := proto.CloneOf(stmt.Into)
+	if v.View.Refresh, into.Options, err = tabledef.CutRefreshOptions(b.ddl().definitions(), into.Options); err != nil {
+		return nil, err
+	}
 	b.ReadsNoRows = stmt.Into.SkipData
-	out, err := b.tableFromQuery(stmt.Into, spelledQuery(b, stmt.Query.GetSelectStmt()), stmt.IfNotExists)
+	out, err := b.tableFromQuery(into, spelledQuery(b, stmt.Query.GetSelectStmt()), stmt.IfNotExists)
 	if err != nil {
 		return nil, err
 	}

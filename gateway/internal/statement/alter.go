@@ -75,6 +75,9 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err != nil {
 		return err
 	}
+	if err := gateMaintained(e, plan.Table); err != nil {
+		return err
+	}
 	if tx != nil {
 		return alterWithDeferred(ctx, e, tx, b.Actions, plan, t)
 	}
@@ -126,7 +129,7 @@ func alterRequest(plan *bind.AlterPlan, t *catalog.Table) metastore.AlterTable {
 	for _, a := range plan.Actions {
 		request.Actions = append(request.Actions, metastore.AlterAction{
 			Kind: alterKinds[a.Kind], Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
-			Retention: a.Retention, TTL: a.TTL, Policy: a.Policy,
+			Retention: a.Retention, TTL: a.TTL, Refresh: a.Refresh, Policy: a.Policy,
 		})
 	}
 	if plan.Method >= bind.ByDefinition {
@@ -150,6 +153,7 @@ var alterKinds = map[bind.AlterKind]metastore.AlterKind{
 	bind.SetHistoryRetention: metastore.AlterHistoryRetention,
 	bind.SetTTL:              metastore.AlterTTL,
 	bind.SetMirror:           metastore.AlterMirror,
+	bind.SetRefresh:          metastore.AlterRefresh,
 
 	bind.SetRowSecurity:   metastore.AlterRowSecurity,
 	bind.ForceRowSecurity: metastore.AlterForceRowSecurity,

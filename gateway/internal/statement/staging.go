@@ -101,6 +101,9 @@ func (e *Executor) stageDefinition(ctx context.Context, tx *txn.Transaction, r s
 			return err
 		}
 	}
+	if err := gateMaintained(e, t); err != nil {
+		return err
+	}
 	if t.Kind() == catalog.KindView {
 		if err := requireRowSecurity(e); err != nil && (t.View.Barrier || t.View.Invoker) {
 			return err

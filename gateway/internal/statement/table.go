@@ -51,6 +51,9 @@ func createTable(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.
 
 // tableDefinition returns a new table in the form that the meta group needs, and its session if it is temporary.
 func tableDefinition(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.CreateTable) (*catalog.Table, *session.Session, error) {
+	if err := gateMaintained(e, b.Table); err != nil {
+		return nil, nil, err
+	}
 	definition := *b.Table
 	tablets, err := tabletBounds(b)
 	if err != nil {

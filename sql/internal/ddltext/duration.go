@@ -1,6 +1,7 @@
 package ddltext
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -14,9 +15,7 @@ import (
 // lifetimeOptions lists the options that say how long a table keeps its history and its rows.
 func lifetimeOptions(t *catalog.Table) (options []TableOption) {
 	if d := t.HistoryRetention; d != nil {
-		const day = 24 * time.Hour
-		length := arrow.MonthDayNanoInterval{Days: int32(*d / day), Nanoseconds: int64(*d % day)}
-		options = append(options, TableOption{catalog.HistoryRetentionSetting, formatDuration(length), true})
+		options = append(options, TableOption{catalog.HistoryRetentionSetting, formatLength(*d), true})
 	}
 	if t.TTL == nil {
 		return options
@@ -40,6 +39,26 @@ func impliedZone(t *catalog.Table) []TableOption {
 		return nil
 	}
 	return []TableOption{{catalog.TTLZoneOption, "UTC", true}}
+}
+
+// refreshOptions lists the options of a maintained view. It names even UTC, because the statement would otherwise take the
+// zone of its session.
+func refreshOptions(v *catalog.Table) []TableOption {
+	if !v.Maintained() {
+		return nil
+	}
+	o := v.View.Refresh
+	options := []TableOption{{catalog.RefreshOption, o.Mode(), true}}
+	if o.Every != 0 {
+		options = append(options, TableOption{catalog.RefreshEveryOption, formatLength(o.Every), true})
+	}
+	return append(options, TableOption{catalog.RefreshZoneOption, cmp.Or(o.Zone, "UTC"), true})
+}
+
+// formatLength is formatDuration with days of 24 hours.
+func formatLength(d time.Duration) string {
+	const day = 24 * time.Hour
+	return formatDuration(arrow.MonthDayNanoInterval{Days: int32(d / day), Nanoseconds: int64(d % day)})
 }
 
 // formatDuration writes an interval without negative parts in words, such as "1 hour 30 minutes".

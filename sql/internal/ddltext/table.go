@@ -2,6 +2,7 @@ package ddltext
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -132,7 +133,7 @@ func TableOptions(t *catalog.Table) []TableOption {
 	if t.ManualSplit {
 		options = append(options, TableOption{Name: "auto_split", Value: "false"})
 	}
-	return append(options, lifetimeOptions(t)...)
+	return slices.Concat(options, refreshOptions(t), lifetimeOptions(t))
 }
 
 // formatSplits writes the split points of range tablets, if they are values of a single column.

@@ -39,7 +39,7 @@ func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.
 		kind, name = "TEMPORARY VIEW", QuoteIdent(v.Name)
 	}
 	var out strings.Builder
-	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(append(lifetimeOptions(v), ViewOptions(v)...)), currentQuery(v.View, relation, onDefaultPath))
+	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(slices.Concat(refreshOptions(v), lifetimeOptions(v), ViewOptions(v))), currentQuery(v.View, relation, onDefaultPath))
 	formatCreateIndexes(&out, v, name)
 	return out.String()
 }

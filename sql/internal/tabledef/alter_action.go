@@ -28,6 +28,7 @@ const (
 	SetHistoryRetention AlterKind = "set history_retention"
 	SetTTL              AlterKind = "set ttl"
 	SetMirror           AlterKind = "set mirror"
+	SetRefresh          AlterKind = "set refresh"
 
 	AlterColumn      AlterKind = "alter column"
 	AlterConstraint  AlterKind = "alter constraint" // ADD, ALTER, DROP or VALIDATE
@@ -65,12 +66,16 @@ type AlterAction struct {
 	Retention *time.Duration
 	// TTL is the value of SetTTL in an AlterPlan. Nil resets the option.
 	TTL *catalog.TTL
+	// Refresh is the value of SetRefresh in an AlterPlan. Nil resets all its options.
+	Refresh *catalog.RefreshOptions
 	// Policy has what the action sets of the policy Name.
 	Policy *catalog.Policy
 
 	ttl   *ttlOptions            // of SetTTL, nil for RESET. A map would make AlterAction incomparable.
 	cmd   *pgquery.AlterTableCmd // has the clauses that Plan binds against the table
 	index *pgquery.IndexStmt     // of AddIndex
+
+	refresh refreshChange // of SetRefresh
 }
 
 // changesIndex reports whether the action creates, renames or drops an index of t.
@@ -181,6 +186,8 @@ func (b *Binder) setOption(def *pgquery.DefElem, ttl ttlOptions) (action AlterAc
 	case "auto_split":
 		action.Kind = SetAutoSplit
 		action.On, err = b.BoolOption(def)
+	case catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption:
+		action.Kind, action.refresh = SetRefresh, refreshChange{def: def}
 	case catalog.MirrorOption:
 		action.Kind = SetMirror
 		action.NewName, err = b.mirrorOption(def)
@@ -194,7 +201,7 @@ func (b *Binder) setOption(def *pgquery.DefElem, ttl ttlOptions) (action AlterAc
 		action.Kind, action.ttl, ttl[def.Defname] = SetTTL, &ttl, def
 	default:
 		err = b.Unsupported(def.Location, "ALTER TABLE ... SET of the option %s", def.Defname).
-			WithHint("SET takes replicas, auto_split, %s.", strings.Join(lifetimeOptions, ", "))
+			WithHint("SET takes replicas, auto_split, %s. A materialized view has %s.", strings.Join(lifetimeOptions, ", "), strings.Join(refreshOptions, ", "))
 	}
 	return action, err
 }
@@ -207,6 +214,8 @@ func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterA
 	switch def.Defname {
 	case "auto_split":
 		return AlterAction{Kind: SetAutoSplit, On: true}, nil
+	case catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption:
+		return AlterAction{Kind: SetRefresh, refresh: refreshChange{def: def, reset: true}}, nil
 	case catalog.MirrorOption:
 		return AlterAction{Kind: SetMirror}, nil
 	case catalog.HistoryRetentionSetting:
@@ -219,7 +228,7 @@ func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterA
 		return AlterAction{Kind: SetTTL}, nil
 	}
 	return AlterAction{}, b.Unsupported(def.Location, "ALTER TABLE ... RESET of the option %s", def.Defname).
-		WithHint("RESET takes auto_split, history_retention, mirror and ttl.")
+		WithHint("RESET takes auto_split, history_retention, mirror, refresh, refresh_every and ttl.")
 }
 
 // addColumn binds ADD COLUMN as CREATE TABLE binds a column.

@@ -99,6 +99,9 @@ func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(
 		}
 		a.plan.Cascade = a.plan.Cascade || action.Cascade
 	}
+	if err := alterRefresh(a, actions); err != nil {
+		return nil, err
+	}
 	for _, step := range append(slices.Concat(a.later, a.last), a.finishTTL, a.checkKeys, a.checkIndexes, a.verifyExpressions) {
 		if err := step(); err != nil {
 			return nil, err
@@ -127,6 +130,8 @@ func (a *alterer) apply(action AlterAction) error {
 		if action.NewName != a.old.Mirror && a.old.View == nil {
 			a.needs(ByValidation) // The validation's lock fences off the writes that were checked against the former value.
 		}
+	case SetRefresh:
+		return nil // See alterRefresh.
 	case SetTTL:
 		a.alterTTL(action.ttl)
 		return nil

@@ -71,10 +71,12 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 		c.table.HistoryRetention, err = c.retentionOption(def)
 	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
 		c.options.ttl[def.Defname] = def
+	case catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption:
+		return notMaterialized(c.Reporter, def, catalog.KindTable)
 	default:
 		e := c.Unsupported(def.Location, "table option %s", def.Defname)
 		known := append([]string{"tablets", "replicas", "buckets", "splits", "partition_by", "partition_kind", "auto_split"}, lifetimeOptions...)
-		if near := syntax.Suggest(def.Defname, known); near != "" {
+		if near := syntax.Suggest(def.Defname, append(known, refreshOptions...)); near != "" {
 			return e.WithHint("Perhaps you meant %s.", near)
 		}
 		return e.WithHint("The options are %s.", strings.Join(known, ", "))

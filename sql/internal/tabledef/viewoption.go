@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -30,6 +31,8 @@ func ViewOptions(b *syntax.Reporter, list []*pgquery.Node, reset bool) (actions 
 
 func viewOption(b *syntax.Reporter, def *pgquery.DefElem, reset bool) (action AlterAction, err error) {
 	switch action.Kind = viewOptions[def.Defname]; {
+	case isRefreshOption(def):
+		err = notMaterialized(b, def, catalog.KindView)
 	case action.Kind == "" || def.Defnamespace != "":
 		err = b.Unsupported(def.Location, "the view option %s", def.Defname).WithHint("A view has security_barrier and security_invoker.")
 	case reset && def.Arg != nil:

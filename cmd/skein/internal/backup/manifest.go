@@ -28,7 +28,7 @@ import (
 //   - Format 4 adds declared types, written defaults, index options, deferrable constraints, and stored SQL with PostgreSQL's rules for values.
 //     It also adds domains, extensions, SECURITY DEFINER, live defaults, NOINHERIT and VALID UNTIL.
 //     Unresolved bodies, default privileges revoked from PUBLIC, a dropped schema public and settings of the anonymous user need it too.
-//     So does the role pg_signal_backend.
+//     So do the role pg_signal_backend and the refresh options of materialized views.
 const format = 4
 
 // manifest describes one complete backup.
@@ -110,7 +110,7 @@ func formatOf(m *manifest, body []byte) int {
 	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), (*catalog.Table).HasDeclarations) || namesRules(body) {
 		return format
 	}
-	if slices.ContainsFunc(m.Catalog.Tables, (*catalog.Table).HasDeferrable) {
+	if slices.ContainsFunc(m.Catalog.Tables, (*catalog.Table).HasDeferrable) || slices.ContainsFunc(m.Catalog.Tables, (*catalog.Table).Maintained) {
 		return 4
 	}
 	if slices.ContainsFunc(m.Catalog.Objects, func(o *catalog.Object) bool { return o.Domain != nil || o.ExtensionName() != "" }) {
