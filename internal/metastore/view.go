@@ -24,11 +24,13 @@ func (s *MetaSnapshot) ViewNamed(schema, name string) (*catalog.Table, bool) {
 	return relationList.first(s.Views, s.by.views, nameTerm(byName, schema, name), func(v *catalog.Table) bool { return answersTo(s, v, schema, name) })
 }
 
-// Relation returns the table or view with an id, or nil.
+// Relation returns the table or view with an id, or nil. A state table is no relation.
 func (s *MetaSnapshot) Relation(id catalog.TableID) *catalog.Table {
 	if v, ok := relationList.find(s.Views, s.by.views, id); ok {
 		return v
 	}
-	t, _ := s.Table(id)
-	return t
+	if t, ok := s.Table(id); ok && t.StateOf == 0 {
+		return t
+	}
+	return nil
 }
