@@ -3,6 +3,7 @@ package metastore
 import (
 	"hash/maphash"
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/internal/base/sorted"
@@ -51,6 +52,7 @@ const (
 	byOwner
 	byTrait
 	byDomain
+	byLowerName // of a relation whose name has capitals
 )
 
 var termSeed = maphash.MakeSeed()
@@ -106,6 +108,9 @@ func storedTerms(terms []term, t *catalog.Table) []term {
 
 func relationTerms(terms []term, t *catalog.Table) []term {
 	terms = append(storedTerms(terms, t), nameTerm(bySchema, t.Schema, ""))
+	if lower := strings.ToLower(t.Name); lower != t.Name {
+		terms = append(terms, nameTerm(byLowerName, t.Schema, lower))
+	}
 	if t.KeyName != "" { // The default name follows from that of the table.
 		terms = append(terms, nameTerm(byIndexName, t.Schema, t.KeyName))
 	}

@@ -18,6 +18,8 @@ type (
 	SchemaObjectCatalog = bindenv.SchemaObjectCatalog
 	// SequenceCatalog is a Catalog that has sequences.
 	SequenceCatalog = bindenv.SequenceCatalog
+	// NameCaseCatalog is a Catalog that may match the names of tables in any case.
+	NameCaseCatalog = bindenv.NameCaseCatalog
 	// IndexCatalog is a Catalog that has indexes.
 	IndexCatalog = bindenv.IndexCatalog
 	// ReferenceCatalog is a Catalog that has foreign keys.

@@ -76,7 +76,7 @@ func (b *ddlBinder) newTable(stmt *pgquery.CreateStmt) (*CreateTable, error) {
 		return nil, b.ErrorAt(sqlstate.InvalidTableDefinition, stmt.Relation.Location, "ON COMMIT can only be used on temporary tables")
 	}
 	c := &CreateTable{
-		Table: &catalog.Table{Schema: schema, Name: stmt.Relation.Relname}, IfNotExists: stmt.IfNotExists, Replace: b.ReplacesTable(),
+		Table: &catalog.Table{Schema: schema, Name: newRelationName(b.lookup, schema, stmt.Relation.Relname)}, IfNotExists: stmt.IfNotExists, Replace: b.ReplacesTable(),
 		Temporary: temporary, DropOnCommit: stmt.Oncommit == pgquery.OnCommitAction_ONCOMMIT_DROP,
 	}
 	if c.Replace && stmt.IfNotExists {

@@ -165,7 +165,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 		schema = ""
 	}
 	slices.SortFunc(recorded.Sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
-	v := &catalog.Table{Schema: schema, Name: name.Relname, View: &catalog.View{Query: text, Sources: recorded.Sources, Objects: recorded.Objects, Lakes: recorded.Lakes, NumericRules: b.Session.NumericRules}}
+	v := &catalog.Table{Schema: schema, Name: newRelationName(b, schema, name.Relname), View: &catalog.View{Query: text, Sources: recorded.Sources, Objects: recorded.Objects, Lakes: recorded.Lakes, NumericRules: b.Session.NumericRules}}
 	for i, c := range querybind.ViewColumns(second.Binder, out, query.GetSelectStmt()) {
 		if i < len(names) {
 			c.Name = names[i]

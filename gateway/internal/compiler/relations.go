@@ -44,6 +44,15 @@ func (c relationCatalog) TableNames(_ context.Context, schema string) []string {
 	return slices.Compact(names)
 }
 
+func (c relationCatalog) StoredName(schema, name string) string {
+	if c.in.PreserveNames {
+		if t, ok := c.in.Find(c.snapshot(), schema, name); ok {
+			return t.Name
+		}
+	}
+	return name
+}
+
 // lookup finds a table that a session sees. A missing table may have just been created through another gateway, so
 // lookup refreshes the metadata before it reports an error.
 func (c *Compiler) lookup(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {
@@ -56,6 +65,10 @@ func (c *Compiler) lookup(ctx context.Context, in *sessionctx.Scope, schema, nam
 	}
 	if t, ok := in.Find(snap, schema, name); ok {
 		return t, nil
+	}
+	if found := in.FindInAnyCase(snap, schema, name); len(found) > 1 {
+		return nil, sqlstate.New(sqlstate.AmbiguousAlias, "the name %q matches both %q and %q", name, found[0].Name, found[1].Name).
+			WithHint("Write the exact name in double quotes.")
 	}
 	if err := in.Access(snap).Schema(schema, privilege.Usage); err != nil {
 		return nil, err

@@ -98,6 +98,7 @@ func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when t
 	snap := client.Current()
 	access, missing := snap.Meta.AccessOf(c.in.Role), UndefinedTable(schema, name)
 	written := cluster.DisplayName(schema, name)
+	name = relationCatalog(c).StoredName(schema, name)
 	for _, schema := range c.in.Schemas(schema) {
 		if access.Schema(schema, privilege.Usage) != nil {
 			continue

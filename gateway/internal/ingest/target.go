@@ -48,8 +48,8 @@ func (l *Loader) ingestTarget(ctx context.Context, state stmtstate.State, tx *tx
 		return nil, err
 	}
 	definition := name.created
-	if replace { // The replacement goes into the schema of the replaced table.
-		definition.Schema, definition.Temporary = table.Schema, table.Temporary
+	if replace { // The replacement gets the schema and the spelling of the replaced table.
+		definition.Schema, definition.Name, definition.Temporary = table.Schema, table.Name, table.Temporary
 	}
 	if err := state.Settings.CheckWrite(); err != nil && definition.Temporary == nil {
 		return nil, err

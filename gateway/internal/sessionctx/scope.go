@@ -42,6 +42,8 @@ type Scope struct {
 	// temporary and system tables are searched first, unless path lists them.
 	path []string
 	temp *catalog.Temporary // marks the session's temporary tables; nil if it has none
+	// exactNames keeps a caller's settings from deciding which tables a function finds.
+	exactNames bool
 	// preview has the uncommitted changes of the catalog, or is nil.
 	preview *metastore.Preview
 	// fixed is the metadata of the transaction's snapshot, or nil. See FixesCatalog.
@@ -280,7 +282,7 @@ func (c *Scope) UsablePath(meta *metastore.MetaSnapshot, implicit bool) (usable 
 // WithSearchPath returns the scope in which a function with its own path finds names. It has no temporary tables.
 func (c *Scope) WithSearchPath(path []string) *Scope {
 	out := *c
-	out.path, out.temp = nil, nil
+	out.path, out.temp, out.exactNames = nil, nil, true
 	for _, schema := range path {
 		if schema == "$user" {
 			schema = c.User
@@ -304,7 +306,7 @@ func (c *Scope) Visible(t *catalog.Table) bool {
 func (c *Scope) Temporary() *catalog.Temporary { return c.temp }
 
 // Find looks a table or view up in a snapshot. An empty schema stands for the search path.
-// Schemas that the role may not use are skipped.
+// Schemas that the role may not use are skipped. Without an exact match, it takes the only result of FindInAnyCase.
 func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Table, bool) {
 	meta := c.Catalog(snap)
 	access := meta.AccessOf(c.Role)
@@ -329,5 +331,24 @@ func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Tabl
 			return t, true
 		}
 	}
+	if found := c.FindInAnyCase(snap, schema, name); len(found) == 1 {
+		return found[0], true
+	}
 	return nil, false
+}
+
+// FindInAnyCase returns the tables and views that have a name if case is ignored, from the first schema that has any.
+// It finds none unless the session preserves names.
+func (c *Scope) FindInAnyCase(snap *cluster.Snapshot, schema, name string) []*catalog.Table {
+	if !c.PreserveNames || c.exactNames {
+		return nil
+	}
+	meta := c.Catalog(snap)
+	for _, schema := range c.Schemas(schema) {
+		found := slices.DeleteFunc(metastore.RelationsInAnyCase(meta, schema, name), func(t *catalog.Table) bool { return !c.Visible(t) })
+		if len(found) > 0 && meta.AccessOf(c.Role).Schema(schema, privilege.Usage) == nil {
+			return found
+		}
+	}
+	return nil
 }

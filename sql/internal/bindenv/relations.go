@@ -23,6 +23,7 @@ type Relations struct {
 	Sequences  SequenceCatalog
 	Indexes    IndexCatalog
 	References ReferenceCatalog
+	Names      NameCaseCatalog
 }
 
 // ViewCatalog is a Catalog that has views.
@@ -47,6 +48,12 @@ type SchemaObjectCatalog interface {
 type SequenceCatalog interface {
 	// Sequence returns a sequence, or an error with code UndefinedTable. An empty schema stands for the search path.
 	Sequence(ctx context.Context, schema, name string) (*catalog.Sequence, error)
+}
+
+// NameCaseCatalog is a Catalog that may match the names of tables in any case.
+type NameCaseCatalog interface {
+	// StoredName returns the spelling of the table or view that a name finds, or else the name.
+	StoredName(schema, name string) string
 }
 
 // IndexCatalog is a Catalog that has indexes.

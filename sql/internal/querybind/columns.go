@@ -142,11 +142,12 @@ func (b *ColumnResolver) relation(parts []string, s *Scope, location int32) (*Re
 		return nil, b.Unsupported(location, "a column of another database")
 	}
 	alias := parts[len(parts)-1]
+	anyCase := b.Dialect.PreserveNames && !slices.ContainsFunc(s.Relations, func(r *Relation) bool { return r.Alias == alias })
 	names := make([]string, 0, len(s.Relations))
 	var found *Relation
 	for _, r := range s.Relations {
 		names = append(names, r.Alias)
-		if r.Alias != alias || (len(parts) == 2 && !r.in(parts[0])) {
+		if r.Alias != alias && !(anyCase && syntax.SameName(b.Reporter, r.Alias, alias)) || (len(parts) == 2 && !r.in(parts[0])) {
 			continue
 		}
 		if found != nil {

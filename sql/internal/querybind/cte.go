@@ -227,12 +227,15 @@ func (b *WithBinder) cteReference(c *cte, r *pgquery.RangeVar) (*Source, error) 
 	return b.names.subquery(out, rel, r.Alias)
 }
 
-// findCTE returns the WITH query that a FROM entry names, or nil.
-func (b *WithBinder) findCTE(r *pgquery.RangeVar) *cte {
+// findCTE returns the WITH query that a FROM entry names, or nil. An exact match comes first.
+func (b *WithBinder) findCTE(r *pgquery.RangeVar) (found *cte) {
 	for i := len(b.visible) - 1; i >= 0 && r.Schemaname == ""; i-- {
 		if b.visible[i].name == r.Relname {
 			return b.visible[i]
 		}
+		if found == nil && syntax.SameName(b.Reporter, b.visible[i].name, r.Relname) {
+			found = b.visible[i]
+		}
 	}
-	return nil
+	return found
 }

@@ -125,7 +125,7 @@ func (s *selfReferences) fields(m protoreflect.Message, place string) error {
 }
 
 func (s *selfReferences) reference(r *pgquery.RangeVar, place string) error {
-	if r.Schemaname != "" || r.Relname != s.name {
+	if r.Schemaname != "" || !syntax.SameName(s.Reporter, r.Relname, s.name) {
 		return nil
 	}
 	s.count++

@@ -47,6 +47,9 @@ func (b *Resolver) Table(r *pgquery.RangeVar) (*catalog.Table, error) {
 	schema := r.Schemaname
 	t, err := b.Env.Catalog.Table(b.Ctx, schema, r.Relname)
 	if err == nil && t != nil {
+		if t.Name != r.Relname {
+			b.PreservesNames() // A definition must store the setting.
+		}
 		return t, nil
 	}
 	if err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
