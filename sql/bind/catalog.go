@@ -20,6 +20,8 @@ type (
 	SequenceCatalog = bindenv.SequenceCatalog
 	// NameCaseCatalog is a Catalog that may match the names of tables in any case.
 	NameCaseCatalog = bindenv.NameCaseCatalog
+	// RowOrderCatalog is a Catalog whose tables and files may be read in their stored order.
+	RowOrderCatalog = bindenv.RowOrderCatalog
 	// IndexCatalog is a Catalog that has indexes.
 	IndexCatalog = bindenv.IndexCatalog
 	// ReferenceCatalog is a Catalog that has foreign keys.

@@ -57,6 +57,7 @@ var (
 		bind.SchemaObjectCatalog
 		bind.SequenceCatalog
 		bind.IndexCatalog
+		bind.RowOrderCatalog
 		bind.NameCaseCatalog
 		bind.ReferenceCatalog
 	} = relationCatalog{}, bindCatalog{}

@@ -53,6 +53,8 @@ func (c relationCatalog) StoredName(schema, name string) string {
 	return name
 }
 
+func (c relationCatalog) KeepsOrder() bool { return c.snapshot().KeepsOrder() }
+
 // lookup finds a table that a session sees. A missing table may have just been created through another gateway, so
 // lookup refreshes the metadata before it reports an error.
 func (c *Compiler) lookup(ctx context.Context, in *sessionctx.Scope, schema, name string) (*catalog.Table, error) {

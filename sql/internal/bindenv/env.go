@@ -37,7 +37,7 @@ func (e *Env) use(c Catalog) {
 		Catalog: c,
 		Relations: Relations{
 			ByID: as[ViewCatalog](c), Objects: as[SchemaObjectCatalog](c), Sequences: as[SequenceCatalog](c),
-			Indexes: as[IndexCatalog](c), References: as[ReferenceCatalog](c), Names: as[NameCaseCatalog](c),
+			Indexes: as[IndexCatalog](c), References: as[ReferenceCatalog](c), Order: as[RowOrderCatalog](c), Names: as[NameCaseCatalog](c),
 		},
 		Access:  Access{Privileges: as[AccessCatalog](c), Columns: as[ColumnAccessCatalog](c), Policies: as[RowSecurityCatalog](c)},
 		History: History{Tables: as[HistoryCatalog](c), Changes: as[ChangeCatalog](c), Columns: as[HistoryAccessCatalog](c), Backups: as[BackupCatalog](c)},

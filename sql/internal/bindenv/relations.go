@@ -23,6 +23,7 @@ type Relations struct {
 	Sequences  SequenceCatalog
 	Indexes    IndexCatalog
 	References ReferenceCatalog
+	Order      RowOrderCatalog
 	Names      NameCaseCatalog
 }
 
@@ -54,6 +55,12 @@ type SequenceCatalog interface {
 type NameCaseCatalog interface {
 	// StoredName returns the spelling of the table or view that a name finds, or else the name.
 	StoredName(schema, name string) string
+}
+
+// RowOrderCatalog is a Catalog whose tables and files may be read in their stored order.
+type RowOrderCatalog interface {
+	// KeepsOrder reports whether they are.
+	KeepsOrder() bool
 }
 
 // IndexCatalog is a Catalog that has indexes.

@@ -290,6 +290,7 @@ func (s *Selection) orderCalls(g *grouping) (err error) {
 		}
 		g.calls[i].order = keys
 	}
+	orderBySource(s, g, operands)
 	return nil
 }
 
