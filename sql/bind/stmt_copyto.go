@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -94,6 +95,11 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOptio
 	if iceberg {
 		c.Target.Format.Name = string(writer.Iceberg)
 	}
+	if (format.Format == writer.CSV || format.Format == writer.TSV) && b.FollowsDuckDB() {
+		if err := spellFloats(b, c); err != nil {
+			return nil, err
+		}
+	}
 	return c, format.Check()
 }
 
@@ -178,7 +184,7 @@ func (c *CopyTo) set(o copyOption, format *writer.Options, iceberg bool) error {
 		}
 	default:
 		return sqlstate.New(sqlstate.InvalidParameter, "COPY TO has no option %s", o.name).
-			WithHint("The options are format, compression, header, delimiter, null, encoding, partition_by, overwrite and append.")
+			WithHint("%s", cmp.Or(duckDBCopyHints[o.name], "The options are format, compression, header, delimiter, null, encoding, partition_by, overwrite and append."))
 	}
 	return nil
 }
