@@ -71,7 +71,7 @@ func (o *options) value(name string) string { return strings.Join(o.given[name],
 func optionsOf(r bind.FileRequest) (*options, error) {
 	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns)}, given: map[string][]string{}}
 	o.PreserveNames, o.LeadingNames = r.PreserveNames, r.Columns == nil && !r.AsLastRelease
-	o.duckDB, o.KeepEmpty = r.DuckDB, r.DuckDB
+	o.duckDB, o.KeepEmpty, o.Structs = r.DuckDB, r.DuckDB, r.DuckDB && r.Columns == nil
 	if r.Columns != nil {
 		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL
 	} else {

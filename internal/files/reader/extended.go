@@ -32,6 +32,8 @@ type Extended struct {
 	NormalizeNames bool
 	// KeepEmpty reads a CSV row without values as NULLs, unless the option skip_empty is given.
 	KeepEmpty bool
+	// Structs infers structs for the nested objects of JSON.
+	Structs bool
 	// FilenameColumn renames the column of the option filename, and ShowPath rewrites its values. Both may be unset.
 	FilenameColumn string
 	ShowPath       func(string) string
@@ -50,6 +52,7 @@ func (o *Options) AddTypes(fields ...arrow.Field) { o.types = append(slices.Clip
 // extend derives the other options from the extended ones.
 func (o *Options) extend() {
 	o.SkipBad, o.conventions.Patterns = o.SkipBad || o.IgnoreErrors, o.Patterns
+	o.conventions.Structs = o.Structs
 	if o.Columns == nil {
 		return
 	}

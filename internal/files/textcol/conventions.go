@@ -76,6 +76,7 @@ type Conventions struct {
 	Patterns    Patterns `json:"-"` // a Spelling has the one that applies
 	Zone        string   // of timestamps without an offset; "" is UTC
 	JSON        bool     // the values come from JSON, which has its own null
+	Structs     bool     `json:"-"` // JSON objects are inferred as structs
 	Path        bool     // the values come from the names of folders, and are never NULL
 	Sheet       bool     `json:",omitempty"` // the values come from the cells of a workbook
 	Syntax      Syntax

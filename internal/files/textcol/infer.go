@@ -291,6 +291,8 @@ func infer(col *Column, c *Conventions) (_ arrow.DataType, why string) {
 	switch k := p.classes &^ spelledNull; {
 	case k == array:
 		return inferArray(p.elements), ""
+	case k == object:
+		return inferObject(p.members), ""
 	case k.has(array | object):
 		return catalog.JSON, ""
 	case k.has(other | jsonString):
@@ -316,11 +318,15 @@ func infer(col *Column, c *Conventions) (_ arrow.DataType, why string) {
 	return catalog.Text, why
 }
 
-// inferArray returns a list type if all elements are numbers, booleans or strings.
+// inferArray returns a list type if all elements are numbers, booleans, strings or structs.
 func inferArray(elements *Profile) arrow.DataType {
 	switch k := elements.classes; {
 	case k.has(jsonString|date) && k.only(jsonString|dates|nonFinite):
 		return arrow.ListOf(catalog.Text)
+	case k == object:
+		if dt := inferObject(elements.members); dt.ID() == arrow.STRUCT {
+			return arrow.ListOf(dt)
+		}
 	case k == trueFalse:
 		return arrow.ListOf(catalog.Boolean)
 	case k.has(numbers&^nonFinite) && k.only(numbers):

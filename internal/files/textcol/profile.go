@@ -23,6 +23,7 @@ type Profile struct {
 	// The first value that is text, that is padded, that needs a decision, that spells NULL.
 	text, padded, doubtful, null example
 	elements                     *Profile // of JSON arrays
+	members                      *members // of JSON objects, with Conventions.Structs
 	merged                       string   // describes two values that are equal only as numbers
 }
 
@@ -64,6 +65,9 @@ func (p *Profile) Merge(o *Profile, file string) {
 			*e[0] = *e[1]
 			e[0].file += file
 		}
+	}
+	if o.members != nil {
+		p.ownMembers().merge(o.members, file)
 	}
 	if o.elements != nil {
 		if p.elements == nil {
@@ -179,7 +183,10 @@ func (p *Profile) note(k class, text []byte, line int64) {
 }
 
 // AddJSON adds a JSON value. Of strings, only dates and non-finite numbers get a type.
-func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) {
+func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) { p.addJSON(v, line, c, 0) }
+
+// addJSON adds a value that is inside depth objects of its column.
+func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, depth int) {
 	raw := v.Raw()
 	if c.Patterns != (Patterns{}) && v.Kind() != jsondoc.Null {
 		text, _ := v.Text() // Reading reports a bad escape.
@@ -196,6 +203,9 @@ func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) {
 		p.note(trueFalse, raw, line)
 	case jsondoc.Object:
 		p.note(object, raw, line)
+		if c.Structs {
+			p.ownMembers().add(v, line, c, depth)
+		}
 	case jsondoc.Array:
 		p.note(array, raw, line)
 		if p.elements == nil {
@@ -203,9 +213,9 @@ func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) {
 		}
 		for e := v.First(); e.Exists(); e = e.Next() {
 			if e.Kind() == jsondoc.Array {
-				p.elements.classes |= object // lists of lists stay JSON
+				p.elements.classes |= array // lists of lists stay JSON
 			} else {
-				p.elements.AddJSON(e, line, c)
+				p.elements.addJSON(e, line, c, depth)
 			}
 		}
 	case jsondoc.String:
@@ -217,6 +227,9 @@ func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) {
 			if d, ruledOut := classifyDate(text, c.DateOrder); d != other {
 				k, p.ruledOut = d, p.ruledOut|ruledOut
 			}
+		}
+		if depth > 0 {
+			k = nestedString(v, k)
 		}
 		p.note(k, text, line)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -24,6 +25,8 @@ func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
 	switch x, dt, n := args[0], args[0].Type(), len(args); {
 	case (name == "substr" || name == "substring") && (n == 2 || n == 3):
 		return b.substring(x, args[1:])
+	case (name == "json_extract" || name == "json_extract_string" || name == "json_array_length") && coltype.IsNested(dt):
+		return b.call(name, append([]planner.Expr{b.call("to_json", x)}, args[1:]...)...)
 	case name == "format":
 		return b.format(x, args[1:])
 	case (name == "concat" || name == "concat_ws") && slices.ContainsFunc(args, hasOwnText):

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/internal/dialect"
@@ -17,6 +18,8 @@ func (b *Binder) Cast(e planner.Expr, to sqltype.Type) (planner.Expr, error) {
 		switch from := e.Type(); {
 		case sqltype.IsFloat(from) && sqltype.IsText(to.DataType) && to.MaxLength == 0:
 			return b.text(e)
+		case coltype.IsNested(from) && coltype.IsJSON(to.DataType):
+			return b.cast(b.call("to_json", e), to.DataType)
 		case from.ID() == arrow.BOOL && sqltype.IsFloat(to.DataType):
 			return b.cast(b.cast(e, catalog.Integer), to.DataType)
 		case to.ID() == arrow.INTERVAL_MONTH_DAY_NANO && to.IntervalField == "" && typecheck.IsUntyped(e):

@@ -5,6 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -16,6 +17,8 @@ var jsonExtractors = map[string]string{"->": "json_extract", "->>": "json_extrac
 func (b *Binder) Operator(name string, left, right planner.Expr) (planner.Expr, error) {
 	return b.lower(func() planner.Expr {
 		switch l, r := left.Type(), right.Type(); {
+		case jsonExtractors[name] != "" && coltype.IsNested(l):
+			return b.call(jsonExtractors[name], b.call("to_json", left), b.typed(right))
 		case jsonExtractors[name] != "" && (isText(left) || b.mayBePath(right)):
 			return b.call(jsonExtractors[name], b.typed(left), b.typed(right))
 		case name == "||" && l.ID() == arrow.LIST && r.ID() == arrow.LIST:

@@ -19,7 +19,6 @@ REFUSED = {
     "python_function": "CREATE FUNCTION",
     "macro": "CREATE FUNCTION",
     "memory_limit": "SET skein.query_memory",
-    "json_file": "Read a field with ->>",
     "attach": "CREATE SCHEMA",
 }
 
