@@ -11,7 +11,9 @@ func duckDBAlternative(name string) string {
 		return "The server uses all cores. To limit them, set the variable GOMAXPROCS before it starts."
 	case "default_null_order":
 		return "Write NULLS FIRST or NULLS LAST in ORDER BY. SET skein.dialect = duckdb sorts NULLs last."
-	case "enable_progress_bar", "enable_object_cache", "preserve_insertion_order", "temp_directory":
+	case "enable_progress_bar", "enable_progress_bar_print", "progress_bar_time":
+		return "Omit the statement. In Python, skein.open() shows progress unless you pass progress=False."
+	case "enable_object_cache", "preserve_insertion_order", "temp_directory":
 		return "Omit the statement. A session has no such setting."
 	}
 	if strings.HasPrefix(name, "s3_") {

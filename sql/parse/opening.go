@@ -75,7 +75,8 @@ func (o opening) hint() string {
 	case "undrop":
 		return "Write UNDROP TABLE t, or UNDROP TABLE t AS new_name."
 	case "show":
-		return "SHOW takes TABLES, VIEWS, SCHEMAS, DATABASES, CATALOGS, COLUMNS FROM t, CREATE TABLE t, ALL or a setting."
+		return "SHOW takes TABLES, VIEWS, SCHEMAS, DATABASES, CATALOGS, COLUMNS FROM t, CREATE TABLE t, ALL or a setting. " +
+			"information_schema.tables lists the tables of all schemas."
 	case "summarize":
 		return "SUMMARIZE takes a table, a path or a query."
 	case "use":

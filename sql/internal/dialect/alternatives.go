@@ -28,14 +28,19 @@ var alternatives = []struct{ words, hint string }{
 // Alternative returns a hint for a syntax error at a byte offset, or "".
 func Alternative(sql string, offset int) string {
 	var near [5]string // two tokens on each side of the offset
+	earlier := ""      // the token before those
 	lexer := sqllex.New(sql)
 	for ahead := 0; ahead < 3; {
 		t := lexer.Next()
 		if t.Start >= offset || t.Kind == sqllex.EOF {
 			ahead++
 		}
+		earlier = near[0]
 		copy(near[:], near[1:])
 		near[len(near)-1] = strings.ToLower(t.Text)
+	}
+	if earlier == "limit" && near[1] == "%" || near[0] == "limit" && near[2] == "percent" {
+		return "For a tenth of the rows, write LIMIT (SELECT count(*) // 10 FROM t), or USING SAMPLE 10% for random ones."
 	}
 	for _, a := range alternatives {
 		length := strings.Count(a.words, " ") + 1

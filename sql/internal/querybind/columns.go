@@ -127,6 +127,9 @@ func (b *ColumnResolver) NoColumn(shown, name string, columns []ScopeColumn, loc
 	if name == "ctid" {
 		return err.WithHint("Rows have no physical address. Find them by a key. In DuckDB, send UPDATE and DELETE with postgres_execute.")
 	}
+	if name == "rowid" && b.Dialect.DuckDB {
+		return err.WithHint("Number the rows with row_number() OVER () - 1. To change rows by their number, store it as a column.")
+	}
 	if near := syntax.Suggest(name, NamesOf(columns)); near != "" {
 		err = err.WithHint("Perhaps you meant %q.", near)
 	}

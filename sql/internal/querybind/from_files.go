@@ -180,6 +180,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.PreserveNames, r.DuckDB, r.AsLastRelease = b.PreservesNames(), b.FollowsDuckDB(), b.session.AsLastRelease
 	}
 	opened, err := b.openFiles(files, r)
+	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
+		err = cause.WithHint("Single quotes name a file. For a table or a frame, write FROM %s.", catalog.QuoteIdent(r.Paths[0]))
+	}
 	if err != nil {
 		return nil, b.WithLocation(err, location)
 	}
