@@ -28,7 +28,7 @@ var order = strings.Fields(`
 	internal/aggregate
 
 	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
-	planner/internal/rewrite planner
+	planner/internal/rewrite planner internal/viewdelta
 
 	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/arrayfn internal/exec/scalar/listfn internal/exec/scalar/operators internal/exec/scalar/mathfn
 	internal/exec/scalar/textfn internal/exec/scalar/regexfn internal/exec/scalar/timefn internal/exec/scalar/seqfn internal/exec/scalar/sessionfn internal/exec/scalar/objectfn

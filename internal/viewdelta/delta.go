@@ -1,0 +1,113 @@
+package viewdelta
+
+import (
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/planner"
+)
+
+// delta returns the changes of n's rows, or nil if its sources have none. The first column is the weight: 1 for an
+// inserted row, and -1 for a deleted one. The columns of n follow. Rows may cancel each other.
+func (p *plan) delta(n planner.Node) planner.Node {
+	d, ok := p.deltas[n]
+	if !ok {
+		d = p.share(p.derive(n))
+		p.deltas[n] = d
+	}
+	return d
+}
+
+func (p *plan) derive(n planner.Node) planner.Node {
+	switch n := n.(type) {
+	case *planner.Values:
+		return nil
+	case *planner.Scan:
+		return p.scanDelta(n)
+	case *planner.Join:
+		return p.joinDelta(n)
+	case *planner.Aggregate, *planner.Window:
+		return p.stageDelta(p.view.stageOf[n])
+	case *planner.Union:
+		var branches []planner.Node
+		for _, b := range n.Branches {
+			branches = append(branches, p.delta(b))
+		}
+		return union(branches...)
+	}
+	in := p.delta(n.Inputs()[0])
+	if in == nil {
+		return nil
+	}
+	all := columns(in)
+	switch n := n.(type) {
+	case *planner.Filter:
+		return filter(in, substitute(n.Predicate, all[1:]))
+	case *planner.Project:
+		return project(in, all[:1], substituteAll(n.Exprs, all[1:]))
+	case *planner.Barrier:
+		// A join below may pair a deleted row with a new permission. That row was never visible, so no expression may see it.
+		in = net(in)
+	}
+	return over(n, in)
+}
+
+func (p *plan) scanDelta(n *planner.Scan) planner.Node {
+	count := p.in.Changes[n.Table.ID]
+	if count == 0 {
+		return nil
+	}
+	changes := n.Table.At(p.in.To).ChangesSince(p.in.From)
+	changes.ChangeCount = int64(count)
+	scan := &planner.Scan{Table: changes, Alias: n.Alias, Projection: append([]int{planner.ChangeColumn}, n.Projection...)}
+	all := columns(scan)
+	scan.Filter = substitute(n.Filter, all[1:])
+	inserted := compare("=", all[0], &planner.Literal{Value: "insert", DataType: catalog.Text})
+	return net(project(scan, list(ifElse(inserted, bigint(1), bigint(-1))), all[1:]))
+}
+
+// weighted makes a delta of rows.
+func weighted(rows planner.Node, weight int64) planner.Node {
+	return project(rows, list(bigint(weight)), columns(rows))
+}
+
+// difference returns the delta that replaces some rows by others.
+func difference(added, removed planner.Node) planner.Node {
+	return union(weighted(added, 1), weighted(removed, -1))
+}
+
+// net removes the rows of a delta that cancel each other.
+func net(delta planner.Node) planner.Node {
+	totals := consolidate(delta)
+	all := columns(totals)
+	total := all[len(all)-1]
+	sign := ifElse(positive(total), bigint(1), bigint(-1))
+	return repeat(totals, append(list(sign), all[:width(delta)-1]...), call("abs", catalog.BigInt, total))
+}
+
+// consolidate returns each different row of a delta once: its values, their variants, and the sum of its weights.
+func consolidate(delta planner.Node) planner.Node {
+	all := columns(delta)
+	keyed := project(delta, all, variants(all[1:]))
+	return &planner.Aggregate{Input: keyed, GroupBy: span(1, width(keyed)), Calls: []planner.AggCall{addCounts(0)}}
+}
+
+// repeat returns some values of each row of n a number of times.
+func repeat(n planner.Node, values []planner.Expr, times planner.Expr) planner.Node {
+	return firstColumns(&planner.Unnest{Input: project(n, values, list(times)), Lists: 1, NotNull: true, Fanout: 1}, len(values))
+}
+
+// variants returns the further keys that tell equal values apart, such as 0 and -0, or 1 month and 30 days.
+func variants(values []planner.Expr) (out []planner.Expr) {
+	for _, v := range values {
+		if planner.IdenticalIfEqual(v.Type()) || v.Type().ID() == arrow.NULL {
+			continue
+		}
+		digest := call("value_digest", catalog.Bytea, v)
+		if arrow.IsFloating(v.Type().ID()) {
+			digest = ifElse(compare("=", v, &planner.Literal{Value: 0.0, DataType: v.Type()}), digest, null(catalog.Bytea))
+		}
+		out = append(out, digest)
+	}
+	return out
+}

@@ -1,0 +1,110 @@
+package viewdelta
+
+import (
+	"slices"
+
+	"skein/planner"
+)
+
+// restriction keeps the rows that agree with some row of keys in all matches. Without matches it keeps all rows.
+type restriction struct {
+	keys    planner.Node // shared
+	matches []match
+	// guarded says that the restriction has passed a barrier, so its values must stay leakproof.
+	guarded bool
+}
+
+// match compares a value of the restricted row with a column of the keys.
+type match struct {
+	value    planner.Expr
+	key      int
+	nullSafe bool
+}
+
+func (r restriction) apply(n planner.Node) planner.Node {
+	if len(r.matches) == 0 {
+		return n
+	}
+	return r.join(planner.SemiJoin, n)
+}
+
+// join returns the semi or anti join of n with the keys.
+func (r restriction) join(kind planner.JoinKind, n planner.Node) planner.Node {
+	own, out := columns(n), &planner.Join{Kind: kind, Left: n, Right: r.keys}
+	var computed []planner.Expr
+	for _, m := range r.matches {
+		at := len(own) + len(computed)
+		if c, ok := m.value.(*planner.Column); ok {
+			at = c.Index
+		} else { // A filter or a join above may exclude the row, so it must not fail here.
+			computed = append(computed, planner.OrNull(substitute(m.value, own)))
+		}
+		out.On = append(out.On, planner.JoinKey{Left: at, Right: m.key, NullSafe: m.nullSafe})
+	}
+	if computed != nil {
+		out.Left = project(n, own, computed)
+	}
+	return firstColumns(out, len(own))
+}
+
+// below returns the part of r that an input can apply. move restates a value over that input, or returns nil.
+func (r restriction) below(move func(planner.Expr) planner.Expr) restriction {
+	out := restriction{keys: r.keys, guarded: r.guarded}
+	for _, m := range r.matches {
+		if m.value = move(m.value); m.value != nil && (!r.guarded || planner.Leakproof(m.value)) {
+			out.matches = append(out.matches, m)
+		}
+	}
+	return out
+}
+
+// within is below for an input whose columns are [low, high).
+func (r restriction) within(low, high int) restriction {
+	return r.below(func(e planner.Expr) planner.Expr {
+		if !planner.ColumnsWithin(e, low, high) {
+			return nil
+		}
+		return planner.ShiftColumns(e, -low)
+	})
+}
+
+// complete applies r to n, unless one of the parts that the inputs have applied is all of r.
+func (r restriction) complete(n planner.Node, parts ...restriction) planner.Node {
+	if slices.ContainsFunc(parts, func(part restriction) bool { return len(part.matches) == len(r.matches) }) {
+		return n
+	}
+	return r.apply(n)
+}
+
+// rejectsNulls reports whether r is sure to drop a row of NULLs.
+func (r restriction) rejectsNulls() bool {
+	return slices.ContainsFunc(r.matches, func(m match) bool { return !m.nullSafe && isColumn(m.value) })
+}
+
+// lookUp returns the rows that read returns for r. A null-safe join has no runtime filter and would read all rows, so
+// the keys that have a NULL get a join of their own. That join usually has no keys, or few rows to test.
+func (r restriction) lookUp(read func(restriction) planner.Node) planner.Node {
+	strict := restriction{keys: r.keys}
+	var inKeys, inRows []planner.Expr
+	for _, m := range r.matches {
+		if m.nullSafe {
+			inKeys, inRows = append(inKeys, isNull(columns(r.keys)[m.key])), append(inRows, isNull(m.value))
+		}
+		strict.matches = append(strict.matches, match{value: m.value, key: m.key})
+	}
+	if inKeys == nil {
+		return read(r)
+	}
+	r.keys = filter(r.keys, planner.Or(inKeys...))
+	rest := read(r)
+	return union(read(strict), filter(rest, substitute(planner.Or(inRows...), columns(rest))))
+}
+
+// byGroups matches values with the first columns of keys, as GROUP BY does.
+func byGroups(keys planner.Node, values []planner.Expr) restriction {
+	r := restriction{keys: keys}
+	for i, v := range values {
+		r.matches = append(r.matches, match{value: v, key: i, nullSafe: v.Nullable()})
+	}
+	return r
+}

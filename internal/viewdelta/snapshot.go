@@ -1,0 +1,72 @@
+package viewdelta
+
+import "skein/planner"
+
+// moment is one end of the period that a refresh covers.
+type moment int
+
+const (
+	before moment = iota
+	after
+)
+
+// rows returns the rows of n at a moment that pass a restriction. It applies the restriction as near the scans as it can.
+func (p *plan) rows(n planner.Node, at moment, r restriction) planner.Node {
+	part := r
+	switch n := n.(type) {
+	case *planner.Values:
+		return r.apply(n)
+	case *planner.Scan:
+		scan, timestamp := *n, p.in.To
+		if at == before && p.in.Changes[n.Table.ID] > 0 {
+			timestamp = p.in.From
+		}
+		if timestamp != 0 {
+			scan.Table = n.Table.At(timestamp)
+		}
+		return r.apply(&scan)
+	case *planner.Aggregate, *planner.Window:
+		return p.stageRows(p.view.stageOf[n], at, r)
+	case *planner.Join:
+		return p.joinRows(n, at, r)
+	case *planner.Union:
+		var branches []planner.Node
+		for _, b := range n.Branches {
+			branches = append(branches, p.rows(b, at, r))
+		}
+		return union(branches...)
+	case *planner.Project:
+		part = r.below(func(e planner.Expr) planner.Expr {
+			if _, small := planner.Inlining(e, n.Exprs); !small {
+				return nil
+			}
+			return substitute(e, n.Exprs)
+		})
+	case *planner.Unnest:
+		part = r.within(0, n.Passed())
+	case *planner.Barrier:
+		part.guarded = true
+		part = part.within(0, width(n))
+	}
+	return r.complete(over(n, p.rows(n.Inputs()[0], at, part)), part)
+}
+
+func (p *plan) joinRows(j *planner.Join, at moment, r restriction) planner.Node {
+	kind, middle := j.Kind, width(j.Left)
+	left, right := r.within(0, middle), r.within(middle, width(j))
+	// Restricting a side that the join fills with NULLs would make more such rows. But r may reject them all.
+	switch {
+	case isInner(j):
+	case kind == planner.LeftJoin && right.rejectsNulls():
+		kind = planner.InnerJoin
+	case kind != planner.FullJoin:
+		right = restriction{}
+	case left.rejectsNulls():
+		kind, right = planner.LeftJoin, restriction{}
+	case right.rejectsNulls():
+		kind, left = planner.RightJoin, restriction{}
+	default:
+		left, right = restriction{}, restriction{}
+	}
+	return r.complete(rejoin(j, kind, p.rows(j.Left, at, left), p.rows(j.Right, at, right)), left, right)
+}
