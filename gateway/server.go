@@ -29,6 +29,7 @@ import (
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/flightserver"
 	"skein/gateway/internal/ingest"
+	"skein/gateway/internal/matview"
 	"skein/gateway/internal/pgserver"
 	"skein/gateway/internal/procedure"
 	"skein/gateway/internal/queryhistory"
@@ -61,6 +62,7 @@ type Server struct {
 	writes   *tablewrite.Client
 	txns     *txn.Manager
 	compiler *compiler.Compiler
+	views    *matview.Refresher
 	expiry   *expiry.Driver
 	history  *queryhistory.Recorder
 	auth     *auth.Authenticator
@@ -166,6 +168,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	g.checker.Lock = txns.LockKeys
 	g.checker.Queries, txns.Queries, txns.Redact = rows.Committed, rows.Queries, g.sessions.Redact
 	g.expiry = expiry.New(expiry.Config{Cluster: g.cluster, Transactions: txns, Query: rows.Committed(stmtstate.None), Rows: m.expired, Passes: m.passes, Logger: log})
+	g.views = matview.New(matview.Config{Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns, DDL: tables, DML: rows})
 	g.history = queryhistory.New(queryhistory.Config{Cluster: g.cluster, Writes: g.writes, Logger: log})
 	loader := ingest.New(ingest.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, DML: rows, Transactions: txns, Writes: g.writes,
@@ -175,8 +178,8 @@ func (g *Server) assemble(life context.Context) (err error) {
 	executor := statement.New(statement.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, Coordinator: coord, Registry: g.queries, Backends: g.backends,
 		History: g.history, Transactions: txns, DDL: tables, DML: rows, Procedures: procedure.New(g.cluster, coord, txns), Auth: g.auth, Files: cfg.Files,
-		Metrics:  statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
-		Catalogs: cfg.Catalogs, SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
+		Metrics: statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
+		Views:   g.views, Catalogs: cfg.Catalogs, SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
 	g.compiler.Searcher = executor.Search
 	g.engine = engine.New(engine.Config{

@@ -104,8 +104,13 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 		return nil, err
 	}
 	b.noteTruncation(stmt, params)
+	return boundBy(b, bound), nil
+}
+
+// boundBy returns a statement with what its binder has recorded.
+func boundBy(b *binder, bound Statement) *Bound {
 	query, _ := bound.(*Query)
-	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: session.Zone, notes: b.Notes, clock: b.Scalar.Clock, present: b.History.Present, failure: b.RowSecurity.Failure}, nil
+	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: b.Session.Zone, notes: b.Notes, clock: b.Scalar.Clock, present: b.History.Present, failure: b.RowSecurity.Failure}
 }
 
 // Bound is a statement ready for planning once its parameters have values.

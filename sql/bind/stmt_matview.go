@@ -1,6 +1,9 @@
 package bind
 
 import (
+	"cmp"
+	"context"
+
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/proto"
@@ -9,6 +12,7 @@ import (
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/tabledef"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -69,7 +73,24 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	if v.Kind() != catalog.KindMaterializedView {
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, location, "%s is a %s, not a materialized view", v.QualifiedName(), v.Kind())
 	}
-	b.ReadsNoRows = stmt.SkipData
+	return refreshOf(b, v, location, stmt.SkipData)
+}
+
+// Refresh binds the REFRESH of a materialized view without looking up its name. The statement is a *CreateTableAs.
+func Refresh(ctx context.Context, session Session, tables Catalog, view *catalog.Table, noData bool) (*Bound, error) {
+	b := newBinder(ctx, &parse.Statement{}, session, tables, nil)
+	out, err := refreshOf(b, view, -1, noData)
+	if err = cmp.Or(err, b.Resolver.Denied()); err != nil {
+		return nil, err
+	}
+	if err := checkScans(out); err != nil {
+		return nil, err
+	}
+	return boundBy(b, out), nil
+}
+
+func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*CreateTableAs, error) {
+	b.ReadsNoRows = noData
 	rows, err := b.ExpandView(v, location)
 	if err != nil {
 		return nil, err
@@ -90,13 +111,13 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 		}
 	}
 	definition := *v.View
-	definition.Unpopulated = stmt.SkipData
+	definition.Unpopulated = noData
 	table := &catalog.Table{
 		Schema: v.Schema, Name: v.Name, Columns: v.Columns, Partitioning: v.Partitioning, ManualSplit: v.ManualSplit, View: &definition,
 		HistoryRetention: v.HistoryRetention, Indexes: v.Indexes,
 	}
 	return &CreateTableAs{
 		Create: &CreateTable{Table: table, Replace: true, Replicas: v.Replicas},
-		Source: b.Build.WithCTEs(rows.Node), NoData: stmt.SkipData, Tablets: len(v.Tablets), SurplusPlaces: surplus,
+		Source: b.Build.WithCTEs(rows.Node), NoData: noData, Tablets: len(v.Tablets), SurplusPlaces: surplus,
 	}, nil
 }

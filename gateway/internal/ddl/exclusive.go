@@ -39,7 +39,9 @@ func (e *Executor) ExclusivelyToDrop(ctx context.Context, state stmtstate.State,
 }
 
 // HasWriters reports whether other sessions can write to a relation.
-func HasWriters(t *catalog.Table) bool { return t.Kind() == catalog.KindTable && t.Temporary == nil }
+func HasWriters(t *catalog.Table) bool {
+	return t.Kind() == catalog.KindTable && t.Temporary == nil || t.Maintained()
+}
 
 // Children returns the visible tables that reference a table. Tx may be nil.
 func (e *Executor) Children(tx *txn.Transaction, id catalog.TableID) (ids []catalog.TableID) {

@@ -18,7 +18,18 @@ import (
 // Sets of r, whose Statement may be nil. If retry.NeedsReplan holds for the error, the caller may bind
 // the query again.
 func (e *Executor) Fill(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request, table *catalog.Table, source planner.Node) (int64, error) {
-	c := &change{executor: e, state: state, tx: tx, id: r.ID, st: r.Statement, fills: true, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(state)}
+	rows, err := e.insertAll(ctx, state, tx, r, table, source, true)
+	e.cluster.Monitor.Loaded(ctx, rows)
+	return rows, err
+}
+
+// Append is like Fill, but adds the rows to tx, and the table may be visible. The caller runs inside tx.Write.
+func (e *Executor) Append(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request, table *catalog.Table, source planner.Node) (int64, error) {
+	return e.insertAll(ctx, state, tx, r, table, source, false)
+}
+
+func (e *Executor) insertAll(ctx context.Context, state stmtstate.State, tx *txn.Transaction, r Request, table *catalog.Table, source planner.Node, hidden bool) (int64, error) {
+	c := &change{executor: e, state: state, tx: tx, id: r.ID, st: r.Statement, fills: hidden, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(state)}
 	rows, err := c.delegate(ctx, &sql.Insert{Table: table, Source: source})
 	done := Result{Rows: rows}
 	if errors.Is(err, errNeedsGateway) {
@@ -30,7 +41,6 @@ func (e *Executor) Fill(ctx context.Context, state stmtstate.State, tx *txn.Tran
 		})
 	}
 	e.rowsWritten.Add(float64(done.Rows))
-	e.cluster.Monitor.Loaded(ctx, done.Rows)
 	return done.Rows, err
 }
 

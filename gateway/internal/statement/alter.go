@@ -78,6 +78,11 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err := gateMaintained(e, plan.Table); err != nil {
 		return err
 	}
+	if !t.Maintained() || !t.View.Refresh.Incremental { // A view that is incremental already can always be paused.
+		if err := e.views.Check(ctx, e.state, tx, plan.Table); err != nil {
+			return err
+		}
+	}
 	if tx != nil {
 		return alterWithDeferred(ctx, e, tx, b.Actions, plan, t)
 	}

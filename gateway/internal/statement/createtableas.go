@@ -36,6 +36,9 @@ func createTableAs(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 		return dml.Result{}, sqlstate.New(sqlstate.FeatureNotSupported, "CREATE TABLE AS with several parameter sets is not supported").
 			WithHint("Create the table first, then INSERT the sets.")
 	}
+	if maintains(r.Statement.Bound.Statement.(*bind.CreateTableAs)) {
+		return maintainView(ctx, tx, e, r)
+	}
 	if replacesItsSource(e, tx, r) == nil {
 		return createAndFill(ctx, tx, e, r)
 	}

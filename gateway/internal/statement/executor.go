@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/matview"
 	"skein/gateway/internal/procedure"
 	"skein/gateway/internal/queryhistory"
 	"skein/gateway/internal/sequence"
@@ -36,6 +37,7 @@ type Config struct {
 	Transactions *txn.Manager             // begins transactions
 	DDL          *ddl.Executor            // changes table definitions
 	DML          *dml.Executor            // changes rows
+	Views        *matview.Refresher       // refreshes maintained views
 	Procedures   *procedure.Executor      // runs CALL
 	Auth         *auth.Authenticator      // hashes passwords
 	Files        *store.Store             // receives the files of COPY TO
@@ -62,6 +64,7 @@ type Executor struct {
 	txns        *txn.Manager
 	ddl         *ddl.Executor
 	dml         *dml.Executor
+	views       *matview.Refresher
 	sequences   *sequence.Allocator
 	procedures  *procedure.Executor
 	auth        *auth.Authenticator
@@ -77,7 +80,7 @@ type Executor struct {
 func New(cfg Config) *Executor {
 	return &Executor{
 		cluster: cfg.Cluster, sessions: cfg.Sessions, backends: cfg.Backends, compiler: cfg.Compiler, coordinator: cfg.Coordinator,
-		queries: cfg.Registry, history: cfg.History, txns: cfg.Transactions, ddl: cfg.DDL, dml: cfg.DML,
+		queries: cfg.Registry, history: cfg.History, txns: cfg.Transactions, ddl: cfg.DDL, dml: cfg.DML, views: cfg.Views,
 		sequences: sequence.New(cfg.Cluster, cfg.Sessions, cfg.Compiler), procedures: cfg.Procedures,
 		auth: cfg.Auth, files: cfg.Files, catalogs: cfg.Catalogs,
 		metrics: cfg.Metrics, slowAfter: cfg.SlowAfter, log: cfg.Logger, audit: cfg.AuditLogger,

@@ -65,7 +65,7 @@ func (t *Transaction) commit(ctx context.Context) error {
 	}
 	changes := len(t.Catalog.definitions) > 0
 	for _, writes := range t.Writes.lastLayers() {
-		if id := writes.table.ID; t.Catalog.dropped(id) {
+		if id := writes.table.ID; t.Catalog.dropped(id) || abandonsState(t, writes.table) {
 			t.Writes.dropTable(id)
 		}
 		changes = changes || writes.changesRows()

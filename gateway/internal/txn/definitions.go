@@ -57,7 +57,7 @@ func (c *CatalogChanges) use(table *catalog.Table) error {
 	if c.tableLocks[table.ID] != nil {
 		return c.checkLocked(table)
 	}
-	if metastore.VisibleTable(c.snapshot.meta, table.ID) != nil || c.created(table.ID) || metastore.IsInternal(table.ID) {
+	if metastore.VisibleTable(c.snapshot.meta, table.ID) != nil || c.created(table.ID) || metastore.IsInternal(table.ID) || table.StateOf != 0 {
 		return nil
 	}
 	if metastore.VisibleTable(c.manager.cluster.Current().Meta, table.ID) == nil {

@@ -32,6 +32,9 @@ func (s *writtenVersions) note(layers map[catalog.TableID][]*tableWrites, previe
 			continue
 		}
 		for _, writes := range stack {
+			if writes.table.StateOf != 0 { // The transaction itself may replace a view's state, so the commit decides.
+				continue
+			}
 			s.list = append(s.list, writtenVersion{writes.table, 0})
 			for tablet := range writes.tablets {
 				s.list = append(s.list, writtenVersion{writes.table, tablet})

@@ -1,9 +1,12 @@
 package txn
 
 import (
+	"time"
+
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/session"
+	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 )
 
@@ -56,8 +59,13 @@ func (s *Snapshot) At() uint64 {
 }
 
 // take moves the snapshot to the present. Nothing else does. The caller holds mu.
+//
+// The snapshot includes its whole microsecond, as AS OF SYSTEM TIME and changes() do. A materialized view that was computed
+// from it can thus go on with the changes after that time.
 func (s *Snapshot) take() {
-	s.at, s.meta = s.cluster.Clock.Now(), s.cluster.Current().Meta
+	s.at = hlc.TimestampOf(hlc.TimeOf(s.cluster.Clock.Now()).Add(time.Microsecond)) - 1
+	s.cluster.Clock.Observe(s.at)
+	s.meta = s.cluster.Current().Meta
 	s.outdated, s.fresh = false, true
 }
 

@@ -1,0 +1,143 @@
+package matview
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/dml"
+	"skein/gateway/internal/tablewrite"
+	"skein/internal/viewdelta"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// diffRows is the size up to which a full refresh writes only the difference to a view's stored rows. That keeps the
+// view's own changes few, but takes a join.
+const diffRows = 100_000
+
+var errMismatch = sqlstate.New(sqlstate.InternalError, "the stored rows do not match the changes")
+
+func (p *pipeline) apply(ctx context.Context) error {
+	ctx, p.next.Rows = p.asOwner(ctx), p.last.Rows
+	switch p.next.Mode {
+	case ModeUnchanged:
+		return nil
+	case ModeIncremental:
+		plan := p.delta.Incremental(viewdelta.Inputs{From: p.last.At, To: p.next.At, Changes: p.changes, View: p.view, State: p.state})
+		err := p.tx.Write(ctx, p.statement, func(ctx context.Context) error { return p.applyActions(ctx, plan, true) })
+		if p.next.Reason = whyChangesFailed(err); p.next.Reason == "" || ctx.Err() != nil {
+			return err
+		}
+		p.next.Mode = ModeFull
+	}
+	in := viewdelta.Inputs{View: p.view, State: p.state, Diff: p.last.Rows > 0 && p.last.Rows <= diffRows}
+	switch {
+	case len(p.stageColumns()) > 0:
+		return p.applyActions(ctx, p.delta.Full(in), in.Diff)
+	case in.Diff:
+		return p.applyActions(ctx, viewdelta.Recompute(p.source, in), true)
+	}
+	return p.replaceRows(ctx)
+}
+
+// whyChangesFailed returns the reason for a full refresh, or "" if that would not avoid an error. The changes have rows that
+// are gone, and pair rows that never coexisted. The owner may have no right to see those, so the reason quotes no message.
+func whyChangesFailed(err error) string {
+	switch code := sqlstate.CodeOf(err); {
+	case err == nil:
+	case errors.Is(err, errMismatch):
+		return errMismatch.Message
+	case code == sqlstate.ObjectNotInState:
+		return reasonHistory
+	case code == sqlstate.OutOfMemory, slices.ContainsFunc([]string{"21", "22", "54"}, func(class string) bool { return strings.HasPrefix(string(code), class) }):
+		return fmt.Sprintf("applying the changes has failed with SQLSTATE %s", code)
+	}
+	return ""
+}
+
+// replaceRows replaces all rows of a view that has no stages. The new rows go from worker to worker.
+func (p *pipeline) replaceRows(ctx context.Context) (err error) {
+	stored := &planner.Scan{Table: p.view, Alias: p.view.Name, Projection: []int{planner.TabletColumn, planner.RowIDColumn}}
+	err = p.write(ctx, p.tx, p.view, func(w *tablewrite.Writer) error {
+		return p.query(ctx, p.statement, p.tx, stored, coordinator.Sink{Batch: w.Delete})
+	})
+	if err == nil {
+		p.next.Rows, err = p.cfg.DML.Append(ctx, p.statement, p.tx, dml.Request{ID: cluster.NewID(), Statement: p.bound, Analysis: p.analysis}, p.view, p.source)
+	}
+	return err
+}
+
+// applyActions runs a plan of package viewdelta, and writes what its rows ask for. keeps is false if the plan deletes all
+// rows of the view.
+func (p *pipeline) applyActions(ctx context.Context, plan planner.Node, keeps bool) error {
+	return p.write(ctx, p.tx, p.view, func(view *tablewrite.Writer) error {
+		return p.write(ctx, p.tx, p.state, func(state *tablewrite.Writer) error {
+			to := &actionWriter{view: view, state: state}
+			err := p.query(ctx, p.statement, p.tx, plan, coordinator.Sink{
+				Analysis: p.analysis, Batch: func(rows *columnar.Batch) error { return to.write(ctx, rows) },
+			})
+			if p.next.Rows = view.Written(); keeps {
+				p.next.Rows += p.last.Rows - view.Deleted()
+			}
+			return err
+		})
+	})
+}
+
+// actionWriter passes each row of a plan of package viewdelta to the writer that its action names. A writer applies its
+// deletes before its inserts, so their order does not matter to a unique index.
+type actionWriter struct {
+	view, state *tablewrite.Writer
+	selections  [viewdelta.Mismatch + 1][]int32 // by action
+}
+
+func (w *actionWriter) write(ctx context.Context, rows *columnar.Batch) error {
+	column, err := rows.Cols[viewdelta.ActionColumn].Flatten()
+	if err != nil {
+		return err
+	}
+	for i := range w.selections {
+		w.selections[i] = w.selections[i][:0]
+	}
+	actions := columnar.Values[int32](column)
+	_ = batchutil.EachRow(rows, func(row int) error {
+		w.selections[actions[row]] = append(w.selections[actions[row]], int32(row))
+		return nil
+	})
+	ids, stage := rows.Cols[viewdelta.TabletColumn:viewdelta.FirstValue], viewdelta.FirstValue+len(w.view.Table().Columns)
+	for action, selection := range w.selections {
+		if len(selection) == 0 {
+			continue
+		}
+		if len(selection) == rows.Len && rows.Sel == nil {
+			selection = nil
+		}
+		part := func(cols []*columnar.Vector) *columnar.Batch {
+			return &columnar.Batch{Cols: cols, Len: rows.Len, Sel: selection}
+		}
+		switch action {
+		case viewdelta.DeleteFromView:
+			err = w.view.Delete(part(ids))
+		case viewdelta.InsertIntoView:
+			err = w.view.Write(ctx, part(rows.Cols[viewdelta.FirstValue:stage]))
+		case viewdelta.DeleteFromState:
+			err = w.state.Delete(part(ids))
+		case viewdelta.InsertIntoState:
+			err = w.state.Write(ctx, part(append([]*columnar.Vector{rows.Cols[stage], columnar.NewNull(catalog.Text, rows.Len)}, rows.Cols[stage+1:]...)))
+		default:
+			err = errMismatch
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+package matview
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/stmtstate"
+	"skein/gateway/internal/txn"
+	"skein/internal/viewdelta"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// Query returns the query of a view as a refresh binds it. Its calls of now() are parameters.
+func (r *Refresher) Query(ctx context.Context, state stmtstate.State, tx *txn.Transaction, view *catalog.Table) (planner.Node, error) {
+	st, err := r.cfg.Compiler.BindMaintained(ctx, state, tx, view, false)
+	if err != nil {
+		return nil, err
+	}
+	return sourceOf(st.Bound.Statement), nil
+}
+
+// Check fails with 0A000 if a view asks for incremental refreshes, and its query does not allow them.
+func (r *Refresher) Check(ctx context.Context, state stmtstate.State, tx *txn.Transaction, view *catalog.Table) error {
+	if !view.Maintained() || !view.View.Refresh.Incremental {
+		return nil
+	}
+	st, err := r.cfg.Compiler.BindMaintained(ctx, state, tx, view, false)
+	// A dump creates its views before it fills their sources and grants privileges.
+	if code := sqlstate.CodeOf(err); code == sqlstate.ObjectNotInState || code == sqlstate.InsufficientPrivilege {
+		st, err = r.cfg.Compiler.BindMaintained(ctx, state, tx, view, true)
+	}
+	if err == nil {
+		_, err = analyze(st)
+	}
+	return err
+}
+
+func sourceOf(refresh bind.Statement) planner.Node { return refresh.(*bind.CreateTableAs).Source }
+
+func analyze(st *compiler.Statement) (*viewdelta.View, error) {
+	delta, err := viewdelta.Analyze(sourceOf(st.Bound.Statement))
+	if err == nil && st.FoldsSession() {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "an incremental refresh cannot maintain a query that reads a setting or the catalog").
+			WithHint("Write the value into the query, or use refresh = 'full'.")
+	}
+	return delta, err
+}
+
+// Basis has all that decides a view's rows, other than the rows of its sources. Changes apply only to a checkpoint with
+// the same Basis. It is zero if the refresh has kept no state.
+type Basis struct {
+	Fingerprint string            `json:"fingerprint,omitempty"` // of the bound query and its time zone
+	Sources     []catalog.TableID `json:"sources,omitempty"`
+	Labels      string            `json:"labels,omitempty"` // a digest of the sources' renamed enum labels
+}
+
+func basisOf(view *catalog.Table, delta *viewdelta.View) Basis {
+	b, labels := Basis{Fingerprint: delta.Fingerprint() + view.View.Refresh.Zone}, sha256.New()
+	for _, t := range delta.Sources() {
+		b.Sources = append(b.Sources, t.ID)
+		for _, enum := range catalog.EnumsOf(t.Columns) {
+			for _, v := range enum.Values {
+				if _, first, _ := strings.Cut(v.Key, " "); first != v.Label {
+					fmt.Fprintf(labels, "%d%q%q", enum.Object, v.Key, v.Label)
+				}
+			}
+		}
+	}
+	slices.Sort(b.Sources)
+	b.Labels = fmt.Sprintf("%.16x", labels.Sum(nil))
+	return b
+}

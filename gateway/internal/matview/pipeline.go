@@ -1,0 +1,216 @@
+package matview
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
+	"skein/gateway/internal/tablewrite"
+	"skein/gateway/internal/txn"
+	"skein/internal/metastore"
+	"skein/internal/viewdelta"
+	"skein/planner"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// pipeline is one attempt to refresh a view. The package comment has its steps and invariants.
+type pipeline struct {
+	*Refresher
+	statement stmtstate.State
+	tx        *txn.Transaction
+	id        catalog.TableID // of the view
+	analysis  *coordinator.Analysis
+
+	// lock sets this.
+	view *catalog.Table
+
+	// bind sets these.
+	bound  *compiler.Statement
+	source planner.Node    // the query, with the values of now()
+	delta  *viewdelta.View // nil unless the view is incremental, and its query allows that
+
+	// open sets these.
+	state    *catalog.Table
+	reshaped bool              // The view had a state table with other stages.
+	last     Checkpoint        // zero if there is none
+	lastRows []*columnar.Batch // of scanCheckpoints
+
+	// choose sets this.
+	changes map[catalog.TableID]uint64
+
+	next Checkpoint // Each step adds what it knows.
+}
+
+func (p *pipeline) run(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{p.lock, p.bind, p.open, p.choose, p.apply, p.record} {
+		if err := step(ctx); err != nil {
+			return p.markStale(ctx, err)
+		}
+	}
+	return nil
+}
+
+// markStale asks for another attempt if a table was dropped or replaced under this one. That attempt finds the table's
+// successor, or that the view is gone too.
+func (p *pipeline) markStale(ctx context.Context, err error) error {
+	if p.source == nil || retry.CanRerun(err) {
+		return err
+	}
+	err = p.cfg.Cluster.ReportDropped(ctx, err, coordinator.ScannedTables(p.source, []*catalog.Table{p.view, p.state})...)
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
+		return retry.AsStale(err)
+	}
+	return err
+}
+
+func (p *pipeline) lock(ctx context.Context) error {
+	if err := p.findView(ctx); err != nil {
+		return err
+	}
+	if err := txn.LockRefresh(ctx, p.tx, p.view); err != nil {
+		return err
+	}
+	p.next.Started = time.Now()
+	return p.findView(ctx) // Its owner and its options may have changed during the wait.
+}
+
+func (p *pipeline) findView(ctx context.Context) error {
+	if err := p.cfg.Cluster.Lease.Confirm(ctx, p.statement); err != nil {
+		return err
+	}
+	switch p.view = p.cfg.Transactions.Catalog(p.tx).Relation(p.id); {
+	case p.view == nil || !p.view.Maintained() || p.view.View.Unpopulated:
+		return sqlstate.New(sqlstate.UndefinedTable, "the materialized view %w", ErrViewChanged).WithHint("Run the statement again.")
+	case p.view.Lock != nil:
+		return cluster.Locked(p.view)
+	}
+	return nil
+}
+
+func (p *pipeline) bind(ctx context.Context) (err error) {
+	if p.bound, err = p.cfg.Compiler.BindMaintained(ctx, p.statement, p.tx, p.view, false); err != nil {
+		return err
+	}
+	ready, err := p.bound.Substitute(p.statement, nil)
+	if err != nil {
+		return err
+	}
+	if p.source = sourceOf(ready); !p.view.View.Refresh.Incremental {
+		return nil
+	}
+	// CREATE has checked the query, but a policy, a view or a function beneath it may have changed since.
+	p.delta, err = analyze(p.bound)
+	if refusal, ok := errors.AsType[*sqlstate.Error](err); ok && refusal.Code == sqlstate.FeatureNotSupported {
+		p.delta, p.next.Reason = nil, refusal.Message
+		return nil
+	}
+	if err == nil {
+		p.next.Basis = basisOf(p.view, p.delta)
+	}
+	return err
+}
+
+func (p *pipeline) open(ctx context.Context) (err error) {
+	former := metastore.StateTable(p.cfg.Cluster.Current().Meta, p.id)
+	if p.state, err = ddl.EnsureState(ctx, p.cfg.DDL, p.view, stateColumns(p.stageColumns())); err != nil {
+		return err
+	}
+	p.reshaped = former != nil && former.ID != p.state.ID && len(former.Columns) > len(stateColumns(nil))
+	if err := p.readCheckpoint(ctx); err != nil {
+		return err
+	}
+	// Without a row to delete, nothing would make two first refreshes conflict.
+	if len(p.lastRows) == 0 && !p.tx.Catalog.Owns(p.id) {
+		if err := p.replaceCheckpoint(ctx, nil, Checkpoint{}); err != nil {
+			return err
+		}
+		if err := p.readCheckpoint(ctx); err != nil {
+			return err
+		}
+		if len(p.lastRows) == 0 {
+			return txn.TooNew(p.view)
+		}
+	}
+	if !slices.ContainsFunc(coordinator.ScannedTables(p.source, nil), p.hasOwnWrites) {
+		p.next.At = p.tx.Snapshot.At()
+	}
+	return nil
+}
+
+// stageColumns returns the columns in which the state table stores the outputs of the query's stages.
+func (p *pipeline) stageColumns() []catalog.Column {
+	if p.delta == nil {
+		return nil
+	}
+	return p.delta.StateColumns()
+}
+
+func (p *pipeline) hasOwnWrites(t *catalog.Table) bool { return txn.HasChanged(p.tx, t.ID) }
+
+// readCheckpoint moves the snapshot to the present if it can. After this read, only another attempt moves it.
+func (p *pipeline) readCheckpoint(ctx context.Context) error {
+	p.tx.Snapshot.Renew()
+	found := 0
+	err := p.query(ctx, p.statement, p.tx, scanCheckpoints(p.state), coordinator.Sink{Verify: p.cfg.Compiler.Verifier(p.bound), Batch: func(rows *columnar.Batch) error {
+		p.lastRows = append(p.lastRows, rows.Clone())
+		return decodeCheckpoints(rows, func(_ catalog.TableID, c Checkpoint) { p.last, found = c, found+1 })
+	}})
+	if found > 1 { // A view's write lock does not fence a first refresh that leaves the view empty.
+		p.last = Checkpoint{}
+	}
+	return err
+}
+
+func (p *pipeline) record(ctx context.Context) error {
+	p.next.Duration = time.Since(p.next.Started)
+	return p.replaceCheckpoint(ctx, p.tx, p.next)
+}
+
+// replaceCheckpoint deletes the rows of stage 0 that open has read, and adds one. If tx is nil, it commits.
+func (p *pipeline) replaceCheckpoint(ctx context.Context, tx *txn.Transaction, c Checkpoint) error {
+	row, err := checkpointRow(p.state, c)
+	if err != nil {
+		return err
+	}
+	return p.write(ctx, tx, p.state, func(w *tablewrite.Writer) error {
+		for _, rows := range p.lastRows {
+			if err := w.Delete(rows); err != nil {
+				return err
+			}
+		}
+		return w.Write(ctx, row)
+	})
+}
+
+// write adds to tx what f writes to a table.
+func (p *pipeline) write(ctx context.Context, tx *txn.Transaction, t *catalog.Table, f func(*tablewrite.Writer) error) error {
+	if now, ok := p.cfg.Transactions.Catalog(tx).Table(t.ID); ok && now.Version == t.Version { // An earlier write may have added tablets.
+		t = now
+	}
+	w, err := p.cfg.Transactions.Begin(ctx, p.statement, tx, t)
+	if err != nil {
+		return err
+	}
+	w.Snapshot = p.tx.Snapshot.At()
+	if err := f(w); err != nil {
+		w.Abort()
+		return err
+	}
+	_, err = w.Commit(ctx)
+	return err
+}
+
+// asOwner returns the context in which the system tables show what the view's owner may see.
+func (p *pipeline) asOwner(ctx context.Context) context.Context {
+	return bind.AsOwner(ctx, p.view.ACL.OwnerName())
+}

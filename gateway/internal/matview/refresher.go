@@ -1,0 +1,108 @@
+package matview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"skein/catalog"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/dml"
+	"skein/gateway/internal/retry"
+	"skein/gateway/internal/stmtstate"
+	"skein/gateway/internal/txn"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// Config holds the dependencies of a Refresher.
+type Config struct {
+	Cluster      *cluster.Client          // has the metadata
+	Compiler     *compiler.Compiler       // binds and optimizes queries
+	Coordinator  *coordinator.Coordinator // runs them
+	Transactions *txn.Manager             // begins transactions and their writes
+	DDL          *ddl.Executor            // creates state tables
+	DML          *dml.Executor            // inserts the rows of a query
+}
+
+// Refresher refreshes views, and reads their checkpoints. It is safe for concurrent use. The tx of its methods is the
+// statement's transaction, or nil outside one.
+type Refresher struct{ cfg Config }
+
+// New returns a Refresher.
+func New(cfg Config) *Refresher { return &Refresher{cfg} }
+
+// ErrViewChanged is in the chain of the error for a view that can no longer be refreshed in place under its id.
+var ErrViewChanged = errors.New("was dropped, emptied or altered during its refresh")
+
+// Refresh brings a populated view up to date, and returns its new checkpoint. The caller has checked that its role may do so.
+func (r *Refresher) Refresh(ctx context.Context, state stmtstate.State, tx *txn.Transaction, view catalog.TableID) (Checkpoint, error) {
+	return r.RefreshMeasured(ctx, state, tx, view, nil)
+}
+
+// RefreshMeasured is Refresh for EXPLAIN ANALYZE. analysis may be nil.
+func (r *Refresher) RefreshMeasured(ctx context.Context, state stmtstate.State, tx *txn.Transaction, view catalog.TableID, analysis *coordinator.Analysis) (done Checkpoint, err error) {
+	state.Writes = true
+	if tx != nil {
+		return r.refreshIn(ctx, state, tx, view, analysis)
+	}
+	var unknown error
+	err = retry.Usual.Do(ctx, r.cfg.Transactions.Pause(state, nil), func(retry.Attempt) (bool, error) {
+		err := r.cfg.Transactions.Implicit(ctx, state, false, func(ctx context.Context, tx *txn.Transaction) (err error) {
+			done, err = r.refreshIn(ctx, state, tx, view, analysis)
+			return err
+		})
+		switch sqlstate.CodeOf(err) {
+		case sqlstate.UnknownTxnOutcome: // The next attempt reads whichever checkpoint is there.
+			unknown = err
+			return true, err
+		case sqlstate.SerializationFailure, sqlstate.Deadlock:
+			return !errors.Is(err, ErrViewChanged), err
+		}
+		return false, err
+	})
+	if err != nil {
+		return Checkpoint{}, cmp.Or(unknown, err)
+	}
+	return done, nil
+}
+
+// refreshIn runs the pipeline until an attempt succeeds, or only a new transaction can help. A failed attempt is undone,
+// but keeps its lock. The caller runs inside tx.Write.
+func (r *Refresher) refreshIn(ctx context.Context, state stmtstate.State, tx *txn.Transaction, view catalog.TableID, analysis *coordinator.Analysis) (done Checkpoint, err error) {
+	pause := r.cfg.Transactions.Pause(state, tx)
+	err = retry.Usual.Do(ctx, pause, func(a retry.Attempt) (bool, error) {
+		for {
+			analysis.Reset()
+			p := &pipeline{Refresher: r, statement: state, tx: tx, id: view, analysis: analysis}
+			switch err := tx.Write(ctx, state, p.run); {
+			case err == nil:
+				done = p.next
+				return false, nil
+			case ctx.Err() != nil || errors.Is(err, ErrViewChanged):
+				return false, err
+			case cluster.IsLocked(err): // The wait for a schema change does not count as an attempt.
+				if err := pause(ctx, 0, err); err != nil {
+					return false, err
+				}
+			case txn.IsConflict(err):
+				return tx.Snapshot.Renew(), err
+			default:
+				return retry.CanRerun(err) || retry.IsTransient(err) && a.N <= retry.MaxRestarts, err
+			}
+		}
+	})
+	return done, retry.Cause(ctx, err)
+}
+
+// query optimizes and runs a plan.
+func (r *Refresher) query(ctx context.Context, state stmtstate.State, tx *txn.Transaction, root planner.Node, to coordinator.Sink) error {
+	optimized, err := r.cfg.Compiler.Optimize(ctx, state, root)
+	if err != nil {
+		return err
+	}
+	return r.cfg.Coordinator.Run(ctx, state, tx, cluster.NewID(), &coordinator.Job{Root: optimized}, to)
+}
