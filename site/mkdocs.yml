@@ -161,6 +161,7 @@ nav:
           - internals/storage.md
           - internals/durability.md
           - internals/history.md
+          - internals/incremental-views.md
           - internals/backups.md
       - Cluster:
           - internals/raft.md
