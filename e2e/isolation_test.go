@@ -50,7 +50,7 @@ func playScenarios(t *testing.T, f *harness.Cluster, gateways int, scenarios []s
 func TestIsolation(t *testing.T) {
 	t.Parallel()
 	f, c := startIsolationCluster(t)
-	scenarios := readScenarios(t)
+	scenarios := readScenarios(t, "isolation")
 	if testtier.Reduced(t) {
 		playScenarios(t, f, 2, scenarios[:8])
 		return
@@ -83,7 +83,7 @@ func TestIsolationAtLength(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	f, _ := startIsolationCluster(t)
-	playScenarios(t, f, 1, readScenarios(t))
+	playScenarios(t, f, 1, readScenarios(t, "isolation"))
 	t.Run("keyless/increments", func(t *testing.T) { testIncrements(newStage(t, f, "keyless", 2)) })
 	t.Run("planted fault", func(t *testing.T) { testPlantedFaults(t, f) })
 	t.Run("killed gateway", func(t *testing.T) { testKilledGateway(newStage(t, f, "keyed", 2)) })

@@ -15,7 +15,7 @@ import (
 	"skein/internal/render"
 )
 
-// scenario is an interleaving of statements, from a file in testdata/isolation:
+// scenario is an interleaving of statements, from a file in testdata/isolation or testdata/refresh:
 //
 //	== name                    starts a scenario; "keyed:" or "keyless:" limits it to such a table
 //	a: SQL                     session a runs a statement, which must succeed
@@ -31,9 +31,9 @@ type scenario struct {
 
 type scenarioStep struct{ place, session, sql, want string }
 
-func readScenarios(t *testing.T) (scenarios []scenario) {
+func readScenarios(t *testing.T, folder string) (scenarios []scenario) {
 	t.Helper()
-	paths, err := filepath.Glob("testdata/isolation/*.txt")
+	paths, err := filepath.Glob(filepath.Join("testdata", folder, "*.txt"))
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no scenarios: %v", err)
 	}

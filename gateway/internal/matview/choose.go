@@ -22,7 +22,8 @@ const (
 	// fewChanges are cheap to apply to tables of any size.
 	fewChanges = 1000
 
-	reasonQuery   = "the query has changed, through a view, a function or a policy"
+	reasonQuery   = "the query has changed, through a view, a function, a policy, a type or a constraint"
+	reasonLabels  = "an enum label was renamed"
 	reasonHistory = "the history of a table since the last refresh is gone"
 )
 
@@ -59,11 +60,13 @@ func (p *pipeline) choose(ctx context.Context) (err error) {
 // whyChangesDoNotApply returns what the metadata has against an incremental refresh, or "".
 func (p *pipeline) whyChangesDoNotApply() string {
 	switch {
-	case p.reshaped:
+	case slices.ContainsFunc(p.formerStages, p.hasRenamedLabel):
+		return reasonLabels
+	case len(p.formerStages) > 0:
 		return reasonQuery
 	case p.last.Mode == "":
 		return "this is the first refresh"
-	case p.last.Fingerprint == "":
+	case p.last.Labels == "":
 		return "the last refresh has kept no state"
 	case p.next.At == 0:
 		return "the transaction has changed a table of the view"
@@ -78,7 +81,7 @@ func (p *pipeline) whyChangesDoNotApply() string {
 	}
 	switch {
 	case p.last.Labels != p.next.Labels:
-		return "an enum label was renamed"
+		return reasonLabels
 	case p.last.Fingerprint != p.next.Fingerprint || !slices.Equal(p.last.Sources, p.next.Sources):
 		return reasonQuery
 	}
@@ -88,6 +91,11 @@ func (p *pipeline) whyChangesDoNotApply() string {
 		}
 	}
 	return ""
+}
+
+// hasRenamedLabel reports whether a column of a replaced state table had an enum label that has been renamed since.
+func (p *pipeline) hasRenamedLabel(former catalog.Column) bool {
+	return slices.ContainsFunc(p.state.Columns, func(now catalog.Column) bool { return !former.SameLabels(now) })
 }
 
 // whyEnded describes a former source that is no longer visible.

@@ -40,10 +40,10 @@ type pipeline struct {
 	delta  *viewdelta.View // nil unless the view is incremental, and its query allows that
 
 	// open sets these.
-	state    *catalog.Table
-	reshaped bool              // The view had a state table with other stages.
-	last     Checkpoint        // zero if there is none
-	lastRows []*columnar.Batch // of scanCheckpoints
+	state        *catalog.Table
+	formerStages []catalog.Column  // the stageColumns of a state table that it has replaced
+	last         Checkpoint        // zero if there is none
+	lastRows     []*columnar.Batch // of scanCheckpoints
 
 	// choose sets this.
 	changes map[catalog.TableID]uint64
@@ -125,7 +125,9 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 	if p.state, err = ddl.EnsureState(ctx, p.cfg.DDL, p.view, stateColumns(p.stageColumns())); err != nil {
 		return err
 	}
-	p.reshaped = former != nil && former.ID != p.state.ID && len(former.Columns) > len(stateColumns(nil))
+	if former != nil && former.ID != p.state.ID {
+		p.formerStages = former.Columns[checkpointColumn+1:]
+	}
 	if err := p.readCheckpoint(ctx); err != nil {
 		return err
 	}
