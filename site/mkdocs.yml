@@ -162,6 +162,7 @@ nav:
           - internals/durability.md
           - internals/history.md
           - internals/incremental-views.md
+          - internals/view-refresh.md
           - internals/backups.md
       - Cluster:
           - internals/raft.md
