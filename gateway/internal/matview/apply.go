@@ -71,6 +71,7 @@ func (p *pipeline) replaceRows(ctx context.Context) (err error) {
 	})
 	if err == nil {
 		p.next.Rows, err = p.cfg.DML.Append(ctx, p.statement, p.tx, dml.Request{ID: cluster.NewID(), Statement: p.bound, Analysis: p.analysis}, p.view, p.source)
+		p.next.Wrote = p.last.Rows+p.next.Rows > 0
 	}
 	return err
 }
@@ -84,6 +85,7 @@ func (p *pipeline) applyActions(ctx context.Context, plan planner.Node, keeps bo
 			err := p.query(ctx, p.statement, p.tx, plan, coordinator.Sink{
 				Analysis: p.analysis, Batch: func(rows *columnar.Batch) error { return to.write(ctx, rows) },
 			})
+			p.next.Wrote = view.Written()+view.Deleted() > 0
 			if p.next.Rows = view.Written(); keeps {
 				p.next.Rows += p.last.Rows - view.Deleted()
 			}

@@ -36,11 +36,13 @@ type Checkpoint struct {
 	// refresh has read its transaction's own writes.
 	At uint64 `json:"at"`
 	Basis
+	Digest   string        `json:"digest,omitempty"` // see Dependencies
 	Started  time.Time     `json:"started"`
 	Duration time.Duration `json:"duration"` // without the wait for the lock, and without the commit
 	Mode     Mode          `json:"mode"`
 	Reason   string        `json:"reason,omitempty"` // why the refresh of an incremental view was full
 	Rows     int64         `json:"rows"`             // of the view
+	Wrote    bool          `json:"-"`                // The refresh may have changed those rows.
 }
 
 // The first columns of a state table. Those of package viewdelta follow.

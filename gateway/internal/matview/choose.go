@@ -29,14 +29,14 @@ const (
 
 func (p *pipeline) choose(ctx context.Context) (err error) {
 	if p.next.Mode = ModeFull; p.delta == nil {
-		return nil
+		return p.skipIfUnchanged(ctx)
 	}
 	if p.next.Reason = p.whyChangesDoNotApply(); p.next.Reason != "" {
 		return nil
 	}
 	var total uint64
 	if p.last.At < p.next.At { // A transaction can refresh twice at one snapshot.
-		p.changes, total, err = p.count(ctx, func(t *catalog.Table) *catalog.Table { return t.At(p.next.At).ChangesSince(p.last.At) })
+		p.changes, total, err = p.count(ctx, p.delta.Sources(), func(t *catalog.Table) *catalog.Table { return t.At(p.next.At).ChangesSince(p.last.At) })
 	}
 	most := false
 	if err == nil && total > 0 {
@@ -123,14 +123,14 @@ func (p *pipeline) mostRowsChanged(ctx context.Context, changes uint64) (bool, e
 	if changes < reported/4 {
 		return false, nil
 	}
-	_, rows, err := p.count(ctx, func(t *catalog.Table) *catalog.Table { return t.At(p.next.At) })
+	_, rows, err := p.count(ctx, p.delta.Sources(), func(t *catalog.Table) *catalog.Table { return t.At(p.next.At) })
 	return rows == 0 || changes >= fewChanges && float64(changes) >= fullShare*float64(rows), err
 }
 
 // count counts the rows of a historical scan of each source.
-func (p *pipeline) count(ctx context.Context, scanned func(*catalog.Table) *catalog.Table) (counts map[catalog.TableID]uint64, total uint64, _ error) {
+func (p *pipeline) count(ctx context.Context, sources []*catalog.Table, scanned func(*catalog.Table) *catalog.Table) (counts map[catalog.TableID]uint64, total uint64, _ error) {
 	var branches []planner.Node
-	for _, t := range p.delta.Sources() {
+	for _, t := range sources {
 		branches = append(branches, constraint.Project(&planner.Aggregate{
 			Input: &planner.Scan{Table: scanned(t), Alias: t.Name, Projection: []int{0}},
 			Calls: []planner.AggCall{{Func: planner.Count, Arg: -1, DataType: catalog.BigInt, Name: "count"}},

@@ -105,6 +105,7 @@ func (p *pipeline) bind(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	p.next.Digest = dependenciesOf(p.view, p.bound).Digest
 	if p.source = sourceOf(ready); !p.view.View.Refresh.Incremental {
 		return nil
 	}

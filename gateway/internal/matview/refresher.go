@@ -30,10 +30,13 @@ type Config struct {
 
 // Refresher refreshes views, and reads their checkpoints. It is safe for concurrent use. The tx of its methods is the
 // statement's transaction, or nil outside one.
-type Refresher struct{ cfg Config }
+type Refresher struct {
+	cfg  Config
+	idle bool // see RefreshIdle
+}
 
 // New returns a Refresher.
-func New(cfg Config) *Refresher { return &Refresher{cfg} }
+func New(cfg Config) *Refresher { return &Refresher{cfg: cfg} }
 
 // ErrViewChanged is in the chain of the error for a view that can no longer be refreshed in place under its id.
 var ErrViewChanged = errors.New("was dropped, emptied or altered during its refresh")
