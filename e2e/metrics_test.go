@@ -85,6 +85,10 @@ func TestMetricsOfReplicationAndStorage(t *testing.T) {
 	succeeds(t, "1 table", "backup", t.TempDir(), "--addr", f.Flights[0])
 	await(gateway, "skein_cluster_last_backup_age_seconds < 600")
 
+	harness.MustExec(t, c, "CREATE MATERIALIZED VIEW v WITH (refresh_every = '1 hour') AS SELECT 1")
+	await(gateway, `skein_view_refresh_interval_seconds{schema="public",view="v"} = 3600`)
+	harness.MustExec(t, c, "DROP MATERIALIZED VIEW v")
+
 	f.Workers[2].Kill()
 	await(gateway, `skein_cluster_workers{state="unreachable"} = 1`, "skein_cluster_under_replicated_tablets = 3", "skein_cluster_leaderless_tablets = 0")
 	f.Workers[1].Kill()

@@ -61,7 +61,7 @@ func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 		return nil
 	}
 	for _, c := range append(g.history.Collectors(),
-		m.statements, m.duration, m.slow, m.rowsSent, m.rowsWrote, m.admission, m.logins, m.expired, m.passes, clusterCollector{g.cluster},
+		m.statements, m.duration, m.slow, m.rowsSent, m.rowsWrote, m.admission, m.logins, m.expired, m.passes, g.schedule, clusterCollector{g.cluster},
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "skein_gateway_admission_queue", Help: "Queries that wait to be admitted.",
 		}, func() float64 { return float64(g.ledger.Stats().Waiting) }),

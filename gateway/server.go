@@ -39,7 +39,9 @@ import (
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
 	"skein/gateway/internal/txn"
+	"skein/gateway/internal/viewschedule"
 	"skein/gateway/session"
+	"skein/gateway/system"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/sql/parse"
@@ -64,6 +66,7 @@ type Server struct {
 	compiler *compiler.Compiler
 	views    *matview.Refresher
 	expiry   *expiry.Driver
+	schedule *viewschedule.Scheduler
 	history  *queryhistory.Recorder
 	auth     *auth.Authenticator
 	engine   *engine.Engine
@@ -115,6 +118,7 @@ func New(cfg Config) (*Server, error) {
 	}})
 	g.backends = backend.New(life, backend.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Transactions: g.txns, Registry: g.queries, Background: &g.background, Logger: cfg.Logger,
+		Schedules: func() []system.ViewSchedule { return g.schedule.Schedules() },
 	})
 	if err := g.assemble(life); err != nil {
 		return nil, errors.Join(err, g.Close(context.Background()))
@@ -124,6 +128,7 @@ func New(cfg Config) (*Server, error) {
 	g.background.Go(func() { g.sessions.Run(life) })
 	g.background.Go(func() { g.txns.Run(life) })
 	g.background.Go(func() { g.expiry.Run(life) })
+	g.background.Go(func() { g.schedule.Run(life) })
 	g.background.Go(func() { g.history.Run(life) })
 	return g, nil
 }
@@ -182,6 +187,9 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Views:   g.views, Catalogs: cfg.Catalogs, SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
 	g.compiler.Searcher = executor.Search
+	g.schedule = viewschedule.New(viewschedule.Config{
+		Cluster: g.cluster, Sessions: g.sessions, Views: g.views, Backends: g.backends, AsStatement: executor.Search, Logger: log,
+	})
 	g.engine = engine.New(engine.Config{
 		Auth: g.auth, Authenticate: cfg.Authenticate, Cluster: g.cluster, Sessions: g.sessions, Transactions: txns,
 		Compiler: g.compiler, Executor: executor, Loader: loader, Coordinator: coord, Backends: g.backends,

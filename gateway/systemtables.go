@@ -30,12 +30,13 @@ type systemTables struct {
 	gw        *Server
 	snap      *cluster.Snapshot
 	tx        *txn.Transaction // of the query, or nil
+	at        uint64           // the read timestamp of the query, or 0 for that of tx
 	statement stmtstate.State
 	scans     *systemscan.Reader
 }
 
-func (g *Server) systemTables(state stmtstate.State, tx *txn.Transaction, snap *cluster.Snapshot, plan *planner.Plan, budget *exec.Budget) exec.TableReader {
-	s := systemTables{gw: g, snap: snap, tx: tx, statement: state}
+func (g *Server) systemTables(state stmtstate.State, tx *txn.Transaction, at uint64, snap *cluster.Snapshot, plan *planner.Plan, budget *exec.Budget) exec.TableReader {
+	s := systemTables{gw: g, snap: snap, tx: tx, at: at, statement: state}
 	if !state.Rules.On(rules.SystemLookup) {
 		plan = nil
 	}
@@ -113,6 +114,11 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 			return s.gw.compiler.WithLakeTypes(ctx, s.statement, in, views)
 		}
 	}
+	if system.ShowsRefreshes(t) {
+		state.Refreshes = func(views []*catalog.Table) (map[catalog.TableID]system.ViewRefresh, error) {
+			return s.gw.schedule.Refreshes(ctx, s.statement, s.tx, s.at, views)
+		}
+	}
 	if system.ShowsMirrors(t) {
 		if state.Mirrors, err = s.mirrors(ctx, state.Role); err != nil {
 			return nil, err
@@ -135,7 +141,7 @@ func (s systemTables) mirrors(ctx context.Context, role string) (list []system.M
 func (s systemTables) reader(ctx context.Context) Identity {
 	owner, ok := bind.OwnerIn(ctx)
 	if !ok {
-		return s.gw.cfg.Identify(ctx)
+		return s.gw.cluster.Signer.Caller(ctx)
 	}
 	user, _ := s.snap.Meta.User(owner)
 	return Identity{User: owner, UserID: user.ID, Superuser: user.Superuser}

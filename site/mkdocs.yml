@@ -62,6 +62,7 @@ nav:
           - operations/monitoring.md
           - operations/console.md
           - operations/statements.md
+          - operations/view-schedule.md
           - operations/memory.md
           - operations/disk.md
           - operations/tablets.md

@@ -72,3 +72,13 @@ groups:
         for: 36h
         labels: {severity: warning}
         annotations: {summary: "The cluster has tables and has never been backed up. Run skein backup."}
+      - alert: SkeinViewRefreshFailing
+        expr: max by (schema, view) (skein_view_refresh_failures) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The refreshes of {{ $labels.schema }}.{{ $labels.view }} fail. See the error in skein.materialized_views."}
+      - alert: SkeinViewBehind
+        expr: min by (schema, view) (skein_view_age_seconds - 2 * skein_view_refresh_interval_seconds) > 300 unless on (schema, view) skein_view_refresh_failures > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.schema }}.{{ $labels.view }} is much older than its refresh_every. Its refresh is slow, or waits for a lock."}

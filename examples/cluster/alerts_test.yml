@@ -149,3 +149,28 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations: {summary: "The last backup is over 36 hours old. Check the job that runs skein backup."}
+  - interval: 1m
+    input_series: # Another gateway takes the view "broken" over after 3 minutes.
+      - {series: 'skein_view_refresh_failures{instance="g",schema="s",view="broken",sqlstate="22012"}', values: 1+1x2 stale}
+      - {series: 'skein_view_refresh_failures{instance="h",schema="s",view="broken",sqlstate="22012"}', values: _x3 1+1x17 stale}
+      - {series: 'skein_view_age_seconds{instance="h",schema="s",view="broken"}', values: 0+60x20}
+      - {series: 'skein_view_refresh_interval_seconds{instance="h",schema="s",view="broken"}', values: 2x20}
+      - {series: 'skein_view_refresh_failures{instance="h",schema="s",view="slow",sqlstate="00000"}', values: 0x20}
+      - {series: 'skein_view_age_seconds{instance="h",schema="s",view="slow"}', values: 0+60x20}
+      - {series: 'skein_view_refresh_interval_seconds{instance="h",schema="s",view="slow"}', values: 2x20}
+      - {series: 'skein_view_age_seconds{instance="h",schema="s",view="hourly"}', values: 0+60x20}
+      - {series: 'skein_view_refresh_interval_seconds{instance="h",schema="s",view="hourly"}', values: 3600x20}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: SkeinViewRefreshFailing}
+      - eval_time: 6m
+        alertname: SkeinViewRefreshFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, schema: s, view: broken}
+            exp_annotations: {summary: "The refreshes of s.broken fail. See the error in skein.materialized_views."}
+      - {eval_time: 22m, alertname: SkeinViewRefreshFailing}
+      - {eval_time: 9m, alertname: SkeinViewBehind}
+      - eval_time: 15m
+        alertname: SkeinViewBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, schema: s, view: slow}
+            exp_annotations: {summary: "s.slow is much older than its refresh_every. Its refresh is slow, or waits for a lock."}

@@ -9,7 +9,7 @@ var fills = map[string]map[string]func(*State, *rows){
 		"mirrored_tables": fillMirroredTables, "mirrors": fillMirrors, "nodes": fillNodes, "queries": fillQueries, "ranges": fillRanges,
 		"query_progress": fillQueryProgress, "recent_queries": fillRecentQueries, "replicas": fillReplicas, "role_limits": fillRoleLimits, "roles": fillOwnRoles,
 		"settings": fillClusterSettings, "table_history": fillHistory, "tables": fillTables, "tablets": fillTablets,
-		"transactions": fillTransactions, "users": fillUsers, "versions": fillVersions,
+		"materialized_views": fillRefreshes, "transactions": fillTransactions, "users": fillUsers, "versions": fillVersions,
 	},
 	informationSchema: {
 		"administrable_role_authorizations": fillApplicableRoles(true), "applicable_roles": fillApplicableRoles(false),

@@ -73,6 +73,8 @@ type State struct {
 	Activity func() []activity.Interval
 	// Mirrors are the mirrors' tables that the role may see.
 	Mirrors []MirrorTable
+	// Refreshes reads the state of materialized views that are refreshed in place. It may be nil.
+	Refreshes func([]*catalog.Table) (map[catalog.TableID]ViewRefresh, error)
 	// Unconfirmed says that the meta group's quorum has not answered the gateway's last request.
 	Unconfirmed bool
 	// Logins means that the gateway authenticates its clients.
@@ -140,7 +142,9 @@ func Computed(t *catalog.Table) bool {
 }
 
 // ShowsStatus reports whether a system table needs State.Status.
-func ShowsStatus(t *catalog.Table) bool { return t.Schema == Schema || ShowsLiveRows(t) }
+func ShowsStatus(t *catalog.Table) bool {
+	return t.Schema == Schema && !ShowsRefreshes(t) || ShowsLiveRows(t)
+}
 
 // ShowsSessions reports whether a system table may list statements, transactions or cursors.
 func ShowsSessions(t *catalog.Table) bool {

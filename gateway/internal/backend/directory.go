@@ -32,6 +32,8 @@ type Config struct {
 	Registry     *coordinator.Registry
 	Background   *sync.WaitGroup
 	Logger       *slog.Logger
+	// Schedules returns a new list of the materialized views that this gateway refreshes.
+	Schedules func() []system.ViewSchedule
 }
 
 // Directory has the Backends of a gateway. It is safe for concurrent use.

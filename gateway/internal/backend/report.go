@@ -33,6 +33,7 @@ func Warn(ctx context.Context, text string) { notice.From(ctx).Add(WarningPrefix
 type question struct {
 	Sessions     bool   `json:"sessions,omitempty"`
 	Transactions bool   `json:"transactions,omitempty"`
+	Schedules    bool   `json:"schedules,omitempty"`
 	PID          uint32 `json:"pid,omitempty"` // selects one session
 	// Cancel and Terminate are the name of that session. Unlike a process id, a name is unique among all gateways.
 	Cancel    string `json:"cancel,omitempty"`
@@ -40,9 +41,10 @@ type question struct {
 }
 
 type report struct {
-	Sessions     []Session     `json:"sessions,omitempty"`
-	Transactions []txn.Holding `json:"transactions,omitempty"`
-	Terminated   bool          `json:"terminated,omitempty"` // The session of question.Terminate has ended.
+	Sessions     []Session             `json:"sessions,omitempty"`
+	Transactions []txn.Holding         `json:"transactions,omitempty"`
+	Schedules    []system.ViewSchedule `json:"schedules,omitempty"`
+	Terminated   bool                  `json:"terminated,omitempty"` // The session of question.Terminate has ended.
 
 	partial bool // some gateway has not answered
 }
@@ -74,6 +76,9 @@ func (d *Directory) answer(ctx context.Context, q question) (r report) {
 	defer cancel()
 	if q.Transactions {
 		r.Transactions = d.cfg.Transactions.Holdings(ctx)
+	}
+	if q.Schedules {
+		r.Schedules = d.ownSchedules()
 	}
 	if !q.Sessions {
 		return r

@@ -39,8 +39,20 @@ func (s *Signer) SignOwn(subject string) ([]byte, error) {
 	return s.authority.Sign(flightproto.Claims{User: gatewayUser, Subject: subject, Expires: time.Now().Add(time.Minute), Coverage: &flightproto.Coverage{}})
 }
 
+type callerKey struct{}
+
+// WithCaller returns the context of background work that the gateway does on behalf of a role.
+func WithCaller(ctx context.Context, who auth.Identity) context.Context {
+	return context.WithValue(ctx, callerKey{}, who)
+}
+
 // Caller returns the user who makes the call.
-func (s *Signer) Caller(ctx context.Context) auth.Identity { return s.identify(ctx) }
+func (s *Signer) Caller(ctx context.Context) auth.Identity {
+	if who, ok := ctx.Value(callerKey{}).(auth.Identity); ok {
+		return who
+	}
+	return s.identify(ctx)
+}
 
 // Authority signs and verifies envelopes and tickets with the cluster's keys.
 func (s *Signer) Authority() *flightproto.Authority { return s.authority }

@@ -37,8 +37,9 @@ type Config struct {
 	Planner  planner.Options   // for distributing plans
 	Logger   *slog.Logger      // must not be nil
 	// SystemTables returns the reader of the system tables for one execution of a plan, whose coordinator fragments have
-	// no parameters. The transaction may be nil.
-	SystemTables func(stmtstate.State, *txn.Transaction, *cluster.Snapshot, *planner.Plan, *exec.Budget) exec.TableReader
+	// no parameters. The transaction may be nil. The integer is the plan's read timestamp, or 0 if the plan has not
+	// taken the snapshot of its transaction.
+	SystemTables func(stmtstate.State, *txn.Transaction, uint64, *cluster.Snapshot, *planner.Plan, *exec.Budget) exec.TableReader
 	// AdmissionWait receives the seconds that each queued plan has waited.
 	AdmissionWait prometheus.Observer
 

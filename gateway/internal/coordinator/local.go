@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"skein/catalog"
 	"skein/exec"
 	"skein/internal/exec/mem"
 	"skein/internal/files/export"
@@ -22,7 +23,11 @@ func (r *run) buildIn(ctx context.Context, f *planner.Fragment, env *exec.Env) (
 	l := &r.local
 	l.once.Do(func() {
 		if l.plan, l.err = bindLocal(r.plan, r.bind); l.err == nil {
-			l.tables = r.job.Results.reader(r.owner.cfg.SystemTables(r.state, r.tx, r.snap, l.plan, env.Budget))
+			at := r.at
+			if r.tx != nil && !slices.ContainsFunc(ScannedTables(r.job.Root, nil), func(t *catalog.Table) bool { return !t.System && t.AsOf == 0 }) {
+				at = 0
+			}
+			l.tables = r.job.Results.reader(r.owner.cfg.SystemTables(r.state, r.tx, at, r.snap, l.plan, env.Budget))
 		}
 	})
 	if l.err != nil {

@@ -15,6 +15,7 @@ var contextKeys = map[string]string{
 	"cmd/skein/internal/console.callerKey": "identity",
 	"gateway/auth.identityKey":             "identity",
 	"gateway/auth.loginKey":                "identity",
+	"gateway/internal/cluster.callerKey":   "identity",
 	"gateway/auth.connectionKey":           "connection",
 	"gateway/internal/audit.hostKey":       "connection",
 	"gateway/internal/caller.clientKey":    "connection",

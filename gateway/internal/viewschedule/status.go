@@ -1,0 +1,53 @@
+package viewschedule
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/gateway/internal/stmtstate"
+	"skein/gateway/internal/txn"
+	"skein/gateway/system"
+)
+
+// Schedules lists the views that this gateway refreshes.
+func (s *Scheduler) Schedules() (list []system.ViewSchedule) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, v := range s.queue.views {
+		list = append(list, system.ViewSchedule{View: id, Current: v.current, Failure: v.failure})
+	}
+	return list
+}
+
+// Refreshes returns the state of some maintained views, whichever gateway refreshes them. It reads their checkpoints at
+// a snapshot, where 0 is that of tx.
+func (s *Scheduler) Refreshes(ctx context.Context, state stmtstate.State, tx *txn.Transaction, snapshot uint64, views []*catalog.Table) (map[catalog.TableID]system.ViewRefresh, error) {
+	checkpoints, err := s.cfg.Views.Checkpoints(ctx, state, tx, snapshot, views)
+	if err != nil {
+		return nil, err
+	}
+	list := s.Schedules()
+	if len(list) == 0 && slices.ContainsFunc(views, isScheduled) {
+		if list, err = s.cfg.Backends.OtherSchedules(ctx); err != nil {
+			return nil, err
+		}
+	}
+	schedules := make(map[catalog.TableID]system.ViewSchedule, len(list))
+	for _, schedule := range list {
+		schedules[schedule.View] = schedule
+	}
+	states := make(map[catalog.TableID]system.ViewRefresh, len(views))
+	for _, t := range views {
+		c := checkpoints[t.ID]
+		r := system.ViewRefresh{Duration: c.Duration, Mode: string(c.Mode), Reason: c.Reason}
+		if isScheduled(t) {
+			r.ViewSchedule = schedules[t.ID]
+		}
+		if r.Current, r.Failure = later(r.Current, timeOf(c)), unresolved(r.Failure, c); c.At != 0 {
+			r.AsOf = timeOf(c)
+		}
+		states[t.ID] = r
+	}
+	return states, nil
+}
