@@ -378,3 +378,23 @@ func TestBrowserMirrors(t *testing.T) {
 	p.screenshot("mirrors")
 	p.narrowScreenshot("mirrors-narrow")
 }
+
+func TestBrowserRefreshes(t *testing.T) {
+	p := newBrowserTab(t)
+	server := harness.StartDev(t, ":memory:")
+	p.do(chromedp.Navigate("http://" + server.HTTP))
+	p.click("nav a", "Refreshes")
+	p.see("#refresh-list", "No views match")
+	harness.MustExec(t, harness.Dial(t, server.Flight), `CREATE TABLE t AS SELECT '1' AS code;
+		CREATE MATERIALIZED VIEW "<i>codes</i>"`+oftenIncrementally+`SELECT count(*) FROM t;
+		CREATE MATERIALIZED VIEW on_demand WITH (refresh = 'incremental') AS SELECT code FROM t;
+		CREATE MATERIALIZED VIEW total`+oftenInFull+`SELECT sum(code::int) FROM t;
+		INSERT INTO t VALUES ('<b>NaN</b>')`)
+	p.see("#refresh-list tbody tr:first-child .bad", "failure")
+	p.see("#refresh-list td", "<b>NaN</b>")
+	p.see("#refresh-list td", "<i>codes</i>")
+	p.see("#refresh-list .good", "scheduled")
+	p.see("#refresh-list td.number", "100 ms")
+	p.screenshot("refreshes")
+	p.narrowScreenshot("refreshes-narrow")
+}

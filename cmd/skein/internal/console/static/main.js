@@ -6,10 +6,11 @@ import { forgetDraft } from "./draft.js";
 import { endSession, mayEndSession, restoreText, sql } from "./editor.js";
 import { mirrors } from "./mirrors.js";
 import { collectRecent, queries } from "./queries.js";
+import { refreshes } from "./refreshes.js";
 import { beginSignOn, finishSignOn, noteLogout, notePasswordLogin, providerName, signedOut } from "./signon.js";
 import { tables } from "./tables.js";
 
-const views = new Map(Object.entries({ "#cluster": cluster, "#tables": tables, "#mirrors": mirrors, "#queries": queries, "#sql": sql }));
+const views = new Map(Object.entries({ "#cluster": cluster, "#tables": tables, "#mirrors": mirrors, "#refreshes": refreshes, "#queries": queries, "#sql": sql }));
 const $ = (selector) => document.querySelector(selector);
 const form = $("#login");
 let user, timer, collected = 0;
