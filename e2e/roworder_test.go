@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -100,4 +101,38 @@ func TestOneNodeKeepsTheOrderOfAppends(t *testing.T) {
 	a.check(c)
 	harness.MustExec(t, c, "ALTER TABLE t ALTER COLUMN k TYPE double precision")
 	a.check(c)
+}
+
+// One worker appends to the last tablet, and a cluster chooses the tablet by the write's name.
+func TestNamedWriteIsStoredOnceWhenAWorkerJoins(t *testing.T) {
+	f := harness.StartClusterOf(t, 1, 1)
+	f.AwaitAll()
+	c := harness.Dial(t, f.Flight)
+	harness.MustExec(t, c, "CREATE TABLE t AS SELECT range AS id FROM range(1000)")
+	harness.MustExec(t, c, "CALL skein.set_setting('auto_split', 'false')")
+	harness.MustExec(t, c, "CALL skein.split_tablet("+tabletsOf(t, c, "t")[0]+")")
+	harness.Until(t, c, "SELECT count(*) FROM skein.tablets WHERE table_name = 't'", "2")
+	harness.MustExec(t, c, "DELETE FROM t")
+	tablets := strings.Join(tabletsOf(t, c, "t"), ",")
+	const writes = 8
+	sendAll := func(attempt string) {
+		t.Helper()
+		for i := range writes {
+			ingestSeries(t, c, "t", client.Append, 7, map[string]string{
+				"skein.write_id": fmt.Sprint(i), "skein.write_attempt": attempt, "skein.write_tablets": tablets,
+			})
+		}
+		wantSeries(t, c, "t", writes, 7)
+	}
+	sendAll("0")
+	sendAll("0")
+	harness.Until(t, c, "SELECT max(row_count) FROM skein.tablets WHERE table_name = 't'", fmt.Sprint(writes*7))
+
+	ports, joined := harness.FreePorts(t, 3), filepath.Join(t.TempDir(), "data")
+	token, _, _ := harness.Command(t, "", "admin", "cluster", "token", "--worker", f.WorkerFlights[0])
+	mustRun(t, harness.Binary, "admin", "cluster", "join", "--token", strings.TrimSpace(token), "--data", joined, "--raft", ports[0], "--flight", ports[1])
+	harness.Start(t, "worker", "--data", joined, "--http", ports[2], "--log-level", "warn")
+	harness.AwaitNodes(t, c, 2)
+	sendAll("0")
+	sendAll("1")
 }

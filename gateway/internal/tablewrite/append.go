@@ -1,6 +1,7 @@
 package tablewrite
 
 import (
+	"context"
 	"math"
 	"slices"
 
@@ -32,22 +33,36 @@ func wantedTablets(l *layout, policy metastore.SpreadPolicy, incoming metastore.
 	return min(want, metastore.MaxTablets)
 }
 
-// lastTablet is chooseTablet for one worker. The anchor of a key is the last tablet that stems from those that it lists.
-func lastTablet(l *layout, stay bool, named *IdempotencyKey) int {
-	anchors := map[catalog.TabletID]bool{}
-	if named != nil {
-		for _, listed := range named.Tablets {
-			for _, id := range l.snap.Meta.Follow(listed) {
-				anchors[id] = true
-			}
-		}
+// skipsAnchor reports whether the first rows of a named write must go to a later tablet than its anchor. The anchor then
+// takes part without rows, so that a repeated attempt meets it there even if the number of workers has changed.
+func skipsAnchor(w *Writer) bool {
+	if w.txn.named == nil || w.streaming() || !w.table.Keyless() || !w.snap.KeepsOrder() {
+		return false
 	}
+	anchor, ok := w.txn.named.anchor(w.snap.Meta, w.table, w.snap.FencedVersion(w.table))
+	return ok && anchor != lastTablet(&w.layout, false)
+}
+
+// openRun starts a run of a streamed write.
+func openRun(ctx context.Context, w *Writer) error {
+	if w.startRun(ctx, false); skipsAnchor(w) {
+		w.run.part.mayBeEmpty = true
+		if err := w.openStream(ctx, w.run.part); err != nil {
+			return err
+		}
+		w.startRun(ctx, false)
+	}
+	return w.openStream(ctx, w.run.part)
+}
+
+// lastTablet is chooseTablet for one worker.
+func lastTablet(l *layout, stay bool) int {
 	fenced, last := l.snap.FencedVersion(l.table), 0
 	for i, t := range slices.Backward(l.table.Tablets) {
 		if t.Added > fenced {
 			continue
 		}
-		if anchors[t.ID] || named == nil && stay && l.parts[i].participates() {
+		if stay && l.parts[i].participates() {
 			return i
 		}
 		last = max(last, i)
@@ -58,7 +73,7 @@ func lastTablet(l *layout, stay bool, named *IdempotencyKey) int {
 // appendTarget lets a delegated write fill the tablets that were added for it, or else the last one. end was the last
 // one before that, and takes part if it is empty.
 func appendTarget(l *layout, to *planner.WriteTarget, end catalog.TabletID, rows uint64) {
-	last := lastTablet(l, false, nil)
+	last := lastTablet(l, false)
 	first := slices.IndexFunc(l.table.Tablets[:last], func(t catalog.Tablet) bool { return t.ID == end })
 	if first < 0 {
 		first = last

@@ -45,14 +45,14 @@ func (l *layout) chooseTablet(policy metastore.SpreadPolicy, stay bool, named *I
 	if len(l.parts) == 1 {
 		return 0
 	}
-	if l.snap.KeepsOrder() {
-		return lastTablet(l, stay, named)
-	}
 	fenced := l.snap.FencedVersion(l.table)
 	if named != nil {
 		if anchor, ok := named.anchor(l.snap.Meta, l.table, fenced); ok {
 			return anchor
 		}
+	}
+	if l.snap.KeepsOrder() {
+		return lastTablet(l, stay)
 	}
 	led := l.ledWeights(policy)
 	best, bestRank, bestLoad, bestWeight := 0, math.MaxInt, 0.0, 0.0

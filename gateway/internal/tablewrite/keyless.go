@@ -32,10 +32,7 @@ func (w *Writer) sendKeyless(ctx context.Context, b *columnar.Batch) error {
 	width := batchutil.RowWidth(b.Cols...)
 	for from := 0; from < b.Rows(); {
 		if w.run.rows == 0 || w.run.bytes <= 0 {
-			if err := w.rerouting(ctx, func() error {
-				w.startRun(ctx, false)
-				return w.openStream(ctx, w.run.part)
-			}); err != nil {
+			if err := w.rerouting(ctx, func() error { return openRun(ctx, w) }); err != nil {
 				return err
 			}
 		}

@@ -45,6 +45,8 @@ type writePart struct {
 	// absorbs lists the subtransactions that have staged the part's rows, in a multi-statement transaction.
 	absorbs []*pb.Subtransaction
 	inline  *twophase.InlineWrite // replaces the upload of a small write
+
+	mayBeEmpty bool // see skipsAnchor
 }
 
 // Table returns the table with the tablets that the writer routes to now.

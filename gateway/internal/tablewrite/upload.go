@@ -235,7 +235,9 @@ func (u *upload) finish() error {
 		results[catalog.TabletID(r.GetTabletId())] = r
 	}
 	for _, p := range u.parts {
-		if p.result = results[p.tablet]; p.result == nil {
+		if p.result = results[p.tablet]; p.result == nil && p.mayBeEmpty && p.sent.Rows == 0 {
+			p.result = &pb.WriteResult{}
+		} else if p.result == nil {
 			return sqlstate.New(sqlstate.ProtocolViolation, "worker %s has sent no write result for tablet %d", u.addr, p.tablet)
 		}
 	}

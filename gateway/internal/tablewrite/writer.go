@@ -186,7 +186,7 @@ func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
 	w.heldRows += b.Rows()
 	w.heldBytes += exec.VariableBytes(b)
 	switch {
-	case w.heldRows >= batchsize.HeldRows || w.heldBytes >= HoldBytes:
+	case w.heldRows >= batchsize.HeldRows || w.heldBytes >= HoldBytes || skipsAnchor(w):
 		return w.streamHeld(ctx)
 	case w.streaming(): // The tablets must not drop the transaction as idle.
 		return w.txn.renew(ctx)
