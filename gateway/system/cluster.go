@@ -47,7 +47,7 @@ func fillTablets(s *State, r *rows) {
 // fillReplicas has a row per replica of a tablet, including those that are being added or removed.
 // A replica's lag is the number of Raft log entries that the leader has applied and the replica has not.
 func fillReplicas(s *State, r *rows) {
-	for _, t := range selected(s).tables {
+	for _, t := range withFaultyStates(s) {
 		for i := range t.Tablets {
 			tablet := s.Meta.Running(&t.Tablets[i])
 			leader := s.leader(tablet)

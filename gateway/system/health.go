@@ -122,7 +122,7 @@ type tabletTotals struct {
 
 func (s healthChecker) tabletTotals() tabletTotals {
 	sum := tabletTotals{conditions: map[condition]int{}}
-	for _, t := range selected(s.State).tables {
+	for _, t := range withStateTables(s.State) {
 		for i := range t.Tablets {
 			g := s.tabletGroup(t, &t.Tablets[i])
 			sum.tablets++

@@ -62,7 +62,7 @@ func hidesRows(s *State, t *catalog.Table) bool {
 
 // setSize sets the columns row_count and bytes, unless they may count rows that policies hide from the role.
 func (r *rows) setSize(s *State, t *catalog.Table, count, bytes uint64) {
-	if !hidesRows(s, t) {
+	if !hidesRows(s, t) && t.StateOf == 0 {
 		r.set("row_count", count).set("bytes", bytes)
 	}
 }

@@ -26,6 +26,9 @@ func fillJobs(s *State, r *rows) {
 			continue
 		}
 		t, exists := s.Meta.Stored(j.Table)
+		if exists && t.StateOf != 0 {
+			t, exists = s.Meta.Stored(t.StateOf)
+		}
 		if e, ok := j.Expiry(); ok && !(exists && hidesRows(s, t)) {
 			j.Note = fmt.Sprintf("%d rows removed", e.Rows)
 		}

@@ -39,7 +39,7 @@ func xidOf(transaction string) uint32 { return crc32.ChecksumIEEE([]byte(transac
 func fillLocks(s *State, r *rows) {
 	for _, l := range s.Locks {
 		table, known := s.Meta.Table(l.Table)
-		if l.Type == RelationLock && !known {
+		if l.Type == RelationLock && (!known || table.StateOf != 0) {
 			continue
 		}
 		r.row().set("locktype", l.Type).set("pid", unlessZero(l.PID)).set("virtualtransaction", fmt.Sprintf("%d/%d", l.PID, xidOf(l.Owner))).

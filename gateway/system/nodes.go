@@ -14,7 +14,7 @@ import (
 // while it is unreachable.
 func fillNodes(s *State, r *rows) {
 	placed := make(map[catalog.NodeID]int)
-	for _, t := range selected(s).tables {
+	for _, t := range withStateTables(s) {
 		for i := range t.Tablets {
 			for _, replica := range t.Tablets[i].Replicas {
 				placed[replica.Node]++
@@ -89,7 +89,7 @@ func metaRole(s *State, n metastore.NodeInfo) any {
 
 // fillRanges has a row per tablet, with its range of keys or buckets and the nodes of its replicas.
 func fillRanges(s *State, r *rows) {
-	for _, t := range selected(s).tables {
+	for _, t := range withFaultyStates(s) {
 		for i := range t.Tablets {
 			tablet := &t.Tablets[i]
 			low, high := bound(t, tablet.KeyLow), bound(t, tablet.KeyHigh)

@@ -61,11 +61,15 @@ func (s *State) measure(t *catalog.Table) (size tableSize, known bool) {
 }
 
 // Sizes returns the bytes of the tables, the indexes and the database by oid, and the bytes of the indexes
-// of each. Unknown sizes are -1.
+// of each. A maintained view includes its state table. Unknown sizes are -1.
 func Sizes(s State) (own, indexes map[int64]int64) {
 	own, indexes = map[int64]int64{}, map[int64]int64{}
 	for _, t := range selected(&s).tables {
 		size, known := s.measure(t)
+		if state := stateTable(&s, t); state != nil {
+			more, also := s.measure(state)
+			size.bytes, known = size.bytes+more.bytes, known && also
+		}
 		add := func(to map[int64]int64, bytes int64, oids ...int64) {
 			for _, oid := range oids {
 				if !known {

@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"slices"
+
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/internal/metastore"
 )
 
 // Health is the state of replication, as the workers have last reported it. A replica counts only
@@ -25,7 +28,7 @@ func (s *Snapshot) Health() Health {
 		h.Lag[w.Node] = 0
 	}
 	replicas := map[catalog.NodeID]*flightproto.TabletStatus{}
-	for _, t := range s.Tables() {
+	for _, t := range append(slices.Clip(s.Tables()), metastore.StateTables(s.Meta)...) {
 		for i := range t.Tablets {
 			clear(replicas)
 			for _, w := range workers {

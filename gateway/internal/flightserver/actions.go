@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
@@ -145,7 +146,9 @@ func (s *Service) status(ctx context.Context, access metastore.Access) *clusterS
 	st := &clusterStatus{MetadataVersion: snap.Version(), Queries: []queryStatus{}, Workers: snap.Status()}
 	for i, shared := range st.Workers {
 		w := *shared
-		internal := func(t flightproto.TabletStatus) bool { return metastore.IsInternal(t.Table) }
+		internal := func(t flightproto.TabletStatus) bool {
+			return metastore.IsInternal(t.Table) || strings.HasPrefix(t.Name, "skein.") // The name also finds a dropped state table.
+		}
 		w.Tablets, st.Workers[i] = slices.DeleteFunc(slices.Clone(w.Tablets), internal), &w
 		for k := 0; !access.Superuser && k < len(w.Tablets); k++ {
 			w.Tablets[k] = shownTablet(access, snap.Meta.Relation(w.Tablets[k].Table), w.Tablets[k])

@@ -55,7 +55,13 @@ func vacuum(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.Vacuu
 			return err
 		}
 	}
-	return e.cluster.Maintain(ctx, tables, work)
+	var states []*catalog.Table
+	for _, t := range tables {
+		if state := metastore.StateTable(snap.Meta, t.ID); state != nil {
+			states = append(states, state)
+		}
+	}
+	return e.cluster.Maintain(ctx, slices.Concat(tables, states), work)
 }
 
 // droppedTables returns for each name the newest retired table that had it and that the caller owns.
