@@ -18,6 +18,9 @@ var (
 		"CREATE TABLE pauses (took interval(3))",
 		"CREATE FUNCTION owners_name() RETURNS text SECURITY DEFINER RETURN current_user",
 		"CREATE TABLE by_tenant (tenant text DEFAULT current_setting('app.tenant'))",
+		"CREATE MATERIALIZED VIEW counted WITH (refresh = 'incremental') AS SELECT count(*) FROM digits",
+		"CREATE MATERIALIZED VIEW hourly WITH (refresh_every = '1 hour') AS SELECT 1 AS n WITH NO DATA",
+		"ALTER MATERIALIZED VIEW recomputed SET (refresh = 'incremental')",
 		"CREATE ROLE authenticator NOINHERIT",
 		"FROM read_csv('sent.zip', ignore_errors = true)",
 		"FROM read_csv('sent.zip', null_padding = true)",
@@ -101,6 +104,9 @@ func (g gateChecks) beforeFinalization() {
 	if err := execPostgres(g.T, g.postgres[0], manyWideViews()); !strings.Contains(fmt.Sprint(err), "54000") {
 		g.T.Errorf("definitions beyond one plain log entry: %v, want 54000", err)
 	}
+	// Options that ask for nothing new store nothing new.
+	harness.MustExec(g.T, g.client(), `CREATE MATERIALIZED VIEW recomputed WITH (refresh = 'full') AS SELECT 1 AS n;
+		ALTER MATERIALIZED VIEW recomputed RESET (refresh, refresh_every)`)
 	for _, statement := range gatedOverFlight {
 		harness.Refused(g.T, g.client(), statement, "55000")
 	}
@@ -116,6 +122,7 @@ func (g gateChecks) beforeFinalization() {
 func (g gateChecks) afterGoingBack() {
 	fileQueries{g.T, g.client()}.expect("TABLE lake", "1")
 	g.expectDeclared("undeclared", false)
+	harness.MustExec(g.T, g.client(), "REFRESH MATERIALIZED VIEW recomputed")
 }
 
 // afterFinalization runs when the gates are open.

@@ -60,6 +60,7 @@ SELECT v FROM sized GROUP BY v::varchar(3)
 SELECT string_agg(DISTINCT v, ',' ORDER BY v::varchar(3)) FROM sized
 SELECT DISTINCT ON (v) v FROM sized ORDER BY v::varchar(3)
 CREATE MATERIALIZED VIEW sizes AS SELECT v FROM sized GROUP BY v::varchar(3)
+CREATE MATERIALIZED VIEW maintained WITH (refresh = 'incremental', refresh_every = '1 hour') AS SELECT v FROM sized
 CREATE FUNCTION first_size() RETURNS text LANGUAGE sql AS 'SELECT v FROM sized GROUP BY v::varchar(3)'
 CREATE FUNCTION half() RETURNS float8 RETURN (SELECT n // 2 FROM sized GROUP BY n::float8 / 2)
 CREATE POLICY sizes ON t USING (v IN (SELECT v FROM sized GROUP BY v::varchar(3)))
