@@ -189,7 +189,7 @@ func (j *joinOp) Next(ctx context.Context) (*columnar.Batch, error) {
 
 func (j *joinOp) start(ctx context.Context) error {
 	if err := j.build.await(ctx); err != nil {
-		return err
+		return buildFailed(ctx, j, err)
 	}
 	if j.build.keys != nil {
 		var err error
