@@ -150,6 +150,73 @@ def test_materialized_views(own):
     assert own.relations()["m"] == "MATERIALIZED VIEW"
 
 
+def test_refresh_options_follow_the_configuration(own):
+    def configure(**config):
+        sql = f"select sum(n) as n from {own.schema}.t"
+        own.model("m", sql, "materialized_view", **config)
+
+    def status(columns="refresh, refresh_every::text"):
+        where = "table_schema = current_schema"
+        return own.rows(f"SELECT {columns} FROM skein.materialized_views WHERE {where}")
+
+    own.rows("CREATE TABLE t AS SELECT 1 AS n")
+    configure(refresh="incremental", refresh_every="1 hour")
+    own.dbt("run")
+    own.rows("CREATE VIEW reader AS SELECT * FROM m")
+    own.rows("INSERT INTO t VALUES (2)")
+    configure(
+        refresh="incremental", refresh_every="60 min", on_configuration_change="fail"
+    )
+    own.dbt("run")
+    assert status("last_mode") == [("incremental",)]
+
+    configure(on_configuration_change="fail")
+    assert "on_configuration_change is fail" in own.errors("run")["m"]
+    configure(on_configuration_change="continue")
+    own.dbt("run")
+    assert status() == [("incremental", "01:00:00")]
+
+    for config, expected in (
+        ({"refresh_every": "2 hours"}, ("full", "02:00:00")),
+        ({}, ("full", None)),
+        ({"refresh": "incremental"}, ("incremental", None)),
+    ):
+        own.rows("INSERT INTO t VALUES (1)")
+        configure(**config)
+        own.dbt("run")
+        assert status() == [expected]
+        assert own.rows("SELECT * FROM reader") == own.rows("SELECT sum(n) FROM t")
+
+
+def test_scheduled_views_follow_rebuilt_models(own):
+    live = {"refresh": "incremental", "refresh_every": "50 ms"}
+    own.model("t", "select 1 as n")
+    own.model("v", "select n from {{ ref('t') }}", "view")
+    own.model("m", "select sum(n) from {{ ref('v') }}", "materialized_view", **live)
+    own.dbt("run")
+    own.model("t", "select 2 as n")
+    own.dbt("run", "-s", "t")
+    wait_for(lambda: own.rows("SELECT * FROM m") == [(2,)])
+    own.model("v", "select -n as n from {{ ref('t') }}", "view")
+    own.dbt("run", "-s", "v")
+    wait_for(lambda: own.rows("SELECT * FROM m") == [(-2,)])
+    own.model("t", "select 2.5 as n")
+    own.dbt("run")
+    own.rows("INSERT INTO t VALUES (1)")
+    wait_for(lambda: own.rows("SELECT * FROM m") == [(-3.5,)])
+
+
+def test_a_run_does_not_conflict_with_scheduled_refreshes(own):
+    # The clock keeps the view busy, and the hook gives dbt's transaction a snapshot.
+    own.rows("CREATE TABLE runs (n int)")
+    hook = f"insert into {own.schema}.runs select count(*) from {own.schema}.runs"
+    for every in "10 ms", "10 ms", "20 ms":
+        config = {"refresh_every": every, "pre_hook": hook}
+        own.model("m", "select now() as t", "materialized_view", **config)
+        own.dbt("run")
+    assert own.rows("SELECT n FROM runs, m ORDER BY n") == [(0,), (1,), (2,)]
+
+
 def test_contracts_declare_constraints(own):
     def contract(name, *columns):
         config = {"contract": {"enforced": True}}

@@ -40,6 +40,8 @@ class SkeinConfig(AdapterConfig):
     replicas: int | None = None
     auto_split: bool | None = None
     indexes: list[dict[str, Any]] | None = None
+    refresh: str | None = None
+    refresh_every: str | None = None
 
 
 class SkeinAdapter(SQLAdapter):

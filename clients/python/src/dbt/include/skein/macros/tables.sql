@@ -24,9 +24,9 @@
   {{ return(keys) }}
 {% endmacro %}
 
-{% macro skein_table_options() -%}
+{% macro skein_table_options(more=[]) -%}
   {%- set options = [] -%}
-  {%- for name in ['tablets', 'buckets', 'splits', 'replicas', 'partition_kind', 'auto_split'] if config.get(name) is not none -%}
+  {%- for name in ['tablets', 'buckets', 'splits', 'replicas', 'partition_kind', 'auto_split'] + more if config.get(name) is not none -%}
     {%- set value = config.get(name) -%}
     {%- do options.append(name ~ ' = ' ~ (value if value is number else skein_text(skein_list(value) | join(', ')))) -%}
   {%- endfor -%}

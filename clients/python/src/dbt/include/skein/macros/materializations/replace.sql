@@ -14,6 +14,7 @@
 
   {% set old = load_cached_relation(this) %}
   {% if refresh and old and old.type == type %}
+    {% do skein_alter_refresh(old) %}
     {% do apply_grants(old, config.get('grants'), should_revoke=true) %}
     {% call statement('main') %}{{ refresh_materialized_view(relation) }}{% endcall %}
   {% else %}
