@@ -74,7 +74,7 @@ const maxEstimatedRows = 1500
 
 func (g *generator) query(depth int) *relation {
 	for {
-		form := pick(g, g.projection, g.join, g.join, g.join, g.union, g.distinct, g.grouping, g.grouping, g.grouping, g.window)
+		form := pick(g, g.projection, g.join, g.join, g.join, g.union, g.distinct, g.grouping, g.grouping, g.grouping, g.window, g.nested)
 		if r := form(depth - 1); r.rows <= maxEstimatedRows {
 			return r
 		}
@@ -106,6 +106,9 @@ func (g *generator) projection(depth int) *relation {
 	in := g.input(depth)
 	columns, k := in.columns("a"), pick(g, kinds...)
 	output := append(g.some(5, columns, g.scalar), expression{g.value(k), k})
+	if g.oneIn(4) {
+		return selection(append(output, g.ofKind(columns, arrays).apply("unnest(@)", integers)), "$0 AS a", 2*in.rows, in)
+	}
 	return selection(output, "$0 AS a WHERE "+g.condition(columns), in.rows, in)
 }
 
@@ -128,7 +131,7 @@ func (g *generator) join(depth int) *relation {
 	case 4:
 		on, rows = pick(g, second, on+" OR "+second), rows*3
 	}
-	kind, where := pick(g, "JOIN", "JOIN", "LEFT JOIN", "LEFT JOIN", "LEFT JOIN", "RIGHT JOIN"), g.where(both)
+	kind, where := pick(g, "JOIN", "JOIN", "LEFT JOIN", "LEFT JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN"), g.where(both)
 	if kind == "LEFT JOIN" && g.oneIn(6) {
 		where = " WHERE " + pick(g, b...).sql + " IS NULL"
 	}
@@ -142,8 +145,8 @@ func (g *generator) union(depth int) *relation {
 	left, right := g.input(depth), g.input(depth)
 	a, b := left.columns("a"), right.columns("b")
 	operator, first := "UNION ALL", g.some(4, a, g.scalar)
-	if g.oneIn(4) {
-		operator, first = "UNION", g.some(3, a, g.key)
+	if g.oneIn(2) {
+		operator, first = pick(g, "UNION", "INTERSECT", "EXCEPT", "INTERSECT ALL", "EXCEPT ALL"), g.some(3, a, g.key)
 	}
 	var second []expression
 	for _, e := range first {
@@ -155,8 +158,12 @@ func (g *generator) union(depth int) *relation {
 func (g *generator) distinct(depth int) *relation {
 	in := g.input(depth)
 	columns := in.columns("a")
-	r := selection(g.some(3, columns, g.key), "$0 AS a"+g.where(columns), min(in.rows, 40), in)
-	r.text = strings.Replace(r.text, "SELECT", "SELECT DISTINCT", 1)
+	output, head, rest := g.some(3, columns, g.key), "SELECT DISTINCT", "$0 AS a"+g.where(columns)
+	if g.oneIn(3) {
+		head, rest = head+" ON ("+output[0].sql+")", rest+" ORDER BY "+list(output)
+	}
+	r := selection(output, rest, min(in.rows, 40), in)
+	r.text = strings.Replace(r.text, "SELECT", head, 1)
 	return r
 }
 
@@ -170,7 +177,7 @@ func (g *generator) grouping(depth int) *relation {
 		if c := pick(g, columns...); c.kind.canonical != "" {
 			keys, output = append(keys, c), append(output, c.apply(c.kind.canonical, c.kind))
 		}
-		rest, rows = rest+" GROUP BY "+list(keys), min(in.rows, 25)
+		rest, rows = rest+" GROUP BY "+fmt.Sprintf(pick(g, "%s", "%s", "%s", "%s", "ROLLUP (%s)"), list(keys)), min(in.rows, 25)
 	}
 	if g.oneIn(3) {
 		rest += " HAVING " + pick(g, "count(*) > 1", "count(*) % 2 = 1", g.condition([]expression{aggregate(columns)}))
@@ -194,4 +201,24 @@ func (g *generator) window(depth int) *relation {
 		}
 	}
 	return selection(output, "$0 AS a"+g.where(columns), in.rows, in)
+}
+
+// nested has a subquery in a condition or in the select list.
+func (g *generator) nested(depth int) *relation {
+	outer, inner := g.input(depth), g.input(depth)
+	a, b := outer.columns("a"), inner.columns("b")
+	key := pick(g, g.ofKind(a, integers), g.key(a))
+	match, output, rest := g.ofKind(b, key.kind).sql, g.some(4, a, g.scalar), "$0 AS a"
+	correlated := " FROM $1 AS b WHERE " + match + pick(g, " = ", " = ", " = ", " < ") + key.sql + ")"
+	test := pick(g, "", "NOT ") + pick(g, "EXISTS (SELECT 1"+correlated, key.sql+" IN (SELECT "+match+" FROM $1 AS b WHERE "+g.condition(b)+")")
+	switch g.IntN(4) {
+	case 0:
+		call := g.aggregate(b)
+		output = append(output, call.apply("(SELECT @"+pick(g, correlated, correlated, " FROM $1 AS b)"), call.kind))
+	case 1:
+		output = append(output, expression{"(" + test + ")::int", integers})
+	default:
+		rest += " WHERE " + test
+	}
+	return selection(output, rest, outer.rows, outer, inner)
 }
