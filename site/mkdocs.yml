@@ -32,6 +32,7 @@ nav:
       - guides/design-a-table.md
       - guides/speed-up-a-query.md
       - guides/move-from-postgresql.md
+      - guides/live-dashboard.md
       - guides/size-a-cluster.md
       - Clients:
           - clients/README.md
@@ -110,6 +111,7 @@ nav:
           - sql/expiry.md
           - sql/mirrored-tables.md
           - sql/views.md
+          - sql/materialized-views.md
           - sql/create-function.md
       - Files:
           - sql/files.md
