@@ -79,6 +79,6 @@ func (d *digester) pointer(v reflect.Value) {
 func (d *digester) dataType(dt arrow.DataType) {
 	fmt.Fprintf(d.out, "%q", catalog.TypeName(dt))
 	for _, enum := range catalog.EnumsOf([]catalog.Column{{Type: dt}}) {
-		fmt.Fprint(d.out, enum.Fingerprint())
+		fmt.Fprintf(d.out, "%d%q", enum.Object, enum.Values)
 	}
 }
