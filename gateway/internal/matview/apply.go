@@ -32,20 +32,20 @@ func (p *pipeline) apply(ctx context.Context) error {
 		return nil
 	case ModeIncremental:
 		plan := p.delta.Incremental(viewdelta.Inputs{From: p.last.At, To: p.next.At, Changes: p.changes, View: p.view, State: p.state})
-		err := p.tx.Write(ctx, p.statement, func(ctx context.Context) error { return p.applyActions(ctx, plan, true) })
+		err := p.tx.Write(ctx, p.statement, func(ctx context.Context) error { return p.applyActions(ctx, plan) })
 		if p.next.Reason = whyChangesFailed(err); p.next.Reason == "" || ctx.Err() != nil {
 			return err
 		}
 		p.next.Mode = ModeFull
 	}
-	in := viewdelta.Inputs{View: p.view, State: p.state, Diff: p.last.Rows > 0 && p.last.Rows <= diffRows}
-	switch {
-	case len(p.stageColumns()) > 0:
-		return p.applyActions(ctx, p.delta.Full(in), in.Diff)
-	case in.Diff:
-		return p.applyActions(ctx, viewdelta.Recompute(p.source, in), true)
+	switch in := (viewdelta.Inputs{View: p.view, State: p.state, Diff: true}); {
+	case p.last.Rows <= 0 || p.last.Rows > diffRows:
+		return p.rebuild(ctx)
+	case p.delta != nil:
+		return p.applyActions(ctx, p.delta.Full(in))
+	default:
+		return p.applyActions(ctx, viewdelta.Recompute(p.source, in))
 	}
-	return p.replaceRows(ctx)
 }
 
 // whyChangesFailed returns the reason for a full refresh, or "" if that would not avoid an error. The changes have rows that
@@ -63,22 +63,41 @@ func whyChangesFailed(err error) string {
 	return ""
 }
 
-// replaceRows replaces all rows of a view that has no stages. The new rows go from worker to worker.
-func (p *pipeline) replaceRows(ctx context.Context) (err error) {
-	stored := &planner.Scan{Table: p.view, Alias: p.view.Name, Projection: []int{planner.TabletColumn, planner.RowIDColumn}}
-	err = p.write(ctx, p.tx, p.view, func(w *tablewrite.Writer) error {
-		return p.query(ctx, p.statement, p.tx, stored, coordinator.Sink{Batch: w.Delete})
-	})
-	if err == nil {
-		p.next.Rows, err = p.cfg.DML.Append(ctx, p.statement, p.tx, dml.Request{ID: cluster.NewID(), Statement: p.bound, Analysis: p.analysis}, p.view, p.source)
-		p.next.Wrote = p.last.Rows+p.next.Rows > 0
+// rebuild replaces all rows of each stage, and then those of the view. The new rows go from worker to worker.
+func (p *pipeline) rebuild(ctx context.Context) (err error) {
+	rows := p.source
+	if p.delta != nil && p.delta.Stages() > 0 {
+		if err := p.deleteRows(ctx, p.state, viewdelta.StoredStages(p.state)); err != nil {
+			return err
+		}
+		for stage := range p.delta.Stages() {
+			if _, err := p.insertRows(ctx, p.state, p.delta.StageRows(p.withNewTablets(p.state), stage+1)); err != nil {
+				return err
+			}
+		}
+		rows = p.delta.Rows(p.withNewTablets(p.state))
 	}
+	stored := &planner.Scan{Table: p.view, Alias: p.view.Name, Projection: []int{planner.TabletColumn, planner.RowIDColumn}}
+	if err := p.deleteRows(ctx, p.view, stored); err != nil {
+		return err
+	}
+	p.next.Rows, err = p.insertRows(ctx, p.view, rows)
+	p.next.Wrote = p.last.Mode == "" || p.last.Rows+p.next.Rows > 0
 	return err
 }
 
-// applyActions runs a plan of package viewdelta, and writes what its rows ask for. keeps is false if the plan deletes all
-// rows of the view.
-func (p *pipeline) applyActions(ctx context.Context, plan planner.Node, keeps bool) error {
+func (p *pipeline) deleteRows(ctx context.Context, t *catalog.Table, ids planner.Node) error {
+	return p.write(ctx, p.tx, t, func(w *tablewrite.Writer) error {
+		return p.query(ctx, p.statement, p.tx, ids, coordinator.Sink{Batch: w.Delete})
+	})
+}
+
+func (p *pipeline) insertRows(ctx context.Context, t *catalog.Table, rows planner.Node) (int64, error) {
+	return p.cfg.DML.Append(ctx, p.statement, p.tx, dml.Request{ID: cluster.NewID(), Analysis: p.analysis}, p.withNewTablets(t), rows)
+}
+
+// applyActions runs a plan of package viewdelta, and writes what its rows ask for.
+func (p *pipeline) applyActions(ctx context.Context, plan planner.Node) error {
 	return p.write(ctx, p.tx, p.view, func(view *tablewrite.Writer) error {
 		return p.write(ctx, p.tx, p.state, func(state *tablewrite.Writer) error {
 			to := &actionWriter{view: view, state: state}
@@ -86,9 +105,7 @@ func (p *pipeline) applyActions(ctx context.Context, plan planner.Node, keeps bo
 				Analysis: p.analysis, Batch: func(rows *columnar.Batch) error { return to.write(ctx, rows) },
 			})
 			p.next.Wrote = view.Written()+view.Deleted() > 0
-			if p.next.Rows = view.Written(); keeps {
-				p.next.Rows += p.last.Rows - view.Deleted()
-			}
+			p.next.Rows = p.last.Rows + view.Written() - view.Deleted()
 			return err
 		})
 	})

@@ -17,15 +17,6 @@ import (
 	"skein/sqlstate"
 )
 
-// Query returns the query of a view as a refresh binds it. Its calls of now() are parameters.
-func (r *Refresher) Query(ctx context.Context, state stmtstate.State, tx *txn.Transaction, view *catalog.Table) (planner.Node, error) {
-	st, err := r.cfg.Compiler.BindMaintained(ctx, state, tx, view, false)
-	if err != nil {
-		return nil, err
-	}
-	return sourceOf(st.Bound.Statement), nil
-}
-
 // Check fails with 0A000 if a view asks for incremental refreshes, and its query does not allow them.
 func (r *Refresher) Check(ctx context.Context, state stmtstate.State, tx *txn.Transaction, view *catalog.Table) error {
 	if !view.Maintained() || !view.View.Refresh.Incremental {

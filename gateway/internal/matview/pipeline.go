@@ -197,10 +197,7 @@ func (p *pipeline) replaceCheckpoint(ctx context.Context, tx *txn.Transaction, c
 
 // write adds to tx what f writes to a table.
 func (p *pipeline) write(ctx context.Context, tx *txn.Transaction, t *catalog.Table, f func(*tablewrite.Writer) error) error {
-	if now, ok := p.cfg.Transactions.Catalog(tx).Table(t.ID); ok && now.Version == t.Version { // An earlier write may have added tablets.
-		t = now
-	}
-	w, err := p.cfg.Transactions.Begin(ctx, p.statement, tx, t)
+	w, err := p.cfg.Transactions.Begin(ctx, p.statement, tx, p.withNewTablets(t))
 	if err != nil {
 		return err
 	}
@@ -211,6 +208,14 @@ func (p *pipeline) write(ctx context.Context, tx *txn.Transaction, t *catalog.Ta
 	}
 	_, err = w.Commit(ctx)
 	return err
+}
+
+// withNewTablets returns a table with the tablets that an earlier write has added.
+func (p *pipeline) withNewTablets(t *catalog.Table) *catalog.Table {
+	if now, ok := p.cfg.Transactions.Catalog(p.tx).Table(t.ID); ok && now.Version == t.Version {
+		return now
+	}
+	return t
 }
 
 // asOwner returns the context in which the system tables show what the view's owner may see.
