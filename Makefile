@@ -553,6 +553,10 @@ bench-changes: ## Read the changes of 10 to 100,000 updates from tablets of 100,
 bench-mirror: build postgresql ## skein mirror under pgbench, in large transactions, with 500 tables, and in its first copy
 	cd bench && $(GO) build -o bin/mirror ./cmd/mirror && ./bin/mirror --skein ../bin/skein --pg-bin $(FIND_PG_BIN) $(BENCH_FLAGS)
 
+.PHONY: bench-views
+bench-views: build postgresql ## Incremental against full refreshes, their cost to writers and when idle, and a view's lag under pgbench
+	cd bench && $(GO) build -o bin/views ./cmd/views && ./bin/views --skein ../bin/skein --pg-bin $(FIND_PG_BIN) $(BENCH_FLAGS)
+
 .PHONY: bench-backup
 bench-backup: .cache/venv/bench/python/installed build ## Back up and restore lineitem, against its ingest at SF=1
 	$(<D)/bin/python bench/python/backup.py --sf $(SF) $(BENCH_FLAGS)

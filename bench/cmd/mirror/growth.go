@@ -34,7 +34,7 @@ func measureGrowth(ctx context.Context, r *rig) error {
 	return r.withMirror(ctx, "public", strings.Join(tables, ","), func(m *mirror) error {
 		err := m.measureUpdates(ctx, sizes, "UPDATE accounts_%d SET balance = balance + 1")
 		for i := 0; err == nil && i < len(tables); i++ {
-			err = r.compare(ctx, "SELECT concat_ws(' ', count(*), sum(balance)) FROM "+tables[i])
+			err = r.Compare(ctx, "SELECT concat_ws(' ', count(*), sum(balance)) FROM "+tables[i])
 		}
 		return err
 	})
@@ -46,7 +46,7 @@ func (r *rig) createAccounts(ctx context.Context, name, key string, rows, fillFa
 	if key == "none" {
 		identity = "REPLICA IDENTITY FULL"
 	}
-	return r.exec(ctx, `CREATE TABLE %s WITH (fillfactor = %d) AS SELECT %s AS id, i / 100000 AS branch, i AS balance, repeat(' ', 84) AS filler
+	return r.Exec(ctx, `CREATE TABLE %s WITH (fillfactor = %d) AS SELECT %s AS id, i / 100000 AS branch, i AS balance, repeat(' ', 84) AS filler
 		FROM generate_series(1, %d) i; ALTER TABLE %[1]s %[5]s`, name, fillFactor, keys[key], rows, identity)
 }
 
@@ -55,7 +55,7 @@ func (r *rig) createAccounts(ctx context.Context, name, key string, rows, fillFa
 func (m *mirror) measureUpdates(ctx context.Context, sizes []int, statement string) error {
 	var lastPerRow, lastMemory float64
 	for i, rows := range sizes {
-		if err := m.exec(ctx, statement, rows); err != nil {
+		if err := m.Exec(ctx, statement, rows); err != nil {
 			return err
 		}
 		m.memory = nil
@@ -67,13 +67,13 @@ func (m *mirror) measureUpdates(ctx context.Context, sizes []int, statement stri
 		if rows == goalRows {
 			goal = goalSeconds
 		}
-		m.figures.addWithGoal(used.elapsed.Seconds(), goal, "%d updated rows: time, s", rows)
-		m.figures.add(used.postgres.Seconds(), "%d updated rows: PostgreSQL's CPU, s", rows)
-		m.figures.add(used.skein.Seconds(), "%d updated rows: Skein's CPU, s", rows)
-		m.figures.add(memory, "%d updated rows: mirror's memory, MiB", rows)
+		m.figures.AddWithGoal(used.elapsed.Seconds(), goal, "%d updated rows: time, s", rows)
+		m.figures.Add(used.postgres.Seconds(), "%d updated rows: PostgreSQL's CPU, s", rows)
+		m.figures.Add(used.skein.Seconds(), "%d updated rows: Skein's CPU, s", rows)
+		m.figures.Add(memory, "%d updated rows: mirror's memory, MiB", rows)
 		if i > 0 {
-			m.figures.addWithGoal(perRow/lastPerRow, mostTimeGrowth, "time per row, %d / %d", rows, sizes[i-1])
-			m.figures.addWithGoal(memory/lastMemory, mostMemoryGrowth, "mirror's memory, %d / %d", rows, sizes[i-1])
+			m.figures.AddWithGoal(perRow/lastPerRow, mostTimeGrowth, "time per row, %d / %d", rows, sizes[i-1])
+			m.figures.AddWithGoal(memory/lastMemory, mostMemoryGrowth, "mirror's memory, %d / %d", rows, sizes[i-1])
 		}
 		lastPerRow, lastMemory = perRow, memory
 	}

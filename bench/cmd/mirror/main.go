@@ -61,10 +61,10 @@ func run(ctx context.Context, args []string) error {
 		if err == nil && *before != "" {
 			err = old.run(ctx, parts[name])
 		}
-		if err = errors.Join(err, now.figures.print(os.Stdout, name, old.figures)); err != nil {
+		if err = errors.Join(err, now.figures.Print(os.Stdout, name, old.figures)); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		missed = missed || slices.ContainsFunc(now.figures, figure.missed)
+		missed = missed || now.figures.Missed()
 	}
 	if missed {
 		return errors.New("a goal is missed")

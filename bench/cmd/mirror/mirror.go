@@ -32,7 +32,7 @@ type mirror struct {
 func (r *rig) withMirror(ctx context.Context, schema, tables string, use func(*mirror) error, flags ...string) error {
 	m := &mirror{rig: r, schema: schema, ended: make(chan struct{})}
 	m.cmd = exec.Command(r.binary, append([]string{
-		"mirror", r.postgres.URL, "--addr", r.server.Address, "--name", schema, "--schema", schema, "--tables", "marker," + tables}, flags...)...)
+		"mirror", r.Postgres.URL, "--addr", r.Server.Address, "--name", schema, "--schema", schema, "--tables", "marker," + tables}, flags...)...)
 	m.cmd.Stderr = &m.log
 	if err := m.mark(ctx); err != nil {
 		return err
@@ -78,12 +78,12 @@ func (m *mirror) wait(ctx context.Context, d time.Duration) error {
 
 func (m *mirror) mark(ctx context.Context) error {
 	m.marked = append(m.marked, time.Now())
-	return m.exec(ctx, "UPDATE marker SET n = %d", len(m.marked))
+	return m.Exec(ctx, "UPDATE marker SET n = %d", len(m.marked))
 }
 
 // observe records the lags of the markers that have reached Skein.
 func (m *mirror) observe(ctx context.Context) error {
-	text, err := m.ask(ctx, "SELECT n FROM "+m.schema+".marker")
+	text, err := m.Ask(ctx, "SELECT n FROM "+m.schema+".marker")
 	if err != nil {
 		return err
 	}

@@ -3,11 +3,9 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os/exec"
 	"slices"
-	"strconv"
-	"strings"
+
+	"skein/bench/internal/mirrorrig"
 )
 
 const (
@@ -20,13 +18,10 @@ const (
 
 // measurePgbench measures the lag under pgbench at full speed, and then two large transactions on its accounts.
 func measurePgbench(ctx context.Context, r *rig) error {
-	if _, err := r.pgbench(ctx, "-i", "-q", "-s", strconv.Itoa(r.scale)); err != nil {
+	if err := r.InitPgbench(ctx, r.scale); err != nil {
 		return err
 	}
-	if err := r.exec(ctx, "ALTER TABLE pgbench_history REPLICA IDENTITY FULL"); err != nil {
-		return err
-	}
-	return r.withMirror(ctx, "public", "pgbench_accounts,pgbench_branches,pgbench_tellers,pgbench_history", func(m *mirror) error {
+	return r.withMirror(ctx, "public", mirrorrig.PgbenchTables, func(m *mirror) error {
 		if err := m.measureLag(ctx); err != nil {
 			return err
 		}
@@ -34,26 +29,16 @@ func measurePgbench(ctx context.Context, r *rig) error {
 		if err != nil {
 			return err
 		}
-		return r.compare(ctx, pgbenchChecksum)
+		return r.Compare(ctx, pgbenchChecksum)
 	})
-}
-
-func (r *rig) pgbench(ctx context.Context, args ...string) (string, error) {
-	out, err := exec.CommandContext(ctx, r.postgres.Program("pgbench"), append(args, r.postgres.URL)...).CombinedOutput()
-	if err != nil {
-		err = fmt.Errorf("pgbench: %w\n%s", err, out)
-	}
-	return string(out), err
 }
 
 func (m *mirror) measureLag(ctx context.Context) error {
 	var tps float64
 	done := make(chan error, 1)
 	go func() {
-		out, err := m.pgbench(ctx, "-n", "-M", "prepared", "-c", strconv.Itoa(m.clients), "-T", strconv.Itoa(m.seconds))
-		if _, rest, _ := strings.Cut(out, "tps = "); err == nil {
-			_, err = fmt.Sscan(rest, &tps)
-		}
+		var err error
+		tps, err = m.RunPgbench(ctx, m.clients, m.seconds)
 		done <- err
 	}()
 	first := len(m.lags)
@@ -75,11 +60,11 @@ func (m *mirror) measureLag(ctx context.Context) error {
 	}
 	lags := slices.Sorted(slices.Values(m.lags[first:]))
 	lag := func(percent int) float64 { return lags[(len(lags)-1)*percent/100].Seconds() * 1000 }
-	m.figures.add(tps, "transactions a second")
-	m.figures.add(lag(50), "lag at p50, ms")
-	m.figures.addWithGoal(lag(95), mostLagMillis, "lag at p95, ms")
-	m.figures.add(lag(100), "greatest lag, ms")
-	m.figures.add(late, "mirror's memory in the second half, MiB")
-	m.figures.addWithGoal(late/early, mostMemoryGrowth, "mirror's memory, second half / first")
+	m.figures.Add(tps, "transactions a second")
+	m.figures.Add(lag(50), "lag at p50, ms")
+	m.figures.AddWithGoal(lag(95), mostLagMillis, "lag at p95, ms")
+	m.figures.Add(lag(100), "greatest lag, ms")
+	m.figures.Add(late, "mirror's memory in the second half, MiB")
+	m.figures.AddWithGoal(late/early, mostMemoryGrowth, "mirror's memory, second half / first")
 	return nil
 }

@@ -36,15 +36,15 @@ func (r *rig) measureWith(ctx context.Context, tables int) error {
 	names := make([]string, tables)
 	for i := range names {
 		names[i] = fmt.Sprintf("t%d", i)
-		if err := r.exec(ctx, "CREATE TABLE %s (%s)", names[i], sixteenColumns); err != nil {
+		if err := r.Exec(ctx, "CREATE TABLE %s (%s)", names[i], sixteenColumns); err != nil {
 			return err
 		}
 	}
-	if err := r.exec(ctx, "ANALYZE"); err != nil { // of the catalog, as autovacuum would
+	if err := r.Exec(ctx, "ANALYZE"); err != nil { // of the catalog, as autovacuum would
 		return err
 	}
 	return r.withMirror(ctx, "public", strings.Join(names, ","), func(m *mirror) error {
-		r.figures.add(m.lags[0].Seconds(), "%d tables: first copy, s", tables)
+		r.figures.Add(m.lags[0].Seconds(), "%d tables: first copy, s", tables)
 		if err := m.catchUp(ctx); err != nil {
 			return err
 		}
@@ -55,8 +55,8 @@ func (r *rig) measureWith(ctx context.Context, tables int) error {
 		if err != nil {
 			return err
 		}
-		r.figures.addWithGoal(100*idle.postgres.Seconds()/idle.elapsed.Seconds(), mostIdlePercent, "%d tables, idle: PostgreSQL's CPU, %% of a core", tables)
-		r.figures.add(100*idle.skein.Seconds()/idle.elapsed.Seconds(), "%d tables, idle: Skein's CPU, %% of a core", tables)
+		r.figures.AddWithGoal(100*idle.postgres.Seconds()/idle.elapsed.Seconds(), mostIdlePercent, "%d tables, idle: PostgreSQL's CPU, %% of a core", tables)
+		r.figures.Add(100*idle.skein.Seconds()/idle.elapsed.Seconds(), "%d tables, idle: Skein's CPU, %% of a core", tables)
 		return m.measureCommits(ctx, tables, idle)
 	})
 }
@@ -84,7 +84,7 @@ func (m *mirror) measureCommits(ctx context.Context, tables int, idle usage) err
 		return err
 	}
 	add := func(total float64, what string) {
-		m.figures.add(total/float64(m.commits), "%d tables, one commit: %s", tables, what)
+		m.figures.Add(total/float64(m.commits), "%d tables, one commit: %s", tables, what)
 	}
 	add(1000*used.postgres.Seconds(), "PostgreSQL's CPU, ms")
 	add(1000*used.skein.Seconds(), "Skein's CPU, ms")
@@ -95,7 +95,7 @@ func (m *mirror) measureCommits(ctx context.Context, tables int, idle usage) err
 
 // historyBytes returns the size of the replaced rows of all tables, including the mirror's state.
 func (r *rig) historyBytes(ctx context.Context) (float64, error) {
-	text, err := r.ask(ctx, "SELECT sum(history_bytes)::bigint FROM skein.table_history WHERE state = 'live' AND table_schema = 'public'")
+	text, err := r.Ask(ctx, "SELECT sum(history_bytes)::bigint FROM skein.table_history WHERE state = 'live' AND table_schema = 'public'")
 	if err != nil {
 		return 0, err
 	}

@@ -23,12 +23,12 @@ func (r *rig) usageOf(ctx context.Context, step func() error) (usage, error) {
 	if err != nil {
 		return usage{}, err
 	}
-	began, skein := time.Now(), r.server.ProcessorTime()
+	began, skein := time.Now(), r.Server.ProcessorTime()
 	if err := step(); err != nil {
 		return usage{}, err
 	}
 	after, err := r.backendTime(ctx)
-	return usage{time.Since(began), after - before, r.server.ProcessorTime() - skein}, err
+	return usage{time.Since(began), after - before, r.Server.ProcessorTime() - skein}, err
 }
 
 // The fields of /proc/PID/stat after the name, and the unit of their times.
@@ -40,7 +40,7 @@ const (
 
 // backendTime returns the CPU time of all sessions in PostgreSQL but the benchmark's own, including those that have ended.
 func (r *rig) backendTime(ctx context.Context) (total time.Duration, _ error) {
-	rows, _ := r.source.Query(ctx, "SELECT pid FROM pg_stat_activity WHERE backend_type IN ('client backend', 'walsender') AND pid <> pg_backend_pid()")
+	rows, _ := r.Source.Query(ctx, "SELECT pid FROM pg_stat_activity WHERE backend_type IN ('client backend', 'walsender') AND pid <> pg_backend_pid()")
 	pids, err := pgx.CollectRows(rows, pgx.RowTo[int]) // It reports the error of Query.
 	if err != nil {
 		return 0, err
@@ -55,7 +55,7 @@ func (r *rig) backendTime(ctx context.Context) (total time.Duration, _ error) {
 	if len(pids) > 0 && total == 0 {
 		return 0, errors.New("the kernel gives no CPU times in /proc/PID/schedstat")
 	}
-	postmaster, err := procNumber(int(r.source.PgConn().PID()), "stat", ") ", statParent)
+	postmaster, err := procNumber(int(r.Source.PgConn().PID()), "stat", ") ", statParent)
 	user, userErr := procNumber(postmaster, "stat", ") ", statChildrenUser)
 	system, systemErr := procNumber(postmaster, "stat", ") ", statChildrenSystem)
 	return total + time.Duration(user+system)*clockTick, errors.Join(err, userErr, systemErr)

@@ -1,4 +1,5 @@
-package main
+// Package figures collects the results of a benchmark, and prints them with their goals.
+package figures
 
 import (
 	"fmt"
@@ -15,18 +16,24 @@ type figure struct {
 
 func (f figure) missed() bool { return f.goal > 0 && f.value > f.goal }
 
-type figures []figure
+// List is figures in the order of their measurement.
+type List []figure
 
-func (l *figures) add(value float64, format string, args ...any) {
-	l.addWithGoal(value, 0, format, args...)
+// Missed reports whether a figure misses its goal.
+func (l List) Missed() bool { return slices.ContainsFunc(l, figure.missed) }
+
+// Add appends a figure, whose name includes its unit.
+func (l *List) Add(value float64, format string, args ...any) {
+	l.AddWithGoal(value, 0, format, args...)
 }
 
-func (l *figures) addWithGoal(value, goal float64, format string, args ...any) {
+// AddWithGoal is Add for a figure that should not exceed a goal.
+func (l *List) AddWithGoal(value, goal float64, format string, args ...any) {
 	*l = append(*l, figure{fmt.Sprintf(format, args...), value, goal})
 }
 
-// print writes a table, with the ratios to the older figures of the same names.
-func (l figures) print(out io.Writer, title string, older figures) error {
+// Print writes a table, with the ratios to the older figures of the same names.
+func (l List) Print(out io.Writer, title string, older List) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "\n%s\tnow\tbefore\tnow/before\tgoal\n", title)
 	for _, f := range l {
