@@ -39,8 +39,6 @@ type Inputs struct {
 	// View and State are read at the snapshot of the query. The first column of State is the stage, an INTEGER, and its
 	// last ones are the StateColumns. Plans leave the rows of stage 0 alone.
 	View, State *catalog.Table
-	// Diff makes Full and Recompute keep the view's rows that are still right.
-	Diff bool
 }
 
 // View is a query that can be maintained incrementally. It is immutable.
@@ -82,12 +80,11 @@ func (v *View) Incremental(in Inputs) planner.Node {
 }
 
 // Full plans the computation of the view and its state as of in.To, whatever they hold. If in.To is 0, it reads
-// the sources at the snapshot of the query.
+// the sources at the snapshot of the query. It keeps the view's rows that are still right.
 func (v *View) Full(in Inputs) planner.Node {
 	p := newPlan(v, in)
 	out := newResult(p)
-	state := scanWithIDs(in.State, []int{0})
-	out.delete(DeleteFromState, filter(state, compare(">", columns(state)[0], integer(0))))
+	out.delete(DeleteFromState, StoredStages(in.State))
 	for _, s := range v.stages {
 		p.changed[s] = &stageChange{added: p.once(s.compute(p.rows(s.input(), after, restriction{})))}
 		out.insertState(s, p.changed[s].added)

@@ -34,7 +34,7 @@ func (d *describer) write(values ...any) { fmt.Fprintln(d.out, values...) }
 func (d *describer) dataType(dt arrow.DataType) {
 	d.write(catalog.TypeName(dt))
 	for _, enum := range catalog.EnumsOf([]catalog.Column{{Type: dt}}) {
-		d.write(enum.Fingerprint())
+		fmt.Fprintf(d.out, "enum %d %q\n", enum.Object, enum.Values)
 	}
 }
 

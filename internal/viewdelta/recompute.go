@@ -7,7 +7,7 @@ import (
 )
 
 // Recompute plans the replacement of a view's rows by those of any query. It uses no state and no timestamps.
-// If the query has an ORDER BY, all rows are deleted and then inserted in that order, despite in.Diff.
+// It keeps the rows that are still right, unless the query has an ORDER BY: then it inserts all rows in that order.
 func Recompute(query planner.Node, in Inputs) planner.Node {
 	p := newPlan(nil, in)
 	if with, ok := query.(*planner.With); ok {

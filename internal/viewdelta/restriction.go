@@ -12,6 +12,8 @@ type restriction struct {
 	matches []match
 	// guarded says that the restriction has passed a barrier, so its values must stay leakproof.
 	guarded bool
+	// nullKeys says that each row of keys has a NULL in one of the null-safe matches.
+	nullKeys bool
 }
 
 // match compares a value of the restricted row with a column of the keys.
@@ -25,7 +27,23 @@ func (r restriction) apply(n planner.Node) planner.Node {
 	if len(r.matches) == 0 {
 		return n
 	}
+	// Zone maps find the rows with a NULL. Above a join, the filter would only make that join look small enough to run first.
+	if r.nullKeys && readsOneTable(n) && !slices.ContainsFunc(r.matches, func(m match) bool { return m.nullSafe && !isColumn(m.value) }) {
+		own := columns(n)
+		n = filter(n, r.anyNull(func(m match) planner.Expr { return substitute(m.value, own) }))
+	}
 	return r.join(planner.SemiJoin, n)
+}
+
+// anyNull tests one side of the null-safe matches for a NULL. It returns nil if there are none.
+func (r restriction) anyNull(side func(match) planner.Expr) planner.Expr {
+	var tests []planner.Expr
+	for _, m := range r.matches {
+		if m.nullSafe {
+			tests = append(tests, isNull(side(m)))
+		}
+	}
+	return planner.Or(tests...)
 }
 
 // join returns the semi or anti join of n with the keys.
@@ -49,10 +67,12 @@ func (r restriction) join(kind planner.JoinKind, n planner.Node) planner.Node {
 
 // below returns the part of r that an input can apply. move restates a value over that input, or returns nil.
 func (r restriction) below(move func(planner.Expr) planner.Expr) restriction {
-	out := restriction{keys: r.keys, guarded: r.guarded}
+	out := restriction{keys: r.keys, guarded: r.guarded, nullKeys: r.nullKeys}
 	for _, m := range r.matches {
 		if m.value = move(m.value); m.value != nil && (!r.guarded || planner.Leakproof(m.value)) {
 			out.matches = append(out.matches, m)
+		} else if m.nullSafe {
+			out.nullKeys = false
 		}
 	}
 	return out
@@ -82,22 +102,17 @@ func (r restriction) rejectsNulls() bool {
 }
 
 // lookUp returns the rows that read returns for r. A null-safe join has no runtime filter and would read all rows, so
-// the keys that have a NULL get a join of their own. That join usually has no keys, or few rows to test.
+// the keys that have a NULL get a join of their own. That join usually has no keys, and then reads nothing.
 func (r restriction) lookUp(read func(restriction) planner.Node) planner.Node {
-	strict := restriction{keys: r.keys}
-	var inKeys, inRows []planner.Expr
-	for _, m := range r.matches {
-		if m.nullSafe {
-			inKeys, inRows = append(inKeys, isNull(columns(r.keys)[m.key])), append(inRows, isNull(m.value))
-		}
-		strict.matches = append(strict.matches, match{value: m.value, key: m.key})
-	}
-	if inKeys == nil {
+	if !slices.ContainsFunc(r.matches, func(m match) bool { return m.nullSafe }) {
 		return read(r)
 	}
-	r.keys = filter(r.keys, planner.Or(inKeys...))
-	rest := read(r)
-	return union(read(strict), filter(rest, substitute(planner.Or(inRows...), columns(rest))))
+	strict, keys := restriction{keys: r.keys}, columns(r.keys)
+	for _, m := range r.matches {
+		strict.matches = append(strict.matches, match{value: m.value, key: m.key})
+	}
+	r.keys, r.nullKeys = filter(r.keys, r.anyNull(func(m match) planner.Expr { return keys[m.key] })), true
+	return union(read(strict), read(r))
 }
 
 // byGroups matches values with the first columns of keys, as GROUP BY does.

@@ -71,13 +71,8 @@ func (r *result) viewRows() planner.Node {
 
 // replace makes rows the content of the view.
 func (r *result) replace(rows planner.Node) {
-	if r.plan.in.Diff {
-		stored := firstColumns(r.viewRows(), width(rows))
-		r.apply(difference(rows, stored), planner.OutputFields(stored))
-		return
-	}
-	r.delete(DeleteFromView, r.viewRows())
-	r.insert(rows)
+	stored := firstColumns(r.viewRows(), width(rows))
+	r.apply(difference(rows, stored), planner.OutputFields(stored))
 }
 
 // apply changes the view by a delta. stored says which columns of the view's present rows may be NULL.

@@ -38,7 +38,7 @@ func (p *pipeline) apply(ctx context.Context) error {
 		}
 		p.next.Mode = ModeFull
 	}
-	switch in := (viewdelta.Inputs{View: p.view, State: p.state, Diff: true}); {
+	switch in := (viewdelta.Inputs{View: p.view, State: p.state}); {
 	case p.last.Rows <= 0 || p.last.Rows > diffRows:
 		return p.rebuild(ctx)
 	case p.delta != nil:
