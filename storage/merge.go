@@ -39,7 +39,7 @@ func newMerge(run []*manifest.Entry, moved, expired uint64) *merge {
 		case s.Dropped != 0 && s.Dropped <= expired:
 			m.keep[i] = []int32{}
 			m.horizon = max(m.horizon, s.Dropped)
-		case s.Dropped == 0 && s.Deletes.CountAt(moved, 0, s.Meta.Rows) == 0 && !mayHaveInvisibleRows(s):
+		case s.Dropped == 0 && s.Deletes.TotalAt(moved) == 0 && !mayHaveInvisibleRows(s):
 			m.rows += s.Meta.Rows
 		default:
 			m.keep[i] = m.remaining(i, moved, expired)

@@ -52,7 +52,7 @@ func (c *compactor) weighDeleted(stop <-chan struct{}, old uint64) error {
 		if kv.Stopped(stop) {
 			break
 		}
-		rows, last := s.Deletes.CountAt(old, 0, s.Meta.Rows), s.Meta.Garbage
+		rows, last := s.Deletes.TotalAt(old), s.Meta.Garbage
 		if s.Dropped != 0 || rows == last.Rows || rows*compaction.DeadShare > s.Meta.Rows {
 			continue
 		}

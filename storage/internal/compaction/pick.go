@@ -96,7 +96,7 @@ func (p *picker) droppable(s *manifest.Entry) int {
 		}
 		return 0
 	}
-	return s.Deletes.CountAt(p.Horizon, 0, s.Meta.Rows)
+	return s.Deletes.TotalAt(p.Horizon)
 }
 
 // pick returns disjoint runs of adjacent segments to merge or rewrite, or nil. It visits every segment, so it returns

@@ -224,6 +224,24 @@ func (d *DeleteBitmap) CountAt(ts uint64, from, to int) int {
 	return n
 }
 
+// TotalAt is CountAt for all rows. Compaction and statistics ask it of every segment after a write.
+func (d *DeleteBitmap) TotalAt(ts uint64) (n int) {
+	switch {
+	case d == nil || d.MinTS > ts:
+		return 0
+	case d.maxTS <= ts:
+		return d.Count
+	}
+	for _, p := range d.pages {
+		if p != nil && p.minTS <= ts {
+			for _, w := range p.deadAt(ts) {
+				n += bits.OnesCount64(w)
+			}
+		}
+	}
+	return n
+}
+
 // wordMask selects, of 64 rows from base on, those in [from, to).
 func wordMask(base, from, to int) uint64 {
 	mask := ^uint64(0)

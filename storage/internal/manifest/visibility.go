@@ -10,7 +10,7 @@ import (
 // must be false.
 func (s *Entry) VisibleRows(ts uint64) int {
 	if s.MaxTS <= ts {
-		return s.Meta.Rows - s.Deletes.CountAt(ts, 0, s.Meta.Rows)
+		return s.Meta.Rows - s.Deletes.TotalAt(ts)
 	}
 	n := 0
 	for i, r := range s.Commits {
