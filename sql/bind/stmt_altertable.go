@@ -54,13 +54,17 @@ func (b *ddlBinder) alterRelation(stmt *pgquery.AlterTableStmt) (Statement, erro
 	return b.alterTable(stmt)
 }
 
-// alterTable binds ALTER TABLE with its list of actions. Whether the actions fit
+// alterTable binds ALTER TABLE or ALTER MATERIALIZED VIEW with its list of actions. Whether the actions fit
 // the table is checked by Plan.
 func (b *ddlBinder) alterTable(stmt *pgquery.AlterTableStmt) (*AlterTable, error) {
 	if err := b.OnlyFields(stmt, "relation", "cmds", "objtype", "missing_ok"); err != nil {
 		return nil, err
 	}
-	if stmt.Objtype != pgquery.ObjectType_OBJECT_TABLE {
+	if stmt.Objtype == pgquery.ObjectType_OBJECT_MATVIEW { // The statement reports a missing relation when it runs.
+		if t, err := b.lookup.Resolver.Table(stmt.Relation); err == nil && t.Kind() != catalog.KindMaterializedView {
+			return nil, b.ErrorAt(sqlstate.WrongObjectType, stmt.Relation.Location, "%s is a %s, not a materialized view", t.QualifiedName(), t.Kind())
+		}
+	} else if stmt.Objtype != pgquery.ObjectType_OBJECT_TABLE {
 		return nil, b.Unsupported(-1, "ALTER %s", syntax.ObjectName(stmt.Objtype))
 	}
 	out, err := b.alteration(stmt.Relation, stmt.MissingOk)
