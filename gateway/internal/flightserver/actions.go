@@ -147,11 +147,15 @@ func (s *Service) status(ctx context.Context, access metastore.Access) *clusterS
 	for i, shared := range st.Workers {
 		w := *shared
 		internal := func(t flightproto.TabletStatus) bool {
-			return metastore.IsInternal(t.Table) || strings.HasPrefix(t.Name, "skein.") // The name also finds a dropped state table.
+			return metastore.IsInternal(t.Table) || strings.HasPrefix(t.Name, "skein.") // Or a state table, which may be newer than snap.
 		}
 		w.Tablets, st.Workers[i] = slices.DeleteFunc(slices.Clone(w.Tablets), internal), &w
-		for k := 0; !access.Superuser && k < len(w.Tablets); k++ {
-			w.Tablets[k] = shownTablet(access, snap.Meta.Relation(w.Tablets[k].Table), w.Tablets[k])
+		for k, tablet := range w.Tablets {
+			if !access.Superuser {
+				w.Tablets[k] = shownTablet(access, snap.Meta.Relation(tablet.Table), tablet)
+			} else if tablet.Name == "" { // It is dropped, and may have been a state table.
+				w.Tablets[k].Columns = nil
+			}
 		}
 	}
 	for _, q := range s.cfg.Registry.List() {
