@@ -50,11 +50,14 @@ func TestRefreshOptions(t *testing.T) {
 	}
 	for _, statement := range []string{
 		"CREATE TABLE x (n int) WITH (refresh = 'full')", "CREATE TABLE x WITH (refresh_every = '1h') AS TABLE pay", "CREATE VIEW x WITH (refresh = 'incremental') AS TABLE pay",
+		"ALTER MATERIALIZED VIEW pay SET (auto_split = false)", "ALTER MATERIALIZED VIEW m ADD x int", "ALTER MATERIALIZED VIEW m SET (ttl = '1 day')",
 		"ALTER TABLE pay SET (refresh = 'incremental')", "ALTER TABLE pay RESET (refresh)", "ALTER VIEW plain SET (refresh_every = '1h')",
 	} {
 		harness.Refused(t, c, statement, "42809")
 	}
 	harness.Refused(t, c, "ALTER MATERIALIZED VIEW dice SET (refresh = 'incremental')", "0A000")
+	harness.Refused(t, c, "ALTER MATERIALIZED VIEW x RESET (refresh)", "42P01")
+	harness.MustExec(t, c, "ALTER MATERIALIZED VIEW IF EXISTS x RESET (refresh)")
 
 	expectOptions := func(script, want string) {
 		t.Helper()
@@ -132,7 +135,7 @@ func TestStateTableIsUnreachable(t *testing.T) {
 	for _, list := range []string{"pg_class", "information_schema.columns", "skein.tables", "skein.tablets", "skein.ranges", "skein.table_history", "skein.grants"} {
 		harness.ExpectRows(t, c, "SELECT r::text FROM "+list+" r WHERE r::text LIKE '%view_state%'")
 	}
-	if status, err := c.Action(ctx, "skein.cluster_status"); err != nil || strings.Count(string(status), `"name":"public.`) != 2 || strings.Contains(string(status), name) {
+	if status, err := c.Action(ctx, "skein.cluster_status"); err != nil || strings.Count(string(status), `"table_name":"public.`) != 2 || strings.Contains(string(status), name) {
 		t.Errorf("the status is %s, %v", status, err)
 	}
 	harness.Until(t, c, "SELECT count(*), pg_total_relation_size('regulars') > 5000 * 16 FROM regulars", "1,true")
@@ -198,6 +201,12 @@ func TestBackupOfMaintainedViews(t *testing.T) {
 		harness.Until(t, target, "TABLE live", "7")
 		harness.Until(t, target, stateTablets, "2")
 	}
+
+	// Without its owner, the view would read with the privileges of whoever restores it.
+	execEach(t, source, "CREATE ROLE clerk; ALTER MATERIALIZED VIEW live OWNER TO clerk")
+	succeeds(t, "1 table", "backup", folder, "--addr", from.Flight)
+	succeeds(t, "refresh_every = '20ms' of materialized view", "restore", folder, "--addr", to.Flight, "--table", "pay", "--table", "live", "--into", "beside")
+	harness.ExpectRows(t, target, "SELECT refresh, refresh_every IS NULL FROM skein.materialized_views WHERE table_schema = 'beside'", "incremental,true")
 
 	// A staged view does not have its owner and the policies of its tables yet.
 	execEach(t, target, `CREATE SCHEMA skein_restore_0000000000000000; CREATE MATERIALIZED VIEW skein_restore_0000000000000000.staged WITH (refresh_every = '10 ms') AS SELECT count(*) FROM pay`)

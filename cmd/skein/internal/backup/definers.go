@@ -10,11 +10,34 @@ import (
 
 // unsafeDefiner says why a restored function must not run with the privileges of its owner, or returns "".
 func unsafeDefiner(r *restore, o *catalog.Object) string {
-	if owner := o.ACL.OwnerName(); !keepsPowers(r, owner) {
+	return unsafeAsOwner(r, catalog.TableID(o.ID), o.ACL.OwnerName())
+}
+
+// safeRefresh returns the refresh options of a restored view. It leaves out a schedule that would run the query, unasked,
+// with other privileges than it had.
+func safeRefresh(r *restore, v *catalog.Table) *catalog.RefreshOptions {
+	o := v.View.Refresh
+	if o == nil || o.Every == 0 {
+		return o
+	}
+	why := unsafeAsOwner(r, v.ID, v.ACL.OwnerName())
+	if why == "" {
+		return o
+	}
+	r.note("refresh_every = '%v' of %s is left out, because %s", o.Every, described(v), why)
+	if !o.Incremental {
+		return nil
+	}
+	return &catalog.RefreshOptions{Incremental: true, Zone: o.Zone}
+}
+
+// unsafeAsOwner is unsafeDefiner for a function or a view.
+func unsafeAsOwner(r *restore, member catalog.TableID, owner string) string {
+	if !keepsPowers(r, owner) {
 		return fmt.Sprintf("its owner %q is missing here, or has gained SUPERUSER or BYPASSRLS", owner)
 	}
 	seen := map[catalog.TableID]bool{}
-	for queue := []catalog.TableID{catalog.TableID(o.ID)}; len(queue) > 0; queue = queue[1:] {
+	for queue := []catalog.TableID{member}; len(queue) > 0; queue = queue[1:] {
 		id := queue[0]
 		if seen[id] {
 			continue
