@@ -4,10 +4,14 @@ import (
 	"context"
 	"math"
 	"slices"
+	"time"
 
 	"skein/catalog"
+	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/retry"
 	"skein/internal/metastore"
 	"skein/planner"
+	"skein/sqlstate"
 )
 
 // With one worker, a scan reads the tablets of a keyless table one after the other. Writes therefore append to the last
@@ -32,6 +36,32 @@ func wantedTablets(l *layout, policy metastore.SpreadPolicy, incoming metastore.
 	}
 	return min(want, metastore.MaxTablets)
 }
+
+// awaitLastTablet waits until a write may use the last tablet. That needs a status of the worker, which a gateway lacks
+// just after its start. Rows in an earlier tablet would be out of order.
+func awaitLastTablet(ctx context.Context, w *Writer) error {
+	if len(w.parts) == 1 || !w.table.Keyless() || !w.snap.KeepsOrder() {
+		return nil
+	}
+	for began := time.Now(); w.snap.FencedVersion(w.table) < w.table.LastAdded(); retry.Sleep(ctx, statusPause) {
+		switch {
+		case ctx.Err() != nil:
+			return retry.Cause(ctx, ctx.Err())
+		case time.Since(began) > statusTimeout:
+			return sqlstate.New(sqlstate.ConnectionFailure, "the worker has not reported the tablets of table %s", w.table.QualifiedName()).
+				WithHint("Nothing was written. Check that the worker runs, and repeat the statement.")
+		case !w.follow(w.cluster.Monitor.Polled(ctx)):
+			return cluster.TabletsChanged(w.table)
+		}
+	}
+	return nil
+}
+
+// These bound the wait of awaitLastTablet.
+const (
+	statusPause   = 5 * time.Millisecond
+	statusTimeout = 30 * time.Second
+)
 
 // skipsAnchor reports whether the first rows of a named write must go to a later tablet than its anchor. The anchor then
 // takes part without rows, so that a repeated attempt meets it there even if the number of workers has changed.

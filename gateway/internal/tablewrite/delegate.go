@@ -49,8 +49,11 @@ func (w *Writer) Spread(ctx context.Context, e Expected) error {
 	if !w.follow(w.cluster.Current()) {
 		return cluster.TabletsChanged(w.table)
 	}
+	err := awaitLastTablet(ctx, w)
+	if err != nil {
+		return err
+	}
 	policy, automatic := w.snap.Meta.SpreadPolicy(w.table)
-	var err error
 	switch size := e.size(policy); {
 	case !automatic:
 	case w.table.Keyless():

@@ -182,6 +182,11 @@ func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
 	if w.held == nil && w.streaming() && (!w.coalesces() || b.Rows() >= batchsize.HeldRows) {
 		return w.stream(ctx, b)
 	}
+	if w.held == nil && !w.streaming() {
+		if err := awaitLastTablet(ctx, w); err != nil {
+			return err
+		}
+	}
 	w.held = append(w.held, b.Clone())
 	w.heldRows += b.Rows()
 	w.heldBytes += exec.VariableBytes(b)
