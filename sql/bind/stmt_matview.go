@@ -73,6 +73,9 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	if v.Kind() != catalog.KindMaterializedView {
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, location, "%s is a %s, not a materialized view", v.QualifiedName(), v.Kind())
 	}
+	if v.Maintained() { // The refresh binds the query again, without the session's text styles.
+		b.Inspect = nil
+	}
 	return refreshOf(b, v, location, stmt.SkipData)
 }
 

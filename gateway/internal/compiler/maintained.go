@@ -9,6 +9,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/sql/bind"
+	"skein/sqlstate"
 )
 
 // BindMaintained is bind.Refresh in the scope of a maintained view, with the gateway's current metadata.
@@ -16,12 +17,18 @@ func (c *Compiler) BindMaintained(ctx context.Context, state stmtstate.State, tx
 	in := sessionctx.ViewScope(tx, view)
 	st := &Statement{Scope: in, version: c.cluster.Current().Version(), reads: sources{tx: tx, statement: state, lakes: new(fileset.Lakes)}}
 	var err error
-	if st.Bound, err = bind.Refresh(state.Context(ctx), in.Session, c.catalog(in, &st.reads), view, noData); err != nil {
+	st.Bound, err = bind.Refresh(state.Context(ctx), in.Session, c.catalog(in, &st.reads), view, noData)
+	if st.reads.settings || st.reads.setConfig { // The rows would depend on the session that has refreshed last.
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "an incremental or scheduled view cannot use current_setting or set_config").
+			WithDetail("The call is in the query of %s, or in a view, function or policy beneath it.", view.QualifiedName()).
+			WithHint("Write the value into the query, or give the view an owner to whom the policy does not apply.")
+	}
+	if err != nil {
 		return nil, err
 	}
 	st.reads.bound = true
 	return st, nil
 }
 
-// FoldsSession reports whether the binder has turned a setting, or a list of objects, into a constant.
-func (st *Statement) FoldsSession() bool { return st.reads.settings || st.reads.directory }
+// FoldsCatalog reports whether the binder has turned a list of objects, or their sizes, into a constant.
+func (st *Statement) FoldsCatalog() bool { return st.reads.directory }

@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/retry"
 	"skein/gateway/internal/tablewrite"
 	"skein/internal/viewdelta"
 	"skein/planner"
@@ -48,6 +49,10 @@ func (p *pipeline) apply(ctx context.Context) error {
 	}
 }
 
+// unavoidable has the classes and codes of the errors that no expression raises. They come from the cluster, from other
+// sessions, or from a unique index of the view.
+var unavoidable = []string{"08", "25", "28", "40", "53", "55", "57", "58", "XX", string(sqlstate.UniqueViolation), string(sqlstate.UndefinedTable)}
+
 // whyChangesFailed returns the reason for a full refresh, or "" if that would not avoid an error. The changes have rows that
 // are gone, and pair rows that never coexisted. The owner may have no right to see those, so the reason quotes no message.
 func whyChangesFailed(err error) string {
@@ -57,7 +62,8 @@ func whyChangesFailed(err error) string {
 		return errMismatch.Message
 	case code == sqlstate.ObjectNotInState:
 		return reasonHistory
-	case code == sqlstate.OutOfMemory, slices.ContainsFunc([]string{"21", "22", "54"}, func(class string) bool { return strings.HasPrefix(string(code), class) }):
+	case retry.IsTransient(err), retry.CanRerun(err), cluster.IsLocked(err):
+	case code == sqlstate.OutOfMemory, !slices.ContainsFunc(unavoidable, func(prefix string) bool { return strings.HasPrefix(string(code), prefix) }):
 		return fmt.Sprintf("applying the changes has failed with SQLSTATE %s", code)
 	}
 	return ""

@@ -17,9 +17,9 @@ import (
 	"skein/sqlstate"
 )
 
-// Check fails with 0A000 if a view asks for incremental refreshes, and its query does not allow them.
+// Check fails with 0A000 if the query of a view does not allow the refreshes that its options ask for.
 func (r *Refresher) Check(ctx context.Context, state stmtstate.State, tx *txn.Transaction, view *catalog.Table) error {
-	if !view.Maintained() || !view.View.Refresh.Incremental {
+	if !view.Maintained() {
 		return nil
 	}
 	st, err := r.cfg.Compiler.BindMaintained(ctx, state, tx, view, false)
@@ -27,7 +27,7 @@ func (r *Refresher) Check(ctx context.Context, state stmtstate.State, tx *txn.Tr
 	if code := sqlstate.CodeOf(err); code == sqlstate.ObjectNotInState || code == sqlstate.InsufficientPrivilege {
 		st, err = r.cfg.Compiler.BindMaintained(ctx, state, tx, view, true)
 	}
-	if err == nil {
+	if err == nil && view.View.Refresh.Incremental {
 		_, err = analyze(st)
 	}
 	return err
@@ -37,8 +37,8 @@ func sourceOf(refresh bind.Statement) planner.Node { return refresh.(*bind.Creat
 
 func analyze(st *compiler.Statement) (*viewdelta.View, error) {
 	delta, err := viewdelta.Analyze(sourceOf(st.Bound.Statement))
-	if err == nil && st.FoldsSession() {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "an incremental refresh cannot maintain a query that reads a setting or the catalog").
+	if err == nil && st.FoldsCatalog() {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "an incremental refresh cannot maintain a query that reads the catalog").
 			WithHint("Write the value into the query, or use refresh = 'full'.")
 	}
 	return delta, err

@@ -31,7 +31,7 @@ func (r *Refresher) Inspect(ctx context.Context, view *catalog.Table) (Dependenc
 
 func dependenciesOf(view *catalog.Table, st *compiler.Statement) (d Dependencies) {
 	query := sourceOf(st.Bound.Statement)
-	varies := st.ReadsFiles() || st.FoldsSession() || !st.Bound.Timeless() || planner.IsVolatileNode(query)
+	varies := st.ReadsFiles() || st.FoldsCatalog() || !st.Bound.Timeless() || planner.IsVolatileNode(query)
 	for _, t := range coordinator.ScannedTables(query, nil) {
 		if t.System || t.AsOf != 0 {
 			varies = true

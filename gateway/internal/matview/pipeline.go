@@ -206,7 +206,9 @@ func (p *pipeline) write(ctx context.Context, tx *txn.Transaction, t *catalog.Ta
 		w.Abort()
 		return err
 	}
-	_, err = w.Commit(ctx)
+	if _, err = w.Commit(ctx); txn.IsConflict(err) { // Users do not know the state table.
+		return txn.ConcurrentUpdate(p.view)
+	}
 	return err
 }
 

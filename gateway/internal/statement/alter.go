@@ -78,7 +78,7 @@ func alterVersion(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err := gateMaintained(e, plan.Table); err != nil {
 		return err
 	}
-	if !t.Maintained() || !t.View.Refresh.Incremental { // A view that is incremental already can always be paused.
+	if !t.Maintained() || !t.View.Refresh.Incremental && plan.Table.Maintained() && plan.Table.View.Refresh.Incremental { // A failing view can still be altered.
 		if err := e.views.Check(ctx, e.state, tx, plan.Table); err != nil {
 			return err
 		}

@@ -26,7 +26,12 @@ func init() {
 		describe: func(b *bind.CreateTableAs) (compiler.Description, error) {
 			return compiler.Description{Target: b.Create.Table}, nil
 		},
-		explain: func(b *bind.CreateTableAs) (string, planner.Node) { return "CREATE TABLE AS", b.Source },
+		explain: func(b *bind.CreateTableAs) (string, planner.Node) {
+			if b.Create.Replace && maintains(b) { // Only a refresh that runs knows whether it can be incremental.
+				return "FULL REFRESH", b.Source
+			}
+			return "CREATE TABLE AS", b.Source
+		},
 	})
 }
 
