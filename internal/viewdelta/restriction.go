@@ -12,8 +12,6 @@ type restriction struct {
 	matches []match
 	// guarded says that the restriction has passed a barrier, so its values must stay leakproof.
 	guarded bool
-	// nullKeys says that each row of keys has a NULL in one of the null-safe matches.
-	nullKeys bool
 }
 
 // match compares a value of the restricted row with a column of the keys.
@@ -21,29 +19,20 @@ type match struct {
 	value    planner.Expr
 	key      int
 	nullSafe bool
+	isNull   bool // in all rows of the keys
 }
 
 func (r restriction) apply(n planner.Node) planner.Node {
 	if len(r.matches) == 0 {
 		return n
 	}
-	// Zone maps find the rows with a NULL. Above a join, the filter would only make that join look small enough to run first.
-	if r.nullKeys && readsOneTable(n) && !slices.ContainsFunc(r.matches, func(m match) bool { return m.nullSafe && !isColumn(m.value) }) {
-		own := columns(n)
-		n = filter(n, r.anyNull(func(m match) planner.Expr { return substitute(m.value, own) }))
-	}
-	return r.join(planner.SemiJoin, n)
-}
-
-// anyNull tests one side of the null-safe matches for a NULL. It returns nil if there are none.
-func (r restriction) anyNull(side func(match) planner.Expr) planner.Expr {
-	var tests []planner.Expr
+	// Zone maps find the NULLs of one column. Any other test for NULL would only make n look small enough to be read first.
 	for _, m := range r.matches {
-		if m.nullSafe {
-			tests = append(tests, isNull(side(m)))
+		if m.isNull && isColumn(m.value) && readsOneTable(n) {
+			n = filter(n, isNull(substitute(m.value, columns(n))))
 		}
 	}
-	return planner.Or(tests...)
+	return r.join(planner.SemiJoin, n)
 }
 
 // join returns the semi or anti join of n with the keys.
@@ -67,12 +56,10 @@ func (r restriction) join(kind planner.JoinKind, n planner.Node) planner.Node {
 
 // below returns the part of r that an input can apply. move restates a value over that input, or returns nil.
 func (r restriction) below(move func(planner.Expr) planner.Expr) restriction {
-	out := restriction{keys: r.keys, guarded: r.guarded, nullKeys: r.nullKeys}
+	out := restriction{keys: r.keys, guarded: r.guarded}
 	for _, m := range r.matches {
 		if m.value = move(m.value); m.value != nil && (!r.guarded || planner.Leakproof(m.value)) {
 			out.matches = append(out.matches, m)
-		} else if m.nullSafe {
-			out.nullKeys = false
 		}
 	}
 	return out
@@ -104,15 +91,21 @@ func (r restriction) rejectsNulls() bool {
 // lookUp returns the rows that read returns for r. A null-safe join has no runtime filter and would read all rows, so
 // the keys that have a NULL get a join of their own. That join usually has no keys, and then reads nothing.
 func (r restriction) lookUp(read func(restriction) planner.Node) planner.Node {
-	if !slices.ContainsFunc(r.matches, func(m match) bool { return m.nullSafe }) {
+	var nullTests []planner.Expr
+	for _, m := range r.matches {
+		if m.nullSafe {
+			nullTests = append(nullTests, isNull(columns(r.keys)[m.key]))
+		}
+	}
+	if nullTests == nil {
 		return read(r)
 	}
-	strict, keys := restriction{keys: r.keys}, columns(r.keys)
+	strict, rest := restriction{keys: r.keys}, restriction{keys: filter(r.keys, planner.Or(nullTests...))}
 	for _, m := range r.matches {
-		strict.matches = append(strict.matches, match{value: m.value, key: m.key})
+		m.isNull = m.nullSafe && len(nullTests) == 1
+		strict.matches, rest.matches = append(strict.matches, match{value: m.value, key: m.key}), append(rest.matches, m)
 	}
-	r.keys, r.nullKeys = filter(r.keys, r.anyNull(func(m match) planner.Expr { return keys[m.key] })), true
-	return union(read(strict), read(r))
+	return union(read(strict), read(rest))
 }
 
 // byGroups matches values with the first columns of keys, as GROUP BY does.

@@ -1,6 +1,9 @@
 package viewdelta
 
-import "skein/planner"
+import (
+	"skein/catalog"
+	"skein/planner"
+)
 
 // moment is one end of the period that a refresh covers.
 type moment int
@@ -68,5 +71,21 @@ func (p *plan) joinRows(j *planner.Join, at moment, r restriction) planner.Node 
 	default:
 		left, right = restriction{}, restriction{}
 	}
-	return r.complete(rejoin(j, kind, p.rows(j.Left, at, left), p.rows(j.Right, at, right)), left, right)
+	leftRows := p.rows(j.Left, at, left)
+	if kind == planner.InnerJoin && j.Kind == planner.LeftJoin {
+		leftRows = withoutNullKeys(leftRows, j.On)
+	}
+	return r.complete(rejoin(j, kind, leftRows, p.rows(j.Right, at, right)), left, right)
+}
+
+// withoutNullKeys drops the left rows that can match nothing. The optimizer then turns the outer joins that supply the
+// keys into inner joins too, and can start with the restricted table.
+func withoutNullKeys(left planner.Node, on []planner.JoinKey) planner.Node {
+	own := columns(left)
+	for _, k := range on {
+		if !k.NullSafe && own[k.Left].Nullable() {
+			left = filter(left, &planner.Call{Func: "is not null", Args: list(own[k.Left]), DataType: catalog.Boolean})
+		}
+	}
+	return left
 }
