@@ -60,12 +60,12 @@ command=$1
 shift
 exec "$BINARY" "$command" $defaults "$@"
 `)
-	blocks := regexp.MustCompile("(?s)```(sh|text)\n(.*?)```").FindAllStringSubmatch(read("docs/getting-started.md"), -1)
+	blocks := regexp.MustCompile("(?s)```(sh|python|text)\n(.*?)```").FindAllStringSubmatch(read("docs/getting-started.md"), -1)
 	script, want := "", map[string]string{}
 	for i, block := range blocks {
 		if block[1] == "sh" {
 			script += fmt.Sprintf("exec >%d.log 2>&1\n%s", i, block[2])
-		} else {
+		} else if block[1] == "text" && blocks[i-1][1] == "sh" { // The notebook suite runs the Python example.
 			want[fmt.Sprintf("%d.log", i-1)] = block[2]
 		}
 	}

@@ -176,6 +176,10 @@ func everyOperator() *planner.Fragment {
 			&planner.TabletWrite{Table: table, Tablet: 21, Group: &planner.WriteGroup{Tablets: []catalog.TabletID{21, 30}, RunRows: 31}},
 			&planner.HashJoin{Strategy: planner.Broadcast, Kind: planner.LeftJoin, Build: planner.BuildRight, Nearest: keys, Schema: schema},
 			&planner.TabletScan{Table: table, Tablet: 21, Keys: &keyrange.Filter{Column: 1, Set: keyrange.Set{Bounds: keyrange.Bounds{-32}, First: true}}},
+			&planner.TabletScan{Table: table, Tablet: 21, InOrder: true},
+			&planner.FileScan{Schema: schema, InOrder: true},
+			&planner.UnionAll{Inputs: 2, Schema: schema, InOrder: true},
+			&planner.TabletWrite{Table: table, Tablet: 21, Group: &planner.WriteGroup{Tablets: []catalog.TabletID{21}, InOrder: true}},
 		},
 	}
 }
