@@ -278,6 +278,7 @@ func (s *Selection) orderCalls(g *grouping) (err error) {
 	if order == nil && g.sets != nil { // A join repeats the rows for the sets.
 		order = s.Binder.Build.OrderOf(s.Node, false)
 	}
+	positional := positionalCalls(g)
 	var keys []aggregateOrder
 	for i, c := range g.calls {
 		if order == nil || c.distinct || len(c.order) > 0 || !followsOrder(c.fn, c.args, order) {
@@ -290,7 +291,7 @@ func (s *Selection) orderCalls(g *grouping) (err error) {
 		}
 		g.calls[i].order = keys
 	}
-	orderBySource(s, g, operands)
+	orderBySource(s, positional, operands)
 	return nil
 }
 
