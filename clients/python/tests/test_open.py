@@ -241,3 +241,8 @@ def test_progress_and_interrupts(db, address, remote, sql, stop, monkeypatch):
 def test_a_reset_returns_to_the_settings_of_open(db, sql):
     db.sql(f"SET skein.integer_division = on; {sql}")
     assert db.sql("SELECT 7 / 2").fetchall() == [(3.5,)]
+
+
+def test_config_says_what_to_write():
+    with pytest.raises(skein.Error, match="settings="):
+        skein.open(config={"threads": 2})

@@ -125,3 +125,51 @@ def test_written_files(db, folder, kind):
     if kind in ("csv", "parquet"):
         listed = f"read_{kind}(['{folder}/part2.{kind}', '{folder}/part0.{kind}'])"
         expect(db, f"SELECT i FROM {listed}", np.r_[300_020:ROWS, :300_000])
+
+
+@pytest.fixture(scope="module")
+def analyst(db, folder):
+    with skein.open(folder / "db") as session:
+        yield session.register("frame", FRAME)
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "frame",
+        "file",
+        "(FROM file WHERE i < 99999 UNION ALL FROM frame WHERE i >= 99999)",
+        "(WITH c AS MATERIALIZED (FROM file) FROM c WHERE i >= (SELECT min(i) FROM c))",
+        "(FROM (FROM file ORDER BY s) ORDER BY i)",
+        f"(SELECT i, i::text s, (i % 7)::text k FROM range({ROWS}) r(i))",
+    ],
+)
+def test_aggregates_follow_the_source(analyst, source):
+    def of(part):
+        even, values = part[part % 2 == 0], part.tolist()
+        return part[0], part[-1], even[-1], values, ",".join(map(str, values))
+
+    query = f"""SELECT first(i), last(i), last(i) FILTER (i % 2 = 0), list(i),
+        string_agg(s) FROM {source}"""
+    groups = [of(ALL[k::7]) for k in range(7)]
+    for clause, want in {
+        "": [of(ALL)],
+        "GROUP BY k ORDER BY k": groups,
+        "GROUP BY ROLLUP (k) ORDER BY k": [*groups, of(ALL)],
+    }.items():
+        same = analyst.execute(f"{query} {clause}").fetchall() == want
+        assert same, clause
+    pivot = f"PIVOT (SELECT k, i FROM {source}) ON k USING last(i)"
+    assert analyst.execute(pivot).fetchone() == tuple(ALL[-7:])
+
+
+def test_other_aggregates_number_no_rows(db, analyst):
+    def numbers(c, query):
+        return "row_number" in str(c.execute(f"EXPLAIN SELECT {query}").fetchall())
+
+    assert numbers(analyst, "last(i) FROM file")
+    assert not numbers(db, "last(i) FROM file")
+    assert not numbers(analyst, "sum(x), any_value(s), last(i ORDER BY s) FROM file")
+    assert not numbers(analyst, "last(i) FROM file JOIN frame USING (i)")
+    analyst.execute("CREATE VIEW latest AS SELECT last(i) FROM file")
+    assert numbers(db, "* FROM latest")

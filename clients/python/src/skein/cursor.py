@@ -219,6 +219,12 @@ class Cursor(dbapi.Cursor):
             call and mode == "append"
         ):  # pandas may have found the table in another schema.
             mode = "create_append"
+        elif call and self._conn._settings.get("skein.column_names") == "preserve":
+            # pandas misses a table whose name differs in case.
+            if call.f_locals["if_exists"] == "replace":
+                mode = "replace"
+            elif call.f_locals["if_exists"] == "append":
+                mode = "create_append"
         data = checked(data, call.f_locals.get("frame") if call else data)
         by_frames = called_by_frames()
         with (

@@ -2,17 +2,15 @@
 
 import os
 from collections.abc import Mapping
-from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
 import pyarrow as pa
-import pyarrow.csv
 
+from . import csv_file
 from .exceptions import refusal
 from .tokens import literal, quote
-from .types import is_number
 
 # DuckDB's methods take pandas' names for some options.
 _OPTIONS = {
@@ -90,19 +88,14 @@ def save(
     codec = options.get("compression", default).lower()
     codec = None if codec in ("none", "uncompressed") else codec
     try:
-        with ExitStack() as stack:
-            if kind == "parquet":
-                writer = parquet.ParquetWriter(partial, schema, compression=codec)
-            else:
-                sink = stack.enter_context(pa.output_stream(partial, codec))
-                style = pyarrow.csv.WriteOptions(
-                    include_header=options.get("header", True),
-                    delimiter=options.get("delimiter", ","),
-                )
-                writer = pyarrow.csv.CSVWriter(sink, schema, write_options=style)
-            with writer:
+        if kind == "parquet":
+            with parquet.ParquetWriter(partial, schema, compression=codec) as writer:
                 for batch in reader:
                     writer.write_batch(batch)
+        else:
+            with pa.output_stream(partial, codec) as sink:
+                delimiter = options.get("delimiter", ",")
+                csv_file.write(reader, sink, delimiter, options.get("header", True))
         os.replace(partial, target)
     finally:
         partial.unlink(missing_ok=True)
@@ -110,8 +103,10 @@ def save(
 
 def saved_column(name: str, column: pa.DataType, kind: str) -> str:
     """Return SQL for a column of save(). What pyarrow cannot write becomes text."""
-    as_text = not is_number(column) if kind == "csv" else _has_interval(column)
-    return f"{quote(name)}::text AS {quote(name)}" if as_text else quote(name)
+    name = quote(name)
+    if kind == "csv":
+        return f"{csv_file.as_text(name, column)} AS {name}"
+    return f"{name}::text AS {name}" if _has_interval(column) else name
 
 
 def _has_interval(column: pa.DataType) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import threading
 import weakref
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any, TypeVar
@@ -284,11 +284,25 @@ class Runner:
                 [value_of(p.key, s) if p in own else p.value for p in wanted]
                 for s in sets
             )
+            given = sets if query.unassigned else values
             with cursor:
-                cursor.executemany(text.sql, sets if query.unassigned else values)
+                if _reads_files(text.query) and cursor.adbc_prepare(text.sql) is None:
+                    return self._run_each(cursor, text.sql, given)
+                cursor.executemany(text.sql, given)
                 return Rows.counting(cursor.rowcount)
 
         return self._send(query, action)
+
+    def _run_each(self, cursor: Cursor, sql: str, sets: Iterable[Any]) -> Rows:
+        """Run a write whose parameters may name files. A batch's reply has no notices."""
+        count = 0
+        with self.connection._transaction.atomic():
+            for values in sets:
+                cursor.execute(sql, values)
+                changed = cursor.rowcount
+                returned = sum(map(len, cursor.fetch_record_batch()))
+                count += max(changed, returned)
+        return Rows.counting(count)
 
     def script(self, sql: str, values: Any, finish: Callable[[Query], T]) -> T:
         """Run the statements of a text, and pass the last one to finish."""
@@ -328,6 +342,14 @@ def _text(sql: str) -> str:
     if not isinstance(sql, str):
         raise TypeError(f"a query is a str, not a {type(sql).__name__}")
     return driver_text(sql)
+
+
+def _reads_files(query: Query) -> bool:
+    """Return whether a statement may load files into a table."""
+    keys = {token.key for token in query.tokens}
+    if query.key(0) == "copy":
+        return "to" not in keys
+    return bool(keys & ROW_WRITES) and any(k.startswith("read_") for k in keys)
 
 
 def _counts(query: Query) -> bool:
