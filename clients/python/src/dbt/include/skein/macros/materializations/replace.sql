@@ -10,6 +10,10 @@
   {% set relation = this.incorporate(type=type) %}
 
   {{ run_hooks(pre_hooks, inside_transaction=false) }}
+  {% if refresh and (config.get('refresh') or config.get('refresh_every')) %}
+    {# With one snapshot for the node, any refresh since its first hook would be a conflict. #}
+    {% call statement('isolation') %}set transaction isolation level read committed{% endcall %}
+  {% endif %}
   {{ run_hooks(pre_hooks, inside_transaction=true) }}
 
   {% set old = load_cached_relation(this) %}
