@@ -20,6 +20,7 @@ func TestRandomViewsOnOneNode(t *testing.T) { randomViews(t, startNode, 1, 3) }
 func TestRandomViewsOnThreeWorkers(t *testing.T) { randomViews(t, startCluster, 1001, 2) }
 
 func TestRandomViewsAtSmallestThresholds(t *testing.T) {
+	t.Parallel()
 	harness.ShrinkThresholds(t)
 	t.Run("node", func(t *testing.T) { randomViews(t, startNode, 2001, 2) })
 	t.Run("cluster", func(t *testing.T) {
