@@ -32,10 +32,25 @@ func (r restriction) apply(n planner.Node) planner.Node {
 			n = filter(n, isNull(substitute(m.value, columns(n))))
 		}
 	}
+	if slices.ContainsFunc(r.matches, func(m match) bool { return m.nullSafe }) {
+		// Unlike a semi join, an inner join does not read n if there are no keys.
+		return r.distinct().join(planner.InnerJoin, n)
+	}
 	return r.join(planner.SemiJoin, n)
 }
 
-// join returns the semi or anti join of n with the keys.
+// distinct returns the same restriction with keys of which a row matches at most one.
+func (r restriction) distinct() restriction {
+	all, used := columns(r.keys), make([]planner.Expr, len(r.matches))
+	r.matches = slices.Clone(r.matches)
+	for i, m := range r.matches {
+		used[i], r.matches[i].key = all[m.key], i
+	}
+	r.keys = &planner.Aggregate{Input: project(r.keys, used), GroupBy: span(0, len(used))}
+	return r
+}
+
+// join joins n with the keys, and returns the columns of n.
 func (r restriction) join(kind planner.JoinKind, n planner.Node) planner.Node {
 	own, out := columns(n), &planner.Join{Kind: kind, Left: n, Right: r.keys}
 	var computed []planner.Expr
