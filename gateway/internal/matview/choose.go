@@ -80,6 +80,8 @@ func (p *pipeline) whyChangesDoNotApply() string {
 		}
 	}
 	switch {
+	case p.last.Zone != p.next.Zone:
+		return "the time zone of the view has changed"
 	case p.last.Labels != p.next.Labels:
 		return reasonLabels
 	case p.last.Fingerprint != p.next.Fingerprint || !slices.Equal(p.last.Sources, p.next.Sources):

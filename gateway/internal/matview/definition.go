@@ -47,13 +47,14 @@ func analyze(st *compiler.Statement) (*viewdelta.View, error) {
 // Basis has all that decides a view's rows, other than the rows of its sources. Changes apply only to a checkpoint with
 // the same Basis. It is zero if the refresh has kept no state.
 type Basis struct {
-	Fingerprint string            `json:"fingerprint,omitempty"` // of the bound query and its time zone
+	Fingerprint string            `json:"fingerprint,omitempty"` // of the bound query
+	Zone        string            `json:"zone,omitempty"`
 	Sources     []catalog.TableID `json:"sources,omitempty"`
 	Labels      string            `json:"labels,omitempty"` // a digest of the sources' renamed enum labels
 }
 
 func basisOf(view *catalog.Table, delta *viewdelta.View) Basis {
-	b, labels := Basis{Fingerprint: delta.Fingerprint() + view.View.Refresh.Zone}, sha256.New()
+	b, labels := Basis{Fingerprint: delta.Fingerprint(), Zone: view.View.Refresh.Zone}, sha256.New()
 	for _, t := range delta.Sources() {
 		b.Sources = append(b.Sources, t.ID)
 		for _, enum := range catalog.EnumsOf(t.Columns) {
