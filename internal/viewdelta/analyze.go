@@ -59,7 +59,7 @@ func (a *analyzer) visit(n planner.Node) (out subquery, err error) {
 	if err := checkNode(n); err != nil {
 		return out, err
 	}
-	inputs := slices.Clone(n.Inputs())
+	inputs := slices.Clone(inputsOf(n))
 	if scan, ok := n.(*planner.CommonScan); ok {
 		inputs = append(inputs, a.commons[scan.ID])
 	}
