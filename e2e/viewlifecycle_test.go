@@ -228,7 +228,7 @@ func TestStateTableIsSplitAndMoved(t *testing.T) {
 	harness.MustExec(t, c, "INSERT INTO pay SELECT i::text, i FROM generate_series(1, 5000, 100) i")
 	payAndRefresh(t, c, "regulars", "incremental")
 
-	const listed = "SELECT count(*), count(rows) FROM skein.ranges WHERE table_name = 'regulars'"
+	const listed = "SELECT count(*), count(row_count) FROM skein.ranges WHERE table_name = 'regulars'"
 	cluster.Workers[2].Kill()
 	harness.Until(t, c, listed, "3,1")
 	harness.Eventually(t, "a refresh without one worker", func(ctx context.Context) error {
