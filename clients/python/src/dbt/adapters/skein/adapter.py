@@ -159,8 +159,12 @@ class SkeinAdapter(SQLAdapter):
                 if sqlstate(error) != refusal:
                     raise
                 logger.debug(f"{old} cannot be replaced in place: {error.msg}")
-        views = list(self._views_on(old))
-        self.drop_relation(old)  # type: ignore[no-untyped-call]
+        own = (str(old.schema).lower(), str(old.identifier).lower())
+        views = [
+            view
+            for view in self._drop([old])
+            if (str(view.schema).lower(), str(view.identifier).lower()) != own
+        ]
         response = self.connections.execute(sql)[0]
         self._forget(views, f"{old} has changed")
         return response
@@ -181,11 +185,26 @@ class SkeinAdapter(SQLAdapter):
         """Run an ALTER TABLE, after dropping the views that read the changed columns."""
         self.connections.begin()
         for column in changed:
-            views = list(self._views_on(relation, column))
-            for view in views:
-                self.drop_relation(view)  # type: ignore[no-untyped-call]
+            views = self._drop(list(self._views_on(relation, column)))
             self._forget(views, f"the column {column} of {relation} has changed")
         self.connections.execute(sql)
+
+    def _drop(self, relations: list[BaseRelation]) -> list[BaseRelation]:
+        """Drop relations with their dependents, and return the views that are gone.
+
+        The catalog does not list what a materialized view reads.
+        """
+        if not relations:
+            return []
+        before = self._all_views()
+        for relation in relations:
+            self.drop_relation(relation)  # type: ignore[no-untyped-call]
+        gone = sorted(before - self._all_views())
+        return [self.Relation.create(relations[0].database, *view) for view in gone]
+
+    def _all_views(self) -> set[tuple[Any, ...]]:
+        rows: Any = self.execute_macro("skein_all_views")
+        return {tuple(row) for row in rows}
 
     def _views_on(
         self, relation: BaseRelation, column: str | None = None

@@ -48,6 +48,15 @@
   {{ return(run_query(sql)) }}
 {% endmacro %}
 
+{% macro skein_all_views() %}
+  {% set sql %}
+    select table_schema, table_name, {{ skein_relation_type() }}
+    from information_schema.tables
+    where table_type in ('VIEW', 'MATERIALIZED VIEW')
+  {% endset %}
+  {{ return(run_query(sql)) }}
+{% endmacro %}
+
 {% macro skein__get_catalog(information_schema, schemas) %}
   {% set sql %}
     select
