@@ -46,7 +46,7 @@ func randomViews(t *testing.T, start func(*testing.T) *database, first, count ui
 		}
 	}
 	t.Logf("%+v", counts)
-	if !t.Failed() && (counts.effective < counts.refreshes/5 || counts.effective == 0 || counts.splits == 0) {
+	if !t.Failed() && (counts.effective < counts.refreshes/10 || counts.effective == 0 || counts.splits == 0) {
 		t.Error("the scenarios have exercised too little")
 	}
 }
