@@ -49,8 +49,11 @@ func TestFunctionsAreListed(t *testing.T) {
 			t.Errorf("the search does not find the function %s", name)
 		}
 	}
+	// The server refuses these names of DuckDB, each with a hint of its own.
+	refused, err := os.ReadFile(filepath.Join(harness.Root, "sql/internal/syntax/duckdbnames.go"))
+	harness.NoError(t, err)
 	for _, word := range slices.Sorted(maps.Keys(words)) {
-		if !listed[word] && isFunction(t, c, word) {
+		if !listed[word] && !strings.Contains(string(refused), strconv.Quote(word)) && isFunction(t, c, word) {
 			t.Errorf("docs/functions.md does not lead to the function %s", word)
 		}
 	}
@@ -113,7 +116,7 @@ func isFunction(t *testing.T, c *client.Client, name string) bool {
 }
 
 var (
-	unknownName  = regexp.MustCompile(`SQLSTATE 42883.*(No function of this name|Perhaps you meant|pgcrypto has only)`)
+	unknownName  = regexp.MustCompile(`SQLSTATE 42883.*(No function of this name|Perhaps you meant|pgcrypto has only|SET skein.dialect|To reduce a list)`)
 	functionName = regexp.MustCompile(`^[a-z][a-z0-9_]+$`)
 	sectionLink  = regexp.MustCompile(`\]\((sql/[\w-]+\.md)#([\w-]+)\)`)
 	heading      = regexp.MustCompile(`^(#+) (.*)`)
