@@ -39,7 +39,7 @@ func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []
 	session.AsLastRelease = true
 	_, err := sql.BindIn(c.sources.statement.Context(ctx), s, session, c.compiler.catalog(c.in, c.sources), declared)
 	for _, named := range parse.FindAll[*pgquery.RangeVar](t) {
-		if found, ok := c.in.Find(c.snapshot(), named.Schemaname, named.Relname); ok && found.System && found.Name == system.LocksTable {
+		if found, ok := c.in.Find(c.snapshot(), named.Schemaname, named.Relname); ok && found.System && found.View == nil && newSystemTables[found.Name] {
 			err = UndefinedTable(named.Schemaname, named.Relname)
 		}
 	}
@@ -63,3 +63,6 @@ func checkValueRules(s *sql.Statement, cluster compat.Cluster) error {
 	return sqlstate.New(sqlstate.ObjectNotInState, "a definition with PostgreSQL's value rules is not available while the cluster's upgrade is not finalized").
 		WithHint("Run skein admin upgrade finalize.")
 }
+
+// newSystemTables are the system tables that release 0.4 lacks.
+var newSystemTables = map[string]bool{system.LocksTable: true, "materialized_views": true, "query_progress": true}
