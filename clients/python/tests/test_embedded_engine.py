@@ -2,6 +2,7 @@
 
 import os
 import signal
+from unittest import mock
 
 import pytest
 import sqlalchemy as sa
@@ -73,8 +74,9 @@ def test_embedded_servers_can_be_forbidden(tmp_path):
 
 
 def test_a_host_is_never_a_path(monkeypatch):
-    given = {}
-    monkeypatch.setattr("skein.connect", lambda **options: given.update(options))
+    connect = mock.Mock()
+    monkeypatch.setattr("skein.connect", connect)
     engine = sa.create_engine("skein://?host=./data")
     engine.dialect.connect(**connect_arguments(engine.url))
+    given = connect.call_args.kwargs
     assert given["address"] == ["./data"] and "path" not in given
