@@ -160,3 +160,6 @@ const LenientFiles Gate = 5
 
 // MaintainedViews gates the materialized views that are refreshed in place, with their options and state tables.
 const MaintainedViews Gate = 5
+
+// Archiving gates the meta group's log of the catalog, and the other requests of skein backup --follow.
+const Archiving Gate = 5
