@@ -10,11 +10,10 @@ import (
 // buildFailed returns the error of a part whose build side has failed, or ends the part.
 //
 // A scalar subquery is the build side even beside an empty table, so that the table's rows keep their order. Its data
-// error must not fail a query that has no row to use it. A join with a condition fails at once, because its probe side
-// may wait for a dynamic filter.
+// error must not fail a query that has no row to use it. The join's filters stay unpublished, as after a spill, so the
+// probe side asks its producers for all rows.
 func buildFailed(ctx context.Context, j *joinOp, cause error) error {
-	unconditional := len(j.spec.probeKeys) == 0 && j.spec.residual == nil && !j.spec.markBuild
-	if !unconditional || !strings.HasPrefix(string(sqlstate.CodeOf(cause)), "22") {
+	if j.spec.markBuild || !strings.HasPrefix(string(sqlstate.CodeOf(cause)), "22") {
 		return cause
 	}
 	for ctx.Err() == nil {
