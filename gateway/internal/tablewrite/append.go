@@ -39,7 +39,7 @@ func wantedTablets(l *layout, policy metastore.SpreadPolicy, incoming metastore.
 
 // awaitLastTablet waits until a write may use the last tablet. That needs a status of the worker, which a gateway lacks
 // just after its start. Rows in an earlier tablet would be out of order.
-func awaitLastTablet(ctx context.Context, w *Writer) error {
+func awaitLastTablet(ctx context.Context, w *Writer, timeout time.Duration) error {
 	if len(w.parts) == 1 || !w.table.Keyless() || !w.snap.KeepsOrder() {
 		return nil
 	}
@@ -47,7 +47,7 @@ func awaitLastTablet(ctx context.Context, w *Writer) error {
 		switch {
 		case ctx.Err() != nil:
 			return retry.Cause(ctx, ctx.Err())
-		case time.Since(began) > statusTimeout:
+		case time.Since(began) > timeout:
 			return sqlstate.New(sqlstate.ConnectionFailure, "the worker has not reported the tablets of table %s", w.table.QualifiedName()).
 				WithHint("Nothing was written. Check that the worker runs, and repeat the statement.")
 		case !w.follow(w.cluster.Monitor.Polled(ctx)):

@@ -49,7 +49,7 @@ func (w *Writer) Spread(ctx context.Context, e Expected) error {
 	if !w.follow(w.cluster.Current()) {
 		return cluster.TabletsChanged(w.table)
 	}
-	err := awaitLastTablet(ctx, w)
+	err := awaitLastTablet(ctx, w, statusTimeout)
 	if err != nil {
 		return err
 	}

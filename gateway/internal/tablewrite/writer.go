@@ -183,7 +183,7 @@ func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
 		return w.stream(ctx, b)
 	}
 	if w.held == nil && !w.streaming() {
-		if err := awaitLastTablet(ctx, w); err != nil {
+		if err := awaitLastTablet(ctx, w, statusTimeout); err != nil {
 			return err
 		}
 	}
