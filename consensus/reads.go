@@ -56,7 +56,7 @@ type readTracker struct {
 	session    uint64
 	served     uint64                     // the highest timestamp of a read
 	pending    map[*pendingWrite]struct{} // this node's writes in flight
-	ambiguous  uint64                     // counts writes with an ambiguous outcome, for a single replica
+	ambiguous  uint64                     // counts writes with an ambiguous outcome
 	resolved   uint64                     // how many of those precede an applied Hold
 	renewal    chan struct{}              // closed when the Hold in flight ends; nil if there is none
 	extending  bool                       // a lease is being extended in the background
@@ -127,6 +127,13 @@ func (r *readTracker) endWrite(f *pendingWrite, err error) {
 		r.ambiguous++
 	}
 	close(f.done)
+}
+
+// hasAmbiguous reports whether a write has ended ambiguously since this node's last Hold.
+func (r *readTracker) hasAmbiguous() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.ambiguous != r.resolved
 }
 
 // awaitReadable returns once the local replica may serve reads at a timestamp. The node's clock must have observed that

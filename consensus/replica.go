@@ -18,6 +18,7 @@ type replica struct {
 	members  atomic.Pointer[members]
 	sm       *tabletSM
 	reads    *readTracker
+	promise  idlePromise
 	damage   atomic.Pointer[error] // why the replica must be rebuilt
 
 	pace syncutil.Pacer // throttles writes while a new replica lags

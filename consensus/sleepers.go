@@ -110,14 +110,14 @@ func (s *sleepers) received(from catalog.NodeID, n sleep.Notice) {
 	}
 }
 
-// hold is sleeper.hold for the replica that a message is for.
+// hold is sleeper.hold and idlePromise.hold for the replica that a message is for.
 func (s *sleepers) hold(source string, m *raftpb.Message) bool {
 	if m.ShardID == catalog.MetaGroupID {
 		return false
 	}
 	s.host.opener.open(catalog.TabletID(m.ShardID))
 	r, ok := s.host.replicas.get(catalog.TabletID(m.ShardID))
-	return ok && r.replica == m.To && r.sleeper.hold(source, m)
+	return ok && r.replica == m.To && (r.sleeper.hold(source, m) || r.promise.hold(r, source, m))
 }
 
 // watch gives a sleeper ticks until it needs no more.

@@ -45,6 +45,7 @@ func (s *Server) actionTypes() []actionType {
 		{flightproto.ActionStatus, "Tell the state of the worker and its tablets, as JSON", s.statusAction},
 		{flightproto.ActionStatusChanges, "Tell what has changed of that state, as JSON in pieces", s.statusChangesAction},
 		{flightproto.ActionMaintain, "Compact or analyze the replica of a tablet", s.maintainAction},
+		{flightproto.ActionUnchanged, "Tell which tablets have no commit in an interval, as JSON", s.unchangedAction},
 	}
 	if compat.Rehearsal.Known() {
 		actions = append(actions, actionType{flightproto.ActionTransactRehearsal, "The same as " + flightproto.ActionTransact, framed(s.auth, s.writes.transact)})

@@ -100,6 +100,7 @@ func everyRequest(t *testing.T, n *node, b *brief, header *pb.WriteHeader) []req
 		{"status", "DoAction", flightproto.ActionStatus, flightproto.SubjectStatus, nil},
 		{"status changes", "DoAction", flightproto.ActionStatusChanges, flightproto.SubjectStatus, nil},
 		{"maintenance", "DoAction", flightproto.ActionMaintain, flightproto.SubjectMaintain, nil},
+		{"unchanged tablets", "DoAction", flightproto.ActionUnchanged, flightproto.SubjectUnchanged, nil},
 		{"meta command", "DoAction", flightproto.ActionMeta, flightproto.SubjectMeta, func(e []byte) proto.Message {
 			return &pb.MetaRequest{Command: "drop_table", Body: []byte("{}"), Authorization: e}
 		}},
@@ -118,7 +119,7 @@ func everyRequest(t *testing.T, n *node, b *brief, header *pb.WriteHeader) []req
 // encoded is a request's frame, made without the bounds that senders keep to.
 func (r request) encoded(t *testing.T, envelope []byte) []byte {
 	t.Helper()
-	if r.action == flightproto.ActionMaintain || r.action == flightproto.ActionStatusChanges {
+	if r.action == flightproto.ActionMaintain || r.action == flightproto.ActionUnchanged || r.action == flightproto.ActionStatusChanges {
 		return fmt.Appendf(nil, `{"authorization": %q}`, base64.StdEncoding.EncodeToString(envelope))
 	}
 	if r.body == nil {

@@ -1,0 +1,111 @@
+package consensus
+
+import (
+	"testing"
+
+	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/consensus/internal/consensustest"
+	"skein/storage"
+)
+
+// promiseAll returns a timestamp that all replicas have promised in their sleep.
+func (c sleepCase) promiseAll() (timestamp uint64) {
+	c.t.Helper()
+	c.awaitAll("promising in their sleep", func(*replica) bool {
+		for _, n := range c.nodes {
+			if r, _ := n.Host().replicas.get(c.tablet); !r.quiescence.quiesced.Load() {
+				return false
+			}
+			timestamp = max(timestamp, n.Clock().Now())
+		}
+		for _, n := range c.nodes {
+			if r, _ := n.Host().replicas.get(c.tablet); n.Clock().Observe(timestamp) != nil || !r.promise.make(r, timestamp) {
+				return false
+			}
+		}
+		return true
+	})
+	for id, n := range c.nodes {
+		if closed, err := n.Host().CloseIdle(consensustest.Context(c.t), c.tablet, timestamp); closed || err != nil {
+			c.t.Fatalf("node %d has woken its group: %v", id, err)
+		}
+	}
+	return timestamp
+}
+
+func TestLateWritesCommitAboveAPromise(t *testing.T) {
+	t.Parallel()
+	for _, restart := range []bool{false, true} {
+		c := newSleepCase(t, nil)
+		leader := c.leader(c.tablet)
+		late := insert(t, c.nodes[leader], c.table, 1)
+		promised := c.promiseAll()
+		if restart {
+			for id := range c.nodes {
+				c.vanish(id)
+			}
+			c.start(1, 2, 3)
+			c.ready()
+			leader = c.leader(c.tablet)
+		}
+		answer, err := c.nodes[leader].Host().Propose(consensustest.Context(t), c.tablet, late)
+		if err != nil || answer.Outcome != storage.Committed || answer.Timestamp <= promised {
+			t.Fatalf("restart %t: committed as %+v after a promise of %d, %v", restart, answer, promised, err)
+		}
+	}
+}
+
+// The entry stands for one that a former process has sent, and so has no bounds of the present one.
+func TestDelayedProposalsCommitAboveAPromise(t *testing.T) {
+	t.Parallel()
+	c := newSleepCase(t, nil)
+	entry, err := storage.EncodeCommand(insert(t, c.nodes[1], c.table, 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	promised, ctx := c.promiseAll(), consensustest.Context(t)
+	if err := c.nodes[c.leader(c.tablet)].Host().ReadIndex(ctx, c.tablet); err != nil {
+		t.Fatal(err)
+	}
+	follower, _ := c.nodes[c.leader(c.tablet)%3+1].Host().replicas.get(c.tablet)
+	result, err := follower.propose(ctx, entry)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if follower.leads() {
+		t.Skip("the follower has won an election, and so has forwarded nothing")
+	}
+	if answer, err := storage.DecodeResult(result.Data); err != nil || answer.Outcome != storage.Committed || answer.Timestamp <= promised {
+		t.Fatalf("committed as %+v after a promise of %d, %v", answer, promised, err)
+	}
+}
+
+func TestNoPromiseBesideAnUnfinishedWrite(t *testing.T) {
+	t.Parallel()
+	c := newSleepCase(t, nil)
+	c.promiseAll()
+	n := c.nodes[1]
+	r, _ := n.Host().replicas.get(c.tablet)
+	_, write := r.reads.beginWrite(insert(t, n, c.table, 1))
+	if r.promise.make(r, n.Clock().Now()) {
+		t.Error("promised above a write in flight")
+	}
+	r.reads.endWrite(write, ErrUnavailable)
+	if closed, err := n.Host().CloseIdle(consensustest.Context(t), c.tablet, n.Clock().Now()); !closed || err != nil {
+		t.Errorf("no log entry follows an ambiguous write: %v", err)
+	}
+	c.promiseAll()
+}
+
+func TestProposalsBehindAPromiseAreBounded(t *testing.T) {
+	p := &idlePromise{unlogged: 1, held: make([]heldMessage, 1)}
+	for range 2 * maxHeldMessages {
+		if !p.hold(nil, "", &raftpb.Message{Type: raftpb.Propose}) {
+			t.Fatal("a proposal has passed")
+		}
+	}
+	if len(p.held) != maxHeldMessages {
+		t.Errorf("%d proposals are held", len(p.held))
+	}
+}
