@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"cmp"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"slices"
@@ -13,11 +12,11 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"skein/catalog"
+	"skein/e2e/internal/dbstate"
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/randomsql"
 	"skein/internal/client"
 	"skein/internal/metastore"
-	"skein/internal/privilege"
 )
 
 var (
@@ -110,68 +109,20 @@ func ageOneTable(t *testing.T, c *client.Client) {
 
 func dumpOf(t *testing.T, c *client.Client) *metastore.MetaSnapshot {
 	t.Helper()
-	text, err := c.Action(harness.Context(t), "skein.dump_catalog")
+	dump, err := dbstate.Catalog(harness.Context(t), c)
 	harness.NoError(t, err)
-	dump := &metastore.MetaSnapshot{}
-	harness.NoError(t, json.Unmarshal(text, dump))
 	return dump
 }
 
-// definitionsOf returns the catalog's records by name. It removes what is the cluster's own, such as
-// ids and versions, so any field that a later change adds is compared.
+// definitionsOf returns the catalog's records by name, the tables' DDL and the positions of the sequences.
 func definitionsOf(t *testing.T, c *client.Client) map[string]string {
-	dump, records := dumpOf(t, c), map[string]string{}
-	add := func(name string, record any) {
-		text, err := json.MarshalIndent(record, "", " ")
-		harness.NoError(t, err)
-		records[name] = string(text)
-	}
-	relations, place := slices.Concat(dump.Tables, dump.Views), map[catalog.TableID]catalog.TableID{}
-	slices.SortFunc(relations, func(a, b *catalog.Table) int { return strings.Compare(a.QualifiedName(), b.QualifiedName()) })
-	for i, r := range relations {
-		place[r.ID] = catalog.TableID(i + 1)
-	}
-	sequence := func(q *catalog.Sequence) {
-		q.ID, q.Version, q.OwnerTable = 0, 0, place[q.OwnerTable]
-	}
-	for _, r := range relations {
-		r.ID, r.Version, r.Layout, r.WriteEpoch, r.Defined, r.ACL = 0, 0, 0, 0, 0, nil
-		if r.Keyless() { // Any tablet may hold any row.
-			r.Tablets = nil
-		}
-		for i, tablet := range r.Tablets {
-			r.Tablets[i] = catalog.Tablet{BucketLow: tablet.BucketLow, BucketHigh: tablet.BucketHigh, KeyLow: tablet.KeyLow, KeyHigh: tablet.KeyHigh}
-		}
-		for i := range r.Columns {
-			if r.Columns[i].Added = 0; r.Columns[i].Sequence != nil {
-				sequence(r.Columns[i].Sequence)
-			}
-		}
-		for i, key := range r.ForeignKeys {
-			r.ForeignKeys[i].Parent = place[key.Parent]
-		}
-		for i := 0; r.View != nil && i < len(r.View.Sources); i++ {
-			r.View.Sources[i].Table = place[r.View.Sources[i].Table]
-		}
-		add(r.QualifiedName(), r)
-	}
-	for _, q := range dump.Sequences {
-		q.Changes, q.ACL = 0, nil
-		sequence(&q.Sequence)
-		add(q.QualifiedName(), q)
-	}
-	for _, u := range dump.Users {
-		add("role "+u.Name, []any{u.PasswordHash, u.Superuser, u.NoLogin})
-	}
-	members := slices.Clone(dump.Policy.OrInitial().Members)
-	slices.SortFunc(members, func(a, b privilege.Membership) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
-	add("members", members)
-	add("settings", dump.Settings)
-	add("comments", dump.Comments)
-	for _, query := range []string{"SELECT * FROM skein.grants", "SELECT * FROM skein.default_privileges", "SHOW SCHEMAS", "SELECT table_schema, table_name, ddl FROM skein.tables"} {
-		rows, err := harness.Query(harness.Context(t), c, query)
-		harness.NoError(t, err)
-		records[query] = strings.Join(slices.Sorted(slices.Values(rows)), "\n")
+	records, err := dbstate.Definitions(harness.Context(t), c)
+	harness.NoError(t, err)
+	ddl, err := dbstate.Rows(harness.Context(t), c, "SELECT table_schema, table_name, replicas, ddl FROM skein.tables")
+	harness.NoError(t, err)
+	records["ddl"] = strings.Join(ddl, "\n")
+	for _, q := range dumpOf(t, c).Sequences {
+		records["position of "+q.QualifiedName()] = fmt.Sprint(q.Last, q.Called)
 	}
 	return records
 }
