@@ -22,6 +22,9 @@ type Request struct {
 	Until int64 `json:"until,omitempty"`
 	// Archived is the last complete moment in the location, or 0. The cluster may forget what precedes it.
 	Archived int64 `json:"archived,omitempty"`
+	// Hold is a moment before After from which the cluster must keep history, such as that of a running base backup.
+	// With 0 it keeps history from After, and with a negative value none. A hold ends 10 minutes after the last poll.
+	Hold int64 `json:"hold,omitempty"`
 	// Replaces is the id of the location's previous chain, or "". The cluster forgets that chain.
 	Replaces string `json:"replaces,omitempty"`
 	// WantCatalog asks for Reply.Catalog.
