@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"skein/cmd/skein/internal/backup"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/client"
 )
 
@@ -39,10 +40,14 @@ func newBackup() *cobra.Command {
 func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Context, backup.Options) error) *cobra.Command {
 	var addr string
 	var verify, list bool
-	var exclude []string
+	var exclude, recipients, identities []string
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&exclude, "exclude", nil, "leave out this table or view, name or schema.name, where * matches any text; may be repeated")
+	if cmd.Name() == "backup" {
+		f.StringArrayVar(&recipients, "encrypt-to", nil, "encrypt to this public key of age, or to those in this file; may be repeated")
+	}
+	f.StringArrayVar(&identities, "identity", nil, "file with private keys of age, to restore or verify an encrypted backup; may be repeated; or put the keys into "+backupstore.IdentityVariable)
 	f.BoolVar(&verify, "verify", false, "only check a backup against its checksums; needs no server")
 	f.BoolVar(&list, "list", false, "only list the backups; needs no server")
 	f.StringVar(&o.Manifest, "manifest", "", "backup to read, as --list names it; empty for the latest")
@@ -62,6 +67,12 @@ func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Con
 			return fmt.Errorf("name one folder or s3://bucket/prefix, as in: skein %s /backups/skein", cmd.Name())
 		case o.Jobs < 1:
 			return errors.New("--jobs must be at least 1")
+		case cmd.Name() == "backup" && !verify && !list && len(identities) > 0 && len(recipients) == 0:
+			return errors.New("--identity does not encrypt a backup; pass the public key with --encrypt-to")
+		}
+		var err error
+		if o.Keys, err = backupstore.ParseKeys(recipients, identities, os.Getenv(backupstore.IdentityVariable)); err != nil {
+			return err
 		}
 		for _, text := range exclude {
 			pattern, err := backup.ParsePattern(text)

@@ -12,6 +12,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"skein/catalog"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/client"
 	"skein/internal/metastore"
 	"skein/sqlstate"
@@ -20,11 +21,15 @@ import (
 // maxSnapshots bounds how often a backup starts again with a new snapshot.
 const maxSnapshots = 50
 
-// backup is one run of Run.
+var errOtherCluster = sqlstate.New(sqlstate.ObjectInUse, "another cluster has taken the address during the backup").WithHint("Check --addr, and run the backup again.")
+
+// backup is one run of Run or TakeBase.
 type backup struct {
 	Options
-	to    *location
-	meter *meter
+	to     *location
+	meter  *meter
+	moment int64  // of a base backup; 0 reads the snapshot of a transaction
+	secret []byte // of the cluster, if the backup is encrypted
 
 	mu       sync.Mutex
 	checked  map[string]file // the files that this run has found intact, by key
@@ -33,16 +38,23 @@ type backup struct {
 	noted    map[string]bool // so that a new snapshot repeats no note
 }
 
+func newBackup(o Options) *backup {
+	return &backup{Options: o, checked: map[string]file{}, copied: map[string]bool{}, noted: map[string]bool{}, advanced: time.Now()}
+}
+
 // Run takes a backup. It copies the rows that the location does not have yet, and then writes
 // the manifest.
 func Run(ctx context.Context, o Options) (err error) {
-	b := &backup{Options: o, checked: map[string]file{}, copied: map[string]bool{}, noted: map[string]bool{}}
+	b := newBackup(o)
 	// A wrong address, password or user fails at once, and is not retried.
 	c, err := o.connect(ctx)
 	if err != nil {
 		return err
 	}
 	now, err := dumpCatalog(ctx, c)
+	if err == nil {
+		err = b.fetchSecret(ctx, c)
+	}
 	c.Close()
 	if err != nil {
 		return err
@@ -58,9 +70,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	copied := slices.DeleteFunc(m.files(), func(f file) bool { return !b.copied[f.Path] })
-	_, err = fmt.Fprintf(o.Out, "wrote %s%s: %s; copied %s\n", b.to.root, m.name, describe(m.Tables), count(len(copied), "file"))
-	if err != nil {
+	if err := b.report(m); err != nil {
 		return err
 	}
 	if err := checkSizes(m.Catalog); err != nil {
@@ -75,14 +85,40 @@ func Run(ctx context.Context, o Options) (err error) {
 	return nil
 }
 
-func (b *backup) run(ctx context.Context, now *metastore.MetaSnapshot) (m *manifest, err error) {
-	if err := b.exclude(&manifest{Catalog: now}); err != nil {
-		return nil, err
+func (b *backup) report(m *manifest) error {
+	copied := slices.DeleteFunc(m.files(), func(f file) bool { return !b.copied[f.Path] })
+	_, err := fmt.Fprintf(b.Out, "wrote %s%s: %s; copied %s\n", b.to.root, m.name, describe(m.Tables), count(len(copied), "file"))
+	return err
+}
+
+// prepare applies the exclusions to m, and readies the location for its tables.
+func (b *backup) prepare(ctx context.Context, m *manifest) error {
+	if err := b.exclude(m); err != nil {
+		return err
 	}
-	if err := b.findReusable(ctx, now); err != nil {
-		return nil, err
+	latest, err := b.to.admit(ctx, m.cluster())
+	if err != nil {
+		return err
 	}
+	if b.Keys.Encrypts() {
+		if err := b.to.store.MarkEncrypted(ctx); err != nil {
+			return err
+		}
+		if latest != nil && latest.encrypted == nil {
+			b.note("all rows are copied again to encrypt them; the earlier backups stay unencrypted until they are deleted")
+		} else if latest != nil && latest.recipients() != b.Keys.Fingerprint() {
+			b.note("the recipients have changed, so all rows are copied again; the earlier backups keep their recipients")
+		}
+	}
+	err = b.findReusable(ctx, m.Catalog)
 	b.advanced = time.Now()
+	return err
+}
+
+func (b *backup) run(ctx context.Context, now *metastore.MetaSnapshot) (m *manifest, err error) {
+	if err := b.prepare(ctx, &manifest{Catalog: now}); err != nil {
+		return nil, err
+	}
 	err = b.retry(ctx, "starting again with a new snapshot", needsNewSnapshot, func() (err error) {
 		m, err = b.copySnapshot(ctx, now.ClusterID)
 		return err
@@ -90,22 +126,27 @@ func (b *backup) run(ctx context.Context, now *metastore.MetaSnapshot) (m *manif
 	if err != nil {
 		return nil, err
 	}
+	return m, b.complete(ctx, m)
+}
+
+// complete writes the manifest, and tells the cluster.
+func (b *backup) complete(ctx context.Context, m *manifest) error {
 	if err := b.writeManifest(ctx, m); err != nil {
-		return nil, err
+		return err
 	}
-	err = b.retry(ctx, "trying again", client.MayRepeat, func() error {
+	err := b.retry(ctx, "trying again", client.MayRepeat, func() error {
 		c, err := b.connect(ctx)
 		if err != nil {
 			return err
 		}
 		defer c.Close()
-		_, err = c.Exec(ctx, fmt.Sprintf("CALL skein.record_backup(%d)", int64(time.Since(m.Taken).Seconds())))
+		_, err = c.Exec(ctx, fmt.Sprintf("CALL skein.record_backup(%d)", max(0, int64(time.Since(m.Taken).Seconds()))))
 		return err
 	})
 	if err != nil {
 		b.meter.Note("the backup is complete, but the cluster's metrics do not show it: " + err.Error())
 	}
-	return m, nil
+	return nil
 }
 
 func (b *backup) note(format string, args ...any) {
@@ -175,7 +216,7 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 		return nil, err
 	}
 	if m.Catalog.ClusterID != cluster {
-		return nil, sqlstate.New(sqlstate.ObjectInUse, "another cluster has taken the address during the backup").WithHint("Check --addr, and run the backup again.")
+		return nil, errOtherCluster
 	}
 	if err := b.exclude(m); err != nil {
 		return nil, err
@@ -183,6 +224,12 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 	if err := requireAllRows(ctx, c, m.Catalog.Tables); err != nil {
 		return nil, err
 	}
+	return m, b.copyTables(ctx, c, m)
+}
+
+// copyTables copies the tables of a manifest's catalog, and lists their files in it.
+func (b *backup) copyTables(ctx context.Context, c *client.Client, m *manifest) error {
+	m.Tables = nil
 	// A table that is often replaced is among the newest, and must be copied before its next replacement.
 	newestFirst := slices.SortedFunc(slices.Values(m.Catalog.Tables), func(a, b *catalog.Table) int { return cmp.Compare(b.ID, a.ID) })
 	for _, t := range newestFirst {
@@ -195,15 +242,15 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 			return err
 		})
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedTable {
-			return nil, sqlstate.New(sqlstate.UndefinedTable, "%s was dropped or replaced before it was copied", described(t)).
+			return sqlstate.New(sqlstate.UndefinedTable, "%s was dropped or replaced before it was copied", described(t)).
 				WithHint("If this repeats, pause what replaces it, let that use TRUNCATE and INSERT, or use --exclude.")
 		}
 		if err != nil {
-			return nil, fmt.Errorf("backing up %s: %w", described(t), err)
+			return fmt.Errorf("backing up %s: %w", described(t), err)
 		}
 		m.Tables = append(m.Tables, r)
 	}
-	return m, nil
+	return nil
 }
 
 func sameSnapshotMayDo(err error) bool {
@@ -213,8 +260,8 @@ func sameSnapshotMayDo(err error) bool {
 
 // writeManifest completes the backup, if the location still has all of its files.
 func (b *backup) writeManifest(ctx context.Context, m *manifest) error {
-	err := each(ctx, smallRequests, m.files(), func(ctx context.Context, f file) error {
-		_, err := b.to.find(ctx, f)
+	err := each(ctx, backupstore.SmallRequests, m.files(), func(ctx context.Context, f file) error {
+		err := b.to.store.Find(ctx, f)
 		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
 			return sqlstate.New(sqlstate.IOError, "%s%s was changed or removed during the backup", b.to.root, f.Path).
 				WithHint("Run only one backup to a place at a time, and run this one again.")
@@ -235,11 +282,16 @@ func (b *backup) writeManifest(ctx context.Context, m *manifest) error {
 		}
 	}
 	m.name = "manifest-" + at.Format(manifestTime) + ".json"
-	text, err := m.encode()
+	var text []byte
+	if b.Keys.Encrypts() {
+		text, err = encryptManifest(b.to.store, m)
+	} else if err = b.to.store.RefusePlaintext(ctx); err == nil { // Encryption may have been turned on meanwhile.
+		text, err = m.encode()
+	}
 	if err != nil {
 		return err
 	}
-	if err := b.to.write(ctx, m.name, text); err != nil {
+	if err := b.to.store.Write(ctx, m.name, text); err != nil {
 		return err
 	}
 	b.to.manifests = append(b.to.manifests, m.name)

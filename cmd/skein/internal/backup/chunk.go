@@ -1,22 +1,18 @@
 package backup
 
 import (
-	"bufio"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
@@ -29,7 +25,7 @@ const (
 	chunkRows = 1 << 19
 	// hashedAtOnce bounds the arguments of one call of skein_hash.
 	hashedAtOnce = 64
-	bufferBytes  = 1 << 20
+	keyBytes     = 16
 )
 
 // errTabletChanged says that the rows of a chunk are no longer in its tablet.
@@ -50,8 +46,16 @@ func columnRefs(t *catalog.Table) (refs []string) {
 	return refs
 }
 
+// storedRows returns the SQL that scans a table as of the backup.
+func (b *backup) storedRows(t *catalog.Table) string {
+	if b.moment != 0 {
+		return fmt.Sprintf("skein.stored_rows(%d, %d)", t.ID, b.moment)
+	}
+	return fmt.Sprintf("skein.stored_rows(%d)", t.ID)
+}
+
 // listChunks has the workers hash the table's rows. No row leaves the cluster.
-func listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks []chunk, _ error) {
+func (b *backup) listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks []chunk, _ error) {
 	hash, columns := "row_id", sha256.New()
 	for part := range slices.Chunk(columnRefs(t), hashedAtOnce) {
 		hash = "skein_hash(" + hash + ", " + strings.Join(part, ", ") + ")"
@@ -59,7 +63,7 @@ func listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks
 	for _, c := range t.Columns {
 		fmt.Fprintf(columns, "%q %s\n", c.Name, catalog.TypeDefinition(c.Type))
 	}
-	r, err := c.Run(ctx, fmt.Sprintf("SELECT tablet, row_id / %d, count(*), sum(%s::decimal(19, 0))::text FROM skein.stored_rows(%d) GROUP BY 1, 2 ORDER BY 1, 2", chunkRows, hash, t.ID))
+	r, err := c.Run(ctx, fmt.Sprintf("SELECT tablet, row_id / %d, count(*), sum(%s::decimal(19, 0))::text FROM %s GROUP BY 1, 2 ORDER BY 1, 2", chunkRows, hash, b.storedRows(t)))
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +77,10 @@ func listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks
 			number := func(column int) int64 { return batch.Column(column).(*array.Int64).Value(i) }
 			k := chunk{tablet: number(0), number: number(1), rows: number(2)}
 			key := sha256.Sum256(fmt.Appendln(columns.Sum(nil), k.tablet, k.number, k.rows, batch.Column(3).ValueStr(i)))
-			k.key = hex.EncodeToString(key[:16])
+			k.key = hex.EncodeToString(key[:keyBytes])
+			if b.Keys.Encrypts() {
+				k.key = b.blindKey(k.key)
+			}
 			chunks = append(chunks, k)
 		}
 	}
@@ -81,7 +88,7 @@ func listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks
 
 // copyTable returns the files of a table, and writes those of which the location has no intact copy.
 func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Table, inOrder bool) ([]file, error) {
-	chunks, err := listChunks(ctx, c, t)
+	chunks, err := b.listChunks(ctx, c, t)
 	if err == nil && inOrder {
 		err = sortChunks(ctx, c, t, chunks)
 	}
@@ -106,82 +113,58 @@ func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Tab
 // unsafeInPaths matches what some file system or object store would refuse or misread.
 var unsafeInPaths = regexp.MustCompile(`[^A-Za-z0-9_-]`)
 
+// folderOf returns the folder of a table's files. An encrypted location shows no names.
+func (b *backup) folderOf(t *catalog.Table) string {
+	if b.Keys.Encrypts() {
+		return fmt.Sprintf("data/%d", t.ID)
+	}
+	return "data/" + strings.ToLower(unsafeInPaths.ReplaceAllString(t.Schema, "_")+"."+unsafeInPaths.ReplaceAllString(t.Name, "_"))
+}
+
+// copyChunk writes a file, verifies it, and notes it for a backup that resumes this one.
 func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Table, k chunk) (file, error) {
-	folder := unsafeInPaths.ReplaceAllString(t.Schema, "_") + "." + unsafeInPaths.ReplaceAllString(t.Name, "_")
-	// A path is never written twice, because another copy of the rows has another checksum.
-	f := file{Path: fmt.Sprintf("data/%s/%s-%08x.arrow", strings.ToLower(folder), k.key, rand.Uint32())}
-	r, err := c.Run(ctx, fmt.Sprintf("SELECT %s FROM skein.stored_rows(%d) WHERE tablet = %d AND row_id >= %d AND row_id < %d",
-		strings.Join(columnRefs(t), ", "), t.ID, k.tablet, k.number*chunkRows, (k.number+1)*chunkRows))
+	f, err := b.writeChunk(ctx, c, t, k)
 	if err != nil {
 		return f, err
 	}
-	defer r.Close()
-	upload, err := b.to.store.Create(ctx, b.to.root+f.Path)
-	if err != nil {
+	if err := b.to.store.Check(ctx, f, nil); err != nil { // The meter has already counted its bytes.
 		return f, err
 	}
-	defer upload.Abort()
-	sum, size := sha256.New(), &counter{meter: b.meter}
-	if err = b.writeRows(&f, io.MultiWriter(upload, sum, size), coltype.StorageSchema(t.ArrowSchema()), r); err != nil {
-		return f, err
-	}
-	if f.Rows != k.rows {
-		return f, errTabletChanged
-	}
-	f.Bytes, f.SHA256 = size.bytes, hex.EncodeToString(sum.Sum(nil))
-	entry, err := json.Marshal(f)
-	if err == nil {
-		err = upload.Commit()
-	}
-	if err == nil { // Read the file back to verify it. The meter has already counted its bytes.
-		err = b.to.check(ctx, f, &meter{})
-	}
-	if err == nil {
-		err = b.to.write(ctx, f.Path+doneSuffix, entry)
-	}
-	if err != nil {
+	entry, _ := json.Marshal(f) // It has only texts, integers and booleans.
+	if err := b.to.store.Write(ctx, f.Path+doneSuffix, entry); err != nil {
 		return f, err
 	}
 	b.accept(f, true)
 	return f, nil
 }
 
-// writeRows writes a result as an Arrow IPC file with the names of schema, and describes its rows in f.
-func (b *backup) writeRows(f *file, to io.Writer, schema *arrow.Schema, r *client.Result) error {
-	buffered := bufio.NewWriterSize(to, bufferBytes)
-	w, err := ipc.NewFileWriter(buffered, ipc.WithSchema(schema), ipc.WithZstd())
+func (b *backup) writeChunk(ctx context.Context, c *client.Client, t *catalog.Table, k chunk) (file, error) {
+	r, err := c.Run(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE tablet = %d AND row_id >= %d AND row_id < %d",
+		strings.Join(columnRefs(t), ", "), b.storedRows(t), k.tablet, k.number*chunkRows, (k.number+1)*chunkRows))
 	if err != nil {
-		return err
+		return file{}, err
 	}
+	defer r.Close()
+	// A path is never written twice, because another copy of the rows has another checksum.
+	stem := fmt.Sprintf("%s/%s-%08x", b.folderOf(t), k.key, rand.Uint32())
+	w, err := b.to.store.CreateRows(ctx, stem, coltype.StorageSchema(t.ArrowSchema()), &b.meter.Progress)
+	if err != nil {
+		return file{}, err
+	}
+	defer w.Abort()
 	for {
 		batch, err := r.Next()
 		if err != nil {
-			return err
+			return file{}, err
+		} else if batch == nil {
+			break
 		}
-		if batch == nil {
-			return errors.Join(w.Close(), buffered.Flush())
+		if err := w.Write(batch); err != nil {
+			return file{}, err
 		}
-		named := array.NewRecordBatch(schema, batch.Columns(), batch.NumRows())
-		err = w.Write(named)
-		named.Release()
-		if err != nil {
-			return err
-		}
-		f.Rows += batch.NumRows()
-		f.Infinite = f.Infinite || slices.ContainsFunc(batch.Columns(), hasInfinity)
-		f.InfiniteInterval = f.InfiniteInterval || slices.ContainsFunc(batch.Columns(), hasInfiniteInterval)
-		b.meter.rows.Add(batch.NumRows())
 	}
-}
-
-// counter counts the bytes of one file.
-type counter struct {
-	bytes int64
-	meter *meter
-}
-
-func (c *counter) Write(p []byte) (int, error) {
-	c.bytes += int64(len(p))
-	c.meter.bytes.Add(int64(len(p)))
-	return len(p), nil
+	if w.Rows() != k.rows {
+		return file{}, errTabletChanged
+	}
+	return w.Commit()
 }

@@ -1,20 +1,14 @@
 package backup
 
 import (
-	"bufio"
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"skein/catalog"
 	"skein/internal/client"
 )
-
-// fileMagic is the length of what precedes the stream in an Arrow IPC file.
-const fileMagic = 8
 
 // loadRows appends each file to its staged table, exactly once.
 func (r *restore) loadRows(ctx context.Context) error {
@@ -45,14 +39,14 @@ func (r *restore) loadRows(ctx context.Context) error {
 			return nil
 		}
 		n, err := client.IngestOnce(ctx, connect, client.Table{Schema: r.staging(l.into.Schema), Name: l.into.Name}, client.FailOnConflict, retry,
-			func() (array.RecordReader, error) { return r.from.openRows(ctx, l.file, meter) })
+			func() (array.RecordReader, error) { return r.from.store.OpenRows(ctx, l.file, &meter.Progress) })
 		if err == nil && n != l.Rows {
 			err = fmt.Errorf("%d rows were stored instead of %d", n, l.Rows)
 		}
 		if err != nil {
 			return r.tolerate(blame(ctx, l.into, fmt.Errorf("loading %s%s into %s: %w", r.from.root, l.Path, described(l.into), err)))
 		}
-		meter.rows.Add(n)
+		meter.Rows.Add(n)
 		return nil
 	}
 	return each(ctx, r.Jobs, jobs, func(ctx context.Context, loads []load) error {
@@ -63,47 +57,4 @@ func (r *restore) loadRows(ctx context.Context) error {
 		}
 		return nil
 	})
-}
-
-// fileRows reads a data file. If the checksum does not match, it ends with an error, so the
-// ingest stores nothing.
-type fileRows struct {
-	*ipc.Reader
-	file *checkedFile
-	rest io.Reader
-	err  error
-}
-
-func (l *location) openRows(ctx context.Context, f file, m *meter) (array.RecordReader, error) {
-	checked, err := l.openChecked(ctx, f, m)
-	if err != nil {
-		return nil, err
-	}
-	buffered := bufio.NewReaderSize(checked, int(min(f.Bytes, bufferBytes)))
-	r := &fileRows{file: checked, rest: buffered}
-	if _, err = buffered.Discard(fileMagic); err == nil {
-		r.Reader, err = ipc.NewReader(buffered)
-	}
-	if err != nil {
-		checked.Close()
-		return nil, err
-	}
-	return r, nil
-}
-
-func (r *fileRows) Next() bool {
-	if r.Reader.Next() {
-		return true
-	}
-	if _, r.err = io.Copy(io.Discard, r.rest); r.err == nil {
-		r.err = r.Reader.Err()
-	}
-	return false
-}
-
-func (r *fileRows) Err() error { return r.err }
-
-func (r *fileRows) Release() {
-	r.Reader.Release()
-	r.file.Close()
 }

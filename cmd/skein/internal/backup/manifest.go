@@ -2,7 +2,6 @@ package backup
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/gateway/auth"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -28,16 +28,19 @@ import (
 //   - Format 4 adds declared types, written defaults, index options, deferrable constraints, and stored SQL with PostgreSQL's rules for values.
 //     It also adds domains, extensions, SECURITY DEFINER, live defaults, NOINHERIT and VALID UNTIL.
 //     Unresolved bodies, default privileges revoked from PUBLIC, a dropped schema public and settings of the anonymous user need it too.
-//     So do the role pg_signal_backend and the refresh options of materialized views.
+//     So do the role pg_signal_backend, the refresh options of materialized views, encryption, and the base backups of an archive.
 const format = 4
 
 // manifest describes one complete backup.
 type manifest struct {
-	name string // in its location
+	name      string      // in its location
+	encrypted *encryption // nil unless it was read from an encrypted file
 
 	Taken   time.Time `json:"taken"`
 	Release string    `json:"release"` // of the command that wrote it
 	Tables  []*rows   `json:"tables"`
+	// Chain is set in the base backups of an archive.
+	Chain *Chain `json:"chain,omitempty"`
 	// Excluded names the tables and views that were left out. Catalog lacks them.
 	Excluded []string `json:"excluded,omitempty"`
 	// Catalog has the definitions, the users and the settings.
@@ -47,27 +50,18 @@ type manifest struct {
 // rows lists the files of a table.
 type rows struct {
 	ID     catalog.TableID `json:"id"`
-	Schema string          `json:"schema"`
-	Name   string          `json:"name"`
+	Schema string          `json:"schema,omitempty"`
+	Name   string          `json:"name,omitempty"`
 	// Materialized marks a materialized view. Earlier releases store no rows of those, and ignore them.
 	Materialized bool   `json:"materialized,omitempty"`
 	Files        []file `json:"files"`
 }
 
 // file is an Arrow IPC file with some rows of a table.
-type file struct {
-	Path   string `json:"path"`
-	Rows   int64  `json:"rows"`
-	Bytes  int64  `json:"bytes"`
-	SHA256 string `json:"sha256"`
-	// Infinite says that a date or timestamp is infinite. A reader of format 1 would take it for a distant one.
-	Infinite bool `json:"infinite,omitempty"`
-	// InfiniteInterval says that an interval is infinite. A reader of format 2 would take it for a long one.
-	InfiniteInterval bool `json:"infinite_interval,omitempty"`
-}
+type file = backupstore.File
 
-// key identifies the rows of a file. Files with one key may differ in the order of the rows.
-func (f file) key() string {
+// keyOf identifies the rows of a file. Files with one key may differ in the order of the rows.
+func keyOf(f file) string {
 	key, _, _ := strings.Cut(strings.TrimSuffix(path.Base(f.Path), ".arrow"), "-")
 	return key
 }
@@ -90,12 +84,12 @@ func totals(files []file) (rows, bytes int64) {
 
 // seal wraps the JSON of a manifest with a format and its checksum.
 func seal(format int, body []byte) []byte {
-	return fmt.Appendf(nil, "{\"format\": %d, \"sha256\": \"%x\", \"backup\": %s}\n", format, sha256.Sum256(body), body)
+	return backupstore.Envelope(format, "backup", body)
 }
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
 func formatOf(m *manifest, body []byte) int {
-	if bytes.Contains(body, []byte(`"`+privilege.SignalBackend+`"`)) {
+	if m.Chain != nil || bytes.Contains(body, []byte(`"`+privilege.SignalBackend+`"`)) {
 		return format
 	}
 	if p := m.Catalog.Policy.OrInitial(); p.InitialSchemaDropped || len(p.SettingsOf(privilege.Anonymous)) > 0 {
@@ -173,11 +167,18 @@ func decodeManifest(text []byte) (*manifest, error) {
 	if err := json.Unmarshal(sealed.Backup, m); err != nil {
 		return nil, err
 	}
-	if m.Catalog == nil {
-		return nil, errors.New("it has no catalog")
+	if err := m.checkCatalog(); err != nil {
+		return nil, err
 	}
 	if sealed.Format != 1 && sealed.Format != formatOf(m, sealed.Backup) {
 		return nil, fmt.Errorf("it does not have format %d, which it states", sealed.Format)
 	}
-	return m, checkObjects(m.Catalog)
+	return m, nil
+}
+
+func (m *manifest) checkCatalog() error {
+	if m.Catalog == nil {
+		return errors.New("it has no catalog")
+	}
+	return checkObjects(m.Catalog)
 }

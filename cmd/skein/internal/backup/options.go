@@ -7,10 +7,10 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"skein/catalog"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/cmd/skein/internal/progress"
 	"skein/internal/client"
 	"skein/internal/files/store"
@@ -22,6 +22,7 @@ import (
 type Options struct {
 	Location string // a folder, or s3://bucket/prefix
 	S3       store.S3
+	Keys     backupstore.Keys
 	Dial     func() (*client.Client, error)
 	Release  string
 	// Jobs is how many files are copied at a time.
@@ -59,7 +60,7 @@ type Options struct {
 // meter counts the progress of one phase and draws it.
 type meter struct {
 	*progress.Bar
-	bytes, rows atomic.Int64
+	backupstore.Progress
 }
 
 // startMeter starts a meter, which the caller must Stop. Total is 0 if it is not known.
@@ -68,7 +69,7 @@ func (o *Options) startMeter(name string, total int64) *meter {
 	if o.Quiet {
 		w = struct{ io.Writer }{w} // no terminal, so only notes appear
 	}
-	m.Bar = progress.Start(w, name, func() progress.State { return progress.State{Bytes: m.bytes.Load(), Total: total, Rows: m.rows.Load()} })
+	m.Bar = progress.Start(w, name, func() progress.State { return progress.State{Bytes: m.Bytes.Load(), Total: total, Rows: m.Rows.Load()} })
 	return m
 }
 

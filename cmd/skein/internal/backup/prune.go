@@ -27,7 +27,7 @@ func (l *location) prune(ctx context.Context, o Options, latest *manifest) error
 	if err := l.eachManifest(ctx, o.Jobs, doomed, func(*manifest) {}); err != nil {
 		return err
 	}
-	if err := l.remove(ctx, doomed); err != nil {
+	if err := l.store.Remove(ctx, doomed...); err != nil {
 		return err
 	}
 	return l.sweep(ctx, o.Jobs, sweepBatch)
@@ -83,7 +83,7 @@ func (l *location) sweep(ctx context.Context, jobs, batch int) error {
 		} else if !slices.Equal(now, l.manifests) {
 			return errConcurrent
 		}
-		return l.remove(ctx, slices.Collect(maps.Keys(unused)))
+		return l.store.Remove(ctx, slices.Collect(maps.Keys(unused))...)
 	}
 	err := l.walkData(ctx, func(name string) error {
 		if unused[name] = true; len(unused) < batch {
@@ -98,10 +98,6 @@ func (l *location) sweep(ctx context.Context, jobs, batch int) error {
 }
 
 var errConcurrent = errors.New("another backup to this place has run at the same time")
-
-func (l *location) remove(ctx context.Context, names []string) error {
-	return each(ctx, smallRequests, names, func(ctx context.Context, name string) error { return l.store.Remove(ctx, l.root+name) })
-}
 
 // each calls f for the items, some at a time, up to the first failure.
 func each[T any](ctx context.Context, limit int, items []T, f func(context.Context, T) error) error {

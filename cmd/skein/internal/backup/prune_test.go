@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/files/s3test"
-	"skein/internal/files/store"
 	"skein/internal/metastore"
 )
 
@@ -75,7 +75,7 @@ func useLargeLocation(t *testing.T, o Options, put func(name string, data []byte
 	expect := func(manifests int) {
 		t.Helper()
 		files := 0
-		must(t, l.store.Walk(ctx, l.root, "**", func(store.Entry) error { files++; return nil }))
+		must(t, l.store.Walk(ctx, "", "**", func(backupstore.Entry) error { files++; return nil }))
 		if want := 1 + manifests*(perBackup+1); files != want {
 			t.Fatalf("the location has %d files, want %d", files, want)
 		}

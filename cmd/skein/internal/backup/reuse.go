@@ -21,7 +21,7 @@ func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) 
 		return err
 	}
 	return each(ctx, b.Jobs, slices.Collect(maps.Keys(candidates)), func(ctx context.Context, f file) error {
-		if err := b.to.check(ctx, f, b.meter); err == nil {
+		if err := b.to.store.Check(ctx, f, &b.meter.Progress); err == nil {
 			b.accept(f, false)
 		} else if ctx.Err() == nil {
 			b.note("a file is not reused: %s", brief(err))
@@ -31,13 +31,12 @@ func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) 
 }
 
 // findCandidates collects for each table the files of the latest backup that has it, and the files
-// of interrupted backups. It refuses the location of another cluster, unless this one is its successor.
+// of interrupted backups. The files of another cluster, and those for other recipients, are no candidates.
 func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot, candidates map[file]bool) error {
 	wanted := map[catalog.TableID]bool{}
 	for _, t := range now.Tables {
 		wanted[t.ID] = true
 	}
-	own := false // whether the latest backup is this cluster's
 	for _, name := range slices.Backward(b.to.manifests) {
 		m, err := b.to.readManifest(ctx, name)
 		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted { // Pruning reports it.
@@ -45,17 +44,9 @@ func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot
 		} else if err != nil {
 			return err
 		}
-		if m.Catalog.ClusterID != now.ClusterID {
-			if own {
-				break
-			}
-			// The other cluster's files are no candidates.
-			if err := b.to.checkSuccessor(ctx, now.ClusterID, name); err != nil {
-				return err
-			}
+		if m.cluster() != now.ClusterID || m.recipients() != b.Keys.Fingerprint() {
 			break
 		}
-		own = true
 		for _, t := range m.Tables {
 			if wanted[t.ID] {
 				delete(wanted, t.ID)
@@ -64,7 +55,7 @@ func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot
 				}
 			}
 		}
-		if len(m.Excluded) == 0 || len(wanted) == 0 {
+		if m.excludedCount() == 0 || len(wanted) == 0 {
 			break
 		}
 	}
@@ -73,8 +64,8 @@ func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot
 			return nil
 		}
 		// Without a readable entry, the rows are copied again.
-		if text, err := b.to.read(ctx, name); err == nil {
-			if f := (file{}); json.Unmarshal(text, &f) == nil && f.Path+doneSuffix == name {
+		if text, err := b.to.store.Read(ctx, name); err == nil {
+			if f := (file{}); json.Unmarshal(text, &f) == nil && f.Path+doneSuffix == name && f.Encrypted() == b.Keys.Encrypts() {
 				candidates[f] = true
 			}
 		}
@@ -86,7 +77,7 @@ func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot
 func (b *backup) accept(f file, copied bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.checked[f.key()], b.copied[f.Path], b.advanced = f, copied, time.Now()
+	b.checked[keyOf(f)], b.copied[f.Path], b.advanced = f, copied, time.Now()
 }
 
 // reusable returns a checked file that has the rows of a chunk, if there is one.

@@ -30,7 +30,7 @@ func (l *location) setSuccessor(ctx context.Context, cluster string, restored *m
 		return nil
 	}
 	text, _ := json.Marshal(successor{cluster, latest}) // It has only texts.
-	if err := l.write(ctx, successorName, text); err != nil {
+	if err := l.store.Write(ctx, successorName, text); err != nil {
 		return fmt.Errorf("writing %s: %w", successorName, err)
 	}
 	return nil
@@ -39,7 +39,7 @@ func (l *location) setSuccessor(ctx context.Context, cluster string, restored *m
 // checkSuccessor fails unless a cluster may add a backup after latest, which is a manifest of another cluster.
 func (l *location) checkSuccessor(ctx context.Context, cluster, latest string) error {
 	var s successor
-	text, err := l.read(ctx, successorName)
+	text, err := l.store.Read(ctx, successorName)
 	if err == nil {
 		err = json.Unmarshal(text, &s)
 	}

@@ -15,14 +15,18 @@ import (
 // maxReported bounds the damaged files that an error names.
 const maxReported = 20
 
-// Verify checks the manifest and all files of a backup against their checksums. It needs no server.
+// Verify checks the manifest and all files of a backup against their checksums. It needs no server and no key.
+// With a private key, it also checks that the key decrypts the backup.
 func Verify(ctx context.Context, o Options) error {
 	l, err := openLocation(ctx, o, false)
 	if err != nil {
 		return err
 	}
 	defer l.store.Close()
-	m, err := l.choose(ctx, o.Manifest)
+	m, err := l.chooseHeader(ctx, o.Manifest)
+	if err == nil && o.Keys.CanDecrypt() {
+		err = l.decrypt(m)
+	}
 	if err != nil {
 		return err
 	}
@@ -30,7 +34,13 @@ func Verify(ctx context.Context, o Options) error {
 	if err = errors.Join(err, damaged.err()); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(o.Out, "%s is intact: %s\n", m.name, describe(m.Tables))
+	line := m.name + " is intact: " + describe(m.Tables)
+	if m.encrypted != nil && m.Catalog == nil {
+		line += "; encrypted, and --identity would test a key"
+	} else if m.encrypted != nil {
+		line += "; encrypted, and the key decrypts it"
+	}
+	_, err = fmt.Fprintln(o.Out, line)
 	return err
 }
 
@@ -66,10 +76,10 @@ func (l *location) verify(ctx context.Context, jobs int, m *manifest, files []fi
 	var mu sync.Mutex
 	damaged, lacking := damage{}, map[string]file{}
 	err := each(ctx, jobs, files, func(ctx context.Context, f file) error {
-		if err := l.check(ctx, f, meter); err != nil {
+		if err := l.store.Check(ctx, f, &meter.Progress); err != nil {
 			mu.Lock()
 			defer mu.Unlock()
-			damaged[f.Path], lacking[f.key()] = err, f
+			damaged[f.Path], lacking[keyOf(f)] = err, f
 		}
 		return nil
 	})
@@ -87,15 +97,19 @@ func (l *location) verify(ctx context.Context, jobs int, m *manifest, files []fi
 		} else if err != nil {
 			return nil, err
 		}
+		// Only decrypting shows that the other header has not been rewritten.
+		if other.recipients() != m.recipients() || m.encrypted != nil && m.Catalog != nil && l.decrypt(other) != nil {
+			continue
+		}
 		for _, f := range other.files() {
-			lost, ok := lacking[f.key()]
+			lost, ok := lacking[keyOf(f)]
 			if !ok || f.Path == lost.Path || tried[f.Path] {
 				continue
 			}
-			if tried[f.Path] = true; l.check(ctx, f, meter) == nil {
+			if tried[f.Path] = true; l.store.Check(ctx, f, &meter.Progress) == nil {
 				meter.Note(fmt.Sprintf("note: %s stands in for a file of %s: %s", f.Path, m.name, brief(damaged[lost.Path])))
 				copies[lost.Path] = f
-				delete(lacking, f.key())
+				delete(lacking, keyOf(f))
 				delete(damaged, lost.Path)
 			}
 		}
@@ -131,8 +145,11 @@ func List(ctx context.Context, o Options) error {
 			continue
 		}
 		line := fmt.Sprintf("%s  %s  %s", name, m.Taken.Format(time.RFC3339), describe(m.Tables))
-		if len(m.Excluded) > 0 {
-			line += fmt.Sprintf("; %d excluded", len(m.Excluded))
+		if m.excludedCount() > 0 {
+			line += fmt.Sprintf("; %d excluded", m.excludedCount())
+		}
+		if m.encrypted != nil {
+			line += fmt.Sprintf("; encrypted to key set %.8s", m.recipients())
 		}
 		if _, err := fmt.Fprintln(o.Out, line); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package backup
+package backupstore
 
 import (
 	"github.com/apache/arrow-go/v18/arrow"

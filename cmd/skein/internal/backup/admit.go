@@ -1,0 +1,44 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"skein/cmd/skein/internal/backupstore"
+	"skein/sqlstate"
+)
+
+// CheckLocation fails if the location would refuse a backup of a cluster with these options.
+func CheckLocation(ctx context.Context, o Options, cluster string) error {
+	l, err := openLocation(ctx, o, true)
+	if err != nil {
+		return err
+	}
+	defer l.store.Close()
+	_, err = l.admit(ctx, cluster)
+	return err
+}
+
+// admit refuses a cluster that neither owns the location nor succeeds its owner, and an unencrypted backup to
+// an encrypted location. It returns the latest readable manifest, if there is one.
+func (l *location) admit(ctx context.Context, cluster string) (*manifest, error) {
+	if err := l.store.RefusePlaintext(ctx); err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Backward(l.manifests) {
+		m, err := l.readManifest(ctx, name)
+		switch {
+		case sqlstate.CodeOf(err) == sqlstate.DataCorrupted: // Pruning reports it.
+			continue
+		case err != nil:
+			return nil, err
+		case m.encrypted != nil && !l.store.Keys().Encrypts(): // The markers are lost.
+			return nil, fmt.Errorf("%s is encrypted: %w", l.root, backupstore.ErrEncrypted)
+		case m.cluster() != cluster:
+			return m, l.checkSuccessor(ctx, cluster, name)
+		}
+		return m, nil
+	}
+	return nil, nil
+}

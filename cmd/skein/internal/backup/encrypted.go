@@ -1,0 +1,127 @@
+package backup
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"skein/cmd/skein/internal/backupstore"
+	"skein/internal/client"
+	"skein/sqlstate"
+)
+
+// header is the public part of an encrypted manifest. It has what is needed to list, verify, reuse and prune.
+type header struct {
+	Taken   time.Time `json:"taken"`
+	Release string    `json:"release"`
+	Cluster string    `json:"cluster_id"`
+	// Recipients is their fingerprint.
+	Recipients string `json:"recipients"`
+	Chain      *Chain `json:"chain,omitempty"`
+	// Tables have no names.
+	Tables   []*rows `json:"tables"`
+	Excluded int     `json:"excluded,omitempty"`
+}
+
+// encryption is how an encrypted manifest is stored. The document's body is the whole manifest.
+type encryption struct {
+	header
+	document *backupstore.Document
+}
+
+func encryptManifest(s *backupstore.Store, m *manifest) ([]byte, error) {
+	h := header{Taken: m.Taken, Release: m.Release, Cluster: m.cluster(), Recipients: s.Keys().Fingerprint(), Chain: m.Chain, Excluded: len(m.Excluded)}
+	for _, t := range m.Tables {
+		h.Tables = append(h.Tables, &rows{ID: t.ID, Materialized: t.Materialized, Files: t.Files})
+	}
+	return s.Seal(h, m)
+}
+
+// decodeHeader returns the part of an encrypted manifest that needs no key.
+func decodeHeader(url string, text []byte) (*manifest, error) {
+	d, err := backupstore.ParseDocument(url, text)
+	if err != nil {
+		return nil, err
+	}
+	if !d.Encrypted() {
+		return nil, unusableManifest(url, errors.New("it lacks its encrypted part"))
+	}
+	e := &encryption{document: d}
+	if err := d.Header(&e.header); err != nil {
+		return nil, err
+	}
+	return &manifest{encrypted: e, Taken: e.Taken, Release: e.Release, Chain: e.Chain, Tables: e.Tables}, nil
+}
+
+// decrypt completes a manifest of which only the header has been read.
+func (l *location) decrypt(m *manifest) error {
+	if m.Catalog != nil {
+		return nil
+	}
+	whole := manifest{name: m.name, encrypted: m.encrypted}
+	if err := l.store.Body(m.encrypted.document, &whole); err != nil {
+		return err
+	}
+	if err := whole.checkCatalog(); err != nil {
+		return unusableManifest(l.root+m.name, err)
+	}
+	*m = whole
+	return nil
+}
+
+// cluster returns the id of the cluster that was backed up.
+func (m *manifest) cluster() string {
+	if m.encrypted != nil {
+		return m.encrypted.Cluster
+	}
+	return m.Catalog.ClusterID
+}
+
+// recipients returns the fingerprint of the recipients, or "" for an unencrypted backup.
+func (m *manifest) recipients() string {
+	if m.encrypted != nil {
+		return m.encrypted.Recipients
+	}
+	return ""
+}
+
+func (m *manifest) excludedCount() int {
+	if m.encrypted != nil {
+		return m.encrypted.Excluded
+	}
+	return len(m.Excluded)
+}
+
+// fetchSecret asks the cluster for the secret that blindKey needs.
+func (b *backup) fetchSecret(ctx context.Context, c *client.Client) error {
+	if !b.Keys.Encrypts() {
+		return nil
+	}
+	body, err := c.Action(ctx, "skein.backup_secret")
+	if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "the gateway's release cannot take an encrypted backup").WithHint("Upgrade the gateway first.")
+	}
+	if err == nil {
+		err = json.Unmarshal(body, &b.secret)
+	}
+	if err == nil && len(b.secret) < sha256.Size {
+		err = errors.New("it is too short")
+	}
+	if err != nil {
+		return fmt.Errorf("reading the cluster's secret for the names of encrypted files: %w", err)
+	}
+	return nil
+}
+
+// blindKey returns the key of a chunk in an encrypted location. With the plain key, which is a hash of the rows,
+// anybody could confirm a guess. The result depends on the recipients, so no file is shared with a backup for others.
+func (b *backup) blindKey(key string) string {
+	mac := hmac.New(sha256.New, b.secret)
+	fmt.Fprintln(mac, b.Keys.Fingerprint(), key)
+	return hex.EncodeToString(mac.Sum(nil)[:keyBytes])
+}

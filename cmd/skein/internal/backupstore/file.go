@@ -1,0 +1,110 @@
+package backupstore
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"hash"
+	"io"
+	"strings"
+	"sync/atomic"
+
+	"skein/sqlstate"
+)
+
+const (
+	rowsSuffix      = ".arrow"
+	encryptedSuffix = ".age"
+	bufferBytes     = 1 << 20
+)
+
+// File is an Arrow IPC file with some rows. If it is encrypted, no field depends on the values, except for the size.
+type File struct {
+	Path   string `json:"path"`
+	Rows   int64  `json:"rows"`
+	Bytes  int64  `json:"bytes"`
+	SHA256 string `json:"sha256"`
+	// Infinite says that a date or timestamp is infinite. A reader of format 1 would take it for a distant one.
+	Infinite bool `json:"infinite,omitempty"`
+	// InfiniteInterval says that an interval is infinite. A reader of format 2 would take it for a long one.
+	InfiniteInterval bool `json:"infinite_interval,omitempty"`
+}
+
+// Encrypted reports whether reading the rows needs a private key.
+func (f File) Encrypted() bool { return strings.HasSuffix(f.Path, encryptedSuffix) }
+
+// Progress counts the stored bytes that are read or written, and the rows that are written. Callers may pass nil.
+type Progress struct{ Bytes, Rows atomic.Int64 }
+
+// Find fails with DataCorrupted unless a file is there with its size.
+func (s *Store) Find(ctx context.Context, f File) error {
+	e, err := s.files.Stat(ctx, s.root+f.Path)
+	return s.checkFound(f, e.Size, err)
+}
+
+func (s *Store) checkFound(f File, size int64, err error) error {
+	switch {
+	case sqlstate.CodeOf(err) == sqlstate.UndefinedFile:
+		return s.damaged(f, "is missing")
+	case err == nil && size != f.Bytes:
+		return s.damaged(f, fmt.Sprintf("has %d bytes instead of %d", size, f.Bytes))
+	}
+	return err
+}
+
+// Check reads a file, and fails with DataCorrupted unless it matches its checksum. It needs no key.
+func (s *Store) Check(ctx context.Context, f File, p *Progress) error {
+	r, err := s.openChecked(ctx, f, p)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return r.finish()
+}
+
+func (s *Store) damaged(f File, how string) error {
+	return sqlstate.New(sqlstate.DataCorrupted, "the backup is damaged: %s%s %s", s.root, f.Path, how).
+		WithHint("Put back a copy of the file. Or take a new backup, which copies the rows again if they are unchanged.")
+}
+
+// checkedFile reads the stored bytes of a file, and fails at their end unless the checksum matches.
+type checkedFile struct {
+	io.ReadCloser
+	from     *Store
+	file     File
+	sum      hash.Hash
+	progress *Progress
+	err      error // the first, which every later read repeats
+}
+
+func (s *Store) openChecked(ctx context.Context, f File, p *Progress) (*checkedFile, error) {
+	r, size, err := s.files.OpenWhole(ctx, s.root+f.Path)
+	if failure := s.checkFound(f, size, err); failure != nil {
+		if err == nil {
+			r.Close()
+		}
+		return nil, failure
+	}
+	return &checkedFile{ReadCloser: r, from: s, file: f, sum: sha256.New(), progress: cmp.Or(p, &Progress{})}, nil
+}
+
+func (c *checkedFile) Read(p []byte) (n int, _ error) {
+	if c.err != nil {
+		return 0, c.err
+	}
+	n, c.err = c.ReadCloser.Read(p)
+	c.sum.Write(p[:n])
+	c.progress.Bytes.Add(int64(n))
+	if c.err == io.EOF && hex.EncodeToString(c.sum.Sum(nil)) != c.file.SHA256 {
+		c.err = c.from.damaged(c.file, "does not match its checksum")
+	}
+	return n, c.err
+}
+
+// finish reads the rest. Its error explains that of any decoder which has read from c.
+func (c *checkedFile) finish() error {
+	_, err := io.Copy(io.Discard, c)
+	return err
+}

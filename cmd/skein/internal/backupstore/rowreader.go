@@ -1,0 +1,66 @@
+package backupstore
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"io"
+	"sync/atomic"
+
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+)
+
+// fileMagic is the length of what precedes the stream in an Arrow IPC file.
+const fileMagic = 8
+
+type rowReader struct {
+	*ipc.Reader
+	file     *checkedFile
+	retained atomic.Int64
+	err      error
+}
+
+// OpenRows reads the rows of a file. If the checksum does not match, the reader ends with an error, so an ingest
+// stores nothing. The caller must Release it.
+func (s *Store) OpenRows(ctx context.Context, f File, p *Progress) (array.RecordReader, error) {
+	checked, err := s.openChecked(ctx, f, p)
+	if err != nil {
+		return nil, err
+	}
+	r := &rowReader{file: checked}
+	var plain io.Reader = bufio.NewReaderSize(checked, int(min(f.Bytes, bufferBytes)))
+	if f.Encrypted() {
+		plain, err = s.keys.decrypt(s.root+f.Path, plain)
+	}
+	if err == nil {
+		_, err = io.CopyN(io.Discard, plain, fileMagic)
+	}
+	if err == nil {
+		r.Reader, err = ipc.NewReader(plain)
+	}
+	if err != nil {
+		defer checked.Close()
+		return nil, cmp.Or(checked.finish(), err)
+	}
+	return r, nil
+}
+
+func (r *rowReader) Next() bool {
+	if r.Reader.Next() {
+		return true
+	}
+	r.err = cmp.Or(r.file.finish(), r.Reader.Err())
+	return false
+}
+
+func (r *rowReader) Err() error { return r.err }
+
+func (r *rowReader) Retain() { r.retained.Add(1) }
+
+func (r *rowReader) Release() {
+	if r.retained.Add(-1) == -1 {
+		r.Reader.Release()
+		r.file.Close()
+	}
+}
