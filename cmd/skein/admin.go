@@ -22,7 +22,7 @@ import (
 
 func newAdmin() *cobra.Command {
 	cmd := &cobra.Command{Use: "admin", Short: "Look after the cluster, running queries and a node's data"}
-	cmd.AddCommand(newCheck(), newRecover(), newQueries(), newCancel(), newJobs(), newRotateKey(), newUser(), newCluster(), newCerts(), newUpgrade(), newSettings())
+	cmd.AddCommand(newCheck(), newRecover(), newQueries(), newCancel(), newJobs(), newRotateKey(), newUser(), newCluster(), newCerts(), newBackupKey(), newUpgrade(), newSettings())
 	cmd.AddCommand(newPlacement()...)
 	cmd.AddCommand(newReshape()...)
 	return cmd

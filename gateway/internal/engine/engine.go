@@ -77,6 +77,11 @@ func (e *Engine) Drain(ctx context.Context) { e.txns.Drain(ctx) }
 // Draining reports whether Drain was called.
 func (e *Engine) Draining() bool { return e.txns.Draining() }
 
+// BackupSecret returns the secret with which an encrypted backup names its files.
+func (e *Engine) BackupSecret(ctx context.Context) ([]byte, error) {
+	return statement.BackupSecret(ctx, e.executor)
+}
+
 // DumpCatalog returns the definitions, users and settings for a backup.
 func (e *Engine) DumpCatalog(ctx context.Context) (*metastore.MetaSnapshot, error) {
 	return e.executor.DumpCatalog(ctx)

@@ -20,6 +20,7 @@ import (
 
 // The actions beyond Flight SQL's, with JSON bodies and results.
 const (
+	actionBackupSecret  = "skein.backup_secret"  // "" -> "BASE64"
 	actionCancelQuery   = "skein.cancel_query"   // {"query_id": "..."} -> {"cancelled": true}
 	actionClusterStatus = "skein.cluster_status" // "" -> clusterStatus
 	actionDumpCatalog   = "skein.dump_catalog"   // "" -> metastore.MetaSnapshot
@@ -82,6 +83,7 @@ var actionTypes = []*flight.ActionType{
 	{Type: flight.SetSessionOptionsActionType, Description: "change settings of the session"},
 	{Type: flight.GetSessionOptionsActionType, Description: "tell the session's settings"},
 	{Type: flight.CloseSessionActionType, Description: "end the session and drop its temporary tables"},
+	{Type: actionBackupSecret, Description: "the secret for the names of encrypted files, for skein backup"},
 	{Type: actionCancelQuery, Description: `cancel a running query: {"query_id": "..."}`},
 	{Type: actionClusterStatus, Description: "workers, tablets and running queries as JSON"},
 	{Type: actionDumpCatalog, Description: "definitions, users and settings as JSON, for skein backup"},
@@ -118,6 +120,11 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 			return fail(stream.Context(), s.cfg.Engine, err)
 		}
 		result = map[string]bool{"cancelled": cancelled}
+	case actionBackupSecret:
+		var err error
+		if result, err = s.cfg.Engine.BackupSecret(stream.Context()); err != nil {
+			return fail(stream.Context(), s.cfg.Engine, err)
+		}
 	case signon.Action:
 		result = s.cfg.SignOn
 	case actionDumpCatalog:
