@@ -1,0 +1,215 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"slices"
+)
+
+// maxDamage bounds the errors that a survey holds.
+const maxDamage = 1000
+
+// Span is a range of moments that can all be restored. It includes both ends.
+type Span struct{ From, To int64 }
+
+func (s Span) String() string { return FormatMoment(s.From) + " to " + FormatMoment(s.To) }
+
+// Survey says what an archive covers. Its lists are in the order of the log. That is the order of time, unless
+// the clock of a later chain was behind.
+type Survey struct {
+	Spans []Span
+	Bases []Base
+	// Damage has the missing records and bases, and the damaged ones among those that were read.
+	Damage []error
+	// Next is the number of the next record, so 1 says that there is no archive.
+	Next int64
+	// Cluster wrote the last record that can be read.
+	Cluster string
+
+	start   int64
+	runs    []*run
+	entries []string // of the bases
+}
+
+// run is a longest series of records of which each follows the one before.
+type run struct {
+	first, last *Header
+	gaps        []Gap
+	bases       []Base
+}
+
+func (r *run) spans() (spans []Span) {
+	if len(r.bases) == 0 {
+		return nil
+	}
+	from := r.bases[0].Moment
+	for _, g := range slices.SortedFunc(slices.Values(r.gaps), func(a, b Gap) int { return cmp.Compare(a.After, b.After) }) {
+		if g.Before-g.After < 2 {
+			continue
+		}
+		if from <= g.After {
+			spans = append(spans, Span{from, g.After})
+		}
+		from = max(from, g.Before)
+	}
+	return append(spans, Span{from, r.last.UpTo})
+}
+
+// Complete returns the last complete moment, or 0.
+func (s *Survey) Complete() int64 {
+	if len(s.Spans) == 0 {
+		return 0
+	}
+	return s.Spans[len(s.Spans)-1].To
+}
+
+func (s *Survey) report(err error) {
+	if len(s.Damage) < maxDamage {
+		s.Damage = append(s.Damage, err)
+	}
+}
+
+// findings are what Verify has found and reported, and a survey alone would not see.
+type findings struct {
+	unusable, unlinked numbers
+	bases              map[Base]bool
+	// next, unless it is 0, is the first record that was written too late to be verified.
+	next int64
+}
+
+// Survey lists the log, and reads only the records at the ends of spans and at the bases.
+func (l *Log) Survey(ctx context.Context) (*Survey, error) { return l.survey(ctx, findings{}) }
+
+func (l *Log) survey(ctx context.Context, known findings) (*Survey, error) {
+	start, err := l.start(ctx)
+	for err == nil {
+		s := &Survey{start: start, Next: 1}
+		if err := l.fill(ctx, s, known); err != nil {
+			return nil, err
+		}
+		// What another process has pruned meanwhile would look like damage.
+		if start, err = l.start(ctx); err == nil && start == s.start {
+			return s, nil
+		}
+	}
+	return nil, err
+}
+
+func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
+	// The start and the bases prove that records have existed, and so reveal a lost end of the log.
+	if s.start > 1 {
+		s.Next = s.start + 1
+	}
+	if s.entries, err = l.listBases(ctx, s.start); err != nil {
+		return err
+	}
+	var bases []Base
+	for _, name := range s.entries {
+		switch b, err := l.readBase(ctx, name); {
+		case isLost(err):
+			s.report(err)
+		case err != nil:
+			return err
+		case !known.bases[b]:
+			bases, s.Next = append(bases, b), max(s.Next, b.Next)
+		}
+	}
+	listed := numbers{}
+	err = l.walk(ctx, logFolder, "*.json", func(e entry) error {
+		listed.add(e.number)
+		s.Next = max(s.Next, e.number+1)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	s.Next = cmp.Or(known.next, s.Next)
+	if err := l.findRuns(ctx, s, listed, known); err != nil {
+		return err
+	}
+	for _, r := range s.runs {
+		for _, b := range bases {
+			if ok, err := l.liesIn(ctx, b, r); isLost(err) {
+				s.report(err)
+			} else if err != nil {
+				return err
+			} else if ok {
+				r.bases = append(r.bases, b)
+			}
+		}
+		s.Spans, s.Bases, s.Cluster = append(s.Spans, r.spans()...), append(s.Bases, r.bases...), r.last.Cluster
+	}
+	return nil
+}
+
+// findRuns goes backwards through the log. It tries to read a record before it reports it as missing, because a listing
+// of a folder may show a new file without the one that was written just before.
+func (l *Log) findRuns(ctx context.Context, s *Survey, listed numbers, known findings) error {
+	var later *run
+	for n := s.Next - 1; n >= s.start; n-- {
+		if known.unusable.has(n) {
+			continue
+		}
+		last, err := l.header(ctx, n)
+		switch {
+		case isMissing(err):
+			from := max(listed.below(n)+1, s.start)
+			s.report(l.missing(from, n))
+			n = from
+			continue
+		case isDamage(err):
+			s.report(err)
+			continue
+		case err != nil:
+			return err
+		}
+		for n > max(last.Since, s.start) && listed.has(n-1) && !known.unusable.has(n-1) && !known.unlinked.has(n) {
+			n--
+		}
+		first, err := l.firstReadable(ctx, n, last)
+		if err != nil {
+			return err
+		}
+		n = first.Number
+		if later != nil && later.first.follows(last) {
+			later.first, later.gaps = first, append(later.gaps, first.Gaps...)
+			continue
+		}
+		if later != nil && later.first.Number == last.Number+1 && later.first.Previous != "" {
+			s.report(l.unlinked(later.first.Number))
+		}
+		later = &run{first: first, last: last, gaps: first.Gaps}
+		s.runs = append(s.runs, later)
+	}
+	slices.Reverse(s.runs)
+	return nil
+}
+
+// firstReadable returns the first record from a number on that belongs to the chain of last.
+func (l *Log) firstReadable(ctx context.Context, from int64, last *Header) (*Header, error) {
+	for n := from; n < last.Number; n++ {
+		if h, err := l.header(ctx, n); err == nil && h.Chain == last.Chain || err != nil && !isLost(err) {
+			return h, err
+		}
+	}
+	return last, nil
+}
+
+// liesIn reports whether a base is at one of the boundaries of a run's records.
+func (l *Log) liesIn(ctx context.Context, b Base, r *run) (bool, error) {
+	switch {
+	case b.Chain != r.last.Chain || b.Next < r.first.Number || b.Next > r.last.Number+1:
+		return false, nil
+	case b.Next > r.last.Number:
+		return b.Moment == r.last.UpTo, nil
+	}
+	h, err := l.header(ctx, b.Next)
+	return err == nil && h.After == b.Moment, err
+}
+
+func (l *Log) missing(from, to int64) error {
+	if from == to {
+		return l.damaged(recordPath(from), "is missing")
+	}
+	return l.damaged(recordPath(from), "is missing, and so are the records up to %d", to)
+}
