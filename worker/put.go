@@ -97,11 +97,17 @@ func (s *writeService) writable(ctx context.Context, header *pb.WriteHeader) (*c
 	return s.writableAt(ctx, header, header.GetMetadataVersion(), catalog.TabletID(header.GetTabletId()))
 }
 
-// writableAt is hostedTable for a write, which must come after the commits that are already acknowledged.
+// writableAt is hostedTable for a write, which must come after its table's definition, and after the commits that are
+// already acknowledged.
 func (s *writeService) writableAt(ctx context.Context, header *pb.WriteHeader, version uint64, tablets ...catalog.TabletID) (*catalog.Table, error) {
 	table, err := s.hostedTable(ctx, header, version, tablets...)
 	if err != nil {
 		return nil, err
+	}
+	if !table.Draft {
+		if err := s.observe(s.floor.For(s.node.Metadata(), table.ID, s.node.Clock().Now)); err != nil {
+			return nil, err
+		}
 	}
 	return table, s.resolver.awaitAcknowledged(ctx, tablets...)
 }

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/worker/internal/encoders"
 	"skein/worker/internal/locktable"
@@ -45,6 +46,8 @@ type writeService struct {
 
 	// These count the rows of patchWrites whose unchanged columns were shared, or copied.
 	sharedRows, copiedRows atomic.Uint64
+
+	floor metastore.CommitFloor
 }
 
 // lockObserver is a Node that avoids moving the leaders that hold locks.

@@ -77,6 +77,8 @@ type Lease struct {
 	lost      atomic.Int64  // when the first of the failed renewals began
 	waived    atomic.Uint64 // how often unconfirmed metadata was used
 	local     localPermits
+
+	floor metastore.CommitFloor
 }
 
 func newLease(life context.Context, tasks *sync.WaitGroup, group metaGroup, clock *Clock, log *slog.Logger) *Lease {

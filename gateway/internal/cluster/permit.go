@@ -51,6 +51,17 @@ func (l *Lease) PermitWrite(ctx context.Context, tables ...*catalog.Table) (Perm
 	return p, nil
 }
 
+// CommitTimestamp returns the current time, which it first moves above the definitions of some written tables.
+func (l *Lease) CommitTimestamp(tables []*catalog.Table) uint64 {
+	meta := l.group.Current().Meta
+	for _, t := range tables {
+		if !t.Draft {
+			l.clock.Observe(l.floor.For(meta, t.ID, l.clock.Now))
+		}
+	}
+	return l.clock.Now()
+}
+
 // Names returns the qualified names of the tables.
 func (p Permit) Names() map[catalog.TableID]string {
 	names := make(map[catalog.TableID]string, len(p.tables))
@@ -64,7 +75,7 @@ func (p Permit) Names() map[catalog.TableID]string {
 // its tables had their names at that timestamp. A commit within the Permit needs no message for that. An error has
 // SQLSTATE 40003.
 //
-// A single tablet may have committed below the timestamp of its table's definition. A read between the two timestamps
+// A worker of release 0.4 may have committed below the timestamp of its table's definition. A read between the two timestamps
 // resolves to the previous table, so the write takes effect at the definition's timestamp.
 func (l *Lease) Acknowledge(ctx context.Context, p Permit, timestamp uint64) error {
 	effective := timestamp

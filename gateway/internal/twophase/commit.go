@@ -198,7 +198,7 @@ func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 			}
 		}
 	}
-	t.timestamp = c.cluster.Clock.Now()
+	t.timestamp = c.cluster.Lease.CommitTimestamp(t.Tables)
 	if t.permit, err = c.cluster.Lease.PermitWrite(ctx, t.Tables...); err != nil {
 		return err
 	}
