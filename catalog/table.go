@@ -104,6 +104,8 @@ type Table struct {
 	ChangesAfter uint64 `json:"-"`
 	// ChangeCount is the number of rows that a scan with ChangesAfter is expected to return, or 0 if it is unknown.
 	ChangeCount int64 `json:"-"`
+	// ChangesInOrder says that a scan with ChangesAfter keeps the order of the inserts, where a plain scan would.
+	ChangesInOrder bool `json:"-"`
 	// EnumConflict says why the columns of a historical table cannot be restored with the current enum types, or is "".
 	EnumConflict string `json:"-"`
 	// System marks a table without tablets, whose rows a gateway generates when it is read. The meta group stores no

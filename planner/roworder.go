@@ -118,7 +118,7 @@ func (o *rowOrder) isScalar(n logical.Node) bool {
 
 // hasOrder reports whether a scan reads rows that are stored in the order of their insertion.
 func hasOrder(n *logical.Scan) bool {
-	return n.Table.Keyless() && n.Table.ChangesAfter == 0
+	return n.Table.Keyless() && (n.Table.ChangesAfter == 0 || n.Table.ChangesInOrder)
 }
 
 // oneGroup joins the groups of groupByNode. The only worker has all tablets, also those that it has not reported yet.

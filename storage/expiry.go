@@ -60,11 +60,17 @@ func (e *expiry) cutoffs(table *catalog.Table) (c cutoffs, known bool) {
 	if !known {
 		return c, false
 	}
-	before := func(d time.Duration) uint64 { return e.store.capToRetained(timestampOf(now.Add(-d))) }
-	vacuumed, aged := e.store.capToRetained(e.vacuumed.Load()), before(max(r.Period, opts.DeletedHistory))
+	capped := func(ts uint64) uint64 {
+		if r.Held != 0 {
+			ts = min(ts, max(r.Held, e.shed.Load()))
+		}
+		return e.store.capToRetained(ts)
+	}
+	before := func(d time.Duration) uint64 { return capped(timestampOf(now.Add(-d))) }
+	vacuumed, aged := capped(e.vacuumed.Load()), before(max(r.Period, opts.DeletedHistory))
 	c.moved = max(before(opts.DeletedHistory), vacuumed)
 	c.expired = min(c.moved, max(aged, vacuumed, e.shed.Load()))
-	c.short = c.expired > max(aged, vacuumed)
+	c.short = c.expired > max(aged, vacuumed) || r.Held != 0 && c.expired > r.Held
 	c.times = min(before(opts.History), c.expired)
 	if c.retired = r.Retired != 0; c.retired {
 		c.moved = c.expired

@@ -46,6 +46,8 @@ type (
 	HistoryAccessCatalog = bindenv.HistoryAccessCatalog
 	// BackupCatalog is a Catalog that supports skein.stored_rows, through which a backup reads a table.
 	BackupCatalog = bindenv.BackupCatalog
+	// ArchiveCatalog is a BackupCatalog that supports skein.stored_rows at a moment, and skein.stored_changes.
+	ArchiveCatalog = bindenv.ArchiveCatalog
 
 	// FileCatalog is a Catalog that can read files.
 	FileCatalog = bindenv.FileCatalog

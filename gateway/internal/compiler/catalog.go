@@ -71,7 +71,7 @@ var (
 	_, _ interface {
 		bind.ChangeCatalog
 		bind.HistoryAccessCatalog
-		bind.BackupCatalog
+		bind.ArchiveCatalog
 		bind.SearchCatalog
 	} = historyCatalog{}, bindCatalog{}
 	_, _ interface {

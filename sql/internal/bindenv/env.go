@@ -40,7 +40,7 @@ func (e *Env) use(c Catalog) {
 			Indexes: as[IndexCatalog](c), References: as[ReferenceCatalog](c), Order: as[RowOrderCatalog](c), Names: as[NameCaseCatalog](c),
 		},
 		Access:  Access{Privileges: as[AccessCatalog](c), Columns: as[ColumnAccessCatalog](c), Policies: as[RowSecurityCatalog](c)},
-		History: History{Tables: as[HistoryCatalog](c), Changes: as[ChangeCatalog](c), Columns: as[HistoryAccessCatalog](c), Backups: as[BackupCatalog](c)},
+		History: History{Tables: as[HistoryCatalog](c), Changes: as[ChangeCatalog](c), Columns: as[HistoryAccessCatalog](c), Backups: as[BackupCatalog](c), Archives: as[ArchiveCatalog](c)},
 		Files:   Files{Reader: as[FileCatalog](c), Lakes: as[LakeCatalog](c)},
 		Session: Session{
 			TransactionTime: e.Session.TransactionTime,

@@ -10,10 +10,11 @@ import (
 
 // History serves reads at an earlier time: AS OF SYSTEM TIME, changes() and backups.
 type History struct {
-	Tables  HistoryCatalog
-	Changes ChangeCatalog
-	Columns HistoryAccessCatalog
-	Backups BackupCatalog
+	Tables   HistoryCatalog
+	Changes  ChangeCatalog
+	Columns  HistoryAccessCatalog
+	Backups  BackupCatalog
+	Archives ArchiveCatalog
 }
 
 // HistoryCatalog is a Catalog that supports time travel. The time of AS OF SYSTEM TIME
@@ -49,4 +50,12 @@ type BackupCatalog interface {
 	NoteBackup()
 	// WithSnapshotLabels returns a table whose enum types are those of the transaction's snapshot.
 	WithSnapshotLabels(context.Context, *catalog.Table) (*catalog.Table, error)
+}
+
+// ArchiveCatalog is a BackupCatalog that supports skein.stored_rows at a moment, and skein.stored_changes.
+type ArchiveCatalog interface {
+	BackupCatalog
+	// StoredAt returns a table with the columns and enum labels of a moment, and with its AsOf set, if the session may
+	// back up all its rows. A moment counts microseconds of Unix time. The statement must be bound for each execution.
+	StoredAt(ctx context.Context, id catalog.TableID, moment int64) (*catalog.Table, error)
 }

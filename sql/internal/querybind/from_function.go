@@ -40,7 +40,10 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 	if call := b.Files.snapshotsCall(r); call != nil {
 		return b.Files.snapshots(r, call)
 	}
-	if call := storedRowsCall(r); call != nil {
+	if call := skeinCall(r, "stored_changes"); call != nil {
+		return storedChanges(b, r, call)
+	}
+	if call := skeinCall(r, "stored_rows"); call != nil {
 		return b.storedRows(r, call)
 	}
 	if call := b.History.changesCall(r); call != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
@@ -13,10 +14,10 @@ import (
 	"skein/sqlstate"
 )
 
-// storedRowsCall returns the call of a FROM entry skein.stored_rows(table_id), or nil.
-func storedRowsCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
+// skeinCall returns the call of a FROM entry skein.name(...), or nil.
+func skeinCall(r *pgquery.RangeFunction, name string) *pgquery.FuncCall {
 	call := r.Functions[0].GetList().GetItems()[0].GetFuncCall()
-	if len(r.Functions) != 1 || !slices.Equal(syntax.Strings(call.GetFuncname()), []string{"skein", "stored_rows"}) {
+	if len(r.Functions) != 1 || !slices.Equal(syntax.Strings(call.GetFuncname()), []string{"skein", name}) {
 		return nil
 	}
 	return call
@@ -25,6 +26,9 @@ func storedRowsCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
 // storedRows binds the scan by which a backup reads a table. Its columns are tablet, row_id and
 // c1, c2 and so on by column id, so that renames during a backup change nothing.
 func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Source, error) {
+	if len(call.Args) > 1 {
+		return storedRowsAt(b, r, call)
+	}
 	if len(call.Args) != 1 || call.Args[0].GetAConst().GetIval() == nil || r.Ordinality || b.Scalar.names.view != nil {
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, call.Location, "skein.stored_rows takes a constant table id, and cannot be used in a view")
 	}
@@ -62,10 +66,21 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 	if err != nil {
 		return nil, err
 	}
+	return b.Resolver.subquery(&Output{Node: rows, Fields: storedFields(scan)}, &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
+}
+
+// storedFields returns the fields of a scan, with the table's columns named by their ids.
+func storedFields(scan *planner.Scan) []arrow.Field {
 	fields := scan.Schema().Fields()
-	for i := range t.Columns {
-		fields[i].Name = fmt.Sprintf("c%d", t.ColumnID(i))
+	for i, ordinal := range scan.Projection {
+		switch {
+		case ordinal == planner.TabletColumn:
+			fields[i].Name = "tablet"
+		case ordinal == planner.RowIDColumn:
+			fields[i].Name = "row_id"
+		case ordinal >= 0:
+			fields[i].Name = fmt.Sprintf("c%d", scan.Table.ColumnID(ordinal))
+		}
 	}
-	fields[len(t.Columns)].Name, fields[len(t.Columns)+1].Name = "tablet", "row_id"
-	return b.Resolver.subquery(&Output{Node: rows, Fields: fields}, &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
+	return fields
 }

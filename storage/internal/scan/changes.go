@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -14,7 +15,8 @@ import (
 )
 
 // ChangeScanner returns part of the inserted and deleted rows of an interval. It offers none of a
-// Scanner's shortcuts, because those describe the visible rows.
+// Scanner's shortcuts, because those describe the visible rows. The only scanner of a scan returns the
+// inserts in stored order.
 type ChangeScanner struct {
 	rows *Scanner
 	few  *coalescer
@@ -40,7 +42,11 @@ func (s ChangeScanner) Next(ctx context.Context) (*columnar.Batch, error) {
 		runs, rows := u.changeRuns(from, to)
 		r := u.scan.reader.Through(database.Read)
 		if rows >= fewChanges {
-			return u.changed(r, runs)
+			b, err := u.changed(r, runs)
+			if err != nil {
+				return nil, err
+			}
+			return s.few.pass(b), nil
 		}
 		for len(runs) > 0 {
 			n := 1
@@ -90,6 +96,8 @@ func OpenChanges(s Snapshot, after uint64, r *chunks.Reader, db *kv.DB, decoded 
 			sc.planChanges(seg, false)
 		}
 	}
+	// History segments are listed in the order of their deletes.
+	slices.SortStableFunc(sc.units, func(a, b *scanUnit) int { return cmp.Compare(a.segment.FirstRow, b.segment.FirstRow) })
 	return changeScanners(newScanners([]*scan{sc}, opts.Parallelism)), nil
 }
 

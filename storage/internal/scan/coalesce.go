@@ -11,14 +11,28 @@ type coalescer struct {
 	next    int // the first waiting batch with a row that is not copied
 	row     int // that row, among the selected ones
 	columns []*columnar.Builder
-	rows    int // in columns
+	rows    int             // in columns
+	large   *columnar.Batch // see pass
 }
 
 // add queues a batch that has rows.
 func (c *coalescer) add(b *columnar.Batch) { c.waiting = append(c.waiting, b) }
 
+// pass returns a large batch as it is. If copied rows precede it, pass returns those, and the next fill the batch.
+func (c *coalescer) pass(b *columnar.Batch) *columnar.Batch {
+	if c.rows == 0 {
+		return b
+	}
+	c.large = b
+	return c.finish()
+}
+
 // fill copies waiting rows until it can return a full batch. It returns nil once all are copied.
 func (c *coalescer) fill() (*columnar.Batch, error) {
+	if b := c.large; b != nil {
+		c.large = nil
+		return b, nil
+	}
 	for c.next < len(c.waiting) {
 		b, row := c.waiting[c.next], c.row
 		if b.Sel != nil {

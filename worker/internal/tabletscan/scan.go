@@ -61,6 +61,9 @@ func Open(ctx context.Context, plan *planner.TabletScan, options storage.ScanOpt
 	options.Table, options.Columns, options.RowIDs = plan.Table, s.layout.stored, s.layout.rowIDs
 	options.Predicates, options.Computed = pushdown.Predicates(plan), pushdown.ComputedLookups(ctx, plan)
 	options.Keys = plan.Keys
+	if plan.InOrder && plan.Table.ChangesAfter != 0 { // Only a single scanner of changes keeps their order.
+		options.Parallelism = 1
+	}
 	options.FirstRow, options.EndRow = rowBound(plan, plan.Filter, ">="), rowBound(plan, plan.Filter, "<")
 	s.options, s.exact = options, plan.Table.ChangesAfter == 0 && pushdown.ByKey(plan, options.Predicates)
 	sources, err := s.open(ctx, plan, store.Open)
