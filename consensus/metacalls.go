@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"skein/internal/archiveproto"
 	"skein/internal/base/compat"
 	"skein/internal/base/strictjson"
 	"skein/internal/metastore"
@@ -57,6 +58,14 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, advisoryLocks{m}.await)
 	case advisory.CallList:
 		return handle(ctx, command, body, advisoryLocks{m}.list)
+	case metastore.CmdPollChain:
+		return handle(ctx, command, body, func(ctx context.Context, r metastore.PollChain) (*archiveproto.Reply, error) {
+			return pollChain(ctx, m, r)
+		})
+	case metastore.CmdEndChain:
+		if err := checkGate(ctx, compat.Archiving, m.Local(), m.Snapshot); err != nil {
+			return nil, err
+		}
 	case metastore.CmdCloseCatalog:
 		return handle(ctx, command, body, m.closeCatalog)
 	case membership.CmdRegisterNode:

@@ -15,6 +15,7 @@ var (
 	leaderlessDesc      = prometheus.NewDesc("skein_cluster_leaderless_tablets", "Tablets that no reachable worker leads.", nil, nil)
 	underReplicatedDesc = prometheus.NewDesc("skein_cluster_under_replicated_tablets", "Tablets with fewer working replicas than their table asks for.", nil, nil)
 	backupAgeDesc       = prometheus.NewDesc("skein_cluster_last_backup_age_seconds", "Age of the snapshot in the last finished backup. Absent until there is one.", nil, nil)
+	archiveAgeDesc      = prometheus.NewDesc("skein_cluster_archive_age_seconds", "Age of the last complete moment in an archive. Absent until there is one.", []string{"chain"}, nil)
 	activeVersionDesc   = prometheus.NewDesc("skein_cluster_active_version", "The compatibility version whose formats the cluster writes.", nil, nil)
 	lagDesc             = prometheus.NewDesc("skein_cluster_replica_lag_entries", "The most log entries that a replica of a worker has yet to apply.", []string{"node"}, nil)
 	freeDesc            = prometheus.NewDesc("skein_cluster_free_bytes", "Free space on the data volume of a worker.", []string{"node"}, nil)
@@ -26,7 +27,7 @@ type clusterCollector struct{ cluster *cluster.Client }
 
 // Describe implements prometheus.Collector.
 func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, activeVersionDesc, lagDesc, freeDesc, lowDiskDesc} {
+	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, archiveAgeDesc, activeVersionDesc, lagDesc, freeDesc, lowDiskDesc} {
 		out <- d
 	}
 }
@@ -49,6 +50,11 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(underReplicatedDesc, health.UnderReplicated)
 	if taken := snap.Meta.LastBackupUnixMS; taken != 0 {
 		gauge(backupAgeDesc, int(time.Since(time.UnixMilli(taken)).Seconds()))
+	}
+	for _, chain := range snap.Meta.Chains {
+		if chain.Archived != 0 {
+			gauge(archiveAgeDesc, max(0, int(time.Since(time.UnixMicro(chain.Archived)).Seconds())), chain.ID)
+		}
 	}
 	for _, w := range snap.Summaries() {
 		if w.VolumeBytes == 0 {

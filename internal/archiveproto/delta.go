@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
-	"slices"
 
 	"skein/catalog"
 	"skein/internal/base/sorted"
@@ -102,7 +101,6 @@ func diffList[T any, K cmp.Ordered](order sorted.Order[T, K], from, to []T, same
 			d.Changed = append(d.Changed, to[j])
 		}
 	}
-	d.Changed, d.Dropped = slices.Clip(d.Changed), slices.Clip(d.Dropped)
 	return d
 }
 

@@ -25,7 +25,7 @@ type Request struct {
 	// Hold is a moment before After from which the cluster must keep history, such as that of a running base backup.
 	// With 0 it keeps history from After, and with a negative value none. A hold ends 10 minutes after the last poll.
 	Hold int64 `json:"hold,omitempty"`
-	// Replaces is the id of the location's previous chain, or "". The cluster forgets that chain.
+	// Replaces is the id of the location's previous chain, or "". The cluster forgets it once Archived is not 0.
 	Replaces string `json:"replaces,omitempty"`
 	// WantCatalog asks for Reply.Catalog.
 	WantCatalog bool `json:"want_catalog,omitempty"`

@@ -29,15 +29,26 @@ func (p *Position) boundOf(q *metastore.SequenceState) *Bound {
 
 // Include extends p to the position of a sequence, and reports whether that was beyond it.
 func (p *Position) Include(q *metastore.SequenceState) bool {
-	b := p.boundOf(q)
-	beyond := (q.Last > b.Last) == (q.Increment > 0)
-	if q.Last == b.Last {
-		beyond = q.Called && !b.Called
+	p.ID = q.ID
+	return p.boundOf(q).extend(Bound{Valid: true, Last: q.Last, Called: q.Called}, q.Increment > 0)
+}
+
+// Merge returns p, extended to another position of its sequence.
+func (p Position) Merge(other Position) Position {
+	p.Up.extend(other.Up, true)
+	p.Down.extend(other.Down, false)
+	return p
+}
+
+func (b *Bound) extend(to Bound, up bool) bool {
+	beyond := (to.Last > b.Last) == up
+	if to.Last == b.Last {
+		beyond = to.Called && !b.Called
 	}
-	if b.Valid && !beyond {
+	if !to.Valid || b.Valid && !beyond {
 		return false
 	}
-	p.ID, *b = q.ID, Bound{Valid: true, Last: q.Last, Called: q.Called}
+	*b = to
 	return true
 }
 

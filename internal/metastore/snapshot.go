@@ -78,6 +78,8 @@ type MetaSnapshot struct {
 	Users []User `json:"users,omitempty"`
 	// LastBackupUnixMS is 0 until a backup is recorded.
 	LastBackupUnixMS int64 `json:"last_backup_unix_ms,omitempty"`
+	// Chains are the archives that follow the cluster. They advance and expire without a new version.
+	Chains []Chain `json:"chains,omitempty"`
 	// Policy is nil until it is first changed. See AccessOf.
 	Policy *privilege.Policy `json:"policy,omitempty"`
 	// Joins has the times of the memberships that may be newer than a retired table. See PastColumns.

@@ -60,6 +60,8 @@ const (
 	CancelJob Procedure = "skein.cancel_job"
 	// RecordBackup records a finished backup, given the age of its snapshot in seconds.
 	RecordBackup Procedure = "skein.record_backup"
+	// EndArchive makes the cluster forget a chain of skein backup --follow.
+	EndArchive Procedure = "skein.end_archive"
 	// FinalizeUpgrade makes the version of the nodes' release the cluster's active one.
 	FinalizeUpgrade Procedure = "skein.finalize_upgrade"
 	// ResetStatementTotals empties pg_stat_statements.
@@ -96,6 +98,7 @@ var procedures = []struct {
 	{MergeTablets, []parameter{{"tablet", catalog.BigInt}, {"next_tablet", catalog.BigInt}}, 0},
 	{CancelJob, []parameter{{"job", catalog.BigInt}}, 0},
 	{RecordBackup, []parameter{{"age_seconds", catalog.BigInt}}, 0},
+	{EndArchive, []parameter{{"chain", catalog.Text}}, 0},
 	{FinalizeUpgrade, nil, 0},
 	{ResetStatementTotals, nil, 0},
 	{StageTable, []parameter{{"request", catalog.Text}}, 0},

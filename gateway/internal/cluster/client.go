@@ -113,6 +113,7 @@ func (c *Client) Start() {
 	c.running.Go(c.quorum.run)
 	c.running.Go(c.replicas.run)
 	c.running.Go(func() { c.watch(c.life) })
+	c.running.Go(func() { watchChains(c.life, c) })
 	c.Monitor.start(c.life)
 	c.Lease.start()
 	if c.self.ID != "" {

@@ -16,6 +16,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
+	"skein/internal/archiveproto"
 	"skein/internal/metastore"
 )
 
@@ -80,6 +81,11 @@ func (e *Engine) Draining() bool { return e.txns.Draining() }
 // BackupSecret returns the secret with which an encrypted backup names its files.
 func (e *Engine) BackupSecret(ctx context.Context) ([]byte, error) {
 	return statement.BackupSecret(ctx, e.executor)
+}
+
+// PollArchive tells the follower of a backup what has changed.
+func (e *Engine) PollArchive(ctx context.Context, r archiveproto.Request) (*archiveproto.Reply, error) {
+	return statement.PollArchive(ctx, e.executor, r)
 }
 
 // DumpCatalog returns the definitions, users and settings for a backup.

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/internal/archiveproto"
 	"skein/internal/base/coltype"
 	"skein/internal/base/signon"
 	"skein/internal/metastore"
@@ -87,6 +88,7 @@ var actionTypes = []*flight.ActionType{
 	{Type: actionCancelQuery, Description: `cancel a running query: {"query_id": "..."}`},
 	{Type: actionClusterStatus, Description: "workers, tablets and running queries as JSON"},
 	{Type: actionDumpCatalog, Description: "definitions, users and settings as JSON, for skein backup"},
+	{Type: archiveproto.ActionPoll, Description: "what has changed since a moment as JSON, for skein backup --follow"},
 	{Type: signon.Action, Description: "the provider of single sign-on as JSON; needs no login"},
 }
 
@@ -132,6 +134,11 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 		if result, err = s.cfg.Engine.DumpCatalog(stream.Context()); err != nil {
 			return fail(stream.Context(), s.cfg.Engine, err)
 		}
+	case archiveproto.ActionPoll:
+		var err error
+		if result, err = pollArchive(stream.Context(), s, a.GetBody()); err != nil {
+			return fail(stream.Context(), s.cfg.Engine, err)
+		}
 	case actionClusterStatus:
 		access, err := s.cfg.Sessions.CachedAccess(stream.Context(), nil)
 		if err != nil {
@@ -146,6 +153,14 @@ func (s *Service) DoAction(a *flight.Action, stream flight.FlightService_DoActio
 		return fail(stream.Context(), s.cfg.Engine, err)
 	}
 	return stream.Send(&flight.Result{Body: body})
+}
+
+func pollArchive(ctx context.Context, s *Service, body []byte) (*archiveproto.Reply, error) {
+	var request archiveproto.Request
+	if err := json.Unmarshal(body, &request); err != nil {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "malformed body of %s: %v", archiveproto.ActionPoll, err)
+	}
+	return s.cfg.Engine.PollArchive(ctx, request)
 }
 
 func (s *Service) status(ctx context.Context, access metastore.Access) *clusterStatus {

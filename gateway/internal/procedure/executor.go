@@ -37,6 +37,8 @@ func (e *Executor) Call(ctx context.Context, state stmtstate.State, c *sql.Call)
 		return 1, e.cluster.RotateKey(ctx)
 	case bind.RecordBackup:
 		return e.callRecordBackup(ctx, c)
+	case bind.EndArchive:
+		return e.callEndArchive(ctx, c)
 	case bind.FinalizeUpgrade:
 		return e.callFinalizeUpgrade(ctx)
 	case bind.ResetStatementTotals:
@@ -64,6 +66,14 @@ func (e *Executor) callCancel(ctx context.Context, c *sql.Call) (int64, error) {
 		return 0, err
 	}
 	return 1, nil
+}
+
+func (e *Executor) callEndArchive(ctx context.Context, c *sql.Call) (int64, error) {
+	chain, ok := c.Args[0].(*planner.Literal).Value.(string)
+	if !ok {
+		return 0, sqlstate.New(sqlstate.InvalidParameter, "the chain given to %s is NULL", c.Procedure)
+	}
+	return 1, e.cluster.Apply(ctx, metastore.EndChain{ID: chain})
 }
 
 // callRecordBackup takes an age and not a time, so that the client's clock does not matter.

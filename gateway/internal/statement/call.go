@@ -1,11 +1,13 @@
 package statement
 
 import (
+	"cmp"
 	"context"
 
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/sql/bind"
 )
 
@@ -30,13 +32,15 @@ func callProcedure(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	return done, nil
 }
 
-// call runs a procedure. Every user may cancel queries, and a role that may take a backup may also record one. Other
-// procedures need a superuser.
+// call runs a procedure. Every user may cancel queries, and a role that may take a backup may also record one or
+// end an archive. Other procedures need a superuser.
 func (e *Executor) call(ctx context.Context, tx *txn.Transaction, call *bind.Call) (_ int64, err error) {
 	switch what := "call " + string(call.Procedure); call.Procedure {
 	case bind.CancelQuery:
 	case bind.RecordBackup:
 		err = e.requireBackup(ctx, tx, what)
+	case bind.EndArchive:
+		err = cmp.Or(e.requireBackup(ctx, tx, what), requireGate(e, compat.Archiving, "archiving"))
 	default:
 		err = e.requireSuperuser(ctx, tx, what)
 	}

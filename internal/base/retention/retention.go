@@ -13,6 +13,8 @@ var (
 	MetaOutcomes = 65536
 	// MetaAnswers is how many recent responses the meta group keeps, so that their requests can be retried.
 	MetaAnswers = 1024
+	// CatalogLogBytes bounds the changes of the catalog that the meta group keeps for the followers of backups.
+	CatalogLogBytes = 64 << 20
 )
 
 // IdleLease is how long after its last statement a gateway keeps renewing its metadata lease in the background.
@@ -21,6 +23,9 @@ var IdleLease = 2 * time.Second
 // CatalogChanges bounds the keys in a worker's log of metadata changes, which then has about 1,700 small versions. A
 // gateway that is further behind reads all metadata.
 var CatalogChanges = 1 << 16
+
+// CatalogReplyBytes is the size of changes at which the reply to a follower's poll ends.
+var CatalogReplyBytes = 4 << 20
 
 // RemovedReplicas is how many removals of replicas a worker can tell a gateway one by one.
 var RemovedReplicas = 4096

@@ -111,6 +111,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	}
 	before := s.Counters.Version
 	s.Begin(c.Clock)
+	s.CatalogLog.Begin()
 	s.drafts.age()
 	var dated string
 	var answer metastore.Answer
@@ -132,6 +133,9 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 		s.Mark(journal.VersionChanged)
 		s.pruneDropped()
 		s.defs.History().UpdateLedger()
+	}
+	if err := logCatalog(s, request); err != nil {
+		return nil, err
 	}
 	if first, ok := s.answers[id]; ok {
 		return first.Answer, nil

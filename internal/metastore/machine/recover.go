@@ -27,6 +27,7 @@ func (s *State) recover(r *metastore.Recover) metastore.Answer {
 	}
 	c := &s.Counters
 	c.Recoveries += " " + r.RequestID
+	s.CatalogLog.Recovered()
 	if r.Meta {
 		s.skipLostEntries()
 	}

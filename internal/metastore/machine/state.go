@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/metastore/advisory"
+	"skein/internal/metastore/cataloglog"
 	"skein/internal/metastore/definitions"
 	"skein/internal/metastore/jobs"
 	"skein/internal/metastore/journal"
@@ -51,6 +52,8 @@ type State struct {
 	*journal.Journal
 	// Advisory is in no snapshot, because it changes with every lock.
 	Advisory *advisory.Table
+	// CatalogLog has only its chains in a snapshot.
+	CatalogLog *cataloglog.Log
 
 	defs   *definitions.Set
 	tables *tableset.Set // that of defs
@@ -87,6 +90,7 @@ func NewState() *State {
 	}
 	s.jobs, s.defs = jobs.NewSet(jobHost{s}), definitions.NewSet(j, catalogHost{s})
 	s.tables = s.defs.Tables()
+	s.CatalogLog = cataloglog.New(j, func() *metastore.MetaSnapshot { return loggedCatalog(s) })
 	return s
 }
 
@@ -106,6 +110,8 @@ func (s *State) Load(key, value []byte) error {
 		}
 	case recordAdvisory:
 		err = s.Advisory.Load(value)
+	case cataloglog.HeadRecord, cataloglog.EntryRecord:
+		err = s.CatalogLog.Load(key[0], value)
 	case recordKeyring:
 		err = json.Unmarshal(value, &s.keys)
 	case recordSettings:
@@ -167,7 +173,7 @@ func (s *State) Snapshot() *metastore.MetaSnapshot {
 		ClusterID: s.nodes.ClusterID(), Compatibility: s.nodes.Version(), Nodes: s.nodes.List(), Gateways: s.nodes.Gateways(), SetSize: s.nodes.Size(),
 		Tokens: s.nodes.Tokens(), Seen: s.nodes.Heartbeats(), Reports: s.nodes.Reports(), Space: s.nodes.Space(),
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
-		Keys: s.keys, Settings: s.settings, CommitRecords: s.commitList(),
+		Keys: s.keys, Settings: s.settings, CommitRecords: s.commitList(), Chains: s.CatalogLog.Chains(),
 		Dropped: s.droppedList.Of(s.dropped, func(d *metastore.DroppedTable) catalog.TableID { return d.Table.ID }, recordset.Itself),
 	}
 	s.defs.Snapshot(snap)

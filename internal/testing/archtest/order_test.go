@@ -11,7 +11,7 @@ var order = strings.Fields(`
 
 	internal/metastore/recordset internal/metastore/colocation internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
 	internal/metastore/advisory internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/archiveproto
-	internal/metastore/journal internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
+	internal/metastore/journal internal/metastore/cataloglog internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
 
 	storage/internal/encoding storage/internal/segment storage/internal/manifest
 	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
