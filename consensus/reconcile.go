@@ -10,6 +10,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"skein/catalog"
+	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
@@ -32,7 +33,9 @@ type reconciler struct {
 func newReconciler(h *Host, m *Meta) *reconciler {
 	r := &reconciler{host: h, meta: m, wake: make(chan struct{}, 1)}
 	r.remover = remover{host: h, unplaced: map[catalog.TabletID]struct{}{}, read: map[catalog.TabletID]time.Time{}}
-	h.cfg.Store.SetRetention(func(t *catalog.Table) (storage.Retention, bool) { return retentionOf(r.meta.Local(), t) })
+	h.cfg.Store.SetRetention(func(t *catalog.Table) (storage.Retention, bool) {
+		return retentionOf(r.meta.Local(), t, hlc.Physical(h.clock))
+	})
 	return r
 }
 

@@ -14,6 +14,8 @@ type Chain struct {
 	Served int64 `json:"served"`
 	// Archived is the last complete moment that a follower has reported, or 0.
 	Archived int64 `json:"archived,omitempty"`
+	// Held is the moment from which the last poll has asked to keep history, or 0. See HeldFrom.
+	Held int64 `json:"held,omitempty"`
 	// Polled is the time of the last poll.
 	Polled int64 `json:"polled"`
 	// Replaces is the chain that ends once this one has a complete moment.
@@ -30,6 +32,7 @@ type PollChain struct {
 	UpTo        int64  `json:"up_to"`
 	Archived    int64  `json:"archived,omitempty"`
 	Replaces    string `json:"replaces,omitempty"`
+	Hold        int64  `json:"hold,omitempty"`
 	WantCatalog bool   `json:"want_catalog,omitempty"`
 }
 

@@ -182,11 +182,13 @@ func (s *MetaSnapshot) retainedFrom(t *catalog.Table, now uint64) uint64 {
 	return now - min(now, hlc.Add(0, s.HistoryRetention(t)))
 }
 
-// ExpiredHistory returns what is older than its retention at the timestamp now, as EndHistory.Until.
+// ExpiredHistory returns what is older than its retention at the timestamp now, as EndHistory.Until. It leaves out
+// what an archive holds.
 func (s *MetaSnapshot) ExpiredHistory(now uint64) map[catalog.TableID]uint64 {
-	until := map[catalog.TableID]uint64{}
+	until, held := map[catalog.TableID]uint64{}, cmp.Or(HeldFrom(s, now), now)
+	keptFrom := func(t *catalog.Table) uint64 { return min(s.retainedFrom(t, now), held) }
 	for _, r := range s.Retired {
-		if from := s.retainedFrom(r.Table, now); r.At <= from {
+		if from := keptFrom(r.Table); r.At <= from {
 			until[r.Table.ID] = from
 		}
 	}
@@ -196,8 +198,8 @@ func (s *MetaSnapshot) ExpiredHistory(now uint64) map[catalog.TableID]uint64 {
 			continue
 		}
 		r, _ := s.RetiredByID(id)
-		if t := cmp.Or(r.Table, VisibleTable(s, id)); t != nil && former[0].Until <= s.retainedFrom(t, now) {
-			until[id] = s.retainedFrom(t, now)
+		if t := cmp.Or(r.Table, VisibleTable(s, id)); t != nil && former[0].Until <= keptFrom(t) {
+			until[id] = keptFrom(t)
 		}
 	}
 	return until

@@ -42,7 +42,7 @@ func pollChain(ctx context.Context, c *Client, r archiveproto.Request) (*archive
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	poll := metastore.PollChain{
-		ID: r.Follower, After: r.After, UpTo: archiveproto.MomentOf(c.Clock.Now()), Archived: r.Archived, Replaces: r.Replaces, WantCatalog: r.WantCatalog,
+		ID: r.Follower, After: r.After, UpTo: archiveproto.MomentOf(c.Clock.Now()), Archived: r.Archived, Hold: r.Hold, Replaces: r.Replaces, WantCatalog: r.WantCatalog,
 	}
 	if r.After != 0 && r.Until != 0 {
 		poll.UpTo = min(poll.UpTo, r.Until)

@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/notice"
 	"skein/internal/metastore"
 	"skein/sql/bind"
 )
@@ -96,8 +97,35 @@ func endHistory(ctx context.Context, e *Executor, meta *metastore.MetaSnapshot, 
 			request.Until[r.Table.ID] = r.At
 		}
 	}
-	if len(request.Until) == 0 {
-		return nil
+	if err := spareArchived(ctx, e, tables, request.Until); err != nil || len(request.Until) == 0 {
+		return err
 	}
 	return e.cluster.Apply(ctx, request)
+}
+
+// spareArchived waits for the archives that have yet to read the last changes of some tables, or the history that ends
+// at until. For an archive that is far behind, it lowers until and adds a notice. The workers then keep the rows.
+func spareArchived(ctx context.Context, e *Executor, tables []*catalog.Table, until map[catalog.TableID]uint64) error {
+	now, needed := e.cluster.Clock.Now(), uint64(0)
+	held, err := cluster.HeldFrom(ctx, e.cluster)
+	if err != nil || held == 0 {
+		return err
+	}
+	tables = slices.DeleteFunc(permanent(tables), func(t *catalog.Table) bool { return len(t.Tablets) == 0 })
+	if written, err := cluster.WrittenTables(ctx, e.cluster, tables, min(held, now), now); err != nil {
+		return err
+	} else if len(written) > 0 {
+		needed = now
+	}
+	for _, end := range until {
+		needed = max(needed, end)
+	}
+	if held, err = cluster.AwaitArchives(ctx, e.cluster, needed); err != nil || held == 0 {
+		return err
+	}
+	for id, end := range until {
+		until[id] = min(end, held)
+	}
+	notice.From(ctx).Add("the history since " + metastore.TimeText(held) + " stays, because skein backup --follow still needs it; run VACUUM again later")
+	return nil
 }

@@ -24,6 +24,9 @@ const (
 // Chains returns the chains, oldest first. Do not modify them.
 func (l *Log) Chains() []metastore.Chain { return l.head.Chains }
 
+// Fork returns a Log that serves only for Chains, and that later commands do not change.
+func (l *Log) Fork() *Log { return &Log{head: l.head} }
+
 func hasID(id string) func(metastore.Chain) bool {
 	return func(c metastore.Chain) bool { return c.ID == id }
 }
@@ -88,6 +91,9 @@ func (l *Log) Poll(r *metastore.PollChain) (int64, *sqlstate.Error) {
 	}
 	c.Served, c.Polled = max(c.Served, c.Began, r.UpTo), archiveproto.MomentOf(l.journal.Now)
 	c.Archived, c.Replaces = max(c.Archived, min(r.Archived, r.After)), cmp.Or(r.Replaces, c.Replaces)
+	if c.Held = cmp.Or(r.After, c.Began); r.Hold != 0 {
+		c.Held = max(min(r.Hold, c.Held), 0)
+	}
 	for c.Archived != 0 && c.Replaces != "" {
 		old, _ := l.chain(c.Replaces)
 		l.remove(hasID(c.Replaces))

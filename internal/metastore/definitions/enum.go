@@ -58,6 +58,9 @@ func followEnum(s *Set, old, o *catalog.Object) *sqlstate.Error {
 		}
 		if was := s.tables.Stored(r.Table.ID); was != nil {
 			s.tables.FollowHistory(&r, was)
+			if r.Retired != nil && relabeling.Renames() && s.host.Archived() { // An archive reads it with the labels of its time.
+				r.History, s.HistoryGrew = was.History.Superseded(was.Table, r.Retired.At), true
+			}
 		}
 		s.tables.Store(&r)
 	}

@@ -11,8 +11,18 @@ import (
 // ledger follows the tables that have history. It is derived from their records, and is empty until Bound needs it.
 type ledger struct {
 	*historylimit.Ledger
-	at        tableset.Cursor
-	retention time.Duration // the cluster's, on which the classes depend
+	at    tableset.Cursor
+	rules retentionRules
+}
+
+// retentionRules is the state outside a table's record on which the class of its history depends.
+type retentionRules struct {
+	cluster  time.Duration
+	archived bool
+}
+
+func (h *History) rules() retentionRules {
+	return retentionRules{h.host.HistoryRetention(&catalog.Table{}), h.host.Archived()}
 }
 
 // candidates ends the history that has a retention of 0, and returns that from which Bound must choose.
@@ -20,8 +30,8 @@ func (h *History) candidates() map[historylimit.Class]*historylimit.History {
 	if !h.Kept() {
 		return h.allCandidates()
 	}
-	if retention := h.host.HistoryRetention(&catalog.Table{}); h.ledger.Ledger == nil || h.ledger.retention != retention {
-		h.ledger = ledger{Ledger: historylimit.NewLedger(), retention: retention}
+	if rules := h.rules(); h.ledger.Ledger == nil || h.ledger.rules != rules {
+		h.ledger = ledger{Ledger: historylimit.NewLedger(), rules: rules}
 	}
 	h.UpdateLedger()
 	ids, retired := h.ledger.Unretained()
@@ -40,7 +50,7 @@ func (h *History) UpdateLedger() {
 	if h.ledger.Ledger == nil {
 		return
 	}
-	if h.ledger.retention != h.host.HistoryRetention(&catalog.Table{}) {
+	if h.ledger.rules != h.rules() {
 		h.ledger = ledger{}
 		return
 	}

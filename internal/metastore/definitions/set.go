@@ -23,6 +23,8 @@ type Host interface {
 	Compatibility() compat.Cluster
 	// HistoryRetention returns how long the history of a table lasts.
 	HistoryRetention(*catalog.Table) time.Duration
+	// Archived reports whether an archive follows the cluster. No HistoryRetention is 0 then.
+	Archived() bool
 	// RetireTablets ends the jobs that a table does not need once it is retired.
 	RetireTablets(catalog.TableID)
 	// ReleaseTablets ends all work on the tablets of a table whose record is about to be removed.

@@ -23,6 +23,7 @@ func (h *testHost) Placement() Placement                        { return h.nodes
 func (*testHost) Compatibility() compat.Cluster                 { return compat.Cluster{} }
 func (*testHost) HistoryRetention(*catalog.Table) time.Duration { return 0 }
 func (*testHost) RetireTablets(catalog.TableID)                 {}
+func (*testHost) Archived() bool                                { return false }
 func (*testHost) ReleaseTablets(catalog.TableID)                {}
 
 func (h *testHost) Fork() *Set {

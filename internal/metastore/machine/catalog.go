@@ -31,8 +31,14 @@ func (h catalogHost) RetireTablets(id catalog.TableID) { h.jobs.RetireTable(id) 
 func (h catalogHost) Fork() *definitions.Set           { return h.forkCatalog() }
 
 func (h catalogHost) HistoryRetention(t *catalog.Table) time.Duration {
-	return (&metastore.MetaSnapshot{Settings: h.settings}).HistoryRetention(t)
+	retention := (&metastore.MetaSnapshot{Settings: h.settings}).HistoryRetention(t)
+	if h.Archived() { // The history then ends by age, which respects the holds of the chains.
+		return max(retention, time.Nanosecond)
+	}
+	return retention
 }
+
+func (h catalogHost) Archived() bool { return len(h.CatalogLog.Chains()) > 0 }
 
 func (h catalogHost) ReleaseTablets(id catalog.TableID) {
 	if h.Now != 0 { // The entries of earlier releases replay as they did.
@@ -48,7 +54,7 @@ func (h catalogHost) ReleaseTablets(id catalog.TableID) {
 // forkCatalog returns a copy of the catalog whose changes do not affect s. Its host has copies of all
 // that catalogHost changes.
 func (s *State) forkCatalog() *definitions.Set {
-	f := State{nodes: s.nodes, settings: s.settings}
+	f := State{nodes: s.nodes, settings: s.settings, CatalogLog: s.CatalogLog.Fork()}
 	f.Journal, f.dropped = s.Fork(), s.dropped.Clone()
 	f.jobs, f.defs = s.jobs.Clone(jobHost{&f}), s.defs.Clone(f.Journal, catalogHost{&f})
 	f.tables = f.defs.Tables()
