@@ -26,7 +26,7 @@ func TestIdleTabletsNeedAllMembers(t *testing.T) {
 		for _, address := range tc.idle {
 			found.add(address, flightproto.UnchangedReply{Idle: []catalog.TabletID{100}})
 		}
-		again := found.countIdle(&Snapshot{Meta: &tc.meta})
+		again := found.countIdle(newSnapshot(&tc.meta, nil))
 		if found.unchanged[100] != tc.unchanged || (len(again["a"]) == 1) == tc.unchanged {
 			t.Errorf("%s: unchanged %v, asked again %v", name, found.unchanged, again)
 		}

@@ -24,7 +24,7 @@ func TestAppendWaitsForTheLastTablet(t *testing.T) {
 	f.Metadata.Store(&meta)
 	var reported atomic.Uint64
 	reported.Store(6)
-	f.Workers[0].OnReport = func(s *flightproto.WorkerStatus) { s.MetadataVersion = reported.Load() }
+	f.Workers[0].OnReport = func(s *flightproto.WorkerStatus) { s.MetadataVersion, s.Tablets = reported.Load(), nil }
 	client := clustertest.Connect(t, f, time.Now)
 	w := &Writer{layout: layout{cluster: client, snap: client.Current(), table: table, parts: make([]*writePart, 2)}}
 
