@@ -25,6 +25,7 @@ func newBackup() *cobra.Command {
 			"command takes an incremental backup or resumes an interrupted one. It needs a superuser or a member of pg_backup.",
 	}
 	cmd.Flags().IntVar(&o.Keep, "keep", 0, "afterwards delete all but the latest N backups in DEST; 0 keeps all")
+	cmd.Flags().Var((*backup.Period)(&o.KeepFor), "keep-for", "delete the backups and archived changes that no moment of this period needs, such as '7 days'")
 	return withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
 		switch {
 		case o.Keep < 0:
@@ -48,8 +49,8 @@ func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Con
 		f.StringArrayVar(&recipients, "encrypt-to", nil, "encrypt to this public key of age, or to those in this file; may be repeated")
 	}
 	f.StringArrayVar(&identities, "identity", nil, "file with private keys of age, to restore or verify an encrypted backup; may be repeated; or put the keys into "+backupstore.IdentityVariable)
-	f.BoolVar(&verify, "verify", false, "only check a backup against its checksums; needs no server")
-	f.BoolVar(&list, "list", false, "only list the backups; needs no server")
+	f.BoolVar(&verify, "verify", false, "only check a backup and the archive against their checksums; needs no server")
+	f.BoolVar(&list, "list", false, "only list the backups and the spans of the archive; needs no server")
 	f.StringVar(&o.Manifest, "manifest", "", "backup to read, as --list names it; empty for the latest")
 	f.IntVar(&o.Jobs, "jobs", min(runtime.GOMAXPROCS(0), 8), "files to copy at a time")
 	f.DurationVar(&o.Retry, "retry", 2*time.Minute, "how long to retry when the connection or the cluster fails")

@@ -37,6 +37,7 @@ type Store interface {
 	Root() string
 	Exists(ctx context.Context, name string) (bool, error)
 	Read(ctx context.Context, name string) ([]byte, error)
+	Write(ctx context.Context, name string, data []byte) error
 	WriteNew(ctx context.Context, name string, data []byte) error
 	Remove(ctx context.Context, names ...string) error
 	Walk(ctx context.Context, folder, glob string, visit func(backupstore.Entry) error) error

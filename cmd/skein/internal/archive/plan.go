@@ -47,7 +47,7 @@ func (l *Log) Plan(ctx context.Context, moment int64) (*Plan, error) {
 		bases := slices.DeleteFunc(r.bases, func(b Base) bool { return b.Moment > p.Moment })
 		slices.Reverse(bases)
 		p.Base, p.Earlier, p.last = bases[0], bases[1:], r.last.Number
-		if moment == Latest && p.last < s.Next-1 {
+		if moment == Latest && s.Uncovered {
 			p.Notes = append(s.damageTexts(), fmt.Sprintf("the last complete moment is %s; the archive has later records, but they are damaged or have no base backup", FormatMoment(p.Moment)))
 		}
 		return p, nil

@@ -7,8 +7,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"skein/sqlstate"
 )
 
 // blockRecords is how many records share all but the last three digits of their numbers.
@@ -35,20 +33,18 @@ func (l *Log) Prune(ctx context.Context, s *Survey, keepFor time.Duration, verif
 	}
 	for _, c := range slices.Backward(s.cuts(keepFor)) {
 		if err := verify(ctx, c.base); isLost(err) {
+			if start, err := l.start(ctx); err != nil || start > c.base.Next { // Another process has pruned it.
+				return p, err
+			}
 			p.Passed = errors.Join(p.Passed, fmt.Errorf("what precedes %s stays, because that base backup cannot be restored: %w", c.base.Manifest, err))
 			continue
 		} else if err != nil {
 			return p, err
 		}
-		err := l.store.WriteNew(ctx, startFolder+digits(c.start)+".json", fmt.Appendf(nil, "{\"start\": %d}\n", c.start))
-		if err != nil && sqlstate.CodeOf(err) != sqlstate.DuplicateFile {
+		if err := l.store.Write(ctx, startFolder+digits(c.start)+".json", fmt.Appendf(nil, "{\"start\": %d}\n", c.start)); err != nil {
 			return p, err
 		}
-		// A store also refuses a write while another is in progress, which may still fail.
-		if p.Start, err = l.start(ctx); err != nil {
-			return p, err
-		}
-		p.Oldest = c.base
+		p.Start, p.Oldest = c.start, c.base
 		break
 	}
 	counts := map[int64]int64{} // of the files of rows, by block

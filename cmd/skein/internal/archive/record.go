@@ -186,7 +186,7 @@ func (l *Log) writeDocument(ctx context.Context, name string, header any) error 
 	if err != nil {
 		return err
 	}
-	return l.store.WriteNew(ctx, name, text)
+	return l.store.Write(ctx, name, text)
 }
 
 // read reads a record. With backupstore.ErrNoKey it still returns the header.

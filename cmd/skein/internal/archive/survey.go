@@ -25,6 +25,8 @@ type Survey struct {
 	Next int64
 	// Cluster wrote the last record that can be read.
 	Cluster string
+	// Uncovered says that the log goes on after the last span, with records that are lost or have no base.
+	Uncovered bool
 
 	start   int64
 	runs    []*run
@@ -127,6 +129,7 @@ func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
 	if err := l.findRuns(ctx, s, listed, known); err != nil {
 		return err
 	}
+	s.Uncovered = s.Next > 1
 	for _, r := range s.runs {
 		for _, b := range bases {
 			if ok, err := l.liesIn(ctx, b, r); isLost(err) {
@@ -138,6 +141,7 @@ func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
 			}
 		}
 		s.Spans, s.Bases, s.Cluster = append(s.Spans, r.spans()...), append(s.Bases, r.bases...), r.last.Cluster
+		s.Uncovered = len(r.bases) == 0 || r.last.Number < s.Next-1
 	}
 	return nil
 }

@@ -14,8 +14,7 @@ import (
 // Checks are the parts of a verification that read rows. They report damage as sqlstate.DataCorrupted.
 type Checks struct {
 	Base func(context.Context, Base) error
-	// File is told whether the record's body was read, so that the rows can be decoded too.
-	File func(ctx context.Context, f File, readable bool) error
+	File func(context.Context, File) error
 	// Jobs is how many files are checked at a time.
 	Jobs int
 }
@@ -96,8 +95,7 @@ func (v *verification) checkRun(ctx context.Context, r *run) error {
 	files.SetLimit(v.checks.Jobs)
 	var previous *Header
 	err := v.scan(ctx, r.first.Number, r.last.Number, true, func(n int64, r *Record, err error) error {
-		locked := errors.Is(err, backupstore.ErrNoKey)
-		if locked {
+		if errors.Is(err, backupstore.ErrNoKey) {
 			v.report.Locked++
 		} else if err != nil {
 			previous = nil
@@ -111,7 +109,7 @@ func (v *verification) checkRun(ctx context.Context, r *run) error {
 		for _, f := range r.Files {
 			v.report.Files++
 			v.report.Bytes += f.Bytes
-			files.Go(func() error { return v.note(n, v.checks.File(ctx, f, !locked)) })
+			files.Go(func() error { return v.note(n, v.checks.File(ctx, f)) })
 		}
 		return nil
 	})

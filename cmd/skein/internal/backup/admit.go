@@ -29,16 +29,14 @@ func (l *location) admit(ctx context.Context, cluster string) (*manifest, error)
 	for _, name := range slices.Backward(l.manifests) {
 		m, err := l.readManifest(ctx, name)
 		switch {
-		case sqlstate.CodeOf(err) == sqlstate.DataCorrupted: // Pruning reports it.
+		case sqlstate.CodeOf(err) == sqlstate.DataCorrupted || wasPruned(err): // Pruning reports damage.
 			continue
 		case err != nil:
 			return nil, err
 		case m.encrypted != nil && !l.store.Keys().Encrypts(): // The markers are lost.
 			return nil, fmt.Errorf("%s is encrypted: %w", l.root, backupstore.ErrEncrypted)
-		case m.cluster() != cluster:
-			return m, l.checkSuccessor(ctx, cluster, name)
 		}
-		return m, nil
+		return m, l.checkOwner(ctx, cluster, m)
 	}
-	return nil, nil
+	return nil, l.checkOwner(ctx, cluster, nil)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"skein/catalog"
-	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/client"
 	"skein/internal/metastore"
 	"skein/sqlstate"
@@ -63,7 +62,6 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer b.to.store.Close()
-	earlier := len(b.to.manifests)
 	b.meter = o.startMeter("backup", 0)
 	m, err := b.run(ctx, now)
 	b.meter.Stop()
@@ -76,10 +74,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := checkSizes(m.Catalog); err != nil {
 		return fmt.Errorf("only --continue-on-error can restore this backup, so no older one was removed: %w", err)
 	}
-	if err = errConcurrent; len(b.to.manifests) == earlier+1 {
-		err = b.to.prune(ctx, o, m)
-	}
-	if err != nil {
+	if err := b.to.prune(ctx, o, m); err != nil {
 		return fmt.Errorf("the backup is complete, but old backups and unused files were not removed: %w", err)
 	}
 	return nil
@@ -259,29 +254,7 @@ func sameSnapshotMayDo(err error) bool {
 }
 
 // writeManifest completes the backup, if the location still has all of its files.
-func (b *backup) writeManifest(ctx context.Context, m *manifest) error {
-	err := each(ctx, backupstore.SmallRequests, m.files(), func(ctx context.Context, f file) error {
-		err := b.to.store.Find(ctx, f)
-		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
-			return sqlstate.New(sqlstate.IOError, "%s%s was changed or removed during the backup", b.to.root, f.Path).
-				WithHint("Run only one backup to a place at a time, and run this one again.")
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if b.to.manifests, err = b.to.listManifests(ctx); err != nil {
-		return err
-	}
-	// The name must sort last, even if this machine's clock is behind that of an earlier backup.
-	at := m.Taken
-	if names := b.to.manifests; len(names) > 0 {
-		if last, err := time.Parse("manifest-"+manifestTime+".json", names[len(names)-1]); err == nil && at.Sub(last) < time.Millisecond {
-			at = last.Add(time.Millisecond)
-		}
-	}
-	m.name = "manifest-" + at.Format(manifestTime) + ".json"
+func (b *backup) writeManifest(ctx context.Context, m *manifest) (err error) {
 	var text []byte
 	if b.Keys.Encrypts() {
 		text, err = encryptManifest(b.to.store, m)
@@ -291,10 +264,5 @@ func (b *backup) writeManifest(ctx context.Context, m *manifest) error {
 	if err != nil {
 		return err
 	}
-	if err := b.to.store.Write(ctx, m.name, text); err != nil {
-		return err
-	}
-	b.to.manifests = append(b.to.manifests, m.name)
-	_, err = b.to.readManifest(ctx, m.name)
-	return err
+	return b.to.publish(ctx, m, text)
 }

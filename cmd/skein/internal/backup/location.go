@@ -18,6 +18,7 @@ import (
 //	data/SCHEMA.TABLE/KEY-COPY.arrow       which backups share
 //	data/SCHEMA.TABLE/KEY-COPY.arrow.done  the entry of a file that no manifest lists yet
 //	successor.json                         after a restore with TakeOver
+//	sweep-RANDOM.json, archive/            which belong to package archive
 //
 // An encrypted location has data/TABLE_ID/KEY-COPY.arrow.age instead, and the markers of package backupstore.
 // A backup removes only files whose names have these forms, or those of their unfinished uploads.
@@ -75,10 +76,10 @@ func (l *location) listManifests(ctx context.Context) (names []string, _ error) 
 }
 
 // walkData visits the data files, their entries and their unfinished uploads.
-func (l *location) walkData(ctx context.Context, visit func(name string) error) error {
+func (l *location) walkData(ctx context.Context, visit func(backupstore.Entry) error) error {
 	return l.store.Walk(ctx, "data/", "*/*", func(e backupstore.Entry) error {
 		if dataName.MatchString(e.Name) {
-			return visit(e.Name)
+			return visit(e)
 		}
 		return nil
 	})
@@ -134,7 +135,7 @@ func unusableManifest(url string, why error) error {
 	return sqlstate.New(sqlstate.DataCorrupted, "%s cannot be used: %v", url, why)
 }
 
-// eachManifest reads some manifests and visits them one at a time, in any order.
+// eachManifest reads those of some manifests that still exist, and visits them one at a time, in any order.
 func (l *location) eachManifest(ctx context.Context, jobs int, names []string, visit func(*manifest)) error {
 	var mu sync.Mutex
 	return each(ctx, jobs, names, func(ctx context.Context, name string) error {
@@ -143,6 +144,8 @@ func (l *location) eachManifest(ctx context.Context, jobs int, names []string, v
 			mu.Lock()
 			defer mu.Unlock()
 			visit(m)
+		} else if wasPruned(err) {
+			return nil
 		}
 		return err
 	})

@@ -38,6 +38,8 @@ type Options struct {
 
 	// Keep is how many backups stay after a new one; 0 is all.
 	Keep int
+	// KeepFor is how far back the archive and the backups stay restorable; 0 is for ever.
+	KeepFor time.Duration
 
 	// Manifest names the backup to read; "" is the latest.
 	Manifest string

@@ -59,7 +59,8 @@ func useLargeLocation(t *testing.T, o Options, put func(name string, data []byte
 		}
 		text, err := m.encode()
 		must(t, err)
-		put("manifest-"+m.Taken.Format(manifestTime)+".json", text)
+		m.name = "manifest-" + m.Taken.Format(manifestTime) + ".json"
+		put(m.name, text)
 	}
 	newFile(1 + backups*perBackup) // that no backup lists
 
@@ -80,7 +81,7 @@ func useLargeLocation(t *testing.T, o Options, put func(name string, data []byte
 			t.Fatalf("the location has %d files, want %d", files, want)
 		}
 	}
-	must(t, l.sweep(ctx, o.Jobs, backups*perBackup/3))
+	must(t, l.sweep(ctx, o.Jobs, backups*perBackup/3, func(backupstore.Entry) bool { return true }))
 	expect(backups)
 	must(t, l.prune(ctx, o, m))
 	expect(o.Keep)

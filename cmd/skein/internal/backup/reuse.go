@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -20,6 +21,11 @@ func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) 
 	if err := b.findCandidates(ctx, now, candidates); err != nil {
 		return err
 	}
+	announced, err := b.to.announced(ctx)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(candidates, func(f file, _ bool) bool { return announced[f.Path] })
 	return each(ctx, b.Jobs, slices.Collect(maps.Keys(candidates)), func(ctx context.Context, f file) error {
 		if err := b.to.store.Check(ctx, f, &b.meter.Progress); err == nil {
 			b.accept(f, false)
@@ -39,7 +45,7 @@ func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot
 	}
 	for _, name := range slices.Backward(b.to.manifests) {
 		m, err := b.to.readManifest(ctx, name)
-		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted { // Pruning reports it.
+		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted || wasPruned(err) { // Pruning reports damage.
 			continue
 		} else if err != nil {
 			return err
@@ -59,7 +65,8 @@ func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot
 			break
 		}
 	}
-	return b.to.walkData(ctx, func(name string) error {
+	return b.to.walkData(ctx, func(e backupstore.Entry) error {
+		name := e.Name
 		if !strings.HasSuffix(name, doneSuffix) {
 			return nil
 		}

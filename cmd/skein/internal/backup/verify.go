@@ -9,20 +9,30 @@ import (
 	"sync"
 	"time"
 
+	"skein/cmd/skein/internal/archive"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/sqlstate"
 )
 
 // maxReported bounds the damaged files that an error names.
 const maxReported = 20
 
-// Verify checks the manifest and all files of a backup against their checksums. It needs no server and no key.
-// With a private key, it also checks that the key decrypts the backup.
+// Verify checks the manifest and all files of a backup against their checksums, and the archive unless a backup is named.
+// It needs no server and no key. With a private key, it also checks that the key decrypts the backup.
 func Verify(ctx context.Context, o Options) error {
 	l, err := openLocation(ctx, o, false)
 	if err != nil {
 		return err
 	}
 	defer l.store.Close()
+	good := intactFiles{}
+	if err = l.verifyBackup(ctx, o, good); o.Manifest != "" || ctx.Err() != nil || errors.Is(err, backupstore.ErrNoKey) {
+		return err
+	}
+	return errors.Join(err, l.verifyArchive(ctx, o, good))
+}
+
+func (l *location) verifyBackup(ctx context.Context, o Options, good intactFiles) error {
 	m, err := l.chooseHeader(ctx, o.Manifest)
 	if err == nil && o.Keys.CanDecrypt() {
 		err = l.decrypt(m)
@@ -34,6 +44,7 @@ func Verify(ctx context.Context, o Options) error {
 	if err = errors.Join(err, damaged.err()); err != nil {
 		return err
 	}
+	good.reset(m.files(), nil)
 	line := m.name + " is intact: " + describe(m.Tables)
 	if m.encrypted != nil && m.Catalog == nil {
 		line += "; encrypted, and --identity would test a key"
@@ -92,7 +103,7 @@ func (l *location) verify(ctx context.Context, jobs int, m *manifest, files []fi
 			break
 		}
 		other, err := l.readManifest(ctx, name)
-		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted || wasPruned(err) {
 			continue
 		} else if err != nil {
 			return nil, err
@@ -124,7 +135,7 @@ func (l *location) verify(ctx context.Context, jobs int, m *manifest, files []fi
 	return damaged, context.Cause(ctx)
 }
 
-// List prints the backups of a location, the oldest first.
+// List prints the backups of a location, the oldest first, and the spans of its archive.
 func List(ctx context.Context, o Options) error {
 	l, err := openLocation(ctx, o, false)
 	if err != nil {
@@ -140,11 +151,16 @@ func List(ctx context.Context, o Options) error {
 		m, err := l.readManifest(ctx, name)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
+		} else if wasPruned(err) {
+			continue
 		} else if err != nil {
 			failures = append(failures, err)
 			continue
 		}
 		line := fmt.Sprintf("%s  %s  %s", name, m.Taken.Format(time.RFC3339), describe(m.Tables))
+		if m.Chain != nil {
+			line += "; base as of " + archive.FormatMoment(m.Chain.Moment)
+		}
 		if m.excludedCount() > 0 {
 			line += fmt.Sprintf("; %d excluded", m.excludedCount())
 		}
@@ -155,5 +171,9 @@ func List(ctx context.Context, o Options) error {
 			return err
 		}
 	}
-	return joinFirst(failures, "manifests")
+	survey, err := l.archive().Survey(ctx)
+	if err == nil {
+		err = errors.Join(printSpans(o.Out, survey), joinFirst(survey.Damage, "files"))
+	}
+	return errors.Join(joinFirst(failures, "manifests"), err)
 }

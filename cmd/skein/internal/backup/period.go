@@ -1,0 +1,36 @@
+package backup
+
+import (
+	"errors"
+	"time"
+
+	"skein/sql/bind"
+)
+
+// Period is the value of a flag that takes a positive duration, such as '7 days' or 168h.
+type Period time.Duration
+
+// Set implements pflag.Value.
+func (p *Period) Set(text string) error {
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		d, err = bind.ParseRetention(text)
+	}
+	if err != nil {
+		return err
+	} else if d <= 0 {
+		return errors.New("it must be more than zero")
+	}
+	*p = Period(d)
+	return nil
+}
+
+func (p *Period) String() string {
+	if *p == 0 {
+		return ""
+	}
+	return time.Duration(*p).String()
+}
+
+// Type implements pflag.Value.
+func (p *Period) Type() string { return "duration" }
