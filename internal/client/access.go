@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"syscall"
+	"time"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
@@ -31,6 +32,8 @@ type Access struct {
 	Password string
 	// Bearer logs in with tokens instead, if it is not nil.
 	Bearer *Bearer
+	// PingTimeout, if not 0, makes the client ping the server. After a ping without an answer in that time, all calls fail.
+	PingTimeout time.Duration
 }
 
 // Gateway is a parsed server address.

@@ -34,6 +34,7 @@ type Client struct {
 	addr     string
 	signedOn bool
 	served   atomic.Bool // the server has accepted a statement of Run
+	watchdog *watchdog   // or nil
 
 	mu     sync.Mutex
 	others map[string]*Client // to workers, by URI
@@ -69,11 +70,20 @@ func DialAs(addr string, access Access) (*Client, error) {
 	if strings.HasPrefix(addr, UnixScheme) {
 		options = append(options, grpc.WithPerRPCCredentials(workingDirectory{}))
 	}
+	var w *watchdog
+	if access.PingTimeout > 0 {
+		w = &watchdog{timeout: access.PingTimeout}
+		options = append(options, grpc.WithChainStreamInterceptor(w.intercept))
+	}
 	c, err := flightsql.NewClient(target, nil, append(Cookies(), middleware...), options...)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", target, err)
 	}
-	return &Client{sql: c, addr: target, signedOn: access.Bearer != nil}, nil
+	dialed := &Client{sql: c, addr: target, signedOn: access.Bearer != nil, watchdog: w}
+	if w != nil {
+		w.start(dialed)
+	}
+	return dialed, nil
 }
 
 // Result is what one statement gave: rows, or a count of changed rows. Use it
@@ -205,9 +215,14 @@ func (c *Client) Exec(ctx context.Context, statement string) (int64, error) {
 
 // Action runs a Flight action that has no body, and returns its one result.
 func (c *Client) Action(ctx context.Context, name string) ([]byte, error) {
+	return c.ActionWith(ctx, name, nil)
+}
+
+// ActionWith is Action with a body.
+func (c *Client) ActionWith(ctx context.Context, name string, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := c.sql.Client.DoAction(ctx, &flight.Action{Type: name})
+	stream, err := c.sql.Client.DoAction(ctx, &flight.Action{Type: name, Body: body})
 	if err != nil {
 		return nil, c.explain(err)
 	}
@@ -332,6 +347,9 @@ func (e *UnreachableError) Unwrap() error { return e.Err }
 // explain turns a gRPC status into the error that a person should read, with
 // the server's *sqlstate.Error in its chain where it sent one.
 func (c *Client) explain(err error) error {
+	if err != nil && c.watchdog != nil && c.watchdog.expired.Load() {
+		return &UnreachableError{Addr: c.addr, Err: fmt.Errorf("the server at %s has not answered for %s", c.addr, c.watchdog.timeout)}
+	}
 	s, ok := status.FromError(err)
 	if !ok {
 		return err

@@ -40,6 +40,9 @@ func (c *Client) at(uri string) (*Client, error) {
 
 // Close ends the connections.
 func (c *Client) Close() error {
+	if c.watchdog != nil {
+		c.watchdog.stop()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	errs := []error{c.sql.Close()}
