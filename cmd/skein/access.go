@@ -71,6 +71,11 @@ func transportOf(cmd *cobra.Command) (a client.Access, _ error) {
 // accessOf returns the connection settings from the flags of addAddr. Credentials come from flags, else variables, else
 // `skein login`.
 func accessOf(cmd *cobra.Command) (client.Access, error) {
+	return accessAt(cmd, cmd.Flags().Lookup("addr").Value.String())
+}
+
+// accessAt is accessOf for one of several addresses.
+func accessAt(cmd *cobra.Command, addr string) (client.Access, error) {
 	f := cmd.Flags()
 	text := func(flag string) string { return f.Lookup(flag).Value.String() }
 	a, err := transportOf(cmd)
@@ -101,7 +106,7 @@ func accessOf(cmd *cobra.Command) (client.Access, error) {
 	case token != "":
 		source = func(context.Context) (string, error) { return checkedToken(token, tokenVariable) }
 	default:
-		if source, err = storedLogin(text("addr"), &a); errors.Is(err, signin.ErrNoLogin) {
+		if source, err = storedLogin(addr, &a); errors.Is(err, signin.ErrNoLogin) {
 			return a, nil
 		}
 	}

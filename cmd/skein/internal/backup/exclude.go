@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -70,9 +71,12 @@ func excluded(c *metastore.MetaSnapshot, patterns []Pattern, holder string, note
 }
 
 // exclude removes relations from the catalog of a new backup, together with what cannot exist
-// without them. It returns the names of the removed relations and functions.
+// without them. It returns the names of the removed relations and functions. It gives c new lists, and
+// changes no element of the old ones.
 func exclude(c *metastore.MetaSnapshot, ids map[catalog.TableID]bool, note func(string, ...any)) (names []string) {
-	all := slices.Concat(c.Tables, c.Views)
+	if len(ids) == 0 {
+		return nil
+	}
 	for before := 0; before != len(ids); {
 		before = len(ids)
 		for _, id := range members(c) {
@@ -83,37 +87,97 @@ func exclude(c *metastore.MetaSnapshot, ids map[catalog.TableID]bool, note func(
 			}
 		}
 	}
-	for _, t := range all {
-		if ids[t.ID] {
-			names = append(names, t.QualifiedName())
-			continue
-		}
-		for _, p := range t.RowSecurity.OrEmpty().Policies {
-			t.RowSecurity = t.RowSecurity.With(withoutLost(c, t, p, func(id catalog.TableID) bool { return ids[id] }, note))
-		}
-		dropLostDefaults(t, func(id catalog.TableID) bool { return ids[id] }, note)
-		t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool {
-			if ids[k.Parent] {
-				note("foreign key %q of %s is left out, because it references %s", k.Name, described(t), c.Relation(k.Parent).QualifiedName())
+	remaining := func(relations []*catalog.Table) (kept []*catalog.Table) {
+		for _, t := range relations {
+			if ids[t.ID] {
+				names = append(names, t.QualifiedName())
+			} else {
+				kept = append(kept, detached(c, t, ids, note))
 			}
-			return ids[k.Parent]
-		})
+		}
+		return kept
 	}
-	c.Objects = slices.DeleteFunc(c.Objects, func(o *catalog.Object) bool {
+	c.Tables, c.Views = remaining(c.Tables), remaining(c.Views)
+	c.Objects = slices.DeleteFunc(slices.Clone(c.Objects), func(o *catalog.Object) bool {
 		if ids[catalog.TableID(o.ID)] {
 			names = append(names, o.Signature())
 		}
 		return ids[catalog.TableID(o.ID)]
 	})
-	gone := func(t *catalog.Table) bool { return ids[t.ID] }
-	c.Tables, c.Views = slices.DeleteFunc(c.Tables, gone), slices.DeleteFunc(c.Views, gone)
-	users := findSequenceUsers(c.Tables)
-	c.Sequences = slices.DeleteFunc(c.Sequences, func(q *metastore.SequenceState) bool {
-		if !ids[q.OwnerTable] {
-			return false
+	users, sequences := findSequenceUsers(c.Tables), c.Sequences
+	c.Sequences = nil
+	for _, q := range sequences {
+		if ids[q.OwnerTable] {
+			if len(users.of(q)) == 0 {
+				continue
+			}
+			q = new(*q)
+			q.OwnerTable, q.OwnerColumn = 0, 0
 		}
-		q.OwnerTable, q.OwnerColumn = 0, 0
-		return len(users.of(q)) == 0
-	})
+		c.Sequences = append(c.Sequences, q)
+	}
 	return names
+}
+
+// detached returns a relation without the conditions, defaults and foreign keys that need an excluded member. If it has
+// none, the result is t itself.
+func detached(c *metastore.MetaSnapshot, t *catalog.Table, ids map[catalog.TableID]bool, note func(string, ...any)) *catalog.Table {
+	lost := func(id catalog.TableID) bool { return ids[id] }
+	if !slices.ContainsFunc(policyNeeds(t), lost) && !slices.ContainsFunc(defaultNeeds(t), lost) &&
+		!slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return ids[k.Parent] }) {
+		return t
+	}
+	t = new(*t)
+	for _, p := range t.RowSecurity.OrEmpty().Policies {
+		t.RowSecurity = t.RowSecurity.With(withoutLost(c, t, p, lost, note))
+	}
+	dropLostDefaults(t, lost, note)
+	t.ForeignKeys = slices.DeleteFunc(slices.Clone(t.ForeignKeys), func(k catalog.ForeignKey) bool {
+		if ids[k.Parent] {
+			note("foreign key %q of %s is left out, because it references %s", k.Name, described(t), c.Relation(k.Parent).QualifiedName())
+		}
+		return ids[k.Parent]
+	})
+	return t
+}
+
+// Canonical returns a text that is the same for all spellings of the pattern.
+func (p Pattern) Canonical() string { return fmt.Sprintf("%q.%q", p.schema, p.name) }
+
+// Optional returns patterns that match the same names, and need not match any.
+func Optional(patterns []Pattern) []Pattern {
+	patterns = slices.Clone(patterns)
+	for i := range patterns {
+		patterns[i].wild = true
+	}
+	return patterns
+}
+
+// Without returns what a backup with some exclusions holds of a catalog. It leaves c alone.
+func Without(c *metastore.MetaSnapshot, patterns []Pattern) *metastore.MetaSnapshot {
+	if len(patterns) == 0 {
+		return c
+	}
+	c = new(*c)
+	ids, _ := excluded(c, Optional(patterns), "", noNote) // An optional pattern cannot fail.
+	exclude(c, ids, noNote)
+	return c
+}
+
+func noNote(string, ...any) {}
+
+// CheckSelection fails if a plain name among the patterns does not exist, or if a policy hides rows of a table that
+// they do not exclude.
+func CheckSelection(ctx context.Context, c *client.Client, patterns []Pattern) error {
+	now, err := dumpCatalog(ctx, c)
+	if err != nil {
+		return err
+	}
+	if _, err := excluded(now, patterns, "cluster", noNote); err != nil {
+		return err
+	}
+	if err := requireAllRows(ctx, c, Without(now, patterns).Tables); sqlstate.CodeOf(err) != sqlstate.UndefinedTable {
+		return err
+	}
+	return nil // The table was dropped in between.
 }
