@@ -22,7 +22,8 @@ func newBackup() *cobra.Command {
 		Short: "Copy a snapshot of a running cluster to a folder or to S3",
 		Long: "Copies the tables, views, sequences, users, grants and settings as of one moment, while the cluster keeps working.\n" +
 			"DEST is a folder on this machine or s3://bucket/prefix. Rows that DEST has intact are not copied again, so the same\n" +
-			"command takes an incremental backup or resumes an interrupted one. It needs a superuser or a member of pg_backup.",
+			"command takes an incremental backup or resumes an interrupted one. It needs a superuser or a member of pg_backup.\n" +
+			"With --follow it then archives all changes until it is stopped, so that any later moment can be restored.",
 	}
 	cmd.Flags().IntVar(&o.Keep, "keep", 0, "afterwards delete all but the latest N backups in DEST; 0 keeps all")
 	cmd.Flags().Var((*backup.Period)(&o.KeepFor), "keep-for", "delete the backups and archived changes that no moment of this period needs, such as '7 days'")
@@ -45,7 +46,9 @@ func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Con
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&exclude, "exclude", nil, "leave out this table or view, name or schema.name, where * matches any text; may be repeated")
+	following := &followFlags{}
 	if cmd.Name() == "backup" {
+		following = addFollow(cmd)
 		f.StringArrayVar(&recipients, "encrypt-to", nil, "encrypt to this public key of age, or to those in this file; may be repeated")
 	}
 	f.StringArrayVar(&identities, "identity", nil, "file with private keys of age, to restore or verify an encrypted backup; may be repeated; or put the keys into "+backupstore.IdentityVariable)
@@ -89,6 +92,9 @@ func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Con
 		}
 		if list {
 			return backup.List(cmd.Context(), *o)
+		}
+		if following.on {
+			return following.run(cmd, addr, *o)
 		}
 		access, err := accessOf(cmd)
 		if err != nil {

@@ -72,5 +72,10 @@ func (b *backup) runBase(ctx context.Context, m *manifest) error {
 	if err := inSession(func(ctx context.Context, c *client.Client) error { return b.copyTables(ctx, c, m) }); err != nil {
 		return err
 	}
+	if b.Confirm != nil {
+		if err := inSession(b.Confirm); err != nil {
+			return err
+		}
+	}
 	return b.complete(ctx, m)
 }

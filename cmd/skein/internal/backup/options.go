@@ -36,6 +36,9 @@ type Options struct {
 	// Exclude names the tables and views that a backup or a restore leaves out.
 	Exclude []Pattern
 
+	// Confirm, if not nil, is called once a base backup has all its rows. After an error, no manifest is written.
+	Confirm func(context.Context, *client.Client) error
+
 	// Keep is how many backups stay after a new one; 0 is all.
 	Keep int
 	// KeepFor is how far back the archive and the backups stay restorable; 0 is for ever.

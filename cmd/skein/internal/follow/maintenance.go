@@ -1,0 +1,135 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"skein/cmd/skein/internal/archive"
+	"skein/cmd/skein/internal/backup"
+	"skein/internal/archiveproto"
+	"skein/internal/client"
+	"skein/sqlstate"
+)
+
+const (
+	// pruneEvery is the longest time between two prunings. Each also surveys the log for lost files.
+	pruneEvery = time.Hour
+	// maxBasePause bounds the pause after a failed base backup, which doubles from a second.
+	maxBasePause = 10 * time.Minute
+)
+
+// maintenance runs one base backup or pruning at a time beside the rounds. The location says when a base is due, and
+// each start prunes, so restarts postpone neither.
+type maintenance struct {
+	done chan outcome // nil while nothing runs
+	stop context.CancelFunc
+	base int64 // the moment of the running base backup, or 0
+
+	nextBase, nextPruning time.Time
+	basePause             time.Duration
+	// owesPruning keeps frequent bases from starving the pruning.
+	owesPruning bool
+}
+
+// outcome is the result of a base backup or a pruning.
+type outcome struct {
+	manifest string
+	// suspect says that the log has damage or lacks a base.
+	suspect bool
+	err     error
+}
+
+func (m *maintenance) start(ctx context.Context, job func(context.Context) outcome) {
+	done := make(chan outcome, 1)
+	m.done = done
+	ctx, m.stop = context.WithCancel(ctx)
+	go func() { done <- job(ctx) }()
+}
+
+// cancel ends what runs, and waits for it.
+func (m *maintenance) cancel() {
+	if m.done != nil {
+		m.stop()
+		<-m.done
+		m.done, m.base = nil, 0
+	}
+}
+
+func (f *follower) mayMaintain() bool {
+	return f.maintenance.done == nil && !f.stopping && !f.chain.standby && !f.chain.stale
+}
+
+// baseIsDue reports whether a base backup should start at the round's end.
+func (f *follower) baseIsDue() bool {
+	m, tail := &f.maintenance, f.chain.tail
+	return f.mayMaintain() && !time.Now().Before(m.nextBase) &&
+		(tail.NeedsBase || !m.owesPruning && f.round.upTo-tail.Base.Moment >= f.BaseEvery.Microseconds())
+}
+
+// startBase takes a base backup at the end of the round, whose record is the last in the log.
+func (f *follower) startBase(ctx context.Context) {
+	o, c := f.Backup, f.round.baseCatalog()
+	place := backup.Chain{ID: f.chain.tail.Last.Chain, Moment: f.round.upTo, NextRecord: f.chain.tail.Next}
+	f.maintenance.base = place.Moment
+	f.maintenance.start(ctx, func(ctx context.Context) (result outcome) {
+		o.Dial = func() (*client.Client, error) { return f.source.connect(ctx) }
+		o.Confirm = func(ctx context.Context, c *client.Client) error { return f.confirmBase(ctx, c, place) }
+		result.manifest, result.err = backup.TakeBase(ctx, o, c, place)
+		return result
+	})
+}
+
+// confirmBase fails if the chain has ended, because a cluster that was reset or recovered may have given other rows.
+func (f *follower) confirmBase(ctx context.Context, c *client.Client, base backup.Chain) error {
+	end := max(f.chain.published.Load(), base.Moment) // The cluster may have trimmed its log past the base.
+	reply, err := f.source.pollOn(ctx, c, archiveproto.Request{Follower: base.ID, After: end, Until: end, Hold: base.Moment})
+	if err == nil && reply.Lost != "" {
+		return fmt.Errorf("the chain has ended: %s", reply.Lost)
+	}
+	return err
+}
+
+// startPruning starts a pruning, if one is due.
+func (f *follower) startPruning(ctx context.Context) {
+	m, log := &f.maintenance, f.chain.log
+	if !f.mayMaintain() || f.chain.tail.NeedsBase || !m.owesPruning && time.Now().Before(m.nextPruning) {
+		return
+	}
+	m.start(ctx, func(ctx context.Context) outcome {
+		pruning := backup.Prune(ctx, f.Backup)
+		tail, err := log.Tail(ctx)
+		return outcome{suspect: tail.NeedsBase || tail.Damage != nil, err: cmp.Or(pruning, err)}
+	})
+}
+
+// finish takes the outcome of what has run. It fails only if the first base backup lacks a privilege.
+func (f *follower) finish(result outcome) error {
+	m := &f.maintenance
+	base := m.base
+	m.stop()
+	m.done, m.base = nil, 0
+	f.chain.stale, f.chain.suspect = true, f.chain.suspect || result.suspect
+	if result.err != nil {
+		f.metrics.errors.Inc()
+	}
+	switch {
+	case base == 0:
+		m.owesPruning, m.nextPruning = false, time.Now().Add(min(max(cmp.Or(f.Backup.KeepFor, pruneEvery), f.Interval), pruneEvery))
+		if result.err != nil {
+			f.logf("pruning has failed: %v", result.err)
+		}
+	case result.err == nil:
+		m.owesPruning, m.basePause = true, 0
+		f.metrics.bases.Inc()
+		f.logf("base backup %s as of %s", result.manifest, archive.FormatMoment(base))
+	case !f.ready && sqlstate.CodeOf(result.err) == sqlstate.InsufficientPrivilege:
+		return fmt.Errorf("taking the base backup: %w", result.err)
+	default:
+		m.basePause = min(max(2*m.basePause, time.Second), maxBasePause)
+		m.nextBase = time.Now().Add(m.basePause)
+		f.logf("the base backup has failed, and starts again in %s: %v", m.basePause, result.err)
+	}
+	return nil
+}

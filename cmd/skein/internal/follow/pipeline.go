@@ -1,0 +1,250 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"skein/cmd/skein/internal/archive"
+	"skein/cmd/skein/internal/backupstore"
+	"skein/internal/archiveproto"
+)
+
+const (
+	// idleRecordEvery is the time that a record covers if nothing has changed.
+	idleRecordEvery = time.Minute
+	// renewEvery is the time between polls during a long fetch. Each renews the cluster's hold on history.
+	renewEvery = time.Minute
+	// stepTarget is how long a round should take while the follower catches up.
+	stepTarget = 10 * time.Second
+	maxStep    = time.Hour
+	// quickRestarts is how many void rounds in a row start again without a pause.
+	quickRestarts = 3
+)
+
+// errMoved says that the round is void, because the log has another end or the cluster another history.
+var errMoved = errors.New("the round does not continue the log")
+
+// advance takes the pipeline as far as it goes without waiting. It reports whether there is more to do at once.
+func (f *follower) advance(ctx context.Context) (again bool, err error) {
+	if again, err = f.pipeline(ctx); errors.Is(err, errMoved) {
+		f.round, f.unsure, f.chain.stale = nil, nil, true
+		f.voided++
+		return f.voided <= quickRestarts, nil
+	}
+	f.voided = 0
+	return again, err
+}
+
+func (f *follower) pipeline(ctx context.Context) (again bool, err error) {
+	if f.unsure != nil {
+		return true, f.append(ctx, f.unsure)
+	}
+	if err := f.refreshTail(ctx); err != nil || f.standsBy() {
+		return false, err
+	}
+	if err := f.source.open(ctx); err != nil {
+		return false, err
+	}
+	if reason := f.chain.broken(); reason != "" {
+		return true, f.startChain(ctx, reason)
+	}
+	began := time.Now()
+	// A round that has failed is completed first, so that it does not grow during an outage.
+	if r := f.round; r == nil || r.pending == nil && (!r.changed() || len(r.open) > 0) {
+		if err := f.poll(ctx); err != nil {
+			return false, err
+		}
+	}
+	r := f.round
+	if err := f.fetch(ctx); err != nil {
+		return false, err
+	}
+	r.settle()
+	f.metrics.rounds.Inc()
+	for _, l := range r.open {
+		f.logf("table %s needs a new copy: %s", l.table.QualifiedName(), l.cause)
+	}
+	f.step = nextStep(f.step, !r.current, time.Since(began))
+	if len(r.open) == 0 && f.recordIsDue() {
+		if err := f.confirm(ctx); err != nil {
+			return false, err
+		}
+		if err := f.append(ctx, r.record(f.chain.tail.Last)); err != nil {
+			return false, err
+		}
+	}
+	if r.current {
+		f.startPruning(ctx)
+	}
+	return !r.current, nil
+}
+
+// poll extends the round by the next interval, and plans its reads.
+func (f *follower) poll(ctx context.Context) error {
+	request := f.request()
+	// A table without history is copied once, at the present. The record cannot end before that.
+	if f.round == nil || len(f.round.open) == 0 {
+		request.Until = request.After + (f.Interval + max(f.step, time.Minute)).Microseconds()
+	}
+	reply, err := f.ask(ctx, request)
+	if err != nil {
+		return err
+	}
+	if f.round == nil {
+		f.round = newRound(request.After, reply.Catalog, f.Backup.Exclude)
+	}
+	f.announce()
+	f.round.extend(reply, !reply.More && reply.UpTo != request.Until)
+	if f.stopping && f.round.current {
+		f.goal = cmp.Or(f.goal, reply.UpTo)
+	}
+	return nil
+}
+
+// nextStep adapts the interval of a poll to the time that the last one has cost.
+func nextStep(step time.Duration, behind bool, took time.Duration) time.Duration {
+	if behind && took < stepTarget/2 {
+		step *= 2
+	} else if !behind || took > stepTarget {
+		step /= 2
+	}
+	return min(max(step, time.Minute), maxStep)
+}
+
+// request returns a poll from the round's end on. It holds the history that the round and a base backup still need.
+func (f *follower) request() archiveproto.Request {
+	end := f.chain.end()
+	r := archiveproto.Request{Follower: f.chain.tail.Last.Chain, After: end, Hold: end, WantCatalog: f.round == nil}
+	if !f.chain.tail.NeedsBase {
+		r.Archived = end
+	}
+	if f.round != nil {
+		r.After, r.Hold = f.round.upTo, f.round.quiet
+	}
+	if base := f.maintenance.base; base != 0 {
+		r.Hold = min(r.Hold, base)
+	}
+	return r
+}
+
+// emptyRequest returns a poll of no time.
+func (f *follower) emptyRequest() archiveproto.Request {
+	r := f.request()
+	r.Until, r.WantCatalog = r.After, false
+	return r
+}
+
+func (f *follower) ask(ctx context.Context, request archiveproto.Request) (*archiveproto.Reply, error) {
+	reply, err := f.source.poll(ctx, request)
+	if err == nil && reply.Lost != "" {
+		f.chain.lost = reply.Lost
+		return nil, errMoved
+	}
+	return reply, err
+}
+
+// fetch runs the round's reads. It holds their history only while rows move, so a hung store does not fill the
+// workers' disks.
+func (f *follower) fetch(ctx context.Context) error {
+	if f.round.pending == nil {
+		return nil
+	}
+	if err := f.refusePlaintext(ctx); err != nil {
+		return err
+	}
+	rows := &fetcher{client: f.source.session, store: f.store, record: f.chain.tail.Next}
+	var renewing sync.WaitGroup
+	defer renewing.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	request := f.emptyRequest()
+	renewing.Go(func() {
+		for seen := int64(0); ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(renewEvery):
+			}
+			if now := rows.progress.Rows.Load(); now != seen {
+				seen = now
+				_, _ = f.source.poll(ctx, request) // The reads or the confirmation meet the same failure.
+			}
+		}
+	})
+	return rows.all(ctx, f.round.pending, f.Backup.Jobs)
+}
+
+// refusePlaintext ends a follower without recipients once another command has encrypted the location.
+func (f *follower) refusePlaintext(ctx context.Context) error {
+	err := f.store.RefusePlaintext(ctx)
+	if errors.Is(err, backupstore.ErrEncrypted) {
+		return fatal{err}
+	}
+	return err
+}
+
+func (f *follower) recordIsDue() bool {
+	r, idle := f.round, idleRecordEvery
+	if f.chain.standby { // The other follower's record comes first.
+		idle += f.takeOverAfter()
+	}
+	return r.changed() || r.current && (f.goal > r.after || r.upTo-r.after >= idle.Microseconds() || f.baseIsDue())
+}
+
+// confirm fails if the cluster was reset or recovered since the poll, because the reads may lack rows then. It also
+// fails if the store has lost a file, as a folder does whose volume was not mounted for a while.
+func (f *follower) confirm(ctx context.Context) error {
+	if err := f.refusePlaintext(ctx); err != nil {
+		return err
+	}
+	if err := findFiles(ctx, f.store, f.round.fetched); err != nil {
+		if errors.Is(err, errFileLost) {
+			f.round = nil
+		}
+		return err
+	}
+	_, err := f.ask(ctx, f.emptyRequest())
+	return err
+}
+
+// append commits the round's record, and starts the next round.
+func (f *follower) append(ctx context.Context, record *archive.Record) error {
+	f.unsure = record
+	tail, err := f.chain.log.Append(ctx, f.chain.tail, record)
+	if errors.Is(err, archive.ErrTaken) {
+		return errMoved
+	} else if err != nil {
+		return err
+	}
+	f.unsure = nil
+	f.report(record)
+	f.setStandby(false)
+	f.setTail(tail)
+	if f.round.current && f.baseIsDue() {
+		f.startBase(ctx)
+	}
+	f.round = f.round.next()
+	return nil
+}
+
+func (f *follower) report(record *archive.Record) {
+	f.metrics.records.Inc()
+	for _, file := range record.Files {
+		f.metrics.bytes.Add(float64(file.Bytes))
+	}
+	for i, gap := range record.Gaps {
+		f.metrics.gaps.Inc()
+		f.logf("gap from %s to %s: %s", archive.FormatMoment(gap.After), archive.FormatMoment(gap.Before), record.Reasons[i])
+	}
+	for _, t := range f.round.fetched {
+		if t.reason == "" {
+			f.metrics.changes.Add(float64(t.rows))
+			continue
+		}
+		f.metrics.copies.Inc()
+		f.logf("copied table %s as of %s: %s", t.table.QualifiedName(), archive.FormatMoment(t.upTo), t.reason)
+	}
+}
