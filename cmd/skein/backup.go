@@ -87,6 +87,9 @@ func withBackupFlags(cmd *cobra.Command, o *backup.Options, run func(context.Con
 		}
 		o.Location, o.Release, o.Out, o.Status = args[0], version(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 		o.S3.SecretAccessKey, o.S3.SessionToken = os.Getenv("SKEIN_S3_SECRET_ACCESS_KEY"), os.Getenv("SKEIN_S3_SESSION_TOKEN")
+		if verify && o.To != 0 {
+			return backup.VerifyMoment(cmd.Context(), *o)
+		}
 		if verify {
 			return backup.Verify(cmd.Context(), *o)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,13 +15,22 @@ import (
 func newRestore() *cobra.Command {
 	var o backup.Options
 	var tables []string
+	var to string
 	cmd := &cobra.Command{
 		Use:   "restore SRC",
 		Short: "Restore a backup, or some of its tables, into a running cluster",
 		Long: "Checks the backup in SRC, a folder or s3://bucket/prefix, and loads it into a cluster of any size. The tables appear\n" +
-			"together, once all are complete. Nothing that exists is overwritten without --replace. It needs a superuser.",
+			"together, once all are complete. Nothing that exists is overwritten without --replace. It needs a superuser.\n" +
+			"With --to, it restores any moment that skein backup --follow has archived.",
 	}
 	f := cmd.Flags()
+	f.StringVar(&to, "to", "", "moment to restore: latest, a time with its zone such as '2026-01-01 10:00:00+00', or an interval from now such as -10m")
+	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
+		if f.Changed("to") {
+			o.To, err = backup.ParseMoment(to, time.Now())
+		}
+		return err
+	}
 	f.StringArrayVar(&tables, "table", nil, "restore only this table or view, name or schema.name; may be repeated")
 	f.StringVar(&o.Into, "into", "", "schema to restore the --table tables into, instead of their own")
 	f.BoolVar(&o.Replace, "replace", false, "overwrite existing tables, views, sequences, users and settings of the same names")
@@ -51,5 +61,7 @@ func newRestore() *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("verify", "list", "table")
 	cmd.MarkFlagsMutuallyExclusive("verify", "list", "continue-on-error")
 	cmd.MarkFlagsMutuallyExclusive("verify", "list", "without-ttl")
+	cmd.MarkFlagsMutuallyExclusive("to", "manifest")
+	cmd.MarkFlagsMutuallyExclusive("to", "list")
 	return cmd
 }

@@ -3,58 +3,100 @@ package backup
 import (
 	"context"
 	"fmt"
+	"iter"
 
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/catalog"
+	"skein/cmd/skein/internal/replay"
 	"skein/internal/client"
 )
 
-// loadRows appends each file to its staged table, exactly once.
-func (r *restore) loadRows(ctx context.Context) error {
-	type load struct {
-		file
-		into *catalog.Table
-	}
-	var jobs [][]load // Each loads its files one after the other.
-	total := int64(0)
-	for _, t := range r.rows() {
-		into := r.placed[t.ID]
-		for i, f := range t.Files {
-			if i == 0 || !keepsOrder(r.source, into) || !keepsOrder(r.target, into) {
-				jobs = append(jobs, nil)
+// load is the rows of one ingest.
+type load struct {
+	name string
+	rows int64
+	open func(context.Context) (array.RecordReader, error)
+}
+
+// loadsOf yields the rows of a table in their order.
+func loadsOf(s origin, t *rows, m *meter) iter.Seq2[load, error] {
+	if s.moment != nil {
+		return func(yield func(load, error) bool) {
+			for l, err := range s.moment.tables[t.ID].Loads(&m.Progress) {
+				open := func(ctx context.Context) (array.RecordReader, error) { return l.Open(ctx), nil }
+				if !yield(load{"archived rows", l.Rows, open}, err) {
+					return
+				}
 			}
-			jobs[len(jobs)-1], total = append(jobs[len(jobs)-1], load{f, into}), total+f.Bytes
 		}
 	}
-	meter := r.startMeter("restore", total)
+	return func(yield func(load, error) bool) {
+		for _, f := range t.Files {
+			open := func(ctx context.Context) (array.RecordReader, error) {
+				return s.from.store.OpenRows(ctx, f, &m.Progress)
+			}
+			if !yield(load{s.from.root + f.Path, f.Rows, open}, nil) {
+				return
+			}
+		}
+	}
+}
+
+func bytesToLoad(s origin, tables []*rows) (total int64) {
+	if s.moment == nil {
+		_, total = totals(filesOf(tables))
+		return total
+	}
+	for _, t := range tables {
+		total += s.moment.tables[t.ID].Bytes
+	}
+	return total
+}
+
+// loadRows fills the staged tables.
+func (r *restore) loadRows(ctx context.Context) error {
+	meter := r.startMeter("restore", bytesToLoad(r.origin, r.rows()))
 	defer meter.Stop()
+	type job func(context.Context) error
+	jobs := func(yield func(job, error) bool) {
+		for _, t := range r.rows() {
+			into, loads := r.placed[t.ID], loadsOf(r.origin, t, meter)
+			run := func(ctx context.Context, l load) error { return ingest(ctx, r, into, l, meter) }
+			if keepsOrder(r.source, into) && keepsOrder(r.target, into) {
+				if !yield(func(ctx context.Context) error { return replay.Each(ctx, 1, loads, run) }, nil) {
+					return
+				}
+				continue
+			}
+			for l, err := range loads {
+				if !yield(func(ctx context.Context) error { return run(ctx, l) }, err) {
+					return
+				}
+			}
+		}
+	}
+	return replay.Each(ctx, r.Jobs, jobs, func(ctx context.Context, run job) error { return run(ctx) })
+}
+
+// ingest appends a load to its staged table, exactly once.
+func ingest(ctx context.Context, r *restore, into *catalog.Table, l load, meter *meter) error {
+	r.mu.Lock()
+	skipped := r.skipped[into.ID] != ""
+	r.mu.Unlock()
+	if skipped {
+		return nil
+	}
 	retry := client.Retry{Elapsed: r.Retry, Notify: func(err error) { meter.Note(fmt.Sprintf("trying again after: %q", err)) }}
 	connect := func() (*client.Client, error) { return r.connect(ctx) }
-	loadFile := func(ctx context.Context, l load) error {
-		r.mu.Lock()
-		skipped := r.skipped[l.into.ID] != ""
-		r.mu.Unlock()
-		if skipped {
-			return nil
-		}
-		n, err := client.IngestOnce(ctx, connect, client.Table{Schema: r.staging(l.into.Schema), Name: l.into.Name}, client.FailOnConflict, retry,
-			func() (array.RecordReader, error) { return r.from.store.OpenRows(ctx, l.file, &meter.Progress) })
-		if err == nil && n != l.Rows {
-			err = fmt.Errorf("%d rows were stored instead of %d", n, l.Rows)
-		}
-		if err != nil {
-			return r.tolerate(blame(ctx, l.into, fmt.Errorf("loading %s%s into %s: %w", r.from.root, l.Path, described(l.into), err)))
-		}
-		meter.Rows.Add(n)
-		return nil
+	n, err := client.IngestOnce(ctx, connect, client.Table{Schema: r.staging(into.Schema), Name: into.Name}, client.FailOnConflict, retry,
+		func() (array.RecordReader, error) { return l.open(ctx) })
+	if err == nil && n != l.rows {
+		err = fmt.Errorf("%d rows were stored instead of %d", n, l.rows)
 	}
-	return each(ctx, r.Jobs, jobs, func(ctx context.Context, loads []load) error {
-		for _, l := range loads {
-			if err := loadFile(ctx, l); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	if err != nil {
+		return r.tolerate(blame(ctx, into, fmt.Errorf("loading %s into %s: %w", l.name, described(into), err)))
+	}
+	meter.Rows.Add(n)
+	return nil
 }

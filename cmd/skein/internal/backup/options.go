@@ -46,6 +46,8 @@ type Options struct {
 
 	// Manifest names the backup to read; "" is the latest.
 	Manifest string
+	// To, unless it is 0, is the moment to restore in place of a backup. See ParseMoment.
+	To int64
 	// Tables limits a restore to these tables and views.
 	Tables []client.Table
 	// Into, if not "", is the schema that Tables are restored into.
@@ -98,15 +100,29 @@ func dumpCatalog(ctx context.Context, c *client.Client) (*metastore.MetaSnapshot
 
 // describe summarizes some entries of a manifest.
 func describe(entries []*rows) string {
-	tables := slices.DeleteFunc(slices.Clone(entries), func(t *rows) bool { return t.Materialized })
-	tableRows, _ := totals(filesOf(tables))
+	text := describeRows(entries, func(t *rows) int64 {
+		n, _ := totals(t.Files)
+		return n
+	})
 	files := filesOf(entries)
-	allRows, bytes := totals(files)
-	text := count(len(tables), "table") + ", " + count(int(tableRows), "row")
-	if views := len(entries) - len(tables); views > 0 {
-		text += fmt.Sprintf(", %s with %s", count(views, "materialized view"), count(int(allRows-tableRows), "row"))
-	}
+	_, bytes := totals(files)
 	return fmt.Sprintf("%s, %s in %s", text, progress.Size(float64(bytes)), count(len(files), "file"))
+}
+
+func describeRows(entries []*rows, rowsOf func(*rows) int64) string {
+	var views, viewRows, tableRows int
+	for _, t := range entries {
+		if n := int(rowsOf(t)); t.Materialized {
+			views, viewRows = views+1, viewRows+n
+		} else {
+			tableRows += n
+		}
+	}
+	text := count(len(entries)-views, "table") + ", " + count(tableRows, "row")
+	if views > 0 {
+		text += fmt.Sprintf(", %s with %s", count(views, "materialized view"), count(viewRows, "row"))
+	}
+	return text
 }
 
 // brief is the text of an error without its hint.

@@ -24,11 +24,10 @@ import (
 type restore struct {
 	Options
 	*selection
-	from     *location
-	manifest *manifest
-	client   *client.Client
-	target   *metastore.MetaSnapshot // before the restore
-	old      []*catalog.Table        // that are replaced
+	origin
+	client *client.Client
+	target *metastore.MetaSnapshot // before the restore
+	old    []*catalog.Table        // that are replaced
 	// oldObjects are the functions and types that are replaced.
 	oldObjects []*catalog.Object
 	// creates overrides whether an object is restored, or substituted by the target's.
@@ -48,17 +47,16 @@ type restore struct {
 	outsideUsers sequenceUsers
 }
 
-// Restore restores a backup, or some of its tables. It builds the tables and views in staging schemas,
+// Restore restores a backup or a moment, whole or in part. It builds the tables and views in staging schemas,
 // and moves them into place in one transaction. A failure before that changes none of them.
 func Restore(ctx context.Context, o Options) (err error) {
 	r := &restore{Options: o, skipped: map[catalog.TableID]string{}, creates: map[catalog.ObjectID]bool{}}
-	if r.from, err = openLocation(ctx, o, false); err != nil {
+	if r.origin, err = openOrigin(ctx, o); err != nil {
 		return err
 	}
-	defer r.from.store.Close()
-	if r.manifest, err = r.from.choose(ctx, o.Manifest); err != nil {
-		return err
-	}
+	defer closeOrigin(r.origin)
+	warning := archiveWarning(ctx, o, r.origin)
+	_, _ = fmt.Fprint(o.Status, warning) // It comes in time to interrupt, and again beside the result.
 	if r.excluded, err = excluded(r.manifest.Catalog, o.Exclude, "backup", r.note); err != nil {
 		return err
 	}
@@ -94,13 +92,14 @@ func Restore(ctx context.Context, o Options) (err error) {
 	if expiring := slices.DeleteFunc(slices.Clone(r.tables), func(t *catalog.Table) bool { return t.TTL == nil }); len(expiring) > 0 {
 		r.note("the ttl of %s removes the rows that have expired by now; --without-ttl keeps them", nameList(expiring))
 	}
-	what := "the backup"
+	_, _ = fmt.Fprint(o.Status, warning)
+	what, summary := describeOrigin(r.origin, r.rows())
 	if len(o.Tables) > 0 {
-		what = nameList(slices.Concat(r.tables, r.views)) + " from the backup"
+		what = nameList(slices.Concat(r.tables, r.views)) + " from " + what
 	} else if len(r.excluded)+len(r.skipped) > 0 {
-		what = "a part of the backup"
+		what = "a part of " + what
 	}
-	_, err = fmt.Fprintf(o.Out, "restored %s of %s: %s\n", what, r.manifest.Taken.Format(time.RFC3339), describe(r.rows()))
+	_, err = fmt.Fprintf(o.Out, "restored %s: %s\n", what, summary)
 	return errors.Join(err, r.skippedError())
 }
 
@@ -122,11 +121,11 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 	if left := r.manifest.Excluded; len(left) > 0 && len(r.Tables) == 0 {
 		r.note("the backup was taken without %s", firstNames(left))
 	}
-	damaged, err := r.from.verifyShown(ctx, r.Options, r.manifest, filesOf(r.rows()))
+	damaged, lost, err := checkOrigin(ctx, r.Options, r.origin, r.rows())
 	if err != nil {
 		return err
 	}
-	return r.skipDamaged(damaged)
+	return r.skipDamaged(damaged, lost)
 }
 
 // rows returns the manifest's entries for the selection.
@@ -134,9 +133,7 @@ func (r *restore) rows() []*rows {
 	return slices.DeleteFunc(slices.Clone(r.manifest.Tables), func(t *rows) bool { return r.placed[t.ID] == nil })
 }
 
-func (r *restore) note(format string, args ...any) {
-	_, _ = fmt.Fprintf(r.Status, "note: "+format+"\n", args...) // The restore does not depend on it.
-}
+func (r *restore) note(format string, args ...any) { printNote(r.Options, format, args...) }
 
 // staging returns the name of the staging schema for a schema. The name is deterministic, so a repeated restore cleans
 // up after an interrupted one.

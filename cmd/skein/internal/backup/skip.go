@@ -47,15 +47,26 @@ func (r *restore) tolerate(err error) error {
 	return nil
 }
 
+// spoiled maps the tables whose rows cannot be restored to the reason.
+type spoiled map[catalog.TableID]error
+
+func spoiledBy(damaged damage, tables []*rows) spoiled {
+	lost := spoiled{}
+	for _, t := range tables {
+		if at := slices.IndexFunc(t.Files, func(f file) bool { return damaged[f.Path] != nil }); at >= 0 {
+			lost[t.ID] = damaged[t.Files[at].Path]
+		}
+	}
+	return lost
+}
+
 // skipDamaged skips the tables that have damaged files, or fails.
-func (r *restore) skipDamaged(damaged damage) error {
+func (r *restore) skipDamaged(damaged damage, lost spoiled) error {
 	if !r.ContinueOnError && len(damaged) > 0 {
 		return fmt.Errorf("%w\nnothing was restored; --continue-on-error restores the other tables", damaged.err())
 	}
-	for _, t := range r.manifest.Tables {
-		if at := slices.IndexFunc(t.Files, func(f file) bool { return damaged[f.Path] != nil }); at >= 0 {
-			r.skipped[t.ID] = brief(damaged[t.Files[at].Path])
-		}
+	for id, err := range lost {
+		r.skipped[id] = brief(err)
 	}
 	return r.plan()
 }

@@ -1,0 +1,41 @@
+package backup
+
+import (
+	"strings"
+	"time"
+
+	"skein/catalog"
+	"skein/cmd/skein/internal/archive"
+	"skein/internal/base/coltype"
+	"skein/internal/exec/scalar/casts"
+	"skein/sqlstate"
+)
+
+// ParseMoment reads the value of --to: latest, a timestamp with a zone, or a negative interval from now.
+// It uses the server's parsers, so that a text means what it means in AS OF SYSTEM TIME.
+func ParseMoment(text string, now time.Time) (int64, error) {
+	const perSecond = 1_000_000
+	text = strings.Trim(text, " \t\r\n'\"")
+	if strings.EqualFold(text, "latest") {
+		return archive.Latest, nil
+	}
+	utc, other := casts.FixedZone(0), casts.FixedZone(3600)
+	moment, err := casts.ParseZoned([]byte(text), perSecond, &utc)
+	if err == nil && !strings.HasPrefix(text, "-") && coltype.InfinitySign(catalog.TimestampTZ, moment) == 0 {
+		if elsewhere, _ := casts.ParseZoned([]byte(text), perSecond, &other); elsewhere != moment {
+			clock := time.UnixMicro(moment).UTC().Format("2006-01-02 15:04:05.999999")
+			return 0, sqlstate.New(sqlstate.InvalidDatetime, "--to %q has no time zone", text).
+				WithHint("Add one, as in '%[1]s UTC', '%[1]s-05' or '%[1]s Europe/Paris'.", clock)
+		}
+		return max(moment, 1), nil
+	}
+	interval, err := casts.ParseInterval([]byte(text), casts.Units["second"], false)
+	if err == nil {
+		moment, err = utc.Shift(now.UnixMicro(), interval, 1, perSecond)
+	}
+	if err != nil || moment >= now.UnixMicro() {
+		return 0, sqlstate.New(sqlstate.InvalidDatetime, "--to %.100q is neither a timestamp nor a negative interval", text).
+			WithHint("Write a time such as '2026-01-01 10:00:00+00', an interval such as '-10m', or latest.")
+	}
+	return max(moment, 1), nil
+}
