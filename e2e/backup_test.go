@@ -171,6 +171,9 @@ func TestWhoMayBackUpAndRestore(t *testing.T) {
 	harness.MustExec(t, g.ann, "BEGIN; REVOKE pg_backup FROM bob; COMMIT")
 	failsWith(t, "42501", append([]string{"backup"}, as("bob")...)...)
 	harness.Refused(t, g.bob, "CALL skein.record_backup(0)", "42501")
+	if _, err := g.bob.Action(t.Context(), "skein.backup_secret"); err == nil || !strings.Contains(err.Error(), "pg_backup") {
+		t.Errorf("the secret of backups without pg_backup: %v", err)
+	}
 	harness.MustExec(t, g.ann, "DROP USER bob")
 	succeeds(t, "50 rows", append([]string{"restore", "--replace"}, as("ann")...)...)
 	harness.MustExec(t, harness.DialAs(t, g.server.Flight, client.Access{User: "bob", Password: "b"}), "SELECT 1")

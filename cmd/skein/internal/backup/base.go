@@ -36,6 +36,7 @@ func TakeBase(ctx context.Context, o Options, c *metastore.MetaSnapshot, chain C
 		return "", err
 	}
 	defer b.to.store.Close()
+	defer b.to.removeNamedFolders()
 	b.meter = o.startMeter("backup", 0)
 	err = b.runBase(ctx, m)
 	b.meter.Stop()

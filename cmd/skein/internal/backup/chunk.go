@@ -90,7 +90,7 @@ func (b *backup) listChunks(ctx context.Context, c *client.Client, t *catalog.Ta
 func (b *backup) copyTable(ctx context.Context, c *client.Client, t *catalog.Table, inOrder bool) ([]file, error) {
 	chunks, err := b.listChunks(ctx, c, t)
 	if err == nil && inOrder {
-		err = sortChunks(ctx, c, t, chunks)
+		err = b.sortChunks(ctx, c, t, chunks)
 	}
 	if err != nil {
 		return nil, err

@@ -8,15 +8,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path"
+	"strings"
 	"time"
 
 	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/client"
+	"skein/internal/files/store"
 	"skein/sqlstate"
 )
 
 // header is the public part of an encrypted manifest. It has what is needed to list, verify, reuse and prune.
 type header struct {
+	// Name is that of the file, so that no other manifest passes in its place.
+	Name    string    `json:"name"`
 	Taken   time.Time `json:"taken"`
 	Release string    `json:"release"`
 	Cluster string    `json:"cluster_id"`
@@ -35,7 +41,7 @@ type encryption struct {
 }
 
 func encryptManifest(s *backupstore.Store, m *manifest) ([]byte, error) {
-	h := header{Taken: m.Taken, Release: m.Release, Cluster: m.cluster(), Recipients: s.Keys().Fingerprint(), Chain: m.Chain, Excluded: len(m.Excluded)}
+	h := header{Name: m.name, Taken: m.Taken, Release: m.Release, Cluster: m.cluster(), Recipients: s.Keys().Fingerprint(), Chain: m.Chain, Excluded: len(m.Excluded)}
 	for _, t := range m.Tables {
 		h.Tables = append(h.Tables, &rows{ID: t.ID, Materialized: t.Materialized, Files: t.Files})
 	}
@@ -54,6 +60,9 @@ func decodeHeader(url string, text []byte) (*manifest, error) {
 	e := &encryption{document: d}
 	if err := d.Header(&e.header); err != nil {
 		return nil, err
+	}
+	if e.Name != path.Base(url) {
+		return nil, unusableManifest(url, fmt.Errorf("it was written as %q", e.Name))
 	}
 	return &manifest{encrypted: e, Taken: e.Taken, Release: e.Release, Chain: e.Chain, Tables: e.Tables}, nil
 }
@@ -103,7 +112,7 @@ func (b *backup) fetchSecret(ctx context.Context, c *client.Client) error {
 		return nil
 	}
 	body, err := c.Action(ctx, "skein.backup_secret")
-	if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
+	if sqlstate.CodeOf(err) == sqlstate.ProtocolViolation { // The gateway does not know the action.
 		return sqlstate.New(sqlstate.FeatureNotSupported, "the gateway's release cannot take an encrypted backup").WithHint("Upgrade the gateway first.")
 	}
 	if err == nil {
@@ -124,4 +133,18 @@ func (b *backup) blindKey(key string) string {
 	mac := hmac.New(sha256.New, b.secret)
 	fmt.Fprintln(mac, b.Keys.Fingerprint(), key)
 	return hex.EncodeToString(mac.Sum(nil)[:keyBytes])
+}
+
+// removeNamedFolders removes the empty folders of unencrypted backups from an encrypted location, because they show
+// the names of tables. The next backup tries again after a failure.
+func (l *location) removeNamedFolders() {
+	if !l.store.Keys().Encrypts() || store.IsObject(l.root) {
+		return
+	}
+	entries, _ := os.ReadDir(l.root + "data")
+	for _, e := range entries {
+		if e.IsDir() && strings.Contains(e.Name(), ".") {
+			_ = os.Remove(l.root + "data/" + e.Name()) // It fails for a folder that still has files.
+		}
+	}
 }

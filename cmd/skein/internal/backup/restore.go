@@ -57,6 +57,9 @@ func Restore(ctx context.Context, o Options) (err error) {
 	defer closeOrigin(r.origin)
 	warning := archiveWarning(ctx, o, r.origin)
 	_, _ = fmt.Fprint(o.Status, warning) // It comes in time to interrupt, and again beside the result.
+	if o.Keys.CanDecrypt() && r.manifest.encrypted == nil {
+		r.note("this backup is not encrypted, so the private key is not used")
+	}
 	if r.excluded, err = excluded(r.manifest.Catalog, o.Exclude, "backup", r.note); err != nil {
 		return err
 	}
