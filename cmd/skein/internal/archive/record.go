@@ -24,6 +24,8 @@ type File = backupstore.File
 type Record struct {
 	Header
 	Body
+	// Encrypted is set when the record is read.
+	Encrypted bool
 
 	sealed []byte // what Append has tried to write
 }
@@ -196,7 +198,7 @@ func (l *Log) read(ctx context.Context, number int64, withBody bool) (*Record, e
 	if err != nil {
 		return nil, err
 	}
-	r.checksum = d.SHA256
+	r.checksum, r.Encrypted = d.SHA256, d.Encrypted()
 	if err = r.check(number); err == nil && withBody {
 		if err := l.store.Body(d, &r.Body); err != nil {
 			return r, err

@@ -73,6 +73,9 @@ func rollForward(ctx context.Context, l *location, plan *archive.Plan, m *manife
 }
 
 func (s *rolled) apply(r *archive.Record) error {
+	if s.manifest.encrypted != nil && !r.Encrypted {
+		return sqlstate.New(sqlstate.DataCorrupted, "record %d of the archive is not encrypted, although its base backup is", r.Number).WithHint("Put back a copy of it, or restore an earlier moment.")
+	}
 	s.records++
 	for _, p := range r.Positions {
 		s.positions[p.ID] = p
