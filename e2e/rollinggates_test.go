@@ -63,6 +63,7 @@ func (g gateChecks) whileMixed() {
 	g.declaredWhileMixed()
 	g.filesWhileMixed()
 	g.rangesWhileMixed()
+	g.pollWhileGated()
 	harness.Refused(g.T, harness.Dial(g.T, g.Flights[0]), "DROP SCHEMA public", "55000")
 	harness.NoError(g.T, execPostgres(g.T, g.postgres[0], "SET skein.integer_division = off; SELECT sum(id / 2) FROM digits"))
 	g.expectSharedCatalog()
@@ -101,6 +102,7 @@ func (g gateChecks) expectSharedCatalog() {
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
 func (g gateChecks) beforeFinalization() {
+	g.pollWhileGated()
 	if err := execPostgres(g.T, g.postgres[0], manyWideViews()); !strings.Contains(fmt.Sprint(err), "54000") {
 		g.T.Errorf("definitions beyond one plain log entry: %v, want 54000", err)
 	}
@@ -133,6 +135,7 @@ func (g gateChecks) afterFinalization() {
 	g.declaredAfterFinalization()
 	g.filesAfterFinalization()
 	g.rangesAfterFinalization()
+	g.pollAfterFinalization()
 	harness.Refused(g.T, g.client(), "DROP SCHEMA public", "2BP01") // Only its tables keep it.
 	g.expectSharedCatalog()
 	g.payEverywhere()
