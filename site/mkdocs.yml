@@ -167,6 +167,7 @@ nav:
           - internals/incremental-views.md
           - internals/view-refresh.md
           - internals/backups.md
+          - internals/archive.md
           - internals/catalog-log.md
       - Cluster:
           - internals/raft.md
