@@ -10,6 +10,10 @@ import (
 func TestCutoffs(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	ago := func(d time.Duration) uint64 { return timestampOf(now.Add(-d)) }
+	held := func(e *expiry) {
+		e.vacuumed.Store(ago(0))
+		e.store.SetRetention(func(*catalog.Table) (Retention, bool) { return Retention{Held: ago(time.Hour)}, true })
+	}
 	for name, tc := range map[string]struct {
 		change         func(*expiry)
 		moved, expired time.Duration
@@ -20,6 +24,11 @@ func TestCutoffs(t *testing.T) {
 		"vacuumed":        {func(e *expiry) { e.vacuumed.Store(ago(time.Second)) }, time.Second, time.Second, false},
 		"short of space":  {func(e *expiry) { e.shed.Store(ago(5 * time.Minute)) }, time.Minute, 5 * time.Minute, true},
 		"running readers": {func(e *expiry) { e.shed.Store(ago(0)) }, time.Minute, time.Minute, true},
+		"held":            {held, time.Hour, time.Hour, false},
+		"held without space": {func(e *expiry) {
+			held(e)
+			e.shed.Store(ago(5 * time.Minute))
+		}, 5 * time.Minute, 5 * time.Minute, true},
 		"open transaction": {func(e *expiry) {
 			e.vacuumed.Store(ago(0))
 			e.store.RetainHistory(ago(2 * time.Hour))
