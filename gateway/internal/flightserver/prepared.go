@@ -80,7 +80,8 @@ func (s *preparedService) CreatePreparedStatement(ctx context.Context, req fligh
 // mayHaveNotices reports whether the execution of a statement can add notices.
 func mayHaveNotices(stmt *compiler.Statement) bool {
 	_, undrops := stmt.Bound.Statement.(*bind.UndropTable)
-	return undrops || stmt.WarnsOfAccess() || stmt.ReadsFiles() || len(stmt.Notices()) > 0
+	vacuum, _ := stmt.Bound.Statement.(*bind.Vacuum)
+	return undrops || vacuum != nil && vacuum.Compact || stmt.WarnsOfAccess() || stmt.ReadsFiles() || len(stmt.Notices()) > 0
 }
 
 func isADBC(ctx context.Context) bool {
