@@ -37,6 +37,7 @@ func (c historyCatalog) StoredAt(ctx context.Context, id catalog.TableID, moment
 	if err := requireAllRows(meta, c.in.Role, past); err != nil {
 		return nil, err
 	}
+	past.RowSecurity = nil // The binder refuses a scan whose policies were not checked.
 	// The membership covers all columns, and no seal hides a retired table from it.
 	return past, c.need(privilege.Need{Object: privilege.Object{Kind: privilege.Role, Name: privilege.Backup}, Role: c.in.Role})
 }
