@@ -127,7 +127,7 @@ func (b *backup) run(ctx context.Context, now *metastore.MetaSnapshot) (m *manif
 
 // complete writes the manifest, and tells the cluster.
 func (b *backup) complete(ctx context.Context, m *manifest) error {
-	if err := b.writeManifest(ctx, m); err != nil {
+	if err := b.to.publish(ctx, m); err != nil {
 		return err
 	}
 	err := b.retry(ctx, "trying again", client.MayRepeat, func() error {
@@ -252,18 +252,4 @@ func (b *backup) copyTables(ctx context.Context, c *client.Client, m *manifest) 
 func sameSnapshotMayDo(err error) bool {
 	var gone *client.UnreachableError
 	return errors.Is(err, errTabletChanged) || client.MayRepeat(err) && !errors.As(err, &gone) && sqlstate.CodeOf(err) != sqlstate.SerializationFailure
-}
-
-// writeManifest completes the backup, if the location still has all of its files.
-func (b *backup) writeManifest(ctx context.Context, m *manifest) (err error) {
-	var text []byte
-	if b.Keys.Encrypts() {
-		text, err = encryptManifest(b.to.store, m)
-	} else if err = b.to.store.RefusePlaintext(ctx); err == nil { // Encryption may have been turned on meanwhile.
-		text, err = m.encode()
-	}
-	if err != nil {
-		return err
-	}
-	return b.to.publish(ctx, m, text)
 }

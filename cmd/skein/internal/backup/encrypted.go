@@ -40,7 +40,11 @@ type encryption struct {
 	document *backupstore.Document
 }
 
-func encryptManifest(s *backupstore.Store, m *manifest) ([]byte, error) {
+// encodeFor returns the text of a manifest that has its name. It encrypts if the store has recipients.
+func encodeFor(s *backupstore.Store, m *manifest) ([]byte, error) {
+	if !s.Keys().Encrypts() {
+		return m.encode()
+	}
 	h := header{Name: m.name, Taken: m.Taken, Release: m.Release, Cluster: m.cluster(), Recipients: s.Keys().Fingerprint(), Chain: m.Chain, Excluded: len(m.Excluded)}
 	for _, t := range m.Tables {
 		h.Tables = append(h.Tables, &rows{ID: t.ID, Materialized: t.Materialized, Files: t.Files})

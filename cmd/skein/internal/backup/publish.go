@@ -11,12 +11,12 @@ import (
 	"skein/sqlstate"
 )
 
-// publish names a backup and writes the text of its manifest. Once it has succeeded, no sweep removes the backup's files.
-func (l *location) publish(ctx context.Context, m *manifest, text []byte) (err error) {
+// publish names a backup and writes its manifest. Once it has succeeded, no sweep removes the backup's files.
+func (l *location) publish(ctx context.Context, m *manifest) (err error) {
 	if l.manifests, err = l.listManifests(ctx); err != nil {
 		return err
 	}
-	// Another cluster may have taken over meanwhile.
+	// Another cluster may have taken over meanwhile, or encryption may have been turned on.
 	if _, err := l.admit(ctx, m.cluster()); err != nil {
 		return err
 	}
@@ -28,6 +28,10 @@ func (l *location) publish(ctx context.Context, m *manifest, text []byte) (err e
 		write = l.store.WriteNew
 	}
 	m.name = l.nameFor(m)
+	text, err := encodeFor(l.store, m)
+	if err != nil {
+		return err
+	}
 	if err := write(ctx, m.name, text); err != nil {
 		return err
 	}

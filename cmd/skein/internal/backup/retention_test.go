@@ -62,7 +62,7 @@ func (w *writer) record() *Chain {
 // backUp completes a backup, which is a base if it has a chain, and prunes.
 func (w *writer) backUp(chain *Chain, files ...file) error {
 	m := &manifest{Taken: time.Now().UTC(), Chain: chain, Catalog: &metastore.MetaSnapshot{ClusterID: w.cluster}, Tables: []*rows{{ID: 1, Files: files}}}
-	if err := (&backup{to: w.location}).writeManifest(w.t.Context(), m); err != nil {
+	if err := w.publish(w.t.Context(), m); err != nil {
 		return err
 	} else if chain != nil {
 		m = nil
