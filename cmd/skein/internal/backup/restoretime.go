@@ -4,6 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/cmd/skein/internal/archive"
 	"skein/internal/base/coltype"
@@ -30,7 +32,10 @@ func ParseMoment(text string, now time.Time) (int64, error) {
 		return max(moment, 1), nil
 	}
 	interval, err := casts.ParseInterval([]byte(text), casts.Units["second"], false)
-	if err == nil {
+	if err == nil && negatesOnlyAPart(text, interval) {
+		return 0, sqlstate.New(sqlstate.InvalidDatetime, "--to %q is ambiguous, because SQL applies the sign only to the first number", text).
+			WithHint("Write '%s ago'.", text[1:])
+	} else if err == nil {
 		moment, err = utc.Shift(now.UnixMicro(), interval, 1, perSecond)
 	}
 	if err != nil || moment >= now.UnixMicro() {
@@ -38,4 +43,11 @@ func ParseMoment(text string, now time.Time) (int64, error) {
 			WithHint("Write a time such as '2026-01-01 10:00:00+00', an interval such as '-10m', or latest.")
 	}
 	return max(moment, 1), nil
+}
+
+// negatesOnlyAPart finds texts such as -1h30m, which is 30 minutes ago in SQL, and 90 in the syntax of the other flags.
+func negatesOnlyAPart(text string, interval arrow.MonthDayNanoInterval) bool {
+	rest, signed := strings.CutPrefix(text, "-")
+	whole, err := casts.ParseInterval([]byte(rest+" ago"), casts.Units["second"], false)
+	return signed && !strings.ContainsAny(rest, "+-") && err == nil && whole != interval
 }

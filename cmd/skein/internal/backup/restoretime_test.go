@@ -25,7 +25,8 @@ func TestParseMoment(t *testing.T) {
 		"1970-01-01T00:00:00Z":                1,
 		"-10m":                                at - 600e6,
 		"-00:00:01.5":                         at - 1.5e6,
-		"-1h30m":                              at - 5400e6,
+		"-1h -30m":                            at - 5400e6,
+		"1h30m ago":                           at - 5400e6,
 		"2 days ago":                          at - 2*86400e6,
 	} {
 		if got, err := ParseMoment(text, now); err != nil || got != want {
@@ -34,6 +35,11 @@ func TestParseMoment(t *testing.T) {
 	}
 	for _, text := range []string{"2026-07-01 10:00", "2026-07-01", "2026-07-01T10:00:00.5"} {
 		if got, err := ParseMoment(text, now); err == nil || !strings.Contains(err.Error(), "has no time zone") {
+			t.Errorf("%q: got %d, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"-1h30m", "-1 day 2 hours"} {
+		if got, err := ParseMoment(text, now); err == nil || !strings.Contains(err.Error(), "ambiguous") {
 			t.Errorf("%q: got %d, %v", text, got, err)
 		}
 	}
