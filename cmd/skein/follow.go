@@ -50,8 +50,6 @@ func (o *followFlags) check(cmd *cobra.Command) error {
 		return errors.New("--follow cannot be combined with --keep; use --keep-for")
 	case o.Interval < 10*time.Millisecond || o.Interval > 5*time.Minute: // The cluster holds history for 10 minutes after a poll.
 		return errors.New("--interval must be between 10ms and 5m")
-	case o.BaseEvery <= 0:
-		return errors.New("--base-every must be positive")
 	}
 	return nil
 }

@@ -99,7 +99,7 @@ func Run(ctx context.Context, o Options) error {
 
 func (f *follower) run(ctx, signal context.Context, exclude []backup.Pattern) (err error) {
 	defer f.source.close()
-	if err := f.reach(signal); err != nil {
+	if err := f.patiently(signal, func() error { return nil }); err != nil {
 		return err
 	}
 	if f.store, err = f.Backup.OpenStore(true); err != nil {
@@ -113,12 +113,8 @@ func (f *follower) run(ctx, signal context.Context, exclude []backup.Pattern) (e
 	return f.loop(ctx, signal)
 }
 
-// reach makes the first connection. The cluster may be starting too, but a refusal is final.
-func (f *follower) reach(ctx context.Context) error {
-	return f.patiently(ctx, func() error { return nil })
-}
-
 // patiently calls check in a session, and repeats that for Backup.Retry while the cluster is unavailable.
+// At the start, the cluster may be starting too, but a refusal is final.
 func (f *follower) patiently(ctx context.Context, check func() error) error {
 	var trouble outage
 	for {

@@ -1,0 +1,200 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"skein/e2e/internal/harness"
+	"skein/internal/client"
+	"skein/internal/files/s3test"
+	"skein/internal/testing/testtier"
+)
+
+func TestFollowerOutlastsTheStore(t *testing.T) {
+	t.Parallel()
+	src, server := startFlock(t), s3test.Start(t)
+	loc := newBucket(t, server.URL)
+	f := loc.follow(src)
+	status := http.StatusServiceUnavailable
+	if testtier.Reduced(t) {
+		status = http.StatusForbidden // The S3 client does not retry this one itself.
+	}
+	var during *snapshot
+	for _, failing := range []string{"/", "/archive/rows/", "/archive/log/"} {
+		server.Inject(func(r *http.Request) (fault s3test.Fault) {
+			if failing == "/" || r.Method == http.MethodPut && strings.Contains(r.URL.Path, failing) {
+				fault.Status = status
+			}
+			return fault
+		})
+		during = changeFlock(src)
+		f.awaitMore("errors_total", 2)
+		if moment(f.metric("moment_timestamp_seconds")*1e6) >= changeFlock(src).at {
+			t.Fatal("the metric has advanced during the outage")
+		}
+		server.Inject(nil)
+		f.awaitCovered(during.at)
+	}
+	f.Stop()
+	f.expectCopies()
+	f.expectLogged("standing by", 0)
+	loc.expectRestores(during)
+}
+
+func TestFollowerOutlastsAHungStore(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	src, server := startFlock(t), s3test.Start(t)
+	loc := newBucket(t, server.URL)
+	f := loc.follow(src)
+	var hung atomic.Bool
+	server.Inject(func(r *http.Request) s3test.Fault {
+		return s3test.Fault{Stall: r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/archive/log/") && !hung.Swap(true)}
+	})
+	s := changeFlock(src)
+	f.awaitCovered(s.at)
+	loc.expectRestores(s)
+	server.Inject(func(*http.Request) s3test.Fault { return s3test.Fault{Stall: true} })
+	harness.NoError(t, f.Cmd.Process.Signal(syscall.SIGTERM))
+	f.AwaitRefusal("stopped, but archived only up to")
+}
+
+func TestFollowerChangesGateways(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	c := harness.StartClusterOf(t, harness.Workers, 3)
+	c.AwaitAll()
+	src, loc := &database{t: t, address: strings.Join(c.Flights, ","), sql: harness.Dial(t, c.Flights[2]), cluster: c}, newFolder(t)
+	harness.AwaitNodes(t, src.sql, harness.Workers)
+	harness.MustCreate(t, src.sql, createTicks)
+	src.exec(createFlock)
+	f := loc.follow(src)
+	c.Gateways[0].Kill()
+	f.awaitCovered(changeFlock(src).at)
+	harness.NoError(t, c.Gateways[1].Cmd.Process.Signal(syscall.SIGSTOP))
+	defer c.Gateways[1].Kill()
+	s := changeFlock(src)
+	f.awaitCovered(s.at)
+	f.AwaitLog("has not answered")
+	f.expectCopies()
+	loc.expectRestores(s)
+}
+
+func TestTwoFollowers(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	src, loc := startFlock(t), newFolder(t)
+	active, standby := loc.startFollower(src), loc.startFollower(src)
+	active.AwaitLog("following from")
+	both := changeFlock(src)
+	standby.await("one standby", func(context.Context) error {
+		standby.awaitCovered(src.now())
+		if active, standby = standby, active; active.metric("standby") == 1 || standby.metric("standby") == 0 {
+			return errors.New("the roles are not settled")
+		}
+		return nil
+	})
+	active.Kill()
+	alone := changeFlock(src)
+	standby.awaitCovered(alone.at)
+	standby.Stop()
+	standby.expectCopies()
+	loc.backup("--verify")
+	loc.expectRestores(both, alone)
+}
+
+func TestFollowerNeedsItsLoginAndAllRows(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	data, loc := t.TempDir(), newFolder(t)
+	node := harness.StartDev(t, data)
+	harness.MustExec(t, harness.Dial(t, node.Flight), createTicks+";"+createFlock+`; CREATE USER ann SUPERUSER PASSWORD 'secret of ann';
+		CREATE USER nightly PASSWORD 'first secret'; REVOKE pg_all_access FROM PUBLIC`)
+	node.Stop()
+	node = harness.StartDev(t, data, "--auth", "users")
+	src := &database{t: t, address: node.Flight, sql: harness.DialAs(t, node.Flight, client.Access{User: "ann", Password: "secret of ann"})}
+	password := harness.PasswordFile(t, "first secret")
+	login := []string{"--user", "nightly", "--password-file", password}
+	loc.startFollower(src, "--user", "ann", "--password-file", password).AwaitRefusal("SQLSTATE 28")
+	loc.startFollower(src, login...).AwaitRefusal("pg_backup")
+	src.exec("GRANT pg_backup TO nightly")
+	f := loc.follow(src, login...)
+
+	src.exec("ALTER USER nightly PASSWORD 'second secret'") // This ends its tokens.
+	f.AwaitLog("SQLSTATE 28")
+	harness.NoError(t, os.WriteFile(password, []byte("second secret"), 0o600))
+	f.awaitCovered(src.now())
+
+	src.exec("CREATE POLICY few ON birds USING (id = 1)", "ALTER TABLE birds ENABLE ROW LEVEL SECURITY")
+	restricted := changeFlock(src)
+	f.AwaitLog("retrying: archiving table public.birds", "42501")
+	loc.expectUncovered(restricted.at)
+	newFolder(t).startFollower(src, login...).AwaitRefusal("birds", "42501")
+	src.exec("ALTER USER nightly BYPASSRLS")
+	f.awaitCovered(restricted.at)
+	harness.ExpectRows(t, loc.restore(restricted.at).sql, "SELECT count(*) FROM birds WHERE name LIKE '%+'", "3")
+}
+
+func TestFollowerRefusesAnotherCluster(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	src, loc := startFlock(t), newFolder(t)
+	f := loc.follow(src)
+	s := changeFlock(src)
+	f.awaitCovered(s.at)
+	src.node.Kill()
+	harness.StartDev(t, t.TempDir(), "--flight", src.address)
+	f.AwaitRefusal("another cluster has taken the address")
+	loc.startFollower(src).AwaitRefusal("another cluster")
+	loc.expectRestores(s)
+}
+
+func TestFollowerStartsANewChain(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	src, loc := startFlock(t), newFolder(t)
+	f := loc.follow(src)
+	first := changeFlock(src)
+	f.Stop()
+	src.exec("CALL skein.end_archive('" + loc.lastChain() + "')")
+	between := changeFlock(src)
+	f = loc.follow(src)
+	if f.expectLogged("starting a new chain", 1); f.metric("gaps_total") != 1 {
+		t.Error("the lost chain is not counted as a gap")
+	}
+	f.Stop()
+	loc.expectUncovered(between.at)
+
+	harness.NoError(t, os.WriteFile(slices.Max(filesIn(t, loc.path, "archive", "log")), []byte("{"), 0o600))
+	f = loc.follow(src)
+	f.AwaitLog("the archive is damaged", "starting a new chain")
+	last := changeFlock(src)
+	f.Stop()
+	loc.expectRestores(first, last)
+}
+
+func TestFollowerNeedsAFinalizedCluster(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	c, loc := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 1), newFolder(t)
+	src := &database{t: t, address: c.Flight}
+	c.Program = harness.BuildRelease(t, harness.LastRelease)
+	c.StartAll()
+	c.AwaitAll()
+	loc.startFollower(src).AwaitRefusal("needs a cluster of release 0.5")
+	c.Gateways[0].Kill()
+	c.Program = harness.Binary
+	c.StartGateway(0)
+	c.AwaitGateway(0)
+	loc.startFollower(src).AwaitRefusal("55000", "skein admin upgrade finalize")
+	if files := filesIn(t, loc.path); files != nil {
+		t.Errorf("the location has %q", files)
+	}
+}
