@@ -73,10 +73,10 @@ func TestPollGivesEveryDump(t *testing.T) {
 	harness.AwaitNodes(t, c, 3)
 	harness.MustCreate(t, c, "CREATE TABLE both_at_once (n int)")
 	first := mustPoll(t, c, archiveproto.Request{Follower: "chain"})
-	harness.MustExec(t, c, "BEGIN; INSERT INTO both_at_once VALUES (1); CREATE SCHEMA with_a_row; COMMIT")
+	harness.MustExec(t, c, "BEGIN; INSERT INTO both_at_once VALUES (1); ALTER TABLE both_at_once ADD m int; COMMIT")
 	committed := queryMoment(t, c, fmt.Sprintf("SELECT epoch_us(_commit_time) FROM skein.stored_changes(%d, %d, %d)",
 		first.Catalog.Tables[0].ID, first.UpTo, queryMoment(t, c, "SELECT epoch_us(now())")))
-	harness.MustExec(t, c, "DROP TABLE both_at_once; DROP SCHEMA with_a_row")
+	harness.MustExec(t, c, "DROP TABLE both_at_once")
 	type step struct {
 		statement string
 		moment    int64
