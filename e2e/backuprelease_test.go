@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,4 +27,11 @@ func TestLastReleaseRefusesAnEncryptedLocation(t *testing.T) {
 	if after := files(); !slices.Equal(before, after) {
 		t.Errorf("the location had %v, and has %v", before, after)
 	}
+
+	address := harness.FreePorts(t, 1)[0]
+	harness.StartProgram(t, old, "dev", "--data", ":memory:", "--flight", address, "--http", "")
+	harness.Eventually(t, "the refusal of an old gateway", func(context.Context) error {
+		_, stderr, _ := harness.Command(t, "", "backup", t.TempDir(), "--addr", address, "--encrypt-to", strings.TrimSpace(recipient))
+		return harness.ContainsAll(stderr, "Upgrade the gateway first")
+	})
 }

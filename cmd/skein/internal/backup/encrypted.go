@@ -116,7 +116,7 @@ func (b *backup) fetchSecret(ctx context.Context, c *client.Client) error {
 		return nil
 	}
 	body, err := c.Action(ctx, "skein.backup_secret")
-	if sqlstate.CodeOf(err) == sqlstate.ProtocolViolation { // The gateway does not know the action.
+	if sqlstate.CodeOf(err) == sqlstate.InvalidParameter { // The gateway does not know the action.
 		return sqlstate.New(sqlstate.FeatureNotSupported, "the gateway's release cannot take an encrypted backup").WithHint("Upgrade the gateway first.")
 	}
 	if err == nil {

@@ -21,10 +21,11 @@ import (
 //	sweep-RANDOM.json, archive/            which belong to package archive
 //
 // An encrypted location has data/TABLE_ID/KEY-COPY.arrow.age instead, and the markers of package backupstore.
-// A backup removes only files whose names have these forms, or those of their unfinished uploads.
+// A backup removes only files whose names have these forms, or those of their unfinished uploads. The name
+// of an upload is cut short, within a suffix.
 var (
 	manifestName = regexp.MustCompile(`^manifest-\d{8}T\d{6}\.\d{3}Z\.json$`)
-	dataName     = regexp.MustCompile(`^data/[^/]+/\.?[0-9a-f]{32}(-[0-9a-f]{8})?\.arrow(\.age)?(\.done)?(\.\w+\.tmp)?$`)
+	dataName     = regexp.MustCompile(`^data/[^/]+/\.?[0-9a-f]{32}(-[0-9a-f]{8})?\.arrow((\.age)?(\.done)?|[.a-z]*\.\w+\.tmp)$`)
 )
 
 const (
