@@ -114,7 +114,7 @@ func runStoredStep(db *database, step string) {
 		halves := slices.DeleteFunc(tablets(), func(id string) bool { return slices.Contains(before, id) })
 		db.exec("CALL skein.merge_tablets(" + strings.Join(halves, ", ") + ")")
 	case step == "move":
-		moves := selectf(db, `SELECT concat_ws(', ', r.tablet_id, r.node_id, n.node_id) FROM skein.replicas r, skein.nodes n
+		moves := selectf(db, `SELECT r.tablet_id, r.node_id, n.node_id FROM skein.replicas r, skein.nodes n
 			WHERE r.tablet_id = %s AND n.node_id NOT IN (SELECT node_id FROM skein.replicas WHERE tablet_id = r.tablet_id) LIMIT 1`, tablets()[0])
 		for _, move := range moves {
 			db.exec("CALL skein.move_replica(" + move + ")")
