@@ -78,8 +78,8 @@ func asJSON(t *testing.T, value any) []byte {
 // ownSecrets are the keys that the manual asks for in the Secrets of testdata/everything.yaml.
 var ownSecrets = map[string]string{
 	"own-auth": "password backup-password cluster-secret", "own-s3": "access-key-id secret-access-key", "own-provider": "ca.crt",
-	"own-client": "client-secret device-client-secret",
-	"own-tls":    "ca.crt tls.crt tls.key", "own-worker": "ca.crt tls.crt tls.key", "own-gateway": "ca.crt tls.crt tls.key",
+	"own-client": "client-secret device-client-secret", "own-age": "identity",
+	"own-tls": "ca.crt tls.crt tls.key", "own-worker": "ca.crt tls.crt tls.key", "own-gateway": "ca.crt tls.crt tls.key",
 }
 
 // data is a dataSource. A Secret's values stay in base64.
@@ -177,7 +177,7 @@ func checkProcesses(t *testing.T, r rendered, want ...string) (config.Worker, co
 	}
 	for name, p := range all {
 		usage, problem, code := harness.Command(t, "", append(p.command[1:], "--help")...)
-		if code != 0 || !regexp.MustCompile(`Usage:\s+skein (\w+ )*`+name).MatchString(usage) {
+		if code != 0 || !regexp.MustCompile(`Usage:\s+skein (\w+ )*`+strings.Replace(name, "follower", "backup", 1)).MatchString(usage) {
 			t.Errorf("%q: %s%s", p.command, usage, problem)
 		}
 		for _, file := range mountedPath.FindAllString(fmt.Sprint(p.command, p.env, p.files["/etc/skein/settings/skein.yaml"]), -1) {
@@ -186,7 +186,8 @@ func checkProcesses(t *testing.T, r rendered, want ...string) (config.Worker, co
 			}
 		}
 		for file := range p.files {
-			if base := path.Base(file); base == "ca.key" || strings.HasSuffix(base, ".key") && (name == "backup" || name == "restore") {
+			if base := path.Base(file); base == "ca.key" || base == "identity" && name != "restore" ||
+				strings.HasSuffix(base, ".key") && (name == "backup" || name == "follower" || name == "restore") {
 				t.Errorf("the %s gets %s", name, file)
 			}
 		}
@@ -375,6 +376,8 @@ func TestChartNetworkPolicies(t *testing.T) {
 		"worker flight": " worker gateway scale", "worker raft": " worker", "worker http": " other",
 		"gateway flight": " other backup restore", "gateway postgres": " other", "gateway http": " other other",
 	})
+	following := admitted("--values=testdata/everything.yaml", "--set=backup.follow.enabled=true")
+	equal(t, "with a follower", []string{following["gateway flight"], following["follower http"]}, []string{" other follower restore", " other"})
 }
 
 func TestChartRefusesBadValues(t *testing.T) {
@@ -398,6 +401,11 @@ func TestChartRefusesBadValues(t *testing.T) {
 		"networkPolicy.clients[0].podSelecter.a=b":               "podSelecter",
 		"networkPolicy.enabled=true,serviceMonitor.enabled=true": "networkPolicy.monitoring",
 		"backup.user=admin":                                      "must differ",
+		"backup.follow.enabled=true,backup.claim=":               "needs backup.url or backup.claim",
+		"backup.follow.enabled=true,image.tag=0.4.0":             "release 0.5",
+		"backup.encryptTo={age1a},image.tag=0.4.0":               "release 0.5",
+		"backup.encryptTo={AGE-SECRET-KEY-1A}":                   "hold a private key",
+		"backup.follow.keep=7":                                   "keep",
 	} {
 		t.Run(values, func(t *testing.T) {
 			t.Parallel()

@@ -144,8 +144,19 @@ backup:
   claim: "" # an existing PersistentVolumeClaim
   schedule: "17 2 * * *"
   timeZone: Etc/UTC
-  suspend: false
+  suspend: false # It stops the follower too.
   keep: 14 # 0 keeps all
+  # A follower archives all changes, for a restore to any moment. It takes the place of schedule and keep.
+  follow:
+    enabled: false
+    baseEvery: 24 hours
+    keepFor: 14 days # "" keeps all
+  # Public keys of age. With at least one, backups and the archive are encrypted.
+  encryptTo: []
+  # A Secret with private keys in `identity`. Only a restore mounts it, so it need not exist before.
+  identitySecret: ""
+  # The time to restore to. Empty means the last complete moment with a follower, and otherwise the latest backup.
+  restoreTo: ""
   # The member of pg_backup that the workers create for the backups.
   user: skein_backup
   s3:
@@ -161,7 +172,7 @@ backup:
   env: []
   serviceAccountName: "" # the chart's
 
-# The pods of the hook, the backup and the restore.
+# The pods of the hook, the backup, the follower and the restore.
 jobs:
   resources:
     requests: {cpu: 100m, memory: 256Mi}

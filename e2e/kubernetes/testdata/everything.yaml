@@ -57,5 +57,7 @@ backup:
   user: nightly
   s3: {endpoint: "https://s3.example.com", existingSecret: own-s3}
   args: [--exclude=scratch.*]
+  encryptTo: [age1first, age1second]
+  identitySecret: own-age
   restoreArgs: [--replace]
 serviceAccount: {annotations: {role: skein}}

@@ -103,3 +103,13 @@ labels:
 {{- define "skein.backsUp" -}}
 {{- if or .Values.backup.url .Values.backup.claim }}true{{ end -}}
 {{- end }}
+
+{{/* "true" if a follower archives the changes. */}}
+{{- define "skein.follows" -}}
+{{- if (.Values.backup.follow).enabled }}true{{ end -}}
+{{- end }}
+
+{{/* The components that listen on a port, separated by spaces. */}}
+{{- define "skein.listeners" -}}
+worker gateway{{ if include "skein.follows" . }} follower{{ end }}
+{{- end }}

@@ -21,6 +21,15 @@
 {{- if and .backup.url .backup.claim }}
 {{- fail "Give backup.url or backup.claim, not both." }}
 {{- end }}
+{{- if and (include "skein.follows" $) (not (include "skein.backsUp" $)) }}
+{{- fail "backup.follow.enabled needs backup.url or backup.claim." }}
+{{- end }}
+{{- if and (include "skein.formerRelease" $) (or (include "skein.follows" $) .backup.encryptTo .backup.identitySecret .backup.restoreTo) }}
+{{- fail "backup.follow, backup.encryptTo, backup.identitySecret and backup.restoreTo need an image of release 0.5 or later." }}
+{{- end }}
+{{- if contains "AGE-SECRET-KEY-" (toJson .backup | upper) }}
+{{- fail "The values of backup hold a private key, which everybody who may list pods could read. Give the public key in backup.encryptTo, and the name of a Secret in backup.identitySecret." }}
+{{- end }}
 {{- if eq .backup.user .auth.user }}
 {{- fail "backup.user must differ from auth.user." }}
 {{- end }}

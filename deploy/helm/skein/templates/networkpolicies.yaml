@@ -1,6 +1,6 @@
 {{- $policy := .Values.networkPolicy | default dict }}
 {{- if $policy.enabled }}
-{{- range $component := list "worker" "gateway" }}
+{{- range $component := include "skein.listeners" . | splitList " " }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -19,18 +19,18 @@ spec:
     - ports: [{port: 31501}]
       from:
         {{- include "skein.peers" (list $ "worker") | nindent 8 }}
-    {{- else }}
+    {{- else if eq $component "gateway" }}
     - ports: [{port: 8815}, {port: 5433}{{ if $.Values.gateway.console }}, {port: 8816}{{ end }}]
       {{- with $policy.clients }}
       from:
         {{- toYaml . | nindent 8 }}
     - ports: [{port: 8815}]
       from:
-        {{- include "skein.peers" (list $ "backup" "restore") | nindent 8 }}
+        {{- include "skein.peers" (list $ (ternary "backup" "follower" (empty (include "skein.follows" $))) "restore") | nindent 8 }}
       {{- end }}
     {{- end }}
     {{- with $policy.monitoring }}
-    - ports: [{port: {{ ternary 31480 8816 (eq $component "worker") }}}]
+    - ports: [{port: {{ get (dict "worker" 31480 "gateway" 8816 "follower" 8817) $component }}}]
       from:
         {{- toYaml . | nindent 8 }}
     {{- end }}

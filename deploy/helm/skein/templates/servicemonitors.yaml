@@ -1,5 +1,5 @@
 {{- if .Values.serviceMonitor.enabled }}
-{{- range $role := list "worker" "gateway" }}
+{{- range $role := include "skein.listeners" . | splitList " " }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
