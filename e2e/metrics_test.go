@@ -85,6 +85,15 @@ func TestMetricsOfReplicationAndStorage(t *testing.T) {
 	succeeds(t, "1 table", "backup", t.TempDir(), "--addr", f.Flights[0])
 	await(gateway, "skein_cluster_last_backup_age_seconds < 600")
 
+	followerHTTP := harness.FreePorts(t, 1)[0]
+	follower := harness.Start(t, "backup", t.TempDir(), "--follow", "--interval", "100ms", "--addr", f.Flights[0], "--metrics", followerHTTP)
+	follower.AwaitLog("following from")
+	await(followerHTTP, "skein_archive_age_seconds < 600", "skein_archive_gaps_total = 0")
+	harness.Eventually(t, "the cluster's age of the archive", func(context.Context) error {
+		return harness.ContainsAll(fmt.Sprint(await(gateway)), "skein_cluster_archive_age_seconds{chain=")
+	})
+	follower.Stop()
+
 	harness.MustExec(t, c, "CREATE MATERIALIZED VIEW v WITH (refresh_every = '1 hour') AS SELECT 1")
 	await(gateway, `skein_view_refresh_interval_seconds{schema="public",view="v"} = 3600`)
 	harness.MustExec(t, c, "DROP MATERIALIZED VIEW v")

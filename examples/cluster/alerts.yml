@@ -72,6 +72,25 @@ groups:
         for: 36h
         labels: {severity: warning}
         annotations: {summary: "The cluster has tables and has never been backed up. Run skein backup."}
+      # The cluster reports this age, so it keeps growing after the follower has died. An idle archive is up to 70 s old.
+      - alert: SkeinArchiveBehind
+        expr: min by (chain) (skein_cluster_archive_age_seconds) > 180
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "The last moment that can be restored is {{ $value | humanizeDuration }} old. Check skein backup --follow."}
+      # The cluster reports no age before the first base backup.
+      - alert: SkeinArchiveEmpty
+        expr: skein_archive_moment_timestamp_seconds == 0
+        for: 2h
+        labels: {severity: warning}
+        annotations: {summary: "The follower {{ $labels.instance }} has not completed its first backup. See its log."}
+      # A follower usually finds a gap as it starts, before its first scrape. increase() alone would miss that.
+      - alert: SkeinArchiveGap
+        expr: >
+          increase(skein_archive_gaps_total[1h]) > 0
+          or (skein_archive_gaps_total > 0 and time() - process_start_time_seconds < 3600)
+        labels: {severity: warning}
+        annotations: {summary: "The follower {{ $labels.instance }} has recorded a gap, whose moments cannot be restored. Its log has the reason."}
       - alert: SkeinViewRefreshFailing
         expr: max by (schema, view) (skein_view_refresh_failures) > 0
         for: 5m

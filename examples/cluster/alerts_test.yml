@@ -174,3 +174,52 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, schema: s, view: slow}
             exp_annotations: {summary: "s.slow is much older than its refresh_every. Its refresh is slow, or waits for a lock."}
+  - interval: 1m
+    input_series: # One follower is down for 10 minutes. The other is idle, and the gateway h has a stale view of it.
+      - {series: 'skein_cluster_archive_age_seconds{instance="g",chain="down"}', values: 0+60x10 4x5}
+      - {series: 'skein_cluster_archive_age_seconds{instance="g",chain="idle"}', values: 70x16}
+      - {series: 'skein_cluster_archive_age_seconds{instance="h",chain="idle"}', values: 70+60x16}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: SkeinArchiveBehind}
+      - eval_time: 7m
+        alertname: SkeinArchiveBehind
+        exp_alerts:
+          - exp_labels: {severity: critical, chain: down}
+            exp_annotations: {summary: "The last moment that can be restored is 7m 0s old. Check skein backup --follow."}
+      - {eval_time: 12m, alertname: SkeinArchiveBehind}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_archive_moment_timestamp_seconds{instance="f"}', values: 0x130 7800+60x5}
+    alert_rule_test:
+      - {eval_time: 110m, alertname: SkeinArchiveEmpty}
+      - eval_time: 125m
+        alertname: SkeinArchiveEmpty
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: f}
+            exp_annotations: {summary: "The follower f has not completed its first backup. See its log."}
+      - {eval_time: 133m, alertname: SkeinArchiveEmpty}
+  - interval: 1m
+    input_series: # The follower f finds a gap as it starts, one at a restart after 100 minutes, and one 100 minutes later.
+      - {series: 'skein_archive_gaps_total{instance="f"}', values: 1x199 2x100}
+      - {series: 'process_start_time_seconds{instance="f"}', values: 0x99 6000x200}
+      - {series: 'skein_archive_gaps_total{instance="sound"}', values: 0x300}
+      - {series: 'process_start_time_seconds{instance="sound"}', values: 0x300}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: SkeinArchiveGap
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: f}
+            exp_annotations: {summary: "The follower f has recorded a gap, whose moments cannot be restored. Its log has the reason."}
+      - {eval_time: 70m, alertname: SkeinArchiveGap}
+      - eval_time: 101m
+        alertname: SkeinArchiveGap
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: f}
+            exp_annotations: {summary: "The follower f has recorded a gap, whose moments cannot be restored. Its log has the reason."}
+      - {eval_time: 170m, alertname: SkeinArchiveGap}
+      - eval_time: 201m
+        alertname: SkeinArchiveGap
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: f}
+            exp_annotations: {summary: "The follower f has recorded a gap, whose moments cannot be restored. Its log has the reason."}
+      - {eval_time: 270m, alertname: SkeinArchiveGap}
