@@ -558,8 +558,8 @@ bench-views: build postgresql ## Incremental against full refreshes, their cost 
 	cd bench && $(GO) build -o bin/views ./cmd/views && ./bin/views --skein ../bin/skein --pg-bin $(FIND_PG_BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-backup
-bench-backup: .cache/venv/bench/python/installed build ## Back up and restore lineitem, against its ingest at SF=1
-	$(<D)/bin/python bench/python/backup.py --sf $(SF) $(BENCH_FLAGS)
+bench-backup: .cache/venv/bench/python/installed build postgresql ## Backup and restore, encryption, the follower under load and when idle, and the replay
+	$(<D)/bin/python bench/python/backup.py --sf $(SF) --pg-bin $(FIND_PG_BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-create
 bench-create: .cache/venv/bench/python/installed build ## New tables and their first write, in single-row INSERTs, on one node and on three workers

@@ -1,80 +1,64 @@
-"""Time the backup and the restore of TPC-H's lineitem against its ingest.
+"""Backups, the follower, restores to a moment and encryption, against their targets.
 
-The ingest streams Arrow batches from memory through ADBC into a table without a
-key. A backup or a restore is timed as its whole process. Each run has new servers.
+bench/README.md has the method of each part.
 """
 
-import math
+import argparse
 import tempfile
-import time
 from pathlib import Path
 
-import adbc_driver_flightsql.dbapi as flightsql
-import pyarrow as pa
-import pyarrow.parquet as pq
-from common import generate, parse_flags
-from files import MIB, Figures
-from servers import Servers
+from backup_archive import measure_idle, measure_replay, measure_writers
+from backup_copy import measure_copy
+from backup_rig import Report, Rig
 
-TASKS = ("backup", "after 1 % more", "restore")
-CHECK = "SELECT count(*), sum(l_quantity), sum(length(l_comment)) FROM lineitem"
-
-
-def ingest(uri: str, rows: pa.Table) -> float:
-    """Append rows to lineitem and return the seconds."""
-    with flightsql.connect(uri, autocommit=True) as c, c.cursor() as cursor:
-        start = time.perf_counter()
-        cursor.adbc_ingest("lineitem", rows.to_reader(32768), mode="create_append")
-        return time.perf_counter() - start
+PARTS = {
+    "copy": measure_copy,
+    "writers": measure_writers,
+    "idle": measure_idle,
+    "replay": measure_replay,
+}
 
 
-def summary(uri: str) -> object:
-    """Return sums over lineitem."""
-    with flightsql.connect(uri, autocommit=True) as c, c.cursor() as cursor:
-        cursor.execute(CHECK)
-        return cursor.fetchall()
+def positive(text: str) -> int:
+    """Parse a count."""
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("it must be at least 1")
+    return int(text)
 
 
-def measure(binary: str, rows: pa.Table, figures: dict[str, Figures]) -> float:
-    """Ingest, back up and restore once. Return the seconds of the ingest."""
-    with tempfile.TemporaryDirectory() as scratch:
-        folder = f"{scratch}/backup"
-        source = Servers(binary, Path(scratch, "source"), 0, [])
-        target = Servers(binary, Path(scratch, "target"), 0, [])
-        try:
-            source.start()
-            seconds = ingest(source.uri, rows)
-            backup = [binary, "backup", folder, "--addr", source.uri]
-            figures["backup"].run_skein(backup)
-            ingest(source.uri, rows.slice(0, rows.num_rows // 100))
-            figures["after 1 % more"].run_skein(backup)
-            want = summary(source.uri)
-            source.stop()
-            target.start()
-            restore = [binary, "restore", folder, "--addr", target.uri]
-            figures["restore"].run_skein(restore)
-            if summary(target.uri) != want:
-                raise SystemExit("the restored table has other rows")
-        finally:
-            source.stop()
-            target.stop()
-    return seconds
+def parse_flags() -> argparse.Namespace:
+    """Read the command line."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    add = parser.add_argument
+    add("--skein", default="bin/skein", help="the binary")
+    add("--pg-bin", default="", help="the folder of pgbench")
+    add("--only", default=",".join(PARTS), help="some of %(default)s")
+    add("--workers", type=int, default=0, help="run a cluster, and not skein dev")
+    add("--sf", default="1", help="scale factor of lineitem")
+    add("--runs", type=positive, default=3, help="runs of copy; the best counts")
+    add("--scale", type=positive, default=10, help="scale of pgbench")
+    add("--clients", type=positive, default=8, help="clients of pgbench")
+    add("--ingest-rate", type=positive, default=20_000, help="rows a second")
+    add("--turns", type=positive, default=4, help="turns with a follower")
+    add("--turn-seconds", type=positive, default=12, help="a multiple of 4")
+    add("--tables", type=positive, default=1000, help="idle tables")
+    add("--idle-minutes", type=positive, default=1)
+    add("--replay-seconds", type=positive, default=100, help="the archived time")
+    args = parser.parse_args()
+    if unknown := set(args.only.split(",")) - set(PARTS):
+        parser.error(f"there is no part {min(unknown)!r}")
+    return args
 
 
 def main() -> None:
-    """Generate the rows, then time the tasks."""
-    args = parse_flags(__doc__, runs=3)
-    with tempfile.TemporaryDirectory() as folder:
-        generate("parquet", args.sf, folder, "--tables", "lineitem")
-        rows = pq.read_table(Path(folder, "lineitem.parquet"))
-    figures, best = {task: Figures() for task in TASKS}, math.inf
-    for _ in range(args.runs):
-        best = min(best, measure(args.skein, rows, figures))
-    print(f"SF {args.sf}, {rows.num_rows} rows")
-    print("task                  s  ratio  client MiB")
-    print(f"{'ingest':16}{best:7.2f}")
-    for name, f in figures.items():
-        print(f"{name:16}{f.skein:7.2f}{f.skein / best:7.2f}{f.memory / MIB:12.0f}")
+    """Run the parts, and fail if a target is missed."""
+    args, report = parse_flags(), Report()
+    for name in args.only.split(","):
+        print(f"{name}, on {args.workers or 1} worker(s)", flush=True)
+        with tempfile.TemporaryDirectory(prefix="skein-backup-") as scratch:
+            PARTS[name](Rig(args, Path(scratch)), report)
+    if report.missed:
+        raise SystemExit("missed: " + "; ".join(report.missed))
 
 
 if __name__ == "__main__":
