@@ -68,6 +68,8 @@ nav:
           - operations/disk.md
           - operations/tablets.md
           - operations/backup.md
+          - operations/point-in-time.md
+          - operations/backup-encryption.md
           - operations/volumes.md
           - operations/failures.md
           - operations/recovery.md
