@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -152,6 +153,9 @@ func (g *Generator) constraint(t *catalog.Table) string {
 func (g *Generator) value(t *catalog.Table, at int) string {
 	c := &t.Columns[at]
 	values := byType[catalog.TypeName(c.Type)]
+	if enum, ok := c.Type.(*coltype.EnumType); ok {
+		values = texts(pick(g, enum.Values...).Label)
+	}
 	switch {
 	case t.TTL != nil && t.TTL.Column == t.ColumnID(at): // No row may expire while two databases are compared.
 		return "'2999-01-01'"

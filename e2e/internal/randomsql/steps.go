@@ -3,6 +3,7 @@ package randomsql
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"skein/catalog"
@@ -74,13 +75,38 @@ var steps = []step{
 	{"split", 3, func(g *Generator, t *catalog.Table) string {
 		return sql("CALL skein.split_tablet(%d)", pick(g, t.Tablets...).ID)
 	}},
+	{"merge", 2, func(g *Generator, _ *catalog.Table) string {
+		t := pick(g, slices.DeleteFunc(g.tables(), func(t *catalog.Table) bool { return len(t.Tablets) < 2 })...)
+		if t == nil {
+			return ""
+		}
+		at := g.random.IntN(len(t.Tablets) - 1)
+		return sql("CALL skein.merge_tablets(%d, %d)", t.Tablets[at].ID, t.Tablets[at+1].ID)
+	}},
+	{"swap names", 1, func(g *Generator, t *catalog.Table) string {
+		a, b, spare := g.column(t), g.column(t), g.newName()
+		return pick(g, alter(t, "RENAME %s TO %s; ", a, spare)+alter(t, "RENAME %s TO %s; ", b, a)+alter(t, "RENAME %s TO %s", spare, b),
+			alter(t, "DROP COLUMN %s CASCADE; ", a)+alter(t, "ADD COLUMN %s", g.columnDefinition(a)),
+			alter(t, "RENAME TO %s; ", spare)+sql("CREATE TABLE %s AS TABLE %s.%s", Name(t), sqllex.QuoteName(t.Schema), spare))
+	}},
+	{"enum", 5, (*Generator).enum},
+	{"domain", 2, (*Generator).domain},
+	{"function", 2, (*Generator).function},
+	{"policy", 3, (*Generator).policy},
+	{"change role", 2, (*Generator).changeRole},
+	{"change schema", 1, func(g *Generator, _ *catalog.Table) string {
+		if schema := g.schema(); schema != catalog.DefaultSchema {
+			return pick(g, "ALTER SCHEMA "+schema+" RENAME TO "+g.newName(), "DROP SCHEMA "+schema+" CASCADE")
+		}
+		return ""
+	}},
 	{"create view", 4, func(g *Generator, _ *catalog.Table) string {
 		return sql("CREATE VIEW %s AS %s", g.newRelation(), g.query())
 	}},
 	{"create materialized view", 3, func(g *Generator, _ *catalog.Table) string {
-		return sql("CREATE MATERIALIZED VIEW %s"+g.maybe(3, " WITH (tablets = 2, history_retention = '5m')")+" AS %s", g.newRelation(), g.query()+g.maybe(5, " WITH NO DATA"))
+		return sql("CREATE MATERIALIZED VIEW %s"+pick(g, "", " WITH (refresh = 'incremental')", " WITH (tablets = 2, history_retention = '5h')")+" AS %s", g.newRelation(), g.query()+g.maybe(5, " WITH NO DATA"))
 	}},
-	{"change view", 1, func(g *Generator, _ *catalog.Table) string {
+	{"change view", 2, func(g *Generator, _ *catalog.Table) string {
 		switch v := g.view(); {
 		case v == nil:
 			return ""

@@ -1,18 +1,13 @@
 package store_test
 
 import (
-	"bytes"
-	"context"
 	"flag"
 	"fmt"
 	"io"
 	"net"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -25,58 +20,13 @@ import (
 
 var weed = flag.String("weed", "", "the weed program of SeaweedFS; make test-seaweedfs sets it")
 
-// startSeaweedFS runs SeaweedFS on the loopback interface, with one bucket.
-func startSeaweedFS(t *testing.T) (store.S3, *s3.Client) {
-	dir := t.TempDir()
-	put(dir+"/s3.json", fmt.Sprintf(`{"identities": [{"name": "test", "credentials": [{"accessKey": %q, "secretKey": %q}], "actions": ["Admin"]}]}`,
-		s3test.AccessKeyID, s3test.SecretAccessKey))
-	args := []string{
-		"-logtostderr", "server", "-dir=" + dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-master.peers=none",
-		"-master.volumeSizeLimitMB=256", "-volume.max=32", "-volume.minFreeSpace=0", "-filer.localSocket=" + dir + "/filer",
-		"-s3", "-s3.config=" + dir + "/s3.json", "-s3.port.iceberg=0", "-s3.localSocket=" + dir + "/s3",
-	}
-	c := store.S3{AccessKeyID: s3test.AccessKeyID, SecretAccessKey: s3test.SecretAccessKey}
-	var held []net.Listener
-	for _, name := range strings.Fields("master.port master.port.grpc volume.port volume.port.grpc filer.port filer.port.grpc s3.port.grpc s3.port") {
-		l := must(net.Listen("tcp", "127.0.0.1:0"))
-		held, c.Endpoint = append(held, l), "http://"+l.Addr().String()
-		args = append(args, fmt.Sprintf("-%s=%d", name, l.Addr().(*net.TCPAddr).Port))
-	}
-	for _, l := range held {
-		l.Close()
-	}
-	var log bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), must(filepath.Abs(must(exec.LookPath(*weed)))), args...)
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, []string{"HOME=" + dir, "AWS_EC2_METADATA_DISABLED=true"}, &log
-	check(cmd.Start())
-	t.Cleanup(func() {
-		if cmd.Wait(); t.Failed() {
-			t.Logf("the log of SeaweedFS ends with:\n%s", log.Bytes()[max(0, log.Len()-4000):])
-		}
-	})
-	client := s3.New(s3.Options{
-		BaseEndpoint: &c.Endpoint, Region: "us-east-1", UsePathStyle: true, RetryMaxAttempts: 1,
-		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
-			return aws.Credentials{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey}, nil
-		}),
-	})
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		_, err := client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: aws.String(s3test.Bucket)})
-		if err == nil {
-			return c, client
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-}
-
 // TestSeaweedFS runs the store against a server that checks signatures and has its own
 // paging, ETags and multipart uploads.
 func TestSeaweedFS(t *testing.T) {
 	if *weed == "" {
 		t.Skip("run make test-seaweedfs")
 	}
-	c, client := startSeaweedFS(t)
+	c, client := s3test.StartSeaweedFS(t, *weed)
 	s := must(store.New(store.Config{Roots: []string{s3Root}, S3: c}))
 	defer s.Close()
 	testBackend(t, s, s3Root)
