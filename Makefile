@@ -140,13 +140,17 @@ test-race: $(RUNPART) ## Run the concurrent packages with the race detector; IN=
 UPGRADE_TESTS := Upgrade|Release|Conversion
 
 .PHONY: test-long-packages
-test-long-packages: $(RUNPART) ## Run the packages other than e2e that have long or reduced tests, at full size
+test-long-packages: $(RUNPART) ## Run the packages other than e2e and e2e/archive that have long or reduced tests, at full size
 	$(GOTEST) $(BY_LONG_TEST) -timeout 30m $(TEST_FLAGS) \
-	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -vx ./e2e)
+	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -vx -e ./e2e -e ./e2e/archive)
 
 .PHONY: test-long-e2e
 test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
 	$(GOTEST) $(BY_LONG_TEST) -timeout 60m ./e2e -skip '^TestSLT|UnderChurn$$|$(UPGRADE_TESTS)' $(TEST_FLAGS)
+
+.PHONY: test-archive
+test-archive: build $(RUNPART) ## Follow clusters through kills and outages, and restore random moments
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) $(BY_LONG_TEST) -count=1 -timeout 60m ./e2e/archive $(TEST_FLAGS)
 
 .PHONY: test-upgrade
 test-upgrade: $(RUNPART) ## Open the data and backups of the releases, upgrade a cluster, and try mixed releases
@@ -306,8 +310,9 @@ test-pgadmin: .cache/venv/e2e/postgres/pgadmin/installed build postgresql chromi
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/.cache/seaweedfs/bin/weed)
 
 .PHONY: test-seaweedfs
-test-seaweedfs: $(WEED) ## Test the S3 client against SeaweedFS; also needs weed, or micromamba to install it
+test-seaweedfs: build $(WEED) ## Test the S3 client and an encrypted archive against SeaweedFS; also needs weed, or micromamba to install it
 	$(GO) test ./internal/files/store -run '^TestSeaweedFS$$' -count=1 -v -args -weed $(abspath $(WEED))
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) ./e2e/archive -run 'SeaweedFS$$' -count=1 -args -weed $(abspath $(WEED))
 
 $(CURDIR)/.cache/seaweedfs/bin/weed:
 	micromamba create --yes --quiet --prefix $(CURDIR)/.cache/seaweedfs --channel conda-forge seaweedfs
