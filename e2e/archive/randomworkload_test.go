@@ -142,33 +142,40 @@ func (h *history) ending() string {
 	return "COMMIT"
 }
 
-// step changes a definition while the writers work. If crash is not nil, step calls it in the midst of that.
+// step runs a script of definitions while the writers work. If crash is not nil, step calls it in the midst of that.
 func (h *history) step(crash func()) {
 	script := h.nextDefinition()
-	var writing sync.WaitGroup
-	defer writing.Wait()
-	begun := make(chan struct{}, len(h.writers))
-	for _, w := range h.writers {
-		singles, together, end := h.writes(1, script), append(h.transfer(), h.writes(2, "")...), h.ending()
-		writing.Go(func() {
-			for _, statement := range singles {
-				w.try(statement)
-			}
-			begun <- struct{}{}
-			w.transaction(together, end)
-		})
+	changes := h.changes(script)
+	// All writes are drawn first. They could otherwise put expired times into a column that is about to get a ttl.
+	work := make([][]func(), len(changes))
+	begun := make(chan struct{}, len(changes)*len(h.writers))
+	for i := range work {
+		for w := range h.writers {
+			singles, together, end := h.writes(1, script), append(h.transfer(), h.writes(2, "")...), h.ending()
+			work[i] = append(work[i], func() {
+				for _, statement := range singles {
+					h.writers[w].try(statement)
+				}
+				begun <- struct{}{}
+				h.writers[w].transaction(together, end)
+			})
+		}
 	}
-	for _, change := range h.changes(script) {
-		outcome := make(chan string, 1)
-		writing.Go(func() { outcome <- change() })
-		if crash != nil {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for i, change := range changes {
+		var outcome string
+		for _, f := range append(work[i], func() { outcome = change() }) {
+			running.Go(f)
+		}
+		if i == 0 && crash != nil {
 			<-begun
 			crash()
-			crash = nil
-			writing.Wait()
+			running.Wait()
 			h.settle()
 		}
-		h.observe(<-outcome)
+		running.Wait() // A running statement may have reserved values of a sequence that it will give back.
+		h.observe(outcome)
 	}
 }
 
