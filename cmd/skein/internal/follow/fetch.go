@@ -13,6 +13,7 @@ import (
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
+	"skein/cmd/skein/internal/replay"
 	"skein/internal/client"
 	"skein/sqlstate"
 )
@@ -112,7 +113,7 @@ func (f *fetcher) writeFile(ctx context.Context, t *transfer, batch arrow.Record
 
 func (r read) query() string {
 	var columns []string
-	for _, id := range columnIDs(r.table) {
+	for _, id := range replay.ColumnIDs(r.table) {
 		columns = append(columns, fmt.Sprintf("c%d", id))
 	}
 	list := strings.Join(columns, ", ")

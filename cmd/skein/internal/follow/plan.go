@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/cmd/skein/internal/replay"
 	"skein/internal/archiveproto"
 	"skein/internal/metastore"
 )
@@ -101,7 +102,7 @@ func (t *timeline) define(at int64, next *catalog.Table) {
 		t.restart(at, next, reasonNew)
 	case !sameValues(t.table, next):
 		t.restart(at, next, reasonValues)
-	case !slices.Equal(columnIDs(t.table), columnIDs(next)):
+	case !slices.Equal(replay.ColumnIDs(t.table), replay.ColumnIDs(next)):
 		t.advance(at - 1)
 	}
 	t.table = next
@@ -132,21 +133,13 @@ func (t *timeline) restart(at int64, next *catalog.Table, reason string) {
 
 // sameValues reports whether a stored row reads the same under two definitions, in the columns that both have.
 func sameValues(was, now *catalog.Table) bool {
-	ids := columnIDs(was)
+	ids := replay.ColumnIDs(was)
 	for i, c := range now.Columns {
 		if at := slices.Index(ids, now.ColumnID(i)); at >= 0 && (!arrow.TypeEqual(was.Columns[at].Type, c.Type) || !was.Columns[at].SameLabels(c)) {
 			return false
 		}
 	}
 	return true
-}
-
-func columnIDs(t *catalog.Table) []int {
-	ids := make([]int, len(t.Columns))
-	for i := range ids {
-		ids[i] = t.ColumnID(i)
-	}
-	return ids
 }
 
 func populated(t *catalog.Table) *catalog.Table {

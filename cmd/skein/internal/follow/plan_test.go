@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"skein/catalog"
+	"skein/cmd/skein/internal/replay"
 	"skein/internal/archiveproto"
 	"skein/internal/base/coltype"
 	"skein/internal/metastore"
@@ -51,9 +52,9 @@ func initialCatalog() *metastore.MetaSnapshot {
 }
 
 func described(r read) string {
-	text := fmt.Sprintf("%s%v changes %d-%d", r.table.Name, columnIDs(r.table), r.after, r.upTo)
+	text := fmt.Sprintf("%s%v changes %d-%d", r.table.Name, replay.ColumnIDs(r.table), r.after, r.upTo)
 	if r.reason != "" {
-		text = fmt.Sprintf("%s%v copy %d", r.table.Name, columnIDs(r.table), r.upTo)
+		text = fmt.Sprintf("%s%v copy %d", r.table.Name, replay.ColumnIDs(r.table), r.upTo)
 	}
 	if r.until != 0 {
 		text += fmt.Sprint(" until ", r.until)

@@ -10,6 +10,7 @@ import (
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backup"
 	"skein/cmd/skein/internal/backupstore"
+	"skein/cmd/skein/internal/replay"
 	"skein/internal/archiveproto"
 	"skein/internal/metastore"
 )
@@ -165,10 +166,10 @@ func (r *round) record(last *archive.Header) *archive.Record {
 		}
 		entry := &out.Tables[len(out.Tables)-1]
 		if t.reason != "" {
-			entry.Copies = append(entry.Copies, archive.Copy{At: t.upTo, Columns: columnIDs(t.table), Files: t.files})
+			entry.Copies = append(entry.Copies, archive.Copy{At: t.upTo, Columns: replay.ColumnIDs(t.table), Files: t.files})
 		} else {
 			entry.Changes = append(entry.Changes, archive.Changes{
-				After: t.after, UpTo: t.upTo, Columns: columnIDs(t.table), Files: t.files, Inserts: t.rows - t.deletes, Deletes: t.deletes,
+				After: t.after, UpTo: t.upTo, Columns: replay.ColumnIDs(t.table), Files: t.files, Inserts: t.rows - t.deletes, Deletes: t.deletes,
 			})
 		}
 	}

@@ -86,8 +86,9 @@ func (s *source) prepare(ctx context.Context, c *client.Client) error {
 	return c.OverrideDefaults(ctx)
 }
 
+// explainOldRelease replaces the error that a gateway gives for an unknown action.
 func explainOldRelease(err error) error {
-	if sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
+	if sqlstate.CodeOf(err) != sqlstate.InvalidParameter {
 		return err
 	}
 	return sqlstate.New(sqlstate.FeatureNotSupported, "--follow needs a cluster of release 0.5 or later").
