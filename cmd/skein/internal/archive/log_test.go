@@ -133,7 +133,7 @@ func TestDamageIsReportedAndArchivingGoesOn(t *testing.T) {
 		"missing":            {remove(3), "[{10 20} {50 80}]", "3.json is missing", 35},
 		"missing after base": {remove(7), "[{10 60}]", "7.json is missing", 80},
 		"missing tail":       {remove(7, 8), "[{10 60}]", "7.json is missing", 61},
-		"missing up to base": {remove(4, 5, 6, 7, 8), "[{10 30}]", "records up to 5", 50},
+		"missing up to base": {remove(4, 5, 6, 7, 8), "[{10 30}]", "records up to 7", 50},
 		"damaged":            {spoil(recordPath(3)), "[{10 20} {50 80}]", "3.json", 21},
 		"damaged first":      {spoil(recordPath(1)), "[{10 80}]", "1.json", 0},
 		"damaged at base":    {spoil(recordPath(6)), "[{10 50}]", "6.json", 51},
@@ -284,6 +284,26 @@ func TestPrune(t *testing.T) {
 	}
 }
 
+func TestNoticeOutlivesAPausedSweep(t *testing.T) {
+	s, ctx := newSample(t, ""), t.Context()
+	s.files["data/a"], s.files["data/b"] = []byte("a"), []byte("b")
+	expectAnnounced := func(want ...string) {
+		t.Helper()
+		var got []string
+		must(t, errors.Join(s.DropNotices(ctx), s.Announced(ctx, func(path string) { got = append(got, path) })))
+		if !slices.Equal(got, want) {
+			t.Fatalf("%q are announced, want %q", got, want)
+		}
+	}
+	must(t, s.Sweep(ctx, map[string]bool{"data/a": true, "data/b": true}, func() error {
+		delete(s.files, "data/a")
+		expectAnnounced("data/a", "data/b")
+		delete(s.files, "data/b")
+		expectAnnounced()
+		return nil
+	}))
+}
+
 // streamingStore lists as a real store does, without collecting the names.
 type streamingStore struct{ *memoryStore }
 
@@ -291,8 +311,9 @@ func (s streamingStore) Walk(ctx context.Context, folder, glob string, visit fun
 	if folder != logFolder && folder != rowsFolder {
 		return s.memoryStore.Walk(ctx, folder, glob, visit)
 	}
+	prefix, _, _ := strings.Cut(folder+glob, "*")
 	for name := range s.files {
-		if strings.HasPrefix(name, folder) {
+		if strings.HasPrefix(name, prefix) {
 			if err := visit(backupstore.Entry{Name: strings.Clone(name)}); err != nil {
 				return err
 			}

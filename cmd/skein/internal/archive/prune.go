@@ -12,6 +12,8 @@ import (
 // blockRecords is how many records share all but the last three digits of their numbers.
 const blockRecords = 1000
 
+func blockGlob(block int64) string { return fmt.Sprintf("%09d*", block) }
+
 // Pruned is the state of an archive after Prune.
 type Pruned struct {
 	// Start is the first record that counts. The caller removes the manifests of the bases whose Next is less.
@@ -121,7 +123,7 @@ func (l *Log) removeOrphans(ctx context.Context, from, to, count int64) error {
 	if err != nil {
 		return err
 	}
-	return l.removeIf(ctx, rowsFolder, digits(from)[:9]+"*", func(e entry) bool { return read.has(e.number) && !listed[e.name] })
+	return l.removeIf(ctx, rowsFolder, blockGlob(from/blockRecords), func(e entry) bool { return read.has(e.number) && !listed[e.name] })
 }
 
 func (l *Log) removeIf(ctx context.Context, folder, glob string, useless func(entry) bool) error {

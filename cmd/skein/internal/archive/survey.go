@@ -98,7 +98,7 @@ func (l *Log) survey(ctx context.Context, known findings) (*Survey, error) {
 }
 
 func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
-	// The start and the bases prove that records have existed, and so reveal a lost end of the log.
+	// The start, the bases and the rows prove that records have existed, and so reveal a lost end of the log.
 	if s.start > 1 {
 		s.Next = s.start + 1
 	}
@@ -125,6 +125,9 @@ func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
 	if err != nil {
 		return err
 	}
+	if s.Next, err = l.lastBegun(ctx, s.Next); err != nil {
+		return err
+	}
 	s.Next = cmp.Or(known.next, s.Next)
 	if err := l.findRuns(ctx, s, listed, known); err != nil {
 		return err
@@ -144,6 +147,17 @@ func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
 		s.Uncovered = len(r.bases) == 0 || r.last.Number < s.Next-1
 	}
 	return nil
+}
+
+// lastBegun returns the last record from next on for which rows were written. It stops at a later block without any.
+func (l *Log) lastBegun(ctx context.Context, next int64) (_ int64, err error) {
+	for block := next / blockRecords; block <= next/blockRecords+1 && err == nil; block++ {
+		err = l.walk(ctx, rowsFolder, blockGlob(block), func(e entry) error {
+			next = max(next, e.number)
+			return nil
+		})
+	}
+	return next, err
 }
 
 // findRuns goes backwards through the log. It tries to read a record before it reports it as missing, because a listing

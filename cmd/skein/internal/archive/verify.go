@@ -46,22 +46,11 @@ type fault struct {
 
 // Verify reads every base, record and file. Damage is in the report, and an error is a failure of the store.
 func (l *Log) Verify(ctx context.Context, checks Checks) (*Report, error) {
-	var started int64 // the last record for which a file was written
-	err := l.walk(ctx, rowsFolder, "*", func(e entry) error {
-		started = max(started, e.number)
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
 	s, err := l.Survey(ctx)
 	if err != nil {
 		return nil, err
 	}
 	v := &verification{Log: l, checks: checks, found: findings{numbers{}, numbers{}, map[Base]bool{}, s.Next}}
-	if started > s.Next {
-		v.faults = append(v.faults, fault{s.Next, l.missing(s.Next, started-1)})
-	}
 	for _, b := range s.Bases {
 		if err := checks.Base(ctx, b); isLost(err) {
 			v.found.bases[b], v.faults = true, append(v.faults, fault{b.Next, err})
