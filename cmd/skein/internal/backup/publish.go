@@ -40,7 +40,9 @@ func (l *location) publish(ctx context.Context, m *manifest) (err error) {
 		return errors.Join(err, l.store.Remove(ctx, m.name))
 	}
 	l.manifests = append(l.manifests, m.name)
-	if _, err = l.readManifest(ctx, m.name); err != nil || m.Chain == nil {
+	if _, err = l.readManifest(ctx, m.name); sqlstate.CodeOf(err) == sqlstate.DataCorrupted { // It would block all pruning.
+		return errors.Join(err, l.store.Remove(ctx, m.name))
+	} else if err != nil || m.Chain == nil {
 		return err
 	}
 	return l.archive().AddBase(ctx, m.base())
