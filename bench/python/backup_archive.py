@@ -175,8 +175,7 @@ def measure_replay(rig: Rig, report: Report) -> None:
         source.run(f"CALL skein.set_setting('history_retention', '{seconds + 3600} s')")
         with following(rig, source) as follower, load.running():
             start = time.time()
-            follower.catch_up()
-            age = follower.greatest_age(start + seconds - time.time())
+            age = follower.greatest_age(seconds)
         moments = {
             length: datetime.fromtimestamp(start + length, UTC).isoformat()
             for length in (0, seconds / 4, seconds)
