@@ -151,6 +151,21 @@ func (c *Client) run(ctx context.Context, statement string) (*Result, error) {
 	return r, nil
 }
 
+// Query is Run for a statement that is known to return rows. It saves the two calls of a prepared statement.
+func (c *Client) Query(ctx context.Context, query string) (*Result, error) {
+	info, err := c.sql.Execute(ctx, query)
+	if err != nil {
+		return nil, c.explain(err)
+	}
+	schema, err := flight.DeserializeSchema(info.Schema, memory.DefaultAllocator)
+	if err != nil {
+		return nil, err
+	}
+	r := &Result{client: c, schema: arrow.NewSchema(schema.Fields(), nil), notices: notice.Of(schema), affected: info.TotalRecords, streams: info.Endpoint}
+	r.ctx, r.cancel = context.WithCancel(ctx)
+	return r, nil
+}
+
 // Notices are the server's remarks on the statement. They are safe to print.
 func (r *Result) Notices() []string { return r.notices }
 

@@ -68,7 +68,7 @@ func (f *fetcher) one(ctx context.Context, t *transfer) (err error) {
 			err = errStalled
 		}
 	}()
-	result, err := f.client.Run(ctx, t.query())
+	result, err := f.client.Query(ctx, t.query())
 	if err != nil {
 		return t.failed(err)
 	}
