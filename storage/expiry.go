@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -60,22 +62,21 @@ func (e *expiry) cutoffs(table *catalog.Table) (c cutoffs, known bool) {
 	if !known {
 		return c, false
 	}
-	capped := func(ts uint64) uint64 {
-		if r.Held != 0 {
-			ts = min(ts, max(r.Held, e.shed.Load()))
-		}
-		return e.store.capToRetained(ts)
-	}
-	before := func(d time.Duration) uint64 { return capped(timestampOf(now.Add(-d))) }
-	vacuumed, aged := capped(e.vacuumed.Load()), before(max(r.Period, opts.DeletedHistory))
+	before := func(d time.Duration) uint64 { return e.store.capToRetained(timestampOf(now.Add(-d))) }
+	vacuumed, aged := e.store.capToRetained(e.vacuumed.Load()), before(max(r.Period, opts.DeletedHistory))
 	c.moved = max(before(opts.DeletedHistory), vacuumed)
-	c.expired = min(c.moved, max(aged, vacuumed, e.shed.Load()))
-	c.short = c.expired > max(aged, vacuumed) || r.Held != 0 && c.expired > r.Held
+	held := cmp.Or(r.Held, math.MaxUint64)
+	unneeded := min(max(aged, vacuumed), held)
+	c.expired = min(c.moved, max(unneeded, e.shed.Load()))
+	c.short = c.expired > unneeded
 	c.times = min(before(opts.History), c.expired)
 	if c.retired = r.Retired != 0; c.retired {
 		c.moved = c.expired
 	} else if c.expired < c.moved && e.idleFor(opts.QuietAfter/idleShare) {
 		c.moved = before(0) // The rows would move to history segments anyway, and moving them now speeds up scans.
+	}
+	if table.Keyless() && table.Replicas <= 1 { // In a history segment, a row loses its place in the row order.
+		c.moved = min(c.moved, max(held, c.expired))
 	}
 	c.columns = r.Defined
 	for _, d := range r.Columns {

@@ -43,3 +43,12 @@ func TestCutoffs(t *testing.T) {
 		}
 	}
 }
+
+func TestHeldRowsOfAKeyedTableMoveToHistory(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	e := &expiry{store: &Store{opts: Options{Now: func() time.Time { return now }}.withDefaults()}}
+	e.store.SetRetention(func(*catalog.Table) (Retention, bool) { return Retention{Held: 7}, true })
+	if c, _ := e.cutoffs(&catalog.Table{PrimaryKey: []int{0}}); c.moved != timestampOf(now) || c.expired != 7 || c.times != 7 {
+		t.Errorf("got %+v", c)
+	}
+}

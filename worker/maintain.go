@@ -55,6 +55,12 @@ func (s *Server) caughtUp(ctx context.Context, work *flightproto.Maintenance) (m
 	if err := node.WaitMetadata(ctx, work.MetadataVersion); err != nil {
 		return nil, err
 	}
+	// The hold of an archive advances without a version. An outdated one would silently keep deleted rows.
+	if synced, ok := node.(interface{ SyncMetadata(context.Context) error }); ok && work.Compact && len(node.Metadata().Chains) > 0 {
+		if err := synced.SyncMetadata(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := node.ReadAt(ctx, work.Tablet, work.Clock); err != nil {
 		return nil, err
 	}

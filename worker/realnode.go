@@ -81,6 +81,12 @@ func (n realNode) Tablet(id catalog.TabletID) (Tablet, bool) {
 	return LocalTablet(t), true
 }
 
+// SyncMetadata waits until Metadata has all acknowledged changes, also those that make no version.
+func (n realNode) SyncMetadata(ctx context.Context) error {
+	_, err := n.node.Meta().Snapshot(ctx)
+	return err
+}
+
 // RetainHistory is storage.Store.RetainHistory.
 func (n realNode) RetainHistory(timestamp uint64) { n.node.Store().RetainHistory(timestamp) }
 

@@ -132,7 +132,7 @@ func runStoredStep(db *database, step string) {
 func testStoredHistory(db *database, rounds int) {
 	db.exec("CALL skein.set_setting('history_retention', '0')", "CREATE TYPE mood AS ENUM ('sad', 'ok')",
 		"CREATE TABLE t (k int PRIMARY KEY, m mood, f float8, s varchar(9), x int) WITH (tablets = 2, replicas = 1)")
-	began := holdFrom(db, 0, 1) // VACUUM does not wait for so old a hold.
+	began := holdFrom(db, 0, 0)
 	states, steps := []tableState{stateOfT(db, "the start")}, []string{"split", "move"}
 	random := rand.New(rand.NewPCG(1, uint64(rounds)))
 	for range rounds {
@@ -153,6 +153,7 @@ func testStoredHistory(db *database, rounds int) {
 	last := states[len(states)-1]
 	harness.Refused(db.t, db.sql, fmt.Sprintf("SELECT * FROM t AS OF SYSTEM TIME '%s'", last.at), "42P01")
 	harness.Refused(db.t, db.sql, "UNDROP TABLE t", "42P01")
+	harness.ExpectRows(db.t, db.sql, fmt.Sprint("SELECT state FROM skein.table_history WHERE oldest_time IS NULL AND NOT can_undrop AND table_id = ", last.table.ID), "dropped")
 
 	holdFrom(db, began, -1)
 	harness.Eventually(db.t, "the end of the history", func(ctx context.Context) error {

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -14,12 +15,17 @@ import (
 // for those that had ended before it got SELECT.
 func fillHistory(s *State, r *rows) {
 	access, now := s.Meta.AccessOf(s.Role), max(hlc.TimestampOf(time.Now()), s.Meta.Timestamp)
+	held := metastore.HeldFrom(s.Meta, now)
 	add := func(t *catalog.Table, retired *metastore.RetiredTable) {
 		definitions := s.Meta.Definitions(t, now)
-		if t.Temporary != nil || len(definitions) == 0 || !access.Sees(t) {
+		onlyHeld := len(definitions) == 0 && retired != nil && held != 0 && held < retired.At // It still takes space.
+		if t.Temporary != nil || len(definitions) == 0 && !onlyHeld || !access.Sees(t) {
 			return
 		}
-		oldest, known := definitions[0].From, true
+		oldest, known := uint64(math.MaxUint64), true
+		if !onlyHeld {
+			oldest = definitions[0].From
+		}
 		var count, bytes, history uint64
 		for i := range t.Tablets {
 			status := s.furthest(&t.Tablets[i])
@@ -33,7 +39,7 @@ func fillHistory(s *State, r *rows) {
 		}
 		if retired != nil {
 			end := hlc.TimeOf(retired.At)
-			r.set("state", string(retired.Cause)).set("can_undrop", retired.CanUndrop()).set("ended", end).set("expires", end.Add(s.Meta.HistoryRetention(t)))
+			r.set("state", string(retired.Cause)).set("can_undrop", retired.CanUndrop() && !onlyHeld).set("ended", end).set("expires", end.Add(s.Meta.HistoryRetention(t)))
 			history += bytes
 		}
 		if known && !hidesRows(s, t) && (retired == nil || !hidesHistory(s, access, *retired)) {

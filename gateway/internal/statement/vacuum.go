@@ -126,6 +126,6 @@ func spareArchived(ctx context.Context, e *Executor, tables []*catalog.Table, un
 	for id, end := range until {
 		until[id] = min(end, held)
 	}
-	notice.From(ctx).Add("the history since " + metastore.TimeText(held) + " stays, because skein backup --follow still needs it; run VACUUM again later")
+	notice.From(ctx).Add("the history since " + metastore.TimeText(held) + " stays, because skein backup --follow still needs it; run VACUUM again when it has caught up, or 10 minutes after it has stopped")
 	return nil
 }
