@@ -104,6 +104,9 @@ func (s *buildSide) await(ctx context.Context) error {
 	s.mu.Unlock()
 	if mine {
 		s.err = execerr.Guard("building a join", func() error { return s.load(ctx) })
+		if isDataError(s.err) { // The query may go on, so the producers must not wait for this input. See buildFailed.
+			_ = s.closeInput() // The first error counts.
+		}
 		close(state)
 		return s.err
 	}

@@ -13,7 +13,7 @@ import (
 // error must not fail a query that has no row to use it. The join's filters stay unpublished, as after a spill, so the
 // probe side asks its producers for all rows.
 func buildFailed(ctx context.Context, j *joinOp, cause error) error {
-	if j.spec.markBuild || !strings.HasPrefix(string(sqlstate.CodeOf(cause)), "22") {
+	if j.spec.markBuild || !isDataError(cause) {
 		return cause
 	}
 	for ctx.Err() == nil {
@@ -27,4 +27,8 @@ func buildFailed(ctx context.Context, j *joinOp, cause error) error {
 		}
 	}
 	return cause
+}
+
+func isDataError(err error) bool {
+	return err != nil && strings.HasPrefix(string(sqlstate.CodeOf(err)), "22")
 }
