@@ -9,6 +9,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/catalog"
+	"skein/storage"
 )
 
 // idlePromise closes a timestamp of an idle tablet without a log entry, which would wake its group.
@@ -19,7 +20,7 @@ import (
 //   - Its own proposals commit above the timestamp, as after a read.
 //   - A proposal that a peer forwards may have been under way for any time. It waits until the log has a Hold that
 //     covers the promise.
-//   - A replica that restarts or joins commits above its node's clock.
+//   - A replica that restarts or joins commits above its node's clock, which starts above the archives' last known polls.
 type idlePromise struct {
 	mu        sync.Mutex
 	unlogged  uint64    // the promised timestamp, until the log covers it
@@ -28,7 +29,7 @@ type idlePromise struct {
 	heldBytes int
 }
 
-// forwardedQuiet is how long dragonboat may take to append a proposal that has arrived.
+// forwardedQuiet covers a proposal's way from hold into dragonboat's queue, where nodehost.Progress sees it.
 const forwardedQuiet = time.Second
 
 // CloseIdle is a ReadAt that leaves an idle group alone. If closed is true, the replica can be read at the timestamp.
@@ -87,7 +88,10 @@ func (p *idlePromise) hold(r *replica, source string, m *raftpb.Message) bool {
 func (p *idlePromise) log(ctx context.Context, r *replica, timestamp uint64) {
 	ctx, cancel := context.WithTimeout(ctx, minTimeout)
 	defer cancel()
-	err := r.reads.awaitReadable(ctx, timestamp)
+	entry, err := storage.EncodeCommand(storage.Hold{Closed: timestamp}) // A lease would push the proposals ahead of the clocks.
+	if closed, _ := r.sm.tablet.Promised(0); err == nil && closed < timestamp {
+		_, err = r.propose(ctx, entry)
+	}
 	p.mu.Lock()
 	held := p.held
 	if p.held, p.heldBytes = nil, 0; err == nil && p.unlogged == timestamp {

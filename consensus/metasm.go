@@ -5,10 +5,12 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
 	"skein/internal/metastore/machine"
@@ -81,6 +83,9 @@ func inspect(m *metaSM, f func(*machine.State) error) error {
 // publish makes the state readable and wakes watchers.
 func (m *metaSM) publish() {
 	snapshot := m.snapshot()
+	for _, chain := range snapshot.Chains { // A clock that was set back must not commit into an archived interval.
+		hlc.Advance(m.host.clock, hlc.TimestampOf(time.UnixMicro(chain.Served+1)))
+	}
 	m.current.Store(snapshot)
 	m.version.Notify()
 	if m.onChange != nil {

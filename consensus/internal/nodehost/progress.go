@@ -1,6 +1,11 @@
 package nodehost
 
-import "sync"
+import (
+	"slices"
+	"sync"
+
+	"github.com/lni/dragonboat/v4/raftpb"
+)
 
 // Progress is the Raft state of a running replica at one moment.
 type Progress struct {
@@ -8,7 +13,7 @@ type Progress struct {
 	// Index is the last committed entry.
 	Index uint64
 	// Idle says that the replica has applied that entry, and holds none in memory that follows it. Its group has no
-	// learner, and no leadership transfer or snapshot stream is in progress.
+	// learner, and no leadership transfer or snapshot stream is in progress. No forwarded proposal is queued.
 	Idle bool
 	// Matched has an element for each voter, by replica id. On a leader, it is the last entry that the voter has stored.
 	Matched map[uint64]uint64
@@ -30,6 +35,7 @@ func (p *Parking) Progress(group uint64) (now Progress, err error) {
 		applied := field(replica, "sm").Interface().(interface{ GetLastApplied() uint64 }).GetLastApplied()
 		end := number("log", "inmem", "markerIndex") + uint64(field(raft, "log", "inmem", "entries").Len())
 		now.Idle = applied == now.Index && end <= now.Index+1 && number("leaderTransferTarget") == 0 && field(raft, "nonVotings").Len() == 0
+		now.Idle = now.Idle && !p.proposalQueued(replica)
 		for id, remote := range field(raft, "remotes").Seq2() {
 			now.Matched[id.Uint()] = field(remote.Interface(), "match").Uint()
 			// dragonboat would drop the outcome of the stream, and never send to that member again.
@@ -38,4 +44,16 @@ func (p *Parking) Progress(group uint64) (now Progress, err error) {
 		return nil
 	})
 	return now, err
+}
+
+// proposalQueued needs the replica's raftMu, under which dragonboat takes messages from the queue and handles them.
+func (p *Parking) proposalQueued(replica any) bool {
+	q := p.queues.messages.lock(replica)
+	defer q.mu.Unlock()
+	side := "right"
+	if field(replica, "mq", "leftInWrite").Bool() {
+		side = "left"
+	}
+	queued := field(replica, "mq", side).Interface().([]raftpb.Message)[:*q.idx]
+	return slices.ContainsFunc(queued, func(m raftpb.Message) bool { return m.Type == raftpb.Propose })
 }
