@@ -136,7 +136,11 @@ func (b *backup) complete(ctx context.Context, m *manifest) error {
 			return err
 		}
 		defer c.Close()
-		_, err = c.Exec(ctx, fmt.Sprintf("CALL skein.record_backup(%d)", max(0, int64(time.Since(m.Taken).Seconds()))))
+		now, err := clusterTime(ctx, c)
+		if err != nil {
+			return err
+		}
+		_, err = c.Exec(ctx, fmt.Sprintf("CALL skein.record_backup(%d)", max(0, int64(now.Sub(m.Taken).Seconds()))))
 		return err
 	})
 	if err != nil {
@@ -199,6 +203,10 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 		return nil, err
 	}
 	defer c.Close()
+	m := &manifest{Release: b.Release}
+	if m.Taken, err = clusterTime(ctx, c); err != nil {
+		return nil, err
+	}
 	if _, err := c.Exec(ctx, "BEGIN READ ONLY"); err != nil {
 		return nil, err
 	}
@@ -207,7 +215,6 @@ func (b *backup) copySnapshot(ctx context.Context, cluster string) (*manifest, e
 		defer cancel()
 		_, _ = c.Exec(ctx, "ROLLBACK") // Otherwise the gateway ends the idle transaction.
 	}()
-	m := &manifest{Taken: time.Now().UTC(), Release: b.Release}
 	if m.Catalog, err = dumpCatalog(ctx, c); err != nil {
 		return nil, err
 	}

@@ -48,7 +48,7 @@ func (l *location) publish(ctx context.Context, m *manifest) (err error) {
 	return l.archive().AddBase(ctx, m.base())
 }
 
-// nameFor returns a name that sorts last, even if this machine's clock is behind that of an earlier backup.
+// nameFor returns a name that sorts last, even if the cluster's clock is behind that of an earlier backup.
 func (l *location) nameFor(m *manifest) string {
 	at := m.Taken
 	if names := l.manifests; len(names) > 0 {

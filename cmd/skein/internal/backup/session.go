@@ -2,6 +2,8 @@ package backup
 
 import (
 	"context"
+	"strconv"
+	"time"
 
 	"skein/internal/client"
 )
@@ -17,4 +19,14 @@ func (o Options) connect(ctx context.Context) (*client.Client, error) {
 		return nil, err
 	}
 	return c, nil
+}
+
+// clusterTime reads the clock that dates backups. They are compared with the moments of an archive, so this machine's does not do.
+func clusterTime(ctx context.Context, c *client.Client) (time.Time, error) {
+	text, err := c.Ask(ctx, "SELECT (extract(epoch FROM now()) * 1000000)::bigint")
+	if err != nil {
+		return time.Time{}, err
+	}
+	micros, err := strconv.ParseInt(text, 10, 64)
+	return time.UnixMicro(micros).UTC(), err
 }
