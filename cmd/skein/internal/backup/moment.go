@@ -39,6 +39,11 @@ func (m *moment) open(ctx context.Context) (_ *manifest, err error) {
 	if m.nearest, err = m.roll(ctx); err != nil {
 		return nil, err
 	}
+	for _, q := range m.nearest.manifest.Catalog.Sequences {
+		if p := m.nearest.positions[q.ID]; q.Increment > 0 && p.Up.Valid && p.Up.Last > q.Max || q.Increment < 0 && p.Down.Valid && p.Down.Last < q.Min {
+			printNote(m.options, "sequence %s is at the end of its range, because its archived position is from a time with other bounds; use setval or ALTER SEQUENCE", q.QualifiedName())
+		}
+	}
 	return m.nearest.manifest, nil
 }
 

@@ -135,8 +135,13 @@ func newerBackup(ctx context.Context, o Options, l *location, plan *archive.Plan
 	return "", nil
 }
 
-// archiveWarning returns a line that says what a restore without To leaves behind, or "".
+// archiveWarning returns a line that says what a restore of the latest state leaves behind, or "".
 func archiveWarning(ctx context.Context, o Options, s origin) string {
+	if o.To == archive.Latest {
+		if last, err := s.from.chooseHeader(ctx, ""); err == nil && last.cluster() != s.manifest.cluster() {
+			return fmt.Sprintf("WARNING: two clusters have written to %s. This restores the one that wrote last; --manifest %s restores the other.\n", s.from.root, last.name)
+		}
+	}
 	if o.To != 0 {
 		return ""
 	}
