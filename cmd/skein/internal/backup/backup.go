@@ -62,7 +62,6 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer b.to.store.Close()
-	defer b.to.removeNamedFolders()
 	b.meter = o.startMeter("backup", 0)
 	m, err := b.run(ctx, now)
 	b.meter.Stop()

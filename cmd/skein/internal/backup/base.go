@@ -36,7 +36,6 @@ func TakeBase(ctx context.Context, o Options, c *metastore.MetaSnapshot, chain C
 		return "", err
 	}
 	defer b.to.store.Close()
-	defer b.to.removeNamedFolders()
 	b.meter = o.startMeter("backup", 0)
 	err = b.runBase(ctx, m)
 	b.meter.Stop()
@@ -77,6 +76,9 @@ func (b *backup) runBase(ctx context.Context, m *manifest) error {
 		if err := inSession(b.Confirm); err != nil {
 			return err
 		}
+	}
+	if err := checkSizes(m.Catalog); err != nil {
+		b.note("only --continue-on-error can restore this base backup, so it replaces no older one: %v", err)
 	}
 	return b.complete(ctx, m)
 }

@@ -121,8 +121,14 @@ func (b *backup) folderOf(t *catalog.Table) string {
 	return "data/" + strings.ToLower(unsafeInPaths.ReplaceAllString(t.Schema, "_")+"."+unsafeInPaths.ReplaceAllString(t.Name, "_"))
 }
 
+// isNamedFolder reports whether a folder is that of a table in an unencrypted backup.
+func isNamedFolder(folder string) bool { return strings.Contains(folder, ".") }
+
 // copyChunk writes a file, verifies it, and notes it for a backup that resumes this one.
 func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Table, k chunk) (file, error) {
+	if err := b.to.store.RefusePlaintext(ctx); err != nil { // Encryption may have been turned on meanwhile.
+		return file{}, err
+	}
 	f, err := b.writeChunk(ctx, c, t, k)
 	if err != nil {
 		return f, err

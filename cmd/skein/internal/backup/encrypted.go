@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"strings"
 	"time"
 
 	"skein/cmd/skein/internal/backupstore"
@@ -32,6 +31,8 @@ type header struct {
 	// Tables have no names.
 	Tables   []*rows `json:"tables"`
 	Excluded int     `json:"excluded,omitempty"`
+	// Oversized says that a definition is too large to restore.
+	Oversized bool `json:"oversized,omitempty"`
 }
 
 // encryption is how an encrypted manifest is stored. The document's body is the whole manifest.
@@ -46,6 +47,7 @@ func encodeFor(s *backupstore.Store, m *manifest) ([]byte, error) {
 		return m.encode()
 	}
 	h := header{Name: m.name, Taken: m.Taken, Release: m.Release, Cluster: m.cluster(), Recipients: s.Keys().Fingerprint(), Chain: m.Chain, Excluded: len(m.Excluded)}
+	h.Oversized = checkSizes(m.Catalog) != nil
 	for _, t := range m.Tables {
 		h.Tables = append(h.Tables, &rows{ID: t.ID, Materialized: t.Materialized, Files: t.Files})
 	}
@@ -110,6 +112,16 @@ func (m *manifest) excludedCount() int {
 	return len(m.Excluded)
 }
 
+// checkRestorable is checkSizes for a manifest that may not have been decrypted.
+func (m *manifest) checkRestorable() error {
+	if m.Catalog != nil {
+		return checkSizes(m.Catalog)
+	} else if m.encrypted.Oversized {
+		return errors.New("it has a definition that is too large to restore")
+	}
+	return nil
+}
+
 // fetchSecret asks the cluster for the secret that blindKey needs.
 func (b *backup) fetchSecret(ctx context.Context, c *client.Client) error {
 	if !b.Keys.Encrypts() {
@@ -140,14 +152,14 @@ func (b *backup) blindKey(key string) string {
 }
 
 // removeNamedFolders removes the empty folders of unencrypted backups from an encrypted location, because they show
-// the names of tables. The next backup tries again after a failure.
+// the names of tables. The next pruning tries again after a failure.
 func (l *location) removeNamedFolders() {
 	if !l.store.Keys().Encrypts() || store.IsObject(l.root) {
 		return
 	}
 	entries, _ := os.ReadDir(l.root + "data")
 	for _, e := range entries {
-		if e.IsDir() && strings.Contains(e.Name(), ".") {
+		if e.IsDir() && isNamedFolder(e.Name()) {
 			_ = os.Remove(l.root + "data/" + e.Name()) // It fails for a folder that still has files.
 		}
 	}

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -64,6 +65,7 @@ func (l *location) inventory(ctx context.Context, jobs int) (all []stored, err e
 // prune removes the records and backups that neither Keep nor KeepFor keeps, and then the files that no backup lists.
 // Latest is the new backup, whose files have been checked, or nil for a follower.
 func (l *location) prune(ctx context.Context, o Options, latest *manifest) error {
+	defer l.removeNamedFolders()
 	survey, err := l.archive().Survey(ctx)
 	if err != nil {
 		return err
@@ -163,7 +165,9 @@ func (l *location) abandonedFiles(ctx context.Context, jobs int, all []stored, d
 		}
 	})
 	return func(e backupstore.Entry) bool {
-		return e.Modified < before || released[strings.TrimSuffix(e.Name, doneSuffix)]
+		// An unencrypted backup can no longer be completed in an encrypted location.
+		refused := l.store.Keys().Encrypts() && isNamedFolder(path.Dir(e.Name))
+		return refused || e.Modified < before || released[strings.TrimSuffix(e.Name, doneSuffix)]
 	}, err
 }
 
@@ -173,10 +177,8 @@ func (l *location) checkBase(ctx context.Context, jobs int, b archive.Base) erro
 	if err != nil {
 		return err
 	}
-	if m.Catalog != nil {
-		if err := checkSizes(m.Catalog); err != nil {
-			return unusableManifest(l.root+m.name, err)
-		}
+	if err := m.checkRestorable(); err != nil {
+		return unusableManifest(l.root+m.name, err)
 	}
 	return each(ctx, jobs, m.files(), func(ctx context.Context, f file) error { return l.store.Check(ctx, f, nil) })
 }
