@@ -75,16 +75,36 @@ func ChangedContent(before, after *metastore.MetaSnapshot) (was, is *metastore.M
 	a.Users, b.Users = unshared(userOrder, a.Users, b.Users)
 	a.Sequences, b.Sequences = unshared(sequenceOrder, a.Sequences, b.Sequences)
 	// A sequence appears and disappears with its table, even if its own record stays the same.
-	if !slices.EqualFunc(a.Tables, b.Tables, func(x, y *catalog.Table) bool { return x.ID == y.ID }) {
-		unaffected := func(q *metastore.SequenceState) bool {
-			_, had := relationOrder.Search(a.Tables, q.OwnerTable)
-			_, has := relationOrder.Search(b.Tables, q.OwnerTable)
-			return had == has
-		}
-		a.Sequences = sequenceOrder.Patch(a.Sequences, nil, without(before.Sequences, unaffected))
-		b.Sequences = sequenceOrder.Patch(b.Sequences, nil, without(after.Sequences, unaffected))
-	}
+	owned := slices.DeleteFunc(ownedBy(after.Sequences, addedOrRemoved(a.Tables, b.Tables)), func(q *metastore.SequenceState) bool {
+		_, listed := sequenceOrder.Search(b.Sequences, q.ID)
+		return listed
+	})
+	a.Sequences, b.Sequences = sequenceOrder.Patch(a.Sequences, nil, owned), sequenceOrder.Patch(b.Sequences, nil, owned)
 	return canonical(lasting(&a, before.Tables)), canonical(lasting(&b, after.Tables))
+}
+
+func addedOrRemoved(before, after []*catalog.Table) (ids []catalog.TableID) {
+	for i, j := range relationOrder.Changes(before, after) {
+		if i < 0 {
+			ids = append(ids, after[j].ID)
+		} else if j < 0 {
+			ids = append(ids, before[i].ID)
+		}
+	}
+	return ids
+}
+
+// ownedBy returns the sequences of some tables, whose ids are sorted.
+func ownedBy(sequences []*metastore.SequenceState, tables []catalog.TableID) (owned []*metastore.SequenceState) {
+	if len(tables) == 0 {
+		return nil
+	}
+	for _, q := range sequences {
+		if _, found := slices.BinarySearch(tables, q.OwnerTable); found {
+			owned = append(owned, q)
+		}
+	}
+	return owned
 }
 
 func unshared[T any, K cmp.Ordered](order sorted.Order[T, K], before, after []T) (was, is []T) {
