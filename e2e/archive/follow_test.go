@@ -95,11 +95,10 @@ func (l *location) lastChain() string {
 	return string(regexp.MustCompile(`"chain": ?"(\w+)"`).FindSubmatch(text)[1])
 }
 
-// expireHold ends the hold of a stopped follower on history, which otherwise takes ten minutes. The moment must be one
-// that the follower has archived recently.
-func (l *location) expireHold(source *database, archived moment) {
+// expireHold ends the hold of a stopped follower on history, which otherwise takes ten minutes.
+func (l *location) expireHold(source *database) {
 	l.t.Helper()
-	body, err := json.Marshal(archiveproto.Request{Follower: l.lastChain(), After: int64(archived), Until: int64(archived), Hold: -1})
+	body, err := json.Marshal(archiveproto.Request{Follower: l.lastChain(), Hold: -1})
 	harness.NoError(l.t, err)
 	_, err = source.sql.ActionWith(harness.Context(l.t), archiveproto.ActionPoll, body)
 	harness.NoError(l.t, err)
@@ -130,7 +129,7 @@ func TestFollowerBehindHistoryRecordsAGap(t *testing.T) {
 	f := loc.follow(src)
 	before := changeFlock(src)
 	f.Stop()
-	loc.expireHold(src, before.at)
+	loc.expireHold(src)
 	within := changeFlock(src)
 	src.exec("VACUUM birds")
 	f = loc.follow(src)

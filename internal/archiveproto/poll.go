@@ -16,7 +16,7 @@ const ActionPoll = "skein.poll_archive"
 type Request struct {
 	// Follower is the random id of a chain, of at most 64 bytes. Several processes may use the same one.
 	Follower string `json:"follower"`
-	// After is a moment that an earlier reply has covered. 0 registers the chain, which starts now.
+	// After is the UpTo of an earlier reply. 0 registers the chain, which starts now.
 	After int64 `json:"after,omitempty"`
 	// Until bounds Reply.UpTo, unless it or After is 0.
 	Until int64 `json:"until,omitempty"`

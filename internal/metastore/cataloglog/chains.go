@@ -85,10 +85,11 @@ func (l *Log) Poll(r *metastore.PollChain) (int64, *sqlstate.Error) {
 			c.Began = max(c.Began, l.entries[n-1].moment())
 		}
 		l.journal.NewVersion() // This tells all gateways of the chain.
-	case r.After > c.Served:
+	case r.After > c.Served || l.neverServed(r.After):
 		l.lose(lostReset, hasID(c.ID))
 		return 0, nil
 	}
+	l.noteEnd(max(c.Began, r.UpTo))
 	c.Served, c.Polled = max(c.Served, c.Began, r.UpTo), archiveproto.MomentOf(l.journal.Now)
 	c.Archived, c.Replaces = max(c.Archived, min(r.Archived, r.After)), cmp.Or(r.Replaces, c.Replaces)
 	if c.Held = cmp.Or(r.After, c.Began); r.Hold < 0 {

@@ -54,6 +54,8 @@ type head struct {
 	Chains []metastore.Chain `json:"chains,omitempty"`
 	// Floor is the moment of the last entry that was deleted.
 	Floor int64 `json:"floor,omitempty"`
+	// Ends has the greatest moments up to which polls have asked, in order.
+	Ends []int64 `json:"ends,omitempty"`
 }
 
 // entry is the immutable effect of a command.

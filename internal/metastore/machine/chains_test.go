@@ -326,6 +326,25 @@ func TestLostChains(t *testing.T) {
 	f.expectChains("late")
 }
 
+func TestAResetIsSeenAfterAnotherFollowerHasPolled(t *testing.T) {
+	f := newFollowed(t)
+	ends := []int64{f.begin("a")}
+	for range 300 {
+		f.moment += 10
+		ends = append(ends, f.poll(metastore.PollChain{ID: "a", After: ends[0]}).UpTo)
+	}
+	for _, end := range ends {
+		f.expectLost("a", end, "")
+	}
+	f.restartReplica()
+	f.moment += 10
+	undone := f.poll(metastore.PollChain{ID: "a", After: ends[300]}).UpTo
+	f.s, f.replica = f.disk.restore(t), f.disk.restore(t)
+	f.moment += 10
+	f.expectLost("a", ends[300], "")
+	f.expectLost("a", undone, "older copy")
+}
+
 func TestChainsAreReplacedAndBounded(t *testing.T) {
 	f := newFollowed(t)
 	archive := func(id string) {
