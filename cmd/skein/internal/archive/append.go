@@ -62,7 +62,7 @@ func (l *Log) CheckExclusive(ctx context.Context) error {
 
 // Tail finds the end of the log by a survey.
 func (l *Log) Tail(ctx context.Context) (Tail, error) {
-	s, err := l.Survey(ctx)
+	s, err := l.surveyWithIntactBase(ctx)
 	if err != nil {
 		return Tail{}, err
 	}
@@ -77,6 +77,28 @@ func (l *Log) Tail(ctx context.Context) (Tail, error) {
 		}
 	}
 	return t, nil
+}
+
+// surveyWithIntactBase leaves out the newest bases as long as their manifests are damaged.
+func (l *Log) surveyWithIntactBase(ctx context.Context) (*Survey, error) {
+	known := findings{bases: map[Base]bool{}}
+	var damage []error
+	for {
+		s, err := l.survey(ctx, known)
+		if err != nil {
+			return nil, err
+		}
+		if s.Damage = append(s.Damage, damage...); len(s.Bases) == 0 {
+			return s, nil
+		}
+		newest := s.Bases[len(s.Bases)-1]
+		if err = l.checkManifest(ctx, newest); !isLost(err) {
+			return s, err
+		}
+		if known.bases[newest] = true; isDamage(err) { // The next survey tells a missing file from a pruned one.
+			damage = append(damage, err)
+		}
+	}
 }
 
 // Advance brings a tail up to date. While only records are added, it does not list the log.
@@ -119,7 +141,7 @@ func (l *Log) isCurrent(ctx context.Context, t Tail) (bool, error) {
 // Append commits a record, whose files are written, as number t.Next. A chain other than that of t.Last starts here.
 //
 // After an error other than ErrTaken the record may have been written. Another call with the same unchanged record
-// finds that out. The caller never removes the files: Prune does, once it is certain that no record lists them.
+// finds that out. From then on the caller may not remove the files: Prune does, once it is certain that no record lists them.
 func (l *Log) Append(ctx context.Context, t Tail, r *Record) (Tail, error) {
 	next, continues := t, t.Last != nil && t.Last.Chain == r.Chain
 	intact := false

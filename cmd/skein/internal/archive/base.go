@@ -2,6 +2,8 @@ package archive
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"slices"
 )
 
@@ -17,14 +19,30 @@ type Base struct {
 type baseEntry struct {
 	Format int `json:"archive_format"`
 	Base
+	SHA256 string `json:"manifest_sha256"` // of the whole file
 }
 
 func (b Base) path() string { return basesFolder + digits(b.Next) + "-" + b.Manifest }
 
 // AddBase makes a base backup count. Since writing its manifest, the caller must have seen that none of its files
 // is Announced, and then that all exist.
-func (l *Log) AddBase(ctx context.Context, b Base) error {
-	return l.writeDocument(ctx, b.path(), baseEntry{format, b})
+func (l *Log) AddBase(ctx context.Context, b Base, manifest []byte) error {
+	return l.writeDocument(ctx, b.path(), baseEntry{format, b, checksum(manifest)})
+}
+
+func checksum(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
+
+// checkManifest fails unless the manifest of a base is as it was written.
+func (l *Log) checkManifest(ctx context.Context, b Base) error {
+	var e baseEntry
+	if _, err := l.readDocument(ctx, b.path(), &e); err != nil {
+		return err
+	}
+	text, err := l.store.Read(ctx, b.Manifest)
+	if err == nil && checksum(text) != e.SHA256 {
+		err = l.damaged(b.Manifest, "does not match its checksum")
+	}
+	return err
 }
 
 // listBases returns the paths of the entries of bases, in the order of the log.

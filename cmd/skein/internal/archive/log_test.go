@@ -38,7 +38,7 @@ func (s *sample) add(script string) *sample {
 		if step == 'b' {
 			b := Base{fmt.Sprintf("manifest-%d.json", n-1), s.tail.Last.Chain, s.tail.Last.UpTo, n}
 			s.files[b.Manifest] = []byte("good")
-			must(s.t, s.AddBase(s.t.Context(), b))
+			must(s.t, s.AddBase(s.t.Context(), b, s.files[b.Manifest]))
 			continue
 		}
 		r := &Record{Header: Header{Chain: fmt.Sprint(n), After: 10 * n, UpTo: 10 * n}}

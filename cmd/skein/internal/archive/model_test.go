@@ -218,7 +218,7 @@ func (p *process) takeBase() error {
 	} else if err != nil {
 		return err
 	}
-	return p.AddBase(p.ctx, m.Base)
+	return p.AddBase(p.ctx, m.Base, text)
 }
 
 func (p *process) manifest(name string) (m modelManifest, _ error) {

@@ -71,7 +71,7 @@ func (s *Survey) report(err error) {
 	}
 }
 
-// findings are what Verify has found and reported, and a survey alone would not see.
+// findings are what the caller has found and reports, and a survey alone would not see.
 type findings struct {
 	unusable, unlinked numbers
 	bases              map[Base]bool

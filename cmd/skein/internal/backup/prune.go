@@ -12,6 +12,7 @@ import (
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
+	"skein/sqlstate"
 )
 
 // Beside an archive, a file that no manifest lists may belong to a running backup. It counts as abandoned once
@@ -70,11 +71,14 @@ func (l *location) prune(ctx context.Context, o Options, latest *manifest) error
 	if err != nil {
 		return err
 	}
-	all, err := l.inventory(ctx, o.Jobs)
+	pruned, err := l.archive().Prune(ctx, survey, o.KeepFor, func(ctx context.Context, b archive.Base) error { return l.checkBase(ctx, o.Jobs, b) })
 	if err != nil {
 		return err
 	}
-	pruned, err := l.archive().Prune(ctx, survey, o.KeepFor, func(ctx context.Context, b archive.Base) error { return l.checkBase(ctx, o.Jobs, b) })
+	if err := l.removeDamagedBases(ctx, survey.Bases, pruned.Start); err != nil {
+		return err
+	}
+	all, err := l.inventory(ctx, o.Jobs)
 	if err != nil {
 		return err
 	}
@@ -109,6 +113,23 @@ func (l *location) prune(ctx context.Context, o Options, latest *manifest) error
 		return err
 	}
 	return pruned.Passed
+}
+
+// removeDamagedBases removes the unreadable manifests of the bases below the start, which would block every sweep.
+func (l *location) removeDamagedBases(ctx context.Context, bases []archive.Base, start int64) error {
+	for _, b := range bases {
+		if b.Next >= start {
+			break
+		}
+		_, err := l.readManifest(ctx, b.Manifest)
+		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+			err = l.store.Remove(ctx, b.Manifest)
+		}
+		if err != nil && !wasPruned(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // outdated divides the ordinary backups up to the latest into those that go and those that stay. KeepFor also keeps

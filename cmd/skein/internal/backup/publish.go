@@ -45,7 +45,7 @@ func (l *location) publish(ctx context.Context, m *manifest) (err error) {
 	} else if err != nil || m.Chain == nil {
 		return err
 	}
-	return l.archive().AddBase(ctx, m.base())
+	return l.archive().AddBase(ctx, m.base(), text)
 }
 
 // nameFor returns a name that sorts last, even if the cluster's clock is behind that of an earlier backup.

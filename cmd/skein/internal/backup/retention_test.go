@@ -112,6 +112,21 @@ func TestOrdinaryBackupsBesideAnArchive(t *testing.T) {
 	w.prints(Verify, "span  1970-01-01T03:00:00.000000Z to 1970-01-01T04:00:00.000000Z\nthe archive is intact")
 }
 
+func TestDamagedManifestOfABaseIsReplacedAndPruned(t *testing.T) {
+	w := newWriter(t, Options{Location: t.TempDir(), KeepFor: time.Hour}, "a")
+	must(t, w.backUp(w.record(), w.newFile()))
+	must(t, w.store.Write(t.Context(), w.manifests[0], []byte("{")))
+	if tail, err := w.archive().Tail(t.Context()); err != nil || !tail.NeedsBase || tail.Damage == nil || tail.Complete != 0 {
+		t.Fatalf("%+v, %v", tail, err)
+	}
+	if err := w.backUp(w.record(), w.newFile()); sqlstate.CodeOf(err) != sqlstate.DataCorrupted {
+		t.Fatalf("pruning beside a damaged base that is kept gives %v", err)
+	}
+	w.record()
+	must(t, Prune(t.Context(), w.o))
+	w.prints(List, "span  1970-01-01T03:00:00.000000Z to 1970-01-01T04:00:00.000000Z")
+}
+
 func TestOutdatedBackups(t *testing.T) {
 	at := func(name string, taken, written int64) stored {
 		return stored{name: name, taken: time.Unix(taken, 0), written: time.Unix(written, 0)}
