@@ -29,13 +29,14 @@ func addFollow(cmd *cobra.Command) *followFlags {
 	f.BoolVar(&o.on, "follow", false, "keep running, and archive all later changes for skein restore --to; --addr may then list gateways, separated by commas")
 	f.DurationVar(&o.Interval, "interval", 4*time.Second, "with --follow, how often to archive the changes")
 	f.Var((*backup.Period)(&o.BaseEvery), "base-every", "with --follow, how often to take a new base backup, such as '12 hours'")
+	f.BoolVar(&o.NewBase, "new-base", false, "with --follow, take a base backup at the start, as after --verify has found damage")
 	f.StringVar(&o.Metrics, "metrics", "", "with --follow, host:port to serve /metrics and /healthz on")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return o.check(cmd) }
 	return o
 }
 
 func (o *followFlags) check(cmd *cobra.Command) error {
-	for _, name := range []string{"interval", "base-every", "metrics"} {
+	for _, name := range []string{"interval", "base-every", "new-base", "metrics"} {
 		if !o.on && cmd.Flags().Changed(name) {
 			return fmt.Errorf("--%s needs --follow", name)
 		}

@@ -27,7 +27,7 @@ func printSpans(w io.Writer, s *archive.Survey) error {
 		reached = max(reached, span.To)
 	}
 	if s.Uncovered {
-		text.WriteString("the last records of the archive cover no moment, because no base backup leads up to them\n")
+		text.WriteString("the last records of the archive cover no moment, because no base backup and intact records lead up to them\n")
 	}
 	_, err := io.WriteString(w, text.String())
 	return err
@@ -69,6 +69,10 @@ func (l *location) verifyArchive(ctx context.Context, o Options, good intactFile
 	}
 	if err := errors.Join(printSpans(o.Out, report.Survey), joinFirst(report.Damage, "files")); err != nil {
 		return err
+	}
+	if len(report.Spans) == 0 {
+		return sqlstate.New(sqlstate.ObjectNotInState, "the archive in %s covers no moment, because its records have no base backup", l.root).
+			WithHint("Let skein backup --follow finish one. If the location is a copy, check that it has the folder archive/bases.")
 	}
 	line := fmt.Sprintf("the archive is intact: %s, %s, %s, %s in %s", count(len(report.Spans), "span"), count(len(report.Bases), "base backup"),
 		count(int(report.Records), "record"), progress.Size(float64(report.Bytes)), count(int(report.Files), "file"))

@@ -65,8 +65,11 @@ func (s *Store) Check(ctx context.Context, f File, p *Progress) error {
 }
 
 func (s *Store) damaged(f File, how string) error {
-	return sqlstate.New(sqlstate.DataCorrupted, "the backup is damaged: %s%s %s", s.root, f.Path, how).
-		WithHint("Put back a copy of the file. Or take a new backup, which copies the rows again if they are unchanged.")
+	err := sqlstate.New(sqlstate.DataCorrupted, "the backup is damaged: %s%s %s", s.root, f.Path, how)
+	if strings.HasPrefix(f.Path, "archive/") { // No backup copies changes again.
+		return err.WithHint("Put back a copy of the file. Or restart the follower with --new-base, which begins a new span. skein backup --verify shows the spans that remain.")
+	}
+	return err.WithHint("Put back a copy of the file. Or take a new backup, which copies the rows again if they are unchanged.")
 }
 
 // checkedFile reads the stored bytes of a file, and fails at their end unless the checksum matches.

@@ -35,6 +35,8 @@ type Options struct {
 	Log  func(line string)
 	// Interval is the time from one poll to the next, and BaseEvery that from one base backup to the next.
 	Interval, BaseEvery time.Duration
+	// NewBase asks for one base backup before the next is due.
+	NewBase bool
 	// Metrics is the address that serves them, or "".
 	Metrics string
 }

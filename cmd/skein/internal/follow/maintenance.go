@@ -65,7 +65,7 @@ func (f *follower) mayMaintain() bool {
 func (f *follower) baseIsDue() bool {
 	m, tail := &f.maintenance, f.chain.tail
 	return f.mayMaintain() && !time.Now().Before(m.nextBase) &&
-		(tail.NeedsBase || !m.owesPruning && f.round.upTo-tail.Base.Moment >= f.BaseEvery.Microseconds())
+		(tail.NeedsBase || f.NewBase || !m.owesPruning && f.round.upTo-tail.Base.Moment >= f.BaseEvery.Microseconds())
 }
 
 // startBase takes a base backup at the end of the round, whose record is the last in the log.
@@ -121,7 +121,7 @@ func (f *follower) finish(result outcome) error {
 			f.logf("pruning has failed: %v", result.err)
 		}
 	case result.err == nil:
-		m.owesPruning, m.basePause = true, 0
+		m.owesPruning, m.basePause, f.NewBase = true, 0, false
 		f.metrics.bases.Inc()
 		f.logf("base backup %s as of %s", result.manifest, archive.FormatMoment(base))
 	case !f.ready && sqlstate.CodeOf(result.err) == sqlstate.InsufficientPrivilege:
