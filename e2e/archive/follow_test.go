@@ -92,7 +92,11 @@ func (l *location) lastChain() string {
 	l.t.Helper()
 	text, err := os.ReadFile(slices.Max(filesIn(l.t, l.path, "archive", "log")))
 	harness.NoError(l.t, err)
-	return string(regexp.MustCompile(`"chain": ?"(\w+)"`).FindSubmatch(text)[1])
+	return chainOf(text)
+}
+
+func chainOf(record []byte) string {
+	return string(regexp.MustCompile(`"chain": ?"(\w+)"`).FindSubmatch(record)[1])
 }
 
 // expireHold ends the hold of a stopped follower on history, which otherwise takes ten minutes.
@@ -187,9 +191,11 @@ func TestFollowerExcludes(t *testing.T) {
 	f = loc.follow(src, flags...) // The table nests no longer exists.
 	f.expectLogged("new chain", 0)
 	loc.startFollower(src, "--exclude", "typo").AwaitRefusal("--exclude typo names no table")
-	loc.follow(src).expectLogged("new chain: --encrypt-to or --exclude has changed", 1)
-	src.exec("INSERT INTO eggs VALUES (9)")
-	f.AwaitRefusal("has taken over")
+	f.awaitCovered(src.now())
+	whole := loc.startFollower(src)
+	whole.AwaitLog("this one starts when that has stopped")
+	f.Stop()
+	whole.AwaitLog("new chain: --encrypt-to or --exclude has changed", "following from")
 }
 
 func TestFollowerTakesBasesAndPrunesAcrossRestarts(t *testing.T) {

@@ -90,7 +90,7 @@ func TestFollowerChangesGateways(t *testing.T) {
 func TestTwoFollowers(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	src, loc := startFlock(t), newFolder(t)
+	src, loc := startFlock(t), newFolder(t).encrypted()
 	active, standby := loc.startFollower(src), loc.startFollower(src)
 	active.AwaitLog("following from")
 	both := changeFlock(src)
@@ -154,6 +154,53 @@ func TestFollowerRefusesAnotherCluster(t *testing.T) {
 	f.AwaitRefusal("another cluster has taken the address")
 	loc.startFollower(src).AwaitRefusal("another cluster")
 	loc.expectRestores(s)
+}
+
+func TestFollowerYieldsToASuccessor(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	src, loc := startFlock(t), newFolder(t)
+	f := loc.follow(src, "--interval", "5m")
+	target := startTarget(t)
+	_, err := loc.restoreInto(target, "latest", "--take-over")
+	harness.NoError(t, err)
+	loc.backup("--addr", target.address)
+	late := changeFlock(src)
+	harness.NoError(t, f.Cmd.Process.Signal(syscall.SIGTERM))
+	f.AwaitRefusal("another cluster")
+	loc.expectUncovered(late.at)
+}
+
+func TestFollowerWithAReadThatKeepsFailing(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	src, server := startNode(t), s3test.Start(t)
+	f := newBucket(t, server.URL).follow(src)
+	isRows := func(key string) bool { return strings.Contains(key, "/archive/rows/") }
+	uploads := 0
+	server.Inject(func(r *http.Request) (fault s3test.Fault) { // The second file of each attempt fails.
+		if r.Method == http.MethodPut && isRows(r.URL.Path) {
+			if uploads++; uploads%2 == 0 {
+				fault.Status = http.StatusForbidden
+			}
+		}
+		return fault
+	})
+	src.exec("CREATE TABLE big AS SELECT 1 AS n FROM generate_series(1, 900000)")
+	f.awaitMore("errors_total", 3)
+	if files := slices.DeleteFunc(server.Keys(), func(key string) bool { return !isRows(key) }); len(files) > 1 {
+		t.Errorf("the attempts have left %q", files)
+	}
+	keys := server.Keys()
+	record := keys[slices.IndexFunc(keys, func(key string) bool { return strings.Contains(key, "/archive/log/") })]
+	src.exec("CALL skein.end_archive('" + chainOf(server.Get(record)) + "')")
+	f.AwaitLog("recovered")
+	f.await("a new chain", func(context.Context) error {
+		if f.metric("bases_total") < 2 {
+			return errors.New("it has no base")
+		}
+		return nil
+	})
 }
 
 func TestFollowerStartsANewChain(t *testing.T) {

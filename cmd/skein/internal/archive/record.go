@@ -39,6 +39,8 @@ type Header struct {
 	After       int64  `json:"after"`
 	UpTo        int64  `json:"up_to"`
 	Gaps        []Gap  `json:"gaps,omitempty"`
+	// Final says that the follower wrote the record as it stopped.
+	Final bool `json:"final,omitempty"`
 
 	// Append sets the other fields.
 

@@ -9,8 +9,8 @@ import (
 	"skein/sqlstate"
 )
 
-// successorName is the file in which a restore names the cluster that may go on with a location's backups.
-const successorName = "successor.json"
+// SuccessorName is the file in which a restore names the cluster that may go on with a location's backups.
+const SuccessorName = "successor.json"
 
 // successor lets a restored cluster add backups to those of the cluster that it replaces.
 type successor struct {
@@ -36,8 +36,8 @@ func (l *location) setSuccessor(ctx context.Context, cluster string, restored *m
 		return nil
 	}
 	text, _ := json.Marshal(successor{cluster, latest, survey.Next - 1}) // These types cannot fail.
-	if err := l.store.Write(ctx, successorName, text); err != nil {
-		return fmt.Errorf("writing %s: %w", successorName, err)
+	if err := l.store.Write(ctx, SuccessorName, text); err != nil {
+		return fmt.Errorf("writing %s: %w", SuccessorName, err)
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func (l *location) checkOwner(ctx context.Context, cluster string, latest *manif
 		return nil
 	}
 	var s successor
-	text, err := l.store.Read(ctx, successorName)
+	text, err := l.store.Read(ctx, SuccessorName)
 	if err == nil {
 		err = json.Unmarshal(text, &s)
 	}
@@ -61,7 +61,7 @@ func (l *location) checkOwner(ctx context.Context, cluster string, latest *manif
 	tookOver := archived && survey.Cluster == s.Cluster
 	switch {
 	case err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedFile:
-		return fmt.Errorf("%s has backups of another cluster, and its %s cannot be read: %w", l.root, successorName, err)
+		return fmt.Errorf("%s has backups of another cluster, and its %s cannot be read: %w", l.root, SuccessorName, err)
 	case tookOver && s.Cluster == cluster, !tookOver && ownsBackups:
 		return nil
 	case err != nil || s.Cluster != cluster:

@@ -1,6 +1,7 @@
 package backupstore
 
 import (
+	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -176,6 +177,14 @@ func (k Keys) CanDecrypt() bool { return len(k.identities) > 0 }
 
 // Fingerprint identifies the set of recipients without revealing them. It is "" if there are none.
 func (k Keys) Fingerprint() string { return k.fingerprint }
+
+// Digest identifies a text together with the set of recipients. Checking a guess of the text takes all their public
+// keys, which a location does not hold.
+func (k Keys) Digest(text string) string {
+	mac := hmac.New(sha256.New, fmt.Append(nil, k.recipients))
+	mac.Write([]byte(text))
+	return hex.EncodeToString(mac.Sum(nil)[:16])
+}
 
 // decrypt opens the age file that errors call name.
 func (k Keys) decrypt(name string, stored io.Reader) (io.Reader, error) {

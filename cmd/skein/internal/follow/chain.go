@@ -1,12 +1,9 @@
 package follow
 
 import (
-	"cmp"
 	"context"
-	"crypto/hmac"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,6 +12,7 @@ import (
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backup"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/archiveproto"
 	"skein/internal/base/sqllex"
 	"skein/sqlstate"
@@ -32,6 +30,8 @@ type chain struct {
 	// cluster and fingerprint are the follower's own. joined says that the log has had them too.
 	cluster, fingerprint string
 	joined               bool
+	// successor is the text of the location's successor file, and overruled is that at the follower's last record.
+	successor, overruled string
 	// lost is why the cluster cannot continue from tail, or "".
 	lost string
 	// candidate is a chain that is registered in the cluster, but is not yet known to be in the log.
@@ -80,36 +80,57 @@ func (f *follower) openChain(ctx context.Context, exclude []backup.Pattern) erro
 	if err != nil {
 		return err
 	}
-	err = f.patiently(ctx, func() (err error) {
-		if c.fingerprint, err = f.fingerprint(ctx); err != nil || c.isOwn(tail.Last) {
-			return err // A chain goes on after the drop of a table that it excludes by name.
+	// A chain goes on after the drop of a table that it excludes by name.
+	if c.fingerprint = fingerprint(f.Backup); !c.isOwn(tail.Last) {
+		if err := f.patiently(ctx, func() error { return backup.CheckSelection(ctx, f.source.session, exclude) }); err != nil {
+			return err
 		}
-		return backup.CheckSelection(ctx, f.source.session, exclude)
-	})
-	if err != nil {
-		return err
 	}
 	f.setTail(tail)
 	return c.log.CheckExclusive(ctx)
 }
 
-// fingerprint returns a digest of the settings that may not change within a chain. It is public, so in an encrypted
-// location the cluster's secret hides the excluded names from guessing.
-func (f *follower) fingerprint(ctx context.Context) (_ string, err error) {
+// fingerprint returns a digest of the settings that may not change within a chain.
+func fingerprint(o backup.Options) string {
 	var patterns []string
-	for _, p := range f.Backup.Exclude {
+	for _, p := range o.Exclude {
 		patterns = append(patterns, p.Canonical())
 	}
 	slices.Sort(patterns)
-	var secret []byte
-	if patterns != nil && f.Backup.Keys.Encrypts() {
-		if secret, err = f.source.session.Action(ctx, "skein.backup_secret"); err != nil {
-			return "", err
-		}
+	return o.Keys.Digest(fmt.Sprintf("%q", slices.Compact(patterns)))
+}
+
+// checkOwner ends the follower if the location belongs to another cluster.
+func (f *follower) checkOwner(ctx context.Context) error {
+	err := backup.CheckLocation(ctx, f.Backup, f.chain.cluster)
+	if sqlstate.CodeOf(err) == sqlstate.ObjectInUse || errors.Is(err, backupstore.ErrEncrypted) {
+		return fatal{err}
 	}
-	digest := hmac.New(sha256.New, secret)
-	fmt.Fprintf(digest, "%q %q", f.Backup.Keys.Fingerprint(), slices.Compact(patterns))
-	return hex.EncodeToString(digest.Sum(nil)[:16]), nil
+	return err
+}
+
+// checkSuccessor is checkOwner at the cost of one small read. The owner can change only after a restore has named a
+// successor, and before this cluster's next record.
+func (f *follower) checkSuccessor(ctx context.Context) error {
+	text, err := f.store.Read(ctx, backup.SuccessorName)
+	if err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedFile {
+		return err
+	}
+	if f.chain.successor = string(text); f.chain.successor == f.chain.overruled {
+		return nil
+	}
+	return f.checkOwner(ctx)
+}
+
+// awaitsRival reports whether a follower with other settings may still run. Two that replaced each other's chains at
+// every restart would never finish a base backup.
+func (f *follower) awaitsRival() bool {
+	c, last := &f.chain, f.chain.tail.Last
+	if last == nil || last.Final || last.Cluster != c.cluster || last.Fingerprint == c.fingerprint {
+		return false
+	}
+	silence := 2*idleRecordEvery + f.Interval
+	return f.metrics.now()-last.UpTo < silence.Microseconds() || time.Since(c.moved) < silence
 }
 
 // refreshTail reads the log's end, if there is a reason to think that it has changed.
@@ -202,9 +223,10 @@ func (f *follower) standsBy() bool {
 // startChain registers a chain, and appends an empty record. That decides which follower takes the base backup.
 func (f *follower) startChain(ctx context.Context, reason string) error {
 	c := &f.chain
-	if err := backup.CheckLocation(ctx, f.Backup, c.cluster); sqlstate.CodeOf(err) == sqlstate.ObjectInUse {
-		return fatal{err}
-	} else if err := cmp.Or(f.refusePlaintext(ctx), err); err != nil {
+	if f.awaitsRival() {
+		return errors.New("a follower with another --encrypt-to or --exclude may still write to the location; this one starts when that has stopped")
+	}
+	if err := f.checkOwner(ctx); err != nil {
 		return err
 	}
 	if c.candidate == "" {

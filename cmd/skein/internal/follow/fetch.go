@@ -44,6 +44,12 @@ func (f *fetcher) all(ctx context.Context, transfers []*transfer, jobs int) erro
 			continue
 		}
 		group.Go(func() error {
+			// No record lists the files of a failed attempt, and pruning spares them until the round ends.
+			for ; len(t.files) > 0; t.files = t.files[1:] {
+				if err := f.store.Remove(running, t.files[0].Path); err != nil {
+					return err
+				}
+			}
 			*t = transfer{read: t.read}
 			err := f.one(running, t)
 			if err != nil && t.lost == "" {
@@ -107,7 +113,9 @@ func (f *fetcher) writeFile(ctx context.Context, t *transfer, batch arrow.Record
 		}
 	}
 	file, err := w.Commit()
-	t.files = append(t.files, file)
+	if err == nil {
+		t.files = append(t.files, file)
+	}
 	return batch, err
 }
 

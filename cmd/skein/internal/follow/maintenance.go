@@ -3,6 +3,7 @@ package follow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -58,13 +59,16 @@ func (m *maintenance) cancel() {
 }
 
 func (f *follower) mayMaintain() bool {
-	return f.maintenance.done == nil && !f.stopping && !f.chain.standby && !f.chain.stale
+	return f.maintenance.done == nil && !f.stopping && !f.chain.standby
 }
 
 // baseIsDue reports whether a base backup should start at the round's end.
 func (f *follower) baseIsDue() bool {
 	m, tail := &f.maintenance, f.chain.tail
-	return f.mayMaintain() && !time.Now().Before(m.nextBase) &&
+	if !f.round.current && time.Since(f.caughtUp) < maxBasePause { // A base at the present is worth more.
+		return false
+	}
+	return f.mayMaintain() && !f.chain.stale && !time.Now().Before(m.nextBase) &&
 		(tail.NeedsBase || f.NewBase || !m.owesPruning && f.round.upTo-tail.Base.Moment >= f.BaseEvery.Microseconds())
 }
 
@@ -104,7 +108,8 @@ func (f *follower) startPruning(ctx context.Context) {
 	})
 }
 
-// finish takes the outcome of what has run. It fails only if the first base backup lacks a privilege.
+// finish takes the outcome of what has run. It fails only if another cluster owns the location, or if the first base
+// backup lacks a privilege.
 func (f *follower) finish(result outcome) error {
 	m := &f.maintenance
 	base := m.base
@@ -124,7 +129,8 @@ func (f *follower) finish(result outcome) error {
 		m.owesPruning, m.basePause, f.NewBase = true, 0, false
 		f.metrics.bases.Inc()
 		f.logf("base backup %s as of %s", result.manifest, archive.FormatMoment(base))
-	case !f.ready && sqlstate.CodeOf(result.err) == sqlstate.InsufficientPrivilege:
+	case sqlstate.CodeOf(result.err) == sqlstate.ObjectInUse && !errors.Is(result.err, errOtherCluster),
+		!f.ready && sqlstate.CodeOf(result.err) == sqlstate.InsufficientPrivilege:
 		return fmt.Errorf("taking the base backup: %w", result.err)
 	default:
 		m.basePause = min(max(2*m.basePause, time.Second), maxBasePause)

@@ -53,12 +53,15 @@ func newMetrics() *metrics {
 
 func (m *metrics) setClock(now int64) { m.origin.Store(now - time.Since(m.started).Microseconds()) }
 
+// now estimates the cluster's clock.
+func (m *metrics) now() int64 { return m.origin.Load() + time.Since(m.started).Microseconds() }
+
 func (m *metrics) age() int64 {
-	running, complete := time.Since(m.started).Microseconds(), m.complete.Load()
+	complete := m.complete.Load()
 	if complete == 0 {
-		return running
+		return time.Since(m.started).Microseconds()
 	}
-	return max(m.origin.Load()+running-complete, 0)
+	return max(m.now()-complete, 0)
 }
 
 func (m *metrics) serve(address string) (_ net.Addr, stop func(), _ error) {

@@ -17,6 +17,8 @@ const (
 	idleRecordEvery = time.Minute
 	// renewEvery is the time between polls during a long fetch. Each renews the cluster's hold on history.
 	renewEvery = time.Minute
+	// maxFailingHold is how long a round whose reads fail holds history, which fills the workers' disks.
+	maxFailingHold = time.Hour
 	// stepTarget is how long a round should take while the follower catches up.
 	stepTarget = 10 * time.Second
 	maxStep    = time.Hour
@@ -35,6 +37,9 @@ func (f *follower) advance(ctx context.Context) (again bool, err error) {
 		return f.voided <= quickRestarts, nil
 	}
 	f.voided = 0
+	if f.round != nil && !errors.As(err, &fatal{}) { // Also after a failure, which a full volume may have caused.
+		f.startPruning(ctx)
+	}
 	return again, err
 }
 
@@ -54,12 +59,16 @@ func (f *follower) pipeline(ctx context.Context) (again bool, err error) {
 	began := time.Now()
 	// A round that has failed is completed first, so that it does not grow during an outage.
 	if r := f.round; r == nil || r.pending == nil && (!r.changed() || len(r.open) > 0) {
-		if err := f.poll(ctx); err != nil {
-			return false, err
-		}
+		err = f.poll(ctx)
+	} else if r.pending != nil {
+		err = f.renew(ctx)
+	}
+	if err != nil {
+		return false, err
 	}
 	r := f.round
 	if err := f.fetch(ctx); err != nil {
+		f.failingSince = cmp.Or(f.failingSince, time.Now())
 		return false, err
 	}
 	r.settle()
@@ -72,12 +81,11 @@ func (f *follower) pipeline(ctx context.Context) (again bool, err error) {
 		if err := f.confirm(ctx); err != nil {
 			return false, err
 		}
-		if err := f.append(ctx, r.record(f.chain.tail.Last)); err != nil {
+		record := r.record(f.chain.tail.Last)
+		record.Final = f.goal != 0
+		if err := f.append(ctx, record); err != nil {
 			return false, err
 		}
-	}
-	if r.current {
-		f.startPruning(ctx)
 	}
 	return !r.current, nil
 }
@@ -96,12 +104,27 @@ func (f *follower) poll(ctx context.Context) error {
 	if f.round == nil {
 		f.round = newRound(request.After, reply.Catalog, f.Backup.Exclude)
 	}
+	f.failingSince = time.Time{}
 	f.announce()
 	f.round.extend(reply, !reply.More && reply.UpTo != request.Until)
+	if f.round.current {
+		f.caughtUp = time.Now()
+	}
 	if f.stopping && f.round.current {
 		f.goal = cmp.Or(f.goal, reply.UpTo)
 	}
 	return nil
+}
+
+// renew precedes another attempt at a round's reads. It notices a lost chain, whose reads might fail for ever, and keeps
+// one table's trouble from costing the history of all.
+func (f *follower) renew(ctx context.Context) error {
+	request := f.emptyRequest()
+	if time.Since(f.failingSince) > maxFailingHold {
+		request.Hold = -1
+	}
+	_, err := f.ask(ctx, request)
+	return err
 }
 
 // nextStep adapts the interval of a poll to the time that the last one has cost.
@@ -200,6 +223,9 @@ func (f *follower) confirm(ctx context.Context) error {
 	if err := f.refusePlaintext(ctx); err != nil {
 		return err
 	}
+	if err := f.checkSuccessor(ctx); err != nil {
+		return err
+	}
 	if err := findFiles(ctx, f.store, f.round.fetched); err != nil {
 		if errors.Is(err, errFileLost) {
 			f.round = nil
@@ -219,11 +245,11 @@ func (f *follower) append(ctx context.Context, record *archive.Record) error {
 	} else if err != nil {
 		return err
 	}
-	f.unsure = nil
+	f.unsure, f.chain.overruled = nil, f.chain.successor
 	f.report(record)
 	f.setStandby(false)
 	f.setTail(tail)
-	if f.round.current && f.baseIsDue() {
+	if f.baseIsDue() {
 		f.startBase(ctx)
 	}
 	f.round = f.round.next()
