@@ -26,8 +26,20 @@ func newRestore() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&to, "to", "", "moment to restore: latest, a time with its zone such as '2026-01-01 10:00:00+00', or an interval from now such as -10m")
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
-		if f.Changed("to") {
+		for _, name := range tables {
+			t, err := client.ParseTable(name)
+			if err != nil {
+				return err
+			}
+			o.Tables = append(o.Tables, t)
+		}
+		switch {
+		case f.Changed("to") && (f.Changed("manifest") || f.Changed("list")):
+			return errors.New("--to chooses the backup itself, and cannot be combined with --manifest or --list")
+		case f.Changed("to"):
 			o.To, err = backup.ParseMoment(to, time.Now())
+		case f.Changed("verify") && len(tables) > 0:
+			return errors.New("--verify takes --table only with --to; without it, it checks all tables")
 		}
 		return err
 	}
@@ -49,19 +61,10 @@ func newRestore() *cobra.Command {
 			}
 			o.Into = schema.Name
 		}
-		for _, name := range tables {
-			t, err := client.ParseTable(name)
-			if err != nil {
-				return err
-			}
-			o.Tables = append(o.Tables, t)
-		}
 		return backup.Restore(ctx, o)
 	})
-	cmd.MarkFlagsMutuallyExclusive("verify", "list", "table")
+	cmd.MarkFlagsMutuallyExclusive("list", "table")
 	cmd.MarkFlagsMutuallyExclusive("verify", "list", "continue-on-error")
 	cmd.MarkFlagsMutuallyExclusive("verify", "list", "without-ttl")
-	cmd.MarkFlagsMutuallyExclusive("to", "manifest")
-	cmd.MarkFlagsMutuallyExclusive("to", "list")
 	return cmd
 }

@@ -65,6 +65,8 @@ func TestRestoreAMomentWithFlags(t *testing.T) {
 	empty.with("--to", pasted, "--table", "last_name").fails("no table or view public.last_name", "public.orders")
 	harness.ExpectRows(t, target.sql, countPublicTables, "0")
 	restore.with("--verify", "--to", pasted).succeeds("can be restored: 3 tables, 3 rows")
+	restore.with("--verify", "--to", pasted, "--table", "orders").succeeds("can be restored: 1 table, 2 rows")
+	restore.with("--verify", "--to", pasted, "--table", "last_name").fails("no table or view")
 
 	empty.with("--to", mistake.String(), "--exclude", "ticks", "--without-ttl").
 		succeeds("a part of the archive as of " + time.UnixMicro(int64(mistake)).UTC().Format("2006-01-02T15:04:05.000000Z") + ": 2 tables, 3 rows")
@@ -152,6 +154,15 @@ func TestRestoreAroundDamage(t *testing.T) {
 	want := source.snapshot()
 	f.Stop()
 	restore := restoreCommand{place, []string{"--addr", target.address, "--to", want.at.String(), "--replace"}}
+
+	records := find("archive/log/*.json")
+	last, latest := records[len(records)-1], restoreCommand{place, []string{"--addr", target.address, "--to", "latest", "--take-over"}}
+	flip(last)
+	latest.fails(last, "give up the later commits with --to 2")
+	flip(last)
+	harness.NoError(t, os.Rename(filepath.Join(place.path, "archive/log"), filepath.Join(place.path, "moved")))
+	latest.fails("is missing", "leave out --to")
+	harness.NoError(t, os.Rename(filepath.Join(place.path, "moved"), filepath.Join(place.path, "archive/log")))
 
 	changes := find("archive/rows/*", earlierChanges...)
 	flip(changes...)

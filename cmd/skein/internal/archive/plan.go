@@ -38,7 +38,9 @@ func (l *Log) Plan(ctx context.Context, moment int64) (*Plan, error) {
 	}
 	p := &Plan{Moment: moment}
 	if moment == Latest {
-		p.Moment = s.Complete()
+		if p.Moment = s.Complete(); s.Uncovered && len(s.Damage) > 0 {
+			return nil, l.unreachableEnd(s)
+		}
 	}
 	for _, r := range slices.Backward(s.runs) {
 		if !slices.ContainsFunc(r.spans(), func(s Span) bool { return s.From <= p.Moment && p.Moment <= s.To }) {
@@ -48,11 +50,21 @@ func (l *Log) Plan(ctx context.Context, moment int64) (*Plan, error) {
 		slices.Reverse(bases)
 		p.Base, p.Earlier, p.last = bases[0], bases[1:], r.last.Number
 		if moment == Latest && s.Uncovered {
-			p.Notes = append(s.damageTexts(), fmt.Sprintf("the last complete moment is %s; the archive has later records, but they are damaged or have no base backup", FormatMoment(p.Moment)))
+			p.Notes = []string{fmt.Sprintf("the last complete moment is %s; the archive has later records, but they have no base backup yet", FormatMoment(p.Moment))}
 		}
 		return p, nil
 	}
 	return nil, l.refusal(s, moment)
+}
+
+// unreachableEnd refuses Latest, because only the operator may decide to lose archived commits.
+func (l *Log) unreachableEnd(s *Survey) error {
+	instead := "leave out --to to restore a backup"
+	if len(s.Spans) > 0 {
+		instead = "give up the later commits with --to " + FormatMoment(s.Complete())
+	}
+	return sqlstate.New(sqlstate.DataCorrupted, "the end of the archive in %s cannot be restored: %s", l.store.Root(), strings.Join(s.damageTexts(), "; ")).
+		WithHint("Put back a copy of what is damaged, or %s. --list shows all spans and backups.", instead)
 }
 
 func (s *Survey) damageTexts() (texts []string) {

@@ -56,6 +56,9 @@ func bytesToLoad(s origin, tables []*rows) (total int64) {
 
 // loadRows fills the staged tables.
 func (r *restore) loadRows(ctx context.Context) error {
+	if r.moment != nil {
+		r.moment.announce("loading " + count(len(r.rows()), "table"))
+	}
 	meter := r.startMeter("restore", bytesToLoad(r.origin, r.rows()))
 	defer meter.Stop()
 	type job func(context.Context) error

@@ -35,7 +35,7 @@ func newMoment(o Options, from *location, plan *archive.Plan) *moment {
 
 // open reads the records, and returns a manifest with the catalog of the moment.
 func (m *moment) open(ctx context.Context) (_ *manifest, err error) {
-	printNote(m.options, "reading the archive up to %s", archive.FormatMoment(m.plan.Moment))
+	m.announce("reading the archive up to " + archive.FormatMoment(m.plan.Moment))
 	if m.nearest, err = m.roll(ctx); err != nil {
 		return nil, err
 	}
@@ -45,6 +45,13 @@ func (m *moment) open(ctx context.Context) (_ *manifest, err error) {
 		}
 	}
 	return m.nearest.manifest, nil
+}
+
+// announce names a step that may take long. A log shows no progress bar.
+func (m *moment) announce(step string) {
+	if !m.options.Quiet {
+		printNote(m.options, "%s", step)
+	}
 }
 
 // roll starts from the plan's base, or from an earlier one if the manifest is damaged.
@@ -72,6 +79,7 @@ func (m *moment) stepBack(why error) bool {
 // resolve checks the files of some tables, and finds their rows. A table whose files in the base are damaged
 // starts from an earlier base.
 func (m *moment) resolve(ctx context.Context, tables []*rows) (damage, spoiled, error) {
+	m.announce("checking the files, and replaying " + count(m.nearest.records, "record"))
 	damaged, lost := damage{}, spoiled{}
 	for s := m.nearest; ; {
 		broken, err := m.from.verifyShown(ctx, m.options, s.manifest, filesOf(tables))

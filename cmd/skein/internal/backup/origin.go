@@ -1,11 +1,13 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
+	"skein/catalog"
 	"skein/cmd/skein/internal/archive"
 	"skein/sqlstate"
 )
@@ -179,17 +181,29 @@ func VerifyMoment(ctx context.Context, o Options) error {
 		return err
 	}
 	defer closeOrigin(s)
-	damaged, _, err := checkOrigin(ctx, o, s, s.manifest.Tables)
+	named := map[catalog.TableID]bool{}
+	for _, name := range o.Tables {
+		t := relationNamed(s.manifest.Catalog, cmp.Or(name.Schema, catalog.DefaultSchema), name.Name)
+		if t == nil {
+			return notInBackup(s.manifest.Catalog, name)
+		}
+		named[t.ID] = true
+	}
+	tables := slices.DeleteFunc(slices.Clone(s.manifest.Tables), func(t *rows) bool { return len(named) > 0 && !named[t.ID] })
+	damaged, _, err := checkOrigin(ctx, o, s, tables)
 	if err == nil {
 		err = damaged.err()
 	}
-	if err == nil {
+	if err == nil && len(named) == 0 {
 		err = checkSizes(s.manifest.Catalog)
 	}
 	if err != nil {
 		return err
 	}
-	name, summary := describeOrigin(s, s.manifest.Tables)
+	name, summary := describeOrigin(s, tables)
+	if len(named) > 0 {
+		name = "a part of " + name
+	}
 	_, err = fmt.Fprintf(o.Out, "%s can be restored: %s\n", name, summary)
 	return err
 }
