@@ -226,9 +226,12 @@ func TestFollowerTakesBasesAndPrunesAcrossRestarts(t *testing.T) {
 		return nil
 	})
 	loc.expectUncovered(first.at)
-	f = loc.follow(src, "--base-every", "100ms")
+	f = loc.follow(src, "--base-every", "100ms", "--keep-for", "1s")
 	src.exec("SELECT setval('birds_id_seq', 5000)")
 	f.awaitMore("bases_total", 3)
+	f.AwaitLog("pruned: the archive began at")
+	f.Stop()
+	f = loc.follow(src)
 	last := src.snapshot()
 	f.Stop()
 	loc.backup("--verify")

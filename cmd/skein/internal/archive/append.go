@@ -33,6 +33,8 @@ type Tail struct {
 	Base      Base
 	// Complete is the last complete moment, or 0.
 	Complete int64
+	// Oldest is the first covered moment as of the last survey, or 0.
+	Oldest int64
 
 	entries []string // of the bases
 }
@@ -67,6 +69,9 @@ func (l *Log) Tail(ctx context.Context) (Tail, error) {
 		return Tail{}, err
 	}
 	t := Tail{Next: s.Next, Cluster: s.Cluster, NeedsBase: true, Complete: s.Complete(), entries: s.entries}
+	if len(s.Spans) > 0 {
+		t.Oldest = s.Spans[0].From
+	}
 	t.Damage = errors.Join(s.Damage[:min(len(s.Damage), maxNamed)]...)
 	if len(s.runs) == 0 {
 		return t, nil

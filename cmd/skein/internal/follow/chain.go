@@ -57,6 +57,8 @@ func (c *chain) isOwn(h *archive.Header) bool {
 // broken returns why a new chain must start, or "".
 func (c *chain) broken() string {
 	switch last := c.tail.Last; {
+	case last == nil && c.tail.Next <= 1 && c.joined:
+		return "WARNING: the archive has vanished from the location; check that its volume is mounted"
 	case last == nil && c.tail.Next <= 1:
 		return "the location has no archive"
 	case last == nil:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -193,6 +194,9 @@ func (f *follower) stoppedEarly(cause error) error {
 	return fmt.Errorf("stopped before any moment was complete: %v", cause)
 }
 
+// varying matches the words that differ between repeats of an error, such as ports and the names of new files.
+var varying = regexp.MustCompile(`\S*\d\S*`)
+
 // outage is a series of failed attempts.
 type outage struct {
 	pauses        *backoff.ExponentialBackOff // nil before the first
@@ -214,9 +218,9 @@ func (f *follower) failed(o *outage, err error) time.Duration {
 		o.pauses.InitialInterval, o.pauses.MaxInterval = 50*time.Millisecond, 3*time.Second
 	}
 	f.metrics.errors.Inc()
-	if err.Error() != o.message || time.Since(o.logged) >= repeatErrorEvery {
-		o.message, o.logged = err.Error(), time.Now()
-		f.logf("retrying: %s", o.message)
+	if message := varying.ReplaceAllString(err.Error(), ""); message != o.message || time.Since(o.logged) >= repeatErrorEvery {
+		o.message, o.logged = message, time.Now()
+		f.logf("retrying: %v", err)
 	}
 	f.source.close()
 	f.chain.stale = true

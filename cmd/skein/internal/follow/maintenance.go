@@ -97,13 +97,16 @@ func (f *follower) confirmBase(ctx context.Context, c *client.Client, base backu
 
 // startPruning starts a pruning, if one is due.
 func (f *follower) startPruning(ctx context.Context) {
-	m, log := &f.maintenance, f.chain.log
+	m, log, oldest := &f.maintenance, f.chain.log, f.chain.tail.Oldest
 	if !f.mayMaintain() || f.chain.tail.NeedsBase || !m.owesPruning && time.Now().Before(m.nextPruning) {
 		return
 	}
 	m.start(ctx, func(ctx context.Context) outcome {
 		pruning := backup.Prune(ctx, f.Backup)
 		tail, err := log.Tail(ctx)
+		if f.Backup.KeepFor > 0 && oldest != 0 && tail.Oldest > oldest {
+			f.logf("pruned: the archive began at %s, and now begins at %s", archive.FormatMoment(oldest), archive.FormatMoment(tail.Oldest))
+		}
 		return outcome{suspect: tail.NeedsBase || tail.Damage != nil, err: cmp.Or(pruning, err)}
 	})
 }

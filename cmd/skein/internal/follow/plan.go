@@ -15,8 +15,8 @@ import (
 
 // The reasons for a copy.
 const (
-	reasonNew     = "it is new to the archive"
-	reasonValues  = "its values have changed without a write"
+	reasonNew     = "it was created, replaced, rewritten or undropped, or is no longer excluded"
+	reasonValues  = "an enum label was renamed, or a column has another type"
 	reasonHistory = "its history has a gap"
 )
 
