@@ -26,7 +26,7 @@ var (
 
 func TestRandomMomentsOnOneNode(t *testing.T) {
 	t.Parallel()
-	seeds, steps, restores := uint64(4), 100, 8
+	seeds, steps, restores := uint64(4), 110, 8
 	if testtier.Reduced(t) {
 		seeds, steps, restores = 1, 30, 4
 	}
@@ -157,7 +157,7 @@ func (s *scenario) finish() {
 	harness.NoError(s.t, s.check(target, s.last().at))
 
 	changes := len(slices.CompactFunc(slices.Clone(s.seen), func(a, b observation) bool { return maps.Equal(a.definitions, b.definitions) }))
-	if transfers := len(s.commits("fixed.ledger")); min(changes, transfers) < len(s.seen)/4 {
+	if transfers := len(s.commits("fixed.ledger")); min(changes, transfers) < len(s.seen)/5 {
 		s.t.Errorf("%d steps have committed only %d definitions and %d transfers", len(s.seen), changes, transfers)
 	}
 }

@@ -26,7 +26,7 @@ var steps = []step{
 	{"create table like", 1, func(g *Generator, t *catalog.Table) string {
 		return sql("CREATE TABLE %s (LIKE %s INCLUDING ALL)", g.newRelation(), Name(t))
 	}},
-	{"drop or replace", 1, func(g *Generator, t *catalog.Table) string {
+	{"drop or replace", 3, func(g *Generator, t *catalog.Table) string {
 		return pick(g, "DROP TABLE "+Name(t)+" CASCADE", "TRUNCATE "+Name(t)+" CASCADE", sql("CREATE OR REPLACE TABLE %[1]s AS SELECT * FROM %[1]s", Name(t)))
 	}},
 	{"undrop", 1, func(g *Generator, t *catalog.Table) string {
@@ -93,7 +93,7 @@ var steps = []step{
 	{"domain", 2, (*Generator).domain},
 	{"function", 2, (*Generator).function},
 	{"policy", 3, (*Generator).policy},
-	{"change role", 2, (*Generator).changeRole},
+	{"change role", 3, (*Generator).changeRole},
 	{"change schema", 1, func(g *Generator, _ *catalog.Table) string {
 		if schema := g.schema(); schema != catalog.DefaultSchema {
 			return pick(g, "ALTER SCHEMA "+schema+" RENAME TO "+g.newName(), "DROP SCHEMA "+schema+" CASCADE")
@@ -127,6 +127,10 @@ var steps = []step{
 		}
 		return pick(g, "SELECT nextval("+sqllex.QuoteString(q)+")", "SELECT setval("+sqllex.QuoteString(q)+", 40, false)", alter(t, "ADD COLUMN %s bigint DEFAULT nextval(%s)"+g.maybe(3, " %% 7"), g.newName(), sqllex.QuoteString(q)),
 			"ALTER SEQUENCE "+q+pick(g, " RENAME TO "+g.newName(), " SET SCHEMA "+g.schema(), " OWNED BY NONE", " OWNED BY "+Name(t)+"."+g.column(t), " AS integer INCREMENT 2", " RESTART"))
+	}},
+	{"set sequence back", 3, func(g *Generator, _ *catalog.Table) string {
+		q := g.sequence()
+		return sql("SELECT max(nextval(%[2]s)) FROM generate_series(1, 30); "+pick(g, "SELECT setval(%[2]s, 2)", "ALTER SEQUENCE %[1]s RESTART"), q, sqllex.QuoteString(q))
 	}},
 	{"comment", 4, func(g *Generator, t *catalog.Table) string {
 		r := g.relation()
