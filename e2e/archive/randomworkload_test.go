@@ -203,7 +203,8 @@ func (h *history) settle() {
 	h.connect()
 	harness.Until(h.t, h.source.sql, "SELECT count(*) FROM skein.jobs WHERE state = 'running'", "0")
 	harness.Eventually(h.t, "the end of write locks", func(context.Context) error {
-		if slices.ContainsFunc(h.source.catalog().Tables, func(t *catalog.Table) bool { return t.Lock != nil }) {
+		now := int64(h.source.now()) / 1000 // An expired lock stays until a writer releases it.
+		if slices.ContainsFunc(h.source.catalog().Tables, func(t *catalog.Table) bool { return t.Lock != nil && t.Lock.UntilUnixMS >= now }) {
 			return errors.New("a table is locked")
 		}
 		return nil
