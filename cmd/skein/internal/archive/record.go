@@ -41,6 +41,8 @@ type Header struct {
 	Gaps        []Gap  `json:"gaps,omitempty"`
 	// Final says that the follower wrote the record as it stopped.
 	Final bool `json:"final,omitempty"`
+	// Hold is the moment of a base backup that has begun and is not known to have ended, or 0. All followers keep its history.
+	Hold int64 `json:"hold,omitempty"`
 
 	// Append sets the other fields.
 

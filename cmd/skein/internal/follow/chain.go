@@ -18,6 +18,8 @@ import (
 	"skein/sqlstate"
 )
 
+const vanished = "WARNING: the archive has vanished from the location; check that its volume is mounted"
+
 // chain is what the follower knows of the log's end.
 type chain struct {
 	log  *archive.Log
@@ -57,8 +59,8 @@ func (c *chain) isOwn(h *archive.Header) bool {
 // broken returns why a new chain must start, or "".
 func (c *chain) broken() string {
 	switch last := c.tail.Last; {
-	case last == nil && c.tail.Next <= 1 && c.joined:
-		return "WARNING: the archive has vanished from the location; check that its volume is mounted"
+	case last == nil && c.tail.Cluster == "" && c.joined: // No record can be read.
+		return vanished
 	case last == nil && c.tail.Next <= 1:
 		return "the location has no archive"
 	case last == nil:
@@ -131,8 +133,8 @@ func (f *follower) awaitsRival() bool {
 	if last == nil || last.Final || last.Cluster != c.cluster || last.Fingerprint == c.fingerprint {
 		return false
 	}
-	silence := 2*idleRecordEvery + f.Interval
-	return f.metrics.now()-last.UpTo < silence.Microseconds() || time.Since(c.moved) < silence
+	// The age of the last record proves nothing: a follower that catches up writes old moments.
+	return time.Since(c.moved) < 2*idleRecordEvery+f.Interval
 }
 
 // refreshTail reads the log's end, if there is a reason to think that it has changed.
@@ -176,7 +178,7 @@ func (f *follower) setTail(tail archive.Tail) {
 		f.logf("the archive is damaged: %v", tail.Damage)
 	}
 	if tail.Next != c.tail.Next {
-		c.lost = ""
+		c.lost, c.moved = "", time.Now()
 	}
 	if c.isOwn(tail.Last) {
 		c.joined = true
@@ -253,7 +255,7 @@ func (f *follower) startChain(ctx context.Context, reason string) error {
 	f.round = newRound(reply.UpTo, reply.Catalog, f.Backup.Exclude)
 	f.round.current = true
 	record := f.round.record(&archive.Header{Chain: c.candidate, Cluster: c.cluster, Fingerprint: c.fingerprint})
-	record.Reasons = []string{reason}
+	record.Reasons, record.Hold = []string{reason}, reply.UpTo
 	return f.append(ctx, record)
 }
 

@@ -14,7 +14,6 @@ import (
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/cmd/skein/internal/replay"
-	"skein/internal/client"
 	"skein/sqlstate"
 )
 
@@ -29,7 +28,7 @@ var errStalled = fmt.Errorf("no rows have arrived for %s", stallTimeout)
 
 // fetcher streams the results of reads into the files of one record.
 type fetcher struct {
-	client   *client.Client
+	source   *source
 	store    *backupstore.Store
 	record   int64
 	progress backupstore.Progress
@@ -70,11 +69,11 @@ func (f *fetcher) one(ctx context.Context, t *transfer) (err error) {
 	defer cancel(nil)
 	stall := time.AfterFunc(stallTimeout, func() { cancel(errStalled) })
 	defer func() {
-		if !stall.Stop() && err != nil {
+		if stall.Stop(); err != nil && errors.Is(context.Cause(ctx), errStalled) {
 			err = errStalled
 		}
 	}()
-	result, err := f.client.Query(ctx, t.query())
+	result, err := f.source.calls.query(ctx, f.source.session, t.query())
 	if err != nil {
 		return t.failed(err)
 	}

@@ -62,8 +62,8 @@ type follower struct {
 	voided int // rounds in a row that ended with errMoved
 	// step bounds the interval of a poll, so that a follower that is behind commits its progress.
 	step time.Duration
-	// caughtUp is when a poll last reached the present. failingSince is when the pending reads first failed.
-	caughtUp, failingSince time.Time
+	// behindSince is when polls stopped reaching the present, and failingSince when the pending reads first failed.
+	behindSince, failingSince time.Time
 	// ready says that the chain has had a base backup, and that the log has announced it.
 	ready bool
 	// stopping is set by the signal. goal is then the first present moment that was polled.
@@ -74,8 +74,8 @@ type follower struct {
 // Run follows a cluster until ctx ends, and then archives up to that time. It outlasts any outage that begins after
 // its start.
 func Run(ctx context.Context, o Options) error {
-	f := &follower{Options: o, metrics: newMetrics(), caughtUp: time.Now()}
-	f.source = &source{addresses: o.Gateways, dial: o.Dial, metrics: f.metrics}
+	f := &follower{Options: o, metrics: newMetrics()}
+	f.source = &source{addresses: o.Gateways, dial: o.Dial, calls: gatewayCalls{}, metrics: f.metrics}
 	f.Backup.Out, f.Backup.Quiet, f.Backup.Exclude = io.Discard, true, backup.Optional(o.Backup.Exclude)
 	if o.Metrics != "" {
 		address, stop, err := f.metrics.serve(o.Metrics)

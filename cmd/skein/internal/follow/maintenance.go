@@ -19,14 +19,18 @@ const (
 	pruneEvery = time.Hour
 	// maxBasePause bounds the pause after a failed base backup, which doubles from a second.
 	maxBasePause = 10 * time.Minute
+	// maxSharedHold is the age at which a hold gives way to that of a new base backup. Otherwise a follower that is killed
+	// in each base would hold history for ever.
+	maxSharedHold = 24 * time.Hour
 )
 
 // maintenance runs one base backup or pruning at a time beside the rounds. The location says when a base is due, and
 // each start prunes, so restarts postpone neither.
 type maintenance struct {
-	done chan outcome // nil while nothing runs
-	stop context.CancelFunc
-	base int64 // the moment of the running base backup, or 0
+	done  chan outcome // nil while nothing runs
+	stop  context.CancelFunc
+	base  int64 // the moment of the running base backup, or 0
+	ended int64 // that of the last one that has completed or failed, or 0
 
 	nextBase, nextPruning time.Time
 	basePause             time.Duration
@@ -59,17 +63,36 @@ func (m *maintenance) cancel() {
 }
 
 func (f *follower) mayMaintain() bool {
-	return f.maintenance.done == nil && !f.stopping && !f.chain.standby
+	return f.maintenance.done == nil && !f.stopping
 }
 
-// baseIsDue reports whether a base backup should start at the round's end.
+// baseIsDue reports whether a base backup should start at the round's end, if this follower writes its record.
 func (f *follower) baseIsDue() bool {
 	m, tail := &f.maintenance, f.chain.tail
-	if !f.round.current && time.Since(f.caughtUp) < maxBasePause { // A base at the present is worth more.
+	if !f.round.current && time.Since(f.behindSince) < maxBasePause { // A base at the present is worth more.
 		return false
 	}
 	return f.mayMaintain() && !f.chain.stale && !time.Now().Before(m.nextBase) &&
-		(tail.NeedsBase || f.NewBase || !m.owesPruning && f.round.upTo-tail.Base.Moment >= f.BaseEvery.Microseconds())
+		(tail.NeedsBase || f.NewBase || f.sharedHold() != 0 || !m.owesPruning && f.round.upTo-tail.Base.Moment >= f.BaseEvery.Microseconds())
+}
+
+// sharedHold returns the moment of a base backup that some follower may be taking, or 0. The cluster keeps only the hold
+// of a chain's last poll, so all must ask for it. It ends with any base at or after it. Its follower may be dead, so
+// whoever writes the log takes such a base.
+func (f *follower) sharedHold() int64 {
+	if tail := f.chain.tail; tail.Last.Hold > max(tail.Base.Moment, f.maintenance.ended) {
+		return tail.Last.Hold
+	}
+	return 0
+}
+
+// nextHold returns the hold for the round's record.
+func (f *follower) nextHold() int64 {
+	hold := f.sharedHold()
+	if f.baseIsDue() && (hold == 0 || f.round.upTo-hold > maxSharedHold.Microseconds()) {
+		return f.round.upTo
+	}
+	return hold
 }
 
 // startBase takes a base backup at the end of the round, whose record is the last in the log.
@@ -80,7 +103,7 @@ func (f *follower) startBase(ctx context.Context) {
 	f.maintenance.start(ctx, func(ctx context.Context) (result outcome) {
 		o.Dial = func() (*client.Client, error) { return f.source.connect(ctx) }
 		o.Confirm = func(ctx context.Context, c *client.Client) error { return f.confirmBase(ctx, c, place) }
-		result.manifest, result.err = backup.TakeBase(ctx, o, c, place)
+		result.manifest, result.err = f.source.calls.takeBase(ctx, o, c, place)
 		return result
 	})
 }
@@ -98,7 +121,7 @@ func (f *follower) confirmBase(ctx context.Context, c *client.Client, base backu
 // startPruning starts a pruning, if one is due.
 func (f *follower) startPruning(ctx context.Context) {
 	m, log, oldest := &f.maintenance, f.chain.log, f.chain.tail.Oldest
-	if !f.mayMaintain() || f.chain.tail.NeedsBase || !m.owesPruning && time.Now().Before(m.nextPruning) {
+	if !f.mayMaintain() || f.chain.standby || f.chain.tail.NeedsBase || !m.owesPruning && time.Now().Before(m.nextPruning) {
 		return
 	}
 	m.start(ctx, func(ctx context.Context) outcome {
@@ -117,7 +140,7 @@ func (f *follower) finish(result outcome) error {
 	m := &f.maintenance
 	base := m.base
 	m.stop()
-	m.done, m.base = nil, 0
+	m.done, m.base, m.ended = nil, 0, max(m.ended, base)
 	f.chain.stale, f.chain.suspect = true, f.chain.suspect || result.suspect
 	if result.err != nil {
 		f.metrics.errors.Inc()

@@ -17,7 +17,7 @@ const (
 	idleRecordEvery = time.Minute
 	// renewEvery is the time between polls during a long fetch. Each renews the cluster's hold on history.
 	renewEvery = time.Minute
-	// maxFailingHold is how long a round whose reads fail holds history, which fills the workers' disks.
+	// maxFailingHold is how long a round whose reads fail or hang holds history, which fills the workers' disks.
 	maxFailingHold = time.Hour
 	// stepTarget is how long a round should take while the follower catches up.
 	stepTarget = 10 * time.Second
@@ -82,7 +82,7 @@ func (f *follower) pipeline(ctx context.Context) (again bool, err error) {
 			return false, err
 		}
 		record := r.record(f.chain.tail.Last)
-		record.Final = f.goal != 0
+		record.Final, record.Hold = f.goal != 0, f.nextHold()
 		if err := f.append(ctx, record); err != nil {
 			return false, err
 		}
@@ -108,7 +108,9 @@ func (f *follower) poll(ctx context.Context) error {
 	f.announce()
 	f.round.extend(reply, !reply.More && reply.UpTo != request.Until)
 	if f.round.current {
-		f.caughtUp = time.Now()
+		f.behindSince = time.Time{}
+	} else {
+		f.behindSince = cmp.Or(f.behindSince, time.Now())
 	}
 	if f.stopping && f.round.current {
 		f.goal = cmp.Or(f.goal, reply.UpTo)
@@ -120,7 +122,7 @@ func (f *follower) poll(ctx context.Context) error {
 // one table's trouble from costing the history of all.
 func (f *follower) renew(ctx context.Context) error {
 	request := f.emptyRequest()
-	if time.Since(f.failingSince) > maxFailingHold {
+	if time.Since(f.failingSince) > maxFailingHold && f.maintenance.base == 0 {
 		request.Hold = -1
 	}
 	_, err := f.ask(ctx, request)
@@ -147,8 +149,10 @@ func (f *follower) request() archiveproto.Request {
 	if f.round != nil {
 		r.After, r.Hold = f.round.upTo, f.round.quiet
 	}
-	if base := f.maintenance.base; base != 0 {
-		r.Hold = min(r.Hold, base)
+	for _, base := range []int64{f.maintenance.base, f.sharedHold()} {
+		if base != 0 {
+			r.Hold = min(r.Hold, base)
+		}
 	}
 	return r
 }
@@ -169,8 +173,8 @@ func (f *follower) ask(ctx context.Context, request archiveproto.Request) (*arch
 	return reply, err
 }
 
-// fetch runs the round's reads. It holds their history only while rows move, so a hung store does not fill the
-// workers' disks.
+// fetch runs the round's reads. It holds their history until no row has moved for maxFailingHold, so a stalled read
+// makes no gap, and a hung store does not fill the workers' disks.
 func (f *follower) fetch(ctx context.Context) error {
 	if f.round.pending == nil {
 		return nil
@@ -178,12 +182,15 @@ func (f *follower) fetch(ctx context.Context) error {
 	if err := f.refusePlaintext(ctx); err != nil {
 		return err
 	}
-	rows := &fetcher{client: f.source.session, store: f.store, record: f.chain.tail.Next}
+	rows := &fetcher{source: f.source, store: f.store, record: f.chain.tail.Next}
 	var renewing sync.WaitGroup
 	defer renewing.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	request := f.emptyRequest()
+	request, moved := f.emptyRequest(), time.Now()
+	if f.maintenance.base == 0 {
+		moved = cmp.Or(f.failingSince, moved)
+	}
 	renewing.Go(func() {
 		for seen := int64(0); ; {
 			select {
@@ -192,7 +199,9 @@ func (f *follower) fetch(ctx context.Context) error {
 			case <-time.After(renewEvery):
 			}
 			if now := rows.progress.Rows.Load(); now != seen {
-				seen = now
+				seen, moved = now, time.Now()
+			}
+			if time.Since(moved) <= maxFailingHold {
 				_, _ = f.source.poll(ctx, request) // The reads or the confirmation meet the same failure.
 			}
 		}
@@ -214,7 +223,7 @@ func (f *follower) recordIsDue() bool {
 	if f.chain.standby { // The other follower's record comes first.
 		idle += f.takeOverAfter()
 	}
-	return r.changed() || r.current && (f.goal > r.after || r.upTo-r.after >= idle.Microseconds() || f.baseIsDue())
+	return r.changed() || r.current && (f.goal > r.after || r.upTo-r.after >= idle.Microseconds() || !f.chain.standby && f.baseIsDue())
 }
 
 // confirm fails if the cluster was reset or recovered since the poll, because the reads may lack rows then. It also
@@ -246,10 +255,14 @@ func (f *follower) append(ctx context.Context, record *archive.Record) error {
 		return err
 	}
 	f.unsure, f.chain.overruled = nil, f.chain.successor
+	if record.Previous != "" && f.chain.tail.Complete != 0 && tail.Complete == 0 {
+		f.metrics.gaps.Inc()
+		f.Log(vanished)
+	}
 	f.report(record)
 	f.setStandby(false)
 	f.setTail(tail)
-	if f.baseIsDue() {
+	if record.Hold != 0 && f.baseIsDue() { // Otherwise other followers would not know of the base.
 		f.startBase(ctx)
 	}
 	f.round = f.round.next()

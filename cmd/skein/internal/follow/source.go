@@ -24,6 +24,7 @@ var errOtherCluster = sqlstate.New(sqlstate.ObjectInUse, "another cluster has ta
 type source struct {
 	addresses []string
 	dial      func(address string) (*client.Client, error)
+	calls     calls
 	metrics   *metrics
 	// cluster is the id that the first connection found. It is set before any other goroutine connects.
 	cluster   *string
@@ -105,7 +106,7 @@ func (s *source) pollOn(ctx context.Context, c *client.Client, request archivepr
 	defer cancel()
 	body, err := json.Marshal(request)
 	if err == nil {
-		body, err = c.ActionWith(ctx, archiveproto.ActionPoll, body)
+		body, err = s.calls.poll(ctx, c, body)
 	}
 	if err != nil {
 		return nil, err
