@@ -85,7 +85,7 @@ func message(err error) string {
 func (l *Log) refusal(s *Survey, moment int64) error {
 	refuse := func(hint, format string, args ...any) error {
 		texts := append([]string{fmt.Sprintf(format, args...)}, s.damageTexts()...)
-		return sqlstate.New(sqlstate.ObjectNotInState, "%s", strings.Join(texts, "; ")).WithHint(hint)
+		return sqlstate.New(sqlstate.ObjectNotInState, "%s", strings.Join(texts, "; ")).WithHint("%s", hint)
 	}
 	switch {
 	case s.Next == 1:
@@ -152,7 +152,7 @@ func (l *Log) interrupted(ctx context.Context, number, reached int64, cause erro
 		cause = l.missing(number, number)
 	}
 	return sqlstate.New(sqlstate.DataCorrupted, "%s", message(cause)).
-		WithHint("Put back a copy of the file. The records before it reach " + FormatMoment(reached) + ", and --verify shows all spans that can be restored.")
+		WithHint("%s", "Put back a copy of the file. The records before it reach " + FormatMoment(reached) + ", and --verify shows all spans that can be restored.")
 }
 
 // scan visits the records with a range of numbers in order, or the errors of reading them.
