@@ -147,6 +147,7 @@ func everyCall(ctx context.Context, c *Conn) map[string]func() error {
 		"LockIn":               func() error { return only(c.LockIn(ctx, compat.Cluster{}, &pb.LockRequest{})) },
 		"LookUp":               func() error { return only(c.LookUp(ctx, &pb.Ticket{})) },
 		"Maintain":             func() error { return c.Maintain(ctx, Maintenance{}) },
+		"Unchanged":            func() error { return only(c.Unchanged(ctx, UnchangedRequest{})) },
 		"Meta":                 func() error { return only(c.Meta(ctx, "version", nil, nil)) },
 		"Notices":              func() error { return only(c.Notices(ctx, "q", nil)) },
 		"Progress":             func() error { return only(c.Progress(ctx, "q", nil)) },
