@@ -68,7 +68,7 @@ func (l *Log) readBase(ctx context.Context, name string) (Base, error) {
 	}
 	found, err := l.store.Exists(ctx, e.Manifest)
 	if err == nil && !found {
-		err = l.damaged(e.Manifest, "is missing").WithHint("%s", "Put back a copy of it, or delete " + name + " to give that base backup up.")
+		err = l.damaged(e.Manifest, "is missing").WithHint("Put back a copy of it, or delete %s to give that base backup up.", name)
 	}
 	return e.Base, err
 }

@@ -152,7 +152,7 @@ func (l *Log) interrupted(ctx context.Context, number, reached int64, cause erro
 		cause = l.missing(number, number)
 	}
 	return sqlstate.New(sqlstate.DataCorrupted, "%s", message(cause)).
-		WithHint("%s", "Put back a copy of the file. The records before it reach " + FormatMoment(reached) + ", and --verify shows all spans that can be restored.")
+		WithHint("Put back a copy of the file. The records before it reach %s, and --verify shows all spans that can be restored.", FormatMoment(reached))
 }
 
 // scan visits the records with a range of numbers in order, or the errors of reading them.
