@@ -41,7 +41,7 @@ var samples = []struct {
 }
 
 func arrayOf(t testing.TB, dt arrow.DataType, values ...string) arrow.Array {
-	a, _, err := array.FromJSON(memory.DefaultAllocator, dt, strings.NewReader("["+strings.Join(values, ",")+"]"), array.WithUseNumber())
+	a, _, err := array.FromJSON(memory.DefaultAllocator, dt, strings.NewReader("["+strings.Join(values, ",")+"]"))
 	noError(t, err)
 	return a
 }
