@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"skein/catalog"
 	"skein/internal/client"
 	"skein/internal/metastore"
 )
@@ -38,7 +40,11 @@ func Definitions(ctx context.Context, c *client.Client) (map[string]string, erro
 		members = append(members, fmt.Sprintf("%+v", m))
 	}
 	slices.Sort(members)
-	records := map[string]any{"members": members, "role settings": policy.Settings, "settings": dump.Settings, "comments": dump.Comments}
+	comments := map[string]string{}
+	maps.Copy(comments, dump.Comments)
+	delete(comments, metastore.NoStandardComment) // It matters only through the comment that a client sees.
+	comments[catalog.DefaultSchema] = metastore.PostgresSchemaComment(dump, catalog.DefaultSchema)
+	records := map[string]any{"members": members, "role settings": policy.Settings, "settings": dump.Settings, "comments": comments}
 	for _, r := range slices.Concat(dump.Tables, dump.Views) {
 		records[r.QualifiedName()] = n.relation(r)
 	}
