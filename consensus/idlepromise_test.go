@@ -60,25 +60,29 @@ func TestLateWritesCommitAboveAPromise(t *testing.T) {
 func TestDelayedProposalsCommitAboveAPromise(t *testing.T) {
 	t.Parallel()
 	c := newSleepCase(t, nil)
-	entry, err := storage.EncodeCommand(insert(t, c.nodes[1], c.table, 1))
-	if err != nil {
-		t.Fatal(err)
+	for key := range int64(5) {
+		entry, err := storage.EncodeCommand(insert(t, c.nodes[1], c.table, key+1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		promised, ctx := c.promiseAll(), consensustest.Context(t)
+		if err := c.nodes[c.leader(c.tablet)].Host().ReadIndex(ctx, c.tablet); err != nil {
+			t.Fatal(err)
+		}
+		follower, _ := c.nodes[c.leader(c.tablet)%3+1].Host().replicas.get(c.tablet)
+		result, err := follower.propose(ctx, entry)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if follower.leads() {
+			continue // It has won an election, and so has forwarded nothing.
+		}
+		if answer, err := storage.DecodeResult(result.Data); err != nil || answer.Outcome != storage.Committed || answer.Timestamp <= promised {
+			t.Fatalf("committed as %+v after a promise of %d, %v", answer, promised, err)
+		}
+		return
 	}
-	promised, ctx := c.promiseAll(), consensustest.Context(t)
-	if err := c.nodes[c.leader(c.tablet)].Host().ReadIndex(ctx, c.tablet); err != nil {
-		t.Fatal(err)
-	}
-	follower, _ := c.nodes[c.leader(c.tablet)%3+1].Host().replicas.get(c.tablet)
-	result, err := follower.propose(ctx, entry)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if follower.leads() {
-		t.Skip("the follower has won an election, and so has forwarded nothing")
-	}
-	if answer, err := storage.DecodeResult(result.Data); err != nil || answer.Outcome != storage.Committed || answer.Timestamp <= promised {
-		t.Fatalf("committed as %+v after a promise of %d, %v", answer, promised, err)
-	}
+	t.Fatal("no proposal was forwarded")
 }
 
 func TestNoPromiseBesideAnUnfinishedWrite(t *testing.T) {
