@@ -11,10 +11,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/flight"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/protobuf/proto"
 
 	"skein/e2e/internal/harness"
 	"skein/flightproto"
@@ -49,10 +47,8 @@ func startHalfCommit(t *testing.T, statements ...string) *halfCommit {
 	}
 	worker := cluster.Workers[h.away]
 	var killed atomic.Bool
-	proxies[h.away].Arm(&faultproxy.Fault{Kind: faultproxy.Reset, Place: faultproxy.Request, Match: func(_ string, request []byte) bool {
-		action, step := &flight.Action{}, &pb.TransactRequest{}
-		commits := proto.Unmarshal(request, action) == nil && action.GetType() == flightproto.ActionTransact &&
-			flightproto.Decode(action.GetBody(), step, flightproto.MaxMessageBytes) == nil && step.GetStep() == pb.TransactRequest_COMMIT
+	proxies[h.away].Arm(&faultproxy.Fault{Kind: faultproxy.Reset, Place: faultproxy.Request, AnyRequest: true, Match: func(method string, request []byte) bool {
+		commits := isStep(pb.TransactRequest_COMMIT)(method, request)
 		if commits {
 			killed.Store(true)
 			worker.Kill()

@@ -10,11 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/apache/arrow-go/v18/arrow/flight"
-	"google.golang.org/protobuf/proto"
-
 	"skein/e2e/internal/harness"
-	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/client"
 	"skein/internal/testing/faultproxy"
@@ -187,11 +183,7 @@ func TestRefreshesUnderFaults(t *testing.T) {
 
 	mustRefresh(t, c, "UPDATE t SET n = 100 WHERE k = 1")
 	for _, p := range proxies { // Each worker applies a commit, and its reply is lost.
-		p.Arm(&faultproxy.Fault{Kind: faultproxy.Reset, Place: faultproxy.Response, Match: func(_ string, request []byte) bool {
-			action, step := &flight.Action{}, &pb.TransactRequest{}
-			return proto.Unmarshal(request, action) == nil && action.GetType() == flightproto.ActionTransact &&
-				flightproto.Decode(action.GetBody(), step, flightproto.MaxMessageBytes) == nil && step.GetStep() == pb.TransactRequest_COMMIT
-		}})
+		p.Arm(&faultproxy.Fault{Kind: faultproxy.Reset, Place: faultproxy.Response, AnyRequest: true, Match: isStep(pb.TransactRequest_COMMIT)})
 	}
 	mustRefresh(t, c, "REFRESH v", "REFRESH v")
 	if proxies[0].Fired()+proxies[1].Fired()+proxies[2].Fired() == 0 {

@@ -20,11 +20,17 @@ import (
 	"skein/internal/testing/testtier"
 )
 
-// isStep matches a step of a transaction.
+// isStep matches a step of a transaction. Soon after a read by key, a step may reuse that read's stream, where only a
+// fault with AnyRequest sees it.
 func isStep(step pb.TransactRequest_Step) func(string, []byte) bool {
 	return func(method string, request []byte) bool {
-		action, r := &flight.Action{}, &pb.TransactRequest{}
-		return method == "DoAction" && proto.Unmarshal(request, action) == nil && action.GetType() == flightproto.ActionTransact &&
+		action, data, r := &flight.Action{}, &flight.FlightData{}, &pb.TransactRequest{}
+		if method == "DoExchange" && proto.Unmarshal(request, data) == nil {
+			action = flightproto.ActionInSession(data)
+		} else if method != "DoAction" || proto.Unmarshal(request, action) != nil {
+			return false
+		}
+		return action.GetType() == flightproto.ActionTransact &&
 			flightproto.Decode(action.GetBody(), r, flightproto.MaxMessageBytes) == nil && r.GetStep() == step
 	}
 }

@@ -50,6 +50,9 @@ type Fault struct {
 	Code    codes.Code // that a reset answer fails with, Unavailable if 0
 	// Match chooses the call by its method, such as DoGet, and its first request.
 	Match func(method string, request []byte) bool
+	// AnyRequest also shows Match the later requests of open calls, for peers that reuse a stream. Message then counts
+	// from the matching request.
+	AnyRequest bool
 }
 
 // Proxy passes every call to one backend. It is safe for concurrent use.
@@ -103,12 +106,12 @@ func (p *Proxy) Fired() int {
 	return p.fired
 }
 
-// claim takes the fault if it is meant for a call.
-func (p *Proxy) claim(method string, request []byte) *Fault {
+// claim takes the fault if it is meant for a request, which is the nth of its call.
+func (p *Proxy) claim(method string, n int, request []byte) *Fault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.fault
-	if f == nil || f.Match != nil && !f.Match(method, request) {
+	if f == nil || n > 0 && !f.AnyRequest || f.Match != nil && !f.Match(method, request) {
 		return nil
 	}
 	p.fault = nil
@@ -125,10 +128,13 @@ func (p *Proxy) happened() {
 type call struct {
 	proxy  *Proxy
 	method string
-	fault  *Fault
 	front  grpc.ServerStream
 	back   grpc.ClientStream
 	twin   chan struct{} // closed when the call's duplicate has ended; nil for none
+
+	mu    sync.Mutex
+	fault *Fault
+	seen  int // messages at the fault's place since it was claimed
 }
 
 func (p *Proxy) handle(_ any, front grpc.ServerStream) error {
@@ -142,7 +148,8 @@ func (p *Proxy) handle(_ any, front grpc.ServerStream) error {
 	if err := front.RecvMsg(first); err != nil {
 		return err
 	}
-	c := &call{proxy: p, method: method, fault: p.claim(path.Base(method), first.data), front: front}
+	c := &call{proxy: p, method: method, front: front}
+	c.claim(0, first)
 	var err error
 	if c.back, err = c.open(ctx); err != nil {
 		return err
@@ -170,9 +177,23 @@ func (c *call) open(ctx context.Context) (grpc.ClientStream, error) {
 	return c.proxy.backend.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, c.method)
 }
 
-// spoiled returns the call's fault if it applies to this place and message.
-func (c *call) spoiled(place Place, message int) *Fault {
-	if c.fault == nil || c.fault.Place != place || place != End && c.fault.Message != message {
+// claim gives the call the proxy's fault, if that is meant for its nth request.
+func (c *call) claim(n int, request *frame) {
+	if f := c.proxy.claim(path.Base(c.method), n, request.data); f != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.fault, c.seen = f, 0
+	}
+}
+
+// spoiled counts a message, and returns the call's fault if it applies to that message.
+func (c *call) spoiled(place Place) *Fault {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.fault == nil || c.fault.Place != place {
+		return nil
+	}
+	if c.seen++; place != End && c.fault.Message != c.seen-1 {
 		return nil
 	}
 	c.proxy.happened()
@@ -180,7 +201,7 @@ func (c *call) spoiled(place Place, message int) *Fault {
 }
 
 func (c *call) request(ctx context.Context, first *frame) error {
-	f := c.spoiled(Request, 0)
+	f := c.spoiled(Request)
 	if f == nil {
 		return c.back.SendMsg(first)
 	}
@@ -223,7 +244,8 @@ func (c *call) requests(ctx context.Context, cancel context.CancelCauseFunc) {
 			}
 			return
 		}
-		f := c.spoiled(Request, n)
+		c.claim(n, m)
+		f := c.spoiled(Request)
 		if f == nil {
 			f = &Fault{}
 		}
@@ -263,7 +285,7 @@ func (c *call) responses(ctx context.Context) error {
 		if err != nil {
 			return c.end(ctx, err)
 		}
-		f := c.spoiled(Response, n)
+		f := c.spoiled(Response)
 		if f == nil {
 			f = &Fault{}
 		}
@@ -296,7 +318,7 @@ func (c *call) end(ctx context.Context, err error) error {
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
-	if f := c.spoiled(End, 0); f != nil {
+	if f := c.spoiled(End); f != nil {
 		switch f.Kind {
 		case Delay:
 			hold(ctx, f.For)
