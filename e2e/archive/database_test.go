@@ -126,3 +126,11 @@ func retried[T any](t *testing.T, what string, read func(context.Context) (T, er
 	})
 	return result
 }
+
+// split splits the oldest tablet of a table.
+func (db *database) split(table string) {
+	db.t.Helper()
+	tablet, err := harness.Query(harness.Context(db.t), db.sql, "SELECT min(tablet_id) FROM skein.tablets WHERE table_name = '"+table+"'")
+	harness.NoError(db.t, err)
+	db.exec("CALL skein.split_tablet(" + tablet[0] + ")")
+}

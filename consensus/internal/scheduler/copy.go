@@ -106,7 +106,9 @@ func (d *reshape) open(ctx context.Context) error {
 	}
 	next := make([]uint64, len(d.detail.Targets))
 	for _, source := range d.sources {
-		d.copies = append(d.copies, source.NewCopy(d.detail.At, next, min(source.HistoryStart(), d.Clock.Now())))
+		// The time since the last commit costs nothing to keep, and an archive may resume anywhere in it.
+		since := min(source.HistoryStart(), source.LastTimestamp(), d.Clock.Now())
+		d.copies = append(d.copies, source.NewCopy(d.detail.At, next, since))
 	}
 	return nil
 }
