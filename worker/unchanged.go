@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/internal/base/hlc"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -34,6 +35,9 @@ func (s *Server) unchangedAction(ctx context.Context, body []byte) ([][]byte, er
 	node, ok := s.cfg.Node.(realNode)
 	if !ok {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a node of type %T does not support %s", s.cfg.Node, flightproto.ActionUnchanged)
+	}
+	if !awaitWallClock(ctx, s.cfg.Node.Clock(), request.UpTo) {
+		request.Wake = true
 	}
 	var mu sync.Mutex
 	var reply flightproto.UnchangedReply
@@ -58,6 +62,23 @@ func (s *Server) unchangedAction(ctx context.Context, body []byte) ([][]byte, er
 	_ = group.Wait() // no task fails
 	result, err := json.Marshal(reply)
 	return [][]byte{result}, cmp.Or(ctx.Err(), err)
+}
+
+// awaitWallClock waits until the physical clock has passed a timestamp, and reports whether it has. A promise in memory
+// then outlasts a restart, because replicas commit above the clock of their start. It does not wait for a clock that was
+// set back by more than the greatest offset between nodes.
+func awaitWallClock(ctx context.Context, clock *hlc.Clock, timestamp uint64) bool {
+	for ctx.Err() == nil {
+		lag := hlc.TimeOf(timestamp).Sub(hlc.TimeOf(hlc.Physical(clock)))
+		if lag < 0 || lag > hlc.DefaultMaxAhead {
+			return lag < 0
+		}
+		select {
+		case <-time.After(lag + time.Microsecond):
+		case <-ctx.Done():
+		}
+	}
+	return false
 }
 
 // checkUnchanged examines one replica. A failure counts as a change, and the read of the changes then reports it.
