@@ -50,8 +50,10 @@ func (h *Host) CloseIdle(ctx context.Context, id catalog.TabletID, timestamp uin
 // make reports whether the replica is idle. It bounds later proposals first, so that none slips in between.
 func (p *idlePromise) make(r *replica, timestamp uint64) bool {
 	p.mu.Lock()
-	p.unlogged = max(p.unlogged, timestamp)
 	quiet := time.Since(p.forwarded) >= forwardedQuiet
+	if quiet { // Otherwise there is no promise, and a stream of forwarded proposals need not pause.
+		p.unlogged = max(p.unlogged, timestamp)
+	}
 	p.mu.Unlock()
 	if _, ahead := r.reads.register(timestamp); !quiet || len(ahead) > 0 || r.reads.hasAmbiguous() {
 		return false

@@ -2,10 +2,13 @@ package consensus
 
 import (
 	"testing"
+	"time"
 
 	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/consensus/internal/consensustest"
+	"skein/internal/base/hlc"
+	"skein/internal/metastore"
 	"skein/storage"
 )
 
@@ -112,4 +115,44 @@ func TestProposalsBehindAPromiseAreBounded(t *testing.T) {
 	if len(p.held) != maxHeldMessages {
 		t.Errorf("%d proposals are held", len(p.held))
 	}
+}
+
+func TestRefusedPromiseHoldsNoProposal(t *testing.T) {
+	t.Parallel()
+	c := newSleepCase(t, nil)
+	r, _ := c.nodes[1].Host().replicas.get(c.tablet)
+	p := &idlePromise{forwarded: time.Now().Add(time.Hour)}
+	if p.make(r, c.nodes[1].Clock().Now()) {
+		t.Error("promised just after a forwarded proposal")
+	}
+	if p.unlogged != 0 {
+		t.Error("later proposals must wait for a log entry")
+	}
+}
+
+// Only a chain's first poll makes a metadata version.
+func TestClockStaysAboveThePollsOfAnArchive(t *testing.T) {
+	t.Parallel()
+	start := time.Now()
+	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.Clock = hlc.NewClock(hlc.WithWall(func() time.Time { return start })) })
+	c.start(1)
+	c.ready()
+	poll := metastore.PollChain{ID: "chain"}
+	expectAbove := func(event string) {
+		t.Helper()
+		if now := hlc.TimeOf(c.nodes[1].Clock().Now()).UnixMicro(); now <= poll.UpTo {
+			t.Fatalf("after %s the clock is at %d, and the archive at %d", event, now, poll.UpTo)
+		}
+	}
+	for _, ahead := range []time.Duration{2 * time.Second, 4 * time.Second} {
+		poll.After, poll.UpTo = poll.UpTo, start.Add(ahead).UnixMicro()
+		if reply, err := pollChain(consensustest.Context(t), c.nodes[1].Meta(), poll); err != nil || reply.Lost != "" {
+			t.Fatalf("%+v, %v", reply, err)
+		}
+		expectAbove("a poll")
+	}
+	c.stop(1)
+	c.start(1)
+	c.ready()
+	expectAbove("a restart")
 }

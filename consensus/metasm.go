@@ -62,11 +62,15 @@ func (m *metaSM) reload() error {
 	return nil
 }
 
-// snapshot returns a view of the state, with its indexes and the log of its changes.
+// snapshot returns a view of the state, with its indexes and the log of its changes. It moves the clock past the polls
+// of all archives, so that a clock which was set back does not commit into an archived interval.
 func (m *metaSM) snapshot() *metastore.MetaSnapshot {
 	next := m.state.Snapshot()
 	metastore.Succeed(next, m.logged)
 	m.logged = next
+	for _, chain := range next.Chains {
+		hlc.Advance(m.host.clock, hlc.TimestampOf(time.UnixMicro(chain.Served+1)))
+	}
 	return next
 }
 
@@ -83,9 +87,6 @@ func inspect(m *metaSM, f func(*machine.State) error) error {
 // publish makes the state readable and wakes watchers.
 func (m *metaSM) publish() {
 	snapshot := m.snapshot()
-	for _, chain := range snapshot.Chains { // A clock that was set back must not commit into an archived interval.
-		hlc.Advance(m.host.clock, hlc.TimestampOf(time.UnixMicro(chain.Served+1)))
-	}
 	m.current.Store(snapshot)
 	m.version.Notify()
 	if m.onChange != nil {
