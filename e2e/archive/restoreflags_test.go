@@ -183,3 +183,25 @@ func TestRestoreAroundDamage(t *testing.T) {
 	flip(slices.Concat(firstFiles, laterFiles)...)
 	restore.fails("table public.a", "does not match its checksum", "nothing was restored")
 }
+
+func TestRestoreATableWhoseTypesHaveChanged(t *testing.T) {
+	t.Parallel()
+	source, target, place := startNode(t), startTarget(t), newFolder(t)
+	source.exec(`CREATE TYPE m AS ENUM ('a', 'b'); CREATE DOMAIN dm AS m; CREATE DOMAIN ddm AS dm; CREATE TABLE t (d ddm); INSERT INTO t VALUES ('b');
+		CREATE SCHEMA s; CREATE TYPE e AS ENUM ('p'); CREATE TYPE s.e AS ENUM ('q'); CREATE TABLE twins (x e, y s.e);
+		CREATE DOMAIN n AS int; CREATE TABLE numbers (x n)`)
+	place.follow(source, "--exclude", "later*").Stop()
+	restore := restoreCommand{place, []string{"--to", "latest"}}
+	empty, live := restore.with("--addr", target.address), restore.with("--addr", source.address)
+
+	live.with("--table", "t", "--into", "same").succeeds()
+	source.exec("ALTER TYPE m RENAME VALUE 'b' TO 'c'")
+	for range 2 {
+		live.with("--table", "t", "--into", "rescue", "--replace").succeeds()
+		harness.ExpectRows(t, source.sql, "SELECT a.d, b.d, c.d FROM t a, same.t b, rescue.t c", "c,c,b")
+	}
+	source.exec("ALTER DOMAIN n ADD CHECK (VALUE > 5)")
+	live.with("--table", "numbers", "--replace").succeeds("public.n is replaced")
+	empty.with("--table", "twins", "--into", "rescue").fails("public.e and type s.e would get the same name", "42710")
+	empty.succeeds("the archive was taken without later*")
+}

@@ -23,6 +23,9 @@ type Chain struct {
 // manifest. The caller must keep the history of that moment from expiring. It leaves c alone, and prunes nothing.
 func TakeBase(ctx context.Context, o Options, c *metastore.MetaSnapshot, chain Chain) (string, error) {
 	m := &manifest{Taken: time.UnixMicro(chain.Moment).UTC(), Release: o.Release, Chain: &chain}
+	for _, p := range o.Exclude {
+		m.Patterns = append(m.Patterns, p.text)
+	}
 	text, err := json.Marshal(c) // Excluding changes the definitions in place, so it needs a deep copy.
 	if err == nil {
 		err = json.Unmarshal(text, &m.Catalog)

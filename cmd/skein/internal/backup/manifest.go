@@ -43,6 +43,8 @@ type manifest struct {
 	Chain *Chain `json:"chain,omitempty"`
 	// Excluded names the tables and views that were left out. Catalog lacks them.
 	Excluded []string `json:"excluded,omitempty"`
+	// Patterns has the values of --exclude in a base backup. They also apply to the tables of later moments.
+	Patterns []string `json:"patterns,omitempty"`
 	// Catalog has the definitions, the users and the settings.
 	Catalog *metastore.MetaSnapshot `json:"catalog"`
 }

@@ -139,7 +139,7 @@ func (r *restore) substitute(o *catalog.Object) *catalog.Object {
 	if creates, decided := r.creates[o.ID]; creates || !decided && len(r.Tables) == 0 {
 		return nil
 	}
-	if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); canSubstitute(existing, o) {
+	if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); canSubstitute(existing, o) && sharesTypes(r, existing, o) {
 		if o.Function != nil && !mayReuse(r, existing, o) {
 			return nil
 		}
@@ -150,10 +150,24 @@ func (r *restore) substitute(o *catalog.Object) *catalog.Object {
 		}
 		return existing
 	}
-	if existing := conflictingObject(r.target, o, o.Schema); o.Function == nil && canSubstitute(existing, o) {
+	if existing := conflictingObject(r.target, o, o.Schema); o.Function == nil && canSubstitute(existing, o) && sharesTypes(r, existing, o) {
 		return existing
 	}
 	return nil
+}
+
+// sharesTypes reports whether the target's object existing is built on the same enum types and domains that the
+// restored tables will have. Their names do not show that, because a type of the same name may have other labels.
+func sharesTypes(r *restore, existing, o *catalog.Object) bool {
+	if _, decided := r.creates[o.ID]; decided || r.Into == "" {
+		return true // Those types are replaced in their own schema, which reconcile handles.
+	}
+	_, wanted := definitionOf(r.manifest.Catalog, catalog.TableID(o.ID))
+	_, present := definitionOf(r.target, catalog.TableID(existing.ID))
+	return !slices.ContainsFunc(new(catalog.View).Uses(wanted), func(id catalog.ObjectID) bool {
+		reused := r.substitute(r.manifest.Catalog.Object(id))
+		return reused == nil || !slices.Contains(new(catalog.View).Uses(present), reused.ID)
+	})
 }
 
 // reconcile tries to resolve a conflict in which a member that stays in the target depends on a member that the backup

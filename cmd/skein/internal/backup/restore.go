@@ -121,8 +121,17 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 	if err := r.plan(); err != nil {
 		return err
 	}
-	if left := r.manifest.Excluded; len(left) > 0 && len(r.Tables) == 0 {
-		r.note("the backup was taken without %s", firstNames(left))
+	switch m := r.manifest; {
+	case len(r.Tables) > 0:
+		for _, o := range r.oldObjects {
+			if o.Function == nil {
+				r.note("%s is replaced by its definition in the backup", o)
+			}
+		}
+	case r.moment != nil && len(m.Patterns) > 0:
+		r.note("the archive was taken without %s", firstNames(m.Patterns))
+	case len(m.Excluded) > 0:
+		r.note("the backup was taken without %s", firstNames(m.Excluded))
 	}
 	damaged, lost, err := checkOrigin(ctx, r.Options, r.origin, r.rows())
 	if err != nil {

@@ -47,10 +47,6 @@ func (r *restore) selectObjects() (*selection, error) {
 			if t == nil {
 				return nil, notInBackup(source, name)
 			}
-			if i := slices.IndexFunc(chosen, func(c *catalog.Table) bool { return c != t && c.Name == t.Name }); i >= 0 && o.Into != "" {
-				return nil, sqlstate.New(sqlstate.DuplicateTable, "nothing was restored, because %s and %s would get the same name", chosen[i].QualifiedName(), t.QualifiedName()).
-					WithHint("Restore them into different schemas.")
-			}
 			chosen = append(chosen, t)
 		}
 	}
@@ -109,7 +105,34 @@ func (r *restore) selectObjects() (*selection, error) {
 			s.orphaned[q.ID] = !own && isChosen[q.OwnerTable]
 		}
 	}
-	return s, nil
+	return s, checkNames(s)
+}
+
+// checkNames fails if --into gives one name to two members of a selection.
+func checkNames(s *selection) (err error) {
+	if s.into == "" {
+		return nil
+	}
+	taken := map[string]string{}
+	claim := func(code sqlstate.Code, name, original string) {
+		if other, ok := taken[name]; ok && err == nil {
+			err = sqlstate.New(code, "nothing was restored, because %s and %s would get the same name", other, original).
+				WithHint("Restore them into different schemas, or leave out --into.")
+		}
+		taken[name] = original
+	}
+	for _, t := range slices.Concat(s.tables, s.views) {
+		claim(sqlstate.DuplicateTable, qualified(t.Schema, t.Name), s.source.Relation(t.ID).QualifiedName())
+	}
+	for _, q := range s.sequences {
+		claim(sqlstate.DuplicateTable, qualified(s.sequenceSchema(q), q.Name), q.QualifiedName())
+	}
+	for _, o := range s.objects {
+		moved := *o
+		moved.Schema = s.into
+		claim(sqlstate.DuplicateObject, moved.String(), o.String())
+	}
+	return err
 }
 
 // notInBackup returns the error for an unknown name. Its hint prefers tables with a similar name.
