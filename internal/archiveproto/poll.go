@@ -46,8 +46,10 @@ type Reply struct {
 	Catalog *metastore.MetaSnapshot `json:"catalog,omitempty"`
 	// Versions ascend, with at most one for a moment.
 	Versions []Version `json:"versions,omitempty"`
-	// Positions has each sequence that existed in the interval, by id.
+	// Positions has the present position of each sequence that existed in the interval, by id.
 	Positions []Position `json:"positions,omitempty"`
+	// Resets has the resets of those sequences from the start of the interval to the present.
+	Resets []Reset `json:"resets,omitempty"`
 	// Written has the tables of the interval that may have a commit in it. All others have none.
 	Written []catalog.TableID `json:"written,omitempty"`
 }

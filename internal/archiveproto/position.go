@@ -52,9 +52,9 @@ func (b *Bound) extend(to Bound, up bool) bool {
 	return true
 }
 
-// Place takes a sequence as it was defined at a moment of the interval, and returns it at the position. A position
+// place takes a sequence as it was defined at a moment of the interval, and returns it at the position. A position
 // that only another definition allows becomes the end of the range.
-func (p Position) Place(q *metastore.SequenceState) *metastore.SequenceState {
+func (p Position) place(q *metastore.SequenceState) *metastore.SequenceState {
 	b := p.boundOf(q)
 	if !b.Valid {
 		return q

@@ -27,8 +27,8 @@ const (
 	slack = int64(time.Minute / time.Microsecond)
 	// trimBatch bounds the obsolete entries that one command deletes.
 	trimBatch = 1024
-	// entryOverhead and positionBytes estimate the memory of an entry besides its deltas.
-	entryOverhead, positionBytes = 128, 64
+	// entryOverhead and resetBytes estimate the memory of an entry besides its deltas.
+	entryOverhead, resetBytes = 128, 72
 )
 
 // The kinds of records. That of an entry is numbered by its timestamp.
@@ -65,14 +65,14 @@ type entry struct {
 	// log is also that of its memory.
 	Redo json.RawMessage `json:"redo,omitempty"`
 	Undo json.RawMessage `json:"undo,omitempty"`
-	// Reached has the positions from which sequences have gone back or were dropped. A move forward needs no entry.
-	Reached []archiveproto.Position `json:"reached,omitempty"`
+	// Resets may include those of earlier commands. See absorbLast.
+	Resets []archiveproto.Reset `json:"resets,omitempty"`
 }
 
 func (e *entry) moment() int64 { return archiveproto.MomentOf(e.Timestamp) }
 
 func (e *entry) size() int {
-	return entryOverhead + len(e.Redo) + len(e.Undo) + positionBytes*len(e.Reached)
+	return entryOverhead + len(e.Redo) + len(e.Undo) + resetBytes*len(e.Resets)
 }
 
 // New returns an empty log. Successive results of catalog must share the records that have not changed.
@@ -103,8 +103,8 @@ func (l *Log) Begin() {
 }
 
 // Finish must follow each command. It logs the command's effect at the journal's timestamp, and reports whether there
-// was one. The caller must then give all later commands a higher timestamp.
-func (l *Log) Finish(request metastore.Request) (logged bool, err error) {
+// was one. The caller must then give all later commands a higher timestamp. clock is that of the command's proposer.
+func (l *Log) Finish(request metastore.Request, clock uint64) (logged bool, err error) {
 	defer l.trim()
 	before := l.seen
 	if before == nil {
@@ -115,7 +115,8 @@ func (l *Log) Finish(request metastore.Request) (logged bool, err error) {
 		return false, nil
 	}
 	was, is := archiveproto.ChangedContent(before, l.seen)
-	e := &entry{Timestamp: l.journal.Now, Reached: retreats(was.Sequences, is.Sequences)}
+	when := archiveproto.Reset{Requested: archiveproto.MomentOf(clock), Committed: archiveproto.MomentOf(l.journal.Now)}
+	e := &entry{Timestamp: l.journal.Now, Resets: resetsOf(request, was.Sequences, is.Sequences, when)}
 	if redo, changed := archiveproto.Diff(was, is); changed {
 		undo, _ := archiveproto.Diff(is, was)
 		if e.Redo, err = json.Marshal(redo); err == nil {
@@ -124,7 +125,7 @@ func (l *Log) Finish(request metastore.Request) (logged bool, err error) {
 		if err != nil {
 			return false, fmt.Errorf("encoding an entry of the catalog log: %w", err)
 		}
-	} else if len(e.Reached) == 0 {
+	} else if len(e.Resets) == 0 {
 		return false, nil
 	}
 	l.absorbLast(e)
@@ -133,7 +134,7 @@ func (l *Log) Finish(request metastore.Request) (logged bool, err error) {
 	return true, nil
 }
 
-// absorbLast moves the last entry into a new one, if it has only positions that no poll has covered. A sequence that
+// absorbLast moves the last entry into a new one, if it has only resets that no poll has covered. A sequence that
 // cycles or is set back all the time therefore cannot fill the log.
 func (l *Log) absorbLast(e *entry) {
 	if len(l.entries) == 0 {
@@ -141,19 +142,16 @@ func (l *Log) absorbLast(e *entry) {
 	}
 	last := l.entries[len(l.entries)-1]
 	served := func(c metastore.Chain) bool { return c.Served >= last.moment() }
-	if last.Redo != nil || len(last.Reached) >= maxAbsorbed || slices.ContainsFunc(l.head.Chains, served) {
+	if last.Redo != nil || len(last.Resets) >= maxAbsorbed || slices.ContainsFunc(l.head.Chains, served) {
 		return
 	}
-	both := positions{}
-	both.merge(last.Reached)
-	both.merge(e.Reached)
-	e.Reached = both.list()
+	e.Resets = archiveproto.LimitResets(slices.Concat(last.Resets, e.Resets))
 	l.entries = l.entries[:len(l.entries)-1]
 	l.erase(last)
 }
 
-// maxAbsorbed bounds the positions that a command writes again.
-const maxAbsorbed = 64
+// maxAbsorbed bounds the resets that a command writes again.
+const maxAbsorbed = 256
 
 func (l *Log) erase(e *entry) {
 	l.bytes -= e.size()

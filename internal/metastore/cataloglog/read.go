@@ -60,17 +60,13 @@ func (r Reader) Reply(ctx context.Context) (*archiveproto.Reply, error) {
 		return nil, err
 	}
 	current := archiveproto.Lasting(r.current)
-	furthest := positionsOf(current.Sequences)
-	for _, e := range r.entries {
-		furthest.merge(e.Reached)
-	}
+	latest := positionsOf(current.Sequences)
+	reply.Resets = resetsAfter(r.entries, r.after, reply.UpTo)
 	first := archiveproto.Apply(current, undo)
-	listObjects(reply, first, furthest)
+	listObjects(reply, first, latest)
 	if r.wantCatalog {
 		reply.Catalog = archiveproto.Content(first)
-		for i, q := range reply.Catalog.Sequences {
-			reply.Catalog.Sequences[i] = furthest[q.ID].Place(q)
-		}
+		reply.Catalog.Sequences = archiveproto.PlaceAll(reply.Catalog.Sequences, r.after, reply.Resets, latest)
 	}
 	return reply, nil
 }
@@ -86,8 +82,9 @@ func (r Reader) end() int64 {
 	return r.upTo
 }
 
-// listObjects fills Written and Positions with what the first catalog has, or a version adds.
-func listObjects(reply *archiveproto.Reply, first *metastore.MetaSnapshot, furthest positions) {
+// listObjects fills Written and Positions with what the first catalog has, or a version adds. It drops the resets of
+// other sequences.
+func listObjects(reply *archiveproto.Reply, first *metastore.MetaSnapshot, latest positions) {
 	tables, sequences := slices.Clip(first.Tables), slices.Clip(first.Sequences)
 	for _, v := range reply.Versions {
 		tables, sequences = append(tables, v.Tables.Changed...), append(sequences, v.Sequences.Changed...)
@@ -98,8 +95,9 @@ func listObjects(reply *archiveproto.Reply, first *metastore.MetaSnapshot, furth
 	slices.Sort(reply.Written)
 	existed := positions{}
 	for _, q := range sequences {
-		existed[q.ID] = furthest[q.ID]
+		existed[q.ID] = archiveproto.Position{ID: q.ID}.Merge(latest[q.ID]) // A dropped one has only its resets.
 	}
+	reply.Resets = slices.DeleteFunc(reply.Resets, func(r archiveproto.Reset) bool { return existed[r.ID].ID == 0 })
 	reply.Written, reply.Positions = slices.Compact(reply.Written), existed.list()
 }
 

@@ -36,8 +36,8 @@ func loggedCatalog(s *State) *metastore.MetaSnapshot {
 
 // logCatalog ends a command in the catalog log. A change without a version closes its own timestamp, or a proposer with a
 // slower clock could put the next change before it.
-func logCatalog(s *State, request metastore.Request) error {
-	logged, err := s.CatalogLog.Finish(request)
+func logCatalog(s *State, request metastore.Request, clock uint64) error {
+	logged, err := s.CatalogLog.Finish(request, clock)
 	if logged && s.Now > s.Counters.Timestamp {
 		s.closeCatalog(&metastore.CloseCatalog{Until: s.Now})
 	}

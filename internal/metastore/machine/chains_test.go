@@ -174,7 +174,10 @@ func (d dumps) at(moment int64) *metastore.MetaSnapshot {
 func (d dumps) check(t *testing.T, after int64, reply *archiveproto.Reply) {
 	t.Helper()
 	c, versions := reply.Catalog, reply.Versions
-	tables := map[catalog.TableID]bool{}
+	tables, latest := map[catalog.TableID]bool{}, map[catalog.SequenceID]archiveproto.Position{}
+	for _, p := range reply.Positions {
+		latest[p.ID] = p
+	}
 	for moment := after; moment <= reply.UpTo; moment++ {
 		if len(versions) > 0 && versions[0].At == moment {
 			if _, changed := archiveproto.Diff(d.at(moment-1), d.at(moment)); !changed {
@@ -190,9 +193,9 @@ func (d dumps) check(t *testing.T, after int64, reply *archiveproto.Reply) {
 		for _, table := range c.Tables {
 			tables[table.ID] = true
 		}
+		placed := archiveproto.PlaceAll(c.Sequences, moment, reply.Resets, latest)
 		for i, want := range d.at(moment).Sequences {
-			p := reply.Positions[slices.IndexFunc(reply.Positions, func(p archiveproto.Position) bool { return p.ID == want.ID })]
-			if got := p.Place(c.Sequences[i]); (got.Last-want.Last)*want.Increment < 0 || got.Last == want.Last && want.Called && !got.Called {
+			if got := placed[i]; (got.Last-want.Last)*want.Increment < 0 || got.Last == want.Last && want.Called && !got.Called {
 				t.Fatalf("at %d: %+v is behind %+v", moment, got, want)
 			}
 		}
@@ -272,7 +275,7 @@ func TestTheCatalogLogKeepsOnlyWhatIsNeeded(t *testing.T) {
 	first := f.poll(metastore.PollChain{ID: "a", After: began})
 	f.moment += 10
 	second := f.poll(metastore.PollChain{ID: "a", After: first.UpTo, Archived: first.UpTo})
-	if first.Positions[0].Up.Last != 9 || second.Positions[0].Up.Last != 6 || f.s.Counters.Version != version {
+	if first.Resets[0].Up.Last != 9 || len(second.Resets) != 0 || second.Positions[0].Up.Last != 6 || f.s.Counters.Version != version {
 		t.Errorf("positions %v and %v, version %d after %d", first.Positions, second.Positions, f.s.Counters.Version, version)
 	}
 	f.expectEntries(0)

@@ -134,7 +134,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 		s.pruneDropped()
 		s.defs.History().UpdateLedger()
 	}
-	if err := logCatalog(s, request); err != nil {
+	if err := logCatalog(s, request, c.Clock); err != nil {
 		return nil, err
 	}
 	if first, ok := s.answers[id]; ok {

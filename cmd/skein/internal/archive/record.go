@@ -70,6 +70,7 @@ type Gap struct {
 type Body struct {
 	Versions  []archiveproto.Version  `json:"versions,omitempty"`
 	Positions []archiveproto.Position `json:"positions,omitempty"`
+	Resets    []archiveproto.Reset    `json:"resets,omitempty"`
 	Tables    []Table                 `json:"tables,omitempty"`
 	// Reasons explain the gaps, or the start of a chain.
 	Reasons []string `json:"reasons,omitempty"`

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/replay"
+	"skein/internal/archiveproto"
 	"skein/sqlstate"
 )
 
@@ -40,8 +41,8 @@ func (m *moment) open(ctx context.Context) (_ *manifest, err error) {
 		return nil, err
 	}
 	for _, q := range m.nearest.manifest.Catalog.Sequences {
-		if p := m.nearest.positions[q.ID]; q.Increment > 0 && p.Up.Valid && p.Up.Last > q.Max || q.Increment < 0 && p.Down.Valid && p.Down.Last < q.Min {
-			printNote(m.options, "sequence %s is at the end of its range, because its archived position is from a time with other bounds; use setval or ALTER SEQUENCE", q.QualifiedName())
+		if !q.Cycle && archiveproto.AtEnd(q) {
+			printNote(m.options, "sequence %s has no value left; use setval or ALTER SEQUENCE if it needs more", q.QualifiedName())
 		}
 	}
 	return m.nearest.manifest, nil

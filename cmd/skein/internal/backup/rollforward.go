@@ -21,6 +21,7 @@ type rolled struct {
 
 	replay    *replay.Replay
 	positions map[catalog.SequenceID]archiveproto.Position
+	resets    []archiveproto.Reset // of the last record
 }
 
 // tableHistory is the last copy of a table, and its changes since.
@@ -59,9 +60,7 @@ func rollForward(ctx context.Context, l *location, plan *archive.Plan, m *manife
 	if err := archive.Open(l.store).Records(ctx, plan, s.apply); err != nil {
 		return nil, err
 	}
-	for i, q := range m.Catalog.Sequences {
-		m.Catalog.Sequences[i] = s.positions[q.ID].Place(q)
-	}
+	m.Catalog.Sequences = archiveproto.PlaceAll(m.Catalog.Sequences, plan.Moment, s.resets, s.positions)
 	m.Taken, m.Tables = time.UnixMicro(plan.Moment).UTC(), nil
 	for _, t := range m.Catalog.Tables {
 		if h := s.histories[t.ID]; t.View == nil || !t.View.Unpopulated {
@@ -76,7 +75,7 @@ func (s *rolled) apply(r *archive.Record) error {
 	if s.manifest.encrypted != nil && !r.Encrypted {
 		return sqlstate.New(sqlstate.DataCorrupted, "record %d of the archive is not encrypted, although its base backup is", r.Number).WithHint("Put back a copy of it, or restore an earlier moment.")
 	}
-	s.records++
+	s.records, s.resets = s.records+1, r.Resets
 	for _, p := range r.Positions {
 		s.positions[p.ID] = p
 	}

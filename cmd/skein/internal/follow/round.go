@@ -29,6 +29,8 @@ type round struct {
 	versions        []archiveproto.Version
 	// positions are those of this round, and recorded those that the archive already has.
 	positions, recorded map[catalog.SequenceID]archiveproto.Position
+	// resets lead from the start of the round to positions.
+	resets []archiveproto.Reset
 
 	pending, fetched []*transfer
 	open             map[catalog.TableID]loss
@@ -71,7 +73,7 @@ func (r *round) extend(reply *archiveproto.Reply, current bool) {
 		}
 	}
 	r.upTo, r.current, r.versions = reply.UpTo, current, append(r.versions, in.versions...)
-	r.addPositions(in, reply.Positions)
+	r.addPositions(in, reply.Positions, reply.Resets)
 	reads, ended := plan(in, r.open)
 	for _, read := range reads {
 		r.pending = append(r.pending, &transfer{read: read})
@@ -82,8 +84,8 @@ func (r *round) extend(reply *archiveproto.Reply, current bool) {
 	r.ended = append(r.ended, ended...)
 }
 
-// addPositions keeps the furthest position of each sequence that is not excluded.
-func (r *round) addPositions(in interval, positions []archiveproto.Position) {
+// addPositions keeps the latest position and the resets of each sequence that is not excluded.
+func (r *round) addPositions(in interval, positions []archiveproto.Position, resets []archiveproto.Reset) {
 	included := make(map[catalog.SequenceID]bool, len(positions))
 	for _, q := range in.catalog.Sequences {
 		included[q.ID] = true
@@ -96,18 +98,17 @@ func (r *round) addPositions(in interval, positions []archiveproto.Position) {
 	}
 	for _, p := range positions {
 		if included[p.ID] {
-			known := r.positions[p.ID]
-			p.Up, p.Down = further(p.Up, known.Up, 1), further(p.Down, known.Down, -1)
 			r.positions[p.ID] = p
 		}
 	}
-}
-
-func further(a, b archiveproto.Bound, direction int) archiveproto.Bound {
-	if !a.Valid || b.Valid && (cmp.Compare(b.Last, a.Last) == direction || b.Last == a.Last && b.Called) {
-		return b
+	// The reply repeats the resets that lay beyond the last one's interval.
+	r.resets = archiveproto.LimitResets(slices.DeleteFunc(r.resets, func(x archiveproto.Reset) bool { return x.Committed > in.after }))
+	for _, x := range resets {
+		if included[x.ID] {
+			r.resets = append(r.resets, x)
+			delete(r.recorded, x.ID) // A base may have a position from before the reset.
+		}
 	}
-	return a
 }
 
 // settle takes the outcomes of the pending transfers, which must all be done.
@@ -154,7 +155,7 @@ func (r *round) gaps() (gaps []archive.Gap, reasons []string) {
 func (r *round) record(last *archive.Header) *archive.Record {
 	out := &archive.Record{Header: archive.Header{Chain: last.Chain, Cluster: last.Cluster, Fingerprint: last.Fingerprint, After: r.after, UpTo: r.upTo}}
 	out.Gaps, out.Reasons = r.gaps()
-	out.Versions = r.versions
+	out.Versions, out.Resets = r.versions, r.resets
 	for _, id := range slices.Sorted(maps.Keys(r.positions)) {
 		if p := r.positions[id]; p != r.recorded[id] {
 			out.Positions = append(out.Positions, p)
@@ -180,9 +181,6 @@ func (r *round) record(last *archive.Header) *archive.Record {
 // records omit a position that stays the same, so the base must have the positions.
 func (r *round) baseCatalog() *metastore.MetaSnapshot {
 	c := *r.whole
-	c.Sequences = slices.Clone(c.Sequences)
-	for i, q := range c.Sequences {
-		c.Sequences[i] = r.positions[q.ID].Place(q)
-	}
+	c.Sequences = archiveproto.PlaceAll(c.Sequences, r.upTo, r.resets, r.positions)
 	return &c
 }

@@ -66,20 +66,26 @@ func TestRenamesCrossAnExclusion(t *testing.T) {
 	expect(t, states, [3]int{13, 1, 0}, [3]int{17, 2, 1})
 }
 
-func TestRecordsHaveTheFurthestPositionOnce(t *testing.T) {
+func TestRecordsHaveEachPositionAndResetOnce(t *testing.T) {
 	at := func(last int64) []archiveproto.Position {
 		return []archiveproto.Position{{ID: 4, Up: archiveproto.Bound{Valid: true, Last: last, Called: true}}}
 	}
 	q := &metastore.SequenceState{Last: 1}
 	q.ID, q.Increment, q.Max = 4, 1, 1000
 	r := newRound(10, &metastore.MetaSnapshot{Sequences: []*metastore.SequenceState{q}}, nil)
-	play(r, archiveproto.Reply{UpTo: 20, Positions: at(90)}, true, nil)
-	play(r, archiveproto.Reply{UpTo: 30, Positions: at(5)}, true, nil)
+	within, beyond := archiveproto.Reset{Position: at(200)[0], Requested: 15, Committed: 15}, archiveproto.Reset{Position: at(100)[0], Requested: 25, Committed: 25}
+	play(r, archiveproto.Reply{UpTo: 20, Positions: at(5), Resets: []archiveproto.Reset{within, beyond}}, true, nil)
+	expect(t, []int64{r.baseCatalog().Sequences[0].Last}, 100)
+	play(r, archiveproto.Reply{UpTo: 30, Positions: at(90), Resets: []archiveproto.Reset{beyond}}, true, nil)
 	expect(t, r.record(&archive.Header{}).Positions, at(90)...)
+	expect(t, r.record(&archive.Header{}).Resets, within, beyond)
 	r = r.next()
 	play(r, archiveproto.Reply{UpTo: 40, Positions: at(90)}, true, nil)
 	expect(t, r.record(&archive.Header{}).Positions)
 	expect(t, []int64{r.baseCatalog().Sequences[0].Last, q.Last}, 90, 1)
+	r = r.next()
+	play(r, archiveproto.Reply{UpTo: 50, Positions: at(90), Resets: []archiveproto.Reset{{Position: at(3)[0], Committed: 45}}}, true, nil)
+	expect(t, r.record(&archive.Header{}).Positions, at(90)...)
 }
 
 func TestStepsAdaptWithinBounds(t *testing.T) {
