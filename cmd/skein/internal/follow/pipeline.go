@@ -220,6 +220,9 @@ func (f *follower) refusePlaintext(ctx context.Context) error {
 
 func (f *follower) recordIsDue() bool {
 	r, idle := f.round, idleRecordEvery
+	if r.upTo == r.after && !r.changed() { // It has no positions of sequences, which a base would need.
+		return false
+	}
 	if f.chain.standby { // The other follower's record comes first.
 		idle += f.takeOverAfter()
 	}

@@ -73,7 +73,9 @@ func (r *round) extend(reply *archiveproto.Reply, current bool) {
 		}
 	}
 	r.upTo, r.current, r.versions = reply.UpTo, current, append(r.versions, in.versions...)
-	r.addPositions(in, reply.Positions, reply.Resets)
+	if in.upTo > in.after { // A gateway whose clock lags answers with an empty interval, and without positions.
+		r.addPositions(in, reply.Positions, reply.Resets)
+	}
 	reads, ended := plan(in, r.open)
 	for _, read := range reads {
 		r.pending = append(r.pending, &transfer{read: read})

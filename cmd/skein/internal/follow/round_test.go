@@ -75,6 +75,7 @@ func TestRecordsHaveEachPositionAndResetOnce(t *testing.T) {
 	r := newRound(10, &metastore.MetaSnapshot{Sequences: []*metastore.SequenceState{q}}, nil)
 	within, beyond := archiveproto.Reset{Position: at(200)[0], Requested: 15, Committed: 15}, archiveproto.Reset{Position: at(100)[0], Requested: 25, Committed: 25}
 	play(r, archiveproto.Reply{UpTo: 20, Positions: at(5), Resets: []archiveproto.Reset{within, beyond}}, true, nil)
+	play(r, archiveproto.Reply{UpTo: 20}, true, nil)
 	expect(t, []int64{r.baseCatalog().Sequences[0].Last}, 100)
 	play(r, archiveproto.Reply{UpTo: 30, Positions: at(90), Resets: []archiveproto.Reset{beyond}}, true, nil)
 	expect(t, r.record(&archive.Header{}).Positions, at(90)...)
@@ -86,6 +87,15 @@ func TestRecordsHaveEachPositionAndResetOnce(t *testing.T) {
 	r = r.next()
 	play(r, archiveproto.Reply{UpTo: 50, Positions: at(90), Resets: []archiveproto.Reset{{Position: at(3)[0], Committed: 45}}}, true, nil)
 	expect(t, r.record(&archive.Header{}).Positions, at(90)...)
+}
+
+func TestNoBaseAfterAnEmptyInterval(t *testing.T) {
+	f := &follower{round: newRound(10, initialCatalog(), nil)}
+	f.chain.tail.NeedsBase = true
+	for _, upTo := range []int64{10, 11} {
+		play(f.round, archiveproto.Reply{UpTo: upTo}, true, nil)
+		expect(t, []bool{f.recordIsDue()}, upTo > 10)
+	}
 }
 
 func TestStepsAdaptWithinBounds(t *testing.T) {
