@@ -189,7 +189,8 @@ func TestRestoreATableWhoseTypesHaveChanged(t *testing.T) {
 	source, target, place := startNode(t), startTarget(t), newFolder(t)
 	source.exec(`CREATE TYPE m AS ENUM ('a', 'b'); CREATE DOMAIN dm AS m; CREATE DOMAIN ddm AS dm; CREATE TABLE t (d ddm); INSERT INTO t VALUES ('b');
 		CREATE SCHEMA s; CREATE TYPE e AS ENUM ('p'); CREATE TYPE s.e AS ENUM ('q'); CREATE TABLE twins (x e, y s.e);
-		CREATE DOMAIN n AS int; CREATE TABLE numbers (x n)`)
+		CREATE DOMAIN n AS int; CREATE TABLE numbers (x n); CREATE TABLE u (d ddm); INSERT INTO u VALUES ('b');
+		CREATE FUNCTION f() RETURNS int LANGUAGE sql RETURN 7; CREATE VIEW v AS SELECT f()`)
 	place.follow(source, "--exclude", "later*").Stop()
 	restore := restoreCommand{place, []string{"--to", "latest"}}
 	empty, live := restore.with("--addr", target.address), restore.with("--addr", source.address)
@@ -200,6 +201,11 @@ func TestRestoreATableWhoseTypesHaveChanged(t *testing.T) {
 		live.with("--table", "t", "--into", "rescue", "--replace").succeeds()
 		harness.ExpectRows(t, source.sql, "SELECT a.d, b.d, c.d FROM t a, same.t b, rescue.t c", "c,c,b")
 	}
+	live.with("--table", "u", "--into", "rescue").succeeds()
+	harness.ExpectRows(t, source.sql, "SELECT d FROM rescue.t JOIN rescue.u USING (d)", "b")
+	source.exec("CREATE ROLE other; ALTER FUNCTION f() OWNER TO other")
+	live.with("--table", "v", "--replace").succeeds()
+	harness.ExpectRows(t, source.sql, "TABLE v", "7")
 	source.exec("ALTER DOMAIN n ADD CHECK (VALUE > 5)")
 	live.with("--table", "numbers", "--replace").succeeds("public.n is replaced")
 	empty.with("--table", "twins", "--into", "rescue").fails("public.e and type s.e would get the same name", "42710")

@@ -79,6 +79,7 @@ func mayReuse(r *restore, existing, o *catalog.Object) bool {
 	if existing.IsDefiner() == o.IsDefiner() && trustsOwner(r, o.ACL, existing.ACL) {
 		return true
 	}
-	return !existing.IsDefiner() && !slices.ContainsFunc(r.source.Objects, (*catalog.Object).IsDefiner) &&
-		!slices.ContainsFunc(r.source.Tables, func(t *catalog.Table) bool { return defaultNeeds(t) != nil })
+	source := r.manifest.Catalog // The selection is not made yet.
+	return !existing.IsDefiner() && !slices.ContainsFunc(source.Objects, (*catalog.Object).IsDefiner) &&
+		!slices.ContainsFunc(source.Tables, func(t *catalog.Table) bool { return defaultNeeds(t) != nil })
 }

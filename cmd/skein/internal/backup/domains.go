@@ -1,9 +1,13 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
+	"skein/internal/base/coltype"
 )
 
 // domainMembers lists the domains among some objects, and the functions that they call.
@@ -18,13 +22,18 @@ func domainMembers(objects []*catalog.Object) (ids []catalog.TableID) {
 
 // sameDomain reports whether two objects of different catalogs are both nil, or are domains that allow the same values.
 // A restore checks no rows, so it can use only such a domain of the target.
-func sameDomain(a, b *catalog.Object) bool {
+// An enum type of a may be a copy in the schema into.
+func sameDomain(a, b *catalog.Object, into string) bool {
 	if a == nil || b == nil || a.Domain == nil || b.Domain == nil {
 		return a == b
 	}
 	x, y := &a.Domain.Base, &b.Domain.Base
-	return catalog.QualifiedTypeName(x.Type) == catalog.QualifiedTypeName(y.Type) && x.MaxLength == y.MaxLength && x.Declared == y.Declared &&
-		x.Nullable == y.Nullable && sameDomain(x.Domain, y.Domain) && slices.EqualFunc(a.Domain.Checks, b.Domain.Checks, sameCheck)
+	copied := coltype.MapEnums(y.Type, func(t *coltype.EnumType) arrow.DataType {
+		return coltype.NewEnum(t.Object, cmp.Or(into, t.Schema), t.TypeName, t.Values)
+	})
+	name := catalog.QualifiedTypeName(x.Type)
+	return (name == catalog.QualifiedTypeName(y.Type) || name == catalog.QualifiedTypeName(copied)) && x.MaxLength == y.MaxLength && x.Declared == y.Declared &&
+		x.Nullable == y.Nullable && sameDomain(x.Domain, y.Domain, into) && slices.EqualFunc(a.Domain.Checks, b.Domain.Checks, sameCheck)
 }
 
 func sameCheck(a, b catalog.Check) bool {

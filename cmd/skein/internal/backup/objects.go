@@ -109,7 +109,7 @@ func conflictingObject(c *metastore.MetaSnapshot, o *catalog.Object, schema stri
 
 // canSubstitute reports whether the target's object existing, which may be nil, can replace the backup's object o for
 // its dependents.
-func canSubstitute(existing, o *catalog.Object) bool {
+func canSubstitute(existing, o *catalog.Object, into string) bool {
 	if existing == nil {
 		return false
 	}
@@ -117,7 +117,7 @@ func canSubstitute(existing, o *catalog.Object) bool {
 		return o.Function.BrokenBy(existing.Function) == ""
 	}
 	if o.Domain != nil || existing.Domain != nil {
-		return sameDomain(existing, o)
+		return sameDomain(existing, o, into)
 	}
 	missing := o.Enum.Values // They must keep their order.
 	for _, v := range existing.Enum.Values {
@@ -139,7 +139,7 @@ func (r *restore) substitute(o *catalog.Object) *catalog.Object {
 	if creates, decided := r.creates[o.ID]; creates || !decided && len(r.Tables) == 0 {
 		return nil
 	}
-	if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); canSubstitute(existing, o) && sharesTypes(r, existing, o) {
+	if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); canSubstitute(existing, o, r.Into) && sharesTypes(r, existing, o) {
 		if o.Function != nil && !mayReuse(r, existing, o) {
 			return nil
 		}
@@ -150,7 +150,7 @@ func (r *restore) substitute(o *catalog.Object) *catalog.Object {
 		}
 		return existing
 	}
-	if existing := conflictingObject(r.target, o, o.Schema); o.Function == nil && canSubstitute(existing, o) && sharesTypes(r, existing, o) {
+	if existing := conflictingObject(r.target, o, o.Schema); o.Function == nil && canSubstitute(existing, o, r.Into) && sharesTypes(r, existing, o) {
 		return existing
 	}
 	return nil
@@ -173,7 +173,7 @@ func sharesTypes(r *restore, existing, o *catalog.Object) bool {
 // reconcile tries to resolve a conflict in which a member that stays in the target depends on a member that the backup
 // replaces. It may keep the needed type, or restore the dependent function too.
 func (r *restore) reconcile(stays, needed, by catalog.TableID) bool {
-	if o := r.source.Object(catalog.ObjectID(by)); o != nil && o.Function == nil && !r.creates[o.ID] && canSubstitute(r.target.Object(catalog.ObjectID(needed)), o) {
+	if o := r.source.Object(catalog.ObjectID(by)); o != nil && o.Function == nil && !r.creates[o.ID] && canSubstitute(r.target.Object(catalog.ObjectID(needed)), o, r.Into) {
 		r.creates[o.ID] = false
 		return true
 	}
