@@ -98,6 +98,7 @@ func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*Creat
 	if err != nil {
 		return nil, err
 	}
+	columns := refreshedColumns(b, v, rows)
 	stored, surplus := ir.Identity(rows.Node), false
 	for i, c := range v.Columns {
 		if holdsPlaces(c.Type, rows.Fields[i].Type) {
@@ -116,7 +117,7 @@ func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*Creat
 	definition := *v.View
 	definition.Unpopulated = noData
 	table := &catalog.Table{
-		Schema: v.Schema, Name: v.Name, Columns: v.Columns, Partitioning: v.Partitioning, ManualSplit: v.ManualSplit, View: &definition,
+		Schema: v.Schema, Name: v.Name, Columns: columns, Partitioning: v.Partitioning, ManualSplit: v.ManualSplit, View: &definition,
 		HistoryRetention: v.HistoryRetention, Indexes: v.Indexes,
 	}
 	return &CreateTableAs{

@@ -40,7 +40,7 @@ func (p *pipeline) apply(ctx context.Context) error {
 		p.next.Mode = ModeFull
 	}
 	switch in := (viewdelta.Inputs{View: p.view, State: p.state}); {
-	case p.last.Rows <= 0 || p.last.Rows > diffRows:
+	case p.last.Rows <= 0 || p.last.Rows > diffRows || p.recheck:
 		return p.rebuild(ctx)
 	case p.delta != nil:
 		return p.applyActions(ctx, p.delta.Full(in))

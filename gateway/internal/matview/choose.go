@@ -62,7 +62,7 @@ func (p *pipeline) whyChangesDoNotApply() string {
 	switch {
 	case slices.ContainsFunc(p.formerStages, p.hasRenamedLabel):
 		return reasonLabels
-	case len(p.formerStages) > 0:
+	case len(p.formerStages) > 0, p.recheck:
 		return reasonQuery
 	case p.last.Mode == "":
 		return "this is the first refresh"

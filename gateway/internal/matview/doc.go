@@ -6,10 +6,11 @@
 //
 //  1. lock waits for other refreshes of the view, and joins the view's writers.
 //  2. bind binds the view's query as its owner, and analyzes it.
-//  3. open finds the state table, fixes the snapshot, and reads the checkpoint.
-//  4. choose decides between no work, the sources' changes, and the whole query.
-//  5. apply writes the rows of the view and of its state.
-//  6. record replaces the checkpoint.
+//  3. widen alters the view's columns if they no longer hold the query's values. Readers see that as an ALTER TABLE.
+//  4. open finds the state table, fixes the snapshot, and reads the checkpoint.
+//  5. choose decides between no work, the sources' changes, and the whole query.
+//  6. apply writes the rows of the view and of its state.
+//  7. record replaces the checkpoint.
 //
 // # Invariants
 //

@@ -53,7 +53,7 @@ func (r *Refresher) RefreshIdle(ctx context.Context, state stmtstate.State, view
 
 // skipIfUnchanged is the step choose for a view that has no incremental plan.
 func (p *pipeline) skipIfUnchanged(ctx context.Context) error {
-	if !p.idle || p.next.Digest == "" || p.next.Digest != p.last.Digest || p.last.At == 0 || p.last.At >= p.next.At {
+	if !p.idle || p.recheck || p.next.Digest == "" || p.next.Digest != p.last.Digest || p.last.At == 0 || p.last.At >= p.next.At {
 		return nil
 	}
 	_, total, err := p.count(ctx, coordinator.ScannedTables(p.source, nil), func(t *catalog.Table) *catalog.Table { return t.At(p.next.At).ChangesSince(p.last.At) })

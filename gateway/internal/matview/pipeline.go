@@ -39,6 +39,9 @@ type pipeline struct {
 	source planner.Node    // the query, with the values of now()
 	delta  *viewdelta.View // nil unless the view is incremental, and its query allows that
 
+	// widen sets this, and updates view.
+	recheck bool // The keys of a unique index may have changed, so all rows must be written again.
+
 	// open sets these.
 	state        *catalog.Table
 	formerStages []catalog.Column  // the stageColumns of a state table that it has replaced
@@ -52,7 +55,7 @@ type pipeline struct {
 }
 
 func (p *pipeline) run(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{p.lock, p.bind, p.open, p.choose, p.apply, p.record} {
+	for _, step := range []func(context.Context) error{p.lock, p.bind, p.widen, p.open, p.choose, p.apply, p.record} {
 		if err := step(ctx); err != nil {
 			return p.markStale(ctx, err)
 		}
@@ -119,6 +122,19 @@ func (p *pipeline) bind(ctx context.Context) (err error) {
 		p.next.Basis = basisOf(p.view, p.delta)
 	}
 	return err
+}
+
+func (p *pipeline) widen(ctx context.Context) error {
+	columns, changed := bind.WidenColumns(p.view.Columns, p.bound.Bound.Statement.(*bind.CreateTableAs).Create.Table.Columns)
+	if !changed {
+		return nil
+	}
+	if err := ddl.WidenView(ctx, p.cfg.DDL, p.statement, p.tx, p.view, columns); err != nil {
+		return err
+	}
+	// An expression can see the padding of a CHAR(n).
+	p.recheck = slices.ContainsFunc(p.view.Indexes, func(x catalog.Index) bool { return x.Unique && x.Computed() })
+	return p.findView(ctx)
 }
 
 func (p *pipeline) open(ctx context.Context) (err error) {

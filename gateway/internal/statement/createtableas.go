@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/ddl"
@@ -138,6 +139,9 @@ func createAndStore(ctx context.Context, tx *txn.Transaction, e *Executor, r dml
 		if err == nil && !b.NoData {
 			rows, err = e.dml.Fill(refreshing(ctx, e.txns.Catalog(tx), t), e.state, tx, r, t, b.Source)
 		}
+		if err == nil && !b.NoData && b.Create.Replace && b.Create.Table.View != nil {
+			err = widenReplaced(ctx, tx, e, b.Create.Table)
+		}
 		return err
 	})
 	if b.Create.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
@@ -148,6 +152,29 @@ func createAndStore(ctx context.Context, tx *txn.Transaction, e *Executor, r dml
 			"Drop the view and create it again to make room before the point.")
 	}
 	return rows, err
+}
+
+// widenReplaced makes the columns of a materialized view hold the rows of its refreshed table t. Publishing t gives it
+// the columns of the view that it replaces.
+func widenReplaced(ctx context.Context, tx *txn.Transaction, e *Executor, t *catalog.Table) error {
+	return untilLocked(ctx, tx, e, func() (bool, error) {
+		old, ok := e.txns.Catalog(tx).TableNamed(t.Schema, t.Name)
+		if !ok || old.View == nil || old.View.Query != t.View.Query || !old.ArrowSchema().Equal(t.ArrowSchema()) {
+			return false, nil // Publishing refuses t.
+		}
+		columns, changed := bind.WidenColumns(old.Columns, t.Columns)
+		if !changed {
+			return false, nil
+		}
+		if err := e.check(ctx, tx, func(a metastore.Access) error { return a.OwnTable(old) }); err != nil {
+			return false, err
+		}
+		err := ddl.WidenView(ctx, e.ddl, e.state, tx, old, columns)
+		if code := sqlstate.CodeOf(err); tx == nil && (code == sqlstate.SerializationFailure || code == sqlstate.UndefinedTable) {
+			err = cluster.Locked(old) // Another statement has altered or refreshed the view.
+		}
+		return false, err
+	})
 }
 
 // refreshing returns the context in which a query fills t. If t replaces a materialized view, the system
