@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/pgtypes"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/typecheck"
 )
 
 // WidenColumns returns the columns of a materialized view with declarations that also hold the values of the wanted
@@ -23,7 +24,11 @@ func WidenColumns(stored, wanted []catalog.Column) (columns []catalog.Column, ch
 		if unpadded || longer && w.TextKind() == "" {
 			c.Declared.Text = w.TextKind()
 		}
-		if longer || unpadded || c.Domain != nil && c.DomainID() != w.DomainID() {
+		finer := typecheck.SecondsOf(c.Type, c.Declared).Rounds() && (!w.Declared.Precise || w.Declared.Digits > c.Declared.Digits)
+		if finer {
+			c.Declared = w.Declared
+		}
+		if longer || unpadded || finer || c.Domain != nil && c.DomainID() != w.DomainID() {
 			c.Domain, changed = nil, true
 		}
 	}
@@ -31,12 +36,15 @@ func WidenColumns(stored, wanted []catalog.Column) (columns []catalog.Column, ch
 }
 
 // refreshedColumns returns the columns in which a materialized view can store the rows of its bound query. The sources
-// may have changed their lengths, character types and domains since the view was created.
+// may have changed their lengths, character types, precisions of seconds and domains since the view was created.
 func refreshedColumns(b *binder, v *catalog.Table, rows *querybind.Output) []catalog.Column {
 	wanted := querybind.ViewColumns(b.Binder, rows, nil)
 	for i := range wanted { // Without the syntax tree, only the types and the traits show the casts.
 		w, traits := &wanted[i], rows.Traits(i)
 		w.Domain = traits.Domain
+		if s := traits.Seconds; s.Precise {
+			w.Declared = catalog.Declared{Precise: true, Digits: s.Digits, Fields: s.Fields}
+		}
 		if length, padded := pgtypes.CharacterLength(rows.Fields[i].Type); padded {
 			w.MaxLength, w.Declared.Text = length, catalog.Char
 		} else if traits.Length > 0 {
