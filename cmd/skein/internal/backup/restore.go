@@ -50,6 +50,7 @@ type restore struct {
 // Restore restores a backup or a moment, whole or in part. It builds the tables and views in staging schemas,
 // and moves them into place in one transaction. A failure before that changes none of them.
 func Restore(ctx context.Context, o Options) (err error) {
+	defer holdBallast()()
 	r := &restore{Options: o, skipped: map[catalog.TableID]string{}, creates: map[catalog.ObjectID]bool{}}
 	if r.origin, err = openOrigin(ctx, o); err != nil {
 		return err
