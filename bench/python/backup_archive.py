@@ -1,6 +1,7 @@
 """The follower under load and when idle, and the replay of its archive."""
 
 import json
+import math
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -8,7 +9,7 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from statistics import mean
+from statistics import mean, stdev
 
 from backup_load import Load, checksums
 from backup_rig import Cluster, Report, Rig, background, cpu_seconds
@@ -109,6 +110,12 @@ def take_turn(load: Load, follower: Follower | None, seconds: int) -> Turn:
     return turn
 
 
+def loss_error(without: list[float], beside: list[float]) -> float:
+    """Estimate the standard error of the loss in percent, from pairs of turns."""
+    losses = [a - b for a, b in zip(without, beside, strict=False)]
+    return 100 * stdev(losses) / math.sqrt(len(losses)) / mean(without)
+
+
 def measure_writers(rig: Rig, report: Report) -> None:
     """Compare the writers' rates with and without a follower."""
     alone, followed, seconds = [], [], rig.args.turn_seconds
@@ -128,8 +135,8 @@ def measure_writers(rig: Rig, report: Report) -> None:
         report.add(f"{name}: {field} a second, alone", mean(without))
         report.add(f"{name}: {field} a second, with a follower", mean(beside))
         report.add(f"{name}: loss, %", 100 - 100 * mean(beside) / mean(without), 10)
-        spread = (max(without) - min(without)) / mean(without)
-        report.add(f"{name}: range of the turns alone, %", 100 * spread)
+        if len(beside) > 1:
+            report.add(f"{name}: its standard error", loss_error(without, beside))
     quick, slow = (mean(t.busy / t.rows for t in ts) for ts in (alone, followed))
     report.add("ingest: time of a batch with a follower, ratio", slow / quick)
     report.add("follower: % of a core", 100 * mean(t.follower_cpu for t in followed))
