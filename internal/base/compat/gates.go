@@ -5,7 +5,7 @@ type Gate int
 
 // Rehearsal gates a tablet log entry and a message that only the test of rolling upgrades
 // writes. It is always one above the default of version, so no release passes it.
-const Rehearsal Gate = 6
+const Rehearsal Gate = 7
 
 // Known reports whether this build reads what is behind the gate. A reader must not ask
 // whether the gate is open, because the writer may have learned that first.
@@ -163,3 +163,12 @@ const MaintainedViews Gate = 5
 
 // Archiving gates the meta group's log of the catalog, and the other requests of skein backup --follow.
 const Archiving Gate = 5
+
+// SessionTokens gates the Flight session tokens and records that a gateway of release 0.5 would misread.
+const SessionTokens Gate = 6
+
+// ConsistencyChecks gates the log entries and messages by which replicas compare checksums of their rows.
+const ConsistencyChecks Gate = 6
+
+// SyncRecords gates the records of how much of each file was synced, which release 0.5 would not keep current.
+const SyncRecords Gate = 6
