@@ -20,8 +20,8 @@ PACKAGE   := skein$(if $(VERSION),-$(VERSION))
 SHA256    := $(if $(shell command -v sha256sum),sha256sum,shasum -a 256)
 CA_FILE   ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
 
-# The commits of the releases 0.1 to 0.4.
-RELEASES := 5dc2c47 fe1c4ab 512b66b 25cb0e2
+# The commits of the releases 0.1 to 0.5.
+RELEASES := 5dc2c47 fe1c4ab 512b66b 25cb0e2 15cc590
 SHELL    := bash
 
 # Without the checkout's path, all checkouts and all targets share one build cache.

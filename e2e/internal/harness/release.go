@@ -12,7 +12,7 @@ import (
 )
 
 // LastRelease is the commit of the release that upgrades to this build node by node.
-const LastRelease = "25cb0e2"
+const LastRelease = "15cc590"
 
 // buildingRelease lets parallel tests share one build.
 var buildingRelease sync.Mutex
