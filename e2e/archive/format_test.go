@@ -10,24 +10,54 @@ import (
 	"skein/e2e/internal/harness"
 )
 
-var fixtureFolder = flag.String("write-fixture", "", "a new folder, into which TestStoredFormat writes the archives that it reads")
+var fixtureFolder = flag.String("write-fixture", "", "a folder, into which TestStoredFormat writes the archives that it reads")
 
-// fixtureSteps are the statements that a fixture has archived, and the rows of fixtureQuery after them.
-var fixtureSteps = []struct{ statements, rows string }{
-	{"INSERT INTO t (word) VALUES ('b'); UPDATE t SET word = 'c' WHERE id = 1", "1,c; 2,b"},
-	{"ALTER TABLE t ADD n int DEFAULT 7; DELETE FROM t WHERE id = 2; CREATE TABLE u AS SELECT 8 AS m; DROP VIEW v; CREATE VIEW v AS SELECT * FROM t, u", "1,c,7,8"},
+// fixture describes a folder of testdata with a plain and an encrypted archive. Its key protects nothing else.
+type fixture struct {
+	name    string
+	exclude []string // flags of the followers
+	note    string   // what each restore prints
+	query   string
+	steps   []fixtureStep
 }
 
-const fixtureQuery = "SELECT * FROM v ORDER BY 1"
+// fixtureStep has statements that a fixture has archived, and the rows of its query at the moment after them.
+type fixtureStep struct{ statements, rows string }
 
-// TestStoredFormat checks that the first format stays readable. The fixture's key protects nothing else.
+var fixtures = []fixture{
+	{name: "format-1", query: "SELECT * FROM v ORDER BY 1", steps: []fixtureStep{
+		{"INSERT INTO t (word) VALUES ('b'); UPDATE t SET word = 'c' WHERE id = 1", "1,c; 2,b"},
+		{"ALTER TABLE t ADD n int DEFAULT 7; DELETE FROM t WHERE id = 2; CREATE TABLE u AS SELECT 8 AS m; DROP VIEW v; CREATE VIEW v AS SELECT * FROM t, u", "1,c,7,8"},
+	}},
+	// Release 0.5 has written this one. Its base has patterns, and its log has the resets of a sequence.
+	{
+		name: "15cc590", exclude: []string{"--exclude", "*.tmp_*"}, note: "the archive was taken without *.tmp_*",
+		query: "SELECT n, nextval('s') / 10000, (SELECT count(*) FROM pg_tables WHERE tablename LIKE 'tmp%') FROM counted",
+		steps: []fixtureStep{
+			{"CREATE SEQUENCE s MINVALUE 0 START 49999; SELECT nextval('s'); CREATE TABLE tmp_a AS SELECT 1 AS n; " +
+				"CREATE MATERIALIZED VIEW counted WITH (refresh = 'incremental') AS SELECT count(*) AS n FROM t", "1,5,0"},
+			{"SELECT setval('s', 20000); INSERT INTO t (word) VALUES ('b'); REFRESH MATERIALIZED VIEW counted", "2,2,0"},
+			{"ALTER SEQUENCE s RESTART 0; DELETE FROM t; REFRESH MATERIALIZED VIEW counted", "0,0,0"},
+		},
+	},
+}
+
+// TestStoredFormat checks that the first format stays readable.
 func TestStoredFormat(t *testing.T) {
 	t.Parallel()
-	folder := "testdata/format-1"
-	if *fixtureFolder != "" {
-		folder = *fixtureFolder
-		writeFixture(t, folder)
+	for _, x := range fixtures {
+		t.Run(x.name, func(t *testing.T) {
+			folder := filepath.Join("testdata", x.name)
+			if *fixtureFolder != "" {
+				folder = filepath.Join(*fixtureFolder, x.name)
+				x.write(t, folder)
+			}
+			x.check(t, folder)
+		})
 	}
+}
+
+func (x fixture) check(t *testing.T, folder string) {
 	text, err := os.ReadFile(filepath.Join(folder, "moments"))
 	harness.NoError(t, err)
 	for _, kind := range []string{"plain", "encrypted"} {
@@ -37,10 +67,11 @@ func TestStoredFormat(t *testing.T) {
 		}
 		harness.NoError(t, harness.ContainsAll(place.backup("--verify"), "the archive is intact: 1 span"))
 		target := startTarget(t)
-		for i, step := range fixtureSteps {
-			_, err := place.restoreInto(target, strings.Split(string(text), "\n")[i], "--replace")
+		for i, step := range x.steps {
+			output, err := place.restoreInto(target, strings.Split(string(text), "\n")[i], "--replace")
 			harness.NoError(t, err)
-			if rows, err := harness.Query(t.Context(), target.sql, fixtureQuery); err != nil || strings.Join(rows, "; ") != step.rows {
+			harness.NoError(t, harness.ContainsAll(output, x.note))
+			if rows, err := harness.Query(t.Context(), target.sql, x.query); err != nil || strings.Join(rows, "; ") != step.rows {
 				t.Errorf("%s, step %d: got %q, %v; want %s", kind, i, rows, err, step.rows)
 			}
 			target.exec("INSERT INTO t (word) VALUES ('the sequence is ahead')")
@@ -48,7 +79,7 @@ func TestStoredFormat(t *testing.T) {
 	}
 }
 
-func writeFixture(t *testing.T, folder string) {
+func (x fixture) write(t *testing.T, folder string) {
 	harness.NoError(t, os.Mkdir(folder, 0o755))
 	plain, encrypted := &location{t: t, path: filepath.Join(folder, "plain")}, (&location{t: t, path: filepath.Join(folder, "encrypted")}).encrypted()
 	key, err := os.ReadFile(encrypted.readFlags[1])
@@ -57,9 +88,10 @@ func writeFixture(t *testing.T, folder string) {
 
 	source := startNode(t)
 	source.exec("CREATE TABLE t (id serial PRIMARY KEY, word text) WITH (tablets = 1)", "INSERT INTO t (word) VALUES ('a')", "CREATE VIEW v AS SELECT * FROM t")
-	followers := []*follower{plain.follow(source, "--interval", "2s"), encrypted.follow(source, "--interval", "2s")}
+	flags := append([]string{"--interval", "2s"}, x.exclude...)
+	followers := []*follower{plain.follow(source, flags...), encrypted.follow(source, flags...)}
 	var moments []byte
-	for _, step := range fixtureSteps {
+	for _, step := range x.steps {
 		source.exec(strings.Split(step.statements, "; ")...)
 		moments = append(moments, source.now().String()+"\n"...)
 	}
