@@ -15,8 +15,11 @@ import (
 	"skein/internal/testing/testtier"
 )
 
-// The tests of this file open the data of release 0.3, whose active version is more than one behind this build.
-const versionOf512b66b = 3
+// The tests of this file open the data of releases 0.3 and 0.4, whose active versions are more than one behind this build.
+const (
+	versionOf512b66b = 3
+	versionOf25cb0e2 = 4
+)
 
 // Most features of version 4 work before the finalization. Those that still have a gate begin with it.
 func TestGatesOfASkippedRelease(t *testing.T) {
@@ -54,6 +57,7 @@ func TestGatesOfASkippedRelease(t *testing.T) {
 		"GRANT SELECT (name) ON people TO PUBLIC",
 		"ALTER TABLE wide ENABLE ROW LEVEL SECURITY", "CREATE POLICY few ON wide USING (id < 3)",
 		"CREATE VIEW guarded WITH (security_barrier) AS SELECT 1 AS n", "CREATE ROLE auditor BYPASSRLS", "ALTER ROLE analyst BYPASSRLS",
+		"CREATE DOMAIN vintage AS int", "CREATE VIEW typed_file AS FROM read_csv('sent.zip', types = {'id': 'text'})", // of version 5
 	}
 	for _, statement := range gated {
 		harness.Refused(t, c, statement, "55000")
@@ -69,10 +73,10 @@ func TestGatesOfASkippedRelease(t *testing.T) {
 	harness.NoError(t, execPostgres(t, postgres, gatedBlock))
 }
 
-// startFrom512b66b starts a build with two gateways on the workers' directories of release 0.3.
-func startFrom512b66b(t *testing.T, program string) *rollingUpgrade {
+// startCluster starts a build with two gateways on the workers' directories of the release.
+func (r release) startCluster(t *testing.T, program string) *rollingUpgrade {
 	u := &rollingUpgrade{Cluster: harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 2)}
-	release512b66b.useDirectories(u.Cluster)
+	r.useDirectories(u.Cluster)
 	u.restart(program)
 	return u
 }
@@ -88,8 +92,13 @@ func (u *rollingUpgrade) restart(program string) {
 func TestUpgradePastAnUnfinalizedRelease(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
+	t.Run("0.3", func(t *testing.T) { upgradePastLastRelease(t, release512b66b, versionOf512b66b) })
+	t.Run("0.4", func(t *testing.T) { upgradePastLastRelease(t, release25cb0e2, versionOf25cb0e2) })
+}
+
+func upgradePastLastRelease(t *testing.T, r release, active int) {
 	old := harness.BuildRelease(t, harness.LastRelease)
-	u := startFrom512b66b(t, old)
+	u := r.startCluster(t, old)
 	u.upload("by_release")
 
 	t.Log("this build is refused beside the release, which goes on")
@@ -104,14 +113,16 @@ func TestUpgradePastAnUnfinalizedRelease(t *testing.T) {
 	t.Log("the release is refused beside this build")
 	u.restart(harness.Binary)
 	u.Workers[0].Stop()
-	harness.StartProgram(t, old, u.WorkerArgs[0]...).AwaitRefusal("(release 0.4), whose upgrade is not finalized", tooNew)
+	harness.StartProgram(t, old, u.WorkerArgs[0]...).AwaitRefusal("(release 0.5), whose upgrade is not finalized", tooNew)
 	u.StartWorker(0)
 	u.AwaitWorker(0)
-	u.expectVersions(versionOf512b66b, "upgraded,5")
+	u.expectVersions(active, "upgraded,5")
 	harness.ExpectAnswer(t, u.client(), "SELECT DISTINCT version FROM skein.versions", fmt.Sprint(compat.Version))
 	u.upload("by_build")
 	harness.MustExec(t, u.client(), "DELETE FROM by_build0 WHERE id > 1000")
-	failsWith(t, "upgrade finalize", "admin", "cluster", "scale", "--workers", "3", "--worker", u.WorkerFlights[0])
+	if active < int(compat.ManagedWorkers) {
+		failsWith(t, "upgrade finalize", "admin", "cluster", "scale", "--workers", "3", "--worker", u.WorkerFlights[0])
+	}
 	u.StopAll()
 
 	t.Log("the release reads what this build has written")
@@ -130,7 +141,7 @@ func TestUpgradePastAnUnfinalizedRelease(t *testing.T) {
 	harness.AwaitNodes(t, u.client(), 4)
 	finalize(t, u.client())
 	wantSeries(t, u.client(), "by_release1", 1, 40_000)
-	release512b66b.use(t, u.client())
+	r.use(t, u.client())
 	u.StopAll()
 	refusesDirectory(t, old, u.Data[0], "was finalized", u.WorkerArgs[0]...)
 }
@@ -140,7 +151,7 @@ func TestUpgradePastAnUnfinalizedRelease(t *testing.T) {
 func TestUpgradeInTheMiddleOfAFinalization(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	u := startFrom512b66b(t, harness.Binary)
+	u := release512b66b.startCluster(t, harness.Binary)
 	workers := harness.Watch(t, u.Cluster)
 	u.Workers[2].Stop()
 	request, err := json.Marshal(metastore.FinalizeUpgrade{RequestID: "finalize"})

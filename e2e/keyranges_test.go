@@ -88,9 +88,8 @@ func TestKeyRangesKeepResults(t *testing.T) {
 	}
 }
 
-// rangesWhileMixed checks that the release's worker gets neither key ranges nor a request for fast paths.
-func (g gateChecks) rangesWhileMixed() {
-	createOrdered(g.T, harness.Dial(g.T, g.Flights[0]), 3)
+// rangesWhileGated checks that no plan has key ranges.
+func (g gateChecks) rangesWhileGated() {
 	for _, gateway := range g.Flights {
 		c := harness.Dial(g.T, gateway)
 		harness.MustExec(g.T, c, "SET disabled_rules = 'few_workers'")

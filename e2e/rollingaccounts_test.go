@@ -12,12 +12,13 @@ import (
 )
 
 // TestAccountsOfTheLastRelease follows the users of single sign-on through an upgrade, back, and past the gate
-// compat.BoundAccounts. The upgraded worker has init_privileges, as the Helm chart gives it.
+// compat.BoundAccounts, which is closed on the data of release 0.4. The upgraded worker has init_privileges, as the Helm chart gives it.
 func TestAccountsOfTheLastRelease(t *testing.T) {
 	testtier.LongSequential(t)
 	t.Parallel()
 	old, provider := harness.BuildRelease(t, harness.LastRelease), oidctest.New(t)
-	c := harness.PlanCluster(t, harness.FreeNodePorts(t, 1), 1)
+	c := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 1)
+	release25cb0e2.useDirectories(c)
 	worker := slices.Concat(c.WorkerArgs[0], []string{"--first-user", "admin", "--first-password-file", harness.PasswordFile(t, "secret")})
 	c.GatewayArgs[0] = append(c.GatewayArgs[0], "--auth", "users", "--oidc-issuer", provider.URL, "--oidc-client-id", oidctest.ClientID, "--oidc-create-users")
 	start := func(program string, flags ...string) (admin *client.Client) {
@@ -37,9 +38,11 @@ func TestAccountsOfTheLastRelease(t *testing.T) {
 
 	admin := start(old)
 	harness.MustExec(t, admin, "CREATE TABLE t AS SELECT 1 AS id; CREATE USER dora")
-	for _, login := range [][2]string{{"ann", "1"}, {"cy", "2"}, {"Cy", "2"}} {
+	for _, login := range [][2]string{{"ann", "1"}, {"cy", "2"}} {
 		harness.ExpectRows(t, as(login[0], login[1]), who, login[0])
 	}
+	// Release 0.4 has created such a second user when an account changed its name.
+	harness.MustExec(t, admin, `CREATE USER "Cy"; SECURITY LABEL FOR oidc ON ROLE "Cy" IS '{"issuer": "`+provider.URL+`", "subject": "2"}'`)
 	harness.MustExec(t, admin, "ALTER USER cy NOLOGIN")
 	bound := func() {
 		t.Helper()

@@ -26,20 +26,14 @@ func (g gateChecks) expectDeclared(table string, declared bool) {
 	}
 }
 
-// declaredWhileMixed checks that the nodes of the release take the definitions of this build.
-func (g gateChecks) declaredWhileMixed() {
-	harness.NoError(g.T, execPostgres(g.T, g.postgres[0], fmt.Sprintf(declaredTable, "undeclared")))
-	g.expectDeclared("undeclared", false)
+// createDeclared creates a declaredTable, and checks it.
+func (g gateChecks) createDeclared(table string, declared bool) {
+	g.mustExecPostgres(fmt.Sprintf(declaredTable, table))
+	g.expectDeclared(table, declared)
 }
 
-func (g gateChecks) declaredAfterFinalization() {
-	harness.NoError(g.T, execPostgres(g.T, g.postgres[0], fmt.Sprintf(declaredTable, "declared")))
-	g.expectDeclared("declared", true)
-	g.expectDeclared("undeclared", false)
-}
-
-// filesWhileMixed checks that each worker recognizes the files of a plan, which the gate FileIdentity describes otherwise.
-func (g gateChecks) filesWhileMixed() {
+// expectSpreadFiles checks that each worker recognizes the files of a plan, which the gate FileIdentity describes otherwise.
+func (g gateChecks) expectSpreadFiles() {
 	for i := range 2 * harness.Workers {
 		putIn(g.T, g.root)(fmt.Sprintf("spread/%d.csv", i), []byte("n\n1\n"))
 	}

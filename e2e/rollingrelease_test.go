@@ -20,19 +20,9 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	old := harness.BuildRelease(t, harness.LastRelease)
-	u := &rollingUpgrade{Cluster: harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 2)}
-	root := t.TempDir()
-	putIn(t, root)("sent.zip", []byte(zipText(t, "a.csv", "id\n1\n")))
-	postgres := harness.FreePorts(t, len(u.GatewayArgs))
-	for i := range u.WorkerArgs {
-		u.WorkerArgs[i] = append(u.WorkerArgs[i], "--history-min-free", "0", "--disk-reserve", "none", "--file-roots", root)
-	}
-	for i := range u.GatewayArgs {
-		u.GatewayArgs[i] = append(u.GatewayArgs[i], "--file-roots", root, "--postgres", postgres[i])
-	}
-	u.Program = old
-	u.StartAll()
-	u.AwaitAll()
+	gates := planGateChecks(t)
+	u := gates.rollingUpgrade
+	u.restart(old)
 	own, shared := newBankWorkload("own_"), newBankWorkload("shared_")
 	own.create(t, u.client())
 	shared.create(t, u.client())
@@ -46,7 +36,6 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 		u.upload(name + "_upload")
 		u.work()
 	}
-	gates := gateChecks{u, root, postgres}
 
 	step("released")
 	u.replace(harness.Binary, 3)
@@ -72,7 +61,7 @@ func TestRollingUpgradeFromRelease(t *testing.T) {
 		mustRun(t, harness.Binary, append([]string{"admin", "user", "password", "ann", "--new-password-file", harness.PasswordFile(t, "later")}, target...)...)
 	}
 	address := harness.FreePorts(t, 1)[0]
-	harness.StartProgram(t, old, "dev", "--data", ":memory:", "--flight", address, "--http", "", "--disk-reserve", "none", "--file-roots", root)
+	harness.StartProgram(t, old, "dev", "--data", ":memory:", "--flight", address, "--http", "", "--disk-reserve", "none", "--file-roots", gates.root)
 	harness.AwaitListener(t, address)
 	mustRun(t, old, "restore", backup, "--addr", address)
 

@@ -155,7 +155,7 @@ func TestShortTransactionsSurviveKillsOfOneNode(t *testing.T) {
 	}
 }
 
-// payEverywhere runs short transactions on all workers. One of the release would refuse the messages behind the gates
+// payEverywhere runs short transactions on all workers. They send other messages behind the gates
 // InlinePrepares, KeyLookups, BufferedReads and SessionActions.
 func (g gateChecks) payEverywhere() {
 	for _, gateway := range g.Flights {

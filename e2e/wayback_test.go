@@ -15,6 +15,7 @@ import (
 
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/slt"
+	"skein/internal/base/compat"
 	"skein/internal/testing/testtier"
 )
 
@@ -44,7 +45,8 @@ func checkWayBack(t *testing.T, overPostgres bool) {
 			if name == "s-z" {
 				w.checkSuite(t, append(systemQueries(t, w.flight), unusualDefinitions(t)...))
 			}
-			harness.Refused(t, harness.Dial(t, w.flight), gatedOverFlight[0], "55000") // No suite has finalized the upgrade.
+			// No suite has finalized the upgrade.
+			harness.ExpectAnswer(t, harness.Dial(t, w.flight), "SELECT DISTINCT active_version FROM skein.versions", fmt.Sprint(compat.Version-1))
 		})
 	}
 }

@@ -227,21 +227,50 @@ func TestFollowerStartsANewChain(t *testing.T) {
 	loc.expectRestores(first, last)
 }
 
+// The data of release 0.4 has the gate compat.Archiving closed.
 func TestFollowerNeedsAFinalizedCluster(t *testing.T) {
-	testtier.Long(t)
 	t.Parallel()
-	c, loc := harness.PlanCluster(t, harness.FreeNodePorts(t, harness.Workers), 1), newFolder(t)
-	src := &database{t: t, address: c.Flight}
-	c.Program = harness.BuildRelease(t, harness.LastRelease)
-	c.StartAll()
-	c.AwaitAll()
-	loc.startFollower(src).AwaitRefusal("needs a cluster of release 0.5")
-	c.Gateways[0].Kill()
-	c.Program = harness.Binary
-	c.StartGateway(0)
-	c.AwaitGateway(0)
+	src, loc := &database{t: t, address: harness.StartDev(t, harness.Unpack(t, "25cb0e2", "dev")).Flight}, newFolder(t)
 	loc.startFollower(src).AwaitRefusal("55000", "skein admin upgrade finalize")
 	if files := filesIn(t, loc.path); files != nil {
 		t.Errorf("the location has %q", files)
 	}
+}
+
+// The last release begins a chain. This build continues it, before and after the finalization.
+func TestChainOutlivesAnUpgrade(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	c, loc := harness.PlanCluster(t, harness.FreeNodePorts(t, 1), 1), newFolder(t)
+	src, old := &database{t: t, address: c.Flight}, harness.BuildRelease(t, harness.LastRelease)
+	start := func(program string) {
+		c.Program = program
+		c.StartAll()
+		c.AwaitAll()
+		src.sql = harness.Dial(t, c.Flight)
+	}
+	var snapshots []*snapshot
+	change := func(f *follower) {
+		f.AwaitLog("following from")
+		src.exec("INSERT INTO t DEFAULT VALUES")
+		s := src.snapshot()
+		f.awaitCovered(s.at)
+		f.Stop()
+		snapshots = append(snapshots, s)
+	}
+	start(old)
+	harness.MustCreate(t, src.sql, createTicks)
+	src.exec("CREATE TABLE t (id serial PRIMARY KEY)")
+	change(loc.startFollowerOf(old, src))
+	chain := loc.lastChain()
+	change(loc.startFollower(src))
+	c.StopAll()
+	start(harness.Binary)
+	change(loc.startFollowerOf(old, src))
+	src.exec("CALL skein.finalize_upgrade()")
+	change(loc.startFollower(src))
+	if loc.lastChain() != chain {
+		t.Error("the upgrade has started a new chain")
+	}
+	loc.expectRestores(snapshots...)
 }

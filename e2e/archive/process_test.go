@@ -22,8 +22,14 @@ type follower struct {
 // startFollower starts a follower with a short interval. It does not wait for it.
 func (l *location) startFollower(source *database, flags ...string) *follower {
 	l.t.Helper()
+	return l.startFollowerOf(harness.Binary, source, flags...)
+}
+
+// startFollowerOf is startFollower with another build.
+func (l *location) startFollowerOf(program string, source *database, flags ...string) *follower {
+	l.t.Helper()
 	args := []string{"backup", l.path, "--follow", "--addr", source.address, "--interval", "100ms", "--metrics", "127.0.0.1:0"}
-	return &follower{harness.Start(l.t, slices.Concat(args, l.flags, l.writeFlags, flags)...), source}
+	return &follower{harness.StartProgram(l.t, program, slices.Concat(args, l.flags, l.writeFlags, flags)...), source}
 }
 
 // follow starts a follower, and waits until it has a base backup or has resumed.

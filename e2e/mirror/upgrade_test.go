@@ -85,6 +85,16 @@ func (u *upgraded) finish() {
 func TestUpgrade(t *testing.T) {
 	u := startUpgrade(t, t.TempDir(), "mood,2")
 	u.change(harness.Binary, rewritePartitions, "parted")
+	u.change(harness.Binary, "TRUNCATE p1", "")
+	harness.ExpectRows(t, u.skein, storedFormat, "3")
+	u.change(u.release, "ALTER TABLE t ADD c int DEFAULT 3", "")
+	u.finish()
+}
+
+// On the data of release 0.4, a mirror has that release's format until the finalization.
+func TestUpgradeOfFormat2(t *testing.T) {
+	u := startUpgrade(t, harness.Unpack(t, "25cb0e2", "dev"), "mood,2")
+	u.change(harness.Binary, rewritePartitions, "parted")
 	u.change(harness.Binary, "TRUNCATE p1", "parted") // Format 2 has no partial copies.
 	harness.ExpectRows(t, u.skein, storedFormat, "2")
 	u.change(u.release, "ALTER TABLE t ADD c int DEFAULT 3", "")
