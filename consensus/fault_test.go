@@ -39,7 +39,6 @@ type childWork struct {
 	Members map[catalog.NodeID]Peer
 	Node    catalog.NodeID
 	Dir     string
-	Boot    string // the machine's boot id
 	Point   storage.FaultPoint
 	Hit     int64 // the child dies when it reaches the point for this time
 	Repair  faultPoint
@@ -62,7 +61,6 @@ func (w childWork) config() NodeConfig {
 		Cluster: "test", NodeID: w.Node, Members: w.Members, DataDir: w.Dir, InitIfEmpty: true, Standalone: len(w.Members) == 1, LocalGateways: true, Logger: consensustest.Logger(),
 		Host: Config{RTT: 25 * time.Millisecond, Heartbeat: 50 * time.Millisecond, Election: cmp.Or(w.Election, 400*time.Millisecond), LogBytes: 1 << 20, LogEntries: 20, Drain: w.Drain},
 	}
-	cfg.Store.Boot = func() string { return w.Boot }
 	cfg.Store.CompactAfter = 2
 	cfg.Store.Fault = func(p storage.FaultPoint) {
 		if p == w.Point && hits.Add(1) == w.Hit {
@@ -231,7 +229,7 @@ func ackedKeys(out io.Reader) (acked []int64, err error) {
 }
 
 // TestNodeDiesAtFaultPoints kills a node while it applies entries, merges segments and syncs, and restarts it. The Raft
-// log must restore what the store lost. Every second run also simulates a reboot.
+// log must restore what the store lost.
 func TestNodeDiesAtFaultPoints(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -239,11 +237,11 @@ func TestNodeDiesAtFaultPoints(t *testing.T) {
 	w := childWork{Members: c.members, Node: 1, Dir: c.config(1).DataDir, First: 1, Keys: 200}
 	var acked []int64
 	deaths := 0
-	for i, point := range []storage.FaultPoint{
+	for _, point := range []storage.FaultPoint{
 		storage.FaultApplied, storage.FaultApplyCommit, storage.FaultSynced, storage.FaultSyncMark, storage.FaultSyncFiles,
-		storage.FaultManifestSwitch, storage.FaultSwitched, storage.FaultCollected, storage.FaultRollback, storage.FaultOpenMark,
+		storage.FaultManifestSwitch, storage.FaultSwitched, storage.FaultCollected, storage.FaultOpenMark,
 	} {
-		w.Point, w.Hit, w.Boot = point, 2, fmt.Sprint("boot ", i/2)
+		w.Point, w.Hit = point, 2
 		switch point {
 		case storage.FaultApplied, storage.FaultApplyCommit:
 			w.Hit = 30
@@ -254,7 +252,6 @@ func TestNodeDiesAtFaultPoints(t *testing.T) {
 		deaths++
 		w.First = acked[len(acked)-1] + 2 // The key in between may have committed.
 	}
-	c.adjust = func(cfg *NodeConfig) { cfg.Store.Boot = func() string { return "the last" } }
 	c.start(1)
 	c.ready()
 	var table *catalog.Table
@@ -278,7 +275,6 @@ func TestNodeDiesInstallingASnapshot(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(cfg *NodeConfig) {
 		cfg.Host.LogBytes = 1 << 20
-		cfg.Store.Boot = func() string { return "boot" }
 	})
 	c.start(1, 2, 3)
 	c.ready()
@@ -289,7 +285,7 @@ func TestNodeDiesInstallingASnapshot(t *testing.T) {
 	c.stop(3)
 	c.commit(1, table, tablet, 2)
 	c.truncateLogs(tablet)
-	w := childWork{Members: c.members, Node: 3, Dir: c.config(3).DataDir, Boot: "boot", Hit: 1}
+	w := childWork{Members: c.members, Node: 3, Dir: c.config(3).DataDir, Hit: 1}
 	for _, w.Point = range []storage.FaultPoint{
 		storage.FaultInstallFrame, storage.FaultInstallStaged, storage.FaultInstallHead, storage.FaultInstalled,
 	} {
@@ -305,11 +301,11 @@ func TestNodeDiesInstallingASnapshot(t *testing.T) {
 
 // TestNodeDiesDuringRepair kills the damaged replica's node, the leader's and a third one at every step of a repair.
 // After the restart, the replica is rebuilt with all acknowledged writes. The tablet accepts writes while a majority is
-// healthy. Every second run also simulates a reboot.
+// healthy.
 func TestNodeDiesDuringRepair(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	for i, tc := range []repairDeath{
+	for _, tc := range []repairDeath{
 		{node: repairVictim, repair: repairRequested},
 		{node: repairLeader, repair: repairAsked},
 		{node: repairLeader, repair: repairVouched},
@@ -330,7 +326,7 @@ func TestNodeDiesDuringRepair(t *testing.T) {
 			// The leader takes the steps. On a busy machine, the leader may change before the fault point, so the test
 			// retries.
 			for attempt := 1; ; attempt++ {
-				err := tc.run(t, fmt.Sprint("boot ", i%2))
+				err := tc.run(t)
 				if err == nil {
 					return
 				}
@@ -357,14 +353,10 @@ type repairDeath struct {
 	point  storage.FaultPoint
 }
 
-// run kills the node in a new cluster, restarts it with the given boot id, and waits for the repair. It returns
+// run kills the node in a new cluster, restarts it, and waits for the repair. It returns
 // errNotReached if the node did not die.
-func (tc repairDeath) run(t *testing.T, revived string) error {
-	var boot atomic.Pointer[string]
-	first := "boot 0"
-	boot.Store(&first)
+func (tc repairDeath) run(t *testing.T) error {
 	c, table, sum := repairCase(t, func(cfg *NodeConfig) {
-		cfg.Store.Boot = func() string { return *boot.Load() }
 		cfg.Host.LogBytes = 1 << 20
 	})
 	tablet := table.Tablets[0].ID
@@ -380,7 +372,7 @@ func (tc repairDeath) run(t *testing.T, revived string) error {
 	}
 	c.stop(tc.node)
 	w := childWork{
-		Members: c.members, Node: tc.node, Dir: c.config(tc.node).DataDir, Boot: first,
+		Members: c.members, Node: tc.node, Dir: c.config(tc.node).DataDir,
 		Point: tc.point, Hit: 1, Repair: tc.repair,
 	}
 	child := w.start(t)
@@ -397,7 +389,6 @@ func (tc repairDeath) run(t *testing.T, revived string) error {
 		c.commit(other, table, tablet, 5000)
 		sum += 5000
 	}
-	boot.Store(&revived)
 	c.start(tc.node)
 	c.rebuilt(repairVictim, tablet, old, sum)
 	c.commit(repairVictim, table, tablet, 6000)

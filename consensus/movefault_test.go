@@ -3,7 +3,6 @@ package consensus
 import (
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,11 +31,11 @@ type moveDeath struct {
 }
 
 // TestNodeDiesDuringMove kills the leader, the source and the target at every step of a move. After the restart, the
-// move ends as requested, with all acknowledged writes. Every second run also simulates a reboot.
+// move ends as requested, with all acknowledged writes.
 func TestNodeDiesDuringMove(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	for i, tc := range []moveDeath{
+	for _, tc := range []moveDeath{
 		{role: moveLeader, replicas: 3, point: moveAdded},
 		{role: moveLeader, replicas: 3, point: moveAsked},
 		{role: moveLeader, replicas: 3, point: moveVouched},
@@ -69,7 +68,7 @@ func TestNodeDiesDuringMove(t *testing.T) {
 			t.Parallel()
 			// On a busy machine, the leader may change before the fault point, so the test retries.
 			for attempt := 1; ; attempt++ {
-				err := tc.run(t, fmt.Sprint("boot ", i%2))
+				err := tc.run(t)
 				if err == nil {
 					return
 				}
@@ -82,14 +81,10 @@ func TestNodeDiesDuringMove(t *testing.T) {
 	}
 }
 
-// run kills the node in a new cluster, restarts it with the given boot id, and waits for the end of the move. It
+// run kills the node in a new cluster, restarts it, and waits for the end of the move. It
 // returns errNotReached if the node did not die.
-func (tc moveDeath) run(t *testing.T, revived string) error {
-	var boot atomic.Pointer[string]
-	first := "boot 0"
-	boot.Store(&first)
+func (tc moveDeath) run(t *testing.T) error {
 	c := newMoveCase(t, 4, tc.replicas, func(cfg *NodeConfig) {
-		cfg.Store.Boot = func() string { return *boot.Load() }
 		cfg.Host.LogBytes = 1 << 20
 	})
 	placed := c.hosts()
@@ -106,7 +101,7 @@ func (tc moveDeath) run(t *testing.T, revived string) error {
 		c.stop(to)
 	}
 	w := childWork{
-		Members: c.members, Node: victim, Dir: c.config(victim).DataDir, Boot: first,
+		Members: c.members, Node: victim, Dir: c.config(victim).DataDir,
 		Point: tc.fault, Hit: 1, Repair: tc.point, Drain: 2 * time.Second,
 	}
 	child := w.start(t)
@@ -128,7 +123,6 @@ func (tc moveDeath) run(t *testing.T, revived string) error {
 	if _, err := child(); err != nil {
 		return err
 	}
-	boot.Store(&revived)
 	c.start(victim)
 	if tc.abort {
 		c.start(to)

@@ -68,7 +68,7 @@ func undoable(p scheduler.FaultPoint) bool {
 
 // TestNodeDiesReshaping kills a node at every step of a split and of a merge, while rows are written. After the
 // restart, the job completes and every acknowledged row exists once. A job that was cancelled just before leaves
-// nothing behind. Every second run also simulates a reboot.
+// nothing behind.
 func TestNodeDiesReshaping(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -85,21 +85,19 @@ func TestNodeDiesReshaping(t *testing.T) {
 				}
 				t.Run(fmt.Sprintf("%s %s, given up %t", kind, point, cancel), func(t *testing.T) {
 					t.Parallel()
-					singleNodeDies(t, kind, point, cancel, fmt.Sprint("boot", run%2))
+					singleNodeDies(t, kind, point, cancel)
 				})
 			}
 		}
 	}
 }
 
-func singleNodeDies(t *testing.T, kind metastore.JobKind, point scheduler.FaultPoint, cancel bool, revived string) {
-	boot := "boot"
-	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Store.Boot = func() string { return boot } })
+func singleNodeDies(t *testing.T, kind metastore.JobKind, point scheduler.FaultPoint, cancel bool) {
+	c := newCluster(t, 1, nil)
 	w := childWork{
-		Members: c.members, Node: 1, Dir: c.config(1).DataDir, Boot: boot, Reshape: point, Cancel: cancel, Kind: kind, Keys: 100,
+		Members: c.members, Node: 1, Dir: c.config(1).DataDir, Reshape: point, Cancel: cancel, Kind: kind, Keys: 100,
 	}
 	acked := w.dies(t)
-	boot = revived
 	c.start(1)
 	c.ready()
 	state, tablets := metastore.JobDone, map[metastore.JobKind]int{metastore.JobSplit: 2, metastore.JobMerge: 1}[kind]
@@ -190,7 +188,6 @@ func TestOthersEndAReshape(t *testing.T) {
 func othersEnd(t *testing.T, kind metastore.JobKind, point scheduler.FaultPoint, driver bool) error {
 	var victim atomic.Pointer[os.Process]
 	c := newCluster(t, 3, func(cfg *NodeConfig) {
-		cfg.Store.Boot = func() string { return "boot" }
 		cfg.Host.reshape = func(p scheduler.FaultPoint) {
 			if child := victim.Load(); child != nil && p == point && !driver {
 				_ = child.Kill() // it may be dead already
@@ -214,7 +211,7 @@ func othersEnd(t *testing.T, kind metastore.JobKind, point scheduler.FaultPoint,
 		c.agree(table.Tablets[i].ID)
 	}
 	c.stop(1)
-	w := childWork{Members: c.members, Node: 1, Dir: c.config(1).DataDir, Boot: "boot"}
+	w := childWork{Members: c.members, Node: 1, Dir: c.config(1).DataDir}
 	if driver {
 		w.Reshape = point
 	}

@@ -45,7 +45,7 @@ func (c *crashImages) take(at FaultPoint, work func()) []string {
 }
 
 func tinyOptions() Options {
-	return Options{tune: tinyTransactions, Now: func() time.Time { return time.Unix(0, 0) }, Boot: func() string { return "first" }}
+	return Options{tune: tinyTransactions, Now: func() time.Time { return time.Unix(0, 0) }}
 }
 
 // TestOversizedEntries applies entries that need several Badger transactions. A
@@ -88,6 +88,7 @@ func TestOversizedEntries(t *testing.T) {
 		{"refusal while sealed", sealed, 0},
 	} {
 		index, before := tab.Applied(), digest(t, tab)
+		noError(t, tab.store.Sync())
 		var want []Result
 		dirs := images.take(FaultApplyFlush, func() { want = apply(t, tab, step.commands...) })
 		if tab.Rows() != step.rows {
@@ -133,6 +134,8 @@ func TestOversizedRecordUpdate(t *testing.T) {
 			t.Fatal("a crash left a part of the update")
 		}
 	}
+
+	noError(t, s.Sync())
 
 	// An update that fails half-way must not outlive a clean stop either.
 	err := s.Records(2).Update(1, append(puts, Record{Key: make([]byte, 1<<16)}), nil)

@@ -3,8 +3,8 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
+	"slices"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -30,9 +30,14 @@ type CheckReport struct {
 	// Orphans are keys that nothing refers to: what was being written or
 	// deleted when the node stopped. The next start removes them.
 	Orphans int
-	// Interrupted is set if the store was not closed, so its next start runs recovery. GoesBack is set if that recovery
-	// rolls back to the checkpoint. The report describes the state after recovery.
+	// Interrupted and GoesBack are both set if the store was not closed, so that its next start rolls back to the
+	// checkpoint. The report describes the state after that.
 	Interrupted, GoesBack bool
+	// TabletApplied and GroupApplied are the applied indexes of the tablets and record groups at the next start. They are
+	// nil if the store does not open.
+	TabletApplied map[catalog.TabletID]uint64
+	GroupApplied  map[uint64]uint64
+	Unreadable    []catalog.TabletID // tablets without a readable applied index
 	// Problems describes each corruption and where it was found.
 	Problems []string
 }
@@ -65,8 +70,14 @@ func inspect(dir string, run func(*checker, []*kv.Space) error) (report *CheckRe
 	if lock != nil {
 		defer func() { err = errors.Join(err, lock.Unlock()) }()
 	}
-	found := disk.Inspect(dir, files)
-	c := &checker{report: &CheckReport{Problems: found.Problems, Interrupted: found.Interrupted, GoesBack: found.RollsBack}}
+	found, err := disk.Inspect(dir)
+	if err != nil {
+		return nil, err
+	}
+	c := &checker{report: &CheckReport{Interrupted: found.Interrupted(), GoesBack: found.Interrupted()}}
+	for _, damage := range found.Damage {
+		c.problem("%v", damage)
+	}
 	if len(c.report.Problems) > 0 {
 		return c.report, nil // Badger cannot read it
 	}
@@ -78,24 +89,45 @@ func inspect(dir string, run func(*checker, []*kv.Space) error) (report *CheckRe
 	if err := found.Mirror(twin); err != nil {
 		return nil, err
 	}
-	opts := Options{Dir: twin, Logger: slog.New(slog.DiscardHandler)}.withDefaults()
-	db, err := kv.OpenReadOnly(opts.database())
-	if err != nil {
+	if err := c.open(twin); err != nil {
 		return nil, err
 	}
-	c.store = &Store{db: db, opts: opts, log: opts.Logger, cache: cache.New(opts.CacheBytes)}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	c.txn = db.Badger().NewTransactionAt(found.Version(), false)
-	defer c.txn.Discard()
-	var spaces []*kv.Space
-	spaces, c.report.Records, c.report.Orphans = db.ListSpaces(c.txn, c.problem)
-	return c.report, run(c, spaces)
+	defer func() { err = errors.Join(err, c.close()) }()
+	return c.report, run(c, c.begin(found.Version()))
 }
 
 type checker struct {
 	store  *Store
 	txn    *badger.Txn
 	report *CheckReport
+
+	skipIndexes bool   // index pages count as orphans, because the tablet can build them again
+	lastCommit  uint64 // of the tablets so far
+}
+
+// open opens a view of a store read-only.
+func (c *checker) open(view string) error {
+	opts := Options{Dir: view}.withDefaults()
+	db, err := kv.OpenReadOnly(opts.database())
+	if err == nil {
+		c.store = &Store{db: db, opts: opts, log: opts.Logger, cache: cache.New(opts.CacheBytes)}
+	}
+	return err
+}
+
+// begin chooses the version to read, and returns its spaces.
+func (c *checker) begin(version uint64) (spaces []*kv.Space) {
+	c.txn = c.store.db.Badger().NewTransactionAt(version, false)
+	c.report.TabletApplied, c.report.GroupApplied = map[catalog.TabletID]uint64{}, map[uint64]uint64{}
+	spaces, c.report.Records, c.report.Orphans = c.store.db.ListSpaces(c.txn, c.problem)
+	return spaces
+}
+
+func (c *checker) close() error {
+	if c.txn != nil {
+		c.txn.Discard()
+	}
+	return c.store.db.Close()
 }
 
 func (c *checker) problem(format string, args ...any) {
@@ -105,20 +137,47 @@ func (c *checker) problem(format string, args ...any) {
 // verify checks what the spaces hold.
 func (c *checker) verify(spaces []*kv.Space) error {
 	for _, sp := range spaces {
-		switch sp.Kind() {
-		case kv.TabletSpace:
-			c.report.Tablets++
-			if err := c.tablet(sp); err != nil {
-				c.problem("tablet %d: %v", sp.ID(), err)
-			}
-		case kv.RecordSpace:
-			c.report.Groups++
-			if err := c.records(sp); err != nil {
-				c.problem("record group %d: %v", sp.ID(), err)
-			}
-		}
+		c.space(sp)
 	}
 	return nil
+}
+
+// space checks a space. If it finds no problem, it returns a test for the keys that are not orphans.
+func (c *checker) space(sp *kv.Space) (live func(key []byte) bool) {
+	if sp.Kind() == kv.RecordSpace {
+		c.report.Groups++
+		if err := c.records(sp); err != nil {
+			c.problem("record group %d: %v", sp.ID(), err)
+		}
+		return func([]byte) bool { return true }
+	}
+	c.report.Tablets++
+	if !noteApplied(c.txn, sp, c.report.TabletApplied) {
+		c.report.Unreadable = append(c.report.Unreadable, catalog.TabletID(sp.ID()))
+	}
+	st, err := readState(c.txn, sp)
+	if err == nil {
+		err = c.tablet(st)
+	}
+	if err == nil {
+		// This pass also covers index pages and the parts of incomplete segments, and names the file of a damaged chunk.
+		inUse := st.liveKeys()
+		live = func(key []byte) bool {
+			skipped := c.skipIndexes && key[0] == keyIndexPage
+			return !skipped && (!slices.Contains(segmentKeys, key[0]) || inUse(key))
+		}
+		err = sp.ScanWhere(c.txn, func(key []byte) bool {
+			if live(key) {
+				return true
+			}
+			c.report.Orphans++
+			return false
+		}, func(_, _ []byte) error { return nil })
+	}
+	if err != nil {
+		c.problem("tablet %d: %v", sp.ID(), err)
+	}
+	return live
 }
 
 // read is the checker's ReadFunc.
@@ -127,24 +186,22 @@ func (c *checker) read(key []byte, read func([]byte) error) error {
 }
 
 func (c *checker) records(sp *kv.Space) error {
-	_, err := records.Inspect(c.txn, sp, func(key, _ []byte, err error) error {
+	applied, err := records.Inspect(c.txn, sp, func(key, _ []byte, err error) error {
 		if err != nil {
 			c.problem("record group %d, key %x: %v", sp.ID(), key, err)
 		}
 		return nil
 	})
+	c.report.GroupApplied[sp.ID()] = applied
 	return err
 }
 
-func (c *checker) tablet(sp *kv.Space) error {
-	id := catalog.TabletID(sp.ID())
-	st, err := readState(c.txn, sp)
-	if err != nil {
-		return err
-	}
+func (c *checker) tablet(st *tabletState) error {
+	id := catalog.TabletID(st.space.ID())
 	if err := st.loadSegments(c.txn, id, func(*segment.Meta) error { return nil }); err != nil {
 		return err
 	}
+	c.lastCommit = max(c.lastCommit, st.counters.lastTS)
 	if err := st.checkParts(c.txn, id); err != nil {
 		return err
 	}
@@ -182,7 +239,7 @@ func (c *checker) tablet(sp *kv.Space) error {
 			}
 		}
 	}
-	return c.orphans(st)
+	return nil
 }
 
 // chunks verifies the checksum of each chunk of a segment, and decodes those that need no column types.
@@ -207,21 +264,4 @@ func (c *checker) chunks(st *tabletState, id catalog.TabletID, segmentID uint64,
 			return segment.ReadSketches(src, m, func(int, *hll.Sketch, []segment.FrequentValue) {})
 		})
 	}
-}
-
-// orphans counts the parts and tombstone records of segments that no longer exist.
-func (c *checker) orphans(st *tabletState) error {
-	live := st.liveKeys()
-	for _, kind := range []byte{keyPart, keyDeletes, keyHistoryRows} {
-		err := st.space.ScanKeys(c.txn, []byte{kind}, func(key []byte) error {
-			if !live(key) {
-				c.report.Orphans++
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

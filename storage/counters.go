@@ -37,6 +37,9 @@ func (c counters) encode() []byte {
 }
 
 func decodeCounters(value []byte) (counters, error) {
+	if string(value) == lostMark {
+		return counters{}, errLost
+	}
 	r, version, err := manifest.OpenRecord(value, "tablet counters")
 	if err != nil {
 		return counters{}, err

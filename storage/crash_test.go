@@ -27,10 +27,10 @@ type childWork struct {
 	Kind  string
 	Dir   string
 	Seed  uint64
-	Count int    // entries of the script
-	Boot  string // run of the machine
+	Count int // entries of the script
 	Point FaultPoint
 	Hit   int    // the child crashes when it has reached the fault point this often
+	Flush bool   // unsynced writes reach an SSTable before the crash, so that recovery has to take them back
 	Limit uint64 // bytes of a file, for work that meets a full disk
 }
 
@@ -127,11 +127,10 @@ func child(t *testing.T, w childWork) childResult {
 
 // scriptOptions are those of a store that does much with little data. Its clock
 // stands so late that all deleted rows are old.
-func scriptOptions(dir, boot string) Options {
+func scriptOptions(dir string) Options {
 	return Options{
 		Dir: dir, CompactAfter: 2, ReserveBytes: -1,
-		Now:  func() time.Time { return time.UnixMicro(1 << 50) },
-		Boot: func() string { return boot },
+		Now: func() time.Time { return time.UnixMicro(1 << 50) },
 		tune: func(b badger.Options) badger.Options {
 			return b.WithValueLogFileSize(4 << 20).WithMemTableSize(2 << 20)
 		},
@@ -141,13 +140,17 @@ func scriptOptions(dir, boot string) Options {
 // crashScript applies a script, interleaved with syncs, compactions, snapshot installs and garbage collection, and
 // crashes at the requested fault point.
 func crashScript(t *childT, w childWork) error {
-	opts := scriptOptions(w.Dir, w.Boot)
+	opts := scriptOptions(w.Dir)
 	hits := 0
+	var store *Store
 	opts.Fault = func(p FaultPoint) {
 		if p != w.Point {
 			return
 		}
 		if hits++; hits == w.Hit {
+			if w.Flush {
+				_ = store.db.Badger().Close()
+			}
 			_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 			select {} // until the signal is there
 		}
@@ -157,6 +160,7 @@ func crashScript(t *childT, w childWork) error {
 		return s, mustTablet(t, s, scriptTable())
 	}
 	s, tab := open()
+	store = s
 	for n, e := range newScript(t, w.Seed, w.Count).entries {
 		if e.index <= tab.Applied() {
 			continue
@@ -179,6 +183,7 @@ func crashScript(t *childT, w childWork) error {
 			reclaim(t, s)
 			if err = s.Close(); err == nil {
 				s, tab = open()
+				store = s
 			}
 		default:
 			continue
@@ -193,7 +198,7 @@ func crashScript(t *childT, w childWork) error {
 
 // TestCrashMatrix kills a process at every fault point, in a store that another
 // process left behind when it was killed: the store has all that was
-// acknowledged, or after a power failure all that was durable, equals the state
+// durable, equals the state
 // after some prefix of the log, and takes the rest of it. A short run has every
 // fourth point.
 func TestCrashMatrix(t *testing.T) {
@@ -203,7 +208,7 @@ func TestCrashMatrix(t *testing.T) {
 	reference := newScript(t, seed, entries)
 	c := &crashMatrix{
 		script: reference, digests: reference.digests(),
-		work: childWork{Kind: "script", Dir: t.TempDir(), Seed: seed, Count: entries, Boot: "first", Point: FaultApplied, Hit: 12},
+		work: childWork{Kind: "script", Dir: t.TempDir(), Seed: seed, Count: entries, Point: FaultApplied, Hit: 12, Flush: true},
 	}
 	if c.before = child(t, c.work); !c.before.killed {
 		t.Fatalf("the first process ended with %d:\n%s", c.before.code, c.before.stderr)
@@ -212,17 +217,13 @@ func TestCrashMatrix(t *testing.T) {
 		if testtier.Reduced(t) && i%4 != 0 {
 			continue
 		}
-		hit := 1
-		for _, power := range []bool{true, false} {
-			if !power {
-				if point == FaultRollback || point == FaultRolledBack {
-					continue // nothing is taken back
-				}
-				hit = 2
+		for _, hit := range []int{1, 2} {
+			if hit == 2 && point == FaultRolledBack {
+				continue // A process recovers once.
 			}
-			t.Run(fmt.Sprintf("%s/hit %d/power failure %t", point, hit, power), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s/hit %d", point, hit), func(t *testing.T) {
 				t.Parallel()
-				c.run(t, point, hit, power)
+				c.run(t, point, hit)
 			})
 		}
 	}
@@ -236,15 +237,12 @@ type crashMatrix struct {
 	before  childResult
 }
 
-// run crashes a child process. With power, it also simulates a power failure each time.
-func (c *crashMatrix) run(t *testing.T, point FaultPoint, hit int, power bool) {
+// run crashes a child process.
+func (c *crashMatrix) run(t *testing.T, point FaultPoint, hit int) {
 	w := c.work
 	w.Dir = t.TempDir()
 	copyStore(t, c.work.Dir, w.Dir)
-	if power {
-		w.Boot = "second"
-	}
-	w.Point, w.Hit = point, hit
+	w.Point, w.Hit, w.Flush = point, hit, false
 	after := child(t, w)
 	if !after.killed {
 		t.Fatalf("the point is not reached, the process ended with %d:\n%s", after.code, after.stderr)
@@ -252,18 +250,13 @@ func (c *crashMatrix) run(t *testing.T, point FaultPoint, hit int, power bool) {
 	if report, err := Check(w.Dir); err != nil || len(report.Problems) > 0 {
 		t.Fatalf("as it is, the check says %+v, %v", report, err)
 	}
-	least := max(c.before.acked, after.acked)
-	if power {
-		w.Boot = "third"
-		least = max(c.before.durable, after.durable)
-	}
-	c.verify(t, w, least)
+	c.verify(t, w, max(c.before.durable, after.durable))
 }
 
 // verify opens the store, compares it with the reference and finishes the log.
 func (c *crashMatrix) verify(t *testing.T, w childWork, least uint64) {
 	t.Helper()
-	s := openQuiet(t, w.Dir, scriptOptions(w.Dir, w.Boot))
+	s := openQuiet(t, w.Dir, scriptOptions(w.Dir))
 	tab := mustTablet(t, s, scriptTable())
 	applied := tab.Applied()
 	if applied < least {

@@ -38,7 +38,7 @@ func openDamaged(t *childT, w childWork) (err error) {
 	default:
 		fmt.Println("check healthy")
 	}
-	s, err := Open(scriptOptions(w.Dir, w.Boot))
+	s, err := Open(scriptOptions(w.Dir))
 	if err != nil {
 		fmt.Println("refused:", err)
 		return nil
@@ -87,7 +87,7 @@ func TestDamagedFiles(t *testing.T) {
 	t.Logf("seed %d", seed)
 	for _, killed := range []bool{false, true} {
 		good := t.TempDir()
-		work := childWork{Kind: "script", Dir: good, Seed: seed, Count: entries, Boot: "first"}
+		work := childWork{Kind: "script", Dir: good, Seed: seed, Count: entries}
 		if killed {
 			work.Point, work.Hit = FaultApplied, entries-1
 		}

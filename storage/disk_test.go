@@ -32,7 +32,7 @@ func fillDisk(t *childT, w childWork) error {
 			return err
 		}
 	}
-	s := openQuiet(t, w.Dir, scriptOptions(w.Dir, w.Boot))
+	s := openQuiet(t, w.Dir, scriptOptions(w.Dir))
 	tab := mustTablet(t, s, scriptTable())
 	signal.Ignore(syscall.SIGXFSZ) // writes fail instead
 	err := os.Chmod(w.Dir, 0o555)
@@ -57,7 +57,7 @@ func openAsNobody(_ *childT, w childWork) error {
 	if err := unprivileged(); err != nil {
 		return err
 	}
-	_, err := Open(scriptOptions(w.Dir, w.Boot))
+	_, err := Open(scriptOptions(w.Dir))
 	fmt.Println("error", err)
 	return nil
 }
@@ -84,7 +84,7 @@ func openTo(t *testing.T) string {
 
 // TestDiskTakesNoMore lets the disk refuse to grow files, or to make new ones,
 // while entries are applied: the tablet stops with an error that says why, and
-// once there is room a restart has all that was acknowledged.
+// once there is room a restart takes the log again from its checkpoint.
 func TestDiskTakesNoMore(t *testing.T) {
 	const seed = 9
 	t.Logf("seed %d", seed)
@@ -100,7 +100,7 @@ func TestDiskTakesNoMore(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
-			w := childWork{Kind: "full", Dir: openTo(t), Seed: seed, Count: len(log.entries), Boot: "first", Limit: tc.limit}
+			w := childWork{Kind: "full", Dir: openTo(t), Seed: seed, Count: len(log.entries), Limit: tc.limit}
 			r := child(t, w)
 			answer := strings.Join(r.lines[max(len(r.lines)-2, 0):], "\n")
 			for _, want := range append(tc.want, "error ", "again ") {
@@ -114,7 +114,7 @@ func TestDiskTakesNoMore(t *testing.T) {
 			if err := os.Chmod(w.Dir, 0o777); err != nil {
 				t.Fatal(err)
 			}
-			c.verify(t, w, r.acked)
+			c.verify(t, w, r.durable)
 		})
 	}
 }
@@ -124,7 +124,7 @@ func TestReadOnlyDirectory(t *testing.T) {
 	for name, prepare := range map[string]func(dir string) error{
 		"empty": func(string) error { return nil },
 		"with a store": func(dir string) error {
-			s, err := Open(scriptOptions(dir, "first"))
+			s, err := Open(scriptOptions(dir))
 			if err != nil {
 				return err
 			}
@@ -135,7 +135,7 @@ func TestReadOnlyDirectory(t *testing.T) {
 		if err := errors.Join(prepare(dir), os.Chmod(dir, 0o555)); err != nil {
 			t.Fatal(err)
 		}
-		r := child(t, childWork{Kind: "nobody", Dir: dir, Boot: "first"})
+		r := child(t, childWork{Kind: "nobody", Dir: dir})
 		answer := strings.Join(r.lines, "\n")
 		for _, want := range []string{"58030", dir, "permission denied", "Give the user that runs the node write access"} {
 			if !strings.Contains(answer, want) {
@@ -149,7 +149,7 @@ func TestReadOnlyDirectory(t *testing.T) {
 // durable, for the system may have dropped what it could not write.
 func TestFailedSyncIsFinal(t *testing.T) {
 	dir := t.TempDir()
-	s := openQuiet(t, dir, scriptOptions(dir, "first"))
+	s := openQuiet(t, dir, scriptOptions(dir))
 	tab := mustTablet(t, s, scriptTable())
 	log := newScript(t, 1, 4)
 	if err := log.replay(tab, nil); err != nil {

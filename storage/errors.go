@@ -55,6 +55,8 @@ func tooOld(id catalog.TabletID, ts, oldest uint64) error {
 // damagedRecords classifies what went wrong while reading a tablet's records.
 func damagedRecords(sp *kv.Space, what string, err error) error {
 	switch {
+	case errors.Is(err, errLost):
+		return sqlstate.New(sqlstate.DataCorrupted, "tablet %d: %w", sp.ID(), err).WithHint("Drop the table, and restore it from a backup.")
 	case errors.Is(err, badger.ErrDBClosed), errors.Is(err, kv.ErrClosed):
 		return kv.ErrClosed
 	case errors.Is(err, badger.ErrBlockedWrites), errors.Is(err, syscall.EIO), errors.Is(err, syscall.EMFILE):

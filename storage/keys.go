@@ -51,6 +51,9 @@ const (
 	localSegment = 1 << 63
 )
 
+// segmentKeys are the kinds of keys that become orphans when their segment no longer exists.
+var segmentKeys = []byte{keyPart, keyDeletes, keyHistoryRows, keyIndexPage}
+
 func manifestKey(firstRow uint64) []byte {
 	return append([]byte{keyManifest}, wire.BigEndian64(firstRow)...)
 }

@@ -126,7 +126,7 @@ func deleteTombstoneRecords(batch *kv.Batch, sp *kv.Space, id uint64, deletes *m
 // otherwise leak that space. It must run before the tablet has readers.
 func (st *tabletState) deleteOrphans(db *kv.DB) error {
 	live := st.liveKeys()
-	for _, kind := range []byte{keyPart, keyDeletes, keyHistoryRows, keyIndexPage} {
+	for _, kind := range segmentKeys {
 		prefix := st.space.Key([]byte{kind})
 		err := db.DeleteKeys(context.Background(), prefix, func(key []byte) bool {
 			return !live(key[len(prefix)-1:])

@@ -10,7 +10,6 @@ import (
 	"skein/columnar"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/memdisk"
-	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
 )
 
@@ -49,8 +48,7 @@ type Options struct {
 	Scheduler *cpusched.Scheduler
 	// Now is the wall clock, default time.Now. It serves History only.
 	Now func() time.Time
-	// Boot returns the machine's boot id, by default the kernel's. Unsynced writes from another boot are considered
-	// lost.
+	// Boot is ignored. It remains for programs that set it.
 	Boot func() string
 	// SyncLog must be set if an entry may be applied before it is durable in its Raft log, and must make all applied entries
 	// durable. The store calls it before each checkpoint, and rolls back to that checkpoint after any crash. It
@@ -91,11 +89,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Now == nil {
 		o.Now = time.Now
-	}
-	if o.SyncLog != nil {
-		o.Boot = func() string { return "" }
-	} else if o.Boot == nil {
-		o.Boot = disk.BootID
 	}
 	return o
 }

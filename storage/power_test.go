@@ -21,8 +21,8 @@ import (
 
 // powerOptions fit every entry of a script into one Badger transaction, so the
 // store syncs only when the test asks.
-func powerOptions(dir, boot string) Options {
-	opts := scriptOptions(dir, boot)
+func powerOptions(dir string) Options {
+	opts := scriptOptions(dir)
 	opts.tune = func(b badger.Options) badger.Options {
 		return b.WithValueLogFileSize(4 << 20).WithMemTableSize(12 << 20)
 	}
@@ -59,7 +59,7 @@ func TestPowerFailure(t *testing.T) {
 			if lost == 0 {
 				t.Fatal("no page was lost")
 			}
-			s := openQuiet(t, dir, powerOptions(dir, "second"))
+			s := openQuiet(t, dir, powerOptions(dir))
 			tab := mustTablet(t, s, scriptTable())
 			if tab.Applied() != durable || digest(t, tab) != digests[durable] {
 				t.Fatalf("%d pages lost: the store is at %d and differs from the log: %t; the last sync was at %d",
@@ -95,7 +95,7 @@ func TestPowerFailureWhileClosing(t *testing.T) {
 	log := newScript(t, seed, 20)
 	digests := log.digests()
 	dir, failed := t.TempDir(), t.TempDir()
-	s := openQuiet(t, dir, powerOptions(dir, "first"))
+	s := openQuiet(t, dir, powerOptions(dir))
 	tab := mustTablet(t, s, scriptTable())
 	var durable uint64
 	err := log.replay(tab, func(e logEntry) error {
@@ -118,7 +118,7 @@ func TestPowerFailureWhileClosing(t *testing.T) {
 		t.Fatal(err)
 	}
 	copyStill(t, dir, failed)
-	s = openQuiet(t, failed, powerOptions(failed, "second"))
+	s = openQuiet(t, failed, powerOptions(failed))
 	tab = mustTablet(t, s, scriptTable())
 	if tab.Applied() != durable || digest(t, tab) != digests[durable] {
 		t.Fatalf("the store is at %d, the last sync was at %d", tab.Applied(), durable)
@@ -131,7 +131,7 @@ func TestPowerFailureWhileClosing(t *testing.T) {
 // indexes of the tablet and the records at the sync.
 func writeAndFail(t *testing.T, log *script, synced, failed string) (durable, records uint64) {
 	dir := t.TempDir()
-	s := openQuiet(t, dir, powerOptions(dir, "first"))
+	s := openQuiet(t, dir, powerOptions(dir))
 	tab := mustTablet(t, s, scriptTable())
 	n := 0
 	err := log.replay(tab, func(e logEntry) error {

@@ -39,8 +39,8 @@ func finishPass(t testing.TB, r *kv.Collector) {
 
 const smallValueLog = 1 << 20
 
-func reclaimOptions(boot string) Options {
-	opts := scriptOptions("", boot)
+func reclaimOptions() Options {
+	opts := scriptOptions("")
 	opts.CompactAfter = 1000
 	opts.tune = func(b badger.Options) badger.Options {
 		return b.WithValueLogFileSize(smallValueLog).WithMemTableSize(2 << 20)
@@ -127,13 +127,14 @@ func TestSpaceComesBack(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := openQuiet(t, t.TempDir(), reclaimOptions("first"))
+			s := openQuiet(t, t.TempDir(), reclaimOptions())
 			kept, other := interleave(t, s)
 			want := digest(t, kept)
 			bound := (kept.Bytes()+remove(t, other))*11/10 + smallValueLog/4
 			killed := t.TempDir()
+			noError(t, s.Sync())
 			copyStill(t, s.opts.Dir, killed)
-			for _, s := range []*Store{s, openQuiet(t, killed, reclaimOptions("first"))} {
+			for _, s := range []*Store{s, openQuiet(t, killed, reclaimOptions())} {
 				before := valueLogSize(t, s)
 				reclaim(t, s)
 				if after := valueLogSize(t, s); before <= bound || after > bound {
@@ -151,7 +152,7 @@ func TestSpaceComesBack(t *testing.T) {
 
 func TestReclaimWaitsForReaders(t *testing.T) {
 	t.Parallel()
-	s := openQuiet(t, t.TempDir(), reclaimOptions("first"))
+	s := openQuiet(t, t.TempDir(), reclaimOptions())
 	_, other := interleave(t, s)
 	want := saved(t, other)
 	pinned, err := other.PrepareSnapshot()
@@ -183,7 +184,7 @@ func TestPowerFailureDuringReclaim(t *testing.T) {
 	dir, synced, failed := t.TempDir(), t.TempDir(), t.TempDir()
 	var s *Store
 	var once sync.Once
-	opts := reclaimOptions("first")
+	opts := reclaimOptions()
 	opts.Fault = func(p FaultPoint) {
 		if p == FaultReclaim {
 			once.Do(func() {
@@ -205,7 +206,7 @@ func TestPowerFailureDuringReclaim(t *testing.T) {
 	if loseUnsynced(t, failed, synced, func(name string) bool { return !strings.HasSuffix(name, ".vlog") }) == 0 {
 		t.Fatal("no page was lost")
 	}
-	s = openQuiet(t, failed, reclaimOptions("second"))
+	s = openQuiet(t, failed, reclaimOptions())
 	reclaim(t, s)
 	if digest(t, mustTablet(t, s, scriptTable())) != digest(t, kept) {
 		t.Fatal("rows changed")
@@ -218,7 +219,7 @@ func TestPowerFailureDuringReclaim(t *testing.T) {
 // TestReclaimBesideWriters checks that a copy never replaces a newer value.
 func TestReclaimBesideWriters(t *testing.T) {
 	t.Parallel()
-	s := openQuiet(t, t.TempDir(), reclaimOptions("first"))
+	s := openQuiet(t, t.TempDir(), reclaimOptions())
 	records, rng := s.Records(1), newScript(t, 1, 0).rng
 	var done atomic.Bool
 	var writer sync.WaitGroup

@@ -43,15 +43,15 @@ type Store struct {
 	done       sync.WaitGroup
 }
 
-// Open verifies the files in opts.Dir, and opens or creates the store. Commits are not synced. They survive a process
-// crash, but a machine failure rolls the store and its applied indexes back to the last Sync. Open fails with XX001 for
-// a corrupt directory, and with 55006 for one that is in use.
+// Open verifies the files in opts.Dir, and opens or creates the store. Commits are not synced. A crash rolls the
+// store and its applied indexes back to the last Sync, which the store also calls every few seconds. Open fails with XX001
+// for a corrupt directory, which it leaves unchanged, and with 55006 for one that is in use.
 func Open(opts Options) (*Store, error) {
 	opts = opts.withDefaults()
 	if opts.Dir == "" && opts.Memory == nil {
 		return nil, errors.New("opening the store: no directory given")
 	}
-	db, err := kv.Open(opts.database(), opts.Boot())
+	db, err := kv.Open(opts.database())
 	if err != nil {
 		return nil, disk.WrapError(err, "opening the store in %s", opts.Dir)
 	}
@@ -65,6 +65,7 @@ func Open(opts Options) (*Store, error) {
 		stop:       make(chan struct{}),
 	}
 	s.done.Go(s.maintain)
+	s.done.Go(func() { db.RunCheckpoints(s.stop) })
 	s.done.Go(db.NewCollector(s.stop).Run)
 	return s, nil
 }

@@ -128,7 +128,7 @@ func (s *simulation) startNode(w *workerNode, self consensus.Peer) (*consensus.N
 	return consensus.StartSimulated(context.Background(), consensus.NodeConfig{
 		Logger: s.logger(p), Self: self,
 		Store: storage.Options{
-			Memory: w.disk, Logger: s.logger(p), Now: w.wall, Boot: func() string { return "simulated" },
+			Memory: w.disk, Logger: s.logger(p), Now: w.wall,
 			History: k.History, DeletedHistory: k.History, CompactAfter: k.CompactAfter, QuietAfter: k.History, Scheduler: w.cpu,
 		},
 		// Clients move the replicas, and the balancer never has a turn.

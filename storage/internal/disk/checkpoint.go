@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"maps"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"skein/internal/base/reserve"
@@ -23,10 +26,12 @@ type Checkpoint struct {
 	Closed bool `json:"closed"`
 	// Version is the last durable version of an open store.
 	Version uint64 `json:"version"`
-	// Boot is the boot id under which the store was opened. A process crash within the
-	// same boot loses no write. Boot is empty while an atomic batch is partly written,
-	// which forces a rollback.
-	Boot string `json:"boot"`
+	// Running is set if the versions after Version are ordinary writes, and not those of a rollback.
+	Running bool `json:"running,omitempty"`
+	// Marked is set if Version is a write of MarkerKey.
+	Marked bool `json:"marked,omitempty"`
+	// Markers maps a memtable log to a version of MarkerKey in it. Release 0.5 ignores these three fields, and writes none.
+	Markers map[string]uint64 `json:"markers,omitempty"`
 	// Logs maps each active log file to its durable length.
 	Logs map[string]int64 `json:"logs"`
 	// Manifest is the size of Badger's manifest.
@@ -34,8 +39,24 @@ type Checkpoint struct {
 	First    uint64 `json:"first"` // header of the manifest's first record; changes when Badger rewrites the file
 }
 
-// lost reports whether a store that was not closed may have lost writes after the checkpoint.
-func (m *Checkpoint) lost(torn bool, boot string) bool { return torn || boot == "" || m.Boot != boot }
+// MarkerKey is written into every memtable and for every checkpoint, and is never deleted. A compaction drops a version
+// of it only for a later one. The tables thus reach a marker's version exactly if its memtable was flushed, which tells a
+// log that Badger has deleted from a lost one. To earlier releases, the key is the header of an unused space.
+const MarkerKey = "h\x00\x00\x00\x00\x00\x00\x00\x00\x01"
+
+// logs returns the checkpoint's logs of one kind, in ascending order.
+func (m *Checkpoint) logs(suffix string) []string {
+	names := slices.SortedFunc(maps.Keys(m.Logs), compareFiles)
+	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, suffix) })
+}
+
+// valueLog returns the value log that was active and its synced length, or "" for none.
+func (m *Checkpoint) valueLog() (name string, length int64) {
+	if names := m.logs(valueSuffix); len(names) > 0 {
+		name = names[len(names)-1]
+	}
+	return name, m.Logs[name]
+}
 
 const (
 	checkpointName   = "SYNCED"
@@ -56,7 +77,7 @@ func readCheckpoint(dir string) (*Checkpoint, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, readFailed(dir, checkpointName, err)
 	}
 	var file checkpointJSON
 	if err := json.Unmarshal(b, &file); err != nil {
@@ -136,68 +157,51 @@ func syncAll(dir string) error {
 	return syncPath(dir)
 }
 
-// SyncLogs syncs the log files that grew since the previous checkpoint, whose Logs
-// are given in before. It returns the next checkpoint without Version and Boot.
-func SyncLogs(dir string, before map[string]int64) (Checkpoint, error) {
+// SyncLogs syncs the files that grew since the previous checkpoint. It returns the checkpoint of a version whose writes
+// have all returned.
+func SyncLogs(dir string, before Checkpoint, version uint64) (Checkpoint, error) {
 	files, err := List(dir)
 	if err != nil {
 		return Checkpoint{}, err
 	}
-	ends, values, err := growingLogs(dir, files, before)
+	next, err := measure(dir, files, before, version)
 	if err != nil {
 		return Checkpoint{}, err
 	}
-	size, first, err := manifestHead(dir)
-	if err != nil {
-		return Checkpoint{}, err
+	active, _ := before.valueLog()
+	grown := slices.DeleteFunc(files.ValueLogs, func(name string) bool { return compareFiles(name, active) < 0 })
+	grown = append(grown, files.MemLogs...)
+	if next.Manifest != before.Manifest || next.First != before.First {
+		grown = append(grown, manifestName) // Badger may be between its write and its own sync.
 	}
-	for _, names := range [][]string{values, files.MemLogs} {
-		for _, name := range names {
-			if err := syncPath(filepath.Join(dir, name)); err != nil {
-				return Checkpoint{}, err
-			}
+	for _, name := range grown {
+		if err := syncPath(filepath.Join(dir, name)); err != nil {
+			return Checkpoint{}, err
 		}
 	}
-	if err := syncPath(dir); err != nil {
-		return Checkpoint{}, err
-	}
-	return Checkpoint{Logs: ends, Manifest: size, First: first}, nil
+	next.Version, next.Running = version, true
+	return next, syncPath(dir)
 }
 
-// growingLogs returns the end offsets of the memtable logs and the last value log, scanning from the offsets in before.
-// It also returns the value logs that may have grown since.
-func growingLogs(dir string, files Files, before map[string]int64) (ends map[string]int64, grown []string, err error) {
-	ends = make(map[string]int64, len(files.MemLogs)+1)
-	scan := func(name string) error {
-		end, err := scanLog(filepath.Join(dir, name), before[name])
+// measure returns the lengths of the memtable logs, the last value log and the manifest. It reads the logs from their
+// lengths in before. The manifest comes last, so that it lists the table of each log that has disappeared.
+func measure(dir string, files Files, before Checkpoint, version uint64) (m Checkpoint, err error) {
+	m = Checkpoint{Logs: map[string]int64{}, Markers: map[string]uint64{}}
+	for _, name := range slices.Concat(files.MemLogs, files.ValueLogs[max(len(files.ValueLogs)-1, 0):]) {
+		end, err := scanLog(filepath.Join(dir, name), before.Logs[name], version)
 		if isGone(err) {
-			return nil // flushed meanwhile
+			continue // flushed meanwhile
 		}
-		ends[name] = end.offset
-		return err
-	}
-	for _, name := range files.MemLogs {
-		if err := scan(name); err != nil {
-			return nil, nil, err
+		if err != nil {
+			return m, err
 		}
-	}
-	first := uint32(0)
-	for name := range before {
-		if strings.HasSuffix(name, valueSuffix) {
-			first = max(first, FileNumber(name))
+		m.Logs[name] = end.offset
+		if marker := max(end.marker, before.Markers[name]); marker > 0 {
+			m.Markers[name] = marker
 		}
 	}
-	for _, name := range files.ValueLogs {
-		if FileNumber(name) >= first {
-			grown = append(grown, name)
-		}
-	}
-	if n := len(files.ValueLogs); n > 0 {
-		if err := scan(files.ValueLogs[n-1]); err != nil {
-			return nil, nil, err
-		}
-	}
-	return ends, grown, nil
+	m.Manifest, m.First, err = manifestHead(dir)
+	return m, err
 }
 
 // MarkClosed syncs all files of a closed database and records a clean shutdown.
@@ -209,13 +213,18 @@ func MarkClosed(dir string) error {
 	if err != nil {
 		return err
 	}
-	ends, _, err := growingLogs(dir, files, nil)
+	m, err := measure(dir, files, Checkpoint{}, math.MaxUint64)
 	if err != nil {
 		return err
 	}
-	size, first, err := manifestHead(dir)
-	if err != nil {
-		return err
+	// The last value log ends with its last entry, even if the scan has stopped at a damaged one.
+	if name, _ := m.valueLog(); name != "" {
+		info, err := os.Stat(filepath.Join(dir, name))
+		if err != nil {
+			return err
+		}
+		m.Logs[name] = info.Size()
 	}
-	return WriteCheckpoint(dir, Checkpoint{Closed: true, Logs: ends, Manifest: size, First: first})
+	m.Closed = true
+	return WriteCheckpoint(dir, m)
 }

@@ -2,6 +2,6 @@
 // the directory, writes the checkpoint, verifies the files and repairs them after a
 // crash. It allocates the files that Badger maps, and gives I/O errors SQLSTATEs.
 //
-// The package parses Badger's log and manifest formats. Review it when upgrading
+// The package parses Badger's log, table and manifest formats. Review it when upgrading
 // Badger.
 package disk

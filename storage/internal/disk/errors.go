@@ -57,11 +57,41 @@ func WrapError(err error, format string, args ...any) error {
 // RebuildHint is the hint of errors that report a corrupt replica.
 const RebuildHint = "If the tablet has other replicas, this one is rebuilt from them. Otherwise, restore the table from a backup."
 
+// fileError says what is wrong with a file.
+type fileError struct {
+	name  string
+	cause error
+}
+
+func (e *fileError) Error() string { return fmt.Sprintf("file %s: %v", e.name, e.cause) }
+
+func (e *fileError) Unwrap() error { return e.cause }
+
+var errMissing = errors.New("it is missing")
+
+func shortError(valid, synced int64) error {
+	return fmt.Errorf("it is valid up to byte %d, but %d bytes were synced", valid, synced)
+}
+
 // damagedFile returns the error for a corrupt file of a store.
 func damagedFile(dir, name string, err error) error {
-	return sqlstate.New(sqlstate.DataCorrupted, "the store in %s is damaged, file %s: %w", dir, name, oneLine{err}).
-		WithHint("Restore the whole cluster from a backup, or run the other workers without this one.")
+	return sqlstate.New(sqlstate.DataCorrupted, "the store in %s is damaged, %w", dir, &fileError{name, oneLine{err}}).
+		WithHint("If no other worker has the data, run skein admin salvage or restore a backup.")
 }
+
+// readFailed classifies the error of reading a file that the store needs. A wrong permission, for example, is no damage.
+func readFailed(dir, name string, err error) error {
+	switch {
+	case isGone(err):
+		return damagedFile(dir, name, errMissing)
+	case isLost(err):
+		return damagedFile(dir, name, err)
+	}
+	return err
+}
+
+// isLost reports whether a file is missing or has an unreadable sector.
+func isLost(err error) bool { return isGone(err) || errors.Is(err, syscall.EIO) }
 
 func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 

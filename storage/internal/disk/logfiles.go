@@ -2,10 +2,9 @@ package disk
 
 import (
 	"bufio"
-	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io"
 	"os"
@@ -13,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/dgraph-io/badger/v4/y"
 
 	"skein/internal/base/wire"
 )
@@ -37,15 +38,23 @@ const (
 	logKeyMax    = 1 << 16
 )
 
-// logEnd is where the whole entries of a log file end.
+// endsTransaction is set in the meta byte of the entry that ends a transaction in a memtable log.
+const endsTransaction = 1 << 7
+
+// logEnd is where the whole entries of a value log end, or the whole transactions of a memtable log.
 type logEnd struct {
 	offset int64
-	// torn is set if the bytes after the last entry are not a valid entry.
-	torn bool
+
+	// Only for a memtable log:
+	first, last uint64 // the versions that were read
+	marker      uint64 // the last version of MarkerKey among them
+	later       bool   // an entry of a later version than was asked for follows
 }
 
-// scanLog reads the entries of a log file from an offset on, 0 for all.
-func scanLog(path string, from int64) (end logEnd, err error) {
+func isMemLog(name string) bool { return strings.HasSuffix(name, memSuffix) }
+
+// scanLog reads the entries of a log file from an offset on, 0 for all. It reads a memtable log only up to a version.
+func scanLog(path string, from int64, version uint64) (end logEnd, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return logEnd{}, err
@@ -57,30 +66,32 @@ func scanLog(path string, from int64) (end logEnd, err error) {
 	}
 	end.offset = max(from, logHead)
 	if info.Size() < end.offset {
-		return logEnd{offset: info.Size(), torn: info.Size() > 0}, nil
+		return logEnd{offset: info.Size()}, nil
 	}
 	r := &logReader{r: bufio.NewReaderSize(io.NewSectionReader(f, end.offset, info.Size()-end.offset), 256<<10)}
-	for {
-		n, ok, err := r.entry(info.Size() - end.offset)
-		if err != nil {
+	for at, mem := end.offset, isMemLog(path); ; {
+		n, ok, err := r.entry(info.Size() - at)
+		if err != nil || !ok {
 			return end, err
 		}
-		if !ok {
-			break
+		at += n
+		switch written := y.ParseTs(r.key); {
+		case !mem:
+			end.offset = at
+		case written > version:
+			end.later = true
+			return end, nil
+		case r.body[0]&endsTransaction != 0:
+			end.offset, end.first, end.last = at, cmp.Or(end.first, written), written
+		case string(y.ParseKey(r.key)) == MarkerKey:
+			end.marker = written
 		}
-		end.offset += n
 	}
-	tail := make([]byte, min(logHeaderMax, info.Size()-end.offset))
-	if _, err := f.ReadAt(tail, end.offset); err != nil && err != io.EOF {
-		return end, err
-	}
-	end.torn = slices.ContainsFunc(tail, func(b byte) bool { return b != 0 })
-	return end, nil
 }
 
 type logReader struct {
-	r    *bufio.Reader
-	body []byte
+	r         *bufio.Reader
+	body, key []byte // of the last entry
 }
 
 // entry reads one entry of at most most bytes and returns its length; ok is
@@ -103,7 +114,7 @@ func (l *logReader) entry(most int64) (n int64, ok bool, err error) {
 		lengths[i], at = v, at+size
 	}
 	key, value := lengths[0], lengths[1]
-	if key == 0 || key > logKeyMax || value > uint64(most) {
+	if key <= versionBytes || key > logKeyMax || value > uint64(most) {
 		return 0, false, nil
 	}
 	n = int64(at) + int64(key) + int64(value) + crc32.Size
@@ -117,6 +128,7 @@ func (l *logReader) entry(most int64) (n int64, ok bool, err error) {
 		}
 		return 0, false, err
 	}
+	l.key = l.body[at : at+int(key)]
 	sum := binary.BigEndian.Uint32(l.body[n-crc32.Size:])
 	return n, crc32.Checksum(l.body[:n-crc32.Size], wire.Castagnoli) == sum, nil
 }
@@ -128,12 +140,14 @@ type Files struct {
 	ValueLogs []string // value logs
 	Tables    []string // SSTables
 
-	manifest bool
-	others   []string
+	manifest   bool
+	checkpoint bool
 }
 
 // Empty reports whether the directory holds no database.
-func (f Files) Empty() bool { return !f.manifest && len(f.Tables)+len(f.MemLogs)+len(f.ValueLogs) == 0 }
+func (f Files) Empty() bool {
+	return !f.manifest && !f.checkpoint && len(f.Tables)+len(f.MemLogs)+len(f.ValueLogs) == 0
+}
 
 // List returns the files in a store's directory.
 func List(dir string) (Files, error) {
@@ -152,17 +166,17 @@ func List(dir string) (Files, error) {
 			out.Tables = append(out.Tables, name)
 		case name == manifestName:
 			out.manifest = true
-		default:
-			out.others = append(out.others, name)
+		case name == checkpointName:
+			out.checkpoint = true
 		}
 	}
 	for _, names := range [][]string{out.MemLogs, out.ValueLogs, out.Tables} {
-		slices.SortFunc(names, func(a, b string) int {
-			return int(int64(FileNumber(a)) - int64(FileNumber(b)))
-		})
+		slices.SortFunc(names, compareFiles)
 	}
 	return out, nil
 }
+
+func compareFiles(a, b string) int { return cmp.Compare(FileNumber(a), FileNumber(b)) }
 
 // FileNumber returns the number in the name of a Badger file, or 0 if it has none.
 func FileNumber(name string) uint32 {
@@ -171,64 +185,6 @@ func FileNumber(name string) uint32 {
 		return 0
 	}
 	return uint32(n)
-}
-
-// manifestName is Badger's list of SSTables: a magic number, then records of a length, a CRC-32C and a list of changes.
-// Badger treats a short record as a torn write, drops it, and deletes the tables that are then unlisted. A corrupt
-// length would thus lose data, so checkManifest runs first.
-const manifestName = "MANIFEST"
-
-var manifestMagic = []byte("Bdgr\x00\x00\x00\x08")
-
-// checkManifest accepts a MANIFEST whose last record is torn, and rejects one with corrupt records.
-func checkManifest(path string) error {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	if !bytes.HasPrefix(b, manifestMagic) {
-		return errors.New("it does not start with the magic number of this version")
-	}
-	for at := len(manifestMagic); len(b)-at >= 8; {
-		length, sum := binary.BigEndian.Uint32(b[at:]), binary.BigEndian.Uint32(b[at+4:])
-		body := b[at+8:]
-		if uint64(length) <= uint64(len(body)) {
-			if crc32.Checksum(body[:length], wire.Castagnoli) != sum {
-				return fmt.Errorf("the record at byte %d fails its checksum", at)
-			}
-			at += 8 + int(length)
-			continue
-		}
-		// Either the record is torn or its length is corrupt. In the second case, a prefix of the rest matches the
-		// checksum.
-		crc := uint32(0)
-		for i := range body {
-			if crc = crc32.Update(crc, wire.Castagnoli, body[i:i+1]); crc == sum {
-				return fmt.Errorf("the length of the record at byte %d is wrong", at)
-			}
-		}
-		return nil
-	}
-	return nil
-}
-
-// manifestHead returns the size of the list of tables and the head of its first
-// record.
-func manifestHead(dir string) (size int64, first uint64, err error) {
-	f, err := os.Open(filepath.Join(dir, manifestName))
-	if err != nil {
-		return 0, 0, err
-	}
-	defer func() { _ = f.Close() }() // read only
-	head := make([]byte, len(manifestMagic)+8)
-	if _, err := io.ReadFull(f, head); err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
-		return 0, 0, err
-	}
-	info, err := f.Stat()
-	if err != nil {
-		return 0, 0, err
-	}
-	return info.Size(), binary.BigEndian.Uint64(head[len(manifestMagic):]), nil
 }
 
 // hasKey reports whether a log file says that it is encrypted.

@@ -42,7 +42,8 @@ type Allocator struct {
 	threshold int
 	log       *slog.Logger
 	// Urgent is set while startup is blocked on writing Badger's SSTables.
-	Urgent atomic.Bool
+	Urgent   atomic.Bool
+	unmarked atomic.Bool // see NeedsMarker
 
 	mu          sync.Mutex
 	mem, values activeLog
@@ -130,6 +131,11 @@ func (a *Allocator) Commit(g Growth, commit func() error) error {
 	return commit()
 }
 
+// NeedsMarker reports, once for each new memtable, that the caller must write MarkerKey.
+func (a *Allocator) NeedsMarker() bool {
+	return a != nil && a.unmarked.Load() && a.unmarked.Swap(false)
+}
+
 // ValueLogEnd returns the number of the active value log file, and a bound of its length.
 func (a *Allocator) ValueLogEnd() (file uint32, end int64) {
 	a.mu.Lock()
@@ -215,6 +221,7 @@ func (a *Allocator) mapFile(path string, flag int, size int64, use func(*os.File
 	whole := func(f *os.File) error { return reserve.Allocate(f, 0, size) }
 	switch filepath.Ext(path) {
 	case memSuffix:
+		a.unmarked.Store(true)
 		return createLog(&a.mem)
 	case valueSuffix:
 		return createLog(&a.values)
@@ -285,24 +292,4 @@ func (a *Allocator) extendManifest() error {
 		err = reserve.Allocate(f, info.Size(), manifestAhead)
 	}
 	return errors.Join(err, f.Close())
-}
-
-// trimLogs truncates the logs of a crashed store after their last entries. Badger would do so too, but reads past the
-// end first, and in a memory file system reading a hole needs space.
-func trimLogs(dir string) error {
-	files, err := List(dir)
-	if err != nil {
-		return err
-	}
-	for _, name := range append(files.MemLogs, files.ValueLogs[max(len(files.ValueLogs)-1, 0):]...) {
-		path := filepath.Join(dir, name)
-		end, err := scanLog(path, 0)
-		if err == nil {
-			err = os.Truncate(path, end.offset)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -3,6 +3,7 @@ package disk
 import (
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -59,7 +60,7 @@ func TestLogsAreAllocatedBeforeBadgerWrites(t *testing.T) {
 		must(t, err)
 		for l, names := range map[*activeLog][]string{&a.mem: files.MemLogs, &a.values: files.ValueLogs} {
 			path := filepath.Join(dir, names[len(names)-1])
-			end, err := scanLog(path, 0)
+			end, err := scanLog(path, 0, math.MaxUint64)
 			must(t, err)
 			info, err := os.Stat(path)
 			must(t, err)

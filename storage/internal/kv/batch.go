@@ -27,13 +27,13 @@ type Batch struct {
 
 	growth disk.Growth // of txn
 
-	deletes bool // the batch has deleted a key
-	atomic  bool
-	armed   bool // the batch has called armRollback and not yet disarmRollback
+	deletes  bool // the batch has deleted a key
+	atomic   bool
+	suspends bool // the batch has called suspendCheckpoints and not yet resumeCheckpoints
 }
 
 // NewAtomicBatch returns a batch that a crash leaves whole or absent. A batch that
-// outgrows one transaction costs two syncs; see armRollback. The batch is not
+// outgrows one transaction delays syncs; see suspendCheckpoints. The batch is not
 // isolated: the caller must keep readers away from its keys until commit returns.
 func (db *DB) NewAtomicBatch() *Batch {
 	return &Batch{db: db, txn: db.badger.NewTransaction(true), limit: atomicBatchBytes, atomic: true}
@@ -53,28 +53,28 @@ func (b *Batch) Txn() *badger.Txn { return b.txn }
 
 // setEntry stores an entry, which the caller must not change afterwards.
 func (b *Batch) setEntry(e *badger.Entry) error {
-	return b.add(len(e.Key), len(e.Value), func() error { return b.txn.SetEntry(e) })
+	return b.add(e.Key, len(e.Value), func() error { return b.txn.SetEntry(e) })
 }
 
 // Delete removes a key, which the caller must not change afterwards.
 func (b *Batch) Delete(key []byte) error {
 	b.deletes = true
-	return b.add(len(key), 0, func() error { return b.txn.Delete(key) })
+	return b.add(key, 0, func() error { return b.txn.Delete(key) })
 }
 
-func (b *Batch) add(key, bytes int, write func() error) error {
+func (b *Batch) add(key []byte, bytes int, write func() error) error {
 	if b.bytes < b.limit {
 		if err := write(); !errors.Is(err, badger.ErrTxnTooBig) {
 			b.bytes += bytes
-			b.db.files.Count(&b.growth, key, bytes)
+			b.db.files.Count(&b.growth, len(key), bytes)
 			return err
 		}
 	}
-	if b.atomic && !b.armed {
-		if err := b.db.armRollback(); err != nil {
+	if b.atomic && !b.suspends {
+		if err := b.db.suspendCheckpoints(key); err != nil {
 			return err
 		}
-		b.armed = true
+		b.suspends = true
 	}
 	if err := b.commitTxn(); err != nil {
 		return err
@@ -83,7 +83,7 @@ func (b *Batch) add(key, bytes int, write func() error) error {
 		b.db.opts.fault(FaultApplyFlush)
 	}
 	b.txn, b.bytes, b.growth = b.db.badger.NewTransaction(true), bytes, disk.Growth{}
-	b.db.files.Count(&b.growth, key, bytes)
+	b.db.files.Count(&b.growth, len(key), bytes)
 	return write()
 }
 
@@ -96,15 +96,18 @@ func (b *Batch) commitTxn() error {
 	if b.deletes || b.bytes >= ValueThreshold {
 		b.db.garbage.Store(true)
 	}
+	if err == nil && b.db.files.NeedsMarker() {
+		return b.db.update(setMarker)
+	}
 	return err
 }
 
 // Commit writes the rest of the batch.
 func (b *Batch) Commit() error {
 	err := b.commitTxn()
-	if b.armed {
-		b.armed = false
-		return b.db.disarmRollback(err)
+	if b.suspends {
+		b.suspends = false
+		return b.db.resumeCheckpoints(err)
 	}
 	return err
 }
@@ -112,9 +115,9 @@ func (b *Batch) Commit() error {
 // Discard drops the writes that are not committed yet. It does nothing after Commit.
 func (b *Batch) Discard() {
 	b.txn.Discard()
-	if b.armed {
-		b.armed = false
-		_ = b.db.disarmRollback(errors.New("a large write was abandoned")) // the caller reports the cause
+	if b.suspends {
+		b.suspends = false
+		_ = b.db.resumeCheckpoints(errors.New("a large write was abandoned")) // the caller reports the cause
 	}
 }
 

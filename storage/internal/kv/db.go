@@ -39,9 +39,8 @@ type DB struct {
 	reclaiming atomic.Bool // a pass of garbage collection runs
 }
 
-// Open locks the directory, runs crash recovery and opens the database. boot is the
-// machine's boot id.
-func Open(opts Options, boot string) (db *DB, err error) {
+// Open locks the directory, runs crash recovery and opens the database.
+func Open(opts Options) (db *DB, err error) {
 	if opts.Memory != nil {
 		opts.ReserveBytes = -1
 		return &DB{badger: opts.Memory.DB, opts: opts}, nil
@@ -56,7 +55,7 @@ func Open(opts Options, boot string) (db *DB, err error) {
 			err = errors.Join(err, files.Close(), lock.Unlock())
 		}
 	}()
-	err = disk.Recover(opts.Dir, boot, opts.Logger, func(version uint64) error {
+	err = disk.Recover(opts.Dir, opts.Logger, func(version uint64) error {
 		if err := rollBack(opts, files, version); err != nil {
 			return err
 		}
@@ -70,7 +69,7 @@ func Open(opts Options, boot string) (db *DB, err error) {
 	if db.badger, err = openBadger(opts, files); err != nil {
 		return nil, err
 	}
-	if err = db.openCheckpoint(boot); err != nil {
+	if err = db.openCheckpoint(); err != nil {
 		return nil, errors.Join(err, db.badger.Close())
 	}
 	return db, nil

@@ -330,7 +330,7 @@ func (r *Collector) retire(files []uint32) error {
 		return txn.Delete(idleKey)
 	})
 	if err == nil {
-		err = db.sync(true)
+		err = db.sync()
 	}
 	if err == nil {
 		r.obsolete = files

@@ -56,14 +56,7 @@ func rollBackKey(it *badger.Iterator, batch *Batch, version uint64) error {
 			}
 			continue
 		}
-		value, err := item.ValueCopy(nil)
-		if err != nil {
-			return err
-		}
-		if len(value) == 0 {
-			return errors.New("the value is missing from the value log")
-		}
-		if err := batch.setEntry(badger.NewEntry(key, value).WithMeta(item.UserMeta())); err != nil {
+		if err := batch.setEntry(copyOf(key, item)); err != nil {
 			return err
 		}
 	}

@@ -121,14 +121,14 @@ func (sp *Space) Clear() error { return sp.db.DeleteKeys(context.Background(), s
 func (sp *Space) MakeCurrent() error {
 	db := sp.db
 	db.opts.fault(FaultInstallStaged)
-	if err := db.sync(true); err != nil {
+	if err := db.sync(); err != nil {
 		return disk.WrapError(err, "syncing a snapshot")
 	}
 	db.opts.fault(FaultInstallHead)
 	head := binary.BigEndian.AppendUint64([]byte{headVersion}, sp.epoch)
 	err := db.update(func(txn *badger.Txn) error { return txn.Set(headKey(sp.kind, sp.id), head) })
 	if err == nil {
-		err = db.sync(true)
+		err = db.sync()
 	}
 	return disk.WrapError(err, "switching to a snapshot")
 }
@@ -187,6 +187,22 @@ func (sp *Space) Scan(txn *badger.Txn, prefix []byte, read func(key, value []byt
 			return read(item.Key()[len(sp.prefix):], value)
 		})
 		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ScanWhere is Scan for the keys that pass a test. It does not read the other values.
+func (sp *Space) ScanWhere(txn *badger.Txn, wanted func(key []byte) bool, read func(key, value []byte) error) error {
+	it := txn.NewIterator(badger.IteratorOptions{Prefix: sp.prefix})
+	defer it.Close()
+	for it.Rewind(); it.Valid(); it.Next() {
+		key := it.Item().Key()[len(sp.prefix):]
+		if !wanted(key) {
+			continue
+		}
+		if err := itemValue(it.Item(), true, func(value []byte) error { return read(key, value) }); err != nil {
 			return err
 		}
 	}
@@ -252,6 +268,23 @@ func (db *DB) ListSpaces(txn *badger.Txn, problem func(format string, args ...an
 		spaces[i] = current[name]
 	}
 	return spaces, keys, orphans
+}
+
+// EachSpace visits the current epoch of each space of a kind, with one seek for each. It may visit dropped spaces too.
+func (db *DB) EachSpace(txn *badger.Txn, kind SpaceKind, visit func(*Space)) error {
+	// With AllVersions, a seek does not have to skip old versions.
+	it := txn.NewIterator(badger.IteratorOptions{Prefix: []byte{'d', byte(kind)}, AllVersions: true})
+	defer it.Close()
+	for it.Rewind(); it.Valid(); {
+		id := binary.BigEndian.Uint64(it.Item().Key()[2:])
+		sp, err := db.current(txn, kind, id)
+		if err != nil {
+			return err
+		}
+		visit(sp)
+		it.Seek(append(spacePrefix(kind, id), 0xff))
+	}
+	return nil
 }
 
 // current is OpenSpace without cleaning up.

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"sync"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 
@@ -17,8 +18,30 @@ type durability struct {
 	failed error // sticky, because a failed sync may have lost writes permanently
 	// pin is a read transaction at the checkpoint's version.
 	pin  *badger.Txn
-	boot string
-	ends map[string]int64 // synced lengths of the active log files
+	last disk.Checkpoint
+}
+
+// checkpointEvery bounds the writes that Raft replays after a crash, and those that only the Raft logs have.
+const checkpointEvery = 5 * time.Second
+
+// RunCheckpoints calls Sync periodically until stop is closed. An idle store writes nothing.
+func (db *DB) RunCheckpoints(stop <-chan struct{}) {
+	if db.opts.Memory != nil {
+		return
+	}
+	ticker := time.NewTicker(checkpointEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-stop:
+			return
+		case <-ticker.C:
+		}
+		if err := db.sync(); err != nil {
+			db.opts.Logger.Error("writing a checkpoint of the store failed", "error", err)
+			return // The failure is final.
+		}
+	}
 }
 
 // Sync makes all commits durable and writes a checkpoint. After one failure it
@@ -27,53 +50,79 @@ func (db *DB) Sync() error {
 	if db.closed.Load() {
 		return ErrClosed
 	}
-	return db.sync(false)
+	return db.sync()
 }
 
-// sync makes the database durable and advances the checkpoint. Without force, it does nothing if there were no writes.
-func (db *DB) sync(force bool) error {
+// unfinishedKey exists while an atomic batch is partly written, and holds one of the batch's keys. Only a salvage can
+// meet it, because no checkpoint is taken meanwhile.
+var unfinishedKey = headKey(0, 2)
+
+// suspendCheckpoints makes several Badger transactions in the space of a key atomic: a crash rolls back to a checkpoint
+// before all of them. Other writes continue meanwhile, but syncs block. On success the caller must call resumeCheckpoints.
+func (db *DB) suspendCheckpoints(key []byte) error {
 	d := &db.durable
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	return db.syncLocked(force, d.boot)
-}
-
-// armRollback makes several Badger transactions atomic. It syncs the store and writes a checkpoint without a boot id,
-// so recovery treats even a process crash as a power failure and rolls back to this point. The Raft logs replay the
-// rest. On success the caller must call disarmRollback. Other writes continue meanwhile, but syncs block, because a
-// checkpoint must not include half of a batch.
-func (db *DB) armRollback() error {
-	db.durable.mu.Lock()
-	err := db.syncLocked(true, "")
+	err := d.failed
+	if err == nil {
+		err = db.update(func(txn *badger.Txn) error { return txn.Set(unfinishedKey, key[:min(len(key), len(unfinishedKey))]) })
+	}
 	if err != nil {
-		db.durable.mu.Unlock()
+		d.mu.Unlock()
 	}
 	return err
 }
 
-// disarmRollback makes the writes since armRollback durable. If they have failed,
-// the checkpoint stays, and every later Sync fails.
-func (db *DB) disarmRollback(failure error) error {
+// resumeCheckpoints ends suspendCheckpoints. If the writes have failed, the checkpoint stays, and every later Sync fails.
+func (db *DB) resumeCheckpoints(failure error) error {
 	d := &db.durable
 	defer d.mu.Unlock()
+	if failure == nil {
+		failure = db.update(func(txn *badger.Txn) error { return txn.Delete(unfinishedKey) })
+	}
 	d.failed = disk.WrapError(failure, "writing to the store in %s", db.opts.Dir)
-	return db.syncLocked(true, d.boot)
+	return d.failed
 }
 
-func (db *DB) syncLocked(force bool, boot string) error {
+func setMarker(txn *badger.Txn) error { return txn.Set([]byte(disk.MarkerKey), []byte{1}) }
+
+// pinMarker writes disk.MarkerKey, and returns a read transaction at exactly that version.
+func (db *DB) pinMarker() (pin *badger.Txn, err error) {
+	var growth disk.Growth
+	db.files.Count(&growth, len(disk.MarkerKey), 1)
+	err = db.files.Commit(growth, func() error {
+		db.commitMu.Lock()
+		defer db.commitMu.Unlock()
+		if err := db.badger.Update(setMarker); err != nil {
+			return err
+		}
+		pin = db.badger.NewTransaction(false)
+		return nil
+	})
+	return pin, err
+}
+
+// sync makes the database durable and advances the checkpoint. It does nothing if there were no writes.
+func (db *DB) sync() error {
 	d := &db.durable
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if d.failed != nil || db.opts.Memory != nil {
 		return d.failed
 	}
 	if d.pin == nil {
 		return ErrClosed
 	}
-	pin := db.badger.NewTransaction(false) // all versions up to its own are in the files
-	if !force && pin.ReadTs() == d.pin.ReadTs() {
-		pin.Discard()
+	now := db.badger.NewTransaction(false)
+	now.Discard()
+	if now.ReadTs() == d.pin.ReadTs() {
 		return nil
 	}
-	if err := db.moveCheckpoint(pin, boot); err != nil {
+	pin, err := db.pinMarker()
+	if err != nil {
+		d.failed = disk.WrapError(err, "syncing the store in %s", db.opts.Dir)
+		return d.failed
+	}
+	if err := db.moveCheckpoint(pin, true); err != nil {
 		pin.Discard()
 		d.failed = disk.WrapError(err, "syncing the store in %s", db.opts.Dir)
 		return d.failed
@@ -84,10 +133,10 @@ func (db *DB) syncLocked(force bool, boot string) error {
 }
 
 // moveCheckpoint syncs the logs and records the pin's version as durable. Value logs are synced before the memtable
-// logs that point into them. Badger syncs its SSTables and manifest itself.
-func (db *DB) moveCheckpoint(pin *badger.Txn, boot string) error {
+// logs that point into them. Badger syncs its SSTables itself.
+func (db *DB) moveCheckpoint(pin *badger.Txn, marked bool) error {
 	db.opts.fault(FaultSyncFiles)
-	checkpoint, err := disk.SyncLogs(db.opts.Dir, db.durable.ends)
+	checkpoint, err := disk.SyncLogs(db.opts.Dir, db.durable.last, pin.ReadTs())
 	if err != nil {
 		return err
 	}
@@ -97,22 +146,21 @@ func (db *DB) moveCheckpoint(pin *badger.Txn, boot string) error {
 		}
 	}
 	db.opts.fault(FaultSyncMark)
-	checkpoint.Version, checkpoint.Boot = pin.ReadTs(), boot
+	checkpoint.Marked = marked
 	if err := disk.WriteCheckpoint(db.opts.Dir, checkpoint); err != nil {
 		return err
 	}
-	db.durable.ends = checkpoint.Logs
+	db.durable.last = checkpoint
 	db.opts.fault(FaultSynced)
 	return nil
 }
 
 // openCheckpoint pins the version of a newly opened database, which Recover has made durable, and writes its
-// checkpoint.
-func (db *DB) openCheckpoint(boot string) error {
+// checkpoint. It writes no marker, because the previous checkpoint still says that the store is closed.
+func (db *DB) openCheckpoint() error {
 	db.opts.fault(FaultOpenMark)
-	db.durable.boot = boot
 	db.durable.pin = db.badger.NewTransaction(false)
-	return db.moveCheckpoint(db.durable.pin, boot)
+	return db.moveCheckpoint(db.durable.pin, false)
 }
 
 // closeCheckpoint records a clean shutdown, after Badger is closed. After a failed sync or a partly written batch, it

@@ -1,8 +1,8 @@
 package kv
 
 import (
+	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"runtime/debug"
@@ -10,6 +10,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/internal/base/wire"
+	"skein/storage/internal/valuelog"
 )
 
 // Badger verifies the small values in its tables and logs, but not the large values in its value log. Those end with
@@ -25,6 +26,27 @@ func entryOf(key, value []byte) *badger.Entry {
 	summed := append(make([]byte, 0, len(value)+crc32.Size), value...)
 	summed = binary.BigEndian.AppendUint32(summed, crc32.Checksum(value, wire.Castagnoli))
 	return badger.NewEntry(key, summed).WithMeta(valueSummed)
+}
+
+// copyOf is the entry that stores an item's value again. The copy of an unreadable value fails its checksum.
+func copyOf(key []byte, item *badger.Item) (e *badger.Entry) {
+	err := rawValue(item, func(value []byte) error {
+		e = badger.NewEntry(key, bytes.Clone(value)).WithMeta(item.UserMeta())
+		return nil
+	})
+	if err != nil {
+		return badger.NewEntry(key, []byte{0}).WithMeta(valueSummed)
+	}
+	return e
+}
+
+// damagedValue returns the error for a corrupt value, with the name of its file.
+func damagedValue(item *badger.Item, how string) error {
+	place := "the value log"
+	if file, _, ok := valuelog.Locate(item); ok {
+		place = "file " + valuelog.FileName(file)
+	}
+	return fmt.Errorf("a value in %s %s: %w", place, how, wire.ErrChecksum)
 }
 
 // PartTag is the first byte of the keys of segment parts in a tablet's space. Point
@@ -43,12 +65,12 @@ func itemValue(item *badger.Item, whole bool, read func([]byte) error) error {
 	return rawValue(item, func(value []byte) error {
 		if item.UserMeta()&valueSummed != 0 {
 			if len(value) <= crc32.Size {
-				return wire.ErrChecksum
+				return damagedValue(item, "is cut short")
 			}
 			sum := binary.BigEndian.Uint32(value[len(value)-crc32.Size:])
 			value = value[:len(value)-crc32.Size]
 			if (whole || !isPart(item.Key())) && crc32.Checksum(value, wire.Castagnoli) != sum {
-				return fmt.Errorf("the value in the value log: %w", wire.ErrChecksum)
+				return damagedValue(item, "has changed")
 			}
 		}
 		return read(value)
@@ -66,12 +88,15 @@ func rawValue(item *badger.Item, read func([]byte) error) (err error) {
 			panic(r) // a bug in read
 		}
 		if r != nil {
-			err = fmt.Errorf("the value log does not parse: %v", r)
+			err = damagedValue(item, "does not parse")
+		}
+		if err != nil && !reading {
+			valuelog.EndFailedRead(item, r != nil)
 		}
 	}()
 	return item.Value(func(value []byte) error {
 		if len(value) == 0 {
-			return errors.New("the value is missing from the value log")
+			return damagedValue(item, "is missing")
 		}
 		reading = true
 		return read(value)

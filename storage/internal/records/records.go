@@ -10,6 +10,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"skein/internal/base/wire"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
 )
@@ -159,13 +160,17 @@ func (r *Records) Scan(prefix []byte, visit func(key, value []byte) error) error
 	}
 	txn := r.db.Badger().NewTransaction(false)
 	defer txn.Discard()
-	return r.space.Scan(txn, append([]byte{keyRecord}, prefix...), func(key, stored []byte) error {
+	err := r.space.Scan(txn, append([]byte{keyRecord}, prefix...), func(key, stored []byte) error {
 		value, err := recordValue(r.space, key[1:], stored, r.db.Read)
 		if err != nil {
 			return err
 		}
 		return visit(bytes.Clone(key[1:]), value)
 	})
+	if errors.Is(err, wire.ErrChecksum) {
+		return disk.WrapError(err, "reading record group %d", r.id)
+	}
+	return err
 }
 
 // Sync makes all updates durable.

@@ -5,7 +5,7 @@
 // the LSM tree is compacted, which large values hardly ever trigger. It also moves
 // values under their old versions, which a rollback cannot undo.
 //
-// This package uses five unexported fields of Badger. Its test covers each of
+// This package uses unexported fields of Badger. Its test and those of the store cover each of
 // them, so an upgrade of Badger that changes one fails there.
 package valuelog
 
@@ -17,6 +17,8 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/dgraph-io/badger/v4"
@@ -46,6 +48,52 @@ func Locate(item *badger.Item) (file uint32, bytes int64, ok bool) {
 	return binary.NativeEndian.Uint32(pointer), int64(binary.NativeEndian.Uint32(pointer[4:])), true
 }
 
+// FileName returns the name of a value log file.
+func FileName(file uint32) string { return fmt.Sprintf("%06d.vlog", file) }
+
+// EndFailedRead must follow a call of item.Value that has panicked inside Badger, or has passed an empty value. Badger keeps
+// the file's read lock if an entry's header is damaged, and would then wait forever to close or remove the file.
+func EndFailedRead(item *badger.Item, panicked bool) {
+	id, length, ok := Locate(item)
+	if !ok {
+		return
+	}
+	v := reflect.ValueOf(item)
+	log := member(member(member(v, "txn"), "db"), "vlog")
+	files := member(log, "filesLock").Addr().Interface().(*sync.RWMutex)
+	files.RLock()
+	file := member(log, "filesMap").MapIndex(reflect.ValueOf(id))
+	files.RUnlock()
+	if !file.IsValid() {
+		return
+	}
+	offset := int64(binary.NativeEndian.Uint32(member(v, "vptr").Bytes()[8:]))
+	inFile := offset+length <= int64(member(file, "size").Addr().Interface().(*atomic.Uint32).Load())
+	if panicked || (inFile && overruns(member(file, "path").String(), offset, length)) {
+		member(file, "lock").Addr().Interface().(*sync.RWMutex).RUnlock()
+	}
+}
+
+// overruns reports whether an entry's header, as Badger decodes it, claims more than the entry's length.
+func overruns(path string, offset, length int64) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // read only
+	head := make([]byte, 2+3*(binary.MaxVarintLen64+1))
+	if _, err := f.ReadAt(head, offset); err != nil {
+		return false
+	}
+	at := 2
+	var numbers [3]uint64 // the lengths of the key and the value, and the time of expiry
+	for i := range numbers {
+		number, size := binary.Uvarint(head[max(at, 0):])
+		numbers[i], at = number, at+size
+	}
+	return uint32(length-int64(at)) < uint32(numbers[0])+uint32(numbers[1])
+}
+
 // WaitForReaders returns once every transaction that reads below version has
 // ended. It may also wait for transactions that read at version.
 func WaitForReaders(ctx context.Context, db *badger.DB, version uint64) error {
@@ -59,7 +107,7 @@ func WaitForReaders(ctx context.Context, db *badger.DB, version uint64) error {
 func Remove(db *badger.DB, file uint32) error {
 	// Only Badger's collector unmaps and forgets a file. It finds nothing to move
 	// in an emptied file, and it picks the file with the most discarded bytes.
-	if err := empty(filepath.Join(db.Opts().ValueDir, fmt.Sprintf("%06d.vlog", file))); err != nil {
+	if err := empty(filepath.Join(db.Opts().ValueDir, FileName(file))); err != nil {
 		return err
 	}
 	stats := field(db, "vlog", "discardStats").(interface {
@@ -100,6 +148,11 @@ func empty(path string) error {
 func field(db *badger.DB, outer, inner string) any { return settable(db, outer, inner).Interface() }
 
 func settable(db *badger.DB, outer, inner string) reflect.Value {
-	f := reflect.Indirect(reflect.ValueOf(db).Elem().FieldByName(outer)).FieldByName(inner)
+	return member(member(reflect.ValueOf(db), outer), inner)
+}
+
+// member returns an unexported field of a struct, or of the struct that v points to.
+func member(v reflect.Value, name string) reflect.Value {
+	f := reflect.Indirect(v).FieldByName(name)
 	return reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem()
 }
