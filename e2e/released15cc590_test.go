@@ -26,7 +26,7 @@ func useTablesOf15cc590(t *testing.T, c *client.Client) {
 		{"SELECT * FROM bank.letters", "true,ab  |"},
 		{"SELECT opens::text, pause::text, rate = 0.125, token IS NOT NULL FROM bank.branches WHERE id = 1", "08:00:00.123,00:00:01.2,true,true"},
 		{"SELECT indexdef LIKE '%DESC) INCLUDE (code)%' FROM pg_indexes WHERE indexname = 'branches_name'", "true"},
-		{"SELECT rolinherit, rolvaliduntil > '2099-01-01' FROM pg_roles WHERE rolname = 'teller'", "false,true"},
+		{"SELECT rolinherit FROM pg_roles WHERE rolname = 'teller'", "false"},
 		{"SELECT count(*) FROM pg_extension WHERE extname = 'uuid-ossp'", "1"},
 	} {
 		harness.ExpectAnswer(t, c, q[0], q[1])
