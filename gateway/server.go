@@ -241,9 +241,9 @@ func (g *Server) Refused() <-chan struct{} { return g.cluster.Admitted().Done() 
 // Refusal returns why the channel of Refused was closed, or nil while it is open.
 func (g *Server) Refusal() error { return context.Cause(g.cluster.Admitted()) }
 
-// NodeAt returns the worker that the metadata lists at a Flight address, or 0.
+// NodeAt returns the worker that the metadata lists at a Flight address, by the id in its certificate, or 0.
 func (g *Server) NodeAt(address string) catalog.NodeID {
-	return g.cluster.Current().Meta.NodeAt(address)
+	return metastore.ConfiguredIDAt(g.cluster.Current().Meta, address)
 }
 
 // Drain refuses new transactions, and waits for the open ones until ctx ends. Call it before the

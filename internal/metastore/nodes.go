@@ -68,6 +68,12 @@ func (s *MetaSnapshot) NodeAt(address string) catalog.NodeID {
 	return 0
 }
 
+// ConfiguredIDAt is NodeAt for the check of a certificate. See NodeInfo.ConfiguredID.
+func ConfiguredIDAt(s *MetaSnapshot, address string) catalog.NodeID {
+	n, _ := s.Node(s.NodeAt(address))
+	return n.ConfiguredID()
+}
+
 // InUse lists the nodes that were not removed.
 func (s *MetaSnapshot) InUse() []NodeInfo {
 	list := make([]NodeInfo, 0, len(s.Nodes))

@@ -26,7 +26,8 @@ func (t *Transport) Identify(ctx context.Context, address string, tell generatio
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	own := hello{Version: compat.Version, Cluster: t.cluster, Node: t.node, Required: int(t.required.Load()), Generations: tell.Vector, Leaving: tell.Leaving}
+	own := hello{Version: compat.Version, Cluster: t.cluster, Node: t.node, Alias: t.alias, Required: int(t.required.Load())}
+	own.Generations, own.Leaving = tell.Vector, tell.Leaving
 	peer, err := greet(conn, own, 0) // With TLS, this begins with the handshake.
 	switch {
 	case err != nil && ctx.Err() != nil:

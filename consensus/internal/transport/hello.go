@@ -28,6 +28,7 @@ type hello struct {
 	Version int            `json:"version"` // compat.Version
 	Cluster uint64         `json:"cluster"` // DeploymentID
 	Node    catalog.NodeID `json:"node"`
+	Alias   catalog.NodeID `json:"alias,omitempty"` // see AddressBook.SetAlias
 	// Address is the node's Raft address, so that a peer whose metadata lacks the node can still answer it.
 	Address string `json:"address,omitempty"`
 	// Required is the oldest version that the cluster admits, as far as the node knows.
@@ -50,7 +51,7 @@ const greetTimeout = time.Second
 var errRefused = errors.New("the peer is refused")
 
 func (t *Transport) hello() hello {
-	h := hello{Version: compat.Version, Cluster: t.cluster, Node: t.node, Address: t.book.Address(t.node), Required: int(t.required.Load())}
+	h := hello{Version: compat.Version, Cluster: t.cluster, Node: t.node, Alias: t.alias, Address: t.book.Address(t.node), Required: int(t.required.Load())}
 	if t.checker != nil {
 		h.Generations, h.Confirmed = t.checker.Vector(), t.checker.Confirmed()
 	}
@@ -89,7 +90,7 @@ func sendHello(conn net.Conn, h hello) error {
 // admit answers the hello of an accepted connection and returns the peer. certified is the
 // node in the peer's certificate, 0 without TLS and for a shared one.
 func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.NodeID, error) {
-	if certified != 0 && t.book.isRemoved(certified) { // A removed node may stay connected only long enough to read its refusal.
+	if certified != 0 && t.book.isRevoked(certified) { // A removed node may stay connected only long enough to read its refusal.
 		defer time.AfterFunc(greetTimeout, func() { _ = conn.Close() }).Stop()
 	}
 	var buffer []byte
@@ -111,7 +112,7 @@ func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.Node
 		return 0, fmt.Errorf("decoding its hello: %w", err)
 	}
 	if certified != 0 {
-		peer.Node = certified
+		peer.Node = t.book.certifiedNode(certified, peer)
 	}
 	answer := t.hello()
 	if peer.Cluster != answer.Cluster {

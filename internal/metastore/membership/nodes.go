@@ -46,6 +46,17 @@ type NodeInfo struct {
 	Voter bool `json:"voter,omitempty"`
 	// Lost says that a recovery or a replacement has removed the node. Its logs may contradict the cluster's.
 	Lost bool `json:"lost,omitempty"`
+	// Alias is the first node id of a worker outside a set that has replaced its damaged node. The workers' settings and its
+	// certificate still name that id. It needs the gate compat.SyncRecords.
+	Alias catalog.NodeID `json:"alias,omitempty"`
+}
+
+// ConfiguredID is the id by which settings and certificates name the node.
+func (n NodeInfo) ConfiguredID() catalog.NodeID {
+	if n.Alias != 0 {
+		return n.Alias
+	}
+	return n.ID
 }
 
 // Status is the node's state, NodeActive where the record has none.
@@ -58,7 +69,7 @@ func (n NodeInfo) Status() NodeState {
 
 // SelfReported returns n without the fields that the meta group assigns.
 func SelfReported(n NodeInfo) NodeInfo {
-	n.State, n.Voter, n.Lost = "", false, false
+	n.State, n.Voter, n.Lost, n.Alias = "", false, false, 0
 	return n
 }
 
@@ -133,7 +144,7 @@ func (s *Set) Register(r *RegisterNode) *sqlstate.Error {
 	if err := s.admit(fmt.Sprintf("worker %d", n.ID), n); err != nil {
 		return err
 	}
-	n.State, n.Voter = NodeActive, known.Voter
+	n.State, n.Voter, n.Alias = NodeActive, known.Voter, known.Alias
 	n.Required = max(n.Required, known.Required) // An earlier registration may arrive late.
 	if known.State == NodeDraining {
 		n.State = NodeDraining

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -14,7 +15,8 @@ import (
 // survive the loss of one.
 const votersToShrink = 3
 
-// EnrollNode admits a worker of a set whose directory is empty. It may be repeated with the same incarnation.
+// EnrollNode admits a worker of a set whose directory is empty, or any worker in place of its damaged node.
+// It may be repeated with the same incarnation.
 type EnrollNode struct {
 	RequestID string   `json:"request_id"`
 	Node      NodeInfo `json:"node"`
@@ -34,7 +36,9 @@ type ScaleSet struct {
 // Occupant returns the node in use that has a worker's slot, or its addresses and no slot.
 func Occupant(nodes []NodeInfo, worker NodeInfo) (NodeInfo, bool) {
 	for _, n := range nodes {
-		if n.State != NodeRemoved && (n.Slot == worker.Slot || n.Slot == 0 && n.RaftAddress == worker.RaftAddress && n.FlightAddress == worker.FlightAddress) {
+		sameSlot := n.Slot != 0 && n.Slot == worker.Slot
+		sameAddresses := n.Slot == 0 && n.RaftAddress == worker.RaftAddress && n.FlightAddress == worker.FlightAddress
+		if n.State != NodeRemoved && (sameSlot || sameAddresses) {
 			return n, true
 		}
 	}
@@ -57,7 +61,10 @@ func (s *Set) Size() int { return s.size }
 // refuse the replacement.
 func (s *Set) Enroll(r *EnrollNode, spare func(former catalog.NodeID) *sqlstate.Error) (*NodeInfo, *sqlstate.Error) {
 	n := SelfReported(r.Node)
-	if n.ID != 0 || n.Slot < 1 || n.RaftAddress == "" || n.FlightAddress == "" || n.Incarnation == "" {
+	replacesOutsideSet := n.Slot == 0 && r.Replaces != 0 && s.version.Open(compat.SyncRecords)
+	hasPlace := n.Slot > 0 || replacesOutsideSet
+	described := n.RaftAddress != "" && n.FlightAddress != "" && n.Incarnation != ""
+	if n.ID != 0 || !hasPlace || !described {
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "a worker that enrolls needs a slot, a Raft address, a Flight address and an incarnation, and no id")
 	}
 	former, occupied := Occupant(s.List(), n)
@@ -87,6 +94,9 @@ func (s *Set) Enroll(r *EnrollNode, spare func(former catalog.NodeID) *sqlstate.
 		}
 		if former.State != NodeJoining {
 			n.State = NodeActive // With fewer active nodes, a new table might get one replica.
+		}
+		if replacesOutsideSet {
+			n.Alias = former.ConfiguredID()
 		}
 		former.Slot = n.Slot
 		s.byID[former.ID] = former
