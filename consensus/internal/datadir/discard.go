@@ -16,25 +16,27 @@ import (
 // discardedFile says that the node's files in the directory are to be deleted.
 const discardedFile = "skein-discarded"
 
+// recoveryFile is the journal of package recovery.
+const recoveryFile = "skein-recovery.json"
+
 // nodeFiles are the entries that a worker creates in its directory.
-var nodeFiles = []string{IdentityFile, startedFile, versionFile, "skein-recovery.json", reserve.FileName, "store", "raft", "spill"}
+var nodeFiles = []string{IdentityFile, startedFile, versionFile, recoveryFile, reserve.FileName, "store", "raft", "spill"}
 
 // Discard empties the directory of a removed node. After a crash, Prepare completes the work. Discard fails with
 // ErrForeignDirectory if the directory belongs to another node, or holds files that no worker created.
 func Discard(dir string, removed Identity) error {
 	return locked(dir, func() error {
-		id, err := readIdentity(dir)
-		if err != nil {
+		if err := checkOwner(dir, removed); err != nil {
 			return err
-		}
-		if !id.same(removed) || id.Incarnation != removed.Incarnation {
-			return fmt.Errorf("%w: it belongs to %s now", ErrForeignDirectory, id)
 		}
 		entries, err := os.ReadDir(dir)
 		if err != nil {
 			return err
 		}
 		for _, e := range entries {
+			if isKept(e.Name(), KeptDamaged, KeptSalvaged) {
+				continue
+			}
 			if name := strings.TrimSuffix(e.Name(), ".tmp"); !slices.Contains(nodeFiles, name) && name != lockFile && name != "lost+found" && name != discardedFile {
 				return fmt.Errorf("%w: it holds %q, which no worker created; move it elsewhere", ErrForeignDirectory, e.Name())
 			}
@@ -46,7 +48,15 @@ func Discard(dir string, removed Identity) error {
 	})
 }
 
-// Prepare checks that a directory is writable and not in use, and completes an interrupted Discard.
+func checkOwner(dir string, owner Identity) error {
+	id, err := readIdentity(dir)
+	if err == nil && (!id.same(owner) || id.Incarnation != owner.Incarnation) {
+		err = fmt.Errorf("%w: it belongs to %s now", ErrForeignDirectory, id)
+	}
+	return err
+}
+
+// Prepare checks that a directory is writable and not in use, and completes an interrupted Discard or Replace.
 // It leaves a provisioned directory as it is.
 func Prepare(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, discardedFile)); !errors.Is(err, fs.ErrNotExist) {
@@ -56,6 +66,9 @@ func Prepare(dir string) error {
 			}
 			return empty(dir)
 		})
+	}
+	if Replacing(dir) {
+		return locked(dir, func() error { return FinishReplace(dir) })
 	}
 	if _, err := ReadIdentity(dir); !errors.Is(err, ErrNotProvisioned) {
 		return err

@@ -22,11 +22,12 @@ import (
 const (
 	// IdentityFile is in every data directory that has been provisioned.
 	IdentityFile = "skein-node.json"
-	// identityFormat is the format that this release writes, except in a fork's directory. It also reads format 1,
-	// which has only the cluster's name and the node's id.
-	identityFormat     = 2
-	identityFormatOne  = 1
-	identityFormatFork = 3
+	// identityFormat is the format that this release writes, except for a fork or a node with an alias. It also reads
+	// format 1, which has only the cluster's name and the node's id.
+	identityFormat      = 2
+	identityFormatOne   = 1
+	identityFormatFork  = 3
+	identityFormatAlias = 4
 	// startedFile marks a directory in which the node has run, so the store and the log must exist.
 	startedFile = "skein-started"
 )
@@ -66,6 +67,8 @@ type IdentityNode struct {
 	RaftAddress   string         `json:"raft"`
 	FlightAddress string         `json:"flight"`
 	Zone          string         `json:"zone,omitempty"`
+	// Alias is the id by which settings and certificates name a node that has replaced a damaged one, and otherwise 0.
+	Alias catalog.NodeID `json:"alias,omitempty"`
 }
 
 // identityJSON is the file: the format's version, the identity and a CRC-32C,
@@ -159,6 +162,9 @@ func Open(dir string, initial Identity) (*Lock, Identity, error) {
 	if err != nil {
 		return nil, Identity{}, err
 	}
+	if err := FinishReplace(dir); err != nil {
+		return nil, Identity{}, errors.Join(err, lock.Release())
+	}
 	id, err := ReadIdentity(dir)
 	if errors.Is(err, ErrNotProvisioned) && provision {
 		id, err = initial, writeIdentity(dir, initial)
@@ -171,7 +177,7 @@ func Open(dir string, initial Identity) (*Lock, Identity, error) {
 
 // ReadIdentity returns the identity stored in a directory. It fails with ErrNotProvisioned if the directory is empty or
 // missing, and with compat.ErrMismatch if this build is incompatible with it. It fails with ErrForeignDirectory if the
-// directory holds other files, or an identity that is damaged or from a later release.
+// directory holds other files, or an identity that is unreadable and has no Spare.
 func ReadIdentity(dir string) (Identity, error) {
 	if err := checkVersion(dir, compat.Version); err != nil {
 		return Identity{}, err
@@ -205,7 +211,10 @@ func (id Identity) Own() IdentityNode {
 	return IdentityNode{ID: id.Node}
 }
 
-// CheckStarted returns ErrForeignDirectory if a node has run in dir and one of the
+// StartedParts exist in every directory in which a node has run. Without its checkpoint, the store would look new.
+var StartedParts = []string{"store", "store/SYNCED", "raft"}
+
+// CheckStarted returns ErrForeignDirectory and raftdir.ErrDamaged if a node has run in dir and one of the
 // named entries is missing. Such a node would have lost its acknowledged writes and
 // its votes.
 func CheckStarted(dir string, parts ...string) error {
@@ -218,7 +227,11 @@ func CheckStarted(dir string, parts ...string) error {
 	}
 	for _, part := range parts {
 		if _, err := os.Stat(filepath.Join(dir, part)); err != nil {
-			return fmt.Errorf("%w: a node has run in %s, but its %s is not there: %w", ErrForeignDirectory, dir, part, err)
+			err = fmt.Errorf("%w: a node has run in %s, but its %s is not there: %w", ErrForeignDirectory, dir, part, err)
+			if !exists(filepath.Join(dir, part)) { // A link to a volume that is not mounted is no damage.
+				err = fmt.Errorf("%w: %w", raftdir.ErrDamaged, err)
+			}
+			return err
 		}
 	}
 	return nil
@@ -246,6 +259,16 @@ func MarkStarted(dir string) error {
 }
 
 func readIdentity(dir string) (Identity, error) {
+	id, err := readIdentityFile(dir)
+	if isLost(err) {
+		if spare := ReadSpare(dir); spare.Identity.Node != 0 {
+			return spare.Identity, nil
+		}
+	}
+	return id, err
+}
+
+func readIdentityFile(dir string) (Identity, error) {
 	path := filepath.Join(dir, IdentityFile)
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -255,8 +278,8 @@ func readIdentity(dir string) (Identity, error) {
 	if err := strictjson.Unmarshal(data, &file); err != nil {
 		return Identity{}, fmt.Errorf("%w: identity file %s is damaged: %v", ErrForeignDirectory, path, err)
 	}
-	if file.Format < identityFormatOne || file.Format > identityFormatFork {
-		return Identity{}, fmt.Errorf("%w: identity file %s has format %d, this release reads up to %d", ErrForeignDirectory, path, file.Format, identityFormatFork)
+	if file.Format < identityFormatOne || file.Format > identityFormatAlias {
+		return Identity{}, fmt.Errorf("%w: identity file %s has format %d, this release reads up to %d", ErrForeignDirectory, path, file.Format, identityFormatAlias)
 	}
 	var id Identity
 	if err := strictjson.Unmarshal(file.Identity, &id); err != nil {
@@ -281,8 +304,13 @@ func writeIdentity(dir string, id Identity) error {
 		return fmt.Errorf("encoding node identity: %w", err)
 	}
 	format := identityFormat
-	if id.Fork != "" {
+	switch {
+	case slices.ContainsFunc(id.Nodes, func(n IdentityNode) bool { return n.Alias != 0 }):
+		format = identityFormatAlias
+	case id.Fork != "":
 		format = identityFormatFork
+	case len(id.Nodes) == 0: // An identity of format 1 is being restored.
+		format = identityFormatOne
 	}
 	data, err := json.MarshalIndent(identityJSON{format, canonical, checksumText(canonical)}, "", "  ")
 	if err != nil {
@@ -312,6 +340,9 @@ func checkEmpty(dir string) error {
 		switch e.Name() {
 		case lockFile, "lost+found", IdentityFile + ".tmp":
 		default:
+			if isKept(e.Name(), KeptDamaged, KeptSalvaged) {
+				continue
+			}
 			return fmt.Errorf("%w: %s has no %s but holds %q", ErrForeignDirectory, dir, IdentityFile, e.Name())
 		}
 	}

@@ -64,7 +64,7 @@ func TestIdentityClaimsOnceAndFailsClosed(t *testing.T) {
 		}, false},
 		{"other node", replace(`"node": 7`, `"node": 8`), false},
 		{"other cluster", replace(`"c"`, `"d"`), false},
-		{"newer format", replace(`"format": 2`, `"format": 4`), false},
+		{"newer format", replace(`"format": 2`, `"format": 5`), false},
 		{"missing", func(t *testing.T) string { return filepath.Join(t.TempDir(), "new") }, true},
 		{"half created", func(t *testing.T) string {
 			dir, file := claimed(t)

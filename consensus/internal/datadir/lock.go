@@ -80,6 +80,14 @@ func Share(dir string) (*Lock, error) {
 	return &Lock{file: file}, nil
 }
 
+// ShareExisting is Share, but fails with fs.ErrNotExist instead of creating the lock file.
+func ShareExisting(dir string) (*Lock, error) {
+	if _, err := os.Stat(filepath.Join(dir, lockFile)); err != nil {
+		return nil, err
+	}
+	return Share(dir)
+}
+
 func inUse(dir string) error {
 	by := "an unknown holder"
 	if text, err := os.ReadFile(filepath.Join(dir, lockFile)); err == nil && len(text) > 0 {

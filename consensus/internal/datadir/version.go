@@ -16,26 +16,46 @@ import (
 // format is the same in all releases, and unknown fields are ignored.
 const versionFile = "skein-version.json"
 
+// versionJSON is the content of the file. Releases before 0.6 write no checksum.
+type versionJSON struct {
+	compat.Cluster
+	Checksum string `json:"checksum,omitempty"`
+}
+
+func versionChecksum(v compat.Cluster) string {
+	return checksumText(fmt.Append(nil, v.Active, v.Required))
+}
+
 // ReadVersion returns the cluster version recorded in a directory. It returns the zero value for a new directory, and
 // for one from a release before rolling upgrades.
-func ReadVersion(dir string) (noted compat.Cluster, err error) {
+func ReadVersion(dir string) (compat.Cluster, error) {
+	noted, err := readVersionFile(dir)
+	if isLost(err) {
+		if spare := ReadSpare(dir); spare.Version.Active != 0 || errors.Is(err, fs.ErrNotExist) {
+			return spare.Version, nil
+		}
+	}
+	return noted, err
+}
+
+func readVersionFile(dir string) (compat.Cluster, error) {
 	path := filepath.Join(dir, versionFile)
 	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return noted, nil
-	}
 	if err != nil {
-		return noted, fmt.Errorf("reading the cluster's version: %w", err)
+		return compat.Cluster{}, fmt.Errorf("reading the cluster's version: %w", err)
 	}
-	if json.Unmarshal(data, &noted) != nil || noted.Active < compat.FirstRolling || noted.Required < noted.Active {
+	var file versionJSON
+	plausible := json.Unmarshal(data, &file) == nil && file.Active >= compat.FirstRolling && file.Required >= file.Active
+	unchanged := file.Checksum == "" || file.Checksum == versionChecksum(file.Cluster)
+	if !plausible || !unchanged {
 		return compat.Cluster{}, fmt.Errorf("%w: %s is damaged; copy it from another worker of the cluster", ErrForeignDirectory, path)
 	}
-	return noted, nil
+	return file.Cluster, nil
 }
 
 // WriteVersion records the cluster's version durably.
 func WriteVersion(dir string, version compat.Cluster) error {
-	data, err := json.Marshal(version)
+	data, err := json.Marshal(versionJSON{version, versionChecksum(version)})
 	if err == nil {
 		err = raftdir.ReplaceFile(filepath.Join(dir, versionFile), append(data, '\n'))
 	}

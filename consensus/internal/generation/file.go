@@ -22,7 +22,27 @@ type File interface {
 
 // In returns the generations file of a data directory. The file lies beside the Raft logs that it protects, where
 // release 0.4 ignores it.
-func In(dataDir string) File { return path(filepath.Join(dataDir, "raft", "skein-generations.json")) }
+func In(dataDir string) File { return path(pathIn(dataDir)) }
+
+// FileName is the name of the file in the Raft directory.
+const FileName = "skein-generations.json"
+
+func pathIn(dataDir string) string { return filepath.Join(dataDir, "raft", FileName) }
+
+// Exists reports whether a data directory has a generations file.
+func Exists(dataDir string) bool {
+	_, err := os.Stat(pathIn(dataDir))
+	return err == nil
+}
+
+// Verify returns a *raftdir.Damage if the file of a data directory is damaged, or is missing although it is required.
+func Verify(dataDir string, required bool) error {
+	_, err := read(In(dataDir))
+	if err == nil && required && !Exists(dataDir) {
+		return raftdir.Damaged(pathIn(dataDir), "it is missing")
+	}
+	return err
+}
 
 type path string
 
@@ -53,6 +73,8 @@ type state struct {
 type fence struct {
 	Kind    string `json:"kind"` // a key of kinds
 	Message string `json:"message"`
+	// Salvaged says that the logs cannot be compared with those of other nodes. See FenceSalvaged.
+	Salvaged bool `json:"salvaged,omitempty"`
 }
 
 var kinds = map[string]error{"rolled_back": ErrRolledBack, "copy": ErrCopy, "overwritten": ErrOverwritten}
@@ -91,9 +113,9 @@ func read(file File) (state, error) {
 	case err != nil || data == nil:
 		return s, err
 	case json.Unmarshal(data, &e) != nil || e.Checksum != checksum(e.State) || e.Format < 1:
-		return s, fmt.Errorf("%v is damaged", file)
-	case e.Format > format:
-		return s, fmt.Errorf("%v has format %d, this release reads up to %d", file, e.Format, format)
+		return s, raftdir.Damaged(fmt.Sprint(file), "it fails its checksum")
+	case e.Format > format: // The directory's version admits this release, so no later one has written the number.
+		return s, raftdir.Damaged(fmt.Sprint(file), "it has format %d, this release reads up to %d", e.Format, format)
 	}
 	return s, json.Unmarshal(e.State, &s)
 }
@@ -107,11 +129,26 @@ func Fenced(file File) (reason, err error) {
 	return s.Fence, nil
 }
 
+// FenceSalvaged marks a salvaged directory as rolled back. Only Reconcile removes this fence.
+func FenceSalvaged(file File) error {
+	message := ErrRolledBack.Error() + ": it was salvaged, and runs only after skein admin recover has removed all other workers"
+	return write(file, state{Fence: &fence{Kind: "rolled_back", Message: message, Salvaged: true}})
+}
+
+// Salvaged reports whether a file has the fence of FenceSalvaged.
+func Salvaged(file File) (bool, error) {
+	s, err := read(file)
+	return s.Fence != nil && s.Fence.Salvaged, err
+}
+
 // Unfence removes the fence, so that the directory may run again. No tracker may have the file open.
 func Unfence(file File) error {
 	s, err := read(file)
 	if err != nil || s.Fence == nil {
 		return err
+	}
+	if s.Fence.Salvaged {
+		return s.Fence
 	}
 	s.Fence = nil
 	return write(file, s)

@@ -103,7 +103,7 @@ func (t *Tracker) Fence(reason error) error {
 	defer t.writing.Unlock()
 	for kind, sentinel := range kinds {
 		if errors.Is(reason, sentinel) && (t.fence == nil || errors.Is(t.fence, ErrCopy) && sentinel != ErrCopy) {
-			t.fence, t.dirty = &fence{kind, reason.Error()}, true
+			t.fence, t.dirty = &fence{Kind: kind, Message: reason.Error()}, true
 		}
 	}
 	return t.flush()

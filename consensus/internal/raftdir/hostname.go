@@ -32,7 +32,7 @@ func (d disk) setHostname(dir string, status *raftpb.RaftDataStatus, hostname st
 			}
 		}
 		status.Hostname = hostname
-		if err := d.writeStatus(filepath.Join(dir, statusFile), status); err != nil {
+		if err := d.writeStatus(filepath.Join(dir, StatusFile), status); err != nil {
 			return err
 		}
 	}

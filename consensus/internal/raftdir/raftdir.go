@@ -17,7 +17,7 @@ func Prepare(dir, hostname, address string) error {
 }
 
 func (d disk) prepare(dir, hostname, address string) error {
-	path := filepath.Join(dir, statusFile)
+	path := filepath.Join(dir, StatusFile)
 	status, err := d.readStatus(path)
 	if err != nil {
 		return err

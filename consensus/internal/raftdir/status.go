@@ -4,15 +4,17 @@ import (
 	"bytes"
 	"crypto/md5"
 	"errors"
-	"fmt"
 	"io/fs"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
 const (
-	// statusFile holds a checksum and a raftpb.RaftDataStatus.
-	statusFile    = "dragonboat.ds"
+	// StatusFile holds a checksum and a raftpb.RaftDataStatus.
+	StatusFile = "dragonboat.ds"
+	// IDFile holds a checksum and the node's name in Raft memberships.
+	IDFile        = "NODEHOST.ID"
 	checksumBytes = 8
 )
 
@@ -21,8 +23,8 @@ func checksum(data []byte) []byte {
 	return sum[md5.Size-checksumBytes:]
 }
 
-// readStatus returns nil for a new directory.
-func (d disk) readStatus(path string) (*raftpb.RaftDataStatus, error) {
+// readFlagFile returns the content of one of dragonboat's small files without its checksum, or nil if the file is missing.
+func (d disk) readFlagFile(path string) ([]byte, error) {
 	data, err := d.readFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -30,9 +32,27 @@ func (d disk) readStatus(path string) (*raftpb.RaftDataStatus, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(data) < checksumBytes || !bytes.Equal(data[:checksumBytes], checksum(data[checksumBytes:])) {
+		return nil, Damaged(path, "it fails its checksum")
+	}
+	return data[checksumBytes:], nil
+}
+
+// VerifyFlagFile checks one of dragonboat's small files, which may be missing.
+func VerifyFlagFile(path string) error {
+	_, err := disk{vfs.Default}.readFlagFile(path)
+	return err
+}
+
+// readStatus returns nil for a new directory.
+func (d disk) readStatus(path string) (*raftpb.RaftDataStatus, error) {
+	data, err := d.readFlagFile(path)
+	if data == nil {
+		return nil, err
+	}
 	var status raftpb.RaftDataStatus
-	if len(data) < checksumBytes || !bytes.Equal(data[:checksumBytes], checksum(data[checksumBytes:])) || status.Unmarshal(data[checksumBytes:]) != nil {
-		return nil, fmt.Errorf("%s is damaged", path)
+	if err := status.Unmarshal(data); err != nil {
+		return nil, Damaged(path, "%w", err)
 	}
 	return &status, nil
 }
