@@ -13,6 +13,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/catalog"
+	"skein/consensus/internal/groupcommit"
 	"skein/consensus/internal/raftdir"
 	"skein/consensus/internal/scheduler"
 	"skein/consensus/internal/transport"
@@ -39,7 +40,7 @@ const (
 
 // The on-disk layout depends on these sizes: changing them makes existing directories unreadable.
 const (
-	logStores    = 4
+	logStores    = groupcommit.Stores
 	execShards   = 4
 	memtableSize = 8 << 20
 	memtables    = 3
@@ -96,6 +97,8 @@ type Config struct {
 
 	// fork and forkedSpace are Identity.Fork and Identity.Space.
 	fork, forkedSpace string
+	// aliases are those of the nodes in the identity.
+	aliases map[catalog.NodeID]catalog.NodeID
 	// defersSyncs is set for a standalone node with NodeConfig.LocalGateways. See replica.mayDefer.
 	defersSyncs bool
 	// guard, if not nil, checks the data directories of this node and its peers.

@@ -46,6 +46,9 @@ func (n *Node) forkDirectory(ctx context.Context, stored *metastore.MetaSnapshot
 	if n.identity, err = datadir.Fork(n.cfg.DataDir, n.identity, stored.ClusterID, n.cfg.Fork, original.space()); err != nil {
 		return err
 	}
+	if err := datadir.WriteSpare(n.cfg.DataDir, datadir.Spare{Identity: n.identity, Version: *n.noted.Load()}); err != nil {
+		return err
+	}
 	n.log.Warn("the data directory now belongs to a fork of its cluster", "fork", n.identity.Fork, "cluster_id", n.identity.ClusterID)
 	return nil
 }

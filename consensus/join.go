@@ -71,7 +71,9 @@ func (r JoinReply) Identity() datadir.Identity {
 	id := datadir.Identity{Cluster: r.Cluster, ClusterID: r.ClusterID, Node: r.Node.ID, Incarnation: r.Node.Incarnation, Joined: true}
 	id.Fork, id.Space, id.JoinedFork = r.Fork, r.Space, r.Fork != ""
 	for _, n := range r.Nodes {
-		id.Nodes = append(id.Nodes, datadir.IdentityNode{ID: n.ID, RaftAddress: n.RaftAddress, FlightAddress: n.FlightAddress, Zone: n.Zone})
+		id.Nodes = append(id.Nodes, datadir.IdentityNode{
+			ID: n.ID, RaftAddress: n.RaftAddress, FlightAddress: n.FlightAddress, Zone: n.Zone, Alias: n.Alias,
+		})
 	}
 	return id
 }

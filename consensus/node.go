@@ -79,6 +79,14 @@ type NodeConfig struct {
 	Logger *slog.Logger // nil for slog.Default
 }
 
+// resolveAlias gives a node the addresses that Members lists under its alias.
+func (c *NodeConfig) resolveAlias(node, alias catalog.NodeID) {
+	if peer, listed := c.Members[alias]; listed {
+		c.Members = maps.Clone(c.Members) // The map is the caller's.
+		c.Members[node] = cmp.Or(c.Members[node], peer)
+	}
+}
+
 // Node is a running worker's replicated state: its store, its Raft host, its replica of the meta group, and the loops
 // that keep tablet replicas in line with the metadata.
 type Node struct {
@@ -107,6 +115,7 @@ type Node struct {
 	settled  atomic.Bool // see Settled
 
 	timestamps storedTimestamps
+	spare      *spareKeeper // nil in the simulation
 
 	refusing sync.Once
 	refused  chan struct{} // closed once refusal is set
@@ -115,7 +124,7 @@ type Node struct {
 
 // StartNode opens the node's directory and starts all layers. It returns while the local replicas are starting, and
 // WaitReady waits for their quorums. The caller must Close the node. An unusable directory causes ErrNotProvisioned,
-// ErrForeignDirectory, ErrRolledBack, ErrOverwritten or ErrCopy.
+// ErrForeignDirectory, ErrDamaged, ErrRolledBack, ErrOverwritten or ErrCopy.
 func StartNode(ctx context.Context, cfg NodeConfig) (*Node, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
@@ -123,13 +132,13 @@ func StartNode(ctx context.Context, cfg NodeConfig) (*Node, error) {
 	if err := datadir.CheckMembers(cfg.Members); err != nil {
 		return nil, fmt.Errorf("node config: %w", err)
 	}
-	n := &Node{cfg: cfg, ready: make(chan struct{}), refused: make(chan struct{})}
+	n := &Node{cfg: cfg, spare: &spareKeeper{}, ready: make(chan struct{}), refused: make(chan struct{})}
 	closing := context.WithoutCancel(ctx)
 	orClose := func(err error) error {
 		if err == nil {
 			return nil
 		}
-		return errors.Join(n.nameFullDisk(err), n.Close(closing))
+		return errors.Join(n.nameFullDisk(nameDamage(err)), n.Close(closing))
 	}
 	if err := orClose(n.identify()); err != nil {
 		return nil, err
@@ -157,7 +166,9 @@ func (n *Node) identify() (err error) {
 		return err
 	}
 	id := n.identity
-	if (cfg.Cluster != "" && cfg.Cluster != id.Cluster) || (cfg.NodeID != 0 && cfg.NodeID != id.Node) {
+	otherCluster := cfg.Cluster != "" && cfg.Cluster != id.Cluster
+	otherNode := cfg.NodeID != 0 && cfg.NodeID != id.Node && cfg.NodeID != id.Own().Alias
+	if otherCluster || otherNode {
 		return fmt.Errorf("%w: %s belongs to %s, not to node %d of cluster %q",
 			datadir.ErrForeignDirectory, cfg.DataDir, id, cmp.Or(cfg.NodeID, id.Node), cmp.Or(cfg.Cluster, id.Cluster))
 	}
@@ -165,6 +176,9 @@ func (n *Node) identify() (err error) {
 		if _, ok := cfg.Members[id.Node]; !ok {
 			return fmt.Errorf("node config: node %d is not among the %d members", id.Node, len(cfg.Members))
 		}
+	}
+	for _, node := range id.Nodes {
+		cfg.resolveAlias(node.ID, node.Alias)
 	}
 	n.own = cmp.Or(cfg.Self, cfg.Members[id.Node], peersOf(id)[id.Node])
 	noted, err := datadir.ReadVersion(cfg.DataDir)
@@ -180,7 +194,15 @@ func (n *Node) identify() (err error) {
 // start opens the layers from the bottom up. After a failure, Close closes those that were opened.
 func (n *Node) start(ctx context.Context) (err error) {
 	cfg := &n.cfg
-	if err := datadir.CheckStarted(cfg.DataDir, "store", "raft"); err != nil {
+	restored, err := datadir.Restore(cfg.DataDir)
+	if err != nil {
+		return err
+	}
+	for _, path := range restored {
+		n.log.Warn("a file was damaged or missing, and is restored from its spare copy", "file", path)
+	}
+	logs, err := n.inspectLogs(ctx)
+	if err != nil {
 		return err
 	}
 	recovered, err := recovery.Pending(cfg.DataDir)
@@ -202,6 +224,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	if n.store, err = storage.Open(options); err != nil {
 		return fmt.Errorf("opening the store in %s: %w", options.Dir, err)
+	}
+	if err := n.compareStore(logs); err != nil {
+		return err
 	}
 	var lost []catalog.NodeID
 	for _, command := range recovered {
@@ -308,11 +333,16 @@ func (n *Node) hostConfig() Config {
 	for id, peer := range peersOf(n.identity) {
 		c.Peers[id] = peer.RaftAddress
 	}
+	c.aliases = map[catalog.NodeID]catalog.NodeID{}
+	for _, node := range n.identity.Nodes {
+		c.aliases[node.ID] = node.Alias
+	}
 	c.Told = map[catalog.NodeID]string{}
 	maps.Copy(c.Told, n.movedPeers)
 	for id, peer := range n.cfg.Members {
 		c.Told[id] = peer.RaftAddress
 	}
+	delete(c.Told, c.aliases[c.NodeID]) // The replaced node had this node's address.
 	return c
 }
 

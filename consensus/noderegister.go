@@ -46,6 +46,7 @@ func (n *Node) register(ctx context.Context) {
 	if !(relocation{n.meta, n.movedPeers, n.configured}).run(ctx) {
 		return
 	}
+	n.spare.update(n)
 	close(n.ready)
 	if active := n.noted.Load().Active; active != 0 && active < compat.Version {
 		n.log.Warn("the new formats of this release stay off until skein admin upgrade finalize is run", "active_version", active, "version", compat.Version)
@@ -53,6 +54,7 @@ func (n *Node) register(ctx context.Context) {
 	if !n.cfg.Standalone {
 		n.loops.Go(func() { n.heartbeat(ctx) })
 		n.loops.Go(func() { n.catchUp(ctx) })
+		n.loops.Go(func() { n.deleteDamagedFiles(ctx) })
 	}
 	n.loops.Go(func() { n.followVersion(ctx) })
 	n.loops.Go(func() { expireAdvisoryLeases(ctx, n) })
@@ -193,9 +195,9 @@ func (n *Node) registerViaPeer(ctx context.Context, request metastore.RegisterNo
 // heartbeat records the node's liveness in the meta group until ctx ends or the cluster has removed the node.
 func (n *Node) heartbeat(ctx context.Context) {
 	missed := 0
-	// A worker of a set sends its first heartbeat at once. It is not ready before the voters are chosen, which needs a
-	// heartbeat.
-	for first := n.cfg.Slot != 0; first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
+	// A worker that joins by itself sends its first heartbeat at once. It is not ready before the voters are chosen, which
+	// needs a heartbeat.
+	for first := n.joinsItself(); first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
 		trying, cancel := context.WithTimeout(ctx, registerTimeout)
 		_, err := n.meta.command(trying, metastore.Heartbeat{Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied()})
 		cancel()

@@ -8,13 +8,14 @@ import (
 	"skein/internal/base/compat"
 )
 
-// followVersion registers the node again whenever the cluster's version has changed.
+// followVersion registers the node again whenever the cluster's version has changed, and keeps the spare copy current.
 func (n *Node) followVersion(ctx context.Context) {
 	for {
 		changed := n.meta.sm.version.Next()
 		if n.versionToNote() != *n.noted.Load() && !n.registerCurrent(ctx) {
 			return
 		}
+		n.spare.update(n)
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -55,7 +56,11 @@ func (n *Node) noteVersion() error {
 func useVersion(h *Host, noted compat.Cluster) error {
 	h.transport.Require(noted.Required)
 	if shared := h.logs.shared; shared != nil && noted.Open(compat.SharedWAL) {
-		return shared.Enable()
+		opening, err := h.logs.store(0).Opening()
+		if err != nil {
+			return err
+		}
+		return shared.Enable(opening)
 	}
 	return nil
 }

@@ -53,6 +53,7 @@ func (n *Node) prober() *transport.Transport {
 	cfg := n.hostConfig()
 	return transport.New(transport.Config{
 		Node: cfg.NodeID, Cluster: cfg.identity(), Certificates: cfg.Certificates, Addresses: transport.NewAddressBook(cfg.space()), Logger: n.log,
+		Alias: cfg.aliases[cfg.NodeID],
 	})
 }
 
@@ -64,10 +65,13 @@ func (n *Node) checkVolume(ctx context.Context, lost []catalog.NodeID) error {
 		return nil
 	}
 	stored, err := n.storedMetadata()
-	if err == nil {
-		err = n.forkDirectory(ctx, stored)
-	}
 	if err != nil {
+		return err
+	}
+	for _, node := range stored.InUse() {
+		n.cfg.resolveAlias(node.ID, node.Alias)
+	}
+	if err := n.forkDirectory(ctx, stored); err != nil {
 		return err
 	}
 	if n.unrecordedFork(stored) {

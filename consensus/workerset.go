@@ -31,7 +31,7 @@ func CheckSetGate(cluster compat.Cluster) error {
 		WithHint("Run skein admin upgrade finalize.")
 }
 
-// enroll admits a worker of a set, in place of the node that had its slot.
+// enroll admits a worker in place of the node that had its slot or, outside a set, its addresses.
 func (m *Meta) enroll(ctx context.Context, r EnrollRequest) (JoinReply, error) {
 	snapshot, err := m.Snapshot(ctx)
 	if err != nil {
@@ -46,6 +46,9 @@ func (m *Meta) enroll(ctx context.Context, r EnrollRequest) (JoinReply, error) {
 	if r.Absent = nil; r.Replaces != 0 {
 		r.Absent = m.host.transport.Absent(ctx, snapshot.InUse())
 		if former, _ := snapshot.Node(r.Replaces); former.State != metastore.NodeRemoved && former.Incarnation != r.Node.Incarnation && !slices.Contains(r.Absent, r.Replaces) {
+			if r.Node.Slot == 0 {
+				return JoinReply{}, sqlstate.New(sqlstate.ObjectInUse, "node %d still runs at %s", r.Replaces, former.RaftAddress)
+			}
 			return JoinReply{}, sqlstate.New(sqlstate.ObjectInUse, "node %d has ordinal %d, and still runs at %s", r.Replaces, r.Node.Slot-1, former.RaftAddress).
 				WithHint("Give each worker its own ordinal.")
 		}
@@ -113,11 +116,20 @@ func (n *Node) slot() int {
 	return n.cfg.Slot
 }
 
-// Settled returns nil once a worker of a set is fully in service: the cluster has formed, has its voters, and no longer
-// depends on the nodes that the worker replaces.
+// joinsItself reports whether the node belongs to a set, or has replaced a damaged node.
+func (n *Node) joinsItself() bool { return n.cfg.Slot != 0 || n.identity.Own().Alias != 0 }
+
+// replaces reports whether this node has taken the place of another.
+func (n *Node) replaces(former metastore.NodeInfo) bool {
+	sameSlot := n.cfg.Slot != 0 && former.Slot == n.cfg.Slot
+	return former.Lost && (sameSlot || former.ConfiguredID() == n.identity.Own().Alias)
+}
+
+// Settled returns nil once a worker that joins by itself is fully in service: the cluster has formed, has its voters, and no
+// longer depends on the nodes that the worker replaces.
 func (n *Node) Settled() error {
 	snapshot := n.meta.Local()
-	if err := n.meta.forming.check(snapshot); err != nil || n.cfg.Slot == 0 {
+	if err := n.meta.forming.check(snapshot); err != nil || !n.joinsItself() {
 		return err
 	}
 	if own, _ := snapshot.Node(n.identity.Node); own.State == metastore.NodeRemoved {
@@ -127,10 +139,10 @@ func (n *Node) Settled() error {
 		return nil
 	}
 	for _, former := range snapshot.Nodes {
-		if !former.Lost || former.Slot != n.cfg.Slot {
+		if !n.replaces(former) {
 			continue
 		}
-		if left := toRebuild(snapshot, former.ID); left > 0 {
+		if left, _ := toRebuild(snapshot, former.ID); left > 0 {
 			return fmt.Errorf("this worker replaces node %d; replicas that are not rebuilt yet: %d", former.ID, left)
 		}
 		if former.Voter {
@@ -161,8 +173,8 @@ func CheckVoters(s *metastore.MetaSnapshot) error {
 	return nil
 }
 
-// toRebuild counts the replicas of a lost node. It leaves out those that only a recovery can rebuild.
-func toRebuild(s *metastore.MetaSnapshot, node catalog.NodeID) (count int) {
+// toRebuild counts the replicas of a lost node. Unlike all, count leaves out those that only a recovery can rebuild.
+func toRebuild(s *metastore.MetaSnapshot, node catalog.NodeID) (count, all int) {
 	removed := func(r catalog.Replica) bool {
 		n, _ := s.Node(r.Node)
 		return n.State == metastore.NodeRemoved
@@ -170,10 +182,14 @@ func toRebuild(s *metastore.MetaSnapshot, node catalog.NodeID) (count int) {
 	metastore.EachTable(s, func(t *catalog.Table) {
 		for i := range t.Tablets {
 			tablet := &t.Tablets[i]
-			if metastore.HasReplica(s.Running(tablet), node) && len(slices.DeleteFunc(slices.Clone(tablet.Replicas), removed)) > len(tablet.Replicas)/2 {
+			if !metastore.HasReplica(s.Running(tablet), node) {
+				continue
+			}
+			all++
+			if len(slices.DeleteFunc(slices.Clone(tablet.Replicas), removed)) > len(tablet.Replicas)/2 {
 				count++
 			}
 		}
 	})
-	return count
+	return count, all
 }

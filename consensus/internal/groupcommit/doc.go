@@ -12,4 +12,5 @@
 //     can therefore keep it and lose a deferred write that had returned before it.
 //   - Each store has a marker with the last record that it has received, so a replay never undoes a later write.
 //   - The WAL is emptied only when all stores are synced. A closed directory has no WAL.
+//   - A write that is durable when it returns is in the [SyncRecord] by then, so that the next start notices its loss.
 package groupcommit

@@ -27,7 +27,7 @@ const (
 )
 
 // errDamaged is the error for a WAL that has lost a part which was synced.
-var errDamaged = errors.New("the file is damaged")
+var errDamaged = errors.New("invalid content")
 
 // newEpoch never returns 0, which stands for no WAL.
 func newEpoch() uint64 { return rand.Uint64() | 1 }
@@ -72,8 +72,8 @@ func frameAt(epoch uint64, file []byte, offset int) []byte {
 	return rest[:length]
 }
 
-// decode returns the epoch and the records of a WAL. It ignores a torn last frame, whose sync cannot have returned. A
-// frame is written only after the previous one is synced, so an invalid frame before a valid one is damage.
+// decode returns the epoch and the records of a WAL. A frame is written only after the previous one is synced, so an invalid
+// frame before a valid one is damage. An invalid last frame is ignored, because only the SyncRecord tells whether it is torn.
 func decode(file []byte) (epoch uint64, records [][]byte, _ error) {
 	if len(file) <= headerBytes { // The header may be torn too.
 		return 0, nil, nil

@@ -3,8 +3,6 @@ package groupcommit
 import (
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -30,18 +28,21 @@ const (
 	resetBytes = 2 << 20
 	// From maxWALBytes on, writes bypass the WAL until it has been emptied. That takes long only if a store has stalled.
 	maxWALBytes = 2 * resetBytes
+	// The file grows in steps of growBytes. Each size is recorded durably, so that a shortened file is always noticed.
+	growBytes = 64 << 10
 	// A deferred write is synced after these times at the latest, so that a crash of an idle worker loses nothing.
 	commitIndexDelay = time.Second
 	entryDelay       = 50 * time.Millisecond
 )
 
-// LogDB is dragonboat's log store with a shared WAL. Until Enable is called, it syncs each write in its own store, and
-// writes nothing that dragonboat alone would not. It is safe for concurrent use.
+// LogDB is dragonboat's log store with a shared WAL. Until Enable is called, it syncs each write in its own store.
+// It is safe for concurrent use.
 type LogDB struct {
 	raftio.ILogDB // writes without a sync
 	fs            Files
 	path          string
-	stores        []store
+	stores        [Stores]store
+	recorder      *recorder
 
 	// resetting is shared from the append of a record until its store has received it. It is held alone to create, empty or
 	// close the WAL.
@@ -54,71 +55,37 @@ type LogDB struct {
 
 // Open takes over the syncs of a log store, and replays the WAL in a directory if there is one. db must write to stores
 // without a sync, and must put a group into the store with the number of its id modulo len(stores). Each store must have
-// one step worker.
-func Open(db raftio.ILogDB, stores []Store, files Files, dir string) (*LogDB, error) {
-	l := &LogDB{ILogDB: db, fs: files, path: filepath.Join(dir, FileName), stores: make([]store, len(stores))}
+// one step worker. Open replaces the SyncRecord, so the directory must have been checked against it.
+func Open(db raftio.ILogDB, stores []Store, files Files, dir string) (_ *LogDB, err error) {
+	if len(stores) != Stores {
+		return nil, fmt.Errorf("the Raft log has %d stores instead of %d", len(stores), Stores)
+	}
+	l := &LogDB{ILogDB: db, fs: files, path: filepath.Join(dir, FileName)}
+	var opened SyncRecord
 	for i, s := range stores {
-		l.stores[i].db, l.stores[i].votes = s, map[raftio.NodeInfo]vote{}
+		if err := l.stores[i].open(s); err != nil {
+			return nil, err
+		}
+		opened.Writes[i] = l.stores[i].writes.Load() // Pebble has flushed all that it found.
+	}
+	if l.recorder, err = createRecorder(files, dir, opened); err != nil {
+		return nil, fmt.Errorf("creating the sync record in %s: %w", dir, err)
 	}
 	if err := l.replay(); err != nil {
-		return nil, fmt.Errorf("replaying %s: %w", l.path, err)
+		return nil, errors.Join(fmt.Errorf("replaying %s: %w", l.path, err), l.recorder.close())
 	}
 	return l, nil
 }
 
-// replay gives the stores the records that they lack, and removes the WAL.
-func (l *LogDB) replay() error {
-	file, err := l.fs.Open(l.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	data, err := io.ReadAll(file)
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	epoch, records, err := decode(data)
-	if err != nil {
-		return err
-	}
-	markers := make([]position, len(l.stores))
-	for i := range l.stores {
-		if markers[i], err = l.stores[i].marker(); err != nil {
-			return err
-		}
-	}
-	for i, record := range records {
-		number, updates, err := decodeRecord(record)
-		if err != nil {
-			return err
-		}
-		if number >= len(l.stores) {
-			return fmt.Errorf("%w: a record names store %d", errDamaged, number)
-		}
-		at := position{epoch, uint64(i) + 1}
-		if last := markers[number]; last.epoch == epoch && last.record >= at.record {
-			continue
-		}
-		if err := l.stores[number].receive(at, func() error { return l.ILogDB.SaveRaftState(updates, uint64(number)+1) }); err != nil {
-			return err
-		}
-	}
-	if err := l.syncStores(); err != nil {
-		return err
-	}
-	return l.remove()
-}
-
 // Enable starts to use the WAL. A release that does not replay it must be unable to open the directory from then on.
-func (l *LogDB) Enable() error {
+// opening is a number that grows whenever any release opens the stores.
+func (l *LogDB) Enable(opening uint64) error {
 	l.resetting.Lock()
 	defer l.resetting.Unlock()
 	if l.closed || l.wal.Load() != nil {
 		return nil
 	}
-	w, err := createWAL(l.fs, l.path)
+	w, err := createWAL(l.fs, l.path, l.recorder, opening)
 	if err != nil {
 		return fmt.Errorf("creating %s: %w", l.path, err)
 	}
@@ -152,7 +119,7 @@ func (l *LogDB) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 	s, write := &l.stores[number], func() error { return l.ILogDB.SaveRaftState(updates, worker) }
 	delay, w := s.delay(updates), l.wal.Load()
 	if w == nil || snapshot || bytes > maxRecordBytes || !l.hasRoom(w) {
-		return l.writeThrough(s, write)
+		return l.writeThrough(number, write)
 	}
 	var err error
 	if s.record, err = encodeRecord(s.record[:0], number, updates); err != nil {
@@ -164,21 +131,27 @@ func (l *LogDB) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", l.path, err)
 	}
-	return s.receive(at, write)
+	return s.write(at, write)
 }
 
 // writeThrough makes a write durable in its own store.
-func (l *LogDB) writeThrough(s *store, write func() error) error {
+func (l *LogDB) writeThrough(number int, write func() error) error {
 	if err := l.Sync(); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	err := write()
-	s.mu.Unlock()
+	if err := l.stores[number].write(position{}, write); err != nil {
+		return err
+	}
+	return l.syncStore(number)
+}
+
+// syncStore makes a store's writes durable, and records that.
+func (l *LogDB) syncStore(number int) error {
+	writes, err := l.stores[number].sync()
 	if err != nil {
 		return err
 	}
-	return s.sync()
+	return l.recorder.update(func(r *SyncRecord) { r.Writes[number] = max(r.Writes[number], writes) })
 }
 
 // hasRoom reports whether the WAL takes another record. It starts a reset in time.
@@ -209,7 +182,7 @@ func (l *LogDB) syncStores() error {
 	var syncs sync.WaitGroup
 	errs := make([]error, len(l.stores))
 	for i := range l.stores {
-		syncs.Go(func() { errs[i] = l.stores[i].sync() })
+		syncs.Go(func() { errs[i] = l.syncStore(i) })
 	}
 	syncs.Wait()
 	return errors.Join(errs...)
@@ -217,13 +190,16 @@ func (l *LogDB) syncStores() error {
 
 // remove deletes the WAL. That must be durable before a store gets a write that a replay would undo.
 func (l *LogDB) remove() error {
+	if err := l.recorder.updateDurably(func(r *SyncRecord) { r.WALBytes, r.WALEpoch, r.WALRecords = 0, 0, 0 }); err != nil {
+		return err
+	}
 	if err := l.fs.Remove(l.path); err != nil {
 		return err
 	}
 	return syncDir(l.fs, filepath.Dir(l.path))
 }
 
-func (l *LogDB) storeOf(group uint64) *store { return &l.stores[group%uint64(len(l.stores))] }
+func storeOf(group uint64) int { return int(group % Stores) }
 
 // ReadRaftState implements raftio.ILogDB. dragonboat applies entries before it stores their commit index, so a crash can
 // leave a snapshot that is ahead of that index. dragonboat would panic at such a state, although a snapshot is committed.
@@ -237,7 +213,7 @@ func (l *LogDB) ReadRaftState(group, replica, snapshotIndex uint64) (raftio.Raft
 
 // SaveBootstrapInfo implements raftio.ILogDB.
 func (l *LogDB) SaveBootstrapInfo(group, replica uint64, bootstrap raftpb.Bootstrap) error {
-	return l.writeThrough(l.storeOf(group), func() error { return l.ILogDB.SaveBootstrapInfo(group, replica, bootstrap) })
+	return l.writeThrough(storeOf(group), func() error { return l.ILogDB.SaveBootstrapInfo(group, replica, bootstrap) })
 }
 
 // SaveSnapshots implements raftio.ILogDB. dragonboat requires all updates to belong to one store.
@@ -245,24 +221,23 @@ func (l *LogDB) SaveSnapshots(updates []raftpb.Update) error {
 	if len(updates) == 0 {
 		return nil
 	}
-	return l.writeThrough(l.storeOf(updates[0].ShardID), func() error { return l.ILogDB.SaveSnapshots(updates) })
+	return l.writeThrough(storeOf(updates[0].ShardID), func() error { return l.ILogDB.SaveSnapshots(updates) })
 }
 
 // ImportSnapshot implements raftio.ILogDB.
 func (l *LogDB) ImportSnapshot(snapshot raftpb.Snapshot, replica uint64) error {
-	return l.writeThrough(l.storeOf(snapshot.ShardID), func() error { return l.ILogDB.ImportSnapshot(snapshot, replica) })
+	return l.writeThrough(storeOf(snapshot.ShardID), func() error { return l.ILogDB.ImportSnapshot(snapshot, replica) })
 }
 
 // RemoveEntriesTo implements raftio.ILogDB.
 func (l *LogDB) RemoveEntriesTo(group, replica, index uint64) error {
-	return l.writeThrough(l.storeOf(group), func() error { return l.ILogDB.RemoveEntriesTo(group, replica, index) })
+	return l.writeThrough(storeOf(group), func() error { return l.ILogDB.RemoveEntriesTo(group, replica, index) })
 }
 
 // RemoveNodeData implements raftio.ILogDB.
 func (l *LogDB) RemoveNodeData(group, replica uint64) error {
-	s := l.storeOf(group)
-	return l.writeThrough(s, func() error {
-		delete(s.votes, raftio.GetNodeInfo(group, replica))
+	return l.writeThrough(storeOf(group), func() error {
+		delete(l.stores[storeOf(group)].votes, raftio.GetNodeInfo(group, replica))
 		return l.ILogDB.RemoveNodeData(group, replica)
 	})
 }
@@ -279,5 +254,5 @@ func (l *LogDB) Close() (err error) {
 			l.wal.Store(nil)
 		}
 	}
-	return errors.Join(err, l.ILogDB.Close())
+	return errors.Join(err, l.recorder.close(), l.ILogDB.Close())
 }

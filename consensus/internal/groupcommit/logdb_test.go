@@ -57,6 +57,7 @@ func boot(t *testing.T, disk *vfs.MemFS) *machine {
 		}
 		m.dbs, stores = append(m.dbs, db), append(stores, db)
 	}
+	expectNoFalseAlarm(t, disk, stores)
 	var err error
 	if m.logs, err = Open(m, stores, m, "/"); err != nil {
 		t.Fatal(err)
@@ -81,12 +82,16 @@ func (f countedFile) SyncData() error { f.syncs.Add(1); return f.File.SyncData()
 
 func (m *machine) Create(name string) (vfs.File, error) {
 	f, err := m.disk.Create(name, vfs.WriteCategoryUnspecified)
+	if strings.Contains(name, SyncRecordName) {
+		return f, err
+	}
 	return countedFile{f, &m.syncs}, err
 }
 func (m *machine) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	return m.disk.Open(name, o...)
 }
 func (m *machine) OpenDir(name string) (vfs.File, error) { return m.disk.OpenDir(name) }
+func (m *machine) Rename(from, to string) error          { return m.disk.Rename(from, to) }
 func (m *machine) Remove(name string) error              { return m.disk.Remove(name) }
 
 func (m *machine) Close() (err error) {
@@ -150,7 +155,7 @@ func TestPowerFailuresKeepAllWritesBeforeASyncedOne(t *testing.T) {
 	}
 	const writes = 300 // Their sizes fill the WAL several times.
 	m := boot(t, vfs.NewCrashableMem())
-	must(t, m.logs.Enable())
+	must(t, m.logs.Enable(1))
 	var returned [testStores]atomic.Uint64
 	var history [testStores][writes + 1]write
 	progress := func() (indexes [testStores]uint64) {
@@ -208,7 +213,7 @@ func TestPowerFailuresKeepAllWritesBeforeASyncedOne(t *testing.T) {
 
 func TestReplayUndoesNoLaterWrite(t *testing.T) {
 	m := boot(t, vfs.NewCrashableMem())
-	must(t, m.logs.Enable())
+	must(t, m.logs.Enable(1))
 	must(t, errors.Join(m.save(1, 1, 1, 10), m.logs.RemoveNodeData(1, 1)))
 	must(t, errors.Join(m.save(2, 1, 1, 10), m.save(2, 2, 1, 2*maxRecordBytes)))
 	must(t, errors.Join(m.save(3, 1, 1, 10), m.save(5, 1, 1, 10)))
@@ -249,7 +254,7 @@ func TestOnlyCommitIndexesAndMarkedEntriesAreDeferred(t *testing.T) {
 
 func TestDeferredEntriesAreBoundedAndSyncedSoon(t *testing.T) {
 	m := boot(t, vfs.NewCrashableMem())
-	must(t, m.logs.Enable())
+	must(t, m.logs.Enable(1))
 	const entries = 200
 	w := m.logs.wal.Load()
 	for index := uint64(1); index <= entries; index++ {
@@ -284,7 +289,7 @@ func (s stalled) LogData(data []byte, options *pebble.WriteOptions) error {
 
 func TestAStalledStoreDelaysNoOther(t *testing.T) {
 	m := boot(t, vfs.NewCrashableMem())
-	must(t, m.logs.Enable())
+	must(t, m.logs.Enable(1))
 	slow := stalled{m.dbs[0], make(chan struct{})}
 	m.logs.stores[0].db = slow
 	const entries = 3 * maxWALBytes / maxRecordBytes
@@ -320,7 +325,7 @@ func TestASnapshotCountsAsCommitted(t *testing.T) {
 // dragonboat may hand the entry over in a later update than its commit index.
 func TestAChangeOfMembersSyncsItsCommitIndex(t *testing.T) {
 	m := boot(t, vfs.NewMem())
-	must(t, errors.Join(m.logs.Enable(), m.save(1, 1, 1, 10)))
+	must(t, errors.Join(m.logs.Enable(1), m.save(1, 1, 1, 10)))
 	update := func(u raftpb.Update) {
 		u.ShardID, u.ReplicaID = 1, 1
 		must(t, m.logs.SaveRaftState([]raftpb.Update{u}, 2))
@@ -334,8 +339,8 @@ func TestAChangeOfMembersSyncsItsCommitIndex(t *testing.T) {
 }
 
 func TestOneSyncCoversAllWaitingRecords(t *testing.T) {
-	m := &machine{disk: vfs.NewMem()}
-	w, err := createWAL(m, "/wal")
+	m := boot(t, vfs.NewMem())
+	w, err := createWAL(m, "/wal", m.logs.recorder, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -363,11 +368,11 @@ func TestNoWALBeforeEnableOrAfterClose(t *testing.T) {
 		}
 	}
 	must(t, errors.Join(m.save(1, 1, 1, 10), m.save(1, 2, DeferredClient, 10)))
-	if marker, err := m.logs.stores[1].marker(); err != nil || marker != (position{}) {
+	if marker, err := m.logs.stores[1].get(MarkerKey); err != nil || marker != nil {
 		t.Errorf("the marker is %v: %v", marker, err)
 	}
 	expectNoWAL(2)
-	must(t, errors.Join(m.logs.Enable(), m.save(1, 3, 1, 10), m.save(1, 4, DeferredClient, 10), m.logs.Close()))
+	must(t, errors.Join(m.logs.Enable(1), m.save(1, 3, 1, 10), m.save(1, 4, DeferredClient, 10), m.logs.Close()))
 	expectNoWAL(4)
 }
 

@@ -16,6 +16,7 @@ type Files interface {
 	Open(name string, options ...vfs.OpenOption) (vfs.File, error)
 	OpenDir(name string) (vfs.File, error)
 	Remove(name string) error
+	Rename(from, to string) error
 }
 
 // position identifies a record of the WAL. Records count from 1 in each epoch.
@@ -26,7 +27,10 @@ type position struct{ epoch, record uint64 }
 // Records wait in memory until somebody needs one of them durable. That caller writes and syncs all waiting records as
 // one frame. Those who arrive meanwhile share the next frame.
 type wal struct {
-	file vfs.File
+	file     vfs.File
+	recorder *recorder
+	// fileBytes is the size of the file. Only the running write uses it.
+	fileBytes int64
 
 	mu      sync.Mutex
 	idle    sync.Cond // signals that a write has ended
@@ -44,16 +48,19 @@ type wal struct {
 }
 
 // createWAL creates an empty file, and makes it durable.
-func createWAL(fs Files, path string) (*wal, error) {
+func createWAL(fs Files, path string, recorder *recorder, opening uint64) (*wal, error) {
 	file, err := fs.Create(path)
 	if err != nil {
 		return nil, err
 	}
-	w := &wal{file: file}
+	w := &wal{file: file, recorder: recorder, fileBytes: headerBytes}
 	w.idle.L = &w.mu
 	w.timer = time.AfterFunc(time.Hour, w.syncDeferred)
 	w.timer.Stop()
-	if err := errors.Join(w.reset(), syncDir(fs, filepath.Dir(path))); err != nil {
+	if err = errors.Join(w.reset(), syncDir(fs, filepath.Dir(path))); err == nil {
+		err = recorder.update(func(r *SyncRecord) { r.Opening, r.WALBytes = opening, headerBytes })
+	}
+	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return w, nil
@@ -106,20 +113,52 @@ func (w *wal) syncTo(at position) error {
 		w.size += int64(len(frame))
 		w.waiting, w.due = w.spare[:0], time.Time{}
 		w.timer.Stop()
-		w.write(frame, offset)
+		w.write(func() error { return w.writeFrame(frame, offset, position{at.epoch, upTo}) })
 		w.spare, w.durable = frame, upTo
 	}
 	return w.err
 }
 
-// write releases mu while it writes and syncs. The caller holds mu, and no other write is running.
-func (w *wal) write(data []byte, offset int64) {
+// writeFrame makes a frame durable, and records that. last is the position of its last record.
+func (w *wal) writeFrame(frame []byte, offset int64, last position) error {
+	end := offset + int64(len(frame))
+	grows := end > w.fileBytes
+	if grows {
+		w.fileBytes = (end/growBytes + 1) * growBytes
+		frame = append(frame, make([]byte, w.fileBytes-end)...)
+	}
+	if err := w.writeSynced(frame, offset); err != nil {
+		return err
+	}
+	err := w.recorder.update(func(r *SyncRecord) {
+		r.WALBytes, r.WALEpoch, r.WALRecords = uint64(w.fileBytes), last.epoch, last.record
+	})
+	if err == nil && grows {
+		err = w.recorder.sync()
+	}
+	return err
+}
+
+// writeHeader begins an epoch. The sync record must first give up the records of the previous one.
+func (w *wal) writeHeader(epoch uint64) error {
+	if err := w.recorder.updateDurably(func(r *SyncRecord) { r.WALEpoch, r.WALRecords = 0, 0 }); err != nil {
+		return err
+	}
+	return w.writeSynced(encodeHeader(epoch), 0)
+}
+
+func (w *wal) writeSynced(data []byte, offset int64) error {
+	if _, err := w.file.WriteAt(data, offset); err != nil {
+		return err
+	}
+	return w.file.SyncData()
+}
+
+// write releases mu while toDisk runs. The caller holds mu, and no other write is running.
+func (w *wal) write(toDisk func() error) {
 	w.writing = true
 	w.mu.Unlock()
-	_, err := w.file.WriteAt(data, offset)
-	if err == nil {
-		err = w.file.SyncData()
-	}
+	err := toDisk()
 	w.mu.Lock()
 	w.writing, w.err = false, cmp.Or(w.err, err)
 	w.idle.Broadcast()
@@ -145,7 +184,8 @@ func (w *wal) reset() error {
 	defer w.mu.Unlock()
 	w.dropRecords()
 	if w.err == nil {
-		w.write(encodeHeader(w.last.epoch), 0)
+		epoch := w.last.epoch
+		w.write(func() error { return w.writeHeader(epoch) })
 	}
 	return w.err
 }

@@ -53,6 +53,15 @@ func Pending(dir string) ([]metastore.Recover, error) {
 // harmless, because the commands are idempotent.
 func Done(dir string) error { return os.Remove(filepath.Join(dir, journalFile)) }
 
+// CopyJournal gives a folder the pending commands of a data directory. Its errors are those of Pending.
+func CopyJournal(from, to string) error {
+	commands, err := Pending(from)
+	if err != nil || len(commands) == 0 {
+		return err
+	}
+	return writeJournal(to, Journal{Commands: commands})
+}
+
 // readJournal returns the zero Journal if there is none.
 func readJournal(dir string) (journal Journal, err error) {
 	path := filepath.Join(dir, journalFile)

@@ -114,13 +114,18 @@ const nextSteps = "Start the surviving workers, and check the data before client
 
 func (r *run) start(ctx context.Context) error {
 	for _, s := range r.survivors {
-		if err := errors.Join(s.read(r.configure), ctx.Err()); err != nil {
+		if err := errors.Join(s.read(ctx, r.configure), ctx.Err()); err != nil {
 			return err
 		}
 	}
 	p, err := newPlan(r.survivors, r.Lost)
 	if err != nil {
 		return err
+	}
+	for _, s := range r.survivors {
+		if err := s.checkSalvaged(p); err != nil {
+			return err
+		}
 	}
 	if err = p.choose(r.Meta, r.Tablets); errors.Is(err, errNothing) && len(p.pending) > 0 {
 		return r.printf("The recovery is complete already. %s", nextSteps)
@@ -235,7 +240,7 @@ func (r *run) complete(ctx context.Context, w *work, extensions []extension) err
 			continue
 		}
 		cfg := r.configure(s.id, s.raftDir())
-		err := withLogs(cfg, func(db raftio.ILogDB) error {
+		err := WithLogs(cfg, func(db raftio.ILogDB) error {
 			for _, x := range own {
 				if err := ctx.Err(); err != nil {
 					return err

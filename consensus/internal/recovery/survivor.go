@@ -1,15 +1,19 @@
 package recovery
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/lni/dragonboat/v4/raftio"
 
 	"skein/catalog"
 	"skein/consensus/internal/datadir"
+	"skein/consensus/internal/generation"
+	"skein/consensus/internal/logcheck"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
 	"skein/storage"
@@ -37,15 +41,18 @@ func (s *survivor) metaLog() *replicaLog {
 }
 
 // read loads what the directory holds, and changes nothing in it.
-func (s *survivor) read(configure RaftConfig) (err error) {
+func (s *survivor) read(ctx context.Context, configure RaftConfig) (err error) {
 	s.state, s.logs, s.store = machine.NewState(), map[raftio.NodeInfo]*replicaLog{}, &storage.Summary{}
 	if !datadir.HasStarted(s.dir) {
 		return nil
 	}
-	if err := datadir.CheckStarted(s.dir, "store", "raft"); err != nil {
+	if err := datadir.CheckStarted(s.dir, datadir.StartedParts...); err != nil {
 		return err
 	}
 	if s.store, err = storage.Summarize(filepath.Join(s.dir, "store"), catalog.MetaGroupID, s.state.Load); err != nil {
+		return err
+	}
+	if err := s.verifyLogs(ctx, configure(s.id, s.raftDir()).DeploymentID); err != nil {
 		return err
 	}
 	shadow, err := os.MkdirTemp("", "skein-recover-")
@@ -54,13 +61,43 @@ func (s *survivor) read(configure RaftConfig) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(shadow)) }()
 	if err = shadowCopy(s.raftDir(), shadow); err == nil {
-		err = withLogs(configure(s.id, shadow), s.readLogs)
+		err = WithLogs(configure(s.id, shadow), s.readLogs)
 	}
 	if err != nil {
 		return fmt.Errorf("reading the Raft logs in %s through a copy in %s, which TMPDIR sets: %w", s.raftDir(), os.TempDir(), err)
 	}
 	s.heartbeats = s.state.Snapshot().Seen
 	return nil
+}
+
+// verifyLogs refuses damaged logs, which a recovery would take for shorter ones.
+func (s *survivor) verifyLogs(ctx context.Context, deployment uint64) error {
+	logs, err := logcheck.Inspect(ctx, s.dir, deployment)
+	if err != nil {
+		return err
+	}
+	applied := logcheck.Applied{catalog.MetaGroupID: s.store.Applied}
+	for id, tablet := range s.store.Tablets {
+		applied[uint64(id)] = tablet.Applied
+	}
+	if err = logs.Err(); err == nil {
+		err = logs.Compare(applied)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; list node %d as lost, or run skein admin salvage first if it is the only survivor", err, s.id.Node)
+	}
+	return nil
+}
+
+// checkSalvaged refuses a salvaged directory unless it is the only survivor. Its logs would win every election, whatever
+// they lack.
+func (s *survivor) checkSalvaged(p *plan) error {
+	salvaged, err := generation.Salvaged(generation.In(s.dir))
+	otherSurvives := func(n metastore.NodeInfo) bool { return n.ID != s.id.Node && p.survives(n.ID) }
+	if salvaged && (len(p.survivors) > 1 || slices.ContainsFunc(p.metadata.InUse(), otherSurvives)) {
+		return fmt.Errorf("%s was salvaged, and can only be recovered alone; list either node %d or all others as lost", s.dir, s.id.Node)
+	}
+	return err
 }
 
 func (s *survivor) readLogs(db raftio.ILogDB) error {

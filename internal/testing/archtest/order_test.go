@@ -19,8 +19,8 @@ var order = strings.Fields(`
 	storage/internal/scan storage/internal/compaction storage
 
 	consensus/placement consensus/internal/syncutil consensus/internal/raftlogger consensus/internal/groupcommit consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir
-	consensus/internal/generation consensus/internal/sleep
-	consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus
+	consensus/internal/generation consensus/internal/logcheck consensus/internal/sleep
+	consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus/internal/salvage consensus
 
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/i128 internal/exec/calendar
 	internal/exec/kernel internal/exec/rowstore internal/exec/regex internal/exec/numformat
