@@ -3,26 +3,20 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"skein/cmd/skein/internal/shell"
-	"skein/consensus"
-	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/internal/client"
 	"skein/internal/render"
-	"skein/sqlstate"
-	"skein/storage"
 )
 
 func newAdmin() *cobra.Command {
 	cmd := &cobra.Command{Use: "admin", Short: "Look after the cluster, running queries and a node's data"}
-	cmd.AddCommand(newCheck(), newRecover(), newQueries(), newCancel(), newJobs(), newRotateKey(), newUser(), newCluster(), newCerts(), newBackupKey(), newUpgrade(), newSettings())
+	cmd.AddCommand(newCheck(), newSalvage(), newRecover())
+	cmd.AddCommand(newQueries(), newCancel(), newJobs(), newRotateKey(), newUser(), newCluster(), newCerts(), newBackupKey(), newUpgrade(), newSettings())
 	cmd.AddCommand(newPlacement()...)
 	cmd.AddCommand(newReshape()...)
 	return cmd
@@ -88,63 +82,4 @@ func newCancel() *cobra.Command {
 	}
 	addAddr(cmd, &addr)
 	return cmd
-}
-
-func newCheck() *cobra.Command {
-	return &cobra.Command{
-		Use:   "check DIR",
-		Short: "Verify the data of a stopped node",
-		Long: "Reads all that the store of a stopped node holds, a worker's data directory or its store directory, and\n" +
-			"verifies every record and checksum. It changes nothing, and a node that was killed can be checked as it is.\n\n" +
-			"Exit code 0: all is well; 1: the check could not be made; 3: something is damaged; 4: a node uses the store.",
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			store := storeDir(args[0])
-			// A newer storage format would be reported as corruption.
-			if _, err := consensus.ReadIdentity(filepath.Dir(filepath.Clean(store))); errors.Is(err, compat.ErrMismatch) {
-				return err
-			}
-			report, err := storage.Check(store)
-			if sqlstate.CodeOf(err) == sqlstate.ObjectInUse {
-				return exitError{exitInUse, err}
-			}
-			if err != nil {
-				return err
-			}
-			if err := printReport(cmd.OutOrStdout(), report); err != nil {
-				return err
-			}
-			if n := len(report.Problems); n > 0 {
-				return exitError{exitDamaged, fmt.Errorf("%d damages in %s", n, args[0])}
-			}
-			return nil
-		},
-	}
-}
-
-func printReport(out io.Writer, r *storage.CheckReport) error {
-	lines := make([]string, 0, len(r.Problems)+2)
-	for _, p := range r.Problems {
-		lines = append(lines, "damaged: "+printable(p))
-	}
-	switch {
-	case r.GoesBack:
-		lines = append(lines, "the node was not stopped: its next start goes back to what is durable, counted here, and repeats the rest from the Raft log")
-	case r.Interrupted:
-		lines = append(lines, "the node was not stopped: its next start recovers")
-	}
-	lines = append(lines, fmt.Sprintf("%d tablets, %d segments, %d rows, %d bytes; %d record groups; %d keys, %d of them left over",
-		r.Tablets, r.Segments, r.Rows, r.Bytes, r.Groups, r.Records, r.Orphans))
-	_, err := fmt.Fprintln(out, strings.Join(lines, "\n"))
-	return err
-}
-
-// storeDir finds the store in a data directory of a worker or of skein dev.
-func storeDir(dir string) string {
-	for _, sub := range []string{"store", filepath.Join("worker", "store")} {
-		if info, err := os.Stat(filepath.Join(dir, sub)); err == nil && info.IsDir() {
-			return filepath.Join(dir, sub)
-		}
-	}
-	return dir
 }

@@ -86,7 +86,7 @@ func isDatabase(dir string) (bool, error) {
 			WithHint("Connect to the worker's cluster by its address. For a database of skein dev, name the directory above.")
 	}
 	id, err := consensus.ReadIdentity(workerDirectory(dir))
-	if _, missing := os.Lstat(filepath.Join(workerDirectory(dir), consensus.IdentityFile)); missing != nil {
+	if _, missing := os.Lstat(filepath.Join(workerDirectory(dir), consensus.IdentityFile)); err != nil && missing != nil {
 		return false, nil
 	}
 	if err == nil && id.Cluster != devCluster {

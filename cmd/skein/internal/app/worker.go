@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -26,19 +27,25 @@ import (
 // RunWorker serves a worker's fragments and replicas until ctx ends or it fails. started is called with the addresses
 // each time the worker starts a node, while the other workers may still be unreachable.
 func RunWorker(ctx context.Context, c config.Worker, version string, logger *slog.Logger, started func(Endpoints)) error {
-	if !c.InSet() {
-		return runNode(ctx, c, nil, version, logger, started)
-	}
-	m, err := newSetMember(c, logger)
-	if err != nil {
-		return err
+	var m *provisioner
+	if c.InSet() {
+		var err error
+		if m, err = newSetProvisioner(c, logger); err != nil {
+			return err
+		}
 	}
 	for {
-		// A removed worker must not exit: its supervisor would restart it over and over.
+		// A removed worker of a set must not exit: its supervisor would restart it over and over.
 		err := runNode(ctx, c, m, version, logger, started)
 		switch {
 		case err == nil:
 			return nil
+		case errors.Is(err, consensus.ErrDamaged):
+			if m, err = afterDamage(c, m, err, logger); err != nil {
+				return err
+			}
+		case !c.InSet():
+			return err
 		case staleVolume(err):
 			logger.Error("this worker takes no part in the cluster with its data directory", "error", err)
 			// Without a mark in the directory, the next attempt opens the store again.
@@ -51,8 +58,8 @@ func RunWorker(ctx context.Context, c config.Worker, version string, logger *slo
 	}
 }
 
-// runNode serves one node. m is nil outside a set.
-func runNode(ctx context.Context, c config.Worker, m *setMember, version string, logger *slog.Logger, started func(Endpoints)) (err error) {
+// runNode serves one node. Outside a set, m is nil until damage is found.
+func runNode(ctx context.Context, c config.Worker, m *provisioner, version string, logger *slog.Logger, started func(Endpoints)) (err error) {
 	p := newProcess(c.Process, version, logger)
 	defer p.finish(ctx, &err)
 	p.cacheBytes, p.fragments = c.Bytes(&c.Memory), c.MaxFragments
@@ -131,15 +138,25 @@ func workerNode(ctx context.Context, c config.Worker, version string, logger *sl
 	case err != nil:
 		return out, 0, err
 	}
-	c.NodeID = uint64(id.Node)
-	self, _ := c.Self()
-	out.Self = consensus.Peer{RaftAddress: self.Raft, FlightAddress: self.Flight}
-	out.Self.RaftAddress = cmp.Or(out.Self.RaftAddress, id.Own().RaftAddress)
-	out.Self.FlightAddress = cmp.Or(out.Self.FlightAddress, id.Own().FlightAddress)
+	out.Self = advertised(c, id)
 	if out.Self.RaftAddress == "" || out.Self.FlightAddress == "" {
 		return out, 0, fmt.Errorf("node %d is not among the members; give its addresses with raft and advertise", id.Node)
 	}
-	return out, c.NodeID, c.CheckPlaintext(out.Self.RaftAddress, out.Self.FlightAddress, c.Flight, c.RaftListen)
+	return out, configuredID(id), c.CheckPlaintext(out.Self.RaftAddress, out.Self.FlightAddress, c.Flight, c.RaftListen)
+}
+
+// configuredID returns the id by which settings and certificates name a directory's node.
+func configuredID(id consensus.Identity) uint64 { return uint64(cmp.Or(id.Own().Alias, id.Node)) }
+
+// advertised returns a node's addresses from the settings, or else from its identity.
+func advertised(c config.Worker, id consensus.Identity) consensus.Peer {
+	c.NodeID = uint64(id.Node)
+	self, listed := c.Self()
+	if !listed {
+		c.NodeID = configuredID(id)
+		self, _ = c.Self()
+	}
+	return consensus.Peer{RaftAddress: cmp.Or(self.Raft, id.Own().RaftAddress), FlightAddress: cmp.Or(self.Flight, id.Own().FlightAddress)}
 }
 
 // startWorker starts a node and serves its worker on l.
@@ -149,11 +166,13 @@ func (p *process) startWorker(ctx context.Context, l net.Listener, secret string
 		return nil, errors.Join(err, l.Close())
 	}
 	removed := func(id catalog.NodeID) bool {
-		n, _ := node.Meta().Local().Node(id)
-		return n.Status() == metastore.NodeRemoved
+		metadata := node.Meta().Local()
+		n, _ := metadata.Node(id)
+		keepsCertificate := func(successor metastore.NodeInfo) bool { return successor.Alias == id }
+		return n.Status() == metastore.NodeRemoved && !slices.ContainsFunc(metadata.InUse(), keepsCertificate)
 	}
 	l, options := flightproto.Listener(l), certificates.serverOptions(removed)
-	if nodeConfig.Slot != 0 {
+	if nodeConfig.Slot != 0 || node.Identity().Own().Alias != 0 {
 		l, options = closableListener{l}, append(options, refuseMisdirected(node, nodeConfig.Self.FlightAddress))
 	} else if !nodeConfig.Standalone {
 		options = append(options, refuseAtForeignAddress(node, nodeConfig.Self.FlightAddress))
@@ -189,6 +208,9 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 	commits := newCommitDurations()
 	nodeConfig.Host.Committed = func(took time.Duration) { commits.Observe(took.Seconds()) }
 	node, err := consensus.StartNode(ctx, nodeConfig)
+	if nodeConfig.Standalone {
+		err = offerSalvage(err, nodeConfig.DataDir)
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("starting the worker in %s: %w", nodeConfig.DataDir, err)
 	}
@@ -204,7 +226,7 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 		Authority: authority, Version: nodeConfig.Version, Files: p.files,
 		Node: worker.NodeOf(node), Logger: logger, Registerer: p.registry,
 		SpillDir: p.settings.SpillDir, SpillLimit: uint64(p.settings.SpillLimit), ProcessMemory: p.operators,
-		DialOptions: certificates.dialOptions(func(address string) catalog.NodeID { return metadata().NodeAt(address) }),
+		DialOptions: certificates.dialOptions(func(address string) catalog.NodeID { return metastore.ConfiguredIDAt(metadata(), address) }),
 		MemoryBytes: memory, QueryMemoryBytes: queryMemory, WriteBytes: p.settings.Writes(), MaxFragments: p.fragments,
 	})
 	if err != nil {

@@ -41,26 +41,36 @@ type vacancy struct {
 	Empty   bool   `json:"empty"` // The worker has no data. Otherwise its node was removed, or its data is stale.
 }
 
-// setMember provisions the node of a worker in a set. Ordinal 0 founds the cluster alone, and only if every other
+// provisioner provisions the node of a worker in a set. Ordinal 0 founds the cluster alone, and only if every other
 // worker of the set reports that it is empty. Any other empty worker enrolls under a new id, so no id ever votes
-// without its log.
-type setMember struct {
+// without its log. Outside a set, a provisioner only replaces a damaged node.
+type provisioner struct {
 	config.Worker
 	metaClient *metaClient
 	log        *slog.Logger
+	peers      []string // the Flight addresses of the other workers
+	// clusterID is set outside a set, where another cluster may have taken over a stored address.
+	clusterID string
 
+	damage      error // what the last start has found, until the node is replaced
 	zoneKnown   bool
 	incarnation string // of the directory that is to be provisioned
 	removed     bool   // The directory's node was removed.
 	clusterSeen bool   // A cluster exists, so this worker must not found one.
 }
 
-func newSetMember(c config.Worker, logger *slog.Logger) (*setMember, error) {
+func newSetProvisioner(c config.Worker, logger *slog.Logger) (*provisioner, error) {
 	if err := c.CheckPlaintext(c.Raft, c.Advertise, c.Flight, c.RaftListen); err != nil {
 		return nil, err
 	}
 	a, err := newAsker(c.NodeTLS, unassigned, c.ClusterSecret, logger)
-	return &setMember{Worker: c, metaClient: a, log: logger.With("ordinal", c.Number), zoneKnown: c.Zone != "" || c.KubernetesNode == ""}, err
+	m := &provisioner{Worker: c, metaClient: a, log: logger.With("ordinal", c.Number), zoneKnown: c.Zone != "" || c.KubernetesNode == ""}
+	for ordinal := range c.SetSize {
+		if ordinal != c.Number {
+			m.peers = append(m.peers, c.FlightOf(ordinal))
+		}
+	}
+	return m, err
 }
 
 // waiting is the reason why a worker has no node yet. Other errors end the worker.
@@ -69,7 +79,7 @@ type waiting struct{ error }
 func waitFor(format string, args ...any) error { return waiting{fmt.Errorf(format, args...)} }
 
 // provision returns once the directory belongs to a node that may run. It passes each reason for waiting to report.
-func (m *setMember) provision(ctx context.Context, report func(error)) error {
+func (m *provisioner) provision(ctx context.Context, report func(error)) error {
 	if err := consensus.PrepareDirectory(m.Data); err != nil {
 		return err
 	}
@@ -82,7 +92,7 @@ func (m *setMember) provision(ctx context.Context, report func(error)) error {
 		if err := m.await(ctx, report, m.discard); err != nil {
 			return err
 		}
-		m.removed = false
+		m.removed, m.damage = false, nil
 	}
 	if _, err := consensus.ReadIdentity(m.Data); !errors.Is(err, consensus.ErrNotProvisioned) {
 		if unknown := m.findZone(ctx); unknown != nil {
@@ -95,7 +105,7 @@ func (m *setMember) provision(ctx context.Context, report func(error)) error {
 }
 
 // await retries a step while it returns waiting, and meanwhile answers callVacancy.
-func (m *setMember) await(ctx context.Context, report func(error), step func(context.Context) error) error {
+func (m *provisioner) await(ctx context.Context, report func(error), step func(context.Context) error) error {
 	_, err := consensus.ReadIdentity(m.Data)
 	empty := errors.Is(err, consensus.ErrNotProvisioned)
 	stop, err := (&bootstrapServer{command: callVacancy, answer: vacancy{m.Cluster, m.Number, empty}}).serve(m.Flight, m.metaClient.tls)
@@ -128,7 +138,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-func (m *setMember) findZone(ctx context.Context) (err error) {
+func (m *provisioner) findZone(ctx context.Context) (err error) {
 	if m.zoneKnown {
 		return nil
 	}
@@ -141,31 +151,29 @@ func (m *setMember) findZone(ctx context.Context) (err error) {
 	return nil
 }
 
-// peerStatus holds the answers of the set's other workers.
+// peerStatus holds the answers of the other workers.
 type peerStatus struct {
 	newest  *metastore.MetaSnapshot // nil if no node has answered
 	members []string                // the addresses of the nodes that have answered
 	doubt   error                   // describes the first worker that has not reported being empty
 }
 
-func (m *setMember) peerStatus(ctx context.Context) (s peerStatus) {
-	snapshots, doubts := make([]*metastore.MetaSnapshot, m.SetSize), make([]error, m.SetSize)
+func (m *provisioner) peerStatus(ctx context.Context) (s peerStatus) {
+	snapshots, doubts := make([]*metastore.MetaSnapshot, len(m.peers)), make([]error, len(m.peers))
 	var all errgroup.Group
 	all.SetLimit(maxConcurrentPeers)
-	for ordinal := range m.SetSize {
-		if ordinal != m.Number {
-			all.Go(func() error {
-				snapshots[ordinal], doubts[ordinal] = m.askPeer(ctx, ordinal)
-				return nil
-			})
-		}
+	for i, address := range m.peers {
+		all.Go(func() error {
+			snapshots[i], doubts[i] = m.askPeer(ctx, address)
+			return nil
+		})
 	}
 	_ = all.Wait() // never fails
-	for ordinal, snapshot := range snapshots {
-		if s.doubt = cmp.Or(s.doubt, doubts[ordinal]); snapshot == nil {
+	for i, snapshot := range snapshots {
+		if s.doubt = cmp.Or(s.doubt, doubts[i]); snapshot == nil {
 			continue
 		}
-		m.clusterSeen, s.members = true, append(s.members, m.FlightOf(ordinal))
+		m.clusterSeen, s.members = true, append(s.members, m.peers[i])
 		if s.newest == nil || snapshot.Version > s.newest.Version {
 			s.newest = snapshot
 		}
@@ -174,19 +182,20 @@ func (m *setMember) peerStatus(ctx context.Context) (s peerStatus) {
 }
 
 // askPeer returns the metadata of a worker that runs a node. Both results are nil for an empty worker.
-func (m *setMember) askPeer(ctx context.Context, ordinal int) (*metastore.MetaSnapshot, error) {
+func (m *provisioner) askPeer(ctx context.Context, address string) (*metastore.MetaSnapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout/2)
 	defer cancel()
 	var snapshot metastore.MetaSnapshot
 	var v vacancy
-	address := m.FlightOf(ordinal)
 	err := m.metaClient.ask(ctx, address, metastore.CallSnapshot, metastore.RequestWithoutTables(), &snapshot)
 	switch {
+	case err == nil && m.clusterID != "" && snapshot.ClusterID != m.clusterID:
+		return nil, fmt.Errorf("a worker of another cluster answers at %s", address)
 	case err == nil:
 		return &snapshot, nil
-	case m.metaClient.ask(ctx, address, callVacancy, struct{}{}, &v) != nil:
+	case !m.InSet(), m.metaClient.ask(ctx, address, callVacancy, struct{}{}, &v) != nil:
 		return nil, err
-	case v.Cluster != m.Cluster || v.Ordinal != ordinal:
+	case v.Cluster != m.Cluster || m.FlightOf(v.Ordinal) != address:
 		return nil, fmt.Errorf("ordinal %d of cluster %q answers at %s", v.Ordinal, v.Cluster, address)
 	case !v.Empty:
 		return nil, fmt.Errorf("the worker at %s has the data of a removed node, or stale data", address)
@@ -195,7 +204,7 @@ func (m *setMember) askPeer(ctx context.Context, ordinal int) (*metastore.MetaSn
 }
 
 // enter provisions the empty directory, by joining the cluster or founding it.
-func (m *setMember) enter(ctx context.Context) error {
+func (m *provisioner) enter(ctx context.Context) error {
 	if err := m.findZone(ctx); err != nil {
 		return waiting{err}
 	}
@@ -223,15 +232,19 @@ func (m *setMember) enter(ctx context.Context) error {
 	return err
 }
 
-func (m *setMember) applicant() metastore.NodeInfo {
-	return metastore.NodeInfo{
-		Slot: m.Number + 1, RaftAddress: m.Raft, FlightAddress: m.Advertise, Zone: m.Zone, Incarnation: m.incarnation, Compatibility: compat.Version,
+func (m *provisioner) applicant() metastore.NodeInfo {
+	node := metastore.NodeInfo{
+		RaftAddress: m.Raft, FlightAddress: m.Advertise, Zone: m.Zone, Incarnation: m.incarnation, Compatibility: compat.Version,
 	}
+	if m.InSet() {
+		node.Slot = m.Number + 1
+	}
+	return node
 }
 
 // enroll asks the cluster to admit this worker in place of the node that had its ordinal. why prefixes the reasons for
 // waiting.
-func (m *setMember) enroll(ctx context.Context, s peerStatus, why string) (reply consensus.JoinReply, err error) {
+func (m *provisioner) enroll(ctx context.Context, s peerStatus, why string) (reply consensus.JoinReply, err error) {
 	if len(s.newest.Keys) == 0 {
 		return reply, waitFor("the cluster is being founded")
 	}
@@ -259,7 +272,7 @@ func (m *setMember) enroll(ctx context.Context, s peerStatus, why string) (reply
 
 // ownRecord returns the directory's identity, and its record if the metadata has one. A cluster that
 // is founded again with the same members has the same id, so the incarnation must match too.
-func (m *setMember) ownRecord(s *metastore.MetaSnapshot) (id consensus.Identity, n metastore.NodeInfo) {
+func (m *provisioner) ownRecord(s *metastore.MetaSnapshot) (id consensus.Identity, n metastore.NodeInfo) {
 	id, err := consensus.ReadIdentity(m.Data)
 	if err != nil || s == nil || s.ClusterID != id.ClusterID {
 		return id, n
@@ -271,7 +284,7 @@ func (m *setMember) ownRecord(s *metastore.MetaSnapshot) (id consensus.Identity,
 }
 
 // wasRemoved asks the other workers whether the node that has just stopped was removed.
-func (m *setMember) wasRemoved(ctx context.Context) bool {
+func (m *provisioner) wasRemoved(ctx context.Context) bool {
 	if m.removed || ctx.Err() != nil {
 		return false // The worker failed while it waited for a node.
 	}
@@ -283,7 +296,7 @@ func (m *setMember) wasRemoved(ctx context.Context) bool {
 }
 
 // discard empties the directory of a drained and removed node, once the cluster admits its ordinal again.
-func (m *setMember) discard(ctx context.Context) error {
+func (m *provisioner) discard(ctx context.Context) error {
 	s := m.peerStatus(ctx)
 	id, n := m.ownRecord(s.newest)
 	switch {
