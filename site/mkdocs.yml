@@ -72,6 +72,7 @@ nav:
           - operations/backup-encryption.md
           - operations/volumes.md
           - operations/failures.md
+          - operations/damage.md
           - operations/recovery.md
           - operations/upgrade.md
           - operations/old-releases.md
