@@ -13,6 +13,7 @@ import (
 	"skein/internal/metastore/advisory"
 	"skein/internal/metastore/machine"
 	"skein/internal/metastore/membership"
+	"skein/internal/metastore/sessionrecord"
 	"skein/sqlstate"
 )
 
@@ -58,6 +59,10 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, advisoryLocks{m}.await)
 	case advisory.CallList:
 		return handle(ctx, command, body, advisoryLocks{m}.list)
+	case sessionrecord.CmdPut:
+		return handle(ctx, command, body, sessionRecords{m}.put)
+	case sessionrecord.CallGet:
+		return handle(ctx, command, body, sessionRecords{m}.get)
 	case metastore.CmdPollChain:
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.PollChain) (*archiveproto.Reply, error) {
 			return pollChain(ctx, m, r)

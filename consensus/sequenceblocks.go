@@ -13,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/internal/metastore"
 	"skein/internal/metastore/advisory"
+	"skein/internal/metastore/sessionrecord"
 )
 
 const (
@@ -160,7 +161,7 @@ func (b *sequenceBlocks) giveAllBack(ctx context.Context) {
 func ignoresPositions(command string) bool {
 	switch command {
 	case MetaAllocateValues, MetaReturnValues, metastore.CmdCloseCatalog, metastore.CallVersion, metastore.CallWatch,
-		advisory.CmdOpen, advisory.CmdUpdate, advisory.CallAwait, advisory.CallList:
+		advisory.CmdOpen, advisory.CmdUpdate, advisory.CallAwait, advisory.CallList, sessionrecord.CmdPut, sessionrecord.CallGet:
 		return true
 	}
 	return false

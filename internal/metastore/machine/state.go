@@ -15,6 +15,7 @@ import (
 	"skein/internal/metastore/journal"
 	"skein/internal/metastore/membership"
 	"skein/internal/metastore/recordset"
+	"skein/internal/metastore/sessionrecord"
 	"skein/internal/metastore/tableset"
 )
 
@@ -52,6 +53,8 @@ type State struct {
 	*journal.Journal
 	// Advisory is in no snapshot, because it changes with every lock.
 	Advisory *advisory.Table
+	// Sessions is in no snapshot either.
+	Sessions *sessionrecord.Table
 	// CatalogLog has only its chains in a snapshot.
 	CatalogLog *cataloglog.Log
 
@@ -83,6 +86,7 @@ func NewState() *State {
 	s := &State{
 		Journal:  j,
 		Advisory: advisory.NewTable(j),
+		Sessions: sessionrecord.NewTable(j),
 		nodes:    membership.NewSet(nodeJournal{j}),
 		answers:  map[string]answerRecord{},
 		commits:  map[string]storedCommit{},
@@ -108,6 +112,8 @@ func (s *State) Load(key, value []byte) error {
 		if number > metaFormat5 {
 			err = fmt.Errorf("this release reads formats up to %d", metaFormat5)
 		}
+	case recordSession:
+		err = s.Sessions.Load(value)
 	case recordAdvisory:
 		err = s.Advisory.Load(value)
 	case cataloglog.HeadRecord, cataloglog.EntryRecord:
