@@ -5,27 +5,32 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 )
 
-// Cookies returns the middleware that keeps a connection's session, with its settings and temporary tables. arrow-go's
-// cookie middleware reads a stream's headers only when the stream ends, and not at all if its context ends first. The
-// client would then have a missing or stale cookie, so a wrapper reads the headers with the first response.
+// Cookies returns the middleware that keeps a connection's session, with its settings and temporary tables. It reads a
+// stream's headers once, with the first response, and tells the gateway so. arrow-go's middleware may miss them, or
+// read them during a garbage collection, when they replace a newer cookie.
 func Cookies() []flight.ClientMiddleware {
-	return []flight.ClientMiddleware{{Stream: readHeaders}, flight.NewClientCookieMiddleware()}
-}
-
-func readHeaders(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, next grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	stream, err := next(ctx, desc, conn, method, opts...)
-	if err != nil {
-		return nil, err
+	jar := flight.NewCookieMiddleware()
+	middleware := flight.CreateClientMiddleware(jar)
+	middleware.Stream = func(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string,
+		next grpc.Streamer, opts ...grpc.CallOption,
+	) (grpc.ClientStream, error) {
+		stream, err := next(metadata.AppendToOutgoingContext(jar.StartCall(ctx), "skein-reads-headers", "on"), desc, conn, method, opts...)
+		if err != nil {
+			return nil, err
+		}
+		return &headerReadingStream{ClientStream: stream, jar: jar.(flight.ClientHeadersMiddleware)}, nil
 	}
-	return &headerReadingStream{ClientStream: stream}, nil
+	return []flight.ClientMiddleware{middleware}
 }
 
-// headerReadingStream makes the middleware below it read the headers before the first response is returned. Only one
-// goroutine may receive from it.
+// headerReadingStream passes its headers to a jar before it returns the first response. Only one goroutine may receive
+// from it.
 type headerReadingStream struct {
 	grpc.ClientStream
+	jar    flight.ClientHeadersMiddleware
 	headed bool
 }
 
@@ -34,7 +39,8 @@ func (s *headerReadingStream) RecvMsg(m any) error {
 	err := s.ClientStream.RecvMsg(m)
 	if !s.headed {
 		s.headed = true
-		_, _ = s.Header() // RecvMsg reports any error
+		headers, _ := s.Header() // RecvMsg reports any error
+		s.jar.HeadersReceived(s.Context(), headers)
 	}
 	return err
 }
