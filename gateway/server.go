@@ -109,13 +109,18 @@ func New(cfg Config) (*Server, error) {
 		Copies: exec.NewBudget("copies of streamed rows", max(cfg.Memory/4, 1), g.budget),
 	})
 	g.txns = txn.New(txn.Config{Cluster: g.cluster, Commits: g.commits, Writes: g.writes, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
-	g.sessions = sessionctx.New(sessionctx.Config{Cluster: g.cluster, Transactions: g.txns, Logger: cfg.Logger, AuditLogger: cfg.AuditLogger, Store: session.Config{
-		Limit: cfg.MaxSessions, Idle: cfg.SessionIdle, Defaults: cfg.sessionDefaults(),
-		Ended: func(ended *session.Session) {
-			g.service.ReleaseSession(ended)
-			g.backends.Ended(ended)
+	g.sessions = sessionctx.New(life, sessionctx.Config{
+		Cluster: g.cluster, Transactions: g.txns, Logger: cfg.Logger, AuditLogger: cfg.AuditLogger,
+		HoldsLocks: func(s *session.Session) bool { return g.backends.HoldsLocks(s) },
+		Disconnect: func(s *session.Session, cause error) { g.backends.Disconnect(s, cause) },
+		Store: session.Config{
+			Limit: cfg.MaxSessions, Idle: cfg.SessionIdle, Defaults: cfg.sessionDefaults(),
+			Ended: func(ended *session.Session) {
+				g.service.ReleaseSession(ended)
+				g.backends.Ended(ended)
+			},
 		},
-	}})
+	})
 	g.backends = backend.New(life, backend.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Transactions: g.txns, Registry: g.queries, Background: &g.background, Logger: cfg.Logger,
 		Schedules: func() []system.ViewSchedule { return g.schedule.Schedules() },

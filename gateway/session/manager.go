@@ -239,8 +239,14 @@ func (s *Session) Temporary() bool { return s.temporary.Load() }
 // KeepTemporary records that the session may have temporary tables.
 func (s *Session) KeepTemporary() { s.temporary.Store(true) }
 
-// Kept reports whether the session has state whose loss must be reported to the client: settings or temporary tables.
-// Handles do not count, because using a lost handle fails by itself.
+// Customized reports whether the session has settings of its own, statements of PREPARE, or cursors.
+func (s *Session) Customized() bool {
+	s.set.Lock()
+	defer s.set.Unlock()
+	return len(s.Settings().explicit) > 0 || s.named != nil && len(s.named.prepared.byName)+len(s.named.cursors) > 0
+}
+
+// Kept reports whether a statement has needed the session for more than currval.
 func (s *Session) Kept() bool { return s.kept.Load() }
 
 // Keep makes Kept report true.

@@ -127,10 +127,8 @@ func randomPID() uint32 {
 
 // Ended releases the locks of a closed session, once its statements can no longer commit.
 func (d *Directory) Ended(s *session.Session) {
-	d.mu.Lock()
-	b := d.backends[s.ProcessID.Load()]
-	d.mu.Unlock()
-	if b == nil || b.session != s {
+	b := d.existing(s)
+	if b == nil {
 		return
 	}
 	if holds, waits := b.Locks.State(); holds || waits {
@@ -140,6 +138,33 @@ func (d *Directory) Ended(s *session.Session) {
 	defer b.mu.Unlock()
 	b.closed, b.refusal = true, cmp.Or[error](b.refusal, errEnded)
 	b.removeIfDone()
+}
+
+// existing returns the Backend of a session, or nil.
+func (d *Directory) existing(s *session.Session) *Backend {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if b := d.backends[s.ProcessID.Load()]; b != nil && b.session == s {
+		return b
+	}
+	return nil
+}
+
+// HoldsLocks reports whether a session has advisory locks.
+func (d *Directory) HoldsLocks(s *session.Session) (holds bool) {
+	if b := d.existing(s); b != nil {
+		holds, _ = b.Locks.State()
+	}
+	return holds
+}
+
+// Disconnect closes the connection of a session, if it has one.
+func (d *Directory) Disconnect(s *session.Session, cause error) {
+	if b := d.existing(s); b != nil {
+		if c, _ := b.state(); c != nil {
+			c.Terminate(cause)
+		}
+	}
 }
 
 // find returns the Backend with a process id, or all for 0.

@@ -1,6 +1,7 @@
 package callheader
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -8,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"skein/flightproto"
 	"skein/gateway/internal/caller"
 )
 
@@ -51,6 +53,10 @@ type Reply struct {
 	session  string // the session token to return to the client
 	cookie   string
 	sent     bool
+
+	stream   bool
+	token    *caller.Token   // the request's token once it is parsed, zero for none
+	observer caller.Observer // or nil
 }
 
 // Of returns the Reply of a call. Outside Unary and Stream it returns one that is never sent.
@@ -78,7 +84,7 @@ func newReply(ctx context.Context) *Reply {
 func (r *Reply) Authenticated(login, session string, renewed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.login, r.renewed, r.received, r.session = login, renewed, session, session
+	r.login, r.renewed, r.received, r.session, r.token = login, renewed, session, session, nil
 }
 
 // Session returns the session token in the request's authorization header, or "". It
@@ -102,6 +108,18 @@ func (r *Reply) SetCookie(cookie string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.cookie = cookie
+}
+
+// finish tells the observer of a call's outcome, and sends the headers. It returns the error for the client.
+func (r *Reply) finish(ctx context.Context, failure error) error {
+	defer r.send(ctx)
+	r.mu.Lock()
+	observer := r.observer
+	r.mu.Unlock()
+	if observer == nil {
+		return failure
+	}
+	return cmp.Or(failure, flightproto.ToStatus(observer.BeforeReply(flightproto.FromStatus(failure))))
 }
 
 // send hands the headers to gRPC, once.
@@ -130,8 +148,8 @@ func Unary(ctx context.Context, request any, handle grpc.UnaryHandler) (any, err
 		return handle(ctx, request)
 	}
 	r := newReply(ctx)
-	defer r.send(ctx)
-	return handle(caller.With(ctx, r), request)
+	response, err := handle(caller.With(ctx, r), request)
+	return response, r.finish(ctx, err)
 }
 
 // Stream is Unary for a streaming call.
@@ -141,8 +159,8 @@ func Stream(server any, stream grpc.ServerStream, handle grpc.StreamHandler) err
 		return handle(server, stream)
 	}
 	r := newReply(ctx)
-	defer r.send(ctx)
-	return handle(server, &replyStream{ServerStream: stream, ctx: caller.With(ctx, r), reply: r})
+	r.stream = true
+	return r.finish(ctx, handle(server, &replyStream{ServerStream: stream, ctx: caller.With(ctx, r), reply: r}))
 }
 
 // replyStream sends its Reply before its first message.
@@ -150,11 +168,17 @@ type replyStream struct {
 	grpc.ServerStream
 	ctx   context.Context
 	reply *Reply
+	begun bool
 }
 
 func (s *replyStream) Context() context.Context { return s.ctx }
 
 func (s *replyStream) SendMsg(m any) error {
-	s.reply.send(s.ctx)
+	if !s.begun {
+		s.begun = true
+		if err := s.reply.finish(s.ctx, nil); err != nil {
+			return err
+		}
+	}
 	return s.ServerStream.SendMsg(m)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"skein/gateway/internal/caller"
@@ -11,11 +12,49 @@ import (
 
 // Token implements caller.Client. A cookie takes precedence over the authorization header.
 func (r *Reply) Token(ctx context.Context) (caller.Token, bool) {
-	if token, ok := cookieToken(ctx); ok {
-		return token, true
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.token == nil {
+		token, ok := cookieToken(ctx)
+		if !ok {
+			token, _ = caller.ParseToken(r.received)
+		}
+		r.token = &token
 	}
-	text, _ := r.Session()
-	return caller.ParseToken(text)
+	return *r.token, r.token.ID != ""
+}
+
+// AssumeToken implements caller.Call.
+func (r *Reply) AssumeToken(ctx context.Context, token caller.Token) {
+	r.SetToken(ctx, token)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.token = &token
+}
+
+// Observer implements caller.Call.
+func (r *Reply) Observer(create func() caller.Observer) caller.Observer {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.observer == nil {
+		r.observer = create()
+	}
+	return r.observer
+}
+
+// Delivery implements caller.Call. Arrow's Java client reads the headers of every call, and Skein's client says that it does.
+func (r *Reply) Delivery(ctx context.Context) caller.Delivery {
+	if !r.stream {
+		return caller.Reliable
+	}
+	java := strings.Contains(strings.Join(metadata.ValueFromIncomingContext(ctx, "user-agent"), " "), "grpc-java")
+	if java || len(metadata.ValueFromIncomingContext(ctx, "skein-reads-headers")) > 0 {
+		return caller.Reliable
+	}
+	if method, _ := grpc.Method(ctx); strings.HasSuffix(method, "/DoPut") {
+		return caller.Ignored
+	}
+	return caller.Unreliable
 }
 
 func cookieToken(ctx context.Context) (caller.Token, bool) {

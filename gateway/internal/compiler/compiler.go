@@ -87,6 +87,7 @@ func (c *Compiler) Compile(ctx context.Context, state stmtstate.State, tx *txn.T
 // must not wait for the overloaded workers that it is meant to relieve.
 func (c *Compiler) scopeFor(ctx context.Context, state stmtstate.State, tx *txn.Transaction, text string) (*sessionctx.Scope, error) {
 	if isCancel(text) {
+		c.sessions.Hurry(ctx)
 		return c.sessions.CachedScope(ctx, tx)
 	}
 	return c.sessions.Scope(ctx, state, tx)

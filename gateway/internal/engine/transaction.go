@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 
 	"skein/gateway/internal/txn"
@@ -48,10 +47,10 @@ func (e *Engine) begin(ctx context.Context) (*txn.Transaction, error) {
 	if e.sessions.ClientID(ctx) == "" {
 		return e.executor.Begin(ctx, nil)
 	}
-	previous, lost := e.sessions.Transaction(ctx, nil)
-	if lost != nil {
-		previous, _ = e.sessions.Transaction(ctx, nil) // Only the first lookup reports the loss.
+	if err := e.sessions.PostponeLoss(ctx); err != nil {
+		return nil, err
 	}
+	previous, _ := e.sessions.Transaction(ctx, nil) // Require fails in the same way.
 	if previous != nil && previous.Aborted() {
 		previous.Rollback()
 	}
@@ -59,11 +58,7 @@ func (e *Engine) begin(ctx context.Context) (*txn.Transaction, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := e.executor.Begin(ctx, in)
-	if err == nil && lost != nil {
-		t.FailNext(lost)
-	}
-	return t, err
+	return e.executor.Begin(ctx, in)
 }
 
 // BeginAborted gives the caller's session a transaction that has failed with cause, so that its next
@@ -79,7 +74,7 @@ func (e *Engine) BeginAborted(ctx context.Context, cause error) {
 
 // Commit commits the transaction of a handle. If that fails, the transaction has ended too.
 func (e *Engine) Commit(ctx context.Context, handle string) error {
-	t, err := e.txns.Find(ctx, handle)
+	t, err := e.findToEnd(ctx, handle)
 	if err == nil {
 		t.TakeHandle()
 		err = e.executor.Control(ctx, t, &bind.Transaction{Action: bind.Commit})
@@ -91,10 +86,29 @@ func (e *Engine) Commit(ctx context.Context, handle string) error {
 }
 
 // Rollback rolls back the transaction of a handle, unless it has ended.
-func (e *Engine) Rollback(ctx context.Context, handle string) {
-	if t, err := e.txns.Find(ctx, handle); err == nil {
+func (e *Engine) Rollback(ctx context.Context, handle string) error {
+	t, err := e.findToEnd(ctx, handle)
+	if err == nil {
 		t.Rollback()
+	} else if sqlstate.CodeOf(err) != sqlstate.NoActiveTransaction {
+		return err
 	}
+	return nil
+}
+
+// findToEnd returns the transaction of a handle. If that was lost with its session, it ends the aborted transaction
+// that has taken its place, and fails.
+func (e *Engine) findToEnd(ctx context.Context, handle string) (*txn.Transaction, error) {
+	if err := e.sessions.PostponeLoss(ctx); err != nil {
+		return nil, err
+	}
+	t, err := e.txns.Find(ctx, handle)
+	if open, _ := e.sessions.Transaction(ctx, nil); err != nil && open != nil { // An ended session has no transaction.
+		if _, cause := open.Failure(); cause != nil && sqlstate.CodeOf(cause) == sqlstate.SessionExpired {
+			open.Rollback()
+		}
+	}
+	return t, err
 }
 
 // Savepoint runs bind.Savepoint, bind.Release or bind.RollbackTo in the transaction of a handle.
@@ -111,12 +125,10 @@ func (e *Engine) Transaction(ctx context.Context, handle string) (*txn.Transacti
 	if handle == "" {
 		return nil, nil
 	}
-	t, err := e.txns.Find(ctx, handle)
-	if err != nil {
-		_, lost := e.sessions.Session(ctx)
-		return nil, cmp.Or(lost, err)
+	if _, err := e.sessions.Session(ctx); err != nil { // This ends the transaction of a client that has moved.
+		return nil, err
 	}
-	return t, nil
+	return e.txns.Find(ctx, handle)
 }
 
 // PreparedIn is Transaction for the handle that a statement was prepared under. Once that transaction has ended, the

@@ -35,7 +35,7 @@ func newSQLService(cfg *Config) (*sqlService, error) {
 		preparedService:    prepared,
 		pollService:        newPollService(cfg, results, prepared),
 		results:            results,
-		transactionService: &transactionService{engine: cfg.Engine, sessions: cfg.Sessions},
+		transactionService: &transactionService{engine: cfg.Engine},
 		sessionService:     &sessionService{engine: cfg.Engine, sessions: cfg.Sessions, prepared: prepared},
 		metadataService:    metadata,
 	}, registerSqlInfo(metadata, cfg)

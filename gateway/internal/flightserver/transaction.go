@@ -9,15 +9,13 @@ import (
 	"skein/gateway/internal/callheader"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/engine"
-	"skein/gateway/internal/sessionctx"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 // transactionService serves the actions of transactions and savepoints. A transaction's id is its handle.
 type transactionService struct {
-	engine   *engine.Engine
-	sessions *sessionctx.Manager
+	engine *engine.Engine
 }
 
 // BeginTransaction begins a transaction. If the client has a session token, the session's calls without a transaction
@@ -32,11 +30,9 @@ func (s *transactionService) BeginTransaction(ctx context.Context, _ flightsql.A
 
 // EndTransaction commits or rolls back. Rolling back a transaction that has ended is no error.
 func (s *transactionService) EndTransaction(ctx context.Context, req flightsql.ActionEndTransactionRequest) error {
-	defer s.sessions.RefreshToken(ctx)
 	switch handle := string(req.GetTransactionId()); req.GetAction() {
 	case flightsql.EndTransactionRollback:
-		s.engine.Rollback(ctx, handle)
-		return nil
+		return fail(ctx, s.engine, s.engine.Rollback(ctx, handle))
 	case flightsql.EndTransactionCommit:
 		err := s.engine.Commit(ctx, handle)
 		// After a failed commit ADBC begins no new transaction. Its calls without an id must not autocommit.

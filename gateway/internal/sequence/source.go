@@ -209,6 +209,9 @@ func (s *source) recall(ctx context.Context, u *use, values []int64) (err error)
 
 func (s *source) fromSession(ctx context.Context, u *use) (value int64, err error) {
 	owner, err := s.sessions.Session(ctx)
+	if owner != nil {
+		err = s.sessions.ConfirmDrawn(ctx)
+	}
 	if err != nil {
 		return 0, err
 	}

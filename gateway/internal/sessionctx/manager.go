@@ -3,18 +3,21 @@ package sessionctx
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"skein/catalog"
 	"skein/gateway/internal/caller"
 	"skein/gateway/internal/cluster"
+	"skein/gateway/internal/sessiontrack"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
-	"skein/sqlstate"
 )
+
+// flushTimeout bounds the last writes of records. Without them, a busy client hears of a loss although it had no state.
+const flushTimeout = 2 * time.Second
 
 // Config configures a Manager.
 type Config struct {
@@ -26,28 +29,39 @@ type Config struct {
 	Transactions *txn.Manager
 	// Store configures the session store. Its Ended function runs before the session's temporary tables are dropped.
 	Store session.Config
+	// HoldsLocks reports whether a session has advisory locks.
+	HoldsLocks func(*session.Session) bool
+	// Disconnect closes the connection of a session, if it has one.
+	Disconnect func(s *session.Session, cause error)
 }
 
 // Manager maps calls to sessions. It is safe for concurrent use.
 type Manager struct {
-	cluster *cluster.Client
-	store   *session.Manager
-	txns    *txn.Manager
-	idle    time.Duration // after which an unused session ends
-	cleaner *cleaner
-	audit   *slog.Logger
+	cluster    *cluster.Client
+	store      *session.Manager
+	txns       *txn.Manager
+	idle       time.Duration // after which an unused session ends
+	cleaner    *cleaner
+	tracker    *sessiontrack.Tracker
+	disconnect func(*session.Session, error)
+	holdsLocks func(*session.Session) bool
+	audit      *slog.Logger
 	// plainScope is the scope of calls without a session.
 	plainScope       *Scope
 	postgresDefaults *session.Settings
 	defaults         atomic.Pointer[userDefaults]
 }
 
-// New returns a Manager. The caller runs Run in the background.
-func New(cfg Config) *Manager {
+// New returns a Manager for a gateway that stops when life ends. The caller runs Run in the background.
+func New(life context.Context, cfg Config) *Manager {
 	m := &Manager{
 		cluster: cfg.Cluster, txns: cfg.Transactions, idle: cfg.Store.Idle, audit: cmp.Or(cfg.AuditLogger, cfg.Logger),
 		cleaner: newCleaner(cfg.Cluster, cfg.Logger), plainScope: plainScope(&cfg.Store.Defaults),
+		holdsLocks: cfg.HoldsLocks, disconnect: cfg.Disconnect,
 	}
+	m.tracker = sessiontrack.New(sessiontrack.Config{
+		Gateway: m.cleaner.id, Alone: cfg.Cluster.Alone(), Records: &metaRecords{cluster: cfg.Cluster}, Sessions: trackedSessions{m}, Life: life,
+	})
 	ended := cfg.Store.Ended
 	cfg.Store.Ended = func(s *session.Session) {
 		ended(s)
@@ -58,85 +72,81 @@ func New(cfg Config) *Manager {
 	return m
 }
 
-// Run ends idle sessions and maintains temporary tables until ctx ends.
-func (m *Manager) Run(ctx context.Context) { m.cleaner.run(ctx, m.store, m.idle) }
+// Run ends idle sessions, and maintains temporary tables and the clients' records, until ctx ends.
+func (m *Manager) Run(ctx context.Context) {
+	var tracking sync.WaitGroup
+	tracking.Go(func() { m.tracker.Run(ctx) })
+	m.cleaner.run(ctx, m.store, m.idle)
+	tracking.Wait()
+}
 
-// Close drops the temporary tables of all sessions. Call it after Run has returned.
-func (m *Manager) Close(ctx context.Context) { m.cleaner.close(ctx) }
+// Close updates the clients' records, and drops the temporary tables of all sessions. Call it after Run has returned.
+func (m *Manager) Close(ctx context.Context) {
+	flushing, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	m.tracker.Close(flushing)
+	m.cleaner.close(ctx)
+}
 
 // Terminate ends a session against its client's will. The client's next call reports that.
-func (m *Manager) Terminate(s *session.Session) { m.store.Close(s) }
+func (m *Manager) Terminate(s *session.Session) {
+	m.tracker.Terminate(s)
+	m.store.Close(s)
+}
 
 // Count returns the number of open sessions.
 func (m *Manager) Count() int { return m.store.Count() }
 
 // Begin keeps a session from expiring until end is called.
-func (m *Manager) Begin(s *session.Session) (end func()) { return m.store.Begin(s) }
+func (m *Manager) Begin(s *session.Session) (end func()) {
+	idle := m.store.Begin(s)
+	return func() {
+		idle()
+		if s != nil && s.Temporary() { // This notes what a statement has created or dropped. The next lookup reports a loss.
+			m.cleaner.lostObjects(s, m.hasTemporaryObjects)
+		}
+	}
+}
 
-// Session returns the call's session, or nil if it has none. If the session has expired, the first call fails, so that
-// no statement silently runs with default settings. Later calls may start a new session with the same token.
+// Session returns the call's session, or nil if it has none. It fails if the client has lost the state of a session, so
+// that no statement silently runs without it. Once a call has reported that, a Flight client may start a new session.
 func (m *Manager) Session(ctx context.Context) (*session.Session, error) {
-	token, ok := incomingToken(ctx)
-	if !ok {
-		return nil, nil
+	found, err := m.lookUp(ctx)
+	if err = cmp.Or(err, m.checkTemporary(found)); err != nil {
+		return nil, err
 	}
-	found := m.findSession(ctx, token)
-	if found == nil && token.InTransaction {
-		return nil, m.replaceLostTransaction(ctx, token)
+	return found, nil
+}
+
+func (m *Manager) lookUp(ctx context.Context) (*session.Session, error) {
+	if call := m.tracked(ctx); call != nil {
+		return call.Session(ctx)
 	}
-	if found != nil || !token.Kept || !m.store.Lost(token) {
-		return found, nil
+	found := m.find(ctx)
+	if token, _ := incomingToken(ctx); found == nil && token.Kept {
+		return nil, trackedSessions{m}.LossError(sessiontrack.State{Objects: true})
 	}
-	return nil, sqlstate.New(sqlstate.SessionExpired, "the session has ended: it was closed, idle for longer than %s, or of another gateway", m.idle).
-		WithHint("Its settings and temporary tables are gone with its advisory locks, and the next statement begins a new session. A proxy must send all calls of a connection to one gateway.")
+	return found, nil
+}
+
+// find returns the session that this gateway has for the call's token, or nil. It does not check for a loss.
+func (m *Manager) find(ctx context.Context) *session.Session {
+	return trackedSessions{m}.Find(m.ClientID(ctx), m.cluster.Signer.Caller(ctx).Account())
 }
 
 // Require returns the call's session, or creates one. If the client sent no token, it fails, and names why in the
 // error.
 func (m *Manager) Require(ctx context.Context, why string) (*session.Session, error) {
-	found, err := m.Session(ctx)
-	if err != nil || (found != nil && found.Kept()) {
-		return found, err
-	}
-	token, ok := incomingToken(ctx)
-	if !ok {
-		m.OfferToken(ctx)
-		return nil, missingToken(ctx, why)
-	}
-	return m.keepSession(ctx, token)
-}
-
-// open finds or creates the session of a token. The session is closed when the caller's lease ends.
-func (m *Manager) open(ctx context.Context, token session.Token) (*session.Session, error) {
-	opened, err := m.store.Open(token, m.cluster.Signer.Caller(ctx).Account())
-	if lease := caller.LocalOf(ctx).Lease; err == nil && lease != nil {
-		lease.Hold(opened, func() { m.store.Close(opened) })
-	}
-	return opened, err
-}
-
-// keepSession opens the session of a token and marks it as kept, so that its loss is reported to the client.
-func (m *Manager) keepSession(ctx context.Context, token session.Token) (*session.Session, error) {
-	opened, err := m.open(ctx, token)
+	found, err := m.Attach(ctx)
 	if err != nil {
 		return nil, err
 	}
-	opened.Keep()
-	if !token.Kept {
-		token.Kept = true
-		sendToken(ctx, token)
+	if found == nil {
+		m.OfferToken(ctx)
+		return nil, missingToken(ctx, why)
 	}
-	return opened, nil
-}
-
-// findSession finds the session of a token, and sends a new token if the client's is out of date. Arrow's Go client
-// misses the headers of an update, because it does not read that stream to its end.
-func (m *Manager) findSession(ctx context.Context, token session.Token) *session.Session {
-	found := m.store.Find(token, m.cluster.Signer.Caller(ctx).Account())
-	if found != nil && found.Kept() && tokenOf(found) != token {
-		m.SendState(ctx, found)
-	}
-	return found
+	found.Keep()
+	return found, nil
 }
 
 // Settings returns the settings of the call's session or the defaults, with those of its transaction.
@@ -175,47 +185,43 @@ func (m *Manager) SettingsOf(ctx context.Context, tx *txn.Transaction, s *sessio
 	return TransactionOf(tx, s).Settings(m.OwnSettings(ctx, s)).Limited()
 }
 
-// Attach returns the call's session, or creates one for a client with a token. Unlike
-// Require, it does not report the later loss of that session. It returns nil for a
-// client without a token.
+// Attach returns the call's session, or creates one. It returns nil for a client without a token.
 func (m *Manager) Attach(ctx context.Context) (*session.Session, error) {
-	found, err := m.Session(ctx)
-	if token, ok := incomingToken(ctx); ok && found == nil && err == nil {
-		return m.open(ctx, token)
+	if call := m.tracked(ctx); call != nil {
+		return call.Open(ctx)
 	}
-	return found, err
+	return m.Session(ctx)
 }
 
 // Open returns the call's session, or creates one. Unlike Require it accepts a
 // client without a token, which receives one with the response.
 func (m *Manager) Open(ctx context.Context) (*session.Session, error) {
-	opened, err := m.Session(ctx)
-	if err == nil && (opened == nil || !opened.Kept()) {
-		token, ok := incomingToken(ctx)
-		if !ok && caller.Of(ctx).LosesTokens(ctx) {
-			return nil, missingToken(ctx, "a session option")
+	client := caller.Of(ctx)
+	_, hasToken := client.Token(ctx)
+	switch call, isCall := client.(caller.Call); {
+	case hasToken || client.LosesTokens(ctx):
+	case isCall:
+		call.AssumeToken(ctx, m.tracker.Offer())
+	default:
+		token := session.Token{ID: caller.NewToken().ID, Kept: true}
+		if _, err := (trackedSessions{m}).Open(ctx, sessiontrack.ClientID(token)); err != nil {
+			return nil, err
 		}
-		if !ok {
-			token = caller.NewToken()
-		}
-		opened, err = m.keepSession(ctx, token)
+		client.SetToken(ctx, token)
 	}
-	return opened, err
+	return m.Require(ctx, "a session option")
 }
 
 // End closes the call's session, if it has one, and deletes the client's token.
 func (m *Manager) End(ctx context.Context) error {
-	found, err := m.Session(ctx)
-	var gone *sqlstate.Error
-	if err != nil && !(errors.As(err, &gone) && gone.Code == sqlstate.SessionExpired) {
-		return err
+	found := m.find(ctx)
+	if call := m.tracked(ctx); call != nil {
+		if err := call.Close(ctx); err != nil {
+			return err
+		}
 	}
 	caller.LocalOf(ctx).Lease.Forget(found)
-	if m.store.Close(found) {
-		// The client closed the session itself, so suppress the error about a lost session. Arrow's Go client may send
-		// this token again, because it processes the headers of unfinished streams during garbage collection.
-		m.store.Lost(session.Token{ID: found.ID})
-	}
+	m.store.Close(found)
 	caller.Of(ctx).DropToken()
 	return nil
 }

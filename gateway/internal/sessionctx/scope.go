@@ -109,6 +109,9 @@ func (m *Manager) CachedScope(ctx context.Context, tx *txn.Transaction) (*Scope,
 	if err != nil {
 		return nil, err
 	}
+	if found != nil && tx == nil && m.tracked(ctx) != nil && !(trackedSessions{m}).StateOf(found).Any() {
+		found = nil // The client may fetch its ticket from another gateway, which must arrive at the same scope.
+	}
 	t, settings := TransactionOf(tx, found), m.SettingsOf(ctx, tx, found)
 	preview, changes := t.Preview()
 	return m.scope(ctx, found, settings, preview, changes).fixedBy(t, settings), nil

@@ -18,6 +18,8 @@ const (
 	cleanupInterval = 15 * time.Second
 	// leaseReserve is how much of the lease must remain for a temporary table to be created.
 	leaseReserve = metastore.GatewayLeaseLife * 3 / 4
+	// leaseMargin is how long before its end the lease counts as expired, because the meta group has another clock.
+	leaseMargin = metastore.GatewayLeaseLife / 4
 )
 
 // cleaner ends idle sessions, and drops the temporary tables of ended sessions. It also renews the gateway's lease in
@@ -31,10 +33,16 @@ type cleaner struct {
 	mu     sync.Mutex
 	until  time.Time       // the end of the lease, zero before the first
 	ending map[string]bool // names of sessions whose tables are to be dropped
+	lapses int             // counts the renewals that came too late
+	// holders has the sessions that were last seen with temporary objects, each with lapses at that time.
+	holders map[*session.Session]int
 }
 
 func newCleaner(client *cluster.Client, log *slog.Logger) *cleaner {
-	return &cleaner{cluster: client, log: log, id: cluster.NewID(), wake: make(chan struct{}, 1), ending: make(map[string]bool)}
+	return &cleaner{
+		cluster: client, log: log, id: cluster.NewID(), wake: make(chan struct{}, 1),
+		ending: make(map[string]bool), holders: make(map[*session.Session]int),
+	}
 }
 
 // run works until ctx ends.
@@ -65,6 +73,7 @@ func (k *cleaner) scheduleDrop(s *session.Session) {
 	}
 	k.mu.Lock()
 	k.ending[s.Name] = true
+	delete(k.holders, s)
 	k.mu.Unlock()
 	select {
 	case k.wake <- struct{}{}:
@@ -115,18 +124,48 @@ func (k *cleaner) close(ctx context.Context) {
 func (k *cleaner) renewLease(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
 	defer cancel()
-	until := time.Now().Add(metastore.GatewayLeaseLife)
+	until := time.Now().Round(0).Add(metastore.GatewayLeaseLife) // The monotonic clock stands still while a laptop sleeps.
 	var reply metastore.TableReply
 	err := k.cluster.Meta(ctx, metastore.LeaseGateway{Gateway: k.id, UntilUnixMS: until.UnixMilli()}, &reply)
 	if err != nil {
 		return err
 	}
 	k.mu.Lock()
+	late := k.expired()
+	k.mu.Unlock()
+	if late { // The metadata must show any drop before lostObjects trusts the lease again.
+		if _, err := k.cluster.Fresh(ctx); err != nil {
+			return err
+		}
+	}
+	k.mu.Lock()
 	defer k.mu.Unlock()
+	if late {
+		k.lapses++
+	}
 	if until.After(k.until) {
 		k.until = until
 	}
 	return nil
+}
+
+// expired needs mu.
+func (k *cleaner) expired() bool { return !k.until.IsZero() && time.Until(k.until) < leaseMargin }
+
+// lostObjects reports whether the temporary objects of a session have vanished while the lease was expired.
+func (k *cleaner) lostObjects(s *session.Session, hasObjects func(*session.Session) bool) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	switch lapses, had := k.holders[s]; {
+	case s.Closed():
+	case hasObjects(s):
+		k.holders[s] = k.lapses
+	case had && (lapses != k.lapses || k.expired()):
+		return true
+	default:
+		delete(k.holders, s)
+	}
+	return false
 }
 
 // ensureLease renews the lease unless more than leaseReserve remains.
@@ -143,6 +182,28 @@ func (k *cleaner) ensureLease(ctx context.Context) error {
 // temporaryOf returns the owner mark of a session's temporary tables.
 func (m *Manager) temporaryOf(s *session.Session) *catalog.Temporary {
 	return &catalog.Temporary{Gateway: m.cleaner.id, Session: s.Name}
+}
+
+func (m *Manager) hasTemporaryObjects(s *session.Session) bool {
+	if !s.Temporary() {
+		return false
+	}
+	meta, schema := m.cluster.Current().Meta, m.temporaryOf(s).TempSchema()
+	return len(metastore.TablesIn(meta, schema))+len(metastore.ViewsIn(meta, schema))+len(metastore.SequencesIn(meta, schema)) > 0
+}
+
+// checkTemporary ends a session whose temporary objects the meta group has dropped, because their names could now stand
+// for permanent ones. The session may be nil.
+func (m *Manager) checkTemporary(s *session.Session) error {
+	if s == nil || !s.Temporary() || !m.cleaner.lostObjects(s, m.hasTemporaryObjects) {
+		return nil
+	}
+	lost := sqlstate.New(sqlstate.SessionExpired, "the session has ended, because its temporary tables were dropped").
+		WithDetail("Its gateway was paused or cut off for longer than %s.", metastore.GatewayLeaseLife).
+		WithHint("Roll back, and restore the settings and temporary tables in a new session.")
+	m.disconnect(s, lost)
+	m.Terminate(s)
+	return lost
 }
 
 // temporary prepares the call's session for a new temporary table, and returns the session and its owner mark.
@@ -197,10 +258,8 @@ func (m *Manager) AssignOwner(ctx context.Context, t *catalog.Table, temporary b
 
 // TemporaryOwner returns the owner mark of the caller's temporary tables, or nil if the caller has none.
 func (m *Manager) TemporaryOwner(ctx context.Context) *catalog.Temporary {
-	if token, ok := incomingToken(ctx); ok {
-		if found := m.store.Find(token, m.cluster.Signer.Caller(ctx).Account()); found != nil && found.Temporary() {
-			return m.temporaryOf(found)
-		}
+	if found := m.find(ctx); found != nil && found.Temporary() {
+		return m.temporaryOf(found)
 	}
 	return nil
 }

@@ -4,32 +4,33 @@ import (
 	"context"
 
 	"skein/gateway/internal/caller"
+	"skein/gateway/internal/sessiontrack"
 	"skein/gateway/session"
 	"skein/sqlstate"
 )
 
 func incomingToken(ctx context.Context) (session.Token, bool) { return caller.Of(ctx).Token(ctx) }
 
-func sendToken(ctx context.Context, token session.Token) { caller.Of(ctx).SetToken(ctx, token) }
-
 // ClientID returns the id in the client's token, or "". A session of that client has the
 // same id. It creates no session.
 func (m *Manager) ClientID(ctx context.Context) string {
-	token, _ := incomingToken(ctx)
-	return token.ID
+	if token, ok := incomingToken(ctx); ok {
+		return sessiontrack.ClientID(token)
+	}
+	return ""
 }
 
 // OfferToken sends a new token to a client that has none. It creates no session.
 func (m *Manager) OfferToken(ctx context.Context) {
 	if _, ok := incomingToken(ctx); !ok {
-		sendToken(ctx, caller.NewToken())
+		caller.Of(ctx).SetToken(ctx, m.tracker.Offer())
 	}
 }
 
 // RefreshToken resends the token if the client's copy is out of date.
 func (m *Manager) RefreshToken(ctx context.Context) {
-	if token, ok := incomingToken(ctx); ok {
-		m.findSession(ctx, token)
+	if call := m.tracked(ctx); call != nil {
+		_ = call.ResendToken(ctx) // It fails only if the client has gone.
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/internal/metastore"
-	"skein/sqlstate"
 )
 
 // Transaction returns tx, or else the transaction of the call's session, or nil. tx is the transaction that the call
@@ -32,38 +31,10 @@ func (m *Manager) Catalog(ctx context.Context, tx *txn.Transaction, meta *metast
 }
 
 // Join makes a session's statements run in a transaction.
-func (m *Manager) Join(ctx context.Context, s *session.Session, t *txn.Transaction) {
+func (m *Manager) Join(s *session.Session, t *txn.Transaction) {
 	if old, ok := s.Transaction().(*txn.Transaction); ok {
 		old.SetAttached(false)
 	}
 	t.SetAttached(true)
 	s.SetTransaction(t)
-	m.SendState(ctx, s)
-}
-
-// SendState sends a token that says whether the session has a transaction.
-func (m *Manager) SendState(ctx context.Context, s *session.Session) { sendToken(ctx, tokenOf(s)) }
-
-func tokenOf(kept *session.Session) session.Token {
-	return session.Token{ID: kept.ID, Kept: true, InTransaction: kept.Transaction() != nil}
-}
-
-// replaceLostTransaction opens a session with an aborted transaction, so that the client's next statements do not
-// autocommit. It returns the error for the client.
-func (m *Manager) replaceLostTransaction(ctx context.Context, token session.Token) error {
-	s, err := m.keepSession(ctx, token)
-	if err != nil {
-		return err
-	}
-	t, err := m.txns.Start(ctx)
-	if err != nil {
-		m.store.Close(s)
-		return err
-	}
-	lost := sqlstate.New(sqlstate.SessionExpired, "the session has ended, and its transaction is lost").
-		WithDetail("It was idle for longer than %s, its gateway has restarted, or this is another gateway.", m.idle).
-		WithHint("Roll back, restore the settings and temporary tables, and run the transaction again.")
-	t.Fail(lost)
-	m.Join(ctx, s, t)
-	return lost
 }

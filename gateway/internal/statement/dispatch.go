@@ -187,6 +187,9 @@ func readOnlySession() error {
 // bound without a quorum and the metadata has changed, it binds the statement again.
 func (e *Executor) confirmBinding(ctx context.Context, tx *txn.Transaction, r *dml.Request) (err error) {
 	unconfirmed := e.cluster.Lease.Unconfirmed()
+	if err := e.sessions.ConfirmWrite(ctx); err != nil {
+		return err
+	}
 	if err := e.cluster.Lease.Confirm(ctx, e.state); err != nil || !unconfirmed || e.compiler.IsCurrent(r.Statement, r.Statement.Scope) {
 		return err
 	}

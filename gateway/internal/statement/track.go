@@ -25,7 +25,9 @@ type body func(ctx context.Context, tx *txn.Transaction, e *Executor) error
 // Ingest runs load as a statement, in tx or else in the session's transaction. It returns the rows stored.
 func (e *Executor) Ingest(ctx context.Context, tx *txn.Transaction, text string, load func(context.Context, stmtstate.State, *txn.Transaction) (int64, error)) (rows int64, err error) {
 	err = e.track(ctx, tx, tracking{}, cluster.NewID(), "ingest", text, &rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
-		rows, err = load(ctx, e.state, tx)
+		if err = e.sessions.ConfirmWrite(ctx); err == nil {
+			rows, err = load(ctx, e.state, tx)
+		}
 		return err
 	})
 	return rows, err

@@ -49,7 +49,7 @@ func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transac
 		t.FollowPostgreSQL()
 	}
 	if in != nil {
-		e.sessions.Join(ctx, in, t)
+		e.sessions.Join(in, t)
 	} else {
 		t.EndWith(caller.LocalOf(ctx).Lease)
 	}
@@ -180,9 +180,6 @@ func endTransaction(ctx context.Context, e *Executor, t *txn.Transaction, action
 		if err = t.Commit(ctx, e.state); err == nil && in != nil {
 			err = e.sessions.Apply(ctx, in, lasting...)
 		}
-	}
-	if in != nil {
-		e.sessions.SendState(ctx, in)
 	}
 	return err
 }

@@ -10,7 +10,7 @@ var order = strings.Fields(`
 	internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/strictjson internal/rowid internal/lockmode
 
 	internal/metastore/recordset internal/metastore/colocation internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
-	internal/metastore/advisory internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/archiveproto
+	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/archiveproto
 	internal/metastore/journal internal/metastore/cataloglog internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
 
 	storage/internal/encoding storage/internal/segment storage/internal/manifest
@@ -59,7 +59,7 @@ var order = strings.Fields(`
 	gateway/internal/valueset gateway/system gateway/internal/systemscan
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/pgcodec gateway/internal/admission gateway/internal/stmtstate
 	gateway/internal/cluster gateway/internal/twophase gateway/internal/constraint gateway/internal/tablewrite
-	gateway/internal/txn gateway/internal/lookup gateway/internal/coordinator gateway/internal/sessionctx gateway/internal/advisorylock gateway/internal/backend gateway/internal/fileset
+	gateway/internal/txn gateway/internal/lookup gateway/internal/coordinator gateway/internal/sessiontrack gateway/internal/sessionctx gateway/internal/advisorylock gateway/internal/backend gateway/internal/fileset
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/dml gateway/internal/matview gateway/internal/viewschedule gateway/internal/expiry gateway/internal/queryhistory gateway/internal/mirrorstate gateway/internal/ingest gateway/internal/sequence
 	gateway/internal/procedure gateway/internal/ipcstream gateway/internal/statement gateway/internal/engine gateway/internal/feed gateway/internal/flightserver
 	gateway/internal/pgserver gateway
