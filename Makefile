@@ -370,6 +370,11 @@ test-sso: $(SSO_NEEDS) ## Test single sign-on against npm's oidc-provider; also 
 test-sso-all: $(SSO_NEEDS) $(FLIGHT_JDBC) ## The same with JDBC, Ibis, dbt and logins that expire; also needs a JDK and Maven
 	$(SSO_ENV) E2E_JDBC=$(CURDIR)/$(FLIGHT_JDBC) E2E_THOROUGH=1 $(GOTEST) ./e2e/sso -count=1 $(TEST_FLAGS)
 
+.PHONY: test-sessions
+test-sessions: .cache/venv/e2e/sessions/installed build $(FLIGHT_JDBC) ## Test Flight sessions through ADBC, JDBC and pyarrow; also needs python3 with venv, a JDK and Maven
+	E2E_BINARY=$(CURDIR)/bin/skein E2E_SESSIONS_PYTHON=$(CURDIR)/$(<D)/bin/python E2E_JDBC=$(CURDIR)/$(FLIGHT_JDBC) \
+	  $(GOTEST) ./e2e/sessions -count=1 $(TEST_FLAGS)
+
 PROMTOOL ?= $(or $(shell command -v promtool),$(CURDIR)/.cache/prometheus/usr/bin/promtool)
 
 .PHONY: test-alerts
@@ -409,8 +414,8 @@ ALL_EXTRAS  := sqlalchemy,dbt,ibis
 
 .PHONY: lint-python
 lint-python: .cache/venv/.ci/installed $(CLIENT_VENV)/installed ## Run ruff and mypy; also needs python3 with venv
-	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python e2e/lake e2e/postgres e2e/spark e2e/sso e2e/workbooks
-	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python e2e/lake e2e/postgres e2e/spark e2e/sso e2e/workbooks
+	$(<D)/bin/ruff check --no-cache $(PYTHON) clients/python e2e/lake e2e/postgres e2e/sessions e2e/spark e2e/sso e2e/workbooks
+	$(<D)/bin/ruff format --no-cache --check $(PYTHON) clients/python e2e/lake e2e/postgres e2e/sessions e2e/spark e2e/sso e2e/workbooks
 	$(<D)/bin/mypy --cache-dir .cache/mypy --strict --ignore-missing-imports $(PYTHON)
 	cd clients/python && $(CURDIR)/$(<D)/bin/mypy --cache-dir $(CURDIR)/.cache/mypy-client --python-executable $(CURDIR)/$(CLIENT_VENV)/bin/python src
 
