@@ -36,7 +36,7 @@ TEST_LOG ?= $@
 GOTEST    = $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-empty-pkg --hide-summary skipped --jsonfile .cache/test/$(TEST_LOG).json -- -vet=off
 
 # PARTS=2,5/12 runs the second and the fifth of twelve parts of a suite. With BY_TEST, the parts are
-# sets of tests. Without it, they are sets of the files in e2e/testdata/slt.
+# sets of tests. Without it, they are sets of the files in e2e/testdata/slt, or of the faults of e2e/damage.
 RUNPART := $(CURDIR)/.cache/bin/runpart
 BY_TEST := -exec 'env QUICK_LOG= $(RUNPART)'
 
@@ -151,6 +151,10 @@ test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the S
 .PHONY: test-archive
 test-archive: build $(RUNPART) ## Follow clusters through kills and outages, and restore random moments
 	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) $(BY_LONG_TEST) -count=1 -timeout 60m ./e2e/archive $(TEST_FLAGS)
+
+.PHONY: test-damage
+test-damage: build ## Damage each kind of file on one node and on one of three workers, and fail their volumes
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) -count=1 -timeout 180m ./e2e/damage $(TEST_FLAGS)
 
 .PHONY: test-upgrade
 test-upgrade: $(RUNPART) ## Open the data and backups of the releases, upgrade a cluster, and try mixed releases

@@ -22,7 +22,7 @@ func TestSystemdUnits(t *testing.T) {
 	if code != 0 {
 		t.Fatal(problem)
 	}
-	raft, flight := portPattern(t), portPattern(t)
+	raft, flight := harness.PortPattern(t), harness.PortPattern(t)
 	here := strings.NewReplacer(
 		"/usr/local/bin/skein", harness.Binary, "/etc/skein", etc, "${STATE_DIRECTORY}", t.TempDir(), "set_size: 3", "set_size: 1",
 		"skein-{ordinal}:31501", raft, "0.0.0.0:31501", raft, "skein-{ordinal}:31401", flight, "0.0.0.0:31401", flight,

@@ -47,7 +47,7 @@ func TestSetReplacesARolledBackVolume(t *testing.T) {
 	harness.AwaitAnswer(t, c, setReplicas, "9")
 }
 
-// It is not parallel, because two sets need most of the ports that portPattern has.
+// It is not parallel, because two sets need most of the ports that harness.PortPattern has.
 func TestACopyOfASetWaitsAndForks(t *testing.T) {
 	testtier.Long(t)
 	live, staging := planSet(t, 3, false), planSet(t, 3, false)

@@ -36,42 +36,12 @@ type workerSet struct {
 	health   string // of the gateway
 }
 
-// portPattern reserves addresses that differ by an ordinal below 9, by listening on the tenth.
-func portPattern(t *testing.T) (pattern string) {
-	t.Helper()
-	harness.Eventually(t, "finding ten free ports", func(context.Context) (err error) {
-		for block := 2670; block < 2680; block++ {
-			var held []net.Listener
-			for last := 9; last >= 0 && len(held) == 9-last; last-- {
-				var l net.Listener
-				if l, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d%d", block, last)); err == nil {
-					held = append(held, l)
-				}
-			}
-			if len(held) == 10 {
-				pattern = fmt.Sprintf("127.0.0.1:%d{ordinal}", block)
-				reserved := held[0]
-				t.Cleanup(func() { harness.NoError(t, reserved.Close()) })
-				held = held[1:]
-			}
-			for _, l := range held {
-				harness.NoError(t, l.Close())
-			}
-			if pattern != "" {
-				return nil
-			}
-		}
-		return err
-	})
-	return pattern
-}
-
 // planSet starts only the gateway. A secured set has TLS, a secret and users.
 func planSet(t *testing.T, size int, secured bool) *workerSet {
 	t.Helper()
 	s := &workerSet{t: t, dir: t.TempDir(), size: size, secured: secured, workers: map[int]*harness.Process{}, settings: []string{"--init-if-empty"}}
 	for i := range s.ports {
-		s.ports[i] = portPattern(t)
+		s.ports[i] = harness.PortPattern(t)
 	}
 	ports := harness.FreePorts(t, 2)
 	s.gateway, s.health = ports[0], ports[1]

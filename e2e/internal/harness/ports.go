@@ -45,3 +45,33 @@ func ListenAt(t *testing.T, address string) net.Listener {
 	})
 	return l
 }
+
+// PortPattern reserves addresses that differ by an ordinal below 9, by listening on the tenth.
+func PortPattern(t *testing.T) (pattern string) {
+	t.Helper()
+	Eventually(t, "finding ten free ports", func(context.Context) (err error) {
+		for block := 2670; block < 2680; block++ {
+			var held []net.Listener
+			for last := 9; last >= 0 && len(held) == 9-last; last-- {
+				var l net.Listener
+				if l, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d%d", block, last)); err == nil {
+					held = append(held, l)
+				}
+			}
+			if len(held) == 10 {
+				pattern = fmt.Sprintf("127.0.0.1:%d{ordinal}", block)
+				reserved := held[0]
+				t.Cleanup(func() { NoError(t, reserved.Close()) })
+				held = held[1:]
+			}
+			for _, l := range held {
+				NoError(t, l.Close())
+			}
+			if pattern != "" {
+				return nil
+			}
+		}
+		return err
+	})
+	return pattern
+}
