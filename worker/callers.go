@@ -51,7 +51,10 @@ func (c *callerCheck) admit(ctx context.Context, action *flight.Action) error {
 	}
 	err := compat.Refusal(fmt.Sprintf("worker %d", c.node.ID()), map[string]int{name: version})
 	final := registers
-	if refusal := c.node.Metadata().Compatibility.Admit(name, version); refusal != nil && compat.Adjacent(version) {
+	cluster := c.node.Metadata().Compatibility
+	// A caller between the cluster's version and this worker's needs this release. Admit would advise an earlier one.
+	between := cluster.Required <= version && version < compat.Version
+	if refusal := cluster.Admit(name, version); refusal != nil && compat.Adjacent(version) && !between {
 		err, final = refusal, true
 	}
 	if c.logged.Add(from.Addr.String(), version) {
