@@ -49,7 +49,31 @@ func TestStateFormat1(t *testing.T) {
 
 // The fixture has the definitions that release 0.4 has stored: the mirror's, the selection and two entries.
 func TestStateFormat2(t *testing.T) {
-	released, err := os.ReadFile("testdata/state-2.jsonl")
+	if s := readReleasedState(t, "testdata/state-2.jsonl"); len(s.in(following)) != 2 {
+		t.Errorf("the entries are %v", s.entries)
+	}
+}
+
+// Release 0.5 has stored this state while a truncated partition waited for its copy.
+func TestStateFormat3(t *testing.T) {
+	s := readReleasedState(t, "testdata/state-3.jsonl")
+	waiting := s.in(copying)
+	if s.Version != 3 || len(s.in(following)) != 1 || len(waiting) != 1 {
+		t.Fatalf("the state is %+v", s)
+	}
+	kept := waiting[0].Retained
+	if kept == nil || kept.Position < s.Origin || len(kept.Truncated) != 1 {
+		t.Fatalf("the table retains %+v", kept)
+	}
+	if path := waiting[0].Table.path(kept.Truncated[0]); len(path) != 1 || path[0].Name != "public.p1" {
+		t.Errorf("the truncated partition is %+v", path)
+	}
+}
+
+// readReleasedState decodes a fixture with two entries, and checks that encoding it again loses nothing.
+func readReleasedState(t *testing.T, path string) *state {
+	t.Helper()
+	released, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,10 +87,8 @@ func TestStateFormat2(t *testing.T) {
 		err := errors.Join(json.Unmarshal(rows[i], value), json.Unmarshal(rows[i], &want))
 		written, failed := json.Marshal(value)
 		if err := errors.Join(err, failed, json.Unmarshal(written, &got)); err != nil || !contains(got, want) {
-			t.Errorf("release 0.4 would read %s, %v", written, err)
+			t.Errorf("the release would read %s, %v", written, err)
 		}
 	}
-	if len(s.in(following)) != 2 {
-		t.Errorf("the entries are %v", s.entries)
-	}
+	return &s
 }
