@@ -14,6 +14,10 @@ func TestMain(m *testing.M) {
 	if work := os.Getenv(childEnv); work != "" {
 		os.Exit(runChild(work))
 	}
+	if os.Getenv(powerNodeEnv) != "" {
+		servePowerNode()
+		return
+	}
 	testtier.SetParallel(5)
 	goleak.VerifyTestMain(m)
 }
