@@ -37,7 +37,7 @@ func TestCompactionsMayDescend(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer host.Close()
-	logs := field(host, "mu", "logdb").Interface().(*orderedCompactions)
+	logs := field(host, hostGuarded, hostLogs).Interface().(*orderedCompactions)
 	for group := range uint64(3) {
 		var done <-chan struct{}
 		for index := uint64(1000); index > 0; index-- {

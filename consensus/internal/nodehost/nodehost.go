@@ -1,9 +1,7 @@
 // Package nodehost opens and closes dragonboat's NodeHost, and converts dragonboat's panics to errors.
 //
-// It is the only package that uses dragonboat's unexported fields. The revision in go.mod has no option for a node
-// registry, does not export its log store, leaves parts of a replica's start to timers, and spends memory and CPU time
-// on idle replicas. If another revision lacks one of the fields, the call that needs it fails with an error that names
-// it.
+// It is the only package that uses dragonboat's private state, which private.go lists with the reasons. If another
+// revision lacks one of the fields, the call that needs it fails with an error that names it.
 package nodehost
 
 import (
@@ -40,8 +38,8 @@ func Open(cfg config.NodeHostConfig, registry Registry) (*dragonboat.NodeHost, *
 		return nil, nil, err
 	}
 	err = catch(func() error {
-		field(host, "nodes").Set(reflect.ValueOf(registry))
-		field(host, "transport", "resolver").Set(reflect.ValueOf(registry))
+		field(host, hostRegistry).Set(reflect.ValueOf(registry))
+		field(host, hostTransport, transportRegistry).Set(reflect.ValueOf(registry))
 		return nil
 	})
 	if err != nil {
@@ -93,20 +91,4 @@ func catch(f func() error) (err error) {
 		}
 	}()
 	return f()
-}
-
-// field follows a path of unexported fields, and returns the last one in a settable form.
-func field(of any, path ...string) reflect.Value {
-	v := reflect.ValueOf(of)
-	for _, name := range path {
-		for v.Kind() != reflect.Struct {
-			v = v.Elem()
-		}
-		f := v.FieldByName(name)
-		if !f.IsValid() {
-			panic(fmt.Sprintf("%s has no field %s in this revision", v.Type(), name))
-		}
-		v = reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem()
-	}
-	return v
 }

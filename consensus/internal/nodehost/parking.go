@@ -2,6 +2,7 @@ package nodehost
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 // A parked replica keeps its state, its leadership and the reference that holds it open, so unparking needs no election
 // and no write. Parking is safe for concurrent use.
 type Parking struct {
+	host    *dragonboat.NodeHost
 	starter *Starter
 	queues  *Queues
 	tick    time.Duration
@@ -41,12 +43,12 @@ type Parked struct {
 
 // NewParking returns the Parking of an open host.
 func NewParking(host *dragonboat.NodeHost, starter *Starter, queues *Queues) (*Parking, error) {
-	p := &Parking{starter: starter, queues: queues, tick: time.Duration(host.NodeHostConfig().RTTMillisecond) * time.Millisecond}
+	p := &Parking{host: host, starter: starter, queues: queues, tick: time.Duration(host.NodeHostConfig().RTTMillisecond) * time.Millisecond}
 	return p, catch(func() error {
-		p.listMu = field(host, "mu", "RWMutex").Addr().Interface().(*sync.RWMutex)
-		p.changes = field(host, "mu", "cci").Addr().Interface().(*uint64)
-		p.monitor = field(host, "mu", "cciCh").Interface().(chan struct{})
-		p.snapshot = workers(field(host, "engine", "wp").Interface(), "cciReady", "saveReady")[0]
+		p.listMu = field(host, hostGuarded, listLock).Addr().Interface().(*sync.RWMutex)
+		p.changes = field(host, hostGuarded, listChanges).Addr().Interface().(*uint64)
+		p.monitor = field(host, hostGuarded, listMonitor).Interface().(chan struct{})
+		p.snapshot = workers(field(host, hostEngine, snapshotPool).Interface(), snapshotReloads, snapshotWork)[0]
 		return nil
 	})
 }
@@ -54,6 +56,12 @@ func NewParking(host *dragonboat.NodeHost, starter *Starter, queues *Queues) (*P
 // Park parks a replica, which must have no requests in flight. It returns nil if the replica is not running, or is busy
 // with a snapshot. Call Unpark or Relist before stopping the replica or the host.
 func (p *Parking) Park(group uint64) (parked *Parked, err error) {
+	log, err := p.host.GetLogReader(group)                     // It takes listMu.
+	if errors.Is(err, dragonboat.ErrLogDBNotCreatedOrClosed) { // also for a replica that is not on the list
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
 	p.listMu.Lock()
 	defer p.listMu.Unlock()
 	replica, ok := p.starter.replicas.Load(group)
@@ -61,19 +69,19 @@ func (p *Parking) Park(group uint64) (parked *Parked, err error) {
 		return nil, nil
 	}
 	err = catch(func() error {
-		number := func(of any, path ...string) *uint64 { return field(of, path...).Addr().Interface().(*uint64) }
+		number := func(of any, path ...private) *uint64 { return field(of, path...).Addr().Interface().(*uint64) }
 		r := &Parked{
-			Log: field(replica, "logReader").Interface().(dragonboat.ReadonlyLogReader), group: group, replica: replica, since: time.Now(),
-			saving: field(replica, "ss", "savingFlag").Addr().Interface().(*uint32),
+			Log: log, group: group, replica: replica, since: time.Now(),
+			saving: field(replica, replicaSnapshots, snapshotSaving).Addr().Interface().(*uint32),
 		}
-		if atomic.LoadUint32(r.saving) != 0 || atomic.LoadUint64(number(replica, "ss", "compactLogTo")) != 0 {
+		if atomic.LoadUint32(r.saving) != 0 || atomic.LoadUint64(number(replica, replicaSnapshots, snapshotTruncation)) != 0 {
 			return nil
 		}
-		for _, name := range []string{"pendingReadIndexes", "pendingConfigChange", "pendingSnapshot"} {
-			r.clocks = append(r.clocks, number(replica, name, "ltick"))
+		for _, name := range []private{pendingReads, pendingMembership, pendingSnapshot} {
+			r.clocks = append(r.clocks, number(replica, name, requestClock))
 		}
-		for _, shard := range field(replica, "pendingProposals", "shards").Seq2() {
-			r.clocks = append(r.clocks, number(shard.Interface(), "ltick"))
+		for _, shard := range field(replica, pendingProposals, pendingShards).Seq2() {
+			r.clocks = append(r.clocks, number(shard.Interface(), requestClock))
 		}
 		if r.ticks = atomic.LoadUint64(r.clocks[0]); r.ticks > 0 { // Before its first tick, the replica has no clock to restore.
 			parked = r

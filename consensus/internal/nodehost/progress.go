@@ -26,20 +26,21 @@ func (p *Parking) Progress(group uint64) (now Progress, err error) {
 		return now, nil
 	}
 	err = catch(func() error {
-		mu := field(replica, "raftMu").Addr().Interface().(*sync.Mutex)
+		mu := field(replica, replicaRaftLock).Addr().Interface().(*sync.Mutex)
 		mu.Lock()
 		defer mu.Unlock()
-		raft := field(replica, "p", "raft").Interface()
-		number := func(path ...string) uint64 { return field(raft, path...).Uint() }
-		now = Progress{Term: number("term"), Leader: number("leaderID"), Index: number("log", "committed"), Matched: map[uint64]uint64{}}
-		applied := field(replica, "sm").Interface().(interface{ GetLastApplied() uint64 }).GetLastApplied()
-		end := number("log", "inmem", "markerIndex") + uint64(field(raft, "log", "inmem", "entries").Len())
-		now.Idle = applied == now.Index && end <= now.Index+1 && number("leaderTransferTarget") == 0 && field(raft, "nonVotings").Len() == 0
-		now.Idle = now.Idle && !p.proposalQueued(replica)
-		for id, remote := range field(raft, "remotes").Seq2() {
-			now.Matched[id.Uint()] = field(remote.Interface(), "match").Uint()
+		raft := field(replica, replicaPeer, peerRaft).Interface()
+		number := func(path ...private) uint64 { return field(raft, path...).Uint() }
+		now = Progress{Term: number(raftTerm), Leader: number(raftLeader), Index: number(raftLog, logCommitted), Matched: map[uint64]uint64{}}
+		applied := field(replica, replicaMachine).Interface().(interface{ GetLastApplied() uint64 }).GetLastApplied()
+		end := number(raftLog, logTail, tailStart) + uint64(field(raft, raftLog, logTail, tailEntries).Len())
+		caughtUp := applied == now.Index && end <= now.Index+1
+		stable := number(raftTransfer) == 0 && field(raft, raftLearners).Len() == 0
+		now.Idle = caughtUp && stable && !p.proposalQueued(replica)
+		for id, remote := range field(raft, raftVoters).Seq2() {
+			now.Matched[id.Uint()] = field(remote.Interface(), voterMatched).Uint()
 			// dragonboat would drop the outcome of the stream, and never send to that member again.
-			now.Idle = now.Idle && field(remote.Interface(), "snapshotIndex").Uint() == 0
+			now.Idle = now.Idle && field(remote.Interface(), voterSnapshot).Uint() == 0
 		}
 		return nil
 	})
@@ -50,10 +51,10 @@ func (p *Parking) Progress(group uint64) (now Progress, err error) {
 func (p *Parking) proposalQueued(replica any) bool {
 	q := p.queues.messages.lock(replica)
 	defer q.mu.Unlock()
-	side := "right"
-	if field(replica, "mq", "leftInWrite").Bool() {
-		side = "left"
+	side := queueRight
+	if field(replica, replicaMessages, queueFillsLeft).Bool() {
+		side = queueLeft
 	}
-	queued := field(replica, "mq", side).Interface().([]raftpb.Message)[:*q.idx]
+	queued := field(replica, replicaMessages, side).Interface().([]raftpb.Message)[:*q.idx]
 	return slices.ContainsFunc(queued, func(m raftpb.Message) bool { return m.Type == raftpb.Propose })
 }

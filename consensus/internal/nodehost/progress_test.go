@@ -17,7 +17,7 @@ func TestOnlyUnhandledProposalsCountAsQueued(t *testing.T) {
 		mu          sync.Mutex
 	}
 	type replica struct{ mq *messages }
-	p := &Parking{queues: &Queues{messages: layoutOf(reflect.TypeFor[replica](), "mq", 2)}}
+	p := &Parking{queues: &Queues{messages: layoutOf(reflect.TypeFor[replica](), replicaMessages, 2)}}
 	beat, proposal := raftpb.Message{Type: raftpb.Heartbeat}, raftpb.Message{Type: raftpb.Propose}
 	for _, c := range []struct {
 		left   bool

@@ -10,27 +10,6 @@ import (
 	"github.com/lni/dragonboat/v4/raftpb"
 )
 
-// dragonboat allocates a replica's buffers at their maximum size, more than 1 MiB in all. It reads the sizes from these
-// variables whenever a replica starts.
-
-//go:linkname receiveQueueLen github.com/lni/dragonboat/v4.receiveQueueLen
-var receiveQueueLen uint64
-
-//go:linkname proposalQueueLen github.com/lni/dragonboat/v4.incomingProposalsMaxLen
-var proposalQueueLen uint64
-
-//go:linkname readQueueLen github.com/lni/dragonboat/v4.incomingReadIndexMaxLen
-var readQueueLen uint64
-
-//go:linkname proposalShards github.com/lni/dragonboat/v4.pendingProposalShards
-var proposalShards uint64
-
-//go:linkname entrySliceSize github.com/lni/dragonboat/v4/internal/raft.entrySliceSize
-var entrySliceSize uint64
-
-//go:linkname entrySliceFree github.com/lni/dragonboat/v4/internal/raft.minEntrySliceSize
-var entrySliceFree uint64
-
 // dragonboat's original sizes, up to which Queues grows the queues.
 var maxMessages, maxProposals, maxReads = receiveQueueLen, proposalQueueLen, readQueueLen
 
@@ -71,20 +50,20 @@ func NewQueues(host *dragonboat.NodeHost) (*Queues, error) {
 		if !sizesFound {
 			panic("the variables for the sizes of queues are missing in this revision")
 		}
-		q.replicas = field(host, "mu", "shards").Addr().Interface().(*sync.Map)
-		replica := field(host, "engine", "wp", "nodes").Type().Elem().Elem()
-		q.messages = layoutOf(replica, "mq", maxMessages)
-		q.proposals = layoutOf(replica, "incomingProposals", maxProposals)
-		q.reads = layoutOf(replica, "incomingReadIndexes", maxReads)
+		q.replicas = field(host, hostGuarded, hostReplicas).Addr().Interface().(*sync.Map)
+		replica := field(host, hostEngine, snapshotPool, poolReplicas).Type().Elem().Elem()
+		q.messages = layoutOf(replica, replicaMessages, maxMessages)
+		q.proposals = layoutOf(replica, replicaProposals, maxProposals)
+		q.reads = layoutOf(replica, replicaReads, maxReads)
 		return nil
 	})
 }
 
-func layoutOf(replica reflect.Type, name string, limit uint64) queueLayout {
-	find := func(in reflect.Type, name string, fits func(reflect.Type) bool) reflect.StructField {
-		f, ok := in.FieldByName(name)
-		if !ok || !fits(f.Type) {
-			panic(fmt.Sprintf("%s has no fitting field %s in this revision", in, name))
+func layoutOf(replica reflect.Type, name private, limit uint64) queueLayout {
+	find := func(in reflect.Type, name private, fits func(reflect.Type) bool) reflect.StructField {
+		f := name.in(in)
+		if !fits(f.Type) {
+			panic(fmt.Sprintf("%s has no fitting field %s in this revision", in, f.Name))
 		}
 		return f
 	}
@@ -93,12 +72,13 @@ func layoutOf(replica reflect.Type, name string, limit uint64) queueLayout {
 	}
 	pointer := find(replica, name, is(reflect.Pointer))
 	of := pointer.Type.Elem()
-	find(of, "left", is(reflect.Slice))
-	find(of, "right", is(reflect.Slice))
-	find(of, "leftInWrite", is(reflect.Bool))
+	find(of, queueLeft, is(reflect.Slice))
+	find(of, queueRight, is(reflect.Slice))
+	find(of, queueFillsLeft, is(reflect.Bool))
 	return queueLayout{
-		at: pointer.Index[0], limit: limit, mu: find(of, "mu", func(t reflect.Type) bool { return t == reflect.TypeFor[sync.Mutex]() }).Offset,
-		size: find(of, "size", is(reflect.Uint64)).Offset, idx: find(of, "idx", is(reflect.Uint64)).Offset,
+		at: pointer.Index[0], limit: limit,
+		mu:   find(of, queueLock, func(t reflect.Type) bool { return t == reflect.TypeFor[sync.Mutex]() }).Offset,
+		size: find(of, queueSize, is(reflect.Uint64)).Offset, idx: find(of, queueLength, is(reflect.Uint64)).Offset,
 	}
 }
 
@@ -123,10 +103,10 @@ func (l *queueLayout) fit(replica any, n uint64) {
 		return
 	}
 	open := reflect.NewAt(q.value.Type().Elem(), q.value.UnsafePointer()).Interface()
-	for _, name := range []string{"left", "right"} {
+	for _, name := range []private{queueLeft, queueRight} {
 		side := field(open, name)
 		grown := reflect.MakeSlice(side.Type(), int(size), int(size))
-		if field(open, "leftInWrite").Bool() == (name == "left") {
+		if field(open, queueFillsLeft).Bool() == (name == queueLeft) {
 			reflect.Copy(grown, side.Slice(0, int(*q.idx)))
 		}
 		side.Set(grown)

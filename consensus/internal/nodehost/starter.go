@@ -44,25 +44,25 @@ type worker struct {
 func NewStarter(host *dragonboat.NodeHost, deployment uint64) (*Starter, error) {
 	s := &Starter{deployment: deployment}
 	return s, catch(func() error {
-		s.dirs = field(host, "env").Interface().(snapshotDirs)
-		s.replicas = field(host, "mu", "shards").Addr().Interface().(*sync.Map)
-		engine := field(host, "engine").Interface()
-		s.step, s.apply = workers(engine, "stepCCIReady", "stepWorkReady"), workers(engine, "applyCCIReady", "applyWorkReady")
+		s.dirs = field(host, hostEnv).Interface().(snapshotDirs)
+		s.replicas = field(host, hostGuarded, hostReplicas).Addr().Interface().(*sync.Map)
+		engine := field(host, hostEngine).Interface()
+		s.step, s.apply = workers(engine, stepReloads, stepWork), workers(engine, applyReloads, applyWork)
 		return nil
 	})
 }
 
 // workers returns the goroutines whose signal channels are in the named fields of owner.
-func workers(owner any, reloads, works string) []worker {
-	reload := field(owner, reloads, "channels").Interface().([]chan struct{})
-	work := field(owner, works, "channels").Interface().([]chan struct{})
+func workers(owner any, reloads, works private) []worker {
+	reload := field(owner, reloads, workSignals).Interface().([]chan struct{})
+	work := field(owner, works, workSignals).Interface().([]chan struct{})
 	list := make([]worker, len(work))
 	for i := range list {
-		marks := field(owner, works, "maps").Index(i).Interface()
+		marks := field(owner, works, workMarks).Index(i).Interface()
 		list[i] = worker{
 			reload: reload[i], work: work[i], listing: make(chan struct{}, 1),
-			mu:     field(marks, "mu").Addr().Interface().(*sync.Mutex),
-			marked: field(marks, "ready").Addr().Interface().(*map[uint64]struct{}),
+			mu:     field(marks, marksLock).Addr().Interface().(*sync.Mutex),
+			marked: field(marks, markedGroups).Addr().Interface().(*map[uint64]struct{}),
 		}
 	}
 	return list
@@ -109,10 +109,10 @@ func (s *Starter) Prime(ctx context.Context, group uint64) error {
 	if !ok {
 		return nil
 	}
-	var opened, stopped chan struct{}
+	var opened, stopped <-chan struct{}
 	if err := catch(func() error {
-		opened = field(replica, "initializedC").Interface().(chan struct{})
-		stopped = field(replica, "stopC").Interface().(chan struct{})
+		opened = field(replica, replicaOpened).Interface().(chan struct{})
+		stopped = replica.(interface{ ShouldStop() <-chan struct{} }).ShouldStop()
 		return nil
 	}); err != nil {
 		return err
