@@ -27,6 +27,16 @@ SHELL    := bash
 # Without the checkout's path, all checkouts and all targets share one build cache.
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 
+# Tests run with assertions, unless another goal builds the program as users get it. The last -tags counts.
+TEST_GOALS := test test-% chaos simulate fuzz fuzz-protocol
+USER_GOALS := build run install cluster dist wheels image-root bench bench-% test-dist test-compose test-install test-wheels
+TAGS_FLAG  := $(lastword $(filter -tags=%,$(GOFLAGS)))
+ifneq ($(filter $(TEST_GOALS),$(MAKECMDGOALS)),)
+ifeq ($(filter $(USER_GOALS),$(MAKECMDGOALS))$(findstring assertions,$(TAGS_FLAG)),)
+GOFLAGS += $(or $(TAGS_FLAG:%=%,assertions),-tags=assertions)
+endif
+endif
+
 # The packages of internal/raftdeps, under the names of the modules that they replace.
 STAND_INS := github.com/lni/goutils/... github.com/lni/vfs/... github.com/cockroachdb/pebble github.com/cockroachdb/pebble/vfs github.com/dgraph-io/ristretto/v2/...
 

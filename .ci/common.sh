@@ -5,7 +5,7 @@ set -euo pipefail
 # Compiling takes about as long as testing. All steps have the same flags, so they share the build cache.
 flags=(
   -trimpath                                   # as in the Makefile
-  -tags=netgo,osusergo                        # The builds with and without cgo then share all that imports net.
+  -tags=netgo,osusergo,assertions             # With the first two, builds with and without cgo share all that imports net.
   -gcflags=all=-dwarf=false                   # Stack traces need no debug information.
   "'-toolexec=env GOGC=400 GOMEMLIMIT=3GiB'"  # for the compiler and vet, but not for the tests
 )

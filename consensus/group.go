@@ -73,6 +73,7 @@ type group struct {
 	// Only the state machine's Update and RecoverFromSnapshot use them.
 	logBytes      int64
 	truncateIndex uint64
+	order         applyOrder
 }
 
 func newGroup(h *Host, id, replica uint64, log *slog.Logger) *group {
@@ -88,6 +89,7 @@ func newGroup(h *Host, id, replica uint64, log *slog.Logger) *group {
 // open records that the state machine has opened at an applied index. It is called again after each quiescence.
 func (g *group) open(stopc <-chan struct{}, applied uint64) {
 	g.stopc = stopc
+	g.order = applyOrder{last: applied}
 	if !g.isOpen() {
 		close(g.opened)
 	}
@@ -162,6 +164,7 @@ const (
 // that retains about half of those bytes for lagging followers. A single replica truncates more often and retains
 // nothing. dragonboat itself truncates by the number of entries.
 func (g *group) recordApplied(index uint64, bytes int) {
+	g.order.assertNext(g.id, index)
 	g.entries.Add(1)
 	limit := g.host.cfg.LogBytes
 	g.logBytes += int64(bytes)

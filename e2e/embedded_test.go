@@ -31,14 +31,28 @@ import (
 func openEmbedded(t *testing.T, data string) (*embedded.Lease, *client.Client) {
 	t.Helper()
 	harness.TrackSources()
+	checkEmbeddedLog(t, data)
 	lease, err := embedded.Open(harness.Context(t), harness.Binary, data)
 	harness.NoError(t, err)
 	t.Cleanup(func() { _ = lease.Close() }) // The test may have ended the server.
 	return lease, harness.Dial(t, client.UnixScheme+lease.Flight)
 }
 
+// checkEmbeddedLog looks for violated invariants at the test's end. The harness does not see an embedded server's output.
+func checkEmbeddedLog(t *testing.T, data string) {
+	t.Cleanup(func() {
+		log, _ := os.ReadFile(filepath.Join(data, "embedded.log")) // The server may not have started.
+		harness.CheckInvariants(t, string(log))
+	})
+}
+
 // sqlIn prepares `skein sql --data` in a working directory. It gets no variables but env.
 func sqlIn(t *testing.T, dir, data, statements string, env ...string) *exec.Cmd {
+	if filepath.IsAbs(data) {
+		checkEmbeddedLog(t, data)
+	} else {
+		checkEmbeddedLog(t, filepath.Join(dir, data))
+	}
 	cmd := exec.CommandContext(harness.Context(t), harness.Binary, "sql", "--data", data, "--format", "csv", "-c", statements)
 	cmd.Dir, cmd.Env = dir, append([]string{"AWS_EC2_METADATA_DISABLED=true", "HOME=" + dir}, env...)
 	return cmd

@@ -61,10 +61,12 @@ func (t *Tablet) Apply(index uint64, commands ...command.Command) ([]command.Res
 	defer a.batch.Discard()
 	results := make([]command.Result, len(commands))
 	for i, c := range commands {
+		before := a.stateForAssertion(c)
 		res, err := a.apply(c)
 		if err != nil {
 			return nil, t.fail(fmt.Errorf("applying a command to tablet %d at index %d: %w", t.id, index, err))
 		}
+		a.assertStep(c, before)
 		results[i] = res
 	}
 	t.store.opts.fault(kv.FaultApplyCommit)

@@ -131,6 +131,7 @@ func (a *applier) cloneManifest() {
 // commitAt applies a checked transaction's deletes and inserts at ts, and records the outcome. Rows get their RowIDs
 // here, in log order, so the ids are the same on all replicas.
 func (a *applier) commitAt(tx *transaction, ts uint64) (command.Result, error) {
+	a.assertDeletesAreFree(tx)
 	st, e := a.st, tx.effect
 	if tx.truncates() {
 		if err := a.dropAll(ts); err != nil {

@@ -264,6 +264,7 @@ func (a *applier) writeMerged(m *merge, run []*manifest.Entry) (*manifest.Entry,
 		ref.RowIDs = manifest.NewRowIDs(ids)
 	}
 	ref.Deletes = manifest.NewDeleteBitmap(m.rows, marks)
+	manifest.AssertMerged(run, ref, forgotten)
 	if ref.Deletes != nil {
 		if err := a.set(deletesKey(ref.ID), ref.Deletes.Encode()); err != nil {
 			return nil, 0, err

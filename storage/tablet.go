@@ -192,5 +192,6 @@ func (t *Tablet) publish() {
 	for _, p := range v.prepared {
 		v.writeSets = append(v.writeSets, st.txns[p.Txn].writeSet())
 	}
+	t.assertNextView(v)
 	t.views.publish(v)
 }

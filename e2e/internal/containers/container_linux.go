@@ -88,6 +88,7 @@ func (m *Machine) Start(s Spec) (*Container, error) {
 	}()
 	m.t.Cleanup(func() {
 		c.Kill()
+		harness.CheckInvariants(m.t, c.Output.String())
 		if m.t.Failed() {
 			lines := strings.SplitAfter(c.Output.String(), "\n")
 			m.t.Logf("%s at %s, %q, %v:\n%s", s.Hostname, s.Network.IP, s.Command, c.cmd.ProcessState, strings.Join(lines[max(0, len(lines)-60):], ""))

@@ -2,6 +2,7 @@
 // on the loopback interface. It also has the clients and the wait helpers of those tests.
 //
 // A test's end kills its processes, and prints their logs if the test has failed.
+// A violated invariant in any of those logs fails the test.
 package harness
 
 import (
@@ -50,7 +51,7 @@ func Build(program, linkerFlags string) error {
 }
 
 func buildIn(source, pkg, program, linkerFlags string) error {
-	build := exec.Command("go", "build", "-ldflags=-w "+linkerFlags, "-o", program, pkg)
+	build := exec.Command("go", "build", "-tags="+buildTags(), "-ldflags=-w "+linkerFlags, "-o", program, pkg)
 	build.Dir = source
 	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("building skein: %w\n%s", err, out)

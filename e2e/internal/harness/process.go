@@ -117,6 +117,7 @@ func StartProgram(t *testing.T, program string, args ...string) *Process {
 		default:
 		}
 		p.Kill()
+		CheckInvariants(t, p.Stderr.String())
 		if t.Failed() {
 			t.Logf("log of skein %s, which %s:\n%s", strings.Join(args, " "), state, p.Stderr.String())
 		}
@@ -156,6 +157,7 @@ func Command(t *testing.T, stdin string, args ...string) (stdout, stderr string,
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
 	err := cmd.Run()
+	CheckInvariants(t, errs.String())
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)

@@ -46,6 +46,7 @@ func buildKeyIndex(dst []byte, keys *catalog.Keys) (*KeyMeta, []byte) {
 	first, last := 0, n-1
 	if !m.Sorted {
 		perm = sortKeys(keys)
+		assertKeyOrder(keys, perm)
 		first, last = int(perm[0]), int(perm[n-1])
 		for i := 1; i < n; i++ {
 			if bytes.Equal(keys.Key(int(perm[i-1])), keys.Key(int(perm[i]))) {

@@ -160,6 +160,7 @@ func (t *Table) grant(r *Request) bool {
 	}
 	if !r.Transient && !r.isEmpty() {
 		t.holding(r.Tablet, r.Owner).add(r)
+		t.tablets[r.Tablet].assertNoConflicts(r)
 	}
 	return true
 }
@@ -229,6 +230,7 @@ func (t *Table) release(id catalog.TabletID, owner string) {
 	}
 	delete(at.holders, owner)
 	if t.grantWaiting(at); len(at.holders) == 0 {
+		at.assertNoWaiters()
 		delete(t.tablets, id)
 	}
 }
