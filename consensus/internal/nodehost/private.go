@@ -8,6 +8,9 @@ import (
 
 // This file lists all of dragonboat's private state that Skein uses. Each group says why no public interface serves. Each
 // entry names dragonboat's type and the reason. Check them all before you change dragonboat's revision.
+//
+// Tests use a little more. The simulation sets RequestResult's code and result, to answer in dragonboat's place. Package
+// powertest replaces vfs.DefaultFS, to see all writes. consensus/busy_test.go calls handleLogDBInfo, to plant a stale signal.
 
 // private names an unexported field. TestPrivateStateIsListed allows no value outside this file.
 type private struct{ name string }
