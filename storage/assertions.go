@@ -10,7 +10,7 @@ import (
 // snapshot, because damage must get an error.
 
 // assertNextView checks a view that is about to replace the current one.
-func (t *Tablet) assertNextView(next *view) {
+func assertNextView(t *Tablet, next *view) {
 	if !invariants.Enabled {
 		return
 	}
@@ -18,18 +18,18 @@ func (t *Tablet) assertNextView(next *view) {
 	if last == nil {
 		return
 	}
-	t.assertNotFallen("horizon", last.horizon, next.horizon)
+	assertNotFallen(t, "horizon", last.horizon, next.horizon)
 	if last.instance != next.instance {
 		return
 	}
-	t.assertNotFallen("applied index", last.applied, next.applied)
+	assertNotFallen(t, "applied index", last.applied, next.applied)
 	gained := manifest.AssertChange(last.manifest, next.manifest, t.state.counters.nextRow)
 	if counted := int(next.rows - last.rows); counted != gained {
 		invariants.Violated("tablet %d: the row count changes by %d, and the segments' live rows by %d", t.id, counted, gained)
 	}
 }
 
-func (t *Tablet) assertNotFallen(what string, before, after uint64) {
+func assertNotFallen(t *Tablet, what string, before, after uint64) {
 	if after < before {
 		invariants.Violated("tablet %d: the %s falls from %d to %d", t.id, what, before, after)
 	}
@@ -65,12 +65,12 @@ func (a *applier) assertStep(c command.Command, before stepState) {
 		return
 	}
 	t, txn, after := a.t, command.TxnOf(c), a.stateForAssertion(c)
-	t.assertNotFallen("next row id", before.counters.nextRow, after.counters.nextRow)
-	t.assertNotFallen("next segment id", before.counters.nextSegment, after.counters.nextSegment)
-	t.assertNotFallen("write epoch", before.counters.fence, after.counters.fence)
-	t.assertNotFallen("closed timestamp", before.counters.closed, after.counters.closed)
-	t.assertNotFallen("last commit timestamp", before.counters.lastTS, after.counters.lastTS)
-	t.assertNotFallen("stamp of evicted outcomes", before.evictedStamp, after.evictedStamp)
+	assertNotFallen(t, "next row id", before.counters.nextRow, after.counters.nextRow)
+	assertNotFallen(t, "next segment id", before.counters.nextSegment, after.counters.nextSegment)
+	assertNotFallen(t, "write epoch", before.counters.fence, after.counters.fence)
+	assertNotFallen(t, "closed timestamp", before.counters.closed, after.counters.closed)
+	assertNotFallen(t, "last commit timestamp", before.counters.lastTS, after.counters.lastTS)
+	assertNotFallen(t, "stamp of evicted outcomes", before.evictedStamp, after.evictedStamp)
 	if fault := stepFault(c, &before, &after); fault != "" {
 		invariants.Violated("tablet %d: at a %T, transaction %s %s: from %+v to %+v", t.id, c, txn, fault, before, after)
 	}

@@ -192,6 +192,6 @@ func (t *Tablet) publish() {
 	for _, p := range v.prepared {
 		v.writeSets = append(v.writeSets, st.txns[p.Txn].writeSet())
 	}
-	t.assertNextView(v)
+	assertNextView(t, v)
 	t.views.publish(v)
 }

@@ -32,6 +32,8 @@ func (offline) GetSnapshotConnection(context.Context, string) (raftio.ISnapshotC
 func TestCompactionsMayDescend(t *testing.T) {
 	cfg := config.NodeHostConfig{NodeHostDir: t.TempDir(), RTTMillisecond: 100, RaftAddress: "node"}
 	cfg.Expert.TransportFactory, cfg.Expert.LogDB = offline{}, config.GetTinyMemLogDBConfig()
+	cfg.Expert.LogDB.Shards, cfg.Expert.Engine = 4, config.GetDefaultEngineConfig() // as many stores as the sync record has
+	cfg.Expert.Engine.ExecShards = 4
 	host, _, err := Open(cfg, offline{})
 	if err != nil {
 		t.Fatal(err)
