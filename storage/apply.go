@@ -170,6 +170,8 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 	case command.Hold:
 		a.st.counters.hold(c)
 		return command.Result{}, nil
+	case command.Checksum:
+		return command.Result{}, nil
 	case command.Begin:
 		return a.begin(c)
 	case command.Seal:

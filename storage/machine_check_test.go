@@ -123,6 +123,7 @@ func (mc *machine) query(rt *rapid.T) (keep func(modelRow) bool, where []Predica
 // check compares what a reader at some timestamp sees with the model.
 func (mc *machine) check(rt *rapid.T) {
 	mc.steps++
+	mc.compareChecksums(rt)
 	ts := mc.m.latest + 2*modelTick
 	if back := rapid.Uint64Range(0, 30).Draw(rt, "back") * modelTick; back < ts {
 		ts -= back
@@ -286,7 +287,7 @@ func checkModel(t *testing.T, checks int) *machine {
 	rapidFlag(t, "seed", "20240917")
 	rapidFlag(t, "checks", fmt.Sprint(checks))
 	rapidFlag(t, "steps", fmt.Sprint(modelSteps))
-	peers := openQuiet(t, t.TempDir(), Options{Now: func() time.Time { return time.Unix(0, 0) }})
+	peers := openQuiet(t, t.TempDir(), Options{Now: func() time.Time { return time.Unix(0, 0) }, DefaultOf: modelDefaultOf})
 	mc := &machine{t: t, dir: t.TempDir(), table: vectortest.IntsTable()}
 	mc.start()
 	rapid.Check(t, func(rt *rapid.T) {

@@ -16,8 +16,8 @@ import (
 	"skein/storage/internal/kv"
 )
 
-// localGroup is the record group for what a node can do without, such as the position of its scrubber.
-const localGroup = math.MaxUint64
+// LocalGroup is the record group for what a node can do without, such as the position of its scrubber.
+const LocalGroup = math.MaxUint64
 
 // SalvageOptions configure Salvage.
 type SalvageOptions struct {
@@ -103,7 +103,7 @@ func (r *SalvageReport) salvage(ctx context.Context, from, into string, opts Sal
 		return err
 	}
 	spaces := c.begin(version)
-	if r.gaps.TouchBelow(kv.RecordSpace, localGroup) || len(c.report.Problems) > 0 {
+	if r.gaps.TouchBelow(kv.RecordSpace, LocalGroup) || len(c.report.Problems) > 0 {
 		return r.catalogLost(c.report.Problems...)
 	}
 	r.TabletApplied, r.GroupApplied = c.report.TabletApplied, c.report.GroupApplied
@@ -130,7 +130,7 @@ func (r *SalvageReport) copySpace(ctx context.Context, c *checker, sp *kv.Space,
 		}
 		reason = "some of its data is missing or fails its checksum"
 	}
-	if sp.Kind() == kv.RecordSpace && sp.ID() == localGroup {
+	if sp.Kind() == kv.RecordSpace && sp.ID() == LocalGroup {
 		return nil
 	}
 	if sp.Kind() == kv.RecordSpace {

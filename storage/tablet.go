@@ -30,7 +30,8 @@ type Tablet struct {
 	compactor compactor
 	sketches  sketches
 	broken    atomic.Pointer[error]
-	retiredAt atomic.Uint64 // see NoteRetired
+	retiredAt atomic.Uint64               // see NoteRetired
+	onDamage  atomic.Pointer[func(error)] // see ObserveDamage
 }
 
 // InDoubt is a transaction that is prepared and undecided.

@@ -1,23 +1,38 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/dgraph-io/badger/v4"
 
 	"skein/catalog"
+	"skein/internal/base/wire"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
 
-// Verify reads the tablet's records, metadata, columns, key indexes and sketches from disk, bypassing the cache, and
+// Verify reads the tablet's records, metadata, columns, indexes and sketches from disk, bypassing the cache, and
 // verifies their checksums. Reads and writes continue meanwhile. pace receives the bytes read since its last call. It
 // may block, and its error ends the verification. Corruption is error XX001, which names the tablet, segment and
 // column.
 func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
+	return VerifyFrom(ctx, t, new(VerifyPosition), pace)
+}
+
+// VerifyPosition is how far a verification has come. It stays valid through compactions and restarts. The zero value is the
+// start.
+type VerifyPosition struct {
+	Row     uint64 // the segments of the manifest are verified below this row id
+	History uint64 // the history segments are verified below this segment id
+}
+
+// VerifyFrom is Tablet.Verify from a position on. It advances the position before each call of pace.
+func VerifyFrom(ctx context.Context, t *Tablet, at *VerifyPosition, pace Pace) error {
 	if err := t.Err(); err != nil {
 		return err
 	}
@@ -40,20 +55,28 @@ func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, byte
 	if err != nil {
 		return t.verifyFailed(err)
 	}
-	verify := func(id uint64, meta *segment.Meta, history bool) error {
+	verify := func(id uint64, meta *segment.Meta, history bool, next VerifyPosition) error {
 		err := t.store.db.Badger().View(func(txn *badger.Txn) error { return t.verifySegment(txn, v.space, id, history) })
 		if err != nil {
 			return t.verifyFailed(err)
 		}
+		*at = next
 		return pace(ctx, meta.HeaderBytes+meta.ChunkBytes)
 	}
 	for _, seg := range v.manifest {
-		if err := verify(seg.ID, seg.Meta, false); err != nil {
+		if seg.LastRow() < at.Row {
+			continue
+		}
+		if err := verify(seg.ID, seg.Meta, false, VerifyPosition{seg.LastRow() + 1, at.History}); err != nil {
 			return err
 		}
 	}
-	for _, h := range v.history.segments {
-		if err := verify(h.ID, h.Meta, true); err != nil {
+	byID := func(a, b *manifest.HistorySegment) int { return cmp.Compare(a.ID, b.ID) }
+	for _, h := range slices.SortedFunc(slices.Values(v.history.segments), byID) {
+		if h.ID < at.History {
+			continue
+		}
+		if err := verify(h.ID, h.Meta, true, VerifyPosition{at.Row, h.ID + 1}); err != nil {
 			return err
 		}
 	}
@@ -83,11 +106,11 @@ func (s *TabletSnapshot) verify(st *tabletState) error {
 	return nil
 }
 
-// verifySegment reads a segment's metadata and chunks and checks their sums.
+// verifySegment reads a segment's metadata, chunks and index pages, and checks their sums.
 func (t *Tablet) verifySegment(txn *badger.Txn, sp *kv.Space, id uint64, history bool) error {
 	table := t.Table()
 	read := func(key []byte, read func([]byte) error) error { return kv.Read(txn, key, read) }
-	r := chunks.NewReader(chunkStore{t.store}, table, sp, 0, read)
+	r := chunks.NewReader(verifyingStore{chunkStore{t.store}}, table, sp, 0, read)
 	var meta *segment.Meta
 	err := read(sp.Key(chunks.PartKey(id, 0)), func(part []byte) (err error) {
 		meta, err = segment.DecodeMeta(part)
@@ -116,6 +139,10 @@ func (t *Tablet) verifySegment(txn *badger.Txn, sp *kv.Space, id uint64, history
 		if err := r.WithChunk(id, meta, meta.Sketches, nothing); err != nil {
 			return r.Failed(id, "the set of sketches", err)
 		}
+	}
+	pages := append([]byte{keyIndexPage}, wire.BigEndian64(id)...)
+	if err := sp.Scan(txn, pages, func(_, _ []byte) error { return nil }); err != nil {
+		return r.Failed(id, "a hash index", err)
 	}
 	return nil
 }

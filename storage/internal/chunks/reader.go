@@ -30,6 +30,8 @@ type Store interface {
 	Cache() *cache.Cache
 	// HasTablet reports whether a tablet is still open. The parts of a dropped one may be gone.
 	HasTablet(catalog.TabletID) bool
+	// ReadFailed reports that a segment may be corrupt.
+	ReadFailed(tablet catalog.TabletID, segment uint64)
 }
 
 // Reader reads the chunks of one tablet state. It is immutable.
@@ -295,6 +297,7 @@ func (r *Reader) Failed(id uint64, what string, err error) error {
 	if dropped || errors.Is(err, badger.ErrDBClosed) || errors.Is(err, kv.ErrClosed) {
 		return kv.ErrClosed
 	}
+	r.store.ReadFailed(tablet, id)
 	return disk.Corrupted(tablet, id, what, err)
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Command is an entry of a tablet's Raft log. Begin, Stage, StageDelete, Truncate, Absorb, Prepare, InlinePrepare,
 // Commit, Abort, Resolve and Adopt are steps of a transaction. Their Txn is a unique id that the coordinator chose, and they are
-// idempotent. Hold, Seal, Fence and Release belong to no transaction.
+// idempotent. Hold, Seal, Fence, Release and Checksum belong to no transaction.
 //
 // A transaction first applies its Truncate and StageDeletes, and then inserts its segments by sequence number, all at
 // one timestamp.
@@ -172,6 +172,7 @@ const (
 	kindRelease     commandKind = 14
 
 	kindInlinePrepare commandKind = 15
+	kindChecksum      commandKind = 16
 )
 
 func (Stage) kind() commandKind       { return kindStage }
@@ -209,7 +210,9 @@ const (
 	trailerCommandVersion = 7
 	// setCommandVersion has no InlinePrepare, which is the only command of the next version.
 	setCommandVersion = 8
-	commandVersion    = 9
+	// inlineCommandVersion has no Checksum, which is the only command of the next version.
+	inlineCommandVersion = 9
+	commandVersion       = 10
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
 	MaxDeleteRows = 1 << 18
 	// maxTxnID bounds the bytes of a transaction id.
@@ -278,8 +281,10 @@ func unwrap(entry []byte) []byte {
 // versionOf returns the oldest version that can hold a command.
 func versionOf(c Command) byte {
 	switch bounded, ok := c.(interface{ ordered() bool }); {
-	case c.kind() == kindInlinePrepare:
+	case c.kind() == kindChecksum:
 		return commandVersion
+	case c.kind() == kindInlinePrepare:
+		return inlineCommandVersion
 	case len(setOf(c)) > 0:
 		return setCommandVersion
 	case needsVersion7(c):
@@ -303,7 +308,7 @@ func setOf(c Command) []byte {
 // checkCommand bounds what every replica would have to carry.
 func checkCommand(c Command) error {
 	switch c := c.(type) {
-	case Hold, Seal, Fence:
+	case Hold, Seal, Fence, Checksum:
 		return nil // of no transaction
 	case Release:
 		if len(c.Txns) > MaxRelease {
@@ -358,8 +363,11 @@ func Decode(b []byte) (Command, error) {
 	var c Command
 	if kind := commandKind(body[1]); version <= setCommandVersion {
 		c = readCommand(r, version, kind)
-	} else if kind == kindInlinePrepare {
+	} else if kind == kindInlinePrepare && version == inlineCommandVersion {
 		c = readInlinePrepare(r, version)
+	} else if kind == kindChecksum && version == commandVersion {
+		r.Uint64() // the epoch
+		c = Checksum{Check: r.Uint64()}
 	}
 	if c == nil {
 		return nil, fmt.Errorf("unknown command kind %d", body[1])

@@ -180,6 +180,7 @@ func (r *Records) Sync() error { return r.db.Sync() }
 type RecordsSnapshot struct {
 	txn     *badger.Txn
 	space   *kv.Space
+	applied uint64
 	release sync.Once
 }
 
@@ -190,7 +191,21 @@ func (r *Records) PrepareSnapshot() (*RecordsSnapshot, error) {
 	if err := r.usable(); err != nil {
 		return nil, err
 	}
-	return &RecordsSnapshot{txn: r.db.Badger().NewTransaction(false), space: r.space}, nil
+	return &RecordsSnapshot{txn: r.db.Badger().NewTransaction(false), space: r.space, applied: r.applied}, nil
+}
+
+// Applied is the log index of the pinned state.
+func (s *RecordsSnapshot) Applied() uint64 { return s.applied }
+
+// Scan calls visit for every pinned record, in key order. visit must not keep the key.
+func (s *RecordsSnapshot) Scan(visit func(key, value []byte) error) error {
+	_, err := Inspect(s.txn, s.space, func(key, value []byte, err error) error {
+		if err != nil {
+			return err
+		}
+		return visit(key, value)
+	})
+	return disk.WrapError(err, "reading record group %d", s.space.ID())
 }
 
 // Save writes the pinned state, and fails if stop is closed.

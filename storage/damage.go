@@ -1,0 +1,40 @@
+package storage
+
+import (
+	"slices"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"skein/catalog"
+	"skein/sqlstate"
+	"skein/storage/internal/manifest"
+)
+
+// ObserveDamage has report called whenever a read meets a corrupt committed segment of a tablet, whether it reads for a
+// query, a write, a compaction or a split. report runs on the reader's goroutine, and must not wait for the tablet.
+func ObserveDamage(t *Tablet, report func(cause error)) { t.onDamage.Store(&report) }
+
+// ReadFailed implements chunks.Store. It verifies the segment first, because a read also fails if its segment was deleted
+// under it, as that of an aborted transaction may be.
+func (s chunkStore) ReadFailed(id catalog.TabletID, segment uint64) {
+	t := s.tablet(id)
+	if t == nil || t.onDamage.Load() == nil {
+		return
+	}
+	v := t.views.pin()
+	defer t.unpin(v)
+	inManifest := slices.ContainsFunc(v.manifest, func(e *manifest.Entry) bool { return e.ID == segment })
+	inHistory := slices.ContainsFunc(v.history.segments, func(h *manifest.HistorySegment) bool { return h.ID == segment })
+	if !inManifest && !inHistory {
+		return
+	}
+	err := s.db.Badger().View(func(txn *badger.Txn) error { return t.verifySegment(txn, v.space, segment, inHistory) })
+	if sqlstate.CodeOf(err) == sqlstate.DataCorrupted && t.Err() == nil {
+		(*t.onDamage.Load())(err)
+	}
+}
+
+// verifyingStore is the chunkStore of a verification, whose caller reports the damage.
+type verifyingStore struct{ chunkStore }
+
+func (verifyingStore) ReadFailed(catalog.TabletID, uint64) {}

@@ -1,0 +1,104 @@
+// Package rowsum computes a checksum of logical rows.
+//
+// The checksum depends only on the sequence of each column's values. It depends neither on how the rows are divided into
+// vectors, nor on a vector's layout, nor on the bytes behind a NULL. Replicas of different releases compare it, so a
+// change of its definition needs a gate.
+package rowsum
+
+import (
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+
+	"skein/columnar"
+	"skein/internal/base/coltype"
+)
+
+// flushBytes bounds the buffer, apart from one value. A constant or a dictionary can stand for gigabytes.
+const flushBytes = 32 << 10
+
+// Sum is the checksum of the rows so far.
+type Sum struct {
+	columns []xxhash.Digest
+	buffer  []byte
+}
+
+// New returns the Sum of no rows.
+func New(columns int) *Sum {
+	s := &Sum{columns: make([]xxhash.Digest, columns)}
+	for i := range s.columns {
+		s.columns[i].Reset()
+	}
+	return s
+}
+
+// Add appends the listed rows of a vector to a column.
+func (s *Sum) Add(column int, v *columnar.Vector, rows []int32) {
+	encode := encoderOf(v)
+	for i, row := range rows {
+		if s.buffer = encode(s.buffer, int(row)); len(s.buffer) >= flushBytes || i == len(rows)-1 {
+			_, _ = s.columns[column].Write(s.buffer) // never fails
+			s.buffer = s.buffer[:0]
+		}
+	}
+}
+
+// Value returns the checksum of all columns.
+func (s *Sum) Value() uint64 {
+	var all []byte
+	for i := range s.columns {
+		all = s.columns[i].Sum(all)
+	}
+	return xxhash.Sum64(all)
+}
+
+// encoder appends the canonical form of one row's value. No form is a prefix of another.
+type encoder func(dst []byte, row int) []byte
+
+func encoderOf(v *columnar.Vector) encoder {
+	if v.NullCount() == v.Len { // Such a vector may have no data and no children.
+		return func(dst []byte, _ int) []byte { return append(dst, 0) }
+	}
+	encode := nonNullEncoderOf(v)
+	return func(dst []byte, row int) []byte {
+		if v.IsNull(row) {
+			return append(dst, 0)
+		}
+		if v.Const {
+			row = 0
+		}
+		return encode(append(dst, 1), row)
+	}
+}
+
+func nonNullEncoderOf(v *columnar.Vector) encoder {
+	switch coltype.LayoutOf(v.Type) {
+	case coltype.Bytes:
+		return func(dst []byte, row int) []byte {
+			value := v.BytesAt(row)
+			return append(binary.AppendUvarint(dst, uint64(len(value))), value...)
+		}
+	case coltype.List:
+		element := encoderOf(v.Children[0])
+		return func(dst []byte, row int) []byte {
+			at, end := v.Elements(row)
+			for dst = binary.AppendUvarint(dst, uint64(end-at)); at < end; at++ {
+				dst = element(dst, at)
+			}
+			return dst
+		}
+	case coltype.Struct:
+		fields := make([]encoder, len(v.Children))
+		for i, child := range v.Children {
+			fields[i] = encoderOf(child)
+		}
+		return func(dst []byte, row int) []byte {
+			for _, field := range fields {
+				dst = field(dst, row)
+			}
+			return dst
+		}
+	}
+	width := columnar.Width(v.Type)
+	return func(dst []byte, row int) []byte { return append(dst, v.Data[row*width:][:width]...) }
+}
