@@ -87,7 +87,7 @@ type Config struct {
 	// BalanceEvery is the mean interval between rounds of the balancer, 0 for the default.
 	BalanceEvery time.Duration
 	// ScrubBytes is how many bytes per second the scrubber reads in search of corruption: 0 for the default, negative
-	// to disable it. ScrubEvery is the pause between two passes.
+	// to disable it. Background comparisons read as much again. ScrubEvery, unless 0, overrides the setting scrub_interval.
 	ScrubBytes int64
 	ScrubEvery time.Duration
 	Logger     *slog.Logger // nil for slog.Default
@@ -128,7 +128,6 @@ func (c *Config) setDefaults() {
 	c.BalanceEvery = cmp.Or(c.BalanceEvery, defaultBalanceEvery)
 	c.ScrubBytes = cmp.Or(c.ScrubBytes, defaultScrubBytes)
 	c.timeout = cmp.Or(c.timeout, defaultTimeout)
-	c.ScrubEvery = cmp.Or(c.ScrubEvery, defaultScrubEvery)
 	if c.Clock == nil {
 		c.Clock = hlc.NewClock()
 	}

@@ -2,9 +2,12 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"skein/catalog"
+	"skein/consensus/internal/ledger"
+	"skein/storage"
 )
 
 // ReportDamage reports that data of a tablet's local replica has failed its checksum (SQLSTATE XX001). If the tablet
@@ -22,6 +25,7 @@ func (h *Host) damaged(r *replica, cause error) bool {
 	if !r.damage.CompareAndSwap(nil, &err) {
 		return !unreplicated
 	}
+	recordDamage(h.ledger, r.tabletID, r.replica, cause)
 	if unreplicated {
 		r.log.Error("the only replica of this tablet is damaged: there is no other replica to rebuild it from", "error", cause)
 		return false
@@ -33,6 +37,42 @@ func (h *Host) damaged(r *replica, cause error) bool {
 	}
 	return true
 }
+
+// recordDamage shows damage in the replica's status, and keeps it across restarts.
+func recordDamage(in *ledger.Ledger, id catalog.TabletID, replica uint64, cause error) {
+	in.Update(id, replica, func(record *ledger.Record) {
+		record.Damage, record.Diverged = cause.Error(), errors.Is(cause, errDiverged)
+	})
+}
+
+// watchDamage lets the store report the damage of a starting replica, and restores what was known before.
+//
+// A corrupt replica of a replicated tablet starts unmarked, and is scrubbed again soon. Its checksums keep it from giving
+// wrong rows, and its files may have been put right meanwhile.
+func (r *replica) watchDamage(known ledger.Record) {
+	storage.ObserveDamage(r.sm.tablet, func(cause error) { r.host.damaged(r, cause) })
+	if known.Damage != "" && (known.Diverged || r.unreplicated()) {
+		err := fmt.Errorf("%w: %s", ErrReplicaDamaged, known.Damage)
+		r.host.replicas.everDamaged.Store(true)
+		r.damage.Store(&err)
+	}
+}
+
+// clearDamage follows a whole scrub that has found nothing, as after a TRUNCATE. It spares a replica that is being rebuilt.
+func (r *replica) clearDamage() {
+	r.host.ledger.Update(r.tabletID, r.replica, func(record *ledger.Record) {
+		if record.Diverged || r.health() != nil {
+			return
+		}
+		if record.Damage = ""; r.unreplicated() {
+			r.damage.Store(nil)
+		}
+	})
+}
+
+// inConflict reports whether the tablet's replicas differ without a majority. Any of them may be the right one, so neither
+// the balancer nor a split may delete one.
+func (r *replica) inConflict() bool { return r.host.ledger.Get(r.tabletID).Conflict != "" }
 
 // stepDown transfers the leadership from a damaged replica to another member.
 func (r *replica) stepDown(ctx context.Context) {

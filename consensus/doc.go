@@ -31,6 +31,7 @@
 //	lastMembers         the survivor of a two-member group
 //	admission           what a node accepts while disk space is short (with diskSpace and resumer)
 //	scrubber            the background search for corruption
+//	comparer, Checks    the comparison of a group's replicas
 //	volumeGuard         copied and rolled-back data directories
 //	relocation          a cluster that restarts at new addresses
 //	Recover             groups that have lost their quorum
@@ -46,6 +47,8 @@
 //	datadir     identity and lock of a data directory
 //	generation  detection of copied and rolled-back directories
 //	sleep       what a sleeping replica knows of its group
+//	ledger      when each replica was checked, and what was found
+//	checker     the protocol by which replicas compare checksums
 //	transport   Raft messages over TCP and TLS
 //	scheduler   rebalancing, splits and merges
 //	recovery    groups that have lost their quorum

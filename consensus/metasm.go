@@ -9,6 +9,7 @@ import (
 
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
+	"skein/catalog"
 	"skein/consensus/internal/syncutil"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
@@ -111,6 +112,11 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 		var answer []byte
 		if err == nil {
 			answer, err = m.state.Apply(command)
+		}
+		if mark, ok := machine.AsChecksum(command); ok && err == nil { // The records are pinned at exactly this entry.
+			if err = m.persist(entries[i].Index); err == nil {
+				m.host.checks.pins.Reached(catalog.MetaGroupID, mark.Check)
+			}
 		}
 		if err != nil {
 			m.fail(fmt.Sprintf("applying meta log entry %d", entries[i].Index), err)

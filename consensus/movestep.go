@@ -45,7 +45,7 @@ func (s *moveStep) join(ctx context.Context) error {
 		}
 		s.host.reached(moveAdded)
 	}
-	if placement.Reason(s.move.Cause).Optional() && s.interruptsWrite() {
+	if placement.Reason(s.move.Cause).Optional() && (s.interruptsWrite() || s.leader.inConflict()) {
 		return nil
 	}
 	s.pace()

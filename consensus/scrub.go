@@ -1,70 +1,85 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"skein/catalog"
-	"skein/consensus/internal/syncutil"
+	"skein/consensus/internal/ledger"
+	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
 )
 
-// Defaults of Config. At this rate a node reads 100 GB in seven hours.
-const (
-	defaultScrubBytes = 4 << 20
-	defaultScrubEvery = 6 * time.Hour
-)
-
-// scrubHost is the part of Host that a scrubber uses.
-type scrubHost interface {
-	Tablets() []TabletStatus
-	Tablet(catalog.TabletID) (*storage.Tablet, bool)
-	ReportDamage(catalog.TabletID, error) bool
-}
+// defaultScrubBytes is the default of Config.ScrubBytes. At this rate a node reads 100 GB in seven hours.
+const defaultScrubBytes = 4 << 20
 
 // scrubber slowly and repeatedly verifies all data of the local replicas, so that corruption is found and repaired
-// while the other replicas are still intact.
+// while the other replicas are still intact. Its position is in the ledger, so a restart does not set it back.
 type scrubber struct {
-	host  scrubHost
-	rate  int64         // Config.ScrubBytes
-	every time.Duration // Config.ScrubEvery
-	log   *slog.Logger
+	host  *Host
+	rate  byteRate
+	bytes atomic.Uint64 // read so far
 }
 
-func newScrubber(h *Host) *scrubber {
-	return &scrubber{host: h, rate: h.cfg.ScrubBytes, every: h.cfg.ScrubEvery, log: h.log}
-}
-
-func (s *scrubber) run(ctx context.Context) {
-	if s.rate < 0 {
-		return
+func (s *scrubber) interval() time.Duration {
+	if s.host.cfg.ScrubBytes < 0 {
+		return 0
 	}
-	for syncutil.Sleep(ctx, s.every) {
-		for _, status := range s.host.Tablets() {
-			store, ok := s.host.Tablet(status.Tablet)
-			if !ok {
-				continue
-			}
-			err := store.Verify(ctx, s.pace)
-			switch {
-			case ctx.Err() != nil:
-				return
-			case sqlstate.CodeOf(err) == sqlstate.DataCorrupted:
-				s.host.ReportDamage(status.Tablet, err)
-			case err != nil && !errors.Is(err, storage.ErrClosed):
-				s.log.Warn("scrubbing a tablet failed", "tablet", uint64(status.Tablet), "error", err)
-			}
+	return cmp.Or(s.host.cfg.ScrubEvery, s.host.localMetadata().SettingDuration(metastore.SettingScrubInterval))
+}
+
+// tasks makes a damaged replica urgent, because its damaged rows may have been deleted since.
+func (s *scrubber) tasks() (list []checkTask) {
+	for _, r := range s.host.replicas.all() {
+		if r.isOpen() && r.health() == nil {
+			record := s.host.ledger.Get(r.tabletID)
+			list = append(list, checkTask{group: r.tabletID, last: cmp.Or(record.Scrubbed, record.Since), urgent: record.Damage != ""})
 		}
 	}
+	return list
 }
 
-// pace sleeps for the time that reading so many bytes should take at the configured rate.
-func (s *scrubber) pace(ctx context.Context, bytes int) error {
-	if !syncutil.Sleep(ctx, time.Duration(float64(bytes)/float64(s.rate)*float64(time.Second))) {
-		return context.Cause(ctx)
+func (s *scrubber) check(ctx context.Context, id catalog.TabletID) {
+	r, err := s.host.replicas.running(id)
+	if err != nil || s.rate.wait(ctx, checkOverheadBytes) != nil {
+		return
 	}
-	return nil
+	known := s.host.ledger.Get(id)
+	at := known.Position
+	if known.Damage != "" { // Only a whole scrub can show that the damage is gone.
+		at = storage.VerifyPosition{}
+	}
+	err = s.scrub(ctx, r, &at, func(ctx context.Context, bytes int) error {
+		s.host.ledger.Update(id, r.replica, func(record *ledger.Record) { record.Position = at })
+		return s.rate.wait(ctx, bytes)
+	})
+	expected := ctx.Err() != nil || errors.Is(err, storage.ErrClosed) || sqlstate.CodeOf(err) == sqlstate.DataCorrupted
+	if err != nil && !expected {
+		r.log.Warn("scrubbing a tablet failed", "error", err)
+	}
+}
+
+// scrub verifies a replica from a position on, and records the outcome.
+func (s *scrubber) scrub(ctx context.Context, r *replica, at *storage.VerifyPosition, pace storage.Pace) error {
+	wasDamaged, whole := s.host.ledger.Get(r.tabletID).Damage != "", *at == storage.VerifyPosition{}
+	err := storage.VerifyFrom(ctx, r.sm.tablet, at, func(ctx context.Context, bytes int) error {
+		s.bytes.Add(uint64(bytes))
+		return pace(ctx, bytes)
+	})
+	switch {
+	case sqlstate.CodeOf(err) == sqlstate.DataCorrupted:
+		s.host.damaged(r, err)
+	case err != nil:
+		return err
+	case wasDamaged && whole:
+		r.clearDamage()
+	}
+	s.host.ledger.Update(r.tabletID, r.replica, func(record *ledger.Record) {
+		record.Scrubbed, record.Position = time.Now().UnixMilli(), storage.VerifyPosition{}
+	})
+	return err
 }

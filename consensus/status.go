@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/consistency"
 )
 
 // TabletStatus describes one local replica.
@@ -20,6 +21,8 @@ type TabletStatus struct {
 	Failure string           `json:"failure,omitempty"`
 	// OutOfSpace says that the failure is a lack of disk space. The replica resumes by itself.
 	OutOfSpace bool `json:"out_of_space,omitempty"`
+	// Findings are the results of scrubs and comparisons. A tablet's only replica can have Damage without a Failure.
+	Findings consistency.Findings `json:"findings,omitzero"`
 }
 
 // Tablets lists the local replicas by tablet id.
@@ -40,6 +43,9 @@ func (h *Host) Tablets() []TabletStatus {
 	}
 	for _, d := range unopened {
 		list = append(list, TabletStatus{Tablet: d.tablet, Table: d.table, Replica: d.replica, Failure: d.cause.Error()})
+	}
+	for i := range list {
+		list[i].Findings = h.ledger.Get(list[i].Tablet).Findings
 	}
 	if len(unopened) > 0 {
 		slices.SortFunc(list, func(a, b TabletStatus) int { return cmp.Compare(a.Tablet, b.Tablet) })

@@ -22,7 +22,7 @@ type tabletSM struct {
 var _ sm.IOnDiskStateMachine = (*tabletSM)(nil)
 
 // Small entries are applied in batches that share one transaction of the store. A bulk entry or a patch is applied
-// alone.
+// alone. A Checksum ends its batch, because the rows are pinned directly after it.
 const (
 	applyGroupBytes = 1 << 20
 	applyGroupCount = 64
@@ -59,7 +59,8 @@ func (t *tabletSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 func applyGroup(entries []sm.Entry, first int) (end, size int) {
 	size = len(entries[first].Cmd)
 	for end = first + 1; end < len(entries) && end-first < applyGroupCount; end++ {
-		if size+len(entries[end].Cmd) > applyGroupBytes || storage.StagesPatch(entries[end-1].Cmd) || storage.StagesPatch(entries[end].Cmd) {
+		endsBatch := storage.StagesPatch(entries[end-1].Cmd) || storage.IsChecksum(entries[end-1].Cmd)
+		if size+len(entries[end].Cmd) > applyGroupBytes || endsBatch || storage.StagesPatch(entries[end].Cmd) {
 			break
 		}
 		size += len(entries[end].Cmd)
@@ -93,6 +94,9 @@ func (t *tabletSM) apply(entries []sm.Entry, commands []storage.Command) error {
 		hlc.Advance(t.clock, results[i].Timestamp)
 		t.reads.applied(commands[i])
 		entries[i].Result = sm.Result{Value: resultApplied, Data: storage.EncodeResult(results[i])}
+	}
+	if mark, ok := commands[len(commands)-1].(storage.Checksum); ok {
+		t.host.checks.pins.Reached(t.tablet.ID(), mark.Check)
 	}
 	return nil
 }

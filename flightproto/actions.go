@@ -3,6 +3,7 @@ package flightproto
 import (
 	"skein/catalog"
 	"skein/internal/base/keyrange"
+	"skein/internal/consistency"
 )
 
 // Names of a worker's actions. Their bodies and results are frames around the matching messages of skein.proto.
@@ -41,6 +42,8 @@ type WorkerStatus struct {
 	// log that the worker has applied.
 	MetaLeader  catalog.NodeID `json:"meta_leader,omitempty"`
 	MetaApplied uint64         `json:"meta_applied,omitempty"`
+	// MetaFindings concern the worker's replica of that group. Release 0.5 neither sets nor reads them.
+	MetaFindings consistency.Findings `json:"meta_findings,omitzero"`
 	// FreeBytes is the free space on the data volume, and VolumeBytes that plus the used space, or
 	// 0 if both are unknown. LowDisk says that the worker takes no rows.
 	FreeBytes   int64 `json:"free_bytes,omitempty"`
@@ -74,6 +77,8 @@ type TabletStatus struct {
 	LastCommit uint64 `json:"last_commit,omitempty"`
 	// Failure is why the replica serves nothing, "" if it works. Its sizes are then unknown.
 	Failure string `json:"failure,omitempty"`
+	// Findings are the results of scrubs and comparisons. Release 0.5 neither sets nor reads them.
+	Findings consistency.Findings `json:"findings,omitzero"`
 	// Columns has statistics per table column, where the replica keeps them.
 	Columns []ColumnStatus `json:"columns,omitempty"`
 }

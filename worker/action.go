@@ -46,6 +46,7 @@ func (s *Server) actionTypes() []actionType {
 		{flightproto.ActionStatusChanges, "Tell what has changed of that state, as JSON in pieces", s.statusChangesAction},
 		{flightproto.ActionMaintain, "Compact or analyze the replica of a tablet", s.maintainAction},
 		{flightproto.ActionUnchanged, "Tell which tablets have no commit in an interval, as JSON", s.unchangedAction},
+		{flightproto.ActionConsistency, "Take a step in comparing the replicas of a tablet, as JSON", s.consistencyAction},
 	}
 	if compat.Rehearsal.Known() {
 		actions = append(actions, actionType{flightproto.ActionTransactRehearsal, "The same as " + flightproto.ActionTransact, framed(s.auth, s.writes.transact)})
@@ -172,15 +173,8 @@ func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaRes
 		if s.draining() {
 			return nil, errShuttingDown()
 		}
-		watching, stop := context.WithCancelCause(ctx)
-		defer stop(nil)
-		s.tasks.Go(func() {
-			select {
-			case <-s.closing:
-				stop(errShuttingDown())
-			case <-watching.Done():
-			}
-		})
+		watching, stop := s.untilDrain(ctx)
+		defer stop()
 		ctx = watching
 	}
 	var body []byte

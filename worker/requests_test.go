@@ -100,6 +100,7 @@ func everyRequest(t *testing.T, n *node, b *brief, header *pb.WriteHeader) []req
 		{"status", "DoAction", flightproto.ActionStatus, flightproto.SubjectStatus, nil},
 		{"status changes", "DoAction", flightproto.ActionStatusChanges, flightproto.SubjectStatus, nil},
 		{"maintenance", "DoAction", flightproto.ActionMaintain, flightproto.SubjectMaintain, nil},
+		{"a comparison", "DoAction", flightproto.ActionConsistency, flightproto.SubjectConsistency, nil},
 		{"unchanged tablets", "DoAction", flightproto.ActionUnchanged, flightproto.SubjectUnchanged, nil},
 		{"meta command", "DoAction", flightproto.ActionMeta, flightproto.SubjectMeta, func(e []byte) proto.Message {
 			return &pb.MetaRequest{Command: "drop_table", Body: []byte("{}"), Authorization: e}
@@ -119,7 +120,8 @@ func everyRequest(t *testing.T, n *node, b *brief, header *pb.WriteHeader) []req
 // encoded is a request's frame, made without the bounds that senders keep to.
 func (r request) encoded(t *testing.T, envelope []byte) []byte {
 	t.Helper()
-	if r.action == flightproto.ActionMaintain || r.action == flightproto.ActionUnchanged || r.action == flightproto.ActionStatusChanges {
+	switch r.action {
+	case flightproto.ActionMaintain, flightproto.ActionUnchanged, flightproto.ActionStatusChanges, flightproto.ActionConsistency:
 		return fmt.Appendf(nil, `{"authorization": %q}`, base64.StdEncoding.EncodeToString(envelope))
 	}
 	if r.body == nil {

@@ -76,6 +76,9 @@ func New(cfg Config) (*Server, error) {
 		cancel(err)
 		return nil, err
 	}
+	if node, ok := cfg.Node.(realNode); ok {
+		node.node.Checks().Connect(s.sendConsistency)
+	}
 	s.tasks.Go(s.fragments.sweepLeases)
 	s.tasks.Go(s.writes.resolver.run)
 	s.tasks.Go(releaser{s.writes}.run)
@@ -210,4 +213,17 @@ func (s *Server) bound(ctx context.Context) (context.Context, context.CancelFunc
 		stop()
 		cancel(nil)
 	}
+}
+
+// untilDrain returns a context that ends when ctx ends or the server begins to drain, for calls that a stop must not wait for.
+func (s *Server) untilDrain(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, stop := context.WithCancelCause(ctx)
+	s.tasks.Go(func() {
+		select {
+		case <-s.closing:
+			stop(errShuttingDown())
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() { stop(nil) }
 }

@@ -88,6 +88,7 @@ func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequ
 	if node, ok := node.(realNode); ok {
 		space := node.node.Host().Space()
 		status.FreeBytes, status.VolumeBytes, status.LowDisk = space.Free, space.Total, space.Low
+		status.MetaFindings = node.node.Checks().MetaFindings()
 	}
 	for id, beat := range metadata.Seen {
 		status.Seen[id] = beat.UnixMS
@@ -101,7 +102,7 @@ func describe(node Node, r *statuslog.Replica) bool {
 	tablet, ok := node.Tablet(r.Tablet)
 	if !ok {
 		*r = statuslog.Replica{TabletStatus: flightproto.TabletStatus{
-			Tablet: r.Tablet, Table: r.Table, Name: r.Name, Leader: r.Leader, Applied: r.Applied, Failure: r.Failure,
+			Tablet: r.Tablet, Table: r.Table, Name: r.Name, Leader: r.Leader, Applied: r.Applied, Failure: r.Failure, Findings: r.Findings,
 		}}
 		return true
 	}

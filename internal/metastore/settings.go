@@ -66,12 +66,20 @@ const (
 	SettingQueryHistoryRate      = "query_history_rate"
 )
 
+// Settings of the search for damage. They need the gate compat.ConsistencyChecks.
+const (
+	SettingScrubInterval            = "scrub_interval"
+	SettingConsistencyCheckInterval = "consistency_check_interval"
+)
+
 // leastRepairAfter is the least value of the setting, a few heartbeats.
 const leastRepairAfter = 20 * time.Second
 
 // clusterSettings are all settings, by name.
 var clusterSettings = []Setting{
 	{SettingAnnounceTransactions, "false", "whether Flight SQL announces transactions to every client; Python's ADBC then needs commit()", boolValue},
+	{SettingConsistencyCheckInterval, "24h0m0s", "how often the replicas of a tablet compare their rows; 0 for never", intervalValue},
+	{SettingScrubInterval, "6h0m0s", "how often a worker reads each of its replicas in search of corruption; 0 for never", intervalValue},
 	{SettingHistoryRetention, "1h0m0s", "how long changed rows and dropped tables can be read and brought back, unless a table sets its own", durationValue(0, 3650*24*time.Hour)},
 	{SettingMetaVoters, "3", "how many nodes vote in the meta group, if there are so many", oneOf("1", "3", "5")},
 	{catalog.NumericRulesSetting, catalog.SkeinNumerics.String(), "the numeric rules of sessions that set none", oneOf(catalog.SkeinNumerics.String(), catalog.PostgreSQLNumerics.String())},
@@ -142,6 +150,14 @@ func durationValue(least, most time.Duration) func(string) (string, error) {
 		}
 		return d.String(), nil
 	}
+}
+
+// intervalValue checks the interval of a background task, which 0 turns off.
+func intervalValue(v string) (string, error) {
+	if d, err := time.ParseDuration(v); err == nil && d == 0 {
+		return d.String(), nil
+	}
+	return durationValue(time.Second, 365*24*time.Hour)(v)
 }
 
 // secretWords identify the names of secrets, which must not be settings: every user may list the settings, and backups

@@ -3,9 +3,11 @@ package scheduler
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -205,6 +207,9 @@ func (r *reshaper) release(ctx context.Context, id catalog.TabletID, job, number
 func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 	if job.Phase == metastore.PhasePublished {
 		return r.retire(ctx, job)
+	}
+	if slices.ContainsFunc(job.Tablets, func(id catalog.TabletID) bool { return r.Host.Replica(id).Conflict }) {
+		return r.abort(ctx, job, errors.New("the replicas differ, and only the rows of one would remain"))
 	}
 	if job.Epoch >= reshapeEpochs {
 		return r.abort(ctx, job, fmt.Errorf("it was attempted %d times", job.Epoch))

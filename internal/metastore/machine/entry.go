@@ -24,6 +24,7 @@ const (
 	metaFormat5    = 5 // Formats 2 to 4 add commands and fields, and this one MetaCommand.Clock.
 	metaFormat6    = 6 // It adds UndropTable.Checked, TabletReport.Rows and CommitTransaction.Written.
 	metaFormat7    = 7 // It adds the fields of definitions behind the gates of version 5.
+	metaFormat8    = 8 // It adds the commands and fields behind the gates of version 6.
 	metaHeaderSize = len(metaMagic) + 1 + 4
 )
 
@@ -64,6 +65,9 @@ func EncodeEntryIn(cluster compat.Cluster, command string, request any, clock ui
 	if cluster.Open(compat.DeclaredTypes) {
 		format = metaFormat7
 	}
+	if cluster.Open(compat.ConsistencyChecks) {
+		format = metaFormat8
+	}
 	body, err := json.Marshal(request)
 	if err != nil {
 		return nil, fmt.Errorf("encoding meta command %s: %w", command, err)
@@ -87,8 +91,8 @@ func DecodeEntry(entry []byte) (MetaCommand, error) {
 		return c, fmt.Errorf("%w: no header", errBadMetaEntry)
 	}
 	format := entry[len(metaMagic)]
-	if format < metaFormat || format > metaFormat7 {
-		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat7)
+	if format < metaFormat || format > metaFormat8 {
+		return c, fmt.Errorf("%w: format %d, this release reads up to %d", errBadMetaEntry, format, metaFormat8)
 	}
 	payload := entry[metaHeaderSize:]
 	if crc32.Checksum(payload, castagnoli) != binary.LittleEndian.Uint32(entry[len(metaMagic)+1:]) {

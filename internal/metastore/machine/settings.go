@@ -1,6 +1,10 @@
 package machine
 
-import "skein/internal/metastore"
+import (
+	"skein/internal/base/compat"
+	"skein/internal/metastore"
+	"skein/sqlstate"
+)
 
 func init() {
 	register(remote, (*State).setSetting)
@@ -10,6 +14,11 @@ func (s *State) setSetting(r *metastore.SetSetting) metastore.Answer {
 	value, err := metastore.CheckSetting(r)
 	if err != nil {
 		return metastore.Reject(err)
+	}
+	gated := r.Name == metastore.SettingScrubInterval || r.Name == metastore.SettingConsistencyCheckInterval
+	if gated && !s.nodes.Version().Open(compat.ConsistencyChecks) { // A replica of release 0.5 rejects the name.
+		return metastore.Reject(sqlstate.New(sqlstate.ObjectNotInState, "setting %s cannot change until the upgrade is finalized", r.Name).
+			WithHint("Run skein admin upgrade finalize."))
 	}
 	if s.settings[r.Name] == value {
 		return s.Accepted(nil)

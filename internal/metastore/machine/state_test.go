@@ -335,7 +335,7 @@ func TestMetaEntriesFailClosed(t *testing.T) {
 		"empty":      func([]byte) []byte { return nil },
 		"truncated":  func(b []byte) []byte { return b[:len(b)-1] },
 		"magic":      func(b []byte) []byte { b[0] ^= 1; return b },
-		"version":    func(b []byte) []byte { b[4] = metaFormat7 + 1; return b },
+		"version":    func(b []byte) []byte { b[4] = metaFormat8 + 1; return b },
 		"bit flip":   func(b []byte) []byte { b[len(b)-3] ^= 4; return b },
 		"trailing":   func(b []byte) []byte { return append(b, ' ', '1') },
 		"brace":      func(b []byte) []byte { return sealed(append(bytes.Clone(b[metaHeaderSize:]), '}')) },
@@ -355,7 +355,7 @@ func TestMetaEntriesFailClosed(t *testing.T) {
 }
 
 func TestEntryFormatFollowsTheClustersVersion(t *testing.T) {
-	for active, want := range map[int]byte{3: metaFormat6, 4: metaFormat6, 5: metaFormat7} {
+	for active, want := range map[int]byte{3: metaFormat6, 4: metaFormat6, 5: metaFormat7, 6: metaFormat8} {
 		entry, err := EncodeEntryIn(compat.Cluster{Active: active}, metastore.CmdDropTable, metastore.DropTable{RequestID: "x", ID: 1}, NoClock)
 		if err != nil {
 			t.Fatal(err)

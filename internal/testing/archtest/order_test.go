@@ -10,16 +10,16 @@ var order = strings.Fields(`
 	internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/strictjson internal/rowid internal/lockmode
 
 	internal/metastore/recordset internal/metastore/colocation internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
-	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/archiveproto
+	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/archiveproto internal/consistency
 	internal/metastore/journal internal/metastore/cataloglog internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
 
 	storage/internal/encoding storage/internal/segment storage/internal/manifest
 	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
 	storage/internal/kv storage/internal/records storage/internal/chunks storage/internal/patch storage/internal/hashindex
-	storage/internal/scan storage/internal/compaction storage
+	storage/internal/scan storage/internal/compaction storage/internal/rowsum storage
 
 	consensus/placement consensus/internal/syncutil consensus/internal/raftlogger consensus/internal/groupcommit consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir
-	consensus/internal/generation consensus/internal/logcheck consensus/internal/sleep
+	consensus/internal/generation consensus/internal/logcheck consensus/internal/sleep consensus/internal/ledger consensus/internal/checker
 	consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus/internal/salvage consensus
 
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/i128 internal/exec/calendar

@@ -133,6 +133,9 @@ func (l *Log) update(ctx context.Context, from Source) error {
 		if e.Leader != now.Leader || e.Applied != now.Applied {
 			e.Leader, e.Applied, e.progressed = now.Leader, now.Applied, l.now.Sequence
 		}
+		if e.Findings != now.Findings {
+			e.Findings, e.changed = now.Findings, l.now.Sequence
+		}
 		*next = e.Replica
 		relabelled := e.label != table || e.Failure != now.Failure
 		if relabelled {

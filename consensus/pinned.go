@@ -1,0 +1,68 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"skein/catalog"
+	"skein/consensus/internal/checker"
+	"skein/consensus/internal/ledger"
+	"skein/internal/consistency"
+	"skein/internal/metastore/machine"
+	"skein/sqlstate"
+	"skein/storage"
+)
+
+// pinnedTablet is the checker.Pinned of a tablet's replica.
+type pinnedTablet struct {
+	storage.PinnedRows
+	replica *replica
+}
+
+func (r *replica) pin() (checker.Pinned, error) {
+	return pinnedTablet{storage.PinRows(r.sm.tablet), r}, nil
+}
+
+// Sum takes the definition from the metadata, where the coordinator can verify it.
+func (p pinnedTablet) Sum(ctx context.Context, pace storage.Pace) (state consistency.State, err error) {
+	r := p.replica
+	table := r.host.localMetadata().TableOf(r.tabletID)
+	if table == nil {
+		return state, fmt.Errorf("tablet %d: %w", r.tabletID, ErrTabletNotHere)
+	}
+	state.Index, state.TableVersion = p.Applied(), table.Version
+	if state.Rows, state.Checksum, err = p.Checksum(ctx, table, pace); sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+		r.host.damaged(r, err)
+	}
+	return state, err
+}
+
+// pinnedMeta is the checker.Pinned of a replica of the meta group.
+type pinnedMeta struct {
+	*storage.RecordsSnapshot
+	group *group
+}
+
+func (m *metaSM) pin() (checker.Pinned, error) {
+	if err := m.err(); err != nil {
+		return nil, err
+	}
+	records, err := m.records.PrepareSnapshot()
+	return pinnedMeta{records, m.group}, err
+}
+
+// Sum reads every record from disk, so it also finds the damage that would keep the node from starting again.
+func (p pinnedMeta) Sum(ctx context.Context, pace storage.Pace) (consistency.State, error) {
+	var sum machine.RecordSum
+	err := p.Scan(func(key, value []byte) error { return errors.Join(sum.Add(key, value), pace(ctx, len(value))) })
+	var damage string
+	if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+		damage = err.Error()
+		p.group.log.Error("the stored records of the meta group are damaged", "error", err)
+	} else if err != nil {
+		return consistency.State{}, err
+	}
+	p.group.host.ledger.Update(catalog.MetaGroupID, p.group.replica, func(record *ledger.Record) { record.Damage = damage })
+	return consistency.State{Index: p.Applied(), Rows: sum.Records, Checksum: sum.Value}, err
+}
