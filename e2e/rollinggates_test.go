@@ -8,7 +8,11 @@ import (
 
 // gatedOverFlight has the statements behind a gate of this release. Each fails with 55000 until the upgrade is
 // finalized, and succeeds afterwards, in this order. They may use the tables of changeDefinitions in the schema all_new.
-var gatedOverFlight = []string{}
+var gatedOverFlight = []string{
+	"CALL skein.check_consistency()",
+	"CALL skein.set_setting('consistency_check_interval', '1s')",
+	"CALL skein.set_setting('scrub_interval', '1s')",
+}
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with
 // a method for each phase. Check a gate that has an old form in those methods.
@@ -37,6 +41,7 @@ func planGateChecks(t *testing.T) gateChecks {
 func (g gateChecks) whileMixed() {
 	g.createTables()
 	g.expectVersion5Open() // No feature of the release waits for the finalization.
+	g.consistencyWhileMixed()
 }
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
@@ -58,4 +63,5 @@ func (g gateChecks) afterFinalization() {
 	for _, statement := range gatedOverFlight {
 		harness.MustExec(g.T, g.client(), statement)
 	}
+	awaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 }

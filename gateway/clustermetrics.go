@@ -20,6 +20,9 @@ var (
 	lagDesc             = prometheus.NewDesc("skein_cluster_replica_lag_entries", "The most log entries that a replica of a worker has yet to apply.", []string{"node"}, nil)
 	freeDesc            = prometheus.NewDesc("skein_cluster_free_bytes", "Free space on the data volume of a worker.", []string{"node"}, nil)
 	lowDiskDesc         = prometheus.NewDesc("skein_cluster_low_disk", "1 if a worker is low on disk space and takes no rows, otherwise 0.", []string{"node"}, nil)
+
+	damagedDesc   = prometheus.NewDesc("skein_cluster_damaged_replicas", "Replicas whose data is known to be corrupt or wrong.", nil, nil)
+	conflictsDesc = prometheus.NewDesc("skein_cluster_inconsistent_groups", "Raft groups whose replicas differ and stay so.", nil, nil)
 )
 
 // clusterCollector reports the state of replication. It sends no request to workers, so a scrape never blocks.
@@ -27,7 +30,10 @@ type clusterCollector struct{ cluster *cluster.Client }
 
 // Describe implements prometheus.Collector.
 func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, archiveAgeDesc, activeVersionDesc, lagDesc, freeDesc, lowDiskDesc} {
+	for _, d := range []*prometheus.Desc{
+		workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, archiveAgeDesc, activeVersionDesc,
+		lagDesc, freeDesc, lowDiskDesc, damagedDesc, conflictsDesc,
+	} {
 		out <- d
 	}
 }
@@ -48,6 +54,9 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(tabletsDesc, health.Tablets)
 	gauge(leaderlessDesc, health.Leaderless)
 	gauge(underReplicatedDesc, health.UnderReplicated)
+	damaged, conflicts := cluster.Findings(snap)
+	gauge(damagedDesc, damaged)
+	gauge(conflictsDesc, conflicts)
 	if taken := snap.Meta.LastBackupUnixMS; taken != 0 {
 		gauge(backupAgeDesc, int(time.Since(time.UnixMilli(taken)).Seconds()))
 	}

@@ -17,6 +17,7 @@ func newAdmin() *cobra.Command {
 	cmd := &cobra.Command{Use: "admin", Short: "Look after the cluster, running queries and a node's data"}
 	cmd.AddCommand(newCheck(), newSalvage(), newRecover())
 	cmd.AddCommand(newQueries(), newCancel(), newJobs(), newRotateKey(), newUser(), newCluster(), newCerts(), newBackupKey(), newUpgrade(), newSettings())
+	cmd.AddCommand(newCheckConsistency())
 	cmd.AddCommand(newPlacement()...)
 	cmd.AddCommand(newReshape()...)
 	return cmd

@@ -22,7 +22,7 @@ func main() {
 const (
 	exitFailure     = 1
 	exitUnreachable = 2 // of sql, login and token
-	exitDamaged     = 3 // of admin check
+	exitDamaged     = 3 // of admin check and admin check-consistency
 	exitInUse       = 4 // of admin check and admin recover
 	exitNoLogin     = 5 // of token
 	exitInterrupted = 130

@@ -33,6 +33,28 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "A replica on {{ $labels.instance }} has stopped. skein.replicas has the cause."}
+      # A rebuild clears the damage within seconds, so what remains has no intact replica to come from.
+      - alert: SkeinReplicaDamaged
+        expr: max(skein_cluster_damaged_replicas) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "Damaged replicas that were not rebuilt: {{ $value }}. See skein.health."}
+      - alert: SkeinReplicasInconsistent
+        expr: max(skein_cluster_inconsistent_groups) > 0
+        labels: {severity: critical}
+        annotations: {summary: "Groups whose replicas differ and cannot be repaired: {{ $value }}. See skein.health."}
+      # A comparison that was due during a restart can end before the first scrape.
+      - alert: SkeinReplicaDiverged
+        expr: >
+          increase(skein_consistency_checks_total{status="diverged"}[1h]) > 0
+          or (skein_consistency_checks_total{status="diverged"} > 0 and ignoring (status) time() - process_start_time_seconds < 3600)
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has found a replica that differs from the majority. Its log names the tablet."}
+      - alert: SkeinChecksOverdue
+        expr: skein_check_overdue_seconds > 7 * 24 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "A {{ $labels.check }} check on {{ $labels.instance }} is a week late. Run skein admin check-consistency."}
       - alert: SkeinFrequentElections
         expr: increase(skein_raft_elections_total[10m]) > 3 * sum without (state) (skein_raft_replicas) + 30
         for: 15m

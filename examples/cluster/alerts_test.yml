@@ -223,3 +223,41 @@ tests:
           - exp_labels: {severity: warning, instance: f}
             exp_annotations: {summary: "The follower f has recorded a gap, whose moments cannot be restored. Its log has the reason."}
       - {eval_time: 270m, alertname: SkeinArchiveGap}
+  - interval: 1m
+    input_series: # One damaged replica is rebuilt, and a later one is not. The worker w finds a difference as it starts, and one later.
+      - {series: 'skein_cluster_damaged_replicas{instance="g"}', values: 1x1 0x7 1x110}
+      - {series: 'skein_cluster_inconsistent_groups{instance="g"}', values: 0x9 2x110}
+      - {series: 'skein_consistency_checks_total{instance="w", status="diverged"}', values: 1x99 2x20}
+      - {series: 'skein_consistency_checks_total{instance="w", status="consistent"}', values: 0+5x120}
+      - {series: 'process_start_time_seconds{instance="w"}', values: 0x120}
+      - {series: 'skein_check_overdue_seconds{instance="w", check="scrub"}', values: 700000x120}
+      - {series: 'skein_check_overdue_seconds{instance="w", check="consistency"}', values: 60x120}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: SkeinReplicaDamaged}
+      - {eval_time: 6m, alertname: SkeinReplicasInconsistent}
+      - {eval_time: 70m, alertname: SkeinReplicaDiverged}
+      - eval_time: 16m
+        alertname: SkeinReplicaDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Damaged replicas that were not rebuilt: 1. See skein.health."}
+      - eval_time: 11m
+        alertname: SkeinReplicasInconsistent
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Groups whose replicas differ and cannot be repaired: 2. See skein.health."}
+      - eval_time: 1m
+        alertname: SkeinReplicaDiverged
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: w, status: diverged}
+            exp_annotations: {summary: "w has found a replica that differs from the majority. Its log names the tablet."}
+      - eval_time: 101m
+        alertname: SkeinReplicaDiverged
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: w, status: diverged}
+            exp_annotations: {summary: "w has found a replica that differs from the majority. Its log names the tablet."}
+      - eval_time: 61m
+        alertname: SkeinChecksOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: w, check: scrub}
+            exp_annotations: {summary: "A scrub check on w is a week late. Run skein admin check-consistency."}

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -61,7 +62,8 @@ func fillReplicas(s *State, r *rows) {
 				if status == nil {
 					continue
 				}
-				r.set("applied_index", status.Applied)
+				r.set("applied_index", status.Applied).set("damage", unlessZero(cmp.Or(status.Findings.Damage, status.Findings.Conflict))).
+					set("last_scrubbed", checkTime(status.Findings.Scrubbed)).set("last_compared", checkTime(status.Findings.Compared))
 				if ahead != nil {
 					r.set("lag", max(ahead.Applied, status.Applied)-status.Applied)
 				}

@@ -56,6 +56,8 @@ var healthChecks = []struct {
 	{"backup", healthChecker.checkBackup},
 	{"upgrade", healthChecker.checkUpgrade},
 	{"privileges", healthChecker.checkPrivileges},
+	{"corruption", healthChecker.checkCorruption},
+	{"consistency", healthChecker.checkConsistency},
 }
 
 // fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker.
@@ -126,7 +128,7 @@ func (s healthChecker) tabletTotals() tabletTotals {
 		for i := range t.Tablets {
 			g := s.tabletGroup(t, &t.Tablets[i])
 			sum.tablets++
-			sum.conditions[g.condition()]++
+			sum.conditions[g.availability()]++
 			sum.replicas += max(g.members, g.wanted)
 			sum.missing += g.missing()
 			sum.stopped += len(g.stopped)
@@ -152,11 +154,14 @@ func (s healthChecker) checkTabletQuorums() finding {
 
 func (s healthChecker) checkReplicas() finding {
 	sum := s.tabletTotals()
-	// A stopped replica of a dropped or hidden table also keeps its worker from being ready.
+	// A stopped replica of a dropped or hidden table also keeps its worker from being ready, unless it is damaged.
 	unlisted := -sum.stopped
 	for _, w := range s.Status {
-		_, stopped, _ := s.replicaTotals(w)
-		unlisted += stopped
+		for i := range w.Tablets {
+			if t := &w.Tablets[i]; t.Failure != "" && (t.Findings.Damage == "" || s.isLive(t.Table)) {
+				unlisted++
+			}
+		}
 	}
 	sum.replicas, sum.stopped = sum.replicas+unlisted, sum.stopped+unlisted
 	faulty := sum.missing + sum.stopped + sum.behind
@@ -169,6 +174,11 @@ func (s healthChecker) checkReplicas() finding {
 		f.status, f.hint = statusCritical, "skein.replicas and the worker's /readyz tell the cause of a stop."
 	}
 	return f
+}
+
+func (s healthChecker) isLive(id catalog.TableID) bool {
+	_, ok := s.Meta.Table(id)
+	return ok
 }
 
 func (s healthChecker) checkDisk() finding {

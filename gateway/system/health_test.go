@@ -1,6 +1,7 @@
 package system
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -107,6 +108,40 @@ func TestHealthOfUpgrade(t *testing.T) {
 		}
 		if status, summary := column(t, s, "health", "status")[6], column(t, s, "health", "summary")[6]; status != tc.status || summary != tc.summary {
 			t.Errorf("%+v: %v, %v", tc, status, summary)
+		}
+	}
+}
+
+func TestHealthOfContents(t *testing.T) {
+	damage := func(s *State, worker int, failure string) {
+		s.Status[worker].Tablets[0].Findings.Damage, s.Status[worker].Tablets[0].Failure = "x", failure
+	}
+	alone := func(s *State) {
+		table := s.Meta.Tables[0]
+		table.Replicas, table.Tablets[0].Replicas = 1, table.Tablets[0].Replicas[:1]
+	}
+	for name, tc := range map[string]struct {
+		change func(*State)
+		want   string // the statuses of replicas, corruption and consistency, and the tablet's health
+	}{
+		"healthy":          {func(*State) {}, "ok ok ok healthy"},
+		"one of three":     {func(s *State) { damage(s, 1, "x") }, "critical warning ok degraded"},
+		"two of three":     {func(s *State) { damage(s, 1, "x"); damage(s, 2, "x") }, "critical critical ok no quorum"},
+		"the only one":     {func(s *State) { alone(s); damage(s, 0, "") }, "ok critical ok corrupt"},
+		"one unopened":     {func(s *State) { alone(s); damage(s, 0, "x") }, "critical critical ok corrupt"},
+		"no majority":      {func(s *State) { s.Status[1].Tablets[0].Findings.Conflict = "x" }, "ok ok critical inconsistent"},
+		"other metadata":   {func(s *State) { s.Status[1].MetaFindings.Conflict = "x" }, "ok ok critical healthy"},
+		"corrupt metadata": {func(s *State) { s.Status[1].MetaFindings.Damage = "x" }, "ok critical ok healthy"},
+		"a dropped table": {func(s *State) {
+			s.Status[1].Tablets = slices.Insert(s.Status[1].Tablets, 0, flightproto.TabletStatus{Tablet: 8})
+			damage(s, 1, "x")
+		}, "ok ok ok healthy"},
+	} {
+		s := threeNodes()
+		tc.change(s)
+		statuses := column(t, s, "health", "status")
+		if got := fmt.Sprintln(statuses[3], statuses[8], statuses[9], column(t, s, "ranges", "health")[0]); got != tc.want+"\n" {
+			t.Errorf("%s: %s", name, got)
 		}
 	}
 }

@@ -15,6 +15,9 @@ const (
 	degraded condition = "degraded"  // It serves, but a replica is missing, stopped or far behind.
 	noLeader condition = "no leader" // A majority could elect one.
 	noQuorum condition = "no quorum"
+
+	corrupt      condition = "corrupt"      // All its replicas are damaged.
+	inconsistent condition = "inconsistent" // Its replicas differ, and no majority agrees.
 )
 
 // maxLag is how many log entries a healthy replica may have yet to apply. The alert rules use the same bound.
@@ -27,9 +30,24 @@ type group struct {
 	// Each member is in at most one list. A member is absent if its worker is reachable, but the member is not running
 	// there or has no leader.
 	unreachable, absent, stopped, behind []catalog.NodeID
+
+	damaged  int
+	conflict bool
 }
 
 func (g *group) condition() condition {
+	switch available := g.availability(); {
+	case g.damaged > 0 && g.damaged == g.members:
+		return corrupt
+	case g.conflict && (available == healthy || available == degraded):
+		return inconsistent
+	default:
+		return available
+	}
+}
+
+// availability is the condition without regard to the replicas' contents.
+func (g *group) availability() condition {
 	switch {
 	case 2*(len(g.unreachable)+len(g.stopped)) >= g.members: // A leader steps down only after a timeout.
 		return noQuorum
@@ -49,7 +67,12 @@ func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
 	g := group{members: len(tablet.Replicas), wanted: t.Replicas, leader: s.leader(s.Meta.Running(tablet))}
 	furthest := s.furthest(tablet)
 	for _, replica := range tablet.Replicas {
-		switch status := s.replica(replica.Node, tablet.ID); {
+		status := s.replica(replica.Node, tablet.ID)
+		if status != nil && status.Findings.Damage != "" {
+			g.damaged++
+		}
+		g.conflict = g.conflict || status != nil && status.Findings.Conflict != ""
+		switch {
 		case s.worker(replica.Node) == nil:
 			g.unreachable = append(g.unreachable, replica.Node)
 		case status != nil && status.Failure != "":

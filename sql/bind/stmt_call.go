@@ -66,6 +66,8 @@ const (
 	FinalizeUpgrade Procedure = "skein.finalize_upgrade"
 	// ResetStatementTotals empties pg_stat_statements.
 	ResetStatementTotals Procedure = "skein.reset_statement_totals"
+	// CheckConsistency scrubs and compares the replicas of one table or of all, and returns a row for each tablet.
+	CheckConsistency Procedure = "skein.check_consistency"
 	// StageTable creates a table without rules for a restore to fill. StageDefinition gives it its
 	// stored definition, or creates a view from one.
 	StageTable      Procedure = "skein.stage_table"
@@ -103,6 +105,7 @@ var procedures = []struct {
 	{ResetStatementTotals, nil, 0},
 	{StageTable, []parameter{{"request", catalog.Text}}, 0},
 	{StageDefinition, []parameter{{"request", catalog.Text}}, 0},
+	{CheckConsistency, []parameter{{"table_name", catalog.Text}}, 1},
 }
 
 // parameters returns the parameters of a procedure for a call with the given number of arguments.

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/internal/consistency"
 	"skein/internal/metastore"
 )
 
@@ -58,4 +59,26 @@ func (s *Snapshot) Health() Health {
 		}
 	}
 	return h
+}
+
+// Findings counts the damaged replicas, and the Raft groups whose replicas differ. It omits dropped tables.
+func Findings(s *Snapshot) (damaged, inconsistent int) {
+	conflicts := map[catalog.TabletID]bool{}
+	count := func(group catalog.TabletID, f consistency.Findings) {
+		if f.Damage != "" {
+			damaged++
+		}
+		if f.Conflict != "" {
+			conflicts[group] = true
+		}
+	}
+	for _, w := range s.Summaries() {
+		count(catalog.MetaGroupID, w.MetaFindings)
+		for _, r := range s.byNode[w.Node].replicas {
+			if _, live := s.TableByID(r.Table); live {
+				count(r.Tablet, r.Findings)
+			}
+		}
+	}
+	return damaged, len(conflicts)
 }

@@ -10,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/stmtstate"
 	"skein/planner"
 	"skein/sql"
 )
@@ -31,6 +32,20 @@ func (c *change) newRowBuffer() *RowBuffer {
 	h := &RowBuffer{budget: c.executor.budget, memory: budget.Account("RETURNING")}
 	h.emit = h.keep
 	return h
+}
+
+// Return adds rows to the result of a statement that changes no table, such as a CALL.
+func (e *Executor) Return(state stmtstate.State, to *Result, batches []*columnar.Batch) error {
+	if to.Returning == nil {
+		to.Returning = (&change{executor: e, memory: e.coordinator.MemoryLimit(state)}).newRowBuffer()
+	}
+	for _, b := range batches {
+		if err := to.Returning.keep(b); err != nil {
+			return err
+		}
+		to.Rows += int64(b.Rows())
+	}
+	return nil
 }
 
 // returning prepares the statement's RETURNING over rows with the given public

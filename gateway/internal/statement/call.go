@@ -5,14 +5,23 @@ import (
 	"context"
 
 	"skein/gateway/internal/audit"
+	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/procedure"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/sql/bind"
 )
 
 func init() {
-	register(handler[*bind.Call]{kind: "call", event: audit.Call, update: callProcedure})
+	register(handler[*bind.Call]{kind: "call", event: audit.Call, describe: describeCall, update: callProcedure})
+}
+
+func describeCall(call *bind.Call) (d compiler.Description, _ error) {
+	if call.Procedure == bind.CheckConsistency {
+		d.Result = procedure.ConsistencySchema
+	}
+	return d, nil
 }
 
 // callProcedure runs a procedure once per parameter set and counts what it affected.
@@ -20,12 +29,16 @@ func callProcedure(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.
 	var done dml.Result
 	for _, set := range r.Sets {
 		bound, err := r.Statement.Substitute(e.state, set)
-		if err != nil {
-			return done, err
+		var n int64
+		switch call, _ := bound.(*bind.Call); {
+		case err != nil:
+		case call.Procedure == bind.CheckConsistency:
+			err = checkConsistency(ctx, tx, e, call, &done)
+		default:
+			n, err = e.call(ctx, tx, call)
 		}
-		n, err := e.call(ctx, tx, bound.(*bind.Call))
-		done.Rows += n
-		if err != nil {
+		if done.Rows += n; err != nil {
+			done.Returning.Close()
 			return done, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skein/consensus"
+	"skein/internal/consistency"
 )
 
 func newCommitDurations() prometheus.Histogram {
@@ -23,6 +24,10 @@ var (
 	backlogDesc    = prometheus.NewDesc("skein_store_compaction_backlog_tablets", "Replicas whose last turn of compaction has left work.", nil, nil)
 	cacheDesc      = prometheus.NewDesc("skein_store_cache_requests_total", "Requests for decoded chunks, by result.", []string{"result"}, nil)
 	cacheBytesDesc = prometheus.NewDesc("skein_store_cache_bytes", "Memory of decoded chunks.", nil, nil)
+
+	scrubbedDesc = prometheus.NewDesc("skein_scrub_bytes_total", "Bytes that scrubs have verified.", nil, nil)
+	comparedDesc = prometheus.NewDesc("skein_consistency_checks_total", "Comparisons that this worker has run.", []string{"status"}, nil)
+	overdueDesc  = prometheus.NewDesc("skein_check_overdue_seconds", "How long the oldest check has been due.", []string{"check"}, nil)
 )
 
 // nodeCollector reads the state of a worker's replicas and store at each scrape.
@@ -30,7 +35,10 @@ type nodeCollector struct{ node *consensus.Node }
 
 // Describe implements prometheus.Collector.
 func (nodeCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{electionsDesc, replicasDesc, diskDesc, liveDesc, historyDesc, freeDesc, backlogDesc, cacheDesc, cacheBytesDesc} {
+	for _, d := range []*prometheus.Desc{
+		electionsDesc, replicasDesc, diskDesc, liveDesc, historyDesc, freeDesc, backlogDesc, cacheDesc, cacheBytesDesc,
+		scrubbedDesc, comparedDesc, overdueDesc,
+	} {
 		out <- d
 	}
 }
@@ -58,6 +66,13 @@ func (c nodeCollector) Collect(out chan<- prometheus.Metric) {
 	for state, n := range states {
 		gauge(replicasDesc, n, state)
 	}
+	checks := c.node.Checks().Stats()
+	counter(scrubbedDesc, checks.ScrubbedBytes)
+	for _, status := range consistency.Statuses {
+		counter(comparedDesc, checks.Comparisons[status], string(status))
+	}
+	gauge(overdueDesc, checks.ScrubOverdue.Seconds(), "scrub")
+	gauge(overdueDesc, checks.ComparisonOverdue.Seconds(), "consistency")
 	usage, err := c.node.Store().Usage()
 	if err == nil { // An invalid metric would fail the whole scrape.
 		gauge(freeDesc, float64(usage.FreeBytes))

@@ -37,12 +37,14 @@ const nodes = panel({
 function showReplicas(tablet) {
   const replicas = panel({
     id: "replicas", title: "Replicas", empty: "The tablet no longer exists.",
-    load: () => select("SELECT * FROM skein.replicas WHERE tablet_id = CAST($1 AS BIGINT) ORDER BY node_id", tablet),
+    load: () => select(`SELECT *, coalesce(failure, damage) AS fault FROM skein.replicas
+      WHERE tablet_id = CAST($1 AS BIGINT) ORDER BY node_id`, tablet),
     columns: [
       { title: "Node", key: "node_id", show: node },
       { title: "Role", key: "role", show: (role) => badge(role, { leader: "good", stopped: "bad" }[role] ?? ""), missing: () => badge("no report", "bad") },
       { title: "Applied index", key: "applied_index", class: "number", show: count }, lag, ...size,
-      { title: "Failure", key: "failure" },
+      { title: "Scrubbed (UTC)", key: "last_scrubbed", show: moment }, { title: "Compared (UTC)", key: "last_compared", show: moment },
+      { title: "Failure", key: "fault" },
     ],
   });
   modal(`Tablet ${tablet}`, replicas.node);
