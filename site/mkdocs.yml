@@ -72,6 +72,7 @@ nav:
           - operations/backup-encryption.md
           - operations/volumes.md
           - operations/failures.md
+          - operations/consistency.md
           - operations/damage.md
           - operations/recovery.md
           - operations/upgrade.md
@@ -166,6 +167,7 @@ nav:
           - internals/time.md
           - internals/storage.md
           - internals/durability.md
+          - internals/consistency.md
           - internals/history.md
           - internals/incremental-views.md
           - internals/view-refresh.md
