@@ -106,7 +106,8 @@ func runModel(t *testing.T, drivers []driver, user string, restarts int) {
 }
 
 func (m *model) checkRows(ctx context.Context, c *client.Client) {
-	got, err := harness.Query(ctx, c, fmt.Sprintf("SELECT 'false ' || v FROM %s UNION ALL SELECT 'true ' || v FROM other.%[1]s", m.driver.name))
+	got, err := harness.Query(ctx, c,
+		fmt.Sprintf("SELECT 'false ' || v FROM %s UNION ALL SELECT 'true ' || v FROM other.%[1]s", m.driver.name))
 	slices.Sort(got)
 	if slices.Sort(m.committed); err != nil || !slices.Equal(got, m.committed) {
 		m.fail("the rows are %q, %v, want %q", got, err, m.committed)

@@ -42,7 +42,7 @@ func (t *Tracker) Close(ctx context.Context) { t.flush(ctx, 0) }
 func (t *Tracker) pinWhere(condition func(*client) bool) (pinned []*client) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for c := range t.active {
+	for _, c := range t.active {
 		if c.pins == 0 && condition(c) {
 			c.pins++
 			pinned = append(pinned, c)

@@ -69,14 +69,14 @@ type Tracker struct {
 
 	mu      sync.Mutex
 	clients map[identity]*client
-	active  map[*client]struct{} // those that are not in idle
+	active  map[identity]*client // those that are not in idle
 	idle    list.List            // of *client, the least recently used first
 }
 
 // New returns a Tracker. The caller runs Run in the background.
 func New(cfg Config) *Tracker {
 	offers, _ := lru.New[string, struct{}](maxOffers) // It fails only for a size below 1.
-	return &Tracker{cfg: cfg, offers: offers, clients: map[identity]*client{}, active: map[*client]struct{}{}}
+	return &Tracker{cfg: cfg, offers: offers, clients: map[identity]*client{}, active: map[identity]*client{}}
 }
 
 // Offer returns a token for a new client. This gateway serves that client until a record says otherwise.
@@ -107,7 +107,7 @@ func (t *Tracker) pin(who identity) *client {
 	if c.idle != nil {
 		t.idle.Remove(c.idle)
 	}
-	c.idle, t.active[c] = nil, struct{}{}
+	c.idle, t.active[who] = nil, c
 	c.pins++
 	return c
 }
@@ -118,7 +118,7 @@ func (t *Tracker) unpin(c *client) {
 	if c.pins--; c.pins > 0 || c.session != nil || c.needsFlush() { // Without pins, nobody has the client's turn.
 		return
 	}
-	delete(t.active, c)
+	delete(t.active, c.identity)
 	if c.idle = t.idle.PushBack(c); t.idle.Len() > maxIdleClients {
 		delete(t.clients, t.idle.Remove(t.idle.Front()).(*client).identity)
 	}

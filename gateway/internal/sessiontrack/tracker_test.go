@@ -117,7 +117,8 @@ func (s scenario) run(t *testing.T, seed uint64) {
 		}
 		found, err := gateways[at].run(t.Context(), r, next)
 		records, down := m.Get(t.Context(), key)
-		log = append(log, fmt.Sprintf("at %d: %v to %v: found %v, %v; %v to %v; %v, %v", at, want, next, found, err, token, r.token, records, down))
+		log = append(log, fmt.Sprintf("at %d: %v to %v: found %v, %v; %v to %v; %v, %v",
+			at, want, next, found, err, token, r.token, records, down))
 		lost := want.state().Any() && (ended || at != home)
 		if err == nil && found != want || err != nil && !lost && !doubtful && s.exact {
 			t.Fatalf("seed %d:\n%s", seed, strings.Join(log[max(0, len(log)-12):], "\n"))

@@ -15,6 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/metastore"
+	"skein/internal/metastore/sessionrecord"
 	"skein/internal/peercall"
 	"skein/storage"
 )
@@ -45,7 +46,7 @@ func describeAction(action *flight.Action) subject {
 	case kind == flightproto.ActionMeta && flightproto.Decode(body, &command, len(body)) == nil:
 		text := "meta " + command.GetCommand()
 		switch command.GetCommand() {
-		case metastore.CallSnapshot, metastore.CallVersion, metastore.CallWatch, metastore.CallAwaitLeaders, peercall.Call:
+		case metastore.CallSnapshot, metastore.CallVersion, metastore.CallWatch, metastore.CallAwaitLeaders, peercall.Call, sessionrecord.CallGet:
 			return subject{text: text}
 		case metastore.CmdCommitTransaction:
 			return subject{text, commitStep, true}
