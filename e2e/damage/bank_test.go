@@ -52,9 +52,11 @@ type bank struct {
 func newBank(t *testing.T, c *client.Client) *bank {
 	t.Helper()
 	for _, statement := range []string{
-		"CREATE TABLE checking (id int PRIMARY KEY, balance bigint)", "CREATE TABLE savings (id int PRIMARY KEY, balance bigint)",
-		"CREATE TABLE transfers (id int PRIMARY KEY)", "CREATE TABLE ledger (id int, note text)", "CREATE TABLE loads (id int, n int, body text)",
-		"INSERT INTO checking SELECT n, 1000 FROM generate_series(0, 9) n", "INSERT INTO savings SELECT * FROM checking",
+		"CREATE TABLE checking (id int PRIMARY KEY, balance bigint, note text)",
+		"CREATE TABLE savings (id int PRIMARY KEY, balance bigint)",
+		"CREATE TABLE transfers (id int PRIMARY KEY)", "CREATE TABLE ledger (id int, note text)",
+		"CREATE TABLE loads (id int, n int, body text)",
+		"INSERT INTO checking SELECT n, 1000, NULL FROM generate_series(0, 9) n", "INSERT INTO savings SELECT id, balance FROM checking",
 	} {
 		harness.MustExec(t, c, statement)
 	}

@@ -31,24 +31,43 @@ func TestOneNode(t *testing.T) {
 			if testtier.Reduced(t) {
 				faults = only(t, im.faults(), ".wal/removal", ".log/bit", "store:N.mem/cut", "store:N.vlog/block", "SYNCED/removal")
 			}
-			for _, fault := range faults {
-				t.Run(fault, func(t *testing.T) {
-					t.Parallel()
-					dir := t.TempDir()
-					broken, path := im.damaged(t, fault)
-					broken.restore(t, dir)
-					expectRightOrLoud(t, b.clone(), dir, path)
-				})
-			}
+			tryFaults(t, b, im, faults)
+		})
+	}
+}
+
+// TestOneNodeWithTruncatedLogs damages a store of which the Raft logs cannot rebuild every tablet.
+func TestOneNodeWithTruncatedLogs(t *testing.T) {
+	testtier.Long(t)
+	const ballast = " SELECT n, n, md5(n::text) || md5((-n)::text) FROM generate_series(100, 700000) n"
+	b, im := singleImage(t, "killed", "BEGIN", "INSERT INTO checking"+ballast, "INSERT INTO loads"+ballast, "ROLLBACK")
+	faults := slices.DeleteFunc(im.faults(), func(fault string) bool {
+		return !strings.HasPrefix(fault, "store:N.") && !strings.Contains(fault, "snapshot")
+	})
+	tryFaults(t, b, im, testtier.SelectParts(t, faults))
+}
+
+func tryFaults(t *testing.T, b *bank, im image, faults []string) {
+	for _, fault := range faults {
+		t.Run(fault, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			broken, path := im.damaged(t, fault)
+			broken.restore(t, dir)
+			expectRightOrLoud(t, b.clone(), dir, path)
 		})
 	}
 }
 
 // singleImage runs a node twice, so that its stores have both SSTables and logs.
-func singleImage(t *testing.T, stop string) (*bank, image) {
+func singleImage(t *testing.T, stop string, first ...string) (*bank, image) {
 	dir := t.TempDir()
 	node := harness.StartDev(t, dir)
-	b := newBank(t, harness.Dial(t, node.Flight))
+	c := harness.Dial(t, node.Flight)
+	b := newBank(t, c)
+	for _, statement := range first {
+		harness.MustExec(t, c, statement)
+	}
 	b.underWrites(t, node.Flight, 30, func() {})
 	node.Stop()
 	node = harness.StartDev(t, dir)
@@ -79,7 +98,7 @@ func (b *bank) passCheckpoint(t *testing.T, address, worker string) {
 	})
 }
 
-var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |goroutine \d+ ).*`)
+var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |.*invariant violated|goroutine \d+ ).*`)
 
 func expectNoPanic(t *testing.T, log string) {
 	t.Helper()
@@ -176,7 +195,7 @@ func expectSalvage(t *testing.T, b *bank, dir, path string) {
 		t.Fatalf("after the salvage: %q, %v", a.wrong, a.failure)
 	}
 	t.Logf("outcome: salvaged, %d tables lack rows and %d fail", len(a.missing), len(a.corrupt))
-	if admitted := strings.Contains(report, "lost") && !strings.Contains(report, "othing is lost"); !admitted {
+	if admitted := strings.Contains(report, "lost: "); !admitted {
 		b.awaitRight(t, c)
 	}
 	if len(a.corrupt) > 0 {
