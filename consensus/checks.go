@@ -47,8 +47,8 @@ func newChecks(h *Host) *Checks {
 	}
 }
 
-// Checks returns the node's scrubs and comparisons.
-func (n *Node) Checks() *Checks { return n.meta.host.checks }
+// ChecksOf returns a node's scrubs and comparisons.
+func ChecksOf(n *Node) *Checks { return n.meta.host.checks }
 
 // Connect gives the node a way to call Serve on other nodes. It compares nothing in the background before.
 func (c *Checks) Connect(send sendStep) { c.comparer.remote.Store(&send) }
@@ -108,7 +108,9 @@ func (c *Checks) begin(ctx context.Context, request consistency.Request) (uint64
 		changed := c.host.changed.Next()
 		r, err := c.replica(request)
 		if err == nil {
-			return c.pins.Begin(request.Group, request.Check, r.pin)
+			return c.pins.Begin(request.Group, request.Check, func() (checker.Pinned, error) {
+				return pinnedTablet{storage.PinRows(r.sm.tablet), r}, nil
+			})
 		}
 		if permanentFailure(err) {
 			return 0, err

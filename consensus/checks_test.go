@@ -36,15 +36,15 @@ func connectChecks(c *testCluster) {
 	nodes := maps.Clone(c.nodes)
 	for _, n := range nodes {
 		awaitCheck(c.t, "the gate", func() bool { return n.host.clusterVersion().Open(compat.ConsistencyChecks) })
-		n.Checks().Connect(func(ctx context.Context, to catalog.NodeID, r consistency.Request) (consistency.Reply, error) {
-			return nodes[to].Checks().Serve(ctx, r)
+		ChecksOf(n).Connect(func(ctx context.Context, to catalog.NodeID, r consistency.Request) (consistency.Reply, error) {
+			return ChecksOf(nodes[to]).Serve(ctx, r)
 		})
 	}
 }
 
 func expectComparison(c *testCluster, group catalog.TabletID, want consistency.Status) consistency.Reply {
 	c.t.Helper()
-	reply, err := c.nodes[1].Checks().Serve(consensustest.Context(c.t), consistency.Request{Step: consistency.Compare, Group: group})
+	reply, err := ChecksOf(c.nodes[1]).Serve(consensustest.Context(c.t), consistency.Request{Step: consistency.Compare, Group: group})
 	if err != nil || reply.Status != want {
 		c.t.Fatalf("group %d: %+v, %v, want %s", group, reply, err, want)
 	}
@@ -134,7 +134,7 @@ func TestDivergedMetadataIsReported(t *testing.T) {
 	}
 	expectComparison(c, catalog.MetaGroupID, consistency.Diverged)
 	for id, n := range c.nodes {
-		if got := n.Checks().MetaFindings(); (got.Conflict != "") != (id == 2) {
+		if got := ChecksOf(n).MetaFindings(); (got.Conflict != "") != (id == 2) {
 			t.Errorf("node %d has %+v", id, got)
 		}
 	}
@@ -165,7 +165,7 @@ func TestScrubResumesAfterRestart(t *testing.T) {
 	c.adjust = nil
 	c.start(1)
 	awaitCheck(t, "the scrub", func() bool { return c.nodes[1].Host().ledger.Get(tablet).Scrubbed != 0 })
-	if stats := c.nodes[1].Checks().Stats(); stats.ScrubbedBytes == 0 || stats.ScrubbedBytes >= all || stats.ScrubOverdue != 0 {
+	if stats := ChecksOf(c.nodes[1]).Stats(); stats.ScrubbedBytes == 0 || stats.ScrubbedBytes >= all || stats.ScrubOverdue != 0 {
 		t.Errorf("%+v of %d bytes", stats, all)
 	}
 }

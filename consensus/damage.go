@@ -49,7 +49,7 @@ func recordDamage(in *ledger.Ledger, id catalog.TabletID, replica uint64, cause 
 //
 // A corrupt replica of a replicated tablet starts unmarked, and is scrubbed again soon. Its checksums keep it from giving
 // wrong rows, and its files may have been put right meanwhile.
-func (r *replica) watchDamage(known ledger.Record) {
+func watchDamage(r *replica, known ledger.Record) {
 	storage.ObserveDamage(r.sm.tablet, func(cause error) { r.host.damaged(r, cause) })
 	if known.Damage != "" && (known.Diverged || r.unreplicated()) {
 		err := fmt.Errorf("%w: %s", ErrReplicaDamaged, known.Damage)
@@ -59,7 +59,7 @@ func (r *replica) watchDamage(known ledger.Record) {
 }
 
 // clearDamage follows a whole scrub that has found nothing, as after a TRUNCATE. It spares a replica that is being rebuilt.
-func (r *replica) clearDamage() {
+func clearDamage(r *replica) {
 	r.host.ledger.Update(r.tabletID, r.replica, func(record *ledger.Record) {
 		if record.Diverged || r.health() != nil {
 			return
@@ -72,7 +72,7 @@ func (r *replica) clearDamage() {
 
 // inConflict reports whether the tablet's replicas differ without a majority. Any of them may be the right one, so neither
 // the balancer nor a split may delete one.
-func (r *replica) inConflict() bool { return r.host.ledger.Get(r.tabletID).Conflict != "" }
+func inConflict(r *replica) bool { return r.host.ledger.Get(r.tabletID).Conflict != "" }
 
 // stepDown transfers the leadership from a damaged replica to another member.
 func (r *replica) stepDown(ctx context.Context) {

@@ -45,7 +45,7 @@ func (s *moveStep) join(ctx context.Context) error {
 		}
 		s.host.reached(moveAdded)
 	}
-	if placement.Reason(s.move.Cause).Optional() && (s.interruptsWrite() || s.leader.inConflict()) {
+	if placement.Reason(s.move.Cause).Optional() && (s.interruptsWrite() || inConflict(s.leader)) {
 		return nil
 	}
 	s.pace()

@@ -20,10 +20,6 @@ type pinnedTablet struct {
 	replica *replica
 }
 
-func (r *replica) pin() (checker.Pinned, error) {
-	return pinnedTablet{storage.PinRows(r.sm.tablet), r}, nil
-}
-
 // Sum takes the definition from the metadata, where the coordinator can verify it.
 func (p pinnedTablet) Sum(ctx context.Context, pace storage.Pace) (state consistency.State, err error) {
 	r := p.replica

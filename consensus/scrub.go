@@ -76,7 +76,7 @@ func (s *scrubber) scrub(ctx context.Context, r *replica, at *storage.VerifyPosi
 	case err != nil:
 		return err
 	case wasDamaged && whole:
-		r.clearDamage()
+		clearDamage(r)
 	}
 	s.host.ledger.Update(r.tabletID, r.replica, func(record *ledger.Record) {
 		record.Scrubbed, record.Position = time.Now().UnixMilli(), storage.VerifyPosition{}

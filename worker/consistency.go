@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/flightproto"
 	"skein/internal/base/strictjson"
 	"skein/internal/consistency"
@@ -26,7 +27,7 @@ func (s *Server) consistencyAction(ctx context.Context, body []byte) ([][]byte, 
 	}
 	ctx, stop := s.untilDrain(ctx) // A checksum can take many minutes.
 	defer stop()
-	reply, err := node.node.Checks().Serve(ctx, request)
+	reply, err := consensus.ChecksOf(node.node).Serve(ctx, request)
 	if err != nil {
 		return nil, withCause(ctx, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc"
 
+	"skein/consensus"
 	"skein/flightproto"
 	"skein/internal/base/cpusched"
 	"skein/internal/peercall"
@@ -77,7 +78,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	if node, ok := cfg.Node.(realNode); ok {
-		node.node.Checks().Connect(s.sendConsistency)
+		consensus.ChecksOf(node.node).Connect(s.sendConsistency)
 	}
 	s.tasks.Go(s.fragments.sweepLeases)
 	s.tasks.Go(s.writes.resolver.run)

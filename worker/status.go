@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/flightproto"
 	"skein/sqlstate"
 	"skein/storage"
@@ -88,7 +89,7 @@ func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequ
 	if node, ok := node.(realNode); ok {
 		space := node.node.Host().Space()
 		status.FreeBytes, status.VolumeBytes, status.LowDisk = space.Free, space.Total, space.Low
-		status.MetaFindings = node.node.Checks().MetaFindings()
+		status.MetaFindings = consensus.ChecksOf(node.node).MetaFindings()
 	}
 	for id, beat := range metadata.Seen {
 		status.Seen[id] = beat.UnixMS

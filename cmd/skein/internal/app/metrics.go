@@ -66,7 +66,7 @@ func (c nodeCollector) Collect(out chan<- prometheus.Metric) {
 	for state, n := range states {
 		gauge(replicasDesc, n, state)
 	}
-	checks := c.node.Checks().Stats()
+	checks := consensus.ChecksOf(c.node).Stats()
 	counter(scrubbedDesc, checks.ScrubbedBytes)
 	for _, status := range consistency.Statuses {
 		counter(comparedDesc, checks.Comparisons[status], string(status))
