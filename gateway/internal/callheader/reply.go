@@ -55,6 +55,7 @@ type Reply struct {
 	sent     bool
 
 	stream   bool
+	ended    func() error    // the Err of the request's context
 	token    *caller.Token   // the request's token once it is parsed, zero for none
 	observer caller.Observer // or nil
 }
@@ -148,6 +149,7 @@ func Unary(ctx context.Context, request any, handle grpc.UnaryHandler) (any, err
 		return handle(ctx, request)
 	}
 	r := newReply(ctx)
+	r.ended = ctx.Err
 	response, err := handle(caller.With(ctx, r), request)
 	return response, r.finish(ctx, err)
 }
@@ -159,7 +161,7 @@ func Stream(server any, stream grpc.ServerStream, handle grpc.StreamHandler) err
 		return handle(server, stream)
 	}
 	r := newReply(ctx)
-	r.stream = true
+	r.stream, r.ended = true, ctx.Err
 	return r.finish(ctx, handle(server, &replyStream{ServerStream: stream, ctx: caller.With(ctx, r), reply: r}))
 }
 

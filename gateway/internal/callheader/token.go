@@ -32,6 +32,9 @@ func (r *Reply) AssumeToken(ctx context.Context, token caller.Token) {
 	r.token = &token
 }
 
+// Abandoned implements caller.Call.
+func (r *Reply) Abandoned() bool { return r.ended() != nil }
+
 // Observer implements caller.Call.
 func (r *Reply) Observer(create func() caller.Observer) caller.Observer {
 	r.mu.Lock()

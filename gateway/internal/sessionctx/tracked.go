@@ -56,6 +56,14 @@ func (m *Manager) ConfirmWrite(ctx context.Context) error {
 	return err
 }
 
+// ConfirmMoved is ConfirmWrite for a statement that needs no quorum itself, unless its session may be on another gateway.
+func (m *Manager) ConfirmMoved(ctx context.Context) error {
+	if call := m.tracked(ctx); call != nil && call.MayHaveStateElsewhere() {
+		return m.ConfirmWrite(ctx)
+	}
+	return nil
+}
+
 // ConfirmDrawn must precede currval. It forgets the session's values if the client has since been at another gateway.
 func (m *Manager) ConfirmDrawn(ctx context.Context) error {
 	if call := m.tracked(ctx); call != nil && !call.Unconfirmed() {

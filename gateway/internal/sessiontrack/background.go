@@ -3,6 +3,7 @@ package sessiontrack
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -20,17 +21,21 @@ const (
 
 // Run maintains the records of clients between their calls, until ctx ends.
 func (t *Tracker) Run(ctx context.Context) {
-	flush, watch := time.NewTicker(flushInterval), time.NewTicker(watchInterval)
-	defer flush.Stop()
-	defer watch.Stop()
+	var watching sync.WaitGroup // A watch may wait for a statement's end, which must not delay a flush.
+	watching.Go(func() { repeat(ctx, watchInterval, func() { t.watch(ctx) }) })
+	repeat(ctx, flushInterval, func() { t.flush(ctx, quietTime) })
+	watching.Wait()
+}
+
+func repeat(ctx context.Context, interval time.Duration, f func()) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-flush.C:
-			t.flush(ctx, quietTime)
-		case <-watch.C:
-			t.watch(ctx)
+		case <-ticker.C:
+			f()
 		}
 	}
 }

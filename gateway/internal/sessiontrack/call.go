@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -25,9 +26,11 @@ type Call struct {
 	view    atomic.Pointer[view] // nil until the call has asked for its session
 	urgent  atomic.Bool
 
-	// The client's turn guards these two.
-	replied bool
-	closes  bool // the call is CloseSession
+	// The client's turn guards the rest.
+	byHandle  bool // the call begins or ends a transaction by its handle
+	refreshed bool
+	replied   bool
+	closes    bool // the call is CloseSession
 }
 
 // view is what a call has found. A running statement reads it without the client's turn, whose holder may be waiting for
@@ -37,6 +40,7 @@ type view struct {
 	loss    error // fails every lookup of the call, so that code which ignores one error cannot hide the loss
 	// unconfirmed says why the record was not read, or is nil.
 	unconfirmed error
+	moved       bool // the client may have come from another gateway
 }
 
 // Call returns the Call of a request, which the first use creates.
@@ -64,7 +68,10 @@ func (k *Call) enter(ctx context.Context, c *client) error {
 			defer cancel()
 		}
 		if v.unconfirmed = c.confirm(ctx, k.token); v.unconfirmed != nil && !unavailable(v.unconfirmed) {
-			return v.unconfirmed
+			if !k.byHandle {
+				return v.unconfirmed
+			}
+			v.unconfirmed = fmt.Errorf("%w: %v", ErrNoQuorum, v.unconfirmed)
 		}
 	}
 	c.checkToken(k.token, v.unconfirmed == nil)
@@ -75,7 +82,7 @@ func (k *Call) enter(ctx context.Context, c *client) error {
 		}
 		v.loss = c.cfg.Sessions.LossError(c.lost)
 	}
-	v.session = c.session
+	v.session, v.moved = c.session, !c.owned
 	k.view.Store(&v)
 	return nil
 }
@@ -108,10 +115,22 @@ func (k *Call) Open(ctx context.Context) (*session.Session, error) {
 		c.findSession()
 		c.session, err = c.cfg.Sessions.Open(ctx, c.id)
 		s = c.session
-		k.view.Store(&view{session: s, unconfirmed: k.view.Load().unconfirmed})
+		k.use(s)
 		return err
 	})
 	return s, err
+}
+
+// use lets the rest of the call run in a session, which may be nil.
+func (k *Call) use(s *session.Session) {
+	v := *k.view.Load()
+	v.session, v.loss = s, nil
+	k.view.Store(&v)
+}
+
+// MayHaveStateElsewhere reports whether neither a record nor the token rules out a session on another gateway.
+func (k *Call) MayHaveStateElsewhere() bool {
+	return k.Unconfirmed() && k.view.Load().moved && !k.urgent.Load() && k.from.Delivery(k.ctx) != caller.Reliable
 }
 
 // Hurry keeps the call from waiting long for the meta group. It must precede the other methods.
@@ -126,7 +145,7 @@ func (k *Call) Unconfirmed() bool {
 // Refresh reads the record again, even during its lease. It fails if the state in which the call began is out of date.
 func (k *Call) Refresh(ctx context.Context) error {
 	return k.withClient(ctx, func(c *client) error {
-		if c.cfg.Alone && c.leased() {
+		if k.refreshed || c.cfg.Alone && c.leased() {
 			return nil
 		}
 		records, err := c.cfg.Records.Get(ctx, c.key())
@@ -138,6 +157,7 @@ func (k *Call) Refresh(ctx context.Context) error {
 		}
 		r := records[0]
 		if r.Version == 0 || c.owned && (r.Gateway == c.cfg.Gateway || r.Version == c.record.Version) {
+			k.refreshed = true
 			return nil
 		}
 		if c.leaseEnd = (time.Time{}); r.Any() || c.held.Any() {
@@ -154,11 +174,12 @@ func (k *Call) Refresh(ctx context.Context) error {
 // statement, because ADBC falls back to autocommit if it cannot begin a transaction. It must precede Session.
 func (k *Call) PostponeLoss(ctx context.Context) error {
 	return k.withClient(ctx, func(c *client) error {
+		k.byHandle = true
 		if err := k.enter(ctx, c); err != nil {
 			return err
 		}
 		c.lost = State{Objects: c.lost.Any()}
-		k.view.Store(&view{session: c.session, unconfirmed: k.view.Load().unconfirmed})
+		k.use(c.session)
 		return nil
 	})
 }
@@ -197,6 +218,7 @@ func (k *Call) BeforeReply(failure error) error {
 		if k.replied && !reports && c.state() == believed {
 			return nil
 		}
+		lost := c.lost
 		if reports {
 			k.noteReport(c)
 		}
@@ -204,6 +226,10 @@ func (k *Call) BeforeReply(failure error) error {
 		mayMiss := k.replied || failedAddition || k.from.Delivery(k.ctx) != caller.Reliable
 		c.staleMarks, k.replied = c.staleMarks || mayMiss && marked(c.token, c.state()) != c.token, true
 		unrecorded := k.record(c, held, c.state() != believed)
+		if reports && k.from.Abandoned() { // The client will not get this report, and may repeat its statement.
+			c.lost, reports = c.lost.Union(lost), false
+			unrecorded = k.record(c, c.held, true)
+		}
 		first := !believed.Any() && c.held.Any()
 		var refusal error
 		if unrecorded != nil && first && k.needsRecord(c, unrecorded) {
@@ -212,7 +238,9 @@ func (k *Call) BeforeReply(failure error) error {
 				WithHint("Roll back, and make that state again when a majority of the workers is up.")
 		}
 		token := marked(c.token, c.state())
-		if caughtUp := k.token.ID == token.ID; caughtUp && (reports || first) {
+		// A generation that comes back late would pass for one of another gateway, so the record stands in where it can.
+		caughtUp, needed := k.token.ID == token.ID, !c.staleMarks || unrecorded != nil
+		if caughtUp && needed && (reports || first) {
 			token = nextGeneration(token)
 		}
 		k.send(c, token)
@@ -236,9 +264,10 @@ func (k *Call) record(c *client, before State, changed bool) error {
 
 // needsRecord reports whether a client's first state must be refused, after a failure to record it. That is so if its
 // loss would go unnoticed. Until an upgrade is finalized, a refusal would break every such client.
+// A lost handle fails by itself.
 func (k *Call) needsRecord(c *client, failure error) bool {
 	unmarked := k.from.Delivery(k.ctx) == caller.Ignored || c.record.StaleMarks
-	return unmarked && !errors.Is(failure, ErrNoRecords)
+	return unmarked && !k.byHandle && !errors.Is(failure, ErrNoRecords)
 }
 
 // noteReport notes that the call tells the client of its loss. A lost transaction is replaced by an aborted one, so that

@@ -121,9 +121,9 @@ func (c *client) checkToken(token caller.Token, confirmed bool) {
 	unknown := isNewer(token, c.token) || !c.knownMarks.Covers(markOf(token))
 	replaced := c.returned && !c.staleMarks && !confirmed && !c.cfg.Alone
 	switch {
-	case confirmed && c.record.StaleMarks && c.token.ID != "", !unknown && !replaced:
+	case confirmed && c.record.StaleMarks && !isNewer(token, c.token), !unknown && !replaced:
 		c.staleMarks = true
-	case confirmed && c.record.StaleMarks:
+	case confirmed && c.record.StaleMarks && c.token.ID == "":
 		c.adopt(token)
 	default: // Another gateway has sent it, and has left no record.
 		if c.staleMarks || !isNewer(token, c.token) {

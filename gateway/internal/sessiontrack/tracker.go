@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
@@ -65,7 +66,7 @@ type Config struct {
 // Tracker follows the Flight clients of one gateway. It is safe for concurrent use.
 type Tracker struct {
 	cfg    Config
-	offers *lru.Cache[string, struct{}]
+	offers *lru.Cache[string, time.Time] // with the end of each first lease
 
 	mu      sync.Mutex
 	clients map[identity]*client
@@ -75,14 +76,14 @@ type Tracker struct {
 
 // New returns a Tracker. The caller runs Run in the background.
 func New(cfg Config) *Tracker {
-	offers, _ := lru.New[string, struct{}](maxOffers) // It fails only for a size below 1.
+	offers, _ := lru.New[string, time.Time](maxOffers) // It fails only for a size below 1.
 	return &Tracker{cfg: cfg, offers: offers, clients: map[identity]*client{}, active: map[identity]*client{}}
 }
 
 // Offer returns a token for a new client. This gateway serves that client until a record says otherwise.
 func (t *Tracker) Offer() caller.Token {
 	token := caller.NewToken()
-	t.offers.Add(ClientID(token), struct{}{})
+	t.offers.Add(ClientID(token), time.Now().Add(leaseTime))
 	return token
 }
 
@@ -101,7 +102,9 @@ func (t *Tracker) pin(who identity) *client {
 	defer t.mu.Unlock()
 	c := t.clients[who]
 	if c == nil {
-		c = &client{cfg: &t.cfg, identity: who, turn: make(chan struct{}, 1), owned: t.offers.Remove(who.id)}
+		c = &client{cfg: &t.cfg, identity: who, turn: make(chan struct{}, 1)}
+		c.leaseEnd, c.owned = t.offers.Peek(who.id)
+		t.offers.Remove(who.id)
 		t.clients[who] = c
 	}
 	if c.idle != nil {

@@ -191,8 +191,8 @@ func TestWriteRechecksAfterAnOutage(t *testing.T) {
 	token := g.tracker.Offer()
 	expectCode(t, g, token, contents{transaction: 1}, "")
 	m.setDown(ErrNoQuorum)
-	call := other.tracker.Call(t.Context(), &request{}, token, "")
-	if _, err := call.Session(t.Context()); err != nil || !call.Unconfirmed() {
+	call := other.tracker.Call(t.Context(), &request{delivery: caller.Ignored}, token, "")
+	if _, err := call.Session(t.Context()); err != nil || !call.MayHaveStateElsewhere() {
 		t.Fatalf("%v, unconfirmed: %t", err, call.Unconfirmed())
 	}
 	if m.setDown(nil); call.Refresh(t.Context()) == nil {
@@ -215,4 +215,23 @@ func TestForgottenClientHearsOfItsLoss(t *testing.T) {
 		}
 		expectCode(t, g, token, contents{}, sqlstate.SessionExpired)
 	})
+}
+
+func TestAbandonedReportIsRepeated(t *testing.T) {
+	m := newMeta(nil)
+	g := startGateway(t, m, true)
+	token := g.tracker.Offer()
+	expectCode(t, g, token, contents{setting: 1}, "")
+	_, _ = startGateway(t, m, true).run(t.Context(), &request{token: token, abandoned: true}, contents{})
+	expectCode(t, startGateway(t, m, true), token, contents{}, sqlstate.SessionExpired)
+}
+
+func TestLossReportedWithoutAQuorumStands(t *testing.T) {
+	g, cutOff := startGateway(t, newMeta(nil), false), startGateway(t, newMeta(ErrNoQuorum), false)
+	r := &request{token: g.tracker.Offer(), delivery: caller.Ignored}
+	for i, at := range []*gateway{g, cutOff, g} {
+		if found, err := at.run(t.Context(), r, contents{transaction: 1}); (err == nil) != (i == 0) {
+			t.Fatalf("call %d finds %v, %v", i, found, err)
+		}
+	}
 }

@@ -106,10 +106,12 @@ func (g *gateway) Abort(_ context.Context, s *session.Session, _ error) error {
 // request implements caller.Call. Its token becomes that of the response.
 type request struct {
 	caller.Call
-	token    caller.Token
-	delivery caller.Delivery
+	token     caller.Token
+	delivery  caller.Delivery
+	abandoned bool
 }
 
+func (r *request) Abandoned() bool                                        { return r.abandoned }
 func (r *request) SetToken(_ context.Context, token caller.Token)         { r.token = token }
 func (r *request) Delivery(context.Context) caller.Delivery               { return r.delivery }
 func (r *request) Observer(create func() caller.Observer) caller.Observer { return create() }

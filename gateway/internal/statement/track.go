@@ -39,6 +39,9 @@ func (e *Executor) Ingest(ctx context.Context, tx *txn.Transaction, text string,
 func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking, id, kind, text string, rows *int64, f body) error {
 	began, version := time.Now(), e.cluster.Current().Version()
 	in, err := e.sessions.Session(ctx)
+	if err == nil && kind != "query" {
+		err = e.sessions.ConfirmMoved(ctx)
+	}
 	if err == nil {
 		err = e.inSession(ctx, tx, in, how, id, kind, text, f)
 	}

@@ -95,6 +95,8 @@ func controlTransaction(ctx context.Context, tx *txn.Transaction, e *Executor, b
 		}
 	case outside && b.Chain:
 		return outsideTransaction(string(b.Action) + " AND CHAIN")
+	case t == nil && b.Action == bind.Commit: // The client may have a transaction on another gateway.
+		return e.sessions.ConfirmWrite(ctx)
 	case t == nil && (ends || b.Action == bind.SetTransaction && settings.PostgreSQLTransactions):
 		return nil
 	case t == nil || outside && b.Savepoint != "":
