@@ -218,7 +218,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	n.freeLogSpace(host, hostname, false)
 	options := cfg.Store
-	options.Dir, options.Logger = filepath.Join(cfg.DataDir, "store"), cfg.Logger
+	options.Dir, options.Logger = n.storeDir(), cfg.Logger
 	if host.defersSyncs {
 		options.SyncLog = n.syncDeferred
 	}
@@ -280,6 +280,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	relocates := n.movedPeers != nil
 	n.meta.relocating.Store(relocates)
 	n.loops.Go(func() { n.register(loops) })
+	n.loops.Go(func() { n.endReplay(loops) })
 	n.loops.Go(func() {
 		// Until a recovery is recorded, the metadata contradicts the logs.
 		if !n.recordRecovery(loops, recovered) {

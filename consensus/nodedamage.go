@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"skein/consensus/internal/transport"
 	"skein/internal/base/compat"
 	"skein/sqlstate"
+	"skein/storage"
 )
 
 // ErrDamaged says that a file of the data directory has lost something that was synced. StartNode fails with it before any
@@ -29,11 +31,51 @@ func (n *Node) inspectLogs(ctx context.Context) (*logcheck.Logs, error) {
 		return nil, err
 	}
 	host := n.hostConfig()
+	if !datadir.Marked(n.cfg.DataDir) {
+		if err := raftdir.RemoveTornFlags(host.DataDir); err != nil {
+			return nil, err
+		}
+	}
 	logs, err := logcheck.Inspect(ctx, n.cfg.DataDir, transport.DeploymentID(host.space()))
 	if err != nil {
 		return nil, err
 	}
-	return logs, logs.Err()
+	if logs.Err() != nil || !logs.Unverified() {
+		return logs, logs.Err()
+	}
+	// Opening the store rolls it back, although it may have the only copy of what these logs have lost.
+	store, err := storage.Summarize(n.storeDir(), catalog.MetaGroupID, func(_, _ []byte) error { return nil })
+	if err != nil {
+		n.log.Info("the store is compared with the Raft logs only after its recovery", "reason", err)
+		return logs, nil
+	}
+	return logs, logs.Compare(logcheck.AppliedIn(store))
+}
+
+func (n *Node) storeDir() string { return filepath.Join(n.cfg.DataDir, "store") }
+
+// endReplay tells the store when its replicas have applied their logs after a crash, which a salvage must know.
+func (n *Node) endReplay(ctx context.Context) {
+	if !storage.Replaying(n.storeDir()) || n.WaitReady(ctx) != nil {
+		return
+	}
+	for _, r := range n.host.replicas.all() {
+		// A replica goes to sleep only with its log applied, and one with peers can lag at any time.
+		replays := func() bool {
+			return r.singleReplica.Load() && !r.quiescence.quiesced.Load() && !syncutil.IsClosed(r.closed)
+		}
+		for replays() && r.readIndex(ctx) != nil {
+			if !syncutil.Sleep(ctx, rebuildPause) {
+				return
+			}
+		}
+		if r.err() != nil {
+			return
+		}
+	}
+	if err := n.store.EndReplay(); err != nil {
+		n.log.Warn("recording the end of the replay failed", "error", err)
+	}
 }
 
 // compareStore checks the open store against the logs.
@@ -83,15 +125,21 @@ func (k *spareKeeper) update(n *Node) {
 // StoredPeers returns the Flight addresses of a stopped node's peers. See [datadir.Peers].
 func StoredPeers(dir string, id Identity) []string { return datadir.Peers(dir, id) }
 
-// MayReplace reports whether the cluster of a stopped node may admit a new node in its place. A cluster's version becomes
-// active only after every directory has recorded it as required.
-func MayReplace(dir string, inSet bool) bool {
+// CheckReplaceable returns an error if a stopped node cannot be replaced in its directory, however long it waits.
+func CheckReplaceable(dir string, inSet bool) error {
 	gate := compat.SyncRecords
 	if inSet {
 		gate = compat.ManagedWorkers
 	}
 	noted, err := datadir.ReadVersion(dir)
-	return err == nil && compat.Cluster{Active: noted.Required}.Open(gate)
+	if err != nil {
+		return err
+	}
+	// A version becomes active only after every directory has recorded it as required.
+	if latest := (compat.Cluster{Active: noted.Required}); !latest.Open(gate) {
+		return errors.New("the cluster's upgrade is not finalized; replace the worker as one whose volume is lost")
+	}
+	return datadir.CheckReplaceable(dir)
 }
 
 // Replace assigns the directory of a damaged node to the new node that takes its place. It returns the folder that keeps

@@ -24,6 +24,9 @@ type SalvageOptions struct {
 	// Latest also keeps the writes after the checkpoint, as far as they are whole. The store may then be ahead of the Raft
 	// logs, so this is for a caller that discards those.
 	Latest bool
+	// Replay says that the caller replays the Raft logs onto the new store. A damaged catalog is then left out like a
+	// damaged tablet, and the store counts as Replaying.
+	Replay bool
 }
 
 // SalvageReport says what Salvage has kept.
@@ -54,7 +57,8 @@ func (r SalvageReport) Whole(id catalog.TabletID) bool {
 
 // Salvage copies what is intact in a stopped node's store into a new folder, and leaves the original unchanged. The copy
 // is the state at one moment: that of the checkpoint, or the last earlier one that the files hold. It lacks the
-// tablets that are damaged. Salvage fails with XX001 if the catalog is damaged. After a failure, into does not exist.
+// tablets that are damaged. Salvage fails with XX001 if it needs the catalog and that is damaged.
+// After a failure, into does not exist.
 func Salvage(ctx context.Context, from, into string, opts SalvageOptions) (SalvageReport, error) {
 	if err := os.Mkdir(into, 0o700); err != nil {
 		return SalvageReport{}, disk.WrapError(err, "creating the folder of the salvaged store")
@@ -63,11 +67,17 @@ func Salvage(ctx context.Context, from, into string, opts SalvageOptions) (Salva
 	if err := report.salvage(ctx, from, into, opts); err != nil {
 		return SalvageReport{}, disk.WrapError(errors.Join(err, os.RemoveAll(into)), "salvaging the store in %s", from)
 	}
+	if opts.Replay {
+		return report, disk.MarkReplaying(into)
+	}
 	return report, nil
 }
 
 func (r *SalvageReport) salvage(ctx context.Context, from, into string, opts SalvageOptions) (err error) {
 	if files, err := disk.List(from); errors.Is(err, os.ErrNotExist) || (err == nil && files.Empty()) {
+		if opts.Replay {
+			return nil
+		}
 		return r.catalogLost("The store's files are missing.")
 	}
 	lock, err := disk.LockShared(from)
@@ -103,24 +113,25 @@ func (r *SalvageReport) salvage(ctx context.Context, from, into string, opts Sal
 		return err
 	}
 	spaces := c.begin(version)
-	if r.gaps.TouchBelow(kv.RecordSpace, LocalGroup) || len(c.report.Problems) > 0 {
+	lacksCatalog := r.gaps.TouchBelow(kv.RecordSpace, LocalGroup) && !opts.Replay
+	if lacksCatalog || len(c.report.Problems) > 0 {
 		return r.catalogLost(c.report.Problems...)
 	}
 	r.TabletApplied, r.GroupApplied = c.report.TabletApplied, c.report.GroupApplied
 	return withDatabase(into, func(db *kv.DB) error {
 		for _, sp := range spaces {
-			if err := errors.Join(ctx.Err(), r.copySpace(ctx, c, sp, db)); err != nil {
+			if err := errors.Join(ctx.Err(), r.copySpace(ctx, c, sp, db, opts)); err != nil {
 				return err
 			}
 		}
-		wasClosed := remains.AtCheckpoint && !found.Interrupted()
+		wasClosed := remains.AtCheckpoint && !found.Interrupted() && !disk.Replaying(from)
 		r.Complete, r.LastCommit = wasClosed && len(r.Lost) == 0 && !r.gaps.TouchBelow(kv.TabletSpace, math.MaxUint64), c.lastCommit
 		return nil
 	})
 }
 
 // copySpace copies a space if it is whole.
-func (r *SalvageReport) copySpace(ctx context.Context, c *checker, sp *kv.Space, into *kv.DB) error {
+func (r *SalvageReport) copySpace(ctx context.Context, c *checker, sp *kv.Space, into *kv.DB, opts SalvageOptions) error {
 	reason := "some of its keys were in a damaged file"
 	if r.gaps.Spare(c.txn, sp) {
 		c.report.Problems = nil
@@ -130,7 +141,8 @@ func (r *SalvageReport) copySpace(ctx context.Context, c *checker, sp *kv.Space,
 		}
 		reason = "some of its data is missing or fails its checksum"
 	}
-	if sp.Kind() == kv.RecordSpace && sp.ID() == LocalGroup {
+	if sp.Kind() == kv.RecordSpace && (sp.ID() == LocalGroup || opts.Replay) {
+		delete(r.GroupApplied, sp.ID())
 		return nil
 	}
 	if sp.Kind() == kv.RecordSpace {

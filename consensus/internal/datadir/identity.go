@@ -246,6 +246,9 @@ func HasStarted(dir string) bool {
 	})
 }
 
+// Marked reports whether MarkStarted has succeeded in dir.
+func Marked(dir string) bool { return exists(filepath.Join(dir, startedFile)) }
+
 // MarkStarted records that a node has run in dir. Call it after the store and the
 // log exist, and before the node joins any Raft group.
 func MarkStarted(dir string) error {

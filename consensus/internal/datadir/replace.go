@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"skein/consensus/internal/raftdir"
 )
 
 // The folders that keep the files which Replace has taken out of a directory begin with one of these.
@@ -32,6 +34,9 @@ const (
 // and logs in a new folder, whose path it returns, and whose name begins with prefix. After a crash, either nothing has
 // changed, or the next Open, Prepare or FinishReplace completes the work.
 func Replace(dir, prefix string, write func(next string) error) (kept string, err error) {
+	if err := CheckReplaceable(dir); err != nil {
+		return "", err
+	}
 	next, name := filepath.Join(dir, phaseWriting), prefix+time.Now().UTC().Format(keptTime)
 	defer func() { err = errors.Join(err, os.RemoveAll(next)) }()
 	if err := errors.Join(os.RemoveAll(next), os.Mkdir(next, 0o700)); err != nil {
@@ -53,6 +58,16 @@ func Replace(dir, prefix string, write func(next string) error) (kept string, er
 		return "", err
 	}
 	return filepath.Join(dir, name), FinishReplace(dir)
+}
+
+// CheckReplaceable refuses a directory whose store or logs cannot be moved within it.
+func CheckReplaceable(dir string) error {
+	for _, name := range []string{"store", "raft"} {
+		if path := filepath.Join(dir, name); raftdir.IsLinkOrMount(path) {
+			return fmt.Errorf("%s is a link or a mount point; put its files into a plain folder of that name", path)
+		}
+	}
+	return nil
 }
 
 // ReplaceNode is Replace for the unlocked directory of a damaged node, whose successor provision writes.

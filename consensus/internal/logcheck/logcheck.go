@@ -16,6 +16,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"skein/consensus/internal/datadir"
@@ -68,11 +69,19 @@ func Inspect(ctx context.Context, dataDir string, deployment uint64) (*Logs, err
 
 // note records an error as a damage or as a failure of the check.
 func (l *Logs) note(err error) {
+	if read, ok := errors.AsType[*fs.PathError](err); ok {
+		err = classify(read.Path, err)
+	}
 	if damage, ok := errors.AsType[*raftdir.Damage](err); ok {
 		l.Damages = append(l.Damages, damage)
 	} else if l.failure == nil {
 		l.failure = err
 	}
+}
+
+// Unverified reports whether a release without a sync record has crashed in the directory. Only Compare can then find a loss.
+func (l *Logs) Unverified() bool {
+	return l.crashed && !slices.ContainsFunc(l.stores[:], func(s *store) bool { return s.writes > 0 })
 }
 
 // Err returns the first damage, or nil.

@@ -234,3 +234,21 @@ func TestTheAppliedIndexMustLieWithinTheLog(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInterruptedFirstStartIsNoDamage(t *testing.T) {
+	dir := t.TempDir()
+	store := string(firstStore(t, dir))
+	db, err := pebble.Open(store, &pebble.Options{})
+	must(t, err)
+	must(t, db.Close())
+	for name := range contents(t, store) {
+		if strings.HasPrefix(name, "marker.format-version") || strings.HasPrefix(name, raftdir.OptionsPrefix) {
+			must(t, os.Remove(store+"/"+name))
+		} else if filepath.Ext(name) == ".log" {
+			must(t, os.Truncate(store+"/"+name, 0))
+		}
+	}
+	must(t, errors.Join(os.WriteFile(dir+"/raft/"+raftdir.IDFile, nil, 0o600), raftdir.RemoveTornFlags(dir+"/raft")))
+	must(t, inspect(t, dir).Err())
+	withLogs(t, dir, func(raftio.ILogDB) {})
+}

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/groupcommit"
 	"skein/consensus/internal/raftdir"
+	"skein/storage"
 )
 
 // dragonboat's keys are part of the stored format. All numbers are big-endian.
@@ -107,6 +108,15 @@ func AppliedOf(meta uint64, tablets map[catalog.TabletID]uint64) Applied {
 		applied[uint64(id)] = index
 	}
 	applied[catalog.MetaGroupID] = meta
+	return applied
+}
+
+// AppliedIn returns the applied indexes in a summary that has read the meta group.
+func AppliedIn(store *storage.Summary) Applied {
+	applied := Applied{catalog.MetaGroupID: store.Applied}
+	for id, tablet := range store.Tablets {
+		applied[uint64(id)] = tablet.Applied
+	}
 	return applied
 }
 

@@ -24,6 +24,12 @@ import (
 	"skein/consensus/internal/raftdir"
 )
 
+// These begin the names of the empty files in which Pebble records its manifest and its format.
+const (
+	manifestMarker = "marker.manifest."
+	formatMarker   = "marker.format-version."
+)
+
 // store is what one of the Pebble databases holds, without the entries themselves.
 type store struct {
 	dir raftdir.LogStore
@@ -50,11 +56,16 @@ func (s *store) read(ctx context.Context) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	holdsData := func(name string) bool { return filepath.Ext(name) == ".log" || filepath.Ext(name) == ".sst" }
+	// Pebble creates an empty log before its markers, and repeats an interrupted creation.
+	holdsData := func(name string) bool {
+		info, err := os.Stat(filepath.Join(string(s.dir), name))
+		isEmpty := err == nil && info.Size() == 0
+		return filepath.Ext(name) == ".sst" || filepath.Ext(name) == ".log" && !isEmpty || strings.HasPrefix(name, formatMarker)
+	}
 	if !slices.ContainsFunc(names, holdsData) {
 		return nil
 	}
-	for _, marker := range []string{"marker.manifest.", "marker.format-version."} {
+	for _, marker := range []string{manifestMarker, formatMarker} {
 		if !slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, marker) }) {
 			return raftdir.Damaged(string(s.dir), "its file %s* is missing", marker)
 		}
@@ -80,7 +91,9 @@ func (s *store) read(ctx context.Context) error {
 
 // classify takes an error of reading a file for damage, unless the operating system has refused the read.
 func classify(path string, err error) error {
-	refused := errors.As(err, new(syscall.Errno)) && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EINVAL)
+	errno, fromSystem := errors.AsType[syscall.Errno](err)
+	// A damaged offset causes EINVAL, and a bad sector EIO.
+	refused := fromSystem && !slices.Contains([]syscall.Errno{syscall.ENOENT, syscall.EINVAL, syscall.EIO}, errno)
 	if err == nil || refused || errors.Is(err, raftdir.ErrDamaged) {
 		return err
 	}

@@ -2,6 +2,7 @@ package raftdir
 
 import (
 	"path/filepath"
+	"slices"
 
 	"github.com/lni/dragonboat/v4/raftpb"
 )
@@ -17,6 +18,12 @@ func (d disk) logsDir(dir string, status *raftpb.RaftDataStatus, hostname string
 				return path
 			}
 		}
+		return filepath.Join(dir, hostname)
+	}
+	// If the status was lost, the only folder has the logs.
+	names, _ := d.List(dir) // A new directory does not exist yet.
+	if names = slices.DeleteFunc(names, func(name string) bool { return !d.isDir(filepath.Join(dir, name)) }); len(names) == 1 {
+		hostname = names[0]
 	}
 	return filepath.Join(dir, hostname)
 }

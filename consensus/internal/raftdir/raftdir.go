@@ -22,10 +22,17 @@ func (d disk) prepare(dir, hostname, address string) error {
 	if err != nil {
 		return err
 	}
-	if err := d.convert(d.logsDir(dir, status, hostname)); err != nil || status == nil {
+	logs := d.logsDir(dir, status, hostname)
+	if err := d.convert(logs); err != nil {
 		return err
 	}
 	d = disk{guarded.Wrap(d.FS)} // Unlike the conversion, the remaining writes may use the disk reserve.
+	if status == nil {
+		if target := filepath.Join(dir, hostname); logs != target {
+			return d.rename(logs, target)
+		}
+		return nil
+	}
 	if err := d.setHostname(dir, status, hostname); err != nil || status.Address == address {
 		return err
 	}

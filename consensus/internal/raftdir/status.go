@@ -5,6 +5,8 @@ import (
 	"crypto/md5"
 	"errors"
 	"io/fs"
+	"os"
+	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/lni/dragonboat/v4/raftpb"
@@ -41,6 +43,16 @@ func (d disk) readFlagFile(path string) ([]byte, error) {
 // VerifyFlagFile checks one of dragonboat's small files, which may be missing.
 func VerifyFlagFile(path string) error {
 	_, err := disk{vfs.Default}.readFlagFile(path)
+	return err
+}
+
+// RemoveTornFlags deletes the small files that an interrupted first start has left incomplete. dragonboat writes them again.
+func RemoveTornFlags(dir string) (err error) {
+	for _, name := range []string{StatusFile, IDFile} {
+		if path := filepath.Join(dir, name); errors.Is(VerifyFlagFile(path), ErrDamaged) {
+			err = errors.Join(err, os.Remove(path))
+		}
+	}
 	return err
 }
 

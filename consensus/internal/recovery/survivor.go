@@ -76,12 +76,8 @@ func (s *survivor) verifyLogs(ctx context.Context, deployment uint64) error {
 	if err != nil {
 		return err
 	}
-	applied := logcheck.Applied{catalog.MetaGroupID: s.store.Applied}
-	for id, tablet := range s.store.Tablets {
-		applied[uint64(id)] = tablet.Applied
-	}
 	if err = logs.Err(); err == nil {
-		err = logs.Compare(applied)
+		err = logs.Compare(logcheck.AppliedIn(s.store))
 	}
 	if err != nil {
 		return fmt.Errorf("%w; list node %d as lost, or run skein admin salvage first if it is the only survivor", err, s.id.Node)

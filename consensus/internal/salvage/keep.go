@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"skein/catalog"
 	"skein/consensus/internal/datadir"
@@ -24,7 +25,7 @@ func (s *salvage) keepLogs(ctx context.Context) (kept bool, _ error) {
 	if logs == nil {
 		return false, err
 	}
-	if err := s.saveStore(ctx, storage.SalvageOptions{}); err != nil {
+	if err := s.saveStore(ctx, storage.SalvageOptions{Replay: true}); err != nil {
 		return false, err
 	}
 	applied := s.applied()
@@ -37,6 +38,9 @@ func (s *salvage) keepLogs(ctx context.Context) (kept bool, _ error) {
 		}
 		s.lost = append(s.lost, catalog.TabletID(group))
 	}
+	if applied[catalog.MetaGroupID] == 0 {
+		return true, s.replayCatalog(ctx)
+	}
 	return true, nil
 }
 
@@ -46,7 +50,9 @@ func (s *salvage) copyLogs(ctx context.Context) (*logcheck.Logs, error) {
 	if _, err := os.Stat(from); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if err := os.CopyFS(s.newLogs(), os.DirFS(from)); err != nil {
+	if err := os.CopyFS(s.newLogs(), os.DirFS(from)); errors.Is(err, syscall.EIO) {
+		return nil, nil
+	} else if err != nil {
 		return nil, err
 	}
 	for { // Each round drops a file.

@@ -3,10 +3,12 @@ package salvage
 import (
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 
 	"skein/catalog"
 	"skein/internal/base/hlc"
+	"skein/storage"
 )
 
 // losses returns the sentences that tell the operator what the new directory lacks, and what to do.
@@ -38,12 +40,17 @@ func (s *salvage) lostCommits() []string {
 	case s.store.Complete && !s.hasPeers():
 		return []string{"The Raft logs are given up, but the node was stopped cleanly and its store is whole. " + nothing}
 	}
-	lines := append([]string{"The Raft logs are given up. The store is kept as of one moment, with whole transactions."}, s.store.Losses...)
-	if s.store.LastCommit == 0 {
+	lines := append([]string{"The Raft logs are given up, and only the store is kept."}, s.store.Losses...)
+	switch {
+	case s.hasPeers() || storage.Replaying(filepath.Join(s.from, "store")):
+		lines = append(lines, "lost: the writes that each tablet had not applied yet. The node was replaying its logs or following "+
+			"other workers, so its tablets may be at different moments, and the last transactions may be present only in part.")
+	case s.store.LastCommit == 0:
 		lines = append(lines, "lost: all rows, if there were any, because the store has no commit")
-	} else {
+	default:
 		last := hlc.TimeOf(s.store.LastCommit).UTC().Format("2006-01-02 15:04:05.000000 MST")
-		lines = append(lines, "lost: any write that was acknowledged after "+last+", the time of the last commit in the store")
+		lines = append(lines, "lost: any write that was acknowledged after "+last+", the time of the last commit in the store",
+			"Each transaction is present in full or not at all.")
 	}
 	return append(lines, "A backup or an archive may have later rows. Keep it, and write new backups to another location.")
 }

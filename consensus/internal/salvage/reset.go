@@ -41,6 +41,9 @@ func (s *salvage) resetLogs(ctx context.Context) error {
 	book := transport.NewAddressBook(cmp.Or(s.id.Space, transport.Space(s.id.Cluster, s.id.ClusterID)))
 	logs := s.tabletLogs(book)
 	logs[catalog.MetaGroupID] = s.metaLog(book)
+	for _, id := range s.lost {
+		applied[uint64(id)] = 1 // The log then says that it cannot rebuild the tablet, which a later salvage must know.
+	}
 	// Gateways and the metadata ignore a leader whose term is lower than one that they know. The former terms are lost, but
 	// no group has had an election in every second since 1970.
 	term := uint64(time.Now().Unix())

@@ -6,8 +6,9 @@
 //   - Otherwise it takes the latest whole version of the store, and gives each replica an empty log that begins there.
 //     The rest of a damaged log is not used, because each group's log would end at another moment.
 //
-// One version of the store is consistent across tablets. Each step of a transaction begins only after the step that it
-// depends on was applied, and a prepared tablet gets the outcome from its primary, as after a crash.
+// On a single node, one version of the store is consistent across tablets. Each step of a transaction begins only after the
+// step that it depends on was applied, and a prepared tablet gets the outcome from its primary, as after a crash. That does
+// not hold while the logs are replayed, nor among followers, which lag independently.
 package salvage
 
 import (
@@ -121,26 +122,23 @@ func (s *salvage) hasPeers() bool {
 	return len(datadir.Peers(s.from, s.id)) > 0 || slices.ContainsFunc(s.metadata.InUse(), isPeer)
 }
 
-// saveStore writes the new store, and reads its catalog. The new store is empty if the catalog cannot be saved.
+// saveStore writes the new store, and reads its catalog. For a replay, a store of which nothing can be saved is no error.
 func (s *salvage) saveStore(ctx context.Context, options storage.SalvageOptions) (err error) {
 	state, from := machine.NewState(), filepath.Join(s.from, "store")
 	s.store, s.metadata = storage.SalvageReport{}, state.Snapshot()
 	if err := os.RemoveAll(s.newStore()); err != nil {
 		return err
 	}
-	if entries, err := os.ReadDir(from); os.IsNotExist(err) || err == nil && len(entries) == 0 {
+	report, err := storage.Salvage(ctx, from, s.newStore(), options)
+	if options.Replay && sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
 		return nil
 	}
-	report, err := storage.Salvage(ctx, from, s.newStore(), options)
-	if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
-		return os.RemoveAll(s.newStore())
-	}
-	if err != nil {
+	if s.store = report; err != nil || report.GroupApplied[catalog.MetaGroupID] == 0 {
 		return err
 	}
 	if _, err := storage.Summarize(s.newStore(), catalog.MetaGroupID, state.Load); err != nil {
 		return err
 	}
-	s.store, s.metadata = report, state.Snapshot()
+	s.metadata = state.Snapshot()
 	return nil
 }

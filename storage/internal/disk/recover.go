@@ -29,8 +29,13 @@ func Recover(dir string, log *slog.Logger, rollBack func(version uint64) error) 
 	}
 	if c.Interrupted() {
 		log.Info("the store was not closed cleanly: rolling back to the last checkpoint", "directory", dir)
+		if err := MarkReplaying(dir); err != nil {
+			return err
+		}
 		// A checkpoint of release 0.5 may promise log entries after its version, and names a boot in which that release
 		// would trust the files. This one does neither.
+		// It names no flushed memtable log either, because the rollback may create a new one with that name.
+		maps.DeleteFunc(c.checkpoint.Logs, func(name string, _ int64) bool { return isMemLog(name) })
 		maps.Copy(c.checkpoint.Logs, c.logs)
 		c.checkpoint.Running = false
 		if err := WriteCheckpoint(dir, *c.checkpoint); err != nil {

@@ -30,9 +30,8 @@ func afterDamage(c config.Worker, m *provisioner, damage error, logger *slog.Log
 	if len(m.peers) == 0 || newFork {
 		return nil, offerSalvage(damage, c.Data)
 	}
-	if !consensus.MayReplace(c.Data, c.InSet()) {
-		return nil, fmt.Errorf("%w; this worker cannot rebuild itself, because the cluster's upgrade is not finalized; "+
-			"replace it as one whose volume is lost", damage)
+	if err := consensus.CheckReplaceable(c.Data, c.InSet()); err != nil {
+		return nil, fmt.Errorf("%w; this worker cannot rebuild itself, because %v", damage, err)
 	}
 	logger.Error("the data directory is damaged: this worker does not vote, and rebuilds itself from its peers", "error", damage)
 	m.damage = damage
