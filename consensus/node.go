@@ -201,7 +201,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	for _, path := range restored {
 		n.log.Warn("a file was damaged or missing, and is restored from its spare copy", "file", path)
 	}
-	logs, err := n.inspectLogs(ctx)
+	logs, err := inspectLogs(ctx, cfg.DataDir, n.hostConfig())
 	if err != nil {
 		return err
 	}
@@ -218,14 +218,14 @@ func (n *Node) start(ctx context.Context) (err error) {
 	}
 	n.freeLogSpace(host, hostname, false)
 	options := cfg.Store
-	options.Dir, options.Logger = n.storeDir(), cfg.Logger
+	options.Dir, options.Logger = storeIn(cfg.DataDir), cfg.Logger
 	if host.defersSyncs {
 		options.SyncLog = n.syncDeferred
 	}
 	if n.store, err = storage.Open(options); err != nil {
 		return fmt.Errorf("opening the store in %s: %w", options.Dir, err)
 	}
-	if err := n.compareStore(logs); err != nil {
+	if err := compareStore(n.store, logs); err != nil {
 		return err
 	}
 	var lost []catalog.NodeID
@@ -280,7 +280,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	relocates := n.movedPeers != nil
 	n.meta.relocating.Store(relocates)
 	n.loops.Go(func() { n.register(loops) })
-	n.loops.Go(func() { n.endReplay(loops) })
+	n.loops.Go(func() { endReplay(loops, n) })
 	n.loops.Go(func() {
 		// Until a recovery is recorded, the metadata contradicts the logs.
 		if !n.recordRecovery(loops, recovered) {

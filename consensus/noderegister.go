@@ -54,7 +54,7 @@ func (n *Node) register(ctx context.Context) {
 	if !n.cfg.Standalone {
 		n.loops.Go(func() { n.heartbeat(ctx) })
 		n.loops.Go(func() { n.catchUp(ctx) })
-		n.loops.Go(func() { n.deleteDamagedFiles(ctx) })
+		n.loops.Go(func() { deleteDamagedFiles(ctx, n) })
 	}
 	n.loops.Go(func() { n.followVersion(ctx) })
 	n.loops.Go(func() { expireAdvisoryLeases(ctx, n) })
@@ -197,7 +197,7 @@ func (n *Node) heartbeat(ctx context.Context) {
 	missed := 0
 	// A worker that joins by itself sends its first heartbeat at once. It is not ready before the voters are chosen, which
 	// needs a heartbeat.
-	for first := n.joinsItself(); first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
+	for first := positionOf(n).joinsItself(); first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
 		trying, cancel := context.WithTimeout(ctx, registerTimeout)
 		_, err := n.meta.command(trying, metastore.Heartbeat{Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied()})
 		cancel()

@@ -116,20 +116,28 @@ func (n *Node) slot() int {
 	return n.cfg.Slot
 }
 
-// joinsItself reports whether the node belongs to a set, or has replaced a damaged node.
-func (n *Node) joinsItself() bool { return n.cfg.Slot != 0 || n.identity.Own().Alias != 0 }
+// workerPosition is what a worker keeps when it gets a new node: its slot in a set, or else its alias. Either may be 0.
+type workerPosition struct {
+	slot  int
+	alias catalog.NodeID
+}
 
-// replaces reports whether this node has taken the place of another.
-func (n *Node) replaces(former metastore.NodeInfo) bool {
-	sameSlot := n.cfg.Slot != 0 && former.Slot == n.cfg.Slot
-	return former.Lost && (sameSlot || former.ConfiguredID() == n.identity.Own().Alias)
+func positionOf(n *Node) workerPosition { return workerPosition{n.cfg.Slot, n.identity.Own().Alias} }
+
+// joinsItself reports whether the worker belongs to a set, or has replaced a damaged node.
+func (p workerPosition) joinsItself() bool { return p != workerPosition{} }
+
+// replaces reports whether a node is a former one of this worker.
+func (p workerPosition) replaces(former metastore.NodeInfo) bool {
+	sameSlot := p.slot != 0 && former.Slot == p.slot
+	return former.Lost && (sameSlot || former.ConfiguredID() == p.alias)
 }
 
 // Settled returns nil once a worker that joins by itself is fully in service: the cluster has formed, has its voters, and no
 // longer depends on the nodes that the worker replaces.
 func (n *Node) Settled() error {
 	snapshot := n.meta.Local()
-	if err := n.meta.forming.check(snapshot); err != nil || !n.joinsItself() {
+	if err := n.meta.forming.check(snapshot); err != nil || !positionOf(n).joinsItself() {
 		return err
 	}
 	if own, _ := snapshot.Node(n.identity.Node); own.State == metastore.NodeRemoved {
@@ -139,7 +147,7 @@ func (n *Node) Settled() error {
 		return nil
 	}
 	for _, former := range snapshot.Nodes {
-		if !n.replaces(former) {
+		if !positionOf(n).replaces(former) {
 			continue
 		}
 		if left, _ := toRebuild(snapshot, former.ID); left > 0 {
