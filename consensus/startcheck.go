@@ -24,7 +24,8 @@ func inspectLogs(ctx context.Context, dir string, host Config) (*logcheck.Logs, 
 	if err := datadir.CheckStarted(dir, datadir.StartedParts...); err != nil {
 		return nil, err
 	}
-	if !datadir.Marked(dir) {
+	started := datadir.Marked(dir)
+	if !started {
 		if err := raftdir.RemoveTornFlags(host.DataDir); err != nil {
 			return nil, err
 		}
@@ -33,7 +34,7 @@ func inspectLogs(ctx context.Context, dir string, host Config) (*logcheck.Logs, 
 	if err != nil {
 		return nil, err
 	}
-	if logs.Err() != nil || !logs.Unverified() {
+	if logs.Err() != nil || !started || !logs.Unverified() {
 		return logs, logs.Err()
 	}
 	// Opening the store rolls it back, although it may have the only copy of what these logs have lost.

@@ -79,9 +79,11 @@ func (l *Logs) note(err error) {
 	}
 }
 
-// Unverified reports whether a release without a sync record has crashed in the directory. Only Compare can then find a loss.
+// Unverified reports whether only Compare can find a loss: a release without a sync record has crashed in the directory, or
+// all its files are gone.
 func (l *Logs) Unverified() bool {
-	return l.crashed && !slices.ContainsFunc(l.stores[:], func(s *store) bool { return s.writes > 0 })
+	counted := slices.ContainsFunc(l.stores[:], func(s *store) bool { return s.writes > 0 })
+	return !counted && (l.crashed || l.stores[0].manifest() == "")
 }
 
 // Err returns the first damage, or nil.
