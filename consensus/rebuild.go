@@ -14,7 +14,7 @@ import (
 
 // CheckReplaceable returns an error if a stopped node cannot be replaced in its directory, however long it waits.
 func CheckReplaceable(dir string, inSet bool) error {
-	gate := compat.SyncRecords
+	gate := compat.NodeAliases
 	if inSet {
 		gate = compat.ManagedWorkers
 	}

@@ -164,11 +164,11 @@ const MaintainedViews Gate = 5
 // Archiving gates the meta group's log of the catalog, and the other requests of skein backup --follow.
 const Archiving Gate = 5
 
-// SessionTokens gates the Flight session tokens and records that a gateway of release 0.5 would misread.
+// SessionTokens gates the records that the meta group keeps for the session tokens of Flight clients.
 const SessionTokens Gate = 6
 
 // ConsistencyChecks gates the log entries and messages by which replicas compare checksums of their rows.
 const ConsistencyChecks Gate = 6
 
-// SyncRecords gates the records of how much of each file was synced, which release 0.5 would not keep current.
-const SyncRecords Gate = 6
+// NodeAliases gates the replacement of a damaged node outside a set, whose successor keeps its id as an alias.
+const NodeAliases Gate = 6

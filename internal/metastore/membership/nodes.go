@@ -47,7 +47,7 @@ type NodeInfo struct {
 	// Lost says that a recovery or a replacement has removed the node. Its logs may contradict the cluster's.
 	Lost bool `json:"lost,omitempty"`
 	// Alias is the first node id of a worker outside a set that has replaced its damaged node. The workers' settings and its
-	// certificate still name that id. It needs the gate compat.SyncRecords.
+	// certificate still name that id. It needs the gate compat.NodeAliases.
 	Alias catalog.NodeID `json:"alias,omitempty"`
 }
 

@@ -61,7 +61,7 @@ func (s *Set) Size() int { return s.size }
 // refuse the replacement.
 func (s *Set) Enroll(r *EnrollNode, spare func(former catalog.NodeID) *sqlstate.Error) (*NodeInfo, *sqlstate.Error) {
 	n := SelfReported(r.Node)
-	replacesOutsideSet := n.Slot == 0 && r.Replaces != 0 && s.version.Open(compat.SyncRecords)
+	replacesOutsideSet := n.Slot == 0 && r.Replaces != 0 && s.version.Open(compat.NodeAliases)
 	hasPlace := n.Slot > 0 || replacesOutsideSet
 	described := n.RaftAddress != "" && n.FlightAddress != "" && n.Incarnation != ""
 	if n.ID != 0 || !hasPlace || !described {
