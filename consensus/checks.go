@@ -191,7 +191,7 @@ func (c *Checks) judge(request consistency.Request) error {
 		if request.Verdict != consistency.Inconsistent {
 			record.LastVoter = 0
 		} else if record.LastVoter == 0 {
-			record.LastVoter = request.NewestMember
+			record.LastVoter = request.LastVoter
 		}
 	})
 	return nil

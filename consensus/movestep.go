@@ -27,6 +27,9 @@ type moveStep struct {
 
 // join adds the new replica as a learner, and records the promotion once that replica has caught up.
 func (s *moveStep) join(ctx context.Context) error {
+	if placement.Reason(s.move.Cause).Optional() && inConflict(s.leader) {
+		return nil // The move waits, because the balancer would start an aborted one again.
+	}
 	newReplica := s.move.New
 	_, learner := s.members.NonVotings[newReplica.ID]
 	_, votes := s.members.Nodes[newReplica.ID]
@@ -45,7 +48,7 @@ func (s *moveStep) join(ctx context.Context) error {
 		}
 		s.host.reached(moveAdded)
 	}
-	if placement.Reason(s.move.Cause).Optional() && (s.interruptsWrite() || inConflict(s.leader)) {
+	if placement.Reason(s.move.Cause).Optional() && s.interruptsWrite() {
 		return nil
 	}
 	s.pace()

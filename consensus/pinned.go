@@ -28,9 +28,7 @@ func (p pinnedTablet) Sum(ctx context.Context, pace storage.Pace) (state consist
 		return state, fmt.Errorf("tablet %d: %w", r.tabletID, ErrTabletNotHere)
 	}
 	state.Index, state.TableVersion = p.Applied(), table.Version
-	if state.Rows, state.Checksum, err = p.Checksum(ctx, table, pace); sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
-		r.host.damaged(r, err)
-	}
+	state.Rows, state.Checksum, err = p.Checksum(ctx, table, pace) // The store verifies and reports any damage.
 	return state, err
 }
 

@@ -48,7 +48,7 @@ func (h schedulerHost) Replica(id catalog.TabletID) scheduler.Replica {
 func (r *replica) describe() scheduler.Replica {
 	return scheduler.Replica{
 		Tablet: r.tabletID, ID: r.replica, Leader: r.leads() && r.err() == nil, Healthy: r.isOpen() && r.health() == nil,
-		Operations: r.uses.Load(), Data: r.sm.tablet, Conflict: inConflict(r),
+		Operations: r.uses.Load(), Data: r.sm.tablet, Differs: inConflict(r) || r.host.ledger.Get(r.tabletID).Diverged,
 	}
 }
 

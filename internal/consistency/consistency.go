@@ -35,8 +35,8 @@ type Request struct {
 
 	// Verdict is Consistent, Diverged or Inconsistent for the receiver of Judge.
 	Verdict Status `json:"verdict,omitempty"`
-	// NewestMember, in Judge, is the highest Raft id among the group's members.
-	NewestMember uint64 `json:"newest_member,omitempty"`
+	// LastVoter, in Judge, is the highest Raft id among the members when the difference was first seen.
+	LastVoter uint64 `json:"last_voter,omitempty"`
 }
 
 // Reply answers a Request. Only Compare sets Status and Detail, and its State is that of the majority, if there is one.
@@ -44,7 +44,7 @@ type Reply struct {
 	State
 	Status Status `json:"status,omitempty"`
 	Detail string `json:"detail,omitempty"`
-	// LastVoter answers Sum. It is the NewestMember of the verdict that began the replica's conflict, or 0.
+	// LastVoter answers Sum. It is that of the verdict that began the replica's conflict, or 0.
 	LastVoter uint64 `json:"last_voter,omitempty"`
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unicode"
 
 	"skein/catalog"
 	"skein/internal/consistency"
@@ -14,7 +15,8 @@ import (
 )
 
 // scripted is a Cluster whose members answer with one character for each round. The last round repeats. A letter is a
-// checksum, - is no answer, ! is corruption, < is an outdated definition and > another log index.
+// checksum, - is no answer, ! is corruption, < is an outdated definition and > another log index. ? hangs.
+// A capital letter is the same checksum from a replica that has replaced the first one.
 type scripted struct {
 	rounds    []string
 	lastVoter uint64
@@ -27,7 +29,11 @@ func (s *scripted) Describe(_ context.Context, _ catalog.TabletID, latest bool) 
 		s.round = min(s.round+1, len(s.rounds)-1)
 	}
 	for i := range s.verdicts {
-		g.Members = append(g.Members, catalog.Replica{ID: uint64(i + 1), Node: catalog.NodeID(i)})
+		id := uint64(i + 1)
+		if unicode.IsUpper(rune(s.rounds[s.round][i])) {
+			id += 10
+		}
+		g.Members = append(g.Members, catalog.Replica{ID: id, Node: catalog.NodeID(i)})
 	}
 	return g, nil
 }
@@ -36,13 +42,16 @@ func (s *scripted) Mark(context.Context, catalog.TabletID, uint64) error {
 	return errors.New("an idle group was woken")
 }
 
-func (s *scripted) Send(_ context.Context, to catalog.NodeID, r consistency.Request) (reply consistency.Reply, err error) {
+func (s *scripted) Send(ctx context.Context, to catalog.NodeID, r consistency.Request) (reply consistency.Reply, err error) {
 	switch answer := s.rounds[s.round][to]; {
 	case r.Step == consistency.Judge:
 		s.verdicts[to] = r.Verdict[0]
 	case answer == '-':
 		err = errors.New("down")
 	case r.Step == consistency.Begin:
+	case answer == '?':
+		<-ctx.Done()
+		err = ctx.Err()
 	case answer == '!':
 		err = sqlstate.New(sqlstate.DataCorrupted, "damaged")
 	case answer == '<':
@@ -50,12 +59,14 @@ func (s *scripted) Send(_ context.Context, to catalog.NodeID, r consistency.Requ
 	case answer == '>':
 		reply.Index = 1
 	default:
-		reply.Checksum, reply.LastVoter = uint64(answer), s.lastVoter
+		reply.Checksum, reply.LastVoter = uint64(unicode.ToLower(rune(answer))), s.lastVoter
 	}
 	return reply, err
 }
 
-func TestVerdicts(t *testing.T) {
+func TestVerdicts(t *testing.T) { synctest.Test(t, checkVerdicts) }
+
+func checkVerdicts(t *testing.T) {
 	for _, tc := range []struct {
 		rounds    string
 		lastVoter uint64
@@ -82,6 +93,10 @@ func TestVerdicts(t *testing.T) {
 		{"aa< aab", 0, consistency.Diverged, "ccd"},
 		{"aba", 2, consistency.Inconsistent, "iii"},
 		{"aba", 3, consistency.Diverged, "cdc"},
+		{"a!c aAc", 0, consistency.Inconsistent, "iii"},
+		{"a!c aA<", 0, consistency.Inconsistent, "i_i"},
+		{"aA-", 3, consistency.Incomplete, "___"},
+		{"aa?", 0, consistency.Incomplete, "cc_"},
 		{"aaa", 1, consistency.Consistent, "ccc"},
 	} {
 		s := &scripted{rounds: strings.Fields(tc.rounds), lastVoter: tc.lastVoter, verdicts: []byte(strings.Repeat("_", len(tc.verdicts)))}

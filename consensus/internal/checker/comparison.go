@@ -1,7 +1,9 @@
 package checker
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -16,6 +18,9 @@ const (
 	StepTimeout = 10 * time.Second
 	// maxRounds leaves room for a difference, its confirmation, and two rounds that an ALTER TABLE has spoiled.
 	maxRounds = 4
+	// After the first answer to a step, the other members get stragglerTime plus stragglerFactor times what that took. A
+	// disk that hangs would otherwise end all comparisons of the coordinator.
+	stragglerTime, stragglerFactor = 10 * time.Minute, 10
 )
 
 // Group is a Raft group as one version of the metadata describes it.
@@ -48,10 +53,17 @@ func (c Comparison) Run(ctx context.Context) (consistency.Reply, error) {
 		return consistency.Reply{}, err
 	}
 	var suspected round
+	var lastVoter uint64 // A repair or a move can copy one side of a difference between two rounds.
 	for range maxRounds {
 		answers := c.collect(ctx, group)
 		if ctx.Err() != nil {
 			return consistency.Reply{}, context.Cause(ctx)
+		}
+		if lastVoter == 0 && answers.differ() {
+			lastVoter = answers.newestMember()
+		}
+		for i := range answers {
+			answers[i].lastVoter = cmp.Or(answers[i].lastVoter, lastVoter)
 		}
 		if !answers.differ() {
 			return c.conclude(ctx, answers), nil
@@ -62,10 +74,13 @@ func (c Comparison) Run(ctx context.Context) (consistency.Reply, error) {
 		if !answers.comparable(group) {
 			continue
 		}
-		if answers.confirms(suspected) {
+		if answers.confirms(suspected) && answers.hasMembersOf(group) {
 			return c.conclude(ctx, answers), nil
 		}
 		suspected = answers
+	}
+	if suspected.result().Status == consistency.Inconsistent { // That verdict deletes nothing, so it needs no confirmation.
+		return c.conclude(ctx, suspected), nil
 	}
 	return consistency.Reply{Status: consistency.Incomplete, Detail: "the table's definition or its replicas kept changing"}, nil
 }
@@ -96,13 +111,20 @@ func (c Comparison) collect(ctx context.Context, group Group) round {
 
 // ask sends a step to the members that have answered so far, and stores their new answers.
 func (c Comparison) ask(ctx context.Context, answers round, request consistency.Request) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	began, stragglers := time.Now(), time.AfterFunc(math.MaxInt64, cancel)
+	defer stragglers.Stop()
+	answered := sync.OnceFunc(func() { stragglers.Reset(stragglerTime + stragglerFactor*time.Since(began)) })
 	var all sync.WaitGroup
 	for _, a := range answers.given() {
 		addressed := request
 		addressed.Group, addressed.Replica = c.Group, a.member.ID
 		all.Go(func() {
 			reply, err := c.Cluster.Send(ctx, a.member.Node, addressed)
-			a.state, a.lastVoter, a.err = reply.State, reply.LastVoter, err
+			if a.state, a.lastVoter, a.err = reply.State, reply.LastVoter, err; err == nil {
+				answered()
+			}
 		})
 	}
 	all.Wait()
@@ -113,13 +135,10 @@ func (c Comparison) ask(ctx context.Context, answers round, request consistency.
 func (c Comparison) conclude(ctx context.Context, answers round) consistency.Reply {
 	ctx, cancel := context.WithTimeout(ctx, StepTimeout)
 	defer cancel()
-	result, newest := answers.result(), uint64(0)
-	for _, a := range answers {
-		newest = max(newest, a.member.ID)
-	}
+	result := answers.result()
 	for _, verdict := range []consistency.Status{consistency.Diverged, consistency.Inconsistent, consistency.Consistent} {
 		judged := slices.DeleteFunc(slices.Clone(answers), func(a answer) bool { return answers.verdict(a) != verdict })
-		c.ask(ctx, judged, consistency.Request{Step: consistency.Judge, Verdict: verdict, NewestMember: newest})
+		c.ask(ctx, judged, consistency.Request{Step: consistency.Judge, Verdict: verdict, LastVoter: answers.lastVoter()})
 		if verdict != consistency.Consistent && len(judged.given()) < len(judged) {
 			result.Detail += "; a replica has not received its verdict, so run the check again"
 			break

@@ -16,5 +16,5 @@
 //   - A second round, with new pins, gives each replica the same verdict.
 //
 // A majority is more than half of the group's members, whether they answer or not. A replica that was added
-// after a comparison without a majority has no vote until the replicas agree again.
+// after a difference was seen has no vote until the replicas agree again.
 package checker

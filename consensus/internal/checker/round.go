@@ -36,13 +36,16 @@ func (r round) differ() bool {
 	return slices.ContainsFunc(given, func(a *answer) bool { return a.state != given[0].state })
 }
 
-// comparable reports whether all checksums are of one log index, and of a group's present members and definition.
+// comparable reports whether all checksums are of one log index, and of a group's present definition.
 func (r round) comparable(now Group) bool {
 	given := r.given()
-	sameMembers := slices.EqualFunc(r, now.Members, func(a answer, member catalog.Replica) bool { return a.member.ID == member.ID })
-	return sameMembers && !slices.ContainsFunc(given, func(a *answer) bool {
+	return !slices.ContainsFunc(given, func(a *answer) bool {
 		return a.state.Index != given[0].state.Index || a.state.TableVersion != now.TableVersion
 	})
+}
+
+func (r round) hasMembersOf(now Group) bool {
+	return slices.EqualFunc(r, now.Members, func(a answer, member catalog.Replica) bool { return a.member.ID == member.ID })
 }
 
 // confirms reports whether an earlier round has the same members with the same verdicts.
@@ -52,9 +55,9 @@ func (r round) confirms(earlier round) bool {
 
 // majority returns the state of more than half of the members.
 func (r round) majority() (consistency.State, bool) {
-	votes := map[consistency.State]int{}
+	votes, unanimous := map[consistency.State]int{}, !r.differ() && len(r.given()) == len(r)
 	for _, a := range r.given() {
-		if r.differ() && r.joinedInConflict(a.member) {
+		if !unanimous && a.member.ID > r.lastVoter() {
 			continue
 		}
 		if votes[a.state]++; 2*votes[a.state] > len(r) {
@@ -64,9 +67,22 @@ func (r round) majority() (consistency.State, bool) {
 	return consistency.State{}, false
 }
 
-// joinedInConflict reports whether a member is only a copy of one side in a conflict, which it must not decide.
-func (r round) joinedInConflict(member catalog.Replica) bool {
-	return slices.ContainsFunc(r, func(a answer) bool { return a.lastVoter != 0 && member.ID > a.lastVoter })
+func (r round) newestMember() (id uint64) {
+	for _, a := range r {
+		id = max(id, a.member.ID)
+	}
+	return id
+}
+
+// lastVoter returns the highest Raft id with a vote. A later member is only a copy of one side in a conflict.
+func (r round) lastVoter() uint64 {
+	id := r.newestMember()
+	for _, a := range r {
+		if a.lastVoter != 0 {
+			id = min(id, a.lastVoter)
+		}
+	}
+	return id
 }
 
 // verdict is the outcome for one member.

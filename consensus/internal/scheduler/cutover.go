@@ -100,6 +100,9 @@ func (d *reshape) publish(ctx context.Context, sealed uint64, began time.Time) (
 		}
 	}
 	d.reached(FaultComplete)
+	if err := d.checkSources(d.job); err != nil { // A verdict may have come during the copy.
+		return d.job, err
+	}
 	reply, err := d.Meta.Submit(ctx, metastore.PublishReshape{
 		RequestID: fmt.Sprintf("publish-%d-%d", d.job.ID, d.job.Epoch), ID: d.job.ID, Epoch: d.job.Epoch,
 		Note:     fmt.Sprintf("writers waited for %d ms", time.Since(began).Milliseconds()),

@@ -56,7 +56,7 @@ type Replica struct {
 	ID         uint64           // its Raft id
 	Leader     bool             // it leads its group
 	Healthy    bool             // it is open and has not failed
-	Conflict   bool             // the replicas differ, and no majority agrees
+	Differs    bool             // it has diverged, or the replicas differ without a majority
 	Operations int64            // reads and proposals since it started
 	Data       *storage.Tablet  // its rows
 }

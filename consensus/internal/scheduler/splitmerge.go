@@ -3,11 +3,9 @@ package scheduler
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -208,8 +206,8 @@ func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 	if job.Phase == metastore.PhasePublished {
 		return r.retire(ctx, job)
 	}
-	if slices.ContainsFunc(job.Tablets, func(id catalog.TabletID) bool { return r.Host.Replica(id).Conflict }) {
-		return r.abort(ctx, job, errors.New("the replicas differ, and only the rows of one would remain"))
+	if err := r.checkSources(job); err != nil {
+		return r.abort(ctx, job, err)
 	}
 	if job.Epoch >= reshapeEpochs {
 		return r.abort(ctx, job, fmt.Errorf("it was attempted %d times", job.Epoch))
@@ -236,6 +234,16 @@ func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 	r.Logger.Info("tablets have been replaced", "job", job.ID, "kind", job.Kind, "sources", job.Tablets,
 		"targets", metastore.TabletIDs(d.detail.Targets), "paused", d.paused)
 	return r.retire(ctx, published)
+}
+
+// checkSources fails if a comparison has cast doubt on the local rows of a job's tablets.
+func (r *reshaper) checkSources(job metastore.Job) error {
+	for _, id := range job.Tablets {
+		if r.Host.Replica(id).Differs {
+			return sqlstate.New(sqlstate.DataCorrupted, "the replicas of tablet %d differ, and only the rows of one would remain", id)
+		}
+	}
+	return nil
 }
 
 // permanent reports whether a retry would fail with the same error.
