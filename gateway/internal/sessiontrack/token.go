@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"skein/gateway/internal/caller"
+	"skein/internal/metastore/sessionrecord"
 )
 
 // generationDigits is how many digits at the end of a token's id count its generations. They start at a random value. A
@@ -42,6 +43,6 @@ type identity struct{ id, user string }
 
 // key is a hash, because the id is a secret.
 func (i identity) key() string {
-	sum := sha256.Sum256([]byte(i.id + i.user))
-	return hex.EncodeToString(sum[:16])
+	user, sum := sha256.Sum256([]byte(i.user)), sha256.Sum256([]byte(i.id+i.user))
+	return hex.EncodeToString(user[:6]) + sessionrecord.UserSeparator + hex.EncodeToString(sum[:16])
 }

@@ -42,7 +42,7 @@ func (s State) Covers(other State) bool { return s.Union(other) == s }
 
 // Record describes one client. The zero Record stands for none.
 type Record struct {
-	Key     string `json:"key"`     // a hash of the user and the token
+	Key     string `json:"key"`     // hashes of the user and of the token, with UserSeparator
 	Version uint64 `json:"version"` // counts the table's writes
 	Gateway string `json:"gateway"` // the process that serves the client
 	State
@@ -74,8 +74,8 @@ type Journal interface {
 type Table struct {
 	journal Journal
 	byKey   map[string]*list.Element
-	// Both lists are ordered by version. Each has its own bound, so that clients without state evict no others.
-	stateful, stateless list.List
+	// Each kind has its own bound, so that clients without state evict no others.
+	stateful, stateless userQueues
 	version             uint64
 }
 
@@ -112,12 +112,12 @@ func (t *Table) Put(p *Put) {
 	r.Version = t.version + 1
 	t.add(r)
 	t.journal.Write(Kind, r.Version, r)
-	if records, limit := t.listOf(r); records.Len() > limit {
-		t.remove(records.Front().Value.(Record))
+	if records, limit := t.queuesOf(r); records.total > limit {
+		t.remove(records.victim())
 	}
 }
 
-func (t *Table) listOf(r Record) (_ *list.List, limit int) {
+func (t *Table) queuesOf(r Record) (_ *userQueues, limit int) {
 	if r.Any() {
 		return &t.stateful, maxStateful
 	}
@@ -125,13 +125,13 @@ func (t *Table) listOf(r Record) (_ *list.List, limit int) {
 }
 
 func (t *Table) add(r Record) {
-	records, _ := t.listOf(r)
-	t.byKey[r.Key], t.version = records.PushBack(r), r.Version
+	records, _ := t.queuesOf(r)
+	t.byKey[r.Key], t.version = records.push(r), r.Version
 }
 
 func (t *Table) remove(r Record) {
-	records, _ := t.listOf(r)
-	records.Remove(t.byKey[r.Key])
+	records, _ := t.queuesOf(r)
+	records.remove(t.byKey[r.Key])
 	delete(t.byKey, r.Key)
 	t.journal.Erase(Kind, r.Version)
 }

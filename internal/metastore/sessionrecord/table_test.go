@@ -50,3 +50,16 @@ func TestEvictionContinuesAfterLoad(t *testing.T) {
 		t.Errorf("%d records are stored", len(stored))
 	}
 }
+
+func TestAFloodEvictsOnlyItsOwnUser(t *testing.T) {
+	table := NewTable(memoryJournal{})
+	table.Put(&Put{Record{Key: "ann.0", State: State{Transaction: true}}})
+	for i := range maxStateful {
+		table.Put(&Put{Record{Key: "bob." + strconv.Itoa(i), State: State{Objects: true}}})
+	}
+	for key, want := range map[string]bool{"ann.0": true, "bob.0": false, "bob.1": true} {
+		if got := table.Find(key).Version != 0; got != want {
+			t.Errorf("record %s exists: %t", key, got)
+		}
+	}
+}
