@@ -18,6 +18,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
+	"skein/internal/consistency"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -141,6 +142,7 @@ func everyCall(ctx context.Context, c *Conn) map[string]func() error {
 		"Barrier":              func() error { return only(c.Barrier(ctx, &pb.BarrierRequest{})) },
 		"Cancel":               func() error { return only(c.Cancel(ctx, "q", "", nil)) },
 		"CancelStatement":      func() error { return only(c.CancelStatement(ctx, "q", "", nil)) },
+		"Consistency":          func() error { return only(c.Consistency(ctx, consistency.Request{})) },
 		"FullProgress":         func() error { return only(c.FullProgress(ctx, "q", nil)) },
 		"Keep":                 func() error { return only(c.Keep(ctx, &pb.KeepRequest{})) },
 		"Lock":                 func() error { return only(c.Lock(ctx, &pb.LockRequest{})) },
