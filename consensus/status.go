@@ -46,6 +46,9 @@ func (h *Host) Tablets() []TabletStatus {
 	}
 	for i := range list {
 		list[i].Findings = h.ledger.Get(list[i].Tablet).Findings
+		if i >= len(list)-len(unopened) { // The ledger may not have the finding yet.
+			list[i].Findings.Damage = cmp.Or(list[i].Findings.Damage, list[i].Failure)
+		}
 	}
 	if len(unopened) > 0 {
 		slices.SortFunc(list, func(a, b TabletStatus) int { return cmp.Compare(a.Tablet, b.Tablet) })

@@ -6,10 +6,16 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"skein/e2e/internal/harness"
 	"skein/internal/testing/testtier"
+)
+
+const (
+	createHit = "CREATE TABLE hit AS SELECT decode(md5(n::text), 'hex') AS body FROM generate_series(1, 2000) n"
+	firstBody = "\xc4\xca\x42\x38\xa0\xb9" // the beginning of md5('1')
 )
 
 // flipText changes one bit of each occurrence of a text in a store's value logs.
@@ -35,9 +41,9 @@ func TestALostTabletStaysLostUntilItsTableIsDropped(t *testing.T) {
 	s := harness.StartDev(t, data)
 	conn := harness.Dial(t, s.Flight)
 	harness.MustExec(t, conn, "CREATE TABLE kept AS SELECT 7 AS id")
-	harness.MustExec(t, conn, "CREATE TABLE hit AS SELECT decode(md5(n::text), 'hex') AS body FROM generate_series(1, 2000) n")
+	harness.MustExec(t, conn, createHit)
 	s.Stop()
-	flipText(t, data, "\xc4\xca\x42\x38\xa0\xb9") // the beginning of md5('1')
+	flipText(t, data, firstBody)
 	harness.NoError(t, os.RemoveAll(data+"/worker/raft"))
 	for range 2 {
 		expectAdmin(t, []string{"salvage", data, "--confirm"}, 0, "lost: all rows of tablet", "public.hit")
@@ -45,9 +51,32 @@ func TestALostTabletStaysLostUntilItsTableIsDropped(t *testing.T) {
 	s = harness.StartDev(t, data)
 	conn = harness.Dial(t, s.Flight)
 	harness.ExpectRows(t, conn, "SELECT id FROM kept", "7")
-	harness.Refused(t, conn, "SELECT count(*) FROM hit", "XX001")
+	// The text of another error may quote XX001.
+	if _, err := conn.Exec(harness.Context(t), "SELECT count(*) FROM hit"); err == nil || !strings.HasSuffix(err.Error(), "(SQLSTATE XX001)") {
+		t.Errorf("the lost table gives %v", err)
+	}
 	harness.MustExec(t, conn, "DROP TABLE hit")
 	harness.AwaitReady(t, s.HTTP)
+}
+
+func TestSalvageRebuildsATabletAndEndsItsFinding(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const count, health = "SELECT count(DISTINCT body) FROM hit", "SELECT health = 'corrupt' FROM skein.ranges WHERE table_name = 'hit'"
+	data := t.TempDir()
+	s := harness.StartDev(t, data)
+	harness.MustExec(t, harness.Dial(t, s.Flight), createHit)
+	s.Stop()
+	flipText(t, data, firstBody)
+	s = harness.StartDev(t, data)
+	conn := harness.Dial(t, s.Flight)
+	harness.Refused(t, conn, count, "XX001")
+	harness.Until(t, conn, health, "true")
+	s.Stop()
+	expectAdmin(t, []string{"salvage", data, "--confirm"}, 0, "No acknowledged write is lost.")
+	conn = harness.Dial(t, harness.StartDev(t, data).Flight)
+	harness.ExpectRows(t, conn, count, "2000")
+	harness.ExpectRows(t, conn, health, "false")
 }
 
 func TestSalvageReplaysADamagedCatalog(t *testing.T) {

@@ -132,6 +132,9 @@ func (r *SalvageReport) salvage(ctx context.Context, from, into string, opts Sal
 
 // copySpace copies a space if it is whole.
 func (r *SalvageReport) copySpace(ctx context.Context, c *checker, sp *kv.Space, into *kv.DB, opts SalvageOptions) error {
+	if sp.Kind() == kv.RecordSpace && sp.ID() == LocalGroup {
+		return nil // Its findings are about the damaged files.
+	}
 	reason := "some of its keys were in a damaged file"
 	if r.gaps.Spare(c.txn, sp) {
 		c.report.Problems = nil
@@ -141,7 +144,7 @@ func (r *SalvageReport) copySpace(ctx context.Context, c *checker, sp *kv.Space,
 		}
 		reason = "some of its data is missing or fails its checksum"
 	}
-	if sp.Kind() == kv.RecordSpace && (sp.ID() == LocalGroup || opts.Replay) {
+	if sp.Kind() == kv.RecordSpace && opts.Replay {
 		delete(r.GroupApplied, sp.ID())
 		return nil
 	}

@@ -107,6 +107,9 @@ func (r *localReplicas) stopped(table *catalog.Table, tablet *catalog.Tablet) er
 			return flightproto.WithReason(flightproto.Unavailable, err)
 		}
 		if status.Tablet == tablet.ID && status.Failure != "" {
+			if status.Findings.Damage != "" && len(tablet.Replicas) == 1 { // No retry can help.
+				return sqlstate.New(sqlstate.DataCorrupted, "the only replica of table %s is damaged: %s", table.QualifiedName(), status.Failure)
+			}
 			return flightproto.WithReason(flightproto.Unavailable,
 				sqlstate.New(sqlstate.ConnectionFailure, "the replica of tablet %d of table %s on node %d has stopped: %s",
 					tablet.ID, table.QualifiedName(), r.node.ID(), status.Failure).

@@ -92,7 +92,8 @@ func (s healthChecker) checkCorruption() finding {
 	switch {
 	case irreparable > 0:
 		return finding{statusCritical, damaged, summary + counted(irreparable, "tablet", "tablets") + " cannot be rebuilt from other replicas.",
-			"Restore each such table from a backup, or drop it. CALL skein.check_consistency() names them."}
+			"Restore each such table from a backup, or stop the node and see what skein admin salvage can save. " +
+				"CALL skein.check_consistency() names them."}
 	case len(meta) > 0:
 		return finding{statusCritical, damaged, summary + "The stored metadata is corrupt on " + namedNodes(meta) + ".",
 			"Take a backup now, and replace each such worker."}

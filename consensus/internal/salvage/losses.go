@@ -20,6 +20,9 @@ func (s *salvage) losses() []string {
 	if len(s.lost) > 0 {
 		lines = append(lines, "A lost tablet without other replicas fails with XX001. Drop its table, and restore that from a backup.")
 	}
+	if s.hasPeers() {
+		lines = append(lines, "If the other workers have these tablets, do not salvage. Start this worker, and it rebuilds itself without a loss.")
+	}
 	if s.mustNotVote() {
 		lines = append(lines, "This is a worker of a cluster, and it cannot rejoin with the salvaged data. "+
 			"To use that data, run skein admin recover with all other workers in --lost.")

@@ -124,7 +124,7 @@ func (t trackedSessions) LossError(lost sessiontrack.State) error {
 			WithHint("Roll back, restore the settings and temporary tables, and run the transaction again.")
 	}
 	return sqlstate.New(sqlstate.SessionExpired,
-		"the session has ended: it was closed, idle for longer than %s, or of another gateway", t.m.idle).
+		"the session has ended: it was closed, idle for longer than %s, or of another gateway or one that has restarted", t.m.idle).
 		WithHint("Its settings and temporary tables are gone with its advisory locks, and the next statement begins a new session. " +
 			"A proxy must send all calls of a connection to one gateway.")
 }

@@ -55,7 +55,8 @@ func WrapError(err error, format string, args ...any) error {
 }
 
 // RebuildHint is the hint of errors that report a corrupt replica.
-const RebuildHint = "If the tablet has other replicas, this one is rebuilt from them. Otherwise, restore the table from a backup."
+const RebuildHint = "If the tablet has other replicas, this one is rebuilt from them. " +
+	"Otherwise, restore the table from a backup, or stop the node and see what skein admin salvage can save."
 
 // fileError says what is wrong with a file.
 type fileError struct {
