@@ -12,8 +12,8 @@ import (
 // DirectoryReport is the outcome of VerifyDirectory.
 type DirectoryReport = salvage.Report
 
-// VerifyDirectory reads every file of a stopped node's data directory, and changes nothing. It fails with ErrDirectoryInUse
-// if the node runs.
+// VerifyDirectory reads every file of a stopped node's data directory, and changes nothing. It fails with SQLSTATE 55006
+// or ErrDirectoryInUse if the node runs.
 func VerifyDirectory(ctx context.Context, dir string) (*DirectoryReport, error) {
 	return salvage.Check(ctx, dir, offlineRaft)
 }

@@ -210,6 +210,7 @@ func TestDamagedDirectory(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	harness.StartDev(t, data).Stop()
+	harness.StartDev(t, data).Stop() // The second start flushes the logs into tables.
 	for _, pattern := range []string{"NODEHOST.ID", "dragonboat.ds", "*/*/logdb-*/OPTIONS-*", "*/*/logdb-*/*.sst"} {
 		files, err := filepath.Glob(filepath.Join(data, "worker", "raft", pattern))
 		if err != nil || len(files) == 0 {

@@ -1,6 +1,9 @@
 package storage
 
 import (
+	"context"
+	"errors"
+	"os"
 	"strings"
 
 	"skein/catalog"
@@ -58,6 +61,41 @@ func Summarize(dir string, group uint64, visit func(key, value []byte) error) (*
 		return nil, sqlstate.New(sqlstate.DataCorrupted, "the store in %s is damaged: %s", dir, strings.Join(report.Problems, "; "))
 	}
 	return summary, nil
+}
+
+// LatestTablets describes the tablets of a stopped node at the latest whole version of its store. After a crash, that is
+// ahead of what Summarize describes, and the next start gets there by replaying the Raft logs.
+func LatestTablets(ctx context.Context, dir string) (tablets map[catalog.TabletID]TabletSummary, err error) {
+	defer func() { err = disk.WrapError(err, "reading the store in %s", dir) }()
+	found, err := disk.Inspect(dir)
+	if err != nil {
+		return nil, err
+	}
+	view, err := os.MkdirTemp("", "skein-check-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(view)) }()
+	remains, err := found.Salvage(ctx, view, true)
+	if err != nil {
+		return nil, err
+	}
+	c := &checker{report: new(CheckReport)}
+	if err := c.open(view); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, c.close()) }()
+	version, _, err := c.store.db.Consistent(ctx, remains)
+	if err != nil {
+		return nil, err
+	}
+	tablets = map[catalog.TabletID]TabletSummary{}
+	for _, sp := range c.begin(version) {
+		if sp.Kind() == kv.TabletSpace {
+			tablets[catalog.TabletID(sp.ID())] = c.summarize(sp)
+		}
+	}
+	return tablets, nil
 }
 
 func (c *checker) summarize(sp *kv.Space) TabletSummary {

@@ -65,10 +65,15 @@ func (s *store) read(ctx context.Context) error {
 	if !slices.ContainsFunc(names, holdsData) {
 		return nil
 	}
-	for _, marker := range []string{manifestMarker, formatMarker} {
-		if !slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, marker) }) {
-			return raftdir.Damaged(string(s.dir), "its file %s* is missing", marker)
-		}
+	has := func(marker string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, marker) })
+	}
+	switch {
+	case !has(manifestMarker):
+		return raftdir.Damaged(filepath.Join(string(s.dir), manifestMarker+"*"),
+			"the Raft logs in %s lack the file that names their manifest", filepath.Base(string(s.dir)))
+	case !has(formatMarker):
+		return raftdir.Damaged(filepath.Join(string(s.dir), formatMarker+"*"), "it is missing")
 	}
 	files := &tablesOnly{FS: vfs.Default}
 	if err := s.readTables(ctx, files); err != nil {

@@ -105,6 +105,9 @@ func (p *plan) describe(g *group, l *replicaLog, action string) string {
 		}
 	} else {
 		t := s.store.Tablets[g.tablet.ID]
+		if latest := s.latest[g.tablet.ID]; t.Err == nil && latest.Applied > t.Applied {
+			t = latest
+		}
 		applied, rows = t.Applied, fmt.Sprint(t.Rows)
 		if t.LastCommit > 0 {
 			when = hlc.TimeOf(t.LastCommit).UTC().Format(time.RFC3339)

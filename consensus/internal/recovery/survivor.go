@@ -27,7 +27,9 @@ type survivor struct {
 
 	// The following are set by read.
 	store *storage.Summary
-	logs  map[raftio.NodeInfo]*replicaLog
+	// latest describes the tablets for the operator, with what they had applied after the store's checkpoint.
+	latest map[catalog.TabletID]storage.TabletSummary
+	logs   map[raftio.NodeInfo]*replicaLog
 	// state and heartbeats are as of the end of this survivor's log of the meta group.
 	state      *machine.State
 	heartbeats map[catalog.NodeID]metastore.Heartbeat
@@ -53,6 +55,9 @@ func (s *survivor) read(ctx context.Context, configure RaftConfig) (err error) {
 		return err
 	}
 	if err := s.verifyLogs(ctx, configure(s.id, s.raftDir()).DeploymentID); err != nil {
+		return err
+	}
+	if s.latest, err = storage.LatestTablets(ctx, filepath.Join(s.dir, "store")); err != nil {
 		return err
 	}
 	shadow, err := os.MkdirTemp("", "skein-recover-")

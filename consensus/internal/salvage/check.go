@@ -11,6 +11,7 @@ import (
 	"skein/consensus/internal/logcheck"
 	"skein/consensus/internal/raftdir"
 	"skein/consensus/internal/recovery"
+	"skein/sqlstate"
 	"skein/storage"
 )
 
@@ -25,11 +26,17 @@ type Report struct {
 }
 
 // Check verifies every file of a stopped node's data directory, and changes nothing. It finds all damage that a start
-// would. The error wraps datadir.ErrDirectoryInUse if the node runs.
+// would. If the node runs, the error has SQLSTATE 55006 or wraps datadir.ErrDirectoryInUse.
 func Check(ctx context.Context, dir string, configure recovery.RaftConfig) (_ *Report, err error) {
 	lock, err := datadir.ShareExisting(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return check(ctx, dir, configure)
+	}
+	if errors.Is(err, datadir.ErrDirectoryInUse) {
+		// Scripts know the store's message, so that one is preferred.
+		if _, locked := storage.Check(filepath.Join(dir, "store")); sqlstate.CodeOf(locked) == sqlstate.ObjectInUse {
+			return nil, locked
+		}
 	}
 	if err != nil {
 		return nil, err
