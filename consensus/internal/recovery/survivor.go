@@ -44,6 +44,9 @@ func (s *survivor) metaLog() *replicaLog {
 
 // read loads what the directory holds, and changes nothing in it.
 func (s *survivor) read(ctx context.Context, configure RaftConfig) (err error) {
+	// Several goroutines poll this context for each record. Run asks its own only between steps.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	s.state, s.logs, s.store = machine.NewState(), map[raftio.NodeInfo]*replicaLog{}, &storage.Summary{}
 	if !datadir.HasStarted(s.dir) {
 		return nil
