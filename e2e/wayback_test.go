@@ -16,6 +16,7 @@ import (
 	"skein/e2e/internal/harness"
 	"skein/e2e/internal/slt"
 	"skein/internal/base/compat"
+	"skein/internal/client"
 	"skein/internal/testing/testtier"
 )
 
@@ -39,7 +40,11 @@ func checkWayBack(t *testing.T, overPostgres bool) {
 			t.Parallel()
 			w := startWayBack(t, release, overPostgres, counts)
 			forEachSuite(t, regexp.MustCompile("^"+first), func(t *testing.T, _ string, records []slt.Record) {
-				t.Cleanup(func() { dropEverything(t, harness.Dial(t, w.flight)) })
+				t.Cleanup(func() {
+					conn := harness.Dial(t, w.flight)
+					dropFunctionsOfSchemas(t, conn)
+					dropEverything(t, conn)
+				})
 				w.checkSuite(t, records)
 			})
 			if name == "s-z" {
@@ -48,6 +53,20 @@ func checkWayBack(t *testing.T, overPostgres bool) {
 			// No suite has finalized the upgrade.
 			harness.ExpectAnswer(t, harness.Dial(t, w.flight), "SELECT DISTINCT active_version FROM skein.versions", fmt.Sprint(compat.Version-1))
 		})
+	}
+}
+
+// dropFunctionsOfSchemas drops the functions outside public that defaults call.
+// DROP SCHEMA refuses one that another schema's table uses.
+func dropFunctionsOfSchemas(t *testing.T, c *client.Client) {
+	found, err := flightDatabase{c}.Run(harness.Context(t), `
+		SELECT format('%I.%I(%s)', nspname, proname, pg_get_function_identity_arguments(p.oid))
+		FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace
+		WHERE nspname NOT IN ('public', 'skein', 'pg_catalog', 'information_schema') AND nspname NOT LIKE 'pg_temp%'
+		AND EXISTS (SELECT FROM pg_attrdef WHERE strpos(pg_get_expr(adbin, adrelid), nspname || '.' || proname || '(') > 0)`)
+	harness.NoError(t, err)
+	for _, row := range found.Rows {
+		harness.MustExec(t, c, "DROP FUNCTION IF EXISTS "+row[0]+" CASCADE")
 	}
 }
 

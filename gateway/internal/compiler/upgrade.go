@@ -2,6 +2,7 @@ package compiler
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -32,8 +33,11 @@ func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []
 	t := s.Tree
 	stores := t.GetViewStmt() != nil || t.GetCreateFunctionStmt() != nil || t.GetCreatePolicyStmt() != nil || t.GetAlterPolicyStmt() != nil ||
 		t.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW
-	if !stores || c.snapshot().Meta.Compatibility.Open(compat.StoredForms) {
+	if !stores {
 		return nil
+	}
+	if err := checkReplicaColumns(c, s); err != nil || c.snapshot().Meta.Compatibility.Open(compat.StoredForms) {
+		return err
 	}
 	session := c.in.Session
 	session.AsLastRelease = true
@@ -48,6 +52,34 @@ func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []
 	}
 	return sqlstate.New(sqlstate.ObjectNotInState, "a definition that release 0.4 cannot read is not available while the cluster's upgrade is not finalized").
 		WithDetail("That release would fail with: %v", err).WithHint("Run skein admin upgrade finalize.")
+}
+
+// newReplicaColumns are the columns of skein.replicas that release 0.5 lacks.
+var newReplicaColumns = []string{"damage", "last_scrubbed", "last_compared"}
+
+// checkReplicaColumns refuses a definition that names one of newReplicaColumns, until the upgrade is finalized.
+func checkReplicaColumns(c *binding, s *sql.Statement) error {
+	if c.snapshot().Meta.Compatibility.Open(compat.ConsistencyChecks) {
+		return nil
+	}
+	qualifiers := map[string]bool{} // by which a column of the table can be named
+	for _, named := range parse.FindAll[*pgquery.RangeVar](s.Tree) {
+		if found, ok := c.in.Find(c.snapshot(), named.Schemaname, named.Relname); ok && found.System && named.Relname == "replicas" {
+			qualifiers[""], qualifiers[named.Relname], qualifiers[named.GetAlias().GetAliasname()] = true, true, true
+		}
+	}
+	for _, column := range parse.FindAll[*pgquery.ColumnRef](s.Tree) {
+		var qualifier, name string
+		for _, field := range column.Fields {
+			qualifier, name = name, field.GetString_().GetSval()
+		}
+		if qualifiers[qualifier] && slices.Contains(newReplicaColumns, name) {
+			return sqlstate.New(sqlstate.ObjectNotInState,
+				"a definition with the column %s of skein.replicas is not available while the cluster's upgrade is not finalized", name).
+				WithHint("Run skein admin upgrade finalize.")
+		}
+	}
+	return nil
 }
 
 func (c upgradeCatalog) Compatibility() compat.Cluster {
