@@ -7,6 +7,9 @@ import "go/types"
 func resolveMoves(before, after *types.Package) {
 	now := exposedTypes(after)
 	for name, old := range exposedTypes(before) {
+		if now[old.String()] != nil { // It has stayed, although another package may have a type of that name.
+			continue
+		}
 		if moved := now[name]; moved != nil && moved.Obj().Pkg().Path() != old.Obj().Pkg().Path() {
 			relabel(old, before, name)
 			relabel(moved, after, name)
@@ -15,6 +18,7 @@ func resolveMoves(before, after *types.Package) {
 }
 
 // exposedTypes returns the internal types that a program reaches from a package's exported names.
+// Each is listed by its plain and by its qualified name.
 func exposedTypes(pkg *types.Package) map[string]*types.Named {
 	found, seen := map[string]*types.Named{}, map[types.Type]bool{}
 	var visit func(types.Type)
@@ -31,7 +35,7 @@ func exposedTypes(pkg *types.Package) map[string]*types.Named {
 		switch t := t.(type) {
 		case *types.Named:
 			if isInternal(t.Obj().Pkg()) {
-				found[t.Obj().Name()] = t
+				found[t.Obj().Name()], found[t.String()] = t, t
 			} else if t.Obj().Pkg() != pkg {
 				return
 			}
