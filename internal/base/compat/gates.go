@@ -172,3 +172,12 @@ const ConsistencyChecks Gate = 6
 
 // NodeAliases gates the replacement of a damaged node outside a set, whose successor keeps its id as an alias.
 const NodeAliases Gate = 6
+
+// Numerics gates the type whose values have their own scale, in plans, definitions and segments.
+const Numerics Gate = 6
+
+// NewerForms gates the stored SQL that release 0.5 cannot bind, or binds with another meaning.
+const NewerForms Gate = 6
+
+// ReroutedWrites gates the messages by which a transaction's rows follow a split or a merge.
+const ReroutedWrites Gate = 6
