@@ -17,13 +17,17 @@ const enumPrefix = "enum<"
 
 // TypeDefinition is TypeName with the whole definition in place of the name of an enum type.
 // Descriptors and plans have this form, so their readers need no catalog.
-func TypeDefinition(dt arrow.DataType) string { return formatType(dt, enumDefinition) }
+func TypeDefinition(dt arrow.DataType) string {
+	return formatType(dt, enumDefinition, numericDefinition)
+}
 
 // ParseTypeDefinition reverses TypeDefinition. It is not for text from clients or files.
 func ParseTypeDefinition(s string) (arrow.DataType, error) { return parseType(s, true) }
 
 // QualifiedTypeName is TypeName with the schema of every enum type.
-func QualifiedTypeName(dt arrow.DataType) string { return formatType(dt, qualifiedEnumName) }
+func QualifiedTypeName(dt arrow.DataType) string {
+	return formatType(dt, qualifiedEnumName, (*coltype.NumericType).String)
+}
 
 func qualifiedEnumName(t *coltype.EnumType) string {
 	return sqllex.QuoteIfNeeded(t.Schema) + "." + sqllex.QuoteIfNeeded(t.TypeName)

@@ -10,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
+	"skein/internal/base/numeric"
 	"skein/sqlstate"
 )
 
@@ -26,6 +27,7 @@ import (
 //	real, double precision                             8 bytes, IEEE total order, -0 = 0, NaN highest
 //	boolean                                            1 byte
 //	decimal(p>18), interval                            16 bytes, sign flipped, big endian
+//	numeric                                            as decimal(38,19), and a tail if that is inexact: see numeric.KeyTail
 //	uuid                                               as is
 //	text, bytea                                        00 escaped as 00 FF, then 00 01
 //	lists                                              tagged elements, then 00
@@ -91,6 +93,9 @@ func appendKeyColumn(dst []byte, v *columnar.Vector, row int) []byte {
 		}
 		return dst
 	default:
+		if coltype.IsNumeric(v.Type) {
+			return numeric.Decode(v.BytesAt(row)).AppendKey(dst)
+		}
 		if v.Type == JSONB {
 			return jsondoc.AppendKey(dst, v.BytesAt(row))
 		}
@@ -139,7 +144,7 @@ func appendKeyBytes(dst, b []byte) []byte {
 // AppendKey gives for that value in a column. Values are spelled as in plan
 // literals: nil for NULL; bool; int64 for integers, dates, times, timestamps
 // and unscaled short decimals; float64; decimal128.Num for unscaled decimals;
-// string or []byte for text, bytea and uuid; arrow.MonthDayNanoInterval.
+// string or []byte for text, bytea, uuid and an encoded numeric; arrow.MonthDayNanoInterval.
 func AppendKeyValue(dst []byte, dt arrow.DataType, value any) ([]byte, error) {
 	if value == nil {
 		return append(dst, keyNull), nil
@@ -190,6 +195,9 @@ func AppendKeyValue(dst []byte, dt arrow.DataType, value any) ([]byte, error) {
 func appendKeyRaw(dst []byte, dt arrow.DataType, b []byte) ([]byte, error) {
 	switch coltype.LayoutOf(dt) {
 	case coltype.Bytes:
+		if coltype.IsNumeric(dt) {
+			return numeric.Decode(b).AppendKey(dst), nil
+		}
 		if dt == JSONB {
 			return jsondoc.AppendKey(dst, b), nil
 		}
@@ -219,5 +227,5 @@ func KeyableType(dt arrow.DataType) bool {
 	case arrow.STRING, arrow.BINARY, arrow.NULL:
 		return true
 	}
-	return columnar.Width(dt) > 0 || coltype.IsJSON(dt) || coltype.IsEnum(dt)
+	return columnar.Width(dt) > 0 || coltype.IsJSON(dt) || coltype.IsEnum(dt) || coltype.IsNumeric(dt)
 }

@@ -17,6 +17,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 )
 
 var errKeyTruncated = errors.New("encoded key ends early")
@@ -54,6 +55,12 @@ func keyColumnText(dt arrow.DataType, key []byte) (string, []byte, error) {
 		return keyListText(t.Elem(), key)
 	case *arrow.StructType:
 		return keyStructText(t, key)
+	case *coltype.NumericType:
+		v, rest, ok := numeric.CutKey(key)
+		if !ok {
+			return "", nil, errKeyTruncated
+		}
+		return v.String(), rest, nil
 	}
 	switch coltype.LayoutOf(dt) {
 	case coltype.Bytes:
@@ -229,6 +236,12 @@ func KeyValue(dt arrow.DataType, key []byte) any {
 		return nil
 	}
 	key = key[1:]
+	if coltype.IsNumeric(dt) { // The key does not have the scale.
+		if v, rest, ok := numeric.CutKey(key); ok && len(rest) == 0 {
+			return v.Append(nil)
+		}
+		return nil
+	}
 	switch coltype.LayoutOf(dt) {
 	case coltype.Bytes:
 		raw, rest, err := keyBytes(key)

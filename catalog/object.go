@@ -117,7 +117,7 @@ func (o *Object) String() string { return string(o.Kind()) + " " + o.Signature()
 
 // FunctionTypeName spells the type of a parameter or a result.
 func FunctionTypeName(dt arrow.DataType) string {
-	if leaf, dims := coltype.Leaf(dt); arrow.IsDecimal(leaf.ID()) {
+	if leaf, dims := coltype.Leaf(dt); arrow.IsDecimal(leaf.ID()) || coltype.IsNumeric(leaf) {
 		return "numeric" + strings.Repeat("[]", dims)
 	}
 	return QualifiedTypeName(dt)

@@ -69,12 +69,16 @@ var timestampDigits = map[arrow.TimeUnit]int{
 const structPrefix = "struct<"
 
 // TypeName returns the SQL name of a type. ParseType reads it back, unless it contains an enum type.
-func TypeName(dt arrow.DataType) string { return formatType(dt, enumName) }
+func TypeName(dt arrow.DataType) string {
+	return formatType(dt, enumName, (*coltype.NumericType).String)
+}
 
-func formatType(dt arrow.DataType, enum func(*coltype.EnumType) string) string {
+func formatType(dt arrow.DataType, enum func(*coltype.EnumType) string, number func(*coltype.NumericType) string) string {
 	switch t := dt.(type) {
 	case *coltype.EnumType:
 		return enum(t)
+	case *coltype.NumericType:
+		return number(t)
 	case *arrow.Decimal128Type:
 		return fmt.Sprintf("decimal(%d,%d)", t.Precision, t.Scale)
 	case *arrow.Decimal64Type:
@@ -90,11 +94,11 @@ func formatType(dt arrow.DataType, enum func(*coltype.EnumType) string) string {
 			return "uuid"
 		}
 	case *arrow.ListType:
-		return formatType(t.Elem(), enum) + "[]"
+		return formatType(t.Elem(), enum, number) + "[]"
 	case *arrow.StructType:
 		parts := make([]string, t.NumFields())
 		for i, f := range t.Fields() {
-			parts[i] = QuoteIdent(f.Name) + " " + formatType(f.Type, enum)
+			parts[i] = QuoteIdent(f.Name) + " " + formatType(f.Type, enum, number)
 		}
 		return structPrefix + strings.Join(parts, ", ") + ">"
 	}
@@ -143,6 +147,9 @@ func parseType(s string, enums bool) (arrow.DataType, error) {
 	}
 	if definition, ok := strings.CutPrefix(s, enumPrefix); ok && enums {
 		return parseEnum(definition)
+	}
+	if strings.HasPrefix(s, "numeric") {
+		return parseNumeric(s)
 	}
 	switch s {
 	case "boolean":

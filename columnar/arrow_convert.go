@@ -212,8 +212,8 @@ func represent(v *Vector, want arrow.DataType) (*Vector, error) {
 		return representDecimal(v, w, w.Precision, w.Scale, mismatch)
 	case *arrow.TimestampType:
 		return representTimestamp(v, w, mismatch)
-	case *coltype.JSONType, *coltype.EnumType: // the text is not validated: a client's data needs a cast
-		if v.Type.ID() == arrow.STRING {
+	case *coltype.JSONType, *coltype.EnumType, *coltype.NumericType: // the bytes are not validated: a client's data needs a cast
+		if v.Type.ID() == coltype.StorageType(want).ID() {
 			out := *v
 			if out.Type = want; v.Dict != nil {
 				dict := *v.Dict

@@ -85,7 +85,9 @@ func Gather(v *Vector, sel []int32, dst *Vector) *Vector {
 		dst.Data = resize(reuse.Data, len(sel)*width)
 		gatherFixed(dst.Data, v.Data, width, sel)
 	case coltype.LayoutOf(v.Type) == coltype.Bytes:
-		gatherStrings(dst, v, sel, &reuse)
+		if !coltype.IsNumeric(v.Type) || !gatherWords(dst, v, sel, &reuse) {
+			gatherStrings(dst, v, sel, &reuse)
+		}
 		dst.Codes = reuse.Codes
 	case v.Type.ID() == arrow.LIST:
 		gatherList(dst, v, sel)
@@ -153,6 +155,22 @@ func gatherStrings(dst, v *Vector, sel []int32, reuse *Vector) {
 	for k, i := range sel {
 		copy(dst.Data[dst.Offsets[k]:dst.Offsets[k+1]], v.Data[v.Offsets[i]:v.Offsets[i+1]])
 	}
+}
+
+// gatherWords is gatherStrings for values of 8 bytes, which most numerics are. It returns false at another length.
+func gatherWords(dst, v *Vector, sel []int32, reuse *Vector) bool {
+	reuse.Offsets, reuse.Data = resizeSlice(reuse.Offsets, len(sel)+1), resize(reuse.Data, 8*len(sel))
+	dst.Offsets, dst.Data = reuse.Offsets, reuse.Data
+	dst.Offsets[0] = 0
+	ends, words, offsets, data := dst.Offsets[1:][:len(sel)], Values[[8]byte](dst)[:len(sel)], v.Offsets, v.Data
+	for k, i := range sel {
+		p := data[offsets[i]:offsets[i+1]]
+		if len(p) != 8 {
+			return false
+		}
+		words[k], ends[k] = [8]byte(p), int32(8*k+8)
+	}
+	return true
 }
 
 func gatherList(dst, v *Vector, sel []int32) {

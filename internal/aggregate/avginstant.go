@@ -6,7 +6,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/sqlstate"
 )
 

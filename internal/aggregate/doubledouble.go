@@ -3,7 +3,7 @@ package aggregate
 import (
 	"math"
 
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 )
 
 // doubleDouble is the unevaluated sum of two floats. It has about 106 bits of precision.

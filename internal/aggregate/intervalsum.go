@@ -6,8 +6,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/i128"
 	"skein/internal/exec/calendar"
-	"skein/internal/exec/i128"
 )
 
 // intervalSum is the sum of n intervals. Its fields are wider than an interval's, so that

@@ -5,7 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 )
 
 func init() {

@@ -8,7 +8,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 )

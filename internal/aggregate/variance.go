@@ -7,7 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
 )

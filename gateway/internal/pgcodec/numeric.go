@@ -5,7 +5,7 @@ import (
 	"math/big"
 	"strconv"
 
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/scalar/casts"
 	"skein/sqlstate"
 )

@@ -10,8 +10,8 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/i128"
 	"skein/internal/exec/calendar"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar/casts"
 )

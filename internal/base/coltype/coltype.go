@@ -13,11 +13,12 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/jsondoc"
+	"skein/internal/base/numeric"
 )
 
 // Layout is the representation of values in a vector. Types with the same
-// layout share their ordering, key encoding and storage encoding. JSONB is the
-// exception: it is stored as Bytes but compared by value.
+// layout share their ordering, key encoding and storage encoding. JSONB and numeric are the
+// exceptions: they are stored as Bytes but compared by value.
 type Layout uint8
 
 // The layouts. Numbers are little-endian.
@@ -70,7 +71,7 @@ var descriptors = [256]Descriptor{
 	arrow.FIXED_SIZE_BINARY:       {FixedBytes, 0, bytes.Compare}, // Of fills in the width
 	arrow.STRING:                  {Bytes, 0, bytes.Compare},
 	arrow.BINARY:                  {Bytes, 0, bytes.Compare},
-	arrow.EXTENSION:               {Bytes, 0, bytes.Compare}, // JSON, JSONB and enums; Of fills in the order of JSONB
+	arrow.EXTENSION:               {Bytes, 0, bytes.Compare}, // JSON, JSONB, enums and numeric; Of fills in the orders by value
 	arrow.LIST:                    {Layout: List},
 	arrow.STRUCT:                  {Layout: Struct},
 }
@@ -83,6 +84,8 @@ func Of(dt arrow.DataType) Descriptor {
 	}
 	if dt == JSONB {
 		d.Compare = jsondoc.Compare
+	} else if IsNumeric(dt) {
+		d.Compare = numeric.Compare
 	}
 	return d
 }

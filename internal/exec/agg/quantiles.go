@@ -9,9 +9,9 @@ import (
 
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/i128"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"

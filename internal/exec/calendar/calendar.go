@@ -5,7 +5,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/sqlstate"
 )
 

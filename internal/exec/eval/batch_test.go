@@ -12,10 +12,10 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/i128"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/evaltest"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/vec"
 	"skein/planner"
 )

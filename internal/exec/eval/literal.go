@@ -9,9 +9,9 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/i128"
 	"skein/internal/datum"
 	"skein/internal/exec/execerr"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/planner"
 )
@@ -61,7 +61,7 @@ func literalBytes(value any, dt arrow.DataType) ([]byte, bool) {
 		if dt.ID() == arrow.FIXED_SIZE_BINARY {
 			return x, len(x) == columnar.Width(dt)
 		}
-		return x, dt.ID() == arrow.BINARY
+		return x, dt.ID() == arrow.BINARY || coltype.IsNumeric(dt)
 	case arrow.MonthDayNanoInterval:
 		return columnar.Bytes([]arrow.MonthDayNanoInterval{x}), dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO
 	}

@@ -46,7 +46,8 @@ func newMemo(n *callNode) *memo {
 			continue
 		}
 		width := columnar.Width(a.typ())
-		if isText(a.typ()) && !n.fn.Total || width > 0 && width <= 8 && (isText(n.dt) || n.fn.Costly) {
+		costly := n.fn.Costly || isText(n.dt) && !coltype.IsNumeric(n.dt)
+		if isText(a.typ()) && !n.fn.Total || width > 0 && width <= 8 && costly {
 			return &memo{arg: k}
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"skein/internal/base/floats"
+	"skein/internal/base/i128"
 	"skein/internal/base/simd"
-	"skein/internal/exec/i128"
 	"skein/sqlstate"
 )
 

@@ -552,6 +552,9 @@ func NewComparer(op Comparison, site *CallSite) Comparer {
 	if a.ID() != b.ID() {
 		return nil
 	}
+	if coltype.IsNumeric(a) {
+		return newNumericComparer(op)
+	}
 	if vec.HasEncodedKey(a) {
 		return keyComparer(op)
 	}

@@ -6,10 +6,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
 	"skein/internal/exec/execerr"
-	"skein/internal/exec/i128"
-	"skein/sqlstate"
 )
 
 // DecimalParts returns precision and scale of a decimal type, physical or not.
@@ -25,8 +25,7 @@ func DecimalParts(dt arrow.DataType) (precision, scale int, ok bool) {
 
 // DecimalRangeError returns the overflow error for a decimal type.
 func DecimalRangeError(precision, scale int) error {
-	return sqlstate.New(sqlstate.NumericOutOfRange, "numeric field overflow").
-		WithDetail("A field with precision %d, scale %d must round to an absolute value less than 10^%d.", precision, scale, precision-scale)
+	return numeric.FieldOverflow(precision, scale)
 }
 
 // InPrecision reports |x| < 10^precision.

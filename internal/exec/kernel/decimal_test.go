@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 )
 
 func TestInt128MatchesBig(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/i128"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/vec"
 )
 

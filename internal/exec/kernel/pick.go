@@ -5,7 +5,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/vec"
 )
 

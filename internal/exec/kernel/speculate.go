@@ -5,9 +5,9 @@ import (
 	"math/bits"
 
 	"skein/columnar"
+	"skein/internal/base/i128"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/vec"
 )
 

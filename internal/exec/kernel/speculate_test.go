@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 )
 
 func TestRoundedDivisionEqualsRoundTo(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/kernel"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/kernel"
 )
 

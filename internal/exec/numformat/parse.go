@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 
 	"skein/catalog"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/kernel"
 	"skein/sqlstate"
 )

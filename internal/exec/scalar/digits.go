@@ -7,7 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/kernel"
 )
 

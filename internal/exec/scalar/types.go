@@ -23,6 +23,7 @@ const (
 	Real
 	Double
 	Decimal
+	Numeric
 	Text
 	Bytea
 	Date
@@ -52,7 +53,7 @@ const (
 
 var kindNames = [...]string{
 	Unknown: "unknown", Bool: "boolean", Int2: "smallint", Int4: "integer", Int8: "bigint",
-	Real: "real", Double: "double precision", Decimal: "decimal", Text: "text", Bytea: "bytea",
+	Real: "real", Double: "double precision", Decimal: "decimal", Numeric: "numeric", Text: "text", Bytea: "bytea",
 	Date: "date", Time: "time", Timestamp: "timestamp", TimestampTZ: "timestamptz",
 	Interval: "interval", UUID: "uuid", JSON: "json", JSONB: "jsonb", Enum: "enum", List: "array", Struct: "struct",
 	Number: "number", Same: "any", Compared: "any", Any: "any", Printable: "any",
@@ -97,6 +98,9 @@ func KindOf(dt arrow.DataType) Kind {
 	case arrow.FIXED_SIZE_BINARY:
 		return UUID
 	case arrow.EXTENSION:
+		if coltype.IsNumeric(dt) {
+			return Numeric
+		}
 		if coltype.IsEnum(dt) {
 			return Enum
 		}
@@ -115,8 +119,8 @@ func KindOf(dt arrow.DataType) Kind {
 // IsInteger reports whether k is an integer type.
 func (k Kind) IsInteger() bool { return k >= Int2 && k <= Int8 }
 
-// IsNumber reports whether k is an integer, float or decimal type.
-func (k Kind) IsNumber() bool { return k >= Int2 && k <= Decimal }
+// IsNumber reports whether k is an integer, float, decimal or numeric type.
+func (k Kind) IsNumber() bool { return k >= Int2 && k <= Numeric }
 func (k Kind) unifies() bool  { return k == Number || k == Same || k == Compared }
 
 // integerDigits is how many decimal digits an integer type may have.
@@ -174,6 +178,8 @@ func TypeOfKind(k Kind) arrow.DataType {
 		return catalog.UUID
 	case Decimal:
 		return catalog.Decimal(catalog.MaxDecimalPrecision, 9)
+	case Numeric:
+		return coltype.Numeric
 	}
 	return catalog.Text
 }
@@ -186,6 +192,8 @@ func unknownCost(k Kind) int {
 		return 1
 	case Double, TimestampTZ:
 		return 2
+	case Numeric:
+		return 4
 	}
 	return 3
 }
@@ -202,6 +210,8 @@ func (k Kind) accept(a arrow.DataType) (arrow.DataType, int, bool) {
 			return a, 0, true
 		}
 		return catalog.Text, 2, from != None
+	case from == Numeric && k == Numeric: // A result has no declared precision.
+		return coltype.Numeric, 0, true
 	case from == k:
 		return catalog.PublicType(a), 0, true
 	case from == Unknown:
@@ -245,9 +255,11 @@ func ImplicitCost(from, to Kind) (int, bool) {
 		return 5, true
 	case from.IsInteger() && to == Real:
 		return 6, true
-	case from == Decimal && to == Double:
+	case (from.IsInteger() || from == Decimal) && to == Numeric: // The binder asks for it, where the rules do.
+		return 7, true
+	case (from == Decimal || from == Numeric) && to == Double:
 		return 4, true
-	case from == Decimal && to == Real:
+	case (from == Decimal || from == Numeric) && to == Real:
 		return 6, true
 	case from == Real && to == Double:
 		return 1, true
@@ -278,10 +290,13 @@ func (k Kind) unify(args []arrow.DataType) ([]arrow.DataType, bool) {
 		return nil, false
 	}
 	keep := k != Same && KindOf(common) == Decimal
+	if k == Number && KindOf(common) == Numeric {
+		common, keep = coltype.Numeric, true
+	}
 	types := make([]arrow.DataType, len(args))
 	for i, a := range args {
 		types[i] = common
-		if f := KindOf(a); keep && f != Unknown {
+		if f := KindOf(a); keep && f != Unknown && f != Numeric {
 			types[i] = decimalFor(a)
 		}
 	}
@@ -335,6 +350,10 @@ func commonNumber(a, b arrow.DataType, ka, kb Kind) arrow.DataType {
 		return catalog.Real
 	case ka == Real || kb == Real:
 		return catalog.Double
+	case ka == Numeric && arrow.TypeEqual(a, b):
+		return a
+	case ka == Numeric || kb == Numeric:
+		return coltype.Numeric
 	case ka == Decimal || kb == Decimal:
 		p1, s1, _ := kernel.DecimalParts(decimalFor(a))
 		p2, s2, _ := kernel.DecimalParts(decimalFor(b))

@@ -13,7 +13,9 @@ import (
 
 // HasEncodedKey reports whether values of a type are hashed and compared by their key
 // encoding (catalog.AppendKey) and not by their bytes in a vector.
-func HasEncodedKey(dt arrow.DataType) bool { return coltype.IsNested(dt) || dt == coltype.JSONB }
+func HasEncodedKey(dt arrow.DataType) bool {
+	return coltype.IsNested(dt) || dt == coltype.JSONB || coltype.IsNumeric(dt)
+}
 
 // AppendKey appends the key encoding of one value.
 func AppendKey(dst []byte, v *columnar.Vector, row int) []byte {

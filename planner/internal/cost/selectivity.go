@@ -9,6 +9,7 @@ import (
 
 	"skein/internal/base/cmpop"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/planner/internal/logical"
 )
 
@@ -272,6 +273,12 @@ func number(v any, dt arrow.DataType) (float64, bool) {
 	case decimal128.Num:
 		if d, ok := dt.(*arrow.Decimal128Type); ok {
 			return v.ToFloat64(d.Scale), true
+		}
+	case []byte:
+		if coltype.IsNumeric(dt) {
+			x := numeric.Decode(v)
+			f, ok := x.Float(64)
+			return f, ok && x.IsFinite()
 		}
 	case string:
 		// The first bytes order most strings.

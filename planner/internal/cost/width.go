@@ -8,6 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 )
@@ -36,6 +38,9 @@ func widthsOf(dt arrow.DataType, s *logical.ColumnStats, rows uint64) (sent, dec
 			return min(packedWidth(span), decoded), decoded
 		}
 		return decoded, decoded
+	}
+	if coltype.IsNumeric(dt) {
+		return numeric.WordBytes + offsetBytes, numeric.WordBytes + offsetBytes
 	}
 	if s.StoredBytes == 0 {
 		return 0, 0

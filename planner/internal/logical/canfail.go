@@ -30,7 +30,7 @@ func Fragile(e Expr) bool {
 		switch x := x.(type) {
 		case *Cast:
 			_, fixed := x.Arg.Type().(arrow.FixedWidthDataType)
-			found = found || !fixed && CanFail(x)
+			found = found || !fixed && !coltype.IsNumeric(x.Arg.Type()) && CanFail(x)
 		case *Call:
 			switch x.Func {
 			case "/", "%", "to_date", "to_timestamp", "to_number", "json_array_length", "jsonb_array_length":
@@ -72,7 +72,7 @@ func safeCast(c *Cast) bool {
 		return true
 	case to.ID() == arrow.DATE32:
 		return arrow.TypeEqual(from, catalog.Timestamp)
-	case to.ID() == arrow.FLOAT64:
+	case to.ID() == arrow.FLOAT64, arrow.TypeEqual(to, coltype.Numeric):
 		return arrow.IsInteger(from.ID()) || arrow.IsFloating(from.ID()) || arrow.IsDecimal(from.ID())
 	case arrow.IsInteger(from.ID()) && arrow.IsInteger(to.ID()) &&
 		from.(arrow.FixedWidthDataType).BitWidth() <= to.(arrow.FixedWidthDataType).BitWidth():
@@ -105,6 +105,9 @@ var safeFuncs = func() map[string]bool {
 }()
 
 func safeCall(c *Call) bool {
+	if coltype.IsNumeric(c.DataType) && slices.Contains([]string{"+", "-", "*", "/"}, c.Func) {
+		return c.Func != "/" || atLeastOne(c.Args[1]) // No ordinary value comes near the 131,072 digits of an overflow.
+	}
 	switch c.Func {
 	case "+", "-", "*", "/":
 		digits, ok := integerDigits(c)

@@ -29,7 +29,7 @@ type Column struct {
 // Literal is a constant. Value is nil for NULL, else by type: bool; int64 for
 // smallint, integer, bigint, date (days), time (microseconds) and timestamps
 // (their unit); float64 for real and double precision; decimal128.Num for
-// decimals (unscaled); string for text; []byte for bytea and uuid;
+// decimals (unscaled); string for text; []byte for bytea, uuid and an encoded numeric;
 // arrow.MonthDayNanoInterval for intervals; packed []byte for lists and structs (see Parts).
 // A text may also be a LazyText.
 type Literal struct {

@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/calendar"
 )
@@ -207,6 +208,9 @@ func (e *Literal) String() string {
 		if coltype.IsNested(e.DataType) {
 			return e.nestedString()
 		}
+		if coltype.IsNumeric(e.DataType) {
+			return numericString(numeric.Decode(v))
+		}
 		if e.DataType.ID() == arrow.FIXED_SIZE_BINARY {
 			return "uuid " + sqllex.QuoteString(uuidText(v))
 		}
@@ -218,6 +222,13 @@ func (e *Literal) String() string {
 		return fmt.Sprintf("interval '%d months %d days %s seconds'", v.Months, v.Days, secondsText(v.Nanoseconds))
 	}
 	return fmt.Sprint(e.Value)
+}
+
+func numericString(v numeric.Value) string {
+	if !v.IsFinite() {
+		return "numeric " + sqllex.QuoteString(v.String())
+	}
+	return v.String()
 }
 
 // integerString prints a value whose int64 means what the type says.

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 )
 
 // AsKeys converts the operands of an equality to join keys, in which equal values have the same representation. It
@@ -52,6 +53,8 @@ func SameKeyType(a, b arrow.DataType) bool {
 		return false
 	}
 	switch x := a.(type) {
+	case *coltype.NumericType:
+		return coltype.IsNumeric(b)
 	case *arrow.Decimal64Type:
 		return x.Scale == b.(*arrow.Decimal64Type).Scale
 	case *arrow.Decimal128Type:

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/aggregate"
+	"skein/internal/base/coltype"
 	"skein/planner/internal/logical"
 )
 
@@ -98,6 +99,8 @@ func mayFail(c logical.AggCall, input logical.Node) bool {
 	switch t := input.Schema().Field(c.Arg).Type.(type) {
 	case *arrow.Decimal128Type:
 		return t.Precision > maxSafeSumDigits
+	case *coltype.NumericType:
+		return false
 	default:
 		return !arrow.IsInteger(t.ID()) && !arrow.IsFloating(t.ID())
 	}

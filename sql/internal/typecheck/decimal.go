@@ -7,7 +7,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/coltype"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/scalar"
 	"skein/planner"
 	"skein/sql/internal/ir"

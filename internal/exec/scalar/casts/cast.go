@@ -4,8 +4,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/i128"
 	"skein/internal/exec/calendar"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/sqlstate"
@@ -94,6 +95,10 @@ func Kernel(from, to arrow.DataType) (kernel.Func, error) {
 	switch {
 	case t == scalar.Text:
 		k = toText(from)
+	case t == scalar.Numeric:
+		k = toNumeric(from, to.(*coltype.NumericType))
+	case f == scalar.Numeric:
+		k = fromNumeric(to)
 	case f == scalar.Text:
 		k = fromText(to)
 	case f.IsNumber() && t.IsNumber():

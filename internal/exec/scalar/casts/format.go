@@ -9,8 +9,9 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/calendar"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 )
@@ -66,6 +67,10 @@ func Appender(dt arrow.DataType) func(dst []byte, v *columnar.Vector, i int) []b
 	case scalar.Decimal:
 		_, s, _ := kernel.DecimalParts(dt)
 		return func(dst []byte, v *columnar.Vector, i int) []byte { return appendDecimal(dst, kernel.WideAt(v, i), s) }
+	case scalar.Numeric:
+		return func(dst []byte, v *columnar.Vector, i int) []byte {
+			return numeric.Decode(v.BytesAt(i)).AppendText(dst)
+		}
 	case scalar.Text, scalar.JSON, scalar.JSONB:
 		return func(dst []byte, v *columnar.Vector, i int) []byte { return append(dst, v.BytesAt(i)...) }
 	case scalar.Enum:

@@ -6,8 +6,8 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/i128"
 	"skein/internal/base/simd"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 )

@@ -3,7 +3,7 @@ package casts
 import (
 	"math"
 
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 )
 
 // Scanner reads the parts of a date, time or interval from text.

@@ -8,7 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/sqlstate"

@@ -3,7 +3,7 @@ package mathfn
 import (
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/numformat"
 	"skein/internal/exec/scalar"

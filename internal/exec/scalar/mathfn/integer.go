@@ -2,7 +2,7 @@ package mathfn
 
 import (
 	"skein/catalog"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 )

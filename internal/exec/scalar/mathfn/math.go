@@ -7,8 +7,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/floats"
+	"skein/internal/base/i128"
 	"skein/internal/exec/execerr"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/sqlstate"

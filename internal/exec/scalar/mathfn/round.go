@@ -10,7 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/floats"
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 )

@@ -1,11 +1,15 @@
 package operators
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/execerr"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 )
@@ -44,6 +48,9 @@ func arithmeticFunctions() []*scalar.Function {
 // arithmeticResult is the typing rule of numbers.
 func arithmeticResult(op string) scalar.ResultRule {
 	return scalar.ResultRule{Name: "number", Of: func(args []arrow.DataType) (arrow.DataType, error) {
+		if slices.ContainsFunc(args, coltype.IsNumeric) {
+			return coltype.Numeric, nil
+		}
 		if scalar.KindOf(args[0]) != scalar.Decimal {
 			return args[0], nil
 		}
@@ -56,6 +63,9 @@ func arithmeticResult(op string) scalar.ResultRule {
 
 func makeArithmetic(op string) func(*kernel.CallSite) (kernel.Func, error) {
 	return func(site *kernel.CallSite) (kernel.Func, error) {
+		if coltype.IsNumeric(site.Result) {
+			return kernel.NumericArith(op), nil
+		}
 		var k kernel.Func
 		switch scalar.KindOf(site.Args[0]) {
 		case scalar.Int2:
@@ -99,6 +109,8 @@ func makeSign(op string) func(*kernel.CallSite) (kernel.Func, error) {
 			return kernel.FloatUnary(func(x float64) float64 { return -x }), nil
 		case scalar.Decimal:
 			return kernel.WideUnary(func(x i128.Int) (i128.Int, error) { return x.Neg(), nil }), nil
+		case scalar.Numeric:
+			return kernel.NumericUnary(func(x numeric.Value) (numeric.Value, error) { return x.Neg(), nil }), nil
 		}
 		return nil, execerr.Internalf("no kernel for unary minus over %s", site.Args[0])
 	}

@@ -3,7 +3,7 @@ package operators
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/internal/exec/i128"
+	"skein/internal/base/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/sqlstate"

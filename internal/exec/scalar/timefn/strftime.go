@@ -5,8 +5,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/i128"
 	"skein/internal/exec/calendar"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"

@@ -2,8 +2,8 @@ package timefn
 
 import (
 	"skein/catalog"
+	"skein/internal/base/i128"
 	"skein/internal/exec/calendar"
-	"skein/internal/exec/i128"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"

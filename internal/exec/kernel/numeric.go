@@ -1,0 +1,140 @@
+package kernel
+
+import (
+	"math/bits"
+
+	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
+	"skein/internal/numericvec"
+)
+
+// Numerics builds a result of the type numeric from the value of each row.
+func (f *Frame) Numerics(value func(i int) (numeric.Value, error)) error {
+	return f.Text(func(dst []byte, i int) ([]byte, error) {
+		v, err := value(i)
+		if _, small := v.Small(); err == nil && !small { // A wide value may take milliseconds.
+			err = f.Interrupted()
+		}
+		return v.Append(dst), err
+	})
+}
+
+// NumericUnary makes a kernel of a function of one numeric, decimal or integer.
+func NumericUnary(fn func(numeric.Value) (numeric.Value, error)) Func {
+	return func(f *Frame) error {
+		return f.Numerics(func(i int) (numeric.Value, error) { return fn(numericvec.At(f.Args[0], i)) })
+	}
+}
+
+// NumericBinary is NumericUnary for two arguments.
+func NumericBinary(fn func(a, b numeric.Value) (numeric.Value, error)) Func {
+	return func(f *Frame) error {
+		return f.Numerics(func(i int) (numeric.Value, error) {
+			return fn(numericvec.At(f.Args[0], i), numericvec.At(f.Args[1], i))
+		})
+	}
+}
+
+// FromNumeric makes a kernel of a function from a numeric to a fixed-width value.
+func FromNumeric[R any](fn func(numeric.Value) (R, error)) Func {
+	return PerText(func(p []byte) (R, error) { return fn(numeric.Decode(p)) })
+}
+
+// NumericArith makes the kernel of + - * / or % with a numeric result. Each argument is a numeric or a decimal.
+func NumericArith(op string) Func {
+	switch op {
+	case "+":
+		return wordKernel(wordSums(1), NumericBinary(numeric.Value.Add))
+	case "-":
+		return wordKernel(wordSums(-1), NumericBinary(numeric.Value.Sub))
+	case "*":
+		return wordKernel(wordProducts, NumericBinary(numeric.Value.Mul))
+	case "/":
+		return NumericBinary(numeric.Value.Div)
+	}
+	return NumericBinary(numeric.Value.Mod)
+}
+
+// ToNumeric makes the kernel that converts integers or decimals to numerics of the same scale.
+func ToNumeric() Func {
+	return wordKernel(func(a, _ numericvec.Scaled, out []int64) bool {
+		bias := numeric.Bias(a.Scale) - a.Bias
+		for i, x := range a.Values[:len(out)] {
+			out[i] = x + bias
+		}
+		return true
+	}, NumericUnary(func(v numeric.Value) (numeric.Value, error) { return v, nil }))
+}
+
+// wordLoop computes words from one or two arguments. It returns false if a result might not fit a word.
+type wordLoop func(a, b numericvec.Scaled, out []int64) bool
+
+// wordKernel runs loop if each argument has short values of one scale, and otherwise general.
+func wordKernel(loop wordLoop, general Func) Func {
+	var readers [2]numericvec.Reader
+	var packed []int64
+	try := func(f *Frame, rows []int32, out []int64) (ok bool) {
+		var args [2]numericvec.Scaled
+		for k, v := range f.Args {
+			if args[k], ok = readers[k].Read(v, rows, len(out)); !ok {
+				return false
+			}
+		}
+		return loop(args[0], args[1], out)
+	}
+	return func(f *Frame) error {
+		out := FixedOut[int64](f)
+		f.Out.Offsets = numericvec.WordOffsets(f.N)
+		if f.compactRows() == nil && try(f, nil, out) {
+			return nil
+		}
+		// NULLs and unselected rows may have any value, so leave them out.
+		rows := f.Rows()
+		packed = Sized(packed, len(rows))
+		if len(rows) == f.N || !try(f, rows, packed) {
+			return general(f)
+		}
+		for k, i := range rows {
+			out[i] = packed[k]
+		}
+		return nil
+	}
+}
+
+// productBelow reports whether the product of two magnitudes is below a limit.
+func productBelow(a, b int64, limit uint64) bool {
+	high, low := bits.Mul64(uint64(a), uint64(b))
+	return high == 0 && low < limit
+}
+
+// wordSums returns the loop of a + sign*b.
+func wordSums(sign int64) wordLoop {
+	return func(a, b numericvec.Scaled, out []int64) bool {
+		scale := max(a.Scale, b.Scale)
+		if scale-min(a.Scale, b.Scale) >= len(i128.Pow10Int64) {
+			return false
+		}
+		aFactor, bFactor := i128.Pow10Int64[scale-a.Scale], i128.Pow10Int64[scale-b.Scale]
+		if !productBelow(a.Bound, aFactor, numeric.WordLimit/2) || !productBelow(b.Bound, bFactor, numeric.WordLimit/2) {
+			return false
+		}
+		bFactor *= sign
+		bias := numeric.Bias(scale) - a.Bias*aFactor - b.Bias*bFactor // exact modulo 2^64
+		x, y := a.Values[:len(out)], b.Values[:len(out)]
+		for i := range out {
+			out[i] = x[i]*aFactor + y[i]*bFactor + bias
+		}
+		return true
+	}
+}
+
+func wordProducts(a, b numericvec.Scaled, out []int64) bool {
+	if a.Scale+b.Scale > numeric.MaxWordScale || !productBelow(a.Bound, b.Bound, numeric.WordLimit) {
+		return false
+	}
+	x, y, xBias, yBias, bias := a.Values[:len(out)], b.Values[:len(out)], a.Bias, b.Bias, numeric.Bias(a.Scale+b.Scale)
+	for i := range out {
+		out[i] = (x[i]-xBias)*(y[i]-yBias) + bias
+	}
+	return true
+}
