@@ -29,6 +29,15 @@ type BatchSums struct {
 	buffers [4][]int64
 }
 
+// batchSummed is a sum that BatchSums can update.
+type batchSummed interface {
+	// input returns the column of the values, and whether another one has their counts.
+	input() (col int, counted bool)
+	// load returns n integers of v, those in rows or else the first ones. It reports whether they stand for the values.
+	load(buffer *[]int64, v *columnar.Vector, rows []int32, n int) ([]int64, bool)
+	addTotals(first int32, totals []simd.GroupSums, column int, counts []int64) bool
+}
+
 // NewBatchSums returns a BatchSums for all accumulators of an operator.
 func NewBatchSums(states []Accumulator) *BatchSums {
 	return &BatchSums{states: states, pauses: make([]struct{ left, length int }, len(states))}
@@ -62,7 +71,8 @@ func (s *BatchSums) Update(b *columnar.Batch, ids []int32) []Accumulator {
 		cols, fits := [4][]int64{s.ones, s.ones, s.ones, s.ones}, [4]bool{}
 		from, to := max(0, -at), min(4, len(s.summed)-at)
 		for k := from; k < to; k++ {
-			cols[k], fits[k] = loadIntegers(&s.buffers[k], b.Cols[s.sum(at+k).col], rows, len(ids))
+			col, _ := s.sum(at + k).input()
+			cols[k], fits[k] = s.sum(at+k).load(&s.buffers[k], b.Cols[col], rows, len(ids))
 		}
 		exact := simd.SumGroups(s.totals, first, ids, &cols)
 		if at < 0 {
@@ -98,10 +108,11 @@ func (s *BatchSums) choose(b *columnar.Batch) bool {
 				s.counted = append(s.counted, state)
 				continue
 			}
-		case *exactSumState:
-			if v := b.Cols[state.col]; s.pauses[i].left > 0 {
+		case batchSummed:
+			col, counted := state.input()
+			if v := b.Cols[col]; s.pauses[i].left > 0 {
 				s.pauses[i].left--
-			} else if state.count < 0 && !v.Const && v.Type.ID() != arrow.STRUCT && !vec.MayHaveNulls(v) {
+			} else if !counted && !v.Const && v.Type.ID() != arrow.STRUCT && !vec.MayHaveNulls(v) {
 				s.summed = append(s.summed, i)
 				continue
 			}
@@ -111,7 +122,7 @@ func (s *BatchSums) choose(b *columnar.Batch) bool {
 	return len(s.summed) > 0
 }
 
-func (s *BatchSums) sum(i int) *exactSumState { return unwrap(s.states[s.summed[i]]).(*exactSumState) }
+func (s *BatchSums) sum(i int) batchSummed { return unwrap(s.states[s.summed[i]]).(batchSummed) }
 
 // spread returns a group for each row of b. Those that are not selected get spare.
 func (s *BatchSums) spread(b *columnar.Batch, ids []int32, spare int32) []int32 {
@@ -127,8 +138,9 @@ func (s *BatchSums) spread(b *columnar.Batch, ids []int32, spare int32) []int32 
 	return slots
 }
 
-// loadIntegers returns n values of v, those in rows or else the first ones. It reports whether they fit.
-func loadIntegers(buffer *[]int64, v *columnar.Vector, rows []int32, n int) ([]int64, bool) {
+func (s *exactSumState) input() (col int, counted bool) { return s.col, s.count >= 0 }
+
+func (s *exactSumState) load(buffer *[]int64, v *columnar.Vector, rows []int32, n int) ([]int64, bool) {
 	width := columnar.Width(v.Type)
 	if width == 8 && rows == nil {
 		return columnar.Values[int64](v), true

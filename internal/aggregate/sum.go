@@ -11,7 +11,9 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/bitmap"
+	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
@@ -39,7 +41,7 @@ func init() {
 	register(Func{
 		Name:    "avg",
 		Params:  []Param{additiveParam},
-		Result:  func(args []arrow.DataType) arrow.DataType { return numberToDouble(args[0]) },
+		Result:  averageResult,
 		Decimal: func(dt arrow.DataType) arrow.DataType { return statisticType(dt, 1) },
 		State: []StateColumn{
 			{Suffix: "_sum", Type: sumType, Nullable: true},
@@ -57,6 +59,13 @@ func sumResult(args []arrow.DataType) arrow.DataType {
 		return catalog.BigInt
 	}
 	return SumState(args[0])
+}
+
+func averageResult(args []arrow.DataType) arrow.DataType {
+	if coltype.IsNumeric(args[0]) {
+		return coltype.Numeric
+	}
+	return numberToDouble(args[0])
 }
 
 // decimalSum is Func.Decimal for SUM. The sum of smaller integers remains a BIGINT.
@@ -91,6 +100,8 @@ func SumState(dt arrow.DataType) arrow.DataType {
 		return catalog.Decimal(catalog.MaxDecimalPrecision, 0)
 	case *arrow.Decimal128Type:
 		return catalog.Decimal(catalog.MaxDecimalPrecision, int(t.Scale))
+	case *coltype.NumericType:
+		return coltype.Numeric
 	case *arrow.Float32Type, *arrow.Float64Type:
 		return catalog.Double
 	}
@@ -109,6 +120,8 @@ func newSum(in Input, average bool) (Accumulator, error) {
 	case arrow.DecimalType:
 		exact.scale, exact.wide = int(t.GetScale()), !in.Merge && wideSumState(t) != nil
 		return exact, nil
+	case *coltype.NumericType:
+		return &numericSumState{acct: acct, col: col, count: count, average: average}, nil
 	case *arrow.StructType:
 		if exact.scale, exact.wide = wideSumScale(t); exact.wide && in.Merge {
 			return exact, nil
@@ -216,7 +229,7 @@ func (s *exactSumState) addCarry(id int32, carry int64) bool {
 }
 
 func (s *exactSumState) CanReturn(dt arrow.DataType) bool {
-	return dt.ID() == arrow.DECIMAL128 || dt.ID() == arrow.INT64 || dt.ID() == arrow.FLOAT64
+	return dt.ID() == arrow.DECIMAL128 || dt.ID() == arrow.INT64 || dt.ID() == arrow.FLOAT64 || coltype.IsNumeric(dt)
 }
 
 func (s *exactSumState) Update(b *columnar.Batch, ids []int32) error {
@@ -348,8 +361,21 @@ func (s *exactSumState) EmitState(lo, hi int, out []*columnar.Vector) {
 	}
 }
 
+// total returns the sum of a group.
+func (s *exactSumState) total(id int32) numeric.Value {
+	sum := numeric.FromInt128(s.sums[id].value(), s.scale)
+	if s.wide && s.carries[id] != 0 {
+		carry := big.NewInt(s.carries[id])
+		return sum.Plus(numeric.FromBig(carry.Lsh(carry, 128), s.scale))
+	}
+	return sum
+}
+
 // EmitResult writes SUM or AVG as the type of out says.
 func (s *exactSumState) EmitResult(lo, hi int, out *columnar.Vector) error {
+	if coltype.IsNumeric(out.Type) {
+		return emitNumericSums(s.sums[:hi], lo, s.total, s.average, out)
+	}
 	vec.FixedOutput(out, hi-lo)
 	var decimals []i128.Int // of sums
 	if out.Type.ID() == arrow.DECIMAL128 && !s.average && !s.wide {

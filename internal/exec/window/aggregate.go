@@ -9,6 +9,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/aggregate"
+	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/agg"
 	"skein/internal/exec/execerr"
@@ -30,7 +31,7 @@ func (c *windowCall) prepareAggregate(op *planner.WindowOp, in *arrow.Schema) er
 	c.fn = aggregate.Get(call.Func)
 	if call.Arg >= 0 {
 		width := columnar.Width(in.Field(call.Arg).Type)
-		c.narrow = c.out.ID() == arrow.FLOAT64 && width <= 8 || 2*width <= columnar.Width(c.out)
+		c.narrow = c.out.ID() == arrow.FLOAT64 && width <= 8 || width > 0 && 2*width <= columnar.Width(c.out) || coltype.IsNumeric(c.out)
 		if c.fn.Slide.Serves(in.Field(call.Arg).Type, len(call.OrderBy) > 0) {
 			c.slide = c.fn.Slide
 		}

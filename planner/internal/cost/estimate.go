@@ -8,6 +8,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/base/threshold"
 	"skein/planner/internal/logical"
 )
@@ -45,6 +47,8 @@ type Column struct {
 // TypeWidth returns the bytes per value that are assumed without statistics.
 func TypeWidth(dt arrow.DataType) float64 {
 	switch t := catalog.PhysicalType(dt).(type) {
+	case *coltype.NumericType:
+		return numeric.WordBytes
 	case *arrow.BooleanType:
 		return 1
 	case arrow.FixedWidthDataType:

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -14,7 +15,7 @@ import (
 )
 
 // NarrowComparison rewrites "CAST(x AS wider) op constant" to "x op' constant", so that scans can filter and prune by
-// the stored values. It covers dates compared as timestamps and integers compared as wider integers. It leaves a
+// the stored values. It covers dates compared as timestamps, and exact numbers compared as wider ones. It leaves a
 // comparison unchanged if no equivalent constant exists.
 func NarrowComparison(c *planner.Call) (planner.Expr, bool) {
 	op, ok := kernel.ComparisonOf(c.Func)
@@ -31,6 +32,10 @@ func NarrowComparison(c *planner.Call) (planner.Expr, bool) {
 			return nil, false
 		}
 		op = op.Flip()
+	}
+	if p, ok := lit.Value.([]byte); ok && arrow.TypeEqual(cast.DataType, coltype.Numeric) {
+		narrow := exactLiteral(numeric.Decode(p), cast.Arg.Type())
+		return &planner.Call{Func: comparisonName(op), Args: []planner.Expr{cast.Arg, narrow}, DataType: c.DataType, Null: c.Null}, narrow != nil
 	}
 	value, isInt := lit.Value.(int64)
 	if !isInt {
@@ -66,6 +71,25 @@ func NarrowComparison(c *planner.Call) (planner.Expr, bool) {
 		Args:     []planner.Expr{cast.Arg, &planner.Literal{Value: value, DataType: catalog.PublicType(cast.Arg.Type())}},
 		DataType: c.DataType, Null: c.Null,
 	}, true
+}
+
+// exactLiteral returns v as a literal that an integer or a decimal of type dt can be compared with, or nil.
+func exactLiteral(v numeric.Value, dt arrow.DataType) *planner.Literal {
+	p, s, decimal := kernel.DecimalParts(dt)
+	x, exact := v.Exactly(s)
+	if !decimal {
+		if n, short := x.Int64(); exact && short && scalar.KindOf(dt).IsInteger() && fitsKind(n, scalar.KindOf(dt)) {
+			return &planner.Literal{Value: n, DataType: dt}
+		}
+		return nil
+	}
+	if !exact || !kernel.InPrecision(x, p) { // Decimals of different types can be compared too.
+		p, s = catalog.MaxDecimalPrecision, min(v.Scale(), catalog.MaxDecimalPrecision)
+		if x, exact = v.Exactly(s); !exact {
+			return nil
+		}
+	}
+	return &planner.Literal{Value: x.Num(), DataType: catalog.Decimal(p, s)}
 }
 
 // overflowsUnit reports a resolution in which some dates have no timestamp, so
