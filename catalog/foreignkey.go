@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/base/coltype"
 )
 
 // ForeignKey is a FOREIGN KEY constraint. The table that has it is the child.
@@ -81,8 +83,12 @@ func (r Reference) Fits() bool {
 }
 
 // CanReference reports whether a column of one type may reference one of another. Equal values
-// of two such types have the same key encoding.
+// of two such types have the same key encoding, unless one is a numeric and the other a decimal.
 func CanReference(child, parent arrow.DataType) bool {
+	if coltype.IsNumeric(child) || coltype.IsNumeric(parent) {
+		exact := func(dt arrow.DataType) bool { return coltype.IsNumeric(dt) || arrow.IsDecimal(dt.ID()) }
+		return exact(child) && exact(parent)
+	}
 	return arrow.TypeEqual(child, parent) || arrow.IsSignedInteger(child.ID()) && arrow.IsSignedInteger(parent.ID())
 }
 
