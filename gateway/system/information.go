@@ -74,11 +74,12 @@ func setStandardType(s *State, r *rows, t *catalog.Table, c *catalog.Column) {
 	if r.set("data_type", kind.name).setUDT(kind); c.Domain != nil {
 		return
 	}
-	switch d, decimal := c.Type.(*arrow.Decimal128Type); {
-	case decimal && s.columnModifier(t, c) == noTypeModifier:
+	switch {
+	case kind == typeNames[arrow.DECIMAL128]:
 		r.set("numeric_precision_radix", 10)
-	case decimal:
-		r.set("numeric_precision", int64(d.Precision)).set("numeric_precision_radix", 10).set("numeric_scale", int64(d.Scale))
+		if modifier := s.columnModifier(t, c); modifier != noTypeModifier {
+			r.set("numeric_precision", (modifier-4)>>16).set("numeric_scale", (modifier-4)&0xFFFF)
+		}
 	case kind.bits > 0:
 		r.set("numeric_precision", kind.bits).set("numeric_precision_radix", 2)
 		if !arrow.IsFloating(c.Type.ID()) {

@@ -62,6 +62,7 @@ var (
 // typeOf returns the type of a column. A list or struct keeps Skein's name, which is more specific than PostgreSQL's
 // array and record types.
 func (s *State) typeOf(c *catalog.Column) sqlType {
+	c = s.shownColumn(c)
 	if t, array, ok := pgtypes.Of(c.Type); ok && s.PostgreSQL && !array && c.TextKind() == "" {
 		return builtInType(t)
 	}
@@ -75,6 +76,8 @@ func (s *State) typeOf(c *catalog.Column) sqlType {
 		return out
 	case *coltype.EnumType:
 		return s.enumType(t)
+	case *coltype.NumericType:
+		return typeNames[arrow.DECIMAL128]
 	case *coltype.JSONType:
 		if c.Type == catalog.JSONB {
 			return jsonbType
@@ -99,6 +102,16 @@ func (s *State) typeOf(c *catalog.Column) sqlType {
 	out.name = catalog.TypeName(c.Type)
 	out.udt = out.name
 	return out
+}
+
+// shownColumn returns a column with the type in which the session receives its values.
+func (s *State) shownColumn(c *catalog.Column) *catalog.Column {
+	if s.PostgreSQL || !coltype.HasNumeric(c.Type) {
+		return c
+	}
+	fixed := *c
+	fixed.Type = coltype.FixedType(c.Type)
+	return &fixed
 }
 
 // itemOf describes the innermost elements of a list column. It returns any other column unchanged.
@@ -172,6 +185,7 @@ const noTypeModifier = -1
 
 // typeModifier is atttypmod: a type's parameters in PostgreSQL's encoding.
 func (s *State) typeModifier(c *catalog.Column) int64 {
+	c = s.shownColumn(c)
 	if modifier, declared := bind.TypeModifier(c); declared && (s.PostgreSQL || itemOf(c).Type.ID() == arrow.TIME64 && modifier < 6) {
 		return int64(modifier)
 	}

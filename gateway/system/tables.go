@@ -66,7 +66,7 @@ func typeName(c *catalog.Column) string {
 		_, dims := coltype.Leaf(c.Type)
 		return fmt.Sprintf("varchar(%d)", c.MaxLength) + strings.Repeat("[]", dims)
 	}
-	return catalog.TypeName(c.Type)
+	return catalog.TypeName(coltype.FixedType(c.Type))
 }
 
 // shown is a statistic's value as SQL, nil for unknown.

@@ -118,6 +118,8 @@ type Bound struct {
 	Statement Statement
 	// Params are the types of $1, $2, ...
 	Params []arrow.DataType
+	// OwnScales says that plain NUMERIC was bound as coltype.Numeric, and that no decimal of the result stands for it.
+	OwnScales bool
 
 	uses   []ParamUse // of Params
 	limits map[*planner.Limit]querybind.LimitExprs

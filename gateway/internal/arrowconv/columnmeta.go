@@ -16,7 +16,7 @@ import (
 
 // TableSchema returns a table's schema with Flight SQL column metadata.
 func TableSchema(t *catalog.Table) *arrow.Schema {
-	fields := t.ArrowSchema().Fields()
+	fields := FixedSchema(t.ArrowSchema()).Fields()
 	for i := range fields {
 		fields[i].Metadata = ColumnMetadata(fields[i].Type, planner.Origin{Table: t, Column: i})
 	}

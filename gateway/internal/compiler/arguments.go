@@ -188,6 +188,9 @@ func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Cast
 	var wanted []retyping
 	for i, implied := range st.Params() {
 		a, use := &args.Columns[i], st.Bound.ParamUse(i)
+		if !coltype.HasNumeric(a.Type) && use&bind.ParamComputed != 0 && !isText(a.Type) {
+			implied = coltype.FixedType(implied) // An argument beyond the announced type must widen a Flight client's result.
+		}
 		own, to := elementTypes(a.Type, implied)
 		switch {
 		case own.ID() == arrow.STRING && use != bind.ParamAssigned && !st.isDeclared(i):
@@ -199,6 +202,12 @@ func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Cast
 		case use == bind.ParamAssigned && isNumber(own) && isNumber(to): // The cast rounds.
 		case isNumber(own) && bind.IsDigitsText(to):
 			wanted = append(wanted, retypingOf(i, a, caster, nil))
+		case coltype.IsNumeric(own) && isExact(to) && !ignoresScale(use):
+			wanted = append(wanted, retypingOf(i, a, caster, caster.CheckExact(a, implied, st.Scope.Zone)))
+		case coltype.IsNumeric(own) && isExact(to):
+			if loss := caster.CheckExact(a, implied, st.Scope.Zone); loss != nil {
+				wanted = append(wanted, retyping{index: i, own: a.ComparedType(), loss: loss})
+			}
 		default:
 			loss := caster.CheckExact(a, implied, st.Scope.Zone)
 			if loss != nil || use&bind.ParamComputed != 0 && !a.Widened && !computesAlike(own, to, use) {
@@ -207,6 +216,17 @@ func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Cast
 		}
 	}
 	return wanted
+}
+
+// ignoresScale reports whether a parameter is only compared or rounded, so that 1.5 and 1.50 give the same result.
+func ignoresScale(use bind.ParamUse) bool { return use&^bind.ParamOrdered == bind.ParamMatched }
+
+// TypeFor returns the type to declare for the parameter with index i, if it is to follow its argument.
+func (st *Statement) TypeFor(i int, a *arrowconv.Argument) arrow.DataType {
+	if ignoresScale(st.Bound.ParamUse(i)) {
+		return a.ComparedType()
+	}
+	return a.Type
 }
 
 func retypingOf(i int, a *arrowconv.Argument, caster *arrowconv.Caster, loss error) retyping {
@@ -223,7 +243,14 @@ func elementTypes(a, b arrow.DataType) (arrow.DataType, arrow.DataType) {
 }
 
 func isNumber(dt arrow.DataType) bool {
-	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID())
+	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || isExact(dt)
+}
+
+func isExact(dt arrow.DataType) bool { return arrow.IsDecimal(dt.ID()) || coltype.IsNumeric(dt) }
+
+func isText(dt arrow.DataType) bool {
+	leaf, _ := coltype.Leaf(dt)
+	return leaf.ID() == arrow.STRING
 }
 
 // computesAlike reports whether a value that fits both types gives the same results in the implied type as in its own

@@ -178,11 +178,11 @@ func (st *Statement) Schema() *arrow.Schema {
 // Params returns the types of the parameters.
 func (st *Statement) Params() []arrow.DataType { return st.Bound.Params }
 
-// ParameterSchema returns the parameters as fields named $1, $2 and so on.
+// ParameterSchema returns the parameters as fields named $1, $2 and so on. Numerics have their fixed types.
 func (st *Statement) ParameterSchema() *arrow.Schema {
 	fields := make([]arrow.Field, len(st.Bound.Params))
 	for i, dt := range st.Bound.Params {
-		fields[i] = arrow.Field{Name: fmt.Sprintf("$%d", i+1), Type: dt, Nullable: true}
+		fields[i] = arrow.Field{Name: fmt.Sprintf("$%d", i+1), Type: coltype.FixedType(dt), Nullable: true}
 		if oid := pgtypes.OIDOf(dt); oid != 0 && st.Scope != nil && st.Scope.PostgreSQL {
 			fields[i].Metadata = arrow.NewMetadata([]string{pgtypes.TypeKey}, []string{fmt.Sprint(oid)})
 		}

@@ -9,6 +9,7 @@ import (
 
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -70,9 +71,11 @@ func (e *Engine) BindTyped(ctx context.Context, t *Typed, st *compiler.Statement
 	if slices.ContainsFunc(t.Declared, shapedByValue) {
 		declared := slices.Clone(t.Declared)
 		for i, dt := range declared {
-			if own := args.Columns[i].Type; shapedByValue(dt) && own.ID() == dt.ID() && args.Columns[i].Inexact == nil {
-				declared[i] = own
-			} else if shapedByValue(dt) && own.ID() != arrow.NULL { // The value decides what it is cast to.
+			switch a := &args.Columns[i]; {
+			case !shapedByValue(dt):
+			case coltype.FixedType(a.Type).ID() == dt.ID() && a.Inexact == nil:
+				declared[i] = st.TypeFor(i, a)
+			case a.Type.ID() != arrow.NULL: // The value decides what it is cast to.
 				declared[i] = nil
 			}
 		}

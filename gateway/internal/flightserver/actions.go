@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/gateway/internal/arrowconv"
 	"skein/internal/archiveproto"
 	"skein/internal/base/coltype"
 	"skein/internal/base/signon"
@@ -59,7 +60,7 @@ func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_Li
 			rows, bytes = -1, -1 // unknown
 		}
 		err := stream.Send(&flight.FlightInfo{
-			Schema:           flight.SerializeSchema(coltype.StorageSchema(t.ArrowSchema()), memory.DefaultAllocator),
+			Schema:           flight.SerializeSchema(coltype.StorageSchema(arrowconv.FixedSchema(t.ArrowSchema())), memory.DefaultAllocator),
 			FlightDescriptor: &flight.FlightDescriptor{Type: flight.DescriptorPATH, Path: []string{t.Schema, t.Name}},
 			TotalRecords:     rows, TotalBytes: bytes,
 		})

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
+	"skein/internal/base/coltype"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -83,7 +84,7 @@ func (driver) NeedsSchemas(ctx context.Context) bool { return isJava(ctx) }
 func (driver) Adapt(ctx context.Context, st *compiler.Statement, args arrowconv.Arguments) error {
 	for i, dt := range st.Params()[:min(len(st.Params()), len(args.Columns))] {
 		a := &args.Columns[i]
-		a.Widened = a.Type.ID() == arrow.FLOAT64 && sentAsDouble(dt, st.Bound.ParamUse(i)) && isJava(ctx)
+		a.Widened = a.Type.ID() == arrow.FLOAT64 && sentAsDouble(coltype.FixedType(dt), st.Bound.ParamUse(i)) && isJava(ctx)
 		if a.Widened && dt.ID() == arrow.INT64 && a.MayBeRoundedBigInt() {
 			return sqlstate.New(sqlstate.NumericOutOfRange, "parameter $%d is too large to be sent exactly as a double", i+1).
 				WithHint("Write CAST(? AS BIGINT) or CAST(? AS DOUBLE PRECISION).")

@@ -21,7 +21,7 @@ import (
 // decoder appends a value that is not NULL. After an error the builder is unusable.
 type decoder func(b *columnar.Builder, p []byte) error
 
-// decodedType returns the type that binaryDecoder builds. Decimals, JSON and enums are text, which a
+// decodedType returns the type that binaryDecoder builds. Decimals, numerics, JSON and enums are text, which a
 // parser converts.
 func decodedType(dt arrow.DataType) arrow.DataType {
 	switch {
@@ -85,13 +85,9 @@ func binaryDecoder(dt arrow.DataType, oid uint32) decoder {
 		}
 		return fixed(t, 8, func(p []byte) (uint64, error) { return order.Uint64(p), nil })
 	case *arrow.Decimal128Type:
-		var text []byte
-		return func(b *columnar.Builder, p []byte) (err error) {
-			if text, err = appendNumericText(text[:0], p); err != nil {
-				return err
-			}
-			return b.AppendBytes(text)
-		}
+		return numericDecoder(decimalPadding)
+	case *coltype.NumericType: // The scale needs all zeros.
+		return numericDecoder(math.MaxInt)
 	case *arrow.Date32Type:
 		return fixed(t, 4, readDate)
 	case *arrow.Time64Type:

@@ -28,7 +28,7 @@ const jsonbVersion = 1
 var order = binary.BigEndian
 
 // binaryEncoder returns the binary format of a type, or nil for the null type.
-func binaryEncoder(dt arrow.DataType, oid uint32) encoder {
+func binaryEncoder(dt arrow.DataType, oid uint32, style Style) encoder {
 	switch t := catalog.PublicType(dt).(type) {
 	case *arrow.NullType:
 		return nil
@@ -52,10 +52,12 @@ func binaryEncoder(dt arrow.DataType, oid uint32) encoder {
 			return order.AppendUint64(dst, kernel.At[uint64](v, i)), nil
 		}
 	case *arrow.Decimal128Type:
-		scale, trim := int(t.Scale), isPlainNumeric(t)
+		scale, trim := int(t.Scale), style.trims(t)
 		return func(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 			return appendNumeric(dst, kernel.WideAt(v, i), scale, trim), nil
 		}
+	case *coltype.NumericType:
+		return numericBinary
 	case *arrow.Date32Type:
 		return dateBinary
 	case *arrow.TimestampType:
@@ -68,11 +70,11 @@ func binaryEncoder(dt arrow.DataType, oid uint32) encoder {
 			return append(dst, u[:]...), nil
 		}
 	case *coltype.EnumType:
-		return textEncoder(t, oid, Style{})
+		return textEncoder(t, oid, style)
 	case *arrow.ListType:
-		return arrayBinary(t, oid)
+		return arrayBinary(t, oid, style)
 	case *arrow.StructType:
-		return recordBinary(t)
+		return recordBinary(t, style)
 	}
 	return bytesBinary(dt, oid)
 }
@@ -167,10 +169,10 @@ func intervalBinary(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 var errRagged = sqlstate.New(sqlstate.ArraySubscript, "PostgreSQL's binary format has no array whose inner arrays are NULL, are empty or differ in length").
 	WithHint("Select the value as to_json(value), or ask for the text format.")
 
-func arrayBinary(t *arrow.ListType, oid uint32) encoder {
+func arrayBinary(t *arrow.ListType, oid uint32, style Style) encoder {
 	leaf, dims := coltype.Leaf(t)
 	element, lowerBound := elementOID(oid, t), uint32(1)
-	encode := binaryEncoder(leaf, element)
+	encode := binaryEncoder(leaf, element, style)
 	if oid == int2vectorOID || oid == oidvectorOID {
 		lowerBound = 0
 	}
@@ -215,11 +217,11 @@ func tooManyDimensions(dims int) error {
 	return sqlstate.New(sqlstate.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", dims, arrayfn.MaxDimensions)
 }
 
-func recordBinary(t *arrow.StructType) encoder {
+func recordBinary(t *arrow.StructType, style Style) encoder {
 	var oids []uint32
 	var fields []encoder
 	for _, f := range t.Fields() {
-		oids, fields = append(oids, TypeOf(f).OID), append(fields, binaryEncoder(f.Type, TypeOf(f).OID))
+		oids, fields = append(oids, TypeOf(f).OID), append(fields, binaryEncoder(f.Type, TypeOf(f).OID, style))
 	}
 	return func(dst []byte, v *columnar.Vector, i int) (_ []byte, err error) {
 		dst, i = order.AppendUint32(dst, uint32(len(fields))), i&kernel.RowMask(v)

@@ -10,7 +10,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 )
 
@@ -52,6 +54,19 @@ var samples = []struct{ typeName, text, binary string }{
 	{"decimal(38,19)", "-10000", "00010001400000000001"},
 	{"decimal(38,19)", "0.00001", "0001fffe0000000503e8"},
 	{"decimal(38,19)", "1234567890123456789.0123456789012345678", "000a000400000013007b11d722c509291a85007b11d722c509291a7c"},
+	{"numeric", "0.000", "0000000000000003"},
+	{"numeric", "10.50", "0002000000000002000a1388"},
+	{"numeric", "-0.00001", "0001fffe4000000503e8"},
+	{"numeric", "NaN", "00000000c0000000"},
+	{"numeric", "Infinity", "00000000d0000020"},
+	{"numeric", "-Infinity", "00000000f0000020"},
+	{"numeric", "19.989999999999998436805981327779591083526611328125", "000d000000000030001326ab270f270f27000e60175d0ccd1f17043b1492046c1fbd"},
+	{"numeric", "-100000000000000000000000000000000000000000000", "0001000b400000000001"},
+	{"numeric", "1234123412341234123412341234123412341234.5", "000b00090000000104d204d204d204d204d204d204d204d204d204d21388"},
+	{"numeric", "0.00000987654321987654321987654321987654321987654321", "000cfffe0000003203db198f08961de60c93223d10e12694153807c3198f0834"},
+	{"numeric", "1." + strings.Repeat("0", 100), "00010000000000640001"},
+	{"numeric[]", "{1.50,NaN}", "0000000100000000000006a400000002000000010000000c0002000000000002000113880000000800000000c0000000"},
+	{"struct<a numeric>", "(1.50)", "00000001000006a40000000c000200000000000200011388"},
 	{"text", "", ""},
 	{"text", "é\t\\", "c3a9095c"},
 	{"bytea", `\x00ff5c`, "00ff5c"},
@@ -166,6 +181,7 @@ func TestStyles(t *testing.T) {
 	}{
 		{"double precision", "0.30000000000000004", Style{FloatDigits: FloatDigitsOf(0)}, "0.3"},
 		{"double precision", "1234", Style{FloatDigits: FloatDigitsOf(-15)}, "1e+03"},
+		{"decimal(38,19)[]", "{1.5}", Style{OwnScales: true}, "{1.5000000000000000000}"},
 		{"real", "1234567", Style{FloatDigits: FloatDigitsOf(0)}, "1.23457e+06"},
 		{"bytea", `\x005c41ff`, Style{EscapeBytea: true}, `\000\\A\377`},
 		{"interval", "-14 mons 3 days -04:00:06.7", Style{ISOIntervals: true}, "P-1Y-2M3DT-4H-6.7S"},
@@ -222,11 +238,25 @@ func TestCatalogTypes(t *testing.T) {
 	}
 }
 
+func TestZerosOfBinaryNumericsAreBounded(t *testing.T) {
+	testtier.LongSequential(t)
+	b, decode := must(columnar.NewBuilder(catalog.Text))(t), binaryDecoder(coltype.Numeric, numericOID)
+	longest := must(hex.DecodeString("00017fff00003fff0001"))(t)
+	var err error
+	for n := 0; n < maxPaddedBytes/100_000 && err == nil; n++ {
+		err = decode(b, longest)
+	}
+	if sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestTypeOf(t *testing.T) {
 	for name, want := range map[string]Type{
 		"integer": {23, 4, -1}, "unknown": {25, -1, -1}, "jsonb[][]": {3807, -1, -1}, "uuid": {2950, 16, -1},
 		"decimal(10,2)": {1700, -1, 655366}, "decimal(38,19)": {1700, -1, -1}, "timestamptz(3)": {1184, 8, 3},
 		"timestamp(6)": {1114, 8, -1}, "struct<a integer>[]": {2287, -1, -1},
+		"numeric": {1700, -1, -1}, "numeric(40,15)[]": {1231, -1, 2621459}, "numeric(5,-2)": {1700, -1, 329730},
 	} {
 		if got := TypeOf(arrow.Field{Type: typeNamed(t, name)}); got != want {
 			t.Errorf("%s: %v, want %v", name, got, want)
@@ -250,6 +280,9 @@ func TestParametersKeepTheirValues(t *testing.T) {
 		{25, long, "decimal(10,2)", "inexact text " + long},
 		{1700, "-inf", "decimal(10,2)", "inexact double precision -Infinity"},
 		{1700, "x00000000c0000000", "real", "inexact double precision NaN"},
+		{0, long, "numeric(40,15)", "numeric " + long},
+		{1700, "x00000000c0000000", "numeric", "numeric NaN"},
+		{1231, "{1.5,NULL,22.250}", "numeric[]", "numeric[] {1.5,NULL,22.250}"},
 		{1700, "1..2", "decimal(10,2)", "22P02"},
 		{1231, "{1.5,NULL,22.25}", "decimal(3,1)[]", "decimal(4,2)[] {1.50,NULL,22.25}"},
 		{20, "x0000000100000000", "integer", "bigint 4294967296"},

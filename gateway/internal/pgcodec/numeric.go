@@ -3,9 +3,12 @@ package pgcodec
 import (
 	"bytes"
 	"math/big"
+	"slices"
 	"strconv"
 
+	"skein/columnar"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
 	"skein/sqlstate"
 )
@@ -22,6 +25,7 @@ const (
 	numericMinusInf = 0xF000
 
 	maxNumericPlaces = 0x3FFF
+	infinityPlaces   = 32 // what PostgreSQL sends
 )
 
 // appendNumeric appends the binary format of an unscaled value. With trim, it has no trailing zeros.
@@ -68,6 +72,44 @@ func appendNumeric(dst []byte, x i128.Int, scale int, trim bool) []byte {
 	return dst
 }
 
+// numericBinary is the encoder of coltype.NumericType.
+func numericBinary(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
+	x := numeric.Decode(v.BytesAt(i))
+	switch small, ok := x.Small(); {
+	case ok:
+		return appendNumeric(dst, small, x.Scale(), false), nil
+	case x.IsFinite():
+		return appendWideNumeric(dst, x), nil
+	case x.IsNaN():
+		return order.AppendUint64(dst, numericNaN<<16), nil
+	case x.Sign() > 0:
+		return order.AppendUint64(dst, numericInfinity<<16|infinityPlaces), nil
+	}
+	return order.AppendUint64(dst, numericMinusInf<<16|infinityPlaces), nil
+}
+
+// appendWideNumeric appends the binary format of a finite value other than zero.
+func appendWideNumeric(dst []byte, x numeric.Value) []byte {
+	const zeros = "000"
+	sign, fraction := uint64(numericPositive), (x.Scale()+3)/4
+	if x.Sign() < 0 {
+		sign = numericNegative
+	}
+	// The zeros at both ends align the groups of four digits with the point.
+	text := append(x.Abs().Big().Append([]byte(zeros), 10), zeros[:4*fraction-x.Scale()]...)
+	text = text[len(text)%4:]
+	weight, count := len(text)/4-1-fraction, (len(bytes.TrimRight(text, "0"))+3)/4
+	dst = order.AppendUint64(dst, uint64(count)<<48|uint64(uint16(weight))<<32|sign<<16|uint64(x.Scale()))
+	for group := range slices.Chunk(text[:4*count], 4) {
+		var digit uint16
+		for _, c := range group {
+			digit = 10*digit + uint16(c-'0')
+		}
+		dst = order.AppendUint16(dst, digit)
+	}
+	return dst
+}
+
 func divide(x i128.Int, by uint64) (i128.Int, int64) {
 	if x.Hi == 0 {
 		return i128.Int{Lo: x.Lo / by}, int64(x.Lo % by)
@@ -75,9 +117,30 @@ func divide(x i128.Int, by uint64) (i128.Int, int64) {
 	return x.DivMod64(by)
 }
 
-// appendNumericText converts the binary format of a numeric to text. The text is not much longer than
-// the input, whatever its weight.
-func appendNumericText(dst, p []byte) ([]byte, error) {
+const (
+	// decimalPadding is more trailing zeros than any decimal has.
+	decimalPadding = 80
+	// maxPaddedBytes bounds the texts of one parameter or batch, in which 10 bytes of input can stand for 147,000 digits.
+	maxPaddedBytes = 256 << 20
+)
+
+// numericDecoder returns a decoder that builds texts with at most padding trailing zeros more than were sent.
+func numericDecoder(padding int) decoder {
+	var text []byte
+	return func(b *columnar.Builder, p []byte) (err error) {
+		if text, err = appendNumericText(text[:0], p, padding); err != nil {
+			return err
+		}
+		if len(text) > 2*len(p)+decimalPadding && len(b.Vector().Data) > maxPaddedBytes {
+			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the digits of the numeric values exceed %d MiB", maxPaddedBytes>>20).
+				WithHint("Send fewer values in one statement.")
+		}
+		return b.AppendBytes(text)
+	}
+}
+
+// appendNumericText converts the binary format of a numeric to text. An exponent stands for the zeros beyond the padding.
+func appendNumericText(dst, p []byte, padding int) ([]byte, error) {
 	if len(p) < 8 || len(p) != 8+2*int(order.Uint16(p)) || order.Uint16(p[6:]) > maxNumericPlaces {
 		return nil, invalidBinary("numeric")
 	}
@@ -111,8 +174,7 @@ func appendNumericText(dst, p []byte) ([]byte, error) {
 	if len(dst) == start {
 		dst, exponent = append(dst, '0'), -places
 	}
-	const padded = 80
-	for n := 0; exponent > -places && n < padded; n, exponent = n+1, exponent-1 {
+	for n := 0; exponent > -places && n < padding; n, exponent = n+1, exponent-1 {
 		dst = append(dst, '0')
 	}
 	switch point := len(dst) + exponent; {

@@ -158,7 +158,7 @@ func (s sent) layout() (arrow.DataType, error) {
 	return dt, nil
 }
 
-// decode returns the value in its own type. A numeric that no decimal holds stays text, or becomes a
+// decode returns the value in its own type. Without OwnScales, a numeric that no decimal holds stays text, or becomes a
 // double if it is not finite. Inexact then says why it cannot be compared or computed with.
 func (s sent) decode(style Style) (v *columnar.Vector, inexact, err error) {
 	s.binary = s.binary && !isCharacters(s.oid) // The two formats are the same.
@@ -172,13 +172,14 @@ func (s sent) decode(style Style) (v *columnar.Vector, inexact, err error) {
 			return nil, nil, err
 		}
 	}
-	if v, err = s.split(leaf, dims, style); err != nil {
+	if v, err = s.split(s.exact(leaf, style), dims, style); err != nil {
 		return nil, nil, err
 	}
 	implied, impliedDims := coltype.Leaf(s.implied)
 	if leaf.ID() == arrow.STRING && (dims > 0) == (impliedDims > 0) { // As a string constant does, it takes any type.
 		leaf = implied
 	}
+	leaf = s.exact(leaf, style)
 	switch t := leaf.(type) {
 	case *arrow.Decimal128Type:
 		var digits digitCounts
@@ -209,6 +210,14 @@ func (s sent) decode(style Style) (v *columnar.Vector, inexact, err error) {
 	}
 	v, err = newParser(coltype.ArrayOf(leaf, dims), style).parse(v)
 	return v, nil, err
+}
+
+// exact returns plain numeric in place of a decimal or numeric type, if the statement can take that.
+func (s sent) exact(leaf arrow.DataType, style Style) arrow.DataType {
+	if oidOf(leaf) == numericOID && (style.OwnScales || coltype.HasNumeric(s.implied)) {
+		return coltype.Numeric
+	}
+	return leaf
 }
 
 // shortened returns a decimal that compares with values of the implied type, and rounds to that type,

@@ -37,7 +37,7 @@ func NewRowEncoder(schema *arrow.Schema, formats []int16, style Style) (*RowEnco
 			return nil, err
 		}
 		if f := schema.Field(i); isBinary {
-			e.columns[i] = binaryEncoder(f.Type, TypeOf(f).OID)
+			e.columns[i] = binaryEncoder(f.Type, TypeOf(f).OID, style)
 		} else {
 			e.columns[i] = textEncoder(f.Type, TypeOf(f).OID, style)
 		}

@@ -34,7 +34,7 @@ func textEncoder(dt arrow.DataType, oid uint32, style Style) encoder {
 			return appendFloat(dst, kernel.At[float64](v, i), 64, style.FloatDigits), nil
 		}
 	case *arrow.Decimal128Type:
-		return decimalText(t)
+		return decimalText(t, style.trims(t))
 	case *arrow.StringType:
 		return rawBytes
 	case *arrow.BinaryType:
@@ -79,8 +79,8 @@ func escapedBytea(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 	return dst, nil
 }
 
-func decimalText(t *arrow.Decimal128Type) encoder {
-	scale, trim, general := int(t.Scale), isPlainNumeric(t), casts.Appender(t)
+func decimalText(t *arrow.Decimal128Type, trim bool) encoder {
+	scale, general := int(t.Scale), casts.Appender(t)
 	return func(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 		x := kernel.WideAt(v, i)
 		if short, ok := x.Int64(); ok && short >= 0 && scale <= catalog.ShortDecimalPrecision {

@@ -105,6 +105,8 @@ func oidOf(dt arrow.DataType) uint32 {
 			return timestampTZOID
 		}
 		return timestampOID
+	case *coltype.NumericType:
+		return numericOID
 	case *coltype.JSONType:
 		if t == catalog.JSONB {
 			return jsonbOID
@@ -135,6 +137,9 @@ func modifierOf(dt arrow.DataType) int32 {
 		if !isPlainNumeric(t) {
 			return t.Precision<<16 | t.Scale + 4
 		}
+	case *coltype.NumericType:
+		modifier, _ := bind.TypeModifier(&catalog.Column{Type: t})
+		return modifier
 	case *arrow.TimestampType:
 		if t.Unit != arrow.Microsecond {
 			return 3 * int32(t.Unit)
@@ -143,8 +148,7 @@ func modifierOf(dt arrow.DataType) int32 {
 	return -1
 }
 
-// isPlainNumeric reports whether a type stands for NUMERIC without a precision. Its values are sent
-// without trailing zeros, as a cast to text prints them.
+// isPlainNumeric reports whether a decimal may stand for NUMERIC without a precision.
 func isPlainNumeric(t *arrow.Decimal128Type) bool {
 	return t.Precision == catalog.MaxDecimalPrecision && t.Scale >= scalar.UnboundedScale
 }
@@ -209,6 +213,8 @@ type Style struct {
 	FloatDigits int
 	// ISOIntervals selects the IntervalStyle iso_8601, and EscapeBytea the bytea_output escape.
 	ISOIntervals, EscapeBytea bool
+	// OwnScales says that plain NUMERIC is coltype.Numeric, and that no decimal stands for it.
+	OwnScales bool
 	// Now is the time that input such as 'today' refers to. The zero value stands for the clock.
 	Now time.Time
 }
@@ -220,6 +226,9 @@ func FloatDigitsOf(extra int) int {
 	}
 	return max(15+extra, 1)
 }
+
+// trims reports whether decimals are sent without trailing zeros, as a cast to text prints them.
+func (s Style) trims(t *arrow.Decimal128Type) bool { return !s.OwnScales && isPlainNumeric(t) }
 
 func (s Style) zone() *time.Location {
 	if s.Zone == nil {

@@ -40,7 +40,7 @@ func formatCodes(format *bind.CopyFormat, columns int) (byte, []uint16) {
 // copyOut sends the rows of COPY TO STDOUT, and closes the query.
 func (c *conn) copyOut(ctx context.Context, st *compiler.Statement, q *statement.Query) (pgproto3.BackendMessage, error) {
 	defer q.Close()
-	style, err := c.style(ctx)
+	style, err := c.style(ctx, st)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (c *conn) copyOut(ctx context.Context, st *compiler.Statement, q *statement
 
 // copyIn runs COPY FROM STDIN. After an error, the message loop discards the rest of the data.
 func (c *conn) copyIn(ctx context.Context, p *portal) (pgproto3.BackendMessage, error) {
-	style, err := c.style(ctx)
+	style, err := c.style(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -59,7 +59,7 @@ func (c *conn) bind(ctx context.Context, m *pgproto3.Bind) error {
 	for i, v := range m.Parameters { // The backend reuses their bytes, but not the slices.
 		m.Parameters[i] = bytes.Clone(v)
 	}
-	if p.values.Style, err = c.style(ctx); err != nil {
+	if p.values.Style, err = c.style(ctx, nil); err != nil {
 		return err
 	}
 	if err := c.rebind(ctx, p); err != nil {
@@ -96,6 +96,7 @@ func (c *conn) rebind(ctx context.Context, p *portal) error {
 	}
 	if st != p.stmt {
 		var args [][]*planner.Literal
+		p.values.Style.OwnScales = st.Bound.OwnScales
 		if st, args, err = c.engine.BindTyped(ctx, &p.from.Typed, st, &p.values); err == nil {
 			err = p.from.check(st)
 		}

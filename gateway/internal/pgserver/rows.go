@@ -83,12 +83,17 @@ func (c *conn) cursorOf(ctx context.Context, st *compiler.Statement) *statement.
 	return cursor
 }
 
-// resultOf describes the result of a statement. A FETCH has the result of its cursor.
-func (c *conn) resultOf(ctx context.Context, st *compiler.Statement) *description {
+// sourceOf returns the statement that computes the rows of st. For a FETCH, that is the query of its cursor.
+func (c *conn) sourceOf(ctx context.Context, st *compiler.Statement) *compiler.Statement {
 	if cursor := c.cursorOf(ctx, st); cursor != nil {
-		st = cursor.Statement()
+		return cursor.Statement()
 	}
-	if copyFormatOf(st) != nil { // Its rows are CopyData.
+	return st
+}
+
+// resultOf describes the result of a statement.
+func (c *conn) resultOf(ctx context.Context, st *compiler.Statement) *description {
+	if st = c.sourceOf(ctx, st); copyFormatOf(st) != nil { // Its rows are CopyData.
 		return &description{}
 	}
 	return descriptionOf(st)
@@ -116,8 +121,8 @@ func (c *conn) sendDescription(d *description, formats []int16) error {
 	return nil
 }
 
-// style returns the session's settings that shape the text of values.
-func (c *conn) style(ctx context.Context) (pgcodec.Style, error) {
+// style returns the session's settings that shape the text of values. The statement that returns them is nil for input.
+func (c *conn) style(ctx context.Context, st *compiler.Statement) (pgcodec.Style, error) {
 	settings, err := c.engine.CurrentSettings(ctx)
 	if err != nil {
 		return pgcodec.Style{}, err
@@ -131,7 +136,7 @@ func (c *conn) style(ctx context.Context) (pgcodec.Style, error) {
 	}
 	return pgcodec.Style{
 		Zone: c.zone, FloatDigits: pgcodec.FloatDigitsOf(settings.FloatDigits()),
-		ISOIntervals: settings.ISOIntervals(), EscapeBytea: settings.EscapeBytea(),
+		ISOIntervals: settings.ISOIntervals(), EscapeBytea: settings.EscapeBytea(), OwnScales: st != nil && st.Bound.OwnScales,
 	}, nil
 }
 
@@ -139,7 +144,7 @@ func (c *conn) style(ctx context.Context) (pgcodec.Style, error) {
 func (c *conn) sendRows(ctx context.Context, p *portal, q *statement.Query, limit int64) (pgproto3.BackendMessage, error) {
 	defer q.Close()
 	d := c.resultOf(ctx, p.stmt)
-	style, err := c.style(ctx)
+	style, err := c.style(ctx, c.sourceOf(ctx, p.stmt))
 	if err != nil {
 		return nil, err
 	}

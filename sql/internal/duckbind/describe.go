@@ -38,7 +38,7 @@ func TypeName(dt arrow.DataType) string {
 			return "TIMESTAMP WITH TIME ZONE"
 		}
 	}
-	name := catalog.TypeName(dt)
+	name := catalog.TypeName(coltype.FixedType(dt))
 	return cmp.Or(typeNames[name], strings.ToUpper(name))
 }
 

@@ -23,6 +23,12 @@ func (t Type) OfColumn() catalog.Declared {
 // DeclaredModifier returns PostgreSQL's type modifier of a column. It reports false if that follows from the Arrow type.
 func DeclaredModifier(c *catalog.Column) (int32, bool) {
 	leaf, _ := coltype.Leaf(c.Type)
+	if t, ok := leaf.(*coltype.NumericType); ok {
+		if t.Precision == 0 {
+			return -1, true
+		}
+		return int32(t.Precision<<16|t.Scale&0x7ff) + modifierOffset, true
+	}
 	switch decimal, _ := leaf.(*arrow.Decimal128Type); {
 	case c.MaxLength > 0:
 		return int32(c.MaxLength) + modifierOffset, true
