@@ -8,13 +8,14 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/cmpop"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/timefn"
 	"skein/planner"
 	"skein/sqlstate"
 )
 
 // The year or the epoch of infinity is infinite, which the exact types of extract cannot hold. An expression that only
-// tests such a field, or casts it to a float or to text, still has a result. Rows with an infinite value compute it
+// tests such a field, or casts it to a float, numeric or text, still has a result. Rows with an infinite value compute it
 // with date_part.
 
 // infinityNode evaluates usual, and falls back to general for a batch with an infinite value.
@@ -69,7 +70,8 @@ type floatForm struct {
 func (f *floatForm) consumer(e planner.Expr) planner.Expr {
 	switch x := e.(type) {
 	case *planner.Cast:
-		if (arrow.IsFloating(x.DataType.ID()) || x.DataType == catalog.Text) && mayBeInfinite(x.Arg) {
+		hasInfinity := arrow.IsFloating(x.DataType.ID()) || coltype.IsNumeric(x.DataType) || x.DataType == catalog.Text
+		if hasInfinity && mayBeInfinite(x.Arg) {
 			return &planner.Cast{Arg: f.number(x.Arg), DataType: x.DataType}
 		}
 	case *planner.InList:

@@ -96,7 +96,7 @@ type Evaluator struct {
 	pairs    []*jsondoc.Parser
 	paired   int // of pairs in use
 	texts    [2][]byte
-	numbers  calculator
+	numbers  jsondoc.Parser
 }
 
 func (e *Evaluator) reset(p *Path, document jsondoc.Value) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"skein/internal/base/jsondoc"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
 	"skein/sqlstate"
 )
@@ -89,9 +90,9 @@ func (e *Evaluator) ofNumber(n *node, it Item) (Item, error) {
 	case n.name == "abs":
 		return Item{JSON: bytes.TrimPrefix(it.JSON, minus)}, nil
 	case n.name == "floor":
-		return e.keep(e.numbers.round(e.computed, it.JSON, 0, down)), nil
+		return e.rounded(it.JSON, 0, numeric.Floor)
 	}
-	return e.keep(e.numbers.round(e.computed, it.JSON, 0, up)), nil
+	return e.rounded(it.JSON, 0, numeric.Ceiling)
 }
 
 func (e *Evaluator) toDouble(n *node, it Item) (Item, error) {
@@ -103,7 +104,7 @@ func (e *Evaluator) toDouble(n *node, it Item) (Item, error) {
 		return it, nil
 	}
 	e.texts[0] = strconv.AppendFloat(e.texts[0][:0], f, 'g', 15, 64)
-	number, err := e.numbers.parser.Normalize(e.computed, e.texts[0])
+	number, err := e.numbers.Normalize(e.computed, e.texts[0])
 	return e.keep(number), err
 }
 
@@ -113,7 +114,7 @@ func (e *Evaluator) toDecimal(n *node, it Item) (Item, error) {
 	if it.kind() != jsondoc.Number {
 		text := bytes.Trim(e.content(it, 0), blanks)
 		if numericText.Match(text) {
-			if number, err := normalNumber(&e.numbers.parser, e.computed, text); err == nil {
+			if number, err := normalNumber(&e.numbers, e.computed, text); err == nil {
 				return e.toDecimal(n, e.keep(number))
 			}
 		} else if radix, err := casts.ParseInteger[int64](text); err == nil {
@@ -124,15 +125,16 @@ func (e *Evaluator) toDecimal(n *node, it Item) (Item, error) {
 	if n.args == nil {
 		return it, nil
 	}
+	const maxPrecision = numeric.MaxPrecision
 	precision, scale := n.intArg(0), n.intArg(1)
 	if precision < 1 || precision > maxPrecision || scale < -maxPrecision || scale > maxPrecision {
 		return it, sqlstate.New(sqlstate.InvalidParameter, "the jsonpath method .decimal() needs a precision from 1 to %d and a scale from -%[1]d to %[1]d", maxPrecision)
 	}
-	rounded := e.keep(e.numbers.round(e.computed, it.JSON, scale, nearest))
-	if !isZero(rounded.JSON) && magnitude(rounded.JSON) > precision-scale {
+	rounded, err := valueOf(it.JSON).Fit(precision, scale)
+	if err != nil {
 		return it, e.refuse(nonNumericItem, n, "a number that fits", it)
 	}
-	return rounded, nil
+	return e.number(rounded, nil)
 }
 
 // intArg returns an argument of a method, or 0 if it is absent.
@@ -146,7 +148,7 @@ func (n *node) intArg(i int) (value int) {
 func (e *Evaluator) toInteger(n *node, it Item) (Item, error) {
 	text := e.content(it, 0)
 	if it.kind() == jsondoc.Number {
-		text = e.keep(e.numbers.round(e.computed, text, 0, nearest)).JSON
+		text = e.keep(valueOf(text).Round(0, numeric.HalfAway).AppendText(e.computed)).JSON
 	}
 	value, err := casts.ParseInteger[int64](text)
 	if err != nil || n.name == "integer" && value != int64(int32(value)) {

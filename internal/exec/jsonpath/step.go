@@ -246,8 +246,5 @@ func (e *Evaluator) arithmetic(n *node, it Item) (_ Item, err error) {
 	if (n.name == "/" || n.name == "%") && isZero(sides[1][0].JSON) {
 		return it, e.fail(sqlstate.DivisionByZero, "division by zero")
 	}
-	if it = e.keep(e.numbers.apply(e.computed, n.name[0], sides[0][0].JSON, sides[1][0].JSON)); magnitude(it.JSON) > maxWholeDigits {
-		return it, e.fail(sqlstate.NumericOutOfRange, "a number that the jsonpath computes is out of range for type jsonb")
-	}
-	return it, nil
+	return e.number(arithmetic[n.name](valueOf(sides[0][0].JSON), valueOf(sides[1][0].JSON)))
 }

@@ -10,9 +10,12 @@ import (
 
 // Numerics builds a result of the type numeric from the value of each row.
 func (f *Frame) Numerics(value func(i int) (numeric.Value, error)) error {
+	const rowsPerCheck = 64 // A wide argument may take milliseconds too.
+	rows := 0
 	return f.Text(func(dst []byte, i int) ([]byte, error) {
 		v, err := value(i)
-		if _, small := v.Small(); err == nil && !small { // A wide value may take milliseconds.
+		rows++
+		if _, small := v.Small(); err == nil && (!small || rows%rowsPerCheck == 0) { // A wide value may take milliseconds.
 			err = f.Interrupted()
 		}
 		return v.Append(dst), err

@@ -6,21 +6,21 @@ import (
 	"slices"
 	"strconv"
 
-	"skein/internal/base/i128"
-	"skein/internal/exec/kernel"
+	"skein/internal/base/numeric"
 )
 
-// AppendDecimal formats the number x / 10^scale.
-func (t *Template) AppendDecimal(dst []byte, x i128.Int, scale int) []byte {
-	var buf [96]byte
+// AppendExact formats an integer, a decimal or a numeric.
+func (t *Template) AppendExact(dst []byte, x numeric.Value) []byte {
+	if t.roman || !x.IsFinite() {
+		whole, _ := x.Round(0, numeric.HalfAway).Float(64)
+		return t.AppendFloat(dst, whole, math.MaxInt)
+	}
 	if t.scientific {
-		return t.appendScientific(dst, x, scale)
+		return t.appendScientific(dst, x)
 	}
-	if t.roman {
-		return t.appendRoman(dst, kernel.RoundTo(x, scale, kernel.RoundHalfAway).Float64())
-	}
-	digits := appendRounded(buf[:0], x, t.Scale()-scale)
-	negative := x.Hi < 0 && len(digits) > 0
+	var buf [96]byte
+	digits := roundedDigits(buf[:], x, t.Scale())
+	negative := x.Sign() < 0 && len(digits) > 0
 	for len(digits) <= t.fraction {
 		digits = slices.Insert(digits, 0, '0')
 	}
@@ -28,23 +28,14 @@ func (t *Template) AppendDecimal(dst []byte, x i128.Int, scale int) []byte {
 	return t.layOut(dst, negative, digits[:point], digits[point:])
 }
 
-// appendRounded appends the digits of |x| * 10^shift, rounded to an integer. Zero has no
-// digits.
-func appendRounded(dst []byte, x i128.Int, shift int) []byte {
-	if shift < 0 {
-		x = kernel.RoundTo(x, -shift, kernel.RoundHalfAway)
+// roundedDigits returns the digits of |x| * 10^shift, rounded to an integer. Zero has none. It may use buf.
+func roundedDigits(buf []byte, x numeric.Value, shift int) []byte {
+	places := min(shift, x.Scale())
+	if x = x.Abs().Round(places, numeric.HalfAway); x.IsZero() {
+		return buf[:0]
 	}
-	if x.IsZero() {
-		return dst
-	}
-	start := len(dst)
-	for x = x.Abs(); !x.IsZero(); {
-		var digit int64
-		x, digit = x.DivMod64(10)
-		dst = append(dst, byte('0'+digit))
-	}
-	slices.Reverse(dst[start:])
-	return appendTimes(dst, '0', shift)
+	digits := slices.DeleteFunc(bytes.TrimLeft(x.AppendText(buf[:0]), "0."), func(c byte) bool { return c == '.' })
+	return appendTimes(digits[:len(digits)+min(places, 0)], '0', shift-places)
 }
 
 func appendTimes(dst []byte, c byte, n int) []byte {
@@ -84,21 +75,21 @@ func (t *Template) AppendFloat(dst []byte, x float64, significant int) []byte {
 	return limited.layOut(dst, math.Signbit(x) && !math.IsNaN(x), whole, fraction)
 }
 
-func (t *Template) appendScientific(dst []byte, x i128.Int, scale int) []byte {
+func (t *Template) appendScientific(dst []byte, x numeric.Value) []byte {
 	var buf [96]byte
-	digits, exponent := appendRounded(buf[:0], x, 0), 0
-	if n := len(digits); n == 0 {
-		digits = appendTimes(digits, '0', t.fraction+1)
-	} else {
-		digits, exponent = appendRounded(buf[:0], x, t.fraction+1-n), n-1-scale
+	digits, exponent := appendTimes(buf[:0], '0', t.fraction+1), 0
+	if !x.IsZero() {
+		exponent = x.Digits() - x.Scale() - 1
+		digits = roundedDigits(buf[:], x, t.fraction-exponent)
 	}
 	point := len(digits) - t.fraction
-	dst = append(append(dst, bySign(x.Hi < 0, "- ")), digits[:point]...)
+	dst = append(append(dst, bySign(x.Sign() < 0, "- ")), digits[:point]...)
 	if t.fraction > 0 {
 		dst = append(append(dst, '.'), digits[point:]...)
 	}
-	size := byte(max(exponent, -exponent))
-	return append(dst, 'e', bySign(exponent < 0, "-+"), '0'+size/10, '0'+size%10)
+	size := max(exponent, -exponent)
+	dst = strconv.AppendInt(append(dst, 'e', bySign(exponent < 0, "-+")), int64(size/10), 10)
+	return append(dst, '0'+byte(size%10))
 }
 
 // bySign returns the first symbol for a negative number, and otherwise the second.

@@ -4,8 +4,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"skein/internal/base/i128"
-	"skein/internal/exec/kernel"
+	"skein/internal/base/numeric"
 )
 
 func TestParseReadsWhatFormatWrote(t *testing.T) {
@@ -15,8 +14,8 @@ func TestParseReadsWhatFormatWrote(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, n := range []int64{0, 5, -5, 1250, -123456, 9999999} {
-			written := template.AppendDecimal(nil, i128.From64(n), 2)
-			if got, err := template.Parse(written, 2); err != nil || got != i128.From64(n) {
+			written := template.AppendExact(nil, numeric.FromInt64(n, 2))
+			if got, err := template.Parse(written); err != nil || got.Cmp(numeric.FromInt64(n, 2)) != 0 {
 				t.Errorf("%s: %d was written as %q and read as %v, %v", text, n, written, got, err)
 			}
 		}
@@ -32,11 +31,11 @@ func FuzzTemplate(f *testing.F) {
 		if err != nil {
 			return
 		}
-		out := template.AppendFloat(template.AppendDecimal(nil, i128.From64(n), len(input)%39), x, 15)
+		out := template.AppendFloat(template.AppendExact(nil, numeric.FromInt64(n, len(input))), x, 15)
 		if utf8.ValidString(text) && !utf8.Valid(out) {
 			t.Errorf("wrote %q", out)
 		}
-		if got, err := template.Parse([]byte(input), 9); err == nil && !kernel.InPrecision(got, 38) {
+		if got, err := template.Parse([]byte(input)); err == nil && !numeric.Valid(got.Append(nil)) {
 			t.Errorf("read %v", got)
 		}
 	})

@@ -4,26 +4,24 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"skein/catalog"
-	"skein/internal/base/i128"
-	"skein/internal/exec/kernel"
+	"skein/internal/base/numeric"
 	"skein/sqlstate"
 )
 
 // reader holds the state of Parse.
 type reader struct {
 	*Template
-	rest                           []byte
-	value                          i128.Int
-	digits, places                 int // digits read in all, and after the point
-	afterPoint, negative, overflow bool
+	rest                 []byte
+	value                numeric.Value // the digits, as an integer
+	digits, places       int           // digits read in all, and after the point
+	afterPoint, negative bool
 }
 
-// Parse reads a number and returns it times 10^scale. Each position of the template
+// Parse reads a number with the places that the text has. Each position of the template
 // consumes about one character, and the rest of the text is ignored.
-func (t *Template) Parse(text []byte, scale int) (i128.Int, error) {
+func (t *Template) Parse(text []byte) (numeric.Value, error) {
 	if t.roman || t.scientific {
-		return i128.Int{}, sqlstate.New(sqlstate.FeatureNotSupported, "RN and EEEE are not supported in to_number")
+		return numeric.Value{}, sqlstate.New(sqlstate.FeatureNotSupported, "RN and EEEE are not supported in to_number")
 	}
 	r := reader{Template: t, rest: text}
 	for _, e := range t.elements {
@@ -52,27 +50,25 @@ func (t *Template) Parse(text []byte, scale int) (i128.Int, error) {
 	if r.digits == 0 {
 		return r.value, sqlstate.New(sqlstate.InvalidText, "to_number found no digits in %q", text)
 	}
-	if precision := t.whole + r.places; precision < catalog.MaxDecimalPrecision && !kernel.InPrecision(r.value, precision) {
-		return r.value, kernel.DecimalRangeError(t.whole+t.fraction, t.fraction)
+	if r.value.Digits() > t.whole+r.places || r.tooLong() {
+		return r.value, numeric.FieldOverflow(t.whole+t.fraction, t.fraction)
 	}
-	missing := scale - r.places - t.shift
-	for range missing {
-		r.push(0)
-	}
-	if r.overflow || missing < 0 {
-		return r.value, kernel.DecimalRangeError(catalog.MaxDecimalPrecision, scale)
+	x := r.value.Times(numeric.FromInt64(1, r.places+t.shift))
+	if t.shift > 0 { // PostgreSQL multiplies by a power of ten that has this many places more.
+		x = x.Round(x.Scale()+numeric.QuotientDigits, numeric.Truncate)
 	}
 	if r.negative {
-		return r.value.Neg(), nil
+		x = x.Neg()
 	}
-	return r.value, nil
+	return x.Checked()
 }
 
+// tooLong bounds the time that a huge template takes.
+func (r *reader) tooLong() bool { return r.digits > numeric.MaxScale }
+
 func (r *reader) push(digit byte) {
-	r.overflow = r.overflow || !kernel.InPrecision(r.value, catalog.MaxDecimalPrecision-1)
-	if !r.overflow {
-		tens, _ := r.value.Mul(i128.From64(10))
-		r.value = tens.Add(i128.From64(int64(digit)))
+	if !r.tooLong() {
+		r.value = r.value.Times(numeric.FromInt64(10, 0)).Plus(numeric.FromInt64(int64(digit), 0))
 	}
 }
 

@@ -25,6 +25,8 @@ func Samples(dt arrow.DataType) []string {
 		return []string{"0", "-0", "1", "-1.5", "2.5", "1e30", "NaN", "Infinity", "-Infinity"}
 	case Decimal:
 		return []string{"0", "1", "-1.25", "0.05", "12.34", "99.99", "-99.99"}
+	case Numeric:
+		return []string{"0", "1", "1.00", "-1.25", "0.05", "12.34", "0.33333333333333333333", "-1e40", "NaN", "Infinity", "-Infinity"}
 	case Text:
 		return []string{"", "a", "abc", "ABC", "héllo wörld", "a%c", "%b%", "_", "year", "day", "  x  ", "hour"}
 	case Bytea:
@@ -48,7 +50,7 @@ func Samples(dt arrow.DataType) []string {
 // typesFor are the concrete types a parameter is tried with.
 func typesFor(k Kind) []arrow.DataType {
 	short, long := catalog.Decimal(4, 2), catalog.Decimal(22, 3)
-	numbers := []arrow.DataType{catalog.SmallInt, catalog.Integer, catalog.BigInt, catalog.Real, catalog.Double, short, long}
+	numbers := []arrow.DataType{catalog.SmallInt, catalog.Integer, catalog.BigInt, catalog.Real, catalog.Double, short, long, TypeOfKind(Numeric)}
 	switch k {
 	case Number:
 		return numbers

@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/evaltest"
 	"skein/internal/exec/scalar"
@@ -65,7 +66,7 @@ func drawColumn(t *rapid.T, dt arrow.DataType, rows int) ([]*planner.Literal, *c
 		}
 	}
 	v := b.Finish()
-	if shape == 2 && (dt.ID() == arrow.STRING || dt.ID() == arrow.BINARY) {
+	if shape == 2 && (dt.ID() == arrow.STRING || dt.ID() == arrow.BINARY || coltype.IsNumeric(dt)) {
 		return lits, encode(v)
 	}
 	return lits, v

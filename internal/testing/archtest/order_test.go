@@ -23,7 +23,7 @@ var order = strings.Fields(`
 	consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus/internal/salvage consensus
 
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/calendar
-	internal/exec/kernel internal/exec/rowstore internal/exec/regex internal/exec/numformat
+	internal/exec/kernel internal/exec/rowstore internal/exec/regex internal/exec/numformat internal/exec/doubledouble internal/exec/numericmath
 
 	internal/aggregate
 

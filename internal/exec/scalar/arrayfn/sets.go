@@ -48,7 +48,7 @@ func init() {
 				form(integers, lists(subscripts), scalar.List, scalar.Int4, scalar.Bool),
 			}},
 		&scalar.Function{Name: "generate_series", SetReturning: true,
-			Doc:       "One row for each step from start to stop. It also takes integers or decimals, with a default step of 1.",
+			Doc:       "One row for each step from start to stop. It also takes integers, decimals or numerics, with a default step of 1.",
 			Overloads: timeForms(true)},
 	)
 }
@@ -86,6 +86,10 @@ func zeroStepError() error {
 	return sqlstate.New(sqlstate.InvalidParameter, "step size cannot equal zero")
 }
 
+func longSeriesError() error {
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "generate_series has more than 2^40 rows")
+}
+
 // numberAt reads a bigint or the unscaled value of a decimal.
 func numberAt(v *columnar.Vector, i int) decimal128.Num {
 	if v.Type.ID() == arrow.DECIMAL128 {
@@ -94,9 +98,12 @@ func numberAt(v *columnar.Vector, i int) decimal128.Num {
 	return decimal128.FromI64(kernel.At[int64](v, i))
 }
 
-// seriesLength takes the start, stop and step of a series, as bigints or as decimals of
+// seriesLength takes the start, stop and step of a series, as bigints, numerics or decimals of
 // one type.
 func seriesLength(f *kernel.Frame, b *columnar.Builder, i int) error {
+	if coltype.IsNumeric(f.Args[0].Type) {
+		return numericSeriesLength(f, b, i)
+	}
 	start, stop, step := numberAt(f.Args[0], i), numberAt(f.Args[1], i), numberAt(f.Args[2], i)
 	if step.Sign() < 0 {
 		start, stop, step = stop, start, step.Negate()
@@ -116,7 +123,7 @@ func seriesLength(f *kernel.Frame, b *columnar.Builder, i int) error {
 		}
 	}
 	if steps >= maxSeriesRows {
-		return sqlstate.New(sqlstate.ProgramLimitExceeded, "generate_series has more than 2^40 rows")
+		return longSeriesError()
 	}
 	columnar.AppendFixed(b, int64(steps+1))
 	return nil
@@ -126,6 +133,9 @@ func seriesLength(f *kernel.Frame, b *columnar.Builder, i int) error {
 // series, so it is exact even if the product wraps around.
 func seriesValue(f *kernel.Frame) error {
 	start, step, steps := f.Args[0], f.Args[1], f.Args[2]
+	if coltype.IsNumeric(start.Type) {
+		return numericSeriesValue(f)
+	}
 	if start.Type.ID() == arrow.DECIMAL128 {
 		for i, out := 0, kernel.FixedOut[decimal128.Num](f); i < len(out); i++ {
 			out[i] = numberAt(start, i).Add(numberAt(step, i).Mul(numberAt(steps, i)))

@@ -1,16 +1,18 @@
 package mathfn
 
 import (
+	"cmp"
 	"math"
-	"math/big"
 	"sort"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/vec"
+	"skein/internal/numericvec"
 	"skein/sqlstate"
 )
 
@@ -20,33 +22,34 @@ func init() {
 		Doc: "The bucket number in a histogram. The arguments are value, two bounds and bucket count, or value and a sorted array of lower bounds.",
 		Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Double, scalar.Double, scalar.Double, scalar.Int4}, Result: integer, Make: scalar.Plain(widthBucketKernel)},
-			{Params: []scalar.Kind{scalar.Decimal, scalar.Decimal, scalar.Decimal, scalar.Int4}, Result: integer, Make: makeDecimalBucket},
+			{Params: []scalar.Kind{scalar.Decimal, scalar.Decimal, scalar.Decimal, scalar.Int4}, Result: integer, Make: scalar.Plain(exactBuckets)},
+			{Params: []scalar.Kind{scalar.Numeric, scalar.Numeric, scalar.Numeric, scalar.Int4}, Result: integer, Make: scalar.Plain(exactBuckets)},
 			{Params: []scalar.Kind{scalar.Any, scalar.List}, Match: matchThresholds, Result: integer, Make: makeThresholdBucket},
 		}})
 }
 
-// makeDecimalBucket is exact, so a value on a boundary belongs to the bucket that starts there.
-func makeDecimalBucket(site *kernel.CallSite) (kernel.Func, error) {
-	var in aligner
-	var x, low, width, n, product big.Int
-	scale := max(scaleOf(site.Args[0]), scaleOf(site.Args[1]), scaleOf(site.Args[2]))
-	return func(f *kernel.Frame) error {
-		out := kernel.FixedOut[int32](f)
-		return f.Each(func(i int) (err error) {
-			count := kernel.At[int32](f.Args[3], i)
-			in.read(&low, f.Args[1], i, scale)
-			x.Sub(in.read(&x, f.Args[0], i, scale), &low)
-			width.Sub(in.read(&width, f.Args[2], i, scale), &low)
-			if count <= 0 || x.Sign() != width.Sign() || x.CmpAbs(&width) >= 0 {
-				// Outside the range and for invalid arguments, only the signs matter.
-				out[i], err = widthBucket(float64(x.Sign()), 0, float64(width.Sign()), count)
-				return err
-			}
-			n.QuoRem(product.Mul(&x, n.SetInt64(int64(count))), &width, &low)
-			out[i] = int32(n.Int64()) + 1
-			return nil
-		})
-	}, nil
+// exactBuckets takes decimals or numerics. A value on a boundary belongs to the bucket that starts there.
+func exactBuckets(f *kernel.Frame) error {
+	out := kernel.FixedOut[int32](f)
+	return f.Each(func(i int) (err error) {
+		shift := numericvec.At(f.Args[1], i).Neg()
+		x, width := numericvec.At(f.Args[0], i).Plus(shift), numericvec.At(f.Args[2], i).Plus(shift)
+		out[i], err = exactBucket(x, width, kernel.At[int32](f.Args[3], i))
+		return cmp.Or(err, interruptIfWide(f, x), interruptIfWide(f, width))
+	})
+}
+
+// exactBucket returns the bucket of x between 0 and width.
+func exactBucket(x, width numeric.Value, count int32) (int32, error) {
+	if x.IsNaN() || !width.IsFinite() {
+		return 0, sqlstate.New(invalidBuckets, "the bounds of width_bucket must be finite, and its operand cannot be NaN")
+	}
+	if inside := x.Sign() == width.Sign() && x.Abs().Cmp(width.Abs()) < 0; !inside || count <= 0 { // Only the signs matter.
+		return widthBucket(float64(x.Sign()), 0, float64(width.Sign()), count)
+	}
+	before, err := x.Times(numeric.FromInt64(int64(count), 0)).DivWhole(width)
+	n, _ := before.Small()
+	return int32(n.Lo) + 1, err
 }
 
 func matchThresholds(args []arrow.DataType) []arrow.DataType {

@@ -8,8 +8,11 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
+	"skein/internal/exec/numericmath"
 	"skein/internal/exec/scalar"
 	"skein/sqlstate"
 )
@@ -17,12 +20,12 @@ import (
 func init() {
 	decimal := []scalar.Kind{scalar.Decimal}
 	scalar.Register(
-		&scalar.Function{Name: "scale", Doc: "The scale of the decimal's type.", Overloads: scaleForm(func(_ i128.Int, scale int) int { return scale })},
+		&scalar.Function{Name: "scale", Doc: "The number of decimal places.", Overloads: scaleForm(func(_ i128.Int, scale int) int { return scale })},
 		&scalar.Function{Name: "min_scale", Doc: "The number of decimal places without trailing zeros.", Overloads: scaleForm(minScale)},
-		&scalar.Function{Name: "trim_scale", Doc: "Removes trailing zeros from a constant. Other values keep the scale of their type.", Overloads: []scalar.Overload{
+		&scalar.Function{Name: "trim_scale", Doc: "Removes trailing zeros from a numeric or a constant. Other decimals keep the scale of their type.", Overloads: []scalar.Overload{
 			{Params: decimal, Result: scalar.ReturnsArg(0), Make: scalar.Plain(scalar.Identity)}}},
-		&scalar.Function{Name: "factorial", Doc: "The factorial of a number up to 33.", Overloads: []scalar.Overload{
-			{Params: []scalar.Kind{scalar.Int8}, Result: scalar.Returns(catalog.Decimal(catalog.MaxDecimalPrecision, 0)), Make: scalar.Plain(kernel.PerRow(factorial))}}},
+		&scalar.Function{Name: "factorial", Doc: "The factorial of a number up to 33, or up to 32,177 under PostgreSQL's rules.", Overloads: []scalar.Overload{
+			{Params: []scalar.Kind{scalar.Int8}, Result: scalar.Returns(catalog.Decimal(catalog.MaxDecimalPrecision, 0)), Make: makeFactorial}}},
 	)
 	scalar.Extend(
 		&scalar.Function{Name: "gcd", Overloads: []scalar.Overload{alignedForm(func(z, a, b *big.Int) error {
@@ -58,6 +61,16 @@ func minScale(x i128.Int, scale int) int {
 		}
 	}
 	return scale
+}
+
+// makeFactorial returns a numeric if the binder has given the call that type.
+func makeFactorial(site *kernel.CallSite) (kernel.Func, error) {
+	if !coltype.IsNumeric(site.Result) {
+		return kernel.PerRow(factorial), nil
+	}
+	return func(f *kernel.Frame) error {
+		return f.Numerics(func(i int) (numeric.Value, error) { return numericmath.Factorial(kernel.At[int64](f.Args[0], i)) })
+	}, nil
 }
 
 func factorial(n int64) (i128.Int, error) {

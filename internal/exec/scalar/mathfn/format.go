@@ -3,10 +3,13 @@ package mathfn
 import (
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/numformat"
 	"skein/internal/exec/scalar"
+	"skein/internal/numericvec"
 )
 
 // parsedScale is the scale of to_number for a template that is not a constant.
@@ -15,7 +18,7 @@ const parsedScale = 18
 func init() {
 	scalar.Extend(&scalar.Function{Name: "to_char", Doc: "Formats a number by a template such as FM9,990.00.", Overloads: []scalar.Overload{
 		{Params: []scalar.Kind{scalar.Number, scalar.Text}, Result: scalar.Returns(catalog.Text), Make: makeToChar}}})
-	scalar.Register(&scalar.Function{Name: "to_number", MayBeNull: true, Doc: "Reads a number by a template. A constant template sets the scale of the result.", Overloads: []scalar.Overload{
+	scalar.Register(&scalar.Function{Name: "to_number", MayBeNull: true, Doc: "Reads a number by a template. A constant template sets the scale of a decimal result.", Overloads: []scalar.Overload{
 		{Params: []scalar.Kind{scalar.Text, scalar.Text}, Result: scalar.Returns(catalog.Decimal(catalog.MaxDecimalPrecision, parsedScale)), Make: makeToNumber}}})
 }
 
@@ -36,44 +39,50 @@ func (c *templateCache) load(text []byte) (err error) {
 func makeToChar(site *kernel.CallSite) (kernel.Func, error) {
 	const realDigits, doubleDigits = 6, 15
 	var t templateCache
-	kind, scale := scalar.KindOf(site.Args[0]), scaleOf(site.Args[0])
+	kind := scalar.KindOf(site.Args[0])
 	return func(f *kernel.Frame) error {
 		v := f.Args[0]
 		return f.Text(func(dst []byte, i int) ([]byte, error) {
 			if err := t.load(f.Args[1].BytesAt(i)); err != nil {
 				return dst, err
 			}
-			var x i128.Int
 			switch kind {
 			case scalar.Real:
 				return t.AppendFloat(dst, float64(kernel.At[float32](v, i)), realDigits), nil
 			case scalar.Double:
 				return t.AppendFloat(dst, kernel.At[float64](v, i), doubleDigits), nil
-			case scalar.Int2:
-				x = i128.From64(int64(kernel.At[int16](v, i)))
-			case scalar.Int4:
-				x = i128.From64(int64(kernel.At[int32](v, i)))
-			case scalar.Int8:
-				x = i128.From64(kernel.At[int64](v, i))
-			default:
-				x = kernel.WideAt(v, i)
 			}
-			return t.AppendDecimal(dst, x, scale), nil
+			x := numericvec.At(v, i)
+			return t.AppendExact(dst, x), interruptIfWide(f, x)
 		})
 	}, nil
 }
 
+// parse reads row i of to_number. An empty template gives NULL.
+func (c *templateCache) parse(f *kernel.Frame, i int) (numeric.Value, error) {
+	if err := c.load(f.Args[1].BytesAt(i)); err != nil || c.text == "" {
+		columnar.ClearBit(f.WritableValid(), i)
+		return numeric.Value{}, err
+	}
+	return c.Parse(f.Args[0].BytesAt(i))
+}
+
+// makeToNumber returns the decimal or numeric type that the binder has given the call.
 func makeToNumber(site *kernel.CallSite) (kernel.Func, error) {
 	var t templateCache
+	if coltype.IsNumeric(site.Result) {
+		return func(f *kernel.Frame) error {
+			return f.Numerics(func(i int) (numeric.Value, error) { return t.parse(f, i) })
+		}, nil
+	}
 	scale := scaleOf(site.Result)
 	return func(f *kernel.Frame) error {
-		out, valid := kernel.FixedOut[i128.Int](f), f.WritableValid()
+		out := kernel.FixedOut[i128.Int](f)
 		return f.Each(func(i int) error {
-			err := t.load(f.Args[1].BytesAt(i))
-			if t.text == "" {
-				columnar.ClearBit(valid, i)
-			} else if err == nil {
-				out[i], err = t.Parse(f.Args[0].BytesAt(i), scale)
+			x, err := t.parse(f, i)
+			coefficient, fits := x.Exactly(scale)
+			if out[i] = coefficient; err == nil && !fits {
+				return kernel.DecimalRangeError(catalog.MaxDecimalPrecision, scale)
 			}
 			return err
 		})

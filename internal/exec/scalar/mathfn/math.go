@@ -8,6 +8,8 @@ import (
 	"skein/catalog"
 	"skein/internal/base/floats"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
+	"skein/internal/exec/doubledouble"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -24,10 +26,10 @@ func mathFunctions() []*scalar.Function {
 	real2 := func(build func() kernel.Func) scalar.Overload {
 		return scalar.Overload{Params: []scalar.Kind{scalar.Double, scalar.Double}, Result: double, Make: func(*kernel.CallSite) (kernel.Func, error) { return build(), nil }}
 	}
-	log := func(base doubleDouble) []scalar.Overload {
-		fn, scale := logTo(base), doubleDouble{hi: 1}.div(base)
+	log := func(base doubledouble.Float) []scalar.Overload {
+		fn, scale := logTo(base), doubledouble.Of(1).Div(base)
 		return real1(func() kernel.Func {
-			return kernel.Refined(func(a, _, out []float64) { floats.Log(a, out, scale.hi, scale.lo) },
+			return kernel.Refined(func(a, _, out []float64) { floats.Log(a, out, scale.Hi, scale.Lo) },
 				func(x, _ float64) (float64, error) { return logarithm(x, fn) })
 		})
 	}
@@ -49,18 +51,18 @@ func mathFunctions() []*scalar.Function {
 			Overloads: []scalar.Overload{real2(func() kernel.Func { return kernel.Refined(powers, power) })}},
 		{Name: "exp", Doc: "e raised to the argument.", Overloads: real1(func() kernel.Func {
 			return kernel.Refined(func(a, _, out []float64) { floats.Exp(a, out) }, func(x, _ float64) (float64, error) {
-				r := preciseExp(doubleDouble{hi: x})
+				r := preciseExp(doubledouble.Of(x))
 				if r == 0 && !math.IsInf(x, 0) {
 					return 0, kernel.FloatUnderflow()
 				}
 				return r, kernel.CheckFloat(r, x, 0)
 			})
 		})},
-		{Name: "ln", Doc: "Natural logarithm.", Overloads: log(doubleDouble{hi: 1})},
-		{Name: "log2", Doc: "Logarithm to base 2.", Overloads: log(ln2)},
+		{Name: "ln", Doc: "Natural logarithm.", Overloads: log(doubledouble.Of(1))},
+		{Name: "log2", Doc: "Logarithm to base 2.", Overloads: log(doubledouble.Ln2)},
 		{Name: "log", Aliases: []string{"log10"}, Doc: "Logarithm to base 10, or to the base given first.", Overloads: append(log(ln10), real2(func() kernel.Func { return kernel.PerRow2(logToBase) }))},
-		classifier("isnan", "Whether a float is NaN.", math.IsNaN),
-		classifier("isinf", "Whether a float is infinite.", func(x float64) bool { return math.IsInf(x, 0) }),
+		classifier("isnan", "Whether a number is NaN.", math.IsNaN),
+		classifier("isinf", "Whether a number is infinite.", func(x float64) bool { return math.IsInf(x, 0) }),
 	}
 }
 
@@ -85,7 +87,7 @@ func logToBase(base, x float64) (float64, error) {
 	case !isFinite(base) || !isFinite(x):
 		return lx / lb, nil
 	}
-	return preciseLog(x).div(preciseLog(base)).hi, nil
+	return preciseLog(x).Div(preciseLog(base)).Hi, nil
 }
 
 func classifier(name, doc string, test func(float64) bool) *scalar.Function {
@@ -166,6 +168,8 @@ func makeAbs(site *kernel.CallSite) (kernel.Func, error) {
 		}), nil
 	case scalar.Decimal:
 		return kernel.WideUnary(func(x i128.Int) (i128.Int, error) { return x.Abs(), nil }), nil
+	case scalar.Numeric:
+		return kernel.NumericUnary(func(x numeric.Value) (numeric.Value, error) { return x.Abs(), nil }), nil
 	}
 	return nil, execerr.Internalf("abs of %s", site.Args[0])
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"skein/internal/base/floats"
+	"skein/internal/exec/doubledouble"
 )
 
 func TestLogarithmsOfPowersAreWhole(t *testing.T) {
@@ -70,9 +71,9 @@ func TestFastFunctionsEqualPreciseOnes(t *testing.T) {
 			a[i] = draw()
 			b[i] = r.NormFloat64() * 9 / (1 + math.Abs(math.Log(a[i])))
 		}
-		for _, base := range []doubleDouble{{hi: 1}, ln2, ln10} {
-			scale := doubleDouble{hi: 1}.div(base)
-			floats.Log(a, out, scale.hi, scale.lo)
+		for _, base := range []doubledouble.Float{{Hi: 1}, doubledouble.Ln2, ln10} {
+			scale := doubledouble.Of(1).Div(base)
+			floats.Log(a, out, scale.Hi, scale.Lo)
 			check("log", func(i int) float64 { return logTo(base)(a[i]) })
 		}
 		powers(a, b, out)
@@ -81,6 +82,6 @@ func TestFastFunctionsEqualPreciseOnes(t *testing.T) {
 			a[i] = math.Log(a[i])
 		}
 		floats.Exp(a, out)
-		check("exp", func(i int) float64 { return preciseExp(doubleDouble{hi: a[i]}) })
+		check("exp", func(i int) float64 { return preciseExp(doubledouble.Of(a[i])) })
 	}
 }

@@ -2,13 +2,14 @@ package mathfn
 
 import (
 	crand "crypto/rand"
-	"encoding/binary"
 	"fmt"
 	"math/big"
+	"math/bits"
 	"math/rand/v2"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/sqlstate"
@@ -21,8 +22,8 @@ func init() { scalar.Register(randomFunctions()...) }
 // system; UUIDs from the operating system itself.
 func randomFunctions() []*scalar.Function {
 	bounds := []string{"min", "max"}
-	decimal := alignedForm(randomDecimal)
-	decimal.Names = bounds
+	decimal, exact := alignedForm(randomDecimal), ofNumerics(randomNumeric)
+	decimal.Names, exact.Names = bounds, bounds
 	return []*scalar.Function{
 		{Name: "random", Volatility: scalar.Volatile, Doc: "A random number, at least 0 and below 1; with two arguments, a number of their scale from the first to the second.",
 			Overloads: []scalar.Overload{
@@ -35,7 +36,7 @@ func randomFunctions() []*scalar.Function {
 				})},
 				{Params: []scalar.Kind{scalar.Int4, scalar.Int4}, Names: bounds, Result: scalar.Returns(catalog.Integer), Make: scalar.Plain(randomBetween[int32])},
 				{Params: []scalar.Kind{scalar.Int8, scalar.Int8}, Names: bounds, Result: scalar.Returns(catalog.BigInt), Make: scalar.Plain(randomBetween[int64])},
-				decimal,
+				decimal, exact,
 			}},
 		{Name: "random_normal", Volatility: scalar.Volatile, Doc: "A random number from a normal distribution.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Double, scalar.Double}, Names: []string{"mean", "stddev"}, Defaults: []string{"0", "1"}, Result: scalar.Returns(catalog.Double),
@@ -68,12 +69,22 @@ func randomDecimal(z, low, high *big.Int) error {
 	}
 	span := high.Add(high.Sub(high, low), z.SetInt64(1))
 	// With 128 bits more than the span, the bias of the remainder is negligible.
-	var random [48]byte
-	for i := 0; i < len(random); i += 8 {
-		binary.LittleEndian.PutUint64(random[i:], rand.Uint64())
+	random := z.Bits()[:0]
+	for range len(span.Bits()) + 128/bits.UintSize {
+		random = append(random, big.Word(rand.Uint()))
 	}
-	z.Add(z.Mod(z.SetBytes(random[:]), span), low)
+	z.Add(z.Mod(z.SetBits(random), span), low)
 	return nil
+}
+
+func randomNumeric(low, high numeric.Value) (numeric.Value, error) {
+	span := high.Plus(low.Neg())
+	if !span.IsFinite() {
+		return span, sqlstate.New(sqlstate.InvalidParameter, "the bounds of random cannot be NaN or infinite")
+	}
+	var offset big.Int
+	err := randomDecimal(&offset, new(big.Int), new(big.Int).Set(span.Big()))
+	return low.Plus(numeric.FromBig(&offset, span.Scale())), err
 }
 
 const uuidBytes = 16

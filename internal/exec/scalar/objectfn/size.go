@@ -8,12 +8,13 @@ import (
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/numericvec"
 	"skein/sqlstate"
 )
 
@@ -21,6 +22,7 @@ func init() {
 	scalar.Register(
 		&scalar.Function{Name: "pg_size_pretty", Doc: "A number of bytes with a unit, such as 12 MB.", Overloads: []scalar.Overload{
 			scalar.TextForm(prettySize, scalar.Int8), scalar.TextForm(prettySize, scalar.Decimal), scalar.TextForm(prettySize, scalar.Double),
+			scalar.TextForm(prettySize, scalar.Numeric),
 		}},
 		&scalar.Function{Name: "pg_size_bytes", Doc: "The bytes of a size with a unit, such as '1.5 GB'.", Overloads: []scalar.Overload{{
 			Params: []scalar.Kind{scalar.Text}, Result: scalar.Returns(catalog.BigInt), Make: scalar.Plain(func(f *kernel.Frame) error {
@@ -40,19 +42,15 @@ var units = []string{"bytes", "kB", "MB", "GB", "TB", "PB"}
 // prettySize uses the first unit in which the rounded size is below 10,240.
 func prettySize(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 	size, places := new(big.Rat), 0
-	switch v := args[0]; v.Type.ID() {
-	case arrow.DECIMAL128:
-		size.SetInt(kernel.At[decimal128.Num](v, i).BigInt())
-	case arrow.FLOAT64: // such as an average
+	if v := args[0]; v.Type.ID() == arrow.FLOAT64 { // such as an average
 		if size.SetFloat64(kernel.At[float64](v, i)) == nil {
 			return nil, sqlstate.New(sqlstate.NumericOutOfRange, "pg_size_pretty needs a finite size")
 		}
-	default:
-		size.SetInt64(kernel.At[int64](v, i))
-	}
-	if decimal, ok := args[0].Type.(arrow.DecimalType); ok {
-		places = int(decimal.GetScale())
-		size.Quo(size, new(big.Rat).SetInt(decimal128.GetScaleMultiplier(places).BigInt()))
+	} else if x := numericvec.At(v, i); x.IsFinite() {
+		places = x.Scale()
+		size.SetFrac(x.Big(), numeric.Pow10(places))
+	} else {
+		return fmt.Appendf(dst, "%s %s", x, units[len(units)-1]), nil
 	}
 	unit, limit := 0, big.NewRat(10240, 1)
 	for ; unit < len(units)-1 && new(big.Rat).Abs(size).Cmp(limit) >= 0; unit++ {

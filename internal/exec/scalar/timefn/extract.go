@@ -8,7 +8,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -305,8 +307,9 @@ type resolvedField struct {
 }
 
 // extractKernel computes the field of each row, taken as a value of type dt. convert gets
-// it scaled by 10^6 if it is fractional, together with the time of day.
-func extractKernel[R int64 | float64](site *kernel.CallSite, dt arrow.DataType, convert func(field datetimeField, x i128.Int, rest int64) (R, error)) kernel.Func {
+// it scaled by 10^6 if it is fractional, together with the time of day. output provides the slice for the results.
+func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, output func(*kernel.Frame) []R,
+	convert func(field datetimeField, x i128.Int, rest int64) (R, error)) kernel.Func {
 	fields := lastUsed[resolvedField]{compile: func(name string) (r resolvedField, err error) {
 		r.field, err = fieldOf(name)
 		if err == nil && r.field != fieldEpoch && (r.field < fieldZone || scalar.KindOf(dt) != scalar.TimestampTZ) {
@@ -316,7 +319,7 @@ func extractKernel[R int64 | float64](site *kernel.CallSite, dt arrow.DataType, 
 	}}
 	zoned, constant := newMomentArg(site, 1, 2), site.Consts[0] != nil
 	return func(f *kernel.Frame) error {
-		out, read, infinite := kernel.FixedOut[R](f), sourceReader(f.Args[1]), mayBeInfinite(f.Args[1])
+		out, read, infinite := output(f), sourceReader(f.Args[1]), mayBeInfinite(f.Args[1])
 		return f.Each(func(i int) (err error) {
 			r := fields.value
 			if !constant || !fields.valid {
@@ -357,7 +360,10 @@ func extractKernel[R int64 | float64](site *kernel.CallSite, dt arrow.DataType, 
 
 func makeExtract(fraction bool) maker {
 	return func(site *kernel.CallSite) (kernel.Func, error) {
-		return denseExtract(site, fraction, extractKernel(site, site.Args[1], func(field datetimeField, x i128.Int, _ int64) (int64, error) {
+		if coltype.IsNumeric(site.Result) {
+			return numericExtract(site), nil
+		}
+		convert := func(field datetimeField, x i128.Int, _ int64) (int64, error) {
 			n, ok := x.Int64()
 			switch {
 			case field.fractional() != fraction:
@@ -367,13 +373,45 @@ func makeExtract(fraction bool) maker {
 					WithHint("Use extract_epoch(x) or date_part('epoch', x).")
 			}
 			return n, nil
-		})), nil
+		}
+		return denseExtract(site, fraction, extractKernel(site, site.Args[1], kernel.FixedOut[int64], convert)), nil
+	}
+}
+
+// numericExtract computes any field with PostgreSQL's scale, for a call to which the binder has given the type numeric.
+func numericExtract(site *kernel.CallSite) kernel.Func {
+	var values []numeric.Value
+	output := func(f *kernel.Frame) []numeric.Value {
+		values = kernel.Sized(values, f.N)
+		return values
+	}
+	dt := site.Args[1]
+	compute := extractKernel(site, dt, output, func(field datetimeField, x i128.Int, rest int64) (numeric.Value, error) {
+		switch isDate := dt.ID() == arrow.DATE32; {
+		case field == fieldJulian && !isDate:
+			micros := casts.RescaleUnits(rest, calendar.UnitsPerSecond(dt), 1e6)
+			fraction, err := numeric.FromInt64(micros, 0).Div(numeric.FromInt64(calendar.MicrosPerDay, 0))
+			return numeric.FromInt128(x, 0).Plus(fraction), err
+		case !field.fractional():
+			return numeric.FromInt128(x, 0), nil
+		case isDate:
+			return numeric.FromInt128(x, 6).Round(0, numeric.Truncate), nil
+		case field == fieldMillisecond:
+			return numeric.FromInt128(x, 6).Round(3, numeric.Truncate), nil
+		}
+		return numeric.FromInt128(x, 6), nil
+	})
+	return func(f *kernel.Frame) error {
+		if err := compute(f); err != nil {
+			return err
+		}
+		return f.Numerics(func(i int) (numeric.Value, error) { return values[i], nil })
 	}
 }
 
 func makeDatePart(site *kernel.CallSite) (kernel.Func, error) {
 	perDay := float64(calendar.UnitsPerSecond(site.Args[1]) * calendar.SecondsPerDay)
-	return denseDatePart(site, extractKernel(site, dateAsTimestamp(site.Args[1]), func(field datetimeField, x i128.Int, rest int64) (float64, error) {
+	convert := func(field datetimeField, x i128.Int, rest int64) (float64, error) {
 		n, _ := x.Int64()
 		switch {
 		case field.fractional():
@@ -382,5 +420,6 @@ func makeDatePart(site *kernel.CallSite) (kernel.Func, error) {
 			return float64(n) + float64(rest)/perDay, nil
 		}
 		return float64(n), nil
-	})), nil
+	}
+	return denseDatePart(site, extractKernel(site, dateAsTimestamp(site.Args[1]), kernel.FixedOut[float64], convert)), nil
 }

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -90,16 +91,20 @@ func nullIfInfinite(finite kernel.Func) kernel.Func {
 
 // setInfiniteField sets row i of a result to a field of an infinite value. As in PostgreSQL, a field
 // that grows with time is infinite, and one that repeats is NULL.
-func setInfiniteField[R int64 | float64](f *kernel.Frame, out []R, i int, field datetimeField, sign int64) error {
+func setInfiniteField[R any](f *kernel.Frame, out []R, i int, field datetimeField, sign int64) error {
 	if !field.grows(f.Args[1].Type) {
 		columnar.ClearBit(f.WritableValid(), i)
 		return nil
 	}
-	if _, exact := any(R(0)).(int64); exact {
+	switch result := any(&out[i]).(type) {
+	case *float64:
+		*result = math.Inf(int(sign))
+	case *numeric.Value:
+		*result = numeric.Infinity(int(sign))
+	default:
 		return sqlstate.New(sqlstate.DatetimeOverflow, "this field of %s is infinite, which the type of extract cannot hold", coltype.InfinityText(sign)).
 			WithHint("Use date_part, or test the value with isfinite first.")
 	}
-	out[i] = R(math.Inf(int(sign)))
 	return nil
 }
 
@@ -114,7 +119,7 @@ func (f datetimeField) grows(dt arrow.DataType) bool {
 
 // ExtractsGrowingField reports whether a call is an extract that fails for an infinite value.
 func ExtractsGrowingField(x *planner.Call) bool {
-	if x.Func != "extract" && x.Func != "extract_fraction" {
+	if x.Func != "extract" && x.Func != "extract_fraction" || coltype.IsNumeric(x.DataType) {
 		return false
 	}
 	l, constant := x.Args[0].(*planner.Literal)
