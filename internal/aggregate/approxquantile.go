@@ -11,6 +11,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 )
 
@@ -18,7 +19,7 @@ func init() {
 	register(Func{
 		Name: "approx_quantile",
 		Params: []Param{
-			{Accepts: func(dt arrow.DataType) bool { return isNumeric(dt) || isInstant(dt) }, Untyped: catalog.Double, Convert: widenReal},
+			{Accepts: func(dt arrow.DataType) bool { return isNumeric(dt) || isInstant(dt) }, Untyped: catalog.Double, Convert: estimatedType},
 			fractionParam,
 		},
 		Result: quantileResult,
@@ -35,6 +36,22 @@ func init() {
 			}, nil
 		},
 	})
+}
+
+func estimatedType(dt arrow.DataType) arrow.DataType {
+	if coltype.IsNumeric(dt) { // An estimate does not keep a declared scale.
+		return coltype.Numeric
+	}
+	return widenReal(dt)
+}
+
+// digestValue converts an encoded numeric. One that is too large for a float counts as the largest float.
+func digestValue(encoded []byte) float64 {
+	x, inRange := numeric.Decode(encoded).Float(64)
+	if !inRange {
+		return max(-math.MaxFloat64, min(x, math.MaxFloat64))
+	}
+	return x
 }
 
 const (
@@ -89,6 +106,8 @@ func (s *tDigest) Update(b *columnar.Batch, ids []int32) error {
 	case v.Type.ID() == arrow.FLOAT64:
 		vals := columnar.Values[float64](v)
 		forEachValue(v, b, ids, func(row int, id int32) { s.add(id, centroid{vals[row], 1}) })
+	case coltype.IsNumeric(v.Type):
+		forEachValue(v, b, ids, func(row int, id int32) { s.add(id, centroid{digestValue(v.BytesAt(row)), 1}) })
 	default:
 		forEachValue(v, b, ids, func(row int, id int32) {
 			if x := integerAt(v.Data, width, row); coltype.InfinitySign(v.Type, int64(x.Lo)) == 0 {
@@ -239,6 +258,10 @@ func (s *tDigest) EmitResult(lo, hi int, out *columnar.Vector) error {
 func appendRounded(out *columnar.Vector, x float64) {
 	if out.Type.ID() == arrow.FLOAT64 {
 		appendFixed(out, x)
+		return
+	}
+	if coltype.IsNumeric(out.Type) {
+		appendNumeric(out, numeric.FromFloat(x, 64))
 		return
 	}
 	largest := i128.From64(math.MaxInt64)

@@ -31,6 +31,9 @@ func (s *digestSlider) value(row int32) float64 {
 	if values.Type().ID() == arrow.FLOAT64 {
 		return vec.BytesAs[float64](values.Fixed())[row]
 	}
+	if coltype.IsNumeric(values.Type()) {
+		return digestValue(values.BytesAt(int(row)))
+	}
 	x := integerAt(values.Fixed(), values.Width(), int(row))
 	if coltype.InfinitySign(values.Type(), int64(x.Lo)) != 0 {
 		return math.NaN()

@@ -74,41 +74,44 @@ func (s *fixedState[S]) EmitResult(lo, hi int, out *columnar.Vector) error {
 	return nil
 }
 
-// SlideFrames uses the two-stacks method. Each row before mid holds the state from that row to mid, and the rows after
-// mid share one state. When the frame's start passes mid, mid moves to the frame's end.
 func (s *fixedState[S]) SlideFrames(first int, frame FrameFunc) error {
+	return slideStates(s.in.Account, s.groups, s.merge, first, frame)
+}
+
+// slideStates uses the two-stacks method. Each row before mid holds the state from that row to mid, and the rows after
+// mid share one state. When the frame's start passes mid, mid moves to the frame's end.
+func slideStates[S any](acct *mem.Account, groups []S, merge func(s, other *S), first int, frame FrameFunc) error {
 	var rows []S
-	if err := mem.Extend(s.in.Account, &rows, len(s.groups)); err != nil {
+	if err := mem.Extend(acct, &rows, len(groups)); err != nil {
 		return err
 	}
-	defer mem.Free(s.in.Account, rows)
-	copy(rows, s.groups)
+	defer mem.Free(acct, rows)
+	copy(rows, groups)
 	var empty S
-	back, mid, end := &s.other[0], 0, 0 // back covers [mid, end)
-	*back = empty
-	for i := range s.groups {
+	back, mid, end := new(S), 0, 0 // back covers [mid, end)
+	for i := range groups {
 		spans, err := frame(first + i)
 		if err != nil {
 			return err
 		}
-		if s.groups[i] = empty; len(spans) == 0 {
+		if groups[i] = empty; len(spans) == 0 {
 			continue
 		}
 		lo, hi := spans[0].Start-first, spans[0].End-first
 		if lo > mid {
 			for row := end - 2; row >= lo; row-- {
-				s.merge(&rows[row], &rows[row+1])
+				merge(&rows[row], &rows[row+1])
 			}
 			end = max(end, lo)
 			*back, mid = empty, end
 		}
 		for ; end < hi; end++ {
-			s.merge(back, &rows[end])
+			merge(back, &rows[end])
 		}
 		if lo < mid {
-			s.groups[i] = rows[lo]
+			groups[i] = rows[lo]
 		}
-		s.merge(&s.groups[i], back)
+		merge(&groups[i], back)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 )
 
 // Func describes an aggregate function. It has either State and New, or Holistic.
@@ -110,7 +111,7 @@ func isNumeric(dt arrow.DataType) bool {
 	case arrow.INT16, arrow.INT32, arrow.INT64, arrow.DECIMAL128, arrow.FLOAT32, arrow.FLOAT64:
 		return true
 	}
-	return false
+	return coltype.IsNumeric(dt)
 }
 
 func isInterval(dt arrow.DataType) bool { return dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO }

@@ -11,10 +11,12 @@ import (
 	"skein/columnar"
 	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
+	"skein/internal/numericvec"
 	"skein/sqlstate"
 )
 
@@ -238,12 +240,14 @@ func (s *extremeByState[T]) EmitResult(lo, hi int, out *columnar.Vector) error {
 	return nil
 }
 
-// extremeBytesState holds the smallest or largest string of each group, or nil if it has none.
+// extremeBytesState holds the smallest or largest string or numeric of each group, or nil if it has none.
 type extremeBytesState struct {
 	sliceState[byte]
 	col     int
 	largest bool
 	first   bool // keep the first value instead
+	present NonNull
+	reader  numericvec.Reader
 }
 
 func (s *extremeBytesState) CanReturn(dt arrow.DataType) bool {
@@ -256,18 +260,47 @@ func (s *extremeBytesState) Update(b *columnar.Batch, ids []int32) error {
 	if s.largest {
 		sign = -1
 	}
+	defer s.charge()
+	if coltype.IsNumeric(v.Type) && !s.first {
+		s.updateNumerics(v, b, ids, sign)
+		return nil
+	}
 	forEachValue(v, b, ids, func(row int, id int32) {
-		x, best := v.BytesAt(row), s.vals[id]
-		if best != nil && (s.first || bytes.Compare(x, best)*sign >= 0) {
+		if x, best := v.BytesAt(row), s.vals[id]; best == nil || !s.first && bytes.Compare(x, best)*sign < 0 {
+			s.keep(id, x)
+		}
+	})
+	return nil
+}
+
+// updateNumerics keeps the last of equal values, as PostgreSQL does.
+func (s *extremeBytesState) updateNumerics(v *columnar.Vector, b *columnar.Batch, ids []int32, sign int) {
+	offer := func(id int32, x []byte) {
+		if best := s.vals[id]; best == nil || numeric.Compare(x, best)*sign <= 0 {
+			s.keep(id, x)
+		}
+	}
+	rows, groups := s.present.positions(v, b, ids)
+	if ids == nil && !v.Const {
+		if words, ok := s.reader.Read(v, rows, len(rows)); ok {
+			low, high := simd.MinMax(words.Values)
+			offer(0, columnar.Bytes([]int64{low}))
+			offer(0, columnar.Bytes([]int64{high}))
 			return
 		}
-		if cap(best) < len(x) || best == nil {
-			best = make([]byte, 0, max(len(x), 1))
-		}
-		s.set(id, append(best[:0], x...))
-	})
-	s.charge()
-	return nil
+	}
+	values := vec.TextOf(v)
+	for i, row := range rows {
+		offer(groups[i], values.At(int(row)))
+	}
+}
+
+func (s *extremeBytesState) keep(id int32, x []byte) {
+	best := s.vals[id]
+	if cap(best) < len(x) || best == nil {
+		best = make([]byte, 0, max(len(x), 1))
+	}
+	s.set(id, append(best[:0], x...))
 }
 
 func (s *extremeBytesState) EmitResult(lo, hi int, out *columnar.Vector) error {

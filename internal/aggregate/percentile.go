@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
@@ -78,6 +79,8 @@ func interpolatedType(dt arrow.DataType) arrow.DataType {
 	switch {
 	case arrow.IsInteger(dt.ID()):
 		return catalog.Double
+	case coltype.IsNumeric(dt):
+		return coltype.Numeric
 	case dt.ID() == arrow.DATE32:
 		return catalog.Timestamp
 	}
@@ -205,6 +208,12 @@ func (q *quantile) appendResult(args []*rowstore.Column, n int, nth func(int) in
 			rank, share = math.Modf(f * float64(n-1))
 		}
 		at := origin + step*int(rank)
+		if share > 0 && coltype.IsNumeric(values.Type()) {
+			position := numeric.FromFloat(f, 64).Times(numeric.FromInt64(int64(n-1), 0))
+			a, b := numeric.Decode(values.BytesAt(int(nth(at)))), numeric.Decode(values.BytesAt(int(nth(at+step))))
+			appendNumeric(out, interpolateNumerics(a, b, position.Plus(numeric.FromInt64(-int64(rank), 0))))
+			return nil
+		}
 		if share > 0 {
 			return appendInterpolated(out, values, nth(at), nth(at+step), share)
 		}
@@ -256,6 +265,20 @@ func appendInterpolated(out *columnar.Vector, values *rowstore.Column, i, j int3
 		appendInteger(out, result)
 	}
 	return nil
+}
+
+// interpolateNumerics has the greater scale of a and b, and more places if the exact result needs them.
+func interpolateNumerics(a, b, share numeric.Value) numeric.Value {
+	switch {
+	case share.Sign() <= 0:
+		return a
+	case share.Cmp(numeric.FromInt64(1, 0)) >= 0:
+		return b
+	case !a.IsFinite(), !b.IsFinite():
+		return a.Plus(b)
+	}
+	x := a.Plus(b.Plus(a.Neg()).Times(share)).Trim()
+	return x.Round(min(max(x.Scale(), a.Scale(), b.Scale()), numeric.MaxScale), numeric.HalfAway)
 }
 
 func interpolateIntervals(a, b arrow.MonthDayNanoInterval, share float64) (arrow.MonthDayNanoInterval, error) {

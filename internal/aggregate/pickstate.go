@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -249,6 +250,9 @@ func appendSortKey(key []byte, b *columnar.Batch, order []SortKey, row int) []by
 		default: // the tag of a value lies between 0 and 0xff
 			start := len(key)
 			key = catalog.AppendKey(key, b.Cols[k.Column:k.Column+1], row)
+			if coltype.HasNumeric(b.Cols[k.Column].Type) { // Its key can be a prefix of a greater one.
+				key = append(key, 0)
+			}
 			for i := start; k.Descending && i < len(key); i++ {
 				key[i] ^= 0xff
 			}

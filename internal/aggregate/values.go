@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 )
@@ -70,6 +71,11 @@ func appendBytes(out *columnar.Vector, value []byte) {
 }
 
 func appendFixed[T any](out *columnar.Vector, value T) { appendBytes(out, columnar.Bytes([]T{value})) }
+
+func appendNumeric(out *columnar.Vector, value numeric.Value) {
+	out.Data = value.Append(out.Data)
+	endValue(out)
+}
 
 // appendInteger appends to a vector of any integer layout. The value must fit.
 func appendInteger(out *columnar.Vector, value i128.Int) {

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
@@ -24,12 +25,15 @@ func variance(stat statistic, name string, aliases ...string) Func {
 		Name:        name,
 		Aliases:     aliases,
 		Params:      []Param{{Accepts: isNumeric, Untyped: catalog.Double, Convert: widenReal}},
-		Result:      always(catalog.Double),
+		Result:      ifNumeric(coltype.Numeric, catalog.Double),
 		Decimal:     stat.decimalType,
-		State:       opaqueState,
+		State:       []StateColumn{{Type: ifNumeric(exactMomentsType, catalog.Bytea), Nullable: true}},
 		SharedState: "moments",
 		LargeState:  true,
 		New: func(in Input) (Accumulator, error) {
+			if coltype.IsNumeric(in.Types[0]) || arrow.TypeEqual(in.Types[0], exactMomentsType) {
+				return &exactVariance{stat: stat, in: in}, nil
+			}
 			return &fixedState[moments]{
 				in: in, returns: arrow.FLOAT64, decimal: true, merge: (*moments).merge, result: stat.result,
 				add: func(groups []moments, b *columnar.Batch, ids []int32) {
@@ -37,6 +41,16 @@ func variance(stat statistic, name string, aliases ...string) Func {
 				},
 			}, nil
 		},
+	}
+}
+
+// ifNumeric chooses a type by whether the first argument is a numeric.
+func ifNumeric(then, otherwise arrow.DataType) TypeRule {
+	return func(args []arrow.DataType) arrow.DataType {
+		if coltype.IsNumeric(args[0]) {
+			return then
+		}
+		return otherwise
 	}
 }
 

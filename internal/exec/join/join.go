@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
 	"skein/internal/exec/mem"
@@ -246,6 +247,8 @@ func (s *joinSpec) checkSchema(left *arrow.Schema) error {
 // joinKeyType maps key types that compare alike to one type, such as decimals with the same scale and storage width.
 func joinKeyType(dt arrow.DataType) arrow.DataType {
 	switch t := dt.(type) {
+	case *coltype.NumericType:
+		return coltype.Numeric
 	case *arrow.Decimal64Type:
 		return &arrow.Decimal64Type{Precision: 18, Scale: t.Scale}
 	case *arrow.Decimal128Type:

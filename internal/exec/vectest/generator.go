@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -13,6 +14,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/vec"
 )
 
@@ -20,7 +22,7 @@ import (
 var KeyTypes = []arrow.DataType{
 	catalog.Boolean, catalog.SmallInt, catalog.Integer, catalog.BigInt, catalog.Real, catalog.Double,
 	catalog.PhysicalType(catalog.Decimal(12, 2)), catalog.Decimal(30, 4), catalog.Text, catalog.Bytea,
-	catalog.Date, catalog.Time, catalog.Timestamp, catalog.Interval, catalog.UUID,
+	catalog.Date, catalog.Time, catalog.Timestamp, catalog.Interval, catalog.UUID, coltype.Numeric,
 }
 
 // ListType is a list of integers, a type that cannot be a key.
@@ -55,6 +57,26 @@ type Generator struct {
 // multiple of 3.
 func NewGenerator(seed uint64) *Generator {
 	return &Generator{Rand: rand.New(rand.NewPCG(seed, 7)), nulls: seed%3 != 0, Distinct: 12}
+}
+
+// numerics has equal values of several scales and encodings, and keys that are prefixes of others.
+var numerics = strings.Fields(`1 1.0 1.00 1.0000000000000000000000 1.00000000000000000000001 0 0.000 -2.5 -2.50
+	-2.49999999999999999999999999999999999999999 1e30 -1e45 NaN Infinity -Infinity`)
+
+// values returns a source of the values of one vector with the layout Bytes. Half the vectors of numerics have one scale.
+func (g *Generator) values(t arrow.DataType) func() string {
+	if !coltype.IsNumeric(t) {
+		return g.text
+	}
+	if scale := g.IntN(4); scale < 2 {
+		return func() string {
+			return string(numeric.FromInt64(int64(5*(g.IntN(g.Distinct)-g.Distinct/2)), scale).Append(nil))
+		}
+	}
+	return func() string {
+		v, _ := numeric.Parse([]byte(numerics[g.IntN(len(numerics))]))
+		return string(v.Append(nil))
+	}
 }
 
 func (g *Generator) text() string {
@@ -95,8 +117,9 @@ func (g *Generator) Validity(n int) []byte {
 // Dictionary returns a dictionary-encoded vector of n random strings.
 func (g *Generator) Dictionary(t arrow.DataType, n int) *columnar.Vector {
 	dict := &columnar.Vector{Type: t, Offsets: []int32{0}}
+	next := g.values(t)
 	for range 1 + g.IntN(5) {
-		dict.Data = append(dict.Data, g.text()...)
+		dict.Data = append(dict.Data, next()...)
 		dict.Offsets = append(dict.Offsets, int32(len(dict.Data)))
 		dict.Len++
 	}
@@ -141,8 +164,9 @@ func (g *Generator) Plain(t arrow.DataType, n int) *columnar.Vector {
 		v.Data = Fill(n, func() vec.Word128 { return vec.Word128{uint64(small()) << 56, uint64(g.IntN(2))} })
 	case coltype.Bytes:
 		v.Offsets = []int32{0}
+		next := g.values(t)
 		for range n {
-			v.Data = append(v.Data, g.text()...)
+			v.Data = append(v.Data, next()...)
 			v.Offsets = append(v.Offsets, int32(len(v.Data)))
 		}
 	case coltype.List:
@@ -214,6 +238,8 @@ func (r Row) Text() string {
 			s = strconv.AppendFloat(append(s, 'f'), x, 'g', -1, 64)
 		case string:
 			s = strconv.AppendQuote(s, x)
+		case numeric.Value:
+			s = x.AppendText(append(s, 'n'))
 		case *big.Int:
 			s = x.Append(append(s, 'b'), 10)
 		default:

@@ -12,6 +12,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/vec"
 )
 
@@ -25,7 +26,7 @@ func ExactTexts(rows []Row) []string {
 }
 
 // Row is one row of plain Go values: nil, bool, int64, float64, *big.Int,
-// string, or []any for a list.
+// numeric.Value without trailing zeros, string, or []any for a list.
 type Row []any
 
 // Cell returns value i of v as an element of a Row.
@@ -55,6 +56,9 @@ func Cell(v *columnar.Vector, i int) any {
 	case coltype.FixedBytes:
 		return string(v.Data[16*i : 16*i+16])
 	case coltype.Bytes:
+		if coltype.IsNumeric(v.Type) {
+			return numeric.Decode(v.BytesAt(i)).Trim()
+		}
 		return string(v.BytesAt(i))
 	case coltype.List:
 		list := []any{}
@@ -120,6 +124,8 @@ func CompareCells(a, b any) int {
 			return -1
 		}
 		return cmp.Compare(x, y)
+	case numeric.Value:
+		return x.Cmp(b.(numeric.Value))
 	case *big.Int:
 		return x.Cmp(b.(*big.Int))
 	case string:

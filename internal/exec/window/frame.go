@@ -12,6 +12,7 @@ import (
 	"skein/internal/aggregate"
 	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/exec/calendar"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/hashing"
@@ -272,6 +273,7 @@ func (r *framer) load(p *partition) (*rangeKeys, error) {
 			}
 			k.keys[row-p.lo] = rangeKey{hi: hi, lo: lo}
 		}
+	case arrow.EXTENSION: // numericBound reads the column itself.
 	case arrow.DECIMAL128:
 		for row := k.s; row < k.e; row++ {
 			w := columnar.Values[vec.Word128](v)[row]
@@ -395,6 +397,9 @@ func (r *framer) rangeBound(p *partition, row int, b planner.FrameBound, end boo
 	if (b.Kind == planner.Preceding) != r.descending {
 		sign = -1
 	}
+	if offset, ok := b.Offset.Value.([]byte); ok && coltype.IsNumeric(r.typ) {
+		return r.numericBound(p, row, numeric.Decode(offset).Times(numeric.FromInt64(sign, 0)), end), nil
+	}
 	limit, err := r.shift(k.keys[row-p.lo], b.Offset, sign)
 	if err != nil {
 		return 0, err
@@ -428,4 +433,23 @@ func (r *framer) rangeBound(p *partition, row int, b planner.FrameBound, end boo
 		}
 		return !short(x)
 	}), nil
+}
+
+// numericBound is rangeBound for a numeric key that is not NULL, and a signed offset.
+func (r *framer) numericBound(p *partition, row int, offset numeric.Value, end bool) int {
+	col, k, direction := p.w.store.Cols[r.key], &p.keys, 1
+	if r.descending {
+		direction = -1
+	}
+	key := numeric.Decode(col.BytesAt(row))
+	limit := key.Plus(offset)
+	if limit.IsNaN() && !key.IsNaN() { // infinity minus infinity admits every number
+		if limit = numeric.Infinity(direction); !end {
+			limit = limit.Neg()
+		}
+	}
+	return k.s + sort.Search(k.e-k.s, func(i int) bool {
+		order := direction * numeric.Decode(col.BytesAt(k.s+i)).Cmp(limit)
+		return order > 0 || order == 0 && !end
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -163,11 +164,17 @@ func (b *binder) rangeOffsetType(offsets []planner.Expr, location int32) (arrow.
 		return catalog.Interval, nil
 	case sqltype.IsFloat(dt):
 		return catalog.Double, nil
+	case coltype.IsNumeric(dt):
+		return coltype.Numeric, nil
 	case !sqltype.IsNumeric(dt):
 		return nil, b.Unsupported(location, "RANGE with an offset for an order key of type %s", catalog.TypeName(dt))
 	}
 	scale := sqltype.AsDecimal(dt).Scale
 	for _, e := range offsets {
+		if coltype.IsNumeric(e.Type()) {
+			*key = b.types.Cast(*key, coltype.Numeric, location)
+			return coltype.Numeric, nil
+		}
 		if sqltype.IsDecimal(e.Type()) {
 			scale = max(scale, sqltype.AsDecimal(e.Type()).Scale)
 		} else if sqltype.IsFloat(e.Type()) {
@@ -200,6 +207,9 @@ func Offset(e planner.Expr) (*planner.Literal, error) {
 		negative = !(v >= 0)
 	case decimal128.Num:
 		negative = v.Sign() < 0
+	case []byte:
+		x := numeric.Decode(v)
+		negative = x.Sign() < 0 || x.IsNaN()
 	case arrow.MonthDayNanoInterval:
 		negative = coltype.CompareIntervals(v, arrow.MonthDayNanoInterval{}) < 0
 	}
