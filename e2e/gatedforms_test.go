@@ -7,8 +7,8 @@ import (
 	"skein/e2e/internal/harness"
 )
 
-// checkGatedForms runs the queries whose fast plans are behind compat.PivotCells and compat.NearestConditions.
-func checkGatedForms(q fileQueries, open bool) {
+// checkGatedForms runs the queries whose fast plans release 0.4 lacks.
+func checkGatedForms(q fileQueries) {
 	harness.MustExec(q.T, q.c, "CREATE TABLE numbered (i INT PRIMARY KEY) PARTITION BY HASH (i) WITH (tablets = 6)")
 	harness.MustExec(q.T, q.c, "INSERT INTO numbered SELECT generate_series(1, 40)")
 	for _, c := range []struct{ query, want, gated string }{
@@ -19,8 +19,8 @@ func checkGatedForms(q fileQueries, open bool) {
 		{"SELECT sum(b.i) FROM numbered a ASOF JOIN numbered b ON a.i > b.i AND (a.i + b.i) % 2 = 0", "741", "NearestJoin"},
 	} {
 		q.expect(c.query, c.want)
-		if plan := q.rows("EXPLAIN " + c.query); strings.Contains(plan, c.gated) != open {
-			q.T.Errorf("with open gates %t, %s has the plan %s", open, c.query, plan)
+		if plan := q.rows("EXPLAIN " + c.query); !strings.Contains(plan, c.gated) {
+			q.T.Errorf("%s has the plan %s", c.query, plan)
 		}
 	}
 	// Sibling paths need no gate, because their plan has only released functions.
@@ -31,5 +31,5 @@ func checkGatedForms(q fileQueries, open bool) {
 
 func TestGatedFormsHaveTheirFastPlans(t *testing.T) {
 	t.Parallel()
-	checkGatedForms(fileQueries{t, harness.Dial(t, harness.StartDev(t, ":memory:").Flight)}, true)
+	checkGatedForms(fileQueries{t, harness.Dial(t, harness.StartDev(t, ":memory:").Flight)})
 }

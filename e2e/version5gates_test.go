@@ -40,26 +40,27 @@ var version5Statements = []string{
 	"FROM read_csv('sent.zip', ignore_errors = true)",
 	"FROM read_csv('sent.zip', null_padding = true)",
 	"FROM read_csv('sent.zip', timestampformat = '%Y%m%d%H')",
-	"CREATE VIEW typed_file AS FROM read_csv('sent.zip', types = {'id': 'text'})",
 	"CREATE ROLE contractor VALID UNTIL '2100-01-01'",
 	"SELECT pg_try_advisory_xact_lock(1)",
+	"ALTER DEFAULT PRIVILEGES REVOKE USAGE ON TYPES FROM PUBLIC",
+	"ALTER ROLE anonymous SET timezone = 'UTC'",
+	"CREATE TABLE deferred_unique (n int UNIQUE DEFERRABLE)",
+	"CREATE TABLE deferred_tree (id int PRIMARY KEY, up int REFERENCES deferred_tree INITIALLY DEFERRED)",
+}
+
+// ungatedDefinitions have SQL that release 0.4 lacks. They need no gate, because release 0.5 is the oldest that can read them back.
+var ungatedDefinitions = []string{
+	"CREATE VIEW typed_file AS FROM read_csv('sent.zip', types = {'id': 'text'})",
 	"CREATE VIEW waiters AS SELECT pid FROM pg_locks WHERE NOT granted",
 	"CREATE VIEW lock_key AS SELECT hashtext('a') AS k",
-	"ALTER DEFAULT PRIVILEGES REVOKE USAGE ON TYPES FROM PUBLIC",
 	`CREATE VIEW letter AS /* skein: value_rules=postgresql */ SELECT 'é' ~ '\w' AS found`,
 	"CREATE VIEW halved AS /* skein: integer_division=off */ SELECT 1 / 2 AS half",
 	"CREATE VIEW capitals AS /* skein: column_names=preserve */ SELECT 1 AS One",
 	"CREATE TABLE halves (n int CHECK (/* skein: integer_division=off */ n / 2 > 0))",
 	"CREATE FUNCTION half_of(n int) RETURNS float8 LANGUAGE sql AS '/* skein: integer_division=off */ SELECT n / 2'",
 	"CREATE VIEW described AS SELECT pg_describe_object(1259, 1259, 0)",
-	"ALTER ROLE anonymous SET timezone = 'UTC'",
 	"CREATE VIEW names AS SELECT name FROM labels GROUP BY name::varchar(9)",
-	"CREATE TABLE deferred_unique (n int UNIQUE DEFERRABLE)",
-	"CREATE TABLE deferred_tree (id int PRIMARY KEY, up int REFERENCES deferred_tree INITIALLY DEFERRED)",
 }
-
-// version5OverPostgres is such a statement for a PostgreSQL client.
-const version5OverPostgres = "SELECT to_regprocedure('f' || id || '()') FROM digits"
 
 // createTables creates what the checks of version 5 use. No gate refuses it.
 func (g gateChecks) createTables() {
@@ -83,6 +84,9 @@ func (g gateChecks) expectCommonResults() {
 	g.expectSharedCatalog()
 	g.expectSpreadFiles()
 	g.payEverywhere()
+	checkGatedForms(fileQueries{g.T, g.client()})
+	g.mustExecPostgres("SELECT to_regprocedure('f' || id || '()') FROM digits")
+	g.mustExecPostgres(`SELECT 1 / (chr(232 + id) ~ '\w')::int FROM matched`)
 	g.mustExecPostgres("SET skein.integer_division = off; SELECT sum(id / 2) FROM digits")
 	harness.MustExec(g.T, g.client(), "REFRESH MATERIALIZED VIEW recomputed")
 	for _, gateway := range g.Flights {
@@ -95,15 +99,14 @@ func (g gateChecks) expectVersion5Closed() {
 	g.createDeclared("undeclared", false)
 	g.rangesWhileGated()
 	g.pollWhileGated()
-	checkGatedForms(fileQueries{g.T, g.client()}, false)
 	harness.Refused(g.T, g.client(), "DROP SCHEMA public", "55000")
 	g.refusedOverPostgres(manyWideViews(), "54000")
 	for _, statement := range version5Statements {
 		harness.Refused(g.T, g.client(), statement, "55000")
 	}
-	g.refusedOverPostgres(version5OverPostgres, "55000")
-	// A PostgreSQL client still has Skein's value rules. Otherwise this would divide by zero.
-	g.mustExecPostgres(`SELECT 1 / (chr(232 + id) !~ '\w')::int FROM matched`)
+	for _, statement := range ungatedDefinitions {
+		harness.MustExec(g.T, g.client(), statement)
+	}
 }
 
 func (g gateChecks) expectVersion5Open() {
@@ -112,14 +115,11 @@ func (g gateChecks) expectVersion5Open() {
 	g.rangesAfterFinalization()
 	g.pollAfterFinalization()
 	g.filesAfterFinalization()
-	checkGatedForms(fileQueries{g.T, g.client()}, true)
 	harness.Refused(g.T, g.client(), "DROP SCHEMA public", "2BP01") // Only its tables keep it.
 	g.mustExecPostgres(manyWideViews())
 	for _, statement := range version5Statements {
 		harness.MustExec(g.T, g.client(), statement)
 	}
-	g.mustExecPostgres(version5OverPostgres)
-	g.mustExecPostgres(`SELECT 1 / (chr(232 + id) ~ '\w')::int FROM matched`)
 	// A column refuses what it would round, even if it is older than the gate.
 	g.refusedOverPostgres("UPDATE digits SET n = (s || 'e-25')::numeric", "22003")
 }
@@ -136,7 +136,7 @@ func (g gateChecks) refusedOverPostgres(text, state string) {
 	}
 }
 
-// expectTopValues runs max(x, n) on all workers. It has another plan behind compat.TopValues.
+// expectTopValues runs max(x, n) on all workers.
 func (g gateChecks) expectTopValues() {
 	for _, gateway := range g.Flights {
 		harness.ExpectAnswer(g.T, harness.Dial(g.T, gateway), "SELECT (max(id, 3))[3], (arg_min(id, -id, 2))[2] FROM digits", "28,29")

@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -82,7 +83,7 @@ func (b assigner) assignments(t *catalog.Table, list []*pgquery.Node, value valu
 
 // targetColumn returns the ordinal of a column that a statement writes.
 func (b assigner) targetColumn(t *catalog.Table, name string, location int32) (int, error) {
-	if at := t.Column(name); at >= 0 && !b.Dialect.PreserveNames {
+	if at := t.Column(name); at >= 0 && !b.Semantics.Has(semantics.PreserveNames) {
 		return at, nil
 	}
 	name, err := b.MatchColumn(name, location, targetNames(t))

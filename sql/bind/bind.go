@@ -31,7 +31,7 @@ type binder struct {
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {
 	b := &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
 	b.prepared, _ = tables.(PreparedCatalog)
-	b.PostgresValues, b.Dialect = session.PostgresValues, session.Dialect
+	b.Semantics = session.Semantics()
 	b.Substitute = func(n planner.Node, now querybind.Clock, argument func(*planner.Param) (*planner.Literal, error)) (planner.Node, error) {
 		if err := cmp.Or(b.RowSecurity.Failure, querybind.CheckScan(n)); err != nil {
 			return nil, err
@@ -82,7 +82,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if len(params) > parse.MaxParams {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement declares %d parameters, the limit is %d", len(params), parse.MaxParams)
 	}
-	stmt = session.Dialect.Spelled(stmt)
+	stmt = syntax.Spelled(stmt, session.Semantics())
 	b := newBinder(ctx, stmt, session, tables, params)
 	var ignored error
 	if session.Styled != (Styled{}) {

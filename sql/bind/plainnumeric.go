@@ -40,7 +40,7 @@ func (b *Bound) ParamPlaces(i int) *casts.PlacesCheck {
 // declared precision gets the scale of a plain NUMERIC, because its own type fits only the query's values.
 func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
 	computed, err := b.tableFromQuery(into, query, ifNotExists)
-	if err != nil || b.Types.Decimals.Rules != catalog.PostgreSQLNumerics {
+	if err != nil || b.Types.Decimals.Rules() != catalog.PostgreSQLNumerics {
 		return computed, err
 	}
 	out, table, p := *computed, *computed.Create.Table, ir.Identity(computed.Source)

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"
@@ -43,7 +44,7 @@ func leavesAsText(f arrow.Field) bool { return coltype.HasEnum(f.Type) || pgtype
 
 func (b resultBinder) texts(exprs []planner.Expr) ([]planner.Expr, error) {
 	exprs, err := b.Types.Aliases.AllNames(typecheck.Labels(exprs))
-	for i := 0; i < len(exprs) && b.Session.PostgreSQL; i++ {
+	for i := 0; i < len(exprs) && b.Semantics.Has(semantics.PostgresResults); i++ {
 		exprs[i] = typecheck.PaddedResult(exprs[i])
 	}
 	return exprs, err
@@ -57,7 +58,7 @@ func (b resultBinder) resultSchema(s *arrow.Schema) *arrow.Schema {
 	}
 	fields := s.Fields()
 	for i, f := range fields {
-		if oid := pgtypes.OIDOf(f.Type); oid != 0 && b.Session.PostgreSQL {
+		if oid := pgtypes.OIDOf(f.Type); oid != 0 && b.Semantics.Has(semantics.PostgresResults) {
 			keys, values := []string{pgtypes.TypeKey}, []string{strconv.Itoa(int(oid))}
 			if length, _ := pgtypes.CharacterLength(f.Type); length > 0 {
 				modifier, _ := TypeModifier(&catalog.Column{Type: f.Type, MaxLength: length})
@@ -75,7 +76,9 @@ func (b resultBinder) resultSchema(s *arrow.Schema) *arrow.Schema {
 
 // projectText converts the leading columns of a query to the types of result.
 func (b resultBinder) projectText(n planner.Node, result *arrow.Schema) (_ planner.Node, _ *arrow.Schema, err error) {
-	if slices.ContainsFunc(result.Fields(), func(f arrow.Field) bool { return leavesAsText(f) || b.Session.PostgreSQL && typecheck.IsPadded(f.Type) }) {
+	if slices.ContainsFunc(result.Fields(), func(f arrow.Field) bool {
+		return leavesAsText(f) || b.Semantics.Has(semantics.PostgresResults) && typecheck.IsPadded(f.Type)
+	}) {
 		n, err = projectColumns(n, result, b.texts)
 	}
 	return n, b.resultSchema(result), err

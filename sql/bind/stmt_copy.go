@@ -7,6 +7,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/semantics"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -36,7 +37,7 @@ func (b *binder) copy(stmt *pgquery.CopyStmt) (Statement, error) {
 	switch {
 	case stmt.IsProgram:
 		return nil, b.Unsupported(-1, "COPY with PROGRAM").WithHint("%s", hint)
-	case stmt.Filename == "" && !b.Session.PostgreSQL:
+	case stmt.Filename == "" && !b.Semantics.Has(semantics.PostgresCopy):
 		return nil, b.Unsupported(-1, "COPY with STDIN or STDOUT").WithHint("%s STDIN and STDOUT need a PostgreSQL client.", hint)
 	}
 	options, err := copyOptions(b.Reporter, stmt.Options)

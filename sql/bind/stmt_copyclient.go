@@ -5,6 +5,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/typecheck"
 )
@@ -48,7 +49,7 @@ func (b *binder) copyIn(stmt *pgquery.CopyStmt, options []copyOption) (Statement
 	for _, at := range c.Columns {
 		column := &c.Table.Columns[at]
 		field := arrow.Field{Name: column.Name, Type: column.Type, Nullable: true}
-		if b.PostgresValues {
+		if b.Semantics.Has(semantics.ExactTimePrecision) {
 			field.Type = typecheck.UnroundedType(column.Type)
 		}
 		names, fields = append(names, column.Name), append(fields, field)

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"
@@ -72,8 +73,8 @@ func (n *insertion) files(request FileRequest, filtered bool) (planner.Node, err
 		if filtered {
 			c.Nullable, c.MaxLength = true, 0
 		}
-		c.Declared.Plain = ColumnPlaces(&c, n.Session.NumericRules) != nil && n.Types.Places.Checkable()
-		if n.PostgresValues {
+		c.Declared.Plain = ColumnPlaces(&c, n.Session.Semantics().Numerics()) != nil && n.Types.Places.Checkable()
+		if n.Semantics.Has(semantics.ExactTimePrecision) {
 			c.Type = typecheck.UnroundedType(c.Type)
 		}
 		request.Columns = append(request.Columns, c)

@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/files/writer"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -58,7 +59,7 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOptio
 		if isIceberg(o) {
 			continue
 		}
-		if o.name == "partition_by" && b.PreservesNames() {
+		if o.name == "partition_by" && b.Follows(semantics.PreserveNames) {
 			if o.values, err = matchFields(b, o.values, rows); err != nil {
 				return nil, err
 			}
@@ -95,7 +96,7 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOptio
 	if iceberg {
 		c.Target.Format.Name = string(writer.Iceberg)
 	}
-	if (format.Format == writer.CSV || format.Format == writer.TSV) && b.FollowsDuckDB() {
+	if (format.Format == writer.CSV || format.Format == writer.TSV) && b.Follows(semantics.DuckDBFiles) {
 		if err := spellFloats(b, c); err != nil {
 			return nil, err
 		}

@@ -119,7 +119,7 @@ func (b *binder) tableFromQuery(into *pgquery.IntoClause, query *pgquery.SelectS
 		return nil, err
 	}
 	c.setLayout(layout)
-	querybind.DeclareNumbers(b.Binder, c.Table.Columns, rows.output, b.Types.Decimals.Rules)
+	querybind.DeclareNumbers(b.Binder, c.Table.Columns, rows.output, b.Types.Decimals.Rules())
 	return &CreateTableAs{Create: c, Source: rows.Node, NoData: into.SkipData, Tablets: tablets, query: rows.output}, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/syntax"
@@ -42,7 +43,7 @@ func (b *describer) describe(n *pgquery.Node) (*Query, error) {
 		if err != nil {
 			return nil, err
 		}
-		if b.FollowsDuckDB() {
+		if b.Follows(semantics.DuckDBListings) {
 			return describeQueryAsDuckDB(q), nil
 		}
 		return describeQuery(q), nil
@@ -110,13 +111,13 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 	}
 	rows := make([][]any, len(t.Columns))
 	columns := b.currentColumns(t, r.Location)
-	if b.FollowsDuckDB() {
+	if b.Follows(semantics.DuckDBListings) {
 		return describeAsDuckDB(t, columns), nil
 	}
 	for i := range columns {
 		c := &columns[i]
 		rows[i] = []any{c.Name, ddltext.ColumnType(c), c.Nullable, nil, nil}
-		if b.lookup.Session.PostgreSQL {
+		if b.lookup.Semantics.Has(semantics.ExactDeclarations) {
 			rows[i][1] = ddltext.DeclaredType(c)
 		}
 		if value := cmp.Or(ddltext.GeneratedClause(c), c.Default); value != "" {

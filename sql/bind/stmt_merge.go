@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
@@ -93,7 +94,7 @@ func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
 	}
 	m, before := &merging{binder: b, stmt: stmt}, b.RowSecurity
 	out, err := m.bind(true)
-	if err != nil || !b.Session.PostgreSQL || !m.policies.policies.Apply() || slices.ContainsFunc(m.targets, (*querybind.Relation).Read) {
+	if err != nil || !b.Semantics.Has(semantics.BlindMerge) || !m.policies.policies.Apply() || slices.ContainsFunc(m.targets, (*querybind.Relation).Read) {
 		return out, err
 	}
 	b.RowSecurity = before

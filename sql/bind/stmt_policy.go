@@ -106,26 +106,20 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 	if err != nil {
 		return nil, b.WithLocation(err, table.Location)
 	}
-	checker := func() *binder {
-		c := b.checker()
-		c.Session.NumericRules, c.Types.Decimals.Rules = session.NumericRules, session.NumericRules
-		c.PostgresValues = session.PostgresValues
-		return c
-	}
 	// The first pass reports errors at their place in the statement. The second records the
 	// sources at their offsets in the stored text.
 	query := &pgquery.SelectStmt{
 		FromClause: []*pgquery.Node{{Node: &pgquery.Node_RangeVar{RangeVar: table}}}, WhereClause: n,
 		Op: pgquery.SetOperation_SETOP_NONE, LimitOption: pgquery.LimitOption_LIMIT_OPTION_DEFAULT,
 	}
-	first := checker()
-	if err := checkStoredQuery(first, query, session.Dialect); err != nil {
+	first := b.checkerUnder(session.Semantics())
+	if err := checkStoredQuery(first, query); err != nil {
 		return nil, err
 	}
 	text = syntax.Stored(first.Reporter, ddltext.ConditionQuery(t, ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)))
 	text = parse.ForStorage(text)
 	recorded := &querybind.ViewScope{Defining: true}
-	_, err = checker().ViewQuery(text, recorded)
+	_, err = b.checkerUnder(session.Semantics()).ViewQuery(text, recorded)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok {
 		return nil, cause.At(stmt.Position(table.Location))
 	} else if err != nil {
@@ -133,7 +127,7 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 	}
 	slices.SortFunc(recorded.Sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
 	return &catalog.View{
-		Query: text, Sources: recorded.Sources, Objects: recorded.Objects, Lakes: recorded.Lakes, NumericRules: session.NumericRules,
+		Query: text, Sources: recorded.Sources, Objects: recorded.Objects, Lakes: recorded.Lakes, NumericRules: session.Semantics().Numerics(),
 		RowColumns: slices.Compact(slices.Sorted(slices.Values(recorded.RowColumns))),
 	}, nil
 }

@@ -13,11 +13,13 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/jsonbind"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -61,7 +63,7 @@ func (b *sessionBinder) deallocate(stmt *pgquery.DeallocateStmt) (*Deallocate, e
 func (b *binder) prepare(*pgquery.PrepareStmt) (*Prepare, error) {
 	s := b.Statement()
 	p, bound, err := b.checkPrepare(s)
-	if err == nil && b.Session.PostgresValues {
+	if err == nil && b.Session.Semantics().Has(semantics.FixedTimeConstants) {
 		p.fixed = ddltext.NewTimeFixer(b.Ctx, b.Session).Text(bound.notes, strings.Clone(s.Text[s.Start:s.End]), s.Start)
 	}
 	return p, err
@@ -71,7 +73,7 @@ func (b *binder) prepare(*pgquery.PrepareStmt) (*Prepare, error) {
 // PostgreSQL's value rules, the time constants of a query or of DML are replaced, so that they do not depend on a later
 // time zone or clock.
 func (b *Bound) WithFixedTimes(ctx context.Context, session Session, text string) string {
-	if target, _ := (Step{Statement: b.Statement}).Target(); !session.PostgresValues || target == nil && resultFields(b.Statement) == nil {
+	if target, _ := (Step{Statement: b.Statement}).Target(); !session.Semantics().Has(semantics.FixedTimeConstants) || target == nil && resultFields(b.Statement) == nil {
 		return text
 	}
 	return ddltext.NewTimeFixer(ctx, session).Text(b.notes, text, 0)
@@ -94,7 +96,7 @@ func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, _ *Bound, err err
 		if name := n.GetTypeName(); jsonbind.IsPathType(name) {
 			t.DataType = catalog.Text
 		} else if name.Names[0].GetString_().GetSval() != "unknown" {
-			if t, err = sqltype.ResolveValue(b.Reporter, name, b.Session.PostgreSQL); err != nil {
+			if t, err = sqltype.ResolveValue(b.Reporter, name, b.Semantics.Has(semantics.PostgresCatalog)); err != nil {
 				return nil, nil, err
 			}
 			t = b.Types.Decimals.Declared(t)
@@ -190,9 +192,9 @@ func bindPrepared[S Statement](b *binder, stmt *pgquery.ExecuteStmt, bind func(*
 		return none, err
 	}
 	parsed[0].ReplacesTable = b.ReplacesTable()
-	parsed[0] = b.Session.Dialect.Spelled(parsed[0])
+	parsed[0] = syntax.Spelled(parsed[0], b.Session.Semantics())
 	defer b.Enter(parsed[0])()
-	b.Types.Params.Arguments, b.PostgresValues, b.Dialect = args, b.Session.PostgresValues, b.Session.Dialect
+	b.Types.Params.Arguments, b.Semantics = args, b.Session.Semantics()
 	bound, err := bind(parsed[0].Tree.GetPrepareStmt().Query)
 	return bound, kept.locate(err)
 }

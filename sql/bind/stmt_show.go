@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/semantics"
 	"skein/sql/parse"
 )
 
@@ -24,7 +25,7 @@ func (b *binder) show(stmt *pgquery.VariableShowStmt) (Statement, error) {
 		return nil, err
 	}
 	name := strings.ToLower(stmt.Name)
-	if name == "tables" && b.FollowsDuckDB() {
+	if name == "tables" && b.Follows(semantics.DuckDBListings) {
 		return b.list(`SELECT table_name AS name FROM (` + listing(name) + `) t WHERE table_schema = 'pg_temp' OR table_schema = ANY (current_schemas(false)) ORDER BY 1`)
 	}
 	if query := listing(name); query != "" {
@@ -68,8 +69,7 @@ func (b *binder) list(query string) (Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	session := b.Session
-	session.Dialect = Session{}.Dialect
+	session := b.Session.WithSemantics(b.Session.Semantics().With(semantics.DuckDB, false))
 	bound, err := Bind(b.Ctx, statements[0], session, b.Env.Catalog, nil)
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
@@ -175,7 +176,7 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 				return out, b.ErrorAt(sqlstate.InvalidParameter, option.Location, "a password cannot be empty").
 					WithHint("Use PASSWORD NULL for a role without a password.")
 			}
-			if b.session.PostgreSQL && isMD5Hash(text) {
+			if b.Semantics.Has(semantics.HashedPasswords) && isMD5Hash(text) {
 				return out, b.ErrorAt(sqlstate.FeatureNotSupported, option.Location, "a password in the form of an MD5 hash is not supported").
 					WithHint("Give the password itself, or a SCRAM verifier.")
 			}

@@ -13,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/exec/scalar"
+	"skein/internal/semantics"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
@@ -74,7 +75,7 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 	if err != nil {
 		return nil, err
 	}
-	anyColumns := stmt.Replace && b.Dialect.DuckDB
+	anyColumns := stmt.Replace && b.Semantics.Has(semantics.ReplaceAnyView)
 	v, err := b.defineView(stmt.View, stmt.Aliases, stmt.Query)
 	if err != nil {
 		return nil, err
@@ -135,13 +136,11 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	if err != nil {
 		return nil, b.WithLocation(err, name.Location)
 	}
-	b.Dialect = session.Dialect
-	b.Session.NumericRules, b.Types.Decimals.Rules = session.NumericRules, session.NumericRules
-	b.Session.PostgresValues, b.PostgresValues = session.PostgresValues, session.PostgresValues
+	b.Session, b.Semantics = b.Session.WithSemantics(session.Semantics()), session.Semantics()
 	// The first pass reports errors at their place in the statement. The second records
 	// the sources at their offsets in the stored text.
 	first := b.checker()
-	if err := checkStoredQuery(first, query.GetSelectStmt(), session.Dialect); err != nil {
+	if err := checkStoredQuery(first, query.GetSelectStmt()); err != nil {
 		return nil, err
 	}
 	text = ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)
@@ -165,7 +164,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 		schema = ""
 	}
 	slices.SortFunc(recorded.Sources, func(a, b catalog.ViewSource) int { return a.Offset - b.Offset })
-	v := &catalog.Table{Schema: schema, Name: newRelationName(b, schema, name.Relname), View: &catalog.View{Query: text, Sources: recorded.Sources, Objects: recorded.Objects, Lakes: recorded.Lakes, NumericRules: b.Session.NumericRules}}
+	v := &catalog.Table{Schema: schema, Name: newRelationName(b, schema, name.Relname), View: &catalog.View{Query: text, Sources: recorded.Sources, Objects: recorded.Objects, Lakes: recorded.Lakes, NumericRules: b.Session.Semantics().Numerics()}}
 	for i, c := range querybind.ViewColumns(second.Binder, out, query.GetSelectStmt()) {
 		if i < len(names) {
 			c.Name = names[i]
@@ -184,25 +183,27 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 }
 
 // checker returns a binder for a query that does not run.
-func (b *binder) checker() *binder {
-	c := newBinder(b.Ctx, b.Statement(), b.Session, b.Env.Catalog, nil)
+func (b *binder) checker() *binder { return b.checkerUnder(b.Session.Semantics()) }
+
+// checkerUnder is checker for a query with semantics of its own.
+func (b *binder) checkerUnder(s semantics.Set) *binder {
+	c := newBinder(b.Ctx, b.Statement(), b.Session.WithSemantics(s), b.Env.Catalog, nil)
 	c.ReadsNoRows = true
 	return c
 }
 
 // checkStoredQuery binds a query of the statement in the dialect under which it will be stored.
-func checkStoredQuery(b *binder, query *pgquery.SelectStmt, dialect syntax.Dialect) error {
-	b.Dialect = dialect
-	if _, err := b.SelectStmt(spelledQuery(b, query), nil); err != nil {
-		return err
-	}
-	return syntax.CheckStorable(b.Reporter, b.Notes.Dialect)
+func checkStoredQuery(b *binder, query *pgquery.SelectStmt) error {
+	_, err := b.SelectStmt(spelledQuery(b, query), nil)
+	return err
 }
 
 // spelledQuery returns a query of the statement with the names of the binder's dialect, which a comment may have changed.
 func spelledQuery(b *binder, query *pgquery.SelectStmt) *pgquery.SelectStmt {
-	part := b.Dialect.Spelled(b.Statement().WithTree(&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: query}}))
-	b.Notes.Dialect.PreserveNames = b.Notes.Dialect.PreserveNames || part.Respelled()
+	part := syntax.Spelled(b.Statement().WithTree(&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: query}}), b.Semantics)
+	if part.Respelled() {
+		b.Notes.Needed |= semantics.PreserveNames
+	}
 	return part.Tree.GetSelectStmt()
 }
 

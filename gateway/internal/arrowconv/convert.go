@@ -81,7 +81,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		source, sent := sources[col.Name]
 		var err error
 		if sent {
-			cc.source, cc.places = source, bind.ColumnPlaces(col, session.NumericRules)
+			cc.source, cc.places = source, bind.ColumnPlaces(col, session.Semantics().Numerics())
 			cc.cast, err = assign.NewCast(col.Name, public[source], col.Type, session.Zone)
 		} else {
 			var def planner.Expr

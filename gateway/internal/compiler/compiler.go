@@ -18,6 +18,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
 	"skein/internal/files/icebergrest"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/parse"
@@ -115,14 +116,14 @@ func (c *Compiler) CompileIn(ctx context.Context, state stmtstate.State, tx *txn
 // bind parses and binds a request.
 func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Transaction, in *sessionctx.Scope, text string, version uint64, declared []arrow.DataType) (*Statement, error) {
 	parser := parse.Parse
-	if in.PostgreSQL {
+	if in.Has(semantics.PostgresRequests) {
 		parser = parse.WithoutPlaceholders
 	}
 	statements, err := parser(text)
 	if err != nil {
 		return nil, withoutPassword(text, err)
 	}
-	if in.PostgreSQL && len(statements) != 1 { // The PostgreSQL server runs the statements one by one.
+	if in.Has(semantics.PostgresRequests) && len(statements) != 1 { // The PostgreSQL server runs the statements one by one.
 		return &Statement{Script: split(text, statements), Bound: &sql.BoundStatement{}, Scope: in}, nil
 	}
 	switch len(statements) {
@@ -133,7 +134,7 @@ func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Tran
 		return c.script(ctx, state, tx, in, statements)
 	}
 	var bound *sql.BoundStatement
-	reads := sources{needs: slices.Clone(in.Needs), text: text, tx: tx, lakes: new(fileset.Lakes), postgres: in.PostgreSQL}
+	reads := sources{needs: slices.Clone(in.Needs), text: text, tx: tx, lakes: new(fileset.Lakes), postgres: in.Has(semantics.PostgresLookup)}
 	bind := func(ctx context.Context, state stmtstate.State) (err error) {
 		state = c.withClock(ctx, state, tx).WithRules(in.Rules)
 		reads.statement = state
@@ -144,10 +145,7 @@ func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Tran
 		if err != nil {
 			return c.bindFailure(ctx, state, tx, in, statements[0], declared, err)
 		}
-		if err := (&binding{c, in, &reads}).checkStoredForms(statements[0]); err != nil {
-			return err
-		}
-		return checkWayBack(ctx, &binding{c, in, &sources{text: text, tx: tx, statement: state, lakes: reads.lakes, postgres: in.PostgreSQL}}, statements[0], declared)
+		return checkWayBack(ctx, &binding{c, in, &sources{text: text, tx: tx, statement: state, lakes: reads.lakes, postgres: in.Has(semantics.PostgresLookup)}}, statements[0], declared)
 	}
 	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetDiscardStmt() != nil { // SET and DISCARD run without the timeout, so that they can always lift it.
 		err = bind(ctx, state)

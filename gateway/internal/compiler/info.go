@@ -14,6 +14,7 @@ import (
 	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -90,7 +91,7 @@ func (c *binding) state() system.State {
 
 func (c *binding) stateOf(meta *metastore.MetaSnapshot) system.State {
 	return system.About(system.State{Meta: meta, Indexes: &c.compiler.Indexes, Path: c.SearchPath(true),
-		Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role, PostgreSQL: c.in.PostgreSQL}, c.sources.asked)
+		Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role, PostgreSQL: c.in.Has(semantics.PostgresCatalog)}, c.sources.asked)
 }
 
 // describedState returns the state from which functions such as pg_get_viewdef take their definitions.
@@ -115,7 +116,7 @@ func (c infoCatalog) Pin() bind.PinnedCatalog {
 		directories = c.sources.directories
 	}
 	return bind.PinnedCatalog{
-		Scope: fmt.Sprintf("%t %q %q", in.PostgreSQL, in.Role, in.Schemas("")), Directories: directories,
+		Scope: fmt.Sprintf("%t %q %q", in.Has(semantics.PostgresCatalog), in.Role, in.Schemas("")), Directories: directories,
 		About: func(keys *objectfn.Keys) bind.Catalog {
 			return compiler.catalog(in, &sources{former: snap, asked: keys, bound: true})
 		},

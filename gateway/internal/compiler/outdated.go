@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
+	"skein/internal/semantics"
 	"skein/sql"
 	"skein/sqlstate"
 )
@@ -49,7 +50,7 @@ func blamesStatement(err error) bool {
 // become NOT NULL. PostgreSQL's protocol does not describe nullability, so there it may also have become nullable.
 func (st *Statement) fitsResult(now *arrow.Schema) bool {
 	return slices.EqualFunc(st.Schema().Fields(), now.Fields(), func(told, f arrow.Field) bool {
-		if told.Nullable || st.Scope.PostgreSQL {
+		if told.Nullable || st.Scope.Has(semantics.PostgresResults) {
 			f.Nullable = told.Nullable
 		}
 		return told.Equal(f)

@@ -23,10 +23,9 @@ func (c *Compiler) RebindReaders(ctx context.Context, state stmtstate.State, tx 
 	if err != nil {
 		return nil, err
 	}
-	in, snap := *scope, c.cluster.Current()
-	in.PostgreSQL = false // Stored SQL sees the system tables of a Flight session.
+	in, snap := scope.ForStoredSQL(), c.cluster.Current()
 	state = c.withClock(ctx, state, tx)
-	tables := alteredCatalog{c.catalog(&in, &sources{tx: tx, statement: state, lakes: new(fileset.Lakes)}), withFormerKey(snap.Meta, altered)}
+	tables := alteredCatalog{c.catalog(in, &sources{tx: tx, statement: state, lakes: new(fileset.Lakes)}), withFormerKey(snap.Meta, altered)}
 	readers := readersIn(in.Catalog(snap))
 	for queue := []*catalog.Table{altered}; len(queue) > 0; queue = queue[1:] {
 		for _, r := range readers {

@@ -12,6 +12,7 @@ import (
 	"skein/gateway/system"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/sqlstate"
 )
 
@@ -31,7 +32,7 @@ func (c relationCatalog) TableNames(_ context.Context, schema string) []string {
 	schemas := c.in.Schemas(schema)
 	var names []string
 	meta := c.in.Catalog(c.snapshot())
-	relations := system.TablesOf(c.in.PostgreSQL)
+	relations := system.TablesOf(c.in.Has(semantics.PostgresCatalog))
 	for _, in := range schemas {
 		relations = slices.Concat(relations, metastore.TablesIn(meta, in), metastore.ViewsIn(meta, in))
 	}
@@ -45,7 +46,7 @@ func (c relationCatalog) TableNames(_ context.Context, schema string) []string {
 }
 
 func (c relationCatalog) StoredName(schema, name string) string {
-	if c.in.PreserveNames {
+	if c.in.Has(semantics.PreserveNames) {
 		if t, ok := c.in.Find(c.snapshot(), schema, name); ok {
 			return t.Name
 		}

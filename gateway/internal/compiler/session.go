@@ -13,9 +13,7 @@ import (
 )
 
 func (c sessionCatalog) ForFlight() bind.Catalog {
-	in := *c.in
-	in.PostgreSQL = false
-	return c.compiler.catalog(&in, c.sources)
+	return c.compiler.catalog(c.in.ForStoredSQL(), c.sources)
 }
 
 // Notice adds a notice of the binder to the statement.

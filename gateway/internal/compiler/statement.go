@@ -22,6 +22,7 @@ import (
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -183,7 +184,7 @@ func (st *Statement) ParameterSchema() *arrow.Schema {
 	fields := make([]arrow.Field, len(st.Bound.Params))
 	for i, dt := range st.Bound.Params {
 		fields[i] = arrow.Field{Name: fmt.Sprintf("$%d", i+1), Type: coltype.FixedType(dt), Nullable: true}
-		if oid := pgtypes.OIDOf(dt); oid != 0 && st.Scope != nil && st.Scope.PostgreSQL {
+		if oid := pgtypes.OIDOf(dt); oid != 0 && st.Scope != nil && st.Scope.Has(semantics.PostgresResults) {
 			fields[i].Metadata = arrow.NewMetadata([]string{pgtypes.TypeKey}, []string{fmt.Sprint(oid)})
 		}
 	}
@@ -240,7 +241,7 @@ func (st *Statement) clientSchema() (_ *arrow.Schema, ingested bool) {
 			labels, enum := st.Categories(i)
 			fields[i].Metadata = arrowconv.WithCategories(fields[i].Metadata, labels, enum)
 		}
-		if st.Scope != nil && st.Scope.PostgreSQL {
+		if st.Scope != nil && st.Scope.Has(semantics.PostgresResults) {
 			fields[i].Metadata = withPostgresKeys(fields[i].Metadata, schema.Field(i), from[i])
 		}
 	}

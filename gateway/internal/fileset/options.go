@@ -70,7 +70,7 @@ func (o *options) value(name string) string { return strings.Join(o.given[name],
 
 func optionsOf(r bind.FileRequest) (*options, error) {
 	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns)}, given: map[string][]string{}}
-	o.PreserveNames, o.LeadingNames = r.PreserveNames, r.Columns == nil && !r.AsLastRelease
+	o.PreserveNames, o.LeadingNames = r.PreserveNames, r.Columns == nil
 	o.duckDB, o.KeepEmpty, o.Structs = r.DuckDB, r.DuckDB, r.DuckDB && r.Columns == nil
 	if r.Columns != nil {
 		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL
@@ -86,11 +86,9 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 		if option.Name == "ignore_errors" && o.Format == reader.XLSX {
 			option.Name = "errors_as_null"
 		}
-		if !r.AsLastRelease {
-			option.Name = cmp.Or(extendedAliases[option.Name], option.Name)
-		}
+		option.Name = cmp.Or(extendedAliases[option.Name], option.Name)
 		option.Name = cmp.Or(aliases[option.Name], option.Name)
-		if err := o.add(option, !r.AsLastRelease); err != nil {
+		if err := o.add(option); err != nil {
 			return nil, err
 		}
 	}
@@ -109,15 +107,14 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	return o, nil
 }
 
-func (o *options) add(option bind.FileOption, extended bool) error {
+func (o *options) add(option bind.FileOption) error {
 	name, values := option.Name, option.Values
 	if _, twice := o.given[name]; twice && !slices.Contains(repeatable, name) {
 		return sqlstate.New(sqlstate.SyntaxError, "option %s is given twice", name)
 	}
-	if o.given[name] = values; extended {
-		if known, err := o.extend(option); known {
-			return err
-		}
+	o.given[name] = values
+	if known, err := o.extend(option); known {
+		return err
 	}
 	if name == "names" && (len(values) > 1 || option.List && o.PreserveNames) {
 		values = []string{nameList(values)}

@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/sessiontrack"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
+	"skein/internal/semantics"
 )
 
 // flushTimeout bounds the last writes of records. Without them, a busy client hears of a loss although it had no state.
@@ -162,7 +163,7 @@ func (m *Manager) Settings(ctx context.Context, tx *txn.Transaction) (*session.S
 // Shown returns a copy of a session's settings for display, with the values that come from the cluster and the login.
 func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Settings) *session.Settings {
 	settings := *of
-	settings.NumericRules, settings.Declared = m.numericRules(of).String(), s.Declared()
+	settings.NumericRules, settings.Declared = m.semanticsOf(of).Numerics().String(), s.Declared()
 	if s != nil {
 		settings.ProcessID, settings.Socket = s.ProcessID.Load(), s.Socket.Load()
 	}
@@ -174,10 +175,11 @@ func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Set
 	return &settings
 }
 
-// numericRules returns the rules of a session, or else those of the cluster.
-func (m *Manager) numericRules(s *session.Settings) catalog.NumericRules {
+// semanticsOf resolves the settings of a session, and those of the cluster, to its behaviors.
+func (m *Manager) semanticsOf(s *session.Settings) semantics.Set {
 	rules, _ := catalog.ParseNumericRules(cmp.Or(s.NumericRules, m.cluster.Current().Meta.Setting(catalog.NumericRulesSetting))) // The value was validated when it was set.
-	return rules
+	return semantics.Skein.WithNumerics(rules).With(semantics.PostgresClient|semantics.ValueRules, s.PostgreSQL).
+		With(semantics.FloatDivision, s.FloatDivision).With(semantics.PreserveNames, s.PreserveNames).With(semantics.DuckDBDialect, s.DuckDB)
 }
 
 // SettingsOf is Settings for a call whose session is known. The session may be nil.

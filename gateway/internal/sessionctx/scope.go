@@ -14,10 +14,10 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
-	"skein/internal/base/compat"
 	"skein/internal/base/rules"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"
@@ -73,6 +73,16 @@ func (c *Scope) with(preview *metastore.Preview, key string) *Scope {
 		c.Key = key + "\x03" + c.Key
 	}
 	return c
+}
+
+// Has reports whether the session has a behavior.
+func (c *Scope) Has(behavior semantics.Set) bool { return c.Semantics().Has(behavior) }
+
+// ForStoredSQL returns a copy with the system tables of a Flight client, so that stored SQL means the same for each reader.
+func (c *Scope) ForStoredSQL() *Scope {
+	out := *c
+	out.Session = c.WithSemantics(c.Semantics().With(semantics.PostgresClient, false))
+	return &out
 }
 
 // WithArguments returns a copy with the values of a statement's parameters.
@@ -135,23 +145,21 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 		user = ""
 	}
 	defaults := m.store.Defaults()
-	numerics, temporary := m.numericRules(settings), found != nil && found.Temporary()
-	if numerics == catalog.SkeinNumerics && settings == defaults && !temporary {
+	behaviors, temporary := m.semanticsOf(settings), found != nil && found.Temporary()
+	if behaviors == semantics.Skein && settings == defaults && !temporary {
 		if user == "" && role == privilege.System && preview == nil {
 			return m.plainScope
 		}
 		return plainScope(defaults).of(user, role).with(preview, changes)
 	}
 	out := &Scope{ArrowTypes: settings.ArrowTypes, NarrowOffsets: settings.NarrowOffsets, Rules: settings.Rules, Mirror: settings.Mirror()}
-	out.NumericRules, out.NoDivisionNotice = numerics, !settings.DivisionNotice
-	out.FloatDivision, out.PreserveNames, out.DuckDB = settings.FloatDivision, settings.PreserveNames, settings.DuckDB
-	out.PostgreSQL, out.NoCopyHeader, out.NoRowSecurity = settings.PostgreSQL, settings.NoCopyHeader, settings.NoRowSecurity
+	out.Session = out.WithSemantics(behaviors)
+	out.NoDivisionNotice, out.NoCopyHeader, out.NoRowSecurity = !settings.DivisionNotice, settings.NoCopyHeader, settings.NoRowSecurity
 	out.Styled = bind.Styled{Intervals: settings.ISOIntervals(), Bytea: settings.EscapeBytea(), Floats: settings.FloatDigits() < 1}
 	if settings.Zone != defaults.Zone {
 		out.Zone = settings.Zone
 	}
 	meta := preview.Apply(m.cluster.Current().Meta)
-	out.PostgresValues = settings.PostgreSQL && meta.Compatibility.Open(compat.PostgresValues)
 	for _, name := range settings.SearchPath {
 		if name == session.UserSchema {
 			name = cmp.Or(settings.Role, m.cluster.Signer.Caller(ctx).User)
@@ -173,7 +181,7 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	}
 	out.Key = out.cacheKey()
 	out = m.as(ctx, out.of(user, role), settings.Role).with(preview, changes)
-	if out.PostgreSQL && len(out.path) > 1 { // This needs no part in the key, which already has the role and the path.
+	if out.Has(semantics.PostgresLookup) && len(out.path) > 1 { // This needs no part in the key, which already has the role and the path.
 		access := meta.AccessOf(out.Role)
 		usable := func(name string) bool { return name == TempSchema || access.Schema(name, privilege.Usage) == nil }
 		out.CreateIn = out.path[max(slices.IndexFunc(out.path, usable), 0)]
@@ -184,6 +192,15 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 // NoSchema is the schema of new tables when the search path is empty. No schema has this name.
 const NoSchema = "pg_none"
 
+// keyedBehaviors are parts of a Key. They must not change, because a gateway of another release checks the Key of a ticket.
+var keyedBehaviors = []struct {
+	behaviors semantics.Set
+	part      string
+}{
+	{semantics.PostgresClient, "\x11"}, {semantics.ValueRules, "\x1a"}, {semantics.FloatDivision, "\x1c"},
+	{semantics.PreserveNames, "\x1d"}, {semantics.DuckDBDialect, "\x1e"},
+}
+
 func (c *Scope) cacheKey() string {
 	parts := append([]string{c.Zone, c.CreateIn}, c.path...)
 	if c.temp != nil {
@@ -192,8 +209,8 @@ func (c *Scope) cacheKey() string {
 	if c.ArrowTypes {
 		parts = append(parts, "\x05"+strconv.FormatBool(c.NarrowOffsets))
 	}
-	if c.NumericRules != catalog.SkeinNumerics {
-		parts = append(parts, "\x06"+c.NumericRules.String())
+	if c.Has(semantics.NumericRules) {
+		parts = append(parts, "\x06"+catalog.PostgreSQLNumerics.String())
 	}
 	if c.Rules != (rules.Switches{}) {
 		parts = append(parts, "\x10"+c.Rules.String())
@@ -201,20 +218,10 @@ func (c *Scope) cacheKey() string {
 	if c.NoDivisionNotice {
 		parts = append(parts, "\x0e")
 	}
-	if c.PostgreSQL {
-		parts = append(parts, "\x11")
-	}
-	if c.PostgresValues {
-		parts = append(parts, "\x1a")
-	}
-	if c.FloatDivision {
-		parts = append(parts, "\x1c")
-	}
-	if c.PreserveNames {
-		parts = append(parts, "\x1d")
-	}
-	if c.DuckDB {
-		parts = append(parts, "\x1e")
+	for _, group := range keyedBehaviors {
+		if c.Has(group.behaviors) {
+			parts = append(parts, group.part)
+		}
 	}
 	if c.NoCopyHeader {
 		parts = append(parts, "\x12")
@@ -314,14 +321,14 @@ func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Tabl
 	meta := c.Catalog(snap)
 	access := meta.AccessOf(c.Role)
 	schemas := c.Schemas(schema)
-	if schema == "" && !c.PostgreSQL && system.YieldsName(name) {
+	if schema == "" && !c.Has(semantics.PostgresCatalog) && system.YieldsName(name) {
 		schemas = append(slices.DeleteFunc(schemas, func(s string) bool { return s == system.ImplicitSchema }), system.ImplicitSchema)
 	}
 	for _, schema := range schemas {
 		if access.Schema(schema, privilege.Usage) != nil {
 			continue
 		}
-		if t, ok := system.LookupFor(c.PostgreSQL, schema, name); ok {
+		if t, ok := system.LookupFor(c.Has(semantics.PostgresCatalog), schema, name); ok {
 			return t, true
 		}
 		if q := meta.SequenceNamed(schema, name); q != nil && c.Visible(&catalog.Table{Temporary: q.Temporary}) {
@@ -343,7 +350,7 @@ func (c *Scope) Find(snap *cluster.Snapshot, schema, name string) (*catalog.Tabl
 // FindInAnyCase returns the tables and views that have a name if case is ignored, from the first schema that has any.
 // It finds none unless the session preserves names.
 func (c *Scope) FindInAnyCase(snap *cluster.Snapshot, schema, name string) []*catalog.Table {
-	if !c.PreserveNames || c.exactNames {
+	if !c.Has(semantics.PreserveNames) || c.exactNames {
 		return nil
 	}
 	meta := c.Catalog(snap)

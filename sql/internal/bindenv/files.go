@@ -44,7 +44,7 @@ type FileRequest struct {
 	AsOf time.Time
 	// PreserveNames keeps the names of columns as the files have them. DuckDB selects that system's defaults.
 	PreserveNames, DuckDB bool
-	// AsLastRelease refuses the options that release 0.4 lacks.
+	// AsLastRelease has no effect, because the last release has all options.
 	AsLastRelease bool
 }
 

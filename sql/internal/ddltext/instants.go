@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
@@ -57,7 +58,7 @@ func (f TimeFixer) Text(notes syntax.Notes, text string, offset int) string {
 // Constant returns the text that replaces a constant, or "" if the constant stays unchanged.
 func (f TimeFixer) Constant(c syntax.TimeConstant) string {
 	switch {
-	case c.Type == nil, c.Relative && !f.session.PostgresValues:
+	case c.Type == nil, c.Relative && !f.session.Semantics().Has(semantics.FixedTimeConstants):
 		return ""
 	case !c.Relative && f.read(c, "Asia/Tokyo", "") == f.read(c, "America/Lima", ""): // The constant already has an offset.
 		return ""

@@ -7,8 +7,8 @@ import (
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/sql/internal/querybind"
-	"skein/sql/internal/syntax"
 )
 
 const (
@@ -36,9 +36,9 @@ func FormatRowSecurity(t *catalog.Table, relation func(catalog.TableID) *catalog
 	}
 	condition := func(v *catalog.View) string {
 		text := conditionText(t, v, relation, object, func(t *catalog.Table) bool { return t.Temporary != nil }, func(*catalog.Object) bool { return false })
-		_, rules := syntax.CutRules(v.Query)
-		if text = syntax.WithRules(text, rules); v.NumericRules == catalog.PostgreSQLNumerics {
-			text = rulesOpen + catalog.NumericRulesSetting + "=" + v.NumericRules.String() + rulesClose + " " + text
+		_, rules := semantics.Cut(v.Query)
+		if text = semantics.Mark(text, rules); v.NumericRules == catalog.PostgreSQLNumerics {
+			text = semantics.Comment(semantics.PostgreSQL.Words(semantics.NumericRules)) + text
 		}
 		return "(" + text + ")"
 	}
@@ -77,11 +77,11 @@ func (p PostgreSQL) PolicyCondition(t *catalog.Table, v *catalog.View) string {
 	if !enclosed(text) && !slices.Contains([]string{"true", "false"}, text) {
 		text = "(" + text + ")"
 	}
-	_, rules := syntax.CutRules(v.Query)
-	if rules == (syntax.Rules{}) && !mayComputeDecimals(v) && !strings.Contains(v.Query, "~") {
+	_, rules := semantics.Cut(v.Query)
+	if rules == semantics.Skein && !mayComputeDecimals(v) && !strings.Contains(v.Query, "~") {
 		return text
 	}
-	return withRules(querybind.Session{NumericRules: v.NumericRules}, syntax.WithRules(text, rules))
+	return withRules(querybind.Session{NumericRules: v.NumericRules}, semantics.Mark(text, rules))
 }
 
 // mayComputeDecimals reports whether the numeric rules could matter to a condition. They do not if it has no
@@ -167,7 +167,7 @@ func rowReferences(t *catalog.Table, v *catalog.View) (refs []rowReference) {
 		// The column's name may be followed by the fields of a struct.
 		for i := min(len(names), 4) - 1; i >= 0; i-- {
 			exact := names[i]
-			if before := v.Query[:at+ends[i]]; syntax.RulesOf(v.Query).PreserveNames && !strings.HasSuffix(before, `"`) {
+			if before := v.Query[:at+ends[i]]; semantics.Marked(v.Query).Has(semantics.PreserveNames) && !strings.HasSuffix(before, `"`) {
 				exact = before[len(before)-len(exact):]
 			}
 			k := slices.IndexFunc(row.Columns, func(c catalog.ViewColumn) bool { return c.Name == exact })

@@ -13,11 +13,11 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/inline"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
-	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
@@ -105,7 +105,7 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	if err != nil {
 		return text
 	}
-	text, rules := syntax.CutRules(text)
+	text, rules := semantics.Cut(text)
 	if number, ok := p.numberDefault(c, n); ok {
 		return number
 	}
@@ -117,7 +117,7 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	case c.WrittenDefault != "":
 		return "(" + text + ")"
 	}
-	if value, ok := constantText(c, n); ok && rules == (syntax.Rules{}) {
+	if value, ok := constantText(c, n); ok && rules == semantics.Skein {
 		return sqllex.QuoteString(value) + "::" + p.constantType(c)
 	}
 	if call := n.GetFuncCall(); call != nil && call.Args == nil && c.Calls != nil { // ORMs recognize generated keys by the bare name.
@@ -136,7 +136,7 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	if !isOperand(n) {
 		text = "(" + text + ")"
 	}
-	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, syntax.WithRules(text, rules), c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, semantics.Mark(text, rules), c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.DefaultValue(n, c)
 	})
 }

@@ -7,7 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
-	"skein/sql/internal/syntax"
+	"skein/internal/semantics"
 	"skein/sql/parse"
 )
 
@@ -26,8 +26,8 @@ func onDefaultPath(t *catalog.Table) bool {
 func viewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table, bare func(*catalog.Table) bool) string {
 	query := currentQuery(v.View, relation, bare)
 	if list := viewColumnList(v); list != "" && !(hasUnstableNames(v.View) && strings.HasSuffix(query, ") AS "+QuoteIdent(v.Name)+list)) {
-		text, rules := syntax.CutRules(query)
-		return syntax.WithRules("SELECT * FROM ("+text+") AS "+QuoteIdent(v.Name)+list, rules)
+		text, rules := semantics.Cut(query)
+		return semantics.Mark("SELECT * FROM ("+text+") AS "+QuoteIdent(v.Name)+list, rules)
 	}
 	return query
 }
@@ -59,7 +59,7 @@ func viewColumnList(v *catalog.Table) string {
 // hasUnstableNames reports whether a column may be named by the text of an expression in which printing qualifies or
 // renames a relation, a function or a type.
 func hasUnstableNames(v *catalog.View) bool {
-	return syntax.RulesOf(v.Query).PreserveNames && slices.ContainsFunc(v.Outputs, func(name string) bool {
+	return semantics.Marked(v.Query).Has(semantics.PreserveNames) && slices.ContainsFunc(v.Outputs, func(name string) bool {
 		return strings.Contains(name, "(") && (len(v.Objects) > 0 || mentions(name, "from"))
 	})
 }

@@ -7,6 +7,7 @@ package duckbind
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -28,10 +29,10 @@ func At(report *syntax.Reporter, types *typecheck.Checker, location int32) *Bind
 
 // lower builds a form if the text has DuckDB's dialect. A definition stores its dialect only if some form applies.
 func (b *Binder) lower(form func() planner.Expr) (planner.Expr, error) {
-	if !b.report.Dialect.DuckDB {
+	if !b.report.Semantics.Has(semantics.DuckDBFunctions) {
 		return nil, nil
 	}
-	if e := form(); b.err == nil && e != nil && b.report.FollowsDuckDB() {
+	if e := form(); b.err == nil && e != nil && b.report.Follows(semantics.DuckDBFunctions) {
 		return b.report.At(e, b.location), nil
 	}
 	return nil, b.err

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/coltype"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -46,7 +47,7 @@ func (b *Binder) mayBePath(key planner.Expr) bool {
 
 // LikePattern returns the pattern of a LIKE without ESCAPE. DuckDB has no default escape character.
 func (b *Binder) LikePattern(pattern planner.Expr) (planner.Expr, error) {
-	if text, known := b.constant(pattern); known && !strings.Contains(text, `\`) || !b.report.FollowsDuckDB() {
+	if text, known := b.constant(pattern); known && !strings.Contains(text, `\`) || !b.report.Follows(semantics.NoLikeEscape) {
 		return pattern, nil
 	}
 	return b.lower(func() planner.Expr { return b.call("replace", pattern, quoted(`\`), quoted(`\\`)) })

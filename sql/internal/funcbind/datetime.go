@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/exec/scalar/timefn"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -86,7 +87,7 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 	if args[0], err = b.types.DefaultToText(args[0]); err != nil {
 		return nil, err
 	}
-	if lowerConstant(args[0]) == "julian" && args[1].Type().ID() == arrow.TIMESTAMP && b.FollowsPostgreSQL() {
+	if lowerConstant(args[0]) == "julian" && args[1].Type().ID() == arrow.TIMESTAMP && b.Follows(semantics.FractionalJulianDays) {
 		return b.julianWithFraction(args[1], location)
 	}
 	if _, constant := args[1].(*planner.Literal); constant && lowerConstant(args[0]) == "epoch" {

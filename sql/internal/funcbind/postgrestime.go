@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -49,7 +50,7 @@ func (b *Binder) postgresArguments(name string, args []planner.Expr, location in
 func (b *Binder) datesAsInstants(operands []planner.Expr) (err error) {
 	isDate := func(e planner.Expr) bool { return e.Type().ID() == arrow.DATE32 }
 	if b.InIndex || !slices.ContainsFunc(operands, isDate) ||
-		slices.ContainsFunc(operands, func(e planner.Expr) bool { return !isDate(e) && !typecheck.IsUntyped(e) }) || !b.FollowsPostgreSQL() {
+		slices.ContainsFunc(operands, func(e planner.Expr) bool { return !isDate(e) && !typecheck.IsUntyped(e) }) || !b.Follows(semantics.DatesAsInstants) {
 		return nil
 	}
 	for i := 0; i < len(operands) && err == nil; i++ {
@@ -64,7 +65,7 @@ func (b *Binder) abbreviationFirst(zone planner.Expr, location int32) (_ planner
 	if zone, err = b.types.DefaultToText(zone); err != nil || !sqltype.IsText(zone.Type()) {
 		return zone, err
 	}
-	if _, constant := zone.(*planner.Literal); constant && casts.StandardTime(lowerConstant(zone)) == "" || !b.FollowsPostgreSQL() {
+	if _, constant := zone.(*planner.Literal); constant && casts.StandardTime(lowerConstant(zone)) == "" || !b.Follows(semantics.FixedZoneAbbreviations) {
 		return zone, nil
 	}
 	return b.types.CallInternal(casts.AbbreviationFirst, []planner.Expr{zone}, location)
@@ -75,7 +76,7 @@ func (b *Binder) nullIfEmpty(pattern planner.Expr, location int32) (_ planner.Ex
 	if pattern, err = b.types.DefaultToText(pattern); err != nil || !sqltype.IsText(pattern.Type()) {
 		return pattern, err
 	}
-	if l, constant := pattern.(*planner.Literal); constant && l.Value != "" || !b.FollowsPostgreSQL() {
+	if l, constant := pattern.(*planner.Literal); constant && l.Value != "" || !b.Follows(semantics.NullForEmptyFormat) {
 		return pattern, nil
 	}
 	shared := b.types.Let()

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
@@ -38,7 +39,7 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 		if session, err = ddltext.SessionAt(strs[0], lexer.Next().Start, session); err != nil {
 			return b.WithLocation(err, as.Location)
 		}
-		o.Function.Body.NumericRules = session.NumericRules
+		o.Function.Body.NumericRules = session.Semantics().Numerics()
 	default:
 		written = trimmed(standardBody(s.Text[s.Start:s.End]))
 		o.Function.Body.Query = written
@@ -71,25 +72,22 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 // errors refer to the written query.
 func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session querybind.Session, standard bool) error {
 	body, written := &o.Function.Body, o.Function.Body.Query
-	body.Query = syntax.WithRules(written, querybind.RulesOf(session))
+	body.Query = semantics.Mark(written, session.Semantics())
 	comment := len(body.Query) - len(written)
 	notes, err := b.checkQuery(o, tables)
 	if !standard && mayResolveLater(b, err) {
 		o.Function.Unresolved, o.Function.Qualifiers = true, nil
-		return syntax.CheckStorable(b.Reporter, session.Dialect)
+		return nil
 	}
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Position > comment {
 		return cause.At(cause.Position - comment)
 	} else if err != nil {
 		return err
 	}
-	if err := syntax.CheckStorable(b.Reporter, notes.Dialect); err != nil {
-		return err
-	}
 	if standard {
 		written = ddltext.NewTimeFixer(b.Ctx, session).Text(notes, written, comment)
 	}
-	if stored := syntax.WithRules(written, syntax.Rules{PostgresValues: session.PostgresValues && notes.NeedsRules, Dialect: notes.Dialect}); stored != body.Query {
+	if stored := semantics.Mark(written, notes.Needed); stored != body.Query {
 		body.Query, o.Function.Qualifiers = stored, nil
 		_, err = b.checkQuery(o, tables)
 	}
@@ -127,8 +125,7 @@ func (b Binder) checkQuery(o *catalog.Object, tables bindenv.Catalog) (none synt
 	if s.Tree.GetSelectStmt() == nil || s.Describes != parse.Nothing || s.Verb != "" {
 		return none, b.Unsupported(-1, "a function whose body is not a query").WithHint("A function cannot change rows or definitions.")
 	}
-	session := b.Session
-	session.NumericRules = o.Function.Body.NumericRules
+	session := querybind.WithNumerics(b.Session, o.Function.Body.NumericRules)
 	checker := querybind.New(b.Ctx, s, session, tables, nil)
 	checker.ReadsNoRows = true
 	err = checker.DefineBody(o)

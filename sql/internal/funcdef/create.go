@@ -27,7 +27,7 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 	if stmt.IsProcedure {
 		return b.Unsupported(-1, "CREATE PROCEDURE")
 	}
-	f := &catalog.Function{Volatility: "volatile", Body: catalog.View{NumericRules: b.Session.NumericRules}}
+	f := &catalog.Function{Volatility: "volatile", Body: catalog.View{NumericRules: b.Session.Semantics().Numerics()}}
 	if err := b.Options(f, stmt.Options); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/sql/internal/inline"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
@@ -157,11 +158,9 @@ func (b Binder) setDefault(c *catalog.Column, n *pgquery.Node) (err error) {
 		return b.Unsupported(call.Location, "a sequence in the default of a parameter")
 	}
 	if c.Default, err = b.Definitions.Default(n, c); err == nil && sqltype.IsDecimal(c.Type) { // The default keeps its digits.
-		c.NumericRules = b.Session.NumericRules
+		c.NumericRules = b.Session.Semantics().Numerics()
 		c.Default, err = parse.FormatExpr(tabledef.WithoutOwnDomain(b.Reporter, n, c))
-		if c.Default = syntax.WithRules(c.Default, syntax.Rules{Dialect: b.Notes.Dialect}); err == nil {
-			err = syntax.CheckStorable(b.Reporter, b.Notes.Dialect)
-		}
+		c.Default = semantics.Mark(c.Default, b.Notes.Needed&semantics.DuckDB)
 	}
 	return err
 }

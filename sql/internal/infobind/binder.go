@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
@@ -28,8 +29,6 @@ type Caller struct {
 	Login string
 	// Schema is the current schema.
 	Schema string
-	// PostgreSQL says that the client speaks PostgreSQL's protocol.
-	PostgreSQL bool
 	// InView says that the expression belongs to a view, and must not depend on the search path.
 	InView bool
 	// InTable says that the expression belongs to the definition of a table.
@@ -38,8 +37,6 @@ type Caller struct {
 	PostgresCatalog bool
 	// ReadsNoSettings says that the expression is only checked, so that current_setting must not become a constant.
 	ReadsNoSettings bool
-	// AsLastRelease refuses the functions that release 0.4 lacks.
-	AsLastRelease bool
 }
 
 // Binder binds the system information functions in one place of a statement.
@@ -73,7 +70,7 @@ func (b *Binder) CatalogCall(name string, f *pgquery.FuncCall) (planner.Expr, er
 	if _, ok := sizeFuncs[name]; ok {
 		return b.sizeCall(name, f)
 	}
-	if name == "format_type" && b.caller.PostgreSQL {
+	if name == "format_type" && b.Semantics.Has(semantics.PostgresCatalog) {
 		return b.formulaCall(name, formula{2, formatTypeFormula}, f)
 	}
 	if fn, ok := formulaOf(name); ok {

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/inline"
 	"skein/sql/internal/sqltype"
@@ -53,7 +54,7 @@ func (b *Binder) signatureOID(text string, location int32) (*pgquery.Node, error
 // functionIsVisible binds pg_function_is_visible, which is always true in a Flight session.
 func (b *Binder) functionIsVisible(args []planner.Expr, location int32) (_ planner.Expr, err error) {
 	in := &planner.InList{Negate: true}
-	if c := b.env.Info.Definitions; c != nil && b.caller.PostgreSQL {
+	if c := b.env.Info.Definitions; c != nil && b.Semantics.Has(semantics.PostgresCatalog) {
 		for _, oid := range c.HiddenFunctions() {
 			in.List = append(in.List, &planner.Literal{Value: oid, DataType: catalog.BigInt})
 		}

@@ -22,7 +22,7 @@ var addressFuncs = map[string]int{"pg_identify_object": 3, "pg_describe_object":
 
 // addressCall binds one of addressFuncs.
 func addressCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
-	if len(f.Args) != addressFuncs[name] || b.caller.AsLastRelease {
+	if len(f.Args) != addressFuncs[name] {
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "function %s with %d arguments does not exist", name, len(f.Args))
 	}
 	b.NoteNewForm() // A user's function of such a name may be older than this one.

@@ -16,7 +16,7 @@ func UsesLocks(name string) bool {
 
 // lockCall checks the gate compat.AdvisoryLocks, and binds pg_blocking_pids. It returns nil for other functions.
 func lockCall(b *Binder, name string, args []planner.Expr, location int32) (planner.Expr, error) {
-	if name == "pg_advisory_unlock_all" || !UsesLocks(name) && name != "hashtext" && name != "hashtextextended" {
+	if name == "pg_advisory_unlock_all" || !UsesLocks(name) {
 		return nil, nil
 	}
 	if b.env.Upgrade.Version != nil && !b.env.Upgrade.Open(compat.AdvisoryLocks) {

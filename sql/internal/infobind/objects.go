@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/exec/scalar/objectfn"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
@@ -87,7 +88,7 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 		}
 	}
 	subject, texts := name, func(info bindenv.Info) []bindenv.ObjectText { return objectTexts(info, name) }
-	if name == "pg_get_constraintdef" && b.caller.PostgreSQL && nodes[len(nodes)-1].GetAConst().GetBoolval().GetBoolval() {
+	if name == "pg_get_constraintdef" && b.Semantics.Has(semantics.PostgresCatalog) && nodes[len(nodes)-1].GetAConst().GetBoolval().GetBoolval() {
 		subject, texts = "pretty "+name, func(info bindenv.Info) []bindenv.ObjectText { return prettyChecks(objectTexts(info, name)) }
 	}
 	if b.looksUp() {

@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -53,9 +54,9 @@ func statementCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, e
 		bind = probeCall
 	case name == "pg_tablespace_size":
 		bind = tablespaceSize
-	case name == "to_regprocedure" && b.caller.PostgreSQL:
+	case name == "to_regprocedure" && b.Semantics.Has(semantics.PostgresCatalog):
 		bind = signatureCall
-	case isCastFunction(name) && len(f.Args) == 1 && b.caller.PostgreSQL:
+	case isCastFunction(name) && len(f.Args) == 1 && b.Semantics.Has(semantics.PostgresCatalog):
 		bind = castCall
 	default:
 		return nil, nil

@@ -8,7 +8,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/planner"
@@ -94,11 +93,6 @@ func signatureCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, e
 
 // identifier looks a name up. Unless it is required, an unknown one gives NULL.
 func (b *Binder) identifier(text planner.Expr, dt arrow.DataType, required bool, location int32) (planner.Expr, error) {
-	// A worker of release 0.4 cannot read a signature. It never gets a constant one, which is folded here.
-	if _, constant := text.(*planner.Literal); dt == pgtypes.RegProcedure && !constant && !b.env.Upgrade.Open(compat.PostgresValues) {
-		return nil, b.ErrorAt(sqlstate.ObjectNotInState, location, "a computed regprocedure is not available while the cluster's upgrade is not finalized").
-			WithHint("Run skein admin upgrade finalize.")
-	}
 	digits, err := b.lookUp(text, numbered(classOf(dt), "oid", required, required, sameOID), location)
 	if err != nil {
 		return nil, err

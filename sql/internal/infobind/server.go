@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/pgtypes"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -99,7 +100,7 @@ func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (p
 			return name, nil
 		}
 		// For a Flight client, all character types are text.
-		if dt := args[0].Type(); pgtypes.IsAlias(dt) && (b.caller.PostgreSQL || !typecheck.IsVarchar(dt) && !pgtypes.IsCharacter(dt)) {
+		if dt := args[0].Type(); pgtypes.IsAlias(dt) && (b.Semantics.Has(semantics.PostgresCatalog) || !typecheck.IsVarchar(dt) && !pgtypes.IsCharacter(dt)) {
 			return b.At(&planner.Literal{Value: sqltype.AliasName(dt), DataType: catalog.Text}, location), nil
 		}
 		return b.enumTypeOf(args[0], location), nil

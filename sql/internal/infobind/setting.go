@@ -2,6 +2,7 @@ package infobind
 
 import (
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -18,7 +19,7 @@ func PostgresVersion(postgresClient bool) string {
 
 // version binds version(). The text begins like PostgreSQL's, because clients parse it.
 func (b *Binder) version(args []planner.Expr, location int32) (planner.Expr, error) {
-	return constantly("PostgreSQL "+PostgresVersion(b.caller.PostgreSQL)+" (Skein)")(b, args, location)
+	return constantly("PostgreSQL "+PostgresVersion(b.Semantics.Has(semantics.PostgresCatalog))+" (Skein)")(b, args, location)
 }
 
 // currentSetting binds current_setting(name [, missing_ok]). With constant arguments it is a constant, so that scans can use it.
@@ -89,7 +90,7 @@ func (b *Binder) sleepFor(args []planner.Expr, location int32) (planner.Expr, er
 func (b *Binder) CurrentSchema(location int32) planner.Expr {
 	out := &planner.Literal{Value: b.caller.Schema, DataType: catalog.Text}
 	switch path := b.searchPath(false); {
-	case b.caller.PostgreSQL && (len(path) == 0 || b.caller.Schema == "pg_none"):
+	case b.Semantics.Has(semantics.PostgresCatalog) && (len(path) == 0 || b.caller.Schema == "pg_none"):
 		out.Value = nil
 	case b.caller.Schema == "pg_temp" && len(path) > 0:
 		out.Value = path[0]

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
 	"skein/sql/internal/sqltype"
@@ -226,7 +227,7 @@ func (b *Binder) between(e *pgquery.A_Expr) (planner.Expr, error) {
 
 // readsTwice reports whether an untyped subject of BETWEEN takes the type of each bound in turn.
 func (b *Binder) readsTwice(subject, low, high planner.Expr) bool {
-	return !subject.Nullable() && !typecheck.IsUntyped(low) && !typecheck.IsUntyped(high) && !arrow.TypeEqual(low.Type(), high.Type()) && b.FollowsPostgreSQL()
+	return !subject.Nullable() && !typecheck.IsUntyped(low) && !typecheck.IsUntyped(high) && !arrow.TypeEqual(low.Type(), high.Type()) && b.Follows(semantics.StringsTypedByOperands)
 }
 
 // within is low <= e AND e <= high, or its negation.

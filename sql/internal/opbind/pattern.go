@@ -9,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
 	"skein/sql/internal/sqltype"
@@ -81,7 +82,7 @@ func isLikeEscape(f *pgquery.FuncCall) bool {
 
 // similarTo binds [NOT] SIMILAR TO. The grammar wraps the pattern in similar_to_escape.
 func (b *Binder) similarTo(e *pgquery.A_Expr) (planner.Expr, error) {
-	if written := e.Rexpr.GetFuncCall().GetArgs(); len(written) == 1 && b.FollowsDuckDB() {
+	if written := e.Rexpr.GetFuncCall().GetArgs(); len(written) == 1 && b.Follows(semantics.WholeMatches) {
 		name := []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode("regexp_full_match")}
 		match := pgquery.MakeFuncCallNode(name, []*pgquery.Node{e.Lexpr, written[0]}, e.Location)
 		if syntax.Strings(e.Name)[0] != "~" {

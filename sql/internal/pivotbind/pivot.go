@@ -9,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
@@ -45,7 +46,7 @@ func (c *Clause) Cells() ([]Cell, error) {
 		if values[i] = (Cell{Name: t.Name, Value: cmp.Or(c.condensed[n], t.Val)}); t.Name != "" || len(values) == 1 && len(c.Keys) > 0 {
 			continue
 		}
-		if c.report.PreservesNames() {
+		if c.report.Follows(semantics.PreserveNames) {
 			values[i].Name = syntax.ExpressionName(c.report.Statement(), t.Val)
 			continue
 		}

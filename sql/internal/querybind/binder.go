@@ -1,14 +1,13 @@
 package querybind
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/catalog"
 	"skein/internal/base/compat"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/decorrelate"
@@ -65,8 +64,8 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables bin
 	if cluster := b.Env.Upgrade.Version; cluster != nil {
 		report.Open = func(gate compat.Gate) bool { return cluster.Compatibility().Open(gate) }
 	}
-	types.Now, types.Decimals.Rules = scalar.now, session.NumericRules
-	if session.PostgreSQL {
+	types.Now = scalar.now
+	if report.Semantics.Has(semantics.PostgresCatalog) {
 		types.Aliases.References = scalar.info(&ExprContext{})
 	}
 	scalar.inliner = &inliner{Binder: b}
@@ -82,47 +81,7 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables bin
 	b.History = HistoryBinder{Reporter: report, session: session, names: names, scalar: scalar, types: types}
 	b.setOps = setOpBinder{Reporter: report, types: types, with: &b.CTEs, budget: &b.budget, step: scalar.step, queries: b}
 	b.setOps.inferred = func(n int) bool { // Flight types such a parameter by its argument.
-		return session.PostgreSQL && n > len(types.Params.Arguments) && (n > len(params) || params[n-1] == nil)
+		return report.Semantics.Has(semantics.InferredParameters) && n > len(types.Params.Arguments) && (n > len(params) || params[n-1] == nil)
 	}
 	return b
-}
-
-// Session holds the properties of the client's session that affect binding. The zero value describes a client that has
-// changed no setting.
-type Session struct {
-	// CreateIn is the schema of new tables with unqualified names. "" is catalog.DefaultSchema.
-	CreateIn string
-	// Zone is the time zone, as exec.CheckZone takes it; "" is UTC.
-	Zone string
-	// NumericRules are the rules of the statement's own text. Stored SQL has its own.
-	NumericRules catalog.NumericRules
-	// NoDivisionNotice turns off the notice on integer divisions that PostgreSQL computes with a fraction.
-	NoDivisionNotice bool
-	// PostgreSQL says that the client speaks PostgreSQL's protocol.
-	PostgreSQL bool
-	// PostgresValues says that the statement's own text has PostgreSQL's value rules. Stored SQL has its own.
-	PostgresValues bool
-	// Dialect is that of the statement's own text. Stored SQL has its own, so the binder asks its Reporter.
-	syntax.Dialect
-	// NoCopyHeader turns the default of HEADER off, for COPY TO a CSV file.
-	NoCopyHeader bool
-	// NoRowSecurity makes a statement fail if policies would apply to it.
-	NoRowSecurity bool
-	// Styled are the types whose text form the session has changed.
-	Styled Styled
-	// User is the current role, or "" in a cluster without authentication.
-	User string
-	// Login is the role that has logged in, if SET ROLE has made User another role. Otherwise it is "".
-	Login string
-	// AsLastRelease makes the binder refuse the queries that release 0.4 cannot bind. That release considers fewer expressions
-	// equal for GROUP BY and DISTINCT: it keeps redundant casts, and gives the operator // another type.
-	AsLastRelease bool
-}
-
-// CurrentSchema is where tables are created whose names have no schema.
-func CurrentSchema(s Session) string { return cmp.Or(s.CreateIn, catalog.DefaultSchema) }
-
-// RulesOf returns the rules of a session's own statements.
-func RulesOf(s Session) syntax.Rules {
-	return syntax.Rules{PostgresValues: s.PostgresValues, Dialect: s.Dialect}
 }

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/pgtypes"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -45,7 +46,7 @@ func (b *ColumnResolver) candidate(c ScopeColumn, location int32) planner.Expr {
 	e := b.At(&planner.Column{Index: c.Index, Name: c.Name, DataType: c.Type, Null: c.Null}, location)
 	b.names.columns.offer(e, c.guard, location)
 	// CREATE TABLE AS stores a sum of BIGINT as such a decimal, and release 0.4 did not mark it.
-	if d, ok := c.Type.(*arrow.Decimal128Type); ok && c.traits.Number == typecheck.AsTyped && b.types.Decimals.Rules == catalog.PostgreSQLNumerics &&
+	if d, ok := c.Type.(*arrow.Decimal128Type); ok && c.traits.Number == typecheck.AsTyped && b.Semantics.Has(semantics.PostgresNumerics) &&
 		d.Precision == catalog.MaxDecimalPrecision && d.Scale == 0 {
 		c.traits.Number = typecheck.Integer
 	}
@@ -127,7 +128,7 @@ func (b *ColumnResolver) NoColumn(shown, name string, columns []ScopeColumn, loc
 	if name == "ctid" {
 		return err.WithHint("Rows have no physical address. Find them by a key. In DuckDB, send UPDATE and DELETE with postgres_execute.")
 	}
-	if name == "rowid" && b.Dialect.DuckDB {
+	if name == "rowid" && b.Semantics.Has(semantics.DuckDBColumns) {
 		return err.WithHint("Number the rows with row_number() OVER () - 1. To change rows by their number, store it as a column.")
 	}
 	if near := syntax.Suggest(name, NamesOf(columns)); near != "" {
@@ -145,7 +146,7 @@ func (b *ColumnResolver) relation(parts []string, s *Scope, location int32) (*Re
 		return nil, b.Unsupported(location, "a column of another database")
 	}
 	alias := parts[len(parts)-1]
-	anyCase := b.Dialect.PreserveNames && !slices.ContainsFunc(s.Relations, func(r *Relation) bool { return r.Alias == alias })
+	anyCase := b.Semantics.Has(semantics.PreserveNames) && !slices.ContainsFunc(s.Relations, func(r *Relation) bool { return r.Alias == alias })
 	names := make([]string, 0, len(s.Relations))
 	var found *Relation
 	for _, r := range s.Relations {

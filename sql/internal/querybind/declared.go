@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -48,7 +49,7 @@ func DeclareColumns(b *Binder, columns []catalog.Column, fields []arrow.Field, n
 		case !Declares(b):
 		case padded:
 			c.MaxLength, c.Declared.Text = length, catalog.Char
-		case !b.Session.PostgreSQL && f.Type.ID() != arrow.TIME64:
+		case !b.Semantics.Has(semantics.ExactDeclarations) && f.Type.ID() != arrow.TIME64:
 		case cast != nil:
 			// Catalog types such as regclass are stored as other types.
 			if t, err := sqltype.Resolve(b.Reporter, cast.TypeName); err == nil && t.Declared.Text != catalog.Char && (!t.RoundsIntervals() || t.IntervalField == "second") {

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/duckbind"
@@ -56,11 +57,9 @@ type ExprBinder struct {
 
 func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, tables bindenv.Catalog, params []arrow.DataType, subquery subqueryBinder) *ExprBinder {
 	report := syntax.NewReporter(stmt)
+	report.Semantics = session.Semantics().WithPart(semantics.Text&^semantics.NumericRules, report.Semantics)
 	build := ir.NewBuilder(report)
 	types := typecheck.New(report, build, session.Zone, params)
-	if session.AsLastRelease {
-		types.AlwaysTruncates, types.Quotients.ByTypes, types.Lists.BySubject = true, true, true
-	}
 	env := bindenv.New(ctx, tables)
 	b := &ExprBinder{Reporter: report, Ctx: ctx, Env: env, session: session, build: build, types: types, names: &Resolver{Reporter: report, Ctx: ctx, Env: env}}
 	b.Columns = ColumnResolver{Reporter: report, names: b.names, types: types}
@@ -355,7 +354,9 @@ func (b *ExprBinder) castTarget(name *pgquery.TypeName, c *ExprContext) (sqltype
 
 // postgresCatalog reports whether expressions see the catalog of a PostgreSQL session. A view or
 // function sees Flight's, so that it means the same for each reader.
-func (b *ExprBinder) postgresCatalog() bool { return b.session.PostgreSQL && b.names.view == nil }
+func (b *ExprBinder) postgresCatalog() bool {
+	return b.Semantics.Has(semantics.PostgresCatalog) && b.names.view == nil
+}
 
 func (b *ExprBinder) collate(e *pgquery.CollateClause, c *ExprContext) (planner.Expr, error) {
 	arg, err := b.Expr(e.Arg, c)

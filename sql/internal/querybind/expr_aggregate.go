@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/internal/aggregate"
 	"skein/internal/base/pgtypes"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
@@ -438,7 +439,7 @@ func (b *aggregateBinder) sortKey(by *pgquery.SortBy) (planner.SortKey, error) {
 		key.NullsFirst = true
 	case pgquery.SortByNulls_SORTBY_NULLS_LAST:
 	default:
-		key.NullsFirst = key.Descending && !b.FollowsDuckDB()
+		key.NullsFirst = key.Descending && !b.Follows(semantics.NullsLast)
 	}
 	return key, nil
 }

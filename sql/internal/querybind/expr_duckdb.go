@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
 	"skein/sql/internal/typecheck"
@@ -34,7 +35,7 @@ func duckDBSeries(b *ExprBinder, f *pgquery.FuncCall, c *ExprContext) (planner.E
 // false for other entries.
 func selectUnnested(s *Selection, t *pgquery.ResTarget) (bool, error) {
 	b, f := s.Binder.Scalar, t.Val.GetFuncCall()
-	if !b.Dialect.DuckDB || f == nil || len(f.Funcname) != 1 || lastName(f.Funcname) != "unnest" || len(f.Args) == 0 {
+	if !b.Semantics.Has(semantics.DuckDBFunctions) || f == nil || len(f.Funcname) != 1 || lastName(f.Funcname) != "unnest" || len(f.Args) == 0 {
 		return false, nil
 	}
 	option := f.Args[len(f.Args)-1].GetNamedArgExpr()
@@ -47,7 +48,7 @@ func selectUnnested(s *Selection, t *pgquery.ResTarget) (bool, error) {
 	if err != nil {
 		return true, err
 	}
-	if id := e.Type().ID(); id != arrow.STRUCT && (id != arrow.LIST || !recursive) || !b.FollowsDuckDB() {
+	if id := e.Type().ID(); id != arrow.STRUCT && (id != arrow.LIST || !recursive) || !b.Follows(semantics.DuckDBFunctions) {
 		rewind()
 		return false, nil
 	}

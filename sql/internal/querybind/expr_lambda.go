@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/dialect"
@@ -45,7 +46,7 @@ func (l lambdaBinder) call(name string, f *pgquery.FuncCall) (planner.Expr, erro
 	default:
 		return nil, nil
 	}
-	if !b.FollowsDuckDB() {
+	if !b.Follows(semantics.DuckDBFunctions) {
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, f.Location, "lambdas and list comprehensions need DuckDB's dialect").WithHint("Run SET skein.dialect = duckdb.")
 	}
 	if err := b.OnlyFields(f, "funcname", "args"); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -146,7 +147,7 @@ func (b *ExprBinder) indirection(n *pgquery.A_Indirection, c *ExprContext) (plan
 		}
 		subscripts++
 	}
-	if subscripts > 0 && b.FollowsPostgreSQL() { // PostgreSQL returns NULL.
+	if subscripts > 0 && b.Follows(semantics.NoSubarrays) { // PostgreSQL returns NULL.
 		return nil, b.Unsupported(b.LocationOf(e), "an element of an array with fewer subscripts than dimensions").
 			WithHint("Write one subscript for each dimension, a slice such as a[1:1], or list_extract(a, 1) for the subarray.")
 	}
@@ -176,7 +177,7 @@ func (b *ExprBinder) path(e planner.Expr, steps []*pgquery.Node, c *ExprContext,
 	isElement := false // In PostgreSQL, a further subscript means a dimension.
 	for len(steps) > 0 {
 		var p part
-		if index := steps[0].GetAIndices(); index != nil && (sqltype.IsText(e.Type()) && (!isElement || b.FollowsDuckDB()) || differsInDuckDB(e, index) && b.FollowsDuckDB()) {
+		if index := steps[0].GetAIndices(); index != nil && (sqltype.IsText(e.Type()) && (!isElement || b.Follows(semantics.DuckDBFunctions)) || differsInDuckDB(e, index) && b.Follows(semantics.DuckDBFunctions)) {
 			p.value, err = b.characters(e, index, c, location)
 			steps = steps[1:]
 		} else {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/internal/exec/scalar"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -25,7 +26,7 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 	if e, err := (lambdaBinder{b, c}).call(name, f); e != nil || err != nil {
 		return e, err
 	}
-	if name == "generate_series" && len(f.Funcname) == 1 && (f != c.entry || len(f.Args) == 1) && b.FollowsDuckDB() { // Generated SQL names pg_catalog.
+	if name == "generate_series" && len(f.Funcname) == 1 && (f != c.entry || len(f.Args) == 1) && b.Follows(semantics.DuckDBFunctions) { // Generated SQL names pg_catalog.
 		return duckDBSeries(b, f, c)
 	}
 	if name == "generate_series" {
@@ -41,7 +42,7 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 	if name == "range" {
 		return b.rangeCall(f, c, false)
 	}
-	if name == "regexp_matches" && (!c.Sets || f != c.entry && b.FollowsDuckDB()) { // DuckDB's function of this name is a predicate.
+	if name == "regexp_matches" && (!c.Sets || f != c.entry && b.Follows(semantics.DuckDBFunctions)) { // DuckDB's function of this name is a predicate.
 		b.NoteNewForm()
 		f = proto.CloneOf(f)
 		name, f.Funcname = "regexp_like", []*pgquery.Node{pgquery.MakeStrNode("regexp_like")}

@@ -5,7 +5,6 @@ import (
 
 	"skein/catalog"
 	"skein/internal/aggregate"
-	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql/internal/funcbind"
 	"skein/sql/internal/sqltype"
@@ -28,9 +27,6 @@ func topValues(b *ExprBinder, name string, f *pgquery.FuncCall, c *ExprContext) 
 	fn, last := aggregate.Get(single.Name+aggregate.TopSuffix), f.Args[len(f.Args)-1]
 	written := last.GetAConst().GetIval().GetIval()
 	if fn.New == nil || !isFixed(last) || written < 0 || written > maxTopValues {
-		return nil, nil
-	}
-	if cluster := b.Env.Upgrade.Version; cluster == nil || !cluster.Compatibility().Open(compat.TopValues) {
 		return nil, nil
 	}
 	n, err := b.Expr(last, c)

@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/datum"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
@@ -95,7 +96,7 @@ func (b *FileBinder) writtenKey(literal *pgquery.Node, name string) string {
 	for _, arg := range literal.GetFuncCall().GetArgs() {
 		if field := arg.GetNamedArgExpr(); field != nil && field.Name == name {
 			lexer := sqllex.New(b.Statement().Text[b.Statement().Offset(field.Location):])
-			if written := lexer.Next().Text; strings.EqualFold(written, name) && b.PreservesNames() {
+			if written := lexer.Next().Text; strings.EqualFold(written, name) && b.Follows(semantics.PreserveNames) {
 				return written
 			}
 		}

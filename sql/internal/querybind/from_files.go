@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
@@ -61,9 +62,6 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 	}
 	if err := b.OnlyFields(call, "funcname", "args"); err != nil {
 		return nil, err
-	}
-	if s := b.Statement(); b.session.AsLastRelease && strings.HasSuffix(strings.ToLower(strings.TrimSpace(s.Text[:s.Offset(call.Location)])), "table") {
-		return nil, b.Unsupported(call.Location, "TABLE before a path")
 	}
 	request := bindenv.FileRequest{Function: name, Format: parse.FileFormat(name)}
 	var at *pgquery.Node
@@ -175,9 +173,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	if err := b.names.Require(nil, privilege.Select, location); err != nil {
 		return nil, err
 	}
-	r.Zone, r.PostgreSQL = b.session.Zone, b.session.PostgreSQL && r.Columns != nil
+	r.Zone, r.PostgreSQL = b.session.Zone, b.Semantics.Has(semantics.PostgresCopy) && r.Columns != nil
 	if !isLake(r) {
-		r.PreserveNames, r.DuckDB, r.AsLastRelease = b.PreservesNames(), b.FollowsDuckDB(), b.session.AsLastRelease
+		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
@@ -133,7 +134,7 @@ func (b *Binder) recordType(defs []*pgquery.Node) (*arrow.StructType, error) {
 		if slices.ContainsFunc(fields, func(f arrow.Field) bool { return f.Name == def.Colname }) {
 			return nil, b.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q is defined more than once", def.Colname)
 		}
-		if leaf, _ := coltype.Leaf(t.DataType); leaf.ID() == arrow.TIMESTAMP && t.Declared.Precise && t.Declared.Digits != 6 && b.FollowsPostgreSQL() {
+		if leaf, _ := coltype.Leaf(t.DataType); leaf.ID() == arrow.TIMESTAMP && t.Declared.Precise && t.Declared.Digits != 6 && b.Follows(semantics.ExactTimePrecision) {
 			return nil, b.Unsupported(def.Location, "timestamp(%d) in a column definition list", t.Declared.Digits).WithHint("Declare it as timestamp, and cast the column.")
 		}
 		fields = append(fields, arrow.Field{Name: def.Colname, Type: b.Types.Decimals.Declared(t).DataType, Nullable: true})
@@ -157,7 +158,7 @@ func (b *Binder) asRecord(e planner.Expr, record *arrow.StructType, defs []*pgqu
 	fields := make([]typecheck.Traits, len(defs))
 	for i, def := range defs {
 		// Under Skein's rules an interval keeps its places, as it does in the views of earlier releases.
-		if s := castSeconds(b.Reporter, def.GetColumnDef().TypeName); s.Rounds() && (record.Field(i).Type.ID() != catalog.Interval.ID() || b.FollowsPostgreSQL()) {
+		if s := castSeconds(b.Reporter, def.GetColumnDef().TypeName); s.Rounds() && (record.Field(i).Type.ID() != catalog.Interval.ID() || b.Follows(semantics.ExactTimePrecision)) {
 			fields[i].Seconds = s
 		}
 	}

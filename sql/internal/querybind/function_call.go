@@ -100,7 +100,7 @@ func (b *inliner) defaultArgument(p *catalog.Column) (e planner.Expr, err error)
 		session.User, session.Login = as.User, as.Login
 	}
 	if arrow.IsDecimal(p.Type.ID()) { // The default keeps its digits.
-		session.NumericRules = p.NumericRules
+		session = WithNumerics(session, p.NumericRules)
 		e, err = BindStored(b.Ctx, session, p.Default, nil, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 			e, err := b.Expr(n, &ExprContext{Scope: &Scope{}})
 			if err != nil {

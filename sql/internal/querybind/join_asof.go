@@ -8,7 +8,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
-	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
@@ -72,7 +71,7 @@ func (b *Binder) asOfJoin(kind planner.JoinKind, left *Source, j *pgquery.JoinEx
 	if err != nil {
 		return nil, err
 	}
-	canSearch := b.Env.Upgrade.Open(compat.NearestConditions) && !readsOuterRecursion(left.Node) && !readsOuterRecursion(right.Node)
+	canSearch := !readsOuterRecursion(left.Node) && !readsOuterRecursion(right.Node)
 	node, err := b.Decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, canSearch, location)
 	return &Source{node, s.nullExtendedBy(kind, left.Width), left.Width + right.Width}, err
 }

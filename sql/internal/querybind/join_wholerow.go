@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/parse"
@@ -63,7 +64,7 @@ func withPresence(b *Binder, side *Source) *Source {
 	var marked []*Relation
 	for _, r := range side.Scope.Relations {
 		if r.Alias != "" && !r.scalar && !r.nullExtended && !slices.ContainsFunc(shown(r.Columns), func(c ScopeColumn) bool { return !c.Null }) &&
-			b.rowNames.of(b.Statement())[r.Alias] && b.FollowsPostgreSQL() {
+			b.rowNames.of(b.Statement())[r.Alias] && b.Follows(semantics.WholeRowsAsRecords) {
 			column := ScopeColumn{Name: "*", Index: side.Width, Type: catalog.Boolean}
 			marked = append(marked, &Relation{Alias: presenceAlias(r), Schema: r.Schema, Location: r.Location, Columns: []ScopeColumn{column}, restates: true})
 		}

@@ -5,6 +5,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
@@ -129,7 +130,7 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(pairs, func(p [2]ScopeColumn) bool { return p[0].Index == l.Index }) && b.PreservesNames() {
+		if slices.ContainsFunc(pairs, func(p [2]ScopeColumn) bool { return p[0].Index == l.Index }) && b.Follows(semantics.PreserveNames) {
 			return nil, b.ErrorAt(sqlstate.DuplicateColumn, location, "column %q appears twice in USING", name)
 		}
 		r.Index += left.Width
@@ -152,7 +153,7 @@ func (b *Joiner) joinUsing(kind planner.JoinKind, left, right *Source, names []s
 	} else if out.Node, err = b.decorrelator.AsOfJoin(kind, left.Node, right.Node, conds, false, location); err != nil {
 		return nil, err
 	}
-	if asOf || b.FollowsDuckDB() { // The left columns keep their places, as in DuckDB.
+	if asOf || b.Follows(semantics.DuckDBColumns) { // The left columns keep their places, as in DuckDB.
 		out.Scope.Columns = slices.DeleteFunc(slices.Clone(out.Scope.Columns), func(c ScopeColumn) bool {
 			return slices.ContainsFunc(pairs, func(p [2]ScopeColumn) bool { return c.Index == p[1].Index })
 		})

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -18,10 +19,10 @@ import (
 // statement writes it.
 func (b *ColumnResolver) spelling(parts []string, location int32, columns []ScopeColumn) (string, error) {
 	name := parts[len(parts)-1]
-	if b.Dialect.PreserveNames { // The innermost query that has the name in any case wins.
+	if b.Semantics.Has(semantics.PreserveNames) { // The innermost query that has the name in any case wins.
 		found, err := b.MatchColumn(name, location, NamesOf(columns))
 		if found != name && b.frame != nil {
-			b.Notes.Dialect.PreserveNames = true
+			b.Notes.Needed |= semantics.PreserveNames
 		}
 		return found, err
 	}
@@ -102,10 +103,10 @@ func (s *Selection) outputSpelling(name string, location int32) (string, error) 
 
 // outputName names a select list entry without an alias. A column keeps its own spelling.
 func (s *Selection) outputName(n *pgquery.Node, e planner.Expr) string {
-	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Binder.Session.PostgreSQL { // Released versions give CURRENT_USER no column name over Flight.
+	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Binder.Semantics.Has(semantics.PostgresResults) { // Released versions give CURRENT_USER no column name over Flight.
 		return strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(keyword.Op.String(), "SVFOP_"), "_N"))
 	}
-	if n.GetColumnRef() == nil && s.Binder.PreservesNames() {
+	if n.GetColumnRef() == nil && s.Binder.Follows(semantics.PreserveNames) {
 		return syntax.ExpressionName(s.Binder.Statement(), n)
 	}
 	name := syntax.ColumnName(n)

@@ -77,8 +77,7 @@ func (b *ExprBinder) json(c *ExprContext) *jsonbind.Binder {
 func (b *ExprBinder) info(c *ExprContext) *infobind.Binder {
 	caller := infobind.Caller{
 		User: b.session.User, Login: b.session.Login, Schema: CurrentSchema(b.session), InView: b.names.view != nil, InTable: c.stored,
-		PostgreSQL: b.session.PostgreSQL, PostgresCatalog: b.postgresCatalog() && !c.stored, ReadsNoSettings: b.names.readsNoSettings,
-		AsLastRelease: b.session.AsLastRelease,
+		PostgresCatalog: b.postgresCatalog() && !c.stored, ReadsNoSettings: b.names.readsNoSettings,
 	}
 	ctx, env := b.Ctx, b.Env
 	if d := b.names.definer; d != nil {

@@ -7,7 +7,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
@@ -19,7 +18,7 @@ import (
 // number of each row's combination of entries, lists the results of each group, and reads the cells from those lists.
 // It returns nil if that does not apply. values are the expressions after USING, as they are bound for any cell.
 func (s pivotBinder) scatter(clause *pivotbind.Clause, groups []Target, values []planner.Expr, cells []pivotbind.Cell, names []string) (*Output, error) {
-	if !rules.From(s.Binder.Ctx).On(rules.PivotScatter) || !s.Binder.Env.Upgrade.Open(compat.PivotCells) || slices.ContainsFunc(values, decorrelate.HasSubquery) {
+	if !rules.From(s.Binder.Ctx).On(rules.PivotScatter) || slices.ContainsFunc(values, decorrelate.HasSubquery) {
 		return nil, nil
 	}
 	numbering, err := s.numberCells(cells, len(values))

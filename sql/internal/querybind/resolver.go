@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -48,7 +49,7 @@ func (b *Resolver) Table(r *pgquery.RangeVar) (*catalog.Table, error) {
 	t, err := b.Env.Catalog.Table(b.Ctx, schema, r.Relname)
 	if err == nil && t != nil {
 		if t.Name != r.Relname {
-			b.PreservesNames() // A definition must store the setting.
+			b.Follows(semantics.PreserveNames) // A definition must store the setting.
 		}
 		return t, nil
 	}
@@ -92,7 +93,10 @@ func (b *Resolver) TargetTable(r *pgquery.RangeVar) (*catalog.Table, error) {
 func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catalog.ViewSource, err error) {
 	view, offset := b.view, b.Statement().Offset(r.Location)
 	if view == nil || view.Defining {
-		if t, err = b.Table(r); err == nil && view != nil {
+		if t, err = b.Table(r); err == nil && b.Semantics.Has(semantics.AsLastRelease) {
+			t = inLastRelease(t)
+		}
+		if err == nil && view != nil {
 			if t.System && (!catalog.ReservedSchema(t.Schema) || t.Temporary != nil) {
 				return nil, nil, b.Unsupported(r.Location, "reading a sequence in a %s", view.kind())
 			}

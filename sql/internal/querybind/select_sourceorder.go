@@ -3,6 +3,7 @@ package querybind
 import (
 	"slices"
 
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/ir"
@@ -22,7 +23,7 @@ func positionalCalls(g *grouping) (calls []*aggregateCall) {
 // row_number() OVER (). operands are the keys and the arguments of the aggregation.
 func orderBySource(s *Selection, calls []*aggregateCall, operands []planner.Expr) {
 	b := s.Binder
-	if len(calls) == 0 || !b.FollowsDuckDB() {
+	if len(calls) == 0 || !b.Follows(semantics.SourceOrder) {
 		return
 	}
 	// Where the rows have no order, numbering them would only cost parallelism.

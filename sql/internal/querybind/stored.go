@@ -40,7 +40,7 @@ func BindStored(ctx context.Context, session Session, text string, calls *catalo
 		b = New(ctx, stmt, session, copiedFunctions{calls}, nil).Scalar
 		b.FindType = nil // See storedExpr.
 	}
-	b.types.Decimals.Rules, b.types.Quotients.ByTypes = session.NumericRules, true
+	b.types.Quotients.ByTypes = true
 	e, err := bind(b, n)
 	if cause, ok := err.(*sqlstate.Error); ok {
 		return nil, cause.At(0).WithDetail("The table's definition has the expression %.200s.", text)
@@ -54,7 +54,7 @@ func StoredDefault(ctx context.Context, session Session, c *catalog.Column) (pla
 	if c.Default == "" {
 		return &planner.Literal{DataType: c.Type}, nil
 	}
-	session.NumericRules = c.NumericRules
+	session = WithNumerics(session, c.NumericRules)
 	return BindStored(ctx, session, c.Default, c.Calls, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		qualifySequences(n, catalog.DefaultSchema)
 		return b.DefaultValue(n, c)

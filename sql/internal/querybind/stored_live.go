@@ -26,8 +26,7 @@ func DefaultOf(b *Binder, t *catalog.Table, c *catalog.Column) (planner.Expr, er
 	if err != nil {
 		return nil, err
 	}
-	session := b.Session
-	session.NumericRules = c.NumericRules
+	session := WithNumerics(b.Session, c.NumericRules)
 	own := New(b.Ctx, stmt, session, b.Env.Catalog, nil)
 	own.Env.Relations.Objects = liveFunctions{own.Env.Relations.Objects, c.Calls}
 	own.Substitute, own.Types.Quotients.ByTypes, own.Scalar.inliner.live = b.Substitute, true, &liveDefault{own, t}

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
 	"skein/sql/internal/sqltype"
@@ -22,7 +23,7 @@ var summaryColumns = strings.Fields("column_name column_type min max approx_uniq
 func (s *Selection) summarize() (*Output, error) {
 	s.Binder.Resolver.dependOn(s.From.Scope, s.From.Scope.Columns...)
 	numbered, lists := &Scope{}, make([][]string, len(summaryColumns))
-	typeName, duckDB := catalog.TypeName, s.Binder.FollowsDuckDB()
+	typeName, duckDB := catalog.TypeName, s.Binder.Follows(semantics.DuckDBListings)
 	if duckDB {
 		typeName = duckbind.TypeName
 	}
@@ -42,8 +43,8 @@ func (s *Selection) summarize() (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer s.Binder.enterStored(stmt, &ViewScope{}, s.Binder.Types.Decimals.Rules)()
-	s.Binder.Dialect.DuckDB = duckDB // for the text of floats
+	defer s.Binder.enterStored(stmt, &ViewScope{}, s.Binder.Types.Decimals.Rules())()
+	s.Binder.Semantics = s.Binder.Semantics.With(semantics.DuckDBDialect, duckDB) // for the text of floats
 	s.Stmt, s.From = stmt.Tree.GetSelectStmt(), &Source{s.From.Node, numbered, s.From.Width}
 	s.Context.Scope = numbered
 	return s.bind(nil)
@@ -79,7 +80,7 @@ func summaryOf(c ScopeColumn, name, typeName string) []string {
 // describe binds DESCRIBE as a subquery, whose FROM is bound. It has the result of DESCRIBE for a query.
 func (s *Selection) describe() *Output {
 	s.Binder.Resolver.dependOn(s.From.Scope, s.From.Scope.Columns...)
-	if s.Binder.FollowsDuckDB() {
+	if s.Binder.Follows(semantics.DuckDBListings) {
 		var columns []duckbind.Column
 		for _, c := range s.From.Scope.Columns {
 			columns = append(columns, duckbind.Column{Name: c.Name, Type: c.Type})

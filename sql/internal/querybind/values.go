@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
@@ -32,7 +33,7 @@ func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Out
 			return nil, err
 		}
 		fields[i] = arrow.Field{Name: fmt.Sprintf("column%d", i+1), Type: dt}
-		if b.FollowsDuckDB() {
+		if b.Follows(semantics.DuckDBColumns) {
 			fields[i].Name = fmt.Sprintf("col%d", i)
 		}
 		for r := range rows {

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
@@ -19,7 +20,7 @@ func (b *Binder) ViewQuery(text string, view *ViewScope) (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
-	rules := b.Types.Decimals.Rules
+	rules := b.Types.Decimals.Rules()
 	if view.View != nil {
 		if rules = view.View.View.NumericRules; view.View.View.Invoker { // A security_invoker view reads with the caller's privileges, as a function does, even within another view.
 			view.View = b.Resolver.caller
@@ -47,15 +48,15 @@ func parseQuery(text string) (*parse.Statement, error) {
 	if len(statements) != 1 || statements[0].Tree.GetSelectStmt() == nil {
 		return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "the definition of a view must be one query")
 	}
-	return syntax.RulesOf(text).Spelled(statements[0]), nil
+	return syntax.Spelled(statements[0], semantics.Marked(text)), nil
 }
 
 // enterStored switches to the text and scope of a view or function, and hides the enclosing statement until leave is
 // called.
 func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules catalog.NumericRules) (leave func()) {
 	s, leaveText := b.Scalar, b.Enter(stmt)
-	ctes, frame, outer, ownRules, caller := b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules, b.Resolver.caller
-	b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules = nil, nil, scope, rules
+	ctes, frame, outer, caller := b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Resolver.caller
+	b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Semantics = nil, nil, scope, b.Semantics.WithNumerics(rules)
 	if scope.View != nil && scope.View.View != nil && scope.View.View.Materialized {
 		b.Resolver.caller = scope.View
 	}
@@ -63,7 +64,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 		b.TrackConstants()
 	}
 	leaveFlight := func() {}
-	if b.Session.PostgreSQL {
+	if b.Semantics.Has(semantics.PostgresCatalog) {
 		leaveFlight = b.Env.EnterFlight()
 	}
 	return func() {
@@ -71,7 +72,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 		if scope.Defining || scope.rebinding {
 			b.Resolver.useEnumConstants()
 		}
-		b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Types.Decimals.Rules, b.Resolver.caller = ctes, frame, outer, ownRules, caller
+		b.CTEs.visible, s.Columns.frame, b.Resolver.view, b.Resolver.caller = ctes, frame, outer, caller
 		leaveText()
 	}
 }

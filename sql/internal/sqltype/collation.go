@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/exec/regex"
+	"skein/internal/semantics"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -69,7 +70,7 @@ func CasesASCII(n *pgquery.Node) bool {
 // CheckASCIICase refuses an operation that would handle all of Unicode, although COLLATE gives one of its operands a
 // collation in which only ASCII has letters. That happens only under PostgreSQL's value rules.
 func CheckASCIICase(r *syntax.Reporter, what string, location int32, operands ...*pgquery.Node) error {
-	if !slices.ContainsFunc(operands, CasesASCII) || !r.FollowsPostgreSQL() {
+	if !slices.ContainsFunc(operands, CasesASCII) || !r.Follows(semantics.CollatedCase) {
 		return nil
 	}
 	return r.Unsupported(location, "%s in a collation that has only the letters of ASCII", what).

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 	"skein/sqlstate"
 )
 
@@ -15,7 +16,7 @@ import (
 //
 // location is the start of the name or of its qualifier, or -1 if unknown.
 func (r *Reporter) MatchColumn(name string, location int32, columns []string) (string, error) {
-	if r.Dialect.PreserveNames {
+	if r.Semantics.Has(semantics.PreserveNames) {
 		return matchInAnyCase(r, name, location, columns)
 	}
 	if slices.Contains(columns, name) {
@@ -50,11 +51,11 @@ func matchInAnyCase(r *Reporter, name string, location int32, columns []string) 
 		return name, nil
 	case 1:
 		if found[0] != name && r.quoted(name, location) {
-			r.Notes.Dialect.PreserveNames = true
+			r.Notes.Needed |= semantics.PreserveNames
 		}
 		return found[0], nil
 	}
-	r.Notes.Dialect.PreserveNames = true
+	r.Notes.Needed |= semantics.PreserveNames
 	written := r.stmt.Spellings(name, location)
 	if written == nil { // It comes from a string or from another column.
 		written = []string{name}
@@ -72,13 +73,13 @@ func matchesBoth(r *Reporter, name string, location int32, one, other string) er
 
 // SameName reports whether two columns count as having one name.
 func SameName(r *Reporter, a, b string) bool {
-	return a == b || r.Dialect.PreserveNames && strings.EqualFold(a, b) && r.PreservesNames()
+	return a == b || r.Semantics.Has(semantics.PreserveNames) && strings.EqualFold(a, b) && r.Follows(semantics.PreserveNames)
 }
 
 // NewName returns the name of a new column that a statement writes like a reference, at a location.
 func NewName(r *Reporter, name string, location int32) string {
-	if r.Dialect.PreserveNames {
-		if written := r.stmt.SpellingAt(name, location); written != "" && written != name && r.PreservesNames() {
+	if r.Semantics.Has(semantics.PreserveNames) {
+		if written := r.stmt.SpellingAt(name, location); written != "" && written != name && r.Follows(semantics.PreserveNames) {
 			return written
 		}
 	}

@@ -4,14 +4,13 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 )
 
 // Notes say how the meaning of a bound text depends on its session. A definition needs them to keep that meaning.
 type Notes struct {
-	// NeedsRules says that the text means something else under the other value rules.
-	NeedsRules bool
-	// Dialect has the settings that the meaning depends on.
-	Dialect Dialect
+	// Needed has those behaviors of the text that its meaning depends on.
+	Needed semantics.Set
 	// Times has the strings whose values may depend on the time zone or the clock, by their offsets.
 	Times map[int]TimeConstant
 }

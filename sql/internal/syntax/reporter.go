@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/compat"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -27,10 +28,8 @@ type Reporter struct {
 	// OnNewForm, unless nil, is called by NoteNewForm.
 	OnNewForm func()
 
-	// PostgresValues says that the text has PostgreSQL's value rules. The binder reads it through FollowsPostgreSQL.
-	PostgresValues bool
-	// Dialect is that of the text. The binder reads it through DividesAsFloats and PreservesNames.
-	Dialect Dialect
+	// Semantics has the behaviors of the text and of the client. See also Follows.
+	Semantics semantics.Set
 	// InIndex says that an expression of an index is being bound, which must not depend on the time zone.
 	InIndex bool
 	// Notes describe the text that has been bound so far. Entered has the notes of the statement of the last Enter,
@@ -45,20 +44,21 @@ type Reporter struct {
 
 // NewReporter returns a Reporter for stmt.
 func NewReporter(stmt *parse.Statement) *Reporter {
-	rules := RulesOf(stmt.Text)
 	return &Reporter{
-		stmt: stmt, loc: make(map[planner.Expr]int32), PostgresValues: rules.PostgresValues, Dialect: rules.Dialect,
-		Notes: Notes{Dialect: Dialect{PreserveNames: stmt.Respelled()}},
+		stmt: stmt, loc: make(map[planner.Expr]int32), Semantics: semantics.Marked(stmt.Text),
+		Notes: Notes{Needed: semantics.Skein.With(semantics.PreserveNames, stmt.Respelled())},
 	}
 }
 
 // Statement returns the statement that locations refer to.
 func (r *Reporter) Statement() *parse.Statement { return r.stmt }
 
-// Enter makes locations refer to another statement until leave is called.
+// Enter makes locations refer to another statement until leave is called. The statement has the behaviors that its
+// comment names, and the present numeric rules.
 func (r *Reporter) Enter(stmt *parse.Statement) (leave func()) {
 	outer := *r
 	*r = *NewReporter(stmt)
+	r.Semantics = outer.Semantics.WithPart(semantics.Text, r.Semantics).WithNumerics(outer.Semantics.Numerics())
 	r.FindType, r.Inspect, r.OnNewForm, r.Open = outer.FindType, outer.Inspect, outer.OnNewForm, outer.Open
 	return func() {
 		outer.Entered = r.Notes

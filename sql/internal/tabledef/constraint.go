@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -180,7 +181,7 @@ func (c *creation) addCheck(check catalog.Check, location int32) error {
 // ordinal resolves a column name. An unquoted name may differ from the column's in case.
 func (c *creation) ordinal(name string, location int32) (int, error) {
 	written := int32(-1) // The location may be that of a whole clause.
-	if c.Dialect.PreserveNames {
+	if c.Semantics.Has(semantics.PreserveNames) {
 		written = location
 	} else if at := c.table.Column(name); at >= 0 {
 		return at, nil
@@ -196,7 +197,7 @@ func (c *creation) ordinal(name string, location int32) (int, error) {
 
 // hasColumn reports whether the name of a new column is taken by one of the table, other than except.
 func hasColumn(c *creation, name, except string) bool {
-	return c.table.Column(name) >= 0 || c.Dialect.PreserveNames &&
+	return c.table.Column(name) >= 0 || c.Semantics.Has(semantics.PreserveNames) &&
 		slices.ContainsFunc(c.table.Columns, func(other catalog.Column) bool { return other.Name != except && strings.EqualFold(other.Name, name) })
 }
 

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/ir"
@@ -45,15 +46,15 @@ func declareType(b *Binder, c *catalog.Column, def *pgquery.ColumnDef) error {
 func (b *Binder) declaration(name string, def *pgquery.ColumnDef, t sqltype.Type) catalog.Declared {
 	d := t.OfColumn()
 	if !querybind.Declares(b.lookup) {
-		if client := b.lookup.Env.Session.Notices; client != nil && b.session.PostgreSQL && d.Text != "" {
+		if client := b.lookup.Env.Session.Notices; client != nil && b.Semantics.Has(semantics.ExactDeclarations) && d.Text != "" {
 			client.Notice(fmt.Sprintf("column %q is declared as %s, but becomes %s while the cluster's upgrade is not finalized; run skein admin upgrade finalize, then ALTER COLUMN ... TYPE",
 				name, d.Text, ddltext.ColumnType(&catalog.Column{Type: t.DataType, MaxLength: t.MaxLength})))
 		}
 		return catalog.Declared{}
 	}
-	d.Plain = t.Unbounded && b.types.Decimals.Rules == catalog.PostgreSQLNumerics
+	d.Plain = t.Unbounded && b.Semantics.Has(semantics.PostgresNumerics)
 	d.Collation = collationName(def.CollClause.GetCollname())
-	if b.session.PostgreSQL {
+	if b.Semantics.Has(semantics.ExactDeclarations) {
 		return d
 	}
 	// Over Flight, CHAR(n) means VARCHAR(n), and the precision of a timestamp is rounded up. The grammar qualifies the
@@ -102,7 +103,7 @@ func (b *Binder) writtenDefault(n *pgquery.Node, column *catalog.Column, value *
 		operand = cast.Arg
 	}
 	constant := operand.GetAConst()
-	if !b.session.PostgreSQL || !querybind.Declares(b.lookup) || coltype.HasEnum(column.Type) ||
+	if !b.Semantics.Has(semantics.ExactDeclarations) || !querybind.Declares(b.lookup) || coltype.HasEnum(column.Type) ||
 		constant.GetIsnull() || constant.GetSval() != nil && !sqltype.IsNumeric(column.Type) {
 		return ""
 	}

@@ -99,7 +99,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 	if err != nil {
 		return d, err
 	}
-	n, column.NumericRules = proto.CloneOf(n), session.NumericRules
+	n, column.NumericRules = proto.CloneOf(n), session.Semantics().Numerics()
 	for call, name := range querybind.SequenceNames(n) {
 		q, err := b.sequence(sqllex.SplitName(name.Sval))
 		if err != nil {
@@ -118,7 +118,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 	b.qualifyCalls(n)
 	d.text, err = parse.FormatExpr(n)
 	d.text = syntax.Stored(b.Reporter, d.text)
-	return d, cmp.Or(err, syntax.CheckStorable(b.Reporter, b.Notes.Dialect))
+	return d, err
 }
 
 // rowSQL returns the stored form of an expression over a row of the table, and the ids
@@ -143,7 +143,7 @@ func (c *creation) rowSQL(n *pgquery.Node) (text string, ids []int, err error) {
 	c.markEnums(n)
 	c.qualifyCalls(n)
 	text, err = parse.FormatExpr(n)
-	return syntax.Stored(c.Reporter, text), ids, cmp.Or(err, syntax.CheckStorable(c.Reporter, c.Notes.Dialect))
+	return syntax.Stored(c.Reporter, text), ids, err
 }
 
 // renameIn replaces a column's name in a stored expression, which may be "". found
@@ -194,7 +194,7 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 		}
 	}
 	session, err := c.sessionOf(n)
-	column.Generated, column.Zone, column.NumericRules = text, session.Zone, session.NumericRules
+	column.Generated, column.Zone, column.NumericRules = text, session.Zone, session.Semantics().Numerics()
 	return err
 }
 
@@ -217,7 +217,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	check := catalog.Check{Name: k.Conname, Zone: session.Zone, NumericRules: session.NumericRules, NoInherit: k.IsNoInherit && querybind.Declares(c.lookup)}
+	check := catalog.Check{Name: k.Conname, Zone: session.Zone, NumericRules: session.Semantics().Numerics(), NoInherit: k.IsNoInherit && querybind.Declares(c.lookup)}
 	if check.Calls, err = c.calls("a CHECK constraint", false, k.RawExpr); err != nil {
 		return "", err
 	}

@@ -86,7 +86,7 @@ func (c *creation) elementExpr(elem *pgquery.IndexElem, location int32) (*pgquer
 
 // defineIndex returns the unnamed index that has some elements and a predicate, which may be nil.
 func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (catalog.Index, error) {
-	x, plain := catalog.Index{Zone: c.session.Zone, NumericRules: c.session.NumericRules}, where == nil
+	x, plain := catalog.Index{Zone: c.session.Zone, NumericRules: c.session.Semantics().Numerics()}, where == nil
 	var exprs []*pgquery.Node
 	store := func(n *pgquery.Node, predicate bool) (string, error) {
 		exprs = append(exprs, n)
@@ -96,8 +96,8 @@ func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (c
 		}
 		if session, err := c.sessionOf(n); err != nil {
 			return "", err
-		} else if session.Zone != c.session.Zone || session.NumericRules != c.session.NumericRules {
-			x.Zone, x.NumericRules = session.Zone, session.NumericRules
+		} else if session.Zone != c.session.Zone || session.Semantics().Numerics() != c.session.Semantics().Numerics() {
+			x.Zone, x.NumericRules = session.Zone, session.Semantics().Numerics()
 		}
 		_, column := e.(*planner.Column)
 		plain = plain && column && n.GetColumnRef() != nil

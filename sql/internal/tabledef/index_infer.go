@@ -7,10 +7,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
-	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
 )
@@ -70,7 +70,7 @@ func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	for _, x := range candidates {
 		// The clause repeats the text of an index, so compare the two under the same value rules.
 		alike, _ := x.Rewritten(func(text string) (string, error) {
-			return syntax.WithRules(text, syntax.Rules{PostgresValues: b.PostgresValues, Dialect: syntax.RulesOf(text).Dialect}), nil
+			return semantics.Mark(text, semantics.Marked(text).WithPart(semantics.ValueRules, b.Semantics)), nil
 		})
 		own, err := BindIndex(b.scalar.Ctx, t, alike)
 		if err != nil {

@@ -5,10 +5,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
-	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
@@ -19,8 +19,7 @@ func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (plann
 	if err != nil {
 		return nil, nil, err
 	}
-	b.PostgresValues, b.Notes.NeedsRules = session.PostgresValues, false
-	b.Dialect, b.Notes.Dialect = session.Dialect, syntax.Dialect{}
+	b.Semantics, b.Notes.Needed = session.Semantics().WithNumerics(b.Semantics.Numerics()), semantics.Skein
 	e, err := bind(n)
 	if len(b.Notes.Times) == 0 {
 		return n, e, err
@@ -41,7 +40,7 @@ func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (plann
 // dependsOnWriterZone reports whether a default without variables must still be computed by each write. PostgreSQL converts
 // between local times and instants in the writer's time zone.
 func (b *Binder) dependsOnWriterZone(n *pgquery.Node, column *catalog.Column) bool {
-	if !b.PostgresValues || n.GetAConst() != nil {
+	if !b.Semantics.Has(semantics.DefaultsInWriterZone) || n.GetAConst() != nil {
 		return false
 	}
 	text, err := parse.FormatExpr(n)
@@ -49,7 +48,7 @@ func (b *Binder) dependsOnWriterZone(n *pgquery.Node, column *catalog.Column) bo
 		return false
 	}
 	trial := *column
-	trial.Default, trial.NumericRules = syntax.WithRules(text, syntax.Rules{PostgresValues: true, Dialect: b.Dialect}), b.session.NumericRules
+	trial.Default, trial.NumericRules = semantics.Mark(text, b.Semantics), b.session.Semantics().Numerics()
 	var values []planner.Expr
 	for _, zone := range []string{"Pacific/Kiritimati", "Pacific/Pago_Pago", "Europe/Berlin"} {
 		value, err := querybind.StoredDefault(b.scalar.Ctx, querybind.Session{Zone: zone}, &trial)
@@ -57,7 +56,7 @@ func (b *Binder) dependsOnWriterZone(n *pgquery.Node, column *catalog.Column) bo
 			return false
 		}
 		if values = append(values, value); !planner.EqualExpr(value, values[0]) {
-			return b.FollowsPostgreSQL()
+			return b.Follows(semantics.DefaultsInWriterZone)
 		}
 	}
 	return false
@@ -65,7 +64,7 @@ func (b *Binder) dependsOnWriterZone(n *pgquery.Node, column *catalog.Column) bo
 
 // formatLike returns the SQL of an expression with the rules of a stored one.
 func formatLike(n *pgquery.Node, stored string) (string, error) {
-	_, rules := syntax.CutRules(stored)
+	_, rules := semantics.Cut(stored)
 	text, err := parse.FormatExpr(n)
-	return syntax.WithRules(text, rules), err
+	return semantics.Mark(text, rules), err
 }

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )
@@ -111,8 +112,8 @@ func (a *Aliases) assign(e planner.Expr, column *catalog.Column) (_ planner.Expr
 
 // castToCharacters is ExplicitCast to VARCHAR or CHAR. Under Skein's rules, CHAR means VARCHAR.
 func (a *Aliases) castToCharacters(e planner.Expr, t sqltype.Type, location int32) (planner.Expr, error) {
-	padded := t.Declared.Text == catalog.Char && a.types.Decimals.Rules == catalog.PostgreSQLNumerics && !a.types.AlwaysTruncates
-	if own := a.types.Traits.Of(e); !padded && !a.types.AlwaysTruncates && e.Type() == pgtypes.Varchar && sqltype.IsText(t.DataType) && own.Text == catalog.Varchar && own.Length > 0 && own.Length == t.MaxLength {
+	padded := t.Declared.Text == catalog.Char && a.types.report.Semantics.Has(semantics.PaddedCasts)
+	if own := a.types.Traits.Of(e); !padded && e.Type() == pgtypes.Varchar && sqltype.IsText(t.DataType) && own.Text == catalog.Varchar && own.Length > 0 && own.Length == t.MaxLength {
 		return e, nil // It has that type already.
 	}
 	t.DataType, t.Declared = pgtypes.Plain(t.DataType), catalog.Declared{}

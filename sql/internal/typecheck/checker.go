@@ -16,9 +16,6 @@ import (
 type Checker struct {
 	// Now returns the time of execution. Without it, strings such as 'today' are refused.
 	Now func(location int32) planner.Expr
-	// AlwaysTruncates makes each cast to VARCHAR(n) or CHAR(n) a plain truncation, even where that is redundant, as in
-	// release 0.4.
-	AlwaysTruncates bool
 
 	Params       Params
 	Decimals     Decimals

@@ -49,7 +49,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 	common = commonAlias(common, exprs)
 	c.Constructors.noteCommon(common, exprs)
 	widens := common.ID() == arrow.FLOAT64 && c.reals.commonIsReal(exprs)
-	if widens && c.Decimals.Rules == catalog.PostgreSQLNumerics {
+	if widens && c.Decimals.Rules() == catalog.PostgreSQLNumerics {
 		common, widens = catalog.Real, false
 	}
 	out := make([]planner.Expr, len(exprs))
@@ -210,7 +210,7 @@ func (c *Checker) ExplicitCast(e planner.Expr, t sqltype.Type, location int32) (
 	if err != nil {
 		return nil, err
 	}
-	if own := c.Traits.Of(converted); t.MaxLength > 0 && (c.AlwaysTruncates || own.Text != catalog.Varchar || own.Length != t.MaxLength) {
+	if own := c.Traits.Of(converted); t.MaxLength > 0 && (own.Text != catalog.Varchar || own.Length != t.MaxLength) {
 		// A cast to VARCHAR(n) truncates, whereas storing a longer text into such a column fails.
 		length := &planner.Literal{Value: int64(t.MaxLength), DataType: catalog.Integer}
 		return c.Call("left", []planner.Expr{converted, c.report.At(length, location)}, location)

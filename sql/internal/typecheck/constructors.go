@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/coltype"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -53,7 +54,7 @@ func (c *Constructors) markRowType(dt arrow.DataType) {
 // TestsFields reports whether IS NULL tests the fields of e, and not its value. Under PostgreSQL's value
 // rules, it also does so for a row that a subquery returns.
 func (c *Constructors) TestsFields(e planner.Expr) bool {
-	return c.IsRow(e) || c.rowTypes[e.Type()] && c.report.FollowsPostgreSQL()
+	return c.IsRow(e) || c.rowTypes[e.Type()] && c.report.Follows(semantics.WholeRowsAsRecords)
 }
 
 // rowsByPosition gives whole rows the field names of the first row, where matching by their own names would reorder
@@ -65,7 +66,7 @@ func (c *Constructors) rowsByPosition(exprs []planner.Expr) []planner.Expr {
 	}
 	first, out := exprs[at].Type().(*arrow.StructType), slices.Clone(exprs)
 	for i, e := range exprs {
-		if !c.rowTypes[e.Type()] || len(coltype.Parts(e.Type())) != first.NumFields() || pairsByPosition(first, e.Type()) || !c.report.FollowsPostgreSQL() {
+		if !c.rowTypes[e.Type()] || len(coltype.Parts(e.Type())) != first.NumFields() || pairsByPosition(first, e.Type()) || !c.report.Follows(semantics.WholeRowsAsRecords) {
 			continue
 		}
 		out[i] = c.report.At(renameFields(renameFields(e, constructorField), func(k int) string { return first.Field(k).Name }), c.report.LocationOf(e))

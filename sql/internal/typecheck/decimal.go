@@ -18,13 +18,13 @@ import (
 // Decimals chooses the precision and scale of decimals. It remembers the digits that each result of
 // arithmetic needs, because its type may have more.
 type Decimals struct {
-	// Rules are the numeric rules of the text that is being bound.
-	Rules catalog.NumericRules
-
 	report *syntax.Reporter
 	build  *ir.Builder
 	digits map[planner.Expr]scalar.Digits
 }
+
+// Rules returns the numeric rules of the text that is being bound.
+func (ds *Decimals) Rules() catalog.NumericRules { return ds.report.Semantics.Numerics() }
 
 // digitsOf describes the values of an integer or decimal expression.
 func (ds *Decimals) digitsOf(e planner.Expr) scalar.Digits {
@@ -64,7 +64,7 @@ func isDecimalArithmetic(s exec.Signature) bool {
 
 // arithmetic applies an arithmetic operator to two decimals.
 func (ds *Decimals) arithmetic(op string, left, right planner.Expr, location int32) (e planner.Expr, err error) {
-	d := scalar.ArithmeticDigits(op, ds.digitsOf(left), ds.digitsOf(right), ds.Rules)
+	d := scalar.ArithmeticDigits(op, ds.digitsOf(left), ds.digitsOf(right), ds.Rules())
 	e = ds.report.At(&planner.Call{Func: op, Args: []planner.Expr{left, right}, DataType: d.Type(), Null: left.Nullable() || right.Nullable()}, location)
 	_, leftConstant := left.(*planner.Literal)
 	if _, rightConstant := right.(*planner.Literal); leftConstant && rightConstant {
@@ -81,7 +81,7 @@ func (ds *Decimals) arithmetic(op string, left, right planner.Expr, location int
 
 // UnboundedScale returns the scale of plain NUMERIC.
 func (ds *Decimals) UnboundedScale() int {
-	if ds.Rules == catalog.PostgreSQLNumerics {
+	if ds.Rules() == catalog.PostgreSQLNumerics {
 		return scalar.UnboundedScale
 	}
 	return sqltype.DefaultScale
@@ -100,7 +100,7 @@ func (ds *Decimals) Declared(t sqltype.Type) sqltype.Type {
 func (ds *Decimals) castTarget(e planner.Expr, t sqltype.Type) sqltype.Type {
 	leaf, _ := coltype.Leaf(e.Type())
 	t = ds.Declared(t)
-	t.Unbounded = t.Unbounded && (ds.Rules == catalog.SkeinNumerics || IsUntyped(e) || isExact(leaf))
+	t.Unbounded = t.Unbounded && (ds.Rules() == catalog.SkeinNumerics || IsUntyped(e) || isExact(leaf))
 	return t
 }
 
@@ -108,7 +108,7 @@ func (ds *Decimals) castTarget(e planner.Expr, t sqltype.Type) sqltype.Type {
 // decimals that emulate plain NUMERIC, in which each value has its own scale.
 func (ds *Decimals) printsTrimmed(dt arrow.DataType) bool {
 	d, ok := dt.(*arrow.Decimal128Type)
-	return ok && ds.Rules == catalog.PostgreSQLNumerics && d.Precision == catalog.MaxDecimalPrecision && d.Scale >= scalar.UnboundedScale
+	return ok && ds.Rules() == catalog.PostgreSQLNumerics && d.Precision == catalog.MaxDecimalPrecision && d.Scale >= scalar.UnboundedScale
 }
 
 // NeededPlaces returns the decimal places that e must keep.
@@ -143,5 +143,5 @@ func (ds *Decimals) NeededPlaces(e planner.Expr) int {
 			return places
 		}
 	}
-	return min(scale, ds.digitsOf(e).NeededPlaces(ds.Rules))
+	return min(scale, ds.digitsOf(e).NeededPlaces(ds.Rules()))
 }

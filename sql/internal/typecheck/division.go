@@ -40,7 +40,7 @@ func (d *Divisions) Trial() Divisions { return Divisions{actual: d} }
 
 // UsesDecimal reports whether a function must return a decimal, as in PostgreSQL, instead of its usual type dt.
 func (c *Checker) UsesDecimal(dt arrow.DataType) bool {
-	if c.Decimals.Rules == catalog.PostgreSQLNumerics {
+	if c.Decimals.Rules() == catalog.PostgreSQLNumerics {
 		return true
 	}
 	if !sqltype.IsInteger(dt) {

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -48,7 +49,9 @@ func (l *Lists) PerElement(subject planner.Expr, list []planner.Expr) bool {
 	return common != nil && !slices.ContainsFunc(list, IsUntypedParam) && slices.ContainsFunc(list, func(e planner.Expr) bool { return !IsUntyped(e) && !readsAlike(e.Type(), common) }) && l.applies()
 }
 
-func (l *Lists) applies() bool { return l.types.report.FollowsPostgreSQL() || !l.BySubject }
+func (l *Lists) applies() bool {
+	return l.types.report.Follows(semantics.StringsTypedByOperands) || !l.BySubject
+}
 
 // common returns PostgreSQL's common type of the typed expressions, if those are all numbers or all instants, and otherwise nil.
 func (l *Lists) common(exprs []planner.Expr) (common arrow.DataType) {

@@ -10,6 +10,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/jsonpath"
 	"skein/internal/exec/scalar/jsonfn"
+	"skein/internal/semantics"
 	"skein/planner"
 )
 
@@ -41,7 +42,7 @@ func (c *Checker) jsonPathArguments(function string, args []planner.Expr) error 
 	}
 	if path, ok := args[0].(*planner.Literal); ok && path.Value != nil {
 		text := path.Value.(string)
-		if strings.Contains(text, "like_regex") && strings.Contains(strings.ToLower(text), `\\b`) && c.report.FollowsPostgreSQL() {
+		if strings.Contains(text, "like_regex") && strings.Contains(strings.ToLower(text), `\\b`) && c.report.Follows(semantics.PostgresPatterns) {
 			return c.report.Unsupported(c.report.LocationOf(path), `\b or \B in like_regex`).WithHint(`Write \y for a word boundary, or \x08 for a backspace.`)
 		}
 		_, err := jsonpath.Parse(text)

@@ -2,6 +2,7 @@ package typecheck
 
 import (
 	"skein/internal/exec/scalar/regexfn"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )
@@ -16,7 +17,7 @@ func (c *Checker) PatternFunction(name string, args []planner.Expr) string {
 	if text, constant := constantText(args[1]); constant && (name != "substring" || len(args) == 2) { // not a SIMILAR pattern
 		pattern = &text
 	}
-	if variant := regexfn.PostgresVariant(name, pattern); variant != "" && c.report.FollowsPostgreSQL() {
+	if variant := regexfn.PostgresVariant(name, pattern); variant != "" && c.report.Follows(semantics.PostgresPatterns) {
 		return variant
 	}
 	return name

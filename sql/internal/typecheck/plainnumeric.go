@@ -40,7 +40,7 @@ type Places struct {
 
 // assigned returns e with the check that a column needs.
 func (p *Places) assigned(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
-	scale, plain := PlainScale(column, p.types.Decimals.Rules)
+	scale, plain := PlainScale(column, p.types.Decimals.Rules())
 	if !plain {
 		if cast, ok := e.(*planner.Cast); ok && checkedArg(cast.Arg) != nil && sqltype.IsNumeric(column.Type) && !sqltype.IsFloat(column.Type) &&
 			sqltype.AsDecimal(column.Type).Scale < scalar.UnboundedScale { // The column rounds anyway.
@@ -58,7 +58,7 @@ func (p *Places) assigned(e planner.Expr, column *catalog.Column) (planner.Expr,
 // cast returns the operand of a cast to plain NUMERIC with its check. A float is approximate, so it is checked only when it is stored.
 func (p *Places) cast(e planner.Expr, dt arrow.DataType) (planner.Expr, error) {
 	leaf, _ := coltype.Leaf(dt)
-	if p.Rounded || hasFloats(e) || p.types.Decimals.Rules != catalog.PostgreSQLNumerics || !p.Checkable() {
+	if p.Rounded || hasFloats(e) || p.types.Decimals.Rules() != catalog.PostgreSQLNumerics || !p.Checkable() {
 		return e, nil
 	}
 	out, err := p.check(e, int(sqltype.AsDecimal(leaf).Scale), false, true)

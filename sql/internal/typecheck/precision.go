@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -28,7 +29,7 @@ func UnroundedType(dt arrow.DataType) arrow.DataType {
 
 // roundedForCast prepares e for a cast to dt, which is a declared type or an array of that.
 func (c *Checker) roundedForCast(e planner.Expr, dt arrow.DataType, declared catalog.Declared) (planner.Expr, error) {
-	if leaf, _ := coltype.Leaf(dt); declared.Precise && leaf.ID() == arrow.TIMESTAMP && declared.Digits != 6 && !c.report.FollowsPostgreSQL() {
+	if leaf, _ := coltype.Leaf(dt); declared.Precise && leaf.ID() == arrow.TIMESTAMP && declared.Digits != 6 && !c.report.Follows(semantics.ExactTimePrecision) {
 		return e, nil
 	}
 	return c.roundedTime(e, dt, declared)
@@ -41,7 +42,7 @@ func (c *Checker) roundedTime(e planner.Expr, dt arrow.DataType, declared catalo
 	places := declared.Digits
 	switch t, ok := leaf.(*arrow.TimestampType); {
 	case sqltype.RoundsSeconds(dt, declared), ok && declared.Precise && places < unitPlaces(t):
-	case !ok || t.Unit >= arrow.Microsecond || !c.mayRoundDifferently(e, dt) || !c.report.FollowsPostgreSQL():
+	case !ok || t.Unit >= arrow.Microsecond || !c.mayRoundDifferently(e, dt) || !c.report.Follows(semantics.ExactTimePrecision):
 		return e, nil
 	default:
 		places = unitPlaces(t)

@@ -6,10 +6,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
-	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
@@ -35,7 +34,7 @@ func (o *Operators) Quotient(left, right planner.Expr, location int32) (_ planne
 		return nil, err
 	}
 	// Under PostgreSQL's rules, sum and extract return such decimals in place of integers.
-	decimalsForIntegers := o.types.Decimals.Rules == catalog.PostgreSQLNumerics || o.types.Divisions.actual != nil
+	decimalsForIntegers := o.types.Decimals.Rules() == catalog.PostgreSQLNumerics || o.types.Divisions.actual != nil
 	operands := []planner.Expr{left, right}
 	wholeTypes, integers := true, true
 	for _, e := range operands {
@@ -101,7 +100,7 @@ func (o *Operators) truncatedQuotient(operands []planner.Expr, location int32) (
 // a REAL if that is their only float type, and otherwise a DOUBLE PRECISION.
 func (o *Operators) Divide(left, right planner.Expr, location int32) (_ planner.Expr, err error) {
 	number := func(e planner.Expr) bool { return IsUntyped(e) || sqltype.IsNumeric(e.Type()) }
-	if !number(left) || !number(right) || !syntax.DividesAsFloats(o.report) {
+	if !number(left) || !number(right) || !o.report.Follows(semantics.FloatDivision) {
 		return o.Arithmetic("/", left, right, location)
 	}
 	o.types.Params.noteArithmetic("/", left, right)
@@ -114,9 +113,6 @@ func (o *Operators) Divide(left, right planner.Expr, location int32) (_ planner.
 		if operands[i], err = o.types.Convert(e, dt); err != nil {
 			return nil, err
 		}
-	}
-	if open := o.report.Open; open != nil && !open(compat.AnalystSettings) { // Release 0.4 has only the division that fails for a zero divisor.
-		return o.types.Call("/", operands, location)
 	}
 	return o.types.CallInternal("float_divide", operands, location)
 }

@@ -8,6 +8,7 @@ import (
 	"skein/internal/base/cmpop"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/calendar"
+	"skein/internal/semantics"
 	"skein/planner"
 )
 
@@ -69,7 +70,7 @@ func (c *Checker) withMicroseconds(result arrow.DataType, args []planner.Expr) (
 		return !constant && e.Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO
 	}
 	if !slices.ContainsFunc(args, func(e planner.Expr) bool { return finerThan(e, out.Unit) }) &&
-		!(slices.ContainsFunc(args, computedInterval) && c.report.FollowsPostgreSQL()) {
+		!(slices.ContainsFunc(args, computedInterval) && c.report.Follows(semantics.ExactTimePrecision)) {
 		return nil, nil
 	}
 	for i, e := range args {

@@ -1,0 +1,24 @@
+package syntax
+
+import (
+	"skein/internal/semantics"
+	"skein/sql/parse"
+)
+
+// Follows reports whether the text has a behavior. Call it only where the answer changes the meaning, because it makes
+// a definition store the behavior. Elsewhere, call Semantics.Has.
+func (r *Reporter) Follows(behavior semantics.Set) bool {
+	r.Notes.Needed |= r.Semantics & behavior
+	return r.Semantics.Has(behavior)
+}
+
+// Stored returns the stored form of SQL that has been bound with r.
+func Stored(r *Reporter, text string) string { return semantics.Mark(text, r.Notes.Needed) }
+
+// Spelled returns a statement with the names that it gives to columns under some semantics.
+func Spelled(stmt *parse.Statement, s semantics.Set) *parse.Statement {
+	if s.Has(semantics.PreserveNames) {
+		return stmt.WithWrittenNames()
+	}
+	return stmt
+}
