@@ -76,6 +76,9 @@ func decimalSum(dt arrow.DataType) arrow.DataType {
 	return sumResult([]arrow.DataType{dt})
 }
 
+// KeepsScale reports whether the result of f.Decimal has PostgreSQL's scale, and room for any likely value.
+func KeepsScale(f *Func, arg arrow.DataType) bool { return f.Name == "sum" && wideSumState(arg) == nil }
+
 // statisticType returns the decimal for a mean of values of an integer or decimal type, raised
 // to a power. It has at least 16 places, and 10 more than those powers if they fit.
 // Squares of wide decimals go down to 12 places, to leave 26 digits before the point.

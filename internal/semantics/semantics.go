@@ -84,12 +84,17 @@ const (
 	PreserveNames
 	// AsLastRelease refuses the SQL that release 0.5 cannot bind, or binds with another meaning. See compat.NewerForms.
 	AsLastRelease
+	// FixedScales keeps the decimals of release 0.5 under PostgresNumerics, even if compat.Numerics is open.
+	FixedScales
+	// OwnScales marks an expression of a table that was defined with that gate open. One without the mark keeps the fixed scales
+	// with which its stored rows were computed, checked and indexed.
+	OwnScales
 )
 
 // The behaviors on which PostgreSQL's drivers and tools rely.
 const (
 	// PostgresCatalog shows the system tables, their types and their functions in PostgreSQL's form.
-	PostgresCatalog Set = AsLastRelease << (iota + 1)
+	PostgresCatalog Set = OwnScales << (iota + 1)
 	// PostgresResults gives results and parameters the type OIDs, the padding and the column names of PostgreSQL.
 	PostgresResults
 	// InferredParameters types a parameter by its context alone, instead of its argument.

@@ -20,13 +20,14 @@ type Switch struct {
 	Name, Off, On string
 }
 
-// Switches cover Text. They are in the order of a stored comment. The list is never written to.
+// Switches cover Text and OwnScales. They are in the order of a stored comment. The list is never written to.
 var Switches = []Switch{
 	{NumericRules, catalog.NumericRulesSetting, "skein", "postgresql"},
 	{FloatDivision, "integer_division", "on", "off"},
 	{PreserveNames, "column_names", "fold", "preserve"},
 	{DuckDBDialect, "dialect", "postgresql", "duckdb"},
 	{ValueRules, "value_rules", "skein", "postgresql"},
+	{OwnScales, "scales", "fixed", "own"},
 }
 
 // Words spells the switches of some behaviors, with the values that they have in s.

@@ -100,11 +100,14 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if err := checkScans(bound); err != nil {
 		return nil, err
 	}
-	if err := (resultBinder{b.Binder}).returnText(bound); err != nil {
+	paramTypes, results := setFixedTypes(b, stmt, bound, params), resultBinder{b.Binder}
+	if err := cmp.Or(results.returnText(bound), results.returnNumbers(bound)); err != nil {
 		return nil, err
 	}
 	b.noteTruncation(stmt, params)
-	return boundBy(b, bound), nil
+	out := boundBy(b, bound)
+	out.Params = paramTypes
+	return out, nil
 }
 
 // boundBy returns a statement with what its binder has recorded.

@@ -37,7 +37,7 @@ func (b *Bound) ParamPlaces(i int) *casts.PlacesCheck {
 }
 
 // writableTable binds a CREATE TABLE AS whose table can be written later. Under PostgreSQL's rules, a decimal without a
-// declared precision gets the scale of a plain NUMERIC, because its own type fits only the query's values.
+// declared precision becomes a plain NUMERIC, because its own type fits only the query's values.
 func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
 	computed, err := b.tableFromQuery(into, query, ifNotExists)
 	if err != nil || b.Types.Decimals.Rules() != catalog.PostgreSQLNumerics {
@@ -52,11 +52,16 @@ func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectSt
 		if !ok || !computed.query.IsPlainNumeric(i) {
 			continue
 		}
-		scale := max(d.Scale, scalar.UnboundedScale)
-		if d.Precision-d.Scale > catalog.MaxDecimalPrecision-scale {
-			out.Fallback = computed
+		plain := typecheck.AsNumeric(c.Type)
+		if !b.Types.Decimals.OwnScales() {
+			scale := max(d.Scale, scalar.UnboundedScale)
+			if d.Precision-d.Scale > catalog.MaxDecimalPrecision-scale {
+				out.Fallback = computed
+			}
+			plain = coltype.ArrayOf(catalog.Decimal(catalog.MaxDecimalPrecision, int(scale)), dims)
 		}
-		if plain := coltype.ArrayOf(catalog.Decimal(catalog.MaxDecimalPrecision, int(scale)), dims); !arrow.TypeEqual(c.Type, plain) {
+		if !arrow.TypeEqual(c.Type, plain) {
+			b.Types.Traits.Set(p.Exprs[i], computed.query.Traits(i))
 			if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], plain); err != nil {
 				return nil, err
 			}

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/ir"
@@ -166,6 +167,9 @@ func (b *binder) widenDecimals(rows *Query, query *pgquery.SelectStmt) (err erro
 		}
 		// The digits before the point take precedence over further places.
 		fields[i].Type = catalog.Decimal(38, int(max(d.Scale, min(int32(b.Types.Decimals.UnboundedScale()), 38-d.Precision+d.Scale))))
+		if b.Types.Decimals.OwnScales() {
+			fields[i].Type = coltype.Numeric
+		}
 		if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], fields[i].Type); err != nil {
 			return err
 		}

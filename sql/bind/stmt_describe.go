@@ -39,7 +39,7 @@ type describer struct {
 func (b *describer) describe(n *pgquery.Node) (*Query, error) {
 	switch s := n.GetNode().(type) {
 	case *pgquery.Node_SelectStmt:
-		q, err := b.lookup.query(s.SelectStmt)
+		q, err := describedQuery(b.lookup, s.SelectStmt)
 		if err != nil {
 			return nil, err
 		}

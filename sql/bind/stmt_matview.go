@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/tabledef"
@@ -59,6 +60,20 @@ func holdsPlaces(column, computed arrow.DataType) bool {
 	return ok && also && *to != *from && to.Precision == catalog.MaxDecimalPrecision && to.Scale >= from.Scale
 }
 
+// changesScales reports whether a column and its query differ in which numbers are numerics. That applies to columns of
+// constants, and to the views that were created under fixed scales.
+func changesScales(column, computed arrow.DataType) bool {
+	if coltype.IsNested(column) {
+		return !arrow.TypeEqual(column, computed) && coltype.PartsMatch(column, computed, func(a, b arrow.DataType) bool {
+			return arrow.TypeEqual(a, b) || changesScales(a, b)
+		})
+	}
+	if coltype.IsNumeric(computed) {
+		return sqltype.IsDecimal(column) || sqltype.IsFloat(column)
+	}
+	return arrow.TypeEqual(column, coltype.Numeric) && sqltype.IsDecimal(computed)
+}
+
 // refreshMaterializedView binds the replacement of the view's table. Readers are never
 // blocked, so CONCURRENTLY changes nothing.
 func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*CreateTableAs, error) {
@@ -101,6 +116,10 @@ func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*Creat
 	columns := refreshedColumns(b, v, rows)
 	stored, surplus := ir.Identity(rows.Node), false
 	for i, c := range v.Columns {
+		if dt := rows.Fields[i].Type; changesScales(c.Type, dt) {
+			stored.Exprs[i], rows.Node = b.Types.Cast(stored.Exprs[i], c.Type, location), stored
+			continue
+		}
 		if holdsPlaces(c.Type, rows.Fields[i].Type) {
 			if stored.Exprs[i], err = b.Types.Convert(stored.Exprs[i], c.Type); err != nil {
 				return nil, err

@@ -133,7 +133,7 @@ func (p *Prepare) describe(bound *Bound) {
 }
 
 func plainTypeName(dt arrow.DataType) string {
-	if sqltype.IsDecimal(dt) {
+	if sqltype.IsDecimalOrNumeric(dt) {
 		return "numeric"
 	}
 	return sqltype.AliasName(dt)
@@ -186,7 +186,7 @@ func bindPrepared[S Statement](b *binder, stmt *pgquery.ExecuteStmt, bind func(*
 	args, err := b.Scalar.Constants(stmt.Params, "an argument of EXECUTE")
 	for i := 0; i < len(args) && err == nil; i++ {
 		// As in PostgreSQL, a parameter has no length, precision or scale.
-		args[i], err = b.executeArgument(args[i], i+1, sqltype.Type{DataType: params[i], Unbounded: sqltype.IsDecimal(params[i]), Domain: now.domains[i]})
+		args[i], err = b.executeArgument(args[i], i+1, sqltype.Type{DataType: params[i], Unbounded: sqltype.IsDecimalOrNumeric(params[i]), Domain: now.domains[i]})
 	}
 	if err != nil {
 		return none, err

@@ -179,6 +179,13 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 		v.Columns, v.View.Outputs = append(v.Columns, c), append(v.View.Outputs, out.Fields[i].Name)
 	}
 	querybind.DeclareNumbers(second.Binder, v.Columns, out, v.View.NumericRules)
+	setFixedColumns(second, v.Columns, func(fixed *binder) ([]catalog.Column, error) {
+		rows, err := fixed.ViewQuery(text, &querybind.ViewScope{Defining: true})
+		if err != nil {
+			return nil, err
+		}
+		return querybind.ViewColumns(fixed.Binder, rows, nil), nil
+	})
 	return v, nil
 }
 
@@ -280,5 +287,9 @@ func queryText(statement string) (query string, offset int, recursive bool) {
 func Rebind(ctx context.Context, tables Catalog, query *catalog.View, relation *catalog.Table, function *catalog.Object) ([]catalog.Column, error) {
 	b := newBinder(ctx, &parse.Statement{}, Session{}, tables, nil)
 	b.ReadsNoRows = true
-	return querybind.Rebind(b.Binder, query, relation, function)
+	columns, err := querybind.Rebind(b.Binder, query, relation, function)
+	setFixedColumns(b, columns, func(fixed *binder) ([]catalog.Column, error) {
+		return querybind.Rebind(fixed.Binder, new(*query), relation, function)
+	})
+	return columns, err
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tablecheck"
 	"skein/internal/metastore/tableset"
@@ -92,7 +93,7 @@ func redefine(s *Set, old, v *catalog.Table, unchanged bool) *sqlstate.Error {
 		// another view has derived its own types from them. Readers bind the query anew,
 		// so those of an unchanged query have its present types already.
 		resized := (len(above) == 1 || unchanged) && arrow.IsDecimal(was.Type.ID()) && arrow.IsDecimal(now.Type.ID())
-		if from, to := catalog.TypeName(was.Type), catalog.TypeName(now.Type); from != to && !resized {
+		if from, to := catalog.TypeName(was.Type), catalog.TypeName(now.Type); from != to && !resized && !sameNumbers(was.Type, now.Type) {
 			return incompatible("cannot change data type of view column %q from %s to %s", was.Name, from, to)
 		}
 		now.Comment = was.Comment
@@ -102,6 +103,20 @@ func redefine(s *Set, old, v *catalog.Table, unchanged bool) *sqlstate.Error {
 	}
 	v.ID, v.Comment = old.ID, old.Comment
 	return nil
+}
+
+// sameNumbers reports whether two types of a view's column differ only in that one has a numeric for a decimal, or for its
+// Fixed type. Other views can read either.
+func sameNumbers(a, b arrow.DataType) bool {
+	switch {
+	case coltype.IsNested(a):
+		return coltype.HasNumeric(a) != coltype.HasNumeric(b) && coltype.PartsMatch(a, b, func(x, y arrow.DataType) bool {
+			return arrow.TypeEqual(x, y) || sameNumbers(x, y)
+		})
+	case coltype.IsNumeric(a):
+		return arrow.IsDecimal(b.ID())
+	}
+	return coltype.IsNumeric(b) && (arrow.IsDecimal(a.ID()) || arrow.TypeEqual(a, coltype.FixedType(b)))
 }
 
 // alterView renames a view or its columns, moves it to another schema, or sets its options.

@@ -53,7 +53,7 @@ func (p PostgreSQL) TypeName(dt arrow.DataType) string {
 		} else {
 			name = QuoteIdent(o.Name)
 		}
-	case arrow.DecimalType:
+	case arrow.DecimalType, *coltype.NumericType:
 		name = "numeric"
 	case *arrow.Time64Type:
 		name = "time without time zone"

@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/rules"
 	"skein/planner"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
 )
 
 // This file decorrelates subqueries with an inequality. When the inner rows are sorted by t, the rows with "t <= outer
@@ -118,9 +119,9 @@ func isMonotonicIn(e, key planner.Expr) bool {
 	if !ok {
 		return false
 	}
-	number := func(id arrow.Type) bool { return arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id) }
+	numbers := sqltype.IsNumeric(c.Arg.Type()) && sqltype.IsNumeric(c.DataType)
 	from, to := c.Arg.Type().ID(), c.DataType.ID()
-	return (number(from) && number(to) || from == arrow.DATE32 && to == arrow.TIMESTAMP) && isMonotonicIn(c.Arg, key)
+	return (numbers || from == arrow.DATE32 && to == arrow.TIMESTAMP) && isMonotonicIn(c.Arg, key)
 }
 
 // neighbours is a window under construction. Its input has the outputs of a subquery first.

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/numformat"
 	"skein/internal/exec/scalar"
 	"skein/planner"
@@ -64,7 +65,7 @@ func (b *Binder) ifCall(args []planner.Expr, location int32) (planner.Expr, erro
 // postgresTypeName names a type without its parameters.
 func postgresTypeName(dt arrow.DataType) string {
 	switch scalar.KindOf(dt) {
-	case scalar.Decimal:
+	case scalar.Decimal, scalar.Numeric:
 		return "numeric"
 	case scalar.Time:
 		return "time without time zone"
@@ -104,7 +105,7 @@ func (b *Binder) toNumber(args []planner.Expr, location int32) (_ planner.Expr, 
 		}
 	}
 	literal, constant := args[1].(*planner.Literal)
-	if !constant || !sqltype.IsText(args[0].Type()) || !sqltype.IsText(literal.DataType) {
+	if b.types.Decimals.OwnScales() || !constant || !sqltype.IsText(args[0].Type()) || !sqltype.IsText(literal.DataType) {
 		return b.types.Call("to_number", args, location)
 	}
 	text, _ := literal.Value.(string)
@@ -119,8 +120,8 @@ func (b *Binder) toNumber(args []planner.Expr, location int32) (_ planner.Expr, 
 // trimScale gives a constant its least scale.
 func (b *Binder) trimScale(args []planner.Expr, location int32) (planner.Expr, error) {
 	e, err := b.types.Call("trim_scale", args, location)
-	if err != nil {
-		return nil, err
+	if err != nil || coltype.IsNumeric(e.Type()) {
+		return e, err
 	}
 	places, err := b.types.Call("min_scale", []planner.Expr{e}, location)
 	if err != nil {

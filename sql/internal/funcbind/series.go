@@ -16,7 +16,7 @@ import (
 // each row, so it needs no list.
 func (b *Binder) Series(args []planner.Expr, location int32) (planner.Expr, error) {
 	if len(args) < 2 || len(args) > 3 || slices.ContainsFunc(args, func(a planner.Expr) bool {
-		return !typecheck.IsUntyped(a) && !sqltype.IsInteger(a.Type()) && !sqltype.IsDecimal(a.Type())
+		return !typecheck.IsUntyped(a) && !sqltype.IsInteger(a.Type()) && !sqltype.IsDecimalOrNumeric(a.Type())
 	}) {
 		list, err := b.timeSeries("generate_series", args, location)
 		if err != nil {

@@ -104,7 +104,7 @@ func (c Call) score() []int {
 func Unmodified(dt arrow.DataType) arrow.DataType {
 	leaf, dims := coltype.Leaf(dt)
 	switch t := leaf.(type) {
-	case *arrow.Decimal128Type:
+	case *arrow.Decimal128Type, *coltype.NumericType:
 		leaf = catalog.Decimal(catalog.MaxDecimalPrecision, sqltype.DefaultScale)
 	case *arrow.TimestampType:
 		leaf = &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: t.TimeZone}
@@ -119,7 +119,7 @@ func Convert(types *typecheck.Checker, e planner.Expr, dt arrow.DataType, locati
 		return e, nil
 	}
 	leaf, _ := coltype.Leaf(dt)
-	return types.ExplicitCast(e, sqltype.Type{DataType: dt, Unbounded: sqltype.IsDecimal(leaf)}, location)
+	return types.ExplicitCast(e, sqltype.Type{DataType: dt, Unbounded: sqltype.IsDecimalOrNumeric(leaf)}, location)
 }
 
 // Results converts the columns of a body to the result types of its function.

@@ -64,6 +64,7 @@ func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, 
 	b := &ExprBinder{Reporter: report, Ctx: ctx, Env: env, session: session, build: build, types: types, names: &Resolver{Reporter: report, Ctx: ctx, Env: env}}
 	b.Columns = ColumnResolver{Reporter: report, names: b.names, types: types}
 	types.Places.Checkable = func() bool { return env.Upgrade.Open(compat.NumericChecks) }
+	types.Decimals.Available = env.Upgrade.Open(compat.Numerics) && !session.Semantics().Has(semantics.FixedScales)
 	b.aggregates = aggregateBinder{Reporter: report, types: types, columns: &b.Columns, operands: b}
 	b.windows = windowBinder{Reporter: report, types: types, aggregates: &b.aggregates, operands: b, constants: b}
 	b.sublinks = sublinkBinder{Reporter: report, types: types, build: build, columns: &b.Columns, operands: b, bindSubquery: subquery}
@@ -471,6 +472,9 @@ func (b *ExprBinder) constant(c *pgquery.A_Const) (planner.Expr, error) {
 		return b.At(typecheck.UntypedString(v.Sval.Sval), c.Location), nil
 	case *pgquery.A_Const_Fval:
 		l, ok := sqltype.ParseNumber(v.Fval.Fval)
+		if (!ok || sqltype.IsFloat(l.DataType)) && b.types.Decimals.OwnScales() {
+			return b.types.Decimals.Constant(v.Fval.Fval, c.Location)
+		}
 		if !ok {
 			return nil, b.ErrorAt(sqlstate.NumericOutOfRange, c.Location,
 				"the number %s has more than %d digits", v.Fval.Fval, catalog.MaxDecimalPrecision).

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/aggregate"
+	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -152,6 +153,9 @@ func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall,
 	}
 	types := make([]arrow.DataType, len(args))
 	for i, a := range args {
+		if a, err = b.numberArgument(fn, a); err != nil {
+			return nil, err
+		}
 		if a, err = b.aggregateArgument(call, a, f.Location); err != nil {
 			return nil, err
 		}
@@ -163,6 +167,9 @@ func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall,
 	call.dt = fn.Result(types)
 	if fn.Decimal != nil && (sqltype.IsInteger(types[0]) || sqltype.IsDecimal(types[0])) && b.types.UsesDecimal(call.dt) {
 		call.dt = fn.Decimal(types[0])
+		if !aggregate.KeepsScale(fn, types[0]) && b.types.Decimals.OwnScales() {
+			call.dt = coltype.Numeric
+		}
 	}
 	if err := b.orderAggregate(call, args, order, f.Location); err != nil {
 		return nil, err
@@ -171,6 +178,19 @@ func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall,
 		return nil, err
 	}
 	return call, b.aggregateFilter(f, c, call)
+}
+
+// numberArgument converts an exact number to the type in which an aggregate computes under the numeric rules.
+func (b *aggregateBinder) numberArgument(fn *aggregate.Func, e planner.Expr) (planner.Expr, error) {
+	dt := e.Type()
+	isVariance := fn.Decimal != nil && fn.SharedState != "sum"
+	switch {
+	case isVariance && (sqltype.IsInteger(dt) || sqltype.IsDecimal(dt)) && b.types.Decimals.OwnScales():
+		return b.types.Convert(e, coltype.Numeric)
+	case coltype.HasNumeric(dt) && fn.Decimal == nil && !strings.HasPrefix(fn.Name, "json"):
+		return e, nil // The numeric rules do not affect the function.
+	}
+	return b.types.Decimals.Operand(e)
 }
 
 // checkAggregateForm checks the use of WITHIN GROUP and the number of arguments.

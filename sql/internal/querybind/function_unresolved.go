@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/sql/internal/sqltype"
 	"skein/sqlstate"
 )
 
@@ -36,7 +35,7 @@ func resolveBody(b *Binder, o *catalog.Object, location int32) (*catalog.Object,
 
 func hasDecimals(c catalog.Column) bool {
 	leaf, _ := coltype.Leaf(c.Type)
-	return arrow.IsDecimal(leaf.ID())
+	return sqltype.IsDecimalOrNumeric(leaf)
 }
 
 // defineAsOwner records in a function what its names mean on its search path, or else in the default schema.

@@ -11,6 +11,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/inline"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -218,7 +219,7 @@ func (g *grouping) refersToKey(e planner.Expr, key int) bool {
 	case *planner.Column, *constantKey:
 		return true
 	case *planner.Cast: // PostgreSQL's parser converts to a float too, where no operator mixes the types.
-		if id := x.Arg.Type().ID(); x.DataType.ID() == arrow.FLOAT64 && (arrow.IsInteger(id) || arrow.IsDecimal(id)) && !isConstant(e) {
+		if id := x.Arg.Type().ID(); x.DataType.ID() == arrow.FLOAT64 && (arrow.IsInteger(id) || sqltype.IsDecimalOrNumeric(x.Arg.Type())) && !isConstant(e) {
 			return true
 		}
 	}

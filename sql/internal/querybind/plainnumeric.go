@@ -1,6 +1,8 @@
 package querybind
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
@@ -14,7 +16,7 @@ import (
 // PostgreSQL.
 func (o *Output) IsPlainNumeric(column int) bool {
 	leaf, _ := coltype.Leaf(o.Fields[column].Type)
-	return sqltype.IsDecimal(leaf) && o.Traits(column).Plain
+	return sqltype.IsDecimalOrNumeric(leaf) && o.Traits(column).Plain
 }
 
 // DeclareNumbers records the traits of a query's numbers in the columns of its view or table. rules are those of the query.
@@ -25,10 +27,25 @@ func DeclareNumbers(b *Binder, columns []catalog.Column, out *Output, rules cata
 	for i := range columns {
 		c := &columns[i]
 		leaf, _ := coltype.Leaf(c.Type)
-		c.Declared.Integer = (sqltype.IsDecimal(leaf) || sqltype.IsFloat(leaf)) && out.Traits(i).Number == typecheck.Integer
-		if d, ok := leaf.(*arrow.Decimal128Type); ok && rules == catalog.PostgreSQLNumerics {
+		c.Declared.Integer = (sqltype.IsDecimalOrNumeric(leaf) || sqltype.IsFloat(leaf)) && out.Traits(i).Number == typecheck.Integer
+		if t, ok := leaf.(*coltype.NumericType); ok {
+			c.Declared.Plain = t.Precision == 0
+		} else if d, ok := leaf.(*arrow.Decimal128Type); ok && rules == catalog.PostgreSQLNumerics {
 			c.Declared.Plain = out.IsPlainNumeric(i)
 			c.Declared.Precise = !c.Declared.Plain && d.Precision == catalog.MaxDecimalPrecision && d.Scale >= scalar.UnboundedScale
+		}
+	}
+}
+
+// adoptNumbers gives the numerics of a view's query the Fixed types of its columns. Under Skein's rules, it marks
+// the computed decimals that stand for numerics.
+func adoptNumbers(out *Output, v *catalog.Table) {
+	out.Fields, out.traits = slices.Clone(out.Fields), slices.Clone(out.traits)
+	for i := range out.Fields {
+		f := &out.Fields[i]
+		f.Type = sqltype.WithFixed(f.Type, v.Columns[i].Type)
+		if v.View.NumericRules == catalog.SkeinNumerics && out.Traits(i).Plain && typecheck.EmulatesNumeric(f.Type) {
+			out.traits[i].Trimmed = true
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -281,8 +282,11 @@ func (b *WithBinder) recursiveTerm(c *cte, term *pgquery.SelectStmt, fields []ar
 // recursiveType returns the type of a recursion's column, given its type in the first term. A DECIMAL gets the greatest
 // precision, and at least the scale of a plain NUMERIC, to leave room for later iterations.
 func (b *WithBinder) recursiveType(dt arrow.DataType) arrow.DataType {
+	if plain := typecheck.AsNumeric(dt); plain != dt && b.types.Decimals.OwnScales() {
+		return plain
+	}
 	if !sqltype.IsDecimal(dt) {
-		return dt
+		return sqltype.WithoutPrecision(dt)
 	}
 	return catalog.Decimal(catalog.MaxDecimalPrecision, max(int(sqltype.AsDecimal(dt).Scale), b.types.Decimals.UnboundedScale()))
 }
@@ -301,14 +305,15 @@ func (b *WithBinder) asColumns(c *cte, rows *Output, fields []arrow.Field) (plan
 	p := &planner.Project{Input: rows.Node}
 	for i, f := range rows.Fields {
 		e := planner.Expr(ir.Column(i, f))
-		if common, ok := sqltype.Common(f.Type, fields[i].Type); !ok || !sqltype.IsDecimal(common) && !arrow.TypeEqual(common, fields[i].Type) {
+		if common, ok := sqltype.Common(f.Type, fields[i].Type); !ok || !sqltype.IsDecimalOrNumeric(common) && !arrow.TypeEqual(common, fields[i].Type) {
 			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, c.location,
 				"column %d of the recursive query %q has type %s in its non-recursive term but %s in its recursive term",
 				i+1, c.name, catalog.TypeName(fields[i].Type), catalog.TypeName(f.Type)).
 				WithHint("Cast the column of the non-recursive term to the type that both can have.")
 		}
-		if sqltype.IsInteger(fields[i].Type) && sqltype.IsDecimal(f.Type) {
-			e = &planner.Call{Func: "recursive integer", Args: []planner.Expr{e}, DataType: f.Type, Null: f.Nullable}
+		if sqltype.IsInteger(fields[i].Type) && sqltype.IsDecimalOrNumeric(f.Type) {
+			e = typecheck.CastIfNeeded(e, coltype.FixedType(sqltype.WithFixed(f.Type, coltype.Numeric)))
+			e = &planner.Call{Func: "recursive integer", Args: []planner.Expr{e}, DataType: e.Type(), Null: f.Nullable}
 		}
 		converted, err := b.types.Convert(e, fields[i].Type)
 		if err != nil {

@@ -46,7 +46,7 @@ func (o *setOperands) noteSpelling(n *pgquery.Node, e planner.Expr, operands []o
 	part := ""
 	switch x := n.Node.(type) {
 	case *pgquery.Node_TypeCast:
-		decimal := sqltype.IsDecimal(e.Type())
+		decimal := sqltype.IsDecimalOrNumeric(e.Type())
 		if before.Text != after.Text || before.Length != after.Length || vanishes && decimal && before.Plain != after.Plain {
 			part = fmt.Sprint("cast ", after.Text, after.Length, after.Plain)
 			s.implied = vanishes && !decimal && after.Text == ""

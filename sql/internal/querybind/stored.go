@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
@@ -41,6 +42,7 @@ func BindStored(ctx context.Context, session Session, text string, calls *catalo
 		b.FindType = nil // See storedExpr.
 	}
 	b.types.Quotients.ByTypes = true
+	b.types.Decimals.Available = semantics.Marked(text).Has(semantics.OwnScales)
 	e, err := bind(b, n)
 	if cause, ok := err.(*sqlstate.Error); ok {
 		return nil, cause.At(0).WithDetail("The table's definition has the expression %.200s.", text)

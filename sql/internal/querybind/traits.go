@@ -86,7 +86,7 @@ func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
 	case *pgquery.Node_RowExpr:
 		t = r.row(e)
 	}
-	t.Domain, t.Seconds = nil, typecheck.Seconds{}
+	t.Domain, t.Seconds, t.Trimmed = nil, typecheck.Seconds{}, false
 	r.known.Set(e, t.Resolved(e.Type()))
 }
 

@@ -98,6 +98,7 @@ func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	if len(out.Fields) != len(v.Columns) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the query of view %s no longer returns its %d columns", v.QualifiedName(), len(v.Columns))
 	}
+	adoptNumbers(out, v)
 	if v.View.Barrier {
 		out.Node = barrierOver(b, out.Node)
 	}

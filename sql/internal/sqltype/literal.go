@@ -12,6 +12,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/i128"
+	"skein/internal/base/numeric"
 	"skein/internal/base/sqllex"
 	"skein/planner"
 )
@@ -118,6 +120,10 @@ func ConvertExact(l *planner.Literal, dt arrow.DataType) (*planner.Literal, bool
 			day := int64(86400) * unitsPerSecond(from.Unit)
 			return &planner.Literal{Value: v / day, DataType: dt}, v%day == 0
 		}
+	case []byte:
+		if coltype.IsNumeric(l.DataType) {
+			return exactlyFromNumeric(numeric.Decode(v), dt)
+		}
 	case decimal128.Num:
 		return exactlyDecimal(v, l.DataType.(*arrow.Decimal128Type), dt)
 	}
@@ -135,7 +141,7 @@ func exactlyInteger(v int64, dt arrow.DataType) (*planner.Literal, bool) {
 	case *arrow.Float64Type:
 		f := float64(v)
 		return &planner.Literal{Value: f, DataType: dt}, math.Abs(f) <= 1<<53
-	case *arrow.Decimal128Type:
+	case *arrow.Decimal128Type, *coltype.NumericType:
 		return exactlyDecimal(decimal128.FromI64(v), &arrow.Decimal128Type{Precision: 19}, t)
 	}
 	return nil, false
@@ -149,6 +155,8 @@ func exactlyDecimal(v decimal128.Num, from *arrow.Decimal128Type, dt arrow.DataT
 		}
 		moved, err := v.Rescale(from.Scale, t.Scale)
 		return &planner.Literal{Value: moved, DataType: dt}, err == nil
+	case *coltype.NumericType:
+		return exactlyNumeric(numeric.FromInt128(i128.FromNum(v), int(from.Scale)), t)
 	case *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type:
 		whole, err := v.Rescale(from.Scale, 0)
 		if err != nil || !whole.FitsInPrecision(18) {
@@ -200,6 +208,9 @@ func FormatLiteral(l *planner.Literal) string {
 		return sqllex.QuoteString(fmt.Sprint(f)) // no numeric constant has these values
 	}
 	leaf, dims := coltype.Leaf(l.DataType)
+	if coltype.IsNumeric(leaf) && l.Value != nil {
+		return formatNumeric(l)
+	}
 	labels := dims > 0 && coltype.IsEnum(leaf)
 	if l.Value == nil || leaf.ID() != arrow.STRUCT && !labels {
 		return l.String()

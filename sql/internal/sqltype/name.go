@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar"
+	"skein/internal/semantics"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 	"skein/sqlstate"
@@ -311,8 +312,12 @@ func decimalType(r *syntax.Reporter, mods []int, location int32) (Type, error) {
 	}
 	precision, scale := mods[0], mods[1]
 	if precision < 1 || precision > catalog.MaxDecimalPrecision || scale < 0 || scale > precision {
+		if r.Semantics.Has(semantics.PostgresNumerics) {
+			return wideNumericType(r, precision, scale, location)
+		}
 		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, location,
-			"numeric(%d,%d): the precision must be 1 to %d and the scale 0 to the precision", precision, scale, catalog.MaxDecimalPrecision)
+			"numeric(%d,%d): the precision must be 1 to %d and the scale 0 to the precision", precision, scale, catalog.MaxDecimalPrecision).
+			WithHint("For more digits, SET numeric_rules = 'postgresql'.")
 	}
 	likePlain := precision == catalog.MaxDecimalPrecision && scale == scalar.UnboundedScale
 	return Type{DataType: catalog.Decimal(precision, scale), Declared: catalog.Declared{Precise: likePlain}}, nil

@@ -21,6 +21,10 @@ func numericRank(dt arrow.DataType) int {
 		return 3
 	case arrow.DECIMAL128:
 		return 4
+	case arrow.EXTENSION:
+		if coltype.IsNumeric(dt) {
+			return 4
+		}
 	case arrow.FLOAT32:
 		return 5
 	case arrow.FLOAT64:
@@ -79,6 +83,8 @@ func CommonNumeric(a, b arrow.DataType) arrow.DataType {
 	switch {
 	case IsFloat(a) || IsFloat(b):
 		return catalog.Double
+	case coltype.IsNumeric(a) || coltype.IsNumeric(b):
+		return plainNumeric(CommonNumeric(coltype.FixedType(a), coltype.FixedType(b)))
 	case IsDecimal(a) || IsDecimal(b):
 		x, y := AsDecimal(a), AsDecimal(b)
 		scale := max(x.Scale, y.Scale)

@@ -68,9 +68,10 @@ func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	}
 	bound := map[string]BoundIndex{}
 	for _, x := range candidates {
-		// The clause repeats the text of an index, so compare the two under the same value rules.
+		// The clause repeats the text of an index, so compare the two under the same value rules and scales.
 		alike, _ := x.Rewritten(func(text string) (string, error) {
-			return semantics.Mark(text, semantics.Marked(text).WithPart(semantics.ValueRules, b.Semantics)), nil
+			rules := semantics.Marked(text).WithPart(semantics.ValueRules, b.Semantics)
+			return semantics.Mark(text, rules.With(semantics.OwnScales, b.types.Decimals.Available)), nil
 		})
 		own, err := BindIndex(b.scalar.Ctx, t, alike)
 		if err != nil {

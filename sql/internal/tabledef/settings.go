@@ -20,7 +20,9 @@ func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (plann
 		return nil, nil, err
 	}
 	b.Semantics, b.Notes.Needed = session.Semantics().WithNumerics(b.Semantics.Numerics()), semantics.Skein
+	b.types.Decimals.Used = false
 	e, err := bind(n)
+	b.Notes.Needed = b.Notes.Needed.With(semantics.OwnScales, b.types.Decimals.Used)
 	if len(b.Notes.Times) == 0 {
 		return n, e, err
 	}

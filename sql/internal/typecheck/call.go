@@ -70,6 +70,11 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	if padded := paddedArguments(signature.Name, signature.Result, args); padded != nil {
 		return c.call(resolve, padded, location)
 	}
+	if numbers, err := c.Decimals.operands(signature, args); err != nil {
+		return nil, err
+	} else if numbers != nil {
+		return c.call(resolve, numbers, location)
+	}
 	if typed := c.withOwnDigits(args, signature.Args); typed != nil {
 		return c.call(resolve, typed, location)
 	}
@@ -77,6 +82,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		return nil, err
 	}
 	signature.Result = resultType(signature.Name, signature.Result, args)
+	if (signature.Name == "to_number" || signature.Name == "factorial") && c.Decimals.OwnScales() {
+		signature.Result = coltype.Numeric
+	}
 	converted := make([]planner.Expr, len(args))
 	constant := true
 	for i, a := range args {

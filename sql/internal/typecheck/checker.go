@@ -41,7 +41,7 @@ type Checker struct {
 func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow.DataType) *Checker {
 	c := &Checker{report: report, build: build, timeZone: cmp.Or(zone, utc), reals: widenedReals{}}
 	c.Params = Params{report: report, types: slices.Clone(params)}
-	c.Decimals = Decimals{report: report, build: build}
+	c.Decimals = Decimals{types: c, report: report, build: build}
 	c.Operators = Operators{report: report, types: c}
 	c.Parts = Parts{report: report, build: build, convert: c.Convert, aliases: &c.Aliases}
 	c.Orders = Orders{types: c}

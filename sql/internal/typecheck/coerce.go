@@ -45,7 +45,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 		}
 		common = joined
 	}
-	common = c.commonWithStrings(c.commonBeyondNanoseconds(adjust(common), exprs), exprs)
+	common = c.commonWithStrings(c.commonBeyondNanoseconds(adjust(c.Decimals.commonType(exprs, common)), exprs), exprs)
 	common = commonAlias(common, exprs)
 	c.Constructors.noteCommon(common, exprs)
 	widens := common.ID() == arrow.FLOAT64 && c.reals.commonIsReal(exprs)
@@ -68,7 +68,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 
 func anyDecimal(exprs []planner.Expr) bool {
 	for _, e := range exprs {
-		if !IsUntyped(e) && sqltype.IsDecimal(e.Type()) {
+		if !IsUntyped(e) && sqltype.IsDecimalOrNumeric(e.Type()) {
 			return true
 		}
 	}

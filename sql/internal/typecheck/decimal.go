@@ -9,6 +9,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
 	"skein/internal/exec/scalar"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -18,6 +19,12 @@ import (
 // Decimals chooses the precision and scale of decimals. It remembers the digits that each result of
 // arithmetic needs, because its type may have more.
 type Decimals struct {
+	// Available says that expressions may have the type numeric. See OwnScales.
+	Available bool
+	// Used says that some expression may differ from what it is under fixed scales.
+	Used bool
+
+	types  *Checker
 	report *syntax.Reporter
 	build  *ir.Builder
 	digits map[planner.Expr]scalar.Digits
@@ -64,6 +71,9 @@ func isDecimalArithmetic(s exec.Signature) bool {
 
 // arithmetic applies an arithmetic operator to two decimals.
 func (ds *Decimals) arithmetic(op string, left, right planner.Expr, location int32) (e planner.Expr, err error) {
+	if !fitsDecimal(op, left, right) && ds.OwnScales() {
+		return ds.build.Call(op, coltype.Numeric, left.Nullable() || right.Nullable(), location, left, right)
+	}
 	d := scalar.ArithmeticDigits(op, ds.digitsOf(left), ds.digitsOf(right), ds.Rules())
 	e = ds.report.At(&planner.Call{Func: op, Args: []planner.Expr{left, right}, DataType: d.Type(), Null: left.Nullable() || right.Nullable()}, location)
 	_, leftConstant := left.(*planner.Literal)
@@ -89,26 +99,37 @@ func (ds *Decimals) UnboundedScale() int {
 
 // Declared gives plain NUMERIC, and an array of it, the scale of the numeric rules.
 func (ds *Decimals) Declared(t sqltype.Type) sqltype.Type {
-	if t.Unbounded {
-		_, dims := coltype.Leaf(t.DataType)
-		t.DataType = coltype.ArrayOf(catalog.Decimal(catalog.MaxDecimalPrecision, ds.UnboundedScale()), dims)
+	if !t.Unbounded || coltype.HasNumeric(t.DataType) {
+		return t
 	}
+	leaf := catalog.Decimal(catalog.MaxDecimalPrecision, ds.UnboundedScale())
+	if ds.OwnScales() {
+		leaf = coltype.Numeric
+	}
+	_, dims := coltype.Leaf(t.DataType)
+	t.DataType = coltype.ArrayOf(leaf, dims)
 	return t
 }
 
 // castTarget is Declared for the cast of e. Only exact numbers and constants keep their own digits.
 func (ds *Decimals) castTarget(e planner.Expr, t sqltype.Type) sqltype.Type {
 	leaf, _ := coltype.Leaf(e.Type())
-	t = ds.Declared(t)
+	if t.Unbounded && coltype.IsNumeric(leaf) {
+		_, dims := coltype.Leaf(t.DataType)
+		t.DataType = coltype.ArrayOf(sqltype.WithoutPrecision(leaf), dims)
+	}
+	if t = ds.Declared(t); coltype.HasNumeric(t.DataType) {
+		t.Unbounded = t.Unbounded && isExact(leaf) && !ds.types.Traits[e].Trimmed
+		return t
+	}
 	t.Unbounded = t.Unbounded && (ds.Rules() == catalog.SkeinNumerics || IsUntyped(e) || isExact(leaf))
 	return t
 }
 
-// printsTrimmed reports whether the text of a type has no trailing zeros. Under PostgreSQL's rules, that holds for the
-// decimals that emulate plain NUMERIC, in which each value has its own scale.
-func (ds *Decimals) printsTrimmed(dt arrow.DataType) bool {
-	d, ok := dt.(*arrow.Decimal128Type)
-	return ok && ds.Rules() == catalog.PostgreSQLNumerics && d.Precision == catalog.MaxDecimalPrecision && d.Scale >= scalar.UnboundedScale
+// printsTrimmed reports whether the text of e has no trailing zeros. Under PostgreSQL's rules, that holds for the
+// decimals that emulate plain NUMERIC.
+func (ds *Decimals) printsTrimmed(e planner.Expr) bool {
+	return EmulatesNumeric(e.Type()) && ds.report.Semantics.Has(semantics.PostgresNumerics) && (ds.types.Traits[e].Trimmed || !ds.OwnScales())
 }
 
 // NeededPlaces returns the decimal places that e must keep.

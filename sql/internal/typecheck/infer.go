@@ -15,8 +15,15 @@ import (
 // what a column stores, not what it can be compared or computed with. So a string that dt would round, or cannot hold,
 // keeps its own digits.
 func (c *Checker) Infer(e planner.Expr, dt arrow.DataType) (planner.Expr, error) {
-	converted, err := c.Convert(e, dt)
 	u, ok := e.(*untyped)
+	switch {
+	case !ok || u.null:
+	case coltype.HasNumeric(dt):
+		dt = sqltype.WithoutPrecision(dt)
+	case u.param == 0 && sqltype.IsDecimal(dt) && c.Decimals.OwnScales():
+		return c.Decimals.Constant(u.text, c.report.LocationOf(e))
+	}
+	converted, err := c.Convert(e, dt)
 	if !ok || u.Nullable() {
 		return converted, err
 	}

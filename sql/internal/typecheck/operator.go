@@ -6,6 +6,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/cmpop"
+	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -156,6 +157,13 @@ func (o *Operators) UndefinedOperator(op string, left, right arrow.DataType, loc
 // Arithmetic applies a binary arithmetic operator, after converting its operands.
 func (o *Operators) Arithmetic(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
 	o.types.Params.noteArithmetic(op, left, right)
+	left, err := o.types.Decimals.Operand(left)
+	if err == nil {
+		right, err = o.types.Decimals.Operand(right)
+	}
+	if err != nil {
+		return nil, err
+	}
 	if IsUntyped(left) != IsUntyped(right) {
 		l, r, err := o.guessOperand(op, left, right)
 		if err != nil {
@@ -164,7 +172,6 @@ func (o *Operators) Arithmetic(op string, left, right planner.Expr, location int
 		left, right = l, r
 	}
 	lt, rt := left.Type(), right.Type()
-	var err error
 	switch {
 	case !sqltype.IsNumeric(lt) || !sqltype.IsNumeric(rt):
 	case sqltype.IsDecimal(lt) && sqltype.IsDecimal(rt):
@@ -195,6 +202,9 @@ func (o *Operators) guessOperand(op string, left, right planner.Expr) (planner.E
 	dt := known.Type()
 	if op == "+" && (dt.ID() == arrow.DATE32 || dt.ID() == arrow.TIMESTAMP) {
 		dt = catalog.Interval
+	}
+	if sqltype.IsDecimal(dt) && IsUntypedParam(guess) && o.types.Decimals.OwnScales() {
+		dt = coltype.Numeric
 	}
 	if _, err := exec.ResolveScalar(op, []arrow.DataType{dt, dt}); err != nil {
 		return left, right, nil

@@ -42,7 +42,7 @@ type Places struct {
 func (p *Places) assigned(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
 	scale, plain := PlainScale(column, p.types.Decimals.Rules())
 	if !plain {
-		if cast, ok := e.(*planner.Cast); ok && checkedArg(cast.Arg) != nil && sqltype.IsNumeric(column.Type) && !sqltype.IsFloat(column.Type) &&
+		if cast, ok := e.(*planner.Cast); ok && checkedArg(cast.Arg) != nil && isExact(column.Type) &&
 			sqltype.AsDecimal(column.Type).Scale < scalar.UnboundedScale { // The column rounds anyway.
 			return p.types.report.At(&planner.Cast{Arg: checkedArg(cast.Arg), DataType: cast.DataType}, p.types.report.LocationOf(e)), nil
 		}
@@ -58,7 +58,7 @@ func (p *Places) assigned(e planner.Expr, column *catalog.Column) (planner.Expr,
 // cast returns the operand of a cast to plain NUMERIC with its check. A float is approximate, so it is checked only when it is stored.
 func (p *Places) cast(e planner.Expr, dt arrow.DataType) (planner.Expr, error) {
 	leaf, _ := coltype.Leaf(dt)
-	if p.Rounded || hasFloats(e) || p.types.Decimals.Rules() != catalog.PostgreSQLNumerics || !p.Checkable() {
+	if p.Rounded || coltype.IsNumeric(leaf) || hasFloats(e) || p.types.Decimals.Rules() != catalog.PostgreSQLNumerics || !p.Checkable() {
 		return e, nil
 	}
 	out, err := p.check(e, int(sqltype.AsDecimal(leaf).Scale), false, true)
@@ -76,7 +76,7 @@ func (p *Places) check(e planner.Expr, scale int, rounds, inPlan bool) (planner.
 	switch leaf, _ := coltype.Leaf(e.Type()); {
 	case sqltype.IsText(leaf), coltype.IsJSON(leaf):
 		rounds = false
-	case sqltype.IsFloat(leaf):
+	case sqltype.IsFloat(leaf), coltype.IsNumeric(leaf):
 	case !sqltype.IsDecimal(leaf) || int(sqltype.AsDecimal(leaf).Scale) <= scale:
 		return e, nil
 	}

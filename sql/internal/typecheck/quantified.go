@@ -15,11 +15,14 @@ import (
 func (o *Operators) QuantifiedOperands(operand, array planner.Expr, location int32) (_, _ planner.Expr, err error) {
 	if IsUntyped(array) {
 		if operand, err = o.types.DefaultToText(operand); err == nil {
-			element := operand.Type()
+			element := sqltype.WithoutPrecision(operand.Type())
 			if t, ok := element.(*arrow.TimestampType); ok && !array.Nullable() { // The constants keep their digits.
 				element = withUnit(t, max(t.Unit, arrow.Microsecond))
 			}
-			array, err = o.types.castToArray(array, sqltype.Type{DataType: arrow.ListOf(element), Unbounded: sqltype.IsDecimal(operand.Type())}, location)
+			if sqltype.IsDecimal(element) && !array.Nullable() && narrowestDecimal(array.(*untyped).text, 1) == nil && o.types.Decimals.OwnScales() {
+				element = coltype.Numeric
+			}
+			array, err = o.types.castToArray(array, sqltype.Type{DataType: arrow.ListOf(element), Unbounded: sqltype.IsDecimal(element)}, location)
 		}
 		if err != nil {
 			return nil, nil, err

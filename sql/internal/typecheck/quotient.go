@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -40,6 +41,7 @@ func (o *Operators) Quotient(left, right planner.Expr, location int32) (_ planne
 	for _, e := range operands {
 		d, ok := e.Type().(arrow.DecimalType)
 		whole := ok && d.GetScale() == 0 && decimalsForIntegers
+		whole = whole || coltype.IsNumeric(e.Type()) && o.types.Traits.Of(e).Number == Integer && o.types.Decimals.OwnScales()
 		wholeTypes = wholeTypes && (whole || IsUntyped(e) || sqltype.IsInteger(e.Type()))
 		integers = integers && o.types.Traits.Of(e).Resolved(e.Type()).Number != NonInteger
 	}
@@ -56,7 +58,7 @@ func (o *Operators) Quotient(left, right planner.Expr, location int32) (_ planne
 		return o.types.Call("div", operands, location)
 	}
 	for i, e := range operands {
-		if sqltype.IsDecimal(e.Type()) || wholeTypes && !integers {
+		if sqltype.IsDecimalOrNumeric(e.Type()) || wholeTypes && !integers {
 			if operands[i], err = o.types.Convert(e, catalog.Double); err != nil {
 				return nil, err
 			}

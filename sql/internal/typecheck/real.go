@@ -55,7 +55,7 @@ func (c *Checker) narrowed(e planner.Expr) (planner.Expr, error) {
 // printsDigits reports whether a conversion to dt keeps the decimal digits of a float.
 func printsDigits(dt arrow.DataType) bool {
 	leaf, _ := coltype.Leaf(dt)
-	return sqltype.IsText(leaf) || sqltype.IsDecimal(leaf)
+	return sqltype.IsText(leaf) || sqltype.IsDecimalOrNumeric(leaf)
 }
 
 // isReal reports whether e is REAL in PostgreSQL.
@@ -70,7 +70,9 @@ func (r widenedReals) commonIsReal(exprs []planner.Expr) bool {
 	})
 }
 
-func isExactNumber(dt arrow.DataType) bool { return sqltype.IsInteger(dt) || sqltype.IsDecimal(dt) }
+func isExactNumber(dt arrow.DataType) bool {
+	return sqltype.IsInteger(dt) || sqltype.IsDecimalOrNumeric(dt)
+}
 
 // RealElements converts the integers and decimals among the elements of an array to REAL,
 // if that is their common type.

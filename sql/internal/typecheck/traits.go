@@ -20,6 +20,8 @@ type Traits struct {
 	Plain bool
 	// Exact says that no operation has added decimal places to the value, so all its places are significant.
 	Exact bool
+	// Trimmed marks a decimal that stands for a plain NUMERIC, so its trailing zeros mean nothing.
+	Trimmed bool
 	// Text is the character type, unless that is TEXT, and Length its modifier.
 	Text   catalog.TextKind
 	Length int
@@ -80,6 +82,7 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 	case b.Null, a.Order == b.Order:
 		out.Order = a.Order
 	}
+	out.Trimmed = a.Trimmed && b.Trimmed && arrow.TypeEqual(x, y)
 	if a.Text == b.Text && a.Length == b.Length {
 		out.Text, out.Length = a.Text, a.Length
 	}
@@ -106,6 +109,7 @@ func ColumnTraits(c *catalog.Column) Traits {
 	if d, ok := leaf.(*arrow.Decimal128Type); ok && d.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise {
 		t.Plain = t.Plain || d.Scale == scalar.UnboundedScale
 		t.Exact = d.Scale <= scalar.UnboundedScale // CREATE TABLE AS gives quotients a greater scale.
+		t.Trimmed = t.Plain && EmulatesNumeric(d)
 	}
 	if c.Declared.Integer {
 		t.Number = Integer
@@ -131,7 +135,7 @@ func (m TraitTable) Of(e planner.Expr) Traits {
 // Set records the traits of an expression, if they say something about its type, and returns the expression.
 func (m TraitTable) Set(e planner.Expr, t Traits) planner.Expr {
 	switch leaf, _ := coltype.Leaf(e.Type()); {
-	case sqltype.IsDecimal(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "", t.Domain != nil, t.Seconds.Precise, t.Order != "",
+	case sqltype.IsDecimalOrNumeric(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "", t.Domain != nil, t.Seconds.Precise, t.Order != "",
 		sqltype.IsInteger(leaf) && t.Number == NonInteger, t.Number == AnyNumber && !IsUntyped(e):
 		m[e] = t
 	default:

@@ -83,13 +83,13 @@ func (c *Checker) Zone() *planner.Literal { return zoneName(c.timeZone) }
 
 // Cast returns the cast of e in the session's time zone, without checking or folding it.
 func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planner.Expr {
-	if sqltype.IsText(dt) && c.Decimals.printsTrimmed(e.Type()) {
+	if sqltype.IsText(dt) && c.Decimals.printsTrimmed(e) {
 		return c.report.At(&planner.Call{Func: casts.TrimmedText, Args: []planner.Expr{e}, DataType: dt, Null: e.Nullable()}, location)
 	}
 	if sqltype.IsText(dt) && e.Type().ID() == arrow.STRUCT {
 		e = Padded(e)
 	}
-	return c.report.At(CastIn(c.timeZone, e, dt), location)
+	return c.report.At(CastIn(c.timeZone, c.Decimals.beforeCast(e, dt), dt), location)
 }
 
 // argumentsBeforeZone has the functions that take a time zone as an optional last argument, with the number of

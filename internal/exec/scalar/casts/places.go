@@ -106,6 +106,9 @@ func (c *PlacesCheck) row(v *columnar.Vector, i int) error {
 	case scalar.JSON, scalar.JSONB:
 		c.text, _ = FormatValue(c.text[:0], v, i)
 		return c.Text(c.text)
+	case scalar.Numeric:
+		c.text, _ = FormatValue(c.text[:0], v, i)
+		return c.number(c.text, c.Rounds)
 	case scalar.Real:
 		return c.float(float64(kernel.At[float32](v, i)), 6, 32)
 	case scalar.Double:

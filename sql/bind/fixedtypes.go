@@ -1,0 +1,193 @@
+package bind
+
+import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/semantics"
+	"skein/planner"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
+)
+
+// Arrow and Parquet have no type whose values have their own scale. A numeric therefore leaves for them as the type that the
+// same expression has under fixed scales, as in release 0.5. A second binding of the statement finds those types.
+
+// withFixedScales returns a binder for that second binding. If it fails, the statement is one that fixed scales
+// cannot express, and its numerics keep the default Fixed type.
+func withFixedScales(b *binder, stmt *parse.Statement, params []arrow.DataType) *binder {
+	fixed := newBinder(b.Ctx, stmt, b.Session.WithSemantics(b.Session.Semantics()|semantics.FixedScales), b.Env.Catalog, params)
+	fixed.ReadsNoRows, fixed.Files.Known, fixed.Env.Session.Notices = b.ReadsNoRows, b.Files.Opened, nil
+	return fixed
+}
+
+// setFixedTypes gives the numerics among a statement's results, or the columns of its new table, their Fixed types.
+// It returns the types of the parameters, with theirs.
+func setFixedTypes(b *binder, stmt *parse.Statement, bound Statement, declared []arrow.DataType) (params []arrow.DataType) {
+	params = b.Types.Params.Types()
+	_, exports := bound.(*CopyTo)
+	leaves := exports || createdTable(bound) != nil || !b.Semantics.Has(semantics.PostgresResults)
+	if !b.Types.Decimals.Used || !leaves || !slices.ContainsFunc(append(outputTypes(bound), params...), coltype.HasNumeric) {
+		return params
+	}
+	second := withFixedScales(b, stmt, declared)
+	fixed, err := second.statement(stmt.Tree)
+	if err != nil {
+		return params
+	}
+	types := withFixed(outputTypes(bound), outputTypes(fixed))
+	if t := createdTable(bound); t != nil {
+		for i, dt := range types {
+			t.Columns[i].Type = dt
+		}
+	} else if schema := resultSchemaOf(bound); schema != nil {
+		*schema = retyped(*schema, types)
+	}
+	return withFixed(params, second.Types.Params.Types())
+}
+
+// setFixedColumns is setFixedTypes for the columns of a view. bind binds its query.
+func setFixedColumns(b *binder, columns []catalog.Column, bind func(*binder) ([]catalog.Column, error)) {
+	if !b.Types.Decimals.Used {
+		return
+	}
+	if fixed, err := bind(withFixedScales(b, b.Statement(), nil)); err == nil && len(fixed) == len(columns) {
+		for i := range columns {
+			columns[i].Type = sqltype.WithFixed(columns[i].Type, fixed[i].Type)
+		}
+	}
+}
+
+// describedQuery binds a query whose types a statement lists.
+func describedQuery(b *binder, query *pgquery.SelectStmt) (*Query, error) {
+	q, err := b.query(query)
+	if err != nil || b.Semantics.Has(semantics.PostgresResults) {
+		return q, err
+	}
+	setFixedTypes(b, b.Statement().WithTree(&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: query}}), q, nil)
+	q.Schema = fixedSchema(q.Schema)
+	return q, nil
+}
+
+func withFixed(types, fixed []arrow.DataType) []arrow.DataType {
+	types = slices.Clone(types)
+	for i := range min(len(types), len(fixed)) {
+		types[i] = sqltype.WithFixed(types[i], fixed[i])
+	}
+	return types
+}
+
+func createdTable(s Statement) *catalog.Table {
+	switch s := s.(type) {
+	case *CreateTableAs:
+		return s.Create.Table
+	case *Explain:
+		return createdTable(s.Statement)
+	}
+	return nil
+}
+
+// resultSchemaOf returns the field that has the schema of a statement's rows, or nil.
+func resultSchemaOf(s Statement) **arrow.Schema {
+	switch s := s.(type) {
+	case *Query:
+		return &s.Schema
+	case *LockRows:
+		return &s.Schema
+	case *CopyTo:
+		return &s.Target.Schema
+	case *ModifyingWith:
+		return resultSchemaOf(s.Steps[s.Main].Statement)
+	}
+	if _, returning := (Step{Statement: s}).Target(); returning != nil && returning.Schema != nil {
+		return &returning.Schema
+	}
+	return nil
+}
+
+// outputTypes returns the types of a statement's new table, or of its rows.
+func outputTypes(s Statement) (types []arrow.DataType) {
+	if t := createdTable(s); t != nil {
+		for _, c := range t.Columns {
+			types = append(types, c.Type)
+		}
+	} else if schema := resultSchemaOf(s); schema != nil {
+		for _, f := range (*schema).Fields() {
+			types = append(types, f.Type)
+		}
+	}
+	return types
+}
+
+func retyped(s *arrow.Schema, types []arrow.DataType) *arrow.Schema {
+	fields := s.Fields()
+	for i, dt := range types {
+		fields[i].Type = dt
+	}
+	return arrow.NewSchema(fields, new(s.Metadata()))
+}
+
+func fixedSchema(s *arrow.Schema) *arrow.Schema {
+	var types []arrow.DataType
+	for _, f := range s.Fields() {
+		types = append(types, coltype.FixedType(f.Type))
+	}
+	return retyped(s, types)
+}
+
+// returnNumbers converts the numerics of a Flight client's rows to their Fixed types. A PostgreSQL client instead gets
+// numerics in place of the decimals that stand for them.
+func (b resultBinder) returnNumbers(statement Statement) (err error) {
+	schema := resultSchemaOf(statement)
+	if _, exports := statement.(*CopyTo); exports || schema == nil {
+		return nil
+	}
+	if with, ok := statement.(*ModifyingWith); ok {
+		return b.returnNumbers(with.Steps[with.Main].Statement)
+	}
+	types, postgres := outputTypes(statement), b.Semantics.Has(semantics.PostgresResults)
+	var changed []int
+	for i, dt := range types {
+		if !postgres && coltype.HasNumeric(dt) {
+			types[i], changed = coltype.FixedType(dt), append(changed, i)
+		} else if postgres && b.returnsTrimmed(statement, i) && b.Types.Decimals.OwnScales() {
+			types[i], changed = typecheck.AsNumeric(dt), append(changed, i)
+		}
+	}
+	if changed == nil {
+		return nil
+	}
+	convert := func(exprs []planner.Expr) ([]planner.Expr, error) {
+		for _, i := range changed {
+			if postgres {
+				exprs[i] = typecheck.WithoutZeros(exprs[i])
+			}
+			exprs[i] = typecheck.CastIfNeeded(exprs[i], types[i])
+		}
+		return exprs, nil
+	}
+	switch s := statement.(type) {
+	case *Query:
+		s.Node, err = projectColumns(s.Node, s.Schema, convert)
+	case *LockRows:
+		s.Source, err = projectColumns(s.Source, s.Schema, convert)
+	default:
+		_, r := (Step{Statement: s}).Target()
+		r.Exprs, err = convert(r.Exprs)
+	}
+	*schema = retyped(*schema, types)
+	return err
+}
+
+func (b resultBinder) returnsTrimmed(statement Statement, column int) bool {
+	if q, ok := statement.(*Query); ok {
+		return q.output != nil && q.output.Traits(column).Trimmed
+	}
+	_, r := (Step{Statement: statement}).Target()
+	return r != nil && b.Types.Traits[r.Exprs[column]].Trimmed
+}
