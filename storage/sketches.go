@@ -126,7 +126,11 @@ func (k *sketches) add(r *chunks.Reader, seg *manifest.Entry) error {
 	}
 	err := r.WithChunk(seg.ID, seg.Meta, seg.Meta.Sketches, func(src []byte) error {
 		return segment.ReadSketches(src, seg.Meta, func(c int, s *hll.Sketch, frequent []segment.FrequentValue) {
-			k.merge(seg.Meta.Columns[c].ID, s, frequent)
+			column, table := &seg.Meta.Columns[c], r.Table()
+			if at := table.ColumnByID(column.ID); at >= 0 && !column.HasKeysOf(table.Columns[at].Type) {
+				frequent = nil
+			}
+			k.merge(column.ID, s, frequent)
 		})
 	})
 	if err != nil {

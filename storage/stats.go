@@ -110,7 +110,7 @@ func (s *Snapshot) Stats() Stats {
 			if m.Nulls == live.Rows {
 				continue
 			}
-			known = known && m.Zone.HasMin()
+			known = known && m.Zone.HasMin() && m.HasKeysOf(table.Columns[c].Type)
 			if !z.HasMin() {
 				z = m.Zone
 				continue

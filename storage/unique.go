@@ -61,7 +61,7 @@ func (a *applier) checkKeys(tx *transaction, checked, segments []*stagedSegment)
 			if err != nil {
 				return nil, err
 			}
-			return rowid.DuplicateKey(a.t.Table(), dup), nil
+			return rowid.DuplicateKey(s.meta.WithNumerics(a.t.Table()), dup), nil
 		}
 	}
 	if err := c.againstPrepared(); err != nil {

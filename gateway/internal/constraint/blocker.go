@@ -48,6 +48,6 @@ func blockedBy(violation error, x *indexkey.Key, values *columnar.Batch, row int
 
 // ChildRemains returns StillReferenced as a Blocker. The key is in the first columns of a row of a batch.
 func ChildRemains(r catalog.Reference, children *columnar.Batch, row int) error {
-	key := catalog.AppendKey(nil, children.Cols[:len(r.Key.Columns)], row)
+	key := appendParentKey(nil, r, children, row)
 	return blockedBy(StillReferenced(r, key), indexkey.OfColumns(r.Child, r.ChildOrdinals()), children, row)
 }

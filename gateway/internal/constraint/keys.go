@@ -134,15 +134,6 @@ func (k *Keys) Encoded() (keys [][]byte) {
 	return keys
 }
 
-// Set returns the keys of Encoded as a set.
-func (k *Keys) Set() map[string]bool {
-	set := make(map[string]bool, k.rows)
-	for _, key := range k.Encoded() {
-		set[string(key)] = true
-	}
-	return set
-}
-
 // Columns returns some columns of a batch.
 func Columns(b *columnar.Batch, ordinals []int) []*columnar.Vector {
 	out := make([]*columnar.Vector, len(ordinals))

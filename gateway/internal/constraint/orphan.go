@@ -30,10 +30,13 @@ type ReferenceCheck struct {
 // Locked returns the keys to lock. As in PostgreSQL, a child row that replaces one with the same parent needs no lock.
 // A transaction that removes that parent blocks on the lock of the old child row.
 func (c ReferenceCheck) Locked() *Keys {
-	if c.replaced == nil || !c.replaced.Listed() || !c.Keys.Listed() {
+	switch {
+	case c.Removed:
 		return c.Keys
+	case c.replaced == nil || !c.replaced.Listed() || !c.Keys.Listed():
+		return c.Keys.hashedAsParents(c.Reference)
 	}
-	return c.Keys.minus(c.replaced)
+	return c.Keys.minus(c.replaced).hashedAsParents(c.Reference)
 }
 
 // Run fails with 23503 if it finds an orphan.
@@ -42,12 +45,15 @@ func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) err
 		var key []byte
 		return query(ctx, root, read, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
-				key = catalog.AppendKey(key[:0], b.Cols[:len(c.Key.Columns)], row)
+				key = appendParentKey(key[:0], c.Reference, b, row)
 				return f(key, b, row)
 			})
 		})
 	}
-	suspects := c.Keys.Set()
+	suspects := make(map[string]bool, c.Keys.rows)
+	for _, key := range c.Keys.OfParents(c.Reference) {
+		suspects[string(key)] = true
+	}
 	if !c.Removed && c.Keys.Listed() { // The parents are usually there, and the children need not be read.
 		parents, err := c.parents(read.Validation)
 		if parents != nil {
@@ -67,7 +73,7 @@ func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) err
 		case c.Keys.Listed() && !suspects[string(key)]: // A lookup by several columns returns false positives.
 			return nil
 		case !c.Removed:
-			return NotPresent(c.Reference, key)
+			return NotPresent(c.Reference, catalog.AppendKey(nil, b.Cols[:len(c.Key.Columns)], row))
 		case c.partial && !c.Keys.Listed():
 			hashes, all := hashed()
 			if all {

@@ -4,6 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -32,14 +33,18 @@ func Orphans(children, parents planner.Node, n int) planner.Node {
 func Join(kind planner.JoinKind, left, right planner.Node, n int) planner.Node {
 	join := &planner.Join{Kind: kind, Left: left, Right: right}
 	l, r := left.Schema(), right.Schema()
-	var wideLeft, wideRight []planner.Expr // integer keys of two widths are compared as BIGINT
+	var wideLeft, wideRight []planner.Expr // keys of two types are compared as BIGINT or as numerics
 	for i := range n {
 		if arrow.TypeEqual(l.Field(i).Type, r.Field(i).Type) {
 			join.On = append(join.On, planner.JoinKey{Left: i, Right: i})
 			continue
 		}
 		join.On = append(join.On, planner.JoinKey{Left: l.NumFields() + len(wideLeft), Right: r.NumFields() + len(wideRight)})
-		wideLeft, wideRight = append(wideLeft, Cast(planner.ColumnOf(l, i), catalog.BigInt)), append(wideRight, Cast(planner.ColumnOf(r, i), catalog.BigInt))
+		wide := coltype.Numeric
+		if arrow.IsInteger(l.Field(i).Type.ID()) {
+			wide = catalog.BigInt
+		}
+		wideLeft, wideRight = append(wideLeft, Cast(planner.ColumnOf(l, i), wide)), append(wideRight, Cast(planner.ColumnOf(r, i), wide))
 	}
 	if len(wideLeft) == 0 {
 		return join

@@ -87,7 +87,11 @@ func (k *Keys) literals(at int, dt arrow.DataType) (list []*planner.Literal, err
 			if key = catalog.AppendKey(key[:0], b.Cols[at:at+1], row); seen[string(key)] || HasNull(b.Cols, row) {
 				continue
 			}
-			value, err := arrowconv.LiteralAt(b.Cols[at], row, dt)
+			v, place, exists := valueAs(b.Cols[at], row, dt)
+			if !exists {
+				continue
+			}
+			value, err := arrowconv.LiteralAt(v, place, dt)
 			if err != nil {
 				return nil, err
 			}

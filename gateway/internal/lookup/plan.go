@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/planner"
 )
 
@@ -102,7 +103,7 @@ func equalAsKeys(dt arrow.DataType) bool {
 	case *arrow.Int16Type, *arrow.Int32Type, *arrow.Int64Type, *arrow.Date32Type, *arrow.TimestampType, *arrow.StringType, *arrow.BinaryType:
 		return true
 	}
-	return catalog.PhysicalType(dt).ID() == arrow.FIXED_SIZE_BINARY
+	return catalog.PhysicalType(dt).ID() == arrow.FIXED_SIZE_BINARY || coltype.IsNumeric(dt)
 }
 
 // Tablet returns the only tablet that can have the row, or 0 if the filter leaves several.

@@ -123,7 +123,7 @@ func (k *keyChecker) buffersParents(c constraint.ReferenceCheck) bool {
 	if err != nil || !c.Keys.Listed() || !slices.Equal(c.ParentOrdinals(), c.Parent.PrimaryKey) {
 		return false
 	}
-	return !slices.ContainsFunc(c.Keys.Encoded(), func(key []byte) bool {
+	return !slices.ContainsFunc(c.Keys.OfParents(c.Reference), func(key []byte) bool {
 		return !slices.ContainsFunc(all, func(w *tableWrites) bool { _, ok := w.keys[string(key)]; return ok })
 	})
 }

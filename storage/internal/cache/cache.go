@@ -25,6 +25,8 @@ const (
 	RowHistory = -3
 	// Dictionary is a flag in Key.Column that selects only the column's dictionary.
 	Dictionary = 1 << 30
+	// Converted is a flag in Key.Column for values that have another type than their chunk.
+	Converted = 1 << 29
 )
 
 // Cache holds immutable values up to a byte budget. Each shard evicts its least
@@ -236,9 +238,9 @@ func (c *Cache) DropSegment(instance, segment uint64) {
 
 // DropColumn evicts a column's chunk and its dictionary.
 func (c *Cache) DropColumn(k Key) {
-	c.drop(k)
-	k.Column |= Dictionary
-	c.drop(k)
+	for _, flag := range [...]int32{0, Dictionary, Converted} {
+		c.drop(Key{k.Instance, k.Segment, k.Column | flag})
+	}
 }
 
 func (c *Cache) drop(k Key) {

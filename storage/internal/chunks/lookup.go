@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sort"
 
-	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
 	"skein/storage/internal/cache"
@@ -181,12 +180,12 @@ type keyColumn struct {
 }
 
 func (c *keyColumn) init(l *keyLookup, col, at int, chunk *encoding.Buffer) error {
-	dt := catalog.PhysicalType(l.r.table.Columns[col].Type)
+	dt := l.meta.Columns[at].StoredType(l.r.table.Columns[col].Type)
 	ok, err := c.view.Reset(dt, l.meta.Rows, chunk, func(start, entries int) (*columnar.Vector, error) {
 		return l.r.dictionary(ColumnKey(l.r.instance, l.seg, l.meta, at), dt, chunk, start, entries)
 	})
 	if !ok {
-		c.window = &frameWindow{reader: l.r, segment: l.seg, meta: l.meta, column: col}
+		c.window = &frameWindow{reader: l.r.For(l.meta), segment: l.seg, meta: l.meta, column: col}
 	}
 	return err
 }
@@ -218,7 +217,7 @@ func (l *keyLookup) at(i int, key []byte) (row, order int, err error) {
 		if l.buf, err = l.columns[k].appendKey(l.buf, row); err != nil {
 			return 0, 0, err
 		}
-		// Keys are prefix-free, so the first column that differs decides the order.
+		// The first byte that differs decides the order, so later columns need not be read.
 		part := l.buf[from:]
 		rest := key[min(from, len(key)):]
 		if c := bytes.Compare(part, rest[:min(len(part), len(rest))]); c != 0 {
@@ -231,7 +230,7 @@ func (l *keyLookup) at(i int, key []byte) (row, order int, err error) {
 func (l *keyLookup) find(key []byte) (rows []int, err error) {
 	lo, hi := 0, l.meta.Rows
 	if l.meta.Key.Sorted {
-		lo, hi = l.meta.SearchRange(l.r.table, key)
+		lo, hi = l.meta.SearchRange(l.meta.WithNumerics(l.r.table), key)
 	}
 	i := lo + sort.Search(hi-lo, func(i int) bool {
 		_, order, failed := l.at(lo+i, key)

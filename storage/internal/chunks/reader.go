@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/wire"
+	"skein/internal/fixednumeric"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/encoding"
@@ -100,7 +101,7 @@ func (r *Reader) ColumnFor(id uint64, meta *segment.Meta, col int, large bool) (
 		v, err := r.missing(col, meta.Rows)
 		return encoding.Decoded(v), 0, err
 	}
-	v, unkept, err := r.store.Cache().GetForScan(ColumnKey(r.instance, id, meta, at), large, func() (any, int64, error) {
+	v, unkept, err := r.store.Cache().GetForScan(r.valuesKey(id, meta, col, at), large, func() (any, int64, error) {
 		return r.load(id, meta, col, at)
 	})
 	if err != nil {
@@ -115,7 +116,7 @@ func (r *Reader) ColumnOnce(id uint64, meta *segment.Meta, col int, large bool) 
 	if at < 0 {
 		return r.ColumnFor(id, meta, col, large)
 	}
-	if v, ok := r.store.Cache().Peek(ColumnKey(r.instance, id, meta, at)); ok {
+	if v, ok := r.store.Cache().Peek(r.valuesKey(id, meta, col, at)); ok {
 		return v.(*encoding.Column), 0, nil
 	}
 	return r.load(id, meta, col, at)
@@ -123,12 +124,20 @@ func (r *Reader) ColumnOnce(id uint64, meta *segment.Meta, col int, large bool) 
 
 // load returns the column with an ordinal and an index, in the cache's form, and its size.
 func (r *Reader) load(id uint64, meta *segment.Meta, col, at int) (c *encoding.Column, size int64, err error) {
-	err = r.WithChunk(id, meta, meta.Columns[at].Chunk, func(src []byte) (err error) {
-		c, err = encoding.Load(catalog.PhysicalType(r.table.Columns[col].Type), meta.Rows, src)
+	stored, column := &meta.Columns[at], &r.table.Columns[col]
+	err = r.WithChunk(id, meta, stored.Chunk, func(src []byte) (err error) {
+		c, err = encoding.Load(stored.StoredType(column.Type), meta.Rows, src)
 		return err
 	})
 	if err != nil {
-		return nil, 0, r.Failed(id, fmt.Sprintf("column %q", r.table.Columns[col].Name), err)
+		return nil, 0, r.Failed(id, fmt.Sprintf("column %q", column.Name), err)
+	}
+	if stored.Converts(column.Type) {
+		v, err := r.convert(c.Range(0, meta.Rows), stored, column)
+		if err != nil {
+			return nil, 0, err
+		}
+		c = encoding.Decoded(v)
 	}
 	decoded, packed := c.Memory()
 	return c, cache.VectorSize(decoded) + int64(packed), nil
@@ -142,13 +151,13 @@ func (r *Reader) DecodeColumn(id uint64, meta *segment.Meta, col int) (v *column
 		return r.missing(col, meta.Rows)
 	}
 	err = r.WithChunk(id, meta, meta.Columns[at].Chunk, func(src []byte) error {
-		v, err = encoding.Decode(catalog.PhysicalType(c.Type), meta.Rows, src)
+		v, err = encoding.Decode(meta.Columns[at].StoredType(c.Type), meta.Rows, src)
 		return err
 	})
 	if err != nil {
 		return nil, r.Failed(id, fmt.Sprintf("column %q", c.Name), err)
 	}
-	return v, nil
+	return r.convert(v, &meta.Columns[at], c)
 }
 
 // DecodeColumns is DecodeColumn for several columns. It fetches a small segment only once.
@@ -187,12 +196,12 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 	if at < 0 {
 		return r.missing(col, to-from)
 	}
-	if v, ok := r.store.Cache().Peek(ColumnKey(r.instance, id, meta, at)); ok {
+	if v, ok := r.store.Cache().Peek(r.valuesKey(id, meta, col, at)); ok {
 		return v.(*encoding.Column).Range(from, to), nil
 	}
 	c := &r.table.Columns[col]
 	m := &meta.Columns[at]
-	dt := catalog.PhysicalType(c.Type)
+	dt := m.StoredType(c.Type)
 	var v *columnar.Vector
 	err := r.withBytes(id, meta, m.Chunk, &m.Verified, func(chunk *encoding.Buffer) (err error) {
 		v, err = encoding.DecodeRange(dt, meta.Rows, chunk, from, to, func(at2, entries int) (*columnar.Vector, error) {
@@ -204,7 +213,7 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 		return nil, r.Failed(id, fmt.Sprintf("column %q", c.Name), err)
 	}
 	if v != nil {
-		return v, nil
+		return r.convert(v, m, c)
 	}
 	whole, _, err := r.ColumnFor(id, meta, col, false)
 	if err != nil {
@@ -240,6 +249,9 @@ func (r *Reader) missing(col, rows int) (*columnar.Vector, error) {
 	}
 	if v == nil {
 		return columnar.NewNull(dt, rows), nil
+	}
+	if fixednumeric.Replaces(dt, v.Type) { // The default belongs to the table before For.
+		v = fixednumeric.ToNumerics(v, dt)
 	}
 	if !v.Const || !arrow.TypeEqual(v.Type, dt) {
 		return nil, fmt.Errorf("the default of column %q is not a constant of type %s", c.Name, dt)
@@ -277,7 +289,7 @@ func (r *Reader) SortedKeys(id uint64, meta *segment.Meta) (*segment.SortedKeys,
 		}
 		cols := make([]*columnar.Vector, len(r.table.PrimaryKey))
 		for i, c := range r.table.PrimaryKey {
-			if cols[i], err = r.column(id, meta, c); err != nil {
+			if cols[i], err = r.For(meta).column(id, meta, c); err != nil {
 				return nil, 0, err
 			}
 		}

@@ -56,10 +56,20 @@ func (p *picker) fits(first, last int) bool {
 }
 
 // HasUnknownColumn reports whether a segment has a column that this replica's metadata does
-// not know yet. Rewriting the segment would lose that column.
+// not know yet, or knows only as a decimal. Rewriting the segment would lose that column.
 func HasUnknownColumn(table *catalog.Table, m *segment.Meta) bool {
 	for i := range m.Columns {
 		if id := m.Columns[i].ID; id >= table.NextColumnID && !hasColumn(table, i, id) {
+			return true
+		}
+	}
+	return m.WithNumerics(table) != table
+}
+
+// hasFormerDecimals reports whether a segment has decimals in a numeric column, which each read must convert.
+func (p *Policy) hasFormerDecimals(m *segment.Meta) bool {
+	for i, c := range p.Table.Columns {
+		if at := m.ColumnIndex(p.Table.ColumnID(i)); at >= 0 && m.Columns[at].Converts(c.Type) {
 			return true
 		}
 	}
@@ -198,7 +208,7 @@ func (p *picker) pickIdle(rows []int) []*manifest.Entry {
 // to rewrite it for that alone.
 func (p *picker) heavy(s *manifest.Entry, remain int) bool {
 	if p.Force {
-		return remain < s.Meta.Rows || s.Dropped == 0 && p.droppedBytes(s.Meta)+s.Meta.Slack() > 0
+		return remain < s.Meta.Rows || s.Dropped == 0 && (p.droppedBytes(s.Meta)+s.Meta.Slack() > 0 || p.hasFormerDecimals(s.Meta))
 	}
 	// Shared parts also hold replaced chunks. They may double a segment's size.
 	return (s.Meta.Rows-remain)*DeadShare > s.Meta.Rows || s.Dropped == 0 && s.Meta.Slack() > s.Meta.ChunkBytes ||

@@ -41,6 +41,7 @@ const (
 	encTextBlocks      encoding = 9
 	encSizedTextBlocks encoding = 10
 	encDecimals        encoding = 11 // doubles as scaled integers, from segment version 5 on
+	encNumerics        encoding = 12 // see specialScale, from segment version 6 on
 )
 
 const (
@@ -78,7 +79,7 @@ func (e *Encoder) Encode(dst []byte, v *columnar.Vector) (_ []byte, stored *colu
 			return out, v, nil
 		}
 	}
-	if stored = v; isText(v.Type) {
+	if stored = v; isText(v.Type) && !coltype.IsNumeric(v.Type) {
 		stored = e.dictionary.build(v)
 	}
 	head := len(dst)
@@ -121,6 +122,11 @@ func (e *Encoder) encodeBody(dst []byte, v *columnar.Vector) (encoding, byte, []
 			return encDecimals, 0, dst, nil
 		}
 	case coltype.Bytes:
+		if coltype.IsNumeric(v.Type) {
+			if enc, dst, ok := e.appendNumerics(dst, v); ok {
+				return enc, 0, dst, nil
+			}
+		}
 		enc, flags, dst := encodeStrings(dst, v)
 		return enc, flags, dst, nil
 	case coltype.List:
@@ -187,10 +193,7 @@ func fillNulls(v *columnar.Vector) *columnar.Vector {
 	c := *v
 	c.Data = alloc.Uncleared[byte](v.Len * w)
 	copy(c.Data, v.Data)
-	first := 0
-	for first < v.Len && v.IsNull(first) {
-		first++
-	}
+	first := firstValue(v)
 	switch w {
 	case 4:
 		repeatInNulls(columnar.Values[uint32](&c), v.Valid, first)
@@ -204,6 +207,14 @@ func fillNulls(v *columnar.Vector) *columnar.Vector {
 		}
 	}
 	return &c
+}
+
+// firstValue returns the first row that is not null, or v.Len.
+func firstValue(v *columnar.Vector) (row int) {
+	for row < v.Len && v.IsNull(row) {
+		row++
+	}
+	return row
 }
 
 // repeatInNulls gives each null row the value before it, or that of the first row that is not null.
@@ -274,6 +285,8 @@ func Decode(dt arrow.DataType, rows int, src []byte) (*columnar.Vector, error) {
 		err = decodePacked(v, src)
 	case encDecimals:
 		err = decodeDecimals(v, src)
+	case encNumerics:
+		err = decodeNumerics(v, src)
 	case encDict:
 		err = decodeDict(v, src)
 	case encBytes:
@@ -327,7 +340,7 @@ func decodePlain(v *columnar.Vector, flags byte, src []byte) error {
 
 func decodePacked(v *columnar.Vector, src []byte) error {
 	var err error
-	switch coltype.LayoutOf(v.Type) {
+	switch packedLayout(v.Type) {
 	case coltype.Bool:
 		v.Data, err = unpackAll[uint8](v.Len, src)
 	case coltype.Int16:
@@ -336,6 +349,7 @@ func decodePacked(v *columnar.Vector, src []byte) error {
 		v.Data, err = unpackAll[int32](v.Len, src)
 	case coltype.Int64:
 		v.Data, err = unpackAll[int64](v.Len, src)
+		setWordOffsets(v)
 	default:
 		err = fmt.Errorf("packed values of type %s", v.Type)
 	}

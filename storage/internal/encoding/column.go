@@ -11,11 +11,13 @@ import (
 	"skein/columnar"
 	"skein/internal/base/alloc"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
+	"skein/internal/numericvec"
 )
 
 // Column is a validated chunk in the form that the cache holds. Integers of 32 and 64 bits,
-// decimal doubles and dictionary codes stay bit-packed, and the rest is decoded. It is immutable.
+// decimal doubles, numerics of one scale and dictionary codes stay bit-packed, and the rest is decoded. It is immutable.
 type Column struct {
 	vector *columnar.Vector // without Data and Codes if the column is packed
 	frames []packedFrame    // nil unless it is packed
@@ -23,6 +25,7 @@ type Column struct {
 	width  int              // bytes of an unpacked value or code
 	scaled *decimals        // nil unless the integers stand for doubles
 	long   bool             // an entry of the dictionary is longer than shortEntry
+	words  bool             // the values are numerics that are all words; the vector then has no Offsets
 }
 
 // shortEntry is the longest dictionary entry whose rows may be filled late. Operators bound the
@@ -37,7 +40,14 @@ type packedFrame struct {
 }
 
 // Decoded returns a Column of values that are decoded already.
-func Decoded(v *columnar.Vector) *Column { return &Column{vector: v} }
+func Decoded(v *columnar.Vector) *Column {
+	if coltype.IsNumeric(v.Type) {
+		if words := numericvec.Words(v, v.Len); words != nil {
+			return &Column{vector: &columnar.Vector{Type: v.Type, Len: v.Len, Valid: v.Valid, Data: columnar.Bytes(words)}, words: true}
+		}
+	}
+	return &Column{vector: v}
+}
 
 // Load returns the Column of a chunk of the physical type dt. It does not alias src.
 func Load(dt arrow.DataType, rows int, src []byte) (*Column, error) {
@@ -63,6 +73,8 @@ func loadPacked(dt arrow.DataType, rows int, src []byte) (*Column, error) {
 	case enc == encDict && layout == coltype.Bytes:
 	case enc == encDecimals:
 		c.width = 8
+	case enc == encPacked && coltype.IsNumeric(dt):
+		c.width, c.words = numeric.WordBytes, true
 	case enc == encPacked && (layout == coltype.Int32 || layout == coltype.Int64):
 		if c.width = columnar.Width(dt); len(body) > rows*c.width*7/8 {
 			return nil, nil
@@ -159,7 +171,7 @@ func (c *Column) Memory() (decoded *columnar.Vector, packed int) {
 
 // Range returns the rows [from, to) as an immutable vector.
 func (c *Column) Range(from, to int) *columnar.Vector {
-	if c.frames == nil {
+	if c.frames == nil && !c.words {
 		return c.vector.Slice(from, to)
 	}
 	w := new(Window)
@@ -178,12 +190,13 @@ type Window struct {
 	from   int
 	values []byte           // the memory of Data or Codes
 	dict   *columnar.Vector // that the codes in values belong to
+	words  bool             // see Column
 }
 
 // Move points the window at the rows [from, to) of a column.
 func (w *Window) Move(c *Column, from, to int) {
-	if c.frames == nil {
-		c.vector.SliceTo(&w.Vector, from, to)
+	if w.words = c.words; c.frames == nil {
+		c.sliceDecoded(&w.Vector, from, to)
 		w.column = nil
 		return
 	}
@@ -201,6 +214,8 @@ func (w *Window) Move(c *Column, from, to int) {
 	w.Vector = columnar.Vector{Type: v.Type, Len: to - from, Data: w.values[:size:size], Dict: v.Dict}
 	if v.Dict != nil {
 		w.Vector.Codes, w.Vector.Data = columnar.Values[int32](&w.Vector), nil
+	} else if c.words {
+		setWordOffsets(&w.Vector)
 	}
 	switch n := columnar.BitmapBytes(to - from); {
 	case v.Valid == nil:
@@ -213,6 +228,19 @@ func (w *Window) Move(c *Column, from, to int) {
 	if c.long {
 		w.Fill(nil)
 	}
+}
+
+// sliceDecoded sets out to the rows [from, to) of a column that is not packed.
+func (c *Column) sliceDecoded(out *columnar.Vector, from, to int) {
+	if !c.words {
+		c.vector.SliceTo(out, from, to)
+		return
+	}
+	integers := *c.vector
+	integers.Type = arrow.PrimitiveTypes.Int64
+	integers.SliceTo(out, from, to)
+	out.Type = c.vector.Type
+	setWordOffsets(out)
 }
 
 // singleCost is about how many values a vector kernel unpacks in the time of a single one.

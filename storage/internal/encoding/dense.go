@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/columnar"
+	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
 )
 
@@ -53,7 +54,7 @@ type Dense struct {
 // FitsDense reports whether the window's values are constant, or have a fixed width.
 func (w *Window) FitsDense() bool {
 	v := &w.Vector
-	return v.Const || v.Dict != nil || v.Offsets == nil && v.Children == nil && columnar.Width(v.Type) > 0
+	return v.Const || v.Dict != nil || w.words || v.Offsets == nil && v.Children == nil && columnar.Width(v.Type) > 0
 }
 
 // Move points d at some rows of a window that FitsDense.
@@ -64,7 +65,9 @@ func (d *Dense) Move(w *Window, rows *Subset) {
 		d.Vector.Len = rows.n
 		return
 	}
-	if d.window, d.rows, d.width = w, rows, 4; v.Dict == nil {
+	if d.window, d.rows, d.width = w, rows, 4; w.words {
+		d.width = numeric.WordBytes
+	} else if v.Dict == nil {
 		d.width = columnar.Width(v.Type)
 	}
 	switch room := v.Len * d.width; {
@@ -75,6 +78,9 @@ func (d *Dense) Move(w *Window, rows *Subset) {
 	}
 	size := rows.n * d.width
 	d.Vector, d.dict = columnar.Vector{Type: v.Type, Len: rows.n, Data: d.values[:size:size], Dict: v.Dict}, v.Dict
+	if w.words {
+		setWordOffsets(&d.Vector)
+	}
 	if v.Valid != nil {
 		d.valid = compressBits(d.valid, v.Valid, rows.keep)
 		d.Vector.Valid = columnar.Bytes(d.valid)[:columnar.BitmapBytes(rows.n)]

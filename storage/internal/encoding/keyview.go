@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 )
 
 // KeyView gives random access to the values of a primary key column's chunk.
@@ -14,6 +15,7 @@ type KeyView struct {
 	encoding encoding
 	packed   PackedView
 	plain    *Buffer
+	rows     int // of an encNumerics chunk
 	dict     *columnar.Vector
 	word     [2]uint64 // the value
 	one      columnar.Vector
@@ -34,6 +36,13 @@ func (c *KeyView) Reset(dt arrow.DataType, rows int, chunk *Buffer, dict func(at
 	switch {
 	case head[1]&flagHasNulls != 0:
 		return false, fmt.Errorf("a key column with nulls")
+	case c.encoding == encPacked && coltype.IsNumeric(dt):
+		c.one.Data = columnar.Bytes(c.word[:1])
+		setWordOffsets(&c.one)
+		return true, c.packed.Reset(chunk, 2, rows)
+	case c.encoding == encNumerics:
+		c.plain, c.rows = chunk, rows
+		return true, nil
 	case c.encoding == encPacked && w <= 8:
 		c.one.Data = columnar.Bytes(c.word[:])[:w]
 		return true, c.packed.Reset(chunk, 2, rows)
@@ -84,6 +93,10 @@ func (c *KeyView) AppendKey(dst []byte, row int) ([]byte, error) {
 			return nil, err
 		}
 		copy(c.one.Data, b)
+	case encNumerics:
+		if err := numericsRange(&c.one, c.rows, c.plain, 2, row, row+1); err != nil {
+			return nil, err
+		}
 	case encPacked:
 		x, err := c.packed.At(row)
 		if err != nil {

@@ -45,6 +45,8 @@ func DecodeRange(dt arrow.DataType, rows int, src *Buffer, from, to int, dict fu
 		err = unpackRangeInto(v, rows, src, at, from, to)
 	case enc == encDecimals:
 		err = decimalsRange(v, rows, src, at, from, to)
+	case enc == encNumerics:
+		err = numericsRange(v, rows, src, at, from, to)
 	case enc == encDict:
 		err = dictRange(v, rows, src, at, from, to, dict)
 	case enc == encTextBlocks:
@@ -94,7 +96,7 @@ func plainRange(v *columnar.Vector, rows int, src *Buffer, at, from, to int) err
 }
 
 func unpackRangeInto(v *columnar.Vector, rows int, src *Buffer, at, from, to int) (err error) {
-	switch coltype.LayoutOf(v.Type) {
+	switch packedLayout(v.Type) {
 	case coltype.Bool:
 		v.Data, err = rangeBytes[uint8](rows, src, at, from, to)
 	case coltype.Int16:
@@ -103,6 +105,7 @@ func unpackRangeInto(v *columnar.Vector, rows int, src *Buffer, at, from, to int
 		v.Data, err = rangeBytes[int32](rows, src, at, from, to)
 	case coltype.Int64:
 		v.Data, err = rangeBytes[int64](rows, src, at, from, to)
+		setWordOffsets(v)
 	default:
 		err = fmt.Errorf("packed values of type %s", v.Type)
 	}

@@ -11,7 +11,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/wire"
+	"skein/internal/fixednumeric"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/disk"
 	"skein/storage/internal/kv"
@@ -45,6 +47,9 @@ func hashKeys(table *catalog.Table) (keys []hashKey) {
 		var text []byte
 		for _, id := range ids {
 			text = binary.AppendUvarint(text, uint64(id))
+			if dt := table.Columns[table.ColumnByID(id)].Type; coltype.HasNumeric(dt) && !fixednumeric.SameKeys(dt) {
+				text = append(text, 0) // Pages from the column's time as a decimal have other keys.
+			}
 		}
 		if id := xxhash.Sum64(text); !slices.ContainsFunc(keys, func(k hashKey) bool { return k.id == id }) {
 			keys = append(keys, hashKey{id: id, index: index, ordinals: table.Ordinals(ids)})
@@ -130,6 +135,9 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 		for _, seg := range t.Segments {
 			x := segmentIndex{seg.ID, key.id}
 			if wanted[x] = key.covers(table, seg.Meta); !wanted[x] || b.pages[x].count == segment.HashPages(seg.Meta.Rows) {
+				continue
+			}
+			if seg.Meta.WithNumerics(table) != table { // The new version of the table starts another build.
 				continue
 			}
 			if done = done && rows < indexTurnRows && !kv.Stopped(stop); !done {

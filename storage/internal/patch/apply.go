@@ -53,6 +53,7 @@ func (p *Patch) rebuild(r *chunks.Reader, segments []*manifest.Entry, id uint64,
 			sel[k] = int32(row)
 		}
 		sources, rows = append(sources, segments[i]), append(rows, sel)
+		r = r.For(segments[i].Meta)
 	})
 	places, next := make([]int32, p.rows), int32(0)
 	for hole := range p.Holes.All() {
@@ -65,7 +66,7 @@ func (p *Patch) rebuild(r *chunks.Reader, segments []*manifest.Entry, id uint64,
 	}
 	// A column that no source has stays absent, as in a derived segment.
 	table, ordinals := &catalog.Table{PrimaryKey: make([]int, len(p.table.PrimaryKey))}, []int{}
-	for c, column := range p.table.Columns {
+	for c, column := range r.Table().Columns {
 		if at := slices.Index(p.table.PrimaryKey, c); at >= 0 {
 			table.PrimaryKey[at] = len(ordinals)
 		}

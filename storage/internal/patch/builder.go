@@ -10,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/alloc"
 	"skein/internal/base/batchsize"
+	"skein/internal/base/coltype"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
@@ -87,7 +88,8 @@ func NewBuilder(r *chunks.Reader, segments []*manifest.Entry, changed []int, mis
 	b.positionCost = 1
 	for at, c := range table.Columns {
 		cost := 1
-		if columnar.Width(catalog.PhysicalType(c.Type)) == 0 || slices.Contains(table.PrimaryKey, at) {
+		variable := columnar.Width(catalog.PhysicalType(c.Type)) == 0 && !coltype.IsNumeric(c.Type) // Most numerics are words.
+		if variable || slices.Contains(table.PrimaryKey, at) {
 			cost = heavyValue
 		}
 		if b.rowCost += copyFactor * cost; slices.Contains(changed, at) {

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/base/wire"
 )
 
@@ -269,6 +270,10 @@ func (f *Filter) skipBlocks(dt arrow.DataType, m *Meta, c *ColumnMeta, skip func
 // leadingKey is the part of an encoded key that encodes its first column.
 func leadingKey(dt arrow.DataType, key []byte) []byte {
 	n := len(key)
+	if coltype.IsNumeric(dt) && n > 0 {
+		_, rest, _ := numeric.CutKey(key[1:])
+		return key[:n-len(rest)]
+	}
 	switch dt = catalog.PhysicalType(dt); coltype.LayoutOf(dt) {
 	case coltype.Bytes:
 		for i := 1; i+1 < len(key); i++ {

@@ -19,9 +19,10 @@ type Order struct {
 	NullsFirst bool
 }
 
-// column returns the segment's metadata of a column of the table, or nil if it is older.
+// column returns the segment's metadata of a column of the table. It returns nil if the segment is older than the column,
+// or has other keys for its values.
 func (m *Meta) column(table *catalog.Table, ordinal int) *ColumnMeta {
-	if at := m.ColumnIndex(table.ColumnID(ordinal)); at >= 0 {
+	if at := m.ColumnIndex(table.ColumnID(ordinal)); at >= 0 && m.Columns[at].HasKeysOf(table.Columns[ordinal].Type) {
 		return &m.Columns[at]
 	}
 	return nil

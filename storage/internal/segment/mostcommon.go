@@ -101,8 +101,9 @@ func (s *sampler) hash(v *columnar.Vector) {
 	case 8:
 		hashWords(s, columnar.Values[uint64](v))
 	case 0:
+		hash := bytesHash(v.Type)
 		for i, row := range s.rows {
-			s.hashes[i] = xxhash.Sum64(v.BytesAt(int(row)))
+			s.hashes[i] = hash(v.BytesAt(int(row)))
 		}
 	default:
 		for i, row := range s.rows {

@@ -88,11 +88,10 @@ func (f *Filter) excludes(table *catalog.Table, m *Meta) bool {
 	if f.never {
 		return true
 	}
-	at := m.ColumnIndex(table.ColumnID(f.column))
-	if at < 0 {
-		return false // the segment predates the column, whose default may be anything
+	c := m.column(table, f.column)
+	if c == nil {
+		return false // the values may be anything
 	}
-	c := &m.Columns[at]
 	switch f.op {
 	case OpIsNull:
 		return c.Nulls == 0

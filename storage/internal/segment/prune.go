@@ -32,11 +32,11 @@ func PruneBlocks(table *catalog.Table, m *Meta, filters []Filter) (skip []bool, 
 	left = blocks
 	for i := range filters {
 		c := filters[i].column
-		at := m.ColumnIndex(table.ColumnID(c))
-		if at < 0 {
+		column := m.column(table, c)
+		if column == nil {
 			continue
 		}
-		filters[i].skipBlocks(table.Columns[c].Type, m, &m.Columns[at], func(b int) {
+		filters[i].skipBlocks(table.Columns[c].Type, m, column, func(b int) {
 			if skip == nil {
 				skip = make([]bool, blocks)
 			}

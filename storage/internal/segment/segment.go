@@ -15,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/alloc"
+	"skein/internal/base/coltype"
 	"skein/internal/base/wire"
 	"skein/sqlstate"
 	"skein/storage/internal/encoding"
@@ -36,9 +37,11 @@ const (
 	thirdSegmentVersion = 3
 	// fourthSegmentVersion had no shared parts and no decimal encoding of doubles.
 	fourthSegmentVersion = 4
-	segmentVersion       = 5
-	segmentHead          = 4 + 1 + 4 // magic, version, length of the metadata
-	segmentSum           = 8         // checksum of head and metadata
+	// fifthSegmentVersion has no numerics. It is still written for segments without them, which release 0.5 can then read.
+	fifthSegmentVersion = 5
+	segmentVersion      = 6
+	segmentHead         = 4 + 1 + 4 // magic, version, length of the metadata
+	segmentSum          = 8         // checksum of head and metadata
 )
 
 // Segment is an encoded, immutable run of rows. It is cut into parts of at
@@ -92,10 +95,11 @@ type ZoneMap struct {
 
 // ColumnMeta describes one column of a segment.
 type ColumnMeta struct {
-	ID     int         // catalog.Table.ColumnID
-	Nulls  int         // number of NULLs
-	Zone   ZoneMap     // bounds of the other values
-	blocks []blockZone // nil when the type or a small segment has none
+	ID      int         // catalog.Table.ColumnID
+	Numeric bool        // the chunk's type has a numeric; see StoredType
+	Nulls   int         // number of NULLs
+	Zone    ZoneMap     // bounds of the other values
+	blocks  []blockZone // nil when the type or a small segment has none
 	// blockNulls counts the nulls of each block, nil when none or all of the
 	// segment's values are null.
 	blockNulls []int
@@ -209,7 +213,7 @@ func EncodeRepeated(table *catalog.Table, rows int, column func(c int, buffers *
 		}
 		ends = append(ends, len(arena))
 		meta.Columns[c].Nulls = v.NullCount()
-		meta.Columns[c].ID = table.ColumnID(c)
+		meta.Columns[c].ID, meta.Columns[c].Numeric = table.ColumnID(c), coltype.HasNumeric(v.Type)
 		meta.Columns[c].Zone, meta.Columns[c].blocks = zonesOf(v)
 		meta.Columns[c].blockNulls = blockNulls(v, meta.Columns[c].Nulls)
 		if rows >= MinSketchRows {
@@ -340,13 +344,23 @@ func place(meta *Meta, refs []*ChunkRef, chunks [][]byte) [][]byte {
 // seal writes the metadata into the first of a segment's own parts.
 func seal(meta *Meta, parts [][]byte) *Segment {
 	meta.Parts = len(parts) + len(meta.Shared)
-	head := append(binary.LittleEndian.AppendUint32(nil, segmentMagic), segmentVersion)
+	head := append(binary.LittleEndian.AppendUint32(nil, segmentMagic), meta.version())
 	body := meta.append(nil)
 	head = binary.LittleEndian.AppendUint32(head, uint32(len(body)))
 	head = append(head, body...)
 	head = binary.LittleEndian.AppendUint64(head, xxhash.Sum64(head))
 	copy(parts[0], head)
 	return &Segment{meta: meta, parts: parts}
+}
+
+// version returns the lowest format that holds the segment.
+func (m *Meta) version() byte {
+	for i := range m.Columns {
+		if m.Columns[i].Numeric {
+			return segmentVersion
+		}
+	}
+	return fifthSegmentVersion
 }
 
 // refs lists the chunk references in chunk order: columns, then the key index,
@@ -365,6 +379,7 @@ func (m *Meta) refs() []*ChunkRef {
 const (
 	zoneMinExact = 1 << 0
 	zoneMaxExact = 1 << 1
+	numericChunk = 1 << 2
 )
 
 // append appends the metadata record.
@@ -383,6 +398,9 @@ func (m *Meta) append(dst []byte) []byte {
 		}
 		if c.Zone.maxExact {
 			flags |= zoneMaxExact
+		}
+		if c.Numeric {
+			flags |= numericChunk
 		}
 		dst = append(dst, flags)
 		dst = wire.AppendBytes(wire.AppendBytes(dst, c.Zone.min), c.Zone.max)
@@ -458,6 +476,7 @@ func (m *Meta) read(r *wire.Reader, version byte) {
 		}
 		c.Nulls = r.Count(uint64(m.Rows))
 		flags := r.Byte()
+		c.Numeric = flags&numericChunk != 0
 		c.Zone = ZoneMap{min: r.Bytes(), max: r.Bytes(), minExact: flags&zoneMinExact != 0, maxExact: flags&zoneMaxExact != 0}
 		if version > firstSegmentVersion {
 			c.blocks = readBlockZones(r, m.Rows)

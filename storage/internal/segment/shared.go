@@ -140,6 +140,7 @@ func Derive(base, changed Stored, kept []int) (*Segment, error) {
 	for i, c := range columns {
 		to, from := &meta.Columns[i], c.meta
 		to.ID, to.Nulls, to.Zone, to.blocks, to.blockNulls, to.Chunk = from.ID, from.Nulls, from.Zone, from.blocks, from.blockNulls, from.Chunk
+		to.Numeric = from.Numeric
 		sketches, origins = append(sketches, c.sketch...), append(origins, c.of)
 	}
 	if key := base.Meta.Key; key != nil {

@@ -49,15 +49,16 @@ func addAll(s *hll.Sketch, v *columnar.Vector) bool {
 	case coltype.Float64:
 		addWords(s, v, columnar.Values[uint64](v))
 	case coltype.Bytes:
+		hash := bytesHash(v.Type)
 		if v.Dict != nil {
 			for _, row := range distinctRows(v) {
-				s.Add(xxhash.Sum64(v.BytesAt(int(row))))
+				s.Add(hash(v.BytesAt(int(row))))
 			}
 			break
 		}
 		for i := range v.Len {
 			if !v.IsNull(i) {
-				s.Add(xxhash.Sum64(v.BytesAt(i)))
+				s.Add(hash(v.BytesAt(i)))
 			}
 		}
 	case coltype.Int128, coltype.FixedBytes:

@@ -3,6 +3,7 @@ package segment
 import (
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/hll"
 )
 
@@ -17,5 +18,5 @@ func Summarize(column catalog.Column, b *columnar.Batch, use func(*hll.Sketch, [
 	meta := &Meta{Rows: b.Rows(), Columns: []ColumnMeta{{Nulls: v.NullCount()}}, frequent: true}
 	meta.Columns[0].Zone, _ = zonesOf(v)
 	err = ReadSketches(appendSketch(nil, v, v, newSampler(b.Rows())), meta, func(_ int, s *hll.Sketch, frequent []FrequentValue) { use(s, frequent) })
-	return ColumnMeta{Nulls: meta.Columns[0].Nulls, Zone: meta.Columns[0].Zone}, err
+	return ColumnMeta{Numeric: coltype.HasNumeric(v.Type), Nulls: meta.Columns[0].Nulls, Zone: meta.Columns[0].Zone}, err
 }

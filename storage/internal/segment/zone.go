@@ -47,6 +47,9 @@ func extremes(v *columnar.Vector) (lo, hi int) {
 		if coltype.IsJSON(v.Type) {
 			return -1, -1
 		}
+		if coltype.IsNumeric(v.Type) {
+			return orderedNumerics(v)
+		}
 		return orderedStrings(v)
 	case coltype.None, coltype.List, coltype.Struct:
 		return -1, -1
@@ -205,6 +208,9 @@ func (z *ZoneMap) Bounds(c catalog.Column) (lo, hi any) {
 func boundValue(dt arrow.DataType, key []byte, exact bool) any {
 	if exact {
 		return catalog.KeyValue(dt, key)
+	}
+	if coltype.IsNumeric(dt) {
+		return nil // the digits have been cut
 	}
 	if len(key) < 2 || bytes.IndexByte(key, 0) >= 0 {
 		return nil // an escape may have been cut

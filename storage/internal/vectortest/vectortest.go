@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 )
 
 // EveryType returns each column type that a segment can hold.
@@ -22,6 +23,7 @@ func EveryType() []arrow.DataType {
 		arrow.ListOf(catalog.Text), arrow.StructOf(
 			arrow.Field{Name: "a", Type: catalog.Integer, Nullable: true},
 			arrow.Field{Name: "b", Type: arrow.ListOf(catalog.BigInt), Nullable: true}),
+		coltype.Numeric, arrow.ListOf(coltype.Numeric),
 	}
 }
 
@@ -60,6 +62,9 @@ func appendRandom(t testing.TB, b *columnar.Builder, rng *rand.Rand, dt arrow.Da
 	n := int64(rng.IntN(spread))
 	edge := rng.IntN(50) == 0
 	switch phys := catalog.PhysicalType(dt).(type) {
+	case *coltype.NumericType:
+		check(b.AppendBytes(randomNumeric(rng, n, spread, edge).Append(nil)))
+		return
 	case *arrow.ListType:
 		elem, err := columnar.NewBuilder(dt)
 		check(err)
@@ -121,6 +126,20 @@ func appendRandom(t testing.TB, b *columnar.Builder, rng *rand.Rand, dt arrow.Da
 	}
 }
 
+// randomNumeric gives vectors of a greater spread a more general encoding.
+func randomNumeric(rng *rand.Rand, n int64, spread int, edge bool) numeric.Value {
+	switch {
+	case spread < 50:
+		return numeric.FromInt64(n-1, 2)
+	case !edge:
+		return numeric.FromInt64(n-20, rng.IntN(3))
+	case spread > 1000:
+		return numeric.FromBig(numeric.Pow10(60), rng.IntN(90))
+	}
+	long := numeric.FromBig(numeric.Pow10(30), rng.IntN(60))
+	return []numeric.Value{numeric.NaN(), numeric.Infinity(1), numeric.Infinity(-1), long, long.Neg()}[rng.IntN(5)]
+}
+
 // Random returns a vector with about spread distinct values. About one row in
 // nullOneIn is NULL; 0 means none.
 func Random(t testing.TB, rng *rand.Rand, dt arrow.DataType, rows, spread, nullOneIn int) *columnar.Vector {
@@ -149,6 +168,9 @@ func SameValues(a, b *columnar.Vector) error {
 		kb = catalog.AppendKey(kb[:0], []*columnar.Vector{b}, i)
 		if string(ka) != string(kb) {
 			return fmt.Errorf("row %d: key %x and %x", i, ka, kb)
+		}
+		if coltype.IsNumeric(a.Type) && !a.IsNull(i) && string(a.BytesAt(i)) != string(b.BytesAt(i)) { // Keys lack the scale.
+			return fmt.Errorf("row %d: %s and %s", i, numeric.Decode(a.BytesAt(i)), numeric.Decode(b.BytesAt(i)))
 		}
 	}
 	return nil

@@ -45,7 +45,11 @@ var program = sync.OnceValue(func() uint64 {
 
 // keyID is the storage.ComputedKey.ID of one of the hashedKeys.
 func keyID(key *indexkey.Key) uint64 {
-	return xxhash.Sum64(fmt.Appendln(nil, program(), indexkey.Name(key.Index), key.Parts))
+	text := fmt.Appendln(nil, program(), indexkey.Name(key.Index), key.Parts)
+	for _, at := range key.Columns { // A decimal column can become a numeric.
+		text = fmt.Appendln(text, key.Table.Columns[at].Type)
+	}
+	return xxhash.Sum64(text)
 }
 
 // indexBuildBytes bounds the text that an index build computes at a time.

@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/cmpop"
 	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/planner"
 	"skein/storage"
 )
@@ -187,6 +188,8 @@ func keepsOrder(from, to arrow.DataType) bool {
 	f, fromDecimal := catalog.PublicType(from).(*arrow.Decimal128Type)
 	t, toDecimal := catalog.PublicType(to).(*arrow.Decimal128Type)
 	switch {
+	case arrow.TypeEqual(to, coltype.Numeric):
+		return fromInt || fromDecimal || coltype.IsNumeric(from)
 	case fromDecimal && toDecimal:
 		return f.Scale <= t.Scale && f.Precision-f.Scale <= t.Precision-t.Scale
 	case fromInt && toDecimal:
@@ -216,6 +219,9 @@ func asType(l *planner.Literal, dt arrow.DataType) (*planner.Literal, bool) {
 			return nil, false
 		}
 		return l, true
+	}
+	if coltype.IsNumeric(dt) || coltype.IsNumeric(l.DataType) {
+		return numberAsType(l, dt)
 	}
 	bits, toInt := intBits(dt)
 	decimal, toDecimal := catalog.PublicType(dt).(*arrow.Decimal128Type)
@@ -247,6 +253,31 @@ func asType(l *planner.Literal, dt arrow.DataType) (*planner.Literal, bool) {
 		}
 	}
 	return nil, false
+}
+
+// numberAsType is asType where the constant or the column is a numeric.
+func numberAsType(l *planner.Literal, dt arrow.DataType) (*planner.Literal, bool) {
+	var value numeric.Value
+	switch v := l.Value.(type) {
+	case int64:
+		value = numeric.FromInt64(v, 0)
+	case decimal128.Num:
+		value = numeric.FromBig(v.BigInt(), int(l.DataType.(arrow.DecimalType).GetScale()))
+	case []byte:
+		value = numeric.Decode(v).Trim()
+	}
+	switch {
+	case !keepsOrder(l.DataType, coltype.Numeric):
+		return nil, false
+	case coltype.IsNumeric(dt):
+		return &planner.Literal{Value: value.Append(nil), DataType: dt}, true
+	}
+	x, small := value.Small()
+	if !small || value.Scale() > catalog.MaxDecimalPrecision {
+		return nil, false
+	}
+	decimal := &arrow.Decimal128Type{Precision: catalog.MaxDecimalPrecision, Scale: int32(value.Scale())}
+	return asType(&planner.Literal{Value: decimal128.New(x.Hi, x.Lo), DataType: decimal}, dt)
 }
 
 // rescaled is a decimal at the scale of a column, if that is exact.
