@@ -55,11 +55,14 @@ func (v *View) addAggregate(n *planner.Aggregate) *stage {
 		return v.addStage(s)
 	}
 	in, sums := columns(n.Input), sumsOf(n)
-	further := variants(pick(in, n.GroupBy))
-	if sums == nil || further == nil {
+	if sums == nil {
+		return add(n, nil)
+	}
+	further := append(variants(pick(in, n.GroupBy)), sums.classes(in)...)
+	if further == nil {
 		return add(n, sums)
 	}
-	// A group must not keep the key 1.0 when only rows with 1.00 are left. So each variant is counted apart first.
+	// A group must not keep the key 1.0 when only rows with 1.00 are left. So each variant and class is counted apart first.
 	finer := &planner.Aggregate{
 		Input: project(n.Input, in, further), GroupBy: slices.Concat(n.GroupBy, span(len(in), len(in)+len(further))), Calls: n.Calls,
 	}

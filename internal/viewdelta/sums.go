@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/aggregate"
+	"skein/internal/base/coltype"
 	"skein/planner"
 )
 
@@ -49,7 +50,7 @@ func sumsOf(n *planner.Aggregate) *sums {
 			continue
 		}
 		dt := in[c.Arg].Type
-		if !arrow.IsInteger(dt.ID()) && dt.ID() != arrow.DECIMAL128 {
+		if !arrow.IsInteger(dt.ID()) && dt.ID() != arrow.DECIMAL128 && !coltype.IsNumeric(dt) {
 			return nil
 		}
 		s.need(partialSum, c.Arg, aggregate.Get(partialSum).Result([]arrow.DataType{dt}))
@@ -115,14 +116,45 @@ func (s *sums) ofDelta(delta planner.Node) planner.Node {
 			values = append(values, ifElse(isNull(in[c.Arg]), bigint(0), weight))
 		default:
 			v := negatable(in[c.Arg])
-			values = append(values, ifElse(positive(weight), v, negated(v)))
+			values = append(values, ifElse(positive(weight), v, opposite(v)))
 		}
 	}
 	return s.addUp(project(delta, values), partialSum)
 }
 
+// classes returns the further keys by which the numerics that are summed must be grouped. A sum has the greatest scale of
+// its values, and nothing can be subtracted from NaN or an infinity. So each scale and each special value is a group,
+// which ends with its last row.
+func (s *sums) classes(in []planner.Expr) (keys []planner.Expr) {
+	for _, c := range pick(s.stored.Calls, s.totals) {
+		if c.Func == partialSum && coltype.IsNumeric(in[c.Arg].Type()) {
+			v := in[c.Arg]
+			class := ifElse(isNull(scaleOf(v)), negatable(v), &planner.Cast{Arg: scaleOf(v), DataType: coltype.Numeric})
+			keys = append(keys, class)
+		}
+	}
+	return keys
+}
+
+// scaleOf returns the scale of a numeric, which is NULL for NaN and the infinities.
+func scaleOf(v planner.Expr) planner.Expr {
+	return &planner.Call{Func: "scale", Args: list(negatable(v)), DataType: catalog.Integer, Null: true}
+}
+
+// opposite returns what takes a value out of a sum. A sum of infinities of one sign stays as it is.
+func opposite(v planner.Expr) planner.Expr {
+	if coltype.IsNumeric(v.Type()) {
+		return ifElse(isNull(scaleOf(v)), v, negated(v))
+	}
+	return negated(v)
+}
+
 // negatable widens an integer, whose smallest value has no opposite. Its partial sum keeps its type.
+// A numeric loses its declared precision.
 func negatable(v planner.Expr) planner.Expr {
+	if t, ok := v.Type().(*coltype.NumericType); ok && t.Precision > 0 {
+		return &planner.Cast{Arg: v, DataType: coltype.Numeric}
+	}
 	switch v.Type().ID() {
 	case arrow.INT16, arrow.INT32:
 		return &planner.Cast{Arg: v, DataType: catalog.BigInt}
