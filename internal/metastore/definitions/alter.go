@@ -280,5 +280,8 @@ func define(s *Set, t *catalog.Table, r *metastore.AlterTable, rewritten catalog
 			t.Columns[i].Comment = old.Columns[was].Comment
 		}
 	}
-	return nil
+	if rewritten != 0 {
+		return nil
+	}
+	return keepNumerics(&old, t)
 }

@@ -29,7 +29,7 @@ func endChain(s *State, r *metastore.EndChain) metastore.Answer {
 
 // loggedCatalog is the part of Snapshot that the catalog log reads.
 func loggedCatalog(s *State) *metastore.MetaSnapshot {
-	snap := &metastore.MetaSnapshot{ClusterID: s.nodes.ClusterID(), Nodes: s.nodes.List(), Settings: s.settings}
+	snap := &metastore.MetaSnapshot{ClusterID: s.nodes.ClusterID(), Nodes: s.nodes.List(), Settings: s.settings, Compatibility: s.nodes.Version()}
 	s.defs.Snapshot(snap)
 	return snap
 }

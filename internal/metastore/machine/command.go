@@ -109,7 +109,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	if strictjson.IsUnknownField(malformed) && c.Clock != 0 {
 		return nil, fmt.Errorf("%w: command %q: %w", errBadMetaEntry, c.Command, malformed)
 	}
-	before := s.Counters.Version
+	before, cluster := s.Counters.Version, s.nodes.Version()
 	s.Begin(c.Clock)
 	s.CatalogLog.Begin()
 	s.drafts.age()
@@ -122,6 +122,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 	}
 	id, version := metastore.CutDate(dated)
 	if s.Counters.Version != before {
+		convertNumerics(s, cluster)
 		alignStates(s)
 		if s.alignInternal(); s.HistoryGrew {
 			answer.Ended = withNotices(answer.Ended, s.defs.History().Bound())

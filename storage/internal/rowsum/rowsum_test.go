@@ -2,10 +2,14 @@ package rowsum
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
+
+	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/storage/internal/vectortest"
 )
 
@@ -41,12 +45,16 @@ func TestBufferIsBounded(t *testing.T) {
 
 // A release with another checksum would replace good replicas during a rolling upgrade.
 func TestDefinitionIsFixed(t *testing.T) {
-	rng, types := rand.New(rand.NewPCG(1, 2)), vectortest.EveryType()
-	s := New(len(types))
-	for i, dt := range types {
-		s.Add(i, vectortest.Random(t, rng, dt, 5, 100, 4), []int32{0, 1, 2, 3, 4})
-	}
-	if got := s.Value(); got != 0xe488c309ad2cc044 {
-		t.Errorf("the checksum is %#x", got)
+	for want, types := range map[uint64][]arrow.DataType{
+		0xe488c309ad2cc044: slices.DeleteFunc(vectortest.EveryType(), coltype.HasNumeric),
+		0xf2893ef71ab09462: vectortest.EveryType(),
+	} {
+		rng, s := rand.New(rand.NewPCG(1, 2)), New(len(types))
+		for i, dt := range types {
+			s.Add(i, vectortest.Random(t, rng, dt, 5, 100, 4), []int32{0, 1, 2, 3, 4})
+		}
+		if got := s.Value(); got != want {
+			t.Errorf("the checksum is %#x, not %#x", got, want)
+		}
 	}
 }
