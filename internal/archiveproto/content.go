@@ -26,7 +26,7 @@ func lasting(s *metastore.MetaSnapshot, visible []*catalog.Table) *metastore.Met
 	transient := func(t *catalog.Table) bool { return t.Temporary != nil || staging.IsSchema(t.Schema) }
 	return &metastore.MetaSnapshot{
 		ClusterID: s.ClusterID, Comments: s.Comments, Settings: s.Settings, Users: s.Users, Policy: s.Policy, Nodes: s.InUse(),
-		Tables: without(s.Tables, transient), Views: without(s.Views, transient),
+		Tables: without(s.Tables, transient), Views: without(s.Views, transient), Compatibility: s.Compatibility,
 		Schemas: without(s.Schemas, func(c metastore.Schema) bool { return staging.IsSchema(c.Name) }),
 		Objects: without(s.Objects, func(o *catalog.Object) bool { return staging.IsSchema(o.Schema) }),
 		Sequences: without(s.Sequences, func(q *metastore.SequenceState) bool {

@@ -51,6 +51,7 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 	dump := &metastore.MetaSnapshot{
 		Version: now.Version, ClusterID: now.ClusterID, Tables: permanent(now.Tables), Views: permanent(now.Views), Schemas: now.Schemas,
 		Comments: now.Comments, Settings: now.Settings, Users: now.Users, Policy: now.Policy, Nodes: now.InUse(), Objects: now.Objects,
+		Compatibility: now.Compatibility,
 		Sequences: slices.DeleteFunc(slices.Clone(now.Sequences), func(q *metastore.SequenceState) bool {
 			return q.Temporary != nil || q.OwnerTable != 0 && metastore.VisibleTable(now, q.OwnerTable) == nil
 		}),

@@ -36,6 +36,11 @@ func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Ca
 		return sqlstate.New(sqlstate.ObjectNotInState, "the deferrable constraints of %q cannot be restored while the cluster's upgrade is not finalized", r.Table.Name).
 			WithHint("Run skein admin upgrade finalize.")
 	}
+	numerics := err == nil && staging.HasNumerics([]*catalog.Table{r.Table}, []*catalog.Object{r.Object})
+	if numerics && !e.cluster.Current().Meta.Compatibility.Open(compat.Numerics) {
+		return sqlstate.New(sqlstate.ObjectNotInState, "the type numeric cannot be restored while the cluster's upgrade is not finalized").
+			WithHint("Run skein admin upgrade finalize.")
+	}
 	if err == nil && call.Procedure == bind.StageDefinition && r.Object != nil && staging.IsSchema(r.Object.Schema) {
 		return e.stageObject(ctx, tx, r)
 	}

@@ -20,7 +20,7 @@ func storedRowsAt(b *Binder, r *pgquery.RangeFunction, call *pgquery.FuncCall) (
 	t := tables[0]
 	_, columns := TableRelation(t, call.Location)
 	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append(columns, planner.TabletColumn, planner.RowIDColumn)}
-	return b.Resolver.subquery(&Output{Node: scan, Fields: storedFields(scan)}, &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
+	return b.Resolver.subquery(storedOutput(scan, scan), &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
 }
 
 // storedChanges binds skein.stored_changes(table_id, after, upto). Unlike a backup's scan, it does not yield to other
@@ -34,7 +34,7 @@ func storedChanges(b *Binder, r *pgquery.RangeFunction, call *pgquery.FuncCall) 
 	t.ChangesInOrder = tables[1].Keyless()
 	_, columns := TableRelation(t, call.Location)
 	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: append([]int{planner.ChangeColumn, planner.CommitTimeColumn}, columns...)}
-	return b.Resolver.subquery(&Output{Node: scan, Fields: storedFields(scan)}, &Relation{Alias: "stored_changes", Location: call.Location}, r.Alias)
+	return b.Resolver.subquery(storedOutput(scan, scan), &Relation{Alias: "stored_changes", Location: call.Location}, r.Alias)
 }
 
 // storedAtMoments returns a table at each moment of a call whose arguments are its id and some ascending moments.

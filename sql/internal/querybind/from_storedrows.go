@@ -8,8 +8,10 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/privilege"
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -66,7 +68,21 @@ func (b *Binder) storedRows(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*
 	if err != nil {
 		return nil, err
 	}
-	return b.Resolver.subquery(&Output{Node: rows, Fields: storedFields(scan)}, &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
+	return b.Resolver.subquery(storedOutput(rows, scan), &Relation{Alias: "stored_rows", Location: call.Location}, r.Alias)
+}
+
+// storedOutput returns the rows of a scan. Each column with numerics is repeated with their exact text, as c1_text and so on,
+// because no Arrow type holds every numeric.
+func storedOutput(rows planner.Node, scan *planner.Scan) *Output {
+	out, p := &Output{Node: rows, Fields: storedFields(scan)}, ir.Identity(rows)
+	for i, f := range out.Fields {
+		if coltype.HasNumeric(f.Type) {
+			f.Name, f.Type = f.Name+"_text", coltype.MapNumerics(f.Type, func(*coltype.NumericType) arrow.DataType { return catalog.Text })
+			p.Exprs, p.Names = append(p.Exprs, &planner.Cast{Arg: p.Exprs[i], DataType: f.Type}), append(p.Names, f.Name)
+			out.Node, out.Fields = p, append(out.Fields, f)
+		}
+	}
+	return out
 }
 
 // storedFields returns the fields of a scan, with the table's columns named by their ids.

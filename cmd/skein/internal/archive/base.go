@@ -27,7 +27,7 @@ func (b Base) path() string { return basesFolder + digits(b.Next) + "-" + b.Mani
 // AddBase makes a base backup count. Since writing its manifest, the caller must have seen that none of its files
 // is Announced, and then that all exist.
 func (l *Log) AddBase(ctx context.Context, b Base, manifest []byte) error {
-	return l.writeDocument(ctx, b.path(), baseEntry{format, b, checksum(manifest)})
+	return l.writeDocument(ctx, b.path(), baseEntry{firstFormat, b, checksum(manifest)})
 }
 
 func checksum(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }

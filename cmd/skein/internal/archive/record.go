@@ -10,12 +10,26 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/archiveproto"
+	"skein/internal/staging"
 	"skein/sqlstate"
 )
 
 // format is the version of the archive's documents and layout. It also changes when an older release would misread
-// the catalog's JSON in a body.
-const format = 1
+// the catalog's JSON in a body. Each document has the lowest format that holds it.
+const (
+	firstFormat = 1
+	format      = 2 // a record that defines numerics
+)
+
+// format returns the lowest format that holds a body. A reader of later rows has met their definition, here or in a base backup.
+func (b *Body) format() int {
+	for _, v := range b.Versions {
+		if staging.HasNumerics(slices.Concat(v.Tables.Changed, v.Views.Changed), v.Objects.Changed) {
+			return format
+		}
+	}
+	return firstFormat
+}
 
 // File is an Arrow file with rows.
 type File = backupstore.File

@@ -28,7 +28,7 @@ func (l *Log) Sweep(ctx context.Context, unused map[string]bool, spare func() er
 		return nil
 	}
 	name := "sweep-" + randomWord() + ".json"
-	if err := l.writeDocument(ctx, name, notice{format, slices.Sorted(maps.Keys(unused))}); err != nil {
+	if err := l.writeDocument(ctx, name, notice{firstFormat, slices.Sorted(maps.Keys(unused))}); err != nil {
 		return err
 	}
 	if err := spare(); err != nil {

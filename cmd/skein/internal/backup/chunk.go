@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/client"
 )
 
@@ -38,14 +38,6 @@ type chunk struct {
 	key string
 }
 
-// columnRefs returns the names that skein.stored_rows gives to the columns of a table.
-func columnRefs(t *catalog.Table) (refs []string) {
-	for i := range t.Columns {
-		refs = append(refs, fmt.Sprintf("c%d", t.ColumnID(i)))
-	}
-	return refs
-}
-
 // storedRows returns the SQL that scans a table as of the backup.
 func (b *backup) storedRows(t *catalog.Table) string {
 	if b.moment != 0 {
@@ -57,7 +49,7 @@ func (b *backup) storedRows(t *catalog.Table) string {
 // listChunks has the workers hash the table's rows. No row leaves the cluster.
 func (b *backup) listChunks(ctx context.Context, c *client.Client, t *catalog.Table) (chunks []chunk, _ error) {
 	hash, columns := "row_id", sha256.New()
-	for part := range slices.Chunk(columnRefs(t), hashedAtOnce) {
+	for part := range slices.Chunk(backupstore.ColumnRefs(t), hashedAtOnce) {
 		hash = "skein_hash(" + hash + ", " + strings.Join(part, ", ") + ")"
 	}
 	for _, c := range t.Columns {
@@ -146,14 +138,14 @@ func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Tab
 
 func (b *backup) writeChunk(ctx context.Context, c *client.Client, t *catalog.Table, k chunk) (file, error) {
 	r, err := c.Run(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE tablet = %d AND row_id >= %d AND row_id < %d",
-		strings.Join(columnRefs(t), ", "), b.storedRows(t), k.tablet, k.number*chunkRows, (k.number+1)*chunkRows))
+		strings.Join(backupstore.ColumnRefs(t), ", "), b.storedRows(t), k.tablet, k.number*chunkRows, (k.number+1)*chunkRows))
 	if err != nil {
 		return file{}, err
 	}
 	defer r.Close()
 	// A path is never written twice, because another copy of the rows has another checksum.
 	stem := fmt.Sprintf("%s/%s-%08x", b.folderOf(t), k.key, rand.Uint32())
-	w, err := b.to.store.CreateRows(ctx, stem, coltype.StorageSchema(t.ArrowSchema()), &b.meter.Progress)
+	w, err := b.to.store.CreateRows(ctx, stem, backupstore.Schema(t), &b.meter.Progress)
 	if err != nil {
 		return file{}, err
 	}

@@ -29,7 +29,8 @@ import (
 //     It also adds domains, extensions, SECURITY DEFINER, live defaults, NOINHERIT and VALID UNTIL.
 //     Unresolved bodies, default privileges revoked from PUBLIC, a dropped schema public and settings of the anonymous user need it too.
 //     So do the role pg_signal_backend, the refresh options of materialized views, encryption, and the base backups of an archive.
-const format = 4
+//   - Format 5 adds the type numeric, whose values are text in the files, and stored SQL whose numbers have their own scales.
+const format = backupstore.NewestFormat
 
 // manifest describes one complete backup.
 type manifest struct {
@@ -91,26 +92,29 @@ func seal(format int, body []byte) []byte {
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
 func formatOf(m *manifest, body []byte) int {
+	if hasNumerics(m.Catalog) {
+		return numericFormat
+	}
 	if m.Chain != nil || bytes.Contains(body, []byte(`"`+privilege.SignalBackend+`"`)) {
-		return format
+		return 4
 	}
 	if p := m.Catalog.Policy.OrInitial(); p.InitialSchemaDropped || len(p.SettingsOf(privilege.Anonymous)) > 0 {
-		return format
+		return 4
 	}
 	if slices.ContainsFunc(m.Catalog.Objects, (*catalog.Object).IsDefiner) || slices.ContainsFunc(m.Catalog.Policy.OrInitial().Defaults, privilege.Default.Closes) ||
 		slices.ContainsFunc(m.Catalog.Objects, isUnresolved) ||
 		slices.ContainsFunc(m.Catalog.Tables, func(t *catalog.Table) bool { return slices.ContainsFunc(t.Callers(), catalog.Caller.IsLive) }) ||
 		slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.NoInherit || u.ValidUntil != nil }) {
-		return format
+		return 4
 	}
 	if slices.ContainsFunc(slices.Concat(m.Catalog.Tables, m.Catalog.Views), (*catalog.Table).HasDeclarations) || namesRules(body) {
-		return format
+		return 4
 	}
 	if slices.ContainsFunc(m.Catalog.Tables, (*catalog.Table).HasDeferrable) || slices.ContainsFunc(m.Catalog.Tables, (*catalog.Table).Maintained) {
 		return 4
 	}
 	if slices.ContainsFunc(m.Catalog.Objects, func(o *catalog.Object) bool { return o.Domain != nil || o.ExtensionName() != "" }) {
-		return format
+		return 4
 	}
 	if slices.ContainsFunc(m.Catalog.Users, func(u metastore.User) bool { return u.Link != nil }) {
 		return 3

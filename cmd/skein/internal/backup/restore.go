@@ -112,6 +112,7 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 	if r.target, err = dumpCatalog(ctx, r.client); err != nil {
 		return err
 	}
+	r.manifest = withNumerics(r.manifest, r.target.Compatibility)
 	metastore.Index(r.target, nil)
 	metastore.Index(r.manifest.Catalog, nil)
 	r.sourceOwners = findSequenceOwners(r.manifest.Catalog)

@@ -18,6 +18,9 @@ import (
 // documentFormat is the backup format that introduced documents.
 const documentFormat = 4
 
+// NewestFormat is the greatest backup format that this release reads.
+const NewestFormat = 5
+
 // Document is a JSON file with a public header, and a body that may be encrypted. One checksum covers both.
 type Document struct {
 	// SHA256 is that checksum.
@@ -29,6 +32,8 @@ type Document struct {
 
 // parts are the stored members of a document. It has either Body or Age.
 type parts struct {
+	// Format repeats a format above documentFormat, so that the checksum covers it.
+	Format int             `json:"format,omitempty"`
 	Header json.RawMessage `json:"header"`
 	Body   json.RawMessage `json:"body,omitempty"`
 	// Age is an age file with a boundBody.
@@ -49,8 +54,14 @@ func Envelope(format int, member string, content []byte) []byte {
 }
 
 // Seal returns the text of a document. With recipients, each call returns another text.
-func (s *Store) Seal(header, body any) (_ []byte, err error) {
+func (s *Store) Seal(header, body any) ([]byte, error) { return s.SealAs(documentFormat, header, body) }
+
+// SealAs is Seal for a body that needs at least some backup format.
+func (s *Store) SealAs(format int, header, body any) (_ []byte, err error) {
 	var p parts
+	if format > documentFormat {
+		p.Format = format
+	}
 	if p.Header, err = json.Marshal(header); err != nil {
 		return nil, err
 	}
@@ -69,7 +80,7 @@ func (s *Store) Seal(header, body any) (_ []byte, err error) {
 		p.Body, p.Age = nil, stored.Bytes()
 	}
 	content, err := json.Marshal(p)
-	return Envelope(documentFormat, "document", content), err
+	return Envelope(max(format, documentFormat), "document", content), err
 }
 
 // IsDocument reports whether a text begins as a document does.
@@ -96,14 +107,17 @@ func ParseDocument(name string, text []byte) (*Document, error) {
 	switch err := json.Unmarshal(text, &sealed); {
 	case err != nil:
 		return nil, unusable(name, fmt.Errorf("it is not complete JSON: %w", err))
-	case sealed.Format > documentFormat:
-		return nil, unusable(name, fmt.Errorf("it has format %d, and this release reads formats up to %d; use a newer release", sealed.Format, documentFormat))
-	case !bytes.Equal(text, Envelope(documentFormat, "document", sealed.Document)):
+	case sealed.Format > NewestFormat:
+		return nil, unusable(name, fmt.Errorf("it has format %d, and this release reads formats up to %d; use a newer release", sealed.Format, NewestFormat))
+	case !bytes.Equal(text, Envelope(max(sealed.Format, documentFormat), "document", sealed.Document)):
 		return nil, unusable(name, errors.New("its checksum does not match"))
 	}
 	d := &Document{SHA256: sealed.SHA256, name: name}
 	if err := d.decode(sealed.Document, &d.parts); err != nil {
 		return nil, err
+	}
+	if sealed.Format != max(d.parts.Format, documentFormat) {
+		return nil, unusable(name, fmt.Errorf("it does not have format %d, which it states", sealed.Format))
 	}
 	return d, nil
 }

@@ -13,7 +13,6 @@ import (
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
-	"skein/cmd/skein/internal/replay"
 	"skein/sqlstate"
 )
 
@@ -119,11 +118,7 @@ func (f *fetcher) writeFile(ctx context.Context, t *transfer, batch arrow.Record
 }
 
 func (r read) query() string {
-	var columns []string
-	for _, id := range replay.ColumnIDs(r.table) {
-		columns = append(columns, fmt.Sprintf("c%d", id))
-	}
-	list := strings.Join(columns, ", ")
+	list := strings.Join(backupstore.ColumnRefs(r.table), ", ")
 	if r.reason != "" {
 		return fmt.Sprintf("SELECT %s FROM skein.stored_rows(%d, %d)", list, r.table.ID, r.upTo)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/catalog"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/columnar"
 	"skein/exec"
 	"skein/internal/base/coltype"
@@ -54,7 +55,7 @@ func ColumnIDs(t *catalog.Table) []int {
 }
 
 func newLayout(t *catalog.Table) *layout {
-	l := &layout{schema: coltype.StorageSchema(t.ArrowSchema()), ids: ColumnIDs(t)}
+	l := &layout{schema: backupstore.Schema(t), ids: ColumnIDs(t)}
 	for _, c := range t.Columns {
 		l.missing = append(l.missing, sync.OnceValues(func() (column, error) { return missingValue(&c) }))
 	}
@@ -63,20 +64,20 @@ func newLayout(t *catalog.Table) *layout {
 
 // missingValue evaluates what a worker reads in the rows that are older than a column.
 func missingValue(c *catalog.Column) (value column, err error) {
-	value.constant, value.constantBytes = &planner.Literal{DataType: coltype.LabelType(c.Type)}, 16+4*len(c.MissingValue())
+	value.constant, value.constantBytes = &planner.Literal{DataType: backupstore.ValueType(c.Type)}, 16+4*len(c.MissingValue())
 	if c.MissingValue() != "" {
 		e, err := sql.Default(context.Background(), &catalog.Column{Name: c.Name, Type: c.Type, Default: c.MissingValue()})
 		if err != nil {
 			return value, err
 		}
-		if coltype.HasEnum(c.Type) {
+		if coltype.HasEnum(c.Type) || coltype.HasNumeric(c.Type) {
 			e = &planner.Cast{Arg: e, DataType: value.constant.DataType}
 		}
 		if value.constant, err = exec.EvalConst(e); err != nil {
 			return value, err
 		}
 	}
-	value.Array, err = value.take([]int32{0}, c.Type)
+	value.Array, err = value.take([]int32{0}, value.constant.DataType)
 	return value, err
 }
 

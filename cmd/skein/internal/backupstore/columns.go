@@ -1,0 +1,36 @@
+package backupstore
+
+import (
+	"fmt"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+)
+
+// ColumnRefs returns the columns of skein.stored_rows and skein.stored_changes that a table's files hold.
+func ColumnRefs(t *catalog.Table) (refs []string) {
+	for i, c := range t.Columns {
+		if refs = append(refs, fmt.Sprintf("c%d", t.ColumnID(i))); coltype.HasNumeric(c.Type) {
+			refs[i] += "_text"
+		}
+	}
+	return refs
+}
+
+// ValueType returns the SQL type in which files hold a column's values. Enums and numerics are text.
+func ValueType(dt arrow.DataType) arrow.DataType {
+	return coltype.LabelType(coltype.MapNumerics(dt, func(*coltype.NumericType) arrow.DataType { return catalog.Text }))
+}
+
+// Schema returns the schema of a table's files.
+func Schema(t *catalog.Table) *arrow.Schema {
+	fields := t.ArrowSchema().Fields()
+	for i, f := range fields {
+		if coltype.HasNumeric(f.Type) {
+			fields[i].Type = ValueType(f.Type)
+		}
+	}
+	return coltype.StorageSchema(arrow.NewSchema(fields, nil))
+}
