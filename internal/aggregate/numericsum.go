@@ -143,9 +143,7 @@ func (s *numericSumState) load(buffer *[]int64, v *columnar.Vector, rows []int32
 	out := *buffer
 	words, ok := s.reader.Read(v, rows, n)
 	if s.scale = words.Scale; ok {
-		for i, word := range words.Values[:len(out)] {
-			out[i] = word - words.Bias
-		}
+		words.Offset(out, 0)
 	}
 	return out, ok
 }

@@ -3,7 +3,6 @@
 package numericvec
 
 import (
-	"bytes"
 	"sync"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -55,6 +54,8 @@ func WordOffsets(n int) []int32 {
 	return sharedOffsets()[: n+1 : n+1]
 }
 
+func sharesOffsets(v *columnar.Vector) bool { return &v.Offsets[0] == &sharedOffsets()[0] }
+
 // Words returns the first n values of a flat vector, if each has the length of a word, the NULLs too. Otherwise it returns nil.
 func Words(v *columnar.Vector, n int) []int64 {
 	if v.Const || v.Dict != nil || n == 0 {
@@ -65,9 +66,7 @@ func Words(v *columnar.Vector, n int) []int64 {
 	if to-from != n*numeric.WordBytes {
 		return nil
 	}
-	// Comparing shared memory with itself takes no time.
-	regular := n <= sharedWords && bytes.Equal(columnar.Bytes(offsets), columnar.Bytes(WordOffsets(n)))
-	if !regular && simd.LongestStep(offsets) != numeric.WordBytes {
+	if !sharesOffsets(v) && simd.LongestStep(offsets) != numeric.WordBytes {
 		return nil
 	}
 	return columnar.Values[int64](&columnar.Vector{Data: v.Data[from:to]})

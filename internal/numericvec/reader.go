@@ -17,7 +17,7 @@ type Scaled struct {
 	Values []int64
 	Bias   int64
 	Scale  int
-	// Bound is the greatest magnitude of a coefficient.
+	// Bound is at least the magnitude of each coefficient.
 	Bound int64
 }
 
@@ -39,8 +39,9 @@ func (r *Reader) Read(v *columnar.Vector, rows []int32, n int) (s Scaled, ok boo
 		if s.Values = r.words(v, rows, n); s.Values == nil {
 			return s, false
 		}
-		s.Scale, s.Bound, ok = OneScale(s.Values)
+		_, s.Scale = numeric.SplitWord(s.Values[0])
 		s.Bias = numeric.Bias(s.Scale)
+		ok = s.measure()
 		return s, ok
 	}
 	if s.Values = r.integers(v, rows, n); s.Values == nil {
@@ -49,9 +50,8 @@ func (r *Reader) Read(v *columnar.Vector, rows []int32, n int) (s Scaled, ok boo
 	if t, ok := v.Type.(arrow.DecimalType); ok {
 		s.Scale = int(t.GetScale())
 	}
-	low, high := simd.MinMax(s.Values)
-	s.Bound = max(high, -low)
-	return s, s.Scale <= numeric.MaxWordScale && -numeric.WordLimit < low && high < numeric.WordLimit
+	ok = s.measure()
+	return s, ok
 }
 
 func (r *Reader) constant(v numeric.Value, n int) (Scaled, bool) {
@@ -77,6 +77,9 @@ func (r *Reader) buffer(n int) []int64 {
 func (r *Reader) words(v *columnar.Vector, rows []int32, n int) []int64 {
 	if rows == nil || v.Dict != nil {
 		return Words(v, n)
+	}
+	if sharesOffsets(v) {
+		return widen(r.buffer(n), columnar.Values[int64](v), rows)
 	}
 	out, offsets, data := r.buffer(n), v.Offsets, v.Data
 	for k, row := range rows {

@@ -11,6 +11,7 @@ import (
 type numericComparer struct {
 	orderComparer
 	constant maskOperand[int64]
+	reader   numericvec.Reader
 }
 
 func newNumericComparer(op Comparison) Comparer {
@@ -33,11 +34,11 @@ func (c *numericComparer) asIntegers(f *Frame) (op Comparison, words []int64, wo
 	if v.Const {
 		op, v, constant = op.Flip(), constant, v
 	}
-	if words = numericvec.Words(v, f.N); words == nil || !constant.Const || constant.IsNull(0) {
+	if v.Const || !constant.Const || constant.IsNull(0) {
 		return op, nil, 0, false
 	}
-	scale, _, uniform := numericvec.OneScale(words)
-	value := numericvec.At(constant, 0)
+	column, uniform := c.reader.Read(v, nil, f.N)
+	value, scale := numericvec.At(constant, 0), column.Scale
 	mode := numeric.Floor // At the scale 0, x <= 1.5 is x <= 1, and x < 1.5 is x < 2.
 	if op == LT || op == GE {
 		mode = numeric.Ceiling
@@ -47,7 +48,7 @@ func (c *numericComparer) asIntegers(f *Frame) (op Comparison, words []int64, wo
 	if (op == EQ || op == NE) && rounded.Cmp(value) != 0 {
 		word = numeric.Bias(scale) + numeric.WordLimit // equal to no word of that scale
 	}
-	return op, words, word, uniform && fits
+	return op, column.Values, word, uniform && fits
 }
 
 func (c *numericComparer) Mask(f *Frame, m Mask) bool {

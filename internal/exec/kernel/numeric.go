@@ -1,9 +1,6 @@
 package kernel
 
 import (
-	"math/bits"
-
-	"skein/internal/base/i128"
 	"skein/internal/base/numeric"
 	"skein/internal/numericvec"
 )
@@ -47,11 +44,11 @@ func FromNumeric[R any](fn func(numeric.Value) (R, error)) Func {
 func NumericArith(op string) Func {
 	switch op {
 	case "+":
-		return wordKernel(wordSums(1), NumericBinary(numeric.Value.Add))
+		return wordKernel(numericvec.Add, NumericBinary(numeric.Value.Add))
 	case "-":
-		return wordKernel(wordSums(-1), NumericBinary(numeric.Value.Sub))
+		return wordKernel(numericvec.Subtract, NumericBinary(numeric.Value.Sub))
 	case "*":
-		return wordKernel(wordProducts, NumericBinary(numeric.Value.Mul))
+		return wordKernel(numericvec.Multiply, NumericBinary(numeric.Value.Mul))
 	case "/":
 		return NumericBinary(numeric.Value.Div)
 	}
@@ -61,10 +58,7 @@ func NumericArith(op string) Func {
 // ToNumeric makes the kernel that converts integers or decimals to numerics of the same scale.
 func ToNumeric() Func {
 	return wordKernel(func(a, _ numericvec.Scaled, out []int64) bool {
-		bias := numeric.Bias(a.Scale) - a.Bias
-		for i, x := range a.Values[:len(out)] {
-			out[i] = x + bias
-		}
+		a.Offset(out, numeric.Bias(a.Scale))
 		return true
 	}, NumericUnary(func(v numeric.Value) (numeric.Value, error) { return v, nil }))
 }
@@ -102,42 +96,4 @@ func wordKernel(loop wordLoop, general Func) Func {
 		}
 		return nil
 	}
-}
-
-// productBelow reports whether the product of two magnitudes is below a limit.
-func productBelow(a, b int64, limit uint64) bool {
-	high, low := bits.Mul64(uint64(a), uint64(b))
-	return high == 0 && low < limit
-}
-
-// wordSums returns the loop of a + sign*b.
-func wordSums(sign int64) wordLoop {
-	return func(a, b numericvec.Scaled, out []int64) bool {
-		scale := max(a.Scale, b.Scale)
-		if scale-min(a.Scale, b.Scale) >= len(i128.Pow10Int64) {
-			return false
-		}
-		aFactor, bFactor := i128.Pow10Int64[scale-a.Scale], i128.Pow10Int64[scale-b.Scale]
-		if !productBelow(a.Bound, aFactor, numeric.WordLimit/2) || !productBelow(b.Bound, bFactor, numeric.WordLimit/2) {
-			return false
-		}
-		bFactor *= sign
-		bias := numeric.Bias(scale) - a.Bias*aFactor - b.Bias*bFactor // exact modulo 2^64
-		x, y := a.Values[:len(out)], b.Values[:len(out)]
-		for i := range out {
-			out[i] = x[i]*aFactor + y[i]*bFactor + bias
-		}
-		return true
-	}
-}
-
-func wordProducts(a, b numericvec.Scaled, out []int64) bool {
-	if a.Scale+b.Scale > numeric.MaxWordScale || !productBelow(a.Bound, b.Bound, numeric.WordLimit) {
-		return false
-	}
-	x, y, xBias, yBias, bias := a.Values[:len(out)], b.Values[:len(out)], a.Bias, b.Bias, numeric.Bias(a.Scale+b.Scale)
-	for i := range out {
-		out[i] = (x[i]-xBias)*(y[i]-yBias) + bias
-	}
-	return true
 }
