@@ -589,6 +589,10 @@ bench-backup: .cache/venv/bench/python/installed build postgresql ## Backup and 
 bench-create: .cache/venv/bench/python/installed build ## New tables and their first write, in single-row INSERTs, on one node and on three workers
 	$(<D)/bin/python bench/python/create.py $(BENCH_FLAGS)
 
+.PHONY: bench-numeric
+bench-numeric: .cache/venv/bench/python/installed build ## TPC-H through PostgreSQL's protocol with plain numeric columns, against declared decimals
+	$(<D)/bin/python bench/python/numeric.py $(BENCH_FLAGS)
+
 .PHONY: bench-policies
 bench-policies: .cache/venv/bench/python/installed build ## Point reads, aggregates and joins under a row-level policy, against its condition written out
 	$(<D)/bin/python bench/python/policies.py $(BENCH_FLAGS)
