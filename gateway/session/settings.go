@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/rules"
+	"skein/internal/semantics"
 	"skein/sqlstate"
 )
 
@@ -86,6 +87,9 @@ type Settings struct {
 	// Limits are those of the user, or nil for none. Set refuses a value above its ceiling.
 	Limits *Limits
 
+	// profile is skein.profile, or "" for that of the protocol. overridden has the behaviors that their own settings decide.
+	profile    string
+	overridden semantics.Set
 	// texts are the values that have no field, by name.
 	texts       []namedText
 	maxSessions int   // of the gateway

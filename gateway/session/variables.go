@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/semantics"
 	"skein/sql"
 	"skein/sqlstate"
 )
@@ -65,12 +66,12 @@ var variables = []variable{
 		func(s *Settings) *time.Duration { return &s.IdleInTransaction }),
 	duration("lock_timeout", "statements that wait longer for a lock are ended, 0 for never", func(s *Settings) *time.Duration { return &s.LockTimeout }),
 	maxQueries, maxIdle, maxMemory, maxSpill, maxTimeout,
-	{
+	overriding(semantics.NumericRules, variable{
 		name: catalog.NumericRulesSetting, doc: "whether averages, sums, quotients, extract and plain numeric follow skein or postgresql",
 		set:  setNumericRules,
 		copy: func(to, from *Settings) { to.NumericRules = from.NumericRules },
 		show: func(s *Settings) string { return s.NumericRules },
-	},
+	}),
 	{
 		name: "role", doc: "role whose privileges apply, none for those of the user who has logged in",
 		set: func(s *Settings, v []string) error {
@@ -111,6 +112,7 @@ var variables = []variable{
 	flag("skein.division_notice", "whether an integer division that PostgreSQL computes with a fraction gives a notice", func(s *Settings) *bool { return &s.DivisionNotice }),
 	integerDivision,
 	flag("skein.narrow_offsets", "whether columns that were ingested as large strings or binaries are returned as plain ones", func(s *Settings) *bool { return &s.NarrowOffsets }),
+	profile,
 	{
 		name: "skein.query_memory", doc: "memory that the operators of one query may hold on each node, 0 for what the nodes allow",
 		kind: "integer", unit: "kB", units: memoryUnits,

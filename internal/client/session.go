@@ -23,7 +23,7 @@ var boundedSettings = []struct{ name, value, ceiling string }{
 // otherSettings override the other defaults of the cluster, the gateway and the user's role.
 const otherSettings = `SET ROLE NONE; SET lock_timeout = 0; SET search_path = public; SET TIME ZONE 'UTC';
 	SET default_transaction_isolation = 'repeatable read'; SET numeric_rules = 'skein'; SET default_transaction_read_only = off;
-	SET skein.copy_header = on; SET IntervalStyle = postgres; SET bytea_output = hex; SET extra_float_digits = 1`
+	SET skein.copy_header = on; SET IntervalStyle = postgres; SET bytea_output = hex; SET extra_float_digits = 1; SET skein.profile = skein`
 
 // OverrideDefaults makes the session depend on no default of the cluster, the gateway or the user.
 func (c *Client) OverrideDefaults(ctx context.Context) error {

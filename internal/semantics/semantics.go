@@ -123,6 +123,20 @@ const (
 	DuckDB         = DuckDBDialect | FloatDivision | PreserveNames
 )
 
+// ProfileSetting names the setting that chooses a profile.
+const ProfileSetting = "skein.profile"
+
+// Profile returns the profile with a name in lower case.
+func Profile(name string) (_ Set, known bool) {
+	switch name {
+	case "postgresql":
+		return PostgreSQL, true
+	case "duckdb":
+		return DuckDB, true
+	}
+	return Skein, name == "skein"
+}
+
 // Text has the behaviors that belong to a text of SQL, and that a profile chooses. The others belong to the client.
 const Text = PostgreSQL | DuckDB
 

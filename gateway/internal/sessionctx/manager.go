@@ -177,9 +177,7 @@ func (m *Manager) Shown(ctx context.Context, s *session.Session, of *session.Set
 
 // semanticsOf resolves the settings of a session, and those of the cluster, to its behaviors.
 func (m *Manager) semanticsOf(s *session.Settings) semantics.Set {
-	rules, _ := catalog.ParseNumericRules(cmp.Or(s.NumericRules, m.cluster.Current().Meta.Setting(catalog.NumericRulesSetting))) // The value was validated when it was set.
-	return semantics.Skein.WithNumerics(rules).With(semantics.PostgresClient|semantics.ValueRules, s.PostgreSQL).
-		With(semantics.FloatDivision, s.FloatDivision).With(semantics.PreserveNames, s.PreserveNames).With(semantics.DuckDBDialect, s.DuckDB)
+	return s.Semantics(m.cluster.Current().Meta.Setting(catalog.NumericRulesSetting))
 }
 
 // SettingsOf is Settings for a call whose session is known. The session may be nil.

@@ -8,8 +8,10 @@ import (
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/internal/base/notice"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/sql/bind"
 )
 
@@ -43,6 +45,11 @@ func setForRole(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind.S
 	setting := privilege.Setting{Role: cmp.Or(b.Role, in.User, e.cluster.Signer.Caller(ctx).User)}
 	if b.Name != "" {
 		if setting, err = settings.RoleSetting(setting.Role, b.Name, values); err != nil {
+			return err
+		}
+	}
+	if setting.Name == semantics.ProfileSetting && !b.Reset { // A gateway of release 0.5 would ignore it.
+		if err := requireGate(e, compat.NewerForms, "a default of "+setting.Name); err != nil {
 			return err
 		}
 	}

@@ -94,6 +94,12 @@ class Connection(dbapi.Connection):
             statement.set_sql_query(sql)
             statement.execute_update()
 
+    def _preserves_names(self) -> bool:
+        """Report whether the connection's settings make names match in any case."""
+        duckdb = self._settings.get("skein.profile") == "duckdb"
+        default = "preserve" if duckdb else "fold"
+        return self._settings.get("skein.column_names", default) == "preserve"
+
     def _set_up(self) -> None:
         """Apply the settings, by a query. The driver ignores the session token of an update."""
         script = "; ".join(starmap(_set_statement, self._settings.items()))

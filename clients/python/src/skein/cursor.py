@@ -219,7 +219,7 @@ class Cursor(dbapi.Cursor):
             call and mode == "append"
         ):  # pandas may have found the table in another schema.
             mode = "create_append"
-        elif call and self._conn._settings.get("skein.column_names") == "preserve":
+        elif call and self._conn._preserves_names():
             # pandas misses a table whose name differs in case.
             if call.f_locals["if_exists"] == "replace":
                 mode = "replace"

@@ -52,7 +52,7 @@ class Registry:
         source = OrderedFrame(_arrow(frame))
         columns = unique(
             (field.name or f"C{i}" for i, field in enumerate(source.fields)),
-            any_case=connection._settings.get("skein.column_names") == "preserve",
+            any_case=connection._preserves_names(),
         )
         reader = source.reader(columns)
         rows = _spooled(reader) if connection.in_transaction else lambda: reader
