@@ -85,7 +85,7 @@ nav:
           - sql/character.md
           - sql/text.md
           - sql/datetime.md
-          - sql/value-rules.md
+          - sql/profiles.md
           - sql/arrays.md
           - sql/json.md
           - sql/enums.md
@@ -127,7 +127,6 @@ nav:
           - sql/iceberg-write.md
       - Administration:
           - sql/sessions.md
-          - sql/analyst-settings.md
           - sql/users.md
           - sql/privileges.md
           - sql/row-security.md

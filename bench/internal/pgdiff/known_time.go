@@ -1,6 +1,6 @@
 package pgdiff
 
-// docs/sql/datetime.md and docs/sql/value-rules.md list these differences. The comparison runs over Flight.
+// docs/sql/datetime.md and docs/sql/profiles.md list these differences. The comparison runs over Flight.
 func init() {
 	const temporal = `date|time|interval`
 	known = append(known,
