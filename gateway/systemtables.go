@@ -105,7 +105,7 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 	if state.PostgreSQL && t.Schema != system.Schema && t.Name != "pg_stats" && !system.ShowsPositions(t) {
 		state.Meta = cmp.Or(s.fixedCatalog(ctx), state.Meta)
 	}
-	state.Role, state.Path = in.Role, in.UsablePath(state.Meta, true)
+	state.Role, state.Path, state.Reader = in.Role, in.UsablePath(state.Meta, true), &in.Session
 	if owner, ok := bind.OwnerIn(ctx); ok {
 		state.Role = owner
 	}

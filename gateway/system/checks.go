@@ -10,9 +10,7 @@ func fillCheckConstraints(s *State, r *rows) {
 	}
 	for _, t := range selected(s).tables {
 		for _, check := range t.Checks {
-			if s.PostgreSQL {
-				check.Expr = postgresText(s).Condition(t, check)
-			}
+			check.Expr = textOf(s).Condition(t, check)
 			r.row().setConstraint(t, check.Name).set("check_clause", "("+check.Expr+")")
 		}
 	}
@@ -31,9 +29,7 @@ func ConstraintClauses(s State) (list []bind.ObjectText) {
 			list = append(list, bind.ObjectText{OID: x.constraintOID, Text: text})
 		}
 		for i, check := range t.Checks {
-			if s.PostgreSQL {
-				check.Expr = postgresText(&s).Condition(t, check)
-			}
+			check.Expr = textOf(&s).Condition(t, check)
 			check.Expr = "(" + check.Expr + ")" // as PostgreSQL prints an operation
 			list = append(list, bind.ObjectText{OID: s.checkOID(t, i), Text: bind.FormatCheck(check)})
 		}

@@ -1,7 +1,6 @@
 package system
 
 import (
-	"cmp"
 	"hash/fnv"
 	"slices"
 
@@ -17,9 +16,38 @@ import (
 // A PostgreSQL session gets definitions in PostgreSQL's form, from which pg_dump writes its script.
 // Whatever a table has must therefore appear in some column that pg_dump copies.
 
-func postgresText(s *State) bind.PostgreSQLText {
-	return bind.PostgreSQLText{
-		Relation: s.relationOf, Object: s.Meta.Object,
+func postgresText(s *State) bind.PostgreSQLText { return pathPrinter(s).PostgreSQL() }
+
+// skeinText writes definitions as SHOW CREATE does.
+func skeinText(s *State) bind.Printer {
+	p := pathPrinter(s)
+	if s.Path == nil {
+		p.FindsRelation, p.FindsObject = nil, nil
+	}
+	return p
+}
+
+// textPrinter has the methods that both forms have.
+type textPrinter interface {
+	Default(*catalog.Column) string
+	Generated(*catalog.Table, *catalog.Column) string
+	Condition(*catalog.Table, catalog.Check) string
+	Index(*catalog.Table, catalog.Index) catalog.Index
+	ViewQuery(*catalog.Table) string
+	Function(*catalog.Object) bind.FunctionText
+}
+
+// textOf returns the printer of the session's form.
+func textOf(s *State) textPrinter {
+	if s.PostgreSQL {
+		return postgresText(s)
+	}
+	return skeinText(s)
+}
+
+func pathPrinter(s *State) bind.Printer {
+	return bind.Printer{
+		Catalog: bind.StoredCatalog{Relation: s.relationOf, Object: s.Meta.Object, System: Lookup}, Reader: s.Reader,
 		FindsRelation: func(schema, name string) bool { return findsRelation(s, schema, name) },
 		FindsObject:   func(o *catalog.Object) bool { return findsObject(s, o) },
 	}
@@ -74,18 +102,18 @@ func RuleDefinitions(s State) (list []bind.ObjectText) {
 
 // defaultOf is the default of a column or a parameter, or "".
 func defaultOf(s *State, c *catalog.Column) string {
-	if s.PostgreSQL {
-		return postgresText(s).Default(c)
+	if c.DeclaredDefault() == "" && c.WrittenDefault == "" {
+		return ""
 	}
-	return c.DeclaredDefault()
+	return textOf(s).Default(c)
 }
 
 // valueOf is adbin: the default or the expression of a column, or "".
 func valueOf(s *State, t *catalog.Table, c *catalog.Column) string {
-	if s.PostgreSQL && c.Generated != "" {
-		return postgresText(s).Generated(t, c)
+	if c.Generated != "" {
+		return textOf(s).Generated(t, c)
 	}
-	return cmp.Or(defaultOf(s, c), c.Generated)
+	return defaultOf(s, c)
 }
 
 // storageOptions is reloptions, or nil.

@@ -43,9 +43,7 @@ func domainCheckOID(s *State, o *catalog.Object, at int) int64 {
 
 // domainCondition writes a check in parentheses, as PostgreSQL prints an operation.
 func domainCondition(s *State, o *catalog.Object, check catalog.Check) string {
-	if s.PostgreSQL {
-		check.Expr = postgresText(s).Condition(o.DomainTable(), check)
-	}
+	check.Expr = textOf(s).Condition(o.DomainTable(), check)
 	return "(" + bind.FormatDomainCondition(check.Expr) + ")"
 }
 
@@ -77,7 +75,8 @@ func fillDomainChecks(s *State, r *rows) {
 	for _, o := range domains(s) {
 		for i, check := range o.Domain.Checks {
 			r.row().set("oid", domainCheckOID(s, o, i)).set("conname", check.Name).set("contype", "c").set("connamespace", s.SchemaOID(o.Schema)).
-				set("conrelid", 0).set("contypid", s.objectOID(o.ID)).set("conkey", columnList(nil)).set("conbin", bind.FormatDomainCondition(check.Expr)).
+				set("conrelid", 0).set("contypid", s.objectOID(o.ID)).set("conkey", columnList(nil)).
+				set("conbin", bind.FormatDomainCondition(skeinText(s).Condition(o.DomainTable(), check))).
 				set("convalidated", !check.NotValid).set("connoinherit", false).set("confupdtype", " ").set("confdeltype", " ").set("confmatchtype", " ")
 		}
 	}

@@ -67,7 +67,11 @@ func fillIndex(s *State, r *rows) {
 	for _, t := range selected(s).tables {
 		for _, x := range s.indexesOf(t) {
 			var expressions []string
-			for i, element := range bind.IndexElements(t, x.Index) {
+			printed := x.Index
+			if r.needs("indexprs") || r.needs("indpred") {
+				printed = skeinText(s).Index(t, x.Index)
+			}
+			for i, element := range bind.IndexElements(t, printed) {
 				if x.ordinals[i] < 0 {
 					expressions = append(expressions, element.SQL)
 				}
@@ -76,7 +80,7 @@ func fillIndex(s *State, r *rows) {
 				set("indisunique", x.Unique).set("indisprimary", x.primary).set("indisvalid", !x.NotValid).set("indimmediate", !x.Deferral.Deferrable()).
 				set("indkey", vector(columnNumbers(x.attributes()))).set("indoption", vector(x.keyFlags())).set("indexprs", unlessZero(strings.Join(expressions, ", ")))
 			if x.Where != "" {
-				r.set("indpred", "("+x.Where+")")
+				r.set("indpred", "("+printed.Where+")")
 			}
 			if s.PostgreSQL {
 				collations, classes := make([]int64, len(x.ordinals)), make([]int64, len(x.ordinals))
@@ -120,9 +124,7 @@ func fillIndexes(s *State, r *rows) {
 
 // indexDefinition is the statement that creates an index of t.
 func (s *State) indexDefinition(t *catalog.Table, x index) string {
-	if s.PostgreSQL {
-		x.Index = postgresText(s).Index(t, x.Index)
-	}
+	x.Index = textOf(s).Index(t, x.Index)
 	create := "CREATE INDEX "
 	if x.Unique {
 		create = "CREATE UNIQUE INDEX "
@@ -165,6 +167,7 @@ func IndexDefinitions(s State) (list []bind.ObjectText) {
 	for _, t := range selected(&s).tables {
 		for _, x := range s.indexesOf(t) {
 			list = append(list, bind.ObjectText{OID: x.oid, Text: s.indexDefinition(t, x)})
+			x.Index = skeinText(&s).Index(t, x.Index)
 			for i := range x.attributes() {
 				list = append(list, bind.ObjectText{OID: x.oid, Column: int64(i + 1), Text: x.element(t, i)})
 			}

@@ -192,7 +192,7 @@ func fillPgViews(s *State, r *rows) {
 		}
 		r.row().set("schemaname", v.Schema).set("viewname", v.Name).set("viewowner", ownerName(v.ACL))
 		if !v.System {
-			r.set("definition", s.viewQuery(v))
+			r.setText("definition", func() string { return s.viewQuery(v) })
 		}
 	}
 }
@@ -211,7 +211,8 @@ func fillConstraint(s *State, r *rows) {
 		}
 		for i, check := range t.Checks {
 			add(s.checkOID(t, i), check.Name, "c", t.Ordinals(check.Columns)).
-				set("convalidated", !check.NotValid).set("conbin", check.Expr).set("connoinherit", check.NoInherit)
+				set("convalidated", !check.NotValid).set("connoinherit", check.NoInherit).
+				setText("conbin", func() string { return skeinText(s).Condition(t, check) })
 		}
 		for _, k := range s.foreignKeysOf(t) {
 			add(k.oid, k.Key.Name, "f", k.ChildOrdinals()).setDeferral(k.Key.Deferral).set("convalidated", !k.Key.NotValid).

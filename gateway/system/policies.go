@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/sql/bind"
 )
 
 // policyCommands has the values of polcmd.
@@ -16,14 +17,14 @@ func policyOID(s *State, t *catalog.Table, at int) int64 {
 
 // conditionOf is the text of a policy's condition, or nil.
 func conditionOf(s *State, t *catalog.Table, condition *catalog.View) any {
-	switch {
-	case condition == nil:
+	if condition == nil {
 		return nil
-	case !s.PostgreSQL: // Only pg_dump needs the comment that names the numeric rules.
-		condition = new(*condition)
-		condition.NumericRules = catalog.PostgreSQLNumerics
 	}
-	return postgresText(s).PolicyCondition(t, condition)
+	p := pathPrinter(s)
+	if p.Reader == nil && !s.PostgreSQL {
+		p.Reader = new(bind.Session)
+	}
+	return p.PostgreSQL().PolicyCondition(t, condition)
 }
 
 func fillPolicy(s *State, r *rows) {

@@ -47,12 +47,7 @@ func (s *State) usableFunctions() []*catalog.Object {
 	return slices.DeleteFunc(s.functions(), func(o *catalog.Object) bool { return !access.Owns(o.ACL) && access.Held(o.Kind(), o.ACL) == 0 })
 }
 
-func (s *State) functionText(o *catalog.Object) bind.FunctionText {
-	if s.PostgreSQL {
-		return postgresText(s).Function(o)
-	}
-	return bind.FormatFunction(o, s.relationOf, s.Meta.Object)
-}
+func (s *State) functionText(o *catalog.Object) bind.FunctionText { return textOf(s).Function(o) }
 
 func (s *State) specificName(o *catalog.Object) string {
 	return fmt.Sprintf("%s_%d", o.Name, s.FunctionOID(o))
@@ -92,7 +87,8 @@ func fillProc(s *State, r *rows) {
 		}
 		f := o.Function
 		r.row().set("oid", s.FunctionOID(o)).set("proname", o.Name).set("pronamespace", s.SchemaOID(o.Schema)).set("proowner", roleOID(ownerName(o.ACL))).
-			set("prolang", sqlLanguageOID).set("procost", 100).set("prosrc", s.functionText(o).Body).setResult(s.resultType(f).oid, f.Set).
+			set("prolang", sqlLanguageOID).set("procost", 100).setText("prosrc", func() string { return s.functionText(o).Body }).
+			setResult(s.resultType(f).oid, f.Set).
 			set("proisstrict", f.Strict).set("prosecdef", f.Definer).set("provolatile", fmt.Sprintf("%.1s", f.Volatility)).
 			set("proacl", either{flight: o.ACL.Text(o.Kind()), postgres: aclOf(o.Kind(), o.ACL).postgres})
 		s.setParameters(r, f)
@@ -127,7 +123,7 @@ func (s *State) setParameters(r *rows, f *catalog.Function) {
 			element = quoteElement(p.Name)
 		}
 		if p.Default != "" {
-			defaults = append(defaults, p.Default)
+			defaults = append(defaults, skeinText(s).Default(&p))
 		}
 		types, modes, names, quoted = append(types, typeOID(s, &p)), append(modes, mode), append(names, p.Name), append(quoted, element)
 	}
@@ -159,7 +155,7 @@ func fillParameters(s *State, r *rows) {
 				mode = "OUT"
 			}
 			r.row().set("specific_schema", o.Schema).set("specific_name", s.specificName(o)).set("ordinal_position", i+1).set("dtd_identifier", strconv.Itoa(i+1)).
-				set("parameter_mode", mode).set("parameter_name", unlessZero(p.Name)).set("parameter_default", unlessZero(p.Default)).
+				set("parameter_mode", mode).set("parameter_name", unlessZero(p.Name)).set("parameter_default", unlessZero(skeinText(s).Default(&p))).
 				set("data_type", declaredType(s, &p).name).setUDT(declaredType(s, &p))
 		}
 	}

@@ -44,6 +44,14 @@ func (r *rows) needs(column string) bool {
 	return slices.Contains(r.projection, r.layout.columns[column])
 }
 
+// setText sets a column whose value is costly, if the scan needs it.
+func (r *rows) setText(column string, text func() string) *rows {
+	if !r.needs(column) {
+		return r.set(column, "")
+	}
+	return r.set(column, text())
+}
+
 // wants reports whether the row of an object with an oid and a name may be needed.
 func (r *rows) wants(oid int64, nameColumn, name string) bool {
 	return r.wanted["oid"].HasNumber(oid) && r.wanted[nameColumn].HasText(name)

@@ -19,6 +19,7 @@ import (
 	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/metastore"
 	"skein/planner"
+	"skein/sql/bind"
 )
 
 // Schema is the SQL schema of the tables about the cluster.
@@ -51,6 +52,8 @@ type State struct {
 	Isolation string
 	// PostgreSQL means that the calling session is a PostgreSQL client's.
 	PostgreSQL bool
+	// Reader is that session as the binder sees it, for which definitions are printed. It may be nil.
+	Reader *bind.Session
 	// Settings lists the settings of that session. It may be nil.
 	Settings func() []session.Description
 	// Path has the schemas in which the session looks names up, in order.

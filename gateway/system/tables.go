@@ -15,7 +15,8 @@ import (
 func fillTables(s *State, r *rows) {
 	for _, t := range selected(s).tables {
 		stats := s.Stats(t)
-		r.row().setTable(t).set("table_id", t.ID).set("version", t.Version).set("ddl", s.definition(t)).set("primary_key", columnNames(t, t.PrimaryKey)).
+		r.row().setTable(t).set("table_id", t.ID).set("version", t.Version).
+			setText("ddl", func() string { return skeinText(s).Create(t) }).set("primary_key", columnNames(t, t.PrimaryKey)).
 			set("partition_kind", string(t.Partitioning.Kind)).set("partition_columns", columnNames(t, t.Partitioning.Columns)).
 			set("buckets", unlessZero(t.Partitioning.Buckets)).set("tablets", len(t.Tablets)).set("replicas", t.Replicas).setSize(s, t, stats.Rows, stats.Bytes)
 	}
@@ -51,7 +52,8 @@ func fillColumns(s *State, r *rows) {
 		table := s.Stats(t)
 		for i := range t.Columns {
 			c := &t.Columns[i]
-			r.row().setColumn(t, i).set("ordinal", i+1).set("type", typeName(c)).set("nullable", c.Nullable).set("default_value", unlessZero(c.Default))
+			r.row().setColumn(t, i).set("ordinal", i+1).set("type", typeName(c)).set("nullable", c.Nullable).
+				set("default_value", unlessZero(skeinText(s).Default(c)))
 			if i < len(table.Columns) && access.ReadsAllValues(t, i) {
 				stats := &table.Columns[i]
 				r.set("distinct_count", stats.Distinct).set("null_count", stats.Nulls).set("min_value", shown(c, stats.Min)).set("max_value", shown(c, stats.Max)).

@@ -7,20 +7,7 @@ import (
 	"skein/sql/bind"
 )
 
-func (s *State) viewQuery(v *catalog.Table) string {
-	if s.PostgreSQL {
-		return postgresText(s).ViewQuery(v)
-	}
-	return bind.FormatViewQuery(bind.WithObjectNames(v, s.Meta.Object), s.relationOf)
-}
-
-// definition is the statement that creates a table or view.
-func (s *State) definition(t *catalog.Table) string {
-	if t.View != nil {
-		return bind.FormatCreateView(bind.WithObjectNames(t, s.Meta.Object), s.relationOf)
-	}
-	return bind.FormatCreateTableIn(t, s.relationOf) + bind.FormatRowSecurity(t, s.relationOf, s.Meta.Object)
-}
+func (s *State) viewQuery(v *catalog.Table) string { return textOf(s).ViewQuery(v) }
 
 // ViewQueries lists the queries of the views that the state's session sees.
 func ViewQueries(s State) []bind.ObjectText { return viewQueries(&s, func(int64) bool { return true }) }
@@ -42,14 +29,16 @@ func viewQueries(s *State, wanted func(oid int64) bool) (list []bind.ObjectText)
 
 func fillInformationViews(s *State, r *rows) {
 	for _, v := range selected(s).views {
-		r.row().setTable(v).set("view_definition", s.viewQuery(v))
+		r.row().setTable(v).
+			setText("view_definition", func() string { return s.viewQuery(v) })
 	}
 }
 
 func fillMaterializedViews(s *State, r *rows) {
 	for _, t := range selected(s).tables {
 		if t.View != nil {
-			r.row().set("schemaname", t.Schema).set("matviewname", t.Name).set("matviewowner", ownerName(t.ACL)).set("definition", s.viewQuery(t)).
+			r.row().set("schemaname", t.Schema).set("matviewname", t.Name).set("matviewowner", ownerName(t.ACL)).
+				setText("definition", func() string { return s.viewQuery(t) }).
 				set("hasindexes", len(t.Indexes) > 0).set("ispopulated", !t.View.Unpopulated)
 		}
 	}
@@ -99,7 +88,8 @@ func fillViewColumnUsage(s *State, r *rows) {
 func fillRewrite(s *State, r *rows) {
 	for _, v := range s.relations() {
 		if v.View != nil {
-			r.row().set("oid", s.ruleOID(v)).set("ev_class", s.RelationOID(v)).set("ev_action", s.viewQuery(v))
+			r.row().set("oid", s.ruleOID(v)).set("ev_class", s.RelationOID(v)).
+				setText("ev_action", func() string { return s.viewQuery(v) })
 		}
 	}
 }

@@ -64,7 +64,28 @@ func (b *describer) showCreateType(r *pgquery.RangeVar) (*Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	return constants([]arrow.Field{{Name: "ddl", Type: catalog.Text}}, [][]any{{ddltext.FormatCreateType(o)}}), nil
+	return constants([]arrow.Field{{Name: "ddl", Type: catalog.Text}}, [][]any{{ddltext.FormatCreateType(b.printer(), o)}}), nil
+}
+
+func (b *describer) printer() Printer {
+	names, env := b.lookup.Resolver, b.lookup.Env
+	p := Printer{Reader: &b.lookup.Session, Catalog: StoredCatalog{Relation: names.RelationByID, Object: names.ObjectByID}}
+	p.Catalog.System = func(schema, name string) (*catalog.Table, bool) {
+		defer env.EnterFlight()()
+		t, err := env.Catalog.Table(b.lookup.Ctx, schema, name)
+		return t, err == nil && t != nil
+	}
+	if path := env.Session.Caller; path != nil {
+		p.FindsRelation = func(schema, name string) bool {
+			found := path.RelationOn(nil, "", name)
+			return found != nil && found.Schema == schema
+		}
+		p.FindsObject = func(o *catalog.Object) bool {
+			found := path.ObjectOn(nil, "", o.Name, o)
+			return found != nil && found.ID == o.ID
+		}
+	}
+	return p
 }
 
 func describeQuery(q *Query) *Query {
@@ -96,7 +117,7 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		}
 		result := []arrow.Field{{Name: "ddl", Type: catalog.Text}}
 		if t.View != nil { // A view has no policies.
-			return constants(result, [][]any{{FormatCreateView(WithObjectNames(t, b.lookup.Resolver.ObjectByID), b.lookup.Resolver.RelationByID)}}), nil
+			return constants(result, [][]any{{b.printer().Create(t)}}), nil
 		}
 		policies, err := b.lookup.Policies(t, r.Location)
 		if err != nil {
@@ -106,11 +127,10 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 			t = new(*t)
 			t.Tablets = t.Tablets[:1]
 		}
-		ddl := FormatCreateTableIn(t, b.lookup.Resolver.RelationByID) + FormatRowSecurity(t, b.lookup.Resolver.RelationByID, b.lookup.Resolver.ObjectByID)
-		return constants(result, [][]any{{ddl}}), nil
+		return constants(result, [][]any{{b.printer().Create(t)}}), nil
 	}
 	rows := make([][]any, len(t.Columns))
-	columns := b.currentColumns(t, r.Location)
+	columns := b.currentColumns(b.printer().Table(t), r.Location)
 	if b.Follows(semantics.DuckDBListings) {
 		return describeAsDuckDB(t, columns), nil
 	}

@@ -90,7 +90,7 @@ func (c *binding) state() system.State {
 }
 
 func (c *binding) stateOf(meta *metastore.MetaSnapshot) system.State {
-	return system.About(system.State{Meta: meta, Indexes: &c.compiler.Indexes, Path: c.SearchPath(true),
+	return system.About(system.State{Meta: meta, Indexes: &c.compiler.Indexes, Path: c.SearchPath(true), Reader: &c.in.Session,
 		Temporary: c.in.Temporary(), User: cmp.Or(c.in.User, sessionctx.AnonymousUser), Role: c.in.Role, PostgreSQL: c.in.Has(semantics.PostgresCatalog)}, c.sources.asked)
 }
 

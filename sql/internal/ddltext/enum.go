@@ -8,9 +8,9 @@ import (
 )
 
 // FormatCreateType returns the statement that creates an enum type or a domain.
-func FormatCreateType(o *catalog.Object) string {
+func FormatCreateType(p Printer, o *catalog.Object) string {
 	if o.Domain != nil {
-		return formatDomain(o)
+		return formatDomain(o.WithDomainTable(p.Table(o.DomainTable())))
 	}
 	labels := make([]string, len(o.Enum.Values))
 	for i, v := range o.Enum.Values {

@@ -11,6 +11,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/sql/internal/inline"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 )
 
@@ -23,8 +24,7 @@ type FunctionText struct {
 
 // FormatFunction returns the SQL of a function. relation and object look up what its body refers to.
 func FormatFunction(o *catalog.Object, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object) FunctionText {
-	body := currentQuery(bodyOf(o, object, unlessOwnPath(o, inDefaultSchema)), relation, unlessOwnPath(o, onDefaultPath))
-	return formatFunction(o, body, functionType, (*catalog.Column).DeclaredDefault)
+	return Printer{Catalog: querybind.StoredCatalog{Relation: relation, Object: object}}.Function(o)
 }
 
 // unlessOwnPath wraps bare, which reports whether a name needs no schema. In a function with its own search path, every

@@ -24,6 +24,10 @@ func ConditionQuery(t *catalog.Table, condition string) string {
 // FormatRowSecurity returns the statements that give a table its policies, and that enable them. Each
 // condition names its numeric rules, unless they are Skein's.
 func FormatRowSecurity(t *catalog.Table, relation func(catalog.TableID) *catalog.Table, object func(catalog.ObjectID) *catalog.Object) (statements []string) {
+	return Printer{Catalog: querybind.StoredCatalog{Relation: relation, Object: object}}.rowSecurity(t)
+}
+
+func (p Printer) rowSecurity(t *catalog.Table) (statements []string) {
 	security, table := t.RowSecurity.OrEmpty(), QuoteIdent(t.Schema)+"."+QuoteIdent(t.Name)
 	if t.Temporary != nil {
 		table = QuoteIdent(t.Name)
@@ -35,12 +39,13 @@ func FormatRowSecurity(t *catalog.Table, relation func(catalog.TableID) *catalog
 		statements = append(statements, "ALTER TABLE "+table+" FORCE ROW LEVEL SECURITY")
 	}
 	condition := func(v *catalog.View) string {
-		text := conditionText(t, v, relation, object, func(t *catalog.Table) bool { return t.Temporary != nil }, func(*catalog.Object) bool { return false })
-		_, rules := semantics.Cut(v.Query)
-		if text = semantics.Mark(text, rules); v.NumericRules == catalog.PostgreSQLNumerics {
-			text = semantics.Comment(semantics.PostgreSQL.Words(semantics.NumericRules)) + text
+		isTemporary := func(t *catalog.Table) bool { return t.Temporary != nil }
+		text := conditionText(t, v, p.Catalog.Relation, p.Catalog.Object, isTemporary, func(*catalog.Object) bool { return false })
+		rest, numerics := p, semantics.Skein.WithNumerics(v.NumericRules)
+		if p.Reader != nil { // PostgreSQL's numeric rules have a comment of their own.
+			rest.Reader = new(p.Reader.WithSemantics(p.Reader.Semantics() | numerics))
 		}
-		return "(" + text + ")"
+		return "(" + semantics.Comment(numerics.Words(numerics)) + rest.query(text, v, nil) + ")"
 	}
 	for _, p := range security.Policies {
 		name := QuoteIdent(p.Name) + " ON " + table
@@ -77,11 +82,12 @@ func (p PostgreSQL) PolicyCondition(t *catalog.Table, v *catalog.View) string {
 	if !enclosed(text) && !slices.Contains([]string{"true", "false"}, text) {
 		text = "(" + text + ")"
 	}
-	_, rules := semantics.Cut(v.Query)
-	if rules == semantics.Skein && !mayComputeDecimals(v) && !strings.Contains(v.Query, "~") {
-		return text
+	printer := p.printer()
+	printer.dumps = p.reader == nil || p.reader.Semantics().Has(semantics.PostgresCatalog)
+	if semantics.Marked(v.Query) == semantics.Skein && !mayComputeDecimals(v) && !strings.Contains(v.Query, "~") {
+		return printer.commented(text, storedQuery(printer.Catalog, v, nil), semantics.Skein)
 	}
-	return withRules(querybind.Session{NumericRules: v.NumericRules}, semantics.Mark(text, rules))
+	return printer.query(text, v, nil)
 }
 
 // mayComputeDecimals reports whether the numeric rules could matter to a condition. They do not if it has no
@@ -137,7 +143,7 @@ func conditionText(t *catalog.Table, v *catalog.View, relation func(catalog.Tabl
 			}
 		}
 	}
-	current := edited(*v, append(edits, objectEdits(v, object, bareObject)...))
+	current := edited(*v, slices.Concat(edits, objectEdits(v, object, bareObject), exactNames(t, v, refs, edits)))
 	current.Sources = current.Sources[1:]
 	text := currentQuery(current, relation, bareRelation)
 	text = text[start : len(text)-1]

@@ -30,6 +30,13 @@ type PostgreSQL struct {
 	FindsRelation func(schema, name string) bool
 	// FindsObject reports whether a name alone means a function or a type.
 	FindsObject func(*catalog.Object) bool
+
+	system func(schema, name string) (*catalog.Table, bool)
+	reader *querybind.Session
+}
+
+func (p PostgreSQL) printer() Printer {
+	return Printer{Catalog: querybind.StoredCatalog{Relation: p.Relation, Object: p.Object, System: p.system}, Reader: p.reader, dumps: true}
 }
 
 // RelationName is the shortest name of a table, view or sequence.
@@ -73,7 +80,7 @@ func (p PostgreSQL) TypeName(dt arrow.DataType) string {
 // ViewQuery is the result of pg_get_viewdef.
 func (p PostgreSQL) ViewQuery(stored *catalog.Table) string {
 	v := withObjectNames(stored, p.Object, p.FindsObject)
-	return " " + withRules(querybind.Session{NumericRules: v.View.NumericRules}, viewQuery(v, p.Relation, p.bareIn(v.View))) + ";"
+	return " " + p.printer().query(viewQuery(v, p.Relation, p.bareIn(v.View)), stored.View, nil) + ";"
 }
 
 // bareIn returns a function that reports whether a query may name a relation without its schema. A WITH query could
@@ -86,7 +93,7 @@ func (p PostgreSQL) bareIn(view *catalog.View) func(*catalog.Table) bool {
 // Function spells a function.
 func (p PostgreSQL) Function(o *catalog.Object) FunctionText {
 	body := bodyOf(o, p.Object, unlessOwnPath(o, p.FindsObject))
-	query := withRules(querybind.Session{NumericRules: body.NumericRules}, currentQuery(body, p.Relation, unlessOwnPath(o, p.bareIn(body))))
+	query := p.printer().query(currentQuery(body, p.Relation, unlessOwnPath(o, p.bareIn(body))), &o.Function.Body, o)
 	return formatFunction(o, query, p.signatureType, p.Default)
 }
 
@@ -112,10 +119,11 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	switch {
 	case n.GetSqlvalueFunction() != nil:
 		return strings.ToUpper(text)
-	case c.WrittenDefault != "" && (isOperand(n) || n.GetAArrayExpr() != nil):
-		return text
 	case c.WrittenDefault != "":
-		return "(" + text + ")"
+		if !isOperand(n) && n.GetAArrayExpr() == nil {
+			text = "(" + text + ")"
+		}
+		return p.writtenDefault(text, c)
 	}
 	if value, ok := constantText(c, n); ok && rules == semantics.Skein {
 		return sqllex.QuoteString(value) + "::" + p.constantType(c)
@@ -136,9 +144,14 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 	if !isOperand(n) {
 		text = "(" + text + ")"
 	}
-	return withNeededRules(querybind.Session{NumericRules: c.NumericRules}, semantics.Mark(text, rules), c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
-		return b.DefaultValue(n, c)
-	})
+	return p.printer().defaultAs(semantics.Mark(text, rules), c, c.NumericRules)
+}
+
+// writtenDefault adds the comment to the SQL of a constant default, which has its value under PostgreSQL's profile.
+func (p PostgreSQL) writtenDefault(text string, c *catalog.Column) string {
+	bind := func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) { return b.DefaultValue(n, c) }
+	d := expression(querybind.StoredCatalog{}, semantics.Mark(text, semantics.ValueRules|semantics.OwnScales), catalog.PostgreSQLNumerics, nil, bind)
+	return p.printer().commented(text, d, semantics.Skein)
 }
 
 // constantType is the type of the cast that follows a column's constant default.
@@ -200,27 +213,18 @@ func DefaultSequences(c *catalog.Column) (names [][2]string) {
 }
 
 // Generated writes the expression of a generated column.
-func (PostgreSQL) Generated(t *catalog.Table, c *catalog.Column) string {
-	return withNeededRules(querybind.Session{Zone: c.Zone, NumericRules: c.NumericRules}, c.Generated, c.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
-		return b.ColumnValue(n, c, querybind.RowContext(t, "a generated column"))
-	})
+func (p PostgreSQL) Generated(t *catalog.Table, c *catalog.Column) string {
+	return p.printer().Generated(t, c)
 }
 
 // Condition writes the expression of a CHECK constraint.
-func (PostgreSQL) Condition(t *catalog.Table, check catalog.Check) string {
-	return withNeededRules(querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, check.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
-		return b.CheckCondition(n, t)
-	})
+func (p PostgreSQL) Condition(t *catalog.Table, check catalog.Check) string {
+	return p.printer().Condition(t, check)
 }
 
 // Index returns a copy of an index whose expressions are written for printing.
-func (PostgreSQL) Index(t *catalog.Table, x catalog.Index) catalog.Index {
-	out, _ := x.Rewritten(func(text string) (string, error) { // Rewritten fails only if the callback does.
-		return withNeededRules(querybind.Session{Zone: x.Zone, NumericRules: x.NumericRules}, text, x.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
-			return b.IndexExpr(n, t, false)
-		}), nil
-	})
-	return out
+func (p PostgreSQL) Index(t *catalog.Table, x catalog.Index) catalog.Index {
+	return p.printer().Index(t, x)
 }
 
 // Options lists the options of a table or materialized view that pg_dump's statements would not restore. pg_dump

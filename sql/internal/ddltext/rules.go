@@ -1,78 +1,83 @@
 package ddltext
 
 import (
-	"context"
+	"cmp"
+	"slices"
 	"strings"
-
-	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/semantics"
-	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sqlstate"
 )
 
-// Stored SQL keeps the numeric rules, the value rules, the dialect and the time zone of the session that declared it. A dump is
-// restored in one session with PostgreSQL's rules. A comment before the SQL therefore names any other rules, as in /*
-// skein: numeric_rules=skein time_zone=Europe/Berlin */. PostgreSQL can read such a dump too. Skein's numeric rules
+// Stored SQL keeps the semantics and the time zone of the session that declared it. Where it would mean something else
+// in the session that runs its printed form, a comment before it names the settings that matter, as in /* skein:
+// numeric_rules=skein time_zone=Europe/Berlin */. PostgreSQL can read such a dump too. Skein's numeric rules
 // imply Skein's value rules, unless the comment names the value rules.
 const (
 	valuesWord = "value_rules"
 	zoneWord   = "time_zone"
 )
 
-// withRules applies the function commented to a stored query. A query that names no value rules gets those that its
-// numeric rules imply.
-func withRules(s querybind.Session, stored string) string {
-	text, own := semantics.Cut(stored)
-	own = own.WithNumerics(s.Semantics().Numerics())
-	return commented(s.WithSemantics(own|withImpliedValues(own)), text)
+// settings decide what a text means. The zone "" is UTC.
+type settings struct {
+	behaviors semantics.Set
+	zone      string
 }
 
-func withImpliedValues(s semantics.Set) semantics.Set {
-	return s.With(semantics.ValueRules, s.Has(semantics.NumericRules))
-}
-
-// commented puts the comment before a text, unless the session is in UTC and has PostgreSQL's rules.
-func commented(s querybind.Session, text string) string {
-	own := s.Semantics()
-	words := own.Words(semantics.NumericRules&^own | (own ^ withImpliedValues(own)))
-	if s.Zone != "" {
-		words = append(words, zoneWord+"="+s.Zone)
+func settingsOf(behaviors semantics.Set, zone string) settings {
+	if zone == "UTC" {
+		zone = ""
 	}
-	return semantics.Comment(append(words, own.Words(own&semantics.DuckDB)...)) + text
+	return settings{behaviors & semantics.Text, zone}
 }
 
-// withNeededRules applies the function commented to a stored expression, and omits the rules that do not change its
-// meaning.
-func withNeededRules(s querybind.Session, text string, calls *catalog.Calls, bind func(*querybind.ExprBinder, *pgquery.Node) (planner.Expr, error)) string {
-	text, own := semantics.Cut(text)
-	own = own.WithNumerics(s.Semantics().Numerics())
-	if calls.IsLive() { // It cannot be bound here. Its text would name the rules if they mattered.
-		own |= withImpliedValues(own)
+// comment says which settings of a definition are printed before it.
+type comment struct {
+	switches semantics.Set
+	zone     bool
+}
+
+// applied returns the settings that SessionAt gives a definition with the comment in the session of a reader.
+func (c comment) applied(own, reader settings) settings {
+	if c.switches.Has(semantics.NumericRules) && !own.behaviors.Has(semantics.NumericRules) {
+		reader.behaviors &^= semantics.ValueRules
 	}
-	s = s.WithSemantics(own)
-	means := func(other querybind.Session) bool {
-		if other == s {
-			return true
+	reader.behaviors = reader.behaviors.WithPart(c.switches, own.behaviors)
+	if c.zone {
+		reader.zone = own.zone
+	}
+	return reader
+}
+
+// text spells the comment. The switches in first precede the time zone.
+func (c comment) text(own settings, first semantics.Set) string {
+	words := own.behaviors.Words(c.switches & first)
+	if c.zone {
+		words = append(words, zoneWord+"="+cmp.Or(own.zone, "UTC"))
+	}
+	return semantics.Comment(append(words, own.behaviors.Words(c.switches&^first)...))
+}
+
+// shortestComment returns a comment with which a definition keeps its meaning for all readers. It names the switches in
+// always, and no others that it can do without.
+func shortestComment(d *definition, always semantics.Set, readers ...settings) comment {
+	suffices := func(c comment) bool {
+		return !slices.ContainsFunc(readers, func(reader settings) bool { return !d.meansTheSame(c.applied(d.own, reader)) })
+	}
+	if least := (comment{switches: always}); suffices(least) {
+		return least
+	}
+	c := comment{switches: semantics.Text}
+	c.zone = !suffices(c)
+	for _, w := range semantics.Switches {
+		if shorter := (comment{c.switches&^w.Behaviors | always, c.zone}); suffices(shorter) {
+			c = shorter
 		}
-		own, err := querybind.BindStored(context.Background(), s, semantics.Mark(text, s.Semantics()), calls, bind)
-		e, failed := querybind.BindStored(context.Background(), other, semantics.Mark(text, other.Semantics()), calls, bind)
-		return err == nil && failed == nil && planner.EqualExpr(own, e)
 	}
-	for _, simpler := range []func(*querybind.Session){
-		func(s *querybind.Session) { *s = querybind.WithNumerics(*s, catalog.PostgreSQLNumerics) },
-		func(s *querybind.Session) { s.Zone = "" },
-		func(s *querybind.Session) { *s = s.WithSemantics(withImpliedValues(s.Semantics())) },
-	} {
-		other := s
-		if simpler(&other); means(other) {
-			s = other
-		}
-	}
-	return commented(s, text)
+	return c
 }
 
 // SessionAt returns the session under which the SQL at an offset of a text is stored. The result is s, unless comments
@@ -96,7 +101,9 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown numeric rules %q", value).WithHint("The valid values are skein and postgresql.")
 			}
 			own = own.WithNumerics(rules)
-			own &= withImpliedValues(own)
+			if rules == catalog.SkeinNumerics {
+				own &^= semantics.ValueRules
+			}
 		case valuesWord:
 			if own, found = own.WithWord(word); !found {
 				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown value rules %q", value).WithHint("The valid values are skein and postgresql.")
@@ -106,7 +113,8 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 				return s, err
 			}
 		default:
-			own, _ = own.WithWord(word)
+			named, _ := own.WithWord(word)
+			own = own.WithPart(semantics.Text, named)
 		}
 	}
 	return s.WithSemantics(own), nil

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 )
 
 // FormatCreateTable writes the canonical CREATE TABLE statement of a table,
@@ -22,6 +23,11 @@ func FormatCreateTable(t *catalog.Table) string {
 // FormatCreateTableIn is like FormatCreateTable, and includes the foreign keys whose parent tables the function
 // relation finds.
 func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
+	return createTable(t, relation, false)
+}
+
+// createTable is FormatCreateTableIn. anyCase says that the reader refuses columns that differ only in case, unless a comment allows them.
+func createTable(t *catalog.Table, relation func(catalog.TableID) *catalog.Table, anyCase bool) string {
 	var out strings.Builder
 	name := QuoteIdent(t.Name)
 	if t.Schema == "" || t.Temporary != nil {
@@ -34,7 +40,11 @@ func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catal
 		if i > 0 {
 			out.WriteString(",\n")
 		}
-		out.WriteString("    " + formatColumn(&t.Columns[i]))
+		out.WriteString("    ")
+		if anyCase && slices.ContainsFunc(t.Columns[:i], func(c catalog.Column) bool { return strings.EqualFold(c.Name, t.Columns[i].Name) }) {
+			out.WriteString(semantics.Comment(semantics.Skein.Words(semantics.PreserveNames)))
+		}
+		out.WriteString(formatColumn(&t.Columns[i]))
 	}
 	if len(t.PrimaryKey) > 0 {
 		out.WriteString(",\n    ")

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"skein/catalog"
 	"skein/internal/base/sqllex"
 	"skein/internal/semantics"
@@ -34,12 +36,16 @@ func viewQuery(v *catalog.Table, relation func(catalog.TableID) *catalog.Table, 
 
 // FormatCreateView returns the statement that creates a view or materialized view, and those of its indexes.
 func FormatCreateView(v *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
+	return createView(v, currentQuery(v.View, relation, onDefaultPath))
+}
+
+func createView(v *catalog.Table, query string) string {
 	kind, name := strings.ToUpper(string(v.Kind())), QuoteIdent(v.Schema)+"."+QuoteIdent(v.Name)
 	if v.Temporary != nil {
 		kind, name = "TEMPORARY VIEW", QuoteIdent(v.Name)
 	}
 	var out strings.Builder
-	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(slices.Concat(refreshOptions(v), lifetimeOptions(v), ViewOptions(v))), currentQuery(v.View, relation, onDefaultPath))
+	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(slices.Concat(refreshOptions(v), lifetimeOptions(v), ViewOptions(v))), query)
 	formatCreateIndexes(&out, v, name)
 	return out.String()
 }
@@ -80,10 +86,27 @@ func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Ta
 				before = trimmed[:len(trimmed)-len(keyword[0])] + keyword[1]
 			}
 		}
-		out.WriteString(before + fromEntry(source, t, view.Query, bare(t)))
+		out.WriteString(before + fromEntry(source, t, view.Query, bare(t) && !hiddenByWith(view.Query, t)))
 		last = source.Offset + nameLength(view.Query[source.Offset:])
 	}
 	return parse.FromStorage(out.String() + view.Query[last:])
+}
+
+// hiddenByWith reports whether a query has a WITH query with the name of a permanent relation.
+func hiddenByWith(query string, t *catalog.Table) bool {
+	if t.Temporary != nil || !mentions(query, "with") {
+		return false
+	}
+	statements, err := parse.Stored(query)
+	return err != nil || slices.ContainsFunc(parse.FindAll[*pgquery.CommonTableExpr](statements[0].Tree), func(c *pgquery.CommonTableExpr) bool {
+		return strings.EqualFold(c.Ctename, t.Name)
+	})
+}
+
+// readsUnnamedColumns reports whether a query may read a new column without naming it, although it does not read all columns.
+func readsUnnamedColumns(query string) bool {
+	return slices.ContainsFunc([]string{"natural", "exclude", "columns", "pivot", "unpivot"}, func(word string) bool { return mentions(query, word) }) ||
+		strings.Contains(query, "*") && mentions(query, "replace")
 }
 
 // nameLength is the length of the qualified name with which text begins.
@@ -122,7 +145,7 @@ func fromEntry(source *catalog.ViewSource, t *catalog.Table, query string, bare 
 		list, changed, star = append(list, item), changed || at != i, star && c.Used()
 	}
 	for _, added := range t.Columns[min(len(list), len(t.Columns)):] {
-		changed = changed || star || mentions(query, added.Name) || mentions(query, "natural")
+		changed = changed || star || mentions(query, added.Name) || readsUnnamedColumns(query)
 	}
 	if changed {
 		entry = "(SELECT " + strings.Join(list, ", ") + " FROM " + entry + ")"
@@ -139,7 +162,7 @@ func mentions(query, word string) bool { return countMentions(query, word) > 0 }
 func countMentions(query, word string) (n int) {
 	lexer := sqllex.New(query)
 	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
-		if strings.EqualFold(strings.Trim(t.Text, `"`), word) {
+		if strings.EqualFold(t.Text, word) || t.Kind == sqllex.QuotedName && strings.EqualFold(t.Text, sqllex.QuoteName(word)) {
 			n++
 		}
 	}

@@ -158,9 +158,9 @@ func (b Binder) setDefault(c *catalog.Column, n *pgquery.Node) (err error) {
 		return b.Unsupported(call.Location, "a sequence in the default of a parameter")
 	}
 	if c.Default, err = b.Definitions.Default(n, c); err == nil && sqltype.IsDecimal(c.Type) { // The default keeps its digits.
-		c.NumericRules = b.Session.Semantics().Numerics()
+		c.NumericRules = tabledef.NumericsOf(b.Definitions, n)
 		c.Default, err = parse.FormatExpr(tabledef.WithoutOwnDomain(b.Reporter, n, c))
-		c.Default = semantics.Mark(c.Default, b.Notes.Needed&semantics.DuckDB)
+		c.Default = semantics.Mark(c.Default, b.Notes.Needed)
 	}
 	return err
 }

@@ -98,7 +98,7 @@ func (c *creation) column(def *pgquery.ColumnDef) error {
 	if err := c.OnlyFields(def, "colname", "type_name", "is_local", "constraints", "coll_clause"); err != nil {
 		return err
 	}
-	if hasColumn(c, def.Colname, "") {
+	if hasColumn(c, def.Colname, "") && !isCaseVariant(c, def) {
 		return c.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q is defined twice", def.Colname)
 	}
 	if def.TypeName == nil {

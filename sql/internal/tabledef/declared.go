@@ -112,7 +112,7 @@ func (b *Binder) writtenDefault(n *pgquery.Node, column *catalog.Column, value *
 		return ""
 	}
 	probe := *column
-	probe.Default, probe.NumericRules = semantics.Mark(text, semantics.Skein.With(semantics.OwnScales, b.types.Decimals.Available)), catalog.PostgreSQLNumerics
+	probe.Default, probe.NumericRules = semantics.Mark(text, semantics.PostgreSQL.With(semantics.OwnScales, b.types.Decimals.Available)), catalog.PostgreSQLNumerics
 	for _, zone := range []string{"Asia/Tokyo", "America/Lima"} {
 		e, err := querybind.StoredDefault(b.scalar.Ctx, querybind.Session{Zone: zone}, &probe)
 		if err != nil {

@@ -81,6 +81,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 	}
 	column.NumericRules = catalog.SkeinNumerics
 	defer querybind.OnlyCheck(b.lookup)()
+	defer endDefinition(b)
 	n, e, err := b.bindDefinition(n, func(n *pgquery.Node) (planner.Expr, error) { return b.scalar.DefaultValue(n, column) })
 	if err != nil {
 		return d, err
@@ -171,6 +172,7 @@ func (c *creation) generate(column *catalog.Column, n *pgquery.Node) error {
 	if err := c.selfContained(n, what); err != nil {
 		return err
 	}
+	defer endDefinition(c.Binder)
 	n, e, err := c.bindDefinition(n, func(n *pgquery.Node) (planner.Expr, error) {
 		return c.scalar.ColumnValue(n, column, querybind.RowContext(c.table, what))
 	})
@@ -206,6 +208,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	); err != nil {
 		return "", err
 	}
+	defer endDefinition(c.Binder)
 	n, e, err := c.bindDefinition(k.RawExpr, func(n *pgquery.Node) (planner.Expr, error) { return c.scalar.CheckCondition(n, c.table) })
 	if err != nil {
 		return "", err

@@ -90,14 +90,21 @@ func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (c
 	var exprs []*pgquery.Node
 	store := func(n *pgquery.Node, predicate bool) (string, error) {
 		exprs = append(exprs, n)
+		defer endDefinition(c.Binder)
 		n, e, err := c.bindDefinition(n, func(n *pgquery.Node) (planner.Expr, error) { return c.immutable(n, predicate) })
 		if err != nil {
 			return "", err
 		}
-		if session, err := c.sessionOf(n); err != nil {
+		session, err := c.sessionOf(n)
+		if err != nil {
 			return "", err
-		} else if session.Zone != c.session.Zone || session.Semantics().Numerics() != c.session.Semantics().Numerics() {
-			x.Zone, x.NumericRules = session.Zone, session.Semantics().Numerics()
+		}
+		// The parts share these two settings, and each part names only those that it needs.
+		if session.Zone != c.session.Zone {
+			x.Zone = session.Zone
+		}
+		if rules := session.Semantics().Numerics(); rules != c.session.Semantics().Numerics() {
+			x.NumericRules = rules
 		}
 		_, column := e.(*planner.Column)
 		plain = plain && column && n.GetColumnRef() != nil

@@ -12,14 +12,15 @@ import (
 	"skein/sql/parse"
 )
 
-// bindDefinition binds an expression that is going to be stored, under the value rules that it will have. It
+// bindDefinition binds an expression that is going to be stored, under the semantics that it will have. It
 // returns the expression with fixed time constants. Until the next call, Stored describes that expression.
+// The caller defers endDefinition.
 func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (planner.Expr, error)) (*pgquery.Node, planner.Expr, error) {
 	session, err := b.sessionOf(n)
 	if err != nil {
 		return nil, nil, err
 	}
-	b.Semantics, b.Notes.Needed = session.Semantics().WithNumerics(b.Semantics.Numerics()), semantics.Skein
+	b.Semantics, b.Notes.Needed = session.Semantics(), semantics.Skein
 	b.types.Decimals.Used = false
 	e, err := bind(n)
 	b.Notes.Needed = b.Notes.Needed.With(semantics.OwnScales, b.types.Decimals.Used)
@@ -39,6 +40,9 @@ func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (plann
 	return n, e, err
 }
 
+// endDefinition returns to the session's semantics, which the comment before an expression may have replaced.
+func endDefinition(b *Binder) { b.Semantics = b.session.Semantics() }
+
 // dependsOnWriterZone reports whether a default without variables must still be computed by each write. PostgreSQL converts
 // between local times and instants in the writer's time zone.
 func (b *Binder) dependsOnWriterZone(n *pgquery.Node, column *catalog.Column) bool {
@@ -50,7 +54,7 @@ func (b *Binder) dependsOnWriterZone(n *pgquery.Node, column *catalog.Column) bo
 		return false
 	}
 	trial := *column
-	trial.Default, trial.NumericRules = semantics.Mark(text, b.Semantics), b.session.Semantics().Numerics()
+	trial.Default, trial.NumericRules = semantics.Mark(text, b.Semantics), b.Semantics.Numerics()
 	var values []planner.Expr
 	for _, zone := range []string{"Pacific/Kiritimati", "Pacific/Pago_Pago", "Europe/Berlin"} {
 		value, err := querybind.StoredDefault(b.scalar.Ctx, querybind.Session{Zone: zone}, &trial)
@@ -69,4 +73,16 @@ func formatLike(n *pgquery.Node, stored string) (string, error) {
 	_, rules := semantics.Cut(stored)
 	text, err := parse.FormatExpr(n)
 	return semantics.Mark(text, rules), err
+}
+
+// NumericsOf returns the numeric rules under which an expression that has been bound is stored.
+func NumericsOf(b *Binder, n *pgquery.Node) catalog.NumericRules {
+	session, _ := b.sessionOf(n) // Binding has checked the comment.
+	return session.Semantics().Numerics()
+}
+
+// isCaseVariant reports whether a comment lets a new column differ from another only in case, as SHOW CREATE writes it.
+func isCaseVariant(c *creation, def *pgquery.ColumnDef) bool {
+	session, err := ddltext.SessionAt(c.Statement().Text, c.Statement().Offset(def.Location), c.session)
+	return err == nil && !session.Semantics().Has(semantics.PreserveNames) && c.table.Column(def.Colname) < 0
 }
