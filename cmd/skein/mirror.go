@@ -30,7 +30,7 @@ func newMirror() *cobra.Command {
 				return err
 			}
 			o.Dial = func() (*client.Client, error) { return client.DialAs(addr, access) }
-			o.URL = args[0]
+			o.URL, o.FixedScale = args[0], cmd.Flags().Changed("numeric-scale")
 			o.Log = func(line string) { cmd.PrintErrln(printable(line)) }
 			o.Terminal = cmd.ErrOrStderr()
 			if drop {
@@ -47,7 +47,7 @@ func newMirror() *cobra.Command {
 	f.StringArrayVar(&o.Tables, "tables", nil, "tables to mirror, as name, schema.name or schema.*, separated by commas")
 	f.StringVar(&o.Name, "name", "main", "name of the mirror; its slot and publication are skein_mirror_NAME")
 	f.StringVar(&o.Schema, "schema", "", "schema in Skein for all tables; by default each keeps the name of its schema")
-	f.IntVar(&o.NumericScale, "numeric-scale", 19, "places of the DECIMAL(38,s) that holds a numeric without a precision")
+	f.IntVar(&o.NumericScale, "numeric-scale", 19, "if given, store a numeric without a precision as DECIMAL(38,s) with these places")
 	f.StringArrayVar(&o.Text, "text", nil, "columns to store as text, as table.column or schema.table.column, separated by commas")
 	f.StringArrayVar(&o.Exclude, "exclude-columns", nil, "columns that must not leave PostgreSQL, named as for --text")
 	f.StringVar(&o.Publication, "publication", "", "existing publication to use instead of the mirror's own; without --tables, all its tables")

@@ -74,7 +74,7 @@ func TestPlainNumericIsRounded(t *testing.T) {
 // Rounding could give two rows one key.
 func TestNumericKeyIsNotRounded(t *testing.T) {
 	p := startPair(t, "CREATE TABLE t (id numeric PRIMARY KEY); INSERT INTO t VALUES (1 / 3.0)")
-	p.launch("--tables", "t").AwaitRefusal("does not fit")
+	p.launch("--tables", "t", "--numeric-scale", "19").AwaitRefusal("does not fit")
 	p.await("SELECT count(*) FROM pg_replication_slots", "0")
 }
 

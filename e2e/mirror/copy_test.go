@@ -36,11 +36,11 @@ func TestOthersStayCurrentDuringACopy(t *testing.T) {
 func TestFailedTable(t *testing.T) {
 	for name, c := range map[string]struct{ change, detail, repair string }{
 		"value in the stream":      {"UPDATE t SET v = 'NaN'", "does not fit", "UPDATE t SET v = 2"},
-		"value in a copy":          {"ALTER TABLE t ALTER v TYPE numeric USING 'NaN'", "does not fit", "UPDATE t SET v = 2"},
+		"value in a copy":          {"ALTER TABLE t ALTER v TYPE numeric(9,2) USING 'NaN'", "does not fit", "UPDATE t SET v = 2"},
 		"view of a dropped column": {"ALTER TABLE t DROP n", "report", "UPDATE t SET v = 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := startPair(t, oneTable, otherTable, "ALTER TABLE t ADD v numeric DEFAULT 1")
+			p := startPair(t, oneTable, otherTable, "ALTER TABLE t ADD v numeric(9,2) DEFAULT 1")
 			m := p.follow("--tables", "t,other")
 			harness.MustExec(t, p.skein, "CREATE VIEW report AS SELECT n FROM t")
 			p.sql(c.change + "; UPDATE other SET n = 2")

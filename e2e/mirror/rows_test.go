@@ -66,7 +66,7 @@ func TestValuesThatDoNotFit(t *testing.T) {
 	} {
 		table := fmt.Sprint("t", i)
 		p.sql(fmt.Sprintf("CREATE TABLE %s (id int PRIMARY KEY, v %s)", table, c[0]))
-		flags := []string{"--name", table, "--tables", table}
+		flags := []string{"--name", table, "--tables", table, "--numeric-scale", "19"}
 		m := p.follow(flags...)
 		p.sql(fmt.Sprintf("INSERT INTO %s VALUES (1, NULL), (2, %s)", table, c[1]))
 		m.AwaitRefusal("does not fit", `"v"`, "--text")

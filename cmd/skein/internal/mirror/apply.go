@@ -86,12 +86,12 @@ func (c *changes) pending(wanted func(*pendingRow) bool) (rows []*pendingRow) {
 	return rows
 }
 
-// eachMatch formats and joins the match columns. The format's arguments are the quoted name, the type and the number
-// from 1.
+// eachMatch formats and joins the match columns. The format's arguments are the quoted name, the type, the number
+// from 1, and the value in the table t.
 func (c *changes) eachMatch(format, separator string) string {
 	return join(c.match, separator, func(i, at int) string {
 		column := c.table.Columns[at]
-		return fmt.Sprintf(format, sqllex.QuoteName(column.Name), column.Target.Name, i+1)
+		return fmt.Sprintf(format, sqllex.QuoteName(column.Name), column.Target.Name, i+1, column.stored())
 	})
 }
 
@@ -177,7 +177,7 @@ func (s *session) deleteRows(ctx context.Context, c *changes) error {
 	}
 	counts, err := s.target.query(ctx, fmt.Sprintf(
 		"WITH d AS (DELETE FROM %s t USING %s WHERE ROW(%s)::text = ROW(%s)::text RETURNING s.n) SELECT n, count(*) FROM d GROUP BY n",
-		s.target.nameOf(c.table), c.listed(), c.eachMatch("t.%[1]s", ", "), c.eachMatch("s.c%[3]d::%[2]s", ", ")), parameterLists(values))
+		s.target.nameOf(c.table), c.listed(), c.eachMatch("%[4]s", ", "), c.eachMatch("s.c%[3]d::%[2]s", ", ")), parameterLists(values))
 	if sqlstate.CodeOf(err) == sqlstate.ProgramLimitExceeded {
 		return needsCopy("a row is too large to be found without a primary key: %v", err)
 	}

@@ -79,7 +79,8 @@ func (c *comparison) createTemporary(ctx context.Context, columns []column) (cli
 
 // skeinRows returns a signed query for the rows that the table has after its pending changes.
 func (c *comparison) skeinRows(ctx context.Context) (_ string, err error) {
-	stored, checksum := c.target.nameOf(c.table), "('0x' || left(md5(ROW("+columnList(c.table.Columns)+")::text), 15))::bigint"
+	values := join(c.table.Columns, ", ", func(_ int, c column) string { return c.stored() })
+	stored, checksum := c.target.nameOf(c.table), "('0x' || left(md5(ROW("+values+")::text), 15))::bigint"
 	// A missing row leaves its unchanged values NULL, and so shows as a difference.
 	if err := c.readUnchanged(ctx, c.changes); errors.Is(err, errReplay) {
 		return "", needsCopy("the mirror has too many large values left to apply")
@@ -125,7 +126,7 @@ func (c *comparison) skeinRows(ctx context.Context) (_ string, err error) {
 	query := c.signed(1, checksum, kept)
 	for sign, rows := range map[int][]row{1: inserted, -1: deleted} {
 		if len(rows) > 0 {
-			query += " UNION ALL " + c.signed(sign, checksum, store(c.table.Columns, rows))
+			query += " UNION ALL " + c.signed(sign, checksum, store(c.table.Columns, rows)+" t")
 		}
 	}
 	return query, err

@@ -87,6 +87,9 @@ func (c *coordinator) start(ctx context.Context) error {
 		return sqlstate.New(sqlstate.ObjectNotInState, "wildcards, --exclude-columns, --publication and mirrors of this release need a newer Skein than 0.3").
 			WithHint("Upgrade all nodes, and run skein admin upgrade finalize.")
 	}
+	// An earlier mirror keeps its decimals, because only a new copy has the digits that they have lost.
+	copiesAll := state.ID == "" || c.recopy
+	c.want.OwnScales = !c.FixedScale && c.target.format >= ownScalesFormat && (copiesAll || state.Selection.OwnScales)
 	if state.ID == "" {
 		state.ID, state.NativeTypes, state.current = newID(), c.target.finalized, time.Now()
 	}

@@ -22,6 +22,7 @@ type Options struct {
 	Publication           string   // "" for the mirror's own
 	Parallel              int
 	NumericScale          int
+	FixedScale            bool // NumericScale is the user's choice
 	Once, Recopy          bool
 	Metrics               string // an address to listen on; "" for none
 	Retry                 time.Duration
@@ -38,7 +39,9 @@ type selection struct {
 	Exclude      []string `json:",omitempty"`
 	Publication  string   `json:",omitempty"`
 	NumericScale int
-	Once         bool
+	// OwnScales stores plain and wide numerics as they are, instead of as decimals.
+	OwnScales bool `json:",omitempty"`
+	Once      bool
 }
 
 const maxParallel = 64

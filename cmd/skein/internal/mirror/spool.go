@@ -144,7 +144,7 @@ func (s *spool) byValue(c *changes, target string) (deletion, insertion string) 
 	if s.deletes == 0 {
 		return "", fmt.Sprintf("INSERT INTO %s (%s) SELECT %[2]s FROM %s ORDER BY %s", target, columnList(c.table.Columns), s, s.step)
 	}
-	text := "ROW(" + c.eachMatch("t.%[1]s", ", ") + ")::text"
+	text := "ROW(" + c.eachMatch("%[4]s", ", ") + ")::text"
 	return fmt.Sprintf(`WITH d AS (DELETE FROM %[1]s t WHERE %[5]s IN (SELECT %[5]s FROM %[3]s t WHERE t.%[4]s %% 2 = 0) RETURNING %[2]s)
 			INSERT INTO %[3]s SELECT *, 1 FROM d`, target, columnList(c.table.Columns), s, s.step, text),
 		fmt.Sprintf(`INSERT INTO %[1]s (%[2]s) SELECT %[2]s FROM (SELECT %[2]s,

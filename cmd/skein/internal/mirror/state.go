@@ -17,7 +17,10 @@ import (
 
 // stateVersion is the newest format of the state. An older one is written until Skein's upgrade from its release is finalized.
 // Format 1, of release 0.3, has the selection and the tables in the mirror's row. Format 2, of release 0.4, has no partial copies.
-const stateVersion = 3
+const stateVersion = ownScalesFormat
+
+// ownScalesFormat is written only for a selection with OwnScales. Any other keeps format 3, which release 0.5 can continue.
+const ownScalesFormat = 4
 
 // header is the JSON in the column "definition" of a mirror's row in skein_mirrors. Its size does not depend on the
 // tables.
@@ -162,6 +165,9 @@ type format1 struct {
 
 // encode returns the definition of the mirror's row.
 func (s *state) encode(version int) ([]byte, error) {
+	if !s.Selection.OwnScales && s.Version < ownScalesFormat {
+		version = min(version, ownScalesFormat-1)
+	}
 	s.Version, s.Copied = version, !s.Copying && len(s.behind()) == 0
 	if version > 1 {
 		return json.Marshal(s.header)

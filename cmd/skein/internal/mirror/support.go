@@ -25,7 +25,7 @@ func (s *session) prepare(e *entry, t *table) error {
 		}
 		c.Target = sqlType{Name: "text"}
 		if !e.flagged(want.Text, t, &c) {
-			c.Target = typeOf(t, &c, want.NumericScale, s.target.state.NativeTypes)
+			c.Target = typeOf(t, &c, want, s.target.state.NativeTypes)
 		}
 		kept = append(kept, c)
 	}

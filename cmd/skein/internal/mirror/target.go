@@ -50,6 +50,9 @@ func openTarget(ctx context.Context, o *Options, marker string) (*target, error)
 	if err == nil {
 		t.format, err = t.allowedFormat(ctx)
 	}
+	if err == nil && t.format >= ownScalesFormat { // Only these rules declare, read and print a numeric exactly.
+		err = t.exec(ctx, "SET numeric_rules = 'postgresql'")
+	}
 	if err != nil {
 		t.close()
 		return nil, fmt.Errorf("connecting to Skein: %w", err)
@@ -65,6 +68,9 @@ func (t *target) allowedFormat(ctx context.Context) (int, error) {
 	}
 	if open, err := gateOpen(ctx, t, compat.MirroredPartitions); !open {
 		return 2, err
+	}
+	if open, err := gateOpen(ctx, t, compat.Numerics); !open {
+		return ownScalesFormat - 1, err
 	}
 	return stateVersion, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"skein/internal/base/numeric"
 	"skein/internal/base/sqllex"
 	"skein/sqlstate"
 )
@@ -15,7 +16,7 @@ const (
 	maxDigits = 38
 	// modifierOffset is what PostgreSQL adds to the modifiers of varchar and numeric.
 	modifierOffset = 4
-	textHint       = "Store the column as text with --text TABLE.COLUMN, or choose another --numeric-scale for a plain numeric."
+	textHint       = "Store the column as text with --text TABLE.COLUMN, or give --recopy without --numeric-scale for a plain numeric."
 )
 
 // sqlType is a column's type in Skein.
@@ -23,6 +24,8 @@ type sqlType struct {
 	Name string
 	// Precision is 0 unless the type, or its element, is a decimal.
 	Precision, Scale int `json:",omitempty"`
+	// Numeric means that it is a numeric, which holds each value of the source with its scale.
+	Numeric bool `json:",omitempty"`
 	// Rounded means that the source can have more places. Trimmed means that the padding of char(n) is removed.
 	Rounded, Trimmed bool `json:",omitempty"`
 	// Enum means that createEnums chooses the name.
@@ -33,6 +36,9 @@ type sqlType struct {
 // widens reports whether ALTER COLUMN from an old type gives the values that a new copy would.
 // PostgreSQL has changed the source's type without a rewrite, so no value becomes too long.
 func (t sqlType) widens(old sqlType) bool {
+	if t.Numeric || old.Numeric { // A decimal of 38 digits may have another scale than its source.
+		return t.Numeric && (old.Numeric || old.Precision > 0 && old.Precision < maxDigits)
+	}
 	return t.Enum == old.Enum && t.Trimmed == old.Trimmed && (t.Precision == 0) == (old.Precision == 0) &&
 		(t.Scale == old.Scale || t.Scale > old.Scale && !old.Rounded)
 }
@@ -46,7 +52,7 @@ var sameTypes = map[uint32]string{
 }
 
 // typeOf chooses a column's type. Without native, enums and char(n) are stored as release 0.3 does.
-func typeOf(t *table, c *column, numericScale int, native bool) sqlType {
+func typeOf(t *table, c *column, want selection, native bool) sqlType {
 	result := sqlType{Name: "text"}
 	// Skein allows no arrays or documents in a key, and cannot look an array up in a list.
 	badKey := t.inKey(c.Name) && (c.Arrays > 0 || c.Base == pgtype.JSONBOID)
@@ -57,8 +63,10 @@ func typeOf(t *table, c *column, numericScale int, native bool) sqlType {
 	switch name, same := sameTypes[c.Base]; {
 	case same:
 		result.Name = name
+	case c.Base == pgtype.NumericOID && want.OwnScales && numericName(modifier) != "":
+		result.Name, result.Numeric = numericName(modifier), true
 	case c.Base == pgtype.NumericOID:
-		result.Precision, result.Scale = decimalOf(modifier, numericScale)
+		result.Precision, result.Scale = decimalOf(modifier, want.NumericScale)
 		// Rounded keys could collide.
 		result.Rounded = (modifier < 0 || scaleOf(modifier) > result.Scale) && !t.inKey(c.Name)
 		result.Name = fmt.Sprintf("decimal(%d,%d)", result.Precision, result.Scale)
@@ -86,6 +94,30 @@ func (c *column) brackets() string {
 
 // scaleOf returns the scale in a numeric's modifier, which is an 11-bit signed number.
 func scaleOf(modifier int) int { return (modifier&0x7ff ^ 0x400) - 0x400 }
+
+// numericName returns the type for a numeric that no decimal holds, or else "". Flight clients read it as the decimal
+// that decimalOf gives by default.
+func numericName(modifier int) string {
+	precision, scale := modifier>>16, scaleOf(modifier)
+	switch {
+	case modifier < 0:
+		return "numeric"
+	case max(precision, scale, precision-scale) <= maxDigits:
+		return ""
+	case scale > numeric.KeyScale && precision-scale < maxDigits-numeric.KeyScale: // The declaration would give Flight more places.
+		return "numeric"
+	}
+	return fmt.Sprintf("numeric(%d,%d)", precision, scale)
+}
+
+// stored returns the expression for a column of the table t in Skein. Finalizing an upgrade can make a decimal a numeric,
+// whose text differs.
+func (c *column) stored() string {
+	if c.Target.Precision == maxDigits {
+		return sqllex.QuoteName("t", c.Name) + "::" + c.Target.Name
+	}
+	return sqllex.QuoteName("t", c.Name)
+}
 
 // decimalOf chooses the decimal for a numeric. A negative modifier means that it has no precision.
 func decimalOf(modifier, defaultScale int) (precision, scale int) {
