@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
@@ -136,7 +137,8 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 	}
 	for i := range columns {
 		c := &columns[i]
-		rows[i] = []any{c.Name, ddltext.ColumnType(c), c.Nullable, nil, nil}
+		fixed := &catalog.Column{Type: coltype.FixedType(c.Type), MaxLength: c.MaxLength}
+		rows[i] = []any{c.Name, ddltext.ColumnType(fixed), c.Nullable, nil, nil}
 		if b.lookup.Semantics.Has(semantics.ExactDeclarations) {
 			rows[i][1] = ddltext.DeclaredType(c)
 		}

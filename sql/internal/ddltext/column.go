@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 	"skein/sql/internal/sqltype"
 )
 
@@ -24,6 +25,8 @@ func formatColumn(c *catalog.Column) string {
 		out = QuoteIdent(c.Name) + " " + sqltype.FormatStruct(c.Type)
 	} else if coltype.IsEnum(leaf) {
 		out = QuoteIdent(c.Name) + " " + catalog.QualifiedTypeName(c.Type)
+	} else if arrow.TypeEqual(leaf, coltype.Numeric) { // Under Skein's rules, the name alone is a decimal.
+		out = QuoteIdent(c.Name) + " " + semantics.Comment(semantics.PostgreSQL.Words(semantics.NumericRules)) + DeclaredType(c)
 	}
 	if c.Declared.Collation != "" {
 		out += " COLLATE " + sqllex.QuoteName(c.Declared.Collation)
@@ -55,7 +58,7 @@ func DeclaredType(c *catalog.Column) string {
 		return "varchar" + brackets
 	case d.Fields != "":
 		return "interval " + IntervalSuffix(d) + brackets
-	case d.Precise && !arrow.IsDecimal(leaf.ID()):
+	case d.Precise && !sqltype.IsDecimalOrNumeric(leaf):
 		name, _, _ := strings.Cut(catalog.TypeName(leaf), "(")
 		return fmt.Sprintf("%s(%d)", name, d.Digits) + brackets
 	}

@@ -29,7 +29,7 @@ func (s *Selection) summarize() (*Output, error) {
 	}
 	for i, c := range s.From.Scope.Columns {
 		name := fmt.Sprint("c", i)
-		for k, e := range summaryOf(c, name, typeName(c.Type)) {
+		for k, e := range summaryOf(c, name, typeName(listedType(s.Binder, c.Type))) {
 			lists[k] = append(lists[k], e)
 		}
 		c.Name = name
@@ -48,6 +48,14 @@ func (s *Selection) summarize() (*Output, error) {
 	s.Stmt, s.From = stmt.Tree.GetSelectStmt(), &Source{s.From.Node, numbered, s.From.Width}
 	s.Context.Scope = numbered
 	return s.bind(nil)
+}
+
+// listedType returns the type in which the client receives the values of a column.
+func listedType(b *Binder, dt arrow.DataType) arrow.DataType {
+	if b.Semantics.Has(semantics.PostgresResults) {
+		return dt
+	}
+	return coltype.FixedType(dt)
 }
 
 // summaryOf returns the SQL of the summaryColumns for a column that goes by a name.
@@ -92,7 +100,8 @@ func (s *Selection) describe() *Output {
 	values := &planner.Values{Fields: arrow.NewSchema(fields, nil)}
 	for _, c := range s.From.Scope.Columns {
 		values.Rows = append(values.Rows, []planner.Expr{
-			&planner.Literal{Value: c.Name, DataType: catalog.Text}, &planner.Literal{Value: catalog.TypeName(c.Type), DataType: catalog.Text}, planner.BoolLiteral(c.Null),
+			&planner.Literal{Value: c.Name, DataType: catalog.Text},
+			&planner.Literal{Value: catalog.TypeName(listedType(s.Binder, c.Type)), DataType: catalog.Text}, planner.BoolLiteral(c.Null),
 		})
 	}
 	return &Output{Node: values, Fields: fields}
