@@ -297,9 +297,12 @@ test-postgres-race: postgresql $(POSTGRES_CLIENTS) ## The same against a server 
 	  $(GOTEST) ./e2e/postgres -count=1 -short -timeout 30m $(TEST_FLAGS); \
 	  status=$$?; ! cat .cache/race/report.* 2>/dev/null && exit $$status
 
+# It pins another psycopg than the drivers' tests use.
+MELTANO := .cache/venv/e2e/postgres/meltano
+
 .PHONY: test-postgres-all
-test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) .cache/node/migrations/installed $(RUNPART) ## The same with the slow clients; also needs a JDK, Maven and Node
-	$(POSTGRES_ENV) E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_MIGRATIONS=$(CURDIR)/.cache/node/migrations E2E_THOROUGH=1 $(GOTEST) $(BY_TEST) ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
+test-postgres-all: build postgresql $(POSTGRES_CLIENTS) $(PGJDBC) .cache/node/migrations/installed $(MELTANO)/installed $(RUNPART) ## The same with the slow clients; also needs a JDK, Maven and Node
+	$(POSTGRES_ENV) E2E_MELTANO=$(CURDIR)/$(MELTANO)/bin/target-postgres E2E_JDBC=$(CURDIR)/$(PGJDBC) E2E_MIGRATIONS=$(CURDIR)/.cache/node/migrations E2E_THOROUGH=1 $(GOTEST) $(BY_TEST) ./e2e/postgres -count=1 -timeout 30m $(TEST_FLAGS)
 
 .cache/java/tools/installed: e2e/postgres/java/pom.xml $(wildcard e2e/postgres/java/*.java)
 	rm -rf $(@D)

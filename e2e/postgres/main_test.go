@@ -118,6 +118,7 @@ func expectCode(t *testing.T, err error, code string) *pgconn.PgError {
 //	E2E_PYTHON   the Python that has the packages of requirements.txt
 //	E2E_NODE     the folder that has the packages of node/package.json
 //	E2E_JDBC     the path of pgJDBC's jar
+//	E2E_MELTANO  the path of Meltano's target-postgres
 //	E2E_THOROUGH not empty for the slow tests of `make test-clients`
 func required(t *testing.T, variable string) string {
 	t.Helper()

@@ -3,6 +3,7 @@ import functools
 import inspect
 import io
 import json
+from decimal import Decimal
 
 import asyncpg
 import pytest
@@ -85,6 +86,20 @@ async def test_prepared(conn):
     assert tuple(await conn.fetchrow(cached, 1)) == (1, "n1")
     await conn.execute("ALTER TABLE t ADD COLUMN extra int DEFAULT 7")
     assert tuple(await conn.fetchrow(cached, 1)) == (1, "n1", 7)
+
+
+@connected
+async def test_numerics(conn):
+    await conn.execute("CREATE TABLE n (k numeric(10,2) PRIMARY KEY, v numeric)")
+    values = [19.99, Decimal(100) / 3, Decimal("10.50"), Decimal("NaN"), 2**64 - 1]
+    await conn.executemany("INSERT INTO n VALUES ($1, $2)", enumerate(values))
+    await conn.copy_records_to_table("n", records=enumerate(values, len(values)))
+    stored = await conn.fetch("SELECT v FROM n ORDER BY k")
+    assert [str(v) for (v,) in stored] == [str(Decimal(v)) for v in values] * 2
+    assert await conn.fetchval("SELECT count(*) FROM n WHERE v = ANY($1)", values) == 10
+    product = "SELECT k * $1 FROM n WHERE k = $2"
+    assert str(await conn.fetchval(product, Decimal("1.5"), 2)) == "3.000"
+    assert await conn.fetchval(product, 1, 2.001) is None
 
 
 @connected
