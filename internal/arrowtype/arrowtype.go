@@ -7,21 +7,29 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/numericconv"
 )
 
 // SQL returns the SQL type that holds every value of an Arrow type: the type
 // itself where it is one, else the narrowest that loses nothing.
-func SQL(dt arrow.DataType) (arrow.DataType, error) {
+func SQL(dt arrow.DataType) (arrow.DataType, error) { return WithNumerics(dt, false) }
+
+// WithNumerics is SQL, except that wide decimals are numerics if numerics is set.
+func WithNumerics(dt arrow.DataType, numerics bool) (arrow.DataType, error) {
+	if numerics && numericconv.IsWide(dt) {
+		return coltype.Numeric, nil
+	}
 	switch t := dt.(type) {
 	case *arrow.DictionaryType:
-		return SQL(t.ValueType)
+		return WithNumerics(t.ValueType, numerics)
 	case *arrow.RunEndEncodedType:
-		return SQL(t.Encoded())
+		return WithNumerics(t.Encoded(), numerics)
 	case arrow.ExtensionType:
 		if t.ExtensionName() == "arrow.uuid" {
 			return catalog.UUID, nil
 		}
-		return SQL(t.StorageType())
+		return WithNumerics(t.StorageType(), numerics)
 	case *arrow.Decimal32Type:
 		return catalog.Decimal(int(t.Precision), int(t.Scale)), nil
 	case *arrow.Decimal64Type:
@@ -49,13 +57,13 @@ func SQL(dt arrow.DataType) (arrow.DataType, error) {
 		}
 		return catalog.Bytea, nil
 	case arrow.ListLikeType: // a map is a list of its entries
-		elem, err := SQL(t.Elem())
+		elem, err := WithNumerics(t.Elem(), numerics)
 		if err != nil {
 			return nil, err
 		}
 		return arrow.ListOf(elem), nil
 	case *arrow.StructType:
-		return sqlStructOf(t)
+		return sqlStructOf(t, numerics)
 	}
 	switch dt.ID() {
 	case arrow.BOOL:
@@ -86,13 +94,13 @@ func SQL(dt arrow.DataType) (arrow.DataType, error) {
 	return nil, fmt.Errorf("arrow type %s has no SQL type", dt)
 }
 
-func sqlStructOf(t *arrow.StructType) (arrow.DataType, error) {
+func sqlStructOf(t *arrow.StructType, numerics bool) (arrow.DataType, error) {
 	if t.NumFields() == 0 {
 		return nil, fmt.Errorf("arrow type %s has no fields", t)
 	}
 	fields := make([]arrow.Field, t.NumFields())
 	for i, f := range t.Fields() {
-		dt, err := SQL(f.Type)
+		dt, err := WithNumerics(f.Type, numerics)
 		if err != nil {
 			return nil, fmt.Errorf("field %q: %w", f.Name, err)
 		}

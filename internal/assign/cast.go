@@ -14,6 +14,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/numericconv"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -21,6 +22,7 @@ import (
 
 // Cast converts vectors of one type to another. It is not safe for concurrent use.
 type Cast struct {
+	from  arrow.DataType // after numericconv.Trim
 	to    arrow.DataType
 	value *eval.Evaluator
 	lossy *eval.Evaluator // true where the conversion lost something; nil if it cannot
@@ -29,9 +31,10 @@ type Cast struct {
 // NewCast returns the conversion between two public types for a column. Values without a
 // time zone are read in zone.
 func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error) {
+	from = numericconv.TrimmedType(from, to)
 	in := &planner.Column{Name: column, DataType: from, Null: true}
 	schema := arrow.NewSchema([]arrow.Field{{Name: column, Type: from, Nullable: true}}, nil)
-	c := &Cast{to: to}
+	c := &Cast{from: from, to: to}
 	var value planner.Expr = in
 	var err error
 	switch isText := from.ID() == arrow.STRING; {
@@ -46,7 +49,9 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 	default:
 		value = sql.CastIn(zone, in, to)
 		// Parsing text loses nothing. For other types, casting back must give the value.
-		if !arrow.IsFloating(from.ID()) && !coltype.HasJSON(to) && !coltype.HasJSON(from) && !isText && casts.CanCast(to, from, true) {
+		leaf, _ := coltype.Leaf(from)
+		unchecked := isText || arrow.IsFloating(from.ID()) || coltype.HasJSON(to) || coltype.HasJSON(from)
+		if !unchecked && !takesAsNumeric(to, leaf) && casts.CanCast(to, from, true) {
 			c.lossy, err = eval.Compile(&planner.Call{
 				Func: "is distinct from", Args: []planner.Expr{in, sql.CastIn(zone, value, from)}, DataType: catalog.Boolean,
 			}, schema)
@@ -59,6 +64,13 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 		return nil, fmt.Errorf("converting column %q: %w", column, err)
 	}
 	return c, nil
+}
+
+// takesAsNumeric reports whether to is a numeric, or an array of those, whose elements need no check for loss.
+func takesAsNumeric(to, element arrow.DataType) bool {
+	leaf, _ := coltype.Leaf(to)
+	t, ok := leaf.(*coltype.NumericType)
+	return ok && (t.Precision == 0 || element.ID() == arrow.STRING || arrow.IsFloating(element.ID()))
 }
 
 // sameFields reports whether the structs in two types have the same names, in any order. A
@@ -81,6 +93,10 @@ func sameFields(a, b arrow.DataType) bool {
 // Apply converts the rows of v that sel lists, or all rows if sel is nil. The result has
 // the length of v, and is valid until the next call.
 func (c *Cast) Apply(v *columnar.Vector, sel []int32) (*columnar.Vector, error) {
+	v, err := numericconv.Trim(v, c.from)
+	if err != nil {
+		return nil, err
+	}
 	in := &columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len, Sel: sel}
 	out, err := c.value.Eval(in)
 	if err != nil || c.lossy == nil {

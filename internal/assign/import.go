@@ -6,6 +6,9 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
+	"skein/internal/numericconv"
 	"skein/sqlstate"
 )
 
@@ -19,7 +22,7 @@ func Import(arr arrow.Array, physical arrow.DataType) (*columnar.Vector, error) 
 		}
 		return nil, sqlstate.New(code, "the data sent is damaged: %w", err)
 	}
-	v, err := columnar.FromArrow(arr, physical)
+	v, err := columnar.FromArrow(numericconv.EncodeWide(arr, physical), physical)
 	if err != nil {
 		return nil, err
 	}
@@ -35,5 +38,17 @@ func checkValues(v *columnar.Vector) error {
 	if v.Type.ID() == arrow.TIME64 {
 		return columnar.CheckTime(v)
 	}
+	if coltype.IsNumeric(v.Type) {
+		return checkNumerics(v)
+	}
 	return columnar.CheckUTF8(v)
+}
+
+func checkNumerics(v *columnar.Vector) error {
+	for row := range v.Len {
+		if !v.IsNull(row) && !numeric.Valid(v.BytesAt(row)) {
+			return sqlstate.New(sqlstate.InvalidBinary, "the data sent is damaged: row %d has no valid numeric", row)
+		}
+	}
+	return nil
 }

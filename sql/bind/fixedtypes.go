@@ -144,7 +144,10 @@ func fixedSchema(s *arrow.Schema) *arrow.Schema {
 // numerics in place of the decimals that stand for them.
 func (b resultBinder) returnNumbers(statement Statement) (err error) {
 	schema := resultSchemaOf(statement)
-	if _, exports := statement.(*CopyTo); exports || schema == nil {
+	if c, exports := statement.(*CopyTo); exports {
+		return exportNumbers(c, b.Semantics.Has(semantics.PostgresResults))
+	}
+	if schema == nil {
 		return nil
 	}
 	if with, ok := statement.(*ModifyingWith); ok {

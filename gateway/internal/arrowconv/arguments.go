@@ -13,7 +13,9 @@ import (
 	"skein/exec"
 	"skein/internal/arrowtype"
 	"skein/internal/assign"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/numericconv"
 	"skein/planner"
 	"skein/sql"
 	"skein/sqlstate"
@@ -32,8 +34,11 @@ type Argument struct {
 	// Shortened, if not nil, replaces an inexact argument that is only compared or rounded. It gives
 	// the same results there.
 	Shortened *Argument
+	// Wide, if not nil, says why Arrow's decimals were read as numerics. A statement that takes no numeric fails with it.
+	Wide error
 
 	ordinal int
+	arrays  []arrow.Array // of the chunks, if they have wide decimals
 	chunks  []*columnar.Vector
 }
 
@@ -76,7 +81,25 @@ func (a *Argument) append(values arrow.Array) (err error) {
 		a.Type = catalog.Null
 		return nil
 	}
-	if a.Type, err = arrowtype.SQL(values.DataType()); err != nil {
+	err = a.read(values)
+	if exact, _ := arrowtype.WithNumerics(values.DataType(), true); exact == nil || !coltype.HasNumeric(exact) {
+		return err
+	}
+	if a.arrays = append(a.arrays, values); err == nil || a.Wide != nil {
+		return err
+	}
+	a.Wide, a.chunks = a.named(err), nil
+	for _, values := range a.arrays {
+		if err := a.read(values); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read adds a chunk.
+func (a *Argument) read(values arrow.Array) (err error) {
+	if a.Type, err = arrowtype.WithNumerics(values.DataType(), a.Wide != nil); err != nil {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%w", err)
 	}
 	v, err := assign.Import(values, catalog.PhysicalType(a.Type))
@@ -211,8 +234,15 @@ func (c *Caster) Literals(args *Arguments, types []arrow.DataType, zone string) 
 
 // fill stores the values of one argument into the sets.
 func (c *Caster) fill(sets [][]*planner.Literal, a *Argument, dt arrow.DataType, zone string) (err error) {
+	if coltype.HasNumeric(dt) {
+		a = new(*a)
+		a.Type = numericconv.TrimmedType(a.Type, dt)
+	}
 	for _, v := range a.chunks {
 		n := v.Len
+		if v, err = numericconv.Trim(v, a.Type); err != nil {
+			return a.named(err)
+		}
 		if !arrow.TypeEqual(a.Type, dt) {
 			cast, err := c.cast(a, dt, zone)
 			if err != nil {

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/system"
 	"skein/internal/base/coltype"
+	"skein/internal/numericconv"
 	"skein/planner"
 )
 
@@ -19,6 +20,10 @@ func TableSchema(t *catalog.Table) *arrow.Schema {
 	fields := FixedSchema(t.ArrowSchema()).Fields()
 	for i := range fields {
 		fields[i].Metadata = ColumnMetadata(fields[i].Type, planner.Origin{Table: t, Column: i})
+		if dt, md := t.Columns[i].Type, fields[i].Metadata; coltype.HasNumeric(dt) {
+			name := catalog.TypeName(coltype.LabelType(dt))
+			fields[i].Metadata = arrow.NewMetadata(append(md.Keys(), numericconv.TypeKey), append(md.Values(), name))
+		}
 	}
 	return coltype.StorageSchema(arrow.NewSchema(fields, nil))
 }

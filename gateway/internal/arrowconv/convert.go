@@ -17,6 +17,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/numericconv"
 	"skein/internal/staging"
 	"skein/planner"
 	"skein/sql"
@@ -50,17 +51,17 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 	public := make([]arrow.DataType, len(fields))
 	sources := make(map[string]int, len(fields))
 	for i, f := range incoming.Fields() {
-		dt, err := arrowtype.SQL(f.Type)
-		if err != nil {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be stored: %w", c.what(f.Name), err)
-		}
 		at, err := targetColumn(t, f.Name)
 		if err != nil {
 			return nil, err
 		}
+		dt, err := arrowtype.WithNumerics(f.Type, coltype.HasNumeric(t.Columns[at].Type))
+		if err != nil {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s cannot be stored: %w", c.what(f.Name), err)
+		}
 		f.Name = t.Columns[at].Name
 		if to := t.Columns[at].Type; f.Type.ID() == arrow.NULL || arrow.IsNested(to.ID()) && dt.ID() == to.ID() {
-			dt = inOrderOf(dt, coltype.StorageType(to)) // NULLs fit any type; elements of lists and structs are converted on reading
+			dt = inOrderOf(dt, to) // NULLs fit any type; elements of lists and structs are converted on reading
 		}
 		// A restore sends JSON documents as they were stored. They are not parsed again, because functions can build
 		// documents beyond the parser's limits.
@@ -108,11 +109,15 @@ func (c *Converter) Sent() (ordinals []int) {
 	return ordinals
 }
 
-// inOrderOf returns dt with the fields of its structs in the order in which they were sent.
+// inOrderOf returns the storage type of dt, with the fields of its structs in the order in which they were sent.
+// Values for a numeric keep their type, because they need a cast.
 func inOrderOf(sent, dt arrow.DataType) arrow.DataType {
+	if coltype.IsNumeric(dt) {
+		return sent
+	}
 	partners, ok := coltype.PairParts(sent, dt)
 	if !ok {
-		return dt
+		return coltype.StorageType(numericconv.TextType(dt))
 	}
 	parts, fields := coltype.Parts(sent), make([]arrow.Field, len(partners))
 	for i, at := range partners {

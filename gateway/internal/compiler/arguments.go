@@ -116,6 +116,8 @@ func (c *Compiler) Apply(ctx context.Context, tx *txn.Transaction, st *Statement
 	for i, a := range args.Columns {
 		leaf, _ := coltype.Leaf(st.Params()[i])
 		switch use := st.Bound.ParamUse(i); {
+		case a.Wide != nil && !st.Bound.OwnScales && (st.isDeclared(i) || !coltype.HasNumeric(leaf)):
+			return nil, nil, a.Wide
 		case a.Inexact == nil || use == bind.ParamAssigned || arrow.IsFloating(leaf.ID()):
 		case a.Shortened != nil && use&(bind.ParamComputed|bind.ParamConverted) == 0:
 			args.Columns[i] = *a.Shortened

@@ -14,8 +14,10 @@ import (
 	"github.com/twmb/avro/ocf"
 
 	"skein/catalog"
+	"skein/internal/exec/vectest"
 	"skein/internal/files/unpack"
 	"skein/internal/files/writer"
+	"skein/internal/numericvec"
 	"skein/sqlstate"
 )
 
@@ -41,7 +43,19 @@ func block(count int64, data string) string { return long(count) + text(data) + 
 
 func open(data string, limit unpack.Limit) (*File, error) {
 	content := func(context.Context) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(data)), nil }
-	return Open(context.Background(), content, int64(len(data)), limit)
+	return Open(context.Background(), content, int64(len(data)), limit, false)
+}
+
+func TestWideDecimalsAsNumerics(t *testing.T) {
+	data := header(fields(`{"type": "bytes", "logicalType": "decimal", "precision": 77, "scale": 38}`), "null") +
+		block(1, text("\xff"+strings.Repeat("\x00", 16)))
+	content := func(context.Context) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(data)), nil }
+	f := vectest.Must(Open(t.Context(), content, int64(len(data)), unpack.Limit{}, true))
+	batches := vectest.Must(f.Read(t.Context(), []int{0}, []int{0}, 1))
+	defer batches.Close()
+	if got := numericvec.At(vectest.Must(batches.Next()).Cols[0], 0).String(); got != "-3.40282366920938463463374607431768211456" {
+		t.Errorf("got %s", got)
+	}
 }
 
 // read returns the types of some columns, or of all, and their rows.
@@ -195,7 +209,7 @@ func TestRefusals(t *testing.T) {
 
 // Elements without bytes count for the size of a row.
 func TestEndlessArray(t *testing.T) {
-	root, err := parseSchema([]byte(`{"type": "array", "items": "null"}`))
+	root, err := parseSchema([]byte(`{"type": "array", "items": "null"}`), false)
 	if err != nil {
 		t.Fatal(err)
 	}

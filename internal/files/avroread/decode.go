@@ -14,6 +14,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
+	"skein/internal/numericconv"
 	"skein/sqlstate"
 )
 
@@ -292,7 +295,19 @@ func (d *decoder) appendBytes(c *column, p []byte) {
 }
 
 // appendDecimal reads a number in big-endian two's complement.
+func (d *decoder) appendNumeric(c *column, p []byte, t *coltype.NumericType) {
+	x, err := numericconv.FromBigEndian(p, t.Scale)
+	if err != nil || x.Digits() > t.Precision {
+		d.fail(numeric.FieldOverflow(t.Precision, t.Scale))
+	}
+	d.appendBytes(c, x.Append(nil))
+}
+
 func (d *decoder) appendDecimal(c *column, p []byte) {
+	if t, ok := c.Type.(*coltype.NumericType); ok {
+		d.appendNumeric(c, p, t)
+		return
+	}
 	var high int64
 	if len(p) > 0 {
 		high = int64(int8(p[0])) >> 7

@@ -52,14 +52,15 @@ type File struct {
 }
 
 // Open reads the header. The limit applies to the blocks of the file, which has size bytes.
+// With numerics, decimals of more than 38 digits have that type.
 // Errors do not name the file.
-func Open(ctx context.Context, content Content, size int64, limit unpack.Limit) (*File, error) {
+func Open(ctx context.Context, content Content, size int64, limit unpack.Limit, numerics bool) (*File, error) {
 	f := &File{content: content, size: size, limit: limit}
 	s, err := f.open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if f.root, err = parseSchema(s.schema); err == nil {
+	if f.root, err = parseSchema(s.schema, numerics); err == nil {
 		var count, length int64
 		if count, length, err = s.blockHeader(); err == io.EOF {
 			err = nil

@@ -11,6 +11,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/sqlstate"
 )
 
@@ -59,16 +61,17 @@ func (n *node) nullable() bool { return n.kind == kindNull || slices.Contains(n.
 // parser builds the nodes of a schema. It ignores all that reading does not need, because
 // writers differ in how they check names and defaults.
 type parser struct {
-	named map[string]*node // nil while the type is being defined
+	named    map[string]*node // nil while the type is being defined
+	numerics bool             // see Open
 }
 
 // parseSchema returns the columns: the fields of a record, or else one column for the values.
-func parseSchema(text []byte) (*node, error) {
+func parseSchema(text []byte, numerics bool) (*node, error) {
 	var schema any
 	if err := json.Unmarshal(text, &schema); err != nil {
 		return nil, fmt.Errorf("its schema is not JSON: %w", err)
 	}
-	root, err := (&parser{named: map[string]*node{}}).parse(schema, "", 0)
+	root, err := (&parser{named: map[string]*node{}, numerics: numerics}).parse(schema, "", 0)
 	if err != nil || root.kind == kindRecord && root.branches == nil {
 		return root, err
 	}
@@ -93,7 +96,7 @@ func (p *parser) parse(schema any, namespace string, depth int) (*node, error) {
 		}
 		n, err := p.parse(s["type"], namespace, depth+1)
 		if typ, _ := s["type"].(string); err == nil && primitives[typ].typ != nil {
-			err = n.annotate(s, typ)
+			err = n.annotate(s, typ, p.numerics)
 		}
 		return n, err
 	}
@@ -158,7 +161,7 @@ func (p *parser) define(s map[string]any, typ, namespace string, depth int) (n *
 		} else if n.size == 16 {
 			n.typ = catalog.UUID
 		}
-		err = n.annotate(s, typ)
+		err = n.annotate(s, typ, p.numerics)
 	default:
 		n, err = p.record(s, name, name[:max(dot, 0)], depth)
 	}
@@ -278,7 +281,7 @@ var timeUnits = map[string]arrow.TimeUnit{"timestamp-millis": arrow.Millisecond,
 
 // annotate applies a logical type. As the specification demands, it ignores one that is
 // unknown or does not fit the stored type. A decimal that SQL cannot hold is an error.
-func (n *node) annotate(s map[string]any, stored string) error {
+func (n *node) annotate(s map[string]any, stored string, numerics bool) error {
 	logical, _ := s["logicalType"].(string)
 	stamp, local := strings.CutPrefix(logical, "local-")
 	unit, isStamp := timeUnits[stamp]
@@ -303,6 +306,10 @@ func (n *node) annotate(s map[string]any, stored string) error {
 			scale = number(s["scale"])
 		}
 		if precision < 1 || scale < 0 || scale > precision {
+			return nil
+		}
+		if numerics && precision > catalog.MaxDecimalPrecision && precision <= numeric.MaxPrecision {
+			n.kind, n.typ = kindDecimal, coltype.NumericOf(precision, scale)
 			return nil
 		}
 		if scale > catalog.MaxDecimalPrecision {

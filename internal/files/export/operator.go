@@ -14,6 +14,7 @@ import (
 	"skein/internal/exec/operator"
 	"skein/internal/files/store"
 	"skein/internal/files/writer"
+	"skein/internal/numericconv"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -96,7 +97,9 @@ func (o *fileWriteOp) writeAll(query context.Context) error {
 		if b.Rows() > 0 {
 			// The buffers cannot spill, so they are charged even beyond the budget.
 			mem.Charge(account, max(0, o.buffered()-account.Held()))
-			err = o.add(ctx, b)
+			if b, err = padNumerics(b, o.plan.Schema); err == nil {
+				err = o.add(ctx, b)
+			}
 		}
 	}
 	if err == nil {
@@ -109,6 +112,17 @@ func (o *fileWriteOp) writeAll(query context.Context) error {
 		err = context.Cause(ctx)
 	}
 	return err
+}
+
+// padNumerics gives the numerics of a batch at least the places that the schema asks for.
+func padNumerics(b *columnar.Batch, schema *arrow.Schema) (_ *columnar.Batch, err error) {
+	out := &columnar.Batch{Len: b.Len, Sel: b.Sel, Cols: make([]*columnar.Vector, len(b.Cols))}
+	for i, v := range b.Cols {
+		if out.Cols[i], err = numericconv.Pad(v, schema.Field(i).Type); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
 }
 
 // buffered estimates the memory of the open file.

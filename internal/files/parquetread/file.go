@@ -35,14 +35,18 @@ const (
 type File struct {
 	source source.File
 	*footer
-	fields  []arrow.Field
-	columns []*node
-	leaves  []*leaf
+	fields   []arrow.Field
+	columns  []*node
+	leaves   []*leaf
+	numerics bool // see OpenWith
 }
 
 // Open reads the footer. It also reads the INT96 columns whose precision the footer does not record.
-func Open(ctx context.Context, src source.File) (*File, error) {
-	f := &File{source: src}
+func Open(ctx context.Context, src source.File) (*File, error) { return OpenWith(ctx, src, false) }
+
+// OpenWith is Open. With numerics, decimals of more than 38 digits have that type.
+func OpenWith(ctx context.Context, src source.File, numerics bool) (*File, error) {
+	f := &File{source: src, numerics: numerics}
 	if err := guarded(func() error { return f.readFooter(ctx) }); err != nil {
 		return nil, f.failure("", err)
 	}

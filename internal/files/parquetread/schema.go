@@ -47,10 +47,11 @@ type leaf struct {
 
 // schemaBuilder turns the flat list of schema elements into trees.
 type schemaBuilder struct {
-	rest   []element
-	leaves []*leaf
-	spark  bool // Spark wrote the file
-	duckdb bool // DuckDB did
+	rest     []element
+	leaves   []*leaf
+	spark    bool // Spark wrote the file
+	duckdb   bool // DuckDB did
+	numerics bool // see OpenWith
 }
 
 // place describes where in the schema an element stands.
@@ -66,6 +67,7 @@ func (f *File) buildSchema() error {
 		return fmt.Errorf("the stored Arrow schema is malformed: %w", err)
 	}
 	b := &schemaBuilder{rest: f.schema[1:], spark: f.keyValues[sparkKey] != nil, duckdb: strings.HasPrefix(f.createdBy, "DuckDB")}
+	b.numerics = f.numerics
 	var fields []arrow.Field
 	if f.columns, fields, err = b.members(f.schema[0].children, place{stored: stored}); err != nil {
 		return err
@@ -151,7 +153,7 @@ func (b *schemaBuilder) value(e element, at place) (*node, error) {
 	if e.physical != typeGroup && e.children == 0 {
 		l := &leaf{node: &node{levels: at.levels, first: len(b.leaves), end: len(b.leaves) + 1}, element: e, path: strings.Join(at.path, ".")}
 		b.leaves = append(b.leaves, l)
-		err := l.chooseType(at.stored.temporalType(), b.spark)
+		err := l.chooseType(at.stored.temporalType(), b.spark, b.numerics)
 		if err == nil && b.duckdb && l.convert == nil && e.kind == logicalTimestamp && e.unit == arrow.Nanosecond {
 			l.convert = refuseInfinity
 		}

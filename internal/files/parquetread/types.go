@@ -18,6 +18,7 @@ import (
 	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
+	"skein/internal/numericconv"
 	"skein/sqlstate"
 )
 
@@ -35,7 +36,7 @@ var (
 // chooseType sets the SQL type and the conversion of a leaf. The reader ignores an
 // annotation that it does not know, or that does not fit the physical type. hint is
 // the type in the stored Arrow schema, or nil.
-func (l *leaf) chooseType(hint arrow.DataType, spark bool) (err error) {
+func (l *leaf) chooseType(hint arrow.DataType, spark, numerics bool) (err error) {
 	e := &l.element
 	if e.physical < 0 || e.physical > typeFixedBytes || e.physical == typeFixedBytes && (e.length <= 0 || e.length > maxPageBytes) {
 		return fmt.Errorf("column %q has no valid physical type", l.path)
@@ -47,7 +48,10 @@ func (l *leaf) chooseType(hint arrow.DataType, spark bool) (err error) {
 	if dt == nil && e.kind != 0 && e.kind != logicalInteger && e.kind != logicalUUID {
 		e.kind = logicalUnknown // The order of its statistics is unknown too.
 	}
-	switch {
+	switch isBytes := e.physical == typeByteArray || e.physical == typeFixedBytes; {
+	case numerics && isBytes && numericconv.IsWide(dt):
+		l.typ, l.convert = coltype.Numeric, convertNumeric
+		return nil
 	case dt != nil:
 	case e.physical == typeInt96:
 		dt, convert = &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"}, convertInt96
@@ -244,6 +248,23 @@ func convertDecimal(l *leaf, dst, stored *columnar.Vector) error {
 			return sqlstate.New(sqlstate.NumericOutOfRange, "a value does not fit %s", catalog.TypeName(l.typ))
 		}
 	}
+	return nil
+}
+
+func convertNumeric(l *leaf, dst, stored *columnar.Vector) error {
+	for i := range stored.Len {
+		p := stored.Data[i*l.width:][:l.width]
+		if l.element.physical == typeByteArray {
+			p = stored.BytesAt(i)
+		}
+		x, err := numericconv.FromBigEndian(p, l.element.scale)
+		if err != nil {
+			return err
+		}
+		dst.Data = x.Append(dst.Data)
+		dst.Offsets = append(dst.Offsets, int32(len(dst.Data)))
+	}
+	dst.Len += stored.Len
 	return nil
 }
 

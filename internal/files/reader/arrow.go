@@ -42,7 +42,7 @@ func openArrow(ctx context.Context, f source.File, l *Layout) (*arrowFile, error
 	}
 	fields := records.schema.Fields()
 	for i, field := range fields {
-		dt, err := arrowtype.SQL(field.Type)
+		dt, err := arrowtype.WithNumerics(field.Type, l.Numerics)
 		if err != nil {
 			return nil, errors.Join(sqlstate.New(sqlstate.FeatureNotSupported, "column %q cannot be read: %w", field.Name, err), records.Close())
 		}
@@ -124,7 +124,8 @@ func (a *arrowFile) open(ctx context.Context) (_ *arrowRecords, err error) {
 // but the field's metadata names it.
 func DeclaredType(f arrow.Field) arrow.DataType {
 	name, _ := f.Metadata.GetValue("ARROW:FLIGHT:SQL:TYPE_NAME")
-	if dt, err := catalog.ParseType(name); err == nil && coltype.HasJSON(dt) && arrow.TypeEqual(coltype.StorageType(dt), f.Type) {
+	dt, err := catalog.ParseType(name)
+	if err == nil && coltype.HasJSON(dt) && !coltype.HasNumeric(dt) && arrow.TypeEqual(coltype.StorageType(dt), f.Type) {
 		return dt
 	}
 	return f.Type

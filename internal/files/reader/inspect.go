@@ -12,6 +12,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/errgroup"
 
+	"skein/internal/base/coltype"
 	"skein/internal/files/csvsniff"
 	"skein/internal/files/source"
 	"skein/internal/files/textcol"
@@ -123,6 +124,7 @@ func (in *inspection) inspectAll(ctx context.Context, files []source.File) ([]*f
 func (in *inspection) newLayout(f source.File) *Layout {
 	l := &Layout{Conventions: in.conventions, MaxExpansion: in.maxExpansion}
 	l.Conventions.Syntax = in.Syntax
+	l.Numerics = in.Table != nil && slices.ContainsFunc(in.Table.Fields(), func(f arrow.Field) bool { return coltype.HasNumeric(f.Type) })
 	if in.Zone != "UTC" {
 		l.Conventions.Zone = in.Zone
 	}

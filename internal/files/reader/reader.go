@@ -61,6 +61,8 @@ type Layout struct {
 	Blank     []int            `json:",omitempty"` // fields that belong to no column and must be empty
 	guessed   bool             // Inspect has not seen all rows
 	continues bool             // the file is a later part of the first one, without a header
+	// Numerics reads the wide decimals of a typed file as numerics. It is set for a table that has numerics.
+	Numerics bool `json:",omitempty"`
 	// This applies to JSON.
 	Form textrows.JSONForm `json:",omitempty"`
 	// Table is set for a workbook that has values. Shape then has its width.

@@ -41,11 +41,11 @@ func openTypedFile(ctx context.Context, f source.File, l *Layout) (typedFile, er
 		return table, nil
 	}
 	if l.Format == Parquet {
-		return parquetread.Open(ctx, f)
+		return parquetread.OpenWith(ctx, f, l.Numerics)
 	}
 	if l.Format == Avro {
 		content := func(ctx context.Context) (io.ReadCloser, error) { return openStream(ctx, f, l) }
-		return avroread.Open(ctx, content, l.stored(f), l.limit())
+		return avroread.Open(ctx, content, l.stored(f), l.limit(), l.Numerics)
 	}
 	return openArrow(ctx, f, l)
 }

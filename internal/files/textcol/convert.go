@@ -23,7 +23,9 @@ import (
 )
 
 // holdsText reports whether a word such as NULL is a value of a type.
-func holdsText(dt arrow.DataType) bool { return coltype.LayoutOf(dt) == coltype.Bytes }
+func holdsText(dt arrow.DataType) bool {
+	return coltype.LayoutOf(dt) == coltype.Bytes && !coltype.IsNumeric(dt)
+}
 
 // Fail is called for a row whose value cannot be converted. It reports whether to continue.
 type Fail func(row int, err error) bool
@@ -109,6 +111,8 @@ func newConverter(name string, dt arrow.DataType, s Spelling, conventions *Conve
 		} else {
 			c.convert = fixed(c, number(c, parse))
 		}
+	case scalar.Numeric:
+		c.convert = numerics(c, physical.(*coltype.NumericType))
 	case scalar.Date:
 		c.convert = fixed(c, dated(c, casts.ParseDate))
 	case scalar.Timestamp, scalar.TimestampTZ:

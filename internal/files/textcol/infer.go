@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 )
 
 // Spelling is the detected format of a column's numbers and dates.
@@ -96,6 +97,9 @@ func spell(columns []*Column, origins []Origin) {
 // exported reports whether numbers are spelled as COPY TO writes those of a type.
 func (p *Profile) exported(dt arrow.DataType) bool {
 	k := p.classes & numbers
+	if t, ok := dt.(*coltype.NumericType); ok {
+		return (t.Precision == 0 || t.Scale == 3) && k.only(Marks{}.accepted())
+	}
 	if decimal, ok := dt.(arrow.DecimalType); ok {
 		return decimal.GetScale() == 3 && k.only(point|pointOrGroup)
 	}
@@ -186,7 +190,7 @@ func DecideShares(columns []*Column, c *Conventions, origins []Origin) (notices 
 }
 
 func isNumber(dt arrow.DataType) bool {
-	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID())
+	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID()) || coltype.IsNumeric(dt)
 }
 
 // droppedNotice returns the notice about what the cast to a date or a timestamp ignores.

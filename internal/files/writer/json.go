@@ -5,6 +5,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"skein/columnar"
+	"skein/internal/base/coltype"
 )
 
 // jsonWriter writes one object per line. Numbers keep all their digits. Values that JSON
@@ -120,13 +121,13 @@ func arrayPrinter(v *columnar.Vector) (Printer, error) {
 
 func scalarPrinter(v *columnar.Vector) (Printer, error) {
 	print, err := NewPrinter(v)
-	isFloat := arrow.IsFloating(v.Type.ID())
-	if v.Type.ID() == arrow.BOOL || IsNumber(v.Type) && !isFloat {
+	hasNaN := arrow.IsFloating(v.Type.ID()) || coltype.IsNumeric(v.Type)
+	if v.Type.ID() == arrow.BOOL || IsNumber(v.Type) && !hasNaN {
 		return print, err
 	}
 	var value []byte
 	return func(dst []byte, row int) []byte {
-		if value = print(value[:0], row); isFloat && isFinite(value) {
+		if value = print(value[:0], row); hasNaN && isFinite(value) {
 			return append(dst, value...)
 		}
 		return appendQuoted(dst, value)

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	_ "skein/internal/exec/scalar/arrayfn" // registers the casts of lists and structs
 	"skein/internal/exec/scalar/casts"
@@ -109,9 +110,9 @@ func toText(v *columnar.Vector) (*columnar.Vector, error) {
 	return b.Finish(), nil
 }
 
-// IsNumber reports whether dt is an integer, floating-point or decimal type.
+// IsNumber reports whether dt is an integer, floating-point, decimal or numeric type.
 func IsNumber(dt arrow.DataType) bool {
-	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID())
+	return arrow.IsInteger(dt.ID()) || arrow.IsFloating(dt.ID()) || arrow.IsDecimal(dt.ID()) || coltype.IsNumeric(dt)
 }
 
 // isFinite reports whether a printed number is neither NaN nor an infinity.

@@ -215,7 +215,11 @@ def _share_type(values: Sequence[Any], kinds: set[type], target: _Target) -> boo
     if kinds == {int, float}:
         return all(abs(v) < _EXACT_FLOAT for v in values if type(v) is int)
     if kinds in ({Decimal}, {int, Decimal}):
-        return not target.is_text  # A common scale would add zeros.
+        # A common scale would add zeros, which a text or a numeric column keeps.
+        if target.name.startswith("decimal(38,"):
+            present = (Decimal(v) for v in values if v is not None)
+            return len({v.as_tuple().exponent for v in present}) == 1
+        return not target.is_text
     if any(issubclass(kind, (datetime, time)) for kind in kinds):
         present = [value for value in values if value is not None]
         zoned = [v for v in present if getattr(v, "tzinfo", None) is not None]

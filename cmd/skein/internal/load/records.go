@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/files/reader"
 	"skein/internal/files/source"
+	"skein/internal/numericconv"
 )
 
 // Records is the rows of a dataset as the array.RecordReader that an ingest sends. A
@@ -36,7 +37,7 @@ type Records struct {
 func NewRecords(ctx context.Context, files []source.File, d *reader.Dataset, o reader.ReadOptions) *Records {
 	fields := d.Schema.Fields()
 	for i := range fields {
-		fields[i].Type = catalog.PhysicalType(fields[i].Type)
+		fields[i].Type = catalog.PhysicalType(numericconv.TextType(fields[i].Type))
 	}
 	r := &Records{ctx: ctx, files: files, dataset: d, options: o, schema: coltype.StorageSchema(arrow.NewSchema(fields, nil))}
 	r.references.Store(1)
@@ -53,7 +54,7 @@ func Text(ctx context.Context, name string, text []byte, table *arrow.Schema) (*
 	return NewRecords(ctx, files, d, reader.ReadOptions{}), nil
 }
 
-// Schema returns the schema of the records. JSON columns are text.
+// Schema returns the schema of the records. JSON and numerics are text.
 func (r *Records) Schema() *arrow.Schema { return r.schema }
 
 // RecordBatch returns the current record.
@@ -91,7 +92,8 @@ func (r *Records) nextBatch() bool {
 			continue
 		}
 		if r.batch, r.err = r.rows.Next(); r.batch != nil {
-			return true
+			r.batch, r.err = numericsAsText(r.batch)
+			return r.err == nil
 		}
 		r.rows, r.err = nil, errors.Join(r.err, r.rows.Close())
 	}
@@ -99,6 +101,17 @@ func (r *Records) nextBatch() bool {
 		r.err = r.atEnd()
 	}
 	return false
+}
+
+// numericsAsText returns a batch in the only form in which Arrow keeps the scale of each value.
+func numericsAsText(b *columnar.Batch) (_ *columnar.Batch, err error) {
+	out := &columnar.Batch{Len: b.Len, Sel: b.Sel, Cols: make([]*columnar.Vector, len(b.Cols))}
+	for i, v := range b.Cols {
+		if out.Cols[i], err = numericconv.Text(v); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
 }
 
 // copyRows returns some rows of the current record in memory of their own.

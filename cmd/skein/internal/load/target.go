@@ -19,6 +19,7 @@ import (
 	"skein/internal/base/sqllex"
 	"skein/internal/client"
 	"skein/internal/files/reader"
+	"skein/internal/numericconv"
 	"skein/sql"
 	"skein/sqlstate"
 )
@@ -74,6 +75,10 @@ func sqlColumns(schema *arrow.Schema) *arrow.Schema {
 		described := flightsql.ColumnMetadata{Data: &f.Metadata}
 		length, _ := described.Precision()
 		f.Type = reader.DeclaredType(*f)
+		name, _ := f.Metadata.GetValue(numericconv.TypeKey)
+		if exact, err := catalog.ParseType(name); err == nil {
+			f.Type = exact
+		}
 		if f.Metadata = (arrow.Metadata{}); f.Type.ID() == arrow.STRING && length > 0 {
 			f.Metadata = arrow.MetadataFrom(map[string]string{reader.MaxLengthKey: strconv.Itoa(int(length))})
 		}
