@@ -679,10 +679,19 @@ bench-diff: build ## N=10000 random queries of SEED=1 on Skein and DuckDB, with 
 	cd bench && ./bin/sqldiff --skein ../bin/skein --seed $(SEED) --n $(N) --rules 30 $(BENCH_FLAGS)
 	cd bench && ./bin/sqldiff --skein ../bin/skein --seed $(SEED) --n $(N) --rules 30 --smallest --large 0 $(BENCH_FLAGS)
 
-.PHONY: bench-pgdiff
+# The programs go to a temporary folder for the same reason as in test-mirror-versions.
+.PHONY: bench-pgdiff test-pgdiff
 bench-pgdiff: N = 100000
-bench-pgdiff: build ## N=100000 expressions of SEED=1 on Skein and a scratch PostgreSQL; needs Debian's postgresql
-	cd bench && $(GO) build -o bin/pgdiff ./cmd/pgdiff && ./bin/pgdiff --skein ../bin/skein --seed $(SEED) --n $(N) $(BENCH_FLAGS)
+bench-pgdiff: ## N=100000 expressions of SEED=1 on Skein and a scratch PostgreSQL 17; needs micromamba or PG17_BIN=DIR
+test-pgdiff: N = 5000
+test-pgdiff: ## The same with N=5000
+bench-pgdiff test-pgdiff: build
+	$(GO) -C bench build -o bin/pgdiff ./cmd/pgdiff
+	@set -e; scratch=$$(mktemp -d); trap 'rm -rf "$$scratch"' EXIT; chmod 755 "$$scratch"; umask 022; \
+	$(if $(PG17_BIN),,micromamba create --yes --quiet --prefix "$$scratch/17" --channel conda-forge postgresql=17;) \
+	for mode in --numeric "--numeric --workers 3" ""; do \
+	  bench/bin/pgdiff --skein bin/skein --pg-bin "$(or $(PG17_BIN),$$scratch/17/bin)" --seed $(SEED) --n $(N) $$mode $(BENCH_FLAGS); \
+	done
 
 .PHONY: bench-clients
 bench-clients: build $(ADBC_LIBRARY) ## Loading from Python against Go, 5 M rows; test-clients makes its Python

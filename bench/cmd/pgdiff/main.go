@@ -24,6 +24,8 @@ func run(ctx context.Context, args []string) (err error) {
 	binary := flags.String("skein", "../bin/skein", "the skein `binary`")
 	pgBin := flags.String("pg-bin", "", "the `directory` of PostgreSQL's programs (default: Debian's package)")
 	only := flags.String("only", "", "compare only the forms that match this `regexp`, such as '^to_char|^cast date|^input'")
+	numeric := flags.Bool("numeric", false, "compare nested numeric expressions digit for digit; needs PostgreSQL 17")
+	workers := flags.Int("workers", 0, "run a cluster of this many workers instead of one node")
 	flags.Uint64Var(&o.Seed, "seed", 1, "seed of the arguments")
 	flags.IntVar(&o.Expressions, "n", 100_000, "expressions to compare")
 	flags.IntVar(&o.Examples, "examples", 3, "differences to print per form")
@@ -43,15 +45,51 @@ func run(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, pg.Close(ctx)) }()
-	server, err := skeinproc.Start(ctx, *binary, ":memory:", "--log-level", "error")
+	data, err := os.MkdirTemp("", "skein-pgdiff-")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, server.Stop()) }()
-	client, err := skeinproc.Dial(server.Address)
+	defer func() { err = errors.Join(err, os.RemoveAll(data)) }()
+	skein, err := start(ctx, *binary, data, *workers)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, client.Close()) }()
-	return pgdiff.Run(ctx, client, pg, o, os.Stdout)
+	defer func() { err = errors.Join(err, skein.stop()) }()
+	if *numeric {
+		conn, err := pgconn.Connect(ctx, "postgres://skein@"+skein.postgres+"/skein?sslmode=disable")
+		if err != nil {
+			return err
+		}
+		return errors.Join(pgdiff.RunNumeric(ctx, conn, pg, o, os.Stdout), conn.Close(ctx))
+	}
+	client, err := skeinproc.DialSession(ctx, skein.flight)
+	if err != nil {
+		return err
+	}
+	return errors.Join(pgdiff.Run(ctx, client, pg, o, os.Stdout), client.Close())
+}
+
+// server is a running node or cluster, with the addresses of its protocols.
+type server struct {
+	flight, postgres string
+	stop             func() error
+}
+
+func start(ctx context.Context, binary, data string, workers int) (server, error) {
+	if workers > 0 {
+		c, err := skeinproc.StartClusterWithPostgres(ctx, binary, data, workers, "--log-level", "error")
+		if err != nil {
+			return server{}, err
+		}
+		return server{c.Address, c.Postgres, c.Stop}, nil
+	}
+	ports, err := skeinproc.FreePorts(1)
+	if err != nil {
+		return server{}, err
+	}
+	p, err := skeinproc.Start(ctx, binary, ":memory:", "--log-level", "error", "--postgres", ports[0])
+	if err != nil {
+		return server{}, err
+	}
+	return server{p.Address, ports[0], p.Stop}, nil
 }

@@ -35,13 +35,12 @@ func agree(skein, pg outcome) bool {
 
 func (o outcome) internal() bool { return strings.HasPrefix(o.code, "XX") }
 
-// tolerances holds the relative error allowed for each result type. Skein computes some
-// numeric results, such as logarithms, as doubles.
-var tolerances = map[string]float64{"real": 1e-6, "double precision": 1e-12, "numeric": 1e-14, "integer": 0, "bigint": 0}
+// tolerances holds the relative error allowed for each type of floats.
+var tolerances = map[string]float64{"real": 1e-6, "double precision": 1e-12}
 
 func sameNumber(a, b, typ string) bool {
-	tolerance, numeric := tolerances[typ]
-	if !numeric {
+	tolerance, inexact := tolerances[typ]
+	if !inexact {
 		return false
 	}
 	x, okX := new(big.Rat).SetString(a)
@@ -51,8 +50,5 @@ func sameNumber(a, b, typ string) bool {
 	}
 	size, _ := y.Float64()
 	difference, _ := x.Sub(x, y).Float64()
-	if typ == "numeric" && math.Abs(difference) <= 1e-16 { // both engines round quotients to 16 places or more
-		return true
-	}
 	return math.Abs(difference) <= tolerance*math.Abs(size)
 }

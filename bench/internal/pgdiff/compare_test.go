@@ -12,7 +12,7 @@ func TestAgree(t *testing.T) {
 		skein, pg outcome
 		want      bool
 	}{
-		{value("1.50", ""), value("1.5", "numeric"), true},
+		{value("1.50", ""), value("1.5", "numeric"), false},
 		{value("1.50", ""), value("1.5", "text"), false},
 		{value("9007199254740992", ""), value("9007199254740993", "bigint"), false},
 		{value("0.30000000000000004", ""), value("0.3", "double precision"), true},

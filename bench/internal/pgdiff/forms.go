@@ -17,7 +17,7 @@ type form struct {
 
 var (
 	types       = slices.Sorted(maps.Keys(values))
-	numberTypes = list("smallint¦integer¦bigint¦decimal¦real¦double precision")
+	numberTypes = list("smallint¦integer¦bigint¦decimal¦numeric¦real¦double precision")
 
 	call     = regexp.MustCompile(`^([\w ]+)\((.*)\)$`)
 	operator = regexp.MustCompile(`^(?:(.+?) )?([^\w\s\[\]]+|(?:not )?i?like|not|is (?:not )?distinct from) (.+)$`)
@@ -120,7 +120,7 @@ func functionForm(signature string) (form, bool) {
 	params = slices.DeleteFunc(params, func(p string) bool { return p == "..." })
 	elements := types
 	if slices.Contains(params, "array") || slices.Contains(params, "any[]") {
-		elements = list("integer¦text")
+		elements = list("integer¦text¦numeric")
 	}
 	unknown := func(p string) bool { return concreteType(rand.New(rand.NewPCG(0, 0)), p, "text") == "" }
 	if render == nil || slices.ContainsFunc(params, unknown) {

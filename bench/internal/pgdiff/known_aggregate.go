@@ -5,17 +5,12 @@ func init() {
 	known = append(known,
 		rule{why: "statistics overflow only if the differences of finite values do",
 			form: statistics, expr: `1e308`, skein: `^\[`, pg: `22003`},
-		rule{why: "PostgreSQL rounds the variance of integers and decimals to a few places",
-			form: `^aggregate (var|stddev)_`, expr: `::(smallint|integer|bigint|decimal)`, skein: `\d\.\d`, pg: `^\["(\d{5,}\.\d{8}|\d{7,}(\.\d{1,6})?)"\]`},
 		rule{why: "PostgreSQL's regression loses digits when large terms cancel",
 			form: `^aggregate (corr|covar_|regr_(avg|intercept|r2|slope|sxy))`, expr: `\d{7}|1e15|1e-7|3276[78]`, skein: `^\["-?\d`, pg: `^\["-?\d`},
 		rule{why: "PostgreSQL's regression leaves a rounding error where the result is 0",
 			form: statistics, skein: `^\["0"`, pg: `e-[1-3]\d"`},
-		rule{why: "the decimals of a column have one scale",
-			form: `^aggregate array_agg`, expr: `::decimal`, skein: `\.\d*0[,}]`, pg: `^\[`},
 		rule{why: "array_agg accepts NULL, empty and ragged arrays",
 			form: `^aggregate array_agg`, skein: `^\[`, pg: `cannot accumulate`},
-		rule{why: "the sum of integers is a bigint", form: `^aggregate sum`, expr: `::bigint`, skein: `22003`, pg: `\d{19}`},
 		rule{why: "a sum of floats that overflows is infinite", form: `^aggregate (sum|avg)`, expr: `1e308|e38`, skein: `^\[`, pg: `22003`},
 	)
 }

@@ -2,8 +2,7 @@ package pgdiff
 
 func init() {
 	known = append(known,
-		rule{why: "a decimal has no NaN or infinity", form: `^(cast .* to|input) decimal`, skein: `ERROR 22(003|P02)`, pg: `NaN|Infinity`},
-		rule{why: "a decimal has at most 38 digits", form: `^(cast .* to decimal$|input decimal|lcm\(decimal|number [*/] number)`, skein: `ERROR 22003`, pg: `\d{23}`},
+		rule{why: "numeric(p,s) with up to 38 digits has no NaN", form: `^cast .* to decimal\(`, skein: `ERROR 22(003|P02)`, pg: `"NaN"`},
 		rule{why: "RE2's rules choose the first alternative", form: `^regexp_(substr|replace)`, expr: `'a\|ab'`, skein: `^\["`, pg: `^\["`},
 		rule{why: "regexp_like ignores the flag g", form: `^regexp_like`, pg: `"global" option`},
 		rule{why: "the escape character is not checked for a NULL text", form: `like\(|^substring`, skein: `^\[NULL\]`, pg: `ERROR 22025`},

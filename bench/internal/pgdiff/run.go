@@ -29,7 +29,7 @@ const maxAbsent = 60
 
 // Run compares expressions and prints a report. It fails if a difference is unexplained.
 func Run(ctx context.Context, skein *skeinproc.Client, pg *pgconn.PgConn, o Options, out io.Writer) error {
-	for _, statement := range []string{"CREATE TABLE one (yes boolean)", "INSERT INTO one VALUES (true)"} {
+	for _, statement := range []string{"SET numeric_rules = 'postgresql'", "CREATE TABLE one (yes boolean)", "INSERT INTO one VALUES (true)"} {
 		if err := skein.Exec(ctx, statement); err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func Run(ctx context.Context, skein *skeinproc.Client, pg *pgconn.PgConn, o Opti
 			}
 			seen[expr], idle = true, 0
 			got, skeinErr := askSkein(ctx, skein, expr)
-			want, pgErr := askPostgres(ctx, pg, expr)
+			want, pgErr := ask(ctx, pg, "SELECT v::text, pg_typeof(v) FROM (SELECT "+expr+" AS v FROM one) s")
 			if err := errors.Join(skeinErr, pgErr); err != nil {
 				return fmt.Errorf("%s: %w", expr, err)
 			}
@@ -138,8 +138,9 @@ func askSkein(ctx context.Context, c *skeinproc.Client, expr string) (o outcome,
 	return o, nil
 }
 
-func askPostgres(ctx context.Context, c *pgconn.PgConn, expr string) (o outcome, err error) {
-	results, err := c.Exec(ctx, "SELECT v::text, pg_typeof(v) FROM (SELECT "+expr+" AS v FROM one) s").ReadAll()
+// ask returns the first column of a query. A second one names its type.
+func ask(ctx context.Context, c *pgconn.PgConn, query string) (o outcome, err error) {
+	results, err := c.Exec(ctx, query).ReadAll()
 	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return outcome{code: refusal.Code, message: refusal.Message}, nil
 	} else if err != nil {
@@ -150,7 +151,9 @@ func askPostgres(ctx context.Context, c *pgconn.PgConn, expr string) (o outcome,
 		if row[0] == nil {
 			text = null
 		}
-		o.values, o.typ = append(o.values, text), string(row[1])
+		if o.values = append(o.values, text); len(row) > 1 {
+			o.typ = string(row[1])
+		}
 	}
 	return o, nil
 }

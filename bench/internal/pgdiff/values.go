@@ -16,6 +16,7 @@ var values = map[string][]string{
 	"real":             list("0¦-0¦1¦-1.5¦0.1¦2.5¦16777216¦3e38¦1e-37¦NaN¦Infinity¦-Infinity"),
 	"double precision": list("0¦-0¦1¦-1¦0.5¦-0.5¦0.1¦2.5¦3.5¦30¦45¦90¦-180¦1234.5678¦1e15¦1e-7¦1e308¦-1e308¦1e-300¦NaN¦Infinity¦-Infinity"),
 	"decimal":          list("0¦1¦-1¦0.5¦-0.5¦2.50¦0.001¦10¦99.995¦-1234.5678¦1234567.89¦999999999999999999¦12345678901234567890.12345"),
+	"numeric":          list("0¦1.0¦1.00¦-2.5¦0.33333333333333333333¦1e-45¦-1e45¦NaN¦Infinity¦-Infinity"),
 	"text":             list(`¦ ¦a¦b¦,¦abc¦ABC¦abcabc¦a,b,,c¦  pad  ¦Hello wORLD¦it's¦a"b¦a\b¦50%_¦größe¦日本語¦😀x¦12¦ab12 cd345¦select¦` + "one\ntwo"),
 	"bytea":            list(`¦\x00¦\xff¦abc¦\x00ff10005c27¦\xc3a4¦a`),
 	"date":             list("1970-01-01¦1969-12-31¦2000-02-29¦2023-01-01¦2024-01-31¦2024-03-10¦2024-12-30¦1900-03-01¦0001-01-01¦9999-12-31"),
@@ -27,6 +28,7 @@ var values = map[string][]string{
 	"json":             documents,
 	"jsonb":            documents,
 	"integer[]":        list("{}¦{1}¦{1,2,3}¦{3,1,1,2}¦{NULL}¦{2,NULL,-1}"),
+	"numeric[]":        list("{}¦{1.0}¦{-2.50,1,1.00,1e45}¦{NaN,NULL,0.0}"),
 	"text[]":           list(`{}¦{a}¦{b}¦{a,b}¦{b,0}¦{-1}¦{a,NULL}¦{"",abc,"x y","NULL"}`),
 }
 
@@ -78,5 +80,5 @@ var hints = []struct {
 	{regexp.MustCompile(`^(convert(_from|_to)?|length)\(.* [23] text$`), list("UTF8¦LATIN1¦other")},
 	{regexp.MustCompile(`^(is_)?normalized?\(.* 2 text$`), list("NFC¦NFD¦NFKC¦NFKD¦other")},
 	{regexp.MustCompile(`^format\(.* 1 text$`), list("%s¦%I¦%L¦%s and %s¦%2$s %1$s¦%5s|%-5s|¦100%%¦%d¦%")},
-	{regexp.MustCompile(`^(repeat|[lr]pad|factorial|generate_series)\(.* (integer|bigint|decimal)$`), list("-1¦0¦1¦2¦5¦20")},
+	{regexp.MustCompile(`^(repeat|[lr]pad|factorial|generate_series)\(.* (integer|bigint|decimal|numeric)$`), list("-1¦0¦1¦2¦5¦20")},
 }
