@@ -13,7 +13,8 @@ import (
 // SQL does not say which of two errors comes first, nor which of 1.0 and 1.00 represents a group. So only the outermost
 // operation may fail, on a single row, and such representatives go through trim_scale.
 //
-// The grammar avoids one documented difference: numeric(p,s) with up to 38 digits has no NaN.
+// The grammar avoids two documented differences. numeric(p,s) with up to 38 digits has no NaN, and the year of a column
+// cannot be infinite.
 var productions = map[string][]string{
 	"n": list("(<n> + <e>)¦(<e> + <n>)¦(<n> - <e>)¦(<e> - <n>)¦(<n> * <e>)¦(<e> * <n>)¦(<n> * <n>)¦(- <n>)¦abs(<n>)¦sign(<n>)¦" +
 		"(<n> / nullif(<e>, 0))¦(<e> / nullif(<n>, 0))¦(<n> / <divisor>)¦(<n> / <divisor>)¦(<n> % <divisor>)¦mod(<e>, nullif(<n>, 0))¦" +
@@ -26,7 +27,8 @@ var productions = map[string][]string{
 		"<e>::numeric¦<f>::numeric¦<e>::text::numeric¦nullif(<n> % 1000, 'NaN')::<decimal>¦(<n> % 1e20)::<wide>¦" +
 		"(<a>)[1]¦(<a>)[2]¦(to_jsonb(<n>) #>> '{}')::numeric¦(jsonb_build_object('k', <n>) ->> 'k')::numeric¦" +
 		"(doc -> 'k')::numeric¦(to_json(<a>) ->> 0)::numeric¦jsonb_path_query_first(doc, '<path>')::numeric¦" +
-		"extract(<field> FROM <moment>)¦extract(<clock> FROM <duration>)¦extract(<calendar> FROM <date>)"),
+		"extract(<field> FROM <moment>)¦extract(<clock> FROM <duration>)¦extract(<calendar> FROM <date>)¦" +
+		"extract(year FROM nullif(moment, 'infinity'))¦extract(year FROM date 'infinity')"),
 	"i": list("scale(<n>)¦min_scale(<n>)¦nullif(<n> % 30000, 'NaN')::<integer>¦length(<n>::text)¦array_position(<a>, <n>)¦" +
 		"width_bucket(nullif(<n>, 'NaN'), -10, <divisor>, 7)¦width_bucket(<n>, ARRAY[-1, 0.5, 1.00, 1e10])"),
 	"f": list("round(<n> % 1e30, 40)::float8¦round(<n> % 1e9, 9)::real¦(<f> + round(<n> % 1e9, 20))¦(<f> * 1.5)"),
@@ -70,7 +72,7 @@ var productions = map[string][]string{
 	"path":     list("$.k + 1¦$.k * 1.10¦$.k / 3¦$.k % 0.7¦-$.k¦$.k.floor()¦$.k.ceiling()¦$.k.abs()¦$.k.decimal(500, 3)"),
 	"field":    list("<clock>¦<calendar>"),
 	"clock":    list("epoch¦second¦milliseconds¦microseconds¦minute¦hour"),
-	"calendar": list("epoch¦julian¦year¦month¦doy"),
+	"calendar": list("epoch¦julian¦month¦doy"),
 	"moment":   list("moment¦moment::timestamptz¦timestamp '2024-02-29 12:34:56.5'¦timestamp '-infinity'"),
 	"date":     list("moment::date¦date '1969-07-20'"),
 	"duration": list("(moment - timestamp '2001-02-03')¦time '01:02:03.04'¦interval '1 year 2 days 3.25 seconds'"),

@@ -76,9 +76,8 @@ func readsZone(format planner.Expr) bool {
 	return strings.Contains(strings.ReplaceAll(lowerConstant(format), "%%", ""), "%z")
 }
 
-// extract binds EXTRACT. The epoch of a constant gets a wider type if it needs one, and an infinite
-// field of a constant is a double. Under
-// PostgreSQL's rules, every field is a decimal.
+// extract binds EXTRACT. Under PostgreSQL's rules, every field is a decimal or a numeric. Under fixed scales, the epoch of a
+// constant gets a wider type if it needs one, and an infinite field of a constant is a double.
 func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, error) {
 	name, err := b.types.ExtractFunction(args[0])
 	if err != nil {
@@ -88,9 +87,12 @@ func (b *Binder) extract(args []planner.Expr, location int32) (planner.Expr, err
 		return nil, err
 	}
 	if lowerConstant(args[0]) == "julian" && args[1].Type().ID() == arrow.TIMESTAMP && b.Follows(semantics.FractionalJulianDays) {
+		if b.types.Decimals.OwnScales() {
+			return b.types.Call(name, args, location)
+		}
 		return b.julianWithFraction(args[1], location)
 	}
-	if _, constant := args[1].(*planner.Literal); constant && lowerConstant(args[0]) == "epoch" {
+	if _, constant := args[1].(*planner.Literal); constant && lowerConstant(args[0]) == "epoch" && !b.types.Decimals.OwnScales() {
 		wide, _ := b.types.Call("extract_epoch", args[1:], location) // The call below reports errors.
 		if l, ok := wide.(*planner.Literal); ok && l.Value != nil && !l.Value.(decimal128.Num).FitsInPrecision(18) {
 			return l, nil

@@ -82,7 +82,7 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		return nil, err
 	}
 	signature.Result = resultType(signature.Name, signature.Result, args)
-	if (signature.Name == "to_number" || signature.Name == "factorial") && c.Decimals.OwnScales() {
+	if c.Decimals.needsNumericResult(signature.Name, args) && c.Decimals.OwnScales() {
 		signature.Result = coltype.Numeric
 	}
 	converted := make([]planner.Expr, len(args))

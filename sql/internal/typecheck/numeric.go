@@ -13,6 +13,7 @@ import (
 	"skein/internal/exec/scalar"
 	"skein/internal/semantics"
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 )
 
@@ -166,6 +167,30 @@ func hasVaryingScale(s exec.Signature, args []planner.Expr) bool {
 		return int64(d.Precision-d.Scale)+max(places, -places, int64(d.Scale)) >= catalog.MaxDecimalPrecision
 	}
 	return false
+}
+
+// needsNumericResult reports whether no decimal type shows the results of a call that has no numeric argument.
+// The year of a column stays a decimal, which cannot be infinite, because it is a common key of groups.
+func (ds *Decimals) needsNumericResult(name string, args []planner.Expr) bool {
+	switch name {
+	case "to_number", "factorial":
+		return true
+	case "extract_fraction":
+		return Keyword(args[0]) != "second"
+	case "extract":
+		if Keyword(args[0]) == "julian" {
+			return args[1].Type().ID() == arrow.DATE32 || ds.report.Semantics.Has(semantics.FractionalJulianDays)
+		}
+		_, constant := args[1].(*planner.Literal)
+		return constant && isInfinite(args[1])
+	}
+	return false
+}
+
+// isInfinite tests a constant date, timestamp or interval.
+func isInfinite(constant planner.Expr) bool {
+	finite, err := ir.Evaluate(&planner.Call{Func: "isfinite", Args: []planner.Expr{constant}, DataType: catalog.Boolean, Null: true})
+	return err == nil && finite.Value == false
 }
 
 // fitsDecimal reports whether a decimal holds each result of an arithmetic operator on two decimals, with PostgreSQL's scale.
