@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/lockmove"
 	"skein/sqlstate"
 )
 
@@ -18,6 +19,8 @@ type replicaSet struct {
 	// lifecycle serializes the start, stop and removal of replicas. Callers hold it
 	// for the whole operation. Lookups do not need it.
 	lifecycle sync.Mutex
+	// mover is nil before MoveLocksWith.
+	mover atomic.Pointer[lockmove.Mover]
 	// locked reports whether a replica holds row locks. It is nil before Host.ObserveLocks.
 	locked atomic.Pointer[func(catalog.TabletID) bool]
 	// diverged says that a replica was started or stopped without a change of the metadata. The reconciler clears it.

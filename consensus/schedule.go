@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/scheduler"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/lockmove"
 	"skein/internal/metastore"
 )
 
@@ -53,6 +54,8 @@ func (r *replica) describe() scheduler.Replica {
 }
 
 func (h schedulerHost) HoldsLocks(id catalog.TabletID) bool { return h.replicas.holdsLocks(id) }
+
+func (h schedulerHost) LockMover() lockmove.Mover { return h.replicas.lockMover() }
 
 func (h schedulerHost) Unreachable(address string) bool { return h.transport.Unreachable(address) }
 

@@ -542,24 +542,49 @@ func (c *Copy) markCompacted(before, now *view, kept map[uint64]bool, marks *cop
 // markDeleted looks up the target of a row, and flags the row as deleted there. It returns false if the row was not
 // copied or is already flagged.
 func (c *Copy) markDeleted(copied []*copiedSegment, id uint64) (target int, row uint64, ok bool) {
+	done, at := findLive(copied, id)
+	if done == nil {
+		return 0, 0, false
+	}
+	target, row = done.destination(at)
+	done.route[at] |= copyDead
+	return target, row, true
+}
+
+// Locate returns the target and the new RowID of a row that was live in the last round.
+func (c *Copy) Locate(id uint64) (target int, row uint64, ok bool) {
+	done, at := findLive(c.segments, id)
+	if done == nil {
+		return 0, 0, false
+	}
+	target, row = done.destination(at)
+	return target, row, true
+}
+
+// findLive returns the segment and the position of a row that is live in its target, or nil.
+func findLive(copied []*copiedSegment, id uint64) (*copiedSegment, int) {
 	i := sort.Search(len(copied), func(i int) bool { return copied[i].from > id }) - 1
 	if i < 0 {
-		return 0, 0, false
+		return nil, 0
 	}
 	done := copied[i]
 	at, there := done.ref.Row(id)
 	if !there || done.route[at] == copyNone || done.route[at]&copyDead != 0 {
-		return 0, 0, false
+		return nil, 0
 	}
-	route := done.route[at]
-	row = done.first[route] + uint64(done.counts[route][at/copyBlock])
-	for _, other := range done.route[at/copyBlock*copyBlock : at] {
+	return done, int(at)
+}
+
+// destination returns the target and the new RowID of the live row at a position.
+func (s *copiedSegment) destination(at int) (target int, row uint64) {
+	route := s.route[at]
+	row = s.first[route] + uint64(s.counts[route][at/copyBlock])
+	for _, other := range s.route[at/copyBlock*copyBlock : at] {
 		if other&^copyDead == route {
 			row++
 		}
 	}
-	done.route[at] |= copyDead
-	return int(route), row, true
+	return int(route), row
 }
 
 // emitOutcomes sends the transaction outcomes, the new commit records and the horizon to all targets.

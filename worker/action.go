@@ -47,6 +47,7 @@ func (s *Server) actionTypes() []actionType {
 		{flightproto.ActionMaintain, "Compact or analyze the replica of a tablet", s.maintainAction},
 		{flightproto.ActionUnchanged, "Tell which tablets have no commit in an interval, as JSON", s.unchangedAction},
 		{flightproto.ActionConsistency, "Take a step in comparing the replicas of a tablet, as JSON", s.consistencyAction},
+		{flightproto.ActionMoveLocks, "Move locks to another leader or tablet, as JSON", s.writes.mover.action},
 	}
 	if compat.Rehearsal.Known() {
 		actions = append(actions, actionType{flightproto.ActionTransactRehearsal, "The same as " + flightproto.ActionTransact, framed(s.auth, s.writes.transact)})

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/growstack"
+	"skein/internal/lockmove"
 	"skein/storage"
 )
 
@@ -88,7 +89,7 @@ func (a *asyncCommits) matching(matches func(*asyncCommit) bool) (list []*asyncC
 
 // tabletsOf returns the tablets on which a transaction is committing.
 func (a *asyncCommits) tabletsOf(txn string) (tablets []catalog.TabletID) {
-	for _, c := range a.matching(func(c *asyncCommit) bool { return c.txn == txn }) {
+	for _, c := range a.matching(func(c *asyncCommit) bool { return lockmove.Committer(c.txn) == txn }) {
 		tablets = append(tablets, c.tablet)
 	}
 	return tablets

@@ -9,6 +9,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/lockmove"
 )
 
 // keep answers skein.keep, a gateway's heartbeat for its transactions. It releases the locks of ended transactions,
@@ -18,10 +19,12 @@ func (s *writeService) keep(ctx context.Context, request *pb.KeepRequest) (*pb.K
 		return nil, err
 	}
 	for _, txn := range request.GetEnded() {
-		s.locks.ReleaseAll(txn, s.committing.tabletsOf(txn)...) // Those stay locked until their commits are applied.
+		if s.locks.ReleaseAll(txn, s.committing.tabletsOf(txn)...) { // Those stay locked until their commits are applied.
+			s.mover.releaseCopies(lockmove.Release{Owner: txn})
+		}
 	}
-	if r := request.GetRollback(); r != nil {
-		s.locks.Rollback(r.GetTransactionId(), r.GetFirst(), r.GetLast())
+	if r := request.GetRollback(); r != nil && s.locks.Rollback(r.GetTransactionId(), r.GetFirst(), r.GetLast()) {
+		s.mover.releaseCopies(lockmove.Release{Owner: r.GetTransactionId(), First: r.GetFirst(), Last: r.GetLast()})
 	}
 	if gateway := request.GetGateway(); gateway != "" {
 		s.retainHistory(gateway, request.GetOldestSnapshot())

@@ -10,6 +10,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/lockmode"
+	"skein/internal/lockmove"
 	"skein/sqlstate"
 	"skein/storage"
 	"skein/worker/internal/locktable"
@@ -76,8 +77,25 @@ func (s *writeService) grant(ctx context.Context, request *pb.LockRequest, table
 	if request.GetMode() != pb.LockRequest_CHECK && !response.Contended {
 		response.Contended = s.locks.ReleasedSince(added, request.GetSnapshot())
 	}
+	if err == nil && request.GetMode() != pb.LockRequest_CHECK {
+		err = s.confirmGrant(ctx, request, table, response)
+	}
 	response.Clock = s.node.Clock().Now()
 	return response, err
+}
+
+// confirmGrant withdraws a response if the tablet's locks have moved while the request ran.
+func (s *writeService) confirmGrant(ctx context.Context, request *pb.LockRequest, table *catalog.Table, response *pb.LockResponse) error {
+	id := catalog.TabletID(request.GetUncommitted().GetTabletId())
+	err := s.mover.awaitSettled(ctx, table, id)
+	if err == nil && request.GetLeaderOnly() && !s.isElected(ctx, id) {
+		response.Outcome = pb.LockResponse_NOT_LEADER
+	}
+	replaced := err != nil && s.node.Metadata().Replaced(id)
+	if replaced || response.Outcome == pb.LockResponse_NOT_LEADER { // The next waiter learns it at once.
+		s.locks.ReleaseUncopied(id, request.GetTransactionId())
+	}
+	return err
 }
 
 // isElected reports whether this worker leads a tablet. It wakes a sleeping one, of which two workers may each presume to
@@ -196,12 +214,19 @@ func (s *writeService) lockAll(ctx context.Context, request *pb.LockRequest, wan
 }
 
 // unlock releases the locks of a transaction that has ended on a tablet. The abort of a subtransaction does not release
-// its parent's locks.
+// its parent's locks. An open transaction keeps its locks after an abort too, because it may repeat its commit.
 func (s *writeService) unlock(tablet catalog.TabletID, txn string, outcome storage.Outcome) {
-	switch outcome {
-	case storage.Committed:
-		s.locks.Release(tablet, flightproto.ParentTransaction(txn))
-	case storage.Aborted:
-		s.locks.Release(tablet, txn)
+	switch {
+	case outcome == storage.Committed:
+		s.releaseLocks(tablet, flightproto.ParentTransaction(txn))
+	case outcome == storage.Aborted && !s.locks.IsOpen(tablet, lockmove.Committer(txn)):
+		s.releaseLocks(tablet, lockmove.Committer(txn))
+	}
+}
+
+// releaseLocks frees an owner's locks in a tablet, and their copies.
+func (s *writeService) releaseLocks(tablet catalog.TabletID, owner string) {
+	if copies := s.locks.Release(tablet, owner); len(copies) > 0 {
+		s.mover.releaseCopies(lockmove.Release{Owner: owner, Tablets: copies})
 	}
 }

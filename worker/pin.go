@@ -214,6 +214,10 @@ func (s *fragmentService) awaitSeal(ctx context.Context, table *catalog.Table, i
 			return err
 		}
 	}
+	return errSealed(id)
+}
+
+func errSealed(id catalog.TabletID) error {
 	return flightproto.WithReason(flightproto.TabletSplit,
 		sqlstate.New(sqlstate.SerializationFailure, "tablet %d is being split or merged", id).WithHint("Run the statement again."))
 }

@@ -14,6 +14,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/lockmove"
 	"skein/sqlstate"
 	"skein/storage"
 )
@@ -156,7 +157,7 @@ func (r *resolver) round(ctx context.Context) {
 		}
 		for _, t := range tablet.Staged() {
 			idle, alone := r.idle(seen, pendingTxn{id, t.Txn, storage.Staged}, t.Bytes, r.service.now()), r.service.cfg.stagedAlone
-			if idle >= r.service.cfg.stagedIdle && !r.mayIdle(id, t.Txn) || idle >= alone && !r.coordinatorAlive(t.Txn, alone) {
+			if idle >= r.service.cfg.stagedIdle && !r.mayIdle(id, t) || idle >= alone && !r.coordinatorAlive(t.Txn, alone) {
 				ending.Go(func() error { r.abortStaged(ctx, id, t.Txn); return nil })
 			}
 		}
@@ -180,12 +181,15 @@ func ledWithTransactions(node Node) (ids []catalog.TabletID) {
 	})
 }
 
+// smallStagedBytes is the size of the largest subtransaction that a split or merge never aborts.
+const smallStagedBytes = 256 << 10
+
 // mayIdle reports whether staged rows may stay idle for as long as their coordinator is alive. The rows of a
-// subtransaction may, unless they block a split or merge.
-func (r *resolver) mayIdle(tablet catalog.TabletID, txn string) bool {
+// subtransaction may, unless they are large and block a split or merge.
+func (r *resolver) mayIdle(tablet catalog.TabletID, t storage.StagedTxn) bool {
 	job, _ := r.service.node.Metadata().JobOf(tablet)
 	_, reshapes := job.Reshape()
-	return flightproto.ParentTransaction(txn) != txn && !reshapes
+	return flightproto.ParentTransaction(t.Txn) != t.Txn && (!reshapes || t.Bytes <= smallStagedBytes)
 }
 
 // idle records a transaction's progress in seen, and returns the time since it last made any.
@@ -245,6 +249,9 @@ func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t stora
 		result, err := r.service.node.Propose(ctx, tablet, command)
 		if err != nil {
 			return false, err
+		}
+		if result.Outcome == storage.Aborted && !r.coordinatorAlive(t.Txn, r.service.cfg.resolveAfter) { // Nobody will repeat the commit.
+			r.service.releaseLocks(tablet, lockmove.Committer(t.Txn))
 		}
 		r.service.unlock(tablet, t.Txn, result.Outcome)
 		r.service.log.Info("resolved a transaction", "txn", t.Txn, "tablet", tablet, "outcome", result.Outcome)

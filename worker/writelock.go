@@ -6,6 +6,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/lockmode"
+	"skein/internal/lockmove"
 	"skein/internal/rowid"
 	"skein/sqlstate"
 	"skein/storage"
@@ -30,7 +31,15 @@ func (w *write) lockRows(ids []uint64) error {
 		return nil
 	}
 	set := rowid.NewSet(ids)
-	return w.lockSet(&set)
+	if err := w.lockSet(&set); err != nil || !w.bypassesLocks() {
+		return err
+	}
+	return w.errLocked()
+}
+
+// bypassesLocks reports whether a statement that could queue for locks has reached a worker that does not have them.
+func (w *write) bypassesLocks() bool {
+	return w.header.GetYields() && w.service.mover.elsewhere(w.tablet)
 }
 
 // lockSet is lockRows for a set.
@@ -57,14 +66,15 @@ func (w *write) lockRequest() *locktable.Request {
 // awaitKeyLocks waits until no other transaction has locked a primary key in a range of a batch, or is changing the row
 // that has such a key. A write that depends on a snapshot fails instead of waiting.
 func (w *write) awaitKeyLocks(batch *columnar.Batch, from, to int) error {
-	if w.behindTableLock() {
+	smallUpsert := w.header.GetOnConflict() == pb.WriteHeader_REPLACE && w.header.GetSince() != 0
+	if w.behindTableLock() || smallUpsert && w.bypassesLocks() {
 		return w.errLocked()
 	}
 	if len(w.table.PrimaryKey) == 0 {
 		return nil
 	}
 	wanted := w.lockRequest()
-	if wanted.Owner == w.header.GetTransactionId() && w.service.locks.IsOpen(w.tablet, wanted.Owner) {
+	if wanted.Owner == lockmove.Committer(w.header.GetTransactionId()) && w.service.locks.IsOpen(w.tablet, wanted.Owner) {
 		return nil // This write commits a transaction whose statements have already locked their keys.
 	}
 	if wanted.Transient = true; w.header.GetOnConflict() != pb.WriteHeader_REPLACE {

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/flightproto"
 	"skein/internal/metastore"
 	"skein/sqlstate"
@@ -39,6 +40,7 @@ type writeService struct {
 	memory     *semaphore.Weighted // bytes of all writes
 	resolver   *resolver
 	locks      *locktable.Table
+	mover      lockMover
 	tableWaits tableWaits
 	committing asyncCommits
 
@@ -77,6 +79,10 @@ func newWriteService(env serviceEnv, cfg *Config) *writeService {
 	s.resolver, s.locks, s.snapshots.reported = newResolver(s), locktable.New(s.now, s.node.Clock().Now), map[string]reportedSnapshot{}
 	if balancer, ok := s.node.(lockObserver); ok {
 		balancer.ObserveLocks(s.locks.HeldOpen)
+	}
+	s.mover.service = s
+	if node, ok := s.node.(realNode); ok {
+		consensus.MoveLocksWith(node.node.Host(), &s.mover)
 	}
 	return s
 }

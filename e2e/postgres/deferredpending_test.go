@@ -84,7 +84,7 @@ func TestPendingChecks(t *testing.T) {
 		{"the child of an unused parent", "DELETE FROM p WHERE id = 3", "c", "", "2|2"},
 		{"the child of a used parent", "DELETE FROM p WHERE id = 2", "c", "23503", "3|2"},
 		{"the table of a new duplicate", "INSERT INTO c VALUES (3, 3, 1)", "c", "23505", "3|2"},
-		{"the table of a changed row", "UPDATE c SET place = 1 WHERE id = 2", "c", "40001", "3|2"},
+		{"the table of a changed row", "UPDATE c SET place = 1 WHERE id = 2", "c", "23505", "3|2"},
 	} {
 		run("a split of "+c.name, "NO ACTION", func(t *testing.T, a, b *pgx.Conn) {
 			if i > 0 { // A split takes two seconds.

@@ -27,6 +27,7 @@ type reshape struct {
 	copies    []*storage.Copy
 	adopts    int
 	seals     uint64               // the number of Seals proposed
+	lockMoves int                  // the number of failed attempts to move the locks
 	firstSeen map[string]time.Time // when each open transaction on the sources was first seen
 	paused    time.Duration        // how long the cutover blocked writers
 }
@@ -225,7 +226,12 @@ func (d *reshape) waitsFor() string {
 			old = txn
 		}
 	}
-	for _, tablet := range d.sources {
+	for i, tablet := range d.sources {
+		if mover := d.Host.LockMover(); mover != nil {
+			for _, txn := range mover.Immovable(d.detail.Sources[i].ID) {
+				look(txn)
+			}
+		}
 		for _, t := range tablet.Staged() {
 			look(t.Txn)
 		}

@@ -10,13 +10,14 @@ import (
 
 	"skein/consensus/internal/syncutil"
 	"skein/internal/base/hlc"
+	"skein/internal/lockmove"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
 )
 
 // cutOver seals the sources, copies the remaining changes and publishes the targets. done is false if open transactions
-// did not end in time, and the seals are then released.
+// did not end in time or their locks did not move, and the seals are then released.
 func (d *reshape) cutOver(ctx context.Context) (job metastore.Job, done bool, err error) {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
@@ -29,6 +30,9 @@ func (d *reshape) cutOver(ctx context.Context) (job metastore.Job, done bool, er
 			d.paused = time.Since(began)
 			return job, true, nil
 		}
+	}
+	if errors.Is(err, errLocksStay) {
+		err = nil
 	}
 	if err != nil && sealed != 0 {
 		// The outcome of the publication is ambiguous, so ask the meta group.
@@ -94,6 +98,9 @@ func (d *reshape) publish(ctx context.Context, sealed uint64, began time.Time) (
 	if _, err := d.rounds(ctx); err != nil {
 		return d.job, err
 	}
+	if err := d.moveLocks(ctx); err != nil {
+		return d.job, err
+	}
 	for i := range d.detail.Targets {
 		if err := d.adopt(ctx, storage.CopyStep{Target: i, Adopt: storage.Adopt{Closed: sealed}}); err != nil {
 			return d.job, err
@@ -112,6 +119,29 @@ func (d *reshape) publish(ctx context.Context, sealed uint64, began time.Time) (
 		return d.job, fmt.Errorf("publishing the tablets: %w", err)
 	}
 	return *reply.Job, nil
+}
+
+// errLocksStay postpones a cutover.
+var errLocksStay = errors.New("some locks did not reach the targets")
+
+// moveLocks gives the targets the locks of the sources, whose rows are final. After lockMoveAttempts failures it lets
+// the cutover go on, so that a busy tablet is split at last.
+func (d *reshape) moveLocks(ctx context.Context) error {
+	mover := d.Host.LockMover()
+	if mover == nil {
+		return nil
+	}
+	sources := make([]lockmove.Source, len(d.copies))
+	for i, c := range d.copies {
+		sources[i] = lockmove.Source{Tablet: d.detail.Sources[i].ID, Locate: c.Locate}
+	}
+	if err := mover.ToTargets(ctx, sources, metastore.TabletIDs(d.detail.Targets)); err != nil {
+		if d.lockMoves++; d.lockMoves < lockMoveAttempts {
+			return errLocksStay
+		}
+		d.Logger.Warn("a split or merge leaves locks behind, whose transactions will fail", "job", d.job.ID, "error", err)
+	}
+	return nil
 }
 
 // wasPublished resolves an ambiguous publication. It returns the job if this epoch was published, and otherwise ensures

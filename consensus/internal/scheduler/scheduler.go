@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/hlc"
+	"skein/internal/lockmove"
 	"skein/internal/metastore"
 	"skein/storage"
 )
@@ -46,6 +47,8 @@ type Host interface {
 	TransferLeader(ctx context.Context, id catalog.TabletID, to catalog.NodeID) error
 	// HoldsLocks reports whether open transactions hold locks in a local replica.
 	HoldsLocks(id catalog.TabletID) bool
+	// LockMover returns nil if the node keeps no locks.
+	LockMover() lockmove.Mover
 	// Unreachable reports whether the last connection attempt to a Raft address failed.
 	Unreachable(address string) bool
 }

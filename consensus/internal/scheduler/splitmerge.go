@@ -32,6 +32,8 @@ const (
 	sealAhead = 250 * time.Millisecond
 	// longTransaction is the age from which an open transaction postpones the cutover.
 	longTransaction = time.Second
+	// lockMoveAttempts bounds the cutovers that are postponed because locks did not reach the targets.
+	lockMoveAttempts = 10
 	// smallRound is the number of changes in a round of copying up to which the cutover may begin.
 	smallRound = 4096
 	// maxRounds is the number of larger rounds after which a job is aborted, because the writes outrun the copy.
@@ -62,7 +64,7 @@ const (
 //
 //  1. A claim in the meta group begins a new epoch, with new target tablets on the sources' nodes.
 //  2. A snapshot of the sources is copied through the targets' logs, and then the changes since, until few are left.
-//  3. The sources are sealed: new transactions wait, and open ones finish. The remaining changes are copied.
+//  3. The sources are sealed: new transactions wait, and open ones finish. The remaining changes and the locks are copied.
 //  4. One command of the meta group replaces the sources with the targets. Waiting writers retry on the targets.
 //  5. After retireAfter the job ends, and the nodes delete the sources' replicas once they have no readers.
 //

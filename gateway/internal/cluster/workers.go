@@ -153,3 +153,12 @@ func (w *Workers) PlaceFragment(snap *Snapshot, f *planner.Fragment) (string, er
 	}
 	return w.Place(snap, tablets...)
 }
+
+// PlaceLocks is Place for a request for locks. The old replica of a move has those for as long as it leads, although the
+// tablet's descriptor no longer names it.
+func (w *Workers) PlaceLocks(snap *Snapshot, tablet catalog.TabletID) (string, error) {
+	if leader, ok := snap.LeaderAddress(tablet); ok && w.usable(snap, leader) {
+		return leader, nil
+	}
+	return w.Place(snap, tablet)
+}

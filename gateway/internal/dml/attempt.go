@@ -108,8 +108,12 @@ func (e *Executor) changeRows(ctx context.Context, state stmtstate.State, tx *tx
 		switch next {
 		case planAgain:
 			a.replans++
+			before := layoutOf(r.Statement)
 			if r.Statement, err = e.rebind(ctx, state, tx, r, a.replans, err); err != nil {
 				return Result{}, err
+			}
+			if layoutOf(r.Statement) > before { // A wait for a lock can outlast any number of splits.
+				a.replans = 0
 			}
 			fallthrough
 		case runAsIs:
@@ -126,6 +130,14 @@ func (e *Executor) changeRows(ctx context.Context, state stmtstate.State, tx *tx
 		r.patchInterrupted = r.patchInterrupted || errors.Is(err, errNeedsWholeRows)
 	}
 	return done, retry.Cause(ctx, err)
+}
+
+// layoutOf returns the newest layout among the tables whose rows a statement changes or locks.
+func layoutOf(st *compiler.Statement) (layout uint64) {
+	for _, table := range targetsOf(st) {
+		layout = max(layout, table.Layout)
+	}
+	return layout
 }
 
 // attempt runs a statement once.
@@ -186,6 +198,16 @@ func statementTime(ctx context.Context, r Request) (time.Time, error) {
 
 // joinTargets takes the Write lock of each target table, which the statement lacks if it has found no row there.
 func joinTargets(ctx context.Context, tx *txn.Transaction, st *compiler.Statement) error {
+	for _, table := range targetsOf(st) {
+		if err := txn.Join(ctx, tx, table); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// targetsOf lists the tables whose rows a statement changes or locks.
+func targetsOf(st *compiler.Statement) []*catalog.Table {
 	tables := append(lockedTables(st.Bound.Statement), st.Target)
 	if with, ok := st.Bound.Statement.(*bind.ModifyingWith); ok {
 		for _, step := range with.Steps {
@@ -193,15 +215,7 @@ func joinTargets(ctx context.Context, tx *txn.Transaction, st *compiler.Statemen
 			tables = append(append(tables, table), lockedTables(step.Statement)...)
 		}
 	}
-	for _, table := range tables {
-		if table == nil {
-			continue
-		}
-		if err := txn.Join(ctx, tx, table); err != nil {
-			return err
-		}
-	}
-	return nil
+	return slices.DeleteFunc(tables, func(t *catalog.Table) bool { return t == nil })
 }
 
 // replaced reports whether another table has taken the name of one that was bound, which may be nil.

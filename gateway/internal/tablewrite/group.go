@@ -84,8 +84,9 @@ func (g *Group) Commit(ctx context.Context) error {
 func (g *Group) commitEach(ctx context.Context) error {
 	for i, w := range g.writers {
 		if _, err := w.Commit(ctx); err != nil {
-			g.writers = g.writers[i+1:]
-			g.Abort()
+			for _, rest := range g.writers[i+1:] {
+				rest.Abort()
+			}
 			return err
 		}
 	}
@@ -104,5 +105,13 @@ func (g *Group) Participants() (all []*twophase.Participant) {
 func (g *Group) Abort() {
 	for _, w := range g.writers {
 		w.Abort()
+	}
+}
+
+// AwaitAbort returns when the tablets have dropped a commit that has definitely failed. Another attempt would otherwise
+// find its own rows prepared.
+func (g *Group) AwaitAbort() {
+	for _, w := range g.writers {
+		g.cfg.Commits.Abort(g.cfg.Cluster.Current(), w.txn.staged(w.stagedParts()))
 	}
 }

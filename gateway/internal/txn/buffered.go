@@ -21,7 +21,7 @@ const sentBytes, sentTables = 16 << 10, 16
 
 // buffersOf returns the layers of a table that have buffered rows.
 func (s *WriteSet) buffersOf(table *catalog.Table) ([]*tableWrites, error) {
-	all, err := s.of(table)
+	all, err := s.inAnyLayout(table)
 	return slices.DeleteFunc(all, func(w *tableWrites) bool { return w.rows == 0 }), err
 }
 

@@ -119,7 +119,7 @@ func (k *keyChecker) checkReference(ctx context.Context, c constraint.ReferenceC
 // buffersParents reports whether the parents of all new children are in the transaction's buffers. That saves a query,
 // which would have to stage the buffers.
 func (k *keyChecker) buffersParents(c constraint.ReferenceCheck) bool {
-	all, err := k.writes.of(c.Parent)
+	all, err := k.writes.inAnyLayout(c.Parent)
 	if err != nil || !c.Keys.Listed() || !slices.Equal(c.ParentOrdinals(), c.Parent.PrimaryKey) {
 		return false
 	}

@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/tablewrite"
+	"skein/internal/metastore"
 	"skein/internal/rowid"
 )
 
@@ -28,6 +29,33 @@ func (c claims) of(id catalog.TabletID) *claim {
 		c[id] = &claim{}
 	}
 	return c[id]
+}
+
+func (c claims) hasRows() bool {
+	for _, one := range c {
+		if !one.rows.IsEmpty() {
+			return true
+		}
+	}
+	return false
+}
+
+// follow returns claims without rows for the present tablets. Every successor of a tablet gets all its keys, and finds
+// no row with those that belong to another.
+func (c claims) follow(meta *metastore.MetaSnapshot) claims {
+	now := claims{}
+	for id, from := range c {
+		successors := meta.Follow(id)
+		if len(successors) == 0 { // The request reports that the table is gone.
+			successors = []catalog.TabletID{id}
+		}
+		for _, successor := range successors {
+			to := now.of(successor)
+			to.keys, to.shared = append(to.keys, from.keys...), append(to.shared, from.shared...)
+			to.sets, to.staged = append(to.sets, from.sets...), to.staged || from.staged
+		}
+	}
+	return now
 }
 
 // claimKeys returns the primary keys of rows, and adds those that are new to wanted.

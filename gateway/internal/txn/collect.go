@@ -157,7 +157,7 @@ func (c *collector) addRows(ctx context.Context, w *tablewrite.Writer, changes t
 // them.
 func (c *collector) addStaged(ctx context.Context, w *tablewrite.Writer, top *tableWrites, wanted claims) error {
 	table := w.Table()
-	all, err := c.writes.of(table)
+	all, err := c.writes.inAnyLayout(table)
 	if err == nil {
 		err = c.writes.flush(ctx, all...)
 	}
@@ -179,7 +179,7 @@ func (c *collector) addStaged(ctx context.Context, w *tablewrite.Writer, top *ta
 
 // addBuffered takes the rows of a small write. It refuses a key that is buffered already.
 func (c *collector) addBuffered(w *tablewrite.Writer, held []*columnar.Batch, top *tableWrites, wanted claims) error {
-	all, err := c.writes.of(w.Table())
+	all, err := c.writes.inAnyLayout(w.Table())
 	if err != nil || len(held) == 0 {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
+	"skein/internal/lockmove"
 	"skein/sqlstate"
 )
 
@@ -73,8 +74,22 @@ func (t *Transaction) commit(ctx context.Context) error {
 	if !changes { // Rows that were only locked need no check.
 		return nil
 	}
+	return retry.Keeping.Do(ctx, t.manager.cluster.Backoff, func(a retry.Attempt) (again bool, err error) {
+		if a.Cause != nil {
+			t.Snapshot.Renew()
+		}
+		err = t.commitAs(ctx, lockmove.CommitID(t.id, a.N))
+		return twophase.MustAbort(err) && mayBeRerouted(err), err
+	})
+}
+
+// commitAs makes one attempt to commit the writes, on the present tablets.
+func (t *Transaction) commitAs(ctx context.Context, id string) error {
+	if err := t.Locks.reroute(ctx); err != nil {
+		return err
+	}
 	opts := tablewrite.Options{State: t.Locks.state, ParentID: t.id, Catalog: t.Catalog.present}
-	g := t.manager.writes.BeginGroup(t.id, t.Snapshot.At(), func(table *catalog.Table) (*tablewrite.Writer, error) { return t.manager.writes.Begin(table, opts) })
+	g := t.manager.writes.BeginGroup(id, t.Snapshot.At(), func(table *catalog.Table) (*tablewrite.Writer, error) { return t.manager.writes.Begin(table, opts) })
 	g.Catalog, g.Confirm = t.Catalog.list(), t.confirm
 	for _, writes := range t.Writes.lastLayers() {
 		if err := t.addWriter(ctx, g, writes); err != nil {
@@ -82,6 +97,9 @@ func (t *Transaction) commit(ctx context.Context) error {
 		}
 	}
 	err := g.Commit(ctx)
+	if twophase.MustAbort(err) && mayBeRerouted(err) {
+		g.AwaitAbort()
+	}
 	for _, p := range g.Participants() {
 		t.Locks.released(lockSite{p.Tablet, p.Worker})
 	}

@@ -8,19 +8,13 @@ import (
 	"skein/internal/metastore"
 )
 
-// A transaction is doomed once another one has locked, altered, dropped or split a table that it has written. Its
+// A transaction is doomed once another one has locked, altered or dropped a table that it has written. Its
 // commit would fail, so the gateway aborts it as soon as it sees the new metadata, which releases its locks early.
 
-// writtenVersion is a table version that the transaction has written to, with one of the written tablets or 0. It can
-// be checked without holding the statement lock, and so also while a statement waits.
-type writtenVersion struct {
-	table  *catalog.Table
-	tablet catalog.TabletID
-}
-
-// writtenVersions lists what the finished statements have written to. The transaction's mutex guards it.
+// writtenVersions lists the table versions that the finished statements have written to. The transaction's mutex guards
+// it, so it can be checked while a statement waits.
 type writtenVersions struct {
-	list    []writtenVersion
+	list    []*catalog.Table
 	checked uint64 // against this metadata version, or 0
 }
 
@@ -35,10 +29,7 @@ func (s *writtenVersions) note(layers map[catalog.TableID][]*tableWrites, previe
 			if writes.table.StateOf != 0 { // The transaction itself may replace a view's state, so the commit decides.
 				continue
 			}
-			s.list = append(s.list, writtenVersion{writes.table, 0})
-			for tablet := range writes.tablets {
-				s.list = append(s.list, writtenVersion{writes.table, tablet})
-			}
+			s.list = append(s.list, writes.table)
 		}
 	}
 }
@@ -50,20 +41,16 @@ func (s *writtenVersions) doom(snap *cluster.Snapshot, id string) error {
 	}
 	s.checked = snap.Version()
 	var now *catalog.Table
-	for _, k := range s.list {
-		if now == nil || now.ID != k.table.ID {
-			now, _ = snap.TableByID(k.table.ID)
+	for _, written := range s.list {
+		if now == nil || now.ID != written.ID {
+			now, _ = snap.TableByID(written.ID)
 		}
 		switch {
 		case now == nil:
-			return errChanged(k.table, "was dropped or replaced")
+			return errChanged(written, "was dropped or replaced")
 		case now.Lock != nil && now.Lock.Holder == id:
-		case now.Lock != nil || !writable(k.table, now):
-			return errChanged(k.table, "was altered")
-		case k.tablet != 0 && now.Layout != k.table.Layout:
-			if _, ok := now.Tablet(k.tablet); !ok {
-				return errChanged(k.table, "was split or merged")
-			}
+		case now.Lock != nil || !writable(written, now):
+			return errChanged(written, "was altered")
 		}
 	}
 	return nil
@@ -73,7 +60,7 @@ func (s *writtenVersions) doom(snap *cluster.Snapshot, id string) error {
 func (t *Transaction) WillFence(id catalog.TableID) {
 	if t != nil {
 		t.mu.do(func() {
-			t.writtenVersions.list = slices.DeleteFunc(t.writtenVersions.list, func(s writtenVersion) bool { return s.table.ID == id })
+			t.writtenVersions.list = slices.DeleteFunc(t.writtenVersions.list, func(w *catalog.Table) bool { return w.ID == id })
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"skein/catalog"
 	"skein/gateway/session"
 )
 
@@ -13,7 +14,7 @@ func TestOnlyAdvisoryLocksMayIdle(t *testing.T) {
 		"no lock":      func(tx *Transaction) { tx.Advisory.list = nil },
 		"own timeout":  func(tx *Transaction) { tx.idleLimit = time.Minute },
 		"role's limit": func(tx *Transaction) { tx.ceiling.Value = int64(time.Hour) },
-		"a write":      func(tx *Transaction) { tx.writtenVersions.list = make([]writtenVersion, 1) },
+		"a write":      func(tx *Transaction) { tx.writtenVersions.list = make([]*catalog.Table, 1) },
 		"a snapshot":   func(tx *Transaction) { tx.Snapshot.isolation = session.RepeatableRead },
 	} {
 		tx := &Transaction{idleLimit: session.DefaultIdleInTransaction}

@@ -43,7 +43,7 @@ func (m *Manager) Holdings(ctx context.Context) (list []Holding) {
 			l := &t.Locks
 			h := Holding{ID: t.id, PID: l.shown.pid, Exclusive: l.shown.excludes, Since: t.writing}
 			for _, written := range t.writtenVersions.list {
-				h.Tables = append(h.Tables, written.table.ID)
+				h.Tables = append(h.Tables, written.ID)
 			}
 			if l.blocked {
 				h.Blockers = l.shown.blockers

@@ -125,12 +125,29 @@ func (l *LockSet) lockTablets(ctx context.Context, table *catalog.Table, how Loc
 	if len(wanted) == 0 {
 		return false, nil
 	}
+	ctx, stop := withRowLockTimeout(ctx, l.state, table)
+	defer stop()
+	if wanted.hasRows() { // After a split or merge, the statement reads them again.
+		return l.requestClaims(ctx, table, how, wanted)
+	}
+	err := l.rerouting(ctx, table, func(now *catalog.Table) (err error) {
+		rerouted := now.Layout != table.Layout // The failed request may have waited.
+		if rerouted {
+			wanted = wanted.follow(l.manager.cluster.Current().Meta)
+		}
+		contended, err = l.requestClaims(ctx, now, how, wanted)
+		contended = contended || rerouted
+		return err
+	})
+	return contended, retry.Cause(ctx, err)
+}
+
+// requestClaims is one attempt of lockTablets.
+func (l *LockSet) requestClaims(ctx context.Context, table *catalog.Table, how LockMode, wanted claims) (contended bool, _ error) {
 	requests, err := l.requestsFor(table, how, wanted)
 	if err != nil {
 		return false, err
 	}
-	ctx, stop := withRowLockTimeout(ctx, l.state, table)
-	defer stop()
 	var taken error // A duplicate key is reported last, because a changed row on a later tablet may be its cause.
 	for _, request := range requests {
 		var response *pb.LockResponse
@@ -229,6 +246,7 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 		case err != nil:
 			return nil, err
 		case response.GetOutcome() == pb.LockResponse_NOT_LEADER:
+			waited = waited || response.GetContended()
 			if searches++; searches > 1 {
 				retry.Sleep(ctx, leaderPause<<searches)
 			}
@@ -237,7 +255,9 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 			}
 		case response.GetOutcome() == pb.LockResponse_BUSY && waits:
 			l.state.Slot.Pause()
-			waited = true
+			if waited = true; request.GetLeaderOnly() { // A long wait can outlast many leaders.
+				searches = 0
+			}
 		default:
 			c.Clock.Observe(response.GetClock())
 			response.Contended = response.GetContended() || waited && waits
@@ -249,7 +269,7 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 // askForLocks sends a request once. It returns where the request may have arrived, also with an error.
 func (m *Manager) askForLocks(ctx context.Context, request *pb.LockRequest) (*pb.LockResponse, lockSite, error) {
 	workers, tablet := m.cluster.Workers(), catalog.TabletID(request.GetUncommitted().GetTabletId())
-	addr, err := workers.Place(m.cluster.Current(), tablet)
+	addr, err := workers.PlaceLocks(m.cluster.Current(), tablet)
 	if err != nil {
 		return nil, lockSite{}, err
 	}

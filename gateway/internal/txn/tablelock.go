@@ -38,7 +38,7 @@ func (t *Transaction) LockTables(ctx context.Context, tables []*catalog.Table, a
 		return nil
 	}
 	for _, table := range tables {
-		if _, err := t.Writes.of(table); err != nil {
+		if _, err := t.Writes.inAnyLayout(table); err != nil {
 			return err
 		}
 	}
@@ -85,6 +85,9 @@ func (c *CatalogChanges) hold(ctx context.Context, locks []*TableLock) error {
 // them, because a rewrite of the table replaces those writes. The caller has locked all tables concerned, and runs
 // inside Write.
 func (t *Transaction) Recheck(ctx context.Context, table *catalog.Table) error {
+	if err := t.Locks.reroute(ctx); err != nil {
+		return err
+	}
 	all, err := t.Writes.of(table)
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ type takenRow struct {
 //
 // TakeBuffered returns nil if the row is not in a small buffer, or if a savepoint could bring it back.
 func (s *WriteSet) TakeBuffered(table *catalog.Table, key []byte) (*columnar.Batch, error) {
-	all, err := s.of(table)
+	all, err := s.inAnyLayout(table)
 	if len(all) == 0 || s.taken != nil {
 		return nil, err
 	}

@@ -227,6 +227,9 @@ func (t *Transaction) Write(ctx context.Context, state stmtstate.State, f func(c
 		return ReadOnlyError()
 	}
 	return t.withStatementLock(ctx, state, func(ctx context.Context) error {
+		if err := t.Locks.reroute(ctx); err != nil {
+			return err
+		}
 		at := len(t.levels)
 		t.beginLevel("")
 		t.Writes.running++

@@ -240,7 +240,7 @@ func TestChangesOfAWrittenTableDoom(t *testing.T) {
 		"a drop":              {func(t *catalog.Table, _ string) { t.ID++ }, true},
 		"a rename":            {func(t *catalog.Table, _ string) { t.Version, t.Name = 2, "u" }, true},
 		"a plain index":       {func(t *catalog.Table, _ string) { t.Version, t.Indexes = 2, []catalog.Index{{Name: "x"}} }, false},
-		"its tablet's split":  {func(t *catalog.Table, _ string) { t.Layout, t.Tablets[0].ID = 2, 9 }, true},
+		"its tablet's split":  {func(t *catalog.Table, _ string) { t.Layout, t.Tablets[0].ID = 2, 9 }, false},
 		"another one's split": {func(t *catalog.Table, _ string) { t.Layout, t.Tablets[1].ID = 2, 9 }, false},
 	} {
 		t.Run(name, func(t *testing.T) {

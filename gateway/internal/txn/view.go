@@ -50,6 +50,9 @@ func (t *Transaction) View(ctx context.Context, state stmtstate.State, root plan
 		if err != nil {
 			return err
 		}
+		if err := t.Locks.reroute(ctx); err != nil {
+			return err
+		}
 		if view.Snapshot = at; at == 0 {
 			if err := t.Catalog.checkDefinitions(scans, verify); err != nil {
 				return err

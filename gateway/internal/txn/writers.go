@@ -87,11 +87,12 @@ func (l *LockSet) join(ctx context.Context, table *catalog.Table) error {
 	if !l.mustJoin(table) {
 		return nil
 	}
-	first := table.Tablets[0].ID
-	if now, ok := l.catalog.stored(table.ID); ok { // That tablet may have been split since the statement was bound.
-		first = now.Tablets[0].ID
-	}
-	response, err := l.requestAsWriter(ctx, table, l.lockRequest(table, first, pb.LockRequest_WAIT, 0, roaring64.New()))
+	var response *pb.LockResponse
+	err := l.rerouting(ctx, table, func(now *catalog.Table) (err error) {
+		first := l.catalog.current(now).Tablets[0].ID // That tablet may have been split since the statement was bound.
+		response, err = l.requestAsWriter(ctx, now, l.lockRequest(now, first, pb.LockRequest_WAIT, 0, roaring64.New()))
+		return err
+	})
 	if response.GetContended() {
 		return l.snapshot.afterContention(table)
 	}

@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
@@ -65,20 +66,28 @@ func newWriteSet(id string, staged store, running readers, budget *exec.Budget, 
 	}
 }
 
-// of returns a copy of the stack of a table. It fails if the writes no longer fit the table.
-func (s *WriteSet) of(table *catalog.Table) (all []*tableWrites, err error) {
+// of returns a copy of the stack of a table. It fails if the writes no longer fit the table, or name a tablet that it lacks.
+func (s *WriteSet) of(table *catalog.Table) ([]*tableWrites, error) {
+	all, err := s.inAnyLayout(table)
 	tablets := tablewrite.TabletIndex{Table: table}
+	for _, writes := range all {
+		for id := range writes.tablets {
+			if tablets.Ordinal(id) < 0 {
+				return nil, cluster.TabletsChanged(table)
+			}
+		}
+	}
+	return all, err
+}
+
+// inAnyLayout is of for a caller that needs no row ids.
+func (s *WriteSet) inAnyLayout(table *catalog.Table) (all []*tableWrites, err error) {
 	for _, writes := range s.layers[table.ID] {
 		if !writable(writes.table, table) {
 			return nil, errChanged(table, "was altered")
 		}
 		if table.Version > writes.table.Version {
 			writes.table = table
-		}
-		for id := range writes.tablets {
-			if tablets.Ordinal(id) < 0 {
-				return nil, errChanged(table, "was split or merged")
-			}
 		}
 		all = append(all, writes)
 	}

@@ -4,7 +4,7 @@
 //
 // Locks make conflicting writers queue instead of failing at commit. Isolation never depends on them: every replica
 // checks each Prepare and Commit entry for conflicts when it applies the entry. Locks therefore need no replication,
-// and losing one is safe. That happens when the worker restarts, when the leadership moves, and when the owner's
+// and losing one is safe. That happens when the worker restarts, when it loses an election, and when the owner's
 // heartbeats stop (Expire). Two transactions may then change the same row, and the second to commit fails. Code that
 // skipped a commit-time check because a lock is held would turn each of these events into a lost update.
 //

@@ -5,6 +5,7 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
+	"skein/catalog"
 	"skein/internal/lockmode"
 )
 
@@ -21,18 +22,51 @@ type holding struct {
 	staged bool
 	// undo records the locks that each grant under a savepoint has added, oldest first.
 	undo []undoRecord
+	// copies are the tablets for which the locks were exported.
+	copies []catalog.TabletID
 }
 
+// undoRecord names locks that were new under a savepoint.
 type undoRecord struct {
-	savepoint uint64
-	release   func()
+	savepoint      uint64
+	mode           lockmode.Mode     // of rows or keys
+	rows           *roaring64.Bitmap // may be nil
+	keys           []string
+	set            *KeySet
+	joined, staged bool
 }
 
-// onRollback records how to release locks that are new under a savepoint.
-func (h *holding) onRollback(savepoint uint64, release func()) {
-	if savepoint != 0 {
-		h.undo = append(h.undo, undoRecord{savepoint, release})
+// onRollback records locks that are new under a savepoint.
+func (h *holding) onRollback(u undoRecord) {
+	if u.savepoint != 0 {
+		h.undo = append(h.undo, u)
 	}
+}
+
+// remove releases the locks of a record.
+func (h *holding) remove(u undoRecord) {
+	if u.rows != nil {
+		h.rows[u.mode].AndNot(u.rows)
+	}
+	for _, name := range u.keys {
+		h.dropKey(name, u.mode)
+	}
+	h.sets = slices.DeleteFunc(h.sets, func(s *KeySet) bool { return s == u.set })
+	h.joined, h.staged = h.joined && !u.joined, h.staged && !u.staged
+}
+
+func (h *holding) join(savepoint uint64, protected bool) {
+	if !h.joined {
+		h.onRollback(undoRecord{savepoint: savepoint, joined: true})
+	}
+	h.joined, h.protected = true, protected
+}
+
+func (h *holding) lockStaged(savepoint uint64) {
+	if !h.staged {
+		h.onRollback(undoRecord{savepoint: savepoint, staged: true})
+	}
+	h.staged, h.open = true, true
 }
 
 // rollback releases the locks that were new under the savepoints from first to last.
@@ -43,7 +77,7 @@ func (h *holding) rollback(first, last uint64) {
 	}
 	later := slices.DeleteFunc(h.undo[from:], func(u undoRecord) bool {
 		if u.savepoint <= last {
-			u.release()
+			h.remove(u)
 		}
 		return u.savepoint <= last
 	})
@@ -56,8 +90,7 @@ func (h *holding) add(r *Request) {
 	if !r.Rows.IsEmpty() {
 		held := &h.rows[r.Mode]
 		if r.Savepoint != 0 {
-			added := roaring64.AndNot(&r.Rows, held)
-			h.onRollback(r.Savepoint, func() { held.AndNot(added) })
+			h.onRollback(undoRecord{savepoint: r.Savepoint, mode: r.Mode, rows: roaring64.AndNot(&r.Rows, held)})
 		}
 		held.Or(&r.Rows)
 	}
@@ -65,7 +98,7 @@ func (h *holding) add(r *Request) {
 	h.addKeys(r.SharedKeys, lockmode.KeyShare, r.Savepoint)
 	if set := r.KeySet; set != nil && !slices.ContainsFunc(h.sets, set.equal) {
 		h.sets = append(h.sets, set)
-		h.onRollback(r.Savepoint, func() { h.sets = slices.DeleteFunc(h.sets, func(s *KeySet) bool { return s == set }) })
+		h.onRollback(undoRecord{savepoint: r.Savepoint, set: set})
 	}
 }
 
@@ -80,11 +113,7 @@ func (h *holding) addKeys(keys [][]byte, mode lockmode.Mode, savepoint uint64) {
 		}
 	}
 	if added != nil {
-		h.onRollback(savepoint, func() {
-			for _, name := range added {
-				h.dropKey(name, mode)
-			}
-		})
+		h.onRollback(undoRecord{savepoint: savepoint, mode: mode, keys: added})
 	}
 }
 

@@ -49,11 +49,7 @@ func (t *Table) others(id catalog.TabletID, owner string) (all Others) {
 func (t *Table) LockStaged(id catalog.TabletID, owner string, savepoint uint64) Others {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	h := t.holding(id, owner)
-	if !h.staged {
-		h.onRollback(savepoint, func() { h.staged = false })
-	}
-	h.staged, h.open = true, true
+	t.holding(id, owner).lockStaged(savepoint)
 	return t.others(id, owner)
 }
 

@@ -54,6 +54,10 @@ func (l *rowLocks) isEmpty() bool {
 	return l[lockmode.Change].IsEmpty() && l[lockmode.Update].IsEmpty() && l[lockmode.Share].IsEmpty()
 }
 
+func (l *rowLocks) count() uint64 {
+	return l[lockmode.Change].GetCardinality() + l[lockmode.Update].GetCardinality() + l[lockmode.Share].GetCardinality()
+}
+
 // KeySet is a compact set of keys, each of which is Prefix followed by a big-endian hash. It takes 8 bytes per key.
 type KeySet struct {
 	Prefix []byte

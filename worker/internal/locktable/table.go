@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/lockmode"
+	"skein/internal/lockmove"
 )
 
 // Wait is an edge of the wait-for graph.
@@ -27,6 +28,9 @@ type Table struct {
 	renewedAt map[string]time.Time                    // by owner
 	closed    map[catalog.TabletID]map[string]closure // by owner
 	released  releaseLog
+
+	moved        map[string][]lockmove.MovedRows // by owner
+	copyReleases []lockmove.Release              // oldest first
 }
 
 type tablet struct {
@@ -44,6 +48,7 @@ func New(now func() time.Time, clock func() uint64) *Table {
 	return &Table{
 		now: now, clock: clock, tablets: map[catalog.TabletID]*tablet{}, renewedAt: map[string]time.Time{},
 		closed: map[catalog.TabletID]map[string]closure{}, released: releaseLog{evictedUpTo: clock()},
+		moved: map[string][]lockmove.MovedRows{},
 	}
 }
 
@@ -213,11 +218,15 @@ func (t *Table) HeldOpen(id catalog.TabletID) bool {
 	return false
 }
 
-// Release frees an owner's locks in one tablet.
-func (t *Table) Release(id catalog.TabletID, owner string) {
+// Release frees an owner's locks in one tablet. It returns the tablets that have copies of them.
+func (t *Table) Release(id catalog.TabletID, owner string) (copies []catalog.TabletID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if h := t.held(id, owner); h != nil {
+		copies = h.copies
+	}
 	t.release(id, owner)
+	return copies
 }
 
 func (t *Table) release(id catalog.TabletID, owner string) {
@@ -248,27 +257,33 @@ func (t *Table) ReleaseKeys(id catalog.TabletID, owner string, keys [][]byte) {
 }
 
 // Rollback releases the locks that an owner first acquired under the savepoints from first to last. The savepoint
-// numbers of an owner's requests must not decrease.
-func (t *Table) Rollback(owner string, first, last uint64) {
+// numbers of an owner's requests must not decrease. It reports whether the owner's locks have copies.
+func (t *Table) Rollback(owner string, first, last uint64) (copied bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, at := range t.tablets {
 		if h := at.holders[owner]; h != nil {
 			h.rollback(first, last)
 			t.grantWaiting(at)
+			copied = copied || len(h.copies) > 0
 		}
 	}
+	return copied
 }
 
-// ReleaseAll frees all locks of an owner, except those in some tablets.
-func (t *Table) ReleaseAll(owner string, except ...catalog.TabletID) {
+// ReleaseAll frees all locks of an owner, except those in some tablets. It reports whether its locks have copies.
+func (t *Table) ReleaseAll(owner string, except ...catalog.TabletID) (copied bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for id := range t.tablets {
+	for id, at := range t.tablets {
+		if h := at.holders[owner]; h != nil && len(h.copies) > 0 {
+			copied = true
+		}
 		if !slices.Contains(except, id) {
 			t.release(id, owner)
 		}
 	}
+	return copied
 }
 
 // Renew extends the lock leases of the owners.
@@ -294,6 +309,7 @@ func (t *Table) Expire(lease time.Duration) {
 			}
 		}
 	}
+	maps.DeleteFunc(t.moved, func(owner string, _ []lockmove.MovedRows) bool { return t.renewedAt[owner].Before(oldest) })
 	maps.DeleteFunc(t.renewedAt, func(_ string, at time.Time) bool { return at.Before(oldest) })
 	maps.DeleteFunc(t.closed, func(_ catalog.TabletID, closures map[string]closure) bool {
 		maps.DeleteFunc(closures, func(_ string, c closure) bool { return c.until.Before(oldest) })

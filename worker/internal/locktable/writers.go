@@ -83,11 +83,7 @@ func (t *Table) Join(w Writer) bool {
 			return false
 		}
 	}
-	h := t.holding(w.Tablet, w.Owner)
-	if !h.joined {
-		h.onRollback(w.Savepoint, func() { h.joined = false })
-	}
-	h.joined, h.protected = true, w.Protected
+	t.holding(w.Tablet, w.Owner).join(w.Savepoint, w.Protected)
 	return true
 }
 
