@@ -43,7 +43,7 @@ func (m *Meta) command(ctx context.Context, request metastore.Request) (metastor
 	if err != nil {
 		return metastore.TableReply{}, err
 	}
-	if limit := machine.EntryLimit(m.Local().Compatibility, name); len(entry) > limit {
+	if limit := machine.EntryLimit(name); len(entry) > limit {
 		return metastore.TableReply{}, sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition takes %d bytes, at most %d are possible", len(entry), limit)
 	}
 	result, err := m.sm.propose(ctx, entry)

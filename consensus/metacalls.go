@@ -40,13 +40,9 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.ExtendDraft) (metastore.DraftReply, error) {
 			return m.extendDraft(ctx, r, len(body))
 		})
-	case metastore.CmdReserveID:
-		if err := checkGate(ctx, compat.LargeCatalogs, m.Local(), m.Snapshot); err != nil {
-			return nil, err
-		}
 	case metastore.CmdCommitTransaction:
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.CommitTransaction) (metastore.TableReply, error) {
-			if err := checkPacked(ctx, m, r.Packed); err != nil {
+			if err := checkPacked(r.Packed); err != nil {
 				return metastore.TableReply{}, err
 			}
 			return m.command(ctx, r)
@@ -127,17 +123,17 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 }
 
 // checkPacked keeps compressed changes out of the log unless every replica can decode them. One that cannot would stop.
-func checkPacked(ctx context.Context, m *Meta, packed []byte) error {
+func checkPacked(packed []byte) error {
 	if packed == nil {
 		return nil
 	}
 	if _, _, err := metastore.UnpackChanges(nil, packed); err != nil {
 		return sqlstate.New(sqlstate.ProtocolViolation, "malformed changes of a transaction: %v", err)
 	}
-	return checkGate(ctx, compat.LargeCatalogs, m.Local(), m.Snapshot)
+	return nil
 }
 
-// checkGate refuses a request behind a gate while a replica may run release 0.4. The local
+// checkGate refuses a request behind a gate while a replica may run an earlier release. The local
 // metadata may lag the gateway's, so only the latest can refuse.
 func checkGate(ctx context.Context, gate compat.Gate, local *metastore.MetaSnapshot, latest func(context.Context) (*metastore.MetaSnapshot, error)) error {
 	if local.Compatibility.Open(gate) {

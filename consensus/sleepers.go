@@ -11,7 +11,6 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/sleep"
 	"skein/consensus/internal/syncutil"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
@@ -69,7 +68,7 @@ func (s *sleepers) wakeForLeaderless(ctx context.Context) {
 func (s *sleepers) enabled() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.running && s.host.clusterVersion().Open(compat.SleepingGroups)
+	return s.running
 }
 
 func (s *sleepers) otherNodes() (nodes []catalog.NodeID) {

@@ -106,6 +106,7 @@ func (s *storedTimestamps) restore(h *Host) error {
 }
 
 // save records the clean stop of a closed host. Without the record, the next start only takes longer.
+// It waits for its gate, because release 0.4 could still open the directory, and would write without removing the record.
 func (s *storedTimestamps) save(h *Host, noted compat.Cluster) {
 	replicas := h.replicas.all()
 	if !s.covered.Load() || !noted.Open(compat.SleepingGroups) || len(replicas)+h.Opening() <= eagerReplicas || h.Space().Low {

@@ -88,18 +88,6 @@ func TestKeyRangesKeepResults(t *testing.T) {
 	}
 }
 
-// rangesWhileGated checks that no plan has key ranges.
-func (g gateChecks) rangesWhileGated() {
-	for _, gateway := range g.Flights {
-		c := harness.Dial(g.T, gateway)
-		harness.MustExec(g.T, c, "SET disabled_rules = 'few_workers'")
-		plan, err := planText(harness.Context(g.T), c, "(ANALYZE, VERBOSE) "+orderedQueries[0])
-		if err != nil || strings.Contains(plan, "in ranges of") {
-			g.T.Errorf("%v in\n%s", err, plan)
-		}
-	}
-}
-
 func (g gateChecks) rangesAfterFinalization() {
 	c := harness.Dial(g.T, g.Flights[0])
 	harness.MustExec(g.T, c, "SET disabled_rules = 'few_workers'")

@@ -57,7 +57,7 @@ func (g gateChecks) readReplacedFile() error {
 	return err
 }
 
-func (g gateChecks) filesAfterFinalization() {
+func (g gateChecks) expectReplacedFileRefused() {
 	if err := g.readReplacedFile(); harness.SQLState(err) != "58030" {
 		g.T.Errorf("a file that was replaced after its inspection: %v, want 58030", err)
 	}

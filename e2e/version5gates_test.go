@@ -37,9 +37,6 @@ var version5Statements = []string{
 	"CREATE MATERIALIZED VIEW hourly WITH (refresh_every = '1 hour') AS SELECT 1 AS n WITH NO DATA",
 	"ALTER MATERIALIZED VIEW recomputed SET (refresh = 'incremental')",
 	"CREATE ROLE authenticator NOINHERIT",
-	"FROM read_csv('sent.zip', ignore_errors = true)",
-	"FROM read_csv('sent.zip', null_padding = true)",
-	"FROM read_csv('sent.zip', timestampformat = '%Y%m%d%H')",
 	"CREATE ROLE contractor VALID UNTIL '2100-01-01'",
 	"SELECT pg_try_advisory_xact_lock(1)",
 	"ALTER DEFAULT PRIVILEGES REVOKE USAGE ON TYPES FROM PUBLIC",
@@ -84,6 +81,7 @@ func (g gateChecks) expectCommonResults() {
 	g.expectSharedCatalog()
 	g.expectSpreadFiles()
 	g.payEverywhere()
+	fileQueries{g.T, g.client()}.expect("FROM read_csv('sent.zip', ignore_errors = true, null_padding = true)", "1")
 	checkGatedForms(fileQueries{g.T, g.client()})
 	g.mustExecPostgres("SELECT to_regprocedure('f' || id || '()') FROM digits")
 	g.mustExecPostgres(`SELECT 1 / (chr(232 + id) ~ '\w')::int FROM matched`)
@@ -97,10 +95,9 @@ func (g gateChecks) expectCommonResults() {
 func (g gateChecks) expectVersion5Closed() {
 	g.expectCommonResults()
 	g.createDeclared("undeclared", false)
-	g.rangesWhileGated()
 	g.pollWhileGated()
+	g.expectReplacedFileRefused()
 	harness.Refused(g.T, g.client(), "DROP SCHEMA public", "55000")
-	g.refusedOverPostgres(manyWideViews(), "54000")
 	for _, statement := range version5Statements {
 		harness.Refused(g.T, g.client(), statement, "55000")
 	}
@@ -114,7 +111,6 @@ func (g gateChecks) expectVersion5Open() {
 	g.createDeclared("declared", true)
 	g.rangesAfterFinalization()
 	g.pollAfterFinalization()
-	g.filesAfterFinalization()
 	harness.Refused(g.T, g.client(), "DROP SCHEMA public", "2BP01") // Only its tables keep it.
 	g.mustExecPostgres(manyWideViews())
 	for _, statement := range version5Statements {
@@ -143,7 +139,7 @@ func (g gateChecks) expectTopValues() {
 	}
 }
 
-// expectSharedCatalog checks that each gateway sees the other's DDL, which arrives in another form behind compat.CatalogDeltas.
+// expectSharedCatalog checks that each gateway sees the other's DDL.
 func (g gateChecks) expectSharedCatalog() {
 	for i, gateway := range g.Flights {
 		writer, reader := harness.Dial(g.T, gateway), harness.Dial(g.T, g.Flights[(i+1)%len(g.Flights)])

@@ -17,9 +17,9 @@ import (
 // therefore borrows an idle session if there is one. Its request has the action's type as the header, and its body. The
 // answer has the only result as its body, or a failure as its metadata.
 
-// callIn is call for an action that may borrow a session.
+// callIn is call for an action that may borrow a session. A caller that names no cluster, as Lock and Transact do, borrows none.
 func (c *Conn) callIn(ctx context.Context, cluster compat.Cluster, action string, body []byte, response proto.Message) error {
-	if c.inProcess == nil && cluster.Open(compat.SessionActions) {
+	if c.inProcess == nil && cluster != (compat.Cluster{}) {
 		if s := c.pulls.take(); s != nil {
 			if unread, err := c.callInSession(ctx, s, action, body, response); !unread {
 				return err

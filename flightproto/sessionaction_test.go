@@ -20,7 +20,7 @@ import (
 const byAction, inSession = 1, 2
 
 func TestStepsBorrowAnIdleSession(t *testing.T) {
-	open := compat.Cluster{Active: int(compat.SessionActions)}
+	open := compat.Cluster{Active: compat.Version}
 	answer := func(way uint64) [][]byte {
 		encoded, _ := flightproto.Encode(&pb.TransactResponse{Clock: way}, flightproto.MaxMessageBytes) // It is small.
 		return [][]byte{encoded}
@@ -36,7 +36,7 @@ func TestStepsBorrowAnIdleSession(t *testing.T) {
 		"answered": {cluster: open, ways: [2]uint64{inSession, inSession}, serve: func(s flight.FlightService_DoExchangeServer, _ func()) (bool, error) {
 			return true, flightproto.AnswerAction(s, answer(inSession), nil)
 		}},
-		"gate closed": {ways: [2]uint64{byAction, byAction}},
+		"no cluster": {ways: [2]uint64{byAction, byAction}},
 		"ended unread": {cluster: open, ways: [2]uint64{byAction, byAction}, serve: func(flight.FlightService_DoExchangeServer, func()) (bool, error) {
 			return false, nil
 		}},

@@ -165,7 +165,6 @@ func (g *Server) assemble(life context.Context) (err error) {
 	g.coord = coord
 	files := fileset.NewResolver(cfg.Files, cfg.Memory)
 	files.Formats["iceberg"] = cfg.Catalogs.Open
-	files.Compatibility = g.Compatibility
 	g.compiler = compiler.New(compiler.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries,
 		Describe: statement.Describe, Files: files, Catalogs: cfg.Catalogs, CacheBytes: cfg.PlanMemory,

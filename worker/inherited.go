@@ -7,7 +7,6 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto/pb"
-	"skein/internal/base/compat"
 	"skein/internal/base/parallel"
 	"skein/storage"
 )
@@ -34,7 +33,7 @@ func (r *resolver) awaitAcknowledged(ctx context.Context, tablets ...catalog.Tab
 // worker leads them.
 func (r *resolver) resolveInherited(ctx context.Context, tablets ...catalog.TabletID) {
 	node, ok := r.service.node.(realNode)
-	if !ok || !node.Metadata().Compatibility.Open(compat.InlinePrepares) {
+	if !ok {
 		return
 	}
 	var due []catalog.TabletID

@@ -90,7 +90,7 @@ const (
 	TransactRequest_IN_DOUBT         TransactRequest_Step = 10 // list the prepared transactions, with all that commit at or below commit_timestamp
 	TransactRequest_RELAY            TransactRequest_Step = 11 // propose a command of a write for a worker that has no disk space for it
 	// On the primary: COMMITTED if it has a commit record, else STAGED. It decides nothing. This
-	// needs the gate compat.InlinePrepares.
+	// needs version 5.
 	TransactRequest_INQUIRE TransactRequest_Step = 12
 )
 
@@ -219,7 +219,7 @@ const (
 	LockRequest_SKIP    LockRequest_Mode = 3 // locks the rows that are neither busy nor changed; only reports on keys
 	LockRequest_CLOSE   LockRequest_Mode = 4 // keeps new writers out for a moment; answers BUSY while other writers remain
 	LockRequest_REOPEN  LockRequest_Mode = 5 // ends CLOSE and SEAL
-	// These need the gate compat.LockModes.
+	// These need version 5.
 	LockRequest_AWAIT LockRequest_Mode = 6 // takes no locks, and waits for the transactions that are changing the rows
 	LockRequest_SEAL  LockRequest_Mode = 7 // CLOSE that also refuses ANYWAY; answers BUSY at once beside a writer or another SEAL
 )
@@ -2543,7 +2543,7 @@ type FileWrite struct {
 	Null          string                 `protobuf:"bytes,8,opt,name=null,proto3" json:"null,omitempty"`
 	NoHeader      bool                   `protobuf:"varint,9,opt,name=no_header,json=noHeader,proto3" json:"no_header,omitempty"`
 	Loan          []byte                 `protobuf:"bytes,10,opt,name=loan,proto3" json:"loan,omitempty"`                                  // secret
-	TableFields   []byte                 `protobuf:"bytes,11,opt,name=table_fields,json=tableFields,proto3" json:"table_fields,omitempty"` // gated by compat.FinalFileNames
+	TableFields   []byte                 `protobuf:"bytes,11,opt,name=table_fields,json=tableFields,proto3" json:"table_fields,omitempty"` // needs version 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4647,7 +4647,7 @@ type Ticket struct {
 	// What the consumer looks for, in place of a keys action. Only the sets count, and they are whole.
 	Keys *KeysRequest `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
 	// In a pull, in place of start. The authorization is for the transaction of its lock, or else
-	// for the query. This needs the gate compat.KeyLookups.
+	// for the query. This needs version 5.
 	Lookup        *LookupRequest `protobuf:"bytes,12,opt,name=lookup,proto3" json:"lookup,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6482,7 +6482,7 @@ type WriteHeader struct {
 	// With deletes: the column is BYTEA, and each value is a set of row ids as in LockRequest.rows.
 	DeleteSets bool `protobuf:"varint,18,opt,name=delete_sets,json=deleteSets,proto3" json:"delete_sets,omitempty"`
 	// The write holds no lock on its table, and its statement can run again. A tablet that is closed
-	// for a change of the table refuses it. This needs the gate compat.LockModes.
+	// for a change of the table refuses it. This needs version 5.
 	Yields        bool `protobuf:"varint,19,opt,name=yields,proto3" json:"yields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6964,7 +6964,7 @@ type TransactRequest struct {
 	// With the COMMIT of a primary: the other tablets, for which it keeps a commit record.
 	Participants []uint64 `protobuf:"varint,12,rep,packed,name=participants,proto3" json:"participants,omitempty"`
 	Command      []byte   `protobuf:"bytes,13,opt,name=command,proto3" json:"command,omitempty"` // with RELAY: an entry of the tablet's log
-	// These need the gate compat.InlinePrepares.
+	// These need version 5.
 	Write         *WriteHeader `protobuf:"bytes,14,opt,name=write,proto3" json:"write,omitempty"`  // with PREPARE: the write was not staged, and its deleted_rows are here
 	Rows          []byte       `protobuf:"bytes,15,opt,name=rows,proto3" json:"rows,omitempty"`    // with write: the new rows (rows.go), if there are any
 	Async         bool         `protobuf:"varint,16,opt,name=async,proto3" json:"async,omitempty"` // with the COMMIT of a secondary: the worker may answer before it is applied, without changes
@@ -7533,7 +7533,7 @@ type Uncommitted struct {
 	Prepared string `protobuf:"bytes,5,opt,name=prepared,proto3" json:"prepared,omitempty"`
 	// The query reads the rows that stay whatever becomes of other prepared transactions, and not all that may exist.
 	Certain       bool   `protobuf:"varint,6,opt,name=certain,proto3" json:"certain,omitempty"`
-	Buffered      []byte `protobuf:"bytes,7,opt,name=buffered,proto3" json:"buffered,omitempty"` // further rows (rows.go), which are not staged; needs the gate compat.BufferedReads
+	Buffered      []byte `protobuf:"bytes,7,opt,name=buffered,proto3" json:"buffered,omitempty"` // further rows (rows.go), which are not staged; needs version 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7635,7 +7635,7 @@ type LockRequest struct {
 	SharedRows      bool                   `protobuf:"varint,13,opt,name=shared_rows,json=sharedRows,proto3" json:"shared_rows,omitempty"` // rows conflict only with those that are not shared
 	Candidates      []byte                 `protobuf:"bytes,14,opt,name=candidates,proto3" json:"candidates,omitempty"`                    // with SKIP: further rows to report on, which are not locked
 	Join            LockRequest_Join       `protobuf:"varint,15,opt,name=join,proto3,enum=skein.v1.LockRequest_Join" json:"join,omitempty"`
-	// These need the gate compat.LockModes.
+	// These need version 5.
 	RowsUnchanged bool                `protobuf:"varint,16,opt,name=rows_unchanged,json=rowsUnchanged,proto3" json:"rows_unchanged,omitempty"` // the transaction locks the rows, and has not deleted or replaced them
 	KeySet        *LockRequest_KeySet `protobuf:"bytes,17,opt,name=key_set,json=keySet,proto3" json:"key_set,omitempty"`
 	Savepoint     uint64              `protobuf:"varint,18,opt,name=savepoint,proto3" json:"savepoint,omitempty"` // a KeepRequest.Rollback with this number releases the new locks
@@ -7917,7 +7917,7 @@ type KeepRequest struct {
 	Ended          []string               `protobuf:"bytes,4,rep,name=ended,proto3" json:"ended,omitempty"`                                          // their locks are released
 	Waits          []*KeepResponse_Wait   `protobuf:"bytes,5,rep,name=waits,proto3" json:"waits,omitempty"`                                          // of the open ones, for the locks of tables
 	Gateway        string                 `protobuf:"bytes,6,opt,name=gateway,proto3" json:"gateway,omitempty"`                                      // names the sender; oldest_snapshot replaces its previous one
-	Rollback       *KeepRequest_Rollback  `protobuf:"bytes,7,opt,name=rollback,proto3" json:"rollback,omitempty"`                                    // needs the gate compat.LockModes
+	Rollback       *KeepRequest_Rollback  `protobuf:"bytes,7,opt,name=rollback,proto3" json:"rollback,omitempty"`                                    // needs version 5
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }

@@ -25,7 +25,7 @@ type SnapshotRequest struct {
 	Stale bool `json:"stale,omitempty"`
 	// Known, if not 0, is a version that the caller has. The answer then needs MetaSnapshot.Complete.
 	Known uint64 `json:"known,omitempty"`
-	// Delta asks for only the difference from Known; see SnapshotReply. It needs the gate compat.CatalogDeltas.
+	// Delta asks for only the difference from Known; see SnapshotReply.
 	Delta bool `json:"delta,omitempty"`
 	// KnownTimestamp distinguishes Known from a version with the same number that the cluster made after it lost entries.
 	KnownTimestamp uint64 `json:"known_timestamp,omitempty"`

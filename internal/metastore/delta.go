@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 )
 
 // SnapshotReply answers a SnapshotRequest. Without Changed, its JSON is that of a MetaSnapshot.
@@ -19,7 +18,7 @@ type SnapshotReply struct {
 // RequestAfter returns the request of a reader that has a snapshot, which may be empty.
 func RequestAfter(known *MetaSnapshot, stale bool) SnapshotRequest {
 	r := SnapshotRequest{Stale: stale, Known: known.Version}
-	if known.Version != 0 && known.Compatibility.Open(compat.CatalogDeltas) {
+	if known.Version != 0 {
 		r.Delta, r.KnownTimestamp = true, known.Timestamp
 	}
 	return r
@@ -79,7 +78,7 @@ func ForGateway(s *MetaSnapshot) *MetaSnapshot {
 }
 
 // Abridge returns the snapshot with only the ids of the visible and retired tables that have not changed since a version.
-// Gateways read this form while the gate compat.CatalogDeltas is closed.
+// It answers a request that asks for no delta.
 func (s *MetaSnapshot) Abridge(known uint64) *MetaSnapshot {
 	changes, _ := s.log.since(min(known, s.Version))
 	if known == 0 || changes == nil {

@@ -10,7 +10,7 @@ import (
 	"skein/internal/metastore/sequences"
 )
 
-// Both need the gate compat.LargeCatalogs.
+// The wire names of the requests about draft catalogs.
 const (
 	// CallExtendDraft is served without a log entry: ExtendDraft -> DraftReply.
 	CallExtendDraft = "extend_draft"

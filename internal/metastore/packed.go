@@ -5,7 +5,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"skein/internal/base/compat"
 	"skein/internal/base/strictjson"
 	"skein/sqlstate"
 )
@@ -30,11 +29,8 @@ func TooManyChanges() *sqlstate.Error {
 		WithHint("Divide them among several transactions.")
 }
 
-// PackChanges returns the fields Changes and Packed of a request. It compresses large changes if the cluster allows it.
-func PackChanges(cluster compat.Cluster, changes []CatalogChange) (plain []CatalogChange, packed []byte, _ error) {
-	if !cluster.Open(compat.LargeCatalogs) {
-		return changes, nil, nil
-	}
+// PackChanges returns the fields Changes and Packed of a request. It compresses large changes.
+func PackChanges(changes []CatalogChange) (plain []CatalogChange, packed []byte, _ error) {
 	encoded, err := json.Marshal(changes)
 	if err != nil || len(encoded) <= maxPlainBytes {
 		return changes, nil, err

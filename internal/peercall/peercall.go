@@ -15,7 +15,7 @@ import (
 	"skein/sqlstate"
 )
 
-// Call is the wire name of a Request. It is behind compat.AdvisoryLocks.
+// Call is the wire name of a Request.
 const Call = "call_gateways"
 
 const (

@@ -198,10 +198,7 @@ func (b *balancer) report(ctx context.Context) error {
 	if slices.Equal(list, snapshot.Reports[b.NodeID]) {
 		return nil
 	}
-	parts := []metastore.ReportTablets{{Node: b.NodeID, Tablets: list}}
-	if snapshot.Compatibility.Open(compat.SleepingGroups) {
-		parts = membership.PartialReports(b.NodeID, snapshot.Reports[b.NodeID], list)
-	}
+	parts := membership.PartialReports(b.NodeID, snapshot.Reports[b.NodeID], list)
 	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
 	for _, part := range parts {

@@ -14,7 +14,6 @@ import (
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
-	"skein/internal/base/compat"
 	"skein/internal/peercall"
 )
 
@@ -33,7 +32,7 @@ type peers struct {
 }
 
 func (p peers) available() bool {
-	return !p.cluster.Alone() && p.cluster.Current().Meta.Compatibility.Open(compat.AdvisoryLocks)
+	return !p.cluster.Alone()
 }
 
 func (p peers) call(ctx context.Context, worker []string, r peercall.Request) (reply peercall.Reply, err error) {

@@ -8,7 +8,6 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/advisory"
 )
@@ -36,7 +35,7 @@ func (d *Directory) Waits(ctx context.Context) (*Waits, error) {
 func (d *Directory) waits(ctx context.Context, which advisory.List) (*Waits, error) {
 	all, err := d.survey(ctx, question{Transactions: true})
 	var claims []*advisory.Claim
-	if err == nil && d.cfg.Cluster.Current().Meta.Compatibility.Open(compat.AdvisoryLocks) {
+	if err == nil {
 		claims, err = d.locks.List(ctx, which)
 	}
 	if err != nil {

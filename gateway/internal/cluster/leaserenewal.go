@@ -7,7 +7,6 @@ import (
 
 	"skein/flightproto"
 	"skein/gateway/internal/retry"
-	"skein/internal/base/compat"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 )
@@ -34,9 +33,7 @@ func (l *Lease) renewLease(ctx context.Context) (err error) {
 		asked, until := l.clock.monotonic(), l.clock.Now()
 		var extension time.Duration
 		if !l.alone { // A commit above the closed timestamp would have to wait for it.
-			if meta := l.group.Current().Meta; meta.Compatibility.Open(compat.LongLeases) {
-				extension = l.extension.next(asked, meta.Version, l.plans.Load())
-			}
+			extension = l.extension.next(asked, l.group.Current().Meta.Version, l.plans.Load())
 			until = hlc.TimestampOf(hlc.TimeOf(until).Add(closeAhead + extension))
 		}
 		if err = l.readVersion(ctx, until); err == nil {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
@@ -13,5 +12,5 @@ func (s *Snapshot) KeepsOrder() bool {
 			workers++
 		}
 	}
-	return workers == 1 && s.Meta.Compatibility.Open(compat.RowOrder)
+	return workers == 1
 }

@@ -7,7 +7,6 @@ import (
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/stmtstate"
-	"skein/internal/base/compat"
 	"skein/internal/base/rules"
 	"skein/planner"
 )
@@ -16,7 +15,7 @@ import (
 func (c *Coordinator) describe(root planner.Node, bind planner.Binder, snap *cluster.Snapshot) (planner.Description, *cluster.Layout) {
 	layout := c.cluster.Workers().Layout(snap)
 	options := c.cfg.Planner
-	options.KeyRanges = snap.Meta.Compatibility.Open(compat.KeyRanges)
+	options.KeyRanges = true
 	options.KeepOrder = snap.KeepsOrder()
 	return planner.Description{Root: root, Options: options, Bind: bind, Cluster: layout}, layout
 }

@@ -18,7 +18,6 @@ import (
 	"skein/gateway/internal/lookup"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/compat"
 	"skein/internal/base/rules"
 )
 
@@ -39,7 +38,7 @@ type keyLookup struct {
 func (c *Coordinator) lookUp(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink, view txn.View, snap *cluster.Snapshot) error {
 	k := keyLookup{cluster: c.cluster, snap: snap, id: id}
 	if j.target != nil || j.files != nil || to.direct != nil || to.Analysis != nil || to.Validation != nil ||
-		!state.Rules.On(rules.KeyLookup) || !k.snap.Meta.Compatibility.Open(compat.KeyLookups) {
+		!state.Rules.On(rules.KeyLookup) {
 		return errNeedsPlan
 	}
 	if k.Plan = lookup.Match(j.Root, j.Binder()); k.Plan == nil {

@@ -18,7 +18,6 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/compat"
 	"skein/internal/base/cpusched"
 	"skein/internal/base/threshold"
 	"skein/planner"
@@ -212,7 +211,7 @@ func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.St
 		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.state.QueryMemory()), SpillBytes: uint64(r.spill),
 		CpuWeight: uint32(r.priority.Weight), Background: r.priority.Background,
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
-		MeasurePaths: r.analysis != nil && r.snap.Meta.Compatibility.Open(compat.FastPathReports),
+		MeasurePaths: r.analysis != nil,
 	}
 }
 

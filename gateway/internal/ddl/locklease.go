@@ -14,8 +14,6 @@ import (
 type lockStore interface {
 	renew(ctx context.Context, locked *catalog.Table) bool
 	unlock(ctx context.Context, locked *catalog.Table) bool
-	// sharesLeases reports whether all gateways let the locks of a transaction last as long as any of them.
-	sharesLeases() bool
 }
 
 // lockLeases renews and releases the write locks that a gateway holds.
@@ -64,7 +62,7 @@ func (s *lockLeases) start(ctx context.Context, first *catalog.Table) *lockLease
 			step(ctx, l)
 		}
 	}
-	l.running.Go(func() { repeat(s.renew) })
+	l.running.Go(func() { repeat(s.renewOne) })
 	l.running.Go(func() { repeat(s.retryUnlocks) }) // A slow release must not delay a renewal.
 	return l
 }
@@ -80,7 +78,7 @@ func (s *lockLeases) release(ctx context.Context, l *lockLease, locked *catalog.
 	if last {
 		l.stop()
 		l.running.Wait()
-	} else if keepsOthers && !committed && s.store.sharesLeases() {
+	} else if keepsOthers && !committed {
 		s.renewOne(ctx, l)
 	}
 	if !committed && !s.store.unlock(ctx, locked) {
@@ -88,18 +86,6 @@ func (s *lockLeases) release(ctx context.Context, l *lockLease, locked *catalog.
 		l.unreleased[locked] = true
 		s.mu.Unlock()
 	}
-}
-
-func (s *lockLeases) renew(ctx context.Context, l *lockLease) {
-	if s.store.sharesLeases() {
-		s.renewOne(ctx, l)
-		return
-	}
-	var all sync.WaitGroup
-	for _, locked := range s.list(l.held) {
-		all.Go(func() { s.store.renew(ctx, locked) })
-	}
-	all.Wait()
 }
 
 // renewOne renews the same lock as before. If that is released or lost, it tries an arbitrary one.

@@ -13,13 +13,11 @@ import (
 
 // fakeLocks records its calls, and fails one of them once.
 type fakeLocks struct {
-	shared  bool
 	mu      sync.Mutex
 	failing string
 	calls   []string
 }
 
-func (f *fakeLocks) sharesLeases() bool                             { return f.shared }
 func (f *fakeLocks) renew(_ context.Context, t *catalog.Table) bool { return f.call("renew " + t.Name) }
 func (f *fakeLocks) unlock(_ context.Context, t *catalog.Table) bool {
 	return f.call("unlock " + t.Name)
@@ -61,7 +59,7 @@ func (f *fakeLocks) lockTwo(t *testing.T) (releaseA, releaseB func(bool)) {
 
 func TestAPartialRollbackKeepsOnlyTheOtherLocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeLocks{shared: true, failing: "unlock a"}
+		f := &fakeLocks{failing: "unlock a"}
 		releaseA, releaseB := f.lockTwo(t)
 		f.expectRound(t, "renew a")
 		releaseA(false)
@@ -74,15 +72,13 @@ func TestAPartialRollbackKeepsOnlyTheOtherLocks(t *testing.T) {
 }
 
 func TestWhichLocksAreRenewedAfterAFailure(t *testing.T) {
-	for shared, want := range map[bool][]string{true: {"renew b"}, false: {"renew a", "renew b"}} {
-		synctest.Test(t, func(t *testing.T) {
-			f := &fakeLocks{shared: shared, failing: "renew a"}
-			releaseA, releaseB := f.lockTwo(t)
-			f.expectRound(t, "renew a", "renew b")
-			f.expectRound(t, want...)
-			releaseB(true)
-			releaseA(true)
-			f.expectRound(t)
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := &fakeLocks{failing: "renew a"}
+		releaseA, releaseB := f.lockTwo(t)
+		f.expectRound(t, "renew a", "renew b")
+		f.expectRound(t, "renew b")
+		releaseB(true)
+		releaseA(true)
+		f.expectRound(t)
+	})
 }

@@ -7,7 +7,6 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
@@ -59,10 +58,6 @@ func (e *Executor) acquire(ctx context.Context, tx *txn.Transaction, t *catalog.
 		return nil, err
 	}
 	return held, nil
-}
-
-func (e *Executor) sharesLeases() bool {
-	return e.cluster.Current().Meta.Compatibility.Open(compat.LargeCatalogs)
 }
 
 func (e *Executor) renew(ctx context.Context, locked *catalog.Table) bool {

@@ -152,11 +152,6 @@ func (o *options) finishExtended() error {
 	return nil
 }
 
-// changesLayouts reports whether workers need the gate compat.LenientFiles.
-func (o *options) changesLayouts() bool {
-	return o.NullPadding || o.IgnoreErrors || o.Patterns != textcol.Patterns{}
-}
-
 // asWritten returns the function that spells a file's URL with the folder that one of the paths has for it.
 func asWritten(files *store.Store, paths []string) func(string) string {
 	var folders [][2]string

@@ -11,7 +11,6 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/caller"
-	"skein/internal/base/compat"
 	"skein/internal/base/lru"
 	"skein/internal/base/sqllex"
 	"skein/internal/files/delta"
@@ -38,8 +37,6 @@ const (
 type Resolver struct {
 	// Formats has the table formats by name. It may be changed only before the first use.
 	Formats map[string]lake.Opener
-	// Compatibility returns the cluster's version. It must be set before the first use.
-	Compatibility func() compat.Cluster
 	// SlowViews maps the id of a view to the time at which reading its lake tables for a listing last timed out.
 	SlowViews sync.Map
 
@@ -75,10 +72,6 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 	options, err := optionsOf(request)
 	if err != nil {
 		return nil, nil, err
-	}
-	if options.changesLayouts() && !r.Compatibility().Open(compat.LenientFiles) {
-		return nil, nil, sqlstate.New(sqlstate.ObjectNotInState, "ignore_errors, null_padding and formats of strptime are not available while the cluster's upgrade is not finalized").
-			WithHint("Run skein admin upgrade finalize.")
 	}
 	var entries []store.Entry
 	named := len(request.Paths) == 1
@@ -126,10 +119,8 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 	if err != nil {
 		return nil, nil, err
 	}
-	if r.Compatibility().Open(compat.FileIdentity) {
-		if err := r.shareVersions(ctx, entries); err != nil {
-			return nil, nil, err
-		}
+	if err := r.shareVersions(ctx, entries); err != nil {
+		return nil, nil, err
 	}
 	data.Notices = append(skipped, data.Notices...)
 	if options.IgnoreErrors {

@@ -71,7 +71,6 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 			return 0, err
 		}
 		table.PartitionBy, table.Transforms, table.Overwrite = b.Target.PartitionBy, b.Transforms, b.Overwrite
-		table.Cluster = e.cluster.Current().Meta.Compatibility
 		if b.Overwrite { // The query must not read an older snapshot than the one that it replaces.
 			if err = table.Pin(ctx, files); err != nil {
 				return 0, err

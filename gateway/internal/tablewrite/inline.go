@@ -9,7 +9,6 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/twophase"
 	"skein/internal/base/batchsize"
-	"skein/internal/base/compat"
 )
 
 // inlineBytes bounds the rows of one table that travel with the requests to prepare.
@@ -19,7 +18,7 @@ const inlineBytes = 256 << 10
 // Such a request cannot wait for a lock. A write with a Snapshot never does, since its statement runs again instead.
 func mayInline(w *Writer, rows *columnar.Batch) bool {
 	return w.Snapshot != 0 && !w.autoCommit && !w.inlined && !w.isSubtransaction() && !w.absorbs() && w.patch == nil && w.txn.named == nil &&
-		rows.Len+w.deleted <= batchsize.InlineRows && batchutil.VectorBytes(rows.Cols) <= inlineBytes && w.snap.Meta.Compatibility.Open(compat.InlinePrepares)
+		rows.Len+w.deleted <= batchsize.InlineRows && batchutil.VectorBytes(rows.Cols) <= inlineBytes
 }
 
 // inline gives each part what its request to prepare will carry. receivers are the parts that route has returned.

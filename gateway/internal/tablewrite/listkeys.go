@@ -7,7 +7,6 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/constraint"
-	"skein/internal/base/compat"
 	"skein/planner"
 )
 
@@ -15,7 +14,7 @@ import (
 // keys. No other transaction writes to a hidden table.
 func (w *Writer) locksKeys() bool {
 	named, ok := w.snap.Meta.TableNamed(w.table.Schema, w.table.Name)
-	return !w.pending.Empty() && w.snap.Meta.Compatibility.Open(compat.LockModes) && (w.isSubtransaction() || ok && named.ID == w.table.ID)
+	return !w.pending.Empty() && (w.isSubtransaction() || ok && named.ID == w.table.ID)
 }
 
 // defersListing reports whether the write calls listKeys only if other transactions have locked values of its keys. An

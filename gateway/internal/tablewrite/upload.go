@@ -11,7 +11,6 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
-	"skein/internal/base/compat"
 	"skein/internal/base/parallel"
 	"skein/sqlstate"
 )
@@ -57,7 +56,7 @@ func (w *Writer) header() *pb.WriteHeader {
 	header := &pb.WriteHeader{
 		TransactionId: w.txn.id, TableId: uint64(w.table.ID), MetadataVersion: w.metadataVersion(), TableVersion: w.table.Version,
 		OnConflict: w.OnConflict, Snapshot: w.Snapshot, Draft: w.draft,
-		Yields: w.Yields && w.snap.Meta.Compatibility.Open(compat.LockModes),
+		Yields: w.Yields,
 	}
 	if w.isSubtransaction() { // A subtransaction deletes nothing, and waits for locked keys.
 		header.Snapshot = 0

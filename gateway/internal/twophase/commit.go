@@ -274,7 +274,7 @@ func (c *Client) decideOnTablet(ctx context.Context, t *Commit) (decision, error
 
 // decideInMetaGroup writes the commit point to the log of the meta group.
 func (c *Client) decideInMetaGroup(ctx context.Context, t *Commit) (decision, error) {
-	changes, packed, err := metastore.PackChanges(c.cluster.Current().Meta.Compatibility, t.Catalog)
+	changes, packed, err := metastore.PackChanges(t.Catalog)
 	if err != nil {
 		return decision{}, err
 	}

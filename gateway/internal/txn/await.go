@@ -13,14 +13,13 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
-	"skein/internal/base/compat"
 )
 
 // AwaitChanges waits in mode Check for the transactions that are changing some rows, and reports whether
 // one of the rows has been deleted or replaced by now. It takes no locks. Tx may be nil. Otherwise the
 // caller runs inside Write.
 func (m *Manager) AwaitChanges(ctx context.Context, state stmtstate.State, tx *Transaction, table *catalog.Table, rows RowSet) (changed bool, err error) {
-	if len(rows) == 0 || !m.cluster.Current().Meta.Compatibility.Open(compat.LockModes) || tx != nil && tx.Catalog.Owns(table.ID) {
+	if len(rows) == 0 || tx != nil && tx.Catalog.Owns(table.ID) {
 		return false, nil
 	}
 	err = m.Waiting(ctx, state, tx, func(ctx context.Context, tx *Transaction) error {

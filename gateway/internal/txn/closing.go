@@ -16,7 +16,6 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
-	"skein/internal/base/compat"
 )
 
 // Taking a table's Exclusive lock fails the open transactions that have written to the table, so a statement first lets
@@ -125,21 +124,17 @@ func (c *closing) seal(ctx context.Context) error {
 		timer := time.AfterFunc(preemptionDelay(ctx, c.state)-time.Since(c.began), func() { c.preempt.Store(true) })
 		defer timer.Stop()
 	}
-	for hasModes := c.manager.cluster.Current().Meta.Compatibility.Open(compat.LockModes); ctx.Err() == nil; {
+	for ctx.Err() == nil {
 		preempts := c.preempt.Load()
-		if hasModes && !c.ask(ctx, pb.LockRequest_SEAL, preempts) || !hasModes && preempts {
+		if !c.ask(ctx, pb.LockRequest_SEAL, preempts) {
 			break
 		}
 		if err := c.state.CheckLockTimeout(c.tables[0], time.Since(c.began)); err != nil && (preempts || c.noPreempt) {
 			return err
 		}
 		c.state.Slot.Pause()
-		c.tx.mu.do(func() { locks.queued = hasModes || locks.queued })
-		if c.ask(ctx, pb.LockRequest_CLOSE, preempts) {
-			c.tx.mu.do(func() { locks.queued = true })
-		} else if !hasModes {
-			break
-		} else {
+		c.tx.mu.do(func() { locks.queued = true })
+		if !c.ask(ctx, pb.LockRequest_CLOSE, preempts) {
 			retry.Sleep(ctx, retry.Jitter(sealPause))
 		}
 	}
@@ -157,13 +152,11 @@ func (c *closing) seal(ctx context.Context) error {
 func (c *closing) keepSealed(ctx context.Context) (reopen func()) {
 	renewing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var renewals sync.WaitGroup
-	if c.tx.Locks.hasModes() {
-		renewals.Go(func() {
-			for retry.Sleep(renewing, sealRenewal); renewing.Err() == nil; retry.Sleep(renewing, sealRenewal) {
-				c.ask(renewing, pb.LockRequest_SEAL, true)
-			}
-		})
-	}
+	renewals.Go(func() {
+		for retry.Sleep(renewing, sealRenewal); renewing.Err() == nil; retry.Sleep(renewing, sealRenewal) {
+			c.ask(renewing, pb.LockRequest_SEAL, true)
+		}
+	})
 	return func() {
 		stop()
 		renewals.Wait()

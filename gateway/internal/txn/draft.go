@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -34,10 +33,6 @@ func (c *CatalogChanges) extend(ctx context.Context, changes []metastore.Catalog
 	last := c.lastDraft()
 	var reply metastore.DraftReply
 	switch {
-	case !c.manager.cluster.Current().Meta.Compatibility.Open(compat.LargeCatalogs):
-		var whole metastore.TableReply
-		err = c.manager.cluster.Meta(ctx, metastore.PreviewChanges{Changes: append(c.list(), changes...)}, &whole)
-		reply.Preview = whole.Preview
 	case len(encoded) > metastore.MaxDefinitionBytes && len(changes) == 1:
 		err = sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition takes %d bytes, at most %d are possible", len(encoded), metastore.MaxDefinitionBytes)
 	case last.bytes+len(encoded) > metastore.MaxChangeBytes:
@@ -77,7 +72,7 @@ func (c *CatalogChanges) extendOnWorker(ctx context.Context, last draft, changes
 
 func (c *CatalogChanges) send(ctx context.Context, after string, changes []metastore.CatalogChange) (reply metastore.DraftReply, err error) {
 	request := metastore.ExtendDraft{Txn: c.id, After: after}
-	if request.Changes, request.Packed, err = metastore.PackChanges(c.manager.cluster.Current().Meta.Compatibility, changes); err == nil {
+	if request.Changes, request.Packed, err = metastore.PackChanges(changes); err == nil {
 		err = c.manager.cluster.Meta(ctx, request, &reply)
 	}
 	return reply, err

@@ -23,9 +23,6 @@ const (
 
 // claimKey adds the locks on some values of a key to wanted.
 func (l *LockSet) claimKey(wanted claims, table *catalog.Table, kind byte, name string, values *constraint.Keys, shared bool) {
-	if !values.Listed() && !l.hasModes() {
-		return
-	}
 	c, prefix := wanted.of(table.Tablets[0].ID), slices.Clip(append([]byte{kind}, name...))
 	hashes, all := values.Hashes()
 	if !values.Listed() {
@@ -51,7 +48,7 @@ func (l *LockSet) claimValues(wanted claims, table *catalog.Table, values constr
 // claimReferenced returns the locks that block new children of some values of a table's referenced keys.
 func (l *LockSet) claimReferenced(table *catalog.Table, values constraint.ReferencedKeys) claims {
 	wanted := claims{}
-	if l.hasModes() && !l.optimistic && !l.catalog.created(table.ID) {
+	if !l.optimistic && !l.catalog.created(table.ID) {
 		for name, keys := range values {
 			l.claimKey(wanted, table, referencedValue, name, keys, false)
 		}
@@ -125,7 +122,7 @@ func (l *LockSet) BusyKeys(ctx context.Context, table *catalog.Table, name strin
 
 // busyValues is BusyKeys for the names of any locks on values.
 func (l *LockSet) busyValues(ctx context.Context, table *catalog.Table, keys [][]byte) (busy []bool, err error) {
-	if busy = make([]bool, len(keys)); !l.hasModes() || l.catalog.created(table.ID) {
+	if busy = make([]bool, len(keys)); l.catalog.created(table.ID) {
 		return busy, nil
 	}
 	request := l.lockRequest(table, table.Tablets[0].ID, pb.LockRequest_SKIP, 0, roaring64.New())

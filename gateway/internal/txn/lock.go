@@ -17,7 +17,6 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
-	"skein/internal/base/compat"
 	"skein/internal/lockmode"
 	"skein/internal/rowid"
 	"skein/sqlstate"
@@ -76,11 +75,6 @@ type LockSet struct {
 
 // Optimistic reports whether the transaction takes no locks.
 func (l *LockSet) Optimistic() bool { return l.optimistic }
-
-// hasModes reports whether the workers support all modes of package lockmode, and savepoints.
-func (l *LockSet) hasModes() bool {
-	return l.manager.cluster.Current().Meta.Compatibility.Open(compat.LockModes)
-}
 
 // lock acquires the locks of a statement, and reports its conflicts. A waiting statement releases its admission slot,
 // and has reacquired it if it can continue.
@@ -206,9 +200,9 @@ func (l *LockSet) requestsFor(table *catalog.Table, how LockMode, wanted claims)
 	return requests, nil
 }
 
-// setRowMode makes a request lock its rows in a mode. Workers of release 0.4 take Update for Change.
+// setRowMode makes a request lock its rows in a mode.
 func (l *LockSet) setRowMode(request *pb.LockRequest, mode lockmode.Mode) {
-	request.SharedRows, request.RowsUnchanged = mode == lockmode.Share, mode == lockmode.Update && l.hasModes()
+	request.SharedRows, request.RowsUnchanged = mode == lockmode.Share, mode == lockmode.Update
 }
 
 func (l *LockSet) lockRequest(table *catalog.Table, id catalog.TabletID, mode pb.LockRequest_Mode, snapshot uint64, rows *roaring64.Bitmap) *pb.LockRequest {
@@ -224,9 +218,7 @@ func (l *LockSet) requestLocks(ctx context.Context, request *pb.LockRequest) (re
 	if request.Authorization, err = c.Signer.Sign(ctx, l.id); err != nil {
 		return nil, err
 	}
-	if l.hasModes() {
-		request.Savepoint = l.savepoint
-	}
+	request.Savepoint = l.savepoint
 	l.mu.do(func() { l.shown.table = catalog.TableID(request.GetTableId()) })
 	mode := request.GetMode()
 	locks, waits := mode != pb.LockRequest_CHECK && mode != pb.LockRequest_AWAIT, mode == pb.LockRequest_WAIT || mode == pb.LockRequest_AWAIT

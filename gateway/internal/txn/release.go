@@ -27,7 +27,7 @@ func (l *LockSet) newSavepoint() uint64 {
 func (l *LockSet) releaseSince(first uint64) {
 	l.early.held = false
 	sites := maps.Clone(l.sites)
-	if maps.DeleteFunc(sites, func(_ lockSite, last uint64) bool { return last < first }); len(sites) == 0 || !l.hasModes() {
+	if maps.DeleteFunc(sites, func(_ lockSite, last uint64) bool { return last < first }); len(sites) == 0 {
 		return
 	}
 	maps.DeleteFunc(l.joined, func(_ catalog.TableID, j joinedTable) bool { return j.savepoint >= first })

@@ -14,7 +14,6 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/stmtstate"
-	"skein/internal/base/compat"
 	"skein/planner"
 )
 
@@ -114,7 +113,7 @@ func (v *View) showBuffers(ctx context.Context, t *Transaction, scans []*planner
 		all, err := t.Writes.buffersOf(table)
 		switch {
 		case len(all) == 0:
-		case t.manager.cluster.Current().Meta.Compatibility.Open(compat.BufferedReads) && len(sending) < sentTables && maySend(table, scan, all):
+		case len(sending) < sentTables && maySend(table, scan, all):
 			sending = append(sending, table)
 		default:
 			filter := compileFilter(scan, bind)

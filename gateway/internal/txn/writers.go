@@ -50,7 +50,7 @@ func (l *LockSet) requestAsWriter(ctx context.Context, table *catalog.Table, req
 		default:
 			request.Join = pb.LockRequest_IF_OPEN
 		}
-		request.MetadataVersion, request.Protected = max(request.MetadataVersion, now.Version), l.hasModes() && l.protected()
+		request.MetadataVersion, request.Protected = max(request.MetadataVersion, now.Version), l.protected()
 		response, err := l.requestLocks(ctx, request)
 		if err != nil {
 			return nil, err

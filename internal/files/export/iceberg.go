@@ -13,7 +13,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"golang.org/x/sync/errgroup"
 
-	"skein/internal/base/compat"
 	"skein/internal/files/iceberg"
 	"skein/internal/files/store"
 	"skein/internal/files/writer"
@@ -47,7 +46,7 @@ func BeginIceberg(ctx context.Context, files *store.Store, to iceberg.Target, pl
 	}
 	plan.URL, plan.PartitionBy = table.DataFolder(), table.PartitionBy
 	plan.Schema = arrow.NewSchema(table.Rows.Schema().Fields(), nil)
-	if store.IsObject(plan.URL) && to.Cluster.Open(compat.FinalFileNames) {
+	if store.IsObject(plan.URL) {
 		plan.TableFields = fields
 	}
 	j, err := start(ctx, files, plan, Append, fields)

@@ -14,7 +14,6 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/compat"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
 	"skein/internal/files/iceberg"
@@ -107,9 +106,7 @@ func (t icebergTable) has(want string) {
 func TestIcebergConcurrentWriters(t *testing.T) {
 	local, _ := laketest.Store(t)
 	remote, _ := onS3(t)
-	final, _ := onS3(t)
-	final.to.Cluster = finalized
-	for _, table := range []icebergTable{{T: t, files: local}, remote, final} {
+	for _, table := range []icebergTable{{T: t, files: local}, remote} {
 		const writers = 6
 		var group errgroup.Group
 		for range writers {
@@ -137,16 +134,8 @@ func TestIcebergCreatedMeanwhile(t *testing.T) {
 	table.has("1")
 }
 
-var finalized = compat.Cluster{Active: int(compat.FinalFileNames)}
-
 func TestIcebergCommitFailures(t *testing.T) {
-	t.Run("hidden names", func(t *testing.T) { testCommitFailures(t, compat.Cluster{}) })
-	t.Run("final names", func(t *testing.T) { testCommitFailures(t, finalized) })
-}
-
-func testCommitFailures(t *testing.T, cluster compat.Cluster) {
 	table, server := onS3(t)
-	table.to.Cluster = cluster
 	table.adds(0, nil, "")
 	table.has("")
 	table.adds(1, nil, "")
@@ -238,7 +227,7 @@ func TestIcebergRefusesTables(t *testing.T) {
 
 func TestIcebergRemovesTheFilesOfALostFragment(t *testing.T) {
 	table, server := onS3(t)
-	table.to.Cluster, table.restarts = finalized, true
+	table.restarts = true
 	table.adds(2, nil, "")
 	table.has("12")
 	if keys := server.Keys(); len(keys) != 5 { // data, manifest, list, metadata and hint
@@ -247,22 +236,20 @@ func TestIcebergRemovesTheFilesOfALostFragment(t *testing.T) {
 }
 
 func TestIcebergInAStoreThatRefusesRequests(t *testing.T) {
-	for _, cluster := range []compat.Cluster{{}, finalized} {
-		for _, refused := range [][]string{{"DELETE"}, {"COPY"}, {"DELETE", "COPY"}} {
-			table, server := onS3(t)
-			table.to.Cluster, table.restarts = cluster, true
-			server.Inject(func(r *http.Request) (f s3test.Fault) {
-				if slices.Contains(refused, r.Method) || r.Header.Get("X-Amz-Copy-Source") != "" && slices.Contains(refused, "COPY") {
-					f.Status = http.StatusMethodNotAllowed
-				}
-				return f
-			})
-			table.adds(2, nil, "")
-			table.adds(1, nil, "")
-			table.has("112")
-			if keys := server.Keys(); cluster == finalized && strings.Contains(fmt.Sprint(keys), ".skein-") {
-				t.Errorf("got the files %v", keys)
+	for _, refused := range [][]string{{"DELETE"}, {"COPY"}, {"DELETE", "COPY"}} {
+		table, server := onS3(t)
+		table.restarts = true
+		server.Inject(func(r *http.Request) (f s3test.Fault) {
+			if slices.Contains(refused, r.Method) || r.Header.Get("X-Amz-Copy-Source") != "" && slices.Contains(refused, "COPY") {
+				f.Status = http.StatusMethodNotAllowed
 			}
+			return f
+		})
+		table.adds(2, nil, "")
+		table.adds(1, nil, "")
+		table.has("112")
+		if keys := server.Keys(); strings.Contains(fmt.Sprint(keys), ".skein-") {
+			t.Errorf("got the files %v", keys)
 		}
 	}
 }

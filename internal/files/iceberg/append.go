@@ -14,7 +14,6 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/google/uuid"
 
-	"skein/internal/base/compat"
 	"skein/internal/files/store"
 	"skein/internal/files/writer"
 	"skein/planner"
@@ -37,8 +36,6 @@ type Target struct {
 	Transforms  []string
 	// Overwrite removes the table's rows in the same snapshot.
 	Overwrite bool
-	// Cluster is the version of the workers that compute the rows.
-	Cluster compat.Cluster
 
 	pinned *metadata // empty for no table
 }

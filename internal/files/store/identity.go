@@ -48,7 +48,7 @@ const (
 )
 
 // SharedVersion returns the version by which Adopt recognizes a file on another node. For a local
-// file it adds the time of the status change, and a checksum of the file's ends. It needs compat.FileIdentity.
+// file it adds the time of the status change, and a checksum of the file's ends.
 func (s *Store) SharedVersion(ctx context.Context, e Entry) (string, error) {
 	if IsObject(e.URL) {
 		return e.Version, nil

@@ -47,13 +47,15 @@ func randomVersions(t *testing.T, gate compat.Gate, check func(r randomCatalog, 
 func TestRepliesResolveToTheWholeSnapshot(t *testing.T) {
 	defer func(bound int) { retention.CatalogChanges = bound }(retention.CatalogChanges)
 	retention.CatalogChanges = 400
-	for _, gate := range []compat.Gate{compat.KeptHistory, compat.CatalogDeltas} {
+	for _, gate := range []compat.Gate{compat.KeptHistory, compat.LargeCatalogs} {
 		deltas, abridged, whole := 0, 0, 0
 		randomVersions(t, gate, func(r randomCatalog, all []*metastore.MetaSnapshot) {
 			now, previous := all[len(all)-1], all[len(all)-2]
 			for _, known := range []*metastore.MetaSnapshot{previous, oneOf(r, all...)} {
 				var reply metastore.SnapshotReply
-				if err := json.Unmarshal([]byte(jsonOf(t, metastore.ReplyTo(metastore.RequestAfter(known, true), now))), &reply); err != nil {
+				request := metastore.RequestAfter(known, true)
+				request.Delta = request.Delta && gate == compat.LargeCatalogs // Older gateways ask for none.
+				if err := json.Unmarshal([]byte(jsonOf(t, metastore.ReplyTo(request, now))), &reply); err != nil {
 					t.Fatal(err)
 				}
 				switch {
@@ -66,7 +68,7 @@ func TestRepliesResolveToTheWholeSnapshot(t *testing.T) {
 					}
 				case reply.OmittedTables != nil:
 					abridged++
-				case known == previous && gate == compat.CatalogDeltas:
+				case known == previous && gate == compat.LargeCatalogs:
 					t.Fatalf("no delta from version %d to %d", known.Version, now.Version)
 				default:
 					whole++
@@ -80,7 +82,7 @@ func TestRepliesResolveToTheWholeSnapshot(t *testing.T) {
 				t.Fatal("a version with another timestamp has got a delta")
 			}
 		})
-		if open := gate == compat.CatalogDeltas; whole == 0 || (deltas > 0) != open || (abridged > 0) == open {
+		if open := gate == compat.LargeCatalogs; whole == 0 || (deltas > 0) != open || (abridged > 0) == open {
 			t.Errorf("version %d has %d deltas, %d abridged replies and %d whole ones", gate, deltas, abridged, whole)
 		}
 	}
@@ -105,7 +107,7 @@ func lookups(s *metastore.MetaSnapshot) map[string][]any {
 }
 
 func TestIndexesFindWhatWalksFind(t *testing.T) {
-	randomVersions(t, compat.CatalogDeltas, func(r randomCatalog, all []*metastore.MetaSnapshot) {
+	randomVersions(t, compat.LargeCatalogs, func(r randomCatalog, all []*metastore.MetaSnapshot) {
 		s := *oneOf(r, all[len(all)-1], oneOf(r, all...)) // Later versions must not disturb an index.
 		if r.sometimes() {
 			if s.Tables = slices.DeleteFunc(slices.Clone(s.Tables), func(*catalog.Table) bool { return r.sometimes() }); r.sometimes() {

@@ -15,7 +15,6 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/metastoretest"
 	"skein/sqlstate"
@@ -237,10 +236,10 @@ func TestALargeCommitIsPacked(t *testing.T) {
 		return metastore.CatalogChange{Comment: &metastore.Comment{Relation: 1, Text: text}}
 	}
 	changes := append(slices.Repeat([]metastore.CatalogChange{comment(strings.Repeat("x", 60_000))}, 20), comment("last"))
-	if plain, packed, err := metastore.PackChanges(compat.Cluster{Active: 4}, changes); len(plain) != len(changes) || packed != nil || err != nil {
+	if plain, packed, err := metastore.PackChanges(changes); len(plain) != len(changes) || packed != nil || err != nil {
 		t.Errorf("behind the closed gate: %d changes, %d packed bytes, %v", len(plain), len(packed), err)
 	}
-	_, packed, err := metastore.PackChanges(c.s.nodes.Version(), changes)
+	_, packed, err := metastore.PackChanges(changes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -255,7 +254,7 @@ func TestPackedChangesAreBounded(t *testing.T) {
 	noise := make([]byte, metastore.MaxPackedBytes)
 	rand.NewChaCha8([32]byte{}).Read(noise)
 	changes := []metastore.CatalogChange{{Comment: &metastore.Comment{Text: fmt.Sprintf("%x", noise)}}}
-	if _, _, err := metastore.PackChanges(compat.Cluster{Active: int(compat.LargeCatalogs)}, changes); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
+	if _, _, err := metastore.PackChanges(changes); sqlstate.CodeOf(err) != sqlstate.ProgramLimitExceeded {
 		t.Errorf("changes that do not compress: %v", err)
 	}
 }

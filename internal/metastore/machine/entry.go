@@ -33,8 +33,8 @@ const (
 const MaxEntryBytes = metastore.MaxDefinitionBytes
 
 // EntryLimit returns the maximum size of a command's log entry. A commit has room for its packed changes, in base64.
-func EntryLimit(cluster compat.Cluster, command string) int {
-	if command == metastore.CmdCommitTransaction && cluster.Open(compat.LargeCatalogs) {
+func EntryLimit(command string) int {
+	if command == metastore.CmdCommitTransaction {
 		return MaxEntryBytes + metastore.MaxPackedBytes/3*4
 	}
 	return MaxEntryBytes
@@ -61,10 +61,7 @@ func EncodeEntry(command string, request any, clock uint64) ([]byte, error) {
 
 // EncodeEntryIn is EncodeEntry in the newest format that a cluster allows.
 func EncodeEntryIn(cluster compat.Cluster, command string, request any, clock uint64) ([]byte, error) {
-	format := byte(metaFormat6)
-	if cluster.Open(compat.DeclaredTypes) {
-		format = metaFormat7
-	}
+	format := byte(metaFormat7)
 	if cluster.Open(compat.ConsistencyChecks) {
 		format = metaFormat8
 	}

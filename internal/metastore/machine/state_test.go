@@ -355,7 +355,7 @@ func TestMetaEntriesFailClosed(t *testing.T) {
 }
 
 func TestEntryFormatFollowsTheClustersVersion(t *testing.T) {
-	for active, want := range map[int]byte{3: metaFormat6, 4: metaFormat6, 5: metaFormat7, 6: metaFormat8} {
+	for active, want := range map[int]byte{3: metaFormat7, 4: metaFormat7, 5: metaFormat7, 6: metaFormat8} {
 		entry, err := EncodeEntryIn(compat.Cluster{Active: active}, metastore.CmdDropTable, metastore.DropTable{RequestID: "x", ID: 1}, NoClock)
 		if err != nil {
 			t.Fatal(err)

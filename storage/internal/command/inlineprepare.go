@@ -7,7 +7,7 @@ import (
 )
 
 // InlinePrepare is a Stage, a StageDelete and a Prepare in one log entry, for a small write. It leaves the same state
-// as those three. It needs command version 9, and so the gate compat.InlinePrepares.
+// as those three. It needs command version 9.
 type InlinePrepare struct {
 	// Prepare counts Segment and Rows among its Segments and Deletes.
 	Prepare
