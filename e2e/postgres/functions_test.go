@@ -49,11 +49,10 @@ func TestRefusedDifferences(t *testing.T) {
 			CREATE FUNCTION following() RETURNS int RETURN (SELECT max(n) + 1 FROM numbers);
 			CREATE FUNCTION above(x int) RETURNS SETOF int LANGUAGE sql AS 'SELECT max(n) + x FROM invoice'`)
 		for _, text := range []string{
-			"INSERT INTO invoice VALUES (following()), (following())",
+			"INSERT INTO invoice SELECT following() FROM generate_series(1, 1025)",
+			"INSERT INTO invoice SELECT following() FROM generate_series(1, 2) g ORDER BY g",
 			"INSERT INTO invoice SELECT a FROM generate_series(1, 2) g, above(g) a RETURNING n",
-			"UPDATE invoice SET n = following()",
-			"DELETE FROM invoice WHERE following() > 2",
-			"MERGE INTO invoice USING generate_series(7, 8) g ON n = g WHEN NOT MATCHED THEN INSERT VALUES (following())",
+			"UPDATE invoice SET n = s.v FROM (SELECT following() AS v) s",
 			"WITH w AS (INSERT INTO invoice VALUES (9) RETURNING n) SELECT following() FROM w",
 		} {
 			refused(t, text, "0A000")
@@ -65,6 +64,8 @@ func TestRefusedDifferences(t *testing.T) {
 		harness.NoError(t, err)
 		harness.MustExec(t, flight, "INSERT INTO invoice VALUES (following()), (following())")
 		expectRows(t, conn, "SELECT n FROM invoice ORDER BY n", "2", "3", "4", "4")
+		mustExec(t, conn, "EXPLAIN ANALYZE UPDATE invoice SET n = following()")
+		expectRows(t, conn, "SELECT n FROM invoice ORDER BY n", "5", "6", "7", "8")
 	})
 
 	t.Run("an effect beside SKIP LOCKED", func(t *testing.T) {

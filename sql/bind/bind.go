@@ -113,7 +113,8 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 // boundBy returns a statement with what its binder has recorded.
 func boundBy(b *binder, bound Statement) *Bound {
 	query, _ := bound.(*Query)
-	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: b.Session.Zone, notes: b.Notes, clock: b.Scalar.Clock, present: b.History.Present, failure: b.RowSecurity.Failure}
+	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: b.Session.Zone, notes: b.Notes, clock: b.Scalar.Clock, present: b.History.Present, failure: b.RowSecurity.Failure,
+		VolatileScans: b.Resolver.Volatile.Scans}
 }
 
 // Bound is a statement ready for planning once its parameters have values.
@@ -121,6 +122,8 @@ type Bound struct {
 	Statement Statement
 	// Params are the types of $1, $2, ...
 	Params []arrow.DataType
+	// VolatileScans are the scans that, in PostgreSQL, would see the changes of the statement itself.
+	VolatileScans []querybind.VolatileScan
 	// OwnScales says that plain NUMERIC was bound as coltype.Numeric, and that no decimal of the result stands for it.
 	OwnScales bool
 

@@ -286,7 +286,18 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 		}
 		rows[i] = row
 	}
-	return n.Decorrelator.Values(n.valuesNode(rows))
+	if len(rows) == 1 || !n.Resolver.Volatile.Reads(n.table.ID) {
+		return n.Decorrelator.Values(n.valuesNode(rows))
+	}
+	each := &planner.Union{} // The gateway runs the branches in order, so that a function can see the earlier rows.
+	for row := range slices.Chunk(rows, 1) {
+		branch, err := n.Decorrelator.Values(n.valuesNode(row))
+		if err != nil {
+			return nil, err
+		}
+		each.Branches = append(each.Branches, branch)
+	}
+	return each, nil
 }
 
 // valuesNode returns a Values node with rows of the table. A column is nullable if any of its values is.

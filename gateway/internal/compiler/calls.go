@@ -46,36 +46,69 @@ func (c sessionCatalog) NoteVolatileRead(function *catalog.Object, source *catal
 	}
 }
 
-// missedChange returns an error if the statement changes rows that the function would see in PostgreSQL but cannot see
-// in Skein. Otherwise it returns nil.
-func (r volatileRead) missedChange(b sql.Bound) error {
-	t, _ := bind.Step{Statement: b}.Target()
+// concerns reports whether a step changes columns that the function uses.
+func (r volatileRead) concerns(step bind.Step) bool {
+	t, _ := step.Target()
 	if t == nil || t.ID != r.source.Table {
-		return nil
+		return false
 	}
-	if u, ok := b.(*bind.Update); ok && !slices.ContainsFunc(r.source.Columns, func(c catalog.ViewColumn) bool {
+	u, updates := step.Statement.(*bind.Update)
+	return !updates || slices.ContainsFunc(r.source.Columns, func(c catalog.ViewColumn) bool {
 		at := c.Ordinal(t)
 		return c.Used() && at >= 0 && (slices.Contains(u.Columns, at) || t.Columns[at].Generated != "")
-	}) {
-		return nil
-	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is volatile and reads %s, but cannot see the rows that its statement changes there", r.function, t.QualifiedName()).
-		WithHint("Change one row in each statement, or declare the function STABLE to read the table as it was before the statement.")
+	})
 }
 
-// missedChanges returns the first missedChange of a statement. counted says that it concerns the main step, whose rows
-// are counted. The error then applies only if more than one row changes.
-func (s *sources) missedChanges(b sql.Bound) (counted bool, _ error) {
-	steps, main := []bind.Step{{Statement: b}}, 0
-	if with, ok := b.(*bind.ModifyingWith); ok {
-		steps, main = with.Steps, with.Main
+func (r volatileRead) refusal(t *catalog.Table) error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "%s is volatile and reads rows of %s that its statement changes, but cannot see those changes",
+		r.function, t.QualifiedName()).
+		WithDetail("The statement has too many rows to run them one by one, sorts or groups them, or has the call in a subquery, FROM or WITH.").
+		WithHint("Change fewer rows in each statement, or declare the function STABLE to read the table as it was before the statement.")
+}
+
+// OwnReads describes the volatile functions that read a table which their statement changes.
+type OwnReads struct {
+	// Tables identify the functions' scans. Each scan has its own copy of the definition.
+	Tables []*catalog.Table
+	// Nested says that a call is not in the statement's own clauses.
+	Nested bool
+	// Refusal is the error if the functions need changes that they cannot be shown.
+	Refusal error
+}
+
+// AsSteps returns any statement, or the one that it explains, as a list of steps.
+func AsSteps(b sql.Bound) *bind.ModifyingWith {
+	if explain, ok := b.(*bind.Explain); ok {
+		b = explain.Statement
 	}
-	for i, step := range steps {
-		for _, read := range s.volatile {
-			if err := read.missedChange(step.Statement); err != nil {
-				return i == main, err
+	if with, ok := b.(*bind.ModifyingWith); ok {
+		return with
+	}
+	return &bind.ModifyingWith{Steps: []bind.Step{{Statement: b}}}
+}
+
+// ownReads returns nil if no volatile function reads what a statement changes.
+func (s *sources) ownReads(b *bind.Bound) (*OwnReads, error) {
+	var own OwnReads
+	for _, read := range s.volatile {
+		steps := AsSteps(b.Statement).Steps
+		at := slices.IndexFunc(steps, read.concerns)
+		if at < 0 {
+			continue
+		}
+		t, _ := steps[at].Target()
+		before := len(own.Tables)
+		for _, scan := range b.VolatileScans {
+			if scan.Source == read.source {
+				own.Tables, own.Nested = append(own.Tables, scan.Table), own.Nested || scan.Nested
 			}
 		}
+		if own.Refusal = read.refusal(t); len(own.Tables) == before { // The call is in a default, which has run already.
+			return nil, own.Refusal
+		}
 	}
-	return false, nil
+	if own.Tables == nil {
+		return nil, nil
+	}
+	return new(own), nil
 }

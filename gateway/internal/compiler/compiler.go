@@ -171,9 +171,7 @@ func (c *Compiler) bind(ctx context.Context, state stmtstate.State, tx *txn.Tran
 		text = listed(statements[0], text)
 	}
 	st := &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}
-	if counted, err := reads.missedChanges(bound.Statement); counted {
-		st.OneRowOnly = err
-	} else if err != nil {
+	if st.OwnReads, err = reads.ownReads(bound); err != nil {
 		return nil, err
 	}
 	st.Command, st.Counted = commandOf(statements[0], bound.Statement)

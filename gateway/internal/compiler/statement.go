@@ -70,11 +70,10 @@ type Statement struct {
 	Scope *sessionctx.Scope
 	// Script is set for a request with several statements. Text and Bound are then empty.
 	Script *Script
-	// OneRowOnly, unless nil, is the error for an execution that changes more than one row. The statement then needs a
-	// transaction, to undo the changes.
-	OneRowOnly error
-	reads      sources
-	generic    *genericQuery // whose plan the statement runs, or nil
+	// OwnReads is nil unless a volatile function reads a table that the statement changes.
+	OwnReads *OwnReads
+	reads    sources
+	generic  *genericQuery // whose plan the statement runs, or nil
 
 	declared []arrow.DataType // parameter types taken from arguments; nil entries are implied
 	variant  string           // distinguishes statements with the same text and different declared types in the plan cache

@@ -147,6 +147,9 @@ func (e *Executor) attempt(ctx context.Context, state stmtstate.State, tx *txn.T
 		return Result{}, err
 	}
 	c := &change{executor: e, state: state, tx: tx, id: r.ID, st: r.Statement, run: body, analysis: r.Analysis, memory: e.coordinator.MemoryLimit(state)}
+	if r.Statement.OwnReads != nil {
+		c.run = attemptVolatile
+	}
 	c.alone, c.patchInterrupted = len(r.Sets) == 1, r.patchInterrupted
 	once := func(ctx context.Context) (err error) {
 		done, err = c.runWithActions(ctx, r.Sets)

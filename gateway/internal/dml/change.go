@@ -46,6 +46,8 @@ type change struct {
 	removals removals // of referenced keys
 	depth    int      // how many ON UPDATE actions have led to this change
 
+	journals map[catalog.TableID]*journal // of the tables that volatile functions read
+
 	// These serve a data-modifying WITH.
 	results   *coordinator.Results
 	shared    tableChanges // of the current step's table

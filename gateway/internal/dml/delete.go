@@ -49,7 +49,7 @@ func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 		if err != nil {
 			return err
 		}
-		if err := c.w.Delete(rows); err != nil {
+		if err := c.delete(rows); err != nil {
 			return err
 		}
 		if err := watch.deleted(ctx, rows); err != nil {

@@ -110,7 +110,7 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 }
 
 func (c *change) insertRows(ctx context.Context, b *columnar.Batch) error {
-	if err := c.write(ctx, b); err != nil {
+	if err := c.write(ctx, b, nil); err != nil {
 		return err
 	}
 	return c.returnStored(ctx, b)

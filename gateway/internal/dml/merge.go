@@ -68,10 +68,10 @@ func (c *change) mergeRows(ctx context.Context, bound sql.Bound) error {
 			return sqlstate.New(sqlstate.CardinalityViolation, "MERGE would change a row of table %q a second time", b.Table.Name).
 				WithHint("Make sure that at most one source row matches each target row.")
 		}
-		if err := c.w.Delete(old); err != nil {
+		if err := c.delete(old); err != nil {
 			return err
 		}
-		if err := c.write(ctx, &columnar.Batch{Cols: rows.Cols[2 : 2+width], Len: rows.Len, Sel: written}); err != nil {
+		if err := c.write(ctx, &columnar.Batch{Cols: rows.Cols[2 : 2+width], Len: rows.Len, Sel: written}, rows.Cols[:2]); err != nil {
 			return err
 		}
 		if err := watch.deleted(ctx, &columnar.Batch{Cols: rows.Cols, Len: rows.Len, Sel: dropped}); err != nil {

@@ -76,13 +76,13 @@ func (c *change) runUpdate(ctx context.Context, b *sql.Update, plan updatePlan) 
 		if err := policies.New(ctx, &columnar.Batch{Cols: row, Len: rows.Len, Sel: rows.Sel}); err != nil {
 			return err
 		}
-		if err := c.w.Delete(rows); err != nil {
+		if err := c.delete(rows); err != nil {
 			return err
 		}
 		if plan.patch != nil {
 			err = c.w.WritePatch(ctx, rows)
 		} else {
-			err = c.write(ctx, &columnar.Batch{Cols: row[:len(b.Table.Columns)], Len: rows.Len, Sel: rows.Sel})
+			err = c.write(ctx, &columnar.Batch{Cols: row[:len(b.Table.Columns)], Len: rows.Len, Sel: rows.Sel}, rows.Cols[:2])
 		}
 		if err != nil {
 			return err

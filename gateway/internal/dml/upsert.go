@@ -170,7 +170,7 @@ func (u *upsert) write(ctx context.Context, rows *columnar.Batch, place func(row
 	if u.c.result != nil {
 		u.returned.add(rows, place)
 	}
-	return u.c.write(ctx, rows)
+	return u.c.write(ctx, rows, nil)
 }
 
 // insertNew runs DO NOTHING. It inserts the rows none of whose keys is taken.
@@ -342,7 +342,7 @@ func (u *upsert) remove(ctx context.Context, row, stored *columnar.Batch, match 
 	if _, err := u.c.shared.rows.first(gone); err != nil {
 		return err
 	}
-	if err := u.c.w.Delete(gone); err != nil {
+	if err := u.c.delete(gone); err != nil {
 		return err
 	}
 	if err := batchutil.EachRow(row, func(at int) error { mark(at); return nil }); err != nil {

@@ -34,8 +34,19 @@ func attemptWith(ctx context.Context, c *change, sets [][]*planner.Literal) (Res
 	}
 	c.snapshot, c.results = c.readTimestamp(), c.executor.coordinator.NewResults(c.state)
 	defer c.results.Close()
+	return c.commitSteps(ctx, bound.(*bind.ModifyingWith), c.runStep, nil)
+}
+
+// stepFunc runs a step that changes rows, with the writer of its table.
+type stepFunc func(context.Context, sql.Bound) error
+
+// commitSteps runs all steps, and commits them if verify, which may be nil, then succeeds.
+func (c *change) commitSteps(ctx context.Context, b *bind.ModifyingWith, run stepFunc, verify func(context.Context) error) (Result, error) {
 	group, result := c.executor.txns.BeginGroup(ctx, c.state, c.tx, c.snapshot), c.newRowBuffer()
-	rows, err := c.runSteps(ctx, bound.(*bind.ModifyingWith), group, result)
+	rows, err := c.runSteps(ctx, b, run, group, result)
+	if err == nil && verify != nil {
+		err = verify(ctx)
+	}
 	if err == nil {
 		err = group.Commit(ctx)
 	} else {
@@ -50,7 +61,8 @@ func attemptWith(ctx context.Context, c *change, sets [][]*planner.Literal) (Res
 
 // runSteps runs all steps. It returns the row count of the main one, whose result rows it
 // adds to result.
-func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, group *tablewrite.Group, result *RowBuffer) (rows int64, err error) {
+func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, run stepFunc, group *tablewrite.Group,
+	result *RowBuffer) (rows int64, err error) {
 	changes := changesOf(b.Steps)
 	for i, step := range b.Steps {
 		emit := func(*columnar.Batch) error { return nil }
@@ -80,7 +92,7 @@ func (c *change) runSteps(ctx context.Context, b *bind.ModifyingWith, group *tab
 			c.result = &RowBuffer{budget: c.executor.budget, emit: emit}
 		}
 		before := c.w.Written() + c.removed
-		if err := c.runStep(ctx, step.Statement); err != nil {
+		if err := run(ctx, step.Statement); err != nil {
 			return 0, c.executor.cluster.ReportDropped(ctx, err, table)
 		}
 		changed := c.w.Written() + c.removed - before
@@ -133,9 +145,13 @@ func (c *change) insertStep(ctx context.Context, b *sql.Insert) error {
 	return c.upsertRows(ctx, b, false)
 }
 
-// write writes rows, and records their keys if another step needs them.
-func (c *change) write(ctx context.Context, b *columnar.Batch) error {
-	if err := c.w.Write(ctx, b); err != nil || c.shared.keys == nil || b.Rows() == 0 {
+// write writes rows, and records their keys if another step needs them. replaced, which may be nil, has the tablet and
+// the id of the row that each one replaces.
+func (c *change) write(ctx context.Context, b *columnar.Batch, replaced []*columnar.Vector) error {
+	if err := c.w.Write(ctx, b); err != nil || b.Rows() == 0 {
+		return err
+	}
+	if err := c.recordWritten(ctx, b, replaced); err != nil || c.shared.keys == nil {
 		return err
 	}
 	t := c.w.Table()

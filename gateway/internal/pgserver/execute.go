@@ -86,11 +86,7 @@ func (c *conn) run(ctx context.Context, p *portal, limit int64, once bool) (end 
 
 // start plans a portal's statement if it is a query, and otherwise runs it. The caller closes the result's Query.
 func (c *conn) start(ctx context.Context, p *portal) (r engine.Result, err error) {
-	if c.epoch++; p.stmt.OneRowOnly != nil {
-		if err := c.engine.BeginImplicit(ctx); err != nil {
-			return r, err
-		}
-	}
+	c.epoch++
 	err = c.engine.Execute(ctx, nil, p.stmt, p.args, nil, func(_ context.Context, result engine.Result) error {
 		r = result
 		return nil

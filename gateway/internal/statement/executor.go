@@ -118,10 +118,6 @@ func (e *Executor) update(ctx context.Context, tx *txn.Transaction, r dml.Reques
 	r.ID = cluster.NewID()
 	err = e.track(ctx, tx, tracking{prepared: st.Prepared(), untimed: h.untimed()}, r.ID, h.metricKind(), st.Text, &done.Rows, func(ctx context.Context, tx *txn.Transaction, e *Executor) (err error) {
 		done, err = h.runUpdate(ctx, tx, e, r)
-		if err == nil && st.OneRowOnly != nil && done.Rows > int64(len(r.Sets)) && tx.FollowsPostgreSQL() { // The error aborts the transaction, which undoes the rows.
-			done.Returning.Close()
-			done, err = dml.Result{}, st.OneRowOnly
-		}
 		return err
 	})
 	return done, err

@@ -131,7 +131,8 @@ func explained(stmt *bind.Explain) (*explanation, planner.Node, error) {
 }
 
 // explainAnalyze runs a statement, discards its rows and renders the measurements. A write takes effect.
-func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id, text string, stmt *bind.Explain) ([]string, error) {
+func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id string, of *compiler.Statement,
+	stmt *bind.Explain) ([]string, error) {
 	out, node, err := explained(stmt)
 	if err != nil {
 		return nil, err
@@ -144,7 +145,7 @@ func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id, t
 		planning, err = analyzeQuery(ctx, tx, e, id, node, a)
 		out.PlanningTime = millis(planning)
 	} else {
-		err = analyzeChange(ctx, tx, e, id, text, stmt, a, out)
+		err = analyzeChange(ctx, tx, e, id, of, stmt, a, out)
 	}
 	if err != nil {
 		return nil, err
@@ -172,7 +173,8 @@ func analyzeQuery(ctx context.Context, tx *txn.Transaction, e *Executor, id stri
 }
 
 // analyzeChange runs an INSERT, UPDATE or DELETE.
-func analyzeChange(ctx context.Context, tx *txn.Transaction, e *Executor, id, text string, stmt *bind.Explain, a *coordinator.Analysis, out *explanation) error {
+func analyzeChange(ctx context.Context, tx *txn.Transaction, e *Executor, id string, of *compiler.Statement,
+	stmt *bind.Explain, a *coordinator.Analysis, out *explanation) error {
 	h, err := handlerOf(stmt.Statement)
 	if err != nil {
 		return err
@@ -181,7 +183,7 @@ func analyzeChange(ctx context.Context, tx *txn.Transaction, e *Executor, id, te
 	if err != nil {
 		return err
 	}
-	st := &compiler.Statement{Description: d, Text: text, Bound: &bind.Bound{Statement: stmt.Statement}}
+	st := &compiler.Statement{Description: d, Text: of.Text, OwnReads: of.OwnReads, Bound: &bind.Bound{Statement: stmt.Statement}}
 	done, err := h.runUpdate(ctx, tx, e, dml.Request{ID: id, Statement: st, Sets: [][]*planner.Literal{nil}, Analysis: a})
 	if err != nil {
 		return err

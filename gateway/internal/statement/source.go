@@ -40,7 +40,7 @@ type analyzedStatements []*bind.Explain
 func (a analyzedStatements) send(ctx context.Context, tx *txn.Transaction, e *Executor, q *Query, to coordinator.Sink) error {
 	var lines []string
 	for _, x := range a {
-		more, err := explainAnalyze(ctx, tx, e, q.ID, q.Text, x)
+		more, err := explainAnalyze(ctx, tx, e, q.ID, q.stmt, x)
 		if err != nil {
 			return err
 		}

@@ -13,8 +13,7 @@ import (
 type ReportTablets struct {
 	Node    catalog.NodeID `json:"node"`
 	Tablets []TabletReport `json:"tablets"` // by id
-	// Partial keeps the tablets of the previous report that are in neither Tablets nor Gone. It needs the gate
-	// compat.SleepingGroups.
+	// Partial keeps the tablets of the previous report that are in neither Tablets nor Gone.
 	Partial bool               `json:"partial,omitempty"`
 	Gone    []catalog.TabletID `json:"gone,omitempty"` // ascending
 }

@@ -26,7 +26,7 @@ func (b *ExprBinder) userCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	if call == nil || err != nil {
 		return nil, err
 	}
-	defer b.names.enterCall(call, b.Columns.frame == nil || readsRow(call))() // An uncorrelated subquery runs once.
+	defer b.names.enterCall(f, call, b.Columns.frame == nil || readsRow(call))() // An uncorrelated subquery runs once.
 	return b.inliner.value(*call, c, f.Location)
 }
 

@@ -13,9 +13,9 @@ import (
 	"skein/sqlstate"
 )
 
-// PostgreSQL evaluates the body of a function separately for each call: it looks up the names in a quoted body again,
-// and lets a volatile function see the statement's changes. Skein inlines a body whose names were resolved when it was
-// defined. A PostgreSQL client gets an error where that would make a difference.
+// PostgreSQL evaluates the body of a function separately for each call: it looks up the names in a quoted body again.
+// Skein inlines a body whose names were resolved when it was defined. A PostgreSQL client gets an error
+// where that would make a difference.
 
 // postgresCaller returns the catalog of a PostgreSQL client's statement, and nil for another.
 func (b *Resolver) postgresCaller() bindenv.CallerCatalog {
@@ -41,9 +41,6 @@ func (b *Resolver) quotedBody() bindenv.CallerCatalog {
 func (b *Resolver) checkSource(r *pgquery.RangeVar, t *catalog.Table, source *catalog.ViewSource) error {
 	if t.System {
 		return nil
-	}
-	if c := b.postgresCaller(); c != nil && b.volatile != nil {
-		c.NoteVolatileRead(b.volatile, source)
 	}
 	c := b.quotedBody()
 	if c == nil {
@@ -81,15 +78,6 @@ func (b *Resolver) checkObject(name []string, o *catalog.Object, location int32)
 func (b *Resolver) meansAnother(name, now, bound string, location int32) error {
 	return b.ErrorAt(sqlstate.FeatureNotSupported, location, "the name %q in the body of %s now means %s, but the body is bound to %s", name, b.view.call.Object, now, bound).
 		WithHint("Skein resolves the names of a body once. Run CREATE OR REPLACE FUNCTION to resolve them again, or give the function its own path with SET search_path.")
-}
-
-// enterCall notes, until leave is called, that the body of a call is bound. PerRow says that each row may call it.
-func (b *Resolver) enterCall(call *inline.Call, perRow bool) (leave func()) {
-	outer := b.volatile
-	if outer == nil && perRow && call.Function.Volatility == "volatile" {
-		b.volatile = call.Object
-	}
-	return func() { b.volatile = outer }
 }
 
 // readsRow reports whether an argument of a call may differ from row to row.

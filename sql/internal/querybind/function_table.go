@@ -40,7 +40,7 @@ func (b *Binder) tableFunction(r *pgquery.RangeFunction) (*Source, error) {
 	if call == nil || err != nil {
 		return nil, err
 	}
-	defer b.Resolver.enterCall(call, readsRow(call))()
+	defer b.Resolver.enterCall(f, call, readsRow(call))()
 	node, err := b.Scalar.inliner.table(*call, c, f.Location)
 	if err == nil && r.Ordinality {
 		node, err = b.Build.WithOrdinality(node)

@@ -36,8 +36,8 @@ type Resolver struct {
 	resolving bool
 	// target is the table that is being changed.
 	target *catalog.Table
-	// volatile is the outermost volatile function whose body is being bound for each row, or nil.
-	volatile *catalog.Object
+	// Volatile has the tables that volatile functions read.
+	Volatile VolatileReads
 	// targetAlias is the name by which expressions refer to the table that is being changed.
 	targetAlias string
 	columns     columnReads
@@ -116,6 +116,7 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 		err = b.ErrorAt(sqlstate.UndefinedTable, r.Location, "relation %q was dropped or replaced", r.Relname)
 	} else if err == nil {
 		err = cmp.Or(b.checkSource(r, t, pinned), b.checkDefinerRead(t, r.Location))
+		t = b.noteVolatileRead(t, pinned)
 	}
 	return t, pinned, err
 }
