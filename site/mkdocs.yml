@@ -154,6 +154,7 @@ nav:
           - internals/files.md
           - internals/system-tables.md
           - internals/spilling.md
+          - internals/numeric.md
           - internals/scheduling.md
           - internals/sessions.md
           - internals/embedded.md
