@@ -5,9 +5,12 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/vec"
+	"skein/internal/numericvec"
 )
 
 // picker assembles a result from several vectors, row by row.
@@ -25,7 +28,8 @@ type picker struct {
 	coded   []codedSource // by source, and then for rest
 	values  []*columnar.Vector
 	codeMem kernel.Scratch
-	skip    int // batches left to skip after the pool filled up
+	words   []columnar.Vector // the sources of a numeric result, as integers
+	skip    int               // batches left to skip after the pool filled up
 }
 
 // codedSource is a text vector as codes of a pool.
@@ -73,6 +77,9 @@ func (p *picker) finish(dt arrow.DataType, n int) (*columnar.Vector, error) {
 		kernel.Scatter(&f, p.sources, p.rows, p.ends, p.rest)
 		return &p.out, nil
 	}
+	if coltype.IsNumeric(dt) && p.finishWords(n) {
+		return &p.out, nil
+	}
 	if isText(dt) && n >= threshold.MemoRows.Int() && p.finishCodes(dt, n) {
 		return &p.out, nil
 	}
@@ -92,6 +99,30 @@ func (p *picker) finish(dt arrow.DataType, n int) (*columnar.Vector, error) {
 		return nil, err
 	}
 	return &p.out, nil
+}
+
+// finishWords builds a numeric result like one of integers, if each source has only words.
+func (p *picker) finishWords(n int) bool {
+	p.values = append(append(p.values[:0], p.sources...), p.rest)
+	p.words = kernel.Sized(p.words, len(p.values))
+	for k, v := range p.values {
+		if v == nil || vec.AllNull(v) {
+			continue
+		}
+		data := columnar.Bytes(numericvec.Words(v, n))
+		if v.Const && len(v.BytesAt(0)) == numeric.WordBytes {
+			data = v.BytesAt(0)
+		}
+		if data == nil {
+			return false
+		}
+		p.words[k] = columnar.Vector{Type: catalog.BigInt, Len: n, Const: v.Const, Valid: v.Valid, Data: data}
+		p.values[k] = &p.words[k]
+	}
+	words, last := columnar.Vector{Type: catalog.BigInt}, len(p.sources)
+	kernel.Scatter(&kernel.Frame{N: n, Out: &words, Scratch: &p.mem}, p.values[:last], p.rows, p.ends, p.values[last])
+	p.out.Valid, p.out.Data, p.out.Offsets = words.Valid, words.Data, numericvec.WordOffsets(n)
+	return true
 }
 
 // firstCode gives the unselected rows a code that every dictionary has.
