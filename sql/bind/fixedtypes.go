@@ -10,6 +10,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/semantics"
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
@@ -40,15 +41,36 @@ func setFixedTypes(b *binder, stmt *parse.Statement, bound Statement, declared [
 	if err != nil {
 		return params
 	}
-	types := withFixed(outputTypes(bound), outputTypes(fixed))
-	if t := createdTable(bound); t != nil {
-		for i, dt := range types {
-			t.Columns[i].Type = dt
-		}
+	if c := createdTable(bound); c != nil {
+		c.setFixedTypes(createdTable(fixed))
 	} else if schema := resultSchemaOf(bound); schema != nil {
-		*schema = retyped(*schema, types)
+		*schema = retyped(*schema, withFixed(outputTypes(bound), outputTypes(fixed)))
 	}
 	return withFixed(params, second.Types.Params.Types())
+}
+
+// setFixedTypes takes the Fixed types from the statement as it is under fixed scales. Where those depend on the size of the
+// values, it keeps the Fallback, so that a Flight client can read the table.
+func (c *CreateTableAs) setFixedTypes(fixed *CreateTableAs) {
+	types := withFixed(outputTypes(c), outputTypes(fixed))
+	if fixed.Fallback != nil {
+		c.Fallback = new(*c)
+		c.Fallback.setFixedTypes(fixed.Fallback)
+		checked := ir.Identity(c.Source)
+		for i, dt := range outputTypes(c.Fallback) {
+			if !arrow.TypeEqual(coltype.FixedType(dt), coltype.FixedType(types[i])) {
+				checked.Exprs[i] = typecheck.InFixedRange(checked.Exprs[i], types[i])
+			}
+		}
+		c.Source = checked
+	}
+	table := *c.Create.Table
+	table.Columns = slices.Clone(table.Columns)
+	for i, dt := range types {
+		table.Columns[i].Type = dt
+	}
+	c.Create = new(*c.Create)
+	c.Create.Table = &table
 }
 
 // setFixedColumns is setFixedTypes for the columns of a view. bind binds its query.
@@ -82,10 +104,10 @@ func withFixed(types, fixed []arrow.DataType) []arrow.DataType {
 	return types
 }
 
-func createdTable(s Statement) *catalog.Table {
+func createdTable(s Statement) *CreateTableAs {
 	switch s := s.(type) {
 	case *CreateTableAs:
-		return s.Create.Table
+		return s
 	case *Explain:
 		return createdTable(s.Statement)
 	}
@@ -113,7 +135,7 @@ func resultSchemaOf(s Statement) **arrow.Schema {
 // outputTypes returns the types of a statement's new table, or of its rows.
 func outputTypes(s Statement) (types []arrow.DataType) {
 	if t := createdTable(s); t != nil {
-		for _, c := range t.Columns {
+		for _, c := range t.Create.Table.Columns {
 			types = append(types, c.Type)
 		}
 	} else if schema := resultSchemaOf(s); schema != nil {

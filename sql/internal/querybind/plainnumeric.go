@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
+	"skein/internal/fixednumeric"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 )
@@ -44,7 +45,7 @@ func adoptNumbers(out *Output, v *catalog.Table) {
 	for i := range out.Fields {
 		f := &out.Fields[i]
 		f.Type = sqltype.WithFixed(f.Type, v.Columns[i].Type)
-		if v.View.NumericRules == catalog.SkeinNumerics && out.Traits(i).Plain && typecheck.EmulatesNumeric(f.Type) {
+		if v.View.NumericRules == catalog.SkeinNumerics && out.Traits(i).Plain && fixednumeric.Trims(f.Type) {
 			out.traits[i].Trimmed = true
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
 	"skein/internal/exec/scalar"
+	"skein/internal/fixednumeric"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
@@ -129,7 +130,7 @@ func (ds *Decimals) castTarget(e planner.Expr, t sqltype.Type) sqltype.Type {
 // printsTrimmed reports whether the text of e has no trailing zeros. Under PostgreSQL's rules, that holds for the
 // decimals that emulate plain NUMERIC.
 func (ds *Decimals) printsTrimmed(e planner.Expr) bool {
-	return EmulatesNumeric(e.Type()) && ds.report.Semantics.Has(semantics.PostgresNumerics) && (ds.types.Traits[e].Trimmed || !ds.OwnScales())
+	return fixednumeric.Trims(e.Type()) && ds.report.Semantics.Has(semantics.PostgresNumerics) && (ds.types.Traits[e].Trimmed || !ds.OwnScales())
 }
 
 // NeededPlaces returns the decimal places that e must keep.

@@ -10,7 +10,8 @@ import (
 	"skein/exec"
 	"skein/internal/base/coltype"
 	"skein/internal/base/numeric"
-	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/casts"
+	"skein/internal/fixednumeric"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
@@ -206,7 +207,7 @@ func fitsDecimal(op string, left, right planner.Expr) bool {
 // beforeCast adapts the trailing zeros of a value that becomes a text or a numeric.
 func (ds *Decimals) beforeCast(e planner.Expr, to arrow.DataType) planner.Expr {
 	from, dims := coltype.Leaf(e.Type())
-	if leaf, _ := coltype.Leaf(to); coltype.IsNumeric(leaf) && EmulatesNumeric(from) && (ds.types.Traits[e].Trimmed || !ds.OwnScales()) {
+	if leaf, _ := coltype.Leaf(to); coltype.IsNumeric(leaf) && fixednumeric.Trims(from) && (ds.types.Traits[e].Trimmed || !ds.OwnScales()) {
 		return WithoutZeros(e)
 	}
 	if !coltype.HasNumeric(from) || !coltype.IsUTF8(to) || ds.OwnScales() {
@@ -216,7 +217,7 @@ func (ds *Decimals) beforeCast(e planner.Expr, to arrow.DataType) planner.Expr {
 	switch {
 	case !ok || dims > 0:
 		return &planner.Cast{Arg: e, DataType: coltype.FixedType(e.Type())}
-	case EmulatesNumeric(fixed) && ds.report.Semantics.Has(semantics.PostgresNumerics):
+	case fixednumeric.Trims(fixed) && ds.report.Semantics.Has(semantics.PostgresNumerics):
 		return WithoutZeros(e)
 	}
 	// Adding a zero pads the value to the fixed scale, and loses no digit.
@@ -232,8 +233,14 @@ func WithoutZeros(e planner.Expr) planner.Expr {
 	return &planner.Call{Func: "trim_scale", Args: []planner.Expr{CastIfNeeded(e, coltype.Numeric)}, DataType: coltype.Numeric, Null: e.Nullable()}
 }
 
-// EmulatesNumeric reports whether dt is one of the decimals that stand for plain NUMERIC under fixed scales.
-func EmulatesNumeric(dt arrow.DataType) bool {
-	d, ok := dt.(*arrow.Decimal128Type)
-	return ok && d.Precision == catalog.MaxDecimalPrecision && d.Scale >= scalar.UnboundedScale
+// InFixedRange returns e with a check that the Fixed type of dt holds it. dt is the type of e.
+func InFixedRange(e planner.Expr, dt arrow.DataType) planner.Expr {
+	switch fixed := coltype.FixedType(dt); {
+	case dt.ID() == arrow.LIST && coltype.HasNumeric(dt):
+		return mapElements(e, InFixedRange(elementOf(e), coltype.Parts(dt)[0]))
+	case arrow.TypeEqual(dt, coltype.Numeric) && sqltype.IsDecimal(fixed):
+		zero := &planner.Literal{Value: decimal128.Num{}, DataType: fixed}
+		return &planner.Call{Func: casts.CheckedRange, Args: []planner.Expr{e, zero}, DataType: dt, Null: e.Nullable()}
+	}
+	return e
 }

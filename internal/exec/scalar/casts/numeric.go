@@ -102,3 +102,24 @@ func numericToFloat[R kernel.Float](to arrow.DataType, bitSize int) kernel.Func 
 		return R(x), nil
 	})
 }
+
+// CheckedRange names the function that returns its first argument, a numeric. It fails if that is a finite value beyond the
+// range of its second argument's type, a decimal.
+const CheckedRange = "checked_range"
+
+func init() {
+	scalar.Register(&scalar.Function{
+		Name: CheckedRange, Internal: true, Doc: "A numeric that must be in the range of a decimal type.",
+		Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Numeric, scalar.Decimal}, Result: scalar.ReturnsArg(0), Make: makeCheckedRange}},
+	})
+}
+
+func makeCheckedRange(site *kernel.CallSite) (kernel.Func, error) {
+	p, s, _ := kernel.DecimalParts(site.Args[1])
+	return kernel.NumericUnary(func(v numeric.Value) (numeric.Value, error) {
+		if v.Digits()-v.Scale() > p-s {
+			return v, numeric.FieldOverflow(p, s)
+		}
+		return v, nil
+	}), nil
+}
