@@ -96,9 +96,7 @@ def test_days_before_march_1900(skein, office):
 
 
 def test_report(skein):
-    load = ["load", "saved/report.xlsx", "--table", "report", "--create"]
-    assert "--skip-footer" in skein.cli(*load, status=1)
-    output = skein.cli(*load, "--skip-footer")
+    output = skein.cli("load", "saved/report.xlsx", "--table", "report", "--create")
     for told in ["starts in row 4", "ends in row 7", "merged cell A6", '"Targets"']:
         assert told in output
     names = ["region", "zip", "sales_q1", "sales_q2", "both", "label"]
@@ -113,10 +111,9 @@ def test_report(skein):
 
 
 def test_formulas_that_were_never_calculated(skein):
-    load = ["load", "report.xlsx", "--table", "never", "--create", "--skip-footer"]
-    assert "cell E6 was never calculated" in skein.cli(*load, status=1)
-    table = "read_xlsx('report.xlsx', skip_footer => true)"
-    assert skein.rows(f"SELECT sum(sales_q1)::int FROM {table}") == [(30,)]
+    output = skein.cli("load", "report.xlsx", "--table", "never", "--create", status=1)
+    assert "cell E6 was never calculated" in output
+    assert skein.rows("SELECT sum(sales_q1)::int FROM 'report.xlsx'") == [(30,)]
 
     with xlsxwriter.Workbook(skein.root / "zeros.xlsx") as book:
         sheet = book.add_worksheet()

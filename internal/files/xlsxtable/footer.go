@@ -15,13 +15,17 @@ type role uint8
 
 const (
 	data role = iota
-	// remark is a lone text, or a label with a colon and one value. Its columns can hold it, so it may be data.
-	remark
-	// stray is a remark that its columns cannot hold, or a label of totals beside other values.
-	stray
-	// partial has the total of a column, and a value that is no total.
+	// sparse is a lone text, or a label with a colon and one value, that is written like the values above it.
+	sparse
+	// caption is such a row that is written differently. It is a note, unless sparse rows follow it.
+	caption
+	// note is such a row with the words of a note, or one that its columns cannot hold.
+	note
+	// misplaced is a lone text that is written like the first values of the rows, in a column that cannot hold it.
+	misplaced
+	// partial has the total of a column, and is otherwise like a row of data.
 	partial
-	// totals has nothing but a label and the totals of its columns.
+	// totals sums up the rows above it.
 	totals
 )
 
@@ -35,13 +39,35 @@ type mark struct {
 // footer is the last rows of a table, if none of them is evidently data. It starts after an empty
 // row, or with a row that has a total.
 type footer struct {
-	start  mark
-	totals mark // the first of the rows of totals with which the footer ends
-	// unclear says that loading the rows could count amounts twice or change the type of a column.
+	start   mark
+	skipped mark // the first of the notes and totals with which the footer ends
+	// ended says that a note or totals have ended the table, so that sparse rows below them are notes too.
+	ended    bool
+	hasNotes bool
+	// unclear says that a row may be data, but that loading it could count amounts twice or change the type of a column.
 	unclear bool
 }
 
-// locateEnd excludes the rows of totals below the table. Any other row is loaded, unless an option excludes it or it is
+// add extends the footer by a row.
+func (f *footer) add(row mark, r role) {
+	if f.start.number == 0 {
+		f.start = row
+	}
+	switch {
+	case f.ended:
+	case r == sparse:
+		f.skipped, f.hasNotes = mark{}, false
+		return
+	case r == misplaced, r == partial:
+		f.unclear = true
+	case f.skipped.number == 0:
+		f.skipped = row
+	}
+	f.ended = f.ended || r == note || r == totals
+	f.hasNotes = f.hasNotes || r != totals
+}
+
+// locateEnd excludes the notes and totals below the table. Any other row is loaded, unless an option excludes it or it is
 // ambiguous.
 func (f *finder) locateEnd(ctx context.Context) error {
 	f.Last = f.outline.lastRow
@@ -68,12 +94,17 @@ func (f *finder) locateEnd(ctx context.Context) error {
 		cells := xlsx.Range{Left: f.Columns[0], Right: f.Columns[len(f.Columns)-1], Top: f.Top, Bottom: start.above}
 		return sqlstate.New(sqlstate.BadCopyFormat, "in the sheet %q, the rows from %q in row %d on may be data, or notes and totals below the table", f.Table.Sheet, start.label, start.number).
 			WithHint("%s or %s leaves them out, and %s loads them.", f.option("skip_footer", "true"), f.option("range", cells.String()), f.option("stop_at_empty", "false"))
-	case start != found.totals:
+	case start != found.skipped:
 		f.notice("the rows from %q in row %d on may be notes, but are loaded; %s leaves them out", start.label, start.number, f.option("skip_footer", "true"))
 	}
-	if t := found.totals; t.number > 0 {
-		f.Last = t.above
-		f.notice("the table ends in row %d, and the totals below are ignored, starting with %q in row %d; %s loads them", f.Last, t.label, t.number, f.option("stop_at_empty", "false"))
+	if first := found.skipped; first.number > 0 {
+		what := "totals"
+		if found.hasNotes {
+			what = "notes or totals"
+		}
+		f.Last = first.above
+		f.notice("the table ends in row %d, and the %s below are ignored, starting with %q in row %d; %s loads them",
+			f.Last, what, first.label, first.number, f.option("stop_at_empty", "false"))
 	}
 	return nil
 }
@@ -87,21 +118,14 @@ func (f *finder) readFooter(ctx context.Context) (found footer, _ error) {
 		if cells = f.outline.valuesOf(row, cells[:0]); len(cells) == 0 || row.Number < f.First {
 			return true
 		}
-		own := func() mark {
-			return mark{row.Number, above.last, strings.ToValidUTF8(string(cells[0].Text[:min(len(cells[0].Text), 60)]), "")}
-		}
-		switch r := f.roleOf(above, row.Number, cells); {
-		case r == data, found.start.number == 0 && r < partial && (row.Number == above.last+1 || afterLone):
+		r := f.roleOf(above, row.Number, cells)
+		isApart := row.Number > above.last+1 && !afterLone
+		if r == data || found.start.number == 0 && r < partial && !isApart {
 			found = footer{}
-		default:
-			if found.start.number == 0 {
-				found.start = own()
-			}
-			if r != totals {
-				found.unclear, found.totals = found.unclear || r != remark || found.totals.number > 0, mark{}
-			} else if found.totals.number == 0 {
-				found.totals = own()
-			}
+			above.addStyles(cells)
+		} else {
+			label := strings.ToValidUTF8(string(cells[0].Text[:min(len(cells[0].Text), 60)]), "")
+			found.add(mark{row.Number, above.last, label}, r)
 		}
 		afterLone = isLoneText(cells)
 		above.add(row, cells)
@@ -118,26 +142,44 @@ func (f *finder) roleOf(above *rowsAbove, number int, cells []xlsx.Cell) role {
 		exact := isTotalsLabel(cells[0].Text)
 		switch c := f.compare(above, cells, word); {
 		case c.formulas > 0 || exact && c.sums > 0:
-			if c.others > 0 {
+			isLikeData := c.constants > 0 && len(cells) == len(f.Columns) && !isBold(xlsx.Row{Cells: cells})
+			if isLikeData && !word {
 				return partial
 			}
 			return totals
 		case word && sums(cells): // Its stored value may be out of date.
-			return partial
+			return totals
 		case word && c.sums > 0: // A longer label may be a name.
 			f.suspect = number
 			return data
-		case exact && len(cells) > 1:
-			return stray
+		case exact && len(f.Columns) > 1:
+			return note
 		}
 	}
 	if len(f.Columns) == 1 || !isRemark(cells) {
 		return data
 	}
-	if slices.ContainsFunc(cells, func(c xlsx.Cell) bool { return !f.holds(&above.columns[c.Column], c) }) {
-		return stray
+	return f.roleOfRemark(above, cells)
+}
+
+// roleOfRemark judges a lone text, or a label with a colon and one value.
+func (f *finder) roleOfRemark(above *rowsAbove, cells []xlsx.Cell) role {
+	text := cells[0].Text
+	isHeld := !slices.ContainsFunc(cells, func(c xlsx.Cell) bool { return !f.holds(&above.columns[c.Column], c) })
+	own, first := above.columns[cells[0].Column].style, above.columns[f.Columns[0]].style
+	switch {
+	case isHeld && len(cells) > 1 && own.traits&hasColon != 0: // The table is a form, whose rows have such labels.
+		return sparse
+	case noteWording.Match(text), len(cells) > 1:
+		return note
+	case isHeld && own.fits(text):
+		return sparse
+	case isHeld:
+		return caption
+	case first.mostWords == styleOf(text).mostWords && first.fits(text):
+		return misplaced
 	}
-	return remark
+	return note
 }
 
 // holds reports whether a cell leaves the table's columns and their types as they are.

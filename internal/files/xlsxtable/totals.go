@@ -39,7 +39,8 @@ func (a *aggregates) hasOther(x float64) bool {
 type columnAbove struct {
 	// A total may cover all rows, those that are no subtotals, or those of them that are not hidden.
 	all, plain, visible aggregates
-	kinds               uint // has a bit for each xlsx.Kind
+	kinds               uint  // has a bit for each xlsx.Kind
+	style               style // of the texts in rows of data
 	// summed says that the last cell is a formula such as SUM, in a row without a label of totals.
 	summed bool
 }
@@ -68,6 +69,15 @@ func (t *rowsAbove) add(row *xlsx.Row, cells []xlsx.Cell) {
 	}
 }
 
+// addStyles records how the texts in a row of data are written.
+func (t *rowsAbove) addStyles(cells []xlsx.Cell) {
+	for _, c := range cells {
+		if c.Kind == xlsx.Text {
+			t.columns[c.Column].style.add(styleOf(c.Text))
+		}
+	}
+}
+
 // amount returns the value of a number, or the seconds of a time or a duration.
 func amount(c xlsx.Cell) (x float64, ok bool) {
 	switch c.Kind {
@@ -93,8 +103,8 @@ type comparison struct {
 	// sums counts the cells with the sum of several numbers that is not 0, and formulas those
 	// that compute their column's total.
 	sums, formulas int
-	// others counts the values that are no totals, apart from one text that labels the row.
-	others int
+	// constants counts the values that are neither totals nor formulas, apart from one text that labels the row.
+	constants int
 }
 
 // compare tests each cell of a row. labelled says that the row starts with a word such as Total.
@@ -107,16 +117,13 @@ func (f *finder) compare(above *rowsAbove, cells []xlsx.Cell, labelled bool) (ou
 		sum := slices.IndexFunc(scopes, func(a *aggregates) bool { return isNumber && a.numbers > 0 && a.hasSum(x) })
 		switch {
 		case c.Total && column.summed && !labelled: // Such formulas are the data of this column.
-			out.others++
 		case f.isUncalculated(c):
 			if c.Total && (c.From == 0 && labelled || c.From > 0 && int(c.From) <= above.first && int(c.To) >= above.last) {
 				out.formulas++
-			} else if !labelled || c.Total {
-				out.others++
 			}
 		case c.Kind == xlsx.Text:
 			if texts++; texts > 1 {
-				out.others++
+				out.constants++
 			}
 		case sum >= 0 && c.Total && (labelled || c.From == 0 || int(c.To) >= above.last):
 			out.formulas++
@@ -127,8 +134,8 @@ func (f *finder) compare(above *rowsAbove, cells []xlsx.Cell, labelled bool) (ou
 			if c.Total {
 				out.formulas++
 			}
-		default:
-			out.others++
+		case !c.Formula:
+			out.constants++
 		}
 	}
 	return out
