@@ -255,6 +255,10 @@ postgresql:
 # Make caches directory listings, so the shell looks for a PostgreSQL that was installed just now.
 FIND_PG_BIN = $(or $(PG_BIN),$$(dirname $$(ls /usr/lib/postgresql/*/bin/initdb | tail -1)))
 
+.PHONY: test-programs
+test-programs: build postgresql ## Compare the SQL suites of releases 0.4 and 0.5 with those releases, also after an upgrade and from their dumps
+	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) ./e2e/programs -count=1 -timeout 90m $(TEST_FLAGS)
+
 .PHONY: test-mirror
 test-mirror: build postgresql $(RUNPART) ## Test skein mirror against a scratch PostgreSQL, under pgbench with kills; installs Debian's postgresql as root
 	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) $(BY_TEST) ./e2e/mirror -count=1 -timeout 60m $(TEST_FLAGS)
@@ -454,6 +458,12 @@ python-package: $(CLIENT_VENV)/installed python-wheel
 .PHONY: test-python
 test-python: build python-package test-python-oldest ## Run the quick tests of the Python package; also needs python3 with venv
 	cd clients/python && $(PYTEST)
+
+.PHONY: test-programs-python
+test-programs-python: build python-package ## Run the Python tests of releases 0.4 and 0.5, or of COMMITS
+	set -e; for commit in $(or $(COMMITS),$(wordlist 4,$(words $(RELEASES)),$(RELEASES))); do \
+	  SKEIN_BINARY=$(CURDIR)/bin/skein e2e/programs/python.sh $(CURDIR)/$(CLIENT_VENV)/bin/python $$commit; \
+	done
 
 # Each of these directories of clients/python/suites has an environment of its own.
 PYTHON_SUITES := $(addprefix test-python-,oldest superset ibis dlt marimo notebook)

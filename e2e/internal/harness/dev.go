@@ -22,8 +22,14 @@ type DevServer struct {
 // StartDev starts `skein dev` on free ports, and waits until it is ready.
 func StartDev(t *testing.T, data string, args ...string) *DevServer {
 	t.Helper()
+	return StartDevProgram(t, Binary, data, args...)
+}
+
+// StartDevProgram is StartDev with another build of the program.
+func StartDevProgram(t *testing.T, program, data string, args ...string) *DevServer {
+	t.Helper()
 	args = append([]string{"dev", "--data", data, "--flight", "127.0.0.1:0", "--http", "127.0.0.1:0", "--log-level", "warn"}, args...)
-	s := &DevServer{Process: Start(t, args...)}
+	s := &DevServer{Process: StartProgram(t, program, args...)}
 	deadline := time.After(Timeout)
 	for {
 		select {

@@ -31,13 +31,7 @@ func BuildRelease(t *testing.T, commit string) (program string) {
 	if _, err := os.Stat(program); err == nil {
 		return program
 	}
-	if exec.Command("git", "-C", Root, "cat-file", "-e", commit).Run() != nil {
-		testtier.Unsupported(t, "this checkout lacks the released commit %s; fetch the full history", commit)
-	}
-	source := t.TempDir()
-	archive := filepath.Join(source, "source.tar")
-	mustRun(t, "git", "-C", Root, "archive", "-o", archive, commit)
-	mustRun(t, "tar", "-xf", archive, "-C", source)
+	source := ReleasedSource(t, commit, ".")
 	// Another process sees the program only when it is complete.
 	partial, err := os.MkdirTemp(dir, "partial-")
 	NoError(t, err)
@@ -45,6 +39,19 @@ func BuildRelease(t *testing.T, commit string) (program string) {
 	NoError(t, buildIn(source, "./cmd/skein", filepath.Join(partial, "skein"), ""))
 	NoError(t, os.Rename(filepath.Join(partial, "skein"), program))
 	return program
+}
+
+// ReleasedSource returns a copy of a folder of the repository, as it was at a commit.
+func ReleasedSource(t *testing.T, commit, folder string) string {
+	t.Helper()
+	if exec.Command("git", "-C", Root, "cat-file", "-e", commit).Run() != nil {
+		testtier.Unsupported(t, "this checkout lacks the released commit %s; fetch the full history", commit)
+	}
+	source := t.TempDir()
+	archive := filepath.Join(source, "source.tar")
+	mustRun(t, "git", "-C", Root, "archive", "-o", archive, commit, folder)
+	mustRun(t, "tar", "-xf", archive, "-C", source)
+	return filepath.Join(source, folder)
 }
 
 // Unpack returns a copy of a directory that a release has written. See e2e/testdata/released.
