@@ -18,7 +18,8 @@ func TestCopyFromAFileKeepsTexts(t *testing.T) {
 		{"1\ta\n\\N\tb\n", "", "[a][b]"},
 		{"1\ta\n\tb\\c\n", "", `[a][b\c]`}, // PostgreSQL refuses the empty integer.
 		{"1\ta\n2\t\\N\n", "", ""},
-		{"1\ta\n2\t\n", "", ""},
+		{"1\ta\n2\t\n", "", "[a]"},
+		{"1\t\"a\"\n2\tC:\\data\n", "", `[a][C:\data]`},
 	} {
 		harness.NoError(t, os.WriteFile(path, []byte(c.content), 0o600))
 		load := "DELETE FROM texts; COPY texts FROM '" + path + "' " + c.options

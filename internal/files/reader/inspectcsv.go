@@ -184,7 +184,7 @@ func (in *inspection) inspectCSV(ctx context.Context, info *fileInfo) error {
 	if err != nil || found.Empty {
 		return err
 	}
-	if err := in.refuseTextFormat(ctx, info); err != nil {
+	if err := in.checkTextFormat(ctx, info); err != nil {
 		return err
 	}
 	return in.nameColumns(info, found.Header, profiles)

@@ -2,7 +2,9 @@ package reader
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"regexp"
 	"slices"
 
 	"skein/internal/files/textcol"
@@ -15,11 +17,16 @@ type textComparison struct {
 	families []textcol.Family // of the fields
 	nulls    []string
 	differs  int64 // the first line that PostgreSQL would read differently, or 0
+	escaped  int64 // the first line with an escape that PostgreSQL writes, or 0
+	literal  bool  // a backslash starts no such escape, so PostgreSQL has not written the file
 	invalid  bool  // PostgreSQL would refuse a value
 }
 
+// escapedText matches a value as PostgreSQL writes it.
+var escapedText = regexp.MustCompile(`^(\\N|([^\\]|\\[\\bfnrtv,;|])*)$`)
+
 func (c *textComparison) run(b *textrows.Block) {
-	c.differs, c.invalid = 0, false
+	*c = textComparison{families: c.families, nulls: c.nulls}
 	for _, row := range b.Rows {
 		fields := b.Fields(row)
 		for i, cell := range fields[:min(len(fields), len(c.families))] {
@@ -28,16 +35,20 @@ func (c *textComparison) run(b *textrows.Block) {
 			case !quoted && slices.ContainsFunc(c.nulls, func(null string) bool { return null == string(text) }):
 			case c.families[i] != textcol.Text:
 				c.invalid = c.invalid || quoted || len(text) == 0
-			case c.differs == 0 && (quoted || len(text) == 0 && c.nulls == nil || bytes.IndexByte(text, '\\') >= 0):
-				c.differs = row.Line
+			case bytes.IndexByte(text, '\\') >= 0:
+				c.differs, c.escaped = cmp.Or(c.differs, row.Line), cmp.Or(c.escaped, row.Line)
+				c.literal = c.literal || !escapedText.Match(text)
+			case quoted || len(text) == 0 && c.nulls == nil:
+				c.differs = cmp.Or(c.differs, row.Line)
 			}
 		}
 	}
 }
 
-// refuseTextFormat fails if a PostgreSQL client's COPY names no format, and PostgreSQL would read
+// checkTextFormat gives a notice if a PostgreSQL client's COPY names no format, and PostgreSQL would read
 // other values from the file. Its default format has no quotes, but backslash escapes and empty texts.
-func (in *inspection) refuseTextFormat(ctx context.Context, info *fileInfo) error {
+// It fails for a file with that format's escapes, which would be stored as wrong values.
+func (in *inspection) checkTextFormat(ctx context.Context, info *fileInfo) error {
 	l := info.layout
 	if !in.PostgreSQL || in.Format != "" || in.Table == nil || l.Shape.Header && in.header == nil || l.Compression != "" || l.Member != nil ||
 		l.Dialect.Delimiter != "\t" && in.delimiter == "" && l.Shape.Width > 1 {
@@ -53,14 +64,16 @@ func (in *inspection) refuseTextFormat(ctx context.Context, info *fileInfo) erro
 		if all.invalid = c.invalid; all.invalid {
 			return errEnough
 		}
-		if all.differs == 0 {
-			all.differs = c.differs
-		}
+		all.differs, all.escaped, all.literal = cmp.Or(all.differs, c.differs), cmp.Or(all.escaped, c.escaped), all.literal || c.literal
 		return nil
 	})
 	if err != nil || all.invalid || all.differs == 0 {
 		return err
 	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, "line %d has a backslash, a quote or an empty text, which PostgreSQL's format text reads otherwise than CSV", all.differs).
+	if all.escaped == 0 || all.literal {
+		info.notice("the file is read as CSV, and PostgreSQL's format text would read line %d otherwise; FORMAT csv confirms this", all.differs)
+		return nil
+	}
+	return sqlstate.New(sqlstate.FeatureNotSupported, "line %d has an escape of PostgreSQL's format text, which CSV lacks", all.escaped).
 		WithHint(`Give FORMAT csv and the DELIMITER. For the format text, use COPY FROM STDIN or psql's \copy.`)
 }
