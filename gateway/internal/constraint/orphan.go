@@ -31,6 +31,8 @@ type ReferenceCheck struct {
 // A transaction that removes that parent blocks on the lock of the old child row.
 func (c ReferenceCheck) Locked() *Keys {
 	switch {
+	case c.Removed && IgnoresSpaces(c.Reference):
+		return c.Keys.hashedAsParents(c.Reference)
 	case c.Removed:
 		return c.Keys
 	case c.replaced == nil || !c.replaced.Listed() || !c.Keys.Listed():
@@ -67,7 +69,7 @@ func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) err
 	if orphans == nil {
 		return err
 	}
-	hashed := sync.OnceValues(c.Keys.Hashes)
+	hashed := sync.OnceValues(func() ([]uint64, bool) { return c.Locked().Hashes() })
 	return eachKey(orphans, func(key []byte, b *columnar.Batch, row int) error {
 		switch {
 		case c.Keys.Listed() && !suspects[string(key)]: // A lookup by several columns returns false positives.
@@ -92,9 +94,9 @@ func (c ReferenceCheck) Run(ctx context.Context, query QueryFunc, read Read) err
 // parents returns the query for the rows that can be the parents, or nil.
 func (c ReferenceCheck) parents(validation *pb.Uncommitted) (planner.Node, error) {
 	if validation == nil || !c.Removed {
-		return Rows(c.Parent, c.ParentOrdinals(), c.Keys)
+		return Rows(c.Reference, c.Parent, c.ParentOrdinals(), c.Keys)
 	}
-	rows, err := Rows(c.Parent, c.ParentOrdinals(), c.Keys, planner.RowIDColumn)
+	rows, err := Rows(c.Reference, c.Parent, c.ParentOrdinals(), c.Keys, planner.RowIDColumn)
 	if rows == nil {
 		return nil, err
 	}
@@ -103,7 +105,7 @@ func (c ReferenceCheck) parents(validation *pb.Uncommitted) (planner.Node, error
 
 // orphans returns the query for the children without a parent, or nil.
 func (c ReferenceCheck) orphans(validation *pb.Uncommitted) (planner.Node, error) {
-	children, err := Rows(c.Child, c.ChildOrdinals(), c.Keys, planner.RowIDColumn)
+	children, err := Rows(c.Reference, c.Child, c.ChildOrdinals(), c.Keys, planner.RowIDColumn)
 	if children == nil {
 		return nil, err
 	}
@@ -114,7 +116,7 @@ func (c ReferenceCheck) orphans(validation *pb.Uncommitted) (planner.Node, error
 	if err != nil {
 		return nil, err
 	}
-	return Orphans(children, parents, len(c.Key.Columns)), nil
+	return Orphans(c.Reference, children, parents), nil
 }
 
 // ConcurrentChange returns error 40001 for an orphan that two concurrent transactions would create together.

@@ -9,10 +9,13 @@ import (
 	"skein/sqlstate"
 )
 
-// Rows returns the query for a table's rows that may have one of the keys in some columns, or nil
+// Rows returns the query for the rows on one side of a foreign key that may have one of the keys, or nil
 // if there are none. Its columns are those of the key, and then further ones.
-func Rows(t *catalog.Table, key []int, keys *Keys, further ...int) (planner.Node, error) {
+func Rows(r catalog.Reference, t *catalog.Table, key []int, keys *Keys, further ...int) (planner.Node, error) {
 	projection := append(key[:len(key):len(key)], further...)
+	if keys.Listed() && IgnoresSpaces(r) {
+		return lookupSpellings(r, t, projection, keys)
+	}
 	if keys.Listed() {
 		return Lookup(t, projection, key, keys)
 	}
@@ -20,26 +23,39 @@ func Rows(t *catalog.Table, key []int, keys *Keys, further ...int) (planner.Node
 }
 
 // Orphans returns the query for the children that have no NULL in their key and no parent. Both
-// inputs begin with the n columns of the key. Parents may be nil.
-func Orphans(children, parents planner.Node, n int) planner.Node {
-	if children = WithoutNulls(children, firstColumns(n)); parents == nil {
+// inputs begin with the columns of the key. Parents may be nil.
+func Orphans(r catalog.Reference, children, parents planner.Node) planner.Node {
+	if children = WithoutNulls(children, firstColumns(len(r.Key.Columns))); parents == nil {
 		return children
 	}
-	return Join(planner.AntiJoin, children, parents, n)
+	return Join(r, planner.AntiJoin, children, parents)
 }
 
-// Join joins two inputs on their first n columns. The result begins with the columns of left. That
+// Join joins two inputs that begin with a foreign key. The result begins with the columns of left. That
 // of an inner join ends with those of right.
-func Join(kind planner.JoinKind, left, right planner.Node, n int) planner.Node {
+func Join(r catalog.Reference, kind planner.JoinKind, left, right planner.Node) planner.Node {
+	trims := make([]bool, len(r.Key.Columns))
+	for part := range trims {
+		trims[part] = ignoresSpaces(r, part)
+	}
+	return joinFirst(kind, left, right, trims)
+}
+
+// joinFirst joins two inputs on their first columns. trims says for each whether trailing spaces are ignored.
+func joinFirst(kind planner.JoinKind, left, right planner.Node, trims []bool) planner.Node {
 	join := &planner.Join{Kind: kind, Left: left, Right: right}
 	l, r := left.Schema(), right.Schema()
 	var wideLeft, wideRight []planner.Expr // keys of two types are compared as BIGINT or as numerics
-	for i := range n {
-		if arrow.TypeEqual(l.Field(i).Type, r.Field(i).Type) {
+	for i, trim := range trims {
+		if !trim && arrow.TypeEqual(l.Field(i).Type, r.Field(i).Type) {
 			join.On = append(join.On, planner.JoinKey{Left: i, Right: i})
 			continue
 		}
 		join.On = append(join.On, planner.JoinKey{Left: l.NumFields() + len(wideLeft), Right: r.NumFields() + len(wideRight)})
+		if trim {
+			wideLeft, wideRight = append(wideLeft, trimmed(planner.ColumnOf(l, i))), append(wideRight, trimmed(planner.ColumnOf(r, i)))
+			continue
+		}
 		wide := coltype.Numeric
 		if arrow.IsInteger(l.Field(i).Type.ID()) {
 			wide = catalog.BigInt

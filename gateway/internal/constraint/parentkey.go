@@ -37,6 +37,9 @@ func appendParentKey(dst []byte, r catalog.Reference, b *columnar.Batch, row int
 		if !exists {
 			dst, v, at = append(dst, noParent), b.Cols[i], row
 		}
+		if ignoresSpaces(r, i) && !v.IsNull(at) {
+			v, at = trimmedAt(v, at), 0
+		}
 		dst = catalog.AppendKey(dst, []*columnar.Vector{v}, at)
 	}
 	return dst
@@ -60,7 +63,7 @@ func (k *Keys) hashedAsParents(r catalog.Reference) *Keys {
 		return coltype.IsNumeric(r.Child.Columns[child].Type) == coltype.IsNumeric(r.Parent.Columns[parent].Type)
 	})
 	switch {
-	case sameKeys:
+	case sameKeys && !IgnoresSpaces(r):
 		return k
 	case !k.Listed():
 		return Many()

@@ -168,7 +168,8 @@ func collisionQuery(x *indexkey.Key, keys *Keys) (planner.Node, error) {
 	rows, err := lookup(x, projection, keys)
 	switch {
 	case !keys.Listed():
-		rows = Join(planner.SemiJoin, valuesOf(x, scanOf(x.Table, projection)), valuesOf(x, OwnRows(scanOf(x.Table, projection))), n)
+		all, own := valuesOf(x, scanOf(x.Table, projection)), valuesOf(x, OwnRows(scanOf(x.Table, projection)))
+		rows = joinFirst(planner.SemiJoin, all, own, make([]bool, n))
 	case rows == nil:
 		return nil, err
 	default:

@@ -104,7 +104,7 @@ func (a action) children(kind planner.JoinKind, columns ...int) (planner.Node, e
 			places[i], further = len(key)+len(further), append(further, column)
 		}
 	}
-	rows, err := constraint.Rows(a.reference.Child, key, &a.keys, further...)
+	rows, err := constraint.Rows(a.reference, a.reference.Child, key, &a.keys, further...)
 	if rows == nil {
 		return nil, err
 	}
@@ -114,7 +114,11 @@ func (a action) children(kind planner.JoinKind, columns ...int) (planner.Node, e
 			places = append(places, len(key)+len(further)+i)
 		}
 	}
-	return constraint.Project(constraint.Join(kind, rows, removed, len(key)), places), nil
+	gone, err := constraint.WithoutOtherParents(a.reference, removed, &a.keys)
+	if err != nil {
+		return nil, err
+	}
+	return constraint.Project(constraint.Join(a.reference, kind, rows, gone), places), nil
 }
 
 func (c *change) restrict(ctx context.Context, a action) error {
@@ -145,7 +149,7 @@ func (c *change) deleteChildren(ctx context.Context, a action) (err error) {
 // updateChildren gives the children the new keys, NULL or their defaults.
 func (c *change) updateChildren(ctx context.Context, a action, kind catalog.ReferentialAction) error {
 	child, key := a.reference.Child, a.reference.ChildOrdinals()
-	b := &sql.Update{Table: child, Columns: key, Referenced: c.referencedColumns(child, key)}
+	b := &sql.Update{Table: child, Columns: key, Referenced: c.referencedColumns(child, key), Joined: constraint.IgnoresSpaces(a.reference)}
 	columns, join := []int{planner.TabletColumn, planner.RowIDColumn}, planner.SemiJoin
 	for at := range child.Columns {
 		columns = append(columns, at)

@@ -33,7 +33,7 @@ func findOrphans(ctx context.Context, tx *txn.Transaction, e *Executor, plan, co
 		} else {
 			return sqlstate.New(sqlstate.SerializationFailure, "another statement has altered the table that foreign key %q references", key.Name).WithHint("Run the statement again.")
 		}
-		orphans := constraint.Orphans(constraint.Project(children, r.ChildOrdinals()), parents, len(key.Columns))
+		orphans := constraint.Orphans(r, constraint.Project(children, r.ChildOrdinals()), parents)
 		err = e.dml.Query(ctx, e.state, tx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				return constraint.NotPresent(r, catalog.AppendKey(nil, b.Cols, row)).WithHint("Correct the stored rows first. Until then, the constraint can only be NOT VALID.")

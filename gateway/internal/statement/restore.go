@@ -243,9 +243,9 @@ func (r *restoration) checkReferences(ctx context.Context, t *catalog.Table, che
 		if ref.Hidden || ref.Key.NotValid || slices.ContainsFunc(checked, func(c *catalog.Table) bool { return c.ID == ref.Child.ID || c.ID == ref.Parent.ID }) {
 			continue
 		}
-		orphans := constraint.Orphans(
+		orphans := constraint.Orphans(ref,
 			&planner.Scan{Table: ref.Child, Alias: ref.Child.Name, Projection: ref.ChildOrdinals()},
-			&planner.Scan{Table: ref.Parent, Alias: ref.Parent.Name, Projection: ref.ParentOrdinals()}, len(ref.Key.Columns))
+			&planner.Scan{Table: ref.Parent, Alias: ref.Parent.Name, Projection: ref.ParentOrdinals()})
 		err := r.dml.Query(ctx, r.state, r.tx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
 			return batchutil.EachRow(b, func(row int) error {
 				return sqlstate.New(sqlstate.ForeignKeyViolation, "cannot restore table %s: that would violate foreign key constraint %q of table %s",

@@ -113,9 +113,9 @@ func checkKeys(ctx context.Context, tx *txn.Transaction, e *Executor, id catalog
 		case !r.Fits():
 			k.Refusal = "its columns, or the key that it references, are gone or have other types"
 		case !k.Key.NotValid:
-			orphans := constraint.Orphans(
+			orphans := constraint.Orphans(r,
 				&planner.Scan{Table: r.Child, Alias: r.Child.Name, Projection: r.ChildOrdinals()},
-				&planner.Scan{Table: r.Parent, Alias: r.Parent.Name, Projection: r.ParentOrdinals()}, len(k.Key.Columns))
+				&planner.Scan{Table: r.Parent, Alias: r.Parent.Name, Projection: r.ParentOrdinals()})
 			err := e.dml.Query(ctx, e.state, tx, orphans, constraint.Read{}, func(b *columnar.Batch) error {
 				return batchutil.EachRow(b, func(int) error { return errOrphan })
 			})
