@@ -423,7 +423,7 @@ lint: ## Check formatting, vet and staticcheck, of the nested modules too
 
 .PHONY: lint-shell
 lint-shell: shellcheck ## Check the shell scripts, and the compose file if Docker's client is installed
-	shellcheck --external-sources .ci/run .ci/full .ci/concurrent
+	shellcheck --external-sources .ci/run .ci/full .ci/concurrent e2e/programs/python.sh
 	bash -n examples/run.sh && bash -n examples/cluster/run.sh
 	if docker compose version >/dev/null 2>&1; then docker compose config --quiet; fi
 

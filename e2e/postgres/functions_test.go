@@ -7,7 +7,7 @@ import (
 )
 
 // TestRefusedDifferences has statements that PostgreSQL reads otherwise than a Flight client expects.
-// A PostgreSQL client gets an error for them.
+// A PostgreSQL client gets an error where it can get neither meaning.
 func TestRefusedDifferences(t *testing.T) {
 	t.Parallel()
 	s := start(t)
@@ -22,23 +22,23 @@ func TestRefusedDifferences(t *testing.T) {
 		const total = "CREATE OR REPLACE FUNCTION total() RETURNS bigint LANGUAGE sql AS 'SELECT sum(n) * factor() FROM sale'"
 		mustExec(t, conn, `CREATE TABLE sale AS SELECT 1 AS n; CREATE SCHEMA tenant; CREATE TABLE tenant.sale AS SELECT 20 AS n; CREATE SCHEMA rates;
 			CREATE FUNCTION factor() RETURNS int RETURN 1; CREATE FUNCTION rates.factor() RETURNS int RETURN 3`, total, "CREATE VIEW totals AS SELECT total()")
-		for _, c := range []struct{ change, undo string }{
-			{"SET search_path = tenant, public", "RESET search_path"},
-			{"SET search_path = rates, public", "RESET search_path"},
-			{"ALTER FUNCTION factor RENAME TO former; CREATE FUNCTION factor() RETURNS int RETURN 5", "DROP FUNCTION factor; ALTER FUNCTION former RENAME TO factor"},
-			{"CREATE TEMP TABLE sale (n int)", "DISCARD TEMP"},
-			{"ALTER TABLE sale RENAME n TO m; ALTER TABLE sale ADD n int", "ALTER TABLE sale DROP n; ALTER TABLE sale RENAME m TO n"},
+		for _, c := range []struct{ change, undo, want string }{
+			{"SET search_path = tenant, public", "RESET search_path", "20"},
+			{"SET search_path = rates, public", "RESET search_path", "3"},
+			{"ALTER FUNCTION factor RENAME TO former; CREATE FUNCTION factor() RETURNS int RETURN 5", "DROP FUNCTION factor; ALTER FUNCTION former RENAME TO factor", "5"},
+			{"CREATE TEMP TABLE sale AS SELECT 7 AS n", "DISCARD TEMP", "7"},
+			{"ALTER TABLE sale RENAME n TO m; ALTER TABLE sale ADD n int DEFAULT 9", "ALTER TABLE sale DROP n; ALTER TABLE sale RENAME m TO n", "9"},
 		} {
 			expectRows(t, conn, "SELECT total()", "1")
 			mustExec(t, conn, c.change)
-			refused(t, "SELECT total()", "0A000")
+			expectRows(t, conn, "SELECT total()", c.want)
 			refused(t, "TABLE totals", "0A000")
 			mustExec(t, conn, c.undo)
 		}
 		mustExec(t, conn, "ALTER TABLE sale RENAME TO earlier")
 		expectRows(t, conn, "SELECT total()", "1")
 		mustExec(t, conn, "CREATE TABLE sale AS SELECT 300 AS n")
-		refused(t, "SELECT total()", "0A000")
+		expectRows(t, conn, "SELECT total()", "300")
 		harness.ExpectRows(t, flight, "SELECT total()", "1")
 		mustExec(t, conn, total)
 		expectRows(t, conn, "SELECT total()", "300")
@@ -68,6 +68,17 @@ func TestRefusedDifferences(t *testing.T) {
 		expectRows(t, conn, "SELECT n FROM invoice ORDER BY n", "5", "6", "7", "8")
 	})
 
+	t.Run("a temporary table changes no policy", func(t *testing.T) {
+		mustExec(t, conn, `CREATE TABLE allowed AS SELECT 1 AS id; CREATE TABLE secret AS SELECT generate_series(1, 2) AS id;
+			CREATE FUNCTION is_allowed(int) RETURNS bool STABLE LANGUAGE sql AS 'SELECT $1 IN (SELECT id FROM allowed)'`,
+			"CREATE ROLE guest", "GRANT SELECT ON allowed, secret TO guest", "ALTER TABLE secret ENABLE ROW LEVEL SECURITY",
+			"CREATE POLICY own ON secret USING (is_allowed(id))", "SET ROLE guest")
+		defer mustExec(t, conn, "DISCARD TEMP", "RESET ROLE")
+		expectRows(t, conn, "TABLE secret", "1")
+		mustExec(t, conn, "CREATE TEMP TABLE allowed AS SELECT 2 AS id")
+		refused(t, "TABLE secret", "0A000")
+	})
+
 	t.Run("an effect beside SKIP LOCKED", func(t *testing.T) {
 		mustExec(t, conn, "CREATE TABLE job (id int PRIMARY KEY)")
 		refused(t, "SELECT set_config('app.job', id::text, false) FROM job LIMIT 1 FOR UPDATE SKIP LOCKED", "0A000")
@@ -82,7 +93,7 @@ func TestRefusedDifferences(t *testing.T) {
 	t.Run("a name finds a column of another case", func(t *testing.T) {
 		const inner = "SELECT count(*) FROM member WHERE userid IN (SELECT UserId FROM banned)"
 		mustExec(t, conn, `CREATE TABLE member AS SELECT generate_series(1, 3) AS userid; CREATE TABLE banned AS SELECT 2 AS "UserId"`)
-		refused(t, inner, "42702")
+		expectRows(t, conn, inner, "1") // It is written like the column.
 		refused(t, `CREATE FUNCTION is_banned(userid int) RETURNS bool RETURN EXISTS (SELECT FROM banned WHERE "UserId" = userid)`, "42702")
 		mustExec(t, conn, `CREATE FUNCTION is_banned(userid int) RETURNS bool RETURN EXISTS (SELECT FROM banned WHERE "UserId" = "userid")`)
 		harness.MustExec(t, flight, "CREATE VIEW stored AS "+inner)

@@ -24,8 +24,6 @@ const (
 const (
 	// PostgresPatterns reads regular expressions as PostgreSQL does, instead of RE2.
 	PostgresPatterns Set = PaddedCasts << (iota + 1)
-	// CollatedCase changes the case of only ASCII letters under the collation C.
-	CollatedCase
 	// ExactTimePrecision rounds a TIMESTAMP(p) to p places, and keeps microseconds in arithmetic.
 	ExactTimePrecision
 	// DatesAsInstants converts a DATE to TIMESTAMPTZ where a function takes either kind of timestamp.
@@ -42,8 +40,6 @@ const (
 	FixedTimeConstants
 	// DefaultsInWriterZone converts the times of a default in the time zone of each write.
 	DefaultsInWriterZone
-	// NoSubarrays refuses too few subscripts of a multidimensional array.
-	NoSubarrays
 	// WholeRowsAsRecords treats a whole row like ROW(...), instead of a struct.
 	WholeRowsAsRecords
 

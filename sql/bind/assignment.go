@@ -19,9 +19,13 @@ import (
 type assigner struct {
 	*syntax.Reporter
 	query *querybind.Binder
+	noted assignedColumns
 }
 
-func (b *binder) assigner() assigner { return assigner{b.Reporter, b.Binder} }
+func (b *binder) assigner() assigner { return assigner{b.Reporter, b.Binder, nil} }
+
+// noting returns an assigner that records the values of SET.
+func (b assigner) noting(in assignedColumns) assigner { return assigner{b.Reporter, b.query, in} }
 
 // valueBinder binds a value of SET. It may give an untyped value the wanted type.
 type valueBinder = func(n *pgquery.Node, wanted arrow.DataType) (planner.Expr, error)
@@ -70,7 +74,7 @@ func (b assigner) assignments(t *catalog.Table, list []*pgquery.Node, value valu
 			return nil, err
 		}
 		if whole[at] {
-			out[at], err = b.assignment(&t.Columns[at], val, value)
+			out[at], err = b.assignment(t, at, val, value)
 		} else {
 			out[at], err = b.query.PartialAssignment(&t.Columns[at], out[at], r, val, value)
 		}
@@ -124,7 +128,8 @@ func (b assigner) assigned(r *pgquery.ResTarget) (*pgquery.Node, error) {
 	return row.Args[multi.Colno-1], nil
 }
 
-func (b assigner) assignment(c *catalog.Column, val *pgquery.Node, value valueBinder) (planner.Expr, error) {
+func (b assigner) assignment(t *catalog.Table, at int, val *pgquery.Node, value valueBinder) (planner.Expr, error) {
+	c := &t.Columns[at]
 	if val.GetSetToDefault() != nil {
 		return b.query.ColumnDefault(c)
 	}
@@ -135,6 +140,7 @@ func (b assigner) assignment(c *catalog.Column, val *pgquery.Node, value valueBi
 	if err != nil {
 		return nil, err
 	}
+	b.noted.note(t, at, e)
 	if e, err = b.query.Types.Assign(e, c); err != nil {
 		return nil, err
 	}

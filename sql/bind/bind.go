@@ -10,6 +10,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/querybind"
@@ -84,6 +85,10 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	}
 	stmt = syntax.Spelled(stmt, session.Semantics())
 	b := newBinder(ctx, stmt, session, tables, params)
+	if needsWordBoundaries(b) {
+		querybind.Notice(b.Resolver, `the definition gets Skein's value rules, under which \b is a word boundary as in release 0.4`)
+		b = newBinder(ctx, stmt, session.WithSemantics(session.Semantics()&^semantics.ValueRules), tables, params)
+	}
 	var ignored error
 	if session.Styled != (Styled{}) {
 		b.Inspect = func(e planner.Expr, location int32) {

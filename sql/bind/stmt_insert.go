@@ -81,7 +81,7 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	if err := b.Resolver.RequireTarget(t, stmt.Relation, wanted, stmt.ReturningList...); err != nil {
 		return nil, err
 	}
-	into := &insertion{binder: b, table: t, location: stmt.Relation.Location, override: stmt.Override}
+	into := &insertion{binder: b, table: t, location: stmt.Relation.Location, override: stmt.Override, assigned: assignedColumns{}}
 	columns := stmt.Cols
 	if into.byName = len(columns) == 1 && b.Statement().Added(syntax.Location(columns[0])); into.byName {
 		columns = nil
@@ -102,6 +102,9 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 		node, err = into.query(sel)
 	}
 	if err != nil {
+		return nil, err
+	}
+	if node, err = (padding{b: b, table: t, assigned: into.assigned}).restore(node); err != nil {
 		return nil, err
 	}
 	out := &Insert{Table: t, Columns: into.columns, Source: b.Build.WithCTEs(node)}
@@ -137,6 +140,7 @@ type insertion struct {
 	byName   bool // BY NAME: the query's column names select the table's columns
 	allowed  bool // INSERT on the columns has been checked
 	override pgquery.OverridingKind
+	assigned assignedColumns
 	fill     []planner.Expr // the default of each column, by ordinal
 }
 
@@ -204,6 +208,7 @@ func (n *insertion) row(values []planner.Expr) ([]planner.Expr, error) {
 		if values[i] == nil {
 			continue
 		}
+		n.assigned.note(n.table, at, values[i])
 		e, err := n.Types.Assign(values[i], &n.table.Columns[at])
 		if err != nil {
 			return nil, err

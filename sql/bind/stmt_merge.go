@@ -83,7 +83,10 @@ type merging struct {
 	joined *arrow.Schema
 	scopes map[pgquery.MergeMatchKind]*querybind.Scope // the names that each kind of clause sees
 	// skips are conditions that are true for the rows which do not reach the expression that is being bound.
-	skips []planner.Expr
+	skips    []planner.Expr
+	assigned assignedColumns
+	// assigning has the numbers of the clauses that give each column a value.
+	assigning map[int][]int64
 }
 
 // merge applies the SELECT policies to the target. For a PostgreSQL client, it does so only if the statement reads
@@ -104,6 +107,7 @@ func (b *binder) merge(stmt *pgquery.MergeStmt) (*Merge, error) {
 // bind binds the statement, with or without the SELECT policies of the target.
 func (m *merging) bind(selects bool) (*Merge, error) {
 	b, stmt := m.binder, m.stmt
+	m.assigned, m.assigning = assignedColumns{}, map[int][]int64{}
 	restore, err := b.CTEs.With(stmt.WithClause)
 	defer restore()
 	if err != nil {
@@ -138,8 +142,33 @@ func (m *merging) bind(selects bool) (*Merge, error) {
 	for _, at := range slices.Concat(stored, out.ForeignKeys, out.Referenced) {
 		rows.Exprs, rows.Names = append(rows.Exprs, planner.ColumnOf(m.joined, at)), append(rows.Names, m.table.Columns[at].Name)
 	}
-	out.Source = b.Build.WithCTEs(rows)
+	source, err := withPadding(m, rows, chosen)
+	if err != nil {
+		return nil, err
+	}
+	out.Source = b.Build.WithCTEs(source)
 	return out, nil
+}
+
+// withPadding restores the padding of the values that the chosen clause of each row assigns.
+func withPadding(m *merging, rows *planner.Project, chosen planner.Expr) (planner.Node, error) {
+	if m.assigned.fromCharacters(m.table, rows) == nil {
+		return rows, nil
+	}
+	width := len(rows.Exprs)
+	rows.Exprs, rows.Names = append(rows.Exprs, chosen), append(rows.Names, "when_clause")
+	assigns := func(at int) planner.Expr {
+		var clauses []planner.Expr
+		for _, number := range m.assigning[at] {
+			clauses = append(clauses, ir.CompareInt("=", planner.ColumnOf(rows.Schema(), width), number))
+		}
+		return planner.Or(clauses...)
+	}
+	padded, err := padding{b: m.binder, table: m.table, assigned: m.assigned, first: 2, assigns: assigns}.restore(rows)
+	if err != nil {
+		return nil, err
+	}
+	return ir.FirstColumns(padded, width), nil
 }
 
 // joinKind keeps the unmatched rows of a side only if a clause acts on them.
@@ -279,7 +308,6 @@ func (m *merging) value(when *pgquery.MergeWhenClause, n *pgquery.Node) (planner
 // actions computes the columns of Merge.Source, up to the action.
 func (m *merging) actions(chosen planner.Expr) (*planner.Project, error) {
 	n := len(m.table.Columns)
-	text := func(s string) planner.Expr { return &planner.Literal{Value: s, DataType: catalog.Text} }
 	branches := make([][]planner.When, n+1) // by column, then those of the action
 	for i, clause := range m.stmt.MergeWhenClauses {
 		m.skips = []planner.Expr{ir.CompareInt("<>", chosen, int64(i+1))}
@@ -290,8 +318,9 @@ func (m *merging) actions(chosen planner.Expr) (*planner.Project, error) {
 		if row == nil {
 			continue
 		}
-		for at, e := range append(row, text(action)) {
+		for at, e := range append(row, textLiteral(action)) {
 			if e != nil {
+				m.assigning[at] = append(m.assigning[at], int64(i+1))
 				branches[at] = append(branches[at], planner.When{Cond: ir.CompareInt("=", chosen, int64(i+1)), Then: e})
 			}
 		}
@@ -308,7 +337,7 @@ func (m *merging) actions(chosen planner.Expr) (*planner.Project, error) {
 	for at, c := range m.table.Columns {
 		add(c.Name, planner.ColumnOf(m.joined, at), branches[at])
 	}
-	add("merge_action", text(MergeDelete), branches[n])
+	add("merge_action", textLiteral(MergeDelete), branches[n])
 	return p, nil
 }
 
@@ -317,7 +346,7 @@ func (m *merging) actions(chosen planner.Expr) (*planner.Project, error) {
 func (m *merging) newRow(when *pgquery.MergeWhenClause) (row []planner.Expr, action string, err error) {
 	switch when.CommandType {
 	case pgquery.CmdType_CMD_UPDATE:
-		row, err = m.assigner().assignments(m.table, when.TargetList, func(n *pgquery.Node, _ arrow.DataType) (planner.Expr, error) {
+		row, err = m.assigner().noting(m.assigned).assignments(m.table, when.TargetList, func(n *pgquery.Node, _ arrow.DataType) (planner.Expr, error) {
 			return m.value(when, n)
 		})
 		return row, MergeUpdate, err
@@ -329,7 +358,7 @@ func (m *merging) newRow(when *pgquery.MergeWhenClause) (row []planner.Expr, act
 }
 
 func (m *merging) insertedRow(when *pgquery.MergeWhenClause) ([]planner.Expr, error) {
-	into := &insertion{binder: m.binder, table: m.table, location: m.stmt.Relation.Location, override: when.Override}
+	into := &insertion{binder: m.binder, table: m.table, location: m.stmt.Relation.Location, override: when.Override, assigned: m.assigned}
 	if err := into.namedColumns(when.TargetList); err != nil {
 		return nil, err
 	}

@@ -72,7 +72,8 @@ func bindUpdate(b *binder, stmt *pgquery.UpdateStmt, selects bool) (*Update, *ch
 	if err != nil {
 		return nil, nil, err
 	}
-	set, err := c.assignments(stmt.TargetList)
+	assigned := assignedColumns{}
+	set, err := c.assignments(stmt.TargetList, assigned)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -95,14 +96,19 @@ func bindUpdate(b *binder, stmt *pgquery.UpdateStmt, selects bool) (*Update, *ch
 		}
 	}
 	out.Referenced, out.ForeignKeys = b.referenced(c.table, out.Columns), foreignKeyColumns(c.table, out.Columns)
-	out.Source = c.Binder.Build.WithCTEs(c.projectTargets(slices.Concat(targets, row, c.oldValues(out.ForeignKeys), c.oldValues(out.Referenced))))
+	rows := c.projectTargets(slices.Concat(targets, row, c.oldValues(out.ForeignKeys), c.oldValues(out.Referenced)))
+	source, err := padding{b: b, table: c.table, assigned: assigned, first: len(targets)}.restore(rows)
+	if err != nil {
+		return nil, nil, err
+	}
+	out.Source = c.Binder.Build.WithCTEs(source)
 	out.Check, err = c.policies.newRows(privilege.Update)
 	return out, c, err
 }
 
 // assignments binds SET: the new value of each column, nil for those that stay.
-func (c *change) assignments(list []*pgquery.Node) ([]planner.Expr, error) {
-	return c.binder.assigner().assignments(c.table, list, func(val *pgquery.Node, wanted arrow.DataType) (planner.Expr, error) {
+func (c *change) assignments(list []*pgquery.Node, noted assignedColumns) ([]planner.Expr, error) {
+	return c.binder.assigner().noting(noted).assignments(c.table, list, func(val *pgquery.Node, wanted arrow.DataType) (planner.Expr, error) {
 		// The value is bound as an entry of a select list, so that it may use everything that a select list allows.
 		before := len(c.Targets)
 		c.Stmt.TargetList = []*pgquery.Node{{Node: &pgquery.Node_ResTarget{ResTarget: &pgquery.ResTarget{Val: val}}}}

@@ -80,6 +80,9 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 	if err != nil {
 		return nil, err
 	}
+	if stmt.Replace && !anyColumns {
+		v = keepingColumns(b, stmt, v)
+	}
 	v.View.Barrier = slices.Contains(options, AlterAction{Kind: SetBarrier, On: true})
 	v.View.Invoker = slices.Contains(options, AlterAction{Kind: SetInvoker, On: true})
 	out := &CreateView{View: v, Replace: stmt.Replace, Temporary: v.Schema == ""}
@@ -96,8 +99,8 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 // which has no sources and plain NUMERIC columns. While a view has dependents, its decimal types may change only if its
 // query stays the same.
 func (b *binder) interimView(v *catalog.Table) *catalog.Table {
-	old, err := b.Env.Catalog.Table(b.Ctx, v.Schema, v.Name)
-	if err != nil || old == nil || old.Kind() != catalog.KindView {
+	old := viewNamed(b, v.Schema, v.Name)
+	if old == nil {
 		return nil
 	}
 	holdsPlace := func(view *catalog.Table, at int) bool {

@@ -39,6 +39,9 @@ func (p Printer) commented(text string, d *definition, always semantics.Set) str
 		readers = append(readers, settingsOf(p.Reader.Semantics(), p.Reader.Zone))
 	}
 	if p.dumps {
+		if HasWordBoundary(text) { // Without the comment, a restore takes it for a definition of release 0.4.
+			always |= semantics.ValueRules
+		}
 		return shortestComment(d, always, append(readers, settings{behaviors: semantics.PostgreSQL})...).text(d.own, semantics.PostgreSQL) + text
 	}
 	return shortestComment(d, always|d.own.behaviors&^semantics.NumericRules, readers...).text(d.own, semantics.Text) + text

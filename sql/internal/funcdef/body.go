@@ -98,10 +98,10 @@ func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session qu
 // it off, and writes functions before the tables that they read.
 func mayResolveLater(b Binder, err error) bool {
 	missing := []sqlstate.Code{sqlstate.UndefinedTable, sqlstate.UndefinedFunction, sqlstate.UndefinedObject}
-	if !slices.Contains(missing, sqlstate.CodeOf(err)) || b.Env.Session.Settings == nil || !b.Env.Upgrade.Open(compat.DefinitionSettings) {
+	if !slices.Contains(missing, sqlstate.CodeOf(err)) || !b.Env.Upgrade.Open(compat.DefinitionSettings) {
 		return false
 	}
-	if value, unknown := b.Env.Session.Settings.Setting(b.Ctx, "check_function_bodies"); unknown != nil || value != "off" {
+	if !querybind.RestoresDump(b.Binder) {
 		return false
 	}
 	if notices := b.Env.Session.Notices; notices != nil {

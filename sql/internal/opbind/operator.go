@@ -19,7 +19,8 @@ import (
 
 // Operator binds an operator expression of any kind.
 func (b *Binder) Operator(e *pgquery.A_Expr) (planner.Expr, error) {
-	if err := b.checkCollation(e); err != nil {
+	defer func(outer semantics.Set) { b.Semantics = outer }(b.Semantics)
+	if err := b.applyCollation(e); err != nil {
 		return nil, err
 	}
 	switch e.Kind {
@@ -44,14 +45,14 @@ func (b *Binder) Operator(e *pgquery.A_Expr) (planner.Expr, error) {
 	return nil, b.Unsupported(e.Location, "this operator")
 }
 
-// checkCollation refuses the operators that would ignore the COLLATE clause of an operand.
-func (b *Binder) checkCollation(e *pgquery.A_Expr) error {
+// applyCollation adapts the semantics of an operator to the COLLATE clause of an operand.
+func (b *Binder) applyCollation(e *pgquery.A_Expr) error {
 	switch e.Name[len(e.Name)-1].GetString_().GetSval() {
 	case "~", "!~", "~*", "!~*":
 		if e.Kind != pgquery.A_Expr_Kind_AEXPR_SIMILAR {
-			return sqltype.CheckASCIIPattern(b.Reporter, e.Location, e.Lexpr, e.Rexpr)
+			return sqltype.UseASCIIClasses(b.Reporter, e.Location, e.Lexpr, e.Rexpr)
 		}
-		return sqltype.CheckASCIIPattern(b.Reporter, e.Location, append([]*pgquery.Node{e.Lexpr}, e.Rexpr.GetFuncCall().GetArgs()...)...)
+		return sqltype.UseASCIIClasses(b.Reporter, e.Location, append([]*pgquery.Node{e.Lexpr}, e.Rexpr.GetFuncCall().GetArgs()...)...)
 	case "~~*", "!~~*":
 		if e.Kind != pgquery.A_Expr_Kind_AEXPR_ILIKE {
 			return sqltype.CheckASCIICase(b.Reporter, "this form of ILIKE", e.Location, e.Lexpr, e.Rexpr)

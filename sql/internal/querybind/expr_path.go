@@ -147,9 +147,8 @@ func (b *ExprBinder) indirection(n *pgquery.A_Indirection, c *ExprContext) (plan
 		}
 		subscripts++
 	}
-	if subscripts > 0 && b.Follows(semantics.NoSubarrays) { // PostgreSQL returns NULL.
-		return nil, b.Unsupported(b.LocationOf(e), "an element of an array with fewer subscripts than dimensions").
-			WithHint("Write one subscript for each dimension, a slice such as a[1:1], or list_extract(a, 1) for the subarray.")
+	if subscripts > 0 {
+		return e, syntax.GateValueForm(b.Reporter, b.LocationOf(e), "a subarray")
 	}
 	return e, nil
 }

@@ -55,11 +55,15 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 		e, err := b.Expr(sqltype.InASCIICase(f.Args[0], name == "upper", f.Location), c)
 		return e, cmp.Or(err, b.OnlyFields(f, "funcname", "args"))
 	}
+	if strings.HasPrefix(name, "regexp_") || name == "substring" && len(f.Args) > 1 && f.Args[1].GetAConst().GetSval() != nil {
+		defer func(outer semantics.Set) { b.Semantics = outer }(b.Semantics)
+		if err := sqltype.UseASCIIClasses(b.Reporter, f.Location, f.Args...); err != nil {
+			return nil, err
+		}
+	}
 	e, err := b.funcCall(f, c)
 	if err == nil && name == "initcap" {
 		err = sqltype.CheckASCIICase(b.Reporter, name, f.Location, f.Args...)
-	} else if err == nil && (strings.HasPrefix(name, "regexp_") || name == "substring" && len(f.Args) > 1 && f.Args[1].GetAConst().GetSval() != nil) {
-		err = sqltype.CheckASCIIPattern(b.Reporter, f.Location, f.Args...)
 	}
 	switch fn := scalar.Lookup(name); {
 	case err != nil:

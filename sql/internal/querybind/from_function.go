@@ -135,7 +135,12 @@ func (b *Binder) recordType(defs []*pgquery.Node) (*arrow.StructType, error) {
 			return nil, b.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q is defined more than once", def.Colname)
 		}
 		if leaf, _ := coltype.Leaf(t.DataType); leaf.ID() == arrow.TIMESTAMP && t.Declared.Precise && t.Declared.Digits != 6 && b.Follows(semantics.ExactTimePrecision) {
-			return nil, b.Unsupported(def.Location, "timestamp(%d) in a column definition list", t.Declared.Digits).WithHint("Declare it as timestamp, and cast the column.")
+			if err := syntax.GateValueForm(b.Reporter, def.Location, "this precision of a record's timestamp"); err != nil {
+				return nil, err
+			}
+			if own, ok := t.DataType.(*arrow.TimestampType); ok { // Milliseconds would be rounded twice.
+				t.DataType = &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: own.TimeZone}
+			}
 		}
 		fields = append(fields, arrow.Field{Name: def.Colname, Type: b.Types.Decimals.Declared(t).DataType, Nullable: true})
 	}

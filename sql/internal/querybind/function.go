@@ -45,7 +45,11 @@ type inliner struct {
 
 // callScope is the scope of a stored function's body.
 func (b *inliner) callScope(call inline.Call) *ViewScope {
-	return &ViewScope{Sources: call.Function.Body.Sources, Objects: call.Function.Body.Objects, Lakes: call.Function.Body.Lakes, View: b.Resolver.caller, call: &call}
+	body, outer := &call.Function.Body, b.Resolver.view
+	return &ViewScope{
+		Sources: body.Sources, Objects: body.Objects, Lakes: body.Lakes, View: b.Resolver.caller, call: &call,
+		calledByClient: outer == nil && !b.Statement().IsStored() || outer != nil && outer.calledByClient,
+	}
 }
 
 // DefineBody checks the body of a new function, and records in it what its names mean.

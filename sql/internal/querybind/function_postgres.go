@@ -14,8 +14,9 @@ import (
 )
 
 // PostgreSQL evaluates the body of a function separately for each call: it looks up the names in a quoted body again.
-// Skein inlines a body whose names were resolved when it was defined. A PostgreSQL client gets an error
-// where that would make a difference.
+// Skein inlines a body whose names were resolved when it was defined. For the calls that a PostgreSQL client writes itself, it
+// looks up the relations and functions again. Elsewhere that client gets an error where a name would mean something else,
+// because its search path must not change what a view, a policy or a SECURITY DEFINER function reads.
 
 // postgresCaller returns the catalog of a PostgreSQL client's statement, and nil for another.
 func (b *Resolver) postgresCaller() bindenv.CallerCatalog {
@@ -60,19 +61,45 @@ func (b *Resolver) checkSource(r *pgquery.RangeVar, t *catalog.Table, source *ca
 	return nil
 }
 
-// checkObject is checkSource for a function or a type.
-func (b *Resolver) checkObject(name []string, o *catalog.Object, location int32) error {
+// resolvesAgain reports whether the names of the quoted body that is being bound follow the client's search path.
+func (b *Resolver) resolvesAgain() bool { return b.view.calledByClient && b.definer == nil }
+
+// presentSource returns the relation that a name in a quoted body means now, in place of source.
+func (b *Resolver) presentSource(r *pgquery.RangeVar, source *catalog.ViewSource) (t *catalog.Table, err error) {
+	if path := b.view.call.Function.SearchPath; path != nil {
+		t = b.RelationByID(b.quotedBody().RelationOn(path, r.Schemaname, r.Relname).ID)
+	}
+	if t == nil {
+		if t, err = b.Table(r); err != nil {
+			return nil, err
+		}
+	}
+	present := &catalog.ViewSource{Table: t.ID, Schema: t.Schema, Name: t.Name}
+	for _, c := range source.Columns {
+		if at := t.Column(c.Name); at >= 0 {
+			c.ID = t.ColumnID(at)
+			present.Columns = append(present.Columns, c)
+		}
+	}
+	return b.noteVolatileRead(t, present), nil
+}
+
+// presentObject returns the function or the type that stored SQL names. o is the one that it was bound to.
+func (b *Resolver) presentObject(name []string, o *catalog.Object, location int32) (*catalog.Object, error) {
 	c, schema := b.quotedBody(), ""
 	if c == nil {
-		return nil
+		return o, nil
 	}
 	if len(name) > 1 {
 		schema = name[len(name)-2]
 	}
 	if named := c.ObjectOn(b.view.call.Function.SearchPath, schema, name[len(name)-1], o); named != nil && named.ID != o.ID {
-		return b.meansAnother(strings.Join(name, "."), named.QualifiedName(), o.QualifiedName(), location)
+		if named.Function != nil && b.resolvesAgain() {
+			return named, nil
+		}
+		return o, b.meansAnother(strings.Join(name, "."), named.QualifiedName(), o.QualifiedName(), location)
 	}
-	return nil
+	return o, nil
 }
 
 func (b *Resolver) meansAnother(name, now, bound string, location int32) error {

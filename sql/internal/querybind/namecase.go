@@ -1,6 +1,7 @@
 package querybind
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -34,22 +35,28 @@ func (b *ColumnResolver) spelling(parts []string, location int32, columns []Scop
 			continue
 		}
 		if written := syntax.Written(b.Reporter, location, len(parts)); strings.EqualFold(written, name) && len(find(columns, written)) > 0 {
-			return written, b.checkFolded(name, written, "a column of the outer query", location)
+			return written, b.checkFolded(parts, written, "a column of the outer query", location)
 		}
 		return name, nil
 	}
 	found, err := b.MatchColumn(name, location, NamesOf(columns))
 	if err == nil && found != name && len(parts) == 1 && b.names.inFunction() &&
 		slices.ContainsFunc(b.names.view.call.Function.Params, func(p catalog.Column) bool { return p.Name == name }) {
-		err = b.checkFolded(name, found, "a parameter of the function", location)
+		err = b.checkFolded(parts, found, "a parameter of the function", location)
 	}
 	return found, err
 }
 
-// checkFolded refuses a name from a PostgreSQL client that matches a column only by ignoring case, where PostgreSQL
-// would resolve it to something else. SQL that is already stored keeps its meaning.
-func (b *ColumnResolver) checkFolded(name, column, other string, location int32) error {
+// checkFolded handles a name from a PostgreSQL client that matches a column only by ignoring case, where PostgreSQL
+// would resolve it to something else. It means the column if it is written like the column, and is refused otherwise.
+// SQL that is already stored keeps its meaning.
+func (b *ColumnResolver) checkFolded(parts []string, column, other string, location int32) error {
 	if view := b.names.view; b.names.postgresCaller() == nil || view != nil && !view.Defining {
+		return nil
+	}
+	name := parts[len(parts)-1]
+	if syntax.Written(b.Reporter, location, len(parts)) == column {
+		Notice(b.names, fmt.Sprintf("the name %s means the column %[1]q, where PostgreSQL would take %s; double quotes choose", column, other))
 		return nil
 	}
 	return b.ErrorAt(sqlstate.AmbiguousColumn, location, "the name %s matches both the column %q and %s", name, column, other).

@@ -34,7 +34,8 @@ func (b *Resolver) FindObjects(kind privilege.Kind, name []string, location int3
 		if o.Kind() != kind {
 			return nil, nil
 		}
-		return []*catalog.Object{o}, b.checkObject(name, o, location)
+		o, err := b.presentObject(name, o, location)
+		return []*catalog.Object{o}, err
 	}
 	schema, n := "", len(name)
 	if n > 3 || n == 3 && name[0] != parse.Database {

@@ -115,7 +115,12 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 	if t == nil && err == nil {
 		err = b.ErrorAt(sqlstate.UndefinedTable, r.Location, "relation %q was dropped or replaced", r.Relname)
 	} else if err == nil {
-		err = cmp.Or(b.checkSource(r, t, pinned), b.checkDefinerRead(t, r.Location))
+		outdated := b.checkSource(r, t, pinned)
+		if outdated != nil && b.resolvesAgain() {
+			t, err = b.presentSource(r, pinned)
+			return t, nil, err
+		}
+		err = cmp.Or(outdated, b.checkDefinerRead(t, r.Location))
 		t = b.noteVolatileRead(t, pinned)
 	}
 	return t, pinned, err

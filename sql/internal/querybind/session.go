@@ -64,3 +64,19 @@ func WithNumerics(s Session, rules catalog.NumericRules) Session {
 
 // CurrentSchema is where tables are created whose names have no schema.
 func CurrentSchema(s Session) string { return cmp.Or(s.CreateIn, catalog.DefaultSchema) }
+
+// RestoresDump reports whether check_function_bodies is off, as it is from the start of every dump.
+func RestoresDump(b *Binder) bool {
+	if b.Env.Session.Settings == nil {
+		return false
+	}
+	value, unknown := b.Env.Session.Settings.Setting(b.Ctx, "check_function_bodies")
+	return unknown == nil && value == "off"
+}
+
+// Notice sends a notice to the statement's client, if it has one.
+func Notice(b *Resolver, text string) {
+	if client := b.Env.Session.Notices; client != nil {
+		client.Notice(text)
+	}
+}

@@ -21,6 +21,9 @@ type ViewScope struct {
 	// RowColumns are the offsets of the names that mean columns of the first recorded source.
 	RowColumns []int
 
+	// calledByClient marks the body of a function that the statement itself calls, directly or through other functions.
+	calledByClient bool
+
 	rebinding bool         // the constants of enum types are recorded again
 	call      *inline.Call // whose body the query is, or nil
 	lake      lakeColumns

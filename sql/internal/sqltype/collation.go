@@ -67,19 +67,21 @@ func CasesASCII(n *pgquery.Node) bool {
 	return slices.ContainsFunc(operands, CasesASCII)
 }
 
-// CheckASCIICase refuses an operation that would handle all of Unicode, although COLLATE gives one of its operands a
-// collation in which only ASCII has letters. That happens only under PostgreSQL's value rules.
+// CheckASCIICase gates an operation that handles all of Unicode, although COLLATE gives one of its operands a
+// collation in which only ASCII has letters.
 func CheckASCIICase(r *syntax.Reporter, what string, location int32, operands ...*pgquery.Node) error {
-	if !slices.ContainsFunc(operands, CasesASCII) || !r.Follows(semantics.CollatedCase) {
+	if !slices.ContainsFunc(operands, CasesASCII) {
 		return nil
 	}
-	return r.Unsupported(location, "%s in a collation that has only the letters of ASCII", what).
-		WithHint("Remove the COLLATE clause, or write the letters out, as in [A-Za-z].")
+	return syntax.GateValueForm(r, location, what+" in this collation")
 }
 
-// CheckASCIIPattern is CheckASCIICase for an operation on a regular expression. It accepts a constant
-// pattern of ASCII characters without classes, which matches alike in all collations.
-func CheckASCIIPattern(r *syntax.Reporter, location int32, operands ...*pgquery.Node) error {
+// UseASCIIClasses switches r to Skein's regular expressions, whose classes have only ASCII, if an operand has such a collation.
+// The caller restores r.Semantics. A constant pattern of ASCII characters without classes matches alike in all collations.
+func UseASCIIClasses(r *syntax.Reporter, location int32, operands ...*pgquery.Node) error {
+	if !slices.ContainsFunc(operands, CasesASCII) {
+		return nil
+	}
 	if len(operands) > 1 {
 		pattern := operands[1]
 		if clause := pattern.GetCollateClause(); clause != nil {
@@ -89,7 +91,8 @@ func CheckASCIIPattern(r *syntax.Reporter, location int32, operands ...*pgquery.
 			return nil
 		}
 	}
-	return CheckASCIICase(r, "this regular expression", location, operands...)
+	r.Semantics &^= semantics.PostgresPatterns
+	return syntax.GateValueForm(r, location, "this regular expression with COLLATE")
 }
 
 // InASCIICase returns the call that converts the ASCII letters of a text to upper or lower case.

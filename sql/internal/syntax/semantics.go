@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"skein/internal/base/compat"
 	"skein/internal/semantics"
 	"skein/sql/parse"
 )
@@ -21,4 +22,17 @@ func Spelled(stmt *parse.Statement, s semantics.Set) *parse.Statement {
 		return stmt.WithWrittenNames()
 	}
 	return stmt
+}
+
+// GateValueForm refuses a form in a definition while the cluster can go back to release 0.5, which cannot bind the form
+// under PostgreSQL's value rules.
+func GateValueForm(r *Reporter, location int32, form string) error {
+	tree := r.Statement().Tree
+	definesTable := tree.GetCreateStmt() != nil || tree.GetAlterTableStmt() != nil || tree.GetIndexStmt() != nil
+	definesDomain := tree.GetCreateDomainStmt() != nil || tree.GetAlterDomainStmt() != nil
+	isStored := definesTable || definesDomain || r.Semantics.Has(semantics.AsLastRelease)
+	if !isStored || !r.Semantics.Has(semantics.ValueRules) {
+		return nil
+	}
+	return RequireGate(r, compat.NewerForms, location, form+" in a definition")
 }

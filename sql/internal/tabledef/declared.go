@@ -62,6 +62,10 @@ func (b *Binder) declaration(name string, def *pgquery.ColumnDef, t sqltype.Type
 	d.Plain = t.Unbounded && b.Semantics.Has(semantics.PostgresNumerics)
 	d.Collation = collationName(def.CollClause.GetCollname())
 	if b.Semantics.Has(semantics.ExactDeclarations) {
+		// This tells a VARCHAR(n) from a CHAR(n) of release 0.4, which a dump prints alike. See typecheck.MayBePadded.
+		if t.Declared.Text == catalog.Varchar && b.Statement().Tree.GetCreateDomainStmt() == nil && !querybind.RestoresDump(b.lookup) {
+			d.Text = catalog.Varchar
+		}
 		return d
 	}
 	// Over Flight, CHAR(n) means VARCHAR(n), and the precision of a timestamp is rounded up. The grammar qualifies the

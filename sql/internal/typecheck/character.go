@@ -30,6 +30,21 @@ func ValueType(c *catalog.Column) arrow.DataType {
 	return c.Type
 }
 
+// MayBePadded reports whether a VARCHAR(n) may have been declared as CHAR(n), in release 0.4 or over Flight.
+// Its trailing spaces are then padding.
+func MayBePadded(c *catalog.Column) bool {
+	return c.MaxLength > 0 && c.Declared.Text == "" && c.Domain == nil && sqltype.IsText(c.Type)
+}
+
+// WithoutPadding trims a value from a column that MayBePadded, if it is combined with a CHAR of its length.
+// It returns other values unchanged.
+func WithoutPadding(e planner.Expr, own Traits, other arrow.DataType) planner.Expr {
+	if length, _ := pgtypes.CharacterLength(other); own.MayBePadded && own.Length == length && e.Type() == pgtypes.Varchar {
+		return relabeled(withoutTrailingSpaces(e), e.Type())
+	}
+	return e
+}
+
 // IsVarchar reports whether dt is VARCHAR or an array of it.
 func IsVarchar(dt arrow.DataType) bool {
 	leaf, _ := coltype.Leaf(dt)

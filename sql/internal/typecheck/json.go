@@ -10,8 +10,8 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/jsonpath"
 	"skein/internal/exec/scalar/jsonfn"
-	"skein/internal/semantics"
 	"skein/planner"
+	"skein/sql/internal/syntax"
 )
 
 // jsonInZone makes a function that builds JSON write timestamps in the session's time
@@ -42,8 +42,10 @@ func (c *Checker) jsonPathArguments(function string, args []planner.Expr) error 
 	}
 	if path, ok := args[0].(*planner.Literal); ok && path.Value != nil {
 		text := path.Value.(string)
-		if strings.Contains(text, "like_regex") && strings.Contains(strings.ToLower(text), `\\b`) && c.report.Follows(semantics.PostgresPatterns) {
-			return c.report.Unsupported(c.report.LocationOf(path), `\b or \B in like_regex`).WithHint(`Write \y for a word boundary, or \x08 for a backspace.`)
+		if strings.Contains(text, "like_regex") && strings.Contains(strings.ToLower(text), `\\b`) {
+			if err := syntax.GateValueForm(c.report, c.report.LocationOf(path), `\b in like_regex`); err != nil {
+				return err
+			}
 		}
 		_, err := jsonpath.Parse(text)
 		return c.report.WithLocation(err, c.report.LocationOf(path))

@@ -26,6 +26,8 @@ type Traits struct {
 	// Text is the character type, unless that is TEXT, and Length its modifier.
 	Text   catalog.TextKind
 	Length int
+	// MayBePadded marks the value of a column for which the function of this name holds.
+	MayBePadded bool
 	// Fields has the traits of a struct's fields, or is nil.
 	Fields *[]Traits
 	// Domain is the domain of a column or a cast, or nil.
@@ -106,6 +108,7 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 // ColumnTraits returns the traits of a table's column.
 func ColumnTraits(c *catalog.Column) Traits {
 	t := Traits{Plain: c.Declared.Plain, Exact: true, Text: c.TextKind(), Length: c.MaxLength, Domain: c.Domain, Seconds: SecondsOf(c.Type, c.Declared), Order: c.Categories()}
+	t.MayBePadded = MayBePadded(c)
 	leaf, _ := coltype.Leaf(c.Type)
 	if d, ok := leaf.(*arrow.Decimal128Type); ok && d.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise {
 		t.Plain = t.Plain || d.Scale == scalar.UnboundedScale
