@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 var profiles = []string{"skein", "postgresql", "duckdb"}
@@ -18,11 +19,12 @@ const telling = `(N / 2 || ' ' || (N::numeric / 3)::text || ' ' || (('a ' || N) 
 // printedObjects has each kind of stored SQL. TELL is telling, WANT its value in the defining session, and @ a prefix.
 const printedObjects = `CREATE DOMAIN @d AS int CHECK (OFVALUE = 'WANT');
 	CREATE TABLE @t (n int CHECK (TELL = 'WANT'), "Region" text, g text GENERATED ALWAYS AS (TELL) STORED, drawn text DEFAULT DRAWN,
-		fixed float8 DEFAULT 7 / 2, at timestamptz DEFAULT '2020-01-01 00:00Z' CHECK (at::date = '2020-01-01'), k int PRIMARY KEY);
+		fixed float8 DEFAULT 7 / 2, at timestamptz DEFAULT '2020-01-01 00:00Z' CHECK (at::date = '2020-01-01'), k int PRIMARY KEY,
+		stamp timestamp(2) GENERATED ALWAYS AS (timestamp '2020-01-01' + n * interval '18 ms') STORED, amount numeric DEFAULT 10.50);
 	CREATE UNIQUE INDEX @i ON @t ((CASE WHEN TELL = 'WANT' THEN "Region" END)) WHERE TELL = 'WANT';
 	CREATE VIEW @v AS SELECT TELL AS Told, region, n + 1 FROM @t;
 	CREATE VIEW @rest AS SELECT * EXCLUDE (at) FROM @t;
-	CREATE VIEW @keyed AS SELECT k, n FROM @t GROUP BY k;
+	CREATE VIEW @keyed AS SELECT @t.*, count(*) AS c FROM @t JOIN areas ON true GROUP BY public.@t.k;
 	CREATE VIEW @hidden AS WITH @t AS (SELECT 0 AS k) SELECT k FROM public.@t;
 	CREATE MATERIALIZED VIEW @m AS SELECT TELL AS Told, region FROM @t;
 	CREATE FUNCTION @f(n int, more numeric DEFAULT 7 / 2) RETURNS text RETURN TELL || more::float8 || (SELECT max(region) FROM @t);
@@ -129,6 +131,9 @@ func TestPrintedDefinitionsKeepTheirMeaning(t *testing.T) {
 	for _, author := range profiles {
 		for _, altered := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s,altered=%t", author, altered), func(t *testing.T) {
+				if author != "skein" || !altered {
+					testtier.Long(t)
+				}
 				s, cases := startWithAreas(t), 0
 				for _, reader := range profiles {
 					for _, protocol := range []string{"flight", "postgres"} {
@@ -174,17 +179,19 @@ func TestDumpedDefinitionsKeepTheirMeaning(t *testing.T) {
 		dumper, restorer string
 		altered          bool
 	}{
-		{"postgresql", "postgresql", true}, {"skein", "skein", true}, {"duckdb", "postgresql", true}, {"duckdb", "duckdb", false},
+		{"postgresql", "postgresql", true}, {"skein", "duckdb", true}, {"duckdb", "skein", true}, {"postgresql", "duckdb", false},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
-			source, copied := startWithAreas(t), start(t)
+			copied := start(t)
+			copied.restore(t, "CREATE ROLE clerk;") // It skips the test without PostgreSQL's programs.
+			source := startWithAreas(t)
 			original, restored, want := sessionsOf(t, source), sessionsOf(t, copied)["postgres"], map[string][]string{}
 			for _, author := range profiles {
 				definePrinted(t, original["flight"].prefixed(author), author, c.altered)
 				want[author] = observe(t, original["postgres"].prefixed(author))
 			}
 			original["postgres"].must(t, "ALTER ROLE ALL SET skein.profile = "+c.dumper)
-			restored.must(t, "CREATE ROLE clerk; ALTER ROLE ALL SET skein.profile = "+c.restorer)
+			restored.must(t, "ALTER ROLE ALL SET skein.profile = "+c.restorer)
 			copied.restore(t, source.dump(t))
 			for _, author := range profiles {
 				if got := observe(t, restored.prefixed(author)); !slices.Equal(got, want[author]) {
@@ -214,6 +221,22 @@ func TestDefinitionsWithOneMeaningHaveNoComment(t *testing.T) {
 				if text, _, _ := strings.Cut(run.must(t, sql)[0], "CREATE POLICY"); strings.Contains(text, "/*") {
 					t.Errorf("%s, %s: %s", protocol, profile, text)
 				}
+			}
+		}
+	}
+}
+
+func TestPrintedNamesFollowTheSearchPath(t *testing.T) {
+	t.Parallel()
+	sessions := sessionsOf(t, start(t))
+	sessions["flight"].must(t, `CREATE SCHEMA other; CREATE TABLE t AS SELECT 1 AS n; CREATE TABLE other.t AS SELECT 2 AS n;
+		CREATE FUNCTION f() RETURNS int RETURN 10; CREATE FUNCTION other.f() RETURNS int RETURN 20; CREATE VIEW v AS SELECT n + f() FROM t`)
+	for protocol, run := range sessions {
+		for _, sql := range []string{"SHOW CREATE VIEW v", "SELECT 'CREATE VIEW public.v AS ' || pg_get_viewdef('v'::regclass)"} {
+			run.must(t, "SET search_path = other, public")
+			text := run.must(t, sql)[0]
+			if got := run.must(t, "DROP VIEW v; "+text+"; TABLE v")[0]; got != "11" {
+				t.Errorf("%s: %s returns %s", protocol, text, got)
 			}
 		}
 	}

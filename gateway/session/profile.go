@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"skein/catalog"
@@ -19,8 +20,8 @@ var profile = variable{
 	},
 	copy: func(to, from *Settings) { to.profile = from.profile },
 	show: func(s *Settings) string {
-		if s.PostgreSQL {
-			return cmp.Or(s.profile, "postgresql")
+		if s.PostgreSQL && s.profile == "" || s.restoresDump() {
+			return "postgresql"
 		}
 		return cmp.Or(s.profile, "skein")
 	},
@@ -32,10 +33,17 @@ func (s *Settings) Semantics(clusterRules string) semantics.Set {
 	rules, _ := catalog.ParseNumericRules(cmp.Or(s.NumericRules, clusterRules)) // The value was validated when it was set.
 	own := semantics.Skein.WithNumerics(rules).With(semantics.PostgresClient|semantics.ValueRules, s.PostgreSQL).
 		With(semantics.FloatDivision, s.FloatDivision).With(semantics.PreserveNames, s.PreserveNames).With(semantics.DuckDBDialect, s.DuckDB)
-	if chosen, isSet := semantics.Profile(s.profile); isSet {
+	if chosen, isSet := semantics.Profile(s.profile); isSet && !s.restoresDump() {
 		return own.WithPart(semantics.Text&^s.overridden, chosen)
 	}
 	return own
+}
+
+// restoresDump reports whether the session has the settings with which a script of pg_dump begins, and has not chosen a
+// profile itself. Such a script is written for PostgreSQL's profile, whatever the default of the user who runs it.
+func (s *Settings) restoresDump() bool {
+	hasPreamble := s.text("check_function_bodies") == "off" && cmp.Or(s.SearchPath...) == ""
+	return s.PostgreSQL && hasPreamble && !slices.Contains(s.explicit, semantics.ProfileSetting)
 }
 
 // overriding makes a setting decide some behaviors in place of the profile, until it is reset.

@@ -108,11 +108,11 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 	}
 	// The first pass reports errors at their place in the statement. The second records the
 	// sources at their offsets in the stored text.
+	first := b.checkerUnder(session.Semantics())
 	query := &pgquery.SelectStmt{
-		FromClause: []*pgquery.Node{{Node: &pgquery.Node_RangeVar{RangeVar: table}}}, WhereClause: n,
+		FromClause: []*pgquery.Node{{Node: &pgquery.Node_RangeVar{RangeVar: table}}}, WhereClause: foldedIfNeeded(first, n),
 		Op: pgquery.SetOperation_SETOP_NONE, LimitOption: pgquery.LimitOption_LIMIT_OPTION_DEFAULT,
 	}
-	first := b.checkerUnder(session.Semantics())
 	if err := checkStoredQuery(first, query); err != nil {
 		return nil, err
 	}

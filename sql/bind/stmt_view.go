@@ -143,7 +143,7 @@ func (b *binder) defineView(name *pgquery.RangeVar, aliases []*pgquery.Node, que
 	// The first pass reports errors at their place in the statement. The second records
 	// the sources at their offsets in the stored text.
 	first := b.checker()
-	if err := checkStoredQuery(first, query.GetSelectStmt()); err != nil {
+	if err := checkStoredQuery(first, foldedIfNeeded(first, query).GetSelectStmt()); err != nil {
 		return nil, err
 	}
 	text = ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)
@@ -208,12 +208,18 @@ func checkStoredQuery(b *binder, query *pgquery.SelectStmt) error {
 	return err
 }
 
+// foldedIfNeeded returns a part of the statement with folded names, if a comment has turned the session's spelling off.
+func foldedIfNeeded(b *binder, n *pgquery.Node) *pgquery.Node {
+	if b.Semantics.Has(semantics.PreserveNames) {
+		return n
+	}
+	return b.Statement().Folded(n)
+}
+
 // spelledQuery returns a query of the statement with the names of the binder's dialect, which a comment may have changed.
 func spelledQuery(b *binder, query *pgquery.SelectStmt) *pgquery.SelectStmt {
 	part := syntax.Spelled(b.Statement().WithTree(&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: query}}), b.Semantics)
-	if part.Respelled() {
-		b.Notes.Needed |= semantics.PreserveNames
-	}
+	b.Notes.Needed = b.Notes.Needed.With(semantics.PreserveNames, part.Respelled()) & b.Semantics
 	return part.Tree.GetSelectStmt()
 }
 

@@ -29,12 +29,12 @@ type Statement struct {
 	// Parameterized says that the request has a placeholder or a $n parameter.
 	Parameterized bool
 
-	rewritten dialect.Rewritten     // what the grammar saw
-	columns   bool                  // the request may call COLUMNS
-	stored    bool                  // the text comes from the catalog
-	respelled bool                  // see WithWrittenNames
-	keywords  []dialect.BareKeyword // of the request
-	joins     []keywordJoin
+	rewritten  dialect.Rewritten     // what the grammar saw
+	columns    bool                  // the request may call COLUMNS
+	stored     bool                  // the text comes from the catalog
+	foldedTree *pgquery.Node         // the tree before WithWrittenNames, if that has changed it
+	keywords   []dialect.BareKeyword // of the request
+	joins      []keywordJoin
 }
 
 // WithTree returns a copy for a statement that is part of this one.

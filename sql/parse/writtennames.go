@@ -14,19 +14,31 @@ import (
 // WithWrittenNames returns the statement with the case in which it writes the names that it gives to columns and
 // struct fields. The grammar has folded them. References to columns stay folded.
 func (s *Statement) WithWrittenNames() *Statement {
-	if s.respelled || len(s.foldedNames()) == 0 {
+	if s.Respelled() || len(s.foldedNames()) == 0 {
 		return s
 	}
 	out := s.WithTree(proto.CloneOf(s.Tree))
 	for name, written := range out.foldedNames() {
 		*name = written
 	}
-	out.respelled = true
+	out.foldedTree = s.Tree
 	return out
 }
 
 // Respelled reports whether WithWrittenNames has changed a name.
-func (s *Statement) Respelled() bool { return s.respelled }
+func (s *Statement) Respelled() bool { return s.foldedTree != nil }
+
+// Folded returns a node of the statement's tree as it was before WithWrittenNames.
+func (s *Statement) Folded(n *pgquery.Node) *pgquery.Node {
+	if !s.Respelled() {
+		return n
+	}
+	nodes, original := FindAll[*pgquery.Node](s.Tree), FindAll[*pgquery.Node](s.foldedTree)
+	if at := slices.Index(nodes, n); at >= 0 && len(nodes) == len(original) {
+		return original[at]
+	}
+	return n
+}
 
 // Spellings returns the ways in which the statement writes a name of its tree. If the name is a part of the dotted name at
 // location, only that place counts. Otherwise a quoted use counts before the others. The location may be -1.

@@ -14,7 +14,14 @@ import (
 	"skein/sql/internal/sqltype"
 )
 
-func formatColumn(c *catalog.Column) string {
+// NeedsValueRules reports whether a declared type is a timestamp whose precision Skein's value rules round up.
+func NeedsValueRules(dt arrow.DataType, d catalog.Declared) bool {
+	leaf, _ := coltype.Leaf(dt)
+	return leaf.ID() == arrow.TIMESTAMP && d.Precise && d.Digits%3 != 0
+}
+
+// formatColumn writes a column's definition for a session with the behaviors in reader.
+func formatColumn(c *catalog.Column, reader semantics.Set) string {
 	if serial := serialType(c); serial != "" {
 		return QuoteIdent(c.Name) + " " + serial + " NOT NULL"
 	}
@@ -27,6 +34,8 @@ func formatColumn(c *catalog.Column) string {
 		out = QuoteIdent(c.Name) + " " + catalog.QualifiedTypeName(c.Type)
 	} else if arrow.TypeEqual(leaf, coltype.Numeric) { // Under Skein's rules, the name alone is a decimal.
 		out = QuoteIdent(c.Name) + " " + semantics.Comment(semantics.PostgreSQL.Words(semantics.NumericRules)) + DeclaredType(c)
+	} else if NeedsValueRules(c.Type, c.Declared) && !reader.Has(semantics.ExactDeclarations|semantics.ExactTimePrecision) {
+		out = QuoteIdent(c.Name) + " " + semantics.Mark(DeclaredType(c), semantics.ValueRules)
 	}
 	if c.Declared.Collation != "" {
 		out += " COLLATE " + sqllex.QuoteName(c.Declared.Collation)

@@ -5,11 +5,12 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/semantics"
 )
 
 // formatDomain returns the statements that create a domain.
-func formatDomain(o *catalog.Object) string {
-	out, later := "CREATE DOMAIN "+o.QualifiedName()+" AS"+strings.TrimPrefix(formatColumn(&o.Domain.Base), QuoteIdent(catalog.DomainValue)), ""
+func formatDomain(o *catalog.Object, reader semantics.Set) string {
+	out, later := "CREATE DOMAIN "+o.QualifiedName()+" AS"+strings.TrimPrefix(formatColumn(&o.Domain.Base, reader), QuoteIdent(catalog.DomainValue)), ""
 	for _, k := range o.Domain.Checks {
 		k.Expr = DomainCondition(k.Expr)
 		if clause := " CONSTRAINT " + QuoteIdent(k.Name) + " " + FormatCheck(k); k.NotValid {

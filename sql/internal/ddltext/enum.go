@@ -10,7 +10,7 @@ import (
 // FormatCreateType returns the statement that creates an enum type or a domain.
 func FormatCreateType(p Printer, o *catalog.Object) string {
 	if o.Domain != nil {
-		return formatDomain(o.WithDomainTable(p.Table(o.DomainTable())))
+		return formatDomain(o.WithDomainTable(p.Table(o.DomainTable())), p.behaviors())
 	}
 	labels := make([]string, len(o.Enum.Values))
 	for i, v := range o.Enum.Values {

@@ -22,8 +22,10 @@ type definition struct {
 	own  settings
 	// hasZone says that the definition keeps a time zone. Others use that of the session that evaluates them.
 	hasZone bool
-	bind    func(settings) meaning
-	bound   map[settings]meaning
+	// unmarked says that own may have switches that the text does not need.
+	unmarked bool
+	bind     func(settings) meaning
+	bound    map[settings]meaning
 }
 
 // meaning is the result of binding a definition.
@@ -64,7 +66,7 @@ func (d *definition) meansTheSame(other settings) bool {
 		return true
 	}
 	differing := other.behaviors ^ d.own.behaviors
-	if differing.Has(d.own.behaviors &^ semantics.NumericRules) { // The text stores only the switches that it needs.
+	if !d.unmarked && differing.Has(d.own.behaviors&^semantics.NumericRules) { // The text stores only the switches that it needs.
 		return false
 	}
 	m, sameZone := d.under(other), other.zone == d.own.zone
@@ -73,7 +75,7 @@ func (d *definition) meansTheSame(other settings) bool {
 		return d.under(d.own).err != nil && sameZone && !differing.Has(mayDependOn(d.text))
 	case differing.Has(semantics.FixedTimeConstants) && hasRelativeTime(m.notes):
 		return false
-	case sameZone && !differing.Has(m.notes.Needed|semantics.NumericRules): // It would be stored as it is now.
+	case sameZone && !differing.Has(m.notes.Needed|d.own.behaviors|semantics.NumericRules): // It would be stored as it is now.
 		return true
 	}
 	return m.equals(d.under(d.own))
@@ -144,8 +146,32 @@ func storedQuery(c querybind.StoredCatalog, v *catalog.View, function *catalog.O
 		if o != nil { // A printed body is quoted, so it keeps words such as 'today'.
 			b.Entered.Times = nil
 		}
+		if err == nil {
+			clearNames(node)
+		}
 		return meaning{[]any{node, fields}, b.Entered, err}
 	}}
+}
+
+// clearNames removes the names of a plan's projected columns, which only its results need.
+func clearNames(n planner.Node) {
+	switch n := n.(type) {
+	case *planner.Values:
+		n.Fields = nil
+	case *planner.Project:
+		n.Names = nil
+		for _, e := range n.Exprs {
+			planner.ContainsExpr(e, func(e planner.Expr) bool {
+				if c, ok := e.(*planner.Column); ok {
+					c.Name = ""
+				}
+				return false
+			})
+		}
+	}
+	for _, input := range n.Inputs() {
+		clearNames(input)
+	}
 }
 
 // withSemantics returns a query as it is stored with other semantics. Their comment moves all names.

@@ -151,6 +151,7 @@ func (p PostgreSQL) Default(c *catalog.Column) string {
 func (p PostgreSQL) writtenDefault(text string, c *catalog.Column) string {
 	bind := func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) { return b.DefaultValue(n, c) }
 	d := expression(querybind.StoredCatalog{}, semantics.Mark(text, semantics.ValueRules|semantics.OwnScales), catalog.PostgreSQLNumerics, nil, bind)
+	d.unmarked = true
 	return p.printer().commented(text, d, semantics.Skein)
 }
 

@@ -119,8 +119,7 @@ func (p Printer) Create(t *catalog.Table) string {
 		v := withObjectNames(p.Table(t), p.Catalog.Object, p.bareObject)
 		return createView(v, p.query(currentQuery(v.View, p.Catalog.Relation, p.bareRelation), t.View, nil))
 	}
-	anyCase := p.Reader != nil && p.Reader.Semantics().Has(semantics.PreserveNames)
-	return strings.Join(append([]string{createTable(p.Table(t), p.Catalog.Relation, anyCase)}, p.rowSecurity(t)...), ";\n")
+	return strings.Join(append([]string{createTable(p.Table(t), p.Catalog.Relation, p.behaviors())}, p.rowSecurity(t)...), ";\n")
 }
 
 // ViewQuery returns a query that has the result of a view.
@@ -132,6 +131,14 @@ func (p Printer) ViewQuery(v *catalog.Table) string {
 func (p Printer) Function(o *catalog.Object) FunctionText {
 	body := currentQuery(bodyOf(o, p.Catalog.Object, unlessOwnPath(o, p.bareObject)), p.Catalog.Relation, unlessOwnPath(o, p.bareRelation))
 	return formatFunction(o, p.query(body, &o.Function.Body, o), functionType, p.Default)
+}
+
+// behaviors returns those of the reader. Without one, columns are printed as they were declared.
+func (p Printer) behaviors() semantics.Set {
+	if p.Reader == nil {
+		return semantics.ExactDeclarations
+	}
+	return p.Reader.Semantics()
 }
 
 func (p Printer) bareRelation(t *catalog.Table) bool {

@@ -23,11 +23,11 @@ func FormatCreateTable(t *catalog.Table) string {
 // FormatCreateTableIn is like FormatCreateTable, and includes the foreign keys whose parent tables the function
 // relation finds.
 func FormatCreateTableIn(t *catalog.Table, relation func(catalog.TableID) *catalog.Table) string {
-	return createTable(t, relation, false)
+	return createTable(t, relation, Printer{}.behaviors())
 }
 
-// createTable is FormatCreateTableIn. anyCase says that the reader refuses columns that differ only in case, unless a comment allows them.
-func createTable(t *catalog.Table, relation func(catalog.TableID) *catalog.Table, anyCase bool) string {
+// createTable is FormatCreateTableIn for a session with the behaviors in reader.
+func createTable(t *catalog.Table, relation func(catalog.TableID) *catalog.Table, reader semantics.Set) string {
 	var out strings.Builder
 	name := QuoteIdent(t.Name)
 	if t.Schema == "" || t.Temporary != nil {
@@ -41,10 +41,11 @@ func createTable(t *catalog.Table, relation func(catalog.TableID) *catalog.Table
 			out.WriteString(",\n")
 		}
 		out.WriteString("    ")
-		if anyCase && slices.ContainsFunc(t.Columns[:i], func(c catalog.Column) bool { return strings.EqualFold(c.Name, t.Columns[i].Name) }) {
+		differsInCase := func(c catalog.Column) bool { return strings.EqualFold(c.Name, t.Columns[i].Name) }
+		if reader.Has(semantics.PreserveNames) && slices.ContainsFunc(t.Columns[:i], differsInCase) { // It would be refused.
 			out.WriteString(semantics.Comment(semantics.Skein.Words(semantics.PreserveNames)))
 		}
-		out.WriteString(formatColumn(&t.Columns[i]))
+		out.WriteString(formatColumn(&t.Columns[i], reader))
 	}
 	if len(t.PrimaryKey) > 0 {
 		out.WriteString(",\n    ")

@@ -73,7 +73,7 @@ func hasUnstableNames(v *catalog.View) bool {
 // currentQuery replaces each name of a table or view by an equivalent FROM entry.
 func currentQuery(view *catalog.View, relation func(catalog.TableID) *catalog.Table, bare func(*catalog.Table) bool) string {
 	var out strings.Builder
-	view, last := withLakeColumns(view), 0
+	view, last := withLakeColumns(withoutTableForms(view, relation)), 0
 	for i := range view.Sources {
 		source := &view.Sources[i]
 		t := relation(source.Table)

@@ -27,13 +27,13 @@ func declareType(b *Binder, c *catalog.Column, def *pgquery.ColumnDef) error {
 	switch {
 	case err != nil:
 		return err
-	case t.Unbounded: // SHOW CREATE TABLE names the numeric rules before the type.
+	case t.Unbounded, ddltext.NeedsValueRules(t.DataType, t.OfColumn()): // SHOW CREATE TABLE names the rules before the type.
 		session, err := ddltext.SessionAt(b.Statement().Text, b.Statement().Offset(def.TypeName.Location), b.session.WithSemantics(b.Semantics))
 		if err != nil {
 			return err
 		}
 		defer func(outer semantics.Set) { b.Semantics = outer }(b.Semantics)
-		b.Semantics = b.Semantics.WithPart(semantics.NumericRules, session.Semantics())
+		b.Semantics = b.Semantics.WithPart(semantics.NumericRules|semantics.ValueRules, session.Semantics())
 	case t.RoundsIntervals() && t.IntervalField != "second": // Such fields change how COPY would have to read a text.
 		return b.Unsupported(def.TypeName.Location, "interval %s as a column type", t.Declared.Fields).WithHint("Declare it as interval, and cast the values.")
 	case t.RoundsIntervals():
@@ -73,7 +73,7 @@ func (b *Binder) declaration(name string, def *pgquery.ColumnDef, t sqltype.Type
 	if d.Text == catalog.Char && len(def.TypeName.Names) > 1 {
 		d.Text = ""
 	}
-	if leaf, _ := coltype.Leaf(t.DataType); leaf.ID() == arrow.TIMESTAMP {
+	if leaf, _ := coltype.Leaf(t.DataType); leaf.ID() == arrow.TIMESTAMP && !b.Semantics.Has(semantics.ExactTimePrecision) {
 		d.Precise, d.Digits = false, 0
 	}
 	return d
