@@ -91,7 +91,11 @@ func describedQuery(b *binder, query *pgquery.SelectStmt) (*Query, error) {
 	if err != nil || b.Semantics.Has(semantics.PostgresResults) {
 		return q, err
 	}
-	setFixedTypes(b, b.Statement().WithTree(&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: query}}), q, nil)
+	if b.Types.Decimals.Used {
+		if fixed, err := withFixedScales(b, b.Statement(), nil).query(query); err == nil {
+			q.Schema = retyped(q.Schema, withFixed(outputTypes(q), outputTypes(fixed)))
+		}
+	}
 	q.Schema = fixedSchema(q.Schema)
 	return q, nil
 }

@@ -9,6 +9,8 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
 	"skein/internal/fixednumeric"
+	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 )
@@ -48,5 +50,12 @@ func adoptNumbers(out *Output, v *catalog.Table) {
 		if v.View.NumericRules == catalog.SkeinNumerics && out.Traits(i).Plain && fixednumeric.Trims(f.Type) {
 			out.traits[i].Trimmed = true
 		}
+	}
+	if slices.ContainsFunc(out.Fields, func(f arrow.Field) bool { return coltype.HasNumeric(f.Type) }) {
+		typed := &planner.Project{Input: out.Node}
+		for i, f := range out.Fields {
+			typed.Exprs, typed.Names = append(typed.Exprs, ir.Column(i, f)), append(typed.Names, f.Name)
+		}
+		out.Node = typed
 	}
 }

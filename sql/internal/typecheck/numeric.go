@@ -2,12 +2,14 @@ package typecheck
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/aggregate"
 	"skein/internal/base/coltype"
 	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
@@ -105,8 +107,10 @@ func movesValues(s exec.Signature) bool {
 	if s.Result.ID() == arrow.BOOL || choosesArgument(s.Name) || s.Name == "nullif" || s.Name == "value_digest" {
 		return true
 	}
-	prints := coltype.IsUTF8(s.Result)
-	return !prints && (coltype.IsNested(s.Result) || slices.ContainsFunc(s.Args, coltype.IsNested))
+	name, ofList := strings.CutPrefix(s.Name, "list_")
+	fn, known := aggregate.Resolve(name)
+	computes, prints := ofList && known && fn.Decimal != nil, coltype.IsUTF8(s.Result)
+	return !computes && !prints && (coltype.IsNested(s.Result) || slices.ContainsFunc(s.Args, coltype.IsNested))
 }
 
 // operands returns the arguments with which a call must be resolved again, or nil if the signature stands.
