@@ -12,7 +12,7 @@ import (
 	"skein/internal/client"
 )
 
-// A plain numeric of PostgreSQL's rules refuses a tiny value from any writer. One of Skein's rules rounds it.
+// A plain numeric of PostgreSQL's rules keeps a tiny value from any writer. One of Skein's rules rounds it.
 func TestIngestIntoPlainNumeric(t *testing.T) {
 	t.Parallel()
 	c := harness.Dial(t, harness.StartDev(t, ":memory:").Flight)
@@ -21,15 +21,13 @@ func TestIngestIntoPlainNumeric(t *testing.T) {
 		schema := arrow.NewSchema([]arrow.Field{{Name: "n", Type: dt}}, nil)
 		batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, schema, strings.NewReader(data))
 		harness.NoError(t, err)
-		for table, refuses := range map[string]bool{"rounds": false, "keeps": true} {
+		for _, table := range []string{"rounds", "keeps"} {
 			rows, err := array.NewRecordReader(schema, []arrow.RecordBatch{batch})
 			harness.NoError(t, err)
 			_, err = c.IngestWithOptions(harness.Context(t), client.Table{Name: table}, client.Append, nil, rows)
-			if (err != nil) != refuses || refuses && harness.SQLState(err) != "22003" {
-				t.Errorf("%s into %s: %v", data, table, err)
-			}
+			harness.NoError(t, err)
 		}
 	}
-	harness.Refused(t, c, "INSERT INTO keeps VALUES (1e-25)", "22003")
-	harness.ExpectRows(t, c, "SELECT (SELECT count(*) FROM rounds WHERE n = 0), count(*) FROM keeps", "2,1")
+	harness.MustExec(t, c, "INSERT INTO keeps VALUES (1e-25)")
+	harness.ExpectRows(t, c, "SELECT (SELECT count(*) FROM rounds WHERE n = 0), count(*) FROM keeps WHERE n = 1e-25", "2,3")
 }

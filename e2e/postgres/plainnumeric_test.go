@@ -4,12 +4,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
+
+	"skein/e2e/internal/harness"
 )
 
-// The types are those that PostgreSQL 17 gives, but for a table's quotient.
+// The types are those that PostgreSQL 17 gives.
 func TestComputedDecimalsArePlainNumeric(t *testing.T) {
 	conn := start(t).connect(t)
 	mustExec(t, conn, "CREATE TABLE sale (k int, price numeric(10,2), cost numeric(10,2), rate numeric(5,4), list numeric(6,1)[])",
@@ -36,70 +37,70 @@ func TestComputedDecimalsArePlainNumeric(t *testing.T) {
 		"CREATE VIEW shown AS "+selection+" FROM sale", "CREATE MATERIALIZED VIEW kept AS "+selection+" FROM sale",
 		"REFRESH MATERIALIZED VIEW kept", "CREATE TABLE of_view AS TABLE shown", "CREATE TABLE of_kept AS TABLE kept")
 	for _, name := range []string{"stored", "selected", "shown", "kept", "of_view", "of_kept"} {
-		want := slices.Clone(want)
-		if name != "shown" && name != "kept" {
-			want[6] = "numeric(38,22)" // A dump of the quotient would not fit a plain numeric.
-		}
 		expectRows(t, conn, "SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attnum > 0 AND attrelid = '"+name+"'::regclass ORDER BY attnum", want...)
 	}
 	expectRows(t, conn, "INSERT INTO of_view (c0, c15, c25) VALUES (0.125, 0.125, '{0.125}') RETURNING c0, c15, c25[1]", "0.13|0.125|0.125")
 }
 
 func TestTableOfLargeSumsKeepsThem(t *testing.T) {
-	conn := start(t).connect(t)
+	s := start(t)
+	conn := s.connect(t)
 	mustExec(t, conn, "CREATE TABLE totals AS SELECT sum(n) AS total FROM (VALUES (9000000000000000000), (9000000000000000000)) v(n)")
 	expectRows(t, conn, "TABLE totals", "18000000000000000000")
-	_, err := query(t, conn, "INSERT INTO totals VALUES (0.5)")
-	expectCode(t, err, "22003")
+	harness.ExpectRows(t, harness.Dial(t, s.Flight), "TABLE totals", "18000000000000000000")
+	expectRows(t, conn, "INSERT INTO totals VALUES (0.5) RETURNING total", "0.5")
 }
 
-func TestPlainNumericKeepsAValueOrRefusesIt(t *testing.T) {
-	dir := t.TempDir()
-	conn := start(t, "--file-roots", dir).connect(t)
-	mustExec(t, conn, "CREATE TABLE t (k int PRIMARY KEY, n numeric, list numeric[], fixed numeric(38,19))", "INSERT INTO t VALUES (0, 1)")
-	for i, value := range []string{"1e-25", "0.12345678901234567890123"} {
-		source, file := fmt.Sprint("source", i), filepath.Join(dir, fmt.Sprint(i, ".csv"))
-		if err := os.WriteFile(file, []byte("1,"+value+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		fill := strings.NewReplacer("@value", value, "@source", source, "@file", file)
-		mustExec(t, conn, fill.Replace("CREATE TABLE @source AS SELECT @value::numeric(30,28) AS d, '@value'::text AS s"),
-			fill.Replace("COPY (SELECT 1 AS k, s AS n FROM @source) TO '@file.parquet'"))
-		for _, text := range []string{
-			"INSERT INTO t VALUES (1, @value)", "INSERT INTO t VALUES (1, '@value')", "INSERT INTO t VALUES (1, 1, '{@value}')",
-			"INSERT INTO t VALUES (1, 1, ARRAY[-@value])", "INSERT INTO t SELECT 1, d FROM @source", "INSERT INTO t SELECT 1, s::numeric FROM @source",
-			"UPDATE t SET n = n + @value", "UPDATE t SET list[1] = @value", "UPDATE t SET (n, k) = (SELECT d, 0 FROM @source)",
-			"INSERT INTO t VALUES (0) ON CONFLICT (k) DO UPDATE SET n = @value", "MERGE INTO t USING @source ON true WHEN MATCHED THEN UPDATE SET n = d",
-			"ALTER TABLE t ALTER n SET DEFAULT @value", "ALTER TABLE @source ALTER d TYPE numeric", "ALTER TABLE @source ALTER s TYPE numeric USING s::numeric",
-			"ALTER TABLE @source ADD g numeric GENERATED ALWAYS AS (d) STORED",
-			"COPY t (k, n) FROM '@file' (FORMAT csv, HEADER false)", "COPY t (k, n) FROM '@file.parquet'",
-			"SELECT s::numeric FROM @source", "SELECT s::jsonb::numeric FROM @source", "SELECT ARRAY[s]::numeric[] FROM @source",
-		} {
-			if _, err := query(t, conn, fill.Replace(text)); err == nil {
-				t.Errorf("%s succeeds", fill.Replace(text))
-			} else {
-				expectCode(t, err, "22003")
-			}
-		}
-		for _, oid := range []uint32{0, 1700} {
-			for _, text := range []string{"INSERT INTO t VALUES (1, $1)", "INSERT INTO t SELECT 1, $1::numeric", "UPDATE t SET n = $1"} {
-				expectCode(t, conn.PgConn().ExecParams(t.Context(), text, [][]byte{[]byte(value)}, []uint32{oid}, nil, nil).Read().Err, "22003")
-			}
-		}
-		_, err := conn.PgConn().CopyFrom(t.Context(), strings.NewReader("1\t"+value+"\n"), "COPY t (k, n) FROM STDIN")
-		expectCode(t, err, "22003")
-		expectRows(t, conn, fill.Replace("SELECT round(s::numeric, 0) FROM @source"), "0")
-		mustExec(t, conn, "UPDATE t SET fixed = "+value)
+func TestEveryWriteKeepsThePlacesOfAPlainNumeric(t *testing.T) {
+	const value = "0.1234567890123456789012345678"
+	file := filepath.Join(t.TempDir(), "rows.csv")
+	harness.NoError(t, os.WriteFile(file, []byte("1,"+value+"\n"), 0o600))
+	conn := start(t, "--file-roots", filepath.Dir(file)).connect(t)
+	fill := strings.NewReplacer("@value", value, "@file", file).Replace
+	mustExec(t, conn, "CREATE TABLE t (k int PRIMARY KEY, n numeric, list numeric[])", "INSERT INTO t VALUES (0, 0)",
+		fill("CREATE TABLE source AS SELECT @value::numeric(30,28) AS d, '@value'::text AS s"),
+		fill("COPY (SELECT 1 AS k, s AS n FROM source) TO '@file.parquet'"))
+	expectKept := func(how string) {
+		t.Helper()
+		expectRows(t, conn, "SELECT max(coalesce(list[1], n)) FROM t -- "+how, value)
+		mustExec(t, conn, "DELETE FROM t", "INSERT INTO t VALUES (0, 0)")
 	}
-	for _, value := range []string{"1e-25::float8", "1 / 3e20", "n * 1e-25"} {
-		_, err := query(t, conn, "UPDATE t SET n = "+value)
-		expectCode(t, err, "22003")
-	}
-	expectRows(t, conn, "SELECT count(*) FROM t WHERE n = 1", "1")
-	for _, c := range [][2]string{
-		{"1 / 3.0", "0.3333333333333333333"}, {"n * 1.05", "0.35"}, {"(SELECT avg(x) FROM (VALUES (1), (0), (0)) v(x))", "0.3333333333333333"},
-		{"1e-19", "0.0000000000000000001"}, {"0.5000000000000000000000000", "0.5"}, {"1e-7::float8 / 3", "0.0000000333333333333"},
+	for _, text := range []string{
+		"INSERT INTO t VALUES (1, @value)", "INSERT INTO t VALUES (1, '@value')", "INSERT INTO t VALUES (1, 1, '{@value}')",
+		"INSERT INTO t VALUES (1, 1, ARRAY[@value])", "INSERT INTO t SELECT 1, d FROM source", "INSERT INTO t SELECT 1, s::numeric FROM source",
+		"INSERT INTO t SELECT 1, s::jsonb::numeric FROM source", "INSERT INTO t SELECT 1, 0, ARRAY[s]::numeric[] FROM source",
+		"UPDATE t SET n = n + @value", "UPDATE t SET list[1] = @value", "UPDATE t SET (n, k) = (SELECT d, 0 FROM source)",
+		"INSERT INTO t VALUES (0) ON CONFLICT (k) DO UPDATE SET n = @value", "MERGE INTO t USING source ON true WHEN MATCHED THEN UPDATE SET n = d",
+		"ALTER TABLE t ALTER n SET DEFAULT @value; INSERT INTO t VALUES (1)",
+		"COPY t (k, n) FROM '@file' (FORMAT csv, HEADER false)", "COPY t (k, n) FROM '@file.parquet'",
 	} {
-		expectRows(t, conn, "UPDATE t SET n = "+c[0]+" RETURNING n", c[1])
+		mustExec(t, conn, fill(text))
+		expectKept(text)
 	}
+	for _, oid := range []uint32{0, 1700} {
+		for _, text := range []string{"INSERT INTO t VALUES (1, $1)", "INSERT INTO t SELECT 1, $1::numeric", "UPDATE t SET n = $1"} {
+			harness.NoError(t, conn.PgConn().ExecParams(t.Context(), text, [][]byte{[]byte(value)}, []uint32{oid}, nil, nil).Read().Err)
+			expectKept(text)
+		}
+	}
+	_, err := conn.PgConn().CopyFrom(t.Context(), strings.NewReader("1\t"+value+"\n"), "COPY t (k, n) FROM STDIN")
+	harness.NoError(t, err)
+	expectKept("COPY FROM STDIN")
+	mustExec(t, conn, "ALTER TABLE source ALTER d TYPE numeric, ALTER s TYPE numeric USING s::numeric",
+		"ALTER TABLE source ADD g numeric GENERATED ALWAYS AS (d) STORED")
+	expectRows(t, conn, "TABLE source", fill("@value|@value|@value"))
+}
+
+// The types are those of release 0.5.
+func TestFlightClientsKeepTheirTypesOfNumerics(t *testing.T) {
+	s := start(t)
+	mustExec(t, s.connect(t), "CREATE TABLE t (n numeric, d numeric(12,2))", "INSERT INTO t VALUES (10.50, 4)",
+		"CREATE VIEW v AS SELECT n, coalesce(d, 0) AS c, sqrt(d) AS root FROM t", "CREATE TABLE odd AS VALUES (1e-25), ('NaN')")
+	c := harness.Dial(t, s.Flight)
+	harness.ExpectRows(t, c, "SELECT n, n::text, c, c * 2, root, list_avg([n]) FROM (TABLE v)", "10.5000000000000000000,10.5000000000000000000,4.00,8.00,2,10.5")
+	harness.MustExec(t, c, "CREATE TABLE copied AS TABLE odd")
+	harness.ExpectRows(t, c, "SELECT column1::text FROM copied WHERE column1 > 0 ORDER BY 1", "0.0000000000000000000000001", "NaN")
+	harness.Refused(t, c, "TABLE copied", "22003")
+	harness.MustExec(t, c, "SET numeric_rules = 'postgresql'")
+	harness.ExpectRows(t, c, "SELECT n::text, d / 8, avg(d) OVER (), sqrt(d) FROM t", "10.50,0.5000000000000000000,4.0000000000000000,2")
 }
