@@ -147,7 +147,7 @@ func (v *volatileRun) runLoop(ctx context.Context, step sql.Bound) error {
 // runTogether runs a step on the statement's snapshot.
 func (v *volatileRun) runTogether(ctx context.Context, step sql.Bound) error {
 	before := v.w.Written() + v.removed
-	for _, source := range ownchanges.Branches(sourceOf(step)) {
+	for _, source := range ownchanges.Branches(sourceOf(step)) { // The rows of VALUES keep their order.
 		if err := v.runWith(ctx, step, source); err != nil {
 			return err
 		}

@@ -8,12 +8,8 @@ import (
 // Branches returns the parts of a plan that PostgreSQL runs one after the other: the rows of VALUES, or the operands of UNION ALL.
 func Branches(root planner.Node) (list []planner.Node) {
 	main, shared := unwrap(root)
-	union, ok := main.(*planner.Union)
-	if !ok {
-		return []planner.Node{root}
-	}
 	readers := 0 // of volatile common tables, which must be computed once
-	for _, branch := range union.Branches {
+	for _, branch := range operands(main) {
 		if shared.contains(branch, func(n planner.Node) bool { return shared.readBy(n) != nil && shared.contains(n, isVolatile) }) {
 			readers++
 		}
@@ -23,6 +19,25 @@ func Branches(root planner.Node) (list []planner.Node) {
 		return []planner.Node{root}
 	}
 	return list
+}
+
+// operands returns the branches of a union, each under the projections above it. Any other plan is its only operand.
+func operands(n planner.Node) (list []planner.Node) {
+	switch n := n.(type) {
+	case *planner.Union:
+		for _, branch := range n.Branches {
+			list = append(list, operands(branch)...)
+		}
+		return list
+	case *planner.Project:
+		if list = operands(n.Input); len(list) > 1 {
+			for i, input := range list {
+				list[i] = &planner.Project{Input: input, Exprs: n.Exprs, Names: n.Names}
+			}
+			return list
+		}
+	}
+	return []planner.Node{n}
 }
 
 // Loop is a plan that calls its volatile functions for each row of an input, which calls none.
