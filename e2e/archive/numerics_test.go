@@ -49,7 +49,7 @@ func useAsNumerics(db *database) {
 		"INSERT INTO items (id, cost, sizes, code) VALUES (1.5 + 1e-45, 10.500, '{NaN,1.0}', 'Infinity')",
 		"INSERT INTO orders VALUES (3.5)", "DELETE FROM items WHERE id = 1.5",
 		"REFRESH MATERIALIZED VIEW totals", "REFRESH MATERIALIZED VIEW halves")
-	db.expect("SELECT last_mode FROM skein.materialized_views WHERE view_name = 'totals'", "incremental")
+	db.expect("SELECT last_mode FROM skein.materialized_views WHERE table_name = 'totals'", "incremental")
 	expectNumerics(db)
 }
 
