@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
@@ -165,7 +166,9 @@ func (n *insertion) replaces(set []planner.Expr) bool {
 		if !ok {
 			return false
 		}
-		if c.Index != width+i && !(c.Index == i && slices.Contains(n.table.PrimaryKey, i)) {
+		// The stored key may be 1.0 where the proposed one is 1.00.
+		sameKey := c.Index == i && slices.Contains(n.table.PrimaryKey, i) && !coltype.HasNumeric(c.DataType)
+		if c.Index != width+i && !sameKey {
 			return false
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/tablewrite"
+	"skein/internal/base/coltype"
+	"skein/internal/datum"
 )
 
 // errNeedsLocks says that a statement needs locks that only a transaction can hold, such as those on removed keys.
@@ -125,7 +127,7 @@ func (w *keyWatch) note(ctx context.Context, rows *columnar.Batch, updates bool)
 		var before, after []byte
 		_ = batchutil.EachRow(rows, func(row int) error {
 			if updates {
-				before, after = catalog.AppendKey(before[:0], lost.Cols[:len(key)], row), catalog.AppendKey(after[:0], lost.Cols[len(key):], row)
+				before, after = appendScaledKey(before[:0], lost.Cols[:len(key)], row), appendScaledKey(after[:0], lost.Cols[len(key):], row)
 			}
 			if !constraint.HasNull(lost.Cols[:len(key)], row) && (!updates || !bytes.Equal(before, after)) {
 				lost.Sel = append(lost.Sel, int32(row))
@@ -149,6 +151,17 @@ func (w *keyWatch) note(ctx context.Context, rows *columnar.Batch, updates bool)
 		}
 	}
 	return err
+}
+
+// appendScaledKey is catalog.AppendKey, but tells 1.0 from 1.00. As in PostgreSQL, a new scale runs a key's ON UPDATE actions.
+func appendScaledKey(dst []byte, key []*columnar.Vector, row int) []byte {
+	dst = catalog.AppendKey(dst, key, row)
+	for _, v := range key {
+		if coltype.HasNumeric(v.Type) {
+			dst = datum.Pack(dst, v, row)
+		}
+	}
+	return dst
 }
 
 // removal returns the statement's removal for a group of references, and creates it if needed.

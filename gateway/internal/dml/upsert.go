@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/batchsize"
+	"skein/internal/base/coltype"
 	"skein/internal/indexkey"
 	"skein/internal/rowrules"
 	"skein/planner"
@@ -83,7 +84,8 @@ func (c *change) changedByUpsert(b *sql.Insert) []int {
 	assigned, key := []int{}, slices.Concat(conflictColumns(b)...)
 	for at, value := range b.Conflict.Set {
 		column, ok := value.(*planner.Column)
-		if kept := ok && (column.Index == at || column.Index == len(b.Table.Columns)+at && slices.Contains(key, at)); !kept {
+		sameKey := slices.Contains(key, at) && !coltype.HasNumeric(value.Type()) // An equal numeric may have another scale.
+		if kept := ok && (column.Index == at || column.Index == len(b.Table.Columns)+at && sameKey); !kept {
 			assigned = append(assigned, at)
 		}
 	}
