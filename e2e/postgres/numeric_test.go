@@ -26,12 +26,14 @@ func TestNumericParametersOfManyDigits(t *testing.T) {
 		{text: count + "p <= $1", value: belowOne, want: "2"},
 		{text: count + "p > $1", value: "-" + aboveOne, want: "5"},
 		{text: count + "p > $1", value: "-1e-60", want: "4"},
-		{text: "SELECT $1::numeric", value: float, code: "22003"},
-		{text: "SELECT $1::numeric(10,2), $1::text", value: float, code: "22003"},
-		{text: "SELECT p * $1 FROM prices", value: float, code: "22003"},
-		{text: count + "p > $1", value: "1e-5000", code: "22003"},
-		{text: count + "p > $1", value: "1e40", code: "22003"},
-		{text: count + "p > $1", value: "NaN", code: "22003"},
+		{text: "SELECT $1::numeric", value: float, want: float},
+		{text: "SELECT $1::numeric(10,2), $1::text", value: float, want: "9.99"},
+		{text: "SELECT p * $1 FROM prices WHERE p = 1", value: float, want: float + "00"},
+		{text: "SELECT p * $1 FROM prices WHERE p = 1", value: "1.5", want: "1.500"},
+		{text: count + "p > $1", value: "1e-5000", want: "3"},
+		{text: count + "p > $1", value: "1e40", want: "0"},
+		{text: count + "p > $1", value: "NaN", want: "0"},
+		{text: count + "p > $1", value: "1e200000", code: "22003"},
 	} {
 		for _, oid := range []uint32{0, 1700} {
 			result := conn.PgConn().ExecParams(t.Context(), c.text, [][]byte{[]byte(c.value)}, []uint32{oid}, nil, nil).Read()
