@@ -52,7 +52,7 @@ func TestNumericsInAndOut(t *testing.T) {
 		expectRows(t, conn, fmt.Sprintf(types, "amounts"), declared...)
 		expectRows(t, conn, digits, "numeric|NULL|NULL", "numeric|40|15")
 		harness.ExpectRows(t, flight, digits, "numeric,38,19", "numeric,38,15")
-		for _, listing := range []string{"DESCRIBE amounts", "SELECT * FROM (DESCRIBE amounts)", "SUMMARIZE amounts"} {
+		for _, listing := range []string{"DESCRIBE amounts", "SELECT * FROM (DESCRIBE amounts)", "SUMMARIZE SELECT * FROM amounts WHERE id < 3"} {
 			rows, err := harness.Query(t.Context(), flight, listing)
 			harness.NoError(t, errors.Join(err, harness.ContainsAll(strings.Join(rows, "\n"), "decimal(38,19)[]", "decimal(38,15)")))
 		}
@@ -143,4 +143,20 @@ func TestNumericsInAndOut(t *testing.T) {
 		expectRows(t, restored, "TABLE amounts ORDER BY id", all...)
 		expectRows(t, restored, fmt.Sprintf(types, "amounts"), declared...)
 	})
+}
+
+func TestPreparedNumericsOutliveTheFinalization(t *testing.T) {
+	conn := serverOf(harness.StartDev(t, harness.Unpack(t, "15cc590", "dev"), "--postgres", "127.0.0.1:0")).connect(t)
+	mustExec(t, conn, "CREATE TABLE squares (n numeric PRIMARY KEY)", "INSERT INTO squares VALUES (2.25)")
+	check := func() {
+		for _, text := range []string{"SELECT sqrt(n) FROM squares WHERE n = $1", "UPDATE squares SET n = $1 RETURNING n / 1.5"} {
+			var got float64
+			if err := conn.QueryRow(t.Context(), text, 2.25).Scan(&got); err != nil || got != 1.5 {
+				t.Errorf("%s: got %v, %v", text, got, err)
+			}
+		}
+	}
+	check()
+	mustExec(t, conn, "CALL skein.finalize_upgrade()")
+	check()
 }

@@ -111,7 +111,7 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	}
 	b.noteTruncation(stmt, params)
 	out := boundBy(b, bound)
-	out.Params = paramTypes
+	out.Params, out.OwnScales = paramTypes, b.Types.Decimals.OwnScales()
 	return out, nil
 }
 

@@ -37,9 +37,6 @@ func (a *Argument) ComparedType() arrow.DataType {
 			if !x.IsFinite() {
 				return a.Type
 			}
-			if x.Scale() > catalog.ShortDecimalPrecision {
-				x = x.Trim()
-			}
 			whole, scale = max(whole, x.Digits()-x.Scale()), max(scale, x.Scale())
 		}
 	}

@@ -202,7 +202,8 @@ func (c *Compiler) BindAgain(ctx context.Context, state stmtstate.State, tx *txn
 	if err != nil {
 		return nil, err
 	}
-	if st.Target != nil && !fresh.ParameterSchema().Equal(st.ParameterSchema()) {
+	becameNumeric := fresh.ParameterSchema().Equal(st.ParameterSchema()) // if the types differ all the same
+	if !sameParams(fresh, st) && (st.Target != nil || becameNumeric) {
 		// A write that has waited for the rebuild of its table has its arguments already. They are cast to the new columns.
 		kept, err := c.variant(st.Scope, st.Text, "kept/"+declaredKey(st.Bound.Params), func(version uint64) (*Statement, error) {
 			return c.bind(ctx, state, tx, st.Scope, st.Text, version, st.Bound.Params)
@@ -211,10 +212,15 @@ func (c *Compiler) BindAgain(ctx context.Context, state stmtstate.State, tx *txn
 			fresh = kept
 		}
 	}
-	if !st.fitsResult(fresh.Schema()) || !fresh.ParameterSchema().Equal(st.ParameterSchema()) || fresh.Prepared() != st.Prepared() {
+	if !st.fitsResult(fresh.Schema()) || !sameParams(fresh, st) || fresh.Prepared() != st.Prepared() {
 		return nil, c.ResultChanged(ctx, tx, fresh, "A table of the statement has changed. Run or prepare the statement again.")
 	}
 	return fresh, nil
+}
+
+// sameParams reports whether the arguments of one statement suit another.
+func sameParams(a, b *Statement) bool {
+	return declaredKey(a.Params()) == declaredKey(b.Params()) && a.ParameterSchema().Equal(b.ParameterSchema())
 }
 
 // BindUnderLocks compiles a statement again after its transaction has locked tables, which gives them new versions.

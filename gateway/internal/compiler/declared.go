@@ -15,12 +15,17 @@ import (
 )
 
 // CompileDeclared is Compile with the parameter types that a client has declared. Nil entries are inferred.
-// It returns known, which may be nil, if that earlier result is still current.
-func (c *Compiler) CompileDeclared(ctx context.Context, known *Statement, text string, declared []arrow.DataType) (*Statement, error) {
+// It returns known, which may be nil, if that earlier result is still current. See Scope.WithFixedScales for fixedScales.
+func (c *Compiler) CompileDeclared(
+	ctx context.Context, known *Statement, text string, declared []arrow.DataType, fixedScales bool,
+) (*Statement, error) {
 	began := time.Now()
 	in, err := c.scopeFor(ctx, stmtstate.None, nil, text)
 	if err != nil {
 		return nil, err
+	}
+	if fixedScales {
+		in = in.WithFixedScales()
 	}
 	if known != nil && c.IsCurrent(known, in) {
 		return known, nil

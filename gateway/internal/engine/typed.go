@@ -21,6 +21,8 @@ type Typed struct {
 	Text string
 	// Declared has nil for a type that is to be inferred.
 	Declared []arrow.DataType
+	// FixedScales binds the text with the decimals of release 0.5.
+	FixedScales bool
 
 	stmt   *compiler.Statement
 	caster arrowconv.Caster
@@ -32,7 +34,7 @@ func (t *Typed) Forget() { t.stmt = nil }
 // CompileTyped returns the statement for the current metadata. In an aborted transaction, it refuses all
 // statements but those that end the transaction or return to a savepoint.
 func (e *Engine) CompileTyped(ctx context.Context, t *Typed) (*compiler.Statement, error) {
-	st, err := e.compiler.CompileDeclared(ctx, t.stmt, t.Text, t.Declared)
+	st, err := e.compiler.CompileDeclared(ctx, t.stmt, t.Text, t.Declared, t.FixedScales)
 	t.stmt = st
 	if sqlstate.CodeOf(err) == sqlstate.SyntaxError || err == nil && (st.Script != nil || endsFailure(st)) {
 		return st, err
@@ -79,7 +81,7 @@ func (e *Engine) BindTyped(ctx context.Context, t *Typed, st *compiler.Statement
 				declared[i] = nil
 			}
 		}
-		if st, err = e.compiler.CompileDeclared(ctx, nil, t.Text, declared); err != nil {
+		if st, err = e.compiler.CompileDeclared(ctx, nil, t.Text, declared, t.FixedScales); err != nil {
 			return nil, nil, err
 		}
 	}

@@ -102,9 +102,19 @@ const unknownOID = 705
 func (c *conn) compiled(ctx context.Context, p *prepared) (_ *compiler.Statement, err error) {
 	if p.stmt == nil || p.epoch != c.epoch {
 		p.stmt, err = c.engine.CompileTyped(ctx, &p.Typed)
+		if err == nil && p.needsFixedScales() {
+			p.FixedScales = true
+			p.stmt, err = c.engine.CompileTyped(ctx, &p.Typed)
+		}
 		p.epoch = c.epoch
 	}
 	return p.stmt, err
+}
+
+// needsFixedScales reports whether the finalization of an upgrade has changed a result type that the client relies on.
+// For example, the root of a decimal was a double before.
+func (p *prepared) needsFixedScales() bool {
+	return p.result != nil && !p.result.ownScales && p.stmt.Script == nil && p.stmt.Bound.OwnScales && p.check(p.stmt) != nil
 }
 
 // check fails unless a statement still has the result columns that were described to the client.

@@ -22,8 +22,9 @@ import (
 
 // description is a result as a client sees it. It is immutable.
 type description struct {
-	schema *arrow.Schema               // nil without a result set
-	fields []pgproto3.FieldDescription // in text format
+	schema    *arrow.Schema               // nil without a result set
+	fields    []pgproto3.FieldDescription // in text format
+	ownScales bool                        // of the statement
 }
 
 func descriptionOf(st *compiler.Statement) *description { return compiler.Memo(st, newDescription) }
@@ -36,7 +37,7 @@ func newDescription(st *compiler.Statement) *description {
 	if st.Origins != nil {
 		origins = st.Origins()
 	}
-	d := &description{schema: pgcodec.WithOrigins(st.Result, origins)}
+	d := &description{schema: pgcodec.WithOrigins(st.Result, origins), ownScales: st.Bound.OwnScales}
 	told := st.SchemaWithMetadata()
 	for i, f := range d.schema.Fields() {
 		t := pgcodec.TypeOf(f)

@@ -85,6 +85,13 @@ func (c *Scope) ForStoredSQL() *Scope {
 	return &out
 }
 
+// WithFixedScales returns a copy in which numbers have the types that they had before compat.Numerics was opened.
+func (c *Scope) WithFixedScales() *Scope {
+	out := *c
+	out.Session, out.Key = c.WithSemantics(c.Semantics()|semantics.FixedScales), c.Key+"\x00\x06fixed"
+	return &out
+}
+
 // WithArguments returns a copy with the values of a statement's parameters.
 func (c *Scope) WithArguments(values []*planner.Literal) *Scope {
 	out := *c
