@@ -157,6 +157,8 @@ func TestPreparedNumericsOutliveTheFinalization(t *testing.T) {
 		}
 	}
 	check()
+	_, err := query(t, conn, "CREATE TABLE early (s struct('n numeric'))")
+	expectCode(t, err, "55000")
 	mustExec(t, conn, "CALL skein.finalize_upgrade()")
 	check()
 }

@@ -167,7 +167,7 @@ func fixedSchema(s *arrow.Schema) *arrow.Schema {
 }
 
 // returnNumbers converts the numerics of a Flight client's rows to their Fixed types. A PostgreSQL client instead gets
-// numerics in place of the decimals that stand for them.
+// numerics in place of the decimals that stand for them, unless its statement must keep the types of release 0.5.
 func (b resultBinder) returnNumbers(statement Statement) (err error) {
 	schema := resultSchemaOf(statement)
 	if c, exports := statement.(*CopyTo); exports {
@@ -179,7 +179,7 @@ func (b resultBinder) returnNumbers(statement Statement) (err error) {
 	if with, ok := statement.(*ModifyingWith); ok {
 		return b.returnNumbers(with.Steps[with.Main].Statement)
 	}
-	types, postgres := outputTypes(statement), b.Semantics.Has(semantics.PostgresResults)
+	types, postgres := outputTypes(statement), b.Semantics.Has(semantics.PostgresResults) && !b.Semantics.Has(semantics.FixedScales)
 	var changed []int
 	for i, dt := range types {
 		if !postgres && coltype.HasNumeric(dt) {

@@ -202,6 +202,12 @@ func (c *Compiler) BindAgain(ctx context.Context, state stmtstate.State, tx *txn
 	if err != nil {
 		return nil, err
 	}
+	if fresh.Bound.OwnScales && !st.Bound.OwnScales && !st.fitsResult(fresh.Schema()) { // The upgrade was finalized meanwhile.
+		if fresh, err = c.bind(ctx, state, tx, st.Scope.WithFixedScales(), st.Text, fresh.version, st.declared); err != nil {
+			return nil, err
+		}
+		fresh.variant = st.variant
+	}
 	becameNumeric := fresh.ParameterSchema().Equal(st.ParameterSchema()) // if the types differ all the same
 	if !sameParams(fresh, st) && (st.Target != nil || becameNumeric) {
 		// A write that has waited for the rebuild of its table has its arguments already. They are cast to the new columns.

@@ -32,7 +32,7 @@ func formatColumn(c *catalog.Column, reader semantics.Set) string {
 		out = QuoteIdent(c.Name) + " " + sqltype.FormatStruct(c.Type)
 	} else if coltype.IsEnum(leaf) {
 		out = QuoteIdent(c.Name) + " " + catalog.QualifiedTypeName(c.Type)
-	} else if arrow.TypeEqual(leaf, coltype.Numeric) { // Under Skein's rules, the name alone is a decimal.
+	} else if coltype.IsNumeric(leaf) { // Skein's rules declare only decimals.
 		out = QuoteIdent(c.Name) + " " + semantics.Comment(semantics.PostgreSQL.Words(semantics.NumericRules)) + DeclaredType(c)
 	} else if NeedsValueRules(c.Type, c.Declared) && !reader.Has(semantics.ExactDeclarations|semantics.ExactTimePrecision) {
 		out = QuoteIdent(c.Name) + " " + semantics.Mark(DeclaredType(c), semantics.ValueRules)

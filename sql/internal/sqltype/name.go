@@ -170,6 +170,9 @@ func structType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if err != nil || !declarable(dt, 0) {
 		return Type{}, r.ErrorAt(sqlstate.InvalidParameter, t.Location, "%q are not the fields of a struct", fields).WithHint(hint)
 	}
+	if coltype.HasNumeric(dt) {
+		return Type{DataType: dt}, syntax.RequireGate(r, compat.Numerics, t.Location, "a struct with a numeric")
+	}
 	return Type{DataType: dt}, nil
 }
 

@@ -23,17 +23,17 @@ import (
 
 // declareType gives a column the type of its definition.
 func declareType(b *Binder, c *catalog.Column, def *pgquery.ColumnDef) error {
+	// SHOW CREATE TABLE names the rules before a type that depends on them.
+	session, err := ddltext.SessionAt(b.Statement().Text, b.Statement().Offset(def.TypeName.Location), b.session.WithSemantics(b.Semantics))
+	if err != nil {
+		return err
+	}
+	defer func(outer semantics.Set) { b.Semantics = outer }(b.Semantics)
+	b.Semantics = b.Semantics.WithPart(semantics.NumericRules|semantics.ValueRules, session.Semantics())
 	t, err := sqltype.ResolveWithDomains(b.Reporter, def.TypeName)
 	switch {
 	case err != nil:
 		return err
-	case t.Unbounded, ddltext.NeedsValueRules(t.DataType, t.OfColumn()): // SHOW CREATE TABLE names the rules before the type.
-		session, err := ddltext.SessionAt(b.Statement().Text, b.Statement().Offset(def.TypeName.Location), b.session.WithSemantics(b.Semantics))
-		if err != nil {
-			return err
-		}
-		defer func(outer semantics.Set) { b.Semantics = outer }(b.Semantics)
-		b.Semantics = b.Semantics.WithPart(semantics.NumericRules|semantics.ValueRules, session.Semantics())
 	case t.RoundsIntervals() && t.IntervalField != "second": // Such fields change how COPY would have to read a text.
 		return b.Unsupported(def.TypeName.Location, "interval %s as a column type", t.Declared.Fields).WithHint("Declare it as interval, and cast the values.")
 	case t.RoundsIntervals():
