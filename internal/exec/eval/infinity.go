@@ -132,9 +132,9 @@ var (
 func mayBeInfinite(e planner.Expr) bool {
 	switch x := e.(type) {
 	case *planner.Cast:
-		return arrow.IsDecimal(x.DataType.ID()) && mayBeInfinite(x.Arg)
+		return (arrow.IsDecimal(x.DataType.ID()) || coltype.IsNumeric(x.DataType)) && mayBeInfinite(x.Arg)
 	case *planner.Call:
-		if !arrow.IsDecimal(x.DataType.ID()) && x.DataType.ID() != arrow.INT64 {
+		if !arrow.IsDecimal(x.DataType.ID()) && x.DataType.ID() != arrow.INT64 && !coltype.IsNumeric(x.DataType) {
 			return false
 		}
 		return timefn.ExtractsGrowingField(x) || slices.Contains(roundings, x.Func) && mayBeInfinite(x.Args[0]) ||

@@ -45,9 +45,7 @@ func DomainTests(ctx context.Context, o *catalog.Object, value planner.Expr) (te
 		t := d.DomainTable()
 		t.Columns[0].Type = pgtypes.Plain(value.Type()) // A cast to plain NUMERIC keeps the digits of its operand.
 		for _, k := range t.Checks {
-			holds, err := BindStored(ctx, Session{Zone: k.Zone, NumericRules: k.NumericRules}, k.Expr, k.Calls, func(b *ExprBinder, n *pgquery.Node) (planner.Expr, error) {
-				return b.CheckCondition(n, t)
-			})
+			holds, err := StoredCheck(ctx, t, k)
 			if err != nil {
 				return nil, err
 			}

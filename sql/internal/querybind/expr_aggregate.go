@@ -171,6 +171,9 @@ func (b *aggregateBinder) aggregateCall(fn *aggregate.Func, f *pgquery.FuncCall,
 			call.dt = coltype.Numeric
 		}
 	}
+	if call.dt == coltype.Numeric {
+		call.dt = typecheck.NumericResult(fn.Name, call.args...)
+	}
 	if err := b.orderAggregate(call, args, order, f.Location); err != nil {
 		return nil, err
 	}

@@ -276,31 +276,22 @@ func Generated(ctx context.Context, t *catalog.Table, c *catalog.Column) (planne
 
 // Violates returns a predicate that is true for the rows of a table that fail a check. In it, now() is as in DefaultIn.
 func Violates(ctx context.Context, t *catalog.Table, check catalog.Check) (planner.Expr, error) {
-	return bindCheck(ctx, t, check, func(e planner.Expr) (planner.Expr, error) {
-		return atCurrentTime(ctx, &planner.Call{Func: "not", Args: []planner.Expr{e}, DataType: catalog.Boolean, Null: true})
-	})
+	e, err := querybind.StoredCheck(ctx, t, check)
+	if err != nil {
+		return nil, err
+	}
+	return atCurrentTime(ctx, &planner.Call{Func: "not", Args: []planner.Expr{e}, DataType: catalog.Boolean, Null: true})
 }
 
 // ChecksReadClock reports whether a check of a table, or of one of its domains, calls now() or one of its relatives.
 func ChecksReadClock(ctx context.Context, t *catalog.Table) (bool, error) {
 	for _, check := range t.Checks {
-		e, err := bindCheck(ctx, t, check, func(e planner.Expr) (planner.Expr, error) { return e, nil })
+		e, err := querybind.StoredCheck(ctx, t, check)
 		if err != nil || planner.HasParams(e) {
 			return err == nil, err
 		}
 	}
 	return domainsReadClock(ctx, t)
-}
-
-// bindCheck binds the condition of a check, and passes it to finish. The clock is still a parameter there.
-func bindCheck(ctx context.Context, t *catalog.Table, check catalog.Check, finish func(planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
-	return querybind.BindStored(ctx, querybind.Session{Zone: check.Zone, NumericRules: check.NumericRules}, check.Expr, check.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
-		e, err := b.CheckCondition(n, t)
-		if err != nil {
-			return nil, err
-		}
-		return finish(e)
-	})
 }
 
 // atCurrentTime replaces the clock, which is the only parameter that a stored expression has.

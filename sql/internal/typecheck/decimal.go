@@ -73,7 +73,7 @@ func isDecimalArithmetic(s exec.Signature) bool {
 // arithmetic applies an arithmetic operator to two decimals.
 func (ds *Decimals) arithmetic(op string, left, right planner.Expr, location int32) (e planner.Expr, err error) {
 	if !fitsDecimal(op, left, right) && ds.OwnScales() {
-		return ds.build.Call(op, coltype.Numeric, left.Nullable() || right.Nullable(), location, left, right)
+		return ds.build.Call(op, NumericResult(op, left, right), left.Nullable() || right.Nullable(), location, left, right)
 	}
 	d := scalar.ArithmeticDigits(op, ds.digitsOf(left), ds.digitsOf(right), ds.Rules())
 	e = ds.report.At(&planner.Call{Func: op, Args: []planner.Expr{left, right}, DataType: d.Type(), Null: left.Nullable() || right.Nullable()}, location)

@@ -102,6 +102,33 @@ func (ds *Decimals) Operand(e planner.Expr) (planner.Expr, error) {
 	return e, nil
 }
 
+// comparedWith rounds a numeric under fixed scales if the other operand has been computed from rounded ones, so that x = x + 0.
+func (ds *Decimals) comparedWith(e, other planner.Expr) planner.Expr {
+	rounds := func(x planner.Expr) bool {
+		cast, ok := x.(*planner.Cast)
+		return ok && coltype.IsNumeric(cast.Arg.Type()) && sqltype.IsDecimal(cast.DataType)
+	}
+	if coltype.IsNumeric(e.Type()) && sqltype.IsDecimal(other.Type()) && planner.ContainsExpr(other, rounds) && !ds.OwnScales() {
+		return ds.types.Cast(e, coltype.FixedType(e.Type()), ds.report.LocationOf(e))
+	}
+	return e
+}
+
+// NumericResult returns the type of a function's numeric result. That of whole numbers has a Fixed type without places, on
+// which the operator // depends.
+func NumericResult(function string, args ...planner.Expr) arrow.DataType {
+	hasPlaces := func(e planner.Expr) bool {
+		fixed := coltype.FixedType(e.Type())
+		return !isExact(fixed) || sqltype.AsDecimal(fixed).Scale > 0
+	}
+	keepsWhole := slices.Contains([]string{"+", "-", "*", "%", "abs", "sum"}, function) && !slices.ContainsFunc(args, hasPlaces)
+	makesWhole := function == "div" || len(args) == 1 && slices.Contains([]string{"round", "trunc", "floor", "ceil"}, function)
+	if keepsWhole || makesWhole {
+		return sqltype.WithFixed(coltype.Numeric, catalog.Decimal(catalog.MaxDecimalPrecision, 0))
+	}
+	return coltype.Numeric
+}
+
 // movesValues reports whether a function only tests, selects or rearranges its arguments.
 func movesValues(s exec.Signature) bool {
 	if s.Result.ID() == arrow.BOOL || choosesArgument(s.Name) || s.Name == "nullif" || s.Name == "value_digest" {

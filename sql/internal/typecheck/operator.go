@@ -60,6 +60,7 @@ func (o *Operators) Comparable(op string, left, right planner.Expr, location int
 		}
 		left, right = pair[0], pair[1]
 	}
+	left, right = o.types.Decimals.comparedWith(left, right), o.types.Decimals.comparedWith(right, left)
 	lt, rt := left.Type(), right.Type()
 	if lt == catalog.JSON || rt == catalog.JSON {
 		return nil, nil, o.report.ErrorAt(sqlstate.UndefinedFunction, location, "operator does not exist: %s %s %s", catalog.TypeName(lt), op, catalog.TypeName(rt)).

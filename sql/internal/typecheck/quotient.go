@@ -39,9 +39,8 @@ func (o *Operators) Quotient(left, right planner.Expr, location int32) (_ planne
 	operands := []planner.Expr{left, right}
 	wholeTypes, integers := true, true
 	for _, e := range operands {
-		d, ok := e.Type().(arrow.DecimalType)
+		d, ok := coltype.FixedType(e.Type()).(arrow.DecimalType)
 		whole := ok && d.GetScale() == 0 && decimalsForIntegers
-		whole = whole || coltype.IsNumeric(e.Type()) && o.types.Traits.Of(e).Number == Integer && o.types.Decimals.OwnScales()
 		wholeTypes = wholeTypes && (whole || IsUntyped(e) || sqltype.IsInteger(e.Type()))
 		integers = integers && o.types.Traits.Of(e).Resolved(e.Type()).Number != NonInteger
 	}
