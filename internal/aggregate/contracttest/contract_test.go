@@ -14,6 +14,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/aggregate"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/agg"
 	"skein/internal/exec/aggtest"
 	"skein/internal/exec/exectest"
@@ -22,6 +23,7 @@ import (
 	"skein/internal/exec/vec"
 	"skein/internal/exec/vectest"
 	"skein/internal/exec/window"
+	"skein/internal/semantics"
 	"skein/internal/testing/testtier"
 	"skein/planner"
 	"skein/sql"
@@ -193,10 +195,14 @@ func (c *fixture) checkBinding() {
 	if c.f.Star {
 		forms = append(forms, "(*) FROM t")
 	}
+	var session sql.Session
+	if coltype.HasNumeric(c.call.DataType) { // Other sessions get a decimal or a float.
+		session = session.WithSemantics(semantics.PostgreSQL | semantics.PostgresClient)
+	}
 	for _, name := range append([]string{c.f.Name}, c.f.Aliases...) {
 		for _, form := range forms {
 			text := "SELECT " + name + form
-			bound, err := sql.Bind(c.Context(), vectest.Must(sql.Parse(text))[0], c, nil)
+			bound, err := sql.BindIn(c.Context(), vectest.Must(sql.Parse(text))[0], session, c, nil)
 			if err != nil {
 				c.Fatalf("%s: %v", text, err)
 			}

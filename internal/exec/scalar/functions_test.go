@@ -76,7 +76,7 @@ func readCases(t *testing.T, file string) []functionCase {
 // TestFunctions evaluates every case over constants, over columns with other
 // rows that are NULL or unselected, and over dictionaries.
 func TestFunctions(t *testing.T) {
-	for _, file := range []string{"testdata/operators.txt", "testdata/functions.txt", "testdata/casts.txt"} {
+	for _, file := range []string{"testdata/operators.txt", "testdata/functions.txt", "testdata/casts.txt", "testdata/numeric.txt"} {
 		for _, c := range readCases(t, file) {
 			t.Run(c.line, func(t *testing.T) {
 				var args []planner.Expr

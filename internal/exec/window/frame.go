@@ -74,6 +74,9 @@ func newFramer(f planner.Frame, order []planner.SortKey, in *arrow.Schema) (*fra
 			}
 			r.key, r.descending = order[0].Column, order[0].Descending
 			r.typ = in.Field(r.key).Type
+			if coltype.IsNumeric(r.typ) && coltype.IsNumeric(b.bound.Offset.DataType) {
+				continue
+			}
 			if _, err := r.shift(rangeKey{}, b.bound.Offset, 1); err != nil {
 				return nil, err
 			}
