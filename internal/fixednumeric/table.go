@@ -1,13 +1,16 @@
 package fixednumeric
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/numeric"
+	"skein/internal/base/sqllex"
 )
 
 // The meta group's state machine calls the functions in this file, so a change of their results needs a gate.
@@ -27,7 +30,8 @@ func IsPlain(c catalog.Column) bool {
 
 // Column returns a decimal column as a numeric one.
 func Column(c catalog.Column) catalog.Column {
-	if Trims(c.Type) { // A replica may have stored the missing value as a decimal, and all replicas must read the same.
+	// A replica may have stored the missing value as a decimal, and all replicas must read the same.
+	if leaf, _ := coltype.Leaf(c.Type); Trims(leaf) {
 		c.Default, c.Missing = trimmed(c.Default), trimmed(c.Missing)
 	}
 	if written := c.WrittenDefault; written != "" && trimmed(written) == c.Default {
@@ -39,8 +43,18 @@ func Column(c catalog.Column) catalog.Column {
 	return c
 }
 
-// trimmed removes the trailing zeros of a number. It returns other SQL as it is.
+// A stored array constant has the form array[1.50, null]::decimal(3,2)[].
+var (
+	arrayEnd     = regexp.MustCompile(`\]::decimal\(\d+,\d+\)(\[\])+`)
+	arrayText    = regexp.MustCompile(`^\{([-\d.,]|null)*\}$`)
+	arrayElement = regexp.MustCompile(`[-\d.]+`)
+)
+
+// trimmed removes the trailing zeros of a constant number or array. It returns other SQL as it is.
 func trimmed(sql string) string {
+	if text := strings.NewReplacer("array[", "{", ", ", ",").Replace(arrayEnd.ReplaceAllString(sql, "}")); arrayText.MatchString(text) {
+		return sqllex.QuoteString(arrayElement.ReplaceAllStringFunc(text, trimmed))
+	}
 	if v, err := numeric.Parse([]byte(sql)); err == nil && v.IsFinite() {
 		return v.Trim().String()
 	}
