@@ -140,11 +140,15 @@ func TestPrintedDefinitionsKeepTheirMeaning(t *testing.T) {
 						for name, queries := range printers {
 							cases++
 							t.Run(reader+","+protocol+","+name, func(t *testing.T) {
+								if reader != "duckdb" {
+									testtier.Long(t)
+								}
 								prefix := fmt.Sprint("c", cases)
 								owner, run := sessionsOf(t, s)["postgres"].prefixed(prefix), sessionsOf(t, s)[protocol].prefixed(prefix)
 								definePrinted(t, owner, author, altered)
 								run.must(t, "SET TIME ZONE 'America/Lima'; SET skein.profile = "+reader)
 								redefine(t, owner, run, queries)
+								owner.must(t, dropPrinted)
 							})
 						}
 					}

@@ -13,6 +13,7 @@ import (
 	"skein/columnar"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/kernel"
+	"skein/internal/semantics"
 	"skein/sqlstate"
 )
 
@@ -67,7 +68,7 @@ func (r *Rules) violation(check catalog.Check, b *columnar.Batch, row int) error
 		}
 	}
 	return sqlstate.New(sqlstate.CheckViolation, "new row for relation %q violates check constraint %q", r.table.Name, check.Name).
-		WithDetail("CHECK (%.200s) is false for the row (%.400s).", check.Expr, strings.Join(values, ", "))
+		WithDetail("CHECK (%.200s) is false for the row (%.400s).", semantics.Shown(check.Expr), strings.Join(values, ", "))
 }
 
 // checkColumn enforces NOT NULL and the length of a VARCHAR(n).

@@ -95,3 +95,9 @@ func Marked(stored string) Set {
 
 // Of returns the behaviors of a definition.
 func Of(stored string, rules catalog.NumericRules) Set { return Marked(stored).WithNumerics(rules) }
+
+// Shown returns stored SQL for a message. Its comment has only the switches that a user can set.
+func Shown(stored string) string {
+	text, s := Cut(stored)
+	return Mark(text, s&Text)
+}

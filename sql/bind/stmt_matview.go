@@ -42,7 +42,7 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 		return nil, err
 	}
 	b.ReadsNoRows = stmt.Into.SkipData
-	out, err := b.tableFromQuery(into, spelledQuery(b, stmt.Query.GetSelectStmt()), stmt.IfNotExists)
+	out, err := b.tableFromQuery(into, spelledQuery(b, foldedIfNeeded(b, stmt.Query).GetSelectStmt()), stmt.IfNotExists)
 	if err != nil {
 		return nil, err
 	}

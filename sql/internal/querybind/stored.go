@@ -45,7 +45,7 @@ func BindStored(ctx context.Context, session Session, text string, calls *catalo
 	b.types.Decimals.Available = semantics.Marked(text).Has(semantics.OwnScales)
 	e, err := bind(b, n)
 	if cause, ok := err.(*sqlstate.Error); ok {
-		return nil, cause.At(0).WithDetail("The table's definition has the expression %.200s.", text)
+		return nil, cause.At(0).WithDetail("The table's definition has the expression %.200s.", semantics.Shown(text))
 	}
 	return e, err
 }
