@@ -77,9 +77,9 @@ func (c comparison) difference(i int, columns []int) difference {
 	return difference{sql, c.released[i].describe(columns), c.now[i].describe(columns)}
 }
 
-// verdict completes an entry only if the oracle has today's value. Any other entry needs a decision.
+// verdict completes an entry only if the oracle has today's value. Any other entry, and any new error, needs a decision.
 func verdict(oracle, now string) string {
-	if oracle == now {
+	if oracle == now && !strings.HasPrefix(now, "error ") {
 		return " the same in PostgreSQL"
 	}
 	return "\n# PostgreSQL: " + oracle

@@ -17,6 +17,7 @@ const (
 	hasColon traits = 1 << iota
 	startsWithSign
 	isSentence
+	endsSentence
 	isPhraseWithNumber
 )
 
@@ -45,7 +46,10 @@ func styleOf(text []byte) (s style) {
 	if bytes.IndexByte(text, ':') >= 0 {
 		s.traits |= hasColon
 	}
-	if lowerCaseWords > 0 && (s.mostWords > 2 || bytes.HasSuffix(text, []byte("."))) {
+	if lowerCaseWords > 0 && len(bytes.TrimRight(text, ".!")) < len(text) {
+		s.traits |= endsSentence
+	}
+	if lowerCaseWords > 0 && s.mostWords > 2 {
 		s.traits |= isSentence
 	}
 	if s.mostWords > 1 && bytes.ContainsFunc(text, unicode.IsDigit) {
@@ -69,4 +73,5 @@ func (s style) fits(text []byte) bool {
 // noteWording matches the usual words of notes.
 var noteWording = regexp.MustCompile(`(?i)^\s*((foot)?notes?|sources?|remarks?|legend)\s*(:|$)|` +
 	`^\s*(as (of|at)|end of|copyright|(generated|exported|printed|prepared|created|updated) (by|on|at|from|with))\b|` +
+	`^\s*((all )?(amounts|data|figures|numbers|prices|values) (are|as|from|in|is|(ex|in)clude)|do not (copy|distribute|edit))\b|` +
 	`\b(confidential|provisional|preliminary|unaudited|internal use)\b`)
