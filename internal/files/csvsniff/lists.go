@@ -50,6 +50,9 @@ const longList = 3
 // firstListed returns the line of a row with one value that may be data, or 0.
 func (t *titles) firstListed() int64 {
 	signs := t.evidence()
+	if signs > 0 && t.isTitleBlock() {
+		return 0
+	}
 	evidence, single := signs > 0, t.table.columns == 1
 	apart, alike, run := t.rows[t.start].afterBlank, 0, 0
 	for i := range t.rows[:t.start] {
@@ -83,6 +86,20 @@ func (t *titles) firstListed() int64 {
 		}
 	}
 	return 0
+}
+
+// isTitleBlock reports whether the rows above the table are a few phrases that stand apart from it, and none names a list.
+func (t *titles) isTitleBlock() bool {
+	const mostTitles = 6
+	if !t.rows[t.start].afterBlank || t.start > mostTitles || t.table.columns == 1 {
+		return false
+	}
+	return !slices.ContainsFunc(t.rows[:t.start], func(o row) bool {
+		if o.filled != 1 || hasDetailWord(o.value()) {
+			return false
+		}
+		return words(o.value()) == 1 || t.sniffer.namesColumn(o.value())
+	})
 }
 
 // evidence counts the signs, other than its place, that the first row of the table is its header.
