@@ -23,6 +23,9 @@ type Lists struct {
 
 // In types the subject and the list of IN. As in PostgreSQL, two or more constants have a common type with the subject.
 func (l *Lists) In(subject planner.Expr, list []planner.Expr) (planner.Expr, []planner.Expr, error) {
+	if !l.BySubject && len(list) > 0 && !slices.ContainsFunc(list, func(e planner.Expr) bool { return !IsPadded(e.Type()) }) {
+		subject = WithoutPadding(subject, l.types.Traits.Of(subject), list[0].Type())
+	}
 	constants := slices.DeleteFunc(slices.Clone(list), ir.HasColumn)
 	if len(constants) < 2 || IsUntyped(subject) && len(constants) < len(list) {
 		return subject, list, nil
