@@ -104,3 +104,16 @@ func TestFlightClientsKeepTheirTypesOfNumerics(t *testing.T) {
 	harness.MustExec(t, c, "SET numeric_rules = 'postgresql'")
 	harness.ExpectRows(t, c, "SELECT n::text, d / 8, avg(d) OVER (), sqrt(d) FROM t", "10.50,0.5000000000000000000,4.0000000000000000,2")
 }
+
+func TestPrintedDefinitionsKeepTheirFixedScales(t *testing.T) {
+	conn := serverOf(harness.StartDev(t, harness.Unpack(t, "15cc590", "dev"), "--postgres", "127.0.0.1:0")).connect(t)
+	mustExec(t, conn, "CREATE TABLE thirds (a numeric, g numeric GENERATED ALWAYS AS (a / 7) STORED, b numeric CHECK (b = a / 3))",
+		"CALL skein.finalize_upgrade()")
+	ddl, err := query(t, conn, "SHOW CREATE TABLE thirds")
+	harness.NoError(t, err)
+	for range 2 {
+		expectRows(t, conn, "INSERT INTO thirds (a, b) VALUES (100, 33.3333333333333333333), (100, 100 / 3.0) RETURNING g",
+			"14.2857142857142857143", "14.2857142857142857143")
+		mustExec(t, conn, "DROP TABLE thirds", ddl[0])
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/scalar/casts"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 )
 
@@ -49,11 +50,11 @@ func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectSt
 		c := &table.Columns[i]
 		leaf, dims := coltype.Leaf(c.Type)
 		d, ok := leaf.(*arrow.Decimal128Type)
-		if !ok || !computed.query.IsPlainNumeric(i) {
+		if !computed.query.IsPlainNumeric(i) {
 			continue
 		}
-		plain := typecheck.AsNumeric(c.Type)
-		if !b.Types.Decimals.OwnScales() {
+		plain := sqltype.WithoutPrecision(typecheck.AsNumeric(c.Type))
+		if ok && !b.Types.Decimals.OwnScales() {
 			scale := max(d.Scale, scalar.UnboundedScale)
 			if d.Precision-d.Scale > catalog.MaxDecimalPrecision-scale {
 				out.Fallback = computed
@@ -65,7 +66,7 @@ func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectSt
 			if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], plain); err != nil {
 				return nil, err
 			}
-			c.Type, out.Source = plain, p
+			c.Type, c.Declared.Plain, out.Source = plain, c.Declared.Plain || !ok, p
 		}
 	}
 	out.Create = new(*computed.Create)

@@ -24,8 +24,10 @@ type definition struct {
 	hasZone bool
 	// unmarked says that own may have switches that the text does not need.
 	unmarked bool
-	bind     func(settings) meaning
-	bound    map[settings]meaning
+	// fixedScales says that an earlier release has stored the expression, whose values may have other digits if it is defined again.
+	fixedScales bool
+	bind        func(settings) meaning
+	bound       map[settings]meaning
 }
 
 // meaning is the result of binding a definition.
@@ -107,9 +109,9 @@ type exprBinder func(*querybind.ExprBinder, *pgquery.Node) (planner.Expr, error)
 // expression describes a stored expression of a table, a domain or a parameter.
 func expression(c querybind.StoredCatalog, stored string, rules catalog.NumericRules, calls *catalog.Calls, bind exprBinder) *definition {
 	own := semantics.Of(stored, rules)
-	// No comment can ask for fixed scales, so they do not count as a difference within PostgreSQL's rules.
+	// Fixed scales have a comment of their own, so they do not count as a difference within PostgreSQL's rules.
 	ownScales := own.Has(semantics.OwnScales) || !own.Has(semantics.NumericRules)
-	return &definition{text: stored, own: settingsOf(own, ""), bind: func(s settings) (m meaning) {
+	d := &definition{text: stored, own: settingsOf(own, ""), bind: func(s settings) (m meaning) {
 		session := querybind.Session{Zone: s.zone}.WithSemantics(s.behaviors)
 		text := semantics.Mark(stored, s.behaviors.With(semantics.OwnScales, ownScales))
 		noting := func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
@@ -127,6 +129,12 @@ func expression(c querybind.StoredCatalog, stored string, rules catalog.NumericR
 		m.plan, m.err = noting(querybind.TrialLiveDefault(querybind.NewTrial(stmt, session, c), calls), n)
 		return m
 	}}
+	if !ownScales {
+		again := expression(c, semantics.Mark(stored, own|semantics.OwnScales), rules, calls, bind)
+		m := d.under(d.own)
+		d.fixedScales = m.err == nil && !m.equals(again.under(d.own))
+	}
+	return d
 }
 
 func (d *definition) inZone(zone string) *definition {

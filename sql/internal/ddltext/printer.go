@@ -34,6 +34,9 @@ func (p Printer) PostgreSQL() PostgreSQL {
 // That names at least the switches in always.
 func (p Printer) commented(text string, d *definition, always semantics.Set) string {
 	text, _ = semantics.Cut(text)
+	if d.fixedScales && (p.dumps || p.Reader != nil) {
+		text = semantics.Comment([]string{scalesWord + "=fixed"}) + text
+	}
 	var readers []settings
 	if p.Reader != nil {
 		readers = append(readers, settingsOf(p.Reader.Semantics(), p.Reader.Zone))

@@ -18,6 +18,7 @@ import (
 // imply Skein's value rules, unless the comment names the value rules.
 const (
 	valuesWord = "value_rules"
+	scalesWord = "scales"
 	zoneWord   = "time_zone"
 )
 
@@ -108,6 +109,8 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 			if own, found = own.WithWord(word); !found {
 				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown value rules %q", value).WithHint("The valid values are skein and postgresql.")
 			}
+		case scalesWord:
+			own = own.With(semantics.FixedScales, value == "fixed")
 		case zoneWord:
 			if s.Zone, err = exec.CheckZone(value); err != nil {
 				return s, err

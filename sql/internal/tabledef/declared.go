@@ -105,6 +105,13 @@ func isDecimal(dt arrow.DataType) bool {
 	return sqltype.IsDecimal(leaf)
 }
 
+// withWrittenDefault returns a column whose default is SQL of a PostgreSQL session.
+func (b *Binder) withWrittenDefault(column *catalog.Column, text string) *catalog.Column {
+	out, rules := *column, semantics.PostgreSQL.With(semantics.OwnScales, b.types.Decimals.Available)
+	out.Default, out.NumericRules = semantics.Mark(text, rules), rules.Numerics()
+	return &out
+}
+
 // writtenDefault returns the SQL of a constant default, for the system tables that PostgreSQL clients read. It returns
 // "" if those clients would see the same text without it, or if the SQL could have another value in the session that
 // restores a dump.
@@ -122,10 +129,8 @@ func (b *Binder) writtenDefault(n *pgquery.Node, column *catalog.Column, value *
 	if err != nil || text == sqltype.FormatLiteral(value) {
 		return ""
 	}
-	probe := *column
-	probe.Default, probe.NumericRules = semantics.Mark(text, semantics.PostgreSQL.With(semantics.OwnScales, b.types.Decimals.Available)), catalog.PostgreSQLNumerics
 	for _, zone := range []string{"Asia/Tokyo", "America/Lima"} {
-		e, err := querybind.StoredDefault(b.scalar.Ctx, querybind.Session{Zone: zone}, &probe)
+		e, err := querybind.StoredDefault(b.scalar.Ctx, querybind.Session{Zone: zone}, b.withWrittenDefault(column, text))
 		if err != nil {
 			return ""
 		}

@@ -21,9 +21,11 @@ func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (plann
 		return nil, nil, err
 	}
 	b.Semantics, b.Notes.Needed = session.Semantics(), semantics.Skein
-	b.types.Decimals.Used = false
+	decimals := &b.types.Decimals
+	defer func(available bool) { decimals.Available = available }(decimals.Available)
+	decimals.Used, decimals.Available = false, decimals.Available && !b.Semantics.Has(semantics.FixedScales)
 	e, err := bind(n)
-	b.Notes.Needed = b.Notes.Needed.With(semantics.OwnScales, b.types.Decimals.Used)
+	b.Notes.Needed = b.Notes.Needed.With(semantics.OwnScales, decimals.Used)
 	if len(b.Notes.Times) == 0 {
 		return n, e, err
 	}
