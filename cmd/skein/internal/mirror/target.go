@@ -50,14 +50,22 @@ func openTarget(ctx context.Context, o *Options, marker string) (*target, error)
 	if err == nil {
 		t.format, err = t.allowedFormat(ctx)
 	}
-	if err == nil && t.format >= ownScalesFormat { // Only these rules declare, read and print a numeric exactly.
-		err = t.exec(ctx, "SET numeric_rules = 'postgresql'")
+	if err == nil {
+		err = t.setNumericRules(ctx)
 	}
 	if err != nil {
 		t.close()
 		return nil, fmt.Errorf("connecting to Skein: %w", err)
 	}
 	return t, nil
+}
+
+// setNumericRules chooses the only rules that declare, read and print a numeric exactly, if the server has that type.
+func (t *target) setNumericRules(ctx context.Context) error {
+	if t.format < ownScalesFormat {
+		return nil
+	}
+	return t.exec(ctx, "SET numeric_rules = 'postgresql'")
 }
 
 // allowedFormat returns the state format to write. Until an upgrade is finalized, the previous release must be able to

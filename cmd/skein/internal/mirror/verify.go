@@ -86,7 +86,10 @@ func (v *verifier) attempt(ctx context.Context, s *session) error {
 	}
 	v.target.open = true
 	origin := v.target.state.Origin
-	if err := cmp.Or(v.target.OverrideDefaults(ctx), v.target.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ"), v.target.read(ctx, "")); err != nil {
+	if err := cmp.Or(v.target.OverrideDefaults(ctx), v.target.setNumericRules(ctx)); err != nil {
+		return err
+	}
+	if err := cmp.Or(v.target.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ"), v.target.read(ctx, "")); err != nil {
 		return err
 	}
 	if v.target.state.Origin != origin {
