@@ -1,8 +1,11 @@
 package postgres
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"skein/e2e/internal/harness"
 )
 
 // asyncpg sends a float for a numeric with all the digits of its binary value.
@@ -58,6 +61,21 @@ func TestParameterInColumnsOfDifferentPrecision(t *testing.T) {
 		result := conn.PgConn().ExecParams(t.Context(), c.text, [][]byte{[]byte(c.value)}, nil, nil, nil).Read()
 		if result.Err != nil || string(result.Rows[0][0]) != c.want {
 			t.Errorf("%s with %s: got %s, %v; want %s", c.text, c.value, result.Rows, result.Err, c.want)
+		}
+	}
+}
+
+func TestNumericParametersFindDecimalKeys(t *testing.T) {
+	conn := start(t).connect(t)
+	mustExec(t, conn, "CREATE TABLE prices (p numeric(10,2) PRIMARY KEY)", "INSERT INTO prices VALUES (1), (2), (3)")
+	for condition, value := range map[string]string{"p = $1": "1.0", "p = ANY ($1)": "{1.0,2.001,NaN,1e30}", "p <> ALL ($1)": "{1.001,2,3.0}"} {
+		run := func(prefix string) string {
+			result := conn.PgConn().ExecParams(t.Context(), prefix+"SELECT p FROM prices WHERE "+condition, [][]byte{[]byte(value)}, nil, nil, nil).Read()
+			harness.NoError(t, result.Err)
+			return fmt.Sprintf("%s", result.Rows)
+		}
+		if rows, plan := run(""), run("EXPLAIN "); rows != "[[1.00]]" || strings.Contains(plan, "cast(") {
+			t.Errorf("%s gives %s by the plan %s", condition, rows, plan)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/scalar/operators"
 	"skein/internal/exec/vec"
 	"skein/planner"
 )
@@ -176,11 +177,11 @@ func foldElementLoop(x *planner.Call) planner.Expr {
 	in := &planner.InList{Arg: x.Args[1], List: array.Parts(), Negate: x.Func == planner.AllFunc}
 	elements := len(in.List)
 	in.List = slices.DeleteFunc(in.List, func(l *planner.Literal) bool { return l.Value == nil })
-	null := &planner.Literal{DataType: catalog.Boolean}
-	switch {
+	null, hasNull := &planner.Literal{DataType: catalog.Boolean}, len(in.List) < elements
+	switch in = operators.NarrowIn(in); {
 	case len(in.List) == 0:
 		return constantOr(x, in.Arg)
-	case len(in.List) == elements:
+	case !hasNull:
 		return constantOr(in, in.Arg)
 	case in.Negate:
 		return planner.And(in, null)

@@ -82,7 +82,7 @@ func (lets letConstants) fold(e planner.Expr) (planner.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		return constantOr(&planner.InList{Arg: arg, List: x.List, Negate: x.Negate}, arg), nil
+		return constantOr(operators.NarrowIn(&planner.InList{Arg: arg, List: x.List, Negate: x.Negate}), arg), nil
 	}
 	return e, nil
 }

@@ -73,6 +73,29 @@ func NarrowComparison(c *planner.Call) (planner.Expr, bool) {
 	}, true
 }
 
+// NarrowIn is NarrowComparison for an integer or a decimal that is cast to be looked up among numerics. It drops the
+// values that the operand cannot equal, and returns any other list unchanged.
+func NarrowIn(in *planner.InList) *planner.InList {
+	cast, ok := in.Arg.(*planner.Cast)
+	if !ok || !arrow.TypeEqual(cast.DataType, coltype.Numeric) {
+		return in
+	}
+	narrow, dt := &planner.InList{Arg: cast.Arg, Negate: in.Negate}, catalog.PublicType(cast.Arg.Type())
+	for _, l := range in.List {
+		p, ok := l.Value.([]byte)
+		if !ok {
+			return in
+		}
+		if same := exactLiteral(numeric.Decode(p), dt); same != nil && arrow.TypeEqual(same.DataType, dt) {
+			narrow.List = append(narrow.List, same)
+		}
+	}
+	if narrow.List == nil {
+		return in
+	}
+	return narrow
+}
+
 // exactLiteral returns v as a literal that an integer or a decimal of type dt can be compared with, or nil.
 func exactLiteral(v numeric.Value, dt arrow.DataType) *planner.Literal {
 	p, s, decimal := kernel.DecimalParts(dt)
