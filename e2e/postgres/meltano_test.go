@@ -30,10 +30,11 @@ func TestMeltano(t *testing.T) {
 			for id := range 1000 {
 				rate := random.NormFloat64() * math.Pow10(id%60-30)
 				lines = append(lines, fmt.Sprintf(`{"type": "RECORD", "stream": "ads", "record": {"id": %d, "rate": %g, "rates": [%[2]g]}}`, id, rate))
-				want = append(want, fmt.Sprintf("%s|{%[1]s}", strconv.FormatFloat(rate, 'f', -1, 64)))
+				want = append(want, fmt.Sprintf("%s|%[1]s", strconv.FormatFloat(rate, 'f', -1, 64)))
 			}
 			s.run(t, strings.Join(lines, "\n"), target, "--config", config)
-			expectRows(t, conn, "SELECT rate, rates FROM "+schema+".ads ORDER BY id", want...)
+			// For COPY, the target prints floats, which gives a whole number one place.
+			expectRows(t, conn, "SELECT trim_scale(rate), trim_scale(rates[1]) FROM "+schema+".ads ORDER BY id", want...)
 		}
 	}
 }

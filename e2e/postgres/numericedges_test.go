@@ -137,9 +137,11 @@ func TestNumericsInAndOut(t *testing.T) {
 		}
 	})
 	t.Run("dump", func(t *testing.T) {
+		mustExec(t, conn, "CREATE TABLE pairs AS SELECT ROW(id, n) AS pair FROM amounts WHERE id = 3")
 		script, other := s.dump(t), start(t)
 		other.restore(t, script)
 		restored := other.connect(t)
+		expectRows(t, restored, "TABLE pairs", "(3,"+manyPlaces+")")
 		expectRows(t, restored, "TABLE amounts ORDER BY id", all...)
 		expectRows(t, restored, fmt.Sprintf(types, "amounts"), declared...)
 	})

@@ -152,3 +152,11 @@ def test_struct_fields_arrive_by_name(connection):
     cursor.execute("CREATE TABLE t (k int, v struct('a integer, b text')[])")
     cursor.adbc_ingest("t", pa.table({"v": [[{"b": "x", "a": 1}]]}), mode="append")
     assert stored(cursor) == [[{"a": 1, "b": "x"}]]
+
+
+def test_numerics_keep_their_own_scales(connection):
+    texts = ["1.5", "10.50", "3"]
+    cursor = connection.execute("SET numeric_rules = postgresql")
+    cursor.execute("CREATE TABLE t (k int, v numeric)")
+    cursor.executemany("INSERT INTO t VALUES (?, ?)", enumerate(map(Decimal, texts)))
+    assert stored(cursor, "(SELECT k, v::text FROM t) texts") == texts

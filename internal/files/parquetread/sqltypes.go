@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/jsondoc"
 	"skein/internal/exec/scalar/casts"
 )
@@ -51,7 +52,7 @@ func (f *File) restoreTypes() error {
 
 // storedAs reports whether the writer stores one type as the other.
 func storedAs(declared, stored arrow.DataType) bool {
-	if d, ok := declared.(arrow.NestedType); ok && declared.ID() == stored.ID() {
+	if d, ok := declared.(arrow.NestedType); ok && coltype.IsNested(d) && declared.ID() == stored.ID() {
 		s := stored.(arrow.NestedType)
 		fits := d.NumFields() == s.NumFields()
 		for i, field := range d.Fields() {

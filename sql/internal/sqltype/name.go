@@ -208,7 +208,7 @@ const maxNesting = 64
 
 func declarable(dt arrow.DataType, depth int) bool {
 	nested, ok := dt.(arrow.NestedType)
-	if !ok {
+	if !ok || coltype.IsNumeric(dt) { // Each extension type has the methods of a nested one.
 		return dt.ID() != arrow.NULL
 	}
 	return depth < maxNesting && nested.NumFields() > 0 &&
