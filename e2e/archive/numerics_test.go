@@ -132,12 +132,15 @@ func finalizeBesideTransactions(db *database) {
 	db.exec("CREATE TABLE late (n int)")
 	reader, writer := begin("SELECT count(*) FROM items"), begin("INSERT INTO items (id) VALUES (-5)")
 	definer := begin("ALTER TABLE late ADD x numeric")
+	definer.exec("CREATE DOMAIN late_price AS numeric")
+	viewer := begin("CREATE MATERIALIZED VIEW ids AS SELECT id FROM items")
 	db.exec("CALL skein.finalize_upgrade()")
 	reader.expect("SELECT sum(cost)::text FROM items", "1249750.0")
 	reader.exec("COMMIT")
 	harness.Refused(db.t, writer.sql, "COMMIT", "40001")
+	harness.Refused(db.t, viewer.sql, "COMMIT", "40001")
 	definer.exec("COMMIT", "INSERT INTO late VALUES (1, 1.10)")
-	definer.expect("SELECT x::text FROM late", "1.10")
+	definer.expect("SELECT x::text, 1.50::late_price::text FROM late", "1.10,1.50")
 }
 
 // A delete must remove the row with its own scale, also where the value is an added column's default.

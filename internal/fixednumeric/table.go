@@ -79,7 +79,8 @@ func Table(t *catalog.Table, plain func(catalog.Column) bool) *catalog.Table {
 	}
 	out := t
 	for i, c := range t.Columns {
-		if !plain(c) || mustStay(t, i) {
+		inKey := slices.Contains(t.PrimaryKey, i) || slices.Contains(t.Partitioning.Columns, i)
+		if !plain(c) || inKey && !SameKeys(c.Type) {
 			continue
 		}
 		if out == t {
@@ -89,19 +90,6 @@ func Table(t *catalog.Table, plain func(catalog.Column) bool) *catalog.Table {
 		out.Columns[i] = Column(c)
 	}
 	return out
-}
-
-// mustStay reports whether only a rewrite can make a column a numeric.
-func mustStay(t *catalog.Table, ordinal int) bool {
-	dt, id := t.Columns[ordinal].Type, t.ColumnID(ordinal)
-	inKey := slices.Contains(t.PrimaryKey, ordinal) || slices.Contains(t.Partitioning.Columns, ordinal)
-	if dt.ID() != arrow.LIST {
-		return inKey && !SameKeys(dt)
-	}
-	// Arrays on the two sides of a foreign key need the same type.
-	unique := slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Unique && slices.Contains(x.Columns, id) })
-	references := slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return slices.Contains(k.Columns, id) })
-	return inKey || unique || references
 }
 
 // History gives the former definitions of a converted table its numerics, because one chunk serves reads of all times.

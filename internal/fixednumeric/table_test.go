@@ -21,7 +21,7 @@ func TestWhichColumnsAreConverted(t *testing.T) {
 		{usual, catalog.Declared{Precise: true}, false, false},
 		{quotient, plain, true, false},
 		{quotient, catalog.Declared{}, false, false},
-		{arrow.ListOf(usual), plain, true, false},
+		{arrow.ListOf(usual), plain, true, true},
 	} {
 		column := catalog.Column{Type: c.dt, Declared: c.declared}
 		old := &catalog.Table{Columns: []catalog.Column{column, column}, PrimaryKey: []int{1}}

@@ -9,8 +9,10 @@ import (
 	"sort"
 
 	"skein/internal/archiveproto"
+	"skein/internal/base/compat"
 	"skein/internal/base/retention"
 	"skein/internal/metastore"
+	"skein/internal/staging"
 )
 
 // Reader has what the reply to one poll needs. Later commands do not affect it.
@@ -66,6 +68,9 @@ func (r Reader) Reply(ctx context.Context) (*archiveproto.Reply, error) {
 	listObjects(reply, first, latest)
 	if r.wantCatalog {
 		reply.Catalog = archiveproto.Content(first)
+		if staging.HasNumerics(current.Tables, current.Objects) && !staging.HasNumerics(first.Tables, first.Objects) {
+			reply.Catalog.Compatibility = compat.Cluster{} // The log lacks the versions, and the finalization may be among the undone changes.
+		}
 		reply.Catalog.Sequences = archiveproto.PlaceAll(reply.Catalog.Sequences, r.after, reply.Resets, latest)
 	}
 	return reply, nil

@@ -1,6 +1,7 @@
 package definitions
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -9,6 +10,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/fixednumeric"
 	"skein/internal/metastore"
+	"skein/internal/metastore/recordset"
 	"skein/internal/metastore/tableset"
 	"skein/internal/staging"
 	"skein/sqlstate"
@@ -17,14 +19,9 @@ import (
 // ConvertNumerics gives the type numeric to the plain NUMERIC columns and domains of earlier releases. It is part of the
 // command that opens the gate compat.Numerics.
 func ConvertNumerics(s *Set) {
-	var domains []*catalog.Object
-	for o := range s.objects.byID.All() {
-		if d := fixednumeric.Domain(o.Object); d != o.Object {
-			d.Revision++
-			domains = append(domains, d)
-		}
+	for _, o := range slices.Collect(s.objects.byID.All()) {
+		convertDomain(s, o.ID, fixednumeric.IsPlain)
 	}
-	storeDomains(s, domains)
 	for _, r := range slices.Collect(s.tables.All()) {
 		if !metastore.IsInternal(r.Table.ID) && !staging.IsSchema(r.Table.Schema) { // A running restore will send the old types again.
 			convertTable(s, r.Table.ID, fixednumeric.IsPlain)
@@ -32,15 +29,49 @@ func ConvertNumerics(s *Set) {
 	}
 }
 
-// ConvertLateNumerics is ConvertNumerics for a table that a later command has changed. Its statement may have been bound
-// before the gate opened. A second call changes nothing.
-func ConvertLateNumerics(s *Set, r *tableset.Record) {
-	t := r.Table
-	settled := !r.Hidden && t.Lock == nil && !staging.IsSchema(t.Schema)
-	if settled && t.View == nil && fixednumeric.Table(t, fixednumeric.IsMarked) != t {
-		s.Counters.Version++ // The command's answer has the decimals under the present version.
-		convertTable(s, t.ID, fixednumeric.IsMarked)
+// LateNumerics follows the tables and domains that commands change after ConvertNumerics, because their statements may have
+// been bound before it. The zero value first visits all, with the same outcome, because the others are converted already.
+type LateNumerics struct {
+	tables  tableset.Cursor
+	objects recordset.Cursor[catalog.ObjectID, storedObject]
+}
+
+// Convert ends a command that has made a metadata version.
+func (l *LateNumerics) Convert(s *Set) {
+	for _, id := range changedKeys(l.objects.Advance(s.objects.byID)) {
+		convertDomain(s, id, fixednumeric.IsMarked)
 	}
+	for _, id := range changedKeys(s.tables.Advance(&l.tables)) {
+		t := s.tables.Relation(id)
+		settled := t != nil && t.Lock == nil && !staging.IsSchema(t.Schema)
+		// A new materialized view has marked decimals too, where its query has one scale.
+		if settled && t.View == nil && fixednumeric.Table(t, fixednumeric.IsMarked) != t {
+			s.Counters.Version++ // The command's answer has the decimals under the present version.
+			convertTable(s, id, fixednumeric.IsMarked)
+		}
+	}
+}
+
+func changedKeys[K cmp.Ordered, V comparable](changes []recordset.Change[K, V]) (keys []K) {
+	for _, c := range changes {
+		keys = append(keys, c.Key)
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+func convertDomain(s *Set, id catalog.ObjectID, plain func(catalog.Column) bool) {
+	if o := s.objects.get(id); o != nil && o.Domain != nil && plain(o.Domain.Base) && !staging.IsSchema(o.Schema) {
+		o = fixednumeric.Domain(o)
+		o.Revision++
+		storeDomains(s, []*catalog.Object{o})
+	}
+}
+
+// becameNumeric reports whether a column that a view has read as a decimal has since been converted.
+func becameNumeric(t *catalog.Table, c catalog.ViewColumn) bool {
+	at := c.Ordinal(t)
+	return at >= 0 && coltype.HasNumeric(t.Columns[at].Type) && catalog.TypeName(coltype.FixedType(t.Columns[at].Type)) == c.Type
 }
 
 // convertTable adds no former definition, because the values of all times stay as they were. The new version makes workers

@@ -92,6 +92,9 @@ func checkReader(s *Set, v reader) *sqlstate.Error {
 			continue
 		}
 		t := s.tables.Relation(source.Table)
+		if t != nil && slices.ContainsFunc(source.Columns, func(c catalog.ViewColumn) bool { return becameNumeric(t, c) }) {
+			return concurrentChange(t)
+		}
 		if t == nil || slices.ContainsFunc(source.Columns, func(c catalog.ViewColumn) bool { return !provides(t, c) }) {
 			return sqlstate.New(sqlstate.UndefinedTable, "relation %q was dropped or altered while %q was created", source.Name, v.name).
 				WithHint("Run the statement again.")

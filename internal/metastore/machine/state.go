@@ -78,8 +78,8 @@ type State struct {
 	drafts draftCache
 	// aligned is how far alignStates has followed the tables.
 	aligned tableset.Cursor
-	// converted is the same for convertNumerics.
-	converted tableset.Cursor
+
+	lateNumerics definitions.LateNumerics
 }
 
 // NewState returns the state of a new cluster.

@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/numericconv"
 )
 
 // ColumnRefs returns the columns of skein.stored_rows and skein.stored_changes that a table's files hold.
@@ -21,7 +22,7 @@ func ColumnRefs(t *catalog.Table) (refs []string) {
 
 // ValueType returns the SQL type in which files hold a column's values. Enums and numerics are text.
 func ValueType(dt arrow.DataType) arrow.DataType {
-	return coltype.LabelType(coltype.MapNumerics(dt, func(*coltype.NumericType) arrow.DataType { return catalog.Text }))
+	return coltype.LabelType(numericconv.TextType(dt))
 }
 
 // Schema returns the schema of a table's files.
