@@ -13,8 +13,8 @@ import (
 // SQL does not say which of two errors comes first, nor which of 1.0 and 1.00 represents a group. So only the outermost
 // operation may fail, on a single row, and such representatives go through trim_scale.
 //
-// The grammar avoids two documented differences. numeric(p,s) with up to 38 digits has no NaN, and the year of a column
-// cannot be infinite.
+// The grammar avoids two documented differences. numeric(p,s) with up to 38 digits has no NaN, and the year of a date or
+// timestamp column cannot be infinite.
 var productions = map[string][]string{
 	"n": list("(<n> + <e>)¦(<e> + <n>)¦(<n> - <e>)¦(<e> - <n>)¦(<n> * <e>)¦(<e> * <n>)¦(<n> * <n>)¦(- <n>)¦abs(<n>)¦sign(<n>)¦" +
 		"(<n> / nullif(<e>, 0))¦(<e> / nullif(<n>, 0))¦(<n> / <divisor>)¦(<n> / <divisor>)¦(<n> % <divisor>)¦mod(<e>, nullif(<n>, 0))¦" +

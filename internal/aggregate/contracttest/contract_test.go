@@ -15,6 +15,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/aggregate"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/exec/agg"
 	"skein/internal/exec/aggtest"
 	"skein/internal/exec/exectest"
@@ -178,6 +179,8 @@ func (c *fixture) Table(context.Context, string, string) (*catalog.Table, error)
 }
 
 func (c *fixture) TableNames(context.Context, string) []string { return nil }
+
+func (c *fixture) Compatibility() compat.Cluster { return compat.Cluster{Active: int(compat.Numerics)} }
 
 func (c *fixture) checkBinding() {
 	var args []string

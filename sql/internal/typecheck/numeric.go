@@ -202,7 +202,7 @@ func hasVaryingScale(s exec.Signature, args []planner.Expr) bool {
 }
 
 // needsNumericResult reports whether no decimal type shows the results of a call that has no numeric argument.
-// The year of a column stays a decimal, which cannot be infinite, because it is a common key of groups.
+// The year of a date or timestamp column stays a decimal, which cannot be infinite, because it is a common key of groups.
 func (ds *Decimals) needsNumericResult(name string, args []planner.Expr) bool {
 	switch name {
 	case "to_number", "factorial":
@@ -214,7 +214,7 @@ func (ds *Decimals) needsNumericResult(name string, args []planner.Expr) bool {
 			return args[1].Type().ID() == arrow.DATE32 || ds.report.Semantics.Has(semantics.FractionalJulianDays)
 		}
 		_, constant := args[1].(*planner.Literal)
-		return constant && isInfinite(args[1])
+		return constant && isInfinite(args[1]) || !constant && args[1].Type().ID() == arrow.INTERVAL_MONTH_DAY_NANO
 	}
 	return false
 }

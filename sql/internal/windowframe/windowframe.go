@@ -5,6 +5,8 @@
 package windowframe
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -171,15 +173,22 @@ func (b *binder) rangeOffsetType(offsets []planner.Expr, location int32) (arrow.
 	}
 	scale := sqltype.AsDecimal(dt).Scale
 	for _, e := range offsets {
-		if coltype.IsNumeric(e.Type()) {
-			*key = b.types.Cast(*key, coltype.Numeric, location)
-			return coltype.Numeric, nil
-		}
 		if sqltype.IsDecimal(e.Type()) {
 			scale = max(scale, sqltype.AsDecimal(e.Type()).Scale)
 		} else if sqltype.IsFloat(e.Type()) {
 			scale = max(scale, sqltype.DefaultScale)
 		}
+	}
+	needsNumeric := func(e planner.Expr) bool {
+		if !sqltype.IsInteger(e.Type()) && !sqltype.IsDecimal(e.Type()) {
+			return coltype.IsNumeric(e.Type())
+		}
+		d := sqltype.AsDecimal(e.Type())
+		return d.Precision-d.Scale+scale > catalog.MaxDecimalPrecision && b.types.Decimals.OwnScales()
+	}
+	if needsNumeric(*key) || slices.ContainsFunc(offsets, needsNumeric) {
+		*key = b.types.Cast(*key, coltype.Numeric, location)
+		return coltype.Numeric, nil
 	}
 	if scale == 0 && sqltype.IsInteger(dt) {
 		return catalog.BigInt, nil
