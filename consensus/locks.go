@@ -39,7 +39,7 @@ func (s *replicaSet) lockMover() lockmove.Mover {
 }
 
 // moveLocks copies a tablet's locks to the member that is about to lead it. The caller calls done after the transfer.
-func (g *group) moveLocks(ctx context.Context, to uint64) (done func()) {
+func moveLocks(ctx context.Context, g *group, to uint64) (done func()) {
 	mover, id := g.host.replicas.lockMover(), catalog.TabletID(g.id)
 	if mover == nil || id == catalog.MetaGroupID || g.leaderReplica() != g.replica {
 		return func() {}

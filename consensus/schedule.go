@@ -7,7 +7,6 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/scheduler"
 	"skein/consensus/internal/syncutil"
-	"skein/internal/lockmove"
 	"skein/internal/metastore"
 )
 
@@ -22,7 +21,7 @@ func (n *Node) schedule(ctx context.Context) {
 	}
 	scheduler.Run(ctx, scheduler.Config{
 		NodeID: h.cfg.NodeID, Host: schedulerHost{h}, Meta: schedulerMeta{n.meta},
-		Store: h.cfg.Store, Clock: h.clock, Logger: h.log,
+		Store: h.cfg.Store, Clock: h.clock, Logger: h.log, LockMover: h.replicas.lockMover,
 		BalanceEvery: h.cfg.BalanceEvery, SurveyEvery: h.cfg.surveyEvery, Fault: h.cfg.reshape,
 	})
 }
@@ -54,8 +53,6 @@ func (r *replica) describe() scheduler.Replica {
 }
 
 func (h schedulerHost) HoldsLocks(id catalog.TabletID) bool { return h.replicas.holdsLocks(id) }
-
-func (h schedulerHost) LockMover() lockmove.Mover { return h.replicas.lockMover() }
 
 func (h schedulerHost) Unreachable(address string) bool { return h.transport.Unreachable(address) }
 

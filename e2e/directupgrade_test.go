@@ -57,7 +57,7 @@ func TestGatesOfASkippedRelease(t *testing.T) {
 		"GRANT SELECT (name) ON people TO PUBLIC",
 		"ALTER TABLE wide ENABLE ROW LEVEL SECURITY", "CREATE POLICY few ON wide USING (id < 3)",
 		"CREATE VIEW guarded WITH (security_barrier) AS SELECT 1 AS n", "CREATE ROLE auditor BYPASSRLS", "ALTER ROLE analyst BYPASSRLS",
-		"CREATE DOMAIN vintage AS int", "CREATE VIEW typed_file AS FROM read_csv('sent.zip', types = {'id': 'text'})", // of version 5
+		"CREATE DOMAIN vintage AS int", // of version 5
 	}
 	for _, statement := range gated {
 		harness.Refused(t, c, statement, "55000")

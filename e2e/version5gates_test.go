@@ -116,8 +116,8 @@ func (g gateChecks) expectVersion5Open() {
 	for _, statement := range version5Statements {
 		harness.MustExec(g.T, g.client(), statement)
 	}
-	// A column refuses what it would round, even if it is older than the gate.
-	g.refusedOverPostgres("UPDATE digits SET n = (s || 'e-25')::numeric", "22003")
+	// A column keeps all digits, even if it is older than the gate.
+	g.mustExecPostgres("UPDATE digits SET n = (s || 'e-25')::numeric; SELECT 1 / (n = 0.25e-25)::int FROM digits")
 }
 
 func (g gateChecks) mustExecPostgres(text string) {

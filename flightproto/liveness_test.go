@@ -19,6 +19,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/internal/base/compat"
 	"skein/internal/consistency"
+	"skein/internal/lockmove"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -146,6 +147,7 @@ func everyCall(ctx context.Context, c *Conn) map[string]func() error {
 		"FullProgress":         func() error { return only(c.FullProgress(ctx, "q", nil)) },
 		"Keep":                 func() error { return only(c.Keep(ctx, &pb.KeepRequest{})) },
 		"Lock":                 func() error { return only(c.Lock(ctx, &pb.LockRequest{})) },
+		"MoveLocks":            func() error { return only(c.MoveLocks(ctx, lockmove.Request{})) },
 		"LockIn":               func() error { return only(c.LockIn(ctx, compat.Cluster{}, &pb.LockRequest{})) },
 		"LookUp":               func() error { return only(c.LookUp(ctx, &pb.Ticket{})) },
 		"Maintain":             func() error { return c.Maintain(ctx, Maintenance{}) },

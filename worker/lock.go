@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -76,6 +77,9 @@ func (s *writeService) grant(ctx context.Context, request *pb.LockRequest, table
 	}
 	if request.GetMode() != pb.LockRequest_CHECK && !response.Contended {
 		response.Contended = s.locks.ReleasedSince(added, request.GetSnapshot())
+	}
+	if errors.Is(err, storage.ErrClosed) { // The replica was removed while the request waited.
+		err = toWireError(consensus.ErrTabletNotHere)
 	}
 	if err == nil && request.GetMode() != pb.LockRequest_CHECK {
 		err = s.confirmGrant(ctx, request, table, response)

@@ -227,7 +227,7 @@ func (d *reshape) waitsFor() string {
 		}
 	}
 	for i, tablet := range d.sources {
-		if mover := d.Host.LockMover(); mover != nil {
+		if mover := d.LockMover(); mover != nil {
 			for _, txn := range mover.Immovable(d.detail.Sources[i].ID) {
 				look(txn)
 			}

@@ -127,7 +127,7 @@ var errLocksStay = errors.New("some locks did not reach the targets")
 // moveLocks gives the targets the locks of the sources, whose rows are final. After lockMoveAttempts failures it lets
 // the cutover go on, so that a busy tablet is split at last.
 func (d *reshape) moveLocks(ctx context.Context) error {
-	mover := d.Host.LockMover()
+	mover := d.LockMover()
 	if mover == nil {
 		return nil
 	}

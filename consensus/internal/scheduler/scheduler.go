@@ -22,6 +22,8 @@ type Config struct {
 	Clock  *hlc.Clock     // gives copies and seals their timestamps
 	Logger *slog.Logger   // must not be nil
 
+	// LockMover returns nil if the node keeps no locks.
+	LockMover func() lockmove.Mover
 	// BalanceEvery is the mean interval between rounds of the balancer.
 	BalanceEvery time.Duration
 	// SurveyEvery is the interval between checks of tablet size and load. Zero
@@ -47,8 +49,6 @@ type Host interface {
 	TransferLeader(ctx context.Context, id catalog.TabletID, to catalog.NodeID) error
 	// HoldsLocks reports whether open transactions hold locks in a local replica.
 	HoldsLocks(id catalog.TabletID) bool
-	// LockMover returns nil if the node keeps no locks.
-	LockMover() lockmove.Mover
 	// Unreachable reports whether the last connection attempt to a Raft address failed.
 	Unreachable(address string) bool
 }

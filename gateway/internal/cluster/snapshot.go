@@ -163,7 +163,7 @@ func (s *Snapshot) LeaderAddress(id catalog.TabletID) (string, bool) {
 // the leader.
 func (s *Snapshot) ReplicasLeaderFirst(id catalog.TabletID) []string {
 	list := s.ReplicaAddresses(id)
-	if leader, ok := s.LeaderAddress(id); ok {
+	if leader, ok := s.LeaderAddress(id); ok && slices.Contains(list, leader) { // The report may predate a move.
 		list = slices.DeleteFunc(list, func(a string) bool { return a == leader })
 		list = slices.Insert(list, 0, leader)
 	}

@@ -78,13 +78,13 @@ func (t *Transaction) commit(ctx context.Context) error {
 		if a.Cause != nil {
 			t.Snapshot.Renew()
 		}
-		err = t.commitAs(ctx, lockmove.CommitID(t.id, a.N))
+		err = commitAs(ctx, t, lockmove.CommitID(t.id, a.N))
 		return twophase.MustAbort(err) && mayBeRerouted(err), err
 	})
 }
 
 // commitAs makes one attempt to commit the writes, on the present tablets.
-func (t *Transaction) commitAs(ctx context.Context, id string) error {
+func commitAs(ctx context.Context, t *Transaction, id string) error {
 	if err := t.Locks.reroute(ctx); err != nil {
 		return err
 	}

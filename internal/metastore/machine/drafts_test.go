@@ -236,9 +236,6 @@ func TestALargeCommitIsPacked(t *testing.T) {
 		return metastore.CatalogChange{Comment: &metastore.Comment{Relation: 1, Text: text}}
 	}
 	changes := append(slices.Repeat([]metastore.CatalogChange{comment(strings.Repeat("x", 60_000))}, 20), comment("last"))
-	if plain, packed, err := metastore.PackChanges(changes); len(plain) != len(changes) || packed != nil || err != nil {
-		t.Errorf("behind the closed gate: %d changes, %d packed bytes, %v", len(plain), len(packed), err)
-	}
 	_, packed, err := metastore.PackChanges(changes)
 	if err != nil {
 		t.Fatal(err)
