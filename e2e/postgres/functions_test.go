@@ -52,6 +52,7 @@ func TestRefusedDifferences(t *testing.T) {
 			"INSERT INTO invoice SELECT following() FROM generate_series(1, 1025)",
 			"INSERT INTO invoice SELECT following() FROM generate_series(1, 2) g ORDER BY g",
 			"INSERT INTO invoice SELECT a FROM generate_series(1, 2) g, above(g) a RETURNING n",
+			"INSERT INTO invoice SELECT g FROM generate_series(3, 2000) g WHERE g <= following()",
 			"UPDATE invoice SET n = s.v FROM (SELECT following() AS v) s",
 			"WITH w AS (INSERT INTO invoice VALUES (9) RETURNING n) SELECT following() FROM w",
 		} {
@@ -77,6 +78,14 @@ func TestRefusedDifferences(t *testing.T) {
 		expectRows(t, conn, "TABLE secret", "1")
 		mustExec(t, conn, "CREATE TEMP TABLE allowed AS SELECT 2 AS id")
 		refused(t, "TABLE secret", "0A000")
+	})
+
+	t.Run("a policy counts the rows of its own statement", func(t *testing.T) {
+		mustExec(t, conn, `CREATE TABLE seat (n int); ALTER TABLE seat ENABLE ROW LEVEL SECURITY; CREATE ROLE guest; GRANT ALL ON seat TO guest;
+			CREATE FUNCTION taken(x int) RETURNS bigint SECURITY DEFINER RETURN (SELECT count(*) FROM seat WHERE n = x);
+			CREATE POLICY quota ON seat USING (true) WITH CHECK (taken(n) < 2)`, "SET ROLE guest")
+		refused(t, "INSERT INTO seat VALUES (0), (0), (0)", "0A000")
+		mustExec(t, conn, "INSERT INTO seat VALUES (0)", "RESET ROLE")
 	})
 
 	t.Run("an effect beside SKIP LOCKED", func(t *testing.T) {

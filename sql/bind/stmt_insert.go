@@ -257,6 +257,8 @@ func (n *insertion) defaultRow() (planner.Node, error) {
 func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 	rows := make([][]planner.Expr, len(lists))
 	c := &querybind.ExprContext{Scope: &querybind.Scope{}, Clause: "VALUES", Subqueries: true, Sets: len(lists) == 1}
+	n.Resolver.Volatile.InValues = len(lists) > 1
+	defer func() { n.Resolver.Volatile.InValues = false }()
 	for i, l := range lists {
 		items := l.GetList().GetItems()
 		if i == 0 {

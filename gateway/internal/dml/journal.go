@@ -16,6 +16,7 @@ type journal struct {
 	tables      ownchanges.Changes
 	rules       *rowrules.Rules // compiled for the first new row
 	remove, add coordinator.BatchFunc
+	hasRemoved  bool
 	// holds is set while a query scans the tables. The rows then wait in held.
 	holds bool
 	held  []func() error
@@ -49,6 +50,7 @@ func (c *change) delete(rows *columnar.Batch) error {
 	if err := c.w.Delete(rows); err != nil || j == nil || rows.Rows() == 0 {
 		return err
 	}
+	j.hasRemoved = true
 	return j.record(j.remove, &columnar.Batch{Cols: rows.Cols[:2], Len: rows.Len, Sel: rows.Sel})
 }
 

@@ -30,7 +30,7 @@ var errInfluenced = errors.New("a volatile function reads rows that its statemen
 
 // volatileRun is an attempt of a statement whose volatile functions read a table that it changes. See package ownchanges.
 type volatileRun struct {
-	*change
+	c         *change
 	statement *bind.ModifyingWith
 	tables    ownchanges.Tables
 	reads     ownchanges.Reads
@@ -52,7 +52,7 @@ func attemptVolatile(ctx context.Context, c *change, sets [][]*planner.Literal) 
 	}
 	c.snapshot, c.results = c.readTimestamp(), c.executor.coordinator.NewResults(c.state)
 	defer c.results.Close()
-	v := &volatileRun{change: c, statement: compiler.AsSteps(bound)}
+	v := &volatileRun{c: c, statement: compiler.AsSteps(bound)}
 	v.reset()
 	if err := v.planLoop(ctx); err != nil {
 		return Result{}, err
@@ -78,20 +78,20 @@ func dependsOnValues(err error) bool {
 
 // reset begins empty journals, and forgets an aborted run.
 func (v *volatileRun) reset() {
-	v.removals.close()
-	v.journals, v.reads, v.changed, v.uncounted = map[catalog.TableID]*journal{}, ownchanges.Reads{}, map[sql.Bound]int64{}, 0
-	for _, t := range v.st.OwnReads.Tables {
-		if v.journals[t.ID] == nil {
+	v.c.removals.close()
+	v.c.journals, v.reads, v.changed, v.c.uncounted = map[catalog.TableID]*journal{}, ownchanges.Reads{}, map[sql.Bound]int64{}, 0
+	for _, t := range v.c.st.OwnReads.Tables {
+		if v.c.journals[t.ID] == nil {
 			tables := v.tables.NewChanges(t)
-			v.journals[t.ID] = &journal{tables: tables, remove: v.results.Add(tables.Removed), add: v.results.Add(tables.Added)}
+			v.c.journals[t.ID] = &journal{tables: tables, remove: v.c.results.Add(tables.Removed), add: v.c.results.Add(tables.Added)}
 		}
-		v.reads[t] = v.journals[t.ID].tables
+		v.reads.Add(t, v.c.journals[t.ID].tables)
 	}
 }
 
 // planLoop sets loops and runs if the statement can run row by row.
 func (v *volatileRun) planLoop(ctx context.Context) error {
-	if len(v.statement.Steps) > 1 || v.st.OwnReads.Nested {
+	if len(v.statement.Steps) > 1 || v.c.st.OwnReads.Nested {
 		return nil
 	}
 	for _, branch := range ownchanges.Branches(sourceOf(v.statement.Steps[0].Statement)) {
@@ -105,7 +105,7 @@ func (v *volatileRun) planLoop(ctx context.Context) error {
 				return batchutil.EachRow(b, func(at int) error {
 					row := v.tables.New(input.Schema().Fields())
 					v.runs = append(v.runs, loop.For(row))
-					return v.results.Add(row)(&columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: []int32{int32(at)}})
+					return v.c.results.Add(row)(&columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: []int32{int32(at)}})
 				})
 			})
 			if err != nil {
@@ -125,10 +125,10 @@ func (v *volatileRun) planLoop(ctx context.Context) error {
 
 // queryAside runs a query that EXPLAIN ANALYZE does not show.
 func (v *volatileRun) queryAside(ctx context.Context, root planner.Node, emit coordinator.BatchFunc) error {
-	analysis := v.analysis
-	defer func() { v.analysis = analysis }()
-	v.analysis = nil
-	return v.query(ctx, root, emit)
+	analysis := v.c.analysis
+	defer func() { v.c.analysis = analysis }()
+	v.c.analysis = nil
+	return v.c.query(ctx, root, emit)
 }
 
 // runLoop runs the only step for one row after the other.
@@ -137,7 +137,7 @@ func (v *volatileRun) runLoop(ctx context.Context, step sql.Bound) error {
 		if i > 0 {
 			source = v.reads.Overlay(source)
 		}
-		if err := v.journals[v.w.Table().ID].holding(func() error { return v.runWith(ctx, step, source) }); err != nil {
+		if err := v.c.journals[v.c.w.Table().ID].holding(func() error { return v.runWith(ctx, step, source) }); err != nil {
 			return err
 		}
 	}
@@ -146,13 +146,13 @@ func (v *volatileRun) runLoop(ctx context.Context, step sql.Bound) error {
 
 // runTogether runs a step on the statement's snapshot.
 func (v *volatileRun) runTogether(ctx context.Context, step sql.Bound) error {
-	before := v.w.Written() + v.removed
+	before := v.c.w.Written() + v.c.removed
 	for _, source := range ownchanges.Branches(sourceOf(step)) { // The rows of VALUES keep their order.
 		if err := v.runWith(ctx, step, source); err != nil {
 			return err
 		}
 	}
-	if n := v.w.Written() + v.removed - before; n > 0 && v.journals[v.w.Table().ID] != nil {
+	if n := v.c.w.Written() + v.c.removed - before; n > 0 && v.c.journals[v.c.w.Table().ID] != nil {
 		v.changed[step] = n
 	}
 	return nil
@@ -161,11 +161,11 @@ func (v *volatileRun) runTogether(ctx context.Context, step sql.Bound) error {
 // runWith runs a step with another source.
 func (v *volatileRun) runWith(ctx context.Context, step sql.Bound, source planner.Node) error {
 	if update, ok := step.(*sql.Update); ok && len(v.statement.Steps) == 1 {
-		v.w.Assigned = update.Columns
+		v.c.w.Assigned = update.Columns
 	}
 	copied := copyStep(step)
 	*copied.source = source
-	return v.runStep(ctx, copied.step)
+	return v.c.runStep(ctx, copied.step)
 }
 
 // verify returns errInfluenced unless the functions would have had the same results had they seen the changes.
@@ -185,10 +185,19 @@ func (v *volatileRun) verify(ctx context.Context) error {
 
 // influence returns the queries of verify.
 func (v *volatileRun) influence() (queries []planner.Node) {
-	// The functions that compute the statement's only change run before it.
+	// The functions that compute the statement's only change run before it, but later calls may let further rows pass.
 	onlyChange := func(s bind.Step) bool { return !v.loops && len(v.changed) == 1 && v.changed[s.Statement] == 1 }
-	if len(v.changed) == 0 || onlyChange(v.statement.Steps[v.statement.Main]) {
+	if len(v.changed) == 0 {
 		return nil
+	}
+	if main := v.statement.Steps[v.statement.Main]; onlyChange(main) {
+		if v.c.st.OwnReads.Nested { // A subquery that chooses the row, as from a queue, has run only once.
+			return nil
+		}
+		table, _ := main.Target()
+		j := v.c.journals[table.ID]
+		plans := copyStep(main.Statement)
+		return v.reads.Further(*plans.source, j.tables, plans.located && j.hasRemoved)
 	}
 	for _, step := range v.statement.Steps {
 		if onlyChange(step) {

@@ -69,16 +69,19 @@ func (c Changes) added(scan *planner.Scan) planner.Node {
 }
 
 // Reads has the Changes that the scans of volatile functions should see. The binder gives each such scan its own copy of
-// the table, which is the key.
-type Reads map[*catalog.Table]Changes
+// the table's columns, whose address is the key.
+type Reads map[*catalog.Column]Changes
+
+// Add registers the scan that has a table from the binder.
+func (r Reads) Add(scanned *catalog.Table, changes Changes) { r[&scanned.Columns[0]] = changes }
 
 // of returns the Changes of a node, if it is such a scan.
 func (r Reads) of(n planner.Node) (*planner.Scan, Changes, bool) {
 	scan, ok := n.(*planner.Scan)
-	if !ok {
+	if !ok || len(scan.Table.Columns) == 0 {
 		return nil, Changes{}, false
 	}
-	changes, ok := r[scan.Table]
+	changes, ok := r[&scan.Table.Columns[0]]
 	return scan, changes, ok
 }
 
@@ -91,4 +94,27 @@ func (r Reads) Overlay(root planner.Node) planner.Node {
 		}
 		return shapedLike(scan, &planner.Union{Branches: []planner.Node{changes.stored(scan, planner.AntiJoin), changes.added(scan)}})
 	})
+}
+
+// Further returns queries that are empty unless a plan, which has changed one row, finds another once its functions see
+// that change. replaced says that the change was to a stored row, whose location the plan's rows begin with. New rows
+// have no identity, and are only counted.
+func (r Reads) Further(root planner.Node, changes Changes, replaced bool) []planner.Node {
+	rows, shared := unwrap(r.Overlay(root))
+	if p, ok := rows.(*planner.Project); ok && replaced {
+		rows = &planner.Join{
+			Kind: planner.AntiJoin, Left: &planner.Project{Input: p.Input, Exprs: p.Exprs[:2], Names: p.Names[:2]},
+			Right: &planner.Scan{Table: changes.Removed, Alias: changes.Removed.Name, Projection: ordinals(2)},
+			On:    []planner.JoinKey{{Left: 0, Right: 0}, {Left: 1, Right: 1}},
+		}
+	} else {
+		for ; ok; p, ok = rows.(*planner.Project) { // The values may draw from sequences, and do not matter.
+			rows = p.Input
+		}
+		rows = &planner.Limit{Input: rows, Offset: 1, Limit: 1}
+	}
+	if shared.contains(rows, isVolatile) {
+		return r.Influence(root, replaced, nil)
+	}
+	return []planner.Node{shared.wrap(&planner.Limit{Input: pattern{rows: rows}.project(nil).rows, Limit: 1})}
 }

@@ -1,6 +1,7 @@
 package querybind
 
 import (
+	"maps"
 	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
@@ -13,7 +14,8 @@ import (
 
 // VolatileScan is a table that a volatile function reads, in a call that each row of a statement may make.
 type VolatileScan struct {
-	// Table is a copy of the definition that only this scan has.
+	// Table is a copy of the definition. The address of its Columns identifies the scan, also after row security has
+	// copied the table again.
 	Table  *catalog.Table
 	Source *catalog.ViewSource
 	// Nested says that the call is in a subquery, in FROM, or in stored SQL. PostgreSQL's plan then decides when it runs.
@@ -23,6 +25,8 @@ type VolatileScan struct {
 // VolatileReads tracks the volatile functions of a PostgreSQL client's statement.
 type VolatileReads struct {
 	Scans []VolatileScan
+	// InValues is set in an INSERT of several rows of VALUES. Every call in such a row runs after the earlier rows.
+	InValues bool
 
 	function *catalog.Object // the outermost one whose body is being bound for each row, or nil
 	call     *pgquery.FuncCall
@@ -38,7 +42,7 @@ func (v *VolatileReads) Reads(id catalog.TableID) bool {
 // enterCall notes, until leave is called, that the body of a call is bound. perRow says that each row may call it.
 func (b *Resolver) enterCall(f *pgquery.FuncCall, call *inline.Call, perRow bool) (leave func()) {
 	v := &b.Volatile
-	if v.function != nil || !perRow || call.Function.Volatility != "volatile" {
+	if v.function != nil || !perRow && !v.InValues || call.Function.Volatility != "volatile" {
 		return func() {}
 	}
 	if v.function, v.call, v.tree = call.Object, f, nil; b.view == nil {
@@ -58,7 +62,8 @@ func (b *Resolver) noteVolatileRead(t *catalog.Table, source *catalog.ViewSource
 		v.own = ownCalls(v.tree)
 	}
 	t = new(*t)
-	v.Scans = append(v.Scans, VolatileScan{t, source, !v.own[v.call]})
+	t.Columns = slices.Clone(t.Columns)
+	v.Scans = append(v.Scans, VolatileScan{t, source, !v.own[v.call] && !v.InValues})
 	return t
 }
 
@@ -67,6 +72,11 @@ func ownCalls(tree *pgquery.Node) map[*pgquery.FuncCall]bool {
 	own := map[*pgquery.FuncCall]bool{}
 	for _, f := range parse.FindOwn[*pgquery.FuncCall](tree) {
 		own[f] = true
+	}
+	for _, link := range parse.FindOwn[*pgquery.SubLink](tree) {
+		if len(link.Subselect.GetSelectStmt().GetFromClause()) == 0 { // Such a subquery is only an expression.
+			maps.Copy(own, ownCalls(link.Subselect))
+		}
 	}
 	nested := slices.Concat(callsIn[*pgquery.WithClause](tree), callsIn[*pgquery.RangeSubselect](tree),
 		callsIn[*pgquery.RangeFunction](tree), callsIn[*pgquery.JoinExpr](tree))
