@@ -91,7 +91,7 @@ func (r release) checkUpgrade(t *testing.T, over protocol, setup, p program) {
 	data := t.TempDir()
 	origin := start(t, r.binary, data)
 	setup.run(t, over.connect(t, origin))
-	if !testing.Short() {
+	if !testtier.Reduced(t) {
 		t.Run("dump", func(t *testing.T) { r.checkDump(t, origin, setup) })
 	}
 	origin.Stop()

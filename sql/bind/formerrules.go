@@ -42,8 +42,12 @@ func definitionText(stmt *parse.Statement) string {
 				return strings.Join(syntax.Strings(def.Arg.GetList().GetItems()), " ")
 			}
 		}
+	case *pgquery.Node_CreateTableAsStmt:
+		if n.CreateTableAsStmt.Objtype != pgquery.ObjectType_OBJECT_MATVIEW {
+			return ""
+		}
 	case *pgquery.Node_CreateStmt, *pgquery.Node_AlterTableStmt, *pgquery.Node_IndexStmt,
-		*pgquery.Node_ViewStmt, *pgquery.Node_CreateTableAsStmt, *pgquery.Node_CreatePolicyStmt:
+		*pgquery.Node_ViewStmt, *pgquery.Node_CreatePolicyStmt:
 	default:
 		return ""
 	}

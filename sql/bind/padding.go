@@ -1,64 +1,39 @@
 package bind
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/internal/base/pgtypes"
-	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/ir"
-	"skein/sql/internal/querybind"
-	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
 )
 
 // Release 0.4 stored a CHAR(n) as a VARCHAR(n), with whatever padding its writer had given. Today's CHAR(n) has lost
 // that padding, so it would become another key in such a column. Only the stored values tell how to spell it.
 
-// paddingSample is the number of rows that show whether a column outside all keys is padded.
-const paddingSample = 1024
+const (
+	// paddingSample is the number of rows that show whether a column is padded.
+	paddingSample = 1024
+	// maxKeyLookups bounds the rows of VALUES whose keys become a filter of the scan.
+	maxKeyLookups = 64
+)
 
-// assignedColumns has, by ordinal, the values that a statement assigns to the columns that may be padded.
-type assignedColumns map[int][]planner.Expr
+// assignedColumns has the ordinals of the columns that may be padded, and to which a statement assigns a CHAR.
+type assignedColumns map[int]bool
 
-// note keeps one value of each type. It does nothing if a is nil.
+// note does nothing if a is nil. CASE and the like drop the length of a CHAR.
 func (a assignedColumns) note(t *catalog.Table, at int, value planner.Expr) {
-	if a == nil || !typecheck.MayBePadded(&t.Columns[at]) || typecheck.IsUntyped(value) || value.Type().ID() != arrow.STRING {
+	if a == nil || !typecheck.MayBePadded(&t.Columns[at]) || typecheck.IsUntyped(value) || !pgtypes.IsCharacter(value.Type()) {
 		return
 	}
-	if !slices.ContainsFunc(a[at], func(e planner.Expr) bool { return e.Type() == value.Type() }) {
-		a[at] = append(a[at], value)
+	if length, _ := pgtypes.CharacterLength(value.Type()); length == 0 || length == t.Columns[at].MaxLength {
+		a[at] = true
 	}
-}
-
-// fromCharacters returns the ordinals whose values may come from a CHAR of the column's length.
-// Expressions and set operations make a TEXT of it.
-func (a assignedColumns) fromCharacters(t *catalog.Table, source planner.Node) (ordinals []int) {
-	for at, values := range a {
-		if slices.ContainsFunc(values, func(e planner.Expr) bool {
-			if length, _ := pgtypes.CharacterLength(e.Type()); length > 0 {
-				return length == t.Columns[at].MaxLength
-			}
-			_, constant := e.(*planner.Literal)
-			return !constant && !typecheck.IsVarchar(e.Type()) && scansCharacters(source, t.Columns[at].MaxLength)
-		}) {
-			ordinals = append(ordinals, at)
-		}
-	}
-	slices.Sort(ordinals)
-	return ordinals
-}
-
-func scansCharacters(n planner.Node, length int) bool {
-	if scan, ok := n.(*planner.Scan); ok {
-		return slices.ContainsFunc(scan.Table.Columns, func(c catalog.Column) bool {
-			return c.TextKind() == catalog.Char && c.MaxLength == length
-		})
-	}
-	return slices.ContainsFunc(n.Inputs(), func(in planner.Node) bool { return scansCharacters(in, length) })
 }
 
 // padding restores the trailing spaces in the rows that a statement writes.
@@ -66,56 +41,89 @@ type padding struct {
 	b        *binder
 	table    *catalog.Table
 	assigned assignedColumns
-	first    int // the position of the table's first column in the rows
+	first    int              // the position of the table's first column in the rows
+	listed   [][]planner.Expr // the rows of a short VALUES list, or nil
 	// assigns returns the condition under which a row gets a new value in a column. If it is nil, all rows do.
 	assigns func(at int) planner.Expr
 }
 
 // restore returns the rows in their order, with each value of a CHAR spelled as the table spells it.
-func (p padding) restore(rows planner.Node) (_ planner.Node, err error) {
-	ordinals := p.assigned.fromCharacters(p.table, rows)
-	if ordinals == nil {
-		return rows, nil
+func (p padding) restore(rows planner.Node) planner.Node {
+	if len(p.assigned) == 0 {
+		return rows
+	}
+	if values, ok := rows.(*planner.Values); ok && len(values.Rows) <= maxKeyLookups {
+		p.listed = values.Rows
 	}
 	width := rows.Schema().NumFields()
 	rows = &planner.Window{Input: rows, Calls: []planner.WindowCall{ir.RowNumber()}}
-	for _, at := range ordinals {
-		if rows, err = p.restoreColumn(rows, at); err != nil {
-			return nil, err
-		}
+	for _, at := range slices.Sorted(maps.Keys(p.assigned)) {
+		rows = p.restoreColumn(rows, at)
 	}
-	return ir.FirstColumns(&planner.Sort{Input: rows, Keys: []planner.SortKey{{Column: width}}, Limit: -1}, width), nil
+	return ir.FirstColumns(&planner.Sort{Input: rows, Keys: []planner.SortKey{{Column: width}}, Limit: -1}, width)
 }
 
-// restoreColumn gives a value the spaces of the stored key that equals it. It pads any other value if the stored ones are padded.
-func (p padding) restoreColumn(rows planner.Node, at int) (planner.Node, error) {
+// restoreColumn pads a value if only its padded key is stored. It pads a value without a stored key if the sample is padded.
+func (p padding) restoreColumn(rows planner.Node, at int) planner.Node {
 	out, model := ir.Identity(rows), p.modelOf(at)
-	value, length := out.Exprs[p.first+at], typecheck.IntegerLiteral(p.table.Columns[at].MaxLength)
-	stored, err := model.scan(p.b)
-	if err != nil {
-		return nil, err
+	row := out.Exprs[p.first:]
+	spelled := row[at]
+	if !model.table.RowSecurity.OrEmpty().Enabled { // The sample would tell of hidden rows.
+		sample, length := &planner.Limit{Input: model.scan(), Limit: paddingSample}, typecheck.IntegerLiteral(p.table.Columns[at].MaxLength)
+		out.Input = p.b.Build.Join(planner.CrossJoin, rows, allArePadded(sample, model.part, length), nil)
+		spelled = textIf(planner.ColumnOf(out.Input.Schema(), len(out.Exprs)), p.spell(row, at, true), spelled)
 	}
-	out.Input = p.b.Build.Join(planner.CrossJoin, rows, allArePadded(stored, model.part, length), nil)
-	pads := planner.And(planner.ColumnOf(out.Input.Schema(), len(out.Exprs)), callOf("<", catalog.Boolean, lengthOf(value), length))
-	spelled := textIf(pads, callOf("rpad", catalog.Text, value, length, textLiteral(" ")), value)
 	if model.isKey {
-		if stored, err = model.scan(p.b); err != nil {
-			return nil, err
+		for _, padded := range []bool{true, false} { // The last match wins.
+			width, keys := out.Input.Schema().NumFields(), p.storedKeys(model, padded)
+			var equal []planner.Expr
+			for i, own := range model.own {
+				equal = append(equal, callOf("=", catalog.Boolean, p.spell(row, own, padded), ir.Column(width+i, keys.Schema().Field(i))))
+			}
+			out.Input = p.b.Build.Join(planner.LeftJoin, out.Input, keys, equal)
+			found := planner.ColumnOf(out.Input.Schema(), width+model.part)
+			spelled = textIf(&planner.Call{Func: "is not null", Args: []planner.Expr{found}, DataType: catalog.Boolean}, found, spelled)
 		}
-		keys, width := paddedKeys(stored, model.part), out.Input.Schema().NumFields()
-		var equal []planner.Expr
-		for i, own := range model.own {
-			equal = append(equal, callOf("=", catalog.Boolean, trimmed(out.Exprs[p.first+own]), ir.Column(width+i, keys.Schema().Field(i))))
-		}
-		out.Input = p.b.Build.Join(planner.LeftJoin, out.Input, keys, equal)
-		found := planner.ColumnOf(out.Input.Schema(), width+len(model.own))
-		spelled = textIf(endsInSpace(found), found, spelled)
 	}
 	if p.assigns != nil {
-		spelled = textIf(p.assigns(at), spelled, value)
+		spelled = textIf(p.assigns(at), spelled, row[at])
 	}
-	out.Exprs[p.first+at] = spelled
-	return out, nil
+	row[at] = spelled
+	return out
+}
+
+// spell returns a value of a row, with or without the padding of a CHAR.
+func (p padding) spell(row []planner.Expr, at int, padded bool) planner.Expr {
+	if !padded || !p.assigned[at] {
+		return row[at]
+	}
+	length := typecheck.IntegerLiteral(p.table.Columns[at].MaxLength)
+	width := &planner.Call{Func: "greatest", Args: []planner.Expr{lengthOf(row[at]), length}, DataType: catalog.Integer}
+	return callOf("rpad", catalog.Text, row[at], width, textLiteral(" ")) // A longer text must fail, so it is not truncated.
+}
+
+// storedKeys returns the model's keys. It looks up those of a short VALUES list, so that a small write reads no others.
+func (p padding) storedKeys(model paddingModel, padded bool) planner.Node {
+	keys := model.scan()
+	var conditions []planner.Expr
+	for i, own := range model.own {
+		var equal []planner.Expr
+		for _, row := range p.listed {
+			if planner.IsVolatile(row[own]) {
+				break
+			}
+			if value, err := p.b.Build.Fold(p.spell(row, own, padded)); err == nil { // The write itself reports a bad value.
+				equal = append(equal, callOf("=", catalog.Boolean, planner.ColumnOf(keys.Schema(), i), value))
+			}
+		}
+		if len(equal) > 0 && len(equal) == len(p.listed) {
+			conditions = append(conditions, planner.Or(equal...))
+		}
+	}
+	if conditions == nil {
+		return keys
+	}
+	return &planner.Filter{Input: keys, Predicate: planner.And(conditions...)}
 }
 
 // paddingModel is the stored columns whose spelling a new value follows.
@@ -134,7 +142,7 @@ func (p padding) modelOf(at int) paddingModel {
 		if key.Parent != 0 {
 			parent = p.b.Resolver.RelationByID(key.Parent)
 		}
-		if part := slices.Index(own, at); part >= 0 && parent != nil && !parent.RowSecurity.OrEmpty().Enabled {
+		if part := slices.Index(own, at); part >= 0 && parent != nil {
 			stored := parent.Ordinals(key.ParentColumns)
 			sameTypes := slices.EqualFunc(own, stored, func(a, b int) bool { return arrow.TypeEqual(t.Columns[a].Type, parent.Columns[b].Type) })
 			if sameTypes && typecheck.MayBePadded(&parent.Columns[stored[part]]) {
@@ -143,32 +151,26 @@ func (p padding) modelOf(at int) paddingModel {
 		}
 	}
 	for _, key := range t.UniqueKeys() {
-		if part := slices.Index(key, at); part >= 0 {
+		if part := slices.Index(key, at); part >= 0 && isAlwaysUnique(t, key) {
 			return paddingModel{t, key, key, part, true}
 		}
 	}
 	return paddingModel{table: t, stored: []int{at}}
 }
 
-// scan returns the model's columns, in the rows that the policies show.
-func (m paddingModel) scan(b *binder) (planner.Node, error) {
-	policies, err := b.Policies(m.table, -1)
-	if err != nil {
-		return nil, err
-	}
-	_, all := querybind.TableRelation(m.table, -1)
-	rows, err := policies.Restrict(&planner.Scan{Table: m.table, Alias: m.table.Name, Projection: all}, privilege.Select)
-	if err != nil {
-		return nil, err
-	}
-	var columns []planner.Expr
-	for _, at := range m.stored {
-		columns = append(columns, planner.ColumnOf(rows.Schema(), at))
-	}
-	if m.isKey {
-		return projected(rows, columns...), nil
-	}
-	return &planner.Limit{Input: projected(rows, columns...), Limit: paddingSample}, nil
+// isAlwaysUnique reports whether a key has no duplicates even inside a transaction. A join with them would repeat rows.
+func isAlwaysUnique(t *catalog.Table, key []int) bool {
+	return slices.Equal(key, t.PrimaryKey) || slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool {
+		isEnforced := x.Unique && !x.NotValid && !x.Deferral.Deferrable()
+		return isEnforced && !x.Computed() && slices.Equal(t.Ordinals(x.Columns), key)
+	})
+}
+
+// scan returns the model's columns. Like the check of a key, it ignores policies.
+func (m paddingModel) scan() planner.Node {
+	t := *m.table
+	t.RowSecurity = nil
+	return &planner.Scan{Table: &t, Alias: t.Name, Projection: slices.Clone(m.stored)}
 }
 
 // allArePadded returns one row, which is true if all texts of a column have a length, and some end in a space.
@@ -184,18 +186,6 @@ func allArePadded(stored planner.Node, column int, length planner.Expr) planner.
 	return projected(found, planner.And(ir.Identity(found).Exprs...))
 }
 
-// paddedKeys returns the distinct trimmed keys of which one part ends in a space, and then that part as it is stored.
-func paddedKeys(stored planner.Node, part int) planner.Node {
-	parts := ir.Identity(stored).Exprs
-	text := parts[part]
-	keys := &planner.Aggregate{Calls: []planner.AggCall{{Func: planner.Max, Arg: len(parts), DataType: catalog.Text, Name: "stored"}}}
-	for i := range parts {
-		parts[i], keys.GroupBy = trimmed(parts[i]), append(keys.GroupBy, i)
-	}
-	keys.Input = projected(&planner.Filter{Input: stored, Predicate: endsInSpace(text)}, append(parts, text)...)
-	return keys
-}
-
 func projected(rows planner.Node, exprs ...planner.Expr) planner.Node {
 	return &planner.Project{Input: rows, Exprs: exprs, Names: slices.Repeat([]string{"padding"}, len(exprs))}
 }
@@ -204,17 +194,10 @@ func callOf(name string, result arrow.DataType, args ...planner.Expr) planner.Ex
 	return &planner.Call{Func: name, Args: args, DataType: result, Null: slices.ContainsFunc(args, planner.Expr.Nullable)}
 }
 
-func trimmed(e planner.Expr) planner.Expr {
-	if !sqltype.IsText(e.Type()) {
-		return e
-	}
-	return callOf("rtrim", catalog.Text, e)
-}
-
 func lengthOf(text planner.Expr) planner.Expr { return callOf("length", catalog.Integer, text) }
 
 func endsInSpace(text planner.Expr) planner.Expr {
-	return callOf("<>", catalog.Boolean, text, trimmed(text))
+	return callOf("<>", catalog.Boolean, text, callOf("rtrim", catalog.Text, text))
 }
 
 func textLiteral(text string) planner.Expr {

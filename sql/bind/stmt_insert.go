@@ -104,9 +104,7 @@ func (b *binder) insert(stmt *pgquery.InsertStmt) (*Insert, error) {
 	if err != nil {
 		return nil, err
 	}
-	if node, err = (padding{b: b, table: t, assigned: into.assigned}).restore(node); err != nil {
-		return nil, err
-	}
+	node = padding{b: b, table: t, assigned: into.assigned}.restore(node)
 	out := &Insert{Table: t, Columns: into.columns, Source: b.Build.WithCTEs(node)}
 	if out.Conflict, err = into.onConflict(stmt.OnConflictClause, stmt.Relation.Alias); err != nil {
 		return nil, err

@@ -142,18 +142,14 @@ func (m *merging) bind(selects bool) (*Merge, error) {
 	for _, at := range slices.Concat(stored, out.ForeignKeys, out.Referenced) {
 		rows.Exprs, rows.Names = append(rows.Exprs, planner.ColumnOf(m.joined, at)), append(rows.Names, m.table.Columns[at].Name)
 	}
-	source, err := withPadding(m, rows, chosen)
-	if err != nil {
-		return nil, err
-	}
-	out.Source = b.Build.WithCTEs(source)
+	out.Source = b.Build.WithCTEs(withPadding(m, rows, chosen))
 	return out, nil
 }
 
 // withPadding restores the padding of the values that the chosen clause of each row assigns.
-func withPadding(m *merging, rows *planner.Project, chosen planner.Expr) (planner.Node, error) {
-	if m.assigned.fromCharacters(m.table, rows) == nil {
-		return rows, nil
+func withPadding(m *merging, rows *planner.Project, chosen planner.Expr) planner.Node {
+	if len(m.assigned) == 0 {
+		return rows
 	}
 	width := len(rows.Exprs)
 	rows.Exprs, rows.Names = append(rows.Exprs, chosen), append(rows.Names, "when_clause")
@@ -164,11 +160,8 @@ func withPadding(m *merging, rows *planner.Project, chosen planner.Expr) (planne
 		}
 		return planner.Or(clauses...)
 	}
-	padded, err := padding{b: m.binder, table: m.table, assigned: m.assigned, first: 2, assigns: assigns}.restore(rows)
-	if err != nil {
-		return nil, err
-	}
-	return ir.FirstColumns(padded, width), nil
+	padded := padding{b: m.binder, table: m.table, assigned: m.assigned, first: 2, assigns: assigns}.restore(rows)
+	return ir.FirstColumns(padded, width)
 }
 
 // joinKind keeps the unmatched rows of a side only if a clause acts on them.

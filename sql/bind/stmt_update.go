@@ -97,11 +97,7 @@ func bindUpdate(b *binder, stmt *pgquery.UpdateStmt, selects bool) (*Update, *ch
 	}
 	out.Referenced, out.ForeignKeys = b.referenced(c.table, out.Columns), foreignKeyColumns(c.table, out.Columns)
 	rows := c.projectTargets(slices.Concat(targets, row, c.oldValues(out.ForeignKeys), c.oldValues(out.Referenced)))
-	source, err := padding{b: b, table: c.table, assigned: assigned, first: len(targets)}.restore(rows)
-	if err != nil {
-		return nil, nil, err
-	}
-	out.Source = c.Binder.Build.WithCTEs(source)
+	out.Source = c.Binder.Build.WithCTEs(padding{b: b, table: c.table, assigned: assigned, first: len(targets)}.restore(rows))
 	out.Check, err = c.policies.newRows(privilege.Update)
 	return out, c, err
 }

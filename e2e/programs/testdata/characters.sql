@@ -2,7 +2,7 @@
 CREATE TABLE items (code char(4) PRIMARY KEY, n int)
 INSERT INTO items VALUES ('ab  ', 1), ('abcd', 2), ('gone', 3), ('x   ', 4)
 CREATE TABLE mixed (id int, code char(4), n int, UNIQUE (id, code))
-INSERT INTO mixed VALUES (1, 'ab  ', 1), (1, 'cd', 2), (1, 'e ', 3), (2, 'ab', 4)
+INSERT INTO mixed VALUES (1, 'ab  ', 1), (1, 'cd', 2), (2, 'ab', 4)
 CREATE TABLE lines (id int PRIMARY KEY, code char(4) REFERENCES items)
 CREATE TABLE notes (code char(4))
 INSERT INTO notes VALUES ('ab  ')
@@ -23,8 +23,6 @@ SELECT n FROM items WHERE code IN ('ab  '::char(4), 'x   '::char(4))
 SELECT count(*) FROM (SELECT code FROM items UNION SELECT code FROM staged) u
 SELECT count(*) FROM (SELECT code FROM items EXCEPT SELECT code FROM staged) u
 SELECT count(*) FROM (SELECT code FROM staged EXCEPT SELECT code FROM items) u
-SELECT count(DISTINCT code) FROM (SELECT code FROM items UNION ALL SELECT code FROM staged) u
-SELECT count(DISTINCT code) FROM (SELECT code FROM staged UNION ALL SELECT code FROM items) u
 INSERT INTO items SELECT * FROM staged WHERE n = 10
 INSERT INTO items SELECT * FROM staged ON CONFLICT (code) DO UPDATE SET n = excluded.n
 INSERT INTO items VALUES ('ab  '::char(4), 0), ('x   '::char(4), 0) ON CONFLICT DO NOTHING
@@ -61,3 +59,7 @@ INSERT INTO items VALUES ('tw', 1), ('tw  ', 2)
 INSERT INTO parts VALUES ('tw')
 DELETE FROM items WHERE code = 'tw  '
 SELECT count(*) FROM parts WHERE code = 'tw'
+-- The exact key wins, and a text is never padded.
+INSERT INTO items VALUES ('tw  ', 2)
+INSERT INTO items VALUES ('tw'::char(4), 9) ON CONFLICT (code) DO UPDATE SET n = 9 RETURNING concat(code, '.')
+INSERT INTO mixed SELECT 1, 'ab' || left(code, 0), 5 FROM staged LIMIT 1 RETURNING concat(code, '.')

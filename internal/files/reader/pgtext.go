@@ -19,11 +19,12 @@ type textComparison struct {
 	differs  int64 // the first line that PostgreSQL would read differently, or 0
 	escaped  int64 // the first line with an escape that PostgreSQL writes, or 0
 	literal  bool  // a backslash starts no such escape, so PostgreSQL has not written the file
+	null     bool  // a value is \N, which no other format has
 	invalid  bool  // PostgreSQL would refuse a value
 }
 
-// escapedText matches a value as PostgreSQL writes it.
-var escapedText = regexp.MustCompile(`^(\\N|([^\\]|\\[\\bfnrtv,;|])*)$`)
+// escapedText matches a value whose backslashes are all escapes of the text format.
+var escapedText = regexp.MustCompile(`^(\\N|([^\\]|\\[[:punct:]bfnrtv0-7 \t]|\\x[[:xdigit:]])*)$`)
 
 func (c *textComparison) run(b *textrows.Block) {
 	*c = textComparison{families: c.families, nulls: c.nulls}
@@ -37,6 +38,7 @@ func (c *textComparison) run(b *textrows.Block) {
 				c.invalid = c.invalid || quoted || len(text) == 0
 			case bytes.IndexByte(text, '\\') >= 0:
 				c.differs, c.escaped = cmp.Or(c.differs, row.Line), cmp.Or(c.escaped, row.Line)
+				c.null = c.null || string(text) == `\N`
 				c.literal = c.literal || !escapedText.Match(text)
 			case quoted || len(text) == 0 && c.nulls == nil:
 				c.differs = cmp.Or(c.differs, row.Line)
@@ -64,13 +66,14 @@ func (in *inspection) checkTextFormat(ctx context.Context, info *fileInfo) error
 		if all.invalid = c.invalid; all.invalid {
 			return errEnough
 		}
+		all.null = all.null || c.null
 		all.differs, all.escaped, all.literal = cmp.Or(all.differs, c.differs), cmp.Or(all.escaped, c.escaped), all.literal || c.literal
 		return nil
 	})
 	if err != nil || all.invalid || all.differs == 0 {
 		return err
 	}
-	if all.escaped == 0 || all.literal {
+	if all.escaped == 0 || all.literal && !all.null {
 		info.notice("the file is read as CSV, and PostgreSQL's format text would read line %d otherwise; FORMAT csv confirms this", all.differs)
 		return nil
 	}

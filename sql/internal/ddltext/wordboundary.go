@@ -17,18 +17,17 @@ var (
 	patternOperator = regexp.MustCompile(`^!?~\*?$`)
 )
 
-// HasWordBoundary reports whether SQL uses regular expressions, and has a constant with \b or \B as a word boundary.
+// HasWordBoundary reports whether SQL has a regular expression with \b or \B as a word boundary.
 // Under PostgreSQL's rules, those are a backspace and a backslash. A constant with the cast that PostgreSQL prints does not count.
 func HasWordBoundary(sql string) bool {
 	if !strings.Contains(sql, `\b`) && !strings.Contains(sql, `\B`) {
 		return false
 	}
-	usesPatterns, hasBoundary := false, false
+	var operand patternOperand
 	joinsTexts := strings.Contains(sql, "||") || strings.Contains(sql, "concat")
 	lexer := sqllex.New(sql)
 	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
-		if t.Kind != sqllex.String {
-			usesPatterns = usesPatterns || patternOperator.MatchString(t.Text) || patternFunction.MatchString(t.Text)
+		if !operand.includes(t) || t.Kind != sqllex.String {
 			continue
 		}
 		text := t.Text
@@ -37,9 +36,33 @@ func HasWordBoundary(sql string) bool {
 		}
 		text = strings.Trim(text, "'")
 		meansBackspace := strings.HasPrefix(sql[t.End():], "::text") || onlyControls.MatchString(text) && !joinsTexts
-		hasBoundary = hasBoundary || !meansBackspace && isBoundaryPattern(text)
+		if !meansBackspace && isBoundaryPattern(text) {
+			return true
+		}
 	}
-	return usesPatterns && hasBoundary
+	return false
+}
+
+// patternOperand follows the right operand of ~ and its relatives, or the arguments of a function that takes a pattern.
+type patternOperand struct {
+	open  bool
+	depth int // of the parentheses within it
+}
+
+// includes takes each token of a text in turn.
+func (p *patternOperand) includes(t sqllex.Token) bool {
+	switch word := strings.ToLower(t.Text); {
+	case !p.open:
+		*p = patternOperand{open: patternOperator.MatchString(word) || patternFunction.MatchString(word)}
+	case word == "(", word == "[":
+		p.depth++
+	case word == ")", word == "]":
+		p.depth--
+		p.open = p.depth > 0
+	case p.depth == 0:
+		p.open = !slices.Contains([]string{",", "and", "or", "then", "from", "where", "as"}, word)
+	}
+	return p.open
 }
 
 var unescaped = strings.NewReplacer(`\\`, `\`, `\b`, "\b")

@@ -46,9 +46,10 @@ type inliner struct {
 // callScope is the scope of a stored function's body.
 func (b *inliner) callScope(call inline.Call) *ViewScope {
 	body, outer := &call.Function.Body, b.Resolver.view
+	inStatement := outer == nil && !b.Statement().IsStored() && !syntax.DefinesExpressions(b.Reporter)
 	return &ViewScope{
 		Sources: body.Sources, Objects: body.Objects, Lakes: body.Lakes, View: b.Resolver.caller, call: &call,
-		calledByClient: outer == nil && !b.Statement().IsStored() || outer != nil && outer.calledByClient,
+		calledByClient: inStatement || outer != nil && outer.calledByClient,
 	}
 }
 

@@ -236,9 +236,9 @@ func (b *setOpBinder) sameColumns(what string, all bool, left, right *Output) (l
 	for i := range width {
 		pair := []planner.Expr{ir.Column(i, left.Fields[i]), ir.Column(i, right.Fields[i])}
 		own := [2]arrow.DataType{left.Fields[i].Type, right.Fields[i].Type}
-		pair[0] = typecheck.WithoutPadding(pair[0], left.Traits(i), own[1])
-		pair[1] = typecheck.WithoutPadding(pair[1], right.Traits(i), own[0])
 		if what != "UNION" || !all {
+			pair[0] = typecheck.WithoutPadding(pair[0], left.Traits(i), own[1])
+			pair[1] = typecheck.WithoutPadding(pair[1], right.Traits(i), own[0])
 			if pair[1], err = b.types.Aliases.MatchedWith(pair[1], own[0]); err != nil {
 				return nil, nil, err
 			}

@@ -27,12 +27,16 @@ func Spelled(stmt *parse.Statement, s semantics.Set) *parse.Statement {
 // GateValueForm refuses a form in a definition while the cluster can go back to release 0.5, which cannot bind the form
 // under PostgreSQL's value rules.
 func GateValueForm(r *Reporter, location int32, form string) error {
-	tree := r.Statement().Tree
-	definesTable := tree.GetCreateStmt() != nil || tree.GetAlterTableStmt() != nil || tree.GetIndexStmt() != nil
-	definesDomain := tree.GetCreateDomainStmt() != nil || tree.GetAlterDomainStmt() != nil
-	isStored := definesTable || definesDomain || r.Semantics.Has(semantics.AsLastRelease)
+	isStored := DefinesExpressions(r) || r.Semantics.Has(semantics.AsLastRelease)
 	if !isStored || !r.Semantics.Has(semantics.ValueRules) {
 		return nil
 	}
 	return RequireGate(r, compat.NewerForms, location, form+" in a definition")
+}
+
+// DefinesExpressions reports whether the statement may store expressions in a table or a domain.
+func DefinesExpressions(r *Reporter) bool {
+	tree := r.Statement().Tree
+	definesTable := tree.GetCreateStmt() != nil || tree.GetAlterTableStmt() != nil || tree.GetIndexStmt() != nil
+	return definesTable || tree.GetCreateDomainStmt() != nil || tree.GetAlterDomainStmt() != nil
 }

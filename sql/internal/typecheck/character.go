@@ -36,11 +36,13 @@ func MayBePadded(c *catalog.Column) bool {
 	return c.MaxLength > 0 && c.Declared.Text == "" && c.Domain == nil && sqltype.IsText(c.Type)
 }
 
-// WithoutPadding trims a value from a column that MayBePadded, if it is combined with a CHAR of its length.
+// WithoutPadding trims a value of full length from a column that MayBePadded, if it is combined with a CHAR of its length.
 // It returns other values unchanged.
 func WithoutPadding(e planner.Expr, own Traits, other arrow.DataType) planner.Expr {
 	if length, _ := pgtypes.CharacterLength(other); own.MayBePadded && own.Length == length && e.Type() == pgtypes.Varchar {
-		return relabeled(withoutTrailingSpaces(e), e.Type())
+		actual := &planner.Call{Func: "length", Args: []planner.Expr{e}, DataType: catalog.Integer, Null: e.Nullable()}
+		isFull := &planner.Call{Func: "=", Args: []planner.Expr{actual, IntegerLiteral(length)}, DataType: catalog.Boolean, Null: e.Nullable()}
+		return &planner.Case{Whens: []planner.When{{Cond: isFull, Then: withoutTrailingSpaces(e)}}, Else: e, DataType: e.Type()}
 	}
 	return e
 }
