@@ -80,5 +80,5 @@ var hints = []struct {
 	{regexp.MustCompile(`^(convert(_from|_to)?|length)\(.* [23] text$`), list("UTF8¦LATIN1¦other")},
 	{regexp.MustCompile(`^(is_)?normalized?\(.* 2 text$`), list("NFC¦NFD¦NFKC¦NFKD¦other")},
 	{regexp.MustCompile(`^format\(.* 1 text$`), list("%s¦%I¦%L¦%s and %s¦%2$s %1$s¦%5s|%-5s|¦100%%¦%d¦%")},
-	{regexp.MustCompile(`^(repeat|[lr]pad|factorial|generate_series)\(.* (integer|bigint|decimal|numeric)$`), list("-1¦0¦1¦2¦5¦20")},
+	{regexp.MustCompile(`^(repeat|[lr]pad|factorial|generate_series|range)\(.* (integer|bigint|decimal|numeric)$`), list("-1¦0¦1¦2¦5¦20")},
 }
