@@ -42,7 +42,7 @@ func TestStateFormat1(t *testing.T) {
 	if err != nil || json.Unmarshal(written, &got) != nil || json.Unmarshal(released, &want) != nil || !contains(got, want) {
 		t.Errorf("release 0.3 would read %s, %v", written, err)
 	}
-	if s.decode([]byte(`{"Version":4}`)) == nil {
+	if s.decode([]byte(`{"Version":5}`)) == nil {
 		t.Error("a newer format is accepted")
 	}
 }
