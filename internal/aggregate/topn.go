@@ -10,8 +10,7 @@ import (
 )
 
 // TopSuffix turns the name of min, max, arg_min or arg_max into that of its form with a last
-// argument n, which returns an array of the first n values. Plans may have these functions once
-// compat.TopValues is open.
+// argument n, which returns an array of the first n values.
 const TopSuffix = ".n"
 
 func init() {

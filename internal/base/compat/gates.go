@@ -41,8 +41,8 @@ const ManagedWorkers Gate = 4
 // refused the setting keeps its state in format 1, which the mirror of release 0.3 can continue.
 const MirroredTables Gate = 4
 
-// LockModes gates the lock requests with modes that release 0.4 lacks, sets of keys, seals, and the release of locks by savepoint.
-const LockModes Gate = 5
+// The gates of version 5 are closed only on data of release 0.3 or 0.4 whose upgrade is not finalized. No node of those
+// releases runs beside this build, so these gates concern only stored data and the replay of logs.
 
 // AdvisoryLocks gates the meta group's table of advisory locks, the calls between gateways, and the functions on locks
 // and other sessions, with hashtext.
@@ -63,18 +63,6 @@ const Extensions Gate = 5
 // NumericChecks gates the casts, functions and column options that keep a number from losing digits.
 const NumericChecks Gate = 5
 
-// PostgresValues gates the functions and casts of text, times, arrays and JSON that release 0.4 lacks.
-const PostgresValues Gate = 5
-
-// TopValues gates the aggregates that keep only n rows for min(x, n), max(x, n), arg_min(x, key, n) and arg_max(x, key, n).
-const TopValues Gate = 5
-
-// PivotCells gates the function by which a PIVOT reads its columns from lists.
-const PivotCells Gate = 5
-
-// NearestConditions gates the nearest joins that test a further condition.
-const NearestConditions Gate = 5
-
 // DefinitionSettings gates the record that a function's body was quoted, by which a call checks the names in it,
 // and the bodies that check_function_bodies leaves unresolved.
 const DefinitionSettings Gate = 5
@@ -89,21 +77,8 @@ const LiveDefaults Gate = 5
 // RoleAttributes gates NOINHERIT and VALID UNTIL.
 const RoleAttributes Gate = 5
 
-// FileIdentity gates what a plan says about a file beyond its size and time.
-const FileIdentity Gate = 5
-
-// FinalFileNames gates the plans by which workers write an Iceberg table's data files under their final names.
-const FinalFileNames Gate = 5
-
 // BoundAccounts gates the meta group's search for the user of an identity provider's account.
 const BoundAccounts Gate = 5
-
-// StoredForms gates the views, functions and table definitions with SQL that release 0.4 cannot bind.
-const StoredForms Gate = 5
-
-// AnalystSettings gates the division that cannot fail, and the stored SQL whose meaning depends on skein.integer_division,
-// skein.column_names or skein.dialect.
-const AnalystSettings Gate = 5
 
 // MirroredPartitions gates the format of a mirror's state that lists the partitions of its tables.
 const MirroredPartitions Gate = 5
@@ -114,49 +89,16 @@ const DroppedDefaultSchema Gate = 5
 // AnonymousDefaults gates the role settings of the user of a gateway without authentication.
 const AnonymousDefaults Gate = 5
 
-// KeyRanges gates the scans and exchanges that divide rows by ranges of an integer column.
-const KeyRanges Gate = 5
-
-// RowOrder gates the scans and unions that keep the order of their rows.
-const RowOrder Gate = 5
-
-// FastPathReports gates the request for the fast paths of operators, which EXPLAIN ANALYZE lists.
-const FastPathReports Gate = 5
-
-// LongLeases gates the extension of metadata leases. A gateway of release 0.4 that cannot read its own change waits only
-// for short ones.
-const LongLeases Gate = 5
-
-// InlinePrepares gates the requests and log entries that prepare a small write together with its rows, and the commits
-// that a secondary confirms before it replicates them.
-const InlinePrepares Gate = 5
-
-// KeyLookups gates the requests that read and lock one row without a plan.
-const KeyLookups Gate = 5
-
-// BufferedReads gates the rows that a transaction sends with its query instead of staging them.
-const BufferedReads Gate = 5
-
 // SharedWAL gates the write-ahead log in which the Raft groups of a worker share their syncs. Release 0.4 would not replay it.
 const SharedWAL Gate = 5
-
-// SessionActions gates the steps and lock requests of transactions that travel in a pull session.
-const SessionActions Gate = 5
 
 // SleepingGroups gates the notices by which the replicas of an idle tablet go to sleep and wake each other, the reports
 // that list only changed tablets, and the record of a clean stop, which release 0.4 would leave in place while it writes.
 const SleepingGroups Gate = 5
 
-// CatalogDeltas gates the requests for only the difference between two metadata versions.
-const CatalogDeltas Gate = 5
-
 // LargeCatalogs gates the higher limit of the table descriptors, the drafts and compressed commits of transactions that
 // change the catalog, and the lease that the write locks of one transaction share.
 const LargeCatalogs Gate = 5
-
-// LenientFiles gates the layouts of files that skip bad rows, pad short ones, or read dates by a pattern. Release 0.4
-// would ignore those fields.
-const LenientFiles Gate = 5
 
 // MaintainedViews gates the materialized views that are refreshed in place, with their options and state tables.
 const MaintainedViews Gate = 5

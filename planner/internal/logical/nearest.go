@@ -4,7 +4,7 @@ import "github.com/apache/arrow-go/v18/arrow"
 
 // NearestJoin is a Join with one key in Nearest, whose Residual has further conditions after the comparison of that
 // key. It is an inner, left, right or full join. It has its own type because the rewrites of joins would change which
-// row is nearest. Plans may have it once compat.NearestConditions is open.
+// row is nearest.
 type NearestJoin Join
 
 // Join returns the same node as a join.

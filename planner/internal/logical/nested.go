@@ -28,8 +28,8 @@ const (
 )
 
 // PivotCellFunc takes a list of distinct integers from 1 to MaxPivotCells, a list of as many values, and a constant. It
-// returns the value at the position of the constant in the first list, or NULL. Plans may have it once
-// compat.PivotCells is open. An optional fourth argument is a tag for PivotReadFunc.
+// returns the value at the position of the constant in the first list, or NULL.
+// An optional fourth argument is a tag for PivotReadFunc.
 const PivotCellFunc = "pivot cell"
 
 // PivotReadFunc takes the number of a row's cell and two literals: the greatest number and a tag. It returns the
