@@ -1,6 +1,7 @@
 package physical
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -8,6 +9,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/cmpop"
+	"skein/internal/base/coltype"
+	"skein/internal/base/numeric"
 	"skein/planner/internal/logical"
 )
 
@@ -98,7 +101,7 @@ func (f inequalityFinder) comparison(low, high logical.Expr, strict bool) (found
 func inOneType(x, y logical.Expr) (_, _ logical.Expr, ok bool) {
 	if a, b, ok := logical.AsKeys(x, y); ok {
 		_, nested := x.Type().(arrow.NestedType)
-		return a, b, !nested && x.Type().ID() != arrow.NULL
+		return a, b, (!nested || coltype.IsNumeric(x.Type())) && x.Type().ID() != arrow.NULL
 	}
 	return asWideDecimals(x, y)
 }
@@ -127,7 +130,7 @@ func (f inequalityFinder) difference(e, limit logical.Expr, below, strict bool) 
 	solve := func(x, y logical.Expr) []inequality {
 		sum, strict := exactSum(y, limit), strict
 		if sum == nil && below {
-			sum, strict = floatCeiling(y, limit), false
+			sum, strict = cmp.Or(numericCeiling(y, limit), floatCeiling(y, limit)), false
 		}
 		if y = sum; y == nil || f.side(x) == "" || f.side(y) == "" {
 			return nil
@@ -142,6 +145,19 @@ func (f inequalityFinder) difference(e, limit logical.Expr, below, strict bool) 
 		return solve(c.Args[0], c.Args[1])
 	}
 	return append(solve(c.Args[0], c.Args[1]), solve(c.Args[1], c.Args[0])...)
+}
+
+// numericCeiling returns x + distance for a numeric and a finite constant, or nil. It is only an upper bound, because
+// a difference can be NaN, which is above every distance.
+func numericCeiling(x, distance logical.Expr) logical.Expr {
+	l, ok := distance.(*logical.Literal)
+	if !ok || !coltype.IsNumeric(x.Type()) || !coltype.IsNumeric(l.DataType) {
+		return nil
+	}
+	if p, ok := l.Value.([]byte); !ok || !numeric.Decode(p).IsFinite() {
+		return nil
+	}
+	return &logical.Call{Func: "+", Args: []logical.Expr{x, l}, DataType: coltype.Numeric, Null: x.Nullable()}
 }
 
 // exactSum returns x + distance, or nil for types whose sums are rounded or follow a calendar.
