@@ -62,15 +62,15 @@ def show(title: str, times: list[float]) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--skein", default="bin/skein", help="the binary")
-    parser.add_argument("--baseline", help="another binary, for declared decimals")
+    parser.add_argument("--before", help="another binary, for declared decimals")
     parser.add_argument("--sf", default="1", help="the scale factor")
     parser.add_argument("--rounds", type=int, default=15, help="of each query")
     args = parser.parse_args()
     suite = workloads.tpch(args.sf)
     with ExitStack() as stack:
         sides = {}
-        if args.baseline:
-            sides["baseline"] = loaded(stack, args.baseline, DECLARED, suite.tables)
+        if args.before:
+            sides["before"] = loaded(stack, args.before, DECLARED, suite.tables)
         sides["declared"] = loaded(stack, args.skein, DECLARED, suite.tables)
         sides["plain"] = loaded(stack, args.skein, "NUMERIC", suite.tables)
         print(f"{'ms':6}" + "".join(f"{name:>10}" for name in [*sides, "ratios"]))
