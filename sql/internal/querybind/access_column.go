@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/fixednumeric"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/typecheck"
@@ -34,6 +35,9 @@ type columnGuard struct {
 func tableColumn(t *catalog.Table, ordinal int) ScopeColumn {
 	c := &t.Columns[ordinal]
 	out := ScopeColumn{Name: c.Name, Index: ordinal, Type: typecheck.ValueType(c), Null: c.Nullable, traits: typecheck.ColumnTraits(c)}
+	if t.Mirror != "" && fixednumeric.Trims(c.Type) { // An earlier mirror has declared its plain numerics so.
+		out.traits.Trimmed = true
+	}
 	if len(t.ACL.ColumnGrants()) > 0 {
 		out.guard = &columnGuard{table: t, ordinal: ordinal}
 	}

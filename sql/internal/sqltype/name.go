@@ -322,7 +322,7 @@ func decimalType(r *syntax.Reporter, mods []int, location int32) (Type, error) {
 			"numeric(%d,%d): the precision must be 1 to %d and the scale 0 to the precision", precision, scale, catalog.MaxDecimalPrecision).
 			WithHint("For more digits, SET numeric_rules = 'postgresql'.")
 	}
-	likePlain := precision == catalog.MaxDecimalPrecision && scale == scalar.UnboundedScale
+	likePlain := precision == catalog.MaxDecimalPrecision && scale >= scalar.UnboundedScale
 	return Type{DataType: catalog.Decimal(precision, scale), Declared: catalog.Declared{Precise: likePlain}}, nil
 }
 

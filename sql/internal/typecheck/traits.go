@@ -113,7 +113,7 @@ func ColumnTraits(c *catalog.Column) Traits {
 	if d, ok := leaf.(*arrow.Decimal128Type); ok && d.Precision == catalog.MaxDecimalPrecision && !c.Declared.Precise {
 		t.Plain = t.Plain || d.Scale == scalar.UnboundedScale
 		t.Exact = d.Scale <= scalar.UnboundedScale // CREATE TABLE AS gives quotients a greater scale.
-		t.Trimmed = t.Plain && fixednumeric.Trims(d)
+		t.Trimmed = fixednumeric.Trims(d)
 	}
 	if c.Declared.Integer {
 		t.Number = Integer
