@@ -26,7 +26,7 @@ func (p PostgreSQL) numberDefault(c *catalog.Column, n *pgquery.Node) (string, b
 		} else if _, err := strconv.ParseInt(digits, 10, 64); err == nil {
 			typeName = "bigint"
 		}
-	case k.GetSval() != nil && sqltype.IsNumeric(c.Type):
+	case k.GetSval() != nil && sqltype.IsNumber(c.Type):
 		digits, typeName = k.GetSval().Sval, p.TypeName(c.Type)
 	default:
 		return "", false

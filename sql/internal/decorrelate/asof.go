@@ -119,7 +119,7 @@ func isMonotonicIn(e, key planner.Expr) bool {
 	if !ok {
 		return false
 	}
-	numbers := sqltype.IsNumeric(c.Arg.Type()) && sqltype.IsNumeric(c.DataType)
+	numbers := sqltype.IsNumber(c.Arg.Type()) && sqltype.IsNumber(c.DataType)
 	from, to := c.Arg.Type().ID(), c.DataType.ID()
 	return (numbers || from == arrow.DATE32 && to == arrow.TIMESTAMP) && isMonotonicIn(c.Arg, key)
 }

@@ -61,7 +61,7 @@ func (b *Binder) format(template planner.Expr, values []planner.Expr) planner.Ex
 // printfVerb translates a match of formatField, and converts its value.
 func (b *Binder) printfVerb(field []string, value planner.Expr) (string, planner.Expr) {
 	align, flags, width, precision, kind := field[2], field[3]+field[5], field[4], field[6], field[7]
-	number := sqltype.IsNumeric(value.Type())
+	number := sqltype.IsNumber(value.Type())
 	if sqltype.IsDecimalOrNumeric(value.Type()) {
 		if strings.HasSuffix(catalog.TypeName(value.Type()), ",0)") && kind != "f" && kind != "e" { // such as a sum of bigints
 			value = b.cast(value, catalog.BigInt)

@@ -25,7 +25,7 @@ func (b *Binder) Operator(name string, left, right planner.Expr) (planner.Expr, 
 		case name == "||" && l.ID() == arrow.LIST && r.ID() == arrow.LIST:
 			return b.concatenate(left, right)
 		case name != "||", l.ID() == arrow.LIST, r.ID() == arrow.LIST:
-		case sqltype.IsFloat(l), sqltype.IsFloat(r), sqltype.IsNumeric(l) && sqltype.IsNumeric(r):
+		case sqltype.IsFloat(l), sqltype.IsFloat(r), sqltype.IsNumber(l) && sqltype.IsNumber(r):
 			return b.call(name, b.text(left), b.text(right))
 		}
 		return nil

@@ -40,7 +40,7 @@ func (b *Binder) postgresArguments(name string, args []planner.Expr, location in
 	if at, ok := zoneOperands[called]; ok && err == nil {
 		args[at], err = b.abbreviationFirst(args[at], location)
 	}
-	if called == (signature{"to_char", 2}) && !sqltype.IsNumeric(args[0].Type()) && err == nil {
+	if called == (signature{"to_char", 2}) && !sqltype.IsNumber(args[0].Type()) && err == nil {
 		args[1], err = b.nullIfEmpty(args[1], location)
 	}
 	return err

@@ -133,7 +133,7 @@ func (b *Binder) unaryOperator(name string, e *pgquery.A_Expr) (planner.Expr, er
 			return nil, err
 		}
 	}
-	if name == "+" && sqltype.IsNumeric(arg.Type()) {
+	if name == "+" && sqltype.IsNumber(arg.Type()) {
 		return arg, nil
 	}
 	return b.types.Call(name, []planner.Expr{arg}, e.Location)

@@ -452,7 +452,7 @@ func (b *ExprBinder) typedExpr(n *pgquery.Node, dt arrow.DataType, c *ExprContex
 	if err != nil {
 		return nil, err
 	}
-	if !typecheck.IsUntyped(e) && !sqltype.Implicit(e.Type(), dt) && !(sqltype.IsNumeric(e.Type()) && sqltype.IsNumeric(dt)) {
+	if !typecheck.IsUntyped(e) && !sqltype.Implicit(e.Type(), dt) && !(sqltype.IsNumber(e.Type()) && sqltype.IsNumber(dt)) {
 		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, syntax.Location(n), "%s must be of type %s, not %s", c.Clause, sqltype.JoinNames(dt), sqltype.JoinNames(e.Type()))
 	}
 	return b.types.Convert(e, dt)

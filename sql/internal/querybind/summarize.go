@@ -60,7 +60,7 @@ func listedType(b *Binder, dt arrow.DataType) arrow.DataType {
 
 // summaryOf returns the SQL of the summaryColumns for a column that goes by a name.
 func summaryOf(c ScopeColumn, name, typeName string) []string {
-	value, number := name, sqltype.IsNumeric(c.Type)
+	value, number := name, sqltype.IsNumber(c.Type)
 	if !catalog.KeyableType(c.Type) || coltype.IsJSON(c.Type) {
 		value += "::text"
 	}

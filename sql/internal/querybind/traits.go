@@ -56,7 +56,7 @@ func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
 		r.known.Set(e, base)
 	}
 	leaf, _ := coltype.Leaf(e.Type())
-	if !sqltype.IsNumeric(leaf) && leaf.ID() != arrow.STRUCT && (!sqltype.IsText(leaf) || n.GetTypeCast() == nil) {
+	if !sqltype.IsNumber(leaf) && leaf.ID() != arrow.STRUCT && (!sqltype.IsText(leaf) || n.GetTypeCast() == nil) {
 		return
 	}
 	t := typecheck.Traits{Plain: true}
@@ -168,7 +168,7 @@ func (r traitRules) operator(x *pgquery.A_Expr) typecheck.Traits {
 	}
 	if slices.ContainsFunc(r.operands, func(o operand) bool {
 		leaf, _ := coltype.Leaf(o.expr.Type())
-		return !sqltype.IsNumeric(leaf) && !typecheck.IsUntyped(o.expr) && leaf.ID() != arrow.STRUCT
+		return !sqltype.IsNumber(leaf) && !typecheck.IsUntyped(o.expr) && leaf.ID() != arrow.STRUCT
 	}) { // as in the difference of two dates
 		t.Number = typecheck.AsTyped
 	}

@@ -33,8 +33,8 @@ func numericRank(dt arrow.DataType) int {
 	return 0
 }
 
-// IsNumeric reports whether dt is an integer, decimal or floating-point type.
-func IsNumeric(dt arrow.DataType) bool { return numericRank(dt) > 0 }
+// IsNumber reports whether dt is an integer, decimal, numeric or floating-point type.
+func IsNumber(dt arrow.DataType) bool { return numericRank(dt) > 0 }
 
 // IsInteger reports whether dt is SMALLINT, INTEGER or BIGINT.
 func IsInteger(dt arrow.DataType) bool { r := numericRank(dt); return r >= 1 && r <= 3 }
@@ -70,7 +70,7 @@ func Common(a, b arrow.DataType) (arrow.DataType, bool) {
 	switch {
 	case arrow.TypeEqual(a, b):
 		return commonAlias(a, b), true
-	case IsNumeric(a) && IsNumeric(b):
+	case IsNumber(a) && IsNumber(b):
 		return CommonNumeric(a, b), true
 	case coltype.IsNested(a):
 		return coltype.CommonParts(a, b, Common)
@@ -129,7 +129,7 @@ func Implicit(from, to arrow.DataType) bool {
 	if arrow.TypeEqual(from, to) || from.ID() == arrow.NULL {
 		return true
 	}
-	if IsNumeric(from) && IsNumeric(to) {
+	if IsNumber(from) && IsNumber(to) {
 		return numericRank(from) <= numericRank(to)
 	}
 	if coltype.IsNested(from) {
@@ -142,7 +142,7 @@ func Implicit(from, to arrow.DataType) bool {
 // Assignable reports whether a column of type to accepts values of type from.
 func Assignable(from, to arrow.DataType) bool {
 	switch {
-	case Implicit(from, to), IsNumeric(from) && IsNumeric(to):
+	case Implicit(from, to), IsNumber(from) && IsNumber(to):
 		return true
 	case coltype.IsJSON(to): // drivers send JSON as text
 		return coltype.IsUTF8(from)

@@ -131,7 +131,7 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 	case constant == nil || sqltype.FormatLiteral(constant) != was.Default:
 		return nil // each write casts the expression
 	}
-	if was.WrittenDefault != "" && sqltype.IsNumeric(was.Type) && sqltype.IsNumeric(c.Type) { // The old type may have rounded it.
+	if was.WrittenDefault != "" && sqltype.IsNumber(was.Type) && sqltype.IsNumber(c.Type) { // The old type may have rounded it.
 		value, err = querybind.StoredDefault(a.scalar.Ctx, a.session, a.withWrittenDefault(c, was.WrittenDefault))
 	} else {
 		value, err = a.types.Assign(constant, c)

@@ -122,7 +122,7 @@ func (b *Binder) writtenDefault(n *pgquery.Node, column *catalog.Column, value *
 	}
 	constant := operand.GetAConst()
 	if !b.Semantics.Has(semantics.ExactDeclarations) || !querybind.Declares(b.lookup) || coltype.HasEnum(column.Type) ||
-		constant.GetIsnull() || constant.GetSval() != nil && !sqltype.IsNumeric(column.Type) {
+		constant.GetIsnull() || constant.GetSval() != nil && !sqltype.IsNumber(column.Type) {
 		return ""
 	}
 	text, err := parse.FormatExpr(n)

@@ -65,7 +65,7 @@ func (l *Lists) common(exprs []planner.Expr) (common arrow.DataType) {
 		dt, ok := e.Type(), true
 		switch {
 		case IsUntyped(e):
-		case !sqltype.IsNumeric(dt) && dt.ID() != arrow.DATE32 && dt.ID() != arrow.TIMESTAMP:
+		case !sqltype.IsNumber(dt) && dt.ID() != arrow.DATE32 && dt.ID() != arrow.TIMESTAMP:
 			return nil
 		case common == nil:
 			common = dt

@@ -174,7 +174,7 @@ func (o *Operators) Arithmetic(op string, left, right planner.Expr, location int
 	}
 	lt, rt := left.Type(), right.Type()
 	switch {
-	case !sqltype.IsNumeric(lt) || !sqltype.IsNumeric(rt):
+	case !sqltype.IsNumber(lt) || !sqltype.IsNumber(rt):
 	case sqltype.IsDecimal(lt) && sqltype.IsDecimal(rt):
 	case sqltype.IsFloat(lt) || sqltype.IsFloat(rt), sqltype.IsInteger(lt) && sqltype.IsInteger(rt):
 		common := sqltype.CommonNumeric(lt, rt)

@@ -63,7 +63,7 @@ func parseLabels(labels []string, dt arrow.DataType) (*planner.Literal, error) {
 
 // DeclareCategories checks the categories that a client has given a column, and records them in their canonical form.
 func DeclareCategories(c *catalog.Column, categories catalog.Categories) error {
-	if dt := c.Type; !sqltype.IsText(dt) && !sqltype.IsNumeric(dt) && dt.ID() != arrow.DATE32 && dt.ID() != arrow.TIMESTAMP {
+	if dt := c.Type; !sqltype.IsText(dt) && !sqltype.IsNumber(dt) && dt.ID() != arrow.DATE32 && dt.ID() != arrow.TIMESTAMP {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "column %q of type %s cannot have categories", c.Name, catalog.TypeName(dt)).
 			WithHint("Convert it to text, a number, a date or a timestamp.")
 	}

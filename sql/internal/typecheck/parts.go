@@ -35,7 +35,7 @@ func (p *Parts) subscripts(array planner.Expr, location int32, bounds ...planner
 		if bound == nil {
 			bound = IntegerLiteral([]int{1, math.MaxInt32}[i%2])
 		}
-		if !IsUntyped(bound) && !sqltype.IsNumeric(bound.Type()) {
+		if !IsUntyped(bound) && !sqltype.IsNumber(bound.Type()) {
 			return nil, p.report.ErrorAt(sqlstate.DatatypeMismatch, p.report.LocationOf(bound), "an array subscript must be an integer, not %s", catalog.TypeName(bound.Type()))
 		}
 		converted, err := p.convert(bound, catalog.Integer)

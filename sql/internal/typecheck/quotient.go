@@ -100,7 +100,7 @@ func (o *Operators) truncatedQuotient(operands []planner.Expr, location int32) (
 // Divide applies the / that a statement has written. Under FloatDivision it follows DuckDB: the quotient of two numbers is
 // a REAL if that is their only float type, and otherwise a DOUBLE PRECISION.
 func (o *Operators) Divide(left, right planner.Expr, location int32) (_ planner.Expr, err error) {
-	number := func(e planner.Expr) bool { return IsUntyped(e) || sqltype.IsNumeric(e.Type()) }
+	number := func(e planner.Expr) bool { return IsUntyped(e) || sqltype.IsNumber(e.Type()) }
 	if !number(left) || !number(right) || !o.report.Follows(semantics.FloatDivision) {
 		return o.Arithmetic("/", left, right, location)
 	}
@@ -134,7 +134,7 @@ func (o *Operators) Power(left, right planner.Expr, location int32) (_ planner.E
 
 func (o *Operators) checkNumbers(op string, left, right planner.Expr, location int32) error {
 	for _, e := range []planner.Expr{left, right} {
-		if !IsUntyped(e) && !sqltype.IsNumeric(e.Type()) {
+		if !IsUntyped(e) && !sqltype.IsNumber(e.Type()) {
 			return o.UndefinedOperator(op, left.Type(), right.Type(), location)
 		}
 	}

@@ -95,7 +95,7 @@ func (c *Checker) RealElements(elements []planner.Expr) (_ []planner.Expr, err e
 // RealList applies RealElements to the subject of IN and the constants of its list. As in
 // PostgreSQL, a single constant is compared as with =.
 func (o *Operators) RealList(subject planner.Expr, list []planner.Expr) (planner.Expr, []planner.Expr, error) {
-	if !sqltype.IsNumeric(subject.Type()) {
+	if !sqltype.IsNumber(subject.Type()) {
 		return subject, list, nil
 	}
 	constants, others := []planner.Expr{subject}, []planner.Expr(nil)

@@ -168,7 +168,7 @@ func (b *binder) rangeOffsetType(offsets []planner.Expr, location int32) (arrow.
 		return catalog.Double, nil
 	case coltype.IsNumeric(dt):
 		return coltype.Numeric, nil
-	case !sqltype.IsNumeric(dt):
+	case !sqltype.IsNumber(dt):
 		return nil, b.Unsupported(location, "RANGE with an offset for an order key of type %s", catalog.TypeName(dt))
 	}
 	scale := sqltype.AsDecimal(dt).Scale
