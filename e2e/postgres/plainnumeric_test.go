@@ -7,7 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"skein/catalog"
 	"skein/e2e/internal/harness"
+	"skein/internal/client"
 )
 
 // The types are those that PostgreSQL 17 gives.
@@ -103,6 +108,17 @@ func TestFlightClientsKeepTheirTypesOfNumerics(t *testing.T) {
 	harness.Refused(t, c, "TABLE copied", "22003")
 	harness.MustExec(t, c, "SET numeric_rules = 'postgresql'")
 	harness.ExpectRows(t, c, "SELECT n::text, d / 8, avg(d) OVER (), sqrt(d) FROM t", "10.50,0.5000000000000000000,4.0000000000000000,2")
+}
+
+func TestIngestedDecimalStillRoundsUnderSkeinRules(t *testing.T) {
+	c := harness.Dial(t, harness.StartDev(t, harness.Unpack(t, "15cc590", "dev")).Flight)
+	rows, err := array.NewRecordReader(arrow.NewSchema([]arrow.Field{{Name: "n", Type: catalog.Decimal(38, 19)}}, nil), nil)
+	harness.NoError(t, err)
+	_, err = c.IngestWithOptions(harness.Context(t), client.Table{Name: "fine"}, client.Create, nil, rows)
+	harness.NoError(t, err)
+	harness.MustExec(t, c, "CALL skein.finalize_upgrade(); INSERT INTO fine VALUES (0.33333333333333333333333)")
+	harness.ExpectRows(t, c, "SELECT count(*) FROM fine WHERE n = 0.3333333333333333333", "1")
+	harness.Refused(t, c, "INSERT INTO fine VALUES (1e25)", "22003")
 }
 
 func TestPrintedDefinitionsKeepTheirFixedScales(t *testing.T) {

@@ -40,6 +40,15 @@ type Places struct {
 
 // assigned returns e with the check that a column needs.
 func (p *Places) assigned(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
+	// The finalization has also converted the DECIMAL(38,19) of release 0.4 and of ingests, which Skein's rules round.
+	wasDecimal := arrow.TypeEqual(column.Type, coltype.Numeric) && !column.Declared.Plain
+	if ds := &p.types.Decimals; wasDecimal && ds.Available && !coltype.IsNumeric(e.Type()) && !ds.OwnScales() {
+		e, err := p.types.Convert(e, coltype.FixedType(column.Type))
+		if err != nil {
+			return nil, err
+		}
+		return p.types.build.FoldConstant(WithoutZeros(e))
+	}
 	scale, plain := PlainScale(column, p.types.Decimals.Rules())
 	if !plain {
 		if cast, ok := e.(*planner.Cast); ok && checkedArg(cast.Arg) != nil && isExact(column.Type) &&
