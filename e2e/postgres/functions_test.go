@@ -81,9 +81,9 @@ func TestRefusedDifferences(t *testing.T) {
 	})
 
 	t.Run("a policy counts the rows of its own statement", func(t *testing.T) {
-		mustExec(t, conn, `CREATE TABLE seat (n int); ALTER TABLE seat ENABLE ROW LEVEL SECURITY; CREATE ROLE guest; GRANT ALL ON seat TO guest;
+		mustExec(t, conn, `CREATE TABLE seat (n int); ALTER TABLE seat ENABLE ROW LEVEL SECURITY; CREATE ROLE passenger; GRANT ALL ON seat TO passenger;
 			CREATE FUNCTION taken(x int) RETURNS bigint SECURITY DEFINER RETURN (SELECT count(*) FROM seat WHERE n = x);
-			CREATE POLICY quota ON seat USING (true) WITH CHECK (taken(n) < 2)`, "SET ROLE guest")
+			CREATE POLICY quota ON seat USING (true) WITH CHECK (taken(n) < 2)`, "SET ROLE passenger")
 		refused(t, "INSERT INTO seat VALUES (0), (0), (0)", "0A000")
 		mustExec(t, conn, "INSERT INTO seat VALUES (0)", "RESET ROLE")
 	})
