@@ -80,6 +80,15 @@ func TestRefusedDifferences(t *testing.T) {
 		refused(t, "TABLE secret", "0A000")
 	})
 
+	t.Run("a policy hides the earlier rows of an update", func(t *testing.T) {
+		mustExec(t, conn, `CREATE TABLE task (open bool, n bigint); INSERT INTO task VALUES (true), (true), (true);
+			ALTER TABLE task ENABLE ROW LEVEL SECURITY; CREATE ROLE closer; GRANT ALL ON task TO closer;
+			CREATE POLICY reads ON task FOR SELECT USING (open); CREATE POLICY writes ON task FOR UPDATE USING (true);
+			CREATE FUNCTION open_tasks() RETURNS bigint RETURN (SELECT count(*) FROM task)`,
+			"SET ROLE closer", "UPDATE task SET open = false, n = open_tasks()", "RESET ROLE")
+		expectRows(t, conn, "SELECT n FROM task ORDER BY n", "1", "2", "3")
+	})
+
 	t.Run("a policy counts the rows of its own statement", func(t *testing.T) {
 		mustExec(t, conn, `CREATE TABLE seat (n int); ALTER TABLE seat ENABLE ROW LEVEL SECURITY; CREATE ROLE passenger; GRANT ALL ON seat TO passenger;
 			CREATE FUNCTION taken(x int) RETURNS bigint SECURITY DEFINER RETURN (SELECT count(*) FROM seat WHERE n = x);

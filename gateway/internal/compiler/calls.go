@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/sql"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -46,17 +47,27 @@ func (c sessionCatalog) NoteVolatileRead(function *catalog.Object, source *catal
 	}
 }
 
-// concerns reports whether a step changes columns that the function uses.
+// concerns reports whether a step changes columns that the function uses, or by which a policy hides rows from it.
 func (r volatileRead) concerns(step bind.Step) bool {
 	t, _ := step.Target()
 	if t == nil || t.ID != r.source.Table {
 		return false
 	}
 	u, updates := step.Statement.(*bind.Update)
-	return !updates || slices.ContainsFunc(r.source.Columns, func(c catalog.ViewColumn) bool {
+	if !updates {
+		return true
+	}
+	read := []catalog.ViewSource{*r.source}
+	for _, p := range t.RowSecurity.OrEmpty().Policies {
+		if t.RowSecurity.Enabled && p.Using != nil && (p.Command == 0 || p.Command == privilege.Select) {
+			read = append(read, p.Using.Sources...)
+		}
+	}
+	changes := func(c catalog.ViewColumn) bool {
 		at := c.Ordinal(t)
 		return c.Used() && at >= 0 && (slices.Contains(u.Columns, at) || t.Columns[at].Generated != "")
-	})
+	}
+	return slices.ContainsFunc(read, func(s catalog.ViewSource) bool { return s.Table == t.ID && slices.ContainsFunc(s.Columns, changes) })
 }
 
 func (r volatileRead) refusal(t *catalog.Table) error {
