@@ -75,8 +75,9 @@ func (s source) columnsSet(root ast.Node) map[string]bool {
 			name = n.Name
 		case *ast.CallExpr:
 			if method, ok := n.Fun.(*ast.SelectorExpr); ok {
-				if name = "." + method.Sel.Name; name == ".set" {
+				if name = "." + method.Sel.Name; name == ".set" || name == ".setText" {
 					columns[literal(n.Args[0])] = true
+					delete(unvisited, ".setText") // It passes its column on to set.
 				}
 			}
 		}

@@ -7,13 +7,13 @@ import (
 
 func TestEachBehaviorIsInOneGroup(t *testing.T) {
 	var all Set
-	for _, w := range append([]Switch{{Behaviors: AsLastRelease}, {Behaviors: PostgresClient}}, Switches...) {
+	for _, w := range append([]Switch{{Behaviors: AsLastRelease | FixedScales}, {Behaviors: PostgresClient}}, Switches...) {
 		if all.Has(w.Behaviors) {
 			t.Errorf("the group %b overlaps another", w.Behaviors)
 		}
 		all |= w.Behaviors
 	}
-	if all&(all+1) != 0 || all != Text|AsLastRelease|PostgresClient {
+	if all&(all+1) != 0 || all != Text|AsLastRelease|FixedScales|OwnScales|PostgresClient {
 		t.Errorf("the groups cover %b", all)
 	}
 }
