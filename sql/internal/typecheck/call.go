@@ -84,7 +84,8 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	signature.Result = resultType(signature.Name, signature.Result, args)
 	if c.Decimals.needsNumericResult(signature.Name, args) && c.Decimals.OwnScales() {
 		signature.Result = coltype.Numeric
-	} else if signature.Result == coltype.Numeric {
+	}
+	if signature.Result == coltype.Numeric {
 		signature.Result = NumericResult(signature.Name, args...)
 	}
 	converted := make([]planner.Expr, len(args))

@@ -121,8 +121,8 @@ func NumericResult(function string, args ...planner.Expr) arrow.DataType {
 		fixed := coltype.FixedType(e.Type())
 		return !isExact(fixed) || sqltype.AsDecimal(fixed).Scale > 0
 	}
-	keepsWhole := slices.Contains([]string{"+", "-", "*", "%", "abs", "sum"}, function) && !slices.ContainsFunc(args, hasPlaces)
-	makesWhole := function == "div" || len(args) == 1 && slices.Contains([]string{"round", "trunc", "floor", "ceil"}, function)
+	keepsWhole := slices.Contains([]string{"+", "-", "*", "%", "abs", "sum", "gcd", "lcm", "trim_scale"}, function) && !slices.ContainsFunc(args, hasPlaces)
+	makesWhole := function == "div" || len(args) == 1 && slices.Contains([]string{"round", "trunc", "floor", "ceil", "sign", "factorial"}, function)
 	if keepsWhole || makesWhole {
 		return sqltype.WithFixed(coltype.Numeric, catalog.Decimal(catalog.MaxDecimalPrecision, 0))
 	}
