@@ -263,7 +263,7 @@ func TestSignaturesAreAccepted(t *testing.T) {
 		word      = regexp.MustCompile(`\w+\(?`)
 	)
 	values := map[string]string{"any": "1", "number": "1", "struct": "ROW(1)", "field": "hour", "form": "NFC"}
-	for _, name := range strings.Fields("boolean smallint integer bigint double decimal text bytea date time timestamp timestamptz interval uuid json jsonb") {
+	for _, name := range strings.Fields("boolean smallint integer bigint double decimal numeric text bytea date time timestamp timestamptz interval uuid json jsonb") {
 		values[name] = "(NULL::" + name + ")"
 	}
 	c := harness.Dial(t, harness.StartDev(t, t.TempDir()).Flight)
