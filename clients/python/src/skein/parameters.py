@@ -217,8 +217,8 @@ def _share_type(values: Sequence[Any], kinds: set[type], target: _Target) -> boo
     if kinds in ({Decimal}, {int, Decimal}):
         # A common scale would add zeros, which a text or a numeric column keeps.
         if target.name.startswith("decimal(38,"):
-            present = (Decimal(v) for v in values if v is not None)
-            return len({v.as_tuple().exponent for v in present}) == 1
+            numbers = (Decimal(v) for v in values if v is not None)
+            return len({v.as_tuple().exponent for v in numbers}) == 1
         return not target.is_text
     if any(issubclass(kind, (datetime, time)) for kind in kinds):
         present = [value for value in values if value is not None]
