@@ -41,6 +41,7 @@ func planGateChecks(t *testing.T) gateChecks {
 func (g gateChecks) whileMixed() {
 	g.createTables()
 	g.expectVersion5Open() // No feature of the release waits for the finalization.
+	g.refusedOverPostgres(storeTinyNumber, "22003")
 	g.consistencyWhileMixed()
 }
 
@@ -64,4 +65,12 @@ func (g gateChecks) afterFinalization() {
 		harness.MustExec(g.T, g.client(), statement)
 	}
 	awaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
+	g.expectAllDigits()
+}
+
+const storeTinyNumber = "UPDATE digits SET n = (s || 'e-25')::numeric"
+
+// expectAllDigits checks a plain numeric column that is older than compat.Numerics.
+func (g gateChecks) expectAllDigits() {
+	g.mustExecPostgres(storeTinyNumber + "; SELECT 1 / (n = 0.25e-25)::int FROM digits")
 }

@@ -21,6 +21,7 @@ func TestGatesOfASkippedReleaseOnACluster(t *testing.T) {
 	g.expectVersion5Closed()
 	finalize(t, g.client())
 	g.expectVersion5Open()
+	g.expectAllDigits()
 	g.expectDeclared("undeclared", false)
 }
 
@@ -116,8 +117,6 @@ func (g gateChecks) expectVersion5Open() {
 	for _, statement := range version5Statements {
 		harness.MustExec(g.T, g.client(), statement)
 	}
-	// A column keeps all digits, even if it is older than the gate.
-	g.mustExecPostgres("UPDATE digits SET n = (s || 'e-25')::numeric; SELECT 1 / (n = 0.25e-25)::int FROM digits")
 }
 
 func (g gateChecks) mustExecPostgres(text string) {
