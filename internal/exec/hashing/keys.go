@@ -113,8 +113,16 @@ func (k *KeyEncoder) AssumeNoNulls() { k.noNulls = true }
 
 func (k *KeyEncoder) Len() int { return k.n }
 
-// Hashes returns the hash of each encoded row.
-func (k *KeyEncoder) Hashes() []uint64 { return k.hashes[:k.n] }
+// Hashes returns the hash of each encoded row. All NULL keys have the same hash.
+func (k *KeyEncoder) Hashes() []uint64 {
+	// Encode hashes the arbitrary bytes under a NULL, because the tables look at k.nulls first.
+	for i, null := range k.nulls {
+		if null {
+			k.hashes[i] = 0
+		}
+	}
+	return k.hashes[:k.n]
+}
 
 // placeWide assigns columns to the words of a wideKey, widest first: as widths
 // are powers of two no column straddles the words.

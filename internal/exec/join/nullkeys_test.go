@@ -18,7 +18,7 @@ import (
 	"skein/planner"
 )
 
-// keyRows returns rows of BIGINT keys, in which -1 stands for NULL.
+// keyRows returns rows of BIGINT keys, in which a negative value stands for NULL.
 func keyRows(schema *arrow.Schema, n int, value func(row, key int) int64) []operator.Operator {
 	source := &exectest.Source{Output: schema}
 	for lo := 0; lo < n; lo += columnar.BatchRows {
@@ -101,5 +101,22 @@ func TestNullKeysOfManyPatterns(t *testing.T) {
 			checkNullMarks(t, keys, 512, left, right, 256)
 			checkNullMarks(t, keys, 512, right, left, 256)
 		})
+	}
+}
+
+// A null-safe key is all that remains beside a strict key that is NULL. Its NULLs are equal, whatever bytes they cover.
+func TestNullSafeKeyBesideANullKey(t *testing.T) {
+	const rows = 1000
+	schema := vectest.Schema(catalog.BigInt, catalog.BigInt)
+	for _, build := range []planner.BuildSide{planner.BuildLeft, planner.BuildRight} {
+		op := &planner.HashJoin{Kind: planner.MarkJoin, Build: build, Schema: exectest.JoinOutput(planner.MarkJoin, schema, schema),
+			On: []planner.JoinKey{{Left: 0, Right: 0}, {Left: 1, Right: 1, NullSafe: true}}}
+		left := keyRows(schema, rows, func(int, int) int64 { return -1 })
+		right := keyRows(schema, rows, func(int, int) int64 { return -2 })
+		parts := vectest.Must(New(op, left, right, nil, &operator.Env{Budget: mem.NewBudget("query", 0, nil)}))
+		got := exectest.Drain(t, operator.NewUnion(parts))
+		if nulls := slices.DeleteFunc(got, func(r vectest.Row) bool { return r[2] != nil }); len(nulls) != rows {
+			t.Errorf("build %s: %d NULL marks instead of %d", build, len(nulls), rows)
+		}
 	}
 }
