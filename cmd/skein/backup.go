@@ -26,7 +26,8 @@ func newBackup() *cobra.Command {
 			"With --follow it then archives all changes until it is stopped, so that any later moment can be restored.",
 	}
 	cmd.Flags().IntVar(&o.Keep, "keep", 0, "afterwards delete all but the latest N backups in DEST; 0 keeps all")
-	cmd.Flags().Var((*backup.Period)(&o.KeepFor), "keep-for", "delete the backups and archived changes that no moment of this period needs, such as '7 days'")
+	cmd.Flags().Var(backup.Retention{Period: (*backup.Period)(&o.KeepFor)}, "keep-for",
+		"delete the backups and archived changes that no moment of this period needs, such as '7 days'")
 	return withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
 		switch {
 		case o.Keep < 0:

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/base/durationtext"
 	"skein/internal/exec/scalar/casts"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -78,7 +79,7 @@ func (b *Binder) retentionOption(def *pgquery.DefElem) (*time.Duration, error) {
 		return nil, err
 	}
 	d, err := ParseRetention(text)
-	if err != nil {
+	if err = cmp.Or(err, durationtext.CheckUnits(text)); err != nil {
 		return nil, b.badOption(def, text, err)
 	}
 	return &d, nil
@@ -131,7 +132,7 @@ func (c *creation) readTTLOption(ttl *catalog.TTL, def *pgquery.DefElem) error {
 		if err == nil && iv == (arrow.MonthDayNanoInterval{}) {
 			err = errors.New("it must be above zero; RESET (ttl) turns expiry off")
 		}
-		if err != nil {
+		if err = cmp.Or(err, durationtext.CheckUnits(text)); err != nil {
 			return c.badOption(def, text, err)
 		}
 		ttl.Months, ttl.Days, ttl.Nanos = iv.Months, iv.Days, iv.Nanoseconds

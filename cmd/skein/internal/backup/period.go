@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"skein/internal/base/durationtext"
 	"skein/sql/bind"
 )
 
@@ -34,3 +35,14 @@ func (p *Period) String() string {
 
 // Type implements pflag.Value.
 func (p *Period) Type() string { return "duration" }
+
+// Retention is a Period after which data is deleted.
+type Retention struct{ *Period }
+
+// Set implements pflag.Value.
+func (r Retention) Set(text string) error {
+	if err := durationtext.CheckUnits(text); err != nil {
+		return err
+	}
+	return r.Period.Set(text)
+}
