@@ -21,7 +21,9 @@ var (
 	freeDesc            = prometheus.NewDesc("skein_cluster_free_bytes", "Free space on the data volume of a worker.", []string{"node"}, nil)
 	lowDiskDesc         = prometheus.NewDesc("skein_cluster_low_disk", "1 if a worker is low on disk space and takes no rows, otherwise 0.", []string{"node"}, nil)
 
-	damagedDesc   = prometheus.NewDesc("skein_cluster_damaged_replicas", "Replicas whose data is known to be corrupt or wrong.", nil, nil)
+	damagedDesc       = prometheus.NewDesc("skein_cluster_damaged_replicas", "Replicas whose data is known to be corrupt or wrong.", nil, nil)
+	archiveDamageDesc = prometheus.NewDesc("skein_cluster_archive_damaged_files",
+		"Files of an archive that its follower has found missing or damaged.", []string{"chain"}, nil)
 	conflictsDesc = prometheus.NewDesc("skein_cluster_inconsistent_groups", "Raft groups whose replicas differ and stay so.", nil, nil)
 )
 
@@ -32,7 +34,7 @@ type clusterCollector struct{ cluster *cluster.Client }
 func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, archiveAgeDesc, activeVersionDesc,
-		lagDesc, freeDesc, lowDiskDesc, damagedDesc, conflictsDesc,
+		lagDesc, freeDesc, lowDiskDesc, damagedDesc, conflictsDesc, archiveDamageDesc,
 	} {
 		out <- d
 	}
@@ -63,6 +65,7 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	for _, chain := range snap.Meta.Chains {
 		if chain.Archived != 0 {
 			gauge(archiveAgeDesc, max(0, int(time.Since(time.UnixMicro(chain.Archived)).Seconds())), chain.ID)
+			gauge(archiveDamageDesc, int(chain.Verification.Damaged), chain.ID)
 		}
 	}
 	for _, w := range snap.Summaries() {

@@ -53,7 +53,7 @@ var healthChecks = []struct {
 	{"tablet_quorums", healthChecker.checkTabletQuorums},
 	{"replicas", healthChecker.checkReplicas},
 	{"disk", healthChecker.checkDisk},
-	{"backup", healthChecker.checkBackup},
+	{"backup", healthChecker.checkBackupAndArchives},
 	{"upgrade", healthChecker.checkUpgrade},
 	{"privileges", healthChecker.checkPrivileges},
 	{"corruption", healthChecker.checkCorruption},

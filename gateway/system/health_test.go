@@ -38,6 +38,12 @@ func TestHealth(t *testing.T) {
 		missing           any
 	}{
 		"healthy": {func(*State) {}, "ok ok ok ok ok ok", "57.0 GiB (57%) on node 3", healthy, nil},
+		"an archive is damaged, and another is behind": {func(s *State) {
+			s.Meta.Chains = []metastore.Chain{{ID: "a", Verification: metastore.Verification{Damaged: 2}}, {ID: "b", Archived: 1}}
+		}, "ok ok ok ok ok critical", "a has 2 missing or damaged files. The archive b is", healthy, nil},
+		"an archive cannot be verified": {func(s *State) {
+			s.Meta.Chains = []metastore.Chain{{ID: "a", Verification: metastore.Verification{Failing: true}}}
+		}, "ok ok ok ok ok warning", "a cannot be verified", healthy, nil},
 		"a follower is down": {func(s *State) { s.Status = s.Status[:2] },
 			"warning warning warning warning unknown ok", "One more failure loses the quorum", degraded, "3"},
 		"the leader is down": {func(s *State) { s.Status = s.Status[1:] },

@@ -6,11 +6,18 @@ package archiveproto
 
 import (
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
 // ActionPoll is the Flight action that takes a Request and returns a Reply, both as JSON.
 const ActionPoll = "skein.poll_archive"
+
+// VerificationGate gates the result of a follower's verification in the meta group's record of a chain.
+const VerificationGate compat.Gate = 6
+
+// BundlesGate gates the objects of an archive that hold the files of several tables.
+const BundlesGate compat.Gate = 6
 
 // Request asks what has happened since a moment. It may be repeated.
 type Request struct {
@@ -29,6 +36,8 @@ type Request struct {
 	Replaces string `json:"replaces,omitempty"`
 	// WantCatalog asks for Reply.Catalog.
 	WantCatalog bool `json:"want_catalog,omitempty"`
+	// Verification, unless it is nil, replaces what skein.health says about the archive's files.
+	Verification *metastore.Verification `json:"verification,omitempty"`
 }
 
 // Reply describes the interval (Request.After, UpTo].
@@ -36,6 +45,8 @@ type Reply struct {
 	// Cluster is the cluster's id, and Now its clock.
 	Cluster string `json:"cluster"`
 	Now     int64  `json:"now"`
+	// Version is the cluster's active compatibility version. Only a gateway sets it, and one of release 0.5 does not.
+	Version int `json:"version,omitempty"`
 	// Lost says why the chain cannot continue from Request.After. The following fields are then empty.
 	Lost string `json:"lost,omitempty"`
 	// UpTo is in the past for every gateway, and the catalog is closed up to it.

@@ -22,6 +22,16 @@ type Chain struct {
 	Replaces string `json:"replaces,omitempty"`
 	// Lost says why the chain cannot continue, or is "".
 	Lost string `json:"lost,omitempty"`
+	// Verification is the last one that a follower has reported.
+	Verification Verification `json:"verification,omitzero"`
+}
+
+// Verification is what a follower has found by reading the files of its archive. It needs archiveproto.VerificationGate.
+type Verification struct {
+	// Damaged counts the files that are missing or cannot be used.
+	Damaged uint32 `json:"damaged,omitempty"`
+	// Failing says that several attempts in a row have not reached the end.
+	Failing bool `json:"failing,omitempty"`
 }
 
 // PollChain closes the catalog up to the moment UpTo, and records a chain's progress. The other fields are those of
@@ -34,6 +44,8 @@ type PollChain struct {
 	Replaces    string `json:"replaces,omitempty"`
 	Hold        int64  `json:"hold,omitempty"`
 	WantCatalog bool   `json:"want_catalog,omitempty"`
+
+	Verification *Verification `json:"verification,omitempty"`
 }
 
 func (PollChain) Command() string { return CmdPollChain }

@@ -33,7 +33,7 @@ func PollArchive(ctx context.Context, c *Client, r archiveproto.Request) (*archi
 			return nil, err
 		}
 	}
-	reply.Now = archiveproto.MomentOf(c.Clock.Now())
+	reply.Now, reply.Version = archiveproto.MomentOf(c.Clock.Now()), c.Current().Meta.Compatibility.Active
 	return reply, nil
 }
 
@@ -46,6 +46,9 @@ func pollChain(ctx context.Context, c *Client, r archiveproto.Request) (*archive
 	}
 	if r.After != 0 && r.Until != 0 {
 		poll.UpTo = min(poll.UpTo, r.Until)
+	}
+	if c.Current().Meta.Compatibility.Open(archiveproto.VerificationGate) {
+		poll.Verification = r.Verification
 	}
 	reply := &archiveproto.Reply{}
 	if err := c.Meta(ctx, poll, reply); err != nil {

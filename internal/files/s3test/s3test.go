@@ -42,6 +42,7 @@ type Server struct {
 // Fault is what goes wrong with a request. The zero value is nothing.
 type Fault struct {
 	Status     int    // answer with this status instead
+	Code       string // the error code in the body of that answer
 	RetryAfter string // a header of that answer
 	// Break closes the connection after After bytes of the response body. Stall sends
 	// nothing more from there on, until the client gives up.
@@ -164,6 +165,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Retry-After", fault.RetryAfter)
 		}
 		w.WriteHeader(fault.Status)
+		if fault.Code != "" {
+			io.WriteString(w, "<Error><Code>"+fault.Code+"</Code></Error>")
+		}
 	case fault.Break || fault.Stall:
 		s.handler.ServeHTTP(&faultyWriter{w, r, fault}, r)
 	default:

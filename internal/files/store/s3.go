@@ -225,6 +225,9 @@ func (b *bucket) remove(ctx context.Context, url string) error {
 	return s3Error(ctx, "remove", url, b.blobs.Delete(ctx, b.key(url)))
 }
 
+// ErrCold says that an object exists, but is in a storage class such as Glacier, which serves no reads.
+var ErrCold = errors.New("the object is in cold storage")
+
 // s3Error describes a failed request. It omits the endpoint and the store's own message,
 // which may quote credentials.
 func s3Error(ctx context.Context, verb, url string, err error) error {
@@ -255,6 +258,9 @@ func s3Error(ctx context.Context, verb, url string, err error) error {
 	}
 	failure := sqlstate.New(sqlstate.IOError, "cannot %s %s: the object store answered with status %d (%s)", verb, url, status, code)
 	switch {
+	case code == "InvalidObjectState":
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot %s %s: %w (%s)", verb, url, ErrCold, code).
+			WithHint("Retrieve it first, for example with aws s3api restore-object.")
 	case code == "NoSuchBucket":
 		return failure.WithHint("Create the bucket, or correct the server's setting file_roots.")
 	case status == http.StatusNotFound && verb != "write" && verb != "list":

@@ -97,6 +97,9 @@ func (l *Log) Poll(r *metastore.PollChain) (int64, *sqlstate.Error) {
 	} else {
 		c.Held = max(min(cmp.Or(r.Hold, c.Held), c.Held), c.Began)
 	}
+	if r.Verification != nil {
+		c.Verification = *r.Verification
+	}
 	for c.Archived != 0 && c.Replaces != "" {
 		old, _ := l.chain(c.Replaces)
 		l.remove(hasID(c.Replaces))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"skein/internal/archiveproto"
+	"skein/internal/base/compat"
 	"skein/internal/client"
 	"skein/sqlstate"
 )
@@ -29,8 +30,14 @@ type source struct {
 	// cluster is the id that the first connection found. It is set before any other goroutine connects.
 	cluster   *string
 	preferred atomic.Int64 // an index of addresses, modulo their number
+	version   atomic.Int64 // the active one of the cluster, as of the last poll
 
 	session *client.Client // of the rounds, or nil
+}
+
+// passes reports whether the archive may get what is behind a gate. Until then, the last release must be able to go on with it.
+func (s *source) passes(gate compat.Gate) bool {
+	return compat.Cluster{Active: int(s.version.Load())}.Open(gate)
 }
 
 // open makes sure that there is a session.
@@ -119,6 +126,7 @@ func (s *source) pollOn(ctx context.Context, c *client.Client, request archivepr
 		return nil, errOtherCluster
 	}
 	s.metrics.setClock(reply.Now)
+	s.version.Store(int64(reply.Version))
 	if reply.Lost == "" && (reply.UpTo < request.After || request.WantCatalog && reply.Catalog == nil) {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the gateway's reply does not fit the poll")
 	}
