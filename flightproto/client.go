@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -471,7 +472,8 @@ func (c *Conn) Write(ctx context.Context, header *pb.WriteHeader, schema *arrow.
 	}
 	caller := ctx
 	ctx, cancel := context.WithCancel(ctx)
-	put, err := c.client.DoPut(ctx)
+	repeatable := new(atomic.Bool)
+	put, err := c.client.DoPut(ctx, repeatableOption{repeatable: repeatable})
 	if err != nil {
 		cancel()
 		return nil, c.failed(err)
@@ -479,7 +481,7 @@ func (c *Conn) Write(ctx context.Context, header *pb.WriteHeader, schema *arrow.
 	descriptor := &flight.FlightDescriptor{Type: flight.DescriptorCMD, Cmd: raw}
 	batches := NewBatchWriter(put, PhysicalSchema(schema), descriptor)
 	batches.payloads.gives = c.local != nil
-	return &Writer{conn: c, caller: caller, cancel: cancel, put: put, batches: batches}, nil
+	return &Writer{conn: c, caller: caller, cancel: cancel, put: put, batches: batches, repeatable: repeatable}, nil
 }
 
 // Writer sends rows to a worker. It is used by one goroutine.
@@ -489,6 +491,8 @@ type Writer struct {
 	cancel  context.CancelFunc
 	put     flight.FlightService_DoPutClient
 	batches *BatchWriter
+
+	repeatable *atomic.Bool
 }
 
 // Send sends the selected rows of a batch and keeps no reference to it. It blocks under backpressure from the worker.

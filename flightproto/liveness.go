@@ -46,6 +46,8 @@ type liveness struct {
 	life     context.Context
 	stop     context.CancelFunc
 	tasks    sync.WaitGroup
+
+	interruption Interruption // guarded by mu
 }
 
 func newLiveness(conn *grpc.ClientConn, address string, timeout func() time.Duration) *liveness {
@@ -72,7 +74,12 @@ func (l *liveness) NewStream(ctx context.Context, desc *grpc.StreamDesc, method 
 	if l.hung.Load() && ctx.Err() == nil {
 		return nil, l.errHung()
 	}
-	s := &watchedStream{detector: l, action: desc.StreamName == "DoAction"}
+	s := &watchedStream{detector: l, method: desc.StreamName}
+	for _, option := range opts {
+		if o, ok := option.(repeatableOption); ok {
+			s.repeatable = o.repeatable
+		}
+	}
 	s.sending.stream, s.receiving.stream = s, s
 	ctx, s.cancel = context.WithCancel(ctx)
 	l.begin(&s.sending)
@@ -86,15 +93,18 @@ func (l *liveness) NewStream(ctx context.Context, desc *grpc.StreamDesc, method 
 
 // wait is one direction of a stream while its caller is inside gRPC. The detector's mutex guards it.
 type wait struct {
-	stream  *watchedStream
-	index   int  // in liveness.waiting
-	blocked bool // a tick has found it waiting
+	stream *watchedStream
+	index  int           // in liveness.waiting
+	waited time.Duration // the ticks that have found it waiting
 }
 
 func (l *liveness) begin(w *wait) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	w.index, w.blocked, l.waiting = len(l.waiting), false, append(l.waiting, w)
+	w.index, w.waited, l.waiting = len(l.waiting), 0, append(l.waiting, w)
+	if s := w.stream; s.began.IsZero() || w == &s.sending && s.method == "DoExchange" {
+		s.began = time.Now()
+	}
 	if !l.watching && l.life.Err() == nil {
 		l.watching = true
 		l.tasks.Go(l.watch)
@@ -108,7 +118,7 @@ func (l *liveness) end(w *wait) bool {
 	last := len(l.waiting) - 1
 	l.waiting[last].index, l.waiting[w.index] = w.index, l.waiting[last]
 	l.waiting[last], l.waiting = nil, l.waiting[:last]
-	return w.blocked
+	return w.waited > 0
 }
 
 // watch runs until the worker has answered and no call waits. It measures the silence in ticks, so
@@ -142,16 +152,17 @@ func (l *liveness) watch() {
 	}
 }
 
-// visit marks the waiting calls, and aborts them if the worker is hung. It reports whether to keep watching.
+// visit marks the waiting calls, and aborts them if the worker is hung or they are interrupted. It reports whether to keep watching.
 func (l *liveness) visit(silent bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, w := range l.waiting {
-		if w.blocked && l.hung.Load() { // Otherwise it may only be reading what has arrived.
+		blocked := w.waited > 0 // Otherwise it may only be reading what has arrived.
+		if blocked && l.hung.Load() || l.interruption.selects(w) {
 			w.stream.givenUp.Store(true)
 			w.stream.cancel()
 		}
-		w.blocked = true
+		w.waited += livenessTick
 	}
 	l.watching = silent || len(l.waiting) > 0
 	return l.watching
@@ -173,7 +184,10 @@ func (l *liveness) probe() (end func()) {
 type watchedStream struct {
 	grpc.ClientStream
 	detector           *liveness
-	action             bool // its answer is read as it arrives
+	method             string
+	began              time.Time    // of the call, or of a session's last request; guarded by the detector's mutex
+	received           atomic.Int64 // messages
+	repeatable         *atomic.Bool // nil unless the stream is a Writer's
 	cancel             context.CancelFunc
 	givenUp            atomic.Bool
 	sending, receiving wait
@@ -193,9 +207,10 @@ func (s *watchedStream) SendMsg(m any) error {
 func (s *watchedStream) RecvMsg(m any) error {
 	s.detector.begin(&s.receiving)
 	err := s.ClientStream.RecvMsg(m)
+	s.received.Add(1)
 	if blocked := s.detector.end(&s.receiving); err != nil {
 		s.cancel()
-	} else if blocked || s.action {
+	} else if blocked || s.method == "DoAction" { // The answer to an action is read as it arrives.
 		s.detector.heard.Store(true)
 	}
 	return s.explain(err)
