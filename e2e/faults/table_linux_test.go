@@ -1,0 +1,41 @@
+package faults
+
+import (
+	"fmt"
+	"syscall"
+
+	"skein/e2e/internal/harness"
+)
+
+// fault is a row of the table.
+type fault struct {
+	name    string
+	workers int    // 0 for harness.Workers
+	roles   []role // of the faulty worker; nil for all
+	proxied bool   // The workers are reached through proxies, which lab.cut needs.
+	// prepare, if not nil, may change the processes' arguments before they start.
+	prepare func(*lab)
+	// begin starts the fault. The cluster must be able to recover after end.
+	begin func(*lab) (end func())
+	// health returns a regular expression for a row "name: summary" of skein.health whose status is not ok. It is nil for a
+	// fault that does not impair the cluster.
+	health func(*lab) string
+}
+
+var table = []fault{
+	{name: "killed worker", begin: kill, health: noAnswer},
+	{name: "frozen worker", begin: freeze, health: noAnswer},
+}
+
+func kill(l *lab) (end func()) {
+	l.Workers[l.faulty].Kill()
+	return func() { l.startWorker(l.faulty) }
+}
+
+func freeze(l *lab) (end func()) {
+	process := l.Workers[l.faulty].Cmd.Process
+	harness.NoError(l.T, process.Signal(syscall.SIGSTOP))
+	return func() { harness.NoError(l.T, process.Signal(syscall.SIGCONT)) }
+}
+
+func noAnswer(l *lab) string { return fmt.Sprintf(`workers: .*No answer from node %d\b`, l.faulty+1) }
