@@ -187,6 +187,7 @@ func (m *Meta) SplitTablet(ctx context.Context, r metastore.SplitTablet) (metast
 	}
 	return m.ReshapeTablets(ctx, metastore.ReshapeTablets{
 		RequestID: r.RequestID, Kind: metastore.JobSplit, Tablets: []catalog.TabletID{r.Tablet}, At: r.At, Automatic: r.Automatic, AtUnixMS: r.AtUnixMS,
+		UnseenJobs: r.UnseenJobs,
 	})
 }
 

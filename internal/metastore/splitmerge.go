@@ -2,6 +2,7 @@ package metastore
 
 import (
 	"skein/catalog"
+	"skein/internal/base/compat"
 )
 
 // Commands that split and merge tablets. Each has a JSON request below and
@@ -23,7 +24,13 @@ type ReshapeTablets struct {
 	// Automatic says that no user has asked for it.
 	Automatic bool  `json:"automatic,omitempty"`
 	AtUnixMS  int64 `json:"at_unix_ms"`
+	// UnseenJobs, if not 0, is the first job id that the sender has not counted against its limit. The request fails with
+	// 55006 if such a split or merge is running. It needs the gate PacedJobsGate.
+	UnseenJobs uint64 `json:"unseen_jobs,omitempty"`
 }
+
+// PacedJobsGate gates the fields of heartbeats, splits and merges by which the workers limit their background work together.
+const PacedJobsGate compat.Gate = 6
 
 func (ReshapeTablets) Command() string { return CmdReshape }
 
@@ -35,6 +42,8 @@ type SplitTablet struct {
 	At        *catalog.Splitter `json:"at,omitempty"`
 	Automatic bool              `json:"automatic,omitempty"`
 	AtUnixMS  int64             `json:"at_unix_ms"`
+	// UnseenJobs is that of ReshapeTablets.
+	UnseenJobs uint64 `json:"unseen_jobs,omitempty"`
 }
 
 func (SplitTablet) Command() string { return CallSplitTablet }

@@ -29,6 +29,13 @@ func (s *State) reshapeTablets(r *metastore.ReshapeTablets) metastore.Answer {
 		return metastore.Reject(sqlstate.New(sqlstate.ObjectInUse, "transaction %s is altering table %s", lock.Holder, record.Table.QualifiedName()).
 			WithHint("Try again when it has ended."))
 	}
+	unseen := func(j metastore.Job) bool {
+		reshapes := j.Kind == metastore.JobSplit || j.Kind == metastore.JobMerge
+		return reshapes && j.State == metastore.JobRunning && j.ID >= r.UnseenJobs
+	}
+	if r.UnseenJobs != 0 && slices.ContainsFunc(s.jobs.List(), unseen) {
+		return metastore.Reject(sqlstate.New(sqlstate.ObjectInUse, "another split or merge has started meanwhile"))
+	}
 	detail := metastore.Reshape{At: r.At, Automatic: r.Automatic}
 	if err := checkReshape(record.Table, r.Kind, at, &detail); err != nil {
 		return metastore.Reject(err)
