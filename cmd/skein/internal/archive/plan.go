@@ -26,6 +26,8 @@ type Plan struct {
 	Earlier []Base // the newest first
 	// Notes are for the user.
 	Notes []string
+	// Uncovered is set by PlanInGap. It is the refusal of a restore that needs all tables.
+	Uncovered error
 
 	last int64 // a record that ends at or after Moment
 }
@@ -119,7 +121,7 @@ func (l *Log) Records(ctx context.Context, p *Plan, visit func(*Record) error) e
 	var previous *Header
 	err := l.scan(ctx, p.Base.Next, p.last, true, func(n int64, r *Record, err error) error {
 		if err == nil && (r.Chain != p.Base.Chain || r.After != reached || previous != nil && !r.follows(previous) ||
-			slices.ContainsFunc(r.Gaps, func(g Gap) bool { return g.After < p.Moment && p.Moment < g.Before })) {
+			p.Uncovered == nil && r.hasGapAt(p.Moment)) {
 			err = l.unlinked(n)
 		}
 		if isLost(err) {

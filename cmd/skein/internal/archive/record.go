@@ -86,6 +86,8 @@ type Body struct {
 	Positions []archiveproto.Position `json:"positions,omitempty"`
 	Resets    []archiveproto.Reset    `json:"resets,omitempty"`
 	Tables    []Table                 `json:"tables,omitempty"`
+	// Losses are the gaps of single tables. Release 0.5 neither writes nor reads them.
+	Losses []Loss `json:"losses,omitempty"`
 	// Reasons explain the gaps, or the start of a chain.
 	Reasons []string `json:"reasons,omitempty"`
 }

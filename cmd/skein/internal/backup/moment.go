@@ -122,7 +122,7 @@ func (m *moment) replayChanges(ctx context.Context, s *rolled, tables []*rows) (
 	return failed, each(ctx, m.options.Jobs, tables, func(ctx context.Context, t *rows) error {
 		var resolved *replay.Table
 		h := s.histories[t.ID]
-		err := checkChanges(ctx, h, meter)
+		err := m.checkChanges(ctx, h, meter)
 		if err == nil {
 			resolved, err = h.changes.Resolve(ctx, s.manifest.Catalog.Relation(t.ID), replay.Rows{Columns: h.columns, Files: t.Files}, &meter.Progress)
 			if sqlstate.CodeOf(err) == sqlstate.IOError { // The store or the temporary folder has failed, not this table.
@@ -138,8 +138,11 @@ func (m *moment) replayChanges(ctx context.Context, s *rolled, tables []*rows) (
 	})
 }
 
-func checkChanges(ctx context.Context, h *tableHistory, meter *meter) error {
+func (m *moment) checkChanges(ctx context.Context, h *tableHistory, meter *meter) error {
 	const hint = "Put back a copy of what is damaged. Or restore an earlier moment, or one after the next base backup: --verify shows the intact spans."
+	if h.inGap {
+		return fmt.Errorf("its history has a gap: %w", m.plan.Uncovered)
+	}
 	if h.changes == nil {
 		return sqlstate.New(sqlstate.DataCorrupted, "the archive has no copy of the rows as of %s", archive.FormatMoment(h.copiedAt)).WithHint(hint)
 	}

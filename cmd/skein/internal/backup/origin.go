@@ -84,13 +84,26 @@ func chooseByTime(ctx context.Context, o Options, l *location) (_ *archive.Plan,
 	case err != nil:
 		return nil, "", err
 	case len(listed) == 0:
-		return nil, "", refusal
+		plan, err = planInGap(ctx, o, l, refusal)
+		return plan, "", err
 	case len(listed) > 1:
 		return nil, "", sqlstate.New(sqlstate.InvalidParameter, "%d backups were taken in the second %s", len(listed), listed[0].Taken.Format(time.RFC3339)).
 			WithHint("Name one with --manifest. --list shows them.")
 	}
 	printNote(o, "using %s, which --list shows with this time; it is as of %s", listed[0].name, archive.FormatMoment(listed[0].Taken.UnixMicro()))
 	return nil, listed[0].name, nil
+}
+
+// planInGap plans a restore that may do without some tables, at a moment in a gap. Otherwise it returns the refusal.
+func planInGap(ctx context.Context, o Options, l *location, refusal error) (*archive.Plan, error) {
+	plan, err := archive.Open(l.store).PlanInGap(ctx, o.To)
+	if plan == nil {
+		return nil, cmp.Or(err, refusal)
+	}
+	if partial := len(o.Tables)+len(o.Exclude) > 0 || o.ContinueOnError; !partial {
+		return nil, fmt.Errorf("%w\n--table, --exclude or --continue-on-error restores the tables that have no gap at that moment", refusal)
+	}
+	return plan, nil
 }
 
 // backupsSince returns the headers of the wanted backups that were taken at or after a moment, the newest first.

@@ -30,6 +30,7 @@ type tableHistory struct {
 	columns  []int
 	copiedAt int64
 	changes  *replay.Changes // nil as long as there is no copy
+	inGap    bool            // The rows of the moment are unknown.
 }
 
 // readBase reads the manifest of a base backup.
@@ -100,7 +101,16 @@ func (s *rolled) apply(r *archive.Record) error {
 			}
 		}
 	}
+	s.markGaps(r)
 	return nil
+}
+
+func (s *rolled) markGaps(r *archive.Record) {
+	for _, id := range r.LostAt(s.replay.Moment) {
+		if h := s.histories[id]; h != nil {
+			h.inGap = true
+		}
+	}
 }
 
 // extend adds a record's copies and changes up to the moment.

@@ -157,6 +157,9 @@ func (r *round) gaps() (gaps []archive.Gap, reasons []string) {
 func (r *round) record(last *archive.Header) *archive.Record {
 	out := &archive.Record{Header: archive.Header{Chain: last.Chain, Cluster: last.Cluster, Fingerprint: last.Fingerprint, After: r.after, UpTo: r.upTo}}
 	out.Gaps, out.Reasons = r.gaps()
+	for _, l := range r.ended {
+		out.Losses = append(out.Losses, archive.Loss{Table: l.table.ID, Gap: archive.Gap{After: l.after, Before: l.before}})
+	}
 	out.Versions, out.Resets = r.versions, r.resets
 	for _, id := range slices.Sorted(maps.Keys(r.positions)) {
 		if p := r.positions[id]; p != r.recorded[id] {
