@@ -3,6 +3,7 @@ package consensus
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -55,13 +56,38 @@ func (n *Node) endHistory(ctx context.Context) {
 			continue
 		}
 		rows = append(rows[max(len(rows)-int(freeingTime/historyInterval), 0):], n.host.cfg.Store.RowHistory())
-		if lacking > freeing {
-			if until, bytes := firstToEnd(endable(n.meta.Local(), n.ID(), n.host.Tablet), rows, lacking-freeing); len(until) > 0 && n.submitEnd(ctx, until) {
-				n.log.Warn("ended the history of dropped tables or columns to free disk space", "tables", len(until), "bytes", bytes)
-				freeing, freed = freeing+bytes, time.Now()
-			}
+		if lacking <= freeing {
+			continue
+		}
+		snapshot = n.meta.Local()
+		spare, needed := splitByArchive(endable(snapshot, n.ID(), n.host.Tablet), metastore.UnarchivedFrom(snapshot))
+		until, bytes := firstToEnd(spare, rows, lacking-freeing)
+		warning, coming := "ended the history of dropped tables or columns to free disk space", freeing
+		if n.host.Space().Pressure { // Only then does the store discard rows.
+			coming += rowsBelow(rows, math.MaxInt64)
+		}
+		if danger := n.host.space.danger(); len(until) == 0 && danger > coming {
+			until, bytes = firstToEnd(needed, nil, danger-coming)
+			warning = "writes are in danger: ended the history of dropped tables that an archive still needs"
+		}
+		if len(until) > 0 && n.submitEnd(ctx, until) {
+			n.log.Warn(warning, "tables", len(until), "bytes", bytes)
+			freeing, freed = freeing+bytes, time.Now()
 		}
 	}
+}
+
+// splitByArchive separates the history that no archive needs from that which ended after unarchived, unless that is 0.
+// It leaves out what is needed and too small to help.
+func splitByArchive(all []historyItem, unarchived uint64) (spare, needed []historyItem) {
+	for _, item := range all {
+		if unarchived == 0 || item.ended <= unarchived {
+			spare = append(spare, item)
+		} else if item.bytes >= storage.NegligibleHistory {
+			needed = append(needed, item)
+		}
+	}
+	return spare, needed
 }
 
 func (n *Node) submitEnd(ctx context.Context, until map[catalog.TableID]uint64) bool {
@@ -111,24 +137,26 @@ func endable(snapshot *metastore.MetaSnapshot, node catalog.NodeID, local func(c
 // rows holds recent samples of Store.RowHistory. The store deletes that history by itself, and the space takes time to
 // return. The largest sample therefore counts as freed before any item with a longer retention is chosen.
 func firstToEnd(all []historyItem, rows []map[time.Duration]uint64, wanted uint64) (until map[catalog.TableID]uint64, bytes uint64) {
-	shorter := func(than time.Duration) (most uint64) {
-		for _, sample := range rows {
-			sum := uint64(0)
-			for retention, n := range sample {
-				if retention < than {
-					sum += n
-				}
-			}
-			most = max(most, sum)
-		}
-		return most
-	}
 	slices.SortFunc(all, func(a, b historyItem) int {
 		return cmp.Or(cmp.Compare(a.retention, b.retention), cmp.Compare(a.ended, b.ended))
 	})
 	until = map[catalog.TableID]uint64{}
-	for ; len(all) > 0 && bytes+shorter(all[0].retention) < wanted; all = all[1:] {
+	for ; len(all) > 0 && bytes+rowsBelow(rows, all[0].retention) < wanted; all = all[1:] {
 		until[all[0].table], bytes = all[0].ended, bytes+all[0].bytes
 	}
 	return until, bytes
+}
+
+// rowsBelow returns the most bytes that a sample of Store.RowHistory has in the retentions below a bound.
+func rowsBelow(samples []map[time.Duration]uint64, bound time.Duration) (most uint64) {
+	for _, sample := range samples {
+		sum := uint64(0)
+		for retention, n := range sample {
+			if retention < bound {
+				sum += n
+			}
+		}
+		most = max(most, sum)
+	}
+	return most
 }

@@ -17,11 +17,12 @@ func retentionOf(snapshot *metastore.MetaSnapshot, known *catalog.Table, now uin
 	// Dropping a column advances Table.Defined. Other changes, such as of NOT NULL, do not, and must not raise the
 	// horizon past open transactions.
 	defined := min(snapshot.Histories[table.ID].Oldest(table), table.Defined)
-	var held uint64
+	var held, unarchived uint64
 	if !metastore.IsInternal(table.ID) {
-		held = metastore.HeldFrom(snapshot, now)
+		held, unarchived = metastore.HeldFrom(snapshot, now), metastore.UnarchivedFrom(snapshot)
 	}
 	return storage.Retention{
-		Period: snapshot.HistoryRetention(table), Columns: snapshot.DroppedColumns(known), Defined: defined, Retired: retired.At, Held: held,
+		Period: snapshot.HistoryRetention(table), Columns: snapshot.DroppedColumns(known), Defined: defined, Retired: retired.At,
+		Held: held, Unarchived: unarchived,
 	}, table.Version >= known.Version
 }

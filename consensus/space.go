@@ -151,6 +151,14 @@ func (s *diskSpace) shortage() uint64 {
 	return lacking
 }
 
+// danger is the part of the shortage for which an archive may lose history.
+func (s *diskSpace) danger() uint64 {
+	if volume, ok := s.volume.Space(); ok {
+		return min(s.shortage(), volume.Danger())
+	}
+	return 0
+}
+
 // withSpace returns the given members, except those that are low on space.
 func (s *diskSpace) withSpace(g *group, members []uint64) []uint64 {
 	nodes := g.nodes()

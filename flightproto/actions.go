@@ -49,6 +49,8 @@ type WorkerStatus struct {
 	FreeBytes   int64 `json:"free_bytes,omitempty"`
 	VolumeBytes int64 `json:"volume_bytes,omitempty"`
 	LowDisk     bool  `json:"low_disk,omitempty"`
+	// DiskPressure says that less than history_min_free is free. Release 0.5 neither sets nor reads it.
+	DiskPressure bool `json:"disk_pressure,omitempty"`
 	// Opening counts the stored replicas that the worker has yet to open after its start. Tablets may lack them.
 	Opening int `json:"opening,omitempty"`
 	// Seen is the time of the last contact with each node, in Unix milliseconds.

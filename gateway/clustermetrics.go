@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skein/gateway/internal/cluster"
+	"skein/gateway/system"
 )
 
 var (
@@ -21,6 +22,9 @@ var (
 	freeDesc            = prometheus.NewDesc("skein_cluster_free_bytes", "Free space on the data volume of a worker.", []string{"node"}, nil)
 	lowDiskDesc         = prometheus.NewDesc("skein_cluster_low_disk", "1 if a worker is low on disk space and takes no rows, otherwise 0.", []string{"node"}, nil)
 
+	historyAtRiskDesc = prometheus.NewDesc("skein_cluster_held_history_at_risk",
+		"1 if a worker's volume is so full that it may soon discard history that an archive needs, otherwise 0.", []string{"node"}, nil)
+
 	damagedDesc       = prometheus.NewDesc("skein_cluster_damaged_replicas", "Replicas whose data is known to be corrupt or wrong.", nil, nil)
 	archiveDamageDesc = prometheus.NewDesc("skein_cluster_archive_damaged_files",
 		"Files of an archive that its follower has found missing or damaged.", []string{"chain"}, nil)
@@ -34,7 +38,7 @@ type clusterCollector struct{ cluster *cluster.Client }
 func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, archiveAgeDesc, activeVersionDesc,
-		lagDesc, freeDesc, lowDiskDesc, damagedDesc, conflictsDesc, archiveDamageDesc,
+		lagDesc, freeDesc, lowDiskDesc, historyAtRiskDesc, damagedDesc, conflictsDesc, archiveDamageDesc,
 	} {
 		out <- d
 	}
@@ -78,6 +82,11 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 		}
 		gauge(freeDesc, int(w.FreeBytes), node)
 		gauge(lowDiskDesc, low, node)
+		atRisk := 0
+		if system.HeldHistoryAtRisk(snap.Meta, w) {
+			atRisk = 1
+		}
+		gauge(historyAtRiskDesc, atRisk, node)
 	}
 	for node, lag := range health.Lag {
 		gauge(lagDesc, int(lag), fmt.Sprint(uint64(node)))

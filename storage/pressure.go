@@ -16,7 +16,19 @@ const (
 	// settleTime is how long compaction and garbage collection may take to return space.
 	// They get twice as long while they are at work.
 	settleTime = 15 * time.Second
+
+	// Writes are in danger below dangerBytes beyond the reserve, plus a hundredth of the volume up to maxDangerMargin.
+	// A node refuses rows a little below dangerBytes. The margin lasts while compaction returns the space.
+	dangerBytes, maxDangerMargin = 192 << 20, 1 << 30
 )
+
+// NegligibleHistory is the size below which a replica's unarchived history always stays. Its space would save no write.
+const NegligibleHistory = 64 << 10
+
+// Danger returns how many bytes must be freed so that writes are not about to be refused, or 0.
+func (s Space) Danger() uint64 {
+	return uint64(max(min(s.Total/100, maxDangerMargin)-s.Spare(dangerBytes), 0))
+}
 
 // Shortage returns how many bytes must be freed to reach Options.HistoryMinFree, or 0. As in df, size is the used bytes
 // plus the available bytes.
@@ -30,13 +42,14 @@ type pressure struct {
 	// short is set while the space of discarded history may not be reclaimed yet.
 	short atomic.Bool
 	// pendingBytes is the size of that history. It counts as free until settled, so that no more is discarded than
-	// necessary. Only the maintenance goroutine uses these two fields.
+	// necessary. Only the maintenance goroutine uses the fields from here on.
 	pendingBytes uint64
 	settled      time.Time
+	warned       string // the last message in the log
 }
 
-// relieve discards enough history to cover the volume's shortage: shortest retention first, and then oldest first. It
-// reports whether that created work for compaction.
+// relieve discards enough history to cover the volume's shortage. What an archive still needs goes last, and only as far
+// as writes are in danger. It reports whether that created work for compaction.
 func (s *Store) relieve(available, size uint64, compacting bool) bool {
 	p, now := &s.pressure, s.opts.Now()
 	defer func() { p.short.Store(p.pendingBytes > 0) }()
@@ -44,28 +57,52 @@ func (s *Store) relieve(available, size uint64, compacting bool) bool {
 		p.pendingBytes = 0
 	}
 	shortage := s.Shortage(available, size)
-	if shortage <= p.pendingBytes {
-		return false
+	danger := Space{Free: int64(available), Total: int64(size), Reserve: s.opts.ReserveBytes}.Danger()
+	before := p.pendingBytes
+	p.shed(s, available, shortage, archivedOnly, "the volume is low on space: discarding the oldest history")
+	p.shed(s, available, min(shortage, danger), unlessNegligible, "writes are in danger: discarding history that an archive still needs")
+	if before == 0 && p.pendingBytes > 0 {
+		p.settled = now.Add(settleTime)
 	}
-	limit := s.capToRetained(timestampOf(now.Add(-s.opts.DeletedHistory)))
-	last, bytes := lastToDiscard(s.historyPieces(), limit, shortage-p.pendingBytes)
+	return p.pendingBytes > before
+}
+
+// shedBound returns the timestamp up to which a tablet's history may be discarded.
+type shedBound func(*Tablet, Retention) uint64
+
+func archivedOnly(_ *Tablet, r Retention) uint64 { return cmp.Or(r.Unarchived, math.MaxUint64) }
+
+func unlessNegligible(t *Tablet, r Retention) uint64 {
+	bytes := t.HistoryBytes()
+	if r.Retired != 0 || len(r.Columns) > 0 {
+		bytes += t.LiveBytes()
+	}
+	if bytes < NegligibleHistory {
+		return archivedOnly(t, r)
+	}
+	return math.MaxUint64
+}
+
+// shed discards history within a bound until the wanted bytes are pending: shortest retention first, and then oldest first.
+func (p *pressure) shed(s *Store, available, wanted uint64, bound shedBound, warning string) {
+	if wanted <= p.pendingBytes {
+		return
+	}
+	limit := s.capToRetained(timestampOf(s.opts.Now().Add(-s.opts.DeletedHistory)))
+	last, bytes := lastToDiscard(s.historyPieces(bound), limit, wanted-p.pendingBytes)
 	for _, t := range s.openTablets() {
 		if r, known := s.retentionOf(t.Table()); known && r.Period < last.period {
-			raise(&t.expiry.shed, limit)
+			raise(&t.expiry.shed, min(limit, bound(t, r)))
 		} else if known && r.Period == last.period {
-			raise(&t.expiry.shed, last.deleted)
+			raise(&t.expiry.shed, min(last.deleted, bound(t, r)))
 		}
 	}
-	if bytes == 0 {
-		return false
-	}
-	if p.pendingBytes == 0 {
-		p.settled = now.Add(settleTime)
-		s.log.Warn("the volume is low on space: discarding the oldest history", "free_bytes", available, "history_bytes", bytes,
+	if bytes > 0 && (p.pendingBytes == 0 || p.warned != warning) {
+		p.warned = warning
+		s.log.Warn(warning, "free_bytes", available, "history_bytes", bytes,
 			"oldest", time.UnixMicro(int64(last.deleted>>logicalBits)).UTC(), "retention", last.period)
 	}
 	p.pendingBytes += bytes
-	return true
 }
 
 // historyPiece is deleted rows, a dropped column or a retired table that can be freed together.
@@ -102,10 +139,10 @@ func lastToDiscard(pieces []historyPiece, limit, wanted uint64) (last historyPie
 }
 
 // RowHistory returns, by retention, the bytes of deleted rows and dropped columns that the store can discard under disk
-// pressure. It excludes retired tables.
+// pressure. It excludes retired tables, and what an archive still needs.
 func (s *Store) RowHistory() map[time.Duration]uint64 {
 	bytes := map[time.Duration]uint64{}
-	for _, piece := range s.historyPieces() {
+	for _, piece := range s.historyPieces(archivedOnly) {
 		if !piece.retired {
 			bytes[piece.period] += piece.bytes
 		}
@@ -113,15 +150,14 @@ func (s *Store) RowHistory() map[time.Duration]uint64 {
 	return bytes
 }
 
-// historyPieces lists the history that no open transaction needs, in the order in which it is discarded.
-func (s *Store) historyPieces() (pieces []historyPiece) {
-	needed := s.capToRetained(math.MaxUint64)
+// historyPieces lists the history within a bound that no open transaction needs, in the order in which it is discarded.
+func (s *Store) historyPieces(bound shedBound) (pieces []historyPiece) {
 	for _, t := range s.openTablets() {
 		r, known := s.retentionOf(t.Table())
 		if !known {
 			continue
 		}
-		shed := t.expiry.shed.Load()
+		shed, needed := t.expiry.shed.Load(), s.capToRetained(bound(t, r))
 		add := func(deleted, bytes uint64) {
 			if deleted != 0 && deleted <= needed {
 				pieces = append(pieces, historyPiece{r.Period, deleted, bytes, r.Retired != 0, deleted <= shed})

@@ -18,8 +18,10 @@ type Retention struct {
 	Defined uint64
 	// Retired is the timestamp at which the whole table became history, or 0.
 	Retired uint64
-	// Held is a timestamp from which history stays in spite of Period and VACUUM, or 0. It yields to disk pressure.
+	// Held is a timestamp from which history stays in spite of Period and VACUUM, or 0.
 	Held uint64
+	// Unarchived is a timestamp from which an archive lacks the history, or 0. That history yields only to Space.Danger.
+	Unarchived uint64
 }
 
 // SetRetention sets the function that looks up a table's retention. Call it before opening tablets, because the default

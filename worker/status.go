@@ -89,6 +89,7 @@ func (s *Server) statusSince(ctx context.Context, request flightproto.StatusRequ
 	if node, ok := node.(realNode); ok {
 		space := node.node.Host().Space()
 		status.FreeBytes, status.VolumeBytes, status.LowDisk = space.Free, space.Total, space.Low
+		status.DiskPressure = space.Pressure
 		status.MetaFindings = consensus.ChecksOf(node.node).MetaFindings()
 	}
 	for id, beat := range metadata.Seen {

@@ -75,6 +75,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "Worker {{ $labels.node }} is low on disk space and takes no rows. Its replicas will stop. See skein.nodes."}
+      - alert: SkeinHeldHistoryAtRisk
+        expr: max by (node) (skein_cluster_held_history_at_risk) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "The volume of worker {{ $labels.node }} is filling up. Free space, or the archive may get a gap. See skein.health."}
       - alert: SkeinDiskNotReclaimed
         expr: skein_store_disk_bytes > 3 * (skein_store_live_bytes + skein_store_history_bytes) + 2 * 1024 ^ 3
         for: 1h

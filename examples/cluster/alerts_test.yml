@@ -111,6 +111,16 @@ tests:
             exp_annotations: {summary: "Worker 2 is low on disk space and takes no rows. Its replicas will stop. See skein.nodes."}
   - interval: 1m
     input_series:
+      - {series: 'skein_cluster_held_history_at_risk{instance="a",node="2"}', values: 0x9 1x9}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: SkeinHeldHistoryAtRisk}
+      - eval_time: 12m
+        alertname: SkeinHeldHistoryAtRisk
+        exp_alerts:
+          - exp_labels: {severity: warning, node: "2"}
+            exp_annotations: {summary: "The volume of worker 2 is filling up. Free space, or the archive may get a gap. See skein.health."}
+  - interval: 1m
+    input_series:
       - {series: 'skein_store_disk_bytes{job="skein-worker",instance="w"}', values: 20000000000x159}
       - {series: 'skein_store_live_bytes{job="skein-worker",instance="w"}', values: 10000000000x9 1000000000x149}
       - {series: 'skein_store_history_bytes{job="skein-worker",instance="w"}', values: 0x9 9000000000x69 0x79}

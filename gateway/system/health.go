@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/flightproto"
+	"skein/internal/metastore"
 	"skein/internal/privilege"
 )
 
@@ -181,9 +183,17 @@ func (s healthChecker) isLive(id catalog.TableID) bool {
 	return ok
 }
 
+// HeldHistoryAtRisk reports whether an archive follows the cluster while a worker's volume nears the point at which
+// it discards even the history that the archive needs.
+func HeldHistoryAtRisk(meta *metastore.MetaSnapshot, w *flightproto.WorkerStatus) bool {
+	// A small volume stops taking rows while a large share of it is free.
+	nearlyFull := w.FreeBytes < max(w.VolumeBytes/freeShare, min(512<<20, w.VolumeBytes/4*3))
+	return metastore.UnarchivedFrom(meta) != 0 && (w.DiskPressure || nearlyFull)
+}
+
 func (s healthChecker) checkDisk() finding {
 	f := finding{status: statusOK}
-	var low, nearlyFull, unknown []catalog.NodeID
+	var low, atRisk, nearlyFull, unknown []catalog.NodeID
 	least := int64(-1)
 	for _, n := range s.Meta.InUse() {
 		w := s.worker(n.ID)
@@ -193,6 +203,8 @@ func (s healthChecker) checkDisk() finding {
 			continue
 		case w.LowDisk:
 			low = append(low, n.ID)
+		case HeldHistoryAtRisk(s.Meta, w):
+			atRisk = append(atRisk, n.ID)
 		case w.FreeBytes < w.VolumeBytes/freeShare:
 			nearlyFull = append(nearlyFull, n.ID)
 		}
@@ -207,6 +219,8 @@ func (s healthChecker) checkDisk() finding {
 	}{
 		{unknown, statusUnknown, "Unknown", ""},
 		{nearlyFull, statusWarning, "Nearly full", "Enlarge the volume, add a worker or drop data."},
+		{atRisk, statusWarning, "The history held for an archive is at risk",
+			"Free space, and keep the follower running. That history is discarded shortly before writes would fail."},
 		{low, statusCritical, "Too low to take rows", "Enlarge the volume, add a worker or drop data."},
 	} {
 		if len(fault.nodes) > 0 {

@@ -21,3 +21,7 @@ func HeldFrom(s *MetaSnapshot, now uint64) (oldest uint64) {
 	}
 	return oldest
 }
+
+// UnarchivedFrom is HeldFrom with the followers that have been silent for longer. Their history ends by age, but they
+// may return before that, so it is the last to give way to disk space.
+func UnarchivedFrom(s *MetaSnapshot) uint64 { return HeldFrom(s, 0) }
