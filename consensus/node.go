@@ -308,6 +308,7 @@ func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 	n.loops.Go(func() { newMover(n.host, n.meta).run(ctx) })
 	n.loops.Go(func() { n.schedule(ctx) })
 	n.loops.Go(func() { n.endHistory(ctx) })
+	n.loops.Go(func() { dropAbandonedRestores(ctx, n) })
 	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.scrubber) })
 	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.comparer) })
 	n.loops.Go(func() { n.reportSpace(ctx) })

@@ -5,11 +5,15 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore/sequences"
 )
 
 // CmdCommitTransaction takes a CommitTransaction and answers a TableReply.
 const CmdCommitTransaction = "commit_transaction"
+
+// TransactionalSettingsGate lets a transaction change the cluster's settings, as that of a restore does.
+const TransactionalSettingsGate compat.Gate = 6
 
 // CatalogChange is one step of a transaction. Exactly one of its requests is set.
 type CatalogChange struct {
@@ -30,6 +34,8 @@ type CatalogChange struct {
 	DropUser      *DropUser       `json:"drop_user,omitempty"`
 	// Link needs the gate compat.SingleSignOn.
 	Link *LinkUser `json:"link,omitempty"`
+	// Setting needs the gate TransactionalSettingsGate.
+	Setting *SetSetting `json:"setting,omitempty"`
 	// FormerSequence is the definition that Sequence replaces. It stands in for the version, which
 	// an earlier change of the transaction may raise.
 	FormerSequence *catalog.Sequence `json:"former_sequence,omitempty"`
@@ -79,6 +85,8 @@ func (c CatalogChange) Request() Request {
 		return c.DropUser
 	case c.Link != nil:
 		return c.Link
+	case c.Setting != nil:
+		return c.Setting
 	}
 	return nil
 }

@@ -16,13 +16,22 @@ import (
 const (
 	schemaPrefix = "skein_restore_"
 	schemaDigits = 16
+	// The last digits number the schemas of one restore.
+	numberDigits = 4
 )
 
-// Schema derives the name of a staging schema from a seed.
-func Schema(seed []byte) string {
+// Lease names a sequence in a restore's schema number 0. The restore keeps advancing it. Once it has stood still for as
+// many seconds as its start value, the cluster drops all schemas of that restore.
+const Lease = "skein_restore_lease"
+
+// Schema derives the name of a staging schema from the seed of its restore, and its number.
+func Schema(seed []byte, number int) string {
 	sum := sha256.Sum256(seed)
-	return fmt.Sprintf("%s%x", schemaPrefix, sum[:schemaDigits/2])
+	return fmt.Sprintf("%s%x%0*x", schemaPrefix, sum[:(schemaDigits-numberDigits)/2], numberDigits, number)
 }
+
+// Prefix returns what the name of a staging schema shares with the others of its restore.
+func Prefix(schema string) string { return schema[:len(schema)-numberDigits] }
 
 // IsSchema reports whether a name is that of a staging schema.
 func IsSchema(name string) bool {
@@ -39,11 +48,20 @@ type Request struct {
 	// Policy, in place of Table, is a policy that the staged table PolicyOf gets. Only skein.stage_definition takes one.
 	Policy   *catalog.Policy `json:"policy,omitempty"`
 	PolicyOf Name            `json:"policy_of,omitzero"`
+	// Swap, in place of Table, marks the open transaction as the one that completes a restore. Only
+	// skein.stage_definition takes one. Release 0.5 answers with 25001.
+	Swap *Swap `json:"swap,omitempty"`
 	// Objects maps the backup's ids of the referenced functions and types to their current kinds and signatures.
 	Objects map[catalog.ObjectID]string `json:"objects,omitempty"`
 	// Relations maps the backup's ids of the relations that foreign keys, queries and policies refer to, to their
 	// current names.
 	Relations map[catalog.TableID]Name `json:"relations,omitempty"`
+}
+
+// Swap lets a Flight client's transaction change roles, schemas and sequences.
+type Swap struct {
+	// Settings are the cluster's settings that change at the commit, in their stored form.
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // Name is the qualified name of a table or view.

@@ -23,8 +23,8 @@ func NotInTransaction() error {
 func (e *Executor) CheckAllKinds(tx *txn.Transaction) error {
 	switch {
 	case tx == nil:
-	case !tx.FollowsPostgreSQL(): // Released Flight clients answer this error by running the statement alone.
-		return NotInTransaction()
+	case !tx.FollowsPostgreSQL() && !tx.Catalog.IsRestore():
+		return NotInTransaction() // Released Flight clients answer this error by running the statement alone.
 	case !e.cluster.Current().Meta.Compatibility.Open(compat.TransactionalDefinitions):
 		return sqlstate.New(sqlstate.ObjectNotInState, "this statement cannot run inside a transaction while the cluster's upgrade is not finalized").
 			WithHint("Send it by itself, or run skein admin upgrade finalize.")

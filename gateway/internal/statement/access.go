@@ -40,6 +40,9 @@ func changeAccess(ctx context.Context, tx *txn.Transaction, e *Executor, b *bind
 	if err := e.ddl.Define(ctx, tx, metastore.CatalogChange{Access: &request}); err != nil {
 		return err
 	}
+	if tx != nil && tx.Catalog.IsRestore() { // It shows no notices, and each would cost a pass over its many grants.
+		return nil
+	}
 	var pending pendingAccess
 	if tx != nil {
 		pending = tx.Catalog.AccessChanges()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 
@@ -22,12 +23,14 @@ import (
 
 // stage runs the procedures by which a restore recreates a relation, function or type. The caller is a superuser.
 func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Call) error {
-	if tx != nil {
-		return ddl.NotInTransaction()
-	}
 	var r staging.Request
 	text, _ := call.Args[0].(*planner.Literal).Value.(string)
 	err := json.Unmarshal([]byte(text), &r)
+	if tx != nil && err == nil && call.Procedure == bind.StageDefinition && r.Swap != nil {
+		return stageSwap(ctx, tx, e, r.Swap)
+	} else if tx != nil {
+		return ddl.NotInTransaction()
+	}
 	if r.Table != nil && r.Table.HasDeclarations() && !e.cluster.Current().Meta.Compatibility.Open(compat.DeclaredTypes) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the declared types and index options of %q cannot be restored while the cluster's upgrade is not finalized", r.Table.Name).
 			WithHint("Run skein admin upgrade finalize.")
@@ -58,6 +61,26 @@ func (e *Executor) stage(ctx context.Context, tx *txn.Transaction, call *bind.Ca
 	return alterRetries.Do(ctx, e.cluster.Pause(e.state, tx), func(retry.Attempt) (bool, error) {
 		err := e.stageDefinition(ctx, tx, r)
 		return retry.CanRerun(err), err
+	})
+}
+
+// stageSwap prepares a transaction to make all changes of a restore.
+func stageSwap(ctx context.Context, tx *txn.Transaction, e *Executor, swap *staging.Swap) error {
+	tx.Catalog.MarkRestore()
+	if err := e.ddl.CheckAllKinds(tx); err != nil || len(swap.Settings) == 0 {
+		return err
+	}
+	if err := requireGate(e, metastore.TransactionalSettingsGate, "changing a setting in a transaction"); err != nil {
+		return err
+	}
+	return tx.Write(ctx, e.state, func(ctx context.Context) error {
+		for _, name := range slices.Sorted(maps.Keys(swap.Settings)) {
+			change := metastore.CatalogChange{Setting: &metastore.SetSetting{Name: name, Value: swap.Settings[name]}}
+			if err := tx.Catalog.Define(ctx, change); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 

@@ -29,6 +29,16 @@ type CatalogChanges struct {
 	mu       *mutex
 	preview  *metastore.Preview
 	previews int // how often preview has changed
+	restores bool
+}
+
+// MarkRestore makes the transaction the one that completes a restore.
+func (c *CatalogChanges) MarkRestore() { c.mu.do(func() { c.restores = true }) }
+
+// IsRestore reports whether MarkRestore was called.
+func (c *CatalogChanges) IsRestore() (marked bool) {
+	c.mu.do(func() { marked = c.restores })
+	return marked
 }
 
 // definition is one change of the catalog.

@@ -25,6 +25,8 @@ type Host interface {
 	HistoryRetention(*catalog.Table) time.Duration
 	// Archived reports whether an archive follows the cluster. No HistoryRetention is 0 then.
 	Archived() bool
+	// SetSetting changes a setting of the cluster.
+	SetSetting(*metastore.SetSetting) metastore.Answer
 	// RetireTablets ends the jobs that a table does not need once it is retired.
 	RetireTablets(catalog.TableID)
 	// ReleaseTablets ends all work on the tablets of a table whose record is about to be removed.

@@ -91,3 +91,5 @@ func TestLoadRefusesWhatItCannotRead(t *testing.T) {
 		}
 	}
 }
+
+func (*testHost) SetSetting(*metastore.SetSetting) metastore.Answer { return metastore.Answer{} }

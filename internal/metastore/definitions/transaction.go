@@ -95,6 +95,8 @@ func applyChange(s *Set, c metastore.CatalogChange, own *footprint) metastore.An
 		return dropUser(s, c.DropUser)
 	case c.Link != nil:
 		return linkUser(s, c.Link)
+	case c.Setting != nil:
+		return s.host.SetSetting(c.Setting)
 	}
 	return impossible
 }

@@ -38,6 +38,8 @@ func (h catalogHost) HistoryRetention(t *catalog.Table) time.Duration {
 	return retention
 }
 
+func (h catalogHost) SetSetting(r *metastore.SetSetting) metastore.Answer { return h.setSetting(r) }
+
 func (h catalogHost) Archived() bool { return len(h.CatalogLog.Chains()) > 0 }
 
 func (h catalogHost) ReleaseTablets(id catalog.TableID) {

@@ -132,7 +132,7 @@ func (r randomCatalog) loggedRequest(id string) metastore.Request {
 	q := oneOf(r, append(slices.Clip(r.s.Snapshot().Sequences), &metastore.SequenceState{})...)
 	turned := q.Sequence
 	turned.Increment = -turned.Increment
-	schema := oneOf(r, "s", staging.Schema(nil))
+	schema := oneOf(r, "s", staging.Schema(nil, 0))
 	return oneOf[metastore.Request](r,
 		metastore.AllocateValues{ID: q.ID, Count: 1}, metastore.AllocateValues{ID: q.ID, Count: 3},
 		metastore.SetSequence{ID: q.ID, Last: r.Int64N(10), Called: r.sometimes()},
@@ -259,8 +259,8 @@ func TestTheCatalogLogKeepsOnlyWhatIsNeeded(t *testing.T) {
 	began := f.begin("a")
 	f.step(metastore.LockTable{ID: table.ID, Version: table.Version})
 	f.step(metastore.RecordBackup{UnixMS: 1})
-	f.step(metastore.CreateSchema{Name: staging.Schema(nil)})
-	f.step(metastore.CreateTable{Table: tableIn(staging.Schema(nil), "t")})
+	f.step(metastore.CreateSchema{Name: staging.Schema(nil, 0)})
+	f.step(metastore.CreateTable{Table: tableIn(staging.Schema(nil, 0), "t")})
 	f.step(metastore.LeaseGateway{Gateway: "g", UntilUnixMS: 1})
 	f.step(metastore.CreateTable{Table: metastoretest.TemporaryTable("g", "s", "t")})
 	f.step(draw)

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -42,12 +43,13 @@ func (r *restore) requireSuperuser(ctx context.Context) error {
 }
 
 // addRoles creates the users and roles of a full restore. It never changes me, the user who runs the restore.
+// It returns the users who were dropped or disabled after the backup.
 //
-// A user with neither a password nor a link can be claimed by any token with that name. The restore may be interrupted
-// after any statement, so login is disabled while a user's link changes.
-func (r *restore) addRoles(s *script, me string) {
+// A user with neither a password nor a link can be claimed by any token with that name. An older cluster commits each
+// of these statements, so login is disabled while a user's link changes.
+func (r *restore) addRoles(s *script, me string) (readmitted []string) {
 	if len(r.Tables) > 0 {
-		return
+		return nil
 	}
 	// A cluster accepts other users only once it has a superuser who can log in.
 	var admins, others, links script
@@ -69,6 +71,9 @@ func (r *restore) addRoles(s *script, me string) {
 				others.add("ALTER ROLE %s CONNECTION LIMIT %d%s", sqllex.QuoteName(u.Name), limit, changed)
 				continue
 			}
+		}
+		if wasLockedOut := existing.NoLogin || !exists && r.source.ClusterID == r.target.ClusterID; wasLockedOut && !u.NoLogin {
+			readmitted = append(readmitted, catalog.QuoteIdent(u.Name))
 		}
 		if limit != connectionLimit(existing) {
 			options += fmt.Sprintf(" CONNECTION LIMIT %d", limit)
@@ -100,6 +105,7 @@ func (r *restore) addRoles(s *script, me string) {
 		}
 	}
 	*s = slices.Concat(*s, admins, others, links)
+	return readmitted
 }
 
 // changedAttributes returns the options that older releases lack, as far as two users differ in them.
@@ -140,7 +146,9 @@ func (r *restore) addSchemas(s *script) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		exists := r.target.HasSchema(name)
-		if !exists {
+		if !exists && len(r.Tables) > 0 { // The restore of another table may create it meanwhile.
+			s.add("CREATE SCHEMA IF NOT EXISTS %s", sqllex.QuoteName(name))
+		} else if !exists {
 			s.add("CREATE SCHEMA %s", sqllex.QuoteName(name))
 		}
 		if (!exists || r.adopts) && r.source.HasSchema(name) {
@@ -289,37 +297,43 @@ func (r *restore) addRoleGrants(s *script) {
 	}
 }
 
-// clusterWide restores what belongs to the whole cluster, if the target adopts the backup.
-func (r *restore) clusterWide() (scripts []script) {
+// addDatabase restores the grants and the comment of the database, if the target adopts the backup.
+func (r *restore) addDatabase(s *script) {
 	from, to := r.source.Policy.OrInitial(), r.target.Policy.OrInitial()
 	if !r.adopts && isOpen(r.target) && !isOpen(r.source) {
 		r.note("every user can read and change the restored tables until you run REVOKE pg_all_access FROM PUBLIC")
 	}
-	if len(r.Tables) > 0 {
-		return nil
-	}
-	var s script
 	if r.adopts {
-		r.addRoleGrants(&s)
-		r.addACL(&s, privilege.Database, "skein", "database skein", to.Database, from.Database)
+		r.addACL(s, privilege.Database, "skein", "database skein", to.Database, from.Database)
 		s.comment(r.source.Comments[""], "DATABASE skein")
-	} else {
+	} else if len(r.Tables) == 0 {
 		r.note("the cluster has other tables, so it keeps its settings and the grants on its database and schemas")
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.source.Settings)) {
-		if set, ok := r.target.Settings[name]; r.adopts && (!ok || r.Replace) {
-			s.add("CALL skein.set_setting(%s, %s)", sqllex.QuoteString(name), sqllex.QuoteString(r.source.Settings[name]))
-		} else if r.adopts && set != r.source.Settings[name] {
-			r.note("setting %s stays %s; the backup has %s", name, set, r.source.Settings[name])
-		}
-	}
-	for _, statement := range s {
-		scripts = append(scripts, script{statement})
-	}
-	return scripts
 }
 
-// addClosing revokes open access before any row is loaded, if the source cluster had revoked it.
+// changedSettings returns the settings that the target takes from the backup. It fails if the target would refuse one.
+func (r *restore) changedSettings() (map[string]string, error) {
+	changed := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(r.source.Settings)) {
+		value := r.source.Settings[name]
+		gated := name == metastore.SettingScrubInterval || name == metastore.SettingConsistencyCheckInterval
+		switch set, ok := r.target.Settings[name]; {
+		case !r.adopts || set == value:
+		case ok && !r.Replace:
+			r.note("setting %s stays %s; the backup has %s", name, set, value)
+		case gated && !r.target.Compatibility.Open(compat.ConsistencyChecks):
+			r.note("setting %s = %s is left out, because the cluster's upgrade is not finalized", name, value)
+		default:
+			if _, err := metastore.CheckSetting(&metastore.SetSetting{Name: name, Value: value}); err != nil {
+				return nil, err
+			}
+			changed[name] = value
+		}
+	}
+	return changed, nil
+}
+
+// addClosing revokes open access, if the source cluster had revoked it.
 func (r *restore) addClosing(s *script) {
 	if r.adopts && !isOpen(r.source) {
 		s.add("REVOKE %s FROM PUBLIC", privilege.AllAccess)

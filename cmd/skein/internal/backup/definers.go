@@ -14,13 +14,16 @@ func unsafeDefiner(r *restore, o *catalog.Object) string {
 }
 
 // safeRefresh returns the refresh options of a restored view. It leaves out a schedule that would run the query, unasked,
-// with other privileges than it had.
+// with other privileges than it had, or that would overwrite the rows of a rescued copy.
 func safeRefresh(r *restore, v *catalog.Table) *catalog.RefreshOptions {
 	o := v.View.Refresh
 	if o == nil || o.Every == 0 {
 		return o
 	}
 	why := unsafeAsOwner(r, v.ID, v.ACL.OwnerName())
+	if v.Schema != r.source.Relation(v.ID).Schema {
+		why = "a refresh would replace the restored rows"
+	}
 	if why == "" {
 		return o
 	}

@@ -201,6 +201,7 @@ func (r *restore) define(ctx context.Context) error {
 	}
 	for _, id := range later {
 		if v := r.placed[id]; v != nil {
+			notePresentRows(r, v)
 			err = call(ctx, r.client, bind.StageDefinition, v, r.request(v))
 		} else {
 			err = r.createObject(ctx, catalog.ObjectID(id))
@@ -222,12 +223,12 @@ func (r *restore) define(ctx context.Context) error {
 	}
 	var s script
 	for _, q := range created {
-		r.addSequenceProperties(&s, q, qualified(r.stagedSequence(q).Schema, q.Name), nil)
+		r.addSequenceProperties(&s, q)
 	}
 	return r.run(ctx, s...)
 }
 
-// properties gives a staged relation its comments, its owner and its grants.
+// properties gives a staged relation its comments, and leaves its owner and its grants to the swap.
 func (r *restore) properties(t *catalog.Table) (s script) {
 	name := r.stagedName(t)
 	s.comment(t.Comment, "%s %s", t.Kind(), name)
@@ -249,8 +250,8 @@ func (r *restore) properties(t *catalog.Table) (s script) {
 		}
 	}
 	t = withSafeGrants(r, t)
-	r.addACL(&s, privilege.Table, name, described(t), nil, t.ACL)
-	addColumnGrants(r, &s, name, t)
+	r.addACL(&r.grants, privilege.Table, name, described(t), nil, t.ACL)
+	addColumnGrants(r, &r.grants, name, t)
 	return s
 }
 
@@ -293,18 +294,27 @@ func (r *restore) needsRefresh(v *catalog.Table) bool {
 	return v.View.Materialized && !v.View.Unpopulated && !slices.ContainsFunc(r.manifest.Tables, func(t *rows) bool { return t.ID == v.ID })
 }
 
+// notePresentRows warns of a view in the schema of --into that cannot show the rows of the backup.
+func notePresentRows(r *restore, v *catalog.Table) {
+	if keepsRows := v.View.Materialized && !r.needsRefresh(v); keepsRows || r.Into == "" {
+		return
+	}
+	for _, read := range v.View.Sources {
+		if source := r.source.Relation(read.Table); source != nil && r.placed[read.Table] == nil {
+			r.note("%s reads the present rows of %s; name that with --table too for those of the backup", described(v), source.QualifiedName())
+		}
+	}
+}
+
 // refreshViews computes the rows that the backup lacks. It must follow all owners and grants,
 // because a refresh reads with the privileges of the view's owner.
-func (r *restore) refreshViews(ctx context.Context) error {
+func (r *restore) refreshViews(ctx context.Context) {
 	for _, v := range r.views {
 		if !r.needsRefresh(v) {
 			continue
 		}
-		if err := r.run(ctx, "REFRESH MATERIALIZED VIEW "+qualified(v.Schema, v.Name)); err != nil && concernsAll(ctx, err) {
-			return err
-		} else if err != nil {
+		if err := r.run(ctx, "REFRESH MATERIALIZED VIEW "+qualified(v.Schema, v.Name)); err != nil {
 			r.note("%s is not populated, because the backup lacks its rows and this failed: %s", described(v), brief(err))
 		}
 	}
-	return nil
 }

@@ -249,8 +249,8 @@ func (r *restore) createObject(ctx context.Context, id catalog.ObjectID) error {
 	}
 	var s script
 	s.add("REVOKE ALL ON %s %s FROM PUBLIC", staged.Kind(), bind.FormatSignature(staged))
-	r.addACL(&s, staged.Kind(), bind.FormatSignature(staged), stored.String(), nil, stored.ACL)
-	if stored.IsDefiner() { // It must never run as the restoring superuser in place of its owner.
+	r.addACL(&r.grants, staged.Kind(), bind.FormatSignature(staged), stored.String(), nil, stored.ACL)
+	if stored.IsDefiner() { // Only superusers can call it until the swap, which gives it its owner.
 		request.Object.Function.Definer = false
 		if reason := unsafeDefiner(r, stored); reason == "" {
 			s.add("ALTER FUNCTION %s SECURITY DEFINER", bind.FormatSignature(staged))

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"skein/catalog"
@@ -13,7 +14,9 @@ import (
 // plan decides what the restore creates and replaces, given what is excluded and skipped. Skipping
 // spreads to the views on a relation, and to what its old version in the target depends on.
 func (r *restore) plan() (err error) {
-	decisions := func() int { return len(r.excluded) + len(r.skipped) + len(r.creates) }
+	decisions := func() int {
+		return len(r.excluded) + len(r.skipped) + len(r.creates) + len(r.superseded) + len(r.displaced)
+	}
 	for before := -1; before != decisions(); {
 		before = decisions()
 		r.selection, err = r.selectObjects()
@@ -96,14 +99,17 @@ func (r *restore) findReplaced() error {
 		}
 	}
 	for _, o := range r.objects {
-		if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); existing != nil {
+		if existing := conflictingObject(r.target, o, cmp.Or(r.Into, o.Schema)); existing != nil && !r.displaced[catalog.TableID(existing.ID)] {
 			r.oldObjects, taken = append(r.oldObjects, existing), append(taken, existing.String())
 			replacement[catalog.TableID(existing.ID)] = catalog.TableID(o.ID)
 		}
 	}
+	notes := addSuperseded(r, replacement)
+	r.clearing = planClearing(r, replacement)
+	r.clearing.notes, taken = append(notes, r.clearing.notes...), append(taken, r.clearing.blocking...)
 	for _, q := range r.sequences {
-		if schema := r.sequenceSchema(q); !r.shared[q.ID] && r.target.SequenceNamed(schema, q.Name) != nil {
-			taken = append(taken, r.target.SequenceNamed(schema, q.Name).QualifiedName())
+		if existing := namesake(r, q); existing != nil && !r.shared[q.ID] {
+			taken = append(taken, existing.QualifiedName())
 		}
 	}
 	if len(taken) > 0 && !r.Replace {
@@ -112,6 +118,40 @@ func (r *restore) findReplaced() error {
 	}
 	r.outsideUsers = findSequenceUsers(slices.DeleteFunc(slices.Clone(r.target.Tables), func(t *catalog.Table) bool { return replacement[t.ID] != 0 }))
 	return r.checkDependents(replacement)
+}
+
+// addSuperseded adds the superseded members to what is replaced, and returns a note for each.
+func addSuperseded(r *restore, replacement map[catalog.TableID]catalog.TableID) (notes []string) {
+	for _, id := range slices.Sorted(maps.Keys(r.superseded)) {
+		by := formerSelf(r, id)
+		if by == 0 { // It has been skipped since.
+			continue
+		}
+		if replacement[id] = by; r.target.Relation(id) != nil {
+			r.old = append(r.old, r.target.Relation(id))
+		} else {
+			r.oldObjects = append(r.oldObjects, r.target.Object(catalog.ObjectID(id)))
+		}
+		notes = append(notes, fmt.Sprintf("%s is replaced by %s, as it was called before", describedMember(r.target, id), memberName(r.source, by)))
+	}
+	return notes
+}
+
+// resolveRename tries to resolve a conflict in which a member that was renamed or moved after the backup depends on one
+// that is replaced. A query gives way to its restored version. A table stays, with the functions and types that it needs.
+func resolveRename(r *restore, stays, needed catalog.TableID) bool {
+	t, o := r.target.Relation(stays), r.target.Object(catalog.ObjectID(stays))
+	renamed, isQuery := formerSelf(r, stays) != 0 && !r.displaced[stays], t != nil && t.View != nil || o != nil && o.Function != nil
+	neededObject := r.target.Object(catalog.ObjectID(needed)) != nil && !r.superseded[needed]
+	switch {
+	case renamed && isQuery:
+		r.superseded[stays] = true
+	case (renamed || r.displaced[stays]) && neededObject:
+		r.displaced[needed] = true
+	default:
+		return false
+	}
+	return true
 }
 
 // checkDependents fails if a member of the target stays and depends on one that is replaced.
@@ -129,11 +169,15 @@ func (r *restore) checkDependents(replacement map[catalog.TableID]catalog.TableI
 	var dependents []string
 	owners := findSequenceOwners(r.target)
 	for _, id := range members(r.target) {
-		for _, needed := range dependencies(r.target, owners, id) {
+		all := dependencies(r.target, owners, id)
+		if t := r.target.Relation(id); t != nil && replacement[id] == 0 && formerSelf(r, id) != 0 {
+			all = append(needs(r.target, id), ruleNeeds(r.clearing.detach(t), owners)...)
+		}
+		for _, needed := range all {
 			by := replacement[needed]
 			switch o := r.source.Object(catalog.ObjectID(by)); {
 			case by == 0 || replacement[id] != 0:
-			case r.reconcile(id, needed, by):
+			case r.reconcile(id, needed, by) || resolveRename(r, id, needed):
 				return nil // The caller plans again.
 			case spared[id] && (o == nil || o.Function != nil):
 				r.skipped[by] = fmt.Sprintf("it cannot be replaced, because the cluster's %s stays and depends on it", describedMember(r.target, id))
@@ -155,9 +199,14 @@ func dependencies(c *metastore.MetaSnapshot, owners sequenceOwners, id catalog.T
 	if t == nil {
 		return ids
 	}
-	ids = slices.Concat(ids, policyNeeds(t), defaultNeeds(t))
+	return append(ids, ruleNeeds(t, owners)...)
+}
+
+// ruleNeeds lists the members that the policies, defaults and foreign keys of a relation name.
+func ruleNeeds(t *catalog.Table, owners sequenceOwners) []catalog.TableID {
+	ids := slices.Concat(policyNeeds(t), defaultNeeds(t))
 	for _, key := range t.ForeignKeys {
 		ids = append(ids, key.Parent)
 	}
-	return append(ids, owners[id]...)
+	return append(ids, owners[t.ID]...)
 }

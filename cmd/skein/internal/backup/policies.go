@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
@@ -125,6 +126,7 @@ func (r *restore) secure(ctx context.Context, t *catalog.Table) error {
 		if len(p.Roles) == 0 {
 			continue
 		}
+		postponeNewRoles(r, &p, name)
 		request := r.references(t.ID)
 		request.Policy, request.PolicyOf = &p, staging.Name{Schema: r.staging(t.Schema), Name: t.Name}
 		if err := call(ctx, r.client, bind.StageDefinition, t, request); err != nil {
@@ -133,6 +135,21 @@ func (r *restore) secure(ctx context.Context, t *catalog.Table) error {
 		s.comment(stored.Comment, "POLICY %s ON %s", sqllex.QuoteName(p.Name), name)
 	}
 	return blame(ctx, t, r.run(ctx, s...))
+}
+
+// postponeNewRoles leaves it to the swap to give a staged policy its roles, if the swap creates one of them.
+func postponeNewRoles(r *restore, p *catalog.Policy, table string) {
+	var roles []string
+	postponed := false
+	for _, role := range p.Roles {
+		_, restored := r.source.User(role)
+		_, exists := r.target.User(role)
+		roles, postponed = append(roles, roleIdent(role)), postponed || restored && !exists
+	}
+	if postponed {
+		p.Roles = []string{privilege.System}
+		r.grants.add("ALTER POLICY %s ON %s TO %s", sqllex.QuoteName(p.Name), table, strings.Join(roles, ", "))
+	}
 }
 
 // stagedPolicy returns a policy of a selected table with the roles and the conditions that the target can have.
@@ -167,20 +184,4 @@ func withSafeGrants(r *restore, t *catalog.Table) *catalog.Table {
 	bare := *t
 	bare.ACL = &privilege.ACL{Owner: t.ACL.Owner}
 	return &bare
-}
-
-// addRestrictedMembers grants the memberships together with the tables, if a restrictive policy may depend
-// on one. A target that adopts the backup otherwise gets them after the tables can be read.
-func (r *restore) addRestrictedMembers(s *script) {
-	restricts := func(t *catalog.Table) bool {
-		return slices.ContainsFunc(t.RowSecurity.OrEmpty().Policies, func(p catalog.Policy) bool { return p.Restrictive })
-	}
-	if !r.adopts || !slices.ContainsFunc(r.tables, restricts) {
-		return
-	}
-	for _, m := range r.source.Policy.OrInitial().Members {
-		if m.Member != privilege.Public || m.Role != privilege.AllAccess {
-			s.add("GRANT %s TO %s", sqllex.QuoteName(m.Role), roleIdent(m.Member))
-		}
-	}
 }

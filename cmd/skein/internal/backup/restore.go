@@ -8,16 +8,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"skein/catalog"
-	"skein/internal/base/sqllex"
 	"skein/internal/client"
 	"skein/internal/metastore"
-	"skein/internal/staging"
-	"skein/sql/bind"
 )
 
 // restore is one run of Restore.
@@ -34,24 +30,37 @@ type restore struct {
 	creates map[catalog.ObjectID]bool
 	// adopts is set if the backup's cluster-wide state, such as settings, replaces the target's.
 	adopts bool
-	// stagings are the staging schemas, and toStaged points a default to the staged sequences.
-	stagings []string
+	// superseded are the target's renamed views and functions that are dropped, and displaced are its functions and types
+	// that get another name instead of being dropped.
+	superseded, displaced map[catalog.TableID]bool
+	clearing              *clearing
+
+	area *stagingArea
+	// toStaged points a default to the staged sequences.
 	toStaged *strings.Replacer
+	// grants give the staged objects their owners and privileges. They wait for the swap, which creates the roles.
+	grants script
 
 	excluded map[catalog.TableID]bool
 	mu       sync.Mutex                 // guards skipped while several tables are worked on
 	skipped  map[catalog.TableID]string // with the reasons
+	// skippedKeys describes the foreign keys that have failed.
+	skippedKeys []string
 
 	sourceOwners sequenceOwners
 	// outsideUsers has the target's tables that are not replaced.
 	outsideUsers sequenceUsers
 }
 
+// unchanged introduces the error of a restore that has not committed.
+const unchanged = "no table was restored, and nothing else has changed"
+
 // Restore restores a backup or a moment, whole or in part. It builds the tables and views in staging schemas,
-// and moves them into place in one transaction. A failure before that changes none of them.
+// and makes all other changes in one transaction. A failure before its commit changes nothing.
 func Restore(ctx context.Context, o Options) (err error) {
 	defer holdBallast()()
 	r := &restore{Options: o, skipped: map[catalog.TableID]string{}, creates: map[catalog.ObjectID]bool{}}
+	r.superseded, r.displaced = map[catalog.TableID]bool{}, map[catalog.TableID]bool{}
 	if r.origin, err = openOrigin(ctx, o); err != nil {
 		return err
 	}
@@ -76,18 +85,10 @@ func Restore(ctx context.Context, o Options) (err error) {
 	if err := r.prepare(ctx); err != nil {
 		return err
 	}
-	if err := r.build(ctx); err != nil {
-		if blamed := (*relationError)(nil); errors.As(err, &blamed) {
-			err = fmt.Errorf("%w\n--continue-on-error restores the other tables", err)
-		}
-		return errors.Join(fmt.Errorf("no table was restored: %w", err), r.dropStaging(ctx))
-	}
-	if err := r.swap(ctx); err != nil {
+	if err := r.apply(ctx); err != nil {
 		return err
 	}
-	if err := r.finish(ctx); err != nil {
-		return errors.Join(err, r.skippedError())
-	}
+	r.refreshViews(ctx)
 	if o.TakeOver && len(o.Tables) == 0 {
 		if err := r.from.setSuccessor(ctx, r.target.ClusterID, r.manifest, len(r.excluded)+len(r.skipped) == 0); err != nil { // The tables are restored all the same.
 			r.note("this cluster cannot add its backups to %s: %s", r.from.root, brief(err))
@@ -149,11 +150,8 @@ func (r *restore) rows() []*rows {
 
 func (r *restore) note(format string, args ...any) { printNote(r.Options, format, args...) }
 
-// staging returns the name of the staging schema for a schema. The name is deterministic, so a repeated restore cleans
-// up after an interrupted one.
-func (r *restore) staging(schema string) string {
-	return staging.Schema(fmt.Appendln(nil, r.source.ClusterID, r.Tables, r.Into, schema))
-}
+// staging returns the name of the staging schema for a schema.
+func (r *restore) staging(schema string) string { return r.area.schemaFor(schema) }
 
 // schemas lists the schemas that receive relations, objects or sequences.
 func (r *restore) schemas() (names []string) {
@@ -225,25 +223,28 @@ func (r *restore) inSessions(ctx context.Context, tables []*catalog.Table, f fun
 	return group.Wait()
 }
 
-// build creates the roles and schemas, and the staged relations with their rows and definitions.
-func (r *restore) build(ctx context.Context) error {
+// apply stages the selection, and swaps it in.
+func (r *restore) apply(ctx context.Context) error {
 	if err := r.reconnect(ctx); err != nil {
 		return err
 	}
-	me, err := r.client.Ask(ctx, "SELECT current_user")
+	swap, err := planSwap(ctx, r)
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", unchanged, err)
 	}
-	var s script
-	r.addRoles(&s, me)
-	r.addClosing(&s)
-	r.addSchemas(&s)
-	if !r.adopts { // After an interruption, the next run could not tell which roles are new.
-		r.addRoleGrants(&s)
+	r.area = newStagingArea(r.Options, r.source.ClusterID)
+	defer r.area.keep(ctx)()
+	if err := r.build(ctx); err != nil {
+		if blamed := (*relationError)(nil); errors.As(err, &blamed) {
+			err = fmt.Errorf("%w\n--continue-on-error restores the other tables", err)
+		}
+		return errors.Join(fmt.Errorf("%s: %w", unchanged, err), r.area.discard(ctx))
 	}
-	if err := r.run(ctx, s...); err != nil {
-		return err
-	}
+	return swap.run(ctx)
+}
+
+// build creates the staged relations with their rows and definitions.
+func (r *restore) build(ctx context.Context) error {
 	for {
 		err := r.stage(ctx)
 		if err == nil {
@@ -261,16 +262,8 @@ func (r *restore) build(ctx context.Context) error {
 
 // stage builds the selection in empty staging schemas.
 func (r *restore) stage(ctx context.Context) error {
-	var s script
-	for _, schema := range r.schemas() {
-		name := r.staging(schema)
-		if !slices.Contains(r.stagings, name) {
-			r.stagings = append(r.stagings, name)
-		}
-		s.add("DROP SCHEMA IF EXISTS %s CASCADE", name)
-		s.add("CREATE SCHEMA %s", name)
-	}
-	if err := r.run(ctx, s...); err != nil {
+	r.grants = nil
+	if err := r.area.reset(ctx, r.client, r.schemas()); err != nil {
 		return err
 	}
 	for _, step := range []func(context.Context) error{r.createTypes, r.createTables, r.loadRows} {
@@ -285,78 +278,4 @@ func (r *restore) stage(ctx context.Context) error {
 		return err
 	}
 	return r.define(ctx)
-}
-
-func (r *restore) dropStaging(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
-	defer cancel()
-	for _, name := range r.stagings {
-		if err := r.run(ctx, "DROP SCHEMA IF EXISTS "+name+" CASCADE"); err != nil {
-			return fmt.Errorf("the schemas named skein_restore_... are left over, and the same command removes them: %w", err)
-		}
-	}
-	return nil
-}
-
-// swap drops what is replaced and moves the staged relations into place.
-func (r *restore) swap(ctx context.Context) error {
-	s := script{"BEGIN"}
-	var oldTables, oldTypes []string
-	var afterTables script
-	inTables := append(called(r.old...), domainMembers(r.oldObjects)...)
-	for _, o := range r.oldObjects {
-		if o.Function == nil {
-			oldTypes = append(oldTypes, o.QualifiedName())
-		} else if slices.Contains(inTables, catalog.TableID(o.ID)) {
-			afterTables.add("DROP FUNCTION IF EXISTS %s CASCADE", bind.FormatSignature(o))
-		} else {
-			s.add("DROP FUNCTION IF EXISTS %s CASCADE", bind.FormatSignature(o))
-		}
-	}
-	for _, t := range r.old {
-		if t.View == nil {
-			oldTables = append(oldTables, qualified(t.Schema, t.Name))
-		} else { // All that depends on it is replaced too.
-			s.add("DROP %s IF EXISTS %s CASCADE", t.Kind(), qualified(t.Schema, t.Name))
-		}
-	}
-	if oldTables != nil {
-		s.add("DROP TABLE %s", strings.Join(oldTables, ", "))
-	}
-	s = append(s, afterTables...)
-	if oldTypes != nil {
-		s.add("DROP TYPE %s", strings.Join(oldTypes, ", "))
-	}
-	for _, o := range slices.Backward(r.objects) { // A signature names the staged types.
-		s.add("ALTER %s %s SET SCHEMA %s", o.Kind(), bind.FormatSignature(r.stagedObject(o.ID)), sqllex.QuoteName(cmp.Or(r.Into, o.Schema)))
-	}
-	for _, t := range slices.Concat(r.tables, r.views) {
-		s.add("ALTER %s %s SET SCHEMA %s", t.Kind(), r.stagedName(t), sqllex.QuoteName(t.Schema))
-	}
-	r.addRestrictedMembers(&s)
-	if err := r.run(ctx, s...); err != nil {
-		return errors.Join(fmt.Errorf("no table was restored: %w", err), r.run(context.WithoutCancel(ctx), "ROLLBACK"), r.dropStaging(ctx))
-	}
-	if err := r.run(ctx, "COMMIT"); err != nil {
-		return fmt.Errorf("the tables may or may not be in place; run the restore again with --replace: %w", err)
-	}
-	return nil
-}
-
-// finish restores what cannot be changed in a transaction. It continues after an object fails.
-func (r *restore) finish(ctx context.Context) error {
-	var failures []error
-	for _, q := range r.sequences {
-		failures = append(failures, r.run(ctx, r.placeSequence(q)...))
-	}
-	if errors.Join(failures...) == nil { // Otherwise a staging schema still has a sequence in use.
-		failures = append(failures, r.dropStaging(ctx))
-	}
-	for _, s := range slices.Concat(r.outsideForeignKeys(), r.clusterWide()) {
-		failures = append(failures, r.run(ctx, s...))
-	}
-	if err := errors.Join(append(failures, r.refreshViews(ctx))...); err != nil {
-		return fmt.Errorf("the tables are restored, but these statements failed; run them once their cause is mended:\n%w", err)
-	}
-	return nil
 }

@@ -2,11 +2,12 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"fmt"
-	"slices"
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/client"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 )
@@ -19,10 +20,19 @@ func sequenceOptions(o catalog.SequenceOptions) string {
 	return fmt.Sprintf("START WITH %d INCREMENT BY %d MINVALUE %d MAXVALUE %d CACHE %d %s", o.Start, o.Increment, o.Min, o.Max, o.Cache, cycle)
 }
 
-// stays reports whether the target has a sequence of that name which outlives the replaced tables.
-func (r *restore) stays(q *metastore.SequenceState) bool {
+// namesake returns the target's sequence with the name of q, if neither comes or goes with a table.
+func namesake(r *restore, q *metastore.SequenceState) *metastore.SequenceState {
 	existing := r.target.SequenceNamed(r.sequenceSchema(q), q.Name)
-	return existing != nil && r.placed[q.OwnerTable] == nil && !slices.ContainsFunc(r.old, func(t *catalog.Table) bool { return t.ID == existing.OwnerTable })
+	if existing == nil || r.placed[q.OwnerTable] != nil || r.clearing.replaced[existing.OwnerTable] != 0 {
+		return nil
+	}
+	return existing
+}
+
+// stays reports whether the restored tables share the target's sequence of that name with others.
+func (r *restore) stays(q *metastore.SequenceState) bool {
+	existing := namesake(r, q)
+	return existing != nil && (r.shared[q.ID] || existing.OwnerTable != 0 || len(r.outsideUsers.of(existing)) > 0)
 }
 
 // stagedSequence returns a sequence under the name that staged tables know it by.
@@ -44,34 +54,51 @@ func (r *restore) createSequence(q *metastore.SequenceState) (s script) {
 	return s
 }
 
-func (r *restore) addSequenceProperties(s *script, q *metastore.SequenceState, name string, existing *privilege.ACL) {
+func (r *restore) addSequenceProperties(s *script, q *metastore.SequenceState) {
+	name := qualified(r.stagedSequence(q).Schema, q.Name)
 	s.add("SELECT setval(%s, %s, %t)", sqllex.QuoteString(name), sqllex.QuoteString(fmt.Sprint(q.Last)), q.Called)
 	s.comment(q.Comment, "SEQUENCE %s", name)
-	r.addACL(s, privilege.Sequence, name, "sequence "+q.QualifiedName(), existing, q.ACL)
+	r.addACL(&r.grants, privilege.Sequence, name, "sequence "+q.QualifiedName(), nil, q.ACL)
 }
 
-// placeSequence moves a staged sequence that did not move with a table, or overwrites an existing one.
-func (r *restore) placeSequence(q *metastore.SequenceState) (s script) {
-	schema := r.sequenceSchema(q)
-	switch name := qualified(schema, q.Name); {
-	case r.placed[q.OwnerTable] != nil:
-	case !r.stays(q):
-		s.add("ALTER SEQUENCE %s SET SCHEMA %s", qualified(r.staging(schema), q.Name), sqllex.QuoteName(schema))
-	case r.shared[q.ID] || r.usedOutside(q):
-		// The sequence must not repeat a value in the restored tables or in the other tables.
-		if now := r.target.SequenceNamed(schema, q.Name); q.Called && cmp.Compare(q.Last, now.Last) != -cmp.Compare(now.Increment, 0) {
-			s.add("SELECT setval(%s, %s)", sqllex.QuoteString(name), sqllex.QuoteString(fmt.Sprint(q.Last)))
-		} else if !r.shared[q.ID] {
-			r.note("sequence %s keeps its position, because a table outside the backup uses it", q.QualifiedName())
+// placeSequences moves the staged sequences that do not move with a table.
+func (r *restore) placeSequences() (s script) {
+	for _, q := range r.sequences {
+		if r.placed[q.OwnerTable] != nil || r.stays(q) {
+			continue
 		}
-	default:
-		s.add("ALTER SEQUENCE %s AS %s %s RESTART", name, q.TypeName(), sequenceOptions(q.SequenceOptions))
-		r.addSequenceProperties(&s, q, name, r.target.SequenceNamed(schema, q.Name).ACL)
+		schema := r.sequenceSchema(q)
+		if namesake(r, q) != nil {
+			s.add("DROP SEQUENCE %s", qualified(schema, q.Name))
+		}
+		s.add("ALTER SEQUENCE %s SET SCHEMA %s", qualified(r.staging(schema), q.Name), sqllex.QuoteName(schema))
 	}
 	return s
 }
 
-// usedOutside reports whether a table that is not replaced takes defaults from a sequence.
-func (r *restore) usedOutside(q *metastore.SequenceState) bool {
-	return len(r.outsideUsers.of(q)) > 0
+// advanceSequences keeps the sequences that stay from repeating a value of the restored tables. No rollback undoes
+// that, so it is the last step before the commit.
+func (r *restore) advanceSequences(ctx context.Context) error {
+	var now *metastore.MetaSnapshot // Other sessions may have drawn values during the restore.
+	for _, q := range r.sequences {
+		if !r.stays(q) {
+			continue
+		}
+		if now == nil {
+			if err := r.inSession(ctx, func(c *client.Client) (err error) { now, err = dumpCatalog(ctx, c); return err }); err != nil {
+				return err
+			}
+		}
+		existing := cmp.Or(now.SequenceByID(namesake(r, q).ID), namesake(r, q))
+		order := cmp.Compare(q.Last, existing.Last) * cmp.Compare(existing.Increment, 0)
+		if behind := order > 0 || order == 0 && !existing.Called; behind && q.Called {
+			name := sqllex.QuoteString(qualified(existing.Schema, existing.Name))
+			if err := r.run(ctx, fmt.Sprintf("SELECT setval(%s, '%d')", name, q.Last)); err != nil {
+				return err
+			}
+		} else if !r.shared[q.ID] {
+			r.note("sequence %s keeps its position, because a table outside the backup uses it", q.QualifiedName())
+		}
+	}
+	return nil
 }

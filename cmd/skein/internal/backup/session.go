@@ -21,6 +21,16 @@ func (o Options) connect(ctx context.Context) (*client.Client, error) {
 	return c, nil
 }
 
+// inSession calls f with a session of its own.
+func (o Options) inSession(ctx context.Context, f func(*client.Client) error) error {
+	c, err := o.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return f(c)
+}
+
 // clusterTime reads the clock that dates backups. They are compared with the moments of an archive, so this machine's does not do.
 func clusterTime(ctx context.Context, c *client.Client) (time.Time, error) {
 	text, err := c.Ask(ctx, "SELECT (extract(epoch FROM now()) * 1000000)::bigint")

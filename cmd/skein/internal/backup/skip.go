@@ -77,7 +77,7 @@ func (r *restore) skippedError() error {
 	for _, id := range slices.Sorted(maps.Keys(r.skipped)) {
 		lines = append(lines, fmt.Sprintf("  %s: %s", describedMember(r.source, id), r.skipped[id]))
 	}
-	if lines == nil {
+	if lines = append(lines, r.skippedKeys...); lines == nil {
 		return nil
 	}
 	for _, t := range r.tables {
