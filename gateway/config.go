@@ -69,7 +69,7 @@ type Config struct {
 	StatementTimeout time.Duration
 	// SlowStatement is the duration from which a statement is logged as slow. With 0, none is.
 	SlowStatement time.Duration
-	// MaxStatements bounds the statements running at a time (1,024).
+	// MaxStatements bounds the statements running at a time (2,048, which is more than Admission lets run and wait).
 	MaxStatements int
 	// MaxHandles limits the planned queries that await their fetch, and separately the cached prepared statements
 	// (10,000). A self-contained handle stays valid after its cache entry is evicted.
@@ -147,7 +147,7 @@ func (c *Config) setDefaults() {
 		c.AuditLogger = c.Logger
 	}
 	if c.MaxStatements == 0 {
-		c.MaxStatements = 1024
+		c.MaxStatements = 2048
 	}
 	if c.MaxHandles == 0 {
 		c.MaxHandles = 10_000
@@ -217,9 +217,9 @@ const bytesPerRow = planner.DefaultBroadcastThreshold / planner.DefaultGatheredR
 // Admission configures a gateway's admission control. The zero values stand for defaults.
 type Admission struct {
 	MaxFragments      int           // running fragments of all queries (1,024, or 64 for each worker)
-	MaxBytes          uint64        // estimated bytes that all running queries read and exchange (16 GiB)
+	MaxBytes          uint64        // estimated memory that all running queries hold on the workers (16 GiB)
 	MaxQueryFragments int           // of one query (MaxFragments)
-	MaxQueryBytes     uint64        // of one query (no limit; a query above MaxBytes runs alone)
+	MaxQueryBytes     uint64        // estimated output of one query's fragments (no limit)
 	Queue             int           // queries that wait (256)
 	Wait              time.Duration // the longest time that a query is queued (30 seconds)
 }
@@ -227,12 +227,21 @@ type Admission struct {
 // fragmentsPerWorker raises the default limit of a large cluster, where each stage has many fragments.
 const fragmentsPerWorker = 64
 
+const (
+	// One query counts for at most 1/planShare of MaxBytes, so that it never runs alone.
+	planShare = 4
+	// The reserve for small queries is 1/reserveShare of MaxFragments, at least minReserve, and one for each worker.
+	reserveShare, minReserve = 8, 4
+)
+
 func (a Admission) limits(workers func() int) admission.Limits {
 	l := admission.Limits{
 		Fragments: cmp.Or(a.MaxFragments, 1024), Bytes: cmp.Or(a.MaxBytes, 16<<30), QueryBytes: a.MaxQueryBytes,
 		Queue: cmp.Or(a.Queue, 256), Wait: cmp.Or(a.Wait, 30*time.Second),
 	}
 	l.QueryFragments = min(cmp.Or(a.MaxQueryFragments, l.Fragments), l.Fragments)
+	l.PlanBytes = l.Bytes / planShare
+	l.Reserve = func(bound int) int { return max(bound/reserveShare, minReserve, workers()) }
 	if a.MaxFragments == 0 {
 		l.Floor = func() int { return fragmentsPerWorker * workers() }
 	}

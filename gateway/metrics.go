@@ -69,7 +69,7 @@ func (m *metrics) register(reg prometheus.Registerer, g *Server) error {
 			Name: "skein_gateway_admitted_fragments", Help: "Fragments of the queries that are admitted.",
 		}, func() float64 { return float64(g.ledger.Stats().Held.Fragments) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "skein_gateway_admitted_bytes", Help: "Estimated bytes of the queries that are admitted.",
+			Name: "skein_gateway_admitted_bytes", Help: "Estimated memory of the queries that are admitted.",
 		}, func() float64 { return float64(g.ledger.Stats().Held.Bytes) }),
 		denials(g, admission.LimitFragments), denials(g, admission.LimitBytes), denials(g, admission.LimitQueue), denials(g, admission.LimitWait),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{

@@ -121,6 +121,20 @@ func errShuttingDown() error {
 		sqlstate.New(sqlstate.CannotConnectNow, "worker is shutting down").WithHint("Retry on another worker."))
 }
 
+// Fragments with up to smallOutput bytes may exceed the limit by 1/reserveShare.
+const (
+	smallOutput  = 1 << 20
+	reserveShare = 8
+)
+
+// limitFor returns the limit for a start request. The exports of several gateways must not shut small queries out.
+func (r *registry) limitFor(fragments []*fragment) int {
+	if slices.ContainsFunc(fragments, func(f *fragment) bool { return f.plan.EstimatedBytes > smallOutput }) {
+		return r.limit
+	}
+	return r.limit + r.limit/reserveShare
+}
+
 // add registers all fragments of a start request, or none, and returns the registered query. A query may be started by
 // several requests. The first one decides its settings, so candidate is used only if the query is new.
 func (r *registry) add(candidate *query, fragments []*fragment, lease time.Time) (*query, error) {
@@ -132,7 +146,7 @@ func (r *registry) add(candidate *query, fragments []*fragment, lease time.Time)
 	if cause := r.causeOf(candidate.id); cause != nil {
 		return nil, tooLate(candidate.id, cause)
 	}
-	if r.count+len(fragments) > r.limit {
+	if r.count+len(fragments) > r.limitFor(fragments) {
 		return nil, flightproto.WithReason(flightproto.Reservation,
 			sqlstate.New(sqlstate.TooManyRequests, "worker holds %d fragments and has no room for %d more, its limit is %d", r.count, len(fragments), r.limit).
 				WithHint("Retry when other queries have finished, or raise the worker's max_fragments."))

@@ -137,3 +137,12 @@ func TestRenewedQueriesOutliveTheirLease(t *testing.T) {
 		t.Errorf("renewing what is being read: %v", err)
 	}
 }
+
+func TestRegistryHasAReserveForSmallFragments(t *testing.T) {
+	t.Parallel()
+	r := newRegistry(16, time.Now)
+	small, large := &fragment{plan: &planner.Fragment{}}, &fragment{plan: &planner.Fragment{EstimatedBytes: smallOutput + 1}}
+	if alone, both := r.limitFor([]*fragment{small}), r.limitFor([]*fragment{small, large}); alone != 18 || both != 16 {
+		t.Errorf("the limit is %d for a small fragment, and %d with a large one", alone, both)
+	}
+}

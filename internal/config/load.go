@@ -81,7 +81,7 @@ func statementFlags(fs *pflag.FlagSet) {
 	fs.String("broadcast-threshold", "0", "estimated size up to which a join's input is copied to all workers, or gathered, and not divided among them, 0 for 8MiB")
 	fs.Int("max-sessions", 0, "sessions of clients at a time, 0 for 10000")
 	fs.Int("max-fragments", 0, "fragments of all queries at a time, 0 for 1024")
-	fs.String("max-bytes", "0", "estimated bytes of all queries at a time, 0 for 16GiB")
+	fs.String("max-bytes", "0", "estimated memory of all queries at a time, 0 for 16GiB")
 	fs.Int("max-query-fragments", 0, "fragments of one query, 0 for max-fragments")
 	fs.String("max-query-bytes", "0", "estimated bytes of one query, 0 for any number")
 	fs.Int("admission-queue", 0, "queries that may wait for others to end, 0 for 256")

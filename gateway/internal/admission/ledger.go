@@ -1,49 +1,29 @@
 package admission
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"fmt"
 	"sync"
 	"time"
 
-	"skein/planner"
 	"skein/sqlstate"
 )
 
-// Cost is what a plan uses on the workers.
-type Cost struct {
-	// Fragments is the number of worker fragments.
-	Fragments int
-	// Bytes is their estimated output.
-	Bytes uint64
-}
+// lightShare is the part of Limits.Bytes up to which a plan is light. A light plan need not wait for memory.
+const lightShare = 256
 
-// CostOf sums the worker fragments of a plan.
-func CostOf(plan *planner.Plan) Cost {
-	var n Cost
-	for _, f := range plan.Fragments {
-		if f.Assignment == planner.Coordinator {
-			continue
-		}
-		n.Fragments++
-		if sum := n.Bytes + f.EstimatedBytes; sum >= n.Bytes {
-			n.Bytes = sum
-		}
-	}
-	return n
-}
-
-// Ledger admits plans while their total cost is within the limits. Plans that do
-// not fit wait in arrival order, so small plans cannot starve a large one. It is
-// safe for concurrent use.
+// Ledger admits plans while their total cost is within the limits. Plans that do not fit wait in arrival order. Small
+// and light ones may pass them, but only into a reserve, so they cannot starve a large one. It is safe for concurrent use.
 type Ledger struct {
 	// Users counts the statements of each user.
 	Users  *Slots
 	limits Limits
 
 	mu      sync.Mutex
-	held    Cost
+	held    Cost      // within the limits
+	reserve Cost      // beyond them
 	waiting list.List // of *waiter, in arrival order
 	denied  map[string]uint64
 }
@@ -55,13 +35,17 @@ type Limits struct {
 	// Floor, if not nil, returns a bound that replaces Fragments and QueryFragments where it is greater.
 	// It applies to QueryFragments only if that equals Fragments.
 	Floor func() int
-	// Bytes bounds the bytes of all plans. A larger plan runs alone.
+	// Reserve, if not nil, returns the fragments that small plans may have beyond a bound of all plans.
+	Reserve func(bound int) int
+	// Bytes bounds the memory of all plans.
 	Bytes uint64
+	// PlanBytes is the most that one plan counts for, because its operators spill; 0 stands for Bytes.
+	PlanBytes uint64
 	// QueryFragments bounds the fragments of one plan.
 	QueryFragments int
-	// QueryBytes bounds the bytes of one plan; 0 is no limit.
+	// QueryBytes bounds the output of one plan; 0 is no limit.
 	QueryBytes uint64
-	// Queue bounds the number of waiting plans.
+	// Queue bounds the number of waiting plans. Large plans cannot take the places of small ones.
 	Queue int
 	// Wait bounds the wait of one plan.
 	Wait time.Duration
@@ -83,6 +67,8 @@ func (l *Limits) queryFragments() int {
 
 type waiter struct {
 	cost     Cost
+	since    time.Time
+	account  *Cost         // is set before admitted is closed
 	admitted chan struct{} // closed once the reservation is made
 }
 
@@ -103,6 +89,7 @@ func NewLedger(limits Limits) *Ledger {
 type Permit struct {
 	ledger           *Ledger
 	cost             Cost
+	account          *Cost      // the held or the reserve of ledger
 	mu               sync.Mutex // is held during a wait in Resume
 	paused, released bool
 	// Waited is the time that the plan spent in the queue.
@@ -117,14 +104,18 @@ func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, err
 	if err := l.check(n); err != nil {
 		return nil, err
 	}
-	n.Bytes = min(n.Bytes, l.limits.Bytes)
+	n.Bytes = min(n.Bytes, cmp.Or(l.limits.PlanBytes, l.limits.Bytes))
 	l.mu.Lock()
-	if within || n == (Cost{}) || l.waiting.Len() == 0 && l.fits(n) {
-		l.take(n)
-		l.mu.Unlock()
-		return &Permit{ledger: l, cost: n}, nil
+	account := &l.held
+	if !within && n != (Cost{}) {
+		account = l.roomFor(n, l.waiting.Len() == 0)
 	}
-	if l.waiting.Len() >= l.limits.Queue {
+	if account != nil {
+		account.add(n)
+		l.mu.Unlock()
+		return &Permit{ledger: l, cost: n, account: account}, nil
+	}
+	if l.rivals(n) >= l.limits.Queue {
 		l.denied[LimitQueue]++
 		held := l.held
 		l.mu.Unlock()
@@ -132,7 +123,7 @@ func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, err
 			"the gateway runs %d fragments, and %d queries are waiting already, which is the limit of %s",
 			held.Fragments, l.limits.Queue, LimitQueue).WithHint("Retry later, use another gateway, or raise %s.", LimitQueue)
 	}
-	w := &waiter{cost: n, admitted: make(chan struct{})}
+	w := &waiter{cost: n, since: time.Now(), admitted: make(chan struct{})}
 	place := l.waiting.PushBack(w)
 	l.mu.Unlock()
 	return l.await(ctx, w, place)
@@ -144,7 +135,7 @@ func (l *Ledger) check(n Cost) error {
 	switch {
 	case n.Fragments > l.limits.queryFragments():
 		limit, needs = LimitFragments, fmt.Sprintf("%d where %s allows %d", n.Fragments, LimitFragments, l.limits.queryFragments())
-	case l.limits.QueryBytes > 0 && n.Bytes > l.limits.QueryBytes:
+	case l.limits.QueryBytes > 0 && n.Output > l.limits.QueryBytes:
 		limit, needs = LimitBytes, fmt.Sprintf("more than the %d bytes that %s allows", l.limits.QueryBytes, LimitBytes)
 	default:
 		return nil
@@ -158,13 +149,12 @@ func (l *Ledger) check(n Cost) error {
 
 // await waits until a queued plan is admitted, its wait times out, or ctx ends.
 func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Permit, error) {
-	began := time.Now()
 	timer := time.NewTimer(l.limits.Wait)
 	defer timer.Stop()
 	late := false
 	select {
 	case <-w.admitted:
-		return &Permit{ledger: l, cost: w.cost, Waited: time.Since(began)}, nil
+		return &Permit{ledger: l, cost: w.cost, account: w.account, Waited: time.Since(w.since)}, nil
 	case <-timer.C:
 		late = true
 	case <-ctx.Done():
@@ -173,7 +163,7 @@ func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Pe
 	defer l.mu.Unlock()
 	select {
 	case <-w.admitted: // admitted just as the wait ended
-		return &Permit{ledger: l, cost: w.cost, Waited: time.Since(began)}, nil
+		return &Permit{ledger: l, cost: w.cost, account: w.account, Waited: time.Since(w.since)}, nil
 	default:
 	}
 	l.waiting.Remove(place)
@@ -185,28 +175,48 @@ func (l *Ledger) await(ctx context.Context, w *waiter, place *list.Element) (*Pe
 	return nil, sqlstate.New(sqlstate.TooManyRequests,
 		"the query waited %s for other queries to end, which is the limit of %s: it needs %d fragments, and %d of %d fragments are taken",
 		l.limits.Wait, LimitWait, w.cost.Fragments, l.held.Fragments, l.limits.fragments()).
-		WithHint("Retry later, use another gateway, or raise max_fragments, max_bytes or %s.", LimitWait)
+		WithHint("Retry later, use another gateway, or raise max_fragments, max_bytes or %s. See skein.health.", LimitWait)
 }
 
-func (l *Ledger) fits(n Cost) bool {
-	return l.held.Fragments+n.Fragments <= l.limits.fragments() && l.held.Bytes+n.Bytes <= l.limits.Bytes
-}
-
-func (l *Ledger) take(n Cost) {
-	l.held.Fragments += n.Fragments
-	l.held.Bytes += n.Bytes
-}
-
-// admit admits plans from the head of the queue for as long as they fit.
-func (l *Ledger) admit() {
-	for first := l.waiting.Front(); first != nil; first = l.waiting.Front() {
-		w := first.Value.(*waiter)
-		if !l.fits(w.cost) {
-			return
+// rivals counts the waiting plans that compete with a plan for a place in the queue.
+func (l *Ledger) rivals(n Cost) (count int) {
+	for e := l.waiting.Front(); e != nil; e = e.Next() {
+		if !n.Small || e.Value.(*waiter).cost.Small {
+			count++
 		}
-		l.take(w.cost)
-		l.waiting.Remove(first)
-		close(w.admitted)
+	}
+	return count
+}
+
+// roomFor returns the account that has room for a plan, or nil. first says that no plan waits ahead of it.
+func (l *Ledger) roomFor(n Cost, first bool) *Cost {
+	bound := l.limits.fragments()
+	if first && l.held.Fragments+n.Fragments <= bound && l.held.Bytes+n.Bytes <= l.limits.Bytes {
+		return &l.held
+	}
+	if l.limits.Reserve == nil {
+		return nil
+	}
+	size, needed := l.limits.Reserve(bound), l.reserve.Fragments+n.Fragments
+	// A light plan may be a long export, so such plans leave half of the reserve.
+	light := n.Bytes <= l.limits.Bytes/lightShare && l.held.Fragments+needed <= bound
+	if n.Small && needed <= size || light && needed <= size/2 {
+		return &l.reserve
+	}
+	return nil
+}
+
+// admit admits the waiting plans for which there is room.
+func (l *Ledger) admit() {
+	var next *list.Element
+	for e := l.waiting.Front(); e != nil; e = next {
+		next = e.Next()
+		w := e.Value.(*waiter)
+		if w.account = l.roomFor(w.cost, e == l.waiting.Front()); w.account != nil {
+			w.account.add(w.cost)
+			l.waiting.Remove(e)
+			close(w.admitted)
+		}
 	}
 }
 
@@ -229,7 +239,7 @@ func (p *Permit) Resume(ctx context.Context) error {
 	}
 	again, err := p.ledger.Reserve(ctx, p.cost, false)
 	if err == nil {
-		p.cost, p.paused = again.cost, false
+		p.account, p.paused = again.account, false
 	}
 	return err
 }
@@ -247,17 +257,20 @@ func (p *Permit) free(released bool) {
 	l := p.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.held.Fragments -= p.cost.Fragments
-	l.held.Bytes -= p.cost.Bytes
+	p.account.Fragments -= p.cost.Fragments
+	p.account.Bytes -= p.cost.Bytes
 	l.admit()
 }
 
 // Stats is the state of a Ledger at one moment.
 type Stats struct {
-	// Held is the total cost of the admitted plans.
+	// Held is the fragments and the memory of the admitted plans.
 	Held Cost
 	// Waiting is the length of the queue.
 	Waiting int
+	// Waited is the wait of its first plan so far, and Limit names the setting that holds that plan up.
+	Waited time.Duration
+	Limit  string
 	// Denied counts refused plans by the name of the limit.
 	Denied map[string]uint64
 }
@@ -267,6 +280,13 @@ func (l *Ledger) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := Stats{Held: l.held, Waiting: l.waiting.Len(), Denied: make(map[string]uint64, len(l.denied))}
+	s.Held.add(l.reserve)
+	if first := l.waiting.Front(); first != nil {
+		w := first.Value.(*waiter)
+		if s.Waited, s.Limit = time.Since(w.since), "max_bytes"; l.held.Fragments+w.cost.Fragments > l.limits.fragments() {
+			s.Limit = "max_fragments"
+		}
+	}
 	for limit, n := range l.denied {
 		s.Denied[limit] = n
 	}
@@ -275,5 +295,5 @@ func (l *Ledger) Stats() Stats {
 
 // Allows reports whether a cost is within the limits of one plan.
 func (l *Ledger) Allows(n Cost) bool {
-	return n.Fragments <= l.limits.queryFragments() && (l.limits.QueryBytes == 0 || n.Bytes <= l.limits.QueryBytes)
+	return n.Fragments <= l.limits.queryFragments() && (l.limits.QueryBytes == 0 || n.Output <= l.limits.QueryBytes)
 }

@@ -45,7 +45,7 @@ func TestLedgerDeniesThenReleases(t *testing.T) {
 
 func TestLedgerBoundsOneQuery(t *testing.T) {
 	l := NewLedger(Limits{Fragments: 8, Bytes: 100, QueryFragments: 3, QueryBytes: 1000, Queue: 8, Wait: time.Minute})
-	for limit, n := range map[string]Cost{LimitFragments: {Fragments: 4}, LimitBytes: {Fragments: 1, Bytes: 1001}} {
+	for limit, n := range map[string]Cost{LimitFragments: {Fragments: 4}, LimitBytes: {Fragments: 1, Output: 1001}} {
 		_, err := l.Reserve(t.Context(), n, false)
 		if sqlstate.CodeOf(err) != sqlstate.TooManyRequests || !strings.Contains(err.Error(), limit) || l.Stats().Denied[limit] != 1 {
 			t.Errorf("%s: %v", limit, err)
@@ -155,4 +155,46 @@ func TestLedgerModel(t *testing.T) {
 	if s := l.Stats(); s.Held != (Cost{}) || s.Waiting != 0 {
 		t.Errorf("the ledger is left with %+v (seed %d)", s, seed)
 	}
+}
+
+func TestSmallAndLightPlansPassWithinTheReserve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLedger(Limits{
+			Fragments: 16, QueryFragments: 16, Bytes: 1024, PlanBytes: 512, Queue: 1, Wait: time.Minute, Reserve: func(int) int { return 4 },
+		})
+		large, light, small := Cost{Fragments: 1, Bytes: 1 << 40}, Cost{Fragments: 2, Bytes: 4}, Cost{Fragments: 2, Bytes: 9, Small: true}
+		admitted := make(chan *Permit)
+		enqueue := func(n Cost) {
+			go func() { admitted <- mustReserve(t, l, n) }()
+			time.Sleep(time.Second)
+		}
+		first, second := mustReserve(t, l, large), mustReserve(t, l, large)
+		enqueue(large)
+		export := mustReserve(t, l, light)
+		if _, err := l.Reserve(t.Context(), light, false); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
+			t.Errorf("a light plan beyond half of the reserve: %v", err)
+		}
+		passed := mustReserve(t, l, small)
+		enqueue(small) // The reserve is full, and so is the queue for other plans.
+		if s := l.Stats(); s.Waiting != 2 || s.Waited != 2*time.Second || s.Limit != "max_bytes" || s.Held.Fragments != 6 {
+			t.Errorf("the queue is %+v", s)
+		}
+		passed.Pause()
+		next := <-admitted
+		first.Release()
+		third := <-admitted // A full reserve does not hold it up.
+		if !next.cost.Small || third.cost.Small {
+			t.Errorf("admitted %+v, and then %+v", next.cost, third.cost)
+		}
+		second.Release()
+		if err := passed.Resume(t.Context()); err != nil {
+			t.Error(err)
+		}
+		for _, p := range []*Permit{export, passed, next, third} {
+			p.Release()
+		}
+		if l.held != (Cost{}) || l.reserve != (Cost{}) {
+			t.Errorf("the ledger is left with %+v and %+v", l.held, l.reserve)
+		}
+	})
 }

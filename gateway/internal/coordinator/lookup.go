@@ -50,7 +50,7 @@ func (c *Coordinator) lookUp(ctx context.Context, state stmtstate.State, tx *txn
 	if j.LocksRow && tx != nil {
 		k.locks = &tx.Locks
 	}
-	release, err := c.admit(ctx, state, admission.Cost{Fragments: 1}, false)
+	release, err := c.admit(ctx, state, admission.Cost{}, false) // It starts no fragment, and so never waits.
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func (c *Coordinator) runValues(ctx context.Context, state stmtstate.State, tx *
 	if !j.ForChange || j.Binder() != nil || j.target != nil || j.files != nil || to.Analysis != nil || to.Validation != nil || !NeedsNoPlan(j.Root) {
 		return errNeedsPlan
 	}
-	release, err := c.admit(ctx, state, admission.Cost{Fragments: 1}, false)
+	release, err := c.admit(ctx, state, admission.Cost{}, false) // It starts no fragment, and so never waits.
 	if err != nil {
 		return err
 	}

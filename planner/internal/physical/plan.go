@@ -296,7 +296,7 @@ type Fragment struct {
 	MaxSpill       uint64 // bytes
 	// SpillShares, if not 0, multiplies MaxSpill and the worker's own limit, which are set per tablet.
 	SpillShares uint32
-	// OperatorRows is the estimated output of each operator. It is for EXPLAIN, and is not sent to workers.
+	// OperatorRows is the estimated output of each operator. It is not sent to workers.
 	OperatorRows []uint64
 }
 

@@ -1,0 +1,66 @@
+package planner
+
+import (
+	"skein/planner/internal/cost"
+	"skein/planner/internal/logical"
+	"skein/planner/internal/physical"
+)
+
+const (
+	// streamedBytes is what a fragment buffers of the rows that it passes on.
+	streamedBytes = 4 << 20
+	// heldValueBytes is the least size of a value in an operator's memory.
+	heldValueBytes = 8
+)
+
+// Footprint estimates the bytes that the worker fragments of a distributed plan hold at one time if they do not spill,
+// and the rows of its result.
+func Footprint(plan *Plan) (memory, rows uint64) {
+	root := plan.Root()
+	for _, f := range plan.Fragments {
+		streams := streamsOf(f)
+		if f == root {
+			rows = streams[len(streams)-1].rows
+		}
+		if f.Assignment == physical.Coordinator {
+			continue
+		}
+		memory = cost.SaturatingAdd(memory, bufferedBytes(plan, f))
+		rowBytes := f.EstimatedBytes / max(f.EstimatedRows, 1)
+		for _, s := range streams {
+			if kept := s.kept(); kept != nil {
+				memory = cost.SaturatingAdd(memory, cost.SaturatingMul(kept.rows, max(rowBytes, heldValueBytes*uint64(kept.width))))
+			}
+		}
+	}
+	return memory, rows
+}
+
+// bufferedBytes estimates how much of a fragment's output waits for its consumers.
+func bufferedBytes(plan *Plan, f *physical.Fragment) uint64 {
+	sink, sends := f.Operators[len(f.Operators)-1].(*physical.ExchangeSink)
+	if sends && plan.Exchanges[sink.Exchange].Kind == physical.SharedExchange {
+		return f.EstimatedBytes
+	}
+	return min(f.EstimatedBytes, streamedBytes)
+}
+
+// kept returns the stream whose rows the operator of s keeps in memory, or nil if it only passes rows on.
+func (s *stream) kept() *stream {
+	switch op := s.op.(type) {
+	case *physical.HashJoin:
+		if op.Build == logical.BuildLeft {
+			return s.inputs[0]
+		}
+		return s.inputs[1]
+	case *physical.MergeSort:
+		if !op.Sorted {
+			return s
+		}
+	case *physical.PartialAggregate, *physical.FinalAggregate, *physical.TopK:
+		return s
+	case *physical.CompleteAggregate, *physical.WindowOp:
+		return s.inputs[0]
+	}
+	return nil
+}
