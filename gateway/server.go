@@ -31,6 +31,7 @@ import (
 	"skein/gateway/internal/ingest"
 	"skein/gateway/internal/matview"
 	"skein/gateway/internal/pgserver"
+	"skein/gateway/internal/presence"
 	"skein/gateway/internal/procedure"
 	"skein/gateway/internal/queryhistory"
 	"skein/gateway/internal/sessionctx"
@@ -202,15 +203,12 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Cluster: g.cluster, Compiler: g.compiler, Executor: executor, Background: &g.background,
 		MaxStreams: cfg.MaxStatements, StallLimit: time.Minute,
 	})
-	g.service, err = flightserver.New(flightserver.Config{
+	g.service = flightserver.New(flightserver.Config{
 		Engine: g.engine, Feeds: feeds, Cluster: g.cluster, Sessions: g.sessions, Coordinator: coord, Registry: g.queries, Background: &g.background,
 		Catalogs: cfg.Catalogs, Logger: log,
-		Version: cfg.Version, SignOn: g.auth.SignOnInfo(), StatementTimeout: cfg.StatementTimeout, QueryMemory: cfg.QueryMemory,
+		Version: cfg.Version, SignOn: g.auth.SignOnInfo(), QueryMemory: cfg.QueryMemory,
 		MaxStatements: cfg.MaxStatements, MaxHandles: cfg.MaxHandles, MaxPrepared: cfg.MaxPrepared, HandleTTL: cfg.HandleTTL,
 	})
-	if err != nil {
-		return fmt.Errorf("starting the SQL service: %w", err)
-	}
 	g.postgres = g.newPostgres()
 	if err := m.register(cfg.Registerer, g); err != nil {
 		return fmt.Errorf("registering the gateway's metrics: %w", err)
@@ -222,7 +220,12 @@ func (g *Server) assemble(life context.Context) (err error) {
 func (g *Server) Register(s *grpc.Server) { g.service.Register(s) }
 
 // ServerOptions are the gRPC options that the Flight service needs.
-func ServerOptions() []grpc.ServerOption { return flightproto.ServerOptions() }
+func ServerOptions() []grpc.ServerOption {
+	return append(flightproto.ServerOptions(), ConnectionOptions()...)
+}
+
+// ConnectionOptions are those of ServerOptions by which a gateway notices that a client has gone.
+func ConnectionOptions() []grpc.ServerOption { return presence.ServerOptions() }
 
 // AuthOptions returns the gRPC options that authenticate clients. There are none without authentication.
 func (g *Server) AuthOptions() []grpc.ServerOption {

@@ -11,6 +11,7 @@ import (
 	"skein/gateway/internal/activity"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/mirrorstate"
+	"skein/gateway/internal/presence"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
@@ -94,6 +95,12 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 	}
 	if system.ShowsStatus(t) {
 		state.Status = s.snap.Status()
+	}
+	if system.ShowsHealth(t) {
+		queue := s.gw.ledger.Stats()
+		state.Load = system.GatewayLoad{
+			Waiting: queue.Waiting, Waited: queue.Waited, Limit: queue.Limit, Disconnected: s.gw.sessions.Disconnected(), Grace: presence.Grace,
+		}
 	}
 	if system.ShowsSessions(t) {
 		s.addSessions(ctx, state)

@@ -61,8 +61,9 @@ type Session struct {
 	closed    atomic.Bool
 
 	// Guarded by the manager's mutex.
-	used time.Time
-	busy int // statements that run
+	used      time.Time
+	busy      int // statements that run
+	suspended bool
 }
 
 // named holds a session's prepared statements and cursors.
@@ -94,7 +95,7 @@ func (m *Manager) Find(t Token, user string) *Session {
 	if m.expired(s, now) {
 		return nil // the next sweep removes it
 	}
-	s.used = now
+	s.used, s.suspended = now, false
 	return s
 }
 
@@ -105,6 +106,12 @@ func (m *Manager) Open(t Token, user string) (*Session, error) {
 		return s, nil
 	}
 	m.Sweep()
+	var evicted *Session
+	defer func() {
+		if evicted != nil {
+			m.release(evicted)
+		}
+	}()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if s := m.sessions[t.ID]; s != nil { // a concurrent call has opened it, or it belongs to another user
@@ -113,7 +120,7 @@ func (m *Manager) Open(t Token, user string) (*Session, error) {
 		}
 		return s, nil
 	}
-	if len(m.sessions) >= m.cfg.Limit {
+	if evicted = m.evictIfFull(); len(m.sessions) >= m.cfg.Limit {
 		return nil, sqlstate.New(sqlstate.TooManyRequests, "there are already %d sessions on this gateway", m.cfg.Limit).
 			WithHint("Close unneeded sessions, or retry when some have been idle for %s.", m.cfg.Idle)
 	}
@@ -122,6 +129,30 @@ func (m *Manager) Open(t Token, user string) (*Session, error) {
 	m.sessions[t.ID] = s
 	delete(m.lost, t.ID)
 	return s, nil
+}
+
+// Suspend gives up the place of a session whose client has gone. The session no longer counts, and ends if a new one
+// needs the room. Until then, Find resumes it.
+func (m *Manager) Suspend(s *Session) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s.suspended = true
+}
+
+// evictIfFull removes the suspended session that has been unused the longest, and returns it or nil. It needs mu.
+func (m *Manager) evictIfFull() (oldest *Session) {
+	if len(m.sessions) < m.cfg.Limit {
+		return nil
+	}
+	for _, s := range m.sessions {
+		if s.suspended && (oldest == nil || s.used.Before(oldest.used)) {
+			oldest = s
+		}
+	}
+	if oldest != nil {
+		m.remove(oldest)
+	}
+	return oldest
 }
 
 // Lost returns true the first time that it is called with a token, so that a client gets one error about its lost
@@ -169,18 +200,31 @@ func (m *Manager) Close(s *Session) bool {
 	m.mu.Lock()
 	found := m.sessions[s.ID] == s
 	if found {
-		delete(m.sessions, s.ID)
-		s.closed.Store(true)
+		m.remove(s)
 	}
 	m.mu.Unlock()
-	s.CloseCursors()
-	if t := s.Transaction(); found && t != nil {
-		t.Abandon()
-	}
-	if found && m.cfg.Ended != nil {
-		m.cfg.Ended(s)
+	if found {
+		m.release(s)
+	} else {
+		s.CloseCursors()
 	}
 	return found
+}
+
+// remove needs mu. Its caller then calls release, without mu.
+func (m *Manager) remove(s *Session) {
+	delete(m.sessions, s.ID)
+	s.closed.Store(true)
+}
+
+func (m *Manager) release(s *Session) {
+	s.CloseCursors()
+	if t := s.Transaction(); t != nil {
+		t.Abandon()
+	}
+	if m.cfg.Ended != nil {
+		m.cfg.Ended(s)
+	}
 }
 
 // Sweep ends the sessions that have expired.
@@ -199,11 +243,16 @@ func (m *Manager) Sweep() {
 	}
 }
 
-// Count returns the number of sessions.
-func (m *Manager) Count() int {
+// Count returns the number of sessions that are not suspended.
+func (m *Manager) Count() (n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.sessions)
+	for _, s := range m.sessions {
+		if !s.suspended {
+			n++
+		}
+	}
+	return n
 }
 
 // HoldsTables reports whether any session may have temporary tables.

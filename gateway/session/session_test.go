@@ -276,3 +276,24 @@ func FuzzSearchPathText(f *testing.F) {
 		}
 	})
 }
+
+func TestSuspendedSessionsGiveWay(t *testing.T) {
+	var ended []string
+	m := NewManager(Config{Limit: 2, Idle: time.Hour, Ended: func(s *Session) { ended = append(ended, s.ID) }})
+	for _, id := range []string{"returns", "stays away"} {
+		s, err := m.Open(Token{ID: id}, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.Suspend(s)
+	}
+	if m.Find(Token{ID: "returns"}, "") == nil || m.Count() != 1 {
+		t.Errorf("%d sessions count after one has returned", m.Count())
+	}
+	if _, err := m.Open(Token{ID: "new"}, ""); err != nil || len(ended) != 1 || ended[0] != "stays away" {
+		t.Errorf("a new session has ended %q: %v", ended, err)
+	}
+	if _, err := m.Open(Token{ID: "one more"}, ""); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
+		t.Errorf("beyond the limit: %v", err)
+	}
+}

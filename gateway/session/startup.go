@@ -1,6 +1,10 @@
 package session
 
-import "sync/atomic"
+import (
+	"slices"
+	"strings"
+	"sync/atomic"
+)
 
 // startup has the startup parameters of a PostgreSQL client, over the user's defaults at the login.
 type startup struct {
@@ -49,5 +53,14 @@ func (s *Session) Defaults(user *Settings) *Settings {
 	out := *s.startup.given
 	out.Limits, out.explicit, out.defaults = user.Limits, nil, &out
 	s.startup.last.Store(&[2]*Settings{user, &out})
+	return &out
+}
+
+// WithSchema returns defaults whose search path starts with a schema. The other schemas stay, so that a name which is
+// found without that schema is also found with it.
+func (s *Settings) WithSchema(name string) *Settings {
+	out := *s
+	others := slices.DeleteFunc(slices.Clone(s.SearchPath), func(other string) bool { return other == name })
+	out.SearchPath, out.defaults = append([]string{strings.ToValidUTF8(name, "?")}, others...), &out
 	return &out
 }

@@ -60,6 +60,8 @@ var healthChecks = []struct {
 	{"privileges", healthChecker.checkPrivileges},
 	{"corruption", healthChecker.checkCorruption},
 	{"consistency", healthChecker.checkConsistency},
+	{"admission", healthChecker.checkAdmission},
+	{"clients", healthChecker.checkClients},
 }
 
 // fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker.

@@ -82,6 +82,8 @@ type State struct {
 	Unconfirmed bool
 	// Logins means that the gateway authenticates its clients.
 	Logins bool
+	// Load is set only for skein.health.
+	Load GatewayLoad
 	// Indexes keeps the indexes of the catalog between statements. If it is nil, each call builds its own.
 	Indexes *IndexCache
 	// PresentViews, unless nil, returns the listed views with their current column types.

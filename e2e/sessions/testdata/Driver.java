@@ -1,4 +1,5 @@
 import java.sql.Connection;
+import java.sql.DatabaseMetaData;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.util.Properties;
@@ -21,14 +22,17 @@ public class Driver {
         var parts = lines.nextLine().split(" ", 2);
         try {
           answers.println("ok " + run(connection, parts[0], parts[1]));
-        } catch (SQLException | RuntimeException e) {
+        } catch (Exception e) {
           answers.println((e + ": " + e.getCause()).replace('\n', ' '));
         }
       }
     }
   }
 
-  static String run(Connection connection, String way, String text) throws SQLException {
+  static String run(Connection connection, String way, String text) throws Exception {
+    if (way.equals("metadata")) {
+      return String.valueOf(DatabaseMetaData.class.getMethod(text).invoke(connection.getMetaData()));
+    }
     if (way.equals("prepared")) {
       try (var statement = connection.prepareStatement(text)) {
         statement.execute();

@@ -19,6 +19,8 @@ const (
 type Call interface {
 	Client
 	Delivery(ctx context.Context) Delivery
+	// Schema returns the default schema that the request names, or "".
+	Schema() string
 	// Abandoned reports whether the client no longer waits for the response.
 	Abandoned() bool
 	// AssumeToken is SetToken for a client without a token. The rest of the request runs as if it had sent this one.

@@ -55,6 +55,7 @@ type Reply struct {
 	sent     bool
 
 	stream   bool
+	schema   string
 	ended    func() error    // the Err of the request's context
 	token    *caller.Token   // the request's token once it is parsed, zero for none
 	observer caller.Observer // or nil
@@ -79,6 +80,17 @@ func newReply(ctx context.Context) *Reply {
 	}
 	return &Reply{login: login, received: session, session: session}
 }
+
+// requestedSchema returns the header in which the JDBC driver sends its connection property "schema".
+func requestedSchema(ctx context.Context) string {
+	if values := metadata.ValueFromIncomingContext(ctx, "schema"); len(values) > 0 {
+		return values[len(values)-1] // ADBC appends to a header that is set again.
+	}
+	return ""
+}
+
+// Schema implements caller.Call.
+func (r *Reply) Schema() string { return r.schema }
 
 // Authenticated records the tokens of a client that has logged in. If renewed is set,
 // the client receives them.
@@ -149,7 +161,7 @@ func Unary(ctx context.Context, request any, handle grpc.UnaryHandler) (any, err
 		return handle(ctx, request)
 	}
 	r := newReply(ctx)
-	r.ended = ctx.Err
+	r.ended, r.schema = ctx.Err, requestedSchema(ctx)
 	response, err := handle(caller.With(ctx, r), request)
 	return response, r.finish(ctx, err)
 }
@@ -161,7 +173,7 @@ func Stream(server any, stream grpc.ServerStream, handle grpc.StreamHandler) err
 		return handle(server, stream)
 	}
 	r := newReply(ctx)
-	r.stream, r.ended = true, ctx.Err
+	r.stream, r.ended, r.schema = true, ctx.Err, requestedSchema(ctx)
 	return r.finish(ctx, handle(server, &replyStream{ServerStream: stream, ctx: caller.With(ctx, r), reply: r}))
 }
 

@@ -37,9 +37,8 @@ type metadataService struct {
 	sessions *sessionctx.Manager
 	catalogs *icebergrest.Catalogs
 	log      *slog.Logger
-	// The SqlInfo without and with the announcement of transaction support.
-	plain, announcing flightsql.BaseServer
-	timeout           listingTimeouts
+	info     sqlInfo // the entries before infoOf adjusts them for a client
+	timeout  listingTimeouts
 }
 
 // The types of tables, as SQL clients name them.

@@ -44,14 +44,13 @@ type Config struct {
 	Catalogs    *icebergrest.Catalogs    // are listed after the database; nil for none
 	Logger      *slog.Logger             // logs the catalogs that cannot be listed
 
-	Version          string        // reported to clients
-	SignOn           signon.Info   // reported to clients
-	StatementTimeout time.Duration // reported to clients
-	MaxStatements    int           // bounds polled queries
-	MaxHandles       int           // bounds unfetched queries, and cached prepared statements
-	MaxPrepared      int           // bounds the cached prepared statements of one client
-	HandleTTL        time.Duration // how long an unused handle is kept
-	QueryMemory      int64         // bounds the decoded size of an uploaded message
+	Version       string        // reported to clients
+	SignOn        signon.Info   // reported to clients
+	MaxStatements int           // bounds polled queries
+	MaxHandles    int           // bounds unfetched queries, and cached prepared statements
+	MaxPrepared   int           // bounds the cached prepared statements of one client
+	HandleTTL     time.Duration // how long an unused handle is kept
+	QueryMemory   int64         // bounds the decoded size of an uploaded message
 }
 
 // Service is the gateway's Flight service. It passes Flight SQL messages to the
@@ -64,12 +63,9 @@ type Service struct {
 }
 
 // New returns a Service.
-func New(cfg Config) (*Service, error) {
-	handlers, err := newSQLService(&cfg)
-	if err != nil {
-		return nil, err
-	}
-	return &Service{FlightServer: flightsql.NewFlightServer(handlers), sql: handlers, cfg: cfg}, nil
+func New(cfg Config) *Service {
+	handlers := newSQLService(&cfg)
+	return &Service{FlightServer: flightsql.NewFlightServer(handlers), sql: handlers, cfg: cfg}
 }
 
 // Register adds the Service to a gRPC server.
@@ -140,6 +136,7 @@ func (s *Service) GetFlightInfo(ctx context.Context, d *flight.FlightDescriptor)
 
 // PollFlightInfo starts a query and does not wait for its end.
 func (s *Service) PollFlightInfo(ctx context.Context, d *flight.FlightDescriptor) (*flight.PollInfo, error) {
+	s.cfg.Sessions.NoteConnection(ctx)
 	if d.GetType() == flight.DescriptorCMD {
 		if bytes.HasPrefix(d.GetCmd(), retryPrefix) {
 			return s.sql.PollFlightInfo(ctx, d)

@@ -2,7 +2,7 @@ package flightserver
 
 import (
 	"context"
-	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,89 +16,93 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
 	"skein/internal/metastore"
+	"skein/internal/privilege"
 	"skein/sql"
 	"skein/sqlstate"
 )
 
 // What SqlInfo's bit masks stand for, by the values of Flight SQL's enumerations.
 const (
-	groupByBits      = 1<<0 | 1<<1               // unrelated to the SELECT list, beyond it
-	grammarBits      = 1<<0 | 1<<1               // minimum and core
-	ansi92Bits       = 1 << 0                    // entry level
-	outerJoinBits    = 1<<1 | 1<<2               // limited and full ones
-	subqueryBits     = 1<<0 | 1<<1 | 1<<2 | 1<<3 // in comparisons, EXISTS, IN and quantified
-	unionBits        = 1<<0 | 1<<1               // UNION and UNION ALL
-	procedureCallBit = 1 << 0                    // where a schema's or a catalog's name may stand
-	forwardOnlyBit   = 1 << 1                    // of kinds of result sets
-	readOnlyBit      = 1 << 1                    // of kinds of concurrency
-	noIsolationBit   = 1 << 0
-	repeatableRead   = 3                               // of isolation levels
-	isolationBits    = 1<<1 | 1<<2 | 1<<repeatableRead // with read uncommitted and read committed
+	groupByBits    = 1<<0 | 1<<1               // unrelated to the SELECT list, beyond it
+	grammarBits    = 1<<0 | 1<<1               // minimum and core
+	ansi92Bits     = 1 << 0                    // entry level
+	outerJoinBits  = 1<<1 | 1<<2               // limited and full ones
+	subqueryBits   = 1<<0 | 1<<1 | 1<<2 | 1<<3 // in comparisons, EXISTS, IN and quantified
+	unionBits      = 1<<0 | 1<<1               // UNION and UNION ALL
+	qualifierBits  = 1<<0 | 1<<1 | 1<<2        // in calls of procedures, and in definitions of indexes and privileges
+	fullOuterJoins = 2                         // of levels of outer joins
+	forwardOnlyBit = 1 << 1                    // of kinds of result sets
+	readOnlyBit    = 1 << 1                    // of kinds of concurrency
+	noIsolationBit = 1 << 0
+	repeatableRead = 3                               // of isolation levels
+	isolationBits  = 1<<1 | 1<<2 | 1<<repeatableRead // with read uncommitted and read committed
 )
 
-// maxName is the bytes of the longest name: PostgreSQL's parser cuts longer ones.
-const maxName = 63
+// The limits of docs/limits.md.
+const (
+	maxName          = 63
+	maxColumnName    = 255
+	maxIndexColumns  = 32
+	maxSelectColumns = 1 << 16
+)
 
-// registerSqlInfo declares what this server can do. Keep it accurate, because clients turn features on and off by it. A
+// newSqlInfo declares what this server can do. Keep it accurate, because clients turn features on and off by it. A
 // limit of 0 means no limit, or an unknown one.
-func registerSqlInfo(s *metadataService, cfg *Config) error {
-	for _, group := range []map[flightsql.SqlInfo]any{serverInfo(cfg), syntaxInfo(), supportInfo(), limitInfo(cfg)} {
-		for id, value := range group {
-			if err := errors.Join(s.plain.RegisterSqlInfo(id, value), s.announcing.RegisterSqlInfo(id, value)); err != nil {
-				return err
-			}
-		}
+func newSqlInfo(cfg *Config) sqlInfo {
+	info := serverInfo(cfg)
+	for _, group := range []sqlInfo{syntaxInfo(), supportInfo(), limitInfo(cfg)} {
+		maps.Copy(info, group)
 	}
-	for id, value := range transactionInfo() {
-		if err := s.announcing.RegisterSqlInfo(id, value); err != nil {
-			return err
-		}
-	}
-	return nil
+	return info
 }
 
-func serverInfo(cfg *Config) map[flightsql.SqlInfo]any {
-	return map[flightsql.SqlInfo]any{
+// adjustForJDBC departs from FlightSql.proto where the JDBC driver does. That driver reads the level of outer joins as a
+// bit mask, and fails unless the isolation level has 64 bits.
+func (info sqlInfo) adjustForJDBC() {
+	info[flightsql.SqlInfoOuterJoinsSupportLevel] = int32(outerJoinBits)
+	info[flightsql.SqlInfoDefaultTransactionIsolation] = int64(info[flightsql.SqlInfoDefaultTransactionIsolation].(int32))
+}
+
+func serverInfo(cfg *Config) sqlInfo {
+	return sqlInfo{
 		flightsql.SqlInfoFlightSqlServerName:                        "Skein",
 		flightsql.SqlInfoFlightSqlServerVersion:                     cfg.Version,
 		flightsql.SqlInfoFlightSqlServerArrowVersion:                arrow.PkgVersion,
 		flightsql.SqlInfoFlightSqlServerReadOnly:                    false,
 		flightsql.SqlInfoFlightSqlServerSql:                         true,
 		flightsql.SqlInfoFlightSqlServerSubstrait:                   false,
-		flightsql.SqlInfoFlightSqlServerSubstraitMinVersion:         "",
-		flightsql.SqlInfoFlightSqlServerSubstraitMaxVersion:         "",
+		flightsql.SqlInfoFlightSqlServerSubstraitMinVersion:         nil,
+		flightsql.SqlInfoFlightSqlServerSubstraitMaxVersion:         nil,
 		flightsql.SqlInfoFlightSqlServerTransaction:                 int32(flightsql.SqlTransactionNone),
 		flightsql.SqlInfoFlightSqlServerCancel:                      true,
-		flightsql.SqlInfoFlightSqlServerStatementTimeout:            int32(min(cfg.StatementTimeout.Milliseconds(), 1<<31-1)),
-		flightsql.SqlInfoFlightSqlServerTransactionTimeout:          int32(0),
+		flightsql.SqlInfoFlightSqlServerStatementTimeout:            int32(0), // of prepared statements, which do not expire
+		flightsql.SqlInfoFlightSqlServerTransactionTimeout:          int32(session.DefaultIdleInTransaction.Milliseconds()),
 		flightsql.SqlInfoFlightSqlServerBulkIngestion:               true,
 		flightsql.SqlInfoFlightSqlServerIngestTransactionsSupported: false,
 	}
 }
 
 // transactionInfo has the entries that differ when transaction support is announced.
-func transactionInfo() map[flightsql.SqlInfo]any {
-	return map[flightsql.SqlInfo]any{
+func transactionInfo() sqlInfo {
+	return sqlInfo{
 		flightsql.SqlInfoFlightSqlServerTransaction:                 int32(flightsql.SqlTransactionSavepoint),
-		flightsql.SqlInfoFlightSqlServerTransactionTimeout:          int32(session.DefaultIdleInTransaction.Milliseconds()),
 		flightsql.SqlInfoFlightSqlServerIngestTransactionsSupported: true,
-		flightsql.SqlInfoDefaultTransactionIsolation:                int64(repeatableRead),
+		flightsql.SqlInfoDefaultTransactionIsolation:                int32(repeatableRead),
 		flightsql.SqlInfoTransactionsSupported:                      true,
 		flightsql.SqlInfoSupportedTransactionsIsolationlevels:       int32(isolationBits),
 		flightsql.SqlInfoSavePointsSupported:                        true,
 	}
 }
 
-func syntaxInfo() map[flightsql.SqlInfo]any {
-	return map[flightsql.SqlInfo]any{
+func syntaxInfo() sqlInfo {
+	return sqlInfo{
 		flightsql.SqlInfoDDLCatalog:                                          false,
 		flightsql.SqlInfoDDLSchema:                                           true,
 		flightsql.SqlInfoDDLTable:                                            true,
-		flightsql.SqlInfoIdentifierCase:                                      int64(flightsql.SqlCaseSensitivityLowerCase),
+		flightsql.SqlInfoIdentifierCase:                                      int32(flightsql.SqlCaseSensitivityLowerCase),
 		flightsql.SqlInfoIdentifierQuoteChar:                                 `"`,
-		flightsql.SqlInfoQuotedIdentifierCase:                                int64(flightsql.SqlCaseSensitivityUnknown), // quoted names keep their case, for which the enumeration has no value
-		flightsql.SqlInfoAllTablesAreASelectable:                             true,
-		flightsql.SqlInfoNullOrdering:                                        int64(flightsql.SqlNullOrderingSortHigh),
+		flightsql.SqlInfoQuotedIdentifierCase:                                int32(flightsql.SqlCaseSensitivityUnknown), // quoted names keep their case, for which the enumeration has no value
+		flightsql.SqlInfoNullOrdering:                                        int32(flightsql.SqlNullOrderingSortHigh),
 		flightsql.SqlInfoKeywords:                                            keywords(),
 		flightsql.SqlInfoNumericFunctions:                                    functionsNamed(numericFunctions),
 		flightsql.SqlInfoStringFunctions:                                     functionsNamed(stringFunctions),
@@ -119,15 +123,15 @@ func syntaxInfo() map[flightsql.SqlInfo]any {
 		flightsql.SqlInfoSupportedGrammar:                                    int32(grammarBits),
 		flightsql.SqlInfoANSI92SupportedLevel:                                int32(ansi92Bits),
 		flightsql.SqlInfoSupportsIntegrityEnhancementFacility:                true,
-		flightsql.SqlInfoOuterJoinsSupportLevel:                              int32(outerJoinBits),
+		flightsql.SqlInfoOuterJoinsSupportLevel:                              int32(fullOuterJoins),
 		flightsql.SqlInfoSchemaTerm:                                          "schema",
 		flightsql.SqlInfoProcedureTerm:                                       "procedure",
 		flightsql.SqlInfoCatalogTerm:                                         "catalog",
 		flightsql.SqlInfoCatalogAtStart:                                      true,
-		flightsql.SqlInfoSchemasSupportedActions:                             int32(procedureCallBit),
-		flightsql.SqlInfoCatalogsSupportedActions:                            int32(0),
+		flightsql.SqlInfoSchemasSupportedActions:                             int32(qualifierBits),
+		flightsql.SqlInfoCatalogsSupportedActions:                            int32(qualifierBits),
 		flightsql.SqlInfoSupportedPositionedCommands:                         int32(0),
-		flightsql.SqlInfoSelectForUpdateSupported:                            false,
+		flightsql.SqlInfoSelectForUpdateSupported:                            true,
 		flightsql.SqlInfoStoredProceduresSupported:                           false,
 		flightsql.SqlInfoSupportedSubqueries:                                 int32(subqueryBits),
 		flightsql.SqlInfoCorrelatedSubqueriesSupported:                       true,
@@ -144,10 +148,10 @@ func syntaxInfo() map[flightsql.SqlInfo]any {
 	}
 }
 
-func supportInfo() map[flightsql.SqlInfo]any {
-	return map[flightsql.SqlInfo]any{
+func supportInfo() sqlInfo {
+	return sqlInfo{
 		flightsql.SqlInfoBatchUpdatesSupported:                 true,
-		flightsql.SqlInfoDefaultTransactionIsolation:           int64(0), // none, unless transactionInfo applies
+		flightsql.SqlInfoDefaultTransactionIsolation:           int32(0), // none, unless transactionInfo applies
 		flightsql.SqlInfoTransactionsSupported:                 false,
 		flightsql.SqlInfoSupportedTransactionsIsolationlevels:  int32(noIsolationBit),
 		flightsql.SqlInfoDataDefinitionCausesTransactionCommit: false,
@@ -156,18 +160,18 @@ func supportInfo() map[flightsql.SqlInfo]any {
 	}
 }
 
-func limitInfo(cfg *Config) map[flightsql.SqlInfo]any {
-	return map[flightsql.SqlInfo]any{
+func limitInfo(cfg *Config) sqlInfo {
+	return sqlInfo{
 		flightsql.SqlInfoMaxBinaryLiteralLen: int64(0),
 		flightsql.SqlInfoMaxCharLiteralLen:   int64(0),
-		flightsql.SqlInfoMaxColumnNameLen:    int64(maxName),
+		flightsql.SqlInfoMaxColumnNameLen:    int64(maxColumnName),
 		flightsql.SqlInfoMaxColumnsInGroupBy: int64(0),
-		flightsql.SqlInfoMaxColumnsInIndex:   int64(0),
+		flightsql.SqlInfoMaxColumnsInIndex:   int64(maxIndexColumns),
 		flightsql.SqlInfoMaxColumnsInOrderBy: int64(0),
-		flightsql.SqlInfoMaxColumnsInSelect:  int64(0),
+		flightsql.SqlInfoMaxColumnsInSelect:  int64(maxSelectColumns),
 		flightsql.SqlInfoMaxColumnsInTable:   int64(sql.MaxColumns),
 		flightsql.SqlInfoMaxConnections:      int64(0),
-		flightsql.SqlInfoMaxCursorNameLen:    int64(0),
+		flightsql.SqlInfoMaxCursorNameLen:    int64(maxName),
 		flightsql.SqlInfoMaxIndexLen:         int64(0),
 		flightsql.SqlInfoDBSchemaNameLen:     int64(maxName),
 		flightsql.SqlInfoMaxProcedureNameLen: int64(maxName),
@@ -177,7 +181,7 @@ func limitInfo(cfg *Config) map[flightsql.SqlInfo]any {
 		flightsql.SqlInfoMaxStatements:       int64(cfg.MaxStatements),
 		flightsql.SqlInfoMaxTableNameLen:     int64(maxName),
 		flightsql.SqlInfoMaxTablesInSelect:   int64(sql.MaxTableRefs),
-		flightsql.SqlInfoMaxUsernameLen:      int64(0),
+		flightsql.SqlInfoMaxUsernameLen:      int64(maxName),
 	}
 }
 
@@ -222,12 +226,16 @@ var convertible = []struct {
 	dt arrow.DataType
 }{
 	{flightsql.SqlConvertBigInt, catalog.BigInt},
+	{flightsql.SqlConvertBinary, catalog.Bytea},
 	{flightsql.SqlConvertBit, catalog.Boolean},
 	{flightsql.SqlConvertChar, catalog.Text},
 	{flightsql.SqlConvertDate, catalog.Date},
 	{flightsql.SqlConvertDecimal, catalog.Decimal(catalog.MaxDecimalPrecision, 9)},
 	{flightsql.SqlConvertFloat, catalog.Double},
 	{flightsql.SqlConvertInteger, catalog.Integer},
+	{flightsql.SqlConvertIntervalDayTime, catalog.Interval},
+	{flightsql.SqlConvertIntervalYearMonth, catalog.Interval},
+	{flightsql.SqlConvertLongVarbinary, catalog.Bytea},
 	{flightsql.SqlConvertLongVarchar, catalog.Text},
 	{flightsql.SqlConvertNumeric, catalog.Decimal(catalog.MaxDecimalPrecision, 9)},
 	{flightsql.SqlConvertReal, catalog.Real},
@@ -271,8 +279,25 @@ func (s *metadataService) DoGetSqlInfo(ctx context.Context, cmd flightsql.GetSql
 			return nil, nil, fail(ctx, s.engine, sqlstate.New(sqlstate.InvalidParameter, "the header %s is %.40q", transactionsHeader, value).WithHint("It takes on or off."))
 		}
 	}
-	if announce {
-		return s.announcing.DoGetSqlInfo(ctx, cmd)
+	batch, err := s.infoOf(ctx, announce).batch(cmd.GetInfo())
+	if err != nil {
+		return nil, nil, fail(ctx, s.engine, err)
 	}
-	return s.plain.DoGetSqlInfo(ctx, cmd)
+	chunks := make(chan flight.StreamChunk, 1)
+	chunks <- flight.StreamChunk{Data: batch}
+	close(chunks)
+	return batch.Schema(), chunks, nil
+}
+
+// infoOf returns the entries for the caller.
+func (s *metadataService) infoOf(ctx context.Context, transactions bool) sqlInfo {
+	info, who := maps.Clone(s.info), s.cluster.Signer.Caller(ctx)
+	info[flightsql.SqlInfoAllTablesAreASelectable] = who.Superuser || s.cluster.Current().Meta.AccessOf(who.User).Is(privilege.AllAccess)
+	if transactions {
+		maps.Copy(info, transactionInfo())
+	}
+	if isJava(ctx) {
+		info.adjustForJDBC()
+	}
+	return info
 }

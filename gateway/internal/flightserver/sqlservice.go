@@ -25,11 +25,12 @@ type sqlService struct {
 // parts' methods take precedence.
 type unimplemented struct{ flightsql.BaseServer }
 
-func newSQLService(cfg *Config) (*sqlService, error) {
+func newSQLService(cfg *Config) *sqlService {
 	signer := newSigner(cfg.Cluster)
 	results := newResults(cfg, signer)
 	prepared := newPreparedService(cfg, signer, results)
 	metadata := &metadataService{engine: cfg.Engine, cluster: cfg.Cluster, sessions: cfg.Sessions, catalogs: cfg.Catalogs, log: cfg.Logger}
+	metadata.info = newSqlInfo(cfg)
 	return &sqlService{
 		statementService:   &statementService{engine: cfg.Engine, results: results},
 		preparedService:    prepared,
@@ -38,7 +39,7 @@ func newSQLService(cfg *Config) (*sqlService, error) {
 		transactionService: &transactionService{engine: cfg.Engine},
 		sessionService:     &sessionService{engine: cfg.Engine, sessions: cfg.Sessions, prepared: prepared},
 		metadataService:    metadata,
-	}, registerSqlInfo(metadata, cfg)
+	}
 }
 
 // fail reports the error of a call to the engine, and makes a gRPC status of it. It returns nil for nil.

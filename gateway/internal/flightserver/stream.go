@@ -21,6 +21,7 @@ import (
 // batch: operators reuse their buffers, so a batch must be on the wire before
 // the next one is asked for.
 func (s *Service) DoGet(ticket *flight.Ticket, stream flight.FlightService_DoGetServer) error {
+	s.cfg.Sessions.NoteConnection(stream.Context())
 	if isQueryTicket(ticket.GetTicket()) {
 		return s.getQuery(ticket.GetTicket(), stream)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"skein/gateway/internal/caller"
 	"skein/gateway/session"
 	"skein/internal/privilege"
 )
@@ -23,7 +24,11 @@ type userKey struct {
 // Defaults returns the settings that RESET restores in a session, with the caller's limits. They are those of the user
 // who has logged in, regardless of SET ROLE. The session may be nil.
 func (m *Manager) Defaults(ctx context.Context, s *session.Session) *session.Settings {
-	return s.Defaults(m.userDefaults(ctx, s.PostgreSQL()))
+	user := m.userDefaults(ctx, s.PostgreSQL())
+	if call, isCall := caller.Of(ctx).(caller.Call); isCall && call.Schema() != "" {
+		user = user.WithSchema(call.Schema())
+	}
+	return s.Defaults(user)
 }
 
 // StartPostgreSQL marks the caller's new session as a PostgreSQL client's, and applies its startup parameters.

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"skein/gateway/internal/caller"
+	"skein/gateway/internal/presence"
 	"skein/gateway/internal/sessiontrack"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
@@ -23,6 +24,16 @@ func (m *Manager) tracked(ctx context.Context) *sessiontrack.Call {
 	}
 	return m.tracker.Call(ctx, from, token, m.cluster.Signer.Caller(ctx).Account())
 }
+
+// NoteConnection keeps the session of a client that has reconnected, in a call that may not ask for that session.
+func (m *Manager) NoteConnection(ctx context.Context) {
+	if id := m.ClientID(ctx); id != "" {
+		m.tracker.Seen(ctx, id, m.cluster.Signer.Caller(ctx).Account())
+	}
+}
+
+// Disconnected returns the number of Flight clients that hold locks, and have yet to reconnect.
+func (m *Manager) Disconnected() int { return m.tracker.Disconnected() + m.txns.Disconnected() }
 
 // Hurry is sessiontrack.Call.Hurry.
 func (m *Manager) Hurry(ctx context.Context) {
@@ -97,6 +108,20 @@ func (t trackedSessions) StateOf(s *session.Session) sessiontrack.State {
 	}
 }
 
+func (t trackedSessions) HoldingOf(s *session.Session) sessiontrack.Holding {
+	switch open := TransactionOf(nil, s); {
+	case open != nil && open.Client.Status() == presence.Connected:
+		return sessiontrack.HoldsShared
+	case open != nil && open.HoldsLocks(), t.m.holdsLocks(s):
+		return sessiontrack.HoldsLocks
+	case open != nil, t.m.hasTemporaryObjects(s), len(s.Cursors()) > 0:
+		return sessiontrack.HoldsObjects
+	}
+	return sessiontrack.HoldsNothing
+}
+
+func (t trackedSessions) Suspend(s *session.Session) { t.m.store.Suspend(s) }
+
 func (t trackedSessions) Close(s *session.Session) {
 	open := TransactionOf(nil, s)
 	if t.m.store.Close(s); open != nil {
@@ -120,11 +145,12 @@ func (t trackedSessions) Abort(ctx context.Context, s *session.Session, cause er
 func (t trackedSessions) LossError(lost sessiontrack.State) error {
 	if lost.Transaction {
 		return sqlstate.New(sqlstate.SessionExpired, "the session has ended, and its transaction is lost").
-			WithDetail("It was idle for longer than %s, its gateway has restarted, or this is another gateway.", t.m.idle).
+			WithDetail("It was idle for longer than %s or disconnected for %s, its gateway has restarted, or this is another gateway.",
+				t.m.idle, presence.Grace).
 			WithHint("Roll back, restore the settings and temporary tables, and run the transaction again.")
 	}
 	return sqlstate.New(sqlstate.SessionExpired,
-		"the session has ended: it was closed, idle for longer than %s, or of another gateway or one that has restarted", t.m.idle).
+		"the session has ended: it was closed, disconnected, idle for longer than %s, or of another gateway or one that has restarted", t.m.idle).
 		WithHint("Its settings and temporary tables are gone with its advisory locks, and the next statement begins a new session. " +
 			"A proxy must send all calls of a connection to one gateway.")
 }

@@ -23,6 +23,7 @@ const (
 func (t *Tracker) Run(ctx context.Context) {
 	var watching sync.WaitGroup // A watch may wait for a statement's end, which must not delay a flush.
 	watching.Go(func() { repeat(ctx, watchInterval, func() { t.watch(ctx) }) })
+	watching.Go(func() { repeat(ctx, absenceInterval, func() { t.releaseAbsent(ctx) }) })
 	repeat(ctx, flushInterval, func() { t.flush(ctx, quietTime) })
 	watching.Wait()
 }

@@ -58,6 +58,7 @@ func (k *Call) withClient(ctx context.Context, f func(*client) error) error {
 
 // enter finds out whether the client has lost state, and sets the view.
 func (k *Call) enter(ctx context.Context, c *client) error {
+	c.presence.Seen(k.ctx)
 	c.findSession()
 	var v view
 	unexpected := k.token != c.token && !c.staleMarks && !c.cfg.Alone

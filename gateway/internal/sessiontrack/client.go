@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/gateway/internal/caller"
+	"skein/gateway/internal/presence"
 	"skein/gateway/session"
 	"skein/internal/metastore/sessionrecord"
 )
@@ -16,6 +17,7 @@ type client struct {
 	cfg *Config
 	identity
 	terminated atomic.Pointer[session.Session]
+	presence   presence.Client
 
 	// The Tracker's mutex guards these two.
 	pins int

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -45,6 +46,9 @@ type Sessions interface {
 	// Open returns the caller's session, or creates it.
 	Open(ctx context.Context, id string) (*session.Session, error)
 	StateOf(*session.Session) State
+	HoldingOf(*session.Session) Holding
+	// Suspend is session.Manager.Suspend.
+	Suspend(*session.Session)
 	// Close ends a session. When it returns, the session's transaction can no longer commit.
 	Close(*session.Session)
 	// Abort fails the session's transaction, which it begins if there is none.
@@ -67,6 +71,8 @@ type Config struct {
 type Tracker struct {
 	cfg    Config
 	offers *lru.Cache[string, time.Time] // with the end of each first lease
+
+	disconnected atomic.Int64 // see Disconnected
 
 	mu      sync.Mutex
 	clients map[identity]*client

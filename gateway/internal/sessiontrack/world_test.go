@@ -88,8 +88,10 @@ func startGateway(t *testing.T, m *meta, alone bool) *gateway {
 func (g *gateway) Find(id, user string) *session.Session {
 	return g.store.Find(caller.Token{ID: id}, user)
 }
-func (g *gateway) StateOf(s *session.Session) State { return g.contents[s].state() }
-func (g *gateway) Close(s *session.Session)         { g.store.Close(s) }
+func (g *gateway) StateOf(s *session.Session) State   { return g.contents[s].state() }
+func (g *gateway) HoldingOf(*session.Session) Holding { return HoldsLocks }
+func (g *gateway) Suspend(s *session.Session)         { g.store.Suspend(s) }
+func (g *gateway) Close(s *session.Session)           { g.store.Close(s) }
 func (g *gateway) LossError(s State) error {
 	return sqlstate.New(sqlstate.SessionExpired, "lost %+v", s)
 }

@@ -48,6 +48,7 @@ func (e *Executor) Begin(ctx context.Context, in *session.Session) (*txn.Transac
 	if settings.PostgreSQLTransactions {
 		t.FollowPostgreSQL()
 	}
+	t.Client.Seen(ctx)
 	if in != nil {
 		e.sessions.Join(in, t)
 	} else {

@@ -27,6 +27,7 @@ func (m *Manager) Find(ctx context.Context, handle string) (*Transaction, error)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if t := m.handles[handle]; t != nil && t.user.Account() == m.cluster.Signer.Caller(ctx).Account() {
+		t.Client.Seen(ctx)
 		return t, nil
 	}
 	return nil, sqlstate.New(sqlstate.NoActiveTransaction, "the transaction is not open on this gateway").

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"skein/gateway/internal/presence"
 	"skein/sqlstate"
 )
 
@@ -63,4 +64,16 @@ func (m *Manager) Cancel(ctx context.Context, id string) (bool, error) {
 	t.FailNext(sqlstate.New(sqlstate.QueryCanceled, "the transaction was aborted by skein.cancel_query").
 		WithHint("Roll back, and run the transaction again."))
 	return true, nil
+}
+
+// Disconnected counts the transactions without a session that hold locks while their clients have yet to reconnect.
+func (m *Manager) Disconnected() (n int) {
+	for _, t := range m.transactions() {
+		t.mu.do(func() {
+			if t.holdsWithoutSession() && t.Client.Status() == presence.Disconnected {
+				n++
+			}
+		})
+	}
+	return n
 }

@@ -8,6 +8,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/gateway/internal/presence"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
 	"skein/sqlstate"
@@ -97,13 +98,30 @@ func (m *Manager) round(ctx context.Context) {
 	}
 }
 
-// expire ends a transaction that has been idle for too long. Otherwise it returns the snapshot
+// active reports whether the transaction may hold anything. It needs mu.
+func (t *Transaction) active() bool {
+	return t.Snapshot.at != 0 || t.cancel != nil || t.Catalog.preview != nil || len(t.Advisory.list) > 0
+}
+
+// holdsWithoutSession needs mu.
+func (t *Transaction) holdsWithoutSession() bool {
+	return !t.attached && t.failure == nil && t.active()
+}
+
+// HoldsLocks reports whether the transaction may have locks or a snapshot.
+func (t *Transaction) HoldsLocks() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.failure == nil && t.active()
+}
+
+// expire ends a transaction that has been idle or without a client for too long. Otherwise it returns the snapshot
 // that it needs, and whether the transaction may hold anything.
 func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.abortIfDoomed()
-	active = t.Snapshot.at != 0 || t.cancel != nil || t.Catalog.preview != nil || len(t.Advisory.list) > 0
+	active = t.active()
 	switch idle := now.Sub(t.idleSince); {
 	case t.running > 0:
 	case active && t.failure == nil && t.idleLimit > 0 && idle > t.idleLimit && !t.Advisory.mayIdle():
@@ -113,6 +131,10 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 			t.failure = sqlstate.New(sqlstate.IdleTransaction, "the transaction was aborted after it had been idle for longer than the limit %s", t.ceiling).
 				WithHint("Roll back, and run the transaction again. A superuser can change the limit with ALTER ROLE.")
 		}
+		t.manager.background.Go(func() { t.abort(nil, false) })
+	case t.holdsWithoutSession() && t.Client.Status().Absent():
+		t.failure = sqlstate.New(sqlstate.IdleTransaction, "the transaction was aborted after its client had been disconnected for %s",
+			presence.Grace).WithHint("Roll back, and run the transaction again.")
 		t.manager.background.Go(func() { t.abort(nil, false) })
 	case !t.attached && idle > max(abandonAfter, t.idleLimit) && (!active || t.idleLimit > 0):
 		t.Abandon()

@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/caller"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/presence"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
@@ -34,6 +35,9 @@ type Transaction struct {
 	Outcomes Outcomes
 	Advisory HeldLocks
 	Deferred DeferredChecks
+
+	// Client has the connections on which the transaction began, or its handle was used.
+	Client presence.Client
 
 	keys      keyChecker
 	collector collector

@@ -27,9 +27,10 @@ var contextKeys = map[string]string{
 	"gateway/internal/cluster.fenceKey":     "ends the right to commit, as a cancellation does, and no commit may miss it",
 	"consensus.failFastKey":                 "shortens the wait of a request, as a deadline does",
 
-	"cmd/skein/internal/ops.callKey":      "crosses gRPC's stats handler",
-	"internal/client.exchangeKey":         "crosses gRPC's interceptors",
-	"internal/files/store.credentialsKey": "crosses the AWS SDK",
+	"gateway/internal/presence.connectionKey": "crosses gRPC's stats handler",
+	"cmd/skein/internal/ops.callKey":          "crosses gRPC's stats handler",
+	"internal/client.exchangeKey":             "crosses gRPC's interceptors",
+	"internal/files/store.credentialsKey":     "crosses the AWS SDK",
 
 	"internal/base/rules.contextKey":           "crosses the released planner.OptimizeContext and sql.BindIn",
 	"sql/internal/bindenv.transactionTimeKey":  "is set by the released bind.WithTransactionTime",

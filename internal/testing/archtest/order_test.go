@@ -55,7 +55,7 @@ var order = strings.Fields(`
 
 	internal/indexkey internal/rowrules internal/peercall worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
 
-	gateway/internal/caller gateway/internal/callheader gateway/internal/redact gateway/internal/audit gateway/internal/activity gateway/internal/provider gateway/auth gateway/session
+	gateway/internal/presence gateway/internal/caller gateway/internal/callheader gateway/internal/redact gateway/internal/audit gateway/internal/activity gateway/internal/provider gateway/auth gateway/session
 	gateway/internal/valueset gateway/system gateway/internal/systemscan
 	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/pgcodec gateway/internal/admission gateway/internal/stmtstate
 	gateway/internal/cluster gateway/internal/twophase gateway/internal/constraint gateway/internal/tablewrite

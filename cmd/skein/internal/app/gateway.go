@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"sync/atomic"
 
@@ -113,7 +114,7 @@ func (p *process) startGateway(l listeners, workers []string, statements config.
 	if clients.Insecure && (!clients.TLS() || clients.Auth == config.AuthNone) {
 		p.logger.Warn("clients are let in without TLS or without asking who they are", "tls", clients.TLS(), "auth", clients.Auth, "address", l.flight.Addr().String())
 	}
-	p.serveFlight(l.flight, "gateway", rpc, g.Register, append(transport, g.AuthOptions()...)...)
+	p.serveFlight(l.flight, "gateway", rpc, g.Register, slices.Concat(transport, gateway.ConnectionOptions(), g.AuthOptions())...)
 	if l.postgres != nil {
 		p.servePostgres(l.postgres, secure, g)
 	}

@@ -1,0 +1,113 @@
+package presence
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/stats"
+)
+
+const (
+	// pingInterval is below the idle timeouts of TCP load balancers, so that they keep the connection of a live client.
+	pingInterval = 15 * time.Second
+	// pingTimeout lets a paused process keep its connection. TCP's user timeout notices a lost host sooner.
+	pingTimeout = 65 * time.Second
+)
+
+// proxyHeaders are added by gRPC proxies.
+var proxyHeaders = []string{"forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip", "l5d-client-id"}
+
+// ServerOptions make a gRPC server follow its connections. The clients of any other server never leave.
+func ServerOptions() []grpc.ServerOption {
+	return []grpc.ServerOption{
+		grpc.StatsHandler(handler{}), grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingInterval, Timeout: pingTimeout}),
+	}
+}
+
+// connection is a network connection.
+type connection struct {
+	mu sync.Mutex
+	usage
+}
+
+type usage struct {
+	calls, running int
+	lastCall       time.Time     // when it ended
+	closed         time.Time     // zero while the connection is open
+	silence        time.Duration // for how long it had no call before it closed
+}
+
+func (c *connection) read() usage {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.usage
+}
+
+type connectionKey struct{}
+
+// update changes the usage of a context's connection.
+func update(ctx context.Context, f func(*usage)) {
+	c := ctx.Value(connectionKey{}).(*connection)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f(&c.usage)
+}
+
+// handler implements stats.Handler.
+type handler struct{}
+
+func (handler) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context {
+	return context.WithValue(ctx, connectionKey{}, new(connection))
+}
+
+func (handler) HandleConn(ctx context.Context, event stats.ConnStats) {
+	if _, ended := event.(*stats.ConnEnd); ended {
+		update(ctx, func(u *usage) {
+			if u.closed = time.Now(); u.running == 0 {
+				u.silence = u.closed.Sub(u.lastCall)
+			}
+		})
+	}
+}
+
+func (handler) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context { return ctx }
+
+func (handler) HandleRPC(ctx context.Context, event stats.RPCStats) {
+	switch event.(type) {
+	case *stats.Begin:
+		update(ctx, func(u *usage) { u.calls, u.running = u.calls+1, u.running+1 })
+	case *stats.End:
+		update(ctx, func(u *usage) { u.lastCall, u.running = time.Now(), u.running-1 })
+	}
+}
+
+// isForwarded reports whether the headers of a call show a gRPC proxy.
+func isForwarded(ctx context.Context) bool {
+	headers, _ := metadata.FromIncomingContext(ctx)
+	if slices.ContainsFunc(proxyHeaders, func(name string) bool { return len(headers[name]) > 0 }) {
+		return true
+	}
+	// nginx adds no header, but its authority is the name of an upstream block. A driver's is its address, or its TLS name.
+	return slices.ContainsFunc(headers[":authority"], func(authority string) bool {
+		_, _, err := net.SplitHostPort(authority)
+		return err != nil && authority != serverName(ctx)
+	})
+}
+
+// serverName returns the name that the client has asked for in its TLS handshake, or "".
+func serverName(ctx context.Context) string {
+	if p, ok := peer.FromContext(ctx); ok {
+		if info, secure := p.AuthInfo.(credentials.TLSInfo); secure {
+			return info.State.ServerName
+		}
+	}
+	return ""
+}
