@@ -15,7 +15,7 @@ import (
 // pullOf names the one exchange that the authorization of a client's ticket is for.
 func pullOf(t *pb.Ticket) string { return fmt.Sprintf("%d/%d", t.GetFragment(), t.GetExchange()) }
 
-// ClientTicket makes the ticket with which a client pulls one exchange directly from a worker, once, until the claims
+// ClientTicket makes the ticket with which a client pulls one exchange directly from a worker, until the claims
 // expire. Its authorization allows nothing else: with the query's own authorization, a client could start fragments.
 // The subject of the claims is set to the ticket's query. Errors are those of Sign and Encode.
 func (a *Authority) ClientTicket(t *pb.Ticket, c Claims) ([]byte, error) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/grpc/mem"
@@ -26,6 +27,30 @@ type Message struct {
 
 // Release gives up a message that is not forwarded.
 func (m *Message) Release() { m.raw.free() }
+
+// Copy returns the message's IPC header and body. The body uses the memory of buffer if that is large enough.
+func (m *Message) Copy(buffer []byte) (header, body []byte, err error) {
+	r := m.raw.data.Reader()
+	defer func() { _ = r.Close() }() // only releases the references
+	for r.Remaining() > 0 {
+		field, size, err := nextField(r)
+		switch {
+		case err != nil:
+		case field == fieldHeader:
+			header = make([]byte, size)
+			_, err = io.ReadFull(r, header)
+		case field == fieldBody:
+			body = slices.Grow(buffer[:0], size)[:size]
+			_, err = io.ReadFull(r, body)
+		default:
+			_, err = r.Discard(size)
+		}
+		if err != nil {
+			return nil, nil, wire.Malformed("a FlightData: %v", err)
+		}
+	}
+	return header, body, nil
+}
 
 // rawMessage is an encoded FlightData that is forwarded unchanged. It references the transport's buffers without
 // copying them, and serves one SendMsg.

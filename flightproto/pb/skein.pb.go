@@ -71,7 +71,7 @@ func (x WriteHeader_OnConflict) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WriteHeader_OnConflict.Descriptor instead.
 func (WriteHeader_OnConflict) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{76, 0}
+	return file_skein_proto_rawDescGZIP(), []int{77, 0}
 }
 
 type TransactRequest_Step int32
@@ -152,7 +152,7 @@ func (x TransactRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactRequest_Step.Descriptor instead.
 func (TransactRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{81, 0}
+	return file_skein_proto_rawDescGZIP(), []int{82, 0}
 }
 
 type TransactResponse_Outcome int32
@@ -207,7 +207,7 @@ func (x TransactResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TransactResponse_Outcome.Descriptor instead.
 func (TransactResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{82, 0}
+	return file_skein_proto_rawDescGZIP(), []int{83, 0}
 }
 
 type LockRequest_Mode int32
@@ -272,7 +272,7 @@ func (x LockRequest_Mode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Mode.Descriptor instead.
 func (LockRequest_Mode) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89, 0}
+	return file_skein_proto_rawDescGZIP(), []int{90, 0}
 }
 
 // Join makes the transaction one of the table's writers, for which CLOSE waits.
@@ -322,7 +322,7 @@ func (x LockRequest_Join) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Join.Descriptor instead.
 func (LockRequest_Join) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89, 1}
+	return file_skein_proto_rawDescGZIP(), []int{90, 1}
 }
 
 type LockResponse_Outcome int32
@@ -386,7 +386,7 @@ func (x LockResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockResponse_Outcome.Descriptor instead.
 func (LockResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{90, 0}
+	return file_skein_proto_rawDescGZIP(), []int{91, 0}
 }
 
 type Type struct {
@@ -4648,7 +4648,9 @@ type Ticket struct {
 	Keys *KeysRequest `protobuf:"bytes,11,opt,name=keys,proto3" json:"keys,omitempty"`
 	// In a pull, in place of start. The authorization is for the transaction of its lock, or else
 	// for the query. This needs version 5.
-	Lookup        *LookupRequest `protobuf:"bytes,12,opt,name=lookup,proto3" json:"lookup,omitempty"`
+	Lookup *LookupRequest `protobuf:"bytes,12,opt,name=lookup,proto3" json:"lookup,omitempty"`
+	// In a client's ticket: an encrypted Partition. This needs version 6.
+	Partition     []byte `protobuf:"bytes,13,opt,name=partition,proto3" json:"partition,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4767,6 +4769,66 @@ func (x *Ticket) GetLookup() *LookupRequest {
 	return nil
 }
 
+func (x *Ticket) GetPartition() []byte {
+	if x != nil {
+		return x.Partition
+	}
+	return nil
+}
+
+// Partition lets any replica start the fragment of a direct endpoint again.
+type Partition struct {
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Start              *StartRequest          `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"`                                                        // without query_id and authorization
+	DeadlineUnixMillis int64                  `protobuf:"varint,2,opt,name=deadline_unix_millis,json=deadlineUnixMillis,proto3" json:"deadline_unix_millis,omitempty"` // of the statement, 0: none
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *Partition) Reset() {
+	*x = Partition{}
+	mi := &file_skein_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Partition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Partition) ProtoMessage() {}
+
+func (x *Partition) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Partition.ProtoReflect.Descriptor instead.
+func (*Partition) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *Partition) GetStart() *StartRequest {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *Partition) GetDeadlineUnixMillis() int64 {
+	if x != nil {
+		return x.DeadlineUnixMillis
+	}
+	return 0
+}
+
 // LookupRequest reads one row by its primary key.
 type LookupRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4784,7 +4846,7 @@ type LookupRequest struct {
 
 func (x *LookupRequest) Reset() {
 	*x = LookupRequest{}
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4796,7 +4858,7 @@ func (x *LookupRequest) String() string {
 func (*LookupRequest) ProtoMessage() {}
 
 func (x *LookupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[52]
+	mi := &file_skein_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4809,7 +4871,7 @@ func (x *LookupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookupRequest.ProtoReflect.Descriptor instead.
 func (*LookupRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{52}
+	return file_skein_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *LookupRequest) GetTableId() uint64 {
@@ -4881,7 +4943,7 @@ type LookupResponse struct {
 
 func (x *LookupResponse) Reset() {
 	*x = LookupResponse{}
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4893,7 +4955,7 @@ func (x *LookupResponse) String() string {
 func (*LookupResponse) ProtoMessage() {}
 
 func (x *LookupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[53]
+	mi := &file_skein_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4906,7 +4968,7 @@ func (x *LookupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookupResponse.ProtoReflect.Descriptor instead.
 func (*LookupResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{53}
+	return file_skein_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *LookupResponse) GetRow() []byte {
@@ -4967,7 +5029,7 @@ type PullEnd struct {
 
 func (x *PullEnd) Reset() {
 	*x = PullEnd{}
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4979,7 +5041,7 @@ func (x *PullEnd) String() string {
 func (*PullEnd) ProtoMessage() {}
 
 func (x *PullEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[54]
+	mi := &file_skein_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4992,7 +5054,7 @@ func (x *PullEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullEnd.ProtoReflect.Descriptor instead.
 func (*PullEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{54}
+	return file_skein_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PullEnd) GetQueryId() string {
@@ -5066,7 +5128,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5078,7 +5140,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[55]
+	mi := &file_skein_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5091,7 +5153,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{55}
+	return file_skein_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CancelRequest) GetQueryId() string {
@@ -5131,7 +5193,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5143,7 +5205,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[56]
+	mi := &file_skein_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5156,7 +5218,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{56}
+	return file_skein_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CancelResponse) GetFragments() uint32 {
@@ -5178,7 +5240,7 @@ type Unseen struct {
 
 func (x *Unseen) Reset() {
 	*x = Unseen{}
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5190,7 +5252,7 @@ func (x *Unseen) String() string {
 func (*Unseen) ProtoMessage() {}
 
 func (x *Unseen) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[57]
+	mi := &file_skein_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5203,7 +5265,7 @@ func (x *Unseen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unseen.ProtoReflect.Descriptor instead.
 func (*Unseen) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{57}
+	return file_skein_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Unseen) GetBound() []byte {
@@ -5228,7 +5290,7 @@ type RefillRequest struct {
 
 func (x *RefillRequest) Reset() {
 	*x = RefillRequest{}
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5240,7 +5302,7 @@ func (x *RefillRequest) String() string {
 func (*RefillRequest) ProtoMessage() {}
 
 func (x *RefillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[58]
+	mi := &file_skein_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5253,7 +5315,7 @@ func (x *RefillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillRequest.ProtoReflect.Descriptor instead.
 func (*RefillRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{58}
+	return file_skein_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RefillRequest) GetQueryId() string {
@@ -5299,7 +5361,7 @@ type RefillResponse struct {
 
 func (x *RefillResponse) Reset() {
 	*x = RefillResponse{}
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5311,7 +5373,7 @@ func (x *RefillResponse) String() string {
 func (*RefillResponse) ProtoMessage() {}
 
 func (x *RefillResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[59]
+	mi := &file_skein_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5324,7 +5386,7 @@ func (x *RefillResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefillResponse.ProtoReflect.Descriptor instead.
 func (*RefillResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{59}
+	return file_skein_proto_rawDescGZIP(), []int{60}
 }
 
 // Action skein.keys: tells the producer of an exchange that awaits it which rows the
@@ -5342,7 +5404,7 @@ type KeysRequest struct {
 
 func (x *KeysRequest) Reset() {
 	*x = KeysRequest{}
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5354,7 +5416,7 @@ func (x *KeysRequest) String() string {
 func (*KeysRequest) ProtoMessage() {}
 
 func (x *KeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[60]
+	mi := &file_skein_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5367,7 +5429,7 @@ func (x *KeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysRequest.ProtoReflect.Descriptor instead.
 func (*KeysRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{60}
+	return file_skein_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *KeysRequest) GetQueryId() string {
@@ -5416,7 +5478,7 @@ type KeysResponse struct {
 
 func (x *KeysResponse) Reset() {
 	*x = KeysResponse{}
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5428,7 +5490,7 @@ func (x *KeysResponse) String() string {
 func (*KeysResponse) ProtoMessage() {}
 
 func (x *KeysResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[61]
+	mi := &file_skein_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5441,7 +5503,7 @@ func (x *KeysResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeysResponse.ProtoReflect.Descriptor instead.
 func (*KeysResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{61}
+	return file_skein_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *KeysResponse) GetWanted() []uint32 {
@@ -5471,7 +5533,7 @@ type KeySet struct {
 
 func (x *KeySet) Reset() {
 	*x = KeySet{}
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5483,7 +5545,7 @@ func (x *KeySet) String() string {
 func (*KeySet) ProtoMessage() {}
 
 func (x *KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[62]
+	mi := &file_skein_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5496,7 +5558,7 @@ func (x *KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySet.ProtoReflect.Descriptor instead.
 func (*KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{62}
+	return file_skein_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *KeySet) GetColumn() uint32 {
@@ -5555,7 +5617,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5567,7 +5629,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[63]
+	mi := &file_skein_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5580,7 +5642,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{63}
+	return file_skein_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RenewRequest) GetQueryId() string {
@@ -5619,7 +5681,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5631,7 +5693,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[64]
+	mi := &file_skein_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5644,7 +5706,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{64}
+	return file_skein_proto_rawDescGZIP(), []int{65}
 }
 
 // Action skein.steal: takes rows from a scan that is behind. Without tablet_ids it takes nothing.
@@ -5660,7 +5722,7 @@ type StealRequest struct {
 
 func (x *StealRequest) Reset() {
 	*x = StealRequest{}
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5672,7 +5734,7 @@ func (x *StealRequest) String() string {
 func (*StealRequest) ProtoMessage() {}
 
 func (x *StealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[65]
+	mi := &file_skein_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5685,7 +5747,7 @@ func (x *StealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StealRequest.ProtoReflect.Descriptor instead.
 func (*StealRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{65}
+	return file_skein_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *StealRequest) GetQueryId() string {
@@ -5726,7 +5788,7 @@ type StealResponse struct {
 
 func (x *StealResponse) Reset() {
 	*x = StealResponse{}
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5738,7 +5800,7 @@ func (x *StealResponse) String() string {
 func (*StealResponse) ProtoMessage() {}
 
 func (x *StealResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[66]
+	mi := &file_skein_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5751,7 +5813,7 @@ func (x *StealResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StealResponse.ProtoReflect.Descriptor instead.
 func (*StealResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{66}
+	return file_skein_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *StealResponse) GetRanges() []*TabletRange {
@@ -5781,7 +5843,7 @@ type BarrierRequest struct {
 
 func (x *BarrierRequest) Reset() {
 	*x = BarrierRequest{}
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5793,7 +5855,7 @@ func (x *BarrierRequest) String() string {
 func (*BarrierRequest) ProtoMessage() {}
 
 func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[67]
+	mi := &file_skein_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5806,7 +5868,7 @@ func (x *BarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierRequest.ProtoReflect.Descriptor instead.
 func (*BarrierRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{67}
+	return file_skein_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *BarrierRequest) GetQueryId() string {
@@ -5847,7 +5909,7 @@ type BarrierResponse struct {
 
 func (x *BarrierResponse) Reset() {
 	*x = BarrierResponse{}
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5859,7 +5921,7 @@ func (x *BarrierResponse) String() string {
 func (*BarrierResponse) ProtoMessage() {}
 
 func (x *BarrierResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[68]
+	mi := &file_skein_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5872,7 +5934,7 @@ func (x *BarrierResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierResponse.ProtoReflect.Descriptor instead.
 func (*BarrierResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{68}
+	return file_skein_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *BarrierResponse) GetApplied() []uint64 {
@@ -5897,7 +5959,7 @@ type ReportRequest struct {
 
 func (x *ReportRequest) Reset() {
 	*x = ReportRequest{}
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5909,7 +5971,7 @@ func (x *ReportRequest) String() string {
 func (*ReportRequest) ProtoMessage() {}
 
 func (x *ReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[69]
+	mi := &file_skein_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5922,7 +5984,7 @@ func (x *ReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRequest.ProtoReflect.Descriptor instead.
 func (*ReportRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{69}
+	return file_skein_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ReportRequest) GetQueryId() string {
@@ -5957,7 +6019,7 @@ type ReportResponse struct {
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5969,7 +6031,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[70]
+	mi := &file_skein_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5982,7 +6044,7 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{70}
+	return file_skein_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ReportResponse) GetFragments() []*FragmentReport {
@@ -6020,7 +6082,7 @@ type ScanProgress struct {
 
 func (x *ScanProgress) Reset() {
 	*x = ScanProgress{}
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6032,7 +6094,7 @@ func (x *ScanProgress) String() string {
 func (*ScanProgress) ProtoMessage() {}
 
 func (x *ScanProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[71]
+	mi := &file_skein_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6045,7 +6107,7 @@ func (x *ScanProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanProgress.ProtoReflect.Descriptor instead.
 func (*ScanProgress) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{71}
+	return file_skein_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ScanProgress) GetScans() uint64 {
@@ -6097,7 +6159,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6109,7 +6171,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[72]
+	mi := &file_skein_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6122,7 +6184,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{72}
+	return file_skein_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Delivery) GetCompleted() uint32 {
@@ -6173,7 +6235,7 @@ type FragmentReport struct {
 
 func (x *FragmentReport) Reset() {
 	*x = FragmentReport{}
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6185,7 +6247,7 @@ func (x *FragmentReport) String() string {
 func (*FragmentReport) ProtoMessage() {}
 
 func (x *FragmentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[73]
+	mi := &file_skein_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6198,7 +6260,7 @@ func (x *FragmentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FragmentReport.ProtoReflect.Descriptor instead.
 func (*FragmentReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{73}
+	return file_skein_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *FragmentReport) GetFragment() uint32 {
@@ -6257,7 +6319,7 @@ type OperatorReport struct {
 
 func (x *OperatorReport) Reset() {
 	*x = OperatorReport{}
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6269,7 +6331,7 @@ func (x *OperatorReport) String() string {
 func (*OperatorReport) ProtoMessage() {}
 
 func (x *OperatorReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[74]
+	mi := &file_skein_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6282,7 +6344,7 @@ func (x *OperatorReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorReport.ProtoReflect.Descriptor instead.
 func (*OperatorReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{74}
+	return file_skein_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *OperatorReport) GetParts() uint32 {
@@ -6382,7 +6444,7 @@ type ScanReport struct {
 
 func (x *ScanReport) Reset() {
 	*x = ScanReport{}
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6394,7 +6456,7 @@ func (x *ScanReport) String() string {
 func (*ScanReport) ProtoMessage() {}
 
 func (x *ScanReport) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[75]
+	mi := &file_skein_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6407,7 +6469,7 @@ func (x *ScanReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanReport.ProtoReflect.Descriptor instead.
 func (*ScanReport) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{75}
+	return file_skein_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ScanReport) GetSegments() uint64 {
@@ -6483,14 +6545,20 @@ type WriteHeader struct {
 	DeleteSets bool `protobuf:"varint,18,opt,name=delete_sets,json=deleteSets,proto3" json:"delete_sets,omitempty"`
 	// The write holds no lock on its table, and its statement can run again. A tablet that is closed
 	// for a change of the table refuses it. This needs version 5.
-	Yields        bool `protobuf:"varint,19,opt,name=yields,proto3" json:"yields,omitempty"`
+	Yields bool `protobuf:"varint,19,opt,name=yields,proto3" json:"yields,omitempty"`
+	// With sent_once: the worker sends an empty PutResult when it has accepted the stream, and another
+	// when it begins to stop. This needs version 6.
+	Movable bool `protobuf:"varint,20,opt,name=movable,proto3" json:"movable,omitempty"`
+	// With movable: what earlier streams of the transaction have staged on each tablet. The stream's
+	// segments follow theirs, and its result includes their rows and segments.
+	Staged        []*WriteResult `protobuf:"bytes,21,rep,name=staged,proto3" json:"staged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WriteHeader) Reset() {
 	*x = WriteHeader{}
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6502,7 +6570,7 @@ func (x *WriteHeader) String() string {
 func (*WriteHeader) ProtoMessage() {}
 
 func (x *WriteHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[76]
+	mi := &file_skein_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6515,7 +6583,7 @@ func (x *WriteHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader.ProtoReflect.Descriptor instead.
 func (*WriteHeader) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{76}
+	return file_skein_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *WriteHeader) GetTransactionId() string {
@@ -6651,6 +6719,20 @@ func (x *WriteHeader) GetYields() bool {
 	return false
 }
 
+func (x *WriteHeader) GetMovable() bool {
+	if x != nil {
+		return x.Movable
+	}
+	return false
+}
+
+func (x *WriteHeader) GetStaged() []*WriteResult {
+	if x != nil {
+		return x.Staged
+	}
+	return nil
+}
+
 // WriteRuns is the app_metadata of a batch in a stream for several tablets. It continues the list
 // that assigns the stream's rows, in their order, to tablets. A run comes with its first row or before it.
 type WriteRuns struct {
@@ -6664,7 +6746,7 @@ type WriteRuns struct {
 
 func (x *WriteRuns) Reset() {
 	*x = WriteRuns{}
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6676,7 +6758,7 @@ func (x *WriteRuns) String() string {
 func (*WriteRuns) ProtoMessage() {}
 
 func (x *WriteRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[77]
+	mi := &file_skein_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6689,7 +6771,7 @@ func (x *WriteRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRuns.ProtoReflect.Descriptor instead.
 func (*WriteRuns) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{77}
+	return file_skein_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WriteRuns) GetTabletIds() []uint64 {
@@ -6726,7 +6808,7 @@ type WriteEnd struct {
 
 func (x *WriteEnd) Reset() {
 	*x = WriteEnd{}
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6738,7 +6820,7 @@ func (x *WriteEnd) String() string {
 func (*WriteEnd) ProtoMessage() {}
 
 func (x *WriteEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[78]
+	mi := &file_skein_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6751,7 +6833,7 @@ func (x *WriteEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteEnd.ProtoReflect.Descriptor instead.
 func (*WriteEnd) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{78}
+	return file_skein_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *WriteEnd) GetMessages() uint64 {
@@ -6792,7 +6874,7 @@ type WriteResult struct {
 
 func (x *WriteResult) Reset() {
 	*x = WriteResult{}
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6804,7 +6886,7 @@ func (x *WriteResult) String() string {
 func (*WriteResult) ProtoMessage() {}
 
 func (x *WriteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[79]
+	mi := &file_skein_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6817,7 +6899,7 @@ func (x *WriteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResult.ProtoReflect.Descriptor instead.
 func (*WriteResult) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{79}
+	return file_skein_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *WriteResult) GetRows() uint64 {
@@ -6889,7 +6971,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6901,7 +6983,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[80]
+	mi := &file_skein_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6914,7 +6996,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{80}
+	return file_skein_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Changes) GetInserted() uint64 {
@@ -6974,7 +7056,7 @@ type TransactRequest struct {
 
 func (x *TransactRequest) Reset() {
 	*x = TransactRequest{}
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6986,7 +7068,7 @@ func (x *TransactRequest) String() string {
 func (*TransactRequest) ProtoMessage() {}
 
 func (x *TransactRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[81]
+	mi := &file_skein_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6999,7 +7081,7 @@ func (x *TransactRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactRequest.ProtoReflect.Descriptor instead.
 func (*TransactRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{81}
+	return file_skein_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *TransactRequest) GetStep() TransactRequest_Step {
@@ -7128,7 +7210,7 @@ type TransactResponse struct {
 
 func (x *TransactResponse) Reset() {
 	*x = TransactResponse{}
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7140,7 +7222,7 @@ func (x *TransactResponse) String() string {
 func (*TransactResponse) ProtoMessage() {}
 
 func (x *TransactResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[82]
+	mi := &file_skein_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7153,7 +7235,7 @@ func (x *TransactResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransactResponse.ProtoReflect.Descriptor instead.
 func (*TransactResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{82}
+	return file_skein_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *TransactResponse) GetOutcome() TransactResponse_Outcome {
@@ -7211,7 +7293,7 @@ type MetaRequest struct {
 
 func (x *MetaRequest) Reset() {
 	*x = MetaRequest{}
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7223,7 +7305,7 @@ func (x *MetaRequest) String() string {
 func (*MetaRequest) ProtoMessage() {}
 
 func (x *MetaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[83]
+	mi := &file_skein_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7236,7 +7318,7 @@ func (x *MetaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaRequest.ProtoReflect.Descriptor instead.
 func (*MetaRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{83}
+	return file_skein_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *MetaRequest) GetCommand() string {
@@ -7271,7 +7353,7 @@ type MetaResponse struct {
 
 func (x *MetaResponse) Reset() {
 	*x = MetaResponse{}
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7283,7 +7365,7 @@ func (x *MetaResponse) String() string {
 func (*MetaResponse) ProtoMessage() {}
 
 func (x *MetaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[84]
+	mi := &file_skein_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7296,7 +7378,7 @@ func (x *MetaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetaResponse.ProtoReflect.Descriptor instead.
 func (*MetaResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{84}
+	return file_skein_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *MetaResponse) GetBody() []byte {
@@ -7338,7 +7420,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7350,7 +7432,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[85]
+	mi := &file_skein_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7363,7 +7445,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{85}
+	return file_skein_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ErrorDetail) GetSqlstate() string {
@@ -7420,7 +7502,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[86]
+	mi := &file_skein_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7432,7 +7514,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[86]
+	mi := &file_skein_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7445,7 +7527,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{86}
+	return file_skein_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -7480,7 +7562,7 @@ type Subtransaction struct {
 
 func (x *Subtransaction) Reset() {
 	*x = Subtransaction{}
-	mi := &file_skein_proto_msgTypes[87]
+	mi := &file_skein_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7492,7 +7574,7 @@ func (x *Subtransaction) String() string {
 func (*Subtransaction) ProtoMessage() {}
 
 func (x *Subtransaction) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[87]
+	mi := &file_skein_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7505,7 +7587,7 @@ func (x *Subtransaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtransaction.ProtoReflect.Descriptor instead.
 func (*Subtransaction) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{87}
+	return file_skein_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Subtransaction) GetId() string {
@@ -7540,7 +7622,7 @@ type Uncommitted struct {
 
 func (x *Uncommitted) Reset() {
 	*x = Uncommitted{}
-	mi := &file_skein_proto_msgTypes[88]
+	mi := &file_skein_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7552,7 +7634,7 @@ func (x *Uncommitted) String() string {
 func (*Uncommitted) ProtoMessage() {}
 
 func (x *Uncommitted) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[88]
+	mi := &file_skein_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7565,7 +7647,7 @@ func (x *Uncommitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncommitted.ProtoReflect.Descriptor instead.
 func (*Uncommitted) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{88}
+	return file_skein_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Uncommitted) GetTabletId() uint64 {
@@ -7647,7 +7729,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_skein_proto_msgTypes[89]
+	mi := &file_skein_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7659,7 +7741,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[89]
+	mi := &file_skein_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7672,7 +7754,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89}
+	return file_skein_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *LockRequest) GetTransactionId() string {
@@ -7831,7 +7913,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_skein_proto_msgTypes[90]
+	mi := &file_skein_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7843,7 +7925,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[90]
+	mi := &file_skein_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7856,7 +7938,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{90}
+	return file_skein_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *LockResponse) GetOutcome() LockResponse_Outcome {
@@ -7924,7 +8006,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7936,7 +8018,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[91]
+	mi := &file_skein_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7949,7 +8031,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{91}
+	return file_skein_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *KeepRequest) GetAuthorization() []byte {
@@ -8010,7 +8092,7 @@ type KeepResponse struct {
 
 func (x *KeepResponse) Reset() {
 	*x = KeepResponse{}
-	mi := &file_skein_proto_msgTypes[92]
+	mi := &file_skein_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8022,7 +8104,7 @@ func (x *KeepResponse) String() string {
 func (*KeepResponse) ProtoMessage() {}
 
 func (x *KeepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[92]
+	mi := &file_skein_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8035,7 +8117,7 @@ func (x *KeepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse.ProtoReflect.Descriptor instead.
 func (*KeepResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{92}
+	return file_skein_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *KeepResponse) GetWaits() []*KeepResponse_Wait {
@@ -8056,7 +8138,7 @@ type WriteHeader_TabletDeletes struct {
 
 func (x *WriteHeader_TabletDeletes) Reset() {
 	*x = WriteHeader_TabletDeletes{}
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8068,7 +8150,7 @@ func (x *WriteHeader_TabletDeletes) String() string {
 func (*WriteHeader_TabletDeletes) ProtoMessage() {}
 
 func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8081,7 +8163,7 @@ func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteHeader_TabletDeletes.ProtoReflect.Descriptor instead.
 func (*WriteHeader_TabletDeletes) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{76, 0}
+	return file_skein_proto_rawDescGZIP(), []int{77, 0}
 }
 
 func (x *WriteHeader_TabletDeletes) GetTabletId() uint64 {
@@ -8111,7 +8193,7 @@ type LockRequest_KeySet struct {
 
 func (x *LockRequest_KeySet) Reset() {
 	*x = LockRequest_KeySet{}
-	mi := &file_skein_proto_msgTypes[94]
+	mi := &file_skein_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8123,7 +8205,7 @@ func (x *LockRequest_KeySet) String() string {
 func (*LockRequest_KeySet) ProtoMessage() {}
 
 func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[94]
+	mi := &file_skein_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8136,7 +8218,7 @@ func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest_KeySet.ProtoReflect.Descriptor instead.
 func (*LockRequest_KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{89, 0}
+	return file_skein_proto_rawDescGZIP(), []int{90, 0}
 }
 
 func (x *LockRequest_KeySet) GetPrefix() []byte {
@@ -8179,7 +8261,7 @@ type KeepRequest_Rollback struct {
 
 func (x *KeepRequest_Rollback) Reset() {
 	*x = KeepRequest_Rollback{}
-	mi := &file_skein_proto_msgTypes[95]
+	mi := &file_skein_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8191,7 +8273,7 @@ func (x *KeepRequest_Rollback) String() string {
 func (*KeepRequest_Rollback) ProtoMessage() {}
 
 func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[95]
+	mi := &file_skein_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8204,7 +8286,7 @@ func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest_Rollback.ProtoReflect.Descriptor instead.
 func (*KeepRequest_Rollback) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{91, 0}
+	return file_skein_proto_rawDescGZIP(), []int{92, 0}
 }
 
 func (x *KeepRequest_Rollback) GetTransactionId() string {
@@ -8238,7 +8320,7 @@ type KeepResponse_Wait struct {
 
 func (x *KeepResponse_Wait) Reset() {
 	*x = KeepResponse_Wait{}
-	mi := &file_skein_proto_msgTypes[96]
+	mi := &file_skein_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8250,7 +8332,7 @@ func (x *KeepResponse_Wait) String() string {
 func (*KeepResponse_Wait) ProtoMessage() {}
 
 func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[96]
+	mi := &file_skein_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8263,7 +8345,7 @@ func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse_Wait.ProtoReflect.Descriptor instead.
 func (*KeepResponse_Wait) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{92, 0}
+	return file_skein_proto_rawDescGZIP(), []int{93, 0}
 }
 
 func (x *KeepResponse_Wait) GetWaiter() string {
@@ -8628,7 +8710,7 @@ const file_skein_proto_rawDesc = "" +
 	"\tfragments\x18\x01 \x03(\v2\x12.skein.v1.FragmentR\tfragments\x120\n" +
 	"\texchanges\x18\x02 \x03(\v2\x12.skein.v1.ExchangeR\texchanges\"%\n" +
 	"\rStartResponse\x12\x14\n" +
-	"\x05clock\x18\x01 \x01(\x04R\x05clock\"\xb7\x03\n" +
+	"\x05clock\x18\x01 \x01(\x04R\x05clock\"\xd5\x03\n" +
 	"\x06Ticket\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12\x1a\n" +
 	"\bfragment\x18\x02 \x01(\rR\bfragment\x12\x1a\n" +
@@ -8642,7 +8724,11 @@ const file_skein_proto_rawDesc = "" +
 	"\x06packed\x18\n" +
 	" \x01(\bR\x06packed\x12)\n" +
 	"\x04keys\x18\v \x01(\v2\x15.skein.v1.KeysRequestR\x04keys\x12/\n" +
-	"\x06lookup\x18\f \x01(\v2\x17.skein.v1.LookupRequestR\x06lookup\"\x98\x02\n" +
+	"\x06lookup\x18\f \x01(\v2\x17.skein.v1.LookupRequestR\x06lookup\x12\x1c\n" +
+	"\tpartition\x18\r \x01(\fR\tpartition\"k\n" +
+	"\tPartition\x12,\n" +
+	"\x05start\x18\x01 \x01(\v2\x16.skein.v1.StartRequestR\x05start\x120\n" +
+	"\x14deadline_unix_millis\x18\x02 \x01(\x03R\x12deadlineUnixMillis\"\x98\x02\n" +
 	"\rLookupRequest\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12#\n" +
 	"\rtable_version\x18\x02 \x01(\x04R\ftableVersion\x12\x1b\n" +
@@ -8775,7 +8861,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06blocks\x18\x03 \x01(\x04R\x06blocks\x12\x1f\n" +
 	"\vblocks_read\x18\x04 \x01(\x04R\n" +
 	"blocksRead\x12\x12\n" +
-	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xb3\x06\n" +
+	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xfc\x06\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +
@@ -8799,7 +8885,9 @@ const file_skein_proto_rawDesc = "" +
 	"\tsent_once\x18\x11 \x01(\bR\bsentOnce\x12\x1f\n" +
 	"\vdelete_sets\x18\x12 \x01(\bR\n" +
 	"deleteSets\x12\x16\n" +
-	"\x06yields\x18\x13 \x01(\bR\x06yields\x1a@\n" +
+	"\x06yields\x18\x13 \x01(\bR\x06yields\x12\x18\n" +
+	"\amovable\x18\x14 \x01(\bR\amovable\x12-\n" +
+	"\x06staged\x18\x15 \x03(\v2\x15.skein.v1.WriteResultR\x06staged\x1a@\n" +
 	"\rTabletDeletes\x12\x1b\n" +
 	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12\x12\n" +
 	"\x04rows\x18\x02 \x03(\x04R\x04rows\"0\n" +
@@ -9010,7 +9098,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 98)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),       // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),         // 1: skein.v1.TransactRequest.Step
@@ -9070,51 +9158,52 @@ var file_skein_proto_goTypes = []any{
 	(*Program)(nil),                   // 55: skein.v1.Program
 	(*StartResponse)(nil),             // 56: skein.v1.StartResponse
 	(*Ticket)(nil),                    // 57: skein.v1.Ticket
-	(*LookupRequest)(nil),             // 58: skein.v1.LookupRequest
-	(*LookupResponse)(nil),            // 59: skein.v1.LookupResponse
-	(*PullEnd)(nil),                   // 60: skein.v1.PullEnd
-	(*CancelRequest)(nil),             // 61: skein.v1.CancelRequest
-	(*CancelResponse)(nil),            // 62: skein.v1.CancelResponse
-	(*Unseen)(nil),                    // 63: skein.v1.Unseen
-	(*RefillRequest)(nil),             // 64: skein.v1.RefillRequest
-	(*RefillResponse)(nil),            // 65: skein.v1.RefillResponse
-	(*KeysRequest)(nil),               // 66: skein.v1.KeysRequest
-	(*KeysResponse)(nil),              // 67: skein.v1.KeysResponse
-	(*KeySet)(nil),                    // 68: skein.v1.KeySet
-	(*RenewRequest)(nil),              // 69: skein.v1.RenewRequest
-	(*RenewResponse)(nil),             // 70: skein.v1.RenewResponse
-	(*StealRequest)(nil),              // 71: skein.v1.StealRequest
-	(*StealResponse)(nil),             // 72: skein.v1.StealResponse
-	(*BarrierRequest)(nil),            // 73: skein.v1.BarrierRequest
-	(*BarrierResponse)(nil),           // 74: skein.v1.BarrierResponse
-	(*ReportRequest)(nil),             // 75: skein.v1.ReportRequest
-	(*ReportResponse)(nil),            // 76: skein.v1.ReportResponse
-	(*ScanProgress)(nil),              // 77: skein.v1.ScanProgress
-	(*Delivery)(nil),                  // 78: skein.v1.Delivery
-	(*FragmentReport)(nil),            // 79: skein.v1.FragmentReport
-	(*OperatorReport)(nil),            // 80: skein.v1.OperatorReport
-	(*ScanReport)(nil),                // 81: skein.v1.ScanReport
-	(*WriteHeader)(nil),               // 82: skein.v1.WriteHeader
-	(*WriteRuns)(nil),                 // 83: skein.v1.WriteRuns
-	(*WriteEnd)(nil),                  // 84: skein.v1.WriteEnd
-	(*WriteResult)(nil),               // 85: skein.v1.WriteResult
-	(*Changes)(nil),                   // 86: skein.v1.Changes
-	(*TransactRequest)(nil),           // 87: skein.v1.TransactRequest
-	(*TransactResponse)(nil),          // 88: skein.v1.TransactResponse
-	(*MetaRequest)(nil),               // 89: skein.v1.MetaRequest
-	(*MetaResponse)(nil),              // 90: skein.v1.MetaResponse
-	(*ErrorDetail)(nil),               // 91: skein.v1.ErrorDetail
-	(*Frame)(nil),                     // 92: skein.v1.Frame
-	(*Subtransaction)(nil),            // 93: skein.v1.Subtransaction
-	(*Uncommitted)(nil),               // 94: skein.v1.Uncommitted
-	(*LockRequest)(nil),               // 95: skein.v1.LockRequest
-	(*LockResponse)(nil),              // 96: skein.v1.LockResponse
-	(*KeepRequest)(nil),               // 97: skein.v1.KeepRequest
-	(*KeepResponse)(nil),              // 98: skein.v1.KeepResponse
-	(*WriteHeader_TabletDeletes)(nil), // 99: skein.v1.WriteHeader.TabletDeletes
-	(*LockRequest_KeySet)(nil),        // 100: skein.v1.LockRequest.KeySet
-	(*KeepRequest_Rollback)(nil),      // 101: skein.v1.KeepRequest.Rollback
-	(*KeepResponse_Wait)(nil),         // 102: skein.v1.KeepResponse.Wait
+	(*Partition)(nil),                 // 58: skein.v1.Partition
+	(*LookupRequest)(nil),             // 59: skein.v1.LookupRequest
+	(*LookupResponse)(nil),            // 60: skein.v1.LookupResponse
+	(*PullEnd)(nil),                   // 61: skein.v1.PullEnd
+	(*CancelRequest)(nil),             // 62: skein.v1.CancelRequest
+	(*CancelResponse)(nil),            // 63: skein.v1.CancelResponse
+	(*Unseen)(nil),                    // 64: skein.v1.Unseen
+	(*RefillRequest)(nil),             // 65: skein.v1.RefillRequest
+	(*RefillResponse)(nil),            // 66: skein.v1.RefillResponse
+	(*KeysRequest)(nil),               // 67: skein.v1.KeysRequest
+	(*KeysResponse)(nil),              // 68: skein.v1.KeysResponse
+	(*KeySet)(nil),                    // 69: skein.v1.KeySet
+	(*RenewRequest)(nil),              // 70: skein.v1.RenewRequest
+	(*RenewResponse)(nil),             // 71: skein.v1.RenewResponse
+	(*StealRequest)(nil),              // 72: skein.v1.StealRequest
+	(*StealResponse)(nil),             // 73: skein.v1.StealResponse
+	(*BarrierRequest)(nil),            // 74: skein.v1.BarrierRequest
+	(*BarrierResponse)(nil),           // 75: skein.v1.BarrierResponse
+	(*ReportRequest)(nil),             // 76: skein.v1.ReportRequest
+	(*ReportResponse)(nil),            // 77: skein.v1.ReportResponse
+	(*ScanProgress)(nil),              // 78: skein.v1.ScanProgress
+	(*Delivery)(nil),                  // 79: skein.v1.Delivery
+	(*FragmentReport)(nil),            // 80: skein.v1.FragmentReport
+	(*OperatorReport)(nil),            // 81: skein.v1.OperatorReport
+	(*ScanReport)(nil),                // 82: skein.v1.ScanReport
+	(*WriteHeader)(nil),               // 83: skein.v1.WriteHeader
+	(*WriteRuns)(nil),                 // 84: skein.v1.WriteRuns
+	(*WriteEnd)(nil),                  // 85: skein.v1.WriteEnd
+	(*WriteResult)(nil),               // 86: skein.v1.WriteResult
+	(*Changes)(nil),                   // 87: skein.v1.Changes
+	(*TransactRequest)(nil),           // 88: skein.v1.TransactRequest
+	(*TransactResponse)(nil),          // 89: skein.v1.TransactResponse
+	(*MetaRequest)(nil),               // 90: skein.v1.MetaRequest
+	(*MetaResponse)(nil),              // 91: skein.v1.MetaResponse
+	(*ErrorDetail)(nil),               // 92: skein.v1.ErrorDetail
+	(*Frame)(nil),                     // 93: skein.v1.Frame
+	(*Subtransaction)(nil),            // 94: skein.v1.Subtransaction
+	(*Uncommitted)(nil),               // 95: skein.v1.Uncommitted
+	(*LockRequest)(nil),               // 96: skein.v1.LockRequest
+	(*LockResponse)(nil),              // 97: skein.v1.LockResponse
+	(*KeepRequest)(nil),               // 98: skein.v1.KeepRequest
+	(*KeepResponse)(nil),              // 99: skein.v1.KeepResponse
+	(*WriteHeader_TabletDeletes)(nil), // 100: skein.v1.WriteHeader.TabletDeletes
+	(*LockRequest_KeySet)(nil),        // 101: skein.v1.LockRequest.KeySet
+	(*KeepRequest_Rollback)(nil),      // 102: skein.v1.KeepRequest.Rollback
+	(*KeepResponse_Wait)(nil),         // 103: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
 	6,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -9207,47 +9296,49 @@ var file_skein_proto_depIdxs = []int32{
 	51,  // 87: skein.v1.StartRequest.fragments:type_name -> skein.v1.Fragment
 	50,  // 88: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
 	12,  // 89: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
-	82,  // 90: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	94,  // 91: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	83,  // 90: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
+	95,  // 91: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
 	51,  // 92: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
 	50,  // 93: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
 	54,  // 94: skein.v1.Ticket.start:type_name -> skein.v1.StartRequest
-	66,  // 95: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
-	58,  // 96: skein.v1.Ticket.lookup:type_name -> skein.v1.LookupRequest
-	94,  // 97: skein.v1.LookupRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	95,  // 98: skein.v1.LookupRequest.lock:type_name -> skein.v1.LockRequest
-	96,  // 99: skein.v1.LookupResponse.lock:type_name -> skein.v1.LockResponse
-	59,  // 100: skein.v1.PullEnd.lookup:type_name -> skein.v1.LookupResponse
-	68,  // 101: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
-	35,  // 102: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
-	79,  // 103: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
-	77,  // 104: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
-	78,  // 105: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
-	80,  // 106: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
-	81,  // 107: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
-	0,   // 108: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	99,  // 109: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
-	86,  // 110: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
-	85,  // 111: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
-	1,   // 112: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	93,  // 113: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
-	82,  // 114: skein.v1.TransactRequest.write:type_name -> skein.v1.WriteHeader
-	2,   // 115: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
-	86,  // 116: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
-	93,  // 117: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	94,  // 118: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	3,   // 119: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 120: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	100, // 121: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
-	5,   // 122: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	102, // 123: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	101, // 124: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
-	102, // 125: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	126, // [126:126] is the sub-list for method output_type
-	126, // [126:126] is the sub-list for method input_type
-	126, // [126:126] is the sub-list for extension type_name
-	126, // [126:126] is the sub-list for extension extendee
-	0,   // [0:126] is the sub-list for field type_name
+	67,  // 95: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
+	59,  // 96: skein.v1.Ticket.lookup:type_name -> skein.v1.LookupRequest
+	54,  // 97: skein.v1.Partition.start:type_name -> skein.v1.StartRequest
+	95,  // 98: skein.v1.LookupRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	96,  // 99: skein.v1.LookupRequest.lock:type_name -> skein.v1.LockRequest
+	97,  // 100: skein.v1.LookupResponse.lock:type_name -> skein.v1.LockResponse
+	60,  // 101: skein.v1.PullEnd.lookup:type_name -> skein.v1.LookupResponse
+	69,  // 102: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
+	35,  // 103: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
+	80,  // 104: skein.v1.ReportResponse.fragments:type_name -> skein.v1.FragmentReport
+	78,  // 105: skein.v1.ReportResponse.progress:type_name -> skein.v1.ScanProgress
+	79,  // 106: skein.v1.ScanProgress.delivery:type_name -> skein.v1.Delivery
+	81,  // 107: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
+	82,  // 108: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
+	0,   // 109: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
+	100, // 110: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
+	86,  // 111: skein.v1.WriteHeader.staged:type_name -> skein.v1.WriteResult
+	87,  // 112: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
+	86,  // 113: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
+	1,   // 114: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
+	94,  // 115: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	83,  // 116: skein.v1.TransactRequest.write:type_name -> skein.v1.WriteHeader
+	2,   // 117: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
+	87,  // 118: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
+	94,  // 119: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	95,  // 120: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 121: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 122: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	101, // 123: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
+	5,   // 124: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	103, // 125: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	102, // 126: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
+	103, // 127: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	128, // [128:128] is the sub-list for method output_type
+	128, // [128:128] is the sub-list for method input_type
+	128, // [128:128] is the sub-list for extension type_name
+	128, // [128:128] is the sub-list for extension extendee
+	0,   // [0:128] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -9300,7 +9391,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   97,
+			NumMessages:   98,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
