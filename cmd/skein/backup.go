@@ -28,6 +28,8 @@ func newBackup() *cobra.Command {
 	cmd.Flags().IntVar(&o.Keep, "keep", 0, "afterwards delete all but the latest N backups in DEST; 0 keeps all")
 	cmd.Flags().Var(backup.Retention{Period: (*backup.Period)(&o.KeepFor)}, "keep-for",
 		"delete the backups and archived changes that no moment of this period needs, such as '7 days'")
+	cmd.Flags().Var(backup.Retention{Period: (*backup.Period)(&o.ReuseFor)}, "reuse-for",
+		"copy unchanged rows again once their file is this old; by default --keep-for, or without that 30 days in a bucket")
 	return withBackupFlags(cmd, &o, func(ctx context.Context, o backup.Options) error {
 		switch {
 		case o.Keep < 0:

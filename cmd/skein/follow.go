@@ -25,10 +25,11 @@ type followFlags struct {
 }
 
 func addFollow(cmd *cobra.Command) *followFlags {
-	o, f := &followFlags{Options: follow.Options{BaseEvery: 24 * time.Hour}}, cmd.Flags()
+	o, f := &followFlags{Options: follow.Options{BaseEvery: 24 * time.Hour, VerifyEvery: 24 * time.Hour}}, cmd.Flags()
 	f.BoolVar(&o.on, "follow", false, "keep running, and archive all later changes for skein restore --to; --addr may then list gateways, separated by commas")
 	f.DurationVar(&o.Interval, "interval", 4*time.Second, "with --follow, how often to archive the changes")
 	f.Var((*backup.Period)(&o.BaseEvery), "base-every", "with --follow, how often to take a new base backup, such as '12 hours'")
+	f.Var((*backup.Period)(&o.VerifyEvery), "verify-every", "with --follow, the longest pause between two checks of all kept files")
 	f.BoolVar(&o.NewBase, "new-base", false, "with --follow, take a base backup at the start, as after --verify has found damage")
 	f.StringVar(&o.Metrics, "metrics", "", "with --follow, host:port to serve /metrics and /healthz on")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return o.check(cmd) }
@@ -36,7 +37,7 @@ func addFollow(cmd *cobra.Command) *followFlags {
 }
 
 func (o *followFlags) check(cmd *cobra.Command) error {
-	for _, name := range []string{"interval", "base-every", "new-base", "metrics"} {
+	for _, name := range []string{"interval", "base-every", "verify-every", "new-base", "metrics"} {
 		if !o.on && cmd.Flags().Changed(name) {
 			return fmt.Errorf("--%s needs --follow", name)
 		}

@@ -275,6 +275,7 @@ func TestFollowerRefusesFlags(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--interval 1s":                   "--interval needs --follow",
 		"--follow --keep 2":               "use --keep-for",
+		"--follow --keep-for 1M":          "1M is ambiguous",
 		"--follow --list":                 "cannot be combined with --list",
 		"--follow --interval 0":           "--interval must be between",
 		"--follow --base-every 0":         "more than zero",

@@ -140,6 +140,19 @@ func TestFollowerNeedsItsLoginAndAllRows(t *testing.T) {
 	src.exec("ALTER USER nightly BYPASSRLS")
 	f.awaitCovered(restricted.at)
 	harness.ExpectRows(t, loc.restore(restricted.at).sql, "SELECT count(*) FROM birds WHERE name LIKE '%+'", "3")
+
+	before := src.now()
+	f.awaitCovered(before)
+	src.exec("ALTER USER nightly NOBYPASSRLS", "DELETE FROM birds", "INSERT INTO nests VALUES (4)")
+	unread := src.now()
+	f.awaitMore("errors_total", 3)
+	src.exec("DROP TABLE birds")
+	dropped := src.now()
+	f.awaitCovered(dropped)
+	f.AwaitLog("gap from", "before it could be read")
+	loc.expectUncovered(unread)
+	harness.ExpectRows(t, loc.restore(before).sql, "SELECT count(*) FROM birds", "4")
+	harness.ExpectRows(t, loc.restore(dropped).sql, "SELECT max(twigs) FROM nests", "4")
 }
 
 func TestFollowerRefusesAnotherCluster(t *testing.T) {
@@ -237,7 +250,7 @@ func TestFollowerNeedsAFinalizedCluster(t *testing.T) {
 	}
 }
 
-// The last release begins a chain. This build continues it, before and after the finalization.
+// The last release begins a chain. This build continues it, hands it back, and continues it after the finalization.
 func TestChainOutlivesAnUpgrade(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -252,7 +265,7 @@ func TestChainOutlivesAnUpgrade(t *testing.T) {
 	var snapshots []*snapshot
 	change := func(f *follower) {
 		f.AwaitLog("following from")
-		src.exec("INSERT INTO t DEFAULT VALUES")
+		src.exec("BEGIN", "INSERT INTO t DEFAULT VALUES", "INSERT INTO ticks VALUES (0)", "COMMIT")
 		s := src.snapshot()
 		f.awaitCovered(s.at)
 		f.Stop()
@@ -267,8 +280,22 @@ func TestChainOutlivesAnUpgrade(t *testing.T) {
 	c.StopAll()
 	start(harness.Binary)
 	change(loc.startFollowerOf(old, src))
+	f := loc.follow(src, "--verify-every", "100ms")
+	f.awaitVerified()
+	change(f)
+	c.StopAll()
+	start(old)
+	change(loc.startFollowerOf(old, src))
+	if loc.bundles() != nil {
+		t.Error("there are bundles before the finalization")
+	}
+	c.StopAll()
+	start(harness.Binary)
 	src.exec("CALL skein.finalize_upgrade()")
 	change(loc.startFollower(src))
+	if loc.bundles() == nil {
+		t.Error("there is no bundle after the finalization")
+	}
 	if loc.lastChain() != chain {
 		t.Error("the upgrade has started a new chain")
 	}

@@ -84,7 +84,7 @@ func (l *Log) Tail(ctx context.Context) (Tail, error) {
 	return t, nil
 }
 
-// surveyWithIntactBase leaves out the newest bases as long as their manifests are damaged.
+// surveyWithIntactBase leaves out the newest bases as long as their manifests are damaged or cold.
 func (l *Log) surveyWithIntactBase(ctx context.Context) (*Survey, error) {
 	known := findings{bases: map[Base]bool{}}
 	var damage []error
@@ -97,8 +97,12 @@ func (l *Log) surveyWithIntactBase(ctx context.Context) (*Survey, error) {
 			return s, nil
 		}
 		newest := s.Bases[len(s.Bases)-1]
-		if err = l.checkManifest(ctx, newest); !isLost(err) {
+		if err = l.checkManifest(ctx, newest); !isUnreadable(err) {
 			return s, err
+		} else if isCold(err) { // The earlier ones are older still.
+			for _, b := range s.Bases {
+				known.bases[b] = true
+			}
 		}
 		if known.bases[newest] = true; isDamage(err) { // The next survey tells a missing file from a pruned one.
 			damage = append(damage, err)
@@ -118,7 +122,7 @@ func (l *Log) Advance(ctx context.Context, t Tail) (Tail, error) {
 			if current, err := l.isCurrent(ctx, t); current || err != nil {
 				return t, err
 			}
-		} else if err != nil && !isDamage(err) {
+		} else if err != nil && !isUnreadable(err) {
 			return t, err
 		}
 		break
@@ -152,10 +156,10 @@ func (l *Log) Append(ctx context.Context, t Tail, r *Record) (Tail, error) {
 	intact := false
 	if continues {
 		previous, err := l.header(ctx, t.Last.Number)
-		if err != nil && !isLost(err) {
+		if err != nil && !isUnreadable(err) {
 			return t, err
 		}
-		if intact = err == nil && previous.checksum == t.Last.checksum; !intact {
+		if intact = err == nil && previous.checksum == t.Last.checksum; !intact && !isCold(err) {
 			next.Damage = l.damaged(recordPath(t.Last.Number), "was changed or removed")
 		}
 	}
@@ -190,7 +194,7 @@ func (l *Log) Append(ctx context.Context, t Tail, r *Record) (Tail, error) {
 
 // seal completes the header of a record and encodes it. It refuses what a reader would refuse.
 func (l *Log) seal(t Tail, r *Record, continues, intact bool) error {
-	r.Format, r.Number, r.Since, r.Files, r.Previous, r.FilesBefore, r.sealed = r.format(), t.Next, t.Next, r.files(), "", 0, nil
+	r.Format, r.Number, r.Since, r.Files, r.Previous, r.FilesBefore, r.sealed = r.format(), t.Next, t.Next, r.objects(), "", 0, nil
 	if continues {
 		r.Previous, r.FilesBefore = t.Last.checksum, t.Last.FilesBefore+int64(len(t.Last.Files))
 		if !r.follows(t.Last) {

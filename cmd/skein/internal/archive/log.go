@@ -25,6 +25,7 @@ const (
 	rowsFolder  = "archive/rows/"
 	basesFolder = "archive/bases/"
 	startFolder = "archive/start/"
+	dataFolder  = "data/"
 
 	// maxNumber is the greatest number that fits into a name.
 	maxNumber = 999_999_999_999
@@ -69,7 +70,7 @@ func randomWord() string             { return strings.ToLower(rand.Text()[:16]) 
 
 // The archive ignores, and never removes, files with other names than these.
 var (
-	numberedName = regexp.MustCompile(`^\d{12}(\.json|-[a-z2-7]{16}\.arrow(\.age)?|-manifest-[0-9TZ.]+\.json)$`)
+	numberedName = regexp.MustCompile(`^\d{12}(\.json|-[a-z2-7]{16}\.(arrow|bundle)(\.age)?|-manifest-[0-9TZ.]+\.json)$`)
 	uploadName   = regexp.MustCompile(`^\.\d{12}[-.].*\.tmp$`)
 )
 
@@ -88,9 +89,14 @@ func (l *Log) walk(ctx context.Context, folder, glob string, visit func(entry) e
 		if !unfinished && !numberedName.MatchString(name) {
 			return nil
 		}
-		number, _ := strconv.ParseInt(strings.TrimPrefix(name, ".")[:12], 10, 64) // The patterns require digits.
-		return visit(entry{e.Name, number, unfinished})
+		return visit(entry{e.Name, numberOf(name), unfinished})
 	})
+}
+
+// numberOf returns the number of a file that walk visits.
+func numberOf(name string) int64 {
+	number, _ := strconv.ParseInt(strings.TrimPrefix(path.Base(name), ".")[:12], 10, 64) // The patterns require digits.
+	return number
 }
 
 // start returns the number at which the log starts. Records and bases below it do not count, even if they exist.
@@ -112,3 +118,8 @@ func isDamage(err error) bool  { return sqlstate.CodeOf(err) == sqlstate.DataCor
 
 // isLost tells a file that is missing or damaged from a store that fails.
 func isLost(err error) bool { return isMissing(err) || isDamage(err) }
+
+func isCold(err error) bool { return backupstore.IsCold(err) }
+
+// isUnreadable reports whether a file is lost or cold, so that another attempt would fail too.
+func isUnreadable(err error) bool { return isLost(err) || isCold(err) }

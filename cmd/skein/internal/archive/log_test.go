@@ -213,10 +213,14 @@ func TestAppendRecognisesItsOwnWrite(t *testing.T) {
 func TestAppendRefusesWhatCannotBeRead(t *testing.T) {
 	s := newSample(t, "cb")
 	for want, change := range map[string]func(*Record){
-		"the one before ends":  func(r *Record) { r.After++ },
-		"out of order":         func(r *Record) { r.UpTo = 5 },
-		"gap outside":          func(r *Record) { r.Gaps = []Gap{{5, 20}} },
-		"outside its moments":  func(r *Record) { r.Tables = []Table{{Copies: []Copy{{At: 21}}}} },
+		"the one before ends": func(r *Record) { r.After++ },
+		"out of order":        func(r *Record) { r.UpTo = 5 },
+		"gap outside":         func(r *Record) { r.Gaps = []Gap{{5, 20}} },
+		"outside its moments": func(r *Record) { r.Tables = []Table{{Copies: []Copy{{At: 21}}}} },
+		"does not fit": func(r *Record) {
+			f := File{Path: RowsPath(2) + ".bundle", Bytes: 5, Bundle: backupstore.Placement{Offset: 5, Bytes: 9}}
+			r.Tables = []Table{{Copies: []Copy{{At: 20, Files: []File{f}}}}}
+		},
 		"cannot have the file": func(r *Record) { r.Tables = []Table{{Copies: []Copy{{At: 20, Files: s.tail.Last.Files}}}} },
 	} {
 		r := &Record{Header: Header{Chain: "1", After: 10, UpTo: 20}}

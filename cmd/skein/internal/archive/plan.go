@@ -42,6 +42,8 @@ func (l *Log) Plan(ctx context.Context, moment int64) (*Plan, error) {
 	if moment == Latest {
 		if p.Moment = s.Complete(); s.Uncovered && len(s.Damage) > 0 {
 			return nil, l.unreachableEnd(s)
+		} else if s.endIsCold() {
+			return nil, l.coldEnd(s)
 		}
 	}
 	for _, r := range slices.Backward(s.runs) {
@@ -87,6 +89,9 @@ func message(err error) string {
 func (l *Log) refusal(s *Survey, moment int64) error {
 	refuse := func(hint, format string, args ...any) error {
 		texts := append([]string{fmt.Sprintf(format, args...)}, s.damageTexts()...)
+		if s.Cold != nil {
+			texts = append(texts, "it may cover more once its older objects are retrieved: "+message(s.Cold))
+		}
 		return sqlstate.New(sqlstate.ObjectNotInState, "%s", strings.Join(texts, "; ")).WithHint("%s", hint)
 	}
 	switch {

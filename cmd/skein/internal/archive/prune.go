@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -40,6 +41,8 @@ func (l *Log) Prune(ctx context.Context, s *Survey, keepFor time.Duration, verif
 			}
 			p.Passed = errors.Join(p.Passed, fmt.Errorf("what precedes %s stays, because that base backup cannot be restored: %w", c.base.Manifest, err))
 			continue
+		} else if isCold(err) {
+			continue
 		} else if err != nil {
 			return p, err
 		}
@@ -48,6 +51,9 @@ func (l *Log) Prune(ctx context.Context, s *Survey, keepFor time.Duration, verif
 		}
 		p.Start, p.Oldest = c.start, c.base
 		break
+	}
+	if err := l.removeUnreadableManifests(ctx, p.Start); err != nil {
+		return p, err
 	}
 	counts := map[int64]int64{} // of the files of rows, by block
 	for _, folder := range []string{basesFolder, logFolder, rowsFolder, startFolder} {
@@ -70,6 +76,25 @@ func (l *Log) Prune(ctx context.Context, s *Survey, keepFor time.Duration, verif
 		}
 	}
 	return p, nil
+}
+
+// removeUnreadableManifests removes those of the bases below the start, which would block every sweep. It precedes the
+// removal of their entries, because nothing else says what they were.
+func (l *Log) removeUnreadableManifests(ctx context.Context, start int64) error {
+	return l.walk(ctx, basesFolder, "*-manifest-*.json", func(e entry) error {
+		if e.number >= start {
+			return nil
+		}
+		_, manifest, _ := strings.Cut(e.name, "-")
+		switch err := l.checkManifest(ctx, Base{Manifest: manifest, Next: e.number}); {
+		case isMissing(err):
+			return nil
+		case isUnreadable(err):
+			return l.store.Remove(ctx, manifest)
+		default:
+			return err
+		}
+	})
 }
 
 // cut is a later start for the log, and the base that makes the records before it unnecessary.
@@ -101,7 +126,9 @@ func (s *Survey) cuts(keepFor time.Duration) (cuts []cut) {
 // removeOrphans removes the files that lost the race for a record, or whose writer died. The records are of one block,
 // and count is the number of files with their numbers. If that is as expected, it reads only two of them.
 func (l *Log) removeOrphans(ctx context.Context, from, to, count int64) error {
-	if first, err := l.header(ctx, from); err == nil { // The scan reports a failure.
+	if first, err := l.header(ctx, from); isCold(err) { // Its orphans go when the start passes them.
+		return nil
+	} else if err == nil { // The scan reports a failure.
 		last, err := l.header(ctx, to)
 		if err == nil && first.Chain == last.Chain && last.FilesBefore+int64(len(last.Files))-first.FilesBefore == count {
 			return nil
@@ -109,7 +136,7 @@ func (l *Log) removeOrphans(ctx context.Context, from, to, count int64) error {
 	}
 	read, listed := numbers{}, map[string]bool{}
 	err := l.scan(ctx, from, to, false, func(n int64, r *Record, err error) error {
-		if isLost(err) { // A copy of it may be put back.
+		if isUnreadable(err) { // A copy of it may be put back.
 			return nil
 		} else if err != nil {
 			return err

@@ -18,11 +18,14 @@ import (
 // the catalog's JSON in a body. Each document has the lowest format that holds it.
 const (
 	firstFormat = 1
-	format      = 2 // a record that defines numerics
+	format      = 2 // a record that defines numerics, or has a bundle
 )
 
 // format returns the lowest format that holds a body. A reader of later rows has met their definition, here or in a base backup.
 func (b *Body) format() int {
+	if slices.ContainsFunc(b.files(), File.Bundled) {
+		return format
+	}
 	for _, v := range b.Versions {
 		if staging.HasNumerics(slices.Concat(v.Tables.Changed, v.Views.Changed), v.Objects.Changed) {
 			return format
@@ -66,7 +69,7 @@ type Header struct {
 	Previous string `json:"previous,omitempty"`
 	// Since is the latest record up to this one that starts the chain, has gaps, or follows a lost record.
 	Since int64 `json:"since"`
-	// Files are those of the body.
+	// Files are the objects that hold the files of the body.
 	Files []File `json:"files,omitempty"`
 	// FilesBefore counts the files of the chain's earlier records.
 	FilesBefore int64 `json:"files_before"`
@@ -128,6 +131,17 @@ func (b *Body) files() (files []File) {
 	return files
 }
 
+// objects is files, but has each bundle once in place of its files.
+func (b *Body) objects() (objects []File) {
+	seen := map[File]bool{}
+	for _, f := range b.files() {
+		if object := f.Object(); !f.Bundled() || !seen[object] {
+			seen[object], objects = true, append(objects, object)
+		}
+	}
+	return objects
+}
+
 // follows reports whether h was written as the successor of previous, in one chain.
 func (h *Header) follows(previous *Header) bool {
 	return h.Previous == previous.checksum && h.Number == previous.Number+1 && h.Chain == previous.Chain && h.After == previous.UpTo
@@ -159,8 +173,13 @@ func (h *Header) check(number int64) error {
 }
 
 func (r *Record) checkBody() error {
-	if !slices.Equal(r.files(), r.Files) {
+	if !slices.Equal(r.objects(), r.Files) {
 		return errors.New("its header and its body list different files")
+	}
+	for _, f := range r.files() {
+		if min(f.Rows, f.Bytes, f.Bundle.Offset) < 0 || f.Bytes > f.Object().Bytes-f.Bundle.Offset {
+			return fmt.Errorf("it has a file that does not fit into %s", f.Path)
+		}
 	}
 	last := r.After
 	for _, v := range r.Versions {

@@ -21,6 +21,8 @@ type Survey struct {
 	Bases []Base
 	// Damage has the missing records and bases, and the damaged ones among those that were read.
 	Damage []error
+	// Cold names the newest record or base that was needed and is in cold storage, or is nil. Spans may be missing then.
+	Cold error
 	// Next is the number of the next record, so 1 says that there is no archive.
 	Next int64
 	// Cluster wrote the last record that can be read.
@@ -28,6 +30,7 @@ type Survey struct {
 	// Uncovered says that the log goes on after the last span, with records that are lost or have no base.
 	Uncovered bool
 
+	coldAt  int64 // the number of Cold
 	start   int64
 	runs    []*run
 	entries []string // of the bases
@@ -110,6 +113,8 @@ func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
 		switch b, err := l.readBase(ctx, name); {
 		case isLost(err):
 			s.report(err)
+		case isCold(err):
+			s.noteCold(numberOf(name), err)
 		case err != nil:
 			return err
 		case !known.bases[b]:
@@ -129,7 +134,7 @@ func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
 		return err
 	}
 	s.Next = cmp.Or(known.next, s.Next)
-	if err := l.findRuns(ctx, s, listed, known); err != nil {
+	if err := l.findRuns(ctx, s, listed, bases, known); err != nil {
 		return err
 	}
 	s.Uncovered = s.Next > 1
@@ -137,6 +142,8 @@ func (l *Log) fill(ctx context.Context, s *Survey, known findings) (err error) {
 		for _, b := range bases {
 			if ok, err := l.liesIn(ctx, b, r); isLost(err) {
 				s.report(err)
+			} else if isCold(err) {
+				s.noteCold(b.Next, err)
 			} else if err != nil {
 				return err
 			} else if ok {
@@ -162,7 +169,7 @@ func (l *Log) lastBegun(ctx context.Context, next int64) (_ int64, err error) {
 
 // findRuns goes backwards through the log. It tries to read a record before it reports it as missing, because a listing
 // of a folder may show a new file without the one that was written just before.
-func (l *Log) findRuns(ctx context.Context, s *Survey, listed numbers, known findings) error {
+func (l *Log) findRuns(ctx context.Context, s *Survey, listed numbers, bases []Base, known findings) error {
 	var later *run
 	for n := s.Next - 1; n >= s.start; n-- {
 		if known.unusable.has(n) {
@@ -174,6 +181,12 @@ func (l *Log) findRuns(ctx context.Context, s *Survey, listed numbers, known fin
 			from := max(listed.below(n)+1, s.start)
 			s.report(l.missing(from, n))
 			n = from
+			continue
+		case isCold(err):
+			s.noteCold(n, err)
+			if n, err = l.skipCold(ctx, n, bases); err != nil {
+				return err
+			}
 			continue
 		case isDamage(err):
 			s.report(err)
@@ -206,7 +219,11 @@ func (l *Log) findRuns(ctx context.Context, s *Survey, listed numbers, known fin
 // firstReadable returns the first record from a number on that belongs to the chain of last.
 func (l *Log) firstReadable(ctx context.Context, from int64, last *Header) (*Header, error) {
 	for n := from; n < last.Number; n++ {
-		if h, err := l.header(ctx, n); err == nil && h.Chain == last.Chain || err != nil && !isLost(err) {
+		h, err := l.header(ctx, n)
+		if isCold(err) { // The later ones may be cold too, but last says that they continue its chain without gaps.
+			return &Header{Number: n + 1, Chain: last.Chain}, nil
+		}
+		if err == nil && h.Chain == last.Chain || err != nil && !isLost(err) {
 			return h, err
 		}
 	}

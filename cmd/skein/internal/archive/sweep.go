@@ -73,6 +73,10 @@ func (l *Log) eachNotice(ctx context.Context, visit func(name string, n notice) 
 		switch _, err := l.readDocument(ctx, e.Name, &n); {
 		case isMissing(err): // The sweep has ended.
 			return nil
+		case isCold(err):
+			if n.Files, err = l.dataUpTo(ctx, e.Modified); err != nil {
+				return err
+			}
 		case isDamage(err):
 			return l.damaged(e.Name, "cannot be read").WithHint("Make sure that no other backup to this place runs, and delete the file.")
 		case err != nil:
@@ -80,4 +84,15 @@ func (l *Log) eachNotice(ctx context.Context, visit func(name string, n notice) 
 		}
 		return visit(e.Name, n)
 	})
+}
+
+// dataUpTo returns the data files that a notice which was written at a time may name.
+func (l *Log) dataUpTo(ctx context.Context, written int64) (paths []string, _ error) {
+	err := l.store.Walk(ctx, dataFolder, "*/*", func(e backupstore.Entry) error {
+		if e.Modified <= written {
+			paths = append(paths, e.Name)
+		}
+		return nil
+	})
+	return paths, err
 }

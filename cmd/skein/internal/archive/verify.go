@@ -25,6 +25,8 @@ type Report struct {
 	Records, Files, Bytes int64
 	// Locked counts the records that no key opens. Only their headers and checksums were checked.
 	Locked int64
+	// Unread counts the bases, records and files that could not be checked because of cold storage.
+	Unread int64
 }
 
 // verification is one run of Verify.
@@ -54,12 +56,14 @@ func (l *Log) Verify(ctx context.Context, checks Checks) (*Report, error) {
 	for _, b := range s.Bases {
 		if err := checks.Base(ctx, b); isLost(err) {
 			v.found.bases[b], v.faults = true, append(v.faults, fault{b.Next, err})
+		} else if isCold(err) {
+			v.report.Unread++
 		} else if err != nil {
 			return nil, err
 		}
 	}
 	for _, r := range s.runs {
-		if err := v.checkRun(ctx, r); err != nil {
+		if err := v.checkRecords(ctx, r.first.Number, r.last.Number); err != nil {
 			return nil, err
 		}
 	}
@@ -79,11 +83,11 @@ func (l *Log) Verify(ctx context.Context, checks Checks) (*Report, error) {
 	return &v.report, nil
 }
 
-func (v *verification) checkRun(ctx context.Context, r *run) error {
+func (v *verification) checkRecords(ctx context.Context, from, to int64) error {
 	files, ctx := errgroup.WithContext(ctx)
 	files.SetLimit(v.checks.Jobs)
 	var previous *Header
-	err := v.scan(ctx, r.first.Number, r.last.Number, true, func(n int64, r *Record, err error) error {
+	err := v.scan(ctx, from, to, true, func(n int64, r *Record, err error) error {
 		if errors.Is(err, backupstore.ErrNoKey) {
 			v.report.Locked++
 		} else if err != nil {
@@ -108,14 +112,16 @@ func (v *verification) checkRun(ctx context.Context, r *run) error {
 	return err
 }
 
-// note records damage to a record or one of its files, and returns any other error.
+// note records that a record or one of its files is lost or cold, and returns any other error.
 func (v *verification) note(number int64, err error) error {
-	if !isLost(err) {
+	if !isUnreadable(err) {
 		return err
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.found.unusable.add(number); len(v.faults) < maxDamage {
+	if isCold(err) {
+		v.report.Unread++
+	} else if v.found.unusable.add(number); len(v.faults) < maxDamage {
 		v.faults = append(v.faults, fault{number, err})
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"skein/cmd/skein/internal/backupstore"
-	"skein/sqlstate"
 )
 
 // CheckLocation fails if the location would refuse a backup of a cluster with these options.
@@ -29,7 +28,7 @@ func (l *location) admit(ctx context.Context, cluster string) (*manifest, error)
 	for _, name := range slices.Backward(l.manifests) {
 		m, err := l.readManifest(ctx, name)
 		switch {
-		case sqlstate.CodeOf(err) == sqlstate.DataCorrupted || wasPruned(err): // Pruning reports damage.
+		case isUnreadable(err): // Pruning reports damage.
 			continue
 		case err != nil:
 			return nil, err

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"regexp"
@@ -137,17 +138,23 @@ func unusableManifest(url string, why error) error {
 }
 
 // eachManifest reads those of some manifests that still exist, and visits them one at a time, in any order.
+// If one is in cold storage, it fails only after it has visited the others.
 func (l *location) eachManifest(ctx context.Context, jobs int, names []string, visit func(*manifest)) error {
 	var mu sync.Mutex
-	return each(ctx, jobs, names, func(ctx context.Context, name string) error {
+	var cold error
+	err := each(ctx, jobs, names, func(ctx context.Context, name string) error {
 		m, err := l.readManifest(ctx, name)
-		if err == nil {
-			mu.Lock()
-			defer mu.Unlock()
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case err == nil:
 			visit(m)
-		} else if wasPruned(err) {
-			return nil
+		case backupstore.IsCold(err):
+			cold = err
+		case !wasPruned(err):
+			return err
 		}
-		return err
+		return nil
 	})
+	return cmp.Or(err, cold)
 }

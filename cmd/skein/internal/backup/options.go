@@ -43,6 +43,8 @@ type Options struct {
 	Keep int
 	// KeepFor is how far back the archive and the backups stay restorable; 0 is for ever.
 	KeepFor time.Duration
+	// ReuseFor is the age from which a backup copies a file's rows again; 0 is the default of reuseLimit.
+	ReuseFor time.Duration
 
 	// Manifest names the backup to read; "" is the latest.
 	Manifest string

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/archive"
+	"skein/cmd/skein/internal/backupstore"
 	"skein/sqlstate"
 )
 
@@ -114,6 +115,7 @@ func backupsSince(ctx context.Context, o Options, l *location, since int64, want
 			continue
 		}
 		switch m, err := l.readManifest(ctx, name); {
+		case backupstore.IsCold(err) && o.To != archive.Latest: // The refusal of the moment names the spans.
 		case isDamage(err):
 			printNote(o, "%s", brief(err))
 		case err != nil:

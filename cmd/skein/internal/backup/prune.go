@@ -12,7 +12,6 @@ import (
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
-	"skein/sqlstate"
 )
 
 // Beside an archive, a file that no manifest lists may belong to a running backup. It counts as abandoned once
@@ -75,11 +74,8 @@ func (l *location) prune(ctx context.Context, o Options, latest *manifest) error
 	if err != nil {
 		return err
 	}
-	if err := l.removeDamagedBases(ctx, survey.Bases, pruned.Start); err != nil {
-		return err
-	}
 	all, err := l.inventory(ctx, o.Jobs)
-	if err != nil {
+	if err != nil && !backupstore.IsCold(err) { // A backup with a cold manifest neither counts nor goes.
 		return err
 	}
 	var doomed, kept []string
@@ -109,27 +105,12 @@ func (l *location) prune(ctx context.Context, o Options, latest *manifest) error
 	if err := l.store.Remove(ctx, doomed...); err != nil {
 		return err
 	}
-	if err := l.sweep(ctx, o.Jobs, sweepBatch, abandoned); err != nil {
+	if err := l.sweep(ctx, o.Jobs, sweepBatch, abandoned); backupstore.IsCold(err) {
+		printNote(o, "unused data files stay, because a manifest may list them: %s", brief(err))
+	} else if err != nil {
 		return err
 	}
 	return pruned.Passed
-}
-
-// removeDamagedBases removes the unreadable manifests of the bases below the start, which would block every sweep.
-func (l *location) removeDamagedBases(ctx context.Context, bases []archive.Base, start int64) error {
-	for _, b := range bases {
-		if b.Next >= start {
-			break
-		}
-		_, err := l.readManifest(ctx, b.Manifest)
-		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
-			err = l.store.Remove(ctx, b.Manifest)
-		}
-		if err != nil && !wasPruned(err) {
-			return err
-		}
-	}
-	return nil
 }
 
 // outdated divides the ordinary backups up to the latest into those that go and those that stay. KeepFor also keeps
@@ -201,7 +182,12 @@ func (l *location) checkBase(ctx context.Context, jobs int, b archive.Base) erro
 	if err := m.checkRestorable(); err != nil {
 		return unusableManifest(l.root+m.name, err)
 	}
-	return each(ctx, jobs, m.files(), func(ctx context.Context, f file) error { return l.store.Check(ctx, f, nil) })
+	return each(ctx, jobs, m.files(), func(ctx context.Context, f file) error {
+		if err := l.store.Check(ctx, f, nil); !backupstore.IsCold(err) {
+			return err
+		}
+		return l.store.Find(ctx, f) // Only its size can be checked.
+	})
 }
 
 // checkKept fails unless every backup that stays can be restored.
@@ -221,6 +207,7 @@ func (l *location) checkKept(ctx context.Context, o Options, latest *manifest, k
 		if err != nil {
 			return err
 		}
+		_ = damaged.takeCold() // They exist, and can be retrieved.
 		if len(damaged) > 0 {
 			return fmt.Errorf("%s is among the latest %d and cannot be restored; mend it, or delete it to give it up:\n%w", name, len(kept), damaged.err())
 		}

@@ -98,3 +98,6 @@ func (m *manifest) base() archive.Base {
 
 // wasPruned reports whether a manifest that was listed has gone before it was read.
 func wasPruned(err error) bool { return sqlstate.CodeOf(err) == sqlstate.UndefinedFile }
+
+// isUnreadable reports whether a file is missing, damaged or in cold storage, so that another attempt would fail too.
+func isUnreadable(err error) bool { return isDamage(err) || backupstore.IsCold(err) }

@@ -1,23 +1,37 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"skein/catalog"
 	"skein/cmd/skein/internal/backupstore"
+	"skein/internal/files/store"
 	"skein/internal/metastore"
-	"skein/sqlstate"
 )
+
+// bucketReuse bounds the age of reused objects in a bucket whose retention is not known.
+const bucketReuse = 30 * 24 * time.Hour
+
+// reuseLimit returns the greatest age of a file that a new backup lists. A bucket's lifecycle rules go by that age,
+// and would otherwise take the unchanged rows out of all backups at once.
+func (o Options) reuseLimit() time.Duration {
+	if store.IsObject(o.Location) {
+		return cmp.Or(o.ReuseFor, o.KeepFor, bucketReuse)
+	}
+	return cmp.Or(o.ReuseFor, o.KeepFor, math.MaxInt64)
+}
 
 // findReusable verifies the existing files that the backup may reuse. It runs before the snapshot, whose transaction
 // would otherwise be idle for too long.
 func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) error {
-	candidates := map[file]bool{}
+	candidates := map[string]file{}
 	if err := b.findCandidates(ctx, now, candidates); err != nil {
 		return err
 	}
@@ -25,8 +39,8 @@ func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) 
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(candidates, func(f file, _ bool) bool { return announced[f.Path] })
-	return each(ctx, b.Jobs, slices.Collect(maps.Keys(candidates)), func(ctx context.Context, f file) error {
+	maps.DeleteFunc(candidates, func(path string, _ file) bool { return announced[path] })
+	return each(ctx, b.Jobs, slices.Collect(maps.Values(candidates)), func(ctx context.Context, f file) error {
 		if err := b.to.store.Check(ctx, f, &b.meter.Progress); err == nil {
 			b.accept(f, false)
 		} else if ctx.Err() == nil {
@@ -37,15 +51,15 @@ func (b *backup) findReusable(ctx context.Context, now *metastore.MetaSnapshot) 
 }
 
 // findCandidates collects for each table the files of the latest backup that has it, and the files
-// of interrupted backups. The files of another cluster, and those for other recipients, are no candidates.
-func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot, candidates map[file]bool) error {
+// of interrupted backups. The files of another cluster, those for other recipients, and old ones are no candidates.
+func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot, candidates map[string]file) error {
 	wanted := map[catalog.TableID]bool{}
 	for _, t := range now.Tables {
 		wanted[t.ID] = true
 	}
 	for _, name := range slices.Backward(b.to.manifests) {
 		m, err := b.to.readManifest(ctx, name)
-		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted || wasPruned(err) { // Pruning reports damage.
+		if isUnreadable(err) { // Pruning reports damage.
 			continue
 		} else if err != nil {
 			return err
@@ -57,7 +71,7 @@ func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot
 			if wanted[t.ID] {
 				delete(wanted, t.ID)
 				for _, f := range t.Files {
-					candidates[f] = true
+					candidates[f.Path] = f
 				}
 			}
 		}
@@ -67,13 +81,17 @@ func (b *backup) findCandidates(ctx context.Context, now *metastore.MetaSnapshot
 	}
 	return b.to.walkData(ctx, func(e backupstore.Entry) error {
 		name := e.Name
+		if time.Since(time.UnixMilli(e.Modified)) > b.reuseLimit() { // An entry is as old as its file.
+			delete(candidates, name)
+			return nil
+		}
 		if !strings.HasSuffix(name, doneSuffix) {
 			return nil
 		}
 		// Without a readable entry, the rows are copied again.
 		if text, err := b.to.store.Read(ctx, name); err == nil {
 			if f := (file{}); json.Unmarshal(text, &f) == nil && f.Path+doneSuffix == name && f.Encrypted() == b.Keys.Encrypts() {
-				candidates[f] = true
+				candidates[f.Path] = f
 			}
 		}
 		return ctx.Err()

@@ -26,6 +26,9 @@ func printSpans(w io.Writer, s *archive.Survey) error {
 		fmt.Fprintf(&text, "span  %s\n", span)
 		reached = max(reached, span.To)
 	}
+	if s.Cold != nil {
+		text.WriteString("some records or bases are in cold storage, so the archive may cover more\n")
+	}
 	if s.Uncovered {
 		text.WriteString("the last records of the archive cover no moment, because no base backup and intact records lead up to them\n")
 	}
@@ -60,7 +63,8 @@ func (l *location) verifyArchive(ctx context.Context, o Options, good intactFile
 				return err
 			}
 			damaged, err := good.verify(ctx, l, o.Jobs, m, meter)
-			return cmp.Or(err, damaged.err())
+			cold := damaged.takeCold()
+			return cmp.Or(err, damaged.err(), cold)
 		},
 		File: func(ctx context.Context, f file) error { return l.store.Check(ctx, f, &meter.Progress) },
 	})
@@ -76,6 +80,9 @@ func (l *location) verifyArchive(ctx context.Context, o Options, good intactFile
 	}
 	line := fmt.Sprintf("the archive is intact: %s, %s, %s, %s in %s", count(len(report.Spans), "span"), count(len(report.Bases), "base backup"),
 		count(int(report.Records), "record"), progress.Size(float64(report.Bytes)), count(int(report.Files), "file"))
+	if report.Unread > 0 {
+		line += fmt.Sprintf("; %s in cold storage could not be checked", count(int(report.Unread), "part"))
+	}
 	if _, err := fmt.Fprintln(o.Out, line); err != nil || !o.Keys.CanDecrypt() || locked == 0 && report.Locked == 0 {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
-	"skein/sqlstate"
 )
 
 // maxReported bounds the damaged files that an error names.
@@ -66,6 +65,17 @@ func (d damage) err() error {
 	return joinFirst(failures, "files")
 }
 
+// takeCold removes the files that are only in cold storage, and returns the error of one of them.
+func (d damage) takeCold() (cold error) {
+	for path, err := range d {
+		if backupstore.IsCold(err) {
+			cold = err
+			delete(d, path)
+		}
+	}
+	return cold
+}
+
 func joinFirst(failures []error, what string) error {
 	if more := len(failures) - maxReported; more > 0 {
 		failures = append(failures[:maxReported], fmt.Errorf("%d more %s cannot be used", more, what))
@@ -103,7 +113,7 @@ func (l *location) verify(ctx context.Context, jobs int, m *manifest, files []fi
 			break
 		}
 		other, err := l.readManifest(ctx, name)
-		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted || wasPruned(err) {
+		if isUnreadable(err) {
 			continue
 		} else if err != nil {
 			return nil, err
@@ -152,6 +162,11 @@ func List(ctx context.Context, o Options) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		} else if wasPruned(err) {
+			continue
+		} else if backupstore.IsCold(err) {
+			if _, err := fmt.Fprintln(o.Out, name+"  in cold storage"); err != nil {
+				return err
+			}
 			continue
 		} else if err != nil {
 			failures = append(failures, err)

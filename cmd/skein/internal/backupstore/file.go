@@ -30,6 +30,8 @@ type File struct {
 	Infinite bool `json:"infinite,omitempty"`
 	// InfiniteInterval says that an interval is infinite. A reader of format 2 would take it for a long one.
 	InfiniteInterval bool `json:"infinite_interval,omitempty"`
+	// Bundle is set if the file is only a part of the object at Path.
+	Bundle Placement `json:"bundle,omitzero"`
 }
 
 // Encrypted reports whether reading the rows needs a private key.
@@ -41,7 +43,7 @@ type Progress struct{ Bytes, Rows atomic.Int64 }
 // Find fails with DataCorrupted unless a file is there with its size.
 func (s *Store) Find(ctx context.Context, f File) error {
 	e, err := s.files.Stat(ctx, s.root+f.Path)
-	return s.checkFound(f, e.Size, err)
+	return s.checkFound(f.Object(), e.Size, err)
 }
 
 func (s *Store) checkFound(f File, size int64, err error) error {
@@ -82,13 +84,25 @@ type checkedFile struct {
 	err      error // the first, which every later read repeats
 }
 
-func (s *Store) openChecked(ctx context.Context, f File, p *Progress) (*checkedFile, error) {
+// open returns the stored bytes of a file.
+func (s *Store) open(ctx context.Context, f File) (io.ReadCloser, error) {
+	if f.Bundled() {
+		return s.openBundled(ctx, f)
+	}
 	r, size, err := s.files.OpenWhole(ctx, s.root+f.Path)
 	if failure := s.checkFound(f, size, err); failure != nil {
 		if err == nil {
 			r.Close()
 		}
 		return nil, failure
+	}
+	return r, nil
+}
+
+func (s *Store) openChecked(ctx context.Context, f File, p *Progress) (*checkedFile, error) {
+	r, err := s.open(ctx, f)
+	if err != nil {
+		return nil, err
 	}
 	return &checkedFile{ReadCloser: r, from: s, file: f, sum: sha256.New(), progress: cmp.Or(p, &Progress{})}, nil
 }

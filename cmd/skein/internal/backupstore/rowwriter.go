@@ -1,7 +1,7 @@
 package backupstore
 
 import (
-	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -18,38 +18,33 @@ import (
 	"skein/internal/files/store"
 )
 
-// RowWriter writes one File. Batches pass through encoder, cipher and buffer to upload.
+// RowWriter writes one File. Batches pass through encoder and cipher to upload.
 type RowWriter struct {
 	file    File
 	schema  *arrow.Schema
 	encoder *ipc.FileWriter
 	cipher  io.WriteCloser // nil without recipients
-	buffer  *bufio.Writer
 	upload  *summedUpload
 }
 
 // CreateRows starts a file whose path is stem with a suffix. The caller must call Commit or Abort.
-func (s *Store) CreateRows(ctx context.Context, stem string, schema *arrow.Schema, p *Progress) (*RowWriter, error) {
+func (s *Store) CreateRows(ctx context.Context, stem string, schema *arrow.Schema, p *Progress) (_ *RowWriter, err error) {
 	w := &RowWriter{file: File{Path: stem + rowsSuffix}, schema: schema}
 	if s.keys.Encrypts() {
 		w.file.Path += encryptedSuffix
 	}
-	upload, err := s.files.Create(ctx, s.root+w.file.Path)
-	if err != nil {
-		return nil, err
-	}
-	w.upload = &summedUpload{Upload: upload, sum: sha256.New(), progress: cmp.Or(p, &Progress{})}
-	w.buffer = bufio.NewWriterSize(w.upload, bufferBytes)
-	var plain io.Writer = w.buffer
+	create := func() (store.Upload, error) { return s.files.Create(ctx, s.root+w.file.Path) }
+	w.upload = &summedUpload{create: create, sum: sha256.New(), progress: cmp.Or(p, &Progress{})}
+	var plain io.Writer = w.upload
 	if s.keys.Encrypts() {
-		w.cipher, err = age.Encrypt(w.buffer, s.keys.recipients...)
+		w.cipher, err = age.Encrypt(w.upload, s.keys.recipients...)
 		plain = w.cipher
 	}
 	if err == nil {
 		w.encoder, err = ipc.NewFileWriter(plain, ipc.WithSchema(schema), ipc.WithZstd())
 	}
 	if err != nil {
-		upload.Abort()
+		w.Abort()
 		return nil, err
 	}
 	return w, nil
@@ -78,35 +73,83 @@ func (w *RowWriter) Rows() int64 { return w.file.Rows }
 // Commit makes the file durable and visible.
 func (w *RowWriter) Commit() (File, error) {
 	defer w.Abort()
+	if err := w.finish(); err != nil {
+		return File{}, err
+	}
+	return w.file, w.upload.commit()
+}
+
+// CommitIfLarge is Commit for a file that has outgrown its buffer. It returns the bytes of a smaller one for a Bundle.
+func (w *RowWriter) CommitIfLarge() (_ File, small []byte, _ error) {
+	defer w.Abort()
+	if err := w.finish(); err != nil {
+		return File{}, nil, err
+	}
+	if w.upload.started == nil {
+		return w.file, w.upload.buffer.Bytes(), nil
+	}
+	return w.file, nil, w.upload.commit()
+}
+
+func (w *RowWriter) finish() error {
 	err := w.encoder.Close()
 	if err == nil && w.cipher != nil {
 		err = w.cipher.Close()
 	}
-	if err == nil {
-		err = w.buffer.Flush()
-	}
-	if err != nil {
-		return File{}, err
-	}
 	w.file.Bytes, w.file.SHA256 = w.upload.bytes, hex.EncodeToString(w.upload.sum.Sum(nil))
-	return w.file, w.upload.Commit()
+	return cmp.Or(w.upload.err, err)
 }
 
 // Abort discards the file. It does nothing after Commit.
-func (w *RowWriter) Abort() { w.upload.Abort() }
+func (w *RowWriter) Abort() {
+	if w.upload.started != nil {
+		w.upload.started.Abort()
+	}
+}
 
-// summedUpload counts and hashes the stored bytes of a file.
+// summedUpload counts, hashes and buffers the stored bytes of a file. The upload starts when they exceed bufferBytes.
 type summedUpload struct {
-	store.Upload
+	create   func() (store.Upload, error)
+	started  store.Upload
+	buffer   bytes.Buffer
+	err      error // the first, which every later write repeats
 	bytes    int64
 	sum      hash.Hash
 	progress *Progress
 }
 
 func (u *summedUpload) Write(p []byte) (int, error) {
-	n, err := u.Upload.Write(p)
-	u.sum.Write(p[:n])
-	u.bytes += int64(n)
-	u.progress.Bytes.Add(int64(n))
-	return n, err
+	if u.buffer.Len()+len(p) > bufferBytes {
+		u.flush()
+	}
+	switch {
+	case u.err != nil:
+	case len(p) > bufferBytes:
+		_, u.err = u.started.Write(p)
+	default:
+		u.buffer.Write(p)
+	}
+	if u.err != nil {
+		return 0, u.err
+	}
+	u.sum.Write(p)
+	u.bytes += int64(len(p))
+	u.progress.Bytes.Add(int64(len(p)))
+	return len(p), nil
+}
+
+func (u *summedUpload) flush() {
+	if u.err == nil && u.started == nil {
+		u.started, u.err = u.create()
+	}
+	if u.err == nil {
+		_, u.err = u.buffer.WriteTo(u.started)
+	}
+}
+
+func (u *summedUpload) commit() error {
+	if u.flush(); u.err != nil {
+		return u.err
+	}
+	return u.started.Commit()
 }

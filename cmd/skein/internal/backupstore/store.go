@@ -3,6 +3,7 @@ package backupstore
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -82,6 +83,9 @@ func (s *Store) Read(ctx context.Context, name string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(r, maxSmallFile))
 }
 
+// IsCold reports whether a read has failed because the object is in cold storage. That is neither damage nor an outage.
+func IsCold(err error) bool { return errors.Is(err, store.ErrCold) }
+
 // Write stores data as it is, in place of any file of that name.
 func (s *Store) Write(ctx context.Context, name string, data []byte) error {
 	w, err := s.files.Create(ctx, s.root+name)
@@ -103,7 +107,7 @@ func (s *Store) WriteNew(ctx context.Context, name string, data []byte) error {
 		return taken
 	}
 	stored, err := s.Read(ctx, name)
-	if sqlstate.CodeOf(err) == sqlstate.UndefinedFile || err == nil && !bytes.Equal(stored, data) {
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedFile || IsCold(err) || err == nil && !bytes.Equal(stored, data) {
 		return taken
 	}
 	return err

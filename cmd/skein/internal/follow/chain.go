@@ -64,7 +64,7 @@ func (c *chain) broken() string {
 	case last == nil && c.tail.Next <= 1:
 		return "the location has no archive"
 	case last == nil:
-		return "the last record is missing or damaged"
+		return "the last record is missing or damaged, or in cold storage"
 	case last.Cluster != c.cluster:
 		return "this cluster has taken over the location"
 	case last.Fingerprint != c.fingerprint:
@@ -117,7 +117,9 @@ func (f *follower) checkOwner(ctx context.Context) error {
 // successor, and before this cluster's next record.
 func (f *follower) checkSuccessor(ctx context.Context) error {
 	text, err := f.store.Read(ctx, backup.SuccessorName)
-	if err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedFile {
+	if backupstore.IsCold(err) { // A restore that names a successor writes the file anew.
+		text = []byte("cold")
+	} else if err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedFile {
 		return err
 	}
 	if f.chain.successor = string(text); f.chain.successor == f.chain.overruled {
@@ -140,6 +142,7 @@ func (f *follower) awaitsRival() bool {
 // refreshTail reads the log's end, if there is a reason to think that it has changed.
 func (f *follower) refreshTail(ctx context.Context) (err error) {
 	c := &f.chain
+	c.suspect = f.verdict.suspect.Swap(false) || c.suspect
 	var tail archive.Tail
 	switch {
 	case c.suspect:

@@ -39,6 +39,8 @@ type fakeCluster struct {
 
 	// busy says that table 1 is written all the time.
 	busy bool
+	// dropped is the moment at which it is dropped, or 0.
+	dropped int64
 	// read runs before each batch of a read, and reports whether there is one.
 	read func(ctx context.Context, batch int) (bool, error)
 
@@ -195,6 +197,10 @@ func (c *fakeCluster) poll(_ context.Context, _ *client.Client, body []byte) ([]
 	reply := archiveproto.Reply{Now: now(), UpTo: min(now(), cmp.Or(r.Until, now()))}
 	if r.WantCatalog {
 		reply.Catalog = initialCatalog()
+	}
+	if r.After < c.dropped && c.dropped <= reply.UpTo {
+		reply.Versions = []archiveproto.Version{{At: c.dropped}}
+		reply.Versions[0].Tables.Dropped = ids{1}
 	}
 	if c.busy {
 		reply.Written = ids{1}

@@ -8,11 +8,12 @@
 //	confirm  checks that the cluster still has the history that was polled
 //	append   writes the record, which is the only commit point
 //
-// The first three steps repeat while nothing has changed, and after a table has lost its history. Base backups and
-// pruning run beside the rounds. The package keeps these invariants:
+// The first three steps repeat while nothing has changed, and after a table has lost its history. Base backups,
+// pruning and verification run beside the rounds. The package keeps these invariants:
 //
 //   - For each moment of a record outside its gaps, each table has a copy or a base at or before that moment, and all
-//     changes in between. A read that fails for another reason than lost history holds back the whole record.
+//     changes in between. A read that fails for another reason than lost history holds back the whole record,
+//     unless its table is gone.
 //   - The end of a record is in no gap. So the last header and the cluster's catalog are enough to resume.
 //   - The cluster's clock decides what a record covers and when a base is due. The local clock only paces the work.
 //   - All rows come from the cluster that the location belongs to.

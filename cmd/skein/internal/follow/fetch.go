@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,39 +32,73 @@ type fetcher struct {
 	store    *backupstore.Store
 	record   int64
 	progress backupstore.Progress
+	bundler  *bundler // nil while the last release must be able to read the archive
 }
 
-// all runs the transfers that are not done, up to the first failure. Lost history is an outcome, not a failure.
+// attempt is one run of a transfer.
+type attempt struct {
+	*transfer
+	// small has the bytes of last, if that file is left for a bundle.
+	last  backupstore.File
+	small []byte
+}
+
+// all runs the transfers that are not done, up to the first failure that may hit the others too.
+// Lost history is an outcome, not a failure.
 func (f *fetcher) all(ctx context.Context, transfers []*transfer, jobs int) error {
 	group, running := errgroup.WithContext(ctx)
 	group.SetLimit(jobs)
-	for _, t := range transfers {
+	lasting := make([]error, len(transfers))
+	for i, t := range transfers {
 		if t.done || running.Err() != nil {
 			continue
 		}
 		group.Go(func() error {
-			// No record lists the files of a failed attempt, and pruning spares them until the round ends.
-			for ; len(t.files) > 0; t.files = t.files[1:] {
-				if err := f.store.Remove(running, t.files[0].Path); err != nil {
-					return err
-				}
+			a, err := f.try(running, t)
+			switch {
+			case err != nil && isLasting(t.refusal):
+				lasting[i] = err
+			case err != nil:
+				return err
+			case a.small != nil:
+				return f.bundler.add(ctx, t, a.last, a.small)
+			default:
+				t.done = true
 			}
-			*t = transfer{read: t.read}
-			err := f.one(running, t)
-			if err != nil && t.lost == "" {
-				return fmt.Errorf("archiving table %s: %w", t.table.QualifiedName(), err)
-			}
-			t.done = true
 			return nil
 		})
 	}
-	if err := group.Wait(); err != nil {
-		return err
+	err := group.Wait()
+	if f.bundler != nil { // Also after a failure, so that no finished read is repeated.
+		err = cmp.Or(err, f.bundler.flush(ctx, 0))
 	}
-	return ctx.Err()
+	return cmp.Or(err, cmp.Or(lasting...), ctx.Err())
 }
 
-func (f *fetcher) one(ctx context.Context, t *transfer) (err error) {
+// try runs a transfer from its start, and counts the failures of its query.
+func (f *fetcher) try(ctx context.Context, t *transfer) (*attempt, error) {
+	// No record lists the files of a failed attempt. If the store refuses to remove them, pruning tries after the round.
+	for _, file := range t.files {
+		if f.store.Remove(ctx, file.Path) != nil {
+			break
+		}
+	}
+	before := *t
+	*t = transfer{read: t.read}
+	a := &attempt{transfer: t}
+	err := f.one(ctx, a)
+	switch {
+	case err == nil || t.lost != "":
+		return a, nil
+	case ctx.Err() != nil: // Another transfer has failed first.
+		t.refusal, t.failures = before.refusal, before.failures
+	case t.refusal != nil:
+		t.failures = before.failures.next()
+	}
+	return nil, fmt.Errorf("archiving table %s: %w", t.table.QualifiedName(), err)
+}
+
+func (f *fetcher) one(ctx context.Context, t *attempt) (err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(stallTimeout, func() { cancel(errStalled) })
@@ -93,7 +128,7 @@ func (f *fetcher) one(ctx context.Context, t *transfer) (err error) {
 }
 
 // writeFile writes a file that begins with batch. It returns the first batch that did not fit, or nil at the end.
-func (f *fetcher) writeFile(ctx context.Context, t *transfer, batch arrow.RecordBatch, next func() (arrow.RecordBatch, error)) (arrow.RecordBatch, error) {
+func (f *fetcher) writeFile(ctx context.Context, t *attempt, batch arrow.RecordBatch, next func() (arrow.RecordBatch, error)) (arrow.RecordBatch, error) {
 	w, err := f.store.CreateRows(ctx, archive.RowsPath(f.record), arrow.NewSchema(batch.Schema().Fields(), nil), &f.progress)
 	if err != nil {
 		return nil, err
@@ -110,9 +145,13 @@ func (f *fetcher) writeFile(ctx context.Context, t *transfer, batch arrow.Record
 			return nil, err
 		}
 	}
-	file, err := w.Commit()
-	if err == nil {
-		t.files = append(t.files, file)
+	if batch == nil && f.bundler != nil {
+		t.last, t.small, err = w.CommitIfLarge()
+	} else {
+		t.last, err = w.Commit()
+	}
+	if err == nil && t.small == nil {
+		t.files = append(t.files, t.last)
 	}
 	return batch, err
 }
@@ -127,7 +166,7 @@ func (r read) query() string {
 
 // failed returns an error of the query, and notes whether it means that the history is gone.
 func (t *transfer) failed(err error) error {
-	if err != nil && sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {
+	if t.refusal = err; sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {
 		t.lost, _, _ = strings.Cut(err.Error(), ". Hint: ")
 	}
 	return err
@@ -155,9 +194,13 @@ var errFileLost = errors.New("the location has lost a file that was just written
 func findFiles(ctx context.Context, store *backupstore.Store, transfers []*transfer) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(backupstore.SmallRequests)
+	seen := map[string]bool{} // Files share bundles.
 	for _, t := range transfers {
 		for _, file := range t.files {
-			group.Go(func() error { return store.Find(ctx, file) })
+			if !seen[file.Path] {
+				seen[file.Path] = true
+				group.Go(func() error { return store.Find(ctx, file) })
+			}
 		}
 	}
 	err := group.Wait()

@@ -36,6 +36,8 @@ type Options struct {
 	Log  func(line string)
 	// Interval is the time from one poll to the next, and BaseEvery that from one base backup to the next.
 	Interval, BaseEvery time.Duration
+	// VerifyEvery is the longest pause between two verifications of the kept files.
+	VerifyEvery time.Duration
 	// NewBase asks for one base backup before the next is due.
 	NewBase bool
 	// Metrics is the address that serves them, or "".
@@ -55,8 +57,11 @@ type follower struct {
 	store       *backupstore.Store
 	chain       chain
 	maintenance maintenance
+	verdict     verdict
 
 	round *round // nil until the cluster has sent the catalog at the log's end
+	// outlook is nil unless a read of the round has kept failing.
+	outlook *outlook
 	// unsure is a record whose append has failed, but may have taken effect.
 	unsure *archive.Record
 	voided int // rounds in a row that ended with errMoved
@@ -115,6 +120,7 @@ func (f *follower) run(ctx, signal context.Context, exclude []backup.Pattern) (e
 		return err
 	}
 	defer f.maintenance.cancel()
+	defer f.startVerifier(signal)()
 	return f.loop(ctx, signal)
 }
 

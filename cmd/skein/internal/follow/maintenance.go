@@ -17,6 +17,8 @@ import (
 const (
 	// pruneEvery is the longest time between two prunings. Each also surveys the log for lost files.
 	pruneEvery = time.Hour
+	// minPruningPause is the pause after a first failure.
+	minPruningPause = 5 * time.Second
 	// maxBasePause bounds the pause after a failed base backup, which doubles from a second.
 	maxBasePause = 10 * time.Minute
 	// maxSharedHold is the age at which a hold gives way to that of a new base backup. Otherwise a follower that is killed
@@ -32,8 +34,8 @@ type maintenance struct {
 	base  int64 // the moment of the running base backup, or 0
 	ended int64 // that of the last one that has completed or failed, or 0
 
-	nextBase, nextPruning time.Time
-	basePause             time.Duration
+	nextBase, nextPruning   time.Time
+	basePause, pruningPause time.Duration
 	// owesPruning keeps frequent bases from starving the pruning.
 	owesPruning bool
 }
@@ -72,8 +74,9 @@ func (f *follower) baseIsDue() bool {
 	if !f.round.current && time.Since(f.behindSince) < maxBasePause { // A base at the present is worth more.
 		return false
 	}
-	return f.mayMaintain() && !f.chain.stale && !time.Now().Before(m.nextBase) &&
-		(tail.NeedsBase || f.NewBase || f.sharedHold() != 0 || !m.owesPruning && f.round.upTo-tail.Base.Moment >= f.BaseEvery.Microseconds())
+	needed := tail.NeedsBase || f.NewBase || f.sharedHold() != 0 || f.verdict.needsBaseAfter(tail.Base)
+	regular := !m.owesPruning && f.round.upTo-tail.Base.Moment >= f.BaseEvery.Microseconds()
+	return f.mayMaintain() && !f.chain.stale && !time.Now().Before(m.nextBase) && (needed || regular)
 }
 
 // sharedHold returns the moment of a base backup that some follower may be taking, or 0. The cluster keeps only the hold
@@ -134,6 +137,16 @@ func (f *follower) startPruning(ctx context.Context) {
 	})
 }
 
+// pauseAfterPruning is short after a failure of the store, and then doubles up to the usual one. Damage does not pass by itself.
+func (m *maintenance) pauseAfterPruning(err error, usual time.Duration) time.Duration {
+	if err == nil || sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+		m.pruningPause = 0
+		return usual
+	}
+	m.pruningPause = min(max(2*m.pruningPause, minPruningPause), usual)
+	return m.pruningPause
+}
+
 // finish takes the outcome of what has run. It fails only if another cluster owns the location, or if the first base
 // backup lacks a privilege.
 func (f *follower) finish(result outcome) error {
@@ -147,7 +160,8 @@ func (f *follower) finish(result outcome) error {
 	}
 	switch {
 	case base == 0:
-		m.owesPruning, m.nextPruning = false, time.Now().Add(min(max(cmp.Or(f.Backup.KeepFor, pruneEvery), f.Interval), pruneEvery))
+		usual := min(max(cmp.Or(f.Backup.KeepFor, pruneEvery), f.Interval), pruneEvery)
+		m.owesPruning, m.nextPruning = false, time.Now().Add(m.pauseAfterPruning(result.err, usual))
 		if result.err != nil {
 			f.logf("pruning has failed: %v", result.err)
 		}

@@ -51,6 +51,9 @@ func (f *follower) pipeline(ctx context.Context) (again bool, err error) {
 		return false, err
 	}
 	if err := f.source.open(ctx); err != nil {
+		if f.round != nil {
+			f.round.excuseFailures()
+		}
 		return false, err
 	}
 	if reason := f.chain.broken(); reason != "" {
@@ -104,7 +107,7 @@ func (f *follower) poll(ctx context.Context) error {
 	if f.round == nil {
 		f.round = newRound(request.After, reply.Catalog, f.Backup.Exclude)
 	}
-	f.failingSince = time.Time{}
+	f.failingSince, f.outlook = time.Time{}, nil
 	f.announce()
 	f.round.extend(reply, !reply.More && reply.UpTo != request.Until)
 	if f.round.current {
@@ -125,8 +128,11 @@ func (f *follower) renew(ctx context.Context) error {
 	if time.Since(f.failingSince) > maxFailingHold && f.maintenance.base == 0 {
 		request.Hold = -1
 	}
-	_, err := f.ask(ctx, request)
-	return err
+	if _, err := f.ask(ctx, request); err != nil {
+		f.round.excuseFailures()
+		return err
+	}
+	return f.abandonDropped(ctx, request)
 }
 
 // nextStep adapts the interval of a poll to the time that the last one has cost.
@@ -145,6 +151,9 @@ func (f *follower) request() archiveproto.Request {
 	r := archiveproto.Request{Follower: f.chain.tail.Last.Chain, After: end, Hold: end, WantCatalog: f.round == nil}
 	if !f.chain.tail.NeedsBase {
 		r.Archived = end
+	}
+	if !f.chain.standby { // Two followers verify at different times, and would overwrite each other's results.
+		r.Verification = f.verdict.result.Load()
 	}
 	if f.round != nil {
 		r.After, r.Hold = f.round.upTo, f.round.quiet
@@ -183,6 +192,9 @@ func (f *follower) fetch(ctx context.Context) error {
 		return err
 	}
 	rows := &fetcher{source: f.source, store: f.store, record: f.chain.tail.Next}
+	if f.source.passes(archiveproto.BundlesGate) {
+		rows.bundler = &bundler{store: f.store, record: rows.record}
+	}
 	var renewing sync.WaitGroup
 	defer renewing.Wait()
 	ctx, cancel := context.WithCancel(ctx)

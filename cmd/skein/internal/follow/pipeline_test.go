@@ -85,3 +85,22 @@ func TestFailingReadsSpareARunningBase(t *testing.T) {
 		c.expectHistory(base, false)
 	})
 }
+
+func TestDropEndsAReadThatKeepsFailing(t *testing.T) {
+	simulate(t, func(_ *testing.T, c *fakeCluster, f *follower) {
+		c.failReads(f, 2*outagePatience)
+		c.dropped = now()
+		c.run(time.Minute, f)
+		c.expectLogged("gap from", 1)
+	})
+}
+
+func TestMomentBeforeADropOutlastsAnOutage(t *testing.T) {
+	simulate(t, func(_ *testing.T, c *fakeCluster, f *follower) {
+		c.dropped = now() + 1000
+		c.failReads(f, outagePatience-time.Minute)
+		c.read = slowRead(1, 0)
+		c.run(time.Minute, f)
+		c.expectLogged("gap from", 0)
+	})
+}

@@ -44,6 +44,8 @@ type transfer struct {
 	lost          string // why the history is gone, or ""
 	files         []backupstore.File
 	rows, deletes int64
+	refusal       error // of the query in this attempt
+	failures      failures
 }
 
 // newRound starts a round at a moment, with the catalog of that moment.
