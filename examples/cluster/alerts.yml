@@ -118,6 +118,16 @@ groups:
           or (skein_archive_gaps_total > 0 and time() - process_start_time_seconds < 3600)
         labels: {severity: warning}
         annotations: {summary: "The follower {{ $labels.instance }} has recorded a gap, whose moments cannot be restored. Its log has the reason."}
+      - alert: SkeinArchiveDamaged
+        expr: max by (chain) (skein_cluster_archive_damaged_files) > 0 or skein_archive_damaged_files > 0
+        labels: {severity: critical}
+        annotations: {summary: "Kept files of an archive are missing or damaged. Run skein backup --verify."}
+      # The timestamp is 0 after a restart, so the rule waits a day for the first verification.
+      - alert: SkeinArchiveUnverified
+        expr: time() - skein_archive_verified_timestamp_seconds > 2 * 86400
+        for: 1d
+        labels: {severity: warning}
+        annotations: {summary: "The follower {{ $labels.instance }} does not finish verifying its files. See its log."}
       - alert: SkeinViewRefreshFailing
         expr: max by (schema, view) (skein_view_refresh_failures) > 0
         for: 5m

@@ -233,6 +233,24 @@ tests:
           - exp_labels: {severity: warning, instance: f}
             exp_annotations: {summary: "The follower f has recorded a gap, whose moments cannot be restored. Its log has the reason."}
       - {eval_time: 270m, alertname: SkeinArchiveGap}
+  - interval: 4m
+    input_series: # A file is lost and put back. The follower f never finishes a verification.
+      - {series: 'skein_cluster_archive_damaged_files{instance="g",chain="c"}', values: 0 1 0}
+      - {series: 'skein_archive_verified_timestamp_seconds{instance="f"}', values: -200000x400}
+      - {series: 'skein_archive_verified_timestamp_seconds{instance="sound"}', values: 0+240x400}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SkeinArchiveDamaged
+        exp_alerts:
+          - exp_labels: {severity: critical, chain: c}
+            exp_annotations: {summary: "Kept files of an archive are missing or damaged. Run skein backup --verify."}
+      - {eval_time: 9m, alertname: SkeinArchiveDamaged}
+      - {eval_time: 23h, alertname: SkeinArchiveUnverified}
+      - eval_time: 25h
+        alertname: SkeinArchiveUnverified
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: f}
+            exp_annotations: {summary: "The follower f does not finish verifying its files. See its log."}
   - interval: 1m
     input_series: # One damaged replica is rebuilt, and a later one is not. The worker w finds a difference as it starts, and one later.
       - {series: 'skein_cluster_damaged_replicas{instance="g"}', values: 1x1 0x7 1x110}
