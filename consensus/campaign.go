@@ -144,6 +144,9 @@ func (s *campaigner) schedule(g *group, members []uint64, term uint64) {
 	if v.leader != 0 {
 		turn = (at + int(g.id%uint64(len(members)))) % len(members)
 	}
+	if s.host.vitals.Report().Withdrawn && g.toleratesLoss() {
+		turn += len(members) // It leads only if no other member can.
+	}
 	v.due, v.first = v.due.Add(time.Duration(turn)*campaignStagger), turn == 0
 	s.mu.Lock()
 	running := s.running
@@ -152,6 +155,13 @@ func (s *campaigner) schedule(g *group, members []uint64, term uint64) {
 	if !running {
 		s.host.background(s.run)
 	}
+}
+
+// scheduled reports whether a group has a campaign.
+func (s *campaigner) scheduled(g *group) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.campaigns[g] != nil
 }
 
 // run delivers the due messages until no campaign is left.

@@ -14,6 +14,7 @@ import (
 	"skein/internal/metastore/machine"
 	"skein/internal/metastore/membership"
 	"skein/internal/metastore/sessionrecord"
+	"skein/internal/vitals"
 	"skein/sqlstate"
 )
 
@@ -100,14 +101,14 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 			return metastore.ReplyTo(r, m.Local()), nil
 		})
 	case metastore.CallVersion:
-		return handle(ctx, command, body, func(ctx context.Context, r metastore.SnapshotRequest) (_ metastore.WatchReply, err error) {
+		return handle(ctx, command, body, func(ctx context.Context, r metastore.SnapshotRequest) (_ versionReply, err error) {
 			if r.Delta { // A gateway in this process is about to take the changes from the snapshot, with the sequences' positions.
 				defer m.blocks.suspend(ctx)()
 			}
 			if !r.Stale {
 				_, err = m.Snapshot(ctx)
 			}
-			return metastore.WatchReply{Version: m.Local().Version}, err
+			return versionReply{metastore.WatchReply{Version: m.Local().Version}, vitals.PingReply{Vitals: m.host.vitals.Report()}}, err
 		})
 	case metastore.CallWatch:
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.WatchRequest) (metastore.WatchReply, error) {
@@ -120,6 +121,12 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unknown meta command %q", command)
 	}
 	return serveJSON(command, body, request, func() (any, error) { return m.command(ctx, request.(metastore.Request)) })
+}
+
+// versionReply answers metastore.CallVersion, which is also the ping of gateways and workers.
+type versionReply struct {
+	metastore.WatchReply
+	vitals.PingReply
 }
 
 // checkPacked keeps compressed changes out of the log unless every replica can decode them. One that cannot would stop.

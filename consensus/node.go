@@ -302,6 +302,8 @@ func (n *Node) start(ctx context.Context) (err error) {
 func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 	if !n.cfg.Standalone {
 		n.host.sleepers.connect()
+		n.loops.Go(func() { n.host.vitals.run(ctx) })
+		n.loops.Go(func() { withdrawals{n.host}.run(ctx) })
 	}
 	n.loops.Go(func() { reconcile.run(ctx) })
 	n.loops.Go(func() { newRepairer(n.host, n.meta).run(ctx) })

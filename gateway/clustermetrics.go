@@ -25,6 +25,7 @@ var (
 	historyAtRiskDesc = prometheus.NewDesc("skein_cluster_held_history_at_risk",
 		"1 if a worker's volume is so full that it may soon discard history that an archive needs, otherwise 0.", []string{"node"}, nil)
 
+	withdrawnDesc     = prometheus.NewDesc("skein_cluster_withdrawn", "1 if a worker has withdrawn, otherwise 0.", []string{"node"}, nil)
 	damagedDesc       = prometheus.NewDesc("skein_cluster_damaged_replicas", "Replicas whose data is known to be corrupt or wrong.", nil, nil)
 	archiveDamageDesc = prometheus.NewDesc("skein_cluster_archive_damaged_files",
 		"Files of an archive that its follower has found missing or damaged.", []string{"chain"}, nil)
@@ -38,7 +39,7 @@ type clusterCollector struct{ cluster *cluster.Client }
 func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, archiveAgeDesc, activeVersionDesc,
-		lagDesc, freeDesc, lowDiskDesc, historyAtRiskDesc, damagedDesc, conflictsDesc, archiveDamageDesc,
+		lagDesc, freeDesc, lowDiskDesc, historyAtRiskDesc, damagedDesc, conflictsDesc, withdrawnDesc, archiveDamageDesc,
 	} {
 		out <- d
 	}
@@ -87,6 +88,13 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 			atRisk = 1
 		}
 		gauge(historyAtRiskDesc, atRisk, node)
+	}
+	for _, r := range snap.Vitals() {
+		withdrawn := 0
+		if r.Withdrawn {
+			withdrawn = 1
+		}
+		gauge(withdrawnDesc, withdrawn, fmt.Sprint(uint64(r.Node)))
 	}
 	for node, lag := range health.Lag {
 		gauge(lagDesc, int(lag), fmt.Sprint(uint64(node)))

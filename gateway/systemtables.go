@@ -94,7 +94,7 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 		}
 	}
 	if system.ShowsStatus(t) {
-		state.Status = s.snap.Status()
+		state.Status, state.Vitals = s.snap.Status(), s.snap.Vitals()
 	}
 	if system.ShowsHealth(t) {
 		queue := s.gw.ledger.Stats()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/flightproto/pb"
 	"skein/internal/metastore"
 	"skein/sqlstate"
@@ -41,7 +42,7 @@ func (s *writeService) send(ctx context.Context, request *pb.TransactRequest) (r
 
 type stepFunc func(context.Context, *pb.TransactRequest) (*pb.TransactResponse, error)
 
-// peers returns a function that sends a step, for each other node that hosts a tablet.
+// peers returns a function that sends a step, for each other node that hosts a tablet. Withdrawn nodes are last.
 func (s *writeService) peers(id catalog.TabletID) (steps []stepFunc) {
 	metadata := s.node.Metadata()
 	table := metadata.TableOf(id)
@@ -49,20 +50,26 @@ func (s *writeService) peers(id catalog.TabletID) (steps []stepFunc) {
 		return nil
 	}
 	tablet, _ := table.Tablet(id)
+	var withdrawn []stepFunc
 	for _, replica := range tablet.Replicas {
 		node, ok := metadata.Node(replica.Node)
 		if !ok || node.Lost || node.FlightAddress == "" || node.ID == s.node.ID() {
 			continue
 		}
-		steps = append(steps, func(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
+		step := func(ctx context.Context, request *pb.TransactRequest) (*pb.TransactResponse, error) {
 			conn, err := s.pool.Conn(node.FlightAddress)
 			if err != nil {
 				return nil, err
 			}
 			return conn.Transact(ctx, request)
-		})
+		}
+		if own, ok := s.node.(realNode); ok && consensus.VitalsOf(own.node).Of(node.ID).Withdrawn {
+			withdrawn = append(withdrawn, step)
+		} else {
+			steps = append(steps, step)
+		}
 	}
-	return steps
+	return append(steps, withdrawn...)
 }
 
 // latestMetadata returns metadata with everything that the meta group had committed at the call.

@@ -79,6 +79,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	if node, ok := cfg.Node.(realNode); ok {
 		consensus.ChecksOf(node.node).Connect(s.sendConsistency)
+		s.tasks.Go((&pinger{env, consensus.VitalsOf(node.node)}).run)
 	}
 	s.tasks.Go(s.fragments.sweepLeases)
 	s.tasks.Go(s.writes.resolver.run)

@@ -50,7 +50,7 @@ var workloads = []workload{
 	{"serial keys", []string{"INSERT INTO orders (round) VALUES (#)"}, "SELECT count(*) = # AND count(DISTINCT round) = # FROM orders"},
 	{name: "definitions", round: []string{
 		"CREATE TABLE t# (id int PRIMARY KEY)", "INSERT INTO t# VALUES (1)", "ALTER TABLE t# ADD n int DEFAULT 7", "CREATE INDEX ON t# (n)",
-		"SELECT n FROM t# => 7", "DROP TABLE t#",
+		"ANALYZE t#", "SELECT n FROM t# => 7", "TRUNCATE t#", "DROP TABLE t#",
 	}},
 }
 

@@ -25,6 +25,14 @@ type fault struct {
 var table = []fault{
 	{name: "killed worker", begin: kill, health: noAnswer},
 	{name: "frozen worker", begin: freeze, health: noAnswer},
+	{name: "stalled disk", prepare: useVolumes, begin: stallDisk, health: stalledDisk},
+	{name: "slow disk", prepare: useVolumes, begin: slowDownDisk, health: slowDisk},
+	{name: "broken link", proxied: true, begin: cutBothWays, health: brokenLink(raftPort)},
+	{name: "one-way link", proxied: true, begin: cutOneWay, health: brokenLink(flightPort)},
+	{name: "blocked Raft port", proxied: true, begin: blockPort(raftPort), health: brokenLink(raftPort)},
+	{name: "blocked Flight port", proxied: true, begin: blockPort(flightPort), health: brokenLink(flightPort)},
+	{name: "gateway link", proxied: true, begin: cutGateway, health: brokenGatewayLink},
+	{name: "link among five", workers: 5, roles: []role{tabletLeader}, proxied: true, begin: cutBothWays, health: brokenLink(raftPort)},
 }
 
 func kill(l *lab) (end func()) {

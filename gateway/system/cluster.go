@@ -119,13 +119,13 @@ func (s *State) furthest(t *catalog.Tablet) *flightproto.TabletStatus {
 }
 
 // leader returns the node that reports itself as a tablet's leader, or 0.
-func (s *State) leader(t *catalog.Tablet) catalog.NodeID {
+func (s *State) leader(t *catalog.Tablet) (leader catalog.NodeID) {
 	for _, replica := range t.Replicas {
 		if status := s.replica(replica.Node, t.ID); status != nil && status.Leader == replica.Node {
-			return replica.Node
+			leader = likelierLeader(s, leader, replica.Node)
 		}
 	}
-	return 0
+	return leader
 }
 
 // bound is a bound of a tablet's keys as text, nil for unbounded.

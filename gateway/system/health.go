@@ -94,6 +94,7 @@ func (s healthChecker) checkWorkers() finding {
 	if len(unreachable) == all {
 		f.status = statusCritical
 	}
+	s.addLinks(&f)
 	return f
 }
 
@@ -230,6 +231,7 @@ func (s healthChecker) checkDisk() finding {
 			f.summary = strings.TrimSpace(fmt.Sprintf("%s on %s. %s", fault.text, namedNodes(fault.nodes), f.summary))
 		}
 	}
+	s.addSlowDisks(&f)
 	return f
 }
 

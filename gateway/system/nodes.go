@@ -79,7 +79,7 @@ func metaRole(s *State, n metastore.NodeInfo) any {
 	switch {
 	case n.State == metastore.NodeRemoved:
 		return nil
-	case w != nil && w.MetaLeader == n.ID:
+	case w != nil && w.MetaLeader == n.ID && (healthChecker{s}).metaGroup().leader == n.ID:
 		return "leader"
 	case n.Voter:
 		return "voter"

@@ -90,7 +90,7 @@ func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
 func (s healthChecker) metaGroup() (g group) {
 	for _, w := range s.Status {
 		if w.MetaLeader == w.Node {
-			g.leader = w.Node
+			g.leader = likelierLeader(s.State, g.leader, w.Node)
 		}
 	}
 	nodes := s.Meta.InUse()

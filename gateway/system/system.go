@@ -18,6 +18,7 @@ import (
 	"skein/gateway/session"
 	"skein/internal/exec/scalar/objectfn"
 	"skein/internal/metastore"
+	"skein/internal/vitals"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -78,6 +79,8 @@ type State struct {
 	Mirrors []MirrorTable
 	// Refreshes reads the state of materialized views that are refreshed in place. It may be nil.
 	Refreshes func([]*catalog.Table) (map[catalog.TableID]ViewRefresh, error)
+	// Vitals are the reports of the reachable workers on their disks and links.
+	Vitals []vitals.Report
 	// Unconfirmed says that the meta group's quorum has not answered the gateway's last request.
 	Unconfirmed bool
 	// Logins means that the gateway authenticates its clients.

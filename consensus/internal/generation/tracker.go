@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/vitals"
 )
 
 // Tracker holds a node's own history, and those of its peers. It is safe for concurrent use.
@@ -22,6 +23,7 @@ type Tracker struct {
 	fence   *fence
 	running bool // The last run in this node's history belongs to this process.
 	dirty   bool // known has counts of peers that the file lacks.
+	storing vitals.Stopwatch
 }
 
 // Open reads a node's tracker from its file.
@@ -50,7 +52,7 @@ func (t *Tracker) Advance(now time.Time) error {
 	} else {
 		next[t.node] = next[t.node].restarted(now.UnixMicro())
 	}
-	if err := write(t.file, state{next, t.fence}); err != nil {
+	if err := t.store(next); err != nil {
 		return err
 	}
 	t.known.Store(&next)
@@ -91,10 +93,19 @@ func (t *Tracker) flush() error {
 	if !t.dirty {
 		return nil
 	}
-	err := write(t.file, state{t.Vector(), t.fence})
+	err := t.store(t.Vector())
 	t.dirty = err != nil
 	return err
 }
+
+func (t *Tracker) store(known Vector) error {
+	t.storing.Start()
+	defer t.storing.Stop()
+	return write(t.file, state{known, t.fence})
+}
+
+// PendingWrite returns the age of the write in progress, or 0. It never waits.
+func (t *Tracker) PendingWrite() time.Duration { return t.storing.Pending() }
 
 // Fence stores why the directory must not take part, so that the node does not vote after a restart while the peers
 // that could detect it are down. The first reason is kept, except that any other reason replaces ErrCopy.

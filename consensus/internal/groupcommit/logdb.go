@@ -10,6 +10,8 @@ import (
 
 	"github.com/lni/dragonboat/v4/raftio"
 	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/internal/vitals"
 )
 
 // DeferredClient is the client id of the entries that need no sync of their own. Only a group's only member may propose
@@ -43,6 +45,7 @@ type LogDB struct {
 	path          string
 	stores        [Stores]store
 	recorder      *recorder
+	saving        [Stores]vitals.Stopwatch // of each step worker
 
 	// resetting is shared from the append of a record until its store has received it. It is held alone to create, empty or
 	// close the WAL.
@@ -116,6 +119,8 @@ func (l *LogDB) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 		return nil
 	}
 	number := int(worker - 1)
+	l.saving[number].Start()
+	defer l.saving[number].Stop()
 	s, write := &l.stores[number], func() error { return l.ILogDB.SaveRaftState(updates, worker) }
 	delay, w := s.delay(updates), l.wal.Load()
 	if w == nil || snapshot || bytes > maxRecordBytes || !l.hasRoom(w) {
@@ -132,6 +137,14 @@ func (l *LogDB) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 		return fmt.Errorf("writing %s: %w", l.path, err)
 	}
 	return s.write(at, write)
+}
+
+// PendingWrite returns the age of the oldest SaveRaftState in progress, or 0. It never waits.
+func (l *LogDB) PendingWrite() (age time.Duration) {
+	for i := range l.saving {
+		age = max(age, l.saving[i].Pending())
+	}
+	return age
 }
 
 // writeThrough makes a write durable in its own store.

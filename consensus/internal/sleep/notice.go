@@ -55,7 +55,7 @@ const (
 //
 //	format, 1 byte | hears, 1 byte | for each notice: kind, 1 byte | its six numbers, 8 bytes big-endian each
 type frame struct {
-	hears   bool // the sender has lately had a frame from the receiver
+	hears   bool // the sender has lately had a frame from the receiver, and is not withdrawn
 	notices []Notice
 }
 

@@ -39,9 +39,10 @@ type Config struct {
 type Peers struct {
 	cfg Config
 
-	changing sync.Mutex // held from a change of peer.up until Config.Changed has returned; taken before mu
-	mu       sync.Mutex
-	nodes    map[catalog.NodeID]*peer
+	changing  sync.Mutex // held from a change of peer.up until Config.Changed has returned; taken before mu
+	mu        sync.Mutex
+	nodes     map[catalog.NodeID]*peer
+	withdrawn bool
 }
 
 type peer struct {
@@ -71,11 +72,18 @@ func (q *peer) sendNow() {
 	}
 }
 
-// Up reports whether a node and this one hear each other.
+// Up reports whether a node and this one hear each other, and that node is not withdrawn.
 func (p *Peers) Up(node catalog.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.peer(node).up
+}
+
+// Withdraw makes the peers count this node as down, or ends that. Notices still pass.
+func (p *Peers) Withdraw(withdrawn bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.withdrawn = withdrawn
 }
 
 // Send queues a notice. It never blocks, and the notice may be lost.
@@ -95,7 +103,8 @@ func (p *Peers) Receive(from catalog.NodeID, encoded []byte) error {
 		return err
 	}
 	p.update(from, func(q *peer) {
-		if !q.up || !f.hears { // An answer at once lets both sides agree without waiting for a heartbeat.
+		// An answer at once lets both sides agree without waiting for a heartbeat. Two withdrawn nodes would never agree.
+		if (!q.up || !f.hears) && !p.withdrawn {
 			q.sendNow()
 		}
 		q.heard, q.up = time.Now(), f.hears
@@ -167,7 +176,7 @@ func (p *Peers) send(ctx context.Context, node catalog.NodeID, q *peer) {
 			return
 		}
 		p.mu.Lock()
-		f := frame{hears: p.hears(q), notices: q.queue}
+		f := frame{hears: p.hears(q) && !p.withdrawn, notices: q.queue}
 		q.queue = nil
 		p.mu.Unlock()
 		// A peer that has just started is up before the link's backoff has ended.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"time"
 
 	"skein/consensus/internal/generation"
 	"skein/internal/base/compat"
@@ -55,6 +57,25 @@ type GenerationChecker interface {
 	// Check receives the vector that was sent to a dialed node, and that node's answer. An error refuses the
 	// connection.
 	Check(sent generation.Vector, peer generation.Report) error
+}
+
+// maxGreetings bounds the hellos that wait for the disk. Peers dial every second, so a stalled disk would otherwise use up
+// the process's file descriptors.
+const maxGreetings = 256
+
+// passGreeting gives the generations in an incoming hello to the checker.
+func (t *Transport) passGreeting(conn net.Conn, peer hello) error {
+	if t.greetings.Add(1) > maxGreetings {
+		t.greetings.Add(-1)
+		// The peer must time out, because it takes a node that hangs up for one of release 0.1.
+		if conn.SetReadDeadline(time.Now().Add(handshakeTimeout)) == nil {
+			_, _ = conn.Read(make([]byte, 1))
+		}
+		return errRefused
+	}
+	defer t.greetings.Add(-1)
+	t.checker.Greeted(generation.Greeting{Vector: peer.Generations, Leaving: peer.Leaving})
+	return nil
 }
 
 // errHalted ends the connections of a halted transport.

@@ -126,7 +126,9 @@ func (t *Transport) admit(conn net.Conn, certified catalog.NodeID) (catalog.Node
 	answer.Lost = t.book.IsLost(peer.Node)
 	answer.Removed = answer.Lost || t.certs != nil && t.book.isRemoved(peer.Node)
 	if t.checker != nil && !answer.Removed {
-		t.checker.Greeted(generation.Greeting{Vector: peer.Generations, Leaving: peer.Leaving})
+		if err := t.passGreeting(conn, peer); err != nil {
+			return 0, err
+		}
 		answer.Generations = t.checker.Vector()
 	}
 	if err := sendHello(conn, answer); err != nil {

@@ -62,7 +62,7 @@ func compareGroup(ctx context.Context, c *Client, id catalog.TabletID) (_ consis
 	}
 	request := consistency.Request{Step: consistency.Compare, Group: id, MetadataVersion: snap.Version()}
 	failure := consistency.Reply{Status: consistency.Incomplete, Detail: "no worker with a replica answers"}
-	for _, address := range addresses {
+	for _, address := range c.workers.withoutWithdrawn(snap, addresses) {
 		if snap.hung(address) {
 			continue
 		}

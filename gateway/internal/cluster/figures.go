@@ -53,7 +53,8 @@ func (s *Snapshot) reported(id catalog.TabletID) (f tabletFigures) {
 		if f.furthest.TabletStatus == nil || r.Applied >= f.furthest.Applied {
 			f.furthest = replicaStatus{r, from}
 		}
-		if r.Leader == from.Node { // Only a replica's claim to be the leader itself counts.
+		// Only a replica's claim to be the leader itself counts. One on a stalled disk never learns that it was deposed.
+		if r.Leader == from.Node && (f.leader == 0 || !from.vitals.Withdrawn) {
 			f.leader = r.Leader
 		}
 	}

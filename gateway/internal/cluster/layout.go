@@ -100,7 +100,7 @@ func (w *Workers) usable(snap *Snapshot, addr string) bool {
 	return addr != "" && !w.IsDown(addr) && !snap.hung(addr)
 }
 
-// AnyDown reports whether some worker is marked as down.
+// AnyDown reports whether some worker is marked as down, or has withdrawn.
 func (w *Workers) AnyDown() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -109,5 +109,5 @@ func (w *Workers) AnyDown() bool {
 			return true
 		}
 	}
-	return false
+	return len(w.withdrawn) > 0
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/internal/metastore"
+	"skein/internal/vitals"
 )
 
 const (
@@ -24,7 +25,9 @@ func (m *Monitor) keepPinging(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		for _, n := range m.snapshots.current().Meta.InUse() {
+		nodes := m.snapshots.current().Meta.InUse()
+		m.workers.forgetOthers(nodes)
+		for _, n := range nodes {
 			if done, ok := m.reports.startPing(n.ID); ok {
 				m.tasks.Go(func() {
 					defer done()
@@ -42,7 +45,7 @@ func (m *Monitor) keepPinging(ctx context.Context) {
 // ping reports whether a worker answers, and publishes a change of that. Only a missed ping makes a worker silent.
 func (m *Monitor) ping(ctx context.Context, n metastore.NodeInfo) bool {
 	began := time.Now()
-	if err := m.readClock(ctx, n.FlightAddress); err != nil {
+	if err := m.readVitals(ctx, n); err != nil {
 		if ctx.Err() == nil && m.reports.missed(n.ID, began) {
 			m.workers.ReportError(n.FlightAddress, err)
 			m.publish()
@@ -58,9 +61,10 @@ func (m *Monitor) ping(ctx context.Context, n metastore.NodeInfo) bool {
 	return true
 }
 
-// readClock reads the metadata version of a worker for the clocks in the reply. Every release
+// readVitals reads the metadata version of a worker for the clocks and the vitals in the reply. Every release
 // answers that from memory, at a cost that does not depend on its tablets.
-func (m *Monitor) readClock(ctx context.Context, addr string) error {
+func (m *Monitor) readVitals(ctx context.Context, n metastore.NodeInfo) error {
+	addr := n.FlightAddress
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	conn, err := m.workers.Conn(addr)
@@ -72,13 +76,17 @@ func (m *Monitor) readClock(ctx context.Context, addr string) error {
 		return err
 	}
 	sent := m.clock.monotonic()
-	reply, err := conn.Meta(ctx, metastore.CallVersion, []byte(`{"stale":true}`), envelope)
+	reply, err := conn.Meta(ctx, metastore.CallVersion, []byte(vitals.PingRequest), envelope)
 	if err != nil {
 		return err
 	}
 	m.clock.record(m.snapshots.current().Meta, addr, reply.GetWallMicros(), sent)
 	m.clock.Observe(reply.GetClock())
-	return nil
+	report, err := vitals.Decode(reply.GetBody())
+	if err == nil {
+		m.noteVitals(n, report)
+	}
+	return err
 }
 
 // silence returns the time since a worker last answered, or 0 if it has not missed a ping since.

@@ -42,7 +42,7 @@ func (c *Client) maintainTable(ctx context.Context, id catalog.TableID, work fli
 				return false, nil
 			}
 			work.Table, work.Tablet, work.MetadataVersion, work.Clock = id, t.Tablets[at].ID, snap.Version(), c.Clock.Now()
-			err := c.maintainTablet(ctx, snap.ReplicaAddresses(work.Tablet), work)
+			err := c.maintainTablet(ctx, c.workers.withoutWithdrawn(snap, snap.ReplicaAddresses(work.Tablet)), work)
 			done[work.Tablet] = err == nil
 			return retry.IsTransient(err), err
 		})

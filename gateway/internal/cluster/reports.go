@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/internal/metastore"
+	"skein/internal/vitals"
 )
 
 // reports holds what is known of each worker. A status is kept when its worker
@@ -30,8 +31,9 @@ type report struct {
 	earlier   replicaList
 	earlierAt time.Time
 
-	at     time.Time // when the worker last answered a ping or a status request
-	silent bool      // it has missed a ping since
+	at     time.Time     // when the worker last answered a ping or a status request
+	silent bool          // it has missed a ping since
+	vitals vitals.Report // in its last answer to a ping
 }
 
 // tracked is a report with the state of the calls that maintain it.

@@ -34,7 +34,7 @@ func (c *Client) allAddresses() []string {
 
 // addresses lists the workers to ask, likely ones first.
 func (c *Client) addresses() []string {
-	list := c.allAddresses()
+	list := c.workers.withoutWithdrawn(c.Current(), c.allAddresses())
 	silent := slices.DeleteFunc(slices.Clone(list), func(addr string) bool { return c.Monitor.silence(addr) == 0 })
 	list = slices.DeleteFunc(list, func(addr string) bool { return slices.Contains(silent, addr) })
 	if len(list) > 0 { // A hung worker would delay a request that the others can answer.
@@ -59,7 +59,7 @@ func (c *Client) Responsive() []string {
 
 // InTurn returns at most one of Responsive, for MetaAt. Successive turns give different workers.
 func (c *Client) InTurn(turn uint32) []string {
-	list := c.Responsive()
+	list := c.workers.withoutWithdrawn(c.Current(), c.Responsive())
 	if len(list) == 0 {
 		return nil
 	}

@@ -51,7 +51,8 @@ func (s *Snapshot) Serial() uint64 { return s.serial }
 
 // sameReplicas reports whether an older report, which may be nil, has the same replica statuses.
 func (r *report) sameReplicas(old *report) bool {
-	return old != nil && r.silent == old.silent && sorted.Same(r.replicas, old.replicas) && maps.Equal(r.sketches, old.sketches)
+	sameState := old != nil && r.silent == old.silent && r.vitals.Withdrawn == old.vitals.Withdrawn
+	return sameState && sorted.Same(r.replicas, old.replicas) && maps.Equal(r.sketches, old.sketches)
 }
 
 // Summaries returns the status of the responsive workers without their Tablets, ordered by node id.
@@ -194,7 +195,7 @@ func (s *Snapshot) FencedVersion(t *catalog.Table) uint64 {
 }
 
 // FileWorkers returns the addresses of the workers that read files, ordered by node id.
-// These are the active workers that respond or, if there is none, all workers.
+// These are the active workers that respond and have not withdrawn or, if there is none, all workers.
 func (s *Snapshot) FileWorkers() []string {
 	var live, all []string
 	silent := s.Unreachable()
@@ -203,7 +204,7 @@ func (s *Snapshot) FileWorkers() []string {
 			continue
 		}
 		all = append(all, n.FlightAddress)
-		if n.State == metastore.NodeActive && !slices.Contains(silent, n.ID) {
+		if n.State == metastore.NodeActive && !slices.Contains(silent, n.ID) && !s.withdrawn(n.ID) {
 			live = append(live, n.FlightAddress)
 		}
 	}

@@ -119,7 +119,7 @@ func (c *Client) awaitFounders(ctx context.Context, t *catalog.Table) map[catalo
 	var asking sync.WaitGroup
 	replies := make([]metastore.LeadersReply, len(snap.Meta.Nodes))
 	for i, n := range snap.Meta.Nodes {
-		if len(founded[n.ID]) == 0 || c.Monitor.silence(n.FlightAddress) > 0 {
+		if len(founded[n.ID]) == 0 || c.Monitor.silence(n.FlightAddress) > 0 || snap.withdrawn(n.ID) {
 			continue
 		}
 		asking.Go(func() {

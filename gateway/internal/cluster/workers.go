@@ -21,12 +21,13 @@ type Workers struct {
 	pool *flightproto.Pool
 	now  func() time.Time
 
-	mu   sync.Mutex
-	down map[string]time.Time // address -> when it may be tried first again
+	mu        sync.Mutex
+	down      map[string]time.Time // address -> when it may be tried first again
+	withdrawn map[string]bool      // by address; see Monitor.noteVitals
 }
 
 func newWorkers(pool *flightproto.Pool, now func() time.Time) *Workers {
-	return &Workers{pool: pool, now: now, down: make(map[string]time.Time)}
+	return &Workers{pool: pool, now: now, down: make(map[string]time.Time), withdrawn: map[string]bool{}}
 }
 
 // Conn returns the shared connection to a worker.
@@ -57,16 +58,16 @@ func (w *Workers) markUp(addr string) {
 	delete(w.down, addr)
 }
 
-// IsDown reports whether a worker is marked as down.
+// IsDown reports whether a worker is marked as down, or has withdrawn.
 func (w *Workers) IsDown(addr string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	until, ok := w.down[addr]
 	if ok && w.now().After(until) {
 		delete(w.down, addr)
-		return false
+		ok = false
 	}
-	return ok
+	return ok || w.withdrawn[addr]
 }
 
 // AllHung reports whether the workers of all replicas of a tablet are hung, so that a retry is pointless.
@@ -80,7 +81,7 @@ func (w *Workers) AllHung(snap *Snapshot, tablet catalog.TabletID) bool {
 
 // Place chooses a worker that has a replica of every given tablet. It prefers the first tablet's leader, which answers
 // read barriers without an extra hop. Otherwise the tablet's hash picks a replica, to spread the load. Workers that are
-// marked as down come next to last. Silent workers come last, because they could keep the caller waiting.
+// marked as down come next to last. Silent and withdrawn workers come last, because they could keep the caller waiting.
 func (w *Workers) Place(snap *Snapshot, tablets ...catalog.TabletID) (string, error) {
 	replicas := snap.ReplicaAddresses(tablets...)
 	if len(replicas) == 0 {
@@ -90,6 +91,7 @@ func (w *Workers) Place(snap *Snapshot, tablets ...catalog.TabletID) (string, er
 	if slices.ContainsFunc(replicas, snap.answers) {
 		replicas = slices.DeleteFunc(replicas, snap.hung)
 	}
+	replicas = w.withoutWithdrawn(snap, replicas)
 	leader, ok := snap.LeaderAddress(tablets[0])
 	if ok && slices.Contains(replicas, leader) && !w.IsDown(leader) {
 		return leader, nil

@@ -26,7 +26,7 @@ func WrittenTables(ctx context.Context, c *Client, tables []*catalog.Table, afte
 	for _, t := range tables {
 		if stored, ok := snap.Meta.Stored(t.ID); ok {
 			for i := range stored.Tablets {
-				for _, address := range snap.ReplicaAddresses(stored.Tablets[i].ID) {
+				for _, address := range c.workers.withoutWithdrawn(snap, snap.ReplicaAddresses(stored.Tablets[i].ID)) {
 					asked[address] = append(asked[address], stored.Tablets[i].ID)
 				}
 			}

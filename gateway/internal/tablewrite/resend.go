@@ -14,6 +14,7 @@ import (
 // rowCopy has all rows that a write has streamed, up to maxReplayBytes. Its zero value keeps nothing.
 type rowCopy struct {
 	budget   *exec.Budget
+	needed   bool // the caller cannot produce the rows again
 	complete bool // no row was streamed without a copy
 	batches  []*columnar.Batch
 	bytes    int64
@@ -37,14 +38,20 @@ func (c *rowCopy) drop() {
 	if c.bytes > 0 {
 		c.budget.Release(c.bytes)
 	}
-	*c = rowCopy{}
+	*c = rowCopy{needed: c.needed}
 }
 
 // KeepRows keeps a copy of the streamed rows, so that the write survives the loss of a worker even though its caller
 // cannot produce the rows again. Call it before the first Write. The write must not delete rows.
 func (w *Writer) KeepRows() {
-	w.kept.budget = w.cfg.Copies
+	w.kept.budget, w.kept.needed = w.cfg.Copies, true
 	w.kept.complete = slices.ContainsFunc(w.table.Tablets, func(t catalog.Tablet) bool { return len(t.Replicas) > 1 })
+}
+
+// repeatable reports whether the upload's rows could go through another worker. If not, it waits for a withdrawn one.
+func (u *upload) repeatable() bool {
+	w := u.writer
+	return w.table.Replicas > 1 && (!u.sentOnce || !w.kept.needed || w.kept.complete)
 }
 
 // resend handles an error of the uploads. If their worker is lost, it streams all rows again in a new

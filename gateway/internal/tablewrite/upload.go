@@ -181,6 +181,7 @@ func (p *writePart) send(b *columnar.Batch) error {
 
 func (u *upload) send(b *columnar.Batch, runs ...flightproto.Run) (err error) {
 	w := u.writer
+	u.stream.SetRepeatable(u.repeatable())
 	if u.several {
 		err = u.stream.SendRouted(flightproto.RoutedBatch{Batch: b, Runs: runs, MetadataVersion: w.metadataVersion()})
 	} else {
@@ -220,6 +221,7 @@ func (all uploads) finish() error {
 // finish ends the upload, and gives each of its parts its result.
 func (u *upload) finish() error {
 	w := u.writer
+	u.stream.SetRepeatable(u.repeatable())
 	res, err := u.stream.Finish()
 	if err != nil {
 		return fmt.Errorf("writing to table %s on worker %s: %w", w.table.QualifiedName(), u.addr, u.failed(err))

@@ -1,0 +1,175 @@
+package vitals
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"skein/catalog"
+)
+
+const (
+	// Tick is the interval of Detector.Tick. The detector counts ticks, so a pause of its own process proves nothing.
+	Tick = 250 * time.Millisecond
+	// PingEvery is the interval of the pings between two workers.
+	PingEvery = 2 * Tick
+
+	// A disk is slow if half of the last diskTicks have each found a write that had waited for slowWrite.
+	slowWrite = 200 * time.Millisecond
+	diskTicks = 20
+	// delayTicks is the window of Report.DiskDelay. It is longer than the pause between the writes of an idle worker.
+	delayTicks = 12
+	// A worker with a slow disk withdraws if the disks of a majority are fasterBy times as fast.
+	fasterBy = 5
+
+	// A link is quiet, and a report is outdated, after quietAfter.
+	quietAfter = time.Second
+	// A link is broken once it has been quiet for brokenAfter, with a witness that its other end runs. That is longer than a
+	// witness takes to notice a death.
+	brokenAfter = 2250 * time.Millisecond
+	// reconnectTime is the further time for a peer that has been down, because connections return one by one.
+	reconnectTime = 3 * time.Second
+)
+
+// Detector judges one worker. It is not safe for concurrent use.
+type Detector struct {
+	node   catalog.NodeID
+	writes [diskTicks]time.Duration // the newest first
+	peers  map[catalog.NodeID]*peer
+}
+
+type peer struct {
+	report                     Report
+	raftSilence, flightSilence time.Duration
+	// suspicion rises while a link is quiet and has a witness, and falls while it has none.
+	suspicion time.Duration
+}
+
+// current returns the peer's report, or the zero value if that is outdated.
+func (p *peer) current() Report {
+	if p == nil || p.flightSilence > quietAfter {
+		return Report{}
+	}
+	return p.report
+}
+
+// NewDetector returns the detector of a node.
+func NewDetector(node catalog.NodeID) *Detector {
+	return &Detector{node: node, peers: map[catalog.NodeID]*peer{}}
+}
+
+// Answered records a peer's answer to a ping.
+func (d *Detector) Answered(node catalog.NodeID, r Report) {
+	if p := d.peers[node]; p != nil {
+		p.report, p.flightSilence = r, 0
+	}
+}
+
+// Peer returns the report of a peer, or the zero value if there is no recent one.
+func (d *Detector) Peer(node catalog.NodeID) Report { return d.peers[node].current() }
+
+// Tick takes the age of the oldest write in progress, and for each other worker whether a Raft frame has arrived since the
+// last tick. It returns the node's report, whose Withdrawn says that there is a reason to withdraw now.
+func (d *Detector) Tick(pendingWrite time.Duration, heard map[catalog.NodeID]bool) Report {
+	r := Report{Node: d.node}
+	r.DiskDelay, r.SlowDisk = d.sampleDisk(pendingWrite)
+	d.age(heard)
+	var cutOff []catalog.NodeID
+	for _, node := range slices.Sorted(maps.Keys(d.peers)) {
+		if d.judgeLinks(node, &r) {
+			cutOff = append(cutOff, node)
+		}
+	}
+	r.Withdrawn = r.SlowDisk && d.majorityIsFaster(r.DiskDelay) || d.yields(cutOff)
+	return r
+}
+
+func (d *Detector) sampleDisk(pending time.Duration) (delay time.Duration, slow bool) {
+	copy(d.writes[1:], d.writes[:])
+	d.writes[0] = pending
+	slowTicks := 0
+	for _, waited := range d.writes {
+		if waited >= slowWrite {
+			slowTicks++
+		}
+	}
+	return slices.Max(d.writes[:delayTicks]), 2*slowTicks >= diskTicks
+}
+
+func (d *Detector) majorityIsFaster(delay time.Duration) bool {
+	faster := 0
+	for _, p := range d.peers {
+		if r := p.current(); r.Node != 0 && fasterBy*r.DiskDelay < delay {
+			faster++
+		}
+	}
+	return 2*faster > len(d.peers)+1
+}
+
+// age adds a tick to the peers' silences, and follows the changes of the cluster's members.
+func (d *Detector) age(heard map[catalog.NodeID]bool) {
+	maps.DeleteFunc(d.peers, func(node catalog.NodeID, _ *peer) bool { _, member := heard[node]; return !member })
+	for node, arrived := range heard {
+		p := d.peers[node]
+		if p == nil {
+			p = &peer{raftSilence: quietAfter, flightSilence: quietAfter, suspicion: -reconnectTime}
+			d.peers[node] = p
+		}
+		if arrived {
+			p.raftSilence = 0
+		}
+		p.raftSilence, p.flightSilence = p.raftSilence+Tick, p.flightSilence+Tick
+	}
+}
+
+// judgeLinks adds the links with a peer to a report, and returns true if one is broken.
+func (d *Detector) judgeLinks(node catalog.NodeID, r *Report) bool {
+	p := d.peers[node]
+	var quiet []Link
+	if p.raftSilence > quietAfter {
+		quiet = append(quiet, Link{node, d.node, Raft})
+	}
+	if p.flightSilence > quietAfter {
+		quiet = append(quiet, Link{d.node, node, Flight})
+	}
+	r.Quiet = append(r.Quiet, quiet...)
+	for _, link := range p.current().Quiet {
+		if link.touches(d.node) {
+			quiet = append(quiet, link)
+		}
+	}
+	// A stalled disk also blocks the readers and the handshakes of Raft connections.
+	stalled := max(r.DiskDelay, p.current().DiskDelay) > brokenAfter
+	switch {
+	case len(quiet) == 0:
+		p.suspicion, r.Connected = 0, append(r.Connected, node)
+	case !stalled && d.anyReport(func(witness Report) bool { return slices.Contains(witness.Connected, node) }):
+		p.suspicion = min(p.suspicion+Tick, 2*brokenAfter)
+	default:
+		p.suspicion = max(p.suspicion-2*Tick, -reconnectTime)
+	}
+	if p.suspicion < brokenAfter {
+		return false
+	}
+	r.Broken = append(r.Broken, quiet...)
+	return true
+}
+
+func (d *Detector) anyReport(matches func(Report) bool) bool {
+	for _, p := range d.peers {
+		if matches(p.current()) {
+			return true
+		}
+	}
+	return false
+}
+
+// yields reports whether this node is the end of its broken links that withdraws. That is an end which is cut off from
+// several workers, or else the one with the higher id.
+func (d *Detector) yields(cutOff []catalog.NodeID) bool {
+	if len(cutOff) != 1 {
+		return len(cutOff) > 1
+	}
+	further := func(l Link) bool { return l.touches(cutOff[0]) && !l.touches(d.node) }
+	return d.node > cutOff[0] && !d.anyReport(func(r Report) bool { return slices.ContainsFunc(r.Broken, further) })
+}
