@@ -107,7 +107,7 @@ func New(cfg Config) (*Server, error) {
 	g.commits, g.checker = twophase.New(g.cluster, cfg.Logger), &constraint.Checker{Cluster: g.cluster}
 	g.writes = tablewrite.New(tablewrite.Config{
 		Cluster: g.cluster, Commits: g.commits, Checker: g.checker, Budget: g.budget, Background: &g.background, Logger: cfg.Logger,
-		Copies: exec.NewBudget("copies of streamed rows", max(cfg.Memory/4, 1), g.budget),
+		Copies: exec.NewBudget("copies of streamed rows", max(cfg.Memory/4, 1), g.budget), SpillDir: cfg.SpillDir, SpillLimit: cfg.SpillLimit,
 	})
 	g.txns = txn.New(txn.Config{Cluster: g.cluster, Commits: g.commits, Writes: g.writes, Budget: g.budget, Background: &g.background, Logger: cfg.Logger})
 	g.sessions = sessionctx.New(life, sessionctx.Config{

@@ -32,7 +32,7 @@ func (s *Server) DoPut(stream flight.FlightService_DoPutServer) error {
 	defer leave()
 	ctx, cancel := s.bound(stream.Context())
 	defer cancel()
-	result, err := s.writes.receive(ctx, first, stream)
+	result, err := s.writes.receive(ctx, first, stream, s.closing)
 	if err != nil {
 		return flightproto.ToStatus(withCause(ctx, err))
 	}
@@ -44,8 +44,9 @@ func (s *Server) DoPut(stream flight.FlightService_DoPutServer) error {
 }
 
 // receive reads the stream to its end and stages or commits its rows. If it
-// fails, the transaction is aborted on the tablets that have not got all their rows.
-func (s *writeService) receive(ctx context.Context, first *flight.FlightData, stream flight.DataStreamReader) (*pb.WriteResult, error) {
+// fails, the transaction is aborted on the tablets that have not got all their rows. stopping is closed when the worker drains.
+func (s *writeService) receive(ctx context.Context, first *flight.FlightData, stream flight.FlightService_DoPutServer,
+	stopping <-chan struct{}) (*pb.WriteResult, error) {
 	header, err := s.header(ctx, first)
 	if err != nil {
 		return nil, err
@@ -62,7 +63,11 @@ func (s *writeService) receive(ctx context.Context, first *flight.FlightData, st
 		staging: make(chan struct{}, uploadParallelism), failed: make(chan error, 1),
 	}
 	defer u.release()
-	if err = u.start(); err == nil {
+	if err = u.start(); err == nil && header.GetMovable() {
+		u.stopping, u.signal = stopping, func() error { return stream.Send(&flight.PutResult{}) }
+		err = u.signal()
+	}
+	if err == nil {
 		err = u.receive(&replay{first: first, rest: stream})
 	}
 	if err != nil {

@@ -40,6 +40,10 @@ type upload struct {
 
 	staging chan struct{} // one token per segment under way
 	failed  chan error    // the first error in staging one
+
+	// These are nil unless the header says Movable.
+	stopping <-chan struct{}
+	signal   func() error
 }
 
 // uploadPart is the write of an upload to one tablet.
@@ -99,6 +103,11 @@ func (u *upload) join(table *catalog.Table, tablets []catalog.TabletID) error {
 			p.upload, u.parts, u.byTablet[id] = u, append(u.parts, p), p
 		}
 	}
+	for _, earlier := range u.header.GetStaged() {
+		if p := u.byTablet[catalog.TabletID(earlier.GetTabletId())]; slices.Contains(u.parts[known:], p) {
+			p.segments, p.total = earlier.GetSegments(), earlier.GetRows()
+		}
+	}
 	if u.changed == nil {
 		return nil
 	}
@@ -130,6 +139,11 @@ func (u *upload) receive(stream flight.DataStreamReader) error {
 				return u.endPatches(u.parts)
 			}
 			if err := u.take(in.RoutedBatch); err != nil {
+				return err
+			}
+		case <-u.stopping:
+			u.stopping = nil
+			if err := u.signal(); err != nil {
 				return err
 			}
 		case err := <-u.failed:

@@ -18,6 +18,11 @@ func (w *Worker) DoPut(stream flight.FlightService_DoPutServer) error {
 	if err := flightproto.Decode(first.GetFlightDescriptor().GetCmd(), header, flightproto.MaxMessageBytes); err != nil {
 		return err
 	}
+	if header.GetMovable() {
+		if err := stream.Send(&flight.PutResult{}); err != nil {
+			return err
+		}
+	}
 	table, _ := w.all.Metadata.Load().Table(catalog.TableID(header.GetTableId()))
 	reader := flightproto.NewUploadReader(&replayed{stream, first}, flightproto.PhysicalSchema(table.ArrowSchema()))
 	defer reader.Close()

@@ -1,6 +1,7 @@
 package tablewrite
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/twophase"
+	"skein/internal/exec/mem"
 	"skein/internal/metastore"
 )
 
@@ -24,6 +26,12 @@ type Config struct {
 	Background *sync.WaitGroup     // tracks aborts that outlive their statement
 	Logger     *slog.Logger        // must not be nil
 
+	// SpillDir, unless empty, takes the rows of Writer.KeepRows that do not fit in memory. SpillLimit bounds their bytes
+	// over all writes, and 0 is the default.
+	SpillDir   string
+	SpillLimit uint64
+	copySpace  *mem.SpillSpace
+
 	// grown is set if a large write has committed since ManyRowsIn last polled the workers.
 	grown *atomic.Bool
 }
@@ -34,6 +42,9 @@ type Client struct{ cfg Config }
 // New returns a Client.
 func New(cfg Config) *Client {
 	cfg.grown = new(atomic.Bool)
+	if cfg.SpillDir != "" {
+		cfg.copySpace = mem.NewSpillSpace(cfg.SpillDir, cmp.Or(cfg.SpillLimit, copiesDisk), cfg.Copies, nil)
+	}
 	return &Client{cfg}
 }
 

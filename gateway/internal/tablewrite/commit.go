@@ -185,5 +185,6 @@ func (w *Writer) Abort() {
 	w.DisablePresplit()
 	w.txn.heartbeat.Stop()
 	w.uploads.close()
+	w.handover.staged = nil
 	w.txn.abortParts(w.partsWith(func(p *writePart) bool { return p.addr != "" || p.begun }))
 }

@@ -8,14 +8,19 @@ import (
 	"skein/gateway/internal/retry"
 )
 
-func (w *Writer) streaming() bool { return len(w.uploads) > 0 }
+func (w *Writer) streaming() bool { return len(w.uploads) > 0 || w.handover.staged != nil }
 
 // stream sends one batch of a write that is too large to hold.
 func (w *Writer) stream(ctx context.Context, b *columnar.Batch) error {
 	if err := w.txn.renew(ctx); err != nil {
 		return err
 	}
-	w.kept.add(b)
+	if err := w.kept.add(b, w.Schema()); err != nil {
+		w.cfg.Logger.Info("a write continues without a copy of its rows", "table", w.table.QualifiedName(), "err", err)
+		for _, u := range w.uploads {
+			u.stream.SetRepeatable(false)
+		}
+	}
 	err := w.presplit(ctx, b)
 	if err == nil {
 		err = w.send(ctx, b)
@@ -25,6 +30,11 @@ func (w *Writer) stream(ctx context.Context, b *columnar.Batch) error {
 
 // send routes one batch to the uploads of its tablets.
 func (w *Writer) send(ctx context.Context, b *columnar.Batch) error {
+	w.handover.sending.Lock()
+	defer w.handover.sending.Unlock()
+	if err := w.handover.complete(w); err != nil {
+		return err
+	}
 	switch {
 	case w.patch != nil:
 		return w.patch.note(w.sendPatch(ctx, b))
@@ -58,7 +68,7 @@ func (w *Writer) openStream(ctx context.Context, parts ...*writePart) error {
 	}
 	// The tablets that have begun stay in the transaction when the rows of the others are rerouted.
 	parts = slices.DeleteFunc(parts, func(p *writePart) bool { return !p.begun })
-	if err := w.uploads.open(ctx, w, parts, sentOnce); err != nil {
+	if err := w.handover.open(ctx, w, parts); err != nil {
 		return err
 	}
 	return refused

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -23,6 +25,8 @@ type upload struct {
 	sentOnce bool // its rows cannot be sent again in this transaction
 	stream   *flightproto.Writer
 	parts    []*writePart
+	end      func() (*pb.WriteResult, error) // finishes stream, once
+	leaving  bool                            // its worker stops, and it takes no more rows
 
 	// The short runs of the batch that is being sent.
 	sel  []int32
@@ -138,7 +142,12 @@ func (u *upload) start(ctx context.Context, complete headerFunc) error {
 	} else {
 		w.txn.startHeartbeat(ctx)
 	}
-	if u.stream, err = conn.Write(ctx, header, schema); err != nil {
+	if u.stream, err = conn.Write(ctx, header, schema); err == nil {
+		if u.end = sync.OnceValues(u.stream.Finish); header.GetMovable() {
+			err = w.handover.watch(u)
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("opening a write to worker %s: %w", u.addr, u.failed(err))
 	}
 	for _, p := range u.parts {
@@ -194,10 +203,12 @@ func (u *upload) send(b *columnar.Batch, runs ...flightproto.Run) (err error) {
 }
 
 // failed reports a stream's error to the worker health tracker, and returns it. It marks the error as Interrupted if
-// the rows cannot be resent and the worker is lost.
+// the rows cannot be resent and the worker is lost or stops.
 func (u *upload) failed(err error) error {
 	u.writer.cluster.Workers().ReportError(u.addr, err)
-	if u.sentOnce && (flightproto.IsLost(err) || flightproto.ReasonOf(err) == flightproto.Unavailable && u.ledElsewhere()) {
+	unavailable := flightproto.ReasonOf(err) == flightproto.Unavailable
+	stopping := unavailable && strings.Contains(err.Error(), "worker is shutting down") // Release 0.5 has no other mark for it.
+	if u.sentOnce && (flightproto.IsLost(err) || stopping || unavailable && u.ledElsewhere()) {
 		return retry.Interrupted(err)
 	}
 	return err
@@ -222,7 +233,7 @@ func (all uploads) finish() error {
 func (u *upload) finish() error {
 	w := u.writer
 	u.stream.SetRepeatable(u.repeatable())
-	res, err := u.stream.Finish()
+	res, err := u.end()
 	if err != nil {
 		return fmt.Errorf("writing to table %s on worker %s: %w", w.table.QualifiedName(), u.addr, u.failed(err))
 	}

@@ -68,9 +68,10 @@ type Writer struct {
 	heldBytes int     // of variable-length values
 	uploads   uploads // of rows
 
-	run    keylessRun
-	replay replayBuffer
-	kept   rowCopy
+	run      keylessRun
+	replay   replayBuffer
+	kept     rowCopy
+	handover handover
 }
 
 // Begin starts a transaction on a table. It contacts no worker yet.
