@@ -370,7 +370,7 @@ func TestStartsHaveADeadline(t *testing.T) {
 }
 
 // A tablet that turns out to be split has the query planned anew while no row is
-// with the client, and ends it afterwards: rows of others would come again.
+// with the client, and resumed afterwards.
 func TestRowsAreNotSentTwiceAfterASplit(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		t.Run(fmt.Sprint("late ", late), func(t *testing.T) {
@@ -416,7 +416,7 @@ func TestRowsAreNotSentTwiceAfterASplit(t *testing.T) {
 				rows += r.RecordBatch().NumRows()
 			}
 			err = flightproto.FromStatus(r.Err())
-			if late && (rows != 2*gatewaytest.TabletRows || sqlstate.CodeOf(err) != sqlstate.SerializationFailure) || !late && (rows != 4*gatewaytest.TabletRows || err != nil) {
+			if rows != 4*gatewaytest.TabletRows || err != nil {
 				t.Errorf("%d rows of %d, and error %v", rows, gatewaytest.TabletRows, err)
 			}
 			f.MustEndAll()

@@ -58,6 +58,7 @@ type Client struct {
 	Lease   *Lease
 	Monitor *Monitor
 	Signer  *Signer
+	Reads   ReadHolds
 
 	workers   *Workers
 	seeds     []string

@@ -23,6 +23,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/cpusched"
+	"skein/internal/exec/mem"
 	"skein/internal/exec/scalar/sessionfn"
 	"skein/internal/files/store"
 	"skein/planner"
@@ -64,16 +65,19 @@ type Coordinator struct {
 	cluster *cluster.Client
 	log     *slog.Logger
 	life    context.Context // of the background tasks
+
+	sentRows *mem.SpillSpace // of all resumable queries
 }
 
 // New returns a Coordinator. Its background tasks stop retrying when life ends.
 func New(life context.Context, cfg Config) *Coordinator {
 	cfg.FirstRowsWait = cmp.Or(cfg.FirstRowsWait, defaultFirstRowsWait)
-	return &Coordinator{cfg: cfg, cluster: cfg.Cluster, log: cfg.Logger, life: life}
+	sentRows := mem.NewSpillSpace(cfg.SpillDir, cmp.Or(cfg.Planner.MaxSpill, sentRowsDisk), cfg.Budget, nil)
+	return &Coordinator{cfg: cfg, cluster: cfg.Cluster, log: cfg.Logger, life: life, sentRows: sentRows}
 }
 
 // Run executes a job and sends its rows to a sink. tx may be nil. Run retries after a worker failure or stale metadata,
-// but only while the sink has received no rows.
+// but only while the sink has received no rows. See also Sink.Resumable.
 func (c *Coordinator) Run(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink) error {
 	return retry.Usual.Do(ctx, c.cluster.Pause(state, tx), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil && retry.IsStale(a.Cause) && c.altered(j.Root) {
@@ -148,7 +152,7 @@ func (c *Coordinator) template(ctx context.Context, state stmtstate.State, j *Jo
 	return c.newTemplate(ctx, state, j.Root, j.Binder(), snap, public)
 }
 
-// attempt waits for admission, and then runs one distributed plan. It fails if a worker becomes unreachable.
+// attempt runs a job at one snapshot.
 func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink) error {
 	j, to, err := c.runSubqueries(ctx, state, tx, id, j, to)
 	if err != nil {
@@ -173,6 +177,16 @@ func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *tx
 	if to.Validation != nil {
 		view.Uncommitted = append([]*pb.Uncommitted{to.Validation}, to.Others...)
 	}
+	if to.Resumable && len(snap.Meta.Nodes) > 1 {
+		return (&resumable{owner: c, state: state, tx: tx, id: id, job: j, view: view, to: to}).run(ctx, snap)
+	}
+	return c.runPlan(ctx, state, tx, id, j, to, &view, snap)
+}
+
+// runPlan waits for admission, gives the view a snapshot if it has none, and runs one distributed plan. It fails if a
+// worker becomes unreachable.
+func (c *Coordinator) runPlan(ctx context.Context, state stmtstate.State, tx *txn.Transaction, id string, j *Job, to Sink,
+	view *txn.View, snap *cluster.Snapshot) error {
 	// The plan avoids followers in three cases. A follower may lack the transaction's uncommitted rows. It may have
 	// caused the last attempt to fail. It may lack the history that a write reads, and a write is not retried.
 	writesPast := (j.target != nil || j.files != nil) && readsPast(j.Root)
@@ -180,12 +194,12 @@ func (c *Coordinator) attempt(ctx context.Context, state stmtstate.State, tx *tx
 	if err != nil {
 		return err
 	}
-	release, err := c.admit(ctx, state, t.cost, to.Validation != nil)
+	release, err := c.admit(ctx, state, t.cost, to.Validation != nil || to.resumed)
 	if err != nil {
 		return err
 	}
 	defer release()
-	if view.Snapshot, err = c.readTimestamp(ctx, state, tx, to, view); err != nil {
+	if view.Snapshot, err = c.readTimestamp(ctx, state, tx, to, *view); err != nil {
 		return err
 	}
 	placed, err := t.place(c.cluster.Workers(), snap)

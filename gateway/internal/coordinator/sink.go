@@ -46,6 +46,10 @@ type Sink struct {
 	resend bool
 	// Retried says that an earlier attempt has failed. Followers then get no optional work.
 	Retried bool
+	// Resumable lets the query continue if it loses a worker after its first rows. It costs a hash of each row.
+	Resumable bool
+	// resumed is set for the later runs of such a query. They bypass the admission queue.
+	resumed bool
 }
 
 // TrackOutput returns a sink that also sets *begun when it receives rows.

@@ -65,7 +65,7 @@ func (e *Executor) stream(ctx context.Context, out *resultStream) error {
 		}
 		return out.to.Write(b)
 	}
-	sink := coordinator.Sink{Batch: send}
+	sink := coordinator.Sink{Batch: send, Resumable: true}
 	// Rows cannot be forwarded if the gateway must convert them to their ingested types, or apply a select list.
 	if to, ok := out.to.(Forwarder); ok && q.Schema.Ingested == nil && q.list == nil {
 		sink.Schema, sink.Message = q.Schema.Forwarded(), func(m *flightproto.Message) error {

@@ -55,6 +55,7 @@ func (m *Manager) round(ctx context.Context) {
 	m.heartbeatMu.Lock()
 	defer m.heartbeatMu.Unlock()
 	began, open, request := time.Now(), m.transactions(), &pb.KeepRequest{Gateway: m.name}
+	request.OldestSnapshot = m.cluster.Reads.Oldest(began)
 	for _, t := range open {
 		if snapshot, active := t.expire(began); active {
 			request.Open = append(request.Open, t.id)
@@ -66,10 +67,11 @@ func (m *Manager) round(ctx context.Context) {
 			request.OldestSnapshot = min(cmp.Or(request.OldestSnapshot, snapshot), cmp.Or(snapshot, request.OldestSnapshot))
 		}
 	}
-	if len(request.Open) == 0 && !m.reported {
+	holds := len(request.Open) > 0 || request.OldestSnapshot != 0
+	if !holds && !m.reported {
 		return
 	}
-	m.reported = len(request.Open) > 0
+	m.reported = holds
 	var workers []string
 	for _, n := range m.cluster.Current().Meta.InUse() {
 		workers = append(workers, n.FlightAddress)
