@@ -168,11 +168,9 @@ func TestDirectEndpoints(t *testing.T) {
 	if err != nil || !slices.Equal(got, want) {
 		t.Fatalf("%d rows instead of %d, error %v", len(got), len(want), err)
 	}
-	if _, err := fetchAllDirect(ctx, t, info); !refusedWith(err, sqlstate.UndefinedObject) {
-		t.Errorf("a second fetch: %v", err)
-	}
-	if _, err := c.RenewFlightEndpoint(ctx, &flight.RenewFlightEndpointRequest{Endpoint: renewed}); !refusedWith(err, sqlstate.UndefinedObject) {
-		t.Errorf("renewing what was fetched: %v", err)
+	info.Endpoint[0] = renewDirect(ctx, t, c, renewed)
+	if got, err := fetchAllDirect(ctx, t, info); err != nil || !slices.Equal(got, want) {
+		t.Errorf("a second fetch has %d rows instead of %d, error %v", len(got), len(want), err)
 	}
 	w := harness.Watch(t, cluster)
 	w.Await(ctx, "the workers keep nothing", func(busy, _ int, memory int64) bool { return busy == 0 && memory == 0 })

@@ -45,8 +45,14 @@ func (s *fragmentService) get(t *flight.Ticket, stream flight.FlightService_DoGe
 	}
 	out, start, err := s.registry.claim(ticket.GetQueryId(),
 		planner.FragmentID(ticket.GetFragment()), planner.ExchangeID(ticket.GetExchange()), ticket.GetTabletGeneration())
-	if err != nil {
+	switch repeatable := len(ticket.GetPartition()) > 0 && s.auth.authority != nil; {
+	case err != nil && repeatable:
+		return s.getPartition(ticket, stream)
+	case err != nil:
 		return err
+	case repeatable && s.altered(out.fragment):
+		s.registry.end(out.fragment)
+		return s.getPartition(ticket, stream)
 	}
 	return s.stream(out, start, ticket, stream)
 }

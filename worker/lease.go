@@ -38,19 +38,19 @@ func (s *fragmentService) renew(ctx context.Context, request *pb.RenewRequest) (
 	return &pb.RenewResponse{}, s.registry.renew(request.GetQueryId(), planner.FragmentID(request.GetFragment()), s.now().Add(lease))
 }
 
-// renew extends a query's lease to at least the given time, for a fragment that has no consumer yet.
+// renew extends a query's lease to at least the given time. It fails unless the fragment still awaits its consumer.
 func (r *registry) renew(queryID string, id planner.FragmentID, lease time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if q := r.queries[queryID]; q != nil && lease.After(q.lease) {
+		q.lease = lease
+	}
 	f, err := r.fragment(queryID, id)
 	if err != nil {
 		return err
 	}
 	if f.running {
 		return sqlstate.New(sqlstate.ObjectInUse, "fragment %d of query %s is already being read", id, queryID)
-	}
-	if lease.After(f.query.lease) {
-		f.query.lease = lease
 	}
 	return nil
 }

@@ -5,19 +5,26 @@ import (
 	"errors"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 )
 
-// fetch opens the stream of an endpoint, at the server or at the worker that has the rows. Connections to workers stay
-// open until Close.
-func (c *Client) fetch(ctx context.Context, e *flight.FlightEndpoint) (*flight.Reader, error) {
+// fetch opens the stream of an endpoint, at the server or at the first available worker that has the rows. Connections to
+// workers stay open until Close.
+func (c *Client) fetch(ctx context.Context, e *flight.FlightEndpoint) (reader *flight.Reader, err error) {
 	if len(e.GetLocation()) == 0 {
 		return c.sql.DoGet(ctx, e.GetTicket())
 	}
-	other, err := c.at(e.GetLocation()[0].GetUri())
-	if err != nil {
-		return nil, err
+	for _, location := range e.GetLocation() {
+		var other *Client
+		if other, err = c.at(location.GetUri()); err != nil {
+			return nil, err
+		}
+		if reader, err = other.sql.DoGet(ctx, e.GetTicket()); status.Code(err) != codes.Unavailable {
+			break
+		}
 	}
-	return other.sql.DoGet(ctx, e.GetTicket())
+	return reader, err
 }
 
 // at is the connection to another address.

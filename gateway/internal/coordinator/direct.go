@@ -106,7 +106,7 @@ func (d *Direct) Sink(schema *ResultSchema, settings *session.Settings) Sink {
 func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema, settings *session.Settings, end func(Delivery)) ([]*flight.FlightEndpoint, error) {
 	c := r.owner
 	q := &directRun{id: r.id, workers: r.placed.workers, authorization: r.authorization, began: time.Now(), settings: settings}
-	requests, endpoints, err := r.encodeDirect(ctx, schema, q.began.Add(c.cfg.DirectLife))
+	requests, endpoints, err := r.encodeDirect(ctx, schema, q)
 	if err != nil {
 		return nil, err
 	}
@@ -136,10 +136,9 @@ func (r *run) startDirect(ctx context.Context, t *Template, schema *ResultSchema
 }
 
 // encodeDirect returns the start requests by worker address, and one endpoint for each fragment.
-func (r *run) encodeDirect(ctx context.Context, schema *ResultSchema, expires time.Time) (map[string]*pb.StartRequest, []*flight.FlightEndpoint, error) {
+func (r *run) encodeDirect(ctx context.Context, schema *ResultSchema, q *directRun) (map[string]*pb.StartRequest, []*flight.FlightEndpoint, error) {
 	requests := make(map[string]*pb.StartRequest)
 	var endpoints []*flight.FlightEndpoint
-	who := r.cluster.Signer.Caller(ctx)
 	for _, op := range r.plan.Root().Operators {
 		x := r.plan.Exchanges[op.(*planner.ExchangeSource).Exchange]
 		f, addr := r.plan.Fragments[x.Producer], r.placed.address[x.Producer]
@@ -155,19 +154,34 @@ func (r *run) encodeDirect(ctx context.Context, schema *ResultSchema, expires ti
 			requests[addr] = request
 		}
 		request.Fragments, request.Exchanges = append(request.Fragments, fragments...), append(request.Exchanges, exchanges...)
-		ticket, err := r.cluster.Signer.Authority().ClientTicket(&pb.Ticket{
-			QueryId: r.id, Fragment: uint32(f.ID), Exchange: uint32(x.ID), MetadataVersion: r.plan.MetadataVersion,
-			TabletGeneration: r.snap.Generation(f.Assignment.Tablet),
-		}, flightproto.Claims{User: who.User, Roles: who.Roles, Expires: expires, Needs: r.job.Needs})
+		endpoint, err := r.endpoint(ctx, x, schema, q)
 		if err != nil {
 			return nil, nil, fmt.Errorf("making the ticket of fragment %d: %w", f.ID, err)
 		}
-		endpoints = append(endpoints, &flight.FlightEndpoint{
-			Ticket: &flight.Ticket{Ticket: ticket}, Location: []*flight.Location{{Uri: directScheme + addr}},
-			ExpirationTime: timestamppb.New(expires),
-		})
+		endpoints = append(endpoints, endpoint)
 	}
 	return requests, endpoints, nil
+}
+
+// endpoint returns the direct endpoint of an exchange. Its first location is the worker that has pinned the snapshot.
+func (r *run) endpoint(ctx context.Context, x *planner.Exchange, schema *ResultSchema, q *directRun) (*flight.FlightEndpoint, error) {
+	partition, err := r.partition(x, schema, q)
+	if err != nil {
+		return nil, err
+	}
+	f, who, expires := r.plan.Fragments[x.Producer], r.cluster.Signer.Caller(ctx), q.began.Add(r.owner.cfg.DirectLife)
+	ticket, err := r.cluster.Signer.Authority().PartitionTicket(&pb.Ticket{
+		QueryId: r.id, Fragment: uint32(f.ID), Exchange: uint32(x.ID), MetadataVersion: r.plan.MetadataVersion,
+		TabletGeneration: r.snap.Generation(f.Assignment.Tablet),
+	}, flightproto.Claims{User: who.User, Roles: who.Roles, Expires: expires, Needs: r.job.Needs}, partition)
+	if err != nil {
+		return nil, err
+	}
+	locations := []*flight.Location{{Uri: directScheme + r.placed.address[f.ID]}}
+	if partition != nil {
+		locations = append(locations, r.otherLocations(f)...)
+	}
+	return &flight.FlightEndpoint{Ticket: &flight.Ticket{Ticket: ticket}, Location: locations, ExpirationTime: timestamppb.New(expires)}, nil
 }
 
 // ParseDirectTicket decodes the ticket of a direct endpoint. It returns nil for any other ticket.
@@ -193,6 +207,12 @@ func (c *Coordinator) RenewDirect(ctx context.Context, e *flight.FlightEndpoint,
 	if err := c.cluster.Lease.CheckNeeds(ctx, claims.Needs); err != nil {
 		return nil, err
 	}
+	var partition *pb.Partition
+	if len(ticket.GetPartition()) > 0 {
+		if partition, _, err = authority.OpenPartition(ticket); err != nil {
+			return nil, err
+		}
+	}
 	addr, err := c.workerAt(e.GetLocation())
 	if err != nil {
 		return nil, err
@@ -209,10 +229,12 @@ func (c *Coordinator) RenewDirect(ctx context.Context, e *flight.FlightEndpoint,
 	err = conn.Renew(ctx, &pb.RenewRequest{
 		QueryId: ticket.GetQueryId(), Fragment: ticket.GetFragment(), LeaseMillis: uint32(c.cfg.DirectLife.Milliseconds()), Authorization: authorization,
 	})
-	if err != nil {
+	// A partition does not need its first fragment, which may have been read or lost.
+	spent := retry.IsTransient(err) || sqlstate.CodeOf(err) == sqlstate.ObjectInUse
+	if err != nil && (partition == nil || !spent) {
 		return nil, err
 	}
-	renewed, err := authority.ClientTicket(ticket, *claims)
+	renewed, err := authority.PartitionTicket(ticket, *claims, partition)
 	if err != nil {
 		return nil, err
 	}

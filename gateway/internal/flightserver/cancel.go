@@ -14,6 +14,9 @@ func (s *results) CancelFlightInfo(ctx context.Context, req *flight.CancelFlight
 		return flight.CancelFlightInfoResult{Status: flight.CancelStatusCancelled}, fail(ctx, s.engine, err)
 	}
 	for _, e := range req.GetInfo().GetEndpoint() {
+		if found, err := s.coordinator.CancelPartitions(ctx, e.GetTicket()); found {
+			return flight.CancelFlightInfoResult{Status: flight.CancelStatusCancelled}, fail(ctx, s.engine, err)
+		}
 		handle, _ := statementHandle(e.GetTicket())
 		t, err := s.verifyTicket(ctx, []byte(handle))
 		if err != nil || !s.cancelTicket(t) {

@@ -1,0 +1,99 @@
+package worker
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow/flight"
+
+	"skein/catalog"
+	"skein/flightproto"
+	"skein/flightproto/pb"
+	"skein/internal/metastore"
+	"skein/planner"
+	"skein/sqlstate"
+)
+
+// getPartition serves an authorized ticket from the plan that it carries. Each such read is a query of its own, which a
+// cancel of the ticket's statement ends.
+func (s *fragmentService) getPartition(ticket *pb.Ticket, stream flight.FlightService_DoGetServer) error {
+	partition, claims, err := s.auth.authority.OpenPartition(ticket)
+	if err != nil {
+		return err
+	}
+	timedOut := flightproto.WithReason(flightproto.Cancelled,
+		sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to statement timeout").WithHint("Run the statement again."))
+	limited, left := partition.GetDeadlineUnixMillis() != 0, time.UnixMilli(partition.GetDeadlineUnixMillis()).Sub(s.now())
+	if limited && left <= 0 {
+		return timedOut
+	}
+	q, err := s.startPartition(stream.Context(), partition.GetStart(), claims)
+	if err != nil {
+		return err
+	}
+	if limited {
+		defer time.AfterFunc(left, func() { s.registry.fail(q, timedOut) }).Stop()
+	}
+	out, start, err := s.registry.claim(q.id, planner.FragmentID(ticket.GetFragment()), planner.ExchangeID(ticket.GetExchange()), 0)
+	if err != nil {
+		return err
+	}
+	return s.stream(out, start, ticket, stream)
+}
+
+// altered reports whether a fragment's table has changed since its start. Its scan would fail, unlike that of a partition.
+func (s *fragmentService) altered(f *fragment) bool {
+	scan, ok := f.plan.Operators[0].(*planner.TabletScan)
+	if !ok || scan.Table.AsOf != 0 {
+		return false
+	}
+	now, ok := s.node.Metadata().Table(scan.Table.ID)
+	return ok && now.Version != scan.Table.Version
+}
+
+// startPartition registers the fragment of a partition, for the user of its ticket.
+func (s *fragmentService) startPartition(ctx context.Context, request *pb.StartRequest, ticket *flightproto.Claims) (_ *query, err error) {
+	if err := s.replicas.awaitMetadata(ctx, request.GetMetadataVersion()); err != nil {
+		return nil, err
+	}
+	meta := s.node.Metadata()
+	request.QueryId = ticket.Subject + "+" + rand.Text()
+	request.MetadataVersion = meta.Version // Tablets that were added since have no rows of this partition.
+	request.Authorization, err = s.auth.authority.Sign(flightproto.Claims{
+		User: ticket.User, Subject: request.QueryId, Expires: s.now().Add(s.cfg.maxLease),
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, op := range request.GetFragments()[0].GetOperators() {
+		if scan := op.GetTabletScan(); scan != nil && len(request.GetUncommitted()) == 0 {
+			followSplits(meta, scan)
+		}
+	}
+	q, _, err := s.register(ctx, request)
+	return q, err
+}
+
+// followSplits makes a scan read the tablets into which its own were split. It leaves a tablet whose rows cannot be told
+// from others any more, so the scan fails: one that was merged, or one of which it reads a range of row ids.
+func followSplits(meta *metastore.MetaSnapshot, scan *pb.TabletScan) {
+	ranges := scan.GetRanges()
+	if len(ranges) == 0 {
+		ranges = []*pb.TabletRange{{TabletId: scan.GetTabletId()}}
+	}
+	for _, s := range meta.Successors { // Their ids ascend, so a tablet comes before its successors.
+		at := slices.IndexFunc(ranges, func(r *pb.TabletRange) bool {
+			return catalog.TabletID(r.GetTabletId()) == s.Tablet && r.GetFirstRow() == 0 && r.GetEndRow() == 0
+		})
+		if at < 0 || len(s.Followers) < 2 {
+			continue
+		}
+		ranges = slices.Delete(ranges, at, at+1)
+		for _, id := range s.Followers {
+			ranges = append(ranges, &pb.TabletRange{TabletId: uint64(id)})
+		}
+		scan.TabletId, scan.Ranges = ranges[0].GetTabletId(), ranges
+	}
+}
