@@ -152,7 +152,7 @@ UPGRADE_TESTS := Upgrade|Release|Conversion
 .PHONY: test-long-packages
 test-long-packages: $(RUNPART) ## Run the packages other than e2e and e2e/archive that have long or reduced tests, at full size
 	$(GOTEST) $(BY_LONG_TEST) -timeout 30m $(TEST_FLAGS) \
-	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -vx -e ./e2e -e ./e2e/archive -e ./e2e/faults)
+	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -vx -e ./e2e -e ./e2e/archive -e ./e2e/faults -e ./e2e/restarts)
 
 .PHONY: test-long-e2e
 test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
@@ -165,6 +165,10 @@ test-archive: build $(RUNPART) ## Follow clusters through kills and outages, and
 .PHONY: test-damage
 test-damage: build ## Damage each kind of file on one node and on one of three workers, and fail their volumes
 	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) -count=1 -timeout 180m ./e2e/damage $(TEST_FLAGS)
+
+.PHONY: test-restarts
+test-restarts: build $(RUNPART) ## Restart, kill and upgrade the workers of running exports and loads
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) $(BY_LONG_TEST) -count=1 -timeout 30m ./e2e/restarts $(TEST_FLAGS)
 
 .PHONY: test-faults
 test-faults: build ## Run reads, writes and DDL beside each fault of one worker, disk, link or client

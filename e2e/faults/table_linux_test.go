@@ -24,6 +24,7 @@ type fault struct {
 
 var table = []fault{
 	{name: "killed worker", begin: kill, health: noAnswer},
+	{name: "graceful restart", begin: stop, health: noAnswer},
 	{name: "frozen worker", begin: freeze, health: noAnswer},
 	{name: "stalled disk", prepare: useVolumes, begin: stallDisk, health: stalledDisk},
 	{name: "slow disk", prepare: useVolumes, begin: slowDownDisk, health: slowDisk},
@@ -37,6 +38,11 @@ var table = []fault{
 
 func kill(l *lab) (end func()) {
 	l.Workers[l.faulty].Kill()
+	return func() { l.startWorker(l.faulty) }
+}
+
+func stop(l *lab) (end func()) {
+	l.Workers[l.faulty].Stop()
 	return func() { l.startWorker(l.faulty) }
 }
 
