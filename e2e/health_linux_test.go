@@ -30,15 +30,15 @@ func TestHealthSummary(t *testing.T) {
 	harness.Until(t, conn, faults, "none")
 
 	harness.NoError(t, c.Workers[2].Cmd.Process.Signal(syscall.SIGSTOP))
-	harness.Until(t, conn, faults, "meta_quorum:warning replicas:warning tablet_quorums:warning workers:warning")
+	harness.Until(t, conn, faults, "fault_tolerance:warning meta_quorum:warning replicas:warning tablet_quorums:warning workers:warning")
 	harness.Until(t, conn, tablets, "degraded,3")
 	harness.ExpectRows(t, conn, "SELECT summary LIKE '%Unknown on node 3.%', status <> 'ok' FROM skein.health WHERE name = 'disk'", "true,true")
 
 	c.Workers[1].Kill()
-	harness.Until(t, conn, faults, "meta_quorum:critical replicas:warning tablet_quorums:critical workers:warning")
+	harness.Until(t, conn, faults, "fault_tolerance:unknown meta_quorum:critical replicas:warning tablet_quorums:critical workers:warning")
 	harness.ExpectRows(t, conn, tablets, "no quorum,2 3")
 	c.Workers[0].Kill()
-	harness.Until(t, conn, faults, "meta_quorum:critical replicas:warning tablet_quorums:critical workers:critical")
+	harness.Until(t, conn, faults, "fault_tolerance:unknown meta_quorum:critical replicas:warning tablet_quorums:critical workers:critical")
 
 	// A gateway that starts now has no metadata, and says so.
 	c.Workers[2].Kill()

@@ -26,7 +26,8 @@ const maxLag = 5000
 // group is the state of a Raft group, according to the reachable workers.
 type group struct {
 	members, wanted int
-	leader          catalog.NodeID // 0 for none
+	nodes           []catalog.NodeID // of the members
+	leader          catalog.NodeID   // 0 for none
 	// Each member is in at most one list. A member is absent if its worker is reachable, but the member is not running
 	// there or has no leader.
 	unreachable, absent, stopped, behind []catalog.NodeID
@@ -67,6 +68,7 @@ func (s *State) tabletGroup(t *catalog.Table, tablet *catalog.Tablet) group {
 	g := group{members: len(tablet.Replicas), wanted: t.Replicas, leader: s.leader(s.Meta.Running(tablet))}
 	furthest := s.furthest(tablet)
 	for _, replica := range tablet.Replicas {
+		g.nodes = append(g.nodes, replica.Node)
 		status := s.replica(replica.Node, tablet.ID)
 		if status != nil && status.Findings.Damage != "" {
 			g.damaged++
@@ -98,7 +100,7 @@ func (s healthChecker) metaGroup() (g group) {
 		if !n.Voter && len(nodes) > 1 { // The worker of skein dev does not record its vote.
 			continue
 		}
-		g.members++
+		g.members, g.nodes = g.members+1, append(g.nodes, n.ID)
 		if w := s.worker(n.ID); w == nil {
 			g.unreachable = append(g.unreachable, n.ID)
 		} else if w.MetaLeader == 0 && g.leader != 0 {
