@@ -199,7 +199,10 @@ func (n *Node) heartbeat(ctx context.Context) {
 	// needs a heartbeat.
 	for first := positionOf(n).joinsItself(); first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
 		trying, cancel := context.WithTimeout(ctx, registerTimeout)
-		_, err := n.meta.command(trying, metastore.Heartbeat{Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied()})
+		_, err := n.meta.command(trying, metastore.Heartbeat{
+			Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied(),
+			Congested: n.host.congestion.local() && n.meta.Local().Compatibility.Open(metastore.PacedJobsGate),
+		})
 		cancel()
 		// A removed node keeps running while it is a voter, because the meta group may need it for its quorum.
 		if own, _ := n.meta.Local().Node(n.identity.Node); err == nil || own.Voter && !own.Lost && sqlstate.CodeOf(err) == sqlstate.ObjectNotInState {

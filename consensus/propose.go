@@ -71,6 +71,8 @@ func (g *group) proposeEntry(ctx context.Context, entry []byte, deferred bool) (
 			return sm.Result{}, fmt.Errorf("waiting for proposals in flight: %w", err)
 		}
 		defer g.host.inFlight.Release(weight)
+	} else {
+		defer func(began time.Time) { g.host.congestion.observe(g.id, time.Since(began), failure) }(time.Now())
 	}
 	session := g.host.raft.GetNoOPSession(g.id)
 	if deferred {

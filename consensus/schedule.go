@@ -22,7 +22,7 @@ func (n *Node) schedule(ctx context.Context) {
 	scheduler.Run(ctx, scheduler.Config{
 		NodeID: h.cfg.NodeID, Host: schedulerHost{h}, Meta: schedulerMeta{n.meta},
 		Store: h.cfg.Store, Clock: h.clock, Logger: h.log, LockMover: h.replicas.lockMover,
-		BalanceEvery: h.cfg.BalanceEvery, SurveyEvery: h.cfg.surveyEvery, Fault: h.cfg.reshape,
+		BalanceEvery: h.cfg.BalanceEvery, SurveyEvery: h.cfg.surveyEvery, Fault: h.cfg.reshape, Congested: h.congestion.anywhere,
 	})
 }
 

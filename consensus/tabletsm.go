@@ -6,6 +6,7 @@ import (
 
 	sm "github.com/lni/dragonboat/v4/statemachine"
 
+	"skein/consensus/internal/syncutil"
 	"skein/internal/base/hlc"
 	"skein/sqlstate"
 	"skein/storage"
@@ -122,7 +123,8 @@ func (t *tabletSM) reportDamage(err error) {
 
 // SaveSnapshot implements statemachine.IOnDiskStateMachine.
 func (t *tabletSM) SaveSnapshot(view any, w io.Writer, stopc <-chan struct{}) error {
-	return t.saveSnapshot(view, w, stopc, t.reportDamage)
+	paced := pacedWriter{w, syncutil.NewDutyCycle(t.host.congestion.anywhere), stopc}
+	return t.saveSnapshot(view, paced, stopc, t.reportDamage)
 }
 
 // RecoverFromSnapshot implements statemachine.IOnDiskStateMachine.

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -33,11 +34,11 @@ type tabletLoad struct {
 	busy       int    // consecutive surveys above split_load
 }
 
-// survey starts the due splits and merges of the tablets that this node leads. One goroutine calls it.
-func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot, replicas []Replica) {
+// survey measures the tablets that this node leads. One goroutine calls it.
+func (r *reshaper) survey(snapshot *metastore.MetaSnapshot, replicas []Replica) {
 	large, bound := uint64(snapshot.SettingInt(metastore.SettingSplitBytes)), uint64(snapshot.SettingInt(metastore.SettingSplitLoad))
 	loads, now := r.loads, time.Now()
-	strained := map[catalog.TableID]bool{} // the tables with a tablet that is large or busy
+	r.strained = map[catalog.TableID]bool{}
 	for _, replica := range replicas {
 		if !replica.Healthy || !replica.Leader {
 			continue
@@ -49,12 +50,43 @@ func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot,
 			loads[replica.Tablet] = load
 		}
 		if *load = next; load.busy >= busySurveys || replica.Data.LiveBytes() > large {
-			strained[replica.Data.Table().ID] = true
+			r.strained[replica.Data.Table().ID] = true
 		}
 	}
 	maps.DeleteFunc(loads, func(_ catalog.TabletID, l *tabletLoad) bool { return !l.at.Equal(now) })
 	maps.DeleteFunc(r.refused, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
 	maps.DeleteFunc(r.indivisible, func(id catalog.TabletID, _ uint64) bool { return loads[id] == nil })
+}
+
+// errPostponed says that a due split or merge waits for others to end.
+var errPostponed = errors.New("the cluster runs enough jobs")
+
+// withinBudget starts a split or merge if the budget has room. start must pass its argument on as UnseenJobs.
+func (r *reshaper) withinBudget(start func(unseen uint64) (metastore.TableReply, error)) error {
+	snapshot := r.Meta.Local()
+	if r.budget(snapshot).reshapes <= 0 {
+		return errPostponed
+	}
+	unseen := unseenJobs(snapshot)
+	_, err := start(unseen)
+	if sqlstate.CodeOf(err) == sqlstate.ObjectInUse && unseenJobs(r.Meta.Local()) != unseen { // Another node was faster.
+		return errPostponed
+	}
+	return err
+}
+
+// split starts a split within the budget. at is nil for the middle.
+func (r *reshaper) split(ctx context.Context, id catalog.TabletID, at *catalog.Splitter) error {
+	return r.withinBudget(func(unseen uint64) (metastore.TableReply, error) {
+		return r.Meta.SplitTablet(ctx, metastore.SplitTablet{
+			RequestID: uuid.NewString(), Tablet: id, At: at, Automatic: true, AtUnixMS: time.Now().UnixMilli(), UnseenJobs: unseen,
+		})
+	})
+}
+
+// startDue starts the due splits and merges of the surveyed tablets.
+func (r *reshaper) startDue(ctx context.Context, snapshot *metastore.MetaSnapshot) {
+	r.postponed = false
 	shapes, gone := map[catalog.TableID]*shape{}, map[catalog.NodeID]bool{}
 	for _, n := range snapshot.Nodes {
 		gone[n.ID] = n.State == metastore.NodeRemoved || r.Host.Unreachable(n.RaftAddress)
@@ -63,7 +95,7 @@ func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot,
 		shapes[s.table.ID] = s
 	}
 	for _, t := range append(slices.Clip(snapshot.Tables), metastore.StateTables(snapshot)...) {
-		if shapes[t.ID] == nil && !strained[t.ID] { // It is one small tablet.
+		if shapes[t.ID] == nil && !r.strained[t.ID] { // It is one small tablet.
 			continue
 		}
 		policy, automatic := snapshot.SpreadPolicy(t)
@@ -82,6 +114,9 @@ func (r *reshaper) survey(ctx context.Context, snapshot *metastore.MetaSnapshot,
 		}
 		if idle && !tried {
 			err = r.suggest(ctx, snapshot, t, mayMerge)
+		}
+		if r.postponed = errors.Is(err, errPostponed); r.postponed {
+			return
 		}
 		if err != nil && ctx.Err() == nil && sqlstate.CodeOf(err) != sqlstate.ObjectInUse {
 			r.Logger.Warn("a tablet could not be split or merged", "table", t.QualifiedName(), "error", err)
@@ -143,9 +178,7 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 		if r.liveBytes(tablet.ID) <= large && !busy || r.checkCopy(snapshot, tablet) != nil {
 			continue
 		}
-		_, err := r.Meta.SplitTablet(ctx, metastore.SplitTablet{
-			RequestID: uuid.NewString(), Tablet: tablet.ID, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
-		})
+		err := r.split(ctx, tablet.ID, nil)
 		if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
 			r.refused[tablet.ID] = t.Layout + 1 // Do not retry until the table's layout changes.
 			return err
@@ -159,8 +192,11 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 			next++ // Any two tablets of a keyless table can be merged.
 		}
 		if lower, upper := &t.Tablets[i], &t.Tablets[next]; r.small(snapshot, lower, upper, large) && mayMerge(i, next) {
-			_, err := r.Meta.Submit(ctx, metastore.ReshapeTablets{
-				RequestID: uuid.NewString(), Kind: metastore.JobMerge, Tablets: []catalog.TabletID{lower.ID, upper.ID}, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
+			err := r.withinBudget(func(unseen uint64) (metastore.TableReply, error) {
+				return r.Meta.Submit(ctx, metastore.ReshapeTablets{
+					RequestID: uuid.NewString(), Kind: metastore.JobMerge, Tablets: []catalog.TabletID{lower.ID, upper.ID},
+					Automatic: true, AtUnixMS: time.Now().UnixMilli(), UnseenJobs: unseen,
+				})
 			})
 			if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
 				continue // Their replicas are on different nodes.

@@ -163,8 +163,8 @@ func resizing(t *catalog.Table) bool {
 // plan makes a plan and reports whether its optional steps should be taken.
 func (b *balancer) plan(snapshot *metastore.MetaSnapshot) (plan placement.Plan, even bool) {
 	nodes, tablets := b.describe(snapshot)
-	plan = placement.Make(nodes, tablets, placement.Limits{
-		Moves: int(snapshot.SettingInt(metastore.SettingRebalanceMoves)) - len(snapshot.Moves), PerNode: movesPerNode,
+	plan = b.budget(snapshot).plan(nodes, tablets, placement.Limits{
+		PerNode:   movesPerNode,
 		Transfers: min(len(tablets), max(planningWork/max(len(tablets), 1), transfersPerRound*len(nodes))),
 	})
 	return plan, snapshot.SettingBool(metastore.SettingRebalance) && allReported(tablets)
@@ -231,7 +231,7 @@ func (b *balancer) round(ctx context.Context) {
 			b.Logger.Debug("no node can accept a replica that must move", "tablet", uint64(m.Tablet), "node", uint64(m.From))
 		}
 		for _, m := range plan.Moves {
-			if even || m.Reason == placement.Evacuate || m.Reason == placement.Relieve || m.Reason == placement.Resize {
+			if even || isRequired(m.Reason) {
 				b.move(ctx, m)
 			}
 		}

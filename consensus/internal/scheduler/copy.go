@@ -42,7 +42,13 @@ func (d *reshape) build(ctx context.Context) (metastore.Job, error) {
 			c.Release()
 		}
 	}()
-	if _, err := d.rounds(ctx); err != nil {
+	// Only the first copy yields. The later rounds must outrun the writes, and the last one blocks them.
+	cycle := syncutil.NewDutyCycle(d.Congested)
+	yielding := func(ctx context.Context, step storage.CopyStep) error {
+		cycle.Yield(ctx.Done())
+		return d.adopt(ctx, step)
+	}
+	if _, err := d.rounds(ctx, yielding); err != nil {
 		return d.job, err
 	}
 	d.reached(FaultBuilt)
@@ -72,7 +78,7 @@ func (d *reshape) build(ctx context.Context) (metastore.Job, error) {
 // catchUp copies in rounds until a round has at most smallRound changes.
 func (d *reshape) catchUp(ctx context.Context) error {
 	for range maxRounds {
-		if changes, err := d.rounds(ctx); err != nil || changes <= smallRound {
+		if changes, err := d.rounds(ctx, d.adopt); err != nil || changes <= smallRound {
 			return err
 		}
 	}
@@ -115,13 +121,13 @@ func (d *reshape) open(ctx context.Context) error {
 }
 
 // rounds copies the new changes of all sources, and returns their number.
-func (d *reshape) rounds(ctx context.Context) (uint64, error) {
+func (d *reshape) rounds(ctx context.Context, adopt func(context.Context, storage.CopyStep) error) (uint64, error) {
 	changes := uint64(0)
 	for i, c := range d.copies {
 		if !d.leads(d.detail.Sources[0].ID) {
 			return 0, fmt.Errorf("not ready: another node leads tablet %d", d.detail.Sources[0].ID)
 		}
-		round, err := c.Round(ctx, func(step storage.CopyStep) error { return d.adopt(ctx, step) })
+		round, err := c.Round(ctx, func(step storage.CopyStep) error { return adopt(ctx, step) })
 		if err != nil {
 			return 0, fmt.Errorf("copying tablet %d: %w", d.detail.Sources[i].ID, err)
 		}

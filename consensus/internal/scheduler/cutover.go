@@ -95,7 +95,7 @@ func (d *reshape) seal(ctx context.Context) (sealed uint64, err error) {
 // publish copies the remaining changes and replaces the sources with the targets. It first closes the targets up to the
 // seal's timestamp, so that they never commit below a read that a source has served.
 func (d *reshape) publish(ctx context.Context, sealed uint64, began time.Time) (metastore.Job, error) {
-	if _, err := d.rounds(ctx); err != nil {
+	if _, err := d.rounds(ctx, d.adopt); err != nil {
 		return d.job, err
 	}
 	if err := d.moveLocks(ctx); err != nil {

@@ -3,9 +3,6 @@ package scheduler
 import (
 	"context"
 	"slices"
-	"time"
-
-	"github.com/google/uuid"
 
 	"skein/catalog"
 	"skein/consensus/placement"
@@ -83,6 +80,8 @@ func (r *reshaper) even(ctx context.Context, snapshot *metastore.MetaSnapshot, s
 		var err error
 		switch {
 		case at != nil:
+		case r.budget(snapshot).reshapes <= 0: // Sampling the rows is work too.
+			err = errPostponed
 		case cuts[cut].Parts > 0:
 			at, err = replica.Quantiles(ctx, t, tablet, cuts[cut].Parts)
 		default:
@@ -95,10 +94,7 @@ func (r *reshaper) even(ctx context.Context, snapshot *metastore.MetaSnapshot, s
 			r.indivisible[tablet.ID] = replica.Rows()
 			continue
 		}
-		_, err = r.Meta.SplitTablet(ctx, metastore.SplitTablet{
-			RequestID: uuid.NewString(), Tablet: tablet.ID, At: at, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
-		})
-		return true, err
+		return true, r.split(ctx, tablet.ID, at)
 	}
 	return false, nil
 }

@@ -24,6 +24,8 @@ type Config struct {
 
 	// LockMover returns nil if the node keeps no locks.
 	LockMover func() lockmove.Mover
+	// Congested reports whether Raft commits are slow on any node.
+	Congested func() bool
 	// BalanceEvery is the mean interval between rounds of the balancer.
 	BalanceEvery time.Duration
 	// SurveyEvery is the interval between checks of tablet size and load. Zero

@@ -91,6 +91,8 @@ type reshaper struct {
 	// or bucket. Such a tablet is sampled again when it has doubled.
 	indivisible map[catalog.TabletID]uint64
 	observer    *observer
+	strained    map[catalog.TableID]bool // the tables with a tablet that is large or busy
+	postponed   bool                     // A due job has not fitted into the budget.
 }
 
 func newReshaper(cfg Config) *reshaper {
@@ -146,7 +148,10 @@ func (r *reshaper) pass(ctx context.Context) {
 		r.surveyed = time.Now()
 		all := r.Host.Replicas()
 		r.releaseStaleSeals(ctx, snapshot, all) // The metadata lists only the newest jobs.
-		r.survey(ctx, snapshot, all)
+		r.survey(snapshot, all)
+		r.startDue(ctx, snapshot)
+	} else if r.postponed && r.budget(snapshot).reshapes > 0 {
+		r.startDue(ctx, snapshot)
 	}
 }
 
