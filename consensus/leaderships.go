@@ -112,7 +112,7 @@ func (l *leaderships) led(needSpace bool) map[*group][]uint64 {
 		add(r.group, others)
 	}
 	if m := l.meta(); m != nil {
-		add(m.sm.group, m.sm.reachableAmong(m.members()))
+		add(m.sm.group(), m.sm.group().reachableAmong(m.members()))
 	}
 	return found
 }
@@ -127,7 +127,7 @@ func (l *leaderships) ledBy(node catalog.NodeID) map[*group][]uint64 {
 	}
 	if m := l.meta(); m != nil {
 		if leader, ok := m.Leader(); ok && leader == node {
-			found[m.sm.group] = m.members()
+			found[m.sm.group()] = m.members()
 		}
 	}
 	return found

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/metagroup"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
 	"skein/sqlstate"
@@ -25,6 +26,7 @@ const (
 type Meta struct {
 	host       *Host
 	sm         *metaSM
+	replica    *metaReplica
 	founding   MetaFounding
 	forming    forming
 	relocating atomic.Bool // see relocation.go
@@ -46,16 +48,21 @@ func (m *Meta) command(ctx context.Context, request metastore.Request) (metastor
 	if limit := machine.EntryLimit(name); len(entry) > limit {
 		return metastore.TableReply{}, sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition takes %d bytes, at most %d are possible", len(entry), limit)
 	}
-	result, err := m.sm.propose(ctx, entry)
+	var reply []byte
+	err = m.replica.do(ctx, func(g *group) error {
+		result, err := g.propose(ctx, entry)
+		reply = result.Data
+		return err
+	})
 	if err != nil {
 		return metastore.TableReply{}, fmt.Errorf("meta command %s: %w", name, err)
 	}
-	return metastore.DecodeReply(name, result.Data)
+	return metastore.DecodeReply(name, reply)
 }
 
 // Snapshot is a linearizable read of the metadata: the result includes everything committed before the call.
 func (m *Meta) Snapshot(ctx context.Context) (*metastore.MetaSnapshot, error) {
-	if err := m.sm.readIndex(ctx); err != nil {
+	if err := m.replica.do(ctx, func(g *group) error { return g.readIndex(ctx) }); err != nil {
 		return nil, fmt.Errorf("reading the meta group: %w", err)
 	}
 	return m.Local(), nil
@@ -73,14 +80,16 @@ func (m *Meta) Watch(ctx context.Context, after uint64, wait time.Duration) (uin
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	for {
-		changed, stopped := m.sm.version.Next(), m.sm.closed
+		changed, g := m.sm.version.Next(), m.sm.group()
 		if v := m.Local().Version; v > after {
 			return v, nil
 		}
 		select {
 		case <-changed:
-		case <-stopped:
-			return 0, fmt.Errorf("watching the meta group: %w", ErrNotReady)
+		case <-g.closed:
+			if m.replica.successor(g) == 0 || !m.replica.awaitOpen(ctx) {
+				return 0, fmt.Errorf("watching the meta group: %w", ErrNotReady)
+			}
 		case <-timer.C:
 			return m.Local().Version, nil
 		case <-ctx.Done():
@@ -90,12 +99,12 @@ func (m *Meta) Watch(ctx context.Context, after uint64, wait time.Duration) (uin
 }
 
 // IsLeader reports whether this node leads the meta group.
-func (m *Meta) IsLeader() bool { return m.sm.leaderReplica() == m.sm.replica }
+func (m *Meta) IsLeader() bool { return m.sm.group().leads() }
 
 // Leader returns the meta group's leader as far as this node knows.
 func (m *Meta) Leader() (catalog.NodeID, bool) {
-	id := m.sm.leaderReplica()
-	return catalog.NodeID(id), id != 0
+	id := m.sm.group().leaderReplica()
+	return metagroup.Node(id), id != 0
 }
 
 // MetaStatus is the state of a node's replica of the meta group.

@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lni/dragonboat/v4"
-
 	"skein/catalog"
+	"skein/consensus/internal/metagroup"
 	"skein/internal/metastore"
 )
 
@@ -26,18 +25,9 @@ type MetaFounding struct {
 // block. StartMeta returns when the replica is open, whether or not there is a
 // quorum.
 func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(*metastore.MetaSnapshot)) (*Meta, error) {
-	records := h.cfg.Store.Records(catalog.MetaGroupID)
-	g := newGroup(h, catalog.MetaGroupID, uint64(h.cfg.NodeID), h.log.With("group", "meta"))
-	machine := newMetaSM(g, records, onChange)
+	machine := newMetaSM(h, h.cfg.Store.Records(catalog.MetaGroupID), onChange)
 	meta := &Meta{host: h, sm: machine, founding: found}
-	meta.blocks = newSequenceBlocks(meta)
-	g.nodes = func() map[uint64]catalog.NodeID {
-		voters := map[uint64]catalog.NodeID{}
-		for _, id := range meta.members() {
-			voters[id] = catalog.NodeID(id)
-		}
-		return voters
-	}
+	meta.replica, meta.blocks = &metaReplica{meta: meta}, newSequenceBlocks(meta)
 	if err := machine.reload(); err != nil {
 		return nil, err // Fail here, because dragonboat ends the process if Open fails.
 	}
@@ -46,26 +36,11 @@ func (h *Host) StartMeta(ctx context.Context, found MetaFounding, onChange func(
 		return nil, err
 	}
 	h.book.Update(local.Nodes, h.cfg.NodeID, h.cfg.Told)
-	group := founding{strict: found.Founders != nil}
-	if found.Founders != nil {
-		group.members = make(map[uint64]dragonboat.Target, len(found.Founders))
-	}
-	for _, id := range found.Founders {
-		group.members[uint64(id)] = h.book.Target(id)
-	}
-	g.learner = found.Founders == nil
-	alone := found.Standalone && len(found.Founders) == 1
-	g.singleReplica.Store(alone)
-	g.onlyVoter = !alone && len(found.Founders) == 1 && countVoters(local) <= 1
-	if err := h.startGroup(ctx, g, group, records.Applied(), machine); err != nil {
-		return nil, fmt.Errorf("starting the meta group: %w", err)
-	}
-	select {
-	case <-g.opened:
-	case <-ctx.Done():
-		return nil, fmt.Errorf("opening the meta group: %w", context.Cause(ctx))
+	if err := meta.replica.start(ctx); err != nil {
+		return nil, err
 	}
 	h.meta.Store(meta)
+	h.background(meta.replica.run)
 	return meta, nil
 }
 
@@ -82,19 +57,26 @@ func (f MetaFounding) check(own catalog.NodeID, local *metastore.MetaSnapshot) e
 }
 
 // members returns the Raft replica ids of the voters, according to the local metadata.
-func (m *Meta) members() []uint64 { return m.founding.voters(m.Local().Nodes) }
+func (m *Meta) members() []uint64 {
+	return m.founding.voters(m.Local().Nodes, m.host.registry.Members(catalog.MetaGroupID))
+}
 
-// voters lists the nodes that vote, in order. A founder votes from the group's start until its
-// removal, although the metadata records its vote only later.
-func (f MetaFounding) voters(nodes []metastore.NodeInfo) []uint64 {
+// voters lists the replicas that vote, in order, given the ids of all members. A founder votes from the group's start until
+// its demotion or removal, although the metadata records its vote only later.
+func (f MetaFounding) voters(nodes []metastore.NodeInfo, members []uint64) []uint64 {
+	latest := map[catalog.NodeID]uint64{}
+	for _, id := range members {
+		latest[metagroup.Node(id)] = max(latest[metagroup.Node(id)], id)
+	}
 	var ids []uint64
 	for _, n := range nodes {
 		if n.Voter {
-			ids = append(ids, uint64(n.ID))
+			ids = append(ids, max(uint64(n.ID), latest[n.ID]))
 		}
 	}
 	for _, id := range f.Founders {
-		if !slices.ContainsFunc(nodes, func(n metastore.NodeInfo) bool { return n.ID == id && (n.Voter || n.State == metastore.NodeRemoved) }) {
+		recorded := func(n metastore.NodeInfo) bool { return n.ID == id && (n.Voter || n.State == metastore.NodeRemoved) }
+		if demoted := latest[id] > uint64(id); !demoted && !slices.ContainsFunc(nodes, recorded) {
 			ids = append(ids, uint64(id))
 		}
 	}

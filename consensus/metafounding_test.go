@@ -21,7 +21,7 @@ func TestFoundersVoteBeforeTheMetadataSaysSo(t *testing.T) {
 			[]uint64{1, 3, 4},
 		},
 	} {
-		if got := founding.voters(c.nodes); !slices.Equal(got, c.want) {
+		if got := founding.voters(c.nodes, nil); !slices.Equal(got, c.want) {
 			t.Errorf("%s: the voters are %v, want %v", name, got, c.want)
 		}
 	}

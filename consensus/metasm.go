@@ -20,7 +20,9 @@ import (
 
 // metaSM is the meta group's state machine. It keeps the state in memory, and its records in the worker's store.
 type metaSM struct {
-	*group
+	host *Host
+	// running is the replica that drives the state machine. metaReplica replaces it only after it has closed.
+	running atomic.Pointer[group]
 	records *storage.Records
 
 	// mu guards state against inspect. dragonboat never runs Update and RecoverFromSnapshot concurrently.
@@ -38,16 +40,22 @@ type metaSM struct {
 
 var _ sm.IOnDiskStateMachine = (*metaSM)(nil)
 
-func newMetaSM(g *group, records *storage.Records, onChange func(*metastore.MetaSnapshot)) *metaSM {
-	m := &metaSM{group: g, records: records, onChange: onChange}
+func newMetaSM(h *Host, records *storage.Records, onChange func(*metastore.MetaSnapshot)) *metaSM {
+	m := &metaSM{host: h, records: records, onChange: onChange}
 	m.current.Store(machine.NewState().Snapshot())
 	return m
 }
 
+// group returns the local replica. A demotion replaces it, so a caller must not keep it.
+func (m *metaSM) group() *group { return m.running.Load() }
+
+// Close implements statemachine.IOnDiskStateMachine.
+func (m *metaSM) Close() error { return m.group().Close() }
+
 // Open implements statemachine.IOnDiskStateMachine. The state is loaded already.
 func (m *metaSM) Open(stopc <-chan struct{}) (uint64, error) {
 	applied := m.records.Applied()
-	m.open(stopc, applied)
+	m.group().open(stopc, applied)
 	return applied, nil
 }
 
@@ -79,7 +87,7 @@ func (m *metaSM) snapshot() *metastore.MetaSnapshot {
 func inspect(m *metaSM, f func(*machine.State) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.state == nil || m.err() != nil {
+	if m.state == nil || m.group().err() != nil {
 		return fmt.Errorf("reading the meta group: %w", ErrNotReady)
 	}
 	return f(m.state)
@@ -98,7 +106,7 @@ func (m *metaSM) publish() {
 // Update implements statemachine.IOnDiskStateMachine. It writes the records of all entries atomically with the last
 // index.
 func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
-	if m.err() != nil {
+	if m.group().err() != nil {
 		return failEntries(entries), nil
 	}
 	m.mu.Lock()
@@ -119,7 +127,7 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 			}
 		}
 		if err != nil {
-			m.fail(fmt.Sprintf("applying meta log entry %d", entries[i].Index), err)
+			m.group().fail(fmt.Sprintf("applying meta log entry %d", entries[i].Index), err)
 			return failEntries(entries), nil
 		}
 		entries[i].Result = sm.Result{Value: resultApplied, Data: answer}
@@ -127,7 +135,7 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	}
 	last := entries[len(entries)-1].Index
 	if err := m.persist(last); err != nil {
-		m.fail(fmt.Sprintf("writing meta records at log entry %d", last), err)
+		m.group().fail(fmt.Sprintf("writing meta records at log entry %d", last), err)
 		return failEntries(entries), nil
 	}
 	switch m.state.TakeChange() {
@@ -142,7 +150,7 @@ func (m *metaSM) Update(entries []sm.Entry) ([]sm.Entry, error) {
 	if m.state.Advisory.TakeGranted() {
 		m.granted.Notify()
 	}
-	m.recordApplied(last, size)
+	m.group().recordApplied(last, size)
 	return entries, nil
 }
 
@@ -165,16 +173,16 @@ func (m *metaSM) persist(applied uint64) error {
 func (m *metaSM) Lookup(any) (any, error) { return m.current.Load(), nil }
 
 // Sync implements statemachine.IOnDiskStateMachine.
-func (m *metaSM) Sync() error { return m.sync(m.records.Sync) }
+func (m *metaSM) Sync() error { return m.group().sync(m.records.Sync) }
 
 // PrepareSnapshot implements statemachine.IOnDiskStateMachine.
 func (m *metaSM) PrepareSnapshot() (any, error) {
-	return m.prepareSnapshot(m.records.PrepareSnapshot()), nil
+	return m.group().prepareSnapshot(m.records.PrepareSnapshot()), nil
 }
 
 // SaveSnapshot implements statemachine.IOnDiskStateMachine.
 func (m *metaSM) SaveSnapshot(view any, w io.Writer, stopc <-chan struct{}) error {
-	return m.saveSnapshot(view, w, stopc, func(error) {})
+	return m.group().saveSnapshot(view, w, stopc, func(error) {})
 }
 
 // RecoverFromSnapshot implements statemachine.IOnDiskStateMachine.
@@ -183,5 +191,5 @@ func (m *metaSM) RecoverFromSnapshot(r io.Reader, stopc <-chan struct{}) error {
 	if err == nil {
 		err = m.reload()
 	}
-	return m.recovered(err, stopc)
+	return m.group().recovered(err, stopc)
 }

@@ -1,18 +1,19 @@
 package consensus
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/raftio"
 
 	"skein/catalog"
+	"skein/consensus/internal/metagroup"
 	"skein/consensus/internal/syncutil"
 	"skein/internal/metastore"
 )
@@ -26,207 +27,183 @@ const (
 	maxHeartbeatAge = 4 * metastore.HeartbeatInterval
 	// maxPromotionLag is how many entries a learner may be behind and still be promoted.
 	maxPromotionLag = 1000
+	// probeTimeout is how long a member may take to store an entry and still count as alive.
+	probeTimeout = 2 * time.Second
 )
 
-// metaMembership keeps the meta group's Raft membership in line with the nodes in the metadata. Every node runs one,
-// but only the leader's acts. It derives one change at a time from the current state, so a change may be interrupted or
-// repeated:
-//
-//   - A new node is added as a learner.
-//   - While there are fewer voters than the setting meta_voters asks for, learners that are alive and caught up are
-//     promoted. The target is always odd, because an even number of voters tolerates no more failures than one fewer.
-//   - A removed node leaves the group after its replacement, if any, has been promoted. A removed leader transfers its
-//     leadership first.
-//
-// A voter is removed only while a majority of the remaining voters is alive. Otherwise the removal itself could cost
-// the group its quorum.
+// metaMembership makes the changes to the meta group's Raft membership that package metagroup chooses. Every node runs
+// one, but only the leader's acts.
 type metaMembership struct {
 	host *Host
 	meta *Meta
-	now  func() time.Time
+	// silences are kept on followers too, so that an election does not postpone a replacement.
+	silences map[catalog.NodeID]silence
+	measured time.Time
+}
+
+// silence is how long a node's last heartbeat has stayed the same, by the local clock.
+type silence struct {
+	last   metastore.Heartbeat
+	length time.Duration
 }
 
 func newMetaMembership(h *Host, m *Meta) *metaMembership {
-	return &metaMembership{host: h, meta: m, now: time.Now}
+	return &metaMembership{host: h, meta: m, silences: map[catalog.NodeID]silence{}, measured: time.Now()}
 }
 
 func (s *metaMembership) run(ctx context.Context) {
-	for {
-		changed := s.meta.sm.changed.Next()
-		if s.meta.IsLeader() {
-			if err := s.pass(ctx); err != nil && ctx.Err() == nil {
+	for ctx.Err() == nil {
+		elected := s.meta.sm.group().changed.Next()
+		if s.measureSilences(); s.meta.IsLeader() {
+			changed, err := s.pass(ctx)
+			if err != nil && ctx.Err() == nil {
 				s.host.log.Warn("changing the meta group's membership failed, will retry", "error", err)
 			}
-		} else {
-			select { // A follower only waits for a change of leader.
-			case <-changed:
+			if changed { // A demoted node is cut off from the metadata until the next change.
 				continue
-			case <-ctx.Done():
-				return
 			}
 		}
-		if !syncutil.Sleep(ctx, membershipInterval/2+rand.N(membershipInterval)) {
-			return
+		select {
+		case <-elected:
+		case <-time.After(membershipInterval/2 + rand.N(membershipInterval)):
+		case <-ctx.Done():
 		}
 	}
+}
+
+// measureSilences counts neither a time without a leader nor a pause of this process against the other nodes.
+func (s *metaMembership) measureSilences() {
+	elapsed := min(time.Since(s.measured), membershipTimeout)
+	s.measured = time.Now()
+	if _, led := s.meta.Leader(); !led {
+		return
+	}
+	seen, now := s.meta.Local().Seen, map[catalog.NodeID]silence{}
+	for _, id := range s.host.registry.Members(catalog.MetaGroupID) {
+		node := metagroup.Node(id)
+		now[node] = silence{last: seen[node]}
+		if before, known := s.silences[node]; known && before.last == seen[node] {
+			now[node] = silence{before.last, before.length + elapsed}
+		}
+	}
+	s.silences = now
 }
 
 // pass makes the next change, if one is due.
-func (s *metaMembership) pass(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, membershipTimeout)
+func (s *metaMembership) pass(ctx context.Context) (changed bool, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout+membershipTimeout)
 	defer cancel()
+	g := s.meta.sm.group()
+	term := g.raftLeader()
 	members, err := s.host.raft.SyncGetShardMembership(ctx, catalog.MetaGroupID)
 	if err != nil {
 		if temporary(err) || errors.Is(err, dragonboat.ErrShardNotFound) || errors.Is(err, dragonboat.ErrClosed) {
-			return nil // no quorum, or stopping
+			return false, nil // no quorum, or stopping
 		}
-		return fmt.Errorf("reading the members: %w", err)
+		return false, fmt.Errorf("reading the members: %w", err)
 	}
-	snapshot := s.meta.Local()
-	if err := s.record(ctx, snapshot, members); err != nil {
-		return err
+	view := s.view(members)
+	if err := s.record(ctx, view); err != nil {
+		return false, err
 	}
-	step := nextMemberChange(snapshot, members, s.alive(ctx, snapshot), uint64(s.host.cfg.NodeID))
-	return s.apply(ctx, step)
+	change := view.Next()
+	if change.Action != "" && change.Action != metagroup.Add {
+		if err := s.probe(ctx, view); err != nil {
+			return false, err
+		}
+		change = view.Next()
+	}
+	if change.Action == "" {
+		return false, nil
+	}
+	node := metagroup.Node(change.Replica)
+	if err := s.apply(ctx, g, term, change); err != nil {
+		return false, fmt.Errorf("node %d was not %s the meta group: %w", node, change.Action, err)
+	}
+	s.host.log.Info("a node was "+string(change.Action)+" the meta group", "member", uint64(node))
+	return true, nil
+}
+
+// view judges the nodes by their heartbeats. A removed voter sends none, so the probe alone decides for it.
+func (s *metaMembership) view(members *dragonboat.Membership) metagroup.View {
+	snapshot, own := s.meta.Local(), s.host.cfg.NodeID
+	v := metagroup.View{Metadata: snapshot, Members: members, Leader: own, Alive: map[catalog.NodeID]bool{}, Dead: map[catalog.NodeID]bool{}}
+	for _, n := range snapshot.Nodes {
+		beat := snapshot.Seen[n.ID]
+		keepsUp := time.Since(time.UnixMilli(beat.UnixMS)) < maxHeartbeatAge && beat.Applied+maxPromotionLag >= s.meta.Applied()
+		leaving := n.Voter && n.State == metastore.NodeRemoved && !n.Lost
+		if healthy := keepsUp && !s.host.vitals.Of(n.ID).Withdrawn; healthy || leaving || n.ID == own {
+			v.Alive[n.ID] = true
+		}
+	}
+	for node, silence := range s.silences {
+		v.Dead[node] = silence.length >= snapshot.SettingDuration(metastore.SettingRepairAfter)
+	}
+	return v
 }
 
 // record copies the Raft group's set of voters into the metadata.
-func (s *metaMembership) record(ctx context.Context, snapshot *metastore.MetaSnapshot, members *dragonboat.Membership) error {
-	for _, n := range snapshot.Nodes {
-		_, votes := members.Nodes[uint64(n.ID)]
-		if n.Voter == votes {
-			continue
-		}
-		if _, err := s.meta.command(ctx, metastore.SetSeat{RequestID: uuid.NewString(), Node: n.ID, Voter: votes}); err != nil {
-			return fmt.Errorf("recording that node %d votes (%t): %w", n.ID, votes, err)
+func (s *metaMembership) record(ctx context.Context, v metagroup.View) error {
+	for _, n := range v.Metadata.Nodes {
+		if _, votes := v.Members.Nodes[metagroup.Replica(v.Members, n.ID)]; votes != n.Voter {
+			if err := s.recordVote(ctx, n.ID, votes); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-// alive returns the nodes that have a recent heartbeat and have caught up. While a voter is being removed, they must
-// also answer a hello. A removed voter sends no heartbeats, so the hello alone decides for it.
-func (s *metaMembership) alive(ctx context.Context, snapshot *metastore.MetaSnapshot) map[uint64]bool {
-	alive := map[uint64]bool{uint64(s.host.cfg.NodeID): true}
-	for id, beat := range snapshot.Seen {
-		if s.now().Sub(time.UnixMilli(beat.UnixMS)) < maxHeartbeatAge && beat.Applied+maxPromotionLag >= s.meta.Applied() {
-			alive[uint64(id)] = true
-		}
+func (s *metaMembership) recordVote(ctx context.Context, node catalog.NodeID, votes bool) error {
+	if _, err := s.meta.command(ctx, metastore.SetSeat{RequestID: uuid.NewString(), Node: node, Voter: votes}); err != nil {
+		return fmt.Errorf("recording that node %d votes (%t): %w", node, votes, err)
 	}
-	leaving := slices.DeleteFunc(slices.Clone(snapshot.Nodes), func(n metastore.NodeInfo) bool { return !n.Voter || n.State != metastore.NodeRemoved })
-	if len(leaving) == 0 {
-		return alive
-	}
-	for _, n := range leaving {
-		alive[uint64(n.ID)] = true
-	}
-	for _, id := range s.host.transport.Absent(ctx, append(leaving, snapshot.InUse()...)) {
-		delete(alive, uint64(id))
-	}
-	return alive
-}
-
-// majorityWithout reports whether a majority of the voters other than id is alive.
-func majorityWithout(id uint64, members *dragonboat.Membership, alive map[uint64]bool) bool {
-	healthy := 0
-	for other := range members.Nodes {
-		if other != id && alive[other] {
-			healthy++
-		}
-	}
-	return healthy > (len(members.Nodes)-1)/2
-}
-
-// memberAction is a kind of change to the meta group's membership.
-type memberAction int
-
-const (
-	memberNone memberAction = iota
-	memberAdd
-	memberPromote
-	memberRemove
-	memberTransfer // transfers the leadership to the node
-)
-
-type memberChange struct {
-	action memberAction
-	node   uint64
-}
-
-// nextMemberChange chooses the next change. It is a pure function.
-func nextMemberChange(snapshot *metastore.MetaSnapshot, members *dragonboat.Membership, alive map[uint64]bool, leader uint64) memberChange {
-	var removed, candidates []uint64
-	voters := 0 // among the nodes that are not removed
-	for _, n := range snapshot.Nodes {
-		id := uint64(n.ID)
-		_, votes := members.Nodes[id]
-		_, learner := members.NonVotings[id]
-		_, gone := members.Removed[id]
-		switch {
-		case n.State == metastore.NodeRemoved:
-			if votes || learner {
-				removed = append(removed, id)
-			}
-		case votes:
-			voters++
-		case learner:
-			if alive[id] && n.State != metastore.NodeDraining && n.State != metastore.NodeJoining {
-				candidates = append(candidates, id)
-			}
-		case !gone:
-			return memberChange{memberAdd, id}
-		}
-	}
-	want := min(int(snapshot.SettingInt(metastore.SettingMetaVoters)), voters+len(candidates))
-	if want%2 == 0 {
-		want--
-	}
-	if voters < want {
-		return memberChange{memberPromote, candidates[0]}
-	}
-	for _, id := range removed {
-		_, votes := members.Nodes[id]
-		switch {
-		case votes && !majorityWithout(id, members, alive):
-			continue // The group may need it for its quorum.
-		case id == leader:
-			if to := slices.IndexFunc(snapshot.Nodes, func(n metastore.NodeInfo) bool {
-				_, votes := members.Nodes[uint64(n.ID)]
-				return votes && n.State != metastore.NodeRemoved && alive[uint64(n.ID)]
-			}); to >= 0 {
-				return memberChange{memberTransfer, uint64(snapshot.Nodes[to].ID)}
-			}
-			continue
-		}
-		return memberChange{memberRemove, id}
-	}
-	return memberChange{}
-}
-
-func (s *metaMembership) apply(ctx context.Context, step memberChange) error {
-	raft, group := s.host.raft, s.meta.sm.group
-	target := s.host.book.Target(catalog.NodeID(step.node))
-	what := map[memberAction]string{memberAdd: "added to", memberPromote: "given a vote in", memberRemove: "removed from"}[step.action]
-	var err error
-	switch step.action {
-	case memberNone:
-		return nil
-	case memberTransfer:
-		return group.transfer(ctx, step.node)
-	default:
-		_, err = group.retry(ctx, membershipTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
-			switch step.action {
-			case memberAdd:
-				return raft.RequestAddNonVoting(group.id, step.node, target, 0, timeout)
-			case memberPromote:
-				return raft.RequestAddReplica(group.id, step.node, target, 0, timeout)
-			}
-			return raft.RequestDeleteReplica(group.id, step.node, 0, timeout)
-		})
-	}
-	if err != nil {
-		return fmt.Errorf("node %d was not %s the meta group: %w", step.node, cmp.Or(what, "moved in"), err)
-	}
-	s.host.log.Info("a node was "+what+" the meta group", "member", step.node)
 	return nil
+}
+
+// probe commits an entry that changes nothing, and deletes from v.Alive the nodes that do not store it in time. A heartbeat
+// is too old for a change of the quorum, and may be that of a node's former replica.
+func (s *metaMembership) probe(ctx context.Context, v metagroup.View) error {
+	if err := s.recordVote(ctx, v.Leader, true); err != nil {
+		return err
+	}
+	index := s.meta.Applied()
+	for began := time.Now(); ; {
+		now, err := s.host.parking.Progress(catalog.MetaGroupID)
+		if err != nil {
+			return err
+		}
+		lags := func(node catalog.NodeID, _ bool) bool {
+			id := metagroup.Replica(v.Members, node)
+			return max(now.Matched[id], now.Learners[id]) < index
+		}
+		stored := maps.Clone(v.Alive)
+		if maps.DeleteFunc(stored, lags); len(stored) == len(v.Alive) || time.Since(began) >= probeTimeout {
+			maps.DeleteFunc(v.Alive, lags)
+			return nil
+		}
+		if !syncutil.Sleep(ctx, s.host.cfg.RTT) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// apply makes a change that was chosen in a term.
+func (s *metaMembership) apply(ctx context.Context, g *group, term raftio.LeaderInfo, change metagroup.Change) error {
+	if change.Action == metagroup.Transfer {
+		return g.transfer(ctx, change.Replica)
+	}
+	raft, target := s.host.raft, s.host.book.Target(metagroup.Node(change.Replica))
+	_, err := g.retry(ctx, membershipTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
+		switch {
+		case g.raftLeader() != term || !g.leads(): // Raft would forward the request to a leader that may have chosen otherwise.
+			return nil, errors.New("there was an election meanwhile")
+		case change.Action == metagroup.Add:
+			return raft.RequestAddNonVoting(g.id, change.Replica, target, 0, timeout)
+		case change.Action == metagroup.Promote:
+			return raft.RequestAddReplica(g.id, change.Replica, target, 0, timeout)
+		}
+		return raft.RequestDeleteReplica(g.id, change.Replica, 0, timeout)
+	})
+	return err
 }

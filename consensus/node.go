@@ -366,7 +366,7 @@ func (n *Node) founding() MetaFounding {
 }
 
 // Ready reports whether the meta group has had a quorum, this node is registered, and its meta replica has not failed.
-func (n *Node) Ready() bool { return syncutil.IsClosed(n.ready) && n.meta.sm.err() == nil }
+func (n *Node) Ready() bool { return syncutil.IsClosed(n.ready) && n.meta.sm.group().err() == nil }
 
 // Incompatible names the workers that this node refuses because their compatibility
 // version is not adjacent. It returns nil if there are none.

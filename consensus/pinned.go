@@ -35,15 +35,15 @@ func (p pinnedTablet) Sum(ctx context.Context, pace storage.Pace) (state consist
 // pinnedMeta is the checker.Pinned of a replica of the meta group.
 type pinnedMeta struct {
 	*storage.RecordsSnapshot
-	group *group
+	host *Host
 }
 
 func (m *metaSM) pin() (checker.Pinned, error) {
-	if err := m.err(); err != nil {
+	if err := m.group().err(); err != nil {
 		return nil, err
 	}
 	records, err := m.records.PrepareSnapshot()
-	return pinnedMeta{records, m.group}, err
+	return pinnedMeta{records, m.host}, err
 }
 
 // Sum reads every record from disk, so it also finds the damage that would keep the node from starting again.
@@ -53,10 +53,10 @@ func (p pinnedMeta) Sum(ctx context.Context, pace storage.Pace) (consistency.Sta
 	var damage string
 	if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
 		damage = err.Error()
-		p.group.log.Error("the stored records of the meta group are damaged", "error", err)
+		p.host.log.Error("the stored records of the meta group are damaged", "error", err)
 	} else if err != nil {
 		return consistency.State{}, err
 	}
-	p.group.host.ledger.Update(catalog.MetaGroupID, p.group.replica, func(record *ledger.Record) { record.Damage = damage })
+	p.host.ledger.Update(catalog.MetaGroupID, uint64(p.host.cfg.NodeID), func(record *ledger.Record) { record.Damage = damage })
 	return consistency.State{Index: p.Applied(), Rows: sum.Records, Checksum: sum.Value}, err
 }

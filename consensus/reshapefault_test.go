@@ -234,7 +234,7 @@ func othersEnd(t *testing.T, kind metastore.JobKind, point scheduler.FaultPoint,
 	}
 	if !driver {
 		c.eventually(n, func() bool {
-			return n.Host().raft.RequestLeaderTransfer(catalog.MetaGroupID, 1) == nil && n.Meta().sm.leaderReplica() == 1
+			return n.Host().raft.RequestLeaderTransfer(catalog.MetaGroupID, 1) == nil && n.Meta().sm.group().leaderReplica() == 1
 		}, "node 1 does not come to lead the meta group")
 	}
 	reply, err := n.Meta().ReshapeTablets(consensustest.Context(t), reshapeRequest(table, kind))

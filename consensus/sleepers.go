@@ -112,6 +112,9 @@ func (s *sleepers) received(from catalog.NodeID, n sleep.Notice) {
 // hold is sleeper.hold and idlePromise.hold for the replica that a message is for.
 func (s *sleepers) hold(source string, m *raftpb.Message) bool {
 	if m.ShardID == catalog.MetaGroupID {
+		if meta := s.host.Meta(); meta != nil {
+			meta.replica.observe(m.To)
+		}
 		return false
 	}
 	s.host.opener.open(catalog.TabletID(m.ShardID))

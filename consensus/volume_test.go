@@ -121,7 +121,7 @@ func TestAShortLogIsNoticedWithoutGenerations(t *testing.T) {
 	c.createSchema(1, "acknowledged")
 	c.createSchema(1, "confirmed")
 	leader, _ := c.nodes[1].Meta().Leader()
-	term := c.nodes[1].meta.sm.leader.Load().Term
+	term := c.nodes[1].meta.sm.group().leader.Load().Term
 	c.stop(3)
 	generations, err := generation.In(c.config(3).DataDir).Read()
 	copyDirectory(t, old, c.config(3).DataDir)
@@ -130,7 +130,7 @@ func TestAShortLogIsNoticedWithoutGenerations(t *testing.T) {
 	}
 	c.start(3)
 	for ctx := consensustest.Context(t); !errors.Is(c.nodes[3].Refusal(), ErrRolledBack); {
-		if leader == 3 || c.nodes[1].meta.sm.leader.Load().Term != term {
+		if leader == 3 || c.nodes[1].meta.sm.group().leader.Load().Term != term {
 			t.Skip("an election came between, whose winner does not know of the lost entries")
 		}
 		if !syncutil.Sleep(ctx, catchUpPause) {

@@ -42,7 +42,8 @@ func (w withdrawals) run(ctx context.Context) {
 		// The other end of a broken link needs the metadata for the tablets that only it has.
 		lacksFollower := slices.ContainsFunc(own.Broken, func(l vitals.Link) bool { return l.Port == vitals.Raft })
 		if m := w.host.Meta(); lacksFollower && m.IsLeader() {
-			w.handOver(ctx, map[*group][]uint64{m.sm.group: m.sm.reachableAmong(m.members())})
+			g := m.sm.group()
+			w.handOver(ctx, map[*group][]uint64{g: g.reachableAmong(m.members())})
 		}
 	}
 }

@@ -17,6 +17,8 @@ type Progress struct {
 	Idle bool
 	// Matched has an element for each voter, by replica id. On a leader, it is the last entry that the voter has stored.
 	Matched map[uint64]uint64
+	// Learners is Matched for the learners. It is nil if there are none.
+	Learners map[uint64]uint64
 }
 
 // Progress returns the state of a replica. It returns the zero value if the replica is parked or stopped.
@@ -41,6 +43,12 @@ func (p *Parking) Progress(group uint64) (now Progress, err error) {
 			now.Matched[id.Uint()] = field(remote.Interface(), voterMatched).Uint()
 			// dragonboat would drop the outcome of the stream, and never send to that member again.
 			now.Idle = now.Idle && field(remote.Interface(), voterSnapshot).Uint() == 0
+		}
+		for id, remote := range field(raft, raftLearners).Seq2() {
+			if now.Learners == nil {
+				now.Learners = map[uint64]uint64{}
+			}
+			now.Learners[id.Uint()] = field(remote.Interface(), voterMatched).Uint()
 		}
 		return nil
 	})

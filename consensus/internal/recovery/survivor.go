@@ -14,6 +14,7 @@ import (
 	"skein/consensus/internal/datadir"
 	"skein/consensus/internal/generation"
 	"skein/consensus/internal/logcheck"
+	"skein/consensus/internal/metagroup"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
 	"skein/storage"
@@ -30,6 +31,8 @@ type survivor struct {
 	// latest describes the tablets for the operator, with what they had applied after the store's checkpoint.
 	latest map[catalog.TabletID]storage.TabletSummary
 	logs   map[raftio.NodeInfo]*replicaLog
+	// metaReplica is its replica id in the meta group.
+	metaReplica uint64
 	// state and heartbeats are as of the end of this survivor's log of the meta group.
 	state      *machine.State
 	heartbeats map[catalog.NodeID]metastore.Heartbeat
@@ -39,7 +42,7 @@ func (s *survivor) raftDir() string { return filepath.Join(s.dir, "raft") }
 
 // metaLog returns nil for a worker that has not started its replica of the meta group.
 func (s *survivor) metaLog() *replicaLog {
-	return s.logs[raftio.GetNodeInfo(catalog.MetaGroupID, uint64(s.id.Node))]
+	return s.logs[raftio.GetNodeInfo(catalog.MetaGroupID, s.metaReplica)]
 }
 
 // read loads what the directory holds, and changes nothing in it.
@@ -109,7 +112,11 @@ func (s *survivor) readLogs(db raftio.ILogDB) error {
 	if err != nil {
 		return err
 	}
+	s.metaReplica = metagroup.StoredID(s.id.Node, list)
 	for _, info := range list {
+		if info.ShardID == catalog.MetaGroupID && info.ReplicaID != s.metaReplica {
+			continue
+		}
 		l, err := readLog(db, info.ShardID, info.ReplicaID, func(index uint64, entry []byte) error {
 			if info.ShardID != catalog.MetaGroupID || index <= s.store.Applied {
 				return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftio"
 
 	"skein/catalog"
+	"skein/consensus/internal/metagroup"
 	"skein/consensus/internal/recovery"
 	"skein/internal/metastore/machine"
 	"skein/storage"
@@ -18,7 +19,11 @@ import (
 func (s *salvage) replayCatalog(ctx context.Context) error {
 	state, applied := machine.NewState(), uint64(0)
 	err := recovery.WithLogs(s.configure(s.id, s.newLogs()), func(db raftio.ILogDB) error {
-		return recovery.VisitCommitted(db, catalog.MetaGroupID, uint64(s.id.Node), func(index uint64, entry []byte) error {
+		logs, err := db.ListNodeInfo()
+		if err != nil {
+			return err
+		}
+		return recovery.VisitCommitted(db, catalog.MetaGroupID, metagroup.StoredID(s.id.Node, logs), func(index uint64, entry []byte) error {
 			command, err := machine.DecodeEntry(entry)
 			if err == nil {
 				_, err = state.Apply(command)

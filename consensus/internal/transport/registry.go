@@ -3,6 +3,7 @@ package transport
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 
@@ -80,6 +81,16 @@ func (r *Registry) Remove(group, replica uint64) {
 	if l := r.groups[group]; l != nil {
 		delete(l.members, replica)
 	}
+}
+
+// Members lists the replica ids of a group, in no order. It may include removed ones, whose removal a snapshot has skipped.
+func (r *Registry) Members(group uint64) []uint64 {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if l := r.groups[group]; l != nil {
+		return slices.Collect(maps.Keys(l.members))
+	}
+	return nil
 }
 
 // RemoveShard is called by dragonboat when a group has removed its local replica.

@@ -20,7 +20,7 @@ var order = strings.Fields(`
 
 	consensus/placement consensus/internal/syncutil consensus/internal/raftlogger consensus/internal/groupcommit consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir
 	consensus/internal/generation consensus/internal/logcheck consensus/internal/sleep consensus/internal/ledger consensus/internal/checker
-	consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus/internal/salvage consensus
+	consensus/internal/metagroup consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus/internal/salvage consensus
 
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/calendar
 	internal/exec/kernel internal/exec/rowstore internal/exec/regex internal/exec/numformat internal/exec/doubledouble internal/exec/numericmath
