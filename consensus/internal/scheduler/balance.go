@@ -231,7 +231,7 @@ func (b *balancer) round(ctx context.Context) {
 			b.Logger.Debug("no node can accept a replica that must move", "tablet", uint64(m.Tablet), "node", uint64(m.From))
 		}
 		for _, m := range plan.Moves {
-			if even || isRequired(m.Reason) {
+			if even || isRequired(m.Reason) || m.Reason == placement.Spread {
 				b.move(ctx, m)
 			}
 		}
