@@ -29,3 +29,13 @@ func TestShortestRetentionEndsFirstForSpace(t *testing.T) {
 		}
 	}
 }
+
+func TestUnarchivedTablesEndLast(t *testing.T) {
+	all := []historyItem{{1, time.Hour, 10, 1 << 20}, {2, time.Hour, 11, 1 << 20}, {3, time.Hour, 12, 235}}
+	if spare, needed := splitByArchive(all, 10); !slices.Equal(spare, all[:1]) || !slices.Equal(needed, all[1:2]) {
+		t.Errorf("%v are spare, and %v end when writes are in danger", spare, needed)
+	}
+	if spare, _ := splitByArchive(all, 0); !slices.Equal(spare, all) {
+		t.Errorf("without an archive, %v are spare", spare)
+	}
+}

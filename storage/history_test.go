@@ -370,3 +370,28 @@ func TestDeadSegmentsLeaveWithoutRoomForARewrite(t *testing.T) {
 	l.mustRefuse(tab, deleted-1, deleted)
 	l.mustRead(tab, deleted, want)
 }
+
+func TestUnarchivedHistoryGivesWayOnlyToWrites(t *testing.T) {
+	l := newTimeline(t, Options{HistoryMinFree: 20})
+	large, small, keys := l.tablet(1), l.tablet(2), vectortest.Sequence(0, 20_000)
+	archived := l.upsert(large, keys...)
+	l.upsert(small, 1)
+	held := l.upsert(large, keys...)
+	l.retention.Unarchived = held
+	wantLarge, wantSmall := l.rows(large, held), l.rows(small, held)
+	l.upsert(small, 1)
+	last := l.upsert(large, keys...)
+	relieve := func(available uint64) {
+		l.after(2 * time.Minute)
+		l.store.relieve(available, 100<<30, false)
+		settle(t, large)
+		settle(t, small)
+	}
+	relieve(2 << 30)
+	l.mustRefuse(large, archived, held)
+	relieve(2 << 30)
+	l.mustRead(large, held, wantLarge)
+	relieve(1 << 30)
+	l.mustRefuse(large, held, last)
+	l.mustRead(small, held, wantSmall)
+}

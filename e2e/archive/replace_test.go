@@ -1,0 +1,273 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"skein/e2e/internal/dbstate"
+	"skein/e2e/internal/harness"
+	"skein/internal/testing/faultproxy"
+	"skein/internal/testing/testtier"
+)
+
+// backedUp returns a node that has run some statements, and a backup of it.
+func backedUp(t *testing.T, statements string) (*database, *location) {
+	t.Helper()
+	db, loc := startTarget(t), newFolder(t)
+	db.exec(statements)
+	loc.backup("--addr", db.address)
+	return db, loc
+}
+
+// definitions returns all that is defined outside the staging schemas, including the roles and the settings.
+func (db *database) definitions() map[string]string {
+	return retried(db.t, "the definitions", func(ctx context.Context) (map[string]string, error) { return dbstate.Definitions(ctx, db.sql) })
+}
+
+func (db *database) expectDefinitions(want map[string]string) {
+	db.t.Helper()
+	got := db.definitions()
+	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(got)), maps.Keys(want)) {
+		if got[name] != want[name] {
+			db.t.Fatalf("%s is\n%s\nwant\n%s", name, got[name], want[name])
+		}
+	}
+}
+
+func (db *database) behindProxy() (*faultproxy.Proxy, string) {
+	address := harness.FreePorts(db.t, 1)[0]
+	proxy, err := faultproxy.New(harness.ListenAt(db.t, address), db.address)
+	harness.NoError(db.t, err)
+	db.t.Cleanup(func() { harness.NoError(db.t, proxy.Close()) })
+	return proxy, address
+}
+
+func sends(text string) func(string, []byte) bool {
+	return func(_ string, request []byte) bool { return bytes.Contains(request, []byte(text)) }
+}
+
+const (
+	countStaging = "SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'skein_restore%'"
+
+	office = `CREATE USER boss SUPERUSER PASSWORD 'b'; CREATE USER clerk PASSWORD 'c'; CREATE USER guest PASSWORD 'g'; GRANT clerk TO guest;
+		CREATE SCHEMA desk AUTHORIZATION clerk; CREATE SEQUENCE tickets; CALL skein.set_setting('rebalance_moves', '7');
+		CREATE TABLE t (id serial PRIMARY KEY, n int DEFAULT nextval('tickets')); INSERT INTO t DEFAULT VALUES;
+		CREATE POLICY own ON t TO clerk USING (n > 0); GRANT SELECT ON t TO clerk; REVOKE pg_all_access FROM PUBLIC`
+	dismissal = `DROP OWNED BY clerk; DROP USER clerk; ALTER USER guest NOLOGIN; CALL skein.set_setting('rebalance_moves', '3');
+		INSERT INTO t DEFAULT VALUES; GRANT pg_all_access TO PUBLIC`
+)
+
+func TestReplaceAfterRenames(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const schema = `CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN small AS int CHECK (VALUE < 9); CREATE SEQUENCE tickets; CREATE SCHEMA attic;
+		CREATE FUNCTION positive(n int) RETURNS bool IMMUTABLE RETURN n > 0; CREATE FUNCTION twice(n small) RETURNS int RETURN 2 * n;
+		CREATE TABLE orgs (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY); INSERT INTO orgs DEFAULT VALUES;
+		CREATE TABLE users (id serial CONSTRAINT pk PRIMARY KEY, org int REFERENCES orgs CHECK (positive(org)), m mood DEFAULT 'ok', s small,
+			ticket int UNIQUE DEFAULT nextval('tickets'));
+		CREATE INDEX by_org ON users (org); INSERT INTO users (org) VALUES (1); CREATE VIEW v AS SELECT id FROM users;
+		CREATE MATERIALIZED VIEW mv AS TABLE v; CREATE FUNCTION total() RETURNS bigint RETURN (SELECT count(*) FROM users)`
+	const rename, insert = "ALTER TABLE users RENAME TO accounts;", "INSERT INTO accounts (org) VALUES (1) RETURNING id"
+	for name, c := range map[string]struct{ migration, query, want string }{
+		"table":               {rename + "INSERT INTO accounts (org) VALUES (1)", insert, "3"},
+		"rewritten table":     {rename + "ALTER TABLE accounts ALTER ticket TYPE bigint USING ticket - 5", insert, "2"},
+		"table and label":     {rename + "ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'", "SELECT m::text FROM accounts", "fine"},
+		"view in its place":   {rename + "CREATE VIEW users AS TABLE accounts", insert, "2"},
+		"sequence in place":   {rename + "CREATE SEQUENCE users START 40", "SELECT nextval('users_old')", "40"},
+		"domain in its place": {rename + "CREATE DOMAIN users AS int", "SELECT 4::users_old", "4"},
+		"parent":              {"ALTER TABLE orgs RENAME TO firms", "INSERT INTO firms DEFAULT VALUES RETURNING id", "2"},
+		"moved table":         {"ALTER TABLE users SET SCHEMA attic", "SELECT count(*) FROM attic.users", "1"},
+		"swapped tables":      {rename + "ALTER TABLE orgs RENAME TO users; ALTER TABLE accounts RENAME TO orgs", "TABLE orgs", "1"},
+		"released sequence":   {"ALTER SEQUENCE users_id_seq OWNED BY NONE", "SELECT nextval('users_id_seq_old')", "2"},
+		"sequence":            {"ALTER SEQUENCE tickets RENAME TO passes; CREATE TABLE tickets AS SELECT 5 n", "TABLE tickets_old", "5"},
+		"types":               {"ALTER TYPE mood RENAME TO feeling; ALTER DOMAIN small RENAME TO tiny", "SELECT twice(2), twice_old(3)", "4,6"},
+		"queries": {"ALTER VIEW v RENAME TO w; ALTER MATERIALIZED VIEW mv SET SCHEMA attic; ALTER FUNCTION total RENAME TO sum_up",
+			"SELECT count(*) FROM pg_class WHERE relname IN ('w', 'mv')", "1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			db, loc := backedUp(t, schema)
+			db.exec(c.migration)
+			for range 2 {
+				_, err := loc.restoreInto(db, "latest", "--replace")
+				harness.NoError(t, err)
+				harness.ExpectRows(t, db.sql, "INSERT INTO users (org) VALUES (1) RETURNING id, m::text", "2,ok")
+				harness.ExpectRows(t, db.sql, "SELECT total(), (SELECT sum(id) FROM v), (TABLE mv), ("+countStaging+")", "2,3,1,0")
+				db.exec("DROP INDEX by_org")
+			}
+			harness.ExpectRows(t, db.sql, c.query, c.want)
+		})
+	}
+}
+
+func TestRestoreCommitsAllOrNothing(t *testing.T) {
+	t.Parallel()
+	db, loc := backedUp(t, office)
+	restored := db.definitions()
+	db.exec(dismissal)
+	before := db.definitions()
+	proxy, address := db.behindProxy()
+	restore := func(lost faultproxy.Place) (string, error) {
+		proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Reset, Place: lost, Match: isCommit})
+		return loc.run("restore", "--addr", address, "--replace")
+	}
+	if output, err := restore(faultproxy.Request); err == nil || harness.ContainsAll(output, "nothing else has changed") != nil {
+		t.Fatalf("without its COMMIT, the restore prints %s", output)
+	}
+	db.expectDefinitions(before)
+	harness.ExpectRows(t, db.sql, "SELECT count(*), nextval('tickets'), ("+countStaging+") FROM t", "2,3,0")
+
+	output, err := restore(faultproxy.Response)
+	harness.NoError(t, errors.Join(err, harness.ContainsAll(output, "can log in again as in the backup: clerk, guest")))
+	db.expectDefinitions(restored)
+	harness.ExpectRows(t, db.sql, fmt.Sprintf("SELECT count(*), nextval('tickets'), %d FROM t", proxy.Fired()), "1,2,2")
+}
+
+func isCommit(method string, request []byte) bool {
+	return sends("COMMIT")(method, request) && !sends("COMMITTED")(method, request)
+}
+
+// One restore is killed before its commit. Another one waits for longer than its lease lasts.
+func TestClusterCleansUpAfterAKilledRestore(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	db, loc := startCluster(t), newFolder(t)
+	db.exec(office)
+	loc.backup("--addr", db.address)
+	db.exec(dismissal)
+	before := db.definitions()
+	stalled := func(at func(string, []byte) bool, flags ...string) *harness.Process {
+		proxy, address := db.behindProxy()
+		proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Delay, For: time.Hour, Place: faultproxy.Request, Match: at})
+		p := harness.Start(t, append([]string{"restore", loc.path, "--addr", address, "--retry", "0s"}, flags...)...)
+		harness.Eventually(t, "the restore to stall", func(context.Context) error {
+			if proxy.Fired() == 0 {
+				return errors.New("it has not sent the statement")
+			}
+			return nil
+		})
+		return p
+	}
+	slow := stalled(sends("stage_table"), "--table", "t", "--into", "rescue")
+	stalled(isCommit, "--replace").Kill()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	awaitStaging := func(want string) {
+		harness.EventuallyIn(ctx, t, want+" staging schemas", func(ctx context.Context) error {
+			if rows, err := harness.Query(ctx, db.sql, countStaging); err != nil || rows[0] != want {
+				return errors.Join(err, fmt.Errorf("there are %v", rows))
+			}
+			return nil
+		})
+	}
+	awaitStaging("3") // the slow one's lease, and its schemas for the table and the sequence
+	harness.NoError(t, slow.Cmd.Process.Signal(os.Interrupt))
+	awaitStaging("0")
+	db.expectDefinitions(before)
+	harness.ExpectRows(t, db.sql, "SELECT count(*) FROM t", "2")
+}
+
+func TestRestoreWithOrphanedRows(t *testing.T) {
+	t.Parallel()
+	db, loc := backedUp(t, `CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (p int CONSTRAINT up REFERENCES parent);
+		INSERT INTO parent VALUES (1); INSERT INTO child VALUES (1)`)
+	db.exec("TRUNCATE child, parent")
+	for _, c := range []struct{ flag, text, want string }{
+		{"--continue-on-error=false", "without this foreign key", "0,1"},
+		{"--continue-on-error", "the restore is incomplete", "1,0"},
+	} {
+		output, err := loc.restoreInto(db, "latest", "--replace", "--table", "child", c.flag)
+		if err == nil || harness.ContainsAll(output, c.text, "23503") != nil {
+			t.Fatalf("with %s, the restore prints %s", c.flag, output)
+		}
+		harness.ExpectRows(t, db.sql, "SELECT count(*), (SELECT count(*) FROM pg_constraint WHERE conname = 'up') FROM child", c.want)
+	}
+}
+
+func TestRescuedViewKeepsItsRows(t *testing.T) {
+	t.Parallel()
+	db, loc := backedUp(t, `CREATE TABLE t AS SELECT 3 AS n; CREATE VIEW plain AS TABLE t;
+		CREATE MATERIALIZED VIEW total WITH (refresh = 'incremental', refresh_every = '20 ms') AS SELECT sum(n) FROM t`)
+	output, err := loc.restoreInto(db, "latest", "--table", "total", "--table", "plain", "--into", "rescue")
+	harness.NoError(t, errors.Join(err, harness.ContainsAll(output, "refresh_every", "rescue.plain reads the present rows of public.t")))
+	db.exec("UPDATE t SET n = 100")
+	harness.Until(t, db.sql, "TABLE total", "100")
+	const rescued = "SELECT (TABLE rescue.total), refresh_every IS NULL FROM skein.materialized_views WHERE table_schema = 'rescue'"
+	harness.ExpectRows(t, db.sql, rescued, "3,true")
+}
+
+// The target first runs the last release, and then this build without a finalization.
+func TestRestoreDuringAnUpgrade(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	data, loc := t.TempDir(), newFolder(t)
+	for i, program := range []string{harness.BuildRelease(t, harness.LastRelease), harness.Binary} {
+		node := harness.StartDevProgram(t, program, data)
+		db := &database{t: t, address: node.Flight, sql: harness.Dial(t, node.Flight)}
+		if i == 0 {
+			db.exec(office)
+			loc.backup("--addr", db.address)
+		}
+		restored := db.definitions()
+		db.exec(dismissal)
+		output, err := loc.restoreInto(db, "latest", "--replace")
+		if divided := strings.Contains(output, "not fully upgraded"); err != nil || divided != (i == 0) {
+			t.Fatalf("the restore into %s prints %s", program, output)
+		}
+		db.expectDefinitions(restored)
+		harness.ExpectRows(t, db.sql, countStaging, "0")
+		node.Stop()
+	}
+}
+
+func TestCrowdedDiskKeepsHeldHistory(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	src, loc := startNode(t, "--history-min-free", "100"), newFolder(t)
+	src.exec("CREATE TABLE orders AS SELECT 1 AS id", "CREATE TABLE scratch (n int)", "DROP TABLE scratch")
+	f := loc.follow(src, "--interval", "5m")
+	src.exec("INSERT INTO orders VALUES (2)")
+	at := src.now()
+	src.exec("DROP TABLE orders")
+	harness.Until(t, src.sql, "SELECT status FROM skein.health WHERE name = 'disk' AND summary LIKE '%held for an archive%'", "warning")
+	harness.Until(t, src.sql, "SELECT table_name FROM skein.table_history WHERE table_name <> 'ticks'", "orders")
+	f.Stop()
+	harness.ExpectRows(t, loc.restore(at).sql, "SELECT sum(id) FROM orders", "3")
+}
+
+func TestGapOfOneTableSparesTheOthers(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	for _, program := range []string{harness.Binary, harness.BuildRelease(t, harness.LastRelease)} {
+		src, loc := startNode(t), newFolder(t)
+		src.exec("CREATE TABLE lost AS SELECT 1 AS n; CREATE TABLE kept AS SELECT 1 AS n; CREATE TABLE dropped AS SELECT 1 AS n")
+		f := loc.startFollowerOf(program, src)
+		f.AwaitLog("following from")
+		f.Stop()
+		loc.expireHold(src)
+		src.exec("UPDATE lost SET n = 2; UPDATE kept SET n = 2")
+		at := src.now()
+		src.exec("UPDATE lost SET n = 3; UPDATE kept SET n = 3; DROP TABLE dropped", "VACUUM lost")
+		f = loc.startFollowerOf(program, src)
+		f.AwaitLog("gap from")
+		f.Stop()
+		loc.expectUncovered(at)
+		harness.ExpectRows(t, loc.restore(at, "--table", "kept").sql, "TABLE kept", "2")
+		for _, flag := range []string{"--table=lost", "--continue-on-error"} {
+			output, err := loc.restoreInto(startTarget(t), at.String(), flag)
+			if err == nil || !strings.Contains(output, "public.lost: its history has a gap") {
+				t.Errorf("with %s, the restore prints %s", flag, output)
+			}
+		}
+		if program == harness.Binary { // The last release does not record that the dropped table was complete.
+			harness.ExpectRows(t, loc.restore(at, "--exclude", "lost").sql, "SELECT * FROM kept, dropped", "2,1")
+		}
+	}
+}
