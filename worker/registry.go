@@ -132,7 +132,7 @@ func (r *registry) limitFor(fragments []*fragment) int {
 	if slices.ContainsFunc(fragments, func(f *fragment) bool { return f.plan.EstimatedBytes > smallOutput }) {
 		return r.limit
 	}
-	return r.limit + r.limit/reserveShare
+	return max(r.limit, r.limit+r.limit/reserveShare) // The sum overflows if there is no limit.
 }
 
 // add registers all fragments of a start request, or none, and returns the registered query. A query may be started by
