@@ -150,9 +150,9 @@ test-race: $(RUNPART) ## Run the concurrent packages with the race detector; IN=
 UPGRADE_TESTS := Upgrade|Release|Conversion
 
 .PHONY: test-long-packages
-test-long-packages: $(RUNPART) ## Run the packages other than e2e and e2e/archive that have long or reduced tests, at full size
+test-long-packages: $(RUNPART) ## Run the packages that have long or reduced tests and no target of their own, at full size
 	$(GOTEST) $(BY_LONG_TEST) -timeout 30m $(TEST_FLAGS) \
-	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -vx -e ./e2e -e ./e2e/archive -e ./e2e/faults -e ./e2e/restarts)
+	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/damage|/faults|/programs|/restarts)?')
 
 .PHONY: test-long-e2e
 test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
