@@ -2,11 +2,13 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
 	"google.golang.org/protobuf/proto"
 
+	"skein/consensus"
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -15,6 +17,7 @@ import (
 	"skein/internal/metastore/tableset"
 	"skein/internal/peercall"
 	"skein/sqlstate"
+	"skein/storage"
 )
 
 // handler runs one kind of action: body and results are as on the wire.
@@ -143,6 +146,9 @@ func (s *Server) runInSession(ctx context.Context, action *flight.Action) (resul
 func withCause(ctx context.Context, err error) error {
 	if ctx.Err() != nil && isCancellation(err) {
 		return context.Cause(ctx)
+	}
+	if errors.Is(err, storage.ErrClosed) && flightproto.ReasonOf(err) == flightproto.NoReason {
+		err = consensus.ErrTabletNotHere // The replica was removed while the request used it.
 	}
 	return toWireError(err)
 }
