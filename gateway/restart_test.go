@@ -148,8 +148,7 @@ func TestLostScansRestartInParts(t *testing.T) {
 			}
 			ids, err := f.ids(t.Context(), fakeQueries["forwarded"])
 			slices.Sort(ids)
-			if c.cut == 0 && (err != nil || !slices.Equal(ids, wantIDs(1, 2, 3, 4, 5))) ||
-				c.cut > 0 && (sqlstate.CodeOf(err) != sqlstate.ConnectionFailure || len(slices.Compact(slices.Clone(ids))) != len(ids)) {
+			if err != nil || !slices.Equal(ids, wantIDs(1, 2, 3, 4, 5)) {
 				t.Errorf("%d ids, error %v", len(ids), err)
 			}
 			var parts [][]catalog.TabletID // by worker, and then in their order

@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,17 +10,16 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/admission"
 	"skein/gateway/internal/gatewaytest"
-	"skein/sqlstate"
 )
 
 // A worker hangs when it has taken fragments: it tells no status and sends no rows,
 // though its connection looks alive. Once it has not been heard of for its lease the
-// fragments are given up. The query is answered by the others, or fails where its
+// fragments are given up. The query is answered by the others, also where its
 // client has rows already, and nothing stays reserved.
 func TestFragmentsOnHungWorkersAreGivenUp(t *testing.T) {
 	t.Parallel()
 	const lease = time.Second
-	for kind, fails := range map[string]bool{"merged": false, "forwarded": true} {
+	for _, kind := range []string{"merged", "forwarded"} {
 		t.Run(kind, func(t *testing.T) {
 			f := newFixture(t, 3, func(c *Config) { c.WorkerLease = lease })
 			f.Eventually("all workers are heard of", f.knows)
@@ -67,10 +65,7 @@ func TestFragmentsOnHungWorkersAreGivenUp(t *testing.T) {
 				t.Errorf("the worker was given up after %s", took)
 			}
 			slices.Sort(got.ids)
-			switch {
-			case fails && (sqlstate.CodeOf(got.err) != sqlstate.ConnectionFailure || !strings.Contains(got.err.Error(), f.Workers[0].Address)):
-				t.Errorf("%d ids, error %v", len(got.ids), got.err)
-			case !fails && (got.err != nil || !slices.Equal(got.ids, wantIDs(1, 2, 3))):
+			if got.err != nil || !slices.Equal(got.ids, wantIDs(1, 2, 3)) {
 				t.Errorf("%d ids, error %v", len(got.ids), got.err)
 			}
 			f.Eventually("nothing is reserved", func() bool { return g.ledger.Stats().Held == admission.Cost{} })

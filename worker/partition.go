@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/flight"
@@ -15,6 +16,9 @@ import (
 	"skein/planner"
 	"skein/sqlstate"
 )
+
+// maxPartitionReads bounds the concurrent reads of one partition, which no gateway admits.
+const maxPartitionReads = 8
 
 // getPartition serves an authorized ticket from the plan that it carries. Each such read is a query of its own, which a
 // cancel of the ticket's statement ends.
@@ -59,7 +63,8 @@ func (s *fragmentService) startPartition(ctx context.Context, request *pb.StartR
 		return nil, err
 	}
 	meta := s.node.Metadata()
-	request.QueryId = ticket.Subject + "+" + rand.Text()
+	prefix := ticket.Subject + "+" + ticket.Pull + "+"
+	request.QueryId = prefix + rand.Text()
 	request.MetadataVersion = meta.Version // Tablets that were added since have no rows of this partition.
 	request.Authorization, err = s.auth.authority.Sign(flightproto.Claims{
 		User: ticket.User, Subject: request.QueryId, Expires: s.now().Add(s.cfg.maxLease),
@@ -68,12 +73,29 @@ func (s *fragmentService) startPartition(ctx context.Context, request *pb.StartR
 		return nil, err
 	}
 	for _, op := range request.GetFragments()[0].GetOperators() {
-		if scan := op.GetTabletScan(); scan != nil && len(request.GetUncommitted()) == 0 {
+		if scan := op.GetTabletScan(); scan != nil {
 			followSplits(meta, scan)
 		}
 	}
-	q, _, err := s.register(ctx, request)
+	q, fragments, err := s.register(ctx, request)
+	if err == nil && s.registry.countPrefix(prefix) > maxPartitionReads {
+		err = sqlstate.New(sqlstate.TooManyRequests, "this worker already serves %d reads of the endpoint", maxPartitionReads).
+			WithHint("Finish or cancel one of them.")
+		s.registry.end(fragments[0])
+	}
 	return q, err
+}
+
+// countPrefix counts the queries whose ids begin with a prefix.
+func (r *registry) countPrefix(prefix string) (n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id := range r.queries {
+		if strings.HasPrefix(id, prefix) {
+			n++
+		}
+	}
+	return n
 }
 
 // followSplits makes a scan read the tablets into which its own were split. It leaves a tablet whose rows cannot be told

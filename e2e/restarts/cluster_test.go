@@ -78,7 +78,7 @@ func (c *cluster) dial(address string) *flightsql.Client {
 // describe runs statements in a new session, and returns the FlightInfo of the last.
 func (c *cluster) describe(script string) (conn *flightsql.Client, info *flight.FlightInfo) {
 	conn = c.dial(c.Flight)
-	for statement := range strings.SplitSeq(script, ";") {
+	for statement := range strings.SplitSeq("SELECT 1;"+script, ";") { // The first call gets the token of the session.
 		var err error
 		if info, err = conn.Execute(c.T.Context(), statement); err != nil {
 			c.T.Fatalf("%s: %v", statement, err)

@@ -145,6 +145,7 @@ func (c *cluster) startExports() []*export {
 		c.startExport("SELECT id / 1000, id, WIDE, d FROM keyed ORDER BY 1", 1000, c.overFlight),
 		c.startExport("SELECT id, WIDE, d FROM keyless JOIN (SELECT id, d FROM keyed) k USING (id)", 4, c.overFlight),
 		c.startExport("SELECT id, WIDE, sum(d::float8 / 3) FROM keyed GROUP BY 1, 2", 1, c.overFlight),
+		c.startExport("SELECT id, WIDE, d, count(*) OVER (PARTITION BY id) FROM keyed", 1, c.overFlight),
 		c.startExport("SELECT id, WIDE, d FROM keyed", 1, c.overPostgreSQL),
 		c.startExport("SELECT id, WIDE FROM keyless", 4, c.overCopy),
 	}

@@ -65,6 +65,12 @@ func TestPartitionsAreReadAgainOnEveryReplica(t *testing.T) {
 	harness.NoError(t, err)
 	c.expectRefusal(info, "57014")
 
+	_, info = c.describe(strings.Replace(direct, ", d", ", repeat(s, 30)", 1))
+	for i := 0; i < 9 && err == nil; i++ {
+		err = c.readPartitions(info, 1).err
+	}
+	harness.NoError(t, harness.ContainsAll(fmt.Sprint(err), "53400", "8 reads"))
+
 	c.exec("CREATE ROLE reader", "GRANT SELECT ON keyed TO reader")
 	_, info = c.describe("SET ROLE reader;" + strings.Replace(direct, ", d", "", 1))
 	harness.NoError(t, c.readPartitions(info, 1).err)

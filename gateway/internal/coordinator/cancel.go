@@ -25,7 +25,13 @@ func (c *Coordinator) Cancel(ctx context.Context, id string) (bool, error) {
 	if found, err := c.cfg.Registry.CancelAs(c.cluster.Signer.Caller(ctx), id); found || err != nil {
 		return found, err
 	}
-	return c.CancelRemote(ctx, id)
+	found, err := c.CancelRemote(ctx, id)
+	if found && !c.cluster.Signer.Caller(ctx).Superuser { // Other replicas could serve its direct endpoints.
+		if err := c.revoke(ctx, id); err != nil {
+			c.log.Warn("a cancel did not reach all workers", "query_id", id, "err", err)
+		}
+	}
+	return found, err
 }
 
 // CancelRemote cancels another gateway's statement through the workers that run its fragments. It reports whether any

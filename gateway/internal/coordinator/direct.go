@@ -179,6 +179,7 @@ func (r *run) endpoint(ctx context.Context, x *planner.Exchange, schema *ResultS
 	}
 	locations := []*flight.Location{{Uri: directScheme + r.placed.address[f.ID]}}
 	if partition != nil {
+		r.cluster.Reads.Renew(r.id, r.at, expires)
 		locations = append(locations, r.otherLocations(f)...)
 	}
 	return &flight.FlightEndpoint{Ticket: &flight.Ticket{Ticket: ticket}, Location: locations, ExpirationTime: timestamppb.New(expires)}, nil
@@ -233,6 +234,9 @@ func (c *Coordinator) RenewDirect(ctx context.Context, e *flight.FlightEndpoint,
 	spent := retry.IsTransient(err) || sqlstate.CodeOf(err) == sqlstate.ObjectInUse
 	if err != nil && (partition == nil || !spent) {
 		return nil, err
+	}
+	if partition != nil {
+		c.cluster.Reads.Renew(ticket.GetQueryId(), partition.GetStart().GetSnapshot(), claims.Expires)
 	}
 	renewed, err := authority.PartitionTicket(ticket, *claims, partition)
 	if err != nil {

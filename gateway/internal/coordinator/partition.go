@@ -21,9 +21,9 @@ const (
 )
 
 // partition returns what any replica needs to produce the rows of a direct endpoint. It returns nil if the ticket cannot
-// carry that.
+// carry that, or would outlive the uncommitted rows that it reads.
 func (r *run) partition(x *planner.Exchange, schema *ResultSchema, q *directRun) (*pb.Partition, error) {
-	if !r.snap.Meta.Compatibility.Open(flightproto.RepeatableTicketsGate) {
+	if !r.snap.Meta.Compatibility.Open(flightproto.RepeatableTicketsGate) || len(r.uncommitted) > 0 {
 		return nil, nil
 	}
 	f := *r.plan.Fragments[x.Producer]
@@ -78,8 +78,14 @@ func (c *Coordinator) CancelPartitions(ctx context.Context, t *flight.Ticket) (b
 	if claims, err := c.cluster.Signer.Authority().VerifyTicket(ticket); err != nil || claims.User != who.User {
 		return false, nil
 	}
-	// The ticket proves who owns the statement. A worker without its fragments cannot tell, and trusts only a superuser.
+	return true, c.revoke(ctx, flightproto.StatementOf(ticket.GetQueryId()))
+}
+
+// revoke makes all workers refuse a statement that is known to be the caller's. A worker without its fragments cannot
+// check that, and trusts only a superuser.
+func (c *Coordinator) revoke(ctx context.Context, id string) error {
+	who := c.cluster.Signer.Caller(ctx)
 	who.Roles = []string{flightproto.RoleSuperuser}
-	_, err := c.CancelRemote(cluster.WithCaller(ctx, who), flightproto.StatementOf(ticket.GetQueryId()))
-	return true, err
+	_, err := c.CancelRemote(cluster.WithCaller(ctx, who), id)
+	return err
 }

@@ -84,9 +84,10 @@ func isRestartable(err error) bool {
 
 // movable reports whether an exchange's producer can be restarted alone: it reads only its own tablets, and only the
 // coordinator consumes it. A query with an inline start is retried as a whole, which costs no more. An analyzed query
-// is too, because its measurements are fetched from the original workers.
+// is too, because its measurements are fetched from the original workers, and so is a resumed one.
 func (r *run) movable(x *planner.Exchange) bool {
-	if r.inlineStart != nil || r.analysis != nil || r.placed.address[x.Consumer] != "" || len(r.plan.ExchangesFrom(x.Producer)) != 1 {
+	retriedWhole := r.inlineStart != nil || r.analysis != nil || r.resumed
+	if retriedWhole || r.placed.address[x.Consumer] != "" || len(r.plan.ExchangesFrom(x.Producer)) != 1 {
 		return false
 	}
 	return !slices.ContainsFunc(r.plan.Fragments[x.Producer].Operators, func(op planner.Operator) bool {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -25,6 +26,10 @@ import (
 
 // sentRowsDisk bounds the files of all sentrows.Filters of a gateway that has no spill limit.
 const sentRowsDisk = 4 << 30
+
+// readHoldLife is how long a snapshot is held after the last rows. A client that has stopped reading must not keep the
+// deleted rows of all tables for ever.
+const readHoldLife = 10 * time.Minute
 
 // resumable is an attempt that continues if it loses a worker after its first rows. It then runs its tree again at the
 // same snapshot, and drops the rows that the sink has.
@@ -57,7 +62,7 @@ func (r *resumable) run(ctx context.Context, snap *cluster.Snapshot) error {
 			fruitless = 0
 		}
 	}
-	if errors.Is(err, sentrows.ErrDiffers) || lacksHistory(r.tree(r.owner.cluster.Current()), err) {
+	if errors.Is(err, sentrows.ErrDiffers) || err != nil && lacksHistory(r.tree(r.owner.cluster.Current()), err) {
 		return notResumed(lost, err)
 	}
 	return err
@@ -79,7 +84,9 @@ func (r *resumable) resume(ctx context.Context, lost error) error {
 	c := r.owner
 	r.received = false
 	budget := exec.NewBudget("query", c.MemoryLimit(r.state)/4, c.cfg.Budget).Until(ctx)
-	if err := r.sent.Rewind(ctx, budget, mem.NewSpillSpace(c.cfg.SpillDir, c.cfg.Planner.MaxSpill, budget, nil)); err != nil {
+	budget = mem.LimitSpill(budget, r.state.Settings.UserLimits().Spill.Value)
+	env := &exec.Env{Budget: budget, SpillDir: c.cfg.SpillDir, MaxSpill: c.cfg.Planner.MaxSpill}
+	if err := r.sent.Rewind(ctx, env.Shared()); err != nil {
 		return notResumed(lost, err)
 	}
 	c.log.Info("a query was interrupted after its first rows, it is resumed", "query_id", r.id, "rows", r.sent.Rows(), "err", lost)
@@ -163,7 +170,7 @@ func (r *resumable) filter() *sentrows.Filter {
 		r.sent = sentrows.NewFilter(r.job.Root, r.to.Schema, r.owner.sentRows)
 	}
 	if r.sent.Err() == nil {
-		r.owner.cluster.Reads.Renew(r.id, r.view.Snapshot)
+		r.owner.cluster.Reads.Renew(r.id, r.view.Snapshot, time.Now().Add(readHoldLife))
 	}
 	return r.sent
 }
@@ -171,6 +178,9 @@ func (r *resumable) filter() *sentrows.Filter {
 func (r *resumable) send(b *columnar.Batch, err error) error {
 	if err == nil && b.Rows() > 0 {
 		err = r.to.Batch(b)
+	}
+	if err == nil {
+		err = r.sent.Flush(r.to.Batch)
 	}
 	return r.note(err)
 }

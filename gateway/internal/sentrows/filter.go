@@ -10,6 +10,8 @@ import (
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/operator"
+	"skein/internal/exec/spill"
 	"skein/internal/exec/vec"
 	"skein/planner"
 )
@@ -23,6 +25,7 @@ var ErrDiffers = errors.New("a second run of the query has returned other rows")
 // Filter passes each row of a result once, over any number of runs at one snapshot. If it cannot record the rows, it
 // still passes those of the current run, and Rewind fails. It is not safe for concurrent use.
 type Filter struct {
+	root   planner.Node
 	shape  shape
 	broken error // why the log is incomplete
 	log    keyLog
@@ -33,6 +36,7 @@ type Filter struct {
 	awaited    multiset
 	awaitedSum uint64
 	account    *mem.Account // of awaited, or nil
+	held       *spill.Log   // the new rows of an uncertain shape, or nil
 
 	decoder   decoder
 	deferred  []encoded // passed, and not in the log yet
@@ -46,7 +50,7 @@ type Filter struct {
 // NewFilter returns the Filter of a query. public is the schema of its messages, if it has any. The Filter keeps 8 bytes
 // for each row in space. The caller closes it.
 func NewFilter(root planner.Node, public *arrow.Schema, space *mem.SpillSpace) *Filter {
-	f := &Filter{log: keyLog{space: space}, decoder: decoder{public: public}}
+	f := &Filter{root: root, log: keyLog{space: space}, decoder: decoder{public: public}}
 	f.shape, f.broken = shapeOf(root)
 	return f
 }
@@ -71,9 +75,8 @@ func (f *Filter) Batch(b *columnar.Batch) (*columnar.Batch, error) {
 			f.awaitedSum -= f.hashes[row].check
 		case f.shape.prefix && f.awaited.left > 0:
 			return nil, ErrDiffers
-		case f.rows != f.shape.limit:
+		case f.rows+int64(len(f.sel)) != f.shape.limit:
 			f.sel = append(f.sel, int32(row))
-			f.rows++
 		}
 	}
 	if f.awaited.left == 0 {
@@ -83,8 +86,41 @@ func (f *Filter) Batch(b *columnar.Batch) (*columnar.Batch, error) {
 		return &columnar.Batch{}, nil
 	}
 	rest := &columnar.Batch{Cols: b.Cols, Len: b.Len, Sel: f.sel}
+	if f.held != nil {
+		return &columnar.Batch{}, f.held.Append(rest)
+	}
+	f.rows += int64(len(f.sel))
 	f.record(rest)
 	return rest, nil
+}
+
+// Flush passes the rows that were held back to emit, if they have turned out to be new. Call it after each Batch and Message.
+func (f *Filter) Flush(emit func(*columnar.Batch) error) error {
+	if f.held == nil || f.awaited.left > 0 {
+		return nil
+	}
+	defer f.dropHeld()
+	cursor := spill.LogCursor{Log: f.held}
+	defer cursor.Release()
+	for i := range f.held.Len() {
+		b, err := cursor.Load(f.held.Entry(i))
+		if err != nil {
+			return err
+		}
+		f.rows += int64(b.Rows())
+		f.hashAndRecord(b)
+		if err := emit(b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *Filter) dropHeld() {
+	if f.held != nil {
+		_ = f.held.Reset() // The file is unlinked, and its content is not needed.
+	}
+	f.held = nil
 }
 
 // Message is Batch for encoded rows. It returns nil if the caller may forward the whole message. It does not release m.
@@ -136,8 +172,8 @@ func (f *Filter) record(b *columnar.Batch) {
 	}
 }
 
-// Rewind prepares for another run. The sent rows take 8 bytes each of the budget, or else of overflow.
-func (f *Filter) Rewind(ctx context.Context, budget *mem.Budget, overflow *mem.SpillSpace) error {
+// Rewind prepares for another run. The sent rows take 8 bytes each of the environment's budget, or else of its disk.
+func (f *Filter) Rewind(ctx context.Context, env *operator.Env) error {
 	for ; len(f.deferred) > 0; f.deferred = f.deferred[1:] {
 		b, err := f.decoder.decode(f.deferred[0])
 		if err != nil {
@@ -145,11 +181,14 @@ func (f *Filter) Rewind(ctx context.Context, budget *mem.Budget, overflow *mem.S
 		}
 		f.hashAndRecord(b)
 	}
-	if f.broken != nil || f.awaited.left == f.log.len() { // The last run may have returned nothing.
+	if f.broken != nil {
 		return f.broken
 	}
+	if f.dropHeld(); f.shape.uncertain {
+		f.held = spill.NewLog("a resumed result", flightproto.PhysicalSchema(f.root.Schema()), env)
+	}
 	f.dropAwaited()
-	f.account, f.awaitedSum = mem.NewOverflowAccount(budget, owner, overflow), f.sum
+	f.account, f.awaitedSum = mem.NewOverflowAccount(env.Budget, owner, operator.SpillSpace(env)), f.sum
 	keys, err := f.log.load(ctx, f.account)
 	if err == nil {
 		f.awaited, err = newMultiset(ctx, keys)
@@ -175,5 +214,6 @@ func (f *Filter) dropAwaited() {
 // Close frees the memory and the files.
 func (f *Filter) Close() {
 	f.dropAwaited()
+	f.dropHeld()
 	f.log.close()
 }

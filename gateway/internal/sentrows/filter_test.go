@@ -14,6 +14,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/operator"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -37,9 +38,15 @@ func passRuns(t *testing.T, root planner.Node, disk uint64, runs ...[]int64) (pa
 			t.Errorf("%d bytes stay on disk, and %d in memory", space.Used(), budget.Used())
 		}
 	}()
+	emit := func(b *columnar.Batch) error {
+		if b.Rows() > 0 {
+			passed = append(passed, columnar.Values[int64](b.Clone().Cols[0])...)
+		}
+		return nil
+	}
 	for i, run := range runs {
 		if i > 0 {
-			if err := f.Rewind(t.Context(), budget, space); err != nil {
+			if err := f.Rewind(t.Context(), (&operator.Env{Budget: budget, SpillDir: t.TempDir()}).Shared()); err != nil {
 				return passed, err
 			}
 		}
@@ -49,8 +56,8 @@ func passRuns(t *testing.T, root planner.Node, disk uint64, runs ...[]int64) (pa
 			if err != nil {
 				return passed, err
 			}
-			if b.Rows() > 0 {
-				passed = append(passed, columnar.Values[int64](b.Clone().Cols[0])...)
+			if err := errors.Join(emit(b), f.Flush(emit)); err != nil {
+				return passed, err
 			}
 		}
 	}
@@ -69,10 +76,19 @@ func TestEachRowPassesOnce(t *testing.T) {
 		random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 		runs = append(runs, slices.Clone(all[:len(all)*percent/100]))
 	}
-	got, err := passRuns(t, scanOf(1), 1<<30, runs...)
-	slices.Sort(got)
-	if slices.Sort(all); err != nil || !slices.Equal(got, all) {
-		t.Errorf("%d of %d rows, error %v", len(got), len(all), err)
+	slices.Sort(all)
+	for _, root := range []planner.Node{scanOf(1), &planner.Window{Input: scanOf(1)}} {
+		got, err := passRuns(t, root, 1<<30, runs...)
+		if slices.Sort(got); err != nil || !slices.Equal(got, all) {
+			t.Errorf("%T: %d of %d rows, error %v", root, len(got), len(all), err)
+		}
+	}
+}
+
+func TestUncertainRowsDoNotPass(t *testing.T) {
+	got, err := passRuns(t, &planner.Window{Input: scanOf(1)}, 1<<20, []int64{1, 2}, []int64{3, 1, 4})
+	if !errors.Is(err, ErrDiffers) || len(got) != 2 {
+		t.Errorf("%v, error %v", got, err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
+	"skein/internal/exec/vec"
 )
 
 // hash identifies the values of a row. Unlike the hash of a join key, it tells 0 from -0, and 1.0 from 1.00.
@@ -29,7 +30,7 @@ func (h hash) with(value hash) hash {
 
 func (h hash) withWord(word uint64) hash { return h.with(hash{word, word}) }
 
-// hashRows returns a hash for each row of a batch, selected or not, in the memory of hashes.
+// hashRows returns the hashes of a batch by row number, in the memory of hashes. Those of unselected rows are unspecified.
 func hashRows(hashes []hash, b *columnar.Batch, columns []int) []hash {
 	hashes = slices.Grow(hashes[:0], b.Len)[:b.Len]
 	for i := range hashes {
@@ -43,8 +44,9 @@ func hashRows(hashes []hash, b *columnar.Batch, columns []int) []hash {
 			addWords(hashes, columnar.Values[int32](v), v.Valid)
 		default:
 			add := adderOf(v)
-			for row, h := range hashes {
-				hashes[row] = add(h, row)
+			for i := range b.Rows() {
+				row := vec.RowAt(b.Sel, i)
+				hashes[row] = add(hashes[row], row)
 			}
 		}
 	}
@@ -103,9 +105,6 @@ func valueAdder(v *columnar.Vector) adder {
 	}
 	if coltype.LayoutOf(v.Type) != coltype.Bytes {
 		return nestedAdder(v)
-	}
-	if v.Dict != nil && v.Dict.Len == 0 { // No selected row has a value.
-		return func(h hash, _ int) hash { return h }
 	}
 	return func(h hash, row int) hash {
 		value := v.BytesAt(row)

@@ -16,6 +16,9 @@ type shape struct {
 	limit int64
 	// prefix says that the second run must begin with the sent rows. It may sort other rows than the first one did.
 	prefix bool
+	// uncertain says that the second run may return a sent row with other values. Its new rows must wait until it has
+	// returned all the sent ones.
+	uncertain bool
 }
 
 var errVolatile = errors.New("the query calls a volatile function")
@@ -36,6 +39,7 @@ func shapeOf(root planner.Node) (shape, error) {
 		s.columns = groupKey(root)
 	}
 	if s.columns == nil {
+		s.uncertain = contains(source, mayVary)
 		s.columns = slices.DeleteFunc(ordinals(root.Schema().NumFields()), func(c int) bool { return slices.Contains(random, c) })
 	}
 	return s, nil
@@ -89,7 +93,8 @@ func mayVary(n planner.Node) bool {
 		if n.Files != nil || n.Table.System || readsRowIDs {
 			return true
 		}
-	case *planner.Filter, *planner.Project, *planner.Join, *planner.Union, *planner.Values, *planner.Barrier:
+	case *planner.Filter, *planner.Project, *planner.Join, *planner.Union, *planner.Values, *planner.Barrier,
+		*planner.Unnest, *planner.With, *planner.CommonScan:
 	default:
 		return true
 	}

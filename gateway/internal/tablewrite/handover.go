@@ -33,7 +33,8 @@ func (h *handover) open(ctx context.Context, w *Writer, parts []*writePart) erro
 		err := w.uploads.open(ctx, w, parts, func(header *pb.WriteHeader, _ []*writePart) {
 			header.SentOnce, header.Movable, header.Staged = true, true, h.staged
 		})
-		return flightproto.ReasonOf(err) == flightproto.Unavailable, err
+		reason := flightproto.ReasonOf(err)
+		return reason == flightproto.Unavailable || reason == flightproto.Reservation && h.staged != nil, err
 	})
 }
 

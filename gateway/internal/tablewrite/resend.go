@@ -8,6 +8,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/gateway/internal/retry"
+	"skein/sqlstate"
 )
 
 // KeepRows lets a write outlast a worker even though its caller cannot produce the rows again. The write leaves a worker
@@ -22,6 +23,20 @@ func (w *Writer) KeepRows() {
 func (u *upload) repeatable() bool {
 	w := u.writer
 	return w.table.Replicas > 1 && (!u.sentOnce || !w.kept.needed || w.kept.complete)
+}
+
+// renewStreamed renews the transaction of a streamed write. A worker that was lost may have aborted it, before any send
+// has noticed the loss.
+func renewStreamed(ctx context.Context, w *Writer) error {
+	err := w.txn.renew(ctx)
+	if err != nil && sqlstate.CodeOf(err) == sqlstate.SerializationFailure {
+		for _, u := range w.uploads {
+			if lost := u.finish(); retry.IsInterrupted(lost) {
+				return w.resend(ctx, lost)
+			}
+		}
+	}
+	return err
 }
 
 // resend handles an error of the uploads. If their worker is lost, it streams all rows again in a new

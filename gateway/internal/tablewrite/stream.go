@@ -12,7 +12,7 @@ func (w *Writer) streaming() bool { return len(w.uploads) > 0 || w.handover.stag
 
 // stream sends one batch of a write that is too large to hold.
 func (w *Writer) stream(ctx context.Context, b *columnar.Batch) error {
-	if err := w.txn.renew(ctx); err != nil {
+	if err := renewStreamed(ctx, w); err != nil {
 		return err
 	}
 	if err := w.kept.add(b, w.Schema()); err != nil {

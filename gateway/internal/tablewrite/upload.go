@@ -85,7 +85,10 @@ func (all *uploads) open(ctx context.Context, w *Writer, parts []*writePart, com
 			u = &upload{writer: w, addr: addr, several: true}
 			added = append(added, u)
 		}
-		p.upload, p.result, u.parts = u, nil, append(u.parts, p)
+		p.upload, u.parts = u, append(u.parts, p)
+		if w.handover.staged == nil { // Otherwise the rows of its result stay staged, even if this upload fails to start.
+			p.result = nil
+		}
 		if u.stream != nil {
 			p.addr = addr
 		}

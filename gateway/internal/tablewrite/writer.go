@@ -195,7 +195,7 @@ func (w *Writer) hold(ctx context.Context, b *columnar.Batch) error {
 	case w.heldRows >= batchsize.HeldRows || w.heldBytes >= HoldBytes || skipsAnchor(w):
 		return w.streamHeld(ctx)
 	case w.streaming(): // The tablets must not drop the transaction as idle.
-		return w.txn.renew(ctx)
+		return renewStreamed(ctx, w)
 	}
 	return nil
 }
