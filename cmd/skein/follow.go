@@ -29,7 +29,8 @@ func addFollow(cmd *cobra.Command) *followFlags {
 	f.BoolVar(&o.on, "follow", false, "keep running, and archive all later changes for skein restore --to; --addr may then list gateways, separated by commas")
 	f.DurationVar(&o.Interval, "interval", 4*time.Second, "with --follow, how often to archive the changes")
 	f.Var((*backup.Period)(&o.BaseEvery), "base-every", "with --follow, how often to take a new base backup, such as '12 hours'")
-	f.Var((*backup.Period)(&o.VerifyEvery), "verify-every", "with --follow, the longest pause between two checks of all kept files")
+	f.Var(backup.Retention{Period: (*backup.Period)(&o.VerifyEvery)}, "verify-every",
+		"with --follow, the longest pause between two checks of all kept files")
 	f.BoolVar(&o.NewBase, "new-base", false, "with --follow, take a base backup at the start, as after --verify has found damage")
 	f.StringVar(&o.Metrics, "metrics", "", "with --follow, host:port to serve /metrics and /healthz on")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return o.check(cmd) }

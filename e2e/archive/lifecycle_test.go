@@ -94,6 +94,29 @@ func TestFollowerFindsLostFiles(t *testing.T) {
 	f.awaitHealth("[ok")
 }
 
+func TestRefusedRecordIsDamageButAnOutageIsNot(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	src, server := startNode(t), s3test.Start(t)
+	f := newBucket(t, server.URL).follow(src, "--verify-every", "200ms")
+	for range 4 {
+		f.awaitCovered(src.now())
+	}
+	refuse := func(part string) {
+		server.Inject(func(r *http.Request) (fault s3test.Fault) {
+			if r.Method == http.MethodGet && strings.Contains(r.URL.Path, part) {
+				fault.Status = http.StatusForbidden
+			}
+			return fault
+		})
+	}
+	refuse("/archive/")
+	f.AwaitLog("verifying the archive has failed")
+	f.expectLogged("WARNING", 0)
+	refuse("/log/000000000003")
+	f.AwaitLog("WARNING: verifying the kept files", "a new base is due")
+}
+
 func TestColdObjects(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -108,6 +131,7 @@ func TestColdObjects(t *testing.T) {
 			freeze(server, keysWith(server, part))
 			verify := restoreCommand{loc, []string{"--verify", "--to"}}
 			verify.with("latest").fails("cold storage")
+			loc.backupFails("another cluster", "--addr", startTarget(t).address)
 
 			f = loc.follow(src, "--verify-every", "200ms")
 			f.AwaitLog("base backup manifest-")

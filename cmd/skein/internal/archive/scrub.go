@@ -69,3 +69,9 @@ func (l *Log) scrubBase(ctx context.Context, checks Checks, b Base, to int64) (*
 	}
 	return v, nil
 }
+
+// Answers reports whether the store serves reads.
+func (l *Log) Answers(ctx context.Context) bool {
+	_, err := l.store.Read(ctx, probePath)
+	return ctx.Err() == nil && (err == nil || isUnreadable(err))
+}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -25,17 +26,21 @@ func (l *location) admit(ctx context.Context, cluster string) (*manifest, error)
 	if err := l.store.RefusePlaintext(ctx); err != nil {
 		return nil, err
 	}
+	var cold error
 	for _, name := range slices.Backward(l.manifests) {
 		m, err := l.readManifest(ctx, name)
 		switch {
-		case isUnreadable(err): // Pruning reports damage.
+		case backupstore.IsCold(err):
+			cold = cmp.Or(cold, err)
+			continue
+		case isDamage(err): // Pruning reports damage.
 			continue
 		case err != nil:
 			return nil, err
 		case m.encrypted != nil && !l.store.Keys().Encrypts(): // The markers are lost.
 			return nil, fmt.Errorf("%s is encrypted: %w", l.root, backupstore.ErrEncrypted)
 		}
-		return m, l.checkOwner(ctx, cluster, m)
+		return m, l.checkOwner(ctx, cluster, m, cold)
 	}
-	return nil, l.checkOwner(ctx, cluster, nil)
+	return nil, l.checkOwner(ctx, cluster, nil, cold)
 }

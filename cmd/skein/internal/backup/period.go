@@ -36,7 +36,7 @@ func (p *Period) String() string {
 // Type implements pflag.Value.
 func (p *Period) Type() string { return "duration" }
 
-// Retention is a Period after which data is deleted.
+// Retention is a Period that refuses ambiguous units, as one must after which data is deleted.
 type Retention struct{ *Period }
 
 // Set implements pflag.Value.

@@ -23,6 +23,9 @@ func (l *location) publish(ctx context.Context, m *manifest) (err error) {
 	if err := l.requireFiles(ctx, m); err != nil {
 		return err
 	}
+	if err := l.markOwner(ctx, m); err != nil {
+		return err
+	}
 	write := l.store.Write // Only an archive needs a store with exclusive writes.
 	if m.Chain != nil {
 		write = l.store.WriteNew

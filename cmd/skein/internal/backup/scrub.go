@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
+	"skein/internal/files/store"
 	"skein/sqlstate"
 )
 
@@ -29,14 +31,18 @@ func Scrub(ctx context.Context, o Options, report func(archive.Scrubbed)) (Effor
 	}
 	defer l.store.Close()
 	s := &scrub{location: l}
-	err = l.archive().Scrub(ctx, archive.Checks{Base: s.base, File: s.file, Jobs: 1}, report)
+	err = archive.Open(scrubbedStore{l.store}).Scrub(ctx, archive.Checks{Base: s.base, File: s.file, Jobs: 1}, report)
 	return s.effort, err
 }
 
 // base skips the rows of which a newer base has an intact copy, because a restore falls back on that.
 func (s *scrub) base(ctx context.Context, b archive.Base) error {
 	s.effort.Files++
-	m, err := s.readBase(ctx, b)
+	var m *manifest
+	err := insist(ctx, s.store, func() (err error) {
+		m, err = s.readBase(ctx, b)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -59,19 +65,47 @@ func (s *scrub) base(ctx context.Context, b archive.Base) error {
 	return errors.Join(failures...)
 }
 
-// file also takes it for damage if a store that works fails twice to deliver the file, as with a bad sector or a lost key.
-func (s *scrub) file(ctx context.Context, f file) (err error) {
+func (s *scrub) file(ctx context.Context, f file) error {
 	s.effort.Files++
 	s.effort.Bytes += f.Bytes
-	for range 2 {
-		if err = s.store.Check(ctx, f, nil); err == nil || isDamage(err) {
+	err := insist(ctx, s.store, func() error { return s.store.Check(ctx, f, nil) })
+	if backupstore.IsCold(err) {
+		return cmp.Or(s.store.Find(ctx, f), err)
+	}
+	return err
+}
+
+// scrubbedStore insists on the archive's documents.
+type scrubbedStore struct{ *backupstore.Store }
+
+func (s scrubbedStore) Read(ctx context.Context, name string) (text []byte, _ error) {
+	err := insist(ctx, s.Store, func() (err error) {
+		text, err = s.Store.Read(ctx, name)
+		return err
+	})
+	return text, err
+}
+
+// rereadPause is the time between the two attempts of insist.
+const rereadPause = time.Second
+
+// insist repeats a read that fails. A file counts as damaged if the store refuses it twice while it delivers another,
+// as with a bad sector or a lost key. A bucket's other errors, such as throttling, say nothing about the file.
+func insist(ctx context.Context, s *backupstore.Store, read func() error) error {
+	for repeated := false; ; repeated = true {
+		err := read()
+		if err == nil || isUnreadable(err) || !archive.Open(s).Answers(ctx) {
 			return err
-		} else if backupstore.IsCold(err) {
-			return cmp.Or(s.store.Find(ctx, f), err)
 		}
-		if _, outage := s.listManifests(ctx); outage != nil || ctx.Err() != nil {
+		if refused := !store.IsObject(s.Root()) || sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege; repeated && refused {
+			return sqlstate.New(sqlstate.DataCorrupted, "%s", brief(err))
+		} else if repeated {
 			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(rereadPause):
 		}
 	}
-	return sqlstate.New(sqlstate.DataCorrupted, "%s", brief(err))
 }

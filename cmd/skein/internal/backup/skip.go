@@ -53,8 +53,8 @@ type spoiled map[catalog.TableID]error
 func spoiledBy(damaged damage, tables []*rows) spoiled {
 	lost := spoiled{}
 	for _, t := range tables {
-		if at := slices.IndexFunc(t.Files, func(f file) bool { return damaged[f.Path] != nil }); at >= 0 {
-			lost[t.ID] = damaged[t.Files[at].Path]
+		if at := slices.IndexFunc(t.Files, func(f file) bool { return damaged[f.ID()] != nil }); at >= 0 {
+			lost[t.ID] = damaged[t.Files[at].ID()]
 		}
 	}
 	return lost

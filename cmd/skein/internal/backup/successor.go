@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,10 +44,16 @@ func (l *location) setSuccessor(ctx context.Context, cluster string, restored *m
 }
 
 // checkOwner fails unless a cluster may add to the archive, and add a backup after latest, which may be nil.
-func (l *location) checkOwner(ctx context.Context, cluster string, latest *manifest) error {
+// Cold is the error of a later manifest that is in cold storage, or nil.
+func (l *location) checkOwner(ctx context.Context, cluster string, latest *manifest, cold error) error {
 	survey, err := l.archive().Survey(ctx)
 	if err != nil {
 		return err
+	}
+	// Without an archive nothing is at stake, because pruning spares a cold backup and all data beside it.
+	unclaimedArchive := survey.Next > 1 && latest == nil && survey.Cluster == ""
+	if cold = cmp.Or(cold, survey.Cold); cold != nil && unclaimedArchive {
+		return l.checkColdOwner(ctx, cluster, cold)
 	}
 	ownsBackups := latest != nil && latest.cluster() == cluster
 	if (latest == nil || ownsBackups) && (survey.Cluster == "" || survey.Cluster == cluster) {

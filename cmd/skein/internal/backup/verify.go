@@ -54,7 +54,7 @@ func (l *location) verifyBackup(ctx context.Context, o Options, good intactFiles
 	return err
 }
 
-// damage maps the path of each unusable file to the reason.
+// damage maps the ID of each unusable file to the reason.
 type damage map[string]error
 
 func (d damage) err() error {
@@ -100,7 +100,7 @@ func (l *location) verify(ctx context.Context, jobs int, m *manifest, files []fi
 		if err := l.store.Check(ctx, f, &meter.Progress); err != nil {
 			mu.Lock()
 			defer mu.Unlock()
-			damaged[f.Path], lacking[keyOf(f)] = err, f
+			damaged[f.ID()], lacking[keyOf(f)] = err, f
 		}
 		return nil
 	})

@@ -3,6 +3,7 @@ package backupstore
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"slices"
 
@@ -20,6 +21,14 @@ type Placement struct {
 
 // Bundled reports whether the file shares its object with others.
 func (f File) Bundled() bool { return f.Bundle != Placement{} }
+
+// ID tells the file from all others, also from those of its bundle.
+func (f File) ID() string {
+	if !f.Bundled() {
+		return f.Path
+	}
+	return fmt.Sprintf("%s@%d", f.Path, f.Bundle.Offset)
+}
 
 // Object describes all that is stored at the file's path. A bundle can be found and checked, but has no rows of its own.
 func (f File) Object() File {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"skein/internal/files/store"
 	"skein/sqlstate"
 )
 
@@ -23,13 +24,22 @@ var ErrEncrypted = sqlstate.New(sqlstate.ObjectInUse, "it takes no backup withou
 // IsMarker reports whether a name that looks like a manifest's is that of a marker.
 func IsMarker(name string) bool { return name == formatMarker || name == clusterMarker }
 
-// MarkEncrypted writes the markers that are missing.
+// Mark writes a file whose content never changes. In a bucket it renews an existing one, which might otherwise expire.
+func (s *Store) Mark(ctx context.Context, name string, content []byte) error {
+	exists, err := s.Exists(ctx, name)
+	if err != nil || exists && !store.IsObject(s.root) {
+		return err
+	}
+	if err = s.Write(ctx, name, content); exists { // A bucket may forbid overwriting.
+		return nil
+	}
+	return err
+}
+
+// MarkEncrypted writes the markers.
 func (s *Store) MarkEncrypted(ctx context.Context) error {
 	mark := func(name string, format int) error {
-		if exists, err := s.Exists(ctx, name); exists || err != nil {
-			return err
-		}
-		return s.Write(ctx, name, Envelope(format, "backup", []byte(markerContent)))
+		return s.Mark(ctx, name, Envelope(format, "backup", []byte(markerContent)))
 	}
 	if err := mark(formatMarker, documentFormat); err != nil {
 		return err

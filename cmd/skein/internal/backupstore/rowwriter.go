@@ -28,7 +28,19 @@ type RowWriter struct {
 }
 
 // CreateRows starts a file whose path is stem with a suffix. The caller must call Commit or Abort.
-func (s *Store) CreateRows(ctx context.Context, stem string, schema *arrow.Schema, p *Progress) (_ *RowWriter, err error) {
+func (s *Store) CreateRows(ctx context.Context, stem string, schema *arrow.Schema, p *Progress) (*RowWriter, error) {
+	w, err := s.BufferRows(ctx, stem, schema, p)
+	if err != nil {
+		return nil, err
+	}
+	if w.upload.start(); w.upload.err != nil {
+		return nil, w.upload.err
+	}
+	return w, nil
+}
+
+// BufferRows is CreateRows for a file that may end in a bundle. It leaves the store alone until the file outgrows its buffer.
+func (s *Store) BufferRows(ctx context.Context, stem string, schema *arrow.Schema, p *Progress) (_ *RowWriter, err error) {
 	w := &RowWriter{file: File{Path: stem + rowsSuffix}, schema: schema}
 	if s.keys.Encrypts() {
 		w.file.Path += encryptedSuffix
@@ -79,7 +91,7 @@ func (w *RowWriter) Commit() (File, error) {
 	return w.file, w.upload.commit()
 }
 
-// CommitIfLarge is Commit for a file that has outgrown its buffer. It returns the bytes of a smaller one for a Bundle.
+// CommitIfLarge is Commit, but returns the bytes of a file of BufferRows that still fits into its buffer, for a Bundle.
 func (w *RowWriter) CommitIfLarge() (_ File, small []byte, _ error) {
 	defer w.Abort()
 	if err := w.finish(); err != nil {
@@ -107,7 +119,7 @@ func (w *RowWriter) Abort() {
 	}
 }
 
-// summedUpload counts, hashes and buffers the stored bytes of a file. The upload starts when they exceed bufferBytes.
+// summedUpload counts, hashes and buffers the stored bytes of a file.
 type summedUpload struct {
 	create   func() (store.Upload, error)
 	started  store.Upload
@@ -138,11 +150,14 @@ func (u *summedUpload) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (u *summedUpload) flush() {
+func (u *summedUpload) start() {
 	if u.err == nil && u.started == nil {
 		u.started, u.err = u.create()
 	}
-	if u.err == nil {
+}
+
+func (u *summedUpload) flush() {
+	if u.start(); u.err == nil {
 		_, u.err = u.buffer.WriteTo(u.started)
 	}
 }

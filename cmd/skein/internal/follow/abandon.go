@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"skein/catalog"
 	"skein/cmd/skein/internal/backup"
 	"skein/internal/archiveproto"
 	"skein/internal/metastore"
@@ -19,7 +20,7 @@ const (
 	minFailures = 3
 	// refusedPatience is for an error that does not pass by itself.
 	refusedPatience = 5 * time.Second
-	// remedyPatience is for a table that was dropped after the poll, presumably because it cannot be read.
+	// remedyPatience counts from a drop after the poll, which presumably was the operator's answer to the failures.
 	remedyPatience = 30 * time.Second
 	outagePatience = 10 * time.Minute
 )
@@ -28,9 +29,10 @@ const (
 type failures struct {
 	count int
 	since time.Time
+	gone  time.Time // when the table was first seen to be gone
 }
 
-func (f failures) next() failures { return failures{f.count + 1, cmp.Or(f.since, time.Now())} }
+func (f failures) next() failures { return failures{f.count + 1, cmp.Or(f.since, time.Now()), f.gone} }
 
 // excuseFailures starts all series again, because the cluster fails as a whole.
 func (r *round) excuseFailures() {
@@ -45,15 +47,20 @@ func isLasting(err error) bool {
 	return slices.Contains(lasting, sqlstate.CodeOf(err))
 }
 
-// keepsFailing reports whether a read has used up the patience that it gets if its table is dropped.
-func (r *round) keepsFailing(t *transfer) bool {
-	patience := outagePatience
+func (t *transfer) keepsFailing() bool {
+	return !t.done && t.refusal != nil && t.failures.count >= minFailures
+}
+
+// isHopeless reports whether a read whose table is gone has used up its patience.
+func (r *round) isHopeless(t *transfer, present *metastore.MetaSnapshot) bool {
 	if isLasting(t.refusal) {
-		patience = refusedPatience
-	} else if r.current && t.until == 0 {
-		patience = remedyPatience
+		return time.Since(t.failures.since) >= refusedPatience
 	}
-	return !t.done && t.refusal != nil && t.failures.count >= minFailures && time.Since(t.failures.since) >= patience
+	replaced := slices.ContainsFunc(present.Tables, func(o *catalog.Table) bool {
+		return o.Schema == t.table.Schema && o.Name == t.table.Name
+	})
+	isRemedy := r.current && t.until == 0 && !replaced
+	return isRemedy && time.Since(t.failures.gone) >= remedyPatience || time.Since(t.failures.since) >= outagePatience
 }
 
 // outlook is the catalog at a moment after the end of a round that cannot go on.
@@ -65,7 +72,7 @@ type outlook struct {
 // abandonDropped gives up the failing reads whose tables are now dropped, replaced or excluded. The request holds their history.
 func (f *follower) abandonDropped(ctx context.Context, request archiveproto.Request) error {
 	r := f.round
-	if !slices.ContainsFunc(r.pending, r.keepsFailing) {
+	if !slices.ContainsFunc(r.pending, (*transfer).keepsFailing) {
 		return nil
 	}
 	f.outlook = cmp.Or(f.outlook, &outlook{r.upTo, r.whole})
@@ -80,12 +87,29 @@ func (f *follower) abandonDropped(ctx context.Context, request archiveproto.Requ
 		}
 		f.outlook.at, more = reply.UpTo, reply.More
 	}
-	present := backup.Without(f.outlook.catalog, r.exclude)
-	for _, t := range r.pending {
-		if r.keepsFailing(t) && populated(tableOf(present, t.table.ID)) == nil {
-			cause, _, _ := strings.Cut(t.refusal.Error(), ". Hint: ")
-			t.done, t.lost = true, "it was dropped, replaced or excluded before it could be read: "+cause
+	r.abandon(backup.Without(f.outlook.catalog, r.exclude))
+	return nil
+}
+
+// abandon gives up the hopeless reads among those whose tables the present catalog lacks.
+func (r *round) abandon(present *metastore.MetaSnapshot) {
+	gone := slices.DeleteFunc(slices.Clone(r.pending), func(t *transfer) bool {
+		return t.done || populated(tableOf(present, t.table.ID)) != nil
+	})
+	var outage failures
+	for _, t := range gone {
+		if t.failures.gone = cmp.Or(t.failures.gone, time.Now()); !t.keepsFailing() || !r.isHopeless(t, present) {
+			continue
+		}
+		cause, _, _ := strings.Cut(t.refusal.Error(), ". Hint: ")
+		if t.done, t.lost = true, "it was dropped, replaced or excluded before it could be read: "+cause; !isLasting(t.refusal) {
+			outage = t.failures
 		}
 	}
-	return nil
+	// The others have waited behind that read, so one more failure of their own is enough.
+	for _, t := range gone {
+		if t.failures.count < outage.count {
+			t.refusal, t.failures.count, t.failures.since = nil, outage.count, outage.since
+		}
+	}
 }

@@ -129,7 +129,7 @@ func (f *fetcher) one(ctx context.Context, t *attempt) (err error) {
 
 // writeFile writes a file that begins with batch. It returns the first batch that did not fit, or nil at the end.
 func (f *fetcher) writeFile(ctx context.Context, t *attempt, batch arrow.RecordBatch, next func() (arrow.RecordBatch, error)) (arrow.RecordBatch, error) {
-	w, err := f.store.CreateRows(ctx, archive.RowsPath(f.record), arrow.NewSchema(batch.Schema().Fields(), nil), &f.progress)
+	w, err := f.store.BufferRows(ctx, archive.RowsPath(f.record), arrow.NewSchema(batch.Schema().Fields(), nil), &f.progress)
 	if err != nil {
 		return nil, err
 	}

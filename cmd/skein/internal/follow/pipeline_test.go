@@ -88,8 +88,9 @@ func TestFailingReadsSpareARunningBase(t *testing.T) {
 
 func TestDropEndsAReadThatKeepsFailing(t *testing.T) {
 	simulate(t, func(_ *testing.T, c *fakeCluster, f *follower) {
-		c.failReads(f, 2*outagePatience)
+		c.failReads(f, outagePatience/2)
 		c.dropped = now()
+		c.failReads(f, remedyPatience)
 		c.run(time.Minute, f)
 		c.expectLogged("gap from", 1)
 	})

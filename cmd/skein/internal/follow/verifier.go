@@ -86,13 +86,14 @@ func (v *verifier) verify(ctx context.Context) time.Duration {
 	if ctx.Err() != nil {
 		return minVerifyPause
 	}
+	earned := time.Duration(effort.Files+found.Records)*pausePerFile + time.Duration(effort.Bytes>>20)*pausePerMiB
 	if err != nil {
 		v.metrics.errors.Inc()
 		v.logf("verifying the archive has failed: %v", err)
 		if v.failures++; v.failures >= failingAfter {
 			v.publish()
 		}
-		return minVerifyPause << min(v.failures-1, 10)
+		return minVerifyPause<<min(v.failures-1, 10) + earned
 	}
 	if v.damaged > 0 && len(found.Damage) == 0 {
 		v.logf("the kept files are intact again")
@@ -100,7 +101,7 @@ func (v *verifier) verify(ctx context.Context) time.Duration {
 	v.damaged, v.failures, v.logged = len(found.Damage), 0, named
 	v.publish()
 	v.metrics.verified.Store(v.metrics.now())
-	return minVerifyPause + time.Duration(effort.Files+found.Records)*pausePerFile + time.Duration(effort.Bytes>>20)*pausePerMiB
+	return minVerifyPause + earned
 }
 
 // react takes what a verification has found so far. It adds the damage that it names to named.
