@@ -78,23 +78,27 @@ type session struct {
 func startClients(l *lab) *clients {
 	c := &clients{lab: l}
 	for _, w := range workloads {
-		s := c.open(w.name)
-		c.running.Go(func() {
-			for ; !c.stopping.Load(); time.Sleep(roundPause) {
-				for _, statement := range w.round {
-					if err := s.run(numbered(statement, s.rounds.Load()+1)); err != nil {
-						if s.life.Err() == nil {
-							l.T.Error(err)
-						}
-						return
-					}
-				}
-				s.rounds.Add(1)
-			}
-		})
+		c.repeat(c.open(w.name), w.round...)
 	}
 	l.T.Cleanup(c.stop)
 	return c
+}
+
+// repeat runs rounds in the background, until stop or a failure.
+func (c *clients) repeat(s *session, round ...string) {
+	c.running.Go(func() {
+		for ; !c.stopping.Load(); time.Sleep(roundPause) {
+			for _, statement := range round {
+				if err := s.run(numbered(statement, s.rounds.Load()+1)); err != nil {
+					if s.life.Err() == nil {
+						c.lab.T.Error(err)
+					}
+					return
+				}
+			}
+			s.rounds.Add(1)
+		}
+	})
 }
 
 func numbered(statement string, n int64) string {

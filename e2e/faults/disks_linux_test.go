@@ -21,13 +21,16 @@ import (
 const (
 	mountScript = `mkfs.ext4 -q -m0 "$0.image" 2G >&2 && mkdir "$0" && mount -o loop,noinit_itable "$0.image" "$0" || exit
 		trap 'umount -l "$0"' EXIT; echo; read -r || true`
-	// These two work in the volume, so that they still find it after it has been unmounted.
+	// A script works in the volume, so that it still finds it after it has been unmounted.
 	stallScript = `cd "$0" && fsfreeze -f . || exit
 		trap 'fsfreeze -u .' EXIT; echo; read -r || true`
-	// Writes pass only once a second, so the leaders on the volume miss no election timeout.
-	slowScript = `cd "$0" && echo || exit
-		while fsfreeze -f . || exit; read -r -t 1; timedOut=$(($? > 128)); fsfreeze -u . || exit; ((timedOut)); do :; done`
 )
+
+// slowScript lets writes pass once in some seconds. The leaders on the volume need not miss an election timeout.
+func slowScript(seconds string) string {
+	return `cd "$0" && echo || exit
+		while fsfreeze -f . || exit; read -r -t ` + seconds + `; timedOut=$(($? > 128)); fsfreeze -u . || exit; ((timedOut)); do :; done`
+}
 
 // hold runs a script until end is called, or the test ends.
 func hold(t *testing.T, script, dir string) (end func(), _ error) {
@@ -76,7 +79,7 @@ func (l *lab) impair(worker int, script string) (end func()) {
 
 func stallDisk(l *lab) (end func()) { return l.impair(l.faulty, stallScript) }
 
-func slowDownDisk(l *lab) (end func()) { return l.impair(l.faulty, slowScript) }
+func slowDownDisk(l *lab) (end func()) { return l.impair(l.faulty, slowScript("1")) }
 
 func slowDisk(l *lab) string {
 	return fmt.Sprintf(`disk: .*Stalled or very slow on node %d\b`, l.faulty+1)

@@ -13,6 +13,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "Workers that a gateway cannot reach: {{ $value }}. See skein.nodes."}
+      - alert: SkeinWorkerWithdrawn
+        expr: max by (node) (skein_cluster_withdrawn) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "Worker {{ $labels.node }} has a slow disk or a broken link. See skein.health."}
       - alert: SkeinTabletsLeaderless
         expr: min(skein_cluster_leaderless_tablets) > 0
         for: 1m

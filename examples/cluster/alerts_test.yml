@@ -24,6 +24,16 @@ tests:
             exp_annotations: {summary: "Workers that a gateway cannot reach: 1. See skein.nodes."}
   - interval: 1m
     input_series:
+      - {series: 'skein_cluster_withdrawn{instance="a",node="2"}', values: 0x9 1 0x9 1x9}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: SkeinWorkerWithdrawn}
+      - eval_time: 25m
+        alertname: SkeinWorkerWithdrawn
+        exp_alerts:
+          - exp_labels: {severity: warning, node: "2"}
+            exp_annotations: {summary: "Worker 2 has a slow disk or a broken link. See skein.health."}
+  - interval: 1m
+    input_series:
       - {series: 'skein_cluster_leaderless_tablets{instance="a"}', values: 4x29}
       - {series: 'skein_cluster_leaderless_tablets{instance="b"}', values: 0x19 2x9}
     alert_rule_test:

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/internal/metastore"
+	"skein/internal/vitals"
 )
 
 // threeNodes is a healthy cluster. Node 1 leads the meta group and the only tablet.
@@ -54,6 +55,17 @@ func TestHealth(t *testing.T) {
 			"critical critical critical warning unknown ok", "Unknown on nodes 1, 2, 3.", noQuorum, "1, 2, 3"},
 		"a worker is cut off from the others": {func(s *State) { s.Status[2].MetaLeader, s.Status[2].Tablets[0].Leader = 0, 0 },
 			"ok warning warning warning ok ok", "1 missing", degraded, "3"},
+		"a stalled disk": {func(s *State) {
+			s.Vitals = []vitals.Report{{Node: 2, Withdrawn: true, SlowDisk: true, DiskDelay: time.Minute}}
+		},
+			"warning ok ok ok warning ok", "slow on node 2: a write has waited 60.0 s", healthy, nil},
+		"a deposed leader on a stalled disk": {func(s *State) {
+			s.Vitals, s.Status[2].MetaLeader = []vitals.Report{{Node: 1, Withdrawn: true}}, 3
+		}, "warning ok ok ok ok ok", "Node 3 leads", healthy, nil},
+		"a broken link": {func(s *State) {
+			broken := []vitals.Link{{From: 1, To: 3, Port: vitals.Raft}}
+			s.Vitals = []vitals.Report{{Node: 1, Broken: broken}, {Node: 3, Broken: broken, Withdrawn: true}}
+		}, "warning ok ok ok ok ok", "Broken link: from node 1 to the Raft port of node 3. Withdrawn: node 3.", healthy, nil},
 		"the quorum confirms nothing": {func(s *State) { s.Unconfirmed = true },
 			"ok critical ok ok ok ok", "does not answer this gateway", healthy, nil},
 		"a single worker": {func(s *State) { s.Meta.Nodes = []metastore.NodeInfo{{ID: 1}} }, "ok ok ok ok ok ok", "1 of 1 voter is up", healthy, nil},
