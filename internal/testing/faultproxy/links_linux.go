@@ -175,8 +175,9 @@ func (l *Links) opener(conn net.Conn) string {
 	l.mu.Lock()
 	processes := maps.Clone(l.processes)
 	l.mu.Unlock()
+	socket, found := peerSocket(conn)
 	for name, pid := range processes {
-		if ownsPeer(pid, conn) {
+		if found && ownsSocket(pid, socket) {
 			return name
 		}
 	}

@@ -1,31 +1,17 @@
 package faultproxy
 
 import (
-	"bufio"
 	"encoding/binary"
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
-// ownsPeer reports whether a process has the other end of a connection over IPv4
-// loopback, as the kernel tells under /proc.
-func ownsPeer(pid int, conn net.Conn) bool {
-	remote, err := netip.ParseAddrPort(conn.RemoteAddr().String())
-	if err != nil {
-		return false
-	}
-	local, err := netip.ParseAddrPort(conn.LocalAddr().String())
-	if err != nil {
-		return false
-	}
-	socket, ok := socketBetween(remote, local)
-	if !ok {
-		return false
-	}
+// ownsSocket reports whether a process has a socket that peerSocket has named.
+func ownsSocket(pid int, socket string) bool {
 	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is well formed
 	for _, file := range open {
 		if target, err := os.Readlink(file); err == nil && target == socket {
@@ -35,28 +21,42 @@ func ownsPeer(pid int, conn net.Conn) bool {
 	return false
 }
 
-// socketBetween names the socket that is bound to one address and connected to
-// another as links in /proc do.
-func socketBetween(own, peer netip.AddrPort) (string, bool) {
-	f, err := os.Open("/proc/net/tcp")
+// diagRequest is a netlink message with Linux's inet_diag_req_v2.
+type diagRequest struct {
+	Header              unix.NlMsghdr
+	Family, Protocol    uint8
+	_                   [2]byte
+	States              uint32
+	Ports               [4]byte // of the source and the destination
+	Source, Destination [16]byte
+	Interface           uint32
+	Cookie              uint64
+}
+
+// peerSocket names the socket at the other end of a connection over IPv4 loopback, as the links in /proc do. It asks the kernel
+// for that one socket. Reading /proc/net/tcp takes so long that a busy machine falls behind the workers' connections.
+func peerSocket(conn net.Conn) (string, bool) {
+	const inodeAt = unix.SizeofNlMsghdr + 68 // in inet_diag_msg
+	peer, own := conn.RemoteAddr().(*net.TCPAddr), conn.LocalAddr().(*net.TCPAddr)
+	r := diagRequest{Family: unix.AF_INET, Protocol: unix.IPPROTO_TCP, States: ^uint32(0), Cookie: ^uint64(0)}
+	r.Header = unix.NlMsghdr{Len: uint32(binary.Size(r)), Type: unix.SOCK_DIAG_BY_FAMILY, Flags: unix.NLM_F_REQUEST}
+	binary.BigEndian.PutUint32(r.Ports[:], uint32(peer.Port)<<16|uint32(own.Port))
+	copy(r.Source[:], peer.IP.To4())
+	copy(r.Destination[:], own.IP.To4())
+	request, _ := binary.Append(nil, binary.NativeEndian, r) // its size is fixed
+
+	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
 	if err != nil {
 		return "", false
 	}
-	defer func() { _ = f.Close() }() // it was only read
-	ends := procAddress(own) + " " + procAddress(peer) + " "
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if _, rest, ok := strings.Cut(lines.Text(), ": "); ok && strings.HasPrefix(rest, ends) {
-			if fields := strings.Fields(rest); len(fields) > 8 {
-				return "socket:[" + fields[8] + "]", true
-			}
-		}
+	kernel := os.NewFile(uintptr(fd), "sock_diag")
+	defer func() { _ = kernel.Close() }() // it buffers nothing
+	if _, err := kernel.Write(request); err != nil {
+		return "", false
 	}
-	return "", false
-}
-
-// procAddress is an IPv4 address and port as in /proc/net/tcp: a number of the
-// machine's byte order in hexadecimal digits, and the port.
-func procAddress(a netip.AddrPort) string {
-	ip := a.Addr().Unmap().As4()
-	return fmt.Sprintf("%08X:%04X", binary.NativeEndian.Uint32(ip[:]), a.Port())
+	reply := make([]byte, 1<<10)
+	if n, err := kernel.Read(reply); err != nil || n < inodeAt+4 || binary.NativeEndian.Uint16(reply[4:]) != unix.SOCK_DIAG_BY_FAMILY {
+		return "", false
+	}
+	return fmt.Sprintf("socket:[%d]", binary.NativeEndian.Uint32(reply[inodeAt:])), true
 }
