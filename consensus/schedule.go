@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"skein/catalog"
 	"skein/consensus/internal/scheduler"
@@ -54,7 +55,10 @@ func (r *replica) describe() scheduler.Replica {
 
 func (h schedulerHost) HoldsLocks(id catalog.TabletID) bool { return h.replicas.holdsLocks(id) }
 
-func (h schedulerHost) Unreachable(address string) bool { return h.transport.Unreachable(address) }
+func (h schedulerHost) Unreachable(address string) bool {
+	withdrawn := func(node catalog.NodeID) bool { return h.vitals.Of(node).Withdrawn }
+	return h.transport.Unreachable(address) || slices.ContainsFunc(h.book.NodesAt(address), withdrawn)
+}
 
 // AwaitLeader waits until a local replica is open and its group has a leader.
 func (h schedulerHost) AwaitLeader(ctx context.Context, id catalog.TabletID) error {

@@ -70,17 +70,17 @@ func (v *Vitals) run(ctx context.Context) {
 			heard[node] = h.transport.Silence(node) <= time.Since(last)
 		}
 		last = now
-		pending := h.logs.shared.PendingWrite()
+		disk := h.logs.shared.Progress()
 		if h.cfg.guard != nil { // It writes every second, so the disk of an idle node is measured too.
-			pending = max(pending, h.cfg.guard.PendingWrite())
+			disk.Pending = max(disk.Pending, h.cfg.guard.PendingWrite())
 		}
-		v.tick(ctx, pending, heard)
+		v.tick(ctx, disk, heard)
 	}
 }
 
-func (v *Vitals) tick(ctx context.Context, pendingWrite time.Duration, heard map[catalog.NodeID]bool) {
+func (v *Vitals) tick(ctx context.Context, disk vitals.Disk, heard map[catalog.NodeID]bool) {
 	v.mu.Lock()
-	before, r := v.report, v.detector.Tick(pendingWrite, heard)
+	before, r := v.report, v.detector.Tick(disk, heard)
 	v.mu.Unlock()
 	if v.calm += vitals.Tick; r.Withdrawn {
 		v.calm = 0

@@ -13,8 +13,13 @@ import (
 )
 
 // takeOverAfter is how long a withdrawn worker has to transfer its leaderships, which keeps their locks. Then the other
-// members campaign, because a transfer needs the leader's disk.
-const takeOverAfter = time.Second
+// members campaign. A transfer needs the leader's disk, so they hardly wait for a slow one.
+func takeOverAfter(r vitals.Report) time.Duration {
+	if r.SlowDisk {
+		return 500 * time.Millisecond
+	}
+	return 2 * time.Second
+}
 
 // withdrawals moves the leaderships away from withdrawn workers: see Vitals. It leaves sleeping groups alone, because those
 // count a withdrawn worker as down, and presume another leader.
@@ -24,18 +29,18 @@ type withdrawals struct{ host *Host }
 func (w withdrawals) run(ctx context.Context) {
 	var withdrawnFor map[catalog.NodeID]time.Duration
 	for syncutil.Sleep(ctx, vitals.Tick) {
-		own := w.host.vitals.Report()
+		own, before := w.host.vitals.Report(), withdrawnFor
+		withdrawnFor = map[catalog.NodeID]time.Duration{}
 		if own.Withdrawn {
 			w.handOver(ctx, w.host.leaderships.led(false))
 			continue
 		}
-		before := withdrawnFor
-		withdrawnFor = map[catalog.NodeID]time.Duration{}
 		for _, node := range w.host.sleepers.otherNodes() {
-			if w.host.vitals.Of(node).Withdrawn {
+			r := w.host.vitals.Of(node)
+			if r.Withdrawn {
 				withdrawnFor[node] = before[node] + vitals.Tick
 			}
-			if withdrawnFor[node] > takeOverAfter {
+			if withdrawnFor[node] > takeOverAfter(r) {
 				w.takeOver(node)
 			}
 		}
@@ -66,7 +71,7 @@ func (w withdrawals) handOver(ctx context.Context, led map[*group][]uint64) {
 	if err := all.Wait(); err != nil {
 		// Back off, because a failed transfer stalls the group's writes for an election timeout.
 		w.host.log.Debug("a leadership stays on a worker with a fault, will retry", "error", err)
-		syncutil.Sleep(ctx, 3*w.host.cfg.Election)
+		syncutil.Sleep(ctx, w.host.cfg.Election)
 	}
 }
 

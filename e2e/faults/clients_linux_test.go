@@ -16,7 +16,7 @@ import (
 
 func createTables(l *lab) {
 	for _, statement := range []string{
-		"CREATE TABLE fixed (id int PRIMARY KEY, n int) WITH (tablets = 3)",
+		fmt.Sprintf("CREATE TABLE fixed (id int PRIMARY KEY, n int) WITH (tablets = %d)", len(l.Workers)),
 		"INSERT INTO fixed SELECT g, 1 + g * 7 % 1000 FROM generate_series(1, 1000) g",
 		"CREATE TABLE counters (id int PRIMARY KEY, n int) WITH (tablets = 3)",
 		"INSERT INTO counters SELECT g, 0 FROM generate_series(1, 12) g",
@@ -40,6 +40,7 @@ type workload struct {
 
 var workloads = []workload{
 	{name: "lookups", round: []string{"SELECT n > 0 FROM fixed WHERE id = 1 + # % 1000 => true"}},
+	{name: "aggregates", round: []string{"SELECT sum(n) FROM fixed => 500500"}},
 	{name: "joins", round: []string{"SELECT count(*), count(DISTINCT b.n) FROM fixed a JOIN fixed b ON a.n = b.id => 1000,1000"}},
 	{"inserts", []string{"INSERT INTO visits VALUES (#)", "SELECT count(*) FROM visits => #"}, "SELECT count(*) = # FROM visits"},
 	{"updates", []string{"UPDATE counters SET n = n + 1 WHERE id <= 10"}, "SELECT bool_and(n = #) FROM counters WHERE id <= 10"},

@@ -27,6 +27,7 @@ var table = []fault{
 	{name: "graceful restart", begin: stop, health: noAnswer},
 	{name: "frozen worker", begin: freeze, health: noAnswer},
 	{name: "stalled disk", prepare: useVolumes, begin: stallDisk, health: stalledDisk},
+	{name: "disk among six", workers: 6, roles: []role{tabletLeader}, prepare: useVolumes, begin: stallDisk, health: stalledDisk},
 	{name: "slow disk", prepare: useVolumes, begin: slowDownDisk, health: slowDisk},
 	{name: "broken link", proxied: true, begin: cutBothWays, health: brokenLink(raftPort)},
 	{name: "one-way link", proxied: true, begin: cutOneWay, health: brokenLink(flightPort)},

@@ -1,6 +1,7 @@
 package vitals
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -19,7 +20,9 @@ const (
 	diskTicks = 20
 	// delayTicks is the window of Report.DiskDelay. It is longer than the pause between the writes of an idle worker.
 	delayTicks = 12
-	// A worker with a slow disk withdraws if the disks of a majority are fasterBy times as fast.
+	// A disk that has stored busyBytes within delayTicks is busy and not slow. The same load would saturate any other.
+	busyBytes = 4 << 20
+	// A worker with a slow disk withdraws if the disks of a majority of the running workers are fasterBy times as fast.
 	fasterBy = 5
 
 	// A link is quiet, and a report is outdated, after quietAfter.
@@ -35,7 +38,14 @@ const (
 type Detector struct {
 	node   catalog.NodeID
 	writes [diskTicks]time.Duration // the newest first
+	saved  [delayTicks]int64        // Disk.Saved, the newest first
 	peers  map[catalog.NodeID]*peer
+}
+
+// Disk is a sample of a worker's writes.
+type Disk struct {
+	Pending time.Duration // the age of the oldest write in progress
+	Saved   int64         // the bytes of Raft log that were stored since the start
 }
 
 type peer struct {
@@ -68,11 +78,11 @@ func (d *Detector) Answered(node catalog.NodeID, r Report) {
 // Peer returns the report of a peer, or the zero value if there is no recent one.
 func (d *Detector) Peer(node catalog.NodeID) Report { return d.peers[node].current() }
 
-// Tick takes the age of the oldest write in progress, and for each other worker whether a Raft frame has arrived since the
+// Tick takes a sample of the disk, and for each other worker whether a Raft frame has arrived since the
 // last tick. It returns the node's report, whose Withdrawn says that there is a reason to withdraw now.
-func (d *Detector) Tick(pendingWrite time.Duration, heard map[catalog.NodeID]bool) Report {
+func (d *Detector) Tick(disk Disk, heard map[catalog.NodeID]bool) Report {
 	r := Report{Node: d.node}
-	r.DiskDelay, r.SlowDisk = d.sampleDisk(pendingWrite)
+	r.DiskDelay, r.SlowDisk = d.sampleDisk(disk)
 	d.age(heard)
 	var cutOff []catalog.NodeID
 	for _, node := range slices.Sorted(maps.Keys(d.peers)) {
@@ -84,26 +94,31 @@ func (d *Detector) Tick(pendingWrite time.Duration, heard map[catalog.NodeID]boo
 	return r
 }
 
-func (d *Detector) sampleDisk(pending time.Duration) (delay time.Duration, slow bool) {
+func (d *Detector) sampleDisk(disk Disk) (delay time.Duration, slow bool) {
 	copy(d.writes[1:], d.writes[:])
-	d.writes[0] = pending
+	busy := disk.Saved-d.saved[delayTicks-1] >= busyBytes
+	copy(d.saved[1:], d.saved[:])
+	d.writes[0], d.saved[0] = disk.Pending, disk.Saved
 	slowTicks := 0
 	for _, waited := range d.writes {
 		if waited >= slowWrite {
 			slowTicks++
 		}
 	}
-	return slices.Max(d.writes[:delayTicks]), 2*slowTicks >= diskTicks
+	return slices.Max(d.writes[:delayTicks]), 2*slowTicks >= diskTicks && !busy
 }
 
 func (d *Detector) majorityIsFaster(delay time.Duration) bool {
-	faster := 0
+	faster, running := 0, 1
 	for _, p := range d.peers {
+		if p.suspicion > -reconnectTime { // The replicas of a dead worker may have been replaced long ago.
+			running++
+		}
 		if r := p.current(); r.Node != 0 && fasterBy*r.DiskDelay < delay {
 			faster++
 		}
 	}
-	return 2*faster > len(d.peers)+1
+	return faster >= 2 && 2*faster > running
 }
 
 // age adds a tick to the peers' silences, and follows the changes of the cluster's members.
@@ -164,12 +179,18 @@ func (d *Detector) anyReport(matches func(Report) bool) bool {
 	return false
 }
 
-// yields reports whether this node is the end of its broken links that withdraws. That is an end which is cut off from
-// several workers, or else the one with the higher id.
+// yields reports whether this node must withdraw for one of its broken links. Of the two ends, that is the one which is cut
+// off from more workers, or else the one with the higher id. A node can only underestimate the other end, so one always yields.
 func (d *Detector) yields(cutOff []catalog.NodeID) bool {
-	if len(cutOff) != 1 {
-		return len(cutOff) > 1
-	}
-	further := func(l Link) bool { return l.touches(cutOff[0]) && !l.touches(d.node) }
-	return d.node > cutOff[0] && !d.anyReport(func(r Report) bool { return slices.ContainsFunc(r.Broken, further) })
+	return slices.ContainsFunc(cutOff, func(other catalog.NodeID) bool {
+		ends := map[catalog.NodeID]bool{d.node: true, other: true}
+		for _, p := range d.peers {
+			for _, link := range p.current().Broken {
+				if link.touches(other) {
+					ends[link.From], ends[link.To] = true, true
+				}
+			}
+		}
+		return cmp.Or(cmp.Compare(len(cutOff), len(ends)-1), cmp.Compare(d.node, other)) > 0
+	})
 }

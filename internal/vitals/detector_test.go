@@ -17,7 +17,8 @@ type scenario struct {
 	pending func(catalog.NodeID, time.Duration) time.Duration
 	want    []catalog.NodeID // withdraw within 5 s, and stay so
 	// races allows other nodes to withdraw until the reports of all broken links have arrived.
-	races bool
+	races        bool
+	savedPerTick int64
 }
 
 // run ticks the detectors in a random order, each with its own phase of pings and of writes.
@@ -46,7 +47,7 @@ func (s scenario) run(t *testing.T, seed uint64) {
 			if s.pending != nil && now > phases[node] {
 				pending = s.pending(node, now-phases[node])
 			}
-			r, wanted := detectors[node].Tick(pending, heard), slices.Contains(s.want, node)
+			r, wanted := detectors[node].Tick(Disk{pending, s.savedPerTick * int64(max(now, 0)/Tick)}, heard), slices.Contains(s.want, node)
 			reports[node] = r
 			if settled := now >= 5*time.Second || !wanted && !s.races; settled && r.Withdrawn != wanted {
 				t.Fatalf("seed %d, after %v: %+v", seed, now, r)
@@ -74,10 +75,17 @@ func TestWhoWithdraws(t *testing.T) {
 		"a slow disk":              {nodes: 3, pending: writesTake(fast, time.Second, fast), want: ids{2}},
 		"a stall among slow disks": {nodes: 3, pending: writesTake(stalled, 600*fast, 600*fast), want: ids{1}},
 		"two stalls of five":       {nodes: 5, pending: writesTake(stalled, fast, fast, stalled, fast), want: ids{1, 4}},
-		"two stalls of three":      {nodes: 3, pending: writesTake(stalled, stalled, fast)},
-		"one stall of two":         {nodes: 2, pending: writesTake(stalled, fast)},
-		"all disks are slow":       {nodes: 3, pending: writesTake(time.Second, 2*time.Second, 3*time.Second)},
-		"all disks stall":          {nodes: 3, pending: writesTake(stalled, stalled, stalled)},
+		"a busy disk":              {nodes: 3, pending: writesTake(fast, time.Second, fast), savedPerTick: 1 << 20},
+		"a stall beside two deaths": {nodes: 5, pending: writesTake(stalled, fast, fast, fast, fast), want: ids{1},
+			blocked: func(l Link, _ time.Duration) bool { return l.touches(4) || l.touches(5) }},
+		"a cut between two zones": {nodes: 6, want: ids{3, 4}, races: true,
+			blocked: func(l Link, _ time.Duration) bool {
+				return (l.touches(1) || l.touches(2)) && (l.touches(3) || l.touches(4))
+			}},
+		"two stalls of three": {nodes: 3, pending: writesTake(stalled, stalled, fast)},
+		"one stall of two":    {nodes: 2, pending: writesTake(stalled, fast)},
+		"all disks are slow":  {nodes: 3, pending: writesTake(time.Second, 2*time.Second, 3*time.Second)},
+		"all disks stall":     {nodes: 3, pending: writesTake(stalled, stalled, stalled)},
 		"a stall of two seconds": {nodes: 3, pending: func(node catalog.NodeID, now time.Duration) time.Duration {
 			if node == 1 && now <= 2*time.Second {
 				return now

@@ -46,6 +46,7 @@ type LogDB struct {
 	stores        [Stores]store
 	recorder      *recorder
 	saving        [Stores]vitals.Stopwatch // of each step worker
+	saved         atomic.Int64             // their bytes
 
 	// resetting is shared from the append of a record until its store has received it. It is held alone to create, empty or
 	// close the WAL.
@@ -121,6 +122,7 @@ func (l *LogDB) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 	number := int(worker - 1)
 	l.saving[number].Start()
 	defer l.saving[number].Stop()
+	defer l.saved.Add(int64(bytes))
 	s, write := &l.stores[number], func() error { return l.ILogDB.SaveRaftState(updates, worker) }
 	delay, w := s.delay(updates), l.wal.Load()
 	if w == nil || snapshot || bytes > maxRecordBytes || !l.hasRoom(w) {
@@ -139,12 +141,13 @@ func (l *LogDB) SaveRaftState(updates []raftpb.Update, worker uint64) error {
 	return s.write(at, write)
 }
 
-// PendingWrite returns the age of the oldest SaveRaftState in progress, or 0. It never waits.
-func (l *LogDB) PendingWrite() (age time.Duration) {
+// Progress samples the calls of SaveRaftState. It never waits.
+func (l *LogDB) Progress() vitals.Disk {
+	disk := vitals.Disk{Saved: l.saved.Load()}
 	for i := range l.saving {
-		age = max(age, l.saving[i].Pending())
+		disk.Pending = max(disk.Pending, l.saving[i].Pending())
 	}
-	return age
+	return disk
 }
 
 // writeThrough makes a write durable in its own store.

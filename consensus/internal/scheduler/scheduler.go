@@ -51,7 +51,7 @@ type Host interface {
 	TransferLeader(ctx context.Context, id catalog.TabletID, to catalog.NodeID) error
 	// HoldsLocks reports whether open transactions hold locks in a local replica.
 	HoldsLocks(id catalog.TabletID) bool
-	// Unreachable reports whether the last connection attempt to a Raft address failed.
+	// Unreachable reports whether the last connection attempt to a Raft address failed, or its worker has withdrawn.
 	Unreachable(address string) bool
 }
 

@@ -161,13 +161,16 @@ func (s *Snapshot) LeaderAddress(id catalog.TabletID) (string, bool) {
 }
 
 // ReplicasLeaderFirst returns the addresses of a tablet's replicas, starting with
-// the leader.
+// the leader. Withdrawn workers are last.
 func (s *Snapshot) ReplicasLeaderFirst(id catalog.TabletID) []string {
 	list := s.ReplicaAddresses(id)
 	if leader, ok := s.LeaderAddress(id); ok && slices.Contains(list, leader) { // The report may predate a move.
 		list = slices.DeleteFunc(list, func(a string) bool { return a == leader })
 		list = slices.Insert(list, 0, leader)
 	}
+	withdrawn := func(addr string) bool { return s.withdrawn(s.Meta.NodeAt(addr)) }
+	last := slices.DeleteFunc(slices.Clone(list), func(addr string) bool { return !withdrawn(addr) })
+	list = append(slices.DeleteFunc(list, withdrawn), last...)
 	return list
 }
 
@@ -198,13 +201,13 @@ func (s *Snapshot) FencedVersion(t *catalog.Table) uint64 {
 // These are the active workers that respond and have not withdrawn or, if there is none, all workers.
 func (s *Snapshot) FileWorkers() []string {
 	var live, all []string
-	silent := s.Unreachable()
+	avoided := s.Avoided()
 	for _, n := range s.Meta.InUse() {
 		if n.FlightAddress == "" {
 			continue
 		}
 		all = append(all, n.FlightAddress)
-		if n.State == metastore.NodeActive && !slices.Contains(silent, n.ID) && !s.withdrawn(n.ID) {
+		if n.State == metastore.NodeActive && !slices.Contains(avoided, n.ID) {
 			live = append(live, n.FlightAddress)
 		}
 	}

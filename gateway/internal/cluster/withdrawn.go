@@ -83,3 +83,27 @@ func (s *Snapshot) Vitals() (list []vitals.Report) {
 func (s *Snapshot) withdrawn(node catalog.NodeID) bool {
 	return s.byNode[node] != nil && s.byNode[node].vitals.Withdrawn
 }
+
+// leadsAcrossBrokenLink reports whether a tablet's leader has withdrawn for a link, and has found no successor yet.
+func (s *Snapshot) leadsAcrossBrokenLink(tablet catalog.TabletID) bool {
+	r := s.byNode[s.Leader(tablet)]
+	return r != nil && !r.silent && r.vitals.Withdrawn && len(r.vitals.Broken) > 0 && !r.vitals.SlowDisk
+}
+
+// Avoided lists the workers that are unreachable or withdrawn.
+func (s *Snapshot) Avoided() []catalog.NodeID {
+	nodes := s.Unreachable()
+	for _, r := range s.Vitals() {
+		if r.Withdrawn {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	return nodes
+}
+
+// Replaceable reports whether a worker has withdrawn, and each of some tablets has a replica that can serve in its place.
+func (w *Workers) Replaceable(snap *Snapshot, addr string, tablets []catalog.TabletID) bool {
+	return len(tablets) > 0 && !slices.ContainsFunc(tablets, func(id catalog.TabletID) bool {
+		return slices.Contains(w.withoutWithdrawn(snap, snap.ReplicaAddresses(id)), addr)
+	})
+}

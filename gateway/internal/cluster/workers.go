@@ -106,6 +106,9 @@ func (w *Workers) Place(snap *Snapshot, tablets ...catalog.TabletID) (string, er
 			return addr, nil
 		}
 	}
+	if slices.Contains(replicas, leader) && snap.leadsAcrossBrokenLink(tablets[0]) { // Another replica may be cut off from it.
+		return leader, nil
+	}
 	if at := slices.IndexFunc(replicas, snap.answers); at >= 0 && !snap.answers(replicas[start]) {
 		return replicas[at], nil
 	}
@@ -159,7 +162,7 @@ func (w *Workers) PlaceFragment(snap *Snapshot, f *planner.Fragment) (string, er
 // PlaceLocks is Place for a request for locks. The old replica of a move has those for as long as it leads, although the
 // tablet's descriptor no longer names it.
 func (w *Workers) PlaceLocks(snap *Snapshot, tablet catalog.TabletID) (string, error) {
-	if leader, ok := snap.LeaderAddress(tablet); ok && w.usable(snap, leader) {
+	if leader, ok := snap.LeaderAddress(tablet); ok && (w.usable(snap, leader) || snap.leadsAcrossBrokenLink(tablet)) {
 		return leader, nil
 	}
 	return w.Place(snap, tablet)

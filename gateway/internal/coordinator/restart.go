@@ -108,6 +108,10 @@ func (r *run) restart(ctx context.Context, p *producer) error {
 	if err != nil {
 		return err
 	}
+	if r.cluster.Workers().Replaceable(snap, addr, f.Tablets()) { // A new plan divides the tablets among other workers.
+		return flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.ConnectionFailure,
+			"worker %s has withdrawn, and no other has all tablets of fragment %d", addr, f.ID).WithHint("Run the statement again."))
+	}
 	generation := snap.Generation(f.Assignment.Tablet)
 	fragments, exchanges, err := r.encodeAlone(f, p.exchange, generation)
 	if err != nil {

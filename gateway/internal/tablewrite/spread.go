@@ -25,7 +25,7 @@ func (l *layout) awaitsSpread(subtransaction bool) bool {
 // quorum of the meta group, no running split, and for a visible table an answer
 // from each of its workers.
 func (l *layout) mayAddTablets() bool {
-	unreachable, majority := l.snap.Unreachable(), 0
+	unreachable, majority := l.snap.Avoided(), 0
 	for _, n := range l.snap.Meta.Nodes {
 		if n.Voter && slices.Contains(unreachable, n.ID) {
 			majority--
@@ -53,7 +53,7 @@ func (l *layout) addTablets(ctx context.Context, total int) error {
 	for _, t := range l.table.Tablets {
 		leaders[t.ID] = l.snap.Leader(t.ID)
 	}
-	request := metastore.AddTablets{Table: l.table.ID, Total: total, Leaders: leaders, Unreachable: l.snap.Unreachable()}
+	request := metastore.AddTablets{Table: l.table.ID, Total: total, Leaders: leaders, Unreachable: l.snap.Avoided()}
 	if err := l.cluster.Meta(ctx, request, &reply); err != nil {
 		return err
 	}
