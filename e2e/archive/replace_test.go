@@ -89,6 +89,7 @@ func TestReplaceAfterRenames(t *testing.T) {
 		"released sequence":   {"ALTER SEQUENCE users_id_seq OWNED BY NONE", "SELECT nextval('users_id_seq_old')", "2"},
 		"sequence":            {"ALTER SEQUENCE tickets RENAME TO passes; CREATE TABLE tickets AS SELECT 5 n", "TABLE tickets_old", "5"},
 		"types":               {"ALTER TYPE mood RENAME TO feeling; ALTER DOMAIN small RENAME TO tiny", "SELECT twice(2), twice_old(3)", "4,6"},
+		"refreshed view":      {"REFRESH MATERIALIZED VIEW mv; ALTER MATERIALIZED VIEW mv RENAME TO w", "SELECT count(*) FROM pg_matviews", "1"},
 		"queries": {"ALTER VIEW v RENAME TO w; ALTER MATERIALIZED VIEW mv SET SCHEMA attic; ALTER FUNCTION total RENAME TO sum_up",
 			"SELECT count(*) FROM pg_class WHERE relname IN ('w', 'mv')", "1"},
 	} {
@@ -108,6 +109,7 @@ func TestReplaceAfterRenames(t *testing.T) {
 }
 
 func TestRestoreCommitsAllOrNothing(t *testing.T) {
+	testtier.Long(t)
 	t.Parallel()
 	db, loc := backedUp(t, office)
 	restored := db.definitions()
@@ -115,7 +117,7 @@ func TestRestoreCommitsAllOrNothing(t *testing.T) {
 	before := db.definitions()
 	proxy, address := db.behindProxy()
 	restore := func(lost faultproxy.Place) (string, error) {
-		proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Reset, Place: lost, Match: isCommit})
+		proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Reset, Place: lost, Match: executesCommit()})
 		return loc.run("restore", "--addr", address, "--replace")
 	}
 	if output, err := restore(faultproxy.Request); err == nil || harness.ContainsAll(output, "nothing else has changed") != nil {
@@ -130,8 +132,33 @@ func TestRestoreCommitsAllOrNothing(t *testing.T) {
 	harness.ExpectRows(t, db.sql, fmt.Sprintf("SELECT count(*), nextval('tickets'), %d FROM t", proxy.Fired()), "1,2,2")
 }
 
-func isCommit(method string, request []byte) bool {
-	return sends("COMMIT")(method, request) && !sends("COMMITTED")(method, request)
+// executesCommit returns a matcher for the call that executes the first COMMIT, which follows the call that prepares it.
+func executesCommit() func(string, []byte) bool {
+	prepared := false
+	return func(method string, request []byte) bool {
+		prepared = prepared || sends("COMMIT")(method, request) && !sends("COMMITTED")(method, request)
+		return prepared && method == "DoPut"
+	}
+}
+
+func TestRestoreBesideAnotherSession(t *testing.T) {
+	t.Parallel()
+	db, loc := backedUp(t, office)
+	db.exec(dismissal, "CREATE TEMPORARY TABLE scratch (n int DEFAULT nextval('tickets'))")
+	proxy, address := db.behindProxy()
+	proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Delay, Place: faultproxy.Request, Match: func(method string, request []byte) bool {
+		if !sends("stage_table")(method, request) {
+			return false
+		}
+		if _, err := db.sql.Exec(t.Context(), "CREATE ROLE clerk; CREATE SCHEMA desk"); err != nil {
+			t.Error(err)
+		}
+		return true
+	}})
+	output, err := loc.run("restore", "--addr", address, "--replace")
+	harness.NoError(t, errors.Join(err, harness.ContainsAll(output, "tickets_old")))
+	harness.ExpectRows(t, db.sql, "SELECT rolcanlogin, nextval('tickets') FROM pg_roles WHERE rolname = 'clerk'", "true,2")
+	harness.ExpectRows(t, db.sql, "INSERT INTO scratch DEFAULT VALUES RETURNING n", "3")
 }
 
 // One restore is killed before its commit. Another one waits for longer than its lease lasts.
@@ -156,7 +183,7 @@ func TestClusterCleansUpAfterAKilledRestore(t *testing.T) {
 		return p
 	}
 	slow := stalled(sends("stage_table"), "--table", "t", "--into", "rescue")
-	stalled(isCommit, "--replace").Kill()
+	stalled(executesCommit(), "--replace").Kill()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	awaitStaging := func(want string) {

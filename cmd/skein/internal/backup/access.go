@@ -146,9 +146,7 @@ func (r *restore) addSchemas(s *script) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		exists := r.target.HasSchema(name)
-		if !exists && len(r.Tables) > 0 { // The restore of another table may create it meanwhile.
-			s.add("CREATE SCHEMA IF NOT EXISTS %s", sqllex.QuoteName(name))
-		} else if !exists {
+		if !exists {
 			s.add("CREATE SCHEMA %s", sqllex.QuoteName(name))
 		}
 		if (!exists || r.adopts) && r.source.HasSchema(name) {

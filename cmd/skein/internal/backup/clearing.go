@@ -162,20 +162,49 @@ func (c *clearing) detach(t *catalog.Table) *catalog.Table {
 // formerSelf returns the member that --replace restores, and that has since become a given member of the target.
 // It returns 0 if there is none.
 func formerSelf(r *restore, id catalog.TableID) catalog.TableID {
-	t := r.target.Relation(id)
 	if !r.Replace || r.Into != "" {
 		return 0
 	}
-	restoresObject := t == nil && slices.ContainsFunc(r.objects, func(o *catalog.Object) bool { return catalog.TableID(o.ID) == id })
-	restoresRelation := t != nil && r.placed[id] != nil && r.placed[id].Kind() == t.Kind()
-	if r.source.ClusterID == r.target.ClusterID && (restoresObject || restoresRelation) {
-		return id
+	// A rewrite, a full refresh or an earlier restore gives a member another id. Its former name is then vacant.
+	keepsID := func(was catalog.TableID) bool { return was == id && r.source.ClusterID == r.target.ClusterID }
+	t := r.target.Relation(id)
+	if t == nil {
+		o := r.target.Object(catalog.ObjectID(id))
+		for _, was := range r.objects {
+			same, types := keepsID(catalog.TableID(was.ID)), o.Function == nil && was.Function == nil
+			if types && same || sameBody(o, was) && (same || conflictingObject(r.target, was, was.Schema) == nil) {
+				return catalog.TableID(was.ID)
+			}
+		}
+		return 0
 	}
-	// A rewrite or an earlier restore gives a table another id, but its sequences keep their names.
 	for _, q := range metastore.SequencesOwnedBy(r.target, id) {
 		if was := r.source.SequenceNamed(q.Schema, q.Name); was != nil && r.placed[was.OwnerTable] != nil {
 			return was.OwnerTable
 		}
 	}
+	if t.View == nil && r.placed[id] != nil && keepsID(id) {
+		return id
+	}
+	for _, was := range slices.Concat(r.tables, r.views) {
+		if resembles(t, was) && (keepsID(was.ID) || relationNamed(r.target, was.Schema, was.Name) == nil) {
+			return was.ID
+		}
+	}
 	return 0
+}
+
+func sameBody(a, b *catalog.Object) bool {
+	sameType := func(p, q catalog.Column) bool { return p.SignatureType() == q.SignatureType() }
+	f, g := a.Function, b.Function
+	return f != nil && g != nil && f.Body.Query == g.Body.Query && slices.EqualFunc(f.Params, g.Params, sameType)
+}
+
+// resembles reports whether two views have the same query, or two tables the same names of columns and of a foreign key.
+func resembles(a, b *catalog.Table) bool {
+	if a.View != nil || b.View != nil {
+		return a.Kind() == b.Kind() && a.View.Query == b.View.Query
+	}
+	return slices.EqualFunc(a.Columns, b.Columns, func(c, d catalog.Column) bool { return c.Name == d.Name }) &&
+		slices.ContainsFunc(a.ForeignKeys, func(key catalog.ForeignKey) bool { return b.ForeignKeyNamed(key.Name) >= 0 })
 }

@@ -21,7 +21,7 @@ func safeRefresh(r *restore, v *catalog.Table) *catalog.RefreshOptions {
 		return o
 	}
 	why := unsafeAsOwner(r, v.ID, v.ACL.OwnerName())
-	if v.Schema != r.source.Relation(v.ID).Schema {
+	if r.Into != "" {
 		why = "a refresh would replace the restored rows"
 	}
 	if why == "" {

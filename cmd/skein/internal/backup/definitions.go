@@ -308,13 +308,16 @@ func notePresentRows(r *restore, v *catalog.Table) {
 
 // refreshViews computes the rows that the backup lacks. It must follow all owners and grants,
 // because a refresh reads with the privileges of the view's owner.
-func (r *restore) refreshViews(ctx context.Context) {
+func (r *restore) refreshViews(ctx context.Context) error {
 	for _, v := range r.views {
 		if !r.needsRefresh(v) {
 			continue
 		}
-		if err := r.run(ctx, "REFRESH MATERIALIZED VIEW "+qualified(v.Schema, v.Name)); err != nil {
+		if err := r.run(ctx, "REFRESH MATERIALIZED VIEW "+qualified(v.Schema, v.Name)); err != nil && concernsAll(ctx, err) {
+			return fmt.Errorf("the restore has committed, but some materialized views still need a refresh: %w", err)
+		} else if err != nil {
 			r.note("%s is not populated, because the backup lacks its rows and this failed: %s", described(v), brief(err))
 		}
 	}
+	return nil
 }

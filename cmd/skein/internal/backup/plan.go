@@ -170,7 +170,8 @@ func (r *restore) checkDependents(replacement map[catalog.TableID]catalog.TableI
 	owners := findSequenceOwners(r.target)
 	for _, id := range members(r.target) {
 		all := dependencies(r.target, owners, id)
-		if t := r.target.Relation(id); t != nil && replacement[id] == 0 && formerSelf(r, id) != 0 {
+		blocks := replacement[id] == 0 && slices.ContainsFunc(all, func(needed catalog.TableID) bool { return replacement[needed] != 0 })
+		if t := r.target.Relation(id); t != nil && blocks && formerSelf(r, id) != 0 {
 			all = append(needs(r.target, id), ruleNeeds(r.clearing.detach(t), owners)...)
 		}
 		for _, needed := range all {

@@ -88,7 +88,9 @@ func Restore(ctx context.Context, o Options) (err error) {
 	if err := r.apply(ctx); err != nil {
 		return err
 	}
-	r.refreshViews(ctx)
+	if err := r.refreshViews(ctx); err != nil {
+		return errors.Join(err, r.skippedError())
+	}
 	if o.TakeOver && len(o.Tables) == 0 {
 		if err := r.from.setSuccessor(ctx, r.target.ClusterID, r.manifest, len(r.excluded)+len(r.skipped) == 0); err != nil { // The tables are restored all the same.
 			r.note("this cluster cannot add its backups to %s: %s", r.from.root, brief(err))
@@ -232,7 +234,7 @@ func (r *restore) apply(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", unchanged, err)
 	}
-	r.area = newStagingArea(r.Options, r.source.ClusterID)
+	r.area = newStagingArea(r.Options, r.source.ClusterID, r.schemas())
 	defer r.area.keep(ctx)()
 	if err := r.build(ctx); err != nil {
 		if blamed := (*relationError)(nil); errors.As(err, &blamed) {

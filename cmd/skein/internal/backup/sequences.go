@@ -10,6 +10,7 @@ import (
 	"skein/internal/client"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/sqlstate"
 )
 
 func sequenceOptions(o catalog.SequenceOptions) string {
@@ -62,18 +63,28 @@ func (r *restore) addSequenceProperties(s *script, q *metastore.SequenceState) {
 }
 
 // placeSequences moves the staged sequences that do not move with a table.
-func (r *restore) placeSequences() (s script) {
+func (r *restore) placeSequences(ctx context.Context) error {
 	for _, q := range r.sequences {
 		if r.placed[q.OwnerTable] != nil || r.stays(q) {
 			continue
 		}
+		var s script
 		schema := r.sequenceSchema(q)
-		if namesake(r, q) != nil {
-			s.add("DROP SEQUENCE %s", qualified(schema, q.Name))
+		if existing := namesake(r, q); existing != nil {
+			name := qualified(schema, q.Name)
+			// The plan has seen neither temporary tables nor those that were created during the restore.
+			if err := r.run(ctx, "DROP SEQUENCE IF EXISTS "+name); sqlstate.CodeOf(err) == sqlstate.DependentObjects {
+				s.add("ALTER SEQUENCE %s RENAME TO %s", name, r.clearing.newName("sequence "+existing.QualifiedName(), schema, q.Name, "old"))
+			} else if err != nil {
+				return err
+			}
 		}
 		s.add("ALTER SEQUENCE %s SET SCHEMA %s", qualified(r.staging(schema), q.Name), sqllex.QuoteName(schema))
+		if err := r.run(ctx, s...); err != nil {
+			return err
+		}
 	}
-	return s
+	return nil
 }
 
 // advanceSequences keeps the sequences that stay from repeating a value of the restored tables. No rollback undoes

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"skein/internal/base/sqllex"
 	"skein/internal/client"
 	"skein/internal/staging"
 )
@@ -27,14 +26,21 @@ const (
 type stagingArea struct {
 	options Options
 	seed    []byte
-	renewed atomic.Int64 // when the last successful renewal began, in Unix seconds, which also count a suspension
+	// prefixes begin the names of these schemas, and of those that release 0.5 makes for the same command.
+	prefixes map[string]bool
+	renewed  atomic.Int64 // when the last successful renewal began, in Unix seconds, which also count a suspension
 
 	mu      sync.Mutex
 	numbers map[string]int // by the schema that is restored
 }
 
-func newStagingArea(o Options, cluster string) *stagingArea {
-	return &stagingArea{options: o, seed: fmt.Appendln(nil, cluster, o.Tables, o.Into), numbers: map[string]int{}}
+func newStagingArea(o Options, cluster string, schemas []string) *stagingArea {
+	a := &stagingArea{options: o, seed: fmt.Appendln(nil, cluster, o.Tables, o.Into), numbers: map[string]int{}}
+	a.prefixes = map[string]bool{staging.Prefix(a.leaseSchema()): true}
+	for _, schema := range schemas {
+		a.prefixes[staging.Prefix(staging.Schema(fmt.Appendln(nil, cluster, o.Tables, o.Into, schema), 0))] = true
+	}
+	return a
 }
 
 // schemaFor returns the name of the staging schema for a schema.
@@ -75,12 +81,12 @@ func (a *stagingArea) reset(ctx context.Context, c *client.Client, schemas []str
 	return s.run(ctx, c)
 }
 
-// removal returns the statements that drop the existing schemas. That of the lease is last.
+// removal returns the statements that drop the existing schemas. That of the lease follows those that it covers.
 func (a *stagingArea) removal(ctx context.Context, c *client.Client) (s script, _ error) {
 	names, err := c.Ask(ctx, "SELECT coalesce(string_agg(nspname::text, ' ' ORDER BY nspname DESC), '') FROM pg_catalog.pg_namespace"+
-		" WHERE nspname ~ "+sqllex.QuoteString("^"+staging.Prefix(a.leaseSchema())+"[0-9a-f]+$"))
+		" WHERE nspname ~ '^skein_restore_[0-9a-f]+$'")
 	for name := range strings.FieldsSeq(names) {
-		if staging.IsSchema(name) {
+		if staging.IsSchema(name) && a.prefixes[staging.Prefix(name)] {
 			s.add("DROP SCHEMA IF EXISTS %s CASCADE", name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -35,6 +36,8 @@ type swap struct {
 	whole bool
 	// cluster restores the roles, the schemas and the database.
 	cluster script
+	// removal drops the staging schemas.
+	removal script
 	// readmitted are the users who can log in again afterwards.
 	readmitted []string
 	// settings change in the transaction, and lateSettings after it.
@@ -44,16 +47,11 @@ type swap struct {
 // planSwap decides the changes that need no staged object. It tries them in a transaction that it rolls back, so that
 // a refusal comes before the rows are loaded.
 func planSwap(ctx context.Context, r *restore) (*swap, error) {
-	me, err := r.client.Ask(ctx, "SELECT current_user")
+	w := &swap{r: r, whole: true}
+	err := w.planCluster(ctx, io.Discard)
 	if err != nil {
 		return nil, err
 	}
-	w := &swap{r: r, whole: true}
-	w.readmitted = r.addRoles(&w.cluster, me)
-	r.addClosing(&w.cluster)
-	r.addSchemas(&w.cluster)
-	r.addRoleGrants(&w.cluster)
-	r.addDatabase(&w.cluster)
 	if w.lateSettings, err = r.changedSettings(); err != nil {
 		return nil, err
 	}
@@ -69,6 +67,26 @@ func planSwap(ctx context.Context, r *restore) (*swap, error) {
 		w.settings, w.lateSettings = w.lateSettings, nil
 	}
 	return w, r.run(ctx, w.cluster...)
+}
+
+// planCluster compares the backup's roles, schemas and database with the target's present ones, which may change
+// while the rows are loaded.
+func (w *swap) planCluster(ctx context.Context, notes io.Writer) error {
+	me, err := w.r.client.Ask(ctx, "SELECT current_user")
+	if err != nil {
+		return err
+	}
+	now := &restore{Options: w.r.Options, selection: w.r.selection, adopts: w.r.adopts}
+	if now.target, err = dumpCatalog(ctx, w.r.client); err != nil {
+		return err
+	}
+	now.Status, w.cluster = notes, nil
+	w.readmitted = now.addRoles(&w.cluster, me)
+	now.addClosing(&w.cluster)
+	now.addSchemas(&w.cluster)
+	now.addRoleGrants(&w.cluster)
+	now.addDatabase(&w.cluster)
+	return nil
 }
 
 func (w *swap) divide(why string) {
@@ -98,15 +116,20 @@ func (w *swap) run(ctx context.Context) error {
 	if w.whole && len(w.cluster)+len(r.grants) > maxSwapGrants {
 		w.divide("the grants are too many for one transaction")
 	}
-	removal, err := r.area.removal(ctx, r.client)
+	err := w.withRetries(ctx, func() (err error) {
+		if w.removal, err = r.area.removal(ctx, r.client); err != nil {
+			return err
+		}
+		return w.planCluster(ctx, r.Status)
+	})
 	if err != nil {
 		return w.abandon(ctx, err)
 	}
 	// What locks a table that is in use comes as late as possible.
 	before := slices.Concat(w.cluster, r.grants, r.clearing.sequences)
-	moves, after := slices.Concat(r.clearing.tables, w.drops(), r.clearing.names, w.moves()), append(r.placeSequences(), removal...)
+	moves := slices.Concat(r.clearing.tables, w.drops(), r.clearing.names, w.moves())
 	if w.whole {
-		moves, after = slices.Concat(before, moves, after), nil
+		moves = append(before, moves...)
 	} else {
 		// Sequences stay in the staging schemas beyond the commit, so the cluster must no longer drop those.
 		before.add("DROP SCHEMA %s CASCADE", r.area.leaseSchema())
@@ -117,13 +140,14 @@ func (w *swap) run(ctx context.Context) error {
 	if err := w.transact(ctx, moves, r.outsideForeignKeys()); err != nil {
 		return err
 	}
+	err = w.finish(context.WithoutCancel(ctx))
 	if len(w.readmitted) > 0 {
 		r.note("these users were dropped or had NOLOGIN, and can log in again as in the backup: %s", strings.Join(w.readmitted, ", "))
 	}
 	for _, text := range r.clearing.notes {
 		r.note("%s", text)
 	}
-	return w.finish(context.WithoutCancel(ctx), after)
+	return err
 }
 
 // abandon cleans up after a transaction that has certainly not committed.
@@ -131,24 +155,29 @@ func (w *swap) abandon(ctx context.Context, cause error) error {
 	outcome := unchanged
 	if !w.whole {
 		outcome = "no table was restored, but roles, schemas and the names of sequences may have changed"
+		if len(w.readmitted) > 0 {
+			w.r.note("these users were dropped or had NOLOGIN, and may be able to log in again: %s", strings.Join(w.readmitted, ", "))
+		}
 	}
 	return errors.Join(fmt.Errorf("%s: %w", outcome, cause), w.r.area.discard(ctx))
 }
 
 func (w *swap) transact(ctx context.Context, statements script, foreignKeys []script) error {
+	planned := w.r.clearing.notes
 	for attempt := 1; ; attempt++ {
+		w.r.clearing.notes = planned
 		err := w.change(ctx, statements, foreignKeys)
 		if err == nil {
 			// An interruption would only hide the outcome.
 			if err = w.r.run(context.WithoutCancel(ctx), "COMMIT"); err == nil {
 				return nil
 			} else if sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
-				return w.resolve(ctx, err)
+				return w.resolve(context.WithoutCancel(ctx), err)
 			}
 		}
 		w.rollBack(ctx)
 		transient := client.MayRepeat(err) || sqlstate.CodeOf(err) == sqlstate.Deadlock
-		if !transient || attempt == swapAttempts || w.reconnect(ctx) != nil {
+		if !transient || attempt == swapAttempts || w.withRetries(ctx, ctx.Err) != nil {
 			return w.abandon(ctx, err)
 		}
 		w.r.note("trying again after: %s", brief(err))
@@ -163,6 +192,11 @@ func (w *swap) change(ctx context.Context, statements script, foreignKeys []scri
 	}
 	if err := r.run(ctx, statements...); err != nil {
 		return err
+	}
+	if w.whole {
+		if err := w.vacate(ctx); err != nil {
+			return err
+		}
 	}
 	r.skippedKeys = nil
 	for _, key := range foreignKeys {
@@ -184,36 +218,63 @@ func (w *swap) change(ctx context.Context, statements script, foreignKeys []scri
 	return cmp.Or(r.advanceSequences(ctx), ctx.Err())
 }
 
-// reconnect waits up to Options.Retry for a new session.
-func (w *swap) reconnect(ctx context.Context) error {
+// vacate moves the remaining sequences out of the staging schemas, and drops those.
+func (w *swap) vacate(ctx context.Context) error {
+	if err := w.r.placeSequences(ctx); err != nil {
+		return err
+	}
+	return w.r.run(ctx, w.removal...)
+}
+
+// withRetries calls f in a new main session, and again for up to Options.Retry while the connection or the cluster fails.
+func (w *swap) withRetries(ctx context.Context, f func() error) error {
 	for began := time.Now(); ; {
 		err := w.r.reconnect(ctx)
+		if err == nil {
+			err = f()
+		}
 		if !client.MayRepeat(err) || time.Since(began) >= w.r.Retry || !sleep(ctx, time.Second) {
 			return err
 		}
 	}
 }
 
-// resolve finds the outcome of a COMMIT that has failed. The transaction drops the lease's schema, so of it and another
-// such drop exactly one succeeds. A new lease then covers the cleanup.
+// resolve finds the outcome of a COMMIT that has failed. The transaction drops the lease's schema, so it has committed
+// if that is gone, and cannot commit once that is replaced.
 func (w *swap) resolve(ctx context.Context, cause error) error {
-	if w.rollBack(ctx); w.whole && w.reconnect(ctx) == nil {
-		err := w.r.run(ctx, "DROP SCHEMA "+w.r.area.leaseSchema()+" CASCADE; "+w.r.area.createLease())
-		if err == nil {
-			return w.abandon(ctx, cause)
-		}
-		// A refusal about a name or a dependency is final, whoever has dropped the schema.
-		refused := slices.Contains([]string{"2B", "3F", "42"}, fmt.Sprintf("%.2s", sqlstate.CodeOf(cause)))
-		if sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName && w.r.area.leased() && !refused {
-			return nil
-		}
+	unknown := fmt.Errorf("the tables may or may not be in place; run the restore again with --replace: %w", cause)
+	if w.rollBack(ctx); !w.whole {
+		return unknown
 	}
-	return fmt.Errorf("the tables may or may not be in place; run the restore again with --replace: %w", cause)
+	ctx, cancel := context.WithTimeout(ctx, w.r.Retry+cleanupTimeout)
+	defer cancel()
+	area := w.r.area
+	err := w.withRetries(ctx, func() error {
+		defer w.rollBack(ctx)
+		if err := w.begin(ctx); err != nil {
+			return err
+		}
+		return w.r.run(ctx, "DROP SCHEMA "+area.leaseSchema()+" CASCADE", area.createLease(), "COMMIT")
+	})
+	// A refusal about a name or a dependency is final, whoever has dropped the schema.
+	refused := slices.Contains([]string{"2B", "3F", "42"}, fmt.Sprintf("%.2s", sqlstate.CodeOf(cause)))
+	switch {
+	case err == nil || refused:
+		return w.abandon(ctx, cause)
+	case sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName && area.leased():
+		return nil
+	}
+	return unknown
 }
 
-// finish makes the changes that the target could not make in the transaction. It stops at a failure, because a staging
-// schema may then have a sequence in use.
-func (w *swap) finish(ctx context.Context, s script) error {
+// finish makes the changes that the target could not make in the transaction.
+func (w *swap) finish(ctx context.Context) error {
+	if !w.whole {
+		if err := w.vacate(ctx); err != nil {
+			return fmt.Errorf("the tables are restored, but not all sequences and settings; run the restore again with --replace: %w", err)
+		}
+	}
+	var s script
 	for _, name := range slices.Sorted(maps.Keys(w.lateSettings)) {
 		s.add("CALL skein.set_setting(%s, %s)", sqllex.QuoteString(name), sqllex.QuoteString(w.lateSettings[name]))
 	}
