@@ -19,7 +19,7 @@ const (
 
 	// Writes are in danger below dangerBytes beyond the reserve, plus a hundredth of the volume up to maxDangerMargin.
 	// A node refuses rows a little below dangerBytes. The margin lasts while compaction returns the space.
-	dangerBytes, maxDangerMargin = 192 << 20, 1 << 30
+	dangerBytes, maxDangerMargin = 192 << 20, 8 << 30
 )
 
 // NegligibleHistory is the size below which a replica's unarchived history always stays. Its space would save no write.
