@@ -35,6 +35,8 @@ var table = []fault{
 	{name: "blocked Flight port", proxied: true, begin: blockPort(flightPort), health: brokenLink(flightPort)},
 	{name: "gateway link", proxied: true, begin: cutGateway, health: brokenGatewayLink},
 	{name: "link among five", workers: 5, roles: []role{tabletLeader}, proxied: true, begin: cutBothWays, health: brokenLink(raftPort)},
+	{name: "lost zone", workers: len(zones), prepare: useZones, begin: killZone, health: nextZoneIsFatal},
+	{name: "second loss", workers: 5, begin: killTwoVoters, health: twoDoNotAnswer},
 }
 
 func kill(l *lab) (end func()) {
