@@ -20,8 +20,9 @@ const (
 // congestion tells whether Raft is short of CPU time, disk or network, so that background work should yield. Each node's
 // heartbeats are proposals, so an idle node measures too. It is safe for concurrent use.
 type congestion struct {
-	metadata func() *metastore.MetaSnapshot // see Host.localMetadata
-	lastSlow atomic.Pointer[time.Time]
+	metadata  func() *metastore.MetaSnapshot // see Host.localMetadata
+	withdrawn func(catalog.NodeID) bool
+	lastSlow  atomic.Pointer[time.Time]
 }
 
 // observe records the outcome of a small proposal. A tablet's failure does not count, because one tablet without a quorum
@@ -38,11 +39,12 @@ func (c *congestion) local() bool {
 	return last != nil && time.Since(*last) < congestionPeriod
 }
 
-// anywhere reports whether any live node has.
+// anywhere reports whether any live node has. A withdrawn peer has a fault of its own, and must not slow down its drain.
 func (c *congestion) anywhere() bool {
 	if metadata := c.metadata(); metadata != nil {
-		for _, beat := range metadata.Seen {
-			if beat.Congested && time.Since(time.UnixMilli(beat.UnixMS)).Abs() < maxHeartbeatAge {
+		for node, beat := range metadata.Seen {
+			recent := time.Since(time.UnixMilli(beat.UnixMS)).Abs() < maxHeartbeatAge
+			if beat.Congested && recent && !c.withdrawn(node) {
 				return true
 			}
 		}

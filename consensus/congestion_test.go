@@ -21,6 +21,7 @@ func TestCongestion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		metadata := &metastore.MetaSnapshot{}
 		c := &congestion{metadata: func() *metastore.MetaSnapshot { return metadata }}
+		c.withdrawn = func(node catalog.NodeID) bool { return node == 3 }
 		// expect sends a snapshot of one second.
 		expect := func(after string, want time.Duration) {
 			began, w := time.Now(), pacedWriter{io.Discard, syncutil.NewDutyCycle(c.anywhere), nil}
@@ -43,6 +44,8 @@ func TestCongestion(t *testing.T) {
 		metadata.Seen = map[catalog.NodeID]metastore.Heartbeat{2: {UnixMS: time.Now().UnixMilli(), Congested: true}}
 		expect("a peer's report", 2*time.Second)
 		expect("that peer's death", time.Second)
+		metadata.Seen[3] = metastore.Heartbeat{UnixMS: time.Now().UnixMilli(), Congested: true}
+		expect("a withdrawn peer's report", time.Second)
 	})
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/raftpb"
+
+	"skein/catalog"
 )
 
 // detectLostEntries returns an error if a leader's message shows that the local log, or the leader's, has lost entries.
@@ -47,6 +49,9 @@ const (
 func (h *Host) limitCommit(m *raftpb.Message) {
 	if m.Type == raftpb.Replicate {
 		limitCommitTo(h.logOf(m.ShardID, m.From), m)
+	}
+	if meta := h.Meta(); meta != nil && m.ShardID == catalog.MetaGroupID {
+		meta.demotion.Load().conceal(m)
 	}
 }
 

@@ -27,6 +27,7 @@ type Meta struct {
 	host       *Host
 	sm         *metaSM
 	replica    *metaReplica
+	demotion   atomic.Pointer[demotion] // the last one that this node has made as the leader
 	founding   MetaFounding
 	forming    forming
 	relocating atomic.Bool // see relocation.go

@@ -29,7 +29,7 @@ const (
 type metaReplica struct {
 	meta *Meta
 	// addressed is the highest id to which a peer has sent a message. The group adds an id only after it has removed the
-	// former one, so this is how a node learns of a demotion that it has missed.
+	// former one, so this is how a node usually learns of its demotion.
 	addressed atomic.Uint64
 	changed   syncutil.Notifier // signals a new value of addressed, or a new group
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/raftio"
+	"github.com/lni/dragonboat/v4/raftpb"
 
 	"skein/catalog"
 	"skein/consensus/internal/metagroup"
@@ -193,6 +194,9 @@ func (s *metaMembership) apply(ctx context.Context, g *group, term raftio.Leader
 	if change.Action == metagroup.Transfer {
 		return g.transfer(ctx, change.Replica)
 	}
+	if change.Action == metagroup.Demote {
+		s.meta.demotion.Store(&demotion{replica: change.Replica, term: term.Term, after: s.meta.Applied()})
+	}
 	raft, target := s.host.raft, s.host.book.Target(metagroup.Node(change.Replica))
 	_, err := g.retry(ctx, membershipTimeout, func(timeout time.Duration) (*dragonboat.RequestState, error) {
 		switch {
@@ -205,5 +209,20 @@ func (s *metaMembership) apply(ctx context.Context, g *group, term raftio.Leader
 		}
 		return raft.RequestDeleteReplica(g.id, change.Replica, 0, timeout)
 	})
+	if err != nil && change.Action == metagroup.Demote {
+		s.meta.demotion.Store(nil) // The voter may stay.
+	}
 	return err
+}
+
+// demotion is the removal of a voter in a term, at some index after a known one.
+type demotion struct{ replica, term, after uint64 }
+
+// conceal keeps the voter from learning that its removal is committed, at which it would stop. If the leader died then, the
+// others might not know of the commit, and need that vote. The voter stops at the first message to its next id instead,
+// whose addition a majority of the others has stored. d may be nil.
+func (d *demotion) conceal(m *raftpb.Message) {
+	if d != nil && m.To == d.replica && m.Term == d.term {
+		m.Commit = min(m.Commit, d.after)
+	}
 }

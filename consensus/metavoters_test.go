@@ -101,11 +101,15 @@ func TestVotesFollowZones(t *testing.T) {
 	for _, id := range []catalog.NodeID{3, 4, 3} {
 		z.demote(id, func() {})
 		meta, ctx := z.nodes[id].Meta(), consensustest.Context(t)
+		voter, term := meta.sm.group(), z.nodes[1].Meta().sm.group().raftLeader().Term
 		for i := 0; !voters(1, 2, 7-id)(meta.Local()); i++ {
 			if err := changeSetting(ctx, meta, i); err != nil {
 				t.Fatalf("while node %d is demoted: %v", id, err)
 			}
 			syncutil.Sleep(ctx, 10*time.Millisecond)
+		}
+		if voter.removed.Load() != 0 && z.nodes[1].Meta().sm.group().raftLeader().Term == term {
+			t.Errorf("node %d has stopped voting before the others had to know of its removal", id)
 		}
 	}
 	z.stop(1)

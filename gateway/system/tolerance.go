@@ -48,15 +48,15 @@ func (o outage) String() string {
 
 // singleLosses finds the failure domains without which a group has no quorum.
 type singleLosses struct {
-	zones   map[catalog.NodeID]string // nil if all workers share one zone
-	outages map[failureDomain]outage
-	down    bool // A group has no quorum already.
+	zones     map[catalog.NodeID]string // nil if all workers share one zone
+	withdrawn []catalog.NodeID
+	outages   map[failureDomain]outage
+	down      bool // A group has no quorum already.
 }
 
 func (l *singleLosses) add(g group, meta bool) {
-	up := slices.DeleteFunc(g.nodes, func(n catalog.NodeID) bool {
-		return slices.Contains(g.unreachable, n) || slices.Contains(g.stopped, n) || slices.Contains(g.absent, n)
-	})
+	faulty := slices.Concat(g.unreachable, g.stopped, g.absent, l.withdrawn)
+	up := slices.DeleteFunc(g.nodes, func(n catalog.NodeID) bool { return slices.Contains(faulty, n) })
 	spare := len(up) - (g.members/2 + 1)
 	if spare < 0 {
 		l.down = true
@@ -114,6 +114,11 @@ func (s healthChecker) checkFaultTolerance() finding {
 	for _, n := range nodes {
 		losses.zones[n.ID], zones[n.Zone] = n.Zone, true
 	}
+	for _, r := range s.Vitals {
+		if r.Withdrawn {
+			losses.withdrawn = append(losses.withdrawn, r.Node)
+		}
+	}
 	survived := "The cluster survives the loss of any one worker or zone."
 	if len(zones) == 1 {
 		losses.zones, survived = nil, "The cluster survives the loss of any one worker. All workers are in one zone."
@@ -137,8 +142,8 @@ func (s healthChecker) checkFaultTolerance() finding {
 
 func (s healthChecker) toleranceHint(zones int, unreplicated bool) string {
 	switch {
-	case len(s.unreachableWorkers()) > 0:
-		return "Start the missing workers. After repair_after, spare workers take over their replicas and votes."
+	case s.checkWorkers().status != statusOK:
+		return "Bring back the faulty workers. After repair_after, spare workers take over their replicas and votes."
 	case len(s.Meta.InUse()) < 3:
 		return "Add a third worker."
 	case zones == 2:

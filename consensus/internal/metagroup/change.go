@@ -98,7 +98,11 @@ func (v View) toward(wanted, candidates []candidate, removed []uint64) Change {
 	for _, id := range removed {
 		leaving = append(leaving, Change{Remove, id})
 	}
+	awaited := slices.ContainsFunc(wanted, func(c candidate) bool { return !c.alive && !c.dead })
 	for _, alive := range []bool{false, true} {
+		if alive && awaited { // The live voters stand in for it until it is back or dead.
+			break
+		}
 		for _, c := range candidates {
 			if unwanted := c.votes && !slices.Contains(wanted, c); unwanted && c.alive == alive {
 				leaving = append(leaving, Change{Demote, c.replica})

@@ -112,6 +112,7 @@ func TestChoiceOfVoters(t *testing.T) {
 		{"A A A A A!", "", "12345", "12345"},
 		{"A A! A A A!", "", "12345", "134"},
 		{"A A A B C", "", "12345", "145"},
+		{"A A A B C?", "", "12345", "12345"},
 		{"A A A B C", "5", "12345", "12345"},
 	} {
 		for version, want := range map[int]string{5: tc.gated, 6: tc.want} {
@@ -122,12 +123,23 @@ func TestChoiceOfVoters(t *testing.T) {
 	}
 }
 
+func TestFiveReplicasGetFiveVoters(t *testing.T) {
+	for nodes, want := range map[string]string{"B B C a a": "12345", "A A A A A- a": "12346", "A B C a a": "123"} {
+		v := parse(nodes, "", 6)
+		v.Metadata.Tables = []*catalog.Table{{Replicas: 5}}
+		if got := v.settle(t); got != want {
+			t.Errorf("%s: the voters are %s", nodes, got)
+		}
+	}
+}
+
 // From any state with a quorum, and once all nodes are back, the group survives the loss of one of three zones.
 func TestMembershipConverges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes := rapid.StringMatching(`A[-~]?( [a-dA-D][?!]?[-~]?){0,8}`).Draw(t, "nodes")
 		setting := rapid.SampledFrom([]string{"", "3", "1", "5"}).Draw(t, "setting")
 		v := parse(nodes, setting, rapid.IntRange(5, 6).Draw(t, "version"))
+		v.Metadata.Tables = []*catalog.Table{{Replicas: rapid.IntRange(3, 5).Draw(t, "replicas")}}
 		if v.hasQuorum() {
 			v.settle(t)
 		}

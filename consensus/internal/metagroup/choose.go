@@ -4,11 +4,18 @@ import (
 	"cmp"
 	"slices"
 
+	"skein/catalog"
 	"skein/internal/metastore"
 )
 
 // minVoters is the size below which no demotion shrinks the group.
 const minVoters = 3
+
+// wideVoters is the size at which a Raft group survives two losses.
+const wideVoters = 5
+
+// survivesTwoLosses reports whether a table has so many replicas. Its writes then need a meta group that does too.
+func survivesTwoLosses(t *catalog.Table) bool { return t.Replicas >= wideVoters }
 
 // candidate is a voter that stays in the cluster, or a learner that could be promoted.
 type candidate struct {
@@ -30,9 +37,11 @@ func countVoters(candidates []candidate) (n int) {
 // failures than one fewer.
 func choose(candidates []candidate, metadata *metastore.MetaSnapshot, canDemote bool) []candidate {
 	setting, voters := int(metadata.SettingInt(metastore.SettingMetaVoters)), countVoters(candidates)
-	kept := voters // All founders vote, and the default of the setting takes no votes away.
+	kept := voters // All founders vote, and the default of the setting is no reason to demote them.
 	if _, explicit := metadata.Settings[metastore.SettingMetaVoters]; explicit {
 		kept = min(voters, minVoters)
+	} else if canDemote && len(candidates) >= wideVoters && slices.ContainsFunc(metadata.Tables, survivesTwoLosses) {
+		kept = max(voters, wideVoters)
 	}
 	size := min(max(setting, kept), len(candidates))
 	size -= 1 - size%2

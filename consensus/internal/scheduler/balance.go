@@ -160,14 +160,14 @@ func resizing(t *catalog.Table) bool {
 	return slices.ContainsFunc(t.Tablets, func(tablet catalog.Tablet) bool { return len(tablet.Replicas) != t.Replicas })
 }
 
-// plan makes a plan and reports whether its optional steps should be taken.
-func (b *balancer) plan(snapshot *metastore.MetaSnapshot) (plan placement.Plan, even bool) {
+// plan makes a plan and reports whether the sizes of all tablets are known, which its optional steps need.
+func (b *balancer) plan(snapshot *metastore.MetaSnapshot) (plan placement.Plan, informed bool) {
 	nodes, tablets := b.describe(snapshot)
 	plan = b.budget(snapshot).plan(nodes, tablets, placement.Limits{
 		PerNode:   movesPerNode,
 		Transfers: min(len(tablets), max(planningWork/max(len(tablets), 1), transfersPerRound*len(nodes))),
 	})
-	return plan, snapshot.SettingBool(metastore.SettingRebalance) && allReported(tablets)
+	return plan, allReported(tablets)
 }
 
 // report sends the sizes and loads of the tablets that this node leads to the meta group, if they have changed.
@@ -221,7 +221,8 @@ func (b *balancer) round(ctx context.Context) {
 		b.skips--
 		return
 	}
-	plan, even := b.plan(snapshot)
+	plan, informed := b.plan(snapshot)
+	even := informed && snapshot.SettingBool(metastore.SettingRebalance)
 	if len(plan.Moves)+len(plan.Transfers)+len(snapshot.Moves) == 0 {
 		b.skips, b.balanced = min(len(snapshot.Tables)/tablesPerSkip, maxSkips), snapshot.Version
 	}
@@ -231,7 +232,7 @@ func (b *balancer) round(ctx context.Context) {
 			b.Logger.Debug("no node can accept a replica that must move", "tablet", uint64(m.Tablet), "node", uint64(m.From))
 		}
 		for _, m := range plan.Moves {
-			if even || isRequired(m.Reason) || m.Reason == placement.Spread {
+			if spreads := informed && m.Reason == placement.Spread; even || spreads || isRequired(m.Reason) {
 				b.move(ctx, m)
 			}
 		}

@@ -29,7 +29,7 @@ func RepairLimit(snapshot *metastore.MetaSnapshot, congested bool) int {
 	return limit
 }
 
-// budgetOf subtracts the running jobs from their limits. A congested cluster still runs one optional job at a time,
+// budgetOf subtracts the running jobs from their limits. A congested cluster still runs one optional move and one split,
 // because spreading the load may be the cure. A job without a quorum does no work, and does not count.
 func budgetOf(snapshot *metastore.MetaSnapshot, congested bool, unreachable func(address string) bool) budget {
 	var moves, required, reshapes int
@@ -48,8 +48,7 @@ func budgetOf(snapshot *metastore.MetaSnapshot, congested bool, unreachable func
 	}
 	limit := RepairLimit(snapshot, congested)
 	if congested {
-		free := 1 - moves - reshapes
-		return budget{required: limit - required, optional: free, reshapes: free}
+		return budget{required: limit - required, optional: 1 - moves, reshapes: 1 - required - reshapes}
 	}
 	return budget{required: limit - required, optional: limit - moves, reshapes: max(limit/2, 1) - reshapes}
 }

@@ -22,9 +22,9 @@ func TestBudget(t *testing.T) {
 		usual, congested budget
 	}{
 		"idle":              {nil, nil, budget{4, 4, 2}, budget{2, 1, 1}},
-		"an optional move":  {move(up, placement.Even), nil, budget{4, 3, 2}, budget{2, 0, 0}},
+		"an optional move":  {move(up, placement.Even), nil, budget{4, 3, 2}, budget{2, 0, 1}},
 		"a required move":   {move(up, placement.Evacuate), nil, budget{3, 3, 2}, budget{1, 0, 0}},
-		"a split":           {nil, split(up, metastore.PhaseBuilding, ""), budget{4, 4, 1}, budget{2, 0, 0}},
+		"a split":           {nil, split(up, metastore.PhaseBuilding, ""), budget{4, 4, 1}, budget{2, 1, 0}},
 		"a waiting split":   {nil, split(up, metastore.PhaseCatching, "waits"), budget{4, 4, 2}, budget{2, 1, 1}},
 		"a published split": {nil, split(up, metastore.PhasePublished, ""), budget{4, 4, 2}, budget{2, 1, 1}},
 		"no quorum":         {move(down, placement.Evacuate), split(down, metastore.PhaseBuilding, ""), budget{4, 4, 2}, budget{2, 1, 1}},
