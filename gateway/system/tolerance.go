@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/metastore"
 )
 
 // maxListedLosses bounds the losses that a summary names.
@@ -128,7 +129,7 @@ func (s healthChecker) checkFaultTolerance() finding {
 	for _, t := range withStateTables(s.State) {
 		unreplicated = unreplicated || t.Replicas < 3
 		for i := range t.Tablets {
-			losses.add(s.tabletGroup(t, &t.Tablets[i]), false)
+			losses.add(s.tabletGroup(t, s.withAllVoters(&t.Tablets[i])), false)
 		}
 	}
 	switch {
@@ -138,6 +139,14 @@ func (s healthChecker) checkFaultTolerance() finding {
 		return finding{statusUnknown, nil, "The meta group or a tablet has no quorum now.", ""}
 	}
 	return finding{statusOK, 0, survived, ""}
+}
+
+// withAllVoters adds the other end of a move to a tablet while both ends may vote. The quorum is larger then.
+func (s healthChecker) withAllVoters(tablet *catalog.Tablet) *catalog.Tablet {
+	if move, ok := s.Meta.Move(tablet.ID); ok && move.Phase != metastore.MoveJoining {
+		return s.Meta.Running(tablet)
+	}
+	return tablet
 }
 
 func (s healthChecker) toleranceHint(zones int, unreplicated bool) string {

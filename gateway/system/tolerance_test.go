@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/internal/metastore"
 	"skein/internal/vitals"
 )
 
@@ -20,6 +21,9 @@ func TestFaultTolerance(t *testing.T) {
 		{"a", nil, "warning", "of the workers without a zone would"},
 		{"", func(s *State) { s.Status = s.Status[:2] }, "warning", "of node 1 or node 2 would stop the meta group and 1 tablet."},
 		{"", func(s *State) { s.Vitals = []vitals.Report{{Node: 1, Withdrawn: true}} }, "warning", "of node 2 or node 3 would"},
+		{"", func(s *State) {
+			s.Meta.Moves = []metastore.Move{{Tablet: 9, Phase: metastore.MoveLeaving, Old: catalog.Replica{Node: 4}}}
+		}, "warning", "of node 1 or node 2 or node 3 would stop 1 tablet."},
 		{"", func(s *State) { s.Status[1].Tablets[0].Failure = "x" }, "warning", "of node 1 or node 3 would stop 1 tablet."},
 		{"", func(s *State) { s.Meta.Nodes[1].Voter, s.Meta.Nodes[2].Voter = false, false }, "warning", "of node 1 would stop the meta group."},
 		{"abc", func(s *State) { s.Meta.Tables[0].Tablets[0].Replicas = []catalog.Replica{{Node: 1}} }, "warning", "of zone a or node 1 would"},
