@@ -18,7 +18,7 @@ type fault struct {
 	// begin starts the fault. The cluster must be able to recover after end.
 	begin func(*lab) (end func())
 	// health returns a regular expression for a row "name: summary" of skein.health whose status is not ok. It is nil for a
-	// fault that does not impair the cluster.
+	// fault that does not impair the cluster, or that ends by itself.
 	health func(*lab) string
 }
 
@@ -37,6 +37,8 @@ var table = []fault{
 	{name: "link among five", workers: 5, roles: []role{tabletLeader}, proxied: true, begin: cutBothWays, health: brokenLink(raftPort)},
 	{name: "lost zone", workers: len(zones), prepare: useZones, begin: killZone, health: nextZoneIsFatal},
 	{name: "second loss", workers: 5, begin: killTwoVoters, health: twoDoNotAnswer},
+	{name: "stalled exports", roles: anyRole, prepare: narrowGateway, begin: stallExports, health: admissionQueue},
+	{name: "dead client", roles: anyRole, begin: loseClient},
 }
 
 func kill(l *lab) (end func()) {
