@@ -6,7 +6,7 @@ import (
 	"skein/planner"
 )
 
-// The bounds of a small plan. Its result fits into the network's buffers, so a slow client cannot keep it running.
+// The bounds of a small plan.
 const (
 	smallRows  = 1024
 	smallBytes = 32 << 20

@@ -89,7 +89,7 @@ func NewLedger(limits Limits) *Ledger {
 type Permit struct {
 	ledger           *Ledger
 	cost             Cost
-	account          *Cost      // the held or the reserve of ledger
+	account          *Cost      // the held or the reserve of ledger, or nil without a cost
 	mu               sync.Mutex // is held during a wait in Resume
 	paused, released bool
 	// Waited is the time that the plan spent in the queue.
@@ -104,10 +104,13 @@ func (l *Ledger) Reserve(ctx context.Context, n Cost, within bool) (*Permit, err
 	if err := l.check(n); err != nil {
 		return nil, err
 	}
+	if n == (Cost{}) {
+		return &Permit{ledger: l}, nil
+	}
 	n.Bytes = min(n.Bytes, cmp.Or(l.limits.PlanBytes, l.limits.Bytes))
 	l.mu.Lock()
 	account := &l.held
-	if !within && n != (Cost{}) {
+	if !within {
 		account = l.roomFor(n, l.waiting.Len() == 0)
 	}
 	if account != nil {
@@ -198,9 +201,11 @@ func (l *Ledger) roomFor(n Cost, first bool) *Cost {
 		return nil
 	}
 	size, needed := l.limits.Reserve(bound), l.reserve.Fragments+n.Fragments
-	// A light plan may be a long export, so such plans leave half of the reserve.
 	light := n.Bytes <= l.limits.Bytes/lightShare && l.held.Fragments+needed <= bound
-	if n.Small && needed <= size || light && needed <= size/2 {
+	if brief := n.Small && n.Output <= smallBytes; !brief {
+		size /= 2 // The plans that may run for long leave half of the reserve.
+	}
+	if (n.Small || light) && needed <= size {
 		return &l.reserve
 	}
 	return nil
@@ -250,7 +255,7 @@ func (p *Permit) Release() { p.free(true) }
 func (p *Permit) free(released bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.released = p.released || released; p.paused {
+	if p.released = p.released || released; p.paused || p.account == nil {
 		return
 	}
 	p.paused = true

@@ -174,6 +174,9 @@ func TestSmallAndLightPlansPassWithinTheReserve(t *testing.T) {
 		if _, err := l.Reserve(t.Context(), light, false); sqlstate.CodeOf(err) != sqlstate.TooManyRequests {
 			t.Errorf("a light plan beyond half of the reserve: %v", err)
 		}
+		if l.roomFor(Cost{Fragments: 1, Output: 1 << 40, Small: true}, false) != nil {
+			t.Error("a long scan gets the second half of the reserve")
+		}
 		passed := mustReserve(t, l, small)
 		enqueue(small) // The reserve is full, and so is the queue for other plans.
 		if s := l.Stats(); s.Waiting != 2 || s.Waited != 2*time.Second || s.Limit != "max_bytes" || s.Held.Fragments != 6 {
