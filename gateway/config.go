@@ -80,6 +80,8 @@ type Config struct {
 	MaxPrepared int
 	// SessionIdle is how long an unused session is kept (1 hour).
 	SessionIdle time.Duration
+	// DisconnectGrace is how long a Flight client keeps its locks without a connection (12 seconds). It needs ConnectionOptions.
+	DisconnectGrace time.Duration
 	// HandleTTL is how long an unused handle is kept (15 minutes).
 	HandleTTL time.Duration
 	// Memory limits the bytes that the coordinator's operators hold for all queries (1 GiB), and QueryMemory for one
@@ -161,6 +163,7 @@ func (c *Config) setDefaults() {
 	if c.Embedded {
 		c.SessionIdle, c.ClosedWorkers = math.MaxInt64, true
 	}
+	c.DisconnectGrace = cmp.Or(c.DisconnectGrace, 12*time.Second)
 	if c.SessionIdle == 0 {
 		c.SessionIdle = time.Hour
 	}
@@ -227,12 +230,11 @@ type Admission struct {
 // fragmentsPerWorker raises the default limit of a large cluster, where each stage has many fragments.
 const fragmentsPerWorker = 64
 
-const (
-	// One query counts for at most 1/planShare of MaxBytes, so that it never runs alone.
-	planShare = 4
-	// The reserve for small queries is 1/reserveShare of MaxFragments, at least minReserve, and one for each worker.
-	reserveShare, minReserve = 8, 4
-)
+// One query counts for at most 1/planShare of MaxBytes, so that it never runs alone.
+const planShare = 4
+
+// reservedFragments returns the reserve for small queries. A low bound gets a larger share, so that a join still fits.
+func reservedFragments(bound, workers int) int { return max(bound/8, min(bound/3, 32), 4, workers) }
 
 func (a Admission) limits(workers func() int) admission.Limits {
 	l := admission.Limits{
@@ -241,7 +243,7 @@ func (a Admission) limits(workers func() int) admission.Limits {
 	}
 	l.QueryFragments = min(cmp.Or(a.MaxQueryFragments, l.Fragments), l.Fragments)
 	l.PlanBytes = l.Bytes / planShare
-	l.Reserve = func(bound int) int { return max(bound/reserveShare, minReserve, workers()) }
+	l.Reserve = func(bound int) int { return reservedFragments(bound, workers()) }
 	if a.MaxFragments == 0 {
 		l.Floor = func() int { return fragmentsPerWorker * workers() }
 	}

@@ -221,11 +221,13 @@ func (g *Server) Register(s *grpc.Server) { g.service.Register(s) }
 
 // ServerOptions are the gRPC options that the Flight service needs.
 func ServerOptions() []grpc.ServerOption {
-	return append(flightproto.ServerOptions(), ConnectionOptions()...)
+	return flightproto.ServerOptions()
 }
 
-// ConnectionOptions are those of ServerOptions by which a gateway notices that a client has gone.
-func ConnectionOptions() []grpc.ServerOption { return presence.ServerOptions() }
+// ConnectionOptions returns the gRPC options by which the gateway notices that a client has gone. They follow ServerOptions.
+func (g *Server) ConnectionOptions() []grpc.ServerOption {
+	return presence.ServerOptions(g.cfg.DisconnectGrace)
+}
 
 // AuthOptions returns the gRPC options that authenticate clients. There are none without authentication.
 func (g *Server) AuthOptions() []grpc.ServerOption {

@@ -11,7 +11,6 @@ import (
 	"skein/gateway/internal/activity"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/mirrorstate"
-	"skein/gateway/internal/presence"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
@@ -99,7 +98,8 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 	if system.ShowsHealth(t) {
 		queue := s.gw.ledger.Stats()
 		state.Load = system.GatewayLoad{
-			Waiting: queue.Waiting, Waited: queue.Waited, Limit: queue.Limit, Disconnected: s.gw.sessions.Disconnected(), Grace: presence.Grace,
+			Waiting: queue.Waiting, Waited: queue.Waited, Limit: queue.Limit,
+			Disconnected: s.gw.sessions.Disconnected(), Grace: s.gw.cfg.DisconnectGrace,
 		}
 	}
 	if system.ShowsSessions(t) {

@@ -37,6 +37,18 @@ func leaveAfter(ctx context.Context, t *testing.T, address string, statements ..
 	}
 }
 
+func TestGoneClientsFreeTheirPlaces(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	server := harness.StartDev(t, ":memory:", "--max-sessions", "1", "--disconnect-grace", "1ms")
+	evicted, next := leaveAfter(t.Context(), t, server.Flight, "SET app.n = 1"), inProcess(stockCookies)(t, server.Flight, "")
+	harness.Eventually(t, "a new session", func(context.Context) error {
+		_, err := next("query", "SET app.n = 2")
+		return err
+	})
+	evicted.expect(t, "57P05", "CREATE TABLE t (n int)")
+}
+
 func TestClientsThatDisconnect(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

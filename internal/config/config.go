@@ -47,6 +47,7 @@ type Statements struct {
 	FragmentLease    time.Duration `koanf:"fragment_lease"`     // of fragments that nobody pulls, 0 for 5m
 	DirectTicketLife time.Duration `koanf:"direct_ticket_life"` // of direct endpoints, 0 for 1m
 	SessionIdle      time.Duration `koanf:"session_idle"`       // sessions that are not used end after this long, 0 for 1h
+	DisconnectGrace  time.Duration `koanf:"disconnect_grace"`   // a Flight client has this long to reconnect, 0 for 12s
 	MaxSessions      int           `koanf:"max_sessions"`
 	AuditLog         string        `koanf:"audit_log"` // file of the audit log, "" for the process's log
 	// BroadcastThreshold is the largest input that is broadcast or gathered instead of repartitioned. 0 means 8 MiB.
@@ -329,6 +330,9 @@ func (s *Statements) validate() error {
 	}
 	if s.DirectTicketLife < 0 || s.DirectTicketLife > 24*time.Hour {
 		return errors.New("direct_ticket_life is not between 0 and 24h; give a time such as 1m, or 0 for the default")
+	}
+	if s.DisconnectGrace < 0 {
+		return errors.New("disconnect_grace may not be negative; 0 is the default")
 	}
 	if s.SessionIdle < 0 || s.MaxSessions < 0 {
 		return errors.New("session_idle and max_sessions may not be negative; 0 is the default")

@@ -10,7 +10,9 @@ import (
 )
 
 // notEmbedded are the prefixes of the settings of `skein dev` that an embedded server ignores.
-var notEmbedded = []string{"flight", "postgres", "http", "pprof", "console", "tls_", "auth", "token_life", "insecure", "demo", "data", "session_idle"}
+var notEmbedded = []string{
+	"flight", "postgres", "http", "pprof", "console", "tls_", "auth", "token_life", "insecure", "demo", "data", "session_idle", "disconnect_grace",
+}
 
 // LoadEmbedded reads the settings of an embedded server from the environment, like LoadDev. Its paths
 // are absolute, and it has no disk reserve by default.

@@ -77,6 +77,7 @@ func statementFlags(fs *pflag.FlagSet) {
 	fs.Duration("statement-timeout", 0, "end statements that run longer, 0 for never")
 	fs.Duration("direct-ticket-life", 0, "how long the tickets of direct endpoints are good, 0 for 1m")
 	fs.Duration("fragment-lease", 0, "how long workers keep fragments that nobody pulls, as when the gateway dies, 0 for 5m")
+	fs.Duration("disconnect-grace", 0, "free the locks of a Flight client that has had no connection for this long, 0 for 12s")
 	fs.Duration("session-idle", 0, "end clients' sessions that are not used for this long, 0 for 1h")
 	fs.String("broadcast-threshold", "0", "estimated size up to which a join's input is copied to all workers, or gathered, and not divided among them, 0 for 8MiB")
 	fs.Int("max-sessions", 0, "sessions of clients at a time, 0 for 10000")

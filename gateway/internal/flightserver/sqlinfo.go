@@ -3,6 +3,7 @@ package flightserver
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -14,7 +15,6 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/gateway/internal/stmtstate"
-	"skein/gateway/session"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sql"
@@ -76,7 +76,6 @@ func serverInfo(cfg *Config) sqlInfo {
 		flightsql.SqlInfoFlightSqlServerTransaction:                 int32(flightsql.SqlTransactionNone),
 		flightsql.SqlInfoFlightSqlServerCancel:                      true,
 		flightsql.SqlInfoFlightSqlServerStatementTimeout:            int32(0), // of prepared statements, which do not expire
-		flightsql.SqlInfoFlightSqlServerTransactionTimeout:          int32(session.DefaultIdleInTransaction.Milliseconds()),
 		flightsql.SqlInfoFlightSqlServerBulkIngestion:               true,
 		flightsql.SqlInfoFlightSqlServerIngestTransactionsSupported: false,
 	}
@@ -293,6 +292,8 @@ func (s *metadataService) DoGetSqlInfo(ctx context.Context, cmd flightsql.GetSql
 func (s *metadataService) infoOf(ctx context.Context, transactions bool) sqlInfo {
 	info, who := maps.Clone(s.info), s.cluster.Signer.Caller(ctx)
 	info[flightsql.SqlInfoAllTablesAreASelectable] = who.Superuser || s.cluster.Current().Meta.AccessOf(who.User).Is(privilege.AllAccess)
+	idle := s.sessions.Defaults(ctx, nil).Limited().IdleInTransaction
+	info[flightsql.SqlInfoFlightSqlServerTransactionTimeout] = int32(min(idle.Milliseconds(), math.MaxInt32))
 	if transactions {
 		maps.Copy(info, transactionInfo())
 	}

@@ -12,8 +12,6 @@ import (
 )
 
 const (
-	// Grace is how long a client has to reconnect.
-	Grace = 12 * time.Second
 	// quietAfter is less than the time that a ping needs to end the connection of a sleeping host.
 	quietAfter = 30 * time.Second
 	// driverIdle is a little less than the time after which gRPC's libraries close an unused connection of a live client.
@@ -28,13 +26,16 @@ const (
 	Unknown Status = iota
 	// Connected is for a client with an open connection.
 	Connected
-	// Disconnected is for a client whose last connection has ended less than Grace ago.
+	// Disconnected is for a client that still has time to reconnect.
 	Disconnected
 	// Dormant is Gone for a client that was idle before. Its host may only be asleep.
 	Dormant
 	// Gone is for a client that has not reconnected in time.
 	Gone
 )
+
+// Present reports whether the client has a connection, or time to make one.
+func (s Status) Present() bool { return s == Connected || s == Disconnected }
 
 // Absent reports whether the client's time to reconnect is over.
 func (s Status) Absent() bool { return s == Dormant || s == Gone }
@@ -89,7 +90,7 @@ func (c *Client) Status() Status {
 	switch {
 	case last.closed.IsZero() || behindProxy || last.silence >= driverIdle:
 		return Unknown
-	case time.Since(last.closed) < Grace:
+	case time.Since(last.closed) < last.grace:
 		return Disconnected
 	case last.silence >= quietAfter:
 		return Dormant

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc/stats"
 )
 
+const grace = 12 * time.Second
+
 // connect makes calls on a new connection.
 func connect(c *Client, calls int, headers ...string) context.Context {
 	ctx := peer.NewContext(context.Background(), &peer.Peer{AuthInfo: credentials.TLSInfo{State: tls.ConnectionState{ServerName: "skein"}}})
@@ -25,7 +27,7 @@ func connect(c *Client, calls int, headers ...string) context.Context {
 	return ctx
 }
 
-func disconnect(ctx context.Context) { handler{}.HandleConn(ctx, &stats.ConnEnd{}) }
+func disconnect(ctx context.Context) { handler{grace}.HandleConn(ctx, &stats.ConnEnd{}) }
 
 func TestStatusAfterTheGrace(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -54,7 +56,7 @@ func TestStatusAfterTheGrace(t *testing.T) {
 				time.Sleep(c.idle)
 				disconnect(conn)
 			}
-			if time.Sleep(Grace); client.Status() != c.want || len(client.connections) != 1 {
+			if time.Sleep(grace); client.Status() != c.want || len(client.connections) != 1 {
 				t.Errorf("%s: status %d with %d connections, want %d", name, client.Status(), len(client.connections), c.want)
 			}
 		})
@@ -72,11 +74,11 @@ func TestTheLastConnectionCounts(t *testing.T) {
 		}
 		first := connect(&c, 2)
 		disconnect(connect(&c, 2))
-		expect(Grace, Connected)
+		expect(grace, Connected)
 		disconnect(first)
-		expect(Grace-1, Disconnected)
+		expect(grace-1, Disconnected)
 		disconnect(connect(&c, 1))
-		expect(Grace-1, Disconnected)
+		expect(grace-1, Disconnected)
 		expect(1, Gone)
 		c.Forget()
 		expect(0, Unknown)

@@ -25,10 +25,11 @@ const (
 // proxyHeaders are added by gRPC proxies.
 var proxyHeaders = []string{"forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip", "l5d-client-id"}
 
-// ServerOptions make a gRPC server follow its connections. The clients of any other server never leave.
-func ServerOptions() []grpc.ServerOption {
+// ServerOptions make a gRPC server follow its connections. grace is how long a client has to reconnect.
+// The clients of any other server never leave.
+func ServerOptions(grace time.Duration) []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.StatsHandler(handler{}), grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingInterval, Timeout: pingTimeout}),
+		grpc.StatsHandler(handler{grace}), grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingInterval, Timeout: pingTimeout}),
 	}
 }
 
@@ -43,6 +44,7 @@ type usage struct {
 	lastCall       time.Time     // when it ended
 	closed         time.Time     // zero while the connection is open
 	silence        time.Duration // for how long it had no call before it closed
+	grace          time.Duration // how long its clients then have to reconnect
 }
 
 func (c *connection) read() usage {
@@ -62,16 +64,16 @@ func update(ctx context.Context, f func(*usage)) {
 }
 
 // handler implements stats.Handler.
-type handler struct{}
+type handler struct{ grace time.Duration }
 
 func (handler) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context {
 	return context.WithValue(ctx, connectionKey{}, new(connection))
 }
 
-func (handler) HandleConn(ctx context.Context, event stats.ConnStats) {
+func (h handler) HandleConn(ctx context.Context, event stats.ConnStats) {
 	if _, ended := event.(*stats.ConnEnd); ended {
 		update(ctx, func(u *usage) {
-			if u.closed = time.Now(); u.running == 0 {
+			if u.closed, u.grace = time.Now(), h.grace; u.running == 0 {
 				u.silence = u.closed.Sub(u.lastCall)
 			}
 		})

@@ -6,8 +6,12 @@ import (
 
 	"skein/gateway/internal/caller"
 	"skein/gateway/session"
+	"skein/internal/base/compat"
 	"skein/internal/privilege"
 )
+
+// schemaHeaderGate lets a request name its default schema. A gateway of release 0.5 would find other tables for it.
+const schemaHeaderGate compat.Gate = 6
 
 // userDefaults caches the defaults of the users who have made a call under one policy.
 type userDefaults struct {
@@ -25,7 +29,8 @@ type userKey struct {
 // who has logged in, regardless of SET ROLE. The session may be nil.
 func (m *Manager) Defaults(ctx context.Context, s *session.Session) *session.Settings {
 	user := m.userDefaults(ctx, s.PostgreSQL())
-	if call, isCall := caller.Of(ctx).(caller.Call); isCall && call.Schema() != "" {
+	call, isCall := caller.Of(ctx).(caller.Call)
+	if isCall && call.Schema() != "" && m.cluster.Current().Meta.Compatibility.Open(schemaHeaderGate) {
 		user = user.WithSchema(call.Schema())
 	}
 	return s.Defaults(user)

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"skein/gateway/internal/caller"
-	"skein/gateway/internal/presence"
 	"skein/gateway/internal/sessiontrack"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
@@ -110,7 +109,7 @@ func (t trackedSessions) StateOf(s *session.Session) sessiontrack.State {
 
 func (t trackedSessions) HoldingOf(s *session.Session) sessiontrack.Holding {
 	switch open := TransactionOf(nil, s); {
-	case open != nil && open.Client.Status() == presence.Connected:
+	case open != nil && open.Client.Status().Present():
 		return sessiontrack.HoldsShared
 	case open != nil && open.HoldsLocks(), t.m.holdsLocks(s):
 		return sessiontrack.HoldsLocks
@@ -145,8 +144,8 @@ func (t trackedSessions) Abort(ctx context.Context, s *session.Session, cause er
 func (t trackedSessions) LossError(lost sessiontrack.State) error {
 	if lost.Transaction {
 		return sqlstate.New(sqlstate.SessionExpired, "the session has ended, and its transaction is lost").
-			WithDetail("It was idle for longer than %s or disconnected for %s, its gateway has restarted, or this is another gateway.",
-				t.m.idle, presence.Grace).
+			WithDetail("It was disconnected, or idle for longer than %s, its gateway has restarted, or this is another gateway.",
+				t.m.idle).
 			WithHint("Roll back, restore the settings and temporary tables, and run the transaction again.")
 	}
 	return sqlstate.New(sqlstate.SessionExpired,

@@ -50,6 +50,8 @@ func (t *Tracker) releaseAbsent(ctx context.Context) {
 	for _, c := range t.pinUnconnected() {
 		closers.Go(func() error {
 			defer t.unpin(c)
+			ctx, cancel := context.WithTimeout(ctx, absenceInterval) // The turn's holder may be waiting for the meta group.
+			defer cancel()
 			return c.inTurn(ctx, func() error {
 				if c.releaseIfAbsent() {
 					disconnected.Add(1)
@@ -58,7 +60,7 @@ func (t *Tracker) releaseAbsent(ctx context.Context) {
 			})
 		})
 	}
-	_ = closers.Wait() // It fails only when ctx ends.
+	_ = closers.Wait() // The next round finds a skipped client again.
 	t.disconnected.Store(disconnected.Load())
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/gateway/internal/presence"
 	"skein/gateway/internal/retry"
 	"skein/gateway/session"
 	"skein/sqlstate"
@@ -135,8 +134,8 @@ func (t *Transaction) expire(now time.Time) (snapshot uint64, active bool) {
 		}
 		t.manager.background.Go(func() { t.abort(nil, false) })
 	case t.holdsWithoutSession() && t.Client.Status().Absent():
-		t.failure = sqlstate.New(sqlstate.IdleTransaction, "the transaction was aborted after its client had been disconnected for %s",
-			presence.Grace).WithHint("Roll back, and run the transaction again.")
+		t.failure = sqlstate.New(sqlstate.IdleTransaction, "the transaction was aborted because its client did not reconnect in time").
+			WithHint("Roll back, and run the transaction again. disconnect_grace sets the limit.")
 		t.manager.background.Go(func() { t.abort(nil, false) })
 	case !t.attached && idle > max(abandonAfter, t.idleLimit) && (!active || t.idleLimit > 0):
 		t.Abandon()

@@ -114,7 +114,7 @@ func (p *process) startGateway(l listeners, workers []string, statements config.
 	if clients.Insecure && (!clients.TLS() || clients.Auth == config.AuthNone) {
 		p.logger.Warn("clients are let in without TLS or without asking who they are", "tls", clients.TLS(), "auth", clients.Auth, "address", l.flight.Addr().String())
 	}
-	p.serveFlight(l.flight, "gateway", rpc, g.Register, slices.Concat(transport, gateway.ConnectionOptions(), g.AuthOptions())...)
+	p.serveFlight(l.flight, "gateway", rpc, g.Register, slices.Concat(transport, g.ConnectionOptions(), g.AuthOptions())...)
 	if l.postgres != nil {
 		p.servePostgres(l.postgres, secure, g)
 	}
@@ -177,7 +177,8 @@ func (p *process) newGateway(address string, workers []string, statements config
 		SpillDir: p.settings.SpillDir, SpillLimit: uint64(p.settings.SpillLimit),
 		SlowStatement: statements.SlowStatement, StatementTimeout: statements.StatementTimeout, ClusterSecret: secret,
 		FragmentLease: statements.FragmentLease, DirectLife: statements.DirectTicketLife, ClosedWorkers: certificates != nil,
-		SessionIdle: statements.SessionIdle, MaxSessions: statements.MaxSessions, BroadcastThreshold: uint64(statements.BroadcastThreshold),
+		DisconnectGrace: statements.DisconnectGrace,
+		SessionIdle:     statements.SessionIdle, MaxSessions: statements.MaxSessions, BroadcastThreshold: uint64(statements.BroadcastThreshold),
 		Admission: gateway.Admission{
 			MaxFragments: statements.MaxFragments, MaxBytes: uint64(statements.MaxBytes),
 			MaxQueryFragments: statements.MaxQueryFragments, MaxQueryBytes: uint64(statements.MaxQueryBytes),
