@@ -58,19 +58,6 @@ func TestOldFilesAreNotReused(t *testing.T) {
 	}
 }
 
-func TestRetentionThatMayMeanMonths(t *testing.T) {
-	t.Parallel()
-	src := startNode(t)
-	for _, statement := range []string{
-		"CREATE TABLE e (at date) WITH (ttl = '%s')", "ALTER TABLE e SET (history_retention = '%s')",
-		"CALL skein.set_setting('history_retention', '%s')",
-	} {
-		_, err := src.sql.Exec(t.Context(), fmt.Sprintf(statement, "6M"))
-		harness.NoError(t, harness.ContainsAll(fmt.Sprint(err), "6M is ambiguous", "22023"))
-		src.exec(fmt.Sprintf(statement, "1H6M"))
-	}
-}
-
 func TestFollowerFindsLostFiles(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

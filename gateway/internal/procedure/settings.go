@@ -1,10 +1,8 @@
 package procedure
 
 import (
-	"cmp"
 	"context"
 
-	"skein/internal/base/durationtext"
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql"
@@ -23,7 +21,7 @@ func (e *Executor) callSetSetting(ctx context.Context, c *sql.Call) (int64, erro
 	request.Reset = !ok
 	if ok && (request.Name == metastore.SettingHistoryRetention || request.Name == metastore.SettingQueryHistoryRetention) { // The meta group cannot parse SQL intervals.
 		d, err := bind.ParseRetention(request.Value)
-		if err = cmp.Or(err, durationtext.CheckUnits(request.Value)); err != nil {
+		if err != nil {
 			return 0, sqlstate.New(sqlstate.InvalidParameter, "setting %s cannot be %q: %w", request.Name, request.Value, err)
 		}
 		request.Value = d.String()

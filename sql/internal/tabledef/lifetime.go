@@ -12,7 +12,6 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
-	"skein/internal/base/durationtext"
 	"skein/internal/exec/scalar/casts"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -79,7 +78,7 @@ func (b *Binder) retentionOption(def *pgquery.DefElem) (*time.Duration, error) {
 		return nil, err
 	}
 	d, err := ParseRetention(text)
-	if err = cmp.Or(err, durationtext.CheckUnits(text)); err != nil {
+	if err != nil {
 		return nil, b.badOption(def, text, err)
 	}
 	return &d, nil
@@ -132,7 +131,7 @@ func (c *creation) readTTLOption(ttl *catalog.TTL, def *pgquery.DefElem) error {
 		if err == nil && iv == (arrow.MonthDayNanoInterval{}) {
 			err = errors.New("it must be above zero; RESET (ttl) turns expiry off")
 		}
-		if err = cmp.Or(err, durationtext.CheckUnits(text)); err != nil {
+		if err != nil {
 			return c.badOption(def, text, err)
 		}
 		ttl.Months, ttl.Days, ttl.Nanos = iv.Months, iv.Days, iv.Nanoseconds
