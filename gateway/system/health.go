@@ -62,7 +62,7 @@ var healthChecks = []struct {
 	{"consistency", healthChecker.checkConsistency},
 	{"admission", healthChecker.checkAdmission},
 	{"clients", healthChecker.checkClients},
-	{"fault_tolerance", healthChecker.checkFaultTolerance},
+	{"fault_tolerance", checkFaultTolerance},
 }
 
 // fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker.

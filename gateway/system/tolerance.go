@@ -106,7 +106,7 @@ func (l *singleLosses) summary() string {
 }
 
 // checkFaultTolerance names each worker and zone whose loss would now cost the meta group or a tablet its quorum.
-func (s healthChecker) checkFaultTolerance() finding {
+func checkFaultTolerance(s healthChecker) finding {
 	nodes := s.Meta.InUse()
 	if len(nodes) == 1 {
 		return finding{statusOK, 1, "The cluster has one worker, and stops without it.", ""}
@@ -129,12 +129,12 @@ func (s healthChecker) checkFaultTolerance() finding {
 	for _, t := range withStateTables(s.State) {
 		unreplicated = unreplicated || t.Replicas < 3
 		for i := range t.Tablets {
-			losses.add(s.tabletGroup(t, s.withAllVoters(&t.Tablets[i])), false)
+			losses.add(s.tabletGroup(t, withAllVoters(s, &t.Tablets[i])), false)
 		}
 	}
 	switch {
 	case len(losses.outages) > 0:
-		return finding{statusWarning, len(losses.outages), losses.summary(), s.toleranceHint(len(zones), unreplicated)}
+		return finding{statusWarning, len(losses.outages), losses.summary(), toleranceHint(s, len(zones), unreplicated)}
 	case losses.down:
 		return finding{statusUnknown, nil, "The meta group or a tablet has no quorum now.", ""}
 	}
@@ -142,14 +142,14 @@ func (s healthChecker) checkFaultTolerance() finding {
 }
 
 // withAllVoters adds the other end of a move to a tablet while both ends may vote. The quorum is larger then.
-func (s healthChecker) withAllVoters(tablet *catalog.Tablet) *catalog.Tablet {
+func withAllVoters(s healthChecker, tablet *catalog.Tablet) *catalog.Tablet {
 	if move, ok := s.Meta.Move(tablet.ID); ok && move.Phase != metastore.MoveJoining {
 		return s.Meta.Running(tablet)
 	}
 	return tablet
 }
 
-func (s healthChecker) toleranceHint(zones int, unreplicated bool) string {
+func toleranceHint(s healthChecker, zones int, unreplicated bool) string {
 	switch {
 	case s.checkWorkers().status != statusOK:
 		return "Bring back the faulty workers. After repair_after, spare workers take over their replicas and votes."

@@ -37,7 +37,7 @@ func TestFaultTolerance(t *testing.T) {
 		if tc.change != nil {
 			tc.change(s)
 		}
-		if f := (healthChecker{s}).checkFaultTolerance(); f.status != tc.status || !strings.Contains(f.summary, tc.summary) {
+		if f := checkFaultTolerance(healthChecker{s}); f.status != tc.status || !strings.Contains(f.summary, tc.summary) {
 			t.Errorf("want %q, got %+v", tc.summary, f)
 		}
 	}
