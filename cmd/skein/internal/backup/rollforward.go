@@ -106,6 +106,9 @@ func (s *rolled) apply(r *archive.Record) error {
 }
 
 func (s *rolled) markGaps(r *archive.Record) {
+	if len(r.Gaps) == 0 {
+		return
+	}
 	for _, id := range r.LostAt(s.replay.Moment) {
 		if h := s.histories[id]; h != nil {
 			h.inGap = true
