@@ -68,7 +68,8 @@ const (
 func TestReplaceAfterRenames(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
-	const schema = `CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN small AS int CHECK (VALUE < 9); CREATE SEQUENCE tickets; CREATE SCHEMA attic;
+	const schema = `CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN small AS int CHECK (VALUE < 9);
+		CREATE SEQUENCE tickets; CREATE SCHEMA attic;
 		CREATE FUNCTION positive(n int) RETURNS bool IMMUTABLE RETURN n > 0; CREATE FUNCTION twice(n small) RETURNS int RETURN 2 * n;
 		CREATE TABLE orgs (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY); INSERT INTO orgs DEFAULT VALUES;
 		CREATE TABLE users (id serial CONSTRAINT pk PRIMARY KEY, org int REFERENCES orgs CHECK (positive(org)), m mood DEFAULT 'ok', s small,

@@ -132,7 +132,8 @@ func addSuperseded(r *restore, replacement map[catalog.TableID]catalog.TableID) 
 		} else {
 			r.oldObjects = append(r.oldObjects, r.target.Object(catalog.ObjectID(id)))
 		}
-		notes = append(notes, fmt.Sprintf("%s is replaced by %s, as it was called before", describedMember(r.target, id), memberName(r.source, by)))
+		notes = append(notes, fmt.Sprintf("%s is replaced by %s, as it was called before",
+			describedMember(r.target, id), memberName(r.source, by)))
 	}
 	return notes
 }
