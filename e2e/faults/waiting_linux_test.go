@@ -19,8 +19,9 @@ func TestStatementsWithoutAnAlternativeWait(t *testing.T) {
 
 func onlyReplicaIsSlow(t *testing.T) {
 	l := startLab(t, fault{prepare: useVolumes})
-	harness.MustExec(t, l.admin, "CREATE TABLE t (id bigserial PRIMARY KEY) WITH (tablets = 3, replicas = 1)")
-	harness.ExpectRows(t, l.admin, "SELECT count(DISTINCT node_id) FROM skein.replicas WHERE table_name = 't'", "3")
+	harness.MustExec(t, l.admin, "CREATE TABLE t (id int PRIMARY KEY) WITH (tablets = 3, replicas = 1)")
+	harness.ExpectRows(t, l.admin,
+		"SELECT count(DISTINCT r.node_id) FROM skein.replicas r JOIN skein.tablets USING (tablet_id) WHERE table_name = 't'", "3")
 	end := slowDownDisk(l)
 	insertBeside(l, `Withdrawn: node 1\b`)
 	end()
@@ -29,22 +30,22 @@ func onlyReplicaIsSlow(t *testing.T) {
 
 func allDisksAreSlow(t *testing.T) {
 	l := startLab(t, fault{prepare: useVolumes})
-	harness.MustExec(t, l.admin, "CREATE TABLE t (id bigserial PRIMARY KEY) WITH (tablets = 3)")
+	harness.MustExec(t, l.admin, "CREATE TABLE t (id int PRIMARY KEY)")
 	for i := range l.Workers {
-		defer l.impair(i, slowScript("0.6"))()
+		defer l.impair(i, slowScript("0.4"))()
 	}
 	insertBeside(l, "Stalled or very slow")
 }
 
 // insertBeside inserts rows into t until skein.health has a complaint, and once more afterwards.
 func insertBeside(l *lab, complaint string) {
-	const insert = "INSERT INTO t SELECT nextval('t_id_seq') FROM generate_series(1, 30)"
+	const insert = "INSERT INTO t SELECT 30 * # + g FROM generate_series(1, 30) g"
 	c := &clients{lab: l}
 	s := c.open("inserts")
 	c.repeat(s, insert, "SELECT count(*) = 30 * # FROM t => true")
 	defer c.stop()
 	l.awaitComplaint(complaint, true)
 	c.stop()
-	harness.NoError(l.T, s.run(insert))
+	harness.NoError(l.T, s.run(numbered(insert, s.rounds.Load()+1)))
 	harness.NoError(l.T, s.run(numbered("SELECT count(*) = 30 * # FROM t => true", s.rounds.Load()+1)))
 }

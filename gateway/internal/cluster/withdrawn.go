@@ -70,9 +70,13 @@ func (w *Workers) withoutWithdrawn(snap *Snapshot, addresses []string) []string 
 
 // Vitals returns the reports of the responsive workers on their disks and links, ordered by node id.
 func (s *Snapshot) Vitals() (list []vitals.Report) {
+	// A report may predate the death of a worker that has only just fallen silent.
+	doubtful := func(node catalog.NodeID) bool { r := s.byNode[node]; return r != nil && r.silent && !r.hung() }
 	for i := range s.reports {
 		if r := &s.reports[i]; !r.silent && r.vitals.Node != 0 {
-			list = append(list, r.vitals)
+			v := r.vitals
+			v.Connected = slices.DeleteFunc(slices.Clone(v.Connected), doubtful)
+			list = append(list, v)
 		}
 	}
 	slices.SortFunc(list, func(a, b vitals.Report) int { return cmp.Compare(a.Node, b.Node) })
@@ -93,8 +97,8 @@ func (s *Snapshot) leadsAcrossBrokenLink(tablet catalog.TabletID) bool {
 // Avoided lists the workers that are unreachable or withdrawn.
 func (s *Snapshot) Avoided() []catalog.NodeID {
 	nodes := s.Unreachable()
-	for _, r := range s.Vitals() {
-		if r.Withdrawn {
+	for i := range s.reports {
+		if r := &s.reports[i]; !r.silent && r.vitals.Withdrawn {
 			nodes = append(nodes, r.Node)
 		}
 	}
