@@ -71,7 +71,7 @@ func TestPartitionsAreReadAgainOnEveryReplica(t *testing.T) {
 	}
 	harness.NoError(t, harness.ContainsAll(fmt.Sprint(err), "53400", "8 reads"))
 
-	c.exec("CREATE ROLE reader", "GRANT SELECT ON keyed TO reader")
+	c.exec("REVOKE pg_all_access FROM PUBLIC", "CREATE ROLE reader", "GRANT SELECT ON keyed TO reader")
 	_, info = c.describe("SET ROLE reader;" + strings.Replace(direct, ", d", "", 1))
 	harness.NoError(t, c.readPartitions(info, 1).err)
 	c.exec("REVOKE SELECT ON keyed FROM reader")
