@@ -167,7 +167,9 @@ func (w *Worker) act(ctx context.Context, a *flight.Action) ([]byte, error) {
 		if err := decode(request); err != nil {
 			return nil, err
 		}
-		w.OnKeep(request)
+		if w.OnKeep != nil {
+			w.OnKeep(request)
+		}
 		return encode(&pb.KeepResponse{})
 	}
 	return nil, fmt.Errorf("a fake has no action %s", a.GetType())
