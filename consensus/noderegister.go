@@ -201,7 +201,7 @@ func (n *Node) heartbeat(ctx context.Context) {
 		trying, cancel := context.WithTimeout(ctx, registerTimeout)
 		_, err := n.meta.command(trying, metastore.Heartbeat{
 			Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied(),
-			Congested: n.host.congestion.local() && n.meta.Local().Compatibility.Open(metastore.PacedJobsGate),
+			Congested: n.host.congestion.local() && n.meta.Local().Compatibility.Open(compat.PacedJobs),
 		})
 		cancel()
 		// A removed node keeps running while it is a voter, because the meta group may need it for its quorum.

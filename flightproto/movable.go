@@ -4,11 +4,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/flight"
 
 	"skein/flightproto/internal/wire"
-	"skein/internal/base/compat"
 )
-
-// MovableUploadsGate allows pb.WriteHeader.Movable.
-const MovableUploadsGate compat.Gate = 6
 
 // AwaitAccepted sends the header of a movable upload, and waits until the worker has accepted it. After an error, the
 // worker has staged nothing, and the Writer is released.

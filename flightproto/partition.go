@@ -9,12 +9,8 @@ import (
 
 	"skein/flightproto/internal/wire"
 	"skein/flightproto/pb"
-	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
-
-// RepeatableTicketsGate allows pb.Ticket.Partition.
-const RepeatableTicketsGate compat.Gate = 6
 
 // PartitionTicket is ClientTicket for an exchange that any replica can produce again. The partition is encrypted,
 // because a plan shows policies and the definitions of views. A nil partition gives a plain ClientTicket.

@@ -6,18 +6,11 @@ package archiveproto
 
 import (
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
 // ActionPoll is the Flight action that takes a Request and returns a Reply, both as JSON.
 const ActionPoll = "skein.poll_archive"
-
-// VerificationGate gates the result of a follower's verification in the meta group's record of a chain.
-const VerificationGate compat.Gate = 6
-
-// BundlesGate gates the objects of an archive that hold the files of several tables.
-const BundlesGate compat.Gate = 6
 
 // Request asks what has happened since a moment. It may be repeated.
 type Request struct {

@@ -26,7 +26,7 @@ type Chain struct {
 	Verification Verification `json:"verification,omitzero"`
 }
 
-// Verification is what a follower has found by reading the files of its archive. It needs archiveproto.VerificationGate.
+// Verification is what a follower has found by reading the files of its archive. It needs compat.VerifiedArchives.
 type Verification struct {
 	// Damaged counts the files that are missing or cannot be used.
 	Damaged uint32 `json:"damaged,omitempty"`

@@ -2,7 +2,6 @@ package metastore
 
 import (
 	"skein/catalog"
-	"skein/internal/base/compat"
 )
 
 // Commands that split and merge tablets. Each has a JSON request below and
@@ -25,12 +24,9 @@ type ReshapeTablets struct {
 	Automatic bool  `json:"automatic,omitempty"`
 	AtUnixMS  int64 `json:"at_unix_ms"`
 	// UnseenJobs, if not 0, is the first job id that the sender has not counted against its limit. The request fails with
-	// 55006 if such a split or merge is running. It needs the gate PacedJobsGate.
+	// 55006 if such a split or merge is running. It needs the gate compat.PacedJobs.
 	UnseenJobs uint64 `json:"unseen_jobs,omitempty"`
 }
-
-// PacedJobsGate gates the fields of heartbeats, splits and merges by which the workers limit their background work together.
-const PacedJobsGate compat.Gate = 6
 
 func (ReshapeTablets) Command() string { return CmdReshape }
 

@@ -5,15 +5,11 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/metastore/sequences"
 )
 
 // CmdCommitTransaction takes a CommitTransaction and answers a TableReply.
 const CmdCommitTransaction = "commit_transaction"
-
-// TransactionalSettingsGate lets a transaction change the cluster's settings, as that of a restore does.
-const TransactionalSettingsGate compat.Gate = 6
 
 // CatalogChange is one step of a transaction. Exactly one of its requests is set.
 type CatalogChange struct {
@@ -34,7 +30,7 @@ type CatalogChange struct {
 	DropUser      *DropUser       `json:"drop_user,omitempty"`
 	// Link needs the gate compat.SingleSignOn.
 	Link *LinkUser `json:"link,omitempty"`
-	// Setting needs the gate TransactionalSettingsGate.
+	// Setting needs the gate compat.TransactionalSettings.
 	Setting *SetSetting `json:"setting,omitempty"`
 	// FormerSequence is the definition that Sequence replaces. It stands in for the version, which
 	// an earlier change of the transaction may raise.

@@ -7,6 +7,7 @@ import (
 	"github.com/lni/dragonboat/v4"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
@@ -53,7 +54,7 @@ func Replica(members *dragonboat.Membership, node catalog.NodeID) uint64 {
 func (v View) Next() Change {
 	var candidates []candidate
 	var removed []uint64
-	canDemote := v.Metadata.Compatibility.Open(DemotionGate)
+	canDemote := v.Metadata.Compatibility.Open(compat.DemotedVoters)
 	for _, n := range v.Metadata.Nodes {
 		id := Replica(v.Members, n.ID)
 		_, votes := v.Members.Nodes[id]

@@ -67,7 +67,7 @@ func (v *View) settle(t rapid.TB) string {
 		case Transfer:
 			v.Leader, valid = n.ID, v.Alive[n.ID]
 		case Demote, Remove:
-			mayDemote := v.Metadata.Compatibility.Open(DemotionGate) && len(m.Nodes) > minVoters
+			mayDemote := v.Metadata.Compatibility.Open(compat.DemotedVoters) && len(m.Nodes) > minVoters
 			valid = n.ID != v.Leader && (n.State == metastore.NodeRemoved || mayDemote)
 			delete(m.Nodes, change.Replica)
 			delete(m.NonVotings, change.Replica)

@@ -8,11 +8,7 @@ import (
 	"github.com/lni/dragonboat/v4/raftio"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 )
-
-// DemotionGate gates the demotion of voters. Release 0.5 knows only the first replica id of each node.
-const DemotionGate compat.Gate = 6
 
 // A node's first replica id is its node id. The later ones ascend, and are part of the stored format:
 //

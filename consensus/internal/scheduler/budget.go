@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/placement"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
@@ -93,7 +94,7 @@ func (b budget) plan(nodes []placement.Node, tablets []placement.Tablet, limits 
 
 // unseenJobs returns the value of ReshapeTablets.UnseenJobs for a budget that was computed from a snapshot.
 func unseenJobs(snapshot *metastore.MetaSnapshot) uint64 {
-	if !snapshot.Compatibility.Open(metastore.PacedJobsGate) {
+	if !snapshot.Compatibility.Open(compat.PacedJobs) {
 		return 0
 	}
 	var last uint64

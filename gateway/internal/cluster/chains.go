@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/retry"
 	"skein/internal/archiveproto"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
@@ -47,7 +48,7 @@ func pollChain(ctx context.Context, c *Client, r archiveproto.Request) (*archive
 	if r.After != 0 && r.Until != 0 {
 		poll.UpTo = min(poll.UpTo, r.Until)
 	}
-	if c.Current().Meta.Compatibility.Open(archiveproto.VerificationGate) {
+	if c.Current().Meta.Compatibility.Open(compat.VerifiedArchives) {
 		poll.Verification = r.Verification
 	}
 	reply := &archiveproto.Reply{}

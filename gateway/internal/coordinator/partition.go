@@ -10,6 +10,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
+	"skein/internal/base/compat"
 	"skein/planner"
 )
 
@@ -23,7 +24,7 @@ const (
 // partition returns what any replica needs to produce the rows of a direct endpoint. It returns nil if the ticket cannot
 // carry that, or would outlive the uncommitted rows that it reads.
 func (r *run) partition(x *planner.Exchange, schema *ResultSchema, q *directRun) (*pb.Partition, error) {
-	if !r.snap.Meta.Compatibility.Open(flightproto.RepeatableTicketsGate) || len(r.uncommitted) > 0 {
+	if !r.snap.Meta.Compatibility.Open(compat.RepeatableTickets) || len(r.uncommitted) > 0 {
 		return nil, nil
 	}
 	f := *r.plan.Fragments[x.Producer]

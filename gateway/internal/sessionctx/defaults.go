@@ -10,9 +10,6 @@ import (
 	"skein/internal/privilege"
 )
 
-// schemaHeaderGate lets a request name its default schema. A gateway of release 0.5 would find other tables for it.
-const schemaHeaderGate compat.Gate = 6
-
 // userDefaults caches the defaults of the users who have made a call under one policy.
 type userDefaults struct {
 	policy *privilege.Policy
@@ -30,7 +27,7 @@ type userKey struct {
 func (m *Manager) Defaults(ctx context.Context, s *session.Session) *session.Settings {
 	user := m.userDefaults(ctx, s.PostgreSQL())
 	call, isCall := caller.Of(ctx).(caller.Call)
-	if isCall && call.Schema() != "" && m.cluster.Current().Meta.Compatibility.Open(schemaHeaderGate) {
+	if isCall && call.Schema() != "" && m.cluster.Current().Meta.Compatibility.Open(compat.SchemaHeader) {
 		user = user.WithSchema(call.Schema())
 	}
 	return s.Defaults(user)

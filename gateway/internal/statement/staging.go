@@ -70,7 +70,7 @@ func stageSwap(ctx context.Context, tx *txn.Transaction, e *Executor, swap *stag
 	if err := e.ddl.CheckAllKinds(tx); err != nil || len(swap.Settings) == 0 {
 		return err
 	}
-	if err := requireGate(e, metastore.TransactionalSettingsGate, "changing a setting in a transaction"); err != nil {
+	if err := requireGate(e, compat.TransactionalSettings, "changing a setting in a transaction"); err != nil {
 		return err
 	}
 	return tx.Write(ctx, e.state, func(ctx context.Context) error {

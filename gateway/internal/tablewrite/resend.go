@@ -6,8 +6,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/flightproto"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -16,7 +16,7 @@ import (
 func (w *Writer) KeepRows() {
 	w.kept.budget, w.kept.space, w.kept.needed = w.cfg.Copies, w.cfg.copySpace, true
 	w.kept.complete = slices.ContainsFunc(w.table.Tablets, func(t catalog.Tablet) bool { return len(t.Replicas) > 1 })
-	w.handover.enabled = w.kept.complete && w.snap.Meta.Compatibility.Open(flightproto.MovableUploadsGate)
+	w.handover.enabled = w.kept.complete && w.snap.Meta.Compatibility.Open(compat.MovableUploads)
 }
 
 // repeatable reports whether the upload's rows could go through another worker. If not, it waits for a withdrawn one.

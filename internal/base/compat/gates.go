@@ -123,3 +123,27 @@ const NewerForms Gate = 6
 
 // ReroutedWrites gates the messages by which a transaction's rows follow a split or a merge.
 const ReroutedWrites Gate = 6
+
+// DemotedVoters gates the demotion of voters. Release 0.5 knows only the first replica id of each node.
+const DemotedVoters Gate = 6
+
+// MovableUploads allows pb.WriteHeader.Movable.
+const MovableUploads Gate = 6
+
+// RepeatableTickets allows pb.Ticket.Partition.
+const RepeatableTickets Gate = 6
+
+// SchemaHeader lets a request name its default schema. A gateway of release 0.5 would find other tables for it.
+const SchemaHeader Gate = 6
+
+// VerifiedArchives gates the result of a follower's verification in the meta group's record of a chain.
+const VerifiedArchives Gate = 6
+
+// ArchiveBundles gates the objects of an archive that hold the files of several tables.
+const ArchiveBundles Gate = 6
+
+// PacedJobs gates the fields of heartbeats, splits and merges by which the workers limit their background work together.
+const PacedJobs Gate = 6
+
+// TransactionalSettings lets a transaction change the cluster's settings, as that of a restore does.
+const TransactionalSettings Gate = 6

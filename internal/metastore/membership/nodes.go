@@ -103,7 +103,7 @@ type Heartbeat struct {
 	Node    catalog.NodeID `json:"node"`
 	UnixMS  int64          `json:"unix_ms"`
 	Applied uint64         `json:"applied"` // by its replica of the meta group
-	// Congested says that the node's Raft commits have been slow lately. It needs the gate metastore.PacedJobsGate.
+	// Congested says that the node's Raft commits have been slow lately. It needs the gate compat.PacedJobs.
 	Congested bool `json:"congested,omitempty"`
 	// Order is the heartbeat's number among those of all nodes. The meta group sets it.
 	Order uint64 `json:"order,omitempty"`

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/internal/client"
-	"skein/internal/metastore"
 	"skein/internal/staging"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -63,7 +63,7 @@ func planSwap(ctx context.Context, r *restore) (*swap, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if r.target.Compatibility.Open(metastore.TransactionalSettingsGate) {
+	if r.target.Compatibility.Open(compat.TransactionalSettings) {
 		w.settings, w.lateSettings = w.lateSettings, nil
 	}
 	return w, r.run(ctx, w.cluster...)

@@ -10,6 +10,7 @@ import (
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/internal/archiveproto"
+	"skein/internal/base/compat"
 )
 
 const (
@@ -192,7 +193,7 @@ func (f *follower) fetch(ctx context.Context) error {
 		return err
 	}
 	rows := &fetcher{source: f.source, store: f.store, record: f.chain.tail.Next}
-	if f.source.passes(archiveproto.BundlesGate) {
+	if f.source.passes(compat.ArchiveBundles) {
 		rows.bundler = &bundler{store: f.store, record: rows.record}
 	}
 	var renewing sync.WaitGroup
