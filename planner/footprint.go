@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"math"
+
 	"skein/planner/internal/cost"
 	"skein/planner/internal/logical"
 	"skein/planner/internal/physical"
@@ -19,30 +21,35 @@ func Footprint(plan *Plan) (memory, rows uint64) {
 	root := plan.Root()
 	for _, f := range plan.Fragments {
 		streams := streamsOf(f)
+		output := streams[len(streams)-1]
 		if f == root {
-			rows = streams[len(streams)-1].rows
+			rows = output.rows
 		}
 		if f.Assignment == physical.Coordinator {
 			continue
 		}
-		memory = cost.SaturatingAdd(memory, bufferedBytes(plan, f))
-		rowBytes := f.EstimatedBytes / max(f.EstimatedRows, 1)
+		memory = cost.SaturatingAdd(memory, min(output.bytesIn(f), bufferLimit(plan, f)))
 		for _, s := range streams {
 			if kept := s.kept(); kept != nil {
-				memory = cost.SaturatingAdd(memory, cost.SaturatingMul(kept.rows, max(rowBytes, heldValueBytes*uint64(kept.width))))
+				memory = cost.SaturatingAdd(memory, kept.bytesIn(f))
 			}
 		}
 	}
 	return memory, rows
 }
 
-// bufferedBytes estimates how much of a fragment's output waits for its consumers.
-func bufferedBytes(plan *Plan, f *physical.Fragment) uint64 {
+// bytesIn estimates the size of all rows of a fragment's stream.
+func (s *stream) bytesIn(f *physical.Fragment) uint64 {
+	return cost.SaturatingMul(s.rows, max(f.EstimatedBytes/max(f.EstimatedRows, 1), heldValueBytes*uint64(s.width)))
+}
+
+// bufferLimit returns how much of a fragment's output may wait for its consumers.
+func bufferLimit(plan *Plan, f *physical.Fragment) uint64 {
 	sink, sends := f.Operators[len(f.Operators)-1].(*physical.ExchangeSink)
 	if sends && plan.Exchanges[sink.Exchange].Kind == physical.SharedExchange {
-		return f.EstimatedBytes
+		return math.MaxUint64
 	}
-	return min(f.EstimatedBytes, streamedBytes)
+	return streamedBytes
 }
 
 // kept returns the stream whose rows the operator of s keeps in memory, or nil if it only passes rows on.

@@ -15,7 +15,7 @@ func TestFootprintCountsWhatOperatorsKeep(t *testing.T) {
 	}{
 		"a scan":  {a, 1, 3 * streamedBytes, 1e9},
 		"a count": {countOf(a), 1, 1e4, 1},
-		"a top-k": {&Sort{Input: a, Keys: []SortKey{{Column: 1}}, Limit: 10}, 1, 4 * streamedBytes, 10},
+		"a top-k": {&Sort{Input: a, Keys: []SortKey{{Column: 1}}, Limit: 10}, 1, 1e4, 10},
 		"a sort":  {&Sort{Input: a, Keys: []SortKey{{Column: 1}}, Limit: -1}, 8e9, 1e12, 1e9},
 		"a join":  {countOf(plantest.Join(a, b, "aid", "bid")), 8e7, 1e9, 1},
 	} {
