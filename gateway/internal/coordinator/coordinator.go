@@ -212,7 +212,7 @@ func (c *Coordinator) runPlan(ctx context.Context, state stmtstate.State, tx *tx
 	defer c.cluster.Lease.BeginPlan()()
 	defer c.cluster.Monitor.HoldLease(placed.workers, cancel)()
 	r := &run{owner: c, state: state, tx: tx, cluster: c.cluster, id: id, snap: snap, plan: t.plan, placed: placed, streams: t.streams, brief: t.brief, at: view.Snapshot, uncommitted: view.Uncommitted, analysis: to.Analysis, abandon: cancel, job: j}
-	r.resend, r.resumed, r.wantsNotices, r.priority = to.resend, to.resumed, awaitsNotices(ctx, t.plan, to), priority
+	r.resend, r.wantsNotices, r.priority = to.resend, awaitsNotices(ctx, t.plan, to), priority
 	if limits := state.Settings.UserLimits(); limits.Memory.Value > 0 || limits.Spill.Value > 0 {
 		r.spill = limits.Spill.Value
 		r.budget = r.newBudget(ctx)

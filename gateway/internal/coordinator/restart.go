@@ -84,9 +84,9 @@ func isRestartable(err error) bool {
 
 // movable reports whether an exchange's producer can be restarted alone: it reads only its own tablets, and only the
 // coordinator consumes it. A query with an inline start is retried as a whole, which costs no more. An analyzed query
-// is too, because its measurements are fetched from the original workers, and so is a resumed one.
+// is too, because its measurements are fetched from the original workers.
 func (r *run) movable(x *planner.Exchange) bool {
-	retriedWhole := r.inlineStart != nil || r.analysis != nil || r.resumed
+	retriedWhole := r.inlineStart != nil || r.analysis != nil
 	if retriedWhole || r.placed.address[x.Consumer] != "" || len(r.plan.ExchangesFrom(x.Producer)) != 1 {
 		return false
 	}

@@ -26,39 +26,39 @@ import (
 
 // run is one attempt of one query.
 type run struct {
-	state           stmtstate.State
-	tx              *txn.Transaction // nil outside a transaction
-	owner           *Coordinator
-	cluster         *cluster.Client
-	id              string // of the attempt
-	snap            *cluster.Snapshot
-	plan            *planner.Plan
-	placed          *placement
-	streams         []*flightproto.StreamSchema        // schemas of the exchanges, if their batches are forwarded
-	values          []*pb.Literal                      // of the plan's parameters
-	bind            planner.Binder                     // binds the parameters of coordinator fragments; nil if they have none
-	at              uint64                             // snapshot that all tablets are read at
-	uncommitted     []*pb.Uncommitted                  // writes of the transaction that the query sees
-	resend, resumed bool                               // see Sink
-	authorization   []byte                             // envelope for the workers
-	brief           bool                               // see Template
-	inlineStart     *pb.StartRequest                   // the start request, if a ticket carries it
-	spools          map[planner.FragmentID]*exec.Spool // of coordinator fragments with several consumers
-	local           localPlan
-	complete        atomic.Bool  // every row was read
-	drained         atomic.Int32 // exchanges that the root has read to their end
-	claimed         sync.Map     // addresses of the workers that have no unclaimed exchange left
-	reported        atomic.Bool  // fetching the reports or notices has ended the query on the workers
-	finishing       sync.Once
-	analysis        *Analysis
-	wantsNotices    bool         // the workers are asked for their notices at the end
-	spill           int64        // the user's limit of spilled bytes on each node; 0 for the node's own
-	budget          *exec.Budget // shared by the coordinator fragments if the user has limits; else nil
-	profiles        profiles     // of an analyzed query
-	priority        cpusched.Priority
-	job             *Job
-	abandon         context.CancelCauseFunc // ends the attempt
-	restarts        restarted
+	state         stmtstate.State
+	tx            *txn.Transaction // nil outside a transaction
+	owner         *Coordinator
+	cluster       *cluster.Client
+	id            string // of the attempt
+	snap          *cluster.Snapshot
+	plan          *planner.Plan
+	placed        *placement
+	streams       []*flightproto.StreamSchema        // schemas of the exchanges, if their batches are forwarded
+	values        []*pb.Literal                      // of the plan's parameters
+	bind          planner.Binder                     // binds the parameters of coordinator fragments; nil if they have none
+	at            uint64                             // snapshot that all tablets are read at
+	uncommitted   []*pb.Uncommitted                  // writes of the transaction that the query sees
+	resend        bool                               // see Sink
+	authorization []byte                             // envelope for the workers
+	brief         bool                               // see Template
+	inlineStart   *pb.StartRequest                   // the start request, if a ticket carries it
+	spools        map[planner.FragmentID]*exec.Spool // of coordinator fragments with several consumers
+	local         localPlan
+	complete      atomic.Bool  // every row was read
+	drained       atomic.Int32 // exchanges that the root has read to their end
+	claimed       sync.Map     // addresses of the workers that have no unclaimed exchange left
+	reported      atomic.Bool  // fetching the reports or notices has ended the query on the workers
+	finishing     sync.Once
+	analysis      *Analysis
+	wantsNotices  bool         // the workers are asked for their notices at the end
+	spill         int64        // the user's limit of spilled bytes on each node; 0 for the node's own
+	budget        *exec.Budget // shared by the coordinator fragments if the user has limits; else nil
+	profiles      profiles     // of an analyzed query
+	priority      cpusched.Priority
+	job           *Job
+	abandon       context.CancelCauseFunc // ends the attempt
+	restarts      restarted
 }
 
 // sign returns the envelope that lets workers run the plan under an id.
