@@ -104,8 +104,8 @@ func (w *Workers) usable(snap *Snapshot, addr string) bool {
 func (w *Workers) AnyDown() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, until := range w.down {
-		if !w.now().After(until) {
+	for _, mark := range w.down {
+		if !w.now().After(mark.until) {
 			return true
 		}
 	}

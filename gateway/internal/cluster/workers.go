@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"hash/fnv"
 	"slices"
 	"sync"
@@ -22,12 +23,19 @@ type Workers struct {
 	now  func() time.Time
 
 	mu        sync.Mutex
-	down      map[string]time.Time // address -> when it may be tried first again
-	withdrawn map[string]bool      // by address; see Monitor.noteVitals
+	down      map[string]downMark // by address
+	marks     uint64              // how many have been set
+	withdrawn map[string]bool     // by address; see Monitor.noteVitals
+}
+
+// downMark records a worker's last failure.
+type downMark struct {
+	until  time.Time // when the worker may be tried first again
+	number uint64    // orders the marks
 }
 
 func newWorkers(pool *flightproto.Pool, now func() time.Time) *Workers {
-	return &Workers{pool: pool, now: now, down: make(map[string]time.Time), withdrawn: map[string]bool{}}
+	return &Workers{pool: pool, now: now, down: map[string]downMark{}, withdrawn: map[string]bool{}}
 }
 
 // Conn returns the shared connection to a worker.
@@ -36,19 +44,17 @@ func (w *Workers) Conn(addr string) (*flightproto.Conn, error) { return w.pool.C
 // ReportError marks a worker as down for a short time if err says that it is
 // unavailable.
 func (w *Workers) ReportError(addr string, err error) {
-	if flightproto.ReasonOf(err) != flightproto.Unavailable {
-		return
+	if flightproto.ReasonOf(err) == flightproto.Unavailable {
+		w.suspect(addr)
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.down[addr] = w.now().Add(downFor)
 }
 
 // suspect marks an unresponsive worker as down for a while.
 func (w *Workers) suspect(addr string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.down[addr] = w.now().Add(downFor)
+	w.marks++
+	w.down[addr] = downMark{w.now().Add(downFor), w.marks}
 }
 
 // markUp removes a worker's mark.
@@ -62,8 +68,8 @@ func (w *Workers) markUp(addr string) {
 func (w *Workers) IsDown(addr string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	until, ok := w.down[addr]
-	if ok && w.now().After(until) {
+	mark, ok := w.down[addr]
+	if ok && w.now().After(mark.until) {
 		delete(w.down, addr)
 		ok = false
 	}
@@ -109,10 +115,18 @@ func (w *Workers) Place(snap *Snapshot, tablets ...catalog.TabletID) (string, er
 	if slices.Contains(replicas, leader) && snap.leadsAcrossBrokenLink(tablets[0]) { // Another replica may be cut off from it.
 		return leader, nil
 	}
-	if at := slices.IndexFunc(replicas, snap.answers); at >= 0 && !snap.answers(replicas[start]) {
-		return replicas[at], nil
+	replicas = slices.Concat(replicas[start:], replicas[:start])
+	if slices.ContainsFunc(replicas, snap.answers) {
+		replicas = slices.DeleteFunc(replicas, func(addr string) bool { return !snap.answers(addr) })
 	}
-	return replicas[start], nil
+	return w.failedFirst(replicas), nil
+}
+
+// failedFirst returns the worker whose last failure is the oldest, so that retries take turns among workers that are down.
+func (w *Workers) failedFirst(addresses []string) string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.MinFunc(addresses, func(a, b string) int { return cmp.Compare(w.down[a].number, w.down[b].number) })
 }
 
 // placeSlot chooses the worker of a slot, or the next one that is not marked as down.
