@@ -85,6 +85,14 @@ func TestEachRowPassesOnce(t *testing.T) {
 	}
 }
 
+// The key of a group may itself be computed from values that vary, such as sums of floats.
+func TestUncertainGroupsDoNotPass(t *testing.T) {
+	groups := &planner.Aggregate{Input: &planner.Window{Input: scanOf(1)}, GroupBy: []int{0}}
+	if got, err := passRuns(t, groups, 1<<20, []int64{1, 2}, []int64{3, 1, 4}); !errors.Is(err, ErrDiffers) || len(got) != 2 {
+		t.Errorf("%v, error %v", got, err)
+	}
+}
+
 func TestUncertainRowsDoNotPass(t *testing.T) {
 	got, err := passRuns(t, &planner.Window{Input: scanOf(1)}, 1<<20, []int64{1, 2}, []int64{3, 1, 4})
 	if !errors.Is(err, ErrDiffers) || len(got) != 2 {

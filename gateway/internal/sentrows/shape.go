@@ -29,8 +29,8 @@ func shapeOf(root planner.Node) (shape, error) {
 		return shape{}, errVolatile
 	}
 	limit, source := outerLimit(root)
-	s := shape{limit: limit}
-	if contains(source, mayVary) || planner.IsVolatileNode(source) {
+	s := shape{limit: limit, uncertain: contains(source, mayVary)}
+	if s.uncertain || planner.IsVolatileNode(source) {
 		s.limit = -1
 	}
 	if contains(source, choosesRows) {
@@ -39,7 +39,6 @@ func shapeOf(root planner.Node) (shape, error) {
 		s.columns = groupKey(root)
 	}
 	if s.columns == nil {
-		s.uncertain = contains(source, mayVary)
 		s.columns = slices.DeleteFunc(ordinals(root.Schema().NumFields()), func(c int) bool { return slices.Contains(random, c) })
 	}
 	return s, nil
