@@ -294,8 +294,9 @@ func (b *balancer) describe(snapshot *metastore.MetaSnapshot) ([]placement.Node,
 	tablets := make([]placement.Tablet, 0, len(snapshot.Tables))
 	metastore.EachTable(snapshot, func(t *catalog.Table) {
 		_, retired := snapshot.RetiredByID(t.ID)
+		movesOnlyForSafety := retired || metastore.IsInternal(t.ID) && !resizing(t)
 		for i := range t.Tablets {
-			if (retired || metastore.IsInternal(t.ID) && !resizing(t)) && !mustLeave(nodes, &t.Tablets[i]) {
+			if movesOnlyForSafety && !mustLeave(nodes, &t.Tablets[i]) && !couldSpread(nodes, &t.Tablets[i]) {
 				continue
 			}
 			tablet := describeTablet(snapshot, &t.Tablets[i], reports, gone)
@@ -321,12 +322,26 @@ func (b *balancer) changing(snapshot *metastore.MetaSnapshot) map[catalog.TableI
 	return tables
 }
 
-// mustLeave reports whether a tablet has a replica on a node that is draining, lost or removed. A tablet of a retired
-// or internal table is moved only in that case.
+// mustLeave reports whether a tablet has a replica on a node that is draining, lost or removed.
 func mustLeave(nodes []placement.Node, tablet *catalog.Tablet) bool {
 	return slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool {
 		return !slices.ContainsFunc(nodes, func(n placement.Node) bool { return n.ID == r.Node && n.Keeps })
 	})
+}
+
+// couldSpread reports whether a tablet's replicas would be divided more evenly among the zones after one move.
+func couldSpread(nodes []placement.Node, tablet *catalog.Tablet) bool {
+	hosts := func(n placement.Node) bool {
+		return slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool { return r.Node == n.ID })
+	}
+	inZone, most := map[string]int{}, 0
+	for _, n := range nodes {
+		if hosts(n) {
+			inZone[n.Zone]++
+			most = max(most, inZone[n.Zone])
+		}
+	}
+	return slices.ContainsFunc(nodes, func(n placement.Node) bool { return n.Takes && inZone[n.Zone]+1 < most && !hosts(n) })
 }
 
 // endStranded deletes the retired and internal tables that block a drain because a tablet on the draining node has lost
