@@ -65,7 +65,7 @@ func TestFirstReplicasLeadNewGroups(t *testing.T) {
 	now := time.Now()
 	for id := range uint64(6) {
 		for at, member := range []uint64{4, 5, 6} {
-			s := &campaigner{campaigns: map[*group]*campaign{}, running: true}
+			s := &campaigner{host: &Host{vitals: &Vitals{}}, campaigns: map[*group]*campaign{}, running: true}
 			s.schedule(&group{id: id, replica: member, closed: make(chan struct{})}, []uint64{4, 5, 6}, 1)
 			if stands := len(s.dueMessages(now.Add(campaignStagger/2))) == 1; stands != (at == 0) {
 				t.Errorf("group %d, member %d: it stands: %v", id, member, stands)
@@ -96,7 +96,7 @@ func TestMembersCampaignInTurn(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			g := &group{id: tc.id, replica: 5, closed: make(chan struct{})}
 			g.leader.Store(&raftio.LeaderInfo{LeaderID: 4, Term: 7})
-			s := &campaigner{campaigns: map[*group]*campaign{}, running: true}
+			s := &campaigner{host: &Host{vitals: &Vitals{}}, campaigns: map[*group]*campaign{}, running: true}
 			s.schedule(g, []uint64{4, 5, 6}, 0) // 5 and 6 are left, of which 5 begins where the id is even
 			if tc.heard != nil {
 				g.leader.Store(tc.heard)

@@ -17,7 +17,9 @@ func TestFollowersDoNotGetAQueryRefused(t *testing.T) {
 		if state.Rules.On(rules.ShareScans) {
 			n = 6
 		}
-		return &planner.Plan{Fragments: slices.Repeat([]*planner.Fragment{{Assignment: planner.Assignment{Tablet: 1}}}, n)}, nil
+		scan := &planner.Fragment{Assignment: planner.Assignment{Tablet: 1},
+			Operators: []planner.Operator{&planner.TabletScan{}}, OperatorRows: []uint64{1}}
+		return &planner.Plan{Fragments: slices.Repeat([]*planner.Fragment{scan}, n)}, nil
 	}
 	for limit, want := range map[int]int{6: 6, 5: 2, 2: 2, 1: 6} {
 		c := &Coordinator{cfg: Config{Ledger: admission.NewLedger(admission.Limits{Fragments: 100, QueryFragments: limit})}}
