@@ -60,7 +60,8 @@ func (r *round) isHopeless(t *transfer, present *metastore.MetaSnapshot) bool {
 		return o.Schema == t.table.Schema && o.Name == t.table.Name
 	})
 	isRemedy := r.current && t.until == 0 && !replaced
-	return isRemedy && time.Since(t.failures.gone) >= remedyPatience || time.Since(t.failures.since) >= outagePatience
+	failing := time.Since(t.failures.since)
+	return isRemedy && min(failing, time.Since(t.failures.gone)) >= remedyPatience || failing >= outagePatience
 }
 
 // outlook is the catalog at a moment after the end of a round that cannot go on.
@@ -96,20 +97,11 @@ func (r *round) abandon(present *metastore.MetaSnapshot) {
 	gone := slices.DeleteFunc(slices.Clone(r.pending), func(t *transfer) bool {
 		return t.done || populated(tableOf(present, t.table.ID)) != nil
 	})
-	var outage failures
 	for _, t := range gone {
 		if t.failures.gone = cmp.Or(t.failures.gone, time.Now()); !t.keepsFailing() || !r.isHopeless(t, present) {
 			continue
 		}
 		cause, _, _ := strings.Cut(t.refusal.Error(), ". Hint: ")
-		if t.done, t.lost = true, "it was dropped, replaced or excluded before it could be read: "+cause; !isLasting(t.refusal) {
-			outage = t.failures
-		}
-	}
-	// The others have waited behind that read, so one more failure of their own is enough.
-	for _, t := range gone {
-		if t.failures.count < outage.count {
-			t.refusal, t.failures.count, t.failures.since = nil, outage.count, outage.since
-		}
+		t.done, t.lost = true, "it was dropped, replaced or excluded before it could be read: "+cause
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,6 +49,8 @@ type attempt struct {
 func (f *fetcher) all(ctx context.Context, transfers []*transfer, jobs int) error {
 	group, running := errgroup.WithContext(ctx)
 	group.SetLimit(jobs)
+	// Behind a read that keeps failing, the others get their own tries, so that their waits for a gap do not add up.
+	tryAll := slices.ContainsFunc(transfers, (*transfer).keepsFailing)
 	lasting := make([]error, len(transfers))
 	for i, t := range transfers {
 		if t.done || running.Err() != nil {
@@ -56,7 +59,7 @@ func (f *fetcher) all(ctx context.Context, transfers []*transfer, jobs int) erro
 		group.Go(func() error {
 			a, err := f.try(running, t)
 			switch {
-			case err != nil && isLasting(t.refusal):
+			case err != nil && (isLasting(t.refusal) || tryAll && t.refusal != nil):
 				lasting[i] = err
 			case err != nil:
 				return err
