@@ -143,6 +143,28 @@ func TestColdObjects(t *testing.T) {
 	}
 }
 
+func TestColdOrdinaryBackupsKeepTheirOwner(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	first, second, server := startNode(t), startNode(t), s3test.Start(t)
+	loc := newBucket(t, server.URL)
+	first.exec("INSERT INTO ticks VALUES (1)")
+	loc.backup("--addr", first.address)
+	unmarked := server.Keys()
+	freeze(server, unmarked)
+	loc.backup("--addr", second.address)
+	freeze(server, nil)
+	harness.NoError(t, harness.ContainsAll(loc.backup("--addr", second.address, "--keep", "1"), "spares 1 backup"))
+	harness.NoError(t, harness.ContainsAll(strings.Join(server.Keys(), " "), unmarked...))
+
+	freeze(server, server.Keys())
+	output, err := loc.run("backup", "--addr", startTarget(t).address)
+	if err == nil || !strings.Contains(output, "another cluster") || strings.Count(output, "SQLSTATE") != 1 {
+		t.Errorf("the backup of another cluster prints %s", output)
+	}
+	loc.backup("--addr", second.address)
+}
+
 func TestFollowerNeedsNoDelete(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

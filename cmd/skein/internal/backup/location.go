@@ -18,7 +18,7 @@ import (
 //	manifest-TIME.json                     for each complete backup
 //	data/SCHEMA.TABLE/KEY-COPY.arrow       which backups share
 //	data/SCHEMA.TABLE/KEY-COPY.arrow.done  the entry of a file that no manifest lists yet
-//	owner-CLUSTER                          in a bucket with an archive
+//	owner-CLUSTER                          in a bucket with an archive or several backups
 //	successor.json                         after a restore with TakeOver
 //	sweep-RANDOM.json, archive/            which belong to package archive
 //

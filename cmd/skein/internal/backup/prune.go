@@ -37,6 +37,7 @@ type stored struct {
 	chain          *Chain
 	partial        bool
 	taken, written time.Time // by the clocks of the command and of the store
+	cluster        string
 }
 
 // upTo reports whether a backup is no later than a time by both clocks, so that one wrong clock removes nothing.
@@ -56,7 +57,7 @@ func (l *location) inventory(ctx context.Context, jobs int) (all []stored, err e
 		return nil, err
 	}
 	err = l.eachManifest(ctx, jobs, l.manifests, func(m *manifest) {
-		all = append(all, stored{m.name, m.Chain, m.excludedCount() > 0, m.Taken, written[m.name]})
+		all = append(all, stored{m.name, m.Chain, m.excludedCount() > 0, m.Taken, written[m.name], m.cluster()})
 	})
 	slices.SortFunc(all, func(a, b stored) int { return strings.Compare(a.name, b.name) })
 	return all, err
@@ -79,10 +80,10 @@ func (l *location) prune(ctx context.Context, o Options, latest *manifest) error
 		return err
 	}
 	var doomed, kept []string
-	if latest != nil {
-		doomed, kept = outdated(all, o, latest.name)
+	if own := l.withoutForeign(ctx, o, all); latest != nil {
+		doomed, kept = outdated(own, o, latest.name)
 	} else {
-		doomed = superseded(all, pruned.Oldest)
+		doomed = superseded(own, pruned.Oldest)
 	}
 	replaces := latest != nil && len(doomed) > 0
 	for _, s := range all {
@@ -91,6 +92,11 @@ func (l *location) prune(ctx context.Context, o Options, latest *manifest) error
 		}
 	}
 	l.manifests = slices.DeleteFunc(l.manifests, func(name string) bool { return slices.Contains(doomed, name) })
+	if latest != nil { // Only now is it known how many backups stay.
+		if err := l.markOwner(ctx, latest); err != nil {
+			return err
+		}
+	}
 	if replaces {
 		if err := l.checkKept(ctx, o, latest, kept); err != nil {
 			return err

@@ -23,12 +23,12 @@ func (l *location) publish(ctx context.Context, m *manifest) (err error) {
 	if err := l.requireFiles(ctx, m); err != nil {
 		return err
 	}
-	if err := l.markOwner(ctx, m); err != nil {
-		return err
-	}
 	write := l.store.Write // Only an archive needs a store with exclusive writes.
 	if m.Chain != nil {
 		write = l.store.WriteNew
+		if err := l.markOwner(ctx, m); err != nil {
+			return err
+		}
 	}
 	m.name = l.nameFor(m)
 	text, err := encodeFor(l.store, m)

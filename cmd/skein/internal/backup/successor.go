@@ -43,6 +43,15 @@ func (l *location) setSuccessor(ctx context.Context, cluster string, restored *m
 	return nil
 }
 
+func (l *location) readSuccessor(ctx context.Context) (successor, error) {
+	var s successor
+	text, err := l.store.Read(ctx, SuccessorName)
+	if err == nil {
+		err = json.Unmarshal(text, &s)
+	}
+	return s, err
+}
+
 // checkOwner fails unless a cluster may add to the archive, and add a backup after latest, which may be nil.
 // Cold is the error of a later manifest that is in cold storage, or nil.
 func (l *location) checkOwner(ctx context.Context, cluster string, latest *manifest, cold error) error {
@@ -50,20 +59,15 @@ func (l *location) checkOwner(ctx context.Context, cluster string, latest *manif
 	if err != nil {
 		return err
 	}
-	// Without an archive nothing is at stake, because pruning spares a cold backup and all data beside it.
-	unclaimedArchive := survey.Next > 1 && latest == nil && survey.Cluster == ""
-	if cold = cmp.Or(cold, survey.Cold); cold != nil && unclaimedArchive {
-		return l.checkColdOwner(ctx, cluster, cold)
+	unclaimed := latest == nil && survey.Cluster == ""
+	if cold = cmp.Or(cold, survey.Cold); cold != nil && unclaimed {
+		return l.checkColdOwner(ctx, cluster, survey.Next > 1, cold)
 	}
 	ownsBackups := latest != nil && latest.cluster() == cluster
 	if (latest == nil || ownsBackups) && (survey.Cluster == "" || survey.Cluster == cluster) {
 		return nil
 	}
-	var s successor
-	text, err := l.store.Read(ctx, SuccessorName)
-	if err == nil {
-		err = json.Unmarshal(text, &s)
-	}
+	s, err := l.readSuccessor(ctx)
 	archived := survey.Next-1 > s.Records // since the restore
 	tookOver := archived && survey.Cluster == s.Cluster
 	switch {
