@@ -90,7 +90,6 @@ func TestReplaceAfterRenames(t *testing.T) {
 		"released sequence":   {"ALTER SEQUENCE users_id_seq OWNED BY NONE", "SELECT nextval('users_id_seq_old')", "2"},
 		"sequence":            {"ALTER SEQUENCE tickets RENAME TO passes; CREATE TABLE tickets AS SELECT 5 n", "TABLE tickets_old", "5"},
 		"types":               {"ALTER TYPE mood RENAME TO feeling; ALTER DOMAIN small RENAME TO tiny", "SELECT twice(2), twice_old(3)", "4,6"},
-		"refreshed view":      {"REFRESH MATERIALIZED VIEW mv; ALTER MATERIALIZED VIEW mv RENAME TO w", "SELECT count(*) FROM pg_matviews", "1"},
 		"queries": {"ALTER VIEW v RENAME TO w; ALTER MATERIALIZED VIEW mv SET SCHEMA attic; ALTER FUNCTION total RENAME TO sum_up",
 			"SELECT count(*) FROM pg_class WHERE relname IN ('w', 'mv')", "1"},
 	} {
@@ -107,6 +106,91 @@ func TestReplaceAfterRenames(t *testing.T) {
 			harness.ExpectRows(t, db.sql, c.query, c.want)
 		})
 	}
+}
+
+func TestReplaceSparesLookalikes(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const child = " (id int CONSTRAINT up REFERENCES t);"
+	for _, migration := range []string{
+		"DROP MATERIALIZED VIEW mv; CREATE MATERIALIZED VIEW twin AS TABLE t",
+		"REFRESH MATERIALIZED VIEW mv; ALTER MATERIALIZED VIEW mv RENAME TO twin",
+		"DROP VIEW v; CREATE VIEW twin AS TABLE t; ALTER VIEW twin OWNER TO tenant",
+		"DROP VIEW v; SET search_path = other; CREATE VIEW twin AS TABLE t",
+		"DROP TABLE child; SET search_path = other; CREATE TABLE twin" + child,
+	} {
+		t.Run(migration, func(t *testing.T) {
+			db, loc := backedUp(t, `CREATE ROLE tenant; CREATE SCHEMA other; CREATE TABLE other.t (id int PRIMARY KEY);
+				CREATE TABLE t (id int PRIMARY KEY); CREATE VIEW v AS TABLE t; CREATE MATERIALIZED VIEW mv AS TABLE t; CREATE TABLE child`+child)
+			db.exec(migration)
+			restoreCommand{loc, []string{"--addr", db.address, "--replace"}}.fails("nothing was restored", "twin")
+		})
+	}
+}
+
+func TestReplaceAnnouncesDrops(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	db, loc := backedUp(t, "CREATE TABLE t (id serial); CREATE VIEW v AS TABLE t")
+	for range 2 { // The second time, all have other ids than in the backup.
+		db.exec("ALTER VIEW v RENAME TO w")
+		restoreCommand{loc, []string{"--addr", db.address, "--replace"}}.succeeds("public.w will be dropped")
+	}
+}
+
+// interposed returns an address of the node, at which some statements run before the first request that matches.
+func (db *database) interposed(match func(string, []byte) bool, statements string) string {
+	proxy, address := db.behindProxy()
+	proxy.Arm(&faultproxy.Fault{Kind: faultproxy.Delay, Place: faultproxy.Request, Match: func(method string, request []byte) bool {
+		if !match(method, request) {
+			return false
+		}
+		if _, err := db.sql.Exec(db.t.Context(), statements); err != nil {
+			db.t.Error(err)
+		}
+		return true
+	}})
+	return address
+}
+
+func TestOwnerGainsPowersDuringARestore(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	for _, definition := range []string{
+		"CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION f OWNER TO clerk",
+		"CREATE MATERIALIZED VIEW mv WITH (refresh_every = '1 hour') AS TABLE t; ALTER MATERIALIZED VIEW mv OWNER TO clerk",
+	} {
+		db, loc := backedUp(t, "CREATE ROLE clerk; CREATE TABLE t (n int);"+definition)
+		address := db.interposed(sends("stage_table"), "ALTER ROLE clerk BYPASSRLS")
+		restore := restoreCommand{loc, []string{"--addr", address, "--replace", "--keep-user", "clerk"}}
+		restore.fails("nothing else has changed", "may no longer run as its owner")
+		restore.succeeds("has gained SUPERUSER or BYPASSRLS")
+	}
+}
+
+func TestSchemaAppearsDuringTheSwap(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	db, loc := backedUp(t, "CREATE TABLE t AS SELECT 1 AS n")
+	moments := map[string]func(string, []byte) bool{"a": sends("CREATE SCHEMA"), "b": sends("SET SCHEMA"), "c": executesCommit()}
+	for schema, at := range moments {
+		restoreCommand{loc, []string{"--addr", db.interposed(at, "CREATE SCHEMA "+schema), "--table", "t", "--into", schema}}.succeeds()
+		harness.ExpectRows(t, db.sql, "TABLE "+schema+".t", "1")
+	}
+}
+
+func TestRerunSparesStagedSequencesInUse(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	_, loc := backedUp(t, "CREATE SEQUENCE tickets; CREATE TABLE t (n int DEFAULT nextval('tickets'))")
+	release := harness.BuildRelease(t, harness.LastRelease)
+	node := harness.StartDevProgram(t, release, t.TempDir())
+	db := &database{t: t, address: node.Flight, sql: harness.Dial(t, node.Flight)}
+	restore := restoreCommand{loc, []string{"--addr", db.interposed(sends(`"tickets" SET SCHEMA`), "CREATE SEQUENCE tickets")}}
+	restore.fails("run these statements", "\nALTER SEQUENCE", "\nDROP SCHEMA")
+	db.exec("ALTER TABLE t RENAME TO live")
+	restore.with("--replace").succeeds("of an earlier restore stays")
+	harness.ExpectRows(t, db.sql, "INSERT INTO live DEFAULT VALUES RETURNING n", "1")
 }
 
 func TestRestoreCommitsAllOrNothing(t *testing.T) {

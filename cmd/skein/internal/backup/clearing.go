@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"skein/catalog"
@@ -19,6 +20,8 @@ type clearing struct {
 	// sequences and tables precede the drops of what is replaced, and names follows them.
 	sequences, tables, names script
 	notes                    []string
+	// droppedKeys describes the foreign keys that detach drops.
+	droppedKeys []string
 	// blocking names the objects that may only give way with --replace.
 	blocking []string
 
@@ -152,6 +155,7 @@ func (c *clearing) detach(t *catalog.Table) *catalog.Table {
 			return false
 		}
 		c.tables.add("ALTER TABLE %s DROP CONSTRAINT %s", qualified(t.Schema, t.Name), sqllex.QuoteName(key.Name))
+		c.droppedKeys = append(c.droppedKeys, fmt.Sprintf("foreign key %q of %s", key.Name, described(t)))
 		c.notes = append(c.notes, fmt.Sprintf("%s stays without its foreign key %q, because %s is replaced",
 			described(t), key.Name, memberName(c.r.target, key.Parent)))
 		return true
@@ -159,52 +163,15 @@ func (c *clearing) detach(t *catalog.Table) *catalog.Table {
 	return &rest
 }
 
-// formerSelf returns the member that --replace restores, and that has since become a given member of the target.
-// It returns 0 if there is none.
-func formerSelf(r *restore, id catalog.TableID) catalog.TableID {
-	if !r.Replace || r.Into != "" {
-		return 0
-	}
-	// A rewrite, a full refresh or an earlier restore gives a member another id. Its former name is then vacant.
-	keepsID := func(was catalog.TableID) bool { return was == id && r.source.ClusterID == r.target.ClusterID }
-	t := r.target.Relation(id)
-	if t == nil {
-		o := r.target.Object(catalog.ObjectID(id))
-		for _, was := range r.objects {
-			same, types := keepsID(catalog.TableID(was.ID)), o.Function == nil && was.Function == nil
-			if types && same || sameBody(o, was) && (same || conflictingObject(r.target, was, was.Schema) == nil) {
-				return catalog.TableID(was.ID)
-			}
-		}
-		return 0
-	}
-	for _, q := range metastore.SequencesOwnedBy(r.target, id) {
-		if was := r.source.SequenceNamed(q.Schema, q.Name); was != nil && r.placed[was.OwnerTable] != nil {
-			return was.OwnerTable
+// announceDrops names what is dropped although the backup has nothing of that name, in time to interrupt.
+func (c *clearing) announceDrops() {
+	r := c.r
+	for _, id := range slices.Sorted(maps.Keys(r.superseded)) {
+		if by := c.replaced[id]; by != 0 {
+			r.note("%s will be dropped, because it is restored as %s", describedMember(r.target, id), memberName(r.source, by))
 		}
 	}
-	if t.View == nil && r.placed[id] != nil && keepsID(id) {
-		return id
+	for _, key := range c.droppedKeys {
+		r.note("%s will be dropped, because the table that it refers to is replaced", key)
 	}
-	for _, was := range slices.Concat(r.tables, r.views) {
-		if resembles(t, was) && (keepsID(was.ID) || relationNamed(r.target, was.Schema, was.Name) == nil) {
-			return was.ID
-		}
-	}
-	return 0
-}
-
-func sameBody(a, b *catalog.Object) bool {
-	sameType := func(p, q catalog.Column) bool { return p.SignatureType() == q.SignatureType() }
-	f, g := a.Function, b.Function
-	return f != nil && g != nil && f.Body.Query == g.Body.Query && slices.EqualFunc(f.Params, g.Params, sameType)
-}
-
-// resembles reports whether two views have the same query, or two tables the same names of columns and of a foreign key.
-func resembles(a, b *catalog.Table) bool {
-	if a.View != nil || b.View != nil {
-		return a.Kind() == b.Kind() && a.View.Query == b.View.Query
-	}
-	return slices.EqualFunc(a.Columns, b.Columns, func(c, d catalog.Column) bool { return c.Name == d.Name }) &&
-		slices.ContainsFunc(a.ForeignKeys, func(key catalog.ForeignKey) bool { return b.ForeignKeyNamed(key.Name) >= 0 })
 }

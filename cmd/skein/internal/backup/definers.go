@@ -1,11 +1,16 @@
 package backup
 
 import (
+	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/client"
+	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/sqlstate"
 )
 
 // unsafeDefiner says why a restored function must not run with the privileges of its owner, or returns "".
@@ -32,6 +37,36 @@ func safeRefresh(r *restore, v *catalog.Table) *catalog.RefreshOptions {
 		return nil
 	}
 	return &catalog.RefreshOptions{Incremental: true, Zone: o.Zone}
+}
+
+// recheckOwners fails if a staged SECURITY DEFINER function or schedule has become unsafe since the restore began.
+func recheckOwners(ctx context.Context, r *restore) error {
+	owners := map[catalog.TableID]string{}
+	for _, o := range r.objects {
+		if o.IsDefiner() {
+			owners[catalog.TableID(o.ID)] = o.ACL.OwnerName()
+		}
+	}
+	for _, v := range r.views {
+		if o := v.View.Refresh; o != nil && o.Every != 0 && r.Into == "" {
+			owners[v.ID] = v.ACL.OwnerName()
+		}
+	}
+	if len(owners) == 0 {
+		return nil
+	}
+	now := &restore{Options: r.Options, selection: r.selection}
+	if err := r.inSession(ctx, func(c *client.Client) (err error) { now.target, err = dumpCatalog(ctx, c); return err }); err != nil {
+		return err
+	}
+	metastore.Index(now.target, nil)
+	for _, id := range slices.Sorted(maps.Keys(owners)) {
+		if why := unsafeAsOwner(now, id, owners[id]); why != "" && unsafeAsOwner(r, id, owners[id]) == "" {
+			return sqlstate.New(sqlstate.ObjectNotInState, "%s may no longer run as its owner, because %s", describedMember(r.source, id), why).
+				WithHint("That has changed during the restore. Run it again, and it leaves out SECURITY DEFINER or refresh_every.")
+		}
+	}
+	return nil
 }
 
 // unsafeAsOwner is unsafeDefiner for a function or a view.

@@ -190,6 +190,24 @@ func (s script) run(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
+// steps runs statements up to the first that fails, and collects that one and the later ones.
+type steps struct {
+	client *client.Client
+	err    error
+	left   script
+}
+
+func (p *steps) run(ctx context.Context, statements ...string) {
+	for _, statement := range statements {
+		if p.err == nil {
+			p.err = script{statement}.run(ctx, p.client)
+		}
+		if p.err != nil {
+			p.left = append(p.left, statement)
+		}
+	}
+}
+
 // sessions is how many tables are defined at a time. A new table mostly waits for an election.
 const sessions = 16
 
@@ -234,7 +252,12 @@ func (r *restore) apply(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", unchanged, err)
 	}
-	r.area = newStagingArea(r.Options, r.source.ClusterID, r.schemas())
+	r.clearing.announceDrops()
+	inUse := stagingSchemasInUse(r.target)
+	for _, schema := range inUse {
+		r.note("schema %s of an earlier restore stays, because a default uses a sequence in it", schema)
+	}
+	r.area = newStagingArea(r.Options, r.source.ClusterID, r.schemas(), inUse)
 	defer r.area.keep(ctx)()
 	if err := r.build(ctx); err != nil {
 		if blamed := (*relationError)(nil); errors.As(err, &blamed) {

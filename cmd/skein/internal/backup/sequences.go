@@ -63,7 +63,7 @@ func (r *restore) addSequenceProperties(s *script, q *metastore.SequenceState) {
 }
 
 // placeSequences moves the staged sequences that do not move with a table.
-func (r *restore) placeSequences(ctx context.Context) error {
+func (r *restore) placeSequences(ctx context.Context, p *steps) {
 	for _, q := range r.sequences {
 		if r.placed[q.OwnerTable] != nil || r.stays(q) {
 			continue
@@ -73,18 +73,14 @@ func (r *restore) placeSequences(ctx context.Context) error {
 		if existing := namesake(r, q); existing != nil {
 			name := qualified(schema, q.Name)
 			// The plan has seen neither temporary tables nor those that were created during the restore.
-			if err := r.run(ctx, "DROP SEQUENCE IF EXISTS "+name); sqlstate.CodeOf(err) == sqlstate.DependentObjects {
+			if p.run(ctx, "DROP SEQUENCE IF EXISTS "+name); len(p.left) == 1 && sqlstate.CodeOf(p.err) == sqlstate.DependentObjects {
+				p.err, p.left = nil, nil
 				s.add("ALTER SEQUENCE %s RENAME TO %s", name, r.clearing.newName("sequence "+existing.QualifiedName(), schema, q.Name, "old"))
-			} else if err != nil {
-				return err
 			}
 		}
 		s.add("ALTER SEQUENCE %s SET SCHEMA %s", qualified(r.staging(schema), q.Name), sqllex.QuoteName(schema))
-		if err := r.run(ctx, s...); err != nil {
-			return err
-		}
+		p.run(ctx, s...)
 	}
-	return nil
 }
 
 // advanceSequences keeps the sequences that stay from repeating a value of the restored tables. No rollback undoes

@@ -3,12 +3,15 @@ package backup
 import (
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"skein/internal/client"
+	"skein/internal/metastore"
 	"skein/internal/staging"
 )
 
@@ -34,11 +37,32 @@ type stagingArea struct {
 	numbers map[string]int // by the schema that is restored
 }
 
-func newStagingArea(o Options, cluster string, schemas []string) *stagingArea {
+var stagedReference = regexp.MustCompile(`\('"?(skein_restore_[0-9a-f]+)"?\.`)
+
+// stagingSchemasInUse lists the staging schemas with a sequence that a table outside them uses. A restore that moves its
+// sequences after its commit may leave those behind.
+func stagingSchemasInUse(c *metastore.MetaSnapshot) (schemas []string) {
+	for reference := range findSequenceUsers(c.Tables) {
+		if match := stagedReference.FindStringSubmatch(reference); match != nil && staging.IsSchema(match[1]) {
+			schemas = append(schemas, match[1])
+		}
+	}
+	slices.Sort(schemas)
+	return slices.Compact(schemas)
+}
+
+// newStagingArea avoids the prefixes of the schemas in use, so that neither a removal nor the end of the lease drops those.
+func newStagingArea(o Options, cluster string, schemas, inUse []string) *stagingArea {
 	a := &stagingArea{options: o, seed: fmt.Appendln(nil, cluster, o.Tables, o.Into), numbers: map[string]int{}}
+	for slices.ContainsFunc(inUse, func(schema string) bool { return staging.Prefix(schema) == staging.Prefix(a.leaseSchema()) }) {
+		a.seed = append(a.seed, '+')
+	}
 	a.prefixes = map[string]bool{staging.Prefix(a.leaseSchema()): true}
 	for _, schema := range schemas {
 		a.prefixes[staging.Prefix(staging.Schema(fmt.Appendln(nil, cluster, o.Tables, o.Into, schema), 0))] = true
+	}
+	for _, schema := range inUse {
+		delete(a.prefixes, staging.Prefix(schema))
 	}
 	return a
 }

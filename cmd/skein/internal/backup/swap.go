@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -35,7 +34,8 @@ type swap struct {
 	// precede or follow it.
 	whole bool
 	// cluster restores the roles, the schemas and the database.
-	cluster script
+	cluster      script
+	clusterNotes strings.Builder
 	// removal drops the staging schemas.
 	removal script
 	// readmitted are the users who can log in again afterwards.
@@ -48,7 +48,7 @@ type swap struct {
 // a refusal comes before the rows are loaded.
 func planSwap(ctx context.Context, r *restore) (*swap, error) {
 	w := &swap{r: r, whole: true}
-	err := w.planCluster(ctx, io.Discard)
+	err := w.planCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -66,12 +66,21 @@ func planSwap(ctx context.Context, r *restore) (*swap, error) {
 	if r.target.Compatibility.Open(compat.TransactionalSettings) {
 		w.settings, w.lateSettings = w.lateSettings, nil
 	}
-	return w, r.run(ctx, w.cluster...)
+	if err := r.run(ctx, w.cluster...); !isNameRace(err) {
+		return w, err
+	}
+	return w, nil
+}
+
+// isNameRace reports whether another session may have created a schema or a role since planCluster.
+func isNameRace(err error) bool {
+	code := sqlstate.CodeOf(err)
+	return code == sqlstate.DuplicateSchema || code == sqlstate.DuplicateObject
 }
 
 // planCluster compares the backup's roles, schemas and database with the target's present ones, which may change
 // while the rows are loaded.
-func (w *swap) planCluster(ctx context.Context, notes io.Writer) error {
+func (w *swap) planCluster(ctx context.Context) error {
 	me, err := w.r.client.Ask(ctx, "SELECT current_user")
 	if err != nil {
 		return err
@@ -80,7 +89,8 @@ func (w *swap) planCluster(ctx context.Context, notes io.Writer) error {
 	if now.target, err = dumpCatalog(ctx, w.r.client); err != nil {
 		return err
 	}
-	now.Status, w.cluster = notes, nil
+	w.clusterNotes.Reset()
+	now.Status, w.cluster = &w.clusterNotes, nil
 	w.readmitted = now.addRoles(&w.cluster, me)
 	now.addClosing(&w.cluster)
 	now.addSchemas(&w.cluster)
@@ -120,24 +130,18 @@ func (w *swap) run(ctx context.Context) error {
 		if w.removal, err = r.area.removal(ctx, r.client); err != nil {
 			return err
 		}
-		return w.planCluster(ctx, r.Status)
+		return w.planCluster(ctx)
 	})
+	if err == nil && !w.whole {
+		err = w.precede(ctx)
+	}
 	if err != nil {
 		return w.abandon(ctx, err)
 	}
 	// What locks a table that is in use comes as late as possible.
-	before := slices.Concat(w.cluster, r.grants, r.clearing.sequences)
 	moves := slices.Concat(r.clearing.tables, w.drops(), r.clearing.names, w.moves())
-	if w.whole {
-		moves = append(before, moves...)
-	} else {
-		// Sequences stay in the staging schemas beyond the commit, so the cluster must no longer drop those.
-		before.add("DROP SCHEMA %s CASCADE", r.area.leaseSchema())
-		if err := r.run(ctx, before...); err != nil {
-			return w.abandon(ctx, err)
-		}
-	}
-	if err := w.transact(ctx, moves, r.outsideForeignKeys()); err != nil {
+	err = w.transact(ctx, moves, r.outsideForeignKeys())
+	if _, _ = fmt.Fprint(r.Status, w.clusterNotes.String()); err != nil {
 		return err
 	}
 	err = w.finish(context.WithoutCancel(ctx))
@@ -148,6 +152,25 @@ func (w *swap) run(ctx context.Context) error {
 		r.note("%s", text)
 	}
 	return err
+}
+
+// precede makes the changes that come before the transaction, if that cannot make them.
+func (w *swap) precede(ctx context.Context) error {
+	r := w.r
+	err := r.run(ctx, w.cluster...)
+	// A new plan of a full restore would take the roles that it has just created for the target's own, and omit their grants.
+	for attempt := 1; attempt < swapAttempts && isNameRace(err) && len(r.Tables) > 0; attempt++ {
+		if err = w.planCluster(ctx); err == nil {
+			err = r.run(ctx, w.cluster...)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	s := slices.Concat(r.grants, r.clearing.sequences)
+	// Sequences stay in the staging schemas beyond the commit, so the cluster must no longer drop those.
+	s.add("DROP SCHEMA %s CASCADE", r.area.leaseSchema())
+	return r.run(ctx, s...)
 }
 
 // abandon cleans up after a transaction that has certainly not committed.
@@ -164,6 +187,12 @@ func (w *swap) abandon(ctx context.Context, cause error) error {
 
 func (w *swap) transact(ctx context.Context, statements script, foreignKeys []script) error {
 	planned := w.r.clearing.notes
+	replan := func() error {
+		if !w.whole {
+			return ctx.Err()
+		}
+		return w.planCluster(ctx)
+	}
 	for attempt := 1; ; attempt++ {
 		w.r.clearing.notes = planned
 		err := w.change(ctx, statements, foreignKeys)
@@ -171,13 +200,13 @@ func (w *swap) transact(ctx context.Context, statements script, foreignKeys []sc
 			// An interruption would only hide the outcome.
 			if err = w.r.run(context.WithoutCancel(ctx), "COMMIT"); err == nil {
 				return nil
-			} else if sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
+			} else if sqlstate.CodeOf(err) != sqlstate.SerializationFailure && !isNameRace(err) {
 				return w.resolve(context.WithoutCancel(ctx), err)
 			}
 		}
 		w.rollBack(ctx)
-		transient := client.MayRepeat(err) || sqlstate.CodeOf(err) == sqlstate.Deadlock
-		if !transient || attempt == swapAttempts || w.withRetries(ctx, ctx.Err) != nil {
+		transient := client.MayRepeat(err) || sqlstate.CodeOf(err) == sqlstate.Deadlock || isNameRace(err)
+		if !transient || attempt == swapAttempts || w.withRetries(ctx, replan) != nil {
 			return w.abandon(ctx, err)
 		}
 		w.r.note("trying again after: %s", brief(err))
@@ -190,11 +219,14 @@ func (w *swap) change(ctx context.Context, statements script, foreignKeys []scri
 	if err := w.begin(ctx); err != nil {
 		return err
 	}
+	if w.whole {
+		statements = slices.Concat(w.cluster, r.grants, r.clearing.sequences, statements)
+	}
 	if err := r.run(ctx, statements...); err != nil {
 		return err
 	}
 	if w.whole {
-		if err := w.vacate(ctx); err != nil {
+		if err := w.vacate(ctx).err; err != nil {
 			return err
 		}
 	}
@@ -215,15 +247,23 @@ func (w *swap) change(ctx context.Context, statements script, foreignKeys []scri
 			return err
 		}
 	}
+	if err := recheckOwners(ctx, r); err != nil {
+		return err
+	}
 	return cmp.Or(r.advanceSequences(ctx), ctx.Err())
 }
 
 // vacate moves the remaining sequences out of the staging schemas, and drops those.
-func (w *swap) vacate(ctx context.Context) error {
-	if err := w.r.placeSequences(ctx); err != nil {
-		return err
+func (w *swap) vacate(ctx context.Context) *steps {
+	p := &steps{client: w.r.client}
+	w.r.placeSequences(ctx, p)
+	for _, statement := range w.removal {
+		if p.err != nil { // A user's script may go on after a sequence has failed to move.
+			statement = strings.TrimSuffix(statement, " CASCADE")
+		}
+		p.run(ctx, statement)
 	}
-	return w.r.run(ctx, w.removal...)
+	return p
 }
 
 // withRetries calls f in a new main session, and again for up to Options.Retry while the connection or the cluster fails.
@@ -269,19 +309,17 @@ func (w *swap) resolve(ctx context.Context, cause error) error {
 
 // finish makes the changes that the target could not make in the transaction.
 func (w *swap) finish(ctx context.Context) error {
+	p := &steps{client: w.r.client}
 	if !w.whole {
-		if err := w.vacate(ctx); err != nil {
-			return fmt.Errorf("the tables are restored, but not all sequences and settings; run the restore again with --replace: %w", err)
-		}
+		p = w.vacate(ctx)
 	}
 	var s script
 	for _, name := range slices.Sorted(maps.Keys(w.lateSettings)) {
 		s.add("CALL skein.set_setting(%s, %s)", sqllex.QuoteString(name), sqllex.QuoteString(w.lateSettings[name]))
 	}
-	for i, statement := range s {
-		if err := w.r.run(ctx, statement); err != nil {
-			return fmt.Errorf("the tables are restored, but %w\nrun these statements once the cause is mended:\n%s", err, strings.Join(s[i:], ";\n"))
-		}
+	if p.run(ctx, s...); p.err != nil {
+		return fmt.Errorf("the tables are restored, but %w\nrun these statements once the cause is mended:\n%s",
+			p.err, strings.Join(p.left, ";\n"))
 	}
 	return nil
 }
