@@ -74,7 +74,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := checkSizes(m.Catalog); err != nil {
 		return fmt.Errorf("only --continue-on-error can restore this backup, so no older one was removed: %w", err)
 	}
-	if err := b.to.prune(ctx, o, m); err != nil {
+	err = b.to.prune(ctx, o, m)
+	if err := b.to.markOwner(ctx, m); err != nil { // Only now is it known how many backups stay.
+		printNote(o, "the backup is complete, but the file that names its cluster was not written: %s", brief(err))
+	}
+	if err != nil {
 		return fmt.Errorf("the backup is complete, but old backups and unused files were not removed: %w", err)
 	}
 	return nil

@@ -92,11 +92,6 @@ func (l *location) prune(ctx context.Context, o Options, latest *manifest) error
 		}
 	}
 	l.manifests = slices.DeleteFunc(l.manifests, func(name string) bool { return slices.Contains(doomed, name) })
-	if latest != nil { // Only now is it known how many backups stay.
-		if err := l.markOwner(ctx, latest); err != nil {
-			return err
-		}
-	}
 	if replaces {
 		if err := l.checkKept(ctx, o, latest, kept); err != nil {
 			return err
