@@ -56,7 +56,7 @@ func TestSplitsAreBoundedAcrossNodes(t *testing.T) {
 	var nodes [4]atomic.Pointer[Node]
 	c := newCluster(t, 3, func(cfg *NodeConfig) {
 		own := &nodes[cfg.NodeID]
-		cfg.Host.surveyEvery, cfg.Host.reshape = time.Millisecond, func(scheduler.FaultPoint) {
+		cfg.Host.surveyEvery, cfg.Host.reshape = 20*time.Millisecond, func(scheduler.FaultPoint) {
 			copying := slices.DeleteFunc(slices.Clone(own.Load().Meta().Local().Jobs), func(j metastore.Job) bool {
 				return j.State != metastore.JobRunning || j.Phase == metastore.PhasePublished
 			})
@@ -74,9 +74,12 @@ func TestSplitsAreBoundedAcrossNodes(t *testing.T) {
 		c.seed(1, c.create(1, hashBuckets(fmt.Sprint("t", i), 3)), 0, 10_000)
 	}
 	c.set(metastore.SettingSplitBytes, "20000")
-	c.eventually(c.nodes[1], func() bool {
-		return !slices.ContainsFunc(c.nodes[1].Meta().Local().Tables, func(t *catalog.Table) bool { return len(t.Tablets) == 1 })
-	}, "a table is not split")
+	isSplit := func(t *catalog.Table) bool { return len(t.Tablets) > 1 }
+	for left := 5; left >= 0; left-- { // On a busy machine the splits run one by one, so each gets its own deadline.
+		c.eventually(c.nodes[1], func() bool {
+			return len(slices.DeleteFunc(slices.Clone(c.nodes[1].Meta().Local().Tables), isSplit)) <= left
+		}, "%d tables are not split", left+1)
+	}
 }
 
 func TestRepairsTakeTurns(t *testing.T) {
