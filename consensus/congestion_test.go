@@ -49,13 +49,13 @@ func TestCongestion(t *testing.T) {
 	})
 }
 
-// Six splits fall due at once, on three nodes.
+// Six splits fall due at once, on three nodes. An election starts a split over, so the test runs alone, with a longer timeout.
 func TestSplitsAreBoundedAcrossNodes(t *testing.T) {
 	testtier.Long(t)
-	t.Parallel()
 	var nodes [4]atomic.Pointer[Node]
 	c := newCluster(t, 3, func(cfg *NodeConfig) {
 		own := &nodes[cfg.NodeID]
+		cfg.Host.RTT, cfg.Host.Heartbeat, cfg.Host.Election = 50*time.Millisecond, 100*time.Millisecond, 2*time.Second
 		cfg.Host.surveyEvery, cfg.Host.reshape = 20*time.Millisecond, func(scheduler.FaultPoint) {
 			copying := slices.DeleteFunc(slices.Clone(own.Load().Meta().Local().Jobs), func(j metastore.Job) bool {
 				return j.State != metastore.JobRunning || j.Phase == metastore.PhasePublished
