@@ -66,11 +66,11 @@ func (m *Manager) Cancel(ctx context.Context, id string) (bool, error) {
 	return true, nil
 }
 
-// Disconnected counts the transactions without a session that hold locks while their clients have yet to reconnect.
+// Disconnected counts the transactions that hold locks while their clients have yet to reconnect.
 func (m *Manager) Disconnected() (n int) {
 	for _, t := range m.transactions() {
 		t.mu.do(func() {
-			if t.holdsWithoutSession() && t.Client.Status() == presence.Disconnected {
+			if t.failure == nil && t.active() && t.Client.Status() == presence.Disconnected {
 				n++
 			}
 		})
