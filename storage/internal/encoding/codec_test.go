@@ -180,6 +180,27 @@ func TestSamplesChooseEncodings(t *testing.T) {
 	}
 }
 
+func TestKeyViewReadsSequencesInPlace(t *testing.T) {
+	const rows = 3 << maxBlockShift
+	narrow, wide := make([]int32, rows), make([]int64, rows)
+	for i := range rows {
+		narrow[i], wide[i] = int32(5000-i), int64(i-7000)<<40
+	}
+	for _, v := range []*columnar.Vector{{Type: catalog.Integer, Len: rows, Data: columnar.Bytes(narrow)}, vectortest.Ints(wide...)} {
+		for b, block := range encodePlanned(t, new(Encoder), v).blocks {
+			var view KeyView
+			if ok, err := view.ResetBlock(&Directory{dt: v.Type, rows: rows, shift: maxBlockShift}, b, block); !ok || err != nil {
+				t.Fatalf("block %d of %s has no view: %v", b, v.Type, err)
+			}
+			for row := range 1 << maxBlockShift {
+				if key, err := view.AppendKey(nil, row); err != nil || !slices.Equal(key, catalog.AppendKey(nil, []*columnar.Vector{v}, b<<maxBlockShift+row)) {
+					t.Fatalf("row %d of block %d of %s has the key %x: %v", row, b, v.Type, key, err)
+				}
+			}
+		}
+	}
+}
+
 func TestBlocksUnlikeTheSampleUseZstd(t *testing.T) {
 	for _, s := range shapes {
 		if s.enc != encSymbols && s.enc != encHex {

@@ -18,6 +18,8 @@ type KeyView struct {
 	plain    *Buffer
 	rows     int // of an encNumerics chunk
 	dict     *columnar.Vector
+	first    int64 // of a cascade, which must be a sequence
+	step     int64
 	word     [2]uint64 // the value
 	one      columnar.Vector
 	cols     [1]*columnar.Vector
@@ -75,11 +77,26 @@ func (c *KeyView) ResetBlock(d *Directory, block int, src []byte) (ok bool, err 
 	ok, err = c.Reset(d.dt, d.rowsIn(block), &c.block, func(at, entries int) (*columnar.Vector, error) {
 		return DecodeDictionary(d.dt, &c.block, at, entries)
 	})
+	if err == nil && c.encoding == encCascade {
+		return c.resetSequence(src)
+	}
 	if err != nil || c.encoding != encCodes || !d.Coded() {
 		return ok, err
 	}
 	c.dict = d.dict
 	return true, c.packed.Reset(&c.block, 2, d.rowsIn(block))
+}
+
+// resetSequence reports whether a block of encCascade without NULLs is a sequence, as that of a serial key is.
+func (c *KeyView) resetSequence(src []byte) (ok bool, err error) {
+	width := columnar.Width(c.one.Type)
+	fitsWord, isSequence := 0 < width && width <= 8, len(src) > 2 && src[1] == 0 && method(src[2]) == bySequence
+	if !fitsWord || !isSequence {
+		return false, nil
+	}
+	r := blockReader{src: src[3:]}
+	c.first, c.step, c.one.Data = r.varint(), r.varint(), columnar.Bytes(c.word[:])[:width]
+	return true, r.err
 }
 
 func (c *KeyView) resetDict(dt arrow.DataType, rows int, chunk *Buffer, dict func(at, entries int) (*columnar.Vector, error)) error {
@@ -117,6 +134,8 @@ func (c *KeyView) AppendKey(dst []byte, row int) ([]byte, error) {
 			return nil, err
 		}
 		c.word[0] = uint64(x) // little endian: the low bytes are the value
+	case encCascade:
+		c.word[0] = uint64(c.first + int64(row)*c.step)
 	case encDict, encCodes:
 		x, err := c.packed.At(row)
 		if err != nil {
