@@ -2,7 +2,8 @@ package encoding
 
 import (
 	"encoding/binary"
-	"slices"
+
+	"skein/internal/base/simd"
 )
 
 // integers reads a cascade of n values, and returns those in [from, to) in the reader's memory.
@@ -102,36 +103,32 @@ func (r *blockReader) differences(out []int64, n, from, depth int) {
 
 func (r *blockReader) runs(out []int64, n, from, depth int) {
 	noteRead(readRuns)
-	ends, total := r.take(r.count(n)), int64(0)
-	r.cascade(ends, len(ends), 0, depth)
-	for i, length := range ends {
-		if uint64(length-1) >= uint64(n) {
-			r.fail("a run of %d among %d integers", length, n)
+	lengths := r.take(r.count(n))
+	count, first := len(lengths), 0
+	if r.cascade(lengths, count, 0, depth); len(out) < n {
+		if r.sum(lengths) != n {
+			r.fail("the lengths of %d runs do not add up to %d integers", count, n)
 			return
 		}
-		total += length
-		ends[i] = total
+		first, lengths = clipRuns(lengths, int64(from), int64(len(out)))
 	}
-	if total != int64(n) {
-		r.fail("runs of %d integers instead of %d", total, n)
-		return
+	values := r.take(len(lengths))
+	if r.cascade(values, count, first, depth); !simd.ExpandRuns(out, lengths, values) {
+		r.fail("the lengths of %d runs do not add up to %d integers", count, n)
 	}
-	first, _ := slices.BinarySearch(ends, int64(from+1))
-	last, _ := slices.BinarySearch(ends, int64(from+len(out)))
-	values := r.take(min(last+1, len(ends)) - first)
-	r.cascade(values, len(ends), first, depth)
-	at := 0
-	for i, v := range values {
-		end := min(int(ends[first+i])-from, len(out))
-		for ; at < end && at+8 <= len(out); at += 8 { // A short run takes one step, and the next run overwrites the surplus.
-			o := (*[8]int64)(out[at:])
-			o[0], o[1], o[2], o[3], o[4], o[5], o[6], o[7] = v, v, v, v, v, v, v, v
-		}
-		for ; at < end; at++ {
-			out[at] = v
-		}
-		at = end
+}
+
+// clipRuns shortens the runs to some rows after skipped ones. It returns the runs that remain, and the position of the first.
+func clipRuns(lengths []int64, skipped, rows int64) (first int, _ []int64) {
+	for ; first < len(lengths) && 0 < lengths[first] && lengths[first] <= skipped; first++ {
+		skipped -= lengths[first]
 	}
+	end := first
+	for ; end < len(lengths) && rows > 0; end++ {
+		lengths[end], skipped = min(lengths[end]-skipped, rows), 0
+		rows -= lengths[end]
+	}
+	return first, lengths[first:end]
 }
 
 func (r *blockReader) exceptions(out []int64, n, from, depth int) {

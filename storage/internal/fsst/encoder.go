@@ -85,7 +85,7 @@ func (e *Encoder) setSymbols(symbols []candidate) {
 		e.groups[g].set(symbols[from:to], from)
 		for ; from < to; from++ {
 			s := &symbols[from]
-			e.texts[from], e.lengths[from], e.groupOf[s.first()] = s.text, uint8(s.length), &e.groups[g]
+			e.Texts[from], e.Lengths[from], e.groupOf[s.first()] = s.text, uint8(s.length), &e.groups[g]
 		}
 	}
 }

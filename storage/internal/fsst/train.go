@@ -121,15 +121,15 @@ func (e *Encoder) rank() []uint64 {
 	// A symbol saves about the codes of its text without the first byte, or without the last.
 	s := &c.sample
 	s.reset()
-	for code := 0; e.lengths[code] > 0; code++ {
-		symbol := e.texts[code].bytes()[:e.lengths[code]]
+	for code := 0; e.Lengths[code] > 0; code++ {
+		symbol := e.text(code).bytes()[:e.Lengths[code]]
 		s.add(symbol[1:])
 		s.add(symbol[:len(symbol)-1])
 	}
 	s.encode(e)
 	for token, n := range c.singles {
 		saved := int64(2) // A single byte saves an escape, which also takes time.
-		if token < escape && e.lengths[token] > 1 {
+		if token < escape && e.Lengths[token] > 1 {
 			saved = min(s.lengths[2*token], s.lengths[2*token+1], mostSaved)
 		}
 		if n > 0 {
@@ -151,7 +151,7 @@ func (e *Encoder) textOf(token int) candidate {
 	if token >= firstLiteral {
 		return candidate{text{uint64(token - firstLiteral)}, 1}
 	}
-	return candidate{e.texts[token], int(e.lengths[token])}
+	return candidate{e.Texts[token], int(e.Lengths[token])}
 }
 
 // choose returns the best of the ranked candidates.
