@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/bits"
-	"slices"
 	"sort"
 
 	"github.com/cespare/xxhash/v2"
@@ -33,7 +32,7 @@ const (
 
 // buildKeyIndex appends the chunk for the keys of a segment's rows in row order
 // and returns its metadata.
-func buildKeyIndex(dst []byte, keys *catalog.Keys) (*KeyMeta, []byte) {
+func buildKeyIndex(dst []byte, keys *catalog.Keys, yield func()) (*KeyMeta, []byte) {
 	m := &KeyMeta{Sorted: true}
 	n := keys.Len()
 	for i := 1; i < n; i++ {
@@ -45,7 +44,7 @@ func buildKeyIndex(dst []byte, keys *catalog.Keys) (*KeyMeta, []byte) {
 	var perm []int32
 	first, last := 0, n-1
 	if !m.Sorted {
-		perm = sortKeys(keys)
+		perm = sortKeys(keys, yield)
 		assertKeyOrder(keys, perm)
 		first, last = int(perm[0]), int(perm[n-1])
 		for i := 1; i < n; i++ {
@@ -56,52 +55,12 @@ func buildKeyIndex(dst []byte, keys *catalog.Keys) (*KeyMeta, []byte) {
 		}
 	}
 	m.Min, m.Max = bytes.Clone(keys.Key(first)), bytes.Clone(keys.Key(last))
+	yield()
 	dst = appendBloom(dst, keys)
 	if perm != nil {
 		dst = encoding.AppendPacked(dst, perm)
 	}
 	return m, dst
-}
-
-// sortKeys returns the rows in key order, equal keys in row order.
-func sortKeys(keys *catalog.Keys) []int32 {
-	type entry struct {
-		prefix uint64 // of the key, after the first tag
-		row    int32
-	}
-	entries := make([]entry, keys.Len())
-	for i := range entries {
-		entries[i] = entry{keyPrefix(keys.Key(i)), int32(i)}
-	}
-	slices.SortFunc(entries, func(a, b entry) int {
-		switch {
-		case a.prefix < b.prefix:
-			return -1
-		case a.prefix > b.prefix:
-			return 1
-		}
-		if c := bytes.Compare(keys.Key(int(a.row)), keys.Key(int(b.row))); c != 0 {
-			return c
-		}
-		return int(a.row - b.row)
-	})
-	perm := make([]int32, len(entries))
-	for i, e := range entries {
-		perm[i] = e.row
-	}
-	return perm
-}
-
-// keyPrefix packs the bytes after a key's first tag, which is the same for all
-// keys as key columns hold no nulls.
-func keyPrefix(key []byte) uint64 {
-	key = key[1:]
-	if len(key) >= 8 {
-		return binary.BigEndian.Uint64(key)
-	}
-	var b [8]byte
-	copy(b[:], key)
-	return binary.BigEndian.Uint64(b[:])
 }
 
 func appendBloom(dst []byte, keys *catalog.Keys) []byte {

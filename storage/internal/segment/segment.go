@@ -164,15 +164,16 @@ func Encode(table *catalog.Table, batches []*columnar.Batch) (*Segment, error) {
 	return EncodeYielding(encoding.Blocked, table, batches, func() {})
 }
 
-// EncodeYielding is Encode in a chosen format, and calls yield before each column.
+// EncodeYielding is Encode in a chosen format, and calls yield between its steps.
 func EncodeYielding(format encoding.Format, table *catalog.Table, batches []*columnar.Batch, yield func()) (*Segment, error) {
 	rows := 0
 	for _, b := range batches {
 		rows += b.Rows()
 	}
-	return EncodeColumns(format, table, rows, func(c int, buffers *columnar.Vector) (*columnar.Vector, error) {
+	return encodeSegment(format, table, rows, yield, func(c int, buffers *columnar.Vector) (flat, _ *columnar.Vector, err error) {
 		yield()
-		return gatherColumn(table, batches, c, rows, buffers)
+		flat, err = gatherColumn(table, batches, c, rows, buffers)
+		return flat, nil, err
 	})
 }
 
@@ -189,6 +190,12 @@ func EncodeColumns(format encoding.Format, table *catalog.Table, rows int,
 // EncodeRepeated is EncodeColumns for columns that may repeat the values of a shorter flat vector.
 // If column returns that vector too, the sketch is made of it.
 func EncodeRepeated(format encoding.Format, table *catalog.Table, rows int,
+	column func(c int, buffers *columnar.Vector) (flat, values *columnar.Vector, err error)) (*Segment, error) {
+	return encodeSegment(format, table, rows, func() {}, column)
+}
+
+// encodeSegment is EncodeRepeated that calls yield between its steps.
+func encodeSegment(format encoding.Format, table *catalog.Table, rows int, yield func(),
 	column func(c int, buffers *columnar.Vector) (flat, values *columnar.Vector, err error)) (*Segment, error) {
 	if rows == 0 || rows > MaxRows {
 		return nil, fmt.Errorf("encoding a segment of %d rows: the bounds are 1 and %d", rows, MaxRows)
@@ -221,7 +228,9 @@ func EncodeRepeated(format encoding.Format, table *catalog.Table, rows int,
 		ends = append(ends, len(arena))
 		meta.Columns[c].Nulls = v.NullCount()
 		meta.Columns[c].ID, meta.Columns[c].Numeric = table.ColumnID(c), coltype.HasNumeric(v.Type)
+		yield()
 		zone, zones := zonesOf(v)
+		yield()
 		meta.Columns[c].Zone, meta.Columns[c].perBlock = zone, newBlockStatistics(zones, blockNulls(v, meta.Columns[c].Nulls))
 		if rows >= MinSketchRows {
 			sketches = appendSketch(sketches, v, cmp.Or(values, v), frequent)
@@ -236,9 +245,10 @@ func EncodeRepeated(format encoding.Format, table *catalog.Table, rows int,
 		if err := checkKeyColumns(table, keyCols); err != nil {
 			return nil, err
 		}
-		meta.Key, arena = buildKeyIndex(arena, catalog.EncodeKeys(keyCols, rows))
+		meta.Key, arena = buildKeyIndex(arena, catalog.EncodeKeys(keyCols, rows), yield)
 		ends = append(ends, len(arena))
 	}
+	yield()
 	arena = append(arena, sketches...)
 	ends = append(ends, len(arena))
 	return layOut(meta, arena, ends), nil

@@ -82,7 +82,7 @@ func TestKeyIndex(t *testing.T) {
 		n := rapid.IntRange(1, 500).Draw(rt, "rows")
 		keys := rapid.SliceOfN(rapid.Int64Range(0, 5000), n, n).Draw(rt, "keys")
 		enc := catalog.EncodeKeys([]*columnar.Vector{vectortest.Ints(keys...)}, n)
-		m, chunk := buildKeyIndex(nil, enc)
+		m, chunk := buildKeyIndex(nil, enc, func() {})
 		x, err := DecodeKeyIndex(&Meta{Rows: n, Key: m}, chunk)
 		if err != nil {
 			rt.Fatal(err)
