@@ -179,15 +179,24 @@ func (g *group) recordApplied(index uint64, bytes int) {
 	}
 	keepAfter := g.truncateIndex
 	g.logBytes, g.truncateIndex = 0, 0
-	g.host.background(func(ctx context.Context) { g.truncateLog(ctx, keepAfter) })
+	g.host.background(func(ctx context.Context) {
+		// dragonboat applies no entry during the truncation's sync. After this one, that has little left to write.
+		if bytes > bulkEntryBytes {
+			_ = g.host.cfg.Store.Sync() // The next sync returns the same error.
+		}
+		g.truncateLog(ctx, keepAfter)
+	})
 }
+
+// bulkEntryBytes is the size above which a log entry is taken for a part of a bulk load.
+const bulkEntryBytes = memtableSize / 16
 
 // singleReplicaLogBytes returns the growth at which a group of one replica truncates its log.
 //
 // Entries that are deleted in the log store's memtable are never flushed, which saves one write of each row. The last
 // entries outlive a truncation and are written twice more, so an early one does not pay after a large entry.
 func singleReplicaLogBytes(configured int64, lastApplied int) int64 {
-	if lastApplied > memtableSize/16 {
+	if lastApplied > bulkEntryBytes {
 		return configured / 4
 	}
 	return min(configured/4, memtableSize/2)
