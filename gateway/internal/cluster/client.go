@@ -103,6 +103,7 @@ func New(cfg Config) *Client {
 		snapshots: &c.snapshots, workers: c.workers, leases: newLeases(cfg.WorkerLease), clock: c.Clock, signer: c.Signer,
 		hungAfter: max(cfg.HungAfter, flightproto.HungAfter), log: c.log, tasks: &c.running, afterRound: c.checkVersions,
 		kick: make(chan struct{}, 1), reports: reports{latest: map[catalog.NodeID]*tracked{}},
+		sizedBy: sync.OnceValue(func() time.Time { return time.Now().Add(polledTimeout) }),
 	}
 	cfg.Pool.WithHungTimeout(c.Monitor.timeout)
 	c.Monitor.statuses = newCoalescer(ctx, c.Monitor.askWorkers)

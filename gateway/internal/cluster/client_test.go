@@ -40,6 +40,19 @@ func knows(c *Client) bool {
 	return snap.Leader(1) != 0 && snap.Leader(2) != 0 && snap.Leader(3) != 0 && snap.TableSize(7).Rows == 3*gatewaytest.TabletRows
 }
 
+func TestFirstPlanHasSizes(t *testing.T) {
+	t.Parallel()
+	f, pool := gatewaytest.NewCluster(t, 1), flightproto.NewPool()
+	defer pool.Close()
+	c := New(Config{Seeds: f.Addresses(), Pool: pool, WorkerLease: time.Minute, Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
+	c.Start()
+	defer c.Close()
+	f.Eventually("the metadata is known", func() bool { return c.Current().Version() > 0 })
+	if rows := c.Monitor.Sized(t.Context()).TableSize(7).Rows; rows != 3*gatewaytest.TabletRows {
+		t.Errorf("the first plan sees %d rows", rows)
+	}
+}
+
 // The workers' last status survives statements that are cancelled during a poll, and workers that do not answer for a
 // while.
 func TestSilentWorkersAreRemembered(t *testing.T) {

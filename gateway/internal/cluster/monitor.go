@@ -48,6 +48,8 @@ type Monitor struct {
 	kick     chan struct{} // asks for a round soon
 	commits  atomic.Int64  // since the last periodic round
 	reports  reports
+	// sizedBy returns when Sized stops waiting, which its first call decides.
+	sizedBy func() time.Time
 }
 
 func (m *Monitor) start(ctx context.Context) {
@@ -105,6 +107,23 @@ func (m *Monitor) Polled(ctx context.Context) *Snapshot {
 	ctx, cancel := context.WithTimeout(ctx, polledTimeout)
 	defer cancel()
 	_ = m.statuses.ask(ctx) // fails only when ctx ends
+	return m.snapshots.current()
+}
+
+// Sized returns the current snapshot. Just after a start, it first waits up to polledTimeout for the first status. A plan
+// would otherwise take every table for empty.
+func (m *Monitor) Sized(ctx context.Context) *Snapshot {
+	const pause = 10 * time.Millisecond
+	snap := m.snapshots.current()
+	if len(snap.reports) > 0 || time.Now().After(m.sizedBy()) {
+		return snap
+	}
+	waiting, cancel := context.WithDeadline(ctx, m.sizedBy())
+	defer cancel()
+	for snap = m.Polled(waiting); len(snap.reports) == 0 && m.reports.awaited() && waiting.Err() == nil; snap = m.snapshots.current() {
+		retry.Sleep(waiting, pause)
+	}
+	m.publish() // A late status may have arrived just now.
 	return m.snapshots.current()
 }
 

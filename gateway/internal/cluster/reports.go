@@ -100,6 +100,18 @@ func (h *reports) ask(id catalog.NodeID, abandon context.CancelFunc) (known mirr
 	return r.mirror, true
 }
 
+// awaited reports whether a status request is under way.
+func (h *reports) awaited() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, r := range h.latest {
+		if r.abandon != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // answer completes the request that ask began. status is nil if the worker did not answer. It reports whether this is
 // the worker's first answer, or its first after being silent.
 func (h *reports) answer(id catalog.NodeID, status *flightproto.WorkerStatus, next mirror) (back bool) {

@@ -244,7 +244,7 @@ func (c *Compiler) BindUnderLocks(ctx context.Context, env txn.Env, st *Statemen
 
 // Optimize optimizes a tree with the current statistics, bypassing the plan cache.
 func (c *Compiler) Optimize(ctx context.Context, state stmtstate.State, node planner.Node) (planner.Node, error) {
-	root, err := planner.OptimizeContext(state.Context(ctx), node, c.cluster.Current())
+	root, err := planner.OptimizeContext(state.Context(ctx), node, c.cluster.Monitor.Sized(ctx))
 	if err != nil {
 		return nil, fmt.Errorf("optimizing the plan: %w", err)
 	}

@@ -154,7 +154,7 @@ func (c *Compiler) Plan(ctx context.Context, state stmtstate.State, st *Statemen
 		st, q, set = g.Statement, g.Bound.Statement.(*sql.Query), g.oids
 	}
 	state.Rules = st.Scope.Rules // The cache keeps the plan under this scope.
-	snap := c.cluster.Current()
+	snap := c.cluster.Monitor.Sized(ctx)
 	if st.version != snap.Version() || !st.Bound.Templatable() || st.reads.unversioned() {
 		return c.customJob(ctx, state, st, set)
 	}

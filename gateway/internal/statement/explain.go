@@ -77,7 +77,7 @@ func explainPlan(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bi
 func (x *explanation) addPlan(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bind.Explain, node planner.Node) (err error) {
 	var target *planner.WriteTarget
 	var root planner.Node
-	snap, writes := e.cluster.Current(), stmt.Statement
+	snap, writes := e.cluster.Monitor.Sized(ctx), stmt.Statement
 	if stmt.NoStatistics { // The write path is omitted too, because it depends on the statistics.
 		snap, writes = snap.WithoutStatistics(), nil
 	}
