@@ -88,4 +88,9 @@ func TestJoinsFindRowsByUniqueIndex(t *testing.T) {
 	const join = "SELECT sum(n) FROM t JOIN few USING (k)"
 	awaitIndexed(t, c, join)
 	harness.ExpectRows(t, c, join, "90000")
+	// MERGE has this join, whose source starts on the gateway.
+	harness.MustExec(t, c, "INSERT INTO t SELECT md5(g::text) AS k, g AS n FROM generate_series(40001, 400000) g")
+	const outer = "SELECT count(*), sum(n) FROM (VALUES (md5('7')), (md5('8')), ('none')) s(k) LEFT JOIN t USING (k)"
+	awaitIndexed(t, c, outer)
+	harness.ExpectRows(t, c, outer, "3,15")
 }

@@ -105,8 +105,11 @@ func (p *joinPlanner) joinWithGathered(j *joinPlan) (*stage, error) {
 		return p.gatheredJoin(j), nil
 	}
 	side, ok := p.broadcastSide(j)
-	if ok && side == j.sideOf(here) || len(j.node.On) > 0 && j.partitionable() {
+	if broadcast := ok && side == j.sideOf(here); broadcast || len(j.node.On) > 0 && j.partitionable() {
 		here.move(there.places[0])
+		if !broadcast && p.colocated(j) { // Behind an exchange, a scan could not look the join's keys up in an index.
+			return p.colocatedJoin(j), nil
+		}
 		return p.exchangedJoin(j)
 	}
 	return p.gatheredJoin(j), nil
