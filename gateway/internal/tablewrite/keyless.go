@@ -41,12 +41,22 @@ func (w *Writer) sendKeyless(ctx context.Context, b *columnar.Batch) error {
 			return err
 		}
 		bytes := width * int64(n)
-		p.sent = p.sent.Plus(metastore.Size{Rows: uint64(n), Bytes: uint64(bytes / assumedCompression)})
+		p.sent = p.sent.Plus(metastore.Size{Rows: uint64(n), Bytes: encodedBytes(uint64(n), uint64(width), w.snap.TableSize(w.table.ID))})
 		w.run.rows -= n
 		w.run.bytes -= bytes
 		from += n
 	}
 	return nil
+}
+
+// encodedBytes estimates the stored size of rows with some width in memory. Rows that compress worse than assumed would
+// overfill their tablet, which a split must then copy. So the table's earlier rows count too, if there are enough.
+func encodedBytes(rows, width uint64, table metastore.Size) uint64 {
+	assumed := rows * width / assumedCompression
+	if table.Bytes < runBytes || table.Rows == 0 {
+		return assumed
+	}
+	return max(assumed, rows*min(width, table.Bytes/table.Rows))
 }
 
 // startRun adds tablets if the table needs more, and chooses the tablet for the next rows. small is set if these rows

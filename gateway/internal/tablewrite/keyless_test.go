@@ -8,6 +8,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/cluster/clustertest"
 	"skein/gateway/internal/gatewaytest"
+	"skein/internal/metastore"
 )
 
 // An added tablet takes rows only when no worker can still accept a plan that misses it.
@@ -34,6 +35,20 @@ func TestAddedTabletsWaitForAllWorkers(t *testing.T) {
 		l := &layout{snap: snap, table: table, parts: make([]*writePart, 2)}
 		if got := l.chooseTablet(policy, false, nil); got != tc.want {
 			t.Errorf("%+v: chose tablet %d", tc, got)
+		}
+	}
+}
+
+func TestEarlierRowsCorrectTheAssumedCompression(t *testing.T) {
+	for table, want := range map[metastore.Size]uint64{
+		{}:                       1000,
+		{Rows: 1, Bytes: 500}:    1000, // mostly metadata
+		{Rows: 1e8, Bytes: 2e8}:  1000,
+		{Rows: 1e8, Bytes: 35e8}: 3500,
+		{Rows: 1e8, Bytes: 90e8}: 4000, // The earlier rows are wider.
+	} {
+		if got := encodedBytes(100, 40, table); got != want {
+			t.Errorf("after %+v, the rows take %d bytes, want %d", table, got, want)
 		}
 	}
 }
