@@ -10,6 +10,7 @@ from pathlib import Path
 from backup_archive import measure_idle, measure_replay, measure_writers
 from backup_copy import measure_copy
 from backup_rig import Report, Rig
+from common import positive
 
 PARTS = {
     "copy": measure_copy,
@@ -17,13 +18,6 @@ PARTS = {
     "idle": measure_idle,
     "replay": measure_replay,
 }
-
-
-def positive(text: str) -> int:
-    """Parse a count."""
-    if int(text) < 1:
-        raise argparse.ArgumentTypeError("it must be at least 1")
-    return int(text)
 
 
 def parse_flags() -> argparse.Namespace:

@@ -6,6 +6,13 @@ import sys
 from pathlib import Path
 
 
+def positive(text: str) -> int:
+    """Parse a count."""
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("it must be at least 1")
+    return int(text)
+
+
 def parse_flags(description: str | None, runs: int) -> argparse.Namespace:
     """Read the command line. runs is the default number of runs."""
     parser = argparse.ArgumentParser(description=description)

@@ -10,6 +10,7 @@ from contextlib import ExitStack, closing
 from importlib.metadata import version
 from pathlib import Path
 
+from common import positive
 from events_queries import QUERIES
 from events_reads import blocks, cold, dashboard, ingest, large, warm
 from events_rig import Rig
@@ -19,13 +20,6 @@ from events_writes import KEYS, keys, load, waits
 # These sections share the tables of load. ingest is the last, because it adds rows.
 COMPARED = (load, warm, blocks, large, dashboard, cold, ingest)
 SECTIONS = {section.__name__: section for section in (*COMPARED, keys, waits)}
-
-
-def positive(text: str) -> int:
-    """Parse a count."""
-    if int(text) < 1:
-        raise argparse.ArgumentTypeError("it must be at least 1")
-    return int(text)
 
 
 def parse_flags() -> argparse.Namespace:
