@@ -43,6 +43,16 @@ func (g gateChecks) whileMixed() {
 	g.expectVersion5Open() // No feature of the release waits for the finalization.
 	g.refusedOverPostgres(storeTinyNumber, "22003")
 	g.consistencyWhileMixed()
+	g.loadUniqueValues()
+}
+
+// loadUniqueValues writes more values than a gateway lists. Their validation may use no new field before the finalization.
+func (g gateChecks) loadUniqueValues() {
+	c := g.client()
+	harness.MustExec(g.T, c, "CREATE TABLE unique_load (id int PRIMARY KEY, v int UNIQUE) WITH (tablets = 3)")
+	harness.MustExec(g.T, c, "INSERT INTO unique_load SELECT i, i FROM generate_series(1, 20000) g(i)")
+	harness.Refused(g.T, c, "INSERT INTO unique_load SELECT -i, i FROM generate_series(20000, 40000) g(i)", "23505")
+	harness.MustExec(g.T, c, "DROP TABLE unique_load")
 }
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
@@ -66,6 +76,7 @@ func (g gateChecks) afterFinalization() {
 	}
 	awaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 	g.expectAllDigits()
+	g.loadUniqueValues()
 }
 
 const storeTinyNumber = "UPDATE digits SET n = (s || 'e-25')::numeric"

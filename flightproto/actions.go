@@ -71,6 +71,7 @@ type TabletStatus struct {
 	// IndexBytes has the size of the stored pages of each secondary index, by its name.
 	IndexBytes map[string]int64 `json:"index_bytes,omitempty"`
 	// FirstRow is the lowest row id of the segments with live rows, and EndRow the id after the highest.
+	// All rows below EndRow were committed by LastCommit.
 	FirstRow uint64 `json:"first_row,omitempty"`
 	EndRow   uint64 `json:"end_row,omitempty"`
 	// Oldest is the least timestamp at which the replica can be read. It is 0 if no history is gone.

@@ -59,6 +59,30 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 	return s, nil
 }
 
+// PrecheckedSnapshot is ValidationSnapshot without the transaction's own rows, and without the rows whose ids are below end.
+func (t *Tablet) PrecheckedSnapshot(ts uint64, txn string, end uint64) (*Snapshot, error) {
+	s, err := t.ValidationSnapshot(ts, txn)
+	if err != nil {
+		return nil, err
+	}
+	for _, list := range [...][]*manifest.Entry{s.history, s.view.manifest} {
+		for i, seg := range list {
+			entry := *seg
+			if seg.LastRow() < end || seg.FirstRow >= rowid.Uncommitted {
+				entry.Dropped = minTimestamp
+			} else if seg.FirstRow < end {
+				var rows []uint32
+				for row := 0; seg.RowID(row) < end; row++ {
+					rows = append(rows, uint32(row))
+				}
+				entry.Deletes = entry.Deletes.Backdated(seg.Meta.Rows, rows, minTimestamp)
+			}
+			list[i] = &entry
+		}
+	}
+	return s, nil
+}
+
 // neverSeen returns the rows of a segment that were deleted as they were inserted, such as the holes of a patch.
 func neverSeen(s *manifest.Entry) (rows []uint32) {
 	if !mayHaveInvisibleRows(s) {

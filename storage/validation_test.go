@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"skein/catalog"
 	"skein/internal/rowid"
@@ -35,11 +36,43 @@ func TestValidationSeesPreparedAndLaterRows(t *testing.T) {
 		ids[10] < rowid.Uncommitted || ids[20] >= rowid.Prepared || ids[30] < rowid.Prepared || ids[30] >= rowid.Uncommitted {
 		t.Errorf("%x", ids)
 	}
+	for end, want := range map[uint64][]int64{0: {2, 3, 20, 30}, 2: {3, 20, 30}, 3: {20, 30}, 4: {30}} {
+		if s, err = tab.PrecheckedSnapshot(20, own, end); err != nil {
+			t.Fatal(err)
+		}
+		if ids = scanned(t, s); !slices.Equal(slices.Sorted(maps.Keys(ids)), want) {
+			t.Errorf("rows from %d: %x", end, ids)
+		}
+	}
 	// All three old rows are deleted or may be, and the third writer may abort.
 	if s, err = tab.CertainSnapshot(20, own); err != nil {
 		t.Fatal(err)
 	}
 	if ids = scanned(t, s); !slices.Equal(slices.Sorted(maps.Keys(ids)), []int64{10, 20}) || ids[10] < rowid.Uncommitted {
 		t.Errorf("certain rows: %x", ids)
+	}
+}
+
+func TestPrecheckedSnapshotSurvivesCompaction(t *testing.T) {
+	l := newTimeline(t, Options{})
+	tab := l.tablet(1)
+	var prechecked uint64
+	for key := range int64(40) {
+		if l.upsert(tab, key); key == 29 {
+			_, prechecked = tab.RowIDs()
+		}
+	}
+	l.upsert(tab, 7)
+	want := append([]int64{7}, vectortest.Sequence(0, 40)[30:]...)
+	for _, age := range []time.Duration{0, 2 * time.Minute, 2 * time.Hour} {
+		l.after(age)
+		settle(t, tab)
+		s, err := tab.PrecheckedSnapshot(l.after(time.Second), "none", prechecked)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := slices.Sorted(maps.Keys(scanned(t, s))); !slices.Equal(got, want) {
+			t.Errorf("the keys are %v, want %v", got, want)
+		}
 	}
 }

@@ -176,12 +176,8 @@ func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.T
 	if err := cmp.Or(s.resolver.awaitAcknowledged(ctx, descriptor.ID), s.node.ReadAt(ctx, descriptor.ID, timestamp), node.ReadIndex(ctx, descriptor.ID)); err != nil {
 		return nil, err
 	}
-	snapshot := able.ValidationSnapshot
-	if of.GetCertain() {
-		snapshot = able.CertainSnapshot
-	}
 	take := func() (Snapshot, error) {
-		pinned, err := snapshot(timestamp, of.GetPrepared())
+		pinned, err := validationSnapshot(able, descriptor.ID, timestamp, of)
 		if err != nil {
 			return nil, err
 		}
@@ -199,6 +195,23 @@ func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.T
 		return err
 	})
 	return pinned, err
+}
+
+// validationSnapshot takes the kind of snapshot that a constraint check asks for.
+func validationSnapshot(tablet transactionalTablet, id catalog.TabletID, timestamp uint64, of *pb.Uncommitted) (*storage.Snapshot, error) {
+	if of.GetCertain() {
+		return tablet.CertainSnapshot(timestamp, of.GetPrepared())
+	}
+	if len(of.GetPrechecked()) == 0 {
+		return tablet.ValidationSnapshot(timestamp, of.GetPrepared())
+	}
+	var end uint64 // A tablet that a split has made since the precheck is read whole.
+	for _, r := range of.GetPrechecked() {
+		if r.GetTabletId() == uint64(id) {
+			end = r.GetEndRow()
+		}
+	}
+	return tablet.PrecheckedSnapshot(timestamp, of.GetPrepared(), end)
 }
 
 // awaitSeal waits, with a timeout, until a tablet that is being split or merged is readable again or has been replaced.

@@ -115,8 +115,8 @@ func describe(node Node, r *statuslog.Replica) bool {
 			return false
 		}
 		r.HistoryBytes, r.Oldest = stored.HistoryBytes(), stored.OldestTimestamp()
+		r.FirstRow, r.EndRow = stored.RowIDs() // first, so that LastCommit covers those rows
 		r.Bytes, r.IndexBytes, r.LastCommit = stored.LiveBytes(), indexes, stored.LastTimestamp()
-		r.FirstRow, r.EndRow = stored.RowIDs()
 	}
 	r.Rows, r.Revision = tablet.Rows(), storage.Revision{}
 	snapshot, err := tablet.Snapshot(max(node.Clock().Now(), r.LastCommit))

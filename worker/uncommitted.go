@@ -22,6 +22,7 @@ const stagedWait = 5 * time.Second
 type transactionalTablet interface {
 	SnapshotWith(timestamp uint64, own *storage.Uncommitted) (*storage.Snapshot, error)
 	ValidationSnapshot(timestamp uint64, txn string) (*storage.Snapshot, error)
+	PrecheckedSnapshot(timestamp uint64, txn string, end uint64) (*storage.Snapshot, error)
 	CertainSnapshot(timestamp uint64, txn string) (*storage.Snapshot, error)
 	LookUp(timestamp uint64, own *storage.Uncommitted, key []byte, options storage.ScanOptions) (*storage.Row, error)
 	Table() *catalog.Table

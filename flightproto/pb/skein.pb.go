@@ -7683,8 +7683,10 @@ type Uncommitted struct {
 	// If set, the query validates this prepared transaction on all tablets, and no earlier field is set.
 	Prepared string `protobuf:"bytes,5,opt,name=prepared,proto3" json:"prepared,omitempty"`
 	// The query reads the rows that stay whatever becomes of other prepared transactions, and not all that may exist.
-	Certain       bool   `protobuf:"varint,6,opt,name=certain,proto3" json:"certain,omitempty"`
-	Buffered      []byte `protobuf:"bytes,7,opt,name=buffered,proto3" json:"buffered,omitempty"` // further rows (rows.go), which are not staged; needs version 5
+	Certain  bool   `protobuf:"varint,6,opt,name=certain,proto3" json:"certain,omitempty"`
+	Buffered []byte `protobuf:"bytes,7,opt,name=buffered,proto3" json:"buffered,omitempty"` // further rows (rows.go), which are not staged; needs version 5
+	// If not empty, a validation reads neither the transaction's own rows, nor those below each end_row. It needs version 6.
+	Prechecked    []*TabletRange `protobuf:"bytes,8,rep,name=prechecked,proto3" json:"prechecked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7764,6 +7766,13 @@ func (x *Uncommitted) GetCertain() bool {
 func (x *Uncommitted) GetBuffered() []byte {
 	if x != nil {
 		return x.Buffered
+	}
+	return nil
+}
+
+func (x *Uncommitted) GetPrechecked() []*TabletRange {
+	if x != nil {
+		return x.Prechecked
 	}
 	return nil
 }
@@ -9066,7 +9075,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x06crc32c\x18\x03 \x01(\aR\x06crc32c\"<\n" +
 	"\x0eSubtransaction\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\bsegments\x18\x02 \x01(\rR\bsegments\"\xf6\x01\n" +
+	"\bsegments\x18\x02 \x01(\rR\bsegments\"\xad\x02\n" +
 	"\vUncommitted\x12\x1b\n" +
 	"\ttablet_id\x18\x01 \x01(\x04R\btabletId\x12B\n" +
 	"\x0fsubtransactions\x18\x02 \x03(\v2\x18.skein.v1.SubtransactionR\x0fsubtransactions\x12\x18\n" +
@@ -9074,7 +9083,10 @@ const file_skein_proto_rawDesc = "" +
 	"\bsnapshot\x18\x04 \x01(\x04R\bsnapshot\x12\x1a\n" +
 	"\bprepared\x18\x05 \x01(\tR\bprepared\x12\x18\n" +
 	"\acertain\x18\x06 \x01(\bR\acertain\x12\x1a\n" +
-	"\bbuffered\x18\a \x01(\fR\bbuffered\"\xc6\a\n" +
+	"\bbuffered\x18\a \x01(\fR\bbuffered\x125\n" +
+	"\n" +
+	"prechecked\x18\b \x03(\v2\x15.skein.v1.TabletRangeR\n" +
+	"prechecked\"\xc6\a\n" +
 	"\vLockRequest\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12$\n" +
 	"\rauthorization\x18\x02 \x01(\fR\rauthorization\x12\x19\n" +
@@ -9403,19 +9415,20 @@ var file_skein_proto_depIdxs = []int32{
 	2,   // 118: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
 	88,  // 119: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
 	95,  // 120: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	96,  // 121: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	3,   // 122: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 123: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	102, // 124: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
-	5,   // 125: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	104, // 126: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	103, // 127: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
-	104, // 128: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	129, // [129:129] is the sub-list for method output_type
-	129, // [129:129] is the sub-list for method input_type
-	129, // [129:129] is the sub-list for extension type_name
-	129, // [129:129] is the sub-list for extension extendee
-	0,   // [0:129] is the sub-list for field type_name
+	35,  // 121: skein.v1.Uncommitted.prechecked:type_name -> skein.v1.TabletRange
+	96,  // 122: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 123: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 124: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	102, // 125: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
+	5,   // 126: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	104, // 127: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	103, // 128: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
+	104, // 129: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	130, // [130:130] is the sub-list for method output_type
+	130, // [130:130] is the sub-list for method input_type
+	130, // [130:130] is the sub-list for extension type_name
+	130, // [130:130] is the sub-list for extension extendee
+	0,   // [0:130] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }

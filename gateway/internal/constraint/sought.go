@@ -38,16 +38,14 @@ func (k *Keys) hashesIn(x *indexkey.Key) []uint64 {
 	return appendHashes(nil, k.batches...)
 }
 
-// ownHashes reads the values that the transaction's rows have in a key. If they are more than MaxHashed, all is set instead.
-func ownHashes(ctx context.Context, query QueryFunc, read Read, x *indexkey.Key) (hashes []uint64, all bool, _ error) {
-	own := valuesOf(x, OwnRows(scanOf(x.Table, slices.Concat(x.Columns, []int{planner.RowIDColumn}))))
-	root := &planner.Limit{Input: WithoutNulls(own, firstColumns(len(x.Parts))), Limit: MaxHashed + 1}
-	err := query(ctx, root, read, func(b *columnar.Batch) error {
-		hashes = appendHashes(hashes, &columnar.Batch{Cols: b.Cols[:len(x.Parts)], Len: b.Len, Sel: b.Sel})
-		return nil
-	})
-	if len(hashes) > MaxHashed {
-		return nil, true, err
-	}
-	return hashes, false, err
+// keyScan reads the columns of a key, and the row ids.
+func keyScan(x *indexkey.Key) planner.Node {
+	return scanOf(x.Table, slices.Concat(x.Columns, []int{planner.RowIDColumn}))
+}
+
+// readValues adds the values of some rows of keyScan to keys, and returns keys. It stops once they stand for all values.
+func readValues(ctx context.Context, query QueryFunc, read Read, x *indexkey.Key, rows planner.Node, keys *Keys) (*Keys, error) {
+	parts := firstColumns(len(x.Parts))
+	root := &planner.Limit{Input: WithoutNulls(valuesOf(x, rows), parts), Limit: MaxHashed + 1}
+	return keys, query(ctx, root, read, func(b *columnar.Batch) error { keys.Add(b, parts); return nil })
 }

@@ -11,25 +11,37 @@ import (
 
 // Collisions fails if one of the transaction's staged rows shares a unique key with another row.
 func (k UniqueKeys) Collisions(ctx context.Context, query QueryFunc, read Read, table *catalog.Table) error {
-	return k.each(ctx, table, func(x *indexkey.Key, keys *Keys) error {
-		hashes := keys.hashesIn(x)
-		if !keys.Listed() {
-			own, all, err := ownHashes(ctx, query, read, x)
-			if hashes = own; err != nil || len(own) == 0 && !all {
-				return err
-			}
+	return k.each(ctx, table, func(x *indexkey.Key, keys *Keys) error { return collisionsIn(ctx, query, read, x, keys) })
+}
+
+// collisionsIn is Collisions for one index.
+func collisionsIn(ctx context.Context, query QueryFunc, read Read, x *indexkey.Key, keys *Keys) (err error) {
+	if !keys.Listed() { // The stored hashes may be from before a change of the key's types.
+		if keys, err = readValues(ctx, query, read, x, OwnRows(keyScan(x)), &Keys{many: true}); err != nil {
+			return err
 		}
-		root, err := collisionQuery(x, keys)
-		if root != nil {
-			err = query(ctx, root, read.seeking(x, hashes), func(b *columnar.Batch) error {
-				found, err := batchutil.Compact(b)
-				if err != nil || found.Len == 0 {
-					return err
-				}
-				return collisionOf(x, found)
-			})
-		}
+	}
+	return collisionsAmong(ctx, query, read, x, keys)
+}
+
+// collisionsAmong fails if a row of the transaction shares one of some values with another row.
+func collisionsAmong(ctx context.Context, query QueryFunc, read Read, x *indexkey.Key, values *Keys) error {
+	hashes := values.hashes
+	if values.Listed() {
+		hashes = values.hashesIn(x)
+	} else if len(hashes) == 0 && !values.all {
+		return nil
+	}
+	root, err := collisionQuery(x, values)
+	if root == nil {
 		return err
+	}
+	return query(ctx, root, read.seeking(x, hashes), func(b *columnar.Batch) error {
+		found, err := batchutil.Compact(b)
+		if err != nil || found.Len == 0 {
+			return err
+		}
+		return collisionOf(x, found)
 	})
 }
 

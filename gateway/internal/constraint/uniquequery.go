@@ -147,13 +147,13 @@ func WithoutPrepared(rows planner.Node) planner.Node {
 }
 
 // collisionQuery returns a query for one value that a row of the transaction shares with another row, or nil if there
-// can be none. keys holds the values of the transaction's rows. collisionOf interprets the result.
+// can be none. keys holds the values that may collide. collisionOf interprets the result.
 func collisionQuery(x *indexkey.Key, keys *Keys) (planner.Node, error) {
 	n, projection := len(x.Parts), slices.Concat(x.Columns, []int{planner.RowIDColumn})
 	rows, err := lookup(x, projection, keys)
 	switch {
 	case !keys.Listed():
-		all, own := valuesOf(x, scanOf(x.Table, projection)), valuesOf(x, OwnRows(scanOf(x.Table, projection)))
+		all, own := valuesOf(x, keyScan(x)), valuesOf(x, OwnRows(keyScan(x)))
 		rows = joinFirst(planner.SemiJoin, all, own, make([]bool, n))
 	case rows == nil:
 		return nil, err

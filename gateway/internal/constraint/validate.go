@@ -49,6 +49,8 @@ type Prepared struct {
 	Catalog func() *metastore.MetaSnapshot
 	// Checked is set if each statement has passed its own check. A violation is then due to a concurrent transaction.
 	Checked bool
+	// Prechecked is the result of Checker.Precheck, or nil.
+	Prechecked []*pb.TabletRange
 }
 
 // Validate checks the keys of a prepared write against the committed rows and the other prepared transactions.
@@ -71,7 +73,7 @@ func (k *Checker) Validate(ctx context.Context, w Prepared) error {
 		if !ok || table.Version != w.Table.Version {
 			return false, cluster.TabletsChanged(w.Table)
 		}
-		if err = w.Pending.Unique.Collisions(ctx, k.Queries(w.State), Read{Validation: &pb.Uncommitted{Prepared: w.Txn}}, w.Table.Over(table)); err == nil {
+		if err = w.validateUnique(ctx, k.Queries(w.State), w.Table.Over(table)); err == nil {
 			err = k.validateReferences(ctx, w)
 		}
 		return retry.NeedsReplan(err), err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"skein/flightproto/pb"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/twophase"
@@ -72,6 +73,9 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 			constrained = append(constrained, w)
 		}
 	}
+	for _, w := range constrained {
+		w.prechecked = w.precheck(ctx)
+	}
 	if len(constrained) > 0 {
 		commit.Validate = func(ctx context.Context) error {
 			for _, w := range constrained {
@@ -94,6 +98,20 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 		}
 	}
 	return err
+}
+
+// precheck calls constraint.Checker.Precheck for a large write that only adds rows. Any other write would usually collide
+// with the rows that it replaces.
+func (w *Writer) precheck(ctx context.Context) []*pb.TabletRange {
+	onlyAdds := w.deleted == 0 && w.OnConflict == pb.WriteHeader_ERROR
+	if !onlyAdds || w.pending.Unique.Listed() || !w.locksKeys() {
+		return nil
+	}
+	staged := w.stagedRows()
+	if len(staged) == 0 || slices.ContainsFunc(w.stagedParts(), func(p *writePart) bool { return p.inline != nil }) {
+		return nil
+	}
+	return w.cfg.Checker.Precheck(ctx, w.prepared(), staged)
 }
 
 // lockKeys locks the keys of autocommit writers. A writer with a parent transaction has had its keys locked by the
@@ -126,6 +144,7 @@ func (w *Writer) prepared() constraint.Prepared {
 	}
 	return constraint.Prepared{
 		State: w.opts.State, Txn: w.txn.id, Table: w.table, Pending: w.pending, Catalog: catalog, Checked: w.opts.ParentID != "",
+		Prechecked: w.prechecked,
 	}
 }
 

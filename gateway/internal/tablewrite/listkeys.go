@@ -30,10 +30,7 @@ func (w *Writer) listKeys(ctx context.Context) error {
 	if w.rows == 0 || w.rows > constraint.MaxHashed || !w.locksKeys() {
 		return nil
 	}
-	var staged []*pb.Uncommitted
-	for _, p := range w.stagedParts() {
-		staged = append(staged, &pb.Uncommitted{TabletId: uint64(p.tablet), Subtransactions: []*pb.Subtransaction{{Id: w.txn.id, Segments: p.result.GetSegments()}}})
-	}
+	staged := w.stagedRows()
 	read := constraint.KeyColumns(w.table)
 	scan := &planner.Scan{Table: w.table, Alias: w.table.Name, Projection: slices.Concat(read, []int{planner.RowIDColumn})}
 	var listed constraint.Pending
@@ -52,4 +49,16 @@ func (w *Writer) listKeys(ctx context.Context) error {
 		w.pending = listed
 	}
 	return err
+}
+
+// stagedRows names the staged rows of the write and of its subtransactions, for a query.
+func (w *Writer) stagedRows() (staged []*pb.Uncommitted) {
+	for _, p := range w.stagedParts() {
+		subs := slices.Clone(p.absorbs)
+		if n := p.result.GetSegments(); n > 0 {
+			subs = append(subs, &pb.Subtransaction{Id: w.txn.id, Segments: n})
+		}
+		staged = append(staged, &pb.Uncommitted{TabletId: uint64(p.tablet), Subtransactions: subs})
+	}
+	return staged
 }

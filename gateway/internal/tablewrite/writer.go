@@ -47,6 +47,8 @@ type Writer struct {
 	// differs only in these columns and the generated ones.
 	Assigned []int
 	pending  constraint.Pending
+	// prechecked is the result of precheck for the current attempt to commit.
+	prechecked []*pb.TabletRange
 	// OnConflict says what happens to a row whose key exists. Set it before the first
 	// Write.
 	OnConflict pb.WriteHeader_OnConflict

@@ -148,7 +148,7 @@ const PacedJobs Gate = 6
 // TransactionalSettings lets a transaction change the cluster's settings, as that of a restore does.
 const TransactionalSettings Gate = 6
 
-// SoughtKeys allows pb.StartRequest.Sought.
+// SoughtKeys allows pb.StartRequest.Sought and pb.Uncommitted.Prechecked, which narrow the validation of unique keys.
 const SoughtKeys Gate = 6
 
 // BlockedSegments gates the segments whose blocks are read one by one, and the encodings of those blocks.
