@@ -16,7 +16,7 @@ func TestLoadMeetsRowsCommittedAfterItsPrecheck(t *testing.T) {
 	const loaded = 40_000
 	load := fmt.Sprintf("INSERT INTO t SELECT i, i FROM generate_series(1, %d) g(i)", loaded)
 	for _, key := range []string{"(v)", "(abs(v), (v % 2)) WHERE v <> 0"} {
-		for _, others := range []int{0, 100, 20_000} { // The last are too many to be listed.
+		for _, others := range []int{0, 100, 20_000, loaded + 1} { // 20,000 are too many to be listed.
 			for _, collides := range []bool{true, false} {
 				harness.MustExec(t, admin, "DROP TABLE IF EXISTS t; CREATE TABLE t (id int PRIMARY KEY, v int) WITH (tablets = 3); CREATE UNIQUE INDEX ON t "+key)
 				harness.MustExec(t, rival, fmt.Sprintf("BEGIN; INSERT INTO t VALUES (0, 777); INSERT INTO t SELECT -i, 100000 + i FROM generate_series(1, %d) g(i)", others))

@@ -3,6 +3,7 @@ package cluster
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"skein/catalog"
 	"skein/flightproto"
@@ -94,8 +95,16 @@ func (s *Snapshot) Reported(id catalog.TabletID) bool {
 }
 
 // NewestStatus returns the status of the replica that has applied most among those on responsive workers, or nil.
-func (s *Snapshot) NewestStatus(id catalog.TabletID) (newest *flightproto.TabletStatus) {
+func (s *Snapshot) NewestStatus(id catalog.TabletID) *flightproto.TabletStatus {
+	return s.StatusSince(id, time.Time{})
+}
+
+// StatusSince is NewestStatus among the reports that have arrived since some time.
+func (s *Snapshot) StatusSince(id catalog.TabletID, since time.Time) (newest *flightproto.TabletStatus) {
 	for i := range s.reports {
+		if s.reports[i].statusAt.Before(since) {
+			continue
+		}
 		if r := s.reports[i].replicas.find(id); r != nil && !s.reports[i].silent && (newest == nil || r.Applied > newest.Applied) {
 			newest = r
 		}

@@ -43,9 +43,17 @@ func keyScan(x *indexkey.Key) planner.Node {
 	return scanOf(x.Table, slices.Concat(x.Columns, []int{planner.RowIDColumn}))
 }
 
-// readValues adds the values of some rows of keyScan to keys, and returns keys. It stops once they stand for all values.
-func readValues(ctx context.Context, query QueryFunc, read Read, x *indexkey.Key, rows planner.Node, keys *Keys) (*Keys, error) {
-	parts := firstColumns(len(x.Parts))
-	root := &planner.Limit{Input: WithoutNulls(valuesOf(x, rows), parts), Limit: MaxHashed + 1}
-	return keys, query(ctx, root, read, func(b *columnar.Batch) error { keys.Add(b, parts); return nil })
+// readValues adds the values of some rows of keyScan to keys, and returns keys. With more than most values, it returns Many.
+func readValues(ctx context.Context, query QueryFunc, read Read, x *indexkey.Key, rows planner.Node, keys *Keys, most int) (*Keys, error) {
+	parts, n := firstColumns(len(x.Parts)), 0
+	root := &planner.Limit{Input: WithoutNulls(valuesOf(x, rows), parts), Limit: int64(most) + 1}
+	err := query(ctx, root, read, func(b *columnar.Batch) error {
+		n += b.Rows()
+		keys.Add(b, parts)
+		return nil
+	})
+	if n > most {
+		return Many(), err
+	}
+	return keys, err
 }

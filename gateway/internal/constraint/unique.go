@@ -17,7 +17,7 @@ func (k UniqueKeys) Collisions(ctx context.Context, query QueryFunc, read Read, 
 // collisionsIn is Collisions for one index.
 func collisionsIn(ctx context.Context, query QueryFunc, read Read, x *indexkey.Key, keys *Keys) (err error) {
 	if !keys.Listed() { // The stored hashes may be from before a change of the key's types.
-		if keys, err = readValues(ctx, query, read, x, OwnRows(keyScan(x)), &Keys{many: true}); err != nil {
+		if keys, err = readValues(ctx, query, read, x, OwnRows(keyScan(x)), &Keys{many: true}, MaxHashed); err != nil {
 			return err
 		}
 	}

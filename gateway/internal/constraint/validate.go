@@ -50,7 +50,7 @@ type Prepared struct {
 	// Checked is set if each statement has passed its own check. A violation is then due to a concurrent transaction.
 	Checked bool
 	// Prechecked is the result of Checker.Precheck, or nil.
-	Prechecked []*pb.TabletRange
+	Prechecked Prechecked
 }
 
 // Validate checks the keys of a prepared write against the committed rows and the other prepared transactions.

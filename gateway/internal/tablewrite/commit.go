@@ -102,7 +102,7 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 
 // precheck calls constraint.Checker.Precheck for a large write that only adds rows. Any other write would usually collide
 // with the rows that it replaces.
-func (w *Writer) precheck(ctx context.Context) []*pb.TabletRange {
+func (w *Writer) precheck(ctx context.Context) constraint.Prechecked {
 	onlyAdds := w.deleted == 0 && w.OnConflict == pb.WriteHeader_ERROR
 	if !onlyAdds || w.pending.Unique.Listed() || !w.locksKeys() {
 		return nil
@@ -111,7 +111,11 @@ func (w *Writer) precheck(ctx context.Context) []*pb.TabletRange {
 	if len(staged) == 0 || slices.ContainsFunc(w.stagedParts(), func(p *writePart) bool { return p.inline != nil }) {
 		return nil
 	}
-	return w.cfg.Checker.Precheck(ctx, w.prepared(), staged)
+	checked, err := w.cfg.Checker.Precheck(ctx, w.prepared(), staged)
+	if err != nil && ctx.Err() == nil && sqlstate.CodeOf(err) != sqlstate.UniqueViolation {
+		w.cfg.Logger.Info("the early check of unique values failed, so the commit checks them all", "table", w.table.QualifiedName(), "err", err)
+	}
+	return checked
 }
 
 // lockKeys locks the keys of autocommit writers. A writer with a parent transaction has had its keys locked by the

@@ -48,7 +48,7 @@ type Writer struct {
 	Assigned []int
 	pending  constraint.Pending
 	// prechecked is the result of precheck for the current attempt to commit.
-	prechecked []*pb.TabletRange
+	prechecked constraint.Prechecked
 	// OnConflict says what happens to a row whose key exists. Set it before the first
 	// Write.
 	OnConflict pb.WriteHeader_OnConflict
