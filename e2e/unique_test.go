@@ -62,3 +62,25 @@ func competeForValues(t *testing.T, key string, rounds int) {
 		t.Errorf("%d inserts were acknowledged", inserted.Load())
 	}
 }
+
+// The lock for which an upsert waits moves to a new tablet.
+func TestUpsertWaitsThroughASplit(t *testing.T) {
+	t.Parallel()
+	server := harness.StartDev(t, ":memory:")
+	admin, holder, waiter := harness.Dial(t, server.Flight), harness.Dial(t, server.Flight), harness.Dial(t, server.Flight)
+	for _, action := range []string{"DO NOTHING", "(v) DO UPDATE SET v = -1"} {
+		harness.MustExec(t, admin, "DROP TABLE IF EXISTS t; CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE); INSERT INTO t VALUES (1, 1), (2, 2), (3, 3), (4, 4)")
+		harness.MustExec(t, holder, "BEGIN; INSERT INTO t VALUES (5, 7)")
+		harness.MustExec(t, waiter, "BEGIN ISOLATION LEVEL READ COMMITTED")
+		done, ctx := make(chan error, 1), harness.Context(t)
+		go func() { _, err := waiter.Exec(ctx, "INSERT INTO t VALUES (6, 7) ON CONFLICT "+action); done <- err }()
+		harness.Until(t, admin, "SELECT count(*) FROM skein.transactions WHERE state = 'waiting'", "1")
+		tablets, err := harness.Query(ctx, admin, "SELECT tablet_id FROM skein.tablets WHERE table_name = 't'")
+		harness.NoError(t, err)
+		harness.MustExec(t, admin, "CALL skein.split_tablet("+tablets[0]+")")
+		harness.MustExec(t, holder, "ROLLBACK")
+		harness.NoError(t, <-done)
+		harness.MustExec(t, waiter, "COMMIT")
+		harness.ExpectRows(t, admin, "SELECT id FROM t WHERE v = 7", "6")
+	}
+}

@@ -94,6 +94,10 @@ func (e *Executor) changeRows(ctx context.Context, env txn.Env, r Request, body 
 	a, id, next := attempts{in: env.Tx, target: r.Statement.Target}, r.ID, runAsIs
 	for n := 1; next != fail; n, next = n+1, a.after(err) {
 		r.ID = fmt.Sprintf("%s-%d", id, n)
+		// A lock that follows a replaced tablet always reports contention, so the same plan would conflict forever.
+		if next == runAsIs && txn.IsConflict(err) && e.hasOldTablets(r.Statement) {
+			next = planAgain
+		}
 		if next == planAgain {
 			a.replans++
 			before := layoutOf(r.Statement)
@@ -131,6 +135,15 @@ func layoutOf(st *compiler.Statement) (layout uint64) {
 		layout = max(layout, table.Layout)
 	}
 	return layout
+}
+
+// hasOldTablets reports whether a table that a statement changes or locks has got other tablets since it was bound.
+func (e *Executor) hasOldTablets(st *compiler.Statement) bool {
+	snap := e.cluster.Current()
+	return slices.ContainsFunc(targetsOf(st), func(bound *catalog.Table) bool {
+		now, ok := snap.TableByID(bound.ID)
+		return ok && now.Layout > bound.Layout
+	})
 }
 
 // attempt runs a statement once.
