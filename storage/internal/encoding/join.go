@@ -193,9 +193,6 @@ func (d *Directory) decode(blocks blockFunc) (*columnar.Vector, error) {
 	// A decoder may write a little past its strings. The ratio bounds what a malformed directory can allocate.
 	const overhang, maxRatio = 4 << 10, 1024
 	var a Assembly
-	if isText(d.dt) {
-		a.vector.Offsets = alloc.Uncleared[int32](d.rows + 1)
-	}
 	a.Reset(d.dt, d.rows)
 	if coltype.IsNumeric(d.dt) {
 		a.vector.Data = alloc.Uncleared[byte](numeric.WordBytes * d.rows)[:0]
