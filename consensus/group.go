@@ -180,7 +180,7 @@ func (g *group) recordApplied(index uint64, bytes int) {
 	keepAfter := g.truncateIndex
 	g.logBytes, g.truncateIndex = 0, 0
 	g.host.background(func(ctx context.Context) {
-		// dragonboat applies no entry during the truncation's sync. After this one, that has little left to write.
+		// dragonboat applies no entry while a truncation syncs the store. Syncing first keeps that pause short.
 		if bytes > bulkEntryBytes {
 			_ = g.host.cfg.Store.Sync() // The next sync returns the same error.
 		}

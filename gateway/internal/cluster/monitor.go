@@ -48,7 +48,7 @@ type Monitor struct {
 	kick     chan struct{} // asks for a round soon
 	commits  atomic.Int64  // since the last periodic round
 	reports  reports
-	// sizedBy returns when Sized stops waiting, which its first call decides.
+	// sizedBy returns the deadline of Sized. Its first call sets that deadline.
 	sizedBy func() time.Time
 }
 

@@ -16,7 +16,7 @@ import (
 // ReuseMemory makes the scanner's batches valid only until its next call of Next.
 func (s *Scanner) ReuseMemory() { s.reuse = true }
 
-// ReadLate is ReuseMemory, and leaves reading to Read. Until then a column of a batch is a well-formed placeholder.
+// ReadLate is ReuseMemory, and makes Next read no values. The caller gets those that it needs with Read.
 func (s *Scanner) ReadLate() { s.reuse, s.late = true, true }
 
 // Read reads the ascending rows sel, or all if sel is nil, of a column of the current batch. The column is a position in

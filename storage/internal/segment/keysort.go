@@ -15,7 +15,7 @@ type prefixedRow struct {
 	row    int32
 }
 
-// sortKeys returns the rows in key order, equal keys in row order. It calls yield about every millisecond.
+// sortKeys returns the rows in key order, equal keys in row order. It calls yield between its steps.
 func sortKeys(keys *catalog.Keys, yield func()) []int32 {
 	const comparisonsPerYield = 1 << 15
 	rows := make([]prefixedRow, keys.Len())
