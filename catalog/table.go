@@ -55,6 +55,8 @@ type Table struct {
 	HistoryRetention *time.Duration `json:"history_retention,omitempty"`
 	// TTL is set if old rows expire.
 	TTL *TTL `json:"ttl,omitempty"`
+	// SortKey is the order into which compaction brings the rows of each tablet, or nil. It needs the gate compat.SortKeys.
+	SortKey []SortColumn `json:"sort_key,omitempty"`
 	// Mirror is the id of the mirror that alone may change the rows and columns, or "". It needs the gate compat.MirroredTables.
 	Mirror string `json:"mirror,omitempty"`
 	// Layout is the metadata version that last changed the set of tablets. It is 0 while the table has the tablets that

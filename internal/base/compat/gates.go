@@ -153,3 +153,6 @@ const SoughtKeys Gate = 6
 
 // BlockedSegments gates the segments whose blocks are read one by one, and the encodings of those blocks.
 const BlockedSegments Gate = 6
+
+// SortKeys lets a table have a sort key, and compaction write sorted runs.
+const SortKeys Gate = 6
