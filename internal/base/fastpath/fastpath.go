@@ -19,9 +19,11 @@ const (
 	ClusteredGroups
 	// RuntimeFilter drops rows by the keys of a join above.
 	RuntimeFilter
+	// JSONPaths reads paths of a jsonb column as columns, and not its documents.
+	JSONPaths
 )
 
-var names = [...]string{"array join", "array groups", "coded groups", "key runs", "clustered groups", "runtime filter"}
+var names = [...]string{"array join", "array groups", "coded groups", "key runs", "clustered groups", "runtime filter", "json paths"}
 
 // Names lists the paths in the set that this build knows.
 func (s Set) Names() (list []string) {

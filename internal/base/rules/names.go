@@ -63,6 +63,7 @@ var (
 	ShareSubplans         = define("share_subplans")
 	JoinMovement          = define("join_movement")
 	LateColumns           = define("late_columns")
+	EarlyJSONPaths        = define("early_json_paths")
 )
 
 // The rules of distributed plans.
