@@ -89,6 +89,9 @@ func CanReference(child, parent arrow.DataType) bool {
 		exact := func(dt arrow.DataType) bool { return coltype.IsNumeric(dt) || arrow.IsDecimal(dt.ID()) }
 		return exact(child) && exact(parent)
 	}
+	if coltype.IsNetwork(child) {
+		return coltype.IsNetwork(parent)
+	}
 	return arrow.TypeEqual(child, parent) || arrow.IsSignedInteger(child.ID()) && arrow.IsSignedInteger(parent.ID())
 }
 

@@ -180,6 +180,10 @@ func parseType(s string, enums bool) (arrow.DataType, error) {
 		return JSON, nil
 	case "jsonb":
 		return JSONB, nil
+	case "inet":
+		return coltype.Inet, nil
+	case "cidr":
+		return coltype.CIDR, nil
 	case "unknown":
 		return Null, nil
 	}

@@ -212,7 +212,8 @@ func represent(v *Vector, want arrow.DataType) (*Vector, error) {
 		return representDecimal(v, w, w.Precision, w.Scale, mismatch)
 	case *arrow.TimestampType:
 		return representTimestamp(v, w, mismatch)
-	case *coltype.JSONType, *coltype.EnumType, *coltype.NumericType: // the bytes are not validated: a client's data needs a cast
+	case *coltype.JSONType, *coltype.EnumType, *coltype.NumericType, *coltype.NetworkType:
+		// The bytes are not validated: a client's data needs a cast.
 		if v.Type.ID() == coltype.StorageType(want).ID() {
 			out := *v
 			if out.Type = want; v.Dict != nil {

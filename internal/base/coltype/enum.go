@@ -121,7 +121,10 @@ func MapEnums(dt arrow.DataType, replace func(*EnumType) arrow.DataType) arrow.D
 	return MapParts(dt, func(_ int, part arrow.DataType) arrow.DataType { return MapEnums(part, replace) })
 }
 
-// LabelType returns dt with text in place of each enum type. A cast to it yields the labels.
+// HasLabels reports whether dt contains an enum or a network type. Arrow clients and files get the text of such values.
+func HasLabels(dt arrow.DataType) bool { return HasEnum(dt) || HasNetwork(dt) }
+
+// LabelType returns dt with text in place of each enum or network type. A cast to it yields the labels and the addresses.
 func LabelType(dt arrow.DataType) arrow.DataType {
-	return MapEnums(dt, func(*EnumType) arrow.DataType { return arrow.BinaryTypes.String })
+	return MapEnums(NetworksAsText(dt), func(*EnumType) arrow.DataType { return arrow.BinaryTypes.String })
 }

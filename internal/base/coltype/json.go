@@ -66,9 +66,11 @@ func contains(dt arrow.DataType, test func(arrow.DataType) bool) bool {
 	return test(dt)
 }
 
-func isExtension(dt arrow.DataType) bool { return IsJSON(dt) || IsEnum(dt) || IsNumeric(dt) }
+func isExtension(dt arrow.DataType) bool {
+	return IsJSON(dt) || IsEnum(dt) || IsNumeric(dt) || IsNetwork(dt)
+}
 
-// StorageType returns dt with utf8 in place of each JSON or enum type, and binary in place of each numeric.
+// StorageType returns dt with utf8 in place of each JSON or enum type, and binary in place of each numeric or network type.
 func StorageType(dt arrow.DataType) arrow.DataType {
 	if !contains(dt, isExtension) {
 		return dt
@@ -80,8 +82,8 @@ func StorageType(dt arrow.DataType) arrow.DataType {
 		return &arrow.DictionaryType{IndexType: t.IndexType, ValueType: StorageType(t.ValueType)}
 	case *arrow.StructType:
 		return arrow.StructOf(storageFields(t.Fields())...)
-	case *NumericType:
-		return t.Storage
+	case *NumericType, *NetworkType:
+		return arrow.BinaryTypes.Binary
 	}
 	return arrow.BinaryTypes.String
 }

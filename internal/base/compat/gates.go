@@ -121,6 +121,9 @@ const Numerics Gate = 6
 // NewerForms gates the stored SQL that release 0.5 cannot bind, or binds with another meaning.
 const NewerForms Gate = 6
 
+// NetworkTypes gates the types inet and cidr, in plans and definitions.
+const NetworkTypes Gate = 6
+
 // ReroutedWrites gates the messages by which a transaction's rows follow a split or a merge.
 const ReroutedWrites Gate = 6
 

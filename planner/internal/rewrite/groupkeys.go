@@ -64,7 +64,8 @@ func costliestFirst(columns []int, fields []arrow.Field) []int {
 // carried reports whether ANY_VALUE keeps values of a type.
 func carried(dt arrow.DataType) bool {
 	switch catalog.PhysicalType(dt).(type) {
-	case *arrow.BooleanType, *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType, *coltype.NumericType:
+	case *arrow.BooleanType, *arrow.StringType, *arrow.BinaryType, *coltype.JSONType, *coltype.EnumType, *coltype.NumericType,
+		*coltype.NetworkType:
 		return true
 	case arrow.NestedType:
 		return false

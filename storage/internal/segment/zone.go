@@ -215,8 +215,8 @@ func boundValue(dt arrow.DataType, key []byte, exact bool) any {
 	if exact {
 		return catalog.KeyValue(dt, key)
 	}
-	if coltype.IsNumeric(dt) {
-		return nil // the digits have been cut
+	if coltype.IsNumeric(dt) || coltype.IsNetwork(dt) {
+		return nil // what is left of the key is no value
 	}
 	if len(key) < 2 || bytes.IndexByte(key, 0) >= 0 {
 		return nil // an escape may have been cut
