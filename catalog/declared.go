@@ -40,8 +40,8 @@ func (c *Column) TextKind() TextKind {
 	return c.Declared.Text
 }
 
-// IndexOptions are the clauses of an index that affect neither lookups nor uniqueness. They are stored because
-// migration tools compare them with their models. Any non-zero value needs the gate compat.DeclaredTypes.
+// IndexOptions are the further clauses of an index. Except in a keyless index they have no effect, and are stored
+// because migration tools compare them with their models. Any non-zero value needs the gate compat.DeclaredTypes.
 type IndexOptions struct {
 	// Method is the name after USING, or "" for btree.
 	Method string `json:"method,omitempty"`
@@ -61,6 +61,8 @@ type KeyOptions struct {
 	Collation  string `json:"collation,omitempty"`
 	// Class is the name of the operator class.
 	Class string `json:"class,omitempty"`
+	// Parameters is the SQL between the parentheses after the class. Only a keyless index has any.
+	Parameters string `json:"parameters,omitempty"`
 }
 
 // IsZero reports whether the index has no option.

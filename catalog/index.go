@@ -35,7 +35,7 @@ type Index struct {
 	NotValid bool `json:"not_valid,omitempty"`
 	// Comment is the text of COMMENT ON CONSTRAINT.
 	Comment string `json:"comment,omitempty"`
-	// Options are stored only so that the system tables can show them.
+	// Options has the method, the operator classes and the other clauses.
 	Options IndexOptions `json:"options,omitzero"`
 }
 

@@ -51,7 +51,7 @@ func New(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, er
 	}
 	r := &Rules{table: t, budget: budget, domains: domains}
 	for _, x := range t.Indexes {
-		if !x.Computed() {
+		if !x.Computed() || x.Keyless() {
 			continue
 		}
 		key, err := indexkey.Of(ctx, t, x)

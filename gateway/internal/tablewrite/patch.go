@@ -55,7 +55,8 @@ func NewPatch(ctx context.Context, table *catalog.Table, assigned []int) (*Patch
 		}
 	}
 	for _, x := range table.Indexes {
-		if columns := table.Ordinals(x.Columns); (x.Unique || x.Computed()) && table.MayChange(columns, assigned) {
+		checked := x.Unique || x.Computed() && !x.Keyless()
+		if columns := table.Ordinals(x.Columns); checked && table.MayChange(columns, assigned) {
 			rules.Indexes = append(rules.Indexes, x)
 			need(columns)
 		}

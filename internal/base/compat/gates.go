@@ -159,3 +159,6 @@ const BlockedSegments Gate = 6
 
 // SortKeys lets a table have a sort key, and compaction write sorted runs.
 const SortKeys Gate = 6
+
+// IndexMethods gates the indexes with the methods gin, gist and brin, and the extensions pg_trgm and btree_gin.
+const IndexMethods Gate = 6

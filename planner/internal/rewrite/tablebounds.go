@@ -49,7 +49,9 @@ func (s Subqueries) isLargeScan(n logical.Node) bool {
 	isAmong := func(key, fixed []int) bool {
 		return len(key) > 0 && !slices.ContainsFunc(key, func(c int) bool { return !slices.Contains(fixed, c) })
 	}
-	usesIndex := slices.ContainsFunc(scan.Table.Indexes, func(x catalog.Index) bool { return !x.Computed() && isAmong(x.Columns, ids) })
+	usesIndex := slices.ContainsFunc(scan.Table.Indexes, func(x catalog.Index) bool {
+		return !x.Computed() && !x.Keyless() && isAmong(x.Columns, ids)
+	})
 	return !usesIndex && !isAmong(scan.Table.PrimaryKey, ordinals)
 }
 

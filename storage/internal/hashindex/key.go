@@ -49,7 +49,7 @@ func appendNew(keys []Key, key Key, index string) []Key {
 // hashKeys returns all columns of each plain index, and then its first column alone.
 func hashKeys(table *catalog.Table) (keys []Key) {
 	for _, x := range table.Indexes {
-		if !x.Computed() {
+		if !x.Computed() && !x.Keyless() {
 			keys = appendNew(appendNew(keys, plainKey(table, x.Columns), x.Name), plainKey(table, x.Columns[:1]), x.Name)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 // computed index, and its first part alone.
 func hashedKeys(ctx context.Context, t *catalog.Table) (keys []*indexkey.Key, err error) {
 	for _, x := range t.Indexes {
-		if !x.Computed() {
+		if !x.Computed() || x.Keyless() {
 			continue
 		}
 		key, err := indexkey.Of(ctx, t, x)
