@@ -140,6 +140,14 @@ func narrowDecimal(v, wide *Vector) error {
 	return nil
 }
 
+// validRange returns the positions of a row's elements. A NULL has none, whatever its offsets are.
+func validRange(a array.ListLike, row int) (from, to int64) {
+	if a.IsNull(row) {
+		return 0, 0
+	}
+	return a.ValueOffsets(row)
+}
+
 func fillStruct(v *Vector, a *array.Struct) error {
 	for i := range a.NumField() {
 		c, err := natural(a.Field(i))
@@ -167,18 +175,29 @@ func fillList(v *Vector, a array.ListLike) error {
 		return err
 	}
 	v.Offsets = make([]int32, v.Len+1)
-	var rows []int32
+	var first, total int64
+	adjacent := true // whether the elements of the valid rows are one range of values
 	for i := range v.Len {
-		if !a.IsNull(i) {
-			from, to := a.ValueOffsets(i)
-			if int64(len(rows))+to-from > maxElements {
+		if from, to := validRange(a, i); from < to {
+			if total == 0 {
+				first = from
+			}
+			adjacent = adjacent && from == first+total && to <= int64(values.Len)
+			if total += to - from; total > maxElements {
 				return tooManyElements()
 			}
-			for j := from; j < to; j++ {
-				rows = append(rows, int32(j))
-			}
 		}
-		v.Offsets[i+1] = int32(len(rows))
+		v.Offsets[i+1] = int32(total)
+	}
+	if adjacent && Width(values.Type) > 0 && !values.Const {
+		v.Children = []*Vector{values.Slice(int(first), int(first+total))}
+		return nil
+	}
+	rows := make([]int32, 0, total)
+	for i := range v.Len {
+		for j, to := validRange(a, i); j < to; j++ {
+			rows = append(rows, int32(j))
+		}
 	}
 	elements, err := takeRows(values, rows, nil)
 	if err != nil {

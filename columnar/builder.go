@@ -208,10 +208,8 @@ func (b *Builder) AppendRow(v *Vector, row int) error {
 		return b.AppendBytes(v.Data[i*b.width : (i+1)*b.width])
 	case b.v.Offsets != nil:
 		child := b.children[0]
-		for j := v.Offsets[i]; j < v.Offsets[i+1]; j++ {
-			if err := child.AppendRow(v.Children[0], int(j)); err != nil {
-				return err
-			}
+		if err := child.AppendRange(v.Children[0], int(v.Offsets[i]), int(v.Offsets[i+1])); err != nil {
+			return err
 		}
 		b.v.Offsets = append(b.v.Offsets, int32(child.Len()))
 	default:

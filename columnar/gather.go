@@ -175,14 +175,25 @@ func gatherWords(dst, v *Vector, sel []int32, reuse *Vector) bool {
 
 func gatherList(dst, v *Vector, sel []int32) {
 	dst.Offsets = make([]int32, len(sel)+1)
-	var rows []int32
 	for k, i := range sel {
+		dst.Offsets[k+1] = dst.Offsets[k] + v.Offsets[i+1] - v.Offsets[i]
+	}
+	elements, total := v.Children[0], int(dst.Offsets[len(sel)])
+	if width := Width(elements.Type); width > 0 && !elements.Const && elements.Valid == nil {
+		data := resize(nil, total*width)
+		for k, i := range sel {
+			copy(data[int(dst.Offsets[k])*width:], elements.Data[int(v.Offsets[i])*width:int(v.Offsets[i+1])*width])
+		}
+		dst.Children = []*Vector{{Type: elements.Type, Len: total, Data: data}}
+		return
+	}
+	rows := make([]int32, 0, total)
+	for _, i := range sel {
 		for j := v.Offsets[i]; j < v.Offsets[i+1]; j++ {
 			rows = append(rows, j)
 		}
-		dst.Offsets[k+1] = int32(len(rows))
 	}
-	dst.Children = []*Vector{Gather(v.Children[0], rows, nil)}
+	dst.Children = []*Vector{Gather(elements, rows, nil)}
 }
 
 // Clone returns a copy that shares nothing with v but the dictionary, which is
