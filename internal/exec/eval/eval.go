@@ -248,7 +248,11 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 	if f == nil {
 		return nil, sqlstate.New(sqlstate.UndefinedFunction, "function %s does not exist", x.Func)
 	}
-	args, err := c.compileAll(x.Args)
+	operands := x.Args
+	if f.ReadsReals {
+		operands = withoutWidening(operands)
+	}
+	args, err := c.compileAll(operands)
 	if err != nil {
 		return nil, err
 	}

@@ -50,8 +50,10 @@ type Function struct {
 	// determines their result types.
 	Internal bool
 	// Total kernels fail seldom or never, so they may run on every entry of a dictionary.
-	Total     bool
-	Overloads []Overload
+	Total bool
+	// ReadsReals says that the kernel also takes a list of reals for a list of doubles, so the evaluator skips that cast.
+	ReadsReals bool
+	Overloads  []Overload
 }
 
 // Overload is one signature of a function.
