@@ -109,5 +109,6 @@ func (d FormerDefinition) Over(stored *Table, at uint64) *Table {
 	t.Columns = slices.DeleteFunc(slices.Clone(d.Columns), func(c Column) bool { return c.Added > at })
 	t.PrimaryKey, t.Partitioning.Columns = t.SameColumns(stored, stored.PrimaryKey), t.SameColumns(stored, stored.Partitioning.Columns)
 	t.Checks, t.Indexes, t.ForeignKeys, t.TTL, t.Lock = nil, nil, nil, nil, nil
+	t.SortKey = t.FitSortKey(stored.SortKey)
 	return &t
 }

@@ -74,6 +74,11 @@ type TabletStatus struct {
 	// All rows below EndRow were committed by LastCommit.
 	FirstRow uint64 `json:"first_row,omitempty"`
 	EndRow   uint64 `json:"end_row,omitempty"`
+	// SortedRows are the rows in the replica's SortedRuns, which are ordered by SortKey. That is the table's key as the
+	// replica knows it.
+	SortKey    []catalog.SortColumn `json:"sort_key,omitempty"`
+	SortedRows uint64               `json:"sorted_rows,omitempty"`
+	SortedRuns int                  `json:"sorted_runs,omitempty"`
 	// Oldest is the least timestamp at which the replica can be read. It is 0 if no history is gone.
 	Oldest uint64 `json:"oldest,omitempty"`
 	// LastCommit is the greatest commit timestamp that the replica has applied. Release 0.4 neither sets nor reads it.

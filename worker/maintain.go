@@ -70,7 +70,7 @@ func (s *Server) caughtUp(ctx context.Context, work *flightproto.Maintenance) (m
 	if !hosted || !exists || tablet.Table().ID != table.ID {
 		return nil, fmt.Errorf("tablet %d: %w", work.Tablet, consensus.ErrTabletNotHere)
 	}
-	if tablet.Table().Version < table.Version {
+	if table.Supersedes(tablet.Table()) {
 		return tablet, tablet.SetTable(table)
 	}
 	return tablet, nil

@@ -19,6 +19,7 @@ func fillTables(s *State, r *rows) {
 			setText("ddl", func() string { return skeinText(s).Create(t) }).set("primary_key", columnNames(t, t.PrimaryKey)).
 			set("partition_kind", string(t.Partitioning.Kind)).set("partition_columns", columnNames(t, t.Partitioning.Columns)).
 			set("buckets", unlessZero(t.Partitioning.Buckets)).set("tablets", len(t.Tablets)).set("replicas", t.Replicas).setSize(s, t, stats.Rows, stats.Bytes)
+		setSorting(s, r, t)
 	}
 }
 

@@ -43,8 +43,9 @@ const (
 
 	AlterHistoryRetention AlterKind = "history_retention"
 	AlterTTL              AlterKind = "ttl"
-	AlterMirror           AlterKind = "mirror"  // to NewName; it needs the gate compat.MirroredTables
-	AlterRefresh          AlterKind = "refresh" // it needs the gate compat.MaintainedViews
+	AlterMirror           AlterKind = "mirror"   // to NewName; it needs the gate compat.MirroredTables
+	AlterRefresh          AlterKind = "refresh"  // it needs the gate compat.MaintainedViews
+	AlterSortKey          AlterKind = "sort_key" // it needs the gate compat.SortKeys
 )
 
 // The kinds that change row-level security. They need the gate compat.RowSecurity.
@@ -91,6 +92,8 @@ type AlterAction struct {
 	// Retention is the value of AlterHistoryRetention, and TTL that of AlterTTL. Nil resets the option.
 	Retention *time.Duration `json:"retention,omitempty"`
 	TTL       *catalog.TTL   `json:"ttl,omitempty"`
+	// SortKey is the value of AlterSortKey. Nil resets the option. A slice would make AlterAction incomparable.
+	SortKey *[]catalog.SortColumn `json:"sort_key,omitempty"`
 	// Refresh is the value of AlterRefresh. Nil resets all its options.
 	Refresh *catalog.RefreshOptions `json:"refresh,omitempty"`
 	// Policy has what the action sets of the policy Name.

@@ -88,6 +88,11 @@ func TableOptions(t *catalog.Table) []TableOption {
 	return ddltext.TableOptions(t)
 }
 
+// FormatSortKey writes the value of the option sort_key, or "" for a table without one.
+func FormatSortKey(t *catalog.Table) string {
+	return ddltext.FormatSortKey(t)
+}
+
 // TableOption is an entry of a table's WITH clause.
 type TableOption = ddltext.TableOption
 
@@ -162,6 +167,7 @@ const (
 	SetHistoryRetention = tabledef.SetHistoryRetention
 	SetMirror           = tabledef.SetMirror
 	SetTTL              = tabledef.SetTTL
+	SetSortKey          = tabledef.SetSortKey
 
 	SetRowSecurity   = tabledef.SetRowSecurity
 	ForceRowSecurity = tabledef.ForceRowSecurity

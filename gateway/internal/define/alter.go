@@ -128,10 +128,14 @@ func failsWriters(plan *bind.AlterPlan, t *catalog.Table) bool {
 func alterRequest(plan *bind.AlterPlan, t *catalog.Table) metastore.AlterTable {
 	request := metastore.AlterTable{ID: t.ID, Restores: plan.Past != nil, Mirror: t.Mirror}
 	for _, a := range plan.Actions {
-		request.Actions = append(request.Actions, metastore.AlterAction{
+		action := metastore.AlterAction{
 			Kind: alterKinds[a.Kind], Name: a.Name, NewName: a.NewName, Column: a.Column, Quiet: a.Quiet, On: a.On, Replicas: a.Replicas, Cascade: a.Cascade,
 			Retention: a.Retention, TTL: a.TTL, Refresh: a.Refresh, Policy: a.Policy,
-		})
+		}
+		if a.Kind == bind.SetSortKey && plan.Table.HasSortKey() {
+			action.SortKey = &plan.Table.SortKey
+		}
+		request.Actions = append(request.Actions, action)
 	}
 	if plan.Method >= bind.ByDefinition {
 		request.Definition = &metastore.Definition{
@@ -155,6 +159,7 @@ var alterKinds = map[bind.AlterKind]metastore.AlterKind{
 	bind.SetTTL:              metastore.AlterTTL,
 	bind.SetMirror:           metastore.AlterMirror,
 	bind.SetRefresh:          metastore.AlterRefresh,
+	bind.SetSortKey:          metastore.AlterSortKey,
 
 	bind.SetRowSecurity:   metastore.AlterRowSecurity,
 	bind.ForceRowSecurity: metastore.AlterForceRowSecurity,

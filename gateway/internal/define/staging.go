@@ -39,6 +39,11 @@ func (e *Executor) Stage(ctx context.Context, env txn.Env, call *bind.Call) erro
 		return sqlstate.New(sqlstate.ObjectNotInState, "the deferrable constraints of %q cannot be restored while the cluster's upgrade is not finalized", r.Table.Name).
 			WithHint("Run skein admin upgrade finalize.")
 	}
+	if r.Table != nil && r.Table.HasSortKey() {
+		if err := e.cluster.RequireGate(compat.SortKeys, "the sort key of "+catalog.QuoteIdent(r.Table.Name)); err != nil {
+			return err
+		}
+	}
 	numerics := err == nil && staging.HasNumerics([]*catalog.Table{r.Table}, []*catalog.Object{r.Object})
 	if numerics && !e.cluster.Current().Meta.Compatibility.Open(compat.Numerics) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the type numeric cannot be restored while the cluster's upgrade is not finalized").
@@ -162,6 +167,9 @@ func (e *Executor) stageDefinition(ctx context.Context, env txn.Env, r staging.R
 	request.Actions = []metastore.AlterAction{{Kind: metastore.AlterHistoryRetention, Retention: t.HistoryRetention}}
 	if t.TTL != nil {
 		request.Actions = append(request.Actions, metastore.AlterAction{Kind: metastore.AlterTTL, TTL: t.TTL})
+	}
+	if t.HasSortKey() {
+		request.Actions = append(request.Actions, metastore.AlterAction{Kind: metastore.AlterSortKey, SortKey: &t.SortKey})
 	}
 	return e.ddl.WithParentsLocked(ctx, env, parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
 		request.Definition.ParentLocks = locks
@@ -315,6 +323,9 @@ func fitStaged(meta *metastore.MetaSnapshot, t, staged *catalog.Table) error {
 		return a.ID == b.ID && a.Name == b.Name && catalog.TypeName(a.Type) == catalog.TypeName(b.Type)
 	}) {
 		return misfit("it has other columns")
+	}
+	if len(t.FitSortKey(t.SortKey)) < len(t.SortKey) {
+		return misfit("its sort key has a missing or unsortable column")
 	}
 	for _, check := range t.Checks {
 		if slices.Contains(t.Ordinals(check.Columns), -1) {

@@ -55,6 +55,7 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 	if !changed {
 		return s.Accepted(record.Table)
 	}
+	t.SortKey = t.FitSortKey(t.SortKey)
 	if err := cmp.Or(tablecheck.Table(&t), checkTTL(s.tables, r.ID, &t), checkMirrored(s.tables, record.Table, &t), updateCopies(s, &t)); err != nil {
 		return metastore.Reject(err)
 	}
@@ -111,14 +112,20 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 	}
 	t.ACL = withoutDroppedColumns(&t)
 	s.Counters.Version++
-	// Running plans and writes do not depend on the number of replicas.
-	if r.Definition != nil || slices.ContainsFunc(r.Actions, func(a metastore.AlterAction) bool { return a.Kind != metastore.AlterReplicas }) {
+	if r.Definition != nil || slices.ContainsFunc(r.Actions, outdatesPlans) {
 		t.Version = s.Counters.Version
+	} else if !slices.Equal(t.SortKey, record.Table.SortKey) {
+		t.SortKeyVersion = s.Counters.Version
 	}
 	s.tables.Release(tableset.Name{Schema: record.Table.Schema, Name: record.Table.Name})
 	s.tables.Put(&tableset.Record{Table: &t, CreatedUnixMS: record.CreatedUnixMS})
 	s.sequences.apply(sequences)
 	return s.Accepted(s.tables.Stored(t.ID).Table)
+}
+
+// outdatesPlans reports whether running plans and writes may depend on what an action changes.
+func outdatesPlans(a metastore.AlterAction) bool {
+	return a.Kind != metastore.AlterReplicas && a.Kind != metastore.AlterSortKey
 }
 
 // checkOutlasts refuses to alter a materialized view that depends on itself, if dropping the broken
@@ -168,6 +175,8 @@ func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.
 		changed := !reflect.DeepEqual(t.TTL, a.TTL)
 		t.TTL = a.TTL
 		return changed, nil
+	case metastore.AlterSortKey:
+		return setSortKey(t, *cmp.Or(a.SortKey, new([]catalog.SortColumn)))
 	case metastore.AlterRefresh:
 		return setRefresh(t, a.Refresh)
 	case metastore.AlterMirror:
@@ -180,6 +189,16 @@ func alter(s *Set, t *catalog.Table, a *metastore.AlterAction) (bool, *sqlstate.
 		return changed, nil
 	}
 	return false, sqlstate.New(sqlstate.InvalidParameter, "unknown way %q to alter a table", a.Kind)
+}
+
+// setSortKey replaces the sort key, unless another statement has locked the table or dropped a column of the key.
+func setSortKey(t *catalog.Table, key []catalog.SortColumn) (bool, *sqlstate.Error) {
+	if t.Lock != nil || len(t.FitSortKey(key)) < len(key) {
+		return false, concurrentChange(t)
+	}
+	changed := !slices.Equal(t.SortKey, key)
+	t.SortKey = key
+	return changed, nil
 }
 
 // setRefresh replaces the refresh options of a materialized view.

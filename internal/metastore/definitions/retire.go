@@ -117,6 +117,7 @@ func (s *Set) RevertRetired(before *Set, changes []metastore.CatalogChange) {
 			t := r.Table
 			t.Columns, t.NextColumnID, t.PrimaryKey, t.Partitioning = was.Columns, was.NextColumnID, was.PrimaryKey, was.Partitioning
 			t.KeyName, t.Checks, t.Indexes, t.ForeignKeys, t.TTL = was.KeyName, was.Checks, was.Indexes, keys, was.TTL
+			t.SortKey = was.SortKey
 			r.Retired = &end
 		})
 	}

@@ -141,14 +141,17 @@ func alterView(s *Set, old *catalog.Table, actions []metastore.AlterAction) meta
 // checkViewAction refuses an action that would make a view differ from its query.
 func checkViewAction(t *catalog.Table, kind metastore.AlterKind) *sqlstate.Error {
 	renames := kind == metastore.AlterRenameTable || kind == metastore.AlterRenameColumn || kind == metastore.AlterSetSchema
-	if t.View == nil || renames || t.View.Materialized && (kind == metastore.AlterReplicas || kind == metastore.AlterAutoSplit || kind == metastore.AlterHistoryRetention || kind == metastore.AlterRefresh) {
+	onStorage := slices.Contains([]metastore.AlterKind{
+		metastore.AlterReplicas, metastore.AlterAutoSplit, metastore.AlterHistoryRetention, metastore.AlterRefresh, metastore.AlterSortKey,
+	}, kind)
+	if t.View == nil || renames || t.View.Materialized && onStorage {
 		return nil
 	}
 	return sqlstate.New(sqlstate.WrongObjectType, "%s is a %s, not a table", t.QualifiedName(), t.Kind())
 }
 
 // checkPublished checks a hidden table t against the relation old that it replaces,
-// which may be nil. A refreshed materialized view takes old's definition, indexes and comments.
+// which may be nil. A refreshed materialized view takes old's definition, indexes, sort key and comments.
 func checkPublished(s *Set, old, t *catalog.Table, replace bool) *sqlstate.Error {
 	switch {
 	case old != nil && old.Kind() != t.Kind():
@@ -173,6 +176,6 @@ func checkPublished(s *Set, old, t *catalog.Table, replace bool) *sqlstate.Error
 	}
 	definition := *old.View
 	definition.Unpopulated = t.View.Unpopulated
-	t.View, t.Comment, t.Columns, t.Indexes = &definition, old.Comment, old.Columns, indexes
+	t.View, t.Comment, t.Columns, t.Indexes, t.SortKey = &definition, old.Comment, old.Columns, indexes, old.SortKey
 	return nil
 }

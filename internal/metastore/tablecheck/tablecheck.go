@@ -99,10 +99,24 @@ func Table(t *catalog.Table) *sqlstate.Error {
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "the ttl of table %s needs its timestamp or date column", name)
 		}
 	}
+	if err := validateSortKey(t); err != nil {
+		return err
+	}
 	if t.Kind() == catalog.KindView {
 		return nil
 	}
 	return validateLayout(t)
+}
+
+func validateSortKey(t *catalog.Table) *sqlstate.Error {
+	if len(t.FitSortKey(t.SortKey)) < len(t.SortKey) {
+		return sqlstate.New(sqlstate.InvalidTableDefinition, "the sort key of table %s has a missing or unsortable column", t.QualifiedName())
+	}
+	var ordinals []int
+	for _, c := range t.SortKey {
+		ordinals = append(ordinals, t.ColumnByID(c.Column))
+	}
+	return validateOrdinals(t, "sort key", ordinals)
 }
 
 func validateOrdinals(t *catalog.Table, what string, ordinals []int) *sqlstate.Error {

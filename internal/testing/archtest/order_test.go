@@ -26,7 +26,7 @@ var order = strings.Fields(`
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/calendar
 	internal/exec/kernel internal/exec/rowstore internal/exec/regex internal/exec/numformat internal/exec/doubledouble internal/exec/numericmath
 
-	internal/aggregate
+	internal/aggregate internal/sortkey
 
 	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
 	planner/internal/rewrite planner internal/viewdelta

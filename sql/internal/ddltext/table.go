@@ -144,7 +144,7 @@ func TableOptions(t *catalog.Table) []TableOption {
 	if t.ManualSplit {
 		options = append(options, TableOption{Name: "auto_split", Value: "false"})
 	}
-	return slices.Concat(options, refreshOptions(t), lifetimeOptions(t))
+	return slices.Concat(options, sortOptions(t), refreshOptions(t), lifetimeOptions(t))
 }
 
 // formatSplits writes the split points of range tablets, if they are values of a single column.

@@ -45,7 +45,8 @@ func createView(v *catalog.Table, query string) string {
 		kind, name = "TEMPORARY VIEW", QuoteIdent(v.Name)
 	}
 	var out strings.Builder
-	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(slices.Concat(refreshOptions(v), lifetimeOptions(v), ViewOptions(v))), query)
+	options := slices.Concat(sortOptions(v), refreshOptions(v), lifetimeOptions(v), ViewOptions(v))
+	fmt.Fprintf(&out, "CREATE %s %s%s AS %s", kind, name, viewColumnList(v)+formatWith(options), query)
 	formatCreateIndexes(&out, v, name)
 	return out.String()
 }

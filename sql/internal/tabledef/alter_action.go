@@ -29,6 +29,7 @@ const (
 	SetTTL              AlterKind = "set ttl"
 	SetMirror           AlterKind = "set mirror"
 	SetRefresh          AlterKind = "set refresh"
+	SetSortKey          AlterKind = "set sort_key" // In an AlterPlan, its value is the key of the plan's Table.
 
 	AlterColumn      AlterKind = "alter column"
 	AlterConstraint  AlterKind = "alter constraint" // ADD, ALTER, DROP or VALIDATE
@@ -75,7 +76,8 @@ type AlterAction struct {
 	cmd   *pgquery.AlterTableCmd // has the clauses that Plan binds against the table
 	index *pgquery.IndexStmt     // of AddIndex
 
-	refresh refreshChange // of SetRefresh
+	refresh refreshChange    // of SetRefresh
+	sortKey *pgquery.DefElem // of SetSortKey, nil for RESET
 }
 
 // changesIndex reports whether the action creates, renames or drops an index of t.
@@ -191,6 +193,8 @@ func (b *Binder) setOption(def *pgquery.DefElem, ttl ttlOptions) (action AlterAc
 	case catalog.MirrorOption:
 		action.Kind = SetMirror
 		action.NewName, err = b.mirrorOption(def)
+	case catalog.SortKeyOption:
+		action.Kind, action.sortKey = SetSortKey, def
 	case "replicas":
 		action.Kind = SetReplicas
 		action.Replicas, err = b.IntOption(def, 1, maxReplicas)
@@ -201,7 +205,8 @@ func (b *Binder) setOption(def *pgquery.DefElem, ttl ttlOptions) (action AlterAc
 		action.Kind, action.ttl, ttl[def.Defname] = SetTTL, &ttl, def
 	default:
 		err = b.Unsupported(def.Location, "ALTER TABLE ... SET of the option %s", def.Defname).
-			WithHint("SET takes replicas, auto_split, %s. A materialized view has %s.", strings.Join(lifetimeOptions, ", "), strings.Join(refreshOptions, ", "))
+			WithHint("SET takes replicas, auto_split, sort_key, %s. A materialized view has %s.",
+				strings.Join(lifetimeOptions, ", "), strings.Join(refreshOptions, ", "))
 	}
 	return action, err
 }
@@ -218,6 +223,8 @@ func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterA
 		return AlterAction{Kind: SetRefresh, refresh: refreshChange{def: def, reset: true}}, nil
 	case catalog.MirrorOption:
 		return AlterAction{Kind: SetMirror}, nil
+	case catalog.SortKeyOption:
+		return AlterAction{Kind: SetSortKey}, nil
 	case catalog.HistoryRetentionSetting:
 		return AlterAction{Kind: SetHistoryRetention}, nil
 	case catalog.TTLOption, catalog.TTLColumnOption, catalog.TTLZoneOption:
@@ -228,7 +235,7 @@ func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterA
 		return AlterAction{Kind: SetTTL}, nil
 	}
 	return AlterAction{}, b.Unsupported(def.Location, "ALTER TABLE ... RESET of the option %s", def.Defname).
-		WithHint("RESET takes auto_split, history_retention, mirror, refresh, refresh_every and ttl.")
+		WithHint("RESET takes auto_split, history_retention, mirror, refresh, refresh_every, sort_key and ttl.")
 }
 
 // addColumn binds ADD COLUMN as CREATE TABLE binds a column.

@@ -107,6 +107,9 @@ func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(
 			return nil, err
 		}
 	}
+	if err := alterSortKey(a, actions); err != nil {
+		return nil, err
+	}
 	return a.plan, nil
 }
 
@@ -130,8 +133,8 @@ func (a *alterer) apply(action AlterAction) error {
 		if action.NewName != a.old.Mirror && a.old.View == nil {
 			a.needs(ByValidation) // The validation's lock fences off the writes that were checked against the former value.
 		}
-	case SetRefresh:
-		return nil // See alterRefresh.
+	case SetRefresh, SetSortKey:
+		return nil // See alterRefresh and alterSortKey.
 	case SetTTL:
 		a.alterTTL(action.ttl)
 		return nil

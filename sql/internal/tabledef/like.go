@@ -16,6 +16,7 @@ const (
 	likeGenerated   = 1 << 4
 	likeIdentity    = 1 << 5
 	likeIndexes     = 1 << 6
+	likeStorage     = 1 << 8
 )
 
 // like appends the columns of another relation, with the properties that INCLUDING names.
@@ -49,6 +50,9 @@ func (c *creation) like(clause *pgquery.TableLikeClause) error {
 				return err
 			}
 		}
+	}
+	if clause.Options&likeStorage != 0 && !c.table.HasSortKey() {
+		c.table.SortKey = likeSortKey(c.table, source, first)
 	}
 	if clause.Options&likeIndexes == 0 {
 		return nil

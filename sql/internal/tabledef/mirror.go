@@ -19,7 +19,7 @@ func (b *Binder) mirrorOption(def *pgquery.DefElem) (string, error) {
 // SparesMirror reports whether a session other than the table's mirror may apply the action to a mirrored table.
 func (a AlterAction) SparesMirror(t *catalog.Table) bool {
 	switch a.Kind {
-	case AddIndex, SetAutoSplit, SetReplicas, SetHistoryRetention, tuneHeap,
+	case AddIndex, SetAutoSplit, SetReplicas, SetHistoryRetention, SetSortKey, tuneHeap,
 		SetRowSecurity, ForceRowSecurity, CreatePolicy, AlterPolicy, RenamePolicy, CommentPolicy, DropPolicy:
 		return true
 	case SetMirror:

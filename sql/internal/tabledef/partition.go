@@ -65,6 +65,8 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 		c.table.ManualSplit = !on
 	case catalog.MirrorOption:
 		c.table.Mirror, err = c.mirrorOption(def)
+	case catalog.SortKeyOption:
+		c.table.SortKey, err = bindSortKey(c, def)
 	case "partition_kind":
 		c.options.kind, _ = c.optionText(def) // partitionKind refuses an empty one
 	case catalog.HistoryRetentionSetting:
@@ -75,7 +77,8 @@ func (c *creation) readOption(def *pgquery.DefElem) (err error) {
 		return notMaterialized(c.Reporter, def, catalog.KindTable)
 	default:
 		e := c.Unsupported(def.Location, "table option %s", def.Defname)
-		known := append([]string{"tablets", "replicas", "buckets", "splits", "partition_by", "partition_kind", "auto_split"}, lifetimeOptions...)
+		known := []string{"tablets", "replicas", "buckets", "splits", "partition_by", "partition_kind", "auto_split", catalog.SortKeyOption}
+		known = append(known, lifetimeOptions...)
 		if near := syntax.Suggest(def.Defname, append(known, refreshOptions...)); near != "" {
 			return e.WithHint("Perhaps you meant %s.", near)
 		}

@@ -174,7 +174,7 @@ func (p *restorer) ids(from origin, ids []int) (converted []int, ok bool) {
 	return converted, true
 }
 
-// constraints gives the table its checks, indexes, foreign keys and TTL. The catalog does not keep historical
+// constraints gives the table its checks, indexes, foreign keys, TTL and sort key. The catalog does not keep historical
 // constraints. So they are the current ones or, if the table has been replaced, the last ones of the replaced table.
 func (p *restorer) constraints() error {
 	t := p.table
@@ -201,6 +201,7 @@ func (p *restorer) constraints() error {
 		p.keepReferences(today)
 	}
 	p.ttl(today, former)
+	restoreSortKey(p, former)
 	slices.SortFunc(t.Checks, func(a, b catalog.Check) int { return strings.Compare(a.Name, b.Name) })
 	p.noteLosses()
 	return nil

@@ -18,7 +18,7 @@ import (
 // the catalog's JSON in a body. Each document has the lowest format that holds it.
 const (
 	firstFormat = 1
-	format      = 2 // a record that defines numerics, or has a bundle
+	format      = 2 // a record that defines numerics or a sort key, or has a bundle
 )
 
 // format returns the lowest format that holds a body. A reader of later rows has met their definition, here or in a base backup.
@@ -27,7 +27,8 @@ func (b *Body) format() int {
 		return format
 	}
 	for _, v := range b.Versions {
-		if staging.HasNumerics(slices.Concat(v.Tables.Changed, v.Views.Changed), v.Objects.Changed) {
+		sorts := slices.ContainsFunc(v.Tables.Changed, (*catalog.Table).HasSortKey)
+		if sorts || staging.HasNumerics(slices.Concat(v.Tables.Changed, v.Views.Changed), v.Objects.Changed) {
 			return format
 		}
 	}

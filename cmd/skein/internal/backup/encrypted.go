@@ -51,8 +51,8 @@ func encodeFor(s *backupstore.Store, m *manifest) ([]byte, error) {
 	for _, t := range m.Tables {
 		h.Tables = append(h.Tables, &rows{ID: t.ID, Materialized: t.Materialized, Files: t.Files})
 	}
-	if hasNumerics(m.Catalog) {
-		return s.SealAs(numericFormat, h, m)
+	if needsFormat5(m.Catalog) {
+		return s.SealAs(5, h, m)
 	}
 	return s.Seal(h, m)
 }

@@ -30,6 +30,7 @@ import (
 //     Unresolved bodies, default privileges revoked from PUBLIC, a dropped schema public and settings of the anonymous user need it too.
 //     So do the role pg_signal_backend, the refresh options of materialized views, encryption, and the base backups of an archive.
 //   - Format 5 adds the type numeric, whose values are text in the files, and stored SQL whose numbers have their own scales.
+//     It also adds sort keys.
 const format = backupstore.NewestFormat
 
 // manifest describes one complete backup.
@@ -90,10 +91,14 @@ func seal(format int, body []byte) []byte {
 	return backupstore.Envelope(format, "backup", body)
 }
 
+func needsFormat5(c *metastore.MetaSnapshot) bool {
+	return hasNumerics(c) || slices.ContainsFunc(c.Tables, (*catalog.Table).HasSortKey)
+}
+
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
 func formatOf(m *manifest, body []byte) int {
-	if hasNumerics(m.Catalog) {
-		return numericFormat
+	if needsFormat5(m.Catalog) {
+		return 5
 	}
 	if m.Chain != nil || bytes.Contains(body, []byte(`"`+privilege.SignalBackend+`"`)) {
 		return 4

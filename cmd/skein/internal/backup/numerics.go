@@ -11,9 +11,6 @@ import (
 	"skein/internal/staging"
 )
 
-// numericFormat is the format of a backup whose catalog hasNumerics.
-const numericFormat = 5
-
 func hasNumerics(c *metastore.MetaSnapshot) bool {
 	return staging.HasNumerics(slices.Concat(c.Tables, c.Views), c.Objects)
 }

@@ -1,0 +1,107 @@
+package tabledef
+
+import (
+	"slices"
+
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/internal/base/compat"
+	"skein/internal/sortkey"
+	"skein/sql/internal/syntax"
+	"skein/sqlstate"
+)
+
+// bindSortKey binds the option sort_key against the table's columns.
+func bindSortKey(c *creation, def *pgquery.DefElem) (key []catalog.SortColumn, err error) {
+	text, err := c.optionText(def)
+	if err != nil {
+		return nil, err
+	}
+	parts, err := sortkey.Parse(text)
+	if err != nil {
+		return nil, c.ErrorAt(sqlstate.InvalidParameter, def.Location, "option sort_key cannot be %.200q: %v", text, err).
+			WithHint("List columns, as in 'tenant, ts DESC'. An expression needs a generated column. RESET (sort_key) removes the key.")
+	}
+	for _, part := range parts {
+		at := c.table.Column(part.Name)
+		if at < 0 {
+			if at, err = c.ordinal(part.Name, def.Location); err != nil {
+				return nil, err
+			}
+		}
+		column, id := &c.table.Columns[at], c.table.ColumnID(at)
+		if !catalog.CanSortBy(column.Type) {
+			return nil, c.Unsupported(def.Location, "column %q of type %s in a sort key", column.Name, catalog.TypeName(column.Type)).
+				WithHint("Sort by a generated column that holds a scalar part of the value.")
+		}
+		if slices.ContainsFunc(key, func(earlier catalog.SortColumn) bool { return earlier.Column == id }) {
+			return nil, c.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q appears twice in the sort key", column.Name)
+		}
+		key = append(key, catalog.SortColumn{Column: id, Descending: part.Descending})
+	}
+	return key, syntax.RequireGate(c.Reporter, compat.SortKeys, def.Location, "a sort key")
+}
+
+// alterSortKey gives the table its new sort key, once the statement's other actions have settled the columns.
+// The last SET or RESET counts.
+func alterSortKey(a *alterer, actions []AlterAction) (err error) {
+	t, named := a.table, false
+	for _, action := range actions {
+		if action.Kind != SetSortKey {
+			continue
+		}
+		if t.Kind() == catalog.KindView {
+			return sqlstate.New(sqlstate.WrongObjectType, "%s is a view, which stores no rows to sort", t.QualifiedName())
+		}
+		if t.SortKey, named = nil, true; action.sortKey != nil {
+			if t.SortKey, err = bindSortKey(a.creation, action.sortKey); err != nil {
+				return err
+			}
+		}
+	}
+	for _, c := range t.SortKey {
+		at := t.ColumnByID(c.Column)
+		unsortable := at >= 0 && !catalog.CanSortBy(t.Columns[at].Type)
+		if unsortable && t.Mirror == "" { // A mirror must follow its source, so its column leaves the key.
+			return a.columnError(sqlstate.FeatureNotSupported, t.Columns[at].Name, "is in the sort key, which cannot have the type %s",
+				catalog.TypeName(t.Columns[at].Type)).WithHint("Use SET or RESET (sort_key) first, or in the same statement.")
+		}
+		if a.old.ColumnByID(c.Column) < 0 {
+			a.needs(ByDefinition) // A new column's id belongs to this version of the table.
+		}
+	}
+	t.SortKey = t.FitSortKey(t.SortKey) // The meta group does the same.
+	if named && !slices.Equal(t.SortKey, a.old.SortKey) {
+		a.plan.Actions = append(a.plan.Actions, AlterAction{Kind: SetSortKey})
+	}
+	return nil
+}
+
+// likeSortKey returns the sort key of a source for a table that has the source's columns from the ordinal first on.
+func likeSortKey(t, source *catalog.Table, first int) (key []catalog.SortColumn) {
+	for _, c := range source.SortKey {
+		c.Column = t.ColumnID(first + source.ColumnByID(c.Column))
+		key = append(key, c)
+	}
+	return key
+}
+
+// restoreSortKey keeps the current sort key, as far as the restored table has its columns. If nothing remains of it,
+// a table that was replaced gets its own key back.
+func restoreSortKey(p *restorer, former origin) {
+	t := p.table
+	if t.SortKey = t.FitSortKey(p.Now.SortKey); len(t.SortKey) < len(p.Now.SortKey) {
+		p.notef("its sort key loses the columns that it could not be sorted by then")
+	}
+	if p.Succeeded && !t.HasSortKey() {
+		for _, c := range former.SortKey {
+			if at := former.at(c.Column); at >= 0 {
+				t.SortKey = append(t.SortKey, catalog.SortColumn{Column: t.ColumnID(at), Descending: c.Descending})
+			}
+		}
+	}
+	if !slices.Equal(t.SortKey, p.Now.SortKey) {
+		p.plan.Actions = append(p.plan.Actions, AlterAction{Kind: SetSortKey})
+	}
+}
