@@ -189,6 +189,7 @@ func (mc *machine) checkAt(rt *rapid.T, ts uint64) {
 		if got, want := mc.read(s, table, keep, where...), mc.visible(ts, table, keep); !got.equal(want) {
 			rt.Fatalf("at %d, where %v: %v, want %v", ts, where, got, want)
 		}
+		mc.checkIDRange(rt, s, table, all)
 		mc.summarize(rt, s, all[0])
 		mc.checkChanges(rt, s)
 		mc.archived += min(len(s.history), 1)
@@ -315,14 +316,14 @@ func TestDenseDeletesAgainstModel(t *testing.T) {
 	}
 }
 
-func checkModel(t *testing.T, checks int) *machine {
+func checkModel(t *testing.T, checks int, extensions ...func(*machine, *rapid.T, map[string]func(*rapid.T))) *machine {
 	if testtier.Reduced(t) {
 		checks /= 4
 	}
 	rapidFlag(t, "seed", "20240917")
 	rapidFlag(t, "checks", fmt.Sprint(checks))
 	rapidFlag(t, "steps", fmt.Sprint(modelSteps))
-	peers := openQuiet(t, t.TempDir(), Options{Now: func() time.Time { return time.Unix(0, 0) }, DefaultOf: modelDefaultOf})
+	peers := openQuiet(t, t.TempDir(), Options{CompactAfter: 3, Now: func() time.Time { return time.Unix(0, 0) }, DefaultOf: modelDefaultOf})
 	mc := &machine{t: t, dir: t.TempDir(), table: vectortest.IntsTable()}
 	mc.start()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -336,12 +337,17 @@ func checkModel(t *testing.T, checks int) *machine {
 		mc.nextID, mc.now, mc.table = 0, 0, vectortest.IntsTable()
 		mc.retention, mc.tables, mc.allowed, mc.oldest = Retention{Period: time.Millisecond}, nil, 0, [2]uint64{}
 		mc.tab, mc.peer = mustTablet(t, mc.store, mc.table), mustTablet(t, peers, mc.table)
-		rt.Repeat(mc.withIndexing(map[string]func(*rapid.T){
+		mc.sorting = modelSorting{}
+		actions := mc.withIndexing(map[string]func(*rapid.T){
 			"stage": mc.stage, "delete": mc.stageDelete, "prepare": mc.prepare, "commit": mc.commit, "commit more": mc.commit,
 			"update": mc.update, "update more": mc.update, "patch": mc.patch, "patch more": mc.patch, "bulk": mc.bulk, "pin": mc.pin, "pin more": mc.pin,
 			"truncate": mc.truncate, "abort": mc.abort, "abort more": mc.abort, "alter": mc.alter,
 			"compact": mc.compact, "age": mc.age, "age more": mc.age, "retain": mc.retain, "reopen": mc.reopen, "install": mc.install, "": mc.check,
-		}))
+		})
+		for _, extend := range extensions {
+			extend(mc, rt, actions)
+		}
+		rt.Repeat(actions)
 	})
 	return mc
 }

@@ -143,6 +143,6 @@ func (mc *machine) crash(rt *rapid.T) {
 	mc.indexing.step = nil
 	mc.unpin()
 	mc.tab.close()
-	mc.tab = mustTablet(mc.t, mc.store, mc.table)
+	mc.tab = mustTablet(mc.t, mc.store, mc.tableOf(0))
 	expectOnlyListedRuns(mc.t, mc.tab)
 }

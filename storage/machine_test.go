@@ -2,7 +2,6 @@ package storage
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -55,6 +54,7 @@ type machine struct {
 	// How often a replica has shared the chunks of a patch's source, or encoded the rows anew.
 	shared, rebuilt int
 	indexing        modelIndexing
+	sorting         modelSorting
 }
 
 // formerModelTable is a definition that lasted until a timestamp.
@@ -365,8 +365,13 @@ func (mc *machine) abort(rt *rapid.T) {
 	mc.expect(rt, c, r)
 }
 
-func (mc *machine) compact(*rapid.T) {
+// allowExpiry notes what a turn of compaction may discard now.
+func (mc *machine) allowExpiry() {
 	mc.allowed = max(mc.allowed, uint64(max(mc.now-max(2, mc.retention.Period.Microseconds()), 0))*modelTick)
+}
+
+func (mc *machine) compact(*rapid.T) {
+	mc.allowExpiry()
 	if settle(mc.t, mc.tab); len(mc.pinned) == 0 && mc.indexing.step == nil {
 		expectOnlyLiveParts(mc.t, mc.tab)
 	}
@@ -381,9 +386,7 @@ func (mc *machine) retain(rt *rapid.T) {
 	}
 	mc.allowed = max(mc.allowed, mc.m.latest, uint64(mc.now)*modelTick)
 	mc.tab.ForgetHistory(mc.m.latest)
-	if err := mc.tab.Vacuum(context.Background()); err != nil {
-		rt.Fatal(err)
-	}
+	mc.vacuum(rt, mc.tab)
 }
 
 // age lets deleted rows become old enough to be left out.
@@ -406,11 +409,7 @@ func (mc *machine) alter(rt *rapid.T) {
 		t.AssignColumnIDs()
 	}
 	mc.table = &t
-	for _, tab := range []*Tablet{mc.tab, mc.peer} {
-		if err := tab.SetTable(mc.table); err != nil {
-			rt.Fatal(err)
-		}
-	}
+	mc.setTables(rt)
 }
 
 func (mc *machine) reopen(rt *rapid.T) {
@@ -435,7 +434,7 @@ func (mc *machine) start() {
 		Now: func() time.Time { return time.UnixMicro(mc.now) }, DefaultOf: modelDefaultOf,
 	})
 	mc.store.SetRetention(func(*catalog.Table) (Retention, bool) { return mc.retention, true })
-	mc.tab = mustTablet(mc.t, mc.store, mc.table)
+	mc.tab = mustTablet(mc.t, mc.store, mc.tableOf(0))
 }
 
 // install replaces one replica by a snapshot of the other. What the compacted

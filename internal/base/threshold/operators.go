@@ -275,6 +275,8 @@ var (
 	CollectedRowIDs = Size{128, 2}
 	// DenseDeleteRows is from how many rows of one segment a commit checks and deletes them as a bitmap.
 	DenseDeleteRows = Size{1024, 2}
+	// SortedMemberRows is how many rows a merge puts into one segment of a sorted run.
+	SortedMemberRows = Size{1 << 17, 8}
 	// HashRunRows is from how many rows a tablet adds a run to its key index, or checks staged keys ahead of their commit.
 	HashRunRows = Size{1 << 15, 4}
 	// HashRunPartPages is how many pages of such a run are stored as one value.
