@@ -19,11 +19,15 @@ const (
 	ClusteredGroups
 	// RuntimeFilter drops rows by the keys of a join above.
 	RuntimeFilter
-	// JSONPaths reads paths of a jsonb column as columns, and not its documents.
+	// JSONPaths reads paths of a jsonb column as columns.
 	JSONPaths
+	// NoJSONDocuments accompanies JSONPaths if the scan reads no whole document.
+	NoJSONDocuments
 )
 
-var names = [...]string{"array join", "array groups", "coded groups", "key runs", "clustered groups", "runtime filter", "json paths"}
+var names = [...]string{
+	"array join", "array groups", "coded groups", "key runs", "clustered groups", "runtime filter", "json paths", "no json documents",
+}
 
 // Names lists the paths in the set that this build knows.
 func (s Set) Names() (list []string) {
