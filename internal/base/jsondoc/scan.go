@@ -18,6 +18,13 @@ func (p *Parser) scan(text []byte, levels int) bool {
 	return end >= 0 && skipSpace(text, end) == len(text)
 }
 
+// ValueEnd returns the offset after the value at i, or -1 if that is invalid or unusually deep. It invalidates the
+// parser's values.
+func (p *Parser) ValueEnd(text []byte, i int) int { return p.scanValue(text, i, -1) }
+
+// StringEnd returns the offset after the string whose opening quote is at i, or -1 if the string is invalid.
+func StringEnd(text []byte, i int) (end int, escaped bool) { return stringEnd(text, i+1) }
+
 // scanValue is scan for the value at i. It returns the offset after it, or -1.
 func (p *Parser) scanValue(text []byte, i, levels int) int {
 	var (

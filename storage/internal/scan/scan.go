@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/keyrange"
+	"skein/internal/docpath"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/encoding"
@@ -26,6 +27,8 @@ type ScanOptions struct {
 	// Columns are ordinals in the table, in the order of the batches' columns.
 	// None is fine: batches then only have a length.
 	Columns []int
+	// Paths are further columns. Path i has the ordinal len(Table.Columns)+i in Columns and in Predicates.
+	Paths []docpath.Path
 	// Predicates are joined by AND and used to skip rows only.
 	Predicates []segment.Predicate
 	// Computed are used to skip rows too.
