@@ -51,6 +51,7 @@ const (
 	AsDouble               // only an Integer or a Decimal
 	AsBool                 // only a Boolean
 	AsPresence             // true for any value
+	AsNumeric              // only an Integer or a Decimal, with its scale
 )
 
 var forms = [...]struct {
@@ -63,6 +64,7 @@ var forms = [...]struct {
 	AsDouble:   {arrow.PrimitiveTypes.Float64, Integer | Decimal},
 	AsBool:     {arrow.FixedWidthTypes.Boolean, Boolean},
 	AsPresence: {arrow.FixedWidthTypes.Boolean, Any},
+	AsNumeric:  {coltype.Numeric, Integer | Decimal},
 }
 
 // Valid reports whether f is one of the forms.
