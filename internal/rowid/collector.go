@@ -12,8 +12,8 @@ import (
 const (
 	// blockIDs is the range of ids in one container of a Set.
 	blockIDs = 1 << 16
-	// openBlocks bounds the plain bitmaps of a Collector.
-	openBlocks = 16
+	// openBlocks bounds the plain bitmaps of a Collector. A scan of a sorted run returns to all blocks of the run's ids for each key.
+	openBlocks = 256
 )
 
 // Collector builds a Set. It gathers close ids in plain bitmaps, which costs a fraction of adding

@@ -94,3 +94,18 @@ func TestPieces(t *testing.T) {
 		}
 	}
 }
+
+// A scan of a sorted run passes over its ids once for each key.
+func TestCollectorReturnsToClosedBlocks(t *testing.T) {
+	var c Collector
+	const blocks = openBlocks + 10
+	for pass := range uint64(2) {
+		for number := range uint64(blocks) {
+			c.AddWord(number*blockIDs+pass, 1)
+		}
+	}
+	open := len(c.open)
+	if n := c.Set().GetCardinality(); open > openBlocks || n != 2*blocks {
+		t.Errorf("%d open blocks, and %d ids of %d", open, n, 2*blocks)
+	}
+}
