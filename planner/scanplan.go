@@ -31,6 +31,7 @@ type tableScan struct {
 	states  []TabletState // by tablet
 	rows    uint64        // stored in them
 	inOrder bool
+	sorted  bool // the table has a sort key
 	ops     []*physical.TabletScan
 	ranges  *scanRanges // nil unless the scan is placed by key ranges
 	// constrained says that the scan could be balanced better without its placement. placementUsed says that an
@@ -69,7 +70,7 @@ func (p *distributor) planScan(n *logical.Scan) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	scan := &tableScan{tablets: tablets, states: p.scans.states(tablets), inOrder: p.order.wanted && hasOrder(n)}
+	scan := &tableScan{tablets: tablets, states: p.scans.states(tablets), inOrder: p.order.wanted && hasOrder(n), sorted: len(n.Table.SortKey) > 0}
 	s := &stage{schema: n.Schema(), est: cost.Scan(n.Table, n.Projection, stats).Filter(n.Filter)}
 	shared := p.scans.mayShare(n, scan.measure(), s.est.Rows) && !scan.inOrder
 	if !p.unplaced[len(p.tableScans)] && !scan.inOrder {

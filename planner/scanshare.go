@@ -21,6 +21,9 @@ const (
 	readPerKept = 64
 	// A worker keeps its rows if they exceed the mean by less than 1/tolerance.
 	tolerance = 8
+	// sortedCutFactor is how many times larger a part of a tablet must be if the table has a sort key. A cut by row ids
+	// makes both replicas read most blocks of the sorted run in which it falls.
+	sortedCutFactor = 128
 	// maxPeers bounds the scans that one scan asks for rows.
 	maxPeers = 8
 )
@@ -50,6 +53,10 @@ func rebalance(scan *tableScan, pieces []piece, read uint64) []piece {
 	each := threshold.ScannedRowsPerWorker.Uint()
 	workers := min(uint64(len(candidates)), max(uint64(len(loads)), read/each))
 	mean := cost.CeilDiv(scan.rows, workers)
+	leastCut := each / 4
+	if scan.sorted {
+		leastCut *= sortedCutFactor
+	}
 	for i := range scan.tablets {
 		for _, node := range scan.states[i].CaughtUp {
 			from := pieces[i].node
@@ -60,7 +67,7 @@ func rebalance(scan *tableScan, pieces []piece, read uint64) []piece {
 			rows := min(loads[from]-mean, mean-load, pieces[i].rows)
 			if rows == pieces[i].rows {
 				pieces[i].node = node
-			} else if tail, ok := pieces[i].cut(&scan.states[i], rows); ok && rows >= each/4 {
+			} else if tail, ok := pieces[i].cut(&scan.states[i], rows); ok && rows >= leastCut {
 				pieces[i].EndRow, pieces[i].rows, tail.node = tail.FirstRow, pieces[i].rows-rows, node
 				pieces = append(pieces, tail)
 			} else {
