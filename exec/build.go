@@ -3,7 +3,6 @@ package exec
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -316,7 +315,7 @@ func (b *builder) sorted(keys []planner.SortKey, limit int64) error {
 
 // limited adds a top-k. keys[:few] are expected to decide most comparisons.
 func (b *builder) limited(keys []planner.SortKey, few int, limit int64) error {
-	bound := new(atomic.Pointer[[]byte])
+	bound := new(sorting.Bound)
 	if err := b.each(func(in operator.Operator) (operator.Operator, error) {
 		return sorting.NewTopK(in, keys, few, limit, bound, b.env)
 	}); err != nil {

@@ -34,6 +34,15 @@ func JoinChangeScans(scanners []ChangeScanner, parallelism int) []ChangeScanner 
 	return scan.JoinChanges(scanners, parallelism)
 }
 
+// OrderKey is a key of Scanner.ReadBestFirst.
+type OrderKey = scan.OrderKey
+
+// The columns of an OrderKey that are not stored.
+const (
+	ByTablet = scan.ByTablet
+	ByRowID  = scan.ByRowID
+)
+
 // ChangeScanner returns part of the rows of ScanChanges.
 type ChangeScanner = scan.ChangeScanner
 

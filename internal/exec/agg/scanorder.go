@@ -33,6 +33,6 @@ func (o *scanOrder) request(input operator.Operator) {
 		return
 	}
 	if scan, column := operator.ScanBelow(input, o.key.Column); scan != nil {
-		scan.ReadInOrder(planner.SortKey{Column: column, Descending: o.key.Descending, NullsFirst: o.key.NullsFirst}, nil)
+		scan.ReadBestFirst([]planner.SortKey{{Column: column, Descending: o.key.Descending, NullsFirst: o.key.NullsFirst}}, nil)
 	}
 }

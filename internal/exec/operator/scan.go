@@ -1,8 +1,6 @@
 package operator
 
 import (
-	"sync/atomic"
-
 	"skein/columnar"
 	"skein/planner"
 )
@@ -38,9 +36,9 @@ func KeyedScanBelow(op Operator, col int) (KeyedScan, int) {
 // Scan is one part of a tablet scan that can use its segments' metadata in further ways.
 type Scan interface {
 	SkippingScan
-	// ReadInOrder makes all parts begin with the blocks that sort first by a column. If
-	// bound is not nil, they may skip a block that sorts wholly after its key encoding.
-	ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byte])
+	// ReadBestFirst makes all parts begin with the blocks that sort first by some keys. If bound is not nil, they may
+	// skip a block that sorts wholly after a row. bound returns the key encoding of each of that row's keys, or nil.
+	ReadBestFirst(keys []planner.SortKey, bound func() [][]byte)
 	// Summarize takes the segments for which the metadata has all the statistics out of
 	// the scan. For each statistic it returns one constant per such segment.
 	Summarize(statistics []Statistic) [][]*columnar.Vector

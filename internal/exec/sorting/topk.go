@@ -6,7 +6,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"sync/atomic"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -28,16 +27,17 @@ type topKOp struct {
 	coder     *KeyEncoder // of all keys
 	first     *KeyEncoder // of the leading keys that decide most comparisons; nil if those are all keys
 	acct      *mem.Account
-	store     *rowstore.Store         // candidates, in order of arrival
-	stored    *KeyEncoder             // of all keys, for Permutation
-	scratch   Keys                    // of the current batch
-	threshold []byte                  // key that a new row must be below, nil while unknown
-	cutoff    []byte                  // the leading keys of the threshold row, which a new row must not exceed
-	prefixes  []uint64                // of the first key in the current batch
-	limit     uint64                  // prefix of the threshold's first key
-	bound     *atomic.Pointer[[]byte] // that key, for the scan below; may be nil
-	passed    []int32                 // rows of the batch that are not ruled out
-	screened  []int32                 // the last result of screen
+	store     *rowstore.Store   // candidates, in order of arrival
+	stored    *KeyEncoder       // of all keys, for Permutation
+	scratch   Keys              // of the current batch
+	threshold []byte            // key that a new row must be below, nil while unknown
+	cutoff    []byte            // the leading keys of the threshold row, which a new row must not exceed
+	prefixes  []uint64          // of the first key in the current batch
+	limit     uint64            // prefix of the threshold's first key
+	bound     *Bound            // for the scan below
+	bounded   []planner.SortKey // the leading keys that are columns of that scan
+	passed    []int32           // rows of the batch that are not ruled out
+	screened  []int32           // the last result of screen
 	sel       []int32
 	pos       []int32
 	done      bool
@@ -77,7 +77,7 @@ func TopKOrder(op *planner.TopK, schema *arrow.Schema) []planner.SortKey {
 // NewTopK returns an operator that emits the first k rows in the order of keys. It uses
 // keys[:few] to reject most rows early. The parts of one stream share bound, through which
 // a scan below them skips the blocks that have no winner. It may be nil.
-func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, bound *atomic.Pointer[[]byte], env *operator.Env) (operator.Operator, error) {
+func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, bound *Bound, env *operator.Env) (operator.Operator, error) {
 	coder, err := NewKeyEncoder(input.Schema(), keys)
 	if err != nil {
 		return nil, err
@@ -104,12 +104,8 @@ func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, 
 	if t.store, err = rowstore.New(input.Schema(), t.acct); err != nil {
 		return nil, err
 	}
-	if first := keys[0]; bound != nil {
-		var scan operator.Scan
-		if scan, first.Column = operator.ScanBelow(input, first.Column); scan != nil {
-			scan.ReadInOrder(first, bound)
-			t.bound = bound
-		}
+	if bound != nil {
+		t.bound, t.bounded = bound, bound.offerTo(input, keys)
 	}
 	leading := make([]int, few)
 	for i := range leading {
@@ -152,6 +148,9 @@ func (t *topKOp) Next(ctx context.Context) (*columnar.Batch, error) {
 func (t *topKOp) consume(ctx context.Context) error {
 	pruneAt := t.k + max(t.k, threshold.TopKSurplusRows.Int())
 	samples := t.k >= threshold.TopKSampledRows.Int() && vec.HasPrefixes(t.coder.types[0])
+	if len(t.bounded) > 0 && !samples { // A stale bound lets the scan read more blocks, which cost more than a small sort.
+		pruneAt = t.k + max(t.k/4, 1)
+	}
 	for {
 		b, err := t.input.Next(ctx)
 		if err != nil {
@@ -296,8 +295,8 @@ func (t *topKOp) setCutoff(row int32) error {
 		Prefixes(prefix[:], v, nil, key)
 		t.limit = prefix[0]
 	}
-	if t.bound != nil && !v.IsNull(0) {
-		tighten(t.bound, vec.AppendKey(nil, v, 0), key.Descending)
+	if len(t.bounded) > 0 {
+		t.bound.tighten(t.threshold, t.out.Cols, t.bounded)
 	}
 	if t.first == nil {
 		return nil
@@ -308,14 +307,6 @@ func (t *topKOp) setCutoff(row int32) error {
 	}
 	t.cutoff = append(t.cutoff[:0], t.scratch.Key(0)...)
 	return nil
-}
-
-// tighten replaces a bound with a key that sorts before it. The k-th row of any part
-// bounds the k-th row of all. A race may keep the looser of two bounds, which is harmless.
-func tighten(bound *atomic.Pointer[[]byte], key []byte, descending bool) {
-	if old := bound.Load(); old == nil || (bytes.Compare(key, *old) > 0) == descending {
-		bound.Store(&key)
-	}
 }
 
 // best sorts ascending positions by their keys, and returns the first k in the same memory.

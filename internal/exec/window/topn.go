@@ -70,7 +70,7 @@ func NewTopN(input operator.Operator, op *planner.WindowOp, rank planner.WindowF
 		first := keys[0]
 		if scan, column := operator.ScanBelow(input, first.Column); scan != nil {
 			first.Column = column
-			scan.ReadInOrder(first, nil)
+			scan.ReadBestFirst([]planner.SortKey{first}, nil)
 		}
 	}
 	t := &topNOp{input: input, scorer: newScorer(in, keys), rank: rank, n: int(n), at: -1, acct: budget.Account("top-n per partition")}

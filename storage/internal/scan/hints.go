@@ -2,7 +2,6 @@ package scan
 
 import (
 	"slices"
-	"sync/atomic"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -35,43 +34,13 @@ func (s *Scanner) SkipUnlessAmong(column int, keys func() [][]byte) {
 	})
 }
 
-// ReadInOrder makes all scanners begin with the blocks that sort first by a column. If
-// bound is not nil, they skip the blocks that sort wholly after the key that it holds.
-func (s *Scanner) ReadInOrder(column int, descending, nullsFirst bool, bound *atomic.Pointer[[]byte]) {
-	q := s.queue
-	if q.order != nil {
-		return
-	}
-	q.order, q.bound = &segment.Order{Column: s.scan.columns[column], Descending: descending, NullsFirst: nullsFirst}, bound
-	q.ordered = slices.Clone(q.units)
-	slices.SortStableFunc(q.ordered, func(a, b *scanUnit) int {
-		return q.order.CompareSegments(s.scan.reader.Table(), a.segment.Meta, b.segment.Meta)
-	})
-}
-
-// blockAt returns the block that is read at a position of a unit.
-func (q *queue) blockAt(u *scanUnit, meta *segment.Meta, position int) int {
-	if q.order == nil {
-		return position
-	}
-	first := u.from / segment.BlockRows
-	u.ordering.Do(func() {
-		for b := first; b < int(u.end); b++ {
-			u.order = append(u.order, int32(b))
-		}
-		q.order.SortBlocks(u.scan.reader.Table(), meta, u.order)
-	})
-	return int(u.order[position-first])
-}
-
 // unwanted reports whether the bound or a test rules a block out.
-func (s *Scanner) unwanted(meta *segment.Meta, block int) bool {
+func (s *Scanner) unwanted(block int) bool {
+	return s.queue.beaten(s.meta, block) || s.failsTest(s.meta.Meta, block)
+}
+
+func (s *Scanner) failsTest(meta *segment.Meta, block int) bool {
 	table := s.scan.reader.Table()
-	if s.queue.bound != nil {
-		if key := s.queue.bound.Load(); key != nil && s.queue.order.After(table, meta, block, *key) {
-			return true
-		}
-	}
 	for _, wanted := range s.tests {
 		if !wanted(table, meta, block) {
 			return true

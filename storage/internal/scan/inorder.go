@@ -57,7 +57,7 @@ func (r *orderedReader) claim() bool {
 		}
 		u := units[at.reading]
 		for u.next.Load() < u.end {
-			if r.block = int(u.next.Add(1) - 1); u.skip == nil || !u.skip[r.block] {
+			if r.block = int(u.next.Add(1) - 1); !u.skips(r.block) {
 				r.use(u)
 				return true
 			}
@@ -93,7 +93,7 @@ func (r *orderedReader) next(ctx context.Context) (*columnar.Batch, error) {
 			return nil, nil
 		case !claimed:
 			r.prefetch(u)
-		case r.unwanted(r.meta.Meta, r.block):
+		case r.unwanted(r.block):
 			u.skipped.Add(1)
 		default:
 			batch, err := r.batch(u, max(r.block*segment.BlockRows, u.from), min((r.block+1)*segment.BlockRows, u.to))

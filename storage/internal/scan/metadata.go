@@ -24,6 +24,17 @@ type unitMeta struct {
 	unit *scanUnit
 }
 
+func (u *scanUnit) summary() unitMeta { return unitMeta{Meta: u.segment.Meta, unit: u} }
+
+// idBounds bounds the row ids of a block, or of segment.AllBlocks.
+func (m unitMeta) idBounds(block int) (least, most uint64) {
+	seg := m.unit.segment
+	if block == segment.AllBlocks {
+		return seg.FirstRow, seg.LastRow()
+	}
+	return seg.RowID(block * segment.BlockRows), seg.RowID(min((block+1)*segment.BlockRows, m.Rows) - 1)
+}
+
 // loadMeta sets s.meta for s.unit.
 func (s *Scanner) loadMeta() (err error) {
 	u := s.unit
@@ -33,7 +44,7 @@ func (s *Scanner) loadMeta() (err error) {
 	meta := u.segment.Meta
 	testsBlocks := len(s.tests) > 0 || s.queue.order != nil || u.scan.keys != nil
 	// What a summary says of one block holds for all.
-	if testsBlocks && meta.Partial() && !s.unwanted(meta, 0) {
+	if testsBlocks && meta.Partial() && !s.failsTest(meta, 0) {
 		if meta, err = u.scan.reader.Detailed(u.segment.ID, meta); err != nil {
 			return err
 		}

@@ -19,9 +19,9 @@ type queue struct {
 	next    atomic.Int64 // index in ordered of the first unstarted unit
 	cursor  orderedCursor
 	columns []chunks.Scan
-	// Set by ReadInOrder.
-	order *segment.Order
-	bound *atomic.Pointer[[]byte]
+	// Set by ReadBestFirst.
+	order ranking
+	bound func() [][]byte
 }
 
 // newScanners returns at least one scanner of the planned units of some scans.
@@ -53,7 +53,7 @@ func newScanners(scans []*scan, parallelism int) []*Scanner {
 }
 
 // Join returns scanners that share the rows of several scans, and that replace all scanners of those.
-// It takes one unused scanner of each. The scans must have the same Table, Columns and RowIDs.
+// It takes one unused scanner of each. The scans must have the same Table, Columns, Predicates and RowIDs.
 func Join(scanners []*Scanner, parallelism int) []*Scanner {
 	scans := make([]*scan, len(scanners))
 	for i, s := range scanners {
@@ -69,10 +69,14 @@ func (s *Scanner) Tablet() catalog.TabletID { return s.scan.snap.Tablet() }
 // have the same Table, Columns and RowIDs.
 func (s *Scanner) Continue(other *Scanner) { s.queue = other.queue }
 
-// take returns an unstarted unit, or else one that still has unclaimed rows.
+// take returns an unstarted unit, or else one that still has unclaimed rows. It passes over the units that the bound rules out.
 func (q *queue) take() *scanUnit {
-	if i := q.next.Add(1) - 1; i < int64(len(q.units)) {
-		return q.ordered[i]
+	for i := q.next.Add(1) - 1; i < int64(len(q.units)); i = q.next.Add(1) - 1 {
+		u := q.ordered[i]
+		if !q.beaten(u.summary(), segment.AllBlocks) || !u.claim() {
+			return u
+		}
+		u.skipped.Store(int64(u.blocks()))
 	}
 	q.next.Store(int64(len(q.units))) // keeps the counter from growing without bound
 	for i := len(q.units) - 1; i >= 0; i-- {

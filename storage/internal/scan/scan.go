@@ -61,6 +61,7 @@ type scan struct {
 	ts         uint64
 	after      uint64 // if not 0, the scan returns the changes after this timestamp
 	columns    []int
+	filters    []segment.Filter
 	rowIDs     bool
 	once       bool // see ScanOptions.Once
 	snap       Snapshot
@@ -72,11 +73,13 @@ type scan struct {
 	searches   sync.Map // see keyHint.resolve
 }
 
+func (u *scanUnit) skips(block int) bool { return u.skip != nil && u.skip[block] }
+
 // blocks is how many blocks of the unit are read.
 func (u *scanUnit) blocks() int {
 	n := 0
 	for b := u.from / segment.BlockRows; b < int(u.end); b++ {
-		if u.skip == nil || !u.skip[b] {
+		if !u.skips(b) {
 			n++
 		}
 	}
@@ -152,7 +155,10 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	if err != nil {
 		return nil, err
 	}
-	sc := &scan{reader: r, db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, once: opts.Once, snap: s, cache: decoded, first: opts.FirstRow, end: opts.EndRow, keys: opts.Keys}
+	sc := &scan{
+		reader: r, db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, once: opts.Once,
+		filters: filters, snap: s, cache: decoded, first: opts.FirstRow, end: opts.EndRow, keys: opts.Keys,
+	}
 	database := db.NewReader()
 	defer database.Close()
 	planning := r.Through(database.Read)
@@ -240,11 +246,11 @@ func (s *Scanner) nextBlock(ctx context.Context) (from, to int, _ error) {
 		if err := s.loadMeta(); err != nil {
 			return 0, 0, err
 		}
-		block := s.queue.blockAt(s.unit, s.meta.Meta, int(position))
-		if s.unit.skip != nil && s.unit.skip[block] {
+		block := s.queue.blockAt(s.meta, int(position))
+		if s.unit.skips(block) {
 			continue
 		}
-		if s.unwanted(s.meta.Meta, block) {
+		if s.unwanted(block) {
 			s.unit.skipped.Add(1)
 			continue
 		}

@@ -68,43 +68,56 @@ func (z *ZoneMap) sharedBytes(dt arrow.DataType) int {
 // zonesOf computes the bounds of a vector's values and of its blocks; the
 // latter are nil when there is only one block, or none can have bounds.
 func zonesOf(v *columnar.Vector) (ZoneMap, []blockZone) {
-	if v.Len <= BlockRows || v.Const {
-		lo, hi := extremes(v)
-		if lo < 0 {
-			return ZoneMap{}, nil
-		}
-		col := []*columnar.Vector{v}
-		return newZone(catalog.AppendKey(nil, col, lo), catalog.AppendKey(nil, col, hi)), nil
+	return zonesWithin(zoneBytes, v.Type, blockExtremes(v))
+}
+
+// keyRange is the least and the greatest of some encoded values. Both are nil if there is no value.
+type keyRange struct{ least, most []byte }
+
+func rangeOf(v *columnar.Vector) keyRange {
+	lo, hi := extremes(v)
+	if lo < 0 {
+		return keyRange{}
 	}
-	blocks := (v.Len + BlockRows - 1) / BlockRows
-	bounds := make([][2][]byte, blocks)
+	col := []*columnar.Vector{v}
+	return keyRange{catalog.AppendKey(nil, col, lo), catalog.AppendKey(nil, col, hi)}
+}
+
+// blockExtremes returns the range of each block of a vector. A constant has only one.
+func blockExtremes(v *columnar.Vector) (blocks []keyRange) {
+	if v.Len <= BlockRows || v.Const {
+		return []keyRange{rangeOf(v)}
+	}
+	for from := 0; from < v.Len; from += BlockRows {
+		blocks = append(blocks, rangeOf(v.Slice(from, min(from+BlockRows, v.Len))))
+	}
+	return blocks
+}
+
+// zonesWithin is zonesOf for the ranges of the blocks, with bounds of at most limit bytes.
+func zonesWithin(limit int, dt arrow.DataType, blocks []keyRange) (ZoneMap, []blockZone) {
 	var least, most []byte
-	for b := range blocks {
-		block := v.Slice(b*BlockRows, min((b+1)*BlockRows, v.Len))
-		lo, hi := extremes(block)
-		if lo < 0 {
-			continue
+	for _, b := range blocks {
+		if least == nil || b.least != nil && bytes.Compare(b.least, least) < 0 {
+			least = b.least
 		}
-		col := []*columnar.Vector{block}
-		first, last := catalog.AppendKey(nil, col, lo), catalog.AppendKey(nil, col, hi)
-		bounds[b] = [2][]byte{first, last}
-		if least == nil || bytes.Compare(first, least) < 0 {
-			least = first
-		}
-		if bytes.Compare(last, most) > 0 {
-			most = last
+		if bytes.Compare(b.most, most) > 0 {
+			most = b.most
 		}
 	}
 	if least == nil {
 		return ZoneMap{}, nil
 	}
-	z := newZone(least, most)
-	shared := z.sharedBytes(v.Type)
-	zones := make([]blockZone, blocks)
-	for b, bound := range bounds {
-		zones[b] = blockZone{min: 1}
-		if bound[0] != nil {
-			zones[b] = blockZone{wordAt(bound[0], shared), wordAt(bound[1], shared)}
+	z := newZone(limit, least, most)
+	if len(blocks) == 1 {
+		return z, nil
+	}
+	shared := z.sharedBytes(dt)
+	zones := make([]blockZone, len(blocks))
+	for i, b := range blocks {
+		zones[i] = blockZone{min: 1}
+		if b.least != nil {
+			zones[i] = blockZone{wordAt(b.least, shared), wordAt(b.most, shared)}
 		}
 	}
 	return z, zones
@@ -265,7 +278,7 @@ func (f *Filter) skipBlocks(dt arrow.DataType, m *Meta, c *ColumnMeta, skip func
 	}
 	bf := f.blocks(dt, c)
 	for b, z := range c.blocks() {
-		if bf.excludes(z) {
+		if bf.excludes(z) || c.keyZones() != nil && f.excludesZone(&c.keyZones()[b]) {
 			skip(b)
 		}
 	}

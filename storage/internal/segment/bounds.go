@@ -1,8 +1,6 @@
 package segment
 
 import (
-	"bytes"
-	"cmp"
 	"math"
 	"slices"
 
@@ -11,13 +9,6 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 )
-
-// Order ranks the blocks of one column by their best value, as a top-k reads them.
-type Order struct {
-	Column     int // ordinal in the table
-	Descending bool
-	NullsFirst bool
-}
 
 // column returns the segment's metadata of a column of the table. It returns nil if the segment is older than the column,
 // or has other keys for its values.
@@ -30,72 +21,7 @@ func (m *Meta) column(table *catalog.Table, ordinal int) *ColumnMeta {
 
 // hasNulls reports whether a block has a NULL.
 func (c *ColumnMeta) hasNulls(block int) bool {
-	return c.Nulls > 0 && (c.blockNulls() == nil || c.blockNulls()[block] > 0)
-}
-
-// CompareSegments returns a negative number if the best value of a may sort before that
-// of b. Segments without bounds come first.
-func (o Order) CompareSegments(table *catalog.Table, a, b *Meta) int {
-	best := func(m *Meta) []byte {
-		switch c := m.column(table, o.Column); {
-		case c == nil || o.NullsFirst && c.Nulls > 0:
-			return nil
-		case o.Descending:
-			return c.Zone.max()
-		default:
-			return c.Zone.min()
-		}
-	}
-	x, y := best(a), best(b)
-	if o.Descending && len(x) > 0 && len(y) > 0 {
-		x, y = y, x
-	}
-	return bytes.Compare(x, y)
-}
-
-// SortBlocks orders block numbers by their best value.
-func (o Order) SortBlocks(table *catalog.Table, m *Meta, blocks []int32) {
-	c := m.column(table, o.Column)
-	if c == nil || c.blocks() == nil {
-		return
-	}
-	rank := func(block int32) uint64 {
-		switch z := c.blocks()[block]; {
-		case o.NullsFirst && c.hasNulls(int(block)):
-			return 0
-		case z.empty():
-			return math.MaxUint64
-		case o.Descending:
-			return ^z.max
-		default:
-			return z.min
-		}
-	}
-	slices.SortStableFunc(blocks, func(a, b int32) int { return cmp.Compare(rank(a), rank(b)) })
-}
-
-// After reports whether all rows of a block sort after a bound, which is the key
-// encoding of a value.
-func (o Order) After(table *catalog.Table, m *Meta, block int, bound []byte) bool {
-	c := m.column(table, o.Column)
-	if c == nil || o.NullsFirst && c.hasNulls(block) {
-		return false
-	}
-	f := Filter{column: o.Column, op: OpLessEqual, keys: [][]byte{bound}}
-	if o.Descending {
-		f.op = OpGreaterEqual
-	}
-	if f.excludes(table, m) {
-		return true
-	}
-	if c.blocks() == nil {
-		return false
-	}
-	if word, ok := keyWord(bound); ok {
-		f.words = []uint64{word}
-	}
-	inBlocks := f.blocks(table.Columns[o.Column].Type, c)
-	return inBlocks.excludes(c.blocks()[block])
+	return c.Nulls > 0 && (block == AllBlocks || c.blockNulls() == nil || c.blockNulls()[block] > 0)
 }
 
 // KeySearch compares some values of a column with zone maps. It serves one goroutine.
@@ -107,6 +33,7 @@ type KeySearch struct {
 	meta     *Meta
 	excluded bool
 	zones    []blockZone
+	keyZones []ZoneMap
 	inBlocks blockFilter
 }
 
@@ -116,10 +43,13 @@ func (k *KeySearch) MayFind(table *catalog.Table, m *Meta, block int) bool {
 		f := Filter{column: k.Column, op: OpIn, keys: k.Keys}
 		k.meta, k.excluded, k.zones = m, f.excludes(table, m), nil
 		if c := m.column(table, k.Column); c != nil && c.blocks() != nil && !k.excluded {
-			k.zones, k.inBlocks = c.blocks(), f.blocks(table.Columns[k.Column].Type, c)
+			k.zones, k.keyZones, k.inBlocks = c.blocks(), c.keyZones(), f.blocks(table.Columns[k.Column].Type, c)
 		}
 	}
-	return !k.excluded && (k.zones == nil || !k.inBlocks.excludes(k.zones[block]))
+	if k.zones == nil {
+		return !k.excluded
+	}
+	return !k.inBlocks.excludes(k.zones[block]) && (k.keyZones == nil || slices.ContainsFunc(k.Keys, k.keyZones[block].mayHold))
 }
 
 // IntegerBounds returns the range of a block's values in a column that is stored as an

@@ -127,11 +127,17 @@ func (f *Filter) excludes(table *catalog.Table, m *Meta) bool {
 		return true
 	}
 	z := &c.Zone
-	hasMin, hasMax := len(z.min()) > 0, len(z.max()) > 0
-	switch f.op {
-	case OpTest:
+	if f.op == OpTest {
 		some, _ := f.testKeys(table.Columns[f.column].Type, z.min(), z.max())
 		return !some && z.minExact && z.maxExact
+	}
+	return f.excludesZone(z)
+}
+
+// excludesZone reports that no value within the bounds satisfies a comparison.
+func (f *Filter) excludesZone(z *ZoneMap) bool {
+	hasMin, hasMax := len(z.min()) > 0, len(z.max()) > 0
+	switch f.op {
 	case OpEqual, OpIn:
 		return !slices.ContainsFunc(f.keys, z.mayHold)
 	case OpNotEqual:

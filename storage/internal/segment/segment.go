@@ -229,9 +229,8 @@ func encodeSegment(format encoding.Format, table *catalog.Table, rows int, yield
 		meta.Columns[c].Nulls = v.NullCount()
 		meta.Columns[c].ID, meta.Columns[c].Numeric = table.ColumnID(c), coltype.HasNumeric(v.Type)
 		yield()
-		zone, zones := zonesOf(v)
+		meta.Columns[c].setZones(v, format == encoding.Blocked && needsKeyZones(table, c))
 		yield()
-		meta.Columns[c].Zone, meta.Columns[c].perBlock = zone, newBlockStatistics(zones, blockNulls(v, meta.Columns[c].Nulls))
 		if rows >= MinSketchRows {
 			sketches = appendSketch(sketches, v, cmp.Or(values, v), frequent)
 		}
@@ -443,10 +442,13 @@ func (m *Meta) append(dst []byte) []byte {
 		if c.Directory.Size > 0 {
 			flags |= hasDirectory
 		}
+		if c.keyZones() != nil {
+			flags |= hasKeyZones
+		}
 		dst = append(dst, flags)
 		dst = wire.AppendBytes(wire.AppendBytes(dst, c.Zone.min()), c.Zone.max())
 		dst = appendBlockZones(dst, c.blocks())
-		dst = appendBlockNulls(dst, c.blockNulls())
+		dst = c.appendKeyZones(appendBlockNulls(dst, c.blockNulls()))
 		if dst = c.Chunk.append(dst); flags&hasDirectory != 0 {
 			dst = appendDirectoryRef(dst, c.Directory)
 		}
@@ -538,6 +540,9 @@ func (m *Meta) read(r *wire.Reader, version byte) {
 		c.Zone = zoneBetween(r.Bytes(), r.Bytes(), flags&zoneMinExact != 0, flags&zoneMaxExact != 0)
 		if version > firstSegmentVersion {
 			c.perBlock = readBlockStatistics(r, m.Rows, version)
+		}
+		if flags&hasKeyZones != 0 {
+			c.readKeyZones(r)
 		}
 		if c.Chunk = readChunkRef(r); flags&hasDirectory != 0 {
 			c.Directory = readDirectoryRef(r, c.Chunk)

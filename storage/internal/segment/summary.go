@@ -15,15 +15,16 @@ import (
 
 // blockStatistics is what a summary lacks of a column.
 type blockStatistics struct {
-	zones []blockZone
-	nulls []int
+	zones    []blockZone
+	nulls    []int
+	keyZones []ZoneMap
 }
 
 func newBlockStatistics(zones []blockZone, nulls []int) *blockStatistics {
 	if zones == nil && nulls == nil {
 		return nil
 	}
-	return &blockStatistics{zones, nulls}
+	return &blockStatistics{zones: zones, nulls: nulls}
 }
 
 func readBlockStatistics(r *wire.Reader, rows int, version byte) *blockStatistics {
@@ -82,7 +83,7 @@ func (m *Meta) DecodedSize() int64 {
 	for i := range m.Columns {
 		c := &m.Columns[i]
 		n += int(unsafe.Sizeof(*c)+unsafe.Sizeof(*c.perBlock)) + cap(c.Zone.bounds)
-		n += len(c.blocks())*int(unsafe.Sizeof(blockZone{})) + 8*len(c.blockNulls())
+		n += len(c.blocks())*int(unsafe.Sizeof(blockZone{})) + 8*len(c.blockNulls()) + c.keyZonesSize()
 	}
 	return int64(n)
 }

@@ -15,13 +15,13 @@ import (
 // zoneBytes is how much of a string's bounds a zone map keeps.
 const zoneBytes = 32
 
-// newZone returns the bounds for the least and the greatest encoded value.
-func newZone(least, most []byte) ZoneMap {
-	minExact, maxExact := len(least) <= zoneBytes, len(most) <= zoneBytes
+// newZone returns bounds of at most limit bytes for the least and the greatest encoded value.
+func newZone(limit int, least, most []byte) ZoneMap {
+	minExact, maxExact := len(least) <= limit, len(most) <= limit
 	if !maxExact {
-		most = catalog.KeySuccessor(most[:zoneBytes])
+		most = catalog.KeySuccessor(most[:limit])
 	}
-	return zoneBetween(least[:min(len(least), zoneBytes)], most, minExact, maxExact)
+	return zoneBetween(least[:min(len(least), limit)], most, minExact, maxExact)
 }
 
 // zoneBetween returns a zone map with copies of two bounds.

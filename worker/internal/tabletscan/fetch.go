@@ -1,7 +1,6 @@
 package tabletscan
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -61,19 +60,16 @@ func nextAmong(ctx context.Context, source Source, ids []uint64) (*columnar.Batc
 	}
 }
 
-// rowsAmong returns those of some rows whose ids are wanted. Both lists of ids ascend.
+// rowsAmong returns those of some rows whose ids are wanted. wanted ascends, but the ids of a sorted run do not.
 func rowsAmong(ids []uint64, rows []int32, wanted []uint64) (found []int32) {
-	if len(rows) == 0 {
-		return nil
-	}
-	first, _ := slices.BinarySearch(wanted, ids[rows[0]])
-	for _, id := range wanted[first:] {
-		at, ok := slices.BinarySearchFunc(rows, id, func(row int32, id uint64) int { return cmp.Compare(ids[row], id) })
-		if at == len(rows) {
-			break
+	at := 0 // the first wanted id that is not below the row's
+	for _, row := range rows {
+		id := ids[row]
+		if at > 0 && wanted[at-1] >= id || at < len(wanted) && wanted[at] < id {
+			at, _ = slices.BinarySearch(wanted, id)
 		}
-		if ok {
-			found = append(found, rows[at])
+		if at < len(wanted) && wanted[at] == id {
+			found = append(found, row)
 		}
 	}
 	return found

@@ -1,8 +1,6 @@
 package tabletscan
 
 import (
-	"sync/atomic"
-
 	"skein/columnar"
 	"skein/internal/exec/operator"
 	"skein/planner"
@@ -39,10 +37,30 @@ func (s hintedScan) SkipUnlessAmong(column int, keys func() [][]byte) {
 	}
 }
 
-func (s hintedScan) ReadInOrder(key planner.SortKey, bound *atomic.Pointer[[]byte]) {
-	if at, ok := s.position(key.Column); ok && pushdown.HasZoneOrder(s.scan.schema.Field(key.Column).Type) {
-		s.scanner.ReadInOrder(at, key.Descending, key.NullsFirst, bound)
+func (s hintedScan) ReadBestFirst(keys []planner.SortKey, bound func() [][]byte) {
+	var order []storage.OrderKey
+	for _, key := range keys {
+		at, ok := s.orderColumn(key.Column)
+		if !ok {
+			break
+		}
+		order = append(order, storage.OrderKey{Column: at, Descending: key.Descending, NullsFirst: key.NullsFirst})
 	}
+	if order != nil {
+		s.scanner.ReadBestFirst(order, bound)
+	}
+}
+
+// orderColumn returns an output column as that of a storage.OrderKey, or false if blocks have no bounds for it.
+func (s hintedScan) orderColumn(column int) (int, bool) {
+	switch s.scan.plan.Projection[column] {
+	case planner.TabletColumn:
+		return storage.ByTablet, true
+	case planner.RowIDColumn:
+		return storage.ByRowID, true
+	}
+	at, ok := s.position(column)
+	return at, ok && pushdown.HasZoneOrder(s.scan.schema.Field(column).Type)
 }
 
 // KeepOrder implements operator.OrderedScan. A morsel is one block.
