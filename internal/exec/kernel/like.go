@@ -240,3 +240,20 @@ func (p *LikePattern) IsNeedle(fold bool) bool {
 func (p *LikePattern) Anchored() bool {
 	return len(p.runs) <= BoolToInt(p.anchorStart)+BoolToInt(p.anchorEnd)
 }
+
+// Literals returns the texts between the wildcards, all of which every match contains.
+func (p *LikePattern) Literals() (literals []string) {
+	for _, run := range p.runs {
+		start := 0
+		for i := range len(run.text) + 1 {
+			if i < len(run.text) && !run.any[i] {
+				continue
+			}
+			if i > start {
+				literals = append(literals, string(run.text[start:i]))
+			}
+			start = i + 1
+		}
+	}
+	return literals
+}

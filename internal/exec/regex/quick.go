@@ -193,7 +193,7 @@ func (m *quickMatcher) find(text []byte, from int) (match []int, decided bool) {
 			if at += skipped; skipped < 0 {
 				break
 			}
-		} else if !start.viable(text, at) {
+		} else if at = m.skipToStart(text, at); !start.viable(text, at) {
 			continue
 		}
 		if end := m.run(text, at); end >= 0 {
@@ -208,6 +208,16 @@ func (m *quickMatcher) find(text []byte, from int) (match []int, decided bool) {
 		}
 	}
 	return nil, true
+}
+
+// skipToStart passes the bytes with which no match starts.
+func (m *quickMatcher) skipToStart(text []byte, at int) int {
+	if first := m.steps[m.start].first; first != nil && !m.anchored {
+		for at < len(text) && !first[text[at]] {
+			at++
+		}
+	}
+	return at
 }
 
 // run returns the end of the match that starts at an offset, or -1.

@@ -80,6 +80,8 @@ type Regexp struct {
 	Global bool // the flag g was given
 	Groups int  // number of capturing groups
 
+	source string // in RE2's syntax
+
 	// Exactly one matcher is set.
 	linear      *linear
 	backtracker *backtracker
@@ -108,7 +110,7 @@ func compile(pattern, flags string, dialect Dialect, prefers bool) (*Regexp, err
 	}
 	if t.triesRE2() {
 		if re, err := regexp.Compile(t.prefix() + pattern); err == nil {
-			r.linear, r.Groups = &linear{re: re}, re.NumSubexp()
+			r.linear, r.Groups, r.source = &linear{re: re}, re.NumSubexp(), re.String()
 			return r, nil
 		}
 	}
@@ -116,9 +118,9 @@ func compile(pattern, flags string, dialect Dialect, prefers bool) (*Regexp, err
 	if err != nil {
 		return nil, err
 	}
-	r.Groups = len(t.closed)
+	r.Groups, r.source = len(t.closed), t.prefix()+source
 	if prefers && dialect == PostgreSQL {
-		tree, err := syntax.Parse(t.prefix()+source, syntax.Perl)
+		tree, err := syntax.Parse(r.source, syntax.Perl)
 		if err != nil {
 			return nil, syntaxError(err)
 		}
@@ -135,7 +137,7 @@ func compile(pattern, flags string, dialect Dialect, prefers bool) (*Regexp, err
 		r.backtracker, err = t.compile(source, prefer, false)
 		return r, err
 	}
-	re, err := regexp.Compile(t.prefix() + source)
+	re, err := regexp.Compile(r.source)
 	if err != nil {
 		return nil, syntaxError(err)
 	}

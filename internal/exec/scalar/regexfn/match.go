@@ -1,6 +1,7 @@
 package regexfn
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -72,14 +73,25 @@ func anchored(pattern, flags string) (string, string, error) {
 func test(want bool) func(*search) error {
 	return func(s *search) error {
 		out := kernel.FixedOut[byte](s.f)
-		return s.f.Each(func(i int) error {
+		match := func(i int) error {
 			if err := s.load(i); err != nil {
 				return err
 			}
 			found, err := s.re.Match(s.f, s.text)
 			out[i] = kernel.BoolToByte(found == want)
 			return err
-		})
+		}
+		rows, ok := s.candidates()
+		if !ok {
+			return s.f.Each(match)
+		}
+		kernel.Repeat(out, copy(out, []byte{kernel.BoolToByte(!want)}))
+		for _, row := range rows {
+			if err := cmp.Or(match(int(row)), s.f.Interrupted()); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 }
 

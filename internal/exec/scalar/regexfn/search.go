@@ -14,6 +14,7 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/regex"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/textsearch"
 	"skein/sqlstate"
 )
 
@@ -44,6 +45,9 @@ type search struct {
 	// The pattern is compiled again only when it changes.
 	re              *regex.Regexp
 	pattern, option []byte
+
+	finder   textsearch.Finder
+	analyzed *regex.Regexp // whose literals the finder has
 }
 
 // forms returns the overloads with the required parameters and any prefix of the optional

@@ -7,9 +7,9 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/simd"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/textsearch"
 	"skein/sqlstate"
 )
 
@@ -54,7 +54,7 @@ type liker struct {
 	valid   bool // pattern is compiled from source
 	mapped  []byte
 
-	candidates []int32
+	finder textsearch.Finder // has the needle of pattern, or none
 }
 
 // prepare compiles the pattern unless it is the one of the row before.
@@ -64,6 +64,7 @@ func (l *liker) prepare(source []byte, escape rune) error {
 	}
 	l.source = append(l.source[:0], source...)
 	l.escape = escape
+	l.finder.Reset()
 	if l.fold {
 		escape = unicode.ToLower(escape)
 	}
@@ -85,39 +86,27 @@ func (l *liker) normalized(p []byte) []byte {
 	return l.mapped
 }
 
-// findCandidates searches the bytes of all rows at once for a part of the pattern, and lists
-// the rows that may match. It returns false if such a search does not pay.
-func (l *liker) findCandidates(f *kernel.Frame) bool {
-	text, needle := f.Args[0], l.pattern.Needle(l.fold)
-	if l.binary || len(needle) < 2 || l.pattern.Anchored() || text.Const || text.Dict != nil || f.Sel != nil && 4*len(f.Sel) < f.N {
-		return false
+// candidates returns the rows that have a part of the pattern, or false if all must be tried.
+func (l *liker) candidates(f *kernel.Frame) ([]int32, bool) {
+	needle := l.pattern.Needle(l.fold)
+	if l.binary || len(needle) < textsearch.MinNeedle || len(needle) > textsearch.MaxNeedle || l.pattern.Anchored() {
+		return nil, false
 	}
-	l.candidates = l.candidates[:0]
-	fold, last := kernel.BoolToByte(l.fold)<<5, len(needle)-1
-	data, row := text.Data[:text.Offsets[f.N]], 0
-	for at := int(text.Offsets[0]); ; {
-		found := simd.IndexPair(data[at:], needle[0]|fold, needle[last]|fold, last, fold)
-		if found < 0 {
-			return true
-		}
-		at += found
-		same := 1
-		for same < last && data[at+same]|fold == needle[same]|fold {
-			same++
-		}
-		if same < last {
-			at++
-			continue
-		}
-		for int(text.Offsets[row+1]) <= at {
-			row++
-		}
-		end := int(text.Offsets[row+1])
-		if at+last < end {
-			l.candidates = append(l.candidates, int32(row))
-		}
-		at = end
+	if l.finder.Empty() {
+		l.finder.Add(needle, l.fold)
 	}
+	return l.finder.Rows(f)
+}
+
+// LikeLiterals returns texts that every match of a pattern contains. With fold, as for ILIKE, they are in lower case.
+// It returns nil if the pattern or the escape is invalid.
+func LikeLiterals(pattern, escape string, fold bool) []string {
+	l := liker{fold: fold}
+	r, err := l.escapeOf([]byte(escape))
+	if err != nil || l.prepare([]byte(pattern), r) != nil {
+		return nil
+	}
+	return l.pattern.Literals()
 }
 
 func appendAsRunes(dst, p []byte) []byte {
@@ -172,8 +161,8 @@ func makeLike(fold, negate bool) func(*kernel.CallSite) (kernel.Func, error) {
 				if err := load(0); err != nil {
 					return err
 				}
-				if len(l.source) <= longPattern && l.findCandidates(f) {
-					rows = l.candidates
+				if found, ok := l.candidates(f); ok {
+					rows = found
 					kernel.Repeat(out, copy(out, []byte{flip}))
 					if l.pattern.IsNeedle(fold) {
 						for _, row := range rows {
