@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/wire"
 	"skein/storage/internal/chunks"
+	"skein/storage/internal/hashindex"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -146,7 +147,7 @@ func (t *Tablet) verifySegment(txn *badger.Txn, sp *kv.Space, id uint64, history
 		}
 	}
 	pages := append([]byte{keyIndexPage}, wire.BigEndian64(id)...)
-	if err := sp.Scan(txn, pages, func(_, _ []byte) error { return nil }); err != nil {
+	if err := sp.Scan(txn, pages, func(_, page []byte) error { return hashindex.VerifyPage(page) }); err != nil {
 		return r.Failed(id, "a hash index", err)
 	}
 	return nil

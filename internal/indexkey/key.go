@@ -132,14 +132,25 @@ func (k *Key) Eval(ctx context.Context, budget *exec.Budget, rows *columnar.Batc
 // Encode calls f for each row whose key has no NULL. The encoded key is valid during the call.
 func (k *Key) Encode(ctx context.Context, budget *exec.Budget, rows *columnar.Batch, f func(row int, key []byte)) error {
 	var key []byte
+	return k.each(ctx, budget, rows, func(parts []*columnar.Vector, row int) {
+		key = catalog.AppendKey(key[:0], parts, row)
+		f(row, key)
+	})
+}
+
+// Texts is Encode for a key of one text, which it passes as it is.
+func (k *Key) Texts(ctx context.Context, budget *exec.Budget, rows *columnar.Batch, f func(row int, text []byte)) error {
+	return k.each(ctx, budget, rows, func(parts []*columnar.Vector, row int) { f(row, parts[0].BytesAt(row)) })
+}
+
+func (k *Key) each(ctx context.Context, budget *exec.Budget, rows *columnar.Batch, f func(parts []*columnar.Vector, row int)) error {
 	return k.Eval(ctx, budget, rows, func(b *columnar.Batch) error {
 		for row := range b.Rows() {
 			if b.Sel != nil {
 				row = int(b.Sel[row])
 			}
 			if !slices.ContainsFunc(b.Cols, func(v *columnar.Vector) bool { return v.IsNull(row) }) {
-				key = catalog.AppendKey(key[:0], b.Cols, row)
-				f(row, key)
+				f(b.Cols, row)
 			}
 		}
 		return nil

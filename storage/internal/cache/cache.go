@@ -24,6 +24,8 @@ const (
 	RowHistory = -3
 	// Metadata is the Key.Column of a segment's whole metadata.
 	Metadata = -4
+	// Ngrams is the Key.Column whose blocks are the pages of a segment's filters of n-grams.
+	Ngrams = -32
 	// Dictionary is a flag in Key.Column that selects only the column's dictionary.
 	Dictionary = 1 << 30
 	// Directory is a flag in Key.Column that selects the directory of the column's blocks.
@@ -225,6 +227,7 @@ func (c *Cache) evict(first, last class, may func(*entry) bool) bool {
 
 // DropSegment evicts what the cache has of a segment besides its columns.
 func (c *Cache) DropSegment(instance, segment uint64) {
+	c.DropBlocks(Key{Instance: instance, Segment: segment, Column: Ngrams})
 	for col := int32(Metadata); col < 0; col++ {
 		c.drop(Key{Instance: instance, Segment: segment, Column: col})
 	}

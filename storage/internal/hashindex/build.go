@@ -96,7 +96,7 @@ func (b *Builder) Build(t Tablet, stop <-chan struct{}) (done bool, err error) {
 		for _, seg := range t.Segments {
 			x := segmentIndex{seg.ID, key.ID}
 			wanted[x] = key.hasPages(table, seg.Meta) && !t.Runs[key.ID].Covers(seg)
-			if !wanted[x] || b.pages[x].count == segment.HashPages(seg.Meta.Rows) {
+			if !wanted[x] || b.pages[x].count == key.pageCount(seg) {
 				continue
 			}
 			if seg.Meta.WithNumerics(table) != table { // The new version of the table starts another build.
@@ -148,7 +148,19 @@ func (b *Builder) list(t Tablet) error {
 	return err
 }
 
+func (k Key) ngrams() bool { return k.computed != nil && k.computed.Ngrams }
+
+func (k Key) pageCount(seg *manifest.Entry) int {
+	if k.ngrams() {
+		return blocksOf(seg)
+	}
+	return segment.HashPages(seg.Meta.Rows)
+}
+
 func (k Key) pages(t Tablet, seg *manifest.Entry) ([][]byte, error) {
+	if k.ngrams() {
+		return k.computed.ngramPages(t, seg)
+	}
 	hashOf, err := k.Hashes(t.Reader, seg, t.Log, t.Yield)
 	if hashOf == nil {
 		return nil, err
@@ -163,16 +175,17 @@ func (b *Builder) build(t Tablet, seg *manifest.Entry, key Key) error {
 		return err
 	}
 	t.Yield()
-	const bytesPerRow = 8 // about
-	if err := t.DB.AdmitRewrite(int64(seg.Meta.Rows) * bytesPerRow); err != nil {
+	built := stored{count: key.pageCount(seg)} // A key that could not be computed is not tried again.
+	for _, page := range pages {
+		built.bytes += int64(len(page))
+	}
+	if err := t.DB.AdmitRewrite(built.bytes * 3 / 2); err != nil { // with the keys
 		return err
 	}
 	x, batch := segmentIndex{seg.ID, key.ID}, t.DB.NewBulkBatch()
 	defer batch.Discard()
-	b.pages[x] = stored{}                                    // A failure may leave some pages behind.
-	built := stored{count: segment.HashPages(seg.Meta.Rows)} // A key that could not be computed is not tried again.
+	b.pages[x] = stored{} // A failure may leave some pages behind.
 	for i, page := range pages {
-		built.bytes += int64(len(page))
 		if err := batch.Set(t.Space.Key(x.pageKey(i)), page); err != nil {
 			return disk.WrapError(err, "indexing segment %d", seg.ID)
 		}

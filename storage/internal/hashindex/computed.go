@@ -12,13 +12,15 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// ComputedKey is the key of a partial or expression index. The store cannot evaluate SQL, so its
+// ComputedKey is the key of a partial, expression or trigram index. The store cannot evaluate SQL, so its
 // owner supplies these.
 type ComputedKey struct {
 	// ID names the pages. Keys with one ID must have the same value for every row.
 	ID uint64
 	// Index is the name of the index.
 	Index string
+	// Ngrams says that Encode yields texts, which get a filter of n-grams in place of a hash index.
+	Ngrams bool
 	// Columns are the ordinals of the columns that Encode reads.
 	Columns []int
 	// Encode calls add with the encoded key of each indexed row. The batch has an entry for each column of the table.
@@ -35,7 +37,17 @@ type ComputedLookup struct {
 }
 
 // hashes is Key.Hashes.
-func (key *ComputedKey) hashes(r *chunks.Reader, seg *manifest.Entry, log *slog.Logger, yield func()) (_ HashFunc, err error) {
+func (key *ComputedKey) hashes(r *chunks.Reader, seg *manifest.Entry, log *slog.Logger, yield func()) (HashFunc, error) {
+	hashes, indexed := make([]uint64, seg.Meta.Rows), make([]bool, seg.Meta.Rows)
+	computed, err := key.each(r, seg, log, yield, func(row int, key []byte) { hashes[row], indexed[row] = xxhash.Sum64(key), true })
+	if !computed {
+		return nil, err
+	}
+	return func(row int) (uint64, bool) { return hashes[row], indexed[row] }, nil
+}
+
+// each calls add with the key of each indexed row of a segment, and reports whether all could be computed.
+func (key *ComputedKey) each(r *chunks.Reader, seg *manifest.Entry, log *slog.Logger, yield func(), add func(int, []byte)) (_ bool, err error) {
 	table := r.Table()
 	rows := &columnar.Batch{Cols: make([]*columnar.Vector, len(table.Columns)), Len: seg.Meta.Rows}
 	for _, at := range key.Columns {
@@ -43,10 +55,9 @@ func (key *ComputedKey) hashes(r *chunks.Reader, seg *manifest.Entry, log *slog.
 			continue
 		}
 		if rows.Cols[at], err = r.DecodeColumn(seg.ID, seg.Meta, at); err != nil {
-			return nil, err
+			return false, err
 		}
 	}
-	hashes, indexed := make([]uint64, rows.Len), make([]bool, rows.Len)
 	for from := 0; from < rows.Len; from += segment.BlockRows {
 		yield()
 		block := &columnar.Batch{Cols: make([]*columnar.Vector, len(rows.Cols)), Len: min(segment.BlockRows, rows.Len-from)}
@@ -55,10 +66,10 @@ func (key *ComputedKey) hashes(r *chunks.Reader, seg *manifest.Entry, log *slog.
 				block.Cols[at] = v.Slice(from, from+block.Len)
 			}
 		}
-		if err := key.Encode(block, func(row int, key []byte) { hashes[from+row], indexed[from+row] = xxhash.Sum64(key), true }); err != nil {
+		if err := key.Encode(block, func(row int, key []byte) { add(from+row, key) }); err != nil {
 			log.Warn("computing an index key failed: lookups will scan the segment", "table", table.QualifiedName(), "segment", seg.ID, "err", err)
-			return nil, nil
+			return false, nil
 		}
 	}
-	return func(row int) (uint64, bool) { return hashes[row], indexed[row] }, nil
+	return true, nil
 }

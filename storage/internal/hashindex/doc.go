@@ -6,4 +6,5 @@
 // defines the format of a page.
 //
 // A unique index of a large tablet has the runs of package hashrun instead, which serve all its segments at once.
+// A trigram index has the pages of package ngram, which rule out blocks.
 package hashindex

@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"skein/internal/base/threshold"
+	"skein/internal/ngram"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/hashindex"
 	"skein/storage/internal/manifest"
@@ -32,11 +33,12 @@ func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOpti
 	if err != nil {
 		return nil, err
 	}
+	texts := opts.Texts.Clone()
 	for _, seg := range s.Segments() {
 		if outside(seg, opts.FirstRow, opts.EndRow) || index.Excludes(seg) {
 			continue
 		}
-		if units, err = wantedRows(units, r, seg, filters, index); err != nil {
+		if units, err = wantedRows(units, r, seg, filters, index, texts); err != nil {
 			return nil, err
 		}
 	}
@@ -89,7 +91,8 @@ func lookUp(s Snapshot, r *chunks.Reader, filters []segment.Filter, probes []seg
 }
 
 // wantedRows appends the rows of a segment that may satisfy the filters.
-func wantedRows(units []*scanUnit, r *chunks.Reader, seg *manifest.Entry, filters []segment.Filter, index hashindex.Lookup) ([]*scanUnit, error) {
+func wantedRows(units []*scanUnit, r *chunks.Reader, seg *manifest.Entry, filters []segment.Filter,
+	index hashindex.Lookup, texts *ngram.Query) ([]*scanUnit, error) {
 	if segment.Prune(r.Table(), seg.Meta, filters) {
 		return units, nil
 	}
@@ -104,7 +107,8 @@ func wantedRows(units []*scanUnit, r *chunks.Reader, seg *manifest.Entry, filter
 		return nil, err
 	}
 	skip, left := segment.PruneBlocks(r.Table(), meta, filters)
-	if left == 0 {
+	skip, mayMatch := hashindex.SkipByTexts(r, seg, texts, skip)
+	if left == 0 || !mayMatch {
 		return units, nil
 	}
 	if seg.Meta.Key != nil && seg.Meta.Key.Sorted && to >= segment.BlockRows {

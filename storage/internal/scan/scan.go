@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/internal/base/keyrange"
 	"skein/internal/docpath"
+	"skein/internal/ngram"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/encoding"
@@ -33,6 +34,8 @@ type ScanOptions struct {
 	Predicates []segment.Predicate
 	// Computed are used to skip rows too.
 	Computed []hashindex.ComputedLookup
+	// Texts, if not nil, is used to skip blocks. Its filters are the ids of computed keys with Ngrams.
+	Texts *ngram.Query
 	// Sought, if not nil, is used to skip rows too.
 	Sought *hashindex.SoughtValues
 	// Keys, if not nil, leaves out exactly the rows that it does not select. A scan of changes ignores it.

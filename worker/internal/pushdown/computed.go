@@ -2,6 +2,7 @@ package pushdown
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"slices"
@@ -55,13 +56,17 @@ func keyID(key *indexkey.Key) uint64 {
 // indexBuildBytes bounds the text that an index build computes at a time.
 const indexBuildBytes = 64 << 20
 
-// ComputedKeys returns the keys of a table's partial and expression indexes, for the store to build.
+// ComputedKeys returns the keys of a table's partial, expression and trigram indexes, for the store to build.
 // defaultOf is storage.Options.DefaultOf.
 func ComputedKeys(table *catalog.Table, defaultOf func(*catalog.Table, int) (*columnar.Vector, error)) (list []storage.ComputedKey, err error) {
 	ctx := context.Background()
-	keys, err := hashedKeys(ctx, table)
-	for _, key := range keys {
-		encode := func(rows *columnar.Batch, add func(row int, key []byte)) error {
+	appendKey := func(out storage.ComputedKey, key *indexkey.Key) {
+		compute := key.Encode
+		if out.Ngrams {
+			compute = key.Texts
+		}
+		out.Columns = key.Columns
+		out.Encode = func(rows *columnar.Batch, add func(row int, key []byte)) error {
 			for _, at := range key.Columns {
 				if rows.Cols[at] != nil {
 					continue
@@ -74,11 +79,26 @@ func ComputedKeys(table *catalog.Table, defaultOf func(*catalog.Table, int) (*co
 					rows.Cols[at] = columnar.Gather(value, make([]int32, rows.Len), nil)
 				}
 			}
-			return key.Encode(ctx, exec.NewBudget("index build", indexBuildBytes, nil), rows, add)
+			return compute(ctx, exec.NewBudget("index build", indexBuildBytes, nil), rows, add)
 		}
-		list = append(list, storage.ComputedKey{ID: keyID(key), Index: key.Index.Name, Columns: key.Columns, Encode: encode})
+		list = append(list, out)
 	}
-	return list, err
+	keys, err := hashedKeys(ctx, table)
+	for _, key := range keys {
+		appendKey(storage.ComputedKey{ID: keyID(key), Index: key.Index.Name}, key)
+	}
+	texts, failed := textKeys(ctx, table)
+	for _, text := range texts {
+		appendKey(storage.ComputedKey{ID: text.id, Index: text.index, Ngrams: true}, text.key)
+	}
+	return list, errors.Join(err, failed)
+}
+
+// filterOverTable returns a scan's filter over the columns of its table.
+func filterOverTable(scan *planner.TabletScan) planner.Expr {
+	return planner.MapColumns(scan.Filter, func(c *planner.Column) planner.Expr {
+		return &planner.Column{Index: scan.Projection[c.Index], DataType: c.DataType, Null: c.Null}
+	})
 }
 
 // ComputedLookups returns the values that a scan's filter allows in computed indexes.
@@ -90,9 +110,7 @@ func ComputedLookups(ctx context.Context, scan *planner.TabletScan) (lookups []s
 	if len(keys) == 0 {
 		return nil
 	}
-	filter := planner.MapColumns(scan.Filter, func(c *planner.Column) planner.Expr {
-		return &planner.Column{Index: scan.Projection[c.Index], DataType: c.DataType, Null: c.Null}
-	})
+	filter := filterOverTable(scan)
 	for _, key := range keys {
 		if parts := scanOfParts(key, filter); parts.Filter != nil {
 			lookups = append(lookups, storage.ComputedLookup{ID: keyID(key), Parts: parts.Table.Columns, Predicates: Predicates(parts)})

@@ -61,7 +61,7 @@ func Open(ctx context.Context, plan *planner.TabletScan, options storage.ScanOpt
 	options.Table, options.Columns, options.RowIDs = plan.Table, s.layout.stored, s.layout.rowIDs
 	plain := pushdown.Predicates(plan)
 	options.Predicates, options.Computed = pushdown.Derived(plan, plain), pushdown.ComputedLookups(ctx, plan)
-	options.Keys = plan.Keys
+	options.Keys, options.Texts = plan.Keys, pushdown.Texts(ctx, plan)
 	if plan.InOrder && plan.Table.ChangesAfter != 0 { // Only a single scanner of changes keeps their order.
 		options.Parallelism = 1
 	}
