@@ -12,6 +12,11 @@ var gatedOverFlight = []string{
 	"CALL skein.check_consistency()",
 	"CALL skein.set_setting('consistency_check_interval', '1s')",
 	"CALL skein.set_setting('scrub_interval', '1s')",
+	"CREATE TABLE peers (ip inet PRIMARY KEY, nets cidr[])",
+	"CREATE TABLE nested_peers (peer struct('ip inet'))",
+	"CREATE TABLE ordered_ids (id uuid DEFAULT uuidv7(), other uuid DEFAULT uuidv4())",
+	"CREATE VIEW url_hosts AS SELECT url_extract_host('http://example.com')",
+	"CREATE VIEW networks AS SELECT network('10.1.2.3/8')",
 }
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with

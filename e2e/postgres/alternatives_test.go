@@ -25,7 +25,7 @@ func TestMissingFeaturesNameAnAlternative(t *testing.T) {
 		{"CREATE TABLE p (a int) PARTITION BY LIST (a)", "0A000", "skein mirror --once"},
 		{"CREATE TABLE c PARTITION OF t FOR VALUES FROM (1) TO (2)", "0A000", "skein mirror --once"},
 		{"ALTER TABLE ONLY t ATTACH PARTITION c FOR VALUES IN (1)", "0A000", "skein mirror --once"},
-		{"CREATE TABLE i (a inet)", "0A000", "text"},
+		{"CREATE TABLE i (a macaddr)", "0A000", "text"},
 	} {
 		_, err := query(t, conn, c.sql)
 		if got := expectCode(t, err, c.code).Hint; !strings.Contains(got, c.hint) {

@@ -54,6 +54,8 @@ var (
 	varcharType     = sqlType{name: "character varying", udt: "varchar", oid: 1043, length: -1, category: "S"}
 	jsonType        = sqlType{name: "json", udt: "json", oid: 114, length: -1, category: "U"}
 	jsonbType       = sqlType{name: "jsonb", udt: "jsonb", oid: 3802, length: -1, category: "U"}
+	inetType        = sqlType{name: "inet", udt: "inet", oid: 869, length: -1, category: "I"}
+	cidrType        = sqlType{name: "cidr", udt: "cidr", oid: 650, length: -1, category: "I"}
 	timestampType   = sqlType{name: "timestamp without time zone", udt: "timestamp", oid: 1114, length: 8, category: "D", timed: true}
 	timestampTZType = sqlType{name: "timestamp with time zone", udt: "timestamptz", oid: 1184, length: 8, category: "D", timed: true}
 	recordType      = sqlType{name: "record", udt: "record", oid: 2249, length: -1, category: "P"}
@@ -78,6 +80,11 @@ func (s *State) typeOf(c *catalog.Column) sqlType {
 		return s.enumType(t)
 	case *coltype.NumericType:
 		return typeNames[arrow.DECIMAL128]
+	case *coltype.NetworkType:
+		if c.Type == coltype.CIDR {
+			return cidrType
+		}
+		return inetType
 	case *coltype.JSONType:
 		if c.Type == catalog.JSONB {
 			return jsonbType
@@ -129,7 +136,7 @@ func (s *State) arrayOf(item sqlType) sqlType {
 
 // allTypes are the types of pg_type, by identifier.
 func (s *State) allTypes() []sqlType {
-	out := []sqlType{varcharType, jsonType, jsonbType, timestampType, timestampTZType, recordType}
+	out := []sqlType{varcharType, jsonType, jsonbType, inetType, cidrType, timestampType, timestampTZType, recordType}
 	for _, t := range typeNames {
 		out = append(out, t)
 	}

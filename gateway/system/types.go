@@ -65,7 +65,7 @@ func fillBuiltInTypes(s *State, r *rows) {
 			continue
 		}
 		addType(s, r, builtInType(t), t.Input).set("typarray", t.ArrayOID).
-			set("typispreferred", slices.Contains([]string{"bool", "text", "oid", "float8", "timestamptz", "interval"}, t.Name))
+			set("typispreferred", slices.Contains([]string{"bool", "text", "oid", "float8", "timestamptz", "interval", "inet"}, t.Name))
 		if t.Category == 'P' || t.Category == 'X' {
 			r.set("typtype", "p")
 		}
@@ -156,7 +156,7 @@ var operatorClasses = []struct {
 	{10000, "array", "anyarray"}, {10003, "bool", ""}, {10006, "bytea", ""}, {3122, "date", ""}, {10069, "enum", "anyenum"},
 	{10012, "float4", ""}, {3123, "float8", ""}, {1979, "int2", ""}, {1978, "int4", ""}, {3124, "int8", ""}, {10022, "interval", ""},
 	{10088, "jsonb", ""}, {3125, "numeric", ""}, {10034, "record", ""}, {3126, "text", ""}, {10038, "time", ""},
-	{3128, "timestamp", ""}, {3127, "timestamptz", ""}, {10065, "uuid", ""}, {10004, "bpchar", ""},
+	{3128, "timestamp", ""}, {3127, "timestamptz", ""}, {10065, "uuid", ""}, {10004, "bpchar", ""}, {10015, "inet", ""},
 	{10044, "varchar", "text"}, {4217, "text_pattern", "text"}, {4218, "varchar_pattern", "text"}, {4219, "bpchar_pattern", "bpchar"},
 }
 
@@ -165,7 +165,8 @@ func operatorClassOf(t sqlType, named string) int64 {
 	if t.udt == "bpchar" {
 		named = cmp.Or(named, t.udt)
 	}
-	stem := cmp.Or(strings.TrimSuffix(named, "_ops"), map[string]string{"A": "array", "E": "enum", "S": "text", "P": "record"}[t.category], t.udt)
+	byCategory := map[string]string{"A": "array", "E": "enum", "I": "inet", "S": "text", "P": "record"}
+	stem := cmp.Or(strings.TrimSuffix(named, "_ops"), byCategory[t.category], t.udt)
 	for _, class := range operatorClasses {
 		if class.stem == stem {
 			return class.oid

@@ -51,6 +51,7 @@ func NewCast(column string, from, to arrow.DataType, zone string) (*Cast, error)
 		// Parsing text loses nothing. For other types, casting back must give the value.
 		leaf, _ := coltype.Leaf(from)
 		unchecked := isText || arrow.IsFloating(from.ID()) || coltype.HasJSON(to) || coltype.HasJSON(from)
+		unchecked = unchecked || coltype.HasNetwork(to) && !coltype.HasNetwork(from) // An address has several spellings.
 		if !unchecked && !takesAsNumeric(to, leaf) && casts.CanCast(to, from, true) {
 			c.lossy, err = eval.Compile(&planner.Call{
 				Func: "is distinct from", Args: []planner.Expr{in, sql.CastIn(zone, value, from)}, DataType: catalog.Boolean,

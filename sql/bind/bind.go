@@ -14,6 +14,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/tabledef"
 	"skein/sql/parse"
@@ -88,6 +89,11 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 	if needsWordBoundaries(b) {
 		querybind.Notice(b.Resolver, `the definition gets Skein's value rules, under which \b is a word boundary as in release 0.4`)
 		b = newBinder(ctx, stmt, session.WithSemantics(session.Semantics()&^semantics.ValueRules), tables, params)
+	}
+	for _, dt := range params {
+		if err := sqltype.GateNetworks(b.Reporter, dt, -1); err != nil {
+			return nil, err
+		}
 	}
 	var ignored error
 	if session.Styled != (Styled{}) {

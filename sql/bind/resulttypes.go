@@ -18,8 +18,8 @@ import (
 // resultBinder converts the results of a statement to the types that clients and tables support.
 type resultBinder struct{ *querybind.Binder }
 
-// returnText makes a statement whose rows go to a client or a file return enum values and object references, such as
-// regclass, as text. A PostgreSQL client gets CHAR(n) with its padding.
+// returnText makes a statement whose rows go to a client or a file return enum values, network addresses and object
+// references, such as regclass, as text. A PostgreSQL client gets CHAR(n) with its padding.
 func (b resultBinder) returnText(statement Statement) (err error) {
 	switch s := statement.(type) {
 	case *Query:
@@ -40,7 +40,9 @@ func (b resultBinder) returnText(statement Statement) (err error) {
 }
 
 // leavesAsText reports whether clients get the values of a field as text.
-func leavesAsText(f arrow.Field) bool { return coltype.HasEnum(f.Type) || pgtypes.IsReference(f.Type) }
+func leavesAsText(f arrow.Field) bool {
+	return coltype.HasLabels(f.Type) || pgtypes.IsReference(f.Type)
+}
 
 func (b resultBinder) texts(exprs []planner.Expr) ([]planner.Expr, error) {
 	exprs, err := b.Types.Aliases.AllNames(typecheck.Labels(exprs))
@@ -51,7 +53,7 @@ func (b resultBinder) texts(exprs []planner.Expr) ([]planner.Expr, error) {
 }
 
 // resultSchema returns a schema with only the types that clients support. In a PostgreSQL session, a field's metadata
-// names its original enum or alias type.
+// names its original enum, network or alias type.
 func (b resultBinder) resultSchema(s *arrow.Schema) *arrow.Schema {
 	if s == nil || !slices.ContainsFunc(s.Fields(), func(f arrow.Field) bool { return leavesAsText(f) || pgtypes.IsAlias(f.Type) }) {
 		return s

@@ -25,7 +25,7 @@ var (
 
 	// skipped matches the functions whose result is not determined by their arguments, and
 	// the series of timestamps, which edge values make endless.
-	skipped = regexp.MustCompile(`random|sleep|advisory|_backend|^(clock_timestamp|timeofday|nextval|setval|currval|lastval|set_config|array_shuffle|array_sample)\(|^(generate_series|range)\(time`)
+	skipped = regexp.MustCompile(`random|uuidv|sleep|advisory|_backend|^(clock_timestamp|timeofday|nextval|setval|currval|lastval|set_config|array_shuffle|array_sample)\(|^(generate_series|range)\(time`)
 )
 
 func pick(r *rand.Rand, from []string) string { return from[r.IntN(len(from))] }

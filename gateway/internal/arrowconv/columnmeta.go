@@ -19,7 +19,7 @@ import (
 func TableSchema(t *catalog.Table) *arrow.Schema {
 	fields := FixedSchema(t.ArrowSchema()).Fields()
 	for i := range fields {
-		fields[i].Metadata = ColumnMetadata(fields[i].Type, planner.Origin{Table: t, Column: i})
+		fields[i].Metadata = ColumnMetadata(coltype.FixedType(t.Columns[i].Type), planner.Origin{Table: t, Column: i})
 		if dt, md := t.Columns[i].Type, fields[i].Metadata; coltype.HasNumeric(dt) {
 			name := catalog.TypeName(coltype.LabelType(dt))
 			fields[i].Metadata = arrow.NewMetadata(append(md.Keys(), numericconv.TypeKey), append(md.Values(), name))

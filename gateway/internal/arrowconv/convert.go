@@ -65,7 +65,7 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 		}
 		// A restore sends JSON documents as they were stored. They are not parsed again, because functions can build
 		// documents beyond the parser's limits.
-		if to := t.Columns[at].Type; staging.IsSchema(t.Schema) && arrow.TypeEqual(dt, coltype.StorageType(to)) {
+		if to := t.Columns[at].Type; staging.IsSchema(t.Schema) && arrow.TypeEqual(dt, coltype.StorageType(coltype.NetworksAsText(to))) {
 			dt = coltype.LabelType(to)
 		}
 		if _, ok := sources[f.Name]; ok {
@@ -117,7 +117,7 @@ func inOrderOf(sent, dt arrow.DataType) arrow.DataType {
 	}
 	partners, ok := coltype.PairParts(sent, dt)
 	if !ok {
-		return coltype.StorageType(numericconv.TextType(dt))
+		return coltype.StorageType(coltype.NetworksAsText(numericconv.TextType(dt)))
 	}
 	parts, fields := coltype.Parts(sent), make([]arrow.Field, len(partners))
 	for i, at := range partners {

@@ -44,6 +44,11 @@ func (e *Executor) Stage(ctx context.Context, env txn.Env, call *bind.Call) erro
 			return err
 		}
 	}
+	if err == nil && staging.HasNetworks([]*catalog.Table{r.Table}, []*catalog.Object{r.Object}) {
+		if err := e.cluster.RequireGate(compat.NetworkTypes, "restoring the types inet and cidr"); err != nil {
+			return err
+		}
+	}
 	numerics := err == nil && staging.HasNumerics([]*catalog.Table{r.Table}, []*catalog.Object{r.Object})
 	if numerics && !e.cluster.Current().Meta.Compatibility.Open(compat.Numerics) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the type numeric cannot be restored while the cluster's upgrade is not finalized").

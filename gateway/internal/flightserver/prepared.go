@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/engine"
@@ -64,7 +65,8 @@ func (s *preparedService) CreatePreparedStatement(ctx context.Context, req fligh
 	if stmt.Script == nil || !stmt.Script.SchemaUnknown || isJava(ctx) {
 		result.DatasetSchema = markEffect(stmt.SchemaWithMetadata(), stmt)
 	}
-	result.ParameterSchema = coltype.StorageSchema(announcedParameters(ctx, stmt.ParameterSchema(), stmt.Bound.ParamUse))
+	parameters := announcedParameters(ctx, stmt.ParameterSchema(), stmt.Bound.ParamUse)
+	result.ParameterSchema = coltype.StorageSchema(arrowconv.FixedSchema(parameters))
 	if mayHaveNotices(stmt) {
 		// The reply to an update has no schema, and ADBC hides the dataset schema.
 		result.ParameterSchema = notice.Attach(result.ParameterSchema, stmt.Notices())

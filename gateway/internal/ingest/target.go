@@ -3,12 +3,15 @@ package ingest
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"skein/catalog"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/gateway/system"
+	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -66,6 +69,11 @@ func (l *Loader) ingestTarget(ctx context.Context, env txn.Env, name *ingestName
 	definition.ACL = privilege.OwnedBy(access.Name)
 	if err := define(definition, sent, settings); err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(definition.Columns, func(c catalog.Column) bool { return coltype.HasNetwork(c.Type) }) {
+		if err := l.cluster.RequireGate(compat.NetworkTypes, "a column of type inet or cidr"); err != nil {
+			return nil, err
+		}
 	}
 	if err := declareCategories(definition, sent, l.cluster.Current().Meta.Compatibility); err != nil {
 		return nil, err

@@ -86,6 +86,8 @@ func bytesBinary(dt arrow.DataType, oid uint32) encoder {
 		return func(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 			return append(append(dst, jsonbVersion), v.BytesAt(i)...), nil
 		}
+	case oid == inetOID, oid == cidrOID:
+		return networkBinary(oid)
 	case oid == charOID:
 		return func(dst []byte, v *columnar.Vector, i int) ([]byte, error) {
 			if text := v.BytesAt(i); len(text) > 0 {

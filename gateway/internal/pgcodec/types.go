@@ -31,6 +31,8 @@ const (
 	oidvectorOID   = 30
 	jsonOID        = 114
 	nodeTreeOID    = 194
+	cidrOID        = 650
+	inetOID        = 869
 	unknownOID     = 705
 	bpcharOID      = 1042
 	varcharOID     = 1043
@@ -48,6 +50,7 @@ var ownTypes = map[uint32]arrow.DataType{
 	jsonOID: catalog.JSON, 700: catalog.Real, 701: catalog.Double, 1082: catalog.Date, 1083: catalog.Time,
 	timestampOID: catalog.Timestamp, timestampTZOID: catalog.TimestampTZ, 1186: catalog.Interval,
 	numericOID: catalog.Decimal(catalog.MaxDecimalPrecision, scalar.UnboundedScale), 2950: catalog.UUID, jsonbOID: catalog.JSONB,
+	inetOID: coltype.Inet, cidrOID: coltype.CIDR,
 }
 
 // plainOIDs is the inverse of ownTypes, for the types that their Arrow type id determines.

@@ -124,6 +124,9 @@ const NewerForms Gate = 6
 // NetworkTypes gates the types inet and cidr, in plans and definitions.
 const NetworkTypes Gate = 6
 
+// NewerFunctions gates the scalar functions that release 0.5 lacks, in plans and definitions.
+const NewerFunctions Gate = 6
+
 // ReroutedWrites gates the messages by which a transaction's rows follow a split or a merge.
 const ReroutedWrites Gate = 6
 

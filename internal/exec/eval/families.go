@@ -7,6 +7,7 @@ import (
 	_ "skein/internal/exec/scalar/jsonfn"
 	_ "skein/internal/exec/scalar/listfn"
 	_ "skein/internal/exec/scalar/mathfn"
+	_ "skein/internal/exec/scalar/netfn"
 	_ "skein/internal/exec/scalar/objectfn"
 	_ "skein/internal/exec/scalar/operators"
 	_ "skein/internal/exec/scalar/regexfn"
@@ -14,4 +15,5 @@ import (
 	_ "skein/internal/exec/scalar/sessionfn"
 	_ "skein/internal/exec/scalar/textfn"
 	_ "skein/internal/exec/scalar/timefn"
+	_ "skein/internal/exec/scalar/urlfn"
 )

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/fastpath"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/execerr"
@@ -54,6 +55,9 @@ func (k *Keys) Integers() bool {
 // compare them. Build requires that.
 func (k *Keys) Comparable() bool {
 	return !slices.ContainsFunc(k.Cols, func(c *rowstore.Column) bool {
+		if coltype.IsNetwork(c.Type()) {
+			return c.HasDictionary()
+		}
 		switch c.Type().ID() {
 		case arrow.STRING, arrow.BINARY:
 			return c.HasDictionary()

@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
@@ -35,7 +36,7 @@ func HasFilters(dt arrow.DataType) bool {
 	case arrow.STRING, arrow.BINARY, arrow.FIXED_SIZE_BINARY, arrow.DECIMAL128:
 		return true
 	}
-	return planner.HasKeySets(dt)
+	return planner.HasKeySets(dt) || coltype.IsNetwork(dt)
 }
 
 // Publish sets the filter to the non-NULL values of a column. If they are too many or

@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/compat"
 	"skein/internal/exec/kernel"
 )
 
@@ -51,6 +52,8 @@ type Function struct {
 	Internal bool
 	// Total kernels fail seldom or never, so they may run on every entry of a dictionary.
 	Total bool
+	// Gate, unless 0, makes the binder refuse the declaration's overloads while nodes of the last release may run.
+	Gate compat.Gate
 	// ReadsReals says that the kernel also takes a list of reals for a list of doubles, so the evaluator skips that cast.
 	ReadsReals bool
 	Overloads  []Overload

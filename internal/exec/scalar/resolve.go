@@ -9,6 +9,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/kernel"
 	"skein/sqlstate"
@@ -29,6 +30,8 @@ type Signature struct {
 	// NeverNull functions do not return NULL whatever the arguments.
 	NeverNull  bool
 	Volatility Volatility
+	// Gate, unless 0, must be open before a plan or a definition may have the call.
+	Gate compat.Gate
 }
 
 // Nullable reports whether the result may be NULL, given which arguments may.
@@ -62,7 +65,7 @@ func (f *Function) Resolve(args []arrow.DataType) (Signature, error) {
 		return Signature{}, err
 	}
 	return Signature{
-		Name: f.Name, Args: types, Result: result,
+		Name: f.Name, Args: types, Result: result, Gate: o.decl.Gate,
 		Strict: !o.decl.NonStrict && !o.decl.MayBeNull, NeverNull: o.decl.NeverNull, Volatility: f.Volatility,
 	}, nil
 }

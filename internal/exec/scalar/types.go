@@ -35,6 +35,8 @@ const (
 	JSON
 	JSONB
 	Enum
+	Inet
+	CIDR
 	List
 	Struct
 
@@ -55,7 +57,7 @@ var kindNames = [...]string{
 	Unknown: "unknown", Bool: "boolean", Int2: "smallint", Int4: "integer", Int8: "bigint",
 	Real: "real", Double: "double precision", Decimal: "decimal", Numeric: "numeric", Text: "text", Bytea: "bytea",
 	Date: "date", Time: "time", Timestamp: "timestamp", TimestampTZ: "timestamptz",
-	Interval: "interval", UUID: "uuid", JSON: "json", JSONB: "jsonb", Enum: "enum", List: "array", Struct: "struct",
+	Interval: "interval", UUID: "uuid", JSON: "json", JSONB: "jsonb", Enum: "enum", Inet: "inet", CIDR: "cidr", List: "array", Struct: "struct",
 	Number: "number", Same: "any", Compared: "any", Any: "any", Printable: "any",
 }
 
@@ -104,8 +106,13 @@ func KindOf(dt arrow.DataType) Kind {
 		if coltype.IsEnum(dt) {
 			return Enum
 		}
-		if dt == catalog.JSONB {
+		switch dt {
+		case catalog.JSONB:
 			return JSONB
+		case coltype.Inet:
+			return Inet
+		case coltype.CIDR:
+			return CIDR
 		}
 		return JSON
 	case arrow.LIST:
@@ -174,6 +181,10 @@ func TypeOfKind(k Kind) arrow.DataType {
 		return catalog.JSON
 	case JSONB:
 		return catalog.JSONB
+	case Inet:
+		return coltype.Inet
+	case CIDR:
+		return coltype.CIDR
 	case UUID:
 		return catalog.UUID
 	case Decimal:
@@ -192,7 +203,7 @@ func unknownCost(k Kind) int {
 		return 1
 	case Double, TimestampTZ:
 		return 2
-	case Numeric:
+	case Numeric, CIDR:
 		return 4
 	}
 	return 3
@@ -261,7 +272,7 @@ func ImplicitCost(from, to Kind) (int, bool) {
 		return 4, true
 	case (from == Decimal || from == Numeric) && to == Real:
 		return 6, true
-	case from == Real && to == Double:
+	case from == Real && to == Double, from == CIDR && to == Inet:
 		return 1, true
 	case from == Date && to == Timestamp, from == Timestamp && to == TimestampTZ:
 		return 2, true
@@ -335,6 +346,8 @@ func commonPair(a, b arrow.DataType) (arrow.DataType, bool) {
 		return commonDatetime(a, b), true
 	case arrow.TypeEqual(a, b):
 		return a, true
+	case coltype.IsNetwork(a) && coltype.IsNetwork(b):
+		return coltype.Inet, true
 	}
 	return coltype.CommonParts(a, b, commonPair)
 }

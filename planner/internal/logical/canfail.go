@@ -68,7 +68,7 @@ func failure(e Expr) (fails, varies bool) {
 func safeCast(c *Cast) bool {
 	from, to := c.Arg.Type(), c.DataType
 	switch {
-	case arrow.TypeEqual(from, to), to.ID() == arrow.STRING, isWrappedQuery(c):
+	case arrow.TypeEqual(from, to), to.ID() == arrow.STRING, isWrappedQuery(c), coltype.IsNetwork(from):
 		return true
 	case to.ID() == arrow.DATE32:
 		return arrow.TypeEqual(from, catalog.Timestamp)
@@ -98,7 +98,9 @@ var safeFuncs = func() map[string]bool {
 	for _, name := range strings.Fields(`and or not = <> < <= > >= coalesce nullif greatest least let any all map
 		|| concat lower upper length octet_length btrim ltrim rtrim left right reverse replace position strpos
 		starts_with ends_with contains md5 -> ->> #> #>> @> <@ && ? json_typeof jsonb_typeof cardinality array_length
-		value_digest try_cast isfinite isinf float_divide`) {
+		value_digest try_cast isfinite isinf float_divide <<= >>= abbrev broadcast family host hostmask inet_same_family inet_text
+		masklen netmask network url_extract_protocol url_extract_host url_extract_port url_extract_path url_extract_query
+		url_extract_fragment url_extract_parameter`) {
 		set[name] = true
 	}
 	return set
@@ -112,6 +114,11 @@ func safeCall(c *Call) bool {
 	case "+", "-", "*", "/":
 		digits, ok := integerDigits(c)
 		return ok && holdsDigits(c.DataType, digits) || c.Func == "/" && arrow.IsInteger(c.DataType.ID()) && atLeastOne(c.Args[1])
+	case "<<", ">>":
+		return coltype.IsNetwork(c.Args[0].Type())
+	case "set_masklen":
+		length, ok := c.Args[1].(*Literal)
+		return ok && length.Value == int64(-1)
 	case "%":
 		return atLeastOne(c.Args[1])
 	case "like", "not like", "ilike", "not ilike", "~", "~*", "!~", "!~*",

@@ -48,7 +48,7 @@ func infix(op string) (int, bool) {
 		return precCompare, true
 	case "like", "not like", "ilike", "not ilike", "similar to", "not similar to":
 		return precLike, true
-	case "||", "~", "~*", "!~", "!~*", "&", "|", "#", "<<", ">>", "@>", "<@", "&&":
+	case "||", "~", "~*", "!~", "!~*", "&", "|", "#", "<<", ">>", "<<=", ">>=", "@>", "<@", "&&":
 		return precOther, true
 	case "+", "-":
 		return precAdd, true
@@ -213,6 +213,9 @@ func (e *Literal) String() string {
 		}
 		if coltype.IsNumeric(e.DataType) {
 			return numericString(numeric.Decode(v))
+		}
+		if t, ok := e.DataType.(*coltype.NetworkType); ok {
+			return t.String() + " " + sqllex.QuoteString(string(t.AppendText(nil, v)))
 		}
 		if e.DataType.ID() == arrow.FIXED_SIZE_BINARY {
 			return "uuid " + sqllex.QuoteString(uuidText(v))

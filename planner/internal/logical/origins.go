@@ -70,13 +70,13 @@ func origins(n Node, commons map[CommonID][]Origin, visit func(Node, []Origin)) 
 	return out
 }
 
-// labelsOf returns the enum column that e casts to its labels, or nil. Clients get every
-// enum column that way. It also returns the column of CHAR(n) that e pads.
+// labelsOf returns the enum or network column that e casts to text, or nil. Clients get every
+// such column that way. It also returns the column of CHAR(n) that e pads.
 func labelsOf(e Expr) (column *Column) {
 	if call, ok := e.(*Call); ok && (call.Func == "rpad" || call.Func == MapFunc) && pgtypes.IsCharacter(call.DataType) && pgtypes.IsCharacter(call.Args[0].Type()) {
 		column, _ = call.Args[0].(*Column)
 	}
-	if cast, ok := e.(*Cast); ok && coltype.HasEnum(cast.Arg.Type()) {
+	if cast, ok := e.(*Cast); ok && coltype.HasLabels(cast.Arg.Type()) {
 		column, _ = cast.Arg.(*Column)
 	}
 	return column

@@ -9,7 +9,7 @@ import (
 // duplicates, moves or folds a call of such a function.
 func Volatile(function string) bool {
 	return UsesSession(function) || function == "random" || function == "random_normal" || function == "gen_random_uuid" ||
-		function == "clock_timestamp" ||
+		function == "clock_timestamp" || function == "uuidv4" || function == "uuidv7" ||
 		function == "array_shuffle" || function == "array_sample"
 }
 

@@ -68,6 +68,10 @@ func (f inequalityFinder) impliedBy(cond logical.Expr) (found []inequality, exac
 		return f.comparison(c.Args[0], c.Args[1], c.Func == "<")
 	case ">", ">=":
 		return f.comparison(c.Args[1], c.Args[0], c.Func == ">")
+	case "<<", "<<=":
+		return f.within(c.Func, c.Args[0], c.Args[1])
+	case ">>", ">>=":
+		return f.within("<<"+c.Func[2:], c.Args[1], c.Args[0])
 	case "not":
 		if inner, ok := c.Args[0].(*logical.Call); ok && cmpop.IsOrdering(inner.Func) {
 			return f.impliedBy(&logical.Call{Func: cmpop.Negate(inner.Func), Args: inner.Args, DataType: catalog.Boolean, Null: true})
@@ -78,6 +82,12 @@ func (f inequalityFinder) impliedBy(cond logical.Expr) (found []inequality, exac
 		return append(first, second...), false
 	}
 	return nil, false
+}
+
+// within returns the inequalities that hold where an address is within a network.
+func (f inequalityFinder) within(op string, address, network logical.Expr) (found []inequality, exact bool) {
+	bounds := logical.ContainmentBounds(op, address, network)
+	return f.impliedBy(&logical.Call{Func: "and", Args: []logical.Expr{bounds[0], bounds[1]}, DataType: catalog.Boolean, Null: true})
 }
 
 // comparison returns the inequalities that follow from one between two expressions.
@@ -101,7 +111,7 @@ func (f inequalityFinder) comparison(low, high logical.Expr, strict bool) (found
 func inOneType(x, y logical.Expr) (_, _ logical.Expr, ok bool) {
 	if a, b, ok := logical.AsKeys(x, y); ok {
 		_, nested := x.Type().(arrow.NestedType)
-		return a, b, (!nested || coltype.IsNumeric(x.Type())) && x.Type().ID() != arrow.NULL
+		return a, b, (!nested || coltype.IsNumeric(x.Type()) || coltype.IsNetwork(x.Type())) && x.Type().ID() != arrow.NULL
 	}
 	return asWideDecimals(x, y)
 }

@@ -38,6 +38,16 @@ func (b *Binder) loweredCall(name string, args []planner.Expr, location int32) (
 		return b.enumCall(name, args, location)
 	case name == "pg_client_encoding" && n == 0:
 		return b.At(&planner.Literal{Value: "UTF8", DataType: catalog.Text}, location), nil
+	case (name == "inet" || name == "cidr") && n == 1:
+		t, err := sqltype.Resolve(b.Reporter, &pgquery.TypeName{
+			Names: []*pgquery.Node{pgquery.MakeStrNode("pg_catalog"), pgquery.MakeStrNode(name)}, Location: location,
+		})
+		if err != nil {
+			return nil, err
+		}
+		return b.types.ExplicitCast(args[0], t, location)
+	case name == "text" && n == 1 && coltype.IsNetwork(args[0].Type()):
+		return b.types.Convert(args[0], catalog.Text)
 	case name == "uuid" && n == 0:
 		return b.types.Call("gen_random_uuid", nil, location)
 	case (name == "substring" || name == "substr") && n > 1:

@@ -84,7 +84,7 @@ func (c Call) score() []int {
 	score := make([]int, 4)
 	for i, a := range c.Args {
 		dt := c.Function.Params[i].Type
-		preferred := dt.ID() == arrow.FLOAT64 || arrow.TypeEqual(dt, catalog.TimestampTZ)
+		preferred := dt.ID() == arrow.FLOAT64 || arrow.TypeEqual(dt, catalog.TimestampTZ) || dt == coltype.Inet
 		switch {
 		case a == nil:
 		case arrow.TypeEqual(Unmodified(a.Type()), dt):

@@ -106,6 +106,9 @@ func (b *Binder) binaryOperator(name string, left, right planner.Expr, location 
 	if result, err := b.jsonOperator(name, left, right, location); result != nil || err != nil {
 		return result, err
 	}
+	if typecheck.IsContainment(name, left, right) {
+		return b.types.Operators.Containment(name, left, right, location)
+	}
 	switch name {
 	case "=", "<>", "<", "<=", ">", ">=":
 		return b.types.Operators.Compare(name, left, right, location)

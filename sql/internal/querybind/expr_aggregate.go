@@ -361,6 +361,8 @@ func (b *aggregateBinder) aggregateArgument(call *aggregateCall, e planner.Expr,
 	case (name == "sum" || name == "avg") && dt.ID() == arrow.BOOL:
 		b.NoteNewForm()
 		dt = catalog.Integer
+	case (name == "min" || name == "max") && dt == coltype.CIDR: // PostgreSQL has them only for inet.
+		dt = coltype.Inet
 	case p.Accepts != nil && !p.Accepts(dt):
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, location, "function %s(%s) does not exist", name, catalog.TypeName(dt)).
 			WithHint("Cast the argument to a type that %s takes.", name)

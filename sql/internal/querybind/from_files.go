@@ -15,6 +15,7 @@ import (
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
@@ -188,6 +189,9 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	b.Opened = append(b.Opened, opened)
 	scan := &planner.Scan{Table: &catalog.Table{Name: r.Function}, Files: opened.set}
 	for i, f := range opened.schema.Fields() {
+		if err := sqltype.GateNetworks(b.Reporter, f.Type, location); err != nil {
+			return nil, err
+		}
 		if f.Metadata.FindKey("digits") >= 0 {
 			f.Type = DigitsText
 		}

@@ -13,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/base/i128"
+	"skein/internal/base/netaddr"
 	"skein/internal/base/numeric"
 	"skein/internal/base/sqllex"
 	"skein/planner"
@@ -121,6 +122,10 @@ func ConvertExact(l *planner.Literal, dt arrow.DataType) (*planner.Literal, bool
 			return &planner.Literal{Value: v / day, DataType: dt}, v%day == 0
 		}
 	case []byte:
+		if coltype.IsNetwork(l.DataType) && coltype.IsNetwork(dt) {
+			address := netaddr.Decode(v)
+			return &planner.Literal{Value: v, DataType: dt}, address == address.Network()
+		}
 		if coltype.IsNumeric(l.DataType) {
 			return exactlyFromNumeric(numeric.Decode(v), dt)
 		}

@@ -98,10 +98,21 @@ var knownTypeNames = []string{
 // foreignTypes are PostgreSQL's types that Skein does not support.
 var foreignTypes = []string{
 	"serial", "bigserial", "smallserial", "serial2", "serial4", "serial8", "jsonpath", "xml", "money",
-	"inet", "cidr", "macaddr", "macaddr8", "bit", "varbit", "char", "name", "oid", "regclass", "regtype", "timetz", "point",
+	"macaddr", "macaddr8", "bit", "varbit", "char", "name", "oid", "regclass", "regtype", "timetz", "point",
 	"line", "lseg", "box", "path", "polygon", "circle", "tsvector", "tsquery", "int4range", "int8range", "numrange",
 	"daterange", "tsrange", "tstzrange", "hstore", "citext", "geometry", "vector", "record", "void", "any", "pg_lsn",
 	"regconfig",
+}
+
+// networkTypes yield to a user's type of the same name, which an earlier release has allowed.
+var networkTypes = map[string]arrow.DataType{"inet": coltype.Inet, "cidr": coltype.CIDR}
+
+// GateNetworks refuses a type that is or contains inet or cidr, until the upgrade from release 0.5 is finalized.
+func GateNetworks(r *syntax.Reporter, dt arrow.DataType, location int32) error {
+	if !coltype.HasNetwork(dt) {
+		return nil
+	}
+	return syntax.RequireGate(r, compat.NetworkTypes, location, "the type "+catalog.TypeName(dt))
 }
 
 // IsBuiltIn reports whether a name without a schema always means a type of the system.
@@ -143,7 +154,12 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	}
 	dt, ok := typeNames(name)
 	if !ok {
-		return Type{}, unknownType(r, name, t.Location)
+		if dt, ok = networkTypes[name]; !ok {
+			return Type{}, unknownType(r, name, t.Location)
+		}
+		if err := GateNetworks(r, dt, t.Location); err != nil {
+			return Type{}, err
+		}
 	}
 	if name == "interval" {
 		return intervalType(r, t)
@@ -173,7 +189,7 @@ func structType(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	if coltype.HasNumeric(dt) {
 		return Type{DataType: dt}, syntax.RequireGate(r, compat.Numerics, t.Location, "a struct with a numeric")
 	}
-	return Type{DataType: dt}, nil
+	return Type{DataType: dt}, GateNetworks(r, dt, t.Location)
 }
 
 func structOfFields(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
@@ -208,7 +224,7 @@ const maxNesting = 64
 
 func declarable(dt arrow.DataType, depth int) bool {
 	nested, ok := dt.(arrow.NestedType)
-	if !ok || coltype.IsNumeric(dt) { // Each extension type has the methods of a nested one.
+	if !ok || coltype.IsNumeric(dt) || coltype.IsNetwork(dt) { // Each extension type has the methods of a nested one.
 		return dt.ID() != arrow.NULL
 	}
 	return depth < maxNesting && nested.NumFields() > 0 &&

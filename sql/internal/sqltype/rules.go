@@ -72,6 +72,8 @@ func Common(a, b arrow.DataType) (arrow.DataType, bool) {
 		return commonAlias(a, b), true
 	case IsNumber(a) && IsNumber(b):
 		return CommonNumeric(a, b), true
+	case coltype.IsNetwork(a) && coltype.IsNetwork(b):
+		return coltype.Inet, true
 	case coltype.IsNested(a):
 		return coltype.CommonParts(a, b, Common)
 	}
@@ -126,7 +128,7 @@ func commonTemporal(a, b arrow.DataType) (arrow.DataType, bool) {
 
 // Implicit reports whether there is an implicit cast between two types.
 func Implicit(from, to arrow.DataType) bool {
-	if arrow.TypeEqual(from, to) || from.ID() == arrow.NULL {
+	if arrow.TypeEqual(from, to) || from.ID() == arrow.NULL || from == coltype.CIDR && to == coltype.Inet {
 		return true
 	}
 	if IsNumber(from) && IsNumber(to) {
@@ -148,6 +150,8 @@ func Assignable(from, to arrow.DataType) bool {
 		return coltype.IsUTF8(from)
 	case coltype.IsEnum(to):
 		return IsText(from)
+	case coltype.IsNetwork(to):
+		return IsText(from) || coltype.IsNetwork(from)
 	case coltype.IsNested(to):
 		return coltype.PartsMatch(from, to, Assignable)
 	case IsText(to):

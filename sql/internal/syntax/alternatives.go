@@ -25,7 +25,7 @@ var alternatives = []struct {
 	{regexp.MustCompile(`^the statement (CREATE|DROP) DATABASE$`), databasesHint},
 	{regexp.MustCompile(`^PARTITION (OF|BY LIST)$|(AT|DE)TACH PARTITION`), partitionsHint},
 	{regexp.MustCompile(`^the statement CHECK POINT$`), "Omit the statement. Each commit is durable when it returns."},
-	{regexp.MustCompile(`^type (inet|cidr|macaddr8?)$`), "Store the address as text."},
+	{regexp.MustCompile(`^type macaddr8?$`), "Store the address as text."},
 }
 
 // alternativeTo returns the hint for an unsupported construct, or "".

@@ -58,6 +58,18 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 		}
 		return nil, c.report.WithLocation(err, location)
 	}
+	if signature.Gate != 0 {
+		if err := syntax.RequireGate(c.report, signature.Gate, location, "the function "+signature.Name); err != nil {
+			return nil, err
+		}
+	}
+	if printsAddress(signature.Name, args) {
+		e, err := c.call(resolve, Labels(args), location)
+		if err != nil {
+			return nil, err
+		}
+		return c.build.Fold(e)
+	}
 	if coltype.IsJSON(signature.Result) && slices.ContainsFunc(args, c.reals.widened) {
 		if args, err = c.allNarrowed(args); err != nil {
 			return nil, err

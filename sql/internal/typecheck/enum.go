@@ -7,11 +7,11 @@ import (
 	"skein/planner"
 )
 
-// Labels returns a copy of exprs in which every enum value is cast to its label.
+// Labels returns a copy of exprs in which every enum value and network address is cast to the text that clients get.
 func Labels(exprs []planner.Expr) []planner.Expr {
 	exprs = slices.Clone(exprs)
 	for i, e := range exprs {
-		if coltype.HasEnum(e.Type()) {
+		if coltype.HasLabels(e.Type()) {
 			exprs[i] = &planner.Cast{Arg: e, DataType: coltype.LabelType(e.Type())}
 		}
 	}

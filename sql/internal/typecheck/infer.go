@@ -18,6 +18,8 @@ func (c *Checker) Infer(e planner.Expr, dt arrow.DataType) (planner.Expr, error)
 	u, ok := e.(*untyped)
 	switch {
 	case !ok || u.null:
+	case coltype.IsNetwork(dt):
+		dt = operandType(dt)
 	case coltype.HasNumeric(dt):
 		dt = sqltype.WithoutPrecision(dt)
 	case u.param == 0 && sqltype.IsDecimal(dt) && c.Decimals.OwnScales():

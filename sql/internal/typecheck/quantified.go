@@ -15,7 +15,7 @@ import (
 func (o *Operators) QuantifiedOperands(operand, array planner.Expr, location int32) (_, _ planner.Expr, err error) {
 	if IsUntyped(array) {
 		if operand, err = o.types.DefaultToText(operand); err == nil {
-			element := sqltype.WithoutPrecision(operand.Type())
+			element := sqltype.WithoutPrecision(operandType(operand.Type()))
 			if t, ok := element.(*arrow.TimestampType); ok && !array.Nullable() { // The constants keep their digits.
 				element = withUnit(t, max(t.Unit, arrow.Microsecond))
 			}

@@ -83,6 +83,9 @@ func (c *Checker) Zone() *planner.Literal { return zoneName(c.timeZone) }
 
 // Cast returns the cast of e in the session's time zone, without checking or folding it.
 func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planner.Expr {
+	if text := maskedText(e, dt); text != nil {
+		return c.report.At(text, location)
+	}
 	if sqltype.IsText(dt) && c.Decimals.printsTrimmed(e) {
 		return c.report.At(&planner.Call{Func: casts.TrimmedText, Args: []planner.Expr{e}, DataType: dt, Null: e.Nullable()}, location)
 	}
@@ -96,7 +99,7 @@ func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planne
 // arguments before it.
 var argumentsBeforeZone = map[string]int{
 	"date_trunc": 2, "to_char": 2, "to_timestamp": 2, "strftime": 2, "extract": 2, "extract_fraction": 2, "date_part": 2,
-	"date_add": 2, "date_subtract": 2, "date_diff": 3, "date_sub": 3, "make_timestamptz": 6,
+	"date_add": 2, "date_subtract": 2, "date_diff": 3, "date_sub": 3, "make_timestamptz": 6, "uuidv7": 1,
 }
 
 // localFieldFunctions have one argument and depend on its local time alone.
@@ -123,7 +126,7 @@ func (c *Checker) inZone(s exec.Signature, args []planner.Expr, location int32) 
 		e, err := c.Call(name, args, location)
 		return e, true, err
 	}
-	if n, ok := argumentsBeforeZone[s.Name]; ok && n == len(args) && (any || HasZone(s.Result)) {
+	if n, ok := argumentsBeforeZone[s.Name]; ok && n == len(args) && (any || HasZone(s.Result) || s.Name == "uuidv7") {
 		return again(s.Name, append(args, zoneName(zone))...)
 	}
 	if any && slices.Contains(localFieldFunctions, s.Name) {

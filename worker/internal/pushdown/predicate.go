@@ -180,7 +180,7 @@ func HasZoneOrder(dt arrow.DataType) bool {
 
 // keepsOrder reports whether a cast maps every value to an equal one.
 func keepsOrder(from, to arrow.DataType) bool {
-	if arrow.TypeEqual(from, to) {
+	if arrow.TypeEqual(from, to) || from == coltype.CIDR && to == coltype.Inet {
 		return true
 	}
 	fromBits, fromInt := intBits(from)
@@ -222,6 +222,9 @@ func asType(l *planner.Literal, dt arrow.DataType) (*planner.Literal, bool) {
 			return nil, false
 		}
 		return l, true
+	}
+	if coltype.IsNetwork(dt) { // The store compares bytes, which inet and cidr share.
+		return &planner.Literal{Value: l.Value, DataType: dt}, coltype.IsNetwork(l.DataType)
 	}
 	if coltype.IsNumeric(dt) || coltype.IsNumeric(l.DataType) {
 		return numberAsType(l, dt)

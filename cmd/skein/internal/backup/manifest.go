@@ -92,7 +92,7 @@ func seal(format int, body []byte) []byte {
 }
 
 func needsFormat5(c *metastore.MetaSnapshot) bool {
-	return hasNumerics(c) || slices.ContainsFunc(c.Tables, (*catalog.Table).HasSortKey)
+	return hasNumerics(c) || hasGatedSQL(c) || slices.ContainsFunc(c.Tables, (*catalog.Table).HasSortKey)
 }
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.

@@ -115,6 +115,9 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 	if r.target, err = dumpCatalog(ctx, r.client); err != nil {
 		return err
 	}
+	if err := checkGatedSQL(r.manifest.Catalog, r.target.Compatibility); err != nil {
+		return err
+	}
 	r.manifest = withNumerics(r.manifest, r.target.Compatibility)
 	metastore.Index(r.target, nil)
 	metastore.Index(r.manifest.Catalog, nil)

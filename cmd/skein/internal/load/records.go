@@ -9,10 +9,12 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/exec"
 	"skein/internal/base/coltype"
 	"skein/internal/files/reader"
 	"skein/internal/files/source"
 	"skein/internal/numericconv"
+	"skein/planner"
 )
 
 // Records is the rows of a dataset as the array.RecordReader that an ingest sends. A
@@ -37,7 +39,7 @@ type Records struct {
 func NewRecords(ctx context.Context, files []source.File, d *reader.Dataset, o reader.ReadOptions) *Records {
 	fields := d.Schema.Fields()
 	for i := range fields {
-		fields[i].Type = catalog.PhysicalType(numericconv.TextType(fields[i].Type))
+		fields[i].Type = catalog.PhysicalType(coltype.NetworksAsText(numericconv.TextType(fields[i].Type)))
 	}
 	r := &Records{ctx: ctx, files: files, dataset: d, options: o, schema: coltype.StorageSchema(arrow.NewSchema(fields, nil))}
 	r.references.Store(1)
@@ -54,7 +56,7 @@ func Text(ctx context.Context, name string, text []byte, table *arrow.Schema) (*
 	return NewRecords(ctx, files, d, reader.ReadOptions{}), nil
 }
 
-// Schema returns the schema of the records. JSON and numerics are text.
+// Schema returns the schema of the records. JSON, addresses and numerics are text.
 func (r *Records) Schema() *arrow.Schema { return r.schema }
 
 // RecordBatch returns the current record.
@@ -92,7 +94,7 @@ func (r *Records) nextBatch() bool {
 			continue
 		}
 		if r.batch, r.err = r.rows.Next(); r.batch != nil {
-			r.batch, r.err = numericsAsText(r.batch)
+			r.batch, r.err = asSent(r.batch)
 			return r.err == nil
 		}
 		r.rows, r.err = nil, errors.Join(r.err, r.rows.Close())
@@ -103,15 +105,30 @@ func (r *Records) nextBatch() bool {
 	return false
 }
 
-// numericsAsText returns a batch in the only form in which Arrow keeps the scale of each value.
-func numericsAsText(b *columnar.Batch) (_ *columnar.Batch, err error) {
+// asSent returns a batch with text for the values that Arrow has no type for: addresses, and numerics with their own scales.
+func asSent(b *columnar.Batch) (_ *columnar.Batch, err error) {
 	out := &columnar.Batch{Len: b.Len, Sel: b.Sel, Cols: make([]*columnar.Vector, len(b.Cols))}
 	for i, v := range b.Cols {
+		if v, err = addressesAsText(v); err != nil {
+			return nil, err
+		}
 		if out.Cols[i], err = numericconv.Text(v); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
+}
+
+func addressesAsText(v *columnar.Vector) (*columnar.Vector, error) {
+	if !coltype.HasNetwork(v.Type) {
+		return v, nil
+	}
+	schema := arrow.NewSchema([]arrow.Field{{Type: v.Type, Nullable: true}}, nil)
+	cast, err := exec.Compile(&planner.Cast{Arg: planner.ColumnOf(schema, 0), DataType: coltype.NetworksAsText(v.Type)}, schema)
+	if err != nil {
+		return nil, err
+	}
+	return cast.Eval(&columnar.Batch{Cols: []*columnar.Vector{v}, Len: v.Len})
 }
 
 // copyRows returns some rows of the current record in memory of their own.

@@ -70,7 +70,7 @@ func missingValue(c *catalog.Column) (value column, err error) {
 		if err != nil {
 			return value, err
 		}
-		if coltype.HasEnum(c.Type) || coltype.HasNumeric(c.Type) {
+		if coltype.HasLabels(c.Type) || coltype.HasNumeric(c.Type) {
 			e = &planner.Cast{Arg: e, DataType: value.constant.DataType}
 		}
 		if value.constant, err = exec.EvalConst(e); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/compat"
 	"skein/internal/base/numeric"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
@@ -43,6 +44,8 @@ func randomFunctions() []*scalar.Function {
 				Make: scalar.Plain(kernel.PerRow2(func(mean, stddev float64) (float64, error) { return mean + stddev*rand.NormFloat64(), nil }))}}},
 		{Name: "gen_random_uuid", Volatility: scalar.Volatile, NeverNull: true, Doc: "A random UUID (version 4).", Overloads: []scalar.Overload{
 			{Result: scalar.Returns(catalog.UUID), Make: scalar.Plain(randomUUIDs)}}},
+		{Name: "uuidv4", Volatility: scalar.Volatile, NeverNull: true, Gate: compat.NewerFunctions, Doc: "The same as gen_random_uuid.",
+			Overloads: []scalar.Overload{{Result: scalar.Returns(catalog.UUID), Make: scalar.Plain(randomUUIDs)}}},
 	}
 }
 

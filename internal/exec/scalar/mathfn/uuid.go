@@ -1,6 +1,7 @@
 package mathfn
 
 import (
+	"encoding/binary"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -16,9 +17,16 @@ func init() {
 	scalar.Register(
 		uuidField("uuid_extract_version", "The version of a UUID of RFC 9562, NULL for other variants.", catalog.SmallInt,
 			func(u uuid.UUID) (int16, bool) { return int16(u.Version()), true }),
-		uuidField("uuid_extract_timestamp", "The time in a UUID of version 1, NULL for other versions.", catalog.TimestampTZ,
-			func(u uuid.UUID) (int64, bool) { return time.Unix(u.Time().UnixTime()).UnixMicro(), u.Version() == 1 }),
+		uuidField("uuid_extract_timestamp", "The time in a UUID of version 1 or 7, NULL for other versions.", catalog.TimestampTZ, uuidTime),
 	)
+}
+
+// uuidTime returns the microseconds since 1970. As in PostgreSQL, version 7 gives whole milliseconds.
+func uuidTime(u uuid.UUID) (int64, bool) {
+	if u.Version() == 7 {
+		return int64(binary.BigEndian.Uint64(u[:])>>16) * 1000, true
+	}
+	return time.Unix(u.Time().UnixTime()).UnixMicro(), u.Version() == 1
 }
 
 func uuidField[R any](name, doc string, result arrow.DataType, field func(uuid.UUID) (R, bool)) *scalar.Function {
