@@ -127,7 +127,7 @@ func TestLoadReadingFlags(t *testing.T) {
 		t.Fatal(err)
 	}
 	help, _, _ := strings.Cut(l.load("", 0, "", "--help"), "--addr")
-	elsewhere := strings.Fields("--table --create --mode --primary-key --on-conflict --rejects --dry-run --ignore-unknown --filename --workers --batch-rows --retry --journal --snapshot")
+	elsewhere := strings.Fields("--table --create --mode --primary-key --sort-key --on-conflict --rejects --dry-run --ignore-unknown --filename --workers --batch-rows --retry --journal --snapshot")
 	for _, m := range regexp.MustCompile(`(?m)^ +(?:-., )?(--[a-z-]+)`).FindAllStringSubmatch(help, -1) {
 		if flag := m[1]; !bytes.Contains(manual, []byte("`"+flag)) || !tested[flag] && !slices.Contains(elsewhere, flag) {
 			t.Errorf("%s is not documented or not tested", flag)
@@ -207,6 +207,25 @@ func TestLoadPrimaryKey(t *testing.T) {
 	l.rows(key, "id n")
 	l.load("", 0, "2 rows into", repeated, "--table", "t", "--mode", "replace", "--primary-key", "")
 	l.rows(key, "")
+}
+
+func TestLoadSortKey(t *testing.T) {
+	t.Parallel()
+	l := newLoader(t)
+	file := l.file("a.csv", "n,Id\n2,a\n1,b\n")
+	const key = "SELECT coalesce(replace(sort_key, ',', ';'), 'none') FROM skein.tables"
+	l.load("", 1, "42703", file, "--table", "t", "--create", "--sort-key", "nope")
+	l.load("", 1, "22023", file, "--table", "t", "--create", "--sort-key", "n,")
+	l.load("", 0, "WITH (sort_key = 'n');", file, "--table", "t", "--create", "--sort-key", "n", "--dry-run")
+	for range 2 {
+		l.load("", 0, "2 rows into", file, "--table", "t", "--create", "--sort-key", "Id desc,n", "--workers", "2")
+		l.rows(key, "id DESC; n")
+	}
+	l.load("", 1, "its sort key is (id DESC, n)", file, "--table", "t", "--sort-key", "n")
+	l.load("", 0, "keeps (n) of the sort key", l.file("b.csv", "n\n1\n"), "--table", "t", "--mode", "replace")
+	l.rows(key, "n")
+	l.load("", 0, "2 rows into", file, "--table", "t", "--mode", "replace", "--sort-key", "")
+	l.rows(key, "none")
 }
 
 func TestLoadRejects(t *testing.T) {

@@ -17,6 +17,9 @@ var gatedOverFlight = []string{
 	"CREATE TABLE ordered_ids (id uuid DEFAULT uuidv7(), other uuid DEFAULT uuidv4())",
 	"CREATE VIEW url_hosts AS SELECT url_extract_host('http://example.com')",
 	"CREATE VIEW networks AS SELECT network('10.1.2.3/8')",
+	"CREATE TABLE sorted_empty (a int) WITH (sort_key = 'a')",
+	"CREATE MATERIALIZED VIEW sorted_view WITH (sort_key = 'a') AS SELECT 1 AS a",
+	"ALTER TABLE digits SET (sort_key = 'n DESC')",
 }
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with

@@ -16,7 +16,7 @@ import (
 
 func newLoad(stdin *os.File) *cobra.Command {
 	o := load.Options{Stdin: stdin}
-	var addr, mode, onConflict, key string
+	var addr, mode, onConflict, key, sortKey string
 	var create bool
 	var snapshot string
 	cmd := &cobra.Command{
@@ -58,6 +58,9 @@ func newLoad(stdin *os.File) *cobra.Command {
 				}
 				o.PrimaryKey = append([]string{}, names...)
 			}
+			if cmd.Flags().Changed("sort-key") {
+				o.SortKey = &sortKey
+			}
 			if cmd.Flags().Changed("snapshot") {
 				o.Snapshot = &snapshot
 			}
@@ -70,6 +73,7 @@ func newLoad(stdin *os.File) *cobra.Command {
 	f.BoolVar(&create, "create", false, "create the table where it is missing; the same as --mode create_append")
 	f.StringVar(&mode, "mode", string(client.Append), "append, create, create_append or replace")
 	f.StringVar(&key, "primary-key", "", "key columns of a table that is created or replaced, separated by commas")
+	f.StringVar(&sortKey, "sort-key", "", "sort key of a table that is created or replaced, such as tenant,ts")
 	f.StringVar(&onConflict, "on-conflict", string(client.FailOnConflict), "what to do with rows whose primary key is taken: error, ignore or replace")
 	f.StringVar(&o.Rejects, "rejects", "", "load the good rows, and write the bad ones to this file with their reasons")
 	f.BoolVar(&o.DryRun, "dry-run", false, "print the dialect and the DDL, check all rows, and store nothing")

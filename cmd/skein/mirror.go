@@ -50,6 +50,7 @@ func newMirror() *cobra.Command {
 	f.IntVar(&o.NumericScale, "numeric-scale", 19, "if given, store a numeric without a precision as DECIMAL(38,s) with these places")
 	f.StringArrayVar(&o.Text, "text", nil, "columns to store as text, as table.column or schema.table.column, separated by commas")
 	f.StringArrayVar(&o.Exclude, "exclude-columns", nil, "columns that must not leave PostgreSQL, named as for --text")
+	f.StringArrayVar(&o.SortKeys, "sort-key", nil, "sort key of a table in Skein, such as events=tenant,ts; repeat it for more tables")
 	f.StringVar(&o.Publication, "publication", "", "existing publication to use instead of the mirror's own; without --tables, all its tables")
 	f.IntVar(&o.Parallel, "parallel", 4, "connections that copy a large table")
 	f.BoolVar(&verify, "verify", false, "compare the tables with PostgreSQL by checksums, and name the keys that differ")

@@ -7,10 +7,11 @@ import (
 	"strings"
 
 	"skein/internal/base/sqllex"
+	"skein/sqlstate"
 )
 
-// MaxColumns bounds the columns of a sort key.
-const MaxColumns = 16
+// maxColumns bounds the columns of a sort key.
+const maxColumns = 16
 
 // Part is one column of a sort key.
 type Part struct {
@@ -20,10 +21,19 @@ type Part struct {
 	Descending bool
 }
 
-// Parse reads a list of column names, each with an optional direction. Its error continues a sentence about the text.
-func Parse(text string) (parts []Part, err error) {
+// Parse reads a list of column names, each with an optional direction.
+func Parse(text string) ([]Part, error) {
+	parts, err := parseList(text)
+	if err != nil {
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "the sort key cannot be %.200q: %v", text, err).
+			WithHint("List columns, as in 'tenant, ts DESC'. An expression needs a generated column. RESET (sort_key) removes a key.")
+	}
+	return parts, nil
+}
+
+func parseList(text string) (parts []Part, err error) {
 	lexer := sqllex.New(text)
-	for len(parts) < MaxColumns {
+	for len(parts) < maxColumns {
 		part, err := parsePart(&lexer)
 		if err != nil {
 			return nil, err
@@ -35,7 +45,7 @@ func Parse(text string) (parts []Part, err error) {
 			return nil, unexpected(next, "a comma")
 		}
 	}
-	return nil, fmt.Errorf("the limit is %d columns", MaxColumns)
+	return nil, fmt.Errorf("the limit is %d columns", maxColumns)
 }
 
 func parsePart(lexer *sqllex.Lexer) (Part, error) {

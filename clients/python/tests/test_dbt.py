@@ -71,6 +71,19 @@ def test_table_options(project):
     assert project.rows("SELECT * FROM own_rows") == [(2,)]
 
 
+def test_sort_key(project):
+    rows = 'select n, n % 3 as "M" from generate_series(1, 9) n'
+    project.model("a", rows, sort_key=['"M"', "n desc"])
+    project.model("b", rows, "incremental", sort_key="n", primary_key="n", unique_key="n")
+    project.model("c", rows, "materialized_view", sort_key="n")
+    for _ in range(2):
+        project.dbt("run")
+        assert project.rows(
+            "SELECT sort_key FROM skein.tables "
+            "WHERE table_schema = current_schema ORDER BY table_name"
+        ) == [('"M", n DESC',), ("n",), ("n",)]
+
+
 def test_a_keyed_table_reads_itself_through_views(project):
     project.rows("CREATE TABLE t AS SELECT 1 AS n")
     project.rows("CREATE VIEW near AS SELECT n FROM t")

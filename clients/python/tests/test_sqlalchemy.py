@@ -368,6 +368,8 @@ def test_table_options(c):
         "skein_tablets": 3,
         "skein_replicas": 1,
         "skein_auto_split": False,
+        "skein_sort_key": '"K" DESC',
+        "skein_history_retention": "2 hours",
     }
     create(c, Column("K", Text, primary_key=True), **options)
     assert sa.inspect(c).get_table_options("t") == options
@@ -375,6 +377,12 @@ def test_table_options(c):
     found.drop(c)
     found.create(c)
     assert sa.inspect(c).get_table_options("t") == options
+
+
+def test_reflection_skips_a_ttl(c):
+    c.exec_driver_sql("CREATE TABLE t (d date) WITH (ttl = '1 day', sort_key = d)")
+    found = Table("t", sa.MetaData(), autoload_with=c)
+    assert found.dialect_options["skein"]["sort_key"] == "d"
 
 
 def test_pandas(engine):

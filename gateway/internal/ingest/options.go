@@ -31,6 +31,8 @@ const (
 	ingestWriteAge = "skein.write_age_ms"
 	// ingestPrimaryKey is a JSON array with the key columns of a table that is created.
 	ingestPrimaryKey = "skein.primary_key"
+	// ingestSortKey is the option sort_key of a table that is created.
+	ingestSortKey = "skein.sort_key"
 	// ingestColumnTypes is a JSON object with the column types of a new table that Arrow's types do not determine. JSON
 	// and JSONB, for example, are sent as text.
 	ingestColumnTypes = "skein.column_types"
@@ -47,6 +49,7 @@ type ingestSettings struct {
 	onConflict  pb.WriteHeader_OnConflict
 	write       *tablewrite.IdempotencyKey // nil where the client names none
 	primaryKey  []string
+	sortKey     string
 	columnTypes map[string]string
 }
 
@@ -96,14 +99,17 @@ func ingestOptions(options map[string]string) (ingestSettings, error) {
 			if json.Unmarshal([]byte(value), &settings.primaryKey) != nil {
 				return settings, bad(`a JSON array of names, such as ["id"]`)
 			}
+		case ingestSortKey:
+			settings.sortKey = value
 		case ingestColumnTypes:
 			if json.Unmarshal([]byte(value), &settings.columnTypes) != nil {
 				return settings, bad(`a JSON object of names and types, such as {"body": "jsonb"}`)
 			}
 		default:
 			return settings, sqlstate.New(sqlstate.InvalidParameter, "unknown option %q of the ingest", key).
-				WithHint("The options are %s, %s, %s, %s, %s, %s and %s.",
-					ingestOnConflict, ingestPrimaryKey, ingestColumnTypes, ingestWriteID, ingestWriteAttempt, ingestWriteTablets, ingestWriteAge)
+				WithHint("The options are %s, %s, %s, %s, %s, %s, %s and %s.",
+					ingestOnConflict, ingestPrimaryKey, ingestSortKey, ingestColumnTypes,
+					ingestWriteID, ingestWriteAttempt, ingestWriteTablets, ingestWriteAge)
 		}
 	}
 	switch {

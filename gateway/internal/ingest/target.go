@@ -13,6 +13,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/privilege"
+	"skein/internal/sortkey"
 	"skein/sqlstate"
 )
 
@@ -77,6 +78,12 @@ func (l *Loader) ingestTarget(ctx context.Context, env txn.Env, name *ingestName
 	}
 	if err := declareCategories(definition, sent, l.cluster.Current().Meta.Compatibility); err != nil {
 		return nil, err
+	}
+	if settings.sortKey != "" {
+		definition.SortKey, err = sortkey.Bind(definition, settings.sortKey)
+		if err = cmp.Or(err, l.cluster.RequireGate(compat.SortKeys, "a sort key")); err != nil {
+			return nil, err
+		}
 	}
 	created, err := l.ddl.CreateTable(ctx, env, definition, true)
 	if err != nil {

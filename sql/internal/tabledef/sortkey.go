@@ -18,27 +18,8 @@ func bindSortKey(c *creation, def *pgquery.DefElem) (key []catalog.SortColumn, e
 	if err != nil {
 		return nil, err
 	}
-	parts, err := sortkey.Parse(text)
-	if err != nil {
-		return nil, c.ErrorAt(sqlstate.InvalidParameter, def.Location, "option sort_key cannot be %.200q: %v", text, err).
-			WithHint("List columns, as in 'tenant, ts DESC'. An expression needs a generated column. RESET (sort_key) removes the key.")
-	}
-	for _, part := range parts {
-		at := c.table.Column(part.Name)
-		if at < 0 {
-			if at, err = c.ordinal(part.Name, def.Location); err != nil {
-				return nil, err
-			}
-		}
-		column, id := &c.table.Columns[at], c.table.ColumnID(at)
-		if !catalog.CanSortBy(column.Type) {
-			return nil, c.Unsupported(def.Location, "column %q of type %s in a sort key", column.Name, catalog.TypeName(column.Type)).
-				WithHint("Sort by a generated column that holds a scalar part of the value.")
-		}
-		if slices.ContainsFunc(key, func(earlier catalog.SortColumn) bool { return earlier.Column == id }) {
-			return nil, c.ErrorAt(sqlstate.DuplicateColumn, def.Location, "column %q appears twice in the sort key", column.Name)
-		}
-		key = append(key, catalog.SortColumn{Column: id, Descending: part.Descending})
+	if key, err = sortkey.Bind(c.table, text); err != nil {
+		return nil, c.WithLocation(err, def.Location)
 	}
 	return key, syntax.RequireGate(c.Reporter, compat.SortKeys, def.Location, "a sort key")
 }

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"skein/catalog"
+	"skein/internal/base/sqllex"
 	"skein/internal/files/reader"
 	"skein/internal/files/textcol"
 	"skein/internal/files/xlsx"
@@ -73,7 +74,11 @@ func (l *loader) dryRun(ctx context.Context) (string, error) {
 		if t.existing != nil {
 			verb = "CREATE OR REPLACE"
 		}
-		fmt.Fprintf(&out, "%s TABLE %s (\n    %s\n);\n", verb, unicodeEscaped(t.sqlName()), strings.Join(lines, ",\n    "))
+		options := ""
+		if t.sortKey != "" {
+			options = " WITH (sort_key = " + sqllex.QuoteString(t.sortKey) + ")"
+		}
+		fmt.Fprintf(&out, "%s TABLE %s (\n    %s\n)%s;\n", verb, unicodeEscaped(t.sqlName()), strings.Join(lines, ",\n    "), options)
 	}
 	rows, err := l.count(ctx)
 	if err == nil {

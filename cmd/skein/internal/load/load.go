@@ -35,6 +35,8 @@ type Options struct {
 	// PrimaryKey is the key of a table that is created. It is empty for no key. If it is
 	// nil, a replaced table keeps its key.
 	PrimaryKey []string
+	// SortKey is the option sort_key of such a table, or "" for none. If it is nil, a replaced table keeps its sort key.
+	SortKey *string
 
 	// Workers is the number of connections that send writes of BatchRows rows. With 0, the
 	// load is one atomic write.
@@ -180,6 +182,9 @@ func (l *loader) attempt(ctx context.Context, c *client.Client, reading reader.O
 		return "", err
 	}
 	if err := l.decideKey(ctx, c); err != nil {
+		return "", err
+	}
+	if err := l.decideSortKey(ctx, c); err != nil {
 		return "", err
 	}
 	if l.Rejects != "" {

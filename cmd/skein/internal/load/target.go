@@ -29,6 +29,7 @@ type target struct {
 	existing *arrow.Schema // the columns before the load; nil if there is no table
 	appends  bool          // the existing table stays
 	key      []string      // of a table that is created
+	sortKey  string        // likewise
 }
 
 // qualified returns the table with the schema that a new session gives it.
@@ -207,6 +208,9 @@ func (l *loader) settings() (map[string]string, error) {
 	key, keyErr := json.Marshal(l.target.key)
 	if len(l.target.key) > 0 {
 		settings["skein.primary_key"] = string(key)
+	}
+	if l.target.sortKey != "" {
+		settings["skein.sort_key"] = l.target.sortKey
 	}
 	declared, typesErr := json.Marshal(types)
 	if len(types) > 0 {

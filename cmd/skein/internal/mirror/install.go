@@ -23,7 +23,9 @@ func (s *session) install(ctx context.Context, e *entry, staged *stagedCopy, sta
 		if staged.versions {
 			run("ALTER TABLE %s %s", staging, join(versionColumns, ", ", func(_ int, c column) string { return "DROP COLUMN " + c.Name }))
 		}
-		run("ALTER TABLE %s RENAME TO %s", staging, sqllex.QuoteName(t.Name))
+		if run("ALTER TABLE %s RENAME TO %s", staging, sqllex.QuoteName(t.Name)); err == nil {
+			err = s.sortNewTable(ctx, e, t)
+		}
 	} else {
 		if err == nil {
 			err = s.target.checkOwned(ctx, []*entry{e})

@@ -19,6 +19,7 @@ type Options struct {
 	Name                  string
 	Schema                string   // in Skein; "" keeps the source's schemas
 	Tables, Text, Exclude []string // lists with commas
+	SortKeys              []string // each is table=columns
 	Publication           string   // "" for the mirror's own
 	Parallel              int
 	NumericScale          int
@@ -42,6 +43,8 @@ type selection struct {
 	// OwnScales stores plain and wide numerics as they are, instead of as decimals.
 	OwnScales bool `json:",omitempty"`
 	Once      bool
+	// SortKeys has the keys by the names of their tables, which are like those of Tables.
+	SortKeys map[string]string `json:",omitempty"`
 }
 
 const maxParallel = 64
@@ -114,6 +117,9 @@ func (o *Options) selection() (selection, error) {
 		return s, err
 	}
 	if s.Exclude, err = parseNames("--exclude-columns", o.Exclude, 3); err != nil {
+		return s, err
+	}
+	if s.SortKeys, err = parseSortKeys(o.SortKeys); err != nil {
 		return s, err
 	}
 	s.Text, err = parseNames("--text", o.Text, 3)

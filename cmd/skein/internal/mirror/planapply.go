@@ -49,6 +49,9 @@ func (p *planner) apply(ctx context.Context) error {
 	if err := p.rename(ctx); err != nil {
 		return err
 	}
+	if err := p.applySortKeys(ctx); err != nil {
+		return err
+	}
 	if err := t.save(ctx); err != nil {
 		return err
 	}

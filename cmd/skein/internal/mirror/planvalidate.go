@@ -50,6 +50,9 @@ func (p *planner) validate(ctx context.Context) error {
 			p.suspend(e, needsCopy("--text, --numeric-scale or --exclude-columns has changed"))
 		}
 	}
+	if err := p.checkSortKeys(ctx, tables); err != nil {
+		return err
+	}
 	return p.checkFlags()
 }
 

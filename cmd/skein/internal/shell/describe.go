@@ -146,6 +146,11 @@ WHERE i.`+strings.Replace(this, " AND ", " AND i.", 1)+" ORDER BY i.ordinal_posi
 	if err != nil || s.formatOf(s.output()) != render.Table {
 		return err
 	}
+	if key, err := s.client.SortKey(ctx, client.Table{Schema: schema, Name: name}); err != nil {
+		return err
+	} else if key != "" {
+		notes = append(notes, "Sort key: ("+key+")")
+	}
 	for _, note := range notes {
 		if err := s.caption("%s", note); err != nil {
 			return err

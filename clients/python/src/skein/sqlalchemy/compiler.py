@@ -20,6 +20,8 @@ TABLE_OPTIONS = (
     "partition_kind",
     "replicas",
     "auto_split",
+    "sort_key",
+    "history_retention",
 )
 # A quotient of decimals has at least so many places.
 QUOTIENT_PLACES = 16

@@ -17,6 +17,7 @@ from sqlalchemy.engine.reflection import cache
 from sqlalchemy.exc import NoSuchTableError
 from sqlalchemy.types import NullType
 
+from .compiler import TABLE_OPTIONS
 from .types import element_type
 from .version import IS_1_4
 
@@ -186,9 +187,11 @@ def _index(row: Row[Any]) -> dict[str, Any]:
 def _table_options(row: Row[Any]) -> dict[str, Any]:
     options = {"skein_partition_by": row.partition_by} if row.partition_by else {}
     for name, _, value in (option.partition("=") for option in row.options):
+        if name not in TABLE_OPTIONS:  # Table would refuse it.
+            continue
         if name == "auto_split":
             value = value == "true"
-        elif name not in ("splits", "partition_kind"):
+        elif name in ("tablets", "buckets", "replicas"):
             value = int(value)
         options[f"skein_{name}"] = value
     return options

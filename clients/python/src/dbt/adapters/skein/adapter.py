@@ -31,6 +31,7 @@ class SkeinConfig(AdapterConfig):
     """The configuration of a model, seed or snapshot that defines its table."""
 
     primary_key: str | list[str] | None = None
+    sort_key: str | list[str] | None = None
     partition_by: str | list[str] | None = None
     partition_method: str | None = None
     partition_kind: str | None = None
