@@ -112,6 +112,7 @@ nav:
           - sql/indexes.md
           - sql/foreign-keys.md
           - sql/deferred-constraints.md
+          - sql/sort-keys.md
           - sql/expiry.md
           - sql/mirrored-tables.md
           - sql/views.md
