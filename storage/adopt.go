@@ -116,7 +116,7 @@ func (a *applier) adoptRows(c command.Adopt, segments []*stagedSegment) error {
 			rows[i] = c.Marks[i].Row
 		}
 		latest = max(latest, c.Marks[0].Time)
-		if err := a.addTombstones(rows, c.Marks[0].Time); err != nil {
+		if err := a.addTombstones(a.chunks(), rows, c.Marks[0].Time); err != nil {
 			return err
 		}
 		c.Marks = c.Marks[n:]
@@ -135,7 +135,7 @@ func (a *applier) appendAdopted(s *stagedSegment, runs []manifest.CommitRun, del
 			return err
 		}
 	}
-	if err := a.set(manifestKey(ref.FirstRow), ref.Encode()); err != nil {
+	if err := a.set(manifestKey(ref.Key()), ref.Encode()); err != nil {
 		return err
 	}
 	st.counters.nextRow += uint64(s.meta.Rows)

@@ -368,8 +368,8 @@ func (a *applier) check(tx *transaction, expected, lists uint32) (*sqlstate.Erro
 	tx.effect = nil
 	e := tx.ensureEffect()
 	tx.markDead(tx.classifyDeletes())
-	if why := a.checkDeletes(tx); why != nil {
-		return why, nil
+	if why, err := a.checkDeletes(tx); why != nil || err != nil {
+		return why, err
 	}
 	if why := tx.checkSources(segments); why != nil {
 		return why, nil

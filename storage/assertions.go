@@ -130,7 +130,7 @@ func (a *applier) assertDeletesAreFree(tx *transaction) {
 	if !invariants.Enabled || tx.effect.rows.IsEmpty() {
 		return
 	}
-	if anyDeleted(a.st.manifest, &tx.effect.rows) {
+	if gone, _ := anyDeleted(a.chunks(), a.st.manifest, &tx.effect.rows); gone { // Damage is no violation.
 		invariants.Violated("tablet %d: transaction %s deletes a row that is already deleted", a.t.id, tx.id)
 	}
 	for _, other := range a.st.txns {

@@ -210,16 +210,25 @@ func (c *checker) tablet(st *tabletState) error {
 	}
 	c.report.Rows += st.rows
 	next := uint64(0)
-	for _, seg := range st.manifest {
+	for i, seg := range st.manifest {
 		c.report.Segments++
 		c.report.Bytes += uint64(seg.Meta.HeaderBytes + seg.Meta.ChunkBytes)
 		if err := seg.Validate(next, st.counters.nextRow); err != nil {
 			c.problem("tablet %d, segment %d: %v", id, seg.ID, err)
 		}
-		next = seg.LastRow() + 1
+		if _, end := manifest.Group(st.manifest, i); i+1 == end {
+			next = seg.LastRow() + 1
+		}
 		c.chunks(st, id, seg.ID, seg.Meta)
 	}
 	r := chunks.NewReader(chunkStore{c.store}, &catalog.Table{}, st.space, 0, c.read)
+	for _, run := range manifest.Runs(st.manifest) {
+		c.report.Bytes += uint64(run.MapBytes)
+		quiet := chunks.NewReader(verifyingStore{chunkStore{c.store}}, &catalog.Table{}, st.space, 0, c.read)
+		if err := quiet.VerifyIDMap(run.ID, run.MapParts()); err != nil {
+			c.problem("tablet %d, sorted run %d: %v", id, run.ID, err)
+		}
+	}
 	for _, h := range st.history.segments {
 		c.report.Segments++
 		c.report.Bytes += h.Bytes()

@@ -44,13 +44,17 @@ func (p PinnedRows) Checksum(ctx context.Context, table *catalog.Table, pace Pac
 	t, sum := p.pin.tablet, rowsum.New(len(table.Columns)+1)
 	defaults := t.store.defaultsOf(table)
 	r := t.store.reader(table, p.pin.view).WithDefaults(func(column int) *columnar.Vector { return defaults.values[column] })
-	for _, seg := range p.pin.view.manifest { // in the order of row ids, which compaction keeps
+	for _, seg := range p.pin.view.manifest {
 		if seg.LiveRows() == 0 {
 			continue
 		}
-		live, ids := livePositions(seg), seg.AppendRowIDs(nil, 0, seg.Meta.Rows)
+		ids, err := seg.ReadIDs(r, nil, 0, seg.Meta.Rows)
+		if err != nil {
+			return 0, 0, cmp.Or(t.Err(), err)
+		}
+		live := livePositions(seg)
 		rows += uint64(len(live))
-		sum.Add(len(table.Columns), &columnar.Vector{Type: catalog.BigInt, Len: len(ids), Data: columnar.Bytes(ids)}, live)
+		sum.Add(len(table.Columns), &columnar.Vector{Type: catalog.BigInt, Len: len(ids), Data: columnar.Bytes(ids)}, live, ids)
 		for c := range table.Columns {
 			cost := len(live) // A constant column takes time without taking bytes.
 			if at := seg.Meta.ColumnIndex(table.ColumnID(c)); at >= 0 {
@@ -62,7 +66,7 @@ func (p PinnedRows) Checksum(ctx context.Context, table *catalog.Table, pace Pac
 			if err != nil {
 				return 0, 0, cmp.Or(t.Err(), err) // The data of a stopped tablet may be gone.
 			}
-			sum.Add(c, values, live)
+			sum.Add(c, values, live, ids)
 			if err := pace(ctx, cost); err != nil {
 				return 0, 0, err
 			}

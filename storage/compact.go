@@ -185,6 +185,9 @@ func (t *Tablet) switchSegments(v *view, change func(a *applier, next *segmentSe
 	if errors.Is(err, errNoSwitch) {
 		return nil
 	}
+	if err == nil {
+		err = a.saveSortedRuns(next.manifest)
+	}
 	if err == nil && next.horizon > st.horizon {
 		err = a.set([]byte{keyHorizon}, wire.BigEndian64(next.horizon))
 	}

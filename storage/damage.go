@@ -25,10 +25,13 @@ func (s chunkStore) ReadFailed(id catalog.TabletID, segment uint64) {
 	defer t.unpin(v)
 	inManifest := slices.ContainsFunc(v.manifest, func(e *manifest.Entry) bool { return e.ID == segment })
 	inHistory := slices.ContainsFunc(v.history.segments, func(h *manifest.HistorySegment) bool { return h.ID == segment })
-	if !inManifest && !inHistory {
-		return
+	runs := manifest.Runs(v.manifest)
+	var err error
+	if inManifest || inHistory {
+		err = s.db.Badger().View(func(txn *badger.Txn) error { return t.verifySegment(txn, v.space, segment, inHistory) })
+	} else if at := slices.IndexFunc(runs, func(run *manifest.Run) bool { return run.ID == segment }); at >= 0 {
+		err = t.verifyIDMap(s.db.Read, v.space, runs[at])
 	}
-	err := s.db.Badger().View(func(txn *badger.Txn) error { return t.verifySegment(txn, v.space, segment, inHistory) })
 	if sqlstate.CodeOf(err) == sqlstate.DataCorrupted && t.Err() == nil {
 		(*t.onDamage.Load())(err)
 	}

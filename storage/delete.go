@@ -1,10 +1,12 @@
 package storage
 
 import (
+	"cmp"
 	"slices"
 
 	"skein/internal/rowid"
 	"skein/sqlstate"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
 )
@@ -67,7 +69,7 @@ func (a *applier) truncate(c command.Truncate) (command.Result, error) {
 
 // checkDeletes reports a write conflict: a row that the transaction deletes or locks is already deleted, or a prepared
 // transaction holds it. A row that compaction removed counts as deleted, so all replicas reach the same result.
-func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
+func (a *applier) checkDeletes(tx *transaction) (*sqlstate.Error, error) {
 	e := tx.effect
 	e.deleted = e.rows.GetCardinality()
 	for _, other := range a.st.txns {
@@ -75,43 +77,50 @@ func (a *applier) checkDeletes(tx *transaction) *sqlstate.Error {
 			continue
 		}
 		if o := other.effect; tx.truncates() || other.truncates() || e.rows.Intersects(&o.rows) || e.rows.Intersects(&o.locked) || e.locked.Intersects(&o.rows) {
-			return a.concurrentDelete()
+			return a.concurrentDelete(), nil
 		}
 	}
 	if e.deleted > 0 && e.rows.Maximum() >= a.st.counters.nextRow {
-		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s deletes row %d, which never was", tx.id, e.rows.Maximum())
+		return sqlstate.New(sqlstate.ProtocolViolation, "transaction %s deletes row %d, which never was", tx.id, e.rows.Maximum()), nil
 	}
-	if anyDeleted(a.st.manifest, &e.rows) || anyDeleted(a.st.manifest, &e.locked) {
-		return a.concurrentDelete()
+	for _, rows := range [...]*rowid.Set{&e.rows, &e.locked} {
+		if rows.IsEmpty() {
+			continue
+		}
+		if gone, err := anyDeleted(a.chunks(), a.st.manifest, rows); err != nil {
+			return nil, err
+		} else if gone {
+			return a.concurrentDelete(), nil
+		}
 	}
 	if tx.truncates() {
 		e.deleted = a.st.rows
 	}
-	return nil
+	return nil, nil
 }
 
 // anyDeleted reports whether one of the rows is deleted.
-func anyDeleted(entries []*manifest.Entry, set *rowid.Set) bool {
+func anyDeleted(r *chunks.Reader, entries []*manifest.Entry, set *rowid.Set) (bool, error) {
 	gone := false
-	missing, rest := manifest.LocateDense(entries, set, func(i int, rows manifest.Rows) {
+	missing, rest, err := manifest.LocateDense(r, entries, set, func(i int, rows manifest.Rows) {
 		gone = gone || entries[i].Dropped != 0 || entries[i].Deletes.HasAny(rows)
 	})
-	if gone || missing > 0 {
-		return true
+	if gone || missing > 0 || err != nil {
+		return err == nil, err
 	}
 	for ids := range rowid.Chunks(rest, command.MaxDeleteRows) {
-		missing := manifest.Locate(entries, ids, func(i int, rows []uint32) {
+		missing, err := manifest.Locate(r, entries, ids, func(i int, rows []uint32) {
 			seg := entries[i]
 			gone = gone || seg.Dropped != 0 || seg.Deletes != nil && slices.ContainsFunc(rows, func(row uint32) bool {
 				_, dead := seg.Deletes.DeletedAt(int(row))
 				return dead
 			})
 		})
-		if gone || missing > 0 {
-			return true
+		if gone || missing > 0 || err != nil {
+			return err == nil, err
 		}
 	}
-	return false
+	return false, nil
 }
 
 func (a *applier) concurrentDelete() *sqlstate.Error {
@@ -138,19 +147,8 @@ func (a *applier) commitAt(tx *transaction, ts uint64) (command.Result, error) {
 			return command.Result{}, err
 		}
 	}
-	var err error
-	_, rest := manifest.LocateDense(st.manifest, &e.rows, func(i int, rows manifest.Rows) {
-		if err == nil {
-			err = a.deleteDense(i, rows, ts)
-		}
-	})
-	if err != nil {
+	if err := a.deleteRows(&e.rows, ts); err != nil {
 		return command.Result{}, err
-	}
-	for ids := range rowid.Chunks(rest, command.MaxDeleteRows) {
-		if err := a.addTombstones(ids, ts); err != nil {
-			return command.Result{}, err
-		}
 	}
 	segments, why := tx.inOrder(uint32(len(tx.segments)))
 	if why != nil {
@@ -186,7 +184,7 @@ func (a *applier) appendSegment(s *stagedSegment, dead manifest.Rows, ts uint64)
 			return err
 		}
 	}
-	if err := a.set(manifestKey(ref.FirstRow), ref.Encode()); err != nil {
+	if err := a.set(manifestKey(ref.Key()), ref.Encode()); err != nil {
 		return err
 	}
 	st.counters.nextRow += uint64(s.meta.Rows)
@@ -208,7 +206,7 @@ func (a *applier) dropAll(ts uint64) error {
 		ref := *seg
 		ref.Dropped = ts
 		a.st.manifest[i] = &ref
-		if err := a.set(manifestKey(ref.FirstRow), ref.Encode()); err != nil {
+		if err := a.set(manifestKey(ref.Key()), ref.Encode()); err != nil {
 			return err
 		}
 	}
@@ -216,13 +214,35 @@ func (a *applier) dropAll(ts uint64) error {
 	return nil
 }
 
+// deleteRows deletes a set of committed rows at ts.
+func (a *applier) deleteRows(set *rowid.Set, ts uint64) (err error) {
+	if set.IsEmpty() {
+		return nil
+	}
+	r := a.chunks()
+	_, rest, unread := manifest.LocateDense(r, a.st.manifest, set, func(i int, rows manifest.Rows) {
+		if err == nil {
+			err = a.deleteDense(i, rows, ts)
+		}
+	})
+	if err := cmp.Or(err, unread); err != nil {
+		return err
+	}
+	for ids := range rowid.Chunks(rest, command.MaxDeleteRows) {
+		if err := a.addTombstones(r, ids, ts); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // addTombstones deletes rows at ts.
-func (a *applier) addTombstones(rows []uint64, ts uint64) (err error) {
+func (a *applier) addTombstones(r *chunks.Reader, rows []uint64, ts uint64) (err error) {
 	if len(rows) == 0 {
 		return nil
 	}
 	a.cloneManifest()
-	manifest.Locate(a.st.manifest, rows, func(i int, rows []uint32) {
+	_, unread := manifest.Locate(r, a.st.manifest, rows, func(i int, rows []uint32) {
 		seg := a.st.manifest[i]
 		if err != nil || seg.Dropped != 0 {
 			return
@@ -234,7 +254,7 @@ func (a *applier) addTombstones(rows []uint64, ts uint64) (err error) {
 		a.st.rows -= uint64(seg.LiveRows() - ref.LiveRows())
 		err = a.saveTombstones(&ref, pages)
 	})
-	return err
+	return cmp.Or(err, unread)
 }
 
 // deleteDense deletes many rows of a segment at ts. If no row remains, it sets Dropped instead of writing tombstones.
@@ -250,7 +270,7 @@ func (a *applier) deleteDense(segment int, rows manifest.Rows, ts uint64) error 
 	if rows.Count() == seg.LiveRows() && !seg.Deletes.HasAny(rows) && ts > max(seg.MaxTS, seg.LastDelete()) {
 		ref.Dropped = ts
 		a.st.rows -= uint64(seg.LiveRows())
-		return a.set(manifestKey(ref.FirstRow), ref.Encode())
+		return a.set(manifestKey(ref.Key()), ref.Encode())
 	}
 	var pages []int
 	ref.Deletes, pages = seg.Deletes.WithAll(seg.Meta.Rows, rows, ts)

@@ -22,8 +22,11 @@ func (s *indexStep) build(key hashindex.Key) (left int, _ error) {
 	if left < threshold.HashRunRows.Int() {
 		return 0, nil
 	}
+	if s.segments[wanted[0]].Member != nil {
+		return s.buildSorted(key, wanted, left)
+	}
 	var b hashrun.Builder
-	for ; len(wanted) > 0 && b.Rows() < stepRows(); wanted = wanted[1:] {
+	for ; len(wanted) > 0 && b.Rows() < stepRows() && s.segments[wanted[0]].Member == nil; wanted = wanted[1:] {
 		seg := s.segments[wanted[0]]
 		hashOf, err := s.hashesOf(key, seg)
 		if err != nil {
@@ -35,6 +38,46 @@ func (s *indexStep) build(key hashindex.Key) (left int, _ error) {
 			b.Add(s.runs[key.ID], s.segments, wanted[0], hashOf)
 		}
 	}
+	return s.addRun(key, &b, left)
+}
+
+// sortedStepFactor is how many times stepRows one step indexes in a sorted run, because it reads the keys of all members.
+const sortedStepFactor = 4
+
+// buildSorted is build if the first wanted segment is a member of a sorted run.
+func (s *indexStep) buildSorted(key hashindex.Key, wanted []int, left int) (_ int, err error) {
+	from, to := manifest.Group(s.segments, wanted[0])
+	part := hashrun.NewSortedPart(s.runs[key.ID], s.segments, from, sortedStepFactor*stepRows())
+	var ids []int64
+	for _, seg := range s.segments[from:to] {
+		if !part.Needs(seg.Member) {
+			continue
+		}
+		var hashOf hashindex.HashFunc
+		if key.ID == hashrun.PrimaryKey || key.Readable(s.table, seg.Meta) {
+			if hashOf, err = s.hashesOf(key, seg); err != nil {
+				return 0, err
+			}
+		}
+		if hashOf == nil { // No range of ids can be covered without this member.
+			for _, member := range s.segments[from:to] {
+				s.uncomputable[[2]uint64{key.ID, member.ID}] = true
+			}
+			return 0, nil
+		}
+		if ids, err = seg.ReadIDs(s.reader, ids[:0], 0, seg.Meta.Rows); err != nil {
+			return 0, err
+		}
+		part.AddMember(ids, hashOf)
+	}
+	for ; part.Last && len(wanted) > 0 && wanted[0] < to; wanted = wanted[1:] {
+		left -= s.segments[wanted[0]].LiveRows()
+	}
+	return s.addRun(key, &part.Builder, left)
+}
+
+// addRun writes the run of a builder, and returns the result of build.
+func (s *indexStep) addRun(key hashindex.Key, b *hashrun.Builder, left int) (int, error) {
 	if b.Empty() {
 		return 0, nil
 	}
@@ -70,7 +113,8 @@ func (s *indexStep) unindexed(key hashindex.Key) []int {
 		tree = tree.Add(seg)
 	}
 	wanted := s.uncovered(key, func(seg *manifest.Entry) bool {
-		return seg.LastRow() >= s.ordered && s.searchedOften(seg) && s.scattered(tree, seg)
+		mayHaveChanged := seg.LastRow() >= s.ordered || seg.Member != nil // Sorting scatters the keys of old rows.
+		return mayHaveChanged && s.searchedOften(seg) && s.scattered(tree, seg)
 	})
 	if s.ordered = 0; len(s.view.manifest) > newSegments {
 		s.ordered = s.segments[slices.Min(append(wanted, len(s.view.manifest)-newSegments))].FirstRow
@@ -133,7 +177,10 @@ func (s *indexStep) merge(key uint64) error {
 		s.change(key, nil, []*hashrun.Run{run})
 	}
 	if inputs != nil {
-		m := hashrun.NewMerge(s.newID(), inputs, s.segments, s.indexWork.write)
+		m, err := hashrun.NewMerge(s.reader, s.newID(), inputs, s.segments, s.indexWork.write)
+		if err != nil {
+			return err
+		}
 		if s.db.CheckSpace(2*m.Bytes()) == nil { // Otherwise the runs stay as they are, and the space is left to rows.
 			merges = append(merges, m)
 		}

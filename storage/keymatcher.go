@@ -19,20 +19,20 @@ type keyMatcher struct {
 	st     *tabletState
 	tx     *transaction
 	reader *chunks.Reader
-	// emptied has the first row ids of large segments in which the transaction leaves no row.
+	// emptied has the manifest keys of large segments in which the transaction leaves no row.
 	emptied rowid.Set
 	// late has the matches of prechecked segments with the rows that were committed after them. It is nil until needed.
 	late map[uint64][]keyMatch
 }
 
-func newKeyMatcher(a *applier, tx *transaction) keyMatcher {
+func newKeyMatcher(a *applier, tx *transaction) (keyMatcher, error) {
 	m := keyMatcher{st: a.st, tx: tx, reader: a.chunks()}
-	manifest.LocateDense(a.st.manifest, &tx.effect.rows, func(i int, rows manifest.Rows) {
+	_, _, err := manifest.LocateDense(m.reader, a.st.manifest, &tx.effect.rows, func(i int, rows manifest.Rows) {
 		if seg := a.st.manifest[i]; rows.Count() == seg.LiveRows() && !seg.Deletes.HasAny(rows) {
-			m.emptied.Add(seg.FirstRow)
+			m.emptied.Add(seg.Key())
 		}
 	})
-	return m
+	return m, err
 }
 
 // stagedKeys is a staged segment during a key check.
@@ -90,20 +90,25 @@ func (m *keyMatcher) committed(set *stagedKeys, visit func(row int, id uint64)) 
 		}
 	}
 	assertPrecheckComplete(m, set, early)
-	for len(early) > 0 {
-		seg, _ := manifest.FindRow(m.st.manifest, early[0].other)
-		if seg == nil {
-			early = early[1:]
+	ids := make([]uint64, len(early))
+	for i, match := range early {
+		ids[i] = match.other
+	}
+	places, err := manifest.Places(m.reader, m.st.manifest, ids)
+	if err != nil {
+		return err
+	}
+	var seg *manifest.Entry
+	var emptied bool
+	for i, place := range places {
+		if place.Segment < 0 {
 			continue
 		}
-		inSegment := matchesIn(early, idsOf(seg))
-		if early = early[len(inSegment):]; m.empties(seg) {
-			continue
+		if next := m.st.manifest[place.Segment]; next != seg {
+			seg, emptied = next, m.empties(next)
 		}
-		for _, match := range inSegment {
-			if other, exists := seg.Row(match.other); exists && seg.Visible(other, math.MaxUint64) {
-				visit(match.row, match.other)
-			}
+		if !emptied && seg.Visible(int(place.Row), math.MaxUint64) {
+			visit(early[i].row, ids[i])
 		}
 	}
 	for _, match := range m.late[set.id] {
@@ -112,15 +117,15 @@ func (m *keyMatcher) committed(set *stagedKeys, visit func(row int, id uint64)) 
 	return nil
 }
 
-func (m *keyMatcher) empties(seg *manifest.Entry) bool { return m.emptied.Contains(seg.FirstRow) }
+func (m *keyMatcher) empties(seg *manifest.Entry) bool { return m.emptied.Contains(seg.Key()) }
 
 func (m *keyMatcher) searchCommitted(set *stagedKeys, visit func(row int, id uint64)) error {
 	scope := keysearch.Scope{
 		Reader: m.reader, Segments: m.st.manifest, Tree: m.st.keys, Runs: m.st.runs[hashrun.PrimaryKey],
 		At: math.MaxUint64, Skips: m.empties, Unique: true,
 	}
-	return set.find(&scope, func(row int, seg *manifest.Entry, other int) bool {
-		visit(row, seg.RowID(other))
+	return set.find(&scope, func(row int, _ *manifest.Entry, _ int, id uint64) bool {
+		visit(row, id)
 		return true
 	})
 }
@@ -184,7 +189,8 @@ func (m *keyMatcher) searchStaged(set *stagedKeys, others []*stagedKeys, visit p
 	for i, other := range others {
 		entries[i] = stagedEntry(other.id, other.meta)
 	}
-	return set.find(stagedScope(m.reader, entries, m.st.runs[hashrun.PrimaryKey]), func(row int, seg *manifest.Entry, otherRow int) bool {
+	scope := stagedScope(m.reader, entries, m.st.runs[hashrun.PrimaryKey])
+	return set.find(scope, func(row int, seg *manifest.Entry, otherRow int, _ uint64) bool {
 		i, _ := slices.BinarySearchFunc(others, seg.ID, func(s *stagedKeys, id uint64) int { return cmp.Compare(s.id, id) })
 		visit(row, others[i], otherRow)
 		return true

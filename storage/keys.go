@@ -18,11 +18,12 @@ import (
 //	'g'                    the greatest stamp of an evicted outcome
 //	'h'                    the horizon: the oldest readable timestamp (local)
 //	'i' segment key page   a page of a segment's hash index (local)
-//	'm' first row          a committed segment
+//	'm' key                a committed segment, by manifest.Entry.Key
+//	'n' id                 a sorted run (local)
 //	'd' segment [page]     rows deleted from a segment: all, or of one page
 //	'o' segment            a history segment (local)
 //	'r' segment            the ids and times of its rows (local)
-//	'p' segment part       the bytes of a segment or a patch, which later segments may share; or of a run (local)
+//	'p' segment part       the bytes of a segment or a patch, which later segments may share; or of a run or an id map (local)
 //	's' segment            a copy of a segment's summary (local)
 //	'u'                    the union of the segments' sketches (local)
 //	'w' txn 0 number       what a prepared transaction's keys decided
@@ -40,6 +41,7 @@ const (
 	keyHorizon      = 'h'
 	keyIndexPage    = hashindex.PageTag
 	keyManifest     = 'm'
+	keySortedRun    = 'n'
 	keyHistory      = 'o'
 	keyHistoryRows  = 'r'
 	keyPart         = kv.PartTag
@@ -67,9 +69,11 @@ func summaryKey(segment uint64) []byte {
 	return append([]byte{keySummary}, wire.BigEndian64(segment)...)
 }
 
-func manifestKey(firstRow uint64) []byte {
-	return append([]byte{keyManifest}, wire.BigEndian64(firstRow)...)
+func manifestKey(key uint64) []byte {
+	return append([]byte{keyManifest}, wire.BigEndian64(key)...)
 }
+
+func sortedRunKey(id uint64) []byte { return append([]byte{keySortedRun}, wire.BigEndian64(id)...) }
 
 func historyKey(segment uint64) []byte {
 	return append([]byte{keyHistory}, wire.BigEndian64(segment)...)

@@ -40,7 +40,7 @@ func (s *keySet) unload() {
 }
 
 // find visits the rows of a scope that have the key of a row of the set, until visit returns false.
-func (s *keySet) find(scope *keysearch.Scope, visit func(row int, seg *manifest.Entry, other int) bool) error {
+func (s *keySet) find(scope *keysearch.Scope, visit func(row int, seg *manifest.Entry, other int, id uint64) bool) error {
 	if !scope.Overlaps(s.meta.Key) {
 		return nil
 	}
@@ -60,7 +60,9 @@ func (s *keySet) find(scope *keysearch.Scope, visit func(row int, seg *manifest.
 			}
 		}
 	}
-	return scope.Find(s.probes, func(probe int, seg *manifest.Entry, other int) bool { return visit(int(s.rows[probe]), seg, other) })
+	return scope.Find(s.probes, func(probe int, seg *manifest.Entry, other int, id uint64) bool {
+		return visit(int(s.rows[probe]), seg, other, id)
+	})
 }
 
 // superseded returns the rows that lose to another row of the set with their key. The last row of a key replaces the

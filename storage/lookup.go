@@ -61,11 +61,11 @@ func (s *Snapshot) readRow(key []byte, opts *ScanOptions) (*Row, error) {
 	database := s.tablet.store.db.NewReader()
 	defer database.Close()
 	r = r.Through(database.Read)
-	seg, at, err := scan.FindKey(scanSource{s}, r, key)
+	seg, at, id, err := scan.FindKey(scanSource{s}, r, key)
 	if seg == nil {
 		return nil, err
 	}
-	row := &Row{ID: seg.RowID(at), Columns: make([]*columnar.Vector, len(opts.Columns))}
+	row := &Row{ID: id, Columns: make([]*columnar.Vector, len(opts.Columns))}
 	for i, c := range opts.Columns {
 		if row.Columns[i], err = r.ColumnRange(seg.ID, seg.Meta, c, at, at+1); err != nil {
 			return nil, err

@@ -44,10 +44,11 @@ func StagesPatch(encoded []byte) bool { return command.StagesPatch(encoded) }
 // applyPatch replaces a patch whose parts are all here by the segment that it stands for.
 func (a *applier) applyPatch(s *stagedSegment) error {
 	st := a.st
-	if s.stale = anyDeleted(st.manifest, &s.patch.Sources); s.stale {
-		return nil
-	}
 	r := chunks.NewReader(chunkStore{a.t.store}, s.patch.Table(), st.space, st.instance, a.read)
+	var err error
+	if s.stale, err = anyDeleted(r, st.manifest, &s.patch.Sources); s.stale || err != nil {
+		return err
+	}
 	whole, err := s.patch.Apply(a.t.store.format(), r, st.manifest, s.id, s.meta)
 	if err != nil {
 		return err
@@ -105,7 +106,7 @@ func (s *stagedSegment) samePatch(c command.Stage) bool {
 	return slices.Equal(s.patch.Encoded, c.Patch)
 }
 
-// eachLivePart calls visit for each part that a committed, history or staged segment holds, once per holder.
+// eachLivePart calls visit for each part that a sorted run or a committed, history or staged segment holds, once per holder.
 // A staged segment also holds the parts that have yet to arrive.
 func (st *tabletState) eachLivePart(visit func(holder uint64, p segment.PartID, stored bool)) {
 	whole := func(id uint64, m *segment.Meta) {
@@ -116,6 +117,11 @@ func (st *tabletState) eachLivePart(visit func(holder uint64, p segment.PartID, 
 	}
 	for _, s := range st.manifest {
 		whole(s.ID, s.Meta)
+	}
+	for _, run := range manifest.Runs(st.manifest) {
+		for p := range run.MapParts() {
+			visit(run.ID, segment.PartID{Segment: run.ID, Part: p}, true)
+		}
 	}
 	for _, h := range st.history.segments {
 		whole(h.ID, h.Meta)
@@ -135,6 +141,9 @@ func (st *tabletState) eachLivePart(visit func(holder uint64, p segment.PartID, 
 
 // countHolders sets the holders of a state whose metadata has been read.
 func (st *tabletState) countHolders() {
+	for _, run := range manifest.Runs(st.manifest) { // A run without an id map has an id too.
+		st.local = max(st.local, run.ID&^localSegment)
+	}
 	held := map[segment.PartID]bool{}
 	st.eachLivePart(func(_ uint64, p segment.PartID, _ bool) {
 		if held[p] {

@@ -77,10 +77,11 @@ func (p *prechecks) lateSegments(committed []*manifest.Entry) (late []*manifest.
 	return late
 }
 
-// oneStepOf returns the first of some late segments, as many as one step searches for.
+// oneStepOf returns the first of some late segments, as many as one step searches for. It does not end within a sorted
+// run, where no row id would divide the searched rows from the others.
 func oneStepOf(late []*manifest.Entry) []*manifest.Entry {
 	n := 0
-	for rows := 0; n < len(late) && rows < stepRows(); n++ {
+	for rows := 0; n < len(late) && (rows < stepRows() || late[n].FirstRow == late[n-1].FirstRow); n++ {
 		rows += late[n].Meta.Rows
 	}
 	return late[:n]
@@ -90,14 +91,22 @@ func oneStepOf(late []*manifest.Entry) []*manifest.Entry {
 // searches for the keys of those rows, so its cost does not grow with the staged ones.
 func (p *prechecks) lateMatches(r *chunks.Reader, segments []*manifest.Entry, runs *hashrun.Set) (map[uint64][]keyMatch, error) {
 	late, scope := map[uint64][]keyMatch{}, stagedScope(r, p.entries(), runs)
+	var ids []int64
 	for _, seg := range segments {
-		keys := keySet{reader: r, id: seg.ID, meta: seg.Meta}
-		for row := 0; seg.RowID(row) < p.nextRow; row++ { // Compaction has merged earlier rows with late ones.
-			keys.dead.Add(row)
+		earlier, err := seg.ReadRowsIn(r, 0, p.nextRow) // Compaction has merged them with late rows.
+		if err != nil {
+			return nil, err
 		}
+		keys := keySet{reader: r, id: seg.ID, meta: seg.Meta, dead: earlier}
 		seg.Deletes.Each(func(d manifest.Tombstone) { keys.dead.Add(int(d.Row)) })
-		err := keys.find(scope, func(row int, staged *manifest.Entry, stagedRow int) bool {
-			late[staged.ID] = append(late[staged.ID], keyMatch{stagedRow, seg.RowID(row)})
+		if keys.dead.Count() == seg.Meta.Rows || !scope.Overlaps(seg.Meta.Key) {
+			continue
+		}
+		if ids, err = seg.ReadIDs(r, ids[:0], 0, seg.Meta.Rows); err != nil {
+			return nil, err
+		}
+		err = keys.find(scope, func(row int, staged *manifest.Entry, stagedRow int, _ uint64) bool {
+			late[staged.ID] = append(late[staged.ID], keyMatch{stagedRow, uint64(ids[row])})
 			return true
 		})
 		if err != nil {
@@ -208,8 +217,8 @@ func newPrecheck(s *keySet, mode command.ConflictMode, scope *keysearch.Scope) (
 	if len(s.dead) > 0 {
 		check.entry.Deletes, _ = check.entry.Deletes.WithAll(s.meta.Rows, s.dead, minTimestamp)
 	}
-	err = s.find(scope, func(row int, seg *manifest.Entry, other int) bool {
-		if matches = append(matches, keyMatch{row, seg.RowID(other)}); seg.FirstRow >= rowid.Uncommitted {
+	err = s.find(scope, func(row int, seg *manifest.Entry, _ int, id uint64) bool {
+		if matches = append(matches, keyMatch{row, id}); seg.FirstRow >= rowid.Uncommitted {
 			check.partners[seg.ID] = true
 		}
 		return len(matches) <= maxMatches

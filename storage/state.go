@@ -23,7 +23,7 @@ type tabletState struct {
 	space        *kv.Space
 	instance     uint64 // distinguishes this state's keys in the cache
 	counters     counters
-	manifest     []*manifest.Entry // by ascending FirstRow; published elements are never changed
+	manifest     []*manifest.Entry // by ascending Key; published elements are never changed
 	keys         *manifest.KeyTree // of the manifest's segments
 	history      history
 	txns         map[string]*transaction
@@ -87,6 +87,7 @@ func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
 		{keyCommitRecord, st.loadCommitRecord},
 		{keyHorizon, st.loadHorizon},
 		{keyManifest, st.loadManifest},
+		{keySortedRun, st.loadSortedRun},
 		{keyHistory, st.history.load},
 		{keyStaged, st.loadStaged},
 		{keyStagedDelete, st.loadStagedDelete},
@@ -97,6 +98,9 @@ func readState(txn *badger.Txn, sp *kv.Space) (*tabletState, error) {
 		if err := sp.Scan(txn, []byte{step.prefix}, step.read); err != nil {
 			return nil, damagedRecords(sp, fmt.Sprintf("the %q records", step.prefix), err)
 		}
+	}
+	if err := manifest.CheckJoined(st.manifest); err != nil {
+		return nil, damagedRecords(sp, fmt.Sprintf("the %q records", keySortedRun), err)
 	}
 	return st, nil
 }

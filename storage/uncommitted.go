@@ -10,6 +10,7 @@ import (
 
 	"skein/internal/rowid"
 	"skein/sqlstate"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/scan"
@@ -85,13 +86,39 @@ func (s *Snapshot) overlay(own *Uncommitted) error {
 		s.staged = append(s.staged, s.buffered.FirstRow)
 	}
 	s.view = &v
-	s.hide(&own.Deleted)
-	return nil
+	return s.hide(&own.Deleted)
 }
 
-// AnyDeleted reports whether one of the committed rows has been deleted by now.
+// AnyDeleted is HasDeleted for a caller that takes no error. Rows whose ids cannot be read count as deleted.
 func (t *Tablet) AnyDeleted(rows *rowid.Set) bool {
-	return anyDeleted(t.views.current().manifest, rows)
+	gone, err := t.HasDeleted(rows)
+	return gone || err != nil
+}
+
+// HasDeleted reports whether one of the committed rows has been deleted by now.
+func (t *Tablet) HasDeleted(rows *rowid.Set) (bool, error) {
+	v := t.views.pin()
+	defer t.unpin(v)
+	return anyDeleted(t.store.reader(t.Table(), v), v.manifest, rows)
+}
+
+// DeletedAmong returns those of some committed rows that have been deleted by now.
+func (t *Tablet) DeletedAmong(rows *rowid.Set) (*rowid.Set, error) {
+	v := t.views.pin()
+	defer t.unpin(v)
+	deleted, r := new(rowid.Set), t.store.reader(t.Table(), v)
+	for ids := range rowid.Chunks(rows, command.MaxDeleteRows) {
+		places, err := manifest.Places(r, v.manifest, ids)
+		if err != nil {
+			return nil, err
+		}
+		for i, p := range places {
+			if p.Segment < 0 || !v.manifest[p.Segment].Visible(int(p.Row), math.MaxUint64) {
+				deleted.Add(ids[i])
+			}
+		}
+	}
+	return deleted, nil
 }
 
 // FindKeys calls found for each of the encoded primary keys that exists, until found returns false. It reads at ts, or
@@ -177,8 +204,12 @@ func (s *Snapshot) inWrittenOrder() []*manifest.Entry {
 }
 
 // hide deletes rows from a snapshot that has a private copy of its view.
-func (s *Snapshot) hide(deleted *rowid.Set) {
-	missing, rest := manifest.LocateDense(s.view.manifest, deleted, func(i int, rows manifest.Rows) {
+func (s *Snapshot) hide(deleted *rowid.Set) error {
+	if deleted.IsEmpty() {
+		return nil
+	}
+	r := s.tablet.store.reader(s.tablet.Table(), s.view)
+	missing, rest, err := manifest.LocateDense(r, s.view.manifest, deleted, func(i int, rows manifest.Rows) {
 		entry := *s.view.manifest[i]
 		if entry.Deletes.HasAny(rows) {
 			entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, slices.Collect(rows.All()), minTimestamp)
@@ -187,23 +218,28 @@ func (s *Snapshot) hide(deleted *rowid.Set) {
 		}
 		s.view.manifest[i] = &entry
 	})
+	if err != nil {
+		return err
+	}
 	if missing > 0 { // They may be in history segments.
 		rest = deleted
 	}
 	for ids := range rowid.Chunks(rest, command.MaxDeleteRows) {
-		if hideRows(s.view.manifest, ids) == 0 {
-			continue
+		missing, err := hideRows(r, s.view.manifest, ids)
+		for i := 0; i < len(s.history) && missing > 0 && err == nil; i++ { // Their ranges of ids overlap.
+			_, err = hideRows(r, s.history[i:i+1], ids)
 		}
-		for i := range s.history { // Their ranges of ids overlap.
-			hideRows(s.history[i:i+1], ids)
+		if err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
 // hideRows replaces each entry that has some of the rows by a copy in which they are deleted. It returns the number of
 // rows not found.
-func hideRows(entries []*manifest.Entry, ids []uint64) (missing int) {
-	return manifest.Locate(entries, ids, func(i int, rows []uint32) {
+func hideRows(r *chunks.Reader, entries []*manifest.Entry, ids []uint64) (missing int, _ error) {
+	return manifest.Locate(r, entries, ids, func(i int, rows []uint32) {
 		entry := *entries[i]
 		entry.Deletes = entry.Deletes.Backdated(entry.Meta.Rows, rows, minTimestamp)
 		entries[i] = &entry

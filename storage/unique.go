@@ -27,7 +27,14 @@ type keyCheck struct {
 // checkKeys computes the effect of segments, or reports a key conflict. The segments in checked are known to have no
 // conflict.
 func (a *applier) checkKeys(tx *transaction, checked, segments []*stagedSegment) (*sqlstate.Error, error) {
-	c := &keyCheck{keyMatcher: newKeyMatcher(a, tx), e: tx.effect}
+	if len(checked)+len(segments) == 0 {
+		return nil, nil
+	}
+	matcher, err := newKeyMatcher(a, tx)
+	if err != nil {
+		return nil, err
+	}
+	c := &keyCheck{keyMatcher: matcher, e: tx.effect}
 	var prepared []*stagedKeys
 	for _, other := range a.st.txns {
 		if other == tx || !other.prepared {

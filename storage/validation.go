@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/internal/rowid"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/hashrun"
 	"skein/storage/internal/manifest"
 )
@@ -22,20 +23,31 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.loadHistory(math.MaxUint64); err != nil {
+	if err := s.addCompetitors(txn); err != nil {
 		s.Release()
 		return nil, err
 	}
-	v := s.view
+	return s, nil
+}
+
+// addCompetitors turns a private snapshot into the result of ValidationSnapshot. The caller holds applyMu.
+func (s *Snapshot) addCompetitors(txn string) error {
+	if err := s.loadHistory(math.MaxUint64); err != nil {
+		return err
+	}
+	t, v := s.tablet, s.view
+	r := t.store.reader(t.Table(), v)
 	for _, list := range [...][]*manifest.Entry{s.history, v.manifest} {
 		for i, seg := range list {
-			if seg.MaxTS > ts {
-				entry := *seg
-				if rows := neverSeen(seg); len(rows) > 0 {
-					entry.Deletes = entry.Deletes.Backdated(seg.Meta.Rows, rows, minTimestamp)
-				}
-				entry.Commits, entry.MinTS, entry.MaxTS = []manifest.CommitRun{{TS: minTimestamp}}, minTimestamp, minTimestamp
-				list[i] = &entry
+			if seg.MaxTS <= s.ts {
+				continue
+			}
+			rows, err := neverSeen(r, seg, s.ts)
+			if err != nil {
+				return err
+			}
+			if list[i] = seg.CommittedAllAt(minTimestamp); len(rows) > 0 {
+				list[i].Deletes = seg.Deletes.Backdated(seg.Meta.Rows, rows, minTimestamp)
 			}
 		}
 	}
@@ -43,7 +55,9 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 	for _, tx := range t.state.txns {
 		if tx.prepared && tx.id == txn {
 			added = tx.appendEntries(added, rowid.Uncommitted)
-			s.hide(&tx.effect.rows)
+			if err := s.hide(&tx.effect.rows); err != nil {
+				return err
+			}
 		} else if tx.prepared {
 			added = tx.appendEntries(added, rowid.Prepared)
 		}
@@ -56,7 +70,7 @@ func (t *Tablet) ValidationSnapshot(ts uint64, txn string) (*Snapshot, error) {
 		}
 	}
 	v.runs, _ = v.runs.Renumbered(moves)
-	return s, nil
+	return nil
 }
 
 // PrecheckedSnapshot is ValidationSnapshot without the transaction's own rows, and without the rows whose ids are below end.
@@ -71,11 +85,12 @@ func (t *Tablet) PrecheckedSnapshot(ts uint64, txn string, end uint64) (*Snapsho
 			if seg.LastRow() < end || seg.FirstRow >= rowid.Uncommitted {
 				entry.Dropped = minTimestamp
 			} else if seg.FirstRow < end {
-				var rows []uint32
-				for row := 0; seg.RowID(row) < end; row++ {
-					rows = append(rows, uint32(row))
+				rows, err := seg.ReadRowsIn(t.store.reader(t.Table(), s.view), 0, end)
+				if err != nil {
+					s.Release()
+					return nil, err
 				}
-				entry.Deletes = entry.Deletes.Backdated(seg.Meta.Rows, rows, minTimestamp)
+				entry.Deletes = entry.Deletes.Backdated(seg.Meta.Rows, slices.Collect(rows.All()), minTimestamp)
 			}
 			list[i] = &entry
 		}
@@ -83,17 +98,27 @@ func (t *Tablet) PrecheckedSnapshot(ts uint64, txn string, end uint64) (*Snapsho
 	return s, nil
 }
 
-// neverSeen returns the rows of a segment that were deleted as they were inserted, such as the holes of a patch.
-func neverSeen(s *manifest.Entry) (rows []uint32) {
+// neverSeen returns the rows of a segment that were deleted after ts, and as they were inserted, such as the holes of a patch.
+func neverSeen(r *chunks.Reader, s *manifest.Entry, ts uint64) (rows []uint32, _ error) {
 	if !mayHaveInvisibleRows(s) {
-		return nil
+		return nil, nil
 	}
+	var suspects []int
 	s.Deletes.Each(func(d manifest.Tombstone) {
-		if !s.Visible(int(d.Row), d.TS-1) {
-			rows = append(rows, d.Row)
+		if ts < d.TS && d.TS <= s.MaxTS {
+			suspects = append(suspects, int(d.Row))
 		}
 	})
-	return rows
+	ids, err := s.ReadIDsAt(r, suspects)
+	if err != nil {
+		return nil, err
+	}
+	for i, row := range suspects {
+		if deleted, _ := s.Deletes.DeletedAt(row); !s.VisibleWithID(row, ids[i], deleted-1) {
+			rows = append(rows, uint32(row))
+		}
+	}
+	return rows, nil
 }
 
 // CertainSnapshot returns the rows that a prepared transaction can rely on, whatever becomes of
@@ -112,7 +137,11 @@ func (t *Tablet) CertainSnapshot(ts uint64, txn string) (*Snapshot, error) {
 		if !tx.prepared {
 			continue
 		}
-		if s.hide(&tx.effect.rows); tx.id == txn {
+		if err := s.hide(&tx.effect.rows); err != nil {
+			s.Release()
+			return nil, err
+		}
+		if tx.id == txn {
 			own = tx.appendEntries(own, rowid.Uncommitted)
 		}
 	}

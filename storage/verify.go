@@ -28,7 +28,7 @@ func (t *Tablet) Verify(ctx context.Context, pace func(ctx context.Context, byte
 // VerifyPosition is how far a verification has come. It stays valid through compactions and restarts. The zero value is the
 // start.
 type VerifyPosition struct {
-	Row     uint64 // the segments of the manifest are verified below this row id
+	Row     uint64 // the segments of the manifest are verified below this row id, or this key of a sorted run's member
 	History uint64 // the history segments are verified below this segment id
 }
 
@@ -64,11 +64,20 @@ func VerifyFrom(ctx context.Context, t *Tablet, at *VerifyPosition, pace Pace) e
 		*at = next
 		return pace(ctx, meta.HeaderBytes+meta.ChunkBytes)
 	}
-	for _, seg := range v.manifest {
-		if seg.LastRow() < at.Row {
+	for i, seg := range v.manifest {
+		_, end := manifest.Group(v.manifest, i)
+		passedInRun := seg.Key() < at.Row && at.Row <= v.manifest[end-1].Key()
+		if seg.LastRow() < at.Row || passedInRun {
 			continue
 		}
-		if err := verify(seg.ID, seg.Meta, false, VerifyPosition{seg.LastRow() + 1, at.History}); err != nil {
+		next := seg.Key() + 1
+		if i+1 == end {
+			next = seg.LastRow() + 1
+			if err := t.verifyIDMap(t.store.db.Read, v.space, seg.Run()); err != nil {
+				return t.verifyFailed(err)
+			}
+		}
+		if err := verify(seg.ID, seg.Meta, false, VerifyPosition{next, at.History}); err != nil {
 			return err
 		}
 	}
@@ -99,12 +108,26 @@ func (s *TabletSnapshot) verify(st *tabletState) error {
 			return err
 		}
 	}
+	read := func(key []byte, use func([]byte) error) error { return kv.Read(s.txn, key, use) }
+	for _, run := range manifest.Runs(st.manifest) {
+		if err := s.tablet.verifyIDMap(read, s.space, run); err != nil {
+			return err
+		}
+	}
 	for _, h := range st.history.segments {
 		if err := s.tablet.verifySegment(s.txn, s.space, h.ID, true); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// verifyIDMap checks the sums of the id map of a sorted run, which may be nil.
+func (t *Tablet) verifyIDMap(read kv.ReadFunc, sp *kv.Space, run *manifest.Run) error {
+	if run == nil {
+		return nil
+	}
+	return chunks.NewReader(verifyingStore{chunkStore{t.store}}, t.Table(), sp, 0, read).VerifyIDMap(run.ID, run.MapParts())
 }
 
 // verifySegment reads a segment's metadata, chunks and index pages, and checks their sums.

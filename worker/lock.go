@@ -203,7 +203,9 @@ func (s *writeService) lockAll(ctx context.Context, request *pb.LockRequest, wan
 	if err != nil {
 		return err
 	}
-	if tablet.AnyDeleted(&wanted.Rows) {
+	if changed, err := tablet.HasDeleted(&wanted.Rows); err != nil {
+		return err
+	} else if changed {
 		response.Outcome = pb.LockResponse_ROW_CHANGED
 		return nil
 	}

@@ -1,8 +1,6 @@
 package worker
 
 import (
-	"github.com/RoaringBitmap/roaring/v2/roaring64"
-
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/worker/internal/locktable"
@@ -20,32 +18,20 @@ func (s *writeService) lockAvailable(request *pb.LockRequest, wanted *locktable.
 		return err
 	}
 	candidates.Or(&wanted.Rows)
-	changed := deletedRows(tablet, &candidates)
+	changed, err := tablet.DeletedAmong(&candidates)
+	if err != nil {
+		return err
+	}
 	wanted.Rows.AndNot(changed)
 	busy := s.locks.TryEach(wanted, &candidates)
 	wanted.Rows.AndNot(busy)
-	changed.Or(deletedRows(tablet, &wanted.Rows)) // A holder may have committed just before the grant.
+	late, err := tablet.DeletedAmong(&wanted.Rows) // A holder may have committed just before the grant.
+	if err != nil {
+		return err
+	}
+	changed.Or(late)
 	wanted.Rows.AndNot(changed)
 	response.BusyKeys = s.locks.BusyKeys(wanted)
 	response.Outcome, response.Busy, response.Changed = pb.LockResponse_GRANTED, flightproto.EncodeRowSet(busy), flightproto.EncodeRowSet(changed)
 	return nil
-}
-
-// deletedRows returns the subset of some committed rows that has since been deleted. It bisects, because that subset is
-// usually small.
-func deletedRows(tablet transactionalTablet, rows *roaring64.Bitmap) *roaring64.Bitmap {
-	deleted := roaring64.New()
-	var search func(ids []uint64)
-	search = func(ids []uint64) {
-		switch {
-		case len(ids) == 0 || !tablet.AnyDeleted(roaring64.BitmapOf(ids...)):
-		case len(ids) == 1:
-			deleted.Add(ids[0])
-		default:
-			search(ids[:len(ids)/2])
-			search(ids[len(ids)/2:])
-		}
-	}
-	search(rows.ToArray())
-	return deleted
 }

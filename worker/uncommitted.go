@@ -27,7 +27,8 @@ type transactionalTablet interface {
 	LookUp(timestamp uint64, own *storage.Uncommitted, key []byte, options storage.ScanOptions) (*storage.Row, error)
 	Table() *catalog.Table
 	Err() error
-	AnyDeleted(rows *rowid.Set) bool
+	HasDeleted(rows *rowid.Set) (bool, error)
+	DeletedAmong(rows *rowid.Set) (*rowid.Set, error)
 	FindKeys(timestamp uint64, own *storage.Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error
 	CheckKeys(own *storage.Uncommitted) (*sqlstate.Error, error)
 	StagedUnder(prefix string) []storage.Subtransaction

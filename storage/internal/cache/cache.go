@@ -24,6 +24,10 @@ const (
 	RowHistory = -3
 	// Metadata is the Key.Column of a segment's whole metadata.
 	Metadata = -4
+	// RowIDs is the Key.Column of the directory of a segment's stored row ids.
+	RowIDs = -5
+	// IDMap is the Key.Column of the directories of a sorted run's id map, with a block for each part.
+	IDMap = -6
 	// Ngrams is the Key.Column whose blocks are the pages of a segment's filters of n-grams.
 	Ngrams = -32
 	// Dictionary is a flag in Key.Column that selects only the column's dictionary.
@@ -228,7 +232,8 @@ func (c *Cache) evict(first, last class, may func(*entry) bool) bool {
 // DropSegment evicts what the cache has of a segment besides its columns.
 func (c *Cache) DropSegment(instance, segment uint64) {
 	c.DropBlocks(Key{Instance: instance, Segment: segment, Column: Ngrams})
-	for col := int32(Metadata); col < 0; col++ {
+	c.DropBlocks(Key{Instance: instance, Segment: segment, Column: IDMap})
+	for col := int32(RowIDs); col < 0; col++ {
 		c.drop(Key{Instance: instance, Segment: segment, Column: col})
 	}
 }

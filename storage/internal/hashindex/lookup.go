@@ -62,18 +62,11 @@ func (l *Lookup) Search(r *chunks.Reader, directory hashrun.Directory, segments 
 		probes[i] = hashrun.NewProbe(hash, 0)
 	}
 	probes = slices.Compact(hashrun.Sort(probes))
-	hits := map[*manifest.Entry][]int{}
-	for _, run := range runs.Runs() {
-		err := run.Find(r, probes, func(_ int, id uint64) {
-			if seg, row := runs.Locate(segments, id); seg != nil && len(hits[seg]) <= mostRows(seg) {
-				hits[seg] = append(hits[seg], row)
-			}
-		})
-		if errors.Is(err, hashrun.ErrDamaged) {
-			return nil
-		} else if err != nil {
-			return err
-		}
+	hits, err := findHits(r, runs, probes, segments)
+	if errors.Is(err, hashrun.ErrDamaged) {
+		return nil
+	} else if err != nil {
+		return err
 	}
 	for seg, rows := range hits {
 		if len(rows) <= mostRows(seg) {
@@ -84,13 +77,38 @@ func (l *Lookup) Search(r *chunks.Reader, directory hashrun.Directory, segments 
 	return nil
 }
 
+// findHits lists the rows of each segment that have the hash of a probe, up to one more than mostRows.
+func findHits(r *chunks.Reader, runs *hashrun.Set, probes []hashrun.Probe,
+	segments []*manifest.Entry) (map[*manifest.Entry][]int, error) {
+	rows := map[*manifest.Entry][]int{}
+	var hits []hashrun.Hit
+	for _, run := range runs.Runs() {
+		for probes := range slices.Chunk(probes, segment.MaxRows) {
+			hits = hits[:0]
+			err := run.Find(r, probes, func(_ int, id uint64) { hits = append(hits, hashrun.Hit{ID: id}) })
+			if err == nil {
+				hits, err = runs.Locate(r, segments, hits)
+			}
+			if err != nil {
+				return nil, err
+			}
+			for _, hit := range hits {
+				if seg := segments[hit.Segment]; len(rows[seg]) <= mostRows(seg) {
+					rows[seg] = append(rows[seg], int(hit.Row))
+				}
+			}
+		}
+	}
+	return rows, nil
+}
+
 // mostRows is how many rows of a segment are worth listing.
 func mostRows(seg *manifest.Entry) int { return seg.Meta.Rows/4 + 1 }
 
 // Hits returns the rows that Search has found in a segment, ascending. They are unknown if l is nil, if no runs cover the
 // segment, or if they are too many.
 func (l *Lookup) Hits(seg *manifest.Entry) (rows []int, known bool) {
-	if l == nil || !l.runs.Covers(seg) || manifest.Find(l.manifest, seg.FirstRow) != seg { // The last is a history segment.
+	if l == nil || !l.runs.Covers(seg) || manifest.Find(l.manifest, seg.Key()) != seg { // The last is a history segment.
 		return nil, false
 	}
 	return l.hits[seg], len(l.hits[seg]) <= mostRows(seg)

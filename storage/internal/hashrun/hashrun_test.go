@@ -78,7 +78,11 @@ func TestMergeKeepsTheRowsThatAreLeft(t *testing.T) {
 	}
 	slices.Reverse(runs)
 	var merged *Run
-	for m := NewMerge(DirectoryID+99, runs, segments, db.write); merged == nil; {
+	m, err := NewMerge(nil, DirectoryID+99, runs, segments, db.write)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for merged == nil {
 		var err error
 		if merged, err = m.Step(db, 100); err != nil {
 			t.Fatal(err)

@@ -11,35 +11,71 @@ import (
 	"skein/storage/internal/manifest"
 )
 
-// piece is the ids that an extent shares with a segment.
+// piece is the ids that an extent shares with a segment or a sorted run.
 type piece struct {
 	extent
-	rows   int
+	rows   int             // an estimate for a part of a sorted run
 	sparse *manifest.Entry // the segment, if some of the ids have no row
 	merged uint64          // the offset of First in the merged run
+
+	members []*manifest.Entry // of the sorted run
+	present *manifest.IDSet   // their ids, during a merge
 }
 
 // pieces returns what is left of the run in segments that ascend by row id. The result ascends by offset.
 func (r *Run) pieces(segments []*manifest.Entry) (pieces []piece, rows int) {
 	for _, e := range r.extents {
 		i := sort.Search(len(segments), func(i int) bool { return segments[i].LastRow() >= e.First })
-		for ; i < len(segments); i++ {
+		for next := 0; i < len(segments); i = next {
 			ids := reach(segments, i)
 			if ids = (Range{max(ids.First, e.First), min(ids.End, e.End)}); ids.First >= ids.End {
 				break
 			}
-			from, to := rowsIn(segments[i], ids)
-			p := piece{extent: extent{ids, e.offset + ids.First - e.First}, rows: to - from}
-			if uint64(p.rows) < ids.End-ids.First {
-				p.sparse = segments[i]
-			}
+			p := piece{extent: extent{ids, e.offset + ids.First - e.First}}
+			_, next = manifest.Group(segments, i)
+			p.count(segments[i:next])
 			pieces, rows = append(pieces, p), rows+p.rows
 		}
 	}
 	return pieces, rows
 }
 
-// Merge rewrites runs as one, without the rows that are gone. It works in steps, with a few MiB of memory.
+// count finds the rows that a manifest.Group has in the piece, without reading anything.
+func (p *piece) count(group []*manifest.Entry) {
+	if run := group[0].Run(); run != nil {
+		share := float64(max(p.End, run.First)-max(p.First, run.First)) / float64(run.Last-run.First+1)
+		p.members, p.rows = group, int(math.Round(share*float64(manifest.StoredRows(group))))
+		return
+	}
+	from, to := rowsIn(group[0], p.Range)
+	if p.rows = to - from; uint64(p.rows) < p.End-p.First {
+		p.sparse = group[0]
+	}
+}
+
+// readPresent gives the pieces of sorted runs their ids, which known has if they were read before. It returns the exact
+// number of rows in all pieces.
+func readPresent(r manifest.IDReader, pieces []piece, known map[*manifest.Run]*manifest.IDSet) (rows int, err error) {
+	for i := range pieces {
+		p := &pieces[i]
+		if p.members == nil {
+			rows += p.rows
+			continue
+		}
+		run := p.members[0].Run()
+		if known[run] == nil {
+			if known[run], err = manifest.ReadIDSet(r, p.members); err != nil {
+				return 0, err
+			}
+		}
+		p.present = known[run]
+		rows += p.present.Count(p.First, p.End)
+	}
+	return rows, nil
+}
+
+// Merge rewrites runs as one, without the rows that are gone. It works in steps, with a few MiB of memory, and a bit for
+// each id of the sorted runs that have lost rows.
 type Merge struct {
 	Inputs  []*Run
 	cursors []*cursor
@@ -48,16 +84,22 @@ type Merge struct {
 }
 
 // NewMerge plans a merge into an id that has never been used. segments are all staged and committed ones, by row id.
-func NewMerge(id uint64, inputs []*Run, segments []*manifest.Entry, write WriteFunc) *Merge {
+func NewMerge(r manifest.IDReader, id uint64, inputs []*Run, segments []*manifest.Entry, write WriteFunc) (*Merge, error) {
 	m := &Merge{Inputs: inputs}
 	var all []*piece
 	var rows, entries int
+	present := map[*manifest.Run]*manifest.IDSet{}
 	for _, run := range inputs {
-		pieces, left := run.pieces(segments)
+		pieces, estimate := run.pieces(segments)
+		left, err := readPresent(r, pieces, present)
+		if err != nil {
+			return nil, err
+		}
 		for i := range pieces {
 			all = append(all, &pieces[i])
 		}
-		if rows, entries = rows+left, entries+min(left, run.blocks*blockKeys); left > 0 {
+		// The merged run records the estimate, because Pick would otherwise find it stale at once.
+		if rows, entries = rows+estimate, entries+min(left, run.blocks*blockKeys); left > 0 {
 			m.cursors = append(m.cursors, newCursor(run, pieces))
 		}
 	}
@@ -67,7 +109,7 @@ func NewMerge(id uint64, inputs []*Run, segments []*manifest.Entry, write WriteF
 		extents, p.merged = appendExtent(extents, p.Range)
 	}
 	m.out = newWriter(id, extents, rows, entries, write)
-	return m
+	return m, nil
 }
 
 // ID is that of the merged run.
@@ -195,6 +237,9 @@ func (c *cursor) appendLeft(dst []entry, p *page) []entry {
 			continue
 		}
 		in := &pieces[at]
+		if in.present != nil && !in.present.Has(in.First+e.offset-in.offset) {
+			continue
+		}
 		if in.sparse != nil {
 			if _, exists := in.sparse.Row(in.First + e.offset - in.offset); !exists {
 				continue

@@ -107,11 +107,45 @@ func (s *Set) Uncovered(segments []*manifest.Entry) iter.Seq2[int, int] {
 	}
 }
 
-// Locate returns the segment and the position of the row of a hit. The segment is nil if the row is gone, or if the set
-// covers only a part of its segment. The segments must ascend by row id.
-func (s *Set) Locate(segments []*manifest.Entry, id uint64) (*manifest.Entry, int) {
-	if seg, row := manifest.FindRow(segments, id); seg != nil && s.Covers(seg) {
-		return seg, row
+// Hit is a row that has the hash of a probe.
+type Hit struct {
+	ID    uint64
+	Probe int
+	manifest.Place
+}
+
+// Locate sets the places of hits, and sorts the hits by them. It leaves out the rows that are gone, and those of segments
+// that the set covers only in part. The segments must ascend by row id.
+func (s *Set) Locate(r manifest.IDReader, segments []*manifest.Entry, hits []Hit) ([]Hit, error) {
+	if len(hits) == 0 {
+		return nil, nil
 	}
-	return nil, 0
+	slices.SortFunc(hits, func(a, b Hit) int { return cmp.Compare(a.ID, b.ID) })
+	ids := make([]uint64, len(hits))
+	for i := range hits {
+		ids[i] = hits[i].ID
+	}
+	places, err := manifest.Places(r, segments, ids)
+	if err != nil {
+		return nil, err
+	}
+	kept := hits[:0]
+	for i, place := range places {
+		if place.Segment >= 0 && s.Covers(segments[place.Segment]) {
+			kept = append(kept, Hit{ids[i], hits[i].Probe, place})
+		}
+	}
+	slices.SortFunc(kept, func(a, b Hit) int { return int(cmp.Or(a.Segment-b.Segment, a.Row-b.Row)) })
+	return kept, nil
+}
+
+// MayBeVisible rules out most hits that a reader at ts does not see, without reading anything. A key that is often
+// updated has a hit for each old version.
+func MayBeVisible(segments []*manifest.Entry, id, ts uint64) bool {
+	i := sort.Search(len(segments), func(i int) bool { return segments[i].FirstRow > id }) - 1
+	if i < 0 || segments[i].Member != nil {
+		return i >= 0
+	}
+	row, ok := segments[i].Row(id)
+	return ok && segments[i].Visible(row, ts)
 }

@@ -4,7 +4,6 @@ package keysearch
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"slices"
 	"sort"
@@ -31,8 +30,9 @@ type Scope struct {
 	Unique bool
 }
 
-// VisitFunc receives a row that has the key of a probe. It must not read the database. It returns false to end the search.
-type VisitFunc func(probe int, seg *manifest.Entry, row int) bool
+// VisitFunc receives a row that has the key of a probe, with its id. It must not read the database. It returns
+// false to end the search.
+type VisitFunc func(probe int, seg *manifest.Entry, row int, id uint64) bool
 
 // Overlaps reports whether the key range of one of the Segments intersects another. If not, a caller need not read its keys.
 func (s *Scope) Overlaps(keys *segment.KeyMeta) bool {
@@ -71,9 +71,9 @@ func (s *Scope) findRepeated(probes []segment.KeyProbe, visit VisitFunc) error {
 		}
 	}
 	starts = append(starts, len(probes))
-	return s.findDistinct(distinct, func(key int, seg *manifest.Entry, row int) bool {
+	return s.findDistinct(distinct, func(key int, seg *manifest.Entry, row int, id uint64) bool {
 		for i := starts[key]; i < starts[key+1]; i++ {
-			if !visit(i, seg, row) {
+			if !visit(i, seg, row, id) {
 				return false
 			}
 		}
@@ -103,10 +103,10 @@ type search struct {
 
 func (f *search) goesOn() bool { return f.missing > 0 && f.err == nil }
 
-func (f *search) report(probe int, seg *manifest.Entry, row int) {
+func (f *search) report(probe int, seg *manifest.Entry, row int, id uint64) {
 	switch {
 	case f.missing == 0 || f.found.Has(probe):
-	case !f.visit(probe, seg, row):
+	case !f.visit(probe, seg, row, id):
 		f.missing = 0
 	case f.Unique:
 		if f.missing--; f.missing > 0 {
@@ -168,12 +168,34 @@ func (f *search) inSegment(seg *manifest.Entry, from, to int, only *hashrun.Run)
 		return
 	}
 	matches, err := f.Reader.RowsOfKeys(seg.ID, seg.Meta, f.probes[first:first+n])
-	f.err = err
+	if f.err = err; err == nil && seg.Member != nil {
+		f.reportSorted(seg, first, matches, only)
+		return
+	}
 	for _, m := range matches {
-		for i := len(m.Rows) - 1; i >= 0 && f.missing > 0 && !f.found.Has(first+m.Probe); i-- { // The newest version is last.
+		for i := len(m.Rows) - 1; i >= 0 && f.goesOn() && !f.found.Has(first+m.Probe); i-- { // The newest version is last.
 			if row := m.Rows[i]; seg.Visible(row, f.At) && (only == nil || only.Covers(seg.RowID(row))) {
-				f.report(first+m.Probe, seg, row)
+				f.report(first+m.Probe, seg, row, seg.RowID(row))
 			}
+		}
+	}
+}
+
+// reportSorted ends inSegment for a member of a sorted run, whose ids it reads at once. The matches count from probe first.
+func (f *search) reportSorted(seg *manifest.Entry, first int, matches []chunks.KeyMatch, only *hashrun.Run) {
+	var probes, rows []int
+	for _, m := range matches {
+		for _, row := range m.Rows {
+			if ts, deleted := seg.Deletes.DeletedAt(row); !deleted || ts > f.At {
+				probes, rows = append(probes, first+m.Probe), append(rows, row)
+			}
+		}
+	}
+	var ids []uint64
+	ids, f.err = seg.ReadIDsAt(f.Reader, rows)
+	for i := 0; i < len(rows) && f.goesOn(); i++ {
+		if seg.VisibleWithID(rows[i], ids[i], f.At) && (only == nil || only.Covers(ids[i])) {
+			f.report(probes[i], seg, rows[i], ids[i])
 		}
 	}
 }
@@ -195,10 +217,10 @@ func (f *search) inRuns() {
 		if f.missing < len(sought) {
 			sought = slices.DeleteFunc(sought, func(p hashrun.Probe) bool { return f.found.Has(p.Index()) })
 		}
-		var hits []hit
+		var hits []hashrun.Hit
 		f.err = run.Find(f.Reader, sought, func(probe int, id uint64) {
-			if seg, row := f.Runs.Locate(f.Segments, id); seg != nil && seg.Visible(row, f.At) {
-				hits = append(hits, hit{id, int32(probe), int32(row)})
+			if hashrun.MayBeVisible(f.Segments, id, f.At) {
+				hits = append(hits, hashrun.Hit{ID: id, Probe: probe})
 			}
 		})
 		if errors.Is(f.err, hashrun.ErrDamaged) {
@@ -206,7 +228,10 @@ func (f *search) inRuns() {
 			f.without(run)
 			continue
 		}
-		slices.SortFunc(hits, func(a, b hit) int { return cmp.Compare(a.id, b.id) })
+		if f.err == nil {
+			hits, f.err = f.Runs.Locate(f.Reader, f.Segments, hits)
+		}
+		hits = slices.DeleteFunc(hits, func(h hashrun.Hit) bool { return !f.Segments[h.Segment].VisibleWithID(int(h.Row), h.ID, f.At) })
 		for len(hits) > 0 && f.goesOn() {
 			hits = hits[f.verify(hits):]
 		}
@@ -222,28 +247,21 @@ func (f *search) without(run *hashrun.Run) {
 	}
 }
 
-// hit is a visible row that has the hash of a probe.
-type hit struct {
-	id         uint64
-	probe, row int32
-}
-
 // verify reports those of the first segment's hits whose rows have the sought keys. It returns how many hits it has used.
-func (f *search) verify(hits []hit) int {
-	seg, _ := manifest.FindRow(f.Segments, hits[0].id)
-	last := seg.LastRow()
-	hits = hits[:sort.Search(len(hits), func(i int) bool { return hits[i].id > last })]
+func (f *search) verify(hits []hashrun.Hit) int {
+	seg := f.Segments[hits[0].Segment]
+	hits = hits[:sort.Search(len(hits), func(i int) bool { return hits[i].Segment > hits[0].Segment })]
 	if !f.includes(seg) {
 		return len(hits)
 	}
 	rows, keys := make([]int, len(hits)), make([][]byte, len(hits))
 	for i, h := range hits {
-		rows[i], keys[i] = int(h.row), f.probes[h.probe].Key
+		rows[i], keys[i] = int(h.Row), f.probes[h.Probe].Key
 	}
 	var equal []int
 	equal, f.err = f.Reader.CompareKeys(seg.ID, seg.Meta, rows, keys)
 	for _, i := range equal {
-		f.report(int(hits[i].probe), seg, rows[i])
+		f.report(hits[i].Probe, seg, rows[i], hits[i].ID)
 	}
 	return len(hits)
 }

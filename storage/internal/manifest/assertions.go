@@ -15,23 +15,27 @@ func AssertChange(before, after []*Entry, nextRow uint64) (gained int) {
 			continue
 		}
 		var earlier *Entry // the same segment in the predecessor
-		for ; len(before) > 0 && before[0].FirstRow <= s.FirstRow; before = before[1:] {
+		for ; len(before) > 0 && before[0].Key() <= s.Key(); before = before[1:] {
 			gained -= before[0].LiveRows()
 			if before[0].ID == s.ID {
 				earlier = before[0]
 			}
 		}
 		gained += s.LiveRows()
+		from, to := Group(after, i)
+		if s.Run() != after[from].Run() || s.Run() != after[to-1].Run() || i > 0 && after[i-1].Key() >= s.Key() {
+			invariants.Violated("segment %d has the row ids of another sorted run, or is out of order", s.ID)
+		}
 		if earlier != nil {
 			s.assertKeepsDeletes(earlier)
 			continue
 		}
 		first, end := uint64(0), nextRow
-		if i > 0 {
-			first = after[i-1].LastRow() + 1
+		if from > 0 {
+			first = after[from-1].LastRow() + 1
 		}
-		if i+1 < len(after) {
-			end = after[i+1].FirstRow
+		if to < len(after) {
+			end = after[to].FirstRow
 		}
 		if s.FirstRow < first || s.LastRow() >= end {
 			invariants.Violated("segment %d has the row ids %d to %d, outside [%d, %d)", s.ID, s.FirstRow, s.LastRow(), first, end)
@@ -68,6 +72,12 @@ func (s *Entry) assertKeepsDeletes(earlier *Entry) {
 		if slices.Min(now.times) < now.minTS || slices.Max(now.times) > now.maxTS {
 			invariants.Violated("segment %d: page %d has timestamps outside %d to %d", s.ID, k, now.minTS, now.maxTS)
 		}
+	}
+}
+
+func assertDistinctIDs(repeated int) {
+	if invariants.Enabled && repeated != 0 {
+		invariants.Violated("a sorted run repeats %d row ids", repeated)
 	}
 }
 

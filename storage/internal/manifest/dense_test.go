@@ -36,9 +36,10 @@ func TestLocateDenseAgainstLocate(t *testing.T) {
 			segments = append(segments, s)
 		}
 		want, got, set := make([][]uint32, len(segments)), make([][]uint32, len(segments)), rowid.NewSet(ids)
-		absent := Locate(segments, ids, func(i int, rows []uint32) { want[i] = slices.Clone(rows) })
-		missing, rest := LocateDense(segments, &set, func(i int, rows Rows) { got[i], dense = slices.Collect(rows.All()), dense+1 })
-		missing += Locate(segments, rest.ToArray(), func(i int, rows []uint32) { got[i] = append(got[i], rows...) })
+		absent, _ := Locate(nil, segments, ids, func(i int, rows []uint32) { want[i] = slices.Clone(rows) })
+		missing, rest, _ := LocateDense(nil, segments, &set, func(i int, rows Rows) { got[i], dense = slices.Collect(rows.All()), dense+1 })
+		more, _ := Locate(nil, segments, rest.ToArray(), func(i int, rows []uint32) { got[i] = append(got[i], rows...) })
+		missing += more
 		if missing != absent || !slices.EqualFunc(got, want, slices.Equal) || !slices.Equal(set.ToArray(), ids) {
 			t.Fatalf("the rows differ, or %d ids are missing instead of %d", missing, absent)
 		}

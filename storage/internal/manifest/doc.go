@@ -4,5 +4,8 @@
 // A manifest is a slice of entries in RowID order. An Entry adds commit timestamps,
 // RowIDs and a delete bitmap to a segment. Published entries, delete bitmaps and key
 // trees are immutable, so readers need no lock. The package encodes their records
-// and does no I/O.
+// and reads only through an IDReader.
+//
+// The ids of a plain entry ascend, and are in memory. The members of a sorted Run share one range of ids, and store theirs.
+// Functions that take an IDReader serve both. The others panic if they would need the ids of a member.
 package manifest

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -20,13 +21,15 @@ type CommitRun struct {
 type Entry struct {
 	ID       uint64        // the segment's id within the tablet
 	Meta     *segment.Meta // nil in the result of DecodeEntry
-	FirstRow uint64        // RowID of the first row
+	FirstRow uint64        // RowID of the first row, or the least of a member's run
 	RowIDs   *RowIDs       // nil if the RowIDs are consecutive
-	Commits  []CommitRun   // commit timestamps; the first run starts at row 0
-	MinTS    uint64        // earliest commit timestamp
-	MaxTS    uint64        // latest commit timestamp
+	Commits  []CommitRun   // commit timestamps; the first run starts at row 0; nil for a member
+	MinTS    uint64        // earliest commit timestamp, or that of a member's run
+	MaxTS    uint64        // latest commit timestamp, or that of a member's run
 	Dropped  uint64        // timestamp at which all remaining rows were deleted, or 0
 	Deletes  *DeleteBitmap // nil if no row is deleted
+	Order    *Order        // nil if the rows are in no known order
+	Member   *Member       // nil unless the segment belongs to a sorted run
 }
 
 // NewEntry returns an entry with consecutive RowIDs and no deleted rows.
@@ -40,17 +43,39 @@ func NewEntry(id uint64, meta *segment.Meta, firstRow uint64, runs []CommitRun) 
 
 // RowID returns the RowID of the row at a position.
 func (s *Entry) RowID(row int) uint64 {
+	if m := s.Member; m != nil {
+		return uint64(m.loaded[row-m.loadedFrom])
+	}
 	if s.RowIDs == nil {
 		return s.FirstRow + uint64(row)
 	}
 	return s.RowIDs.id(row)
 }
 
-// LastRow returns the RowID of the last row.
-func (s *Entry) LastRow() uint64 { return s.RowID(s.Meta.Rows - 1) }
+// LastRow returns the RowID of the last row, or the greatest of a member's run.
+func (s *Entry) LastRow() uint64 {
+	if s.Member != nil {
+		return s.Member.Run.Last
+	}
+	return s.RowID(s.Meta.Rows - 1)
+}
+
+// RowsBelow returns the number of rows whose RowIDs are below one.
+func (s *Entry) RowsBelow(id uint64) int {
+	s.mustAscend()
+	return sort.Search(s.Meta.Rows, func(row int) bool { return s.RowID(row) >= id })
+}
+
+// mustAscend guards the methods that would name the wrong rows of a member.
+func (s *Entry) mustAscend() {
+	if s.Member != nil {
+		panic("manifest: the row ids in a sorted run do not ascend")
+	}
+}
 
 // Row returns the position in the segment of the row with a RowID.
 func (s *Entry) Row(id uint64) (row int, ok bool) {
+	s.mustAscend()
 	if id < s.FirstRow {
 		return 0, false
 	}
@@ -63,6 +88,7 @@ func (s *Entry) Row(id uint64) (row int, ok bool) {
 // AppendRows appends the positions of the rows that have the ids. The ids must lie between
 // FirstRow and LastRow. It skips those that compaction has dropped.
 func (s *Entry) AppendRows(dst []uint32, ids []uint64) []uint32 {
+	s.mustAscend()
 	if s.RowIDs != nil {
 		for _, id := range ids {
 			if row, ok := s.RowIDs.row(id, s.Meta.Rows); ok {
@@ -81,6 +107,7 @@ func (s *Entry) AppendRows(dst []uint32, ids []uint64) []uint32 {
 
 // AppendLeading appends the positions of ids in any order, up to the first that the segment lacks.
 func (s *Entry) AppendLeading(dst []int32, ids []uint64) []int32 {
+	s.mustAscend()
 	dst = slices.Grow(dst, len(ids))
 	out, n := dst[len(dst):][:len(ids)], 0
 	if first, rows := s.FirstRow, uint64(s.Meta.Rows); s.RowIDs == nil {
@@ -112,6 +139,9 @@ func (s *Entry) LiveRows() int {
 
 // AppendRowIDs appends the RowIDs of the rows [from, to).
 func (s *Entry) AppendRowIDs(dst []int64, from, to int) []int64 {
+	if m := s.Member; m != nil {
+		return append(dst, slices.Clip(m.loaded)[from-m.loadedFrom:to-m.loadedFrom]...)
+	}
 	if s.RowIDs == nil {
 		for row := from; row < to; row++ {
 			dst = append(dst, int64(s.FirstRow)+int64(row))
@@ -135,51 +165,20 @@ func (s *Entry) Validate(next, end uint64) error {
 			return fmt.Errorf("row ids are out of order at row %d", r.Row)
 		}
 	}
+	if _, stored := s.Meta.RowIDs(); stored != (s.Member != nil) {
+		return errors.New("the segment and its record disagree on whether it is in a sorted run")
+	}
 	if s.FirstRow < next || s.LastRow() >= end {
 		return fmt.Errorf("row ids %d to %d lie outside %d to %d", s.FirstRow, s.LastRow(), next, end)
 	}
 	return nil
 }
 
-// Find returns the entry whose first RowID is first, or nil.
-func Find(manifest []*Entry, first uint64) *Entry {
-	i := sort.Search(len(manifest), func(i int) bool { return manifest[i].FirstRow >= first })
-	if i < len(manifest) && manifest[i].FirstRow == first {
+// Find returns the entry with a Key, or nil.
+func Find(manifest []*Entry, key uint64) *Entry {
+	i := sort.Search(len(manifest), func(i int) bool { return manifest[i].Key() >= key })
+	if i < len(manifest) && manifest[i].Key() == key {
 		return manifest[i]
 	}
 	return nil
-}
-
-// FindRow returns the entry and the position of the row with a RowID. The entry is nil if none has the row.
-func FindRow(manifest []*Entry, id uint64) (*Entry, int) {
-	if i := sort.Search(len(manifest), func(i int) bool { return manifest[i].FirstRow > id }) - 1; i >= 0 {
-		if row, ok := manifest[i].Row(id); ok {
-			return manifest[i], row
-		}
-	}
-	return nil, 0
-}
-
-// Locate calls visit, once per segment, with the positions of the rows that have the given ascending ids. The slice is
-// reused. It returns the number of ids that no segment has, for example because compaction removed their rows.
-func Locate(manifest []*Entry, ids []uint64, visit func(segment int, rows []uint32)) (missing int) {
-	var rows []uint32
-	for len(ids) > 0 {
-		i := sort.Search(len(manifest), func(i int) bool { return manifest[i].FirstRow > ids[0] }) - 1
-		if i < 0 {
-			missing++
-			ids = ids[1:]
-			continue
-		}
-		last := manifest[i].LastRow()
-		rows = rows[:0]
-		n, _ := slices.BinarySearch(ids, last+1)
-		rows = manifest[i].AppendRows(rows, ids[:n])
-		n = max(n, 1) // The first id may lie in the gap after the segment.
-		missing, ids = missing+n-len(rows), ids[n:]
-		if len(rows) > 0 {
-			visit(i, rows)
-		}
-	}
-	return missing
 }

@@ -74,25 +74,36 @@ func DecodeHistorySegment(id uint64, value []byte) (*HistorySegment, error) {
 
 // EncodeWhole returns one record with the entry and its delete bitmap.
 func (s *Entry) EncodeWhole() []byte {
-	b := wire.AppendBytes(binary.AppendUvarint([]byte{VersionHistory}, s.FirstRow), s.Encode())
+	b := wire.AppendBytes(binary.AppendUvarint([]byte{VersionHistory}, s.Key()), s.Encode())
 	var marks []byte
 	if s.Deletes != nil {
 		marks = s.Deletes.Encode()
 	}
-	return AppendChecksum(wire.AppendBytes(b, marks))
+	if b = wire.AppendBytes(b, marks); s.Member != nil {
+		b[0] = VersionSortedRuns
+		b = wire.AppendBytes(b, s.Member.Run.encodeWithoutMap())
+	}
+	return AppendChecksum(b)
 }
 
 // DecodeWhole reverses Entry.EncodeWhole. The result keeps nothing of value.
 func DecodeWhole(meta *segment.Meta, value []byte) (*Entry, error) {
-	r, _, err := OpenRecord(value, "row history")
+	r, version, err := OpenRecord(value, "row history")
 	if err != nil {
 		return nil, err
 	}
 	first, record, marks := r.Uvarint(), r.Bytes(), r.Bytes()
+	var run []byte
+	if version >= VersionSortedRuns {
+		run = r.Bytes()
+	}
 	if err := r.Done(); err != nil {
 		return nil, fmt.Errorf("row history: %w", err)
 	}
 	s, err := DecodeEntry(first, record)
+	if err == nil && s.Member != nil {
+		err = JoinRun([]*Entry{s}, run)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +121,9 @@ func DecodeWhole(meta *segment.Meta, value []byte) (*Entry, error) {
 // MemorySize estimates the memory of the entry's ids and times.
 func (s *Entry) MemorySize() int64 {
 	n := int(unsafe.Sizeof(*s)) + len(s.Commits)*int(unsafe.Sizeof(CommitRun{}))
+	if run := s.Run(); run != nil {
+		n += len(run.Commits) * int(unsafe.Sizeof(IDCommit{}))
+	}
 	if r := s.RowIDs; r != nil {
 		n += len(r.runs)*int(unsafe.Sizeof(IDRun{})) + 12*len(r.words)
 	}

@@ -8,7 +8,7 @@ import "bytes"
 // augmenting data structures). The tree is persistent: a change copies one path. Nil
 // is the empty tree.
 //
-// A segment is identified by its first RowID, which deletions do not change.
+// A segment is identified by its Entry.Key, which deletions do not change.
 type KeyTree struct {
 	min, max    []byte
 	first       uint64
@@ -48,7 +48,7 @@ func (t *KeyTree) Add(s *Entry) *KeyTree {
 	if k == nil {
 		return t
 	}
-	return t.insert(&KeyTree{min: k.Min, max: k.Max, first: s.FirstRow, top: k.Max})
+	return t.insert(&KeyTree{min: k.Min, max: k.Max, first: s.Key(), top: k.Max})
 }
 
 func (t *KeyTree) insert(n *KeyTree) *KeyTree {
@@ -81,7 +81,7 @@ func (t *KeyTree) Remove(s *Entry) *KeyTree {
 	if s.Meta.Key == nil {
 		return t
 	}
-	return t.delete(s.Meta.Key.Min, s.FirstRow)
+	return t.delete(s.Meta.Key.Min, s.Key())
 }
 
 func (t *KeyTree) delete(min []byte, first uint64) *KeyTree {

@@ -23,8 +23,10 @@ const (
 	// VersionHistory adds history segments. The counters of a tablet that has had any are
 	// written in it, so that a release which would ignore them refuses the tablet.
 	VersionHistory = 6
+	// VersionSortedRuns adds sorted runs. Only their records, and entries with an Order or a Member, are written in it.
+	VersionSortedRuns = 7
 	// Version is the newest format.
-	Version = VersionHistory
+	Version = VersionSortedRuns
 	// sumVersion is the first version whose manifest records end with a checksum.
 	sumVersion = 3
 )
@@ -59,6 +61,13 @@ func OpenRecord(value []byte, what string) (*wire.Reader, byte, error) {
 func (s *Entry) Encode() []byte {
 	b := append([]byte{VersionSeals}, wire.BigEndian64(s.ID)...)
 	b = binary.AppendUvarint(b, s.Dropped)
+	if s.Order != nil || s.Member != nil {
+		b[0] = VersionSortedRuns
+		b = s.appendSorting(b)
+	}
+	if s.Member != nil {
+		return AppendChecksum(b)
+	}
 	b = binary.AppendUvarint(b, uint64(len(s.Commits)))
 	var last CommitRun
 	for _, r := range s.Commits {
@@ -77,8 +86,8 @@ func (s *Entry) Encode() []byte {
 	return AppendChecksum(b)
 }
 
-// DecodeEntry reverses Entry.Encode. The caller fills in Meta and Deletes.
-func DecodeEntry(firstRow uint64, value []byte) (*Entry, error) {
+// DecodeEntry reverses Entry.Encode, given the entry's Key. The caller fills in Meta and Deletes, and calls JoinRun.
+func DecodeEntry(key uint64, value []byte) (*Entry, error) {
 	r, version, err := OpenRecord(value, "manifest")
 	if err != nil {
 		return nil, err
@@ -87,6 +96,13 @@ func DecodeEntry(firstRow uint64, value []byte) (*Entry, error) {
 	var dropped uint64
 	if version > VersionInitial {
 		dropped = r.Uvarint()
+	}
+	var order *Order
+	if version >= VersionSortedRuns {
+		var member *Member
+		if order, member = readSorting(r); member != nil {
+			return &Entry{ID: id, FirstRow: key - uint64(member.Number), Dropped: dropped, Order: order, Member: member}, r.Done()
+		}
 	}
 	runs := make([]CommitRun, r.Count(uint64(r.Len())))
 	var last CommitRun
@@ -108,11 +124,11 @@ func DecodeEntry(firstRow uint64, value []byte) (*Entry, error) {
 	if len(runs) == 0 || runs[0].Row != 0 {
 		return nil, fmt.Errorf("manifest: row times do not start at the first row")
 	}
-	if ids != nil && (ids[0].Row != 0 || ids[0].ID != firstRow || !ascending(ids)) {
+	if ids != nil && (ids[0].Row != 0 || ids[0].ID != key || !ascending(ids)) {
 		return nil, fmt.Errorf("manifest: row ids do not ascend from the first row")
 	}
-	s := NewEntry(id, nil, firstRow, runs)
-	s.Dropped = dropped
+	s := NewEntry(id, nil, key, runs)
+	s.Dropped, s.Order = dropped, order
 	if ids != nil {
 		s.RowIDs = NewRowIDs(ids)
 	}

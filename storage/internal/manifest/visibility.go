@@ -12,6 +12,9 @@ func (s *Entry) VisibleRows(ts uint64) int {
 	if s.MaxTS <= ts {
 		return s.Meta.Rows - s.Deletes.TotalAt(ts)
 	}
+	if s.Commits == nil {
+		panic("manifest: the rows of a sorted run are counted without their ids")
+	}
 	n := 0
 	for i, r := range s.Commits {
 		if r.TS <= ts {
@@ -52,7 +55,9 @@ func (s *Entry) runEnd(i int) int {
 // Selector computes bitmaps of visible rows. It reuses its memory, so each
 // goroutine needs its own. The zero value is ready to use.
 type Selector struct {
-	words []uint64
+	words  []uint64
+	ids    []int64
+	bounds commitBounds
 }
 
 // Visible returns the rows in [from, to) that a reader at ts sees, and their number. Bit 0 is row from.

@@ -1,6 +1,7 @@
 package patch
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -24,7 +25,8 @@ import (
 func (p *Patch) Apply(format encoding.Format, r *chunks.Reader, segments []*manifest.Entry,
 	id uint64, meta *segment.Meta) (*segment.Segment, error) {
 	base := manifest.Find(segments, p.ids[0].ID)
-	if base == nil || base.Meta.Rows != p.rows || !base.Meta.Derivable() || !slices.Equal(idRuns(base), p.ids) {
+	sameRows := base != nil && base.Member == nil && base.Meta.Rows == p.rows && slices.Equal(idRuns(base), p.ids)
+	if !sameRows || !base.Meta.Derivable() {
 		return p.rebuild(format, r, segments, id, meta)
 	}
 	stored := [2]segment.Stored{{ID: base.ID, Meta: base.Meta}, {ID: id, Meta: meta}}
@@ -51,23 +53,20 @@ func (p *Patch) Apply(format encoding.Format, r *chunks.Reader, segments []*mani
 func (p *Patch) rebuild(format encoding.Format, r *chunks.Reader, segments []*manifest.Entry,
 	id uint64, meta *segment.Meta) (*segment.Segment, error) {
 	r = r.WithDefaults(func(c int) *columnar.Vector { return p.missing[c] })
-	var sources []*manifest.Entry
-	var rows [][]int32
-	manifest.Locate(segments, p.Sources.ToArray(), func(i int, found []uint32) {
-		sel := make([]int32, len(found))
-		for k, row := range found {
-			sel[k] = int32(row)
-		}
-		sources, rows = append(sources, segments[i]), append(rows, sel)
-		r = r.For(segments[i].Meta)
-	})
+	sources, rows, order, err := p.locateSources(r, segments)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range sources {
+		r = r.For(s.Meta)
+	}
 	places, next := make([]int32, p.rows), int32(0)
 	for hole := range p.Holes.All() {
 		places[hole] = absent
 	}
 	for row := range places {
 		if places[row] != absent {
-			places[row], next = next, next+1
+			places[row], next = order[next], next+1
 		}
 	}
 	// A column that no source has stays absent, as in a derived segment.
@@ -99,6 +98,37 @@ func (p *Patch) rebuild(format encoding.Format, r *chunks.Reader, segments []*ma
 		}
 		return spread(values, places, !slices.Contains(table.PrimaryKey, at)), nil
 	})
+}
+
+// locateSources returns the segments that have the Sources, and the ascending rows of each. order has, for the sources by
+// id, the index among all those rows.
+func (p *Patch) locateSources(r *chunks.Reader,
+	segments []*manifest.Entry) (sources []*manifest.Entry, rows [][]int32, order []int32, _ error) {
+	places, err := manifest.Places(r, segments, p.Sources.ToArray())
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	stored := sortedIndexes(len(places), func(a, b int32) int {
+		return int(cmp.Or(places[a].Segment-places[b].Segment, places[a].Row-places[b].Row))
+	})
+	order = make([]int32, len(places))
+	for at, i := range stored {
+		if s := segments[places[i].Segment]; at == 0 || s != sources[len(sources)-1] {
+			sources, rows = append(sources, s), append(rows, nil)
+		}
+		rows[len(rows)-1], order[i] = append(rows[len(rows)-1], places[i].Row), int32(at)
+	}
+	return sources, rows, order, nil
+}
+
+// sortedIndexes returns the numbers below n in the order of compare.
+func sortedIndexes(n int, compare func(a, b int32) int) []int32 {
+	indexes := make([]int32, n)
+	for i := range indexes {
+		indexes[i] = int32(i)
+	}
+	slices.SortFunc(indexes, compare)
+	return indexes
 }
 
 // absent is the place of a hole's value.

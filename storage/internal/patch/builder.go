@@ -2,6 +2,7 @@ package patch
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"sort"
@@ -61,7 +62,8 @@ type Builder struct {
 	pieces  map[int]*Piece // by index in segments
 	bytes   int64          // of the pieces
 	batches int
-	run     []int32 // scratch of Add
+	run     []int32          // scratch of Add
+	located []manifest.Place // of the ids that Add has left, once one was in a sorted run
 }
 
 // Piece is the new values of some rows of one segment.
@@ -117,17 +119,16 @@ func (b *Builder) Bytes() int64 { return b.bytes }
 // Add takes rows with their ids and a vector for each changed column. It returns the pieces that now have
 // all live rows of their segments. It fails with 40001 if compaction has taken out one of the rows.
 func (b *Builder) Add(ids []uint64, values []*columnar.Vector) (full []*Piece, err error) {
-	b.batches++
+	b.batches, b.located = b.batches+1, nil
 	var touched []*Piece
 	for at := 0; at < len(ids); at += len(b.run) {
-		p, err := b.pieceOf(ids[at])
+		p, err := b.pieceOf(ids[at:])
 		if err != nil {
 			return nil, err
 		}
 		if p.batch != b.batches {
 			p.batch, p.sel, touched = b.batches, p.sel[:0], append(touched, p)
 		}
-		b.run = p.source.AppendLeading(b.run[:0], ids[at:])
 		p.reserve(b.run)
 		p.rows = append(p.rows, b.run...)
 		for k := 0; k < len(b.run) && len(b.run) < len(ids); k++ {
@@ -166,13 +167,48 @@ func (p *Piece) reserve(run []int32) {
 	p.rows = append(alloc.Uncleared[int32](max(room, need))[:0], p.rows...)
 }
 
-// pieceOf returns the piece of the segment that has a row, and starts it if there is none.
-func (b *Builder) pieceOf(id uint64) (p *Piece, err error) {
-	i, found := sort.Search(len(b.segments), func(i int) bool { return b.segments[i].FirstRow > id })-1, false
-	if i >= 0 {
-		_, found = b.segments[i].Row(id)
+// nextRun sets b.run to the positions of the leading ids that lie in one segment, and returns that segment's index. The
+// run is empty if the first row is gone.
+func (b *Builder) nextRun(ids []uint64) (i int, err error) {
+	if b.run = b.run[:0]; b.located == nil {
+		if i = sort.Search(len(b.segments), func(i int) bool { return b.segments[i].FirstRow > ids[0] }) - 1; i < 0 {
+			return i, nil
+		}
+		if b.segments[i].Member == nil {
+			b.run = b.segments[i].AppendLeading(b.run, ids)
+			return i, nil
+		}
+		if b.located, err = b.locate(ids); err != nil {
+			return i, err
+		}
 	}
-	if !found {
+	for i = int(b.located[0].Segment); i >= 0 && len(b.located) > 0 && int(b.located[0].Segment) == i; b.located = b.located[1:] {
+		b.run = append(b.run, b.located[0].Row)
+	}
+	return i, nil
+}
+
+// locate is manifest.Places for ids in any order.
+func (b *Builder) locate(ids []uint64) ([]manifest.Place, error) {
+	order := sortedIndexes(len(ids), func(x, y int32) int { return cmp.Compare(ids[x], ids[y]) })
+	ascending, places := make([]uint64, len(ids)), make([]manifest.Place, len(ids))
+	for at, i := range order {
+		ascending[at] = ids[i]
+	}
+	found, err := manifest.Places(b.reader, b.segments, ascending)
+	for at, place := range found {
+		places[order[at]] = place
+	}
+	return places, err
+}
+
+// pieceOf calls nextRun and returns the piece of that segment, which it starts if there is none.
+func (b *Builder) pieceOf(ids []uint64) (p *Piece, err error) {
+	i, err := b.nextRun(ids)
+	if err != nil {
+		return nil, err
+	}
+	if len(b.run) == 0 {
 		return nil, sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", b.narrow.Name).
 			WithHint("Run the transaction again.")
 	}
@@ -213,9 +249,17 @@ func (p *Piece) Len() int { return len(p.rows) }
 // Bytes is the memory of the piece's values.
 func (p *Piece) Bytes() int64 { return p.bytes }
 
+// Encodable reports whether the piece can become a patch, whose row ids must ascend.
+func (p *Piece) Encodable() bool { return p.source.Member == nil }
+
 // WorthSharing reports whether the piece should become a patch, and not whole rows. Its segment must be
 // neither small nor huge. A patch has a position for each row of the segment. Half of the rows are always enough.
 func (p *Piece) WorthSharing() bool {
+	// Other replicas may have sorted such rows already, and would have to collect them from a whole run.
+	awaitsSorting := len(p.b.reader.Table().SortKey) > 0 && p.source.Order == nil
+	if awaitsSorting || !p.Encodable() {
+		return false
+	}
 	m, rows := p.source.Meta, len(p.rows)
 	tolerable := rows*sparse >= m.Rows || rows*sparsest >= m.Rows && (p.b.fewHoles || rows >= p.source.LiveRows())
 	cheaper := tolerable && rows*p.b.rowCost >= m.Rows*p.b.positionCost
@@ -255,7 +299,11 @@ func (p *Piece) places() ([]int32, error) {
 	places := slices.Repeat([]int32{absent}, p.source.Meta.Rows)
 	for i, row := range p.rows {
 		if places[row] != absent {
-			return nil, sqlstate.New(sqlstate.ProtocolViolation, "row %d of table %q is updated twice", p.source.RowID(int(row)), p.b.narrow.Name)
+			id, err := p.source.ReadID(p.b.reader, int(row))
+			if err != nil {
+				return nil, err
+			}
+			return nil, sqlstate.New(sqlstate.ProtocolViolation, "row %d of table %q is updated twice", id, p.b.narrow.Name)
 		}
 		places[row] = int32(i)
 	}
@@ -265,6 +313,9 @@ func (p *Piece) places() ([]int32, error) {
 // Encode returns the piece as a patch: its changed columns and its description. It may run beside the
 // Builder.
 func (p *Piece) Encode() (*segment.Segment, []byte, error) {
+	if !p.Encodable() {
+		return nil, nil, errors.New("the rows of a sorted run cannot become a patch")
+	}
 	rows := p.source.Meta.Rows
 	present, inPlace := columnar.NewBitmap(rows), len(p.rows) == rows
 	for i := 0; inPlace && i < len(p.rows); i++ {

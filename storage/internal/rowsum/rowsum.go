@@ -1,7 +1,7 @@
 // Package rowsum computes a checksum of logical rows.
 //
-// The checksum depends only on the sequence of each column's values. It depends neither on how the rows are divided into
-// vectors, nor on a vector's layout, nor on the bytes behind a NULL. Replicas of different releases compare it, so a
+// The checksum depends only on each row's id and values. It depends neither on the order of the rows, which replicas sort
+// at different times, nor on a vector's layout, nor on the bytes behind a NULL. Replicas of different releases compare it, so a
 // change of its definition needs a gate.
 package rowsum
 
@@ -14,32 +14,21 @@ import (
 	"skein/internal/base/coltype"
 )
 
-// flushBytes bounds the buffer, apart from one value. A constant or a dictionary can stand for gigabytes.
-const flushBytes = 32 << 10
-
 // Sum is the checksum of the rows so far.
 type Sum struct {
-	columns []xxhash.Digest
+	columns []uint64 // the sums of the hashes of each value with its row id
 	buffer  []byte
 }
 
 // New returns the Sum of no rows.
-func New(columns int) *Sum {
-	s := &Sum{columns: make([]xxhash.Digest, columns)}
-	for i := range s.columns {
-		s.columns[i].Reset()
-	}
-	return s
-}
+func New(columns int) *Sum { return &Sum{columns: make([]uint64, columns)} }
 
-// Add appends the listed rows of a vector to a column.
-func (s *Sum) Add(column int, v *columnar.Vector, rows []int32) {
+// Add adds the listed rows of a vector to a column. ids has the row id of each position of the vector.
+func (s *Sum) Add(column int, v *columnar.Vector, rows []int32, ids []int64) {
 	encode := encoderOf(v)
-	for i, row := range rows {
-		if s.buffer = encode(s.buffer, int(row)); len(s.buffer) >= flushBytes || i == len(rows)-1 {
-			_, _ = s.columns[column].Write(s.buffer) // never fails
-			s.buffer = s.buffer[:0]
-		}
+	for _, row := range rows {
+		s.buffer = encode(binary.LittleEndian.AppendUint64(s.buffer[:0], uint64(ids[row])), int(row))
+		s.columns[column] += xxhash.Sum64(s.buffer)
 	}
 }
 
@@ -47,7 +36,7 @@ func (s *Sum) Add(column int, v *columnar.Vector, rows []int32) {
 func (s *Sum) Value() uint64 {
 	var all []byte
 	for i := range s.columns {
-		all = s.columns[i].Sum(all)
+		all = binary.LittleEndian.AppendUint64(all, s.columns[i])
 	}
 	return xxhash.Sum64(all)
 }

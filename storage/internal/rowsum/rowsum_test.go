@@ -16,7 +16,7 @@ import (
 func sumOf(v *columnar.Vector, pieces ...[]int32) uint64 {
 	s := New(1)
 	for _, rows := range pieces {
-		s.Add(0, v, rows)
+		s.Add(0, v, rows, []int64{7, 8})
 	}
 	return s.Value()
 }
@@ -27,18 +27,27 @@ func TestEqualExactlyForEqualValues(t *testing.T) {
 		for range 300 {
 			a, b := vectortest.Random(t, rng, dt, 2, 3, 3), vectortest.Random(t, rng, dt, 2, 3, 3)
 			difference := vectortest.SameValues(a, b)
-			if equal := sumOf(a, []int32{0, 1}) == sumOf(b, []int32{0}, []int32{1}); equal != (difference == nil) {
+			if equal := sumOf(a, []int32{0, 1}) == sumOf(b, []int32{1}, []int32{0}); equal != (difference == nil) {
 				t.Fatalf("%s: equal checksums: %t, difference: %v", dt, equal, difference)
 			}
 		}
 	}
 }
 
+func TestValuesBelongToTheirIDs(t *testing.T) {
+	of := func(values ...int64) uint64 {
+		return sumOf(&columnar.Vector{Type: catalog.BigInt, Len: 2, Data: columnar.Bytes(values)}, []int32{0, 1})
+	}
+	if of(1, 2) == of(2, 1) {
+		t.Error("two rows exchange their values, and the checksum stays")
+	}
+}
+
 func TestBufferIsBounded(t *testing.T) {
 	const rows = 100_000
 	s := New(1)
-	s.Add(0, columnar.NewConst(catalog.BigInt, make([]byte, 8), rows), make([]int32, rows))
-	if cap(s.buffer) > 2*flushBytes {
+	s.Add(0, columnar.NewConst(catalog.BigInt, make([]byte, 8), rows), make([]int32, rows), []int64{1})
+	if cap(s.buffer) > 1<<10 {
 		t.Errorf("the buffer has %d bytes", cap(s.buffer))
 	}
 }
@@ -51,7 +60,7 @@ func TestDefinitionIsFixed(t *testing.T) {
 	} {
 		rng, s := rand.New(rand.NewPCG(1, 2)), New(len(types))
 		for i, dt := range types {
-			s.Add(i, vectortest.Random(t, rng, dt, 5, 100, 4), []int32{0, 1, 2, 3, 4})
+			s.Add(i, vectortest.Random(t, rng, dt, 5, 100, 4), []int32{0, 1, 2, 3, 4}, []int64{5, 6, 7, 8, 9})
 		}
 		if got := s.Value(); got != want {
 			t.Errorf("the checksum is %#x, not %#x", got, want)

@@ -17,15 +17,16 @@ import (
 type place struct {
 	segment *manifest.Entry
 	row     int
+	id      uint64
 }
 
-// FindKey returns the segment and the position of the row that has a primary key. The segment is nil if there is none.
-func FindKey(s Snapshot, r *chunks.Reader, key []byte) (*manifest.Entry, int, error) {
+// FindKey returns the segment, the position and the id of the row that has a primary key. The segment is nil if there is none.
+func FindKey(s Snapshot, r *chunks.Reader, key []byte) (*manifest.Entry, int, uint64, error) {
 	places, err := locate(s, r, nil, []segment.KeyProbe{{Key: key, Hash: xxhash.Sum64(key)}})
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, 0, err
 	}
-	return places[0].segment, places[0].row, nil
+	return places[0].segment, places[0].row, places[0].id, nil
 }
 
 // FindKeys passes each primary key that a row of a snapshot has to found, with the id of that row.
@@ -41,7 +42,7 @@ func FindKeys(s Snapshot, r *chunks.Reader, keys [][]byte, found func(key []byte
 			return err
 		}
 		for i, p := range places {
-			if p.segment != nil && !found(keys[i], p.segment.RowID(p.row)) {
+			if p.segment != nil && !found(keys[i], p.id) {
 				return nil
 			}
 		}
@@ -61,11 +62,11 @@ func locate(s Snapshot, r *chunks.Reader, filters []segment.Filter, probes []seg
 		scope.Skips = func(seg *manifest.Entry) bool { return segment.Prune(r.Table(), seg.Meta, filters) }
 	}
 	sorted, origins := sortProbes(probes)
-	return places, scope.Find(sorted, func(i int, seg *manifest.Entry, row int) bool {
+	return places, scope.Find(sorted, func(i int, seg *manifest.Entry, row int, id uint64) bool {
 		if origins != nil {
 			i = origins[i]
 		}
-		places[i] = place{seg, row}
+		places[i] = place{seg, row, id}
 		return true
 	})
 }

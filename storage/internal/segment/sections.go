@@ -9,7 +9,7 @@ import (
 )
 
 // Section is a tagged addition to a segment, which needs no new version of the format. The sections run to the end of the
-// metadata, so a segment without any pays nothing. This release knows no kind of section.
+// metadata, so a segment without any pays nothing.
 type Section struct {
 	Kind int
 	// Required says that the rows cannot be read correctly without the section. Any other section only saves work, and
@@ -51,7 +51,7 @@ func (m *Meta) readSections(r *wire.Reader) error {
 	for r.Len() > 0 && r.Err() == nil {
 		tag := r.Count(math.MaxInt32)
 		s := Section{Kind: tag >> 1, Required: tag&1 != 0, Column: r.Count(math.MaxInt32), Data: r.Bytes()}
-		if s.Required {
+		if s.Required && s.Kind != rowIDsSection {
 			return fmt.Errorf("%w: the segment needs a section of kind %d, which this release cannot read", wire.ErrVersion, s.Kind)
 		}
 		for range r.Count(uint64(r.Len())) {

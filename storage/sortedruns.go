@@ -1,0 +1,45 @@
+package storage
+
+import (
+	"slices"
+
+	"skein/storage/internal/manifest"
+)
+
+// A sorted run has a record and an id map besides its members. Both exist exactly as long as the manifest has a member.
+
+func (st *tabletState) loadSortedRun(_, value []byte) error {
+	return manifest.JoinRun(st.manifest, value)
+}
+
+// saveSortedRuns writes the records of the runs that are new or changed in the next manifest, and removes those that it lacks.
+func (a *applier) saveSortedRuns(next []*manifest.Entry) error {
+	before, after := manifest.Runs(a.st.manifest), manifest.Runs(next)
+	if slices.Equal(before, after) {
+		return nil
+	}
+	unsaved := make(map[uint64]*manifest.Run, len(after))
+	for _, run := range after {
+		unsaved[run.ID] = run
+	}
+	for _, run := range before {
+		switch unsaved[run.ID] {
+		case run:
+			delete(unsaved, run.ID)
+		case nil:
+			a.obsolete = append(a.obsolete, obsoleteSegment{id: run.ID, parts: run.MapParts()})
+			if err := a.delete(sortedRunKey(run.ID)); err != nil {
+				return err
+			}
+		}
+	}
+	for _, run := range after {
+		if unsaved[run.ID] == nil {
+			continue
+		}
+		if err := a.set(sortedRunKey(run.ID), run.Encode()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
