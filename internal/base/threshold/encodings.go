@@ -4,6 +4,10 @@ package threshold
 var (
 	// CascadedValues is the fewest numbers for which runs, differences, a dictionary and the like are tried. It is at least 2.
 	CascadedValues = Size{64, 2}
+	// ShreddedRows is the fewest jsonb documents of a segment that are stored by their paths.
+	ShreddedRows = Size{32, 1}
+	// FrequentKeyCount is the fewest occurrences in a sample of documents that give a key its own columns.
+	FrequentKeyCount = Size{4, 2}
 	// DecimalRows is the fewest doubles that repay the search for a decimal scale.
 	DecimalRows = Size{256, 2}
 	// CompressedBytes is the least text of a block for which zstd is tried.
