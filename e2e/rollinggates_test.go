@@ -9,6 +9,10 @@ import (
 // gatedOverFlight has the statements behind a gate of this release. Each fails with 55000 until the upgrade is
 // finalized, and succeeds afterwards, in this order. They may use the tables of changeDefinitions in the schema all_new.
 var gatedOverFlight = []string{
+	"CREATE EXTENSION pg_trgm",
+	"CREATE EXTENSION btree_gin",
+	"CREATE TABLE IF NOT EXISTS searched (line text); CREATE INDEX ON searched USING gin (line gin_trgm_ops)",
+	"CREATE INDEX ON searched USING brin (line)",
 	"CALL skein.check_consistency()",
 	"CALL skein.set_setting('consistency_check_interval', '1s')",
 	"CALL skein.set_setting('scrub_interval', '1s')",

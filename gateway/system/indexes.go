@@ -88,6 +88,9 @@ func fillIndex(s *State, r *rows) {
 					kind := s.typeOf(x.column(t, part))
 					collations[part], classes[part] = collationOf(kind, x.column(t, part).Domain), operatorClassOf(kind, x.Options.Key(part).Class)
 				}
+				if x.Keyless() {
+					classes = keylessClassOIDs(t, x)
+				}
 				r.set("indcollation", collations).set("indclass", classes)
 			}
 		}
@@ -125,6 +128,7 @@ func fillIndexes(s *State, r *rows) {
 // indexDefinition is the statement that creates an index of t.
 func (s *State) indexDefinition(t *catalog.Table, x index) string {
 	x.Index = textOf(s).Index(t, x.Index)
+	x.Options = withClassSchemas(s, x.Options)
 	create := "CREATE INDEX "
 	if x.Unique {
 		create = "CREATE UNIQUE INDEX "

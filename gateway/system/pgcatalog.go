@@ -63,6 +63,8 @@ func fillClass(s *State, r *rows) {
 			add(x.oid, x.Name, "i", t.Schema, t.ACL, t.Temporary).set("relam", amBtree).set("reltuples", tuples).set("relnatts", len(x.attributes()))
 			if s.PostgreSQL && x.Options.Method == "hash" {
 				r.set("relam", amHash)
+			} else if x.Keyless() {
+				r.set("relam", keylessMethodOIDs[x.Options.Method])
 			}
 			if s.PostgreSQL && len(x.Options.Storage) > 0 {
 				r.set("reloptions", x.Options.Storage)
@@ -272,10 +274,13 @@ func presetSettings(s *State) (list []session.Description) {
 	return list
 }
 
-func fillAccessMethods(_ *State, r *rows) {
+func fillAccessMethods(s *State, r *rows) {
 	r.row().set("oid", amHeap).set("amname", "heap").set("amtype", "t")
 	r.row().set("oid", amBtree).set("amname", "btree").set("amtype", "i")
 	r.row().set("oid", amHash).set("amname", "hash").set("amtype", "i")
+	for _, method := range keylessMethods(s) {
+		r.row().set("oid", keylessMethodOIDs[method]).set("amname", method).set("amtype", "i")
+	}
 }
 
 // defaultTablespace is pg_default, which has all relations.

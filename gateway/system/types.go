@@ -175,7 +175,8 @@ func operatorClassOf(t sqlType, named string) int64 {
 	return 0
 }
 
-func fillOperatorClasses(_ *State, r *rows) {
+func fillOperatorClasses(s *State, r *rows) {
+	fillKeylessClasses(s, r)
 	for _, class := range operatorClasses {
 		over, _ := pgtypes.Named(cmp.Or(class.over, class.stem))
 		r.row().set("oid", class.oid).set("opcname", class.stem+"_ops").set("opcfamily", class.oid).set("opcintype", over.OID)
@@ -183,7 +184,8 @@ func fillOperatorClasses(_ *State, r *rows) {
 	}
 }
 
-func fillOperatorFamilies(_ *State, r *rows) {
+func fillOperatorFamilies(s *State, r *rows) {
+	fillKeylessFamilies(s, r)
 	for _, class := range operatorClasses {
 		r.row().set("oid", class.oid).set("opfname", class.stem+"_ops")
 	}

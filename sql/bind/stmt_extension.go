@@ -55,7 +55,7 @@ func availableExtension(b *ddlBinder, name string, options []*pgquery.Node) (x c
 	at := slices.IndexFunc(extension.Available, func(x catalog.Extension) bool { return x.Name == name })
 	if at < 0 {
 		return x, "", b.ErrorAt(sqlstate.FeatureNotSupported, -1, "extension %q is not available", name).
-			WithHint(`Skein has only "uuid-ossp", and gen_random_uuid of pgcrypto. Remove the statement, and what needs the extension.`)
+			WithHint(`Skein has only "uuid-ossp", btree_gin, and parts of pg_trgm and pgcrypto. Remove the statement, and what needs the extension.`)
 	}
 	x, given := extension.Available[at], map[string]string{}
 	for _, n := range options {

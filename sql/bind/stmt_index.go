@@ -2,7 +2,6 @@ package bind
 
 import (
 	"context"
-	"slices"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -31,18 +30,13 @@ type CreateIndex struct {
 func (c *CreateIndex) substitute(*substitution) (Statement, error) { return c, nil }
 
 func (b *ddlBinder) createIndex(stmt *pgquery.IndexStmt) (*CreateIndex, error) {
-	location := stmt.Relation.GetLocation()
-	switch {
-	case stmt.NullsNotDistinct:
-		return nil, b.Unsupported(location, "NULLS NOT DISTINCT")
-	case !slices.Contains([]string{"btree", "hash", "art"}, stmt.AccessMethod):
-		return nil, b.Unsupported(location, "the index method %q", stmt.AccessMethod).
-			WithHint("An index speeds up = and IN. For JSON, index an expression such as ((doc ->> 'key')). Other conditions need no index.")
+	if stmt.NullsNotDistinct {
+		return nil, b.Unsupported(stmt.Relation.GetLocation(), "NULLS NOT DISTINCT")
 	}
 	if err := b.OnlyFields(stmt, "idxname", "relation", "access_method", "index_params", "index_including_params", "unique", "concurrent", "if_not_exists", "where_clause", "options"); err != nil {
 		return nil, err
 	}
-	if err := b.definitions().IndexOptions(stmt.Options); err != nil {
+	if err := b.definitions().CheckIndexMethod(stmt); err != nil {
 		return nil, err
 	}
 	alter, err := b.alteration(stmt.Relation, false)
@@ -126,6 +120,11 @@ type BoundIndex = tabledef.BoundIndex
 // BindIndex binds the stored expressions of a computed index.
 func BindIndex(ctx context.Context, t *catalog.Table, x catalog.Index) (BoundIndex, error) {
 	return tabledef.BindIndex(ctx, t, x)
+}
+
+// IndexClasses returns the positions in opclass.All of a keyless index's classes.
+func IndexClasses(ctx context.Context, t *catalog.Table, x catalog.Index) ([]int, error) {
+	return tabledef.IndexClasses(ctx, t, x)
 }
 
 // IndexElement describes one column or expression of an index's key.

@@ -7,6 +7,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
+	"skein/internal/opclass"
 	"skein/internal/privilege"
 	"skein/sql/bind"
 )
@@ -24,6 +25,8 @@ func (e *Executor) checkObjectKind(o *catalog.Object) error {
 	switch {
 	case o.Domain != nil:
 		return e.cluster.RequireGate(compat.Domains, "a domain")
+	case opclass.IsExtension(o.ExtensionName()):
+		return e.cluster.RequireGate(compat.IndexMethods, "the extension "+o.ExtensionName())
 	case o.ExtensionName() != "":
 		return e.cluster.RequireGate(compat.Extensions, "an extension")
 	case o.Function != nil && o.Function.Unresolved:

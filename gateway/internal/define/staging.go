@@ -49,6 +49,11 @@ func (e *Executor) Stage(ctx context.Context, env txn.Env, call *bind.Call) erro
 			return err
 		}
 	}
+	if r.Table != nil && slices.ContainsFunc(r.Table.Indexes, catalog.Index.Keyless) {
+		if err := e.cluster.RequireGate(compat.IndexMethods, "a gin, gist or brin index of "+catalog.QuoteIdent(r.Table.Name)); err != nil {
+			return err
+		}
+	}
 	numerics := err == nil && staging.HasNumerics([]*catalog.Table{r.Table}, []*catalog.Object{r.Object})
 	if numerics && !e.cluster.Current().Meta.Compatibility.Open(compat.Numerics) {
 		return sqlstate.New(sqlstate.ObjectNotInState, "the type numeric cannot be restored while the cluster's upgrade is not finalized").

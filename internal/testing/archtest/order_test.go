@@ -7,7 +7,7 @@ import "strings"
 var order = strings.Fields(`
 	internal/base/invariants sqlstate merge internal/base/abspath internal/base/durationtext internal/base/wire internal/base/lru internal/base/parallel internal/base/notice internal/base/retention internal/base/batchsize internal/base/threshold internal/base/writepath internal/base/rules internal/base/raftapi internal/base/memdisk internal/base/reserve internal/base/compat internal/base/certfiles internal/base/signon internal/base/sqllex internal/base/cmpop internal/base/fingerprint
 	internal/base/rawconn internal/base/cpusched internal/base/growstack internal/base/alloc internal/base/nullslot internal/base/bitmap internal/base/simd internal/base/floats internal/base/i128 internal/base/numeric internal/base/jsondoc internal/base/netaddr internal/base/coltype internal/base/pgtypes columnar internal/docpath internal/numericvec internal/datum internal/privilege catalog internal/fixednumeric internal/semantics internal/staging internal/numericconv internal/arrowtype
-	internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/strictjson internal/rowid internal/lockmode internal/vitals
+	internal/base/sorted internal/base/keyrange internal/base/fastpath internal/base/hll internal/base/hlc internal/base/strictjson internal/rowid internal/lockmode internal/vitals internal/ngram internal/opclass
 
 	internal/metastore/recordset internal/metastore/colocation internal/metastore/jointoken internal/metastore/tablecheck internal/metastore/spread internal/metastore/historylimit internal/metastore/sequences
 	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/archiveproto internal/consistency internal/lockmove
@@ -23,7 +23,6 @@ var order = strings.Fields(`
 	consensus/internal/generation consensus/internal/logcheck consensus/internal/sleep consensus/internal/ledger consensus/internal/checker
 	consensus/internal/metagroup consensus/internal/transport consensus/internal/scheduler consensus/internal/recovery consensus/internal/salvage consensus
 
-	internal/ngram
 	internal/exec/execerr internal/exec/mem internal/exec/vec internal/exec/calendar
 	internal/exec/kernel internal/exec/textsearch internal/exec/rowstore internal/exec/regex internal/exec/numformat internal/exec/doubledouble internal/exec/numericmath
 

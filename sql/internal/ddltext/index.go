@@ -65,6 +65,9 @@ func FormatKeyOptions(k catalog.KeyOptions) (out string) {
 	if k.Class != "" {
 		out += " " + k.Class
 	}
+	if k.Parameters != "" {
+		out += " (" + k.Parameters + ")"
+	}
 	switch {
 	case k.Descending && k.NullsFirst:
 		out += " DESC"
@@ -81,18 +84,23 @@ func FormatIndexOptions(t *catalog.Table, o catalog.IndexOptions) (out string) {
 	if len(o.Include) > 0 {
 		out = " INCLUDE (" + ColumnNames(t, t.Ordinals(o.Include)) + ")"
 	}
+	if len(o.Storage) > 0 {
+		out += " WITH (" + FormatParameters(o.Storage) + ")"
+	}
+	return out
+}
+
+// FormatParameters writes a list of name=value with PostgreSQL's quotes.
+func FormatParameters(list []string) string {
 	var parameters []string
-	for _, parameter := range o.Storage {
+	for _, parameter := range list {
 		name, value, _ := strings.Cut(parameter, "=")
 		if !sqllex.IsPlain(value) || sqllex.QuoteIfNeeded(value) != value {
 			value = sqllex.QuoteString(value)
 		}
 		parameters = append(parameters, name+"="+value)
 	}
-	if parameters != nil {
-		out += " WITH (" + strings.Join(parameters, ", ") + ")"
-	}
-	return out
+	return strings.Join(parameters, ", ")
 }
 
 // formatCreateIndexes writes a statement, after a semicolon, for each index that is no constraint.

@@ -93,7 +93,9 @@ func (p Printer) Condition(t *catalog.Table, k catalog.Check) string {
 
 // Index returns a copy of an index whose expressions are written for printing.
 func (p Printer) Index(t *catalog.Table, x catalog.Index) catalog.Index {
-	bind := func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) { return b.IndexExpr(n, t, false) }
+	bind := func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
+		return b.IndexPart(n, t, x, false)
+	}
 	out, _ := x.Rewritten(func(text string) (string, error) { // Rewritten fails only if the callback does.
 		return p.commented(text, expression(p.Catalog, text, x.NumericRules, x.Calls, bind).inZone(x.Zone), semantics.Skein), nil
 	})

@@ -78,10 +78,10 @@ func (c *creation) appendIndex(x catalog.Index, location int32) error {
 	return nil
 }
 
-// checkIndexes checks that the columns of each index can be encoded as a key.
+// checkIndexes checks the types of the columns of each index.
 func (c *creation) checkIndexes() error {
 	for _, x := range c.table.Indexes {
-		if x.Computed() {
+		if x.Computed() || x.Keyless() {
 			if err := checkComputed(c.scalar.Ctx, c.table, x); err != nil {
 				return err
 			}
@@ -117,6 +117,9 @@ func (c *creation) likeIndexes(source *catalog.Table, location int32) error {
 
 // createIndex applies the action of a CREATE INDEX.
 func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
+	if catalog.IsKeylessMethod(stmt.AccessMethod) {
+		return a.createKeyless(stmt)
+	}
 	options, err := a.indexOptions(stmt)
 	if err != nil {
 		return err
@@ -131,11 +134,11 @@ func (a *alterer) createIndex(stmt *pgquery.IndexStmt) error {
 	if stmt.WhereClause == nil && !slices.Contains(columns, "") {
 		return a.indexAdded(a.addIndex(catalog.Index{Name: stmt.Idxname, Unique: stmt.Unique, Options: options}, columns, -1))
 	}
-	x, err := a.defineIndex(stmt.IndexParams, stmt.WhereClause)
+	x, err := a.defineIndex(stmt.IndexParams, stmt.WhereClause, options)
 	if err != nil {
 		return err
 	}
-	x.Name, x.Unique, x.Options = stmt.Idxname, stmt.Unique, options
+	x.Name, x.Unique = stmt.Idxname, stmt.Unique
 	return a.indexAdded(a.appendIndex(x, -1))
 }
 

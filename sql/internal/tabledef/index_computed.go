@@ -45,7 +45,7 @@ func (x BoundIndex) exprs() []planner.Expr {
 func BindIndex(ctx context.Context, t *catalog.Table, x catalog.Index) (out BoundIndex, err error) {
 	stored := func(text string, predicate bool) (planner.Expr, error) {
 		return querybind.BindStored(ctx, querybind.Session{Zone: x.Zone, NumericRules: x.NumericRules}, text, x.Calls, func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
-			return b.IndexExpr(n, t, predicate)
+			return b.IndexPart(n, t, x, predicate)
 		})
 	}
 	out.Parts = make([]planner.Expr, len(x.Parts))
@@ -69,7 +69,7 @@ func (c *creation) elementExpr(elem *pgquery.IndexElem, location int32) (*pgquer
 		return nil, err
 	}
 	if class := strings.Join(syntax.Strings(elem.Opclass), "."); class != "" && !slices.Contains(byteClasses, strings.TrimPrefix(class, "pg_catalog.")) {
-		return nil, c.Unsupported(location, "the operator class %q", class).WithHint("Leave it out. An index speeds up = and IN.")
+		return nil, c.Unsupported(location, "the operator class %q", class).WithHint("Leave it out. " + trigramHint)
 	}
 	if elem.Expr != nil {
 		return elem.Expr, sqltype.CheckCollation(c.Reporter, elem.Collation, nil, location)
@@ -85,13 +85,13 @@ func (c *creation) elementExpr(elem *pgquery.IndexElem, location int32) (*pgquer
 }
 
 // defineIndex returns the unnamed index that has some elements and a predicate, which may be nil.
-func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (catalog.Index, error) {
-	x, plain := catalog.Index{Zone: c.session.Zone, NumericRules: c.session.Semantics().Numerics()}, where == nil
+func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node, options catalog.IndexOptions) (catalog.Index, error) {
+	x, plain := catalog.Index{Zone: c.session.Zone, NumericRules: c.session.Semantics().Numerics(), Options: options}, where == nil
 	var exprs []*pgquery.Node
 	store := func(n *pgquery.Node, predicate bool) (string, error) {
 		exprs = append(exprs, n)
 		defer endDefinition(c.Binder)
-		n, e, err := c.bindDefinition(n, func(n *pgquery.Node) (planner.Expr, error) { return c.immutable(n, predicate) })
+		n, e, err := c.bindDefinition(n, func(n *pgquery.Node) (planner.Expr, error) { return c.immutable(n, x, predicate) })
 		if err != nil {
 			return "", err
 		}
@@ -122,8 +122,9 @@ func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (c
 			return x, err
 		}
 	}
-	if plain {
-		return catalog.Index{Columns: x.Columns}, nil
+	// A keyless index may name a column twice, with different classes. Only Parts can hold that.
+	if repeats := x.Keyless() && len(x.Columns) < len(elements); plain && !repeats {
+		return catalog.Index{Columns: x.Columns, Options: options}, nil
 	}
 	var err error
 	if where != nil {
@@ -147,11 +148,11 @@ func (c *creation) defineIndex(elements []*pgquery.Node, where *pgquery.Node) (c
 }
 
 // immutable binds an expression of an index, and refuses one whose value does not follow from the row.
-func (c *creation) immutable(n *pgquery.Node, predicate bool) (planner.Expr, error) {
+func (c *creation) immutable(n *pgquery.Node, x catalog.Index, predicate bool) (planner.Expr, error) {
 	if err := c.selfContained(n, "an index"); err != nil {
 		return nil, err
 	}
-	e, err := c.scalar.IndexExpr(n, c.table, predicate)
+	e, err := c.scalar.IndexPart(n, c.table, x, predicate)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +163,7 @@ func (c *creation) immutable(n *pgquery.Node, predicate bool) (planner.Expr, err
 	return e, c.ignoresLabels(n, e, "an index")
 }
 
-// checkComputed checks a computed index against the present types of its columns.
+// checkComputed checks a computed or keyless index against the present types of its columns.
 func checkComputed(ctx context.Context, t *catalog.Table, x catalog.Index) error {
 	// To detect a dependency on the time zone, bind in two zones. The binder writes the zone into each expression that
 	// depends on it.
@@ -177,6 +178,10 @@ func checkComputed(ctx context.Context, t *catalog.Table, x catalog.Index) error
 	if !slices.EqualFunc(in[0].exprs(), in[1].exprs(), func(a, b planner.Expr) bool { return planner.EqualExpr(withoutInstants(a), withoutInstants(b)) }) {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "the expressions of index %q must be immutable, but one depends on the session's time zone", x.Name).
 			WithHint("Name the zone, as in (created AT TIME ZONE 'UTC')::date.")
+	}
+	if x.Keyless() {
+		_, err := IndexClasses(ctx, t, x)
+		return err
 	}
 	for i, part := range in[0].Parts {
 		if !sqltype.IsKey(part.Type()) {

@@ -47,6 +47,22 @@ func keyOptions(elem *pgquery.IndexElem) catalog.KeyOptions {
 	return k
 }
 
+// parameterText writes a parameter as name=value.
+func parameterText(def *pgquery.DefElem) string {
+	value := "true"
+	switch arg := def.Arg.GetNode().(type) {
+	case *pgquery.Node_Integer:
+		value = strconv.Itoa(int(arg.Integer.Ival))
+	case *pgquery.Node_Float:
+		value = arg.Float.Fval
+	case *pgquery.Node_String_:
+		value = arg.String_.Sval
+	case *pgquery.Node_TypeName: // a word that is not reserved, such as off
+		value = syntax.Strings(arg.TypeName.Names)[0]
+	}
+	return def.Defname + "=" + value
+}
+
 // constraintOptions returns the options that a UNIQUE constraint can have too: INCLUDE and WITH.
 func (c *creation) constraintOptions(included []string, with []*pgquery.Node, location int32) (o catalog.IndexOptions, err error) {
 	for _, name := range included {
@@ -57,19 +73,7 @@ func (c *creation) constraintOptions(included []string, with []*pgquery.Node, lo
 		o.Include = append(o.Include, c.table.ColumnID(at))
 	}
 	for _, n := range with {
-		def := n.GetDefElem()
-		value := "true"
-		switch arg := def.Arg.GetNode().(type) {
-		case *pgquery.Node_Integer:
-			value = strconv.Itoa(int(arg.Integer.Ival))
-		case *pgquery.Node_Float:
-			value = arg.Float.Fval
-		case *pgquery.Node_String_:
-			value = arg.String_.Sval
-		case *pgquery.Node_TypeName: // a word that is not reserved, such as off
-			value = syntax.Strings(arg.TypeName.Names)[0]
-		}
-		o.Storage = append(o.Storage, def.Defname+"="+value)
+		o.Storage = append(o.Storage, parameterText(n.GetDefElem()))
 	}
 	if !querybind.Declares(c.lookup) {
 		o = catalog.IndexOptions{}

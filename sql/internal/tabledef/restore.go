@@ -81,7 +81,7 @@ func (r Restoration) Plan(ctx context.Context) (*AlterPlan, []string, error) {
 		}
 	}
 	t.Indexes = slices.DeleteFunc(t.Indexes, func(x catalog.Index) bool {
-		unfit := x.Computed() && checkComputed(ctx, &t, x) != nil
+		unfit := (x.Computed() || x.Keyless()) && checkComputed(ctx, &t, x) != nil
 		if unfit {
 			p.notef("index %q is dropped, because its expressions do not fit the column types of then", x.Name)
 		}

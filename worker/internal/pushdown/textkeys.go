@@ -44,7 +44,7 @@ func newTextKey(key indexkey.Key, text planner.Expr) textKey {
 	out := textKey{index: key.Index.Name, text: text}
 	if c, ok := text.(*planner.Column); ok { // Its filters outlast this build of the program.
 		out.key = indexkey.OfColumns(key.Table, []int{c.Index})
-		out.id = xxhash.Sum64(fmt.Appendln(nil, ngram.Format, key.Table.ColumnID(c.Index), key.Table.Columns[c.Index].Missing))
+		out.id = xxhash.Sum64(fmt.Appendln(nil, ngram.Format, key.Table.ColumnID(c.Index)))
 		return out
 	}
 	key.Parts = []planner.Expr{planner.OrNull(text)}

@@ -14,6 +14,7 @@ import (
 	"skein/cmd/skein/internal/backupstore"
 	"skein/gateway/auth"
 	"skein/internal/metastore"
+	"skein/internal/opclass"
 	"skein/internal/privilege"
 	"skein/internal/staging"
 )
@@ -92,7 +93,7 @@ func seal(format int, body []byte) []byte {
 }
 
 func needsFormat5(c *metastore.MetaSnapshot) bool {
-	return hasNumerics(c) || hasGatedSQL(c) || slices.ContainsFunc(c.Tables, (*catalog.Table).HasSortKey)
+	return hasNumerics(c) || hasGatedSQL(c) || hasIndexMethods(c) || slices.ContainsFunc(c.Tables, (*catalog.Table).HasSortKey)
 }
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.
@@ -147,6 +148,12 @@ func formatOf(m *manifest, body []byte) int {
 		return 2
 	}
 	return 1
+}
+
+// hasIndexMethods reports whether a catalog needs the gate compat.IndexMethods.
+func hasIndexMethods(c *metastore.MetaSnapshot) bool {
+	return slices.ContainsFunc(c.Tables, func(t *catalog.Table) bool { return slices.ContainsFunc(t.Indexes, catalog.Index.Keyless) }) ||
+		slices.ContainsFunc(c.Objects, func(o *catalog.Object) bool { return opclass.IsExtension(o.ExtensionName()) })
 }
 
 // namesRules reports whether stored SQL begins with a comment that release 0.4 would ignore.

@@ -1,0 +1,98 @@
+package system
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/internal/base/pgtypes"
+	"skein/internal/base/sqllex"
+	"skein/internal/opclass"
+	"skein/sql/bind"
+)
+
+// keylessMethodOIDs has PostgreSQL's OIDs of the keyless index methods.
+var keylessMethodOIDs = map[string]int64{catalog.GiST: 783, catalog.GIN: 2742, catalog.BRIN: 3580}
+
+const (
+	// firstKeylessClass is the OID of the first class in opclass.All, and of its family.
+	firstKeylessClass = 10200
+	tsvectorOID       = 3614
+)
+
+// keylessMethods returns the keyless methods that some index has. The catalogs list only those, because a program
+// without such indexes may expect the name of a class to be unique.
+func keylessMethods(s *State) (methods []string) {
+	for _, t := range s.Meta.Tables {
+		for i := range t.Indexes {
+			if method := t.Indexes[i].Options.Method; catalog.IsKeylessMethod(method) && !slices.Contains(methods, method) {
+				methods = append(methods, method)
+			}
+		}
+	}
+	slices.Sort(methods)
+	return methods
+}
+
+// classSchema returns the schema of a class's extension, or "" if none is installed.
+func classSchema(s *State, c opclass.Class) string {
+	if members := catalog.ExtensionMembers(s.Meta.Objects, c.Extension); members != nil {
+		return members[0].Schema
+	}
+	return ""
+}
+
+// eachKeylessClass calls add for the classes of the keylessMethods.
+func eachKeylessClass(s *State, add func(c opclass.Class, oid, namespace int64)) {
+	methods := keylessMethods(s)
+	for i, c := range opclass.All {
+		if !slices.Contains(methods, c.Method) {
+			continue
+		}
+		namespace := int64(catalogOID)
+		if schema := classSchema(s, c); schema != "" {
+			namespace = s.SchemaOID(schema)
+		}
+		add(c, int64(firstKeylessClass+i), namespace)
+	}
+}
+
+func fillKeylessClasses(s *State, r *rows) {
+	eachKeylessClass(s, func(c opclass.Class, oid, namespace int64) {
+		over, _ := pgtypes.Named(c.Type)
+		if c.Type == opclass.TextSearch {
+			over.OID = tsvectorOID
+		}
+		r.row().set("oid", oid).set("opcname", c.Name).set("opcmethod", keylessMethodOIDs[c.Method]).set("opcnamespace", namespace).
+			set("opcfamily", oid).set("opcintype", over.OID).set("opcdefault", c.Default)
+	})
+}
+
+func fillKeylessFamilies(s *State, r *rows) {
+	eachKeylessClass(s, func(c opclass.Class, oid, namespace int64) {
+		r.row().set("oid", oid).set("opfname", c.Name).set("opfmethod", keylessMethodOIDs[c.Method]).set("opfnamespace", namespace)
+	})
+}
+
+// keylessClassOIDs is indclass.
+func keylessClassOIDs(t *catalog.Table, x index) []int64 {
+	oids := make([]int64, len(x.ordinals))
+	classes, _ := bind.IndexClasses(context.Background(), t, x.Index) // Each change of the definition has checked them.
+	for part, at := range classes {
+		oids[part] = int64(firstKeylessClass + at)
+	}
+	return oids
+}
+
+// withClassSchemas returns a copy of the options in which a class outside the search path has its schema.
+func withClassSchemas(s *State, o catalog.IndexOptions) catalog.IndexOptions {
+	o.Keys = slices.Clone(o.Keys)
+	for part, k := range o.Keys {
+		if at := opclass.Find(o.Method, k.Class, ""); at >= 0 {
+			if schema := classSchema(s, opclass.All[at]); schema != "" && !slices.Contains(s.Path, schema) {
+				o.Keys[part].Class = sqllex.QuoteIfNeeded(schema) + "." + k.Class
+			}
+		}
+	}
+	return o
+}
