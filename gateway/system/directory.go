@@ -123,7 +123,13 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 		if s.Temporary != nil && o.schema == s.Temporary.TempSchema() {
 			entry.Names = append(entry.Names, []string{"pg_temp", o.name})
 		}
-		first := slices.IndexFunc(path, func(schema string) bool { return count[tableName{schema, o.name}] > 0 })
+		hasName := func(schema string) bool { return count[tableName{schema, o.name}] > 0 }
+		hasOwn := func(schema string) bool { return schema != ImplicitSchema && hasName(schema) }
+		first := slices.IndexFunc(path, hasName)
+		hidesBuiltIn := class == objectfn.Type && yieldsToUsers(o.name) && slices.ContainsFunc(path, hasOwn)
+		if hidesBuiltIn {
+			first = slices.IndexFunc(path, hasOwn)
+		}
 		if class == objectfn.Function && count[o.tableName] > 1 { // An overloaded function cannot be found by its name alone.
 			entry.Names = nil
 		} else if first >= 0 && path[first] == o.schema {
@@ -133,7 +139,9 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 			if item, ok := strings.CutPrefix(o.name, "_"); ok && count[tableName{o.schema, item}] > 0 {
 				entry.Value = strings.TrimSuffix(entry.Value, sqllex.QuoteIfNeeded(o.name)) + sqllex.QuoteIfNeeded(item) + "[]"
 			}
-			entry.Value = cmp.Or(standardTypeName(o.oid), entry.Value)
+			if !hidesBuiltIn {
+				entry.Value = cmp.Or(standardTypeName(o.oid), entry.Value)
+			}
 			if enum := enumArrays[o.oid]; enum != nil {
 				entry.Value = catalog.EnumName{Type: enum, Array: true, Visible: len(entry.Names) > 1}.String()
 			}
@@ -141,6 +149,12 @@ func Directory(s State, class objectfn.Class, path []string) (objectfn.Directory
 		d.Objects = append(d.Objects, entry)
 	}
 	return d, err
+}
+
+// yieldsToUsers reports whether a user's type on the search path hides the built-in type of a name, as it does for the binder.
+func yieldsToUsers(name string) bool {
+	name = strings.TrimPrefix(name, "_")
+	return name == inetType.udt || name == cidrType.udt
 }
 
 // standardTypeName returns the name of a built-in type, or "".
