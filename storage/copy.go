@@ -1,17 +1,18 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"sort"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/batchsize"
 	"skein/sqlstate"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/command"
 	"skein/storage/internal/compaction"
 	"skein/storage/internal/manifest"
@@ -20,8 +21,8 @@ import (
 
 // Copy copies a tablet into the targets of a split or merge, as a sequence of Adopt commands. The first round copies
 // all rows. Each later round copies the rows, tombstones and transaction outcomes that were added since. Rows get new
-// RowIDs in their old order. The rows of history segments come first, as deleted rows, which the targets' compaction
-// moves out again.
+// RowIDs in their stored order, except that those of a sorted run's member are grouped by commit. The rows of history
+// segments come first, as deleted rows, which the targets' compaction moves out again.
 //
 // A round reads a pinned view, so writes and compaction continue. The Copy predicts the RowIDs in the targets, to
 // address later tombstones, so each target must apply every step once and in order. Outcomes are copied so that a
@@ -40,10 +41,12 @@ type Copy struct {
 	horizon     uint64  // that the targets need
 	sentHorizon uint64  // the horizon last sent to the targets
 
-	pin      *copyPin
-	segments []*copiedSegment
-	targets  []*copyTarget
-	emit     func(CopyStep) error
+	pin     *copyPin
+	views   []*view // the pinned views of earlier rounds that routes reads
+	routes  copyRoutes
+	live    uint64 // the rows that are live in the targets
+	targets []*copyTarget
+	emit    func(CopyStep) error
 }
 
 // CopyStep is one Adopt for one target. The caller sets its Txn, and its Inline or Segments if Segment is not nil.
@@ -67,26 +70,17 @@ type copyPin struct {
 	finished  uint64 // number of the next finished transaction
 	forgotten uint64
 	commits   map[string]CommitRecord
+	routed    bool // see Copy.views
 }
 
-// Special values in copiedSegment.route, which otherwise holds the index of a row's target.
-const (
-	copyDead = 0x80 // flag: the row is deleted in its target
-	copyNone = 0xff // the row was not copied
-)
-
-// copiedSegment records the targets of a segment's rows, from one RowID on.
-type copiedSegment struct {
-	ref   *manifest.Entry
-	from  uint64  // RowID of the first row covered; another copiedSegment covers earlier rows
-	route []uint8 // by row
-	// first is the RowID of the first row in each target, and counts how many rows
-	// went there before each copyBlock rows.
-	first  []uint64
-	counts [][]uint32
+// copyInput is a segment while its rows are being copied.
+type copyInput struct {
+	*copiedSegment
+	entry      *manifest.Entry
+	table      *catalog.Table // of the columns that the segment has
+	columns    []*columnar.Vector
+	born, died []uint64 // by row; see rowTimes
 }
-
-const copyBlock = 512
 
 // copyTarget gathers rows for one segment of a target.
 type copyTarget struct {
@@ -120,12 +114,22 @@ func (t *Tablet) NewCopy(splitter *catalog.Splitter, next []uint64, since uint64
 	return c
 }
 
-// Release unpins the view of the last round.
+// Release unpins the source's data.
 func (c *Copy) Release() {
-	if c.pin != nil {
-		c.source.unpin(c.pin.view)
-		c.pin = nil
+	c.replacePin(nil)
+	for _, v := range c.views {
+		c.source.unpin(v)
 	}
+	c.views = nil
+}
+
+func (c *Copy) replacePin(now *copyPin) {
+	if c.pin != nil && c.pin.routed {
+		c.views = append(c.views, c.pin.view)
+	} else if c.pin != nil {
+		c.source.unpin(c.pin.view)
+	}
+	c.pin = now
 }
 
 // Round calls emit, in order, with the changes since the previous round.
@@ -146,11 +150,11 @@ func (c *Copy) Round(ctx context.Context, emit func(CopyStep) error) (CopyRound,
 		if c.cut, known = c.source.expiry.cutoffs(c.source.Table()); !known {
 			return c.errBehind()
 		}
-		marks := &copyMarks{copied: c.segments, byTarget: make([][]command.RowTime, len(c.targets))}
+		marks := make(copyMarks, len(c.targets))
 		if err := c.newHistory(ctx, now.view, from, marks, &done); err != nil {
 			return err
 		}
-		if err := c.newRows(ctx, now.view, from, &done); err != nil {
+		if err := c.newRows(ctx, now, from, &done); err != nil {
 			return err
 		}
 		if before != nil {
@@ -164,8 +168,7 @@ func (c *Copy) Round(ctx context.Context, emit func(CopyStep) error) (CopyRound,
 		c.source.unpin(now.view)
 		return done, fmt.Errorf("copying tablet %d: %w", c.source.id, err)
 	}
-	c.Release()
-	c.pin = now
+	c.replacePin(now)
 	return done, nil
 }
 
@@ -199,7 +202,7 @@ func (c *Copy) errBehind() error {
 
 // newHistory processes the history segments that are new since the last round. It copies the rows with ids of at least
 // from, and collects tombstones for the others.
-func (c *Copy) newHistory(ctx context.Context, v *view, from uint64, marks *copyMarks, done *CopyRound) error {
+func (c *Copy) newHistory(ctx context.Context, v *view, from uint64, marks copyMarks, done *CopyRound) error {
 	seen := map[uint64]bool{}
 	if c.pin != nil && c.pin.view.instance == v.instance {
 		for _, h := range c.pin.view.history.segments {
@@ -215,8 +218,8 @@ func (c *Copy) newHistory(ctx context.Context, v *view, from uint64, marks *copy
 		if err != nil {
 			return err
 		}
-		if seg.FirstRow < from {
-			c.collectTombstones(marks, seg, from)
+		if err := c.collectTombstones(marks, r, seg, nil, from); err != nil {
+			return err
 		}
 		if _, err := c.copySegment(ctx, v, seg, from, done); err != nil {
 			return err
@@ -226,16 +229,19 @@ func (c *Copy) newHistory(ctx context.Context, v *view, from uint64, marks *copy
 }
 
 // newRows copies the manifest's rows whose ids start at from.
-func (c *Copy) newRows(ctx context.Context, v *view, from uint64, done *CopyRound) error {
+func (c *Copy) newRows(ctx context.Context, now *copyPin, from uint64, done *CopyRound) error {
+	v := now.view
+	round := &copiedRound{end: now.nextRow, reader: c.source.store.reader(c.cut.table, v)}
 	for _, seg := range v.manifest {
 		copied, err := c.copySegment(ctx, v, seg, from, done)
 		if err != nil {
 			return err
 		}
 		if copied != nil {
-			c.segments = append(c.segments, copied)
+			round.entries, round.segments = append(round.entries, seg), append(round.segments, copied)
 		}
 	}
+	c.routes.rounds, now.routed = append(c.routes.rounds, round), round.readsStore()
 	return c.flushAll()
 }
 
@@ -252,41 +258,47 @@ func (c *Copy) flushAll() error {
 func (c *Copy) copySegment(ctx context.Context, v *view, seg *manifest.Entry, from uint64, round *CopyRound) (*copiedSegment, error) {
 	table := c.cut.table
 	switch {
-	case seg.LastRow() < from:
+	case seg.LastRow() < from, seg.Member != nil && seg.Member.MaxID < from:
 		return nil, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case compaction.HasUnknownColumn(table, seg.Meta): // The copy would lose that column.
 		return nil, c.errBehind()
 	}
-	first := sort.Search(seg.Meta.Rows, func(row int) bool { return seg.RowID(row) >= from })
-	done := &copiedSegment{ref: seg, from: seg.RowID(first), route: make([]uint8, seg.Meta.Rows)}
-	done.first, done.counts = make([]uint64, len(c.targets)), make([][]uint32, len(c.targets))
-	died := c.deleteTimes(seg)
-	wanted := uint64(0)
-	for row := range done.route {
-		if row < first || died[row] <= c.since || died[row] == math.MaxUint64 {
+	r, rows := c.source.store.reader(table, v), seg.Meta.Rows
+	loaded, err := seg.Load(r, 0, rows)
+	if err != nil {
+		return nil, err
+	}
+	done := &copiedSegment{route: make([]uint8, rows), first: make([]uint64, len(c.targets)), counts: make([][]uint32, len(c.targets))}
+	in, wanted := &copyInput{copiedSegment: done, entry: seg}, uint64(0)
+	in.born, in.died = c.rowTimes(loaded)
+	for row, id := range loaded.AppendRowIDs(nil, 0, rows) {
+		if uint64(id) < from || in.died[row] <= c.since {
 			done.route[row] = copyNone
 		} else {
 			wanted++
 		}
 	}
 	if wanted == 0 {
-		return done, nil
+		return nil, nil
 	}
 	round.Rows, c.horizon = round.Rows+wanted, max(c.horizon, c.cut.horizonAfterRewrite(seg))
-	present, ordinals := presentColumns(table, []*manifest.Entry{seg})
-	cols, err := c.source.store.reader(table, v).DecodeColumns(seg.ID, seg.Meta, ordinals)
-	if err != nil {
+	var ordinals []int
+	in.table, ordinals = presentColumns(table, []*manifest.Entry{seg})
+	if in.columns, err = r.DecodeColumns(seg.ID, seg.Meta, ordinals); err != nil {
 		return nil, err
 	}
 	if c.splitter != nil {
-		if err := c.divide(done, present, cols, died); err != nil {
+		if err := c.divide(in); err != nil {
 			return nil, err
 		}
 	}
+	if seg.Member != nil && !slices.IsSorted(in.born) { // In key order, a target would keep a timestamp for nearly each row.
+		done.offsets = make([]uint32, rows)
+	}
 	for _, target := range c.targets {
-		if err := c.gather(target, done, present, cols, died); err != nil {
+		if err := c.gather(target, in); err != nil {
 			return nil, err
 		}
 	}
@@ -294,33 +306,31 @@ func (c *Copy) copySegment(ctx context.Context, v *view, seg *manifest.Entry, fr
 }
 
 // rowAlive is the delete timestamp of a live row.
-const rowAlive = math.MaxUint64 - 1
+const rowAlive = math.MaxUint64
 
-// deleteTimes returns each row's delete timestamp: rowAlive for a live row, and MaxUint64 for a row that was never
-// visible.
-func (c *Copy) deleteTimes(seg *manifest.Entry) []uint64 {
-	died := make([]uint64, seg.Meta.Rows)
-	for row := range died {
-		died[row] = rowAlive
-		if seg.Dropped != 0 {
-			died[row] = seg.Dropped
-		}
-	}
+// rowTimes returns the commit and delete timestamps that the rows of a loaded entry have in the targets. The latter is
+// rowAlive for a live row, and 0 for a row that was never visible.
+func (c *Copy) rowTimes(seg *manifest.Entry) (born, died []uint64) {
+	born, died = make([]uint64, seg.Meta.Rows), seg.DeleteTimes()
 	run := 0
-	seg.Deletes.Each(func(d manifest.Tombstone) {
-		for run+1 < len(seg.Commits) && seg.Commits[run+1].Row <= d.Row {
+	for row := range born {
+		for run+1 < len(seg.Commits) && int(seg.Commits[run+1].Row) <= row {
 			run++
 		}
-		died[d.Row] = min(died[d.Row], d.TS)
-		if d.TS == seg.Commits[run].TS {
-			died[d.Row] = math.MaxUint64
+		born[row] = max(seg.Commits[run].TS, c.since)
+		switch died[row] {
+		case 0:
+			died[row] = rowAlive
+		case seg.Commits[run].TS:
+			died[row] = 0
 		}
-	})
-	return died
+	}
+	return born, died
 }
 
 // divide assigns each copied row to a target.
-func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columnar.Vector, died []uint64) error {
+func (c *Copy) divide(in *copyInput) error {
+	done, died := in.copiedSegment, in.died
 	if len(c.splitter.Columns) == 0 {
 		for row, route := range done.route {
 			assigned := &c.assigned
@@ -343,17 +353,17 @@ func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columna
 	}
 	key := make([]*columnar.Vector, len(c.splitter.Columns))
 	for i, id := range c.splitter.Columns {
-		at := table.ColumnByID(id)
+		at := in.table.ColumnByID(id)
 		if at < 0 {
-			return fmt.Errorf("segment %d has no column with the id %d to be divided by", done.ref.ID, id)
+			return fmt.Errorf("segment %d has no column with the id %d to be divided by", in.entry.ID, id)
 		}
-		flat, err := cols[at].Flatten()
+		flat, err := in.columns[at].Flatten()
 		if err != nil {
 			return err
 		}
 		key[i] = flat
 	}
-	keys := catalog.EncodeKeys(key, done.ref.Meta.Rows)
+	keys := catalog.EncodeKeys(key, len(done.route))
 	for row, route := range done.route {
 		if route != copyNone {
 			done.route[row] = uint8(c.splitter.Part(keys.Key(row)))
@@ -362,19 +372,39 @@ func (c *Copy) divide(done *copiedSegment, table *catalog.Table, cols []*columna
 	return nil
 }
 
-// gather buffers a segment's rows for one target.
-func (c *Copy) gather(target *copyTarget, done *copiedSegment, table *catalog.Table, cols []*columnar.Vector, died []uint64) error {
-	sel := make([]int32, 0, len(done.route))
-	counts := make([]uint32, 0, len(done.route)/copyBlock+1)
-	for row, route := range done.route {
+// rowsFor returns the rows that go to a target in their new order, and records their RowIDs there, which start at first.
+func (in *copyInput) rowsFor(target int, first uint64) []int32 {
+	sel := make([]int32, 0, len(in.route))
+	counts := make([]uint32, 0, len(in.route)/copyBlock+1)
+	for row, route := range in.route {
 		if row%copyBlock == 0 {
 			counts = append(counts, uint32(len(sel)))
 		}
-		if route == uint8(target.index) {
+		if route == uint8(target) {
 			sel = append(sel, int32(row))
 		}
 	}
-	done.first[target.index], done.counts[target.index] = c.next[target.index], counts
+	if in.first[target], in.counts[target] = first, counts; in.offsets != nil {
+		slices.SortFunc(sel, func(a, b int32) int { return cmp.Or(cmp.Compare(in.born[a], in.born[b]), cmp.Compare(a, b)) })
+		for offset, row := range sel {
+			in.offsets[row] = uint32(offset)
+		}
+	}
+	return sel
+}
+
+// batchOf returns some results of rowsFor. A selection would keep the whole decoded segment in memory.
+func (in *copyInput) batchOf(rows []int32) *columnar.Batch {
+	batch := &columnar.Batch{Len: len(in.route), Cols: in.columns, Sel: rows}
+	if len(rows) < batch.Len || in.offsets != nil {
+		return batch.Clone()
+	}
+	return batch
+}
+
+// gather buffers a segment's rows for one target.
+func (c *Copy) gather(target *copyTarget, in *copyInput) error {
+	table, sel := in.table, in.rowsFor(target.index, c.next[target.index])
 	if len(sel) == 0 {
 		return nil
 	}
@@ -388,12 +418,9 @@ func (c *Copy) gather(target *copyTarget, done *copiedSegment, table *catalog.Ta
 		}
 	}
 	for len(sel) > 0 { // times of single rows may need several Adopts
-		n := c.describe(target, done, sel, died)
+		n := c.describe(target, in, sel)
 		target.table, target.columns = table, ids
-		batch := &columnar.Batch{Len: done.ref.Meta.Rows, Cols: cols, Sel: sel[:n]}
-		if n < batch.Len { // a selection would keep the whole decoded segment in memory
-			batch = batch.Clone()
-		}
+		batch := in.batchOf(sel[:n])
 		for _, v := range batch.Cols {
 			target.bytes += flatSize(v)
 		}
@@ -411,26 +438,24 @@ func (c *Copy) gather(target *copyTarget, done *copiedSegment, table *catalog.Ta
 
 // describe appends the commit timestamps and tombstones of rows in the target's order. It returns how many rows it
 // covered.
-func (c *Copy) describe(target *copyTarget, done *copiedSegment, sel []int32, died []uint64) int {
+func (c *Copy) describe(target *copyTarget, in *copyInput, sel []int32) int {
 	if target.rows == 0 {
 		target.first = c.next[target.index]
 	}
-	seg, run := done.ref, 0
 	for i, row := range sel {
 		if len(target.times)+len(target.dead) >= 2*batchsize.CopiedDetails {
 			return i
 		}
-		for run+1 < len(seg.Commits) && int32(seg.Commits[run+1].Row) <= row {
-			run++
-		}
-		at, ts := uint64(target.rows+i), max(seg.Commits[run].TS, c.since)
+		at, ts := uint64(target.rows+i), in.born[row]
 		if n := len(target.times); n == 0 || target.times[n-1].Time != ts {
 			target.times = append(target.times, command.RowTime{Row: at, Time: ts})
 		}
-		if died[row] != rowAlive {
-			target.dead = append(target.dead, command.RowTime{Row: at, Time: died[row]})
-			done.route[row] |= copyDead
+		if in.died[row] == rowAlive {
+			c.live++
+			continue
 		}
+		target.dead = append(target.dead, command.RowTime{Row: at, Time: in.died[row]})
+		in.route[row] |= copyDead
 	}
 	return len(sel)
 }
@@ -449,39 +474,56 @@ func (c *Copy) flush(target *copyTarget) error {
 	return c.emit(step)
 }
 
-// copyMarks gathers the deletes of rows that earlier rounds have copied.
-type copyMarks struct {
-	copied   []*copiedSegment
-	byTarget [][]command.RowTime
-}
+// copyMarks gathers, by target, the deletes of rows that earlier rounds have copied.
+type copyMarks [][]command.RowTime
 
-// mark queues a row's tombstone, unless the target already has the tombstone or lacks the row.
-func (c *Copy) mark(marks *copyMarks, id, ts uint64) {
-	if target, row, ok := c.markDeleted(marks.copied, id); ok {
-		marks.byTarget[target] = append(marks.byTarget[target], command.RowTime{Row: row, Time: max(ts, c.since)})
+func byRow(a, b command.RowTime) int { return cmp.Compare(a.Row, b.Row) }
+
+// mark queues the tombstones of some of the source's rows, unless a target already has the tombstone or lacks the row.
+func (c *Copy) mark(marks copyMarks, deleted []command.RowTime) error {
+	slices.SortFunc(deleted, byRow)
+	ids := make([]uint64, len(deleted))
+	for i, d := range deleted {
+		ids[i] = d.Row
 	}
+	return c.routes.eachLive(ids, func(i int, s *copiedSegment, at int) {
+		target, row := s.destination(at)
+		marks[target] = append(marks[target], command.RowTime{Row: row, Time: max(deleted[i].Time, c.since)})
+		s.route[at] |= copyDead
+		c.live--
+	})
 }
 
-// collectTombstones queues the tombstones of a segment's rows with ids below from.
-func (c *Copy) collectTombstones(marks *copyMarks, seg *manifest.Entry, from uint64) {
-	ids := seg.AppendRowIDs(nil, 0, seg.Meta.Rows)
+// collectTombstones queues the tombstones of a segment's rows with ids below from, except the known ones.
+func (c *Copy) collectTombstones(marks copyMarks, r *chunks.Reader, seg *manifest.Entry, known *manifest.DeleteBitmap, from uint64) error {
+	if seg.FirstRow >= from || seg.LiveRows() == seg.Meta.Rows {
+		return nil
+	}
+	ids, err := seg.ReadIDs(r, nil, 0, seg.Meta.Rows)
+	if err != nil {
+		return err
+	}
+	var deleted []command.RowTime
 	for row, ts := range seg.DeleteTimes() {
 		if id := uint64(ids[row]); ts != 0 && id < from {
-			c.mark(marks, id, ts)
+			if _, marked := known.DeletedAt(row); !marked {
+				deleted = append(deleted, command.RowTime{Row: id, Time: ts})
+			}
 		}
 	}
+	return c.mark(marks, deleted)
 }
 
 // newMarks finds the previously copied rows that have since been deleted. Such a row has a tombstone, or compaction has
 // removed it.
-func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, marks *copyMarks, done *CopyRound) error {
+func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, marks copyMarks, done *CopyRound) error {
 	same := make(map[uint64]*manifest.Entry)
 	if before.instance == now.instance {
 		for _, seg := range before.manifest {
 			same[seg.ID] = seg
 		}
 	}
-	kept := make(map[uint64]bool)
+	kept, r := make(map[uint64]bool), c.source.store.reader(c.cut.table, now)
 	for _, seg := range now.manifest {
 		if seg.FirstRow >= from {
 			break
@@ -494,11 +536,24 @@ func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, mar
 		if err := ctx.Err(); err != nil {
 			return context.Cause(ctx)
 		}
-		c.collectTombstones(marks, seg, from)
+		var known *manifest.DeleteBitmap
+		if old != nil {
+			known = old.Deletes
+		}
+		if err := c.collectTombstones(marks, r, seg, known, from); err != nil {
+			return err
+		}
 	}
-	c.markCompacted(before, now, kept, marks)
-	for target, list := range marks.byTarget {
-		slices.SortFunc(list, func(a, b command.RowTime) int { return cmpUint(a.Row, b.Row) })
+	for _, seg := range before.manifest {
+		if kept[seg.ID] || c.live == now.rows { // A merge that only sorts removes no live row.
+			continue
+		}
+		if err := cmp.Or(context.Cause(ctx), c.markCompacted(marks, seg, before, now)); err != nil {
+			return err
+		}
+	}
+	for target, list := range marks {
+		slices.SortFunc(list, byRow)
 		done.Marks += uint64(len(list))
 		for chunk := range slices.Chunk(list, 2*batchsize.CopiedDetails) {
 			if err := c.emit(CopyStep{Target: target, Adopt: command.Adopt{Marks: chunk}}); err != nil {
@@ -509,82 +564,38 @@ func (c *Copy) newMarks(ctx context.Context, before, now *view, from uint64, mar
 	return nil
 }
 
-func cmpUint(a, b uint64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
-}
-
-// markCompacted queues tombstones for the rows that compaction has removed from the manifest. Rows that moved to
+// markCompacted queues tombstones for the rows of a replaced segment that the manifest has lost. Rows that moved to
 // history segments were handled before, so the rest were deleted at or before the horizon.
-func (c *Copy) markCompacted(before, now *view, kept map[uint64]bool, marks *copyMarks) {
-	for _, seg := range before.manifest {
-		if kept[seg.ID] {
-			continue
-		}
-		for row := range seg.Meta.Rows {
-			id := seg.RowID(row)
-			i := sort.Search(len(now.manifest), func(i int) bool { return now.manifest[i].FirstRow > id }) - 1
-			if i >= 0 {
-				if _, there := now.manifest[i].Row(id); there {
-					continue
-				}
-			}
-			c.mark(marks, id, now.horizon)
-		}
+func (c *Copy) markCompacted(marks copyMarks, seg *manifest.Entry, before, now *view) error {
+	stored, err := seg.ReadIDs(c.source.store.reader(c.cut.table, before), nil, 0, seg.Meta.Rows)
+	if err != nil {
+		return err
 	}
-}
-
-// markDeleted looks up the target of a row, and flags the row as deleted there. It returns false if the row was not
-// copied or is already flagged.
-func (c *Copy) markDeleted(copied []*copiedSegment, id uint64) (target int, row uint64, ok bool) {
-	done, at := findLive(copied, id)
-	if done == nil {
-		return 0, 0, false
+	ids := make([]uint64, len(stored))
+	for row, id := range stored {
+		ids[row] = uint64(id)
 	}
-	target, row = done.destination(at)
-	done.route[at] |= copyDead
-	return target, row, true
-}
-
-// Locate returns the target and the new RowID of a row that was live in the last round.
-func (c *Copy) Locate(id uint64) (target int, row uint64, ok bool) {
-	done, at := findLive(c.segments, id)
-	if done == nil {
-		return 0, 0, false
+	slices.Sort(ids)
+	places, err := manifest.Places(c.source.store.reader(c.cut.table, now), now.manifest, ids)
+	if err != nil {
+		return err
 	}
-	target, row = done.destination(at)
-	return target, row, true
-}
-
-// findLive returns the segment and the position of a row that is live in its target, or nil.
-func findLive(copied []*copiedSegment, id uint64) (*copiedSegment, int) {
-	i := sort.Search(len(copied), func(i int) bool { return copied[i].from > id }) - 1
-	if i < 0 {
-		return nil, 0
-	}
-	done := copied[i]
-	at, there := done.ref.Row(id)
-	if !there || done.route[at] == copyNone || done.route[at]&copyDead != 0 {
-		return nil, 0
-	}
-	return done, int(at)
-}
-
-// destination returns the target and the new RowID of the live row at a position.
-func (s *copiedSegment) destination(at int) (target int, row uint64) {
-	route := s.route[at]
-	row = s.first[route] + uint64(s.counts[route][at/copyBlock])
-	for _, other := range s.route[at/copyBlock*copyBlock : at] {
-		if other&^copyDead == route {
-			row++
+	var deleted []command.RowTime
+	for i, p := range places {
+		if p.Segment < 0 {
+			deleted = append(deleted, command.RowTime{Row: ids[i], Time: now.horizon})
 		}
 	}
-	return int(route), row
+	return c.mark(marks, deleted)
+}
+
+// Locate passes each of some rows that was live in the last round to found, with its target and its RowID there.
+func (c *Copy) Locate(rows []uint64, found func(row uint64, target int, id uint64)) error {
+	rows = slices.Sorted(slices.Values(rows))
+	return c.routes.eachLive(rows, func(i int, s *copiedSegment, at int) {
+		target, id := s.destination(at)
+		found(rows[i], target, id)
+	})
 }
 
 // emitOutcomes sends the transaction outcomes, the new commit records and the horizon to all targets.

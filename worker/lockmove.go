@@ -70,8 +70,7 @@ func (m *lockMover) ToTargets(ctx context.Context, sources []lockmove.Source, ta
 		if exported.Omitted != "" {
 			err = fmt.Errorf("the locks of transaction %s cannot leave tablet %d", exported.Omitted, source.Tablet)
 		}
-		errs = append(errs, err)
-		m.distribute(exported.Grants, source, targets, grants)
+		errs = append(errs, err, m.distribute(exported.Grants, source, targets, grants))
 	}
 	for i, target := range targets {
 		if len(grants[i]) > 0 {
@@ -91,12 +90,13 @@ func (m *lockMover) exportSource(ctx context.Context, source catalog.TabletID, t
 
 // distribute adds a source's grants to those of each target, and notes the new row ids for their owners. Every target
 // gets all keys, because a lock on a key of another tablet blocks nobody.
-func (m *lockMover) distribute(grants []lockmove.Grant, source lockmove.Source, targets []catalog.TabletID, to [][]lockmove.Grant) {
+func (m *lockMover) distribute(grants []lockmove.Grant, source lockmove.Source, targets []catalog.TabletID, to [][]lockmove.Grant) error {
 	type destination struct {
 		owner  string
 		target int
 	}
 	moved := map[destination]map[uint64]uint64{}
+	var errs []error
 	for _, g := range grants {
 		locked := g.Rows
 		clear(g.Rows[:])
@@ -104,22 +104,20 @@ func (m *lockMover) distribute(grants []lockmove.Grant, source lockmove.Source, 
 			to[i] = append(to[i], g)
 		}
 		for mode, rows := range locked {
-			for _, row := range rows {
-				target, id, live := source.Locate(row)
-				if !live {
-					continue
-				}
+			err := source.Locate(rows, func(row uint64, target int, id uint64) {
 				part, where := &to[target][len(to[target])-1], destination{g.Owner, target}
 				if moved[where] == nil {
 					moved[where] = map[uint64]uint64{}
 				}
 				part.Rows[mode], moved[where][row] = append(part.Rows[mode], id), id
-			}
+			})
+			errs = append(errs, err)
 		}
 	}
 	for where, ids := range moved {
 		m.service.locks.NoteMoved(where.owner, lockmove.MovedRows{Source: source.Tablet, Target: targets[where.target], IDs: ids})
 	}
+	return errors.Join(errs...)
 }
 
 // releaseCopies passes a release on to all workers, because the copies may have moved again. Those on an unreachable

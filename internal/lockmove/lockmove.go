@@ -85,8 +85,8 @@ type MovedRows struct {
 // Source is a sealed tablet whose rows have all been copied.
 type Source struct {
 	Tablet catalog.TabletID
-	// Locate returns the index of a live row's target, and its id there.
-	Locate func(row uint64) (target int, id uint64, ok bool)
+	// Locate passes each of some rows that is live to found, with the index of its target and its id there.
+	Locate func(rows []uint64, found func(row uint64, target int, id uint64)) error
 }
 
 // Mover moves the locks of a worker's tablets.
