@@ -124,11 +124,16 @@ func (s *Snapshot) Err() error { return s.tablet.Err() }
 // Applied is the log index that the snapshot reflects.
 func (s *Snapshot) Applied() uint64 { return s.view.applied }
 
-// Rows is how many rows the snapshot holds.
-func (s *Snapshot) Rows() uint64 {
-	var n uint64
+// Rows is how many rows the snapshot holds. If the ids of a sorted run are needed and damaged, it reports that damage to the
+// store, and counts the segment's present rows.
+func (s *Snapshot) Rows() (n uint64) {
+	r := s.tablet.store.reader(s.tablet.Table(), s.view)
 	for _, seg := range s.segments() {
-		n += uint64(seg.VisibleRows(s.ts))
+		rows, err := seg.ReadVisibleRows(r, s.ts)
+		if err != nil {
+			rows = seg.LiveRows()
+		}
+		n += uint64(rows)
 	}
 	return n
 }

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"iter"
 	"math/bits"
 	"sort"
 )
@@ -93,4 +94,37 @@ func (s *Entry) deletedAt(row int) uint64 {
 		return ts
 	}
 	return s.Dropped
+}
+
+// InsertedIDs yields the ascending ranges [first, end) of a run's ids that were committed in the interval.
+func (c Changes) InsertedIDs(run *Run) iter.Seq2[uint64, uint64] {
+	return func(yield func(first, end uint64) bool) {
+		for i, commit := range run.Commits {
+			end := run.Last + 1
+			if i+1 < len(run.Commits) {
+				end = run.Commits[i+1].ID
+			}
+			if c.covers(commit.TS) && !yield(max(commit.ID, run.First), end) {
+				return
+			}
+		}
+	}
+}
+
+// OnlyDeletes returns an entry in which Changes.Each finds the deletes of a member without its ids. It also finds those
+// of the rows that no read has seen.
+func (s *Entry) OnlyDeletes() *Entry {
+	return &Entry{Meta: s.Meta, Commits: []CommitRun{{}}, MinTS: s.MinTS, Dropped: s.Dropped, Deletes: s.Deletes}
+}
+
+// ReadEach is Each for any entry.
+func (c Changes) ReadEach(r IDReader, s *Entry, from, to int, visit func(first, end int, micros int64)) error {
+	if afterAllInserts := (c.After+1)>>logicalBits > s.MaxTS>>logicalBits; s.Member != nil && c.Deletes && afterAllInserts {
+		s = s.OnlyDeletes()
+	}
+	s, err := s.Load(r, from, to)
+	if err == nil {
+		c.Each(s, from, to, visit)
+	}
+	return err
 }

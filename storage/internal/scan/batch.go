@@ -1,11 +1,7 @@
 package scan
 
 import (
-	"slices"
-
-	"skein/catalog"
 	"skein/columnar"
-	"skein/internal/base/simd"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/segment"
@@ -97,6 +93,7 @@ func (u *scanUnit) needsSources() bool { return !u.sparse || u.to-u.from > point
 
 // batch returns the rows [from, to) of a unit, nil when none is visible.
 func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
+	s.ids.unit = nil
 	wanted, err := s.wanted(u, from, to)
 	if err != nil || wanted.n == 0 {
 		return nil, err
@@ -106,7 +103,7 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 	}
 	from, to, visible, n := wanted.from, wanted.to, wanted.bitmap, wanted.n
 	if !s.reuse {
-		s.visible, s.ids = encoding.Subset{}, nil
+		s.visible = encoding.Subset{}
 	}
 	b := &columnar.Batch{Len: to - from}
 	s.visible.Reset(visible, n, b.Len)
@@ -126,12 +123,9 @@ func (s *Scanner) batch(u *scanUnit, from, to int) (*columnar.Batch, error) {
 		}
 	}
 	if s.scan.rowIDs {
-		s.ids = u.segment.AppendRowIDs(slices.Grow(s.ids[:0], to-from), from, to)
-		ids := columnar.Bytes(s.ids)
-		if gapless {
-			ids = ids[:8*simd.Compress(ids, ids, 8, visible)]
+		if err := s.appendIDs(b, u, wanted); err != nil {
+			return nil, err
 		}
-		b.Cols = append(b.Cols, &columnar.Vector{Type: catalog.BigInt, Len: b.Len, Data: ids})
 	}
 	return b, nil
 }

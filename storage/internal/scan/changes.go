@@ -39,8 +39,11 @@ func (s ChangeScanner) Next(ctx context.Context) (*columnar.Batch, error) {
 		if u == nil {
 			return s.few.finish(), nil
 		}
-		runs, rows := u.changeRuns(from, to)
 		r := u.scan.reader.Through(database.Read)
+		runs, rows, err := u.changeRuns(r, from, to)
+		if err != nil {
+			return nil, err
+		}
 		if rows >= fewChanges {
 			b, err := s.changed(r, runs)
 			if err != nil {
@@ -89,11 +92,21 @@ func OpenChanges(s Snapshot, after uint64, r *chunks.Reader, db *kv.DB, decoded 
 	if err != nil {
 		return nil, err
 	}
-	sc := &scan{reader: r, db: db, ts: s.Timestamp(), after: max(after, 1), columns: opts.Columns, snap: s, cache: decoded}
+	sc := &scan{reader: r, db: db, ts: s.Timestamp(), after: max(after, 1), columns: opts.Columns, snap: s, cache: decoded, ids: allIDs}
+	var members []*manifest.Entry // that may have inserts
 	for _, seg := range s.Segments() {
-		if max(seg.MaxTS, seg.LastDelete()) > after && !segment.Prune(r.Table(), seg.Meta, filters) {
-			sc.planChanges(seg, true)
+		if max(seg.MaxTS, seg.LastDelete()) <= after || segment.Prune(r.Table(), seg.Meta, filters) {
+			continue
+		}
+		if sc.planChanges(seg, true); seg.Member == nil {
 			sc.planChanges(seg, false)
+		} else if seg.MaxTS > after && seg.MinTS <= sc.ts {
+			members = append(members, seg)
+		}
+	}
+	for run := range searchGroups(members) {
+		if err := sc.planRunInserts(r, run); err != nil {
+			return nil, err
 		}
 	}
 	// History segments are listed in the order of their deletes.
@@ -117,11 +130,18 @@ func changeScanners(rows []*Scanner) (scanners []ChangeScanner) {
 	return scanners
 }
 
-// planChanges adds a unit with the blocks of a segment that have a delete, or an insert.
+func (s *scan) changes(deletes bool) manifest.Changes {
+	return manifest.Changes{After: s.after, UpTo: s.ts, Deletes: deletes}
+}
+
+// planChanges adds a unit with the blocks of a segment that have a delete, or an insert. See also planRunInserts.
 func (s *scan) planChanges(seg *manifest.Entry, deletes bool) {
 	var skip []bool
-	rows, changed := seg.Meta.Rows, 0
-	manifest.Changes{After: s.after, UpTo: s.ts, Deletes: deletes}.Each(seg, 0, rows, func(first, end int, _ int64) {
+	rows, changed, times := seg.Meta.Rows, 0, seg
+	if seg.Member != nil {
+		times = seg.OnlyDeletes()
+	}
+	s.changes(deletes).Each(times, 0, rows, func(first, end int, _ int64) {
 		if changed += end - first; skip == nil {
 			skip = slices.Repeat([]bool{true}, (rows+segment.BlockRows-1)/segment.BlockRows)
 		}
@@ -141,8 +161,8 @@ type changeRun struct {
 }
 
 // changeRuns lists and counts the changes among the rows [from, to) of a unit.
-func (u *scanUnit) changeRuns(from, to int) (runs []changeRun, rows int) {
-	manifest.Changes{After: u.scan.after, UpTo: u.scan.ts, Deletes: u.deletes}.Each(u.segment, from, to, func(first, end int, micros int64) {
+func (u *scanUnit) changeRuns(r *chunks.Reader, from, to int) (runs []changeRun, rows int, err error) {
+	err = u.scan.changes(u.deletes).ReadEach(r, u.segment, from, to, func(first, end int, micros int64) {
 		rows += end - first
 		if last := len(runs) - 1; last >= 0 && runs[last].end == first && runs[last].micros == micros {
 			runs[last].end = end
@@ -150,7 +170,7 @@ func (u *scanUnit) changeRuns(from, to int) (runs []changeRun, rows int) {
 			runs = append(runs, changeRun{first, end, micros})
 		}
 	})
-	return runs, rows
+	return runs, rows, err
 }
 
 // changed returns the rows of some runs of one block. It decodes from the first of them to the last.

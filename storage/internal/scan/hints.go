@@ -71,7 +71,8 @@ const (
 func (s *Scanner) Summarize(statistics []Statistic) [][]*columnar.Vector {
 	out, row := make([][]*columnar.Vector, len(statistics)), make([]*columnar.Vector, len(statistics))
 	for _, u := range s.queue.units {
-		if u.wanted() < u.segment.Meta.Rows || u.scan.keys != nil {
+		needsIDs := u.scan.comparesIDs(u.segment) || u.segment.Member != nil && u.segment.MaxTS > u.scan.ts
+		if u.wanted() < u.segment.Meta.Rows || u.scan.keys != nil || needsIDs {
 			continue
 		}
 		visible := u.segment.VisibleRows(u.scan.ts)

@@ -56,7 +56,7 @@ func (r *orderedReader) claim() bool {
 			}
 		}
 		u := units[at.reading]
-		for u.next.Load() < u.end {
+		for u.keep() && u.next.Load() < u.end {
 			if r.block = int(u.next.Add(1) - 1); !u.skips(r.block) {
 				r.use(u)
 				return true

@@ -79,8 +79,8 @@ func (s *Scanner) wanted(u *scanUnit, from, to int) (blockRows, error) {
 		w.sought = s.scan.keys == nil
 		w.from, w.to = from+int(matches[0]), from+int(matches[len(matches)-1])+1
 	}
-	if w.bitmap, w.n = s.rows.Visible(u.segment, s.scan.ts, w.from, w.to); all || len(matches) == w.to-w.from {
-		return w, nil
+	if w.bitmap, w.n, err = s.visibleInRange(u, w.from, w.to); err != nil || all || len(matches) == w.to-w.from {
+		return w, err
 	}
 	visible := w.bitmap
 	w.bitmap, w.n = make([]uint64, (w.to-w.from+63)/64), 0

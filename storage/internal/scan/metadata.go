@@ -1,7 +1,10 @@
 package scan
 
 import (
+	"slices"
+
 	"skein/storage/internal/chunks"
+	"skein/storage/internal/idlist"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
@@ -22,17 +25,18 @@ func metaForFilters(r *chunks.Reader, seg *manifest.Entry, filters []segment.Fil
 type unitMeta struct {
 	*segment.Meta
 	unit *scanUnit
+	ids  []idlist.Zone // by block, if the scan ranks by row ids
 }
 
 func (u *scanUnit) summary() unitMeta { return unitMeta{Meta: u.segment.Meta, unit: u} }
 
 // idBounds bounds the row ids of a block, or of segment.AllBlocks.
 func (m unitMeta) idBounds(block int) (least, most uint64) {
-	seg := m.unit.segment
 	if block == segment.AllBlocks {
-		return seg.FirstRow, seg.LastRow()
+		all := idsOf(m.unit.segment)
+		return all.first, all.end - 1
 	}
-	return seg.RowID(block * segment.BlockRows), seg.RowID(min((block+1)*segment.BlockRows, m.Rows) - 1)
+	return m.ids[block].Min, m.ids[block].Max
 }
 
 // loadMeta sets s.meta for s.unit.
@@ -49,6 +53,12 @@ func (s *Scanner) loadMeta() (err error) {
 			return err
 		}
 	}
-	s.meta = unitMeta{meta, u}
+	var ids []idlist.Zone
+	if slices.ContainsFunc(s.queue.order, func(k rankKey) bool { return k.Column == ByRowID }) {
+		if ids, err = u.segment.ReadIDZones(u.scan.reader); err != nil {
+			return err
+		}
+	}
+	s.meta = unitMeta{meta, u, ids}
 	return nil
 }

@@ -2,7 +2,6 @@ package scan
 
 import (
 	"slices"
-	"sort"
 
 	"skein/internal/base/threshold"
 	"skein/internal/ngram"
@@ -18,7 +17,7 @@ func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOpti
 		return nil, nil
 	}
 	if opts.Rows != nil {
-		return unitsOfRows(s.Segments(), opts.Rows), nil
+		return unitsOfRows(r, s.Segments(), opts.Rows)
 	}
 	segments, _, rows := s.Manifest()
 	// A few rows are read faster than many keys are looked up among them.
@@ -35,7 +34,7 @@ func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOpti
 	}
 	texts := opts.Texts.Clone()
 	for _, seg := range s.Segments() {
-		if outside(seg, opts.FirstRow, opts.EndRow) || index.Excludes(seg) {
+		if opts.idRange().excludes(seg) || index.Excludes(seg) {
 			continue
 		}
 		if units, err = wantedRows(units, r, seg, filters, index, texts); err != nil {
@@ -43,40 +42,6 @@ func plan(s Snapshot, r *chunks.Reader, filters []segment.Filter, opts *ScanOpti
 		}
 	}
 	return units, nil
-}
-
-// outside reports whether no row of a segment has an id in [first, end). An end of 0 is no bound.
-func outside(seg *manifest.Entry, first, end uint64) bool {
-	return first > 0 && seg.LastRow() < first || end > 0 && seg.FirstRow >= end
-}
-
-// rowsIn returns the rows of a segment that are in the scan's range of ids.
-func (s *scan) rowsIn(seg *manifest.Entry) (from, to int) {
-	below := func(id uint64) int {
-		return sort.Search(seg.Meta.Rows, func(row int) bool { return seg.RowID(row) >= id })
-	}
-	if to = seg.Meta.Rows; s.end > 0 {
-		to = below(s.end)
-	}
-	if s.first > 0 {
-		from = below(s.first)
-	}
-	return from, to
-}
-
-// trim leaves only the rows in the scan's range of ids.
-func (s *scan) trim() {
-	if s.first == 0 && s.end == 0 {
-		return
-	}
-	kept := s.units[:0]
-	for _, u := range s.units {
-		from, to := s.rowsIn(u.segment)
-		if from, to = max(from, u.from), min(to, u.to); from < to {
-			kept = append(kept, newScanUnit(u.segment, from, to, u.skip))
-		}
-	}
-	s.units = kept
 }
 
 // lookUp lists the rows that have one of the primary keys.

@@ -14,7 +14,7 @@ import (
 // queue is the units that some scanners share. They may be of several tablets of one table.
 type queue struct {
 	scans   []*scan
-	units   []*scanUnit  // in the order of the scans and their row ids
+	units   []*scanUnit  // in the order of the scans and their segments
 	ordered []*scanUnit  // in reading order
 	next    atomic.Int64 // index in ordered of the first unstarted unit
 	cursor  orderedCursor
@@ -73,6 +73,9 @@ func (s *Scanner) Continue(other *Scanner) { s.queue = other.queue }
 func (q *queue) take() *scanUnit {
 	for i := q.next.Add(1) - 1; i < int64(len(q.units)); i = q.next.Add(1) - 1 {
 		u := q.ordered[i]
+		if !u.keep() {
+			continue
+		}
 		if !q.beaten(u.summary(), segment.AllBlocks) || !u.claim() {
 			return u
 		}
@@ -80,7 +83,7 @@ func (q *queue) take() *scanUnit {
 	}
 	q.next.Store(int64(len(q.units))) // keeps the counter from growing without bound
 	for i := len(q.units) - 1; i >= 0; i-- {
-		if u := q.ordered[i]; u.next.Load() < u.end {
+		if u := q.ordered[i]; u.next.Load() < u.end && u.keep() {
 			return u
 		}
 	}
@@ -89,7 +92,7 @@ func (q *queue) take() *scanUnit {
 
 // claim takes a whole unit away from the scanners. It fails if one of them has started it.
 func (u *scanUnit) claim() bool {
-	return u.next.CompareAndSwap(int64(u.from/segment.BlockRows), u.end)
+	return u.keep() && u.next.CompareAndSwap(int64(u.from/segment.BlockRows), u.end)
 }
 
 // ScanStats counts the part of a snapshot that a scan reads. Zone maps and key indexes have pruned the rest.
@@ -103,7 +106,7 @@ type ScanStats struct {
 func (s *Scanner) ScanStats() ScanStats {
 	var stats ScanStats
 	count := func(sc *scan, seg *manifest.Entry, sign int) {
-		if from, to := sc.rowsIn(seg); from < to {
+		if from, to := sc.ids.rowsIn(seg); from < to {
 			stats.Segments += sign
 			stats.Blocks += sign * ((to+segment.BlockRows-1)/segment.BlockRows - from/segment.BlockRows)
 		}

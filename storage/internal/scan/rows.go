@@ -1,36 +1,46 @@
 package scan
 
 import (
+	"iter"
 	"slices"
-	"sort"
 
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
 
-// unitsOfRows returns a unit for each block that has one of some row ids, from the first such row to the last.
-func unitsOfRows(segments []*manifest.Entry, ids []uint64) (units []*scanUnit) {
-	for _, seg := range segments {
-		first, _ := slices.BinarySearch(ids, seg.FirstRow)
-		from, to := 0, 0
-		for _, id := range ids[first:] {
-			if id > seg.LastRow() {
-				break
+// searchGroups divides segments into those in which one search finds an id: the members of a sorted run, or a single
+// segment. Unlike manifest.Groups it allows history segments, which overlap the others and have no id map.
+func searchGroups(segments []*manifest.Entry) iter.Seq[[]*manifest.Entry] {
+	mapped := func(seg *manifest.Entry) bool { return seg.Member != nil && seg.Run().MapParts() > 0 }
+	return func(yield func([]*manifest.Entry) bool) {
+		for rest := segments; len(rest) > 0; {
+			n := 1
+			for n < len(rest) && mapped(rest[0]) && mapped(rest[n]) && rest[n].FirstRow == rest[0].FirstRow {
+				n++
 			}
-			row := sort.Search(seg.Meta.Rows, func(row int) bool { return seg.RowID(row) >= id })
-			switch {
-			case seg.RowID(row) != id: // Segments of the history have gaps, and overlap the others.
-				continue
-			case to == 0:
-				from = row
-			case row/segment.BlockRows != from/segment.BlockRows:
-				units, from = append(units, newScanUnit(seg, from, to, nil)), row
+			if !yield(rest[:n]) {
+				return
 			}
-			to = row + 1
-		}
-		if to > 0 {
-			units = append(units, newScanUnit(seg, from, to, nil))
+			rest = rest[n:]
 		}
 	}
-	return units
+}
+
+// unitsOfRows returns a unit for each block that has one of some ascending row ids, from the first such row to the last.
+func unitsOfRows(r *chunks.Reader, segments []*manifest.Entry, ids []uint64) (units []*scanUnit, _ error) {
+	for group := range searchGroups(segments) {
+		first, _ := slices.BinarySearch(ids, group[0].FirstRow)
+		end, _ := slices.BinarySearch(ids, group[0].LastRow()+1)
+		_, err := manifest.Locate(r, group, ids[first:end], func(at int, rows []uint32) {
+			for len(rows) > 0 {
+				n, _ := slices.BinarySearch(rows, (rows[0]/segment.BlockRows+1)*segment.BlockRows)
+				units, rows = append(units, newScanUnit(group[at], int(rows[0]), int(rows[n-1])+1, nil)), rows[n:]
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return units, nil
 }

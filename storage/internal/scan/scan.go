@@ -44,7 +44,7 @@ type ScanOptions struct {
 	Parallelism int
 	// Once says that the rows are unlikely to be read again soon. A large scan then adds no column to the cache.
 	Once bool
-	// RowIDs appends a BIGINT column with the rows' ids.
+	// RowIDs appends a BIGINT column with the rows' ids. They do not ascend within a sorted run.
 	RowIDs bool
 	// Rows, if not nil, has the ascending ids of the wanted rows. Like Predicates, it serves only to skip others.
 	Rows []uint64
@@ -60,20 +60,20 @@ type ScanOptions struct {
 
 // scan is the planned rows of one snapshot.
 type scan struct {
-	reader     *chunks.Reader
-	ts         uint64
-	after      uint64 // if not 0, the scan returns the changes after this timestamp
-	columns    []int
-	filters    []segment.Filter
-	rowIDs     bool
-	once       bool // see ScanOptions.Once
-	snap       Snapshot
-	db         *kv.DB
-	units      []*scanUnit
-	cache      *cache.Cache
-	first, end uint64 // see ScanOptions.FirstRow and EndRow
-	keys       *keyrange.Filter
-	searches   sync.Map // see keyHint.resolve
+	reader   *chunks.Reader
+	ts       uint64
+	after    uint64 // if not 0, the scan returns the changes after this timestamp
+	columns  []int
+	filters  []segment.Filter
+	rowIDs   bool
+	once     bool // see ScanOptions.Once
+	snap     Snapshot
+	db       *kv.DB
+	units    []*scanUnit
+	cache    *cache.Cache
+	ids      idRange // see ScanOptions.FirstRow and EndRow
+	keys     *keyrange.Filter
+	searches sync.Map // see keyHint.resolve
 }
 
 func (u *scanUnit) skips(block int) bool { return u.skip != nil && u.skip[block] }
@@ -94,7 +94,8 @@ func (u *scanUnit) blocks() int {
 type scanUnit struct {
 	scan     *scan
 	segment  *manifest.Entry
-	from, to int // rows
+	run      *runUnits // nil unless the segment is a member
+	from, to int       // rows
 	skip     []bool
 	found    []int              // if not nil, an index has ruled out all other rows
 	next     atomic.Int64       // first unclaimed block
@@ -160,7 +161,7 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	}
 	sc := &scan{
 		reader: r, db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, once: opts.Once,
-		filters: filters, snap: s, cache: decoded, first: opts.FirstRow, end: opts.EndRow, keys: opts.Keys,
+		filters: filters, snap: s, cache: decoded, ids: opts.idRange(), keys: opts.Keys,
 	}
 	database := db.NewReader()
 	defer database.Close()
@@ -168,10 +169,13 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 	if sc.units, err = plan(s, planning, filters, &opts); err != nil {
 		return nil, err
 	}
-	sc.trim()
+	if err := sc.trim(planning); err != nil {
+		return nil, err
+	}
 	if err := sc.skipOtherKeys(); err != nil {
 		return nil, err
 	}
+	sc.groupRuns()
 	if len(sc.units) == 1 && sc.units[0].to-sc.units[0].from == 1 && sc.units[0].sparse {
 		// The lookup has already fetched most of the data that this row needs.
 		u := sc.units[0]
@@ -201,9 +205,11 @@ type Scanner struct {
 	vectors     []*columnar.Vector
 	failed      error // of a Read
 
-	visible encoding.Subset // of the current block
-	ids     []int64
-	matches []int32 // see matchKeys
+	visible  encoding.Subset // of the current block
+	ids      idColumn
+	matches  []int32 // see matchKeys
+	compared []int64 // see visibleInRange
+	inRange  []uint64
 }
 
 // Next returns the next batch of at most columnar.BatchRows rows, nil at the

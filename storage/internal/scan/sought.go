@@ -155,10 +155,10 @@ const pickedRows = 8
 
 // pick returns a dense batch of a few rows of a block, which it reads in place.
 func (s *Scanner) pick(u *scanUnit, w blockRows) (*columnar.Batch, error) {
-	rows, ids := make([]int, 0, w.n), make([]uint64, 0, w.n)
+	rows := make([]int, 0, w.n)
 	for _, match := range s.matches {
 		if at := int(match - s.matches[0]); w.bitmap == nil || manifest.Rows(w.bitmap).Has(at) {
-			rows, ids = append(rows, w.from+at), append(ids, u.segment.RowID(w.from+at))
+			rows = append(rows, w.from+at)
 		}
 	}
 	database := u.scan.db.NewReader()
@@ -172,6 +172,10 @@ func (s *Scanner) pick(u *scanUnit, w blockRows) (*columnar.Batch, error) {
 		b.Cols = append(b.Cols, v)
 	}
 	if s.unfilled = false; u.scan.rowIDs {
+		ids, err := u.segment.ReadIDsAt(r, rows)
+		if err != nil {
+			return nil, err
+		}
 		b.Cols = append(b.Cols, &columnar.Vector{Type: catalog.BigInt, Len: b.Len, Data: columnar.Bytes(ids)})
 	}
 	return b, nil

@@ -77,12 +77,15 @@ func (s hintedScan) Progress() float64 {
 
 // FillLate implements operator.LateScan.
 func (s hintedScan) FillLate() operator.Fill {
-	s.scanner.ReadLate()
-	return func(column int, sel []int32) error {
+	s.scanner.ReadIDsLate()
+	return func(column int, sel []int32) (err error) {
 		if at, ok := s.position(column); ok {
-			if err := s.scanner.Read(at, sel); err != nil {
-				return s.scan.store.Failed(s.tablet(), err)
-			}
+			err = s.scanner.Read(at, sel)
+		} else if s.scan.plan.Projection[column] == planner.RowIDColumn {
+			err = s.scanner.ReadIDs()
+		}
+		if err != nil {
+			return s.scan.store.Failed(s.tablet(), err)
 		}
 		return nil
 	}
