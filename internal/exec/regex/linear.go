@@ -37,6 +37,11 @@ func (l *linear) findQuickly(text []byte, from int) (m []int, decided bool) {
 	return l.matcher.find(text, from)
 }
 
+// findsRuns reports whether the matches in a text are the runs of one class of characters.
+func (l *linear) findsRuns(text []byte) bool {
+	return l.matcher != nil && l.matcher.only != nil && l.short(text)
+}
+
 func (l *linear) match(text []byte) bool {
 	if m, decided := l.findQuickly(text, 0); decided {
 		return m != nil

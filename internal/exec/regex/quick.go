@@ -17,6 +17,7 @@ type quickMatcher struct {
 	anchored bool
 	prefix   []byte     // of every match
 	leading  *charClass // a repetition that every match starts with, or nil
+	only     *charClass // set if the whole pattern is one or more of this class, without groups
 	groups   []int
 	stack    []choice
 	budget   int
@@ -145,6 +146,9 @@ func newQuickMatcher(pattern string, groups int) *quickMatcher {
 	}
 	if s.op == instRepeat || s.op == syntax.InstRune && m.steps[s.out].op == instRepeat && m.steps[s.out].class == s.class {
 		m.leading = s.class
+		if groups == 0 && s.op == syntax.InstRune && m.steps[m.steps[s.out].out].op == syntax.InstMatch {
+			m.only = s.class
+		}
 	}
 	return m
 }
@@ -208,6 +212,31 @@ func (m *quickMatcher) find(text []byte, from int) (match []int, decided bool) {
 		}
 	}
 	return nil, true
+}
+
+// eachRun is Regexp.Each for a pattern with m.only, whose first match is also its longest.
+func (m *quickMatcher) eachRun(in Interrupter, text []byte, at int, fn func(m []int) (bool, error)) error {
+	const runsPerCheck = 256
+	for runs := 1; ; runs++ {
+		if at = m.skipToStart(text, at); at >= len(text) {
+			return in.Interrupted()
+		}
+		end := m.only.skip(text, at)
+		if end == at { // a character beyond ASCII that is no member
+			_, n := utf8.DecodeRune(text[at:])
+			end += n
+		} else {
+			m.groups[0], m.groups[1] = at, end
+			if more, err := fn(m.groups); !more || err != nil {
+				return err
+			}
+		}
+		if at = end; runs%runsPerCheck == 0 {
+			if err := in.Interrupted(); err != nil {
+				return err
+			}
+		}
+	}
 }
 
 // skipToStart passes the bytes with which no match starts.

@@ -65,6 +65,31 @@ func TestQuickMatcherEqualsRegexp(t *testing.T) {
 	}
 }
 
+type uninterrupted struct{}
+
+func (uninterrupted) Interrupted() error { return nil }
+
+func TestRunsEqualRegexp(t *testing.T) {
+	r, compared := rand.New(rand.NewPCG(5, 6)), 0
+	text := []byte("ab 12éÉ€ka\nK\u212a€€1a")
+	for range 6000 {
+		re, err := regexp.Compile(randomPattern(r, r.IntN(2)))
+		if err != nil {
+			continue
+		}
+		if m := newQuickMatcher(re.String(), re.NumSubexp()); m.only != nil {
+			var got [][]int
+			err := m.eachRun(uninterrupted{}, text, 0, func(m []int) (bool, error) { got = append(got, slices.Clone(m)); return true, nil })
+			if compared++; err != nil || !slices.EqualFunc(got, re.FindAllSubmatchIndex(text, -1), slices.Equal) {
+				t.Fatalf("%s finds %v, %v", re, got, err)
+			}
+		}
+	}
+	if compared < 30 {
+		t.Errorf("only %d patterns are runs", compared)
+	}
+}
+
 func TestQuickMatcherGivesUp(t *testing.T) {
 	if _, decided := newQuickMatcher(`(a+)+b`, 1).find([]byte(strings.Repeat("a", 60)+"cb"), 0); decided {
 		t.Error("an exponential search ran to its end")

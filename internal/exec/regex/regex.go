@@ -190,6 +190,9 @@ func (r *Regexp) Find(in Interrupter, text []byte, from int) (m []int, err error
 // Each calls fn with successive matches until it returns false or an error. An empty
 // match may directly follow another match.
 func (r *Regexp) Each(in Interrupter, text []byte, from int, fn func(m []int) (bool, error)) error {
+	if r.linear != nil && r.linear.findsRuns(text) {
+		return r.linear.matcher.eachRun(in, text, from, fn)
+	}
 	for {
 		m, err := r.Find(in, text, from)
 		if m == nil || err != nil {

@@ -25,11 +25,19 @@ func replace(s *search) error {
 	var parts [][]byte  // of one replacement
 	return s.f.Text(func(dst []byte, i int) ([]byte, error) {
 		start, last, seen := len(dst), 0, 0
-		err := s.each(i, func(m []int) (_ bool, err error) {
+		if err := s.load(i); err != nil {
+			return dst, err
+		}
+		plain := bytes.IndexByte(s.replacement, '\\') < 0
+		err := s.re.Each(s.f, s.text, s.from, func(m []int) (_ bool, err error) {
 			if seen++; seen < s.nth {
 				return true, nil
 			}
-			size := m[0] - last
+			size, more := m[0]-last, s.nth == 0 || s.nth < 0 && s.re.Global
+			if end := len(dst) + size + len(s.replacement); plain && end <= min(cap(dst), start+mem.MaxText) {
+				dst, last = append(append(dst, s.text[last:m[0]]...), s.replacement...), m[1]
+				return more, nil
+			}
 			parts = parts[:0]
 			expandMatch(s.replacement, s.text, m, func(part []byte) {
 				if size += len(part); len(part) > 0 && len(parts) <= fewParts {
@@ -50,7 +58,7 @@ func replace(s *search) error {
 				dst = append(dst, part...)
 			}
 			last = m[1]
-			return s.nth == 0 || s.nth < 0 && s.re.Global, nil
+			return more, nil
 		})
 		if err != nil {
 			return dst, err
