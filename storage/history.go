@@ -108,7 +108,9 @@ func (t *Tablet) HistoryBytes() (n uint64) {
 
 // LiveBytes is Bytes without the share of the deleted rows.
 func (t *Tablet) LiveBytes() (n uint64) {
-	for _, s := range t.views.current().manifest {
+	v := t.views.current()
+	n = v.idMapBytes()
+	for _, s := range v.manifest {
 		n += uint64(s.Meta.HeaderBytes+s.Meta.ChunkBytes) - storedBytes{}.deleted(s)
 	}
 	return n

@@ -12,6 +12,14 @@ func (st *tabletState) loadSortedRun(_, value []byte) error {
 	return manifest.JoinRun(st.manifest, value)
 }
 
+// idMapBytes returns the stored size of the id maps.
+func (v *view) idMapBytes() (n uint64) {
+	for _, run := range manifest.Runs(v.manifest) {
+		n += uint64(run.MapBytes)
+	}
+	return n
+}
+
 // saveSortedRuns writes the records of the runs that are new or changed in the next manifest, and removes those that it lacks.
 func (a *applier) saveSortedRuns(next []*manifest.Entry) error {
 	before, after := manifest.Runs(a.st.manifest), manifest.Runs(next)

@@ -113,8 +113,9 @@ func (t *Tablet) Rows() uint64 { return t.views.current().rows }
 
 // Bytes estimates the encoded size of the manifest's segments, without history segments.
 func (t *Tablet) Bytes() uint64 {
-	n := uint64(0)
-	for _, s := range t.views.current().manifest {
+	v := t.views.current()
+	n := v.idMapBytes()
+	for _, s := range v.manifest {
 		n += uint64(s.Meta.HeaderBytes + s.Meta.ChunkBytes)
 	}
 	return n

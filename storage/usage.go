@@ -31,6 +31,7 @@ func (s *Store) Usage() (u Usage, err error) {
 		if t.compactor.compacting.Load() {
 			u.Compacting++
 		}
+		u.LiveBytes += v.idMapBytes()
 		for _, seg := range v.manifest {
 			if seg.Dropped == 0 && seg.Meta.Rows > 0 {
 				u.LiveBytes += uint64(seg.Meta.ChunkBytes) * uint64(seg.LiveRows()) / uint64(seg.Meta.Rows)

@@ -122,7 +122,7 @@ func DecodeWhole(meta *segment.Meta, value []byte) (*Entry, error) {
 func (s *Entry) MemorySize() int64 {
 	n := int(unsafe.Sizeof(*s)) + len(s.Commits)*int(unsafe.Sizeof(CommitRun{}))
 	if run := s.Run(); run != nil {
-		n += len(run.Commits) * int(unsafe.Sizeof(IDCommit{}))
+		n += int(unsafe.Sizeof(*run.recent)) + len(run.Commits)*int(unsafe.Sizeof(IDCommit{}))
 	}
 	if r := s.RowIDs; r != nil {
 		n += len(r.runs)*int(unsafe.Sizeof(IDRun{})) + 12*len(r.words)

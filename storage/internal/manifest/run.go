@@ -24,6 +24,7 @@ type Run struct {
 	// mapFirsts has the first id in each part of the map. A run of one cell has no map, and neither has a history segment.
 	mapFirsts []uint64
 	inOrder   bool // the timestamps of Commits ascend
+	recent    *recentPlaces
 }
 
 // IDCommit is a range of RowIDs with one commit timestamp. It ends where the next one starts.
@@ -60,6 +61,9 @@ func (r *Run) mapPart(id uint64) int {
 // WithCommits returns the run with other commit timestamps, of which it keeps those of its own ids.
 func (r *Run) WithCommits(commits []IDCommit) *Run {
 	out := *r
+	if out.recent == nil {
+		out.recent = new(recentPlaces)
+	}
 	out.Commits = slices.Clone(commits[commitOf(commits, r.First) : commitOf(commits, r.Last)+1])
 	out.MinTS, out.MaxTS, out.inOrder = math.MaxUint64, 0, true
 	for _, c := range out.Commits {

@@ -28,6 +28,12 @@ type runSearch struct {
 
 // searchRun sets the places of those ascending ids that the members have. All ids lie in the range of the run.
 func searchRun(r IDReader, members []*Entry, base int, ids []uint64, places []Place) error {
+	if recent := members[0].Run().recent; len(ids) <= len(recent) {
+		if recent.recall(members, base, ids, places) {
+			return nil
+		}
+		defer recent.remember(members, base, ids, places)
+	}
 	s := &runSearch{reader: r, members: members, base: base, places: places, scratch: scratches.Get().(*idlist.Scratch)}
 	defer scratches.Put(s.scratch)
 	if len(ids) > 1 {
