@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -28,20 +27,20 @@ func (t *Tablet) Analyze(ctx context.Context) error {
 	for _, seg := range v.manifest {
 		t.store.yield()
 		err := ctx.Err()
-		rows := newMerge([]*manifest.Entry{seg}, math.MaxUint64, math.MaxUint64)
+		rows := seg.LiveRows()
 		switch {
-		case err != nil || rows.rows == 0:
-		case rows.keep[0] == nil && seg.Meta.Sketches.Size > 0:
+		case err != nil || rows == 0:
+		case rows == seg.Meta.Rows && seg.Meta.Sketches.Size > 0:
 			err = fresh.add(r, seg)
 		default:
-			live[seg.ID], err = fresh.addRows(r, table, rows)
+			live[seg.ID], err = fresh.addRows(r, table, seg)
 		}
 		if err != nil {
 			return fmt.Errorf("analyzing tablet %d: %w", t.id, err)
 		}
-		if rows.rows > 0 {
+		if rows > 0 {
 			fresh.seen[seg.ID] = true
-			fresh.rows += uint64(rows.rows)
+			fresh.rows += uint64(rows)
 		}
 	}
 	k := &t.sketches
@@ -54,9 +53,17 @@ func (t *Tablet) Analyze(ctx context.Context) error {
 }
 
 // addRows adds the live rows of one segment, a column at a time, and describes them.
-func (k *sketches) addRows(r *chunks.Reader, table *catalog.Table, rows *merge) (*segment.Meta, error) {
-	seg := rows.run[0]
-	live := &segment.Meta{Rows: rows.rows, Columns: make([]segment.ColumnMeta, len(seg.Meta.Columns))}
+func (k *sketches) addRows(r *chunks.Reader, table *catalog.Table, seg *manifest.Entry) (*segment.Meta, error) {
+	var sel []int32
+	if seg.LiveRows() < seg.Meta.Rows {
+		sel = make([]int32, 0, seg.LiveRows())
+		for row, deleted := range seg.DeleteTimes() {
+			if deleted == 0 {
+				sel = append(sel, int32(row))
+			}
+		}
+	}
+	live := &segment.Meta{Rows: seg.LiveRows(), Columns: make([]segment.ColumnMeta, len(seg.Meta.Columns))}
 	for at := range seg.Meta.Columns {
 		id := seg.Meta.Columns[at].ID
 		ordinal := table.ColumnByID(id)
@@ -68,7 +75,7 @@ func (k *sketches) addRows(r *chunks.Reader, table *catalog.Table, rows *merge) 
 		if err != nil {
 			return nil, err
 		}
-		batch := &columnar.Batch{Len: seg.Meta.Rows, Cols: cols, Sel: rows.keep[0]}
+		batch := &columnar.Batch{Len: seg.Meta.Rows, Cols: cols, Sel: sel}
 		live.Columns[at], err = segment.Summarize(table.Columns[ordinal], batch, func(s *hll.Sketch, frequent []segment.FrequentValue) {
 			k.merge(id, s, frequent)
 		})

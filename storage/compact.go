@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"skein/catalog"
+	"skein/internal/base/threshold"
 	"skein/internal/base/wire"
 	"skein/storage/internal/compaction"
 	"skein/storage/internal/encoding"
@@ -37,6 +38,7 @@ type compactor struct {
 	// it.
 	mu      sync.Mutex
 	indexes hashindex.Builder // builds need mu
+	sorter  sorter            // guarded by mu
 	settled settled           // guarded by mu
 
 	compacting atomic.Bool // the last turn left work undone
@@ -50,11 +52,15 @@ func (c *compactor) compact(stop <-chan struct{}) (done bool, err error) {
 	v, table := t.views.current(), t.Table()
 	cut, known := t.expiry.cutoffs(table)
 	inputs := t.turnInputs(v, table, &cut)
+	if !known {
+		c.sorter.abandonAll()
+	}
 	if !known || c.settled.covers(inputs, &cut) {
 		return true, c.collect()
 	}
 	c.settled = settled{}
-	if done, err = c.turn(stop, cut); done && err == nil && inputs.quiet {
+	done, err = c.turn(stop, cut)
+	if postponed := c.sorter.refused || c.sorter.limited; done && err == nil && inputs.quiet && !postponed {
 		c.settled = newSettled(inputs, v, &cut)
 	}
 	return done, err
@@ -129,14 +135,19 @@ func (c *compactor) compactOnce(stop <-chan struct{}, cut *cutoffs, force bool) 
 	p := compaction.Policy{
 		Table: cut.table, MinSegments: t.store.opts.CompactAfter, Horizon: cut.moved, MaxBytes: t.store.opts.mergeBytes(),
 		Quiet: force || !cut.retired && t.expiry.idleFor(t.store.opts.QuietAfter), Force: force, KnowsDefault: defaults.known,
-		Upgrades: t.store.format() == encoding.Blocked,
+		Upgrades: t.store.format() == encoding.Blocked, MemberRows: cmp.Or(t.store.opts.memberRows, threshold.SortedMemberRows.Int()),
 	}
+	if !cut.short {
+		p.Now = t.store.opts.Now()
+	}
+	c.sorter.plan(v, cut, &p, defaults)
 	runs := p.Pick(v.manifest)
-	if err := c.rewriteRuns(stop, v, cut, runs, defaults); err != nil {
+	if err := cmp.Or(c.rewriteRuns(stop, v, cut, runs, defaults), c.sorter.advance(stop)); err != nil {
 		return false, err
 	}
 	found, err := c.compactHistory(t.views.current(), cut, p, defaults)
-	return runs == nil && !found && !expired && !dead, err
+	merged := runs != nil || c.sorter.worked
+	return !merged && !found && !expired && !dead, err
 }
 
 // rewriteRuns rewrites disjoint runs of a view, up to turnBytes. It uses the cores that other tablets leave free.
@@ -147,8 +158,10 @@ func (c *compactor) rewriteRuns(stop <-chan struct{}, v *view, cut *cutoffs, run
 		if kv.Stopped(stop) {
 			return false
 		}
-		m := newMerge(runs[i], cut.moved, cut.expired)
-		failures[i] = c.rewrite(v, cut, m, defaults)
+		m, err := loadMerge(defaults.reader(v), runs[i], cut.moved, cut.expired)
+		if failures[i] = err; err == nil {
+			failures[i] = c.rewrite(v, cut, m, defaults)
+		}
 		return failures[i] == nil && written.Add(int64(m.bytes)) < turnBytes
 	})
 	return cmp.Or(failures...)

@@ -29,9 +29,9 @@ type newHistorySegment struct {
 }
 
 // encodeHistory encodes a merge's history rows as history segments. decoded holds the columns of each input segment.
-func (s *Store) encodeHistory(table *catalog.Table, m *merge, decoded [][]*columnar.Vector) (out []newHistorySegment, err error) {
-	slices.SortFunc(m.historyRows, func(a, b historyRow) int { return cmp.Compare(a.id, b.id) })
-	for rows := range slices.Chunk(m.historyRows, segment.MaxRows) {
+func (s *Store) encodeHistory(table *catalog.Table, past []historyRow, decoded []columnar.Batch) (out []newHistorySegment, err error) {
+	slices.SortFunc(past, func(a, b historyRow) int { return cmp.Compare(a.id, b.id) })
+	for rows := range slices.Chunk(past, segment.MaxRows) {
 		var (
 			batches []*columnar.Batch
 			times   []manifest.CommitRun
@@ -45,7 +45,9 @@ func (s *Store) encodeHistory(table *catalog.Table, m *merge, decoded [][]*colum
 				times = append(times, manifest.CommitRun{Row: uint32(i), TS: row.committed})
 			}
 			if i+1 == len(rows) || rows[i+1].source != row.source {
-				batches, start = append(batches, &columnar.Batch{Len: m.run[row.source].Meta.Rows, Cols: decoded[row.source], Sel: sel[start : i+1]}), i+1
+				batch := decoded[row.source]
+				batch.Sel = sel[start : i+1]
+				batches, start = append(batches, &batch), i+1
 			}
 		}
 		encoded, err := segment.EncodeYielding(s.format(), table, batches, s.yield)
@@ -85,6 +87,14 @@ const deadRows = 4 * segment.MaxRows
 // dead reports whether a whole segment can leave the manifest.
 func (c *cutoffs) dead(s *manifest.Entry) bool { return s.AllDeleted(c.moved) }
 
+// horizonWithout returns the oldest readable timestamp once a segment of expired rows is discarded.
+func (c *cutoffs) horizonWithout(s *manifest.Entry) uint64 {
+	if s.Member != nil { // Only its ids would tell which rows were never visible.
+		return min(s.LastDelete(), c.expired)
+	}
+	return newMerge([]*manifest.Entry{s}, c.moved, c.expired).horizon
+}
+
 // removeDead takes the segments without live rows out of the manifest. Those that have not expired
 // become history segments without a copy. It reports whether the view has any.
 func (c *compactor) removeDead(v *view, cut *cutoffs) (found bool, err error) {
@@ -102,12 +112,12 @@ func (c *compactor) removeDead(v *view, cut *cutoffs) (found bool, err error) {
 			}
 			next.keys, rows = next.keys.Remove(s), rows+max(s.Meta.Rows, segment.BlockRows/8)
 			if s.AllDeleted(cut.expired) {
-				next.horizon = max(next.horizon, newMerge([]*manifest.Entry{s}, cut.moved, cut.expired).horizon)
+				next.horizon = max(next.horizon, cut.horizonWithout(s))
 				a.obsolete = append(a.obsolete, obsoleteSegmentOf(s.ID, s.Meta))
 			} else {
 				kept = append(kept, s)
 			}
-			if err := errors.Join(a.delete(manifestKey(s.FirstRow)), deleteTombstoneRecords(a.batch, a.st.space, s.ID, s.Deletes)); err != nil {
+			if err := errors.Join(a.delete(manifestKey(s.Key())), deleteTombstoneRecords(a.batch, a.st.space, s.ID, s.Deletes)); err != nil {
 				return err
 			}
 		}
@@ -148,7 +158,10 @@ func (c *compactor) compactHistory(v *view, cut *cutoffs, p compaction.Policy, d
 			return true, err
 		}
 	}
-	m := newMerge(run, v.history.end, cut.expired)
+	m, err := loadMerge(r, run, v.history.end, cut.expired)
+	if err != nil {
+		return true, err
+	}
 	m.group = group
 	return true, c.rewrite(v, cut, m, defaults)
 }

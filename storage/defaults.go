@@ -3,6 +3,7 @@ package storage
 import (
 	"skein/catalog"
 	"skein/columnar"
+"skein/storage/internal/chunks"
 )
 
 // columnDefaults caches the value that each column has in rows written before the column was added.
@@ -17,6 +18,11 @@ type columnDefaults struct {
 func (s *Store) defaultsOf(table *catalog.Table) *columnDefaults {
 	n := len(table.Columns)
 	return &columnDefaults{store: s, table: table, asked: make([]bool, n), failed: make([]bool, n), values: make([]*columnar.Vector, n)}
+}
+
+// reader returns a reader of a view that uses the defaults that known has found.
+func (d *columnDefaults) reader(v *view) *chunks.Reader {
+	return d.store.reader(d.table, v).WithDefaults(func(column int) *columnar.Vector { return d.values[column] })
 }
 
 // known reports whether a column's default is available. A failure is logged, and prevents merges that need the

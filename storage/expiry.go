@@ -31,6 +31,13 @@ type cutoffs struct {
 	table *catalog.Table
 	// columns is the oldest timestamp at which reads need only the columns of table.
 	columns uint64
+// sortBelow is the row id from which no sorting merge starts. It lets a VACUUM end under steady writes.
+sortBelow uint64
+}
+
+// limitTo lowers the timestamps to those of later cutoffs, which a longer retention or a hold may have lowered.
+func (c *cutoffs) limitTo(later *cutoffs) {
+	c.moved, c.expired, c.times = min(c.moved, later.moved), min(c.expired, later.expired), min(c.times, later.times)
 }
 
 // horizonAfterRewrite returns the oldest readable timestamp once the segments have lost their expired columns.
@@ -57,7 +64,7 @@ type expiry struct {
 // cutoffs returns false while the retention of the tablet's table is unknown.
 func (e *expiry) cutoffs(table *catalog.Table) (c cutoffs, known bool) {
 	opts, now := &e.store.opts, e.store.opts.Now()
-	c.table = table
+	c.table, c.sortBelow = table, math.MaxUint64
 	r, known := e.store.retentionOf(c.table)
 	if !known {
 		return c, false

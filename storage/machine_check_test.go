@@ -148,6 +148,7 @@ func (mc *machine) query(rt *rapid.T) (keep func(modelRow) bool, where []Predica
 func (mc *machine) check(rt *rapid.T) {
 	mc.steps++
 	mc.compareChecksums(rt)
+mc.checkSorting(rt)
 	ts := mc.m.latest + 2*modelTick
 	if back := rapid.Uint64Range(0, 30).Draw(rt, "back") * modelTick; back < ts {
 		ts -= back

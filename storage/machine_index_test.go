@@ -20,10 +20,13 @@ import (
 type modelIndexing struct {
 	step   *indexStep // has run, and is not installed yet
 	failed error
-	paths  map[string]int
+modelPaths
 }
 
-func (x *modelIndexing) count(path string, taken bool) {
+// modelPaths counts how often the model has taken each path.
+type modelPaths struct{ paths map[string]int }
+
+func (x *modelPaths) count(path string, taken bool) {
 	if x.paths == nil {
 		x.paths = map[string]int{}
 	}
@@ -34,9 +37,9 @@ func (x *modelIndexing) count(path string, taken bool) {
 	x.paths[path] = n
 }
 
-func (x *modelIndexing) expectAllPaths(t *testing.T) {
+func (x *modelPaths) expectAllPaths(t *testing.T) {
 	if t.Log(x.paths); len(x.paths) == 0 || slices.Contains(slices.Collect(maps.Values(x.paths)), 0) {
-		t.Error("the indexer has not taken all paths")
+		t.Error("the model has not taken all paths")
 	}
 }
 

@@ -54,7 +54,8 @@ func (mc *machine) patch(rt *rapid.T) {
 		}
 		pieces = append(pieces, full...)
 	}
-	pieces = append(pieces, b.Shrink(0)...)
+	// The rows of sorted runs become no patch, and are only deleted here.
+	pieces = slices.DeleteFunc(append(pieces, b.Shrink(0)...), func(p *PatchPiece) bool { return !p.Encodable() })
 
 	if rapid.IntRange(0, 4).Draw(rt, "conflict") == 0 {
 		mc.update(rt)

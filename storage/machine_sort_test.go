@@ -10,6 +10,9 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/threshold"
+"skein/internal/testing/testtier"
+"skein/storage/internal/encoding"
+"skein/storage/internal/manifest"
 )
 
 // TestSortKeysAgainstModel checks the invariants of docs/internals/sorting.md. The smallest thresholds give runs many members.
@@ -17,7 +20,9 @@ func TestSortKeysAgainstModel(t *testing.T) {
 	t.Run("usual", func(t *testing.T) { checkModel(t, modelChecks/8, (*machine).withSorting) })
 	t.Run("smallest", func(t *testing.T) {
 		t.Cleanup(threshold.Shrink())
-		checkModel(t, modelChecks/3, (*machine).withSorting)
+		if mc := checkModel(t, modelChecks/3, (*machine).withSorting); !testtier.Reduced(t) {
+mc.sortPaths.expectAllPaths(t)
+}
 	})
 }
 
@@ -99,6 +104,32 @@ func (mc *machine) vacuum(rt *rapid.T, tab *Tablet) {
 	}
 	if !slices.Equal(after[0].manifest, after[1].manifest) {
 		rt.Fatal("a second VACUUM has changed the segments")
+	}
+sorts := tab.Table().HasSortKey() && tab.store.format() == encoding.Blocked
+blocked := slices.ContainsFunc(after[0].manifest, func(s *manifest.Entry) bool { return s.Dropped != 0 })
+if rows, _ := tab.Sortedness(); sorts && !blocked && rows != tab.Rows() {
+rt.Fatalf("VACUUM has sorted %d of %d rows", rows, tab.Rows())
+}
+}
+
+// checkSorting checks the order of the runs, and counts the states that the model has reached.
+func (mc *machine) checkSorting(rt *rapid.T) {
+	count := mc.sortPaths.count
+	for _, tab := range mc.replicas() {
+		expectRecordedOrder(rt, tab)
+		v := tab.views.current()
+		has := func(f func(*manifest.Entry) bool) bool { return slices.ContainsFunc(v.manifest, f) }
+		merges := func(f func(*sortingMerge) bool) bool { return slices.ContainsFunc(tab.compactor.sorter.merges, f) }
+		count("many members", has(func(s *manifest.Entry) bool { return s.Member != nil && s.Member.Number > 8 }))
+		count("windows", has(func(s *manifest.Entry) bool { return s.Member != nil && s.Order.Window != 0 }))
+		count("plain in order", has(func(s *manifest.Entry) bool { return s.Member == nil && s.Order != nil }))
+		count("rewritten member", has(func(s *manifest.Entry) bool { return s.Member != nil && s.ID > s.Run().ID }))
+		count("temporary runs", merges(func(m *sortingMerge) bool { return m.temporary.stored.segments != nil }))
+		count("history in a merge", merges(func(m *sortingMerge) bool { return m.history != nil }))
+		count("delete during a merge", merges(func(m *sortingMerge) bool {
+			at, current := locateInputs(v.manifest, m.inputs)
+			return current && !slices.Equal(m.inputs, v.manifest[at:at+len(m.inputs)])
+		}))
 	}
 }
 

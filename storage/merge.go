@@ -9,34 +9,40 @@ import (
 	"skein/columnar"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/compaction"
-	"skein/storage/internal/disk"
+	"skein/storage/internal/encoding"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
 )
 
 // merge rewrites a run of adjacent segments as one segment, and moves their deleted rows to history segments.
+// A member of a sorted run is rewritten alone.
 type merge struct {
 	run         []*manifest.Entry
 	group       []*manifest.HistorySegment // set if run consists of history segments
 	keep        [][]int32                  // the rows that remain, by segment; nil for all
 	rows        int
 	historyRows []historyRow
-	horizon     uint64 // reads below it would miss discarded rows
-	times       uint64 // see cutoffs
+	horizon     uint64          // reads below it would miss discarded rows
+	times       uint64          // see cutoffs
+	order       *manifest.Order // of the rows, if that is known
 
 	memory *compaction.Reservation // for the decoded input
 
 	segment  *segment.Segment // nil when no rows remain
+	member   *manifest.Entry  // of segment, if it replaces a member
 	id       uint64           // of segment
 	archived []newHistorySegment
 	bytes    int // of all new segments
 }
 
 // newMerge plans a merge. Rows deleted at or before moved leave the segment, and those deleted at or before expired are
-// discarded.
+// discarded. Members of sorted runs must be loaded.
 func newMerge(run []*manifest.Entry, moved, expired uint64) *merge {
 	m := &merge{run: run, keep: make([][]int32, len(run))}
+	if len(run) == 1 {
+		m.order = run[0].Order
+	}
 	for i, s := range run {
 		switch {
 		case s.Dropped != 0 && s.Dropped <= expired:
@@ -50,6 +56,17 @@ func newMerge(run []*manifest.Entry, moved, expired uint64) *merge {
 		}
 	}
 	return m
+}
+
+// loadMerge is newMerge for any segments.
+func loadMerge(r *chunks.Reader, run []*manifest.Entry, moved, expired uint64) (_ *merge, err error) {
+	loaded := make([]*manifest.Entry, len(run))
+	for i, s := range run {
+		if loaded[i], err = s.Load(r, 0, s.Meta.Rows); err != nil {
+			return nil, err
+		}
+	}
+	return newMerge(loaded, moved, expired), nil
 }
 
 // mayHaveInvisibleRows reports whether a row may have been deleted at its own commit timestamp, so that no read sees
@@ -93,24 +110,26 @@ func (c *compactor) rewrite(v *view, cut *cutoffs, m *merge, defaults *columnDef
 		} else if err != nil {
 			return err
 		}
-		defer t.store.unwritten.Add(-int64(m.bytes))
-		if err := t.store.db.AdmitRewrite(t.store.unwritten.Add(int64(m.bytes))); err != nil {
-			return err
-		}
 		m.horizon = max(m.horizon, cut.horizonAfterRewrite(m.run...))
 	}
 	t.store.opts.fault(kv.FaultMerged)
-	var unstored error
-	err := t.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
-		at, current := m.locate(a.st.manifest)
+	output := unreferenced{tablet: t, instance: v.instance}
+	defer output.discard()
+	if err := m.store(&output); errors.Is(err, errNoSwitch) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return t.switchSegments(v, func(a *applier, next *segmentSet) (err error) {
+		at, current := locateInputs(a.st.manifest, m.run)
 		if m.group == nil && !current {
 			return errNoSwitch
 		}
-		if unstored = a.storeParts(m); unstored != nil {
-			return errNoSwitch
-		}
+		output.keep()
 		if next.horizon = max(next.horizon, m.horizon); m.group == nil {
-			if err := a.replace(m, at, next); err != nil {
+			merged, forgotten := m.entries(a.st.manifest[at : at+len(m.run)])
+			next.horizon = max(next.horizon, forgotten)
+			if err := a.replace(at, len(m.run), merged, next); err != nil {
 				return err
 			}
 		}
@@ -121,46 +140,24 @@ func (c *compactor) rewrite(v *view, cut *cutoffs, m *merge, defaults *columnDef
 		next.history, err = a.changeHistory(m.group, added)
 		return err
 	})
-	return errors.Join(err, unstored)
 }
 
-// locate finds the run in a manifest. It returns false if the run was truncated meanwhile.
-func (m *merge) locate(entries []*manifest.Entry) (at int, current bool) {
-	at = sort.Search(len(entries), func(i int) bool { return entries[i].FirstRow >= m.run[0].FirstRow })
-	return at, slices.EqualFunc(entries[at:min(at+len(m.run), len(entries))], m.run,
+// locateInputs finds the inputs of a merge in a manifest. It returns false if one was truncated or removed meanwhile.
+func locateInputs(entries, inputs []*manifest.Entry) (at int, current bool) {
+	at = sort.Search(len(entries), func(i int) bool { return entries[i].Key() >= inputs[0].Key() })
+	return at, slices.EqualFunc(entries[at:min(at+len(inputs), len(entries))], inputs,
 		func(now, then *manifest.Entry) bool { return now.ID == then.ID && now.Dropped == then.Dropped })
 }
 
-// storeParts assigns ids to a merge's new segments, and writes their parts before the applier's batch. Nothing
-// references the parts yet, so a full disk or a crash leaves only orphans.
-func (a *applier) storeParts(m *merge) (err error) {
-	batch := a.t.store.db.NewBulkBatch()
-	defer batch.Discard()
-	var stored []obsoleteSegment
-	store := func(s *segment.Segment) (id uint64) {
-		a.st.local++
-		id = localSegment | a.st.local
-		stored = append(stored, obsoleteSegment{id: id, parts: len(s.Parts())})
-		for p, part := range s.Parts() {
-			if err == nil {
-				err = batch.Set(a.st.space.Key(chunks.PartKey(id, p)), part)
-			}
-		}
-		return id
-	}
+// store writes the parts of the new segments, and assigns their ids.
+func (m *merge) store(output *unreferenced) (err error) {
 	if m.segment != nil {
-		m.id = store(m.segment)
+		m.id, err = output.store(m.segment.Parts())
 	}
-	for _, past := range m.archived {
-		past.entry.ID = store(past.segment)
+	for i := 0; i < len(m.archived) && err == nil; i++ {
+		m.archived[i].entry.ID, err = output.store(m.archived[i].segment.Parts())
 	}
-	if err == nil {
-		err = batch.Commit()
-	}
-	if err != nil {
-		a.t.views.markObsolete(a.st.obsoleteData(stored))
-	}
-	return disk.WrapError(err, "writing tablet %d", a.t.id)
+	return err
 }
 
 // errMergeTooLarge says that a run decodes to more than mergeBytes. The sizes
@@ -171,9 +168,9 @@ var errMergeTooLarge = errors.New("the segments are too large to merge")
 // cache, because the input chunks are about to become obsolete.
 func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaults *columnDefaults) (err error) {
 	t := c.tablet
-	r := t.store.reader(table, v).WithDefaults(func(column int) *columnar.Vector { return defaults.values[column] })
+	r := defaults.reader(v)
 	present, ordinals := presentColumns(table, m.run)
-	hasHistory, decoded := make([]bool, len(m.run)), make([][]*columnar.Vector, len(m.run))
+	hasHistory, decoded := make([]bool, len(m.run)), make([]columnar.Batch, len(m.run))
 	for _, row := range m.historyRows {
 		hasHistory[row.source] = true
 	}
@@ -185,14 +182,11 @@ func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaul
 			continue
 		}
 		t.store.yield()
-		if decoded[i], err = r.DecodeColumns(seg.ID, seg.Meta, ordinals); err != nil {
+		decoded[i].Len = seg.Meta.Rows
+		if decoded[i].Cols, err = r.DecodeColumns(seg.ID, seg.Meta, ordinals); err != nil {
 			return err
 		}
-		var size int64
-		for _, col := range decoded[i] {
-			size += flatSize(col)
-		}
-		seg.Meta.DecodedBytes.Store(max(size, seg.Meta.DecodedBytes.Load()))
+		size := noteDecoded(seg.Meta, decoded[i].Cols)
 		if total += size; total > t.store.opts.mergeBytes() && len(m.run) > 1 {
 			return errMergeTooLarge
 		}
@@ -200,11 +194,11 @@ func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaul
 			kept += size
 		}
 		if remains {
-			batches = append(batches, &columnar.Batch{Len: seg.Meta.Rows, Cols: decoded[i], Sel: m.keep[i]})
+			batches = append(batches, &columnar.Batch{Len: seg.Meta.Rows, Cols: decoded[i].Cols, Sel: m.keep[i]})
 		}
 	}
 	m.memory.Shrink(total)
-	if m.archived, err = t.store.encodeHistory(present, m, decoded); err != nil {
+	if m.archived, err = t.store.encodeHistory(present, m.historyRows, decoded); err != nil {
 		return err
 	}
 	for _, past := range m.archived {
@@ -213,10 +207,31 @@ func (c *compactor) encodeMerged(v *view, table *catalog.Table, m *merge, defaul
 	if m.rows == 0 {
 		return nil
 	}
-	if m.segment, err = segment.EncodeYielding(t.store.format(), present, batches, t.store.yield); err == nil {
+	if m.run[0].Member != nil {
+		err = m.encodeMember(present, batches, t.store.yield)
+	} else {
+		m.segment, err = segment.EncodeYielding(t.store.format(), present, batches, t.store.yield)
+	}
+	if err == nil {
 		m.bytes += m.segment.Bytes()
 		segment.MetaOf(m.segment).DecodedBytes.Store(kept)
 	}
+	return err
+}
+
+// encodeMember encodes the remaining rows of a member with their ids. A sorted run proves that the upgrade is finalized,
+// even if it came in a Raft snapshot before this worker has learned that.
+func (m *merge) encodeMember(table *catalog.Table, batches []*columnar.Batch, yield func()) error {
+	encoded, err := segment.EncodeYielding(encoding.Blocked, table, batches, yield)
+	if err != nil {
+		return err
+	}
+	old := m.run[0]
+	ids := old.AppendRowIDs(nil, 0, old.Meta.Rows)
+	for i, row := range m.keep[0] {
+		ids[i] = ids[row]
+	}
+	m.member, m.segment, err = old.Rewritten(encoded, m.keep[0], ids[:m.rows])
 	return err
 }
 
@@ -242,56 +257,71 @@ func presentColumns(table *catalog.Table, run []*manifest.Entry) (*catalog.Table
 	return &present, ordinals
 }
 
-// replace substitutes the merged segment for its inputs in the manifest. It reads the current entries, so tombstones
-// that were added during the merge are carried over.
-func (a *applier) replace(m *merge, at int, next *segmentSet) error {
-	st := a.st
-	run := st.manifest[at : at+len(m.run)]
-	for _, s := range run {
-		if err := a.delete(manifestKey(s.FirstRow)); err != nil {
+// replace substitutes new entries for n adjacent ones of the manifest.
+func (a *applier) replace(at, n int, entries []*manifest.Entry, next *segmentSet) error {
+	for _, s := range next.manifest[at : at+n] {
+		if err := a.delete(manifestKey(s.Key())); err != nil {
 			return err
 		}
 		a.obsolete = append(a.obsolete, obsoleteSegment{id: s.ID, parts: s.Meta.Parts, meta: s.Meta, deletes: s.Deletes})
 		next.keys = next.keys.Remove(s)
 	}
-	var merged []*manifest.Entry
-	if m.segment != nil {
-		ref, forgotten, err := a.writeMerged(m, run)
-		if err != nil {
+	for _, s := range entries {
+		if s.Deletes != nil {
+			if err := a.set(deletesKey(s.ID), s.Deletes.Encode()); err != nil {
+				return err
+			}
+		}
+		if err := a.set(manifestKey(s.Key()), s.Encode()); err != nil {
 			return err
 		}
-		merged, next.keys, next.horizon = []*manifest.Entry{ref}, next.keys.Add(ref), max(next.horizon, forgotten)
+		next.keys = next.keys.Add(s)
 	}
-	next.manifest = slices.Concat(st.manifest[:at], merged, st.manifest[at+len(run):])
+	next.manifest = slices.Concat(next.manifest[:at], entries, next.manifest[at+n:])
 	return nil
 }
 
-// writeMerged writes the records of the merged segment. It also returns the horizon that coalescing old commit
-// timestamps requires.
-func (a *applier) writeMerged(m *merge, run []*manifest.Entry) (*manifest.Entry, uint64, error) {
-	times, ids, marks := m.rowDetails(run)
-	runs, forgotten := coalesceRuns(times, m.times)
-	ref := manifest.NewEntry(m.id, segment.MetaOf(m.segment), ids[0].ID, runs)
-	if len(ids) > 1 {
-		ref.RowIDs = manifest.NewRowIDs(ids)
+// entries returns the entry of the merged segment, if there is one. It takes the current entries of the inputs, so tombstones
+// that were added during the merge are carried over. It also returns the horizon that coalescing old commit timestamps requires.
+func (m *merge) entries(run []*manifest.Entry) (_ []*manifest.Entry, horizon uint64) {
+	if m.segment == nil {
+		return nil, 0
 	}
-	ref.Deletes = manifest.NewDeleteBitmap(m.rows, marks)
-	manifest.AssertMerged(run, ref, forgotten)
-	if ref.Deletes != nil {
-		if err := a.set(deletesKey(ref.ID), ref.Deletes.Encode()); err != nil {
-			return nil, 0, err
-		}
+	deletes := manifest.NewDeleteBitmap(m.rows, m.tombstones(run))
+	if m.member != nil {
+		m.member.ID, m.member.Deletes = m.id, deletes
+		return []*manifest.Entry{m.member}, 0
 	}
-	return ref, forgotten, a.set(manifestKey(ref.FirstRow), ref.Encode())
+	var (
+		times []manifest.CommitRun
+		ids   []manifest.IDRun
+		base  uint32
+	)
+	for i, s := range run {
+		times, ids = appendDetails(times, ids, s, m.keep[i], base)
+		base += m.remainingRows(i)
+	}
+	times, horizon = coalesceRuns(times, m.times)
+	merged := manifest.NewEntry(m.id, segment.MetaOf(m.segment), ids[0].ID, times)
+	if merged.Order, merged.Deletes = m.order, deletes; len(ids) > 1 {
+		merged.RowIDs = manifest.NewRowIDs(ids)
+	}
+	manifest.AssertMerged(run, merged, horizon)
+	return []*manifest.Entry{merged}, horizon
 }
 
-// rowDetails returns the commit timestamps, ids and tombstones of the remaining rows, by their positions in the merged
-// segment.
-func (m *merge) rowDetails(run []*manifest.Entry) (times []manifest.CommitRun, ids []manifest.IDRun, marks []manifest.Tombstone) {
+func (m *merge) remainingRows(source int) uint32 {
+	if keep := m.keep[source]; keep != nil {
+		return uint32(len(keep))
+	}
+	return uint32(m.run[source].Meta.Rows)
+}
+
+// tombstones returns those of the remaining rows, by their positions in the merged segment.
+func (m *merge) tombstones(run []*manifest.Entry) (marks []manifest.Tombstone) {
 	base := uint32(0)
 	for i, s := range run {
 		keep := m.keep[i]
-		times, ids = appendDetails(times, ids, s, keep, base)
 		next := 0
 		s.Deletes.Each(func(d manifest.Tombstone) {
 			if keep == nil {
@@ -305,13 +335,9 @@ func (m *merge) rowDetails(run []*manifest.Entry) (times []manifest.CommitRun, i
 				marks = append(marks, manifest.Tombstone{Row: base + uint32(next), TS: d.TS})
 			}
 		})
-		if keep == nil {
-			base += uint32(s.Meta.Rows)
-		} else {
-			base += uint32(len(keep))
-		}
+		base += m.remainingRows(i)
 	}
-	return times, ids, marks
+	return marks
 }
 
 // appendDetails appends the commit runs and id runs of a segment's rows, or only of keep if it is not nil. The rows are

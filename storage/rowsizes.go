@@ -90,3 +90,18 @@ func weighColumn(w *segment.Garbage, v *columnar.Vector, encoded uint32, deletes
 	scale := float64(encoded) / float64(max(flatSize(v), 1))
 	w.Bytes, w.MaxRowBytes = w.Bytes+float64(dead)*scale, w.MaxRowBytes+float64(widest)*scale
 }
+
+// flatPrefix is the flatSize of the first rows of several columns.
+func flatPrefix(columns []*columnar.Vector, rows int) (size int64) {
+	for _, v := range columns {
+		size += flatRange(v, 0, rows)
+	}
+	return size
+}
+
+// noteDecoded returns the flatSize of whole columns of a segment, and records it for the choice of later merges.
+func noteDecoded(m *segment.Meta, columns []*columnar.Vector) int64 {
+	size := flatPrefix(columns, m.Rows)
+	m.DecodedBytes.Store(max(size, m.DecodedBytes.Load()))
+	return size
+}

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"math"
 	"slices"
 
 	"skein/storage/internal/manifest"
@@ -30,25 +31,49 @@ func coalesceRuns(runs []manifest.CommitRun, old uint64) (out []manifest.CommitR
 	return out, horizon
 }
 
-// worthTrimming reports whether a segment has many commit runs, about half of them old. It assumes that runs are
-// roughly in timestamp order.
-func worthTrimming(s *manifest.Entry, old uint64) bool {
-	return len(s.Commits) > longRuns && middleCommit(s) <= old
+// trimmableAt returns the timestamp by which about half of the commit runs of a segment or its sorted run are old. It
+// assumes that they are roughly in timestamp order. It returns the greatest timestamp if they are few.
+func trimmableAt(s *manifest.Entry) uint64 {
+	switch run := s.Run(); {
+	case run != nil && len(run.Commits) > longRuns:
+		return run.Commits[len(run.Commits)/2].TS
+	case len(s.Commits) > longRuns:
+		return s.Commits[len(s.Commits)/2].TS
+	}
+	return math.MaxUint64
 }
 
-func middleCommit(s *manifest.Entry) uint64 { return s.Commits[len(s.Commits)/2].TS }
+// trimSortedRun is trimRuns for the members of one sorted run, which it replaces in place.
+func trimSortedRun(members []*manifest.Entry, old uint64) (horizon uint64, changed bool) {
+	run := members[0].Run()
+	commits, horizon := manifest.CoalesceByID(run.Commits, old)
+	if len(commits) > len(run.Commits)/2 {
+		return 0, false
+	}
+	run = run.WithCommits(commits)
+	for i, s := range members {
+		members[i] = s.InRun(run)
+	}
+	return horizon, true
+}
 
 // trimRuns coalesces the old commit runs of segments that have many, and rewrites their manifest records.
 func (c *compactor) trimRuns(old uint64) error {
 	v := c.tablet.views.current()
-	if !slices.ContainsFunc(v.manifest, func(s *manifest.Entry) bool { return worthTrimming(s, old) }) {
+	if !slices.ContainsFunc(v.manifest, func(s *manifest.Entry) bool { return trimmableAt(s) <= old }) {
 		return nil
 	}
 	return c.tablet.switchSegments(v, func(a *applier, next *segmentSet) error {
 		next.manifest = slices.Clone(next.manifest)
 		changed := false
-		for i, s := range next.manifest {
-			if !worthTrimming(s, old) {
+		for i, end := range manifest.Groups(a.st.manifest) {
+			s := next.manifest[i]
+			if trimmableAt(s) > old {
+				continue
+			}
+			if s.Member != nil {
+				horizon, trimmed := trimSortedRun(next.manifest[i:end], old)
+				changed, next.horizon = changed || trimmed, max(next.horizon, horizon)
 				continue
 			}
 			runs, horizon := coalesceRuns(s.Commits, old)
@@ -57,9 +82,9 @@ func (c *compactor) trimRuns(old uint64) error {
 			}
 			changed, next.horizon = true, max(next.horizon, horizon)
 			ref := manifest.NewEntry(s.ID, s.Meta, s.FirstRow, runs)
-			ref.RowIDs, ref.Dropped, ref.Deletes = s.RowIDs, s.Dropped, s.Deletes
+			ref.RowIDs, ref.Dropped, ref.Deletes, ref.Order = s.RowIDs, s.Dropped, s.Deletes, s.Order
 			next.manifest[i] = ref
-			if err := a.set(manifestKey(s.FirstRow), ref.Encode()); err != nil {
+			if err := a.set(manifestKey(s.Key()), ref.Encode()); err != nil {
 				return err
 			}
 		}

@@ -60,9 +60,7 @@ func newSettled(inputs turnInputs, v *view, cut *cutoffs) settled {
 		if seg.Deletes != nil && seg.LastDelete() > cut.moved {
 			s.moved = min(s.moved, max(seg.Deletes.MinTS, cut.moved+1))
 		}
-		if len(seg.Commits) > longRuns {
-			s.times = min(s.times, max(middleCommit(seg), cut.times+1))
-		}
+		s.times = min(s.times, max(trimmableAt(seg), cut.times+1))
 	}
 	for _, h := range v.history.segments {
 		s.expired = min(s.expired, h.Deleted[min(h.SharesDeleted(cut.expired)+1, manifest.Shares)])

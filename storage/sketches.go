@@ -2,7 +2,6 @@ package storage
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -78,7 +77,7 @@ func (s *Snapshot) sketched() map[int]sketchedColumn {
 			continue
 		default:
 			reads--
-			_, err = k.addRows(r, table, newMerge([]*manifest.Entry{seg}, math.MaxUint64, math.MaxUint64))
+			_, err = k.addRows(r, table, seg)
 		}
 		if err != nil {
 			// The planner does without; a scan will report damaged data.

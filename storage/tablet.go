@@ -60,7 +60,7 @@ func newTablet(s *Store, table *catalog.Table, id catalog.TabletID) (*Tablet, er
 		return nil, err
 	}
 	t := &Tablet{store: s, id: id}
-	t.expiry.store, t.compactor.tablet, t.indexer.tablet = s, t, t
+	t.expiry.store, t.compactor.tablet, t.compactor.sorter.tablet, t.indexer.tablet = s, t, t, t
 	t.table.Store(table)
 	t.expiry.wrote()
 	if t.state, err = t.load(sp); err != nil {
@@ -101,7 +101,9 @@ func (t *Tablet) SetTable(table *catalog.Table) error {
 	if t.table.Store(table); table.Version != old.Version && len(table.Indexes)+len(old.Indexes) > 0 {
 		t.store.scheduleCompaction(t.id)
 		t.indexer.wake()
-	}
+	} else if !slices.Equal(table.SortKey, old.SortKey) {
+t.store.scheduleCompaction(t.id)
+}
 	return nil
 }
 

@@ -17,7 +17,7 @@ var order = strings.Fields(`
 	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
 	storage/internal/kv storage/internal/records storage/internal/chunks storage/internal/patch
 	storage/internal/hashrun storage/internal/keysearch storage/internal/hashindex
-	storage/internal/scan storage/internal/compaction storage/internal/rowsum storage
+	storage/internal/scan storage/internal/sortmerge storage/internal/compaction storage/internal/rowsum storage
 
 	consensus/placement consensus/internal/syncutil consensus/internal/raftlogger consensus/internal/groupcommit consensus/internal/nodehost consensus/internal/raftdir consensus/internal/datadir
 	consensus/internal/generation consensus/internal/logcheck consensus/internal/sleep consensus/internal/ledger consensus/internal/checker

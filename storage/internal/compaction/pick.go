@@ -1,6 +1,8 @@
 package compaction
 
 import (
+"time"
+
 	"skein/catalog"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -37,6 +39,27 @@ type Policy struct {
 	Upgrades bool
 	// KnowsDefault reports whether a column has a known value in older segments.
 	KnowsDefault func(column int) bool
+
+	// Target is the order that the segments should have. The remaining fields matter only if there is one.
+	Target Target
+	// MemberRows is the size of a full member of a sorted run.
+	MemberRows int
+	// Room is the disk space that one sorting merge may take.
+	Room int64
+	// FreshFrom is the first row id that was written since the tablet was last quiet. The runs from there on are worth one
+	// merge whatever their sizes, so that a load ends in few runs.
+	FreshFrom uint64
+	// Busy has the ids of the segments that sorting merges are replacing.
+	Busy map[uint64]bool
+	// Now is the time from which the ttl counts back. It is zero if the disk is too full to wait for rows to expire.
+	Now time.Time
+}
+
+// Take adds segments to Busy.
+func (p *Policy) Take(segments []*manifest.Entry) {
+	for _, s := range segments {
+		p.Busy[s.ID] = true
+	}
 }
 
 // Pick returns disjoint runs of adjacent segments, or nil. Each run is to become one segment.
@@ -131,7 +154,11 @@ func (p *picker) pick() [][]*manifest.Entry {
 	if runs = append(runs, p.heavyRuns(rows, taken)...); runs != nil {
 		return runs
 	}
-	for class := sizeClassRatio * sizeClassRatio; class <= segment.MaxRows/2; class *= sizeClassRatio {
+largest := segment.MaxRows/2
+if p.Target.Order != nil {
+largest = segment.BlockRows/sizeClassRatio // Larger ones are merged when they are sorted.
+}
+	for class := sizeClassRatio * sizeClassRatio; class <= largest; class *= sizeClassRatio {
 		if runs := p.ofClass(class, rows, taken); runs != nil {
 			return runs
 		}
@@ -144,7 +171,7 @@ func (p *picker) pick() [][]*manifest.Entry {
 
 // heavyRuns returns runs of adjacent segments that are not yet taken and have enough garbage for a rewrite.
 func (p *picker) heavyRuns(rows []int, taken []bool) (runs [][]*manifest.Entry) {
-	heavy := func(i int) bool { return !taken[i] && p.heavy(p.manifest[i], rows[i]) }
+	heavy := func(i int) bool { return !taken[i] && p.heavy(p.manifest[i], rows[i]) && !p.leavesSoon(p.manifest[i]) }
 	for i := 0; i < len(p.manifest); {
 		if !heavy(i) {
 			i++
@@ -206,7 +233,7 @@ func (p *picker) pickIdle(rows []int) (runs [][]*manifest.Entry) {
 		return runs
 	}
 	for i, s := range p.manifest {
-		if gone := s.Meta.Rows - rows[i]; gone > 0 && gone >= s.Meta.Rows/idleDeadShare {
+		if gone := s.Meta.Rows - rows[i]; gone > 0 && gone >= s.Meta.Rows/idleDeadShare && !p.leavesSoon(s) {
 			runs = append(runs, p.manifest[i:i+1:i+1])
 		}
 	}
@@ -225,9 +252,20 @@ func (p *picker) heavy(s *manifest.Entry, remain int) bool {
 		(s.Dropped == 0 && (p.droppedBytes(s.Meta)+int(s.Meta.Garbage.Bytes))*DeadShare > s.Meta.ChunkBytes)
 }
 
-// mergeable reports whether two segments can be merged. A dropped segment is removed separately.
+// leavesSoon reports whether a sorting merge or the ttl will remove a segment, so that its rewrite would be wasted.
+func (p *picker) leavesSoon(s *manifest.Entry) bool {
+	return p.Busy[s.ID] || !p.Force && !p.Now.IsZero() && p.Target.expiresSoon(s, p.Now)
+}
+
+// mergeable reports whether two segments can be merged.
 func (p *picker) mergeable(a, b *manifest.Entry) bool {
-	return a.Dropped == 0 && b.Dropped == 0 && p.compatible(a.Meta, b.Meta)
+	return !p.standsAlone(a) && !p.standsAlone(b) && p.compatible(a.Meta, b.Meta)
+}
+
+// standsAlone reports whether a segment is dropped, or is one that only a sorting merge may join to others.
+func (p *picker) standsAlone(s *manifest.Entry) bool {
+	sorted := s.Member != nil || p.Target.Accepts(s.Order)
+	return s.Dropped != 0 || sorted || p.Busy[s.ID]
 }
 
 // compatible reports whether the default of each column that only one of two segments has is known.

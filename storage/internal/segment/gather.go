@@ -7,9 +7,11 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/coltype"
 	"skein/sqlstate"
+	"skein/storage/internal/encoding"
 )
 
 // gatherVectors copies the selected rows of one column of all batches into one
@@ -107,4 +109,29 @@ func concatValid(out *columnar.Vector, batches []*columnar.Batch, c int) {
 		}
 		at += b.Len
 	}
+}
+
+// Concat returns the values of several vectors as one flat vector.
+func Concat(dt arrow.DataType, vectors []*columnar.Vector) (*columnar.Vector, error) {
+	batches, rows := make([]*columnar.Batch, len(vectors)), 0
+	for i, v := range vectors {
+		flat, err := v.Flatten()
+		if err != nil || len(vectors) == 1 {
+			return flat, err
+		}
+		batches[i], rows = &columnar.Batch{Len: v.Len, Cols: []*columnar.Vector{flat}}, rows+v.Len
+	}
+	return gatherVectors(dt, batches, 0, rows, new(columnar.Vector))
+}
+
+// EncodeSelected encodes the rows sel of flat columns in that order, in the newest format. It calls yield between its steps.
+func EncodeSelected(table *catalog.Table, columns []*columnar.Vector, sel []int32, yield func()) (*Segment, error) {
+	return encodeSegment(encoding.Blocked, table, len(sel), yield, func(c int, buffers *columnar.Vector) (flat, _ *columnar.Vector, _ error) {
+		yield()
+		flat = columnar.Gather(columns[c], sel, &columnar.Vector{Data: buffers.Data, Offsets: buffers.Offsets})
+		if cap(flat.Data) > cap(buffers.Data) {
+			buffers.Data = flat.Data
+		}
+		return flat, nil, nil
+	})
 }

@@ -83,3 +83,43 @@ func keyPrefix(key []byte) uint64 {
 	copy(b[:], key)
 	return binary.BigEndian.Uint64(b[:])
 }
+
+// SortDistinct returns the numbers below n in the order of their keys, which must all differ. It calls yield between its steps.
+func SortDistinct(n int, key func(row int) []byte, yield func()) []int32 {
+	rows := make([]prefixedRow, n)
+	for i := range rows {
+		rows[i].row = int32(i)
+	}
+	sortFrom(0, rows, key, yield)
+	perm := make([]int32, n)
+	for i, r := range rows {
+		perm[i] = r.row
+	}
+	return perm
+}
+
+// sortFrom sorts rows whose keys are equal up to an offset, by eight bytes at a time.
+func sortFrom(offset int, rows []prefixedRow, key func(row int) []byte, yield func()) {
+	const leastRadixRows, longestRadixKey = 128, 256
+	byKey := func(a, b prefixedRow) int { return bytes.Compare(key(int(a.row)), key(int(b.row))) }
+	if slices.IsSortedFunc(rows, byKey) {
+		return
+	}
+	if len(rows) < leastRadixRows || offset >= longestRadixKey {
+		slices.SortFunc(rows, byKey)
+		return
+	}
+	for i := range rows {
+		var word [8]byte
+		k := key(int(rows[i].row))
+		copy(word[:], k[min(offset, len(k)):])
+		rows[i].prefix = binary.BigEndian.Uint64(word[:])
+	}
+	copy(rows, sortByPrefix(rows, yield))
+	for from, to := 0, 0; from < len(rows); from = to {
+		for to < len(rows) && rows[to].prefix == rows[from].prefix {
+			to++
+		}
+		sortFrom(offset+8, rows[from:to], key, yield)
+	}
+}

@@ -1,0 +1,196 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+	"sort"
+	"time"
+
+	"skein/storage/internal/compaction"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/kv"
+	"skein/storage/internal/manifest"
+)
+
+const (
+	// A sorting merge may take 1/roomShare of the spare disk space, and all long ones together twice that.
+	roomShare = 4
+	// retryPause keeps a long merge that has failed from being repeated after each commit.
+	retryPause = time.Minute
+)
+
+// sorter starts and advances the sorting merges of a tablet. Each takes one step per turn, so a long merge delays neither
+// the tablet's other work nor other tablets. It is guarded by compactor.mu. See docs/internals/sorting.md.
+type sorter struct {
+	tablet *Tablet
+	merges []*sortingMerge // with disjoint inputs
+
+	instance  uint64          // of the state that merges and freshFrom belong to
+	order     *manifest.Order // likewise
+	freshFrom uint64          // see compaction.Policy
+	retryAt   time.Time
+
+	// These describe the last turn.
+	worked  bool // a merge has taken a step; in a VACUUM, one with rows that it must sort
+	refused bool // a merge waits for the end of another
+	limited bool // a lack of space or a failure may have hidden work
+}
+
+// Sortedness returns the number of live rows that are in the order of the table's sort key, and the number of their sorted runs.
+func (t *Tablet) Sortedness() (sortedRows uint64, runs int) {
+	target, last := compaction.TargetOf(t.Table()), uint64(0)
+	if target.Order == nil {
+		return 0, 0
+	}
+	for _, s := range t.views.current().manifest {
+		if s.LiveRows() == 0 || !target.Accepts(s.Order) {
+			continue
+		}
+		if runs == 0 || s.FirstRow != last {
+			runs, last = runs+1, s.FirstRow
+		}
+		sortedRows += uint64(s.LiveRows())
+	}
+	return sortedRows, runs
+}
+
+// spareBytes returns the free disk space beyond the reserve.
+func (s *Store) spareBytes() int64 {
+	if space, known := s.Space(); known {
+		return space.Spare(0)
+	}
+	return math.MaxInt64
+}
+
+// plan abandons the merges that are outdated, and starts new ones. It tells the policy which segments they take.
+func (s *sorter) plan(v *view, cut *cutoffs, p *compaction.Policy, defaults *columnDefaults) {
+	store := s.tablet.store
+	s.worked, s.refused, s.limited = false, false, false
+	if store.format() == encoding.Blocked && !cut.retired {
+		p.Target = compaction.TargetOf(cut.table)
+	}
+	if s.instance != v.instance || !s.order.Equal(p.Target.Order) {
+		s.restart(v, p.Target)
+	}
+	if s.order == nil {
+		return
+	}
+	spare := store.spareBytes()
+	s.abandon(func(m *sortingMerge) bool {
+		_, current := locateInputs(v.manifest, m.inputs)
+		m.cut.limitTo(cut)
+// The retention may have grown since the merge began.
+losesHistory := m.discarded > cut.expired || m.cut.columns > cut.columns
+		return !current || losesHistory || m.size.Stored > spare
+	})
+	p.Room, p.FreshFrom, p.Busy = spare/roomShare, s.freshFrom, map[uint64]bool{}
+	s.limited = p.Room < compaction.MaxRunBytes
+	for _, m := range s.merges {
+		p.Take(m.inputs)
+	}
+	s.startMerges(v, cut, p, defaults)
+}
+
+// restart forgets the work for another order or state. Runs that are sorted already do not count as fresh.
+func (s *sorter) restart(v *view, target compaction.Target) {
+	s.abandonAll()
+	s.instance, s.order, s.freshFrom = v.instance, target.Order, 0
+	for _, seg := range v.manifest {
+		if target.Accepts(seg.Order) {
+			s.freshFrom = seg.LastRow() + 1
+		}
+	}
+}
+
+func (s *sorter) startMerges(v *view, cut *cutoffs, p *compaction.Policy, defaults *columnDefaults) {
+	segments := v.manifest[:sort.Search(len(v.manifest), func(i int) bool { return v.manifest[i].FirstRow >= cut.sortBelow })]
+	work, free := p.PickSorting(segments), s.tablet.store.opts.compactionCores
+	start := func(inputs []*manifest.Entry, order *manifest.Order) {
+		if free == 0 {
+			p.Take(inputs) // in a later turn
+		} else if m := newSortingMerge(s.tablet, v, inputs, order, cut, p, defaults); s.admit(m, p) {
+			s.merges, free = append(s.merges, m), free-1
+			p.Take(inputs)
+		}
+	}
+	working := func() bool {
+		return slices.ContainsFunc(s.merges, func(m *sortingMerge) bool { return m.inputs[0].FirstRow < cut.sortBelow })
+	}
+	backlog := len(work.Sorts) > free
+	for _, inputs := range slices.Backward(work.Sorts) { // The newest rows are read most.
+		start(inputs, s.order)
+	}
+	// Runs wait for those that are about to appear beside them, or their merge would have to be repeated.
+	if early := backlog && free == 0 || p.Quiet && working(); !early {
+		free = s.tablet.store.opts.compactionCores
+		for _, inputs := range work.Merges {
+			start(inputs, inputs[0].Order)
+		}
+	}
+	s.worked = working()
+	if finished := p.Quiet && !s.worked && work.Sorts == nil && work.Merges == nil; finished && len(segments) > 0 {
+		s.freshFrom = max(s.freshFrom, segments[len(segments)-1].LastRow()+1)
+	}
+}
+
+// admit reports whether a merge may begin.
+func (s *sorter) admit(m *sortingMerge, p *compaction.Policy) bool {
+	t := s.tablet
+	if p.FitsMember(m.size) || len(m.inputs) == 1 {
+		return true
+	}
+	if !p.Force && t.store.opts.Now().Before(s.retryAt) {
+		s.limited = true
+		return false
+	}
+	const smallMembers = 8
+	large := m.size.Rows > smallMembers*p.MemberRows || m.size.Decoded > smallMembers*p.MaxBytes
+	m.claim = &compaction.Claim{Tablet: t.id, Bytes: m.size.Stored, Large: large, Failed: t.Err}
+	admitted := t.store.admission.Admit(m.claim, 2*p.Room)
+	s.refused = s.refused || !admitted
+	return admitted
+}
+
+// advance lets each merge take one step. It follows plan in the same turn, so the inputs are still stored.
+func (s *sorter) advance(stop <-chan struct{}) error {
+	store := s.tablet.store
+	failures := make([]error, len(s.merges))
+	store.limits.Spread(len(s.merges), func(i int) bool {
+		if kv.Stopped(stop) {
+			return false
+		}
+		failures[i] = s.merges[i].step()
+		return true
+	})
+	for i, m := range s.merges {
+		switch err := failures[i]; {
+		case errors.Is(err, errMergeTooLarge):
+			m.ended, failures[i] = true, nil
+		case err != nil:
+			m.ended, s.retryAt = true, store.opts.Now().Add(retryPause)
+		case m.ended && m.endsFresh:
+			s.freshFrom = max(s.freshFrom, m.inputs[len(m.inputs)-1].LastRow()+1)
+		}
+	}
+	s.abandon(func(m *sortingMerge) bool { return m.ended })
+	return cmp.Or(failures...)
+}
+
+// abandon removes merges, and frees what they have written and not installed.
+func (s *sorter) abandon(over func(*sortingMerge) bool) {
+	s.merges = slices.DeleteFunc(s.merges, func(m *sortingMerge) bool {
+		if !over(m) {
+			return false
+		}
+		if m.claim != nil {
+			s.tablet.store.admission.Release(m.claim)
+		}
+		m.temporary.discard()
+		m.output.discard()
+		return true
+	})
+}
+
+func (s *sorter) abandonAll() { s.abandon(func(*sortingMerge) bool { return true }) }
