@@ -78,12 +78,17 @@ func (s *Snapshot) readerFor(opts *ScanOptions) (*chunks.Reader, error) {
 	if table == nil {
 		table = s.tablet.Table()
 	}
+	r, err := s.tablet.store.reader(table, s.view).WithDefaults(opts.DefaultOf).WithPaths(opts.Paths)
+	if err != nil {
+		return nil, err
+	}
+	table = r.Table()
 	for _, c := range opts.Columns {
 		if c < 0 || c >= len(table.Columns) {
 			return nil, fmt.Errorf("scanning tablet %d: column %d of %d", s.tablet.id, c, len(table.Columns))
 		}
 	}
-	return s.tablet.store.reader(table, s.view).WithDefaults(opts.DefaultOf), nil
+	return r, nil
 }
 
 // scanSource is a Snapshot as package scan sees it.

@@ -13,7 +13,7 @@ var order = strings.Fields(`
 	internal/metastore/advisory internal/metastore/sessionrecord internal/metastore/access internal/metastore/membership internal/metastore/jobs internal/metastore internal/archiveproto internal/consistency internal/lockmove
 	internal/metastore/journal internal/metastore/cataloglog internal/metastore/tableset internal/metastore/definitions internal/metastore/machine
 
-	storage/internal/fsst storage/internal/encoding storage/internal/segment storage/internal/idlist storage/internal/manifest
+	storage/internal/fsst storage/internal/encoding storage/internal/shred storage/internal/segment storage/internal/idlist storage/internal/manifest
 	storage/internal/command storage/internal/cache storage/internal/valuelog storage/internal/disk
 	storage/internal/kv storage/internal/records storage/internal/chunks storage/internal/patch
 	storage/internal/hashrun storage/internal/keysearch storage/internal/hashindex

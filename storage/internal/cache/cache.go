@@ -13,7 +13,11 @@ type Key struct {
 	Segment  uint64 // the segment's id
 	Column   int32  // id of the column, or one of the constants below
 	Block    int32  // 0 for a whole chunk; see DecodedBlock and StoredBlock
+	Part     Part
 }
+
+// Part selects a path of a jsonb column, or a piece of its chunk. It is zero for the column itself.
+type Part [2]uint64
 
 const (
 	// KeyIndex is the Key.Column of a segment's key index.
@@ -55,8 +59,14 @@ func (k Key) chunk() Key {
 	return k
 }
 
+func (k Key) column() Key {
+	k.Block, k.Part = 0, Part{}
+	return k
+}
+
 func (k Key) hash() uint64 {
 	h := (k.Instance*0xd6e8feb86659fd93+k.Segment)*0x9e3779b97f4a7c15 + uint64(uint32(k.Column))*0xc2b2ae3d27d4eb4f + uint64(uint32(k.Block))
+	h += k.Part[0] * 0xe7037ed1a0b428db
 	return (h ^ h>>32) * 0xa0761d6478bd642f
 }
 
@@ -86,8 +96,8 @@ func New(budget int64) *Cache {
 // Used returns the bytes that count against the budget.
 func (c *Cache) Used() int64 { return c.used.Load() }
 
-// shard returns the same shard for all blocks of a chunk.
-func (c *Cache) shard(k Key) *shard { return &c.shards[k.chunk().hash()>>60] }
+// shard returns the same shard for all blocks and parts of a chunk.
+func (c *Cache) shard(k Key) *shard { return &c.shards[k.column().hash()>>60] }
 
 // fits reports whether a value is small enough to be kept.
 func (c *Cache) fits(size int64) bool { return size <= c.budget/4 }
@@ -244,6 +254,7 @@ func (c *Cache) DropColumn(k Key) {
 		form := k
 		form.Column |= flag
 		c.drop(form)
+		c.dropParts(form)
 	}
 	c.DropBlocks(k)
 }
@@ -254,6 +265,15 @@ func (c *Cache) DropBlocks(k Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for e := range s.blocks[k] {
+		s.remove(e)
+	}
+}
+
+func (c *Cache) dropParts(k Key) {
+	s := c.shard(k)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for e := range s.parts[k] {
 		s.remove(e)
 	}
 }

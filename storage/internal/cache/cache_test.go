@@ -10,7 +10,7 @@ func TestCacheKeepsItsBudget(t *testing.T) {
 	c := New(1000)
 	loads := 0
 	get := func(i int) {
-		_, err := c.Get(Key{1, uint64(i), 0, 0}, func() (any, int64, error) { loads++; return i, 100, nil })
+		_, err := c.Get(Key{Instance: 1, Segment: uint64(i), Column: 0}, func() (any, int64, error) { loads++; return i, 100, nil })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,7 +27,7 @@ func TestCacheKeepsItsBudget(t *testing.T) {
 	}
 	failure := errors.New("no")
 	for range 2 {
-		if _, err := c.Get(Key{2, 0, 0, 0}, func() (any, int64, error) { loads++; return nil, 0, failure }); err != failure {
+		if _, err := c.Get(Key{Instance: 2, Segment: 0, Column: 0}, func() (any, int64, error) { loads++; return nil, 0, failure }); err != failure {
 			t.Error(err)
 		}
 	}
@@ -43,7 +43,7 @@ func TestCacheKeepsItsBudget(t *testing.T) {
 	shared := 0
 	for range 8 {
 		wg.Go(func() {
-			_, err := c.Get(Key{3, 0, 0, 0}, func() (any, int64, error) {
+			_, err := c.Get(Key{Instance: 3, Segment: 0, Column: 0}, func() (any, int64, error) {
 				mu.Lock()
 				shared++
 				mu.Unlock()

@@ -70,20 +70,37 @@ func (l *lruList) unlink(e *entry) {
 	e.prev, e.next = nil, nil
 }
 
+// groups lists the entries that are dropped together.
+type groups map[Key]map[*entry]struct{}
+
+func (g groups) add(k Key, e *entry) {
+	if g[k] == nil {
+		g[k] = map[*entry]struct{}{}
+	}
+	g[k][e] = struct{}{}
+}
+
+func (g groups) remove(k Key, e *entry) {
+	if delete(g[k], e); len(g[k]) == 0 {
+		delete(g, k)
+	}
+}
+
 // shard is the entries under one lock, which the callers of its methods hold.
 type shard struct {
 	cache        *Cache
 	mu           sync.Mutex
 	entries      map[Key]*entry
-	blocks       map[Key]map[*entry]struct{} // the entries of single blocks, by their chunk
-	lists        [classes]lruList            // the kept entries
+	blocks       groups           // the entries of single blocks, by their chunk
+	parts        groups           // the entries with a Part, by their column
+	lists        [classes]lruList // the kept entries
 	hits, misses uint64
 	// The many blocks of large scans have their own history, so that they do not erase that of other values.
 	refused, refusedBlocks history
 }
 
 func (s *shard) init(c *Cache) {
-	s.cache, s.entries, s.blocks = c, map[Key]*entry{}, map[Key]map[*entry]struct{}{}
+	s.cache, s.entries, s.blocks, s.parts = c, map[Key]*entry{}, groups{}, groups{}
 	for i := range s.lists {
 		l := &s.lists[i]
 		l.root = entry{used: never, prev: &l.root, next: &l.root}
@@ -93,14 +110,12 @@ func (s *shard) init(c *Cache) {
 
 // register adds an entry that is not loaded yet.
 func (s *shard) register(e *entry) {
-	if s.entries[e.key] = e; e.key.Block == 0 {
-		return
+	if s.entries[e.key] = e; e.key.Block != 0 {
+		s.blocks.add(e.key.chunk(), e)
 	}
-	chunk := e.key.chunk()
-	if s.blocks[chunk] == nil {
-		s.blocks[chunk] = map[*entry]struct{}{}
+	if e.key.Part != (Part{}) {
+		s.parts.add(e.key.column(), e)
 	}
-	s.blocks[chunk][e] = struct{}{}
 }
 
 // keep counts a loaded entry against the budget.
@@ -127,10 +142,11 @@ func (s *shard) hit(e *entry, by reader) {
 
 func (s *shard) remove(e *entry) {
 	delete(s.entries, e.key)
-	if chunk := e.key.chunk(); e.key.Block != 0 {
-		if delete(s.blocks[chunk], e); len(s.blocks[chunk]) == 0 {
-			delete(s.blocks, chunk)
-		}
+	if e.key.Block != 0 {
+		s.blocks.remove(e.key.chunk(), e)
+	}
+	if e.key.Part != (Part{}) {
+		s.parts.remove(e.key.column(), e)
 	}
 	if !e.kept {
 		return

@@ -17,6 +17,7 @@ type blockReader struct {
 	source     *Source // of the fetched blocks
 	first, end int
 	fetched    []byte
+	pages      *pageReader // nil until a column is computed
 }
 
 // block returns either the decoded values of a block in its stored type, or else its verified bytes. The bytes are valid
@@ -26,7 +27,14 @@ func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src 
 	if v := s.scan.Cache.Peek(k.DecodedBlock(block)); v != nil {
 		return v.(*encoding.Column), nil, nil
 	}
-	size := entryBytes + s.cachedSize()*int64(min(l.blockRows, s.meta.Rows))/int64(s.meta.Rows)
+	if s.inputs != nil {
+		if r.pages == nil {
+			r.pages = new(pageReader)
+		}
+		c, err := r.pages.page(s, block, k.DecodedBlock(block))
+		return c, nil, err
+	}
+	size := entryBytes + s.cachedSize()*int64(min(l.blockRows, s.length))/int64(s.length)
 	decoded := cache.Candidate{Key: k.DecodedBlock(block), Size: size, Decompressed: s.compressed()}
 	if l.Directory == nil {
 		c, err := s.oldBlock(decoded, block)
@@ -41,7 +49,7 @@ func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src 
 			return nil, nil, err
 		}
 	}
-	if streams := s.dense() && s.scan.Cache.Large(); !streams {
+	if !s.streams() {
 		v, _, err := s.scan.offer(decoded, func() (any, int64, error) { return sized(l.LoadBlock(block, src)) })
 		if c, ok := v.(*encoding.Column); ok || err != nil {
 			return c, nil, err
@@ -57,7 +65,7 @@ func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src 
 // oldBlock decodes a block of a chunk without a directory.
 func (s *Source) oldBlock(v cache.Candidate, block int) (*encoding.Column, error) {
 	from := block * s.layout.blockRows
-	values, err := s.rangeOfWhole(from, min(from+s.layout.blockRows, s.meta.Rows), s.verifiedFlag())
+	values, err := s.rangeOfWhole(from, min(from+s.layout.blockRows, s.length), s.verifiedFlag())
 	if err != nil {
 		return nil, err
 	}

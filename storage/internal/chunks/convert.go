@@ -21,12 +21,17 @@ func (r *Reader) For(meta *segment.Meta) *Reader {
 	return r
 }
 
-func (c storedChunk) converts() bool { return c.stored().Converts(c.r.table.Columns[c.col].Type) }
+func (c storedChunk) converts() bool {
+	return c.path == nil && c.stored().Converts(c.r.table.Columns[c.col].Type)
+}
 
 // valuesKey returns the cache key of the chunk's values in the type of their column.
 func (c storedChunk) valuesKey() cache.Key {
 	if c.converts() {
 		return c.key(cache.Converted)
+	}
+	if c.path != nil {
+		c.piece = nil // A scan finds the path without the chunk's header.
 	}
 	return c.key(0)
 }
@@ -47,7 +52,7 @@ func (c storedChunk) convertColumn(column *encoding.Column) (*encoding.Column, e
 func (c storedChunk) convert(v *columnar.Vector) (*columnar.Vector, error) {
 	r, stored, column := c.r, c.stored(), &c.r.table.Columns[c.col]
 	switch {
-	case !stored.Converts(column.Type):
+	case !c.converts():
 		return v, nil
 	case !stored.Numeric:
 		return fixednumeric.ToNumerics(v, column.Type), nil

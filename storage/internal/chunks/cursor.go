@@ -96,6 +96,9 @@ func (c *Cursor) Detach() *columnar.Vector {
 	v := c.window.Vector
 	if c.window, c.source = (encoding.Window{}), nil; c.miss != nil {
 		c.miss.scratch, c.miss.assembly = encoding.Scratch{}, encoding.Assembly{}
+		if pages := c.miss.reader.pages; pages != nil {
+			pages.Detach()
+		}
 	}
 	return &v
 }
@@ -201,7 +204,7 @@ func (c *Cursor) assemble() error {
 	s, m := c.source, c.miss
 	l, per := s.layout, s.layout.blockRows
 	first, end := m.from/per*per, 0
-	m.assembly.Reset(s.storedType(), min((m.to+per-1)/per*per, s.meta.Rows)-first)
+	m.assembly.Reset(s.storedType(), min((m.to+per-1)/per*per, s.length)-first)
 	for i, run := range m.runs {
 		for end = max(end, i+1); end < len(m.runs) && m.runs[end].block == m.runs[end-1].block+1; {
 			end++

@@ -18,8 +18,16 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 	if c.at < 0 {
 		return r.missing(col, to-from)
 	}
-	if whole, ok := r.store.Cache().Peek(c.valuesKey()); ok {
+	v, err = c.valuesIn(from, to)
+	return v, c.failed(err)
+}
+
+func (c storedChunk) valuesIn(from, to int) (v *columnar.Vector, err error) {
+	if whole, ok := c.r.store.Cache().Peek(c.valuesKey()); ok {
 		return whole.(*encoding.Column).Range(from, to), nil
+	}
+	if c.computed() {
+		return c.computedRange(from, to)
 	}
 	if c.hasDirectory() {
 		v, err = c.rangeOfBlocks(from, to)
@@ -28,13 +36,13 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 	}
 	switch {
 	case err != nil:
-		return nil, c.failed(err)
+		return nil, err
 	case v != nil:
 		return c.convert(v)
 	}
 	whole, err := c.whole()
 	if err != nil {
-		return nil, c.failed(err)
+		return nil, err
 	}
 	return whole.Range(from, to), nil
 }
@@ -42,8 +50,8 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 // rangeOfWhole decodes rows of a chunk without a directory. It returns nil if the chunk decodes only as a whole.
 func (c storedChunk) rangeOfWhole(from, to int, verified *atomic.Bool) (v *columnar.Vector, err error) {
 	dt := c.storedType()
-	err = c.r.withBytes(c.id, c.meta, c.stored().Chunk, verified, func(chunk *encoding.Buffer) (err error) {
-		v, err = encoding.DecodeRange(dt, c.meta.Rows, chunk, from, to, func(at, entries int) (*columnar.Vector, error) {
+	err = c.r.withBytes(c.id, c.meta, c.ref(), verified, func(chunk *encoding.Buffer) (err error) {
+		v, err = encoding.DecodeRange(dt, c.rows(), chunk, from, to, func(at, entries int) (*columnar.Vector, error) {
 			return c.r.dictionary(c.key(0), dt, chunk, at, entries)
 		})
 		return err
@@ -56,6 +64,10 @@ func (c storedChunk) rangeOfBlocks(from, to int) (*columnar.Vector, error) {
 	if err != nil {
 		return nil, err
 	}
+	return c.rangeInLayout(l, from, to)
+}
+
+func (c storedChunk) rangeInLayout(l *layout, from, to int) (*columnar.Vector, error) {
 	pieces := make([]*columnar.Vector, 0, 1)
 	for from < to {
 		block, first := from/l.blockRows, from%l.blockRows

@@ -18,6 +18,7 @@ import (
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/segment"
+	"skein/storage/internal/shred"
 )
 
 // PartKey is the key of a segment's part, within the space of its tablet.
@@ -43,6 +44,7 @@ type Reader struct {
 	instance  uint64
 	read      kv.ReadFunc
 	defaultOf func(column int) *columnar.Vector
+	paths     []pathColumn // the last columns of table
 }
 
 // NewReader returns a Reader of the segments in a space. instance is the cache.Key.Instance of the tablet's state.
@@ -97,7 +99,7 @@ func (r *Reader) WholeColumn(id uint64, meta *segment.Meta, col int) (*columnar.
 	return whole.Range(0, meta.Rows), nil
 }
 
-// DecodeColumn returns a whole column of a segment, without using the cache.
+// DecodeColumn returns a whole stored column of a segment, without using the cache.
 func (r *Reader) DecodeColumn(id uint64, meta *segment.Meta, col int) (v *columnar.Vector, err error) {
 	c := &r.table.Columns[col]
 	at := meta.ColumnIndex(r.table.ColumnID(col))
@@ -105,7 +107,11 @@ func (r *Reader) DecodeColumn(id uint64, meta *segment.Meta, col int) (v *column
 		return r.missing(col, meta.Rows)
 	}
 	err = r.WithChunk(id, meta, meta.Columns[at].Chunk, func(src []byte) error {
-		v, err = encoding.Decode(meta.Columns[at].StoredType(c.Type), meta.Rows, src)
+		if meta.Columns[at].Shredded {
+			v, err = shred.Decode(meta.Rows, src)
+		} else {
+			v, err = encoding.Decode(meta.Columns[at].StoredType(c.Type), meta.Rows, src)
+		}
 		return err
 	})
 	if err != nil {
@@ -162,6 +168,13 @@ func (r *Reader) dictionary(k cache.Key, dt arrow.DataType, chunk *encoding.Buff
 
 // missing returns the values of a column in a segment that was written before the column was added.
 func (r *Reader) missing(col, rows int) (*columnar.Vector, error) {
+	if p := r.path(col); p != nil {
+		documents, err := r.missing(p.Column, rows)
+		if err != nil {
+			return nil, err
+		}
+		return shred.Extract(p.Path, documents)
+	}
 	c := &r.table.Columns[col]
 	dt := catalog.PhysicalType(c.Type)
 	var v *columnar.Vector

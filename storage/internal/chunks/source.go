@@ -48,6 +48,7 @@ type Source struct {
 	scan   *Scan
 	extent Extent
 	holder Holder
+	length int // rows
 
 	column    atomic.Pointer[encoding.Column] // the whole column, if it is loaded
 	needed    atomic.Int64                    // rows of the blocks that were needed
@@ -57,7 +58,9 @@ type Source struct {
 
 	mu      sync.Mutex
 	layout  *layout
-	offered bool // the cache was offered the whole column
+	err     error   // of finding the layout
+	inputs  *inputs // of a computed column; set with the layout
+	offered bool    // the cache was offered the whole column
 	held    int64
 	closed  bool
 }
@@ -72,11 +75,16 @@ func (s *Source) Open(r *Reader, id uint64, meta *segment.Meta, col int, scan *S
 		}
 		return err
 	}
-	if v := scan.Cache.Peek(s.valuesKey()); v != nil {
+	s.findInCache()
+	return nil
+}
+
+func (s *Source) findInCache() {
+	s.length = s.rows()
+	if v := s.scan.Cache.Peek(s.valuesKey()); v != nil {
 		s.cached = true
 		s.column.Store(v.(*encoding.Column))
 	}
-	return nil
 }
 
 // Close releases the memory that the source counts. A Cursor may still finish its current rows.
@@ -87,8 +95,10 @@ func (s *Source) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.holder.Hold(-s.held)
-	s.held, s.closed = 0, true
-	if s.extent != FewBlocks && s.meta.Rows > columnar.BatchRows {
+	if s.held, s.closed = 0, true; s.inputs != nil {
+		s.inputs.close()
+	}
+	if s.extent != FewBlocks && s.length > columnar.BatchRows {
 		s.scan.dense.Store(s.neededMost())
 	}
 }
@@ -110,7 +120,7 @@ func (s *Source) holdBuffer(bytes int64) {
 	}
 }
 
-func (s *Source) neededMost() bool { return s.needed.Load()*2 > int64(s.meta.Rows) }
+func (s *Source) neededMost() bool { return s.needed.Load()*2 > int64(s.length) }
 
 // dense reports whether the scan will probably need most blocks.
 func (s *Source) dense() bool {
@@ -118,8 +128,22 @@ func (s *Source) dense() bool {
 	return s.extent != FewBlocks && (pastFirstBatch || s.neededMost() || s.scan.dense.Load())
 }
 
+// streams reports whether the scan reads too many blocks to cache them decoded.
+func (s *Source) streams() bool { return s.dense() && s.scan.Cache.Large() }
+
+// wholeSize is cachedSize once the layout is known.
+func (s *Source) wholeSize() int64 {
+	if s.inputs != nil {
+		return int64(s.inputs.plan.Size())
+	}
+	return s.cachedSize()
+}
+
 // compressed reports whether the stored blocks are much smaller than their values in the cache.
 func (s *Source) compressed() bool {
+	if s.inputs != nil {
+		return s.inputs.plan.Assembles()
+	}
 	m := s.stored()
 	return m.Directory.Expanded/4*3 > m.Chunk.Size && !s.layout.Coded()
 }
@@ -134,23 +158,27 @@ func (s *Source) Prefetch() {
 }
 
 // blocks returns the chunk's layout.
-func (s *Source) blocks() (l *layout, err error) {
+func (s *Source) blocks() (*layout, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.layout == nil {
-		s.layout, err = s.findLayout()
+	if s.layout == nil && s.err == nil {
+		s.layout, s.err = s.findLayout()
 		// An old chunk is verified whole. A copy of its numbers or codes then costs little more.
-		if l := s.layout; err == nil && l.Directory == nil && l.blockRows == columnar.BatchRows && s.extent != FewBlocks {
+		old := s.err == nil && s.layout.Directory == nil && s.inputs == nil
+		if old && s.layout.blockRows == columnar.BatchRows && s.extent != FewBlocks {
 			s.layout = oneBlock
 		}
 	}
-	return s.layout, err
+	return s.layout, s.err
 }
 
 // oneBlock is the layout of a chunk that is loaded whole.
 var oneBlock = &layout{}
 
 func (s *Source) findLayout() (l *layout, err error) {
+	if s.computed() {
+		return s.planLayout()
+	}
 	if m := s.stored(); !s.hasDirectory() && (m.Format == encoding.Blocked || m.Chunk.Size <= smallChunk || s.dense()) {
 		return oneBlock, nil
 	}
@@ -161,8 +189,8 @@ func (s *Source) findLayout() (l *layout, err error) {
 		l, err = s.readDirectory()
 	} else {
 		l = new(layout)
-		err = s.r.withBytes(s.id, s.meta, s.stored().Chunk, s.verifiedFlag(), func(chunk *encoding.Buffer) (err error) {
-			l.blockRows, err = encoding.RangeRows(s.meta.Rows, chunk)
+		err = s.r.withBytes(s.id, s.meta, s.ref(), s.verifiedFlag(), func(chunk *encoding.Buffer) (err error) {
+			l.blockRows, err = encoding.RangeRows(s.length, chunk)
 			return err
 		})
 	}
@@ -204,15 +232,15 @@ func (s *Source) wholeIfDense() (*encoding.Column, error) {
 	if s.offered {
 		return s.column.Load(), nil
 	}
-	load := func() (any, int64, error) { return sized(s.load(s.layout)) }
-	v, unkept, err := s.scan.offer(cache.Candidate{Key: s.valuesKey(), Size: s.cachedSize(), Decompressed: s.compressed()}, load)
+	load := func() (any, int64, error) { return sized(s.loadWhole()) }
+	v, unkept, err := s.scan.offer(cache.Candidate{Key: s.valuesKey(), Size: s.wholeSize(), Decompressed: s.compressed()}, load)
 	switch {
 	case err != nil:
 	case v != nil && unkept == 0:
 		s.r.store.Cache().DropBlocks(s.key(0))
 	case v == nil && s.hasDirectory():
 		s.offerLayout(s.layout)
-	case v == nil:
+	case v == nil && (s.inputs == nil || s.layout == oneBlock):
 		v, unkept, err = load()
 	}
 	if err != nil {

@@ -19,25 +19,64 @@ type storedChunk struct {
 	r       *Reader
 	id      uint64
 	meta    *segment.Meta
-	col, at int // the ordinal in the table, and the index in the segment or -1
+	col, at int         // the ordinal in the table, and the index in the segment or -1
+	path    *pathColumn // not nil if the column is a path of the chunk
+	piece   *piece      // not nil if the values are those of a piece of the chunk
 }
 
 func (r *Reader) chunk(id uint64, meta *segment.Meta, col int) storedChunk {
-	return storedChunk{r, id, meta, col, meta.ColumnIndex(r.table.ColumnID(col))}
+	c := storedChunk{r: r, id: id, meta: meta, col: col, path: r.path(col)}
+	if c.path != nil {
+		col = c.path.Column
+	}
+	c.at = meta.ColumnIndex(r.table.ColumnID(col))
+	return c
 }
 
-func (c storedChunk) stored() *segment.ColumnMeta { return &c.meta.Columns[c.at] }
+func (c storedChunk) stored() *segment.ColumnMeta {
+	if c.piece != nil {
+		return &c.piece.meta
+	}
+	return &c.meta.Columns[c.at]
+}
+
+func (c storedChunk) ref() segment.ChunkRef {
+	ref := c.meta.Columns[c.at].Chunk
+	if p := c.piece; p != nil {
+		ref = c.meta.Within(ref, int(p.Offset), int(p.Offset+p.Size))
+		ref.Checksum = p.Checksum
+	}
+	return ref
+}
+
+func (c storedChunk) rows() int {
+	if c.piece != nil {
+		return c.piece.Rows
+	}
+	return c.meta.Rows
+}
 
 func (c storedChunk) storedType() arrow.DataType {
+	switch {
+	case c.piece != nil:
+		return c.piece.Type
+	case c.path != nil:
+		return c.path.Type()
+	}
 	return c.stored().StoredType(c.r.table.Columns[c.col].Type)
 }
 
-func (c storedChunk) hasDirectory() bool { return c.stored().Directory.Size > 0 }
+func (c storedChunk) hasDirectory() bool { return c.stored().Directory.Size > 0 && !c.computed() }
 
 // key returns a cache key of the chunk, with a flag for its Column.
 func (c storedChunk) key(flag int32) cache.Key {
 	k := ColumnKey(c.r.instance, c.id, c.meta, c.at)
-	k.Column |= flag
+	switch k.Column |= flag; {
+	case c.piece != nil:
+		k.Part[0] = uint64(c.piece.index) + 1
+	case c.path != nil:
+		k.Part = c.path.part
+	}
 	return k
 }
 
@@ -51,7 +90,7 @@ func (c storedChunk) failed(err error) error {
 
 // inPlace calls use with the bytes [from, to) of the chunk, which are not verified.
 func (c storedChunk) inPlace(from, to int, use func(*encoding.Buffer) error) error {
-	ref := c.meta.Within(c.stored().Chunk, from, to)
+	ref := c.meta.Within(c.ref(), from, to)
 	return c.r.pieces(c.id, c.meta, ref, int(ref.Part), &encoding.Buffer{}, use)
 }
 
@@ -65,7 +104,7 @@ func (c storedChunk) fetch(from, to int, use func(*encoding.Buffer) error) error
 
 // layout is how a chunk divides into blocks. For a chunk of an old format, those are the ranges that decode separately.
 type layout struct {
-	*encoding.Directory     // nil for an old format
+	*encoding.Directory     // nil for an old format and for a computed column
 	blockRows           int // 0 if the chunk decodes only as a whole
 	// verified marks the blocks that a point read has verified. Scans verify all that they fetch.
 	verified []atomic.Bool
@@ -86,7 +125,7 @@ func (c storedChunk) readDirectory() (*layout, error) {
 	read := func(from, to int, use func([]byte) error) error {
 		return c.fetch(from, to, func(src *encoding.Buffer) error { return src.Whole(use) })
 	}
-	d, err := encoding.ReadDirectory(c.storedType(), c.meta.Rows, int(m.Chunk.Size), m.Directory, read)
+	d, err := encoding.ReadDirectory(c.storedType(), c.rows(), int(m.Chunk.Size), m.Directory, read)
 	if err != nil {
 		return nil, err
 	}
@@ -108,6 +147,13 @@ func (c storedChunk) directory() (*layout, error) {
 
 // load returns the whole column in the cache's form. l is nil unless the caller has the layout already.
 func (c storedChunk) load(l *layout) (column *encoding.Column, err error) {
+	if c.computed() {
+		d, err := c.documents()
+		if err != nil {
+			return nil, err
+		}
+		return d.computeWhole(d)
+	}
 	if c.hasDirectory() && l == nil {
 		l, err = c.readDirectory()
 	}
@@ -119,8 +165,8 @@ func (c storedChunk) load(l *layout) (column *encoding.Column, err error) {
 			return err
 		})
 	default:
-		err = c.r.WithChunk(c.id, c.meta, c.stored().Chunk, func(src []byte) (err error) {
-			column, err = encoding.Load(c.storedType(), c.meta.Rows, src)
+		err = c.r.WithChunk(c.id, c.meta, c.ref(), func(src []byte) (err error) {
+			column, err = encoding.Load(c.storedType(), c.rows(), src)
 			return err
 		})
 	}
@@ -148,12 +194,16 @@ func sized(c *encoding.Column, err error) (any, int64, error) {
 
 // cachedSize estimates the size of the whole column in the cache.
 func (c storedChunk) cachedSize() int64 {
+	if c.path != nil && c.piece == nil {
+		const usualBytes = 2 // Only the chunk's header would tell.
+		return usualBytes * int64(c.rows())
+	}
 	m, dt := c.stored(), c.storedType()
 	width := columnar.Width(dt)
 	if columnar.Packable(dt) || dt.ID() == arrow.FLOAT64 {
 		width = 0 // about as large as it is stored
 	}
-	return max(int64(m.Chunk.Size), int64(m.Directory.Expanded), int64(width*c.meta.Rows))
+	return max(int64(m.Chunk.Size), int64(m.Directory.Expanded), int64(width*c.rows()))
 }
 
 // CachedSize estimates the size of a whole column of a segment in the cache.

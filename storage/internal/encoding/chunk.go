@@ -61,6 +61,8 @@ func Encode(dst []byte, v *columnar.Vector) ([]byte, error) {
 // Encoder encodes chunks and reuses its memory. The zero value is ready.
 type Encoder struct {
 	Format Format
+	// Compact accepts slower encodings for smaller savings. It suits values that are stored beside many others, and seldom read.
+	Compact bool
 
 	dictionary dictionaryBuilder
 	numbers    numberDictionary

@@ -25,6 +25,9 @@ const (
 	encHex            encoding = 22 // cascade of lengths, hexPattern, a byte for each pair of digits
 )
 
+// Shredded is the first byte of the chunks of package shred. No encoding has its number.
+const Shredded = 23
+
 const (
 	// wideBlockBytes is the most decoded bytes of a block of several rows of average size.
 	wideBlockBytes = 64 << 10
@@ -189,8 +192,8 @@ func saves(size, other, percent int) bool {
 }
 
 // repays reports whether an encoding of some rows saves enough bits to replace one that is faster to read.
-func repays(size, faster, rows int) bool {
-	if faster-size >= 8*rows {
+func (e *Encoder) repays(size, faster, rows int) bool {
+	if e.Compact || faster-size >= 8*rows {
 		return saves(size, faster, 25)
 	}
 	return saves(size+rows/4, faster, 60)

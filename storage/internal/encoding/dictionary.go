@@ -1,6 +1,7 @@
 package encoding
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math/bits"
 	"slices"
@@ -136,3 +137,6 @@ func (d *dictionaryBuilder) resize(slots int) {
 		d.table[slot] = int32(code + 1)
 	}
 }
+
+// Entries returns the size of the dictionary that flat text would get, or else its number of rows.
+func (e *Encoder) Entries(v *columnar.Vector) int { return cmp.Or(e.dictionary.build(v).Dict, v).Len }

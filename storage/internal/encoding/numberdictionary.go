@@ -17,7 +17,8 @@ type numberDictionary struct {
 
 // build returns the values in order of first occurrence, and each row's code. It returns nil unless that repays against
 // an encoding of otherBits. The codes are valid until the next call.
-func (d *numberDictionary) build(v *columnar.Vector, otherBits int) (entries *columnar.Vector, codes []int32) {
+func (d *numberDictionary) build(v *columnar.Vector, otherBits int,
+	repays func(size, faster, rows int) bool) (entries *columnar.Vector, codes []int32) {
 	if v.Len < threshold.CascadedValues.Int() {
 		return nil, nil
 	}

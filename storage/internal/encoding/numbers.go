@@ -33,7 +33,7 @@ func (p *chunkPlan) planNumbers(v *columnar.Vector) error {
 	if scaled != nil {
 		sampled.best += len(scaled.rows) * exceptionBits
 	}
-	if entries, codes := e.numbers.build(v, sampled.best); entries != nil {
+	if entries, codes := e.numbers.build(v, sampled.best, e.repays); entries != nil {
 		e.saved += (sampled.simple - packedBits(codes)) / 8
 		return p.planDictionary(entries, codes)
 	}
@@ -169,7 +169,7 @@ func (e *Encoder) appendCascades(dst []byte, v *columnar.Vector, from, to int) (
 		simple = packedBits(values)
 	}
 	out = s.appendCascade(dst, values, 0)
-	return out, simple, repays(8*(len(out)-len(dst)), simple, len(values))
+	return out, simple, e.repays(8*(len(out)-len(dst)), simple, len(values))
 }
 
 func convert[To, From packable](to []To, from []From) {

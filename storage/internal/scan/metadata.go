@@ -15,7 +15,11 @@ import (
 func metaForFilters(r *chunks.Reader, seg *manifest.Entry, filters []segment.Filter) (*segment.Meta, error) {
 	for i := range filters {
 		if !filters[i].HoldsFor(r.Table(), seg.Meta) {
-			return r.Detailed(seg.ID, seg.Meta)
+			meta, err := r.Detailed(seg.ID, seg.Meta)
+			if err != nil {
+				return nil, err
+			}
+			return r.WithPathZones(seg.ID, meta, func(column int) bool { return segment.Mentions(filters, column) })
 		}
 	}
 	return seg.Meta, nil

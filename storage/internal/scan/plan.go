@@ -68,8 +68,8 @@ func wantedRows(units []*scanUnit, r *chunks.Reader, seg *manifest.Entry, filter
 	}
 	from, to := 0, seg.Meta.Rows
 	meta, err := metaForFilters(r, seg, filters)
-	if err != nil {
-		return nil, err
+	if err != nil || r.HasPaths() && segment.Prune(r.Table(), meta, filters) {
+		return units, err
 	}
 	skip, left := segment.PruneBlocks(r.Table(), meta, filters)
 	skip, mayMatch := hashindex.SkipByTexts(r, seg, texts, skip)

@@ -260,16 +260,13 @@ func (f *blockFilter) excludes(z blockZone) bool {
 
 // skipBlocks marks the blocks in which no row satisfies the filter.
 func (f *Filter) skipBlocks(dt arrow.DataType, m *Meta, c *ColumnMeta, skip func(block int)) {
-	if f.op == OpIsNull || f.op == OpIsNotNull {
+	if f.op == OpIsNull || f.op == OpIsNotNull || len(c.blocks()) == 0 {
 		for b, nulls := range c.blockNulls() {
 			rows := min(BlockRows, m.Rows-b*BlockRows)
-			if (f.op == OpIsNull && nulls == 0) || (f.op == OpIsNotNull && nulls == rows) {
+			if (f.op == OpIsNull && nulls == 0) || (f.op != OpIsNull && nulls == rows) {
 				skip(b)
 			}
 		}
-		return
-	}
-	if len(c.blocks()) == 0 {
 		return
 	}
 	if f.op == OpTest {

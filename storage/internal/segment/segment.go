@@ -19,6 +19,7 @@ import (
 	"skein/internal/base/wire"
 	"skein/sqlstate"
 	"skein/storage/internal/encoding"
+	"skein/storage/internal/shred"
 )
 
 const (
@@ -99,6 +100,7 @@ type ColumnMeta struct {
 	ID        int                   // catalog.Table.ColumnID
 	Numeric   bool                  // the chunk's type has a numeric; see StoredType
 	Format    encoding.Format       // in which the chunk was written
+	Shredded  bool                  // the chunk is one of package shred, and Directory refers to its header
 	Verified  atomic.Bool           // set once the chunk has passed its checksum
 	Nulls     int                   // number of NULLs
 	Zone      ZoneMap               // bounds of the other values
@@ -212,8 +214,8 @@ func encodeSegment(format encoding.Format, table *catalog.Table, rows int, yield
 	frequent := newSampler(rows)
 	keyCols := make([]*columnar.Vector, len(table.PrimaryKey))
 	for c := range table.Columns {
-		buffers := &s.column
-		if slices.Contains(table.PrimaryKey, c) {
+		buffers, isKey := &s.column, slices.Contains(table.PrimaryKey, c)
+		if isKey {
 			buffers = new(columnar.Vector) // The key index needs all key columns at once.
 		}
 		flat, values, err := column(c, buffers)
@@ -222,7 +224,13 @@ func encodeSegment(format encoding.Format, table *catalog.Table, rows int, yield
 		}
 		var v *columnar.Vector
 		meta.Columns[c].Format = format
-		if arena, v, meta.Columns[c].Directory, err = s.encoder.EncodeChunk(arena, flat); err != nil {
+		if m := &meta.Columns[c]; !isKey && shred.Suits(&s.encoder, flat) {
+			v, m.Shredded = flat, true
+			arena, m.Directory, err = shred.Encode(arena, flat, pathBounds, yield)
+		} else {
+			arena, v, m.Directory, err = s.encoder.EncodeChunk(arena, flat)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("encoding column %q: %w", table.Columns[c].Name, err)
 		}
 		ends = append(ends, len(arena))
@@ -409,11 +417,12 @@ func (m *Meta) refs() []*ChunkRef {
 }
 
 const (
-	zoneMinExact = 1 << 0
-	zoneMaxExact = 1 << 1
-	numericChunk = 1 << 2
-	blockedChunk = 1 << 3 // see encoding.Blocked
-	hasDirectory = 1 << 4
+	zoneMinExact  = 1 << 0
+	zoneMaxExact  = 1 << 1
+	numericChunk  = 1 << 2
+	blockedChunk  = 1 << 3 // see encoding.Blocked
+	hasDirectory  = 1 << 4
+	shreddedChunk = 1 << 5
 )
 
 // append appends the metadata record.
@@ -438,6 +447,9 @@ func (m *Meta) append(dst []byte) []byte {
 		}
 		if c.Format == encoding.Blocked {
 			flags |= blockedChunk
+		}
+		if c.Shredded {
+			flags |= shreddedChunk
 		}
 		if c.Directory.Size > 0 {
 			flags |= hasDirectory
@@ -536,7 +548,7 @@ func (m *Meta) read(r *wire.Reader, version byte) {
 		}
 		c.Nulls = r.Count(uint64(m.Rows))
 		flags := r.Byte()
-		c.Numeric = flags&numericChunk != 0
+		c.Numeric, c.Shredded = flags&numericChunk != 0, flags&shreddedChunk != 0
 		c.Zone = zoneBetween(r.Bytes(), r.Bytes(), flags&zoneMinExact != 0, flags&zoneMaxExact != 0)
 		if version > firstSegmentVersion {
 			c.perBlock = readBlockStatistics(r, m.Rows, version)

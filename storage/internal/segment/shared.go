@@ -150,7 +150,7 @@ func Derive(base, changed Stored, kept []int) (*Segment, error) {
 	for i, c := range columns {
 		to, from := &meta.Columns[i], c.meta
 		to.ID, to.Nulls, to.Zone, to.perBlock, to.Chunk = from.ID, from.Nulls, from.Zone, from.perBlock, from.Chunk
-		to.Numeric, to.Format, to.Directory = from.Numeric, from.Format, from.Directory
+		to.Numeric, to.Format, to.Shredded, to.Directory = from.Numeric, from.Format, from.Shredded, from.Directory
 		sketches, origins = append(sketches, c.sketch...), append(origins, c.of)
 	}
 	if key := base.Meta.Key; key != nil {

@@ -1,0 +1,183 @@
+package chunks
+
+import (
+	"bytes"
+	"fmt"
+	"sync"
+	"unsafe"
+
+	"skein/columnar"
+	"skein/internal/base/wire"
+	"skein/storage/internal/cache"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/shred"
+)
+
+// A column is computed if it is a path, or if its documents are shredded. This file serves the point reads of such columns.
+
+func (c storedChunk) computed() bool { return c.piece == nil && (c.path != nil || c.stored().Shredded) }
+
+// piece is a chunk within a shredded chunk.
+type piece struct {
+	*shred.Piece
+	index int
+	meta  segment.ColumnMeta // without a location, which differs among the segments that share the chunk
+}
+
+// shreddedChunk is what the cache holds as the directory of such a chunk.
+type shreddedChunk struct {
+	header *shred.Header
+	pieces []piece
+}
+
+func (c storedChunk) readHeader() (_ any, size int64, err error) {
+	m, s := c.stored(), new(shreddedChunk)
+	err = c.fetch(0, int(m.Directory.Size), func(src *encoding.Buffer) error {
+		if src.Checksum() != m.Directory.Checksum {
+			return fmt.Errorf("the list of paths: %w", wire.ErrChecksum)
+		}
+		return src.Whole(func(src []byte) (err error) {
+			s.header, err = shred.ReadHeader(c.meta.Rows, int(m.Chunk.Size), src)
+			return err
+		})
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	s.pieces = make([]piece, len(s.header.Pieces))
+	for i := range s.pieces {
+		p := &s.pieces[i]
+		p.Piece, p.index = &s.header.Pieces[i], i
+		p.meta.Chunk.Size, p.meta.Directory = p.Size, p.Directory
+	}
+	return s, int64(entryBytes + s.header.Size() + len(s.pieces)*int(unsafe.Sizeof(piece{}))), nil
+}
+
+// documents is the chunk that a column is computed from. It is the shred.Store of point reads.
+type documents struct {
+	chunk  storedChunk // of the jsonb column
+	pieces []piece     // nil if that is text
+	plan   *shred.Plan
+}
+
+func (c storedChunk) documents() (*documents, error) {
+	d := &documents{chunk: c}
+	if c.path != nil {
+		d.chunk.col, d.chunk.path = c.path.Column, nil
+	}
+	if m := c.stored(); !m.Shredded {
+		d.plan = shred.TextHeader(c.meta.Rows, m.ExpandedBytes()).Plan(c.path.Path)
+		return d, nil
+	}
+	v, err := c.r.store.Cache().Get(d.chunk.key(cache.Directory), d.chunk.readHeader)
+	if err != nil {
+		return nil, err
+	}
+	s := v.(*shreddedChunk)
+	if d.pieces, d.plan = s.pieces, s.header.Documents(); c.path != nil {
+		d.plan = s.header.Plan(c.path.Path)
+	}
+	return d, nil
+}
+
+func (d *documents) piece(index int) storedChunk {
+	c := d.chunk
+	if d.pieces != nil {
+		c.piece = &d.pieces[index]
+	}
+	return c
+}
+
+// fewDistinct reports whether the documents are text of which a path is cheap to find in all rows.
+func (d *documents) fewDistinct() (bool, error) {
+	m := d.chunk.stored()
+	if m.Shredded || !d.chunk.hasDirectory() {
+		return !m.Shredded && (m.Format == encoding.Blocked || m.Chunk.Size <= smallChunk), nil
+	}
+	l, err := d.chunk.directory()
+	return err == nil && l.Coded(), err
+}
+
+// Bytes implements shred.Store.
+func (d *documents) Bytes(piece int) ([]byte, error) {
+	c := d.piece(piece)
+	v, err := c.r.store.Cache().Get(c.key(cache.Converted), func() (v any, size int64, err error) {
+		err = c.r.WithChunk(c.id, c.meta, c.ref(), func(src []byte) error {
+			v, size = bytes.Clone(src), entryBytes+int64(len(src))
+			return nil
+		})
+		return v, size, err
+	})
+	src, _ := v.([]byte)
+	return src, err
+}
+
+// Values implements shred.Store. It stops at the end of a block, because joining blocks would drop their dictionary.
+func (d *documents) Values(piece, from, to int) (*columnar.Vector, error) {
+	c := d.piece(piece)
+	if !c.hasDirectory() {
+		return c.valuesIn(from, to)
+	}
+	if whole, ok := c.r.store.Cache().Peek(c.valuesKey()); ok {
+		return whole.(*encoding.Column).Range(from, to), nil
+	}
+	l, err := c.directory()
+	if err != nil {
+		return nil, err
+	}
+	return c.rangeInLayout(l, from, min(to, (from/l.blockRows+1)*l.blockRows))
+}
+
+var pathReaders = sync.Pool{New: func() any { return new(shred.Reader) }}
+
+// compute returns the rows [from, to) of the column as an immutable vector.
+func (d *documents) compute(store shred.Store, from, to int) (*columnar.Vector, error) {
+	r := pathReaders.Get().(*shred.Reader)
+	r.Open(d.plan, store)
+	v, err := r.Read(from, to)
+	r.Detach()
+	r.Close()
+	pathReaders.Put(r)
+	return v, err
+}
+
+// computeWhole returns the whole column in the cache's form.
+func (d *documents) computeWhole(store shred.Store) (*encoding.Column, error) {
+	if piece, ok := d.plan.Piece(); ok {
+		return d.piece(piece).load(nil)
+	}
+	v, err := d.compute(store, 0, d.chunk.meta.Rows)
+	if err != nil {
+		return nil, err
+	}
+	return encoding.Pack(v)
+}
+
+// computedRange returns the rows [from, to) of a computed column. An object reads many pieces, so it is computed and
+// cached with the others of its page.
+func (c storedChunk) computedRange(from, to int) (*columnar.Vector, error) {
+	d, err := c.documents()
+	if err != nil {
+		return nil, err
+	}
+	if piece, ok := d.plan.Piece(); ok {
+		return d.piece(piece).valuesIn(from, to)
+	}
+	per := d.plan.PageRows()
+	first := from / per * per
+	if !d.plan.Assembles() || to > first+per {
+		return d.compute(d, from, to)
+	}
+	page, err := c.r.store.Cache().Get(c.key(0).DecodedBlock(from/per), func() (any, int64, error) {
+		v, err := d.compute(d, first, min(first+per, c.meta.Rows))
+		if err != nil {
+			return nil, 0, err
+		}
+		return sized(encoding.Decoded(encoding.Trimmed(v)), nil)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return page.(*encoding.Column).Range(from-first, to-first), nil
+}

@@ -1,0 +1,201 @@
+package shred
+
+import (
+	"math/bits"
+	"slices"
+
+	"skein/columnar"
+	"skein/internal/docpath"
+)
+
+// Plan is how the column of a path follows from the fields of one chunk. It is immutable.
+type Plan struct {
+	header *Header
+	path   docpath.Path
+	steps  []step
+	// The bytes of text that the plan takes from single fields, builds from several, and searches.
+	copied, assembled, searched int
+}
+
+// step is what a Reader does for each row that has a field.
+type step struct {
+	field     *field
+	op        op
+	member    bool   // it writes a part of an object, and not the path's value itself
+	label     []byte // comes before the value; padded for appendText
+	labelSize int
+	merged    int      // the step that opens the object, if that has a remainder; or else none
+	key       []byte   // to find in a remainder, as JSON
+	below     []string // the keys to follow in the text that is searched
+}
+
+type op uint8
+
+const (
+	writeText   op = iota // as it is stored
+	writeString           // whose opening quote is in the label
+	writeEscaped
+	writeInteger
+	writeDecimal
+	writeBoolean
+	writeNull
+	writeNumeric // in the encoding of package numeric
+	openObject
+	closeObject
+	mergeRemainder
+	searchRemainder
+	searchDocument
+)
+
+func (s *step) searches() bool { return s.op >= searchRemainder }
+
+// Plan returns the plan of a path.
+func (h *Header) Plan(path docpath.Path) *Plan {
+	p := &Plan{header: h, path: path}
+	if path.Selected() == 0 {
+		return p
+	}
+	for i := 0; i < len(h.fields); i = h.fields[i].end {
+		switch f, unchanged := &h.fields[i], len(path.Keys) == 0 && path.As == docpath.AsJSON && path.Kinds == docpath.Any; {
+		case f.kind != unshredded:
+			p.follow(i, path.Keys)
+		case unchanged:
+			p.steps, p.copied = append(p.steps, step{field: f, op: writeText, merged: none}), p.copied+f.bytes
+		default:
+			p.addSearch(step{field: f, op: searchDocument, below: path.Keys})
+		}
+	}
+	return p
+}
+
+func (p *Plan) addSearch(s step) {
+	s.merged = none
+	p.steps, p.searched = append(p.steps, s), p.searched+s.field.bytes
+}
+
+// follow adds the steps for the values that some keys lead to from a field.
+func (p *Plan) follow(at int, keys []string) {
+	fields, found := p.header.fields, false
+	if len(keys) == 0 {
+		p.addResult(at)
+		return
+	}
+	for i := at + 1; i < fields[at].end; i = fields[i].end {
+		switch f := &fields[i]; {
+		case f.kind != unshredded && f.key == keys[0]:
+			found = true // All values of this key have fields.
+			p.follow(i, keys[1:])
+		case f.kind == unshredded && !found:
+			p.addSearch(step{field: f, op: searchRemainder, key: appendQuoted(nil, []byte(keys[0])), below: keys[1:]})
+		}
+	}
+}
+
+// addResult adds the steps for a field at the end of the path.
+func (p *Plan) addResult(at int) {
+	f := &p.header.fields[at]
+	s := step{field: f, merged: none}
+	switch {
+	case f.kind&p.path.Selected() == 0:
+		return
+	case p.path.As == docpath.AsNumeric:
+		s.op = writeNumeric
+		p.steps = append(p.steps, s)
+	case p.width() > 0 || p.storesForm(f):
+		p.steps = append(p.steps, s)
+	case f.kind == docpath.Object:
+		p.addJSON(at, s)
+		p.assembled += f.bytes
+		return
+	default:
+		p.addJSON(at, s)
+	}
+	p.copied += f.bytes
+}
+
+var jsonOps = map[docpath.Kinds]op{
+	docpath.Null: writeNull, docpath.Boolean: writeBoolean, docpath.Integer: writeInteger, docpath.Decimal: writeDecimal,
+	docpath.LongNumber: writeText, docpath.String: writeEscaped, docpath.Array: writeText, docpath.Object: openObject,
+	unshredded: mergeRemainder,
+}
+
+// addJSON completes and adds the step that writes a field as JSON, and those for the fields within it.
+func (p *Plan) addJSON(at int, s step) {
+	fields, f, opening := p.header.fields, s.field, len(p.steps)
+	s.label = make([]byte, 0, shortText)
+	if s.op = jsonOps[f.kind]; s.member && s.op != mergeRemainder {
+		s.label = append(appendQuoted(s.label, []byte(f.key)), colon...)
+	}
+	if s.op == writeEscaped && !f.escapes {
+		s.op, s.label = writeString, append(s.label, '"')
+	}
+	s.labelSize, s.label = len(s.label), s.label[:cap(s.label)]
+	if p.steps = append(p.steps, s); s.op != openObject {
+		return
+	}
+	merged := none
+	for i := at + 1; i < f.end; i = fields[i].end {
+		if fields[i].kind == unshredded {
+			merged = opening
+		}
+	}
+	for i := at + 1; i < f.end; i = fields[i].end {
+		p.addJSON(i, step{field: &fields[i], member: true, merged: merged})
+	}
+	p.steps = append(p.steps, step{field: f, op: closeObject, member: s.member, label: s.label, merged: none})
+}
+
+func (p *Plan) width() int { return columnar.Width(p.path.Type()) }
+
+// storesForm reports whether the stored values of a field are those of the path's column.
+func (p *Plan) storesForm(f *field) bool {
+	return p.path.As != docpath.AsPresence && f.values != none && p.header.Pieces[f.values].Type == p.path.Type()
+}
+
+// Piece returns the piece that is the path's column as it is, if there is one.
+func (p *Plan) Piece() (piece int, ok bool) {
+	if len(p.steps) != 1 || p.steps[0].searches() {
+		return none, false
+	}
+	f := p.steps[0].field
+	return f.values, f.presence == none && p.storesForm(f)
+}
+
+// Constant reports whether the header shows that all rows have the same value.
+func (p *Plan) Constant() bool {
+	inAllRows := func(s step) bool { return s.field.presence == none && !s.searches() }
+	return len(p.steps) == 0 || p.path.As == docpath.AsPresence && slices.ContainsFunc(p.steps, inAllRows)
+}
+
+// Assembles reports whether the column has objects that are built from their fields.
+func (p *Plan) Assembles() bool { return p.assembled > 0 }
+
+// PageRows returns how many rows are best computed at once: a power of two up to a batch. Costly rows come in small
+// pages, so that a read of few rows computes few others.
+func (p *Plan) PageRows() int {
+	const pageBytes, searchDiscount, copyDiscount = 16 << 10, 4, 64
+	work := p.assembled + p.searched/searchDiscount
+	if p.width() == 0 {
+		work += p.copied / copyDiscount
+	}
+	rows := pageBytes * p.header.rows / max(work, 1)
+	return 1 << (bits.Len(uint(min(max(rows, 1), blockRows))) - 1)
+}
+
+// Size estimates the bytes of the whole column in the cache.
+func (p *Plan) Size() int {
+	if p.Constant() {
+		return 0
+	}
+	if p.Assembles() {
+		return p.assembled + p.copied + 4*p.header.rows
+	}
+	n := p.header.rows
+	for _, s := range p.steps {
+		if f := s.field; f.values != none && !s.searches() && p.path.As != docpath.AsPresence {
+			piece := &p.header.Pieces[f.values]
+			n += int(max(piece.Size, piece.Directory.Expanded))
+		}
+	}
+	return n
+}

@@ -1,0 +1,123 @@
+package shred
+
+import (
+	"bytes"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"skein/internal/base/jsondoc"
+	"skein/internal/docpath"
+)
+
+// This file converts between the text of a JSON scalar and its stored value.
+
+// number is the value digits / 10^scale.
+type number struct {
+	digits int64
+	scale  int
+}
+
+// classify returns the kind of a valid value, and the number if that is Integer or Decimal. Empty text has no kind.
+func classify(text []byte) (docpath.Kinds, number) {
+	if len(text) == 0 {
+		return 0, number{}
+	}
+	switch text[0] {
+	case '"':
+		return docpath.String, number{}
+	case '{':
+		return docpath.Object, number{}
+	case '[':
+		return docpath.Array, number{}
+	case 't', 'f':
+		return docpath.Boolean, number{}
+	case 'n':
+		return docpath.Null, number{}
+	}
+	return classifyNumber(text)
+}
+
+func classifyNumber(text []byte) (docpath.Kinds, number) {
+	const integerDigits = 19
+	magnitude, limit, scale, negative := uint64(0), uint64(math.MaxInt64), 0, text[0] == '-'
+	if negative {
+		text, limit = text[1:], limit+1
+	}
+	for i, c := range text {
+		switch {
+		case c-'0' < 10 && i < integerDigits:
+			magnitude = 10*magnitude + uint64(c-'0')
+		case c == '.' && len(text)-1 <= docpath.DecimalDigits:
+			scale = len(text) - 1 - i
+		default:
+			return docpath.LongNumber, number{}
+		}
+	}
+	n := number{int64(magnitude), scale}
+	if negative {
+		n.digits = -n.digits
+	}
+	switch {
+	case magnitude > limit, negative && magnitude == 0:
+		return docpath.LongNumber, number{}
+	case scale > 0:
+		return docpath.Decimal, n
+	}
+	return docpath.Integer, n
+}
+
+// double returns the bits of the nearest double. The operands of a Decimal are exact, so only the division rounds.
+func (n number) double() int64 {
+	return int64(math.Float64bits(float64(n.digits) / math.Pow10(n.scale)))
+}
+
+// decimalOf reverses double for a Decimal.
+func decimalOf(double, scale int64) number {
+	s := int(min(max(scale, 1), docpath.DecimalDigits))
+	return number{int64(math.RoundToEven(math.Float64frombits(uint64(double)) * math.Pow10(s))), s}
+}
+
+func (n number) appendDecimal(dst []byte) []byte {
+	digits, unit := uint64(n.digits), uint64(math.Pow10(n.scale))
+	if n.digits < 0 {
+		dst, digits = append(dst, '-'), -digits
+	}
+	dst = strconv.AppendUint(dst, digits/unit, 10)
+	point := len(dst)
+	dst = strconv.AppendUint(dst, unit+digits%unit, 10) // The leading 1 keeps the zeros, and makes room for the point.
+	dst[point] = '.'
+	return dst
+}
+
+// appendQuoted appends a string in normal form.
+func appendQuoted(dst, content []byte) []byte {
+	if slices.ContainsFunc(content, func(c byte) bool { return c < ' ' || c == '"' || c == '\\' }) {
+		return jsondoc.AppendString(dst, content)
+	}
+	return append(append(append(dst, '"'), content...), '"')
+}
+
+// appendUnquoted appends the content of a string.
+func appendUnquoted(dst, text []byte) []byte {
+	if len(text) >= len(`""`) && bytes.IndexByte(text, '\\') < 0 {
+		return append(dst, text[1:len(text)-1]...)
+	}
+	dst, _ = jsontext.AppendUnquote(dst, text) // It fails only for strings that jsonb does not accept.
+	return dst
+}
+
+// shortText is the most bytes that appendText copies without a call.
+const shortText = 32
+
+// appendText appends data[from:to]. It may overwrite spare capacity of dst.
+func appendText(dst, data []byte, from, to int) []byte {
+	if at := len(dst); to-from <= shortText && from+shortText <= len(data) && at+shortText <= cap(dst) {
+		head := [shortText]byte(data[from:])
+		*(*[shortText]byte)(dst[at : at+shortText]) = head
+		return dst[:at+to-from]
+	}
+	return append(dst, data[from:to]...)
+}

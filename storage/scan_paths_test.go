@@ -1,0 +1,209 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/internal/base/coltype"
+	"skein/internal/base/threshold"
+	"skein/internal/docpath"
+	"skein/storage/internal/chunks"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/segment"
+	"skein/storage/internal/shred"
+	"skein/storage/internal/vectortest"
+)
+
+func documentTablet(t testing.TB, format encoding.Format, cacheBytes int64, documents *columnar.Vector) *Tablet {
+	table := vectortest.TableOf(nil, coltype.JSONB)
+	return tabletWith(t, cacheBytes, table, encodedAs(t, format, table, vectortest.BatchOf(documents)))
+}
+
+func TestPathsOfEveryStoredForm(t *testing.T) {
+	t.Parallel()
+	checkPathScans(t, 2*segment.BlockRows+77, 4)
+}
+
+func TestPathsOfSmallBlocks(t *testing.T) {
+	t.Cleanup(threshold.Shrink())
+	checkPathScans(t, 700, 20)
+}
+
+func checkPathScans(t *testing.T, rows, paths int) {
+	if !testing.Short() {
+		paths *= 10
+	}
+	rng, repeated := rand.New(rand.NewPCG(8, 8)), make([]int32, rows)
+	regular, odd := vectortest.RandomDocuments(t, rng, rows, false), vectortest.RandomDocuments(t, rng, rows, true)
+	constant := columnar.Gather(regular, repeated, nil)
+	for row := range repeated {
+		repeated[row] = rng.Int32N(int32(rows / 100))
+	}
+	for _, documents := range []*columnar.Vector{regular, odd, constant, columnar.Gather(odd, repeated, nil), odd.Slice(0, 20)} {
+		for _, format := range bothFormats {
+			cacheSizes := []int64{1 << 10, 400 << 10, 64 << 20}
+			if testing.Short() {
+				cacheSizes = cacheSizes[rng.IntN(3):][:1]
+			}
+			for _, cacheBytes := range cacheSizes {
+				tab := documentTablet(t, format, cacheBytes, documents)
+				checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{0}}, documents)
+				for i := range paths {
+					if i == paths/2 {
+						mustOutcome(t, tab, Staged, StageDelete{Txn: "gaps", Rows: []uint64{3, uint64(documents.Len - 2)}})
+						mustOutcome(t, tab, Committed, Commit{Txn: "gaps", Deletes: 1, Timestamp: 2})
+					}
+					path := vectortest.RandomPath(rng)
+					want, err := shred.Extract(path, documents)
+					if err != nil {
+						t.Fatal(err)
+					}
+					checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{1}, Paths: []docpath.Path{path}}, want)
+					checkPathPredicate(t, rng, tab, path, want)
+				}
+				seg, decoded := tab.views.current().manifest[0], tab.store.cache
+				decoded.DropSegment(tab.state.instance, seg.ID)
+				if decoded.DropColumn(chunks.ColumnKey(tab.state.instance, seg.ID, seg.Meta, 0)); decoded.Used() != 0 {
+					t.Errorf("the cache keeps %d bytes of a dropped column", decoded.Used())
+				}
+			}
+		}
+	}
+}
+
+// checkColumnScans reads one row, some rows and all rows late, and keeps the batches of a plain scan.
+func checkColumnScans(t *testing.T, rng *rand.Rand, tab *Tablet, all ScanOptions, want *columnar.Vector) {
+	for _, way := range rng.Perm(4) {
+		opts, first := all, uint64(rng.IntN(want.Len))
+		switch way {
+		case 0:
+			opts.Rows = []uint64{first}
+		case 1:
+			opts.FirstRow, opts.EndRow = first, first+uint64(1+rng.IntN(want.Len/4))
+		case 2:
+			checkKeptBatches(t, tab, opts, want)
+			continue
+		}
+		err := eachLateBatch(t, tab, opts, func(s *Scanner, b *columnar.Batch, ids []int64) {
+			if err := fillAtRandom(rng, s, b, ids, want); err != nil {
+				t.Fatalf("%+v: %v", opts, err)
+			}
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// checkKeptBatches compares the batches of concurrent scanners after their end.
+func checkKeptBatches(t *testing.T, tab *Tablet, opts ScanOptions, want *columnar.Vector) {
+	snap := mustSnapshot(t, tab, 9)
+	defer snap.Release()
+	opts.RowIDs, opts.Parallelism = true, 2
+	scanners, err := snap.Scan(opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var group sync.WaitGroup
+	for _, s := range scanners {
+		group.Go(func() {
+			var kept []*columnar.Batch
+			b, err := s.Next(t.Context())
+			for ; b != nil; b, err = s.Next(t.Context()) {
+				kept = append(kept, b)
+			}
+			for _, b := range kept {
+				first := int(columnar.Values[int64](b.Cols[1])[0])
+				got, stored := b.Cols[0], want.Slice(first, first+b.Len)
+				if b.Sel != nil {
+					got, stored = columnar.Gather(got, b.Sel, nil), columnar.Gather(stored, b.Sel, nil)
+				}
+				err = errors.Join(err, vectortest.SameValues(got, stored))
+			}
+			if err != nil {
+				t.Errorf("%+v: %v", opts.Paths, err)
+			}
+		})
+	}
+	group.Wait()
+}
+
+// idsWhere returns the rows that a predicate on a path does not skip.
+func idsWhere(t *testing.T, tab *Tablet, path docpath.Path, op segment.Op, values ...any) (all []int64) {
+	opts := ScanOptions{Paths: []docpath.Path{path}, Predicates: []Predicate{{Column: 1, Op: op, Values: values}}}
+	if err := eachLateBatch(t, tab, opts, func(_ *Scanner, _ *columnar.Batch, ids []int64) { all = append(all, ids...) }); err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// checkPathPredicate checks that what holds for a row does not skip it.
+func checkPathPredicate(t *testing.T, rng *rand.Rand, tab *Tablet, path docpath.Path, want *columnar.Vector) {
+	for range 8 {
+		row, op, values := 4+rng.IntN(want.Len-6), OpIsNotNull, []any(nil)
+		if want.IsNull(row) {
+			op = OpIsNull
+		} else if path.As != docpath.AsJSON && path.As != docpath.AsNumeric {
+			op = []segment.Op{OpEqual, OpLessEqual, OpGreaterEqual}[rng.IntN(3)]
+			values = []any{catalog.KeyValue(want.Type, catalog.AppendKey(nil, []*columnar.Vector{want}, row))}
+		}
+		if !slices.Contains(idsWhere(t, tab, path, op, values...), int64(row)) {
+			t.Fatalf("%+v: operator %d with %v skips row %d", path, op, values, row)
+		}
+	}
+}
+
+func TestZoneMapsOfPaths(t *testing.T) {
+	t.Parallel()
+	const rows = 4 * segment.BlockRows
+	days := make([]string, rows)
+	for row := range days {
+		days[row] = fmt.Sprintf(`{"day": %d}`, row/1024)
+	}
+	shredded := documentTablet(t, encoding.Blocked, 1<<20, vectortest.RandomDocuments(t, rand.New(rand.NewPCG(1, 1)), rows, false))
+	repeated := documentTablet(t, encoding.Blocked, 1<<20, vectortest.Documents(days...))
+	for _, tc := range []struct {
+		tab    *Tablet
+		key    string
+		form   docpath.Form
+		op     segment.Op
+		values []any
+		blocks int
+	}{
+		{shredded, "n", docpath.AsBigInt, OpEqual, []any{int64(5000)}, 1},
+		{shredded, "n", docpath.AsDouble, OpLess, []any{4095.5}, 1},
+		{shredded, "n", docpath.AsBool, OpIsNotNull, nil, 0},
+		{shredded, "s", docpath.AsText, OpEqual, []any{"x"}, 0},
+		{shredded, "w", docpath.AsText, OpEqual, []any{"w0"}, 1},
+		{shredded, "late", docpath.AsDouble, OpGreater, []any{4000.0}, 1},
+		{shredded, "late", docpath.AsPresence, OpIsNotNull, nil, 2},
+		{shredded, "late", docpath.AsText, OpEqual, []any{"4000"}, 2},
+		{repeated, "day", docpath.AsBigInt, OpEqual, []any{int64(9)}, 1},
+	} {
+		path := docpath.Path{Keys: []string{tc.key}, Kinds: docpath.Any, As: tc.form}
+		if got := len(idsWhere(t, tc.tab, path, tc.op, tc.values...)); got != tc.blocks*segment.BlockRows {
+			t.Errorf("%+v: operator %d with %v reads %d rows, want %d blocks", path, tc.op, tc.values, got, tc.blocks)
+		}
+	}
+}
+
+func TestPathsOfADefault(t *testing.T) {
+	t.Parallel()
+	rng := rand.New(rand.NewPCG(2, 2))
+	documents := vectortest.RandomDocuments(t, rng, 60, true)
+	tab, wider := documentTablet(t, encoding.Blocked, 1<<20, documents), vectortest.TableOf(nil, coltype.JSONB, coltype.JSONB)
+	for row := range documents.Len {
+		path, value := vectortest.RandomPath(rng), columnar.NewConst(coltype.JSONB, documents.BytesAt(row), documents.Len)
+		if path.Column = 1; documents.IsNull(row) {
+			value = columnar.NewNull(coltype.JSONB, documents.Len)
+		}
+		opts := ScanOptions{Table: wider, Columns: []int{2}, Paths: []docpath.Path{path}, DefaultOf: func(int) *columnar.Vector { return value }}
+		checkColumnScans(t, rng, tab, opts, vectortest.PathOf(t, path, value))
+	}
+}
