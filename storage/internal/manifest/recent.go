@@ -2,43 +2,69 @@ package manifest
 
 import (
 	"slices"
-	"sync/atomic"
+	"sync"
+	"weak"
 )
 
-// recentPlaces remembers the last few places that were found in a sorted run. A write of one row asks for its place to
-// read it, to lock it, to check it and to delete it. It is safe for concurrent use.
-type recentPlaces [1 << recentBits]atomic.Pointer[recentPlace]
-
-const recentBits = 6
-
-// recentPlace stays true, because a segment never changes.
-type recentPlace struct {
-	id, segment uint64
-	row         int32
+// recentSearches remembers the last searches in a sorted run until the next garbage collection, so it holds no memory per
+// row. A write asks for the same places to read, lock, check and delete its rows, and each statement of a transaction
+// asks for those of all rows that it has deleted. It is safe for concurrent use.
+type recentSearches struct {
+	mu sync.Mutex
+	// The least id chooses the slot. Single ids have their own, so that they do not displace longer searches.
+	single, several [1 << recentBits]weak.Pointer[pastSearch]
 }
 
-func (r *recentPlaces) slot(id uint64) *atomic.Pointer[recentPlace] {
-	return &r[hashID(id)>>(64-recentBits)]
+const recentBits = 5
+
+// pastSearch is immutable. It stays true, because a segment never changes.
+type pastSearch struct {
+	members []uint64 // their Entry.ID
+	base    int
+	ids     []uint64
+	places  []Place
+}
+
+func (r *recentSearches) slot(ids []uint64) *weak.Pointer[pastSearch] {
+	at := hashID(ids[0]) >> (64 - recentBits)
+	if len(ids) == 1 {
+		return &r.single[at]
+	}
+	return &r.several[at]
 }
 
 // recall sets the places that it knows, and reports whether those are all. The arguments are those of searchRun.
-func (r *recentPlaces) recall(members []*Entry, base int, ids []uint64, places []Place) (all bool) {
-	all = true
-	for i, id := range ids {
-		if p := r.slot(id).Load(); p != nil && p.id == id {
-			if m := slices.IndexFunc(members, func(s *Entry) bool { return s.ID == p.segment }); m >= 0 {
-				places[i] = Place{int32(base + m), p.row}
-			}
-		}
-		all = all && places[i].Segment >= 0
+func (r *recentSearches) recall(members []*Entry, base int, ids []uint64, places []Place) (all bool) {
+	r.mu.Lock()
+	slot := *r.slot(ids)
+	r.mu.Unlock()
+	past := slot.Value()
+	if past == nil || !slices.EqualFunc(members, past.members, func(s *Entry, id uint64) bool { return s.ID == id }) {
+		return false
 	}
-	return all
+	known, at := 0, 0
+	for i, id := range ids {
+		for at+1 < len(past.ids) && past.ids[at] < id {
+			at++
+		}
+		if past.ids[at] != id {
+			continue
+		}
+		if known++; past.places[at].Segment >= 0 {
+			places[i] = Place{past.places[at].Segment + int32(base-past.base), past.places[at].Row}
+		}
+	}
+	return known == len(ids)
 }
 
-func (r *recentPlaces) remember(members []*Entry, base int, ids []uint64, places []Place) {
-	for i, p := range places {
-		if p.Segment >= 0 {
-			r.slot(ids[i]).Store(&recentPlace{ids[i], members[int(p.Segment)-base].ID, p.Row})
-		}
+// remember records a search that has succeeded.
+func (r *recentSearches) remember(members []*Entry, base int, ids []uint64, places []Place) {
+	past := &pastSearch{make([]uint64, len(members)), base, slices.Clone(ids), slices.Clone(places)}
+	for i, s := range members {
+		past.members[i] = s.ID
 	}
+	pointer := weak.Make(past)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	*r.slot(ids) = pointer
 }

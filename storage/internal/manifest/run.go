@@ -24,7 +24,7 @@ type Run struct {
 	// mapFirsts has the first id in each part of the map. A run of one cell has no map, and neither has a history segment.
 	mapFirsts []uint64
 	inOrder   bool // the timestamps of Commits ascend
-	recent    *recentPlaces
+	recent    *recentSearches
 }
 
 // IDCommit is a range of RowIDs with one commit timestamp. It ends where the next one starts.
@@ -62,7 +62,7 @@ func (r *Run) mapPart(id uint64) int {
 func (r *Run) WithCommits(commits []IDCommit) *Run {
 	out := *r
 	if out.recent == nil {
-		out.recent = new(recentPlaces)
+		out.recent = new(recentSearches)
 	}
 	out.Commits = slices.Clone(commits[commitOf(commits, r.First) : commitOf(commits, r.Last)+1])
 	out.MinTS, out.MaxTS, out.inOrder = math.MaxUint64, 0, true

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"testing"
 
@@ -229,6 +230,22 @@ func TestSortedRuns(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestRepeatedSearchReadsNothing(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	r, ids := newTestRun(t, scramble, 50, 7, 1), []uint64{firstTestID, firstTestID + 7, firstTestID + 30}
+	want, err := Places(r, r.members, ids)
+	r.must(err)
+	earlier := NewEntry(99, r.members[0].Meta, 0, nil)
+	got, err := Places(nil, append([]*Entry{earlier}, r.members...), ids[:2])
+	if r.must(err); got[1] != (Place{want[1].Segment + 1, want[1].Row}) {
+		t.Errorf("the places are %v, and were %v", got, want)
+	}
+	got, err = Places(r, slices.Delete(r.members, int(want[1].Segment), int(want[1].Segment)+1), ids)
+	if r.must(err); got[1].Segment >= 0 {
+		t.Error("a row of a dropped member is found")
 	}
 }
 

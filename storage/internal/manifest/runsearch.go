@@ -28,30 +28,36 @@ type runSearch struct {
 
 // searchRun sets the places of those ascending ids that the members have. All ids lie in the range of the run.
 func searchRun(r IDReader, members []*Entry, base int, ids []uint64, places []Place) error {
-	if recent := members[0].Run().recent; len(ids) <= len(recent) {
-		if recent.recall(members, base, ids, places) {
-			return nil
-		}
-		defer recent.remember(members, base, ids, places)
+	recent := members[0].Run().recent
+	if recent.recall(members, base, ids, places) {
+		return nil
 	}
 	s := &runSearch{reader: r, members: members, base: base, places: places, scratch: scratches.Get().(*idlist.Scratch)}
 	defer scratches.Put(s.scratch)
 	if len(ids) > 1 {
 		s.sought, s.decoded = newIDTable(ids), make([]Rows, len(members))
 	}
-	if members[0].Run().MapParts() == 0 && len(ids) > 1 {
+	err := s.findAll(ids)
+	if err == nil {
+		recent.remember(members, base, ids, places)
+	}
+	return err
+}
+
+func (s *runSearch) findAll(ids []uint64) error {
+	if s.members[0].Run().MapParts() == 0 && len(ids) > 1 {
 		return s.searchAll(ids)
 	}
 	// Each id that is gone asks the map. After this many questions, decoding all frames costs no more.
-	budget := StoredRows(members)/idlist.FrameRows + 1
+	budget := StoredRows(s.members)/idlist.FrameRows + 1
 	for i, id := range ids {
-		if places[i].Segment >= 0 {
+		if s.places[i].Segment >= 0 {
 			continue
 		}
 		if budget--; budget < 0 {
 			return s.searchAll(ids[i:])
 		}
-		if err := s.find(id, &places[i]); err != nil {
+		if err := s.find(id, &s.places[i]); err != nil {
 			return err
 		}
 	}
