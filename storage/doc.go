@@ -15,7 +15,8 @@
 //	fsst        compression of strings by symbols
 //	encoding    column chunks
 //	segment     segment format, zone maps, key index, sketches
-//	manifest    committed segments, delete bitmaps, MVCC visibility
+//	idlist      stored row ids
+//	manifest    committed segments, sorted runs, delete bitmaps, MVCC visibility
 //	command     entries of a tablet's Raft log
 //	cache       decoded chunks
 //	valuelog    access to Badger's value log

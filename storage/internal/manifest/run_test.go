@@ -8,8 +8,11 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
+
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/wire"
 	"skein/internal/rowid"
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/idlist"
@@ -63,7 +66,7 @@ func (r *testRun) add(ids []int64, member func(*segment.Segment) (*Entry, *segme
 
 const firstTestID = 1<<32 - 1000
 
-func scramble(n int) int { return int(rand.NewPCG(uint64(n), 1).Uint64() >> 34) }
+func scramble(n int) int { return int(xxhash.Sum64(wire.BigEndian64(uint64(n))) >> 34) }
 
 // sortKeys give the rows their keys, in the order of arrival.
 var sortKeys = map[string]func(row int) int{
