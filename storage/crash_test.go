@@ -17,6 +17,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"skein/catalog"
 	"skein/internal/testing/testtier"
 )
 
@@ -32,6 +33,7 @@ type childWork struct {
 	Point FaultPoint
 	Hit   int    // the child crashes when it has reached the fault point this often
 	Flush bool   // unsynced writes reach an SSTable before the crash, so that recovery has to take them back
+	Sorts bool   // the table has a sort key
 	Limit uint64 // bytes of a file, for work that meets a full disk
 }
 
@@ -158,7 +160,11 @@ func crashScript(t *childT, w childWork) error {
 	}
 	open := func() (*Store, *Tablet) {
 		s := openQuiet(t, w.Dir, opts)
-		return s, mustTablet(t, s, scriptTable())
+		table := scriptTable()
+		if w.Sorts {
+			table.SortKey, s.opts.memberRows = []catalog.SortColumn{{Column: 2}}, 2000
+		}
+		return s, mustTablet(t, s, table)
 	}
 	s, tab := open()
 	store = s
@@ -227,6 +233,25 @@ func TestCrashMatrix(t *testing.T) {
 				c.run(t, point, hit)
 			})
 		}
+	}
+}
+
+// TestCrashWhileSorting kills processes around the switches of sorted runs. Their last writes have reached the disk or not.
+func TestCrashWhileSorting(t *testing.T) {
+	testtier.LongSequential(t)
+	const entries, seed = 46, 20
+	reference := newScript(t, seed, entries)
+	c := &crashMatrix{script: reference, digests: reference.digests()}
+	for i, point := range []FaultPoint{FaultMerged, FaultManifestSwitch, FaultSwitched, FaultCollect} {
+		w := childWork{Kind: "script", Dir: t.TempDir(), Seed: seed, Count: entries, Point: point, Hit: 3 + i, Sorts: true}
+		var durable uint64
+		for _, w.Flush = range []bool{true, false} {
+			after := child(t, w)
+			if durable = max(durable, after.durable); !after.killed {
+				t.Fatalf("%s is not reached, the process ended with %d:\n%s", point, after.code, after.stderr)
+			}
+		}
+		c.verify(t, w, durable)
 	}
 }
 

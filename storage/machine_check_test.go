@@ -148,7 +148,7 @@ func (mc *machine) query(rt *rapid.T) (keep func(modelRow) bool, where []Predica
 func (mc *machine) check(rt *rapid.T) {
 	mc.steps++
 	mc.compareChecksums(rt)
-mc.checkSorting(rt)
+	mc.checkSorting(rt)
 	ts := mc.m.latest + 2*modelTick
 	if back := rapid.Uint64Range(0, 30).Draw(rt, "back") * modelTick; back < ts {
 		ts -= back
@@ -327,6 +327,7 @@ func checkModel(t *testing.T, checks int, extensions ...func(*machine, *rapid.T,
 	peers := openQuiet(t, t.TempDir(), Options{CompactAfter: 3, Now: func() time.Time { return time.Unix(0, 0) }, DefaultOf: modelDefaultOf})
 	mc := &machine{t: t, dir: t.TempDir(), table: vectortest.IntsTable()}
 	mc.start()
+	peers.SetRetention(func(*catalog.Table) (Retention, bool) { return mc.retention, true })
 	rapid.Check(t, func(rt *rapid.T) {
 		defer mc.unpin()
 		for _, s := range []*Store{mc.store, peers} {

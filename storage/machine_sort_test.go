@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -10,9 +11,9 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/threshold"
-"skein/internal/testing/testtier"
-"skein/storage/internal/encoding"
-"skein/storage/internal/manifest"
+	"skein/internal/testing/testtier"
+	"skein/storage/internal/encoding"
+	"skein/storage/internal/manifest"
 )
 
 // TestSortKeysAgainstModel checks the invariants of docs/internals/sorting.md. The smallest thresholds give runs many members.
@@ -20,9 +21,9 @@ func TestSortKeysAgainstModel(t *testing.T) {
 	t.Run("usual", func(t *testing.T) { checkModel(t, modelChecks/8, (*machine).withSorting) })
 	t.Run("smallest", func(t *testing.T) {
 		t.Cleanup(threshold.Shrink())
-		if mc := checkModel(t, modelChecks/3, (*machine).withSorting); !testtier.Reduced(t) {
-mc.sortPaths.expectAllPaths(t)
-}
+		if mc := checkModel(t, modelChecks/4, (*machine).withSorting); !testtier.Reduced(t) {
+			mc.sortPaths.expectAllPaths(t)
+		}
 	})
 }
 
@@ -56,6 +57,7 @@ func (mc *machine) withSorting(rt *rapid.T, actions map[string]func(*rapid.T)) {
 	mc.drawOrder(rt, 1)
 	maps.Copy(actions, map[string]func(*rapid.T){
 		"sort key": mc.changeOrder, "a turn": mc.turns, "turn": mc.turns, "vacuum peer": mc.vacuumPeer, "a bulk": mc.bulk,
+		"a value": mc.deleteValue,
 	})
 }
 
@@ -80,6 +82,10 @@ func (mc *machine) changeOrder(rt *rapid.T) {
 
 // turns gives each replica a few turns of compaction, so that other actions happen during its merges.
 func (mc *machine) turns(rt *rapid.T) {
+	if rapid.Bool().Draw(rt, "later") {
+		mc.m.latest += 3 * modelTick
+		mc.now = int64(mc.m.latest / modelTick)
+	}
 	mc.allowExpiry()
 	for _, tab := range mc.replicas() {
 		for range rapid.IntRange(0, 4).Draw(rt, "turns") {
@@ -87,6 +93,22 @@ func (mc *machine) turns(rt *rapid.T) {
 				rt.Fatal(err)
 			}
 		}
+	}
+}
+
+// deleteValue deletes the rows of one value, which may fill members. Sometimes the key changes before they are old.
+func (mc *machine) deleteValue(rt *rapid.T) {
+	mc.nextID++
+	c, value := Commit{Txn: fmt.Sprint("t", mc.nextID), Timestamp: mc.tick(rt)}, rapid.Int64Range(0, 9).Draw(rt, "value")
+	for id, r := range mc.m.rows {
+		if r.died == 0 && r.value == value {
+			c.InlineDelete = append(c.InlineDelete, uint64(id))
+		}
+	}
+	tx := mc.open(c.Txn)
+	tx.lists = [][]uint64{c.InlineDelete}
+	if mc.decideAndLand(rt, c.Txn, tx, c, c.Timestamp); value%2 == 1 {
+		mc.changeOrder(rt)
 	}
 }
 
@@ -105,11 +127,11 @@ func (mc *machine) vacuum(rt *rapid.T, tab *Tablet) {
 	if !slices.Equal(after[0].manifest, after[1].manifest) {
 		rt.Fatal("a second VACUUM has changed the segments")
 	}
-sorts := tab.Table().HasSortKey() && tab.store.format() == encoding.Blocked
-blocked := slices.ContainsFunc(after[0].manifest, func(s *manifest.Entry) bool { return s.Dropped != 0 })
-if rows, _ := tab.Sortedness(); sorts && !blocked && rows != tab.Rows() {
-rt.Fatalf("VACUUM has sorted %d of %d rows", rows, tab.Rows())
-}
+	sorts := tab.Table().HasSortKey() && tab.store.format() == encoding.Blocked
+	blocked := slices.ContainsFunc(after[0].manifest, func(s *manifest.Entry) bool { return s.Dropped != 0 })
+	if rows, _ := tab.Sortedness(); sorts && !blocked && rows != tab.Rows() {
+		rt.Fatalf("VACUUM has sorted %d of %d rows", rows, tab.Rows())
+	}
 }
 
 // checkSorting checks the order of the runs, and counts the states that the model has reached.

@@ -12,6 +12,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/storage/internal/manifest"
 	"skein/storage/internal/vectortest"
 )
 
@@ -188,6 +189,9 @@ func digest(t testing.TB, tab *Tablet) uint64 {
 		defer snapshot.Release()
 		return drain(t, snapshot, ScanOptions{Columns: []int{0, 1, 2}, RowIDs: true})
 	}()
+	if manifest.Runs(tab.views.current().manifest) != nil {
+		sortByID(b)
+	}
 	var key []byte
 	for i := range b.Len {
 		key = catalog.AppendKey(key[:0], b.Cols, i)

@@ -200,6 +200,12 @@ func (l *sortLab) byID(ts uint64) []*columnar.Vector {
 		opts.Columns = append(opts.Columns, c)
 	}
 	b := drain(l.t, s, opts)
+	sortByID(b)
+	return b.Cols
+}
+
+// sortByID orders a batch by its last column.
+func sortByID(b *columnar.Batch) {
 	ids, order := columnar.Values[int64](b.Cols[len(b.Cols)-1]), make([]int32, b.Len)
 	for i := range order {
 		order[i] = int32(i)
@@ -208,7 +214,6 @@ func (l *sortLab) byID(ts uint64) []*columnar.Vector {
 	for c, v := range b.Cols {
 		b.Cols[c] = columnar.Gather(v, order, nil)
 	}
-	return b.Cols
 }
 
 // remember returns a check that a read of this moment still has the same rows.
