@@ -19,6 +19,8 @@ const (
 	roomShare = 4
 	// retryPause keeps a long merge that has failed from being repeated after each commit.
 	retryPause = time.Minute
+	// longestTail keeps the unsorted tail short under slow writes, which leave time for one more merge.
+	longestTail = 10 * time.Second
 )
 
 // sorter starts and advances the sorting merges of a tablet. Each takes one step per turn, so a long merge delays neither
@@ -81,11 +83,12 @@ func (s *sorter) plan(v *view, cut *cutoffs, p *compaction.Policy, defaults *col
 	s.abandon(func(m *sortingMerge) bool {
 		_, current := locateInputs(v.manifest, m.inputs)
 		m.cut.limitTo(cut)
-// The retention may have grown since the merge began.
-losesHistory := m.discarded > cut.expired || m.cut.columns > cut.columns
+		// The retention may have grown since the merge began.
+		losesHistory := m.discarded > cut.expired || m.cut.columns > cut.columns
 		return !current || losesHistory || m.size.Stored > spare
 	})
 	p.Room, p.FreshFrom, p.Busy = spare/roomShare, s.freshFrom, map[uint64]bool{}
+	p.Overdue = timestampOf(store.opts.Now().Add(-longestTail))
 	s.limited = p.Room < compaction.MaxRunBytes
 	for _, m := range s.merges {
 		p.Take(m.inputs)

@@ -273,6 +273,28 @@ func TestSteadyWritesLeaveAShortTail(t *testing.T) {
 	l.expectRewrites(4)
 }
 
+func TestSlowWritesAreSortedSooner(t *testing.T) {
+	t.Parallel()
+	l := newSortLab(t, Options{}).sortBy(1, 2)
+	l.load(4, 5000)
+	l.settle()
+	l.expectRewrites(0)
+	l.pass(longestTail)
+	l.settle()
+	l.expectSorted(1)
+}
+
+func TestFewScatteredDeletesRewriteNoMember(t *testing.T) {
+	t.Parallel()
+	l := newSortLab(t, Options{memberRows: 1000})
+	l.load(10, 1000)
+	l.sortBy(1, 2).quiet()
+	l.written = 0
+	l.delete(columnar.Values[uint64](vectortest.Ints(vectortest.Sequence(0, 100)...))...)
+	l.quiet()
+	l.expectRewrites(0)
+}
+
 func TestTrickleLeavesALargeRunAlone(t *testing.T) {
 	t.Parallel()
 	l := newSortLab(t, Options{memberRows: 1 << 10})

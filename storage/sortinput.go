@@ -135,12 +135,12 @@ func (in *sortInput) appendRange(pieces [][]*columnar.Vector, s *manifest.Entry,
 		}
 		for _, v := range batches {
 			bytes += flatSize(v)
-			if to-from < segment.BlockRows && v.Dict == nil {
-				v = v.Clone() // A few rows must not keep their whole block in memory.
-			} else if v.Dict != nil && v.Dict.Len > to-from {
-				if v, err = v.Flatten(); err != nil { // nor their chunk's dictionary
-					return 0, err
-				}
+			// A few rows must keep neither their block nor its dictionary in memory.
+			if v, err = v.Flatten(); err != nil {
+				return 0, err
+			}
+			if to-from < segment.BlockRows {
+				v = v.Clone()
 			}
 			pieces[c] = append(pieces[c], v)
 		}

@@ -1,7 +1,7 @@
 package compaction
 
 import (
-"time"
+	"time"
 
 	"skein/catalog"
 	"skein/storage/internal/manifest"
@@ -20,6 +20,8 @@ const (
 	idleShare = 8
 	// idleDeadShare is DeadShare in a quiet tablet.
 	idleDeadShare = 1024
+	// idleMemberDeadShare is the same for a sorted run, over all members of which the rows of one commit are scattered.
+	idleMemberDeadShare = 32
 )
 
 // Policy is what decides which segments of a tablet are worth compacting.
@@ -49,6 +51,8 @@ type Policy struct {
 	// FreshFrom is the first row id that was written since the tablet was last quiet. The runs from there on are worth one
 	// merge whatever their sizes, so that a load ends in few runs.
 	FreshFrom uint64
+	// Overdue is the commit timestamp up to which unsorted rows have waited long enough for more.
+	Overdue uint64
 	// Busy has the ids of the segments that sorting merges are replacing.
 	Busy map[uint64]bool
 	// Now is the time from which the ttl counts back. It is zero if the disk is too full to wait for rows to expire.
@@ -154,10 +158,10 @@ func (p *picker) pick() [][]*manifest.Entry {
 	if runs = append(runs, p.heavyRuns(rows, taken)...); runs != nil {
 		return runs
 	}
-largest := segment.MaxRows/2
-if p.Target.Order != nil {
-largest = segment.BlockRows/sizeClassRatio // Larger ones are merged when they are sorted.
-}
+	largest := segment.MaxRows / 2
+	if p.Target.Order != nil {
+		largest = segment.BlockRows / sizeClassRatio // Larger ones are merged when they are sorted.
+	}
 	for class := sizeClassRatio * sizeClassRatio; class <= largest; class *= sizeClassRatio {
 		if runs := p.ofClass(class, rows, taken); runs != nil {
 			return runs
@@ -233,7 +237,11 @@ func (p *picker) pickIdle(rows []int) (runs [][]*manifest.Entry) {
 		return runs
 	}
 	for i, s := range p.manifest {
-		if gone := s.Meta.Rows - rows[i]; gone > 0 && gone >= s.Meta.Rows/idleDeadShare && !p.leavesSoon(s) {
+		share := idleDeadShare
+		if s.Member != nil {
+			share = idleMemberDeadShare
+		}
+		if gone := s.Meta.Rows - rows[i]; gone > 0 && gone >= s.Meta.Rows/share && !p.leavesSoon(s) {
 			runs = append(runs, p.manifest[i:i+1:i+1])
 		}
 	}

@@ -16,6 +16,8 @@ const (
 	maxRunInputs = 8 * RunMembers
 	// quietGrowth is by how many times a merge in a quiet tablet must exceed its largest input.
 	quietGrowth = 3
+	// overdueRows is the shortest tail that is sorted for its age. Scans could skip little of fewer blocks.
+	overdueRows = 4 * segment.BlockRows
 )
 
 // Sorting is the work that a table's sort key asks for. Each element lists adjacent segments that are to become one sorted
@@ -78,7 +80,8 @@ func (p *Policy) worthSorting(spans []span) (n int) {
 	growing := n == len(spans) && !p.Quiet
 	halfFull := total.Rows >= p.MemberRows/2 || total.Decoded >= p.MaxBytes/2
 	many := n >= largeFanIn*p.MinSegments && total.Rows > segment.BlockRows
-	if growing && !halfFull && !many {
+	overdue := spans[0].segments[0].MinTS <= p.Overdue && total.Rows >= overdueRows
+	if growing && !halfFull && !many && !overdue {
 		return 0
 	}
 	return n
