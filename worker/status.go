@@ -115,6 +115,8 @@ func describe(node Node, r *statuslog.Replica) bool {
 			return false
 		}
 		r.HistoryBytes, r.Oldest = stored.HistoryBytes(), stored.OldestTimestamp()
+		r.SortKey = stored.Table().SortKey
+		r.SortedRows, r.SortedRuns = stored.Sortedness()
 		r.FirstRow, r.EndRow = stored.RowIDs() // first, so that LastCommit covers those rows
 		r.Bytes, r.IndexBytes, r.LastCommit = stored.LiveBytes(), indexes, stored.LastTimestamp()
 	}
