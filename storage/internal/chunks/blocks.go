@@ -28,9 +28,6 @@ func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src 
 		return v.(*encoding.Column), nil, nil
 	}
 	if s.inputs != nil {
-		if r.pages == nil {
-			r.pages = new(pageReader)
-		}
 		c, err := r.pages.page(s, block, k.DecodedBlock(block))
 		return c, nil, err
 	}

@@ -84,11 +84,12 @@ func (s *Source) loadWhole() (*encoding.Column, error) {
 // pieceCursors is the shred.Store of one goroutine of a scan.
 type pieceCursors struct {
 	*inputs
-	cursors map[int]*Cursor // by piece
+	cursors  map[int]*Cursor // by piece
+	fewPages bool            // of the current batch
 }
 
-// Values returns the rest of a block, which the next pages need too.
-func (p *pieceCursors) Values(piece, from, _ int) (*columnar.Vector, error) {
+// Values returns the rest of a block, which the next pages need too, unless few pages are read.
+func (p *pieceCursors) Values(piece, from, to int) (*columnar.Vector, error) {
 	s, per := p.source(piece), columnar.BatchRows
 	if !s.cached {
 		l, err := s.blocks()
@@ -104,7 +105,11 @@ func (p *pieceCursors) Values(piece, from, _ int) (*columnar.Vector, error) {
 		p.cursors[piece] = new(Cursor)
 	}
 	c := p.cursors[piece]
-	v := c.Move(s, from, min((from/per+1)*per, s.length))
+	end := min((from/per+1)*per, s.length)
+	if p.fewPages {
+		end = min(end, to)
+	}
+	v := c.Move(s, from, end)
 	return v, c.Fill(nil)
 }
 
@@ -114,19 +119,27 @@ type pageReader struct {
 	pieces pieceCursors
 }
 
+// fewPages is the most pages of a batch that unpack only their own values.
+const fewPages = 2
+
 // maxKeptCursors bounds the buffers that a pageReader takes along to the next segment.
 const maxKeptCursors = 128
 
-// page returns a page, which is valid until the next call, and offers it to the cache.
-func (r *pageReader) page(s *Source, page int, key cache.Key) (*encoding.Column, error) {
+// read returns the rows [from, to), which are valid until the next call.
+func (r *pageReader) read(s *Source, from, to int) (*columnar.Vector, error) {
 	if r.pieces.inputs != s.inputs {
 		if r.pieces.inputs = s.inputs; len(r.pieces.cursors) > maxKeptCursors {
 			r.pieces.cursors = nil
 		}
 		r.Open(s.inputs.plan, &r.pieces)
 	}
+	return r.Read(from, to)
+}
+
+// page is read for one page, which it offers to the cache.
+func (r *pageReader) page(s *Source, page int, key cache.Key) (*encoding.Column, error) {
 	from := page * s.layout.blockRows
-	v, err := r.Read(from, min(from+s.layout.blockRows, s.length))
+	v, err := r.read(s, from, min(from+s.layout.blockRows, s.length))
 	if err != nil {
 		return nil, err
 	}
@@ -138,4 +151,23 @@ func (r *pageReader) page(s *Source, page int, key cache.Key) (*encoding.Column,
 		})
 	}
 	return encoding.Decoded(v), err
+}
+
+// computeBatch points the window at all rows, without dividing them into pages.
+func (c *Cursor) computeBatch() error {
+	s, m := c.source, c.miss
+	v, err := m.reader.pages.read(s, m.from, m.to)
+	if err == nil {
+		s.holdBuffer(cache.VectorSize(v))
+		c.window.Move(encoding.Decoded(v), 0, v.Len)
+	}
+	return err
+}
+
+// preparePages is called before a batch of a computed column, which needs some rows.
+func (r *blockReader) preparePages(pageRows, needed int) {
+	if r.pages == nil {
+		r.pages = new(pageReader)
+	}
+	r.pages.pieces.fewPages = needed <= fewPages*pageRows && pageRows < columnar.BatchRows
 }

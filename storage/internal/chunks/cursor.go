@@ -124,11 +124,20 @@ func (c *Cursor) read(sel []int32) error {
 	}
 	s.needed.Add(int64(needed - m.counted))
 	m.counted = needed
-	switch whole, err := s.wholeIfDense(); {
+	whole, err := s.wholeIfDense()
+	computes := whole == nil && err == nil && s.inputs != nil
+	if computes {
+		m.reader.preparePages(l.blockRows, needed)
+	}
+	switch {
 	case err != nil:
 		return err
 	case whole != nil:
 		c.window.Move(whole, m.from, m.to)
+	case computes && needed == m.to-m.from && (s.streams() || s.scan.Once):
+		if err := c.computeBatch(); err != nil {
+			return err
+		}
 	case single:
 		if err := c.showBlock(m.from / l.blockRows); err != nil {
 			return err

@@ -5,14 +5,13 @@ import (
 	"math"
 	"math/bits"
 	"slices"
-	"strconv"
 
 	"skein/internal/base/alloc"
 	"skein/internal/base/numeric"
 	"skein/internal/docpath"
 )
 
-// This file computes columns of text, one row at a time.
+// This file computes columns of text, one strip of rows at a time.
 
 // startText begins an output of some rows.
 func (r *Reader) startText(rows int) {
@@ -22,56 +21,36 @@ func (r *Reader) startText(rows int) {
 	if rows < p.header.rows {
 		size += size / 16 // These rows may be longer than the average.
 	}
-	if size = min(size, maxReserved) + 2*shortText; size > cap(out.data) {
+	if size = min(size, maxReserved); size > cap(out.data) {
 		out.data = alloc.Uncleared[byte](size)
 	}
 	out.data, out.offsets = out.data[:0], append(slices.Grow(out.offsets[:0], rows+1), 0)
 }
 
-// listSteps returns bitmaps of steps, one after another: first those that all rows of a strip take, and then the further
-// ones of each row. A row thus pays nothing for the fields that it lacks. It also returns the rows that certainly have a value.
-func (r *Reader) listSteps(in strip) (common, own []uint64, valid uint64) {
-	words := (len(r.cursors) + 63) / 64
-	r.agenda = zeroed(r.agenda, words*(1+in.rows))
-	common, own = r.agenda[:words], r.agenda[words:]
-	for i := range r.cursors {
-		s := &r.plan.steps[i]
-		rows := r.cursors[i].present(s.field, in)
-		if !s.member && !s.searches() {
-			valid |= rows
-		}
-		if rows == in.all() {
-			common[i/64] |= 1 << (i % 64)
-			continue
-		}
-		for ; rows != 0; rows &= rows - 1 {
-			own[bits.TrailingZeros64(rows)*words+i/64] |= 1 << (i % 64)
-		}
-	}
-	return common, own, valid
-}
-
 // assemble appends the text of the rows of a strip.
-func (r *Reader) assemble(in strip) (valid uint64, err error) {
-	common, own, valid := r.listSteps(in)
-	out := &r.out
+func (r *Reader) assemble(in strip) (valid uint64, _ error) {
 	for row := range in.rows {
-		for word, steps := range common {
-			hit, err := r.takeSteps(64*word, steps|own[row*len(common)+word])
+		r.lines[row] = r.lines[row][:0]
+	}
+	for i := range r.cursors {
+		s, c := &r.plan.steps[i], &r.cursors[i]
+		if rows := c.present(s.field, in); rows != 0 {
+			written, err := r.write(s, c, in, rows)
 			if err != nil {
 				return 0, err
 			}
-			if hit {
-				valid |= 1 << row
-			}
+			valid |= written
 		}
-		if r.plan.path.As == docpath.AsNumeric && valid&(1<<row) == 0 {
-			out.data = number{}.appendNumeric(out.data) // Numerics are fastest if all have one size.
-		}
-		if len(out.data) > math.MaxInt32 {
-			return 0, errors.New("the documents of a segment exceed 2 GiB")
+	}
+	out := &r.out
+	for _, line := range r.lines[:in.rows] {
+		if out.data = append(out.data, line...); len(line) == 0 && r.plan.path.As == docpath.AsNumeric {
+			out.data = number{}.appendNumeric(out.data) // Numerics are fastest if even the NULLs have one size.
 		}
 		out.offsets = append(out.offsets, int32(len(out.data)))
+	}
+	if len(out.data) > math.MaxInt32 {
+		return 0, errors.New("the documents of a segment exceed 2 GiB")
 	}
 	return valid, nil
 }
@@ -80,74 +59,95 @@ func (n number) appendNumeric(dst []byte) []byte {
 	return numeric.FromInt64(n.digits, n.scale).Append(dst)
 }
 
-// takeSteps takes a set of steps, counted from first, for the next row. It reports whether a search has found a value.
-// A separator follows each member of an object, and closing the object removes the last one.
-func (r *Reader) takeSteps(first int, set uint64) (hit bool, err error) {
-	dst, steps, cursors := r.out.data, r.plan.steps[first:], r.cursors[first:]
-	for ; set != 0; set &= set - 1 {
-		s, c := &steps[bits.TrailingZeros64(set)], &cursors[bits.TrailingZeros64(set)]
-		i, w := c.next, &c.values
-		if !w.has(i) && s.field.values != none {
-			if err := c.load(r.store, s.field); err != nil {
-				return false, err
-			}
-		}
-		if c.next++; s.merged != none {
-			r.cursors[s.merged].starts = append(r.cursors[s.merged].starts, len(dst))
-		}
-		switch dst = appendText(dst, s.label, 0, s.labelSize); s.op {
-		case writeString:
-			from, to := w.span(i)
-			dst = append(appendText(dst, w.data, from, to), '"')
-		case writeText:
-			from, to := w.span(i)
-			dst = appendText(dst, w.data, from, to)
-		case writeEscaped:
-			dst = appendQuoted(dst, w.text(i))
-		case writeInteger:
-			dst = strconv.AppendInt(dst, w.word(i), 10)
-		case writeDecimal:
-			dst = c.number(s.field, i).appendDecimal(dst)
-		case writeBoolean:
-			dst = strconv.AppendBool(dst, w.boolean(i) != 0)
-		case writeNull:
-			dst = append(dst, "null"...)
-		case writeNumeric:
-			dst = c.number(s.field, i).appendNumeric(dst)
-		case openObject:
-			dst, c.starts = append(dst, '{'), c.starts[:0]
-			continue
-		case closeObject:
-			if dst[len(dst)-1] != '{' {
-				dst = dst[:len(dst)-len(separator)]
-			}
-			dst = append(dst, '}')
-		case mergeRemainder:
-			if dst, err = r.merge(dst, w.text(i), &r.cursors[s.merged]); err != nil {
-				return false, err
-			}
-			continue
-		default:
-			v, err := r.search(s, w, i)
-			if err != nil {
-				return false, err
-			}
-			dst, hit = v.appendAs(dst, r.plan.path.As), hit || v.kind != 0
-		}
-		if s.member {
-			dst = append(dst, separator[0], separator[1])
-		}
+// noTexts has empty values.
+var noTexts = texts{data: make([]byte, shortText)}
+
+// write takes a step for some rows of a strip, and returns those that it has given a value.
+func (r *Reader) write(s *step, c *cursor, in strip, rows uint64) (written uint64, _ error) {
+	if s.merged != none {
+		remainder := &r.cursors[s.merged]
+		remainder.noteStarts(&r.lines, rows&remainder.present(r.plan.steps[s.merged].field, in))
 	}
-	r.out.data = dst
-	return hit, nil
+	switch s.op {
+	case writeFrame:
+		r.lines.append(rows, &s.frame, &noTexts)
+		return rows, nil
+	case closeObject:
+		r.lines.closeObjects(rows, &s.frame)
+		return rows, nil
+	}
+	for rows != 0 {
+		if !c.values.has(c.next) {
+			if err := c.load(r.store, s.field); err != nil {
+				return 0, err
+			}
+		}
+		some := c.loaded(rows)
+		set, err := r.writeLoaded(s, c, some)
+		if err != nil {
+			return 0, err
+		}
+		written, rows, c.next = written|set, rows&^some, c.next+bits.OnesCount64(some)
+	}
+	return written, nil
 }
 
-// merge inserts the members of a remainder among those that dst ends with. The object's last start is the end of dst.
-func (r *Reader) merge(dst, remainder []byte, object *cursor) ([]byte, error) {
-	starts := object.starts
+// writeLoaded is write for the next values of a window.
+func (r *Reader) writeLoaded(s *step, c *cursor, rows uint64) (written uint64, _ error) {
+	w, spans := &c.values, r.texts.spans[:bits.OnesCount64(rows)]
+	switch s.op {
+	case writeText:
+		r.texts.data = w.data
+		w.spans(spans, c.next)
+	case writeBoolean:
+		r.texts.data = booleanTexts.data
+		for i := range spans {
+			spans[i] = booleanTexts.spans[w.boolean(c.next+i)&1]
+		}
+	case writeInteger:
+		r.texts.data = r.digits[:]
+		r.digits.format(spans, w.words[w.at(c.next):], w.stride)
+	default:
+		return r.writeEach(s, c, rows)
+	}
+	r.lines.append(rows, &s.frame, &r.texts)
+	return rows, nil
+}
+
+var booleanTexts = texts{append([]byte("falsetrue"), noTexts.data...), [stripRows]span{{0, 5}, {5, 9}}}
+
+// writeEach is writeLoaded for the steps that take a call for each row.
+func (r *Reader) writeEach(s *step, c *cursor, rows uint64) (written uint64, err error) {
+	written = rows
+	for i := c.next; rows != 0 && err == nil; i, rows = i+1, rows&(rows-1) {
+		row := bits.TrailingZeros64(rows)
+		dst := append(r.lines[row], s.frame.before...)
+		switch s.op {
+		case writeEscaped:
+			dst = appendQuoted(dst, c.values.text(i))
+		case writeDecimal:
+			dst = c.number(s.field, i).appendDecimal(dst)
+		case writeNumeric:
+			dst = c.number(s.field, i).appendNumeric(dst)
+		case mergeRemainder:
+			dst, err = r.merge(dst, c.values.text(i), c.starts[row])
+			c.starts[row] = c.starts[row][:0]
+		default:
+			var v found
+			if v, err = r.search(s, &c.values, i); v.kind == 0 {
+				written &^= 1 << row
+			}
+			dst = v.appendAs(dst, r.plan.path.As)
+		}
+		r.lines[row] = append(dst, s.frame.after[:s.frame.afterSize]...)
+	}
+	return written, err
+}
+
+// merge inserts the members of a remainder among those that dst ends with. The last of their starts is the end of dst.
+func (r *Reader) merge(dst, remainder []byte, starts []int) ([]byte, error) {
 	first, sizes := starts[0], starts[:len(starts)-1]
-	inRow := int(r.out.offsets[len(r.out.offsets)-1]) < first && first <= len(dst)
-	if object.starts = starts[:0]; !inRow || dst[first-1] != '{' {
+	if first <= 0 || first > len(dst) || dst[first-1] != '{' {
 		return dst, errRemainder
 	}
 	for i := range sizes {

@@ -19,7 +19,7 @@ const (
 	maxDepth    = 16
 	maxKeyBytes = 256
 	// The sample is a quarter of the rows, within these bounds.
-	leastSample, mostSample = 256, 2048
+	leastSample, mostSample = 128, 2048
 	// maxCandidates bounds the paths that are counted at once. One document adds at most maxNewCandidates.
 	maxCandidates    = 32 << 10
 	maxNewCandidates = 2 * maxPaths
@@ -32,10 +32,11 @@ type node struct {
 	children []*node
 	byLabel  map[string]*node
 	// The splitter expects the keys that came last time: the first child, and the next sibling.
-	first, next *node
-	key         []byte
-	fields      [8]*column // by the bit of the kind
-	remainder   *column
+	first, next  *node
+	key          []byte
+	words, masks [2]uint64  // of the label's first bytes
+	fields       [8]*column // by the bit of the kind
+	remainder    *column
 }
 
 // census counts paths.
@@ -139,10 +140,14 @@ func (n *node) dropBelow(least int) (left int) {
 	return left
 }
 
-// sort sets the keys below n, and puts them in normal order.
+// sort prepares the nodes below n for the splitter, and puts them in normal order.
 func (n *node) sort() {
 	for _, child := range n.children {
 		child.key = appendUnquoted([]byte{}, []byte(child.label[:len(child.label)-len(colon)])) // Even the empty key is not nil.
+		for i := range min(len(child.label), 16) {
+			child.words[i/8] |= uint64(child.label[i]) << (i % 8 * 8)
+			child.masks[i/8] |= 0xff << (i % 8 * 8)
+		}
 		child.sort()
 	}
 	slices.SortFunc(n.children, func(a, b *node) int { return compareKeys(a.key, b.key) })

@@ -14,8 +14,8 @@ type cursor struct {
 	next, limit    int // the index of the next value, and the one after the last that the current block needs
 	values, scales window
 	presence       *blockPresence
-	block          int   // of presence, plus 1
-	starts         []int // in the output: of the members of an object with a remainder
+	block          int               // of presence, plus 1
+	starts         *[stripRows][]int // of a remainder: where the other members of its object begin in each line
 }
 
 // window is some consecutive values of a piece.
@@ -27,6 +27,7 @@ type window struct {
 	offsets     []int32
 	codes       []int32
 	vector      *columnar.Vector
+	padded      []byte // the memory of short data
 }
 
 func (w *window) has(i int) bool     { return uint(i-w.first) < uint(w.size) }
@@ -34,18 +35,29 @@ func (w *window) at(i int) int       { return (i - w.first) * w.stride }
 func (w *window) word(i int) int64   { return w.words[w.at(i)] }
 func (w *window) boolean(i int) byte { return w.data[w.at(i)] }
 
-// span returns where a string lies in data.
-func (w *window) span(i int) (from, to int) {
+func (w *window) text(i int) []byte {
 	if i = w.at(i); w.codes != nil {
 		i = int(w.codes[i])
 	}
-	return int(w.offsets[i]), int(w.offsets[i+1])
+	return w.data[w.offsets[i]:w.offsets[i+1]]
 }
 
-func (w *window) text(i int) []byte {
-	from, to := w.span(i)
-	return w.data[from:to]
+// spans sets out to where the strings from one on lie in data.
+func (w *window) spans(out []span, from int) {
+	at, offsets, stride := w.at(from), w.offsets, w.stride
+	if w.codes != nil {
+		for i, code := range w.codes[at:][:len(out)] {
+			out[i] = span{offsets[code], offsets[code+1]}
+		}
+		return
+	}
+	for i := range out {
+		out[i], at = span{offsets[at], offsets[at+1]}, at+stride
+	}
 }
+
+// maxPadded is the size up to which text is copied to get room for copyShort after its last strings.
+const maxPadded = 1 << 10
 
 // load makes the window begin at a value.
 func (w *window) load(store Store, piece, from, to int) error {
@@ -58,7 +70,11 @@ func (w *window) load(store Store, piece, from, to int) error {
 		return fmt.Errorf("a path lacks its value %d", from)
 	}
 	entries := cmp.Or(v.Dict, v)
-	*w = window{first: from, size: v.Len, stride: 1, data: entries.Data, offsets: entries.Offsets, vector: v}
+	*w = window{first: from, size: v.Len, stride: 1, data: entries.Data, offsets: entries.Offsets, vector: v, padded: w.padded}
+	if w.offsets != nil && len(w.data) <= maxPadded {
+		w.padded = append(append(w.padded[:0], w.data...), make([]byte, shortText)...)
+		w.data = w.padded
+	}
 	if v.Const {
 		w.stride = 0
 	}
@@ -118,7 +134,9 @@ func (c *cursor) seek(store Store, f *field, from, to, total int) error {
 // strip is consecutive rows within one word of a presence.
 type strip struct{ from, rows int }
 
-func stripAt(from, to int) strip { return strip{from, min(to-from, 64-from%64)} }
+const stripRows = 64
+
+func stripAt(from, to int) strip { return strip{from, min(to-from, stripRows-from%stripRows)} }
 
 func (s strip) all() uint64 { return 1<<s.rows - 1 }
 
@@ -139,4 +157,15 @@ func (c *cursor) loaded(rows uint64) uint64 {
 		rows &^= 1 << (bits.Len64(rows) - 1)
 	}
 	return rows
+}
+
+// noteStarts records that a member begins at the end of some lines.
+func (c *cursor) noteStarts(l *lines, rows uint64) {
+	if c.starts == nil && rows != 0 {
+		c.starts = new([stripRows][]int)
+	}
+	for ; rows != 0; rows &= rows - 1 {
+		row := bits.TrailingZeros64(rows)
+		c.starts[row] = append(c.starts[row], len(l[row]))
+	}
 }

@@ -58,7 +58,7 @@ func Encode(dst []byte, v *columnar.Vector, bounds BoundsFunc, yield func()) ([]
 	root := frequentPaths(&w.parser, v)
 	for row := range v.Len {
 		if !v.IsNull(row) {
-			w.split(root, row, v.Data[:v.Offsets[row+1]], int(v.Offsets[row]))
+			w.split(root, row, v.Data[:v.Offsets[row+1]:v.Offsets[v.Len]], int(v.Offsets[row]))
 		}
 		if row%blockRows == blockRows-1 {
 			yield()

@@ -19,28 +19,25 @@ type Plan struct {
 
 // step is what a Reader does for each row that has a field.
 type step struct {
-	field     *field
-	op        op
-	member    bool   // it writes a part of an object, and not the path's value itself
-	label     []byte // comes before the value; padded for appendText
-	labelSize int
-	merged    int      // the step that opens the object, if that has a remainder; or else none
-	key       []byte   // to find in a remainder, as JSON
-	below     []string // the keys to follow in the text that is searched
+	field  *field
+	op     op
+	member bool // it writes a part of an object, and not the path's value itself
+	frame  frame
+	merged int      // the step that merges the remainder of the member's object, or none
+	key    []byte   // to find in a remainder, as JSON
+	below  []string // the keys to follow in the text that is searched
 }
 
 type op uint8
 
 const (
-	writeText   op = iota // as it is stored
-	writeString           // whose opening quote is in the label
+	writeText  op = iota // as it is stored
+	writeFrame           // which has all the text
 	writeEscaped
 	writeInteger
 	writeDecimal
 	writeBoolean
-	writeNull
 	writeNumeric // in the encoding of package numeric
-	openObject
 	closeObject
 	mergeRemainder
 	searchRemainder
@@ -60,7 +57,7 @@ func (h *Header) Plan(path docpath.Path) *Plan {
 		case f.kind != unshredded:
 			p.follow(i, path.Keys)
 		case unchanged:
-			p.steps, p.copied = append(p.steps, step{field: f, op: writeText, merged: none}), p.copied+f.bytes
+			p.steps, p.copied = append(p.steps, step{field: f, op: writeText, frame: noFrame, merged: none}), p.copied+f.bytes
 		default:
 			p.addSearch(step{field: f, op: searchDocument, below: path.Keys})
 		}
@@ -94,7 +91,7 @@ func (p *Plan) follow(at int, keys []string) {
 // addResult adds the steps for a field at the end of the path.
 func (p *Plan) addResult(at int) {
 	f := &p.header.fields[at]
-	s := step{field: f, merged: none}
+	s := step{field: f, frame: noFrame, merged: none}
 	switch {
 	case f.kind&p.path.Selected() == 0:
 		return
@@ -104,45 +101,63 @@ func (p *Plan) addResult(at int) {
 	case p.width() > 0 || p.storesForm(f):
 		p.steps = append(p.steps, s)
 	case f.kind == docpath.Object:
-		p.addJSON(at, s)
+		p.addJSON(at, false)
 		p.assembled += f.bytes
 		return
 	default:
-		p.addJSON(at, s)
+		p.addJSON(at, false)
 	}
 	p.copied += f.bytes
 }
 
-var jsonOps = map[docpath.Kinds]op{
-	docpath.Null: writeNull, docpath.Boolean: writeBoolean, docpath.Integer: writeInteger, docpath.Decimal: writeDecimal,
-	docpath.LongNumber: writeText, docpath.String: writeEscaped, docpath.Array: writeText, docpath.Object: openObject,
-	unshredded: mergeRemainder,
+// jsonForms has the step that writes a value of each kind, and the text around what is stored.
+var jsonForms = map[docpath.Kinds]struct {
+	op            op
+	before, after string
+}{
+	docpath.Null:       {op: writeFrame, before: "null"},
+	docpath.Boolean:    {op: writeBoolean},
+	docpath.Integer:    {op: writeInteger},
+	docpath.Decimal:    {op: writeDecimal},
+	docpath.LongNumber: {op: writeText},
+	docpath.String:     {writeText, `"`, `"`},
+	docpath.Array:      {op: writeText},
+	docpath.Object:     {writeFrame, "{", "}"},
 }
 
-// addJSON completes and adds the step that writes a field as JSON, and those for the fields within it.
-func (p *Plan) addJSON(at int, s step) {
-	fields, f, opening := p.header.fields, s.field, len(p.steps)
-	s.label = make([]byte, 0, shortText)
-	if s.op = jsonOps[f.kind]; s.member && s.op != mergeRemainder {
-		s.label = append(appendQuoted(s.label, []byte(f.key)), colon...)
+// addJSON adds the steps that write a field as JSON. A separator follows each member, until its object is closed.
+func (p *Plan) addJSON(at int, member bool) {
+	s := step{field: &p.header.fields[at], member: member, merged: none}
+	form, before := jsonForms[s.field.kind], make([]byte, 0, shortText)
+	if s.field.kind == docpath.String && s.field.escapes {
+		form.op, form.before, form.after = writeEscaped, "", ""
 	}
-	if s.op == writeEscaped && !f.escapes {
-		s.op, s.label = writeString, append(s.label, '"')
+	if member {
+		before, form.after = append(appendQuoted(before, []byte(s.field.key)), colon...), form.after+separator
 	}
-	s.labelSize, s.label = len(s.label), s.label[:cap(s.label)]
-	if p.steps = append(p.steps, s); s.op != openObject {
+	s.op, s.frame = form.op, newFrame(append(before, form.before...), form.after)
+	if s.field.kind == docpath.Object {
+		opening := s
+		opening.frame.afterSize, s.op = 0, closeObject
+		p.steps = append(p.steps, opening)
+		p.addMembers(at)
+	}
+	p.steps = append(p.steps, s)
+}
+
+func (p *Plan) addMembers(object int) {
+	var members []int // their first steps
+	for i, fields := object+1, p.header.fields; i < fields[object].end; i = fields[i].end {
+		if members = append(members, len(p.steps)); fields[i].kind != unshredded {
+			p.addJSON(i, true)
+			continue
+		}
+		p.steps = append(p.steps, step{field: &fields[i], op: mergeRemainder, member: true})
+		for _, member := range members {
+			p.steps[member].merged = len(p.steps) - 1
+		}
 		return
 	}
-	merged := none
-	for i := at + 1; i < f.end; i = fields[i].end {
-		if fields[i].kind == unshredded {
-			merged = opening
-		}
-	}
-	for i := at + 1; i < f.end; i = fields[i].end {
-		p.addJSON(i, step{field: &fields[i], member: true, merged: merged})
-	}
-	p.steps = append(p.steps, step{field: f, op: closeObject, member: s.member, label: s.label, merged: none})
 }
 
 func (p *Plan) width() int { return columnar.Width(p.path.Type()) }

@@ -26,8 +26,10 @@ type Reader struct {
 	cursors []cursor // by step
 	parser  jsondoc.Parser
 	entries mappedDictionary
-	agenda  []uint64 // see listSteps
-	members []byte   // see merge
+	lines   lines
+	texts   texts
+	digits  digits
+	members []byte // see merge
 
 	from int // the first row of the output
 	out  output
@@ -49,11 +51,25 @@ func (r *Reader) Open(p *Plan, store Store) {
 	r.plan, r.store, r.cursors = p, store, slices.Grow(r.cursors, len(p.steps))[:len(p.steps)]
 }
 
+// maxKeptLine bounds the memory of a closed Reader.
+const maxKeptLine = 16 << 10
+
 // Close drops the references to the chunk.
 func (r *Reader) Close() {
 	for i := range r.cursors {
 		c := &r.cursors[i]
-		*c = cursor{presence: c.presence, starts: c.starts[:0]}
+		*c = cursor{presence: c.presence, starts: c.starts, values: window{padded: c.values.padded}}
+		for row := 0; c.starts != nil && row < stripRows; row++ {
+			c.starts[row] = c.starts[row][:0] // A read may have failed.
+		}
+	}
+	for row, line := range &r.lines {
+		if cap(line) > maxKeptLine {
+			r.lines[row], r.members = nil, nil
+		}
+	}
+	if r.texts.data = nil; r.plan != nil && r.plan.searched > 0 {
+		r.parser = jsondoc.Parser{}
 	}
 	r.plan, r.store, r.cursors, r.entries, r.out.dict = nil, nil, r.cursors[:0], mappedDictionary{}, nil
 }

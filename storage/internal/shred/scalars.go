@@ -2,7 +2,9 @@ package shred
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 	"strconv"
 
@@ -109,15 +111,31 @@ func appendUnquoted(dst, text []byte) []byte {
 	return dst
 }
 
-// shortText is the most bytes that appendText copies without a call.
-const shortText = 32
+// digits is room for the text of the integers of a strip.
+type digits [stripRows*integerBytes + shortText]byte
 
-// appendText appends data[from:to]. It may overwrite spare capacity of dst.
-func appendText(dst, data []byte, from, to int) []byte {
-	if at := len(dst); to-from <= shortText && from+shortText <= len(data) && at+shortText <= cap(dst) {
-		head := [shortText]byte(data[from:])
-		*(*[shortText]byte)(dst[at : at+shortText]) = head
-		return dst[:at+to-from]
+const integerBytes = len("-9223372036854775808")
+
+// format writes every stride-th value, one for each span.
+func (d *digits) format(spans []span, values []int64, stride int) {
+	for i := range spans {
+		at, n := i*integerBytes, values[i*stride]
+		if uint64(n) >= 1e8 {
+			spans[i] = span{int32(at), int32(len(strconv.AppendInt(d[:at], n, 10)))}
+			continue
+		}
+		word := eightDigits(uint64(n))
+		binary.LittleEndian.PutUint64(d[at:], word|0x3030303030303030)
+		spans[i] = span{int32(at + bits.TrailingZeros64(word|1<<56)/8), int32(at + 8)}
 	}
-	return append(dst, data[from:to]...)
+}
+
+// eightDigits returns a byte for each digit, the first in the lowest. It halves all groups of digits at once, and divides
+// by multiplying.
+func eightDigits(n uint64) uint64 {
+	fours := n/1e4 | n%1e4<<32
+	hundreds := fours * 10486 >> 20 & 0x0000007f0000007f
+	twos := hundreds | (fours-100*hundreds)<<16
+	tens := twos * 103 >> 10 & 0x000f000f000f000f
+	return tens | (twos-10*tens)<<8
 }

@@ -3,6 +3,7 @@ package shred
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -207,4 +208,10 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, rows uint16, chunk []byte) {
 		readMalformed(t, rand.New(rand.NewPCG(xxhash.Sum64(chunk), 1)), int(rows)+1, chunk)
 	})
+}
+
+func TestIntegersOfEveryLength(t *testing.T) {
+	roundTrip(t, generate(20_000, func(row int) string {
+		return fmt.Sprintf(`{"a": %d, "b": %d, "c": %d}`, row, row*10_001, int64(math.Pow10(row%19))-int64(row%3))
+	}))
 }

@@ -2,7 +2,9 @@ package shred
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math/bits"
+	"slices"
 
 	"skein/internal/base/jsondoc"
 	"skein/internal/docpath"
@@ -26,7 +28,31 @@ type column struct {
 	escapes       bool // see field
 }
 
+func (c *column) appendText(text []byte) {
+	if at := len(c.data); len(text) <= shortText && cap(text) >= shortText && at+shortText <= cap(c.data) {
+		copyShort(pointer(c.data, at), pointer(text, 0))
+		c.data = c.data[:at+len(text)]
+		return
+	}
+	c.data = append(doubled(c.data, len(text)), text...)
+}
+
+// doubled returns s with room for n more elements. append would grow a large slice by only a quarter.
+func doubled[T any](s []T, n int) []T {
+	if len(s)+n <= cap(s) {
+		return s
+	}
+	return slices.Grow(s, len(s)+n)
+}
+
 func (c *column) endText() { c.offsets = append(c.offsets, int32(len(c.data))) }
+
+// grow makes room for several times as many values.
+func (c *column) grow() {
+	const factor = 3
+	c.rows, c.offsets = slices.Grow(c.rows, factor*len(c.rows)), slices.Grow(c.offsets, factor*len(c.offsets))
+	c.words, c.scales = slices.Grow(c.words, factor*len(c.words)), slices.Grow(c.scales, factor*len(c.scales))
+}
 
 // truncate keeps the first n values.
 func (c *column) truncate(n int, kind docpath.Kinds) {
@@ -68,7 +94,11 @@ func (s *splitter) newColumn(kind docpath.Kinds) *column {
 // add notes that the current row has a value of some bytes at a path, and returns its column.
 func (s *splitter) add(n *node, kind docpath.Kinds, bytes int) *column {
 	c := s.use(&n.fields[bits.TrailingZeros8(uint8(kind))], kind)
-	c.rows, c.bytes = append(c.rows, s.row), c.bytes+bytes
+	if len(c.rows) == cap(c.rows) {
+		c.grow()
+	}
+	c.rows = append(c.rows, s.row)
+	c.bytes += bytes
 	return c
 }
 
@@ -100,6 +130,11 @@ func (s *splitter) value(n *node, text []byte, i int) (end int) {
 		}
 		return end
 	}
+	if value, end := shortInteger(text, i); end > i {
+		c := s.add(n, docpath.Integer, end-i)
+		c.words = append(c.words, value)
+		return end
+	}
 	if end = s.valueEnd(text, i); end < 0 {
 		return -1
 	}
@@ -112,10 +147,22 @@ func (s *splitter) value(n *node, text []byte, i int) (end int) {
 	case docpath.Decimal:
 		c.words, c.scales = append(c.words, number.double()), append(c.scales, int64(number.scale))
 	case docpath.Array, docpath.LongNumber:
-		c.data = appendText(c.data, text, i, end)
+		c.appendText(text[i:end])
 		c.endText()
 	}
 	return end
+}
+
+// shortInteger reads the commonest numbers in one pass. For other values it returns the offset i.
+func shortInteger(text []byte, i int) (value int64, end int) {
+	const safeDigits = 18
+	for end = i; end < len(text) && text[end]-'0' < 10; end++ {
+		value = 10*value + int64(text[end]-'0')
+	}
+	if whole := end < len(text) && (text[end] == ',' || text[end] == '}'); !whole || end-i > safeDigits || text[i] == '0' {
+		return 0, i
+	}
+	return value, end
 }
 
 // truth returns the byte that stands for true or false in a vector.
@@ -141,7 +188,7 @@ func (s *splitter) string(n *node, text []byte, i int) int {
 	}
 	c := s.add(n, docpath.String, end-i)
 	if start := len(c.data); !escaped {
-		c.data = appendText(c.data, text, i+1, end-1)
+		c.appendText(text[i+1 : end-1])
 	} else if c.data, c.escapes = appendUnquoted(c.data, text[i:end]), true; !s.quotesAs(c.data[start:], text[i:end]) {
 		return -1
 	}
@@ -168,7 +215,7 @@ func (s *splitter) object(n *node, text []byte, i int) int {
 		// An expected key is known to sort after the last one with fields.
 		child, afterRemainder := *expected, remainder != nil && skipped == 0
 		end := 0
-		if child != nil && !afterRemainder && hasAt(text, i, child.label) {
+		if child != nil && !afterRemainder && child.labels(text[i:]) {
 			end, previous = i+len(child.label), child.key
 		} else if end, previous = s.nextKey(text, i, previous); end < 0 {
 			return -1
@@ -226,6 +273,14 @@ func labelEnd(text []byte, i int) (end int, escaped bool) {
 		return -1, false
 	}
 	return end + len(colon), escaped
+}
+
+// labels reports whether text begins with the node's label.
+func (n *node) labels(text []byte) bool {
+	if len(n.label) > 16 || len(text) < 16 {
+		return hasAt(text, 0, n.label)
+	}
+	return binary.LittleEndian.Uint64(text)&n.masks[0] == n.words[0] && binary.LittleEndian.Uint64(text[8:])&n.masks[1] == n.words[1]
 }
 
 func hasAt(text []byte, i int, s string) bool {
