@@ -13,6 +13,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/docpath"
+	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/segment"
@@ -64,7 +65,7 @@ func checkPathScans(t *testing.T, rows, paths int) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{1}, Paths: []docpath.Path{path}}, want)
+					checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{2, 1}, Paths: []docpath.Path{vectortest.RandomPath(rng), path}}, want)
 					checkPathPredicate(t, rng, tab, path, want)
 				}
 				seg, decoded := tab.views.current().manifest[0], tab.store.cache
@@ -91,7 +92,8 @@ func checkColumnScans(t *testing.T, rng *rand.Rand, tab *Tablet, all ScanOptions
 			continue
 		}
 		err := eachLateBatch(t, tab, opts, func(s *Scanner, b *columnar.Batch, ids []int64) {
-			if err := fillAtRandom(rng, s, b, ids, want); err != nil {
+			other := s.Read(len(opts.Columns)-1, []int32{rng.Int32N(int32(b.Len))})
+			if err := errors.Join(other, fillAtRandom(rng, s, b, ids, want)); err != nil {
 				t.Fatalf("%+v: %v", opts, err)
 			}
 		})
@@ -119,7 +121,7 @@ func checkKeptBatches(t *testing.T, tab *Tablet, opts ScanOptions, want *columna
 				kept = append(kept, b)
 			}
 			for _, b := range kept {
-				first := int(columnar.Values[int64](b.Cols[1])[0])
+				first := int(columnar.Values[int64](b.Cols[len(opts.Columns)])[0])
 				got, stored := b.Cols[0], want.Slice(first, first+b.Len)
 				if b.Sel != nil {
 					got, stored = columnar.Gather(got, b.Sel, nil), columnar.Gather(stored, b.Sel, nil)
@@ -205,5 +207,55 @@ func TestPathsOfADefault(t *testing.T) {
 		}
 		opts := ScanOptions{Table: wider, Columns: []int{2}, Paths: []docpath.Path{path}, DefaultOf: func(int) *columnar.Vector { return value }}
 		checkColumnScans(t, rng, tab, opts, vectortest.PathOf(t, path, value))
+	}
+}
+
+func TestPathsOfAChunkOfSeveralParts(t *testing.T) {
+	t.Parallel()
+	random := rand.NewChaCha8([32]byte{})
+	for _, rows := range []int{40, 80} {
+		texts, noise := make([]string, rows), make([]byte, 32<<10)
+		for row := range texts {
+			_, _ = random.Read(noise) // It never fails.
+			texts[row] = fmt.Sprintf(`{"a": "%x", "n": %d, "u": "%[1]x", "z": %[2]d}`, noise, row)
+		}
+		documents, path := vectortest.Documents(texts...), docpath.Path{Keys: []string{"z"}, Kinds: docpath.Any, As: docpath.AsBigInt}
+		tab, rng := documentTablet(t, encoding.Blocked, 1<<20, documents), rand.New(random)
+		checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{0}}, documents)
+		checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{1}, Paths: []docpath.Path{path}}, vectortest.PathOf(t, path, documents))
+	}
+}
+
+// Each byte of a shredded chunk has a checksum, so a read gives the right values or XX001.
+func TestDamageOfShreddedPaths(t *testing.T) {
+	t.Cleanup(threshold.Shrink())
+	rng, table := rand.New(rand.NewPCG(3, 3)), vectortest.TableOf(nil, coltype.JSONB)
+	documents := vectortest.RandomDocuments(t, rng, 60, false)
+	tab, seg := tabletWith(t, 1<<20, table), encodedAs(t, encoding.Blocked, table, vectortest.BatchOf(documents))
+	r, refused := tab.store.reader(table, tab.views.current()), 0
+	for id := range uint64(400) {
+		meta, err := seg.InMemory()
+		if err != nil {
+			t.Fatal(err)
+		}
+		meta.Memory = [][]byte{slices.Clone(meta.Memory[0])}
+		meta.Memory[0][meta.HeaderBytes+rng.IntN(int(meta.Columns[0].Chunk.Size))] ^= 1 << rng.IntN(8)
+		got := make([]*columnar.Vector, 1)
+		if id%2 == 0 {
+			got[0], err = r.ColumnRange(id, meta, 0, 0, documents.Len)
+		} else {
+			got, err = r.DecodeRows(id, meta, 0, 0, documents.Len)
+		}
+		if err == nil {
+			err = vectortest.SameValues(got[0], documents)
+		}
+		if sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+			refused++
+		} else if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if refused < 200 {
+		t.Errorf("only %d reads found the damage", refused)
 	}
 }

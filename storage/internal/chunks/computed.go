@@ -84,12 +84,11 @@ func (s *Source) loadWhole() (*encoding.Column, error) {
 // pieceCursors is the shred.Store of one goroutine of a scan.
 type pieceCursors struct {
 	*inputs
-	cursors  map[int]*Cursor // by piece
-	fewPages bool            // of the current batch
+	cursors map[int]*Cursor // by piece
 }
 
-// Values returns the rest of a block, which the next pages need too, unless few pages are read.
-func (p *pieceCursors) Values(piece, from, to int) (*columnar.Vector, error) {
+// Values returns the rest of a block, which the next pages need too.
+func (p *pieceCursors) Values(piece, from, _ int) (*columnar.Vector, error) {
 	s, per := p.source(piece), columnar.BatchRows
 	if !s.cached {
 		l, err := s.blocks()
@@ -105,11 +104,7 @@ func (p *pieceCursors) Values(piece, from, to int) (*columnar.Vector, error) {
 		p.cursors[piece] = new(Cursor)
 	}
 	c := p.cursors[piece]
-	end := min((from/per+1)*per, s.length)
-	if p.fewPages {
-		end = min(end, to)
-	}
-	v := c.Move(s, from, end)
+	v := c.Move(s, from, min((from/per+1)*per, s.length))
 	return v, c.Fill(nil)
 }
 
@@ -117,16 +112,20 @@ func (p *pieceCursors) Values(piece, from, to int) (*columnar.Vector, error) {
 type pageReader struct {
 	shred.Reader
 	pieces pieceCursors
+	few    bool // see fewPages
 }
 
-// fewPages is the most pages of a batch that unpack only their own values.
-const fewPages = 2
+// fewPages is the most pages of a batch that cost less as point reads than the blocks of their pieces do.
+const fewPages = 3
 
 // maxKeptCursors bounds the buffers that a pageReader takes along to the next segment.
 const maxKeptCursors = 128
 
 // read returns the rows [from, to), which are valid until the next call.
 func (r *pageReader) read(s *Source, from, to int) (*columnar.Vector, error) {
+	if r.few {
+		return s.inputs.computeFew(from, to)
+	}
 	if r.pieces.inputs != s.inputs {
 		if r.pieces.inputs = s.inputs; len(r.pieces.cursors) > maxKeptCursors {
 			r.pieces.cursors = nil
@@ -165,9 +164,10 @@ func (c *Cursor) computeBatch() error {
 }
 
 // preparePages is called before a batch of a computed column, which needs some rows.
-func (r *blockReader) preparePages(pageRows, needed int) {
+func (r *blockReader) preparePages(s *Source, needed int) {
 	if r.pages == nil {
 		r.pages = new(pageReader)
 	}
-	r.pages.pieces.fewPages = needed <= fewPages*pageRows && pageRows < columnar.BatchRows
+	fewRows := needed <= fewPages*s.layout.blockRows && needed <= columnar.BatchRows/8
+	r.pages.few = fewRows && s.inputs.plan.Assembles() && !s.scan.Once
 }

@@ -10,13 +10,14 @@ import (
 )
 
 // Cursor shows one batch of a column after another, and reads only the rows that Fill asks for. It reuses its memory, and
-// belongs to one goroutine. The zero value is ready.
+// belongs to one goroutine. The zero value is ready for a stored column. Paths need NewCursors.
 type Cursor struct {
 	window  encoding.Window
 	dense   encoding.Dense
 	visible *encoding.Subset // not nil if the batch has the vector of dense
 	source  *Source          // nil once the window shows a column with all rows
 	miss    *missedRows      // allocated when a column is first not in the cache
+	text    textPath         // set for a path
 }
 
 // missedRows is the state of a Cursor at rows whose column was not in the cache.
@@ -127,13 +128,20 @@ func (c *Cursor) read(sel []int32) error {
 	whole, err := s.wholeIfDense()
 	computes := whole == nil && err == nil && s.inputs != nil
 	if computes {
-		m.reader.preparePages(l.blockRows, needed)
+		m.reader.preparePages(s, needed)
 	}
 	switch {
 	case err != nil:
 		return err
 	case whole != nil:
 		c.window.Move(whole, m.from, m.to)
+	case computes && !s.stored().Shredded:
+		if single {
+			sel = nil
+		}
+		if err := c.findInText(sel); err != nil || sel != nil {
+			return err
+		}
 	case computes && needed == m.to-m.from && (s.streams() || s.scan.Once):
 		if err := c.computeBatch(); err != nil {
 			return err

@@ -126,7 +126,8 @@ func (d *documents) Values(piece, from, to int) (*columnar.Vector, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.rangeInLayout(l, from, min(to, (from/l.blockRows+1)*l.blockRows))
+	first := from % l.blockRows
+	return c.rangeOfStoredBlock(l, from/l.blockRows, first, min(first+to-from, l.blockRows))
 }
 
 var pathReaders = sync.Pool{New: func() any { return new(shred.Reader) }}
@@ -139,6 +140,24 @@ func (d *documents) compute(store shred.Store, from, to int) (*columnar.Vector, 
 	r.Detach()
 	r.Close()
 	pathReaders.Put(r)
+	return v, err
+}
+
+// maxPinnedBytes is the size up to which all parts of a chunk are fetched once, and not for each of its pieces.
+const maxPinnedBytes = 2 * segment.MaxPartBytes
+
+// computeFew is compute for a point read.
+func (d *documents) computeFew(from, to int) (v *columnar.Vector, err error) {
+	size := int(d.chunk.stored().Chunk.Size)
+	if size > maxPinnedBytes || !d.plan.Assembles() {
+		return d.compute(d, from, to)
+	}
+	err = d.chunk.inPlace(0, size, func(chunk *encoding.Buffer) (err error) {
+		pinned := *d
+		pinned.chunk.pinned = chunk
+		v, err = pinned.compute(&pinned, from, to)
+		return err
+	})
 	return v, err
 }
 
@@ -167,10 +186,10 @@ func (c storedChunk) computedRange(from, to int) (*columnar.Vector, error) {
 	per := d.plan.PageRows()
 	first := from / per * per
 	if !d.plan.Assembles() || to > first+per {
-		return d.compute(d, from, to)
+		return d.computeFew(from, to)
 	}
 	page, err := c.r.store.Cache().Get(c.key(0).DecodedBlock(from/per), func() (any, int64, error) {
-		v, err := d.compute(d, first, min(first+per, c.meta.Rows))
+		v, err := d.computeFew(first, min(first+per, c.meta.Rows))
 		if err != nil {
 			return nil, 0, err
 		}

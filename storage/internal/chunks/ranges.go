@@ -64,23 +64,12 @@ func (c storedChunk) rangeOfBlocks(from, to int) (*columnar.Vector, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.rangeInLayout(l, from, to)
-}
-
-func (c storedChunk) rangeInLayout(l *layout, from, to int) (*columnar.Vector, error) {
 	pieces := make([]*columnar.Vector, 0, 1)
 	for from < to {
 		block, first := from/l.blockRows, from%l.blockRows
 		n := min(to-from, l.blockRows-first)
-		err := c.inPlace(l.Start(block), l.Start(block+1), func(stored *encoding.Buffer) error {
-			src, err := l.verifiedOnce(block, stored, 0)
-			if err != nil {
-				return err
-			}
-			v, err := c.rangeOfBlock(l, block, src, first, first+n)
-			pieces = append(pieces, v)
-			return err
-		})
+		v, err := c.rangeOfStoredBlock(l, block, first, first+n)
+		pieces = append(pieces, v)
 		if from += n; err != nil {
 			return nil, err
 		}
@@ -89,6 +78,19 @@ func (c storedChunk) rangeInLayout(l *layout, from, to int) (*columnar.Vector, e
 		return pieces[0], nil
 	}
 	return columnar.Concat(c.storedType(), pieces)
+}
+
+// rangeOfStoredBlock is rangeOfBlock for a block that is still to be fetched.
+func (c storedChunk) rangeOfStoredBlock(l *layout, block, from, to int) (*columnar.Vector, error) {
+	if c.pinned != nil {
+		return c.rangeInBuffer(l, block, c.pinned, int(c.piece.Offset)+l.Start(block), from, to)
+	}
+	var v *columnar.Vector
+	err := c.inPlace(l.Start(block), l.Start(block+1), func(stored *encoding.Buffer) (err error) {
+		v, err = c.rangeInBuffer(l, block, stored, 0, from, to)
+		return err
+	})
+	return v, err
 }
 
 // verifiedOnce returns the bytes of a block, which start at an offset of stored.
@@ -100,6 +102,15 @@ func (l *layout) verifiedOnce(block int, stored *encoding.Buffer, at int) ([]byt
 		l.verified[block].Store(err == nil)
 	}
 	return src, err
+}
+
+// rangeInBuffer is rangeOfBlock for a block that starts at an offset of stored.
+func (c storedChunk) rangeInBuffer(l *layout, block int, stored *encoding.Buffer, at, from, to int) (*columnar.Vector, error) {
+	src, err := l.verifiedOnce(block, stored, at)
+	if err != nil {
+		return nil, err
+	}
+	return c.rangeOfBlock(l, block, src, from, to)
 }
 
 // rangeOfBlock decodes the rows [from, to) of a verified block, counted from its first.

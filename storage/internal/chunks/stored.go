@@ -19,9 +19,10 @@ type storedChunk struct {
 	r       *Reader
 	id      uint64
 	meta    *segment.Meta
-	col, at int         // the ordinal in the table, and the index in the segment or -1
-	path    *pathColumn // not nil if the column is a path of the chunk
-	piece   *piece      // not nil if the values are those of a piece of the chunk
+	col, at int              // the ordinal in the table, and the index in the segment or -1
+	path    *pathColumn      // not nil if the column is a path of the chunk
+	piece   *piece           // not nil if the values are those of a piece of the chunk
+	pinned  *encoding.Buffer // all bytes of that chunk, if the caller has them at hand
 }
 
 func (r *Reader) chunk(id uint64, meta *segment.Meta, col int) storedChunk {

@@ -52,7 +52,7 @@ func (s *Scanner) show(u *scanUnit, from, to int) ([]*columnar.Vector, error) {
 		return nil, err
 	}
 	if s.cursors == nil {
-		s.cursors = make([]chunks.Cursor, len(sources))
+		s.cursors = u.scan.reader.NewCursors(u.scan.columns)
 	}
 	if s.vectors == nil || !s.reuse {
 		s.vectors = make([]*columnar.Vector, len(sources), len(sources)+1)

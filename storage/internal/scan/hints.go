@@ -18,6 +18,7 @@ type blockTest func(table *catalog.Table, meta *segment.Meta, block int) bool
 // that is stored as an integer, or if the column is all NULL there.
 func (s *Scanner) SkipUnless(column int, mayHold func(low, high int64) bool) {
 	ordinal := s.scan.columns[column]
+	s.tested = append(s.tested, ordinal)
 	s.tests = append(s.tests, func(table *catalog.Table, meta *segment.Meta, block int) bool {
 		low, high := meta.IntegerBounds(table, ordinal, block)
 		return low <= high && mayHold(low, high)
@@ -28,6 +29,7 @@ func (s *Scanner) SkipUnless(column int, mayHold func(low, high int64) bool) {
 // returns their key encodings, or nil while any value is wanted. Once not nil, they do not change.
 func (s *Scanner) SkipUnlessAmong(column int, keys func() [][]byte) {
 	search := segment.KeySearch{Column: s.scan.columns[column]}
+	s.tested = append(s.tested, search.Column)
 	s.tests = append(s.tests, func(table *catalog.Table, meta *segment.Meta, block int) bool {
 		search.Keys = keys()
 		return search.Keys == nil || search.MayFind(table, meta, block)

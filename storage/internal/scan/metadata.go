@@ -43,6 +43,11 @@ func (m unitMeta) idBounds(block int) (least, most uint64) {
 	return m.ids[block].Min, m.ids[block].Max
 }
 
+// testsColumn reports whether a hint needs the zone maps of a column of the table.
+func (s *Scanner) testsColumn(ordinal int) bool {
+	return slices.Contains(s.tested, ordinal) || slices.ContainsFunc(s.queue.order, func(k rankKey) bool { return k.Column == ordinal })
+}
+
 // loadMeta sets s.meta for s.unit.
 func (s *Scanner) loadMeta() (err error) {
 	u := s.unit
@@ -56,6 +61,9 @@ func (s *Scanner) loadMeta() (err error) {
 		if meta, err = u.scan.reader.Detailed(u.segment.ID, meta); err != nil {
 			return err
 		}
+	}
+	if meta, err = u.scan.reader.WithPathZones(u.segment.ID, meta, s.testsColumn); err != nil {
+		return err
 	}
 	var ids []idlist.Zone
 	if slices.ContainsFunc(s.queue.order, func(k rankKey) bool { return k.Column == ByRowID }) {

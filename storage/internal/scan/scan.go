@@ -188,12 +188,13 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 
 // Scanner returns part of a scan's rows.
 type Scanner struct {
-	queue *queue
-	scan  *scan // of the last unit, or else the first scan
-	unit  *scanUnit
-	meta  unitMeta
-	rows  manifest.Selector
-	tests []blockTest
+	queue  *queue
+	scan   *scan // of the last unit, or else the first scan
+	unit   *scanUnit
+	meta   unitMeta
+	rows   manifest.Selector
+	tests  []blockTest
+	tested []int // the ordinals of their columns
 
 	keyHints []keyHint
 

@@ -111,7 +111,7 @@ func (c *cursor) seek(store Store, f *field, from, to, total int) error {
 	case f.presence == none:
 		c.next, c.limit = from, to
 		return nil
-	case f.blocks&(1<<block) == 0:
+	case !f.occursIn(block):
 		c.next, c.limit = 0, 0
 		return nil
 	case c.block != block+1:

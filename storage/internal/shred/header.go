@@ -48,6 +48,8 @@ type field struct {
 
 const none = -1
 
+func (f *field) occursIn(block int) bool { return f.blocks&(1<<block) != 0 }
+
 // unshredded is the kind of a field with what no other field holds. Within an object, it has the remainder. At the top it has
 // the text of whole documents.
 const unshredded docpath.Kinds = 0

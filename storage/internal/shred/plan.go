@@ -205,11 +205,13 @@ func (p *Plan) Size() int {
 	if p.Assembles() {
 		return p.assembled + p.copied + 4*p.header.rows
 	}
+	const nullBytes = 4 // at most: a NULL takes the room of a packed value, or an offset
 	n := p.header.rows
 	for _, s := range p.steps {
 		if f := s.field; f.values != none && !s.searches() && p.path.As != docpath.AsPresence {
 			piece := &p.header.Pieces[f.values]
-			n += int(max(piece.Size, piece.Directory.Expanded))
+			size := int(max(piece.Size, piece.Directory.Expanded))
+			n += max(size, min(size*p.header.rows/f.count, nullBytes*p.header.rows))
 		}
 	}
 	return n

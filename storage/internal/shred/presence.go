@@ -4,16 +4,22 @@ import (
 	"encoding/binary"
 	"errors"
 	"iter"
+	"math"
 	"math/bits"
 	"slices"
 
 	"skein/columnar"
-	"skein/internal/base/wire"
 )
 
-// The presence of a field lists the rows that have it. For each block in field.blocks it has their number, and then bytes
-// behind their length. Those are a bitmap if they have its size, and otherwise runs. A run is twice the gap before it, plus 1
-// if its length follows.
+// The presence of a field lists the rows that have it. For each block in field.blocks it has 2 bytes with their number and 2
+// with the size of a body. The bodies follow. A body is a bitmap if it has that size, and otherwise codes of one byte. A code
+// skips so many rows and then stands for one row, unless it is one of these:
+const (
+	skipCode = 254 // only skips
+	runCode  = 255 // the next byte counts consecutive rows
+
+	presenceHead = 2 + 2
+)
 
 const blockRows = columnar.BatchRows
 
@@ -37,31 +43,51 @@ func rowsIn(block, total int) int { return min(blockRows, total-block*blockRows)
 
 // appendPresence appends some ascending rows of a chunk with a total of rows.
 func appendPresence(dst []byte, rows []int32, total int) []byte {
-	var room [blockRows/8 + 2*binary.MaxVarintLen16]byte
+	var bodies []byte
 	for block, rows := range byBlock(rows) {
-		body, end, bitmapBytes := room[:0], int32(block*blockRows), columnar.BitmapBytes(rowsIn(block, total))
-		for rest := rows; len(rest) > 0 && len(body) < bitmapBytes; {
-			n := 1
-			for n < len(rest) && rest[n] == rest[n-1]+1 {
-				n++
-			}
-			if gap := int(rest[0] - end); n == 1 {
-				body = appendCounts(body, 2*gap)
-			} else {
-				body = appendCounts(body, 2*gap+1, n)
-			}
-			end, rest = rest[n-1]+1, rest[n:]
-		}
-		if len(body) >= bitmapBytes {
-			body = room[:bitmapBytes]
-			clear(body)
+		start, bitmapBytes := len(bodies), columnar.BitmapBytes(rowsIn(block, total))
+		if bodies = appendCodes(bodies, rows); len(bodies)-start >= bitmapBytes {
+			bodies = bodies[:start+bitmapBytes]
+			clear(bodies[start:])
 			for _, row := range rows {
-				columnar.SetBit(body, int(row%blockRows))
+				columnar.SetBit(bodies[start:], int(row%blockRows))
 			}
 		}
-		dst = wire.AppendBytes(appendCounts(dst, len(rows)), body)
+		dst = binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint16(dst, uint16(len(rows))), uint16(len(bodies)-start))
+	}
+	return append(dst, bodies...)
+}
+
+func appendCodes(dst []byte, rows []int32) []byte {
+	const leastRun = 4 // A shorter one saves too little for its mispredicted branch.
+	for next := rows[0] / blockRows * blockRows; len(rows) > 0; {
+		run := int32(0)
+		for int(run) < min(len(rows), math.MaxUint8) && rows[run] == next+run {
+			run++
+		}
+		switch gap := rows[0] - next; {
+		case run >= leastRun:
+			dst, next, rows = append(dst, runCode, byte(run)), next+run, rows[run:]
+		case gap >= skipCode:
+			dst, next = append(dst, skipCode), next+skipCode
+		default:
+			dst, next, rows = append(dst, byte(gap)), rows[0]+1, rows[1:]
+		}
 	}
 	return dst
+}
+
+// findBlock returns the range of values that one of a field's blocks has, and its body.
+func findBlock(f *field, presence []byte, block int) (from, to int, body []byte, _ error) {
+	start, end := 0, presenceHead*bits.OnesCount32(f.blocks)
+	for i := 0; i <= bits.OnesCount32(f.blocks&(1<<block-1)) && end <= len(presence); i++ {
+		head := binary.LittleEndian.Uint32(presence[i*presenceHead:])
+		from, to, start, end = to, to+int(uint16(head)), end, end+int(head>>16)
+	}
+	if end > len(presence) || to > f.count {
+		return 0, 0, nil, errPresence
+	}
+	return from, to, presence[start:end], nil
 }
 
 // blockPresence is the rows of one block that have a field.
@@ -77,42 +103,42 @@ func (p *blockPresence) rank(row int) int {
 
 // read decodes one of the field's blocks from its presence.
 func (p *blockPresence) read(f *field, src []byte, block, total int) error {
-	r, rank, rows := wire.NewReader(src), 0, rowsIn(block, total)
-	for range bits.OnesCount32(f.blocks & (1<<block - 1)) {
-		rank += r.Count(blockRows)
-		r.Bytes()
+	rank, end, body, err := findBlock(f, src, block)
+	if err != nil {
+		return err
 	}
-	end, body := rank+r.Count(blockRows), r.Bytes()
-	if clear(p.words[:]); len(body) == columnar.BitmapBytes(rows) {
+	if clear(p.words[:]); len(body) == columnar.BitmapBytes(rowsIn(block, total)) {
 		copy(columnar.Bytes(p.words[:]), body)
-	} else if !p.setRuns(body, uint64(rows)) {
+	} else if p.setCodes(body) > uint(rowsIn(block, total)) {
 		return errPresence
 	}
 	for i, word := range &p.words {
 		p.before[i], rank = int32(rank), rank+bits.OnesCount64(word)
 	}
-	if p.before[len(p.words)] = int32(rank); r.Err() != nil || rank != end || end > f.count {
+	if p.before[len(p.words)] = int32(rank); rank != end {
 		return errPresence
 	}
 	return nil
 }
 
-func (p *blockPresence) setRuns(src []byte, rows uint64) bool {
-	for row := uint64(0); len(src) > 0; {
-		head, n := binary.Uvarint(src)
-		length := uint64(1)
-		if n > 0 && head&1 != 0 {
-			src = src[n:]
-			length, n = binary.Uvarint(src)
-		}
-		if row += head / 2; n <= 0 || row > rows || length > rows-row {
-			return false
-		}
-		for src = src[n:]; length > 0; {
-			inWord := min(length, 64-row%64)
-			p.words[row/64] |= (1<<inWord - 1) << (row % 64)
-			row, length = row+inWord, length-inWord
+// setCodes returns the row after the last one.
+func (p *blockPresence) setCodes(codes []byte) (row uint) {
+	for i := 0; i < len(codes); i++ {
+		switch code := uint(codes[i]); {
+		case code < skipCode:
+			row += code
+			p.words[row%blockRows/64] |= 1 << (row % 64)
+			row++
+		case code == skipCode:
+			row += code
+		case i+1 < len(codes):
+			i++
+			for end := row + uint(codes[i]); row < end; {
+				inWord := min(end-row, 64-row%64)
+				p.words[row%blockRows/64] |= (1<<inWord - 1) << (row % 64)
+				row += inWord
+			}
 		}
 	}
-	return true
+	return row
 }

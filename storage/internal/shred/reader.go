@@ -176,24 +176,15 @@ func (r *Reader) search(s *step, w *window, i int) (_ found, err error) {
 			return found{}, err
 		}
 	}
-	text = r.descend(text, s.below)
+	if len(s.below) == 0 {
+		text = bytes.TrimSpace(text)
+	} else {
+		v := descend(parse(&r.parser, text, len(s.below)), s.below)
+		if !v.Exists() {
+			return found{}, nil
+		}
+		text = v.Raw()
+	}
 	kind, number := classify(text)
 	return found{text, kind & r.plan.path.Selected(), number}, nil
-}
-
-// descend returns the value that some keys lead to in any JSON text, or nil.
-func (r *Reader) descend(text []byte, keys []string) []byte {
-	if len(keys) == 0 {
-		return bytes.TrimSpace(text)
-	}
-	v, err := r.parser.ParseLevels(text, len(keys))
-	if err != nil {
-		return nil // Such text is no jsonb, and has no paths.
-	}
-	for _, key := range keys {
-		if v = v.Field([]byte(key)); !v.Exists() {
-			return nil
-		}
-	}
-	return v.Raw()
 }

@@ -61,35 +61,33 @@ func (p *Plan) Zones(store Store) ([]Zone, error) {
 	return zones, nil
 }
 
-// eachZone calls read for each block of a field, to consume that block's part of a piece.
-func eachZone(zones []Zone, f *field, store Store, piece int, read func(*Zone, *wire.Reader)) error {
-	src, err := store.Bytes(piece)
-	if err != nil {
-		return err
-	}
-	r := wire.NewReader(src)
-	for b := range zones {
-		if f.blocks&(1<<b) != 0 {
-			read(&zones[b], r)
-		}
-	}
-	return r.Done()
-}
-
 func countValues(zones []Zone, f *field, store Store) error {
 	if f.presence == none {
 		clear(zones)
 		return nil
 	}
-	return eachZone(zones, f, store, f.presence, func(z *Zone, r *wire.Reader) {
-		z.Nulls -= r.Count(uint64(z.Nulls))
-		r.Bytes()
-	})
+	presence, err := store.Bytes(f.presence)
+	for b := 0; b < len(zones) && err == nil; b++ {
+		var from, to int
+		if f.occursIn(b) {
+			from, to, _, err = findBlock(f, presence, b)
+		}
+		zones[b].Nulls -= to - from
+	}
+	return err
 }
 
 func (p *Plan) extendBounds(zones []Zone, f *field, store Store) error {
-	return eachZone(zones, f, store, f.bounds, func(z *Zone, r *wire.Reader) {
-		least, most := r.Bytes(), r.Bytes()
+	src, err := store.Bytes(f.bounds)
+	if err != nil {
+		return err
+	}
+	r := wire.NewReader(src)
+	for b := range zones {
+		if !f.occursIn(b) {
+			continue
+		}
+		z, least, most := &zones[b], r.Bytes(), r.Bytes()
 		if !p.storesForm(f) {
 			least, most = doubleKey(least), doubleKey(most)
 		}
@@ -102,7 +100,8 @@ func (p *Plan) extendBounds(zones []Zone, f *field, store Store) error {
 		if bytes.Compare(most, z.Most) > 0 {
 			z.Most = most
 		}
-	})
+	}
+	return r.Done()
 }
 
 // doubleKey converts the key of a bigint. It returns nil for a malformed one.
