@@ -152,7 +152,7 @@ UPGRADE_TESTS := Upgrade|Release|Conversion
 .PHONY: test-long-packages
 test-long-packages: $(RUNPART) ## Run the packages that have long or reduced tests and no target of their own, at full size
 	$(GOTEST) $(BY_LONG_TEST) -timeout 30m $(TEST_FLAGS) \
-	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/damage|/faults|/programs|/restarts)?')
+	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/damage|/faults|/programs|/restarts|/sorting)?')
 
 .PHONY: test-long-e2e
 test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
@@ -169,6 +169,10 @@ test-damage: build ## Damage each kind of file on one node and on one of three w
 .PHONY: test-restarts
 test-restarts: build $(RUNPART) ## Restart, kill and upgrade the workers of running exports and loads
 	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) $(BY_LONG_TEST) -count=1 -timeout 30m ./e2e/restarts $(TEST_FLAGS)
+
+.PHONY: test-sorting
+test-sorting: build $(RUNPART) ## Compare tables that have a sort key with unsorted twins, under seeded workloads
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) $(BY_LONG_TEST) -count=1 -timeout 30m ./e2e/sorting $(TEST_FLAGS)
 
 .PHONY: test-faults
 test-faults: build ## Run reads, writes and DDL beside each fault of one worker, disk, link or client
