@@ -45,7 +45,7 @@ func Join(r catalog.Reference, kind planner.JoinKind, left, right planner.Node) 
 func joinFirst(kind planner.JoinKind, left, right planner.Node, trims []bool) planner.Node {
 	join := &planner.Join{Kind: kind, Left: left, Right: right}
 	l, r := left.Schema(), right.Schema()
-	var wideLeft, wideRight []planner.Expr // keys of two types are compared as BIGINT or as numerics
+	var wideLeft, wideRight []planner.Expr // keys of two types are compared as BIGINT, as inet or as numerics
 	for i, trim := range trims {
 		if !trim && arrow.TypeEqual(l.Field(i).Type, r.Field(i).Type) {
 			join.On = append(join.On, planner.JoinKey{Left: i, Right: i})
@@ -59,6 +59,8 @@ func joinFirst(kind planner.JoinKind, left, right planner.Node, trims []bool) pl
 		wide := coltype.Numeric
 		if arrow.IsInteger(l.Field(i).Type.ID()) {
 			wide = catalog.BigInt
+		} else if coltype.IsNetwork(l.Field(i).Type) {
+			wide = coltype.Inet
 		}
 		wideLeft, wideRight = append(wideLeft, Cast(planner.ColumnOf(l, i), wide)), append(wideRight, Cast(planner.ColumnOf(r, i), wide))
 	}

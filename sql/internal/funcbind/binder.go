@@ -5,6 +5,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
@@ -63,6 +64,9 @@ func (b *Binder) texts(args []planner.Expr) ([]planner.Expr, error) {
 	for i, a := range args {
 		var err error
 		boolean := a.Type().ID() == arrow.BOOL
+		if a.Type() == coltype.Inet { // A single host has no mask, where SQL's cast gives one.
+			a = b.At(typecheck.CastIfNeeded(a, catalog.Text), b.LocationOf(a))
+		}
 		if args[i], err = b.types.Convert(typecheck.Padded(a), catalog.Text); err != nil {
 			return nil, err
 		}

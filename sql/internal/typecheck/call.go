@@ -63,13 +63,6 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 			return nil, err
 		}
 	}
-	if printsAddress(signature.Name, args) {
-		e, err := c.call(resolve, Labels(args), location)
-		if err != nil {
-			return nil, err
-		}
-		return c.build.Fold(e)
-	}
 	if coltype.IsJSON(signature.Result) && slices.ContainsFunc(args, c.reals.widened) {
 		if args, err = c.allNarrowed(args); err != nil {
 			return nil, err

@@ -1,8 +1,6 @@
 package typecheck
 
 import (
-	"slices"
-
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/internal/base/coltype"
@@ -31,12 +29,6 @@ func maskedText(e planner.Expr, dt arrow.DataType) planner.Expr {
 		return mapElements(e, maskedText(elementOf(e), coltype.Parts(dt)[0]))
 	}
 	return &planner.Call{Func: netfn.MaskedText, Args: []planner.Expr{e}, DataType: dt, Null: e.Nullable()}
-}
-
-// printsAddress reports whether a call writes an inet as clients get it, and not as a cast does.
-func printsAddress(function string, args []planner.Expr) bool {
-	return slices.Contains([]string{"concat", "concat_ws", "format", "printf"}, function) &&
-		slices.ContainsFunc(args, func(e planner.Expr) bool { return e.Type() == coltype.Inet })
 }
 
 // Containment applies <<, <<=, >>, >>= or && to networks. A test of a column against a constant becomes comparisons, by which
