@@ -1,6 +1,7 @@
 import datetime as dt
 import json
 from decimal import Decimal
+from ipaddress import ip_address, ip_interface, ip_network
 
 import pandas as pd
 import pyarrow as pa
@@ -160,3 +161,11 @@ def test_numerics_keep_their_own_scales(connection):
     cursor.execute("CREATE TABLE t (k int, v numeric)")
     cursor.executemany("INSERT INTO t VALUES (?, ?)", enumerate(map(Decimal, texts)))
     assert stored(cursor, "(SELECT k, v::text FROM t) texts") == texts
+
+
+def test_addresses_are_sent_as_text(connection):
+    cursor = connection.execute("CREATE TABLE t (k int, v inet)")
+    values = [ip_address("10.1.2.3"), ip_interface("::1/64"), "10.0.0.1/8"]
+    cursor.executemany("INSERT INTO t VALUES (?, ?)", enumerate(values))
+    cursor.execute("SELECT v FROM t WHERE v << ?", [ip_network("10.0.0.0/8")])
+    assert cursor.fetchall() == [("10.1.2.3",)]

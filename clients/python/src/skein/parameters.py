@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
+from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 from itertools import accumulate
 from numbers import Number
 from typing import Any, NamedTuple
@@ -274,7 +275,7 @@ def _as_text(value: Any) -> str:
         return "true" if value else "false"
     if isinstance(value, float) and value.is_integer() and abs(value) < _EXACT_FLOAT:
         return f"{value:.0f}"  # An integer column would refuse "2.0".
-    if isinstance(value, Number):
+    if isinstance(value, (Number, IPv4Address, IPv4Network, IPv6Address, IPv6Network)):
         return str(value)
     raise error(
         "42804",
