@@ -88,6 +88,8 @@ nav:
           - sql/profiles.md
           - sql/arrays.md
           - sql/json.md
+          - sql/network.md
+          - sql/urls.md
           - sql/enums.md
           - sql/domains.md
           - sql/extensions.md
