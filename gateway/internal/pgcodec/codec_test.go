@@ -304,7 +304,7 @@ func TestParametersKeepTheirValues(t *testing.T) {
 		{1007, "x0000000100000000000000177fffffff00000001", "integer[]", "22P03"},
 		{1007, "x000000000000000000000014", "integer[]", "42804"},
 		{0, "(1)", "struct<a integer>", "struct<a integer> (1)"},
-		{869, "::1", "text", "0A000"},
+		{829, "08:00:2b:01:02:03", "text", "0A000"},
 	} {
 		p := &Parameters{OIDs: []uint32{c.oid}, Values: [][]byte{[]byte(c.value)}, Style: amsterdam(t)}
 		if digits, ok := strings.CutPrefix(c.value, "x"); ok {

@@ -28,7 +28,7 @@ func Samples(dt arrow.DataType) []string {
 	case Numeric:
 		return []string{"0", "1", "1.00", "-1.25", "0.05", "12.34", "0.33333333333333333333", "-1e40", "NaN", "Infinity", "-Infinity"}
 	case Text:
-		return []string{"", "a", "abc", "ABC", "héllo wörld", "a%c", "%b%", "_", "year", "day", "  x  ", "hour"}
+		return []string{"", "a", "abc", "ABC", "héllo wörld", "a%c", "%b%", "_", "year", "day", "  x  ", "hour", "a://b:1/c?a=%41#d"}
 	case Bytea:
 		return []string{"", "ab", `\x00ff`}
 	case Date:
@@ -41,6 +41,10 @@ func Samples(dt arrow.DataType) []string {
 		return []string{"0 days", "1 mon", "-1 year 2 days", "30 days", "25:00:00", "1 day -00:00:01"}
 	case JSON, JSONB:
 		return []string{"null", "1.50", `"a"`, "[]", `[1, "a", null]`, `{"a": {"abc": null}, "day": [2]}`}
+	case Inet:
+		return []string{"0.0.0.0/0", "10.1.2.3", "10.1.2.3/8", "255.255.255.255", "::1", "2001:db8::1/64"}
+	case CIDR:
+		return []string{"0.0.0.0/0", "10.0.0.0/8", "10.1.2.3/32", "2001:db8::/32"}
 	case UUID:
 		return []string{"00000000-0000-0000-0000-000000000000", "ffffffff-0000-0000-0000-000000000001"}
 	}
@@ -56,7 +60,7 @@ func typesFor(k Kind) []arrow.DataType {
 		return numbers
 	case Same, Compared, Any, Printable:
 		return append(numbers, catalog.Boolean, catalog.Text, catalog.Bytea, catalog.Date, catalog.Time,
-			catalog.Timestamp, catalog.Interval, catalog.UUID)
+			catalog.Timestamp, catalog.Interval, catalog.UUID, TypeOfKind(Inet))
 	case Decimal:
 		return []arrow.DataType{short, long}
 	case Timestamp:

@@ -66,7 +66,7 @@ func drawColumn(t *rapid.T, dt arrow.DataType, rows int) ([]*planner.Literal, *c
 		}
 	}
 	v := b.Finish()
-	if shape == 2 && (dt.ID() == arrow.STRING || dt.ID() == arrow.BINARY || coltype.IsNumeric(dt)) {
+	if shape == 2 && (dt.ID() == arrow.STRING || dt.ID() == arrow.BINARY || coltype.IsNumeric(dt) || coltype.IsNetwork(dt)) {
 		return lits, encode(v)
 	}
 	return lits, v
