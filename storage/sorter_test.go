@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -551,5 +552,45 @@ func BenchmarkSorting(b *testing.B) {
 		}
 		l.quiet()
 		b.ReportMetric(float64(l.written)/float64(l.tab.Rows()), "rewrites/row")
+	}
+}
+
+// More tablets have long merges than the store admits, so VACUUM and the background wait for each other.
+func TestTabletsAreSortedBesideWrites(t *testing.T) {
+	t.Parallel()
+	s, err := Open(Options{Dir: t.TempDir(), CompactAfter: 3, memberRows: 32, compactionCores: 2, ReserveBytes: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var writers sync.WaitGroup
+	for id := range catalog.TabletID(5) {
+		l := &sortLab{t: t, now: time.Now().Add(-time.Hour), rng: rand.New(rand.NewPCG(uint64(id), 1))}
+		if l.tab, err = s.OpenTablet(vectortest.TableOf(nil, catalog.BigInt, catalog.TimestampTZ), id+1); err != nil {
+			t.Fatal(err)
+		}
+		writers.Go(func() {
+			const rows = 20
+			var live []int64
+			for batch := range 50 {
+				l.sortBy([]int{1, -1}[batch/30], 2).events(rows)
+				live = append(live, vectortest.Sequence(int64(batch*rows), rows)...)
+				at := l.rng.IntN(len(live))
+				l.delete(uint64(live[at]))
+				if live = slices.Delete(live, at, at+1); batch%25 == 24 {
+					l.vacuum()
+				}
+				if got := columnar.Values[int64](l.byID(l.pass(0))[2]); !slices.Equal(got, live) {
+					t.Errorf("the rows %v, want %v", got, live)
+					return
+				}
+			}
+			if sorted, _ := l.tab.Sortedness(); sorted != uint64(len(live)) {
+				t.Errorf("VACUUM has sorted %d of %d rows", sorted, len(live))
+			}
+		})
+	}
+	writers.Wait()
+	if err := s.Close(); err != nil {
+		t.Error(err)
 	}
 }
