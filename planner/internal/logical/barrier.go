@@ -9,7 +9,7 @@ import (
 )
 
 // Barrier passes on the rows of its input. The rows that the input removes are secret, so a rewrite
-// moves nothing below the barrier but conditions that are Leakproof. Distribute drops the node.
+// moves nothing below the barrier but conditions that are Leakproof, and reads of JSON that cannot fail. Distribute drops the node.
 type Barrier struct {
 	Input Node
 }

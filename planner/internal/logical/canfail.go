@@ -143,7 +143,7 @@ func safeCall(c *Call) bool {
 	if text := LazyArgument(c); text != nil {
 		return text.Total()
 	}
-	return safeFuncs[c.Func] || strings.HasPrefix(c.Func, "is ") || strings.HasPrefix(c.Func, "try ")
+	return safeFuncs[c.Func] || strings.HasPrefix(c.Func, "is ") || strings.HasPrefix(c.Func, "try ") || IsJSONRead(c)
 }
 
 // hasField reports whether field names a part that every value of a type has. An exact number

@@ -13,7 +13,7 @@ import (
 const (
 	jsonQueryFunc = "json_query_text"
 
-	queryPath, querySilent, queryOptions, queryLength = 1, 3, 5, 6
+	queryPath, queryVars, querySilent, queryZone, queryOptions, queryLength = 1, 2, 3, 4, 5, 6
 
 	wrapOption, errorOnEmptyOption int64 = 1 << 1, 1 << 5
 )

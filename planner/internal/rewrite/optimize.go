@@ -21,8 +21,8 @@ import (
 // conditions; push down predicates and order joins; split DISTINCT aggregates; merge totals of the same rows; move
 // outer joins above selective joins, and aggregates below joins; turn whole-partition windows into aggregates; give
 // nested-loop joins keys or aggregated inputs; push down limits; collapse empty subtrees; drop dependent keys and
-// unused columns; materialize wide columns after a top-k; number text keys; and share equal subexpressions and
-// subtrees.
+// unused columns; materialize wide columns after a top-k; number text keys; share equal subexpressions; move
+// reads of JSON to their scans; and share equal subtrees.
 func Optimize(root logical.Node, metadata logical.Metadata) (logical.Node, error) {
 	return OptimizeContext(context.Background(), root, metadata)
 }
@@ -102,6 +102,7 @@ var (
 		{fetchLate, []rules.Rule{rules.LateColumns}},
 		{useSurrogateKeys, []rules.Rule{rules.SurrogateKeys}},
 		passOf(rules.ShareSubexpressions, shareSubexpressions),
+		passOf(rules.EarlyJSONPaths, readJSONEarly),
 	}
 )
 
