@@ -13,6 +13,7 @@ import (
 	"skein/internal/exec/join"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
+	"skein/internal/exec/pathscan"
 	"skein/internal/exec/sorting"
 	"skein/internal/exec/spill"
 	"skein/internal/exec/vec"
@@ -186,8 +187,12 @@ func (b *builder) meterParts(i int) {
 func (b *builder) step(ctx context.Context, op planner.Operator) error {
 	switch op := op.(type) {
 	case *planner.TabletScan:
-		b.narrowTopK(op)
-		return b.scan(ctx, b.ops[b.at].(*planner.TabletScan))
+		scan := b.readPaths(op)
+		b.narrowTopK(&scan)
+		if err := b.scan(ctx, scan.Scan); err != nil || scan.restore == nil {
+			return err
+		}
+		return b.unary(scan.restore)
 	case *planner.FileScan:
 		return b.fileScan(op)
 	case *planner.ValuesSource:
@@ -371,11 +376,12 @@ func (b *builder) mergeSort(op *planner.MergeSort) error {
 	return b.sorted(op.Keys, op.Limit)
 }
 
-func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
+func (b *builder) scan(ctx context.Context, scan pathscan.Scan) error {
+	op := scan.Read
 	if b.env.Tables == nil {
 		return execerr.Malformed("tablet %d of %s cannot be scanned here", op.Tablet, op.Table.QualifiedName())
 	}
-	parts, err := b.env.Tables.OpenScan(ctx, op, b.scans.Acquire(scanPartBytes(op), b.parallelism))
+	parts, err := b.openScan(ctx, scan)
 	if err != nil {
 		return err
 	}
@@ -392,7 +398,7 @@ func (b *builder) scan(ctx context.Context, op *planner.TabletScan) error {
 	if source, ok := parts[0].(interface{ Exact() bool }); ok && source.Exact() && b.profile == nil {
 		return nil // the row was found by its key, so the filter would only cost time
 	}
-	if source, ok := parts[0].(operator.FilterOnlyScan); ok && op.Filter != nil && b.dropsStoredColumns(op) {
+	if source, ok := parts[0].(operator.FilterOnlyScan); ok && op.Filter != nil && scan.Paths == nil && b.dropsStoredColumns(op) {
 		if err := source.OnlyFilters(op); err != nil {
 			return err
 		}

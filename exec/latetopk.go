@@ -24,9 +24,14 @@ type lateTopK struct {
 const maxLateExprSize = 512
 
 // narrowTopK rewrites the current operator and the following ones, if they lead from a scan to a top-k.
-func (b *builder) narrowTopK(scan *planner.TabletScan) {
+func (b *builder) narrowTopK(source *tabletScan) {
+	scan := source.Read
 	projections, top := b.pathToTopK()
-	if _, fetches := b.env.Tables.(operator.RowFetcher); top == nil || !fetches || !isWellFormed(scan, projections, top) {
+	if source.restore != nil {
+		projections = []*planner.ProjectOp{source.restore}
+	}
+	_, fetches := b.env.Tables.(operator.RowFetcher)
+	if top == nil || !fetches || !isWellFormed(scan, projections, slices.Concat(top.Keys, top.Ties)) {
 		return
 	}
 	sources, schema := sourcesOf(scan, projections)
@@ -45,17 +50,22 @@ func (b *builder) narrowTopK(scan *planner.TabletScan) {
 	places := placesOf(early)
 	narrowed.Keys, narrowed.Ties = remapKeys(top.Keys, places), remapKeys(top.Ties, places)
 	ops, width := narrow(scan, projections, early)
-	late := &lateTopK{fetch: operator.Fetch{Table: scan.Table, Tablet: narrowed.Ties[0].Column, Row: narrowed.Ties[1].Column}}
+	late := &lateTopK{fetch: operator.Fetch{Table: source.Planned.Table, Paths: source.Paths}}
+	late.fetch.Tablet, late.fetch.Row = narrowed.Ties[0].Column, narrowed.Ties[1].Column
 	late.restore.Schema = schema
-	for c, source := range sources {
+	for c, e := range sources {
 		if early[c] {
 			late.restore.Exprs = append(late.restore.Exprs, remap(planner.ColumnOf(schema, c), places))
 		} else {
-			late.restore.Exprs = append(late.restore.Exprs, late.overFetched(source, scan, width))
+			late.restore.Exprs = append(late.restore.Exprs, late.overFetched(e, scan, width))
 		}
 	}
 	b.ops, b.late = slices.Clone(b.ops), late
-	copy(b.ops[b.at:], append(ops, &narrowed))
+	source.Read, ops = ops[0].(*planner.TabletScan), ops[1:]
+	if source.restore != nil {
+		source.restore, ops = ops[0].(*planner.ProjectOp), nil
+	}
+	copy(b.ops[b.at+1:], append(ops, &narrowed))
 }
 
 // pathToTopK returns the projections after the current operator, and the top-k that follows them. That is nil unless
@@ -76,7 +86,7 @@ func (b *builder) pathToTopK() (projections []*planner.ProjectOp, _ *planner.Top
 }
 
 // isWellFormed checks the ordinals of some operators. Building them reports what is wrong.
-func isWellFormed(scan *planner.TabletScan, projections []*planner.ProjectOp, top *planner.TopK) bool {
+func isWellFormed(scan *planner.TabletScan, projections []*planner.ProjectOp, keys []planner.SortKey) bool {
 	width := len(scan.Projection)
 	outside := func(e planner.Expr) bool { return !planner.ColumnsWithin(e, 0, width) }
 	if outside(scan.Filter) || slices.ContainsFunc(scan.Projection, func(c int) bool { return !planner.ValidProjection(scan.Table, c) }) {
@@ -88,7 +98,7 @@ func isWellFormed(scan *planner.TabletScan, projections []*planner.ProjectOp, to
 		}
 		width = len(p.Exprs)
 	}
-	return !slices.ContainsFunc(slices.Concat(top.Keys, top.Ties), func(k planner.SortKey) bool { return k.Column < 0 || k.Column >= width })
+	return !slices.ContainsFunc(keys, func(k planner.SortKey) bool { return k.Column < 0 || k.Column >= width })
 }
 
 // sourcesOf returns the output of the last projection as expressions over the scan's columns, and its schema. An

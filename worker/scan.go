@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/threshold"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/operator"
+	"skein/internal/exec/pathscan"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/storage"
@@ -29,6 +30,12 @@ type tableReader struct {
 // OpenScan pins the scan's tablets at the query's snapshot, once per query, and opens
 // parts that share their rows.
 func (r *tableReader) OpenScan(ctx context.Context, plan *planner.TabletScan, parallelism int) ([]exec.Operator, error) {
+	return r.OpenPathScan(ctx, pathscan.Plain(plan), parallelism)
+}
+
+// OpenPathScan implements operator.PathReader.
+func (r *tableReader) OpenPathScan(ctx context.Context, paths pathscan.Scan, parallelism int) ([]exec.Operator, error) {
+	plan := paths.Planned
 	if plan.Share != 0 && len(r.query.uncommitted) > 0 {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "replicas cannot share a scan that sees uncommitted rows")
 	}
@@ -39,7 +46,7 @@ func (r *tableReader) OpenScan(ctx context.Context, plan *planner.TabletScan, pa
 	if s := r.query.sought; s != nil && s.GetTableId() == uint64(plan.Table.ID) {
 		options.Sought = pushdown.Sought(ctx, plan.Table, s.GetIndex(), s.GetHashes())
 	}
-	scan, err := tabletscan.Open(ctx, plan, options, store, store)
+	scan, err := tabletscan.Open(ctx, paths, options, store, store)
 	if err != nil {
 		return nil, err
 	}

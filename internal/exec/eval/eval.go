@@ -223,6 +223,8 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 		return c.pivotCell(x)
 	case planner.PivotReadFunc:
 		return c.pivotRead(x)
+	case ShortcutFunc, MemberFunc:
+		return c.storedPathCall(x)
 	case planner.LetFunc:
 		return c.let(x)
 	case planner.LetValueFunc:

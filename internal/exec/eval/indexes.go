@@ -30,6 +30,7 @@ func ShareIndexes(evaluators ...*Evaluator) {
 			switch n := n.(type) {
 			case *pathNode:
 				n.fused.fn = scalar.Call{Kernel: share(n.column, new(jsonfn.Documents)).(*jsonfn.Documents).Kernel(n.path)}
+				n.fused.memo = newMemo(n.fused)
 			case *pivotCellNode:
 				if c, ok := n.numbers.(*columnNode); ok {
 					n.index = share(c.index, new(cellIndex)).(*cellIndex)

@@ -3,6 +3,7 @@ package eval
 import (
 	"skein/columnar"
 	"skein/internal/exec/kernel"
+	"skein/internal/exec/vec"
 )
 
 // mask sets the bits of the rows for which a condition is true, selected or not. It returns false
@@ -17,7 +18,7 @@ func mask(n node, b *columnar.Batch, m kernel.Mask) bool {
 		}
 		return err == nil
 	case *callNode:
-		return n.mask(b, m)
+		return n.mask(b, m) || n.maskConstant(b, m)
 	case *lateTerm:
 		return n.mask(b, m)
 	case *inNode:
@@ -30,7 +31,8 @@ func mask(n node, b *columnar.Batch, m kernel.Mask) bool {
 		}
 		return true
 	case *logicNode:
-		return n.maskTerms(b, m, 0) == len(n.terms)
+		done := n.maskTerms(b, m, 0)
+		return done == len(n.terms) || done > 0 && !n.or && m.Count(b.Len) == 0
 	}
 	return false
 }
@@ -55,6 +57,21 @@ func (n *callNode) mask(b *columnar.Batch, m kernel.Mask) bool {
 	}
 	null, constant, err := n.load(b, nil)
 	return err == nil && !null && !constant && n.maskLoaded(m)
+}
+
+// maskConstant is mask for a call that a constant NULL in its first argument decides, such as a path that a segment lacks.
+func (n *callNode) maskConstant(b *columnar.Batch, m kernel.Mask) bool {
+	if len(n.args) == 0 || !isPlain(n.args[0]) || n.fn.Volatile {
+		return false
+	}
+	v, err := n.args[0].eval(b, nil)
+	if err != nil || !vec.AllNull(v) || n.fn.NonStrict && len(n.args) > 1 {
+		return false
+	}
+	if v, err = n.eval(b, nil); err == nil {
+		m.Fill(!v.IsNull(0) && v.Data[0] != 0)
+	}
+	return err == nil
 }
 
 // maskLoaded is mask for the loaded frame, whose arguments may be of any kind.

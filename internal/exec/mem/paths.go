@@ -7,8 +7,15 @@ import "skein/internal/base/fastpath"
 
 // NotePath records that the owner of an account has taken a fast path. It is cheap enough to call for each batch.
 func NotePath(a *Account, path fastpath.Set) {
-	if a != nil && a.budget != nil && Paths(a.budget)&path == 0 {
-		a.budget.paths.Or(uint32(path))
+	if a != nil {
+		NoteBudgetPath(a.budget, path)
+	}
+}
+
+// NoteBudgetPath is NotePath for an operator without an account.
+func NoteBudgetPath(b *Budget, path fastpath.Set) {
+	if b != nil && Paths(b)&path == 0 {
+		b.paths.Or(uint32(path))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/docpath"
 	"skein/internal/exec/execerr"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/rowstore"
@@ -24,7 +25,8 @@ type RowFetcher interface {
 type RowRequest struct {
 	Table   *catalog.Table
 	Tablet  *catalog.Tablet
-	Columns []int    // ordinals in the table
+	Paths   []docpath.Path
+	Columns []int    // as in Fetch
 	IDs     []uint64 // ascending
 	// Emit receives each row once, in any order. A batch has the columns and then the row id, and is valid during the call.
 	Emit func(*columnar.Batch) error
@@ -33,7 +35,8 @@ type RowRequest struct {
 // Fetch describes the stored columns that an operator appends to the rows of a table.
 type Fetch struct {
 	Table       *catalog.Table
-	Columns     []int // ordinals in the table
+	Paths       []docpath.Path
+	Columns     []int // ordinals among the columns of the table, and then Paths
 	Tablet, Row int   // the input columns that identify a row
 }
 
@@ -55,6 +58,10 @@ type fetchOp struct {
 func NewFetch(input Operator, fetch Fetch, from RowFetcher, env *Env) (_ Operator, err error) {
 	fields := make([]arrow.Field, len(fetch.Columns))
 	for i, ordinal := range fetch.Columns {
+		if path := ordinal - len(fetch.Table.Columns); path >= 0 {
+			fields[i] = arrow.Field{Type: fetch.Paths[path].Type(), Nullable: true}
+			continue
+		}
 		c := fetch.Table.Columns[ordinal]
 		fields[i] = arrow.Field{Name: c.Name, Type: catalog.PhysicalType(c.Type), Nullable: c.Nullable}
 	}
@@ -142,7 +149,7 @@ func (f *fetchOp) fetch(ctx context.Context, id catalog.TabletID, ids []uint64, 
 		}
 		return f.fetched.Append(b.Cols[:len(f.Columns)], b.Sel, b.Len)
 	}
-	err := f.from.FetchRows(ctx, RowRequest{Table: f.Table, Tablet: tablet, Columns: f.Columns, IDs: ids, Emit: emit})
+	err := f.from.FetchRows(ctx, RowRequest{Table: f.Table, Tablet: tablet, Paths: f.Paths, Columns: f.Columns, IDs: ids, Emit: emit})
 	if found := f.fetched.Len() - before; err == nil && found != len(ids) {
 		return execerr.Internalf("tablet %d of table %s has %d rows for %d ids of its own scan", id, f.Table.QualifiedName(), found, len(ids))
 	}

@@ -1,9 +1,18 @@
 package operator
 
 import (
+	"context"
+
 	"skein/columnar"
+	"skein/internal/exec/pathscan"
 	"skein/planner"
 )
+
+// PathReader is a TableReader that can read paths of jsonb as columns.
+type PathReader interface {
+	// OpenPathScan is OpenScan for the columns of scan.Read.
+	OpenPathScan(ctx context.Context, scan pathscan.Scan, parallelism int) ([]Operator, error)
+}
 
 // SkippingScan is one part of a scan that can skip blocks of rows by their bounds. Its methods are
 // called before the first Next of any part. Columns are ordinals of its output.

@@ -36,6 +36,7 @@ var order = strings.Fields(`
 	internal/exec/scalar/netfn internal/exec/scalar/urlfn
 
 	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/exec/scalar/jsonfn internal/exec/eval internal/exec/monotonic
+	internal/exec/pathscan
 
 	internal/files/source internal/files/unpack internal/files/avroread internal/files/parquetread internal/files/textenc
 	internal/files/xlsx internal/files/writer

@@ -68,6 +68,8 @@ type ActualScan struct {
 	SegmentsSkipped int    `json:"segments_skipped"`
 	Blocks          int    `json:"blocks"`
 	BlocksSkipped   int    `json:"blocks_skipped"`
+	// JSON is "paths" if the scan has read paths of jsonb as columns, or "paths and documents" if also whole documents.
+	JSON string `json:"jsonb_read,omitempty"`
 }
 
 // Spread summarises one number over the fragments of a stage.
@@ -170,6 +172,11 @@ func (e *explainer) measureOperator(op *ExplainedOperator, s *ExplainedStage) ti
 	}
 	if a.Scan != nil {
 		a.Filtered = a.Scan.Rows - min(a.Scan.Rows, a.Rows+a.Dropped)
+		if sum.paths&fastpath.NoJSONDocuments != 0 {
+			a.Scan.JSON = "paths"
+		} else if sum.paths&fastpath.JSONPaths != 0 {
+			a.Scan.JSON = "paths and documents"
+		}
 	}
 	total += sum.cpu
 	if a.Ran > 0 {

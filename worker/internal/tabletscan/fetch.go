@@ -14,6 +14,7 @@ import (
 // Fetch implements operator.RowFetcher for a tablet that the query has pinned. It fills in the options but DefaultOf.
 func Fetch(ctx context.Context, want operator.RowRequest, options storage.ScanOptions, store Store, open opener) error {
 	options.Table, options.Columns, options.Rows, options.RowIDs, options.Parallelism = want.Table, want.Columns, want.IDs, true, 1
+	options.Paths = want.Paths
 	sources, err := open(ctx, want.Tablet, options)
 	if err != nil {
 		return err

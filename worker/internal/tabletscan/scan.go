@@ -17,6 +17,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/internal/base/cpusched"
+	"skein/internal/exec/pathscan"
 	"skein/planner"
 	"skein/sqlstate"
 	"skein/storage"
@@ -38,7 +39,7 @@ type Store interface {
 
 // Scan is one open TabletScan. Its methods may be called while its parts run.
 type Scan struct {
-	plan    *planner.TabletScan
+	plan    *planner.TabletScan // its table may have paths of jsonb as further columns
 	schema  *arrow.Schema
 	layout  scanLayout
 	options storage.ScanOptions
@@ -56,17 +57,19 @@ type Scan struct {
 
 // Open opens a scan with at most options.Parallelism parts. It fills in the other options but
 // DefaultOf. With nil peers the scan reads only its own ranges.
-func Open(ctx context.Context, plan *planner.TabletScan, options storage.ScanOptions, store Store, peers Peers) (*Scan, error) {
-	s := &Scan{plan: plan, schema: schemaOf(plan), layout: layoutOf(plan), store: store}
+func Open(ctx context.Context, paths pathscan.Scan, options storage.ScanOptions, store Store, peers Peers) (*Scan, error) {
+	plan := paths.Planned
+	s := &Scan{plan: paths.Read, schema: schemaOf(paths.Read), layout: layoutOf(paths.Read), store: store}
 	options.Table, options.Columns, options.RowIDs = plan.Table, s.layout.stored, s.layout.rowIDs
-	plain := pushdown.Predicates(plan)
-	options.Predicates, options.Computed = pushdown.Derived(plan, plain), pushdown.ComputedLookups(ctx, plan)
+	options.Paths = paths.Paths
+	plain := pushdown.Predicates(paths.Skip)
+	options.Predicates, options.Computed = pushdown.Derived(paths.Skip, plain), pushdown.ComputedLookups(ctx, plan)
 	options.Keys, options.Texts = plan.Keys, pushdown.Texts(ctx, plan)
 	if plan.InOrder && plan.Table.ChangesAfter != 0 { // Only a single scanner of changes keeps their order.
 		options.Parallelism = 1
 	}
 	options.FirstRow, options.EndRow = rowBound(plan, plan.Filter, ">="), rowBound(plan, plan.Filter, "<")
-	s.options, s.exact = options, plan.Table.ChangesAfter == 0 && pushdown.ByKey(plan, plain)
+	s.options, s.exact = options, plan.Table.ChangesAfter == 0 && pushdown.ByKey(paths.Skip, plain)
 	sources, err := s.open(ctx, plan, store.Open)
 	if err != nil {
 		return nil, err

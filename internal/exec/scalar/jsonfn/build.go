@@ -174,3 +174,13 @@ func zipObject(c *call, dst []byte, i int) ([]byte, error) {
 	}
 	return c.object(dst, objectStyle{}, to-from, func(k int) (key, value cell) { return cell{keys, from + k}, cell{values, first + k} })
 }
+
+// MemberKernel returns the kernel that makes an object of a jsonb value and a constant key. It does not parse the value.
+func MemberKernel() kernel.Func {
+	return newKernel("", writes(func(c *call, dst []byte, i int) ([]byte, error) {
+		if c.buf == nil {
+			c.buf = append(jsondoc.AppendString([]byte("{"), c.bytes(1, i)), ": "...)
+		}
+		return append(append(append(dst, c.buf...), c.bytes(0, i)...), '}'), nil
+	}))
+}

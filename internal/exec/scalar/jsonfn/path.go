@@ -92,6 +92,20 @@ func (p Path) Then(function string, document arrow.DataType, args []*columnar.Ve
 	return p, true
 }
 
+// Keys returns the first steps that only an object can follow, and whether those are all.
+func (p Path) Keys() (keys []string, complete bool) {
+	for _, s := range p.steps {
+		if !s.object || s.array {
+			return keys, false
+		}
+		keys = append(keys, string(s.key))
+	}
+	return keys, true
+}
+
+// Compacts reports whether the last extraction removes white space from arrays and objects.
+func (p Path) Compacts() bool { return p.compacts }
+
 // ErrIrregular says that a kernel of Documents cannot compute a batch. The extractions must
 // then run one by one, which gives each error its usual form.
 var ErrIrregular = errors.New("a JSON document is invalid or very large")
