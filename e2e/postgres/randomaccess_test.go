@@ -35,6 +35,13 @@ func TestRandomAccess(t *testing.T) {
 func TestRandomAccessOnThreeWorkers(t *testing.T) {
 	required(t, "E2E_THOROUGH")
 	t.Parallel()
+	compareAccess(t, startPostgreSQL(t), startShrunkCluster(t), threeTablets)
+}
+
+const threeTablets = " PARTITION BY HASH (id) WITH (tablets = 3)"
+
+// startShrunkCluster starts three workers and a gateway with the smallest thresholds.
+func startShrunkCluster(t *testing.T) *server {
 	harness.ShrinkThresholds(t)
 	c := harness.PlanCluster(t, harness.FreeNodePorts(t, 3), 1)
 	s := serverOf(&harness.DevServer{Postgres: harness.FreePorts(t, 1)[0]})
@@ -42,7 +49,7 @@ func TestRandomAccessOnThreeWorkers(t *testing.T) {
 	c.StartAll()
 	c.AwaitAll()
 	harness.MustCreate(t, harness.Dial(t, c.Flight), "CREATE TABLE first (a INT) WITH (replicas = 3)")
-	compareAccess(t, startPostgreSQL(t), s, " PARTITION BY HASH (id) WITH (tablets = 3)")
+	return s
 }
 
 // compareAccess plays the seeds. Layout ends Skein's CREATE TABLE.
