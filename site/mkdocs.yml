@@ -154,6 +154,7 @@ nav:
           - internals/queries.md
           - internals/operators.md
           - internals/skipping.md
+          - internals/json-paths.md
           - internals/exchanges.md
           - internals/files.md
           - internals/system-tables.md
