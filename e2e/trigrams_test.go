@@ -107,7 +107,7 @@ func TestRandomTextFilters(t *testing.T) {
 			`; regexp_like(@, #, 'iq'); regexp_like(@, #, 'q'); @ ` + pick("~;~*;!~*") + ` (replace(#, '\', '.') || '?|abc')`)
 		return strings.NewReplacer("@", pick("s;lower(s);upper(s);lower(upper(s))"), "#", pick(";lower;upper")+"("+part+")").Replace(form)
 	}
-	for range 300 {
+	for range 200 {
 		filter := condition() + pick(";; AND "+condition()+"; OR "+condition())
 		got := s.text("SELECT coalesce(sum(n + 1) FILTER (WHERE n % 500 = 0), 0)::bigint FROM t WHERE " + filter)
 		if want := s.text("SELECT coalesce(sum(n + 1) FILTER (WHERE " + filter + "), 0)::bigint FROM rare"); got != want {

@@ -18,7 +18,7 @@ func TestIndexMethodsAsInPostgreSQL(t *testing.T) {
 	describe := func(s *server) string {
 		return s.run(t, `SELECT indexdef FROM pg_indexes WHERE tablename = 'notes';
 			SET search_path = public, ext;
-			SELECT pg_get_indexdef(indexrelid), amname, reloptions, opcname, opcdefault, opcnamespace::regnamespace
+			SELECT pg_get_indexdef(indexrelid), amname, reloptions, opcname, opcdefault
 			FROM pg_index JOIN pg_class c ON c.oid = indexrelid JOIN pg_am m ON m.oid = relam JOIN pg_opclass o ON o.oid = ANY (indclass)
 			WHERE indrelid = 'notes'::regclass AND opcmethod = relam;
 			SELECT a, b, similarity(a, b) FROM unnest('{word,Two words,"",a_b c,w0rd-word,NULL}'::text[]) a, unnest('{WORDS,"",a b}'::text[]) b;

@@ -12,7 +12,7 @@ CREATE INDEX CONCURRENTLY IF NOT EXISTS titles ON notes USING gin (title ext.gin
 CREATE INDEX ON notes USING gin (tenant, stage, pinned, lower(body) ext.gin_trgm_ops) WHERE id > 0;
 CREATE INDEX twice ON notes USING gin (body, body ext.gin_trgm_ops);
 CREATE INDEX signatures ON notes USING gist (body ext.gist_trgm_ops(siglen=32));
-CREATE INDEX ON notes USING gin ((labels -> 'a'::text));
+CREATE INDEX ON notes USING gin (string_to_array(body, ','::text));
 CREATE INDEX ON notes USING gin (to_tsvector('english'::regconfig, body));
 CREATE INDEX ON notes USING brin (created, price, due, alarm, span, digest) WITH (pages_per_range = 32, autosummarize = on);
 CREATE INDEX ranges ON notes USING brin (id pg_catalog.int8_minmax_multi_ops (values_per_range = 16), tenant uuid_bloom_ops);

@@ -42,35 +42,30 @@ func classSchema(s *State, c opclass.Class) string {
 	return ""
 }
 
-// eachKeylessClass calls add for the classes of the keylessMethods.
-func eachKeylessClass(s *State, add func(c opclass.Class, oid, namespace int64)) {
+// eachKeylessClass calls add for the classes of the keylessMethods. All are in pg_catalog, or pg_dump would define them.
+func eachKeylessClass(s *State, add func(c opclass.Class, oid int64)) {
 	methods := keylessMethods(s)
 	for i, c := range opclass.All {
-		if !slices.Contains(methods, c.Method) {
-			continue
+		if slices.Contains(methods, c.Method) {
+			add(c, int64(firstKeylessClass+i))
 		}
-		namespace := int64(catalogOID)
-		if schema := classSchema(s, c); schema != "" {
-			namespace = s.SchemaOID(schema)
-		}
-		add(c, int64(firstKeylessClass+i), namespace)
 	}
 }
 
 func fillKeylessClasses(s *State, r *rows) {
-	eachKeylessClass(s, func(c opclass.Class, oid, namespace int64) {
+	eachKeylessClass(s, func(c opclass.Class, oid int64) {
 		over, _ := pgtypes.Named(c.Type)
 		if c.Type == opclass.TextSearch {
 			over.OID = tsvectorOID
 		}
-		r.row().set("oid", oid).set("opcname", c.Name).set("opcmethod", keylessMethodOIDs[c.Method]).set("opcnamespace", namespace).
+		r.row().set("oid", oid).set("opcname", c.Name).set("opcmethod", keylessMethodOIDs[c.Method]).
 			set("opcfamily", oid).set("opcintype", over.OID).set("opcdefault", c.Default)
 	})
 }
 
 func fillKeylessFamilies(s *State, r *rows) {
-	eachKeylessClass(s, func(c opclass.Class, oid, namespace int64) {
-		r.row().set("oid", oid).set("opfname", c.Name).set("opfmethod", keylessMethodOIDs[c.Method]).set("opfnamespace", namespace)
+	eachKeylessClass(s, func(c opclass.Class, oid int64) {
+		r.row().set("oid", oid).set("opfname", c.Name).set("opfmethod", keylessMethodOIDs[c.Method])
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"skein/internal/exec/scalar/mathfn"
 	"skein/internal/exec/scalar/textfn"
 	"skein/internal/opclass"
+	"skein/sql/internal/inline"
 	"skein/sqlstate"
 )
 
@@ -39,6 +40,7 @@ const (
 var nameInNamespace = []catalog.Column{{Name: "namespace", Type: catalog.UUID, Nullable: true}, {Name: "name", Type: catalog.Text, Nullable: true}}
 
 func pairOf(dt arrow.DataType) []catalog.Column {
+	dt = inline.Unmodified(dt)
 	return []catalog.Column{{Type: dt, Nullable: true}, {Type: dt, Nullable: true}}
 }
 
