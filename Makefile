@@ -591,7 +591,7 @@ bench-events: .cache/venv/bench/python/installed build ## Events, logs and metri
 .PHONY: test-events
 test-events: .cache/venv/bench/python/installed build ## Run bench-events on small tables, whose rows must agree with ClickHouse's and DuckDB's; needs python3 with venv
 	$(<D)/bin/python bench/python/events.py load warm blocks large dashboard --rows 150000 --quiet 1 --runs 1
-	$(<D)/bin/python bench/python/events.py cold ingest keys waits --only top_score,unique --rows 10000 --quiet 1 --rounds 1 \
+	$(<D)/bin/python bench/python/events.py cold ingest documents keys waits --baseline bin/skein --only top_score,unique --rows 10000 --quiet 1 --rounds 1 \
 	  --key-rows 50000 --key-batches 2 --wait-rows 50000
 
 .PHONY: bench-files

@@ -11,6 +11,7 @@ from importlib.metadata import version
 from pathlib import Path
 
 from common import positive
+from events_documents import documents
 from events_queries import QUERIES
 from events_reads import blocks, cold, dashboard, ingest, large, warm
 from events_rig import Rig
@@ -19,7 +20,9 @@ from events_writes import KEYS, keys, load, waits
 
 # These sections share the tables of load. ingest is the last, because it adds rows.
 COMPARED = (load, warm, blocks, large, dashboard, cold, ingest)
-SECTIONS = {section.__name__: section for section in (*COMPARED, keys, waits)}
+SECTIONS = {
+    section.__name__: section for section in (*COMPARED, documents, keys, waits)
+}
 
 
 def parse_flags() -> argparse.Namespace:
@@ -28,6 +31,7 @@ def parse_flags() -> argparse.Namespace:
     flag = parser.add_argument
     flag("sections", nargs="*", default=list(SECTIONS), help=", ".join(SECTIONS))
     flag("--skein", default="bin/skein", help="the binary")
+    flag("--baseline", help="an older binary, with which documents compares")
     flag("--workers", type=int, default=0, help="run a cluster instead of skein dev")
     flag("--flags", type=shlex.split, default=[], help="for Skein's servers")
     flag("--memory", default="1GiB", help="the limit of each server, and of DuckDB")
@@ -38,7 +42,7 @@ def parse_flags() -> argparse.Namespace:
     flag("--seed", type=positive, default=1)
     flag("--rows", type=positive, default=1_000_000, help="of each table")
     flag("--batch", type=positive, default=5000, help="rows of an insert")
-    flag("--quiet", type=positive, default=40, help="seconds for merges after the load")
+    flag("--quiet", type=positive, default=35, help="idle seconds that end a load")
     flag("--runs", type=positive, default=3, help="after the first; the best counts")
     flag("--excess", type=positive, default=10, help="stored bytes for one of cache")
     flag("--rounds", type=positive, default=7, help="of batches and queries in ingest")

@@ -16,7 +16,7 @@ Numbers = Any  # a numpy array; the linters run without numpy
 
 START = int(datetime(2025, 10, 10, tzinfo=UTC).timestamp()) * 10**6
 SPAN = 30 * 86400 * 10**6
-TENANTS, HOSTS = 1500, 600
+TENANTS, HOSTS, DIMENSIONS = 1500, 600, 128
 TIMESTAMP = pa.timestamp("us", "UTC")
 
 
@@ -201,6 +201,14 @@ def metrics(rows: Numbers, total: int, seed: int) -> pa.Table:
     return pa.table(columns)
 
 
+def vectors(rows: Numbers, total: int, seed: int) -> pa.Table:
+    """Return the embeddings of assets."""
+    cells = (rows[:, None] * DIMENSIONS + np.arange(DIMENSIONS)).ravel()
+    values = (Draws(cells, seed).fraction() - 0.5).astype(np.float32)
+    offsets = np.arange(len(rows) + 1, dtype=np.int32) * DIMENSIONS
+    return pa.table({"asset": rows, "v": pa.ListArray.from_arrays(offsets, values)})
+
+
 def payments(rows: Numbers, seed: int) -> pa.Table:
     """Return narrow rows for tables with keys. The keys depend only on rows and seed."""
     row = Draws(rows, seed)
@@ -222,7 +230,9 @@ class Table:
     columns: str  # for Skein and DuckDB
     clickhouse: str
     sort_key: str = ""
-    indexed: Sequence[str] = ()  # in Skein
+    indexes: Sequence[str] = ()  # in Skein
+    arrival: str = "ts"  # ClickHouse's order of a table without a sort key
+    share: float = 1  # of --rows
 
     def batches(self, rows: range, total: int, seed: int) -> Iterator[pa.Table]:
         """Generate rows.step rows at a time. The first total rows span the 30 days."""
@@ -253,7 +263,7 @@ LOGS = Table(
     request String CODEC(ZSTD), line String CODEC(ZSTD),
     INDEX by_request request TYPE bloom_filter(0.01) GRANULARITY 1,
     INDEX by_word line TYPE tokenbf_v1(20000, 3, 0) GRANULARITY 1)""",
-    indexed=["request"],
+    indexes=["(request)", "USING gin (line gin_trgm_ops)"],
 )
 METRICS = Table(
     "metrics",
@@ -264,4 +274,12 @@ METRICS = Table(
     memory Int64 CODEC(Delta, ZSTD))""",
     sort_key="host, ts",
 )
-TABLES = (EVENTS, LOGS, METRICS)
+VECTORS = Table(
+    "vectors",
+    vectors,
+    "asset bigint, v real[]",
+    "(asset Int64, v Array(Float32) CODEC(NONE))",
+    arrival="asset",
+    share=0.05,
+)
+TABLES = (EVENTS, LOGS, METRICS, VECTORS)

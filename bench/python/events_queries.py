@@ -2,8 +2,11 @@
 
 import re
 
+from events_data import DIMENSIONS
+
 WEEK = "ts >= '2025-10-20 00:00:00' AND ts < '2025-10-27 00:00:00'"
 DAY = "ts >= '2025-10-21 00:00:00' AND ts < '2025-10-22 00:00:00'"
+VECTOR = [(k * 37 % 19 - 9) / 8 for k in range(DIMENSIONS)]
 
 # <a.b> is a path of props as text, and <a.b:int> as an integer.
 # $viewer, $seconds and $request stand for the values of one row.
@@ -43,10 +46,19 @@ QUERIES = {
         WHERE host = 123""",
     "metrics_busiest": f"""SELECT host, max(cpu) FROM metrics WHERE {WEEK}
         GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10""",
+    "vectors_nearest": "SELECT asset FROM vectors ORDER BY DISTANCE LIMIT 10",
 }
 
 # One query of each kind, for the sections in which a query takes long to measure
 SAMPLE = ("wide_viewer", "top_score", "tenant_players", "logs_word", "metrics_host")
+
+# Queries that need whole documents
+DOCUMENTS = {
+    "return all": "SELECT props FROM events",
+    "search all": "SELECT count(*) FROM events WHERE props::text LIKE '%roku%'",
+    "return a tenant's": "SELECT props FROM events WHERE tenant = 40",
+    "return the newest": "SELECT props FROM events ORDER BY ts DESC LIMIT 1",
+}
 
 DASHBOARD = f"""SELECT action, count(*), max(page) FROM events WHERE tenant < 9 AND {DAY}
     GROUP BY 1"""
@@ -69,7 +81,11 @@ PERIODS = {
 
 
 def dialect(sql: str, engine: str) -> str:
-    """Write out a query's JSON paths for an engine."""
+    """Write out a query's JSON paths and DISTANCE for an engine."""
+    distance = f"list_cosine_distance(v, ARRAY{VECTOR}::real[])"
+    if engine == "ClickHouse":
+        distance = f"cosineDistance(v, {VECTOR}::Array(Float32))"
+    sql = sql.replace("DISTANCE", distance)
 
     def path(match: re.Match[str]) -> str:
         keys, integer = match.groups()

@@ -10,10 +10,11 @@ import numpy as np
 import pyarrow as pa
 from events_data import EVENTS, LOGS, TABLES
 from events_queries import DASHBOARD, PERIODS, QUERIES, SAMPLE, dialect
-from events_rig import Rig, summarize
+from events_rig import Rig
 from events_stores import Store
 from rows import difference
 
+MEAN_TARGET, WORST_TARGET = 0.4, 1.5  # of the ratios to ClickHouse
 LONG = 500  # CPU milliseconds from which a query is repeated only once
 
 
@@ -66,7 +67,7 @@ def repeat(rig: Rig) -> None:
         ]
         target = 1 if name.startswith(("wide", "top")) else 0
         ratios[name] = rig.compare(name, figures, target)
-    summarize(ratios)
+    rig.summarize(ratios, MEAN_TARGET, WORST_TARGET)
 
 
 @contextmanager
@@ -108,7 +109,7 @@ def cold(rig: Rig) -> None:
         ratios[name] = rig.compare(f"{name}, CPU ms", checked(rig, name, sql))
         end = np.array([store.disk("read_bytes") for store in rig.stores])
         rig.compare(f"{name}, MB read", (end - start) / 1e6)
-    summarize(ratios)
+    rig.summarize(ratios)
 
 
 def blocks(rig: Rig) -> None:
@@ -144,12 +145,12 @@ def dashboard(rig: Rig) -> None:
 
 def ingest(rig: Rig) -> None:
     """Median CPU milliseconds of queries between batches, with the merges beside them"""
-    args, queries = rig.args, selected(rig, SAMPLE)
+    args, queries = rig.args, selected(rig, QUERIES)
     times: dict[str, list[list[float]]] = {name: [] for name in queries}
     for _ in range(args.rounds):
         for table in TABLES:
             first = rig.skein.value(f"SELECT count(*) FROM {table.name}")
-            rows = range(first, first + 4 * args.batch, args.batch)
+            rows = range(first, first + int(4 * args.batch * table.share), args.batch)
             for batch in table.batches(rows, args.rows, args.seed):
                 for store in rig.stores:
                     store.append(table.name, batch)
@@ -160,4 +161,4 @@ def ingest(rig: Rig) -> None:
     for name, rounds in times.items():
         medians = [statistics.median(spent) for spent in zip(*rounds, strict=True)]
         ratios[name] = rig.compare(name, medians)
-    summarize(ratios)
+    rig.summarize(ratios, MEAN_TARGET, WORST_TARGET)

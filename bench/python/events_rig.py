@@ -64,12 +64,12 @@ class Rig:
             self.wrong.append(label)
             print(f"WRONG {label}: {difference[:400]}")
 
-
-def summarize(ratios: dict[str, float]) -> None:
-    """Print the geometric mean and the worst of some queries' ratios to ClickHouse."""
-    if ratios:
-        mean = statistics.geometric_mean(ratios.values())
-        worst, name = max((ratio, name) for name, ratio in ratios.items())
-        print(
-            f"Skein/ClickHouse: geometric mean {mean:.2f}, worst {worst:.2f} ({name})"
-        )
+    def summarize(
+        self, ratios: dict[str, float], mean_target: float = 0, worst_target: float = 0
+    ) -> None:
+        """Print the geometric mean and the worst of some ratios to ClickHouse."""
+        if ratios:
+            mean = statistics.geometric_mean(ratios.values())
+            worst, name = max((ratio, name) for name, ratio in ratios.items())
+            self.line("Skein/ClickHouse, geometric mean", [mean], mean, mean_target)
+            self.line(f"Skein/ClickHouse, worst: {name}", [worst], worst, worst_target)

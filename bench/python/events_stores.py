@@ -8,7 +8,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import adbc_driver_flightsql.dbapi as flightsql
 import pyarrow as pa
 from engines import ClickHouse, Client, DuckDB, Engine, Skein
 from events_data import Table
@@ -124,17 +123,10 @@ class SkeinStore(Store):
 
     def create(self, table: Table) -> None:
         self.run(f"DROP TABLE IF EXISTS {table.name}")
-        self.run(f"CREATE TABLE {table.name} ({table.columns})")
-        for column in table.indexed:
-            self.run(f"CREATE INDEX ON {table.name} ({column})")
-        if table.sort_key:
-            option = f"sort_key = '{table.sort_key}'"
-            try:
-                self.run(f"ALTER TABLE {table.name} SET ({option})")
-            except flightsql.Error as error:
-                if "sort_key" not in str(error):
-                    raise
-                print(f"This build of Skein has no sort key for {table.name}")
+        options = f"WITH (sort_key = '{table.sort_key}')" if table.sort_key else ""
+        self.run(f"CREATE TABLE {table.name} ({table.columns}) {options}")
+        for index in table.indexes:
+            self.run(f"CREATE INDEX ON {table.name} {index}")
 
     def append(self, table: str, batch: pa.Table) -> None:
         self.engine.cursor.adbc_ingest(table, batch, mode="append")
@@ -222,7 +214,7 @@ class ClickHouseStore(Peer):
         self.run(f"DROP TABLE IF EXISTS {table.name} SYNC")
         self.run(
             f"CREATE TABLE {table.name} {table.clickhouse} ENGINE = MergeTree "
-            f"ORDER BY ({table.sort_key or 'ts'}) SETTINGS old_parts_lifetime = 1"
+            f"ORDER BY ({table.sort_key or table.arrival}) SETTINGS old_parts_lifetime = 1"
         )
 
     def append(self, table: str, batch: pa.Table) -> None:

@@ -11,12 +11,15 @@ from tempfile import TemporaryDirectory
 import adbc_driver_flightsql.dbapi as flightsql
 import numpy as np
 import pyarrow as pa
-from events_data import LOGS, TABLES, payments
+from events_data import TABLES, payments
 from events_rig import Rig
 from events_stores import SkeinStore
 
 BULK = 250_000  # rows of a transaction that grows a table
-COLLECTOR_SECONDS = 6  # Skein frees the space of replaced segments every 5 s.
+
+# Bounds of the ratios to ClickHouse
+LOAD_TARGETS = {"events": 0.4}
+STORED_TARGETS = {"events": 1.1, "logs": 1.1, "metrics": 1.5}
 
 # The constraint and the columns of each kind of key
 KEYS = {
@@ -34,27 +37,25 @@ def load(rig: Rig) -> None:
             store.create(table)
 
     def written() -> np.ndarray:
-        return np.array([store.disk("write_bytes") for store in rig.stores]) / args.rows
+        return np.array([store.disk("write_bytes") for store in rig.stores])
 
     rig.header()
-    start, rows = written(), range(0, args.rows, args.batch)
-    for table in TABLES:
-        before, spent = written(), []
+    counts = [int(args.rows * table.share) for table in TABLES]
+    for table, rows in zip(TABLES, counts, strict=True):
+        name, before, spent = table.name, written(), []
         for store in rig.stores:
             cpu = store.cpu()
-            for batch in table.batches(rows, args.rows, args.seed):
-                store.append(table.name, batch)
-            spent.append((store.settle() - cpu) * 1e6 / args.rows)
-        time.sleep(min(COLLECTOR_SECONDS, args.quiet))
-        rig.compare(f"{table.name}, CPU µs", spent)
-        rig.compare(f"{table.name}, bytes written", written() - before, 2)
-    time.sleep(args.quiet)
-    for store in rig.stores:
-        store.settle()
-    rig.compare("all, bytes written with the late merges", written() - start, 2)
-    for table in TABLES:
-        sizes = [store.stored(table.name) / args.rows for store in rig.stores]
-        rig.compare(f"{table.name}, bytes stored", sizes, 1.1 if table is LOGS else 0)
+            for batch in table.batches(range(0, rows, args.batch), rows, args.seed):
+                store.append(name, batch)
+            # Skein merges further once a table has had no writes for 30 s.
+            end = store.settle(args.quiet) if store is rig.skein else store.settle()
+            spent.append((end - cpu) * 1e6 / rows)
+        rig.compare(f"{name}, CPU µs", spent, LOAD_TARGETS.get(name, 0))
+        rig.compare(f"{name}, bytes written", (written() - before) / rows, 2)
+    for table, rows in zip(TABLES, counts, strict=True):
+        sizes = [store.stored(table.name) / rows for store in rig.stores]
+        target = STORED_TARGETS.get(table.name, 0)
+        rig.compare(f"{table.name}, bytes stored", sizes, target)
 
 
 @contextmanager
