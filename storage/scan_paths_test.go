@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -257,5 +258,28 @@ func TestDamageOfShreddedPaths(t *testing.T) {
 	}
 	if refused < 200 {
 		t.Errorf("only %d reads found the damage", refused)
+	}
+}
+
+func TestPointReadsLeaveLargeDictionariesStored(t *testing.T) {
+	t.Parallel()
+	texts := make([]string, 4*segment.BlockRows)
+	for row := range texts {
+		texts[row] = fmt.Sprintf(`{"n": %d, "session": "%x"}`, row, sha256.Sum256(fmt.Append(nil, row/5+row%3)))
+	}
+	documents := vectortest.Documents(texts...)
+	tab := documentTablet(t, encoding.Blocked, 64<<20, documents)
+	r, seg := tab.store.reader(tab.Table(), tab.views.current()), tab.views.current().manifest[0]
+	for _, row := range []int{0, segment.BlockRows - 1, 9000, len(texts) - 2} {
+		got, err := r.ColumnRange(seg.ID, seg.Meta, 0, row, row+2)
+		if err == nil {
+			err = vectortest.SameValues(got, documents.Slice(row, row+2))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if used := tab.store.cache.Used(); used > 100<<10 {
+		t.Errorf("four point reads have cached %d bytes", used)
 	}
 }

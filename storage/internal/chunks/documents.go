@@ -122,12 +122,53 @@ func (d *documents) Values(piece, from, to int) (*columnar.Vector, error) {
 	if whole, ok := c.r.store.Cache().Peek(c.valuesKey()); ok {
 		return whole.(*encoding.Column).Range(from, to), nil
 	}
+	if c.pinned != nil && c.piece.Size >= largePiece {
+		if v, err := c.withOwnEntries(from, to); v != nil || err != nil {
+			return v, err
+		}
+	}
 	l, err := c.directory()
 	if err != nil {
 		return nil, err
 	}
 	first := from % l.blockRows
 	return c.rangeOfStoredBlock(l, from/l.blockRows, first, min(first+to-from, l.blockRows))
+}
+
+// largePiece is the size from which a piece's dictionary may take longer to decode than all else in a point read.
+const largePiece = 32 << 10
+
+// withOwnEntries is Values for a pinned piece, without decoding its whole dictionary. It returns nil if that gains nothing.
+func (c storedChunk) withOwnEntries(from, to int) (*columnar.Vector, error) {
+	if _, decoded := c.r.store.Cache().Peek(c.key(cache.Directory)); decoded {
+		return nil, nil
+	}
+	p := c.piece
+	found, err := c.r.store.Cache().Get(c.key(cache.Dictionary), func() (any, int64, error) {
+		d, err := encoding.ReadCodeDirectory(p.Type, p.Rows, int(p.Size), p.Directory, c.readRange)
+		if d == nil {
+			return nil, entryBytes, err
+		}
+		l := newLayout(d)
+		return l, l.size(), nil
+	})
+	l, ok := found.(*layout)
+	if !ok {
+		return nil, err
+	}
+	block, first := from/l.blockRows, from%l.blockRows
+	src, err := l.verifiedOnce(block, c.pinned, int(p.Offset)+l.Start(block))
+	if err != nil {
+		return nil, err
+	}
+	v, err := l.DecodeRange(block, src, first, min(first+to-from, l.blockRows))
+	if err != nil {
+		return nil, err
+	}
+	if ok, err := l.SetEntries(v, c.pinned, int(p.Offset)); !ok {
+		return nil, err
+	}
+	return v, nil
 }
 
 var pathReaders = sync.Pool{New: func() any { return new(shred.Reader) }}

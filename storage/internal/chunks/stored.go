@@ -121,16 +121,22 @@ func (l *layout) size() int64 {
 // entryBytes is about what the cache's own records of a value take.
 const entryBytes = 256
 
+// readRange is an encoding.RangeFunc.
+func (c storedChunk) readRange(from, to int, use func([]byte) error) error {
+	return c.fetch(from, to, func(src *encoding.Buffer) error { return src.Whole(use) })
+}
+
+func newLayout(d *encoding.Directory) *layout {
+	return &layout{d, d.BlockRows(), make([]atomic.Bool, d.Blocks())}
+}
+
 func (c storedChunk) readDirectory() (*layout, error) {
 	m := c.stored()
-	read := func(from, to int, use func([]byte) error) error {
-		return c.fetch(from, to, func(src *encoding.Buffer) error { return src.Whole(use) })
-	}
-	d, err := encoding.ReadDirectory(c.storedType(), c.rows(), int(m.Chunk.Size), m.Directory, read)
+	d, err := encoding.ReadDirectory(c.storedType(), c.rows(), int(m.Chunk.Size), m.Directory, c.readRange)
 	if err != nil {
 		return nil, err
 	}
-	return &layout{d, d.BlockRows(), make([]atomic.Bool, d.Blocks())}, nil
+	return newLayout(d), nil
 }
 
 // directory is readDirectory through the cache.

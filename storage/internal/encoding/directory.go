@@ -143,7 +143,12 @@ type extent struct{ end, checksum uint32 }
 type RangeFunc func(from, to int, use func([]byte) error) error
 
 // ReadDirectory reads and verifies the directory and the shared bytes of a chunk of the given size.
-func ReadDirectory(dt arrow.DataType, rows, size int, ref DirectoryRef, read RangeFunc) (d *Directory, err error) {
+func ReadDirectory(dt arrow.DataType, rows, size int, ref DirectoryRef, read RangeFunc) (*Directory, error) {
+	return readDirectory(dt, rows, size, ref, read, (*Directory).setShared)
+}
+
+func readDirectory(dt arrow.DataType, rows, size int, ref DirectoryRef, read RangeFunc,
+	setShared func(*Directory, []byte) error) (d *Directory, err error) {
 	err = read(0, int(ref.Size), func(src []byte) error {
 		if checksum(src) != ref.Checksum {
 			return fmt.Errorf("the directory of blocks: %w", wire.ErrChecksum)
@@ -159,7 +164,7 @@ func ReadDirectory(dt arrow.DataType, rows, size int, ref DirectoryRef, read Ran
 			if checksum(src) != d.extents[0].checksum {
 				return fmt.Errorf("the dictionary: %w", wire.ErrChecksum)
 			}
-			return d.setShared(src)
+			return setShared(d, src)
 		})
 	}
 	return d, err
