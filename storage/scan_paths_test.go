@@ -214,7 +214,7 @@ func TestPathsOfADefault(t *testing.T) {
 func TestPathsOfAChunkOfSeveralParts(t *testing.T) {
 	t.Parallel()
 	random := rand.NewChaCha8([32]byte{})
-	for _, rows := range []int{40, 80} {
+	for _, rows := range []int{40, 140} {
 		texts, noise := make([]string, rows), make([]byte, 32<<10)
 		for row := range texts {
 			_, _ = random.Read(noise) // It never fails.
@@ -281,5 +281,18 @@ func TestPointReadsLeaveLargeDictionariesStored(t *testing.T) {
 	}
 	if used := tab.store.cache.Used(); used > 100<<10 {
 		t.Errorf("four point reads have cached %d bytes", used)
+	}
+}
+
+func TestDocumentsWithManyOptionalKeys(t *testing.T) {
+	t.Parallel()
+	rng, texts := rand.New(rand.NewPCG(5, 5)), make([]string, 2*segment.BlockRows)
+	for row := range texts {
+		texts[row] = fmt.Sprintf(`{"a%02d": %d, "b%02d": "%x"}`, rng.IntN(100), row, rng.IntN(100), row)
+	}
+	documents := vectortest.Documents(texts...)
+	tab := documentTablet(t, encoding.Blocked, 1<<20, documents)
+	for range 4 {
+		checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{0}}, documents)
 	}
 }

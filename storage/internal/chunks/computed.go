@@ -119,7 +119,7 @@ type pageReader struct {
 const fewPages = 3
 
 // maxKeptCursors bounds the buffers that a pageReader takes along to the next segment.
-const maxKeptCursors = 128
+const maxKeptCursors = 512
 
 // read returns the rows [from, to), which are valid until the next call.
 func (r *pageReader) read(s *Source, from, to int) (*columnar.Vector, error) {

@@ -6,10 +6,13 @@ import (
 	"sync"
 	"unsafe"
 
+	"github.com/cespare/xxhash/v2"
+
 	"skein/columnar"
 	"skein/internal/base/wire"
 	"skein/storage/internal/cache"
 	"skein/storage/internal/encoding"
+	"skein/storage/internal/kv"
 	"skein/storage/internal/segment"
 	"skein/storage/internal/shred"
 )
@@ -23,6 +26,18 @@ type piece struct {
 	*shred.Piece
 	index int
 	meta  segment.ColumnMeta // without a location, which differs among the segments that share the chunk
+}
+
+// bytesIn returns the piece's part of its chunk, which it verifies once.
+func (p *piece) bytesIn(chunk *encoding.Buffer) ([]byte, error) {
+	src, err := chunk.Slice(int(p.Offset), int(p.Offset+p.Size))
+	if err == nil && !p.meta.Verified.Load() {
+		if kv.WillRead(src); uint32(xxhash.Sum64(src)) != p.Checksum {
+			return nil, wire.ErrChecksum
+		}
+		p.meta.Verified.Store(true)
+	}
+	return src, err
 }
 
 // shreddedChunk is what the cache holds as the directory of such a chunk.
@@ -102,6 +117,9 @@ func (d *documents) fewDistinct() (bool, error) {
 // Bytes implements shred.Store.
 func (d *documents) Bytes(piece int) ([]byte, error) {
 	c := d.piece(piece)
+	if c.pinned != nil {
+		return c.piece.bytesIn(c.pinned)
+	}
 	v, err := c.r.store.Cache().Get(c.key(cache.Converted), func() (v any, size int64, err error) {
 		err = c.r.WithChunk(c.id, c.meta, c.ref(), func(src []byte) error {
 			v, size = bytes.Clone(src), entryBytes+int64(len(src))
@@ -185,7 +203,7 @@ func (d *documents) compute(store shred.Store, from, to int) (*columnar.Vector, 
 }
 
 // maxPinnedBytes is the size up to which all parts of a chunk are fetched once, and not for each of its pieces.
-const maxPinnedBytes = 2 * segment.MaxPartBytes
+const maxPinnedBytes = 4 * segment.MaxPartBytes
 
 // computeFew is compute for a point read.
 func (d *documents) computeFew(from, to int) (v *columnar.Vector, err error) {
@@ -225,11 +243,15 @@ func (c storedChunk) computedRange(from, to int) (*columnar.Vector, error) {
 		return d.piece(piece).valuesIn(from, to)
 	}
 	per := d.plan.PageRows()
+	key := c.key(0).DecodedBlock(from / per)
+	if d.plan.Sparse() {
+		per, key = 1, key.DecodedBlock(c.meta.Rows+from) // No page has this number.
+	}
 	first := from / per * per
 	if !d.plan.Assembles() || to > first+per {
 		return d.computeFew(from, to)
 	}
-	page, err := c.r.store.Cache().Get(c.key(0).DecodedBlock(from/per), func() (any, int64, error) {
+	page, err := c.r.store.Cache().Get(key, func() (any, int64, error) {
 		v, err := d.computeFew(first, min(first+per, c.meta.Rows))
 		if err != nil {
 			return nil, 0, err

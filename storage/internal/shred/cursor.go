@@ -13,6 +13,7 @@ import (
 type cursor struct {
 	next, limit    int // the index of the next value, and the one after the last that the current block needs
 	values, scales window
+	stored         []byte // the presence of all blocks
 	presence       *blockPresence
 	block          int               // of presence, plus 1
 	starts         *[stripRows][]int // of a remainder: where the other members of its object begin in each line
@@ -118,9 +119,12 @@ func (c *cursor) seek(store Store, f *field, from, to, total int) error {
 		if c.block = 0; c.presence == nil {
 			c.presence = new(blockPresence)
 		}
-		src, err := store.Bytes(f.presence)
+		var err error
+		if c.stored == nil {
+			c.stored, err = store.Bytes(f.presence)
+		}
 		if err == nil {
-			err = c.presence.read(f, src, block, total)
+			err = c.presence.read(f, c.stored, block, total)
 		}
 		if err != nil {
 			return err

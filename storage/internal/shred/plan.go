@@ -24,7 +24,7 @@ type step struct {
 	member bool // it writes a part of an object, and not the path's value itself
 	frame  frame
 	merged int      // the step that merges the remainder of the member's object, or none
-	key    []byte   // to find in a remainder, as JSON
+	label  []byte   // to find in a remainder
 	below  []string // the keys to follow in the text that is searched
 }
 
@@ -83,7 +83,7 @@ func (p *Plan) follow(at int, keys []string) {
 			found = true // All values of this key have fields.
 			p.follow(i, keys[1:])
 		case f.kind == unshredded && !found:
-			p.addSearch(step{field: f, op: searchRemainder, key: appendQuoted(nil, []byte(keys[0])), below: keys[1:]})
+			p.addSearch(step{field: f, op: searchRemainder, label: appendLabel(nil, keys[0]), below: keys[1:]})
 		}
 	}
 }
@@ -133,7 +133,7 @@ func (p *Plan) addJSON(at int, member bool) {
 		form.op, form.before, form.after = writeEscaped, "", ""
 	}
 	if member {
-		before, form.after = append(appendQuoted(before, []byte(s.field.key)), colon...), form.after+separator
+		before, form.after = appendLabel(before, s.field.key), form.after+separator
 	}
 	s.op, s.frame = form.op, newFrame(append(before, form.before...), form.after)
 	if s.field.kind == docpath.Object {
@@ -143,6 +143,10 @@ func (p *Plan) addJSON(at int, member bool) {
 		p.addMembers(at)
 	}
 	p.steps = append(p.steps, s)
+}
+
+func appendLabel(dst []byte, key string) []byte {
+	return append(appendQuoted(dst, []byte(key)), colon...)
 }
 
 func (p *Plan) addMembers(object int) {
@@ -184,6 +188,16 @@ func (p *Plan) Constant() bool {
 
 // Assembles reports whether the column has objects that are built from their fields.
 func (p *Plan) Assembles() bool { return p.assembled > 0 }
+
+// Sparse reports whether a row has few of the fields, so that it costs far less than its page.
+func (p *Plan) Sparse() bool {
+	const share = 4
+	values := 0
+	for i := range p.steps {
+		values += p.steps[i].field.count
+	}
+	return values*share < len(p.steps)*p.header.rows
+}
 
 // PageRows returns how many rows are best computed at once: a power of two up to a batch. Costly rows come in small
 // pages, so that a read of few rows computes few others.

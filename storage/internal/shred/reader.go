@@ -14,7 +14,7 @@ type Store interface {
 	// Values returns at least one value of a piece, from an index on. The caller needs those before to, and takes more
 	// or fewer. They are valid until the next call for this piece. Their dictionary is immutable.
 	Values(piece, from, to int) (*columnar.Vector, error)
-	// Bytes returns an immutable piece that has no type.
+	// Bytes returns a piece that has no type. It is valid until the Reader is closed.
 	Bytes(piece int) ([]byte, error)
 }
 
@@ -172,7 +172,7 @@ func (r *Reader) search(s *step, w *window, i int) (_ found, err error) {
 	}
 	text := w.text(i)
 	if s.op == searchRemainder {
-		if text, err = findMember(text, s.key); text == nil {
+		if text, err = findMember(text, s.label); text == nil {
 			return found{}, err
 		}
 	}

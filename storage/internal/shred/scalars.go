@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
-	"slices"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -71,21 +71,29 @@ func classifyNumber(text []byte) (docpath.Kinds, number) {
 	return docpath.Integer, n
 }
 
+var powersOfTen = [docpath.DecimalDigits + 1]float64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15}
+
 // double returns the bits of the nearest double. The operands of a Decimal are exact, so only the division rounds.
 func (n number) double() int64 {
-	return int64(math.Float64bits(float64(n.digits) / math.Pow10(n.scale)))
+	return int64(math.Float64bits(float64(n.digits) / powersOfTen[n.scale]))
 }
 
 // decimalOf reverses double for a Decimal.
 func decimalOf(double, scale int64) number {
 	s := int(min(max(scale, 1), docpath.DecimalDigits))
-	return number{int64(math.RoundToEven(math.Float64frombits(uint64(double)) * math.Pow10(s))), s}
+	return number{int64(math.RoundToEven(math.Float64frombits(uint64(double)) * powersOfTen[s])), s}
 }
 
 func (n number) appendDecimal(dst []byte) []byte {
-	digits, unit := uint64(n.digits), uint64(math.Pow10(n.scale))
+	digits, unit := uint64(n.digits), uint64(powersOfTen[n.scale])
 	if n.digits < 0 {
 		dst, digits = append(dst, '-'), -digits
+	}
+	if whole := 8 - n.scale; digits < 1e8 && whole > 0 {
+		word := eightDigits(digits)
+		zeros := min(bits.TrailingZeros64(word)/8, whole-1)
+		dst = binary.LittleEndian.AppendUint64(dst, (word|asciiZeros)>>(8*zeros))[:len(dst)+whole-zeros]
+		return binary.LittleEndian.AppendUint64(append(dst, '.'), (word|asciiZeros)>>(8*whole))[:len(dst)+1+n.scale]
 	}
 	dst = strconv.AppendUint(dst, digits/unit, 10)
 	point := len(dst)
@@ -94,12 +102,39 @@ func (n number) appendDecimal(dst []byte) []byte {
 	return dst
 }
 
+// escapes has the normal form of each byte that a string cannot hold as it is.
+var escapes = func() (all [256]string) {
+	for c := range byte(utf8.RuneSelf) {
+		if quoted := jsondoc.AppendString(nil, []byte{c}); len(quoted) > len(`"c"`) {
+			all[c] = string(quoted[1 : len(quoted)-1])
+		}
+	}
+	return all
+}()
+
+// plainBytes reports whether none of eight bytes needs an escape. Flipping one bit puts the quote next to the control characters.
+func plainBytes(word uint64) bool {
+	const each = 0x0101010101010101
+	control, backslash := (word^2*each)-0x21*each, (word^'\\'*each)-each
+	return (control|backslash)&^word&(0x80*each) == 0
+}
+
 // appendQuoted appends a string in normal form.
 func appendQuoted(dst, content []byte) []byte {
-	if slices.ContainsFunc(content, func(c byte) bool { return c < ' ' || c == '"' || c == '\\' }) {
-		return jsondoc.AppendString(dst, content)
+	dst = append(dst, '"')
+	for len(content) > 0 {
+		n := 0
+		for n+8 <= len(content) && plainBytes(binary.LittleEndian.Uint64(content[n:])) {
+			n += 8
+		}
+		for n < len(content) && escapes[content[n]] == "" {
+			n++
+		}
+		if dst, content = append(dst, content[:n]...), content[n:]; len(content) > 0 {
+			dst, content = append(dst, escapes[content[0]]...), content[1:]
+		}
 	}
-	return append(append(append(dst, '"'), content...), '"')
+	return append(dst, '"')
 }
 
 // appendUnquoted appends the content of a string.
@@ -125,10 +160,12 @@ func (d *digits) format(spans []span, values []int64, stride int) {
 			continue
 		}
 		word := eightDigits(uint64(n))
-		binary.LittleEndian.PutUint64(d[at:], word|0x3030303030303030)
+		binary.LittleEndian.PutUint64(d[at:], word|asciiZeros)
 		spans[i] = span{int32(at + bits.TrailingZeros64(word|1<<56)/8), int32(at + 8)}
 	}
 }
+
+const asciiZeros = 0x3030303030303030
 
 // eightDigits returns a byte for each digit, the first in the lowest. It halves all groups of digits at once, and divides
 // by multiplying.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -151,6 +152,7 @@ func TestDecimalsKeepTheirDigits(t *testing.T) {
 	rng := rand.New(rand.NewPCG(6, 7))
 	documents := generate(20_000, func(row int) string {
 		digits, point := fmt.Sprint(1e14+rng.Int64N(9e14)), 1+rng.IntN(14)
+		digits = digits[:point+1+rng.IntN(len(digits)-point)]
 		return "-"[:row%2] + digits[:point] + "." + digits[point:]
 	})
 	path := docpath.Path{Kinds: docpath.Decimal, As: docpath.AsDouble}
@@ -214,4 +216,25 @@ func TestIntegersOfEveryLength(t *testing.T) {
 	roundTrip(t, generate(20_000, func(row int) string {
 		return fmt.Sprintf(`{"a": %d, "b": %d, "c": %d}`, row, row*10_001, int64(math.Pow10(row%19))-int64(row%3))
 	}))
+}
+
+// The file has a chunk of segment format 6. It must stay readable, so never write it again.
+func TestStoredChunk(t *testing.T) {
+	documents := generate(blockRows+600, func(row int) string {
+		switch {
+		case row%700 == 1:
+			return []string{"", `{"a":1}`, "7"}[row%3]
+		case row%300 == 2:
+			return fmt.Sprintf(`{"a": 1, "b%d": {"c": 2}, "longer": "y"}`, row)
+		case row > blockRows && row%2 == 0:
+			return `{"a": 1.50, "b": {"c": null, "d": [1, 2], "e": 1e400}, "longer": "x\n"}`
+		}
+		return fmt.Sprintf(`{"a": %d, "b": %t, "longer": "v%d"}`, row, row > 99, row/900)
+	})
+	chunk, err := os.ReadFile("testdata/format6.chunk")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := Decode(documents.Len, chunk)
+	mustEqual(t, "the stored documents", got, err, documents)
 }

@@ -226,7 +226,7 @@ func (s *splitter) object(n *node, text []byte, i int) int {
 			i, expected, skipped = s.value(child, text, end), &child.next, skipped+1
 		} else if i = s.valueEnd(text, end); i >= 0 {
 			remainder = s.use(&n.remainder, unshredded)
-			remainder.data = appendMember(remainder.data, skipped, text[start:end-len(colon)], text[end:i])
+			remainder.data = appendMember(remainder.data, skipped, text[start:i])
 			remainder.bytes, skipped = remainder.bytes+i-start, 0
 		}
 		if i < 0 || i >= len(text) {
