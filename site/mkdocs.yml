@@ -174,6 +174,7 @@ nav:
           - internals/storage.md
           - internals/segments.md
           - internals/encodings.md
+          - internals/json.md
           - internals/durability.md
           - internals/consistency.md
           - internals/history.md

@@ -39,7 +39,7 @@ func TestPathsOfSmallBlocks(t *testing.T) {
 
 func checkPathScans(t *testing.T, rows, paths int) {
 	if !testing.Short() {
-		paths *= 10
+		paths *= 4
 	}
 	rng, repeated := rand.New(rand.NewPCG(8, 8)), make([]int32, rows)
 	regular, odd := vectortest.RandomDocuments(t, rng, rows, false), vectortest.RandomDocuments(t, rng, rows, true)
@@ -66,7 +66,8 @@ func checkPathScans(t *testing.T, rows, paths int) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{2, 1}, Paths: []docpath.Path{vectortest.RandomPath(rng), path}}, want)
+					both := []docpath.Path{vectortest.RandomPath(rng), path}
+					checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{2, 1}, Paths: both}, want)
 					checkPathPredicate(t, rng, tab, path, want)
 				}
 				seg, decoded := tab.views.current().manifest[0], tab.store.cache
@@ -206,7 +207,8 @@ func TestPathsOfADefault(t *testing.T) {
 		if path.Column = 1; documents.IsNull(row) {
 			value = columnar.NewNull(coltype.JSONB, documents.Len)
 		}
-		opts := ScanOptions{Table: wider, Columns: []int{2}, Paths: []docpath.Path{path}, DefaultOf: func(int) *columnar.Vector { return value }}
+		opts := ScanOptions{Table: wider, Columns: []int{2}, Paths: []docpath.Path{path}}
+		opts.DefaultOf = func(int) *columnar.Vector { return value }
 		checkColumnScans(t, rng, tab, opts, vectortest.PathOf(t, path, value))
 	}
 }

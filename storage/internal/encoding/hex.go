@@ -87,7 +87,8 @@ func (p *hexPattern) append(dst []byte, v *columnar.Vector, from, to int) ([]byt
 func (p *hexPattern) appendString(dst, digits []byte) []byte {
 	if len(p.fixed) == 0 && len(p.pairs)%4 == 0 {
 		for digits = digits[:len(p.pairs)]; len(digits) >= 4; digits = digits[4:] {
-			low, high := uint64(hexPairs[digits[0]])|uint64(hexPairs[digits[1]])<<16, uint64(hexPairs[digits[2]])|uint64(hexPairs[digits[3]])<<16
+			low := uint64(hexPairs[digits[0]]) | uint64(hexPairs[digits[1]])<<16
+			high := uint64(hexPairs[digits[2]]) | uint64(hexPairs[digits[3]])<<16
 			dst = binary.LittleEndian.AppendUint64(dst, low|high<<32)
 		}
 		return dst

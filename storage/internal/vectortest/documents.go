@@ -39,7 +39,8 @@ var OddDocuments = []string{
 var (
 	documentKeys = []string{"a", "", "a.b", "q\"\n", "é", "b"}
 	jsonValues   = strings.Fields(`null true false 0 -7 1.50 1.5 -0.001 0.0 99999999999999.9 0.30000000000000004 9007199254740993
-		9223372036854775807 -9223372036854775808 9223372036854775808 18446744073709551617 "" "x" "12" "a\"\\\n\u0001é" [] [1,{"a":"]"}] {}`)
+		9223372036854775807 -9223372036854775808 9223372036854775808 18446744073709551617
+		"" "x" "12" "a\"\\\n\u0001é" [] [1,{"a":"]"}] {}`)
 )
 
 func randomValue(rng *rand.Rand, depth int) string {
@@ -66,7 +67,8 @@ func RandomDocuments(t testing.TB, rng *rand.Rand, rows int, odd bool) *columnar
 	var parser jsondoc.Parser
 	texts := make([]string, rows)
 	for row := range texts {
-		text := fmt.Sprintf(`{"n":%d,"s":"v%d","d":%d.%02d,"o":%s,%q:1`, row, rng.IntN(9), row, rng.IntN(100), randomValue(rng, 3), "k"+randomKey(rng))
+		text := fmt.Sprintf(`{"n":%d,"s":"v%d","d":%d.%02d,"o":%s,%q:1`,
+			row, rng.IntN(9), row, rng.IntN(100), randomValue(rng, 3), "k"+randomKey(rng))
 		if rng.IntN(3) == 0 {
 			text += fmt.Sprintf(`,"w":"w%d","c":"same","u":"%s%x"`, row/500, strings.Repeat("long ", 12), rng.Int())
 		}
