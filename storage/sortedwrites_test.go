@@ -12,6 +12,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/threshold"
@@ -372,4 +374,28 @@ func TestLostRecordOfSortedRun(t *testing.T) {
 	expectDamageFound(t, tab, func() {})
 	_, err := openQuiet(t, tab.store.opts.Dir, Options{}).OpenTablet(tab.Table(), tab.ID())
 	expectCorrupted(t, "a start", err)
+}
+
+// Adding the ids lays a segment out again, also one with a chunk that spans parts.
+func TestStoredIDsKeepEveryColumn(t *testing.T) {
+	t.Cleanup(threshold.Shrink())
+	const rows = 300
+	types, rng := append(vectortest.EveryType(), arrow.BinaryTypes.Binary), rand.New(rand.NewPCG(4, 4))
+	var columns []*columnar.Vector
+	for _, dt := range vectortest.EveryType() {
+		columns = append(columns, vectortest.Random(t, rng, catalog.PhysicalType(dt), rows, 50, 5))
+	}
+	wide, err := columnar.NewBuilder(arrow.BinaryTypes.Binary)
+	noError(t, err)
+	for value, noise := make([]byte, 16<<10), rand.NewChaCha8([32]byte{}); wide.Len() < rows; {
+		_, _ = noise.Read(value)
+		noError(t, wide.AppendBytes(value))
+	}
+	tab := mustTablet(t, openQuiet(t, t.TempDir(), Options{}), vectortest.TableOf(nil, types...))
+	commitStaged(t, tab, "load", 10, 0, stages("load", 0, encoded(t, tab.Table(), vectortest.BatchOf(append(columns, wide.Finish())...))))
+	want := checksumOf(t, tab, tab.Table())
+	if sortForTest(t, tab, len(types)-1, 200); tab.state.manifest[0].Meta.Parts < 2 || checksumOf(t, tab, tab.Table()) != want {
+		t.Error("the sorted rows differ, or fit one part")
+	}
+	noError(t, tab.Verify(t.Context(), unpaced))
 }

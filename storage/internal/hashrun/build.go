@@ -9,8 +9,8 @@ import (
 	"skein/storage/internal/segment"
 )
 
-// reach returns the ids of a segment, or of the sorted run that begins with it. It includes a short gap before a committed one, which no row will ever fill.
-// Neighbours thus form one range, and stay covered if compaction merges them.
+// reach returns the ids of a segment, or of the sorted run that begins with it. It includes a short gap before a committed one,
+// which no row will ever fill. Neighbours thus form one range, and stay covered if compaction merges them.
 func reach(segments []*manifest.Entry, i int) Range {
 	r := Range{segments[i].FirstRow, segments[i].LastRow() + 1}
 	if i > 0 && r.First < rowid.Prepared && r.First-segments[i-1].LastRow() <= segment.MaxRows {

@@ -51,15 +51,6 @@ func Places(r IDReader, entries []*Entry, ids []uint64) ([]Place, error) {
 	})
 }
 
-// FindRow returns the entry and the position of the row with a RowID. The entry is nil if none has the row.
-func FindRow(r IDReader, entries []*Entry, id uint64) (*Entry, int, error) {
-	places, err := Places(r, entries, []uint64{id})
-	if err != nil || places[0].Segment < 0 {
-		return nil, 0, err
-	}
-	return entries[places[0].Segment], int(places[0].Row), nil
-}
-
 // Locate calls visit, once per segment, with the ascending positions of the rows that have the given ascending ids. The
 // slice is reused. It returns the number of ids that no segment has, for example because compaction removed their rows.
 func Locate(r IDReader, entries []*Entry, ids []uint64, visit func(segment int, rows []uint32)) (missing int, err error) {

@@ -22,15 +22,6 @@ func (s *Entry) VisibleWithID(row int, id, ts uint64) bool {
 	return s.Member.Run.CommittedAt(id) <= ts && (deleted == 0 || deleted > ts)
 }
 
-// ReadVisible is Visible for any entry.
-func (s *Entry) ReadVisible(r IDReader, row int, ts uint64) (bool, error) {
-	if !s.needsIDs(ts) {
-		return s.Visible(row, ts), nil
-	}
-	id, err := s.ReadID(r, row)
-	return err == nil && s.VisibleWithID(row, id, ts), err
-}
-
 // ReadVisibleRows is VisibleRows for any entry.
 func (s *Entry) ReadVisibleRows(r IDReader, ts uint64) (rows int, _ error) {
 	if !s.needsIDs(ts) {
