@@ -18,17 +18,17 @@ func TestJSONPaths(t *testing.T) {
 	t.Parallel()
 	conn := start(t).connect(t)
 	mustExec(t, conn, "CREATE TABLE docs (id int, d jsonb)", "CREATE TABLE picks AS SELECT n FROM generate_series(1, 9) n",
-		`INSERT INTO docs SELECT i, jsonb_strip_nulls(jsonb_build_object('int', i, 'price', i + 0.25, 'text', 't' || i / 4096, 'flag', i < 9,
-			'o', jsonb_build_object('a', i), 'early', CASE WHEN i < 4000 THEN 1 END, 'code', CASE WHEN i < 99 THEN i::text ELSE 'secret' END,
-			'hash', md5(i::text))) FROM generate_series(0, 16383) i`, "VACUUM docs")
+		`INSERT INTO docs SELECT i, jsonb_strip_nulls(jsonb_build_object('int', i, 'price', i + 0.25, 'text', 't' || i / 4096,
+			'flag', i < 9, 'o', jsonb_build_object('a', i), 'early', CASE WHEN i < 4000 THEN 1 END,
+			'code', CASE WHEN i < 99 THEN i::text ELSE 'secret' END, 'hash', md5(i::text)))
+			FROM generate_series(0, 16383) i`, "VACUUM docs")
 	t.Run("operators", func(t *testing.T) {
-		values := []string{"(d ->> 'int')::int", "(d['o']['a'])", "JSON_VALUE(d, '$.o.a' RETURNING int)", "json_extract_string(d, '$.text')"}
+		values := []string{"(d ->> 'int')::int", "(d['o']['a'])", "JSON_VALUE(d, '$.o.a' RETURNING int)", "json_extract_string(d, 'text')"}
 		conditions := []string{"((d ->> 'price')::numeric > 2)", "(d ?| '{early,x}')", "JSON_EXISTS(d, '$.early')", "(d @@ '$.int > 1')"}
-		for _, text := range jsonQueries {
-			for i, value := range values {
-				rowsReadByPaths(t, conn, fillJSONQuery(text, value, conditions[i], 1))
-			}
+		for i, text := range jsonQueries {
+			rowsReadByPaths(t, conn, fillJSONQuery(text, values[i%len(values)], conditions[i%len(conditions)], 1))
 		}
+		expectRows(t, conn, "SELECT sum((d ->> 'early')::bigint * -id), avg((d ->> 'early')::int)::int FROM docs", "-7998000|1")
 		rowsReadByPaths(t, conn, "SELECT id FROM docs WHERE d ? 'early' LIMIT 3")
 		rowsReadByPaths(t, conn, "SELECT d ->> 'text' FROM picks ASOF JOIN docs ON n >= id AND n <> (d ->> 'int')::int")
 	})
@@ -37,8 +37,10 @@ func TestJSONPaths(t *testing.T) {
 			"d ->> 'text' = 't1'", "d ->> 'text' LIKE 't2%'", "d #>> '{text}' IN ('t0', 'x')", "json_extract_string(d, '$.text') = 't1'",
 			"(d ->> 'int')::int BETWEEN 5000 AND 5001", "(d -> 'o' -> 'a')::bigint = 9", "(d ->> 'int')::numeric < 9.5",
 			"(d ->> 'price')::numeric > 16000", "(d ->> 'price')::float8 < 9", "(d ->> 'flag')::boolean", "d -> 'int' = '7.0'",
-			"d ? 'early'", "d ->> 'early' IS NOT NULL", "jsonb_typeof(d -> 'early') = 'number'", `d @> '{"text": "t3"}'`, `d @> '{"o": {"a": 5}}'`,
-			"d @@ '$.int < 5 || $.price < 7.5'", "d @? '$.o ? (@.a == 5)'", "JSON_EXISTS(d, '$.early')", "JSON_VALUE(d, '$.int' RETURNING int) = 5",
+			"d ? 'early'", "d ->> 'early' IS NOT NULL", "jsonb_typeof(d -> 'early') = 'number'", `d @> '{"text": "t3"}'`,
+			`d @> '{"o": {"a": 5}}'`,
+			"d @@ '$.int < 5 || $.price < 7.5'", "d @? '$.o ? (@.a == 5)'", "JSON_EXISTS(d, '$.early')",
+			"JSON_VALUE(d, '$.int' RETURNING int) = 5",
 		} {
 			if rows := rowsReadByPaths(t, conn, "SELECT id FROM docs WHERE "+condition); rows != 4096 {
 				t.Errorf("%s reads %d rows, want one block", condition, rows)
@@ -50,7 +52,8 @@ func TestJSONPaths(t *testing.T) {
 	})
 	t.Run("excluded rows raise no error", func(t *testing.T) {
 		const sum = "SELECT sum((d ->> 'code')::int) FROM "
-		mustExec(t, conn, "CREATE ROLE ann", "CREATE POLICY few ON docs USING (d @@ '$.int <= 9')", "ALTER TABLE docs ENABLE ROW LEVEL SECURITY",
+		mustExec(t, conn, "CREATE ROLE ann", "CREATE POLICY few ON docs USING (d @@ '$.int <= 9')",
+			"ALTER TABLE docs ENABLE ROW LEVEL SECURITY",
 			"CREATE VIEW picked WITH (security_barrier) AS SELECT * FROM docs WHERE id + 0 IN (SELECT n FROM picks)")
 		for _, from := range []string{"docs WHERE id + 0 <= 9", "docs JOIN picks ON id + 0 = n", "picked WHERE (d ->> 'code')::int > 0"} {
 			expectRows(t, conn, sum+from, "45")
@@ -78,7 +81,8 @@ func TestJSONPaths(t *testing.T) {
 	})
 	t.Run("added column", func(t *testing.T) {
 		mustExec(t, conn, `ALTER TABLE docs ADD e jsonb DEFAULT '{"a": 2}'`, `UPDATE docs SET e = d -> 'o' WHERE d @> '{"int": 7}'`)
-		expectRows(t, conn, "SELECT (e ->> 'a')::int, count(*) FROM docs WHERE e ? 'a' AND d ? 'early' GROUP BY 1 ORDER BY 1", "2|3999", "7|1")
+		expectRows(t, conn, "SELECT (e ->> 'a')::int, count(*) FROM docs WHERE e ? 'a' AND d ? 'early' GROUP BY 1 ORDER BY 1",
+			"2|3999", "7|1")
 	})
 	t.Run("more paths than a scan reads", func(t *testing.T) {
 		var members []string

@@ -2,6 +2,7 @@ package aggregate
 
 import (
 	"cmp"
+	"encoding/binary"
 	"math"
 	"math/big"
 	"math/bits"
@@ -267,6 +268,8 @@ func sumExact[T int16 | int32 | int64](sums []exactSum, v *columnar.Vector, b *c
 	switch {
 	case v.Const:
 		forEachValue(v, b, ids, func(row int, id int32) { sums[id].add(int64(vals[row])) })
+	case vec.MayHaveNulls(v) && ids == nil && b.Sel == nil:
+		sumValid(&sums[0], vals[:b.Len], v.Valid)
 	case vec.MayHaveNulls(v):
 		valid, ids := v.Valid, groupsOf(b, ids)
 		for i, row := range vec.Rows(b.Sel, b.Len)[:len(ids)] {
@@ -284,6 +287,22 @@ func sumExact[T int16 | int32 | int64](sums []exactSum, v *columnar.Vector, b *c
 		for i, id := range ids {
 			sums[id].add(int64(vals[sel[i]]))
 		}
+	}
+}
+
+// sumValid adds the values that are not NULL to one sum. It visits only those, so a sparse column costs little.
+func sumValid[T int16 | int32 | int64](sum *exactSum, vals []T, valid []byte) {
+	lo, hi, n := sum.lo, sum.hi, sum.n
+	for ; len(vals) >= 64; vals, valid = vals[64:], valid[8:] {
+		for word := binary.LittleEndian.Uint64(valid); word != 0; word &= word - 1 {
+			x, carry := int64(vals[bits.TrailingZeros64(word)]), uint64(0)
+			lo, carry = bits.Add64(lo, uint64(x), 0)
+			hi, n = hi+x>>63+int64(carry), n+1
+		}
+	}
+	sum.lo, sum.hi, sum.n = lo, hi, n
+	for row, x := range vals {
+		sum.addIf(int64(x), int64(bitmap.At(valid, int32(row))))
 	}
 }
 
