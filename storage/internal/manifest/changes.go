@@ -117,14 +117,15 @@ func (s *Entry) OnlyDeletes() *Entry {
 	return &Entry{Meta: s.Meta, Commits: []CommitRun{{}}, MinTS: s.MinTS, Dropped: s.Dropped, Deletes: s.Deletes}
 }
 
-// ReadEach is Each for any entry.
-func (c Changes) ReadEach(r IDReader, s *Entry, from, to int, visit func(first, end int, micros int64)) error {
-	if afterAllInserts := (c.After+1)>>logicalBits > s.MaxTS>>logicalBits; s.Member != nil && c.Deletes && afterAllInserts {
-		s = s.OnlyDeletes()
+// OfMember returns the microsecond of the change of a member's row, if it has one.
+func (c Changes) OfMember(s *Entry, row int, id uint64) (micros int64, ok bool) {
+	inserted, deleted := s.Member.Run.CommittedAt(id), s.deletedAt(row)
+	seen := deleted == 0 || deleted>>logicalBits > inserted>>logicalBits
+	if c.Deletes {
+		return int64(deleted >> logicalBits), seen && c.covers(deleted)
 	}
-	s, err := s.Load(r, from, to)
-	if err == nil {
-		c.Each(s, from, to, visit)
-	}
-	return err
+	return int64(inserted >> logicalBits), seen && c.covers(inserted)
 }
+
+// FollowInserts reports whether the interval starts after the microsecond of a segment's last insert.
+func (c Changes) FollowInserts(s *Entry) bool { return (c.After+1)>>logicalBits > s.MaxTS>>logicalBits }

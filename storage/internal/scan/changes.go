@@ -40,7 +40,7 @@ func (s ChangeScanner) Next(ctx context.Context) (*columnar.Batch, error) {
 			return s.few.finish(), nil
 		}
 		r := u.scan.reader.Through(database.Read)
-		runs, rows, err := u.changeRuns(r, from, to)
+		runs, rows, err := s.changeRuns(r, from, to)
 		if err != nil {
 			return nil, err
 		}
@@ -160,9 +160,9 @@ type changeRun struct {
 	micros     int64
 }
 
-// changeRuns lists and counts the changes among the rows [from, to) of a unit.
-func (u *scanUnit) changeRuns(r *chunks.Reader, from, to int) (runs []changeRun, rows int, err error) {
-	err = u.scan.changes(u.deletes).ReadEach(r, u.segment, from, to, func(first, end int, micros int64) {
+// changeRuns lists and counts the changes among the rows [from, to) of the current unit.
+func (s ChangeScanner) changeRuns(r *chunks.Reader, from, to int) (runs []changeRun, rows int, err error) {
+	err = s.rows.eachChange(r, from, to, func(first, end int, micros int64) {
 		rows += end - first
 		if last := len(runs) - 1; last >= 0 && runs[last].end == first && runs[last].micros == micros {
 			runs[last].end = end

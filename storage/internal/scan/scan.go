@@ -102,6 +102,7 @@ type scanUnit struct {
 	end      int64              // block after the last
 	row      []*columnar.Vector // the columns of the only row, if it was read already
 	standIn  *columnar.Vector   // a constant that replaces the only column; see OnlyTests
+	inserted idRange            // bounds the inserts that a scan of changes wants of a member
 	deletes  bool               // a scan of changes wants its deletes, and not its inserts
 	// sparse units never load whole columns.
 	sparse   bool
@@ -209,7 +210,7 @@ type Scanner struct {
 	visible  encoding.Subset // of the current block
 	ids      idColumn
 	matches  []int32 // see matchKeys
-	compared []int64 // see visibleInRange
+	compared []int64 // the ids of a block; see visibleInRange and eachChange
 	inRange  []uint64
 }
 
