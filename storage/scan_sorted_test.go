@@ -50,6 +50,7 @@ func keysByID(t *testing.T, tab *Tablet, ts uint64, opts ScanOptions, late bool)
 	opts.Columns, opts.RowIDs = []int{0}, true
 	scanners, err := s.Scan(opts)
 	if err == nil && late {
+		scanners[0].ReadLate()
 		scanners[0].ReadIDsLate()
 	}
 	for err == nil {

@@ -36,6 +36,7 @@ type topKOp struct {
 	limit     uint64            // prefix of the threshold's first key
 	bound     *Bound            // for the scan below
 	bounded   []planner.SortKey // the leading keys that are columns of that scan
+	readIDs   func() error      // completes the current batch; nil if it comes with its row ids
 	passed    []int32           // rows of the batch that are not ruled out
 	screened  []int32           // the last result of screen
 	sel       []int32
@@ -111,6 +112,9 @@ func NewTopK(input operator.Operator, keys []planner.SortKey, few int, k int64, 
 	for i := range leading {
 		leading[i] = keys[i].Column
 	}
+	if last := keys[len(keys)-1].Column; few > 0 && !slices.Contains(leading, last) { // Row ids break the last ties.
+		t.readIDs = operator.DeferRowIDs(input, last)
+	}
 	operator.ScreenRows(input, leading, t.screen)
 	t.out.Cols = vec.ForSchema(input.Schema())
 	return t, nil
@@ -145,10 +149,13 @@ func (t *topKOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	return &t.out, nil
 }
 
+// eagerRows is the k up to which a sort of the candidates costs less than a block that a stale bound lets the scan read.
+const eagerRows = 128
+
 func (t *topKOp) consume(ctx context.Context) error {
 	pruneAt := t.k + max(t.k, threshold.TopKSurplusRows.Int())
 	samples := t.k >= threshold.TopKSampledRows.Int() && vec.HasPrefixes(t.coder.types[0])
-	if len(t.bounded) > 0 && !samples { // A stale bound lets the scan read more blocks, which cost more than a small sort.
+	if len(t.bounded) > 0 && !samples && t.k <= eagerRows {
 		pruneAt = t.k + max(t.k/4, 1)
 	}
 	for {
@@ -201,6 +208,11 @@ func (t *topKOp) add(ctx context.Context, b *columnar.Batch) error {
 	}
 	if rows == 0 {
 		return nil
+	}
+	if t.readIDs != nil {
+		if err := t.readIDs(); err != nil {
+			return err
+		}
 	}
 	if decided && rows <= threshold.TopKBatchSurplus.Int()*t.k {
 		return t.store.Append(b.Cols, sel, rows)

@@ -18,11 +18,8 @@ type idColumn struct {
 	kept     []uint64 // if not nil, the batch has only these rows
 }
 
-// ReadIDsLate is ReadLate, and makes Next read no row ids either, which a sorted run has on disk. The caller gets them with ReadIDs.
-func (s *Scanner) ReadIDsLate() {
-	s.ReadLate()
-	s.ids.late = true
-}
+// ReadIDsLate is ReuseMemory, and makes Next read no row ids, which a sorted run has on disk. The caller gets them with ReadIDs.
+func (s *Scanner) ReadIDsLate() { s.reuse, s.ids.late = true, true }
 
 // ReadIDs is Read for all row ids of the current batch.
 func (s *Scanner) ReadIDs() error {

@@ -1,6 +1,8 @@
 package tabletscan
 
 import (
+	"slices"
+
 	"skein/columnar"
 	"skein/internal/exec/operator"
 	"skein/planner"
@@ -77,6 +79,7 @@ func (s hintedScan) Progress() float64 {
 
 // FillLate implements operator.LateScan.
 func (s hintedScan) FillLate() operator.Fill {
+	s.scanner.ReadLate()
 	s.scanner.ReadIDsLate()
 	return func(column int, sel []int32) (err error) {
 		if at, ok := s.position(column); ok {
@@ -84,11 +87,25 @@ func (s hintedScan) FillLate() operator.Fill {
 		} else if s.scan.plan.Projection[column] == planner.RowIDColumn {
 			err = s.scanner.ReadIDs()
 		}
-		if err != nil {
-			return s.scan.store.Failed(s.tablet(), err)
-		}
+		return s.failed(err)
+	}
+}
+
+// DeferRowIDs implements operator.RowIDScan.
+func (s hintedScan) DeferRowIDs(column int) func() error {
+	projection := s.scan.plan.Projection
+	if slices.Index(projection, planner.RowIDColumn) != column || slices.Contains(projection[column+1:], planner.RowIDColumn) {
 		return nil
 	}
+	s.scanner.ReadIDsLate()
+	return func() error { return s.failed(s.scanner.ReadIDs()) }
+}
+
+func (s hintedScan) failed(err error) error {
+	if err == nil {
+		return nil
+	}
+	return s.scan.store.Failed(s.tablet(), err)
 }
 
 // OnlyFilters implements operator.FilterOnlyScan.
