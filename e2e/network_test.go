@@ -20,24 +20,24 @@ func TestNetworksSurvive(t *testing.T) {
 	exitsWith(t, 0, []string{"backup", folder, "--addr", from.Flight})
 	exitsWith(t, 0, []string{"restore", folder, "--addr", to.Flight})
 	c := harness.Dial(t, to.Flight)
-	expectRows := func(table string) {
+	expectRows := func() {
 		t.Helper()
-		harness.ExpectRows(t, c, "SELECT concat_ws(' ', a, nets, s, c, pg_typeof(a)) FROM "+table+" ORDER BY a",
+		harness.ExpectRows(t, c, "SELECT concat_ws(' ', a, nets, s, c, pg_typeof(a)) FROM t ORDER BY a",
 			`"1.2.3.4 {10.0.0.0/8,NULL} (::1) 192.168.1.0/24 inet"`, "2001:db8::1/64 192.168.1.0/24 inet")
 	}
-	expectRows("t")
+	expectRows()
 	harness.Refused(t, c, "INSERT INTO t (a) VALUES ('1.2.3.4/32')", "23505")
 	for _, format := range []string{"csv", "json", "parquet", "arrow"} {
 		file := filepath.Join(files, "t."+format)
 		harness.MustExec(t, c, "COPY t TO '"+file+"'; DELETE FROM t")
 		harness.MustExec(t, c, "COPY t FROM '"+file+"'")
-		expectRows("t")
+		expectRows()
 		harness.MustExec(t, c, "DELETE FROM t")
 		exitsWith(t, 0, []string{"load", file, "--table", "t", "--addr", to.Flight})
-		expectRows("t")
+		expectRows()
 	}
-	exitsWith(t, 0, []string{"load", filepath.Join(files, "t.csv"), "--table", "typed", "--types", "a inet", "--addr", to.Flight})
-	expectRows("typed")
+	exitsWith(t, 0, []string{"load", filepath.Join(files, "t.csv"), "--table", "typed", "--create", "--types", "a inet", "--addr", to.Flight})
+	harness.ExpectRows(t, c, "SELECT a + 1 FROM typed ORDER BY a", "1.2.3.5", "2001:db8::2/64")
 }
 
 func TestContainmentSkipsBlocks(t *testing.T) {

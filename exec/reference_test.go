@@ -187,7 +187,10 @@ func (f form) spell(name string) string {
 	case !isOperator(name):
 		list := strings.Join(p[:f.required], ", ")
 		for _, optional := range p[f.required:] {
-			list += "[, " + optional
+			if list != "" {
+				optional = ", " + optional
+			}
+			list += "[" + optional
 		}
 		return name + "(" + list + strings.Repeat("]", len(p)-f.required) + ")"
 	case len(p) == 1 && strings.HasPrefix(name, "is "):

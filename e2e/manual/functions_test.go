@@ -263,7 +263,9 @@ func TestSignaturesAreAccepted(t *testing.T) {
 		word      = regexp.MustCompile(`\w+\(?`)
 	)
 	values := map[string]string{"any": "1", "number": "1", "struct": "ROW(1)", "field": "hour", "form": "NFC"}
-	for _, name := range strings.Fields("boolean smallint integer bigint double decimal numeric text bytea date time timestamp timestamptz interval uuid json jsonb") {
+	const types = "boolean smallint integer bigint double decimal numeric text bytea date time timestamp timestamptz interval " +
+		"uuid json jsonb inet cidr"
+	for _, name := range strings.Fields(types) {
 		values[name] = "(NULL::" + name + ")"
 	}
 	c := harness.Dial(t, harness.StartDev(t, t.TempDir()).Flight)
