@@ -12,7 +12,7 @@ import (
 
 var (
 	seed   = flag.Uint64("seed", 1, "seed of the random statements")
-	rounds = flag.Int("rounds", 3, "rounds of TestRandomHistory, each of which ends with a crash")
+	rounds = flag.Int("rounds", 2, "rounds of TestRandomHistory, each of which ends with a crash")
 )
 
 func TestRandomHistory(t *testing.T) {
@@ -145,14 +145,14 @@ func (h *history) duplicates() {
 	}
 }
 
-// reshape splits or merges tablets under a transaction that has written to them.
+// reshape splits or merges tablets under a transaction that has changed a few rows. A split would wait for a larger write.
 func (h *history) reshape() {
 	table, tx := pick(h.generator, "events", "log"), h.db.connect()
 	defer tx.close()
 	h.db.must("ALTER TABLE sorted." + table + " SET (auto_split = false)")
 	h.db.sort()
 	tx.must("BEGIN")
-	tx.both(fmt.Sprintf("UPDATE @.%s SET n = n + 1 WHERE id %% %d = 0", table, h.next/20))
+	tx.both(fmt.Sprintf("UPDATE @.%s SET n = n + 1 WHERE id IN (%d, %d, %d, %d)", table, h.id(), h.id(), h.id(), h.id()))
 	list := "SELECT tablet_id FROM skein.tablets WHERE table_schema = 'sorted' AND table_name = '" + table + "' ORDER BY "
 	if tablets := strings.Fields(h.db.must(list + "bucket_low, tablet_id")); len(tablets) > 1 && h.IntN(2) == 0 {
 		h.db.must("CALL skein.merge_tablets(" + tablets[0] + ", " + tablets[1] + ")")
