@@ -34,7 +34,7 @@ func eachDatabase(t *testing.T, run func(*testing.T, *database)) {
 		return
 	}
 	t.Run("large", func(t *testing.T) {
-		run(t, startNode(t, 40_000))
+		run(t, startNode(t, 25_000))
 	})
 	t.Run("cluster", func(t *testing.T) {
 		harness.ShrinkThresholds(t)

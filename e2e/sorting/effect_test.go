@@ -10,6 +10,7 @@ var skippedBlocks = regexp.MustCompile(`(\d+) of (\d+) blocks`)
 
 // The other tests would also pass if nothing were ever sorted.
 func TestScansSkipByTheKey(t *testing.T) {
+	t.Parallel() // It mostly waits for the background merges.
 	db := startNode(t, 0)
 	skipsMost := func(column string) bool {
 		plan := db.must("EXPLAIN ANALYZE SELECT sum(i) FROM t WHERE " + column + " = 42")

@@ -74,7 +74,9 @@ def test_table_options(project):
 def test_sort_key(project):
     rows = 'select n, n % 3 as "M" from generate_series(1, 9) n'
     project.model("a", rows, sort_key=['"M"', "n desc"])
-    project.model("b", rows, "incremental", sort_key="n", primary_key="n", unique_key="n")
+    project.model(
+        "b", rows, "incremental", sort_key="n", primary_key="n", unique_key="n"
+    )
     project.model("c", rows, "materialized_view", sort_key="n")
     for _ in range(2):
         project.dbt("run")

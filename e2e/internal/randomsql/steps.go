@@ -67,6 +67,10 @@ var steps = []step{
 	{"table options", 2, func(g *Generator, t *catalog.Table) string {
 		return alter(t, "%s", pick(g, "SET (auto_split = false)", "SET (history_retention = '90m')", "SET (history_retention = 0)", "RESET (history_retention)", "RESET (ttl)"))
 	}},
+	{"sort key", 3, func(g *Generator, t *catalog.Table) string {
+		key := g.column(t) + g.maybe(2, " DESC") + g.maybe(2, ", "+g.column(t))
+		return alter(t, "SET (sort_key = %s)", sqllex.QuoteString(key))
+	}},
 	{"ttl", 1, func(g *Generator, t *catalog.Table) string {
 		name := g.newName()
 		return alter(t, "ADD COLUMN %s %s DEFAULT '2999-01-01'; ", name, pick(g, "timestamp", "timestamptz", "date")) +
