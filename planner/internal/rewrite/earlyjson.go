@@ -135,7 +135,9 @@ func (m *jsonMover) move(n logical.Node, wanted []logical.Expr) (out logical.Nod
 			out = withReads(n, wanted)
 		}
 	default:
-		isComputed := func(read logical.Expr) bool { return logical.PassedColumns(n)[columnOfRead(read)] == logical.Computed }
+		isComputed := func(read logical.Expr) bool {
+			return logical.PassedColumns(n)[documentOf(read).Index] == logical.Computed
+		}
 		switch {
 		case passesReads(n) && !slices.ContainsFunc(wanted, isComputed):
 			return m.through(n, wanted)
@@ -146,15 +148,6 @@ func (m *jsonMover) move(n logical.Node, wanted []logical.Expr) (out logical.Nod
 		}
 	}
 	return out, sequence(0, logical.OutputWidth(out))
-}
-
-func columnOfRead(read logical.Expr) (column int) {
-	logical.Walk(read, func(e logical.Expr) {
-		if c, ok := e.(*logical.Column); ok {
-			column = c.Index
-		}
-	})
-	return column
 }
 
 func withReads(n logical.Node, reads []logical.Expr) logical.Node {
@@ -177,7 +170,7 @@ func (m *jsonMover) readsOver(n logical.Node) *jsonReads {
 }
 
 func (m *jsonMover) project(n *logical.Project, wanted []logical.Expr) logical.Node {
-	if slices.ContainsFunc(wanted, func(read logical.Expr) bool { return documentOf(n.Exprs[columnOfRead(read)]) == nil }) {
+	if slices.ContainsFunc(wanted, func(read logical.Expr) bool { return documentOf(n.Exprs[documentOf(read).Index]) == nil }) {
 		return withReads(m.project(n, nil), wanted)
 	}
 	out := &logical.Project{Input: n.Input, Exprs: slices.Clone(n.Exprs), Names: slices.Clone(n.Names)}
@@ -189,7 +182,7 @@ func (m *jsonMover) project(n *logical.Project, wanted []logical.Expr) logical.N
 	}
 	r := m.readsOver(n)
 	for i, e := range out.Exprs {
-		out.Exprs[i] = r.replace(e, false)
+		out.Exprs[i] = r.replace(e)
 	}
 	var positions []int
 	out.Input, positions = m.move(n.Input, r.reads)
@@ -218,7 +211,7 @@ func (m *jsonMover) commonScan(n *logical.CommonScan, wanted []logical.Expr) log
 func (m *jsonMover) through(n logical.Node, wanted []logical.Expr) (logical.Node, []int) {
 	r, exprs := m.readsOver(n), slices.Clone(logical.NodeExprs(n))
 	for i, e := range exprs {
-		exprs[i] = r.replace(e, false)
+		exprs[i] = r.replace(e)
 	}
 	sources := logical.PassedColumns(n)
 	for _, read := range wanted { // A passed column has the same position in the inputs.

@@ -3,10 +3,7 @@ package rewrite
 import (
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
-	"skein/internal/base/coltype"
 	"skein/planner/internal/logical"
 )
 
@@ -45,61 +42,30 @@ func indexOfRead(reads []logical.Expr, read logical.Expr) int {
 	return slices.IndexFunc(reads, func(e logical.Expr) bool { return e.Nullable() == read.Nullable() && logical.EqualExpr(e, read) })
 }
 
-// originOf returns the origin of the documents that e reads, if it is a chain of reads that may move there.
-func (r *jsonReads) originOf(e logical.Expr) jsonOrigin {
+// moves reports whether e is a chain of reads that may move to the scan of its documents.
+func (r *jsonReads) moves(e logical.Expr) bool {
 	document := documentOf(e)
 	if document == nil || document == e {
-		return notStored
+		return false
 	}
 	origin := r.movable(document.Index)
-	if origin == behindBarrier && logical.Contains(e, logical.RunsJSONPath) {
-		return notStored
-	}
-	return origin
+	return origin == storedInTable || origin == behindBarrier && !logical.Contains(e, logical.RunsJSONPath)
 }
 
-// replace restates e. guarded says that other parts of the expression may keep rows away from e.
-func (r *jsonReads) replace(e logical.Expr, guarded bool) logical.Expr {
-	if r.originOf(e) != notStored {
+// replace restates e. A cast stays in its place: it may fail on most of the rows that the query excludes, and deferring an
+// error costs hundreds of times as much as parsing a number.
+func (r *jsonReads) replace(e logical.Expr) logical.Expr {
+	if r.moves(e) {
 		return r.column(e)
 	}
-	// A cast moves too, so that the scan reads numbers. A guard suggests that many rows fail, and deferred errors are slow.
-	movesCast := func(operand logical.Expr) bool {
-		return !guarded && isJSONScalarType(e.Type()) && r.originOf(operand) == storedInTable
-	}
-	switch e := e.(type) {
-	case *logical.Cast:
-		if movesCast(e.Arg) && e.Nullable() && logical.CanFail(e) {
-			return logical.UnlessError(r.column(logical.OrNull(e)), r.column(logical.ErrorOf(e)))
-		}
-	case *logical.Case:
-		guarded = true
-	case *logical.Call:
-		switch e.Func {
-		case "and", "or":
-			guarded = true
-		case "try_cast":
-			if movesCast(e.Args[0]) {
-				return r.column(e)
-			}
-		case logical.OrNullFunc, logical.ErrorOfFunc:
-			if cast, ok := e.Args[0].(*logical.Cast); ok && r.originOf(cast.Arg) == storedInTable {
-				return r.column(e)
-			}
-		case "is null", "is not null": // The kind is NULL where the value is, and is much smaller.
-			kind := &logical.Call{Func: "jsonb_typeof", Args: e.Args, DataType: catalog.Text, Null: true}
-			if r.originOf(kind) != notStored {
-				return &logical.Call{Func: e.Func, Args: []logical.Expr{r.column(kind)}, DataType: e.DataType, Null: e.Null}
-			}
+	if c, ok := e.(*logical.Call); ok && (c.Func == "is null" || c.Func == "is not null") {
+		// The kind is NULL where the value is, and is much smaller.
+		if kind := (&logical.Call{Func: "jsonb_typeof", Args: c.Args, DataType: catalog.Text, Null: true}); r.moves(kind) {
+			return &logical.Call{Func: c.Func, Args: []logical.Expr{r.column(kind)}, DataType: c.DataType, Null: c.Null}
 		}
 	}
-	e, _ = logical.RebuildExpr(e, func(operand logical.Expr) (logical.Expr, error) { return r.replace(operand, guarded), nil })
+	e, _ = logical.RebuildExpr(e, func(operand logical.Expr) (logical.Expr, error) { return r.replace(operand), nil })
 	return e
-}
-
-func isJSONScalarType(dt arrow.DataType) bool {
-	id := dt.ID()
-	return arrow.IsInteger(id) || arrow.IsFloating(id) || arrow.IsDecimal(id) || coltype.IsNumeric(dt) || id == arrow.BOOL
 }
 
 // readsJSON reports whether an expression, which may be nil, passes a jsonb column to a function.
