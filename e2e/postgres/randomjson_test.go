@@ -87,6 +87,15 @@ func TestJSONWithManyKeys(t *testing.T) {
 	expectPeakMemory(t, s, 768<<20) // A column for each key would take gigabytes.
 }
 
+// A path that moves below a join must not exceed the limit on items in a row that the join excludes.
+func TestJSONPathOfLongArray(t *testing.T) {
+	required(t, "E2E_THOROUGH")
+	conn := start(t).connect(t)
+	mustExec(t, conn, `CREATE TABLE docs AS SELECT n AS id, ('{"a": [' || repeat('1,', n * 3200000) || '2]}')::jsonb AS d
+		FROM generate_series(0, 1) n`, "CREATE TABLE picks AS SELECT 0 AS n")
+	expectRows(t, conn, "SELECT d @@ '$.a == 2', d @? '$ ? (@.a > 2)' FROM docs JOIN picks ON id % 9 = n", "t|f")
+}
+
 // expectPeakMemory checks the most memory that a server has had resident, where the system reports it.
 func expectPeakMemory(t *testing.T, s *server, limit int) {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.Cmd.Process.Pid))

@@ -35,6 +35,10 @@ func jsonPath(e planner.Expr) (column *planner.Column, path jsonfn.Path) {
 		if len(x.Args) < 2 || !coltype.IsJSON(x.Args[0].Type()) && !coltype.IsUTF8(x.Args[0].Type()) {
 			break
 		}
+		if x.Func == MemberFunc {
+			column, path = jsonPath(x.Args[0])
+			return column, path.Wrapped()
+		}
 		var args []*columnar.Vector
 		for _, arg := range x.Args[1:] {
 			l, ok := arg.(*planner.Literal)

@@ -15,7 +15,8 @@ import (
 const (
 	// ShortcutFunc takes a fast and a general form of one value. The second runs only if the first raises a data error.
 	ShortcutFunc = "json shortcut"
-	// MemberFunc takes a jsonb value and a constant key, and returns the object with only that member.
+	// MemberFunc takes a jsonb value and a constant key, and returns the object with only that member. An extraction
+	// from it must begin with that key, and the value must then be a column or another such call.
 	MemberFunc = "json member"
 )
 

@@ -26,7 +26,7 @@ const (
 
 // The bounds of what the evaluation of one document holds at a time.
 const (
-	maxItems    = 1 << 21
+	maxItems    = 3 << 20  // The planner relies on this exceeding the objects that can have one key: jsondoc.MaxValues / 3.
 	maxComputed = 64 << 20 // bytes
 )
 

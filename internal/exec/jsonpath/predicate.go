@@ -2,6 +2,7 @@ package jsonpath
 
 import (
 	"bytes"
+	"iter"
 
 	"skein/internal/base/jsondoc"
 )
@@ -64,7 +65,7 @@ func (e *Evaluator) predicate(n *node, it Item) (truth, error) {
 // anyPair tests whether a comparison holds for any items of its operands. In strict mode, one pair
 // that cannot be compared makes it unknown.
 func (e *Evaluator) anyPair(n *node, it Item) (result truth, err error) {
-	left, err := e.operand(n.args[0], it)
+	left, err := e.collect(n.args[0], it)
 	right := []Item{{}}
 	switch {
 	case err != nil || n.op == opRegex:
@@ -76,7 +77,7 @@ func (e *Evaluator) anyPair(n *node, it Item) (result truth, err error) {
 	if err != nil {
 		return unknown, err
 	}
-	for _, a := range left {
+	for a := range e.unwrapped(left) {
 		for _, b := range right {
 			holds, err := e.compare(n, a, b)
 			if err != nil || e.lax && holds == yes || !e.lax && holds == unknown {
@@ -86,6 +87,23 @@ func (e *Evaluator) anyPair(n *node, it Item) (result truth, err error) {
 		}
 	}
 	return result, nil
+}
+
+// unwrapped yields the items that operand would list. The elements of a long array thus need no memory.
+func (e *Evaluator) unwrapped(items []Item) iter.Seq[Item] {
+	return func(yield func(Item) bool) {
+		for _, it := range items {
+			if e.lax && it.kind() == jsondoc.Array {
+				for element := range it.children() {
+					if !yield(element) {
+						return
+					}
+				}
+			} else if !yield(it) {
+				return
+			}
+		}
+	}
 }
 
 func (e *Evaluator) compare(n *node, a, b Item) (truth, error) {

@@ -10,7 +10,7 @@ import (
 )
 
 // IsJSONRead reports whether a call looks into the jsonb value of its first argument, with constants as its other
-// arguments. Such a call is NULL if that value is. It raises no error, unless it RunsJSONPath and exceeds a limit.
+// arguments. Such a call is NULL if that value is. It raises no error.
 func IsJSONRead(c *Call) bool {
 	if len(c.Args) == 0 || slices.ContainsFunc(c.Args[1:], isComputed) {
 		return false
@@ -24,18 +24,23 @@ func IsJSONRead(c *Call) bool {
 	if c.Args[0].Type() != catalog.JSONB {
 		return false
 	}
+	allowsMissing := constantArgument(c, querySilent) == true || !strings.HasPrefix(path, "strict")
 	switch c.Func {
 	case "->", "->>", "#>", "#>>", "jsonb_extract_path", "jsonb_extract_path_text", "jsonb_typeof",
 		"?", "?|", "?&", "jsonb_exists", "jsonb_exists_any", "jsonb_exists_all", "@>", "jsonb_contains":
 		return true
-	case "@?", "@@":
-		return plainPath().MatchString(path)
-	case "jsonb_path_exists", "jsonb_path_exists_tz", "jsonb_path_query_first":
-		return isPlainQuery(c, path) && (constantArgument(c, querySilent) == true || !strings.HasPrefix(path, "strict"))
+	case "@?":
+		return plainFilter().MatchString(path)
+	case "@@":
+		return plainPredicate().MatchString(path)
+	case "jsonb_path_exists", "jsonb_path_exists_tz":
+		return isPlainQuery(c, plainFilter()) && allowsMissing
+	case "jsonb_path_query_first":
+		return isPlainQuery(c, plainMember()) && allowsMissing
 	case "jsonb_path_match":
-		return isPlainQuery(c, path) && (constantArgument(c, querySilent) == true || plainPredicate().MatchString(path))
+		return isPlainQuery(c, plainPredicate())
 	case jsonQueryFunc:
-		return isPlainQuery(c, path) && isSilentQuery(c)
+		return isPlainQuery(c, plainMember()) && isSilentQuery(c)
 	}
 	return false
 }
@@ -46,33 +51,45 @@ func RunsJSONPath(e Expr) bool {
 	return ok && (c.Func == "@?" || c.Func == "@@" || c.Func == jsonQueryFunc || strings.HasPrefix(c.Func, "jsonb_path_"))
 }
 
+// ParsesJSONArray reports whether a part of a JSON read takes an index, or all elements of an array.
+func ParsesJSONArray(e Expr) bool {
+	c, ok := e.(*Call)
+	if !ok || len(c.Args) < 2 {
+		return false
+	}
+	path, _ := constantArgument(c, queryPath).(string)
+	return c.Args[1].Type() == catalog.Integer || RunsJSONPath(c) && strings.Contains(path, "[*]")
+}
+
 func isComputed(e Expr) bool {
 	_, isLiteral := e.(*Literal)
 	_, isParam := e.(*Param)
 	return !isLiteral && !isParam
 }
 
-// isPlainQuery reports whether a call has a plain path, and neither variables nor a time zone that may be invalid.
-func isPlainQuery(c *Call, path string) bool {
+// isPlainQuery reports whether a call has a path of some form, and neither variables nor a time zone that may be invalid.
+func isPlainQuery(c *Call, form *regexp.Regexp) bool {
+	path, _ := constantArgument(c, queryPath).(string)
 	inUTC := len(c.Args) <= queryZone || constantArgument(c, queryZone) == "UTC"
-	return inUTC && constantArgument(c, queryVars) == "{}" && plainPath().MatchString(path)
+	return inUTC && constantArgument(c, queryVars) == "{}" && form.MatchString(path)
 }
 
-// A plain jsonpath has only keys, indexes and comparisons with scalars, so it is sure to be valid. The planner has no
-// parser of paths, because that needs the engine's functions.
+// A plain jsonpath has only keys, indexes and comparisons with scalars, so it is valid and within the limit on items.
+// The planner has no parser of paths, because that needs the engine's functions.
 const (
 	pathString = `"[^"\\[:cntrl:]]*"`
 	pathSteps  = `(\.([A-Za-z_]\w*|` + pathString + `)|\[(0|[1-9]\d{0,5})\])*`
 	pathScalar = `(true|false|null|-?(0|[1-9]\d{0,20})(\.\d{1,20})?|` + pathString + `)`
-	pathTest   = pathSteps + `(\[\*\])? *(==|!=|<=?|>=?) *` + pathScalar
+	pathTest   = pathSteps + ` *(==|!=|<=?|>=?) *` + pathScalar
 	pathTests  = `\$` + pathTest + `( *(&&|\|\|) *\$` + pathTest + `)*`
-	pathFilter = `(\[\*\])? *\? *\( *@` + pathTest + `( *(&&|\|\|) *@` + pathTest + `)* *\)`
+	pathFilter = ` *\? *\( *@` + pathTest + `( *(&&|\|\|) *@` + pathTest + `)* *\)`
 	pathMode   = `(lax |strict )?`
 )
 
 var (
 	plainPredicate = wholeMatch(pathMode + `(` + pathTests + `|\(` + pathTests + `\))`)
-	plainPath      = wholeMatch(pathMode + `(` + pathTests + `|\(` + pathTests + `\)|\$` + pathSteps + `(` + pathFilter + `)?)`)
+	plainMember    = wholeMatch(pathMode + `\$` + pathSteps)
+	plainFilter    = wholeMatch(`(strict \$` + pathSteps + `|(lax )?\$` + pathSteps + `(\[\*\])?)(` + pathFilter + `)?`)
 	plainDuckPath  = wholeMatch(`\$` + pathSteps)
 )
 

@@ -42,10 +42,11 @@ func indexOfRead(reads []logical.Expr, read logical.Expr) int {
 	return slices.IndexFunc(reads, func(e logical.Expr) bool { return e.Nullable() == read.Nullable() && logical.EqualExpr(e, read) })
 }
 
-// moves reports whether e is a chain of reads that may move to the scan of its documents.
+// moves reports whether e is a chain of reads that may move to the scan of its documents. Arrays are stored as text,
+// so they are parsed only for the rows that remain.
 func (r *jsonReads) moves(e logical.Expr) bool {
 	document := documentOf(e)
-	if document == nil || document == e {
+	if document == nil || document == e || logical.Contains(e, logical.ParsesJSONArray) {
 		return false
 	}
 	origin := r.movable(document.Index)

@@ -58,7 +58,11 @@ type Path struct {
 	steps    []step
 	compacts bool   // the last extraction removes white space from arrays and objects
 	query    *chain // set by QueryPath
+	wrapped  int    // see Wrapped
 }
+
+// Wrapped returns the empty path of a document that was put into one more object, under the key that the first step will take.
+func (p Path) Wrapped() Path { return Path{wrapped: p.wrapped + 1} }
 
 // Then returns the path extended by a call on its value, which has the given type. args are
 // the call's other arguments. It returns false if the call is no such extraction.
@@ -73,7 +77,7 @@ func (p Path) Then(function string, document arrow.DataType, args []*columnar.Ve
 	case "json_extract", "json_extract_string":
 		if !indexed {
 			steps, err := appendDuckPath(p.steps, args[0].BytesAt(0))
-			return Path{steps: steps, compacts: true}, err == nil
+			return Path{steps: steps, compacts: true, wrapped: p.wrapped}, err == nil
 		}
 		p.steps = append(p.steps, indexStep(scalar.IntArg(args[0], 0)))
 	case "->", "->>":
@@ -130,6 +134,7 @@ func (d *Documents) Invalidate() { d.parsed = d.parsed[:0] }
 // Kernel adds a path, and returns the kernel that extracts it from the documents.
 func (d *Documents) Kernel(p Path) kernel.Func {
 	at := len(d.paths)
+	p.steps = p.steps[p.wrapped:]
 	d.shapes = shapes{skip: threshold.UnshapedDocuments.Int()}
 	d.paths, d.levels = append(d.paths, p), max(d.levels, len(p.steps))
 	if p.query != nil {
