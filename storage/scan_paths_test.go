@@ -14,6 +14,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/threshold"
 	"skein/internal/docpath"
+	"skein/internal/testing/testtier"
 	"skein/sqlstate"
 	"skein/storage/internal/chunks"
 	"skein/storage/internal/encoding"
@@ -38,7 +39,7 @@ func TestPathsOfSmallBlocks(t *testing.T) {
 }
 
 func checkPathScans(t *testing.T, rows, paths int) {
-	if !testing.Short() {
+	if !testtier.Reduced(t) {
 		paths *= 4
 	}
 	rng, repeated := rand.New(rand.NewPCG(8, 8)), make([]int32, rows)
@@ -50,7 +51,7 @@ func checkPathScans(t *testing.T, rows, paths int) {
 	for _, documents := range []*columnar.Vector{regular, odd, constant, columnar.Gather(odd, repeated, nil), odd.Slice(0, 20)} {
 		for _, format := range bothFormats {
 			cacheSizes := []int64{1 << 10, 400 << 10, 64 << 20}
-			if testing.Short() {
+			if testtier.Reduced(t) {
 				cacheSizes = cacheSizes[rng.IntN(3):][:1]
 			}
 			for _, cacheBytes := range cacheSizes {
@@ -296,5 +297,25 @@ func TestDocumentsWithManyOptionalKeys(t *testing.T) {
 	tab := documentTablet(t, encoding.Blocked, 1<<20, documents)
 	for range 4 {
 		checkColumnScans(t, rng, tab, ScanOptions{Columns: []int{0}}, documents)
+	}
+}
+
+func TestLargePathOfTextIsNotBuiltWhole(t *testing.T) {
+	t.Parallel()
+	const bodyBytes = 200
+	texts := make([]string, 8*segment.BlockRows)
+	for row := range texts {
+		texts[row] = fmt.Sprintf(`{"body": "%0*d"}`, bodyBytes, row)
+	}
+	tab := documentTablet(t, encoding.Unblocked, 1<<20, vectortest.Documents(texts...))
+	opts := ScanOptions{Columns: []int{1}, Paths: []docpath.Path{{Keys: []string{"body"}, Kinds: docpath.Any, As: docpath.AsText}}}
+	err := eachLateBatch(t, tab, opts, func(s *Scanner, _ *columnar.Batch, _ []int64) {
+		// A dense scan of an old chunk holds its text, but the path must not double that.
+		if err := s.Read(0, nil); err != nil || tab.store.cache.Used() > int64(len(texts))*bodyBytes*3/2 {
+			t.Fatalf("the scan holds %d bytes: %v", tab.store.cache.Used(), err)
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -70,6 +70,27 @@ func (in *inputs) close() {
 	}
 }
 
+// wholeSize is cachedSize once the layout is known. Only a sample shows how much a search finds.
+func (s *Source) wholeSize() int64 {
+	if s.inputs == nil {
+		return s.cachedSize()
+	}
+	size, rows := int64(s.inputs.plan.Size()), s.layout.blockRows
+	if !s.inputs.plan.Searches() || rows == 0 || s.scan.Once {
+		return size
+	}
+	from := (s.length - rows) / 2 / rows * rows
+	page, err := s.inputs.computeFew(from, from+rows)
+	if err != nil {
+		return size // The read of that page gets the error again.
+	}
+	entries := int64(rows) // A dictionary holds repeated text once.
+	if page.Offsets != nil && !page.Const {
+		entries = int64(new(encoding.Encoder).Entries(page))
+	}
+	return size + int64(len(page.Data))*entries/int64(rows)*int64(s.length)/int64(rows)
+}
+
 // loadWhole is load for any column of a scan.
 func (s *Source) loadWhole() (*encoding.Column, error) {
 	if s.inputs == nil {

@@ -131,14 +131,6 @@ func (s *Source) dense() bool {
 // streams reports whether the scan reads too many blocks to cache them decoded.
 func (s *Source) streams() bool { return s.dense() && s.scan.Cache.Large() }
 
-// wholeSize is cachedSize once the layout is known.
-func (s *Source) wholeSize() int64 {
-	if s.inputs != nil {
-		return int64(s.inputs.plan.Size())
-	}
-	return s.cachedSize()
-}
-
 // compressed reports whether the stored blocks are much smaller than their values in the cache.
 func (s *Source) compressed() bool {
 	if s.inputs != nil {

@@ -1,6 +1,7 @@
 package chunks
 
 import (
+	"skein/storage/internal/cache"
 	"skein/storage/internal/encoding"
 	"skein/storage/internal/segment"
 	"skein/storage/internal/shred"
@@ -49,6 +50,7 @@ func (c *Cursor) findInText(sel []int32) error {
 	}
 	v, err := b.finder.Column(b.index, &b.cursor.window.Vector, sel)
 	if err == nil {
+		s.holdBuffer(cache.VectorSize(v))
 		c.window.Move(encoding.Decoded(v), 0, v.Len)
 	}
 	return err

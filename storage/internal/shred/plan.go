@@ -189,6 +189,9 @@ func (p *Plan) Constant() bool {
 // Assembles reports whether the column has objects that are built from their fields.
 func (p *Plan) Assembles() bool { return p.assembled > 0 }
 
+// Searches reports whether some values must be found in remainders or in text.
+func (p *Plan) Searches() bool { return p.searched > 0 }
+
 // Sparse reports whether a row has few of the fields, so that it costs far less than its page.
 func (p *Plan) Sparse() bool {
 	const share = 4
@@ -211,7 +214,7 @@ func (p *Plan) PageRows() int {
 	return 1 << (bits.Len(uint(min(max(rows, 1), blockRows))) - 1)
 }
 
-// Size estimates the bytes of the whole column in the cache.
+// Size estimates the bytes of the whole column in the cache, without the values that it Searches.
 func (p *Plan) Size() int {
 	if p.Constant() {
 		return 0
