@@ -58,13 +58,14 @@ func (h *history) round(number int) {
 		reader.both(h.query())
 	}
 	db.sort()
-	db.awaitSorted()
 	moments = append(moments, h.now())
 	reader.expect(in("sorted", digests("")), before)
 	h.checkPast(moments)
 	h.checkView()
-	reader.must("COMMIT")
 	db.checkReplicas()
+	reader.must("COMMIT")
+	db.sort() // A run with a wholly deleted segment has waited for the reader.
+	db.awaitSorted()
 
 	h.writes()
 	last := h.now()
