@@ -42,7 +42,7 @@ def parse_flags() -> argparse.Namespace:
     flag("--seed", type=positive, default=1)
     flag("--rows", type=positive, default=1_000_000, help="of each table")
     flag("--batch", type=positive, default=5000, help="rows of an insert")
-    flag("--quiet", type=positive, default=35, help="idle seconds that end a load")
+    flag("--quiet", type=positive, default=45, help="seconds for merges after a load")
     flag("--runs", type=positive, default=3, help="after the first; the best counts")
     flag("--excess", type=positive, default=10, help="stored bytes for one of cache")
     flag("--rounds", type=positive, default=7, help="of batches and queries in ingest")

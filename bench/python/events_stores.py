@@ -85,6 +85,16 @@ class Store(ABC):
                 busy, idle = self.cpu(), 0
         return busy
 
+    def late_work(self, seconds: float) -> float:
+        """Wait that long, and then until idle. Return the CPU time of the busy moments."""
+        spent, deadline = 0.0, time.monotonic() + seconds
+        while time.monotonic() < deadline:
+            before = self.cpu()
+            time.sleep(1)
+            if self.cpu() - before > IDLE * len(self.pids):
+                spent += self.settle() - before
+        return spent
+
     def restart_cold(self) -> None:
         """Restart with none of the folder in the page cache."""
         self.close()

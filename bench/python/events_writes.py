@@ -47,8 +47,9 @@ def load(rig: Rig) -> None:
             cpu = store.cpu()
             for batch in table.batches(range(0, rows, args.batch), rows, args.seed):
                 store.append(name, batch)
-            # Skein merges further once a table has had no writes for 30 s.
-            end = store.settle(args.quiet) if store is rig.skein else store.settle()
+            end = store.settle()
+            if store is rig.skein:  # It merges further after 30 s without writes.
+                end += store.late_work(args.quiet)
             spent.append((end - cpu) * 1e6 / rows)
         rig.compare(f"{name}, CPU µs", spent, LOAD_TARGETS.get(name, 0))
         rig.compare(f"{name}, bytes written", (written() - before) / rows, 2)
