@@ -199,6 +199,16 @@ func TestLaggingFollowersAndPointReadsShareNothing(t *testing.T) {
 	expectPlan(t, planOn(t, w, c, countOf(w.Scan("a"))), 3, 2, "on node 3")
 }
 
+func TestOnlyLargeSortedTabletsAreCut(t *testing.T) {
+	for rows, scans := range map[uint64]int{9e6: 1, 9e7: 3} {
+		w := twoTables(t, [2]int{1, 1}, [2]uint64{rows, 1})
+		w.Tables["a"].SortKey = []catalog.SortColumn{{Column: 2}}
+		if plan := planOn(t, w, evenCluster(w, 3), countOf(w.Scan("a"))); len(plan.Fragments) != 1+scans {
+			t.Errorf("want %d scans of %d rows in\n%s", scans, rows, Explain(plan))
+		}
+	}
+}
+
 func TestJoinReadsItsOwnReplicaOfASmallTable(t *testing.T) {
 	w := twoTables(t, [2]int{3, 1}, [2]uint64{1e7, 1000})
 	small := w.Scan("b")

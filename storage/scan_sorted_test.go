@@ -166,6 +166,21 @@ func TestReplicasWithDifferentLayoutsShareAScan(t *testing.T) {
 	}
 }
 
+func TestSegmentsThatAwaitSortingAreNotGiven(t *testing.T) {
+	defer threshold.Shrink()()
+	l, table := newLayouts(t), vectortest.IntsTable()
+	table.SortKey = []catalog.SortColumn{{Column: table.ColumnID(1)}}
+	for tab, want := range map[*Tablet]int{l.plain: 0, l.sorted: 1} {
+		scanners, err := mustSnapshot(t, tab, slices.Max(l.times)).Scan(ScanOptions{Table: table})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if given := scanners[0].Give([]catalog.TabletID{1}); len(given) != want {
+			t.Errorf("the scan gives %v, want %d ranges", given, want)
+		}
+	}
+}
+
 func TestSplitOfATabletThatSorts(t *testing.T) {
 	l := newLayouts(t)
 	c := &copied{t: t, rng: rand.New(rand.NewPCG(1, 3)), targets: []*Tablet{l.tablet(2), l.tablet(3)}}

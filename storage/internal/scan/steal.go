@@ -53,6 +53,9 @@ func (u *scanUnit) keep() bool {
 // row of another unit, which holds unless the snapshot has history segments, which overlap the others.
 func (u *scanUnit) spare() bool {
 	unstarted, rows := u.next.Load() == int64(u.from/segment.BlockRows), u.wanted()
+	if u.segment.Order == nil && u.scan.reader.Table().HasSortKey() {
+		return false // The other replica may have sorted these rows, and would then read a whole run for them.
+	}
 	if u.run != nil {
 		unstarted, rows = u.run.owner.Load() == nobody, u.run.rows
 	}
