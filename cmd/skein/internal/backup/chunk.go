@@ -21,8 +21,6 @@ import (
 )
 
 const (
-	// chunkRows is the number of row ids that one file covers.
-	chunkRows = 1 << 19
 	// hashedAtOnce bounds the arguments of one call of skein_hash.
 	hashedAtOnce = 64
 	keyBytes     = 16
@@ -36,6 +34,14 @@ type chunk struct {
 	tablet, number, rows int64
 	// key begins the name of its file. It changes with the rows and with the table's columns.
 	key string
+}
+
+// chunkRows returns the number of row ids that one file of a table covers.
+func chunkRows(t *catalog.Table) int64 {
+	if t.HasSortKey() { // The query for each file reads most blocks of a sorted run, which has up to 1 << 23 rows.
+		return 1 << 21
+	}
+	return 1 << 19
 }
 
 // storedRows returns the SQL that scans a table as of the backup.
@@ -55,7 +61,8 @@ func (b *backup) listChunks(ctx context.Context, c *client.Client, t *catalog.Ta
 	for _, c := range t.Columns {
 		fmt.Fprintf(columns, "%q %s\n", c.Name, catalog.TypeDefinition(c.Type))
 	}
-	r, err := c.Run(ctx, fmt.Sprintf("SELECT tablet, row_id / %d, count(*), sum(%s::decimal(19, 0))::text FROM %s GROUP BY 1, 2 ORDER BY 1, 2", chunkRows, hash, b.storedRows(t)))
+	r, err := c.Run(ctx, fmt.Sprintf("SELECT tablet, row_id / %d, count(*), sum(%s::decimal(19, 0))::text FROM %s GROUP BY 1, 2 ORDER BY 1, 2",
+		chunkRows(t), hash, b.storedRows(t)))
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +145,7 @@ func (b *backup) copyChunk(ctx context.Context, c *client.Client, t *catalog.Tab
 
 func (b *backup) writeChunk(ctx context.Context, c *client.Client, t *catalog.Table, k chunk) (file, error) {
 	r, err := c.Run(ctx, fmt.Sprintf("SELECT %s FROM %s WHERE tablet = %d AND row_id >= %d AND row_id < %d",
-		strings.Join(backupstore.ColumnRefs(t), ", "), b.storedRows(t), k.tablet, k.number*chunkRows, (k.number+1)*chunkRows))
+		strings.Join(backupstore.ColumnRefs(t), ", "), b.storedRows(t), k.tablet, k.number*chunkRows(t), (k.number+1)*chunkRows(t)))
 	if err != nil {
 		return file{}, err
 	}
