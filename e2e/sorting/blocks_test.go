@@ -3,7 +3,6 @@ package sorting
 import (
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -42,8 +41,6 @@ func TestScansAlongTheKeyReadFewBlocks(t *testing.T) {
 		db.must("DROP TABLE t")
 	}
 }
-
-var skippedBlocks = regexp.MustCompile(`(\d+) of (\d+) blocks`)
 
 func (s *session) blocksRead(query string) (n int) {
 	for _, m := range skippedBlocks.FindAllStringSubmatch(s.must("EXPLAIN ANALYZE "+query), -1) {
