@@ -114,7 +114,9 @@ func (c *compactor) removeDead(v *view, cut *cutoffs) (found bool, err error) {
 			if s.AllDeleted(cut.expired) {
 				next.horizon = max(next.horizon, cut.horizonWithout(s))
 				a.obsolete = append(a.obsolete, obsoleteSegmentOf(s.ID, s.Meta))
-			} else {
+			} else if own, err := s.WithOwnCommits(c.tablet.store.reader(cut.table, v)); err == nil {
+				kept = append(kept, own)
+			} else { // The reader has reported the damage, which must not stop the tablet.
 				kept = append(kept, s)
 			}
 			if err := errors.Join(a.delete(manifestKey(s.Key())), deleteTombstoneRecords(a.batch, a.st.space, s.ID, s.Deletes)); err != nil {

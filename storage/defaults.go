@@ -3,7 +3,7 @@ package storage
 import (
 	"skein/catalog"
 	"skein/columnar"
-"skein/storage/internal/chunks"
+	"skein/storage/internal/chunks"
 )
 
 // columnDefaults caches the value that each column has in rows written before the column was added.

@@ -31,8 +31,8 @@ type cutoffs struct {
 	table *catalog.Table
 	// columns is the oldest timestamp at which reads need only the columns of table.
 	columns uint64
-// sortBelow is the row id from which no sorting merge starts. It lets a VACUUM end under steady writes.
-sortBelow uint64
+	// sortBelow is the row id from which no sorting merge starts. It lets a VACUUM end under steady writes.
+	sortBelow uint64
 }
 
 // limitTo lowers the timestamps to those of later cutoffs, which a longer retention or a hold may have lowered.

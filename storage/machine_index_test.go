@@ -20,7 +20,7 @@ import (
 type modelIndexing struct {
 	step   *indexStep // has run, and is not installed yet
 	failed error
-modelPaths
+	modelPaths
 }
 
 // modelPaths counts how often the model has taken each path.

@@ -39,7 +39,7 @@ func (mc *machine) replicas() []*Tablet { return []*Tablet{mc.tab, mc.peer} }
 func (mc *machine) tableOf(replica int) *catalog.Table {
 	t := *mc.table
 	t.TTL = mc.sorting.ttls[replica]
-	t.SortKey = slices.DeleteFunc(slices.Clone(mc.sorting.keys[replica]), func(c catalog.SortColumn) bool { return t.ColumnByID(c.Column) < 0 })
+	t.SortKey = t.FitSortKey(mc.sorting.keys[replica])
 	return &t
 }
 

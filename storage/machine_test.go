@@ -55,7 +55,7 @@ type machine struct {
 	shared, rebuilt int
 	indexing        modelIndexing
 	sorting         modelSorting
-sortPaths modelPaths
+	sortPaths       modelPaths
 }
 
 // formerModelTable is a definition that lasted until a timestamp.

@@ -29,6 +29,16 @@ func (st *tabletState) obsoleteData(segments []obsoleteSegment) obsoleteData {
 	return obsoleteData{space: st.space, instance: st.instance, holders: st.holders, segments: segments}
 }
 
+// bytes returns the size of the segments whose metadata is known.
+func (d obsoleteData) bytes() (n int64) {
+	for _, s := range d.segments {
+		if s.meta != nil {
+			n += int64(s.meta.HeaderBytes + s.meta.ChunkBytes)
+		}
+	}
+	return n
+}
+
 type obsoleteSegment struct {
 	id      uint64
 	parts   int

@@ -70,7 +70,7 @@ type Options struct {
 	tune func(badger.Options) badger.Options // for tests that need small files
 	// compactionCores bounds the goroutines of background compaction. The default is half the cores, and at least 2.
 	compactionCores int
-memberRows int // replaces threshold.SortedMemberRows
+	memberRows      int // replaces threshold.SortedMemberRows
 }
 
 func (o Options) withDefaults() Options {

@@ -58,12 +58,20 @@ func (t *Tablet) Sortedness() (sortedRows uint64, runs int) {
 	return sortedRows, runs
 }
 
-// spareBytes returns the free disk space beyond the reserve.
+// spareBytes returns the free disk space beyond twice the reserve, so that sorting stops before writes do.
 func (s *Store) spareBytes() int64 {
 	if space, known := s.Space(); known {
-		return space.Spare(0)
+		return space.Spare(space.Reserve)
 	}
 	return math.MaxInt64
+}
+
+// keptBytes returns the size of the replaced segments that readers keep on disk.
+func (s *Store) keptBytes() (n int64) {
+	for _, t := range s.openTablets() {
+		n += t.views.kept.Load()
+	}
+	return n
 }
 
 // plan abandons the merges that are outdated, and starts new ones. It tells the policy which segments they take.
@@ -85,11 +93,15 @@ func (s *sorter) plan(v *view, cut *cutoffs, p *compaction.Policy, defaults *col
 		m.cut.limitTo(cut)
 		// The retention may have grown since the merge began.
 		losesHistory := m.discarded > cut.expired || m.cut.columns > cut.columns
-		return !current || losesHistory || m.size.Stored > spare
+		lacksSpace := m.size.Stored > spare
+		if lacksSpace {
+			s.retryAt = store.opts.Now().Add(retryPause)
+		}
+		return !current || losesHistory || lacksSpace
 	})
 	p.Room, p.FreshFrom, p.Busy = spare/roomShare, s.freshFrom, map[uint64]bool{}
 	p.Overdue = timestampOf(store.opts.Now().Add(-longestTail))
-	s.limited = p.Room < compaction.MaxRunBytes
+	s.limited = p.Room < 2*compaction.MaxRunBytes
 	for _, m := range s.merges {
 		p.Take(m.inputs)
 	}
@@ -110,6 +122,11 @@ func (s *sorter) restart(v *view, target compaction.Target) {
 func (s *sorter) startMerges(v *view, cut *cutoffs, p *compaction.Policy, defaults *columnDefaults) {
 	segments := v.manifest[:sort.Search(len(v.manifest), func(i int) bool { return v.manifest[i].FirstRow >= cut.sortBelow })]
 	work, free := p.PickSorting(segments), s.tablet.store.opts.compactionCores
+	// A merge frees nothing while a reader has its inputs, so sorting could copy the whole table.
+	if pinned := len(work.Sorts)+len(work.Merges) > 0 && s.tablet.Pins() > 0; pinned && s.tablet.store.keptBytes() > p.Room {
+		s.limited, s.worked = true, s.worksBelow(cut.sortBelow)
+		return
+	}
 	start := func(inputs []*manifest.Entry, order *manifest.Order) {
 		if free == 0 {
 			p.Take(inputs) // in a later turn
@@ -118,24 +135,26 @@ func (s *sorter) startMerges(v *view, cut *cutoffs, p *compaction.Policy, defaul
 			p.Take(inputs)
 		}
 	}
-	working := func() bool {
-		return slices.ContainsFunc(s.merges, func(m *sortingMerge) bool { return m.inputs[0].FirstRow < cut.sortBelow })
-	}
 	backlog := len(work.Sorts) > free
 	for _, inputs := range slices.Backward(work.Sorts) { // The newest rows are read most.
 		start(inputs, s.order)
 	}
 	// Runs wait for those that are about to appear beside them, or their merge would have to be repeated.
-	if early := backlog && free == 0 || p.Quiet && working(); !early {
+	if early := backlog && free == 0 || p.Quiet && s.worksBelow(cut.sortBelow); !early {
 		free = s.tablet.store.opts.compactionCores
 		for _, inputs := range work.Merges {
 			start(inputs, inputs[0].Order)
 		}
 	}
-	s.worked = working()
-	if finished := p.Quiet && !s.worked && work.Sorts == nil && work.Merges == nil; finished && len(segments) > 0 {
+	s.worked = s.worksBelow(cut.sortBelow)
+	if finished := p.Quiet && !s.worked && len(work.Sorts)+len(work.Merges) == 0; finished && len(segments) > 0 {
 		s.freshFrom = max(s.freshFrom, segments[len(segments)-1].LastRow()+1)
 	}
+}
+
+// worksBelow reports whether a merge has rows below an id.
+func (s *sorter) worksBelow(id uint64) bool {
+	return slices.ContainsFunc(s.merges, func(m *sortingMerge) bool { return m.inputs[0].FirstRow < id })
 }
 
 // admit reports whether a merge may begin.
@@ -151,6 +170,9 @@ func (s *sorter) admit(m *sortingMerge, p *compaction.Policy) bool {
 	const smallMembers = 8
 	large := m.size.Rows > smallMembers*p.MemberRows || m.size.Decoded > smallMembers*p.MaxBytes
 	m.claim = &compaction.Claim{Tablet: t.id, Bytes: m.size.Stored, Large: large, Failed: t.Err}
+	if m.unsorted != nil {
+		m.claim.Bytes *= 2 // with the temporary runs
+	}
 	admitted := t.store.admission.Admit(m.claim, 2*p.Room)
 	s.refused = s.refused || !admitted
 	return admitted

@@ -427,6 +427,63 @@ func TestInterruptedMergeLeavesNothing(t *testing.T) {
 	}
 }
 
+func TestSortingPausesWhileAReaderKeepsItsInputs(t *testing.T) {
+	t.Parallel()
+	const reserve, spare = 1 << 20, 64 << 10
+	l := newSortLab(t, Options{memberRows: 1000, compactionCores: 2, ReserveBytes: reserve,
+		Volume: func() (int64, int64) { return 2*reserve + spare, 1 << 40 }})
+	l.load(60, 1000)
+	reader := mustSnapshot(t, l.tab, l.pass(0))
+	l.sortBy(1, 2).quiet()
+	if kept := l.tab.store.keptBytes(); kept == 0 || kept > spare/2 {
+		t.Errorf("a reader keeps %d bytes, with %d to spare", kept, spare)
+	}
+	reader.Release()
+	l.settle()
+	l.expectSorted(60)
+}
+
+func TestLargeDeleteDefersTheSwitch(t *testing.T) {
+	t.Parallel()
+	var l *sortLab
+	attempts := 0
+	l = newSortLab(t, Options{Fault: func(p FaultPoint) {
+		if p != kv.FaultMerged {
+			return
+		}
+		if attempts++; attempts == 1 {
+			l.delete(columnar.Values[uint64](vectortest.Ints(vectortest.Sequence(0, 5000)...))...)
+		}
+	}})
+	l.events(70_000)
+	l.sortBy(1).turn()
+	l.expectSorted(1)
+	if ids := columnar.Values[int64](l.byID(l.pass(0))[2]); attempts != 2 || !slices.Equal(ids, vectortest.Sequence(5000, 65_000)) {
+		t.Errorf("%d rows after %d attempts", len(ids), attempts)
+	}
+}
+
+func TestHistoryOfAMemberHasOnlyItsCommits(t *testing.T) {
+	t.Parallel()
+	l := newSortLab(t, Options{memberRows: 10})
+	l.tab.store.SetRetention(func(*catalog.Table) (Retention, bool) { return Retention{Period: time.Hour}, true })
+	l.load(50, 1)
+	expectSame := l.remember()
+	l.load(50, 1)
+	l.sortBy(1).quiet()
+	apply(t, l.tab, Truncate{Txn: "truncate", Timestamp: l.pass(time.Second)})
+	l.pass(2 * time.Minute)
+	cut, _ := l.tab.expiry.cutoffs(l.tab.Table())
+	if _, err := l.tab.compactor.removeDead(l.tab.views.current(), &cut); err != nil {
+		t.Fatal(err)
+	}
+	expectSame()
+	v := l.tab.views.current()
+	if s, err := readEntry(l.tab.store.reader(l.tab.Table(), v), v.history.segments[0]); err != nil || len(s.Run().Commits) != 10 {
+		t.Errorf("the history segment is %+v: %v", s, err)
+	}
+}
+
 func TestCanceledVacuumStopsSorting(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())

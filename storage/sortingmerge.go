@@ -56,13 +56,13 @@ type newRun struct {
 
 func newSortingMerge(t *Tablet, v *view, inputs []*manifest.Entry, order *manifest.Order, cut *cutoffs,
 	p *compaction.Policy, defaults *columnDefaults) *sortingMerge {
-	m := &sortingMerge{tablet: t, view: v, inputs: inputs, size: compaction.SizeOf(inputs...), cut: *cut, defaults: defaults, fits: p.FitsMember}
+	m := &sortingMerge{tablet: t, view: v, inputs: inputs, size: compaction.SizeOf(inputs...), cut: *cut, defaults: defaults}
 	m.in = sortInput{reader: defaults.reader(v), order: order, maxBytes: p.MaxBytes, yield: t.store.yield}
 	m.table, m.in.ordinals = presentColumns(cut.table, inputs)
 	m.output = unreferenced{tablet: t, instance: v.instance}
 	m.temporary, m.run.segments, m.commits = m.output, &m.output, manifest.CommitsByID(inputs)
 	m.memberRows = min(max(p.MemberRows, m.size.Rows/compaction.RunMembers), segment.MaxRows)
-	m.rowBytes = m.size.Decoded / int64(m.size.Rows)
+	m.rowBytes, m.fits = m.size.Decoded/int64(m.size.Rows), p.FitsMember
 	if !order.Equal(inputs[0].Order) {
 		m.unsorted = inputs
 		return m
@@ -127,7 +127,7 @@ func (m *sortingMerge) sortNext(memory *compaction.Reservation) error {
 	if m.staysPlain(members[0]) {
 		return errInOrder
 	}
-	decoded, err := m.in.decode(segments, rows)
+	decoded, err := m.in.decode(segments, rows, n > 1)
 	if err != nil {
 		return err
 	}
@@ -161,10 +161,10 @@ func (m *sortingMerge) mergeNext(memory *compaction.Reservation) error {
 	if len(members) > 1 && len(rows) < m.merger.Left() { // The next step has more rows for the last window.
 		rows = rows[:len(rows)-len(members[len(members)-1])]
 	}
-	decoded, err := m.in.decode(m.sorted, rows)
+	decoded, err := m.in.decode(m.sorted, rows, len(rows) > 1)
 	for errors.Is(err, errMergeTooLarge) {
 		rows = rows[:len(rows)/2]
-		decoded, err = m.in.decode(m.sorted, rows)
+		decoded, err = m.in.decode(m.sorted, rows, len(rows) > 1)
 	}
 	if err != nil {
 		return err

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"math"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/storage/internal/chunks"
@@ -81,9 +83,13 @@ type decodedRows struct {
 
 func (d *decodedRows) position(r sortmerge.Row) int32 { return r.At + d.shifts[r.Segment] }
 
-// decode reads rows, which must be adjacent within each segment. It fails with errMergeTooLarge if the rows of several
-// segments exceed the bound.
-func (in *sortInput) decode(segments []*manifest.Entry, rows []sortmerge.Row) (*decodedRows, error) {
+// decode reads rows, which must be adjacent within each segment. It fails with errMergeTooLarge if they exceed the
+// bound, and the caller can divide them.
+func (in *sortInput) decode(segments []*manifest.Entry, rows []sortmerge.Row, divisible bool) (*decodedRows, error) {
+	limit := in.maxBytes
+	if !divisible {
+		limit = math.MaxInt64
+	}
 	counts, ends := make([]int, len(segments)), make([]int, len(segments))
 	for _, r := range rows {
 		counts[r.Segment]++
@@ -95,11 +101,11 @@ func (in *sortInput) decode(segments []*manifest.Entry, rows []sortmerge.Row) (*
 			continue
 		}
 		from := ends[i] - counts[i]
-		bytes, err := in.appendRange(pieces, s, from, ends[i])
+		bytes, err := in.appendRange(pieces, s, from, ends[i], limit-d.bytes)
 		if err != nil {
 			return nil, err
 		}
-		if d.bytes += bytes; d.bytes > in.maxBytes && counts[i] < len(rows) {
+		if d.bytes += bytes; d.bytes > limit {
 			return nil, errMergeTooLarge
 		}
 		d.shifts[i], d.Len = int32(d.Len-from), d.Len+counts[i]
@@ -116,7 +122,8 @@ func (in *sortInput) decode(segments []*manifest.Entry, rows []sortmerge.Row) (*
 }
 
 // appendRange appends the rows [from, to) of a segment to the pieces of each column, and returns their flat size.
-func (in *sortInput) appendRange(pieces [][]*columnar.Vector, s *manifest.Entry, from, to int) (bytes int64, err error) {
+// It expands no constant or dictionary beyond the limit.
+func (in *sortInput) appendRange(pieces [][]*columnar.Vector, s *manifest.Entry, from, to int, limit int64) (bytes int64, err error) {
 	in.yield()
 	if to-from == s.Meta.Rows {
 		whole, err := in.reader.DecodeColumns(s.ID, s.Meta, in.ordinals)
@@ -134,7 +141,9 @@ func (in *sortInput) appendRange(pieces [][]*columnar.Vector, s *manifest.Entry,
 			return 0, err
 		}
 		for _, v := range batches {
-			bytes += flatSize(v)
+			if bytes += flatSize(v); bytes > limit {
+				return 0, errMergeTooLarge
+			}
 			// A few rows must keep neither their block nor its dictionary in memory.
 			if v, err = v.Flatten(); err != nil {
 				return 0, err

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
+	"skein/storage/internal/compaction"
 	"skein/storage/internal/kv"
 	"skein/storage/internal/manifest"
 	"skein/storage/internal/segment"
@@ -13,7 +15,6 @@ import (
 
 // install replaces the inputs by the run.
 func (m *sortingMerge) install() (err error) {
-	t := m.tablet
 	horizon := max(m.discarded, m.cut.horizonAfterRewrite(m.inputs...))
 	if m.run.members != nil {
 		commits, forgotten := manifest.CoalesceByID(m.commits, m.cut.times)
@@ -23,15 +24,28 @@ func (m *sortingMerge) install() (err error) {
 		}
 		horizon = max(horizon, forgotten)
 	}
-	// Most deletes are carried over here, so that Apply waits only for the last ones.
-	if _, err := m.carryDeletes(t.views.current()); err != nil {
+	// Apply waits for the deletes that are carried over during the switch, so only the last attempt takes many.
+	for _, most := range []int{segment.BlockRows, segment.BlockRows, math.MaxInt} {
+		if err = m.switchTo(horizon, most); !errors.Is(err, errManyDeletes) {
+			break
+		}
+	}
+	return err
+}
+
+var errManyDeletes = errors.New("many rows were deleted just before the switch")
+
+// switchTo publishes the run, unless more than the given number of rows are deleted while it waits for applyMu.
+func (m *sortingMerge) switchTo(horizon uint64, mostDeletes int) (err error) {
+	t := m.tablet
+	if _, err := m.carryDeletes(t.views.current(), math.MaxInt); err != nil {
 		return err
 	}
 	t.store.opts.fault(kv.FaultMerged)
 	var unread error
 	err = t.switchSegments(m.view, func(a *applier, next *segmentSet) (err error) {
 		var at int
-		if at, unread = m.carryDeletes(t.views.current()); unread != nil {
+		if at, unread = m.carryDeletes(t.views.current(), mostDeletes); unread != nil {
 			return errNoSwitch
 		}
 		m.output.keep()
@@ -68,13 +82,23 @@ func (m *sortingMerge) installPlain() error {
 type deletedRow struct{ id, ts uint64 }
 
 // carryDeletes gives the members the deletes that the inputs have in a later view, and returns the inputs' place there.
-// It fails with errNoSwitch if they were truncated or replaced.
-func (m *sortingMerge) carryDeletes(v *view) (at int, err error) {
+// It fails with errNoSwitch if they were truncated or replaced, or have lost so many rows that the members would be rewritten.
+func (m *sortingMerge) carryDeletes(v *view, most int) (at int, err error) {
 	at, current := locateInputs(v.manifest, m.inputs)
 	if !current || v.instance != m.view.instance {
 		return 0, errNoSwitch
 	}
 	later := v.manifest[at : at+len(m.inputs)]
+	deleted := 0
+	for i, s := range later {
+		deleted += m.inputs[i].LiveRows() - s.LiveRows()
+	}
+	switch {
+	case deleted > max(m.size.Rows/compaction.DeadShare, segment.MaxRows):
+		return 0, errNoSwitch
+	case deleted > most:
+		return 0, errManyDeletes
+	}
 	var rows []deletedRow
 	for i, s := range later {
 		if rows, err = m.appendDeleted(rows, m.inputs[i].Deletes, s); err != nil {

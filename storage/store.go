@@ -40,7 +40,7 @@ type Store struct {
 	instances  atomic.Uint64 // numbers tablet states for cache keys
 	turns      *compaction.Queue
 	limits     *compaction.Limits
-admission *compaction.Admission
+	admission  *compaction.Admission
 	unwritten  atomic.Int64   // bytes of the merges that are encoded and not yet stored
 	background *cpusched.Task // of compaction and index builds
 	indexers   indexerQueue
@@ -71,7 +71,7 @@ func Open(opts Options) (*Store, error) {
 		background: opts.Scheduler.NewTask(cpusched.Priority{Background: true}),
 		stop:       make(chan struct{}),
 	}
-s.admission = compaction.NewAdmission(opts.compactionCores, s.turns)
+	s.admission = compaction.NewAdmission(opts.compactionCores, s.turns)
 	s.startIndexers()
 	s.done.Go(s.maintain)
 	for range opts.compactionCores {

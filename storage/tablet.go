@@ -102,8 +102,8 @@ func (t *Tablet) SetTable(table *catalog.Table) error {
 		t.store.scheduleCompaction(t.id)
 		t.indexer.wake()
 	} else if !slices.Equal(table.SortKey, old.SortKey) {
-t.store.scheduleCompaction(t.id)
-}
+		t.store.scheduleCompaction(t.id)
+	}
 	return nil
 }
 

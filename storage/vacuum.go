@@ -3,19 +3,19 @@ package storage
 import (
 	"context"
 	"fmt"
-"time"
+	"time"
 
 	"skein/sqlstate"
 )
 
 // admissionPause is how long a VACUUM waits before it asks again whether a long merge may begin.
-const admissionPause = 20*time.Millisecond
+const admissionPause = 20 * time.Millisecond
 
 // Vacuum compacts the tablet now, without the thresholds of background compaction. It
 // merges small segments, sorts the rows that the tablet has now, and removes the dropped columns and
 // deleted rows that have expired. See ForgetHistory. On a full disk it also waits until the space is free.
 func (t *Tablet) Vacuum(ctx context.Context) error {
-defer t.store.scheduleCompaction(t.id) // The background ends the sorting merges of a canceled VACUUM.
+	defer t.store.scheduleCompaction(t.id) // The background ends the sorting merges of a canceled VACUUM.
 	defer func() {
 		if t.store.CheckSpace() != nil {
 			t.store.db.Collect(ctx, t.store.stop)
@@ -24,20 +24,20 @@ defer t.store.scheduleCompaction(t.id) // The background ends the sorting merges
 	// A turn merges or rewrites at least one segment, or learns that a merge is too
 	// large. The bound ends the work under a steady stream of writes.
 	v, collected := t.views.current(), false
-_, end := t.RowIDs()
+	_, end := t.RowIDs()
 	for turns := 6*(len(v.manifest)+len(v.history.segments)) + 1; turns > 0 && ctx.Err() == nil; turns-- {
 		before := t.views.current()
 		done, sorting, err := t.compactor.vacuumTurn(ctx.Done(), end)
-if sorting { // Sorting is bounded by end.
-turns++
-}
-if waits := done && sorting; waits {
-done = false
-select {
-case <-ctx.Done():
-case <-time.After(admissionPause):
-}
-}
+		if sorting { // Sorting is bounded by end.
+			turns++
+		}
+		if waits := done && sorting; waits {
+			done = false
+			select {
+			case <-ctx.Done():
+			case <-time.After(admissionPause):
+			}
+		}
 		if sqlstate.CodeOf(err) == sqlstate.DiskFull && (!collected || t.views.current() != before) {
 			// The segments that were rewritten so far still take their space.
 			err, collected = t.compactor.freeReplaced(ctx), true
@@ -74,9 +74,9 @@ func (c *compactor) vacuumTurn(stop <-chan struct{}, end uint64) (done, sorting 
 	cut, known := t.expiry.cutoffs(t.Table())
 	if !known {
 		return false, false, sqlstate.New(sqlstate.SerializationFailure, "the worker lacks the current metadata of tablet %d", t.id).
-WithHint("Run VACUUM again.")
+			WithHint("Run VACUUM again.")
 	}
-cut.sortBelow, c.settled = end, settled{}
+	cut.sortBelow, c.settled = end, settled{}
 	if done, err = c.compactOnce(stop, &cut, true); err != nil {
 		return false, false, fmt.Errorf("compacting tablet %d: %w", t.id, err)
 	}

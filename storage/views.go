@@ -47,6 +47,8 @@ type views struct {
 	latest   atomic.Pointer[view]
 	pins     map[uint64]int // open snapshots by view.seq
 	obsolete []obsoleteData
+	// kept is the size of the obsolete segments that the last takeUnneeded has left for pinned views.
+	kept atomic.Int64
 }
 
 // current returns the view without a pin. Its segments may be deleted at any time, unless the
@@ -116,14 +118,16 @@ func (s *views) takeUnneeded() (free []obsoleteData) {
 		oldest = min(oldest, seq)
 	}
 	var keep []obsoleteData
+	var bytes int64
 	for _, d := range s.obsolete {
 		if d.seq <= oldest {
 			free = append(free, d)
 		} else {
-			keep = append(keep, d)
+			keep, bytes = append(keep, d), bytes+d.bytes()
 		}
 	}
 	s.obsolete = keep
+	s.kept.Store(bytes)
 	return free
 }
 

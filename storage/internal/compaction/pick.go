@@ -223,7 +223,8 @@ func (p *picker) ofClass(class int, rows []int, taken []bool) (runs [][]*manifes
 // pickIdle returns runs that fit into one segment, where that justifies rewriting the largest. Without any, it returns the
 // segments with more than a few deleted rows.
 func (p *picker) pickIdle(rows []int) (runs [][]*manifest.Entry) {
-	for i := 0; i < len(p.manifest); {
+	unsorted := p.Target.Order == nil // Otherwise segments are merged when they are sorted, even if that has to wait.
+	for i := 0; unsorted && i < len(p.manifest); {
 		total, largest, end := 0, 0, i
 		for end < len(p.manifest) && p.fits(i, end) && total+rows[end] <= segment.MaxRows && p.mergeable(p.manifest[i], p.manifest[end]) {
 			total, largest, end = total+rows[end], max(largest, rows[end]), end+1

@@ -72,7 +72,8 @@ func (p *Policy) worthSorting(spans []span) (n int) {
 	var total Size
 	for ; n < min(len(spans), maxMergedInputs) && !spans[n].sorted && !spans[n].blocked; n++ {
 		larger := total.plus(spans[n].Size)
-		if larger.Stored > p.Room || n > 0 && !p.FitsMember(larger) {
+		// A large run is written twice, and its new order may compress worse.
+		if 2*larger.Stored > p.Room || n > 0 && !p.FitsMember(larger) {
 			break
 		}
 		total = larger

@@ -72,6 +72,28 @@ func DecodeHistorySegment(id uint64, value []byte) (*HistorySegment, error) {
 	return h, r.Done()
 }
 
+// WithOwnCommits returns a member without the commits of its run in which it has no row. Each history segment stores them.
+func (s *Entry) WithOwnCommits(r IDReader) (*Entry, error) {
+	run := s.Run()
+	if run == nil || len(run.Commits) == 1 {
+		return s, nil
+	}
+	ids, err := s.ReadIDs(r, nil, 0, s.Meta.Rows)
+	if err != nil {
+		return nil, err
+	}
+	var used Rows
+	for _, id := range ids {
+		used.Add(commitOf(run.Commits, uint64(id)))
+	}
+	var own []IDCommit
+	for i := range used.All() {
+		own = append(own, run.Commits[i])
+	}
+	own[0].ID = run.First
+	return s.InRun(run.WithCommits(own)), nil
+}
+
 // EncodeWhole returns one record with the entry and its delete bitmap.
 func (s *Entry) EncodeWhole() []byte {
 	b := wire.AppendBytes(binary.AppendUvarint([]byte{VersionHistory}, s.Key()), s.Encode())

@@ -257,7 +257,8 @@ func (p *Piece) Encodable() bool { return p.source.Member == nil }
 func (p *Piece) WorthSharing() bool {
 	// Other replicas may have sorted such rows already, and would have to collect them from a whole run.
 	awaitsSorting := len(p.b.reader.Table().SortKey) > 0 && p.source.Order == nil
-	if awaitsSorting || !p.Encodable() {
+	wasSorted := !p.b.reader.Table().HasSortKey() && p.b.reader.Table().SortKeyVersion != 0
+	if awaitsSorting || wasSorted || !p.Encodable() {
 		return false
 	}
 	m, rows := p.source.Meta, len(p.rows)

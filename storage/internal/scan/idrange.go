@@ -28,7 +28,9 @@ func idsOf(seg *manifest.Entry) idRange {
 	return idRange{seg.FirstRow, seg.LastRow() + 1}
 }
 
-func (r idRange) intersect(o idRange) idRange { return idRange{max(r.first, o.first), min(r.end, o.end)} }
+func (r idRange) intersect(o idRange) idRange {
+	return idRange{max(r.first, o.first), min(r.end, o.end)}
+}
 
 func (r idRange) overlaps(o idRange) bool { return max(r.first, o.first) < min(r.end, o.end) }
 
@@ -86,7 +88,9 @@ func (s *scan) trim(r *chunks.Reader) (err error) {
 }
 
 // comparesIDs reports whether only the stored ids tell which rows of a segment are in the scan's range.
-func (s *scan) comparesIDs(seg *manifest.Entry) bool { return seg.Member != nil && !s.ids.covers(idsOf(seg)) }
+func (s *scan) comparesIDs(seg *manifest.Entry) bool {
+	return seg.Member != nil && !s.ids.covers(idsOf(seg))
+}
 
 // visibleInRange is manifest.Selector.ReadVisible for the rows in the scan's range of ids.
 func (s *Scanner) visibleInRange(u *scanUnit, from, to int) (bitmap []uint64, n int, err error) {
