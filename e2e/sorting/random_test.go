@@ -27,6 +27,10 @@ func TestRandomHistory(t *testing.T) {
 				break
 			}
 		}
+		for range 4 { // Only a table that was split can be merged.
+			h.reshape()
+			db.both(digests(""))
+		}
 		db.checkBackup()
 	})
 }
