@@ -96,6 +96,9 @@ func (c *Checker) call(resolve func([]arrow.DataType) (exec.Signature, error), a
 	converted := make([]planner.Expr, len(args))
 	constant := true
 	for i, a := range args {
+		if joinsAddresses(signature.Name, a) {
+			a = CastIfNeeded(a, signature.Args[i])
+		}
 		if converted[i], err = c.Convert(a, signature.Args[i]); err != nil {
 			return nil, err
 		}

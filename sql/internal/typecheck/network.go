@@ -31,6 +31,12 @@ func maskedText(e planner.Expr, dt arrow.DataType) planner.Expr {
 	return &planner.Call{Func: netfn.MaskedText, Args: []planner.Expr{e}, DataType: dt, Null: e.Nullable()}
 }
 
+// joinsAddresses reports whether a function writes an array of inet as clients get it, and not as maskedText does.
+func joinsAddresses(function string, arg planner.Expr) bool {
+	leaf, dims := coltype.Leaf(arg.Type())
+	return leaf == coltype.Inet && dims > 0 && (function == "array_to_string" || function == "list_string_agg")
+}
+
 // Containment applies <<, <<=, >>, >>= or && to networks. A test of a column against a constant becomes comparisons, by which
 // scans skip tablets and blocks.
 func (o *Operators) Containment(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
