@@ -231,8 +231,19 @@ func callText(name string, args []arrow.DataType) string {
 	return "function " + name + "(" + strings.Join(names, ", ") + ")"
 }
 
+// vectorFunctions maps the names of pgvector and of DuckDB's fixed arrays to Skein's.
+var vectorFunctions = map[string]string{
+	"<->": "list_distance", "l2_distance": "list_distance", "array_distance": "list_distance",
+	"<=>": "list_cosine_distance", "cosine_distance": "list_cosine_distance", "array_cosine_distance": "list_cosine_distance",
+	"<#>": "list_inner_product", "inner_product": "list_inner_product", "array_inner_product": "list_inner_product",
+	"array_cosine_similarity": "list_cosine_similarity",
+}
+
 // nameHint suggests the nearest function name.
 func nameHint(name string) string {
+	if own, ok := vectorFunctions[name]; ok {
+		return "For vectors, use the function \"" + own + "\"."
+	}
 	best, distance := "", 3
 	for _, n := range Names() {
 		if d := levenshtein.ComputeDistance(name, n); d < distance && d < len(name) {

@@ -232,6 +232,9 @@ func declarable(dt arrow.DataType, depth int) bool {
 }
 
 func unknownType(r *syntax.Reporter, name string, location int32) error {
+	if name == "vector" {
+		return r.Unsupported(location, "type %s", name).WithHint("Use real[], with list_distance or list_cosine_distance.")
+	}
 	if slices.Contains(foreignTypes, name) {
 		return r.Unsupported(location, "type %s", name)
 	}

@@ -40,7 +40,7 @@ func (b *Binder) CheckIndexMethod(stmt *pgquery.IndexStmt) error {
 		err = syntax.RequireGate(b.Reporter, compat.IndexMethods, location, "the index method "+stmt.AccessMethod)
 	}
 	if err == nil && !slices.ContainsFunc(options.Keys, catalog.KeyOptions.Trigrams) {
-		querybind.Notice(b.lookup.Resolver, "the index is recorded, but has no effect and no cost: "+keylessMethods[stmt.AccessMethod].advice)
+		querybind.Notice(b.lookup.Resolver, "such an index has no effect and no cost: "+keylessMethods[stmt.AccessMethod].advice)
 	}
 	return err
 }
@@ -141,10 +141,11 @@ func IndexClasses(ctx context.Context, t *catalog.Table, x catalog.Index) (class
 		switch {
 		case at < 0:
 			return nil, sqlstate.New(sqlstate.UndefinedObject, "%.200s of type %s has no default operator class for access method %q",
-				element.SQL, typeName, x.Options.Method).WithHint("Name a class, or do without the index. " + trigramHint)
+				element.SQL, typeName, x.Options.Method).WithHint("Name a class, such as inet_ops for addresses, or do without the index. " + trigramHint)
 		case !opclass.All[at].Accepts(typeName):
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "operator class %q does not accept %.200s of type %s",
-				opclass.All[at].Name, element.SQL, typeName).WithHint("Index a cast to %s, or do without the index.", opclass.All[at].Type)
+				opclass.All[at].Name, element.SQL, typeName).
+				WithHint("Index a cast to %s, or do without the index %s.", opclass.All[at].Type, x.Name)
 		}
 		classes = append(classes, at)
 	}
