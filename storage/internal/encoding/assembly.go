@@ -1,9 +1,12 @@
 package encoding
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -64,6 +67,9 @@ func (a *Assembly) SkipTo(rows int) {
 // AppendBlock decodes at least the rows sel of a verified block, or all if sel is nil.
 func (a *Assembly) AppendBlock(d *Directory, block int, src []byte, sel []int32) error {
 	rows := d.rowsIn(block)
+	if v := viewPlainLists(d.dt, rows, src); v != nil {
+		return a.Append(v, sel)
+	}
 	if !isText(d.dt) {
 		v := &columnar.Vector{Type: d.dt, Len: rows}
 		if err := decodeBlock(v, src, d.shared); err != nil {
@@ -80,6 +86,29 @@ func (a *Assembly) AppendBlock(d *Directory, block int, src []byte, sel []int32)
 		a.rows += rows
 	}
 	return err
+}
+
+// viewPlainLists returns a block of lists of plain floats without NULLs, such as embeddings, with its elements still in src.
+// They are not aligned, and serve only to be copied. For any other block, also a malformed one, it returns nil.
+func viewPlainLists(dt arrow.DataType, rows int, src []byte) *columnar.Vector {
+	list, ok := dt.(*arrow.ListType)
+	if !ok || !arrow.IsFloating(list.Elem().ID()) || !bytes.HasPrefix(src, []byte{byte(encList), 0}) {
+		return nil
+	}
+	offsets, child, err := decodeOffsets(rows, src[2:])
+	if err != nil {
+		return nil
+	}
+	n := int(offsets[rows])
+	size := n * columnar.Width(list.Elem())
+	header := [10]byte{8: byte(encPlain)} // as appendChild writes it
+	binary.LittleEndian.PutUint32(header[:], uint32(n))
+	binary.LittleEndian.PutUint32(header[4:], uint32(2+size))
+	data, ok := bytes.CutPrefix(child, header[:])
+	if !ok || len(data) != size {
+		return nil
+	}
+	return &columnar.Vector{Type: dt, Len: rows, Offsets: offsets, Children: []*columnar.Vector{{Type: list.Elem(), Len: n, Data: data}}}
 }
 
 // Append copies at least the rows sel of a vector, or all if sel is nil.
@@ -119,6 +148,8 @@ func (a *Assembly) appendRange(v *columnar.Vector, from, to int) error {
 		out.Offsets = append(out.Offsets, o+shift)
 	}
 	if a.builder != nil {
+		// Room up to a power of two makes a long batch grow in few steps.
+		a.builder.Grow(1<<bits.Len32(uint32(max(end+shift, 1)-1)) - a.builder.Len())
 		return a.builder.AppendRange(v.Children[0], int(start), int(end))
 	}
 	out.Data = append(withRoom(out.Data, int(end-start)), v.Data[start:end]...)

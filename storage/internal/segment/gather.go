@@ -33,6 +33,9 @@ func gatherVectors(dt arrow.DataType, batches []*columnar.Batch, c, rows int, bu
 	if err != nil {
 		return nil, err
 	}
+	if simple && dt.ID() == arrow.LIST {
+		out.Child(0).Grow(countElements(batches, c))
+	}
 	for _, b := range batches {
 		v := b.Cols[c]
 		if v.Len != b.Len {
@@ -48,6 +51,16 @@ func gatherVectors(dt arrow.DataType, batches []*columnar.Batch, c, rows int, bu
 		return nil, fmt.Errorf("gathered %d rows of %d", out.Len(), rows)
 	}
 	return out.Finish(), nil
+}
+
+// countElements returns the total length of the flat lists in one column.
+func countElements(batches []*columnar.Batch, c int) (n int) {
+	for _, b := range batches {
+		if offsets := b.Cols[c].Offsets; b.Len > 0 {
+			n += int(offsets[b.Len] - offsets[0])
+		}
+	}
+	return n
 }
 
 // dataBuffer returns n bytes of buffers that are aligned for any value type.
