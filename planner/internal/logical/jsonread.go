@@ -3,6 +3,7 @@ package logical
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -57,8 +58,26 @@ func ParsesJSONArray(e Expr) bool {
 	if !ok || len(c.Args) < 2 {
 		return false
 	}
+	switch c.Func {
+	case "#>", "#>>", "jsonb_extract_path", "jsonb_extract_path_text":
+		return slices.ContainsFunc(c.Args[1:], hasIndexStep)
+	}
 	path, _ := constantArgument(c, queryPath).(string)
-	return c.Args[1].Type() == catalog.Integer || RunsJSONPath(c) && strings.Contains(path, "[*]")
+	takesPath := RunsJSONPath(c) || strings.HasPrefix(c.Func, "json_extract")
+	return c.Args[1].Type() == catalog.Integer || takesPath && strings.Contains(path, "[")
+}
+
+// hasIndexStep reports whether a constant text is an integer, or an array of texts has one.
+func hasIndexStep(steps Expr) bool {
+	l, ok := steps.(*Literal)
+	if !ok || l.Value == nil {
+		return false
+	}
+	if step, ok := l.Value.(string); ok {
+		_, err := strconv.Atoi(step)
+		return err == nil
+	}
+	return slices.ContainsFunc(l.Parts(), func(step *Literal) bool { return hasIndexStep(step) })
 }
 
 func isComputed(e Expr) bool {
