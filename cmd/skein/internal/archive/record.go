@@ -18,7 +18,7 @@ import (
 // the catalog's JSON in a body. Each document has the lowest format that holds it.
 const (
 	firstFormat = 1
-	format      = 2 // a record that defines numerics or a sort key, or has a bundle
+	format      = 2 // a record that defines numerics, addresses, a sort key or a keyless index, or has a bundle
 )
 
 // format returns the lowest format that holds a body. A reader of later rows has met their definition, here or in a base backup.
@@ -27,12 +27,18 @@ func (b *Body) format() int {
 		return format
 	}
 	for _, v := range b.Versions {
-		sorts := slices.ContainsFunc(v.Tables.Changed, (*catalog.Table).HasSortKey)
-		if sorts || staging.HasNumerics(slices.Concat(v.Tables.Changed, v.Views.Changed), v.Objects.Changed) {
+		relations := slices.Concat(v.Tables.Changed, v.Views.Changed)
+		newTypes := staging.HasNumerics(relations, v.Objects.Changed) || staging.HasNetworks(relations, v.Objects.Changed)
+		if newTypes || slices.ContainsFunc(v.Tables.Changed, hasNewOptions) {
 			return format
 		}
 	}
 	return firstFormat
+}
+
+// hasNewOptions reports whether release 0.5 would lose a part of a table's definition.
+func hasNewOptions(t *catalog.Table) bool {
+	return t.HasSortKey() || slices.ContainsFunc(t.Indexes, catalog.Index.Keyless)
 }
 
 // File is an Arrow file with rows.

@@ -16,8 +16,12 @@ import (
 )
 
 // gatedSQL matches the calls of the functions that release 0.5 lacks, and the casts to inet and cidr.
+// A manifest is valid only with the format that this yields, so later releases must match the same names.
 var gatedSQL = sync.OnceValue(func() *regexp.Regexp {
-	names := slices.DeleteFunc(scalar.Names(), func(name string) bool { f := scalar.Lookup(name); return f.Gate == 0 || f.Infix })
+	names := slices.DeleteFunc(scalar.Names(), func(name string) bool {
+		f := scalar.Lookup(name)
+		return f.Gate != compat.NewerFunctions || f.Infix
+	})
 	return regexp.MustCompile(`(?i)\b(inet|cidr|` + strings.Join(names, "|") + `) *\(|(:: *|\bas +|pg_catalog\.)(inet|cidr)\b|\b(inet|cidr) +'`)
 })
 

@@ -31,7 +31,7 @@ import (
 //     Unresolved bodies, default privileges revoked from PUBLIC, a dropped schema public and settings of the anonymous user need it too.
 //     So do the role pg_signal_backend, the refresh options of materialized views, encryption, and the base backups of an archive.
 //   - Format 5 adds the type numeric, whose values are text in the files, and stored SQL whose numbers have their own scales.
-//     It also adds sort keys.
+//     It also adds sort keys, the index methods gin, gist and brin, and what gatedSQL matches.
 const format = backupstore.NewestFormat
 
 // manifest describes one complete backup.
