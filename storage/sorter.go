@@ -101,7 +101,7 @@ func (s *sorter) plan(v *view, cut *cutoffs, p *compaction.Policy, defaults *col
 	})
 	p.Room, p.FreshFrom, p.Busy = spare/roomShare, s.freshFrom, map[uint64]bool{}
 	p.Overdue = timestampOf(store.opts.Now().Add(-longestTail))
-	s.limited = p.Room < 2*compaction.MaxRunBytes
+	s.limited, p.Stalled = p.Room < 2*compaction.MaxRunBytes, p.Room <= 0
 	for _, m := range s.merges {
 		p.Take(m.inputs)
 	}
@@ -124,7 +124,7 @@ func (s *sorter) startMerges(v *view, cut *cutoffs, p *compaction.Policy, defaul
 	work, free := p.PickSorting(segments), s.tablet.store.opts.compactionCores
 	// A merge frees nothing while a reader has its inputs, so sorting could copy the whole table.
 	if pinned := len(work.Sorts)+len(work.Merges) > 0 && s.tablet.Pins() > 0; pinned && s.tablet.store.keptBytes() > p.Room {
-		s.limited, s.worked = true, s.worksBelow(cut.sortBelow)
+		s.limited, p.Stalled, s.worked = true, true, s.worksBelow(cut.sortBelow)
 		return
 	}
 	start := func(inputs []*manifest.Entry, order *manifest.Order) {

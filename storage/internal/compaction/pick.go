@@ -48,6 +48,8 @@ type Policy struct {
 	MemberRows int
 	// Room is the disk space that one sorting merge may take.
 	Room int64
+	// Stalled says that sorting waits for disk space, so small segments must merge without it.
+	Stalled bool
 	// FreshFrom is the first row id that was written since the tablet was last quiet. The runs from there on are worth one
 	// merge whatever their sizes, so that a load ends in few runs.
 	FreshFrom uint64
@@ -159,7 +161,7 @@ func (p *picker) pick() [][]*manifest.Entry {
 		return runs
 	}
 	largest := segment.MaxRows / 2
-	if p.Target.Order != nil {
+	if p.Target.Order != nil && !p.Stalled {
 		largest = segment.BlockRows / sizeClassRatio // Larger ones are merged when they are sorted.
 	}
 	for class := sizeClassRatio * sizeClassRatio; class <= largest; class *= sizeClassRatio {
