@@ -57,7 +57,7 @@ type Table struct {
 	TTL *TTL `json:"ttl,omitempty"`
 	// SortKey is the order into which compaction brings the rows of each tablet, or nil. It needs the gate compat.SortKeys.
 	SortKey []SortColumn `json:"sort_key,omitempty"`
-	// SortKeyVersion is the metadata version that last changed SortKey without raising Version, or 0. See Supersedes.
+	// SortKeyVersion is the metadata version that last changed SortKey, which need not raise Version, or 0. See Supersedes.
 	SortKeyVersion uint64 `json:"sort_key_version,omitempty"`
 	// Mirror is the id of the mirror that alone may change the rows and columns, or "". It needs the gate compat.MirroredTables.
 	Mirror string `json:"mirror,omitempty"`

@@ -30,7 +30,7 @@ func (t *Tablet) BuildPatches(table *catalog.Table, changed []int, missing func(
 		return nil, nil, err
 	}
 	table = new(*table)
-	table.SortKey = t.Table().SortKey // It changes without a new version.
+	table.SortKey, table.SortKeyVersion = t.Table().SortKey, t.Table().SortKeyVersion // They change without a new version.
 	pin := &Snapshot{tablet: t, view: t.views.pin()}
 	if b, err = patch.NewBuilder(t.store.format(), t.store.reader(table, pin.view), pin.view.manifest, changed, missing); err != nil {
 		pin.Release()

@@ -114,7 +114,8 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 	s.Counters.Version++
 	if r.Definition != nil || slices.ContainsFunc(r.Actions, outdatesPlans) {
 		t.Version = s.Counters.Version
-	} else if !slices.Equal(t.SortKey, record.Table.SortKey) {
+	}
+	if !slices.Equal(t.SortKey, record.Table.SortKey) {
 		t.SortKeyVersion = s.Counters.Version
 	}
 	s.tables.Release(tableset.Name{Schema: record.Table.Schema, Name: record.Table.Name})
