@@ -124,7 +124,7 @@ func (s *sorter) startMerges(v *view, cut *cutoffs, p *compaction.Policy, defaul
 	work, free := p.PickSorting(segments), s.tablet.store.opts.compactionCores
 	// A merge frees nothing while a reader has its inputs, so sorting could copy the whole table.
 	if pinned := len(work.Sorts)+len(work.Merges) > 0 && s.tablet.Pins() > 0; pinned && s.tablet.store.keptBytes() > p.Room {
-		s.limited, p.Stalled, s.worked = true, true, s.worksBelow(cut.sortBelow)
+		s.limited, s.worked = true, s.worksBelow(cut.sortBelow)
 		return
 	}
 	start := func(inputs []*manifest.Entry, order *manifest.Order) {

@@ -48,7 +48,7 @@ type Policy struct {
 	MemberRows int
 	// Room is the disk space that one sorting merge may take.
 	Room int64
-	// Stalled says that sorting waits for disk space, so small segments must merge without it.
+	// Stalled says that the disk has no room for sorting, so small segments must merge without it.
 	Stalled bool
 	// FreshFrom is the first row id that was written since the tablet was last quiet. The runs from there on are worth one
 	// merge whatever their sizes, so that a load ends in few runs.
