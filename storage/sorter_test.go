@@ -569,7 +569,7 @@ func TestOldDaysExpireWithoutRewrites(t *testing.T) {
 
 // One tenant has all the wide rows, so the average size of a row says nothing of a member's.
 func TestSortingWideRowsInASmallCache(t *testing.T) {
-	testtier.Long(t)
+	testtier.LongSequential(t)
 	l := newSortLab(t, Options{CacheBytes: 16 << 20}, catalog.BigInt, catalog.Bytea)
 	for batch := range 40 {
 		texts, _ := columnar.NewBuilder(catalog.Bytea)
