@@ -62,7 +62,7 @@ func appendEntries(page []byte, entries []entry, all Blocks) []byte {
 		head := uint64(e.hash-previous) << kindBits
 		switch count := bits.OnesCount32(uint32(e.blocks)); {
 		case 4*count > 3*bits.OnesCount32(uint32(all)): // So common an n-gram rules out too little for its bytes.
-			page = binary.AppendUvarint(page, head|inAll)
+			page = binary.AppendUvarint(page, head+inAll)
 		case count == 1:
 			page = append(binary.AppendUvarint(page, head|inOne), byte(bits.TrailingZeros32(uint32(e.blocks))))
 		default:
