@@ -175,6 +175,8 @@ nav:
           - internals/segments.md
           - internals/encodings.md
           - internals/json.md
+          - internals/sorting.md
+          - internals/row-ids.md
           - internals/durability.md
           - internals/consistency.md
           - internals/history.md
