@@ -29,7 +29,7 @@ var (
 	// CachedTableBytes is the size above which a probe prefetches its slots.
 	CachedTableBytes = Size{512 << 10, 0}
 	// CachedTextBytes is the size above which a comparison prefetches stored strings.
-	CachedTextBytes = Size{1 << 20, 0}
+	CachedTextBytes = Size{256 << 10, 0}
 	// ColumnTableGroups is how many packed keys make a grouper compare its stored columns instead.
 	ColumnTableGroups = Size{1 << 17, 1}
 	// DenseSpan is the range of integer keys that always gets an array instead of a hash table.
@@ -86,6 +86,8 @@ var (
 	CopiedListWords = Size{256, 4}
 	// DistinctWords is how many values count(DISTINCT) lists before it first removes duplicates.
 	DistinctWords = Size{1 << 15, 16}
+	// NumberedValues is how many texts or UUIDs it numbers before it may list them directly.
+	NumberedValues = Size{1 << 12, 3}
 	// SpareDistinctWords is up to how many values it lets its lists grow far beyond the distinct ones.
 	SpareDistinctWords = Size{1 << 22, 0}
 	// DistinctPieceWords is the size of the pieces of a long list, in which it looks for duplicates.

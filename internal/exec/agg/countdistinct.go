@@ -2,9 +2,6 @@ package agg
 
 import (
 	"cmp"
-	"math/bits"
-	"math/rand/v2"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -12,13 +9,15 @@ import (
 	"skein/internal/aggregate"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/hashing"
-	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
 
 // distinctCount is the state of count(DISTINCT x). It lists the values of each group, and
 // removes the duplicates of one group at a time, in the cache.
+//
+// Wide values are listed by their numbers in a hash table. If that table outgrows the cache while the groups are small, short
+// values are listed as pairs of words from then on. A value is thus either in lists or in pairs.
 type distinctCount struct {
 	col     int
 	numbers *hashing.Grouper // numbers the values that are wider than a word; else nil
@@ -27,10 +26,17 @@ type distinctCount struct {
 	present aggregate.NonNull
 	words   []int64
 	unique  deduplicator
+
+	pairs       *pairLists // nil while all values are in lists
+	decided     bool       // whether to use pairs
+	short       hashing.ShortValues
+	uniquePairs pairDeduplicator
+	rows, ids   []int32
+	value       columnar.Vector
 }
 
 func newDistinctCount(col int, schema *arrow.Schema, acct *mem.Account) (aggregate.Accumulator, error) {
-	s := &distinctCount{col: col, lists: valueLists{acct: acct}, unique: deduplicator{acct: acct}}
+	s := &distinctCount{col: col, lists: valueLists{acct: acct}, unique: deduplicator{acct: acct}, uniquePairs: pairDeduplicator{acct: acct}}
 	var err error
 	if !vec.ExactPrefixes(schema.Field(col).Type) {
 		s.numbers, err = hashing.NewGrouper(schema, []int{col}, acct)
@@ -38,13 +44,26 @@ func newDistinctCount(col int, schema *arrow.Schema, acct *mem.Account) (aggrega
 	return s, err
 }
 
-func (s *distinctCount) Reserve(n int) error                    { return s.lists.reserve(n) }
+func (s *distinctCount) Reserve(n int) error {
+	if s.pairs != nil {
+		if err := s.pairs.reserve(n); err != nil {
+			return err
+		}
+	}
+	return s.lists.reserve(n)
+}
+
 func (s *distinctCount) CanReturn(dt arrow.DataType) bool       { return dt.ID() == arrow.INT64 }
 func (s *distinctCount) EmitState(int, int, []*columnar.Vector) {} // There are no partial states.
 
 func (s *distinctCount) Free() {
 	s.lists.free()
 	s.unique.free()
+	s.uniquePairs.free()
+	if s.pairs != nil {
+		s.pairs.free()
+	}
+	s.pairs, s.decided = nil, false
 	if s.limit = 0; s.numbers != nil {
 		s.numbers.Reset()
 	}
@@ -52,6 +71,49 @@ func (s *distinctCount) Free() {
 
 func (s *distinctCount) Update(b *columnar.Batch, ids []int32) error {
 	rows, ids := s.present.Select(b.Cols[s.col], b, ids)
+	if s.pairs != nil && len(rows) > 0 {
+		s.short.Load(b.Cols[s.col], rows)
+		if err := s.pairs.add(pickInto(&s.ids, ids, s.short.Short), signed(s.short.Low), signed(s.short.High)); err != nil {
+			return err
+		}
+		rows, ids = pickInto(&s.rows, rows, s.short.Long), pickInto(&s.ids, ids, s.short.Long)
+	}
+	if err := s.addWords(b, rows, ids); err != nil {
+		return err
+	}
+	if !s.decided && s.numbers != nil && s.numbers.Len() > threshold.NumberedValues.Int() {
+		if s.decided = true; s.suitsPairs() {
+			return s.beginPairs()
+		}
+	}
+	if s.listed() < max(s.limit, threshold.DistinctWords.Int(), 8*len(s.lists.tails)) {
+		return nil
+	}
+	return s.compact()
+}
+
+// pickInto returns the items at some positions, in the memory of buffer.
+func pickInto(buffer *[]int32, items, positions []int32) []int32 {
+	out := vec.Resize(*buffer, len(positions))
+	for i, at := range positions {
+		out[i] = items[at]
+	}
+	*buffer = out
+	return out
+}
+
+func signed(words []uint64) []int64 { return vec.BytesAs[int64](columnar.Bytes(words)) }
+
+// listed counts the words in all lists.
+func (s *distinctCount) listed() int {
+	if s.pairs == nil {
+		return s.lists.words
+	}
+	return s.lists.words + 2*s.pairs.low.words
+}
+
+// addWords lists the values of some rows, or their numbers.
+func (s *distinctCount) addWords(b *columnar.Batch, rows, ids []int32) error {
 	if len(rows) == 0 {
 		return nil
 	}
@@ -67,10 +129,53 @@ func (s *distinctCount) Update(b *columnar.Batch, ids []int32) error {
 			s.words[i] = int64(number)
 		}
 	}
-	if err := s.lists.add(ids, s.words); err != nil || s.lists.words < max(s.limit, threshold.DistinctWords.Int(), 8*len(s.lists.tails)) {
-		return err
+	return s.lists.add(ids, s.words)
+}
+
+// pairsBudget is the least memory limit for pairs. If the groups share their values, pairs take twice the memory of numbers.
+const pairsBudget = 256 << 20
+
+// suitsPairs reports whether most rows so far have brought a new value, and no group has half of them. The hash table is
+// faster for values that repeat, and for one large group.
+func (s *distinctCount) suitsPairs() bool {
+	repeats := s.limit > 0 || s.lists.words > 2*s.numbers.Len()
+	if repeats || !hashing.HasShortValues(s.numbers.Keys().Cols[0].Type()) || mem.Limit(mem.BudgetOf(s.lists.acct)) < pairsBudget {
+		return false
 	}
-	return s.compact()
+	for g := range s.lists.tails {
+		if 2*s.lists.len(g) > s.lists.words {
+			return false
+		}
+	}
+	return true
+}
+
+// beginPairs replaces the numbers of the short values by pairs.
+func (s *distinctCount) beginPairs() error {
+	old := s.lists
+	defer old.free()
+	s.lists, s.pairs = valueLists{acct: old.acct}, newPairLists(old.acct)
+	err := s.Reserve(len(old.tails))
+	for g := 0; err == nil && g < len(old.tails); g++ {
+		var failed error
+		err = old.each(g, func(numbers []int64) {
+			for i := 0; failed == nil && i < len(numbers); i++ {
+				failed = s.relist(g, numbers[i:i+1])
+			}
+		})
+		err = cmp.Or(err, failed)
+	}
+	return err
+}
+
+// relist adds a value, given by its number, to one of a group's lists.
+func (s *distinctCount) relist(group int, number []int64) error {
+	s.rows = append(s.rows[:0], int32(number[0]))
+	s.numbers.Keys().Cols[0].Gather(s.rows, &s.value)
+	if s.short.Load(&s.value, vec.Rows(nil, 1)); len(s.short.Long) > 0 {
+		return s.lists.addAll(group, number)
+	}
+	return s.pairs.addAll(group, signed(s.short.Low), signed(s.short.High))
 }
 
 // compact removes the duplicates, so that the lists stay within a multiple of the distinct values.
@@ -80,175 +185,44 @@ func (s *distinctCount) compact() error {
 	for g := 0; err == nil && g < len(old.tails); g++ {
 		err = s.unique.each(&old, g, func(words []int64) error { return kept.addAll(g, words) })
 	}
+	s.lists = kept
+	if old.free(); err == nil && s.pairs != nil {
+		err = s.compactPairs()
+	}
 	// While memory is plentiful, the next pass may come much later.
 	spare := min(int64(threshold.SpareDistinctWords.Int()), mem.Limit(mem.BudgetOf(old.acct))>>10)
-	s.lists, s.limit = kept, max(min(4*kept.words, kept.words+1<<28), min(64*kept.words, int(spare)))
-	old.free()
+	words := s.listed()
+	s.limit = max(min(4*words, words+1<<28), min(64*words, int(spare)))
+	return err
+}
+
+func (s *distinctCount) compactPairs() error {
+	old := s.pairs
+	defer old.free()
+	s.pairs = newPairLists(s.lists.acct)
+	err := s.pairs.reserve(len(s.lists.tails))
+	for g := 0; err == nil && g < len(s.lists.tails); g++ {
+		var low, high []int64
+		if low, high, err = s.uniquePairs.distinct(old, g); err == nil {
+			err = s.pairs.addAll(g, low, high)
+		}
+	}
 	return err
 }
 
 func (s *distinctCount) EmitResult(lo, hi int, out *columnar.Vector) error {
 	counts := columnar.Values[int64](vec.FixedOutput(out, hi-lo))
 	for i := range counts {
-		counts[i] = 0
+		if counts[i] = 0; s.pairs != nil {
+			distinct, _, err := s.uniquePairs.distinct(s.pairs, lo+i)
+			if err != nil {
+				return err
+			}
+			counts[i] = int64(len(distinct))
+		}
 		if err := s.unique.each(&s.lists, lo+i, func(words []int64) error { counts[i] += int64(len(words)); return nil }); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-const (
-	// comparedWords is the longest list that is deduplicated by pairwise comparison.
-	comparedWords = 8
-	// bitmapSpan is the range per word up to which a list gets a bitmap.
-	bitmapSpan = 256
-	// maxPieceBits bounds the pieces into which a long list is divided.
-	maxPieceBits = 10
-)
-
-// deduplicator finds the distinct words of a list.
-type deduplicator struct {
-	acct             *mem.Account
-	words, rest, out []int64
-	seen             []uint64
-	table            []int32
-	unchecked        int // words since the last check for cancellation
-}
-
-func (d *deduplicator) free() {
-	mem.Free(d.acct, d.words)
-	mem.Free(d.acct, d.rest)
-	mem.Free(d.acct, d.out)
-	mem.Free(d.acct, d.seen)
-	mem.Free(d.acct, d.table)
-	*d = deduplicator{acct: d.acct}
-}
-
-// each passes the distinct words of a group to f, some at a time.
-func (d *deduplicator) each(lists *valueLists, group int, f func([]int64) error) error {
-	n := lists.len(group)
-	if d.unchecked += 1 + n; d.unchecked*8 > mem.ChunkBytes {
-		if d.unchecked = 0; mem.Interrupted(d.acct) != nil {
-			return mem.Interrupted(d.acct)
-		}
-	}
-	if n > comparedWords {
-		least, span, err := lists.bounds(group)
-		switch {
-		case err != nil:
-			return err
-		case span/bitmapSpan < uint64(n) && span/64 < uint64(max(n, mem.ChunkBytes/8)):
-			return d.byBitmap(lists, group, least, span, f)
-		case n > 2*threshold.DistinctPieceWords.Int():
-			return d.byPieces(lists, group, f)
-		}
-	}
-	if err := lists.gather(group, &d.words); err != nil {
-		return err
-	}
-	return d.byHash(d.words, f)
-}
-
-func (d *deduplicator) byBitmap(lists *valueLists, group int, least int64, span uint64, f func([]int64) error) error {
-	failed := cmp.Or(resize(d.acct, &d.seen, int(span/64)+1), resize(d.acct, &d.out, min(lists.len(group), threshold.ListChunkWords.Int())))
-	if failed != nil {
-		return failed
-	}
-	clear(d.seen)
-	err := lists.each(group, func(words []int64) {
-		if failed == nil {
-			failed = f(d.out[:markWords(d.out, words, d.seen, least)])
-		}
-	})
-	return cmp.Or(err, failed)
-}
-
-// markWords sets the bits of words, and copies those to out whose bits were not set. It returns their number.
-func markWords(out, words []int64, seen []uint64, least int64) (n int) {
-	for _, word := range words {
-		at := uint64(word - least)
-		old := seen[at/64]
-		seen[at/64], out[n] = old|1<<(at%64), word
-		n += int(^old >> (at % 64) & 1)
-	}
-	return n
-}
-
-// byPieces divides a long list by hash, so that each piece fits the cache.
-func (d *deduplicator) byPieces(lists *valueLists, group int, f func([]int64) error) error {
-	n := lists.len(group)
-	pieceBits := min(bits.Len(uint(n/threshold.DistinctPieceWords.Int())), maxPieceBits)
-	factor, shift, next := rand.Uint64()|1, (64-pieceBits)&63, make([]int32, 1<<pieceBits)
-	err := cmp.Or(resize(d.acct, &d.words, n), lists.each(group, func(words []int64) {
-		next, factor, shift := next, factor, shift&63
-		for _, word := range words {
-			next[uint64(word)*factor>>shift]++
-		}
-	}))
-	if err != nil {
-		return err
-	}
-	startOffsets(next)
-	err = lists.each(group, func(words []int64) {
-		next, factor, shift, out := next, factor, shift&63, d.words
-		for _, word := range words {
-			at := &next[uint64(word)*factor>>shift]
-			out[*at] = word
-			*at++
-		}
-	})
-	for piece, start := 0, int32(0); err == nil && piece < len(next); piece++ {
-		err, start = cmp.Or(d.byHash(d.words[start:next[piece]], f), mem.Interrupted(d.acct)), next[piece]
-	}
-	return err
-}
-
-// startOffsets replaces each count by the sum of those before it.
-func startOffsets(counts []int32) {
-	var sum int32
-	for i, count := range counts {
-		counts[i], sum = sum, sum+count
-	}
-}
-
-// byHash deduplicates words in rounds, and overwrites them. Each round keeps one word per slot of a hash table. Words
-// that differ from their slot's word go to the next round.
-func (d *deduplicator) byHash(words []int64, f func([]int64) error) error {
-	if len(words) > comparedWords {
-		slots := 2 << bits.Len(uint(len(words)))
-		if err := cmp.Or(resize(d.acct, &d.table, slots), resize(d.acct, &d.rest, len(words)), resize(d.acct, &d.out, len(words))); err != nil {
-			return err
-		}
-	}
-	for rest := d.rest; len(words) > comparedWords; {
-		won, left := dedupRound(d.out, rest, words, d.table[:2<<bits.Len(uint(len(words)))])
-		if err := f(d.out[:won]); err != nil {
-			return err
-		}
-		words, rest = rest[:left], words
-	}
-	n := 0
-	for _, word := range words {
-		if !slices.Contains(words[:n], word) {
-			words[n] = word
-			n++
-		}
-	}
-	return f(words[:n])
-}
-
-// dedupRound is one round of byHash. The table need not be cleared, and no branch depends on a word.
-func dedupRound(winners, rest, words []int64, table []int32) (won, left int) {
-	factor, shift := rand.Uint64()|1, (64-bits.TrailingZeros(uint(len(table))))&63
-	for i, word := range words {
-		table[uint64(word)*factor>>shift] = int32(i)
-	}
-	winners, rest = winners[:len(words)], rest[:len(words)]
-	for i, word := range words {
-		winner := int(table[uint64(word)*factor>>shift])
-		winners[won], rest[left] = word, word
-		won, left = won+kernel.BoolToInt(winner == i), left+kernel.BoolToInt(words[winner] != word)
-	}
-	return won, left
 }
