@@ -31,14 +31,12 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	if p.selectsQuantiles(n, s) {
 		return p.planQuantiles(n, s, schema, est), nil
 	}
-	origin := append([]int(nil), n.GroupBy...)
-	for range n.Calls {
-		origin = append(origin, -1)
-	}
+	origin := groupOrigin(n)
 	complete := slices.ContainsFunc(n.Calls, func(c logical.AggCall) bool { return !c.Decomposable() })
 	if complete || !n.Partial && !p.on(rules.PartialAggregation) {
+		n = dropUnreadColumns(n, s)
 		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
-		return p.gathered(s, n.GroupBy, []physical.Operator{op}, schema, est, origin), nil
+		return p.gathered(s, n.GroupBy, []physical.Operator{op}, schema, est, groupOrigin(n)), nil
 	}
 	groups := ordinals(len(n.GroupBy))
 	partial := &physical.PartialAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: logical.PartialSchema(s.schema, n.GroupBy, n.Calls)}
@@ -67,8 +65,9 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	}
 	by := p.repartitionKeys(s, n.GroupBy)
 	if dense := p.indexByKey(partial, s); many && !dense && s.est.LowReduction(n.GroupBy, len(s.producers)) {
+		n = dropUnreadColumns(n, s)
 		op := &physical.CompleteAggregate{GroupBy: n.GroupBy, Calls: n.Calls, Schema: schema}
-		return p.scans.repartitioned(s, pick(n.GroupBy, by), 0).inPlace([]physical.Operator{op}, schema, est, origin), nil
+		return p.scans.repartitioned(s, pick(n.GroupBy, by), 0).inPlace([]physical.Operator{op}, schema, est, groupOrigin(n)), nil
 	}
 	s.push(partial)
 	for _, b := range s.producers {
@@ -92,6 +91,35 @@ func (p *distributor) planAggregate(n *logical.Aggregate) (*stage, error) {
 	s = s.moved(schema, est, b)
 	s.fewGroups = true
 	return s, nil
+}
+
+// groupOrigin returns the input column that each output of an aggregate copies, or -1.
+func groupOrigin(n *logical.Aggregate) []int {
+	return slices.Concat(n.GroupBy, slices.Repeat([]int{-1}, len(n.Calls)))
+}
+
+// dropUnreadColumns keeps the columns that only a filter or a join has needed out of the exchange below an aggregate. It
+// returns the keys and the calls over the remaining columns.
+func dropUnreadColumns(n *logical.Aggregate, s *stage) *logical.Aggregate {
+	read := slices.Clone(n.GroupBy)
+	for i := range n.Calls {
+		read = append(read, logical.CallColumns(&n.Calls[i])...)
+	}
+	if len(read) == 0 || len(s.producers) < 2 || s.ordered() {
+		return n
+	}
+	slices.Sort(read)
+	read = slices.Compact(read)
+	mapping := make([]int, s.schema.NumFields())
+	for to, from := range read {
+		mapping[from] = to
+	}
+	s.onlyColumns(read)
+	out := &logical.Aggregate{GroupBy: logical.RemapColumns(n.GroupBy, mapping)}
+	for _, c := range n.Calls {
+		out.Calls = append(out.Calls, logical.RemapCall(c, mapping))
+	}
+	return out
 }
 
 // aggregateBelow returns the aggregate that n is or projects, or nil.

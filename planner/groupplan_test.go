@@ -53,3 +53,24 @@ func TestLargeStatesOfManyGroupsAreSkipped(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAggregateReceivesOnlyItsColumns(t *testing.T) {
+	w := plantest.NewCatalog(t, plantest.Table{
+		Name: "t", Columns: []string{"id bigint", "k bigint", "other bigint", "v bigint"}, Hash: []string{"id"}, Tablets: plantest.IDs(1, 2, 3), Rows: 1e6, Bytes: 32e6,
+	})
+	count := AggCall{Func: Count, Arg: 3, Distinct: true, DataType: catalog.BigInt, Name: "n"}
+	root := &Aggregate{Input: w.Scan("t"), GroupBy: []int{1}, Calls: []AggCall{count}}
+	plan, err := Distribute(Description{Root: root, Options: DefaultOptions(), Cluster: evenCluster(w, 3)}, w, w)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := Explain(plan)
+	if !strings.Contains(text, "[count(distinct v)] by k") {
+		t.Errorf("the aggregate has other columns:\n%s", text)
+	}
+	for _, e := range plan.Exchanges {
+		if e.Schema.NumFields() != 2 {
+			t.Fatalf("an exchange carries %s:\n%s", e.Schema, text)
+		}
+	}
+}

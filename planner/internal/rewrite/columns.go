@@ -185,13 +185,13 @@ func pruneAggregate(n *logical.Aggregate, need []bool) (logical.Node, []int) {
 			continue
 		}
 		calls = append(calls, c)
-		for _, column := range callColumns(&c) {
+		for _, column := range logical.CallColumns(&c) {
 			below[column] = true
 		}
 	}
 	in, moved := prune(n.Input, below)
 	for i := range calls {
-		calls[i] = remapCall(calls[i], moved)
+		calls[i] = logical.RemapCall(calls[i], moved)
 	}
 	groups := make([]int, len(n.GroupBy))
 	for i, g := range n.GroupBy {
@@ -319,27 +319,4 @@ func pruneWindow(n *logical.Window, need []bool) (logical.Node, []int) {
 		}
 	}
 	return out, mapping
-}
-
-// callColumns are the input columns that a call reads, with repetitions.
-func callColumns(c *logical.AggCall) []int {
-	var out []int
-	if c.Arg >= 0 {
-		out = append(out, c.Arg)
-	}
-	out = append(out, c.Args...)
-	for _, k := range c.OrderBy {
-		out = append(out, k.Column)
-	}
-	return out
-}
-
-// remapCall is the call over moved columns.
-func remapCall(c logical.AggCall, mapping []int) logical.AggCall {
-	if c.Arg >= 0 {
-		c.Arg = mapping[c.Arg]
-	}
-	c.Args = logical.RemapColumns(c.Args, mapping)
-	c.OrderBy = logical.RemapKeys(c.OrderBy, mapping)
-	return c
 }

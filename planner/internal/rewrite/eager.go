@@ -206,12 +206,12 @@ func splitAtJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join
 		}
 		var sources []int
 		var choice *logical.Case
-		if columns := callColumns(&call); !slices.ContainsFunc(columns, func(c int) bool { return !s.computes(inputs[c]) }) {
+		if columns := logical.CallColumns(&call); !slices.ContainsFunc(columns, func(c int) bool { return !s.computes(inputs[c]) }) {
 			moved := make([]int, len(inputs))
 			for _, c := range columns {
 				moved[c] = argument(inputs[c], above[c].Name)
 			}
-			sources, calls = []int{len(calls)}, append(calls, remapCall(call, moved))
+			sources, calls = []int{len(calls)}, append(calls, logical.RemapCall(call, moved))
 		} else if choice = s.choice(inputs[call.Arg]); choice != nil && len(columns) == 1 {
 			for _, w := range choice.Whens {
 				logical.MarkColumns(w.Cond, needed)
@@ -251,7 +251,7 @@ func splitAtJoin(a *logical.Aggregate, inputs []logical.Expr, join *logical.Join
 	}
 	below := &logical.Aggregate{Input: logical.NewProject(join.Inputs()[side], exprs, append(names, argNames...)), GroupBy: sequence(0, len(s.keys))}
 	for _, call := range calls {
-		below.Calls = append(below.Calls, remapCall(call, sequence(len(s.keys), len(args))))
+		below.Calls = append(below.Calls, logical.RemapCall(call, sequence(len(s.keys), len(args))))
 	}
 	if s.lower, s.merges = below.InPhases(); s.lower == nil {
 		return nil
@@ -287,7 +287,7 @@ func (s *joinSplit) finish(lower logical.Node) *logical.Aggregate {
 	}
 	// state returns the nth state column of a merge.
 	state := func(merge, nth int) *logical.Column {
-		return logical.ColumnAt(joined, s.low+callColumns(&s.merges[merge])[nth])
+		return logical.ColumnAt(joined, s.low+logical.CallColumns(&s.merges[merge])[nth])
 	}
 	moved := make([]int, logical.OutputWidth(lower))
 	for c := len(s.keys); c < len(moved); c++ {
@@ -298,10 +298,10 @@ func (s *joinSplit) finish(lower logical.Node) *logical.Aggregate {
 		case sources == nil:
 			call.Arg = add(logical.Remap(s.inputs[call.Arg], position), above[call.Arg].Name)
 		case choice == nil:
-			call = remapCall(s.merges[sources[0]], moved)
+			call = logical.RemapCall(s.merges[sources[0]], moved)
 		default: // the CASE now chooses among states
 			first, chosen := slices.Max(sources), make([]int, len(moved))
-			for nth, c := range callColumns(&s.merges[first]) {
+			for nth, c := range logical.CallColumns(&s.merges[first]) {
 				null := &logical.Literal{DataType: state(first, nth).DataType}
 				states := &logical.Case{DataType: null.DataType}
 				for r, source := range sources {
@@ -314,7 +314,7 @@ func (s *joinSplit) finish(lower logical.Node) *logical.Aggregate {
 				}
 				chosen[c] = add(states, above[call.Arg].Name)
 			}
-			call = remapCall(s.merges[first], chosen)
+			call = logical.RemapCall(s.merges[first], chosen)
 		}
 		upper.Calls = append(upper.Calls, call)
 	}

@@ -216,7 +216,7 @@ func passedUnread(n logical.Node, column int) (input, below int, ok bool) {
 			break
 		}
 		call := &n.Calls[column-len(n.GroupBy)]
-		return 0, call.Arg, call.Func == logical.AnyValue && len(callColumns(call)) == 1
+		return 0, call.Arg, call.Func == logical.AnyValue && len(logical.CallColumns(call)) == 1
 	case *logical.Join:
 		width := logical.OutputWidth(n.Left)
 		if reads(n.Residual, column) {

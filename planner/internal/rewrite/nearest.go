@@ -44,7 +44,7 @@ func withNearestJoins(n logical.Node, read []bool) logical.Node {
 		below = make([]bool, logical.OutputWidth(n.Input))
 		columns := slices.Clone(n.GroupBy)
 		for i := range n.Calls {
-			columns = append(columns, callColumns(&n.Calls[i])...)
+			columns = append(columns, logical.CallColumns(&n.Calls[i])...)
 		}
 		for _, c := range columns {
 			below[c] = true

@@ -234,10 +234,10 @@ func groupCoded(a *logical.Aggregate, in coded) (_ coded, ok bool) {
 		}
 	}
 	for i, call := range a.Calls {
-		if slices.ContainsFunc(callColumns(&call), func(c int) bool { return in.columns[c].dict != nil }) {
+		if slices.ContainsFunc(logical.CallColumns(&call), func(c int) bool { return in.columns[c].dict != nil }) {
 			return coded{}, false
 		}
-		grouped.Calls = append(grouped.Calls, remapCall(call, in.positions()))
+		grouped.Calls = append(grouped.Calls, logical.RemapCall(call, in.positions()))
 		out.columns = append(out.columns, codedColumn{surrogate: surrogate{at: len(grouped.GroupBy) + i}})
 	}
 	return out, true
@@ -295,7 +295,7 @@ func (s *textSource) worthwhile(e *estimates, rows uint64) bool {
 // textSources groups the text keys of an aggregate by the joined tables that they come from.
 func textSources(a *logical.Aggregate, fields []arrow.Field) (sources []*textSource) {
 	for i, key := range a.GroupBy {
-		isArgument := func(c logical.AggCall) bool { return slices.Contains(callColumns(&c), key) }
+		isArgument := func(c logical.AggCall) bool { return slices.Contains(logical.CallColumns(&c), key) }
 		if fields[key].Type.ID() != arrow.STRING || slices.Contains(a.GroupBy[:i], key) || slices.ContainsFunc(a.Calls, isArgument) {
 			continue
 		}

@@ -112,14 +112,14 @@ func (m *mergedTotals) merge(id logical.CommonID) {
 		_, exprs := underProjection(a.Input)
 		m.first = append(m.first, len(merged.Calls))
 		for _, c := range a.Calls {
-			merged.Calls = append(merged.Calls, remapCall(c, sequence(len(all), len(exprs))))
+			merged.Calls = append(merged.Calls, logical.RemapCall(c, sequence(len(all), len(exprs))))
 		}
 		all = append(all, exprs...)
 	}
 	var at []int
 	merged.Input, at = extended(m.input, "value", all)
 	for i, c := range merged.Calls {
-		merged.Calls[i] = remapCall(c, at)
+		merged.Calls[i] = logical.RemapCall(c, at)
 	}
 	m.common = &logical.Common{ID: id, Input: merged}
 }
