@@ -128,7 +128,13 @@ func TestAShortLogIsNoticedWithoutGenerations(t *testing.T) {
 	if err := errors.Join(err, generation.In(c.config(3).DataDir).Write(generations)); err != nil {
 		t.Fatal(err)
 	}
-	c.start(3)
+	node, err := StartNode(consensustest.Context(t), c.config(3))
+	if errors.Is(err, ErrRolledBack) { // The leader's heartbeat has arrived during the start.
+		return
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	c.nodes[3] = node
 	for ctx := consensustest.Context(t); !errors.Is(c.nodes[3].Refusal(), ErrRolledBack); {
 		if leader == 3 || c.nodes[1].meta.sm.group().leader.Load().Term != term {
 			t.Skip("an election came between, whose winner does not know of the lost entries")
