@@ -6,7 +6,7 @@ import "unsafe"
 // in this file load the elements ahead of such a loop. They do nothing for a small array.
 
 // cachedBytes is the size up to which an array is assumed to be in the cache.
-const cachedBytes = 512 << 10
+const cachedBytes = 256 << 10
 
 // Prefetch loads the start of values[i] for each i in positions.
 func Prefetch[T any](values []T, positions []int32) {

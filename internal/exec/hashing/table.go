@@ -2,6 +2,7 @@ package hashing
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
 
 	"skein/internal/base/simd"
@@ -334,13 +335,34 @@ func (t *bytesTable) search(k *KeyEncoder, ids []int32) []int32 {
 	simd.ProbeTags(ids, asWords(t.slots), k.hashes)
 	reopenNulls(ids, k.nulls)
 	k.open = foundRows(k.open, ids)
-	for _, i := range k.open {
-		if !bytes.Equal(t.key(ids[i]), k.data[k.starts[i]:k.ends[i]]) {
+	for open := k.open; len(open) > 0; open = open[1:] {
+		if open = open[t.sameShortKeys(k, open, ids):]; len(open) == 0 {
+			break
+		}
+		if i := open[0]; !bytes.Equal(t.key(ids[i]), k.data[k.starts[i]:k.ends[i]]) {
 			ids[i] = -1
 		}
 	}
 	k.open = openRows(k.open, ids, asWords(t.slots), k.hashes, simd.TagBucket)
 	return k.open
+}
+
+// sameShortKeys counts the first rows whose keys are short, and equal to those of their ids. No branch depends on a short
+// key's length, so the cache misses of several rows overlap.
+func (t *bytesTable) sameShortKeys(k *KeyEncoder, rows, ids []int32) int {
+	for j, i := range rows {
+		stored, key := t.key(ids[i]), k.data[k.starts[i]:]
+		n := int(k.ends[i] - k.starts[i])
+		if n != len(stored) || n >= 16 || min(cap(stored), len(key)) < 16 {
+			return j
+		}
+		low := binary.LittleEndian.Uint64(stored[:8]) ^ binary.LittleEndian.Uint64(key[:8])
+		high := binary.LittleEndian.Uint64(stored[8:16]) ^ binary.LittleEndian.Uint64(key[8:16])
+		if low&prefixMasks[n][0]|high&prefixMasks[n][1] != 0 {
+			return j
+		}
+	}
+	return len(rows)
 }
 
 // slotOf is like wideTable.slotOf.

@@ -112,7 +112,9 @@ func Extend[T any](acct *Account, s *[]T, n int) error {
 	if err != nil {
 		return err
 	}
+	if cap(*s) > 0 { // Grow has cleared a slice's first memory.
+		clear(grown[old:n])
+	}
 	*s = grown[:n]
-	clear((*s)[old:])
 	return nil
 }

@@ -108,7 +108,8 @@ type keySet struct {
 // The bits per key that an exact set may have.
 const (
 	filterExactFactor  = 64
-	filterCachedFactor = 512 // while it fits the processor's cache
+	filterSparseFactor = 512  // if it is filled in order
+	filterCachedFactor = 2048 // while it fits the processor's cache
 )
 
 // newKeySet makes a set of the non-null values of a stored column, or nil when
@@ -221,7 +222,7 @@ func exactSpan(n uint64) uint64 {
 
 // sparseSpan is exactSpan for keys that fill a bitmap in order, or in a few stretches.
 func sparseSpan(n uint64) uint64 {
-	return max(exactSpan(n), min(n*filterCachedFactor, uint64(threshold.LargestFilterSpan.Int())))
+	return max(exactSpan(n), min(n*filterSparseFactor, uint64(threshold.LargestFilterSpan.Int())))
 }
 
 // newExactSet makes an empty set for the keys from low to high, nil if there is no

@@ -3,6 +3,7 @@ package rowstore
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -167,16 +168,24 @@ var leadingBytes = func() (masks [17][2]uint64) {
 	return masks
 }()
 
-// prefetchText reads both ends of stored strings, in a loop whose cache misses overlap.
-// The result only keeps the compiler from removing it.
-//
-//go:noinline
-func (c *Column) prefetchText(rows []int32) (sum byte) {
-	if last := int64(len(c.data) - 1); last > int64(threshold.CachedTextBytes.Int()) {
-		simd.Prefetch(c.ends, rows)
-		for _, row := range rows {
-			sum += c.data[min(c.startOf(int(row)), last)] + c.data[min(c.ends[row], last)]
-		}
+// prefetchText loads the first and the last bytes of stored strings into the cache.
+func (c *Column) prefetchText(rows []int32) {
+	const line = 64
+	lines := len(c.data) / line
+	if len(c.data) <= threshold.CachedTextBytes.Int() || lines == 0 || lines > math.MaxInt32 {
+		return
 	}
-	return sum
+	simd.Prefetch(c.ends, rows)
+	var places [512]int32
+	data, last := vec.BytesAs[[line]byte](c.data[:lines*line]), int64(lines-1)
+	for piece := range slices.Chunk(rows, len(places)/2) {
+		n := 0
+		for _, row := range piece {
+			start := c.startOf(int(row))
+			from, to := min(start/line, last), min(max(start+wordText-1, c.ends[row])/line, last)
+			places[n], places[n+1] = int32(from), int32(to)
+			n += 1 + kernel.BoolToInt(to != from)
+		}
+		simd.Prefetch(data, places[:n])
+	}
 }

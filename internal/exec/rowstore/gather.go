@@ -7,7 +7,6 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
-	"skein/internal/base/simd"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -59,15 +58,12 @@ func (c *Column) gatherValidity(rows []int32, out *columnar.Vector) {
 func (c *Column) gatherBytes(rows []int32, out *columnar.Vector) {
 	offsets, total := append(slices.Grow(out.Offsets[:0], len(rows)+1), 0)[:len(rows)+1], int64(0)
 	ends, stored := c.ends, c.data
-	simd.Prefetch(ends, rows)
+	c.prefetchText(rows)
 	for i, row := range rows {
 		total += ends[row] - c.startOf(int(row))
 		offsets[i+1] = int32(total)
 	}
 	data := slices.Grow(out.Data[:0], int(total))[:total]
-	if total > int64(len(rows))*wordText { // The loop over short values is tight enough to overlap its own misses.
-		c.prefetchText(rows)
-	}
 	for i, row := range rows {
 		at, n := int(offsets[i]), int(offsets[i+1]-offsets[i])
 		if from := int(ends[row]) - n; !copyWord(data, at, stored, from, n) {
