@@ -26,6 +26,7 @@ type fixture struct {
 	*gatewaytest.Cluster
 	t       *testing.T
 	gateway *Server
+	address string // of the gateway
 	client  *flightsql.Client
 }
 
@@ -50,6 +51,7 @@ func newFixtureOn(t *testing.T, workers *gatewaytest.Cluster, configure func(*Co
 	}
 	f.gateway = g
 	l := gatewaytest.Listen(t)
+	f.address = l.Addr().String()
 	server := grpc.NewServer(ServerOptions()...)
 	g.Register(server)
 	var wg sync.WaitGroup
