@@ -68,7 +68,8 @@ func (w *workerClocks) record(addr string, wall, sent, received time.Duration, w
 		delete(w.workers, addr)
 	}
 	maps.DeleteFunc(w.workers, func(_ string, o offset) bool { return received-o.at > sampleLife })
-	w.majority.Store(w.combine(received, workers/2+1))
+	// A concurrent call with other metadata may have added a clock since keepOnly.
+	w.majority.Store(w.combine(received, max(workers, len(w.workers))/2+1))
 }
 
 // keepOnly forgets the clocks of removed workers. With them, two majorities need not have a clock in common.

@@ -82,3 +82,13 @@ func TestRemovedWorkerIsNoPartOfAMajority(t *testing.T) {
 		t.Errorf("a majority has passed %s, want an hour", got.least)
 	}
 }
+
+func TestMajorityCountsAllKnownClocks(t *testing.T) {
+	clocks := newWorkerClocks()
+	for addr, wall := range map[string]time.Duration{"a": time.Hour, "b": time.Hour, "c": 2 * time.Hour, "d": 2 * time.Hour} {
+		clocks.record(addr, wall, 0, 0, 3)
+	}
+	if got := clocks.majority.Load(); got.least > got.most {
+		t.Errorf("one majority has passed %s, and another has not passed %s", got.least, got.most)
+	}
+}
