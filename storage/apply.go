@@ -478,6 +478,7 @@ func (a *applier) resolve(c command.Resolve) (command.Result, error) {
 		return command.Result{Outcome: command.Prepared}, nil
 	}
 	res, err := a.finish(c.Txn, abortedResult(c.Txn))
+	res.Timestamp = c.Now // The recorded outcome lacks it.
 	return duplicateResult(c, res), err
 }
 

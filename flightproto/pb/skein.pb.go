@@ -7683,13 +7683,13 @@ func (x *TransactRequest) GetSteps() []*TransactRequest {
 type TransactResponse struct {
 	state           protoimpl.MessageState   `protogen:"open.v1"`
 	Outcome         TransactResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=skein.v1.TransactResponse_Outcome" json:"outcome,omitempty"`
-	CommitTimestamp uint64                   `protobuf:"varint,2,opt,name=commit_timestamp,json=commitTimestamp,proto3" json:"commit_timestamp,omitempty"`
-	Clock           uint64                   `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`                   // at least the timestamp of every read served so far
-	Changes         *Changes                 `protobuf:"bytes,4,opt,name=changes,proto3" json:"changes,omitempty"`                // with COMMITTED
-	InDoubt         []string                 `protobuf:"bytes,5,rep,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"` // of IN_DOUBT, which has no outcome
-	Result          []byte                   `protobuf:"bytes,6,opt,name=result,proto3" json:"result,omitempty"`                  // of RELAY, which has no outcome: the tablet's encoded answer
-	Steps           []*TransactResponse      `protobuf:"bytes,7,rep,name=steps,proto3" json:"steps,omitempty"`                    // of BATCH, which has no outcome: one for each of its steps
-	Failure         []byte                   `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"`                // of such a step, in place of the other fields: a google.rpc.Status
+	CommitTimestamp uint64                   `protobuf:"varint,2,opt,name=commit_timestamp,json=commitTimestamp,proto3" json:"commit_timestamp,omitempty"` // With ABORTED, it is set only for the END or RESOLVE that has recorded the abort. This needs version 6.
+	Clock           uint64                   `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`                                            // at least the timestamp of every read served so far
+	Changes         *Changes                 `protobuf:"bytes,4,opt,name=changes,proto3" json:"changes,omitempty"`                                         // with COMMITTED
+	InDoubt         []string                 `protobuf:"bytes,5,rep,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"`                          // of IN_DOUBT, which has no outcome
+	Result          []byte                   `protobuf:"bytes,6,opt,name=result,proto3" json:"result,omitempty"`                                           // of RELAY, which has no outcome: the tablet's encoded answer
+	Steps           []*TransactResponse      `protobuf:"bytes,7,rep,name=steps,proto3" json:"steps,omitempty"`                                             // of BATCH, which has no outcome: one for each of its steps
+	Failure         []byte                   `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"`                                         // of such a step, in place of the other fields: a google.rpc.Status
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }

@@ -146,6 +146,8 @@ type Abort struct {
 // Resolve asks the primary for the outcome of a transaction and records an
 // abort if there is none yet. On a participant that is not the primary it
 // changes nothing for a prepared transaction.
+//
+// Only the Resolve that records the abort gets Now as its Result.Timestamp. It thus also serves as a test-and-set of an id.
 type Resolve struct {
 	Txn string
 	// Since and Now are as in Abort. A prepared participant needs no Since, because the

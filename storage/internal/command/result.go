@@ -45,7 +45,7 @@ func (o Outcome) String() string {
 // Result is the answer to one command, the same on every replica.
 type Result struct {
 	Outcome   Outcome
-	Timestamp uint64 // of a committed transaction
+	Timestamp uint64 // of a committed transaction; see also Resolve
 	Rows      uint64 // inserted or replaced by a committed transaction
 	// Inserted, Replaced and Ignored tell what became of the rows of a
 	// committed transaction's segments; a row is replaced when its key existed,
