@@ -183,7 +183,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	g.views = matview.New(matview.Config{Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns, DDL: tables, DML: rows})
 	g.history = queryhistory.New(queryhistory.Config{Cluster: g.cluster, Writes: g.writes, Logger: log})
 	loader := ingest.New(ingest.Config{
-		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, DML: rows, Transactions: txns, Writes: g.writes,
+		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, DML: rows, Transactions: txns,
 		RowsWritten: m.rowsWrote, AuditLogger: cfg.AuditLogger,
 	})
 	g.activity = activity.NewRecorder(time.Now())

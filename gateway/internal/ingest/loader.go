@@ -2,7 +2,6 @@ package ingest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 
@@ -35,7 +34,6 @@ type Config struct {
 	DDL          *ddl.Executor       // creates and publishes tables
 	DML          *dml.Executor       // checks rows against policies
 	Transactions *txn.Manager        // begins writes
-	Writes       *tablewrite.Client  // finds the outcome of named writes
 	RowsWritten  prometheus.Counter  // counts committed rows
 	AuditLogger  *slog.Logger        // records the tables that are created
 }
@@ -48,7 +46,6 @@ type Loader struct {
 	ddl         *ddl.Executor
 	dml         *dml.Executor
 	txns        *txn.Manager
-	writes      *tablewrite.Client
 	rowsWritten prometheus.Counter
 	audit       *slog.Logger
 	pending     *pendingTables
@@ -63,7 +60,6 @@ func New(cfg Config) *Loader {
 		ddl:         cfg.DDL,
 		dml:         cfg.DML,
 		txns:        cfg.Transactions,
-		writes:      cfg.Writes,
 		rowsWritten: cfg.RowsWritten,
 		audit:       cfg.AuditLogger,
 		pending:     newPendingTables(),
@@ -237,7 +233,7 @@ func (l *Loader) ingestRows(ctx context.Context, env txn.Env, target *ingestTarg
 			return 0, sqlstate.New(sqlstate.InvalidParameter, "an ingest that creates its table has no %s", ingestWriteID).
 				WithHint("Create the table first.")
 		}
-		done, rows, err := w.Deduplicate(ctx, target.write)
+		done, rows, err := w.Deduplicate(ctx, target.write, target.supplied)
 		if done || err != nil {
 			target.inDoubt = err != nil
 			return rows, err
@@ -249,16 +245,9 @@ func (l *Loader) ingestRows(ctx context.Context, env txn.Env, target *ingestTarg
 	} else {
 		rows, err = w.Commit(ctx)
 	}
-	if target.write != nil && errors.Is(err, tablewrite.ErrAttemptCommitted) {
-		target.inDoubt = true
-		_, rows, err = l.writes.CommittedRows(ctx, target.write, table)
+	if target.write != nil && err != nil {
+		target.inDoubt, rows, err = w.Outcome(ctx, err)
 		return rows, err
-	}
-	if target.write != nil && sqlstate.CodeOf(err) == sqlstate.SerializationFailure {
-		// An earlier sending of this attempt may have aborted its first transaction, and committed its second.
-		if done, rows, _ := l.writes.CommittedRows(ctx, target.write, table); done {
-			return rows, nil
-		}
 	}
 	if err == nil && w.OnConflict != pb.WriteHeader_ERROR {
 		rows = w.Stored()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
@@ -60,10 +61,15 @@ func (c *IdempotencyKey) transactions(table *catalog.Table, attempt int) [2]stri
 	return [2]string{hex.EncodeToString(first[:cluster.IDBytes]), hex.EncodeToString(second[:cluster.IDBytes])}
 }
 
+// home returns the position in Tablets that the name chooses.
+func (c *IdempotencyKey) home() int {
+	return int(crc32.ChecksumIEEE([]byte(c.ID)) % uint32(len(c.Tablets)))
+}
+
 // anchor returns the ordinal of the tablet of a keyless table that gets the write's first rows. It is derived from the
 // key, so all attempts share that tablet.
 func (c *IdempotencyKey) anchor(meta *metastore.MetaSnapshot, table *catalog.Table, fenced uint64) (int, bool) {
-	start := int(crc32.ChecksumIEEE([]byte(c.ID)) % uint32(len(c.Tablets)))
+	start := c.home()
 	for i := range c.Tablets {
 		now := meta.Follow(c.Tablets[(start+i)%len(c.Tablets)])
 		at := slices.IndexFunc(table.Tablets, func(t catalog.Tablet) bool { return t.Added <= fenced && slices.Contains(now, t.ID) })
@@ -74,26 +80,46 @@ func (c *IdempotencyKey) anchor(meta *metastore.MetaSnapshot, table *catalog.Tab
 	return 0, false
 }
 
-// ErrAttemptCommitted says that a client has sent a committed attempt again.
-var ErrAttemptCommitted = twophase.ErrAttemptCommitted
+// errAttemptCommitted says that a client has sent a committed attempt again.
+var errAttemptCommitted = twophase.ErrAttemptCommitted
 
 // Deduplicate makes the write idempotent under a key. Call it before the first
 // Write. If an earlier attempt has committed, it returns done and that attempt's
-// row count. Otherwise it aborts all earlier attempts.
-func (w *Writer) Deduplicate(ctx context.Context, key *IdempotencyKey) (done bool, rows int64, err error) {
-	if done, rows, err = key.resolveEarlier(ctx, w.cfg, w.table); done || err != nil {
-		return done, rows, err
+// row count. Otherwise it aborts all earlier attempts. sent has the ordinals of the columns that the client sends.
+func (w *Writer) Deduplicate(ctx context.Context, key *IdempotencyKey, sent []int) (done bool, rows int64, err error) {
+	w.txn.named, w.txn.id, w.sent = key, key.transactions(w.table, key.Attempt)[0], sent
+	if done, rows, err = key.resolveEarlier(ctx, w.cfg, w.table); err != nil {
+		return w.Outcome(ctx, err)
 	}
-	w.txn.named, w.txn.id = key, key.transactions(w.table, key.Attempt)[0]
 	w.follow(w.cluster.Current()) // if the table was altered, sending fails
-	return false, 0, nil
+	return done, rows, nil
 }
 
-// CommittedRows reports whether a failed attempt had committed when the client sent it before, and with how many rows.
-func (c *Client) CommittedRows(ctx context.Context, key *IdempotencyKey, table *catalog.Table) (done bool, rows int64, err error) {
-	next := *key
-	next.Attempt++
-	return next.resolveEarlier(ctx, &c.cfg, table)
+// Outcome returns the answer to a named write that has failed. committed says that another sending of its attempt has
+// stored the rows, even if counting them fails. The error is 40001 only if no sending can commit any more.
+func (w *Writer) Outcome(ctx context.Context, failure error) (committed bool, rows int64, err error) {
+	key := *w.txn.named
+	// Another sending may have aborted the first transaction, and committed the second.
+	for _, id := range key.transactions(w.table, key.Attempt) {
+		if sqlstate.CodeOf(failure) == sqlstate.SerializationFailure && id != w.txn.abortedID {
+			failure = w.txn.settleID(id, w.describe(), failure)
+		}
+	}
+	if !errors.Is(failure, errAttemptCommitted) {
+		return false, 0, failure
+	}
+	key.Attempt++
+	found, rows, err := key.resolveEarlier(ctx, w.cfg, w.table)
+	if err == nil && !found {
+		err = errEvicted(w.table)
+	}
+	return true, rows, err
+}
+
+func errEvicted(table *catalog.Table) error {
+	return sqlstate.New(sqlstate.ObjectNotInState,
+		"table %s has had too many writes since this one was first tried, so its outcome is not known", table.QualifiedName()).
+		WithHint("Check whether the rows are there before you repeat the write.")
 }
 
 // traceable reports whether the table's tablets still have the outcome of every attempt. That holds if tablets were
@@ -165,10 +191,11 @@ func (c *IdempotencyKey) endAttempts(ctx context.Context, cfg *Config, snap *clu
 	for attempt := range c.Attempt {
 		for _, txn := range c.transactions(table, attempt) {
 			done, rows, err = endWrite(ctx, cfg, snap, tablets, txn, since)
-			if sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome { // 40003 would invite another attempt.
-				return false, 0, sqlstate.New(sqlstate.ObjectNotInState,
-					"table %s has had too many writes since this one was first tried, so its outcome is not known", table.QualifiedName()).
-					WithHint("Check whether the rows are there before you repeat the write.")
+			switch sqlstate.CodeOf(err) {
+			case sqlstate.UnknownTxnOutcome: // 40003 would invite another attempt.
+				return false, 0, errEvicted(table)
+			case sqlstate.SerializationFailure: // as from a sealed tablet. The client would store the rows under a new write id.
+				return false, 0, twophase.UnknownOutcome("an earlier attempt", err)
 			}
 			if done || err != nil {
 				return done, rows, err

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/gatewaytest"
@@ -14,20 +13,9 @@ import (
 
 // loadNamed commits a small named write to all tablets, and waits for its aborts.
 func loadNamed(t *testing.T, f *gatewaytest.Cluster) error {
-	f.Metadata.Load().Tables[0].Tablets[0].ID = 4 // The primary must not have the id of the meta group.
-	w, err := New(*beginOn(t, f).cfg).Begin(f.Metadata.Load().Tables[0], Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := beginNamed(t, f, 0)
 	defer w.cfg.Background.Wait()
-	if _, _, err := w.Deduplicate(t.Context(), &IdempotencyKey{ID: "a", Tablets: []catalog.TabletID{2, 3, 4}}); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Write(t.Context(), idBatch(0, 100)); err != nil {
-		t.Fatal(err)
-	}
-	_, err = w.Commit(t.Context())
-	return err
+	return commitRows(t, w, 100)
 }
 
 func TestResentAttemptAbortsNoSecondary(t *testing.T) {
@@ -50,7 +38,7 @@ func TestResentAttemptAbortsNoSecondary(t *testing.T) {
 			return &pb.TransactResponse{Outcome: pb.TransactResponse_PREPARED}, nil
 		}
 		err := loadNamed(t, f)
-		if c.abort == nil && !errors.Is(err, ErrAttemptCommitted) || c.abort != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
+		if c.abort == nil && !errors.Is(err, errAttemptCommitted) || c.abort != nil && sqlstate.CodeOf(err) != sqlstate.UnknownTxnOutcome {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

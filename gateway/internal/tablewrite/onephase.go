@@ -139,6 +139,9 @@ func (p *onePhase) resolve(ctx context.Context, w *Writer, failure error) error 
 
 // acknowledge completes a write that its only tablet has committed already.
 func (w *Writer) acknowledge(ctx context.Context, part *writePart) error {
+	if c := part.result.GetChanges(); w.txn.named != nil && c.GetInserted()+c.GetReplaced()+c.GetIgnored() == 0 {
+		return errAttemptCommitted // The tablet has the outcome from a split, and another one has the counts.
+	}
 	w.committed = []*twophase.Participant{{Tablet: part.tablet, Worker: part.addr, Changes: part.result.GetChanges()}}
 	w.noteGrowth()
 	var permit cluster.Permit

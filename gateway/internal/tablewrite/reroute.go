@@ -23,7 +23,10 @@ func (w *Writer) rerouting(ctx context.Context, send func() error) error {
 				return false, a.Cause
 			}
 		}
-		err := send()
+		err := w.claim(ctx)
+		if err == nil {
+			err = send()
+		}
 		return err != nil && retry.NeedsReplan(err) && w.deleted == 0, err
 	})
 }

@@ -23,6 +23,7 @@ type transaction struct {
 	id        string
 	named     *IdempotencyKey     // nil unless the client may repeat the write
 	abortedID string              // the id of a named write that is known to have aborted
+	claimedID string              // the id that no other sending of a named write can use
 	heartbeat *twophase.Heartbeat // while something is staged
 	renewed   time.Time           // when renew last ran
 }
@@ -48,25 +49,42 @@ func (t *transaction) abortParts(parts []*writePart) {
 // secondary would then lose its rows.
 func (t *transaction) mayHaveCommitted() bool { return t.named != nil && t.abortedID != t.id }
 
-// settle finds the outcome of a named write that has failed, and returns the error to report. It asks all tablets, because
-// the same attempt may have committed with other participants before.
+// settle finds the outcome of a named write that has failed, and returns the error to report.
 func (t *transaction) settle(what string, failure error) error {
-	snap := t.cfg.Cluster.Current()
-	var all []twophase.Staged
-	for i := range t.layout.table.Tablets {
-		for _, id := range snap.Meta.Follow(t.layout.table.Tablets[i].ID) {
-			all = append(all, twophase.Staged{Txn: t.id, Tablet: id})
-		}
-	}
-	switch outcomes := t.cfg.Commits.End(snap, slices.Compact(all)); {
+	return t.settleID(t.id, what, failure)
+}
+
+// settleID is settle for either id of the attempt.
+func (t *transaction) settleID(id, what string, failure error) error {
+	switch outcomes := t.endEverywhere(id); {
 	case slices.Contains(outcomes, pb.TransactResponse_COMMITTED):
-		return ErrAttemptCommitted
+		return errAttemptCommitted
 	case !slices.Contains(outcomes, pb.TransactResponse_OUTCOME_UNSPECIFIED):
-		t.abortedID = t.id
+		t.abortedID = id
 	case sqlstate.CodeOf(failure) == sqlstate.SerializationFailure: // The client would store the rows under a new write id.
 		return twophase.UnknownOutcome(what, failure)
 	}
 	return failure
+}
+
+// endEverywhere ends a transaction on all tablets, because another sending may have other participants. It starts over if a
+// tablet is split meanwhile, because that step reaches only the first successor.
+func (t *transaction) endEverywhere(id string) (outcomes []pb.TransactResponse_Outcome) {
+	var asked []twophase.Staged
+	for !slices.Contains(outcomes, pb.TransactResponse_COMMITTED) {
+		snap := t.cfg.Cluster.Current()
+		var all []twophase.Staged
+		for i := range t.layout.table.Tablets {
+			for _, tablet := range snap.Meta.Follow(t.layout.table.Tablets[i].ID) {
+				all = append(all, twophase.Staged{Txn: id, Tablet: tablet})
+			}
+		}
+		if all = slices.Compact(all); slices.Equal(all, asked) {
+			break
+		}
+		asked, outcomes = all, t.cfg.Commits.End(snap, all)
+	}
+	return outcomes
 }
 
 func (t *transaction) staged(parts []*writePart) []twophase.Staged {
@@ -85,7 +103,7 @@ func (t *transaction) begin(ctx context.Context, parts []*writePart) error {
 	}
 	return t.cfg.Commits.Steps(ctx, t.layout.snap, steps, func(i int, r twophase.Reply) error {
 		if t.named != nil && r.Response.GetOutcome() == pb.TransactResponse_COMMITTED {
-			return ErrAttemptCommitted
+			return errAttemptCommitted
 		}
 		if r.Err == nil {
 			parts[i].begun = true

@@ -35,6 +35,7 @@ type Writer struct {
 	schema *arrow.Schema   // see Schema; nil until it is needed
 	rules  *rowrules.Rules // compiled by the first Write
 	draft  []byte          // the table's definition, if the workers do not have it
+	sent   []int           // the columns that the client of a named write sends
 	rows   int64
 
 	makeSchema sync.Once
@@ -66,6 +67,7 @@ type Writer struct {
 	heldRows  int
 	heldBytes int     // of variable-length values
 	uploads   uploads // of rows
+	streamed  bool    // set before the first batch is streamed, and kept by a restart
 
 	run      keylessRun
 	replay   replayBuffer
