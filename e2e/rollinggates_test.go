@@ -60,7 +60,22 @@ func (g gateChecks) whileMixed() {
 	g.consistencyWhileMixed()
 	g.readLargeCSV(false)
 	g.rankManyRows(false)
+	g.sendGeneratedKeys(1)
 	g.loadUniqueValues()
+}
+
+// sendGeneratedKeys sends one attempt of a named write so many times. It claims its id only after the finalization.
+func (g gateChecks) sendGeneratedKeys(times int) {
+	c := g.client()
+	harness.MustExec(g.T, c, "CREATE TABLE claimed (id bigserial PRIMARY KEY, v bigint) WITH (tablets = 3)")
+	w := newResentWrite(g.T, c, "claimed", "a", 1)
+	for range times {
+		if err := w.send(c); err != nil {
+			g.T.Fatal(err)
+		}
+	}
+	w.expectStored(c, "after the last sending", 1)
+	harness.MustExec(g.T, c, "DROP TABLE claimed")
 }
 
 // rankManyRows checks a large window and a large quantile, which use sampled ranges only after the finalization.
@@ -113,6 +128,7 @@ func (g gateChecks) afterFinalization() {
 	g.expectAllDigits()
 	g.readLargeCSV(true)
 	g.rankManyRows(true)
+	g.sendGeneratedKeys(4)
 	g.loadUniqueValues()
 }
 

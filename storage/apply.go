@@ -477,8 +477,9 @@ func (a *applier) resolve(c command.Resolve) (command.Result, error) {
 	if tx := a.st.txns[c.Txn]; tx != nil && tx.prepared && tx.primary != a.t.id {
 		return command.Result{Outcome: command.Prepared}, nil
 	}
-	res, err := a.finish(c.Txn, abortedResult(c.Txn))
-	res.Timestamp = c.Now // The recorded outcome lacks it.
+	aborted := abortedResult(c.Txn)
+	aborted.Timestamp = c.Token
+	res, err := a.finish(c.Txn, aborted)
 	return duplicateResult(c, res), err
 }
 

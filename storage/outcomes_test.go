@@ -167,3 +167,13 @@ func TestStepsAfterEviction(t *testing.T) {
 	evictAll(t, tab)
 	mustOutcome(t, tab, Committed, Commit{Txn: "slow", Segments: 1, Timestamp: 70, Since: 50}, inline("new", 61))
 }
+
+func TestTheFirstTokenStays(t *testing.T) {
+	s := openTest(t, t.TempDir())
+	tab := mustTablet(t, s, vectortest.IntsTable())
+	for _, token := range []uint64{7, 8, 0, 7} {
+		if r := mustOutcome(t, tab, Aborted, Resolve{Txn: "claim", Now: 20, Token: token}); r[0].Timestamp != 7 {
+			t.Errorf("token %d gets %d", token, r[0].Timestamp)
+		}
+	}
+}

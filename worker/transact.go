@@ -254,7 +254,7 @@ func (s *writeService) stepCommand(request *pb.TransactRequest) (storage.Command
 	case pb.TransactRequest_RESOLVE: // Sent by a prepared participant. It needs no Since, because a commit record is never evicted.
 		return storage.Resolve{Txn: txn, Now: s.node.Clock().Now()}, nil
 	case pb.TransactRequest_END:
-		return storage.Resolve{Txn: txn, Since: since, Now: s.node.Clock().Now()}, nil
+		return storage.Resolve{Txn: txn, Since: since, Now: s.node.Clock().Now(), Token: request.GetCommitTimestamp()}, nil
 	}
 	return nil, sqlstate.New(sqlstate.ProtocolViolation, "transaction %s: unknown step %d", txn, request.GetStep())
 }

@@ -7683,7 +7683,7 @@ func (x *TransactRequest) GetSteps() []*TransactRequest {
 type TransactResponse struct {
 	state           protoimpl.MessageState   `protogen:"open.v1"`
 	Outcome         TransactResponse_Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=skein.v1.TransactResponse_Outcome" json:"outcome,omitempty"`
-	CommitTimestamp uint64                   `protobuf:"varint,2,opt,name=commit_timestamp,json=commitTimestamp,proto3" json:"commit_timestamp,omitempty"` // With ABORTED, it is set only for the END or RESOLVE that has recorded the abort. This needs version 6.
+	CommitTimestamp uint64                   `protobuf:"varint,2,opt,name=commit_timestamp,json=commitTimestamp,proto3" json:"commit_timestamp,omitempty"` // With ABORTED, it is that of the END that has recorded the abort. This needs version 6.
 	Clock           uint64                   `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`                                            // at least the timestamp of every read served so far
 	Changes         *Changes                 `protobuf:"bytes,4,opt,name=changes,proto3" json:"changes,omitempty"`                                         // with COMMITTED
 	InDoubt         []string                 `protobuf:"bytes,5,rep,name=in_doubt,json=inDoubt,proto3" json:"in_doubt,omitempty"`                          // of IN_DOUBT, which has no outcome

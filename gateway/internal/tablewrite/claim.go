@@ -2,11 +2,15 @@ package tablewrite
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 
+	"skein/catalog"
+	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
 	"skein/internal/base/compat"
+	"skein/internal/exec/vec"
 	"skein/sqlstate"
 )
 
@@ -19,9 +23,32 @@ func (w *Writer) needsClaim() bool {
 	if w.txn.named == nil || w.txn.claimedID == w.txn.id || w.streaming() || !w.snap.Meta.Compatibility.Open(compat.ClaimedWrites) {
 		return false
 	}
-	generated := func(column int) bool { return !slices.Contains(w.sent, column) }
 	// The segments of streamed rows end where the workers' memory requires it.
-	return w.streamed || len(w.parts) > 1 && slices.ContainsFunc(w.table.Partitioning.Columns, generated)
+	return w.streamed || len(w.parts) > 1 && w.generatesKeys()
+}
+
+// generatesKeys reports whether the server fills in a partition column of a named write.
+func (w *Writer) generatesKeys() bool {
+	return slices.ContainsFunc(w.table.Partitioning.Columns, func(column int) bool { return !slices.Contains(w.sent, column) })
+}
+
+// claimAtFirstRow moves the claims of a stream to the tablet of its first row, if all sendings agree on that. The write then
+// needs no tablet that gets none of its rows. b is the first batch.
+func (w *Writer) claimAtFirstRow(b *columnar.Batch) error {
+	if w.txn.named == nil || w.table.Keyless() || w.generatesKeys() || len(w.parts) == 1 || b.Rows() == 0 {
+		return nil
+	}
+	ordinals, err := w.router.Route(b.Cols, b.Len, nil)
+	if err != nil {
+		return err
+	}
+	first := w.table.Tablets[ordinals[vec.RowAt(b.Sel, 0)]].ID
+	// The client's list is the same before and after a split.
+	precedes := func(id catalog.TabletID) bool { return slices.Contains(w.snap.Meta.Follow(id), first) }
+	if at := slices.IndexFunc(w.txn.named.Tablets, precedes); at >= 0 {
+		w.txn.claimAt = w.txn.named.Tablets[at]
+	}
+	return nil
 }
 
 // claim makes the write the only user of its transaction id, if it needs that. If the id is taken, claim ends that
@@ -31,6 +58,7 @@ func (w *Writer) claim(ctx context.Context) error {
 		if won, err := w.txn.claim(ctx); won || err != nil {
 			return err
 		}
+		w.txn.resent = true
 		taken := sqlstate.New(sqlstate.SerializationFailure, "this attempt of the write was sent before, and is aborted").
 			WithHint("Repeat the write under another id.")
 		if err := w.txn.settle(w.describe(), taken); w.txn.mayHaveCommitted() || !w.restart() {
@@ -41,18 +69,24 @@ func (w *Writer) claim(ctx context.Context) error {
 	return nil
 }
 
-// claim ends an empty transaction on the tablet that the write's name chooses. Only the first END of an id gets a timestamp,
-// also across splits. A claim whose reply was lost therefore counts as another sending's, which is safe.
+// maxClaimToken keeps a token in the past, because it travels as a timestamp.
+const maxClaimToken = 1 << 56
+
+// claim ends an empty transaction with a random token. Each END of an id gets the token of the first, also across splits, so
+// a claim whose reply was lost can be repeated.
 func (t *transaction) claim(ctx context.Context) (won bool, _ error) {
+	if t.token == 0 {
+		t.token = 1 + rand.Uint64N(maxClaimToken)
+	}
 	asking, cancel := context.WithTimeout(ctx, retry.DecisionTimeout)
 	defer cancel()
 	resp, _, err := t.cfg.Commits.Step(asking, t.layout.snap, &pb.TransactRequest{
-		Step: pb.TransactRequest_END, TransactionId: "claim-" + t.id, TabletId: uint64(t.named.Tablets[t.named.home()]),
+		Step: pb.TransactRequest_END, TransactionId: "claim-" + t.id, TabletId: uint64(t.claimAt), CommitTimestamp: t.token,
 	})
 	if err != nil && asking.Err() != nil && ctx.Err() == nil {
 		return false, sqlstate.New(sqlstate.ConnectionFailure, "a tablet of %s has not answered in time", t.layout.table.QualifiedName())
 	}
-	if won = resp.GetCommitTimestamp() != 0; won {
+	if won = resp.GetCommitTimestamp() == t.token; won {
 		t.claimedID = t.id
 	}
 	return won, retry.Cause(ctx, err)

@@ -88,6 +88,7 @@ var errAttemptCommitted = twophase.ErrAttemptCommitted
 // row count. Otherwise it aborts all earlier attempts. sent has the ordinals of the columns that the client sends.
 func (w *Writer) Deduplicate(ctx context.Context, key *IdempotencyKey, sent []int) (done bool, rows int64, err error) {
 	w.txn.named, w.txn.id, w.sent = key, key.transactions(w.table, key.Attempt)[0], sent
+	w.txn.claimAt = key.Tablets[key.home()]
 	if done, rows, err = key.resolveEarlier(ctx, w.cfg, w.table); err != nil {
 		return w.Outcome(ctx, err)
 	}
@@ -96,13 +97,18 @@ func (w *Writer) Deduplicate(ctx context.Context, key *IdempotencyKey, sent []in
 }
 
 // Outcome returns the answer to a named write that has failed. committed says that another sending of its attempt has
-// stored the rows, even if counting them fails. The error is 40001 only if no sending can commit any more.
+// stored the rows, even if counting them fails.
 func (w *Writer) Outcome(ctx context.Context, failure error) (committed bool, rows int64, err error) {
 	key := *w.txn.named
 	// Another sending may have aborted the first transaction, and committed the second.
 	for _, id := range key.transactions(w.table, key.Attempt) {
-		if sqlstate.CodeOf(failure) == sqlstate.SerializationFailure && id != w.txn.abortedID {
-			failure = w.txn.settleID(id, w.describe(), failure)
+		if sqlstate.CodeOf(failure) != sqlstate.SerializationFailure || id == w.txn.abortedID {
+			continue
+		}
+		// Without a sign of another sending, a silent tablet leaves the error as it is. After a merge, the client could
+		// not recover from 40003.
+		if settled := w.txn.settleID(id, w.describe(), failure); w.txn.resent || errors.Is(settled, errAttemptCommitted) {
+			failure = settled
 		}
 	}
 	if !errors.Is(failure, errAttemptCommitted) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/gatewaytest"
@@ -56,7 +57,7 @@ func obey(r *pb.TransactRequest) (*pb.TransactResponse, error) {
 	case pb.TransactRequest_COMMIT:
 		return committedRow()
 	case pb.TransactRequest_END, pb.TransactRequest_ABORT:
-		return &pb.TransactResponse{Outcome: pb.TransactResponse_ABORTED, CommitTimestamp: 1}, nil
+		return &pb.TransactResponse{Outcome: pb.TransactResponse_ABORTED, CommitTimestamp: r.GetCommitTimestamp()}, nil
 	}
 	return &pb.TransactResponse{Outcome: pb.TransactResponse_STAGED}, nil
 }
@@ -112,6 +113,7 @@ func TestOutcomeAsksForBothTransactions(t *testing.T) {
 	}{
 		"committed": {func(*pb.TransactRequest) (*pb.TransactResponse, error) { return committedRow() }, ""},
 		"aborted":   {obey, sqlstate.SerializationFailure},
+		"sent once": {func(*pb.TransactRequest) (*pb.TransactResponse, error) { return nil, errors.New("no outcome") }, sqlstate.SerializationFailure},
 		"unknown":   {func(*pb.TransactRequest) (*pb.TransactResponse, error) { return nil, errors.New("no outcome") }, sqlstate.UnknownTxnOutcome},
 	} {
 		for i := range 2 {
@@ -123,7 +125,9 @@ func TestOutcomeAsksForBothTransactions(t *testing.T) {
 				}
 				return obey(r)
 			}
-			_, rows, err := beginNamed(t, f, 0).Outcome(t.Context(), sqlstate.New(sqlstate.SerializationFailure, "aborted"))
+			w := beginNamed(t, f, 0)
+			w.txn.resent = name == "unknown"
+			_, rows, err := w.Outcome(t.Context(), sqlstate.New(sqlstate.SerializationFailure, "aborted"))
 			if c.want == "" && (err != nil || rows != 1) || c.want != "" && sqlstate.CodeOf(err) != c.want {
 				t.Errorf("transaction %d is %s: %d rows, error %v", i, name, rows, err)
 			}
@@ -171,7 +175,7 @@ func TestClaims(t *testing.T) {
 			f.Workers[0].OnUpload = func(*pb.WriteHeader, []flightproto.RoutedBatch) {}
 			f.Workers[0].OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
 				if strings.HasPrefix(r.GetTransactionId(), "claim-") && claims.Add(1) <= c.taken {
-					return &pb.TransactResponse{Outcome: pb.TransactResponse_ABORTED}, nil
+					return &pb.TransactResponse{Outcome: pb.TransactResponse_ABORTED, CommitTimestamp: r.GetCommitTimestamp() + 1}, nil
 				}
 				if r.GetStep() == pb.TransactRequest_PREPARE && (c.taken == 2 || r.GetTransactionId() != ids[c.taken]) {
 					t.Error("the write uses another sending's id")
@@ -182,5 +186,29 @@ func TestClaims(t *testing.T) {
 				t.Errorf("%d claims, error %v", claims.Load(), err)
 			}
 		})
+	}
+}
+
+func TestAStreamClaimsWhereItsRowsGo(t *testing.T) {
+	for key := range int64(8) {
+		f := newCluster(t, 1)
+		var only atomic.Uint64
+		f.Workers[0].OnUpload = func(*pb.WriteHeader, []flightproto.RoutedBatch) {}
+		f.Workers[0].OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
+			if only.CompareAndSwap(0, r.GetTabletId()); r.GetTabletId() != only.Load() {
+				t.Errorf("the rows of key %d need the tablets %d and %d", key, only.Load(), r.GetTabletId())
+			}
+			return obey(r)
+		}
+		w, b := beginNamed(t, f, 0), idBatch(0, batchsize.HeldRows)
+		for i := range b.Len {
+			columnar.Values[int64](b.Cols[0])[i] = key
+		}
+		if err := w.Write(t.Context(), b); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := w.Commit(t.Context()); err != nil || w.txn.claimedID == "" {
+			t.Errorf("claimed %q, error %v", w.txn.claimedID, err)
+		}
 	}
 }

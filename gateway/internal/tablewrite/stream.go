@@ -60,7 +60,12 @@ func (w *Writer) streaming() bool { return len(w.uploads) > 0 || w.handover.stag
 
 // stream sends one batch of a write that is too large to hold.
 func (w *Writer) stream(ctx context.Context, b *columnar.Batch) error {
-	w.streamed = true
+	if !w.streamed {
+		if err := w.claimAtFirstRow(b); err != nil {
+			return err
+		}
+		w.streamed = true
+	}
 	if err := w.renewStreamed(ctx); err != nil {
 		return err
 	}

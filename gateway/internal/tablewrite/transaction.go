@@ -24,6 +24,9 @@ type transaction struct {
 	named     *IdempotencyKey     // nil unless the client may repeat the write
 	abortedID string              // the id of a named write that is known to have aborted
 	claimedID string              // the id that no other sending of a named write can use
+	claimAt   catalog.TabletID    // records the claims
+	token     uint64              // marks the claims of this sending
+	resent    bool                // a claim has shown that there is another sending
 	heartbeat *twophase.Heartbeat // while something is staged
 	renewed   time.Time           // when renew last ran
 }

@@ -137,7 +137,7 @@ const DemotedVoters Gate = 6
 // writes that have no snapshot or commit in one phase.
 const BatchedWrites Gate = 6
 
-// ClaimedWrites gates the claims of named writes. A worker of release 0.5 does not say which END has recorded an abort.
+// ClaimedWrites gates the claims of named writes. A worker of release 0.5 cannot record the token of an END.
 const ClaimedWrites Gate = 6
 
 // MovableUploads allows pb.WriteHeader.Movable.

@@ -146,13 +146,14 @@ type Abort struct {
 // Resolve asks the primary for the outcome of a transaction and records an
 // abort if there is none yet. On a participant that is not the primary it
 // changes nothing for a prepared transaction.
-//
-// Only the Resolve that records the abort gets Now as its Result.Timestamp. It thus also serves as a test-and-set of an id.
 type Resolve struct {
 	Txn string
 	// Since and Now are as in Abort. A prepared participant needs no Since, because the
 	// primary keeps a CommitRecord for it.
 	Since, Now uint64
+	// Token becomes the Result.Timestamp of an abort that this command records. The caller thus learns whether it was the
+	// first to end an id, even if the command is repeated. A token other than 0 needs command version 10.
+	Token uint64
 }
 
 type commandKind byte
@@ -213,7 +214,7 @@ const (
 	trailerCommandVersion = 7
 	// setCommandVersion has no InlinePrepare, which is the only command of the next version.
 	setCommandVersion = 8
-	// inlineCommandVersion has no Checksum and no batches, which are all that the next version has.
+	// inlineCommandVersion has no Checksum, Resolve.Token or batches, which are all that the next version has.
 	inlineCommandVersion = 9
 	commandVersion       = 10
 	// MaxDeleteRows bounds the rows of one StageDelete or InlineDelete.
@@ -283,8 +284,9 @@ func unwrap(entry []byte) []byte {
 
 // versionOf returns the oldest version that can hold a command.
 func versionOf(c Command) byte {
+	resolve, _ := c.(Resolve)
 	switch bounded, ok := c.(interface{ ordered() bool }); {
-	case c.kind() == kindChecksum:
+	case c.kind() == kindChecksum || resolve.Token != 0:
 		return commandVersion
 	case c.kind() == kindInlinePrepare:
 		return inlineCommandVersion
@@ -371,6 +373,9 @@ func Decode(b []byte) (Command, error) {
 	} else if kind == kindChecksum && version == commandVersion {
 		r.Uint64() // the epoch
 		c = Checksum{Check: r.Uint64()}
+	} else if kind == kindResolve && version == commandVersion {
+		r.Uint64() // the epoch
+		c = Resolve{Txn: r.Text(), Token: r.Uint64()}
 	}
 	if c == nil {
 		return nil, fmt.Errorf("unknown command kind %d", body[1])
@@ -492,8 +497,14 @@ func (c Commit) append(dst []byte) []byte {
 	return c.Bounds.append(AppendRowIDs(dst, c.InlineDelete))
 }
 
-func (c Abort) append(dst []byte) []byte   { return wire.AppendString(dst, c.Txn) }
-func (c Resolve) append(dst []byte) []byte { return wire.AppendString(dst, c.Txn) }
+func (c Abort) append(dst []byte) []byte { return wire.AppendString(dst, c.Txn) }
+
+func (c Resolve) append(dst []byte) []byte {
+	if dst = wire.AppendString(dst, c.Txn); c.Token != 0 {
+		dst = binary.LittleEndian.AppendUint64(dst, c.Token)
+	}
+	return dst
+}
 
 // AppendRowIDs appends a delta-encoded list of RowIDs.
 func AppendRowIDs(dst []byte, rows []uint64) []byte {
