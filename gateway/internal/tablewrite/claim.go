@@ -33,7 +33,7 @@ func (w *Writer) generatesKeys() bool {
 }
 
 // claimAtFirstRow moves the claims of a stream to the tablet of its first row, if all sendings agree on that. The write then
-// needs no tablet that gets none of its rows. b is the first batch.
+// needs no tablet that gets none of its rows, unless a split leads to the first successor. b is the first batch.
 func (w *Writer) claimAtFirstRow(b *columnar.Batch) error {
 	if w.txn.named == nil || w.table.Keyless() || w.generatesKeys() || len(w.parts) == 1 || b.Rows() == 0 {
 		return nil

@@ -212,3 +212,25 @@ func TestAStreamClaimsWhereItsRowsGo(t *testing.T) {
 		}
 	}
 }
+
+func TestReroutingNeedsOnlyTheTabletsOfItsRows(t *testing.T) {
+	for _, ownIsSilent := range []bool{false, true} {
+		f := newCluster(t, 1)
+		first := testKey.transactions(f.Metadata.Load().Tables[0], 0)[0]
+		var own atomic.Uint64
+		f.Workers[0].OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
+			switch {
+			case r.GetTransactionId() != first:
+			case r.GetWrite() != nil:
+				own.Store(r.GetTabletId())
+				return nil, errSealed
+			case (r.GetTabletId() == own.Load()) == ownIsSilent:
+				return nil, errors.New("no outcome")
+			}
+			return obey(r)
+		}
+		if err := commitRows(t, beginNamed(t, f, 0), 1); (err != nil) != ownIsSilent {
+			t.Errorf("its own tablet is silent: %t, error: %v", ownIsSilent, err)
+		}
+	}
+}

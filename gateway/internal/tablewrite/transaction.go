@@ -11,6 +11,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/twophase"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -59,10 +60,10 @@ func (t *transaction) settle(what string, failure error) error {
 
 // settleID is settle for either id of the attempt.
 func (t *transaction) settleID(id, what string, failure error) error {
-	switch outcomes := t.endEverywhere(id); {
+	switch asked, outcomes := t.endEverywhere(id); {
 	case slices.Contains(outcomes, pb.TransactResponse_COMMITTED):
 		return errAttemptCommitted
-	case !slices.Contains(outcomes, pb.TransactResponse_OUTCOME_UNSPECIFIED):
+	case !slices.Contains(outcomes, pb.TransactResponse_OUTCOME_UNSPECIFIED) || id == t.id && t.endedOnItsParts(asked, outcomes):
 		t.abortedID = id
 	case sqlstate.CodeOf(failure) == sqlstate.SerializationFailure: // The client would store the rows under a new write id.
 		return twophase.UnknownOutcome(what, failure)
@@ -72,8 +73,7 @@ func (t *transaction) settleID(id, what string, failure error) error {
 
 // endEverywhere ends a transaction on all tablets, because another sending may have other participants. It starts over if a
 // tablet is split meanwhile, because that step reaches only the first successor.
-func (t *transaction) endEverywhere(id string) (outcomes []pb.TransactResponse_Outcome) {
-	var asked []twophase.Staged
+func (t *transaction) endEverywhere(id string) (asked []twophase.Staged, outcomes []pb.TransactResponse_Outcome) {
 	for !slices.Contains(outcomes, pb.TransactResponse_COMMITTED) {
 		snap := t.cfg.Cluster.Current()
 		var all []twophase.Staged
@@ -87,7 +87,24 @@ func (t *transaction) endEverywhere(id string) (outcomes []pb.TransactResponse_O
 		}
 		asked, outcomes = all, t.cfg.Commits.End(snap, all)
 	}
-	return outcomes
+	return asked, outcomes
+}
+
+// endedOnItsParts reports whether the tablets of the write's own rows show its abort, so that the others need not answer.
+// With claims, any other user of the id has the same tablets. Without, a prepared tablet may have a primary among the others.
+func (t *transaction) endedOnItsParts(asked []twophase.Staged, outcomes []pb.TransactResponse_Outcome) bool {
+	meta, own := t.cfg.Cluster.Current().Meta, []pb.TransactResponse_Outcome(nil)
+	for _, p := range t.layout.partsWith(func(*writePart) bool { return true }) {
+		for _, tablet := range meta.Follow(p.tablet) {
+			at := slices.IndexFunc(asked, func(s twophase.Staged) bool { return s.Tablet == tablet })
+			if at < 0 || outcomes[at] == pb.TransactResponse_OUTCOME_UNSPECIFIED {
+				return false
+			}
+			own = append(own, outcomes[at])
+		}
+	}
+	foreignPrimary := slices.Contains(own, pb.TransactResponse_PREPARED) && !t.layout.snap.Meta.Compatibility.Open(compat.ClaimedWrites)
+	return !t.resent && !foreignPrimary && slices.Contains(own, pb.TransactResponse_ABORTED)
 }
 
 func (t *transaction) staged(parts []*writePart) []twophase.Staged {
