@@ -48,16 +48,24 @@ func evenOut(states []TabletState, workers int) {
 		s.reads[state.leader()], rows = append(s.reads[state.leader()], state), rows+state.Rows
 	}
 	for range workers {
-		s.limit, s.visited = busiest(s.loads), map[catalog.NodeID]bool{}
+		s.limit = busiest(s.loads)
 		if mean := rows / uint64(workers); s.limit <= mean+mean/tolerance {
 			return
 		}
-		nodes := slices.Sorted(maps.Keys(s.loads))
-		node := nodes[slices.IndexFunc(nodes, func(n catalog.NodeID) bool { return s.loads[n] == s.limit })]
-		if s.limit -= s.limit / tolerance; !s.makeRoom(node, 0) {
+		// A path cannot cross a worker above the limit, so that one may have to be relieved first.
+		if s.limit -= s.limit / tolerance; !slices.ContainsFunc(slices.Sorted(maps.Keys(s.loads)), s.relieve) {
 			return
 		}
 	}
+}
+
+// relieve reports whether it has brought a worker below the limit.
+func (s *readerSearch) relieve(node catalog.NodeID) bool {
+	if s.loads[node] < s.limit {
+		return false
+	}
+	s.visited = map[catalog.NodeID]bool{}
+	return s.makeRoom(node, 0)
 }
 
 // makeRoom reports whether a worker stays below the limit with some more rows. It may pass one of its tablets on for that.

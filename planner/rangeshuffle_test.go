@@ -101,3 +101,15 @@ func TestEachWorkerReadsOneTabletIfItCan(t *testing.T) {
 		}
 	})
 }
+
+// The greedy choice gives two workers two tablets each, and the path of the first leads through the second.
+func TestAReaderIsRelievedAfterAnother(t *testing.T) {
+	var states []TabletState
+	for _, live := range [][]catalog.NodeID{{1, 2, 3}, {4, 2, 3}, {5, 4, 3}, {5, 3, 4}, {3, 4, 5}, {7, 2, 6}, {4, 3, 7}, {1, 2, 8}} {
+		states = append(states, TabletState{Live: live, CaughtUp: live, Rows: 1000})
+	}
+	readers := keepTo(states, []catalog.NodeID{1, 2, 3, 4, 5, 6, 7, 8})
+	if evenOut(readers, 8); len(loadsOf(readers)) != 8 {
+		t.Errorf("the readers are %v", readers)
+	}
+}
