@@ -3,20 +3,31 @@ package consensus
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/metastore/metastoretest"
 	"skein/internal/testing/testtier"
 )
 
 // A node that leads all tablets transfers only the leaderships without locks.
 func TestBalancerLeavesLockedLeaders(t *testing.T) {
 	t.Parallel()
-	c := newBalanceCase(t, 1, 2, 3)
+	// Neither an election on a busy machine nor a transfer from before the locks may move a leader.
+	c := &moveCase{testCluster: newCluster(t, 3, func(cfg *NodeConfig) {
+		cfg.Host.Election, cfg.Host.BalanceEvery = 2*time.Second, 200*time.Millisecond
+	})}
+	c.start(1, 2, 3)
+	c.ready()
 	host := c.nodes[1].Host()
 	var asked, unlocked atomic.Int64
 	host.ObserveLocks(func(catalog.TabletID) bool { asked.Add(1); return unlocked.Load() == 0 })
 	c.set(metastore.SettingRebalance, "false")
+	c.table = c.create(1, metastoretest.HashTable("t", 3, 6))
+	for i, tablet := range c.table.Tablets {
+		c.commit(1, c.table, tablet.ID, int64(1000+i))
+	}
 	led := func() (n int) {
 		for _, tablet := range c.table.Tablets {
 			if host.IsLeader(tablet.ID) {
