@@ -1,12 +1,12 @@
 package sentrows
 
 import (
-	"hash/maphash"
 	"math/bits"
 	"math/rand/v2"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/zeebo/xxh3"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -19,7 +19,7 @@ type hash struct{ key, check uint64 }
 
 var (
 	emptyHash, nullHash = hash{rand.Uint64(), rand.Uint64()}, hash{rand.Uint64(), rand.Uint64()}
-	keySeed, checkSeed  = maphash.MakeSeed(), maphash.MakeSeed()
+	textSeed            = rand.Uint64()
 )
 
 func (h hash) with(value hash) hash {
@@ -107,8 +107,8 @@ func valueAdder(v *columnar.Vector) adder {
 		return nestedAdder(v)
 	}
 	return func(h hash, row int) hash {
-		value := v.BytesAt(row)
-		return h.with(hash{maphash.Bytes(keySeed, value), maphash.Bytes(checkSeed, value)})
+		sum := xxh3.Hash128Seed(v.BytesAt(row), textSeed)
+		return h.with(hash{sum.Lo, sum.Hi})
 	}
 }
 
