@@ -2,6 +2,7 @@ package hashfn
 
 import (
 	"encoding/binary"
+	"math/bits"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/cespare/xxhash/v2"
@@ -63,10 +64,13 @@ func (p partition) testTexts(f *kernel.Frame) error {
 	text, out := vec.TextOf(v), kernel.FixedOut[byte](f)
 	plain := v.Valid == nil && v.Dict == nil && !v.Const
 	for i := 0; i < len(rows); i++ {
-		if plain {
-			if i += p.testWords(v.Data, v.Offsets, rows[i:], out); i == len(rows) {
-				break
-			}
+		if plain && f.Sel == nil {
+			i += p.testAdjacentWords(v.Data, v.Offsets[i:], out[i:f.N])
+		} else if plain {
+			i += p.testWords(v.Data, v.Offsets, rows[i:], out)
+		}
+		if i == len(rows) {
+			break
 		}
 		key := text.At(int(rows[i]))
 		var first, last uint64
@@ -80,10 +84,13 @@ func (p partition) testTexts(f *kernel.Frame) error {
 		case n > 0:
 			first = uint64(key[0]) | uint64(key[n/2])<<8 | uint64(key[n-1])<<16
 		}
-		out[rows[i]] = p.has(hashing.Mix64(first*scatter+last, uint64(len(key))))
+		out[rows[i]] = p.has(mixEnds(first, last))
 	}
 	return nil
 }
+
+// mixEnds combines the ends of a key. They overlap in a short key, so one is rotated.
+func mixEnds(first, last uint64) uint64 { return bits.RotateLeft64(first*scatter, 31) + last }
 
 // testWords tests the first rows whose keys have 8 to 16 bytes, and counts them. Its loop has no call, so it stays in registers.
 func (p partition) testWords(data []byte, offsets, rows []int32, out []byte) int {
@@ -92,8 +99,20 @@ func (p partition) testWords(data []byte, offsets, rows []int32, out []byte) int
 		if uint(end-start-8) > 8 {
 			return i
 		}
-		first, last := binary.LittleEndian.Uint64(data[start:start+8]), binary.LittleEndian.Uint64(data[end-8:end])
-		out[row] = p.has(hashing.Mix64(first*scatter+last, uint64(end-start)))
+		out[row] = p.has(mixEnds(binary.LittleEndian.Uint64(data[start:start+8:start+8]), binary.LittleEndian.Uint64(data[end-8:end:end])))
 	}
 	return len(rows)
+}
+
+// testAdjacentWords is testWords for the first len(out) rows.
+func (p partition) testAdjacentWords(data []byte, offsets []int32, out []byte) int {
+	start := int(offsets[0])
+	for i, end := range offsets[1:][:len(out)] {
+		key := data[start:end:end]
+		if len(key) < 8 || len(key) > 16 {
+			return i
+		}
+		out[i], start = p.has(mixEnds(binary.LittleEndian.Uint64(key), binary.LittleEndian.Uint64(key[len(key)-8:]))), int(end)
+	}
+	return len(out)
 }

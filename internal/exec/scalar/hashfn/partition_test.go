@@ -1,6 +1,7 @@
 package hashfn
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
 
@@ -43,6 +44,32 @@ func TestWordsAgreeWithOtherTexts(t *testing.T) {
 					if owners != 1 {
 						t.Fatalf("offsets %v: row %d is in %d partitions", plain.Offsets, row, owners)
 					}
+				}
+			}
+		}
+	}
+}
+
+func TestRegularKeysFillPartitionsEvenly(t *testing.T) {
+	const rows = 8000
+	for _, format := range []string{"%d", "%08d", "order-%d", "%d-order", "%016x", "ab%05d00000cd", "a long prefix before %d"} {
+		v := &columnar.Vector{Type: catalog.Text, Len: rows, Offsets: []int32{0}}
+		for i := range rows {
+			v.Data = fmt.Appendf(v.Data, format, i)
+			v.Offsets = append(v.Offsets, int32(len(v.Data)))
+		}
+		for _, count := range []uint64{2, 3, 5, 8} {
+			for index := range count {
+				f := &kernel.Frame{Args: []*columnar.Vector{v}, N: rows, Out: &columnar.Vector{Type: catalog.Boolean, Len: rows}, Scratch: &kernel.Scratch{}}
+				if err := (partition{index, count}).testTexts(f); err != nil {
+					t.Fatal(err)
+				}
+				var owned uint64
+				for _, flag := range f.Out.Data[:rows] {
+					owned += uint64(flag)
+				}
+				if owned*count > rows*115/100 {
+					t.Errorf("%q: partition %d of %d has %d of %d rows", format, index, count, owned, rows)
 				}
 			}
 		}
