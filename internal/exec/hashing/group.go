@@ -35,6 +35,7 @@ type Grouper struct {
 	found            []int32 // the groups of the cells' probes, or of the runs
 	runs             runFinder
 	hashed           int      // rows that were looked up
+	hadMany          bool     // the groups have outgrown a small dictionary, perhaps before a Clear
 	tableChosen      bool     // chooseTable has run
 	given            []uint32 // the hashes of AssignHashed
 }
@@ -55,6 +56,7 @@ func NewGrouper(schema *arrow.Schema, cols []int, acct *mem.Account) (*Grouper, 
 	if g.keys, err = rowstore.New(arrow.NewSchema(fields, nil), acct); err != nil {
 		return nil, err
 	}
+	g.keys.InlineStrings()
 	g.table = newGroupTable(g.coder, acct)
 	g.picked = make([]*columnar.Vector, len(cols))
 	return g, nil
@@ -104,7 +106,10 @@ func (g *Grouper) Assign(b *columnar.Batch, reserve func(groups int) error) ([]i
 	g.ids = vec.Resize(g.ids, n)
 	// A table for one word is as fast as the cells.
 	direct := g.coder.shape == wordShape && !g.picked[0].Const
-	if direct || !g.cells.load(g.picked, b.Sel, g.ids) {
+	// For one plain text with many values, the list of the cells would only be a second hash table.
+	g.hadMany = g.hadMany || g.Len() > threshold.DictionaryEntries.Int()
+	manyTexts := g.hadMany && len(g.cols) == 1 && g.columns != nil && g.picked[0].Dict == nil && !g.picked[0].Const
+	if direct || manyTexts || !g.cells.load(g.picked, b.Sel, g.ids) {
 		// An array is as fast as the runs.
 		if g.coder.unhashed || !g.runs.find(g.picked, vec.Rows(b.Sel, b.Len)) {
 			return g.ids, g.upsert(b, b.Sel, g.ids, reserve)

@@ -165,6 +165,12 @@ func hashWideColumn[T any](words []uint64, v *columnar.Vector, sel []int32, hash
 // hashStrings hashes the strings in some rows of v. It hashes a small dictionary once, in
 // entries, and returns that buffer. The words of NULLs are unspecified.
 func hashStrings(words, entries []uint64, v *columnar.Vector, rows []int32, hash func([]byte) uint64) []uint64 {
+	if v.Dict == nil && !v.Const && v.Valid == nil {
+		for i, row := range rows {
+			words[i] = hash(v.Data[v.Offsets[row]:v.Offsets[row+1]])
+		}
+		return entries
+	}
 	if v.Dict == nil || v.Const || v.Dict.Len == 0 || v.Dict.Len > len(rows) {
 		text := vec.TextOf(v)
 		for i, row := range rows {

@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/shorttext"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
 )
@@ -60,6 +61,7 @@ type KeyEncoder struct {
 	data   []byte // bytesShape: key i is data[starts[i]:ends[i]]
 	starts []int32
 	ends   []int32
+	short  []shorttext.Text // bytesShape: the same keys, packed
 
 	nullBuf []bool
 	arena   []byte
@@ -181,8 +183,21 @@ func (k *KeyEncoder) Encode(cols []*columnar.Vector, sel []int32, n int) {
 		} else {
 			k.encodeRows(cols, sel)
 		}
-		for i := range k.hashes {
-			k.hashes[i] = maphash.Bytes(k.seed.bytes, k.data[k.starts[i]:k.ends[i]])
+		k.hashBytes()
+	}
+}
+
+// hashBytes packs and hashes keys of bytesShape.
+func (k *KeyEncoder) hashBytes() {
+	k.short = vec.Resize(k.short, k.n)
+	allShort := shorttext.PackRanges(k.short, k.data, k.starts, k.ends, vec.Rows(nil, k.n))
+	hashes, first, second := k.hashes[:len(k.short)], k.seed.word, textSeed
+	for i, key := range k.short {
+		hashes[i] = Mix64(foldProduct(key.Low^first, key.High^second), first)
+	}
+	for i := 0; !allShort && i < k.n; i++ {
+		if k.short[i].IsLong() {
+			hashes[i] = maphash.Bytes(k.seed.bytes, k.data[k.starts[i]:k.ends[i]])
 		}
 	}
 }

@@ -14,6 +14,8 @@ func TestShortKeysDifferInEachByte(t *testing.T) {
 			for changed := range 21 {
 				k := &KeyEncoder{data: bytes.Repeat([]byte{'a'}, 32), starts: []int32{0}, ends: []int32{int32(length)}}
 				k.data[changed] = 'b'
+				k.n, k.hashes, k.seed = 1, make([]uint64, 1), NewSeed()
+				k.hashBytes()
 				if got, want := table.sameShortKeys(k, []int32{0}, []int32{0}) == 1, n < 16 && length == n && changed >= n; got != want {
 					t.Errorf("%d and %d bytes, with a change at %d: same is %t", n, length, changed, got)
 				}

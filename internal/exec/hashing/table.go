@@ -2,13 +2,13 @@ package hashing
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math"
 
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/shorttext"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
 )
@@ -277,22 +277,22 @@ func (t *wideTable) Find(k *KeyEncoder, ids []int32) {
 	}
 }
 
-// bytesTable holds keys of bytesShape in one arena.
+// bytesTable holds keys of bytesShape. The long ones are in one arena.
 type bytesTable struct {
 	acct   *mem.Account
 	slots  []tagSlot
-	ends   []int64 // by id: end of the key in arena
+	keys   []shorttext.Text // by id; of a long key, Low is its start in arena and High has its length
 	arena  []byte
 	nullID int32 // id of the null key, which has no slot
 	// emptied counts the calls of Reset and clear.
 	emptied int
 }
 
-func (t *bytesTable) Len() int { return len(t.ends) }
+func (t *bytesTable) Len() int { return len(t.keys) }
 
 func (t *bytesTable) Reset() {
 	t.slots = mem.Free(t.acct, t.slots)
-	t.ends = mem.Free(t.acct, t.ends)
+	t.keys = mem.Free(t.acct, t.keys)
 	t.arena = mem.Free(t.acct, t.arena)
 	t.emptied++
 	t.nullID = -1
@@ -300,34 +300,38 @@ func (t *bytesTable) Reset() {
 
 func (t *bytesTable) clear() {
 	clear(t.slots)
-	t.ends, t.arena, t.nullID = t.ends[:0], t.arena[:0], -1
+	t.keys, t.arena, t.nullID = t.keys[:0], t.arena[:0], -1
 	t.emptied++
 }
 
 func (t *bytesTable) Reserve(k *KeyEncoder) error {
 	var err error
-	if t.ends, err = mem.Grow(t.acct, t.ends, k.n); err != nil {
+	if t.keys, err = mem.Grow(t.acct, t.keys, k.n); err != nil {
 		return err
 	}
 	if t.arena, err = mem.Grow(t.acct, t.arena, k.keyBytes()); err != nil {
 		return err
 	}
-	t.slots, err = growTags(t.acct, t.slots, len(t.ends)+k.n)
+	t.slots, err = growTags(t.acct, t.slots, len(t.keys)+k.n)
 	return err
 }
 
 func (t *bytesTable) key(id int32) []byte {
-	start := int64(0)
-	if id > 0 {
-		start = t.ends[id-1]
+	key := &t.keys[id]
+	if key.IsLong() {
+		return t.arena[key.Low:][:key.High-shorttext.Long]
 	}
-	return t.arena[start:t.ends[id]]
+	return key.Bytes()
 }
 
 func (t *bytesTable) add(key []byte) int32 {
-	t.arena = append(t.arena, key...)
-	t.ends = append(t.ends, int64(len(t.arena)))
-	return int32(len(t.ends) - 1)
+	packed := shorttext.Of(key)
+	if packed.IsLong() {
+		packed = shorttext.Text{Low: uint64(len(t.arena)), High: shorttext.Long + uint64(len(key))}
+		t.arena = append(t.arena, key...)
+	}
+	t.keys = append(t.keys, packed)
+	return int32(len(t.keys) - 1)
 }
 
 // search is like wordTable.search.
@@ -350,15 +354,9 @@ func (t *bytesTable) search(k *KeyEncoder, ids []int32) []int32 {
 // sameShortKeys counts the first rows whose keys are short, and equal to those of their ids. No branch depends on a short
 // key's length, so the cache misses of several rows overlap.
 func (t *bytesTable) sameShortKeys(k *KeyEncoder, rows, ids []int32) int {
+	stored, keys := t.keys, k.short
 	for j, i := range rows {
-		stored, key := t.key(ids[i]), k.data[k.starts[i]:]
-		n := int(k.ends[i] - k.starts[i])
-		if n != len(stored) || n >= 16 || min(cap(stored), len(key)) < 16 {
-			return j
-		}
-		low := binary.LittleEndian.Uint64(stored[:8]) ^ binary.LittleEndian.Uint64(key[:8])
-		high := binary.LittleEndian.Uint64(stored[8:16]) ^ binary.LittleEndian.Uint64(key[8:16])
-		if low&prefixMasks[n][0]|high&prefixMasks[n][1] != 0 {
+		if stored[ids[i]] != keys[i] { // Only a stored long key has a length, so long keys always differ here.
 			return j
 		}
 	}

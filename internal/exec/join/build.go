@@ -207,6 +207,7 @@ func (s *buildSide) makeSets() error {
 }
 
 func (s *buildSide) loadKeyed(ctx context.Context) error {
+	s.store.InlineStrings()
 	l := &keyLoader{side: s}
 	err := s.consume(ctx, func(b *columnar.Batch) error {
 		if s.spill != nil {

@@ -192,10 +192,7 @@ func (j *joinOp) start(ctx context.Context) error {
 		return buildFailed(ctx, j, err)
 	}
 	if j.build.keys != nil {
-		var err error
-		if j.finder, err = j.build.keys.NewFinder(); err != nil {
-			return err
-		}
+		j.finder = j.build.keys.NewFinder()
 	}
 	if j.build.ownHits != nil {
 		j.ownHits = j.build.ownHits[j.number]
@@ -354,6 +351,7 @@ func (j *joinOp) matchChains() {
 		}
 	}
 	listed := j.build.rows
+	simd.Prefetch(listed, build[:n])
 	for k, place := range build[:n] {
 		build[k] = listed[place]
 	}

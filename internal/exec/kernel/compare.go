@@ -450,16 +450,11 @@ func (c *orderComparer) Values(f *Frame, out []byte) {
 }
 
 func (c *orderComparer) Select(f *Frame, dst []int32) []int32 {
-	order := c.order(f)
-	if f.Sel == nil {
-		for i := range f.N {
-			if c.op.holds(order(i)) {
-				dst = append(dst, int32(i))
-			}
-		}
-		return dst
-	}
-	for _, i := range f.Sel {
+	return c.selectRows(c.order(f), vec.Rows(f.Sel, f.N), dst)
+}
+
+func (c *orderComparer) selectRows(order func(int) int, rows, dst []int32) []int32 {
+	for _, i := range rows {
 		if c.op.holds(order(int(i))) {
 			dst = append(dst, i)
 		}
@@ -490,7 +485,7 @@ func equalText(a, b []byte) bool {
 
 func (c *textComparer) Select(f *Frame, dst []int32) []int32 {
 	if c.op != EQ && c.op != NE {
-		return c.orderComparer.Select(f, dst)
+		return c.selectByOrder(f, dst)
 	}
 	a, b, rows := vec.TextOf(f.Args[0]), vec.TextOf(f.Args[1]), vec.Rows(f.Sel, f.N)
 	n := len(dst)

@@ -37,7 +37,7 @@ func TestKeysInStretchesNeedNoHashTable(t *testing.T) {
 		if err != nil || (x.packing.pages != nil) != c.paged {
 			t.Fatalf("%+v: %v, or the other kind of index", c, err)
 		}
-		finder, _ := x.NewFinder()
+		finder := x.NewFinder()
 		for batch := range slices.Chunk(probes, columnar.BatchRows) {
 			ids := make([]int32, len(batch))
 			finder.Find(vector(batch), nil, ids)

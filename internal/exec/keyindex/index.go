@@ -88,11 +88,7 @@ func Build(ctx context.Context, keys Keys, cores int, acct *mem.Account) (*Index
 		cores = 1
 	}
 	for range max(1, cores) {
-		r, err := newReader(x)
-		if err != nil {
-			return nil, err
-		}
-		b.readers = append(b.readers, r)
+		b.readers = append(b.readers, newReader(x))
 	}
 	var err error
 	if x.packed && !direct {
@@ -125,29 +121,16 @@ func (x *Index) ComparesColumns() bool { return !x.packed }
 
 // Finder looks up batches of keys. It serves one goroutine.
 type Finder struct {
-	index *Index
-	coder *hashing.KeyEncoder // nil for packed keys
-	codes []uint64
-	homes []int32
+	index  *Index
+	hasher hashing.RowHasher // of keys that are not packed
+	codes  []uint64
+	homes  []int32
 
 	found, foundIDs, foundRows []int32 // scratch of compare
 	differs                    []bool
 }
 
-func (x *Index) NewFinder() (f *Finder, err error) {
-	f = &Finder{index: x}
-	if !x.packed {
-		var types []arrow.DataType
-		var cols []int
-		for i, c := range x.keys.Cols {
-			cols, types = append(cols, i), append(types, c.Type())
-		}
-		if f.coder, err = hashing.NewKeyEncoder(cols, types, x.keys.Seed); err == nil && !slices.Contains(x.keys.NullSafe, true) {
-			f.coder.AssumeNoNulls()
-		}
-	}
-	return f, err
-}
+func (x *Index) NewFinder() *Finder { return &Finder{index: x} }
 
 // Find writes the id of each selected row's key to ids, or -1 if no stored row has that key. A nil
 // sel stands for the first len(ids) rows. Only null-safe keys may be NULL in those rows.
@@ -179,8 +162,6 @@ func (f *Finder) encode(keys []*columnar.Vector, sel []int32, n int) {
 	x := f.index
 	if f.codes = vec.Resize(f.codes, n); x.packed {
 		x.packing.encode(f.codes, keys, sel)
-	} else {
-		f.coder.Encode(keys, sel, n)
 	}
 	if x.hashed == nil {
 		return
@@ -188,7 +169,7 @@ func (f *Finder) encode(keys []*columnar.Vector, sel []int32, n int) {
 	if f.homes = vec.Resize(f.homes, n); x.packed {
 		x.hashed.placeCodes(f.codes, f.homes, x.packing.span)
 	} else {
-		x.hashed.placeHashes(f.codes, f.homes, f.coder.Hashes())
+		x.hashed.placeHashes(f.codes, f.homes, f.hasher.Hash(keys, vec.Rows(sel, n)[:n]))
 	}
 }
 
@@ -215,16 +196,15 @@ type reader struct {
 	selScratch []int32
 }
 
-func newReader(x *Index) (r *reader, err error) {
+func newReader(x *Index) *reader {
 	n := len(x.keys.Cols)
-	r = &reader{cols: make([]*columnar.Vector, n), views: make([]columnar.Vector, n), copies: make([]columnar.Vector, n)}
+	r := &reader{Finder: x.NewFinder(), cols: make([]*columnar.Vector, n), views: make([]columnar.Vector, n), copies: make([]columnar.Vector, n)}
 	for i, nullSafe := range x.keys.NullSafe {
 		if !nullSafe {
 			r.strict = append(r.strict, i)
 		}
 	}
-	r.Finder, err = x.NewFinder()
-	return r, err
+	return r
 }
 
 // each encodes the keys of all rows piece by piece, and calls visit after each piece. It uses so

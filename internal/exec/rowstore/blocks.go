@@ -125,7 +125,7 @@ func (c *Column) appendRange(from *Column, lo, hi int) (err error) {
 	if c.constant != nil {
 		_, err = c.appendConstant(&notConstant, n)
 	} else if c.dict != nil && from.dict == nil {
-		err = c.decodeDictionary()
+		err = c.expandText()
 	} else if c.dict == nil && from.dict != nil && c.n == 0 && !c.plain {
 		c.dict = newDictColumn(c.typ)
 	}

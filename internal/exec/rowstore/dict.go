@@ -96,15 +96,15 @@ func (c *Column) prepareText(v *columnar.Vector, n int) error {
 	if c.takes(v, n) {
 		return nil
 	}
-	return c.decodeDictionary()
+	return c.expandText()
 }
 
-// decodeDictionary replaces codes by the bytes of their values.
-func (c *Column) decodeDictionary() error {
+// expandText replaces codes or inline strings by the bytes of their values.
+func (c *Column) expandText() error {
 	size := 0
 	for i := range c.n {
 		if !c.IsNull(i) {
-			size += len(c.dict.value(i))
+			size += len(c.BytesAt(i))
 		}
 	}
 	ends, err := mem.Grow[int64](c.acct, nil, c.n)
@@ -118,14 +118,16 @@ func (c *Column) decodeDictionary() error {
 	}
 	for i := range c.n {
 		if !c.IsNull(i) {
-			data = append(data, c.dict.value(i)...)
+			data = append(data, c.BytesAt(i)...)
 		}
 		ends = append(ends, int64(len(data)))
 	}
+	c.plain = c.plain || c.dict != nil
 	c.freeDict()
+	c.short, c.inlines = mem.Free(c.acct, c.short), false
 	mem.Free(c.acct, c.ends) // of rows before a Reset
 	mem.Free(c.acct, c.data)
-	c.ends, c.data, c.plain = ends, data, true
+	c.ends, c.data = ends, data
 	return nil
 }
 
@@ -148,7 +150,7 @@ func (s *Store) EncodeDictionaries() error {
 		return nil
 	}
 	for _, c := range s.Cols {
-		if !c.isText() || c.dict != nil || len(c.data) > threshold.PoolBytes.Int() {
+		if !c.isText() || c.dict != nil || c.RangeBytes(0, c.n) > threshold.PoolBytes.Int() {
 			continue
 		}
 		d := newDictColumn(c.typ)
@@ -163,7 +165,7 @@ func (s *Store) EncodeDictionaries() error {
 			}
 			d.codes = append(d.codes, code)
 		}
-		c.ends, c.data = mem.Free(c.acct, c.ends), mem.Free(c.acct, c.data)
+		c.ends, c.data, c.short = mem.Free(c.acct, c.ends), mem.Free(c.acct, c.data), mem.Free(c.acct, c.short)
 		c.dict = d
 	}
 	return nil

@@ -112,6 +112,10 @@ func (c *Column) markDifferentText(ids []int32, v *columnar.Vector, rows []int32
 		}
 		return
 	}
+	if c.inlines {
+		c.markDifferentInline(ids, v, rows, differs)
+		return
+	}
 	c.prefetchText(ids)
 	for i := 0; i < len(ids); i++ {
 		if v.Dict == nil && !v.Const {

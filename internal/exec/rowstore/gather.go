@@ -7,6 +7,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/base/bitmap"
+	"skein/internal/base/simd"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
 )
@@ -36,6 +37,9 @@ func (c *Column) Gather(rows []int32, out *columnar.Vector) {
 	case c.typ.ID() == arrow.NULL:
 	case c.dict != nil:
 		c.dict.gatherCodes(rows, codes, out)
+	case c.inlines:
+		simd.Prefetch(c.short, rows)
+		unpack(c.short, rows, out)
 	default:
 		c.gatherBytes(rows, out)
 	}
@@ -155,6 +159,10 @@ func (c *Column) viewText(lo, hi int, out *columnar.Vector) {
 	}
 	if c.dict != nil {
 		out.Dict, out.Codes = c.dict.pool, append(codes[:0], c.dict.codes[lo:hi]...)
+		return
+	}
+	if c.inlines {
+		unpack(c.short[lo:hi], vec.Rows(nil, n), out)
 		return
 	}
 	start, offsets := c.startOf(lo), append(slices.Grow(out.Offsets[:0], n+1), 0)[:n+1]

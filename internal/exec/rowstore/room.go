@@ -11,6 +11,8 @@ func (s *Store) MakeRoom(n int) (err error) {
 			c.fixed, err = mem.Grow(c.acct, c.fixed, n*c.width)
 		case c.dict != nil:
 			c.dict.codes, err = mem.Grow(c.acct, c.dict.codes, n)
+		case c.inlines:
+			c.short, err = mem.Grow(c.acct, c.short, n)
 		case c.isText():
 			if c.ends, err = mem.Grow(c.acct, c.ends, n); err == nil {
 				c.data, err = mem.Grow(c.acct, c.data, int(float64(len(c.data))/float64(c.n)*float64(n)))

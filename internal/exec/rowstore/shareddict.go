@@ -57,7 +57,7 @@ func (c *Column) prepareShared(v *columnar.Vector) error {
 		}
 		c.dict.pool, c.dict.longest = latest.pool, latest.longest
 	case c.borrows:
-		if err := c.decodeDictionary(); err != nil {
+		if err := c.expandText(); err != nil {
 			return err
 		}
 		c.plain = false // Once it is empty, the column may have a dictionary of its own.

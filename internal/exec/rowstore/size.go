@@ -8,6 +8,7 @@ import (
 	"skein/internal/base/bitmap"
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
+	"skein/internal/exec/shorttext"
 	"skein/internal/exec/vec"
 )
 
@@ -22,6 +23,8 @@ func (c *Column) RangeBytes(lo, hi int) int {
 		for i := lo; i < hi; i++ {
 			total += len(c.BytesAt(i))
 		}
+	case c.inlines:
+		total = shorttext.MaxLen * (hi - lo)
 	case c.isText():
 		total = int(c.startOf(hi) - c.startOf(lo))
 	case c.typ.ID() == arrow.LIST:
@@ -43,6 +46,8 @@ func StoredBytes(cols []*Column, rows []int32) int {
 		case c.width > 0 || c.constant != nil:
 		case c.dict != nil && c.dict.longest <= vec.ShortValue:
 			total += c.dict.longest * len(rows)
+		case c.isInline():
+			total += shorttext.MaxLen * len(rows)
 		case c.dict == nil && c.isText():
 			for _, row := range rows {
 				total += int(c.ends[row] - c.startOf(int(row)))
@@ -88,6 +93,8 @@ func (s *Store) MaxRowBytes() int {
 		switch {
 		case c.dict != nil:
 			total += c.dict.longest
+		case c.inlines:
+			total += shorttext.MaxLen
 		case c.isText():
 			var start, longest int64
 			for _, end := range c.ends {

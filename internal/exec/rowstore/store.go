@@ -10,6 +10,7 @@ import (
 	"skein/internal/base/bitmap"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/mem"
+	"skein/internal/exec/shorttext"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
 )
@@ -108,6 +109,10 @@ func (c *Column) truncate(n int) {
 			c.dict.codes = c.dict.codes[:n]
 			return
 		}
+		if c.inlines {
+			c.short = c.short[:n]
+			return
+		}
 		c.ends = c.ends[:n]
 		c.data = c.data[:c.startOf(n)]
 	}
@@ -165,7 +170,7 @@ func (s *Store) Held() int64 {
 }
 
 func (c *Column) held() int64 {
-	total := int64(cap(c.valid) + cap(c.fixed) + cap(c.data) + 8*cap(c.ends))
+	total := int64(cap(c.valid) + cap(c.fixed) + cap(c.data) + 8*cap(c.ends) + shorttext.Size*cap(c.short))
 	if c.dict != nil {
 		total += int64(4*cap(c.dict.codes)) + c.dict.bytes
 	}
@@ -186,7 +191,7 @@ func (s *Store) Batch() *columnar.Batch {
 			b.Cols[i].Dict, b.Cols[i].Codes = c.dict.pool, c.dict.codes
 			continue
 		}
-		if c.isText() && len(c.data) <= math.MaxInt32 {
+		if c.isText() && !c.inlines && len(c.data) <= math.MaxInt32 {
 			offsets := make([]int32, c.n+1)
 			for row, end := range c.ends {
 				offsets[row+1] = int32(end)
@@ -215,6 +220,9 @@ type Column struct {
 	dict  *dictColumn // of utf8 and binary, instead of ends and data
 	plain bool        // never with a dictionary
 	tmp   []int32
+
+	inlines bool // without a dictionary, the strings are in short instead of ends and data
+	short   []shorttext.Text
 
 	largeDicts bool
 	shared     *sharedDictionary // may be nil
@@ -262,7 +270,7 @@ func NewColumn(dt arrow.DataType, acct *mem.Account) (*Column, error) {
 
 // Reset removes all values and keeps the memory.
 func (c *Column) Reset() {
-	c.n, c.fixed, c.ends, c.data = 0, c.fixed[:0], c.ends[:0], c.data[:0]
+	c.n, c.fixed, c.ends, c.data, c.short = 0, c.fixed[:0], c.ends[:0], c.data[:0], c.short[:0]
 	c.valid = mem.Free(c.acct, c.valid)
 	if c.dict != nil {
 		c.dict.codes = c.dict.codes[:0]
@@ -276,7 +284,7 @@ func (c *Column) Reset() {
 func (c *Column) Free() {
 	c.n = 0
 	c.valid, c.fixed = mem.Free(c.acct, c.valid), mem.Free(c.acct, c.fixed)
-	c.ends, c.data = mem.Free(c.acct, c.ends), mem.Free(c.acct, c.data)
+	c.ends, c.data, c.short = mem.Free(c.acct, c.ends), mem.Free(c.acct, c.data), mem.Free(c.acct, c.short)
 	c.freeDict()
 	for _, k := range c.kids {
 		k.Free()
@@ -332,6 +340,8 @@ func (c *Column) Append(v *columnar.Vector, sel []int32, n int) error {
 	case c.typ.ID() == arrow.NULL:
 	case c.dict != nil:
 		err = c.appendCodes(v, sel, n)
+	case c.inlines:
+		err = c.appendInline(v, sel, n)
 	default:
 		err = c.appendBytes(v, sel, n)
 	}
@@ -430,6 +440,10 @@ func (c *Column) appendBytes(v *columnar.Vector, sel []int32, n int) error {
 	if c.ends, err = mem.Grow(c.acct, c.ends, n); err != nil {
 		return err
 	}
+	scattered := sel != nil && v.Valid == nil && !v.Const && v.Dict == nil // as the rows of one partition are
+	if scattered {
+		return c.appendScattered(v, sel[:n])
+	}
 	if c.data, err = mem.Grow(c.acct, c.data, vec.SelectedBytes(v, sel, n)); err != nil {
 		return err
 	}
@@ -442,26 +456,36 @@ func (c *Column) appendBytes(v *columnar.Vector, sel []int32, n int) error {
 		c.data, c.ends = append(data, v.Data[v.Offsets[0]:v.Offsets[n]]...), ends
 		return nil
 	}
-	if v.Valid == nil && !v.Const && v.Dict == nil { // as for the rows of one partition
-		at, added := len(data), ends[len(ends):][:n]
-		data = data[:cap(data)]
-		offsets, source := v.Offsets, v.Data
-		for i, row := range sel[:n] {
-			from, end := int(offsets[row]), int(offsets[row+1])
-			if !copyWord(data, at, source, from, end-from) {
-				copyString(data[at:], source[from:end])
-			}
-			at += end - from
-			added[i] = int64(at)
-		}
-		c.data, c.ends = data[:at], ends[:len(ends)+n]
-		return nil
-	}
 	for i := range n {
 		data = vec.AppendString(data, text.At(vec.RowAt(sel, i)))
 		ends = append(ends, int64(len(data)))
 	}
 	c.data, c.ends = data, ends
+	return nil
+}
+
+// appendScattered is appendBytes for some rows of a plain vector without NULLs. c.ends has room for them. It adds up their
+// lengths only if c.data is full.
+func (c *Column) appendScattered(v *columnar.Vector, rows []int32) (err error) {
+	data, added := c.data, c.ends[len(c.ends):][:len(rows)]
+	for i := 0; i < len(rows); {
+		value, copied := v.Data[v.Offsets[rows[i]]:v.Offsets[rows[i]+1]], 0
+		if len(value) > cap(data)-len(data) {
+			if data, err = mem.Grow(c.acct, data, vec.SelectedBytes(v, rows[i:], len(rows)-i)); err != nil {
+				return err
+			}
+		}
+		if len(value) <= shorttext.Size {
+			data, copied = shorttext.Append(data, added[i:], v, rows[i:])
+		}
+		if copied == 0 {
+			copyString(data[len(data):cap(data)], value)
+			data = data[:len(data)+len(value)]
+			added[i], copied = int64(len(data)), 1
+		}
+		i += copied
+	}
+	c.data, c.ends = data, c.ends[:len(c.ends)+len(rows)]
 	return nil
 }
 
@@ -507,6 +531,9 @@ func (c *Column) BytesAt(i int) []byte {
 		}
 		return c.dict.value(i)
 	}
+	if c.inlines {
+		return c.short[i].Bytes()
+	}
 	return c.data[c.startOf(i):c.ends[i]]
 }
 
@@ -544,6 +571,15 @@ func (c *Column) Reserve(v *columnar.Vector, sel []int32, n int) error {
 	if c.dict != nil {
 		c.dict.codes, err = mem.Grow(c.acct, c.dict.codes, n)
 		return err
+	}
+	if c.inlines && shorttext.AllShort(v, vec.Rows(sel, n)[:n]) {
+		c.short, err = mem.Grow(c.acct, c.short, n)
+		return err
+	}
+	if c.inlines {
+		if err = c.expandText(); err != nil {
+			return err
+		}
 	}
 	if c.ends, err = mem.Grow(c.acct, c.ends, n); err != nil {
 		return err
