@@ -55,7 +55,7 @@ func (w *Writer) claimAtFirstRow(b *columnar.Batch) error {
 // transaction, and continues under the second id unless the transaction has committed.
 func (w *Writer) claim(ctx context.Context) error {
 	for w.needsClaim() {
-		if won, err := w.txn.claim(ctx); won || err != nil {
+		if won, err := w.txn.claim(ctx, w.txn.id); won || err != nil {
 			return err
 		}
 		w.txn.resent = true
@@ -69,25 +69,35 @@ func (w *Writer) claim(ctx context.Context) error {
 	return nil
 }
 
+// mayBeShared reports whether there is a sign that another sending uses an id whose outcome is unknown. The winner of the
+// first id learns of a loser only by claiming the second.
+func (t *transaction) mayBeShared(ctx context.Context, id string) bool {
+	if t.resent || t.claimedID == "" || t.claimedID == id {
+		return t.resent
+	}
+	won, _ := t.claim(ctx, id) // Without an answer the id may be taken.
+	return !won
+}
+
 // maxClaimToken keeps a token in the past, because it travels as a timestamp.
 const maxClaimToken = 1 << 56
 
 // claim ends an empty transaction with a random token. Each END of an id gets the token of the first, also across splits, so
 // a claim whose reply was lost can be repeated.
-func (t *transaction) claim(ctx context.Context) (won bool, _ error) {
+func (t *transaction) claim(ctx context.Context, id string) (won bool, _ error) {
 	if t.token == 0 {
 		t.token = 1 + rand.Uint64N(maxClaimToken)
 	}
 	asking, cancel := context.WithTimeout(ctx, retry.DecisionTimeout)
 	defer cancel()
 	resp, _, err := t.cfg.Commits.Step(asking, t.layout.snap, &pb.TransactRequest{
-		Step: pb.TransactRequest_END, TransactionId: "claim-" + t.id, TabletId: uint64(t.claimAt), CommitTimestamp: t.token,
+		Step: pb.TransactRequest_END, TransactionId: "claim-" + id, TabletId: uint64(t.claimAt), CommitTimestamp: t.token,
 	})
 	if err != nil && asking.Err() != nil && ctx.Err() == nil {
 		return false, sqlstate.New(sqlstate.ConnectionFailure, "a tablet of %s has not answered in time", t.layout.table.QualifiedName())
 	}
 	if won = resp.GetCommitTimestamp() == t.token; won {
-		t.claimedID = t.id
+		t.claimedID = id
 	}
 	return won, retry.Cause(ctx, err)
 }

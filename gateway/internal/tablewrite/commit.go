@@ -61,7 +61,7 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 		for _, p := range w.stagedParts() {
 			w.committed = append(w.committed, &twophase.Participant{
 				Tablet: p.tablet, Segments: p.segments(), Deletes: p.staged(), Epoch: w.table.WriteEpoch,
-				Subtransactions: p.absorbs, Inline: p.inline,
+				Subtransactions: p.absorbs, Inline: p.inline, PreparesFirst: w.txn.named != nil && p.mayBeEmpty,
 			})
 		}
 		w.txn.startHeartbeat(ctx)

@@ -107,7 +107,8 @@ func (w *Writer) Outcome(ctx context.Context, failure error) (committed bool, ro
 		}
 		// Without a sign of another sending, a silent tablet leaves the error as it is. After a merge, the client could
 		// not recover from 40003.
-		if settled := w.txn.settleID(id, w.describe(), failure); w.txn.resent || errors.Is(settled, errAttemptCommitted) {
+		settled := w.txn.settleID(id, w.describe(), failure)
+		if errors.Is(settled, errAttemptCommitted) || id != w.txn.abortedID && w.txn.mayBeShared(ctx, id) {
 			failure = settled
 		}
 	}

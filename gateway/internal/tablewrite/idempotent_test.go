@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/gatewaytest"
@@ -231,6 +232,56 @@ func TestReroutingNeedsOnlyTheTabletsOfItsRows(t *testing.T) {
 		}
 		if err := commitRows(t, beginNamed(t, f, 0), 1); (err != nil) != ownIsSilent {
 			t.Errorf("its own tablet is silent: %t, error: %v", ownIsSilent, err)
+		}
+	}
+}
+
+func TestTheWinnerOfAClaimLooksForALoser(t *testing.T) {
+	for taken, want := range map[bool]sqlstate.Code{false: sqlstate.SerializationFailure, true: sqlstate.UnknownTxnOutcome} {
+		f := newCluster(t, 1)
+		second := testKey.transactions(f.Metadata.Load().Tables[0], 0)[1]
+		f.Workers[0].OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
+			switch {
+			case r.GetTransactionId() == second && r.GetTabletId() == 3:
+				return nil, errors.New("no outcome")
+			case r.GetTransactionId() == "claim-"+second && taken:
+				return &pb.TransactResponse{Outcome: pb.TransactResponse_ABORTED, CommitTimestamp: r.GetCommitTimestamp() + 1}, nil
+			}
+			return obey(r)
+		}
+		w := beginNamed(t, f)
+		if err := w.claim(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := w.Outcome(t.Context(), sqlstate.New(sqlstate.SerializationFailure, "aborted")); sqlstate.CodeOf(err) != want {
+			t.Errorf("the second id is taken: %t, error: %v", taken, err)
+		}
+	}
+}
+
+func TestAStreamThatLostItsWorkerFindsAnotherSending(t *testing.T) {
+	for _, want := range []error{nil, errAttemptCommitted} {
+		f := newCluster(t, 3)
+		ids := testKey.transactions(f.Metadata.Load().Tables[0], 0)
+		var resent atomic.Bool
+		for _, worker := range f.Workers {
+			worker.OnUpload = func(header *pb.WriteHeader, _ []flightproto.RoutedBatch) {
+				if resent.CompareAndSwap(false, header.GetTransactionId() == ids[1]); worker == f.Workers[0] {
+					worker.Stop()
+				}
+			}
+			worker.OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
+				if want != nil && r.GetStep() == pb.TransactRequest_END && r.GetTransactionId() == ids[0] {
+					return committedRow()
+				}
+				return obey(r)
+			}
+		}
+		w := beginNamed(t, f, 0)
+		w.cfg.Copies = exec.NewBudget("copies", 1<<30, nil)
+		w.KeepRows()
+		if err := commitRows(t, w, batchsize.HeldRows); !errors.Is(err, want) || resent.Load() != (want == nil) {
+			t.Errorf("sent again: %t, error %v, want %v", resent.Load(), err, want)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
 	"skein/internal/metastore"
+	"skein/sqlstate"
 )
 
 // maxReplayBytes bounds the replay buffer of one write.
@@ -52,8 +53,14 @@ func (w *Writer) presplit(ctx context.Context, next *columnar.Batch) error {
 	sent := w.replay
 	w.replay = replayBuffer{closed: true}
 	defer w.cfg.Budget.Release(sent.bytes)
-	if !w.follow(w.cluster.Current()) || len(w.parts) > 1 || w.streaming() && !w.restart() {
+	if !w.follow(w.cluster.Current()) || len(w.parts) > 1 || w.streaming() && !w.mayRestart() {
 		return nil
+	}
+	if w.streaming() {
+		if err := w.confirmAbort(sqlstate.New(sqlstate.SerializationFailure, "the write was ended so that its table can be split")); err != nil {
+			return err
+		}
+		w.restart()
 	}
 	at := w.table.EvenSplitter(tablet, parts)
 	if err := w.splitOnlyTablet(ctx, at); err != nil && ctx.Err() == nil {

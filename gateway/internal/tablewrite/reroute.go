@@ -13,8 +13,8 @@ import (
 func (w *Writer) rerouting(ctx context.Context, send func() error) error {
 	return retry.Keeping.Do(ctx, w.cluster.Pause(w.opts.State, nil), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil {
-			if !w.streaming() && w.txn.mayHaveCommitted() { // A sealed tablet refuses the rows without looking for an outcome.
-				if err := w.txn.settle(w.describe(), a.Cause); w.txn.mayHaveCommitted() {
+			if !w.streaming() { // A sealed tablet refuses the rows without looking for an outcome.
+				if err := w.confirmAbort(a.Cause); err != nil {
 					return false, err
 				}
 			}
@@ -29,6 +29,18 @@ func (w *Writer) rerouting(ctx context.Context, send func() error) error {
 		}
 		return err != nil && retry.NeedsReplan(err) && w.deleted == 0, err
 	})
+}
+
+// confirmAbort must succeed before a restart, because another sending of a named write may have committed its id. cause
+// is why the write restarts. The result is nil if the transaction cannot commit any more, and otherwise the error to report.
+func (w *Writer) confirmAbort(cause error) error {
+	if !w.txn.mayHaveCommitted() {
+		return nil
+	}
+	if err := w.txn.settle(w.describe(), cause); w.txn.mayHaveCommitted() {
+		return err
+	}
+	return nil
 }
 
 // mayRestart reports false if a named write has used its second id already, or if other writers share the id.

@@ -45,9 +45,13 @@ func (w *Writer) resend(ctx context.Context, err error) error {
 	most := max(retry.MaxRestarts, len(w.snap.Meta.Nodes)) // A rolling restart can interrupt the write once for each worker.
 	for retry.IsInterrupted(err) && w.kept.complete && w.kept.resends < most && ctx.Err() == nil {
 		w.kept.resends++
-		if w.cluster.Pause(w.opts.State, nil)(ctx, min(w.kept.resends, retry.MaxRestarts), err) != nil || !w.restart() {
+		if w.cluster.Pause(w.opts.State, nil)(ctx, min(w.kept.resends, retry.MaxRestarts), err) != nil || !w.mayRestart() {
 			break
 		}
+		if err := w.confirmAbort(err); err != nil {
+			return err
+		}
+		w.restart()
 		w.cfg.Logger.Info("a write has lost a worker, its rows are sent again", "table", w.table.QualifiedName(), "err", err)
 		w.follow(w.cluster.Current()) // If the table was altered, sending fails.
 		err = w.kept.each(func(b *columnar.Batch) error { return w.send(ctx, b) })

@@ -24,6 +24,9 @@ type Participant struct {
 	Subtransactions []*pb.Subtransaction
 	// Inline, if not nil, has what Segments and Deletes count, in place of an upload.
 	Inline *InlineWrite
+	// PreparesFirst says that another sending of a named write may commit the transaction on this tablet alone. The other
+	// participants would follow that commit if they were prepared, and store the rows a second time.
+	PreparesFirst bool
 
 	// The commit sets these if the tablet confirms it. An inline write without a conflict mode may get no Changes.
 	Worker  string
@@ -217,12 +220,23 @@ func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 }
 
 func (c *Client) prepareTablets(ctx context.Context, t *Commit) error {
+	rest := t.Participants
+	if at := slices.IndexFunc(rest, func(p *Participant) bool { return p.PreparesFirst }); at >= 0 && len(rest) > 1 {
+		if err := c.prepareTogether(ctx, t, rest[at:at+1]); err != nil {
+			return err
+		}
+		rest = slices.Concat(rest[:at], rest[at+1:])
+	}
+	return c.prepareTogether(ctx, t, rest)
+}
+
+func (c *Client) prepareTogether(ctx context.Context, t *Commit, participants []*Participant) error {
 	// A conflict on any tablet takes precedence over a duplicate key, which it may have caused.
-	duplicates := make([]error, len(t.Participants))
+	duplicates := make([]error, len(participants))
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var steps []*pb.TransactRequest
-	for _, p := range t.Participants {
+	for _, p := range participants {
 		request := t.request(pb.TransactRequest_PREPARE, p)
 		request.PrimaryTabletId, request.Subtransactions = uint64(t.primary()), p.Subtransactions
 		if p.Inline != nil {
@@ -231,7 +245,7 @@ func (c *Client) prepareTablets(ctx context.Context, t *Commit) error {
 		steps = append(steps, request)
 	}
 	err := c.Steps(ctx, t.Snapshot, steps, func(i int, r Reply) error {
-		switch p, err := t.Participants[i], r.Err; {
+		switch p, err := participants[i], r.Err; {
 		case sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
 			duplicates[i] = err
 		case err != nil:
