@@ -64,7 +64,7 @@ func (k *soughtKeys) read(store *rowstore.Store) (batches []*columnar.Batch) {
 	columns, size := make([]*rowstore.Column, len(k.columns)), 0
 	for i, at := range k.columns {
 		columns[i] = store.Cols[at]
-		size += columns[i].RangeBytes(0, store.Len())
+		size += columns[i].TotalBytes()
 	}
 	if size > maxSoughtBytes {
 		return nil

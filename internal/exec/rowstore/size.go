@@ -38,6 +38,18 @@ func (c *Column) RangeBytes(lo, hi int) int {
 	return total
 }
 
+// TotalBytes is RangeBytes for all values, but adds up the lengths of inline strings.
+func (c *Column) TotalBytes() int {
+	if !c.isInline() {
+		return c.RangeBytes(0, c.n)
+	}
+	total := 0
+	for _, text := range c.short {
+		total += text.Len()
+	}
+	return total
+}
+
 // StoredBytes bounds the size of the variable-length values of stored rows.
 func StoredBytes(cols []*Column, rows []int32) int {
 	total := 0
