@@ -1,4 +1,4 @@
-// Package avroread reads Avro object container files into vectors of SQL types.
+// Package avroread reads Avro object container files into vectors of SQL types, and single messages as JSON.
 //
 // A stream holds one block and one batch. It checks every value against its SQL type, and trusts no count or size. The
 // package decodes the format itself, because the Avro library used for Iceberg's manifests returns Go values row by

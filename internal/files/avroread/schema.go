@@ -39,7 +39,8 @@ const (
 	kindEnum
 	kindList // also a map, whose element is a record
 	kindRecord
-	kindUnion // of several types other than null
+	kindUnion     // of several types other than null
+	kindRecursion // a use of a record within itself, by its full name; only in messages
 )
 
 type node struct {
@@ -54,6 +55,7 @@ type node struct {
 	branches []int
 	nodes    int // in the subtree, including this node
 	depth    int
+	label    string // the attribute connect.name
 }
 
 func (n *node) nullable() bool { return n.kind == kindNull || slices.Contains(n.branches, -1) }
@@ -63,6 +65,7 @@ func (n *node) nullable() bool { return n.kind == kindNull || slices.Contains(n.
 type parser struct {
 	named    map[string]*node // nil while the type is being defined
 	numerics bool             // see Open
+	messages bool             // the values become JSON, which can hold recursive and empty records
 }
 
 // parseSchema returns the columns: the fields of a record, or else one column for the values.
@@ -96,6 +99,7 @@ func (p *parser) parse(schema any, namespace string, depth int) (*node, error) {
 		}
 		n, err := p.parse(s["type"], namespace, depth+1)
 		if typ, _ := s["type"].(string); err == nil && primitives[typ].typ != nil {
+			n.label, _ = s[labelKey].(string)
 			err = n.annotate(s, typ, p.numerics)
 		}
 		return n, err
@@ -115,13 +119,16 @@ func (p *parser) byName(name, namespace string) (*node, error) {
 		n.name, n.nodes = name, 1
 		return &n, nil
 	}
-	n, ok := p.named[fullName(name, namespace)]
-	if !ok {
-		n, ok = p.named[name]
+	full := fullName(name, namespace)
+	if _, ok := p.named[full]; !ok {
+		full = name
 	}
+	n, ok := p.named[full]
 	switch {
 	case !ok:
 		return nil, fmt.Errorf("its schema has the unknown type %.100q", name)
+	case n == nil && p.messages:
+		return &node{kind: kindRecursion, typ: catalog.JSONB, name: full, size: -1, nodes: 1}, nil
 	case n == nil:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the Avro type %.100q is recursive, and no SQL type can hold it", name).
 			WithHint("Convert the file to JSON Lines, whose nested values become JSON.")
@@ -158,7 +165,7 @@ func (p *parser) define(s map[string]any, typ, namespace string, depth int) (n *
 	case "fixed":
 		if n = (&node{kind: kindFixed, typ: catalog.Bytea, size: number(s["size"]), nodes: 1}); n.size < 0 {
 			return nil, fmt.Errorf("the type %.100q has no valid size", name)
-		} else if n.size == 16 {
+		} else if n.size == 16 && (!p.messages || s["logicalType"] == "uuid") {
 			n.typ = catalog.UUID
 		}
 		err = n.annotate(s, typ, p.numerics)
@@ -168,6 +175,7 @@ func (p *parser) define(s map[string]any, typ, namespace string, depth int) (n *
 	if err != nil {
 		return nil, err
 	}
+	n.label, _ = s[labelKey].(string)
 	n.name, p.named[name] = name[dot+1:], n
 	return n, nil
 }
@@ -182,7 +190,7 @@ func number(value any) int {
 
 func (p *parser) record(s map[string]any, name, namespace string, depth int) (*node, error) {
 	fields, _ := s["fields"].([]any)
-	if len(fields) == 0 {
+	if len(fields) == 0 && !p.messages {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the Avro record %.100q has no fields, and no SQL type can hold it", name)
 	}
 	names, children := make([]string, len(fields)), make([]*node, len(fields))
