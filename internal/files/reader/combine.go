@@ -32,6 +32,9 @@ func newMatcher(schema *arrow.Schema) *matcher {
 	return m
 }
 
+// ColumnFinder returns the function that finds the column for a name in the input, or else -1.
+func ColumnFinder(table *arrow.Schema) func(name string) int { return newMatcher(table).find }
+
 func (m *matcher) add(name string, at int) {
 	m.exact[name] = at
 	if _, taken := m.folded[strings.ToLower(name)]; !taken {
@@ -361,8 +364,7 @@ func (u *union) layOut(file int, d *Dataset) error {
 			from.guessedFrom = c.Seen(share)
 		}
 		if c.table != nil {
-			limit, _ := c.table.Metadata.GetValue(MaxLengthKey)
-			from.MaxLength, _ = strconv.Atoi(limit) // 0 without the key
+			from.MaxLength = MaxLength(*c.table)
 			from.NotNull, from.PlainNumeric = !c.table.Nullable, c.table.Metadata.FindKey(PlainNumericKey) >= 0
 		}
 		l.Columns = append(l.Columns, from)
@@ -392,6 +394,13 @@ func (u *union) layOut(file int, d *Dataset) error {
 	}
 	d.Layouts, d.Parts = append(d.Layouts, l), append(d.Parts, parts)
 	return nil
+}
+
+// MaxLength returns the value of a column's MaxLengthKey, or 0.
+func MaxLength(column arrow.Field) int {
+	text, _ := column.Metadata.GetValue(MaxLengthKey)
+	limit, _ := strconv.Atoi(text) // 0 without the key
+	return limit
 }
 
 func constantBounds(v *columnar.Vector) (source.Bounds, error) {

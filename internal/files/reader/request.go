@@ -129,15 +129,24 @@ func (a *assembly) add(out *output, v *columnar.Vector) {
 		repeated.Len, v = a.batch.Len, &repeated
 	}
 	a.batch.Cols = append(a.batch.Cols, v)
-	if v == nil || (!out.from.NotNull || v.Valid == nil) && out.from.MaxLength == 0 {
+	if v != nil {
+		out.from.Check(v, a.fail(out.Name))
+	}
+}
+
+var errNull = sqlstate.New(sqlstate.NotNullViolation, "the value is NULL, but the column is NOT NULL")
+
+// Check calls fail for each row that violates NotNull or MaxLength.
+func (s *Source) Check(v *columnar.Vector, fail textcol.Fail) {
+	limit := s.MaxLength
+	if (!s.NotNull || v.Valid == nil) && limit == 0 {
 		return
 	}
-	fail, limit := a.fail(out.Name), out.from.MaxLength
 	for row := range v.Len {
 		var err error
 		if v.IsNull(row) {
-			if out.from.NotNull {
-				err = sqlstate.New(sqlstate.NotNullViolation, "the value is NULL, but the column is NOT NULL")
+			if s.NotNull {
+				err = errNull
 			}
 		} else if limit > 0 && len(v.BytesAt(row)) > limit && utf8.RuneCount(bytes.TrimRight(v.BytesAt(row), " ")) > limit {
 			err = sqlstate.New(sqlstate.StringTooLong, "%.80q is too long for type varchar(%d)", v.BytesAt(row), limit)

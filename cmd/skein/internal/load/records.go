@@ -37,11 +37,7 @@ type Records struct {
 
 // NewRecords returns the rows of files, one file after another. Release it after use.
 func NewRecords(ctx context.Context, files []source.File, d *reader.Dataset, o reader.ReadOptions) *Records {
-	fields := d.Schema.Fields()
-	for i := range fields {
-		fields[i].Type = catalog.PhysicalType(coltype.NetworksAsText(numericconv.TextType(fields[i].Type)))
-	}
-	r := &Records{ctx: ctx, files: files, dataset: d, options: o, schema: coltype.StorageSchema(arrow.NewSchema(fields, nil))}
+	r := &Records{ctx: ctx, files: files, dataset: d, options: o, schema: SentSchema(d.Schema)}
 	r.references.Store(1)
 	return r
 }
@@ -94,7 +90,7 @@ func (r *Records) nextBatch() bool {
 			continue
 		}
 		if r.batch, r.err = r.rows.Next(); r.batch != nil {
-			r.batch, r.err = asSent(r.batch)
+			r.batch, r.err = AsSent(r.batch)
 			return r.err == nil
 		}
 		r.rows, r.err = nil, errors.Join(r.err, r.rows.Close())
@@ -105,8 +101,17 @@ func (r *Records) nextBatch() bool {
 	return false
 }
 
-// asSent returns a batch with text for the values that Arrow has no type for: addresses, and numerics with their own scales.
-func asSent(b *columnar.Batch) (_ *columnar.Batch, err error) {
+// SentSchema returns the schema in which an ingest sends the result of AsSent.
+func SentSchema(columns *arrow.Schema) *arrow.Schema {
+	fields := columns.Fields()
+	for i := range fields {
+		fields[i].Type = catalog.PhysicalType(coltype.NetworksAsText(numericconv.TextType(fields[i].Type)))
+	}
+	return coltype.StorageSchema(arrow.NewSchema(fields, nil))
+}
+
+// AsSent returns a batch with text for the values that Arrow has no type for: addresses, and numerics with their own scales.
+func AsSent(b *columnar.Batch) (_ *columnar.Batch, err error) {
 	out := &columnar.Batch{Len: b.Len, Sel: b.Sel, Cols: make([]*columnar.Vector, len(b.Cols))}
 	for i, v := range b.Cols {
 		if v, err = addressesAsText(v); err != nil {

@@ -59,7 +59,7 @@ func (l *loader) lookUp(ctx context.Context, c *client.Client, reading *reader.O
 	case found && l.Mode == client.Create:
 		return sqlstate.New(sqlstate.DuplicateTable, "table %s already exists", l.Table).WithHint("Use --mode append or --mode replace.")
 	case found:
-		t.existing, t.appends = sqlColumns(schema), l.Mode != client.Replace
+		t.existing, t.appends = SQLColumns(schema), l.Mode != client.Replace
 	}
 	if t.appends {
 		reading.Table = t.existing
@@ -68,8 +68,8 @@ func (l *loader) lookUp(ctx context.Context, c *client.Client, reading *reader.O
 	return err
 }
 
-// sqlColumns restores what the Flight SQL metadata of a table says beyond the Arrow types.
-func sqlColumns(schema *arrow.Schema) *arrow.Schema {
+// SQLColumns restores what the Flight SQL metadata of a table says beyond the Arrow types.
+func SQLColumns(schema *arrow.Schema) *arrow.Schema {
 	fields := schema.Fields()
 	for i := range fields {
 		f := &fields[i]
