@@ -1,0 +1,73 @@
+package records
+
+import (
+	"encoding/hex"
+	"strconv"
+
+	"skein/cmd/skein/internal/records/connect"
+	"skein/internal/base/coltype"
+	"skein/internal/base/jsondoc"
+	"skein/internal/files/textrows"
+)
+
+var nullCell = textrows.NewCell(textrows.Null, 0, 0)
+
+// cellWriter appends the texts of values to a block, and returns their cells.
+type cellWriter struct {
+	textrows.Block
+	rewriter connect.Rewriter
+}
+
+// end returns the cell of the text by which data extends the block's.
+func (w *cellWriter) end(kind textrows.Kind, data []byte) textrows.Cell {
+	start := len(w.Data)
+	w.Data = data
+	return textrows.NewCell(kind, start, len(data))
+}
+
+func (w *cellWriter) integer(n int64) textrows.Cell {
+	return w.end(textrows.Bare, strconv.AppendInt(w.Data, n, 10))
+}
+
+func (w *cellWriter) time(r *Record) textrows.Cell {
+	const noTimestamp = -1 // in Kafka's protocol
+	if r.Time.IsZero() || r.Time.UnixMilli() == noTimestamp {
+		return nullCell
+	}
+	return w.end(textrows.Quoted, connect.AppendMillis(w.Data, r.Time.UnixMilli()))
+}
+
+func (w *cellWriter) bytes(p []byte) (textrows.Cell, error) {
+	switch {
+	case p == nil:
+		return nullCell, nil
+	case len(p) > maxMessageBytes:
+		return nullCell, errTooLarge
+	}
+	return w.end(textrows.Quoted, hex.AppendEncode(append(w.Data, `\x`...), p)), nil
+}
+
+func (w *cellWriter) value(c *column, d document) (_ textrows.Cell, err error) {
+	whole := c.origin == fromValue
+	if !d.Exists() || d.Raw()[0] == 'n' && !whole {
+		return nullCell, nil
+	}
+	if typ := c.encodingOf(d); typ != nil {
+		if d.Value, err = w.rewriter.Rewrite(d.Value, typ); err != nil {
+			return nullCell, err
+		}
+	}
+	text, kind := d.Raw(), textrows.Bare
+	switch declaredJSON := c.isJSON && d.typ != nil && coltype.IsJSON(d.typ.SQL); {
+	case len(w.Data)+len(text) > blockBytes+3*maxMessageBytes: // Rewriting can make a row much longer.
+		return nullCell, errTooLarge
+	case whole, declaredJSON:
+		kind = textrows.Document
+	case text[0] == '"':
+		kind = textrows.Quoted
+		text, err = d.Text()
+	case !jsondoc.KindOf(text).Scalar():
+		kind = textrows.Document
+	}
+	return w.end(kind, append(w.Data, text...)), err
+}

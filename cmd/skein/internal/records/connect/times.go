@@ -1,0 +1,77 @@
+package connect
+
+import (
+	"bytes"
+	"strconv"
+
+	"skein/internal/base/numeric"
+	"skein/internal/exec/scalar/casts"
+	"skein/sqlstate"
+)
+
+// The numbers that Debezium sends for PostgreSQL's infinite timestamps.
+const (
+	plusInfinity  = 9223372036825200000
+	minusInfinity = -9223372036832400000
+)
+
+// appendTime appends the SQL text of the date, time, timestamp or interval that a JSON number encodes.
+func (t *Type) appendTime(dst, number []byte) ([]byte, error) {
+	if t.encoding == days {
+		n, err := strconv.ParseInt(string(number), 10, 32)
+		if err != nil {
+			return dst, sqlstate.New(sqlstate.DatetimeOverflow, "%.80s is not a valid number of days", number)
+		}
+		return casts.AppendEra(casts.AppendDate(dst, n)), nil
+	}
+	if t.perSecond == 0 {
+		return dst, sqlstate.New(sqlstate.InvalidDatetime, "the unit of the time %.80s is unknown", number).
+			WithHint("Give --epoch-unit with s, ms, us or ns.")
+	}
+	n, perSecond, ok := parseUnits(number, t.perSecond)
+	switch {
+	case !ok, n < 0 && t.encoding == clock, n < minusInfinity:
+		return dst, sqlstate.New(sqlstate.DatetimeOverflow, "the time %.80s is out of range", number)
+	case t.encoding == timestamp:
+		return appendTimestamp(dst, n, perSecond), nil
+	case n < 0:
+		dst, n = append(dst, '-'), -n
+	}
+	return casts.AppendClock(dst, n, perSecond), nil
+}
+
+// parseUnits reads a count of units. A number with a fraction becomes nanoseconds.
+func parseUnits(number []byte, perSecond int64) (n, unitsPerSecond int64, ok bool) {
+	if !bytes.ContainsAny(number, ".eE") {
+		n, err := casts.ParseInteger[int64](number)
+		return n, perSecond, err == nil
+	}
+	x, err := numeric.Parse(number)
+	if err == nil {
+		x, err = x.Times(numeric.FromInt64(1e9/perSecond, 0)).Fit(19, 0)
+	}
+	if err == nil {
+		n, err = strconv.ParseInt(x.String(), 10, 64)
+	}
+	return n, 1e9, err == nil
+}
+
+// AppendMillis appends the SQL text of a count of milliseconds since 1970.
+func AppendMillis(dst []byte, n int64) []byte { return appendTimestamp(dst, n, 1e3) }
+
+func appendTimestamp(dst []byte, n, perSecond int64) []byte {
+	switch n {
+	case plusInfinity:
+		return append(dst, "infinity"...)
+	case minusInfinity:
+		return append(dst, "-infinity"...)
+	}
+	perDay := 24 * 60 * 60 * perSecond
+	day, rest := n/perDay, n%perDay
+	if rest < 0 {
+		day, rest = day-1, rest+perDay
+	}
+	dst, bc := casts.AppendDate(dst, day)
+	dst = casts.AppendClock(append(dst, ' '), rest, perSecond)
+	return casts.AppendEra(append(dst, "+00"...), bc)
+}

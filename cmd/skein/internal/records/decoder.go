@@ -1,0 +1,170 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"skein/cmd/skein/internal/load"
+	"skein/columnar"
+	"skein/internal/files/textcol"
+)
+
+// Decoder decodes records for one definition of a table. It is not safe for concurrent use.
+type Decoder struct {
+	target     *target
+	builder    rowBuilder
+	converters []*textcol.Converter // by column
+	losses     []lossCheck          // likewise
+	notices    notices
+}
+
+// NewDecoder fails if the options do not fit the table.
+func NewDecoder(table Table, o Options) (*Decoder, error) {
+	if err := o.Check(); err != nil {
+		return nil, err
+	}
+	t, err := newTarget(table, &o)
+	if err != nil {
+		return nil, err
+	}
+	d := &Decoder{target: t}
+	d.builder = rowBuilder{target: t, events: newEventReader(&o), notices: &d.notices, has: make([]presence, len(t.columns))}
+	conventions := &textcol.Conventions{JSON: true}
+	if table.Zone != "UTC" {
+		conventions.Zone = table.Zone
+	}
+	for _, c := range t.columns {
+		converter, err := textcol.NewConverter(c.Name, c.Type, textcol.Spelling{}, conventions)
+		if err != nil {
+			return nil, err
+		}
+		d.converters, d.losses = append(d.converters, converter), append(d.losses, lossCheckOf(c.Type))
+	}
+	return d, nil
+}
+
+// Decode returns the outcome of records. A bad record is a reject. A failure of the schema registry is a *registry.Error.
+func (d *Decoder) Decode(ctx context.Context, records []Record) (*Batch, error) {
+	b, out := &d.builder, &Batch{}
+	b.events.beginBatch()
+	b.unknown, b.shapes = newSurvey(), &shapes{target: d.target, byKey: map[string]int32{}}
+	p := newPlan(b.shapes, len(records))
+	for next := 0; next < len(records); {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		for b.reset(); next < len(records) && !b.full(); next++ {
+			err := b.add(ctx, &records[next], next)
+			if err == nil {
+				continue
+			}
+			if isOutage(err) || ctx.Err() != nil {
+				return nil, cmp.Or(ctx.Err(), err)
+			}
+			out.Rejects = append(out.Rejects, Reject{next, withState(err)})
+		}
+		if err := d.finishBlock(p, out); err != nil {
+			return nil, err
+		}
+	}
+	var err error
+	if out.Steps, err = p.steps(); err != nil {
+		return nil, err
+	}
+	slices.SortFunc(out.Rejects, func(x, y Reject) int { return x.Record - y.Record })
+	if b.unknown.leftOut {
+		d.notices.add("", leftOutNotice)
+	}
+	out.Skipped, out.Unknown, out.Notices = out.others(len(records)), b.unknown.columns(), d.notices.take()
+	return out, nil
+}
+
+// finishBlock converts the builder's block, and passes its good rows to the plan.
+func (d *Decoder) finishBlock(p *plan, out *Batch) error {
+	rows := d.builder.rows
+	if len(rows) == 0 {
+		return nil
+	}
+	vectors, failures := d.convert()
+	for record, err := range failures {
+		out.Rejects = append(out.Rejects, Reject{int(record), withState(err)})
+	}
+	good := make([]int32, 0, len(rows))
+	for i, r := range rows {
+		if len(failures) == 0 || failures[r.record] == nil {
+			rows[len(good)], good = r, append(good, int32(i))
+		}
+	}
+	if len(good) == 0 {
+		return nil
+	}
+	d.checkLosses(good)
+	for at, v := range vectors {
+		// The result must not share the converter's memory.
+		flat, err := v.Flatten()
+		if err != nil {
+			return err
+		}
+		vectors[at] = columnar.Gather(flat, good, nil)
+	}
+	sent, err := load.AsSent(&columnar.Batch{Cols: vectors, Len: len(good)})
+	if err == nil {
+		p.add(rows[:len(good)], vectors, sent)
+	}
+	return err
+}
+
+// convert returns the columns of the builder's block, and the first error of each bad record.
+func (d *Decoder) convert() ([]*columnar.Vector, map[int32]error) {
+	b, width := &d.builder, len(d.converters)
+	vectors, failures := make([]*columnar.Vector, width), map[int32]error{}
+	for at, converter := range d.converters {
+		c := &d.target.columns[at]
+		fail := func(i int, err error) bool {
+			if record := b.rows[i].record; failures[record] == nil {
+				failures[record] = placed(withoutLoaderHint(err), "column %q", c.Name)
+			}
+			return true
+		}
+		if vectors[at] = converter.Convert(&b.block.Block, at, width, fail); vectors[at] == nil {
+			continue // All rows have failed.
+		}
+		c.constraints.Check(vectors[at], func(i int, err error) bool {
+			return !slices.Contains(b.shapes.all[b.rows[i].shape].columns, at) || fail(i, err)
+		})
+	}
+	return vectors, failures
+}
+
+// checkLosses reports the columns that store less than some rows of the builder's block have.
+func (d *Decoder) checkLosses(rows []int32) {
+	block := &d.builder.block
+	for at, check := range d.losses {
+		for i := 0; check != nil && i < len(rows); i++ {
+			if loss := check(block.Cells[int(rows[i])*len(d.losses)+at].Text(block.Data)); loss != "" {
+				d.notices.add(d.target.columns[at].Name, loss)
+				break
+			}
+		}
+	}
+}
+
+// others returns those of n records that are neither in a step nor rejected.
+func (b *Batch) others(n int) (rest []int) {
+	listed := make([]bool, n)
+	for _, s := range b.Steps {
+		for _, record := range s.Records {
+			listed[record] = true
+		}
+	}
+	for _, r := range b.Rejects {
+		listed[r.Record] = true
+	}
+	for record, ok := range listed {
+		if !ok {
+			rest = append(rest, record)
+		}
+	}
+	return rest
+}

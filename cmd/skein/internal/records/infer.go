@@ -1,0 +1,155 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/jsondoc"
+	"skein/internal/files/reader"
+	"skein/sqlstate"
+)
+
+// ErrNoSample says that no record of a sample shows the columns.
+var ErrNoSample = errors.New("no record has fields to make columns from")
+
+// Infer returns the columns and the primary key of a new table for records like those of a sample. key is the
+// primary key that the user asks for, or nil. Bad records do not count.
+func Infer(ctx context.Context, sample []Record, o Options, key []string) (columns []Column, primaryKey []string, _ error) {
+	if err := o.Check(); err != nil {
+		return nil, nil, err
+	}
+	in := &inference{options: &o, events: newEventReader(&o), values: newSurvey(), keys: newSurvey()}
+	var firstBad error
+	for i := range sample {
+		err := in.add(ctx, &sample[i])
+		if isOutage(err) || ctx.Err() != nil {
+			return nil, nil, cmp.Or(ctx.Err(), err)
+		}
+		firstBad = cmp.Or(firstBad, err)
+	}
+	needsFields, needsKeys := o.ValueColumn == "", o.Upsert && o.KeyColumn == ""
+	if needsFields && len(in.values.fields) == 0 || needsKeys && in.usable == 0 {
+		if firstBad != nil {
+			return nil, nil, fmt.Errorf("%w: %v", ErrNoSample, firstBad)
+		}
+		return nil, nil, ErrNoSample
+	}
+	if len(key) == 0 && o.upserts() {
+		if key = in.defaultKey(); key == nil {
+			return nil, nil, sqlstate.New(sqlstate.InvalidTableDefinition, "the keys of the records do not name the columns of a primary key").
+				WithHint("Give --primary-key, or --key-column to store the keys as they are.")
+		}
+	}
+	return in.withKey(in.columns(), key)
+}
+
+// inference is what a sample shows.
+type inference struct {
+	options      *Options
+	events       *eventReader
+	values, keys *survey
+	usable       int      // records
+	keyFields    []string // of the first key that has fields
+	scalarKey    arrow.DataType
+	binaryKeys   bool
+}
+
+func (in *inference) add(ctx context.Context, record *Record) error {
+	var e event
+	if err := in.events.read(ctx, record, &e); err != nil || record.Value == nil {
+		return err
+	}
+	in.usable++
+	in.values.addObject(e.after)
+	in.values.addObject(e.before)
+	if !in.options.upserts() && in.options.KeyColumn == "" {
+		return nil
+	}
+	switch key, err := in.events.key(ctx, record); {
+	case err != nil:
+		in.binaryKeys = true
+		return err
+	case key.isNull():
+	case key.is(jsondoc.Object):
+		if names := in.keys.addObject(key); in.keyFields == nil {
+			in.keyFields = names
+		}
+	case key.typ != nil:
+		in.scalarKey = commonType(in.scalarKey, key.typ.SQL)
+	default:
+		in.scalarKey = catalog.Text
+	}
+	return nil
+}
+
+func (in *inference) defaultKey() []string {
+	if o := in.options; o.KeyColumn != "" && !o.Debezium {
+		return []string{o.KeyColumn}
+	}
+	return in.keyFields
+}
+
+// columns returns the columns for the fields and the parts of records.
+func (in *inference) columns() (columns []Column) {
+	if in.options.ValueColumn == "" {
+		columns = in.values.columns()
+	}
+	units, _ := in.options.epochUnits() // Check has accepted them.
+	for name := range units {
+		if at := findColumn(columns, name); at >= 0 && name != "" {
+			columns[at].Type = catalog.TypeName(instant)
+		}
+	}
+	for _, p := range in.options.parts() {
+		switch {
+		case p.origin != fromKey:
+		case in.binaryKeys:
+			p.typ = catalog.Bytea
+		case in.scalarKey != nil && in.keyFields == nil:
+			p.typ = in.scalarKey
+		}
+		columns = slices.DeleteFunc(columns, func(c Column) bool { return c.Name == p.column })
+		columns = append(columns, Column{Name: p.column, Type: catalog.TypeName(p.typ)})
+	}
+	return columns
+}
+
+// withKey finds the columns of a primary key, and adds those that only an upsert fills.
+func (in *inference) withKey(columns []Column, key []string) (_ []Column, names []string, _ error) {
+	var spare []Column
+	if in.options.upserts() {
+		spare = append(in.values.columns(), in.keys.columns()...)
+		if in.scalarKey != nil && len(key) == 1 && findColumn(spare, key[0]) < 0 {
+			spare = append(spare, Column{Name: key[0], Type: catalog.TypeName(in.scalarKey)})
+		}
+	}
+	added := 0
+	for _, name := range key {
+		if at := findColumn(columns, name); at >= 0 {
+			names = append(names, columns[at].Name)
+			continue
+		}
+		at := findColumn(spare, name)
+		if at < 0 {
+			return nil, nil, sqlstate.New(sqlstate.UndefinedColumn, "the records fill no column %q for the primary key", name)
+		}
+		columns, names = slices.Insert(columns, added, spare[at]), append(names, spare[at].Name)
+		added++
+	}
+	return columns, names, nil
+}
+
+// findColumn matches a name as a Decoder does.
+func findColumn(columns []Column, name string) int {
+	fields := make([]arrow.Field, len(columns))
+	for i, c := range columns {
+		fields[i] = arrow.Field{Name: c.Name, Type: arrow.Null}
+	}
+	return reader.ColumnFinder(arrow.NewSchema(fields, nil))(name)
+}

@@ -1,0 +1,157 @@
+package records
+
+import (
+	"bytes"
+	"cmp"
+	"hash/maphash"
+	"slices"
+
+	"skein/catalog"
+	"skein/columnar"
+)
+
+// plan arranges the rows of a batch in few steps, whose effect is that of the rows in their order.
+//
+// A row supersedes the earlier rows of its key that it overwrites. It goes into the round after those that remain.
+// The rows of one round have distinct keys, so their order does not matter.
+type plan struct {
+	shapes  *shapes
+	blocks  []planBlock
+	changes []change
+	latest  map[uint64]int32 // the last change for each hash of a key
+	seed    maphash.Seed
+	scratch []byte
+}
+
+type planBlock struct {
+	sent *columnar.Batch
+	keys *catalog.Keys // nil if rows are appended
+}
+
+type change struct {
+	row
+	block, at int32
+	round     int32 // or superseded
+	previous  int32 // the change that must precede it, or -1
+}
+
+const superseded = -1
+
+func newPlan(s *shapes, records int) *plan {
+	return &plan{shapes: s, changes: make([]change, 0, records), latest: map[uint64]int32{}, seed: maphash.MakeSeed()}
+}
+
+// add adds the rows of a block. vectors has them in the table's types.
+func (p *plan) add(rows []row, vectors []*columnar.Vector, sent *columnar.Batch) {
+	block := planBlock{sent: sent}
+	if key := p.shapes.target.key; key != nil {
+		block.keys = catalog.EncodeKeys(pick(vectors, key), len(rows))
+	}
+	p.blocks = append(p.blocks, block)
+	for i, r := range rows {
+		c := change{row: r, block: int32(len(p.blocks) - 1), at: int32(i), previous: -1}
+		switch p.shapes.all[r.shape].action {
+		case none:
+			continue
+		case Truncate:
+			p.changes = p.changes[:0]
+			clear(p.latest)
+		case Delete, Update, Upsert:
+			p.order(&c, p.hashKey(vectors, i))
+		}
+		p.changes = append(p.changes, c)
+	}
+}
+
+func pick(vectors []*columnar.Vector, columns []int) []*columnar.Vector {
+	picked := make([]*columnar.Vector, len(columns))
+	for i, at := range columns {
+		picked[i] = vectors[at]
+	}
+	return picked
+}
+
+// hashKey is equal for keys that may be equal in the table. Trailing spaces count in a varchar(n), but not in a char(n).
+func (p *plan) hashKey(vectors []*columnar.Vector, row int) uint64 {
+	t := p.shapes.target
+	p.scratch = p.scratch[:0]
+	for _, at := range t.key {
+		if t.columns[at].constraints.MaxLength > 0 {
+			p.scratch = append(append(p.scratch, bytes.TrimRight(vectors[at].BytesAt(row), " ")...), 0)
+		} else {
+			p.scratch = catalog.AppendKey(p.scratch, vectors[at:at+1], row)
+		}
+	}
+	return maphash.Bytes(p.seed, p.scratch)
+}
+
+// order places the next change after the earlier ones of its key.
+func (p *plan) order(c *change, hash uint64) {
+	if last, ok := p.latest[hash]; ok {
+		c.previous = last
+	}
+	p.latest[hash] = int32(len(p.changes))
+	for c.previous >= 0 {
+		earlier := &p.changes[c.previous]
+		overwrites := p.shapes.all[c.shape].action != Update || c.shape == earlier.shape
+		if !overwrites || !bytes.Equal(p.keyOf(c), p.keyOf(earlier)) {
+			c.round = earlier.round + 1
+			return
+		}
+		earlier.round, c.previous = superseded, earlier.previous
+	}
+}
+
+func (p *plan) keyOf(c *change) []byte { return p.blocks[c.block].keys.Key(int(c.at)) }
+
+// steps ends the plan.
+func (p *plan) steps() (steps []Step, _ error) {
+	changes := slices.DeleteFunc(p.changes, func(c change) bool { return c.round == superseded })
+	if slices.ContainsFunc(changes, func(c change) bool { return !sameStep(&c, &changes[0]) }) {
+		slices.SortFunc(changes, func(x, y change) int {
+			if sameStep(&x, &y) {
+				return int(x.record - y.record)
+			}
+			return cmp.Or(int(x.round-y.round), cmp.Compare(p.shapes.all[x.shape].action, p.shapes.all[y.shape].action), int(x.shape-y.shape))
+		})
+	}
+	for len(changes) > 0 {
+		n := 1
+		for n < len(changes) && sameStep(&changes[0], &changes[n]) {
+			n++
+		}
+		s, err := p.step(changes[:n])
+		if err != nil {
+			return nil, err
+		}
+		steps, changes = append(steps, s), changes[n:]
+	}
+	return steps, nil
+}
+
+func sameStep(x, y *change) bool { return x.round == y.round && x.shape == y.shape }
+
+func (p *plan) step(changes []change) (Step, error) {
+	shape := p.shapes.all[changes[0].shape]
+	s := Step{Action: shape.action, Schema: shape.schema, Records: make([]int, len(changes))}
+	selected := make([]int32, len(changes))
+	for i, c := range changes {
+		s.Records[i], selected[i] = int(c.record), c.at
+	}
+	for from, to := 0, 0; from < len(changes) && s.Action != Truncate; from = to {
+		for to < len(changes) && changes[to].block == changes[from].block {
+			to++
+		}
+		sent := p.blocks[changes[from].block].sent
+		part := &columnar.Batch{Cols: pick(sent.Cols, shape.columns), Len: sent.Len}
+		if to-from < sent.Len {
+			part.Sel = selected[from:to]
+		}
+		rows, err := columnar.ToArrow(part, s.Schema)
+		if err != nil {
+			return s, err
+		}
+		s.Rows = append(s.Rows, rows)
+	}
+	return s, nil
+}

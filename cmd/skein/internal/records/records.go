@@ -1,0 +1,86 @@
+// Package records turns the records of a topic into changes of a table. It talks to neither Kafka nor Skein.
+//
+// Each message becomes JSON first. Its fields become the cells of a block, which the converters of `skein load`
+// turn into columns. The outcome for a record does not depend on the other records, except that a later change
+// of its key may supersede it. A caller can therefore decode any part of a batch again.
+package records
+
+import (
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/sqlstate"
+)
+
+// Record is a record of a topic. A nil Value makes it a tombstone.
+type Record struct {
+	Key, Value []byte
+	Time       time.Time
+	Partition  int32
+	Offset     int64
+}
+
+// Table describes the table that receives the records.
+type Table struct {
+	Schema    *arrow.Schema // with the metadata of Flight SQL
+	Key       []string
+	Defaults  []string // the columns that have a default, or are serial
+	Generated []string
+	Zone      string // of timestamps without an offset
+}
+
+// Batch is the outcome of some records, and owns its memory. Each record is either in Steps, in Rejects or in Skipped.
+// Only a record that changes a key can be in two steps.
+type Batch struct {
+	Steps   []Step // to be applied in order, in one transaction
+	Rejects []Reject
+	Skipped []int    // the records that have no effect, or whose effect a later record overwrites
+	Unknown []Column // the fields that have values, but no column
+	Notices []string // a Decoder reports each only once
+}
+
+// Action is what a step does with its rows.
+type Action uint8
+
+// The actions, in the order of steps that have no key in common.
+const (
+	none     Action = iota
+	Truncate        // deletes all rows of the table
+	Delete          // has the key's columns
+	Update          // has the key's columns, and then those to set; each row must exist
+	Upsert          // replaces the rows that have the same keys
+	Insert
+)
+
+// Step is one statement. The columns that an Insert or an Upsert lacks take their defaults.
+type Step struct {
+	Action  Action
+	Schema  *arrow.Schema
+	Rows    []arrow.RecordBatch
+	Records []int // of each row
+}
+
+// Reject is a record that does not fit the table.
+type Reject struct {
+	Record int
+	Err    *sqlstate.Error
+}
+
+// Reason returns the error as valid SQL text.
+func (r Reject) Reason() string { return validText(r.Err.Error()) }
+
+// Column is a column that would hold a field.
+type Column struct {
+	Name    string
+	Type    string // as SQL spells it
+	Records int    // how many have the field
+}
+
+// The reasons for rejects that depend on the table's rows or on the topic.
+var (
+	ErrNoRow = sqlstate.New(sqlstate.DataException, "the record lacks the value of a TOAST column, and the table has no row with its key to take it from").
+			WithHint("Set REPLICA IDENTITY FULL on the source table, and take a snapshot of the row.")
+	ErrUnorderedTruncate = sqlstate.New(sqlstate.FeatureNotSupported, "the source table was truncated, but the topic has several partitions, whose records have no common order").
+				WithHint("Delete the older rows yourself, or use a topic with one partition.")
+)

@@ -1,0 +1,74 @@
+package records
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+)
+
+// shape is what the rows of a step have in common.
+type shape struct {
+	action  Action
+	columns []int
+	schema  *arrow.Schema
+}
+
+// shapes numbers the shapes of a batch.
+type shapes struct {
+	target *target
+	all    []shape
+	byKey  map[string]int32
+
+	key, lastKey []byte
+	last         int32
+}
+
+// of returns the shape of a row.
+func (s *shapes) of(action Action, has []presence) int32 {
+	s.key = append(s.key[:0], byte(action))
+	if action == Update {
+		for _, p := range has {
+			s.key = append(s.key, byte(p))
+		}
+	} else {
+		for _, at := range s.target.optional {
+			s.key = append(s.key, byte(has[at]))
+		}
+	}
+	if bytes.Equal(s.key, s.lastKey) {
+		return s.last
+	}
+	id, ok := s.byKey[string(s.key)]
+	if !ok {
+		id = int32(len(s.all))
+		s.all, s.byKey[string(s.key)] = append(s.all, s.target.newShape(action, has)), id
+	}
+	s.key, s.lastKey, s.last = s.lastKey, s.key, id
+	return id
+}
+
+func (t *target) newShape(action Action, has []presence) shape {
+	s := shape{action: action}
+	if action == Truncate {
+		return s
+	}
+	if action == Delete || action == Update {
+		s.columns = slices.Clone(t.key)
+	}
+	for at, p := range has {
+		isSet := p == present || p == missing && !slices.Contains(t.optional, at)
+		if isSet && action != Delete && !slices.Contains(s.columns, at) {
+			s.columns = append(s.columns, at)
+		}
+	}
+	if action == Update && len(s.columns) == len(t.key) {
+		s.action = none
+	}
+	fields := make([]arrow.Field, len(s.columns))
+	for i, at := range s.columns {
+		fields[i] = arrow.Field{Name: t.columns[at].Name, Type: t.sent.Field(at).Type, Nullable: true}
+	}
+	s.schema = arrow.NewSchema(fields, nil)
+	return s
+}
