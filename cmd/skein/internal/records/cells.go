@@ -2,11 +2,12 @@ package records
 
 import (
 	"encoding/hex"
+	"slices"
 	"strconv"
 
 	"skein/cmd/skein/internal/records/connect"
 	"skein/internal/base/coltype"
-	"skein/internal/base/jsondoc"
+	"skein/internal/base/numeric"
 	"skein/internal/files/textrows"
 )
 
@@ -66,8 +67,23 @@ func (w *cellWriter) value(c *column, d document) (_ textrows.Cell, err error) {
 	case text[0] == '"':
 		kind = textrows.Quoted
 		text, err = d.Text()
-	case !jsondoc.KindOf(text).Scalar():
+	case text[0] == '{', text[0] == '[':
 		kind = textrows.Document
+	case c.isInteger:
+		text = asInteger(text)
 	}
 	return w.end(kind, append(w.Data, text...)), err
+}
+
+// asInteger respells a whole number such as 12.0 or 1.2E7, and returns any other text as it is.
+func asInteger(text []byte) []byte {
+	const maxDigits = 19
+	if !slices.ContainsFunc(text, func(c byte) bool { return c == '.' || c > '9' }) {
+		return text
+	}
+	x, err := numeric.Parse(text)
+	if x = x.Trim(); err != nil || x.Scale() > 0 || x.Digits() > maxDigits {
+		return text
+	}
+	return x.AppendText(nil)
 }

@@ -51,8 +51,6 @@ func (p *plan) add(rows []row, vectors []*columnar.Vector, sent *columnar.Batch)
 	for i, r := range rows {
 		c := change{row: r, block: int32(len(p.blocks) - 1), at: int32(i), previous: -1}
 		switch p.shapes.all[r.shape].action {
-		case none:
-			continue
 		case Truncate:
 			p.changes = p.changes[:0]
 			clear(p.latest)

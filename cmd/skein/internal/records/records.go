@@ -48,7 +48,7 @@ const (
 	none     Action = iota
 	Truncate        // deletes all rows of the table
 	Delete          // has the key's columns
-	Update          // has the key's columns, and then those to set; each row must exist
+	Update          // has the key's columns, and then any to set; each row must exist
 	Upsert          // replaces the rows that have the same keys
 	Insert
 )

@@ -107,6 +107,9 @@ func (b *rowBuilder) endRow(action Action) {
 
 func (b *rowBuilder) addRow(ctx context.Context) (err error) {
 	e := &b.event
+	if b.events.options.Debezium && e.after.typ == nil {
+		b.notices.add("", "the change events have no schemas, so dates, times, decimals and bytes are decoded only for columns of those types, which --create and --add-columns cannot infer")
+	}
 	b.beginRow()
 	if b.events.options.ValueColumn == "" {
 		err = b.setFields()

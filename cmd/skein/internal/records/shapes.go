@@ -62,9 +62,6 @@ func (t *target) newShape(action Action, has []presence) shape {
 			s.columns = append(s.columns, at)
 		}
 	}
-	if action == Update && len(s.columns) == len(t.key) {
-		s.action = none
-	}
 	fields := make([]arrow.Field, len(s.columns))
 	for i, at := range s.columns {
 		fields[i] = arrow.Field{Name: t.columns[at].Name, Type: t.sent.Field(at).Type, Nullable: true}

@@ -39,6 +39,7 @@ type column struct {
 	origin      origin
 	inKey       bool
 	isJSON      bool
+	isInteger   bool
 	constraints reader.Source
 	// The encodings of a value without a schema, and of a value whose schema names none.
 	schemaless, unlabeled *connect.Type
@@ -48,7 +49,8 @@ func newTarget(table Table, o *Options) (*target, error) {
 	schema := columnsOf(table.Schema)
 	t := &target{sent: load.SentSchema(schema), find: reader.ColumnFinder(schema), byName: map[string]int{}}
 	for i, f := range schema.Fields() {
-		c := column{Field: f, isJSON: coltype.IsJSON(f.Type), constraints: reader.Source{NotNull: !f.Nullable, MaxLength: reader.MaxLength(f)}}
+		c := column{Field: f, isJSON: coltype.IsJSON(f.Type), isInteger: arrow.IsInteger(f.Type.ID())}
+		c.constraints = reader.Source{NotNull: !f.Nullable, MaxLength: reader.MaxLength(f)}
 		if slices.Contains(table.Generated, f.Name) {
 			c.origin = fromServer
 		}
@@ -111,7 +113,7 @@ func (c *column) holds(o origin) bool {
 	case o == fromTime:
 		return id == arrow.TIMESTAMP
 	default:
-		return arrow.IsInteger(id) || arrow.IsDecimal(id) || coltype.IsNumeric(c.Type)
+		return c.isInteger || arrow.IsDecimal(id) || coltype.IsNumeric(c.Type)
 	}
 }
 
