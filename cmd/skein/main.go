@@ -67,7 +67,7 @@ func newRoot(stdin *os.File) *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.AddCommand(newDev(), newEmbedded(), newGateway(), newWorker(), newSQL(stdin), newLoad(stdin), newBackup(), newRestore(), newMirror(), newLogin(), newLogout(), newPrintToken(), newHealth(), newAdmin(), newVersion())
+	root.AddCommand(newDev(), newEmbedded(), newGateway(), newWorker(), newSQL(stdin), newLoad(stdin), newBackup(), newRestore(), newMirror(), newConsume(), newLogin(), newLogout(), newPrintToken(), newHealth(), newAdmin(), newVersion())
 	return root
 }
 

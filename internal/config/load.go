@@ -26,7 +26,10 @@ import (
 const envPrefix = "SKEIN_"
 
 // clientVariables are the environment variables of client commands. Servers have no such settings.
-var clientVariables = []string{"addr", "user", "password", "new_password", "token", "token_file", "join_token", "history", "pager", "binary"}
+var clientVariables = []string{
+	"addr", "user", "password", "new_password", "token", "token_file", "join_token", "history", "pager", "binary",
+	"kafka_user", "kafka_password", "registry_user", "registry_password", "registry_token",
+}
 
 // FileFlag is the flag, and with SKEIN_ the variable, that names the YAML file.
 const FileFlag = "config"

@@ -71,6 +71,8 @@ var order = strings.Fields(`
 
 	cmd/skein/internal/sqlwords cmd/skein/internal/signin cmd/skein/internal/console cmd/skein/internal/ops cmd/skein/internal/kube cmd/skein/internal/certs cmd/skein/internal/app
 	cmd/skein/internal/outfile cmd/skein/internal/progress cmd/skein/internal/load cmd/skein/internal/backupstore cmd/skein/internal/archive cmd/skein/internal/replay cmd/skein/internal/backup cmd/skein/internal/follow cmd/skein/internal/pgsource cmd/skein/internal/mirror cmd/skein/internal/demo cmd/skein/internal/shell
+	cmd/skein/internal/records/connect cmd/skein/internal/records/registry cmd/skein/internal/records
+	cmd/skein/internal/consume/topic cmd/skein/internal/consume/sink cmd/skein/internal/consume
 	cmd/skein
 `)
 

@@ -1,0 +1,189 @@
+// Package consume implements `skein consume`, which applies each record of a Kafka topic to a table exactly once.
+//
+// The offsets in Skein are the only state. An attempt reads them, and runs a pipeline from there until anything fails or
+// changes. The next attempt shares no records with it, so no write is ever sent again. The consumer group only divides
+// the work: package sink's compare-and-set keeps the table exact even if two processes read one partition.
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"skein/cmd/skein/internal/consume/sink"
+	"skein/cmd/skein/internal/consume/topic"
+	"skein/cmd/skein/internal/records"
+	"skein/cmd/skein/internal/records/registry"
+	"skein/internal/client"
+	"skein/sqlstate"
+)
+
+// The pause before a retry grows with the length of the outage, within these bounds.
+const (
+	minPause = 100 * time.Millisecond
+	maxPause = 5 * time.Second
+)
+
+// errReassigned ends an attempt whose partitions have changed.
+var errReassigned = errors.New("the partitions have changed")
+
+// Options are the command's flags.
+type Options struct {
+	Topic   topic.Config
+	Table   client.Table
+	Records records.Options
+
+	Create     bool
+	PrimaryKey []string
+	SortKey    string
+	AddColumns bool
+
+	Group          string // "" for the default
+	SessionTimeout time.Duration
+	Metrics        string // an address, or ""
+	Retry          time.Duration
+
+	Dial func() (*client.Client, error)
+	// Log is called from several goroutines.
+	Log func(line string)
+}
+
+// consumer holds what outlasts an attempt.
+type consumer struct {
+	Options
+	inspector *topic.Inspector
+	metrics   *metrics
+	warnings  warnings
+	// member is nil until an attempt has found the table, which destination then identifies.
+	member      *topic.Member
+	destination string
+}
+
+func newConsumer(o Options) (*consumer, error) {
+	if err := o.Records.Check(); err != nil {
+		return nil, err
+	}
+	inspector, err := topic.NewInspector(o.Topic)
+	return &consumer{Options: o, inspector: inspector, metrics: newMetrics(o.Topic.Name, o.Table), warnings: warnings{log: o.Log}}, err
+}
+
+func (c *consumer) close() {
+	c.leave()
+	c.inspector.Close()
+}
+
+func (c *consumer) logf(format string, args ...any) { c.Log(fmt.Sprintf(format, args...)) }
+
+// Run consumes until ctx ends, which is no error.
+func Run(ctx context.Context, o Options) error {
+	c, err := newConsumer(o)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	if o.Metrics != "" {
+		stop, err := c.metrics.serve(o.Metrics)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+	return c.retry(ctx)
+}
+
+// retry runs attempts until one fails for good, or until none has made progress for the time of --retry.
+func (c *consumer) retry(ctx context.Context) error {
+	var failingSince time.Time
+	for {
+		err := c.attempt(ctx)
+		if c.metrics.progressed.Swap(false) || failingSince.IsZero() {
+			failingSince = time.Now()
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, errReassigned) || errors.Is(err, sink.ErrStale):
+			continue
+		case !transient(err) || time.Since(failingSince) >= c.Retry:
+			return err
+		}
+		c.metrics.errors.Inc()
+		c.logf("trying again: %v", err)
+		if time.Since(failingSince) > c.SessionTimeout { // Another consumer may be able to do the work.
+			c.leave()
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(min(minPause+time.Since(failingSince), maxPause)):
+		}
+	}
+}
+
+// transientCodes complement client.MayRepeat.
+var transientCodes = []sqlstate.Code{
+	sqlstate.Deadlock, sqlstate.SessionExpired, sqlstate.IdleTransaction, sqlstate.FailedTransaction, sqlstate.QueryCanceled,
+	sqlstate.DiskFull, sqlstate.OutOfMemory, sqlstate.TooManyConnections, sqlstate.AdminShutdown, sqlstate.ObjectInUse,
+}
+
+// transient reports whether a retry may succeed. An unclassified error, such as a network failure, counts as transient.
+func transient(err error) bool {
+	if e, ok := errors.AsType[*registry.Error](err); ok {
+		return e.Temporary
+	}
+	e, classified := errors.AsType[*sqlstate.Error](err)
+	return !classified || client.MayRepeat(err) || slices.Contains(transientCodes, e.Code)
+}
+
+func (c *consumer) attempt(ctx context.Context) error {
+	skein, err := c.Dial()
+	if err != nil {
+		return err
+	}
+	if err = c.consumeWith(ctx, skein); skein.LogsInAgain(err) {
+		return sqlstate.New(sqlstate.SessionExpired, "the login has ended: %v", err)
+	}
+	return err
+}
+
+func (c *consumer) consumeWith(ctx context.Context, skein *client.Client) error {
+	session, err := sink.Open(ctx, skein, c.Table, c.Topic.Name)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	state, err := c.prepare(ctx, session)
+	if err != nil {
+		return err
+	}
+	a, err := newApplier(ctx, c, session, state)
+	if err != nil {
+		return err
+	}
+	if err := c.join(session); err != nil {
+		return err
+	}
+	return runPipeline(ctx, c, a)
+}
+
+// join joins the group, unless the consumer is a member for the same database.
+func (c *consumer) join(session *sink.Session) (err error) {
+	if c.member != nil && c.destination == session.Destination() {
+		return nil
+	}
+	c.leave()
+	c.destination = session.Destination()
+	name := cmp.Or(c.Group, "skein."+session.Table().Schema+"."+session.Table().Name)
+	c.member, err = topic.Join(c.Topic, topic.Group{Name: name, SessionTimeout: c.SessionTimeout, Destination: c.destination})
+	return err
+}
+
+func (c *consumer) leave() {
+	if c.member != nil {
+		c.member.Close()
+		c.member = nil
+	}
+}

@@ -1,0 +1,151 @@
+package consume
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"skein/cmd/skein/internal/consume/sink"
+	"skein/cmd/skein/internal/consume/topic"
+	"skein/sqlstate"
+)
+
+type seekKind int
+
+const (
+	seekEarliest seekKind = iota
+	seekLatest
+	seekStored
+	seekTime
+	seekOffsets
+)
+
+// seekTarget is the value of --seek.
+type seekTarget struct {
+	kind seekKind
+	time time.Time
+	// positions are those that were given, or those of the time.
+	positions topic.Positions
+}
+
+func parseSeek(text string) (seekTarget, error) {
+	if kind, ok := map[string]seekKind{"earliest": seekEarliest, "latest": seekLatest, "stored": seekStored}[text]; ok {
+		return seekTarget{kind: kind}, nil
+	}
+	if at, err := time.Parse(time.RFC3339, text); err == nil {
+		return seekTarget{kind: seekTime, time: at}, nil
+	}
+	t := seekTarget{kind: seekOffsets, positions: topic.Positions{}}
+	for pair := range strings.SplitSeq(text, ",") {
+		left, right, _ := strings.Cut(strings.TrimSpace(pair), "=")
+		partition, partitionErr := strconv.ParseUint(left, 10, 31)
+		offset, offsetErr := strconv.ParseUint(right, 10, 63)
+		if _, repeated := t.positions[int32(partition)]; repeated || partitionErr != nil || offsetErr != nil {
+			return t, sqlstate.New(sqlstate.InvalidParameter, "--seek %q is invalid", text).
+				WithHint("Give earliest, latest, stored, a time such as 2026-01-31T12:00:00Z, or partitions with offsets such as 0=120,1=95.")
+		}
+		t.positions[int32(partition)] = topic.Position{Offset: int64(offset), Epoch: topic.NoEpoch}
+	}
+	return t, nil
+}
+
+// resolve returns the new positions of all partitions.
+func (t seekTarget) resolve(state *topic.State, stored sink.Checkpoint) (topic.Positions, error) {
+	positions, err := state.Starts()
+	if err != nil {
+		return nil, err
+	}
+	if err := t.check(state, stored); err != nil {
+		return nil, err
+	}
+	for p, bounds := range state.Bounds {
+		given, isGiven := t.positions[p]
+		old, isStored := stored.Positions[p]
+		keeps := t.kind == seekOffsets || t.kind == seekStored && old.Offset >= bounds.Start
+		switch {
+		case isGiven:
+			positions[p] = given
+		case isStored && keeps:
+			positions[p] = old
+		case t.kind == seekOffsets: // All records of a new partition are due, even deleted ones.
+			positions[p] = topic.Position{Epoch: topic.NoEpoch}
+		case t.kind == seekLatest:
+			positions[p] = topic.Position{Offset: bounds.Stable, Epoch: topic.NoEpoch}
+		}
+	}
+	return positions, nil
+}
+
+// check fails if the target names offsets that the topic lacks, or needs stored ones that do not apply.
+func (t seekTarget) check(state *topic.State, stored sink.Checkpoint) error {
+	if t.kind != seekStored && t.kind != seekOffsets {
+		return nil
+	}
+	for p, at := range t.positions {
+		if b, exists := state.Bounds[p]; !exists {
+			return sqlstate.New(sqlstate.InvalidParameter, "--seek: topic %s has no partition %d", state.Name, p)
+		} else if at.Offset < b.Start || at.Offset > b.End {
+			return sqlstate.New(sqlstate.InvalidParameter, "--seek: the offset of partition %d must be between %d and %d", p, b.Start, b.End)
+		}
+	}
+	if len(t.positions) == int(state.Partitions) {
+		return nil
+	}
+	if len(stored.Positions) == 0 {
+		return sqlstate.New(sqlstate.ObjectNotInState, "--seek: no offsets of topic %s are stored", state.Name).WithHint("Give earliest, latest, a time, or the offsets of all partitions.")
+	}
+	return state.CheckID(stored.TopicID)
+}
+
+// Seek stores the offsets that the value of --seek describes. Running consumers continue from them.
+func Seek(ctx context.Context, o Options, text string) error {
+	target, err := parseSeek(text)
+	if err != nil {
+		return err
+	}
+	c, err := newConsumer(o)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	skein, err := o.Dial()
+	if err != nil {
+		return err
+	}
+	session, err := sink.Open(ctx, skein, o.Table, o.Topic.Name)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	return c.seek(ctx, session, target)
+}
+
+func (c *consumer) seek(ctx context.Context, session *sink.Session, target seekTarget) error {
+	state, err := c.prepare(ctx, session)
+	if err == nil && target.kind == seekTime {
+		target.positions, err = c.inspector.After(ctx, target.time)
+	}
+	if err != nil {
+		return err
+	}
+	var before, after topic.Positions
+	err = session.Seek(ctx, state, func(stored sink.Checkpoint) (_ topic.Positions, err error) {
+		before = stored.Positions
+		after, err = target.resolve(state, stored)
+		return after, err
+	})
+	if err != nil {
+		return err
+	}
+	for p := range state.Partitions {
+		line := fmt.Sprintf("partition %d continues at offset %d", p, after[p].Offset)
+		if old, ok := before[p]; ok && old.Offset != after[p].Offset {
+			line += fmt.Sprintf(" instead of %d", old.Offset)
+		}
+		c.Log(line)
+	}
+	c.Log("the offsets are stored; run the command without --seek to consume")
+	return nil
+}

@@ -1,0 +1,74 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+
+	"skein/cmd/skein/internal/consume/topic"
+	"skein/sqlstate"
+)
+
+// Resume checks that the stored offsets belong to the topic and the table, and returns a writer that continues from them.
+func (s *Session) Resume(ctx context.Context, state *topic.State) (*Writer, error) {
+	for {
+		ids, err := s.prepare(ctx)
+		if err != nil {
+			return nil, err
+		}
+		stored, err := s.readCheckpoint(ctx)
+		if err != nil {
+			return nil, err
+		}
+		sameTable := stored.binding == ids.binding && stored.tableName == s.table.Name
+		if sameTable && stored.TopicID == state.ID && len(stored.Positions) >= int(state.Partitions) {
+			d, err := s.describe(ctx)
+			return &Writer{session: s, ids: ids, definition: d, stored: stored}, err
+		}
+		err = s.amend(ctx, state, func(stored Checkpoint, now binding) (topic.Positions, error) {
+			return s.continuation(ctx, state, stored, now)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// continuation returns the positions from which no record is lost or repeated, or fails if they are in doubt.
+func (s *Session) continuation(ctx context.Context, state *topic.State, stored Checkpoint, now binding) (topic.Positions, error) {
+	if len(stored.Positions) == 0 {
+		if err := s.checkFirstStart(ctx); err != nil {
+			return nil, err
+		}
+		return state.Starts()
+	}
+	if err := state.CheckID(stored.TopicID); err != nil {
+		return nil, err
+	}
+	for p := range state.Partitions {
+		if _, known := stored.Positions[p]; !known { // All records of a new partition are due, even deleted ones.
+			stored.Positions[p] = topic.Position{Epoch: topic.NoEpoch}
+		}
+	}
+	return stored.Positions, s.checkBinding(ctx, stored.binding, now)
+}
+
+// checkFirstStart fails if the table's rows may come from the topic, as after a restore or a rename without the offsets.
+func (s *Session) checkFirstStart(ctx context.Context) error {
+	rows, err := s.query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE NOT EXISTS (SELECT FROM %s) LIMIT 1", quoted(s.table), quoted(s.offsets)))
+	if err != nil {
+		return fmt.Errorf("checking that the table is empty, which one run with --seek makes needless: %w", err)
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "table %s has rows, but no offsets in %s", quoted(s.table), quoted(s.offsets)).
+		WithHint("If it was renamed or restored, put its offsets in the place of that table. Otherwise say where to start: run the command once with --seek earliest or --seek latest.")
+}
+
+// Seek stores the positions that choose returns, and declares that they match the table and the topic.
+func (s *Session) Seek(ctx context.Context, state *topic.State, choose func(Checkpoint) (topic.Positions, error)) error {
+	if _, err := s.prepare(ctx); err != nil {
+		return err
+	}
+	return s.amend(ctx, state, func(stored Checkpoint, _ binding) (topic.Positions, error) { return choose(stored) })
+}

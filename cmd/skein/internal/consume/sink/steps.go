@@ -1,0 +1,109 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+
+	"skein/cmd/skein/internal/records"
+	"skein/internal/client"
+)
+
+// maxKeys keeps a delete or update within its timeout, even where the server runs it key by key.
+const maxKeys = 4096
+
+// runStep changes the target table in the open transaction.
+func (w *Writer) runStep(ctx context.Context, step records.Step) error {
+	s := w.session
+	switch step.Action {
+	case records.Insert:
+		return s.ingest(ctx, s.table, step.Schema, step.Rows...)
+	case records.Truncate:
+		return s.truncate(ctx)
+	}
+	statement := w.definition.statement(quoted(s.table), step)
+	for _, rows := range parameterSets(step) {
+		changed, err := s.client.ExecWith(ctx, statement, rows)
+		if err != nil {
+			return err
+		}
+		if step.Action == records.Update && changed < rows.NumRows() {
+			return records.ErrNoRow
+		}
+	}
+	return nil
+}
+
+// parameterSets divides a step's rows among statements.
+func parameterSets(step records.Step) (sets []arrow.RecordBatch) {
+	if step.Action == records.Upsert {
+		return step.Rows
+	}
+	for _, rows := range step.Rows {
+		for from := int64(0); from < rows.NumRows(); from += maxKeys {
+			sets = append(sets, rows.NewSlice(from, min(from+maxKeys, rows.NumRows())))
+		}
+	}
+	return sets
+}
+
+// truncate empties the table, unless it has the rows of other partitions or topics.
+func (s *Session) truncate(ctx context.Context) error {
+	rows, err := s.query(ctx, "SELECT 1 FROM "+quoted(s.offsets)+" LIMIT 2")
+	if err != nil {
+		return err
+	}
+	if len(rows) > 1 {
+		return records.ErrUnorderedTruncate
+	}
+	return s.exec(ctx, "DELETE FROM "+quoted(s.table))
+}
+
+func (s *Session) ingest(ctx context.Context, table client.Table, schema *arrow.Schema, rows ...arrow.RecordBatch) error {
+	reader, err := array.NewRecordReader(schema, rows)
+	if err != nil {
+		return err
+	}
+	defer reader.Release()
+	_, err = s.client.Ingest(ctx, table, client.Append, reader)
+	return err
+}
+
+// statement returns the SQL of a delete, update or upsert. Its parameters are the step's columns.
+func (d definition) statement(table string, step records.Step) string {
+	const equalsParameter = "%[1]s = $%[2]d"
+	sent, hasKey := fieldNames(step.Schema), eachName(d.Key, 1, equalsParameter, " AND ")
+	switch step.Action {
+	case records.Delete:
+		return fmt.Sprintf("DELETE FROM %s WHERE %s", table, hasKey)
+	case records.Update:
+		first := len(d.Key)
+		if first == len(sent) { // Nothing changes, but the row must exist.
+			first = 0
+		}
+		return fmt.Sprintf("UPDATE %s SET %s WHERE %s", table, eachName(sent[first:], first+1, equalsParameter, ", "), hasKey)
+	}
+	action := "NOTHING"
+	if replaced := d.replacedColumns(sent); len(replaced) > 0 {
+		action = "UPDATE SET " + eachName(replaced, 1, "%[1]s = excluded.%[1]s", ", ")
+	}
+	return fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s) ON CONFLICT (%s) DO %s", table, nameList(sent), eachName(sent, 1, "$%[2]d", ", "), nameList(d.Key), action)
+}
+
+// replacedColumns returns the columns that an upsert assigns. A row keeps the numbers that it has drawn from sequences.
+func (d definition) replacedColumns(sent []string) []string {
+	return slices.DeleteFunc(fieldNames(d.Schema), func(name string) bool {
+		keepsNumber := slices.Contains(d.drawn, name) && !slices.Contains(sent, name)
+		return keepsNumber || slices.Contains(d.Key, name) || slices.Contains(d.Generated, name)
+	})
+}
+
+func fieldNames(schema *arrow.Schema) (names []string) {
+	for _, f := range schema.Fields() {
+		names = append(names, f.Name)
+	}
+	return names
+}

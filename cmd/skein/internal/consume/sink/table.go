@@ -1,0 +1,108 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"skein/cmd/skein/internal/records"
+	"skein/internal/base/sqllex"
+	"skein/sqlstate"
+)
+
+// definition is what the rows of a batch depend on.
+type definition struct {
+	records.Table
+	// drawn are the serial and identity columns.
+	drawn []string
+}
+
+func (d definition) equal(o definition) bool {
+	sameColumns := d.Schema.Equal(o.Schema) && slices.Equal(d.Key, o.Key)
+	return sameColumns && slices.Equal(d.Defaults, o.Defaults) && slices.Equal(d.Generated, o.Generated) && slices.Equal(d.drawn, o.drawn)
+}
+
+func (s *Session) describe(ctx context.Context) (d definition, err error) {
+	var visible bool
+	if d.Schema, visible, err = s.client.TableSchema(ctx, s.table); err != nil {
+		return d, err
+	}
+	if !visible {
+		return d, sqlstate.New(sqlstate.InsufficientPrivilege, "table %s was dropped, or the user has no privilege on it", quoted(s.table)).WithHint("Grant INSERT on it.")
+	}
+	if d.Key, err = s.client.PrimaryKey(ctx, s.table); err != nil {
+		return d, err
+	}
+	d.Zone = s.zone
+	// Any domain may have a default.
+	rows, err := s.query(ctx, "SELECT column_name, is_generated, is_identity, coalesce(column_default, domain_name) FROM information_schema.columns WHERE "+
+		named(s.table)+" ORDER BY ordinal_position")
+	for _, r := range rows {
+		switch name, generated, identity, initial := r[0], r[1] == "ALWAYS", r[2] == "YES", r[3]; {
+		case generated:
+			d.Generated = append(d.Generated, name)
+		case identity || strings.HasPrefix(initial, "nextval("):
+			d.Defaults, d.drawn = append(d.Defaults, name), append(d.drawn, name)
+		case initial != "":
+			d.Defaults = append(d.Defaults, name)
+		}
+	}
+	return d, err
+}
+
+// Unused reports whether neither the target table nor its offsets exist.
+func (s *Session) Unused(ctx context.Context) (bool, error) {
+	ids, err := s.identify(ctx)
+	return ids.table == "" && ids.offsets == "", err
+}
+
+// Create creates the target table, unless another consumer was first. It returns the statement.
+func (s *Session) Create(ctx context.Context, columns []records.Column, key []string, sortKey string) (string, error) {
+	var parts []string
+	for _, c := range columns {
+		parts = append(parts, sqllex.QuoteName(c.Name)+" "+c.Type)
+	}
+	if len(key) > 0 {
+		parts = append(parts, "PRIMARY KEY ("+nameList(key)+")")
+	}
+	statement := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s)", quoted(s.table), strings.Join(parts, ", "))
+	if sortKey != "" {
+		statement += " WITH (sort_key = " + sqllex.QuoteString(sortKey) + ")"
+	}
+	return statement, s.exec(ctx, statement)
+}
+
+// AddColumn adds a column to the target table, unless another consumer was first.
+func (s *Session) AddColumn(ctx context.Context, c records.Column) error {
+	return s.exec(ctx, fmt.Sprintf("ALTER TABLE %s ADD COLUMN IF NOT EXISTS %s %s", quoted(s.table), sqllex.QuoteName(c.Name), c.Type))
+}
+
+// prepare creates the tables of offsets and rejects. It looks first, because IF NOT EXISTS needs the privilege to create.
+func (s *Session) prepare(ctx context.Context) (identity, error) {
+	ids, err := s.identify(ctx)
+	if err != nil {
+		return ids, err
+	}
+	if ids.table == "" {
+		return ids, s.missing(ids)
+	}
+	if ids.offsets == "" {
+		err = s.exec(ctx, "CREATE TABLE IF NOT EXISTS "+quoted(s.offsets)+offsetsDefinition)
+	}
+	if ids.rejects == "" && err == nil {
+		err = s.exec(ctx, "CREATE TABLE IF NOT EXISTS "+quoted(s.rejects)+rejectsDefinition)
+	}
+	if err != nil {
+		return ids, fmt.Errorf("creating %s and %s: %w", quoted(s.offsets), quoted(s.rejects), err)
+	}
+	return s.identify(ctx)
+}
+
+func (s *Session) missing(ids identity) error {
+	err := sqlstate.New(sqlstate.UndefinedTable, "table %s does not exist", quoted(s.table))
+	if ids.offsets == "" {
+		return err.WithHint("Create it, or add --create.")
+	}
+	return err.WithHint("If it was renamed, rename %s and %s likewise, and change --table. If it was dropped, use UNDROP TABLE, or drop those two to start over.", quoted(s.offsets), quoted(s.rejects))
+}

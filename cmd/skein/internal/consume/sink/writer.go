@@ -1,0 +1,130 @@
+package sink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"skein/cmd/skein/internal/consume/topic"
+	"skein/cmd/skein/internal/records"
+	"skein/sqlstate"
+)
+
+// Writer runs the transactions of a session: Begin, any number of Apply, and Commit.
+type Writer struct {
+	session    *Session
+	ids        identity
+	definition definition
+	stored     Checkpoint
+}
+
+// Table describes the target table. Commit fails if the description no longer holds.
+func (w *Writer) Table() records.Table { return w.definition.Table }
+
+// Position returns a partition's stored position.
+func (w *Writer) Position(partition int32) (topic.Position, bool) {
+	at, ok := w.stored.Positions[partition]
+	return at, ok
+}
+
+// Begin starts a transaction. It defers no constraint, so that a violation can be traced to its record.
+func (w *Writer) Begin(ctx context.Context) error {
+	return w.session.exec(ctx, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE")
+}
+
+// Apply runs all steps or none. If the server refuses a row, Apply returns the reason, and the transaction continues.
+func (w *Writer) Apply(ctx context.Context, steps []records.Step) (refusal *sqlstate.Error, err error) {
+	// The server undoes a single failed statement by itself.
+	guarded := len(steps) > 1 || len(steps) == 1 && !isOneStatement(steps[0])
+	if guarded {
+		err = w.session.exec(ctx, "SAVEPOINT batch")
+	}
+	for i := 0; i < len(steps) && err == nil; i++ {
+		err = w.runStep(ctx, steps[i])
+	}
+	switch refusal = asRefusal(err); {
+	case err != nil && refusal == nil:
+		return nil, w.explain(ctx, err)
+	case !guarded:
+		return refusal, nil
+	case refusal != nil:
+		return refusal, w.session.exec(ctx, "ROLLBACK TO batch; RELEASE batch")
+	}
+	return nil, w.session.exec(ctx, "RELEASE batch")
+}
+
+func isOneStatement(step records.Step) bool {
+	return step.Action == records.Insert || step.Action != records.Update && len(parameterSets(step)) <= 1
+}
+
+// asRefusal returns an error that the content of a row has caused, or nil for any other.
+func asRefusal(err error) *sqlstate.Error {
+	e, ok := errors.AsType[*sqlstate.Error](err)
+	if !ok {
+		return nil
+	}
+	badValue := strings.HasPrefix(string(e.Code), "22") && e.Code != sqlstate.SequenceLimitExceeded
+	unstorable := e.Code == sqlstate.ProgramLimitExceeded || e.Code == sqlstate.GeneratedAlways
+	// Two spellings of one key, such as 1.0 and 1.00, succeed in separate statements.
+	repeatedKey := e.Code == sqlstate.CardinalityViolation
+	constraint := strings.HasPrefix(string(e.Code), "23")
+	policy := e.Code == sqlstate.InsufficientPrivilege && strings.Contains(e.Message, "violates row-level security policy")
+	inapplicable := errors.Is(err, records.ErrNoRow) || errors.Is(err, records.ErrUnorderedTruncate)
+	if badValue || unstorable || repeatedKey || constraint || policy || inapplicable {
+		return e
+	}
+	return nil
+}
+
+// explain returns ErrStale for a failure that a change of the tables may have caused.
+func (w *Writer) explain(ctx context.Context, err error) error {
+	if ids, idErr := w.session.identify(ctx); idErr == nil && ids != w.ids {
+		return ErrStale
+	}
+	return fmt.Errorf("writing to %s: %w", quoted(w.session.table), err)
+}
+
+// Commit stores the rejects, which index all, moves the offsets, and commits. After an error the outcome is unknown.
+func (w *Writer) Commit(ctx context.Context, all []records.Record, rejects []records.Reject, to map[int32]Progress) error {
+	s, rejected := w.session, map[int32]int{}
+	for _, r := range rejects {
+		rejected[all[r.Record].Partition]++
+	}
+	if err := s.storeRejects(ctx, all, rejects); err != nil {
+		return w.explain(ctx, err)
+	}
+	if err := s.advance(ctx, w.stored, to, rejected); err != nil {
+		return w.explain(ctx, err)
+	}
+	// The transaction now has locks on the tables that it has changed, so nothing replaces them before the commit.
+	if err := w.checkTables(ctx); err != nil {
+		return err
+	}
+	if err := s.exec(ctx, "COMMIT"); asRefusal(err) != nil {
+		return sqlstate.New(sqlstate.SerializationFailure, "a concurrent write has committed first: %v", err)
+	} else if err != nil {
+		return fmt.Errorf("committing: %w", err)
+	}
+	for p, progress := range to {
+		w.stored.Positions[p] = progress.Position
+	}
+	return nil
+}
+
+// checkTables fails with ErrStale if a table was replaced, or if records would now be decoded differently.
+func (w *Writer) checkTables(ctx context.Context) error {
+	ids, err := w.session.identify(ctx)
+	if err != nil || ids == w.ids {
+		return err
+	}
+	if ids.binding != w.ids.binding || ids.rejects == "" {
+		return ErrStale
+	}
+	now, err := w.session.describe(ctx)
+	if err == nil && !now.equal(w.definition) {
+		return ErrStale
+	}
+	w.ids = ids
+	return err
+}
