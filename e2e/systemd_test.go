@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -29,13 +28,7 @@ func TestSystemdUnits(t *testing.T) {
 		"skein-0:31401", withOrdinal(flight, 0), "skein-1:31401", withOrdinal(flight, 1), "skein-2:31401", withOrdinal(flight, 2),
 		"127.0.0.1:31480", ports[0], "127.0.0.1:8816", ports[1], "0.0.0.0:8815", ports[2], "0.0.0.0:5433", ports[3],
 		"db.example.com:8815", ports[2], "127.0.0.1:8817", ports[4], "/backups/skein", location, "YOUR_PUBLIC_KEY", strings.TrimSpace(recipient))
-	install := func(name string) string {
-		text, err := os.ReadFile(filepath.Join("..", "deploy", "systemd", name))
-		harness.NoError(t, err)
-		local := here.Replace(string(text))
-		harness.NoError(t, os.WriteFile(filepath.Join(etc, name), []byte(local), 0o644))
-		return local
-	}
+	install := func(name string) string { return harness.InstallUnitFile(t, etc, name, here) }
 	if _, errs, code := harness.Command(t, "", "admin", "certs", etc, "--cluster", "prod", "--host", "127.0.0.1"); code != 0 {
 		t.Fatal(errs)
 	}
@@ -52,7 +45,7 @@ func TestSystemdUnits(t *testing.T) {
 		if timeout, err := time.ParseDuration(value(`TimeoutStopSec=(.*)`)); err != nil || timeout < grace+5*time.Second {
 			t.Errorf("%s is killed after %v, with a grace of %v: %v", name, timeout, grace, err)
 		}
-		verifyUnit(t, etc, name)
+		harness.VerifyUnit(t, etc, name)
 		processes = append(processes, harness.Start(t, strings.Fields(value(`ExecStart=(.*)`))[1:]...))
 	}
 	harness.AwaitReady(t, ports[0])
@@ -64,12 +57,9 @@ func TestSystemdUnits(t *testing.T) {
 	harness.MustExec(t, c, "GRANT pg_backup TO skein_backup")
 	harness.NoError(t, os.WriteFile(filepath.Join(etc, "backup-password"), []byte("a long secret\n"), 0o600))
 	install("follower.env")
-	_, command, _ := strings.Cut(install("skein-follower.service"), "ExecStart=")
-	command, _, _ = strings.Cut(command, "\n")
-	verifyUnit(t, etc, "skein-follower.service")
-	// systemd splits $NAME into words, as a shell does, but not ${NAME}.
-	command = strings.NewReplacer("${", `"${`, "}", `}"`).Replace(command)
-	follower := harness.StartProgram(t, "sh", "-ac", ". "+etc+"/follower.env; exec "+command)
+	unit := install("skein-follower.service")
+	harness.VerifyUnit(t, etc, "skein-follower.service")
+	follower := harness.StartUnit(t, unit)
 	follower.AwaitLog("following from")
 	harness.MustExec(t, c, "CREATE TABLE birds AS SELECT 'swan' AS name")
 	follower.Stop()
@@ -80,14 +70,5 @@ func TestSystemdUnits(t *testing.T) {
 	harness.ExpectRows(t, c, "SELECT name FROM rescue.birds", "swan")
 	for _, p := range processes {
 		p.Stop()
-	}
-}
-
-func verifyUnit(t *testing.T, etc, name string) {
-	t.Helper()
-	if analyze, err := exec.LookPath("systemd-analyze"); err == nil {
-		if out, err := exec.Command(analyze, "verify", filepath.Join(etc, name)).CombinedOutput(); err != nil || strings.Contains(string(out), name) {
-			t.Errorf("systemd-analyze verify %s: %v\n%s", name, err, out)
-		}
 	}
 }
