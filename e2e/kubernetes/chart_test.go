@@ -79,6 +79,7 @@ func asJSON(t *testing.T, value any) []byte {
 var ownSecrets = map[string]string{
 	"own-auth": "password backup-password cluster-secret", "own-s3": "access-key-id secret-access-key", "own-provider": "ca.crt",
 	"own-client": "client-secret device-client-secret", "own-age": "identity",
+	"own-consumer": "password kafka-password registry-password", "own-login": "password",
 	"own-tls": "ca.crt tls.crt tls.key", "own-worker": "ca.crt tls.crt tls.key", "own-gateway": "ca.crt tls.crt tls.key",
 }
 
@@ -177,7 +178,7 @@ func checkProcesses(t *testing.T, r rendered, want ...string) (config.Worker, co
 	}
 	for name, p := range all {
 		usage, problem, code := harness.Command(t, "", append(p.command[1:], "--help")...)
-		if code != 0 || !regexp.MustCompile(`Usage:\s+skein (\w+ )*`+strings.Replace(name, "follower", "backup", 1)).MatchString(usage) {
+		if code != 0 || !regexp.MustCompile(`Usage:\s+skein (\w+ )*`+strings.NewReplacer("follower", "backup", "consumer", "consume").Replace(name)).MatchString(usage) {
 			t.Errorf("%q: %s%s", p.command, usage, problem)
 		}
 		for _, file := range mountedPath.FindAllString(fmt.Sprint(p.command, p.env, p.files["/etc/skein/settings/skein.yaml"]), -1) {
@@ -378,6 +379,8 @@ func TestChartNetworkPolicies(t *testing.T) {
 	})
 	following := admitted("--values=testdata/everything.yaml", "--set=backup.follow.enabled=true")
 	equal(t, "with a follower", []string{following["gateway flight"], following["follower http"]}, []string{" other follower restore", " other"})
+	consuming := admitted("--values=testdata/everything.yaml", "--values=testdata/consumers.yaml")
+	equal(t, "with consumers", []string{consuming["gateway flight"], consuming["consumer http"]}, []string{" other backup restore consumer", " other"})
 }
 
 func TestChartRefusesBadValues(t *testing.T) {

@@ -172,7 +172,29 @@ backup:
   env: []
   serviceAccountName: "" # the chart's
 
-# The pods of the hook, the backup, the follower and the restore.
+# A Deployment of `skein consume` for each entry. The first five values are required.
+consumers: {}
+#  clicks:
+#    brokers: [kafka.example.com:9093]
+#    topic: clicks
+#    table: public.clicks
+#    user: skein_consumer # Create it in SQL.
+#    # A Secret with that user's `password`. The users below also need `kafka-password` and `registry-password`.
+#    existingSecret: clicks-consumer
+#    replicas: 1
+#    kafka:
+#      tls: true
+#      caSecret: "" # a Secret with ca.crt, for a private authority
+#      certSecret: "" # a Secret with tls.crt and tls.key, for mutual TLS
+#      sasl: scram-sha-512
+#      user: skein
+#    # With a schema registry, the values are Avro.
+#    registry: {url: "https://registry.example.com", user: "", caSecret: ""}
+#    args: [--create] # further flags
+#    env: []
+#    resources: {} # those that differ from jobs.resources
+
+# The pods of the hook, the backup, the follower, the restore and the consumers.
 jobs:
   resources:
     requests: {cpu: 100m, memory: 256Mi}

@@ -27,12 +27,7 @@ containers:
       {{- if not $follows }}
       - --quiet
       {{- end }}
-      {{- if $.Values.tls.enabled }}
-      - --addr=grpc+tls://{{ include "skein.serverName" $ }}:{{ int $.Values.service.ports.flight }}
-      {{- else }}
-      - --addr={{ include "skein.serviceHost" $ }}:{{ int $.Values.service.ports.flight }}
-      - --insecure
-      {{- end }}
+      {{- include "skein.addressFlags" $ | trim | nindent 6 }}
       {{- if $ownAuthority }}
       - --tls-ca=/etc/skein/tls/ca.crt
       {{- end }}

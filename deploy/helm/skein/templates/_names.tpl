@@ -109,7 +109,12 @@ labels:
 {{- if (.Values.backup.follow).enabled }}true{{ end -}}
 {{- end }}
 
+{{/* "true" if there is a consumer of a Kafka topic. One that is set to null is removed. */}}
+{{- define "skein.consumes" -}}
+{{- if .Values.consumers | default dict | values | compact }}true{{ end -}}
+{{- end }}
+
 {{/* The components that listen on a port, separated by spaces. */}}
 {{- define "skein.listeners" -}}
-worker gateway{{ if include "skein.follows" . }} follower{{ end }}
+worker gateway{{ if include "skein.follows" . }} follower{{ end }}{{ if include "skein.consumes" . }} consumer{{ end }}
 {{- end }}

@@ -79,6 +79,16 @@ livenessProbe:
   failureThreshold: 6
 {{- end }}
 
+{{/* The flags with which a command reaches the gateways. */}}
+{{- define "skein.addressFlags" -}}
+{{- if $.Values.tls.enabled }}
+- --addr=grpc+tls://{{ include "skein.serverName" $ }}:{{ int $.Values.service.ports.flight }}
+{{- else }}
+- --addr={{ include "skein.serviceHost" $ }}:{{ int $.Values.service.ports.flight }}
+- --insecure
+{{- end }}
+{{- end }}
+
 {{/* A variable from the ConfigMap whose changes restart no pod. The argument is (list ROOT VARIABLE KEY). */}}
 {{- define "skein.membershipEnv" -}}
 - name: {{ index . 1 }}

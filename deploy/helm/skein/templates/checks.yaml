@@ -39,6 +39,14 @@
 {{- if and .backup.s3.existingSecret (eq .backup.s3.credentials "chain") }}
 {{- fail "backup.s3.existingSecret contradicts backup.s3.credentials=chain." }}
 {{- end }}
+{{- if and (include "skein.consumes" $) (regexMatch `^v?0\.[45]($|\D)` .image.tag) }}
+{{- fail "consumers need an image of release 0.6 or later." }}
+{{- end }}
+{{- range $name, $consumer := .consumers }}
+{{- if and $consumer (regexMatch `"--seek[="]` (toJson $consumer.args)) }}
+{{- fail (printf "consumers.%s.args has --seek, which would move the offsets at each start of a pod. Run skein consume --seek once yourself." $name) }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- /* What cannot change in an existing cluster. */ -}}

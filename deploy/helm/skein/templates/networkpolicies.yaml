@@ -27,10 +27,13 @@ spec:
     - ports: [{port: 8815}]
       from:
         {{- include "skein.peers" (list $ (ternary "backup" "follower" (empty (include "skein.follows" $))) "restore") | nindent 8 }}
+        {{- if include "skein.consumes" $ }}
+        {{- include "skein.peers" (list $ "consumer") | nindent 8 }}
+        {{- end }}
       {{- end }}
     {{- end }}
     {{- with $policy.monitoring }}
-    - ports: [{port: {{ get (dict "worker" 31480 "gateway" 8816 "follower" 8817) $component }}}]
+    - ports: [{port: {{ get (dict "worker" 31480 "gateway" 8816 "follower" 8817 "consumer" 8818) $component }}}]
       from:
         {{- toYaml . | nindent 8 }}
     {{- end }}
