@@ -379,6 +379,33 @@ func TestBrowserMirrors(t *testing.T) {
 	p.narrowScreenshot("mirrors-narrow")
 }
 
+func TestBrowserConsumers(t *testing.T) {
+	p := newBrowserTab(t)
+	server := harness.StartDev(t, ":memory:")
+	c := harness.Dial(t, server.Flight)
+	p.do(chromedp.Navigate("http://" + server.HTTP))
+	p.click("nav a", "Consumers")
+	p.see("#consumer-list", "No consumers")
+
+	harness.MustExec(t, c, `CREATE TABLE "<b>'a""" (n int); CREATE TABLE skein_offsets_unrelated (n int)`)
+	consumer := harness.Start(t, "consume", "--brokers", fakeTopic(t, `{"n": 1}`, "no JSON"), "--topic", "clicks", "--table", `"<b>'a"""`, "--addr", server.Flight)
+	p.see("#consumer-list .good", "following")
+	p.see("#consumer-list td", `public.<b>'a"`)
+	p.see("#consumer-list td.number .warn", "1")
+	p.see("#consumer-list tbody tr:last-child", "does not exist")
+	consumer.Stop()
+
+	const update = `UPDATE "skein_offsets_<b>'a""" SET `
+	harness.MustExec(t, c, update+"end_offset = next_offset + 777, current_as_of = now() - interval '10 minutes', updated_at = now() + interval '1 hour'")
+	p.see("#consumer-list .warn", "behind")
+	p.see("#consumer-list td.number", "777")
+	p.see("#consumer-list td.number", " min")
+	harness.MustExec(t, c, update+"updated_at = current_as_of")
+	p.see("#consumer-list .bad", "stopped")
+	p.screenshot("consumers")
+	p.narrowScreenshot("consumers-narrow")
+}
+
 func TestBrowserRefreshes(t *testing.T) {
 	p := newBrowserTab(t)
 	server := harness.StartDev(t, ":memory:")

@@ -94,6 +94,14 @@ func TestMetricsOfReplicationAndStorage(t *testing.T) {
 	})
 	follower.Stop()
 
+	consumerHTTP := harness.FreePorts(t, 1)[0]
+	consumer := harness.Start(t, "consume", "--brokers", fakeTopic(t, `{"n": 1}`), "--topic", "clicks", "--table", "public.clicks", "--create",
+		"--addr", f.Flights[0], "--metrics", consumerHTTP)
+	harness.AwaitListener(t, consumerHTTP)
+	await(consumerHTTP, `skein_consumer_records_total{table="public.clicks",topic="clicks"} = 1`)
+	consumer.Stop()
+	harness.MustExec(t, c, "DROP TABLE clicks, clicks_rejects, skein_offsets_clicks")
+
 	harness.MustExec(t, c, "CREATE MATERIALIZED VIEW v WITH (refresh_every = '1 hour') AS SELECT 1")
 	await(gateway, `skein_view_refresh_interval_seconds{schema="public",view="v"} = 3600`)
 	harness.MustExec(t, c, "DROP MATERIALIZED VIEW v")

@@ -143,3 +143,28 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.schema }}.{{ $labels.view }} is much older than its refresh_every. Its refresh is slow, or waits for a lock."}
+      # The lag also grows while Kafka or the cluster is down. The window spans the restarts of a consumer that gives up.
+      - alert: SkeinConsumerBehind
+        expr: max by (topic, table) (max_over_time(skein_consumer_lag_seconds[2m])) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.table }} is over a minute behind the topic {{ $labels.topic }}. See the log of skein consume."}
+      # A consumer that has ended reports no lag, and service discovery may have dropped its target.
+      - alert: SkeinConsumerStopped
+        expr: group by (topic, table) (last_over_time(skein_consumer_running[1d])) unless on (topic, table) avg_over_time(skein_consumer_running[1m]) > 0.5
+        for: 4m
+        labels: {severity: critical}
+        annotations: {summary: "No consumer stores the topic {{ $labels.topic }} in {{ $labels.table }}. Start one before Kafka deletes the records."}
+      # increase() alone would miss the records before the first scrape.
+      - alert: SkeinConsumerRejects
+        expr: >
+          group by (topic, table) (increase(skein_consumer_rejects_total[1h]) > 0
+          or (skein_consumer_rejects_total > 0 and on (job, instance) time() - process_start_time_seconds < 3600))
+        labels: {severity: warning}
+        annotations: {summary: "Records of {{ $labels.topic }} do not fit {{ $labels.table }}. Its table of rejects has them, with the reasons."}
+      - alert: SkeinConsumerUnknownFields
+        expr: >
+          group by (topic, table) (increase(skein_consumer_unknown_fields_total[1h]) > 0
+          or (skein_consumer_unknown_fields_total > 0 and on (job, instance) time() - process_start_time_seconds < 3600))
+        labels: {severity: warning}
+        annotations: {summary: "Records of {{ $labels.topic }} have fields that {{ $labels.table }} does not store. The log of skein consume names them."}

@@ -299,3 +299,41 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: w, check: scrub}
             exp_annotations: {summary: "A scrub check on w is a week late. Run skein admin check-consistency."}
+  - interval: 30s
+    input_series: # Two consumers share a topic. b has a short delay, falls behind after 10 minutes, and ends after 20. a ends after 30.
+      - {series: 'skein_consumer_lag_seconds{instance="a", topic="c", table="public.t"}', values: 1x60 stale}
+      - {series: 'skein_consumer_lag_seconds{instance="b", topic="c", table="public.t"}', values: 90x1 1x17 90+30x20 stale}
+      - {series: 'skein_consumer_running{instance="a", topic="c", table="public.t"}', values: 1x60 stale}
+      - {series: 'skein_consumer_running{instance="b", topic="c", table="public.t"}', values: 1x40 stale}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: SkeinConsumerBehind}
+      - {eval_time: 25m, alertname: SkeinConsumerBehind}
+      - {eval_time: 33m, alertname: SkeinConsumerStopped}
+      - eval_time: 16m
+        alertname: SkeinConsumerBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: c, table: public.t}
+            exp_annotations: {summary: "public.t is over a minute behind the topic c. See the log of skein consume."}
+      - eval_time: 37m
+        alertname: SkeinConsumerStopped
+        exp_alerts:
+          - exp_labels: {severity: critical, topic: c, table: public.t}
+            exp_annotations: {summary: "No consumer stores the topic c in public.t. Start one before Kafka deletes the records."}
+  - interval: 1m
+    input_series: # A consumer rejects a record before its first scrape, and later meets a new field.
+      - {series: 'skein_consumer_rejects_total{instance="a", topic="c", table="public.t"}', values: 1x120}
+      - {series: 'skein_consumer_unknown_fields_total{instance="a", topic="c", table="public.t"}', values: 0x99 5x20}
+      - {series: 'process_start_time_seconds{instance="a"}', values: 0x120}
+    alert_rule_test:
+      - {eval_time: 70m, alertname: SkeinConsumerRejects}
+      - {eval_time: 1m, alertname: SkeinConsumerUnknownFields}
+      - eval_time: 1m
+        alertname: SkeinConsumerRejects
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: c, table: public.t}
+            exp_annotations: {summary: "Records of c do not fit public.t. Its table of rejects has them, with the reasons."}
+      - eval_time: 101m
+        alertname: SkeinConsumerUnknownFields
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: c, table: public.t}
+            exp_annotations: {summary: "Records of c have fields that public.t does not store. The log of skein consume names them."}

@@ -1,6 +1,7 @@
 // Login, navigation and the refresh of the visible view.
 import { call, forgetLogin, hasLogin, select } from "./api.js";
 import { cluster } from "./cluster.js";
+import { consumers } from "./consumers.js";
 import { errorBox, modal, visible } from "./dom.js";
 import { forgetDraft } from "./draft.js";
 import { endSession, mayEndSession, restoreText, sql } from "./editor.js";
@@ -10,7 +11,7 @@ import { refreshes } from "./refreshes.js";
 import { beginSignOn, finishSignOn, noteLogout, notePasswordLogin, providerName, signedOut } from "./signon.js";
 import { tables } from "./tables.js";
 
-const views = new Map(Object.entries({ "#cluster": cluster, "#tables": tables, "#mirrors": mirrors, "#refreshes": refreshes, "#queries": queries, "#sql": sql }));
+const views = new Map(Object.entries({ "#cluster": cluster, "#tables": tables, "#mirrors": mirrors, "#consumers": consumers, "#refreshes": refreshes, "#queries": queries, "#sql": sql }));
 const $ = (selector) => document.querySelector(selector);
 const form = $("#login");
 let user, timer, collected = 0;
