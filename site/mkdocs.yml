@@ -33,6 +33,7 @@ nav:
       - guides/speed-up-a-query.md
       - guides/move-from-postgresql.md
       - guides/live-dashboard.md
+      - guides/kafka-dashboard.md
       - guides/size-a-cluster.md
       - Clients:
           - clients/README.md
@@ -42,6 +43,8 @@ nav:
           - clients/loading.md
           - clients/formats.md
           - clients/mirror.md
+          - clients/consume.md
+          - clients/consume-formats.md
           - clients/python.md
           - clients/notebooks.md
           - clients/sqlalchemy.md
@@ -165,6 +168,7 @@ nav:
           - internals/sessions.md
           - internals/embedded.md
           - internals/mirror.md
+          - internals/consume.md
       - Writes and storage:
           - internals/transactions.md
           - internals/advisory-locks.md
