@@ -132,7 +132,7 @@ test: ## Run the quick tests; RACE=1 adds test-race
 .PHONY: test-e2e
 test-e2e: $(RUNPART) ## Run the short end-to-end tests that need no other program, the simulation, and the tests of the test tools
 	$(GOTEST) $(BY_LONG_TEST) -short -timeout 20m -run . \
-	  $$($(GO) list -find ./e2e/... ./internal/testing/... | grep -Ev '/(mirror|sso|kubernetes|archtest|doctest)$$') $(TEST_FLAGS)
+	  $$($(GO) list -find ./e2e/... ./internal/testing/... | grep -Ev '/(mirror|kafka|sso|kubernetes|archtest|doctest)$$') $(TEST_FLAGS)
 
 .PHONY: test-long
 test-long: ## Run all Go tests that need no other program at full size, with the crash and chaos tests, and then test-race
@@ -152,7 +152,7 @@ UPGRADE_TESTS := Upgrade|Release|Conversion
 .PHONY: test-long-packages
 test-long-packages: $(RUNPART) ## Run the packages that have long or reduced tests and no target of their own, at full size
 	$(GOTEST) $(BY_LONG_TEST) -timeout 30m $(TEST_FLAGS) \
-	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/damage|/faults|/programs|/restarts|/sorting)?')
+	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/consume|/damage|/faults|/programs|/restarts|/sorting)?')
 
 .PHONY: test-long-e2e
 test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
@@ -285,6 +285,21 @@ test-mirror-versions: ## The same on PG_VERSIONS="14 17 18" from conda-forge; al
 	  micromamba create --yes --quiet --prefix "$$scratch/$$version" --channel conda-forge postgresql=$$version; \
 	  $(MAKE) test-mirror PG_BIN="$$scratch/$$version/bin"; \
 	done
+
+KAFKA := .cache/java/kafka
+
+$(KAFKA)/installed: internal/testing/kafkatest/pom.xml
+	rm -rf $(@D)
+	mvn --batch-mode --quiet --file $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$(@D)
+	touch $@
+
+.PHONY: test-consume
+test-consume: build $(RUNPART) ## Test skein consume against an in-process fake of Kafka, at full size
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) $(BY_LONG_TEST) -count=1 -timeout 30m ./e2e/consume $(TEST_FLAGS)
+
+.PHONY: test-kafka
+test-kafka: build $(KAFKA)/installed ## Test skein consume and its guide against a real broker; also needs JDK 17 and Maven
+	E2E_BINARY=$(CURDIR)/bin/skein E2E_KAFKA=$(CURDIR)/$(KAFKA) $(GOTEST) -count=1 -timeout 20m ./e2e/kafka $(TEST_FLAGS)
 
 .cache/node/postgres/installed: e2e/postgres/node/package.json
 .cache/node/migrations/installed: e2e/postgres/migrations/package.json
@@ -618,6 +633,10 @@ bench-lake-store: .cache/venv/bench/python/lakes/installed build ## TPC-H in an 
 .PHONY: bench-changes
 bench-changes: ## Read the changes of 10 to 100,000 updates from tablets of 100,000 to 10 million rows
 	$(GO) test ./storage -run '^$$' -bench 'BenchmarkChanges' $(BENCH_FLAGS)
+
+.PHONY: bench-consume
+bench-consume: build $(KAFKA)/installed ## skein consume against skein load, its memory, and the lag from a producer to a view; also needs JDK 17 and Maven
+	cd bench && $(GO) build -o bin/consume ./cmd/consume && ./bin/consume --skein ../bin/skein --kafka $(CURDIR)/$(KAFKA) $(BENCH_FLAGS)
 
 .PHONY: bench-mirror
 bench-mirror: build postgresql ## skein mirror under pgbench, in large transactions, with 500 tables, and in its first copy
