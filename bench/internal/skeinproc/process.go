@@ -93,7 +93,10 @@ func (p *Process) Stop() error {
 
 // PeakMemory is the most resident memory so far, in bytes, 0 where the
 // operating system does not tell.
-func (p *Process) PeakMemory() int64 { return p.status("VmHWM:") }
+func (p *Process) PeakMemory() int64 { return PeakMemoryOf(p.cmd.Process.Pid) }
+
+// PeakMemoryOf is PeakMemory for any running process.
+func PeakMemoryOf(pid int) int64 { return procStatus(pid, "VmHWM:") }
 
 // Memory is the resident memory in bytes, like PeakMemory.
 func (p *Process) Memory() int64 { return p.status("VmRSS:") }
