@@ -6,6 +6,8 @@ import (
 	"hash/maphash"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/columnar"
 )
@@ -74,7 +76,7 @@ func (p *plan) hashKey(vectors []*columnar.Vector, row int) uint64 {
 	t := p.shapes.target
 	p.scratch = p.scratch[:0]
 	for _, at := range t.key {
-		if t.columns[at].constraints.MaxLength > 0 {
+		if t.columns[at].Type.ID() == arrow.STRING {
 			p.scratch = append(append(p.scratch, bytes.TrimRight(vectors[at].BytesAt(row), " ")...), 0)
 		} else {
 			p.scratch = catalog.AppendKey(p.scratch, vectors[at:at+1], row)

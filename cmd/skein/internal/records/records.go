@@ -81,6 +81,6 @@ type Column struct {
 var (
 	ErrNoRow = sqlstate.New(sqlstate.DataException, "the record lacks the value of a TOAST column, and the table has no row with its key to take it from").
 			WithHint("Set REPLICA IDENTITY FULL on the source table, and take a snapshot of the row.")
-	ErrUnorderedTruncate = sqlstate.New(sqlstate.FeatureNotSupported, "the source table was truncated, but the topic has several partitions, whose records have no common order").
+	ErrUnorderedTruncate = sqlstate.New(sqlstate.FeatureNotSupported, "the source table was truncated, but several partitions feed this table, and their records have no common order").
 				WithHint("Delete the older rows yourself, or use a topic with one partition.")
 )
