@@ -87,9 +87,6 @@ func (c *consumeFlags) complete(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	if _, err := access.TLS(); err != nil {
-		return err
-	}
 	access.PingTimeout = followPingTimeout
 	c.Dial = func() (*client.Client, error) { return client.DialAs(c.addr, access) }
 	c.Log = func(line string) { cmd.PrintErrln(printable(line)) }

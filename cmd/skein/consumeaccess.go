@@ -1,20 +1,22 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/sasl"
 
 	"skein/cmd/skein/internal/consume/topic"
 	"skein/cmd/skein/internal/records/registry"
 	"skein/internal/client"
+	"skein/sqlstate"
 )
 
 const (
@@ -50,15 +52,24 @@ func (k *kafkaFlags) secure(c *topic.Config, insecure bool) (err error) {
 	if k.mechanism == "" || k.user == "" {
 		return errors.New("a login to Kafka needs both --kafka-sasl and --kafka-user")
 	}
-	exposed := c.TLS == nil && strings.EqualFold(k.mechanism, "plain") && slices.ContainsFunc(c.Brokers, isRemote)
-	if exposed && !insecure {
-		return errors.New("--kafka-sasl plain would send the password unencrypted; add --kafka-tls, or --insecure")
-	}
 	password, err := readPassword(k.passwordFile, kafkaPasswordVariable, fmt.Sprintf("Password of %s in Kafka: ", k.user), "--kafka-password-file")
 	if err == nil {
 		c.SASL, err = topic.Mechanism(k.mechanism, k.user, password)
 	}
+	if exposed := c.TLS == nil && strings.EqualFold(k.mechanism, "plain"); exposed && !insecure {
+		c.SASL = localMechanism{c.SASL}
+	}
 	return err
+}
+
+// localMechanism logs in only to brokers on this machine. A local broker may advertise others.
+type localMechanism struct{ sasl.Mechanism }
+
+func (m localMechanism) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
+	if isRemote(host) {
+		return nil, nil, sqlstate.New(sqlstate.InvalidAuthorization, "--kafka-sasl plain would send the password to %s unencrypted", host).WithHint("Add --kafka-tls, or --insecure.")
+	}
+	return m.Mechanism.Authenticate(ctx, host)
 }
 
 func (k *kafkaFlags) tlsConfig() (*tls.Config, error) {

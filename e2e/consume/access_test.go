@@ -64,3 +64,10 @@ func TestLeastPrivilegesAndPolicies(t *testing.T) {
 	c.AwaitRefusal("42501")
 	harness.ExpectRows(t, r.skein, "SELECT record_offset, sqlstate FROM t_rejects", "0,42501")
 }
+
+func TestRejectsOfAnotherOwner(t *testing.T) {
+	r := start(t, 1, plainTable, "CREATE USER boss SUPERUSER PASSWORD '"+password+"'", "CREATE ROLE other", "REVOKE pg_all_access FROM PUBLIC")
+	r.seek("earliest")
+	r.sql("ALTER TABLE t_rejects OWNER TO other")
+	r.consume().AwaitRefusal(`"t_rejects" belongs to "other"`)
+}

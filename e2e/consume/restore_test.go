@@ -87,3 +87,13 @@ func TestTruncate(t *testing.T) {
 	r.sql("UPDATE skein_offsets_t SET format = 2")
 	r.consume().AwaitRefusal("newer release")
 }
+
+func TestRefusalOutlastsTheHistory(t *testing.T) {
+	r := start(t, 1, plainTable)
+	r.catchUp().Stop()
+	r.sql("RESTORE TABLE t AS OF SYSTEM TIME now()", "RESTORE TABLE skein_offsets_t AS OF SYSTEM TIME now()", "VACUUM t", "VACUUM skein_offsets_t")
+	harness.Until(t, r.skein, "SELECT count(*) FROM skein.table_history WHERE restored", "0")
+	r.consume().AwaitRefusal("may not match its offsets")
+	r.seek("stored")
+	r.catchUp()
+}

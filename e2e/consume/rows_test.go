@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 func TestCreateAndReport(t *testing.T) {
@@ -58,6 +59,26 @@ func TestManyRefusals(t *testing.T) {
 	r.await("SELECT sum(next_offset), sum(rejected), (SELECT count(*) FROM t), (SELECT count(*) FROM t_rejects) FROM skein_offsets_t", "20000,638,19362,638")
 }
 
+// A large batch reaches the workers before its commit, but its violations must still fail the statement.
+func TestLargeBatchOnThreeWorkers(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	cluster := harness.StartCluster(t)
+	r := &rig{t: t, partitions: 3, addr: cluster.Flight, skein: harness.Dial(t, cluster.Flight)}
+	r.startKafka()
+	r.connect()
+	harness.MustCreate(t, r.skein, "CREATE TABLE t (id int PRIMARY KEY)")
+	r.sql("INSERT INTO t VALUES (77777)")
+	r.seek("earliest")
+	r.send(`{"id": 150000}`)
+	r.sendIDs(400000)
+	r.consume("--session-timeout", "10s")
+	r.await("SELECT sum(next_offset) > 0 FROM skein_offsets_t", "true")
+	cluster.Workers[0].Kill()
+	r.await("SELECT sum(next_offset), sum(rejected) FROM skein_offsets_t", "400001,2")
+	r.awaitIDs()
+}
+
 func TestUpsert(t *testing.T) {
 	r := start(t, 1, `CREATE TABLE t (id int PRIMARY KEY, n numeric CHECK (n > 0), j jsonb, l int[], at timestamptz, u uuid, ip inet,
 		s int GENERATED ALWAYS AS IDENTITY)`)
@@ -75,7 +96,7 @@ func TestUpsert(t *testing.T) {
 }
 
 func TestDebezium(t *testing.T) {
-	r := start(t, 1, "CREATE TABLE t (id int PRIMARY KEY, n int, body text)")
+	r := start(t, 1, "CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int, body text)")
 	change := func(op string, id, n int, body string) *kgo.Record {
 		return kgo.KeyStringRecord(fmt.Sprintf(`{"id":%d}`, id), fmt.Sprintf(`{"op":%q,"source":{},"before":null,"after":{"id":%d,"n":%d,"body":%q}}`, op, id, n, body))
 	}

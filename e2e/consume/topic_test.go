@@ -74,9 +74,11 @@ func TestTruncatedLog(t *testing.T) {
 	r.catchUp().Stop()
 	r.sql("UPDATE skein_offsets_t SET next_offset = 15")
 	r.consume().AwaitRefusal("truncated to 10", "--seek 0=10")
-	r.kafka.ShufflePartitionLeaders() // The log grows past the offset again, under another epoch.
-	r.sendIDs(10)
-	r.consume().AwaitRefusal("truncated to 10", "--seek 0=10")
+	r.kafka.ShufflePartitionLeaders()
+	for range 2 { // The log grows under another epoch, first short of the offset and then past it.
+		r.sendIDs(3)
+		r.consume().AwaitRefusal("truncated to 10", "--seek 0=10")
+	}
 	r.seek("0=10")
 	r.catchUp()
 }
@@ -111,4 +113,12 @@ func TestSeek(t *testing.T) {
 	r.seek(time.Now().Add(-36 * time.Hour).Format(time.RFC3339))
 	r.sendIDs(1)
 	r.await("SELECT id FROM t ORDER BY id", "0", "1", "1")
+}
+
+func TestKafkaIsDown(t *testing.T) {
+	r := start(t, 1, plainTable)
+	c := r.catchUp()
+	r.kafka.Close()
+	c.AwaitLog("trying again")
+	c.Stop()
 }

@@ -72,14 +72,10 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 	if err := a.writer.Begin(ctx); err != nil {
 		return err
 	}
-	var rejects []records.Reject
 	first := s.done
-	for began := time.Now(); !s.finished() && time.Since(began) < searchTime; {
-		more, err := a.tryNext(ctx, d, s)
-		if err != nil {
-			return err
-		}
-		rejects = append(rejects, more...)
+	rejects, err := a.settle(ctx, d, s)
+	if err != nil {
+		return err
 	}
 	progress := a.tracker.after(d.Through(s.done))
 	if err := a.writer.Commit(ctx, d.Records, rejects, progress); err != nil {
@@ -91,28 +87,35 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 	return nil
 }
 
-// tryNext offers the server the records that the search proposes, and returns those that are now known to be rejects.
-func (a *applier) tryNext(ctx context.Context, d decoded, s *search) (_ []records.Reject, err error) {
-	from, to := s.next()
-	rows := d.rows
-	if to-from < len(d.Records) { // Rows cannot be sliced: a superseded record counts again if its successor is refused.
-		if rows, err = a.decoder.Decode(ctx, d.Records[from:to]); err != nil {
+// settle applies or rejects records in the open transaction, until that should commit.
+func (a *applier) settle(ctx context.Context, d decoded, s *search) (rejects []records.Reject, _ error) {
+	for began, tries := time.Now(), 0; !s.finished() && time.Since(began) < searchTime; tries++ {
+		from, to := s.next()
+		rows, err := a.rowsOf(ctx, d, from, to)
+		if err != nil {
 			return nil, err
 		}
-	}
-	refusal, err := a.writer.Apply(ctx, rows.Steps)
-	if err != nil {
-		return nil, err
-	}
-	if refusal != nil {
-		if found := s.refused(); found {
-			return []records.Reject{{Record: from, Err: refusal}}, nil
+		switch refusal, err := a.writer.Apply(ctx, rows.Steps); {
+		case err != nil:
+			return nil, err
+		case refusal == nil:
+			s.accepted()
+			for _, r := range rows.Rejects {
+				rejects = append(rejects, records.Reject{Record: from + r.Record, Err: r.Err})
+			}
+		case refusal.Code == sqlstate.ProgramLimitExceeded && tries > 0: // The limit may be the transaction's.
+			return rejects, nil
+		case s.refused():
+			rejects = append(rejects, records.Reject{Record: from, Err: refusal})
 		}
-		return nil, nil
 	}
-	s.accepted()
-	for i := range rows.Rejects {
-		rows.Rejects[i].Record += from
+	return rejects, nil
+}
+
+// rowsOf decodes a part of a batch again, because a superseded record counts if its successor is refused.
+func (a *applier) rowsOf(ctx context.Context, d decoded, from, to int) (*records.Batch, error) {
+	if to-from == len(d.Records) {
+		return d.rows, nil
 	}
-	return rows.Rejects, nil
+	return a.decoder.Decode(ctx, d.Records[from:to])
 }

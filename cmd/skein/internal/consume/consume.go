@@ -27,6 +27,9 @@ const (
 	maxPause = 5 * time.Second
 )
 
+// quietRestarts is how often in a row sink.ErrStale counts as normal, as it is after a rebalance or an ALTER TABLE.
+const quietRestarts = 3
+
 // errReassigned ends an attempt whose partitions have changed.
 var errReassigned = errors.New("the partitions have changed")
 
@@ -57,6 +60,7 @@ type consumer struct {
 	inspector *topic.Inspector
 	metrics   *metrics
 	warnings  warnings
+	size      batchSize
 	// member is nil until an attempt has found the table, which destination then identifies.
 	member      *topic.Member
 	destination string
@@ -97,15 +101,19 @@ func Run(ctx context.Context, o Options) error {
 // retry runs attempts until one fails for good, or until none has made progress for the time of --retry.
 func (c *consumer) retry(ctx context.Context) error {
 	var failingSince time.Time
-	for {
+	for stale := 0; ; {
 		err := c.attempt(ctx)
+		c.size.failed(err)
 		if c.metrics.progressed.Swap(false) || failingSince.IsZero() {
-			failingSince = time.Now()
+			failingSince, stale = time.Now(), 0
 		}
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, errReassigned) || errors.Is(err, sink.ErrStale):
+		case errors.Is(err, errReassigned):
+			continue
+		case errors.Is(err, sink.ErrStale) && stale < quietRestarts:
+			stale++
 			continue
 		case !transient(err) || time.Since(failingSince) >= c.Retry:
 			return err
@@ -125,8 +133,8 @@ func (c *consumer) retry(ctx context.Context) error {
 
 // transientCodes complement client.MayRepeat.
 var transientCodes = []sqlstate.Code{
-	sqlstate.Deadlock, sqlstate.SessionExpired, sqlstate.IdleTransaction, sqlstate.FailedTransaction, sqlstate.QueryCanceled,
-	sqlstate.DiskFull, sqlstate.OutOfMemory, sqlstate.TooManyConnections, sqlstate.AdminShutdown, sqlstate.ObjectInUse,
+	sqlstate.Deadlock, sqlstate.SessionExpired, sqlstate.IdleTransaction, sqlstate.FailedTransaction,
+	sqlstate.DiskFull, sqlstate.TooManyConnections, sqlstate.AdminShutdown, sqlstate.ObjectInUse,
 }
 
 // transient reports whether a retry may succeed. An unclassified error, such as a network failure, counts as transient.
@@ -135,13 +143,13 @@ func transient(err error) bool {
 		return e.Temporary
 	}
 	e, classified := errors.AsType[*sqlstate.Error](err)
-	return !classified || client.MayRepeat(err) || slices.Contains(transientCodes, e.Code)
+	return !classified || client.MayRepeat(err) || slices.Contains(transientCodes, e.Code) || slices.Contains(overloadCodes, e.Code)
 }
 
 func (c *consumer) attempt(ctx context.Context) error {
 	skein, err := c.Dial()
-	if err != nil {
-		return err
+	if err != nil { // Dial only checks the flags.
+		return sqlstate.New(sqlstate.InvalidParameter, "%w", err)
 	}
 	if err = c.consumeWith(ctx, skein); skein.LogsInAgain(err) {
 		return sqlstate.New(sqlstate.SessionExpired, "the login has ended: %v", err)

@@ -62,7 +62,7 @@ func (c *consumer) infer(ctx context.Context, state *topic.State) (columns []rec
 func (c *consumer) awaitSample(ctx context.Context, reader *topic.Reader, state *topic.State) (*topic.Batch, error) {
 	for {
 		waiting, cancel := context.WithTimeout(ctx, heartbeatInterval)
-		sample, err := reader.Read(waiting, batchBytes, linger)
+		sample, err := reader.Read(waiting, c.size.limits(1))
 		cancel()
 		if err != nil || len(sample.Records) > 0 {
 			return sample, err

@@ -15,9 +15,6 @@ import (
 )
 
 const (
-	// A batch ends when it has batchBytes, or linger after its first record.
-	batchBytes = 16 << 20
-	linger     = 250 * time.Millisecond
 	// maxDecoders also bounds the batches between the one being read and the one being written.
 	maxDecoders = 3
 	// heartbeatInterval is the time without records after which a commit only stores the lag.
@@ -97,7 +94,7 @@ func (p *pipeline) read(ctx context.Context, from topic.Positions) error {
 	}
 	defer reader.Close()
 	for i := 0; ; i++ {
-		batch, err := reader.Read(ctx, batchBytes, linger)
+		batch, err := reader.Read(ctx, p.consumer.size.limits(p.applier.writer.Table().Schema.NumFields()))
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}

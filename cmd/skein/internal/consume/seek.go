@@ -66,7 +66,7 @@ func (t seekTarget) resolve(state *topic.State, stored sink.Checkpoint) (topic.P
 		keeps := t.kind == seekOffsets || t.kind == seekStored && old.Offset >= bounds.Start
 		switch {
 		case isGiven:
-			positions[p] = given
+			positions[p] = topic.Position{Offset: min(given.Offset, bounds.Stable), Epoch: topic.NoEpoch}
 		case isStored && keeps:
 			positions[p] = old
 		case t.kind == seekOffsets: // All records of a new partition are due, even deleted ones.
@@ -80,14 +80,17 @@ func (t seekTarget) resolve(state *topic.State, stored sink.Checkpoint) (topic.P
 
 // check fails if the target names offsets that the topic lacks, or needs stored ones that do not apply.
 func (t seekTarget) check(state *topic.State, stored sink.Checkpoint) error {
+	if sameTopic := state.ID != "" && state.ID == stored.TopicID; sameTopic && len(stored.Positions) > int(state.Partitions) {
+		return sqlstate.New(sqlstate.SerializationFailure, "--seek: topic %s has just gained partitions", state.Name).WithHint("Run the command again.")
+	}
 	if t.kind != seekStored && t.kind != seekOffsets {
 		return nil
 	}
 	for p, at := range t.positions {
 		if b, exists := state.Bounds[p]; !exists {
 			return sqlstate.New(sqlstate.InvalidParameter, "--seek: topic %s has no partition %d", state.Name, p)
-		} else if at.Offset < b.Start || at.Offset > b.End {
-			return sqlstate.New(sqlstate.InvalidParameter, "--seek: the offset of partition %d must be between %d and %d", p, b.Start, b.End)
+		} else if at.Offset < b.Start || at.Offset > b.Stable {
+			return sqlstate.New(sqlstate.InvalidParameter, "--seek: the offset of partition %d must be between %d and %d", p, b.Start, b.Stable)
 		}
 	}
 	if len(t.positions) == int(state.Partitions) {

@@ -44,7 +44,8 @@ func (s *Session) checkBinding(ctx context.Context, stored, now binding) error {
 	if stored == now {
 		return nil
 	}
-	if stored.cluster != now.cluster {
+	moved := stored.cluster != now.cluster
+	if moved {
 		stored = binding{} // Equal ids would be a coincidence.
 	}
 	table, err := s.trace(ctx, s.table, stored.table, now.table)
@@ -52,7 +53,8 @@ func (s *Session) checkBinding(ctx context.Context, stored, now binding) error {
 		return err
 	}
 	offsets, err := s.trace(ctx, s.offsets, stored.offsets, now.offsets)
-	if err != nil || table == offsets {
+	// In the same cluster, the end of the history must not turn a refusal into consent.
+	if traced := moved || table != (origin{}); err != nil || traced && table == offsets {
 		return err
 	}
 	return s.diverged()
@@ -60,7 +62,7 @@ func (s *Session) checkBinding(ctx context.Context, stored, now binding) error {
 
 func (s *Session) diverged() error {
 	return sqlstate.New(sqlstate.ObjectNotInState, "table %s may not match its offsets in %s, because one was restored, replaced or rewritten without the other", quoted(s.table), quoted(s.offsets)).
-		WithHint("Restore both together, and %s with them. Or run the command once with --seek stored if they do match, or with --seek earliest if the table is empty.", quoted(s.rejects))
+		WithHint("Restore both together, with %s, to a moment before that happened. Or run the command once with --seek stored if they do match, or with --seek earliest if the table is empty.", quoted(s.rejects))
 }
 
 // origin says where a table's rows come from.
@@ -94,4 +96,17 @@ func (s *Session) trace(ctx context.Context, name client.Table, former, present 
 		}
 	}
 	return origin{}, err
+}
+
+// checkOwners fails if a role could read records or move offsets only because it was first to take a companion's name.
+func (s *Session) checkOwners(ctx context.Context) error {
+	q := sqllex.QuoteString
+	rows, err := s.query(ctx, fmt.Sprintf(`SELECT tablename, tableowner FROM pg_catalog.pg_tables WHERE schemaname = %s AND tablename IN (%s, %s)
+		AND tableowner <> current_user AND NOT (has_table_privilege(tableowner, %[4]s, 'SELECT') AND has_table_privilege(tableowner, %[4]s, 'INSERT'))`,
+		q(s.table.Schema), q(s.offsets.Name), q(s.rejects.Name), q(quoted(s.table))))
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "table %q belongs to %q, who may not read and write %s", rows[0][0], rows[0][1], quoted(s.table)).
+		WithHint("Drop it, or check its grants and give it another owner.")
 }

@@ -64,12 +64,19 @@ func (s *Session) configure(ctx context.Context) error {
 		return err
 	}
 	for _, statement := range timeouts {
-		// The server refuses a timeout above the user's ceiling, which then applies.
-		if err := s.exec(ctx, statement); err != nil && sqlstate.CodeOf(err) != sqlstate.InsufficientPrivilege {
+		if err := s.setTimeout(ctx, statement); err != nil {
 			return err
 		}
 	}
 	return s.exec(ctx, "SET numeric_rules = 'postgresql'; SET default_transaction_isolation = 'read committed'; SET TIME ZONE "+sqllex.QuoteString(s.zone))
+}
+
+// setTimeout runs a SET. The server refuses a timeout above the user's ceiling, and the lower one then stays.
+func (s *Session) setTimeout(ctx context.Context, statement string) error {
+	if err := s.exec(ctx, statement); sqlstate.CodeOf(err) != sqlstate.InsufficientPrivilege {
+		return err
+	}
+	return nil
 }
 
 // companion names a table that belongs to another. A hash stands for the end of a name that is too long.

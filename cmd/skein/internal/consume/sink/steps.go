@@ -59,6 +59,10 @@ func (s *Session) truncate(ctx context.Context) error {
 	if len(rows) > 1 {
 		return records.ErrUnorderedTruncate
 	}
+	// No smaller batch makes this statement quicker.
+	if err := s.setTimeout(ctx, "SET LOCAL statement_timeout = 0"); err != nil {
+		return err
+	}
 	return s.exec(ctx, "DELETE FROM "+quoted(s.table))
 }
 
@@ -90,7 +94,7 @@ func (d definition) statement(table string, step records.Step) string {
 	if replaced := d.replacedColumns(sent); len(replaced) > 0 {
 		action = "UPDATE SET " + eachName(replaced, 1, "%[1]s = excluded.%[1]s", ", ")
 	}
-	return fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s) ON CONFLICT (%s) DO %s", table, nameList(sent), eachName(sent, 1, "$%[2]d", ", "), nameList(d.Key), action)
+	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE VALUES (%s) ON CONFLICT (%s) DO %s", table, nameList(sent), eachName(sent, 1, "$%[2]d", ", "), nameList(d.Key), action)
 }
 
 // replacedColumns returns the columns that an upsert assigns. A row keeps the numbers that it has drawn from sequences.

@@ -96,7 +96,10 @@ func (s *Session) prepare(ctx context.Context) (identity, error) {
 	if err != nil {
 		return ids, fmt.Errorf("creating %s and %s: %w", quoted(s.offsets), quoted(s.rejects), err)
 	}
-	return s.identify(ctx)
+	if ids, err = s.identify(ctx); err != nil {
+		return ids, err
+	}
+	return ids, s.checkOwners(ctx)
 }
 
 func (s *Session) missing(ids identity) error {

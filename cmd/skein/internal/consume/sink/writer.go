@@ -58,6 +58,8 @@ func isOneStatement(step records.Step) bool {
 	return step.Action == records.Insert || step.Action != records.Update && len(parameterSets(step)) <= 1
 }
 
+func isViolation(code sqlstate.Code) bool { return strings.HasPrefix(string(code), "23") }
+
 // asRefusal returns an error that the content of a row has caused, or nil for any other.
 func asRefusal(err error) *sqlstate.Error {
 	e, ok := errors.AsType[*sqlstate.Error](err)
@@ -68,10 +70,9 @@ func asRefusal(err error) *sqlstate.Error {
 	unstorable := e.Code == sqlstate.ProgramLimitExceeded || e.Code == sqlstate.GeneratedAlways
 	// Two spellings of one key, such as 1.0 and 1.00, succeed in separate statements.
 	repeatedKey := e.Code == sqlstate.CardinalityViolation
-	constraint := strings.HasPrefix(string(e.Code), "23")
 	policy := e.Code == sqlstate.InsufficientPrivilege && strings.Contains(e.Message, "violates row-level security policy")
 	inapplicable := errors.Is(err, records.ErrNoRow) || errors.Is(err, records.ErrUnorderedTruncate)
-	if badValue || unstorable || repeatedKey || constraint || policy || inapplicable {
+	if badValue || unstorable || repeatedKey || isViolation(e.Code) || policy || inapplicable {
 		return e
 	}
 	return nil
@@ -101,7 +102,7 @@ func (w *Writer) Commit(ctx context.Context, all []records.Record, rejects []rec
 	if err := w.checkTables(ctx); err != nil {
 		return err
 	}
-	if err := s.exec(ctx, "COMMIT"); asRefusal(err) != nil {
+	if err := s.exec(ctx, "COMMIT"); isViolation(sqlstate.CodeOf(err)) {
 		return sqlstate.New(sqlstate.SerializationFailure, "a concurrent write has committed first: %v", err)
 	} else if err != nil {
 		return fmt.Errorf("committing: %w", err)
@@ -118,7 +119,7 @@ func (w *Writer) checkTables(ctx context.Context) error {
 	if err != nil || ids == w.ids {
 		return err
 	}
-	if ids.binding != w.ids.binding || ids.rejects == "" {
+	if ids.binding != w.ids.binding || ids.rejects != w.ids.rejects {
 		return ErrStale
 	}
 	now, err := w.session.describe(ctx)

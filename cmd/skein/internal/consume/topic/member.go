@@ -13,8 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// discoveryInterval is how often a member looks for new partitions.
-const discoveryInterval = 3 * time.Second
+const (
+	// discoveryInterval is how often a member looks for new partitions.
+	discoveryInterval = 3 * time.Second
+	leaveTimeout      = 3 * time.Second
+)
 
 // Group describes a consumer group.
 type Group struct {
@@ -37,6 +40,7 @@ type Assignment struct {
 type Member struct {
 	config Config
 	client *kgo.Client
+	abort  context.CancelFunc // ends the client's requests
 
 	mu         sync.Mutex
 	assignment Assignment
@@ -52,8 +56,9 @@ func (b namedBalancer) ProtocolName() string { return b.name }
 
 // Join starts to join a group.
 func Join(c Config, g Group) (_ *Member, err error) {
-	m := &Member{config: c, assignment: Assignment{Changed: make(chan struct{})}}
-	m.client, err = c.client(
+	ctx, abort := context.WithCancel(context.Background())
+	m := &Member{config: c, abort: abort, assignment: Assignment{Changed: make(chan struct{})}}
+	m.client, err = c.client(kgo.WithContext(ctx),
 		kgo.ConsumerGroup(g.Name), kgo.ConsumeTopics(c.Name), kgo.DisableAutoCommit(), kgo.MetadataMaxAge(discoveryInterval),
 		kgo.Balancers(namedBalancer{kgo.CooperativeStickyBalancer(), "skein-" + g.Destination}),
 		kgo.SessionTimeout(g.SessionTimeout), kgo.RebalanceTimeout(g.SessionTimeout), kgo.HeartbeatInterval(g.SessionTimeout/10),
@@ -61,6 +66,7 @@ func Join(c Config, g Group) (_ *Member, err error) {
 		kgo.OnPartitionsRevoked(func(_ context.Context, _ *kgo.Client, p map[string][]int32) { m.change(true, nil, p[c.Name]) }),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, p map[string][]int32) { m.change(false, nil, p[c.Name]) }))
 	if err != nil {
+		abort()
 		return nil, err
 	}
 	m.client.PauseFetchTopics(c.Name)
@@ -123,5 +129,9 @@ func (m *Member) Publish(ctx context.Context, positions Positions) (err error) {
 	return err
 }
 
-// Close leaves the group.
-func (m *Member) Close() { m.client.Close() }
+// Close leaves the group. If that takes too long, the member's session expires instead.
+func (m *Member) Close() {
+	defer m.abort()
+	defer time.AfterFunc(leaveTimeout, m.abort).Stop()
+	m.client.Close()
+}

@@ -1,20 +1,25 @@
 package topic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"skein/cmd/skein/internal/records"
+	"skein/sqlstate"
 )
 
 const (
 	// fetchBytes bounds the compressed response of each broker. A larger record batch still arrives, alone.
 	fetchBytes          = 4 << 20
 	partitionFetchBytes = 1 << 20
+	// maxInflatedBytes bounds a record batch after decompression. Any record of it fits into a message to Skein.
+	maxInflatedBytes = 128 << 20
 	// recordOverhead is about the memory of a record without its key and value.
 	recordOverhead = 80
 )
@@ -46,10 +51,19 @@ func (b *Batch) Through(n int) map[int32]Entry {
 	return last
 }
 
+// Limits end a batch.
+type Limits struct {
+	Bytes, Records int
+	// Linger counts from the first entry.
+	Linger time.Duration
+}
+
+func (b *Batch) below(l Limits) bool { return b.bytes < l.Bytes && len(b.Records) < l.Records }
+
 // fill adds records of one partition, until the batch has a size. It returns the others.
-func (b *Batch) fill(from []*kgo.Record, maxBytes int) []*kgo.Record {
+func (b *Batch) fill(from []*kgo.Record, l Limits) []*kgo.Record {
 	var r *kgo.Record
-	for len(from) > 0 && b.bytes < maxBytes {
+	for len(from) > 0 && b.below(l) {
 		r, from = from[0], from[1:]
 		b.bytes += recordOverhead + len(r.Key) + len(r.Value)
 		for _, h := range r.Headers { // They share a buffer with the value.
@@ -71,6 +85,7 @@ type Reader struct {
 	config Config
 	state  *State
 	client *kgo.Client
+	from   Positions
 	// fetched has the positions after pending.
 	fetched Positions
 	// pending has the records that no batch has taken yet. Each slice is of one partition.
@@ -90,27 +105,27 @@ func NewReader(c Config, s *State, from Positions) (*Reader, error) {
 	}
 	client, err := c.client(
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{c.Name: offsets}), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.MaxDecompressBatchBytes(maxInflatedBytes),
 		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(partitionFetchBytes), kgo.FetchMaxWait(500*time.Millisecond))
-	return &Reader{config: c, state: s, client: client, fetched: maps.Clone(from)}, err
+	return &Reader{config: c, state: s, client: client, from: from, fetched: maps.Clone(from)}, err
 }
 
 // Close ends the connections.
 func (r *Reader) Close() { r.client.Close() }
 
-// Read waits for an entry, and then collects more until the batch has maxBytes or linger has passed.
+// Read waits for an entry, and then collects more up to the limits.
 // When ctx ends, it returns what it has. The reader is invalid after an error.
-func (r *Reader) Read(ctx context.Context, maxBytes int, linger time.Duration) (*Batch, error) {
+func (r *Reader) Read(ctx context.Context, l Limits) (*Batch, error) {
 	for len(r.pending) == 0 && ctx.Err() == nil {
 		if err := r.poll(ctx); err != nil {
 			return nil, err
 		}
 	}
-	lingering, cancel := context.WithTimeout(ctx, linger)
+	lingering, cancel := context.WithTimeout(ctx, l.Linger)
 	defer cancel()
 	room := r.lastLength + r.lastLength/16
 	b := &Batch{Records: make([]records.Record, 0, room), epochs: make([]int32, 0, room), last: map[int32]Entry{}}
-	for r.drain(b, maxBytes); b.bytes < maxBytes && lingering.Err() == nil; r.drain(b, maxBytes) {
+	for r.drain(b, l); b.below(l) && lingering.Err() == nil; r.drain(b, l) {
 		if err := r.poll(lingering); err != nil {
 			return nil, err
 		}
@@ -120,9 +135,9 @@ func (r *Reader) Read(ctx context.Context, maxBytes int, linger time.Duration) (
 }
 
 // drain moves pending records to a batch.
-func (r *Reader) drain(b *Batch, maxBytes int) {
-	for len(r.pending) > 0 && b.bytes < maxBytes {
-		if r.pending[0] = b.fill(r.pending[0], maxBytes); len(r.pending[0]) == 0 {
+func (r *Reader) drain(b *Batch, l Limits) {
+	for len(r.pending) > 0 && b.below(l) {
+		if r.pending[0] = b.fill(r.pending[0], l); len(r.pending[0]) == 0 {
 			r.pending[0], r.pending = nil, r.pending[1:]
 		}
 	}
@@ -153,7 +168,14 @@ func (r *Reader) accept(p kgo.FetchPartition) error {
 	if loss, ok := errors.AsType[*kgo.ErrDataLoss](p.Err); ok {
 		return r.state.truncated(loss.Partition, loss.ConsumedTo, loss.ResetTo)
 	}
-	if p.Err != nil { // The next NewReader explains an offset that is out of range.
+	if _, ok := errors.AsType[*kgo.ErrDecompressTooLarge](p.Err); ok {
+		return sqlstate.New(sqlstate.DataException, "reading topic %s: %w", r.state.Name, p.Err).
+			WithHint("To go on without that batch, run the command once with --seek %d=OFFSET and the offset after it.", p.Partition)
+	}
+	if errors.Is(p.Err, kerr.OffsetOutOfRange) { // If the state is too old to explain it, the next reader's is not.
+		return cmp.Or(r.state.checkPosition(p.Partition, Position{r.from[p.Partition].Offset, NoEpoch}), r.config.explain(p.Err))
+	}
+	if p.Err != nil {
 		return r.config.explain(p.Err)
 	}
 	if len(p.Records) == 0 {

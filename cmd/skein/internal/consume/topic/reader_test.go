@@ -16,8 +16,9 @@ func fetched(logStart, first int64, n int) kgo.FetchPartition {
 
 func TestBatchesAreBounded(t *testing.T) {
 	r := &Reader{pending: [][]*kgo.Record{fetched(0, 0, 15).Records, fetched(0, 15, 15).Records}}
-	for first := int64(0); first < 30; first += 10 {
-		b, err := r.Read(t.Context(), 10*recordOverhead, 0)
+	for i, limits := range []Limits{{Bytes: 10 * recordOverhead, Records: 99}, {Bytes: 1 << 20, Records: 10}, {Bytes: 1 << 20, Records: 99}} {
+		first := int64(10 * i)
+		b, err := r.Read(t.Context(), limits)
 		if err != nil || len(b.Records) != 10 {
 			t.Fatal(b, err)
 		}

@@ -152,7 +152,7 @@ func (s *State) checkPosition(partition int32, at Position) error {
 	switch b, known := s.Bounds[partition]; {
 	case known && at.Offset < b.Start:
 		return s.expired(partition, at.Offset, b.Start)
-	case known && at.Offset > b.End:
+	case known && at.Offset > b.End && at.Epoch == NoEpoch: // With an epoch, the leader says where the log has diverged.
 		return s.truncated(partition, at.Offset, b.End)
 	}
 	return nil
