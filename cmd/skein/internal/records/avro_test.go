@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"skein/cmd/skein/internal/records/registry"
 )
@@ -27,7 +30,7 @@ func registryOf(t *testing.T, schemas ...string) (_ *registry.Client, down *atom
 		}
 	}))
 	t.Cleanup(server.Close)
-	c, err := registry.New(registry.Config{URL: server.URL})
+	c, err := registry.New(registry.Config{URL: server.URL, Lag: time.Millisecond})
 	must(t, err)
 	return c, down
 }
@@ -88,4 +91,14 @@ func TestDebeziumInAvro(t *testing.T) {
 	expect(t, decoderOf(t, table, o), create, "[d=1970-01-02 ts=1970-01-01T00:00:00.000007 n=-0.1 v=0.005 b=YQ==]",
 		avroOf(2, 0, 1, 1, 0, "\x0a", 0, "\x02", toast[1:len(toast)-1], "u"), "update[d=1970-01-02 n=1 v=2]",
 		avroOf(1, 2)+" => ", "delete[d=1970-01-03]")
+}
+
+func TestExpandingRecordsEndAPrefix(t *testing.T) {
+	const symbolBytes = 32 << 10
+	c, _ := registryOf(t, `{"type":"enum","name":"e","symbols":["`+strings.Repeat("x", symbolBytes)+`"]}`)
+	d := decoderOf(t, "v text", Options{Registry: c, ValueColumn: "v"})
+	b, err := d.DecodePrefix(t.Context(), slices.Repeat(recordsOf(avroOf(1, 0)), 2*prefixBytes/symbolBytes))
+	must(t, err)
+	same(t, b.Records*symbolBytes <= prefixBytes+blockBytes, true)
+	same(t, []int{len(b.Steps[0].Records), len(b.Skipped), len(b.Rejects)}, []int{b.Records, 0, 0})
 }

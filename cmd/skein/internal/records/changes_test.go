@@ -107,3 +107,34 @@ func TestBatchEqualsSingleRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestWholeValueWithPlaceholder(t *testing.T) {
+	const table, partial = "id integer KEY; v jsonb", `{"id":1,"body":` + toast + `}`
+	expect(t, decoderOf(t, table, Options{Upsert: true, ValueColumn: "v"}), `{"id":1}`, `[id=1 v={"id": 1}]`, partial, "22000")
+	expect(t, decoderOf(t, "v text", Options{ValueColumn: "v"}), partial, "[v="+partial+"]")
+}
+
+func TestDeletionByPartsOfRecords(t *testing.T) {
+	const table = "id integer KEY; x text KEY"
+	expect(t, decoderOf(t, table, Options{Upsert: true, OffsetColumn: "x"}), `{"id":1}`, "[id=1 x=100]", `{"id":1} => `, "0A000")
+	expect(t, decoderOf(t, table, Options{Debezium: true, TimeColumn: "x"}), `{"op":"d","before":{"id":1}}`, "0A000")
+	expect(t, decoderOf(t, table, Options{Upsert: true, PartitionColumn: "x"}), `{"id":1} => `, "delete[id=1 x=3]")
+}
+
+func TestOrderUnderForeignKeyActions(t *testing.T) {
+	table := tableOf(t, "id integer KEY")
+	write := func(id int) string { return fmt.Sprintf(`{"op":"u","before":{"id":"0%d"},"after":{"id":%[1]d}}`, id) }
+	steps := func() (all [][]int) {
+		d, err := NewDecoder(table, Options{Debezium: true})
+		must(t, err)
+		for _, s := range decode(t, d, recordsOf(write(1), write(1), write(2), "3 => ", "4 => ", write(3), write(1))).Steps {
+			all = append(all, s.Records)
+		}
+		return all
+	}
+	same(t, steps(), [][]int{{4}, {2, 5, 6}})
+	table.Cascades = true
+	same(t, steps(), [][]int{{1, 2}, {3, 4}, {5, 6}})
+	table.CascadesUpdates = true
+	same(t, steps(), [][]int{{0}, {1}, {2}, {3, 4}, {5}, {6}})
+}

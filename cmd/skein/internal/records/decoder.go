@@ -3,12 +3,16 @@ package records
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"skein/cmd/skein/internal/load"
 	"skein/columnar"
 	"skein/internal/files/textcol"
 )
+
+// prefixBytes bounds the text of the values that DecodePrefix converts. Its last block may exceed it.
+const prefixBytes = 48 << 20
 
 // Decoder decodes records for one definition of a table. It is not safe for concurrent use.
 type Decoder struct {
@@ -17,6 +21,7 @@ type Decoder struct {
 	converters []*textcol.Converter // by column
 	losses     []lossCheck          // likewise
 	notices    notices
+	members    unknownMembers
 }
 
 // NewDecoder fails if the options do not fit the table.
@@ -46,11 +51,22 @@ func NewDecoder(table Table, o Options) (*Decoder, error) {
 
 // Decode returns the outcome of records. A bad record is a reject. A failure of the schema registry is a *registry.Error.
 func (d *Decoder) Decode(ctx context.Context, records []Record) (*Batch, error) {
+	return d.decode(ctx, records, math.MaxInt)
+}
+
+// DecodePrefix is like Decode, but stops when the rows have become large, as those of short Avro messages can.
+// It covers at least the first record.
+func (d *Decoder) DecodePrefix(ctx context.Context, records []Record) (*Batch, error) {
+	return d.decode(ctx, records, prefixBytes)
+}
+
+func (d *Decoder) decode(ctx context.Context, records []Record, budget int) (*Batch, error) {
 	b, out := &d.builder, &Batch{}
+	d.members = unknownMembers{byPath: map[string]int{}}
 	b.events.beginBatch()
-	b.unknown, b.shapes = newSurvey(), &shapes{target: d.target, byKey: map[string]int32{}}
+	b.unknown, b.shapes = newUnknownFields(len(b.columns), b.events.options.MaxColumns), &shapes{target: d.target, byKey: map[string]int32{}}
 	p := newPlan(b.shapes, len(records))
-	for next := 0; next < len(records); {
+	for next := 0; next < len(records) && budget > 0; {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -64,6 +80,7 @@ func (d *Decoder) Decode(ctx context.Context, records []Record) (*Batch, error) 
 			}
 			out.Rejects = append(out.Rejects, Reject{next, withState(err)})
 		}
+		out.Records, budget = next, budget-len(b.block.Data)
 		if err := d.finishBlock(p, out); err != nil {
 			return nil, err
 		}
@@ -73,10 +90,10 @@ func (d *Decoder) Decode(ctx context.Context, records []Record) (*Batch, error) 
 		return nil, err
 	}
 	slices.SortFunc(out.Rejects, func(x, y Reject) int { return x.Record - y.Record })
-	if b.unknown.leftOut {
+	if b.unknown.survey.leftOut {
 		d.notices.add("", leftOutNotice)
 	}
-	out.Skipped, out.Unknown, out.Notices = out.others(len(records)), b.unknown.columns(), d.notices.take()
+	out.Skipped, out.Unknown, out.Members, out.Notices = out.others(), b.unknown.survey.columns(), d.members.found, d.notices.take()
 	return out, nil
 }
 
@@ -87,6 +104,7 @@ func (d *Decoder) finishBlock(p *plan, out *Batch) error {
 		return nil
 	}
 	vectors, failures := d.convert()
+	d.builder.unknown.endBlock(failures)
 	for record, err := range failures {
 		out.Rejects = append(out.Rejects, Reject{int(record), withState(err)})
 	}
@@ -100,6 +118,7 @@ func (d *Decoder) finishBlock(p *plan, out *Batch) error {
 		return nil
 	}
 	d.checkLosses(good)
+	d.members.addBlock(&d.builder.block.Block, d.target.columns, good)
 	for at, v := range vectors {
 		// The result must not share the converter's memory.
 		flat, err := v.Flatten()
@@ -150,9 +169,9 @@ func (d *Decoder) checkLosses(rows []int32) {
 	}
 }
 
-// others returns those of n records that are neither in a step nor rejected.
-func (b *Batch) others(n int) (rest []int) {
-	listed := make([]bool, n)
+// others returns the records that are neither in a step nor rejected.
+func (b *Batch) others() (rest []int) {
+	listed := make([]bool, b.Records)
 	for _, s := range b.Steps {
 		for _, record := range s.Records {
 			listed[record] = true

@@ -25,6 +25,8 @@ type Options struct {
 	EpochUnits []string
 	// Decimals is how Debezium's JSON without schemas encodes decimals: "base64", "text", or "" if that is unknown.
 	Decimals string
+	// MaxColumns is the width up to which the caller adds columns for Batch.Unknown, or 0 if it adds none.
+	MaxColumns int
 }
 
 // Check reports options that are invalid for any table.

@@ -16,6 +16,8 @@ import (
 //
 // A row supersedes the earlier rows of its key that it overwrites. It goes into the round after those that remain.
 // The rows of one round have distinct keys, so their order does not matter.
+//
+// The actions of foreign keys let a row affect other keys. The plan then has barriers, across which no row moves or supersedes.
 type plan struct {
 	shapes  *shapes
 	blocks  []planBlock
@@ -23,6 +25,8 @@ type plan struct {
 	latest  map[uint64]int32 // the last change for each hash of a key
 	seed    maphash.Seed
 	scratch []byte
+	// floor is the first round after the last barrier, and rounds the first unused one.
+	floor, rounds int32
 }
 
 type planBlock struct {
@@ -57,10 +61,28 @@ func (p *plan) add(rows []row, vectors []*columnar.Vector, sent *columnar.Batch)
 			p.changes = p.changes[:0]
 			clear(p.latest)
 		case Delete, Update, Upsert:
+			if keepsKey := i+1 < len(rows) && rows[i+1].record == r.record && bytes.Equal(block.keys.Key(i), block.keys.Key(i+1)); keepsKey {
+				continue // The old key is only spelled differently, so nothing is deleted.
+			}
+			if p.needsBarrier(r) {
+				p.floor, p.latest = p.rounds, map[uint64]int32{}
+			}
+			c.round = p.floor
 			p.order(&c, p.hashKey(vectors, i))
+			p.rounds = max(p.rounds, c.round+1)
 		}
 		p.changes = append(p.changes, c)
 	}
+}
+
+// needsBarrier reports whether the next row must follow all earlier ones.
+func (p *plan) needsBarrier(next row) bool {
+	t := p.shapes.target
+	if len(p.changes) == 0 || !t.cascades && !t.cascadesUpdates {
+		return false
+	}
+	deletes := func(r row) bool { return p.shapes.all[r.shape].action == Delete }
+	return deletes(next) != deletes(p.changes[len(p.changes)-1].row) || t.cascadesUpdates && !deletes(next)
 }
 
 func pick(vectors []*columnar.Vector, columns []int) []*columnar.Vector {

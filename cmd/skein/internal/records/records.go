@@ -2,7 +2,8 @@
 //
 // Each message becomes JSON first. Its fields become the cells of a block, which the converters of `skein load`
 // turn into columns. The outcome for a record does not depend on the other records, except that a later change
-// of its key may supersede it. A caller can therefore decode any part of a batch again.
+// of its key may supersede it, and that records share the room for new columns.
+// A caller can therefore decode any part of a batch again.
 package records
 
 import (
@@ -28,15 +29,21 @@ type Table struct {
 	Defaults  []string // the columns that have a default, or are serial
 	Generated []string
 	Zone      string // of timestamps without an offset
+	// Cascades says that a deletion can change other rows, through the action of a foreign key.
+	Cascades bool
+	// CascadesUpdates says the same of an update that keeps the primary key.
+	CascadesUpdates bool
 }
 
 // Batch is the outcome of some records, and owns its memory. Each record is either in Steps, in Rejects or in Skipped.
 // Only a record that changes a key can be in two steps.
 type Batch struct {
+	Records int    // how many it covers
 	Steps   []Step // to be applied in order, in one transaction
 	Rejects []Reject
 	Skipped []int    // the records that have no effect, or whose effect a later record overwrites
 	Unknown []Column // the fields that have values, but no column
+	Members []Member // likewise within structs
 	Notices []string // a Decoder reports each only once
 }
 
@@ -75,6 +82,12 @@ type Column struct {
 	Name    string
 	Type    string // as SQL spells it
 	Records int    // how many have the field
+}
+
+// Member is a member of objects that the struct type of their column lacks.
+type Member struct {
+	Path   string // such as address.zip
+	Values int
 }
 
 // The reasons for rejects that depend on the table's rows or on the topic.

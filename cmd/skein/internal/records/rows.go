@@ -2,6 +2,7 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -39,7 +40,7 @@ type rowBuilder struct {
 	*target
 	events  *eventReader
 	shapes  *shapes
-	unknown *survey
+	unknown *unknownFields
 	notices *notices
 
 	block cellWriter
@@ -58,7 +59,7 @@ func (b *rowBuilder) reset() {
 }
 
 func (b *rowBuilder) full() bool {
-	return len(b.block.Data) >= blockBytes || len(b.block.Cells) >= blockCells
+	return len(b.block.Data)+len(b.unknown.text) >= blockBytes || len(b.block.Cells) >= blockCells
 }
 
 // add appends the rows of a record, or none if it fails.
@@ -71,6 +72,7 @@ func (b *rowBuilder) add(ctx context.Context, record *Record, index int) error {
 	if err != nil {
 		b.rows, b.block.Cells, b.block.Data = b.rows[:rows], b.block.Cells[:rows*len(b.columns)], b.block.Data[:size]
 	}
+	b.unknown.endRecord(int32(index), err == nil)
 	for i := rows; i < len(b.rows); i++ {
 		b.rows[i].record = int32(index)
 	}
@@ -114,7 +116,7 @@ func (b *rowBuilder) addRow(ctx context.Context) (err error) {
 	if b.events.options.ValueColumn == "" {
 		err = b.setFields()
 	} else if e.action == Upsert {
-		err = b.setKeyFields(e.after)
+		err = cmp.Or(checkComplete(e.after), b.setKeyFields(e.after))
 	}
 	if err == nil {
 		err = b.setParts(ctx, b.parts)
@@ -126,6 +128,20 @@ func (b *rowBuilder) addRow(ctx context.Context) (err error) {
 		return b.endUpsert(ctx)
 	}
 	b.endRow(Insert)
+	return nil
+}
+
+// checkComplete fails if a value that is stored whole would replace a field with Debezium's placeholder.
+func checkComplete(value document) error {
+	if !value.is(jsondoc.Object) {
+		return nil
+	}
+	for key := value.First(); key.Exists(); key = key.NextKey() {
+		if connect.Unavailable(key.Next().Raw()) {
+			return sqlstate.New(sqlstate.DataException, "the record lacks the value of the TOAST column %.100s, and --value-column would overwrite the stored one", key.Raw()).
+				WithHint("Set REPLICA IDENTITY FULL on the source table, or store the fields in columns.")
+		}
+	}
 	return nil
 }
 
@@ -169,6 +185,12 @@ func (b *rowBuilder) deleteOldKey(newRow []textrows.Cell) (moved bool, _ error) 
 }
 
 func (b *rowBuilder) addDelete(ctx context.Context) error {
+	for _, at := range b.key {
+		if c := &b.columns[at]; c.origin == fromTime || c.origin == fromOffset {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "a deletion cannot find its row, because column %q of the primary key holds the time or offset of an earlier record", c.Name).
+				WithHint("Take that column out of the primary key.")
+		}
+	}
 	b.beginRow()
 	if err := b.setParts(ctx, b.key); err != nil {
 		return err
@@ -217,7 +239,7 @@ func (b *rowBuilder) setFields() error {
 		}
 	}
 	if !matched {
-		return errNoFields
+		return b.unknown.noneMatched()
 	}
 	return nil
 }

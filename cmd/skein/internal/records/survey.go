@@ -41,10 +41,12 @@ func newSurvey() *survey {
 	return &survey{byName: map[string]*surveyed{}, conventions: textcol.Conventions{JSON: true}}
 }
 
+func isColumnName(name []byte) bool { return len(name) > 0 && len(name) <= maxNameBytes }
+
 func (s *survey) add(name []byte, value document) {
 	f := s.byName[string(name)]
 	if f == nil {
-		if len(name) == 0 || len(name) > maxNameBytes || len(s.fields) >= sql.MaxColumns {
+		if !isColumnName(name) || len(s.fields) >= sql.MaxColumns {
 			s.leftOut = true
 			return
 		}

@@ -30,6 +30,8 @@ type target struct {
 	parts    []int // filled from parts of the record other than its fields
 	optional []int // the server fills them if a row lacks them
 
+	cascades, cascadesUpdates bool // see Table
+
 	find   func(name string) int
 	byName map[string]int
 }
@@ -48,6 +50,7 @@ type column struct {
 func newTarget(table Table, o *Options) (*target, error) {
 	schema := columnsOf(table.Schema)
 	t := &target{sent: load.SentSchema(schema), find: reader.ColumnFinder(schema), byName: map[string]int{}}
+	t.cascades, t.cascadesUpdates = table.Cascades, table.CascadesUpdates
 	for i, f := range schema.Fields() {
 		c := column{Field: f, isJSON: coltype.IsJSON(f.Type), isInteger: arrow.IsInteger(f.Type.ID())}
 		c.constraints = reader.Source{NotNull: !f.Nullable, MaxLength: reader.MaxLength(f)}

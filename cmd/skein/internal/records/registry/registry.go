@@ -2,6 +2,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -34,9 +35,10 @@ const firstNotFound, lastNotFound = 40401, 40403
 // Config says how to reach a registry.
 type Config struct {
 	URL            string
-	User, Password string      // for basic authentication
-	Token          string      // a bearer token
-	TLS            *tls.Config // nil for the system's defaults
+	User, Password string        // for basic authentication
+	Token          string        // a bearer token
+	TLS            *tls.Config   // nil for the system's defaults
+	Lag            time.Duration // how long a replica may lack a new schema; 0 for the default
 }
 
 // Error is a failure of the registry or of the way to it. It says nothing about a record.
@@ -55,6 +57,7 @@ type Client struct {
 	config  Config
 	http    *http.Client
 	schemas *lru.Cache[uint32, *avroread.Schema]
+	misses  *misses
 }
 
 // New returns a client. It sends no request.
@@ -69,7 +72,11 @@ func New(c Config) (*Client, error) {
 	}
 	c.URL = strings.TrimRight(c.URL, "/")
 	schemas, err := lru.New[uint32, *avroread.Schema](CachedSchemas)
-	return &Client{config: c, schemas: schemas, http: &http.Client{
+	if err != nil {
+		return nil, err
+	}
+	misses, err := newMisses(cmp.Or(c.Lag, defaultLag))
+	return &Client{config: c, schemas: schemas, misses: misses, http: &http.Client{
 		Timeout: requestTimeout,
 		// Requests are rare, so no connection stays open.
 		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: c.TLS, DisableKeepAlives: true},
@@ -78,10 +85,34 @@ func New(c Config) (*Client, error) {
 }
 
 // Schema returns the schema with an id. An error other than *Error means that the id has no usable Avro schema.
+// It waits a while for a schema that the registry lacks.
 func (c *Client) Schema(ctx context.Context, id uint32) (*avroread.Schema, error) {
 	if s, ok := c.schemas.Get(id); ok {
 		return s, nil
 	}
+	deadline, err := c.misses.check(id, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	for {
+		asked := time.Now()
+		s, err := c.fetch(ctx, id)
+		if err == nil || sqlstate.CodeOf(err) != sqlstate.UndefinedObject {
+			return s, err
+		}
+		if !asked.Before(deadline) {
+			c.misses.add(id, err, time.Now())
+			return nil, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, &Error{Temporary: true, cause: ctx.Err()}
+		case <-time.After(min(pollInterval, time.Until(deadline))):
+		}
+	}
+}
+
+func (c *Client) fetch(ctx context.Context, id uint32) (*avroread.Schema, error) {
 	r := &resolution{client: c, seen: map[string]bool{}}
 	if err := r.add(ctx, fmt.Sprintf("/schemas/ids/%d", id)); err != nil {
 		return nil, err

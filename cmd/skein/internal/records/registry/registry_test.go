@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 // outcome asks a new client for a schema.
@@ -40,7 +41,7 @@ func TestAnswers(t *testing.T) {
 		{404, `{"error_code":40403}`, "reject"}, {404, `{"error_code":404}`, "stop"}, {403, "", "stop"}, {429, "", "retry"}, {502, "", "retry"},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, c.body, c.status) }))
-		if got := outcome(t, Config{URL: server.URL}); got != c.want {
+		if got := outcome(t, Config{URL: server.URL, Lag: time.Millisecond}); got != c.want {
 			t.Errorf("%d %.50s: %s, want %s", c.status, c.body, got, c.want)
 		}
 		server.Close()
@@ -93,5 +94,50 @@ func TestReferencesAndCache(t *testing.T) {
 	}
 	if err != nil || requests.Load() != 2*schemas || c.schemas.Len() != CachedSchemas {
 		t.Errorf("error %v after %d requests", err, requests.Load())
+	}
+}
+
+func TestLaggingReplica(t *testing.T) {
+	var requests atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) == 1 {
+			http.Error(w, `{"error_code":40403}`, http.StatusNotFound)
+			return
+		}
+		_, _ = io.WriteString(w, long)
+	}))
+	defer server.Close()
+	if got := outcome(t, Config{URL: server.URL}); got != "found" {
+		t.Error(got)
+	}
+}
+
+func TestMissesAreBounded(t *testing.T) {
+	m, err := newMisses(defaultLag)
+	if err != nil {
+		t.Fatal(err)
+	}
+	start, missing := time.Now(), errors.New("missing")
+	expect := func(id uint32, after, wait time.Duration, want error) {
+		t.Helper()
+		now := start.Add(after)
+		if deadline, err := m.check(id, now); deadline.Sub(now) != wait || !errors.Is(err, want) {
+			t.Errorf("id %d after %v: waits %v, error %v", id, after, deadline.Sub(now), err)
+		}
+	}
+	for id := range uint32(maxVainWaits) {
+		expect(id, 0, defaultLag, nil)
+		m.add(id, missing, start)
+		m.add(id, missing, start)
+		expect(id, 0, 0, missing)
+		expect(id, missLifetime, 0, nil)
+	}
+	expect(maxVainWaits, 0, 0, nil)
+	expect(0, waitPeriod, defaultLag, nil)
+	for id := range uint32(cachedMisses + 1) {
+		m.add(id, missing, start)
+	}
+	if m.byID.Len() != cachedMisses {
+		t.Errorf("%d misses are cached", m.byID.Len())
 	}
 }
