@@ -95,6 +95,14 @@ func TestUpsert(t *testing.T) {
 	r.await("SELECT record_offset, sqlstate FROM t_rejects", "4,23514")
 }
 
+func TestCascadesFollowTheOrderOfRecords(t *testing.T) {
+	r := start(t, 1, "CREATE TABLE t (id int PRIMARY KEY, parent int REFERENCES t ON DELETE CASCADE)", "INSERT INTO t VALUES (1, NULL), (2, 1), (3, 2), (4, 1)")
+	r.seek("earliest")
+	r.produce(kgo.KeyStringRecord("2", `{"id":2}`), &kgo.Record{Key: []byte("1")})
+	r.consume("--upsert")
+	r.await("SELECT id FROM t ORDER BY id", "2", "3")
+}
+
 func TestDebezium(t *testing.T) {
 	r := start(t, 1, "CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, n int, body text)")
 	change := func(op string, id, n int, body string) *kgo.Record {

@@ -16,10 +16,12 @@ type definition struct {
 	records.Table
 	// drawn are the serial and identity columns.
 	drawn []string
+	// cascades says that a foreign key's action lets the deletion of one row change others of the table.
+	cascades bool
 }
 
 func (d definition) equal(o definition) bool {
-	sameColumns := d.Schema.Equal(o.Schema) && slices.Equal(d.Key, o.Key)
+	sameColumns := d.Schema.Equal(o.Schema) && slices.Equal(d.Key, o.Key) && d.cascades == o.cascades
 	return sameColumns && slices.Equal(d.Defaults, o.Defaults) && slices.Equal(d.Generated, o.Generated) && slices.Equal(d.drawn, o.drawn)
 }
 
@@ -34,7 +36,12 @@ func (s *Session) describe(ctx context.Context) (d definition, err error) {
 	if d.Key, err = s.client.PrimaryKey(ctx, s.table); err != nil {
 		return d, err
 	}
-	d.Zone = s.zone
+	actions, err := s.query(ctx, `SELECT 1 FROM pg_catalog.pg_constraint WHERE contype = 'f' AND confrelid = conrelid
+		AND confdeltype IN ('c', 'n', 'd') AND conrelid = to_regclass(`+sqllex.QuoteString(quoted(s.table))+")")
+	if err != nil {
+		return d, err
+	}
+	d.Zone, d.cascades = s.zone, len(actions) > 0
 	// Any domain may have a default.
 	rows, err := s.query(ctx, "SELECT column_name, is_generated, is_identity, coalesce(column_default, domain_name) FROM information_schema.columns WHERE "+
 		named(s.table)+" ORDER BY ordinal_position")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"skein/cmd/skein/internal/consume/topic"
@@ -31,6 +32,12 @@ func (w *Writer) Position(partition int32) (topic.Position, bool) {
 // Begin starts a transaction. It defers no constraint, so that a violation can be traced to its record.
 func (w *Writer) Begin(ctx context.Context) error {
 	return w.session.exec(ctx, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE")
+}
+
+// DependsOnOrder reports whether a batch, whose steps keep only the order within each key, may have another effect than its records in turn.
+func (w *Writer) DependsOnOrder(b *records.Batch) bool {
+	deletes := slices.ContainsFunc(b.Steps, func(s records.Step) bool { return s.Action == records.Delete })
+	return w.definition.cascades && (len(b.Skipped) > 0 || deletes && len(b.Steps) > 1)
 }
 
 // Apply runs all steps or none. If the server refuses a row, Apply returns the reason, and the transaction continues.
