@@ -1,0 +1,125 @@
+package consume
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"skein/cmd/skein/internal/consume/sink"
+	"skein/cmd/skein/internal/consume/topic"
+	"skein/cmd/skein/internal/records"
+	"skein/sqlstate"
+)
+
+// searchTime is how long a transaction looks for refused records before it commits what it has.
+const searchTime = 500 * time.Millisecond
+
+// applier turns batches into transactions.
+type applier struct {
+	consumer *consumer
+	session  *sink.Session
+	writer   *sink.Writer
+	tracker  tracker
+	// decoder decodes the parts of a batch that the server has refused.
+	decoder *records.Decoder
+}
+
+func newApplier(ctx context.Context, c *consumer, session *sink.Session, state *topic.State) (*applier, error) {
+	writer, err := session.Resume(ctx, state)
+	if err != nil {
+		return nil, err
+	}
+	if key := writer.Table().Key; c.PrimaryKey != nil && !slices.Equal(key, c.PrimaryKey) {
+		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "table %s exists, and its primary key is %q", c.Table.Name, key).WithHint("Leave out --primary-key, or alter the table.")
+	}
+	decoder, err := records.NewDecoder(writer.Table(), c.Records)
+	return &applier{consumer: c, session: session, writer: writer, tracker: tracker{state: state}, decoder: decoder}, err
+}
+
+// assign sets the partitions whose offsets each commit stores, and returns their positions.
+func (a *applier) assign(partitions []int32) (topic.Positions, error) {
+	positions, progress := topic.Positions{}, map[int32]sink.Progress{}
+	for _, p := range partitions {
+		at, ok := a.writer.Position(p)
+		if !ok {
+			return nil, fmt.Errorf("the group has assigned partition %d, which a broker does not know yet", p)
+		}
+		positions[p], progress[p] = at, sink.Progress{Position: at}
+	}
+	a.tracker.commit(progress)
+	return positions, nil
+}
+
+// apply commits a batch. That takes one transaction, unless the server refuses many records.
+func (a *applier) apply(ctx context.Context, d decoded) error {
+	if err := a.addColumns(ctx, d.rows.Unknown); err != nil {
+		return err
+	}
+	for s := newSearch(len(d.Records)); ; {
+		if err := a.transact(ctx, d, s); err != nil {
+			return err
+		}
+		if s.finished() {
+			a.report(d.rows)
+			return nil
+		}
+	}
+}
+
+// transact commits the next records of a batch.
+func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
+	if err := a.writer.Begin(ctx); err != nil {
+		return err
+	}
+	first := s.done
+	rejects, err := a.settle(ctx, d, s)
+	if err != nil {
+		return err
+	}
+	progress := a.tracker.after(d.Through(s.done))
+	if err := a.writer.Commit(ctx, d.Records, rejects, progress); err != nil {
+		return err
+	}
+	a.tracker.commit(progress)
+	a.consumer.metrics.committed(s.done-first, len(rejects), progress)
+	a.reportRejects(d.Records, rejects)
+	return nil
+}
+
+// settle applies or rejects records in the open transaction, until that should commit.
+func (a *applier) settle(ctx context.Context, d decoded, s *search) (rejects []records.Reject, _ error) {
+	for began, tries := time.Now(), 0; !s.finished() && time.Since(began) < searchTime; tries++ {
+		from, to := s.next()
+		rows, err := a.rowsOf(ctx, d, from, to)
+		if err != nil {
+			return nil, err
+		}
+		if to-from > 1 && a.writer.DependsOnOrder(rows) {
+			s.refused()
+			continue
+		}
+		switch refusal, err := a.writer.Apply(ctx, rows.Steps); {
+		case err != nil:
+			return nil, err
+		case refusal == nil:
+			s.accepted()
+			for _, r := range rows.Rejects {
+				rejects = append(rejects, records.Reject{Record: from + r.Record, Err: r.Err})
+			}
+		case refusal.Code == sqlstate.ProgramLimitExceeded && tries > 0: // The limit may be the transaction's.
+			return rejects, nil
+		case s.refused():
+			rejects = append(rejects, records.Reject{Record: from, Err: refusal})
+		}
+	}
+	return rejects, nil
+}
+
+// rowsOf decodes a part of a batch again, because a superseded record counts if its successor is refused.
+func (a *applier) rowsOf(ctx context.Context, d decoded, from, to int) (*records.Batch, error) {
+	if to-from == len(d.Records) {
+		return d.rows, nil
+	}
+	return a.decoder.Decode(ctx, d.Records[from:to])
+}
