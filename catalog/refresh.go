@@ -7,9 +7,12 @@ const (
 	RefreshOption      = "refresh"
 	RefreshEveryOption = "refresh_every"
 	RefreshZoneOption  = "refresh_time_zone"
+	FreezeAfterOption  = "freeze_after"
+	FreezeColumnOption = "freeze_column"
+	FrozenBeforeOption = "frozen_before"
 )
 
-// RefreshOptions say how a maintained view is refreshed.
+// RefreshOptions say how a materialized view is refreshed. Options with only a Zone need the gate compat.DashboardViews.
 type RefreshOptions struct {
 	// Incremental says that a refresh applies only the changes of the view's sources, if it can.
 	Incremental bool `json:"incremental,omitempty"`
@@ -17,6 +20,32 @@ type RefreshOptions struct {
 	Every time.Duration `json:"every,omitempty"`
 	// Zone is the time zone in which the view's query is evaluated. "" is UTC.
 	Zone string `json:"zone,omitempty"`
+	// Freeze is set for a rollup. It needs the gate compat.DashboardViews.
+	Freeze Freeze `json:"freeze,omitzero"`
+}
+
+// Freeze says which rows of a rollup no refresh may change. A rollup is a materialized view with FreezeAfterOption.
+type Freeze struct {
+	// After is the time from the end of a period until a refresh freezes it.
+	After time.Duration `json:"after"`
+	// Column is the ordinal of the view's column that has the period of a row.
+	Column int `json:"column"`
+	// Before is the boundary: the rows with an earlier period are frozen. It is zero until the first refresh. For a
+	// column without a time zone, it has the column's value as a time in UTC.
+	Before time.Time `json:"before,omitzero"`
+	// Cutoff is the instant whose period is Before. It is zero if a user has set Before.
+	Cutoff time.Time `json:"cutoff,omitzero"`
+	// LateRows is the count of late rows when a refresh last moved Before. The view's checkpoint has the present count.
+	LateRows int64 `json:"late_rows,omitempty"`
+	// Detached says that the view was restored without its tables, which may have lost rows of its open periods.
+	Detached bool `json:"detached,omitempty"`
+	// Copy says that a Detached view was restored into another schema. It does not delay the expiry of rows.
+	Copy bool `json:"copy,omitempty"`
+}
+
+// InPlace reports whether the options make a view maintained. o may be nil.
+func (o *RefreshOptions) InPlace() bool {
+	return o != nil && (o.Incremental || o.Every != 0 || o.Freeze.After != 0)
 }
 
 // Mode returns the value of RefreshOption.
@@ -29,4 +58,23 @@ func (o *RefreshOptions) Mode() string {
 
 // Maintained reports whether t is a materialized view whose rows a refresh changes in place. The refresh of any other
 // materialized view replaces its table.
-func (t *Table) Maintained() bool { return t.View != nil && t.View.Refresh != nil }
+func (t *Table) Maintained() bool { return t.View != nil && t.View.Refresh.InPlace() }
+
+// Freeze returns the Freeze of a rollup, and the zero value for any other relation.
+func (t *Table) Freeze() Freeze {
+	if !t.Maintained() {
+		return Freeze{}
+	}
+	return t.View.Refresh.Freeze
+}
+
+// IsRollup reports whether t is a materialized view that freezes its old periods.
+func (t *Table) IsRollup() bool { return t.Freeze().After != 0 }
+
+// HasFrozenPeriods reports whether t is a rollup that may have rows which its query can no longer compute.
+func (t *Table) HasFrozenPeriods() bool { return !t.Freeze().Before.IsZero() }
+
+// KeepsOnlyZone reports whether t is a materialized view that has a time zone, but is not maintained.
+func (t *Table) KeepsOnlyZone() bool {
+	return t.View != nil && t.View.Refresh != nil && !t.Maintained()
+}

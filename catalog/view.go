@@ -20,8 +20,11 @@ type View struct {
 	Materialized bool `json:"materialized,omitempty"`
 	// Unpopulated says that a materialized view cannot be read until it is refreshed.
 	Unpopulated bool `json:"unpopulated,omitempty"`
-	// Refresh is set for a materialized view that is refreshed in place. It needs the gate compat.MaintainedViews.
+	// Refresh has the options of a materialized view, or is nil. It needs the gate compat.MaintainedViews.
 	Refresh *RefreshOptions `json:"refresh,omitempty"`
+	// SourcesRetyped says that a column beneath a materialized view has changed its type since the view was created. It
+	// needs the gate compat.DashboardViews.
+	SourcesRetyped bool `json:"sources_retyped,omitempty"`
 	// Barrier says that a reader's conditions see only the rows that Query returns. It needs the gate compat.RowSecurity.
 	Barrier bool `json:"barrier,omitempty"`
 	// Invoker says that Query reads with the privileges of the current role, and not of the view's owner. It needs the

@@ -196,3 +196,7 @@ const GeneralPulls Gate = 6
 
 // DenseAggregates lets a plan give a partial aggregate the range of its key.
 const DenseAggregates Gate = 6
+
+// DashboardViews gates the incremental views that release 0.5 cannot maintain or stores in another layout, rollups, the
+// time zone of a view that is not maintained, and the widening of columns that views use.
+const DashboardViews Gate = 6
