@@ -43,7 +43,7 @@ func TestScheduledViewsEqualTheirQueries(t *testing.T) {
 				o, err := reader.observe(v.name)
 				harness.NoError(t, err)
 				harness.NoError(t, reader.compare(o, v.query(o.asOf)))
-				return reader.compare(o, v.query(""))
+				return reader.compare(o, v.queryAt("", o.asOf))
 			})
 		}
 	}

@@ -141,7 +141,9 @@ func (g *generator) some(most int, columns []expression, one func([]expression) 
 
 func (g *generator) condition(columns []expression) string {
 	e := g.key(columns)
-	switch g.IntN(6) {
+	switch g.IntN(7) {
+	case 6:
+		return g.period(columns)
 	case 0:
 		return e.sql + " IS NOT NULL"
 	case 1:

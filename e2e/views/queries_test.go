@@ -26,13 +26,19 @@ type relation struct {
 	rows    int // an estimate, which keeps joins small
 }
 
-// query returns the SQL of the relation. With a time, it reads all stored rows as of then.
-func (r *relation) query(asOf string) string {
+// query returns the SQL of the relation. With a time, it reads all stored rows and the clock as of then.
+func (r *relation) query(asOf string) string { return r.queryAt(asOf, asOf) }
+
+// queryAt is query with a time of its own for the clock.
+func (r *relation) queryAt(asOf, now string) string {
 	text := r.text
+	if now != "" {
+		text = strings.ReplaceAll(text, "now()", "'"+now+"'::timestamptz")
+	}
 	for i, in := range r.inputs {
 		from := in.name
-		if in.storage == subquery || in.storage == plainView && asOf != "" {
-			from = "(" + in.query(asOf) + ")"
+		if in.storage == subquery || in.storage == plainView && now != "" {
+			from = "(" + in.queryAt(asOf, now) + ")"
 		} else if asOf != "" {
 			from += " AS OF SYSTEM TIME '" + asOf + "'"
 		}
@@ -74,7 +80,8 @@ const maxEstimatedRows = 1500
 
 func (g *generator) query(depth int) *relation {
 	for {
-		form := pick(g, g.projection, g.join, g.join, g.join, g.union, g.distinct, g.grouping, g.grouping, g.grouping, g.window, g.nested)
+		form := pick(g, g.projection, g.join, g.join, g.join, g.union, g.distinct, g.grouping, g.grouping, g.grouping, g.window, g.nested,
+			g.limited, g.firstRanks, g.totals)
 		if r := form(depth - 1); r.rows <= maxEstimatedRows {
 			return r
 		}
@@ -169,7 +176,7 @@ func (g *generator) distinct(depth int) *relation {
 
 func (g *generator) grouping(depth int) *relation {
 	in := g.input(depth)
-	columns, aggregate := in.columns("a"), pick(g, g.additive, g.aggregate)
+	columns, aggregate := in.columns("a"), pick(g, g.additive, g.aggregate, g.maintained, g.maintained)
 	rest, output, rows := "$0 AS a"+g.where(columns), g.some(3, columns, aggregate), 1
 	if !g.oneIn(7) {
 		keys := g.some(2, columns, g.key)

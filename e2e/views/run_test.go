@@ -199,7 +199,7 @@ func (r *run) check(v *relation, current bool) error {
 		err = r.main.compare(now, v.query(now.asOf))
 	}
 	if err == nil && current {
-		err = r.main.compare(now, v.query(""))
+		err = r.main.compare(now, v.queryAt("", now.asOf))
 	}
 	before, known := r.last[v]
 	r.last[v] = now

@@ -11,7 +11,6 @@ func TestSubqueryThatCanFail(t *testing.T) {
 	const create, refresh = "CREATE MATERIALIZED VIEW v WITH (refresh = 'incremental') AS ", "REFRESH MATERIALIZED VIEW v"
 	c := harness.Dial(t, startNode(t).address)
 	harness.MustExec(t, c, "CREATE TABLE a AS FROM (VALUES (1), (2), (3)) t(x); CREATE TABLE b AS SELECT 1 AS y")
-	harness.Refused(t, c, create+"SELECT x FROM a WHERE x NOT IN (SELECT y FROM b WHERE 6 / y > 0 LIMIT 1)", "0A000")
 	harness.MustExec(t, c, create+"SELECT x FROM a WHERE x NOT IN (SELECT y FROM b WHERE 6 / y > 0)")
 	harness.MustExec(t, c, "INSERT INTO b VALUES (2)")
 	harness.MustExec(t, c, refresh)

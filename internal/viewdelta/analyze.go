@@ -13,15 +13,21 @@ const maxReads = 1024
 
 // Analyze prepares the maintenance of a bound query, whose columns are those of the view. It fails with 0A000 and names
 // the part that cannot be maintained.
-func Analyze(query planner.Node) (*View, error) {
+func Analyze(query planner.Node) (*View, error) { return analyze(query, false) }
+
+// AnalyzeAsLastRelease is Analyze with the forms, the state and the fingerprints of release 0.5.
+func AnalyzeAsLastRelease(query planner.Node) (*View, error) { return analyze(query, true) }
+
+func analyze(query planner.Node, lastRelease bool) (*View, error) {
 	root, err := planner.Normalize(query)
 	if err != nil {
 		return nil, err
 	}
 	a := &analyzer{
-		view:    &View{stageOf: map[planner.Node]*stage{}},
-		commons: map[planner.CommonID]planner.Node{},
-		done:    map[planner.Node]subquery{},
+		view:        &View{stageOf: map[planner.Node]*stage{}},
+		commons:     map[planner.CommonID]planner.Node{},
+		done:        map[planner.Node]subquery{},
+		lastRelease: lastRelease,
 	}
 	if with, ok := root.(*planner.With); ok {
 		for _, c := range with.Commons {
@@ -33,15 +39,17 @@ func Analyze(query planner.Node) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.view.root, a.view.fingerprint = top.node, fingerprint(top.node)
+	a.view.root = top.node
+	a.view.fingerprint = fingerprint(a.view)
 	return a.view, nil
 }
 
 // analyzer checks a query, removes its sorts and common tables, and finds its sources and stages.
 type analyzer struct {
-	view    *View
-	commons map[planner.CommonID]planner.Node
-	done    map[planner.Node]subquery
+	view        *View
+	commons     map[planner.CommonID]planner.Node
+	done        map[planner.Node]subquery
+	lastRelease bool
 }
 
 // subquery is an analyzed subtree.
@@ -56,15 +64,29 @@ func (a *analyzer) visit(n planner.Node) (out subquery, err error) {
 	if known, ok := a.done[n]; ok {
 		return known, nil
 	}
-	if err := checkNode(n); err != nil {
+	if err = checkNode(n); err == nil && a.lastRelease {
+		err = checkLastRelease(n)
+	}
+	if err != nil {
 		return out, err
 	}
+	if limit := asLimit(n); limit != nil {
+		out, err = a.visitLimit(limit)
+	} else {
+		out, err = a.visitOperator(n)
+	}
+	a.done[n] = out
+	return out, err
+}
+
+// visitInputs returns n over its analyzed inputs.
+func (a *analyzer) visitInputs(n planner.Node) (out subquery, err error) {
 	inputs := slices.Clone(inputsOf(n))
 	if scan, ok := n.(*planner.CommonScan); ok {
 		inputs = append(inputs, a.commons[scan.ID])
 	}
 	for i := range inputs {
-		in, err := a.visit(inputs[i])
+		in, err := a.visitInput(n, inputs[i])
 		if err != nil {
 			return out, err
 		}
@@ -79,26 +101,54 @@ func (a *analyzer) visit(n planner.Node) (out subquery, err error) {
 			return out, err
 		}
 	}
-	out.node = planner.Rebuild(n, inputs, planner.NodeExprs(n))
+	if scan, ok := n.(*planner.CommonScan); ok {
+		out.node = project(inputs[0], pick(columns(inputs[0]), scan.Columns))
+	} else {
+		out.node = planner.Rebuild(n, inputs, planner.NodeExprs(n))
+	}
+	return out, nil
+}
+
+// visitInput is visit, except that a window below a limit on its ranks becomes a top k.
+func (a *analyzer) visitInput(parent, n planner.Node) (subquery, error) {
+	f, filtered := parent.(*planner.Filter)
+	w, ranks := n.(*planner.Window)
+	if a.lastRelease || !filtered || !ranks || topKOf(w, f.Predicate) == nil {
+		return a.visit(n)
+	}
+	out, err := a.visitInputs(w)
+	if err != nil {
+		return out, err
+	}
+	out.markInner()
+	w = out.node.(*planner.Window)
+	return stageOutput(a.view.addWindow(w, topKOf(w, f.Predicate))), nil
+}
+
+func (a *analyzer) visitOperator(n planner.Node) (subquery, error) {
+	out, err := a.visitInputs(n)
+	if err != nil {
+		return out, err
+	}
+	if readsClock(n) {
+		a.view.clocked = append(a.view.clocked, out.node)
+	}
 	switch n := out.node.(type) {
 	case *planner.Scan:
 		if !slices.ContainsFunc(a.view.sources, func(t *catalog.Table) bool { return t.ID == n.Table.ID }) {
 			a.view.sources = append(a.view.sources, n.Table)
 		}
-	case *planner.CommonScan:
-		out.node = project(inputs[0], pick(columns(inputs[0]), n.Columns))
 	case *planner.Sort:
 		out.node, out.sorted = n.Input, true
 	case *planner.Join:
 		out.markInner()
 	case *planner.Aggregate:
 		out.markInner()
-		out = stageOutput(a.view.addAggregate(n))
+		out = stageOutput(a.addAggregate(n))
 	case *planner.Window:
 		out.markInner()
-		out = stageOutput(a.view.addStage(&stage{node: n, stored: n, keys: n.PartitionBy, inputKeys: n.PartitionBy}))
+		out = stageOutput(a.view.addWindow(n, nil))
 	}
-	a.done[n] = out
 	return out, nil
 }
 

@@ -35,7 +35,7 @@ type Inputs struct {
 	// From is the timestamp at which the view equals its query, and To the one at which it will.
 	From, To uint64
 	// Changes has the number of each source's changes between them. A source with none is left out of the delta.
-	Changes map[catalog.TableID]uint64
+	Changes map[catalog.TableID]Changes
 	// View and State are read at the snapshot of the query. The first column of State is the stage, an INTEGER, and its
 	// last ones are the StateColumns. Plans leave the rows of stage 0 alone.
 	View, State *catalog.Table
@@ -49,6 +49,24 @@ type View struct {
 	sources     []*catalog.Table
 	state       []catalog.Column
 	fingerprint string
+	clocked     []planner.Node // those that read the clock
+	now         uint64         // see At
+}
+
+// At returns the view with the timestamp that its plans take for now(). That of Incremental must be Inputs.To.
+func (v *View) At(now uint64) *View {
+	out := *v
+	out.now = now
+	return &out
+}
+
+// ReadsClock reports whether the query uses the current time.
+func (v *View) ReadsClock() bool { return len(v.clocked) > 0 }
+
+// AgedSince reports whether the time since a timestamp can have changed the view's rows.
+func (v *View) AgedSince(from uint64) bool {
+	p := newPlan(v, Inputs{From: from})
+	return slices.ContainsFunc(v.clocked, func(n planner.Node) bool { return p.crossing(n) != nil })
 }
 
 // Sources returns the tables that the query reads, each once.
@@ -66,9 +84,9 @@ func (v *View) Fingerprint() string { return v.fingerprint }
 func (v *View) Incremental(in Inputs) planner.Node {
 	p := newPlan(v, in)
 	out := newResult(p)
+	p.updateStages()
 	for _, s := range v.stages {
-		if c := p.updateStage(s); c != nil {
-			p.changed[s] = c
+		if c := p.changed[s]; c != nil {
 			out.delete(DeleteFromState, c.removed)
 			out.insertState(s, c.added)
 		}

@@ -136,3 +136,35 @@ func isNull(e planner.Expr) planner.Expr {
 func ifElse(condition, then, otherwise planner.Expr) planner.Expr {
 	return &planner.Case{Whens: []planner.When{{Cond: condition, Then: then}}, Else: otherwise, DataType: then.Type()}
 }
+
+func not(e planner.Expr) planner.Expr { return call("not", catalog.Boolean, e) }
+
+func notDistinct(a, b planner.Expr) planner.Expr {
+	return &planner.Call{Func: "is not distinct from", Args: list(a, b), DataType: catalog.Boolean}
+}
+
+// joinGroups matches some columns of rows with the first columns of groups, as GROUP BY does.
+func joinGroups(kind planner.JoinKind, rows planner.Node, keys []int, groups planner.Node) planner.Node {
+	if kind == planner.InnerJoin && len(keys) == 0 {
+		kind = planner.CrossJoin
+	}
+	out := &planner.Join{Kind: kind, Left: rows, Right: groups}
+	for i, k := range keys {
+		out.On = append(out.On, planner.JoinKey{Left: k, Right: i, NullSafe: true})
+	}
+	return out
+}
+
+// without drops the rows of some groups.
+func without(rows planner.Node, keys []int, groups planner.Node) planner.Node {
+	return joinGroups(planner.AntiJoin, rows, keys, groups)
+}
+
+// counts counts the values of some columns, or the rows for -1.
+func counts(n planner.Node, args ...int) planner.Node {
+	out := &planner.Aggregate{Input: n}
+	for _, arg := range args {
+		out.Calls = append(out.Calls, planner.AggCall{Func: planner.Count, Arg: arg, DataType: catalog.BigInt, Name: "count"})
+	}
+	return out
+}

@@ -1,18 +1,20 @@
 package viewdelta
 
 import (
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/planner"
 )
 
-// delta returns the changes of n's rows, or nil if its sources have none. The first column is the weight: 1 for an
+// delta returns the changes of n's rows, or nil if there can be none. The first column is the weight: 1 for an
 // inserted row, and -1 for a deleted one. The columns of n follow. Rows may cancel each other.
 func (p *plan) delta(n planner.Node) planner.Node {
 	d, ok := p.deltas[n]
 	if !ok {
-		d = p.share(p.derive(n))
+		d = p.share(union(p.derive(p.timed(n, after)), p.clockDelta(n)))
 		p.deltas[n] = d
 	}
 	return d
@@ -54,17 +56,55 @@ func (p *plan) derive(n planner.Node) planner.Node {
 
 func (p *plan) scanDelta(n *planner.Scan) planner.Node {
 	count := p.in.Changes[n.Table.ID]
-	if count == 0 {
+	if count.Total() == 0 {
 		return nil
 	}
 	changes := n.Table.At(p.in.To).ChangesSince(p.in.From)
-	changes.ChangeCount = int64(count)
+	changes.ChangeCount = int64(count.Total())
 	scan := &planner.Scan{Table: changes, Alias: n.Alias, Projection: append([]int{planner.ChangeColumn}, n.Projection...)}
 	all := columns(scan)
 	scan.Filter = substitute(n.Filter, all[1:])
-	inserted := compare("=", all[0], &planner.Literal{Value: "insert", DataType: catalog.Text})
-	return net(project(scan, list(ifElse(inserted, bigint(1), bigint(-1))), all[1:]))
+	delta := project(scan, list(ifElse(isInsert(all[0]), bigint(1), bigint(-1))), all[1:])
+	if count.mixed() {
+		return net(delta)
+	}
+	return delta
 }
+
+// onlyInserts reports whether all rows of the delta of n are sure to have the weight 1.
+func (p *plan) onlyInserts(n planner.Node) bool {
+	if p.delta(n) == nil {
+		return true
+	}
+	if p.crossing(n) != nil {
+		return false
+	}
+	switch n := n.(type) {
+	case *planner.Scan:
+		return p.in.Changes[n.Table.ID].Deletes == 0
+	case *planner.Window:
+		return false
+	case *planner.Aggregate: // Netting leaves only the new groups of a DISTINCT.
+		s := p.view.stageOf[n]
+		return len(n.Calls) == 0 && s.inner && s.grouping != nil && p.changed[s].grows
+	case *planner.Join:
+		if n.Kind == planner.FullJoin || !isInner(n) && p.delta(n.Right) != nil {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(n.Inputs(), func(in planner.Node) bool { return !p.onlyInserts(in) })
+}
+
+// isNetted reports whether each row that the delta of n inserts is sure to exist afterwards.
+func (p *plan) isNetted(n planner.Node) bool {
+	if _, joins := n.(*planner.Join); joins || p.crossing(n) != nil {
+		return false
+	}
+	return p.view.stageOf[n] != nil || !slices.ContainsFunc(n.Inputs(), func(in planner.Node) bool { return !p.isNetted(in) })
+}
+
+// unweighted returns the rows of a delta.
+func unweighted(delta planner.Node) planner.Node { return project(delta, columns(delta)[1:]) }
 
 // weighted makes a delta of rows.
 func weighted(rows planner.Node, weight int64) planner.Node {

@@ -15,11 +15,16 @@ import (
 // stateVersion must be raised when the stored rows of a stage get another meaning. Each view is then refreshed in full once.
 const stateVersion = 1
 
-func fingerprint(root planner.Node) string {
+func fingerprint(v *View) string {
 	hash := sha256.New()
 	d := &describer{out: hash, numbers: map[planner.Node]int{}}
 	d.write(stateVersion)
-	d.node(root)
+	d.node(v.root)
+	for _, s := range v.stages {
+		if s.choosesRows() { // Release 0.5 stores other rows for the same node.
+			d.write("chooses rows", s.number)
+		}
+	}
 	return hex.EncodeToString(hash.Sum(nil)[:16])
 }
 
@@ -107,6 +112,8 @@ func (d *describer) term(e planner.Expr) {
 		fmt.Fprintf(d.out, "literal %#v\n", e.Value)
 	case *planner.Call:
 		d.write("call", e.Func, len(e.Args))
+	case *planner.Param:
+		d.write("clock")
 	case *planner.Cast:
 		d.write("cast")
 	case *planner.Case:

@@ -22,29 +22,32 @@ func checkNode(n planner.Node) (err error) {
 			return err
 		}
 	}
-	const limitHint = "Limit the rows in the query that reads the view, or filter by row_number() OVER (PARTITION BY ...)."
 	switch n := n.(type) {
 	case *planner.Scan:
 		return checkScan(n)
-	case *planner.Limit:
-		return refuse(limitHint, "LIMIT or OFFSET")
-	case *planner.Sort:
-		if n.Limit >= 0 {
-			return refuse(limitHint, "LIMIT or OFFSET")
-		}
-	case *planner.Window:
-		if len(n.PartitionBy) == 0 {
-			return refuse("One changed row can change all results. Compute the window in the query that reads the view.",
-				"the window function %s() without PARTITION BY", n.Calls[0].Func)
-		}
 	case *planner.Recursive:
 		return refuse(fullRefreshHint, "the recursive query %q", n.Name)
 	case *planner.NearestJoin:
 		return refuse(fullRefreshHint, "an ASOF JOIN with a further condition on both tables")
 	case *planner.Values, *planner.Filter, *planner.Project, *planner.Unnest, *planner.Barrier, *planner.Union, *planner.Join,
-		*planner.Aggregate, *planner.CommonScan:
+		*planner.Aggregate, *planner.CommonScan, *planner.Limit, *planner.Sort, *planner.Window:
 	default:
 		return refuse(fullRefreshHint, "the operator %T", n)
+	}
+	return nil
+}
+
+// checkLastRelease refuses the further nodes that release 0.5 cannot maintain.
+func checkLastRelease(n planner.Node) error {
+	const hint = "Run skein admin upgrade finalize."
+	if readsClock(n) {
+		return refuse(hint, "until the upgrade is finalized, the current time")
+	}
+	if asLimit(n) != nil {
+		return refuse(hint, "until the upgrade is finalized, LIMIT or OFFSET")
+	}
+	if w, ok := n.(*planner.Window); ok && len(w.PartitionBy) == 0 {
+		return refuse(hint, "until the upgrade is finalized, the window function %s() without PARTITION BY", w.Calls[0].Func)
 	}
 	return nil
 }
@@ -63,7 +66,7 @@ func checkScan(n *planner.Scan) error {
 	return nil
 }
 
-// checkTerm refuses an operation whose result can change while the tables do not.
+// checkTerm refuses an operation whose result depends on more than the tables and the timestamp.
 func checkTerm(e planner.Expr) error {
 	const hint = "Its value can change while the tables do not. Use it in the query that reads the view, or leave out refresh = 'incremental'."
 	switch e := e.(type) {
@@ -71,7 +74,6 @@ func checkTerm(e planner.Expr) error {
 		if e.Ordinal > 0 {
 			return refuse(hint, "the parameter $%d", e.Ordinal)
 		}
-		return refuse(hint, "the current time, as in now(), current_date or 'now',")
 	case *planner.Call:
 		switch {
 		case e.Func == "current_setting":
@@ -102,7 +104,7 @@ func checkSortedInput(n planner.Node) error {
 		}
 		for _, c := range n.Calls {
 			if f := aggregate.Get(c.Func); f.Name == "" || c.Frame.Mode == planner.RowsFrame || len(c.OrderBy) == 0 && seesOrder(f) {
-				return refuse("Give it an ORDER BY of its own.", "a window or DISTINCT ON in the order of a subquery's ORDER BY")
+				return refuse("Give it an ORDER BY of its own.", "a window, LIMIT or DISTINCT ON in the order of a subquery's ORDER BY")
 			}
 		}
 	}

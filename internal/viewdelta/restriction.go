@@ -12,6 +12,8 @@ type restriction struct {
 	matches []match
 	// guarded says that the restriction has passed a barrier, so its values must stay leakproof.
 	guarded bool
+	// rare says that there are usually no keys.
+	rare bool
 }
 
 // match compares a value of the restricted row with a column of the keys.
@@ -32,7 +34,7 @@ func (r restriction) apply(n planner.Node) planner.Node {
 			n = filter(n, isNull(substitute(m.value, columns(n))))
 		}
 	}
-	if slices.ContainsFunc(r.matches, func(m match) bool { return m.nullSafe }) {
+	if r.rare || slices.ContainsFunc(r.matches, func(m match) bool { return m.nullSafe }) {
 		// Unlike a semi join, an inner join does not read n if there are no keys.
 		return r.distinct().join(planner.InnerJoin, n)
 	}
@@ -71,7 +73,7 @@ func (r restriction) join(kind planner.JoinKind, n planner.Node) planner.Node {
 
 // below returns the part of r that an input can apply. move restates a value over that input, or returns nil.
 func (r restriction) below(move func(planner.Expr) planner.Expr) restriction {
-	out := restriction{keys: r.keys, guarded: r.guarded}
+	out := restriction{keys: r.keys, guarded: r.guarded, rare: r.rare}
 	for _, m := range r.matches {
 		if m.value = move(m.value); m.value != nil && (!r.guarded || planner.Leakproof(m.value)) {
 			out.matches = append(out.matches, m)

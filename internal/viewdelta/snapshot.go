@@ -15,19 +15,12 @@ const (
 
 // rows returns the rows of n at a moment that pass a restriction. It applies the restriction as near the scans as it can.
 func (p *plan) rows(n planner.Node, at moment, r restriction) planner.Node {
-	part := r
+	n, part := p.timed(n, at), r
 	switch n := n.(type) {
 	case *planner.Values:
 		return r.apply(n)
 	case *planner.Scan:
-		scan, timestamp := *n, p.in.To
-		if at == before && p.in.Changes[n.Table.ID] > 0 {
-			timestamp = p.in.From
-		}
-		if timestamp != 0 {
-			scan.Table = n.Table.At(timestamp)
-		}
-		return r.apply(&scan)
+		return r.apply(p.snapshot(n, at))
 	case *planner.Aggregate, *planner.Window:
 		return p.stageRows(p.view.stageOf[n], at, r)
 	case *planner.Join:
@@ -52,6 +45,18 @@ func (p *plan) rows(n planner.Node, at moment, r restriction) planner.Node {
 		part = part.within(0, width(n))
 	}
 	return r.complete(over(n, p.rows(n.Inputs()[0], at, part)), part)
+}
+
+// snapshot returns a copy of a scan that reads its table at a moment.
+func (p *plan) snapshot(n *planner.Scan, at moment) *planner.Scan {
+	scan, timestamp := *n, p.in.To
+	if at == before && p.in.Changes[n.Table.ID].Total() > 0 {
+		timestamp = p.in.From
+	}
+	if timestamp != 0 {
+		scan.Table = n.Table.At(timestamp)
+	}
+	return &scan
 }
 
 func (p *plan) joinRows(j *planner.Join, at moment, r restriction) planner.Node {

@@ -2,7 +2,6 @@ package viewdelta
 
 import (
 	"fmt"
-	"slices"
 
 	"skein/catalog"
 	"skein/planner"
@@ -17,8 +16,10 @@ type stage struct {
 	first  int          // of its columns among the StateColumns
 	// keys and inputKeys are the columns of a group or a partition, in the output and in the input.
 	keys, inputKeys []int
-	sums            *sums // nil if touched groups are computed again
-	inner           bool  // a join or another stage reads it
+	// With neither grouping nor top, the touched groups are computed again.
+	grouping *grouping
+	top      *topK
+	inner    bool // a join or another stage reads it
 }
 
 // stageChange is what a refresh does to the stored rows of a stage. Its nodes are shared.
@@ -26,12 +27,26 @@ type stageChange struct {
 	touched restriction  // of the stored rows; it has no matches if all are replaced
 	removed planner.Node // with their tablets and row ids; nil in a full refresh
 	added   planner.Node
+	grows   bool // The input only gains rows.
+	// rescanned has a row, which starts with the keys, for each group whose input is read again. It is nil if there can
+	// be none, or if a stage without keys is computed again.
+	rescanned planner.Node
 }
 
 func (s *stage) input() planner.Node { return s.node.Inputs()[0] }
 
 // compute returns the rows to store for whole groups of input rows.
-func (s *stage) compute(input planner.Node) planner.Node { return over(s.stored, input) }
+func (s *stage) compute(input planner.Node) planner.Node {
+	if s.top != nil {
+		return s.top.compute(input)
+	}
+	return over(s.stored, input)
+}
+
+// choosesRows reports whether the stage maintains a top k or extremes.
+func (s *stage) choosesRows() bool {
+	return s.top != nil || s.grouping != nil && s.grouping.extremes != nil
+}
 
 // visible drops the hidden columns of stored rows.
 func (s *stage) visible(rows planner.Node) planner.Node { return firstColumns(rows, width(s.node)) }
@@ -45,30 +60,8 @@ func (v *View) addStage(s *stage) *stage {
 	return s
 }
 
-// addAggregate returns the stage that has the output of n.
-func (v *View) addAggregate(n *planner.Aggregate) *stage {
-	add := func(n *planner.Aggregate, sums *sums) *stage {
-		s := &stage{node: n, stored: n, keys: span(0, len(n.GroupBy)), inputKeys: n.GroupBy, sums: sums}
-		if sums != nil {
-			s.stored = sums.stored
-		}
-		return v.addStage(s)
-	}
-	in, sums := columns(n.Input), sumsOf(n)
-	if sums == nil {
-		return add(n, nil)
-	}
-	further := append(variants(pick(in, n.GroupBy)), sums.classes(in)...)
-	if further == nil {
-		return add(n, sums)
-	}
-	// A group must not keep the key 1.0 when only rows with 1.00 are left. So each variant and class is counted apart first.
-	finer := &planner.Aggregate{
-		Input: project(n.Input, in, further), GroupBy: slices.Concat(n.GroupBy, span(len(in), len(in)+len(further))), Calls: n.Calls,
-	}
-	lower, merges := finer.InPhases()
-	add(lower, sumsOf(lower)).inner = true
-	return add(&planner.Aggregate{Input: lower, GroupBy: span(0, len(n.GroupBy)), Calls: merges}, nil)
+func (v *View) addWindow(n *planner.Window, top *topK) *stage {
+	return v.addStage(&stage{node: n, stored: n, keys: n.PartitionBy, inputKeys: n.PartitionBy, top: top})
 }
 
 // storedRows reads the rows of a stage before the refresh, with their tablets and row ids.
@@ -79,6 +72,12 @@ func (p *plan) storedRows(s *stage) planner.Node {
 	return project(filter(scan, compare("=", all[0], integer(s.number))), all[1:])
 }
 
+func (p *plan) updateStages() {
+	for _, s := range p.view.stages {
+		p.changed[s] = p.updateStage(s)
+	}
+}
+
 // updateStage replaces the groups that the delta of the stage's input touches. It returns nil if there is no delta.
 func (p *plan) updateStage(s *stage) *stageChange {
 	delta := p.delta(s.input())
@@ -86,20 +85,35 @@ func (p *plan) updateStage(s *stage) *stageChange {
 		return nil
 	}
 	var groups planner.Node
-	if s.sums != nil {
-		groups = p.share(s.sums.ofDelta(delta))
-	} else if len(s.keys) > 0 {
+	switch {
+	case s.grouping != nil:
+		groups = p.share(s.grouping.sums.ofDelta(delta))
+	case len(s.keys) > 0:
 		groups = p.share(&planner.Aggregate{Input: delta, GroupBy: pick(span(1, width(delta)), s.inputKeys)})
 	}
-	c := &stageChange{touched: byGroups(groups, pick(columns(s.node), s.keys))}
+	c := &stageChange{touched: byGroups(groups, pick(columns(s.node), s.keys)), grows: p.onlyInserts(s.input())}
 	c.removed = p.share(c.touched.lookUp(func(r restriction) planner.Node { return r.apply(p.storedRows(s)) }))
-	if s.sums != nil {
-		c.added = p.once(s.sums.add(c.removed, groups))
-		return c
+	switch {
+	case s.grouping != nil:
+		c.added = p.once(p.updateGroups(s, c, delta, groups))
+	case s.top != nil:
+		c.added = p.once(p.updateTopK(s, c, delta))
+	default:
+		c.rescanned, c.added = groups, p.once(s.compute(p.rescan(s, groups)))
 	}
-	touched := byGroups(groups, pick(columns(s.input()), s.inputKeys))
-	c.added = p.once(s.compute(touched.lookUp(func(r restriction) planner.Node { return p.rows(s.input(), after, r) })))
 	return c
+}
+
+// rescan returns the new input rows of some groups, or all rows if groups is nil.
+func (p *plan) rescan(s *stage, groups planner.Node) planner.Node {
+	r := byGroups(groups, pick(columns(s.input()), s.inputKeys))
+	if len(s.keys) == 0 && groups != nil {
+		r = byGroups(project(groups, list(integer(1))), list(integer(1)))
+	}
+	return r.lookUp(func(r restriction) planner.Node {
+		r.rare = s.choosesRows()
+		return p.rows(s.input(), after, r)
+	})
 }
 
 func (p *plan) stageDelta(s *stage) planner.Node {

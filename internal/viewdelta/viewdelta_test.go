@@ -55,14 +55,19 @@ func analyzed(t *testing.T, text string, in tables) *View {
 // incremental returns the optimized plan for changes of some tables.
 func incremental(t *testing.T, text string, changed ...catalog.TableID) planner.Node {
 	t.Helper()
+	return incrementalFor(t, text, Changes{Inserts: 5, Deletes: 5}, changed...)
+}
+
+func incrementalFor(t *testing.T, text string, changes Changes, changed ...catalog.TableID) planner.Node {
+	t.Helper()
 	v := analyzed(t, text, nil)
-	in := Inputs{From: 1, To: 2, Changes: map[catalog.TableID]uint64{}, View: &catalog.Table{ID: 100, Name: "view"}}
+	in := Inputs{From: 1, To: 2, Changes: map[catalog.TableID]Changes{}, View: &catalog.Table{ID: 100, Name: "view"}}
 	in.State = &catalog.Table{ID: 101, Name: "state", Columns: append([]catalog.Column{{Name: "stage", Type: catalog.Integer}}, v.StateColumns()...)}
 	for _, f := range planner.OutputFields(v.root) {
 		in.View.Columns = append(in.View.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
 	}
 	for _, id := range changed {
-		in.Changes[id] = 10
+		in.Changes[id] = changes
 	}
 	n, err := planner.Optimize(v.Incremental(in), nil)
 	if err != nil {
@@ -98,6 +103,43 @@ func TestDifferencesReadNoSnapshotOfTheChangedTable(t *testing.T) {
 	}
 }
 
+func TestInsertsReadNoSnapshot(t *testing.T) {
+	for _, text := range []string{
+		"SELECT DISTINCT ON (k) * FROM t1 ORDER BY k, n DESC",
+		"SELECT * FROM (SELECT *, rank() OVER (PARTITION BY k ORDER BY n) AS r FROM t1) s WHERE r <= 3",
+		"SELECT k, sum(n), min(n), arg_max(n, id), last(n ORDER BY id), count(DISTINCT n) FROM t1 GROUP BY k",
+		"SELECT k, max(n) FROM t1 GROUP BY ROLLUP (k)",
+		"SELECT k, rank() OVER (ORDER BY sum(n)) FROM t1 GROUP BY k ORDER BY 2 LIMIT 3",
+		"TABLE t1 ORDER BY n LIMIT 3 OFFSET 2",
+		"TABLE t1 ORDER BY n FETCH FIRST 3 ROWS WITH TIES",
+	} {
+		if got := snapshots(incrementalFor(t, text, Changes{Inserts: 5}, 1)); got != nil {
+			t.Errorf("%s reads %v", text, got)
+		}
+	}
+}
+
+func TestLastRelease(t *testing.T) {
+	for _, text := range []string{"TABLE t1 OFFSET 1", "SELECT sum(n) OVER () FROM t1", "SELECT 'today'::date + k FROM t1"} {
+		analyzed(t, text, nil)
+		if _, err := AnalyzeAsLastRelease(bound(t, text, nil)); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
+			t.Errorf("%s: got %v, want a refusal", text, err)
+		}
+	}
+	for text, sameState := range map[string]bool{
+		"SELECT k, sum(n) FROM t1 GROUP BY k":            true,
+		"SELECT k, max(n), median(n) FROM t1 GROUP BY k": true,
+		"SELECT k, max(n) FROM t1 GROUP BY k":            false,
+		"SELECT count(DISTINCT n) FROM t1":               false,
+		"SELECT DISTINCT ON (k) * FROM t1 ORDER BY k, n": false,
+	} {
+		old, err := AnalyzeAsLastRelease(bound(t, text, nil))
+		if err != nil || (old.Fingerprint() == analyzed(t, text, nil).Fingerprint()) != sameState {
+			t.Errorf("%s: want the same fingerprint: %t; error: %v", text, sameState, err)
+		}
+	}
+}
+
 func TestRestrictionReachesTheScan(t *testing.T) {
 	var restricts func(n planner.Node) bool
 	restricts = func(n planner.Node) bool {
@@ -107,7 +149,7 @@ func TestRestrictionReachesTheScan(t *testing.T) {
 	}
 	for _, text := range []string{
 		"SELECT t1.n, t2.n, t3.n FROM t1 LEFT JOIN t3 USING (id) LEFT JOIN t2 ON t1.k = t2.id",
-		"SELECT t1.k, max(t2.n) FROM t2 LEFT JOIN t1 USING (id) GROUP BY 1",
+		"SELECT t1.k, median(t2.n) FROM t2 LEFT JOIN t1 USING (id) GROUP BY 1",
 		"SELECT rank() OVER (PARTITION BY k ORDER BY n) FROM (TABLE t1 UNION ALL TABLE t2) s",
 	} {
 		if n := incremental(t, text, 2); !restricts(n) {
@@ -134,10 +176,7 @@ func TestRefusalsNameThePart(t *testing.T) {
 		doubling += fmt.Sprintf(", c%d AS (TABLE c%d UNION ALL TABLE c%d)", i+1, i, i)
 	}
 	for text, part := range map[string]string{
-		"TABLE t1 OFFSET 1":                                       "OFFSET",
-		"SELECT sum(n) OVER () FROM t1":                           "sum() without PARTITION BY",
 		"SELECT gen_random_uuid() FROM t1":                        "gen_random_uuid()",
-		"SELECT 'today'::date + k FROM t1":                        "current time",
 		"SELECT array_agg(k) FROM (TABLE t1 ORDER BY n) s":        "array_agg()",
 		"WITH RECURSIVE s(n) AS (SELECT 1 UNION TABLE s) TABLE s": `recursive query "s"`,
 		doubling + " TABLE c11":                                   "more than 1024 times",

@@ -27,6 +27,7 @@ type part func(context.Context, options, *figures.List) error
 
 var parts = map[string]part{
 	"refresh": onServer(measureRefresh), "writers": onServer(measureWriters), "idle": onServer(measureIdle), "lag": measureLag,
+	"dashboards": onServer(measureDashboards),
 }
 
 func main() { program.Main("views", run) }
@@ -34,10 +35,10 @@ func main() { program.Main("views", run) }
 func run(ctx context.Context, args []string) error {
 	var o options
 	fs := flag.NewFlagSet("views", flag.ContinueOnError)
-	only := fs.String("only", "refresh,writers,idle,lag", "the parts to run")
+	only := fs.String("only", "refresh,dashboards,writers,idle,lag", "the parts to run")
 	fs.StringVar(&o.binary, "skein", "../bin/skein", "Skein's binary")
 	fs.StringVar(&o.pgBin, "pg-bin", "", "folder of PostgreSQL's programs; by default Debian's")
-	fs.IntVar(&o.rows, "rows", 60_000_000, "refresh: the rows of the large table; writers takes a tenth")
+	fs.IntVar(&o.rows, "rows", 60_000_000, "refresh: the rows of the large table; dashboards and writers take a tenth")
 	fs.IntVar(&o.changes, "changes", 1000, "refresh: the inserts, updates and deletes of a round, together")
 	fs.IntVar(&o.rounds, "rounds", 9, "refresh: the rounds")
 	fs.IntVar(&o.scale, "scale", 10, "lag: pgbench's scale, in 100,000 accounts")

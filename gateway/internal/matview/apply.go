@@ -32,7 +32,7 @@ func (p *pipeline) apply(ctx context.Context) error {
 	case ModeUnchanged:
 		return nil
 	case ModeIncremental:
-		plan := p.delta.Incremental(viewdelta.Inputs{From: p.last.At, To: p.next.At, Changes: p.changes, View: p.view, State: p.state})
+		plan := p.delta.Incremental(p.period())
 		err := p.env.Tx.Write(ctx, p.env.State, func(ctx context.Context) error { return p.applyActions(ctx, plan) })
 		if p.next.Reason = whyChangesFailed(err); p.next.Reason == "" || ctx.Err() != nil {
 			return err
@@ -72,7 +72,7 @@ func whyChangesFailed(err error) string {
 // rebuild replaces all rows of each stage, and then those of the view. The new rows go from worker to worker.
 func (p *pipeline) rebuild(ctx context.Context) (err error) {
 	rows := p.source
-	if p.delta != nil && p.delta.Stages() > 0 {
+	if p.delta != nil && (p.delta.Stages() > 0 || p.delta.ReadsClock()) {
 		if err := p.deleteRows(ctx, p.state, viewdelta.StoredStages(p.state)); err != nil {
 			return err
 		}

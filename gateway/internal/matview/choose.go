@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
+	"skein/internal/viewdelta"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -21,6 +22,8 @@ const (
 	fullShare = 0.8
 	// fewChanges are cheap to apply to tables of any size.
 	fewChanges = 1000
+	// fewRows take less time in either mode than an estimate of its cost would save.
+	fewRows = 20_000
 
 	reasonQuery   = "the query has changed, through a view, a function, a policy, a type or a constraint"
 	reasonLabels  = "an enum label was renamed"
@@ -38,23 +41,26 @@ func (p *pipeline) choose(ctx context.Context) (err error) {
 	if p.last.At < p.next.At { // A transaction can refresh twice at one snapshot.
 		p.changes, total, err = p.count(ctx, p.delta.Sources(), func(t *catalog.Table) *catalog.Table { return t.At(p.next.At).ChangesSince(p.last.At) })
 	}
-	most := false
-	if err == nil && total > 0 {
-		most, err = p.mostRowsChanged(ctx, total)
+	changed := total > 0 || p.delta.AgedSince(p.last.At)
+	if err == nil && changed {
+		p.next.Reason, err = p.whyFullIsCheaper(ctx, total)
 	}
 	switch {
 	case sqlstate.CodeOf(err) == sqlstate.ObjectNotInState:
 		p.next.Reason = reasonHistory
 	case err != nil:
 		return err
-	case most:
-		p.next.Reason = "most rows have changed"
-	case total == 0:
+	case !changed:
 		p.next.Mode = ModeUnchanged
-	default:
+	case p.next.Reason == "":
 		p.next.Mode = ModeIncremental
 	}
 	return nil
+}
+
+// period describes the incremental refresh.
+func (p *pipeline) period() viewdelta.Inputs {
+	return viewdelta.Inputs{From: p.last.At, To: p.next.At, Changes: p.changes, View: p.view, State: p.state}
 }
 
 // whyChangesDoNotApply returns what the metadata has against an incremental refresh, or "".
@@ -115,45 +121,84 @@ func whyEnded(meta *metastore.MetaSnapshot, id catalog.TableID) string {
 	return fmt.Sprintf("%s %s was %s", r.Table.Kind(), r.Table.QualifiedName(), cause)
 }
 
-// mostRowsChanged compares the number of changes with that of the sources' rows. The workers' reports can lag, so they
-// only decide whether the rows are worth counting.
-func (p *pipeline) mostRowsChanged(ctx context.Context, changes uint64) (bool, error) {
-	var reported uint64
-	for _, t := range p.delta.Sources() {
-		reported += p.cfg.Cluster.Current().TableSize(t.ID).Rows
+// whyFullIsCheaper returns "" if the changes are worth applying.
+func (p *pipeline) whyFullIsCheaper(ctx context.Context, changes uint64) (string, error) {
+	rows, total, err := p.sourceRows(ctx, changes)
+	emptied, most := changes > 0 && total == 0, changes >= fewChanges && float64(changes) >= fullShare*float64(total)
+	switch {
+	case err != nil:
+		return "", err
+	case emptied || most:
+		return "most rows have changed", nil
+	case total < fewRows:
+		return "", nil
 	}
-	if changes < reported/4 {
-		return false, nil
+	cheaper, err := p.delta.FullIsCheaper(p.period(), viewdelta.Sizes{
+		Rows: rows, View: uint64(max(p.last.Rows, 0)), Count: func(query planner.Node) (n uint64, _ error) {
+			err := p.eachCount(p.asOwner(ctx), query, func(counts []uint64) { n = counts[0] })
+			return n, err
+		},
+	})
+	if reason := whyChangesFailed(err); reason != "" && ctx.Err() == nil {
+		return reason, nil
 	}
-	_, rows, err := p.count(ctx, p.delta.Sources(), func(t *catalog.Table) *catalog.Table { return t.At(p.next.At) })
-	return rows == 0 || changes >= fewChanges && float64(changes) >= fullShare*float64(rows), err
+	if err != nil || !cheaper {
+		return "", err
+	}
+	return "applying the changes would cost more", nil
 }
 
-// count counts the rows of a historical scan of each source.
-func (p *pipeline) count(ctx context.Context, sources []*catalog.Table, scanned func(*catalog.Table) *catalog.Table) (counts map[catalog.TableID]uint64, total uint64, _ error) {
+// sourceRows returns about the number of each source's rows. The workers' reports can lag, so it counts the rows
+// if the changes are many beside them.
+func (p *pipeline) sourceRows(ctx context.Context, changes uint64) (rows map[catalog.TableID]uint64, total uint64, _ error) {
+	rows, doubtful := map[catalog.TableID]uint64{}, false
+	for _, t := range p.delta.Sources() {
+		rows[t.ID] = p.cfg.Cluster.Current().TableSize(t.ID).Rows
+		total, doubtful = total+rows[t.ID], doubtful || p.changes[t.ID].Total() > rows[t.ID]/4
+	}
+	if !doubtful && changes < total/4 {
+		return rows, total, nil
+	}
+	counts, total, err := p.count(ctx, p.delta.Sources(), func(t *catalog.Table) *catalog.Table { return t.At(p.next.At) })
+	for id, c := range counts {
+		rows[id] = c.Total()
+	}
+	return rows, total, err
+}
+
+// count counts the rows of a historical scan of each source. Those of a snapshot count as inserts.
+func (p *pipeline) count(ctx context.Context, sources []*catalog.Table, scanned func(*catalog.Table) *catalog.Table) (counts map[catalog.TableID]viewdelta.Changes, total uint64, _ error) {
 	var branches []planner.Node
 	for _, t := range sources {
-		branches = append(branches, constraint.Project(&planner.Aggregate{
-			Input: &planner.Scan{Table: scanned(t), Alias: t.Name, Projection: []int{0}},
-			Calls: []planner.AggCall{{Func: planner.Count, Arg: -1, DataType: catalog.BigInt, Name: "count"}},
-		}, []int{0}, idOf(t.ID)))
+		branches = append(branches, constraint.Project(viewdelta.CountChanges(scanned(t)), []int{0, 1}, idOf(t.ID)))
 	}
-	counts = map[catalog.TableID]uint64{}
-	add := func(rows *columnar.Batch) error {
-		rows, err := batchutil.Compact(rows)
-		if err != nil {
-			return err
-		}
-		for row := range rows.Len {
-			n := columnar.Values[uint64](rows.Cols[0])[row]
-			counts[catalog.TableID(columnar.Values[int64](rows.Cols[1])[row])], total = n, total+n
-		}
-		return nil
-	}
+	counts = map[catalog.TableID]viewdelta.Changes{}
 	for some := range slices.Chunk(branches, tablesPerQuery) {
-		if err := p.query(ctx, p.env, unionOf(some), coordinator.Sink{Batch: add}); err != nil {
+		err := p.eachCount(ctx, unionOf(some), func(row []uint64) {
+			all, inserts, id := row[0], row[1], catalog.TableID(row[2])
+			counts[id], total = viewdelta.Changes{Inserts: inserts, Deletes: all - inserts}, total+all
+		})
+		if err != nil {
 			return nil, 0, err
 		}
 	}
 	return counts, total, nil
+}
+
+// eachCount runs a query of a few rows of BIGINT columns.
+func (p *pipeline) eachCount(ctx context.Context, query planner.Node, found func(row []uint64)) error {
+	return p.query(ctx, p.env, query, coordinator.Sink{Batch: func(rows *columnar.Batch) error {
+		rows, err := batchutil.Compact(rows)
+		if err != nil {
+			return err
+		}
+		values := make([]uint64, len(rows.Cols))
+		for row := range rows.Len {
+			for i, column := range rows.Cols {
+				values[i] = columnar.Values[uint64](column)[row]
+			}
+			found(values)
+		}
+		return nil
+	}})
 }

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/internal/viewdelta"
 	"skein/planner"
 	"skein/sql/bind"
@@ -26,16 +27,34 @@ func (r *Refresher) Check(ctx context.Context, env txn.Env, view *catalog.Table)
 	if code := sqlstate.CodeOf(err); code == sqlstate.ObjectNotInState || code == sqlstate.InsufficientPrivilege {
 		st, err = r.cfg.Compiler.BindMaintained(ctx, env, view, true)
 	}
-	if err == nil && view.View.Refresh.Incremental {
-		_, err = analyze(st)
+	if err != nil || !view.View.Refresh.Incremental {
+		return err
 	}
-	return err
+	if _, err := analyzeBy(viewdelta.Analyze, st); err != nil {
+		return err
+	}
+	if _, err := viewdelta.AnalyzeAsLastRelease(sourceOf(st.Bound.Statement)); err != nil {
+		return r.cfg.Cluster.RequireGate(compat.DashboardViews, "an incremental view with the current time, LIMIT, OFFSET or a window without PARTITION BY")
+	}
+	return nil
 }
 
 func sourceOf(refresh bind.Statement) planner.Node { return refresh.(*bind.CreateTableAs).Source }
 
-func analyze(st *compiler.Statement) (*viewdelta.View, error) {
-	delta, err := viewdelta.Analyze(sourceOf(st.Bound.Statement))
+// analyze keeps to the state of release 0.5 while a gateway of that release may refresh the view.
+func (r *Refresher) analyze(st *compiler.Statement) (*viewdelta.View, error) {
+	if r.cfg.Cluster.Current().Meta.Compatibility.Open(compat.DashboardViews) {
+		return analyzeBy(viewdelta.Analyze, st)
+	}
+	return analyzeBy(viewdelta.AnalyzeAsLastRelease, st)
+}
+
+func analyzeBy(analyze func(planner.Node) (*viewdelta.View, error), st *compiler.Statement) (*viewdelta.View, error) {
+	if !st.Bound.Templatable() { // The plan does not show those expressions.
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the current time in LIMIT, OFFSET or a window frame cannot be maintained incrementally").
+			WithHint("Write a constant there, or use refresh = 'full'.")
+	}
+	delta, err := analyze(sourceOf(st.Bound.Statement))
 	if err == nil && st.FoldsCatalog() {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "an incremental refresh cannot maintain a query that reads the catalog").
 			WithHint("Write the value into the query, or use refresh = 'full'.")

@@ -47,7 +47,7 @@ type pipeline struct {
 	lastRows     []*columnar.Batch // of scanCheckpoints
 
 	// choose sets this.
-	changes map[catalog.TableID]uint64
+	changes map[catalog.TableID]viewdelta.Changes
 
 	next Checkpoint // Each step adds what it knows.
 }
@@ -111,7 +111,7 @@ func (p *pipeline) bind(ctx context.Context) (err error) {
 		return nil
 	}
 	// CREATE has checked the query, but a policy, a view or a function beneath it may have changed since.
-	p.delta, err = analyze(p.bound)
+	p.delta, err = p.analyze(p.bound)
 	if refusal, ok := errors.AsType[*sqlstate.Error](err); ok && refusal.Code == sqlstate.FeatureNotSupported {
 		p.delta, p.next.Reason = nil, refusal.Message
 		return nil
@@ -157,6 +157,9 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 		if len(p.lastRows) == 0 {
 			return txn.TooNew(p.view)
 		}
+	}
+	if p.delta != nil {
+		p.delta = p.delta.At(p.env.Tx.Snapshot.At())
 	}
 	if !slices.ContainsFunc(coordinator.ScannedTables(p.source, nil), p.hasOwnWrites) {
 		p.next.At = p.env.Tx.Snapshot.At()

@@ -29,14 +29,14 @@ var order = strings.Fields(`
 	internal/aggregate internal/sortkey
 
 	planner/internal/logical planner/internal/cost planner/internal/physical planner/internal/explain
-	planner/internal/rewrite planner internal/viewdelta
+	planner/internal/rewrite planner
 
 	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/arrayfn internal/exec/scalar/listfn internal/exec/scalar/operators internal/exec/scalar/mathfn
 	internal/exec/scalar/textfn internal/exec/scalar/regexfn internal/exec/scalar/timefn internal/exec/scalar/seqfn internal/exec/scalar/sessionfn internal/exec/scalar/objectfn
 	internal/exec/scalar/netfn internal/exec/scalar/urlfn
 
 	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/exec/scalar/jsonfn internal/exec/eval internal/exec/monotonic
-	internal/exec/pathscan
+	internal/exec/pathscan internal/viewdelta
 
 	internal/files/source internal/files/unpack internal/files/avroread internal/files/parquetread internal/files/textenc
 	internal/files/xlsx internal/files/writer
