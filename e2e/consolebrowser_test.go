@@ -387,6 +387,10 @@ func TestBrowserRefreshes(t *testing.T) {
 	p.see("#refresh-list", "No views match")
 	harness.MustExec(t, harness.Dial(t, server.Flight), `CREATE TABLE t AS SELECT '1' AS code;
 		CREATE MATERIALIZED VIEW "<i>codes</i>"`+oftenIncrementally+`SELECT count(*) FROM t;
+		CREATE TABLE visits (day date);
+		CREATE MATERIALIZED VIEW daily WITH (freeze_after = '1 day') AS SELECT day, count(*) FROM visits GROUP BY 1;
+		INSERT INTO visits SELECT '2020-01-01' FROM range(37);
+		REFRESH MATERIALIZED VIEW daily;
 		CREATE MATERIALIZED VIEW on_demand WITH (refresh = 'incremental') AS SELECT code FROM t;
 		CREATE MATERIALIZED VIEW total`+oftenInFull+`SELECT sum(code::int) FROM t;
 		INSERT INTO t VALUES ('<b>NaN</b>')`)
@@ -395,6 +399,7 @@ func TestBrowserRefreshes(t *testing.T) {
 	p.see("#refresh-list td", "<i>codes</i>")
 	p.see("#refresh-list .good", "scheduled")
 	p.see("#refresh-list td.number", "100 ms")
+	p.see("#refresh-list td.number .warn", "37")
 	p.screenshot("refreshes")
 	p.narrowScreenshot("refreshes-narrow")
 }

@@ -26,6 +26,8 @@ var gatedOverFlight = []string{
 	"ALTER TABLE digits SET (sort_key = 'n DESC')",
 	"CREATE TABLE everywhere (a int) WITH (replicas = 'all')",
 	"ALTER TABLE digits SET (replicas = 'all')",
+	"CREATE TABLE IF NOT EXISTS stamps (day date); CREATE MATERIALIZED VIEW by_day WITH (freeze_after = '1 day') AS SELECT day, count(*) FROM stamps GROUP BY 1",
+	"CREATE MATERIALIZED VIEW zoned WITH (refresh = 'full', refresh_time_zone = 'Asia/Tokyo') AS SELECT 1 AS a",
 }
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with
@@ -61,6 +63,7 @@ func (g gateChecks) whileMixed() {
 	g.readLargeCSV(false)
 	g.rankManyRows(false)
 	g.sendGeneratedKeys(1)
+	g.pauseAndWiden(false)
 	g.loadUniqueValues()
 }
 
@@ -76,6 +79,24 @@ func (g gateChecks) sendGeneratedKeys(times int) {
 	}
 	w.expectStored(c, "after the last sending", 1)
 	harness.MustExec(g.T, c, "DROP TABLE claimed")
+}
+
+// pauseAndWiden checks that a paused view keeps its zone, and that its column can be widened, only after the finalization.
+func (g gateChecks) pauseAndWiden(finalized bool) {
+	const widen = "ALTER TABLE narrow ALTER n TYPE bigint"
+	const zoned = "SELECT relname FROM pg_class WHERE relname = 'paused' AND reloptions LIKE '%Tokyo%'"
+	c := g.client()
+	execEach(g.T, c, `CREATE TABLE narrow AS SELECT 1 AS n;
+		CREATE MATERIALIZED VIEW paused WITH (refresh_every = '1 hour', refresh_time_zone = 'Asia/Tokyo') AS TABLE narrow;
+		ALTER MATERIALIZED VIEW paused RESET (refresh_every)`)
+	if finalized {
+		harness.MustExec(g.T, c, widen)
+		harness.ExpectRows(g.T, c, zoned, "paused")
+	} else {
+		harness.Refused(g.T, c, widen, "0A000")
+		harness.ExpectRows(g.T, c, zoned)
+	}
+	execEach(g.T, c, "REFRESH MATERIALIZED VIEW paused; DROP TABLE narrow CASCADE")
 }
 
 // rankManyRows checks a large window and a large quantile, which use sampled ranges only after the finalization.
@@ -129,6 +150,7 @@ func (g gateChecks) afterFinalization() {
 	g.readLargeCSV(true)
 	g.rankManyRows(true)
 	g.sendGeneratedKeys(4)
+	g.pauseAndWiden(true)
 	g.loadUniqueValues()
 }
 

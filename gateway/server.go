@@ -179,8 +179,10 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	g.checker.Lock = txns.LockKeys
 	g.checker.Queries, txns.Queries, txns.Redact = rows.Committed, rows.Queries, g.sessions.Redact
-	g.expiry = expiry.New(expiry.Config{Cluster: g.cluster, Transactions: txns, Query: rows.Committed(stmtstate.None), Rows: m.expired, Passes: m.passes, Logger: log})
 	g.views = matview.New(matview.Config{Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns, DDL: tables, DML: rows})
+	g.expiry = expiry.New(expiry.Config{
+		Cluster: g.cluster, Transactions: txns, Query: rows.Committed(stmtstate.None), Rows: m.expired, Passes: m.passes, Logger: log, Needed: g.views.NeededRows,
+	})
 	g.history = queryhistory.New(queryhistory.Config{Cluster: g.cluster, Writes: g.writes, Logger: log})
 	loader := ingest.New(ingest.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Compiler: g.compiler, DDL: tables, DML: rows, Transactions: txns,
@@ -193,7 +195,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 		Metrics: statement.Metrics{Statements: m.statements, Duration: m.duration, Slow: m.slow, RowsSent: m.rowsSent, Activity: g.activity},
 		Views:   g.views, Catalogs: cfg.Catalogs, SlowAfter: cfg.SlowStatement, Logger: log, AuditLogger: cfg.AuditLogger,
 	})
-	g.compiler.Searcher = executor.Search
+	g.compiler.Searcher, g.views.Retype = executor.Search, statement.Definitions(executor).RetypeView
 	g.schedule = viewschedule.New(viewschedule.Config{
 		Cluster: g.cluster, Sessions: g.sessions, Views: g.views, Backends: g.backends, AsStatement: executor.Search, Logger: log,
 	})

@@ -36,5 +36,5 @@ func TestMaintainedViewFollowsMigrations(t *testing.T) {
 	harness.MustExec(t, p.skein, "CREATE MATERIALIZED VIEW narrow WITH (refresh = 'incremental', refresh_every = '50 ms') AS SELECT e FROM t")
 	p.sql("ALTER TABLE t ALTER e TYPE bigint", "UPDATE t SET e = 5000000000, n = 9")
 	same()
-	harness.Until(t, p.skein, "SELECT e, error_code FROM narrow, skein.materialized_views WHERE table_name = 'narrow'", "4,42804")
+	harness.Until(t, p.skein, "SELECT e, failures FROM narrow, skein.materialized_views WHERE table_name = 'narrow'", "5000000000,0")
 }

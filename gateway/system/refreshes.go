@@ -34,6 +34,8 @@ type ViewRefresh struct {
 	AsOf         time.Time
 	Duration     time.Duration
 	Mode, Reason string
+	LateRows     int64
+	AllLateRows  bool // LateRows is exact, and no lower bound.
 }
 
 // ShowsRefreshes reports whether a system table needs State.Refreshes.
@@ -63,6 +65,10 @@ func fillRefreshes(s *State, r *rows) {
 			if !t.View.Unpopulated {
 				r.set("failures", state.Failure.Count).set("error_code", unlessZero(string(state.Failure.Code)))
 			}
+		}
+		if f := t.Freeze(); t.IsRollup() {
+			r.set("freeze_after", arrow.MonthDayNanoInterval{Nanoseconds: f.After.Nanoseconds()}).set("frozen_before", unlessZero(f.Before)).
+				set("late_rows", state.LateRows).set("late_rows_exact", state.AllLateRows)
 		}
 		if state.Mode != "" {
 			r.set("last_mode", state.Mode).set("last_duration_ms", float64(state.Duration.Microseconds())/1000).

@@ -117,7 +117,8 @@ type Definition struct {
 	ParentLocks *ParentLocks `json:"parent_locks,omitempty"`
 	// Cascade drops the foreign keys that reference a key which the table loses.
 	Cascade bool `json:"cascade,omitempty"`
-	// Readers follow the new types of a mirrored table. Only a transaction can have them.
+	// Readers follow the new types of the table. Only a transaction can have them. Unless the table is mirrored, they
+	// need the gate compat.DashboardViews.
 	Readers []Rebound `json:"readers,omitempty"`
 	// Restarts has the next values of identity sequences.
 	Restarts map[catalog.SequenceID]int64 `json:"restarts,omitempty"`

@@ -23,7 +23,7 @@ func Recompute(query planner.Node, in Inputs) planner.Node {
 	visible := len(out.fields)
 	out.fields = append(out.fields, planner.OutputFields(rows)[width(query):]...)
 	out.delete(DeleteFromView, out.viewRows())
-	out.insert(rows)
+	out.insert(OpenRows(in.View, rows, 0))
 	sorted := &planner.Sort{Input: out.node(), Keys: []planner.SortKey{{Column: ActionColumn}}, Limit: -1}
 	for _, k := range keys {
 		k.Column += FirstValue

@@ -66,7 +66,7 @@ func (r *result) insertState(s *stage, rows planner.Node) {
 }
 
 func (r *result) viewRows() planner.Node {
-	return scanWithIDs(r.plan.in.View, span(0, len(r.plan.in.View.Columns)))
+	return openStoredRows(r.plan.in.View)
 }
 
 // replace makes rows the content of the view.
@@ -77,7 +77,7 @@ func (r *result) replace(rows planner.Node) {
 
 // apply changes the view by a delta. stored says which columns of the view's present rows may be NULL.
 func (r *result) apply(delta planner.Node, stored []arrow.Field) {
-	totals := r.plan.once(consolidate(delta))
+	totals := r.plan.once(consolidate(OpenRows(r.plan.in.View, delta, 1)))
 	all := columns(totals)
 	total := all[len(all)-1]
 	r.insert(repeat(filter(totals, positive(total)), all[:len(stored)], total))

@@ -38,8 +38,11 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 		}
 	}
 	into := proto.CloneOf(stmt.Into)
-	if v.View.Refresh, into.Options, err = tabledef.CutRefreshOptions(b.ddl().definitions(), into.Options); err != nil {
+	if v.View.Refresh, into.Options, err = tabledef.CutRefreshOptions(b.ddl().definitions(), v, into.Options); err != nil {
 		return nil, err
+	}
+	if enterKeptZone(b, v) {
+		return b.createMaterializedView(stmt)
 	}
 	b.ReadsNoRows = stmt.Into.SkipData
 	out, err := b.tableFromQuery(into, spelledQuery(b, foldedIfNeeded(b, stmt.Query).GetSelectStmt()), stmt.IfNotExists)
@@ -49,6 +52,21 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	v.View.Materialized, v.View.Unpopulated = true, out.NoData
 	out.Create.Table.View = v.View
 	return out, nil
+}
+
+// enterKeptZone replaces the binder by one in the time zone of a view that is not maintained, if that differs. The
+// statement must then be bound from its start.
+func enterKeptZone(b *binder, v *catalog.Table) (replaced bool) {
+	if !v.KeepsOnlyZone() {
+		return false
+	}
+	session, inspect := b.Session, b.Inspect
+	if session.Zone = cmp.Or(v.View.Refresh.Zone, "UTC"); session.Zone == cmp.Or(b.Session.Zone, "UTC") {
+		return false
+	}
+	*b = *newBinder(b.Ctx, b.Statement(), session, b.Env.Catalog, nil)
+	b.Inspect = inspect
+	return true
 }
 
 // holdsPlaces reports whether a column has a different decimal type than its query computes, with 38 digits and at
@@ -88,6 +106,9 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 	if v.Kind() != catalog.KindMaterializedView {
 		return nil, b.ErrorAt(sqlstate.WrongObjectType, location, "%s is a %s, not a materialized view", v.QualifiedName(), v.Kind())
 	}
+	if enterKeptZone(b, v) {
+		return b.refreshMaterializedView(stmt)
+	}
 	if v.Maintained() { // The refresh binds the query again, without the session's text styles.
 		b.Inspect = nil
 	}
@@ -114,8 +135,11 @@ func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*Creat
 		return nil, err
 	}
 	columns := refreshedColumns(b, v, rows)
+	if err := widenTypes(b, v, columns, rows); err != nil {
+		return nil, err
+	}
 	stored, surplus := ir.Identity(rows.Node), false
-	for i, c := range v.Columns {
+	for i, c := range columns {
 		if dt := rows.Fields[i].Type; changesScales(c.Type, dt) {
 			stored.Exprs[i], rows.Node = b.Types.Cast(stored.Exprs[i], c.Type, location), stored
 			continue
@@ -128,10 +152,15 @@ func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*Creat
 			surplus = surplus || sqltype.AsDecimal(c.Type).Scale > sqltype.AsDecimal(rows.Fields[i].Type).Scale
 			continue
 		}
-		if now := catalog.TypeName(rows.Fields[i].Type); now != catalog.TypeName(c.Type) {
-			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "the query of %s now gives column %q the type %s", v.QualifiedName(), c.Name, now).
-				WithHint("Drop the view and create it again.")
+		now := catalog.TypeName(rows.Fields[i].Type)
+		if now == catalog.TypeName(c.Type) {
+			continue
 		}
+		if !sqltype.Holds(c.Type, rows.Fields[i].Type) {
+			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "the query of %s now gives column %q the type %s", v.QualifiedName(), c.Name, now).
+				WithHint("%s", recreateHint(v))
+		}
+		stored.Exprs[i], rows.Node = b.Types.Cast(stored.Exprs[i], c.Type, location), stored
 	}
 	definition := *v.View
 	definition.Unpopulated = noData
@@ -143,4 +172,11 @@ func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*Creat
 		Create: &CreateTable{Table: table, Replace: true, Replicas: v.Replicas},
 		Source: b.Build.WithCTEs(rows.Node), NoData: noData, Tablets: len(v.Tablets), SurplusPlaces: surplus,
 	}, nil
+}
+
+func recreateHint(v *catalog.Table) string {
+	if v.HasFrozenPeriods() {
+		return "Copy the view's frozen rows into a table. Then drop the view and create it again."
+	}
+	return "Drop the view and create it again."
 }

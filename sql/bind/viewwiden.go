@@ -1,12 +1,18 @@
 package bind
 
 import (
+	"context"
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/sqltype"
+	"skein/sql/internal/tabledef"
 	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
 )
 
 // WidenColumns returns the columns of a materialized view with declarations that also hold the values of the wanted
@@ -53,4 +59,36 @@ func refreshedColumns(b *binder, v *catalog.Table, rows *querybind.Output) []cat
 	}
 	columns, _ := WidenColumns(v.Columns, wanted)
 	return columns
+}
+
+// widenTypes gives the columns of a materialized view wider types where its bound query needs them.
+func widenTypes(b *binder, v *catalog.Table, columns []catalog.Column, rows *querybind.Output) (err error) {
+	var declared []catalog.Column // as a new view would have them
+	for i := range columns {
+		c, computed := &columns[i], rows.Fields[i].Type
+		hasFixedScales := changesScales(c.Type, computed) && !v.View.SourcesRetyped
+		wide := sqltype.Widened(c.Type, computed)
+		if hasFixedScales || catalog.TypeName(wide) == catalog.TypeName(c.Type) || !b.Env.Upgrade.Open(compat.DashboardViews) {
+			continue
+		}
+		if declared == nil {
+			if declared, err = Rebind(b.Ctx, b.Env.Catalog, new(*v.View), v, nil); err != nil {
+				return err
+			}
+		}
+		if c.Type, c.Declared, c.Domain = pgtypes.Plain(wide), declared[i].Declared, nil; coltype.HasNumeric(wide) {
+			c.Type = sqltype.WithFixed(c.Type, declared[i].Type)
+		}
+	}
+	return nil
+}
+
+// NeedsWiderTypes reports whether a materialized view must be rewritten before it can store the columns of its refresh.
+func NeedsWiderTypes(view *catalog.Table, wanted []catalog.Column) bool {
+	return !slices.EqualFunc(view.Columns, wanted, func(c, w catalog.Column) bool { return catalog.TypeName(c.Type) == catalog.TypeName(w.Type) })
+}
+
+// PlanWidening plans the rewrite that NeedsWiderTypes asks for.
+func PlanWidening(ctx context.Context, tables Catalog, view *catalog.Table, wanted []catalog.Column) (*AlterPlan, error) {
+	return tabledef.PlanWidening(newBinder(ctx, &parse.Statement{}, Session{}, tables, nil).ddl().definitions(), view, wanted)
 }

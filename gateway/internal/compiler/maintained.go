@@ -31,3 +31,12 @@ func (c *Compiler) BindMaintained(ctx context.Context, env txn.Env, view *catalo
 
 // FoldsCatalog reports whether the binder has turned a list of objects, or their sizes, into a constant.
 func (st *Statement) FoldsCatalog() bool { return st.reads.directory }
+
+// PlanWidening is bind.PlanWidening in the caller's scope.
+func (c *Compiler) PlanWidening(ctx context.Context, env txn.Env, view *catalog.Table, wanted []catalog.Column) (*bind.AlterPlan, error) {
+	in, err := c.sessions.Scope(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	return bind.PlanWidening(env.Context(ctx), c.catalog(in.ForStoredSQL(), &sources{env: env}), view, wanted)
+}

@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sql/bind"
@@ -17,7 +18,7 @@ import (
 )
 
 // RebindReaders rebinds the views, policies and functions that use a column whose type has changed in an altered table,
-// directly or through views. Materialized views and functions keep the types of their results.
+// directly or through views. Functions keep the types of their results, and so do materialized views until their refresh.
 func (c *Compiler) RebindReaders(ctx context.Context, env txn.Env, altered *catalog.Table) (rebound []metastore.Rebound, _ error) {
 	scope, err := c.sessions.Scope(ctx, env)
 	if err != nil {
@@ -46,6 +47,7 @@ func (c *Compiler) RebindReaders(ctx context.Context, env txn.Env, altered *cata
 	}
 	for _, r := range readers {
 		if r.bound {
+			r.New.SourcesRetyped = r.New.Materialized && snap.Meta.Compatibility.Open(compat.DashboardViews)
 			rebound = append(rebound, r.Rebound)
 		}
 	}

@@ -79,10 +79,13 @@ func (e *Executor) alterVersion(ctx context.Context, env txn.Env, b *bind.AlterT
 			return err
 		}
 	}
+	if err := e.views.CheckRollups(ctx, env, t, plan.Table); err != nil {
+		return err
+	}
 	if env.Tx != nil {
 		return e.alterWithDeferred(ctx, env, b.Actions, plan, t)
 	}
-	if rebindsReaders(plan) {
+	if rebindsReaders(e.txns.Catalog(env.Tx), plan, t) {
 		return e.txns.Implicit(ctx, env.State, false, func(ctx context.Context, env txn.Env) error { return e.alterInTransaction(ctx, env, plan, t) })
 	}
 	if !failsWriters(plan, t) || t.Kind() == catalog.KindView {

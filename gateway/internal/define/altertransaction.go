@@ -49,7 +49,7 @@ func (e *Executor) alterInTransaction(ctx context.Context, env txn.Env, plan *bi
 				return err
 			}
 		}
-		if rebindsReaders(plan) {
+		if rebindsReaders(e.txns.Catalog(env.Tx), plan, t) {
 			readers, err := e.compiler.RebindReaders(ctx, env, plan.Table)
 			if err != nil {
 				return err

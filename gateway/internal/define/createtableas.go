@@ -193,6 +193,11 @@ func (e *Executor) createHidden(ctx context.Context, env txn.Env, b *bind.Create
 	if err != nil {
 		return err
 	}
+	if b.Replace && b.Table.View != nil {
+		if err := e.retypeReplaced(ctx, env, b.Table); err != nil {
+			return err
+		}
+	}
 	if !b.Replace { // Publishing checks the name too, but only after the query has run.
 		snap, err := e.cluster.Fresh(ctx)
 		if err != nil {

@@ -90,7 +90,9 @@ func (e *Executor) createMaintained(ctx context.Context, env txn.Env, r dml.Requ
 		return 0, err
 	}
 	if view := e.txns.Catalog(env.Tx).Relation(id); view != nil && old == nil {
-		err = e.views.Check(ctx, env, view)
+		if err = e.views.Check(ctx, env, view); err == nil {
+			err = e.views.CheckRollups(ctx, env, &catalog.Table{}, view)
+		}
 	}
 	if err != nil || b.NoData {
 		return 0, err
@@ -99,9 +101,16 @@ func (e *Executor) createMaintained(ctx context.Context, env txn.Env, r dml.Requ
 	return checkpoint.Rows, err
 }
 
-// gateMaintained refuses the definition of a maintained view while its gate is closed.
+// gateMaintained refuses the refresh options of a view while their gate is closed.
 func (e *Executor) gateMaintained(t *catalog.Table) error {
-	if !t.Maintained() {
+	switch {
+	case t.IsRollup():
+		return e.cluster.RequireGate(compat.DashboardViews, "the option freeze_after")
+	case t.KeepsOnlyZone():
+		return e.cluster.RequireGate(compat.DashboardViews, "refresh_time_zone without an incremental or scheduled refresh")
+	case t.View != nil && t.View.SourcesRetyped:
+		return e.cluster.RequireGate(compat.DashboardViews, "a materialized view that follows a changed column type")
+	case !t.Maintained():
 		return nil
 	}
 	return e.cluster.RequireGate(compat.MaintainedViews, "an incremental or scheduled refresh")

@@ -67,8 +67,3 @@ func (e *Executor) relabelingMirror(in *sessionctx.Scope, id catalog.ObjectID) s
 	}
 	return in.Mirror
 }
-
-// rebindsReaders reports whether the views and policies on a table must be bound again to the plan's column types.
-func rebindsReaders(plan *bind.AlterPlan) bool {
-	return plan.Table.Mirror != "" && plan.Method == bind.ByRewrite
-}

@@ -9,4 +9,5 @@
 //   - A pass never waits for a row lock. A locked row is left to a later pass.
 //   - The meta group confirms the table's version after each commit timestamp is chosen. No row
 //     disappears under a TTL whose change has been acknowledged.
+//   - A row stays until each rollup has frozen its period.
 package expiry

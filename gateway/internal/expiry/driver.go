@@ -21,6 +21,7 @@ import (
 	"skein/internal/metastore"
 	"skein/internal/metastore/jobs"
 	"skein/internal/staging"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -41,6 +42,8 @@ type Config struct {
 	Rows         prometheus.Counter     // counts removed rows
 	Passes       *prometheus.CounterVec // counts passes by their result
 	Logger       *slog.Logger
+	// Needed returns conditions over all columns of a table. A row that meets one must not expire yet.
+	Needed func(context.Context, *catalog.Table) ([]planner.Expr, error)
 }
 
 // Driver starts the passes of one gateway.

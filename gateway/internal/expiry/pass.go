@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/rollup"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/internal/metastore/jobs"
@@ -102,7 +103,11 @@ func (p *pass) find(ctx context.Context) (steps []txn.RowSet, err error) {
 	if p.table.TTL == nil {
 		return nil, nil
 	}
-	query, err := expiredRows(p.table, p.now())
+	needed, err := p.Needed(ctx, p.table)
+	if err != nil {
+		return nil, err
+	}
+	query, err := expiredRows(p.table, p.now(), needed...)
 	if err != nil {
 		return nil, err
 	}
@@ -157,16 +162,20 @@ func (p *pass) lookAhead(ctx context.Context) error {
 	return err
 }
 
-// expiredRows returns the query for the tablets and ids of expired rows. It selects no stored
-// column, so workers do not decode a segment that has expired as a whole.
-func expiredRows(t *catalog.Table, now time.Time) (planner.Node, error) {
+// expiredRows returns the query for the tablets and ids of expired rows. It leaves out the needed ones. It selects no stored
+// column, so without those, workers do not decode a segment that has expired as a whole.
+func expiredRows(t *catalog.Table, now time.Time, needed ...planner.Expr) (planner.Node, error) {
 	at := t.ColumnByID(t.TTL.Column)
 	limit, err := cutoff(t.TTL, t.Columns[at].Type, now)
 	if err != nil {
 		return nil, err
 	}
-	scan := &planner.Scan{Table: t, Alias: t.Name, Projection: []int{planner.TabletColumn, planner.RowIDColumn, at}}
+	scan := rollup.Scan(t, planner.TabletColumn, planner.RowIDColumn)
 	column := func(i int) planner.Expr { return planner.ColumnOf(scan.Schema(), i) }
-	expired := &planner.Call{Func: "<", Args: []planner.Expr{column(2), &planner.Literal{Value: limit, DataType: t.Columns[at].Type}}, DataType: catalog.Boolean}
-	return &planner.Project{Input: &planner.Filter{Input: scan, Predicate: expired}, Exprs: []planner.Expr{column(0), column(1)}, Names: []string{"tablet", "row_id"}}, nil
+	expired := &planner.Call{Func: "<", Args: []planner.Expr{column(at), &planner.Literal{Value: limit, DataType: t.Columns[at].Type}}, DataType: catalog.Boolean}
+	rows := &planner.Filter{Input: scan, Predicate: expired}
+	for _, condition := range needed {
+		rows = &planner.Filter{Input: rows, Predicate: &planner.Call{Func: "not", Args: []planner.Expr{condition}, DataType: catalog.Boolean}}
+	}
+	return &planner.Project{Input: rows, Exprs: []planner.Expr{column(len(t.Columns)), column(len(t.Columns) + 1)}, Names: []string{"tablet", "row_id"}}, nil
 }

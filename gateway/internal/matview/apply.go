@@ -69,7 +69,7 @@ func whyChangesFailed(err error) string {
 	return ""
 }
 
-// rebuild replaces all rows of each stage, and then those of the view. The new rows go from worker to worker.
+// rebuild replaces all rows of each stage, and then the open ones of the view. The new rows go from worker to worker.
 func (p *pipeline) rebuild(ctx context.Context) (err error) {
 	rows := p.source
 	if p.delta != nil && p.delta.Stages() > 0 {
@@ -83,11 +83,13 @@ func (p *pipeline) rebuild(ctx context.Context) (err error) {
 		}
 		rows = p.delta.Rows(p.withNewTablets(p.state))
 	}
-	stored := &planner.Scan{Table: p.view, Alias: p.view.Name, Projection: []int{planner.TabletColumn, planner.RowIDColumn}}
-	if err := p.deleteRows(ctx, p.view, stored); err != nil {
+	if err := p.deleteRows(ctx, p.view, viewdelta.OpenRowIDs(p.view)); err != nil {
 		return err
 	}
-	p.next.Rows, err = p.insertRows(ctx, p.view, rows)
+	p.next.Rows, err = p.insertRows(ctx, p.view, viewdelta.OpenRows(p.view, rows, 0))
+	if err == nil && p.view.HasFrozenPeriods() {
+		p.next.Rows, err = p.countRows(ctx, &planner.Scan{Table: p.withNewTablets(p.view), Alias: p.view.Name, Projection: []int{0}})
+	}
 	p.next.Wrote = p.last.Mode == "" || p.last.Rows+p.next.Rows > 0
 	return err
 }

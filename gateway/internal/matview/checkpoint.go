@@ -42,6 +42,10 @@ type Checkpoint struct {
 	Reason   string        `json:"reason,omitempty"` // why the refresh of an incremental view was full
 	Rows     int64         `json:"rows"`             // of the view
 	Wrote    bool          `json:"-"`                // The refresh may have changed those rows.
+
+	// Only a rollup has these.
+	FrozenBefore time.Time `json:"frozen_before,omitzero"`
+	Late         Late      `json:"late,omitzero"`
 }
 
 // The first columns of a state table. Those of package viewdelta follow.

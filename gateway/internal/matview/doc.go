@@ -6,11 +6,13 @@
 //
 //  1. lock waits for other refreshes of the view, and joins the view's writers.
 //  2. bind binds the view's query as its owner, and analyzes it.
-//  3. widen alters the view's columns if they no longer hold the query's values. Readers see that as an ALTER TABLE.
+//  3. retype and widen alter the view's columns if they no longer hold the query's values. Readers see that as an ALTER TABLE.
 //  4. open finds the state table, fixes the snapshot, and reads the checkpoint.
 //  5. choose decides between no work, the sources' changes, and the whole query.
 //  6. apply writes the rows of the view and of its state.
 //  7. record replaces the checkpoint.
+//
+// A rollup takes three more: tracePeriods before open, and countLate and freeze after apply.
 //
 // # Invariants
 //
@@ -24,5 +26,7 @@
 //     of the sources neither wait nor fail.
 //   - The result does not depend on who asks. The role, the time zone and the dialect are the view's.
 //   - The state is a cache. If it does not fit the query or the stored rows, the refresh is full and records why.
+//   - No refresh writes a row of a rollup's frozen periods, so the first invariant holds only for the open ones. The boundary
+//     is in the view's definition, and moves in the commit that makes those periods current.
 //   - The gateway holds a bounded number of rows, and a bitmap of the ids to delete.
 package matview

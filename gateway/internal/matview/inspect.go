@@ -49,7 +49,7 @@ func dependenciesOf(view *catalog.Table, st *compiler.Statement) (d Dependencies
 // RefreshIdle is Refresh for a view that is probably current. If it is, only its checkpoint advances, even if the view is
 // not incremental.
 func (r *Refresher) RefreshIdle(ctx context.Context, state stmtstate.State, view catalog.TableID) (Checkpoint, error) {
-	return (&Refresher{cfg: r.cfg, idle: true}).Refresh(ctx, txn.Env{State: state}, view)
+	return (&Refresher{Retype: r.Retype, cfg: r.cfg, idle: true}).Refresh(ctx, txn.Env{State: state}, view)
 }
 
 // skipIfUnchanged is the step choose for a view that has no incremental plan.

@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/rollup"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
@@ -40,6 +41,12 @@ type pipeline struct {
 	// widen sets this, and updates view.
 	recheck bool // The keys of a unique index may have changed, so all rows must be written again.
 
+	// tracePeriods sets this for a rollup.
+	periods *rollup.Periods
+
+	// retype or open sets this if it replaces the state table of a rollup.
+	formerLate Late
+
 	// open sets these.
 	state        *catalog.Table
 	formerStages []catalog.Column  // the stageColumns of a state table that it has replaced
@@ -53,7 +60,10 @@ type pipeline struct {
 }
 
 func (p *pipeline) run(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{p.lock, p.bind, p.widen, p.open, p.choose, p.apply, p.record} {
+	steps := []func(context.Context) error{
+		p.lock, p.bind, p.retype, p.widen, p.tracePeriods, p.open, p.chooseUnlessThawed, p.apply, p.countLate, p.freeze, p.record,
+	}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return p.markStale(ctx, err)
 		}
@@ -122,8 +132,32 @@ func (p *pipeline) bind(ctx context.Context) (err error) {
 	return err
 }
 
+// wantedColumns returns the columns that the view needs for its stored rows and those of its query.
+func (p *pipeline) wantedColumns() []catalog.Column {
+	return p.bound.Bound.Statement.(*bind.CreateTableAs).Create.Table.Columns
+}
+
+// retype continues with a rewritten view if a column needs a wider type.
+func (p *pipeline) retype(ctx context.Context) error {
+	if !bind.NeedsWiderTypes(p.view, p.wantedColumns()) {
+		return nil
+	}
+	if err := p.saveLate(ctx); err != nil {
+		return err
+	}
+	if err := p.Retype(ctx, p.env, p.view, p.wantedColumns()); err != nil {
+		return err
+	}
+	rewritten, ok := p.cfg.Transactions.Catalog(p.env.Tx).TableNamed(p.view.Schema, p.view.Name)
+	if !ok {
+		return cluster.TabletsChanged(p.view)
+	}
+	p.id, p.view = rewritten.ID, rewritten
+	return p.bind(ctx)
+}
+
 func (p *pipeline) widen(ctx context.Context) error {
-	columns, changed := bind.WidenColumns(p.view.Columns, p.bound.Bound.Statement.(*bind.CreateTableAs).Create.Table.Columns)
+	columns, changed := bind.WidenColumns(p.view.Columns, p.wantedColumns())
 	if !changed {
 		return nil
 	}
@@ -137,7 +171,13 @@ func (p *pipeline) widen(ctx context.Context) error {
 
 func (p *pipeline) open(ctx context.Context) (err error) {
 	former := metastore.StateTable(p.cfg.Cluster.Current().Meta, p.id)
-	if p.state, err = ddl.EnsureState(ctx, p.cfg.DDL, p.view, stateColumns(p.stageColumns())); err != nil {
+	wanted := metastore.EnsureState{View: p.id, Columns: stateColumns(p.stageColumns())}
+	if former != nil && !wanted.SatisfiedBy(former) {
+		if err := p.saveLate(ctx); err != nil {
+			return err
+		}
+	}
+	if p.state, err = ddl.EnsureState(ctx, p.cfg.DDL, p.view, wanted.Columns); err != nil {
 		return err
 	}
 	if former != nil && former.ID != p.state.ID {

@@ -30,6 +30,9 @@ type Config struct {
 // Refresher refreshes views, and reads their checkpoints. It is safe for concurrent use. The tx of its methods is the
 // statement's transaction, or nil outside one.
 type Refresher struct {
+	// Retype rewrites a view with wider types in env.Tx. It must be set before the first refresh.
+	Retype func(ctx context.Context, env txn.Env, view *catalog.Table, wanted []catalog.Column) error
+
 	cfg  Config
 	idle bool // see RefreshIdle
 }

@@ -92,6 +92,9 @@ func New(cfg Config) *Executor {
 	}
 }
 
+// Definitions returns the part of an Executor that runs DDL.
+func Definitions(e *Executor) *define.Executor { return e.definitions }
+
 // withState returns a copy of an Executor for a statement, or for a part of one.
 func withState(e *Executor, state stmtstate.State) *Executor {
 	own := *e

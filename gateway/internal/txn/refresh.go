@@ -16,7 +16,11 @@ func LockRefresh(ctx context.Context, tx *Transaction, view *catalog.Table) erro
 	wanted := claims{}
 	// It is the lock on one value of a unique index without a name.
 	wanted.of(view.Tablets[0].ID).keys = [][]byte{{uniqueValue, 0, 0, 0, 0, 0, 0, 0, 0}}
-	return tx.Locks.lock(ctx, view, LockMode{}, wanted)
+	// A refresh that waits is no writer yet. Otherwise it would deadlock with a running one that alters the view.
+	if err := tx.Locks.lock(ctx, view, LockMode{keysOnly: true}, wanted); err != nil {
+		return err
+	}
+	return tx.Locks.lock(ctx, view, LockMode{}, nil)
 }
 
 // HasChanged reports whether a transaction sees other rows in a table than its snapshot has. The caller runs inside Write.

@@ -16,6 +16,7 @@ var (
 	intervalDesc = viewDesc("skein_view_refresh_interval_seconds", "The option refresh_every of a view.")
 	durationDesc = viewDesc("skein_view_last_refresh_duration_seconds", "Duration of a scheduled view's last successful refresh, with its mode.", "mode")
 	failuresDesc = viewDesc("skein_view_refresh_failures", "Scheduled refreshes of a view that have failed in a row, with the last SQLSTATE.", "sqlstate")
+	lateDesc     = viewDesc("skein_view_late_rows", "Rows that have arrived for the frozen periods of a scheduled view, and are missing from it.")
 )
 
 func viewDesc(name, help string, labels ...string) *prometheus.Desc {
@@ -35,7 +36,7 @@ func newRefreshCounter() *prometheus.CounterVec {
 // Describe implements prometheus.Collector.
 func (s *Scheduler) Describe(out chan<- *prometheus.Desc) {
 	s.refreshes.Describe(out)
-	for _, d := range []*prometheus.Desc{ageDesc, intervalDesc, durationDesc, failuresDesc} {
+	for _, d := range []*prometheus.Desc{ageDesc, intervalDesc, durationDesc, failuresDesc, lateDesc} {
 		out <- d
 	}
 }
@@ -56,6 +57,9 @@ func (s *Scheduler) Collect(out chan<- prometheus.Metric) {
 		gauge(ageDesc, max(time.Since(cmp.Or(v.current, v.listed)), 0).Seconds())
 		gauge(intervalDesc, v.every().Seconds())
 		gauge(failuresDesc, float64(v.failure.Count), cmp.Or(string(v.failure.Code), "00000"))
+		if v.table.IsRollup() && v.checkpoint.Mode != "" {
+			gauge(lateDesc, float64(v.checkpoint.Late.Rows))
+		}
 		if v.checkpoint.Mode != "" {
 			gauge(durationDesc, v.checkpoint.Duration.Seconds(), string(v.checkpoint.Mode))
 		}

@@ -40,6 +40,7 @@ func (s *Scheduler) Refreshes(ctx context.Context, env txn.Env, snapshot uint64,
 	for _, t := range views {
 		c := checkpoints[t.ID]
 		r := system.ViewRefresh{Duration: c.Duration, Mode: string(c.Mode), Reason: c.Reason}
+		r.LateRows, r.AllLateRows = max(c.Late.Rows, t.Freeze().LateRows), c.Mode != "" && !c.Late.Partial
 		if isScheduled(t) {
 			r.ViewSchedule = schedules[t.ID]
 		}

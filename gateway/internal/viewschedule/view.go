@@ -48,7 +48,7 @@ type view struct {
 	changed   bool      // The view may differ from its query.
 	outdated  bool      // The facts may have changed.
 	current   time.Time // see system.ViewSchedule
-	advanceAt time.Time // when half of the history since the checkpoint is used up; zero for never
+	advanceAt time.Time // when half of the history since the checkpoint is used up, or a rollup may have periods to freeze; zero for never
 
 	task      *task // the running one, or nil
 	cancel    context.CancelFunc
@@ -81,7 +81,11 @@ func (v *view) observe(snap *cluster.Snapshot, now time.Time) {
 	}
 	v.serial, v.advanceAt = snap.Serial(), time.Time{}
 	v.outdated = v.version != snap.Version() || v.checkpointOutdated(snap, v.table.ID)
-	v.changed = v.query.Digest == "" || v.query.Digest != v.checkpoint.Digest || v.checkpoint.At == 0
+	v.changed = v.query.Digest == "" || v.query.Digest != v.checkpoint.Digest || v.checkpoint.At == 0 || v.checkpoint.Thawed(v.table)
+	if v.table.IsRollup() { // Its periods end without any change of its tables.
+		v.changed = v.changed || !v.table.HasFrozenPeriods()
+		v.advanceAt = timeOf(v.checkpoint).Add(min(v.table.Freeze().After/10, time.Hour))
+	}
 	confirmed := now
 	if v.version != snap.Version() {
 		confirmed = v.bound

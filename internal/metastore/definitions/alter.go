@@ -71,6 +71,9 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 		return metastore.Reject(err)
 	}
 	broken, err := brokenViews(s, record.Table, &t, r.Actions)
+	if err == nil {
+		err = spareRollups(s, broken, nil)
+	}
 	if err != nil {
 		return metastore.Reject(err)
 	}

@@ -67,7 +67,7 @@ func (s *Set) checkDrop(dropping []ref, cascade bool) *sqlstate.Error {
 		}
 	}
 	if cascade {
-		return nil
+		return spareRollups(s, dropping, dropping)
 	}
 	dropping = slices.Concat(dropping, s.partRefs(dropping))
 	gone := map[ref]bool{}

@@ -13,7 +13,7 @@ import (
 // storeRebound stores the Readers of a table's new definition. It may fail after a change, so it must
 // be tried on a fork.
 func storeRebound(s *Set, t *catalog.Table, d *metastore.Definition) *sqlstate.Error {
-	if t.Mirror == "" {
+	if t.Mirror == "" && len(d.Readers) == 0 {
 		return nil
 	}
 	outdated := sqlstate.New(sqlstate.SerializationFailure, "another statement has changed a view, policy or function that reads table %s", t.QualifiedName()).

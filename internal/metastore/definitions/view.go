@@ -160,6 +160,9 @@ func checkPublished(s *Set, old, t *catalog.Table, replace bool) *sqlstate.Error
 		return nil
 	case !replace:
 		return checkSources(s, t)
+	case old != nil && old.HasFrozenPeriods():
+		return sqlstate.New(sqlstate.ObjectNotInState, "materialized view %s has frozen periods, so it cannot be emptied or replaced", old.QualifiedName()).
+			WithHint("RESET (refresh_every) pauses the view. To give the periods up, use RESET (freeze_after, frozen_before) first.")
 	case old == nil || old.View.Query != t.View.Query || !old.ArrowSchema().Equal(t.ArrowSchema()):
 		return sqlstate.New(sqlstate.UndefinedTable, "materialized view %s was dropped or altered during its refresh", t.QualifiedName())
 	}

@@ -94,6 +94,9 @@ func Table(t *catalog.Table) *sqlstate.Error {
 			return err
 		}
 	}
+	if at := t.Freeze().Column; t.IsRollup() && (at < 0 || at >= len(t.Columns) || !catalog.CanExpireBy(t.Columns[at].Type)) {
+		return sqlstate.New(sqlstate.InvalidTableDefinition, "the freeze_column of %s is no timestamp or date column", t.QualifiedName())
+	}
 	if t.TTL != nil {
 		if at := t.ColumnByID(t.TTL.Column); at < 0 || !catalog.CanExpireBy(t.Columns[at].Type) {
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "the ttl of table %s needs its timestamp or date column", name)

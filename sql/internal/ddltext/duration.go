@@ -41,16 +41,21 @@ func impliedZone(t *catalog.Table) []TableOption {
 	return []TableOption{{catalog.TTLZoneOption, "UTC", true}}
 }
 
-// refreshOptions lists the options of a maintained view. It names even UTC, because the statement would otherwise take the
+// refreshOptions lists the options of a materialized view. It names even UTC, because the statement would otherwise take the
 // zone of its session.
 func refreshOptions(v *catalog.Table) []TableOption {
-	if !v.Maintained() {
+	if v.View == nil || v.View.Refresh == nil {
 		return nil
 	}
 	o := v.View.Refresh
 	options := []TableOption{{catalog.RefreshOption, o.Mode(), true}}
 	if o.Every != 0 {
 		options = append(options, TableOption{catalog.RefreshEveryOption, formatLength(o.Every), true})
+	}
+	if v.IsRollup() {
+		options = append(options,
+			TableOption{catalog.FreezeAfterOption, formatLength(o.Freeze.After), true},
+			TableOption{catalog.FreezeColumnOption, v.Columns[o.Freeze.Column].Name, true})
 	}
 	return append(options, TableOption{catalog.RefreshZoneOption, cmp.Or(o.Zone, "UTC"), true})
 }

@@ -184,12 +184,13 @@ func (b *Binder) setOptions(cmd *pgquery.AlterTableCmd) (actions []AlterAction, 
 }
 
 func (b *Binder) setOption(def *pgquery.DefElem, ttl ttlOptions) (action AlterAction, err error) {
+	if isRefreshOption(def) {
+		return AlterAction{Kind: SetRefresh, refresh: refreshChange{def: def}}, nil
+	}
 	switch def.Defname {
 	case "auto_split":
 		action.Kind = SetAutoSplit
 		action.On, err = b.BoolOption(def)
-	case catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption:
-		action.Kind, action.refresh = SetRefresh, refreshChange{def: def}
 	case catalog.MirrorOption:
 		action.Kind = SetMirror
 		action.NewName, err = b.mirrorOption(def)
@@ -216,11 +217,12 @@ func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterA
 	if def.Arg != nil {
 		return AlterAction{}, b.ErrorAt(sqlstate.SyntaxError, def.Location, "RESET takes no value for option %s", def.Defname)
 	}
+	if isRefreshOption(def) {
+		return AlterAction{Kind: SetRefresh, refresh: refreshChange{def: def, reset: true}}, nil
+	}
 	switch def.Defname {
 	case "auto_split":
 		return AlterAction{Kind: SetAutoSplit, On: true}, nil
-	case catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption:
-		return AlterAction{Kind: SetRefresh, refresh: refreshChange{def: def, reset: true}}, nil
 	case catalog.MirrorOption:
 		return AlterAction{Kind: SetMirror}, nil
 	case catalog.SortKeyOption:
@@ -235,7 +237,7 @@ func (b *Binder) resetOption(def *pgquery.DefElem, list []*pgquery.Node) (AlterA
 		return AlterAction{Kind: SetTTL}, nil
 	}
 	return AlterAction{}, b.Unsupported(def.Location, "ALTER TABLE ... RESET of the option %s", def.Defname).
-		WithHint("RESET takes auto_split, history_retention, mirror, refresh, refresh_every, sort_key and ttl.")
+		WithHint("RESET takes auto_split, freeze_after, history_retention, mirror, refresh, refresh_every, sort_key and ttl.")
 }
 
 // addColumn binds ADD COLUMN as CREATE TABLE binds a column.

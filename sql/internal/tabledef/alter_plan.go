@@ -83,16 +83,20 @@ type alterer struct {
 	namesTTLZone bool
 }
 
-// Plan applies actions to a copy of a table's description.
-func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(*catalog.Column) (planner.Expr, error)) (*AlterPlan, error) {
+func newAlterer(b *Binder, old *catalog.Table, defaultOf func(*catalog.Column) (planner.Expr, error)) *alterer {
 	t := *old
 	t.Columns, t.Checks, t.Indexes = slices.Clone(t.Columns), slices.Clone(t.Checks), slices.Clone(t.Indexes)
 	t.ForeignKeys = slices.Clone(t.ForeignKeys)
 	t.AssignColumnIDs()
-	a := &alterer{
+	return &alterer{
 		creation: &creation{Binder: b, table: &t}, old: old, defaultOf: defaultOf,
 		plan: &AlterPlan{Table: &t, Restarts: map[catalog.SequenceID]int64{}, values: map[int]planner.Expr{}, domains: map[int]*catalog.Object{}},
 	}
+}
+
+// Plan applies actions to a copy of a table's description.
+func (b *Binder) Plan(old *catalog.Table, actions []AlterAction, defaultOf func(*catalog.Column) (planner.Expr, error)) (*AlterPlan, error) {
+	a := newAlterer(b, old, defaultOf)
 	for _, action := range actions {
 		if err := a.apply(action); err != nil {
 			return nil, err

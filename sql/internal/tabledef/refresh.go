@@ -12,6 +12,8 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/base/compat"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
 )
@@ -20,7 +22,9 @@ import (
 const minRefreshEvery = 10 * time.Millisecond
 
 // refreshOptions say how and when a materialized view is refreshed.
-var refreshOptions = []string{catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption}
+var refreshOptions = []string{
+	catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption, catalog.FreezeAfterOption, catalog.FreezeColumnOption, catalog.FrozenBeforeOption,
+}
 
 func isRefreshOption(def *pgquery.DefElem) bool {
 	return def.Defnamespace == "" && slices.Contains(refreshOptions, def.Defname)
@@ -33,7 +37,7 @@ type refreshChange struct {
 }
 
 // CutRefreshOptions binds the refresh options in the WITH of a materialized view, and returns the other options too.
-func CutRefreshOptions(b *Binder, list []*pgquery.Node) (options *catalog.RefreshOptions, others []*pgquery.Node, err error) {
+func CutRefreshOptions(b *Binder, view *catalog.Table, list []*pgquery.Node) (options *catalog.RefreshOptions, others []*pgquery.Node, err error) {
 	var changes []refreshChange
 	for _, n := range list {
 		switch def := n.GetDefElem(); {
@@ -45,13 +49,25 @@ func CutRefreshOptions(b *Binder, list []*pgquery.Node) (options *catalog.Refres
 			changes = append(changes, refreshChange{def: def})
 		}
 	}
-	options, err = changedRefresh(b, nil, changes)
+	options, err = changedRefresh(b, view, changes)
 	return options, others, err
 }
 
-// changedRefresh applies changes to a copy of a view's options. Both are nil for a view that is not maintained.
-func changedRefresh(b *Binder, old *catalog.RefreshOptions, changes []refreshChange) (*catalog.RefreshOptions, error) {
-	o := *cmp.Or(old, &catalog.RefreshOptions{Zone: b.session.Zone})
+// lastChange returns the last change of an option, or the zero value.
+func lastChange(changes []refreshChange, option string) (last refreshChange) {
+	for _, c := range changes {
+		if c.def.Defname == option {
+			last = c
+		}
+	}
+	return last
+}
+
+func (c refreshChange) sets() bool { return c.def != nil && !c.reset }
+
+// changedRefresh applies changes to a copy of a view's options. It returns nil if none is left.
+func changedRefresh(b *Binder, view *catalog.Table, changes []refreshChange) (_ *catalog.RefreshOptions, err error) {
+	o := *cmp.Or(view.View.Refresh, &catalog.RefreshOptions{Zone: b.session.Zone})
 	for _, c := range changes {
 		if err := c.apply(b, &o); err != nil {
 			return nil, err
@@ -60,22 +76,36 @@ func changedRefresh(b *Binder, old *catalog.RefreshOptions, changes []refreshCha
 	if o.Zone == "UTC" {
 		o.Zone = ""
 	}
-	maintained := o.Incremental || o.Every != 0
-	for _, c := range changes {
-		switch {
-		case c.def.Defname != catalog.RefreshZoneOption:
-		case maintained && c.reset:
-			return nil, b.ErrorAt(sqlstate.InvalidParameter, c.def.Location, "option %s cannot be reset without refresh and refresh_every", c.def.Defname).
-				WithHint("SET gives it another value.")
-		case !maintained && !c.reset:
-			return nil, b.ErrorAt(sqlstate.InvalidParameter, c.def.Location, "option %s needs refresh = 'incremental' or refresh_every", c.def.Defname).
-				WithHint("Without them, REFRESH uses the time zone of its session.")
-		}
+	if o.Freeze, err = changedFreeze(b, view, o, changes); err != nil {
+		return nil, err
 	}
-	if !maintained {
-		return nil, nil
+	if !o.InPlace() {
+		return keptZone(b, view, &o, changes)
+	}
+	if zone := lastChange(changes, catalog.RefreshZoneOption); zone.reset {
+		return nil, b.ErrorAt(sqlstate.InvalidParameter, zone.def.Location, "option %s cannot be reset without refresh, refresh_every and freeze_after", zone.def.Defname).
+			WithHint("SET gives it another value.")
 	}
 	return &o, nil
+}
+
+// keptZone returns the options of a view that is not maintained: o if the view has a time zone, and nil otherwise.
+func keptZone(b *Binder, view *catalog.Table, o *catalog.RefreshOptions, changes []refreshChange) (*catalog.RefreshOptions, error) {
+	zone, hadZone := lastChange(changes, catalog.RefreshZoneOption), view.View.Refresh != nil
+	switch {
+	case zone.sets() && !hadZone && !lastChange(changes, catalog.RefreshOption).sets():
+		return nil, b.ErrorAt(sqlstate.InvalidParameter, zone.def.Location, "option %s needs refresh or refresh_every", zone.def.Defname).
+			WithHint("Without them, REFRESH uses the time zone of its session.")
+	case zone.sets():
+		return o, nil
+	case zone.reset || !hadZone:
+		return nil, nil
+	case !b.lookup.Env.Upgrade.Open(compat.DashboardViews):
+		querybind.Notice(b.lookup.Resolver, fmt.Sprintf("%s loses its refresh_time_zone %s, because the cluster's upgrade is not finalized; set it again when you resume",
+			view.QualifiedName(), cmp.Or(o.Zone, "UTC")))
+		return nil, nil
+	}
+	return o, nil
 }
 
 func (c refreshChange) apply(b *Binder, o *catalog.RefreshOptions) error {
@@ -85,6 +115,8 @@ func (c refreshChange) apply(b *Binder, o *catalog.RefreshOptions) error {
 			o.Incremental = false
 		case catalog.RefreshEveryOption:
 			o.Every = 0
+		case catalog.FreezeAfterOption:
+			o.Freeze.After = 0
 		}
 		return nil
 	}
@@ -100,6 +132,10 @@ func (c refreshChange) apply(b *Binder, o *catalog.RefreshOptions) error {
 	case catalog.RefreshEveryOption:
 		if o.Every, err = ParseRetention(text); err == nil && o.Every < minRefreshEvery {
 			err = fmt.Errorf("it must be at least %v; RESET (refresh_every) stops the schedule", minRefreshEvery)
+		}
+	case catalog.FreezeAfterOption:
+		if o.Freeze.After, err = ParseRetention(text); err == nil && o.Freeze.After < time.Second {
+			err = errors.New("it must be at least 1 second")
 		}
 	case catalog.RefreshZoneOption:
 		if o.Zone, err = exec.CheckZone(text); err != nil {
@@ -126,15 +162,15 @@ func alterRefresh(a *alterer, actions []AlterAction) error {
 	case a.old.Kind() != catalog.KindMaterializedView:
 		return notMaterialized(a.Reporter, changes[0].def, a.old.Kind())
 	}
-	options, err := changedRefresh(a.Binder, a.old.View.Refresh, changes)
-	if err != nil || options == nil && !a.old.Maintained() {
+	options, err := changedRefresh(a.Binder, a.old, changes)
+	if err != nil || options == nil && a.old.View.Refresh == nil {
 		return err
 	}
 	a.table.View = new(*a.old.View)
 	a.table.View.Refresh = options
 	a.needs(ByDefinition) // The options that stay belong to this version of the view.
-	if options == nil {
-		a.needs(ByValidation) // Its lock fences off a running refresh, whose state table is about to be dropped.
+	if !options.InPlace() || options.Freeze != a.old.Freeze() {
+		a.needs(ByValidation) // Its lock fences off a running refresh, which would lose its state table or write frozen rows.
 	}
 	a.plan.Actions = append(a.plan.Actions, AlterAction{Kind: SetRefresh, Refresh: options})
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/client"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -33,10 +34,12 @@ func safeRefresh(r *restore, v *catalog.Table) *catalog.RefreshOptions {
 		return o
 	}
 	r.note("refresh_every = '%v' of %s is left out, because %s", o.Every, described(v), why)
-	if !o.Incremental {
+	paused := *o
+	if paused.Every = 0; !paused.InPlace() && !r.target.Compatibility.Open(compat.DashboardViews) {
+		r.note("refresh_time_zone of %s is left out with it, because the cluster's upgrade is not finalized", described(v))
 		return nil
 	}
-	return &catalog.RefreshOptions{Incremental: true, Zone: o.Zone}
+	return &paused
 }
 
 // recheckOwners fails if a staged SECURITY DEFINER function or schedule has become unsafe since the restore began.

@@ -100,6 +100,7 @@ func (r *restore) request(placed *catalog.Table) staging.Request {
 		t.View = new(r.stagedQuery(*t.View))
 		t.View.Barrier, t.View.Invoker = false, false // See secure.
 		t.View.Refresh = safeRefresh(r, placed)
+		detachRollup(r, placed, t.View)
 		t.View.Unpopulated = t.View.Unpopulated || r.needsRefresh(placed)
 	}
 	request := r.references(t.ID)

@@ -31,7 +31,7 @@ import (
 //     Unresolved bodies, default privileges revoked from PUBLIC, a dropped schema public and settings of the anonymous user need it too.
 //     So do the role pg_signal_backend, the refresh options of materialized views, encryption, and the base backups of an archive.
 //   - Format 5 adds the type numeric, whose values are text in the files, and stored SQL whose numbers have their own scales.
-//     It also adds sort keys, the index methods gin, gist and brin, and what gatedSQL matches.
+//     It also adds sort keys, rollups, the time zones of paused views, the index methods gin, gist and brin, and what gatedSQL matches.
 const format = backupstore.NewestFormat
 
 // manifest describes one complete backup.
@@ -93,7 +93,9 @@ func seal(format int, body []byte) []byte {
 }
 
 func needsFormat5(c *metastore.MetaSnapshot) bool {
-	hasNewOption := func(t *catalog.Table) bool { return t.HasSortKey() || t.AllReplicas }
+	hasNewOption := func(t *catalog.Table) bool {
+		return t.HasSortKey() || t.AllReplicas || t.IsRollup() || t.KeepsOnlyZone()
+	}
 	return hasNumerics(c) || hasGatedSQL(c) || hasIndexMethods(c) || slices.ContainsFunc(c.Tables, hasNewOption)
 }
 

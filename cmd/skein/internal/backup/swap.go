@@ -327,6 +327,7 @@ func (w *swap) finish(ctx context.Context) error {
 // drops removes what is replaced.
 func (w *swap) drops() (s script) {
 	r := w.r
+	dropRollups(&s, r.old)
 	var oldTables, oldTypes []string
 	var afterTables script
 	inTables := append(called(r.old...), domainMembers(r.oldObjects)...)

@@ -12,10 +12,21 @@ import (
 // WidenView gives a version of a materialized view new column declarations, which must hold its stored rows. env.Tx may be
 // nil for a view without writers. The error is cluster.Locked if the caller must look the view up again.
 func WidenView(ctx context.Context, e *Executor, env txn.Env, view *catalog.Table, columns []catalog.Column) error {
+	return alterView(ctx, e, env, view, columns)
+}
+
+// SetFreeze replaces the Freeze of a version of a rollup, in the transaction of its refresh. The errors are those of WidenView.
+func SetFreeze(ctx context.Context, e *Executor, env txn.Env, view *catalog.Table, f catalog.Freeze) error {
+	options := *view.View.Refresh
+	options.Freeze = f
+	return alterView(ctx, e, env, view, view.Columns, metastore.AlterAction{Kind: metastore.AlterRefresh, Refresh: &options})
+}
+
+func alterView(ctx context.Context, e *Executor, env txn.Env, view *catalog.Table, columns []catalog.Column, actions ...metastore.AlterAction) error {
 	if view.Lock != nil {
 		return cluster.Locked(view)
 	}
-	request := metastore.AlterTable{ID: view.ID, Definition: &metastore.Definition{Version: view.Version, Columns: columns, Indexes: view.Indexes}}
+	request := metastore.AlterTable{ID: view.ID, Actions: actions, Definition: &metastore.Definition{Version: view.Version, Columns: columns, Indexes: view.Indexes}}
 	if env.Tx == nil {
 		return e.AlterTable(ctx, request)
 	}

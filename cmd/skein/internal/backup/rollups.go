@@ -1,0 +1,32 @@
+package backup
+
+import (
+	"slices"
+	"strings"
+
+	"skein/catalog"
+	"skein/internal/metastore"
+)
+
+// detachRollup marks the staged definition of a rollup that will read the present rows of a table. Its boundary is that
+// of the backup, and the table may since have lost rows of later periods.
+func detachRollup(r *restore, v *catalog.Table, staged *catalog.View) {
+	readsPresentRows := func(t *catalog.Table) bool { return r.placed[t.ID] == nil && metastore.Reads(r.source, v, t.ID) }
+	if v.HasFrozenPeriods() && slices.ContainsFunc(r.source.Tables, readsPresentRows) {
+		staged.Refresh = new(*staged.Refresh)
+		staged.Refresh.Freeze.Detached, staged.Refresh.Freeze.Copy = true, r.Into != ""
+	}
+}
+
+// dropRollups drops the rollups among the replaced relations by name, because no CASCADE drops them.
+func dropRollups(s *script, replaced []*catalog.Table) {
+	var names []string
+	for _, t := range replaced {
+		if t.IsRollup() {
+			names = append(names, qualified(t.Schema, t.Name))
+		}
+	}
+	if names != nil {
+		s.add("DROP MATERIALIZED VIEW IF EXISTS %s CASCADE", strings.Join(names, ", "))
+	}
+}

@@ -1,0 +1,91 @@
+package matview
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/columnar"
+	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/rollup"
+	"skein/gateway/internal/txn"
+	"skein/planner"
+)
+
+// Late counts the rows that were inserted into the frozen periods of a rollup, or updated there.
+type Late struct {
+	Rows int64 `json:"rows,omitempty"`
+	// Partial says that some changes could not be read, so Rows is a lower bound.
+	Partial bool `json:"partial,omitempty"`
+	// The next refresh counts the rows that Tables have received after the timestamp Since, for periods below Before.
+	// Before lags if a refresh has read its transaction's own rows, which commit after Since.
+	Since  uint64            `json:"since"`
+	Before time.Time         `json:"before,omitzero"`
+	Tables []catalog.TableID `json:"tables"`
+}
+
+// saveLate keeps the count of a rollup whose state table is about to be replaced.
+func (p *pipeline) saveLate(ctx context.Context) error {
+	if !p.view.IsRollup() {
+		return nil
+	}
+	found, err := p.Checkpoints(ctx, txn.Env{State: p.env.State}, 0, []*catalog.Table{p.view})
+	p.formerLate = found[p.id].Late
+	return err
+}
+
+// countLate is a step for rollups.
+func (p *pipeline) countLate(ctx context.Context) error {
+	if p.periods == nil {
+		return nil
+	}
+	last, f := p.last.Late, p.view.Freeze()
+	if last.Since == 0 {
+		last = p.formerLate
+	}
+	if last.Since == 0 {
+		last = Late{Rows: f.LateRows, Before: f.Before}
+	}
+	if movedByUser := f.Cutoff.IsZero(); movedByUser {
+		last.Before = f.Before
+	}
+	next := Late{Rows: last.Rows, Partial: last.Partial, Since: p.env.Tx.Snapshot.At(), Before: f.Before}
+	owner := p.cfg.Transactions.Catalog(p.env.Tx).AccessOf(p.view.ACL.OwnerName())
+	for _, t := range p.periods.Tables() {
+		switch next.Tables = append(next.Tables, t.ID); {
+		case last.Before.IsZero() || last.Since >= next.Since:
+		case !slices.Contains(last.Tables, t.ID) || t.Restricts(owner.Actor): // The count must not reveal hidden rows.
+			next.Partial = true
+		default:
+			rows, err := p.countRows(ctx, lateRows(t.At(next.Since).ChangesSince(last.Since), p.periods.Frozen(t.ID, last.Before)))
+			if err != nil && whyChangesFailed(err) == "" {
+				return err
+			}
+			next.Rows, next.Partial = next.Rows+rows, next.Partial || err != nil
+		}
+	}
+	p.next.Late = next
+	return nil
+}
+
+func lateRows(changes *catalog.Table, frozen planner.Expr) planner.Node {
+	scan := rollup.Scan(changes, planner.ChangeColumn)
+	inserted := &planner.Call{Func: "=", DataType: catalog.Boolean, Null: true, Args: []planner.Expr{
+		planner.ColumnOf(scan.Schema(), len(changes.Columns)), &planner.Literal{Value: "insert", DataType: catalog.Text},
+	}}
+	return &planner.Filter{Input: &planner.Filter{Input: scan, Predicate: inserted}, Predicate: frozen}
+}
+
+func (p *pipeline) countRows(ctx context.Context, rows planner.Node) (n int64, err error) {
+	count := &planner.Aggregate{Input: rows, Calls: []planner.AggCall{{Func: planner.Count, Arg: -1, DataType: catalog.BigInt, Name: "count"}}}
+	err = p.query(ctx, p.env, count, coordinator.Sink{Batch: func(b *columnar.Batch) error {
+		b, err := batchutil.Compact(b)
+		if err == nil && b.Len > 0 {
+			n = columnar.Values[int64](b.Cols[0])[0]
+		}
+		return err
+	}})
+	return n, err
+}

@@ -1,0 +1,83 @@
+package rollup
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"skein/catalog"
+	"skein/sqlstate"
+)
+
+// lifetime returns the length of a TTL whose months have so many days. It is capped far above any freeze_after.
+func lifetime(ttl *catalog.TTL, daysPerMonth int) time.Duration {
+	const day, maxDays = 24 * time.Hour, 36_500
+	return time.Duration(min(int(ttl.Months)*daysPerMonth+int(ttl.Days), maxDays))*day + min(time.Duration(ttl.Nanos), maxDays*day)
+}
+
+// Expiring returns the tables of the query that have a TTL.
+func (p *Periods) Expiring() []*catalog.Table {
+	return slices.DeleteFunc(append(p.Tables(), p.lookups...), func(t *catalog.Table) bool { return t.TTL == nil })
+}
+
+// CheckExpiry fails if any row that expires from a table could change an open period.
+func (p *Periods) CheckExpiry(t *catalog.Table) error {
+	if slices.ContainsFunc(p.lookups, func(l *catalog.Table) bool { return l.ID == t.ID }) {
+		return Refuse(p.view, fmt.Sprintf("each of them may read any row of table %s, whose ttl would change them", t.QualifiedName()),
+			"Join that table by the period too, or in the query that reads the view.")
+	}
+	return nil
+}
+
+// CheckTTL is CheckExpiry, and also fails if the view would keep all rows of a table beyond its TTL.
+func (p *Periods) CheckTTL(t *catalog.Table) error {
+	if err := p.CheckExpiry(t); err != nil || p.view.Freeze().After <= lifetime(t.TTL, 31) {
+		return err
+	}
+	return sqlstate.New(sqlstate.InvalidParameter, "the freeze_after of %s is longer than the ttl of table %s", p.view.QualifiedName(), t.QualifiedName()).
+		WithHint("A period needs its rows until it is frozen. Shorten freeze_after, or lengthen the ttl.")
+}
+
+// CheckUnchanged fails if the query no longer has the periods that were frozen, as when months have replaced days.
+func (p *Periods) CheckUnchanged() error {
+	f := p.view.Freeze()
+	if f.Cutoff.IsZero() {
+		return nil
+	}
+	if at, err := p.At(f.Cutoff); err != nil || at.Equal(f.Before) {
+		return err
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "the query of %s now has other periods than its frozen rows", p.view.QualifiedName()).
+		WithHint("Undo the change of the view, function or column beneath it, or SET (frozen_before = ...) to the first period to compute in the new way.")
+}
+
+// CheckComplete fails if rows of the open periods may have expired by now, had the view not delayed that.
+func (p *Periods) CheckComplete(now time.Time, hint string) error {
+	for _, o := range p.origins {
+		if o.table.TTL == nil {
+			continue
+		}
+		last, err := periodAt(o.period, now.Add(-lifetime(o.table.TTL, 28)), p.view.View.Refresh.Zone)
+		if err != nil {
+			return err
+		}
+		if !last.Before(p.view.Freeze().Before) {
+			return sqlstate.New(sqlstate.ObjectNotInState, "%s would compute periods again whose rows may have expired from table %s", p.view.QualifiedName(), o.table.QualifiedName()).
+				WithDetail("The last such period is %s.", last.Format(time.RFC3339)).WithHint("%s", hint)
+		}
+	}
+	return nil
+}
+
+// CheckMove checks a boundary that a user has set in place of another.
+func (p *Periods) CheckMove(former, now time.Time) error {
+	before := p.view.Freeze().Before
+	if before.Before(former) {
+		return p.CheckComplete(now, "Choose a later frozen_before. Or RESET the table's ttl, and load the rows of those periods first.")
+	}
+	if present, err := p.At(now); err != nil || !before.After(present) {
+		return err
+	}
+	return sqlstate.New(sqlstate.InvalidParameter, "option frozen_before of %s would freeze a period that has not ended", p.view.QualifiedName()).
+		WithHint("Choose the present period, or an earlier one.")
+}

@@ -1,0 +1,108 @@
+package tabledef
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
+	"skein/catalog"
+	"skein/planner"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
+)
+
+// The years of frozen_before. A timestamp of any precision holds them.
+const firstFrozenYear, lastFrozenYear = 1700, 2200
+
+// changedFreeze completes the Freeze of a view's new options, which has its After.
+func changedFreeze(b *Binder, view *catalog.Table, o catalog.RefreshOptions, changes []refreshChange) (f catalog.Freeze, err error) {
+	column, before := lastChange(changes, catalog.FreezeColumnOption), lastChange(changes, catalog.FrozenBeforeOption)
+	if o.Freeze.After == 0 {
+		return f, checkNoFreeze(b, view, column, before)
+	}
+	if f = o.Freeze; column.sets() {
+		f.Column, err = namedPeriodColumn(b, view, column.def)
+	} else if column.reset || !view.IsRollup() {
+		f.Column, err = onlyPeriodColumn(view)
+	}
+	switch {
+	case err != nil:
+	case view.HasFrozenPeriods() && (f.Column != o.Freeze.Column || o.Zone != view.View.Refresh.Zone):
+		err = sqlstate.New(sqlstate.ObjectNotInState, "%s has frozen periods, so its freeze_column and refresh_time_zone cannot change", view.QualifiedName()).
+			WithHint("The new periods would overlap the frozen ones. Create a second view.")
+	case before.reset:
+		err = b.ErrorAt(sqlstate.InvalidParameter, before.def.Location, "option frozen_before cannot be reset without freeze_after").
+			WithHint("SET gives it another value.")
+	case before.sets():
+		f = catalog.Freeze{After: f.After, Column: f.Column, LateRows: f.LateRows}
+		f.Before, err = frozenBefore(b, view, view.Columns[f.Column].Type, o.Zone, before.def)
+	}
+	return f, err
+}
+
+// checkNoFreeze checks the other options of a statement that leaves a view without freeze_after.
+func checkNoFreeze(b *Binder, view *catalog.Table, column, before refreshChange) error {
+	for _, c := range []refreshChange{column, before} {
+		if c.sets() {
+			return b.ErrorAt(sqlstate.InvalidParameter, c.def.Location, "option %s needs the option freeze_after", c.def.Defname).
+				WithHint("Add one, such as freeze_after = '2 days'.")
+		}
+	}
+	if view.HasFrozenPeriods() && !before.reset {
+		return sqlstate.New(sqlstate.ObjectNotInState, "%s has frozen periods, which a refresh without freeze_after would lose", view.QualifiedName()).
+			WithHint("To give them up, use RESET (freeze_after, frozen_before).")
+	}
+	return nil
+}
+
+func namedPeriodColumn(b *Binder, view *catalog.Table, def *pgquery.DefElem) (int, error) {
+	name, err := b.optionText(def)
+	if err != nil {
+		return 0, err
+	}
+	at := view.Column(name)
+	if at < 0 {
+		return 0, b.ErrorAt(sqlstate.UndefinedColumn, def.Location, "freeze_column %q is no column of %s", name, view.QualifiedName())
+	}
+	if dt := view.Columns[at].Type; !catalog.CanExpireBy(dt) {
+		return 0, b.ErrorAt(sqlstate.DatatypeMismatch, def.Location, "freeze_column %q has the type %s, but must be a timestamp or a date", name, catalog.TypeName(dt))
+	}
+	return at, nil
+}
+
+func onlyPeriodColumn(view *catalog.Table) (at int, _ error) {
+	found := 0
+	for i, c := range view.Columns {
+		if catalog.CanExpireBy(c.Type) {
+			at, found = i, found+1
+		}
+	}
+	if found != 1 {
+		return 0, sqlstate.New(sqlstate.InvalidParameter, "option freeze_after needs one timestamp or date column, and %s has %d", view.QualifiedName(), found).
+			WithHint("Select the period, as in date_trunc('day', at) AS day, and name it with freeze_column = 'day'.")
+	}
+	return at, nil
+}
+
+// frozenBefore reads a boundary as a value of the type dt, in a time zone.
+func frozenBefore(b *Binder, view *catalog.Table, dt arrow.DataType, zone string, def *pgquery.DefElem) (time.Time, error) {
+	if view.ID == 0 || view.View.Unpopulated {
+		return time.Time{}, b.ErrorAt(sqlstate.InvalidParameter, def.Location, "option frozen_before needs a view that is populated already").
+			WithHint("Leave it out. The first refresh sets it.")
+	}
+	text, err := b.optionText(def)
+	if err != nil {
+		return time.Time{}, err
+	}
+	typed := typecheck.CastIn(zone, &planner.Literal{Value: text, DataType: catalog.Text}, dt)
+	value, err := ir.Evaluate(typecheck.CastIfNeeded(typed, catalog.TimestampTZ))
+	if err == nil {
+		if at := time.UnixMicro(value.Value.(int64)).UTC(); firstFrozenYear <= at.Year() && at.Year() <= lastFrozenYear {
+			return at, nil
+		}
+	}
+	return time.Time{}, b.badOption(def, text, fmt.Errorf("it takes a date or a timestamp of the years %d to %d", firstFrozenYear, lastFrozenYear))
+}
