@@ -150,6 +150,26 @@ def test_materialized_views(own):
     assert own.relations()["m"] == "MATERIALIZED VIEW"
 
 
+def test_rollup_keeps_its_frozen_periods(own):
+    sql = f"select day, count(*) as n from {own.schema}.t group by 1"
+    own.rows("CREATE TABLE t AS SELECT date '2020-01-01' AS day")
+    own.model("m", sql, "materialized_view", freeze_after="2 days")
+    own.dbt("run")
+    own.rows("DELETE FROM t")
+    assert "frozen periods" in own.errors("run", "--full-refresh")["m"]
+    for kind in "table", "incremental":
+        own.model("m", sql, kind)
+        assert "frozen periods" in own.errors("run")["m"]
+    for config in (
+        {"freeze_after": "1 year"},
+        {"freeze_after": "1 year", "on_configuration_change": "fail"},
+        {"refresh": "incremental"},
+    ):
+        own.model("m", sql, "materialized_view", **config)
+        own.dbt("run")
+        assert own.rows("SELECT n FROM m") == [(1,)]
+
+
 def test_refresh_options_follow_the_configuration(own):
     def configure(**config):
         sql = f"select sum(n) as n from {own.schema}.t"

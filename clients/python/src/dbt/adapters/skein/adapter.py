@@ -43,6 +43,8 @@ class SkeinConfig(AdapterConfig):
     indexes: list[dict[str, Any]] | None = None
     refresh: str | None = None
     refresh_every: str | None = None
+    freeze_after: str | None = None
+    freeze_column: str | None = None
 
 
 class SkeinAdapter(SQLAdapter):
@@ -199,6 +201,8 @@ class SkeinAdapter(SQLAdapter):
             return []
         before = self._all_views()
         for relation in relations:
+            if relation.is_materialized_view:
+                self.execute_macro("skein_spare_rollup", kwargs={"relation": relation})
             self.drop_relation(relation)  # type: ignore[no-untyped-call]
         gone = sorted(before - self._all_views())
         return [self.Relation.create(relations[0].database, *view) for view in gone]

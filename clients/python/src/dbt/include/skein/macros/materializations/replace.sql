@@ -10,7 +10,7 @@
   {% set relation = this.incorporate(type=type) %}
 
   {{ run_hooks(pre_hooks, inside_transaction=false) }}
-  {% if refresh and (config.get('refresh') or config.get('refresh_every')) %}
+  {% if refresh and (config.get('refresh') or config.get('refresh_every') or config.get('freeze_after')) %}
     {# With one snapshot for the node, any refresh since its first hook would be a conflict. #}
     {% call statement('isolation') %}set transaction isolation level read committed{% endcall %}
   {% endif %}
