@@ -50,7 +50,18 @@ func (p *plan) clockDelta(n planner.Node) planner.Node {
 		return nil
 	}
 	delta := difference(p.crossingRows(n, after, crossing), p.crossingRows(n, before, crossing))
+	if onlyFilters(n) { // A row that crosses a bound seldom passes at both moments.
+		return delta
+	}
 	return net(delta)
+}
+
+func onlyFilters(n planner.Node) bool {
+	switch n.(type) {
+	case *planner.Scan, *planner.Filter:
+		return true
+	}
+	return false
 }
 
 // crossingRows applies n, with the time of a moment, to at least those of its old input rows that satisfy crossing.

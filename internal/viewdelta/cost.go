@@ -9,19 +9,21 @@ import (
 
 // The costs of one row, in about a nanosecond of one core. `make bench-views` checks the choices that follow from them.
 const (
-	scanCost   = 2   // to read one of its columns
-	changeCost = 12  // to read one column of a change
-	probeCost  = 4   // to test it against the keys of a delta
-	joinCost   = 10  // to join it
-	groupCost  = 4   // to add it to a group, or to compare it with the first k
-	weighCost  = 25  // to add it to a group with its weight
-	sortCost   = 150 // to compute a window
-	netCost    = 150 // to net it
-	writeCost  = 200 // to store it in a full refresh
-	changedRow = 700 // to find and delete it, or to store it, in an incremental refresh
+	scanCost   = 2    // to read one of its columns
+	changeCost = 8    // to read one column from the change feed, which has no cache
+	probeCost  = 2    // to test it against the keys of a delta
+	joinCost   = 5    // to join it
+	groupCost  = 4    // to add it to a group, or to compare it with the first k
+	weighCost  = 40   // to add it to a group with its weight
+	sortCost   = 300  // to compute a window
+	netCost    = 400  // to net it
+	writeCost  = 700  // to replace it in a full refresh
+	updateCost = 1500 // to find and delete it, or to store it, in an incremental refresh
 
-	// negligibleCost is what any refresh takes for its planning and its commit.
-	negligibleCost = 10e6
+	// negligibleCost is about what any refresh takes for its planning and its commit.
+	negligibleCost = 15e6
+	// deleteSpan is about the number of rows that the change feed decodes for a deleted one.
+	deleteSpan = 100
 	// blockRows is about the number of rows that a scan reads to find one.
 	blockRows = 4096
 )
@@ -36,33 +38,37 @@ type Sizes struct {
 }
 
 // FullIsCheaper estimates whether Incremental would take longer than computing the view and its state anew.
-// It counts the groups that must be read again only if the answer depends on them.
+// It first assumes the worst about the groups that the changes touch, and counts them only if that is too costly.
 func (v *View) FullIsCheaper(in Inputs, sizes Sizes) (bool, error) {
-	e := &estimator{plan: newPlan(v, in), sizes: sizes, flows: map[planner.Node]flow{}}
+	e := &estimator{plan: newPlan(v, in), sizes: sizes, stored: map[*stage]float64{}, crossed: map[planner.Node]float64{}}
 	e.plan.updateStages()
-	e.store(e.flow(v.root), float64(sizes.View))
-	budget, unknown := max(e.full, negligibleCost), 0.0
-	for _, r := range e.rescans {
-		unknown += r.cost * r.most
-	}
-	for _, r := range e.rescans {
-		if e.incremental > budget || e.incremental+unknown <= budget {
-			break
-		}
-		e.incremental += r.cost * e.rescannedShare(r)
-		unknown -= r.cost * r.most
+	e.estimate()
+	budget := max(e.full, negligibleCost)
+	if e.incremental > budget {
+		e.spare = budget / 3
+		e.estimate()
 	}
 	return e.incremental > budget, e.err
 }
 
 // estimator adds up the costs of both kinds of refresh.
 type estimator struct {
-	plan              *plan
-	sizes             Sizes
+	plan    *plan
+	sizes   Sizes
+	stored  map[*stage]float64       // the counted rows of stages
+	crossed map[planner.Node]float64 // the counted rows that cross the bounds of periods
+	spare   float64                  // what may still be spent on counting parts of the incremental plan
+	err     error                    // of the first count that has failed
+
 	flows             map[planner.Node]flow
-	full, incremental float64 // the latter without rescans
-	rescans           []rescan
-	err               error // of the first count that has failed
+	full, incremental float64
+}
+
+func (e *estimator) estimate() {
+	e.flows, e.full, e.incremental = map[planner.Node]flow{}, 0, 0
+	f, rows := e.flow(e.plan.view.root), float64(e.sizes.View)
+	e.full += f.cost + rows*writeCost
+	e.incremental += rows * min(f.share(), 2) * updateCost
 }
 
 // flow describes the output of a node.
@@ -72,14 +78,6 @@ type flow struct {
 }
 
 func (f flow) share() float64 { return f.changed / max(f.rows, 1) }
-
-// rescan describes a stage that may read some of its groups again.
-type rescan struct {
-	stage  *stage
-	groups float64
-	cost   float64 // for all of them
-	most   float64 // the greatest share of them
-}
 
 func (e *estimator) count(n planner.Node) float64 {
 	var rows uint64
@@ -109,7 +107,7 @@ func (e *estimator) flow(n planner.Node) (f flow) {
 		}
 	}
 	if crossing := e.plan.crossing(n); crossing != nil {
-		f.changed += e.crossing(n, crossing, f)
+		f = e.aged(n, crossing, f)
 	}
 	e.flows[n] = f
 	return f
@@ -119,7 +117,7 @@ func (e *estimator) scan(n *planner.Scan) flow {
 	changes, columns := e.plan.in.Changes[n.Table.ID], float64(len(n.Projection))
 	f := flow{rows: float64(e.sizes.Rows[n.Table.ID]), changed: float64(changes.Total())}
 	f.cost = f.rows * columns * scanCost
-	e.incremental += f.changed * columns * changeCost
+	e.incremental += (f.changed + min(float64(changes.Deletes)*deleteSpan, f.rows)) * columns * changeCost
 	if changes.mixed() {
 		e.incremental += f.changed * netCost
 	}
@@ -143,75 +141,91 @@ func partnersCost(changed, other flow, joined float64) float64 {
 	return min(other.rows, joined*changed.share()*blockRows)*probeCost + other.cost*min(changed.share(), 1)
 }
 
-// crossing adds the cost of the clockDelta of n, and returns its size.
-func (e *estimator) crossing(n planner.Node, condition planner.Expr, f flow) float64 {
-	_, joins := n.(*planner.Join)
-	var rows float64
-	switch {
-	case joins || condition == everyRow:
-		rows = 2 * f.rows
-		e.incremental += 2 * f.cost
-	case f.rows*netCost > negligibleCost:
-		rows = e.count(union(e.plan.crossingRows(n, before, condition), e.plan.crossingRows(n, after, condition)))
+// aged adds the clockDelta of n to its flow.
+func (e *estimator) aged(n planner.Node, crossing planner.Expr, f flow) flow {
+	if _, joins := n.(*planner.Join); joins || crossing == everyRow {
+		e.incremental += 2 * (f.cost + f.rows*netCost)
+		return flow{f.rows, f.changed + 2*f.rows, f.cost}
 	}
-	e.incremental += rows * netCost
-	return rows
+	if _, known := e.crossed[n]; !known && f.rows*netCost > negligibleCost {
+		e.crossed[n] = e.count(union(e.plan.crossingRows(n, before, crossing), e.plan.crossingRows(n, after, crossing)))
+	}
+	f.changed += e.crossed[n]
+	if !onlyFilters(n) {
+		e.incremental += e.crossed[n] * netCost
+	} else if readsOneTable(n) && f.changed*weighCost > negligibleCost { // The period may have fewer rows than its changes.
+		rows := e.count(e.plan.rows(n, after, restriction{}))
+		f.rows, f.cost = rows, f.cost*rows/max(f.rows, 1)
+	}
+	return f
 }
 
 func (e *estimator) stage(s *stage) flow {
 	in, c := e.flow(s.input()), e.plan.changed[s]
-	rows, groups, perRow := e.shape(s)
-	whole := in.cost + in.rows*perRow
+	rows, whole := e.storedRows(s), computeCost(s, in)
 	e.full += whole + rows*writeCost
 	out := flow{rows: rows, cost: rows * float64(width(s.node)) * scanCost}
 	if c == nil {
 		return out
 	}
-	touched := min(in.changed/groups, 1)
-	again := rescan{stage: s, groups: groups, cost: whole + in.rows*joinCost, most: touched}
 	e.incremental += in.changed * weighCost
-	if _, window := s.node.(*planner.Window); window && s.top == nil && len(s.keys) > 0 {
-		again.cost += 2 * rows * changedRow
-		out.changed = in.changed
-	} else {
-		out.changed = 2 * rows * touched
-		e.incremental += out.changed * changedRow
+	groups, reread := rows, whole+in.rows*joinCost
+	if s.top != nil {
+		groups = max(rows/float64(s.top.k), 1)
+	} else if _, window := s.node.(*planner.Window); window {
+		groups = 1 // Any partition may have most rows.
 	}
-	switch {
-	case c.rescanned != nil:
-		e.rescans = append(e.rescans, again)
-		if s.choosesRows() {
-			e.incremental += in.changed * sortCost
+	touched, perShare := min(in.changed/groups, 1), 2*rows*updateCost
+	if s.grouping == nil && s.top == nil {
+		perShare += reread
+	}
+	if len(s.keys) == 0 {
+		touched = 1
+	} else if e.worthCounting(touched * perShare) {
+		touched = e.count(c.removed) / rows // New groups cost about the same in both modes.
+	}
+	e.incremental += touched * perShare
+	if c.rescanned != nil {
+		e.incremental += in.changed * sortCost
+		lost := touched
+		if e.worthCounting(lost * reread) {
+			lost = min(e.count(c.rescanned)/groups, 1)
 		}
-	case s.grouping == nil && s.top == nil:
-		e.incremental += whole
+		e.incremental += lost * reread
 	}
+	out.changed = 2 * rows * touched
 	return out
 }
 
-// shape returns the numbers of a stage's rows and groups, and its cost for each input row.
-func (e *estimator) shape(s *stage) (rows, groups, perRow float64) {
-	rows = max(e.count(e.plan.storedRows(s)), 1)
-	if n, ok := s.stored.(*planner.Aggregate); ok {
-		return rows, rows, groupCost * math.Sqrt(float64(len(n.Calls)))
+// worthCounting reports whether to replace an assumed cost by a count, which repeats the work of the plan so far.
+func (e *estimator) worthCounting(assumed float64) bool {
+	if e.incremental >= min(e.spare, assumed) || assumed < negligibleCost/10 {
+		return false
 	}
-	if s.top != nil {
-		return rows, max(rows/float64(s.top.k), 1), 2 * groupCost
-	}
-	return rows, 1, sortCost
+	e.spare -= e.incremental
+	return true
 }
 
-// rescannedShare counts the share of a stage's input that is read again.
-func (e *estimator) rescannedShare(r rescan) float64 {
-	c := e.plan.changed[r.stage]
-	if _, window := r.stage.node.(*planner.Window); window && r.stage.top == nil {
-		return e.count(c.removed) / e.flows[r.stage.node].rows
+// storedRows returns the number of a stage's rows, and at least 1.
+func (e *estimator) storedRows(s *stage) float64 {
+	if n, ok := s.node.(*planner.Aggregate); ok && len(n.GroupBy) == 0 {
+		return 1
 	}
-	return min(e.count(c.rescanned)/r.groups, 1)
+	if e.stored[s] == 0 {
+		e.stored[s] = max(e.count(e.plan.storedRows(s)), 1)
+	}
+	return e.stored[s]
 }
 
-// store adds the costs of the view's own rows.
-func (e *estimator) store(f flow, rows float64) {
-	e.full += f.cost + rows*writeCost
-	e.incremental += rows * min(f.share(), 2) * changedRow
+// computeCost is the cost of computing a whole stage, with its input.
+func computeCost(s *stage, in flow) float64 {
+	switch n, aggregates := s.stored.(*planner.Aggregate); {
+	case aggregates:
+		return in.cost + in.rows*groupCost*math.Sqrt(float64(len(n.Calls)))
+	case s.top == nil:
+		return in.cost + in.rows*sortCost
+	case len(s.keys) == 0 && readsOneTable(s.input()): // The scan reads the other columns late.
+		return min(in.cost, in.rows*scanCost)
+	}
+	return in.cost + in.rows*groupCost
 }

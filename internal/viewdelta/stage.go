@@ -28,8 +28,7 @@ type stageChange struct {
 	removed planner.Node // with their tablets and row ids; nil in a full refresh
 	added   planner.Node
 	grows   bool // The input only gains rows.
-	// rescanned has a row, which starts with the keys, for each group whose input is read again. It is nil if there can
-	// be none, or if a stage without keys is computed again.
+	// rescanned starts with the keys of the groups that have lost an extreme or their first rows. It is nil if there can be none.
 	rescanned planner.Node
 }
 
@@ -99,7 +98,7 @@ func (p *plan) updateStage(s *stage) *stageChange {
 	case s.top != nil:
 		c.added = p.once(p.updateTopK(s, c, delta))
 	default:
-		c.rescanned, c.added = groups, p.once(s.compute(p.rescan(s, groups)))
+		c.added = p.once(s.compute(p.rescan(s, groups)))
 	}
 	return c
 }
