@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 // scripted is a session that ends the test at an error, and logs its statements.
@@ -62,7 +63,11 @@ var rollupEvents = []string{
 func TestRandomRollups(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t, startNode(t))
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 3); seed++ {
+	count := uint64(6)
+	if testtier.Reduced(t) {
+		count = 1
+	}
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, count); seed++ {
 		rng, query := rand.New(rand.NewPCG(seed, 4)), rollupQueries[seed%uint64(len(rollupQueries))]
 		insert := func() {
 			s.do("INSERT INTO e SELECT now() - nullif(i * %d %% 1500, 7) * interval '1 hour', i %% 3, i FROM range(100) r(i)", 1+rng.IntN(1500))
@@ -120,11 +125,16 @@ func TestRollupBesideOtherSessions(t *testing.T) {
 		CREATE MATERIALIZED VIEW r WITH (refresh = 'incremental', refresh_every = '20 ms', freeze_after = '1 second') AS SELECT at, count(*) AS n FROM e GROUP BY 1;
 		CREATE MATERIALIZED VIEW above WITH (refresh = 'incremental', refresh_every = '20 ms') AS SELECT sum(n) AS n FROM r`)
 	reader.do("BEGIN ISOLATION LEVEL REPEATABLE READ")
-	const rounds = 60
+	rounds := 60
+	if testtier.Reduced(t) {
+		rounds = 10
+	}
 	for range rounds {
 		s.do("INSERT INTO e SELECT now() - i * interval '200 ms' FROM range(10) r(i)")
 		harness.NoError(t, together(
-			func() error { return s.exec("BEGIN ISOLATION LEVEL READ COMMITTED; REFRESH MATERIALIZED VIEW r; COMMIT") },
+			func() error {
+				return s.exec("BEGIN ISOLATION LEVEL READ COMMITTED; REFRESH MATERIALIZED VIEW r; COMMIT")
+			},
 			func() error { return other.exec("REFRESH MATERIALIZED VIEW r") }))
 		reader.value("SELECT count(*) FROM r")
 	}

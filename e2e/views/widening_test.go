@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 // widenings has types in ascending order, each with a value that the ones before cannot hold.
@@ -26,7 +27,11 @@ func TestViewsFollowWidenedColumns(t *testing.T) {
 		"SELECT sum(x) AS x, min(mean) AS mean FROM v1",
 	}
 	options := []string{"refresh = 'full'", "refresh = 'incremental'", "refresh_every = '20 ms'", "refresh = 'incremental', refresh_every = '20 ms'"}
-	for _, rules := range []string{"skein", "postgresql"} {
+	allRules := []string{"postgresql", "skein"}
+	if testtier.Reduced(t) {
+		allRules = allRules[:1]
+	}
+	for _, rules := range allRules {
 		for _, types := range widenings {
 			s.do("SET numeric_rules = '%s'; CREATE TABLE t (k int, x %s)", rules, types[0][0])
 			for i, query := range queries {

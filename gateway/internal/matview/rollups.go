@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/rollup"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/notice"
 	"skein/internal/metastore"
 	"skein/internal/staging"
 	"skein/planner"
@@ -75,6 +76,9 @@ func (r *Refresher) checkRollup(ctx context.Context, env txn.Env, view *catalog.
 	for _, t := range periods.Expiring() {
 		if err := cmp.Or(periods.CheckTTL(t), mayDelayExpiry(r.cfg.Transactions.Catalog(env.Tx), view, t)); err != nil {
 			return err
+		}
+		if !view.HasFrozenPeriods() {
+			notice.From(ctx).Add("the first refresh of " + view.QualifiedName() + " freezes what the ttl has left of table " + t.QualifiedName() + ", so its oldest period may be incomplete")
 		}
 	}
 	if view.Freeze().Before.Equal(former.Before) {

@@ -93,9 +93,7 @@ func seal(format int, body []byte) []byte {
 }
 
 func needsFormat5(c *metastore.MetaSnapshot) bool {
-	hasNewOption := func(t *catalog.Table) bool {
-		return t.HasSortKey() || t.AllReplicas || t.IsRollup() || t.KeepsOnlyZone()
-	}
+	hasNewOption := func(t *catalog.Table) bool { return t.HasSortKey() || t.AllReplicas || isDashboardView(t) }
 	return hasNumerics(c) || hasGatedSQL(c) || hasIndexMethods(c) || slices.ContainsFunc(c.Tables, hasNewOption)
 }
 

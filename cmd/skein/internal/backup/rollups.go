@@ -30,3 +30,8 @@ func dropRollups(s *script, replaced []*catalog.Table) {
 		s.add("DROP MATERIALIZED VIEW IF EXISTS %s CASCADE", strings.Join(names, ", "))
 	}
 }
+
+// isDashboardView reports whether the definition of a relation needs the gate compat.DashboardViews.
+func isDashboardView(t *catalog.Table) bool {
+	return t.IsRollup() || t.KeepsOnlyZone() || t.View != nil && t.View.SourcesRetyped
+}
