@@ -28,6 +28,9 @@ var gatedOverFlight = []string{
 	"ALTER TABLE digits SET (replicas = 'all')",
 	"CREATE TABLE IF NOT EXISTS stamps (day date); CREATE MATERIALIZED VIEW by_day WITH (freeze_after = '1 day') AS SELECT day, count(*) FROM stamps GROUP BY 1",
 	"CREATE MATERIALIZED VIEW zoned WITH (refresh = 'full', refresh_time_zone = 'Asia/Tokyo') AS SELECT 1 AS a",
+	"CREATE MATERIALIZED VIEW last_days WITH (refresh = 'incremental') AS SELECT day FROM stamps ORDER BY day DESC LIMIT 3",
+	"CREATE MATERIALIZED VIEW this_week WITH (refresh = 'incremental') AS SELECT count(*) FROM stamps WHERE day > current_date - 7",
+	"CREATE MATERIALIZED VIEW day_ranks WITH (refresh = 'incremental') AS SELECT day, rank() OVER (ORDER BY count(*)) FROM stamps GROUP BY 1",
 }
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with
