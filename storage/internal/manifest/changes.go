@@ -38,15 +38,33 @@ func (c Changes) eachInsert(s *Entry, from, to int, visit func(int, int, int64))
 		if !c.covers(run.TS) {
 			continue
 		}
-		first, end, micros := max(from, int(run.Row)), min(to, s.runEnd(i)), run.TS>>logicalBits
-		later := func(deleted uint64) bool { return deleted == 0 || deleted>>logicalBits > micros }
-		if first < end && later(s.Dropped) && (s.Deletes == nil || s.Deletes.MinTS>>logicalBits > micros) {
-			visit(first, end, int64(micros))
-			continue
+		first, end, micros := max(from, int(run.Row)), min(to, s.runEnd(i)), int64(run.TS>>logicalBits)
+		switch seen := endOfMicrosecond(run.TS); {
+		case first >= end, s.Dropped != 0 && s.Dropped <= seen:
+		case s.Deletes == nil || s.Deletes.MinTS > seen:
+			visit(first, end, micros)
+		default:
+			s.Deletes.eachLiveRun(seen, first, end, func(first, end int) { visit(first, end, micros) })
 		}
-		for row := first; row < end; row++ {
-			if later(s.deletedAt(row)) {
-				visit(row, row+1, int64(micros))
+	}
+}
+
+func endOfMicrosecond(ts uint64) uint64 { return ts | (1<<logicalBits - 1) }
+
+// eachLiveRun visits runs of the rows within [from, to) that are not deleted at ts.
+func (d *DeleteBitmap) eachLiveRun(ts uint64, from, to int, visit func(first, end int)) {
+	for k := from / deletePageRows; k*deletePageRows < to; k++ {
+		var dead [deletePageBits]uint64
+		if k < len(d.pages) && d.pages[k] != nil {
+			dead = d.pages[k].deadAt(ts)
+		}
+		for i, w := range dead {
+			base := k*deletePageRows + 64*i
+			for live := ^w & wordMask(base, from, to); live != 0; {
+				first := bits.TrailingZeros64(live)
+				end := first + bits.TrailingZeros64(^(live >> first))
+				visit(base+first, base+end)
+				live = live >> end << end
 			}
 		}
 	}
@@ -73,11 +91,17 @@ func (c Changes) eachDelete(s *Entry, from, to int, visit func(int, int, int64))
 		if p == nil || p.maxTS <= c.After || p.minTS > c.UpTo {
 			continue
 		}
-		before := p.deadAt(c.After)
+		before := p.deadAt(max(c.After, endOfMicrosecond(s.MinTS))) // Holes are no changes.
+		allSeen := s.Dropped == 0 && p.minTS>>logicalBits > s.MaxTS>>logicalBits
 		for i, w := range p.deadAt(c.UpTo) {
 			base := k*deletePageRows + 64*i
 			for w &= ^before[i] & wordMask(base, from, to); w != 0; w &= w - 1 {
-				check(base + bits.TrailingZeros64(w))
+				if row := base + bits.TrailingZeros64(w); allSeen {
+					deleted, _ := p.at(row % deletePageRows)
+					visit(row, row+1, int64(deleted>>logicalBits))
+				} else {
+					check(row)
+				}
 			}
 		}
 	}
@@ -111,7 +135,7 @@ func (c Changes) InsertedIDs(run *Run) iter.Seq2[uint64, uint64] {
 	}
 }
 
-// OnlyDeletes returns an entry in which Changes.Each finds the deletes of a member without its ids. It also finds those
+// OnlyDeletes returns an entry in which Changes.Each finds the deletes of a member without its ids. It may also find those
 // of the rows that no read has seen.
 func (s *Entry) OnlyDeletes() *Entry {
 	return &Entry{Meta: s.Meta, Commits: []CommitRun{{}}, MinTS: s.MinTS, Dropped: s.Dropped, Deletes: s.Deletes}

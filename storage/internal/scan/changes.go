@@ -20,6 +20,7 @@ import (
 type ChangeScanner struct {
 	rows *Scanner
 	few  *coalescer
+	runs *[]changeRun // the buffer of changeRuns
 }
 
 // Next returns the next batch, nil at the end. The batch has two columns after those of the
@@ -43,6 +44,9 @@ func (s ChangeScanner) Next(ctx context.Context) (*columnar.Batch, error) {
 		runs, rows, err := s.changeRuns(r, from, to)
 		if err != nil {
 			return nil, err
+		}
+		if len(u.scan.columns) == 0 {
+			packRuns(runs)
 		}
 		if rows >= fewChanges {
 			b, err := s.changed(r, runs)
@@ -125,7 +129,7 @@ func JoinChanges(scanners []ChangeScanner, parallelism int) []ChangeScanner {
 
 func changeScanners(rows []*Scanner) (scanners []ChangeScanner) {
 	for _, s := range rows {
-		scanners = append(scanners, ChangeScanner{s, &coalescer{}})
+		scanners = append(scanners, ChangeScanner{s, &coalescer{}, new([]changeRun)})
 	}
 	return scanners
 }
@@ -145,7 +149,9 @@ func (s *scan) planChanges(seg *manifest.Entry, deletes bool) {
 		if changed += end - first; skip == nil {
 			skip = slices.Repeat([]bool{true}, (rows+segment.BlockRows-1)/segment.BlockRows)
 		}
-		clear(skip[first/segment.BlockRows : (end-1)/segment.BlockRows+1])
+		for block := first / segment.BlockRows; block*segment.BlockRows < end; block++ {
+			skip[block] = false
+		}
 	})
 	if changed > 0 {
 		u := newScanUnit(seg, 0, rows, skip)
@@ -162,6 +168,7 @@ type changeRun struct {
 
 // changeRuns lists and counts the changes among the rows [from, to) of the current unit.
 func (s ChangeScanner) changeRuns(r *chunks.Reader, from, to int) (runs []changeRun, rows int, err error) {
+	runs = (*s.runs)[:0]
 	err = s.rows.eachChange(r, from, to, func(first, end int, micros int64) {
 		rows += end - first
 		if last := len(runs) - 1; last >= 0 && runs[last].end == first && runs[last].micros == micros {
@@ -170,7 +177,16 @@ func (s ChangeScanner) changeRuns(r *chunks.Reader, from, to int) (runs []change
 			runs = append(runs, changeRun{first, end, micros})
 		}
 	})
+	*s.runs = runs
 	return runs, rows, err
+}
+
+// packRuns closes the gaps between the runs of a block. Without columns, the positions of the rows do not matter.
+func packRuns(runs []changeRun) {
+	for i := 1; i < len(runs); i++ {
+		gap := runs[i].first - runs[i-1].end
+		runs[i].first, runs[i].end = runs[i].first-gap, runs[i].end-gap
+	}
 }
 
 // changed returns the rows of some runs of one block. It decodes from the first of them to the last.
@@ -180,7 +196,7 @@ func (s ChangeScanner) changed(r *chunks.Reader, runs []changeRun) (*columnar.Ba
 	times := make([]int64, b.Len)
 	for _, run := range runs {
 		for row := run.first - from; row < run.end-from; row++ {
-			if times[row] = run.micros; len(runs) > 1 {
+			if times[row] = run.micros; len(runs) > 1 && len(u.scan.columns) > 0 {
 				b.Sel = append(b.Sel, int32(row))
 			}
 		}
