@@ -2,6 +2,7 @@ package views
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -76,13 +77,27 @@ func selection(output []expression, rest string, rows int, inputs ...*relation) 
 	return r
 }
 
+var (
+	sorts     = regexp.MustCompile(`DISTINCT ON|LIMIT|OFFSET|FETCH`)
+	seesOrder = regexp.MustCompile(`DISTINCT ON|PARTITION BY|arg_m`)
+)
+
+// mayInheritOrder reports whether the query may break ties by the order of a subquery, which is refused.
+func (r *relation) mayInheritOrder() bool {
+	if slices.ContainsFunc(r.inputs, (*relation).mayInheritOrder) {
+		return true
+	}
+	return seesOrder.MatchString(r.text) &&
+		slices.ContainsFunc(r.beneath(), func(in *relation) bool { return in.storage < materializedView && sorts.MatchString(in.text) })
+}
+
 const maxEstimatedRows = 1500
 
 func (g *generator) query(depth int) *relation {
 	for {
 		form := pick(g, g.projection, g.join, g.join, g.join, g.union, g.distinct, g.grouping, g.grouping, g.grouping, g.window, g.nested,
 			g.limited, g.firstRanks, g.totals)
-		if r := form(depth - 1); r.rows <= maxEstimatedRows {
+		if r := form(depth - 1); r.rows <= maxEstimatedRows && !r.mayInheritOrder() {
 			return r
 		}
 	}
