@@ -122,6 +122,7 @@ nav:
           - sql/mirrored-tables.md
           - sql/views.md
           - sql/materialized-views.md
+          - sql/rollups.md
           - sql/create-function.md
       - Files:
           - sql/files.md
