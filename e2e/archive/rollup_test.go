@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"fmt"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -32,7 +33,11 @@ func TestRestoredRollupKeepsItsFrozenPeriods(t *testing.T) {
 	}
 
 	// The second period was open then, and its rows have expired since.
-	_, err := loc.restoreInto(src, stale.String(), "--table", "daily", "--replace")
+	out, err := loc.restoreInto(src, stale.String(), "--table", "daily", "--replace")
+	harness.NoError(t, harness.ContainsAll(fmt.Sprint(out, err), "frozen periods that the backup lacks"))
+	src.expect(totals, "1", "3", "5")
+	src.exec("DROP MATERIALIZED VIEW daily")
+	_, err = loc.restoreInto(src, stale.String(), "--table", "daily")
 	harness.NoError(t, err)
 	harness.Refused(t, src.sql, refresh, "55000")
 	day, err := harness.Query(t.Context(), src.sql, "SELECT (current_date - 5)::text")
@@ -40,8 +45,11 @@ func TestRestoredRollupKeepsItsFrozenPeriods(t *testing.T) {
 	src.exec("ALTER MATERIALIZED VIEW daily SET (frozen_before = '"+day[0]+"')", refresh)
 	src.expect(totals, "1", "2", "5")
 
-	_, err = loc.restoreInto(src, expired.String(), "--replace")
-	harness.NoError(t, err)
+	src.exec("DROP MATERIALIZED VIEW daily")
+	for range 2 { // The second one replaces a rollup with the same boundary.
+		_, err = loc.restoreInto(src, expired.String(), "--replace")
+		harness.NoError(t, err)
+	}
 	src.exec(refresh)
 	src.expect(totals, "1", "3", "5")
 }

@@ -116,6 +116,9 @@ func (r *restore) findReplaced() error {
 		return sqlstate.New(sqlstate.DuplicateTable, "nothing was restored, because the cluster already has %s", firstNames(taken)).
 			WithHint("Overwrite with --replace, or restore single tables beside them with --table and --into.")
 	}
+	if err := checkFrozenPeriods(r, replacement); err != nil {
+		return err
+	}
 	r.outsideUsers = findSequenceUsers(slices.DeleteFunc(slices.Clone(r.target.Tables), func(t *catalog.Table) bool { return replacement[t.ID] != 0 }))
 	return r.checkDependents(replacement)
 }

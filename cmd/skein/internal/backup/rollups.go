@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/sqlstate"
 )
 
 // detachRollup marks the staged definition of a rollup that will read the present rows of a table. Its boundary is that
@@ -16,6 +17,20 @@ func detachRollup(r *restore, v *catalog.Table, staged *catalog.View) {
 		staged.Refresh = new(*staged.Refresh)
 		staged.Refresh.Freeze.Detached, staged.Refresh.Freeze.Copy = true, r.Into != ""
 	}
+}
+
+// checkFrozenPeriods refuses to replace a rollup with a relation that lacks some of its frozen periods.
+func checkFrozenPeriods(r *restore, replacement map[catalog.TableID]catalog.TableID) error {
+	for _, t := range r.old {
+		if !t.HasFrozenPeriods() {
+			continue
+		}
+		if by := r.source.Relation(replacement[t.ID]); by == nil || by.Freeze().Before.Before(t.Freeze().Before) {
+			return sqlstate.New(sqlstate.ObjectNotInState, "nothing was restored, because %s has frozen periods that the backup lacks", t.QualifiedName()).
+				WithHint("Copy the rows that you need into a table, and drop the view first. Or restore beside it with --table and --into.")
+		}
+	}
+	return nil
 }
 
 // dropRollups drops the rollups among the replaced relations by name, because no CASCADE drops them.
