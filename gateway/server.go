@@ -181,7 +181,8 @@ func (g *Server) assemble(life context.Context) (err error) {
 	g.checker.Queries, txns.Queries, txns.Redact = rows.Committed, rows.Queries, g.sessions.Redact
 	g.views = matview.New(matview.Config{Cluster: g.cluster, Compiler: g.compiler, Coordinator: coord, Transactions: txns, DDL: tables, DML: rows})
 	g.expiry = expiry.New(expiry.Config{
-		Cluster: g.cluster, Transactions: txns, Query: rows.Committed(stmtstate.None), Rows: m.expired, Passes: m.passes, Logger: log, Needed: g.views.NeededRows,
+		Cluster: g.cluster, Transactions: txns, Query: rows.Committed(stmtstate.None), Rows: m.expired, Passes: m.passes, Logger: log,
+		Needed: g.views.NeededRows, Boundaries: g.views.Boundaries,
 	})
 	g.history = queryhistory.New(queryhistory.Config{Cluster: g.cluster, Writes: g.writes, Logger: log})
 	loader := ingest.New(ingest.Config{

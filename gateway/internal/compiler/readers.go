@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/stmtstate"
@@ -99,6 +101,9 @@ func readersIn(meta *metastore.MetaSnapshot) (all []*reader) {
 func (r *reader) bind(ctx context.Context, state stmtstate.State, tables bind.Catalog) error {
 	r.bound = true
 	columns, err := bind.Rebind(state.Context(ctx), tables, &r.New, r.relation, r.function)
+	if err == nil && r.function == nil && r.relation.HasFrozenPeriods() {
+		return checkExact(r.relation.Columns, columns)
+	}
 	if err != nil || r.function != nil || r.relation.Kind() != catalog.KindView {
 		return err
 	}
@@ -109,6 +114,17 @@ func (r *reader) bind(ctx context.Context, state stmtstate.State, tables bind.Ca
 		columns[i].ID = r.relation.ColumnID(i)
 	}
 	r.Columns = columns
+	return nil
+}
+
+// checkExact refuses new column types that would round the frozen values of a rollup.
+func checkExact(stored, wanted []catalog.Column) error {
+	fitsDouble := []arrow.Type{arrow.INT8, arrow.INT16, arrow.INT32, arrow.FLOAT32, arrow.FLOAT64}
+	for i := range min(len(stored), len(wanted)) {
+		if wanted[i].Type.ID() == arrow.FLOAT64 && !slices.Contains(fitsDouble, stored[i].Type.ID()) {
+			return sqlstate.New(sqlstate.DependentObjects, "double precision would round the frozen values of its column %q, unlike numeric", stored[i].Name)
+		}
+	}
 	return nil
 }
 

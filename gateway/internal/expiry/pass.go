@@ -38,11 +38,16 @@ var errRefused = errors.New("the pass does not have the expiry job of this table
 // projection, and so make workers decode every segment.
 var errEnough = errors.New("the pass has enough rows")
 
+// errNeeded ends a pass early. That is no failure of the job.
+var errNeeded = errors.New("a rollup may now need rows that the pass has found")
+
 // pass removes the rows of one version of a table that have expired by its start.
 type pass struct {
 	*Driver
 	id    string
 	table *catalog.Table
+
+	boundaries map[catalog.TableID]time.Time // from before the search
 
 	found    int
 	quiet    bool // No stored row expires within quietTime.
@@ -66,6 +71,26 @@ func (p *pass) renew(ctx context.Context) error {
 	return p.report(ctx, jobs.ReportExpiry{Step: jobs.ExpiryGoesOn})
 }
 
+// checkRollups fails if a rollup has appeared or has reopened periods since the search. Neither changes the table's version.
+func (p *pass) checkRollups(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	present, err := p.Boundaries(ctx, p.table)
+	for view, boundary := range present {
+		if former, known := p.boundaries[view]; !known || boundary.Before(former) {
+			return errNeeded
+		}
+	}
+	return err
+}
+
+func (p *pass) mayCommit(ctx context.Context) error {
+	if err := p.renew(ctx); err != nil {
+		return err
+	}
+	return p.checkRollups(ctx)
+}
+
 // run does the work of a pass that has begun. It stops when the pass loses its job.
 func (p *pass) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -83,7 +108,7 @@ func (p *pass) run(ctx context.Context) error {
 	for i := 0; i < len(steps) && err == nil; i++ {
 		began := time.Now()
 		var n int64
-		n, err = p.Transactions.DeleteAvailable(ctx, p.table, steps[i], p.renew)
+		n, err = p.Transactions.DeleteAvailable(ctx, p.table, steps[i], p.mayCommit)
 		p.removed.Add(n)
 		if !metastore.IsInternal(p.table.ID) {
 			p.Rows.Add(float64(n))
@@ -91,6 +116,9 @@ func (p *pass) run(ctx context.Context) error {
 		if err == nil && i+1 < len(steps) { // Other writers get at least half of the time.
 			retry.Sleep(ctx, time.Since(began))
 		}
+	}
+	if errors.Is(err, errNeeded) {
+		return nil
 	}
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -102,6 +130,9 @@ func (p *pass) run(ctx context.Context) error {
 func (p *pass) find(ctx context.Context) (steps []txn.RowSet, err error) {
 	if p.table.TTL == nil {
 		return nil, nil
+	}
+	if p.boundaries, err = p.Boundaries(ctx, p.table); err != nil {
+		return nil, err
 	}
 	needed, err := p.Needed(ctx, p.table)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/ddl"
 	"skein/internal/base/hlc"
+	"skein/sqlstate"
 )
 
 // tracePeriods is a step for rollups. It fails if a refresh could damage the view.
@@ -14,10 +15,15 @@ func (p *pipeline) tracePeriods(context.Context) (err error) {
 	if !p.view.IsRollup() {
 		return nil
 	}
-	if p.periods, err = periodsOf(p.view, p.bound); err != nil || !p.view.Freeze().Detached {
+	if p.periods, err = periodsOf(p.view, p.bound); err != nil {
 		return err
 	}
-	return p.periods.CheckComplete(time.Now(), "The view was restored without that table. SET (frozen_before = ...) to the first period that is complete in the table.")
+	if err := checkSources(p.cfg.Transactions.Catalog(p.env.Tx), p.view, p.periods); err != nil || !p.view.Freeze().Detached {
+		return err
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "rows of the open periods of %s may have expired", p.view.QualifiedName()).
+		WithDetail("The view was restored without its table, or its owner did not own that table for a time.").
+		WithHint("SET (frozen_before = ...) to the first period that is complete in the table.")
 }
 
 // chooseUnlessThawed is the step choose. Earlier refreshes have left out the changes of the periods that were frozen then.
@@ -41,7 +47,10 @@ func (p *pipeline) freeze(ctx context.Context) error {
 	}
 	was := p.view.Freeze()
 	f := catalog.Freeze{After: was.After, Column: was.Column, Before: was.Before, Cutoff: was.Cutoff, LateRows: was.LateRows}
-	cutoff := hlc.TimeOf(p.env.Tx.Snapshot.At()).Add(-f.After).UTC()
+	cutoff, err := p.periods.Settled(hlc.TimeOf(p.env.Tx.Snapshot.At()).Add(-f.After).UTC())
+	if err != nil {
+		return err
+	}
 	before, err := p.periods.At(cutoff)
 	if err != nil {
 		return err

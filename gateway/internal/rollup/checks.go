@@ -50,34 +50,3 @@ func (p *Periods) CheckUnchanged() error {
 	return sqlstate.New(sqlstate.ObjectNotInState, "the query of %s now has other periods than its frozen rows", p.view.QualifiedName()).
 		WithHint("Undo the change of the view, function or column beneath it, or SET (frozen_before = ...) to the first period to compute in the new way.")
 }
-
-// CheckComplete fails if rows of the open periods may have expired by now, had the view not delayed that.
-func (p *Periods) CheckComplete(now time.Time, hint string) error {
-	for _, o := range p.origins {
-		if o.table.TTL == nil {
-			continue
-		}
-		last, err := periodAt(o.period, now.Add(-lifetime(o.table.TTL, 28)), p.view.View.Refresh.Zone)
-		if err != nil {
-			return err
-		}
-		if !last.Before(p.view.Freeze().Before) {
-			return sqlstate.New(sqlstate.ObjectNotInState, "%s would compute periods again whose rows may have expired from table %s", p.view.QualifiedName(), o.table.QualifiedName()).
-				WithDetail("The last such period is %s.", last.Format(time.RFC3339)).WithHint("%s", hint)
-		}
-	}
-	return nil
-}
-
-// CheckMove checks a boundary that a user has set in place of another.
-func (p *Periods) CheckMove(former, now time.Time) error {
-	before := p.view.Freeze().Before
-	if before.Before(former) {
-		return p.CheckComplete(now, "Choose a later frozen_before. Or RESET the table's ttl, and load the rows of those periods first.")
-	}
-	if present, err := p.At(now); err != nil || !before.After(present) {
-		return err
-	}
-	return sqlstate.New(sqlstate.InvalidParameter, "option frozen_before of %s would freeze a period that has not ended", p.view.QualifiedName()).
-		WithHint("Choose the present period, or an earlier one.")
-}

@@ -55,6 +55,9 @@ func (p *Periods) Tables() (tables []*catalog.Table) {
 	return tables
 }
 
+// Lookups returns the tables of which any row may contribute to any period.
+func (p *Periods) Lookups() []*catalog.Table { return p.lookups }
+
 // At returns the period of an instant, in the form of catalog.Freeze.Before. If the tables differ, it returns the earliest.
 func (p *Periods) At(instant time.Time) (earliest time.Time, _ error) {
 	for i, o := range p.origins {
@@ -88,15 +91,17 @@ func (p *Periods) anyOrigin(table catalog.TableID, operator string, boundary tim
 		if o.table.ID != table {
 			continue
 		}
-		var test planner.Expr = &planner.Call{
-			Func: operator, Args: []planner.Expr{o.period, viewdelta.Boundary(boundary, o.period.Type())}, DataType: catalog.Boolean, Null: true,
-		}
+		test := o.compare(operator, boundary)
 		if o.filter != nil { // The period of another row may fail.
 			test = ifElse(o.filter, test, boolean(false))
 		}
 		found = ifElse(test, boolean(true), found)
 	}
 	return found
+}
+
+func (o origin) compare(operator string, boundary time.Time) planner.Expr {
+	return &planner.Call{Func: operator, Args: []planner.Expr{o.period, viewdelta.Boundary(boundary, o.period.Type())}, DataType: catalog.Boolean, Null: true}
 }
 
 // Scan reads all columns of a table, as the conditions of Periods expect, followed by some pseudocolumns.

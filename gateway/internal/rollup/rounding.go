@@ -2,6 +2,7 @@ package rollup
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -13,7 +14,7 @@ import (
 )
 
 // A period is the time of a row, under any number of steps that round, shift or convert it. Each step keeps the order of
-// times, so all periods before that of an instant have ended by then.
+// times, so all periods before that of an instant have ended by then. zones.go has the exceptions.
 
 // timeArgument has the functions that are such steps, with the position of the time among their arguments.
 var timeArgument = map[string]int{
@@ -58,24 +59,59 @@ func isPeriod(e planner.Expr) bool {
 	return isColumn(rowTime) || !planner.ContainsExpr(rowTime, mayRound)
 }
 
-// mayRound reports whether a part of a row's time suggests that it is rounded in an unknown way.
+// readers are the functions that extract or convert a value without rounding it.
+var readers = strings.Fields(`-> ->> #> #>> json_extract json_extract_string json_extract_path json_extract_path_text
+	jsonb_extract_path jsonb_extract_path_text field nullif text_timestamptz text_timestamptz_ns epoch_ms`)
+
+// mayRound reports whether a part of a row's time could round it in an unknown way.
 func mayRound(e planner.Expr) bool {
 	switch e := e.(type) {
+	case *planner.Column:
+		return isTime(e)
 	case *planner.Cast:
 		return isTime(e.Arg)
 	case *planner.Call:
-		computes := slices.Contains([]string{"*", "%", "-", "||", "concat", "make_date", "make_timestamp", "make_timestamptz"}, e.Func)
-		return computes || slices.ContainsFunc(e.Args, isTime)
+		return varies(e) && (!keepsTime(e) || slices.ContainsFunc(e.Args, isTime))
 	}
-	return isColumn(e) && isTime(e)
+	return varies(e)
+}
+
+func keepsTime(c *planner.Call) bool {
+	switch c.Func {
+	case "/":
+		return !varies(c.Args[1])
+	case "to_timestamp":
+		return len(c.Args) == 1 || hasField(c.Args[1], "SS")
+	case "to_date":
+		return hasField(c.Args[1], "DD")
+	}
+	return slices.Contains(readers, c.Func)
+}
+
+// hasField reports whether a pattern is a constant with a field.
+func hasField(pattern planner.Expr, field string) bool {
+	constant, ok := pattern.(*planner.Literal)
+	if !ok {
+		return false
+	}
+	text, _ := constant.Value.(string)
+	return strings.Contains(strings.ToUpper(text), field)
+}
+
+func (o origin) rowTime() (rowTime planner.Expr) {
+	replaceTime(o.period, func(found planner.Expr) planner.Expr {
+		rowTime = found
+		return found
+	})
+	return rowTime
 }
 
 // periodAt evaluates a period for a row of an instant. A time without a zone is a local time of the given one.
 func periodAt(period planner.Expr, instant time.Time, zone string) (time.Time, error) {
 	value, err := exec.EvalConst(cast(replaceTime(period, func(rowTime planner.Expr) planner.Expr {
 		var at planner.Expr = &planner.Literal{Value: instant.UnixMicro(), DataType: catalog.TimestampTZ}
-		if stamp, ok := rowTime.Type().(*arrow.TimestampType); zone != "" && (!ok || stamp.TimeZone == "") {
-			at = &planner.Call{Func: "timezone", Args: []planner.Expr{&planner.Literal{Value: zone, DataType: catalog.Text}, at}, DataType: catalog.Timestamp}
+		if zone != "" && isLocal(rowTime) {
+			at = wallClock(zoneNamed(zone), instant)
 		}
 		return cast(at, rowTime.Type())
 	}), catalog.TimestampTZ))

@@ -1,0 +1,111 @@
+package views
+
+import (
+	"fmt"
+	"testing"
+
+	"skein/e2e/internal/harness"
+)
+
+const createRollup = "CREATE MATERIALIZED VIEW r WITH (freeze_after = '1 second') AS "
+
+func (s scripted) refused(code, statement string) {
+	s.t.Helper()
+	harness.Refused(s.t, s.Client, statement, code)
+}
+
+func (s scripted) reopening(days int) string {
+	return "ALTER MATERIALIZED VIEW r SET (freeze_after = '1 second', frozen_before = '" + s.value(fmt.Sprintf("SELECT (current_date - %d)::text", days)) + "')"
+}
+
+func TestRollupOverRowSecurity(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	s.do(`CREATE TABLE e (at timestamptz); CREATE TABLE other (day date); ALTER TABLE e ENABLE ROW LEVEL SECURITY;
+		INSERT INTO e VALUES ('1990-01-01'), ('2020-01-01')`)
+	s.do(createRollup + "WITH c AS MATERIALIZED (TABLE e) SELECT date_trunc('century', at), count(*) FROM c GROUP BY 1")
+	s.do("ALTER TABLE e SET (ttl = '1 second')")
+	harness.Until(t, s.Client, "SELECT year(at) FROM e", "2020")
+	s.do("DROP MATERIALIZED VIEW r")
+	s.refused("0A000", createRollup+"SELECT day, count(at) FROM other LEFT JOIN e ON at > day GROUP BY 1")
+}
+
+func TestRollupLeavesThePresentOpenInEachZone(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	for _, c := range []struct{ view, writer, ttl, rowTime string }{
+		{"Asia/Tokyo", "UTC", "Asia/Tokyo", "at"},
+		{"Asia/Tokyo", "America/Lima", "UTC", "at AT TIME ZONE 'America/Lima'"},
+		{"UTC", "America/Lima", "America/Lima", "at"},
+	} {
+		s.do("SET TIME ZONE '%s'; CREATE TABLE e (at timestamp) WITH (ttl = '7 days', ttl_time_zone = '%s')", c.view, c.ttl)
+		s.do(createRollup+"SELECT date_trunc('hour', %s), count(*) AS n FROM e GROUP BY 1", c.rowTime)
+		s.do("INSERT INTO e SELECT now() AT TIME ZONE '%s' - i * interval '3 hours' FROM range(2) r(i); REFRESH MATERIALIZED VIEW r", c.writer)
+		harness.ExpectRows(t, s.Client, "SELECT n FROM r", "1")
+		s.do("DROP MATERIALIZED VIEW r; DROP TABLE e")
+	}
+}
+
+func TestRollupRefusesUnknownRounding(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	s.do("SET TIME ZONE 'Asia/Tokyo'; CREATE TABLE e (s text, n bigint, doc jsonb)")
+	for _, period := range []string{"to_date(left(s, 7), 'YYYY-MM')", "to_date(s, 'YYYY-MM')", "to_timestamp(s, 'YYYY-MM-DD HH24')", "to_timestamp(round(n, -3))"} {
+		s.refused("0A000", createRollup+"SELECT "+period+" FROM e")
+	}
+	for _, period := range []string{"to_date(s, 'YYYY-MM-DD')", "to_timestamp(s, 'YYYY-MM-DD HH24:MI:SS')", "(doc->'a'->>'b')::timestamptz", "to_timestamp((doc->>'ms')::bigint / 1000.0)"} {
+		s.do(createRollup+"SELECT %s FROM e; DROP MATERIALIZED VIEW r", period)
+	}
+}
+
+func TestRollupOfAReaderDelaysNoExpiry(t *testing.T) {
+	t.Parallel()
+	const query = "SELECT date_trunc('century', at), count(*) AS n FROM e GROUP BY 1"
+	s := newScripted(t, startNode(t))
+	s.do(`CREATE TABLE e (at timestamptz); INSERT INTO e VALUES ('2020-01-01'); CREATE ROLE bob;
+		GRANT ALL ON SCHEMA public TO bob; GRANT SELECT ON e TO bob; REVOKE pg_all_access FROM PUBLIC; SET ROLE bob`)
+	s.refused("42501", createRollup+query)
+	s.do("RESET ROLE; " + createRollup + query + "; ALTER MATERIALIZED VIEW r OWNER TO bob")
+	s.refused("42501", "REFRESH MATERIALIZED VIEW r")
+	s.do("ALTER TABLE e SET (ttl = '1 second')")
+	harness.Until(t, s.Client, "SELECT count(*) FROM e", "0")
+	s.do("ALTER TABLE e OWNER TO bob")
+	s.refused("55000", "REFRESH MATERIALIZED VIEW r")
+	s.refused("55000", "ALTER MATERIALIZED VIEW r SET (frozen_before = '2001-01-01')")
+	harness.ExpectRows(t, s.Client, "SELECT n FROM r", "1")
+}
+
+func TestRollupReopensNoExpiredPeriod(t *testing.T) {
+	t.Parallel()
+	const query = "SELECT day, count(*) AS n FROM e GROUP BY 1"
+	s := newScripted(t, startNode(t))
+	s.do("CREATE TABLE e (day date, created date); INSERT INTO e VALUES (current_date - 50), (current_date - 30), (current_date)")
+	s.do(createRollup + query + "; CREATE MATERIALIZED VIEW ordinary AS " + query)
+	s.do("ALTER TABLE e SET (ttl = '7 days', ttl_column = 'day')")
+	harness.Until(t, s.Client, "SELECT count(*) FROM e", "1")
+	s.refused("55000", "ALTER MATERIALIZED VIEW ordinary SET (freeze_after = '1 day', frozen_before = '2020-01-01')")
+	s.do("ALTER TABLE e SET (ttl = '90 days')")
+	s.refused("55000", s.reopening(60))
+	s.do("ALTER TABLE e SET (ttl_column = 'created')")
+	s.refused("55000", s.reopening(3))
+	s.do("ALTER TABLE e RESET (ttl)")
+	s.refused("55000", s.reopening(40))
+	s.do("INSERT INTO e VALUES (current_date - 30), (current_date - 30)")
+	s.refused("55000", s.reopening(40))
+	s.do("INSERT INTO e VALUES (current_date - 50)")
+	s.do("BEGIN; %s; COMMIT; REFRESH MATERIALIZED VIEW r", s.reopening(40))
+	harness.ExpectRows(t, s.Client, "SELECT n FROM r ORDER BY day", "1", "2", "1")
+	s.do("ALTER MATERIALIZED VIEW ordinary SET (freeze_after = '1 day', frozen_before = '2020-01-01')")
+}
+
+func TestRollupRefusesIndirectChanges(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	s.do(`CREATE TABLE e (day date, n bigint); INSERT INTO e VALUES ('2020-01-01', 9007199254740993);
+		CREATE TABLE seen (day date, n bigint) WITH (ttl = '7 days'); CREATE MATERIALIZED VIEW known AS SELECT n FROM seen`)
+	s.refused("0A000", createRollup+"SELECT day FROM e JOIN known USING (n)")
+	s.do(createRollup + "TABLE e")
+	s.refused("2BP01", "ALTER TABLE e ALTER n TYPE double precision")
+	s.do("ALTER TABLE e ALTER n TYPE numeric; REFRESH MATERIALIZED VIEW r")
+	harness.ExpectRows(t, s.Client, "SELECT n::bigint FROM r", "9007199254740993")
+}
