@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -179,4 +180,44 @@ func TestFormatsDebeziumWithoutSchema(t *testing.T) {
 		`{"op":"u","after":{"id":4,"big":`+toastValue+`}}`)
 	r.await(rejectCodes, "5,23514", "8,22000")
 	r.await("SELECT id, big, n::text, at::text FROM t", "2,b,0.01,1970-01-01 00:00:00.000001")
+}
+
+func TestFormatsForeignKeysOfOtherTables(t *testing.T) {
+	r := start(t, 1, "CREATE TABLE t (id int PRIMARY KEY, code text UNIQUE)")
+	r.send(`{"id":1,"code":"a"}`, `{"id":2,"code":"b"}`)
+	r.consume("--upsert")
+	r.awaitOffset(2)
+	r.sql("CREATE TABLE c (id int REFERENCES t ON DELETE CASCADE)", "INSERT INTO c VALUES (1), (2)")
+	r.produce(&kgo.Record{Key: []byte("1")}, kgo.StringRecord(`{"id":1,"code":"a"}`))
+	r.awaitOffset(4)
+	harness.ExpectRows(t, r.skein, "SELECT id FROM c", "2")
+	r.sql("CREATE TABLE u (code text REFERENCES t (code) ON UPDATE SET NULL)", "INSERT INTO u VALUES ('a'), ('b')")
+	r.send(`{"id":1,"code":"x"}`, `{"id":1,"code":"a"}`)
+	r.awaitOffset(6)
+	harness.ExpectRows(t, r.skein, "SELECT code FROM u WHERE code IS NOT NULL", "b")
+}
+
+func TestFormatsJunkFieldsAndStructMembers(t *testing.T) {
+	r := start(t, 1, "CREATE TABLE t (id int, s struct('a integer'))")
+	var wide strings.Builder
+	for i := range 1000 {
+		fmt.Fprintf(&wide, `,"f%d":1`, i)
+	}
+	r.send(`{"id":1`+wide.String()+`}`, `{"id":"bad","junk":1}`, `{"id":2,"s":{"a":1,"b":2}}`, `{"fresh":3}`)
+	r.consume("--add-columns").AwaitLog(`the field "s.b"`)
+	r.await(rejectCodes, "0,54000", "1,22P02")
+	r.await("SELECT id, fresh FROM t ORDER BY 1", "2,", ",3")
+	r.await("SELECT count(*) FROM information_schema.columns WHERE table_name = 't'", "3")
+}
+
+func TestFormatsExpandingAvro(t *testing.T) {
+	r, symbol := start(t, 1, "CREATE TABLE t (v text, at bigint)"), strings.Repeat("x", 32<<10)
+	url, encode := startRegistry(t, `{"type":"enum","name":"e","symbols":["`+symbol+`"]}`)
+	message := string(encode(1, symbol))
+	r.send(slices.Repeat([]string{message}, 1700)...)
+	r.consume("--value-column", "v", "--offset-column", "at", "--format", "avro", "--schema-registry", url)
+	r.awaitOffset(1700)
+	r.send(message)
+	r.awaitOffset(1701)
+	r.await("SELECT count(*), count(DISTINCT at) FROM t", "1701,1701")
 }

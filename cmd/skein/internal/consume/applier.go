@@ -95,10 +95,6 @@ func (a *applier) settle(ctx context.Context, d decoded, s *search) (rejects []r
 		if err != nil {
 			return nil, err
 		}
-		if to-from > 1 && a.writer.DependsOnOrder(rows) {
-			s.refused()
-			continue
-		}
 		switch refusal, err := a.writer.Apply(ctx, rows.Steps); {
 		case err != nil:
 			return nil, err

@@ -70,6 +70,9 @@ func newConsumer(o Options) (*consumer, error) {
 	if err := o.Records.Check(); err != nil {
 		return nil, err
 	}
+	if o.AddColumns {
+		o.Records.MaxColumns = maxColumns
+	}
 	inspector, err := topic.NewInspector(o.Topic)
 	return &consumer{Options: o, inspector: inspector, metrics: newMetrics(o.Topic.Name, o.Table), warnings: warnings{log: o.Log}}, err
 }

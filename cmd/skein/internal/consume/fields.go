@@ -22,15 +22,14 @@ var badFieldCodes = []sqlstate.Code{
 // addColumns carries out --add-columns. It returns sink.ErrStale if the records must be decoded again.
 func (a *applier) addColumns(ctx context.Context, unknown []records.Column) (outcome error) {
 	c, schema := a.consumer, a.writer.Table().Schema
-	room := maxColumns - schema.NumFields()
 	for _, column := range unknown {
-		if !c.AddColumns || room <= 0 || schema.HasField(column.Name) {
+		if !c.AddColumns || schema.HasField(column.Name) {
 			continue
 		}
 		switch err := a.session.AddColumn(ctx, column); {
 		case err == nil:
 			c.logf("added the column %q of type %s", column.Name, column.Type)
-			room, outcome = room-1, sink.ErrStale
+			outcome = sink.ErrStale
 		case !slices.Contains(badFieldCodes, sqlstate.CodeOf(err)):
 			return fmt.Errorf("--add-columns: %w", err)
 		default:

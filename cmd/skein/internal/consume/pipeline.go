@@ -28,6 +28,8 @@ const (
 type decoded struct {
 	*topic.Batch
 	rows *records.Batch
+	// continued says that the next records come from the same lane.
+	continued bool
 }
 
 // lane leads through one decoder. Batches take the lanes in turn, which keeps their order.
@@ -107,17 +109,30 @@ func (p *pipeline) read(ctx context.Context, from topic.Positions) error {
 func (p *pipeline) decode(ctx context.Context, l lane) error {
 	decoder, err := records.NewDecoder(p.applier.writer.Table(), p.consumer.Records)
 	for err == nil {
-		var d decoded
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case d.Batch = <-l.in:
-		}
-		if d.rows, err = decoder.Decode(ctx, d.Records); err == nil {
-			err = send(ctx, l.out, d)
+		case batch := <-l.in:
+			err = l.decode(ctx, decoder, batch)
 		}
 	}
 	return err
+}
+
+// decode passes on a batch, in parts if its rows are large.
+func (l lane) decode(ctx context.Context, decoder *records.Decoder, batch *topic.Batch) error {
+	for batch != nil {
+		rows, err := decoder.DecodePrefix(ctx, batch.Records)
+		if err != nil {
+			return err
+		}
+		head, rest := batch.Split(rows.Records)
+		if err := send(ctx, l.out, decoded{Batch: head, rows: rows, continued: rest != nil}); err != nil {
+			return err
+		}
+		batch = rest
+	}
+	return nil
 }
 
 func (p *pipeline) write(ctx context.Context) (err error) {
@@ -126,10 +141,12 @@ func (p *pipeline) write(ctx context.Context) (err error) {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(heartbeatInterval):
-			err = p.applier.apply(ctx, decoded{new(topic.Batch), new(records.Batch)})
+			err = p.applier.apply(ctx, decoded{Batch: new(topic.Batch), rows: new(records.Batch)})
 		case d := <-p.lanes[i%len(p.lanes)].out:
 			err = p.applier.apply(ctx, d)
-			i++
+			if !d.continued {
+				i++
+			}
 		}
 	}
 	return err

@@ -43,6 +43,10 @@ func (a *applier) report(rows *records.Batch) {
 		c.metrics.unknown.Add(float64(column.Records))
 		c.warnings.once(fieldSubject(column), fmt.Sprintf("the field %.100q (%s) has no column, and is not stored; add one, or use --add-columns for up to %d columns", column.Name, column.Type, maxColumns))
 	}
+	for _, member := range rows.Members {
+		c.metrics.unknown.Add(float64(member.Values))
+		c.warnings.once("member "+member.Path, fmt.Sprintf("the field %q is not a member of its column's struct, and is not stored; change the column's type", member.Path))
+	}
 }
 
 // reportRejects logs the first reject of each SQLSTATE. It omits the reason, which can quote the record.

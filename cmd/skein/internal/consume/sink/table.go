@@ -16,12 +16,10 @@ type definition struct {
 	records.Table
 	// drawn are the serial and identity columns.
 	drawn []string
-	// cascades says that a foreign key's action lets the deletion of one row change others of the table.
-	cascades bool
 }
 
 func (d definition) equal(o definition) bool {
-	sameColumns := d.Schema.Equal(o.Schema) && slices.Equal(d.Key, o.Key) && d.cascades == o.cascades
+	sameColumns := d.Schema.Equal(o.Schema) && slices.Equal(d.Key, o.Key)
 	return sameColumns && slices.Equal(d.Defaults, o.Defaults) && slices.Equal(d.Generated, o.Generated) && slices.Equal(d.drawn, o.drawn)
 }
 
@@ -36,12 +34,10 @@ func (s *Session) describe(ctx context.Context) (d definition, err error) {
 	if d.Key, err = s.client.PrimaryKey(ctx, s.table); err != nil {
 		return d, err
 	}
-	actions, err := s.query(ctx, `SELECT 1 FROM pg_catalog.pg_constraint WHERE contype = 'f' AND confrelid = conrelid
-		AND confdeltype IN ('c', 'n', 'd') AND conrelid = to_regclass(`+sqllex.QuoteString(quoted(s.table))+")")
-	if err != nil {
+	if d.Cascades, d.CascadesUpdates, err = s.cascades(ctx); err != nil {
 		return d, err
 	}
-	d.Zone, d.cascades = s.zone, len(actions) > 0
+	d.Zone = s.zone
 	// Any domain may have a default.
 	rows, err := s.query(ctx, "SELECT column_name, is_generated, is_identity, coalesce(column_default, domain_name) FROM information_schema.columns WHERE "+
 		named(s.table)+" ORDER BY ordinal_position")
@@ -56,6 +52,17 @@ func (s *Session) describe(ctx context.Context) (d definition, err error) {
 		}
 	}
 	return d, err
+}
+
+// cascades reports whether foreign keys act on deletions from the table, and on updates that keep its primary key.
+func (s *Session) cascades(ctx context.Context) (deletes, updates bool, _ error) {
+	rows, err := s.query(ctx, fmt.Sprintf(`SELECT confdeltype IN ('c', 'n', 'd'), confupdtype IN ('c', 'n', 'd')
+		AND conindid NOT IN (SELECT conindid FROM pg_catalog.pg_constraint WHERE contype = 'p' AND conrelid = to_regclass(%[1]s))
+		FROM pg_catalog.pg_constraint WHERE contype = 'f' AND confrelid = to_regclass(%[1]s)`, sqllex.QuoteString(quoted(s.table))))
+	for _, r := range rows {
+		deletes, updates = deletes || r[0] == "true", updates || r[1] == "true"
+	}
+	return deletes, updates, err
 }
 
 // Unused reports whether neither the target table nor its offsets exist.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"skein/cmd/skein/internal/consume/topic"
@@ -18,6 +17,8 @@ type Writer struct {
 	ids        identity
 	definition definition
 	stored     Checkpoint
+	// byKey says that the transaction has done more than append.
+	byKey bool
 }
 
 // Table describes the target table. Commit fails if the description no longer holds.
@@ -31,13 +32,8 @@ func (w *Writer) Position(partition int32) (topic.Position, bool) {
 
 // Begin starts a transaction. It defers no constraint, so that a violation can be traced to its record.
 func (w *Writer) Begin(ctx context.Context) error {
+	w.byKey = false
 	return w.session.exec(ctx, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE")
-}
-
-// DependsOnOrder reports whether a batch, whose steps keep only the order within each key, may have another effect than its records in turn.
-func (w *Writer) DependsOnOrder(b *records.Batch) bool {
-	deletes := slices.ContainsFunc(b.Steps, func(s records.Step) bool { return s.Action == records.Delete })
-	return w.definition.cascades && (len(b.Skipped) > 0 || deletes && len(b.Steps) > 1)
 }
 
 // Apply runs all steps or none. If the server refuses a row, Apply returns the reason, and the transaction continues.
@@ -48,6 +44,7 @@ func (w *Writer) Apply(ctx context.Context, steps []records.Step) (refusal *sqls
 		err = w.session.exec(ctx, "SAVEPOINT batch")
 	}
 	for i := 0; i < len(steps) && err == nil; i++ {
+		w.byKey = w.byKey || steps[i].Action != records.Insert
 		err = w.runStep(ctx, steps[i])
 	}
 	switch refusal = asRefusal(err); {
@@ -109,6 +106,9 @@ func (w *Writer) Commit(ctx context.Context, all []records.Record, rejects []rec
 	if err := w.checkTables(ctx); err != nil {
 		return err
 	}
+	if err := w.checkCascades(ctx); err != nil {
+		return err
+	}
 	if err := s.exec(ctx, "COMMIT"); isViolation(sqlstate.CodeOf(err)) {
 		return sqlstate.New(sqlstate.SerializationFailure, "a concurrent write has committed first: %v", err)
 	} else if err != nil {
@@ -134,5 +134,17 @@ func (w *Writer) checkTables(ctx context.Context) error {
 		return ErrStale
 	}
 	w.ids = ids
+	return err
+}
+
+// checkCascades fails with ErrStale if the steps were ordered for other foreign keys. Those belong to the definitions of the referencing tables.
+func (w *Writer) checkCascades(ctx context.Context) error {
+	if !w.byKey {
+		return nil
+	}
+	deletes, updates, err := w.session.cascades(ctx)
+	if err == nil && (deletes != w.definition.Cascades || updates != w.definition.CascadesUpdates) {
+		return ErrStale
+	}
 	return err
 }

@@ -51,6 +51,14 @@ func (b *Batch) Through(n int) map[int32]Entry {
 	return last
 }
 
+// Split returns the first n records, and the others, or nil if there are none.
+func (b *Batch) Split(n int) (head, rest *Batch) {
+	if n == len(b.Records) {
+		return b, nil
+	}
+	return &Batch{Records: b.Records[:n], epochs: b.epochs[:n], last: b.Through(n)}, &Batch{Records: b.Records[n:], epochs: b.epochs[n:], last: b.last}
+}
+
 // Limits end a batch.
 type Limits struct {
 	Bytes, Records int
