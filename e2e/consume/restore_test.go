@@ -50,8 +50,10 @@ func TestUndo(t *testing.T) {
 	r.sql("RESTORE TABLE t"+asOf, "ALTER TABLE t ALTER id TYPE numeric(20)")
 	r.sendIDs(10)
 	c.AwaitRefusal("may not match its offsets")
+	first, err := r.skein.Ask(harness.Context(t), "SELECT min(ended)::text FROM skein.table_history")
+	harness.NoError(t, err)
 	r.sql("RESTORE TABLE skein_offsets_t" + asOf)
-	r.consume().AwaitRefusal("may not match its offsets")
+	r.consume().AwaitRefusal("may not match its offsets", "before "+first+".")
 	r.sql("RESTORE TABLE t, skein_offsets_t, t_rejects" + asOf)
 	c = r.catchUp("--create")
 

@@ -174,6 +174,9 @@ func (c *consumer) consumeWith(ctx context.Context, skein *client.Client) error 
 	if err != nil {
 		return err
 	}
+	if err := a.checkTombstones(ctx); err != nil {
+		return err
+	}
 	if err := c.join(session); err != nil {
 		return err
 	}

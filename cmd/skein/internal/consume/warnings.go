@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"context"
 	"fmt"
 	"sync"
 
@@ -31,6 +32,24 @@ func (w *warnings) once(subject, text string) {
 	if len(w.seen) == maxWarnings {
 		w.log("warning: further warnings are left out; the metrics still count rejects and unknown fields")
 	}
+}
+
+// checkTombstones warns if compaction may have removed deletions that the table lacks. Kafka keeps no trace of them.
+func (a *applier) checkTombstones(ctx context.Context) error {
+	c := a.consumer
+	if !c.Records.Upsert && !c.Records.Debezium {
+		return nil
+	}
+	lifetime, limited := c.inspector.TombstoneLifetime(ctx)
+	if !limited {
+		return nil
+	}
+	behind, err := a.session.BehindBy(ctx, lifetime)
+	if behind {
+		c.warnings.once("tombstones", fmt.Sprintf("the table is more than %v behind, so compaction may have removed tombstones (delete.retention.ms), and deleted rows may stay; "+
+			"to rule that out, truncate the table and its offsets in one transaction, if the topic still has all rows", lifetime))
+	}
+	return err
 }
 
 // report logs and counts what a committed batch has not stored as it came.

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -57,12 +58,27 @@ func (s *Session) checkBinding(ctx context.Context, stored, now binding) error {
 	if traced := moved || table != (origin{}); err != nil || traced && table == offsets {
 		return err
 	}
-	return s.diverged()
+	moment, err := s.firstReplacement(ctx, stored)
+	if err != nil {
+		return err
+	}
+	return s.diverged(moment)
 }
 
-func (s *Session) diverged() error {
+// firstReplacement returns when the first of two tables lost its id, or "" if the history does not say.
+// A restore of both to a later moment may bring back their mismatch.
+func (s *Session) firstReplacement(ctx context.Context, b binding) (string, error) {
+	rows, err := s.query(ctx, fmt.Sprintf("SELECT min(ended)::text FROM skein.table_history WHERE table_id::text IN (%s, %s)",
+		sqllex.QuoteString(b.table), sqllex.QuoteString(b.offsets)))
+	if err != nil {
+		return "", err
+	}
+	return rows[0][0], nil
+}
+
+func (s *Session) diverged(moment string) error {
 	return sqlstate.New(sqlstate.ObjectNotInState, "table %s may not match its offsets in %s, because one was restored, replaced or rewritten without the other", quoted(s.table), quoted(s.offsets)).
-		WithHint("Restore both together, with %s, to a moment before that happened. Or run the command once with --seek stored if they do match, or with --seek earliest if the table is empty.", quoted(s.rejects))
+		WithHint("Restore both together, with %s, to a moment before %s. Or run the command once with --seek stored if they do match, or with --seek earliest if the table is empty.", quoted(s.rejects), cmp.Or(moment, "that happened"))
 }
 
 // origin says where a table's rows come from.
@@ -83,7 +99,7 @@ func (s *Session) trace(ctx context.Context, name client.Table, former, present 
 		FROM (SELECT *, lineage IN (SELECT lineage FROM skein.table_history WHERE table_id = %s) AS related FROM skein.table_history) h
 		WHERE ended IS NOT NULL AND (related OR %s) ORDER BY ended DESC`, sqllex.QuoteString(present), named(name)))
 	if sqlstate.CodeOf(err) == sqlstate.UndefinedColumn { // Release 0.5 cannot tell a restore from an ALTER TABLE.
-		return origin{}, s.diverged()
+		return origin{}, s.diverged("")
 	}
 	for _, r := range rows {
 		id, related, altered := r[0], r[1] == "true", r[2] == "true"

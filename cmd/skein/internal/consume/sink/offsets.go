@@ -57,6 +57,12 @@ func (s *Session) readCheckpoint(ctx context.Context) (Checkpoint, error) {
 	return c, nil
 }
 
+// BehindBy reports whether the table may lack records of some partition that are older than an age.
+func (s *Session) BehindBy(ctx context.Context, age time.Duration) (bool, error) {
+	rows, err := s.query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE %s AND extract(epoch FROM now() - current_as_of) * 1000 > %d LIMIT 1", quoted(s.offsets), s.ofTopic(), age.Milliseconds()))
+	return len(rows) > 0, err
+}
+
 // amend changes a topic's checkpoint under the lock of the offsets. decide gets the stored one, and returns all positions.
 func (s *Session) amend(ctx context.Context, state *topic.State, decide func(Checkpoint, binding) (topic.Positions, error)) error {
 	if err := s.exec(ctx, "BEGIN; LOCK TABLE "+quoted(s.offsets)); err != nil {
