@@ -274,10 +274,14 @@ func TestBrowserCluster(t *testing.T) {
 		}
 	}
 	harness.MustExec(t, c, "CREATE TABLE sightings (id BIGINT PRIMARY KEY, tag TEXT, km INT) WITH (tablets = 3)")
-	harness.MustExec(t, c, "INSERT INTO sightings SELECT n, tag, n % 90 FROM (SELECT tag, row_number() OVER () AS n FROM geese, generate_series(1, 6000)) AS s") // too many for one worker
+	harness.MustExec(t, c, "INSERT INTO sightings SELECT n, tag, n % 90 FROM (SELECT tag, row_number() OVER () AS n FROM geese, generate_series(1, 6000)) AS s")
 	p.do(chromedp.Navigate("http://" + f.Healths[harness.Workers] + "/#sql"))
 
 	const join = "SELECT g.species, count(*) AS sightings, max(s.km) AS farthest\nFROM sightings AS s JOIN geese AS g USING (tag)\nGROUP BY g.species ORDER BY sightings DESC"
+	const spread = "SET disabled_rules = few_workers" // One worker would run so short a query, without the exchanges to show.
+	harness.MustExec(t, c, spread)
+	p.run(spread + "; SELECT 'spread'")
+	p.see("td", "spread")
 	awaitPlan(t, c, join, "(rows=144000)", "merge [tag, species]") // The statistics arrive after the commit.
 	p.write(join)
 	p.click("#profile", "")
