@@ -40,7 +40,8 @@ func (p *planner) cover() {
 		if p.full() {
 			return
 		}
-		if !p.optional(t) || p.dormant(t) || p.missedCovers(t, 0, 0) == 0 {
+		mayMove := p.optional(t) && !p.dormant(t)
+		if !mayMove || t.WholeTable || p.missedCovers(t, 0, 0) == 0 {
 			continue
 		}
 		if from, to := p.coveringMove(t); to != nil && p.mayTake(to, t) {

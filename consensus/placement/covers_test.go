@@ -95,3 +95,19 @@ func TestScatteredTabletsReachTheCovers(t *testing.T) {
 		wantEven(t, len(list), settle(t, list, tablets, func(Plan) {}))
 	})
 }
+
+// Such a move would undo a user's, and save no query of the table a worker.
+func TestATableOfOneTabletDoesNotMoveIntoCovers(t *testing.T) {
+	var list []Node
+	for id := range catalog.NodeID(4) {
+		list = append(list, Node{ID: id + 1, Takes: true, Keeps: true, InCovers: true})
+	}
+	for _, whole := range []bool{false, true} {
+		tablets := tableOn(1, 2, 4)
+		tablets[0].WholeTable = whole
+		p := newPlanner(list, tablets, limits)
+		if p.cover(); (len(p.plan.Moves) == 0) != whole {
+			t.Errorf("a whole table: %t, moves: %+v", whole, p.plan.Moves)
+		}
+	}
+}

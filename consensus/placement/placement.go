@@ -72,6 +72,8 @@ type Tablet struct {
 	Anchor catalog.TabletID
 	// Fixed tablets take only necessary steps, and are not balanced.
 	Fixed bool
+	// WholeTable says that its table has no other tablet. Each replica then covers the table, wherever it is.
+	WholeTable bool
 }
 
 // Limits bounds a plan.

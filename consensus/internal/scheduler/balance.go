@@ -307,7 +307,7 @@ func (b *balancer) describe(snapshot *metastore.MetaSnapshot) ([]placement.Node,
 				continue
 			}
 			tablet := describeTablet(snapshot, &t.Tablets[i], reports, gone)
-			tablet.Want = t.Replicas
+			tablet.Want, tablet.WholeTable = t.Replicas, len(t.Tablets) == 1
 			role := roles[tablet.ID]
 			tablet.Set, tablet.Weight, tablet.Anchor, tablet.Fixed = role.set, role.weight, role.anchor, role.fixed || changing[t.ID]
 			tablets = append(tablets, tablet)
