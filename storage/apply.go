@@ -330,7 +330,11 @@ func (a *applier) addPart(s *stagedSegment, part uint32, data []byte) (*sqlstate
 func (a *applier) prepare(c command.Prepare) (command.Result, error) {
 	tx := a.st.transaction(c.Txn)
 	if tx.prepared {
-		return command.Result{Outcome: command.Prepared}, nil
+		res := command.Result{Outcome: command.Prepared}
+		if c.Segments != tx.preparedSegments { // The sender's other tablets would follow the commit of rows that are not its own.
+			res.Err = sqlstate.New(sqlstate.SerializationFailure, "another sending of transaction %s has prepared %d segments, not %d", c.Txn, tx.preparedSegments, c.Segments)
+		}
+		return res, nil
 	}
 	if c.Epoch < a.st.counters.fence {
 		return a.abortFenced(c.Txn)

@@ -177,3 +177,13 @@ func TestTheFirstTokenStays(t *testing.T) {
 		}
 	}
 }
+
+func TestAPrepareOfOtherRowsIsNoRepetition(t *testing.T) {
+	tab := mustTablet(t, openTest(t, t.TempDir()), vectortest.IntsTable())
+	mustOutcome(t, tab, Staged, stages("a", 0, encoded(t, tab.Table(), vectortest.IntsBatch(1)))...)
+	mustOutcome(t, tab, Prepared, Prepare{Txn: "a", Segments: 1, Primary: testTablet})
+	if r := apply(t, tab, Prepare{Txn: "a", Primary: testTablet})[0]; sqlstate.CodeOf(r.Err) != sqlstate.SerializationFailure {
+		t.Errorf("result %+v", r)
+	}
+	mustOutcome(t, tab, Committed, Commit{Txn: "a", Segments: 1, Timestamp: 10})
+}

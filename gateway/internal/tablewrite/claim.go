@@ -24,7 +24,26 @@ func (w *Writer) needsClaim() bool {
 		return false
 	}
 	// The segments of streamed rows end where the workers' memory requires it.
-	return w.streamed || len(w.parts) > 1 && w.generatesKeys()
+	return w.streamed || len(w.parts) > 1 && (w.generatesKeys() || w.anchorMayMove())
+}
+
+// anchorMayMove reports whether the name of a keyless write chooses a tablet that was added to the table. A gateway skips
+// such a tablet until it knows that all workers have seen it.
+func (w *Writer) anchorMayMove() bool {
+	if !w.table.Keyless() {
+		return false
+	}
+	home := w.snap.Meta.Follow(w.txn.named.Tablets[w.txn.named.home()])
+	return slices.ContainsFunc(w.table.Tablets, func(t catalog.Tablet) bool { return t.Added != 0 && slices.Contains(home, t.ID) })
+}
+
+// placeClaims chooses the tablet that records the claims, before any row is known. Serial numbers and times ascend, so
+// their rows need the last range anyway.
+func (w *Writer) placeClaims() {
+	w.txn.claimAt = w.txn.named.Tablets[w.txn.named.home()]
+	if kind := w.table.Partitioning.Kind; kind == catalog.Range || kind == catalog.TimeRange {
+		w.claimOn(w.table.Tablets[len(w.table.Tablets)-1].ID)
+	}
 }
 
 // generatesKeys reports whether the server fills in a partition column of a named write.
@@ -42,13 +61,16 @@ func (w *Writer) claimAtFirstRow(b *columnar.Batch) error {
 	if err != nil {
 		return err
 	}
-	first := w.table.Tablets[ordinals[vec.RowAt(b.Sel, 0)]].ID
-	// The client's list is the same before and after a split.
-	precedes := func(id catalog.TabletID) bool { return slices.Contains(w.snap.Meta.Follow(id), first) }
+	w.claimOn(w.table.Tablets[ordinals[vec.RowAt(b.Sel, 0)]].ID)
+	return nil
+}
+
+// claimOn moves the claims to a tablet, or to its predecessor in the client's list, which is the same before and after a split.
+func (w *Writer) claimOn(tablet catalog.TabletID) {
+	precedes := func(id catalog.TabletID) bool { return slices.Contains(w.snap.Meta.Follow(id), tablet) }
 	if at := slices.IndexFunc(w.txn.named.Tablets, precedes); at >= 0 {
 		w.txn.claimAt = w.txn.named.Tablets[at]
 	}
-	return nil
 }
 
 // claim makes the write the only user of its transaction id, if it needs that. If the id is taken, claim ends that

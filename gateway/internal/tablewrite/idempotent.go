@@ -88,11 +88,11 @@ var errAttemptCommitted = twophase.ErrAttemptCommitted
 // row count. Otherwise it aborts all earlier attempts. sent has the ordinals of the columns that the client sends.
 func (w *Writer) Deduplicate(ctx context.Context, key *IdempotencyKey, sent []int) (done bool, rows int64, err error) {
 	w.txn.named, w.txn.id, w.sent = key, key.transactions(w.table, key.Attempt)[0], sent
-	w.txn.claimAt = key.Tablets[key.home()]
 	if done, rows, err = key.resolveEarlier(ctx, w.cfg, w.table); err != nil {
 		return w.Outcome(ctx, err)
 	}
 	w.follow(w.cluster.Current()) // if the table was altered, sending fails
+	w.placeClaims()
 	return done, rows, nil
 }
 

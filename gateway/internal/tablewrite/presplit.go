@@ -57,7 +57,7 @@ func (w *Writer) presplit(ctx context.Context, next *columnar.Batch) error {
 		return nil
 	}
 	if w.streaming() {
-		if err := w.confirmAbort(sqlstate.New(sqlstate.SerializationFailure, "the write was ended so that its table can be split")); err != nil {
+		if err := w.confirmAbort(ctx, sqlstate.New(sqlstate.SerializationFailure, "the write was ended so that its table can be split")); err != nil {
 			return err
 		}
 		w.restart()

@@ -2,6 +2,7 @@ package tablewrite
 
 import (
 	"context"
+	"errors"
 
 	"skein/gateway/internal/retry"
 )
@@ -14,7 +15,7 @@ func (w *Writer) rerouting(ctx context.Context, send func() error) error {
 	return retry.Keeping.Do(ctx, w.cluster.Pause(w.opts.State, nil), func(a retry.Attempt) (bool, error) {
 		if a.Cause != nil {
 			if !w.streaming() { // A sealed tablet refuses the rows without looking for an outcome.
-				if err := w.confirmAbort(a.Cause); err != nil {
+				if err := w.confirmAbort(ctx, a.Cause); err != nil {
 					return false, err
 				}
 			}
@@ -33,14 +34,17 @@ func (w *Writer) rerouting(ctx context.Context, send func() error) error {
 
 // confirmAbort must succeed before a restart, because another sending of a named write may have committed its id. cause
 // is why the write restarts. The result is nil if the transaction cannot commit any more, and otherwise the error to report.
-func (w *Writer) confirmAbort(cause error) error {
+func (w *Writer) confirmAbort(ctx context.Context, cause error) error {
 	if !w.txn.mayHaveCommitted() {
 		return nil
 	}
-	if err := w.txn.settle(w.describe(), cause); w.txn.mayHaveCommitted() {
-		return err
-	}
-	return nil
+	// The cause may be a lost worker, whose tablets answer only after an election.
+	return retry.Keeping.Do(ctx, w.cluster.Backoff, func(retry.Attempt) (again bool, _ error) {
+		if err := w.txn.settle(w.describe(), cause); w.txn.mayHaveCommitted() {
+			return !errors.Is(err, errAttemptCommitted), err
+		}
+		return false, nil
+	})
 }
 
 // mayRestart reports false if a named write has used its second id already, or if other writers share the id.

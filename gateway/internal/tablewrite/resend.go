@@ -48,7 +48,7 @@ func (w *Writer) resend(ctx context.Context, err error) error {
 		if w.cluster.Pause(w.opts.State, nil)(ctx, min(w.kept.resends, retry.MaxRestarts), err) != nil || !w.mayRestart() {
 			break
 		}
-		if err := w.confirmAbort(err); err != nil {
+		if err := w.confirmAbort(ctx, err); err != nil {
 			return err
 		}
 		w.restart()
