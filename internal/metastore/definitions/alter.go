@@ -72,7 +72,7 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 	}
 	broken, err := brokenViews(s, record.Table, &t, r.Actions)
 	if err == nil {
-		err = spareRollups(s, broken, nil)
+		err = spareRollups(s, t.ACL, frozenDependents(s, broken, nil))
 	}
 	if err != nil {
 		return metastore.Reject(err)

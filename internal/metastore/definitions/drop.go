@@ -51,7 +51,11 @@ func (s *Set) byStage(refs []ref) (stages [dropLast + 1][]ref) {
 
 // drop atomically removes objects in a new metadata version.
 func (s *Set) drop(dropping []ref, cascade bool) *sqlstate.Error {
-	if err := s.checkDrop(dropping, cascade); err != nil {
+	err := s.checkDrop(dropping, cascade)
+	if err == nil && cascade {
+		err = checkCascade(s, dropping)
+	}
+	if err != nil {
 		return err
 	}
 	s.Counters.Version++
@@ -67,7 +71,7 @@ func (s *Set) checkDrop(dropping []ref, cascade bool) *sqlstate.Error {
 		}
 	}
 	if cascade {
-		return spareRollups(s, dropping, dropping)
+		return nil
 	}
 	dropping = slices.Concat(dropping, s.partRefs(dropping))
 	gone := map[ref]bool{}

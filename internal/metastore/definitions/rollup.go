@@ -4,23 +4,58 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/privilege"
 	"skein/internal/staging"
 	"skein/sqlstate"
 )
 
-// spareRollups refuses to drop some objects with their dependents if that takes the frozen periods of a rollup, which
-// UNDROP cannot bring back. A statement may drop a rollup that it has named, or whose schema it has named.
-func spareRollups(s *Set, dropping, named []ref) *sqlstate.Error {
-	for _, r := range s.withDependents(dropping...) {
-		if r.kind != relationKind {
+// checkCascade is spareRollups for each object that a statement drops with CASCADE. The statement may drop a rollup that
+// it has named, or whose schema it has named.
+func checkCascade(s *Set, dropping []ref) *sqlstate.Error {
+	named := withMembers(s, dropping...)
+	if frozenDependents(s, named, named) == nil {
+		return nil
+	}
+	for _, o := range s.entries(nil) {
+		if !slices.Contains(dropping, o.ref) {
 			continue
 		}
-		t := s.tables.Relation(catalog.TableID(r.id))
-		if t == nil || !t.HasFrozenPeriods() || staging.IsSchema(t.Schema) {
-			continue
+		if err := spareRollups(s, o.acl, frozenDependents(s, withMembers(s, o.ref), named)); err != nil {
+			return err
 		}
-		if !slices.Contains(named, r) && !slices.Contains(named, schemaRef(t.Schema)) {
-			return sqlstate.New(sqlstate.DependentObjects, "CASCADE does not drop %s, because it has frozen periods", s.describe(r)).
+	}
+	return nil
+}
+
+// withMembers returns some objects, and the members of the schemas among them.
+func withMembers(s *Set, refs ...ref) []ref {
+	all := slices.Clone(refs)
+	for _, r := range refs {
+		if r.kind == schemaKind {
+			all = append(all, members(s, r.name)...)
+		}
+	}
+	return all
+}
+
+// frozenDependents returns the rollups with frozen periods that are dropped with some objects, apart from the named ones.
+func frozenDependents(s *Set, dropping, named []ref) (rollups []*catalog.Table) {
+	for _, id := range idsOf[catalog.TableID](relationKind, s.withDependents(dropping...)) {
+		t := s.tables.Relation(id)
+		isFrozen := t != nil && t.HasFrozenPeriods() && !staging.IsSchema(t.Schema)
+		if isFrozen && !slices.Contains(named, relationRef(id)) {
+			rollups = append(rollups, t)
+		}
+	}
+	return rollups
+}
+
+// spareRollups refuses to drop rollups with an object, because UNDROP cannot bring their frozen periods back. A mere
+// reader must not pin the object, so a rollup is spared only if one of the two owners has the privileges of the other.
+func spareRollups(s *Set, object *privilege.ACL, rollups []*catalog.Table) *sqlstate.Error {
+	for _, t := range rollups {
+		if s.roles.actor(object.OwnerName()).Owns(t.ACL) || s.roles.actor(t.ACL.OwnerName()).Owns(object) {
+			return sqlstate.New(sqlstate.DependentObjects, "CASCADE does not drop %s, because it has frozen periods", s.describe(relationRef(t.ID))).
 				WithHint("Copy the rows that you need into a table, and drop the view by its name.")
 		}
 	}
