@@ -1,7 +1,11 @@
 package archive
 
 import (
+	"context"
 	"fmt"
+	"sort"
+	"strings"
+	"sync"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -52,4 +56,85 @@ func TestRestoredRollupKeepsItsFrozenPeriods(t *testing.T) {
 	}
 	src.exec(refresh)
 	src.expect(totals, "1", "3", "5")
+}
+
+// freezeDay adds a row to the first open day, freezes that day, and deletes the row. With a boundary that is older or
+// newer than the view's rows, a refresh would lose it. The table "added" counts the rows.
+func freezeDay(age int) []string {
+	return []string{
+		fmt.Sprintf("ALTER MATERIALIZED VIEW daily SET (freeze_after = '%d days')", age),
+		"BEGIN; INSERT INTO e SELECT frozen_before::date FROM skein.materialized_views; INSERT INTO added VALUES (1); COMMIT",
+		"BEGIN; REFRESH MATERIALIZED VIEW daily; DELETE FROM e; COMMIT",
+	}
+}
+
+func startRollup(t *testing.T) *database {
+	db := startNode(t)
+	db.exec("CREATE TABLE e (day date); CREATE TABLE added (n int)",
+		"CREATE MATERIALIZED VIEW daily WITH (refresh = 'incremental', freeze_after = '3000 days') AS TABLE e")
+	return db
+}
+
+func (db *database) expectAllDays() {
+	db.t.Helper()
+	db.exec("REFRESH MATERIALIZED VIEW daily")
+	db.expect("SELECT count(*) - (SELECT count(*) FROM added) FROM daily", "0")
+}
+
+func TestRollupIsRestoredAroundItsFreezingCommit(t *testing.T) {
+	t.Parallel()
+	src, loc := startRollup(t), newFolder(t)
+	f := loc.follow(src)
+	before := src.now()
+	src.exec(freezeDay(2000)...)
+	after := src.now()
+	f.awaitCovered(after)
+	f.Stop()
+	commit := before + moment(sort.Search(int(after-before), func(i int) bool {
+		return selectf(src, "SELECT count(*) FROM daily AS OF SYSTEM TIME '%s'", before+moment(i))[0] == "1"
+	}))
+	for at, want := range map[moment]string{commit - 1: "false,0", commit: "true,1"} {
+		target := loc.restore(at)
+		target.expect("SELECT frozen_before > current_date - 2500, (SELECT count(*) FROM daily) FROM skein.materialized_views", want)
+		target.expectAllDays()
+	}
+	for _, at := range []moment{commit - 1, before} {
+		src.exec(fmt.Sprintf("RESTORE TABLE e AS OF SYSTEM TIME '%s'", at))
+		src.expectAllDays()
+	}
+}
+
+func TestRollupIsBackedUpWhileItFreezes(t *testing.T) {
+	t.Parallel()
+	src := startRollup(t)
+	ctx, stop := context.WithCancel(t.Context())
+	var freezing sync.WaitGroup
+	defer freezing.Wait()
+	defer stop()
+	freezing.Go(func() {
+		for age := 2998; age > 0 && ctx.Err() == nil; age -= 2 {
+			for _, statement := range freezeDay(age) {
+				if _, err := src.sql.Exec(t.Context(), statement); err != nil {
+					t.Errorf("%s: %v", statement, err)
+					return
+				}
+			}
+		}
+	})
+	for range 4 {
+		loc, target := newFolder(t), startTarget(t)
+		t.Log(loc.backup("--addr", src.address))
+		_, err := loc.run("restore", "--addr", target.address)
+		harness.NoError(t, err)
+		target.expectAllDays()
+	}
+}
+
+func TestRollupFreezesDuringARestore(t *testing.T) {
+	t.Parallel()
+	db, loc := startRollup(t), newFolder(t)
+	loc.backup("--addr", db.address)
+	address := db.interposed(sends("stage_table"), strings.Join(freezeDay(2000), "; "))
+	restoreCommand{loc, []string{"--addr", address, "--replace"}}.fails("frozen further periods")
+	db.expect("SELECT count(*) FROM daily", "1")
 }

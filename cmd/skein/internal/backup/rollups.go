@@ -1,10 +1,12 @@
 package backup
 
 import (
+	"context"
 	"slices"
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/client"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -28,6 +30,24 @@ func checkFrozenPeriods(r *restore, replacement map[catalog.TableID]catalog.Tabl
 		if by := r.source.Relation(replacement[t.ID]); by == nil || by.Freeze().Before.Before(t.Freeze().Before) {
 			return sqlstate.New(sqlstate.ObjectNotInState, "nothing was restored, because %s has frozen periods that the backup lacks", t.QualifiedName()).
 				WithHint("Copy the rows that you need into a table, and drop the view first. Or restore beside it with --table and --into.")
+		}
+	}
+	return nil
+}
+
+// recheckFrozenPeriods fails if a replaced view has frozen further periods since the restore began. The swap has locked it by now.
+func recheckFrozenPeriods(ctx context.Context, r *restore) error {
+	if !slices.ContainsFunc(r.old, (*catalog.Table).IsRollup) {
+		return nil
+	}
+	var now *metastore.MetaSnapshot
+	if err := r.inSession(ctx, func(c *client.Client) (err error) { now, err = dumpCatalog(ctx, c); return err }); err != nil {
+		return err
+	}
+	for _, t := range r.old {
+		if present, ok := now.TableNamed(t.Schema, t.Name); ok && present.Freeze().Before.After(t.Freeze().Before) {
+			return sqlstate.New(sqlstate.ObjectNotInState, "%s has frozen further periods during the restore", t.QualifiedName()).
+				WithHint("Copy the rows that you need into a table, and drop the view first.")
 		}
 	}
 	return nil

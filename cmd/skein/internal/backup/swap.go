@@ -247,7 +247,7 @@ func (w *swap) change(ctx context.Context, statements script, foreignKeys []scri
 			return err
 		}
 	}
-	if err := recheckOwners(ctx, r); err != nil {
+	if err := cmp.Or(recheckOwners(ctx, r), recheckFrozenPeriods(ctx, r)); err != nil {
 		return err
 	}
 	return cmp.Or(r.advanceSequences(ctx), ctx.Err())
