@@ -10,6 +10,9 @@ const (
 	FreezeAfterOption  = "freeze_after"
 	FreezeColumnOption = "freeze_column"
 	FrozenBeforeOption = "frozen_before"
+	FreezePausedOption = "freeze_paused"
+	// DiscardFrozenOption is not stored. It is the only way to move a rollup's boundary back.
+	DiscardFrozenOption = "discard_frozen_from"
 )
 
 // RefreshOptions say how a materialized view is refreshed. Options with only a Zone need the gate compat.DashboardViews.
@@ -30,7 +33,9 @@ type Freeze struct {
 	After time.Duration `json:"after"`
 	// Column is the ordinal of the view's column that has the period of a row.
 	Column int `json:"column"`
-	// Before is the boundary: the rows with an earlier period are frozen. It is zero until the first refresh. For a
+	// Paused says that refreshes leave Before where it is.
+	Paused bool `json:"paused,omitempty"`
+	// Before is the boundary: the rows with an earlier period are frozen. It is zero until a refresh freezes. For a
 	// column without a time zone, it has the column's value as a time in UTC.
 	Before time.Time `json:"before,omitzero"`
 	// Cutoff is the instant whose period is Before. It is zero if a user has set Before.

@@ -15,7 +15,7 @@ func (s scripted) refused(code, statement string) {
 }
 
 func (s scripted) reopening(days int) string {
-	return "ALTER MATERIALIZED VIEW r SET (freeze_after = '1 second', frozen_before = '" + s.value(fmt.Sprintf("SELECT (current_date - %d)::text", days)) + "')"
+	return "ALTER MATERIALIZED VIEW r SET (freeze_after = '1 second', discard_frozen_from = '" + s.value(fmt.Sprintf("SELECT (current_date - %d)::text", days)) + "')"
 }
 
 func TestRollupOverRowSecurity(t *testing.T) {
@@ -108,4 +108,62 @@ func TestRollupRefusesIndirectChanges(t *testing.T) {
 	s.refused("2BP01", "ALTER TABLE e ALTER n TYPE double precision")
 	s.do("ALTER TABLE e ALTER n TYPE numeric; REFRESH MATERIALIZED VIEW r")
 	harness.ExpectRows(t, s.Client, "SELECT n::bigint FROM r", "9007199254740993")
+}
+
+func TestRollupKeepsPeriodsWithGaps(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	s.do("CREATE TABLE e (day date, k int); INSERT INTO e VALUES ('2020-01-01', 1), ('2020-01-02', 1), ('2020-01-02', 2)")
+	s.do(createRollup + "SELECT day, count(*) AS n FROM e GROUP BY 1; DELETE FROM e WHERE k = 2")
+	for _, first := range []string{"", "RESET (freeze_after, frozen_before), "} {
+		s.refused("55000", "ALTER MATERIALIZED VIEW r "+first+"SET (freeze_after = '1 day', frozen_before = '2020-01-02')")
+	}
+	s.refused("42809", "RESTORE TABLE r AS OF SYSTEM TIME '-1ms'")
+	s.do("REFRESH MATERIALIZED VIEW r")
+	harness.ExpectRows(t, s.Client, "SELECT n FROM r ORDER BY day", "1", "2")
+}
+
+func TestRollupRoundsNoNestedNumber(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	for _, nested := range []string{"ARRAY[n]", "struct_pack(a := 1, b := n)", "ARRAY[struct_pack(a := ARRAY[n])]"} {
+		s.do("CREATE TABLE e (day date, n int); INSERT INTO e VALUES ('2020-01-01', 7)")
+		s.do(createRollup+"SELECT day, %s AS x FROM e", nested)
+		s.do("ALTER TABLE e ALTER n TYPE bigint; REFRESH MATERIALIZED VIEW r")
+		s.refused("2BP01", "ALTER TABLE e ALTER n TYPE double precision")
+		s.do("DROP MATERIALIZED VIEW r; DROP TABLE e")
+	}
+}
+
+// createStrangers gives bob a table, and lets him read one of alice.
+const createStrangers = `CREATE ROLE alice; CREATE ROLE bob; CREATE SCHEMA hers AUTHORIZATION alice; GRANT ALL ON SCHEMA public, hers TO bob;
+	CREATE TABLE e AS SELECT date '2020-01-01' AS day, 1 AS k; CREATE TABLE hers.kinds AS TABLE e; GRANT SELECT ON hers.kinds TO bob;
+	ALTER TABLE e OWNER TO bob; ALTER TABLE hers.kinds OWNER TO alice; REVOKE pg_all_access FROM PUBLIC`
+
+func TestRollupOfAReaderBlocksNoDrop(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	s.do(createStrangers + "; SET ROLE bob; CREATE TABLE hers.his AS TABLE e")
+	for _, c := range []struct{ lookup, drop string }{
+		{"k FROM hers.kinds", "ALTER TABLE hers.kinds DROP k"},
+		{"day(day) FROM hers.kinds", "DROP TABLE hers.kinds"},
+		{"k FROM hers.his", "DROP SCHEMA hers"},
+	} {
+		s.do("SET ROLE bob; "+createRollup+"SELECT day FROM e WHERE k IN (SELECT %s)", c.lookup)
+		s.refused("2BP01", "DROP TABLE e CASCADE")
+		s.do("SET ROLE alice; %s CASCADE; RESET ROLE", c.drop)
+		s.refused("42P01", "TABLE r")
+	}
+	s.do("CREATE SCHEMA raw; ALTER TABLE e SET SCHEMA raw; " + createRollup + "TABLE raw.e")
+	s.refused("2BP01", "DROP SCHEMA raw CASCADE")
+	s.refused("2BP01", "DROP TABLE raw.e CASCADE")
+}
+
+func TestRollupFollowsAWidenedPeriod(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	s.do("CREATE TABLE e (at date); INSERT INTO e VALUES ('2020-01-01'), (current_date)")
+	s.do(createRollup + "SELECT at, count(*) AS n FROM e GROUP BY 1; DELETE FROM e WHERE year(at) = 2020")
+	s.do("ALTER TABLE e ALTER at TYPE timestamp; INSERT INTO e VALUES (now()); REFRESH MATERIALIZED VIEW r; REFRESH MATERIALIZED VIEW r")
+	harness.ExpectRows(t, s.Client, "SELECT sum(n) FROM r", "3")
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // notForRoles are the settings that describe a client, a transaction or a plan, and so have no default per role.
-var notForRoles = []string{disabledRules.name, mirror.name, "skein.arrow_types", "skein.direct_endpoints", "skein.narrow_offsets", IsolationSetting,
+var notForRoles = []string{disabledRules.name, mirror.name, dumpRollupsSetting, "skein.arrow_types", "skein.direct_endpoints", "skein.narrow_offsets", IsolationSetting,
 	ReadOnlySetting, AuthorizationSetting, transactionRules.name, integerDivision.name, columnNames.name, dialect.name, noWritesSetting}
 
 // NeedsFinalizing reports whether release 0.3 would ignore a default that RoleSetting has returned.

@@ -91,6 +91,8 @@ type (
 	ObjectIdentity = bindenv.ObjectIdentity
 	// DefinitionCatalog is an ObjectCatalog that provides what PostgreSQL's tools also query.
 	DefinitionCatalog = bindenv.DefinitionCatalog
+	// DumpCatalog is an ObjectCatalog that knows which views a dump cannot restore.
+	DumpCatalog = bindenv.DumpCatalog
 	// FunctionCatalog is an ObjectCatalog that has user-defined functions.
 	FunctionCatalog = bindenv.FunctionCatalog
 	// EnumCatalog is an ObjectCatalog that has enum types.

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/tabledef"
@@ -51,7 +52,20 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	}
 	v.View.Materialized, v.View.Unpopulated = true, out.NoData
 	out.Create.Table.View = v.View
+	if v.IsRollup() {
+		keepPadding(out)
+	}
 	return out, nil
+}
+
+// keepPadding declares an aggregate of a CHAR(n) with its length, from which readers restore the padding. Other
+// materialized views and tables have PostgreSQL's BPCHAR there, on which released programs rely.
+func keepPadding(out *CreateTableAs) {
+	for i := range out.Create.Table.Columns {
+		if c := &out.Create.Table.Columns[i]; c.Declared.Text == catalog.Char && c.MaxLength == 0 {
+			c.MaxLength, _ = pgtypes.CharacterLength(out.query.Fields[i].Type)
+		}
+	}
 }
 
 // enterKeptZone replaces the binder by one in the time zone of a view that is not maintained, if that differs. The

@@ -91,6 +91,7 @@ var (
 	_, _ interface {
 		bind.ObjectCatalog
 		bind.DefinitionCatalog
+		bind.DumpCatalog
 		bind.FunctionCatalog
 		bind.IdentityCatalog
 		bind.EnumCatalog

@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -102,7 +103,7 @@ func (r *reader) bind(ctx context.Context, state stmtstate.State, tables bind.Ca
 	r.bound = true
 	columns, err := bind.Rebind(state.Context(ctx), tables, &r.New, r.relation, r.function)
 	if err == nil && r.function == nil && r.relation.HasFrozenPeriods() {
-		return checkExact(r.relation.Columns, columns)
+		return CheckExact(r.relation.Columns, columns)
 	}
 	if err != nil || r.function != nil || r.relation.Kind() != catalog.KindView {
 		return err
@@ -117,15 +118,27 @@ func (r *reader) bind(ctx context.Context, state stmtstate.State, tables bind.Ca
 	return nil
 }
 
-// checkExact refuses new column types that would round the frozen values of a rollup.
-func checkExact(stored, wanted []catalog.Column) error {
-	fitsDouble := []arrow.Type{arrow.INT8, arrow.INT16, arrow.INT32, arrow.FLOAT32, arrow.FLOAT64}
+// CheckExact refuses new column types that would round the frozen values of a rollup.
+func CheckExact(stored, wanted []catalog.Column) error {
 	for i := range min(len(stored), len(wanted)) {
-		if wanted[i].Type.ID() == arrow.FLOAT64 && !slices.Contains(fitsDouble, stored[i].Type.ID()) {
-			return sqlstate.New(sqlstate.DependentObjects, "double precision would round the frozen values of its column %q, unlike numeric", stored[i].Name)
+		if rounds(stored[i].Type, wanted[i].Type) {
+			return sqlstate.New(sqlstate.DependentObjects, "double precision would round the frozen values of column %q, unlike numeric", stored[i].Name)
 		}
 	}
 	return nil
+}
+
+// rounds reports whether a conversion makes a double of a number with more digits, at any depth.
+func rounds(from, to arrow.DataType) (found bool) {
+	if coltype.IsNested(from) {
+		coltype.PartsMatch(from, to, func(from, to arrow.DataType) bool {
+			found = rounds(from, to)
+			return !found
+		})
+		return found
+	}
+	fitsDouble := []arrow.Type{arrow.INT8, arrow.INT16, arrow.INT32, arrow.FLOAT32, arrow.FLOAT64}
+	return to.ID() == arrow.FLOAT64 && !slices.Contains(fitsDouble, from.ID())
 }
 
 // explain names the reader in an error of its query.

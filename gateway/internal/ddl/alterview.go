@@ -22,6 +22,24 @@ func SetFreeze(ctx context.Context, e *Executor, env txn.Env, view *catalog.Tabl
 	return alterView(ctx, e, env, view, view.Columns, metastore.AlterAction{Kind: metastore.AlterRefresh, Refresh: &options})
 }
 
+// DetachRollup records that expiry no longer waits for a rollup, so that no refresh replaces its rows with what is left.
+// The view's owner must not delay that, so a transaction that has the view's lock loses it, and fails.
+func DetachRollup(ctx context.Context, e *Executor, view *catalog.Table) error {
+	if view.Lock != nil {
+		if err := e.cluster.Apply(ctx, metastore.UnlockTable{ID: view.ID, Epoch: view.Lock.Epoch}); err != nil {
+			return err
+		}
+		now := metastore.VisibleTable(e.cluster.Current().Meta, view.ID)
+		if now == nil || !now.IsRollup() {
+			return cluster.TabletsChanged(view)
+		}
+		view = now
+	}
+	f := view.Freeze()
+	f.Detached, f.Copy = true, true
+	return SetFreeze(ctx, e, txn.Env{}, view, f)
+}
+
 func alterView(ctx context.Context, e *Executor, env txn.Env, view *catalog.Table, columns []catalog.Column, actions ...metastore.AlterAction) error {
 	if view.Lock != nil {
 		return cluster.Locked(view)

@@ -79,7 +79,7 @@ func (e *Executor) alterVersion(ctx context.Context, env txn.Env, b *bind.AlterT
 			return err
 		}
 	}
-	if err := e.views.CheckRollups(ctx, env, t, plan.Table); err != nil {
+	if err := e.views.CheckTTL(ctx, env, t, plan.Table); err != nil {
 		return err
 	}
 	if env.Tx != nil {

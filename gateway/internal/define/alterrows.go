@@ -20,6 +20,11 @@ import (
 func (e *Executor) prepareRows(ctx context.Context, env txn.Env, plan *bind.AlterPlan, locked *catalog.Table) (catalog.TableID, error) {
 	switch plan.Method {
 	case bind.ByValidation:
+		altered := *locked
+		altered.View = plan.Table.View
+		if err := e.views.CheckFreeze(ctx, env, &altered, locked.Freeze()); err != nil {
+			return 0, err
+		}
 		return 0, e.validateRows(ctx, env, plan, locked)
 	case bind.ByRewrite:
 		if err := e.runValidations(ctx, env, plan, locked); err != nil {

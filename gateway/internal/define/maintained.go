@@ -91,7 +91,7 @@ func (e *Executor) createMaintained(ctx context.Context, env txn.Env, r dml.Requ
 	}
 	if view := e.txns.Catalog(env.Tx).Relation(id); view != nil && old == nil {
 		if err = e.views.Check(ctx, env, view); err == nil {
-			err = e.views.CheckRollups(ctx, env, &catalog.Table{}, view)
+			err = e.views.CheckFreeze(ctx, env, view, catalog.Freeze{})
 		}
 	}
 	if err != nil || b.NoData {

@@ -44,7 +44,7 @@ type Config struct {
 	Logger       *slog.Logger
 	// Needed returns conditions over all columns of a table. A row that meets one must not expire yet.
 	Needed func(context.Context, *catalog.Table) ([]planner.Expr, error)
-	// Boundaries returns the first open period of each rollup that Needed consults.
+	// Boundaries returns the first open period of each rollup of a table. While one is zero, no row expires.
 	Boundaries func(context.Context, *catalog.Table) (map[catalog.TableID]time.Time, error)
 }
 

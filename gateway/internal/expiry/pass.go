@@ -3,6 +3,8 @@ package expiry
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -71,7 +73,7 @@ func (p *pass) renew(ctx context.Context) error {
 	return p.report(ctx, jobs.ReportExpiry{Step: jobs.ExpiryGoesOn})
 }
 
-// checkRollups fails if a rollup has appeared or has reopened periods since the search. Neither changes the table's version.
+// checkRollups fails if a rollup has appeared, or may have reopened periods, since the search. Neither changes the table's version.
 func (p *pass) checkRollups(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
@@ -135,7 +137,7 @@ func (p *pass) find(ctx context.Context) (steps []txn.RowSet, err error) {
 		return nil, err
 	}
 	needed, err := p.Needed(ctx, p.table)
-	if err != nil {
+	if allNeeded := slices.ContainsFunc(slices.Collect(maps.Values(p.boundaries)), time.Time.IsZero); err != nil || allNeeded {
 		return nil, err
 	}
 	query, err := expiredRows(p.table, p.now(), needed...)

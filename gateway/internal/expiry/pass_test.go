@@ -19,6 +19,7 @@ func TestPassYieldsToChangedRollups(t *testing.T) {
 		"dropped":  {},
 		"advanced": {boundaries{1: at.Add(time.Hour)}, nil},
 		"reopened": {boundaries{1: at.Add(-time.Hour)}, errNeeded},
+		"locked":   {boundaries{1: {}}, errNeeded},
 		"created":  {boundaries{1: at, 2: at}, errNeeded},
 	} {
 		p := &pass{Driver: &Driver{}, boundaries: boundaries{1: at}}

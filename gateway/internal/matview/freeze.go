@@ -45,8 +45,7 @@ func (p *pipeline) freeze(ctx context.Context) error {
 	if p.periods == nil {
 		return nil
 	}
-	was := p.view.Freeze()
-	f := catalog.Freeze{After: was.After, Column: was.Column, Before: was.Before, Cutoff: was.Cutoff, LateRows: was.LateRows}
+	f := p.view.Freeze()
 	cutoff, err := p.periods.Settled(hlc.TimeOf(p.env.Tx.Snapshot.At()).Add(-f.After).UTC())
 	if err != nil {
 		return err
@@ -56,14 +55,14 @@ func (p *pipeline) freeze(ctx context.Context) error {
 		return err
 	}
 	// Each move makes a metadata version, so very short periods are frozen several at a time.
-	isDue := before.Sub(f.Before) >= min(f.After/10, time.Minute)
+	isDue := !f.Paused && before.Sub(f.Before) >= min(f.After/10, time.Minute)
 	if confirms := f.Cutoff.IsZero() && before.Equal(f.Before); isDue || confirms {
 		f.Before, f.Cutoff, f.LateRows = before, cutoff, p.next.Late.Rows
 	}
 	if p.next.FrozenBefore = f.Before; p.next.At != 0 {
 		p.next.Late.Before = f.Before
 	}
-	if f == was {
+	if f == p.view.Freeze() {
 		return nil
 	}
 	return ddl.SetFreeze(ctx, p.cfg.DDL, p.env, p.view, f)

@@ -142,6 +142,9 @@ func (p *pipeline) retype(ctx context.Context) error {
 	if !bind.NeedsWiderTypes(p.view, p.wantedColumns()) {
 		return nil
 	}
+	if err := compiler.CheckExact(p.view.Columns, p.wantedColumns()); err != nil && p.view.HasFrozenPeriods() {
+		return err
+	}
 	if err := p.saveLate(ctx); err != nil {
 		return err
 	}

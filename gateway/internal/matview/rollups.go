@@ -9,12 +9,9 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
-	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
-	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/rollup"
-	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
 	"skein/internal/metastore"
@@ -23,7 +20,7 @@ import (
 	"skein/sqlstate"
 )
 
-// This file has what DDL and expiry ask about rollups.
+// This file has what DDL asks about rollups.
 
 func periodsOf(view *catalog.Table, st *compiler.Statement) (*rollup.Periods, error) {
 	if !st.Bound.Timeless() {
@@ -66,11 +63,8 @@ func rollupsOf(meta *metastore.MetaSnapshot, t *catalog.Table) []*catalog.Table 
 	})
 }
 
-// CheckRollups refuses a new definition t of a relation, if its freeze options or its TTL are unsafe for a rollup.
-func (r *Refresher) CheckRollups(ctx context.Context, env txn.Env, old, t *catalog.Table) error {
-	if t.IsRollup() && t.Freeze() != old.Freeze() {
-		return r.checkRollup(ctx, env, t, old.Freeze())
-	}
+// CheckTTL refuses a new definition t of a table, if its TTL is unsafe for a rollup.
+func (r *Refresher) CheckTTL(ctx context.Context, env txn.Env, old, t *catalog.Table) error {
 	if t.TTL == nil || t.TTL == old.TTL {
 		return nil
 	}
@@ -90,7 +84,12 @@ func (r *Refresher) CheckRollups(ctx context.Context, env txn.Env, old, t *catal
 	return nil
 }
 
-func (r *Refresher) checkRollup(ctx context.Context, env txn.Env, view *catalog.Table, former catalog.Freeze) error {
+// CheckFreeze refuses the freeze options of a view if they have changed and are unsafe. The caller has created or locked
+// the view, so no row expires between this check and its commit.
+func (r *Refresher) CheckFreeze(ctx context.Context, env txn.Env, view *catalog.Table, former catalog.Freeze) error {
+	if !view.IsRollup() || view.Freeze() == former {
+		return nil
+	}
 	periods, err := r.bindPeriods(ctx, env, view)
 	if err != nil {
 		return err
@@ -98,12 +97,16 @@ func (r *Refresher) checkRollup(ctx context.Context, env txn.Env, view *catalog.
 	if err := checkSources(r.cfg.Transactions.Catalog(env.Tx), view, periods); err != nil {
 		return err
 	}
+	isNew := former.After == 0 && !view.HasFrozenPeriods()
+	if isNew && !view.Freeze().Paused {
+		notice.From(ctx).Add("the first refresh of " + view.QualifiedName() + " freezes all periods older than freeze_after; if a backlog is still to be loaded, create the view with freeze_paused = true")
+	}
 	for _, t := range periods.Expiring() {
 		if err := periods.CheckTTL(t); err != nil {
 			return err
 		}
-		if !view.HasFrozenPeriods() {
-			notice.From(ctx).Add("the first refresh of " + view.QualifiedName() + " freezes what the ttl has left of table " + t.QualifiedName() + ", so its oldest period may be incomplete")
+		if isNew {
+			notice.From(ctx).Add(view.QualifiedName() + " starts with what the ttl has left of table " + t.QualifiedName() + ", so its oldest period may be incomplete")
 		}
 	}
 	if f := view.Freeze(); f.Before.Equal(former.Before) && f.Detached == former.Detached {
@@ -160,58 +163,6 @@ func followsExpiry(meta *metastore.MetaSnapshot, view *catalog.Table, seen map[c
 		mayShrink := t.TTL != nil || t.View != nil
 		return mayShrink && metastore.Reads(meta, view, t.ID) && (t.TTL != nil || followsExpiry(meta, t, seen))
 	})
-}
-
-// detach records that expiry no longer waits for a rollup, so that no refresh replaces its rows with what is left.
-func (r *Refresher) detach(ctx context.Context, view *catalog.Table) error {
-	f := view.Freeze()
-	f.Detached, f.Copy = true, true
-	return r.cfg.Transactions.Implicit(ctx, stmtstate.None, false, func(ctx context.Context, env txn.Env) error {
-		return ddl.SetFreeze(ctx, r.cfg.DDL, env, view, f)
-	})
-}
-
-// Boundaries returns the present boundary of each rollup for which the expiry of a table waits.
-func (r *Refresher) Boundaries(ctx context.Context, t *catalog.Table) (map[catalog.TableID]time.Time, error) {
-	if err := r.cfg.Cluster.Lease.Confirm(ctx, stmtstate.None); err != nil {
-		return nil, err
-	}
-	boundaries := map[catalog.TableID]time.Time{}
-	for _, view := range rollupsOf(r.cfg.Cluster.Current().Meta, t) {
-		if !view.View.Unpopulated {
-			boundaries[view.ID] = view.Freeze().Before
-		}
-	}
-	return boundaries, nil
-}
-
-// NeededRows returns conditions over the columns of a table. A row that meets one must not expire, because a rollup has
-// yet to freeze its period. No condition is ever NULL. It detaches the rollups whose owners do not own the table.
-func (r *Refresher) NeededRows(ctx context.Context, t *catalog.Table) (conditions []planner.Expr, _ error) {
-	meta := r.cfg.Cluster.Current().Meta
-	for _, view := range rollupsOf(meta, t) {
-		if view.View.Unpopulated {
-			continue
-		}
-		if !mayDelayExpiry(meta, view, t) {
-			if err := r.detach(ctx, view); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		periods, err := r.bindPeriods(ctx, txn.Env{}, view)
-		if err == nil {
-			err = periods.CheckExpiry(t)
-		}
-		if err != nil {
-			return nil, blocksExpiry(view, err)
-		}
-		conditions = append(conditions, periods.Open(t.ID))
-	}
-	if now := metastore.VisibleTable(r.cfg.Cluster.Current().Meta, t.ID); conditions != nil && (now == nil || now.Version != t.Version) {
-		return nil, cluster.TabletsChanged(t) // The conditions may read other columns.
-	}
-	return conditions, nil
 }
 
 // blocksExpiry names the view in an error of its definition.

@@ -44,9 +44,16 @@ func (p *Periods) CheckUnchanged() error {
 	if f.Cutoff.IsZero() {
 		return nil
 	}
-	if at, err := p.At(f.Cutoff); err != nil || at.Equal(f.Before) {
+	if at, err := p.At(f.Cutoff); err != nil || at.Equal(f.Before) || p.refinesDay(at, f.Before) {
 		return err
 	}
 	return sqlstate.New(sqlstate.ObjectNotInState, "the query of %s now has other periods than its frozen rows", p.view.QualifiedName()).
 		WithHint("Undo the change of the view, function or column beneath it, or SET (frozen_before = ...) to the first period to compute in the new way.")
+}
+
+// refinesDay reports whether a period is an unrounded time of a day, as after a DATE column has become a TIMESTAMP.
+// The start of that day still divides the rows as before.
+func (p *Periods) refinesDay(period, day time.Time) bool {
+	isComputed := func(o origin) bool { return !isColumn(o.period) }
+	return !slices.ContainsFunc(p.origins, isComputed) && period.Truncate(24*time.Hour).Equal(day)
 }

@@ -106,5 +106,5 @@ func (o origin) oldestPeriod() planner.Node {
 
 func (p *Periods) incomplete(o origin) *sqlstate.Error {
 	return sqlstate.New(sqlstate.ObjectNotInState, "%s would compute periods again whose rows may have expired from table %s", p.view.QualifiedName(), o.table.QualifiedName()).
-		WithHint("Choose a later frozen_before. Or RESET the table's ttl, and first load all rows of those periods and of the one before them.")
+		WithHint("Choose a later period. Or RESET the table's ttl, and first load all rows of those periods and of the one before them.")
 }

@@ -56,7 +56,7 @@ func (e *Env) use(c Catalog) {
 	e.Info.Definitions, e.Info.Functions = as[DefinitionCatalog](e.Info.Objects), as[FunctionCatalog](e.Info.Objects)
 	e.Info.Identities = as[IdentityCatalog](e.Info.Objects)
 	e.Info.Enums, e.Info.Directory = as[EnumCatalog](e.Info.Objects), as[DirectoryCatalog](e.Info.Objects)
-	e.Info.Lookups = as[LookupCatalog](e.Info.Objects)
+	e.Info.Lookups, e.Info.Dumps = as[LookupCatalog](e.Info.Objects), as[DumpCatalog](e.Info.Objects)
 }
 
 // as returns c as the interface T, or nil.

@@ -13,6 +13,7 @@ import (
 type Info struct {
 	Objects     ObjectCatalog
 	Definitions DefinitionCatalog
+	Dumps       DumpCatalog
 	Functions   FunctionCatalog
 	Identities  IdentityCatalog
 	Enums       EnumCatalog
@@ -63,6 +64,12 @@ type DefinitionCatalog interface {
 	StructTypes() map[int64]string
 	// ViewQuery is like ViewQueries for one view.
 	ViewQuery(oid int64) []ObjectText
+}
+
+// DumpCatalog is an ObjectCatalog that knows which views a dump cannot restore.
+type DumpCatalog interface {
+	// CheckDump fails if the session is that of pg_dump, and the view has rows that its query cannot compute again.
+	CheckDump(ctx context.Context, view int64) error
 }
 
 // FunctionCatalog is an ObjectCatalog that has user-defined functions.

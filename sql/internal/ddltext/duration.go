@@ -57,6 +57,9 @@ func refreshOptions(v *catalog.Table) []TableOption {
 			TableOption{catalog.FreezeAfterOption, formatLength(o.Freeze.After), true},
 			TableOption{catalog.FreezeColumnOption, v.Columns[o.Freeze.Column].Name, true})
 	}
+	if o.Freeze.Paused {
+		options = append(options, TableOption{catalog.FreezePausedOption, "true", false})
+	}
 	return append(options, TableOption{catalog.RefreshZoneOption, cmp.Or(o.Zone, "UTC"), true})
 }
 

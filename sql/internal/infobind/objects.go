@@ -82,8 +82,13 @@ func (b *Binder) objectCall(name string, f *pgquery.FuncCall) (planner.Expr, err
 	if name == "pg_table_is_visible" {
 		return b.isVisible(args[0], f.Location)
 	}
-	if c := b.env.Info.Definitions; c != nil && !b.looksUp() && name == "pg_get_viewdef" { // pg_dump asks for each view.
-		if oid, constant := args[0].(*planner.Literal); constant && oid.Value != nil {
+	if oid, constant := args[0].(*planner.Literal); constant && oid.Value != nil && name == "pg_get_viewdef" { // pg_dump asks for each view.
+		if c := b.env.Info.Dumps; c != nil {
+			if err := c.CheckDump(b.ctx, oid.Value.(int64)); err != nil {
+				return nil, err
+			}
+		}
+		if c := b.env.Info.Definitions; c != nil && !b.looksUp() {
 			return b.chooseText(c.ViewQuery(oid.Value.(int64)), args, f.Location)
 		}
 	}

@@ -21,7 +21,7 @@ const firstFrozenYear, lastFrozenYear = 1700, 2200
 func changedFreeze(b *Binder, view *catalog.Table, o catalog.RefreshOptions, changes []refreshChange) (f catalog.Freeze, err error) {
 	column, before := lastChange(changes, catalog.FreezeColumnOption), lastChange(changes, catalog.FrozenBeforeOption)
 	if o.Freeze.After == 0 {
-		return f, checkNoFreeze(b, view, column, before)
+		return f, checkNoFreeze(b, view, changes)
 	}
 	if f = o.Freeze; column.sets() {
 		f.Column, err = namedPeriodColumn(b, view, column.def)
@@ -36,22 +36,47 @@ func changedFreeze(b *Binder, view *catalog.Table, o catalog.RefreshOptions, cha
 	case before.reset:
 		err = b.ErrorAt(sqlstate.InvalidParameter, before.def.Location, "option frozen_before cannot be reset without freeze_after").
 			WithHint("SET gives it another value.")
-	case before.sets():
-		f = catalog.Freeze{After: f.After, Column: f.Column, LateRows: f.LateRows}
-		f.Before, err = frozenBefore(b, view, view.Columns[f.Column].Type, o.Zone, before.def)
+	default:
+		return movedBoundary(b, view, f, o.Zone, changes)
 	}
 	return f, err
 }
 
+// movedBoundary applies frozen_before, which only moves the boundary forward, or discard_frozen_from, which only moves it
+// back. No check can prove that the tables still have all rows of a frozen period, so the statement must give it up by name.
+func movedBoundary(b *Binder, view *catalog.Table, f catalog.Freeze, zone string, changes []refreshChange) (catalog.Freeze, error) {
+	move, discard := lastChange(changes, catalog.FrozenBeforeOption), lastChange(changes, catalog.DiscardFrozenOption)
+	switch {
+	case move.sets() && discard.sets():
+		return f, b.ErrorAt(sqlstate.InvalidParameter, discard.def.Location, "options frozen_before and discard_frozen_from exclude each other")
+	case discard.sets():
+		move = discard
+	case !move.sets():
+		return f, nil
+	}
+	to, err := frozenBefore(b, view, view.Columns[f.Column].Type, zone, move.def)
+	switch reopens := to.Before(f.Before); {
+	case err != nil:
+		return f, err
+	case reopens && !discard.sets():
+		return f, b.ErrorAt(sqlstate.ObjectNotInState, move.def.Location, "frozen_before of %s cannot move back, because a refresh would overwrite frozen periods", view.QualifiedName()).
+			WithHint("If the tables have all rows of those periods, SET (discard_frozen_from = ...) computes them again.")
+	case !reopens && discard.sets():
+		return f, b.ErrorAt(sqlstate.InvalidParameter, move.def.Location, "%s has no frozen period from that time on", view.QualifiedName()).
+			WithHint("Choose a time before its frozen_before in skein.materialized_views.")
+	}
+	return catalog.Freeze{After: f.After, Column: f.Column, Paused: f.Paused, Before: to, LateRows: f.LateRows}, nil
+}
+
 // checkNoFreeze checks the other options of a statement that leaves a view without freeze_after.
-func checkNoFreeze(b *Binder, view *catalog.Table, column, before refreshChange) error {
-	for _, c := range []refreshChange{column, before} {
-		if c.sets() {
+func checkNoFreeze(b *Binder, view *catalog.Table, changes []refreshChange) error {
+	for _, option := range []string{catalog.FreezeColumnOption, catalog.FrozenBeforeOption, catalog.FreezePausedOption, catalog.DiscardFrozenOption} {
+		if c := lastChange(changes, option); c.sets() {
 			return b.ErrorAt(sqlstate.InvalidParameter, c.def.Location, "option %s needs the option freeze_after", c.def.Defname).
 				WithHint("Add one, such as freeze_after = '2 days'.")
 		}
 	}
-	if view.HasFrozenPeriods() && !before.reset {
+	if view.HasFrozenPeriods() && !lastChange(changes, catalog.FrozenBeforeOption).reset {
 		return sqlstate.New(sqlstate.ObjectNotInState, "%s has frozen periods, which a refresh without freeze_after would lose", view.QualifiedName()).
 			WithHint("To give them up, use RESET (freeze_after, frozen_before).")
 	}
@@ -90,8 +115,8 @@ func onlyPeriodColumn(view *catalog.Table) (at int, _ error) {
 // frozenBefore reads a boundary as a value of the type dt, in a time zone.
 func frozenBefore(b *Binder, view *catalog.Table, dt arrow.DataType, zone string, def *pgquery.DefElem) (time.Time, error) {
 	if view.ID == 0 || view.View.Unpopulated {
-		return time.Time{}, b.ErrorAt(sqlstate.InvalidParameter, def.Location, "option frozen_before needs a view that is populated already").
-			WithHint("Leave it out. The first refresh sets it.")
+		return time.Time{}, b.ErrorAt(sqlstate.InvalidParameter, def.Location, "option %s needs a view that is populated already", def.Defname).
+			WithHint("Leave it out. The first refresh sets frozen_before.")
 	}
 	text, err := b.optionText(def)
 	if err != nil {

@@ -24,6 +24,7 @@ const minRefreshEvery = 10 * time.Millisecond
 // refreshOptions say how and when a materialized view is refreshed.
 var refreshOptions = []string{
 	catalog.RefreshOption, catalog.RefreshEveryOption, catalog.RefreshZoneOption, catalog.FreezeAfterOption, catalog.FreezeColumnOption, catalog.FrozenBeforeOption,
+	catalog.FreezePausedOption, catalog.DiscardFrozenOption,
 }
 
 func isRefreshOption(def *pgquery.DefElem) bool {
@@ -108,7 +109,7 @@ func keptZone(b *Binder, view *catalog.Table, o *catalog.RefreshOptions, changes
 	return o, nil
 }
 
-func (c refreshChange) apply(b *Binder, o *catalog.RefreshOptions) error {
+func (c refreshChange) apply(b *Binder, o *catalog.RefreshOptions) (err error) {
 	if c.reset {
 		switch c.def.Defname {
 		case catalog.RefreshOption:
@@ -117,8 +118,14 @@ func (c refreshChange) apply(b *Binder, o *catalog.RefreshOptions) error {
 			o.Every = 0
 		case catalog.FreezeAfterOption:
 			o.Freeze.After = 0
+		case catalog.FreezePausedOption:
+			o.Freeze.Paused = false
 		}
 		return nil
+	}
+	if c.def.Defname == catalog.FreezePausedOption {
+		o.Freeze.Paused, err = b.BoolOption(c.def)
+		return err
 	}
 	text, err := b.optionText(c.def)
 	if err != nil {
