@@ -418,7 +418,7 @@ func TestBrowserRefreshes(t *testing.T) {
 	p.see("#refresh-list", "No views match")
 	harness.MustExec(t, harness.Dial(t, server.Flight), `CREATE TABLE t AS SELECT '1' AS code;
 		CREATE MATERIALIZED VIEW "<i>codes</i>"`+oftenIncrementally+`SELECT count(*) FROM t;
-		CREATE TABLE visits (day date);
+		CREATE TABLE visits AS SELECT current_date AS day;
 		CREATE MATERIALIZED VIEW daily WITH (freeze_after = '1 day') AS SELECT day, count(*) FROM visits GROUP BY 1;
 		INSERT INTO visits SELECT '2020-01-01' FROM range(37);
 		REFRESH MATERIALIZED VIEW daily;

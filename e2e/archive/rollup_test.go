@@ -70,8 +70,8 @@ func freezeDay(age int) []string {
 
 func startRollup(t *testing.T) *database {
 	db := startNode(t)
-	db.exec("CREATE TABLE e (day date); CREATE TABLE added (n int)",
-		"CREATE MATERIALIZED VIEW daily WITH (refresh = 'incremental', freeze_after = '3000 days') AS TABLE e")
+	db.exec("CREATE TABLE e AS SELECT current_date AS day; CREATE TABLE added (n int)",
+		"CREATE MATERIALIZED VIEW daily WITH (refresh = 'incremental', freeze_after = '3000 days') AS TABLE e", "DELETE FROM e; REFRESH MATERIALIZED VIEW daily")
 	return db
 }
 

@@ -94,10 +94,10 @@ func TestRandomRollups(t *testing.T) {
 func TestRollupOutlivesItsRows(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t, startCluster(t))
-	s.do(`CREATE TABLE e (at timestamptz) WITH (ttl = '1 second', history_retention = '0');
-		CREATE MATERIALIZED VIEW r WITH (refresh = 'incremental', freeze_after = '1 second') AS SELECT date_trunc('second', at), count(*) AS n FROM e GROUP BY 1;
+	s.do(`CREATE TABLE e (at timestamptz) WITH (ttl = '1 second', history_retention = '0'); INSERT INTO e VALUES (NULL);
+		CREATE MATERIALIZED VIEW r WITH (refresh = 'incremental', freeze_after = '1 second') AS SELECT date_trunc('second', at), nullif(count(at), 0) AS n FROM e GROUP BY 1;
 		CREATE MATERIALIZED VIEW long WITH (freeze_after = '1 second', refresh_every = '100 ms') AS SELECT date_trunc('century', at), count(*) AS n FROM e GROUP BY 1;
-		INSERT INTO e SELECT now() FROM range(5)`)
+		DELETE FROM e; INSERT INTO e SELECT now() FROM range(5)`)
 	expectRowsAfterAPass := func(want string) {
 		t.Helper()
 		harness.Until(t, s.Client, "SELECT max(at) < now() - interval '1 second' FROM e", "true")

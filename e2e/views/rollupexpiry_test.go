@@ -102,6 +102,7 @@ func TestRollupSurvivesKills(t *testing.T) {
 	s := newScripted(t, db)
 	s.do(`CREATE TABLE e (at timestamptz) WITH (ttl = '1 second');
 		CREATE MATERIALIZED VIEW r WITH (refresh = 'incremental', freeze_after = '1 second') AS SELECT at, count(*) AS n FROM e GROUP BY 1`)
+	s.do("INSERT INTO e VALUES (NULL); REFRESH MATERIALIZED VIEW r; DELETE FROM e")
 	const rounds, rows, refresh = 6, 1000, "REFRESH MATERIALIZED VIEW r"
 	insert := func() {
 		s.do("INSERT INTO e SELECT frozen_before + i * interval '1 microsecond' FROM skein.materialized_views, range(%d) r(i)", rows)

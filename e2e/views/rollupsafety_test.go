@@ -39,7 +39,7 @@ func TestRollupLeavesThePresentOpenInEachZone(t *testing.T) {
 		{"UTC", "America/Lima", "America/Lima", "at"},
 	} {
 		s.do("SET TIME ZONE '%s'; CREATE TABLE e (at timestamp) WITH (ttl = '7 days', ttl_time_zone = '%s')", c.view, c.ttl)
-		s.do(createRollup+"SELECT date_trunc('hour', %s), count(*) AS n FROM e GROUP BY 1", c.rowTime)
+		s.do("INSERT INTO e VALUES (NULL); "+createRollup+"SELECT date_trunc('hour', %s), count(*) AS n FROM e GROUP BY 1; DELETE FROM e", c.rowTime)
 		s.do("INSERT INTO e SELECT now() AT TIME ZONE '%s' - i * interval '3 hours' FROM range(2) r(i); REFRESH MATERIALIZED VIEW r", c.writer)
 		harness.ExpectRows(t, s.Client, "SELECT n FROM r", "1")
 		s.do("DROP MATERIALIZED VIEW r; DROP TABLE e")
@@ -166,4 +166,44 @@ func TestRollupFollowsAWidenedPeriod(t *testing.T) {
 	s.do(createRollup + "SELECT at, count(*) AS n FROM e GROUP BY 1; DELETE FROM e WHERE year(at) = 2020")
 	s.do("ALTER TABLE e ALTER at TYPE timestamp; INSERT INTO e VALUES (now()); REFRESH MATERIALIZED VIEW r; REFRESH MATERIALIZED VIEW r")
 	harness.ExpectRows(t, s.Client, "SELECT sum(n) FROM r", "3")
+}
+
+func TestRollupCountsAMovedRowAsLate(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startCluster(t))
+	s.do("CREATE TABLE e (day date, id int PRIMARY KEY) WITH (tablets = 3); INSERT INTO e SELECT '2020-01-01', i FROM range(4) r(i)")
+	s.do(createRollup + "TABLE e")
+	s.do("DELETE FROM e WHERE id = 0; UPDATE e SET day = current_date + 1 WHERE id = 1; INSERT INTO e VALUES (current_date + 1, 9)")
+	s.do("REFRESH MATERIALIZED VIEW r")
+	harness.ExpectRows(t, s.Client, "SELECT late_rows, late_rows_exact FROM skein.materialized_views", "1,true")
+}
+
+func TestRollupByEpochBuckets(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	s.do("CREATE TABLE e (at timestamptz, ended timestamptz); INSERT INTO e VALUES (now())")
+	for _, rules := range []string{"skein", "postgresql"} {
+		s.do("SET numeric_rules = %s", rules)
+		for _, seconds := range []string{"extract(epoch FROM at)", "date_part('epoch', coalesce(ended, at))", "extract(epoch FROM at)::numeric"} {
+			s.do(createRollup+"SELECT to_timestamp(floor(%s / 300) * 300), count(*) FROM e GROUP BY 1", seconds)
+			harness.ExpectRows(t, s.Client, "SELECT frozen_before = date_bin('5 minutes', as_of - freeze_after, '2000-01-01') FROM skein.materialized_views", "true")
+			s.do("DROP MATERIALIZED VIEW r")
+		}
+	}
+	for _, period := range []string{"to_timestamp(extract(epoch FROM at) * -1)", "to_timestamp(extract(hour FROM at))", "coalesce(at, date_trunc('month', ended))", "coalesce(at, '2000-01-01')"} {
+		s.refused("0A000", createRollup+"SELECT "+period+" FROM e")
+	}
+}
+
+func TestRollupWaitsOnlyForTheOffsetsOfAWriter(t *testing.T) {
+	t.Parallel()
+	const frozen = "SELECT frozen_before::date::text FROM skein.materialized_views"
+	s := newScripted(t, startNode(t))
+	s.do(createStrangers + "; CREATE TABLE skein_offsets_e (current_as_of timestamptz); " + createRollup + "TABLE e")
+	s.do("INSERT INTO skein_offsets_e VALUES ('2021-01-05 12:00Z'), (NULL); REFRESH MATERIALIZED VIEW r")
+	harness.ExpectRows(t, s.Client, frozen+" WHERE frozen_before IS NOT NULL")
+	s.do("UPDATE skein_offsets_e SET current_as_of = coalesce(current_as_of, now()); REFRESH MATERIALIZED VIEW r")
+	harness.ExpectRows(t, s.Client, frozen, "2021-01-05")
+	s.do("ALTER TABLE skein_offsets_e OWNER TO alice; REFRESH MATERIALIZED VIEW r")
+	harness.ExpectRows(t, s.Client, frozen+" WHERE frozen_before < '2022-01-01'")
 }

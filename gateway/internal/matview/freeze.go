@@ -6,7 +6,9 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/ddl"
+	"skein/gateway/internal/rollup"
 	"skein/internal/base/hlc"
+	"skein/planner"
 	"skein/sqlstate"
 )
 
@@ -40,24 +42,20 @@ func (c Checkpoint) Thawed(view *catalog.Table) bool {
 	return view.Freeze().Before.Before(c.FrozenBefore)
 }
 
-// freeze is a step for rollups. It moves the boundary past the periods that had ended freeze_after before the snapshot.
+// freeze is a step for rollups. It moves the boundary past the periods that had ended freeze_after before the watermark.
 func (p *pipeline) freeze(ctx context.Context) error {
 	if p.periods == nil {
 		return nil
 	}
-	f := p.view.Freeze()
-	cutoff, err := p.periods.Settled(hlc.TimeOf(p.env.Tx.Snapshot.At()).Add(-f.After).UTC())
+	now := hlc.TimeOf(p.env.Tx.Snapshot.At())
+	f, err := p.frozenAt(now)
+	if err == nil && f != p.view.Freeze() { // The watermark takes queries, and is never later.
+		if now, err = p.watermark(ctx, now); err == nil {
+			f, err = p.frozenAt(now)
+		}
+	}
 	if err != nil {
 		return err
-	}
-	before, err := p.periods.At(cutoff)
-	if err != nil {
-		return err
-	}
-	// Each move makes a metadata version, so very short periods are frozen several at a time.
-	isDue := !f.Paused && before.Sub(f.Before) >= min(f.After/10, time.Minute)
-	if confirms := f.Cutoff.IsZero() && before.Equal(f.Before); isDue || confirms {
-		f.Before, f.Cutoff, f.LateRows = before, cutoff, p.next.Late.Rows
 	}
 	if p.next.FrozenBefore = f.Before; p.next.At != 0 {
 		p.next.Late.Before = f.Before
@@ -66,4 +64,52 @@ func (p *pipeline) freeze(ctx context.Context) error {
 		return nil
 	}
 	return ddl.SetFreeze(ctx, p.cfg.DDL, p.env, p.view, f)
+}
+
+// frozenAt returns the view's Freeze with the boundary that a watermark allows.
+func (p *pipeline) frozenAt(watermark time.Time) (catalog.Freeze, error) {
+	f := p.view.Freeze()
+	if watermark.IsZero() {
+		return f, nil
+	}
+	cutoff, err := p.periods.Settled(watermark.Add(-f.After).UTC())
+	if err != nil {
+		return f, err
+	}
+	before, err := p.periods.At(cutoff)
+	if err != nil {
+		return f, err
+	}
+	// Each move makes a metadata version, so very short periods are frozen several at a time.
+	isDue := !f.Paused && before.Sub(f.Before) >= min(f.After/10, time.Minute)
+	if confirms := f.Cutoff.IsZero() && before.Equal(f.Before); isDue || confirms {
+		f.Before, f.Cutoff, f.LateRows = before, cutoff, p.next.Late.Rows
+	}
+	return f, nil
+}
+
+// watermark returns the time up to which the tables have received their rows. It is zero if a consumer has yet to
+// report, or if a new rollup still awaits its first row. Offsets commit with their rows, so the snapshot has both.
+func (p *pipeline) watermark(ctx context.Context, now time.Time) (time.Time, error) {
+	earliest, begun := now.UnixMicro(), p.view.HasFrozenPeriods()
+	for _, t := range p.periods.Tables() {
+		if query := rollup.ConsumedUntil(p.cfg.Transactions.Catalog(p.env.Tx), t); query != nil {
+			until, err := p.oldestPeriod(ctx, p.env, query)
+			if unknown := until <= 0 || until == rollup.NoPeriod; err != nil || unknown {
+				return time.Time{}, err
+			}
+			earliest = min(earliest, until)
+		}
+		if !begun {
+			rows, err := p.countRows(ctx, &planner.Limit{Input: rollup.Scan(t), Limit: 1})
+			if err != nil {
+				return time.Time{}, err
+			}
+			begun = rows > 0
+		}
+	}
+	if !begun {
+		return time.Time{}, nil
+	}
+	return time.UnixMicro(earliest), nil
 }

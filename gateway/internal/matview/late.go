@@ -14,7 +14,7 @@ import (
 	"skein/planner"
 )
 
-// Late counts the rows that were inserted into the frozen periods of a rollup, or updated there.
+// Late counts the rows that were inserted into the frozen periods of a rollup, updated there, or moved out of them.
 type Late struct {
 	Rows int64 `json:"rows,omitempty"`
 	// Partial says that some changes could not be read, so Rows is a lower bound.
@@ -59,7 +59,7 @@ func (p *pipeline) countLate(ctx context.Context) error {
 		case !slices.Contains(last.Tables, t.ID) || t.Restricts(owner.Actor): // The count must not reveal hidden rows.
 			next.Partial = true
 		default:
-			rows, err := p.countRows(ctx, lateRows(t.At(next.Since).ChangesSince(last.Since), p.periods.Frozen(t.ID, last.Before)))
+			rows, err := p.countRows(ctx, lateRows(t.At(next.Since).ChangesSince(last.Since), t.PrimaryKey, p.periods.Frozen(t.ID, last.Before), p.periods.Open(t.ID)))
 			if err != nil && whyChangesFailed(err) == "" {
 				return err
 			}
@@ -70,12 +70,26 @@ func (p *pipeline) countLate(ctx context.Context) error {
 	return nil
 }
 
-func lateRows(changes *catalog.Table, frozen planner.Expr) planner.Node {
+// lateRows returns the new rows of frozen periods, and the rows that have moved from there to an open one. Only a primary
+// key tells such a move from expiry.
+func lateRows(changes *catalog.Table, key []int, frozen, open planner.Expr) planner.Node {
+	arrived := changedRows(changes, "insert", frozen)
+	if len(key) == 0 {
+		return arrived
+	}
+	moved := &planner.Join{Kind: planner.SemiJoin, Left: changedRows(changes, "delete", frozen), Right: changedRows(changes, "insert", open)}
+	for _, at := range key {
+		moved.On = append(moved.On, planner.JoinKey{Left: at, Right: at})
+	}
+	return &planner.Union{Branches: []planner.Node{arrived, moved}}
+}
+
+func changedRows(changes *catalog.Table, kind string, condition planner.Expr) planner.Node {
 	scan := rollup.Scan(changes, planner.ChangeColumn)
-	inserted := &planner.Call{Func: "=", DataType: catalog.Boolean, Null: true, Args: []planner.Expr{
-		planner.ColumnOf(scan.Schema(), len(changes.Columns)), &planner.Literal{Value: "insert", DataType: catalog.Text},
+	isOfKind := &planner.Call{Func: "=", DataType: catalog.Boolean, Null: true, Args: []planner.Expr{
+		planner.ColumnOf(scan.Schema(), len(changes.Columns)), &planner.Literal{Value: kind, DataType: catalog.Text},
 	}}
-	return &planner.Filter{Input: &planner.Filter{Input: scan, Predicate: inserted}, Predicate: frozen}
+	return &planner.Filter{Input: &planner.Filter{Input: scan, Predicate: isOfKind}, Predicate: condition}
 }
 
 func (p *pipeline) countRows(ctx context.Context, rows planner.Node) (n int64, err error) {

@@ -99,7 +99,7 @@ func (r *Refresher) CheckFreeze(ctx context.Context, env txn.Env, view *catalog.
 	}
 	isNew := former.After == 0 && !view.HasFrozenPeriods()
 	if isNew && !view.Freeze().Paused {
-		notice.From(ctx).Add("the first refresh of " + view.QualifiedName() + " freezes all periods older than freeze_after; if a backlog is still to be loaded, create the view with freeze_paused = true")
+		notice.From(ctx).Add(view.QualifiedName() + " freezes the periods older than freeze_after once its table has rows; to load a backlog other than with skein consume, create it with freeze_paused = true")
 	}
 	for _, t := range periods.Expiring() {
 		if err := periods.CheckTTL(t); err != nil {

@@ -27,15 +27,55 @@ func isColumn(e planner.Expr) bool { _, ok := e.(*planner.Column); return ok }
 
 func varies(e planner.Expr) bool { return planner.ContainsExpr(e, isColumn) }
 
+// stepArgument reports whether a call is a step, and which argument has the time.
+func stepArgument(c *planner.Call) (int, bool) {
+	switch c.Func {
+	case "extract_fraction", "date_part":
+		return 1, hasField(c.Args[0], "EPOCH") && isTime(c.Args[1])
+	case "to_timestamp", "floor":
+		return 0, len(c.Args) == 1 && isEpoch(c.Args[0])
+	case "*", "/":
+		return 0, isEpoch(c.Args[0]) && isPositive(c.Args[1])
+	}
+	at, ok := timeArgument[c.Func]
+	return at, ok && isTime(c.Args[at])
+}
+
+// isEpoch reports whether steps compute a number from a time, as in floor(extract(epoch FROM at) / 300).
+func isEpoch(e planner.Expr) (ok bool) {
+	if isTime(e) || e.Type().ID() == arrow.STRING {
+		return false
+	}
+	switch e := e.(type) {
+	case *planner.Cast:
+		ok = isEpoch(e.Arg)
+	case *planner.Call:
+		_, ok = stepArgument(e)
+	}
+	return ok
+}
+
+func isPositive(e planner.Expr) bool {
+	if varies(e) {
+		return false
+	}
+	constant, err := exec.EvalConst(cast(e, catalog.Double))
+	if err != nil {
+		return false
+	}
+	value, _ := constant.Value.(float64)
+	return value > 0
+}
+
 // replaceTime returns a period with another time of the row.
 func replaceTime(period planner.Expr, with func(rowTime planner.Expr) planner.Expr) planner.Expr {
 	switch e := period.(type) {
 	case *planner.Cast:
-		if isTime(e.Arg) {
+		if isTime(e.Arg) || isEpoch(e.Arg) {
 			return &planner.Cast{Arg: replaceTime(e.Arg, with), DataType: e.DataType}
 		}
 	case *planner.Call:
-		if at, ok := timeArgument[e.Func]; ok && isTime(e.Args[at]) {
+		if at, ok := stepArgument(e); ok {
 			step := *e
 			step.Args = slices.Clone(e.Args)
 			step.Args[at] = replaceTime(e.Args[at], with)
@@ -46,7 +86,7 @@ func replaceTime(period planner.Expr, with func(rowTime planner.Expr) planner.Ex
 }
 
 // isPeriod reports whether an expression has the form above. The time of a row is a column, or is read from a value of
-// another type, such as a JSON field.
+// another type, such as a JSON field. It may be the first of several that is not NULL.
 func isPeriod(e planner.Expr) bool {
 	var rowTime planner.Expr
 	steps := replaceTime(e, func(found planner.Expr) planner.Expr {
@@ -55,6 +95,13 @@ func isPeriod(e planner.Expr) bool {
 	})
 	if varies(steps) || !varies(rowTime) || planner.IsVolatile(e) {
 		return false
+	}
+	return isUnrounded(rowTime)
+}
+
+func isUnrounded(rowTime planner.Expr) bool {
+	if c, ok := rowTime.(*planner.Call); ok && c.Func == "coalesce" {
+		return !slices.ContainsFunc(c.Args, func(e planner.Expr) bool { return !varies(e) || !isUnrounded(e) })
 	}
 	return isColumn(rowTime) || !planner.ContainsExpr(rowTime, mayRound)
 }

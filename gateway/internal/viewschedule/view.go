@@ -83,7 +83,8 @@ func (v *view) observe(snap *cluster.Snapshot, now time.Time) {
 	v.outdated = v.version != snap.Version() || v.checkpointOutdated(snap, v.table.ID)
 	v.changed = v.query.Digest == "" || v.query.Digest != v.checkpoint.Digest || v.checkpoint.At == 0 || v.checkpoint.Thawed(v.table)
 	if v.table.IsRollup() && !v.table.Freeze().Paused { // Its periods end without any change of its tables.
-		v.changed = v.changed || !v.table.HasFrozenPeriods()
+		awaitsRows := v.checkpoint.Rows == 0 && v.checkpoint.Late.Since != 0
+		v.changed = v.changed || !v.table.HasFrozenPeriods() && !awaitsRows
 		v.advanceAt = timeOf(v.checkpoint).Add(min(v.table.Freeze().After/10, time.Hour))
 	}
 	confirmed := now
