@@ -15,6 +15,7 @@ import (
 
 	"skein/cmd/skein/internal/consume/sink"
 	"skein/cmd/skein/internal/consume/topic"
+	"skein/cmd/skein/internal/ops"
 	"skein/cmd/skein/internal/records"
 	"skein/cmd/skein/internal/records/registry"
 	"skein/internal/client"
@@ -92,7 +93,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer c.close()
 	if o.Metrics != "" {
-		stop, err := c.metrics.serve(o.Metrics)
+		_, stop, err := ops.ServeMetrics(o.Metrics, c.metrics.registry)
 		if err != nil {
 			return err
 		}

@@ -1,20 +1,15 @@
 package consume
 
 import (
-	"fmt"
-	"net"
-	"net/http"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"skein/cmd/skein/internal/consume/sink"
+	"skein/cmd/skein/internal/ops"
 	"skein/internal/client"
 )
 
@@ -29,9 +24,8 @@ type metrics struct {
 }
 
 func newMetrics(topic string, table client.Table) *metrics {
-	m := &metrics{registry: prometheus.NewRegistry()}
+	m := &metrics{registry: ops.NewProcessRegistry()}
 	m.asOf.Store(time.Now().UnixMicro())
-	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	name := strings.TrimPrefix(table.Schema+"."+table.Name, ".")
 	add := promauto.With(prometheus.WrapRegistererWith(prometheus.Labels{"topic": strings.ToValidUTF8(topic, "?"), "table": strings.ToValidUTF8(name, "?")}, m.registry))
 	gauge := func(name, help string) prometheus.Gauge {
@@ -77,21 +71,4 @@ func (m *metrics) setLag(progress map[int32]sink.Progress) (lag int64) {
 	m.lagRecords.Set(float64(lag))
 	m.partitions.Set(float64(len(progress)))
 	return lag
-}
-
-func (m *metrics) serve(address string) (stop func(), _ error) {
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		return nil, fmt.Errorf("--metrics: %w", err)
-	}
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second}
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.Serve(listener) }) // It fails only when it is closed.
-	return func() {
-		_ = server.Close()
-		serving.Wait()
-	}, nil
 }

@@ -13,6 +13,7 @@ import (
 	"skein/cmd/skein/internal/archive"
 	"skein/cmd/skein/internal/backup"
 	"skein/cmd/skein/internal/backupstore"
+	"skein/cmd/skein/internal/ops"
 	"skein/internal/client"
 )
 
@@ -85,7 +86,7 @@ func Run(ctx context.Context, o Options) error {
 	f.source = &source{addresses: o.Gateways, dial: o.Dial, calls: gatewayCalls{}, metrics: f.metrics}
 	f.Backup.Out, f.Backup.Quiet, f.Backup.Exclude = io.Discard, true, backup.Optional(o.Backup.Exclude)
 	if o.Metrics != "" {
-		address, stop, err := f.metrics.serve(o.Metrics)
+		address, stop, err := ops.ServeMetrics(o.Metrics, f.metrics.registry)
 		if err != nil {
 			return err
 		}

@@ -1,17 +1,13 @@
 package follow
 
 import (
-	"fmt"
-	"net"
-	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"skein/cmd/skein/internal/ops"
 )
 
 type metrics struct {
@@ -27,8 +23,7 @@ type metrics struct {
 }
 
 func newMetrics() *metrics {
-	m := &metrics{registry: prometheus.NewRegistry(), started: time.Now()}
-	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	m := &metrics{registry: ops.NewProcessRegistry(), started: time.Now()}
 	add := promauto.With(m.registry)
 	seconds := func(name, help string, microseconds func() int64) {
 		add.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(microseconds()) / 1e6 })
@@ -64,21 +59,4 @@ func (m *metrics) age() int64 {
 		return time.Since(m.started).Microseconds()
 	}
 	return max(m.now()-complete, 0)
-}
-
-func (m *metrics) serve(address string) (_ net.Addr, stop func(), _ error) {
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		return nil, nil, fmt.Errorf("--metrics: %w", err)
-	}
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: callTimeout}
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.Serve(listener) }) // It fails only when it is closed.
-	return listener.Addr(), func() {
-		_ = server.Close()
-		serving.Wait()
-	}, nil
 }

@@ -1,19 +1,15 @@
 package mirror
 
 import (
-	"fmt"
 	"math"
-	"net"
-	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pglogrepl"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"skein/cmd/skein/internal/ops"
 )
 
 type metrics struct {
@@ -28,9 +24,8 @@ type metrics struct {
 }
 
 func newMetrics(name string) *metrics {
-	m := &metrics{registry: prometheus.NewRegistry()}
+	m := &metrics{registry: ops.NewProcessRegistry()}
 	m.applied(0, time.Now())
-	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	add := promauto.With(prometheus.WrapRegistererWith(prometheus.Labels{"mirror": name}, m.registry))
 	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "skein_mirror_lag_seconds", Help: "Age of the latest state of PostgreSQL that Skein is known to have."},
 		func() float64 {
@@ -66,20 +61,4 @@ func (m *metrics) stored() pglogrepl.LSN { return pglogrepl.LSN(m.position.Load(
 func (m *metrics) applied(position pglogrepl.LSN, current time.Time) {
 	m.position.Store(uint64(position))
 	m.current.Store(current.UnixMicro())
-}
-
-func (m *metrics) serve(address string) (stop func(), _ error) {
-	listener, err := net.Listen("tcp", address)
-	if err != nil {
-		return nil, fmt.Errorf("--metrics: %w", err)
-	}
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{}))
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: timeout}
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.Serve(listener) }) // It fails only when it is closed.
-	return func() {
-		_ = server.Close()
-		serving.Wait()
-	}, nil
 }

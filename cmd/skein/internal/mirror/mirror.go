@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"skein/cmd/skein/internal/ops"
 	"skein/cmd/skein/internal/pgsource"
 	"skein/internal/client"
 	"skein/sqlstate"
@@ -97,7 +98,7 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	if o.Metrics != "" {
-		stop, err := m.metrics.serve(o.Metrics)
+		_, stop, err := ops.ServeMetrics(o.Metrics, m.metrics.registry)
 		if err != nil {
 			return err
 		}

@@ -17,10 +17,16 @@ import (
 	"skein/internal/base/compat"
 )
 
-// NewRegistry returns a registry with the metrics that every process has: the
-// Go runtime's, the operating system's and the build.
-func NewRegistry(version string) *prometheus.Registry {
+// NewProcessRegistry returns a registry with the metrics of the Go runtime and the operating system.
+func NewProcessRegistry() *prometheus.Registry {
 	r := prometheus.NewRegistry()
+	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return r
+}
+
+// NewRegistry returns a node's registry, which also describes the build.
+func NewRegistry(version string) *prometheus.Registry {
+	r := NewProcessRegistry()
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name:        "skein_build_info",
 		Help:        "1, with the version of the running binary.",
@@ -29,8 +35,7 @@ func NewRegistry(version string) *prometheus.Registry {
 	build.Set(1)
 	compatibility := prometheus.NewGauge(prometheus.GaugeOpts{Name: "skein_compatibility_version", Help: "The compatibility version of the running binary."})
 	compatibility.Set(float64(compat.Version))
-	r.MustRegister(collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), build, compatibility)
+	r.MustRegister(build, compatibility)
 	return r
 }
 
@@ -44,7 +49,7 @@ type Server struct {
 // Endpoints are what a Server answers with.
 type Endpoints struct {
 	Metrics prometheus.Gatherer
-	// Ready is called for each /readyz and must be fast. A nil result means ready.
+	// Ready is called for each /readyz and must be fast. A nil result means ready. Without it there is no /readyz.
 	Ready func() error
 	// Profiles adds the runtime's profiles below /debug/pprof/. It is off by default, because a profile costs time and
 	// reveals what the process does.
@@ -59,13 +64,15 @@ func Serve(listener net.Listener, e Endpoints, logger *slog.Logger) *Server {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusOK, "ok")
 	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := e.Ready(); err != nil {
-			answer(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
-			return
-		}
-		answer(w, http.StatusOK, "ready")
-	})
+	if e.Ready != nil {
+		mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+			if err := e.Ready(); err != nil {
+				answer(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
+				return
+			}
+			answer(w, http.StatusOK, "ready")
+		})
+	}
 	mux.Handle("GET /metrics", promhttp.HandlerFor(e.Metrics, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 	}))
@@ -97,6 +104,19 @@ func Serve(listener net.Listener, e Endpoints, logger *slog.Logger) *Server {
 		}
 	}()
 	return s
+}
+
+// ServeMetrics answers /metrics and /healthz at the address of a command's --metrics, until stop is called.
+func ServeMetrics(address string, metrics prometheus.Gatherer) (_ net.Addr, stop func(), _ error) {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, nil, fmt.Errorf("--metrics: %w", err)
+	}
+	s := Serve(listener, Endpoints{Metrics: metrics}, slog.Default())
+	return listener.Addr(), func() {
+		_ = s.http.Close() // The command is ending.
+		<-s.done
+	}, nil
 }
 
 func answer(w http.ResponseWriter, code int, text string) {
