@@ -63,6 +63,8 @@ type Table struct {
 	SortKeyVersion uint64 `json:"sort_key_version,omitempty"`
 	// Mirror is the id of the mirror that alone may change the rows and columns, or "". It needs the gate compat.MirroredTables.
 	Mirror string `json:"mirror,omitempty"`
+	// Origin is set if the rows were copied by a rewrite or a restore. See OriginIn. It needs the gate compat.TableOrigins.
+	Origin int64 `json:"origin,omitempty"`
 	// Layout is the metadata version that last changed the set of tablets. It is 0 while the table has the tablets that
 	// it was created with.
 	Layout uint64 `json:"layout,omitempty"`

@@ -33,14 +33,13 @@ func fillHistory(s *State, r *rows) {
 				oldest, count, bytes, history = max(oldest, status.Oldest), count+status.Rows, bytes+status.Bytes, history+status.HistoryBytes
 			}
 		}
-		r.row().setTable(t).set("table_id", t.ID).set("kind", string(t.Kind())).set("owner", ownerName(t.ACL)).set("lineage", s.Meta.Lineage(t))
+		r.row().setTable(t).set("table_id", t.ID).set("kind", string(t.Kind())).set("owner", ownerName(t.ACL))
 		if retired == nil || oldest < retired.At {
 			r.set("oldest_time", hlc.TimeOf(oldest-1).Add(time.Microsecond)) // rounded up
 		}
 		if retired != nil {
 			end := hlc.TimeOf(retired.At)
 			r.set("state", string(retired.Cause)).set("can_undrop", retired.CanUndrop() && !onlyHeld).set("ended", end).set("expires", end.Add(s.Meta.HistoryRetention(t)))
-			r.set("restored", retired.Restored)
 			history += bytes
 		}
 		if known && !hidesRows(s, t) && (retired == nil || !hidesHistory(s, access, *retired)) {

@@ -15,7 +15,7 @@ import (
 func fillTables(s *State, r *rows) {
 	for _, t := range selected(s).tables {
 		stats := s.Stats(t)
-		r.row().setTable(t).set("table_id", t.ID).set("version", t.Version).
+		r.row().setTable(t).set("table_id", t.ID).set("version", t.Version).set("origin", t.OriginIn(s.Meta.ClusterID)).
 			setText("ddl", func() string { return skeinText(s).Create(t) }).set("primary_key", columnNames(t, t.PrimaryKey)).
 			set("partition_kind", string(t.Partitioning.Kind)).set("partition_columns", columnNames(t, t.Partitioning.Columns)).
 			set("buckets", unlessZero(t.Partitioning.Buckets)).set("tablets", len(t.Tablets)).set("replicas", t.Replicas).setSize(s, t, stats.Rows, stats.Bytes)

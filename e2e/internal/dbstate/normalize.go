@@ -58,7 +58,7 @@ func edited[T any](v *T, edit func(*T)) *T {
 
 func (n normalizer) relation(r *catalog.Table) *catalog.Table {
 	r.ID, r.Version, r.Layout, r.WriteEpoch, r.Defined, r.Replicas, r.ACL, r.Lock = 0, 0, 0, 0, 0, 0, nil, nil
-	r.SortKeyVersion = 0
+	r.SortKeyVersion, r.Origin = 0, 0
 	if r.Keyless() { // Any tablet may hold any row.
 		r.Tablets = nil
 	}

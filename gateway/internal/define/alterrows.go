@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/sql/bind"
 )
 
@@ -25,7 +26,9 @@ func (e *Executor) prepareRows(ctx context.Context, env txn.Env, plan *bind.Alte
 		if err := e.runValidations(ctx, env, plan, locked); err != nil {
 			return 0, err
 		}
-		target, err := e.ddl.CreateTable(ctx, env, inheritLayout(plan.Copy(locked), plan.Table), true)
+		empty := inheritLayout(plan.Copy(locked), plan.Table)
+		e.setOrigin(empty, cmp.Or(plan.Past, locked).OriginIn(e.cluster.Current().Meta.ClusterID))
+		target, err := e.ddl.CreateTable(ctx, env, empty, true)
 		if err != nil {
 			return 0, err
 		}
@@ -38,6 +41,13 @@ func (e *Executor) prepareRows(ctx context.Context, env txn.Env, plan *bind.Alte
 		return target.ID, err
 	}
 	return 0, nil
+}
+
+// setOrigin gives a copy its origin. While the gate is closed, the copy counts as a new table.
+func (e *Executor) setOrigin(t *catalog.Table, origin int64) {
+	if e.cluster.Current().Meta.Compatibility.Open(compat.TableOrigins) {
+		t.Origin = origin
+	}
 }
 
 // validateRows fails if a stored row violates a new constraint.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -34,7 +35,7 @@ func (e *Executor) RestoreTables(ctx context.Context, env txn.Env, r dml.Request
 	var last *restoration
 	violated := map[catalog.TableID][]string{}
 	attempt := func(ctx context.Context, env txn.Env) error {
-		last = &restoration{Executor: e, env: env, successors: map[catalog.TableID]catalog.TableID{}, violated: violated}
+		last = &restoration{Executor: e, env: env, successors: map[catalog.TableID]catalog.TableID{}, violated: violated, shift: rand.Int64()}
 		return last.run(ctx, bound.(*bind.RestoreTables).Tables)
 	}
 	err = e.untilLocked(ctx, env, func() (bool, error) {
@@ -57,6 +58,7 @@ type restoration struct {
 	env        txn.Env
 	successors map[catalog.TableID]catalog.TableID // the new ids of the tables that are already restored
 	violated   map[catalog.TableID][]string        // the former constraints that earlier attempts have failed on
+	shift      int64                               // of the origins; see catalog.Table.OriginIn
 	notices    []string
 }
 
@@ -160,6 +162,8 @@ func (r *restoration) plan(ctx context.Context, t, past *catalog.Table) (*bind.A
 	if !ok {
 		return nil, cluster.HistoryEnded(past)
 	}
+	past = new(*past)
+	past.Origin = stored.OriginIn(committed.ClusterID) + r.shift
 	related := committed.Lineage(stored) == committed.Lineage(t)
 	from := bind.Restoration{
 		Now: t, Past: past, Stored: stored, SameIDs: related, Succeeded: !related, Children: meta.ReferencesTo(t.ID),

@@ -120,6 +120,7 @@ func (e *Executor) stageTable(ctx context.Context, env txn.Env, r staging.Reques
 		KeyName: stored.KeyName, KeyComment: stored.KeyComment, Partitioning: stored.Partitioning, Tablets: stored.Tablets,
 		Replicas: stored.Replicas, AllReplicas: stored.AllReplicas, ManualSplit: stored.ManualSplit, HistoryRetention: new(time.Duration),
 	}
+	e.setOrigin(t, stored.Origin)
 	for i, c := range stored.Columns {
 		t.Columns = append(t.Columns, catalog.Column{ID: c.ID, Name: c.Name, Type: c.Type, Nullable: !slices.Contains(t.PrimaryKey, i)})
 	}

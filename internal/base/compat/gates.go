@@ -188,6 +188,9 @@ const Covers Gate = 6
 // AllReplicas gates the table option replicas = 'all'.
 const AllReplicas Gate = 6
 
+// TableOrigins lets a rewrite or a restore store the origin of a table's rows.
+const TableOrigins Gate = 6
+
 // ReadPromises lets a follower ask its leader for promises, and send skein.barrier in a pull session.
 const ReadPromises Gate = 6
 

@@ -304,7 +304,7 @@ func define(s *Set, t *catalog.Table, r *metastore.AlterTable, rewritten catalog
 	if filled := s.tables.Active(rewritten); filled != nil && filled.Hidden {
 		c := filled.Table
 		t.ID, t.Columns, t.PrimaryKey = c.ID, slices.Clone(c.Columns), c.PrimaryKey
-		t.Partitioning, t.Tablets, t.Layout = c.Partitioning, c.Tablets, c.Layout
+		t.Partitioning, t.Tablets, t.Layout, t.Origin = c.Partitioning, c.Tablets, c.Layout, c.Origin
 	} else if rewritten != 0 {
 		return concurrentChange(t)
 	}

@@ -9,7 +9,7 @@ import (
 // firstNewColumns has, for each system table that has grown since the last release, the first of the appended columns.
 var firstNewColumns = map[[2]string]string{
 	{"skein", "materialized_views"}: "freeze_after", {"skein", "replicas"}: "damage",
-	{"skein", "table_history"}: "lineage", {"skein", "tables"}: "sort_key",
+	{"skein", "tables"}: "sort_key",
 }
 
 // inLastRelease returns a relation with only the columns that the last release knows.

@@ -146,6 +146,7 @@ func (r *restore) createTables(ctx context.Context) error {
 	return r.inSessions(ctx, stored, func(c *client.Client, placed *catalog.Table) error {
 		t := record(placed)
 		t.Schema, t.Checks, t.View = r.staging(t.Schema), nil, nil
+		t.Origin = placed.OriginIn(r.source.ClusterID) + r.shift
 		for i := range t.Columns { // The tablets need the room in the request.
 			t.Columns[i].Default, t.Columns[i].Missing, t.Columns[i].Calls, t.Columns[i].Domain = "", "", nil, nil
 		}

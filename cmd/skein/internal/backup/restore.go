@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -35,6 +36,9 @@ type restore struct {
 	superseded, displaced map[catalog.TableID]bool
 	clearing              *clearing
 
+	// shift is added to the origins of the tables. See catalog.Table.OriginIn.
+	shift int64
+
 	area *stagingArea
 	// toStaged points a default to the staged sequences.
 	toStaged *strings.Replacer
@@ -59,7 +63,7 @@ const unchanged = "no table was restored, and nothing else has changed"
 // and makes all other changes in one transaction. A failure before its commit changes nothing.
 func Restore(ctx context.Context, o Options) (err error) {
 	defer holdBallast()()
-	r := &restore{Options: o, skipped: map[catalog.TableID]string{}, creates: map[catalog.ObjectID]bool{}}
+	r := &restore{Options: o, shift: rand.Int64(), skipped: map[catalog.TableID]string{}, creates: map[catalog.ObjectID]bool{}}
 	r.superseded, r.displaced = map[catalog.TableID]bool{}, map[catalog.TableID]bool{}
 	if r.origin, err = openOrigin(ctx, o); err != nil {
 		return err
