@@ -37,10 +37,28 @@ func ParseSchema(texts ...string) (*Schema, error) {
 
 // Description describes the JSON that a Transcoder writes for a type.
 type Description struct {
-	Type    arrow.DataType          // of a scalar; otherwise JSONB
-	Label   string                  // Kafka Connect's name for the type, or ""
-	Fields  map[string]*Description // of a record
-	Element *Description            // of an array
+	Type      arrow.DataType          // of a scalar; otherwise JSONB
+	Label     string                  // Kafka Connect's name for the type, or ""
+	Fields    map[string]*Description // of a record
+	Element   *Description            // of an array
+	Evolution                         // of a record's field
+}
+
+// Evolution relates a field to other versions of its record.
+type Evolution struct {
+	Aliases []string
+	Default any // as encoding/json decodes it
+}
+
+func evolutionOf(field map[string]any) Evolution {
+	e := Evolution{Default: field["default"]}
+	aliases, _ := field["aliases"].([]any)
+	for _, alias := range aliases {
+		if name, ok := alias.(string); ok {
+			e.Aliases = append(e.Aliases, name)
+		}
+	}
+	return e
 }
 
 // Describe returns the description of a message.
@@ -52,7 +70,8 @@ func describe(n *node) *Description {
 	case n.kind == kindRecord:
 		d.Fields = map[string]*Description{}
 		for i, child := range n.children {
-			d.Fields[n.fieldName(i)] = describe(child)
+			field := describe(child)
+			d.Fields[n.fieldName(i)], field.Evolution = field, n.evolution[i]
 		}
 	case n.kind == kindList && !n.isMap():
 		d.Element = describe(n.children[0])

@@ -52,10 +52,11 @@ type node struct {
 	children []*node
 	// branches is nil unless the type is a union. It has the child for each branch, or -1 for
 	// null. A union of one type and null is that type's node.
-	branches []int
-	nodes    int // in the subtree, including this node
-	depth    int
-	label    string // the attribute connect.name
+	branches  []int
+	nodes     int // in the subtree, including this node
+	depth     int
+	label     string      // the attribute connect.name
+	evolution []Evolution // of a record's fields
 }
 
 func (n *node) nullable() bool { return n.kind == kindNull || slices.Contains(n.branches, -1) }
@@ -194,19 +195,23 @@ func (p *parser) record(s map[string]any, name, namespace string, depth int) (*n
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the Avro record %.100q has no fields, and no SQL type can hold it", name)
 	}
 	names, children := make([]string, len(fields)), make([]*node, len(fields))
-	taken := map[string]bool{}
+	taken, evolution := map[string]bool{}, make([]Evolution, len(fields))
 	for i, f := range fields {
 		field, _ := f.(map[string]any)
 		if names[i], _ = field["name"].(string); names[i] == "" || taken[names[i]] {
 			return nil, fmt.Errorf("the name %.100q of a field of %.100q is empty or repeated", names[i], name)
 		}
-		taken[names[i]] = true
+		taken[names[i]], evolution[i] = true, evolutionOf(field)
 		var err error
 		if children[i], err = p.parse(field["type"], namespace, depth+1); err != nil {
 			return nil, err
 		}
 	}
-	return structOf(kindRecord, names, children)
+	n, err := structOf(kindRecord, names, children)
+	if err == nil {
+		n.evolution = evolution
+	}
+	return n, err
 }
 
 func (p *parser) list(s map[string]any, typ, namespace string, depth int) (*node, error) {
