@@ -153,6 +153,10 @@ func TestFormatsDebeziumWithSchema(t *testing.T) {
 		{"time.Date", `-719163`, "0001-12-31 BC"}, {"time.MicroTime", `86400000000`, "24:00:00"},
 		{"time.MicroTimestamp", `9223372036825200000`, "infinity"}, {"time.NanoTimestamp", `-1`, "1969-12-31 23:59:59.999999999"},
 		{"time.ZonedTimestamp", `"2024-01-02T03:04:05Z"`, "2024-01-02 03:04:05+00"}, {"time.MicroDuration", `-360000000001`, "-100:00:00.000001"},
+		{"time.Timestamp", `9223372036825200`, "infinity"}, {"time.Timestamp", `-9223372036832400`, "-infinity"},
+		{"time.Date", `-622191234`, "infinity"}, {"time.Date", `-2147472691`, "-infinity"},
+		{"time.ZonedTimestamp", `"+12000-01-01T00:00:00.000000Z"`, "12000-01-01 00:00:00+00"},
+		{"time.ZonedTimestamp", `"-0043-03-15T00:00:00.000000Z"`, "0044-03-15 00:00:00+00 BC"},
 		{"time.IsoDate", `"2024-01-02Z"`, "2024-01-02"}, {"time.IsoTime", `"03:04:05Z"`, "03:04:05"},
 		{"data.VariableScaleDecimal", `{"scale":25,"value":"AQ=="}`, "0.0000000000000000000000001"}, {"data.Json", `"[ 1 ]"`, "[1]"},
 	} {
@@ -220,4 +224,22 @@ func TestFormatsExpandingAvro(t *testing.T) {
 	r.send(message)
 	r.awaitOffset(1701)
 	r.await("SELECT count(*), count(DISTINCT at) FROM t", "1701,1701")
+}
+
+func TestFormatsAvroDefaultsAndAliases(t *testing.T) {
+	r := start(t, 1)
+	const record, renamed = `{"type":"record","name":"r","fields":[`, `{"name":"key","aliases":["id"],"type":"long"}`
+	url, encode := startRegistry(t, record+`{"name":"id","type":"int"}]}`, record+renamed+`]}`, record+renamed+`,
+		{"name":"s","type":["string","null"],"default":"it's"},{"name":"n","type":"int","default":-1},{"name":"b","type":"boolean","default":true},
+		{"name":"l","type":{"type":"array","items":"int"},"default":[]}]}`)
+	r.send(string(encode(2, object{"key": 1 << 40})), string(encode(1, object{"id": 1})))
+	r.consume("--create", "--add-columns", "--format", "avro", "--schema-registry", url)
+	r.await("SELECT * FROM t ORDER BY id", "1", "1099511627776")
+	newest := func(key int, s any) string {
+		return string(encode(3, object{"key": key, "s": s, "n": 5, "b": false, "l": []int{1}}))
+	}
+	r.send(newest(2, nil))
+	r.awaitOffset(3)
+	r.send(newest(3, "x"), string(encode(1, object{"id": 4})))
+	r.await("SELECT id, s, n, b, cardinality(l) FROM t WHERE id < 9 ORDER BY id", "1,it's,-1,true,0", "2,,5,false,1", "3,x,5,false,1", "4,it's,-1,true,0")
 }

@@ -123,16 +123,43 @@ func TestAlterWhileConsuming(t *testing.T) {
 	r.catchUp()
 	for i, step := range [][3]string{
 		{"ALTER TABLE t ADD n int", `"n": 1`, "n = 1 AND d = 7"},
-		{"ALTER TABLE t ALTER n TYPE text", `"n": "x"`, "n = 'x'"},
+		{"ALTER TABLE t ALTER n TYPE text; VACUUM t", `"n": "x"`, "n = 'x'"},
 		{"ALTER TABLE t DROP old", `"old": 1`, "true"},
 		{"ALTER TABLE t RENAME n TO k", `"k": "y"`, "k = 'y'"},
 		{"ALTER TABLE t ALTER k SET DEFAULT 'z'", `"v": "a"`, "k = 'z'"},
 		{"ALTER TABLE t ALTER v TYPE varchar(2)", `"v": "ab"`, "v = 'ab'"},
 		{"ALTER TYPE mood ADD VALUE 'glad'", `"m": "glad"`, "m = 'glad'"},
 	} {
-		r.sql(step[0])
+		r.sql(strings.Split(step[0], "; ")...)
 		r.send(fmt.Sprintf(`{"id": %d, %s}`, 100+i, step[1]))
 		r.await(fmt.Sprintf("SELECT %s FROM t WHERE id = %d", step[2], 100+i), "true")
 	}
 	r.await("SELECT count(*) FROM t", "17")
+}
+
+func TestRefusedRecordsAddNoColumns(t *testing.T) {
+	r := start(t, 1, "CREATE TABLE t (id int PRIMARY KEY CHECK (id > 0))")
+	r.send(`{"id":1,"price":1}`, `{"id":-1,"junk":1}`, `{"id":1,"more":1}`, `{"id":2,"price":1.5,"late":true}`)
+	r.consume("--add-columns")
+	r.await(rejectCodes, "1,23514", "2,23505")
+	r.await("SELECT * FROM t ORDER BY id", "1,1,", "2,1.5,true")
+}
+
+func TestReplayListsRejectsOnce(t *testing.T) {
+	const counts = "SELECT next_offset, rejected, (SELECT count(*) FROM t_rejects) FROM skein_offsets_t"
+	r := start(t, 1, plainTable)
+	r.send("bad", "bad")
+	r.consume()
+	r.await(counts, "2,2,2")
+	r.seek("earliest")
+	r.send("bad")
+	r.await(counts, "3,3,3")
+	r.consumer.Stop()
+
+	r.startKafka() // Another record has the same offset.
+	r.connect()
+	r.send("other")
+	r.seek("earliest")
+	r.consume()
+	r.await(counts, "1,4,4")
 }

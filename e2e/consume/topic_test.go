@@ -55,16 +55,6 @@ func TestCompactedTopic(t *testing.T) {
 	r.await("SELECT id FROM t ORDER BY id", "2", "3")
 }
 
-func TestWarningOfExpiredTombstones(t *testing.T) {
-	r := start(t, 1, "CREATE TABLE t (id int PRIMARY KEY)")
-	configs := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}, {Name: "delete.retention.ms", Value: new("3600000")}}
-	_, err := r.admin.AlterTopicConfigs(harness.Context(t), configs, topic)
-	harness.NoError(t, err)
-	r.seek("earliest")
-	r.sql("UPDATE skein_offsets_t SET current_as_of = now() - interval '2 hours'")
-	r.consume("--upsert").AwaitLog("more than 1h0m0s behind")
-}
-
 func TestRetention(t *testing.T) {
 	r := start(t, 2, plainTable)
 	r.catchUp().Stop()

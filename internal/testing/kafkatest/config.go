@@ -25,6 +25,7 @@ broker.heartbeat.interval.ms=500
 broker.session.timeout.ms=5000
 log.dirs=%[4]s
 log.cleaner.dedupe.buffer.size=4194304
+log.cleaner.backoff.ms=1000
 log.index.size.max.bytes=1048576
 auto.create.topics.enable=false
 group.initial.rebalance.delay.ms=0

@@ -23,6 +23,8 @@ type applier struct {
 	tracker  tracker
 	// decoder decodes the parts of a batch that the server has refused.
 	decoder *records.Decoder
+	// badFields are those that the server has refused as columns.
+	badFields map[string]bool
 }
 
 func newApplier(ctx context.Context, c *consumer, session *sink.Session, state *topic.State) (*applier, error) {
@@ -34,18 +36,21 @@ func newApplier(ctx context.Context, c *consumer, session *sink.Session, state *
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "table %s exists, and its primary key is %q", c.Table.Name, key).WithHint("Leave out --primary-key, or alter the table.")
 	}
 	decoder, err := records.NewDecoder(writer.Table(), c.Records)
-	return &applier{consumer: c, session: session, writer: writer, tracker: tracker{state: state}, decoder: decoder}, err
+	return &applier{consumer: c, session: session, writer: writer, tracker: tracker{state: state, goals: map[int32]*topic.State{}}, decoder: decoder}, err
 }
 
 // assign sets the partitions whose offsets each commit stores, and returns their positions.
 func (a *applier) assign(partitions []int32) (topic.Positions, error) {
 	positions, progress := topic.Positions{}, map[int32]sink.Progress{}
 	for _, p := range partitions {
-		at, ok := a.writer.Position(p)
+		at, ok := a.writer.Resumed(p)
 		if !ok {
 			return nil, fmt.Errorf("the group has assigned partition %d, which a broker does not know yet", p)
 		}
-		positions[p], progress[p] = at, sink.Progress{Position: at}
+		if state := a.tracker.topicState(); at.CaughtUp.IsZero() {
+			at.CaughtUp, at.LoadEnd = state.At, state.Bounds[p].End
+		}
+		positions[p], progress[p] = at.Position, at
 	}
 	a.tracker.commit(progress)
 	return positions, nil
@@ -53,16 +58,15 @@ func (a *applier) assign(partitions []int32) (topic.Positions, error) {
 
 // apply commits a batch. That takes one transaction, unless the server refuses many records.
 func (a *applier) apply(ctx context.Context, d decoded) error {
-	if err := a.addColumns(ctx, d.rows.Unknown); err != nil {
-		return err
+	if a.badFields == nil || len(a.badFields) > maxColumns {
+		a.badFields = map[string]bool{}
 	}
 	for s := newSearch(len(d.Records)); ; {
 		if err := a.transact(ctx, d, s); err != nil {
 			return err
 		}
 		if s.finished() {
-			a.report(d.rows)
-			return nil
+			return a.writer.ExpireMoved(ctx)
 		}
 	}
 }
@@ -72,44 +76,56 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 	if err := a.writer.Begin(ctx); err != nil {
 		return err
 	}
-	first := s.done
-	rejects, err := a.settle(ctx, d, s)
+	start := *s
+	accepted, rejects, err := a.settle(ctx, d, s)
 	if err != nil {
 		return err
+	}
+	if columns := a.newColumns(accepted, d.rows); len(columns) > 0 { // The transaction has only shown which records deserve them.
+		if err := a.writer.Rollback(ctx); err != nil {
+			return err
+		}
+		*s = start
+		return a.addColumns(ctx, columns)
 	}
 	progress := a.tracker.after(d.Through(s.done))
 	if err := a.writer.Commit(ctx, d.Records, rejects, progress); err != nil {
 		return err
 	}
 	a.tracker.commit(progress)
-	a.consumer.metrics.committed(s.done-first, len(rejects), progress)
+	a.consumer.metrics.committed(s.done-start.done, len(rejects), progress)
 	a.reportRejects(d.Records, rejects)
+	a.notify(d.rows.Notices)
+	for _, rows := range accepted {
+		a.report(rows)
+	}
 	return nil
 }
 
 // settle applies or rejects records in the open transaction, until that should commit.
-func (a *applier) settle(ctx context.Context, d decoded, s *search) (rejects []records.Reject, _ error) {
+func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []*records.Batch, rejects []records.Reject, _ error) {
 	for began, tries := time.Now(), 0; !s.finished() && time.Since(began) < searchTime; tries++ {
 		from, to := s.next()
 		rows, err := a.rowsOf(ctx, d, from, to)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		switch refusal, err := a.writer.Apply(ctx, rows.Steps); {
 		case err != nil:
-			return nil, err
+			return nil, nil, err
 		case refusal == nil:
 			s.accepted()
+			accepted = append(accepted, rows)
 			for _, r := range rows.Rejects {
 				rejects = append(rejects, records.Reject{Record: from + r.Record, Err: r.Err})
 			}
 		case refusal.Code == sqlstate.ProgramLimitExceeded && tries > 0: // The limit may be the transaction's.
-			return rejects, nil
+			return accepted, rejects, nil
 		case s.refused():
 			rejects = append(rejects, records.Reject{Record: from, Err: refusal})
 		}
 	}
-	return rejects, nil
+	return accepted, rejects, nil
 }
 
 // rowsOf decodes a part of a batch again, because a superseded record counts if its successor is refused.

@@ -161,8 +161,12 @@ func (c *consumer) attempt(ctx context.Context) error {
 	return err
 }
 
+func (c *consumer) open(ctx context.Context, skein *client.Client) (*sink.Session, error) {
+	return sink.Open(ctx, skein, c.Table, c.Topic.Name, c.Records.MovesRows())
+}
+
 func (c *consumer) consumeWith(ctx context.Context, skein *client.Client) error {
-	session, err := sink.Open(ctx, skein, c.Table, c.Topic.Name)
+	session, err := c.open(ctx, skein)
 	if err != nil {
 		return err
 	}
@@ -173,9 +177,6 @@ func (c *consumer) consumeWith(ctx context.Context, skein *client.Client) error 
 	}
 	a, err := newApplier(ctx, c, session, state)
 	if err != nil {
-		return err
-	}
-	if err := a.checkTombstones(ctx); err != nil {
 		return err
 	}
 	if err := c.join(session); err != nil {

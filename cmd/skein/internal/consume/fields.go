@@ -19,20 +19,35 @@ var badFieldCodes = []sqlstate.Code{
 	sqlstate.SyntaxError, sqlstate.InvalidByteSequence, sqlstate.ProgramLimitExceeded,
 }
 
-// addColumns carries out --add-columns. It returns sink.ErrStale if the records must be decoded again.
-func (a *applier) addColumns(ctx context.Context, unknown []records.Column) (outcome error) {
-	c, schema := a.consumer, a.writer.Table().Schema
-	for _, column := range unknown {
-		if !c.AddColumns || schema.HasField(column.Name) {
-			continue
+// newColumns returns the columns that --add-columns owes to the first accepted part of a batch that needs any.
+// Their types are those for the whole batch, which shows more values.
+func (a *applier) newColumns(accepted []*records.Batch, whole *records.Batch) (columns []records.Column) {
+	for i := 0; a.consumer.AddColumns && i < len(accepted) && columns == nil; i++ {
+		for _, column := range accepted[i].Unknown {
+			if at := slices.IndexFunc(whole.Unknown, func(c records.Column) bool { return c.Name == column.Name }); at >= 0 {
+				column = whole.Unknown[at]
+			}
+			if !a.badFields[column.Name] && !a.writer.Table().Schema.HasField(column.Name) {
+				columns = append(columns, column)
+			}
 		}
+	}
+	return columns
+}
+
+// addColumns returns sink.ErrStale if the records must be decoded again.
+func (a *applier) addColumns(ctx context.Context, columns []records.Column) (outcome error) {
+	c := a.consumer
+	for _, column := range columns {
 		switch err := a.session.AddColumn(ctx, column); {
 		case err == nil:
 			c.logf("added the column %q of type %s", column.Name, column.Type)
+			c.metrics.progressed.Store(true)
 			outcome = sink.ErrStale
 		case !slices.Contains(badFieldCodes, sqlstate.CodeOf(err)):
 			return fmt.Errorf("--add-columns: %w", err)
 		default:
+			a.badFields[column.Name] = true
 			c.warnings.once(fieldSubject(column), fmt.Sprintf("the field %.100q cannot become a column, and is not stored: %v", column.Name, err))
 		}
 	}

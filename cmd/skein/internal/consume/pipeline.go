@@ -95,9 +95,21 @@ func (p *pipeline) read(ctx context.Context, from topic.Positions) error {
 		return err
 	}
 	defer reader.Close()
+	if p.consumer.Records.MovesRows() {
+		order, err := newMoveOrder(p.applier)
+		if err != nil {
+			return err
+		}
+		defer order.close()
+		reader.Admit = order.admit
+	}
+	tombstones := tombstoneGuard{applier: p.applier, reader: reader}
 	for i := 0; ; i++ {
 		batch, err := reader.Read(ctx, p.consumer.size.limits(p.applier.writer.Table().Schema.NumFields()))
 		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		if err := tombstones.check(ctx); err != nil {
 			return err
 		}
 		if err := send(ctx, p.lanes[i%len(p.lanes)].in, batch); err != nil {

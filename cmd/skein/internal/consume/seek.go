@@ -3,6 +3,8 @@ package consume
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -49,6 +51,14 @@ func parseSeek(text string) (seekTarget, error) {
 		t.positions[int32(partition)] = topic.Position{Offset: int64(offset), Epoch: topic.NoEpoch}
 	}
 	return t, nil
+}
+
+// named returns the partitions for which the target gives a position.
+func (t seekTarget) named(state *topic.State) []int32 {
+	if t.kind == seekOffsets {
+		return slices.Collect(maps.Keys(t.positions))
+	}
+	return slices.Collect(maps.Keys(state.Bounds))
 }
 
 // resolve returns the new positions of all partitions.
@@ -117,7 +127,7 @@ func Seek(ctx context.Context, o Options, text string) error {
 	if err != nil {
 		return err
 	}
-	session, err := sink.Open(ctx, skein, o.Table, o.Topic.Name)
+	session, err := c.open(ctx, skein)
 	if err != nil {
 		return err
 	}
@@ -133,9 +143,10 @@ func (c *consumer) seek(ctx context.Context, session *sink.Session, target seekT
 	if err != nil {
 		return err
 	}
-	var before, after topic.Positions
-	err = session.Seek(ctx, state, func(stored sink.Checkpoint) (_ topic.Positions, err error) {
-		before = stored.Positions
+	var before sink.Checkpoint
+	var after topic.Positions
+	err = session.Seek(ctx, state, target.named(state), func(stored sink.Checkpoint) (_ topic.Positions, err error) {
+		before = stored
 		after, err = target.resolve(state, stored)
 		return after, err
 	})
@@ -144,10 +155,13 @@ func (c *consumer) seek(ctx context.Context, session *sink.Session, target seekT
 	}
 	for p := range state.Partitions {
 		line := fmt.Sprintf("partition %d continues at offset %d", p, after[p].Offset)
-		if old, ok := before[p]; ok && old.Offset != after[p].Offset {
+		if old, ok := before.Positions[p]; ok && old.Offset != after[p].Offset {
 			line += fmt.Sprintf(" instead of %d", old.Offset)
 		}
 		c.Log(line)
+	}
+	if before.Diverged {
+		c.Log("warning: the table or its offsets were restored or replaced alone; from now on these offsets count as matching the table")
 	}
 	c.Log("the offsets are stored; run the command without --seek to consume")
 	return nil

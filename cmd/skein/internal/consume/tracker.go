@@ -14,6 +14,8 @@ type tracker struct {
 	mu        sync.Mutex
 	state     *topic.State
 	committed map[int32]sink.Progress
+	// goals has an earlier state for each partition, whose end even a consumer that is always behind will reach.
+	goals map[int32]*topic.State
 }
 
 func (t *tracker) topicState() *topic.State {
@@ -41,17 +43,21 @@ func (t *tracker) after(entries map[int32]topic.Entry) map[int32]sink.Progress {
 	for partition, p := range all {
 		var reached time.Time
 		if e, ok := entries[partition]; ok {
-			p.Position, reached = e.Next, e.Time
+			if p.Position, reached, p.HeldMillis = e.Next, e.Time, 0; e.Held {
+				p.HeldMillis = heldMillis(e.Time)
+			}
 		}
-		bounds, known := t.state.Bounds[partition]
-		if known && p.Offset >= bounds.End {
-			reached = t.state.At
+		if goal := t.goals[partition]; goal.EndsBy(partition, p.Offset) {
+			p.CaughtUp = goal.At
+		}
+		if t.state.EndsBy(partition, p.Offset) {
+			reached, p.CaughtUp = t.state.At, t.state.At
 		}
 		// A producer can give a record any time, or none.
 		if plausible := reached.Unix() > 0 && !reached.After(now); plausible && reached.After(p.AsOf) {
 			p.AsOf = reached
 		}
-		p.End = max(p.End, p.Offset, bounds.End)
+		p.End = max(p.End, p.Offset, t.state.Bounds[partition].End)
 		all[partition] = p
 	}
 	return all
@@ -61,4 +67,9 @@ func (t *tracker) commit(progress map[int32]sink.Progress) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.committed = progress
+	for partition, p := range progress {
+		if goal := t.goals[partition]; goal == nil || p.Offset >= goal.Bounds[partition].End {
+			t.goals[partition] = t.state
+		}
+	}
 }

@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"context"
 	"fmt"
 	"sync"
 
@@ -34,30 +33,15 @@ func (w *warnings) once(subject, text string) {
 	}
 }
 
-// checkTombstones warns if compaction may have removed deletions that the table lacks. Kafka keeps no trace of them.
-func (a *applier) checkTombstones(ctx context.Context) error {
-	c := a.consumer
-	if !c.Records.Upsert && !c.Records.Debezium {
-		return nil
+func (a *applier) notify(notices []string) {
+	for _, notice := range notices {
+		a.consumer.warnings.once(notice, notice)
 	}
-	lifetime, limited := c.inspector.TombstoneLifetime(ctx)
-	if !limited {
-		return nil
-	}
-	behind, err := a.session.BehindBy(ctx, lifetime)
-	if behind {
-		c.warnings.once("tombstones", fmt.Sprintf("the table is more than %v behind, so compaction may have removed tombstones (delete.retention.ms), and deleted rows may stay; "+
-			"to rule that out, truncate the table and its offsets in one transaction, if the topic still has all rows", lifetime))
-	}
-	return err
 }
 
 // report logs and counts what a committed batch has not stored as it came.
 func (a *applier) report(rows *records.Batch) {
 	c := a.consumer
-	for _, notice := range rows.Notices {
-		c.warnings.once(notice, notice)
-	}
 	for _, column := range rows.Unknown {
 		c.metrics.unknown.Add(float64(column.Records))
 		c.warnings.once(fieldSubject(column), fmt.Sprintf("the field %.100q (%s) has no column, and is not stored; add one, or use --add-columns for up to %d columns", column.Name, column.Type, maxColumns))

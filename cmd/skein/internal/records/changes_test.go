@@ -138,3 +138,9 @@ func TestOrderUnderForeignKeyActions(t *testing.T) {
 	table.CascadesUpdates = true
 	same(t, steps(), [][]int{{0}, {1}, {2}, {3, 4}, {5}, {6}})
 }
+
+func TestWidenedSourceIsNotRounded(t *testing.T) {
+	for column, want := range map[string]string{"n decimal(10,1)": "22000", "ts date": "22000", "n decimal(3,2)": "[id=1 n=-2.55]"} {
+		expect(t, decoderOf(t, "id integer KEY; "+column, Options{Debezium: true}), wrappedEvent, want)
+	}
+}

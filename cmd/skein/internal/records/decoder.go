@@ -19,7 +19,6 @@ type Decoder struct {
 	target     *target
 	builder    rowBuilder
 	converters []*textcol.Converter // by column
-	losses     []lossCheck          // likewise
 	notices    notices
 	members    unknownMembers
 }
@@ -44,7 +43,7 @@ func NewDecoder(table Table, o Options) (*Decoder, error) {
 		if err != nil {
 			return nil, err
 		}
-		d.converters, d.losses = append(d.converters, converter), append(d.losses, lossCheckOf(c.Type))
+		d.converters = append(d.converters, converter)
 	}
 	return d, nil
 }
@@ -66,6 +65,7 @@ func (d *Decoder) decode(ctx context.Context, records []Record, budget int) (*Ba
 	b.events.beginBatch()
 	b.unknown, b.shapes = newUnknownFields(len(b.columns), b.events.options.MaxColumns), &shapes{target: d.target, byKey: map[string]int32{}}
 	p := newPlan(b.shapes, len(records))
+	b.moves = p.moves
 	for next := 0; next < len(records) && budget > 0; {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -159,9 +159,10 @@ func (d *Decoder) convert() ([]*columnar.Vector, map[int32]error) {
 // checkLosses reports the columns that store less than some rows of the builder's block have.
 func (d *Decoder) checkLosses(rows []int32) {
 	block := &d.builder.block
-	for at, check := range d.losses {
+	for at := range d.target.columns {
+		check := d.target.columns[at].loss
 		for i := 0; check != nil && i < len(rows); i++ {
-			if loss := check(block.Cells[int(rows[i])*len(d.losses)+at].Text(block.Data)); loss != "" {
+			if loss := check(block.Cells[int(rows[i])*len(d.converters)+at].Text(block.Data)); loss != "" {
 				d.notices.add(d.target.columns[at].Name, loss)
 				break
 			}

@@ -12,6 +12,8 @@ type event struct {
 	action Action
 	after  document // the new row
 	before document // the old row, if Debezium has sent it
+	source document // where Debezium has read the change; only for a key change
+	move   string   // the id of a key change
 	isNew  bool     // Debezium says that the row did not exist
 }
 
@@ -73,6 +75,9 @@ func (e *event) openEnvelope(envelope document) error {
 			WithHint("If the connector flattens its events, give --upsert in place of --debezium.")
 	}
 	e.before, e.after = envelope.field([]byte("before")), envelope.field([]byte("after"))
+	if e.KeyChange != nil {
+		e.source = envelope.field([]byte("source"))
+	}
 	switch string(op.Raw()) {
 	case `"c"`, `"r"`:
 		e.action, e.isNew, e.before = Upsert, true, document{}

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/internal/base/jsondoc"
-	"skein/internal/files/reader"
 	"skein/sqlstate"
 )
 
@@ -32,6 +32,9 @@ func Infer(ctx context.Context, sample []Record, o Options, key []string) (colum
 			return nil, nil, cmp.Or(ctx.Err(), err)
 		}
 		firstBad = cmp.Or(firstBad, err)
+	}
+	if o.MaxColumns > 0 {
+		in.omitUntyped(key)
 	}
 	needsFields, needsKeys := o.ValueColumn == "", o.Upsert && o.KeyColumn == ""
 	if needsFields && len(in.values.fields) == 0 || needsKeys && in.usable == 0 {
@@ -88,6 +91,18 @@ func (in *inference) add(ctx context.Context, record *Record) error {
 	return nil
 }
 
+// omitUntyped leaves the fields that have had only nulls to --add-columns, unless a flag names them.
+func (in *inference) omitUntyped(key []string) {
+	units, _ := in.options.epochUnits() // Check has accepted them.
+	var named []Column
+	for _, name := range slices.AppendSeq(slices.Clone(key), maps.Keys(units)) {
+		named = append(named, Column{Name: name})
+	}
+	in.values.fields = slices.DeleteFunc(in.values.fields, func(f *surveyed) bool {
+		return f.declared == nil && f.profile.Empty() && findColumn(named, f.name) < 0
+	})
+}
+
 func (in *inference) defaultKey() []string {
 	if o := in.options; o.KeyColumn != "" && !o.Debezium {
 		return []string{o.KeyColumn}
@@ -103,7 +118,7 @@ func (in *inference) columns() (columns []Column) {
 	units, _ := in.options.epochUnits() // Check has accepted them.
 	for name := range units {
 		if at := findColumn(columns, name); at >= 0 && name != "" {
-			columns[at].Type = catalog.TypeName(instant)
+			columns[at].Type, columns[at].Default = catalog.TypeName(instant), ""
 		}
 	}
 	for _, p := range in.options.parts() {
@@ -151,5 +166,5 @@ func findColumn(columns []Column, name string) int {
 	for i, c := range columns {
 		fields[i] = arrow.Field{Name: c.Name, Type: arrow.Null}
 	}
-	return reader.ColumnFinder(arrow.NewSchema(fields, nil))(name)
+	return columnFinder(arrow.NewSchema(fields, nil))(name)
 }

@@ -20,7 +20,7 @@ func TestBadRecordsLeaveTheirNeighbors(t *testing.T) {
 		"\uFEFF{\r\n \"ID\": \"2\",\r\n \"x\": NaN\r\n}\r\n", "[id=2 x=NaN]",
 		"{\"id\": 3}\n{\"id\": 4}", "22P02", `[{"id": 3}]`, "22P04", `null`, "22P04", `k => `, "22P04",
 		`{"id": 120.0}`, "[id=120]", `{"id": -1.2E7}`, "[id=-12000000]", `{"id": true}`, "22P02",
-		`{"id": 1.5}`, "22P02", `{"id": 1, "Id": 2}`, "22P04", `{"x": 1}`, "23502", `{"other": 1}`, "42703",
+		`{"id": 1.5}`, "22P02", `{"ID": 1, "Id": 2}`, "22P04", `{"x": 1}`, "23502", `{"other": 1}`, "42703",
 		"{\"id\": 1, \"user_name\": \"\xff\"}", "22021", `{"id": 1, "doc": ["\u0000"]}`, "22P05", `{"id": 1, "ip": "x"}`, "22P02",
 		"\x00\x00\x00\x00\x07"+`{"id": 5, "doc": {"b":1.10,"a":2}, "ip": "10.0.0.1"}`, `[id=5 doc={"a": 2, "b": 1.10} ip=10.0.0.1]`)
 }
@@ -75,9 +75,21 @@ func TestInference(t *testing.T) {
 	same(t, inferred(t, Options{Upsert: true, ValueColumn: "v"}, []string{"ID"}, `1 => {"id":1,"a":2}`), "id bigint KEY; v jsonb")
 	same(t, inferred(t, Options{EpochUnits: []string{"at=ms"}}, nil, `{"at":1,"_":1}`), "at timestamptz(6); _ bigint")
 	same(t, decode(t, decoderOf(t, "c text; e text", Options{}), recordsOf(sample...)).Unknown,
-		[]Column{{"a", "double precision", 2}, {"b", "bigint[]", 1}, {"d", "jsonb", 1}})
+		[]Column{{"a", "double precision", 2, ""}, {"b", "bigint[]", 1, ""}, {"d", "jsonb", 1, ""}})
 	_, _, err := Infer(t.Context(), recordsOf(`{`, `{}`), Options{}, nil)
 	same(t, errors.Is(err, ErrNoSample), true)
+}
+
+func TestNullsWaitForAddColumns(t *testing.T) {
+	o := Options{MaxColumns: 9, EpochUnits: []string{"at=s"}}
+	same(t, inferred(t, o, nil, `{"id":1,"n":null,"at":null}`), "id bigint; at timestamptz(6)")
+}
+
+func TestExactNamesWin(t *testing.T) {
+	d := decoderOf(t, "id integer; user_id integer", Options{})
+	const contested = `{"_id":"x","userId":"y","id":2,"user_id":3}`
+	expect(t, d, contested, "[id=2 user_id=3]", `{"_id":77,"userId":4}`, "[user_id=4]", `{"id":1,"id":2}`, "22P04")
+	same(t, decode(t, d, recordsOf(contested)).Unknown, []Column{{"_id", "text", 1, ""}, {"userId", "text", 1, ""}})
 }
 
 func TestOptionsThatDoNotFit(t *testing.T) {

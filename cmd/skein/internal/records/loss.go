@@ -7,9 +7,12 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/cmd/skein/internal/records/connect"
+	"skein/internal/base/coltype"
 	"skein/internal/base/numeric"
 	"skein/internal/exec/scalar/casts"
+	"skein/sqlstate"
 )
 
 // lossCheck says what a column loses of a valid value, or returns "". The text of NULL is empty.
@@ -47,6 +50,22 @@ func lossCheckOf(dt arrow.DataType) lossCheck {
 		return eachElement(lossCheckOf(t.Elem()))
 	}
 	return nil
+}
+
+// checkDeclared fails if a column would lose a part of a decimal or timestamp that has a schema, as after the source has widened it.
+func (c *column) checkDeclared(declared arrow.DataType, text []byte) error {
+	if !isExact(declared) || c.loss(text) == "" {
+		return nil
+	}
+	return sqlstate.New(sqlstate.DataException, "type %s cannot hold all of %.80s, which has the type %s in the record's schema", catalog.TypeName(c.Type), text, catalog.TypeName(declared)).
+		WithHint("Widen the column with ALTER TABLE.")
+}
+
+func isExact(dt arrow.DataType) bool {
+	if list, ok := dt.(*arrow.ListType); ok {
+		return isExact(list.Elem())
+	}
+	return arrow.IsDecimal(dt.ID()) || dt.ID() == arrow.TIMESTAMP || coltype.IsNumeric(dt)
 }
 
 func eachElement(check lossCheck) lossCheck {

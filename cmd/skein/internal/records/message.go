@@ -33,6 +33,9 @@ func (d document) is(kind jsondoc.Kind) bool { return d.Exists() && d.Kind() == 
 
 func (d document) isNull() bool { return !d.Exists() || d.Kind() == jsondoc.Null }
 
+// needsColumn reports whether a column that is added later would show another value.
+func (d document) needsColumn() bool { return !d.isNull() || d.typ != nil && d.typ.Default != "" }
+
 func (d document) field(name []byte) document {
 	if !d.is(jsondoc.Object) {
 		return document{}

@@ -103,3 +103,6 @@ func (o *Options) parts() (wanted []part) {
 	}
 	return wanted
 }
+
+// MovesRows reports whether steps can have the actions MoveOut and MoveIn.
+func (o *Options) MovesRows() bool { return o.Debezium && o.ValueColumn == "" }

@@ -27,6 +27,9 @@ type plan struct {
 	scratch []byte
 	// floor is the first round after the last barrier, and rounds the first unused one.
 	floor, rounds int32
+	// moves has the ids of key changes by record, and afterMove the round after the MoveOut of each.
+	moves     map[int32]string
+	afterMove map[string]int32
 }
 
 type planBlock struct {
@@ -44,7 +47,8 @@ type change struct {
 const superseded = -1
 
 func newPlan(s *shapes, records int) *plan {
-	return &plan{shapes: s, changes: make([]change, 0, records), latest: map[uint64]int32{}, seed: maphash.MakeSeed()}
+	return &plan{shapes: s, changes: make([]change, 0, records), latest: map[uint64]int32{}, seed: maphash.MakeSeed(),
+		moves: map[int32]string{}, afterMove: map[string]int32{}}
 }
 
 // add adds the rows of a block. vectors has them in the table's types.
@@ -60,7 +64,7 @@ func (p *plan) add(rows []row, vectors []*columnar.Vector, sent *columnar.Batch)
 		case Truncate:
 			p.changes = p.changes[:0]
 			clear(p.latest)
-		case Delete, Update, Upsert:
+		case Delete, MoveOut, Update, Upsert, MoveIn:
 			if keepsKey := i+1 < len(rows) && rows[i+1].record == r.record && bytes.Equal(block.keys.Key(i), block.keys.Key(i+1)); keepsKey {
 				continue // The old key is only spelled differently, so nothing is deleted.
 			}
@@ -69,6 +73,7 @@ func (p *plan) add(rows []row, vectors []*columnar.Vector, sent *columnar.Batch)
 			}
 			c.round = p.floor
 			p.order(&c, p.hashKey(vectors, i))
+			p.orderMove(&c)
 			p.rounds = max(p.rounds, c.round+1)
 		}
 		p.changes = append(p.changes, c)
@@ -81,7 +86,7 @@ func (p *plan) needsBarrier(next row) bool {
 	if len(p.changes) == 0 || !t.cascades && !t.cascadesUpdates {
 		return false
 	}
-	deletes := func(r row) bool { return p.shapes.all[r.shape].action == Delete }
+	deletes := func(r row) bool { return p.shapes.all[r.shape].action.deletes() }
 	return deletes(next) != deletes(p.changes[len(p.changes)-1].row) || t.cascadesUpdates && !deletes(next)
 }
 
@@ -115,12 +120,30 @@ func (p *plan) order(c *change, hash uint64) {
 	p.latest[hash] = int32(len(p.changes))
 	for c.previous >= 0 {
 		earlier := &p.changes[c.previous]
-		overwrites := p.shapes.all[c.shape].action != Update || c.shape == earlier.shape
-		if !overwrites || !bytes.Equal(p.keyOf(c), p.keyOf(earlier)) {
+		if !p.overwrites(c, earlier) || !bytes.Equal(p.keyOf(c), p.keyOf(earlier)) {
 			c.round = earlier.round + 1
 			return
 		}
 		earlier.round, c.previous = superseded, earlier.previous
+	}
+}
+
+// overwrites reports whether a change makes an earlier one of its key needless.
+func (p *plan) overwrites(c, earlier *change) bool {
+	action := p.shapes.all[c.shape].action
+	if copies := action == MoveOut || p.shapes.all[earlier.shape].action == MoveOut; copies {
+		return false
+	}
+	return action != Update || c.shape == earlier.shape
+}
+
+// orderMove places a MoveIn after its MoveOut.
+func (p *plan) orderMove(c *change) {
+	switch p.shapes.all[c.shape].action {
+	case MoveOut:
+		p.afterMove[p.moves[c.record]] = c.round + 1
+	case MoveIn:
+		c.round = max(c.round, p.afterMove[p.moves[c.record]])
 	}
 }
 
@@ -155,10 +178,13 @@ func sameStep(x, y *change) bool { return x.round == y.round && x.shape == y.sha
 
 func (p *plan) step(changes []change) (Step, error) {
 	shape := p.shapes.all[changes[0].shape]
-	s := Step{Action: shape.action, Schema: shape.schema, Records: make([]int, len(changes))}
+	s := Step{Action: shape.action, Schema: shape.schema, Unavailable: shape.unavailable, Records: make([]int, len(changes))}
 	selected := make([]int32, len(changes))
 	for i, c := range changes {
 		s.Records[i], selected[i] = int(c.record), c.at
+		if s.Action == MoveOut || s.Action == MoveIn {
+			s.Moves = append(s.Moves, p.moves[c.record])
+		}
 	}
 	for from, to := 0, 0; from < len(changes) && s.Action != Truncate; from = to {
 		for to < len(changes) && changes[to].block == changes[from].block {

@@ -20,7 +20,11 @@ type Record struct {
 	Time       time.Time
 	Partition  int32
 	Offset     int64
+	KeyChange  *KeyChange // or nil
 }
+
+// KeyChange marks the deletion and the creation by which Debezium changes a primary key.
+type KeyChange struct{ OtherKey []byte }
 
 // Table describes the table that receives the records.
 type Table struct {
@@ -55,10 +59,14 @@ const (
 	none     Action = iota
 	Truncate        // deletes all rows of the table
 	Delete          // has the key's columns
+	MoveOut         // is a Delete that keeps a copy of each row
 	Update          // has the key's columns, and then any to set; each row must exist
 	Upsert          // replaces the rows that have the same keys
+	MoveIn          // is an Upsert that takes some values from those copies, which must exist
 	Insert
 )
+
+func (a Action) deletes() bool { return a == Delete || a == MoveOut }
 
 // Step is one statement. The columns that an Insert or an Upsert lacks take their defaults.
 type Step struct {
@@ -66,6 +74,10 @@ type Step struct {
 	Schema  *arrow.Schema
 	Rows    []arrow.RecordBatch
 	Records []int // of each row
+	// Moves has an id for each row, which a MoveOut shares with its MoveIn.
+	Moves []string
+	// Unavailable names the columns that a MoveIn takes from the copies.
+	Unavailable []string
 }
 
 // Reject is a record that does not fit the table.
@@ -82,6 +94,7 @@ type Column struct {
 	Name    string
 	Type    string // as SQL spells it
 	Records int    // how many have the field
+	Default string // as SQL spells it, or ""
 }
 
 // Member is a member of objects that the struct type of their column lacks.
@@ -92,7 +105,7 @@ type Member struct {
 
 // The reasons for rejects that depend on the table's rows or on the topic.
 var (
-	ErrNoRow = sqlstate.New(sqlstate.DataException, "the record lacks the value of a TOAST column, and the table has no row with its key to take it from").
+	ErrNoRow = sqlstate.New(sqlstate.DataException, "the record lacks the value of a TOAST column, and there is no earlier row to take it from").
 			WithHint("Set REPLICA IDENTITY FULL on the source table, and take a snapshot of the row.")
 	ErrUnorderedTruncate = sqlstate.New(sqlstate.FeatureNotSupported, "the source table was truncated, but several partitions feed this table, and their records have no common order").
 				WithHint("Delete the older rows yourself, or use a topic with one partition.")

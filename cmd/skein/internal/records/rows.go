@@ -42,6 +42,7 @@ type rowBuilder struct {
 	shapes  *shapes
 	unknown *unknownFields
 	notices *notices
+	moves   map[int32]string // the ids of key changes, by record
 
 	block cellWriter
 	rows  []row
@@ -71,6 +72,9 @@ func (b *rowBuilder) add(ctx context.Context, record *Record, index int) error {
 	}
 	if err != nil {
 		b.rows, b.block.Cells, b.block.Data = b.rows[:rows], b.block.Cells[:rows*len(b.columns)], b.block.Data[:size]
+	}
+	if b.event.move != "" {
+		b.moves[int32(index)] = b.event.move
 	}
 	b.unknown.endRecord(int32(index), err == nil)
 	for i := rows; i < len(b.rows); i++ {
@@ -114,7 +118,7 @@ func (b *rowBuilder) addRow(ctx context.Context) (err error) {
 	}
 	b.beginRow()
 	if b.events.options.ValueColumn == "" {
-		err = b.setFields()
+		err = b.setFields(false)
 	} else if e.action == Upsert {
 		err = cmp.Or(checkComplete(e.after), b.setKeyFields(e.after))
 	}
@@ -151,6 +155,9 @@ func (b *rowBuilder) endUpsert(ctx context.Context) error {
 	}
 	newRow, action := b.cells, Upsert
 	if slices.Contains(b.has, unavailable) {
+		if b.event.isNew && b.changesKey() {
+			return b.endMove(ctx, MoveIn, b.event.KeyChange.OtherKey)
+		}
 		action = Update
 	}
 	b.endRow(action)
@@ -198,6 +205,9 @@ func (b *rowBuilder) addDelete(ctx context.Context) error {
 	if err := b.completeKey(ctx, b.event.before); err != nil {
 		return err
 	}
+	if b.changesKey() {
+		return b.endMove(ctx, MoveOut, b.event.Key)
+	}
 	b.endRow(Delete)
 	return nil
 }
@@ -205,14 +215,18 @@ func (b *rowBuilder) addDelete(ctx context.Context) error {
 func (b *rowBuilder) set(at int, value document) (err error) {
 	c := &b.columns[at]
 	b.has[at] = present
-	if b.cells[at], err = b.block.value(c, value); err != nil {
+	if b.cells[at], err = b.block.value(c, value); err == nil && value.typ != nil && c.loss != nil {
+		err = c.checkDeclared(value.typ.SQL, b.cells[at].Text(b.block.Data))
+	}
+	if err != nil {
 		return placed(err, "column %q", c.Name)
 	}
 	return nil
 }
 
 // setFields sets the columns that the event's new row has fields for.
-func (b *rowBuilder) setFields() error {
+// If two fields have one column, it starts again as contested, so that an exact name wins.
+func (b *rowBuilder) setFields(contested bool) error {
 	object, at, matched := b.event.after, -1, false
 	for key := object.First(); key.Exists(); key = key.NextKey() {
 		name, err := key.Text()
@@ -220,13 +234,17 @@ func (b *rowBuilder) setFields() error {
 			return err
 		}
 		value := document{key.Next(), object.typ.Field(name)}
-		switch at = b.columnOf(name, at+1); {
-		case at < 0:
-			if !value.isNull() && !connect.Unavailable(value.Raw()) {
+		switch at = b.columnOfField(name, value.typ, at+1); {
+		case at < 0, contested && b.columns[at].prefersAnother(name, object):
+			if value.needsColumn() && !connect.Unavailable(value.Raw()) {
 				b.unknown.add(name, value)
 			}
 		case b.columns[at].origin != fromField:
 			b.notices.add(b.columns[at].Name, "is generated or holds a part of the record, so the field of that name is ignored")
+		case b.has[at] != missing && !contested:
+			b.unknown.endRecord(0, false)
+			b.beginRow()
+			return b.setFields(true)
 		case b.has[at] != missing:
 			return malformed("the record has two fields for column %q", b.columns[at].Name)
 		case b.key != nil && connect.Unavailable(value.Raw()):
@@ -337,9 +355,9 @@ func (b *rowBuilder) setKeyFields(object document) error {
 		if err != nil {
 			return err
 		}
-		at := b.columnOf(name, b.key[0])
+		at := b.columnOfField(name, object.typ.Field(name), b.key[0])
 		wanted := at >= 0 && b.columns[at].inKey && b.columns[at].origin == fromField && b.cells[at] == nullCell
-		if !wanted || connect.Unavailable(key.Next().Raw()) {
+		if !wanted || b.columns[at].prefersAnother(name, object) || connect.Unavailable(key.Next().Raw()) {
 			continue
 		}
 		if err := b.set(at, document{key.Next(), object.typ.Field(name)}); err != nil {

@@ -9,9 +9,10 @@ import (
 
 // shape is what the rows of a step have in common.
 type shape struct {
-	action  Action
-	columns []int
-	schema  *arrow.Schema
+	action      Action
+	columns     []int
+	schema      *arrow.Schema
+	unavailable []string
 }
 
 // shapes numbers the shapes of a batch.
@@ -27,7 +28,7 @@ type shapes struct {
 // of returns the shape of a row.
 func (s *shapes) of(action Action, has []presence) int32 {
 	s.key = append(s.key[:0], byte(action))
-	if action == Update {
+	if action == Update || action == MoveIn {
 		for _, p := range has {
 			s.key = append(s.key, byte(p))
 		}
@@ -53,12 +54,15 @@ func (t *target) newShape(action Action, has []presence) shape {
 	if action == Truncate {
 		return s
 	}
-	if action == Delete || action == Update {
+	if action.deletes() || action == Update {
 		s.columns = slices.Clone(t.key)
 	}
 	for at, p := range has {
+		if p == unavailable && action == MoveIn {
+			s.unavailable = append(s.unavailable, t.columns[at].Name)
+		}
 		isSet := p == present || p == missing && !slices.Contains(t.optional, at)
-		if isSet && action != Delete && !slices.Contains(s.columns, at) {
+		if isSet && !action.deletes() && !slices.Contains(s.columns, at) {
 			s.columns = append(s.columns, at)
 		}
 	}

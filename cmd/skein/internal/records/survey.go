@@ -2,6 +2,7 @@ package records
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -35,6 +36,7 @@ type surveyed struct {
 	profile  textcol.Profile // of the values without a schema
 	declared arrow.DataType  // holds the others
 	last     *connect.Type
+	aliased  bool // another field relies on its column
 }
 
 func newSurvey() *survey {
@@ -95,10 +97,30 @@ func commonType(x, y arrow.DataType) arrow.DataType {
 }
 
 func (s *survey) columns() (columns []Column) {
+	s.mergeRenamed()
 	for _, f := range s.fields {
-		columns = append(columns, Column{f.name, catalog.TypeName(s.typeOf(f)), f.records})
+		typ := s.typeOf(f)
+		c := Column{Name: f.name, Type: catalog.TypeName(typ), Records: f.records}
+		if f.last != nil && arrow.TypeEqual(typ, f.last.SQL) {
+			c.Default = f.last.Default
+		}
+		columns = append(columns, c)
 	}
 	return columns
+}
+
+// mergeRenamed leaves a field that has occurred under two names with the former, which the records of both versions know.
+func (s *survey) mergeRenamed() {
+	s.fields = slices.DeleteFunc(s.fields, func(f *surveyed) bool {
+		for i := 0; f.last != nil && !f.aliased && i < len(f.last.Aliases); i++ {
+			if former := s.byName[f.last.Aliases[i]]; former != nil {
+				former.records, former.declared, former.aliased = former.records+f.records, commonType(former.declared, f.declared), true
+				delete(s.byName, f.name)
+				return true
+			}
+		}
+		return false
+	})
 }
 
 func (s *survey) typeOf(f *surveyed) arrow.DataType {

@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
@@ -42,6 +43,7 @@ type column struct {
 	inKey       bool
 	isJSON      bool
 	isInteger   bool
+	loss        lossCheck // or nil
 	constraints reader.Source
 	// The encodings of a value without a schema, and of a value whose schema names none.
 	schemaless, unlabeled *connect.Type
@@ -49,10 +51,10 @@ type column struct {
 
 func newTarget(table Table, o *Options) (*target, error) {
 	schema := columnsOf(table.Schema)
-	t := &target{sent: load.SentSchema(schema), find: reader.ColumnFinder(schema), byName: map[string]int{}}
+	t := &target{sent: load.SentSchema(schema), find: columnFinder(schema), byName: map[string]int{}}
 	t.cascades, t.cascadesUpdates = table.Cascades, table.CascadesUpdates
 	for i, f := range schema.Fields() {
-		c := column{Field: f, isJSON: coltype.IsJSON(f.Type), isInteger: arrow.IsInteger(f.Type.ID())}
+		c := column{Field: f, isJSON: coltype.IsJSON(f.Type), isInteger: arrow.IsInteger(f.Type.ID()), loss: lossCheckOf(f.Type)}
 		c.constraints = reader.Source{NotNull: !f.Nullable, MaxLength: reader.MaxLength(f)}
 		if slices.Contains(table.Generated, f.Name) {
 			c.origin = fromServer
@@ -66,6 +68,20 @@ func newTarget(table Table, o *Options) (*target, error) {
 		return t, err
 	}
 	return t, t.setKey(table.Key)
+}
+
+// columnFinder matches names as the loader does, except that leading underscores count. They mark metadata, such as _id.
+func columnFinder(schema *arrow.Schema) func(name string) int {
+	marked := func(name string) string {
+		rest := strings.TrimLeft(name, "_")
+		return strings.Repeat("\x00", len(name)-len(rest)) + rest
+	}
+	fields := schema.Fields()
+	for i := range fields {
+		fields[i].Name = marked(fields[i].Name)
+	}
+	find := reader.ColumnFinder(arrow.NewSchema(fields, nil))
+	return func(name string) int { return find(marked(name)) }
 }
 
 // columnsOf returns the SQL types of a table. Addresses get theirs too, so that equal keys have equal bytes.
@@ -177,6 +193,20 @@ func (t *target) columnOf(name []byte, likely int) int {
 		t.byName[string(name)] = at
 	}
 	return at
+}
+
+// columnOfField is columnOf, but then tries the field's aliases.
+func (t *target) columnOfField(name []byte, typ *connect.Type, likely int) int {
+	at := t.columnOf(name, likely)
+	for i := 0; at < 0 && typ != nil && i < len(typ.Aliases); i++ {
+		at = t.columnOf([]byte(typ.Aliases[i]), likely)
+	}
+	return at
+}
+
+// prefersAnother reports whether another field of an object has the column's exact name.
+func (c *column) prefersAnother(name []byte, object document) bool {
+	return c.Name != string(name) && object.Field([]byte(c.Name)).Exists()
 }
 
 // encodingOf returns the type by which a value for the column is rewritten.

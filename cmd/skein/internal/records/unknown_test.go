@@ -7,15 +7,15 @@ import (
 
 func TestBadRecordsAddNoColumns(t *testing.T) {
 	d := decoderOf(t, "id integer KEY", Options{MaxColumns: 3})
-	texts := []string{`{"junk":1}`, `{"a":"text","id":"bad"}`, `{"junk":1,"id":1,"ID":1}`, `{"id":1,"a":1}`, `{"id":2,"x":1,"y":1}`, `{"id":3,"a":1,"b":true}`}
+	texts := []string{`{"junk":1}`, `{"a":"text","id":"bad"}`, `{"junk":1,"Id":1,"ID":1}`, `{"id":1,"a":1}`, `{"id":2,"x":1,"y":1}`, `{"id":3,"a":1,"b":true}`}
 	same(t, outcomes(t, d, texts...), []string{"23502", "22P02", "22P04", "[id=1]", "54000", "[id=3]"})
-	same(t, decode(t, d, recordsOf(texts...)).Unknown, []Column{{"a", "bigint", 2}, {"b", "boolean", 1}})
+	same(t, decode(t, d, recordsOf(texts...)).Unknown, []Column{{"a", "bigint", 2, ""}, {"b", "boolean", 1, ""}})
 }
 
 func TestRecordWithOnlyNewFields(t *testing.T) {
 	d := decoderOf(t, "id integer", Options{MaxColumns: 3})
 	expect(t, d, `{"a":1}`, "42703", `{}`, "42703", `{"id":1}`, "[id=1]")
-	same(t, decode(t, d, recordsOf(`{"a":1}`)).Unknown, []Column{{"a", "bigint", 1}})
+	same(t, decode(t, d, recordsOf(`{"a":1}`)).Unknown, []Column{{"a", "bigint", 1, ""}})
 }
 
 func TestUnknownMembers(t *testing.T) {

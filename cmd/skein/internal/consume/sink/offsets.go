@@ -16,13 +16,16 @@ const offsetsFormat = 1
 
 const offsetsDefinition = ` (topic text, partition int, next_offset bigint NOT NULL, end_offset bigint NOT NULL, rejected bigint NOT NULL DEFAULT 0,
 	current_as_of timestamptz, updated_at timestamptz NOT NULL, table_name text NOT NULL, leader_epoch int NOT NULL, topic_id text NOT NULL,
-	cluster_id text NOT NULL, table_id bigint NOT NULL, offsets_id bigint NOT NULL, format int NOT NULL, PRIMARY KEY (topic, partition))`
+	binding bigint NOT NULL, caught_up_at timestamptz, load_end bigint NOT NULL DEFAULT 0, held_ms bigint NOT NULL DEFAULT 0,
+	format int NOT NULL, PRIMARY KEY (topic, partition))`
 
 // Checkpoint is the stored state of a topic's consumers.
 type Checkpoint struct {
 	Positions topic.Positions
 	TopicID   string
-	binding   binding
+	// Diverged says that the positions were stored for other rows than the table has.
+	Diverged  bool
+	progress  map[int32]Progress
 	tableName string
 }
 
@@ -33,43 +36,74 @@ type Progress struct {
 	End int64
 	// AsOf is the time up to which the table has the partition's records, or zero if it is unknown.
 	AsOf time.Time
+	// CaughtUp is the last time at which the log ended at or before the position, or else when the load began.
+	// Unlike AsOf, it does not depend on the timestamps of records. It is not stored until the position has moved.
+	CaughtUp time.Time
+	// LoadEnd is the end of the log when the load began, with the first start or a seek.
+	LoadEnd int64
+	// HeldMillis is the timestamp of the next record if that waits for another partition, and otherwise 0.
+	HeldMillis int64
 }
 
 func (s *Session) ofTopic() string { return "topic = " + sqllex.QuoteString(s.topic) }
 
 // readCheckpoint returns no positions if none are stored.
-func (s *Session) readCheckpoint(ctx context.Context) (Checkpoint, error) {
-	c := Checkpoint{Positions: topic.Positions{}}
-	rows, err := s.query(ctx, "SELECT format, partition, next_offset, leader_epoch, topic_id, cluster_id, table_id, offsets_id, table_name FROM "+quoted(s.offsets)+" WHERE "+s.ofTopic())
+func (s *Session) readCheckpoint(ctx context.Context, now identity) (Checkpoint, error) {
+	c := Checkpoint{Positions: topic.Positions{}, progress: map[int32]Progress{}}
+	rows, err := s.query(ctx, "SELECT topic_id, table_name, format, partition, next_offset, leader_epoch, binding, load_end, "+unixMillis("caught_up_at")+
+		" FROM "+quoted(s.offsets)+" WHERE "+s.ofTopic())
 	if err != nil {
 		return c, fmt.Errorf("reading %s: %w", quoted(s.offsets), err)
 	}
 	for _, r := range rows {
 		var format, partition int32
-		var at topic.Position
-		_, err := fmt.Sscan(strings.Join(r[:4], " "), &format, &partition, &at.Offset, &at.Epoch)
-		if err != nil || format != offsetsFormat || at.Offset < 0 {
+		var binding, caughtUp int64
+		var p Progress
+		_, err := fmt.Sscan(strings.Join(r[2:], " "), &format, &partition, &p.Offset, &p.Epoch, &binding, &p.LoadEnd, &caughtUp)
+		if err != nil || format != offsetsFormat || p.Offset < 0 {
 			return c, sqlstate.New(sqlstate.DataCorrupted, "the rows of topic %s in %s are damaged, or from a newer release", s.topic, quoted(s.offsets)).
 				WithHint("Use that release, or restore the table together with its offsets.")
 		}
-		c.Positions[partition], c.TopicID, c.binding, c.tableName = at, r[4], binding{r[5], r[6], r[7]}, r[8]
+		if caughtUp != 0 {
+			p.CaughtUp = time.UnixMilli(caughtUp)
+		}
+		c.Positions[partition], c.progress[partition] = p.Position, p
+		c.TopicID, c.tableName, c.Diverged = r[0], r[1], c.Diverged || binding != now.binding
 	}
 	return c, nil
 }
 
-// BehindBy reports whether the table may lack records of some partition that are older than an age.
-func (s *Session) BehindBy(ctx context.Context, age time.Duration) (bool, error) {
-	rows, err := s.query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE %s AND extract(epoch FROM now() - current_as_of) * 1000 > %d LIMIT 1", quoted(s.offsets), s.ofTopic(), age.Milliseconds()))
-	return len(rows) > 0, err
+// unixMillis returns an expression that is 0 for NULL.
+func unixMillis(column string) string {
+	return "coalesce((extract(epoch FROM " + column + ") * 1000)::bigint, 0)"
 }
 
-// amend changes a topic's checkpoint under the lock of the offsets. decide gets the stored one, and returns all positions.
-func (s *Session) amend(ctx context.Context, state *topic.State, decide func(Checkpoint, binding) (topic.Positions, error)) error {
-	if err := s.exec(ctx, "BEGIN; LOCK TABLE "+quoted(s.offsets)); err != nil {
-		return err
+func timeLiteral(t time.Time) string {
+	if t.Unix() <= 0 {
+		return "NULL::timestamptz"
 	}
-	stored, err := s.readCheckpoint(ctx)
-	if err != nil {
+	return sqllex.QuoteString(t.UTC().Format(time.RFC3339Nano)) + "::timestamptz"
+}
+
+// Standing is what a partition's consumer has last committed.
+type Standing struct {
+	Partition                         int32
+	Offset, HeldMillis, UpdatedMillis int64
+}
+
+// Standings describes all partitions, including those of other consumers.
+func (s *Session) Standings(ctx context.Context) ([]Standing, error) {
+	rows, err := s.query(ctx, "SELECT partition, next_offset, held_ms, "+unixMillis("updated_at")+" FROM "+quoted(s.offsets)+" WHERE "+s.ofTopic())
+	all := make([]Standing, len(rows))
+	for i := 0; i < len(rows) && err == nil; i++ {
+		_, err = fmt.Sscan(strings.Join(rows[i], " "), &all[i].Partition, &all[i].Offset, &all[i].HeldMillis, &all[i].UpdatedMillis)
+	}
+	return all, err
+}
+
+// amend runs a change of a topic's checkpoint under the lock of the offsets.
+func (s *Session) amend(ctx context.Context, change func(stored Checkpoint, now identity) error) error {
+	if err := s.exec(ctx, "BEGIN; LOCK TABLE "+quoted(s.offsets)); err != nil {
 		return err
 	}
 	ids, err := s.identify(ctx)
@@ -79,25 +113,35 @@ func (s *Session) amend(ctx context.Context, state *topic.State, decide func(Che
 	if ids.table == "" {
 		return s.missing(ids)
 	}
-	positions, err := decide(stored, ids.binding)
+	stored, err := s.readCheckpoint(ctx, ids)
 	if err != nil {
 		return err
 	}
-	if err := s.writeCheckpoint(ctx, state, positions, ids.binding); err != nil {
+	if err := change(stored, ids); err != nil {
 		return err
 	}
 	return s.exec(ctx, "COMMIT")
 }
 
-func (s *Session) writeCheckpoint(ctx context.Context, state *topic.State, positions topic.Positions, b binding) error {
+// beginLoad makes some partitions count as loaded from their stored positions.
+func (s *Session) beginLoad(ctx context.Context, state *topic.State, partitions []int32) error {
+	var values []string
+	for _, p := range partitions {
+		values = append(values, fmt.Sprintf("(%d, %d)", p, state.Bounds[p].Start))
+	}
+	return s.exec(ctx, fmt.Sprintf(`UPDATE %s SET caught_up_at = CASE WHEN next_offset > v.log_start THEN %s END, load_end = end_offset, held_ms = 0,
+		current_as_of = NULL FROM (VALUES %s) v (id, log_start) WHERE %s AND partition = v.id`, quoted(s.offsets), timeLiteral(state.At), strings.Join(values, ", "), s.ofTopic()))
+}
+
+func (s *Session) writeCheckpoint(ctx context.Context, state *topic.State, positions topic.Positions, now identity) error {
 	q := sqllex.QuoteString
 	var values, partitions []string
 	for p, at := range positions {
 		partitions = append(partitions, fmt.Sprint(p))
-		values = append(values, fmt.Sprintf("(%s, %d, %d, %d, %d, now(), %s, %s, %s, %s, %s, %d)", q(s.topic), p,
-			at.Offset, at.Epoch, max(at.Offset, state.Bounds[p].End), q(s.table.Name), q(state.ID), q(b.cluster), q(b.table), q(b.offsets), offsetsFormat))
+		values = append(values, fmt.Sprintf("(%s, %d, %d, %d, %d, now(), %s, %s, %d, %d)", q(s.topic), p,
+			at.Offset, at.Epoch, max(at.Offset, state.Bounds[p].End), q(s.table.Name), q(state.ID), now.binding, offsetsFormat))
 	}
-	columns := strings.Fields("next_offset leader_epoch end_offset updated_at table_name topic_id cluster_id table_id offsets_id format")
+	columns := strings.Fields("next_offset leader_epoch end_offset updated_at table_name topic_id binding format")
 	err := s.exec(ctx, fmt.Sprintf("DELETE FROM %s WHERE %s AND partition NOT IN (%s)", quoted(s.offsets), s.ofTopic(), strings.Join(partitions, ", ")))
 	if err != nil {
 		return err
@@ -107,19 +151,16 @@ func (s *Session) writeCheckpoint(ctx context.Context, state *topic.State, posit
 }
 
 // advance is the compare-and-set of the offsets. It fails with ErrStale unless all partitions are where from has them.
-func (s *Session) advance(ctx context.Context, from Checkpoint, to map[int32]Progress, rejected map[int32]int) error {
+func (s *Session) advance(ctx context.Context, from Checkpoint, to map[int32]Progress, rejected map[int32]int64) error {
 	var values []string
 	for p, next := range to {
-		asOf := "NULL"
-		if next.AsOf.Unix() > 0 {
-			asOf = sqllex.QuoteString(next.AsOf.UTC().Format(time.RFC3339Nano))
-		}
-		values = append(values, fmt.Sprintf("(%d, %d, %d, %d, %d, %d, %d, %s::timestamptz)",
-			p, from.Positions[p].Offset, from.Positions[p].Epoch, next.Offset, next.Epoch, next.End, rejected[p], asOf))
+		values = append(values, fmt.Sprintf("(%d, %d, %d, %d, %d, %d, %d, %s, %s, %d, %d)", p, from.Positions[p].Offset, from.Positions[p].Epoch,
+			next.Offset, next.Epoch, next.End, rejected[p], timeLiteral(next.AsOf), timeLiteral(next.CaughtUp), next.LoadEnd, next.HeldMillis))
 	}
 	changed, err := s.client.Exec(ctx, fmt.Sprintf(`UPDATE %s SET next_offset = v.new_offset, leader_epoch = v.new_epoch, end_offset = v.new_end,
-		rejected = rejected + v.rejects, current_as_of = coalesce(v.as_of, current_as_of), updated_at = now()
-		FROM (VALUES %s) v (id, old_offset, old_epoch, new_offset, new_epoch, new_end, rejects, as_of)
+		rejected = rejected + v.rejects, current_as_of = coalesce(v.as_of, current_as_of), updated_at = now(), held_ms = v.held, load_end = greatest(load_end, v.new_load_end),
+		caught_up_at = CASE WHEN caught_up_at IS NOT NULL OR v.new_offset > v.old_offset THEN greatest(caught_up_at, v.caught_up) END
+		FROM (VALUES %s) v (id, old_offset, old_epoch, new_offset, new_epoch, new_end, rejects, as_of, caught_up, new_load_end, held)
 		WHERE %s AND topic_id = %s AND partition = v.id AND next_offset = v.old_offset AND leader_epoch = v.old_epoch`,
 		quoted(s.offsets), strings.Join(values, ", "), s.ofTopic(), sqllex.QuoteString(from.TopicID)))
 	if err == nil && changed != int64(len(to)) {

@@ -3,6 +3,8 @@ package sink
 import (
 	"context"
 	"fmt"
+	"hash/fnv"
+	"slices"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -19,7 +21,8 @@ const (
 )
 
 const rejectsDefinition = ` (topic text NOT NULL, partition int NOT NULL, record_offset bigint NOT NULL, record_time timestamptz,
-	key bytea, value bytea, sqlstate text NOT NULL, reason text NOT NULL, rejected_at timestamptz NOT NULL DEFAULT now())`
+	key bytea, value bytea, sqlstate text NOT NULL, reason text NOT NULL, rejected_at timestamptz NOT NULL DEFAULT now(),
+	checksum bigint, PRIMARY KEY (topic, partition, record_offset, checksum))`
 
 var rejectsSchema = arrow.NewSchema([]arrow.Field{
 	{Name: "topic", Type: arrow.BinaryTypes.String},
@@ -30,22 +33,37 @@ var rejectsSchema = arrow.NewSchema([]arrow.Field{
 	{Name: "value", Type: arrow.BinaryTypes.Binary, Nullable: true},
 	{Name: "sqlstate", Type: arrow.BinaryTypes.String},
 	{Name: "reason", Type: arrow.BinaryTypes.String},
+	{Name: "checksum", Type: arrow.PrimitiveTypes.Int64},
 }, nil)
 
-// storeRejects writes rejects, which index all, in the open transaction.
-func (s *Session) storeRejects(ctx context.Context, all []records.Record, rejects []records.Reject) error {
-	b := array.NewRecordBuilder(memory.NewGoAllocator(), rejectsSchema)
-	defer b.Release()
-	for i, reject := range rejects {
-		appendReject(b, s.topic, all[reject.Record], reject)
-		if b.Field(0).Len() < rejectsPerMessage && i < len(rejects)-1 {
-			continue
-		}
-		if err := s.ingest(ctx, s.rejects, rejectsSchema, b.NewRecordBatch()); err != nil {
-			return fmt.Errorf("storing rejects in %s: %w", quoted(s.rejects), err)
+// storeRejects writes rejects, which index all, in the open transaction. It counts those of each partition that were not listed yet.
+func (s *Session) storeRejects(ctx context.Context, all []records.Record, rejects []records.Reject) (map[int32]int64, error) {
+	byPartition, added := map[int32][]records.Reject{}, map[int32]int64{}
+	for _, reject := range rejects {
+		p := all[reject.Record].Partition
+		byPartition[p] = append(byPartition[p], reject)
+	}
+	for p, own := range byPartition {
+		for chunk := range slices.Chunk(own, rejectsPerMessage) {
+			n, err := s.insertRejects(ctx, all, chunk)
+			if err != nil {
+				return nil, fmt.Errorf("storing rejects in %s: %w", quoted(s.rejects), err)
+			}
+			added[p] += n
 		}
 	}
-	return nil
+	return added, nil
+}
+
+func (s *Session) insertRejects(ctx context.Context, all []records.Record, rejects []records.Reject) (int64, error) {
+	b := array.NewRecordBuilder(memory.NewGoAllocator(), rejectsSchema)
+	defer b.Release()
+	for _, reject := range rejects {
+		appendReject(b, s.topic, all[reject.Record], reject)
+	}
+	columns := fieldNames(rejectsSchema)
+	statement := fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s) ON CONFLICT DO NOTHING", quoted(s.rejects), nameList(columns), parameterList(columns))
+	return s.client.ExecWith(ctx, statement, b.NewRecordBatch())
 }
 
 // appendReject adds a row that the server accepts, whatever the record and the reason hold.
@@ -64,4 +82,14 @@ func appendReject(b *array.RecordBuilder, topic string, r records.Record, reject
 	reason := reject.Reason()
 	reason = strings.ReplaceAll(reason[:min(len(reason), maxReasonBytes)], "\x00", "\uFFFD")
 	b.Field(7).(*array.StringBuilder).Append(strings.ToValidUTF8(reason, "\uFFFD"))
+	b.Field(8).(*array.Int64Builder).Append(checksum(r))
+}
+
+// checksum tells apart the records that have had one offset, in a log that was truncated or created again.
+func checksum(r records.Record) int64 {
+	h := fnv.New64a()
+	h.Write(fmt.Appendln(nil, r.Time.UnixMilli(), len(r.Key), r.Key == nil, r.Value == nil))
+	h.Write(r.Key)
+	h.Write(r.Value)
+	return int64(h.Sum64())
 }

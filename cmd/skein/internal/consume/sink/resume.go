@@ -15,17 +15,21 @@ func (s *Session) Resume(ctx context.Context, state *topic.State) (*Writer, erro
 		if err != nil {
 			return nil, err
 		}
-		stored, err := s.readCheckpoint(ctx)
+		stored, err := s.readCheckpoint(ctx, ids)
 		if err != nil {
 			return nil, err
 		}
-		sameTable := stored.binding == ids.binding && stored.tableName == s.table.Name
+		sameTable := !stored.Diverged && stored.tableName == s.table.Name
 		if sameTable && stored.TopicID == state.ID && len(stored.Positions) >= int(state.Partitions) {
 			d, err := s.describe(ctx)
 			return &Writer{session: s, ids: ids, definition: d, stored: stored}, err
 		}
-		err = s.amend(ctx, state, func(stored Checkpoint, now binding) (topic.Positions, error) {
-			return s.continuation(ctx, state, stored, now)
+		err = s.amend(ctx, func(stored Checkpoint, now identity) error {
+			positions, err := s.continuation(ctx, state, stored, now)
+			if err != nil {
+				return err
+			}
+			return s.writeCheckpoint(ctx, state, positions, now)
 		})
 		if err != nil {
 			return nil, err
@@ -34,9 +38,15 @@ func (s *Session) Resume(ctx context.Context, state *topic.State) (*Writer, erro
 }
 
 // continuation returns the positions from which no record is lost or repeated, or fails if they are in doubt.
-func (s *Session) continuation(ctx context.Context, state *topic.State, stored Checkpoint, now binding) (topic.Positions, error) {
+func (s *Session) continuation(ctx context.Context, state *topic.State, stored Checkpoint, now identity) (topic.Positions, error) {
+	if stored.Diverged {
+		return nil, s.diverged()
+	}
 	if len(stored.Positions) == 0 {
-		if err := s.checkFirstStart(ctx); err != nil {
+		if err := s.checkFirstStart(ctx, now); err != nil {
+			return nil, err
+		}
+		if err := s.forgetMoved(ctx, "true"); err != nil {
 			return nil, err
 		}
 		return state.Starts()
@@ -49,12 +59,13 @@ func (s *Session) continuation(ctx context.Context, state *topic.State, stored C
 			stored.Positions[p] = topic.Position{Epoch: topic.NoEpoch}
 		}
 	}
-	return stored.Positions, s.checkBinding(ctx, stored.binding, now)
+	return stored.Positions, nil
 }
 
 // checkFirstStart fails if the table's rows may come from the topic, as after a restore or a rename without the offsets.
-func (s *Session) checkFirstStart(ctx context.Context) error {
-	rows, err := s.query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE NOT EXISTS (SELECT FROM %s) LIMIT 1", quoted(s.table), quoted(s.offsets)))
+// The offsets of another topic explain the rows, if they match the table.
+func (s *Session) checkFirstStart(ctx context.Context, now identity) error {
+	rows, err := s.query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE NOT EXISTS (SELECT FROM %s WHERE binding = %d) LIMIT 1", quoted(s.table), quoted(s.offsets), now.binding))
 	if err != nil {
 		return fmt.Errorf("checking that the table is empty, which one run with --seek makes needless: %w", err)
 	}
@@ -65,10 +76,25 @@ func (s *Session) checkFirstStart(ctx context.Context) error {
 		WithHint("If it was renamed or restored, put its offsets in the place of that table. Otherwise say where to start: run the command once with --seek earliest or --seek latest.")
 }
 
-// Seek stores the positions that choose returns, and declares that they match the table and the topic.
-func (s *Session) Seek(ctx context.Context, state *topic.State, choose func(Checkpoint) (topic.Positions, error)) error {
+// Seek stores the positions that choose returns, and declares that those of the named partitions match the table and the topic.
+func (s *Session) Seek(ctx context.Context, state *topic.State, named []int32, choose func(Checkpoint) (topic.Positions, error)) error {
 	if _, err := s.prepare(ctx); err != nil {
 		return err
 	}
-	return s.amend(ctx, state, func(stored Checkpoint, _ binding) (topic.Positions, error) { return choose(stored) })
+	return s.amend(ctx, func(stored Checkpoint, now identity) error {
+		positions, err := choose(stored)
+		if err != nil {
+			return err
+		}
+		if stored.Diverged && len(named) < len(positions) {
+			return s.diverged()
+		}
+		if err := s.writeCheckpoint(ctx, state, positions, now); err != nil {
+			return err
+		}
+		return s.beginLoad(ctx, state, named)
+	})
 }
+
+// StartOver returns the statement after which the consumer loads the table again.
+func (s *Session) StartOver() string { return "TRUNCATE " + quoted(s.table) + ", " + quoted(s.offsets) }

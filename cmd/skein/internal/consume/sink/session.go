@@ -23,6 +23,7 @@ import (
 
 const (
 	offsetsPrefix = "skein_offsets_"
+	movedPrefix   = "skein_moved_"
 	rejectsSuffix = "_rejects"
 	maxNameBytes  = 63
 	closeTimeout  = 2 * time.Second
@@ -38,18 +39,22 @@ var ErrStale = errors.New("the offsets or the table have changed")
 type Session struct {
 	client                  *client.Client
 	table, offsets, rejects client.Table
+	moved                   client.Table // without a name unless keys can change
 	topic                   string
 	cluster, zone           string
 }
 
-// Open takes ownership of a client, also if it fails.
-func Open(ctx context.Context, c *client.Client, table client.Table, topic string) (*Session, error) {
+// Open takes ownership of a client, also if it fails. keysChange says that steps may move rows.
+func Open(ctx context.Context, c *client.Client, table client.Table, topic string, keysChange bool) (*Session, error) {
 	s := &Session{client: c, table: table, topic: topic}
 	if err := s.configure(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("connecting to Skein: %w", err)
 	}
 	s.offsets, s.rejects = companion(s.table, offsetsPrefix, ""), companion(s.table, "", rejectsSuffix)
+	if keysChange {
+		s.moved = companion(s.table, movedPrefix, "")
+	}
 	return s, nil
 }
 
@@ -146,3 +151,11 @@ func eachName(names []string, first int, format, separator string) string {
 }
 
 func nameList(names []string) string { return eachName(names, 1, "%[1]s", ", ") }
+
+func stringList(texts ...string) string {
+	literals := make([]string, len(texts))
+	for i, text := range texts {
+		literals[i] = sqllex.QuoteString(text)
+	}
+	return strings.Join(literals, ", ")
+}

@@ -15,14 +15,22 @@ import (
 // maxKeys keeps a delete or update within its timeout, even where the server runs it key by key.
 const maxKeys = 4096
 
+const equalsParameter = "%[1]s = $%[2]d"
+
 // runStep changes the target table in the open transaction.
 func (w *Writer) runStep(ctx context.Context, step records.Step) error {
 	s := w.session
 	switch step.Action {
 	case records.Insert:
-		return s.ingest(ctx, s.table, step.Schema, step.Rows...)
+		return s.ingest(ctx, step)
 	case records.Truncate:
 		return s.truncate(ctx)
+	case records.MoveIn:
+		return w.moveIn(ctx, step)
+	case records.MoveOut:
+		if err := w.saveMoved(ctx, step); err != nil {
+			return err
+		}
 	}
 	statement := w.definition.statement(quoted(s.table), step)
 	for _, rows := range parameterSets(step) {
@@ -66,22 +74,21 @@ func (s *Session) truncate(ctx context.Context) error {
 	return s.exec(ctx, "DELETE FROM "+quoted(s.table))
 }
 
-func (s *Session) ingest(ctx context.Context, table client.Table, schema *arrow.Schema, rows ...arrow.RecordBatch) error {
-	reader, err := array.NewRecordReader(schema, rows)
+func (s *Session) ingest(ctx context.Context, step records.Step) error {
+	reader, err := array.NewRecordReader(step.Schema, step.Rows)
 	if err != nil {
 		return err
 	}
 	defer reader.Release()
-	_, err = s.client.Ingest(ctx, table, client.Append, reader)
+	_, err = s.client.Ingest(ctx, s.table, client.Append, reader)
 	return err
 }
 
 // statement returns the SQL of a delete, update or upsert. Its parameters are the step's columns.
 func (d definition) statement(table string, step records.Step) string {
-	const equalsParameter = "%[1]s = $%[2]d"
 	sent, hasKey := fieldNames(step.Schema), eachName(d.Key, 1, equalsParameter, " AND ")
 	switch step.Action {
-	case records.Delete:
+	case records.Delete, records.MoveOut:
 		return fmt.Sprintf("DELETE FROM %s WHERE %s", table, hasKey)
 	case records.Update:
 		first := len(d.Key)
@@ -90,11 +97,17 @@ func (d definition) statement(table string, step records.Step) string {
 		}
 		return fmt.Sprintf("UPDATE %s SET %s WHERE %s", table, eachName(sent[first:], first+1, equalsParameter, ", "), hasKey)
 	}
+	return d.upsert(table, sent, parameterList(sent))
+}
+
+func parameterList(columns []string) string { return eachName(columns, 1, "$%[2]d", ", ") }
+
+func (d definition) upsert(table string, sent []string, values string) string {
 	action := "NOTHING"
 	if replaced := d.replacedColumns(sent); len(replaced) > 0 {
 		action = "UPDATE SET " + eachName(replaced, 1, "%[1]s = excluded.%[1]s", ", ")
 	}
-	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE VALUES (%s) ON CONFLICT (%s) DO %s", table, nameList(sent), eachName(sent, 1, "$%[2]d", ", "), nameList(d.Key), action)
+	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE VALUES (%s) ON CONFLICT (%s) DO %s", table, nameList(sent), values, nameList(d.Key), action)
 }
 
 // replacedColumns returns the columns that an upsert assigns. A row keeps the numbers that it has drawn from sequences.

@@ -75,7 +75,7 @@ func (s *Session) Unused(ctx context.Context) (bool, error) {
 func (s *Session) Create(ctx context.Context, columns []records.Column, key []string, sortKey string) (string, error) {
 	var parts []string
 	for _, c := range columns {
-		parts = append(parts, sqllex.QuoteName(c.Name)+" "+c.Type)
+		parts = append(parts, columnDefinition(c))
 	}
 	if len(key) > 0 {
 		parts = append(parts, "PRIMARY KEY ("+nameList(key)+")")
@@ -89,10 +89,18 @@ func (s *Session) Create(ctx context.Context, columns []records.Column, key []st
 
 // AddColumn adds a column to the target table, unless another consumer was first.
 func (s *Session) AddColumn(ctx context.Context, c records.Column) error {
-	return s.exec(ctx, fmt.Sprintf("ALTER TABLE %s ADD COLUMN IF NOT EXISTS %s %s", quoted(s.table), sqllex.QuoteName(c.Name), c.Type))
+	return s.exec(ctx, fmt.Sprintf("ALTER TABLE %s ADD COLUMN IF NOT EXISTS %s", quoted(s.table), columnDefinition(c)))
 }
 
-// prepare creates the tables of offsets and rejects. It looks first, because IF NOT EXISTS needs the privilege to create.
+func columnDefinition(c records.Column) string {
+	text := sqllex.QuoteName(c.Name) + " " + c.Type
+	if c.Default != "" {
+		text += " DEFAULT " + c.Default
+	}
+	return text
+}
+
+// prepare creates the target's companions. It looks first, because IF NOT EXISTS needs the privilege to create.
 func (s *Session) prepare(ctx context.Context) (identity, error) {
 	ids, err := s.identify(ctx)
 	if err != nil {
@@ -109,6 +117,11 @@ func (s *Session) prepare(ctx context.Context) (identity, error) {
 	}
 	if err != nil {
 		return ids, fmt.Errorf("creating %s and %s: %w", quoted(s.offsets), quoted(s.rejects), err)
+	}
+	if s.moved.Name != "" && ids.moved == "" {
+		if err := s.exec(ctx, "CREATE TABLE IF NOT EXISTS "+quoted(s.moved)+movedDefinition); err != nil {
+			return ids, fmt.Errorf("creating %s: %w", quoted(s.moved), err)
+		}
 	}
 	if ids, err = s.identify(ctx); err != nil {
 		return ids, err

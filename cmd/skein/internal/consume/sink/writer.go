@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
-	"skein/cmd/skein/internal/consume/topic"
 	"skein/cmd/skein/internal/records"
 	"skein/sqlstate"
 )
@@ -19,16 +19,21 @@ type Writer struct {
 	stored     Checkpoint
 	// byKey says that the transaction has done more than append.
 	byKey bool
+	// expired is when ExpireMoved has last run.
+	expired time.Time
 }
 
 // Table describes the target table. Commit fails if the description no longer holds.
 func (w *Writer) Table() records.Table { return w.definition.Table }
 
-// Position returns a partition's stored position.
-func (w *Writer) Position(partition int32) (topic.Position, bool) {
-	at, ok := w.stored.Positions[partition]
-	return at, ok
+// Resumed returns the progress of a partition from which the writer has started.
+func (w *Writer) Resumed(partition int32) (Progress, bool) {
+	p, ok := w.stored.progress[partition]
+	return p, ok
 }
+
+// Rollback ends a transaction without effect.
+func (w *Writer) Rollback(ctx context.Context) error { return w.session.exec(ctx, "ROLLBACK") }
 
 // Begin starts a transaction. It defers no constraint, so that a violation can be traced to its record.
 func (w *Writer) Begin(ctx context.Context) error {
@@ -59,7 +64,10 @@ func (w *Writer) Apply(ctx context.Context, steps []records.Step) (refusal *sqls
 }
 
 func isOneStatement(step records.Step) bool {
-	return step.Action == records.Insert || step.Action != records.Update && len(parameterSets(step)) <= 1
+	if step.Action == records.Update || step.Action == records.MoveOut {
+		return false
+	}
+	return step.Action == records.Insert || len(parameterSets(step)) <= 1
 }
 
 func isViolation(code sqlstate.Code) bool { return strings.HasPrefix(string(code), "23") }
@@ -92,11 +100,9 @@ func (w *Writer) explain(ctx context.Context, err error) error {
 
 // Commit stores the rejects, which index all, moves the offsets, and commits. After an error the outcome is unknown.
 func (w *Writer) Commit(ctx context.Context, all []records.Record, rejects []records.Reject, to map[int32]Progress) error {
-	s, rejected := w.session, map[int32]int{}
-	for _, r := range rejects {
-		rejected[all[r.Record].Partition]++
-	}
-	if err := s.storeRejects(ctx, all, rejects); err != nil {
+	s := w.session
+	rejected, err := s.storeRejects(ctx, all, rejects)
+	if err != nil {
 		return w.explain(ctx, err)
 	}
 	if err := s.advance(ctx, w.stored, to, rejected); err != nil {
@@ -126,14 +132,13 @@ func (w *Writer) checkTables(ctx context.Context) error {
 	if err != nil || ids == w.ids {
 		return err
 	}
-	if ids.binding != w.ids.binding || ids.rejects != w.ids.rejects {
+	if w.ids.version = ids.version; ids != w.ids {
 		return ErrStale
 	}
 	now, err := w.session.describe(ctx)
 	if err == nil && !now.equal(w.definition) {
 		return ErrStale
 	}
-	w.ids = ids
 	return err
 }
 

@@ -1,34 +1,89 @@
 package topic
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"math"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// defaultTombstoneLifetime is Kafka's default of delete.retention.ms.
-const defaultTombstoneLifetime = 24 * time.Hour
+// DefaultTombstoneLifetime is Kafka's default of delete.retention.ms.
+const DefaultTombstoneLifetime = 24 * time.Hour
 
-// TombstoneLifetime returns the age from which compaction may remove a tombstone, and whether it ever does.
-// If the brokers do not say, as to a user without DescribeConfigs, it assumes a compacted topic with Kafka's default.
-func (i *Inspector) TombstoneLifetime(ctx context.Context) (lifetime time.Duration, limited bool) {
+const forever = time.Duration(math.MaxInt64)
+
+// TombstoneLifetime returns the age from which compaction may remove a tombstone.
+// For a user without DescribeConfigs, it assumes a compacted topic with Kafka's default.
+func (i *Inspector) TombstoneLifetime(ctx context.Context) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	topics, err := kadm.NewClient(i.client).DescribeTopicConfigs(ctx, i.config.Name)
-	if lifetime = defaultTombstoneLifetime; err != nil || len(topics) == 0 {
-		return lifetime, true
+	described, missing := topics.On(i.config.Name, nil)
+	if err = cmp.Or(err, missing, described.Err); err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return 0, i.config.explain(err)
 	}
-	for _, c := range topics[0].Configs {
+	lifetime := DefaultTombstoneLifetime
+	for _, c := range described.Configs {
 		switch {
 		case c.Key == "cleanup.policy" && !strings.Contains(c.MaybeValue(), "compact"):
-			return 0, false
+			return forever, nil
 		case c.Key == "delete.retention.ms":
 			if lifetime, err = time.ParseDuration(c.MaybeValue() + "ms"); err != nil { // It is centuries.
-				return 0, false
+				return forever, nil
 			}
 		}
 	}
-	return lifetime, true
+	return lifetime, nil
+}
+
+// Gap is a range of offsets, some of which a reader did not get. To is the offset of the record after the last of those.
+type Gap struct{ From, To int64 }
+
+// noteGaps records the offsets that are missing from next on.
+func (r *Reader) noteGaps(next int64, p kgo.FetchPartition) {
+	if p.Records[len(p.Records)-1].Offset+1-next == int64(len(p.Records)) {
+		return
+	}
+	gap, found := r.gaps[p.Partition]
+	for _, record := range p.Records {
+		if record.Offset > next {
+			if gap.To = record.Offset; !found {
+				gap.From, found = next, true
+			}
+		}
+		next = record.Offset + 1
+	}
+	if r.gaps == nil {
+		r.gaps = map[int32]Gap{}
+	}
+	r.gaps[p.Partition] = gap
+}
+
+// TakeGaps returns the gaps that were fetched since the last call.
+func (r *Reader) TakeGaps() (gaps map[int32]Gap) {
+	gaps, r.gaps = r.gaps, nil
+	return gaps
+}
+
+// Compacted reports whether the log lacks an offset of a gap. Otherwise the gap has only aborted records.
+func (r *Reader) Compacted(ctx context.Context, partition int32, gap Gap) (bool, error) {
+	all, err := newReader(r.config, r.state, Positions{partition: {gap.From, NoEpoch}}, kgo.ReadUncommitted())
+	if err != nil {
+		return false, err
+	}
+	defer all.Close()
+	for all.fetched[partition].Offset < gap.To {
+		if err := cmp.Or(all.poll(ctx), ctx.Err()); err != nil {
+			return false, err
+		}
+		all.pending = nil
+	}
+	missing, found := all.gaps[partition]
+	return found && missing.From < gap.To, nil
 }

@@ -14,20 +14,15 @@ import (
 	"skein/sqlstate"
 )
 
-const (
-	// fetchBytes bounds the compressed response of each broker. A larger record batch still arrives, alone.
-	fetchBytes          = 4 << 20
-	partitionFetchBytes = 1 << 20
-	// maxInflatedBytes bounds a record batch after decompression. Any record of it fits into a message to Skein.
-	maxInflatedBytes = 128 << 20
-	// recordOverhead is about the memory of a record without its key and value.
-	recordOverhead = 80
-)
+// recordOverhead is about the memory of a record without its key and value.
+const recordOverhead = 80
 
 // Entry is a record, or the marker that ends a Kafka transaction. A marker only moves the position.
 type Entry struct {
 	Next Position
 	Time time.Time
+	// Held says that the entry only announces the record at Next, which waits. See Admit.
+	Held bool
 }
 
 // Batch holds consecutive records of each of some partitions.
@@ -46,7 +41,7 @@ func (b *Batch) Through(n int) map[int32]Entry {
 	}
 	last := map[int32]Entry{}
 	for i, r := range b.Records[:n] {
-		last[r.Partition] = Entry{Position{r.Offset + 1, b.epochs[i]}, r.Time}
+		last[r.Partition] = Entry{Next: Position{r.Offset + 1, b.epochs[i]}, Time: r.Time}
 	}
 	return last
 }
@@ -68,28 +63,49 @@ type Limits struct {
 
 func (b *Batch) below(l Limits) bool { return b.bytes < l.Bytes && len(b.Records) < l.Records }
 
-// fill adds records of one partition, until the batch has a size. It returns the others.
+// fill adds records of one partition, until the batch has a size or the next record is part of a key change.
+// It takes at least one, and returns the others.
 func (b *Batch) fill(from []*kgo.Record, l Limits) []*kgo.Record {
-	var r *kgo.Record
-	for len(from) > 0 && b.below(l) {
-		r, from = from[0], from[1:]
-		b.bytes += recordOverhead + len(r.Key) + len(r.Value)
-		for _, h := range r.Headers { // They share a buffer with the value.
-			b.bytes += len(h.Key) + len(h.Value)
-		}
+	for {
+		r := from[0]
+		b.bytes += recordOverhead + sizeOf(r)
 		if !r.Attrs.IsControl() {
-			b.Records = append(b.Records, records.Record{Key: r.Key, Value: r.Value, Time: r.Timestamp, Partition: r.Partition, Offset: r.Offset})
-			b.epochs = append(b.epochs, r.LeaderEpoch)
+			b.Records, b.epochs = append(b.Records, recordOf(r)), append(b.epochs, r.LeaderEpoch)
+		}
+		if from = from[1:]; len(from) == 0 || !b.below(l) || keyChangeOf(from[0]) != nil {
+			b.last[r.Partition] = Entry{Next: Position{r.Offset + 1, r.LeaderEpoch}, Time: r.Timestamp}
+			return from
 		}
 	}
-	if r != nil {
-		b.last[r.Partition] = Entry{Position{r.Offset + 1, r.LeaderEpoch}, r.Timestamp}
+}
+
+func sizeOf(r *kgo.Record) int {
+	n := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers { // They share a buffer with the value.
+		n += len(h.Key) + len(h.Value)
 	}
-	return from
+	return n
+}
+
+func recordOf(r *kgo.Record) records.Record {
+	return records.Record{Key: r.Key, Value: r.Value, Time: r.Timestamp, Partition: r.Partition, Offset: r.Offset, KeyChange: keyChangeOf(r)}
+}
+
+func keyChangeOf(r *kgo.Record) *records.KeyChange {
+	for _, h := range r.Headers {
+		if h.Key == "__debezium.oldkey" || h.Key == "__debezium.newkey" {
+			return &records.KeyChange{OtherKey: h.Value}
+		}
+	}
+	return nil
 }
 
 // Reader reads the committed records of some partitions.
 type Reader struct {
+	// Admit may be set before the first Read.
+	Admit Admit
+
+	budget *budget
 	config Config
 	state  *State
 	client *kgo.Client
@@ -98,25 +114,37 @@ type Reader struct {
 	fetched Positions
 	// pending has the records that no batch has taken yet. Each slice is of one partition.
 	pending [][]*kgo.Record
+	held    map[int32]*hold
+	gaps    map[int32]Gap
 	// lastLength is the number of records in the previous batch.
 	lastLength int
 }
 
 // NewReader starts to read from positions, which must be older than the state.
 func NewReader(c Config, s *State, from Positions) (*Reader, error) {
-	offsets := map[int32]kgo.Offset{}
 	for p, at := range from {
 		if err := s.checkPosition(p, at); err != nil {
 			return nil, err
 		}
-		offsets[p] = kgo.NoResetOffset().At(at.Offset).WithEpoch(at.Epoch)
 	}
-	client, err := c.client(
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{c.Name: offsets}), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.MaxDecompressBatchBytes(maxInflatedBytes),
-		kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(partitionFetchBytes), kgo.FetchMaxWait(500*time.Millisecond))
-	return &Reader{config: c, state: s, client: client, from: from, fetched: maps.Clone(from)}, err
+	return newReader(c, s, from, kgo.ReadCommitted())
 }
+
+func newReader(c Config, s *State, from Positions, level kgo.IsolationLevel) (*Reader, error) {
+	offsets := map[int32]kgo.Offset{}
+	for p, at := range from {
+		offsets[p] = offsetOf(at)
+	}
+	budget, err := newBudget(c)
+	if err != nil {
+		return nil, err
+	}
+	client, err := c.client(append(budget.options(min(s.brokers, len(from))), kgo.FetchIsolationLevel(level), kgo.KeepControlRecords(),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{c.Name: offsets}), kgo.ConsumeResetOffset(kgo.NoResetOffset()))...)
+	return &Reader{config: c, state: s, client: client, budget: budget, from: from, fetched: maps.Clone(from), held: map[int32]*hold{}}, err
+}
+
+func offsetOf(at Position) kgo.Offset { return kgo.NoResetOffset().At(at.Offset).WithEpoch(at.Epoch) }
 
 // Close ends the connections.
 func (r *Reader) Close() { r.client.Close() }
@@ -124,17 +152,15 @@ func (r *Reader) Close() { r.client.Close() }
 // Read waits for an entry, and then collects more up to the limits.
 // When ctx ends, it returns what it has. The reader is invalid after an error.
 func (r *Reader) Read(ctx context.Context, l Limits) (*Batch, error) {
-	for len(r.pending) == 0 && ctx.Err() == nil {
-		if err := r.poll(ctx); err != nil {
+	room := r.lastLength + r.lastLength/16
+	b := &Batch{Records: make([]records.Record, 0, room), epochs: make([]int32, 0, room), last: map[int32]Entry{}}
+	for len(b.last) == 0 && ctx.Err() == nil {
+		if err := r.collect(ctx, forever, b, l); err != nil {
 			return nil, err
 		}
 	}
-	lingering, cancel := context.WithTimeout(ctx, l.Linger)
-	defer cancel()
-	room := r.lastLength + r.lastLength/16
-	b := &Batch{Records: make([]records.Record, 0, room), epochs: make([]int32, 0, room), last: map[int32]Entry{}}
-	for r.drain(b, l); b.below(l) && lingering.Err() == nil; r.drain(b, l) {
-		if err := r.poll(lingering); err != nil {
+	for end := time.Now().Add(l.Linger); b.below(l) && time.Now().Before(end) && ctx.Err() == nil; {
+		if err := r.collect(ctx, time.Until(end), b, l); err != nil {
 			return nil, err
 		}
 	}
@@ -142,26 +168,64 @@ func (r *Reader) Read(ctx context.Context, l Limits) (*Batch, error) {
 	return b, nil
 }
 
-// drain moves pending records to a batch.
-func (r *Reader) drain(b *Batch, l Limits) {
+// collect adds the records at hand to a batch. If there are none, it first waits for a fetch.
+func (r *Reader) collect(ctx context.Context, wait time.Duration, b *Batch, l Limits) error {
+	if len(r.pending) == 0 && len(r.held) > 0 {
+		if err := r.release(ctx); err != nil {
+			return err
+		}
+		wait = min(wait, HoldInterval)
+	}
+	if len(r.pending) == 0 {
+		r.shed()
+		waiting, cancel := context.WithTimeout(ctx, wait)
+		defer cancel()
+		if err := r.poll(waiting); err != nil {
+			return err
+		}
+	}
 	for len(r.pending) > 0 && b.below(l) {
-		if r.pending[0] = b.fill(r.pending[0], l); len(r.pending[0]) == 0 {
+		rest, err := r.take(ctx, r.pending[0], b, l)
+		if err != nil {
+			return err
+		}
+		if r.pending[0] = rest; len(rest) == 0 {
 			r.pending[0], r.pending = nil, r.pending[1:]
 		}
 	}
+	return nil
+}
+
+// take moves the first records of a run to a batch, or all to their partition's hold. It returns the others.
+func (r *Reader) take(ctx context.Context, run []*kgo.Record, b *Batch, l Limits) ([]*kgo.Record, error) {
+	first := run[0]
+	if h := r.held[first.Partition]; h != nil {
+		h.runs = append(h.runs, run)
+		return nil, nil
+	}
+	if r.Admit != nil && keyChangeOf(first) != nil {
+		if ok, err := r.admits(ctx, first); err != nil || !ok {
+			r.held[first.Partition] = &hold{runs: [][]*kgo.Record{run}}
+			b.last[first.Partition] = Entry{Next: Position{first.Offset, first.LeaderEpoch}, Time: first.Timestamp, Held: true}
+			return nil, err
+		}
+	}
+	return b.fill(run, l), nil
 }
 
 // poll waits for fetched records, or for the end of ctx, which is no error.
 func (r *Reader) poll(ctx context.Context) error {
-	for _, fetch := range r.client.PollFetches(ctx) {
+	fetches := r.client.PollFetches(ctx)
+	if interrupted := ctx.Err() != nil && errors.Is(fetches.Err0(), ctx.Err()); interrupted && fetches.NumRecords() == 0 {
+		return nil
+	}
+	r.budget.renew(r.client)
+	for _, fetch := range fetches {
 		for _, t := range fetch.Topics {
 			if err := r.state.CheckID(idText(t.TopicID)); err != nil {
 				return err
 			}
 			for _, p := range t.Partitions {
-				if interrupted := p.Partition < 0 && errors.Is(p.Err, ctx.Err()); interrupted {
-					continue
-				}
 				if err := r.accept(p); err != nil {
 					return err
 				}
@@ -183,7 +247,7 @@ func (r *Reader) accept(p kgo.FetchPartition) error {
 	if errors.Is(p.Err, kerr.OffsetOutOfRange) { // If the state is too old to explain it, the next reader's is not.
 		return cmp.Or(r.state.checkPosition(p.Partition, Position{r.from[p.Partition].Offset, NoEpoch}), r.config.explain(p.Err))
 	}
-	if p.Err != nil {
+	if p.Err != nil && !errors.Is(p.Err, errOverBudget) {
 		return r.config.explain(p.Err)
 	}
 	if len(p.Records) == 0 {
@@ -196,6 +260,7 @@ func (r *Reader) accept(p kgo.FetchPartition) error {
 	case first > next && p.LogStartOffset > next:
 		return r.state.expired(p.Partition, next, p.LogStartOffset)
 	}
+	r.noteGaps(r.fetched[p.Partition].Offset, p)
 	last := p.Records[len(p.Records)-1]
 	r.fetched[p.Partition] = Position{last.Offset + 1, last.LeaderEpoch}
 	r.pending = append(r.pending, p.Records)

@@ -1,9 +1,13 @@
 package topic
 
 import (
+	"context"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"skein/cmd/skein/internal/records"
 )
 
 func fetched(logStart, first int64, n int) kgo.FetchPartition {
@@ -40,4 +44,76 @@ func TestFetchesMustContinue(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+}
+
+// readerOf produces 100 kB records to each of 12 partitions on 6 brokers. They compress to almost nothing.
+func readerOf(t *testing.T, perPartition int) (_ *Reader, total int) {
+	const partitions = 12
+	must := func(err error) {
+		if t.Helper(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(6), kfake.SeedTopics(partitions, "t"))
+	must(err)
+	t.Cleanup(cluster.Close)
+	config := Config{Brokers: cluster.ListenAddrs(), Name: "t"}
+	producer, err := config.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	must(err)
+	defer producer.Close()
+	var all []*kgo.Record
+	value := make([]byte, 100_000)
+	for i := range int32(partitions * perPartition) {
+		all = append(all, &kgo.Record{Topic: "t", Partition: i % partitions, Value: value, Headers: []kgo.RecordHeader{{Key: "__debezium.oldkey"}}})
+	}
+	must(producer.ProduceSync(t.Context(), all...).FirstErr())
+	state, err := (&Inspector{config, producer}).State(t.Context())
+	must(err)
+	starts, err := state.Starts()
+	must(err)
+	r, err := NewReader(config, state, starts)
+	must(err)
+	t.Cleanup(r.Close)
+	return r, len(all)
+}
+
+// readAll expects each record once and in order, and a bounded memory.
+func readAll(t *testing.T, r *Reader, total int, next map[int32]int64) {
+	for total > 0 {
+		b, err := r.Read(t.Context(), Limits{Bytes: 1 << 20, Records: 99})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, record := range b.Records {
+			if record.Offset != next[record.Partition] {
+				t.Fatalf("partition %d has offset %d in place of %d", record.Partition, record.Offset, next[record.Partition])
+			}
+			next[record.Partition]++
+		}
+		total -= len(b.Records)
+		size := int(r.client.BufferedFetchBytes()) + r.heldBytes()
+		for _, run := range r.pending {
+			size += len(run) * sizeOf(run[0])
+		}
+		if size > maxFetches*budgetBytes {
+			t.Fatalf("the reader holds %d MiB", size>>20)
+		}
+	}
+}
+
+func TestFetchedMemoryIsBounded(t *testing.T) {
+	r, total := readerOf(t, 500)
+	readAll(t, r, total, map[int32]int64{})
+}
+
+func TestHeldRecordsAreFetchedAgain(t *testing.T) {
+	const perPartition = 100
+	r, total := readerOf(t, perPartition)
+	next, shed := map[int32]int64{}, false
+	r.Admit = func(_ context.Context, record *records.Record) (bool, error) {
+		h := r.held[record.Partition]
+		shed = shed || h != nil && h.stopped
+		return record.Partition == 0 || record.Offset != 3 || next[0] == perPartition && shed, nil
+	}
+	readAll(t, r, total, next)
 }

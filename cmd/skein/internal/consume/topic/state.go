@@ -41,6 +41,7 @@ type State struct {
 	// ID is "" if the brokers have no topic ids.
 	ID         string
 	Partitions int32
+	brokers    int
 	// Bounds lacks the partitions that have no leader.
 	Bounds map[int32]Bounds
 	At     time.Time
@@ -71,7 +72,7 @@ func (i *Inspector) State(ctx context.Context) (*State, error) {
 	if err = cmp.Or(err, detail.Err); err != nil {
 		return nil, i.config.explain(err)
 	}
-	s := &State{Name: name, ID: idText(detail.ID), Partitions: int32(len(detail.Partitions)), Bounds: map[int32]Bounds{}, At: now}
+	s := &State{Name: name, ID: idText(detail.ID), Partitions: int32(len(detail.Partitions)), Bounds: map[int32]Bounds{}, At: now, brokers: len(metadata.Brokers)}
 	starts, startErr := admin.ListStartOffsets(ctx, name)
 	stables, stableErr := admin.ListCommittedOffsets(ctx, name)
 	ends, endErr := admin.ListEndOffsets(ctx, name)
@@ -126,6 +127,12 @@ func (s *State) Starts() (Positions, error) {
 		positions[p] = Position{b.Start, NoEpoch}
 	}
 	return positions, nil
+}
+
+// EndsBy reports whether a partition is known to end at or before an offset.
+func (s *State) EndsBy(partition int32, offset int64) bool {
+	b, known := s.Bounds[partition]
+	return known && b.End <= offset
 }
 
 // Empty reports whether the topic has no records.

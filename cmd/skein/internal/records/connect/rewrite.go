@@ -23,7 +23,7 @@ type Rewriter struct {
 
 // Rewrite returns a value in which numbers and SQL text replace all that is encoded. It is valid until the next call.
 func (r *Rewriter) Rewrite(v jsondoc.Value, t *Type) (_ jsondoc.Value, err error) {
-	if !t.encodes(v.Kind()) {
+	if !t.encodes(v.Kind()) || t.encoding == iso && !hasSignedYear(v.Raw()) {
 		return v, nil
 	}
 	if !v.Kind().Scalar() { // The caller may not have indexed its members.
@@ -46,7 +46,7 @@ func (t *Type) encodes(kind jsondoc.Kind) bool {
 	switch t.encoding {
 	case nested:
 		return !kind.Scalar()
-	case binary, document:
+	case binary, document, iso:
 		return kind == jsondoc.String
 	case variableDecimal:
 		return kind == jsondoc.Object
@@ -63,6 +63,8 @@ func (r *Rewriter) value(v jsondoc.Value, t *Type) (err error) {
 	case kind == jsondoc.Number:
 		r.out, err = t.appendTime(append(r.out, '"'), v.Raw())
 		r.out = append(r.out, '"')
+	case t.encoding == iso:
+		r.out = appendISO(r.out, v.Raw())
 	case kind == jsondoc.String:
 		err = r.text(v, t)
 	case kind == jsondoc.Array:

@@ -2,6 +2,7 @@ package connect
 
 import (
 	"bytes"
+	"fmt"
 	"strconv"
 
 	"skein/internal/base/numeric"
@@ -15,12 +16,40 @@ const (
 	minusInfinity = -9223372036832400000
 )
 
+// infiniteDays has what overflows make of infinite dates, in Debezium's snapshots and in its stream.
+var infiniteDays = map[int64]string{-622191234: "infinity", -625821272: "-infinity", -2147472692: "infinity", -2147472691: "-infinity"}
+
+// hasSignedYear reports whether a JSON string starts like an ISO time outside the years 1 to 9999.
+func hasSignedYear(raw []byte) bool {
+	signed := len(raw) > 2 && (raw[1] == '+' || raw[1] == '-') && casts.IsDigit(raw[2])
+	return signed || bytes.HasPrefix(raw, []byte(`"0000-`))
+}
+
+// appendISO appends a JSON string with an ISO time, whose year it spells as SQL does. ISO's year 0 is 1 BC.
+func appendISO(dst, raw []byte) []byte {
+	if !hasSignedYear(raw) {
+		return append(dst, raw...)
+	}
+	end := 2 + bytes.IndexByte(raw[2:], '-')
+	switch year, err := strconv.ParseInt(string(raw[1:end]), 10, 32); {
+	case err != nil:
+		return append(dst, raw...)
+	case year > 0:
+		return fmt.Appendf(dst, `"%04d%s`, year, raw[end:])
+	default:
+		return fmt.Appendf(dst, `"%04d%s BC"`, 1-year, raw[end:len(raw)-1])
+	}
+}
+
 // appendTime appends the SQL text of the date, time, timestamp or interval that a JSON number encodes.
 func (t *Type) appendTime(dst, number []byte) ([]byte, error) {
 	if t.encoding == days {
 		n, err := strconv.ParseInt(string(number), 10, 32)
 		if err != nil {
 			return dst, sqlstate.New(sqlstate.DatetimeOverflow, "%.80s is not a valid number of days", number)
+		}
+		if text, ok := infiniteDays[n]; ok {
+			return append(dst, text...), nil
 		}
 		return casts.AppendEra(casts.AppendDate(dst, n)), nil
 	}
@@ -60,10 +89,10 @@ func parseUnits(number []byte, perSecond int64) (n, unitsPerSecond int64, ok boo
 func AppendMillis(dst []byte, n int64) []byte { return appendTimestamp(dst, n, 1e3) }
 
 func appendTimestamp(dst []byte, n, perSecond int64) []byte {
-	switch n {
-	case plusInfinity:
+	switch millis := perSecond == 1e3; {
+	case n == plusInfinity, millis && n == plusInfinity/1000:
 		return append(dst, "infinity"...)
-	case minusInfinity:
+	case n == minusInfinity, millis && n == minusInfinity/1000:
 		return append(dst, "-infinity"...)
 	}
 	perDay := 24 * 60 * 60 * perSecond

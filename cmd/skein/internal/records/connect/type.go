@@ -23,6 +23,7 @@ const (
 	timestamp                // units since 1970
 	clock                    // units since midnight
 	duration                 // units
+	iso                      // a string with a time, whose year may have a sign
 	binary                   // base64
 	decimal                  // base64 of a big-endian integer
 	unsureDecimal            // either that, or text
@@ -34,6 +35,9 @@ const (
 // Type is the immutable type of a value. A nil Type stands for a value without a schema.
 type Type struct {
 	SQL arrow.DataType // of a column that holds the values
+	// Aliases are the former names of a field, and Default is its default as SQL, or "".
+	Aliases []string
+	Default string
 
 	encoding  encoding
 	perSecond int64 // 0 if the unit is unknown
@@ -76,7 +80,7 @@ var namedTypes = map[string]*Type{
 	"io.debezium.time.NanoTimestamp":  {SQL: localNanos, encoding: timestamp, perSecond: 1e9},
 	"io.debezium.time.MicroDuration":  {SQL: catalog.Interval, encoding: duration, perSecond: 1e6},
 	"io.debezium.time.NanoDuration":   {SQL: catalog.Interval, encoding: duration, perSecond: 1e9},
-	"io.debezium.time.ZonedTimestamp": {SQL: zonedMicros},
+	"io.debezium.time.ZonedTimestamp": {SQL: zonedMicros, encoding: iso},
 	"io.debezium.time.IsoDate":        {SQL: catalog.Date},
 	"io.debezium.time.IsoTime":        {SQL: catalog.Time},
 	"io.debezium.time.IsoTimestamp":   {SQL: localMicros},
@@ -126,7 +130,7 @@ func FromAvro(d *avroread.Description) *Type {
 	}
 	fields := make(map[string]*Type, len(d.Fields))
 	for name, f := range d.Fields {
-		fields[name] = FromAvro(f)
+		fields[name] = avroField(d, f)
 	}
 	return structOf(fields)
 }
