@@ -67,7 +67,7 @@ func TestLargeBatchOnThreeWorkers(t *testing.T) {
 	r := &rig{t: t, partitions: 3, addr: cluster.Flight, skein: harness.Dial(t, cluster.Flight)}
 	r.startKafka()
 	r.connect()
-	harness.MustCreate(t, r.skein, "CREATE TABLE t (id int PRIMARY KEY)")
+	harness.MustCreate(t, r.skein, "CREATE TABLE t (id int PRIMARY KEY) WITH (replicas = 3)")
 	r.sql("INSERT INTO t VALUES (77777)")
 	r.seek("earliest")
 	r.send(`{"id": 150000}`)
