@@ -15,6 +15,7 @@ import (
 
 	"skein/cmd/skein/internal/consume/sink"
 	"skein/cmd/skein/internal/consume/topic"
+	"skein/cmd/skein/internal/ops"
 	"skein/cmd/skein/internal/records"
 	"skein/cmd/skein/internal/records/registry"
 	"skein/internal/client"
@@ -92,7 +93,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer c.close()
 	if o.Metrics != "" {
-		stop, err := c.metrics.serve(o.Metrics)
+		_, stop, err := ops.ServeMetrics(o.Metrics, c.metrics.registry)
 		if err != nil {
 			return err
 		}
@@ -160,8 +161,12 @@ func (c *consumer) attempt(ctx context.Context) error {
 	return err
 }
 
+func (c *consumer) open(ctx context.Context, skein *client.Client) (*sink.Session, error) {
+	return sink.Open(ctx, skein, c.Table, c.Topic.Name, c.Records.MovesRows())
+}
+
 func (c *consumer) consumeWith(ctx context.Context, skein *client.Client) error {
-	session, err := sink.Open(ctx, skein, c.Table, c.Topic.Name)
+	session, err := c.open(ctx, skein)
 	if err != nil {
 		return err
 	}
@@ -172,9 +177,6 @@ func (c *consumer) consumeWith(ctx context.Context, skein *client.Client) error 
 	}
 	a, err := newApplier(ctx, c, session, state)
 	if err != nil {
-		return err
-	}
-	if err := a.checkTombstones(ctx); err != nil {
 		return err
 	}
 	if err := c.join(session); err != nil {
