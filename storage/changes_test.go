@@ -24,8 +24,12 @@ func sortedChanges(list []change) []change {
 
 func endOfMicrosecond(ts uint64) uint64 { return ts | (1<<logicalBits - 1) }
 
-func readChanges(s *Snapshot, after uint64) (list []change, stats ScanStats, err error) {
-	scanners, err := s.ScanChanges(after, ScanOptions{Columns: []int{0, 1}, Parallelism: 2})
+func readChanges(s *Snapshot, after uint64) ([]change, ScanStats, error) {
+	return readChangedColumns(s, after, []int{0, 1})
+}
+
+func readChangedColumns(s *Snapshot, after uint64, columns []int) (list []change, stats ScanStats, err error) {
+	scanners, err := s.ScanChanges(after, ScanOptions{Columns: columns, Parallelism: 2})
 	for _, scanner := range scanners {
 		stats = scanner.ScanStats()
 		for {
@@ -46,8 +50,11 @@ func readChanges(s *Snapshot, after uint64) (list []change, stats ScanStats, err
 					}
 					return columnar.Values[int64](b.Cols[column])[0]
 				}
-				c := change{at(3), 0, at(0), at(1)}
-				if string(b.Cols[2].BytesAt(i)) == "insert" {
+				c := change{at(len(columns) + 1)}
+				for k := range columns {
+					c[2+k] = at(k)
+				}
+				if string(b.Cols[len(columns)].BytesAt(i)) == "insert" {
 					c[1] = 1
 				}
 				list = append(list, c)
@@ -74,6 +81,10 @@ func (mc *machine) checkChanges(rt *rapid.T, s *Snapshot) {
 	}
 	if err != nil || !slices.Equal(sortedChanges(got), sortedChanges(want)) {
 		rt.Fatalf("the changes after %d up to %d: %v, %v, want %v", after, s.ts, got, err, want)
+	}
+	got, _, err = readChangedColumns(s, after, nil)
+	if err != nil || !slices.EqualFunc(sortedChanges(got), want, func(a, b change) bool { return a[0] == b[0] && a[1] == b[1] }) {
+		rt.Fatalf("the changes after %d up to %d without columns: %v, %v, want those of %v", after, s.ts, got, err, want)
 	}
 }
 

@@ -16,6 +16,9 @@ const logicalBits = 12
 type Changes struct {
 	After, UpTo uint64
 	Deletes     bool
+	// Packed lets Each report the changed rows of a page as if they were its first ones. That suffices to count them, or
+	// to find their blocks.
+	Packed bool
 }
 
 func (c Changes) covers(ts uint64) bool { return c.After < ts && ts <= c.UpTo }
@@ -43,6 +46,8 @@ func (c Changes) eachInsert(s *Entry, from, to int, visit func(int, int, int64))
 		case first >= end, s.Dropped != 0 && s.Dropped <= seen:
 		case s.Deletes == nil || s.Deletes.MinTS > seen:
 			visit(first, end, micros)
+		case c.Packed:
+			s.Deletes.eachLiveCount(seen, first, end, func(first, count int) { visit(first, first+count, micros) })
 		default:
 			s.Deletes.eachLiveRun(seen, first, end, func(first, end int) { visit(first, end, micros) })
 		}
@@ -54,11 +59,7 @@ func endOfMicrosecond(ts uint64) uint64 { return ts | (1<<logicalBits - 1) }
 // eachLiveRun visits runs of the rows within [from, to) that are not deleted at ts.
 func (d *DeleteBitmap) eachLiveRun(ts uint64, from, to int, visit func(first, end int)) {
 	for k := from / deletePageRows; k*deletePageRows < to; k++ {
-		var dead [deletePageBits]uint64
-		if k < len(d.pages) && d.pages[k] != nil {
-			dead = d.pages[k].deadAt(ts)
-		}
-		for i, w := range dead {
+		for i, w := range d.deadInPage(k, ts) {
 			base := k*deletePageRows + 64*i
 			for live := ^w & wordMask(base, from, to); live != 0; {
 				first := bits.TrailingZeros64(live)
@@ -68,6 +69,26 @@ func (d *DeleteBitmap) eachLiveRun(ts uint64, from, to int, visit func(first, en
 			}
 		}
 	}
+}
+
+// eachLiveCount is eachLiveRun with one visit for each page that has such rows. first is where [from, to) enters the page.
+func (d *DeleteBitmap) eachLiveCount(ts uint64, from, to int, visit func(first, count int)) {
+	for k := from / deletePageRows; k*deletePageRows < to; k++ {
+		count := 0
+		for i, w := range d.deadInPage(k, ts) {
+			count += bits.OnesCount64(^w & wordMask(k*deletePageRows+64*i, from, to))
+		}
+		if count > 0 {
+			visit(max(from, k*deletePageRows), count)
+		}
+	}
+}
+
+func (d *DeleteBitmap) deadInPage(k int, ts uint64) (dead [deletePageBits]uint64) {
+	if k < len(d.pages) && d.pages[k] != nil {
+		return d.pages[k].deadAt(ts)
+	}
+	return dead
 }
 
 func (c Changes) eachDelete(s *Entry, from, to int, visit func(int, int, int64)) {
@@ -91,8 +112,13 @@ func (c Changes) eachDelete(s *Entry, from, to int, visit func(int, int, int64))
 		if p == nil || p.maxTS <= c.After || p.minTS > c.UpTo {
 			continue
 		}
+		allSeen := s.Dropped == 0 && p.minTS>>logicalBits > max(s.MinTS, s.MaxTS)>>logicalBits
+		wholePage := from <= k*deletePageRows && min((k+1)*deletePageRows, s.Meta.Rows) <= to
+		if c.Packed && allSeen && wholePage {
+			c.eachPacked(p, k*deletePageRows, visit)
+			continue
+		}
 		before := p.deadAt(max(c.After, endOfMicrosecond(s.MinTS))) // Holes are no changes.
-		allSeen := s.Dropped == 0 && p.minTS>>logicalBits > s.MaxTS>>logicalBits
 		for i, w := range p.deadAt(c.UpTo) {
 			base := k*deletePageRows + 64*i
 			for w &= ^before[i] & wordMask(base, from, to); w != 0; w &= w - 1 {
@@ -105,6 +131,45 @@ func (c Changes) eachDelete(s *Entry, from, to int, visit func(int, int, int64))
 			}
 		}
 	}
+}
+
+// eachPacked visits the changes of a page that has some, as consecutive rows from first on.
+func (c Changes) eachPacked(p *deletePage, first int, visit func(int, int, int64)) {
+	if len(p.times) == 1 {
+		visit(first, first+p.count(), int64(p.minTS>>logicalBits))
+		return
+	}
+	if newer, newest := countTimes(p.times, c.After, p.maxTS); newer == newest && c.covers(p.maxTS) {
+		visit(first, first+newest, int64(p.maxTS>>logicalBits))
+		return
+	}
+	end, last := first, uint64(0)
+	for _, ts := range p.times {
+		if !c.covers(ts) {
+			continue
+		}
+		if ts != last && end > first {
+			visit(first, end, int64(last>>logicalBits))
+			first = end
+		}
+		end, last = end+1, ts
+	}
+	if end > first {
+		visit(first, end, int64(last>>logicalBits))
+	}
+}
+
+// countTimes counts the timestamps above after, and those that equal last.
+func countTimes(times []uint64, after, last uint64) (newer, newest int) {
+	for _, ts := range times {
+		if ts > after {
+			newer++
+		}
+		if ts == last {
+			newest++
+		}
+	}
+	return newer, newest
 }
 
 // runOf returns the index of the commit run that has a row.

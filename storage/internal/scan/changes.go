@@ -145,7 +145,9 @@ func (s *scan) planChanges(seg *manifest.Entry, deletes bool) {
 	if seg.Member != nil {
 		times = seg.OnlyDeletes()
 	}
-	s.changes(deletes).Each(times, 0, rows, func(first, end int, _ int64) {
+	changes := s.changes(deletes)
+	changes.Packed = true
+	changes.Each(times, 0, rows, func(first, end int, _ int64) {
 		if changed += end - first; skip == nil {
 			skip = slices.Repeat([]bool{true}, (rows+segment.BlockRows-1)/segment.BlockRows)
 		}
@@ -193,17 +195,7 @@ func packRuns(runs []changeRun) {
 func (s ChangeScanner) changed(r *chunks.Reader, runs []changeRun) (*columnar.Batch, error) {
 	u, from := s.rows.unit, runs[0].first
 	b := &columnar.Batch{Len: runs[len(runs)-1].end - from}
-	times := make([]int64, b.Len)
-	for _, run := range runs {
-		for row := run.first - from; row < run.end-from; row++ {
-			if times[row] = run.micros; len(runs) > 1 && len(u.scan.columns) > 0 {
-				b.Sel = append(b.Sel, int32(row))
-			}
-		}
-	}
-	if len(b.Sel) == b.Len {
-		b.Sel = nil
-	}
+	b.Sel = selectRuns(runs)
 	var err error
 	if u.sparse {
 		b.Cols, err = u.scan.rowsOf(r, u, from, from+b.Len)
@@ -217,6 +209,38 @@ func (s ChangeScanner) changed(r *chunks.Reader, runs []changeRun) (*columnar.Ba
 	if u.deletes {
 		kind = "delete"
 	}
-	b.Cols = append(b.Cols, columnar.NewConst(catalog.Text, []byte(kind), b.Len), &columnar.Vector{Type: catalog.TimestampTZ, Len: b.Len, Data: columnar.Bytes(times)})
+	b.Cols = append(b.Cols, columnar.NewConst(catalog.Text, []byte(kind), b.Len), commitTimes(runs, b.Len))
 	return b, nil
+}
+
+// selectRuns returns the rows of some runs, counted from the first one, or nil if they have no gaps.
+func selectRuns(runs []changeRun) []int32 {
+	from, rows := runs[0].first, 0
+	for _, run := range runs {
+		rows += run.end - run.first
+	}
+	if from+rows == runs[len(runs)-1].end {
+		return nil
+	}
+	sel := make([]int32, 0, rows)
+	for _, run := range runs {
+		for row := run.first; row < run.end; row++ {
+			sel = append(sel, int32(row-from))
+		}
+	}
+	return sel
+}
+
+// commitTimes returns a column of the times of some runs, from the first one on.
+func commitTimes(runs []changeRun, rows int) *columnar.Vector {
+	if !slices.ContainsFunc(runs, func(run changeRun) bool { return run.micros != runs[0].micros }) {
+		return columnar.NewConst(catalog.TimestampTZ, columnar.Bytes([]int64{runs[0].micros}), rows)
+	}
+	times := make([]int64, rows)
+	for _, run := range runs {
+		for row := run.first; row < run.end; row++ {
+			times[row-runs[0].first] = run.micros
+		}
+	}
+	return &columnar.Vector{Type: catalog.TimestampTZ, Len: rows, Data: columnar.Bytes(times)}
 }

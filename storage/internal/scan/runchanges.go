@@ -49,6 +49,7 @@ func (s *scan) planRunInserts(r *chunks.Reader, members []*manifest.Entry) error
 // eachChange is manifest.Changes.Each for the rows [from, to) of the current unit, which may be of a member.
 func (s *Scanner) eachChange(r *chunks.Reader, from, to int, visit func(first, end int, micros int64)) (err error) {
 	u, seg, changes := s.unit, s.unit.segment, s.scan.changes(s.unit.deletes)
+	changes.Packed = len(u.scan.columns) == 0 && (seg.Member == nil || changes.FollowInserts(seg))
 	switch {
 	case seg.Member == nil:
 		changes.Each(seg, from, to, visit)
