@@ -167,7 +167,7 @@ func (s *exactSumState) load(buffer *[]int64, v *columnar.Vector, rows []int32, 
 	return out, true
 }
 
-func widen[T int16 | int32 | int64](out []int64, values []T, rows []int32) {
+func widen[T uint8 | int16 | int32 | int64](out []int64, values []T, rows []int32) {
 	if rows == nil {
 		for i, x := range values[:len(out)] {
 			out[i] = int64(x)

@@ -77,6 +77,10 @@ func (s *countState) Update(b *columnar.Batch, ids []int32) error {
 
 func (s *countState) countValues(v *columnar.Vector, b *columnar.Batch, ids []int32) {
 	switch {
+	case v.Const && ids == nil:
+		if !vec.AllNull(v) {
+			s.counts[0] += int64(b.Rows())
+		}
 	case v.Const:
 		forEachValue(v, b, ids, func(_ int, id int32) { s.counts[id]++ })
 	case ids == nil && b.Sel == nil:
