@@ -112,7 +112,7 @@ func (c Changes) eachDelete(s *Entry, from, to int, visit func(int, int, int64))
 		if p == nil || p.maxTS <= c.After || p.minTS > c.UpTo {
 			continue
 		}
-		allSeen := s.Dropped == 0 && p.minTS>>logicalBits > max(s.MinTS, s.MaxTS)>>logicalBits
+		allSeen := s.Dropped == 0 && max(p.minTS, c.After+1)>>logicalBits > max(s.MinTS, s.MaxTS)>>logicalBits
 		wholePage := from <= k*deletePageRows && min((k+1)*deletePageRows, s.Meta.Rows) <= to
 		if c.Packed && allSeen && wholePage {
 			c.eachPacked(p, k*deletePageRows, visit)
