@@ -21,7 +21,12 @@ const (
 )
 
 func init() {
-	float := Param{Accepts: func(dt arrow.DataType) bool { return arrow.IsFloating(dt.ID()) }}
+	float := Param{Accepts: isNumeric, Convert: func(dt arrow.DataType) arrow.DataType {
+		if dt.ID() == arrow.FLOAT32 {
+			return dt
+		}
+		return catalog.Double
+	}}
 	for name, params := range map[string][]Param{ReversibleSum: {float}, SignedSum: {float, exactParam(catalog.BigInt)}} {
 		register(Func{
 			Name: name, Internal: true, Params: params, Result: always(catalog.Double), State: opaqueState,
