@@ -29,7 +29,7 @@ var (
 		functions: []string{"(- @)", "abs(@)"}, aggregates: []string{"sum(@)", "sum(@)", "max(@)"}}
 	// Sums of these floats are exact in any order, but cannot be undone by a subtraction.
 	floats = &kind{name: "float8", values: []string{"0.25", "1", "-1", "1.5", "8", "NaN", "Infinity"}, number: "(@ > 1)::int",
-		functions: []string{"(@ * 2)"}, aggregates: []string{"sum(@)", "min(@)"}}
+		functions: []string{"(@ * 2)"}, aggregates: []string{"sum(@)", "min(@)", "max(@)"}}
 	inexact = &kind{name: "float8", values: []string{"0", "-0", "0.1"}, number: "(@ = 0)::int", ambiguous: true, canonical: "abs(@)"}
 	texts   = &kind{name: "text", values: []string{"", "a", "A", "a ", "é", "null", "a text that is longer than a prefix"}, number: "length(@)",
 		functions: []string{"lower(@)", "left(@, 1)", "concat(@, 'a')"}, aggregates: []string{"min(@)", "max(@)"}}
@@ -165,7 +165,7 @@ func (g *generator) filter(columns []expression) string {
 
 // additive returns an aggregate that can be maintained from differences alone.
 func (g *generator) additive(columns []expression) expression {
-	e, filter := g.ofKind(columns, pick(g, integers, integers, decimals)), g.filter(columns)
+	e, filter := g.ofKind(columns, pick(g, integers, integers, decimals, floats)), g.filter(columns)
 	switch g.IntN(5) {
 	case 0:
 		return expression{"count(*)" + filter, integers}

@@ -3,6 +3,8 @@ package viewdelta
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/planner"
 )
 
@@ -34,6 +36,10 @@ func groupingOf(n *planner.Aggregate) *grouping {
 	g.sumsAt = append(g.sumsAt, g.hide(g.sums.stored.Calls[len(additive):])...)
 	if chosen != nil {
 		g.extremes = extremesOf(withCalls(n, chosen))
+		g.extremes.countTies(len(chosen), readsMetadata(n))
+		for i, at := range g.extremesAt[keys:] {
+			g.stored.Calls[at-keys] = g.extremes.stored.Calls[i]
+		}
 		g.extremesAt = append(g.extremesAt, g.hide(g.extremes.stored.Calls[len(chosen):])...)
 	}
 	return g
@@ -52,8 +58,8 @@ func withCalls(n *planner.Aggregate, calls []planner.AggCall) *planner.Aggregate
 
 // addAggregate returns the stage that has the output of n.
 func (a *analyzer) addAggregate(n *planner.Aggregate) *stage {
-	if sumsOf(n) == nil {
-		if a.lastRelease || groupingOf(withCalls(n, withoutDistinct(n.Calls))) == nil {
+	if s := sumsOf(n); s == nil || s.hasFloats() {
+		if a.lastRelease || groupingOf(withCalls(n, withoutDistinct(n))) == nil {
 			return a.view.addGroups(n, nil)
 		}
 		n = a.splitDistinct(withPlainExtremes(n))
@@ -87,13 +93,30 @@ func inPhases(n *planner.Aggregate) (*planner.Aggregate, []planner.AggCall) {
 		return lower, merges
 	}
 	keys := len(n.GroupBy)
-	for i, merge := range g.extremes.merges[:len(n.Calls)-len(merges)] {
+	x := extremesOf(withCalls(n, slices.DeleteFunc(slices.Clone(n.Calls), func(c planner.AggCall) bool { return !isExtreme(c) })))
+	for i, merge := range x.merges[:len(n.Calls)-len(merges)] {
 		merges = slices.Insert(merges, g.extremesAt[keys+i]-keys, mapArguments(merge, func(c int) int { return c + len(lower.Calls) }))
 	}
-	return withCalls(lower, slices.Concat(lower.Calls, g.extremes.stored.Calls)), merges
+	return withCalls(lower, slices.Concat(lower.Calls, x.stored.Calls)), merges
 }
 
-// updateGroups returns the new stored rows of the touched groups. differences is the result of sums.ofDelta.
+// differences is sums.ofDelta, without the groups that are sure to stay as they are.
+func (g *grouping) differences(delta planner.Node) planner.Node {
+	groups, keys := g.sums.ofDelta(delta), len(g.stored.GroupBy)
+	if g.extremes != nil {
+		return groups
+	}
+	var differs []planner.Expr
+	for _, total := range columns(groups)[keys:] {
+		if id := total.Type().ID(); id == arrow.BINARY || id == arrow.STRUCT { // a total of floats or of wide decimals
+			return groups
+		}
+		differs = append(differs, compare("<>", total, &planner.Cast{Arg: integer(0), DataType: total.Type()}))
+	}
+	return filter(groups, planner.Or(differs...))
+}
+
+// updateGroups returns the new stored rows of the touched groups.
 func (p *plan) updateGroups(s *stage, c *stageChange, delta, differences planner.Node) planner.Node {
 	g, old := s.grouping, columns(c.removed)
 	totals := g.sums.add(project(c.removed, pick(old, g.sumsAt)), differences)
@@ -104,9 +127,10 @@ func (p *plan) updateGroups(s *stage, c *stageChange, delta, differences planner
 	if c.grows {
 		return g.combine(totals, g.extremes.merge(chosen, unweighted(delta)))
 	}
-	if !p.isNetted(s.input()) { // A row that is inserted and deleted must not become an extreme.
+	if g.extremes.uncounted != nil && !p.isNetted(s.input()) { // A row that is inserted and deleted must not become an extreme.
 		delta = p.share(net(delta))
 	}
+	chosen = union(chosen, g.extremes.deletedTies(delta))
 	merged := p.once(g.combine(totals, g.extremes.merge(chosen, unweighted(filter(delta, positive(columns(delta)[0]))))))
 	c.rescanned = p.share(g.extremes.lost(project(merged, pick(columns(merged), g.extremesAt)), delta))
 	again := s.compute(p.rescan(s, c.rescanned))

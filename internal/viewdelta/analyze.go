@@ -24,7 +24,7 @@ func analyze(query planner.Node, lastRelease bool) (*View, error) {
 		return nil, err
 	}
 	a := &analyzer{
-		view:        &View{stageOf: map[planner.Node]*stage{}},
+		view:        &View{query: query, stageOf: map[planner.Node]*stage{}},
 		commons:     map[planner.CommonID]planner.Node{},
 		done:        map[planner.Node]subquery{},
 		lastRelease: lastRelease,

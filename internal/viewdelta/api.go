@@ -11,7 +11,7 @@ import (
 	"skein/planner"
 )
 
-// The columns of a plan's result. From FirstValue on it has the view's columns. Except for Recompute, the stage and the
+// The columns of a plan's result. From FirstValue on it has the view's columns. Except for Recompute and WithoutState, the stage and the
 // StateColumns follow. A column that a row's action does not use is NULL.
 const (
 	ActionColumn = iota // INTEGER
@@ -36,6 +36,8 @@ type Inputs struct {
 	From, To uint64
 	// Changes has the number of each source's changes between them. A source with none is left out of the delta.
 	Changes map[catalog.TableID]Changes
+	// Rows is about the number of the rows of all sources.
+	Rows uint64
 	// View and State are read at the snapshot of the query. The first column of State is the stage, an INTEGER, and its
 	// last ones are the StateColumns. Plans leave the rows of stage 0 alone.
 	View, State *catalog.Table
@@ -43,6 +45,7 @@ type Inputs struct {
 
 // View is a query that can be maintained incrementally. It is immutable.
 type View struct {
+	query       planner.Node // as it was bound
 	root        planner.Node // has no common tables: their readers share nodes instead
 	stages      []*stage     // each after those that it reads
 	stageOf     map[planner.Node]*stage
@@ -69,6 +72,11 @@ func (v *View) AgedSince(from uint64) bool {
 	return slices.ContainsFunc(v.clocked, func(n planner.Node) bool { return p.crossing(n) != nil })
 }
 
+// HasOnlyTotals reports whether the state is one stage of counts and of sums of exact numbers.
+func (v *View) HasOnlyTotals() bool {
+	return len(v.stages) == 1 && v.stages[0].grouping != nil && !v.stages[0].choosesRows() && !v.stages[0].sumsFloats()
+}
+
 // Sources returns the tables that the query reads, each once.
 func (v *View) Sources() []*catalog.Table { return slices.Clone(v.sources) }
 
@@ -78,6 +86,9 @@ func (v *View) StateColumns() []catalog.Column { return slices.Clone(v.state) }
 // Fingerprint identifies what the query computes, regardless of names. The stored rows of a view with another
 // fingerprint are no basis for Incremental.
 func (v *View) Fingerprint() string { return v.fingerprint }
+
+// Query returns the view's query with the timestamp of At for now(). It uses no state.
+func (v *View) Query() planner.Node { return newPlan(v, Inputs{}).timedTree(v.query) }
 
 // Incremental plans the application of the changes between in.From and in.To. The plan may combine rows that never
 // existed together, so a data error does not mean that the view's query fails. Full decides that.

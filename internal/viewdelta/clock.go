@@ -27,6 +27,15 @@ func (p *plan) timed(n planner.Node, at moment) planner.Node {
 	return planner.Rebuild(n, n.Inputs(), exprs)
 }
 
+// timedTree returns a query with the new time in all its expressions.
+func (p *plan) timedTree(n planner.Node) planner.Node {
+	inputs := slices.Clone(n.Inputs())
+	for i, in := range inputs {
+		inputs[i] = p.timedTree(in)
+	}
+	return planner.Rebuild(n, inputs, planner.NodeExprs(p.timed(n, after)))
+}
+
 func (p *plan) timedExpr(e planner.Expr, at moment) planner.Expr {
 	if !planner.HasParams(e) {
 		return e

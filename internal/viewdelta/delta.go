@@ -20,24 +20,53 @@ func (p *plan) delta(n planner.Node) planner.Node {
 	return d
 }
 
+// grossDelta is delta for a reader to which netting the changes of a table would cost more than it saves.
+func (p *plan) grossDelta(n planner.Node) planner.Node {
+	if !passesChanges(n) {
+		return p.delta(n)
+	}
+	if scan, ok := p.timed(n, after).(*planner.Scan); ok {
+		return union(p.scanDelta(scan), p.clockDelta(n))
+	}
+	return union(rowwiseDelta(p.timed(n, after), p.grossDelta), p.clockDelta(n))
+}
+
+// passesChanges reports whether the grossDelta of n can differ from its delta.
+func passesChanges(n planner.Node) bool {
+	switch n.(type) {
+	case *planner.Scan, *planner.Filter, *planner.Project, *planner.Union:
+		return true
+	}
+	return false
+}
+
 func (p *plan) derive(n planner.Node) planner.Node {
 	switch n := n.(type) {
 	case *planner.Values:
 		return nil
 	case *planner.Scan:
+		if p.in.Changes[n.Table.ID].mixed() {
+			return net(p.scanDelta(n))
+		}
 		return p.scanDelta(n)
 	case *planner.Join:
 		return p.joinDelta(n)
 	case *planner.Aggregate, *planner.Window:
 		return p.stageDelta(p.view.stageOf[n])
-	case *planner.Union:
+	}
+	return rowwiseDelta(n, p.delta)
+}
+
+// rowwiseDelta applies a node that treats each row alone to the deltas of its inputs.
+func rowwiseDelta(n planner.Node, deltaOf func(planner.Node) planner.Node) planner.Node {
+	if n, ok := n.(*planner.Union); ok {
 		var branches []planner.Node
 		for _, b := range n.Branches {
-			branches = append(branches, p.delta(b))
+			branches = append(branches, deltaOf(b))
 		}
 		return union(branches...)
 	}
-	in := p.delta(n.Inputs()[0])
+	in := deltaOf(n.Inputs()[0])
 	if in == nil {
 		return nil
 	}
@@ -64,11 +93,7 @@ func (p *plan) scanDelta(n *planner.Scan) planner.Node {
 	scan := &planner.Scan{Table: changes, Alias: n.Alias, Projection: append([]int{planner.ChangeColumn}, n.Projection...)}
 	all := columns(scan)
 	scan.Filter = substitute(n.Filter, all[1:])
-	delta := project(scan, list(ifElse(isInsert(all[0]), bigint(1), bigint(-1))), all[1:])
-	if count.mixed() {
-		return net(delta)
-	}
-	return delta
+	return project(scan, list(ifElse(isInsert(all[0]), bigint(1), bigint(-1))), all[1:])
 }
 
 // onlyInserts reports whether all rows of the delta of n are sure to have the weight 1.

@@ -3,6 +3,8 @@ package viewdelta
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/planner"
 )
@@ -10,10 +12,13 @@ import (
 // sumsDistinct reports whether c is a count, sum or average of distinct values.
 func sumsDistinct(c planner.AggCall) bool { return c.Distinct && finishers[c.Func] != "" }
 
-func withoutDistinct(calls []planner.AggCall) []planner.AggCall {
-	calls = slices.Clone(calls)
+// withoutDistinct returns the calls of n for an input of distinct values. Sums of floats stay, because that input has another order.
+func withoutDistinct(n *planner.Aggregate) []planner.AggCall {
+	calls, in := slices.Clone(n.Calls), planner.OutputFields(n.Input)
 	for i, c := range calls {
-		calls[i].Distinct = c.Distinct && !sumsDistinct(c)
+		if sumsDistinct(c) {
+			calls[i].Distinct = c.Func != planner.Count && arrow.IsFloating(in[c.Arg].Type.ID())
+		}
 	}
 	return calls
 }
@@ -24,7 +29,7 @@ func (a *analyzer) splitDistinct(n *planner.Aggregate) *planner.Aggregate {
 	if !slices.ContainsFunc(n.Calls, sumsDistinct) {
 		return n
 	}
-	in, keys, calls := columns(n.Input), len(n.GroupBy), withoutDistinct(n.Calls)
+	in, keys, calls := columns(n.Input), len(n.GroupBy), withoutDistinct(n)
 	type source struct {
 		column   int // -1 for count(*)
 		distinct bool

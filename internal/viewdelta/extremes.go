@@ -15,6 +15,9 @@ type extremes struct {
 	stored *planner.Aggregate
 	// merges compute the same calls from several output rows of stored.
 	merges []planner.AggCall
+	// ties has the extremes whose rows are counted, and uncounted the other calls that can lose their row. See countTies.
+	ties      []tie
+	uncounted []int
 }
 
 // byKey has the functions that choose a row by their second argument, each with the one that returns that argument.
@@ -118,22 +121,38 @@ func (x *extremes) merge(old, inserted planner.Node) planner.Node {
 	return &planner.Aggregate{Input: union(old, over(x.stored, inserted)), GroupBy: span(0, len(x.stored.GroupBy)), Calls: x.merges}
 }
 
-// lost returns the keys of the merged groups that have a result from a row which a netted delta deletes, unless it also
-// inserts a row that is the same to that call.
+// lost returns the keys of the merged groups that must be read again, and a constant. A group may occur twice.
 func (x *extremes) lost(merged, delta planner.Node) planner.Node {
+	var groups []planner.Node
+	if x.ties != nil {
+		groups = append(groups, x.exhausted(merged))
+	}
+	if x.uncounted != nil {
+		groups = append(groups, x.withDeletedRow(merged, delta))
+	}
+	for i, g := range groups {
+		groups[i] = project(g, columns(g)[:len(x.stored.GroupBy)], list(integer(1)))
+	}
+	return union(groups...)
+}
+
+// withDeletedRow returns the merged groups that have an uncounted result from a row which a netted delta deletes, unless
+// it also inserts a row that is the same to that call.
+func (x *extremes) withDeletedRow(merged, delta planner.Node) planner.Node {
 	keys := len(x.stored.GroupBy)
 	joined := joinGroups(planner.InnerJoin, delta, pick(span(1, width(delta)), x.stored.GroupBy), merged)
 	all := columns(joined)
 	weight, row, group := all[0], all[1:width(delta)], all[width(delta):]
 	values, groups := slices.Clone(group[:keys]), &planner.Aggregate{GroupBy: span(0, keys)}
-	for i, c := range x.stored.Calls {
+	for _, i := range x.uncounted {
+		c := x.stored.Calls[i]
 		own, chosen := pick(row, arguments(c)), pick(group, arguments(x.merges[i]))
 		matches := planner.And(allNotDistinct(own, chosen), planner.Or(not(positive(weight)), allNotDistinct(variants(own), variants(chosen))))
 		if !choosesByOrder(c) {
 			matches = planner.And(not(isNull(own[0])), matches)
 		}
 		values = append(values, ifElse(matches, weight, null(catalog.BigInt)))
-		groups.Calls = append(groups.Calls, planner.AggCall{Func: planner.Max, Arg: keys + i, DataType: catalog.BigInt, Name: "weight"})
+		groups.Calls = append(groups.Calls, planner.AggCall{Func: planner.Max, Arg: len(values) - 1, DataType: catalog.BigInt, Name: "weight"})
 	}
 	groups.Input = project(joined, values)
 	var onlyDeleted []planner.Expr

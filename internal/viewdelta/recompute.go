@@ -8,14 +8,19 @@ import (
 
 // Recompute plans the replacement of a view's rows by those of any query. It uses no state and no timestamps.
 // It keeps the rows that are still right, unless the query has an ORDER BY: then it inserts all rows in that order.
-func Recompute(query planner.Node, in Inputs) planner.Node {
+func Recompute(query planner.Node, in Inputs) planner.Node { return recompute(query, in, true) }
+
+// WithoutState is Full for the view's own rows. It neither reads nor writes the state.
+func (v *View) WithoutState(in Inputs) planner.Node { return recompute(v.Query(), in, false) }
+
+func recompute(query planner.Node, in Inputs, keepsOrder bool) planner.Node {
 	p := newPlan(nil, in)
 	if with, ok := query.(*planner.With); ok {
 		p.commons, query = slices.Clone(with.Commons), with.Main
 	}
 	out := newResult(p)
 	rows, keys := withSortKeys(query, false)
-	if keys == nil {
+	if keys == nil || !keepsOrder {
 		out.replace(query)
 		return p.finish(out.node())
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"skein/catalog"
+	"skein/internal/base/threshold"
 	"skein/planner"
 )
 
@@ -47,6 +48,14 @@ func (s *stage) choosesRows() bool {
 	return s.top != nil || s.grouping != nil && s.grouping.extremes != nil
 }
 
+func (s *stage) sumsFloats() bool { return s.grouping != nil && s.grouping.sums.hasFloats() }
+
+// takesGrossDelta reports whether the rows of a delta cancel each other in the stage's own counts.
+func (s *stage) takesGrossDelta() bool {
+	g := s.grouping
+	return s.top != nil || g != nil && (g.extremes == nil || g.extremes.uncounted == nil)
+}
+
 // visible drops the hidden columns of stored rows.
 func (s *stage) visible(rows planner.Node) planner.Node { return firstColumns(rows, width(s.node)) }
 
@@ -83,17 +92,22 @@ func (p *plan) updateStage(s *stage) *stageChange {
 	if delta == nil {
 		return nil
 	}
+	if s.takesGrossDelta() {
+		delta = p.share(p.grossDelta(s.input()))
+	}
+	roundsAsQuery := s.sumsFloats() && p.in.Rows < threshold.AdjustedFloatRows.Uint()
+	adjusts := s.grouping != nil && !roundsAsQuery
 	var groups planner.Node
 	switch {
-	case s.grouping != nil:
-		groups = p.share(s.grouping.sums.ofDelta(delta))
+	case adjusts:
+		groups = p.share(s.grouping.differences(delta))
 	case len(s.keys) > 0:
 		groups = p.share(&planner.Aggregate{Input: delta, GroupBy: pick(span(1, width(delta)), s.inputKeys)})
 	}
 	c := &stageChange{touched: byGroups(groups, pick(columns(s.node), s.keys)), grows: p.onlyInserts(s.input())}
 	c.removed = p.share(c.touched.lookUp(func(r restriction) planner.Node { return r.apply(p.storedRows(s)) }))
 	switch {
-	case s.grouping != nil:
+	case adjusts:
 		c.added = p.once(p.updateGroups(s, c, delta, groups))
 	case s.top != nil:
 		c.added = p.once(p.updateTopK(s, c, delta))

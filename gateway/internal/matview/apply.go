@@ -42,6 +42,8 @@ func (p *pipeline) apply(ctx context.Context) error {
 	switch in := (viewdelta.Inputs{View: p.view, State: p.state}); {
 	case p.last.Rows <= 0 || p.last.Rows > diffRows || p.recheck:
 		return p.rebuild(ctx)
+	case p.next.StaleState:
+		return p.applyActions(ctx, p.delta.WithoutState(in))
 	case p.delta != nil:
 		return p.applyActions(ctx, p.delta.Full(in))
 	default:
@@ -72,7 +74,9 @@ func whyChangesFailed(err error) string {
 // rebuild replaces all rows of each stage, and then the open ones of the view. The new rows go from worker to worker.
 func (p *pipeline) rebuild(ctx context.Context) (err error) {
 	rows := p.source
-	if p.delta != nil && (p.delta.Stages() > 0 || p.delta.ReadsClock()) {
+	if p.next.StaleState {
+		rows = p.delta.Query()
+	} else if p.delta != nil && (p.delta.Stages() > 0 || p.delta.ReadsClock()) {
 		if err := p.deleteRows(ctx, p.state, viewdelta.StoredStages(p.state)); err != nil {
 			return err
 		}

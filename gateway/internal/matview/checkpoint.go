@@ -43,6 +43,9 @@ type Checkpoint struct {
 	Rows     int64         `json:"rows"`             // of the view
 	Wrote    bool          `json:"-"`                // The refresh may have changed those rows.
 
+	// StaleState says that a full refresh has left the stages as they were. Their rows then serve only for estimates.
+	StaleState bool `json:"stale_state,omitempty"`
+
 	// Only a rollup has these.
 	FrozenBefore time.Time `json:"frozen_before,omitzero"`
 	Late         Late      `json:"late,omitzero"`

@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
+	"skein/internal/base/compat"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/internal/viewdelta"
@@ -26,6 +27,7 @@ const (
 	fewRows = 20_000
 
 	reasonQuery   = "the query has changed, through a view, a function, a policy, a type or a constraint"
+	reasonNoState = "the last refresh has kept no state"
 	reasonLabels  = "an enum label was renamed"
 	reasonHistory = "the history of a table since the last refresh is gone"
 )
@@ -43,7 +45,7 @@ func (p *pipeline) choose(ctx context.Context) (err error) {
 	}
 	changed := total > 0 || p.delta.AgedSince(p.last.At)
 	if err == nil && changed {
-		p.next.Reason, err = p.whyFullIsCheaper(ctx, total)
+		err = p.chooseByCost(ctx, total)
 	}
 	switch {
 	case sqlstate.CodeOf(err) == sqlstate.ObjectNotInState:
@@ -51,7 +53,7 @@ func (p *pipeline) choose(ctx context.Context) (err error) {
 	case err != nil:
 		return err
 	case !changed:
-		p.next.Mode = ModeUnchanged
+		p.next.Mode, p.next.StaleState = ModeUnchanged, p.last.StaleState
 	case p.next.Reason == "":
 		p.next.Mode = ModeIncremental
 	}
@@ -60,7 +62,7 @@ func (p *pipeline) choose(ctx context.Context) (err error) {
 
 // period describes the incremental refresh.
 func (p *pipeline) period() viewdelta.Inputs {
-	return viewdelta.Inputs{From: p.last.At, To: p.next.At, Changes: p.changes, View: p.view, State: p.state}
+	return viewdelta.Inputs{From: p.last.At, To: p.next.At, Changes: p.changes, Rows: p.totalRows, View: p.view, State: p.state}
 }
 
 // whyChangesDoNotApply returns what the metadata has against an incremental refresh, or "".
@@ -73,7 +75,7 @@ func (p *pipeline) whyChangesDoNotApply() string {
 	case p.last.Mode == "":
 		return "this is the first refresh"
 	case p.last.Labels == "":
-		return "the last refresh has kept no state"
+		return reasonNoState
 	case p.next.At == 0:
 		return "the transaction has changed a table of the view"
 	case p.last.At == 0:
@@ -121,31 +123,53 @@ func whyEnded(meta *metastore.MetaSnapshot, id catalog.TableID) string {
 	return fmt.Sprintf("%s %s was %s", r.Table.Kind(), r.Table.QualifiedName(), cause)
 }
 
-// whyFullIsCheaper returns "" if the changes are worth applying.
-func (p *pipeline) whyFullIsCheaper(ctx context.Context, changes uint64) (string, error) {
+// chooseByCost gives the next checkpoint a Reason unless the changes are worth applying, and decides on its StaleState.
+func (p *pipeline) chooseByCost(ctx context.Context, changes uint64) error {
 	rows, total, err := p.sourceRows(ctx, changes)
-	emptied, most := changes > 0 && total == 0, changes >= fewChanges && float64(changes) >= fullShare*float64(total)
-	switch {
-	case err != nil:
-		return "", err
-	case emptied || most:
-		return "most rows have changed", nil
-	case total < fewRows:
-		return "", nil
+	if p.totalRows = total; err != nil {
+		return err
 	}
-	cheaper, err := p.delta.FullIsCheaper(p.period(), viewdelta.Sizes{
-		Rows: rows, View: uint64(max(p.last.Rows, 0)), Count: func(query planner.Node) (n uint64, _ error) {
+	emptied, most := changes > 0 && total == 0, changes >= fewChanges && float64(changes) >= fullShare*float64(total)
+	var costs viewdelta.Costs
+	if total >= fewRows {
+		if costs, err = p.estimate(ctx, rows, most); err != nil {
+			if p.next.Reason = whyChangesFailed(err); p.next.Reason == "" || ctx.Err() != nil {
+				return err
+			}
+			return nil
+		}
+	}
+	switch {
+	case emptied || most:
+		p.next.Reason = "most rows have changed"
+		if p.delta.HasOnlyTotals() && !p.last.StaleState { // As in release 0.5, the refresh after a reload is incremental.
+			return nil
+		}
+	case p.last.StaleState && costs.StateWouldPay():
+		p.next.Reason = reasonNoState
+		return nil
+	case p.last.StaleState || costs.FullIsCheaper():
+		p.next.Reason = "applying the changes would cost more"
+	default:
+		return nil
+	}
+	// Release 0.5 would apply changes to a stale state.
+	p.next.StaleState = costs.StateIsCostly() && p.cfg.Cluster.Current().Meta.Compatibility.Open(compat.DashboardViews)
+	return nil
+}
+
+// estimate returns the costs of the refresh. If onlyFull is set, it leaves out the changes.
+func (p *pipeline) estimate(ctx context.Context, rows map[catalog.TableID]uint64, onlyFull bool) (viewdelta.Costs, error) {
+	in := p.period()
+	if onlyFull {
+		in.From, in.Changes = in.To, nil
+	}
+	return p.delta.Estimate(in, viewdelta.Sizes{
+		Rows: rows, View: uint64(max(p.last.Rows, 0)), StaleState: p.last.StaleState, Count: func(query planner.Node) (n uint64, _ error) {
 			err := p.eachCount(p.asOwner(ctx), query, func(counts []uint64) { n = counts[0] })
 			return n, err
 		},
 	})
-	if reason := whyChangesFailed(err); reason != "" && ctx.Err() == nil {
-		return reason, nil
-	}
-	if err != nil || !cheaper {
-		return "", err
-	}
-	return "applying the changes would cost more", nil
 }
 
 // sourceRows returns about the number of each source's rows. The workers' reports can lag, so it counts the rows

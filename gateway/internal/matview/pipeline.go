@@ -53,8 +53,9 @@ type pipeline struct {
 	last         Checkpoint        // zero if there is none
 	lastRows     []*columnar.Batch // of scanCheckpoints
 
-	// choose sets this.
-	changes map[catalog.TableID]viewdelta.Changes
+	// choose sets these.
+	changes   map[catalog.TableID]viewdelta.Changes
+	totalRows uint64 // of the sources, roughly
 
 	next Checkpoint // Each step adds what it knows.
 }
