@@ -11,7 +11,6 @@ const (
 	scanCost     = 2    // to read one of its columns
 	changeCost   = 4    // to decode one column for the change feed
 	probeCost    = 2    // to test it against the keys of a delta
-	maskCost     = 3    // to replace one of its values by NULL under a condition
 	joinCost     = 3    // to join it
 	groupCost    = 4    // to find its group, or to compare it with the first k
 	distinctCost = 18   // to find it among the distinct values
@@ -295,9 +294,6 @@ func aggregateCost(n, written *planner.Aggregate, in flow) float64 {
 	}
 	for _, c := range n.Calls {
 		perRow += callCost(c)
-		if n != written && byKey[c.Func] != "" { // See withPlainExtremes.
-			perRow += maskCost
-		}
 	}
 	return in.cost + in.rows*perRow
 }

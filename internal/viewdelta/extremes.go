@@ -56,14 +56,36 @@ func withPlainExtremes(n *planner.Aggregate) *planner.Aggregate {
 			c.OrderBy = append([]planner.SortKey{{Column: c.Args[0], Descending: byKey[c.Func] == planner.Max}}, c.OrderBy...)
 			c.Func, c.Args = "first", add(not(planner.Or(isNull(in[c.Arg]), isNull(in[c.Args[0]]))))
 		case in[c.Arg].Nullable():
-			key := in[c.Args[0]]
-			c.Args = add(ifElse(isNull(in[c.Arg]), null(key.Type()), key))
+			c.Args = add(maskedKey(in[c.Arg], in[c.Args[0]]))
 		}
 	}
 	if len(in) == width(n.Input) {
 		return n
 	}
 	return &planner.Aggregate{Input: project(n.Input, in), GroupBy: n.GroupBy, Calls: calls}
+}
+
+func maskedKey(value, key planner.Expr) planner.Expr {
+	return ifElse(isNull(value), null(key.Type()), key)
+}
+
+// withBareKeys gives arg_min and arg_max their keys without the masks of withPlainExtremes. Their results are the same,
+// but a scan can return the winning rows of a stored column first.
+func withBareKeys(n *planner.Aggregate) *planner.Aggregate {
+	in, projects := n.Input.(*planner.Project)
+	calls := slices.Clone(n.Calls)
+	for i, c := range calls {
+		if !projects || byKey[c.Func] == "" {
+			continue
+		}
+		isBare := func(key planner.Expr) bool {
+			return planner.EqualExpr(maskedKey(in.Exprs[c.Arg], key), in.Exprs[c.Args[0]])
+		}
+		if at := slices.IndexFunc(in.Exprs, isBare); at >= 0 {
+			calls[i].Args = []int{at}
+		}
+	}
+	return withCalls(n, calls)
 }
 
 // extremesOf takes an aggregate that has only such calls. They stay the first ones of stored.

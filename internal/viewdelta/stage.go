@@ -40,6 +40,9 @@ func (s *stage) compute(input planner.Node) planner.Node {
 	if s.top != nil {
 		return s.top.compute(input)
 	}
+	if s.grouping != nil {
+		return over(withBareKeys(s.grouping.stored), input)
+	}
 	return over(s.stored, input)
 }
 
