@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"skein/catalog"
+	"skein/internal/base/threshold"
 	"skein/planner"
 )
 
@@ -39,12 +40,23 @@ func (s *stage) compute(input planner.Node) planner.Node {
 	if s.top != nil {
 		return s.top.compute(input)
 	}
+	if s.grouping != nil {
+		return over(withBareKeys(s.grouping.stored), input)
+	}
 	return over(s.stored, input)
 }
 
 // choosesRows reports whether the stage maintains a top k or extremes.
 func (s *stage) choosesRows() bool {
 	return s.top != nil || s.grouping != nil && s.grouping.extremes != nil
+}
+
+func (s *stage) sumsFloats() bool { return s.grouping != nil && s.grouping.sums.hasFloats() }
+
+// takesGrossDelta reports whether the rows of a delta cancel each other in the stage's own counts.
+func (s *stage) takesGrossDelta() bool {
+	g := s.grouping
+	return s.top != nil || g != nil && (g.extremes == nil || g.extremes.uncounted == nil)
 }
 
 // visible drops the hidden columns of stored rows.
@@ -83,17 +95,22 @@ func (p *plan) updateStage(s *stage) *stageChange {
 	if delta == nil {
 		return nil
 	}
+	if s.takesGrossDelta() {
+		delta = p.share(p.grossDelta(s.input()))
+	}
+	roundsAsQuery := s.sumsFloats() && p.in.Rows < threshold.AdjustedFloatRows.Uint()
+	adjusts := s.grouping != nil && !roundsAsQuery
 	var groups planner.Node
 	switch {
-	case s.grouping != nil:
-		groups = p.share(s.grouping.sums.ofDelta(delta))
+	case adjusts:
+		groups = p.share(s.grouping.differences(delta))
 	case len(s.keys) > 0:
 		groups = p.share(&planner.Aggregate{Input: delta, GroupBy: pick(span(1, width(delta)), s.inputKeys)})
 	}
 	c := &stageChange{touched: byGroups(groups, pick(columns(s.node), s.keys)), grows: p.onlyInserts(s.input())}
 	c.removed = p.share(c.touched.lookUp(func(r restriction) planner.Node { return r.apply(p.storedRows(s)) }))
 	switch {
-	case s.grouping != nil:
+	case adjusts:
 		c.added = p.once(p.updateGroups(s, c, delta, groups))
 	case s.top != nil:
 		c.added = p.once(p.updateTopK(s, c, delta))
