@@ -26,13 +26,6 @@ var panels = []struct{ name, query string }{
 	{"medians", "SELECT device, median(value) FROM readings GROUP BY 1"},
 }
 
-// round is a change after which each panel is refreshed.
-type round struct {
-	name, statement string
-	// refills says that a view computes the state that it has skipped after many changes. That can exceed mostTimesFull.
-	refills bool
-}
-
 // measureDashboards compares each panel's refresh with that of a view which is refreshed in full, after changes of several kinds.
 func measureDashboards(ctx context.Context, s server, o options, out *figures.List) error {
 	rows := o.rows / 10
@@ -49,20 +42,20 @@ func measureDashboards(ctx context.Context, s server, o options, out *figures.Li
 	if err := s.exec(ctx, setup...); err != nil {
 		return err
 	}
-	for _, change := range []round{
-		{name: "few inserts", statement: insert(rows, o.changes)},
-		{name: "few updates", statement: fmt.Sprintf("UPDATE readings SET value = value + 1 WHERE id BETWEEN %d AND %d", rows/2, rows/2+o.changes)},
-		{name: "extremes deleted", statement: fmt.Sprintf("DELETE FROM readings WHERE id < 20 OR id >= %d", rows)},
-		{name: "10% inserted", statement: insert(rows, rows/10)},
-		{name: "10% updated", statement: "UPDATE readings SET value = value + 1 WHERE visitor % 10 = 0"},
-		{name: "few inserts after many", statement: insert(2*rows, o.changes), refills: true},
-		{name: "few inserts again", statement: insert(3*rows, o.changes)},
+	for _, change := range []struct{ name, statement string }{
+		{"few inserts", insert(rows, o.changes)},
+		{"few updates", fmt.Sprintf("UPDATE readings SET value = value + 1 WHERE id BETWEEN %d AND %d", rows/2, rows/2+o.changes)},
+		{"extremes deleted", fmt.Sprintf("DELETE FROM readings WHERE id < 20 OR id >= %d", rows)},
+		{"10% inserted", insert(rows, rows/10)},
+		{"10% updated", "UPDATE readings SET value = value + 1 WHERE visitor % 10 = 0"},
+		{"few inserts after many", insert(2*rows, o.changes)},
+		{"few inserts again", insert(3*rows, o.changes)},
 	} {
 		if err := s.exec(ctx, change.statement); err != nil {
 			return err
 		}
 		for _, p := range panels {
-			if err := measurePanel(ctx, s, p.name, change, out); err != nil {
+			if err := measurePanel(ctx, s, p.name, change.name, out); err != nil {
 				return err
 			}
 		}
@@ -70,7 +63,7 @@ func measureDashboards(ctx context.Context, s server, o options, out *figures.Li
 	return nil
 }
 
-func measurePanel(ctx context.Context, s server, view string, change round, out *figures.List) error {
+func measurePanel(ctx context.Context, s server, view, change string, out *figures.List) error {
 	var times []float64
 	for _, name := range []string{view + "_full", view} {
 		began := time.Now()
@@ -79,12 +72,8 @@ func measurePanel(ctx context.Context, s server, view string, change round, out 
 		}
 		times = append(times, millis(time.Since(began)))
 	}
-	out.Add(times[0], "%s, %s: full refresh, ms", view, change.name)
-	if change.refills {
-		out.Add(times[1], "%s, %s: refresh, with any skipped state, ms", view, change.name)
-	} else {
-		out.AddWithGoal(times[1], mostTimesFull*times[0]+fixedMillis, "%s, %s: refresh, ms", view, change.name)
-	}
+	out.Add(times[0], "%s, %s: full refresh, ms", view, change)
+	out.AddWithGoal(times[1], mostTimesFull*times[0]+fixedMillis, "%s, %s: refresh, ms", view, change)
 	if view == "period" { // The two views are at different times.
 		return nil
 	}
