@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"strconv"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -67,6 +68,7 @@ func (g gateChecks) whileMixed() {
 	g.rankManyRows(false)
 	g.sendGeneratedKeys(1)
 	g.pauseAndWiden(false)
+	g.rewriteTable(false)
 	g.loadUniqueValues()
 }
 
@@ -100,6 +102,15 @@ func (g gateChecks) pauseAndWiden(finalized bool) {
 		harness.ExpectRows(g.T, c, zoned)
 	}
 	execEach(g.T, c, "REFRESH MATERIALIZED VIEW paused; DROP TABLE narrow CASCADE")
+}
+
+// rewriteTable checks that a rewritten table keeps its origin only after the finalization.
+func (g gateChecks) rewriteTable(finalized bool) {
+	const origin = "SELECT origin FROM skein.tables WHERE table_name = 'rewritten'"
+	c := g.client()
+	execEach(g.T, c, "CREATE TABLE rewritten (was bigint, n int); INSERT INTO rewritten VALUES (("+origin+"), 1); ALTER TABLE rewritten ALTER n TYPE text")
+	harness.ExpectRows(g.T, c, "SELECT (was = ("+origin+"))::text FROM rewritten", strconv.FormatBool(finalized))
+	harness.MustExec(g.T, c, "DROP TABLE rewritten")
 }
 
 // rankManyRows checks a large window and a large quantile, which use sampled ranges only after the finalization.
@@ -154,6 +165,7 @@ func (g gateChecks) afterFinalization() {
 	g.rankManyRows(true)
 	g.sendGeneratedKeys(4)
 	g.pauseAndWiden(true)
+	g.rewriteTable(true)
 	g.loadUniqueValues()
 }
 
