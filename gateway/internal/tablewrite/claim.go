@@ -2,6 +2,7 @@ package tablewrite
 
 import (
 	"context"
+	"math"
 	"math/rand/v2"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/twophase"
 	"skein/internal/base/compat"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
@@ -24,17 +26,34 @@ func (w *Writer) needsClaim() bool {
 		return false
 	}
 	// The segments of streamed rows end where the workers' memory requires it.
-	return w.streamed || len(w.parts) > 1 && (w.generatesKeys() || w.anchorMayMove())
+	return w.streamed || len(w.parts) > 1 && w.generatesKeys()
 }
 
-// anchorMayMove reports whether the name of a keyless write chooses a tablet that was added to the table. A gateway skips
-// such a tablet until it knows that all workers have seen it.
-func (w *Writer) anchorMayMove() bool {
-	if !w.table.Keyless() {
-		return false
+// excludeSkipped ends the transaction of a small keyless write on the new tablets, if its name chooses one that this gateway
+// cannot use yet. Another sending may use it. Unlike a claim, this costs nothing once the tablet is in use.
+func (w *Writer) excludeSkipped() error {
+	named := w.txn.named
+	if named == nil || len(w.parts) == 1 || !w.snap.Meta.Compatibility.Open(compat.ClaimedWrites) {
+		return nil
 	}
-	home := w.snap.Meta.Follow(w.txn.named.Tablets[w.txn.named.home()])
-	return slices.ContainsFunc(w.table.Tablets, func(t catalog.Tablet) bool { return t.Added != 0 && slices.Contains(home, t.ID) })
+	if final, ok := named.anchor(w.snap.Meta, w.table, math.MaxUint64); !ok || w.table.Tablets[final].ID == w.run.part.tablet {
+		return nil
+	}
+	var skipped []twophase.Staged
+	fenced := w.snap.FencedVersion(w.table)
+	for _, t := range w.table.Tablets {
+		if t.Added > fenced {
+			skipped = append(skipped, twophase.Staged{Txn: w.txn.id, Tablet: t.ID})
+		}
+	}
+	switch outcomes := w.cfg.Commits.End(w.snap, skipped); {
+	case slices.Contains(outcomes, pb.TransactResponse_COMMITTED):
+		return errAttemptCommitted
+	case slices.ContainsFunc(outcomes, func(o pb.TransactResponse_Outcome) bool { return o != pb.TransactResponse_ABORTED }):
+		return sqlstate.New(sqlstate.ConnectionFailure, "a new tablet of %s has not answered in time", w.table.QualifiedName()).
+			WithHint("Repeat the write with its id and the next attempt number.")
+	}
+	return nil
 }
 
 // placeClaims chooses the tablet that records the claims, before any row is known. Serial numbers and times ascend, so

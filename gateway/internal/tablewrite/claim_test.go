@@ -6,21 +6,45 @@ import (
 	"testing"
 
 	"skein/catalog"
+	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/sqlstate"
 )
 
-func TestAKeylessWriteClaimsIfItsAnchorWasAdded(t *testing.T) {
-	for added := range 3 {
+func TestAKeylessWriteAsksTheAnchorThatItSkips(t *testing.T) {
+	for _, want := range []error{nil, errAttemptCommitted} {
 		f := newCluster(t, 2)
-		table := f.Metadata.Load().Tables[0]
-		table.Partitioning, table.Tablets[added].Added = catalog.Partitioning{Kind: catalog.Unpartitioned}, 1
+		table, home := f.Metadata.Load().Tables[0], testKey.Tablets[testKey.home()]
+		table.Partitioning, table.Tablets[0].ID = catalog.Partitioning{Kind: catalog.Unpartitioned}, 4
 		for i := range table.Tablets {
-			table.Tablets[i].BucketLow, table.Tablets[i].BucketHigh = 0, 0
+			tablet := &table.Tablets[i]
+			if tablet.BucketLow, tablet.BucketHigh = 0, 0; tablet.ID == home {
+				tablet.Added = 1 << 40
+			}
 		}
-		claims := beginNamed(t, f, 0).needsClaim()
-		if id := table.Tablets[added].ID; claims != (id == testKey.Tablets[testKey.home()]) {
-			t.Errorf("tablet %d was added, and the write claims: %t", id, claims)
+		var asked atomic.Bool
+		for _, worker := range f.Workers {
+			worker.OnUpload = func(*pb.WriteHeader, []flightproto.RoutedBatch) {}
+			worker.OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
+				if r.GetTabletId() == uint64(home) && r.GetStep() == pb.TransactRequest_END {
+					if asked.Store(true); want != nil {
+						return committedRow()
+					}
+				}
+				return obey(r)
+			}
 		}
+		if err := commitRows(t, beginNamed(t, f, 0), 1); !errors.Is(err, want) || !asked.Load() {
+			t.Errorf("asked: %t, error %v, want %v", asked.Load(), err, want)
+		}
+	}
+}
+
+func TestARefusedStepFindsAnotherSending(t *testing.T) {
+	f := newCluster(t, 1)
+	f.Workers[0].OnTransact = func(*pb.TransactRequest) (*pb.TransactResponse, error) { return committedRow() }
+	if committed, _, err := beginNamed(t, f, 0).Outcome(t.Context(), sqlstate.New(sqlstate.ProtocolViolation, "other segments")); !committed || err != nil {
+		t.Errorf("committed: %t, error %v", committed, err)
 	}
 }
 

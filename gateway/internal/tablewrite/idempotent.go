@@ -102,7 +102,9 @@ func (w *Writer) Outcome(ctx context.Context, failure error) (committed bool, ro
 	key := *w.txn.named
 	// Another sending may have aborted the first transaction, and committed the second.
 	for _, id := range key.transactions(w.table, key.Attempt) {
-		if sqlstate.CodeOf(failure) != sqlstate.SerializationFailure || id == w.txn.abortedID {
+		// A tablet takes the steps of two sendings with different segments for a protocol violation.
+		mayBeCollision := slices.Contains([]sqlstate.Code{sqlstate.SerializationFailure, sqlstate.ProtocolViolation}, sqlstate.CodeOf(failure))
+		if !mayBeCollision || id == w.txn.abortedID {
 			continue
 		}
 		// Without a sign of another sending, a silent tablet leaves the error as it is. After a merge, the client could

@@ -76,6 +76,9 @@ func (w *Writer) routeHeld(ctx context.Context, since uint64) (*smallWrite, erro
 	case w.table.Keyless():
 		if w.run.part == nil { // A retry must reach the same tablet.
 			w.startRun(ctx, true)
+			if err := w.excludeSkipped(); err != nil {
+				return nil, err
+			}
 		}
 		receivers = []*writePart{w.run.part}
 	default:
