@@ -143,7 +143,7 @@ const createStrangers = `CREATE ROLE alice; CREATE ROLE bob; CREATE SCHEMA hers 
 func TestRollupOfAReaderBlocksNoDrop(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t, startNode(t))
-	s.do(createStrangers + "; SET ROLE bob; CREATE TABLE hers.his AS TABLE e")
+	s.do(createStrangers + "")
 	for _, c := range []struct{ lookup, drop string }{
 		{"k FROM hers.kinds", "ALTER TABLE hers.kinds DROP k"},
 		{"day(day) FROM hers.kinds", "DROP TABLE hers.kinds"},

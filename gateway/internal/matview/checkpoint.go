@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/rollup"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/planner"
@@ -47,8 +48,9 @@ type Checkpoint struct {
 	StaleState bool `json:"stale_state,omitempty"`
 
 	// Only a rollup has these.
-	FrozenBefore time.Time `json:"frozen_before,omitzero"`
-	Late         Late      `json:"late,omitzero"`
+	FrozenBefore time.Time      `json:"frozen_before,omitzero"`
+	Late         Late           `json:"late,omitzero"`
+	Offsets      rollup.Offsets `json:"offsets,omitempty"`
 }
 
 // The first columns of a state table. Those of package viewdelta follow.

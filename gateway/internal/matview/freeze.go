@@ -47,6 +47,7 @@ func (p *pipeline) freeze(ctx context.Context) error {
 	if p.periods == nil {
 		return nil
 	}
+	p.next.Offsets = p.last.Offsets.Find(p.cfg.Transactions.Catalog(p.env.Tx), p.periods.Tables())
 	now := hlc.TimeOf(p.env.Tx.Snapshot.At())
 	f, err := p.frozenAt(now)
 	if err == nil && f != p.view.Freeze() { // The watermark takes queries, and is never later.
@@ -93,7 +94,7 @@ func (p *pipeline) frozenAt(watermark time.Time) (catalog.Freeze, error) {
 func (p *pipeline) watermark(ctx context.Context, now time.Time) (time.Time, error) {
 	earliest, begun := now.UnixMicro(), p.view.HasFrozenPeriods()
 	for _, t := range p.periods.Tables() {
-		if query := rollup.ConsumedUntil(p.cfg.Transactions.Catalog(p.env.Tx), t); query != nil {
+		if query := p.next.Offsets.ConsumedUntil(p.cfg.Transactions.Catalog(p.env.Tx), t); query != nil {
 			until, err := p.oldestPeriod(ctx, p.env, query)
 			if unknown := until <= 0 || until == rollup.NoPeriod; err != nil || unknown {
 				return time.Time{}, err

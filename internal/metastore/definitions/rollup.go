@@ -17,7 +17,7 @@ func checkCascade(s *Set, dropping []ref) *sqlstate.Error {
 		return nil
 	}
 	for _, o := range s.entries(nil) {
-		if !slices.Contains(dropping, o.ref) {
+		if !slices.Contains(named, o.ref) {
 			continue
 		}
 		if err := spareRollups(s, o.acl, frozenDependents(s, withMembers(s, o.ref), named)); err != nil {

@@ -37,7 +37,7 @@ func checkFrozenPeriods(r *restore, replacement map[catalog.TableID]catalog.Tabl
 
 // recheckFrozenPeriods fails if a replaced view has frozen further periods since the restore began. The swap has locked it by now.
 func recheckFrozenPeriods(ctx context.Context, r *restore) error {
-	if !slices.ContainsFunc(r.old, (*catalog.Table).IsRollup) {
+	if !slices.ContainsFunc(r.old, func(t *catalog.Table) bool { return t.View != nil }) { // A view can become a rollup meanwhile.
 		return nil
 	}
 	var now *metastore.MetaSnapshot
