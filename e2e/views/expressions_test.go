@@ -165,7 +165,7 @@ func (g *generator) filter(columns []expression) string {
 
 // additive returns an aggregate that can be maintained from differences alone.
 func (g *generator) additive(columns []expression) expression {
-	e, filter := g.ofKind(columns, pick(g, integers, integers, decimals, floats)), g.filter(columns)
+	e, filter := g.ofKind(columns, pick(g, integers, integers, decimals)), g.filter(columns)
 	switch g.IntN(5) {
 	case 0:
 		return expression{"count(*)" + filter, integers}

@@ -49,25 +49,10 @@ func (s *superaccumulator) add(x float64, count int64) {
 	s.digits[at] += count * int64(mantissa<<shift&digitMask)
 	s.digits[at+1] += count * int64(high&digitMask)
 	s.digits[at+2] += count * int64(high>>digitBits)
-	s.use(at, at+3)
-}
-
-func (s *superaccumulator) use(from, to int) {
 	if s.to == 0 {
-		s.from = from
+		s.from = at
 	}
-	s.from, s.to = min(s.from, from), max(s.to, to)
-}
-
-// carry moves the excess of each digit to the next one, which makes room for another 2^31 floats.
-func (s *superaccumulator) carry() {
-	for i := s.from; i < min(s.to, floatDigits-1); i++ {
-		if excess := s.digits[i] / (1 << digitBits); excess != 0 {
-			s.digits[i] -= excess << digitBits
-			s.digits[i+1] += excess
-			s.to = max(s.to, i+2)
-		}
-	}
+	s.from, s.to = min(s.from, at), max(s.to, at+3)
 }
 
 // rounded returns the float that is nearest to the sum.

@@ -58,8 +58,8 @@ func withCalls(n *planner.Aggregate, calls []planner.AggCall) *planner.Aggregate
 
 // addAggregate returns the stage that has the output of n.
 func (a *analyzer) addAggregate(n *planner.Aggregate) *stage {
-	if s := sumsOf(n); s == nil || s.hasFloats() {
-		if a.lastRelease || groupingOf(withCalls(n, withoutDistinct(n))) == nil {
+	if sumsOf(n) == nil {
+		if a.lastRelease || groupingOf(withCalls(n, withoutDistinct(n.Calls))) == nil {
 			return a.view.addGroups(n, nil)
 		}
 		n = a.splitDistinct(withPlainExtremes(n))
@@ -108,7 +108,7 @@ func (g *grouping) differences(delta planner.Node) planner.Node {
 	}
 	var differs []planner.Expr
 	for _, total := range columns(groups)[keys:] {
-		if id := total.Type().ID(); id == arrow.BINARY || id == arrow.STRUCT { // a total of floats or of wide decimals
+		if total.Type().ID() == arrow.STRUCT { // a total of wide decimals
 			return groups
 		}
 		differs = append(differs, compare("<>", total, &planner.Cast{Arg: integer(0), DataType: total.Type()}))

@@ -36,8 +36,6 @@ type Inputs struct {
 	From, To uint64
 	// Changes has the number of each source's changes between them. A source with none is left out of the delta.
 	Changes map[catalog.TableID]Changes
-	// Rows is about the number of the rows of all sources.
-	Rows uint64
 	// View and State are read at the snapshot of the query. The first column of State is the stage, an INTEGER, and its
 	// last ones are the StateColumns. Plans leave the rows of stage 0 alone.
 	View, State *catalog.Table
@@ -74,7 +72,7 @@ func (v *View) AgedSince(from uint64) bool {
 
 // HasOnlyTotals reports whether the state is one stage of counts and of sums of exact numbers.
 func (v *View) HasOnlyTotals() bool {
-	return len(v.stages) == 1 && v.stages[0].grouping != nil && !v.stages[0].choosesRows() && !v.stages[0].sumsFloats()
+	return len(v.stages) == 1 && v.stages[0].grouping != nil && !v.stages[0].choosesRows()
 }
 
 // Sources returns the tables that the query reads, each once.

@@ -303,8 +303,6 @@ func callCost(c planner.AggCall) float64 {
 	switch f := whole(c.Func); {
 	case !c.Decomposable():
 		return distinctCost
-	case c.Func == floatTotal:
-		return 6
 	case finishers[c.Func] != "":
 		return 0.7
 	case f == aggregate.MinTies || f == aggregate.MaxTies: // Two calls share the work.

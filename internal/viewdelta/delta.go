@@ -35,7 +35,8 @@ func (p *plan) grossDelta(n planner.Node) planner.Node {
 func passesChanges(n planner.Node) bool {
 	switch n.(type) {
 	case *planner.Scan, *planner.Filter, *planner.Project, *planner.Union:
-		return true
+		// Netting keeps a bad row that was corrected before the refresh away from the expressions.
+		return !slices.ContainsFunc(planner.NodeExprs(n), func(e planner.Expr) bool { return e != nil && planner.CanFail(e) })
 	}
 	return false
 }

@@ -3,8 +3,6 @@ package viewdelta
 import (
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
 	"skein/planner"
 )
@@ -12,13 +10,10 @@ import (
 // sumsDistinct reports whether c is a count, sum or average of distinct values.
 func sumsDistinct(c planner.AggCall) bool { return c.Distinct && finishers[c.Func] != "" }
 
-// withoutDistinct returns the calls of n for an input of distinct values. Sums of floats stay, because that input has another order.
-func withoutDistinct(n *planner.Aggregate) []planner.AggCall {
-	calls, in := slices.Clone(n.Calls), planner.OutputFields(n.Input)
+func withoutDistinct(calls []planner.AggCall) []planner.AggCall {
+	calls = slices.Clone(calls)
 	for i, c := range calls {
-		if sumsDistinct(c) {
-			calls[i].Distinct = c.Func != planner.Count && arrow.IsFloating(in[c.Arg].Type.ID())
-		}
+		calls[i].Distinct = c.Distinct && !sumsDistinct(c)
 	}
 	return calls
 }
@@ -29,7 +24,7 @@ func (a *analyzer) splitDistinct(n *planner.Aggregate) *planner.Aggregate {
 	if !slices.ContainsFunc(n.Calls, sumsDistinct) {
 		return n
 	}
-	in, keys, calls := columns(n.Input), len(n.GroupBy), withoutDistinct(n)
+	in, keys, calls := columns(n.Input), len(n.GroupBy), withoutDistinct(n.Calls)
 	type source struct {
 		column   int // -1 for count(*)
 		distinct bool

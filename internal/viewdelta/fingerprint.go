@@ -24,9 +24,6 @@ func fingerprint(v *View) string {
 		if s.choosesRows() { // Release 0.5 stores other rows for the same node.
 			d.write("chooses rows", s.number)
 		}
-		if s.sumsFloats() {
-			d.write("sums floats", s.number)
-		}
 	}
 	return hex.EncodeToString(hash.Sum(nil)[:16])
 }

@@ -99,7 +99,10 @@ func checkSortedInput(n planner.Node) error {
 			}
 		}
 	case *planner.Window:
-		if slices.ContainsFunc(n.OrderBy, func(k planner.SortKey) bool { return !slices.Contains(n.PartitionBy, k.Column) }) {
+		varies := func(column int) bool { return !slices.Contains(n.PartitionBy, column) }
+		hasOwnOrder := slices.ContainsFunc(n.OrderBy, func(k planner.SortKey) bool { return varies(k.Column) })
+		hasEqualRows := !slices.ContainsFunc(span(0, width(n.Input)), varies) // as in INTERSECT ALL
+		if hasOwnOrder || hasEqualRows {
 			return nil
 		}
 		for _, c := range n.Calls {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"skein/catalog"
-	"skein/internal/base/threshold"
 	"skein/planner"
 )
 
@@ -51,8 +50,6 @@ func (s *stage) choosesRows() bool {
 	return s.top != nil || s.grouping != nil && s.grouping.extremes != nil
 }
 
-func (s *stage) sumsFloats() bool { return s.grouping != nil && s.grouping.sums.hasFloats() }
-
 // takesGrossDelta reports whether the rows of a delta cancel each other in the stage's own counts.
 func (s *stage) takesGrossDelta() bool {
 	g := s.grouping
@@ -98,11 +95,9 @@ func (p *plan) updateStage(s *stage) *stageChange {
 	if s.takesGrossDelta() {
 		delta = p.share(p.grossDelta(s.input()))
 	}
-	roundsAsQuery := s.sumsFloats() && p.in.Rows < threshold.AdjustedFloatRows.Uint()
-	adjusts := s.grouping != nil && !roundsAsQuery
 	var groups planner.Node
 	switch {
-	case adjusts:
+	case s.grouping != nil:
 		groups = p.share(s.grouping.differences(delta))
 	case len(s.keys) > 0:
 		groups = p.share(&planner.Aggregate{Input: delta, GroupBy: pick(span(1, width(delta)), s.inputKeys)})
@@ -110,7 +105,7 @@ func (p *plan) updateStage(s *stage) *stageChange {
 	c := &stageChange{touched: byGroups(groups, pick(columns(s.node), s.keys)), grows: p.onlyInserts(s.input())}
 	c.removed = p.share(c.touched.lookUp(func(r restriction) planner.Node { return r.apply(p.storedRows(s)) }))
 	switch {
-	case adjusts:
+	case s.grouping != nil:
 		c.added = p.once(p.updateGroups(s, c, delta, groups))
 	case s.top != nil:
 		c.added = p.once(p.updateTopK(s, c, delta))

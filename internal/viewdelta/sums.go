@@ -20,23 +20,15 @@ const (
 	mergeAverages  planner.AggFunc = "avg.merge"
 )
 
-// The total of floats is exact, so that it does not drift. Each result is rounded from it.
-const (
-	floatTotal       planner.AggFunc = aggregate.ReversibleSum + ".state1"
-	floatDifference  planner.AggFunc = aggregate.SignedSum + ".state1"
-	addFloatTotals   planner.AggFunc = aggregate.ReversibleSum + ".merge.state1"
-	roundFloatTotals planner.AggFunc = aggregate.ReversibleSum + ".merge"
-)
-
 // finishers has the functions that differences can maintain, each with the one that computes it from totals. The phases
 // among them come from grouping sets.
 var finishers = map[planner.AggFunc]planner.AggFunc{
 	planner.Count: mergeCounts, "count.state1": mergeCounts, "avg.state2": mergeCounts,
 	planner.Sum: "sum.merge", partialSum: addPartialSums, "avg.state1": addPartialSums,
-	planner.Avg: mergeAverages, floatTotal: addFloatTotals,
+	planner.Avg: mergeAverages,
 }
 
-// sums maintains an aggregate of counts, sums and averages by differences.
+// sums maintains an aggregate of counts, exact sums and averages by differences.
 type sums struct {
 	// stored is the aggregate with further calls for those totals that it lacks.
 	stored *planner.Aggregate
@@ -57,20 +49,13 @@ func sumsOf(n *planner.Aggregate) *sums {
 		if finishers[c.Func] == mergeCounts {
 			continue
 		}
-		switch dt := in[c.Arg].Type; {
-		case arrow.IsFloating(dt.ID()):
-			s.need(floatTotal, c.Arg, catalog.Bytea)
-		case arrow.IsInteger(dt.ID()), dt.ID() == arrow.DECIMAL128, coltype.IsNumeric(dt):
-			s.need(partialSum, c.Arg, aggregate.Get(partialSum).Result([]arrow.DataType{dt}))
-		default:
+		dt := in[c.Arg].Type
+		if !arrow.IsInteger(dt.ID()) && dt.ID() != arrow.DECIMAL128 && !coltype.IsNumeric(dt) {
 			return nil
 		}
+		s.need(partialSum, c.Arg, aggregate.Get(partialSum).Result([]arrow.DataType{dt}))
 	}
 	return s
-}
-
-func (s *sums) hasFloats() bool {
-	return slices.ContainsFunc(s.stored.Calls, func(c planner.AggCall) bool { return c.Func == floatTotal })
 }
 
 // counted returns the argument of the count of a column's values, which is -1 if each row has one.
@@ -104,21 +89,16 @@ func addCounts(column int) planner.AggCall {
 	return planner.AggCall{Func: mergeCounts, Arg: column, DataType: catalog.BigInt, Name: "count"}
 }
 
-// addUp groups rows of keys and totals. sum is the function for the exact numbers, and floats that for the floats.
-func (s *sums) addUp(rows planner.Node, sum, floats planner.AggFunc) *planner.Aggregate {
+// addUp groups rows of keys and totals. sum is the function for the totals that are no counts.
+func (s *sums) addUp(rows planner.Node, sum planner.AggFunc) planner.Node {
 	keys := len(s.stored.GroupBy)
 	out := &planner.Aggregate{Input: rows, GroupBy: span(0, keys)}
 	for i, c := range pick(s.stored.Calls, s.totals) {
-		total := planner.AggCall{Func: sum, Arg: keys + i, DataType: c.DataType, Name: "sum"}
-		switch c.Func {
-		case planner.Count:
-			total = addCounts(keys + i)
-		case floatTotal:
-			if total.Func = floats; floats == floatDifference {
-				total.Args = []int{keys} // the weight
-			}
+		if c.Func == planner.Count {
+			out.Calls = append(out.Calls, addCounts(keys+i))
+		} else {
+			out.Calls = append(out.Calls, planner.AggCall{Func: sum, Arg: keys + i, DataType: c.DataType, Name: "sum"})
 		}
-		out.Calls = append(out.Calls, total)
 	}
 	return out
 }
@@ -134,14 +114,12 @@ func (s *sums) ofDelta(delta planner.Node) planner.Node {
 			values = append(values, weight)
 		case c.Func == planner.Count:
 			values = append(values, ifElse(isNull(in[c.Arg]), bigint(0), weight))
-		case c.Func == floatTotal:
-			values = append(values, in[c.Arg])
 		default:
 			v := negatable(in[c.Arg])
 			values = append(values, ifElse(positive(weight), v, opposite(v)))
 		}
 	}
-	return s.addUp(project(delta, values), partialSum, floatDifference)
+	return s.addUp(project(delta, values), partialSum)
 }
 
 // classes returns the further keys by which the numerics that are summed must be grouped. A sum has the greatest scale of
@@ -189,40 +167,25 @@ func negatable(v planner.Expr) planner.Expr {
 // add returns the new stored rows of some groups, given their old ones and the result of ofDelta.
 func (s *sums) add(old, differences planner.Node) planner.Node {
 	keys, stored := len(s.stored.GroupBy), columns(old)
-	added := s.addUp(union(project(old, stored[:keys], pick(stored[keys:], s.totals)), differences), addPartialSums, addFloatTotals)
-	sumOf := map[int]int{} // the column of added with the partial sum of each argument
-	for i, c := range pick(s.stored.Calls, s.totals) {
-		switch c.Func {
-		case partialSum:
-			sumOf[c.Arg] = keys + i
-		case floatTotal:
-			sumOf[c.Arg] = keys + len(added.Calls)
-			added.Calls = append(added.Calls, planner.AggCall{Func: roundFloatTotals, Arg: keys + i, DataType: catalog.Double, Name: "sum"})
-		}
-	}
-	totals, values := planner.Node(added), columns(added)
+	totals := s.addUp(union(project(old, stored[:keys], pick(stored[keys:], s.totals)), differences), addPartialSums)
+	values := columns(totals)
 	if keys > 0 {
 		totals = filter(totals, positive(values[keys]))
 	}
-	for arg, at := range sumOf { // The sum of no values is NULL, not 0.
-		values[at] = ifElse(positive(values[s.column(planner.Count, s.counted(arg))]), values[at], null(values[at].Type()))
+	for i, c := range pick(s.stored.Calls, s.totals) {
+		if c.Func == partialSum { // The sum of no values is NULL, not 0.
+			values[keys+i] = ifElse(positive(values[s.column(planner.Count, s.counted(c.Arg))]), values[keys+i], null(c.DataType))
+		}
 	}
-	return s.finish(project(totals, values), sumOf)
-}
-
-// finish computes the stored calls from one row of totals for each group.
-func (s *sums) finish(totals planner.Node, sumOf map[int]int) planner.Node {
-	out := &planner.Aggregate{Input: totals, GroupBy: span(0, len(s.stored.GroupBy))}
+	out := &planner.Aggregate{Input: project(totals, values), GroupBy: span(0, keys)}
 	for _, c := range s.stored.Calls {
 		count := s.column(planner.Count, s.counted(c.Arg))
-		finish := planner.AggCall{Func: finishers[c.Func], Arg: sumOf[c.Arg], DataType: c.DataType, Name: c.Name}
-		switch finish.Func {
-		case mergeCounts:
-			finish.Arg = count
-		case mergeAverages:
+		finish := planner.AggCall{Func: finishers[c.Func], Arg: count, DataType: c.DataType, Name: c.Name}
+		if finish.Func != mergeCounts {
+			finish.Arg = s.column(partialSum, c.Arg)
+		}
+		if finish.Func == mergeAverages {
 			finish.Args = []int{count}
-		case addFloatTotals:
-			finish.Arg = s.column(floatTotal, c.Arg)
 		}
 		out.Calls = append(out.Calls, finish)
 	}

@@ -25,7 +25,7 @@ func (x *extremes) countTies(own int, fromMetadata bool) {
 			x.uncounted = append(x.uncounted, i)
 		default:
 			t := tie{value: keys + i, count: keys + len(x.stored.Calls)}
-			x.stored.Calls[i].Func = counter + ".state1"
+			x.stored.Calls[i].Func, x.stored.Calls[i].Distinct = counter+".state1", false
 			x.stored.Calls = append(x.stored.Calls, planner.AggCall{Func: counter + ".state2", Arg: c.Arg, DataType: catalog.BigInt, Name: "ties"})
 			x.merges[i] = planner.AggCall{Func: counter + ".merge.state1", Arg: t.value, Args: []int{t.count}, DataType: c.DataType, Name: c.Name}
 			x.merges = append(x.merges, planner.AggCall{Func: counter + ".merge.state2", Arg: t.value, Args: []int{t.count}, DataType: catalog.BigInt, Name: "ties"})

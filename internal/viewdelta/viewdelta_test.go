@@ -61,7 +61,7 @@ func incremental(t *testing.T, text string, changed ...catalog.TableID) planner.
 func incrementalFor(t *testing.T, text string, changes Changes, changed ...catalog.TableID) planner.Node {
 	t.Helper()
 	v := analyzed(t, text, nil)
-	in := Inputs{From: 1, To: 2, Rows: 1e6, Changes: map[catalog.TableID]Changes{}, View: &catalog.Table{ID: 100, Name: "view"}}
+	in := Inputs{From: 1, To: 2, Changes: map[catalog.TableID]Changes{}, View: &catalog.Table{ID: 100, Name: "view"}}
 	in.State = &catalog.Table{ID: 101, Name: "state", Columns: append([]catalog.Column{{Name: "stage", Type: catalog.Integer}}, v.StateColumns()...)}
 	for _, f := range planner.OutputFields(v.root) {
 		in.View.Columns = append(in.View.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
@@ -92,7 +92,6 @@ func TestDifferencesReadNoSnapshotOfTheChangedTable(t *testing.T) {
 	for text, want := range map[string][]string{
 		"SELECT k, count(*), sum(n), avg(n) FILTER (WHERE id > 1) FROM t1 GROUP BY k":          nil,
 		"SELECT k, avg(n) FROM t1 GROUP BY ROLLUP (k)":                                         nil,
-		"SELECT k, sum(n::float8), avg(n::real) FROM t1 GROUP BY ROLLUP (k)":                   nil,
 		"SELECT DISTINCT n::float8 FROM t1":                                                    nil,
 		"SELECT max(n) FROM (SELECT sum(n) AS n FROM t1 GROUP BY k) s":                         nil,
 		"SELECT t3.n, count(*) FROM t1, t2, t3 WHERE t1.k = t2.id AND t2.k = t3.id GROUP BY 1": {"t2", "t3"},
@@ -131,7 +130,6 @@ func TestLastRelease(t *testing.T) {
 		"SELECT k, sum(n) FROM t1 GROUP BY k":            true,
 		"SELECT k, max(n), median(n) FROM t1 GROUP BY k": true,
 		"SELECT k, max(n) FROM t1 GROUP BY k":            false,
-		"SELECT sum(n::float8) FROM t1":                  false,
 		"SELECT count(DISTINCT n) FROM t1":               false,
 		"SELECT DISTINCT ON (k) * FROM t1 ORDER BY k, n": false,
 	} {

@@ -62,7 +62,7 @@ func (p *pipeline) choose(ctx context.Context) (err error) {
 
 // period describes the incremental refresh.
 func (p *pipeline) period() viewdelta.Inputs {
-	return viewdelta.Inputs{From: p.last.At, To: p.next.At, Changes: p.changes, Rows: p.totalRows, View: p.view, State: p.state}
+	return viewdelta.Inputs{From: p.last.At, To: p.next.At, Changes: p.changes, View: p.view, State: p.state}
 }
 
 // whyChangesDoNotApply returns what the metadata has against an incremental refresh, or "".
@@ -126,7 +126,7 @@ func whyEnded(meta *metastore.MetaSnapshot, id catalog.TableID) string {
 // chooseByCost gives the next checkpoint a Reason unless the changes are worth applying, and decides on its StaleState.
 func (p *pipeline) chooseByCost(ctx context.Context, changes uint64) error {
 	rows, total, err := p.sourceRows(ctx, changes)
-	if p.totalRows = total; err != nil {
+	if err != nil {
 		return err
 	}
 	emptied, most := changes > 0 && total == 0, changes >= fewChanges && float64(changes) >= fullShare*float64(total)

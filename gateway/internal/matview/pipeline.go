@@ -54,8 +54,7 @@ type pipeline struct {
 	lastRows     []*columnar.Batch // of scanCheckpoints
 
 	// choose sets these.
-	changes   map[catalog.TableID]viewdelta.Changes
-	totalRows uint64 // of the sources, roughly
+	changes map[catalog.TableID]viewdelta.Changes
 
 	next Checkpoint // Each step adds what it knows.
 }

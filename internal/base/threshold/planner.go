@@ -118,10 +118,3 @@ var (
 
 // ListedKeys is the most keys that an upsert looks up by lists of literals, and not by a join.
 var ListedKeys = Size{128, 0}
-
-// The thresholds of incremental views.
-var (
-	// AdjustedFloatRows is the fewest source rows for which a refresh adjusts sums of floats. With fewer, it computes the
-	// changed groups again, which costs little and rounds as the query does.
-	AdjustedFloatRows = Size{20_000, 0}
-)
