@@ -10,22 +10,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/base/consumername"
 	"skein/internal/base/sqllex"
 	"skein/internal/client"
 	"skein/sqlstate"
 )
 
 const (
-	offsetsPrefix = "skein_offsets_"
 	movedPrefix   = "skein_moved_"
 	rejectsSuffix = "_rejects"
-	maxNameBytes  = 63
 	closeTimeout  = 2 * time.Second
 )
 
@@ -51,7 +49,7 @@ func Open(ctx context.Context, c *client.Client, table client.Table, topic strin
 		s.Close()
 		return nil, fmt.Errorf("connecting to Skein: %w", err)
 	}
-	s.offsets, s.rejects = companion(s.table, offsetsPrefix, ""), companion(s.table, "", rejectsSuffix)
+	s.offsets, s.rejects = companion(s.table, consumername.OffsetsPrefix, ""), companion(s.table, "", rejectsSuffix)
 	if keysChange {
 		s.moved = companion(s.table, movedPrefix, "")
 	}
@@ -84,14 +82,9 @@ func (s *Session) setTimeout(ctx context.Context, statement string) error {
 	return nil
 }
 
-// companion names a table that belongs to another. A hash stands for the end of a name that is too long.
+// companion names a table that belongs to another.
 func companion(of client.Table, prefix, suffix string) client.Table {
-	name := of.Name
-	if room := maxNameBytes - len(prefix) - len(suffix); len(name) > room {
-		hash := fmt.Sprintf("_%08x", crc32.ChecksumIEEE([]byte(name)))
-		name = strings.ToValidUTF8(name[:room-len(hash)], "") + hash
-	}
-	return client.Table{Schema: of.Schema, Name: prefix + name + suffix}
+	return client.Table{Schema: of.Schema, Name: consumername.Companion(of.Name, prefix, suffix)}
 }
 
 // Close rolls back, and ends the connection.
