@@ -71,3 +71,25 @@ func TestRejectsOfAnotherOwner(t *testing.T) {
 	r.sql("ALTER TABLE t_rejects OWNER TO other")
 	r.consume().AwaitRefusal(`"t_rejects" belongs to "other"`)
 }
+
+func TestCompanionsOfARestrictedOwner(t *testing.T) {
+	r := start(t, 1, toastTable, "CREATE USER boss SUPERUSER PASSWORD '"+password+"'", "CREATE ROLE tenant", "CREATE ROLE owners",
+		"REVOKE pg_all_access FROM PUBLIC", "ALTER TABLE t OWNER TO owners", "GRANT SELECT, INSERT ON t TO tenant", "ALTER TABLE t ENABLE ROW LEVEL SECURITY")
+	accepted := func(statements ...string) {
+		t.Helper()
+		r.sql(statements...)
+		r.command(r.arguments("--debezium", "--seek", "earliest")...)
+	}
+	accepted()
+	for _, name := range []string{"skein_moved_t", "t_rejects", "skein_offsets_t"} {
+		r.sql("ALTER TABLE " + name + " OWNER TO tenant")
+		r.consume("--debezium").AwaitRefusal("42501", name+`" belongs to "tenant"`)
+		accepted("ALTER TABLE " + name + " OWNER TO boss")
+	}
+	accepted("ALTER TABLE t_rejects OWNER TO tenant", "ALTER ROLE tenant BYPASSRLS")
+	accepted("ALTER ROLE tenant NOBYPASSRLS", "GRANT owners TO tenant")
+	accepted("REVOKE owners FROM tenant", "ALTER TABLE t DISABLE ROW LEVEL SECURITY")
+
+	r.sql("ALTER TABLE t ENABLE ROW LEVEL SECURITY", "ALTER TABLE t_rejects RENAME TO kept", "CREATE VIEW t_rejects AS TABLE kept", "ALTER VIEW t_rejects OWNER TO tenant")
+	r.consume("--debezium").AwaitRefusal(`"t_rejects" belongs to "tenant"`)
+}

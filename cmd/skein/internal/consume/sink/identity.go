@@ -50,13 +50,17 @@ func (s *Session) diverged() error {
 
 // checkOwners fails if a role could read records or move offsets only because it was first to take a companion's name.
 func (s *Session) checkOwners(ctx context.Context) error {
-	q := sqllex.QuoteString
-	rows, err := s.query(ctx, fmt.Sprintf(`SELECT tablename, tableowner FROM pg_catalog.pg_tables WHERE schemaname = %s AND tablename IN (%s)
-		AND tableowner <> current_user AND NOT (has_table_privilege(tableowner, %[3]s, 'SELECT') AND has_table_privilege(tableowner, %[3]s, 'INSERT'))`,
-		q(s.table.Schema), stringList(s.offsets.Name, s.rejects.Name, s.moved.Name), q(quoted(s.table))))
+	const (
+		privileged   = "has_table_privilege(r.rolname, %[1]s, 'SELECT') AND has_table_privilege(r.rolname, %[1]s, 'INSERT')"
+		unrestricted = "NOT t.relrowsecurity OR r.rolsuper OR r.rolbypassrls OR pg_has_role(r.rolname, t.relowner, 'MEMBER')"
+	)
+	rows, err := s.query(ctx, fmt.Sprintf(`SELECT c.relname, r.rolname FROM pg_catalog.pg_class t
+		JOIN pg_catalog.pg_class c ON c.relnamespace = t.relnamespace JOIN pg_catalog.pg_roles r ON r.oid = c.relowner
+		WHERE t.oid = to_regclass(%[1]s) AND c.relname IN (%[2]s) AND r.rolname <> current_user AND NOT (`+privileged+" AND ("+unrestricted+"))",
+		sqllex.QuoteString(quoted(s.table)), stringList(s.offsets.Name, s.rejects.Name, s.moved.Name)))
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	return sqlstate.New(sqlstate.InsufficientPrivilege, "table %q belongs to %q, who may not read and write %s", rows[0][0], rows[0][1], quoted(s.table)).
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "table %q belongs to %q, who may not read and write all rows of %s", rows[0][0], rows[0][1], quoted(s.table)).
 		WithHint("Drop it, or check its grants and give it another owner.")
 }
