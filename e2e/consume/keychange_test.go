@@ -53,7 +53,7 @@ func TestKeyChangeInEitherOrder(t *testing.T) {
 
 	change = r.keyChange(2, 3, toastField)
 	r.produce(change[2], r.event("u", 3, toastField))
-	r.await("SELECT partition FROM skein_offsets_t WHERE held_ms > 0", "1")
+	r.await("SELECT partition FROM skein_offsets_t WHERE held_ms > 0 AND held_move <> ''", "1")
 	r.produce(r.event("u", 2, `"body":"new"`), change[0], change[1])
 	r.await("SELECT *, (SELECT sum(rejected) FROM skein_offsets_t) FROM t", "3,new,0")
 
@@ -125,4 +125,36 @@ func TestKeyChangesWithoutTheirDeletions(t *testing.T) {
 	r.consume("--debezium")
 	r.await("SELECT convert_from(key, 'UTF8')::json->>'id' FROM t_rejects ORDER BY 1", "2", "7")
 	r.await("TABLE t", "5,kept")
+}
+
+func TestReplayRepairsKeyChanges(t *testing.T) {
+	r := start(t, 2, toastTable, "ALTER TABLE t ADD CONSTRAINT short CHECK (length(body) < 4)")
+	r.produce(r.event("c", 1, `"body":"created"`), r.event("c", 4, `"body":"old"`), r.event("u", 4, `"body":"updated"`))
+	r.produce(slices.Concat(r.keyChange(1, 2, toastField), r.keyChange(2, 3, toastField), r.keyChange(4, 5, toastField))...)
+	consumeAll := func(want ...string) {
+		t.Helper()
+		c := r.consume("--debezium")
+		r.await("SELECT sum(next_offset) FROM skein_offsets_t", "12")
+		c.Stop()
+		harness.ExpectRows(t, r.skein, "SELECT * FROM t ORDER BY id", want...)
+	}
+	consumeAll("5,old")
+	r.sql("ALTER TABLE t DROP CONSTRAINT short")
+	r.seek("earliest")
+	consumeAll("3,created", "5,updated")
+}
+
+// The replay starts after the old rows were written. One of their keys has no row by then, and one has another.
+func TestPartialReplayKeepsTheCopies(t *testing.T) {
+	r := start(t, 1, toastTable)
+	r.produce(r.event("c", 1, `"body":"a"`), r.event("c", 3, `"body":"b"`))
+	r.produce(append(r.keyChange(1, 2, toastField), r.event("c", 1, `"body":"reused"`))...)
+	r.produce(r.keyChange(3, 4, toastField)...)
+	for _, from := range []string{"0=0", "0=2", "0=5", "0=3"} {
+		r.seek(from)
+		c := r.consume("--debezium")
+		r.await("SELECT next_offset, rejected FROM skein_offsets_t", "9,0")
+		c.Stop()
+		harness.ExpectRows(t, r.skein, "SELECT * FROM t ORDER BY id", "1,reused", "2,a", "4,b")
+	}
 }

@@ -42,6 +42,21 @@ func TestKafkaTransactions(t *testing.T) {
 	r.await("SELECT id FROM t ORDER BY id", "2", "3")
 }
 
+func TestMarkerDoesNotAdvanceTheTime(t *testing.T) {
+	r := start(t, 1, plainTable)
+	r.connect(kgo.TransactionalID("producer"))
+	begin := func() {
+		harness.NoError(t, r.producer.BeginTransaction())
+		r.produce(&kgo.Record{Value: []byte(`{"id": 1}`), Timestamp: time.Unix(1e9, 0)})
+	}
+	begin()
+	harness.NoError(t, r.producer.EndTransaction(harness.Context(t), kgo.TryCommit))
+	begin() // The open transaction keeps the consumer behind.
+	r.consume()
+	r.awaitOffset(2)
+	harness.ExpectRows(t, r.skein, "SELECT extract(epoch FROM current_as_of)::bigint FROM skein_offsets_t", "1000000000")
+}
+
 func TestCompactedTopic(t *testing.T) {
 	r := start(t, 1, plainTable)
 	_, err := r.admin.AlterTopicConfigs(harness.Context(t), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, topic)

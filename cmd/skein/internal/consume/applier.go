@@ -110,7 +110,7 @@ func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []
 		if err != nil {
 			return nil, nil, err
 		}
-		switch refusal, err := a.writer.Apply(ctx, rows.Steps); {
+		switch refusal, err := a.writer.Apply(ctx, d.Records[from:to], rows.Steps); {
 		case err != nil:
 			return nil, nil, err
 		case refusal == nil:

@@ -3,6 +3,7 @@ package consume
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"skein/cmd/skein/internal/consume/sink"
@@ -63,7 +64,7 @@ func (o *moveOrder) close() {
 }
 
 // admit is a topic.Admit.
-func (o *moveOrder) admit(ctx context.Context, r *records.Record) (bool, error) {
+func (o *moveOrder) admit(ctx context.Context, r *records.Record) (awaited string, _ error) {
 	w := o.waits[r.Partition]
 	if w == nil {
 		action, id, err := o.decoder.MoveOf(ctx, r)
@@ -71,19 +72,19 @@ func (o *moveOrder) admit(ctx context.Context, r *records.Record) (bool, error) 
 			o.settle(id)
 		}
 		if action != records.MoveIn {
-			return true, err
+			return "", err
 		}
 		w = &moveWait{id: id, partition: r.Partition, offset: r.Offset, millis: heldMillis(r.Time), began: time.Now()}
 		o.waits[r.Partition] = w
 	}
 	if !o.settled[w.id] {
 		if over, err := o.ask(ctx, w); err != nil || !over {
-			return false, err
+			return w.id, err
 		}
 		o.settle(w.id)
 	}
 	delete(o.waits, r.Partition)
-	return true, nil
+	return "", nil
 }
 
 func (o *moveOrder) settle(id string) {
@@ -102,8 +103,8 @@ func (o *moveOrder) ask(ctx context.Context, w *moveWait) (bool, error) {
 	if err := o.connect(ctx); err != nil {
 		return false, err
 	}
-	if found, err := o.session.MovedOut(ctx, w.id); err != nil || found {
-		return found, err
+	if found, err := o.session.MovedOut(ctx, w.id); err != nil || found[w.id] {
+		return found[w.id], err
 	}
 	if time.Since(w.began) > deadlockTime {
 		o.applier.consumer.warnings.once("move", "a partition waits until another has deleted the old key of a row whose key has changed")
@@ -148,7 +149,7 @@ func (o *moveOrder) hopeless(w *moveWait, standings []sink.Standing) bool {
 	for _, s := range standings {
 		switch passed := s.Offset >= w.ends.Bounds[s.Partition].End || s.HeldMillis-w.millis > maxSkew.Milliseconds(); {
 		case s.Partition == w.partition || passed:
-		case s.HeldMillis < w.millis: // It goes on, or gives up first.
+		case w.yieldsTo(s): // It goes on, or gives up first.
 			return false
 		default:
 			blocked = append(blocked, s)
@@ -158,7 +159,8 @@ func (o *moveOrder) hopeless(w *moveWait, standings []sink.Standing) bool {
 		return false
 	}
 	// One statement in the source can cause many deadlocks, and only the first is timed.
-	if repeated := o.abandoned != 0 && w.millis-o.abandoned <= deadlockTime.Milliseconds(); len(blocked) == 0 || repeated {
+	repeated := o.abandoned != 0 && w.millis-o.abandoned <= deadlockTime.Milliseconds()
+	if len(blocked) == 0 || repeated && !slices.ContainsFunc(blocked, o.released) {
 		return true
 	}
 	if !w.deadlocked(blocked) {
@@ -166,6 +168,14 @@ func (o *moveOrder) hopeless(w *moveWait, standings []sink.Standing) bool {
 	}
 	o.abandoned = w.millis
 	return true
+}
+
+// released reports whether the wait that a partition has stored is over, although it has not committed since.
+func (o *moveOrder) released(s sink.Standing) bool { return s.MovedOut || o.settled[s.HeldMove] }
+
+// yieldsTo orders the partitions, so that only one gives up at a time. Those that do not wait come first.
+func (w *moveWait) yieldsTo(s sink.Standing) bool {
+	return s.HeldMillis < w.millis || s.HeldMillis == w.millis && s.Partition < w.partition
 }
 
 // deadlocked reports whether all of some partitions have committed for a while without moving.

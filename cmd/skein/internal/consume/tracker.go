@@ -43,7 +43,7 @@ func (t *tracker) after(entries map[int32]topic.Entry) map[int32]sink.Progress {
 	for partition, p := range all {
 		var reached time.Time
 		if e, ok := entries[partition]; ok {
-			if p.Position, reached, p.HeldMillis = e.Next, e.Time, 0; e.Held {
+			if p.Position, reached, p.HeldMove, p.HeldMillis = e.Next, e.Time, e.Awaits, 0; e.Awaits != "" {
 				p.HeldMillis = heldMillis(e.Time)
 			}
 		}

@@ -19,19 +19,26 @@ import (
 )
 
 // movedDefinition holds the rows whose keys have changed, as text. old_values is NULL if the table lacked the row.
-// An entry describes one change in the source, so it stays true if the target is restored without it.
+// partition, record_offset and key_hash describe the record of the deletion.
 const movedDefinition = ` (topic text, move_id text, column_names text[] NOT NULL, old_values text[],
+	partition int NOT NULL, record_offset bigint NOT NULL, key_hash text NOT NULL,
 	moved_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (topic, move_id))`
 
 const expiryInterval = 10 * time.Minute
 
-// saveMoved copies the rows that a step is about to delete. If Debezium repeats a change, the first copy stays.
-func (w *Writer) saveMoved(ctx context.Context, step records.Step) error {
+// saveMoved copies the rows that a step is about to delete. If Debezium or a replay repeats a change, the first copy
+// stays, because the old key may have no row by now, or another. See forgetRewritten for the exception.
+func (w *Writer) saveMoved(ctx context.Context, all []records.Record, step records.Step) error {
 	s, key, columns := w.session, w.definition.Key, fieldNames(w.definition.Schema)
-	return s.execMoves(ctx, step, fmt.Sprintf(`INSERT INTO %s (topic, move_id, column_names, old_values)
-		VALUES (%s, $%d, ARRAY[%s], (SELECT ARRAY[%s] FROM %s WHERE %s)) ON CONFLICT DO NOTHING`,
-		quoted(s.moved), sqllex.QuoteString(s.topic), len(key)+1, stringList(columns...),
-		eachName(columns, 1, "%[1]s::text", ", "), quoted(s.table), eachName(key, 1, equalsParameter, " AND ")))
+	var partitions, offsets, hashes []string
+	for _, i := range step.Records {
+		partitions, offsets, hashes = append(partitions, fmt.Sprint(all[i].Partition)), append(offsets, fmt.Sprint(all[i].Offset)), append(hashes, keyHash(all[i]))
+	}
+	statement := fmt.Sprintf(`INSERT INTO %s (topic, move_id, partition, record_offset, key_hash, column_names, old_values)
+		VALUES (%s, $%d, $%d::text::int, $%d::text::bigint, $%d, ARRAY[%s], (SELECT ARRAY[%s] FROM %s WHERE %s)) ON CONFLICT DO NOTHING`,
+		quoted(s.moved), sqllex.QuoteString(s.topic), len(key)+1, len(key)+2, len(key)+3, len(key)+4, stringList(columns...),
+		eachName(columns, 1, "%[1]s::text", ", "), quoted(s.table), eachName(key, 1, equalsParameter, " AND "))
+	return s.execMoves(ctx, step, statement, step.Moves, partitions, offsets, hashes)
 }
 
 // moveIn upserts rows, and takes their unavailable values from the copies.
@@ -51,7 +58,7 @@ func (w *Writer) moveIn(ctx context.Context, step records.Step) error {
 		values += fmt.Sprintf(", (SELECT old_values[array_position(column_names, %s)] FROM %s WHERE %s AND move_id = $%d)::%s",
 			sqllex.QuoteString(column[0]), quoted(s.moved), s.ofTopic(), id, w.definition.castType(column[0], column[1]))
 	}
-	return s.execMoves(ctx, step, w.definition.upsert(quoted(s.table), sent, values))
+	return s.execMoves(ctx, step, w.definition.upsert(quoted(s.table), sent, values), step.Moves)
 }
 
 // castType corrects what format_type says of a column in a Flight session: "record" for a struct, and a fixed scale for a numeric.
@@ -84,25 +91,33 @@ func (s *Session) requireMoved(ctx context.Context, step records.Step) error {
 	return nil
 }
 
-// execMoves runs a statement whose parameters are a step's columns, and then the id of the move.
-func (s *Session) execMoves(ctx context.Context, step records.Step, statement string) error {
-	schema := arrow.NewSchema(append(step.Schema.Fields(), arrow.Field{Name: "move_id", Type: arrow.BinaryTypes.String}), nil)
-	ids, rest := array.NewStringBuilder(memory.NewGoAllocator()), step.Moves
-	defer ids.Release()
+// execMoves runs a statement whose parameters are a step's columns, and then some columns of text.
+func (s *Session) execMoves(ctx context.Context, step records.Step, statement string, texts ...[]string) error {
+	b, done := array.NewStringBuilder(memory.NewGoAllocator()), int64(0)
+	defer b.Release()
 	for _, rows := range parameterSets(step) {
-		ids.AppendValues(rest[:rows.NumRows()], nil)
-		rest = rest[rows.NumRows():]
-		if _, err := s.client.ExecWith(ctx, statement, array.NewRecordBatch(schema, append(slices.Clip(rows.Columns()), ids.NewArray()), rows.NumRows())); err != nil {
+		fields, columns := step.Schema.Fields(), slices.Clip(rows.Columns())
+		for i, text := range texts {
+			b.AppendValues(text[done:done+rows.NumRows()], nil)
+			fields, columns = append(fields, arrow.Field{Name: fmt.Sprint("move_", i), Type: b.Type()}), append(columns, b.NewArray())
+		}
+		done += rows.NumRows()
+		if _, err := s.client.ExecWith(ctx, statement, array.NewRecordBatch(arrow.NewSchema(fields, nil), columns, rows.NumRows())); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// MovedOut reports whether the first half of a key change is committed.
-func (s *Session) MovedOut(ctx context.Context, id string) (bool, error) {
-	rows, err := s.query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE %s AND move_id = %s", quoted(s.moved), s.ofTopic(), sqllex.QuoteString(id)))
-	return len(rows) > 0, err
+// MovedOut returns those of some key changes whose first half is committed, and is not due for a replay.
+func (s *Session) MovedOut(ctx context.Context, ids ...string) (map[string]bool, error) {
+	rows, err := s.query(ctx, fmt.Sprintf("SELECT move_id FROM %s JOIN %s USING (topic, partition) WHERE %s AND move_id IN (%s) AND record_offset < next_offset",
+		quoted(s.moved), quoted(s.offsets), s.ofTopic(), stringList(ids...)))
+	found := map[string]bool{}
+	for _, r := range rows {
+		found[r[0]] = true
+	}
+	return found, err
 }
 
 // ExpireMoved now and then deletes the copies that all partitions have passed by a day. It runs between transactions.

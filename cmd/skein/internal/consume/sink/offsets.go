@@ -17,7 +17,7 @@ const offsetsFormat = 1
 const offsetsDefinition = ` (topic text, partition int, next_offset bigint NOT NULL, end_offset bigint NOT NULL, rejected bigint NOT NULL DEFAULT 0,
 	current_as_of timestamptz, updated_at timestamptz NOT NULL, table_name text NOT NULL, leader_epoch int NOT NULL, topic_id text NOT NULL,
 	binding bigint NOT NULL, caught_up_at timestamptz, load_end bigint NOT NULL DEFAULT 0, held_ms bigint NOT NULL DEFAULT 0,
-	format int NOT NULL, PRIMARY KEY (topic, partition))`
+	held_move text NOT NULL DEFAULT '', format int NOT NULL, PRIMARY KEY (topic, partition))`
 
 // Checkpoint is the stored state of a topic's consumers.
 type Checkpoint struct {
@@ -43,6 +43,8 @@ type Progress struct {
 	LoadEnd int64
 	// HeldMillis is the timestamp of the next record if that waits for another partition, and otherwise 0.
 	HeldMillis int64
+	// HeldMove is the id of the key change for which it waits.
+	HeldMove string
 }
 
 func (s *Session) ofTopic() string { return "topic = " + sqllex.QuoteString(s.topic) }
@@ -89,14 +91,27 @@ func timeLiteral(t time.Time) string {
 type Standing struct {
 	Partition                         int32
 	Offset, HeldMillis, UpdatedMillis int64
+	HeldMove                          string
+	// MovedOut says that the first half of HeldMove is committed.
+	MovedOut bool
 }
 
 // Standings describes all partitions, including those of other consumers.
 func (s *Session) Standings(ctx context.Context) ([]Standing, error) {
-	rows, err := s.query(ctx, "SELECT partition, next_offset, held_ms, "+unixMillis("updated_at")+" FROM "+quoted(s.offsets)+" WHERE "+s.ofTopic())
-	all := make([]Standing, len(rows))
-	for i := 0; i < len(rows) && err == nil; i++ {
-		_, err = fmt.Sscan(strings.Join(rows[i], " "), &all[i].Partition, &all[i].Offset, &all[i].HeldMillis, &all[i].UpdatedMillis)
+	rows, err := s.query(ctx, fmt.Sprintf("SELECT held_move, partition, next_offset, held_ms, %s FROM %s WHERE %s", unixMillis("updated_at"), quoted(s.offsets), s.ofTopic()))
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	all, held := make([]Standing, len(rows)), make([]string, len(rows))
+	for i, r := range rows {
+		held[i] = r[0]
+		if _, err := fmt.Sscan(strings.Join(r[1:], " "), &all[i].Partition, &all[i].Offset, &all[i].HeldMillis, &all[i].UpdatedMillis); err != nil {
+			return nil, err
+		}
+	}
+	out, err := s.MovedOut(ctx, held...)
+	for i, id := range held {
+		all[i].HeldMove, all[i].MovedOut = id, out[id]
 	}
 	return all, err
 }
@@ -129,7 +144,7 @@ func (s *Session) beginLoad(ctx context.Context, state *topic.State, partitions 
 	for _, p := range partitions {
 		values = append(values, fmt.Sprintf("(%d, %d)", p, state.Bounds[p].Start))
 	}
-	return s.exec(ctx, fmt.Sprintf(`UPDATE %s SET caught_up_at = CASE WHEN next_offset > v.log_start THEN %s END, load_end = end_offset, held_ms = 0,
+	return s.exec(ctx, fmt.Sprintf(`UPDATE %s SET caught_up_at = CASE WHEN next_offset > v.log_start THEN %s END, load_end = end_offset, held_ms = 0, held_move = '',
 		current_as_of = NULL FROM (VALUES %s) v (id, log_start) WHERE %s AND partition = v.id`, quoted(s.offsets), timeLiteral(state.At), strings.Join(values, ", "), s.ofTopic()))
 }
 
@@ -154,13 +169,14 @@ func (s *Session) writeCheckpoint(ctx context.Context, state *topic.State, posit
 func (s *Session) advance(ctx context.Context, from Checkpoint, to map[int32]Progress, rejected map[int32]int64) error {
 	var values []string
 	for p, next := range to {
-		values = append(values, fmt.Sprintf("(%d, %d, %d, %d, %d, %d, %d, %s, %s, %d, %d)", p, from.Positions[p].Offset, from.Positions[p].Epoch,
-			next.Offset, next.Epoch, next.End, rejected[p], timeLiteral(next.AsOf), timeLiteral(next.CaughtUp), next.LoadEnd, next.HeldMillis))
+		values = append(values, fmt.Sprintf("(%d, %d, %d, %d, %d, %d, %d, %s, %s, %d, %d, %s)", p, from.Positions[p].Offset, from.Positions[p].Epoch,
+			next.Offset, next.Epoch, next.End, rejected[p], timeLiteral(next.AsOf), timeLiteral(next.CaughtUp), next.LoadEnd, next.HeldMillis, sqllex.QuoteString(next.HeldMove)))
 	}
 	changed, err := s.client.Exec(ctx, fmt.Sprintf(`UPDATE %s SET next_offset = v.new_offset, leader_epoch = v.new_epoch, end_offset = v.new_end,
-		rejected = rejected + v.rejects, current_as_of = coalesce(v.as_of, current_as_of), updated_at = now(), held_ms = v.held, load_end = greatest(load_end, v.new_load_end),
+		rejected = rejected + v.rejects, current_as_of = coalesce(v.as_of, current_as_of), updated_at = now(), held_ms = v.held, held_move = v.awaited,
+		load_end = greatest(load_end, v.new_load_end),
 		caught_up_at = CASE WHEN caught_up_at IS NOT NULL OR v.new_offset > v.old_offset THEN greatest(caught_up_at, v.caught_up) END
-		FROM (VALUES %s) v (id, old_offset, old_epoch, new_offset, new_epoch, new_end, rejects, as_of, caught_up, new_load_end, held)
+		FROM (VALUES %s) v (id, old_offset, old_epoch, new_offset, new_epoch, new_end, rejects, as_of, caught_up, new_load_end, held, awaited)
 		WHERE %s AND topic_id = %s AND partition = v.id AND next_offset = v.old_offset AND leader_epoch = v.old_epoch`,
 		quoted(s.offsets), strings.Join(values, ", "), s.ofTopic(), sqllex.QuoteString(from.TopicID)))
 	if err == nil && changed != int64(len(to)) {

@@ -21,8 +21,7 @@ func (s *Session) Resume(ctx context.Context, state *topic.State) (*Writer, erro
 		}
 		sameTable := !stored.Diverged && stored.tableName == s.table.Name
 		if sameTable && stored.TopicID == state.ID && len(stored.Positions) >= int(state.Partitions) {
-			d, err := s.describe(ctx)
-			return &Writer{session: s, ids: ids, definition: d, stored: stored}, err
+			return s.newWriter(ctx, ids, stored)
 		}
 		err = s.amend(ctx, func(stored Checkpoint, now identity) error {
 			positions, err := s.continuation(ctx, state, stored, now)

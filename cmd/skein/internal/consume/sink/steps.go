@@ -18,7 +18,7 @@ const maxKeys = 4096
 const equalsParameter = "%[1]s = $%[2]d"
 
 // runStep changes the target table in the open transaction.
-func (w *Writer) runStep(ctx context.Context, step records.Step) error {
+func (w *Writer) runStep(ctx context.Context, all []records.Record, step records.Step) error {
 	s := w.session
 	switch step.Action {
 	case records.Insert:
@@ -28,7 +28,7 @@ func (w *Writer) runStep(ctx context.Context, step records.Step) error {
 	case records.MoveIn:
 		return w.moveIn(ctx, step)
 	case records.MoveOut:
-		if err := w.saveMoved(ctx, step); err != nil {
+		if err := w.saveMoved(ctx, all, step); err != nil {
 			return err
 		}
 	}

@@ -17,10 +17,21 @@ type Writer struct {
 	ids        identity
 	definition definition
 	stored     Checkpoint
+	// lastMoves has the offsets before which records replay the history of a copied row.
+	lastMoves map[int32]int64
 	// byKey says that the transaction has done more than append.
 	byKey bool
 	// expired is when ExpireMoved has last run.
 	expired time.Time
+}
+
+func (s *Session) newWriter(ctx context.Context, ids identity, stored Checkpoint) (*Writer, error) {
+	d, err := s.describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	last, err := s.lastMoves(ctx)
+	return &Writer{session: s, ids: ids, definition: d, stored: stored, lastMoves: last}, err
 }
 
 // Table describes the target table. Commit fails if the description no longer holds.
@@ -41,8 +52,9 @@ func (w *Writer) Begin(ctx context.Context) error {
 	return w.session.exec(ctx, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE")
 }
 
-// Apply runs all steps or none. If the server refuses a row, Apply returns the reason, and the transaction continues.
-func (w *Writer) Apply(ctx context.Context, steps []records.Step) (refusal *sqlstate.Error, err error) {
+// Apply runs every step or none. The steps index all.
+// If the server refuses a row, Apply returns the reason, and the transaction continues.
+func (w *Writer) Apply(ctx context.Context, all []records.Record, steps []records.Step) (refusal *sqlstate.Error, err error) {
 	// The server undoes a single failed statement by itself.
 	guarded := len(steps) > 1 || len(steps) == 1 && !isOneStatement(steps[0])
 	if guarded {
@@ -50,7 +62,9 @@ func (w *Writer) Apply(ctx context.Context, steps []records.Step) (refusal *sqls
 	}
 	for i := 0; i < len(steps) && err == nil; i++ {
 		w.byKey = w.byKey || steps[i].Action != records.Insert
-		err = w.runStep(ctx, steps[i])
+		if err = w.runStep(ctx, all, steps[i]); err == nil {
+			err = w.forgetRewritten(ctx, all, steps[i])
+		}
 	}
 	switch refusal = asRefusal(err); {
 	case err != nil && refusal == nil:

@@ -17,9 +17,9 @@ const (
 	HoldInterval = 100 * time.Millisecond
 )
 
-// Admit reports whether a record with a key change may follow the records that were read so far.
-// Until it may, its partition waits. It may be asked again after it has agreed.
-type Admit func(context.Context, *records.Record) (bool, error)
+// Admit returns "" if a record with a key change may follow the records that were read so far.
+// Otherwise it returns the id of the change, and the partition waits. It may be asked again after it has agreed.
+type Admit func(context.Context, *records.Record) (awaited string, _ error)
 
 // hold has the fetched records of a partition that waits, starting with the one that was not admitted.
 type hold struct {
@@ -28,7 +28,7 @@ type hold struct {
 	stopped bool
 }
 
-func (r *Reader) admits(ctx context.Context, fetched *kgo.Record) (bool, error) {
+func (r *Reader) awaited(ctx context.Context, fetched *kgo.Record) (string, error) {
 	record := recordOf(fetched)
 	return r.Admit(ctx, &record)
 }
@@ -36,9 +36,9 @@ func (r *Reader) admits(ctx context.Context, fetched *kgo.Record) (bool, error) 
 // release queues the partitions whose wait has ended.
 func (r *Reader) release(ctx context.Context) error {
 	for p, h := range r.held {
-		if ok, err := r.admits(ctx, h.runs[0][0]); err != nil {
+		if id, err := r.awaited(ctx, h.runs[0][0]); err != nil {
 			return err
-		} else if !ok {
+		} else if id != "" {
 			continue
 		}
 		r.pending = append(r.pending, h.runs...)

@@ -20,9 +20,10 @@ const recordOverhead = 80
 // Entry is a record, or the marker that ends a Kafka transaction. A marker only moves the position.
 type Entry struct {
 	Next Position
+	// Time is that of the last record, or zero. A marker has the broker's clock, which may be far ahead of the next records.
 	Time time.Time
-	// Held says that the entry only announces the record at Next, which waits. See Admit.
-	Held bool
+	// Awaits is set if the entry only announces the record at Next, which waits for this key change. See Admit.
+	Awaits string
 }
 
 // Batch holds consecutive records of each of some partitions.
@@ -66,14 +67,16 @@ func (b *Batch) below(l Limits) bool { return b.bytes < l.Bytes && len(b.Records
 // fill adds records of one partition, until the batch has a size or the next record is part of a key change.
 // It takes at least one, and returns the others.
 func (b *Batch) fill(from []*kgo.Record, l Limits) []*kgo.Record {
+	reached := b.last[from[0].Partition].Time
 	for {
 		r := from[0]
 		b.bytes += recordOverhead + sizeOf(r)
 		if !r.Attrs.IsControl() {
 			b.Records, b.epochs = append(b.Records, recordOf(r)), append(b.epochs, r.LeaderEpoch)
+			reached = r.Timestamp
 		}
 		if from = from[1:]; len(from) == 0 || !b.below(l) || keyChangeOf(from[0]) != nil {
-			b.last[r.Partition] = Entry{Next: Position{r.Offset + 1, r.LeaderEpoch}, Time: r.Timestamp}
+			b.last[r.Partition] = Entry{Next: Position{r.Offset + 1, r.LeaderEpoch}, Time: reached}
 			return from
 		}
 	}
@@ -204,9 +207,9 @@ func (r *Reader) take(ctx context.Context, run []*kgo.Record, b *Batch, l Limits
 		return nil, nil
 	}
 	if r.Admit != nil && keyChangeOf(first) != nil {
-		if ok, err := r.admits(ctx, first); err != nil || !ok {
+		if id, err := r.awaited(ctx, first); err != nil || id != "" {
 			r.held[first.Partition] = &hold{runs: [][]*kgo.Record{run}}
-			b.last[first.Partition] = Entry{Next: Position{first.Offset, first.LeaderEpoch}, Time: first.Timestamp, Held: true}
+			b.last[first.Partition] = Entry{Next: Position{first.Offset, first.LeaderEpoch}, Time: first.Timestamp, Awaits: id}
 			return nil, err
 		}
 	}

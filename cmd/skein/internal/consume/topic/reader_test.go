@@ -110,10 +110,13 @@ func TestHeldRecordsAreFetchedAgain(t *testing.T) {
 	const perPartition = 100
 	r, total := readerOf(t, perPartition)
 	next, shed := map[int32]int64{}, false
-	r.Admit = func(_ context.Context, record *records.Record) (bool, error) {
+	r.Admit = func(_ context.Context, record *records.Record) (string, error) {
 		h := r.held[record.Partition]
 		shed = shed || h != nil && h.stopped
-		return record.Partition == 0 || record.Offset != 3 || next[0] == perPartition && shed, nil
+		if record.Partition == 0 || record.Offset != 3 || next[0] == perPartition && shed {
+			return "", nil
+		}
+		return "change", nil
 	}
 	readAll(t, r, total, next)
 }
