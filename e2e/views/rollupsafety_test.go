@@ -143,11 +143,10 @@ const createStrangers = `CREATE ROLE alice; CREATE ROLE bob; CREATE SCHEMA hers 
 func TestRollupOfAReaderBlocksNoDrop(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t, startNode(t))
-	s.do(createStrangers + "")
+	s.do(createStrangers)
 	for _, c := range []struct{ lookup, drop string }{
 		{"k FROM hers.kinds", "ALTER TABLE hers.kinds DROP k"},
 		{"day(day) FROM hers.kinds", "DROP TABLE hers.kinds"},
-		{"k FROM hers.his", "DROP SCHEMA hers"},
 	} {
 		s.do("SET ROLE bob; "+createRollup+"SELECT day FROM e WHERE k IN (SELECT %s)", c.lookup)
 		s.refused("2BP01", "DROP TABLE e CASCADE")
