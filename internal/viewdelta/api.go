@@ -11,7 +11,7 @@ import (
 	"skein/planner"
 )
 
-// The columns of a plan's result. From FirstValue on it has the view's columns. Except for Recompute and WithoutState, the stage and the
+// The columns of a plan's result. From FirstValue on it has the view's columns. Except for Recompute and Replace, the stage and the
 // StateColumns follow. A column that a row's action does not use is NULL.
 const (
 	ActionColumn = iota // INTEGER

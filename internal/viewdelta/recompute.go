@@ -10,8 +10,8 @@ import (
 // It keeps the rows that are still right, unless the query has an ORDER BY: then it inserts all rows in that order.
 func Recompute(query planner.Node, in Inputs) planner.Node { return recompute(query, in, true) }
 
-// WithoutState is Full for the view's own rows. It neither reads nor writes the state.
-func (v *View) WithoutState(in Inputs) planner.Node { return recompute(v.Query(), in, false) }
+// Replace is Recompute for View.Query or View.Rows, whose order does not matter.
+func Replace(rows planner.Node, in Inputs) planner.Node { return recompute(rows, in, false) }
 
 func recompute(query planner.Node, in Inputs, keepsOrder bool) planner.Node {
 	p := newPlan(nil, in)

@@ -42,8 +42,12 @@ func (p *pipeline) apply(ctx context.Context) error {
 	switch in := (viewdelta.Inputs{View: p.view, State: p.state}); {
 	case p.last.Rows <= 0 || p.last.Rows > diffRows || p.recheck:
 		return p.rebuild(ctx)
-	case p.next.StaleState:
-		return p.applyActions(ctx, p.delta.WithoutState(in))
+	case p.delta != nil && (p.next.StaleState || p.last.StaleState): // Such a state is too large to pass through the gateway.
+		rows, err := p.rebuildState(ctx)
+		if err != nil {
+			return err
+		}
+		return p.applyActions(ctx, viewdelta.Replace(rows, in))
 	case p.delta != nil:
 		return p.applyActions(ctx, p.delta.Full(in))
 	default:
@@ -71,21 +75,30 @@ func whyChangesFailed(err error) string {
 	return ""
 }
 
-// rebuild replaces all rows of each stage, and then the open ones of the view. The new rows go from worker to worker.
-func (p *pipeline) rebuild(ctx context.Context) (err error) {
-	rows := p.source
-	if p.next.StaleState {
-		rows = p.delta.Query()
-	} else if p.delta != nil && (p.delta.Stages() > 0 || p.delta.ReadsClock()) {
-		if err := p.deleteRows(ctx, p.state, viewdelta.StoredStages(p.state)); err != nil {
-			return err
+// rebuildState replaces all rows of each stage, unless the state is to be stale. It returns the query for the view's rows.
+func (p *pipeline) rebuildState(ctx context.Context) (planner.Node, error) {
+	switch {
+	case p.next.StaleState:
+		return p.delta.Query(), nil
+	case p.delta == nil, p.delta.Stages() == 0 && !p.delta.ReadsClock():
+		return p.source, nil
+	}
+	if err := p.deleteRows(ctx, p.state, viewdelta.StoredStages(p.state)); err != nil {
+		return nil, err
+	}
+	for stage := range p.delta.Stages() {
+		if _, err := p.insertRows(ctx, p.state, p.delta.StageRows(p.withNewTablets(p.state), stage+1)); err != nil {
+			return nil, err
 		}
-		for stage := range p.delta.Stages() {
-			if _, err := p.insertRows(ctx, p.state, p.delta.StageRows(p.withNewTablets(p.state), stage+1)); err != nil {
-				return err
-			}
-		}
-		rows = p.delta.Rows(p.withNewTablets(p.state))
+	}
+	return p.delta.Rows(p.withNewTablets(p.state)), nil
+}
+
+// rebuild replaces the state, and then all open rows of the view. The new rows go from worker to worker.
+func (p *pipeline) rebuild(ctx context.Context) error {
+	rows, err := p.rebuildState(ctx)
+	if err != nil {
+		return err
 	}
 	if err := p.deleteRows(ctx, p.view, viewdelta.OpenRowIDs(p.view)); err != nil {
 		return err
