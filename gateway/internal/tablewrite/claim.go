@@ -114,7 +114,7 @@ func (w *Writer) claim(ctx context.Context) error {
 // first id learns of a loser only by claiming the second.
 func (t *transaction) mayBeShared(ctx context.Context, id string) bool {
 	if t.resent || t.claimedID == "" || t.claimedID == id {
-		return t.resent
+		return t.resent || t.mayBeSkipped()
 	}
 	won, _ := t.claim(ctx, id) // Without an answer the id may be taken.
 	return !won

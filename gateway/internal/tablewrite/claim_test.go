@@ -2,6 +2,7 @@ package tablewrite
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -75,5 +76,25 @@ func TestReroutingOutlastsAnElection(t *testing.T) {
 	}
 	if err := commitRows(t, beginNamed(t, f, 0), 1); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAnAbortOnAnAddedAnchorNeedsTheOtherTablets(t *testing.T) {
+	for added, want := range []sqlstate.Code{sqlstate.SerializationFailure, sqlstate.UnknownTxnOutcome} {
+		f := newCluster(t, 1)
+		f.Workers[0].OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
+			if r.GetTabletId() != 3 {
+				return nil, errors.New("no outcome")
+			}
+			return obey(r)
+		}
+		w := beginNamed(t, f, 0)
+		table := *w.table
+		w.table, table.Tablets, table.Partitioning = &table, slices.Clone(table.Tablets), catalog.Partitioning{Kind: catalog.Unpartitioned}
+		table.Tablets[2].Added = uint64(added)
+		w.part(2)
+		if _, _, err := w.Outcome(t.Context(), sqlstate.New(sqlstate.SerializationFailure, "aborted")); sqlstate.CodeOf(err) != want {
+			t.Errorf("added at %d: %v", added, err)
+		}
 	}
 }

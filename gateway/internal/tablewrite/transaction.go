@@ -104,7 +104,22 @@ func (t *transaction) endedOnItsParts(asked []twophase.Staged, outcomes []pb.Tra
 		}
 	}
 	foreignPrimary := slices.Contains(own, pb.TransactResponse_PREPARED) && !t.layout.snap.Meta.Compatibility.Open(compat.ClaimedWrites)
-	return !t.resent && !foreignPrimary && slices.Contains(own, pb.TransactResponse_ABORTED)
+	return !t.resent && !foreignPrimary && !t.mayBeSkipped() && slices.Contains(own, pb.TransactResponse_ABORTED)
+}
+
+// mayBeSkipped reports whether another sending may have ended the transaction on the write's tablet in order to use
+// another. See Writer.excludeSkipped.
+func (t *transaction) mayBeSkipped() bool {
+	table := t.layout.table
+	if !table.Keyless() || t.claimedID != "" {
+		return false
+	}
+	for i, p := range t.layout.parts {
+		if p != nil && table.Tablets[i].Added != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *transaction) staged(parts []*writePart) []twophase.Staged {
