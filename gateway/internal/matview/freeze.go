@@ -47,7 +47,11 @@ func (p *pipeline) freeze(ctx context.Context) error {
 	if p.periods == nil {
 		return nil
 	}
-	p.next.Offsets = p.last.Offsets.Find(p.cfg.Transactions.Catalog(p.env.Tx), p.periods.Tables())
+	known := p.last.Offsets
+	if known == nil {
+		known = p.former.Offsets
+	}
+	p.next.Offsets = known.Find(p.cfg.Transactions.Catalog(p.env.Tx), p.periods.Tables())
 	now := hlc.TimeOf(p.env.Tx.Snapshot.At())
 	f, err := p.frozenAt(now)
 	if err == nil && f != p.view.Freeze() { // The watermark takes queries, and is never later.

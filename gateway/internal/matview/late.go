@@ -26,13 +26,13 @@ type Late struct {
 	Tables []catalog.TableID `json:"tables"`
 }
 
-// saveLate keeps the count of a rollup whose state table is about to be replaced.
-func (p *pipeline) saveLate(ctx context.Context) error {
+// saveCheckpoint keeps the checkpoint of a rollup whose state table is about to be replaced.
+func (p *pipeline) saveCheckpoint(ctx context.Context) error {
 	if !p.view.IsRollup() {
 		return nil
 	}
 	found, err := p.Checkpoints(ctx, txn.Env{State: p.env.State}, 0, []*catalog.Table{p.view})
-	p.formerLate = found[p.id].Late
+	p.former = found[p.id]
 	return err
 }
 
@@ -43,7 +43,7 @@ func (p *pipeline) countLate(ctx context.Context) error {
 	}
 	last, f := p.last.Late, p.view.Freeze()
 	if last.Since == 0 {
-		last = p.formerLate
+		last = p.former.Late
 	}
 	if last.Since == 0 {
 		last = Late{Rows: f.LateRows, Before: f.Before}

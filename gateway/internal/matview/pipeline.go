@@ -45,7 +45,7 @@ type pipeline struct {
 	periods *rollup.Periods
 
 	// retype or open sets this if it replaces the state table of a rollup.
-	formerLate Late
+	former Checkpoint
 
 	// open sets these.
 	state        *catalog.Table
@@ -145,7 +145,7 @@ func (p *pipeline) retype(ctx context.Context) error {
 	if err := compiler.CheckExact(p.view.Columns, p.wantedColumns()); err != nil && p.view.HasFrozenPeriods() {
 		return err
 	}
-	if err := p.saveLate(ctx); err != nil {
+	if err := p.saveCheckpoint(ctx); err != nil {
 		return err
 	}
 	if err := p.Retype(ctx, p.env, p.view, p.wantedColumns()); err != nil {
@@ -176,7 +176,7 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 	former := metastore.StateTable(p.cfg.Cluster.Current().Meta, p.id)
 	wanted := metastore.EnsureState{View: p.id, Columns: stateColumns(p.stageColumns())}
 	if former != nil && !wanted.SatisfiedBy(former) {
-		if err := p.saveLate(ctx); err != nil {
+		if err := p.saveCheckpoint(ctx); err != nil {
 			return err
 		}
 	}

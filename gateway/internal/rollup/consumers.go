@@ -25,29 +25,36 @@ func (o Offsets) Find(meta *metastore.MetaSnapshot, tables []*catalog.Table) Off
 }
 
 func (o Offsets) tableOf(meta *metastore.MetaSnapshot, t *catalog.Table) *catalog.Table {
-	if named, ok := meta.TableNamed(t.Schema, consumername.Companion(t.Name, consumername.OffsetsPrefix, "")); ok {
+	if named, ok := meta.TableNamed(t.Schema, consumername.Companion(t.Name, consumername.OffsetsPrefix, "")); ok && holdsBack(meta, named, t) {
 		return named
 	}
 	if lineage, known := o[meta.Lineage(t)]; known {
 		if tables := metastore.TablesOfLineage(meta, lineage); len(tables) > 0 {
-			return metastore.VisibleTable(meta, tables[0].ID)
+			if former := metastore.VisibleTable(meta, tables[0].ID); former != nil && holdsBack(meta, former, t) {
+				return former
+			}
 		}
 	}
 	return nil
 }
 
+// holdsBack reports whether some offsets count. Only a writer of the table can hold a rollup back.
+func holdsBack(meta *metastore.MetaSnapshot, offsets, t *catalog.Table) bool {
+	return asOfColumn(offsets) >= 0 && meta.AccessOf(offsets.ACL.OwnerName()).Table(t, privilege.Insert) == nil
+}
+
+func asOfColumn(offsets *catalog.Table) int {
+	return slices.IndexFunc(offsets.Columns, func(c catalog.Column) bool { return c.Name == "current_as_of" && catalog.CanExpireBy(c.Type) })
+}
+
 // ConsumedUntil returns the query for the time up to which a table has the records of all its Kafka partitions, or nil if it
-// has no consumer. The result is NULL or the epoch if that time is unknown. Only a writer of the table can hold a rollup back.
+// has no consumer. The result is NULL or the epoch if that time is unknown.
 func (o Offsets) ConsumedUntil(meta *metastore.MetaSnapshot, t *catalog.Table) planner.Node {
 	offsets := o.tableOf(meta, t)
-	if offsets == nil || meta.AccessOf(offsets.ACL.OwnerName()).Table(t, privilege.Insert) != nil {
+	if offsets == nil {
 		return nil
 	}
-	at := slices.IndexFunc(offsets.Columns, func(c catalog.Column) bool { return c.Name == "current_as_of" && catalog.CanExpireBy(c.Type) })
-	if at < 0 {
-		return nil
-	}
-	asOf := cast(planner.ColumnOf(Scan(offsets).Schema(), at), catalog.TimestampTZ)
+	asOf := cast(planner.ColumnOf(Scan(offsets).Schema(), asOfColumn(offsets)), catalog.TimestampTZ)
 	epoch := &planner.Literal{Value: int64(0), DataType: catalog.TimestampTZ}
 	return origin{table: offsets, period: &planner.Call{Func: "coalesce", Args: []planner.Expr{asOf, epoch}, DataType: catalog.TimestampTZ}}.oldestPeriod()
 }
