@@ -206,3 +206,28 @@ func TestRollupWaitsOnlyForTheOffsetsOfAWriter(t *testing.T) {
 	s.do("ALTER TABLE skein_offsets_e OWNER TO alice; REFRESH MATERIALIZED VIEW r")
 	harness.ExpectRows(t, s.Client, frozen+" WHERE frozen_before < '2022-01-01'")
 }
+
+func TestRollupIgnoresOffsetsOfOtherRows(t *testing.T) {
+	t.Parallel()
+	const frozen = "SELECT frozen_before::date::text FROM skein.materialized_views"
+	const origin = "(SELECT origin::decimal(38,0) FROM skein.tables WHERE table_name = '%s')"
+	// The difference of the origins wraps around, as in the consumer.
+	const bind = "UPDATE skein_offsets_e SET binding = (" + origin + " - " + origin +
+		" + 27670116110564327424) %% 18446744073709551616 - 9223372036854775808 WHERE topic = 'new'"
+	s := newScripted(t, startNode(t))
+	s.do("CREATE TABLE e AS SELECT date '2020-01-01' AS day; CREATE TABLE skein_offsets_e (topic text, current_as_of timestamptz, binding bigint)")
+	s.do("INSERT INTO skein_offsets_e VALUES ('new', '2021-01-05 12:00Z', 0), ('retired', 'infinity', 0)")
+	s.do(bind, "e", "skein_offsets_e")
+	s.do(createRollup + "TABLE e")
+	harness.ExpectRows(t, s.Client, frozen, "2021-01-05")
+
+	before := s.value("SELECT now()::text")
+	s.do("INSERT INTO e VALUES ('2021-01-07'); UPDATE skein_offsets_e SET current_as_of = '2021-01-09 12:00Z' WHERE topic = 'new'")
+	s.do("RESTORE TABLE e AS OF SYSTEM TIME '%s'", before)
+	s.do("REFRESH MATERIALIZED VIEW r")
+	harness.ExpectRows(t, s.Client, frozen, "2021-01-05")
+
+	s.do(bind, "e", "skein_offsets_e")
+	s.do("REFRESH MATERIALIZED VIEW r")
+	harness.ExpectRows(t, s.Client, frozen, "2021-01-09")
+}

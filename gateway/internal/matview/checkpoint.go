@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -65,7 +66,10 @@ func stateColumns(stages []catalog.Column) []catalog.Column {
 	}, stages...)
 }
 
-// checkpointRow returns the row that stores a checkpoint. That of the zero Checkpoint is a placeholder.
+// isPlaceholder reports whether a checkpoint stands for no refresh. That of a rollup has what must outlast a replaced state table.
+func (c Checkpoint) isPlaceholder() bool { return c.Mode == "" }
+
+// checkpointRow returns the row that stores a checkpoint.
 func checkpointRow(state *catalog.Table, c Checkpoint) (*columnar.Batch, error) {
 	text, err := json.Marshal(c)
 	if err != nil {
@@ -93,7 +97,7 @@ func idOf(id catalog.TableID) planner.Expr {
 	return &planner.Literal{Value: int64(id), DataType: catalog.BigInt}
 }
 
-// decodeCheckpoints calls found for the rows of scanCheckpoints that are no placeholders.
+// decodeCheckpoints calls found for the rows of scanCheckpoints.
 func decodeCheckpoints(rows *columnar.Batch, found func(catalog.TableID, Checkpoint)) error {
 	rows, err := batchutil.Compact(rows)
 	if err != nil {
@@ -105,9 +109,7 @@ func decodeCheckpoints(rows *columnar.Batch, found func(catalog.TableID, Checkpo
 			return sqlstate.New(sqlstate.DataCorrupted, "the checkpoint of a materialized view is unreadable: %w", err).
 				WithHint("Refresh the view WITH NO DATA, and then again with data.")
 		}
-		if c.Mode != "" {
-			found(catalog.TableID(columnar.Values[int64](rows.Cols[3])[row]), c)
-		}
+		found(catalog.TableID(columnar.Values[int64](rows.Cols[3])[row]), c)
 	}
 	return nil
 }
@@ -125,9 +127,19 @@ func unionOf(branches []planner.Node) planner.Node {
 // Checkpoints returns the checkpoints of views at a snapshot, with the writes of env.Tx. A snapshot of 0 is that of env.Tx, or else the
 // present. A view that has not been refreshed in place has no entry.
 func (r *Refresher) Checkpoints(ctx context.Context, env txn.Env, snapshot uint64, views []*catalog.Table) (map[catalog.TableID]Checkpoint, error) {
+	all, err := r.checkpointsOrPlaceholders(ctx, env, snapshot, views)
+	maps.DeleteFunc(all, func(_ catalog.TableID, c Checkpoint) bool { return c.isPlaceholder() })
+	return all, err
+}
+
+func (r *Refresher) checkpointsOrPlaceholders(ctx context.Context, env txn.Env, snapshot uint64, views []*catalog.Table) (map[catalog.TableID]Checkpoint, error) {
 	all := map[catalog.TableID]Checkpoint{}
 	to := coordinator.Sink{Snapshot: snapshot, CheckAt: snapshot, Batch: func(rows *columnar.Batch) error {
-		return decodeCheckpoints(rows, func(id catalog.TableID, c Checkpoint) { all[id] = c })
+		return decodeCheckpoints(rows, func(id catalog.TableID, c Checkpoint) {
+			if !c.isPlaceholder() || all[id].isPlaceholder() {
+				all[id] = c
+			}
+		})
 	}}
 	for some := range slices.Chunk(views, tablesPerQuery) {
 		err := retry.Usual.Do(ctx, r.cfg.Cluster.Pause(env.State, env.Tx), func(retry.Attempt) (bool, error) {

@@ -31,7 +31,7 @@ func (p *pipeline) saveCheckpoint(ctx context.Context) error {
 	if !p.view.IsRollup() {
 		return nil
 	}
-	found, err := p.Checkpoints(ctx, txn.Env{State: p.env.State}, 0, []*catalog.Table{p.view})
+	found, err := p.checkpointsOrPlaceholders(ctx, txn.Env{State: p.env.State}, 0, []*catalog.Table{p.view})
 	p.former = found[p.id]
 	return err
 }

@@ -44,7 +44,7 @@ type pipeline struct {
 	// tracePeriods sets this for a rollup.
 	periods *rollup.Periods
 
-	// retype or open sets this if it replaces the state table of a rollup.
+	// retype or open sets this if it, or an attempt that failed, has replaced the state table of a rollup.
 	former Checkpoint
 
 	// open sets these.
@@ -191,7 +191,7 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 	}
 	// Without a row to delete, nothing would make two first refreshes conflict.
 	if len(p.lastRows) == 0 && !p.env.Tx.Catalog.Owns(p.id) {
-		if err := p.replaceCheckpoint(ctx, nil, Checkpoint{}); err != nil {
+		if err := p.replaceCheckpoint(ctx, nil, Checkpoint{Late: p.former.Late, Offsets: p.former.Offsets}); err != nil {
 			return err
 		}
 		if err := p.readCheckpoint(ctx); err != nil {
@@ -226,7 +226,13 @@ func (p *pipeline) readCheckpoint(ctx context.Context) error {
 	found := 0
 	err := p.query(ctx, p.env, scanCheckpoints(p.state), coordinator.Sink{Verify: p.cfg.Compiler.Verifier(p.bound), Batch: func(rows *columnar.Batch) error {
 		p.lastRows = append(p.lastRows, rows.Clone())
-		return decodeCheckpoints(rows, func(_ catalog.TableID, c Checkpoint) { p.last, found = c, found+1 })
+		return decodeCheckpoints(rows, func(_ catalog.TableID, c Checkpoint) {
+			if !c.isPlaceholder() {
+				p.last, found = c, found+1
+			} else if c.Late.Since != 0 || c.Offsets != nil {
+				p.former = c
+			}
+		})
 	}})
 	if found > 1 { // A view's write lock does not fence a first refresh that leaves the view empty.
 		p.last = Checkpoint{}

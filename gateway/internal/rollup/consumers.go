@@ -3,7 +3,10 @@ package rollup
 import (
 	"slices"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
+	"skein/internal/base/coltype"
 	"skein/internal/base/consumername"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -56,5 +59,16 @@ func (o Offsets) ConsumedUntil(meta *metastore.MetaSnapshot, t *catalog.Table) p
 	}
 	asOf := cast(planner.ColumnOf(Scan(offsets).Schema(), asOfColumn(offsets)), catalog.TimestampTZ)
 	epoch := &planner.Literal{Value: int64(0), DataType: catalog.TimestampTZ}
-	return origin{table: offsets, period: &planner.Call{Func: "coalesce", Args: []planner.Expr{asOf, epoch}, DataType: catalog.TimestampTZ}}.oldestPeriod()
+	var until planner.Expr = &planner.Call{Func: "coalesce", Args: []planner.Expr{asOf, epoch}, DataType: catalog.TimestampTZ}
+	if at := offsets.Column("binding"); at >= 0 && offsets.Columns[at].Type.ID() == arrow.INT64 {
+		// After a restore of one table without the other, the offsets say nothing about the rows. A retired topic has no more rows in any case.
+		matches := equals(planner.ColumnOf(Scan(offsets).Schema(), at), t.OriginIn(meta.ClusterID)-offsets.OriginIn(meta.ClusterID))
+		retired := equals(asOf, coltype.InfiniteTimestamp)
+		until = &planner.Case{Whens: []planner.When{{Cond: matches, Then: until}, {Cond: retired, Then: until}}, Else: epoch, DataType: catalog.TimestampTZ}
+	}
+	return origin{table: offsets, period: until}.oldestPeriod()
+}
+
+func equals(e planner.Expr, value int64) planner.Expr {
+	return &planner.Call{Func: "=", Args: []planner.Expr{e, &planner.Literal{Value: value, DataType: e.Type()}}, DataType: catalog.Boolean, Null: true}
 }

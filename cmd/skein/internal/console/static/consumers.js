@@ -13,7 +13,7 @@ const offsetTables = ({ page, filter }) => select(`SELECT *, count(*) OVER () AS
     FROM information_schema.tables WHERE table_type = 'BASE TABLE' AND starts_with(table_name, 'skein_offsets_')) t
   WHERE strpos(lower(name), lower($1)) > 0 ORDER BY name ${page}`, filter);
 
-// topics returns a row for each topic in a table of offsets. A table that cannot be read gets one row with the error.
+// topics returns a row for each topic in a table of offsets, except the retired ones. A table that cannot be read gets one row with the error.
 async function topics(table) {
   try {
     const rows = await select(`SELECT $1 || '.' || max(table_name) AS name, topic, count(*) AS partitions, sum(rejected) AS rejected,
@@ -21,7 +21,7 @@ async function topics(table) {
         CASE WHEN count(current_as_of) = count(*) THEN extract(epoch FROM now() - min(current_as_of)) END AS lag_seconds,
         CASE WHEN min(updated_at) < now() - ${stoppedAfter} THEN 'stopped'
           WHEN count(current_as_of) < count(*) OR min(current_as_of) < now() - ${behindAfter} THEN 'behind' ELSE 'following' END AS state
-      FROM ${table.quoted} GROUP BY topic ORDER BY topic`, table.table_schema);
+      FROM ${table.quoted} WHERE current_as_of IS DISTINCT FROM 'infinity' GROUP BY topic ORDER BY topic`, table.table_schema);
     return rows.map((row) => ({ ...table, ...row }));
   } catch (error) {
     return [{ ...table, detail: error.message }];
