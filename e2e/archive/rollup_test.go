@@ -36,8 +36,16 @@ func TestRestoredRollupKeepsItsFrozenPeriods(t *testing.T) {
 		target.expect("SELECT late_rows FROM skein.materialized_views", late)
 	}
 
+	// Only the rollup kept the second row from expiring.
+	out, err := loc.restoreInto(src, stale.String(), "--table", "e", "--into", "rescue")
+	harness.NoError(t, err)
+	harness.NoError(t, harness.ContainsAll(out, "has no ttl"))
+	src.expect("SELECT n FROM rescue.e ORDER BY day", "3", "5")
+	src.expect("SELECT ttl IS NULL FROM skein.tables WHERE table_schema = 'rescue'", "true")
+	src.exec("DROP SCHEMA rescue CASCADE")
+
 	// The second period was open then, and its rows have expired since.
-	out, err := loc.restoreInto(src, stale.String(), "--table", "daily", "--replace")
+	out, err = loc.restoreInto(src, stale.String(), "--table", "daily", "--replace")
 	harness.NoError(t, harness.ContainsAll(fmt.Sprint(out, err), "frozen periods that the backup lacks"))
 	src.expect(totals, "1", "3", "5")
 	src.exec("DROP MATERIALIZED VIEW daily")

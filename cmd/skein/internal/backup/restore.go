@@ -130,8 +130,12 @@ func (r *restore) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	r.adopts = len(r.Tables) == 0 && (r.Replace || len(r.target.Tables)+len(r.target.Views) == 0)
+	held := dropHeldTTLs(r)
 	if err := r.plan(); err != nil {
 		return err
+	}
+	if copies := slices.DeleteFunc(slices.Clone(r.tables), func(t *catalog.Table) bool { return !held[t.ID] }); len(copies) > 0 {
+		r.note("the copy of %s has no ttl, because its expiry waited for a rollup", nameList(copies))
 	}
 	switch m := r.manifest; {
 	case len(r.Tables) > 0:

@@ -21,6 +21,22 @@ func detachRollup(r *restore, v *catalog.Table, staged *catalog.View) {
 	}
 }
 
+// dropHeldTTLs removes the ttl of the tables that a rollup reads, for a restore into another schema, and returns those
+// tables. No rollup delays the expiry of such a copy, so it would lose the rows of the open periods at once.
+func dropHeldTTLs(r *restore) map[catalog.TableID]bool {
+	held, source := map[catalog.TableID]bool{}, r.manifest.Catalog
+	if r.Into == "" {
+		return held
+	}
+	rollups := slices.DeleteFunc(slices.Clone(source.Tables), func(t *catalog.Table) bool { return !t.IsRollup() })
+	for _, t := range source.Tables {
+		if t.TTL != nil && slices.ContainsFunc(rollups, func(v *catalog.Table) bool { return metastore.Reads(source, v, t.ID) }) {
+			t.TTL, held[t.ID] = nil, true
+		}
+	}
+	return held
+}
+
 // checkFrozenPeriods refuses to replace a rollup with a relation that lacks some of its frozen periods.
 func checkFrozenPeriods(r *restore, replacement map[catalog.TableID]catalog.TableID) error {
 	for _, t := range r.old {
