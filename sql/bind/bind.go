@@ -85,20 +85,28 @@ func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Ca
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement declares %d parameters, the limit is %d", len(params), parse.MaxParams)
 	}
 	stmt = syntax.Spelled(stmt, session.Semantics())
+	times := new(querybind.FileTimes)
+	session = querybind.WithInference(session, querybind.FileInference{Times: times, PreviewRows: querybind.PreviewRows(stmt)})
 	b := newBinder(ctx, stmt, session, tables, params)
 	if needsWordBoundaries(b) {
 		querybind.Notice(b.Resolver, `the definition gets Skein's value rules, under which \b is a word boundary as in release 0.4`)
 		b = newBinder(ctx, stmt, session.WithSemantics(session.Semantics()&^semantics.ValueRules), tables, params)
 	}
+	return b.withFileTimes(times, params, func(b *binder) (*Bound, error) { return b.bindStatement(stmt, params) })
+}
+
+// bindStatement is Bind with a new binder.
+func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (*Bound, error) {
 	for _, dt := range params {
 		if err := sqltype.GateNetworks(b.Reporter, dt, -1); err != nil {
 			return nil, err
 		}
 	}
 	var ignored error
-	if session.Styled != (Styled{}) {
+	if styled, inspect := b.Session.Styled, b.Inspect; styled != (Styled{}) {
 		b.Inspect = func(e planner.Expr, location int32) {
-			if setting := session.Styled.Conflict(e); setting != "" && ignored == nil {
+			inspect(e, location)
+			if setting := styled.Conflict(e); setting != "" && ignored == nil {
 				ignored = b.Unsupported(location, "a conversion to text under this value of %s", setting).
 					WithHint("Only results follow the setting. Select the value itself, or RESET %s.", setting)
 			}

@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/sql/internal/ir"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/tabledef"
 	"skein/sql/parse"
@@ -131,15 +132,18 @@ func (b *binder) refreshMaterializedView(stmt *pgquery.RefreshMatViewStmt) (*Cre
 
 // Refresh binds the REFRESH of a materialized view without looking up its name. The statement is a *CreateTableAs.
 func Refresh(ctx context.Context, session Session, tables Catalog, view *catalog.Table, noData bool) (*Bound, error) {
-	b := newBinder(ctx, &parse.Statement{}, session, tables, nil)
-	out, err := refreshOf(b, view, -1, noData)
-	if err = cmp.Or(err, b.Resolver.Denied()); err != nil {
-		return nil, err
-	}
-	if err := checkScans(out); err != nil {
-		return nil, err
-	}
-	return boundBy(b, out), nil
+	times := new(querybind.FileTimes)
+	session = querybind.WithInference(session, querybind.FileInference{Times: times})
+	return newBinder(ctx, &parse.Statement{}, session, tables, nil).withFileTimes(times, nil, func(b *binder) (*Bound, error) {
+		out, err := refreshOf(b, view, -1, noData)
+		if err = cmp.Or(err, b.Resolver.Denied()); err != nil {
+			return nil, err
+		}
+		if err := checkScans(out); err != nil {
+			return nil, err
+		}
+		return boundBy(b, out), nil
+	})
 }
 
 func refreshOf(b *binder, v *catalog.Table, location int32, noData bool) (*CreateTableAs, error) {

@@ -72,6 +72,7 @@ func optionsOf(r bind.FileRequest) (*options, error) {
 	o := &options{Options: reader.Options{Zone: r.Zone, Syntax: reader.Arguments, Table: tableSchema(r.Columns)}, given: map[string][]string{}}
 	o.PreserveNames, o.LeadingNames = r.PreserveNames, r.Columns == nil
 	o.duckDB, o.KeepEmpty, o.Structs = r.DuckDB, r.DuckDB, r.DuckDB && r.Columns == nil
+	o.Times, o.PreviewRows = r.Times, r.PreviewRows
 	if r.Columns != nil {
 		o.Syntax, o.PostgreSQL = textcol.Copy, r.PostgreSQL
 	} else {

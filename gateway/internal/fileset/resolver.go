@@ -91,6 +91,10 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 	if known, ok := r.cache.Get(key); ok && (known.workers == count || known.set.RowGroups) {
 		return known.set, known.schema, nil
 	}
+	previewKey := sha256.Sum256(fmt.Appendf(key[:], "preview %d", request.PreviewRows))
+	if known, ok := r.cache.Get(previewKey); ok {
+		return known.set, known.schema, nil
+	}
 	files := make([]source.File, len(entries))
 	byName := make(map[string]store.Entry, len(entries))
 	for i, e := range entries {
@@ -120,7 +124,7 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 	if err == nil {
 		err = reader.RefuseStrays(files, data)
 	}
-	if err == nil {
+	if err == nil && !data.Sampled {
 		err = reader.Divide(ctx, files, data, options.Workers)
 	}
 	if err != nil {
@@ -140,6 +144,9 @@ func (r *Resolver) Files(ctx context.Context, lakes *Lakes, request bind.FileReq
 		return nil, nil, err
 	}
 	schema := markedSchema(data)
+	if data.Sampled {
+		key = previewKey
+	}
 	r.cache.Put(key, &inspection{set: set, schema: schema, workers: count}, bytes)
 	return set, schema, nil
 }
@@ -165,7 +172,7 @@ func (r *Resolver) storeOf(ctx context.Context) *store.Store {
 // cacheKey hashes everything that an inspection depends on.
 func cacheKey(r bind.FileRequest, entries []store.Entry) [sha256.Size]byte {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q %q %t %q\n", r.Function, r.Paths, r.Format, []bool{r.Listed, r.PostgreSQL, r.PreserveNames, r.DuckDB}, r.Zone)
+	fmt.Fprintf(h, "%q %q %q %t %q\n", r.Function, r.Paths, r.Format, []bool{r.Listed, r.PostgreSQL, r.PreserveNames, r.DuckDB, r.Times}, r.Zone)
 	for _, o := range r.Options {
 		fmt.Fprintf(h, "option %q %q %q %t\n", o.Name, o.Keys, o.Values, o.List)
 	}

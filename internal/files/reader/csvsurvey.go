@@ -72,6 +72,9 @@ func (in *inspection) surveyCSV(ctx context.Context, info *fileInfo) ([]textcol.
 	// Skein writes a row of NULLs as an empty row, so such rows load into an existing table.
 	// A spreadsheet has them as padding, which a new table does not get.
 	l.Shape.SkipEmpty = orElse(in.skipEmpty, in.Table == nil && l.Shape.Width > 1 && !in.KeepEmpty)
+	if in.previewing {
+		return in.profileSample(ctx, info)
+	}
 	if in.samples(l) {
 		profiles, read, err := in.newPass(info).profileHead(ctx, firstBlock)
 		l.guessed = in.Table == nil && read.Rows > 0

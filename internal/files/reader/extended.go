@@ -34,6 +34,10 @@ type Extended struct {
 	KeepEmpty bool
 	// Structs infers structs for the nested objects of JSON.
 	Structs bool
+	// Times infers TIME for times of day.
+	Times bool
+	// PreviewRows, if positive, promises that only so many rows from the start are read. A sample may then decide the types.
+	PreviewRows int
 	// FilenameColumn renames the column of the option filename, and ShowPath rewrites its values. Both may be unset.
 	FilenameColumn string
 	ShowPath       func(string) string
@@ -52,7 +56,7 @@ func (o *Options) AddTypes(fields ...arrow.Field) { o.types = append(slices.Clip
 // extend derives the other options from the extended ones.
 func (o *Options) extend() {
 	o.SkipBad, o.conventions.Patterns = o.SkipBad || o.IgnoreErrors, o.Patterns
-	o.conventions.Structs = o.Structs
+	o.conventions.Structs, o.conventions.Times = o.Structs, o.Times
 	if o.Columns == nil {
 		return
 	}

@@ -27,6 +27,7 @@ const concurrentFiles = 8
 type inspection struct {
 	*Options
 	whole       bool                    // profile all rows of a CSV file, and not only its first block
+	previewing  bool                    // profile a sample, for Options.PreviewRows
 	parallelism int                     // within one file
 	firstCSV    func() *csvsniff.Result // the layout of the first file; nil if it is no CSV
 	firstName   string
@@ -78,6 +79,9 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 		if isMember(f) {
 			in.members[Container(f).Name()]++
 		}
+	}
+	if d := in.preview(ctx, files); d != nil {
+		return d, nil
 	}
 	for {
 		infos, err := in.inspectAll(ctx, files)

@@ -37,6 +37,8 @@ type Dataset struct {
 	Layouts []*Layout       // of each file
 	Parts   [][]source.Part // of each file
 	Notices []string        // describe guesses that may be wrong
+	// Sampled says that only the first Options.PreviewRows rows are known to fit the schema.
+	Sampled bool
 }
 
 // Layout says how to read one file. It is immutable, and can be encoded as JSON.

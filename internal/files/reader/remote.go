@@ -32,6 +32,7 @@ type question struct {
 	// The encoding of a layout omits these conventions, which only inference needs.
 	Patterns [len(textcol.Patterns{})]string
 	Structs  bool
+	Times    bool
 }
 
 // answer is the result of a question.
@@ -44,7 +45,8 @@ type answer struct {
 // ask has the next worker survey a span.
 func (p *pass) ask(ctx context.Context, like survey, s span) (a answer) {
 	defer recovered(&a.err)
-	q := question{Layout: *p.layout, Span: s, Strict: p.strict, Kind: like.kind(), Structs: p.layout.Conventions.Structs}
+	q := question{Layout: *p.layout, Span: s, Strict: p.strict, Kind: like.kind()}
+	q.Structs, q.Times = p.layout.Conventions.Structs, p.layout.Conventions.Times
 	for i, pattern := range p.layout.Conventions.Patterns {
 		if pattern != nil {
 			q.Patterns[i] = pattern.Text
@@ -76,7 +78,7 @@ func Survey(ctx context.Context, f source.File, schema *arrow.Schema, task []byt
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "the survey %q is unknown, or its layout is incomplete", q.Kind)
 	}
 	err = decodeMessage(q.Parameters, kinds[at])
-	q.Layout.Conventions.Structs = q.Structs
+	q.Layout.Conventions.Structs, q.Layout.Conventions.Times = q.Structs, q.Times
 	for i, text := range q.Patterns {
 		if text != "" && err == nil {
 			q.Layout.Conventions.Patterns[i], err = timefn.NewLayout(text)

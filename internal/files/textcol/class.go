@@ -44,7 +44,7 @@ const (
 	jsonString  // a JSON string that is no date, or a column of text cells
 	array       // a JSON array
 	object      // a JSON object
-	timeOfDay   // a cell of a sheet with a time
+	timeOfDay   // a cell of a sheet with a time, or 9:30 with Conventions.Times
 	duration    // a cell with an elapsed time
 	other
 

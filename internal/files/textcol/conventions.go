@@ -77,6 +77,7 @@ type Conventions struct {
 	Zone        string   // of timestamps without an offset; "" is UTC
 	JSON        bool     // the values come from JSON, which has its own null
 	Structs     bool     `json:"-"` // JSON objects are inferred as structs
+	Times       bool     `json:"-"` // times of day are inferred
 	Path        bool     // the values come from the names of folders, and are never NULL
 	Sheet       bool     `json:",omitempty"` // the values come from the cells of a workbook
 	Syntax      Syntax

@@ -325,7 +325,7 @@ func infer(col *Column, c *Conventions) (_ arrow.DataType, why string) {
 // inferArray returns a list type if all elements are numbers, booleans, strings or structs.
 func inferArray(elements *Profile) arrow.DataType {
 	switch k := elements.classes; {
-	case k.has(jsonString|date) && k.only(jsonString|dates|nonFinite):
+	case k.has(jsonString|date|timeOfDay) && k.only(jsonString|dates|timeOfDay|nonFinite):
 		return arrow.ListOf(catalog.Text)
 	case k == object:
 		if dt := inferObject(elements.members); dt.ID() == arrow.STRUCT {

@@ -90,6 +90,11 @@ func (p *Profile) DateMarks() uint64 { return uint64(p.classes & (dotted | dashe
 // IsText reports whether the column is text, whatever values are added.
 func (p *Profile) IsText() bool { return p.classes.has(other) }
 
+// MayGetType reports whether a column that is text so far could get a type from further values, as ambiguous dates can.
+func (p *Profile) MayGetType() bool {
+	return !p.classes.has(other|padded) && !p.classes.only(spelledNull)
+}
+
 // Covers reports whether adding the values of o would leave the decisions of Decide as they
 // are. It may report false although they would stay.
 func (p *Profile) Covers(o *Profile) bool {
@@ -171,6 +176,9 @@ func (p *Profile) classify(text []byte, c *Conventions) class {
 	if k := classifyNumber(text, &p.magnitude); k != other {
 		return k
 	}
+	if c.Times && isTimeOfDay(text) {
+		return timeOfDay
+	}
 	k, ruledOut := classifyDate(text, c.DateOrder)
 	p.ruledOut |= ruledOut
 	return k
@@ -191,7 +199,7 @@ func (p *Profile) note(k class, text []byte, line int64) {
 	p.typed++
 }
 
-// AddJSON adds a JSON value. Of strings, only dates and non-finite numbers get a type.
+// AddJSON adds a JSON value. Of strings, only dates, times and non-finite numbers get a type.
 func (p *Profile) AddJSON(v jsondoc.Value, line int64, c *Conventions) { p.addJSON(v, line, c, 0) }
 
 // addJSON adds a value that is inside depth objects of its column.
@@ -232,6 +240,8 @@ func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, depth int
 		switch s := string(text); {
 		case s == "NaN" || s == "Infinity" || s == "-Infinity":
 			k = nonFinite
+		case c.Times && depth == 0 && isTimeOfDay(text):
+			k = timeOfDay
 		case p.texts <= p.typed:
 			if d, ruledOut := classifyDate(text, c.DateOrder); d != other {
 				k, p.ruledOut = d, p.ruledOut|ruledOut

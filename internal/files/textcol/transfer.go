@@ -21,6 +21,15 @@ func (p *Profile) ShiftLines(n int64) {
 	}
 }
 
+// ForgetLines removes the lines from the examples of a CSV column, for rows whose place in the file is not known.
+func (p *Profile) ForgetLines() {
+	for _, e := range [...]*example{&p.text, &p.padded, &p.doubtful, &p.null} {
+		if e.line > 0 {
+			e.line = -1
+		}
+	}
+}
+
 // sent lists what a worker sends of the profile of one text file. The order and the bits of class are part of the protocol.
 func (p *Profile) sent() []any {
 	m := &p.magnitude

@@ -44,6 +44,10 @@ type FileRequest struct {
 	AsOf time.Time
 	// PreserveNames keeps the names of columns as the files have them. DuckDB selects that system's defaults.
 	PreserveNames, DuckDB bool
+	// Times infers TIME for the times of day in text files.
+	Times bool
+	// PreviewRows, if positive, says that the statement only shows so many rows from the start. The types may then come from a sample.
+	PreviewRows int
 	// AsLastRelease has no effect, because the last release has all options.
 	AsLastRelease bool
 }

@@ -178,6 +178,10 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 	if !isLake(r) {
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
+	if r.DuckDB && r.Columns == nil {
+		r.Times = b.session.inference.Times != nil && !b.session.Semantics().Has(semantics.AsLastRelease)
+		r.PreviewRows = b.session.inference.PreviewRows
+	}
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
 		err = cause.WithHint("Single quotes name a file. For a table or a frame, write FROM %s.", catalog.QuoteIdent(r.Paths[0]))
@@ -186,6 +190,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		return nil, b.WithLocation(err, location)
 	}
 	b.Scans++
+	b.session.inference.noteTimes(opened)
 	b.Opened = append(b.Opened, opened)
 	scan := &planner.Scan{Table: &catalog.Table{Name: r.Function}, Files: opened.set}
 	for i, f := range opened.schema.Fields() {

@@ -30,6 +30,8 @@ type Session struct {
 
 	// resolved has the behaviors of the client, and of the statement's own text. Stored SQL has its own.
 	resolved semantics.Set
+	// inference applies to the files that the statement reads in DuckDB's dialect.
+	inference FileInference
 
 	// The remaining fields each turn a group of behaviors on. Only Semantics reads them.
 
