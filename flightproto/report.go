@@ -42,6 +42,7 @@ func encodeOperatorStats(s *planner.OperatorStats) *pb.OperatorReport {
 		p.Scan = &pb.ScanReport{
 			Segments: unsigned(s.Scan.Segments), SegmentsRead: unsigned(s.Scan.SegmentsRead),
 			Blocks: unsigned(s.Scan.Blocks), BlocksRead: unsigned(s.Scan.BlocksRead), Rows: s.Scan.Rows,
+			CacheHits: s.Scan.CacheHits, StoreReads: s.Scan.StoreReads,
 		}
 	}
 	return p
@@ -104,6 +105,7 @@ func (d *reportDecoder) operator(o *pb.OperatorReport) planner.OperatorStats {
 		s.Scan = &planner.ScanStats{
 			Segments: d.small(scan.GetSegments()), SegmentsRead: d.small(scan.GetSegmentsRead()),
 			Blocks: d.small(scan.GetBlocks()), BlocksRead: d.small(scan.GetBlocksRead()), Rows: scan.GetRows(),
+			CacheHits: scan.GetCacheHits(), StoreReads: scan.GetStoreReads(),
 		}
 	}
 	return s

@@ -77,6 +77,9 @@ func describeStatement(out *strings.Builder, s sql.Bound) {
 		if !s.Costs || !s.Timing || s.Summary != s.Analyze || s.JSON { // not the defaults
 			fmt.Fprintf(out, " costs=%t timing=%t summary=%t json=%t", s.Costs, s.Timing, s.Summary, s.JSON)
 		}
+		if s.Buffers || s.WAL || s.XML || s.YAML {
+			fmt.Fprintf(out, " buffers=%t wal=%t xml=%t yaml=%t", s.Buffers, s.WAL, s.XML, s.YAML)
+		}
 		out.WriteByte('\n')
 		describeStatement(out, s.Statement)
 	default:

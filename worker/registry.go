@@ -56,6 +56,7 @@ type query struct {
 	authorization   []byte            // envelope that the query was started with, for other workers
 	measured, timed bool              // its fragments are profiled, with their times
 	reportsPaths    bool              // the report names the fast paths of operators
+	reportsBuffers  bool              // the report has the I/O of scans
 	budget          *exec.Budget
 	task            *cpusched.Task
 	pins            *pins

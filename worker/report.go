@@ -150,6 +150,11 @@ func (s *fragmentService) measured(f *fragment, began time.Time) *planner.Fragme
 	for i := 0; !f.query.reportsPaths && i < len(operators); i++ {
 		operators[i].Paths = 0 // A gateway of release 0.4 would refuse the field.
 	}
+	for _, o := range operators {
+		if o.Scan != nil && !f.query.reportsBuffers { // A gateway of release 0.5 would refuse the fields.
+			o.Scan.CacheHits, o.Scan.StoreReads = 0, 0
+		}
+	}
 	return &planner.FragmentStats{
 		Fragment: f.plan.ID, Node: uint64(s.node.ID()), Time: time.Since(began),
 		Memory: f.profile.Memory(), Operators: operators,

@@ -108,6 +108,7 @@ func (s *fragmentService) newQuery(request *pb.StartRequest) *query {
 		measured:        request.GetMeasure(),
 		timed:           request.GetMeasureTime(),
 		reportsPaths:    request.GetMeasurePaths(),
+		reportsBuffers:  request.GetMeasureBuffers(),
 		task:            task,
 		pins:            newPins(),
 		ctx:             ctx,

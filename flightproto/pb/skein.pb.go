@@ -4615,15 +4615,16 @@ type StartRequest struct {
 	// The transaction of the TabletWrite operators, with its own envelope and no tablet.
 	Write *WriteHeader `protobuf:"bytes,14,opt,name=write,proto3" json:"write,omitempty"`
 	// What the query's transaction has done to the tablets that are scanned.
-	Uncommitted   []*Uncommitted `protobuf:"bytes,15,rep,name=uncommitted,proto3" json:"uncommitted,omitempty"`
-	CpuWeight     uint32         `protobuf:"varint,16,opt,name=cpu_weight,json=cpuWeight,proto3" json:"cpu_weight,omitempty"`          // from 1 to 10000, 0: default
-	Background    bool           `protobuf:"varint,17,opt,name=background,proto3" json:"background,omitempty"`                         // the fragments run behind all other queries
-	SpillBytes    uint64         `protobuf:"varint,18,opt,name=spill_bytes,json=spillBytes,proto3" json:"spill_bytes,omitempty"`       // bounds the spill files of all the query's fragments on this worker, 0: no bound
-	ForChange     bool           `protobuf:"varint,19,opt,name=for_change,json=forChange,proto3" json:"for_change,omitempty"`          // the query finds the rows of a statement that changes a table
-	MeasurePaths  bool           `protobuf:"varint,20,opt,name=measure_paths,json=measurePaths,proto3" json:"measure_paths,omitempty"` // the report names the fast paths of the operators
-	Sought        *SoughtKeys    `protobuf:"bytes,21,opt,name=sought,proto3" json:"sought,omitempty"`                                  // needs version 6
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Uncommitted    []*Uncommitted `protobuf:"bytes,15,rep,name=uncommitted,proto3" json:"uncommitted,omitempty"`
+	CpuWeight      uint32         `protobuf:"varint,16,opt,name=cpu_weight,json=cpuWeight,proto3" json:"cpu_weight,omitempty"`                // from 1 to 10000, 0: default
+	Background     bool           `protobuf:"varint,17,opt,name=background,proto3" json:"background,omitempty"`                               // the fragments run behind all other queries
+	SpillBytes     uint64         `protobuf:"varint,18,opt,name=spill_bytes,json=spillBytes,proto3" json:"spill_bytes,omitempty"`             // bounds the spill files of all the query's fragments on this worker, 0: no bound
+	ForChange      bool           `protobuf:"varint,19,opt,name=for_change,json=forChange,proto3" json:"for_change,omitempty"`                // the query finds the rows of a statement that changes a table
+	MeasurePaths   bool           `protobuf:"varint,20,opt,name=measure_paths,json=measurePaths,proto3" json:"measure_paths,omitempty"`       // the report names the fast paths of the operators
+	Sought         *SoughtKeys    `protobuf:"bytes,21,opt,name=sought,proto3" json:"sought,omitempty"`                                        // needs version 6
+	MeasureBuffers bool           `protobuf:"varint,22,opt,name=measure_buffers,json=measureBuffers,proto3" json:"measure_buffers,omitempty"` // the report has the cache hits and store reads of scans; needs version 6
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StartRequest) Reset() {
@@ -4801,6 +4802,13 @@ func (x *StartRequest) GetSought() *SoughtKeys {
 		return x.Sought
 	}
 	return nil
+}
+
+func (x *StartRequest) GetMeasureBuffers() bool {
+	if x != nil {
+		return x.MeasureBuffers
+	}
+	return false
 }
 
 // SoughtKeys lets the scans of a table skip the rows that have none of some values in a unique index.
@@ -6912,7 +6920,9 @@ type ScanReport struct {
 	SegmentsRead  uint64                 `protobuf:"varint,2,opt,name=segments_read,json=segmentsRead,proto3" json:"segments_read,omitempty"`
 	Blocks        uint64                 `protobuf:"varint,3,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	BlocksRead    uint64                 `protobuf:"varint,4,opt,name=blocks_read,json=blocksRead,proto3" json:"blocks_read,omitempty"`
-	Rows          uint64                 `protobuf:"varint,5,opt,name=rows,proto3" json:"rows,omitempty"` // read, before the filter
+	Rows          uint64                 `protobuf:"varint,5,opt,name=rows,proto3" json:"rows,omitempty"`                               // read, before the filter
+	CacheHits     uint64                 `protobuf:"varint,6,opt,name=cache_hits,json=cacheHits,proto3" json:"cache_hits,omitempty"`    // only for StartRequest.measure_buffers
+	StoreReads    uint64                 `protobuf:"varint,7,opt,name=store_reads,json=storeReads,proto3" json:"store_reads,omitempty"` // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6978,6 +6988,20 @@ func (x *ScanReport) GetBlocksRead() uint64 {
 func (x *ScanReport) GetRows() uint64 {
 	if x != nil {
 		return x.Rows
+	}
+	return 0
+}
+
+func (x *ScanReport) GetCacheHits() uint64 {
+	if x != nil {
+		return x.CacheHits
+	}
+	return 0
+}
+
+func (x *ScanReport) GetStoreReads() uint64 {
+	if x != nil {
+		return x.StoreReads
 	}
 	return 0
 }
@@ -9205,7 +9229,7 @@ const file_skein_proto_rawDesc = "" +
 	"\x05needs\x18\a \x01(\fR\x05needs\"8\n" +
 	"\bCoverage\x12\x16\n" +
 	"\x06tables\x18\x01 \x03(\x04R\x06tables\x12\x14\n" +
-	"\x05files\x18\x02 \x01(\bR\x05files\"\x9d\x06\n" +
+	"\x05files\x18\x02 \x01(\bR\x05files\"\xc6\x06\n" +
 	"\fStartRequest\x12\x19\n" +
 	"\bquery_id\x18\x01 \x01(\tR\aqueryId\x12)\n" +
 	"\x10metadata_version\x18\x02 \x01(\x04R\x0fmetadataVersion\x12\x1a\n" +
@@ -9236,7 +9260,8 @@ const file_skein_proto_rawDesc = "" +
 	"\n" +
 	"for_change\x18\x13 \x01(\bR\tforChange\x12#\n" +
 	"\rmeasure_paths\x18\x14 \x01(\bR\fmeasurePaths\x12,\n" +
-	"\x06sought\x18\x15 \x01(\v2\x14.skein.v1.SoughtKeysR\x06sought\"U\n" +
+	"\x06sought\x18\x15 \x01(\v2\x14.skein.v1.SoughtKeysR\x06sought\x12'\n" +
+	"\x0fmeasure_buffers\x18\x16 \x01(\bR\x0emeasureBuffers\"U\n" +
 	"\n" +
 	"SoughtKeys\x12\x19\n" +
 	"\btable_id\x18\x01 \x01(\x04R\atableId\x12\x14\n" +
@@ -9399,7 +9424,7 @@ const file_skein_proto_rawDesc = "" +
 	" \x01(\x04R\vdroppedRows\x12(\n" +
 	"\x04scan\x18\v \x01(\v2\x14.skein.v1.ScanReportR\x04scan\x12\x1d\n" +
 	"\n" +
-	"fast_paths\x18\f \x01(\rR\tfastPaths\"\x9a\x01\n" +
+	"fast_paths\x18\f \x01(\rR\tfastPaths\"\xda\x01\n" +
 	"\n" +
 	"ScanReport\x12\x1a\n" +
 	"\bsegments\x18\x01 \x01(\x04R\bsegments\x12#\n" +
@@ -9407,7 +9432,11 @@ const file_skein_proto_rawDesc = "" +
 	"\x06blocks\x18\x03 \x01(\x04R\x06blocks\x12\x1f\n" +
 	"\vblocks_read\x18\x04 \x01(\x04R\n" +
 	"blocksRead\x12\x12\n" +
-	"\x04rows\x18\x05 \x01(\x04R\x04rows\"\xfc\x06\n" +
+	"\x04rows\x18\x05 \x01(\x04R\x04rows\x12\x1d\n" +
+	"\n" +
+	"cache_hits\x18\x06 \x01(\x04R\tcacheHits\x12\x1f\n" +
+	"\vstore_reads\x18\a \x01(\x04R\n" +
+	"storeReads\"\xfc\x06\n" +
 	"\vWriteHeader\x12%\n" +
 	"\x0etransaction_id\x18\x01 \x01(\tR\rtransactionId\x12\x19\n" +
 	"\btable_id\x18\x02 \x01(\x04R\atableId\x12\x1b\n" +

@@ -22,6 +22,11 @@ type Explain struct {
 	Timing    bool // with Analyze: how long operators take
 	Summary   bool // how long planning and execution take
 	JSON      bool // instead of text
+	XML       bool // likewise, in PostgreSQL's structure
+	YAML      bool // likewise
+	Buffers   bool // with Analyze: the I/O of operators
+	Settings  bool // show the changed settings that plans depend on
+	WAL       bool // with Analyze
 	Rules     bool // list the rules that the plan depends on, instead of the plan
 	// NoStatistics says that row-level security or a SECURITY DEFINER function hides rows from the role. The plan must not depend on them.
 	NoStatistics bool
@@ -34,10 +39,8 @@ func (e *Explain) substitute(s *substitution) (Statement, error) {
 	return &out, err
 }
 
-// explainUnsupported lists PostgreSQL's options that ask for data which Skein does not collect.
-var explainUnsupported = map[string]bool{
-	"buffers": true, "wal": true, "settings": true, "generic_plan": true, "memory": true, "serialize": true,
-}
+// explainUnsupported lists the options that PostgreSQL has added after version 15, which Skein reports to its clients.
+var explainUnsupported = map[string]bool{"generic_plan": true, "memory": true, "serialize": true}
 
 // explain binds EXPLAIN. As in PostgreSQL, the last occurrence of a repeated option counts, and SUMMARY defaults to the
 // value of ANALYZE.
@@ -61,6 +64,12 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 	}
 	if timing != nil && e.Timing && !e.Analyze {
 		return nil, b.ErrorAt(sqlstate.InvalidParameter, timing.Location, "EXPLAIN option TIMING requires ANALYZE")
+	}
+	if e.WAL && !e.Analyze {
+		return nil, b.ErrorAt(sqlstate.InvalidParameter, -1, "EXPLAIN option WAL requires ANALYZE")
+	}
+	if e.Rules && (e.XML || e.YAML) {
+		return nil, b.ErrorAt(sqlstate.InvalidParameter, -1, "EXPLAIN option RULES needs FORMAT TEXT")
 	}
 	if e.Rules && (e.Analyze || e.JSON) {
 		return nil, b.ErrorAt(sqlstate.InvalidParameter, -1, "EXPLAIN option RULES cannot be combined with ANALYZE or FORMAT JSON")
@@ -89,6 +98,7 @@ func (b *binder) explain(s *pgquery.ExplainStmt) (*Explain, error) {
 func explainOption(report *syntax.Reporter, e *Explain, def *pgquery.DefElem) error {
 	set := map[string]*bool{
 		"analyze": &e.Analyze, "verbose": &e.Verbose, "costs": &e.Costs, "timing": &e.Timing, "summary": &e.Summary, "rules": &e.Rules,
+		"buffers": &e.Buffers, "settings": &e.Settings, "wal": &e.WAL,
 	}[def.Defname]
 	switch {
 	case set != nil:
@@ -98,26 +108,23 @@ func explainOption(report *syntax.Reporter, e *Explain, def *pgquery.DefElem) er
 	case def.Defname == "format":
 		return explainFormat(report, e, def)
 	case explainUnsupported[def.Defname]:
-		if on, err := report.BoolOption(def); err == nil && !on { // Tools list every option.
+		serializesNothing := def.Defname == "serialize" && def.GetArg().GetString_().GetSval() == "none"
+		if on, err := report.BoolOption(def); err == nil && !on || serializesNothing { // Tools list every option.
 			return nil
 		}
 		return report.Unsupported(def.Location, "EXPLAIN option %s", strings.ToUpper(def.Defname))
 	}
 	err := report.ErrorAt(sqlstate.SyntaxError, def.Location, "unrecognized EXPLAIN option %q", def.Defname)
-	return err.WithHint("The options are ANALYZE, VERBOSE, COSTS, TIMING, SUMMARY, RULES and FORMAT.")
+	return err.WithHint("The options are ANALYZE, VERBOSE, COSTS, TIMING, SUMMARY, BUFFERS, SETTINGS, WAL, RULES and FORMAT.")
 }
 
 func explainFormat(report *syntax.Reporter, e *Explain, def *pgquery.DefElem) error {
 	switch name := strings.ToLower(def.GetArg().GetString_().GetSval()); name {
-	case "text":
-		e.JSON = false
-	case "json":
-		e.JSON = true
-	case "xml", "yaml":
-		return report.Unsupported(def.Location, "EXPLAIN format %s", strings.ToUpper(name))
+	case "text", "json", "xml", "yaml":
+		e.JSON, e.XML, e.YAML = name == "json", name == "xml", name == "yaml"
 	default:
 		return report.ErrorAt(sqlstate.InvalidParameter, def.Location, "unrecognized value for EXPLAIN option \"format\": %q", name).
-			WithHint("The formats are TEXT and JSON.")
+			WithHint("The formats are TEXT, JSON, XML and YAML.")
 	}
 	return nil
 }

@@ -25,6 +25,8 @@ const (
 type Analysis struct {
 	// Timing asks for the time spent in each operator.
 	Timing bool
+	// Buffers asks for the I/O of each scan. It needs the gate compat.MeasuredBuffers.
+	Buffers bool
 	// Queries are the first queries that finished.
 	Queries []*QueryProfile
 	// Omitted counts the later queries.

@@ -207,7 +207,7 @@ func (r *run) newRequest(id string, authorization []byte, version uint64) *pb.St
 		LeaseMillis: uint32(r.owner.cfg.FragmentLease.Milliseconds()), MemoryBytes: uint64(r.env.QueryMemory()), SpillBytes: uint64(r.spill),
 		CpuWeight: uint32(r.priority.Weight), Background: r.priority.Background,
 		Measure: r.analysis != nil, MeasureTime: r.analysis != nil && r.analysis.Timing,
-		MeasurePaths: r.analysis != nil, Sought: r.sought,
+		MeasurePaths: r.analysis != nil, MeasureBuffers: r.analysis != nil && r.analysis.Buffers, Sought: r.sought,
 	}
 }
 

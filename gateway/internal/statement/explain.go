@@ -3,6 +3,7 @@ package statement
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -12,6 +13,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/planner"
 	"skein/sql/bind"
 )
@@ -70,7 +72,28 @@ func explainPlan(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bi
 		return nil, err
 	}
 	out.PlanningTime = millis(time.Since(began))
+	if err := out.addSettings(ctx, tx, e, stmt); err != nil {
+		return nil, err
+	}
 	return out.lines(stmt)
+}
+
+// addSettings adds, for the option SETTINGS, those settings of the session that it has changed and that a plan may depend on.
+func (x *explanation) addSettings(ctx context.Context, tx *txn.Transaction, e *Executor, stmt *bind.Explain) error {
+	if !stmt.Settings {
+		return nil
+	}
+	settings, err := e.sessions.Settings(ctx, tx)
+	if err != nil {
+		return err
+	}
+	x.Settings = map[string]string{}
+	for _, d := range settings.Describe(settings) {
+		if d.Changed && (d.Name == "search_path" || d.Name == "work_mem" || strings.HasPrefix(d.Name, "skein.")) {
+			x.Settings[d.Name] = d.Value + d.Unit
+		}
+	}
+	return nil
 }
 
 // addPlan plans and renders one query of the statement.
@@ -138,8 +161,18 @@ func explainAnalyze(ctx context.Context, tx *txn.Transaction, e *Executor, id st
 	if err != nil {
 		return nil, err
 	}
-	out.QueryID = id
-	a := &coordinator.Analysis{Timing: stmt.Timing}
+	if stmt.Buffers {
+		if err := e.cluster.RequireGate(compat.MeasuredBuffers, "EXPLAIN (ANALYZE, BUFFERS)"); err != nil {
+			return nil, err
+		}
+	}
+	if err := out.addSettings(ctx, tx, e, stmt); err != nil {
+		return nil, err
+	}
+	if out.QueryID = id; stmt.WAL && out.Table != "" {
+		out.WAL = "not measured" // The Raft logs batch the entries of many statements.
+	}
+	a := &coordinator.Analysis{Timing: stmt.Timing, Buffers: stmt.Buffers}
 	began := time.Now()
 	var planning time.Duration
 	if out.Table == "" {

@@ -3,26 +3,30 @@ package statement
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"skein/gateway/internal/coordinator"
+	"skein/internal/base/sqllex"
 	"skein/planner"
 	"skein/sql/bind"
 )
 
 // explanation is the output of EXPLAIN. Its fields are those of the JSON form, and the text form shows the same.
 type explanation struct {
-	Statement     string           `json:"statement"`
-	Table         string           `json:"table,omitempty"`      // the target of a write
-	WritePath     string           `json:"write_path,omitempty"` // of inserted or updated rows
-	QueryID       string           `json:"query_id,omitempty"`
-	Plans         []*explainedPlan `json:"plans"`
-	MorePlans     int              `json:"plans_left_out,omitempty"`
-	Changed       *int64           `json:"rows_changed,omitempty"`
-	PlanningTime  *float64         `json:"planning_time_ms,omitempty"`
-	ExecutionTime *float64         `json:"execution_time_ms,omitempty"`
+	Statement     string            `json:"statement"`
+	Table         string            `json:"table,omitempty"`      // the target of a write
+	WritePath     string            `json:"write_path,omitempty"` // of inserted or updated rows
+	QueryID       string            `json:"query_id,omitempty"`
+	Plans         []*explainedPlan  `json:"plans"`
+	MorePlans     int               `json:"plans_left_out,omitempty"`
+	Changed       *int64            `json:"rows_changed,omitempty"`
+	WAL           string            `json:"wal,omitempty"`
+	Settings      map[string]string `json:"settings,omitempty"`
+	PlanningTime  *float64          `json:"planning_time_ms,omitempty"`
+	ExecutionTime *float64          `json:"execution_time_ms,omitempty"`
 }
 
 // explainedPlan is one query of the statement.
@@ -45,7 +49,7 @@ func renderPlan(stmt *bind.Explain, root planner.Node, plan *planner.Plan, o pla
 
 func renderRun(stmt *bind.Explain, r *coordinator.QueryProfile) *explainedPlan {
 	p := renderPlan(stmt, r.Root, r.Plan, planner.ExplainOptions{
-		Costs: stmt.Costs, Verbose: stmt.Verbose, Timing: stmt.Timing, Measured: r.Stats,
+		Costs: stmt.Costs, Verbose: stmt.Verbose, Timing: stmt.Timing, Buffers: stmt.Buffers, Measured: r.Stats,
 		Worker: func(id planner.FragmentID) string { return r.Addresses[id] },
 	})
 	slices.Sort(r.Unreported)
@@ -59,6 +63,12 @@ func (x *explanation) lines(stmt *bind.Explain) ([]string, error) {
 		x.PlanningTime, x.ExecutionTime = nil, nil
 	}
 	var b strings.Builder
+	if stmt.XML {
+		return []string{x.document().xml()}, nil
+	}
+	if stmt.YAML {
+		return []string{x.document().yaml()}, nil
+	}
 	if stmt.JSON {
 		to := json.NewEncoder(&b)
 		to.SetEscapeHTML(false)
@@ -83,6 +93,16 @@ func (x *explanation) lines(stmt *bind.Explain) ([]string, error) {
 	}
 	if x.MorePlans > 0 {
 		fmt.Fprintf(&b, "%d more plans are not shown\n", x.MorePlans)
+	}
+	if x.WAL != "" {
+		fmt.Fprintf(&b, "WAL: %s\n", x.WAL)
+	}
+	if len(x.Settings) > 0 {
+		var list []string
+		for _, name := range slices.Sorted(maps.Keys(x.Settings)) {
+			list = append(list, name+" = "+sqllex.QuoteString(x.Settings[name]))
+		}
+		fmt.Fprintf(&b, "Settings: %s\n", strings.Join(list, ", "))
 	}
 	if x.PlanningTime != nil {
 		fmt.Fprintf(&b, "Planning Time: %.3f ms\n", *x.PlanningTime)

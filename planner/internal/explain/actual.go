@@ -51,6 +51,8 @@ type ActualOperator struct {
 	Dropped  uint64      `json:"rows_dropped_by_runtime_filters,omitempty"`
 	Filtered uint64      `json:"rows_removed_by_filter,omitempty"`
 	Scan     *ActualScan `json:"scan,omitempty"`
+	// Buffers is set with the option BUFFERS.
+	Buffers *Buffers `json:"buffers,omitempty"`
 	// FastPaths lists the faster methods that the operator has chosen in some fragment. Only VERBOSE sets it.
 	// It is a pointer because this struct was released as comparable.
 	FastPaths *[]string `json:"fast_paths,omitempty"`
@@ -70,6 +72,23 @@ type ActualScan struct {
 	BlocksSkipped   int    `json:"blocks_skipped"`
 	// JSON is "paths" if the scan has read paths of jsonb as columns, or "paths and documents" if also whole documents.
 	JSON string `json:"jsonb_read,omitempty"`
+}
+
+// Buffers counts the I/O of an operator. As in PostgreSQL, that includes its inputs, here those within the stage.
+type Buffers struct {
+	// Hit and Read count the pieces of segments that came from a worker's cache, and from its store.
+	Hit  uint64 `json:"shared_hit"`
+	Read uint64 `json:"shared_read"`
+	// TempWritten is the spilled data, in blocks of 8 KiB.
+	TempWritten uint64 `json:"temp_written"`
+}
+
+// tempBlockBytes is the unit of Buffers.TempWritten.
+const tempBlockBytes = 8 << 10
+
+// Add adds the counts of another operator.
+func (b *Buffers) Add(other Buffers) {
+	b.Hit, b.Read, b.TempWritten = b.Hit+other.Hit, b.Read+other.Read, b.TempWritten+other.TempWritten
 }
 
 // Spread summarises one number over the fragments of a stage.
@@ -167,6 +186,13 @@ func (e *explainer) measureOperator(op *ExplainedOperator, s *ExplainedStage) ti
 	if names := sum.paths.Names(); e.options.Verbose && names != nil {
 		a.FastPaths = &names
 	}
+	if e.options.Buffers {
+		a.Buffers = new(sum.buffers)
+		a.Buffers.TempWritten = uint64(a.Spilled+tempBlockBytes-1) / tempBlockBytes
+		for _, input := range op.Inputs {
+			a.Buffers.Add(*input.Actual.Buffers)
+		}
+	}
 	if len(op.Inputs) > 0 {
 		a.RowsIn = &in
 	}
@@ -195,6 +221,7 @@ type operatorSum struct {
 	time, self, cpu     time.Duration
 	rows, times, memory []float64
 	paths               fastpath.Set
+	buffers             Buffers
 }
 
 // add adds one fragment, in which the operator is at some positions: several
@@ -220,6 +247,7 @@ func (s *operatorSum) add(f *physical.FragmentStats, at []int) {
 		a.Dropped += o.Dropped
 		if o.Scan != nil {
 			a.addScan(o.Scan)
+			s.buffers.Add(Buffers{Hit: o.Scan.CacheHits, Read: o.Scan.StoreReads})
 		}
 	}
 	if parts == 0 {

@@ -80,6 +80,8 @@ type ExplainOptions struct {
 	// measured, and Verbose lists each fragment.
 	Measured        map[physical.FragmentID]*physical.FragmentStats
 	Timing, Verbose bool
+	// Buffers says that the scans have counted their I/O.
+	Buffers bool
 }
 
 // ExplainStages arranges a valid plan by stages.

@@ -145,6 +145,9 @@ func (t *explainText) details(depth int, op *ExplainedOperator, fragments int) {
 	if a.Spilled > 0 {
 		t.line(depth, "spilled %s", sizeText(a.Spilled))
 	}
+	if a.Buffers != nil && *a.Buffers != (Buffers{}) {
+		t.line(depth, "Buffers: %s", a.Buffers)
+	}
 	if a.RowSpread != nil && a.Ran > 0 {
 		whole := func(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }
 		s := a.RowSpread.text("", func(v float64) string { return whole(float64(int64(v*10)) / 10) })
@@ -156,6 +159,15 @@ func (t *explainText) details(depth int, op *ExplainedOperator, fragments int) {
 		}
 		t.line(depth, "per fragment: rows%s", s)
 	}
+}
+
+// String prints the counts in PostgreSQL's form.
+func (b Buffers) String() string {
+	text := fmt.Sprintf("shared hit=%d read=%d", b.Hit, b.Read)
+	if b.TempWritten > 0 {
+		text += fmt.Sprintf(", temp written=%d", b.TempWritten)
+	}
+	return text
 }
 
 // text prints a spread, nothing for none.

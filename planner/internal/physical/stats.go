@@ -47,4 +47,6 @@ type ScanStats struct {
 	Segments, SegmentsRead int
 	Blocks, BlocksRead     int
 	Rows                   uint64 // read, before the filter
+	// CacheHits and StoreReads count the pieces of segments that came from the worker's cache, and from its store.
+	CacheHits, StoreReads uint64
 }

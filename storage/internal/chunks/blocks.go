@@ -24,7 +24,7 @@ type blockReader struct {
 // until the next call. The caller needs the following blocks too, up to end.
 func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src []byte, err error) {
 	l, k := s.layout, s.key(0)
-	if v := s.scan.Cache.Peek(k.DecodedBlock(block)); v != nil {
+	if v := s.ifCached(k.DecodedBlock(block)); v != nil {
 		return v.(*encoding.Column), nil, nil
 	}
 	if s.inputs != nil {
@@ -38,7 +38,7 @@ func (r *blockReader) block(s *Source, block, end int) (_ *encoding.Column, src 
 		return c, nil, err
 	}
 	if decoded.Decompressed {
-		src, _ = s.scan.Cache.Peek(k.StoredBlock(block)).([]byte)
+		src, _ = s.ifCached(k.StoredBlock(block)).([]byte)
 	}
 	missed := src == nil
 	if missed {

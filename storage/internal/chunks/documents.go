@@ -85,7 +85,7 @@ func (c storedChunk) documents() (*documents, error) {
 		d.plan = shred.TextHeader(c.meta.Rows, m.ExpandedBytes()).Plan(c.path.Path)
 		return d, nil
 	}
-	v, err := c.r.store.Cache().Get(d.chunk.key(cache.Directory), d.chunk.readHeader)
+	v, err := c.r.cached(d.chunk.key(cache.Directory), d.chunk.readHeader)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (d *documents) Bytes(piece int) ([]byte, error) {
 	if c.pinned != nil {
 		return c.piece.bytesIn(c.pinned)
 	}
-	v, err := c.r.store.Cache().Get(c.key(cache.Converted), func() (v any, size int64, err error) {
+	v, err := c.r.cached(c.key(cache.Converted), func() (v any, size int64, err error) {
 		err = c.r.WithChunk(c.id, c.meta, c.ref(), func(src []byte) error {
 			v, size = bytes.Clone(src), entryBytes+int64(len(src))
 			return nil
@@ -137,7 +137,7 @@ func (d *documents) Values(piece, from, to int) (*columnar.Vector, error) {
 	if !c.hasDirectory() {
 		return c.valuesIn(from, to)
 	}
-	if whole, ok := c.r.store.Cache().Peek(c.valuesKey()); ok {
+	if whole, ok := c.r.ifCached(c.valuesKey()); ok {
 		return whole.(*encoding.Column).Range(from, to), nil
 	}
 	if c.pinned != nil && c.piece.Size >= largePiece {
@@ -162,7 +162,7 @@ func (c storedChunk) withOwnEntries(from, to int) (*columnar.Vector, error) {
 		return nil, nil
 	}
 	p := c.piece
-	found, err := c.r.store.Cache().Get(c.key(cache.Dictionary), func() (any, int64, error) {
+	found, err := c.r.cached(c.key(cache.Dictionary), func() (any, int64, error) {
 		d, err := encoding.ReadCodeDirectory(p.Type, p.Rows, int(p.Size), p.Directory, c.readRange)
 		if d == nil {
 			return nil, entryBytes, err
@@ -251,7 +251,7 @@ func (c storedChunk) computedRange(from, to int) (*columnar.Vector, error) {
 	if !d.plan.Assembles() || to > first+per {
 		return d.computeFew(from, to)
 	}
-	page, err := c.r.store.Cache().Get(key, func() (any, int64, error) {
+	page, err := c.r.cached(key, func() (any, int64, error) {
 		v, err := d.computeFew(first, min(first+per, c.meta.Rows))
 		if err != nil {
 			return nil, 0, err

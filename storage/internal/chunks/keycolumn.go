@@ -105,7 +105,7 @@ func (c *keyColumn) moveTo(block int) (err error) {
 	}
 	if c.block = block; direct {
 		c.src = nil
-	} else if v, ok := c.r.store.Cache().Peek(c.key(0).DecodedBlock(block)); ok {
+	} else if v, ok := c.r.ifCached(c.key(0).DecodedBlock(block)); ok {
 		c.decoded = c.layout.completed(v.(*encoding.Column))
 	}
 	return nil

@@ -32,7 +32,7 @@ func (r *Reader) KeyRows(id uint64, meta *segment.Meta, probe *segment.KeyProbe)
 	if meta.Rows == 1 {
 		return []int{0}, nil
 	}
-	if v, ok := r.store.Cache().Peek(r.cacheKey(id, cache.SortedKeys)); ok {
+	if v, ok := r.ifCached(r.cacheKey(id, cache.SortedKeys)); ok {
 		return v.(*segment.SortedKeys).Rows(probe.Key), nil
 	}
 	l := &keyLookup{r: r, seg: id, meta: meta}

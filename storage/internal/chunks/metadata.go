@@ -11,7 +11,7 @@ func (r *Reader) Detailed(id uint64, summary *segment.Meta) (*segment.Meta, erro
 	if !summary.Partial() {
 		return summary, nil
 	}
-	v, err := r.store.Cache().Get(r.cacheKey(id, cache.Metadata), func() (any, int64, error) {
+	v, err := r.cached(r.cacheKey(id, cache.Metadata), func() (any, int64, error) {
 		meta, err := r.DetailedOnce(id, summary)
 		if err != nil {
 			return nil, 0, err

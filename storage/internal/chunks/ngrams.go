@@ -28,7 +28,7 @@ func (r *Reader) NgramPage(id uint64, key []byte) (*ngram.Page, error) {
 		}
 		return cachedNgrams{key, page}, page.Size(), nil
 	}
-	v, err := r.store.Cache().Get(r.cacheKey(id, cache.Ngrams).DecodedBlock(int(xxhash.Sum64(key)>>34)), load)
+	v, err := r.cached(r.cacheKey(id, cache.Ngrams).DecodedBlock(int(xxhash.Sum64(key)>>34)), load)
 	if err == nil && !bytes.Equal(v.(cachedNgrams).key, key) {
 		v, _, err = load()
 	}

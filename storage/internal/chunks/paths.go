@@ -76,7 +76,7 @@ func (r *Reader) WithPathZones(id uint64, meta *segment.Meta, wanted func(col in
 		if c.at < 0 || c.stored().Format != encoding.Blocked || meta.Rows < threshold.ShreddedRows.Int() || !wanted(col) {
 			continue
 		}
-		v, err := r.store.Cache().Get(c.key(cache.Directory), func() (any, int64, error) {
+		v, err := r.cached(c.key(cache.Directory), func() (any, int64, error) {
 			const zoneBytes = 24
 			zones, err := c.zones()
 			if zones == nil {

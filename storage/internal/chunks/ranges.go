@@ -23,7 +23,7 @@ func (r *Reader) ColumnRange(id uint64, meta *segment.Meta, col, from, to int) (
 }
 
 func (c storedChunk) valuesIn(from, to int) (v *columnar.Vector, err error) {
-	if whole, ok := c.r.store.Cache().Peek(c.valuesKey()); ok {
+	if whole, ok := c.r.ifCached(c.valuesKey()); ok {
 		return whole.(*encoding.Column).Range(from, to), nil
 	}
 	if c.computed() {
@@ -127,7 +127,7 @@ func (c storedChunk) rangeOfBlock(l *layout, block int, src []byte, from, to int
 
 // decodedBlock decodes a verified block through the cache.
 func (c storedChunk) decodedBlock(l *layout, block int, src []byte) (*encoding.Column, error) {
-	v, err := c.r.store.Cache().Get(c.key(0).DecodedBlock(block), func() (any, int64, error) { return sized(l.LoadBlock(block, src)) })
+	v, err := c.r.cached(c.key(0).DecodedBlock(block), func() (any, int64, error) { return sized(l.LoadBlock(block, src)) })
 	if err != nil {
 		return nil, err
 	}

@@ -45,6 +45,7 @@ type Reader struct {
 	read      kv.ReadFunc
 	defaultOf func(column int) *columnar.Vector
 	paths     []pathColumn // the last columns of table
+	tally     *Tally       // may be nil
 }
 
 // NewReader returns a Reader of the segments in a space. instance is the cache.Key.Instance of the tablet's state.
@@ -72,6 +73,7 @@ func (r *Reader) Table() *catalog.Table { return r.table }
 
 // Value passes the value of a key in the tablet's space to use, which must not keep it.
 func (r *Reader) Value(key []byte, use func([]byte) error) error {
+	r.countRead()
 	return r.read(r.space.Key(key), use)
 }
 
@@ -134,7 +136,7 @@ func (r *Reader) DecodeColumns(id uint64, meta *segment.Meta, ordinals []int) ([
 	}
 	var failed error
 	err := r.readPart(id, meta, 0, func(part []byte) error {
-		once := *r
+		once := r.Counting(nil)
 		once.read = func(_ []byte, read func([]byte) error) error { return read(part) }
 		for i, col := range ordinals {
 			if cols[i], failed = once.DecodeColumn(id, meta, col); failed != nil {
@@ -153,7 +155,7 @@ func (r *Reader) DecodeColumns(id uint64, meta *segment.Meta, ordinals []int) ([
 // position in it. k is the chunk's key.
 func (r *Reader) dictionary(k cache.Key, dt arrow.DataType, chunk *encoding.Buffer, at, entries int) (*columnar.Vector, error) {
 	k.Column |= cache.Dictionary
-	v, err := r.store.Cache().Get(k, func() (any, int64, error) {
+	v, err := r.cached(k, func() (any, int64, error) {
 		v, err := encoding.DecodeDictionary(dt, chunk, at, entries)
 		if err != nil {
 			return nil, 0, err
@@ -197,7 +199,7 @@ func (r *Reader) missing(col, rows int) (*columnar.Vector, error) {
 
 // KeyIndex returns the decoded key index of a segment.
 func (r *Reader) KeyIndex(id uint64, meta *segment.Meta) (*segment.KeyIndex, error) {
-	x, err := r.store.Cache().Get(r.cacheKey(id, cache.KeyIndex), func() (any, int64, error) {
+	x, err := r.cached(r.cacheKey(id, cache.KeyIndex), func() (any, int64, error) {
 		var x *segment.KeyIndex
 		err := r.WithChunk(id, meta, meta.Key.Chunk, func(src []byte) (err error) {
 			x, err = segment.DecodeKeyIndex(meta, src)
@@ -219,7 +221,7 @@ func (r *Reader) SortedKeys(id uint64, meta *segment.Meta) (*segment.SortedKeys,
 	if meta.Rows == 1 {
 		return segment.SingleKey(meta.Key.Min), nil
 	}
-	k, err := r.store.Cache().Get(r.cacheKey(id, cache.SortedKeys), func() (any, int64, error) {
+	k, err := r.cached(r.cacheKey(id, cache.SortedKeys), func() (any, int64, error) {
 		index, err := r.KeyIndex(id, meta)
 		if err != nil {
 			return nil, 0, err
@@ -267,6 +269,7 @@ func (r *Reader) readPart(id uint64, meta *segment.Meta, part int, use func([]by
 	if meta.Memory != nil {
 		return use(meta.Memory[part])
 	}
+	r.countRead()
 	return r.read(r.space.Key(PartKey(meta.Locate(id, part))), use)
 }
 

@@ -55,7 +55,7 @@ func (r *Reader) withMapPart(run uint64, part int, use func(*encoding.Buffer) er
 }
 
 func (r *Reader) withList(k cache.Key, stored *encoding.Buffer, use func(idlist.List) error) error {
-	d, err := r.store.Cache().Get(k, func() (any, int64, error) {
+	d, err := r.cached(k, func() (any, int64, error) {
 		d, err := idlist.ReadDirectory(stored)
 		if err != nil {
 			return nil, 0, err

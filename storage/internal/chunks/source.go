@@ -81,7 +81,7 @@ func (s *Source) Open(r *Reader, id uint64, meta *segment.Meta, col int, scan *S
 
 func (s *Source) findInCache() {
 	s.length = s.rows()
-	if v := s.scan.Cache.Peek(s.valuesKey()); v != nil {
+	if v := s.ifCached(s.valuesKey()); v != nil {
 		s.cached = true
 		s.column.Store(v.(*encoding.Column))
 	}
@@ -174,7 +174,7 @@ func (s *Source) findLayout() (l *layout, err error) {
 	if m := s.stored(); !s.hasDirectory() && (m.Format == encoding.Blocked || m.Chunk.Size <= smallChunk || s.dense()) {
 		return oneBlock, nil
 	}
-	if v := s.scan.Cache.Peek(s.key(cache.Directory)); v != nil {
+	if v := s.ifCached(s.key(cache.Directory)); v != nil {
 		return v.(*layout), nil
 	}
 	if s.hasDirectory() {

@@ -141,7 +141,7 @@ func (c storedChunk) readDirectory() (*layout, error) {
 
 // directory is readDirectory through the cache.
 func (c storedChunk) directory() (*layout, error) {
-	v, err := c.r.store.Cache().Get(c.key(cache.Directory), func() (any, int64, error) {
+	v, err := c.r.cached(c.key(cache.Directory), func() (any, int64, error) {
 		l, err := c.readDirectory()
 		if err != nil {
 			return nil, 0, err
@@ -185,7 +185,7 @@ func (c storedChunk) load(l *layout) (column *encoding.Column, err error) {
 
 // whole is load through the cache.
 func (c storedChunk) whole() (*encoding.Column, error) {
-	v, err := c.r.store.Cache().Get(c.valuesKey(), func() (any, int64, error) { return sized(c.load(nil)) })
+	v, err := c.r.cached(c.valuesKey(), func() (any, int64, error) { return sized(c.load(nil)) })
 	column, _ := v.(*encoding.Column)
 	return column, err
 }

@@ -96,7 +96,8 @@ func OpenChanges(s Snapshot, after uint64, r *chunks.Reader, db *kv.DB, decoded 
 	if err != nil {
 		return nil, err
 	}
-	sc := &scan{reader: r, db: db, ts: s.Timestamp(), after: max(after, 1), columns: opts.Columns, snap: s, cache: decoded, ids: allIDs}
+	sc := &scan{db: db, ts: s.Timestamp(), after: max(after, 1), columns: opts.Columns, snap: s, cache: decoded, ids: allIDs}
+	sc.count(r)
 	var members []*manifest.Entry // that may have inserts
 	for _, seg := range s.Segments() {
 		if max(seg.MaxTS, seg.LastDelete()) <= after || segment.Prune(r.Table(), seg.Meta, filters) {

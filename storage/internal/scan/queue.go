@@ -99,6 +99,8 @@ func (u *scanUnit) claim() bool {
 type ScanStats struct {
 	Segments, SegmentsRead int
 	Blocks, BlocksRead     int // of a few thousand rows
+	// CacheHits and StoreReads are those of chunks.Tally.
+	CacheHits, StoreReads uint64
 }
 
 // ScanStats is that of the whole scan, of which the scanner returns a part. It omits the segments that
@@ -112,6 +114,8 @@ func (s *Scanner) ScanStats() ScanStats {
 		}
 	}
 	for _, sc := range s.queue.scans {
+		stats.CacheHits += sc.tally.CacheHits.Load()
+		stats.StoreReads += sc.tally.StoreReads.Load()
 		for _, seg := range sc.snap.Segments() {
 			count(sc, seg, 1)
 		}

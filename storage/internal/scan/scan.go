@@ -60,7 +60,9 @@ type ScanOptions struct {
 
 // scan is the planned rows of one snapshot.
 type scan struct {
-	reader   *chunks.Reader
+	reader   *chunks.Reader // see count
+	counting chunks.Reader
+	tally    chunks.Tally
 	ts       uint64
 	after    uint64 // if not 0, the scan returns the changes after this timestamp
 	columns  []int
@@ -74,6 +76,12 @@ type scan struct {
 	ids      idRange // see ScanOptions.FirstRow and EndRow
 	keys     *keyrange.Filter
 	searches sync.Map // see keyHint.resolve
+}
+
+// count gives the scan a copy of a reader that counts in its tally.
+func (s *scan) count(r *chunks.Reader) {
+	s.counting = r.Counting(&s.tally)
+	s.reader = &s.counting
 }
 
 func (u *scanUnit) skips(block int) bool { return u.skip != nil && u.skip[block] }
@@ -161,12 +169,13 @@ func Open(s Snapshot, r *chunks.Reader, db *kv.DB, decoded *cache.Cache, opts Sc
 		return nil, err
 	}
 	sc := &scan{
-		reader: r, db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, once: opts.Once,
+		db: db, ts: s.Timestamp(), columns: opts.Columns, rowIDs: opts.RowIDs, once: opts.Once,
 		filters: filters, snap: s, cache: decoded, ids: opts.idRange(), keys: opts.Keys,
 	}
+	sc.count(r)
 	database := db.NewReader()
 	defer database.Close()
-	planning := r.Through(database.Read)
+	planning := sc.reader.Through(database.Read)
 	if sc.units, err = plan(s, planning, filters, &opts); err != nil {
 		return nil, err
 	}

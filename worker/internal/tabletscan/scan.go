@@ -183,6 +183,7 @@ func (p *part) ScanStats() (sum planner.ScanStats) {
 		s := scanner.ScanStats()
 		sum.Segments, sum.SegmentsRead = sum.Segments+s.Segments, sum.SegmentsRead+s.SegmentsRead
 		sum.Blocks, sum.BlocksRead = sum.Blocks+s.Blocks, sum.BlocksRead+s.BlocksRead
+		sum.CacheHits, sum.StoreReads = sum.CacheHits+s.CacheHits, sum.StoreReads+s.StoreReads
 	}
 }
 
