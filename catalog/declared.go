@@ -16,6 +16,8 @@ type Declared struct {
 	Plain bool `json:"plain,omitempty"`
 	// Integer marks a float or a decimal that a query has computed, and that is an integer in DuckDB. The operator // truncates it.
 	Integer bool `json:"integer,omitempty"`
+	// OID marks a BIGINT that is declared as oid, and holds unsigned 32-bit numbers. It needs the gate compat.OIDColumns.
+	OID bool `json:"oid,omitempty"`
 	// Fields are those of an INTERVAL, such as "day to second".
 	Fields string `json:"fields,omitempty"`
 	// Collation is the name in a COLLATE clause. All collations order by bytes.

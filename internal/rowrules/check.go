@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/pgtypes"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/kernel"
 	"skein/internal/semantics"
@@ -71,7 +72,7 @@ func (r *Rules) violation(check catalog.Check, b *columnar.Batch, row int) error
 		WithDetail("CHECK (%.200s) is false for the row (%.400s).", semantics.Shown(check.Expr), strings.Join(values, ", "))
 }
 
-// checkColumn enforces NOT NULL and the length of a VARCHAR(n).
+// checkColumn enforces NOT NULL, the range of an oid and the length of a VARCHAR(n).
 func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
 	c, v := &t.Columns[i], b.Cols[i]
 	if !c.Nullable && v.Valid != nil {
@@ -79,6 +80,11 @@ func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
 			return sqlstate.New(sqlstate.NotNullViolation,
 				"null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
 				WithDetail("Row %d of the batch is null there.", row+1)
+		}
+	}
+	if c.Declared.OID {
+		if row := firstRow(b, func(row int) bool { return beyondOIDs(v, row) != 0 }); row >= 0 {
+			return pgtypes.OIDOutOfRange(beyondOIDs(v, row), c.Name).WithDetail("It is in row %d of the batch.", row+1)
 		}
 	}
 	if c.MaxLength == 0 {
@@ -90,6 +96,25 @@ func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
 			WithDetail("Row %d of the batch has %d characters.", row+1, overlong(v, row, c.MaxLength))
 	}
 	return nil
+}
+
+// beyondOIDs returns a number, or an array's element, that is no oid. It returns 0 if there is none.
+func beyondOIDs(v *columnar.Vector, row int) (n int64) {
+	switch {
+	case v.IsNull(row):
+	case v.Type.ID() == arrow.LIST:
+		for at, to := v.Elements(row); at < to && n == 0; at++ {
+			n = beyondOIDs(v.Children[0], at)
+		}
+	case v.Const:
+		n = columnar.Values[int64](v)[0]
+	default:
+		n = columnar.Values[int64](v)[row]
+	}
+	if pgtypes.IsOID(n) {
+		return 0
+	}
+	return n
 }
 
 // overlong returns the characters of a text, or of an array's element, that exceeds limit.

@@ -54,6 +54,11 @@ func (e *Executor) Stage(ctx context.Context, env txn.Env, call *bind.Call) erro
 			return err
 		}
 	}
+	if err == nil && staging.HasOIDs([]*catalog.Table{r.Table}, []*catalog.Object{r.Object}) {
+		if err := e.cluster.RequireGate(compat.OIDColumns, "restoring the type oid"); err != nil {
+			return err
+		}
+	}
 	if r.Table != nil && slices.ContainsFunc(r.Table.Indexes, catalog.Index.Keyless) {
 		if err := e.cluster.RequireGate(compat.IndexMethods, "a gin, gist or brin index of "+catalog.QuoteIdent(r.Table.Name)); err != nil {
 			return err

@@ -11,6 +11,8 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/base/coltype"
+	"skein/internal/base/pgtypes"
 	"skein/internal/exec/scalar/casts"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -52,6 +54,14 @@ type copyColumn struct {
 	parse    casts.Conversion
 }
 
+// sentAs returns the type of the column's values in the binary format.
+func (c *copyColumn) sentAs() uint32 {
+	if _, dims := coltype.Leaf(c.Type); c.Declared.OID {
+		return oidOf(coltype.ArrayOf(pgtypes.OID, dims))
+	}
+	return oidOf(c.Type)
+}
+
 // NewCopyReader returns the reader of a statement's data. Receive returns the next CopyData, which must stay
 // valid until its next call, and io.EOF after the last.
 func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) (_ *CopyReader, err error) {
@@ -66,7 +76,7 @@ func NewCopyReader(b *bind.CopyIn, style Style, receive func() ([]byte, error)) 
 		parser := newParser(c.Type, style)
 		c.parse = bind.ColumnPlaces(c.Column, catalog.PostgreSQLNumerics).Before(func(v *columnar.Vector, _ []int32) (*columnar.Vector, error) { return parser.parse(v) })
 		if b.Format.Binary {
-			built, c.binary = decodedType(c.Type), binaryDecoder(c.Type, oidOf(c.Type))
+			built, c.binary = decodedType(c.Type), binaryDecoder(c.Type, c.sentAs())
 		}
 		if c.values, err = columnar.NewBuilder(built); err == nil && b.Format.Default != nil {
 			c.defaults, err = columnar.NewBuilder(catalog.Boolean)

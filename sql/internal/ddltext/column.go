@@ -59,6 +59,8 @@ func DeclaredType(c *catalog.Column) string {
 	leaf, dims := coltype.Leaf(c.Type)
 	brackets := strings.Repeat("[]", dims)
 	switch d := c.Declared; {
+	case d.OID:
+		return "oid" + brackets
 	case d.Text == catalog.Char && c.MaxLength > 0:
 		return fmt.Sprintf("bpchar(%d)", c.MaxLength) + brackets
 	case d.Text == catalog.Char:

@@ -30,7 +30,7 @@ func declareType(b *Binder, c *catalog.Column, def *pgquery.ColumnDef) error {
 	}
 	defer func(outer semantics.Set) { b.Semantics = outer }(b.Semantics)
 	b.Semantics = b.Semantics.WithPart(semantics.NumericRules|semantics.ValueRules, session.Semantics())
-	t, err := sqltype.ResolveWithDomains(b.Reporter, def.TypeName)
+	t, err := sqltype.ResolveStored(b.Reporter, def.TypeName)
 	switch {
 	case err != nil:
 		return err
@@ -92,6 +92,8 @@ func keepsValues(was, now *catalog.Column) bool {
 	switch {
 	case !arrow.TypeEqual(was.Type, now.Type), now.MaxLength > 0 && (was.MaxLength == 0 || was.MaxLength > now.MaxLength):
 		return false
+	case now.Declared.OID:
+		return was.Declared.OID
 	case now.Declared.Text == catalog.Char:
 		return was.Declared.Text == catalog.Char
 	case now.Declared.Precise && now.Declared.Digits%3 != 0, now.Declared.Precise && now.Declared.Digits < 6 && !isDecimal(now.Type):

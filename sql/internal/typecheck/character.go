@@ -21,6 +21,9 @@ import (
 // ValueType returns the type that the values of a column have in expressions.
 func ValueType(c *catalog.Column) arrow.DataType {
 	_, dims := coltype.Leaf(c.Type)
+	if c.Declared.OID {
+		return coltype.ArrayOf(pgtypes.OID, dims)
+	}
 	switch c.TextKind() {
 	case catalog.Char:
 		return coltype.ArrayOf(pgtypes.Character(c.MaxLength), dims)
@@ -94,6 +97,9 @@ func Fitted(e planner.Expr, c *catalog.Column) planner.Expr {
 	leaf, _ := coltype.Leaf(c.Type)
 	if t, ok := leaf.(*arrow.TimestampType); ok && c.Declared.Precise && c.Declared.Digits < unitPlaces(t) || sqltype.RoundsSeconds(c.Type, c.Declared) {
 		return roundElements(e, c.Declared.Digits)
+	}
+	if c.Declared.OID {
+		return unsigned(e)
 	}
 	if c.Declared.Text != catalog.Char || pgtypes.IsCharacter(e.Type()) {
 		return nil

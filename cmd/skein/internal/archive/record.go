@@ -18,7 +18,7 @@ import (
 // the catalog's JSON in a body. Each document has the lowest format that holds it.
 const (
 	firstFormat = 1
-	format      = 2 // a record that defines numerics, addresses, a sort key or a keyless index, or has a bundle
+	format      = 2 // a record that defines numerics, addresses, oids, a sort key or a keyless index, or has a bundle
 )
 
 // format returns the lowest format that holds a body. A reader of later rows has met their definition, here or in a base backup.
@@ -28,7 +28,8 @@ func (b *Body) format() int {
 	}
 	for _, v := range b.Versions {
 		relations := slices.Concat(v.Tables.Changed, v.Views.Changed)
-		newTypes := staging.HasNumerics(relations, v.Objects.Changed) || staging.HasNetworks(relations, v.Objects.Changed)
+		newTypes := staging.HasNumerics(relations, v.Objects.Changed) || staging.HasNetworks(relations, v.Objects.Changed) ||
+			staging.HasOIDs(relations, v.Objects.Changed)
 		if newTypes || slices.ContainsFunc(v.Tables.Changed, hasNewOptions) {
 			return format
 		}
