@@ -14,14 +14,19 @@ import (
 )
 
 // withoutTableForms adapts a query to the subqueries that fromEntry puts in place of its changed tables. A subquery has no
-// primary key on which GROUP BY could rely, and no schema that could qualify a column.
+// primary key on which GROUP BY could rely, and no schema that could qualify a column. It also updates the schema before the columns
+// of a table that has moved.
 func withoutTableForms(view *catalog.View, relation func(catalog.TableID) *catalog.Table) *catalog.View {
 	var edits []edit
 	var stmt *parse.Statement
 	for i := range view.Sources {
 		source := &view.Sources[i]
 		t := relation(source.Table)
-		if t == nil || !strings.HasPrefix(fromEntry(source, t, view.Query, true), "(") {
+		if t == nil {
+			continue
+		}
+		isSubquery := strings.HasPrefix(fromEntry(source, t, view.Query, true), "(")
+		if !isSubquery && t.Schema == source.Schema && t.Name == source.Name {
 			continue
 		}
 		if stmt == nil {
@@ -31,8 +36,12 @@ func withoutTableForms(view *catalog.View, relation func(catalog.TableID) *catal
 			}
 			stmt = statements[0]
 		}
+		if !isSubquery && t.Name == source.Name {
+			edits = withQualifier(edits, stmt, source, QuoteIdent(t.Schema)+"."+QuoteIdent(t.Name))
+			continue
+		}
 		for _, query := range parse.FindAll[*pgquery.SelectStmt](stmt.Tree) {
-			if entry := tableAt(stmt, source.Offset, query.FromClause...); entry != nil {
+			if entry := tableAt(stmt, source.Offset, query.FromClause...); entry != nil && isSubquery {
 				edits = append(edits, groupedColumns(stmt, query, entry, source, t)...)
 			}
 		}
@@ -61,17 +70,22 @@ func tableAt(stmt *parse.Statement, offset int, entries ...*pgquery.Node) (found
 }
 
 // withoutSchema removes the schema before the columns of a source, unless an alias has the source's name.
-func withoutSchema(stmt *parse.Statement, source *catalog.ViewSource) (edits []edit) {
+func withoutSchema(stmt *parse.Statement, source *catalog.ViewSource) []edit {
 	if slices.ContainsFunc(parse.FindAll[*pgquery.Alias](stmt.Tree), func(a *pgquery.Alias) bool { return a.Aliasname == source.Name }) {
 		return nil
 	}
+	return withQualifier(nil, stmt, source, QuoteIdent(source.Name))
+}
+
+// withQualifier adds the edits that replace the schema and the table before the columns of a source.
+func withQualifier(edits []edit, stmt *parse.Statement, source *catalog.ViewSource, qualifier string) []edit {
 	for _, ref := range parse.FindAll[*pgquery.ColumnRef](stmt.Tree) {
 		if len(ref.Fields) != 3 || !slices.Equal(syntax.Strings(ref.Fields[:2]), []string{source.Schema, source.Name}) {
 			continue
 		}
 		at := stmt.Offset(ref.Location)
 		if _, ends := dottedNames(stmt.Text[at:]); len(ends) > 1 && !slices.ContainsFunc(edits, func(e edit) bool { return e.at == at }) {
-			edits = append(edits, edit{at, ends[1], QuoteIdent(source.Name)})
+			edits = append(edits, edit{at, ends[1], qualifier})
 		}
 	}
 	return edits
