@@ -40,6 +40,8 @@ func describeChange(out *strings.Builder, s sql.Bound) {
 		fmt.Fprintf(out, "create schema %q if-not-exists=%t\n", s.Name, s.IfNotExists)
 	case *sql.DropSchema:
 		fmt.Fprintf(out, "drop schema %q if-exists=%t cascade=%t\n", s.Names, s.IfExists, s.Cascade)
+	case *binding.RenameSchema:
+		fmt.Fprintf(out, "rename schema %q to %q\n", s.Name, s.NewName)
 	case *sql.CreateUser:
 		fmt.Fprintf(out, "create user %q password=%v:%d superuser=%t\n", s.Name, s.Password, len(s.Password), s.Superuser)
 		if s.NoLogin {

@@ -12,6 +12,7 @@ import (
 const (
 	CmdCreateSchema = "create_schema" // CreateSchema
 	CmdDropSchema   = "drop_schema"   // DropSchema
+	CmdRenameSchema = "rename_schema" // RenameSchema
 )
 
 // Schema is a name space of tables. The initial schema has no record: see IsInitialSchema.
@@ -41,6 +42,17 @@ type DropSchema struct {
 }
 
 func (DropSchema) Command() string { return CmdDropSchema }
+
+// RenameSchema gives a schema and everything in it another schema name. It needs the gate compat.SchemaRenames.
+type RenameSchema struct {
+	RequestID string `json:"request_id"`
+	Name      string `json:"name"`
+	NewName   string `json:"new_name"`
+	// ID, if not 0, is the MetaSnapshot.SchemaID whose ownership was checked. Another schema of that name is not renamed.
+	ID uint64 `json:"id,omitempty"`
+}
+
+func (RenameSchema) Command() string { return CmdRenameSchema }
 
 // IsInitialSchema reports whether a name is that of the schema public that a new cluster has, and that schema still
 // exists. The policy may be nil.

@@ -32,6 +32,8 @@ type CatalogChange struct {
 	Link *LinkUser `json:"link,omitempty"`
 	// Setting needs the gate compat.TransactionalSettings.
 	Setting *SetSetting `json:"setting,omitempty"`
+	// RenameSchema needs the gate compat.SchemaRenames.
+	RenameSchema *RenameSchema `json:"rename_schema,omitempty"`
 	// FormerSequence is the definition that Sequence replaces. It stands in for the version, which
 	// an earlier change of the transaction may raise.
 	FormerSequence *catalog.Sequence `json:"former_sequence,omitempty"`
@@ -71,6 +73,8 @@ func (c CatalogChange) Request() Request {
 		return c.Schema
 	case c.DropSchema != nil:
 		return c.DropSchema
+	case c.RenameSchema != nil:
+		return c.RenameSchema
 	case c.Sequence != nil:
 		return c.Sequence
 	case c.DropSequences != nil:

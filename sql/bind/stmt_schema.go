@@ -12,6 +12,7 @@ import (
 func init() {
 	registerDDL((*ddlBinder).createSchema)
 	registerDDL((*ddlBinder).dropSchema, pgquery.ObjectType_OBJECT_SCHEMA)
+	registerDDL((*ddlBinder).renameSchema, pgquery.ObjectType_OBJECT_SCHEMA)
 }
 
 // CreateSchema makes a schema.
@@ -31,6 +32,15 @@ type DropSchema struct {
 }
 
 func (d *DropSchema) substitute(*substitution) (Statement, error) { return d, nil }
+
+// RenameSchema is ALTER SCHEMA ... RENAME TO.
+type RenameSchema struct{ Name, NewName string }
+
+func (r *RenameSchema) substitute(*substitution) (Statement, error) { return r, nil }
+
+func (b *ddlBinder) renameSchema(stmt *pgquery.RenameStmt) (*RenameSchema, error) {
+	return &RenameSchema{Name: stmt.Subname, NewName: stmt.Newname}, nil
+}
 
 func (b *ddlBinder) createSchema(stmt *pgquery.CreateSchemaStmt) (*CreateSchema, error) {
 	if len(stmt.SchemaElts) > 0 {

@@ -6,11 +6,13 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
 	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
+	"skein/internal/staging"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -38,6 +40,48 @@ func (e *Executor) CreateSchema(ctx context.Context, env txn.Env, b *bind.Create
 		return nil
 	}
 	return err
+}
+
+// RenameSchema runs ALTER SCHEMA ... RENAME TO. Like the rename of a table, it waits for open writers, whose commits would fail.
+func (e *Executor) RenameSchema(ctx context.Context, env txn.Env, b *bind.RenameSchema) error {
+	if _, err := e.cluster.Fresh(ctx); err != nil {
+		return err
+	}
+	if err := e.cluster.RequireGate(compat.SchemaRenames, "renaming a schema"); err != nil {
+		return err
+	}
+	return e.untilLocked(ctx, env, func() (bool, error) {
+		meta := e.txns.Catalog(env.Tx)
+		if err := e.mayRenameSchema(ctx, env, meta, b); err != nil {
+			return false, err
+		}
+		request := metastore.RenameSchema{Name: b.Name, NewName: b.NewName}
+		if id := meta.SchemaID(b.Name); id == e.cluster.Current().Meta.SchemaID(b.Name) { // A schema that the transaction has created has no final id yet.
+			request.ID = id
+		}
+		var x txn.Exclusion
+		for _, t := range metastore.TablesIn(meta, b.Name) {
+			if ddl.HasWriters(t) {
+				x.Named = append(x.Named, t)
+			}
+		}
+		return false, e.ddl.Exclusively(ctx, env, x, func() error { return e.ddl.Define(ctx, env.Tx, metastore.CatalogChange{RenameSchema: &request}) })
+	})
+}
+
+// mayRenameSchema checks a rename before it waits for any lock.
+func (e *Executor) mayRenameSchema(ctx context.Context, env txn.Env, meta *metastore.MetaSnapshot, b *bind.RenameSchema) error {
+	switch {
+	case slices.Contains(system.Schemas(), b.Name):
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "schema %q cannot be renamed: it belongs to the system", b.Name)
+	case !meta.HasSchema(b.Name):
+		return sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", b.Name)
+	case meta.HasSchema(b.NewName):
+		return sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", b.NewName)
+	case staging.IsSchema(b.Name) || staging.IsSchema(b.NewName): // The cluster drops such a schema once no restore uses it.
+		return sqlstate.New(sqlstate.ReservedName, "schema %q cannot be renamed to %q, because one of the names belongs to a restore", b.Name, b.NewName)
+	}
+	return e.sessions.Check(ctx, env, func(a metastore.Access) error { return cmp.Or(a.OwnSchema(b.Name), a.Database(privilege.Create)) })
 }
 
 // DropSchemas runs DROP SCHEMA.

@@ -54,7 +54,7 @@ func (d *Draft) Extend(changes []metastore.CatalogChange) (*Draft, metastore.Dra
 
 // reachesBack reports whether a change may give the earlier ones another effect. See footprint.shields.
 func (d *Draft) reachesBack(c metastore.CatalogChange) bool {
-	if c.Sequence != nil {
+	if c.Sequence != nil || c.RenameSchema != nil {
 		return !d.own.definesSequence && d.own.claims.Len() > 0
 	}
 	return d.set.tables.Stored(c.Creates()) != d.committed.tables.Stored(c.Creates())

@@ -31,6 +31,9 @@ func (f *footprint) add(c metastore.CatalogChange) {
 	if c.Unlock != nil {
 		note(c.Unlock.ID, locksTable)
 	}
+	if c.RenameSchema != nil { // It renames sequences.
+		f.definesSequence = true
+	}
 	if c.Sequence != nil {
 		f.definesSequence = true
 		note(c.ViewID, createsSequence)

@@ -197,9 +197,13 @@ func (s *schemaSet) remove(set *Set, r ref) {
 
 func dropSchema(s *Set, r *metastore.DropSchema) metastore.Answer {
 	if schema, exists := s.schemas.byName.Lookup(r.Name); exists && r.ID != 0 && schema.ID != r.ID {
-		return metastore.Reject(sqlstate.New(sqlstate.SerializationFailure, "another statement has replaced schema %q", r.Name).WithHint("Run the transaction again."))
+		return metastore.Reject(replacedSchema(r.Name))
 	}
 	return outcome(s, s.drop([]ref{schemaRef(r.Name)}, r.Cascade))
+}
+
+func replacedSchema(name string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.SerializationFailure, "another statement has replaced schema %q", name).WithHint("Run the transaction again.")
 }
 
 // setComment replaces the map, which snapshots share.
@@ -223,19 +227,28 @@ func schemaACL(s *Set, name string) *privilege.ACL {
 	return s.schemas.byName.Get(name).ACL
 }
 
-func createSchema(s *Set, r *metastore.CreateSchema) metastore.Answer {
-	if err := tablecheck.Name("schema", r.Name); err != nil {
-		return metastore.Reject(err)
+// checkSchemaName refuses a name that a schema cannot get.
+func checkSchemaName(s *Set, name string) *sqlstate.Error {
+	if err := tablecheck.Name("schema", name); err != nil {
+		return err
 	}
 	switch {
-	case r.Name == "":
-		return metastore.Reject(sqlstate.New(sqlstate.InvalidSchemaName, "a schema needs a name"))
-	case catalog.ReservedSchema(r.Name):
-		return metastore.Reject(sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", r.Name).
-			WithHint("Names that begin with pg_, skein and information_schema belong to the system."))
-	case hasSchema(s, r.Name):
-		return metastore.Reject(sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", r.Name))
-	case s.schemas.byName.Len() >= maxSchemas:
+	case name == "":
+		return sqlstate.New(sqlstate.InvalidSchemaName, "a schema needs a name")
+	case catalog.ReservedSchema(name):
+		return sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", name).
+			WithHint("Names that begin with pg_, skein and information_schema belong to the system.")
+	case hasSchema(s, name):
+		return sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", name)
+	}
+	return nil
+}
+
+func createSchema(s *Set, r *metastore.CreateSchema) metastore.Answer {
+	if err := checkSchemaName(s, r.Name); err != nil {
+		return metastore.Reject(err)
+	}
+	if s.schemas.byName.Len() >= maxSchemas {
 		return metastore.Reject(sqlstate.New(sqlstate.ProgramLimitExceeded, "there are already %d schemas", s.schemas.byName.Len()))
 	}
 	s.Counters.Version++

@@ -83,6 +83,8 @@ func applyChange(s *Set, c metastore.CatalogChange, own *footprint) metastore.An
 		return createSchema(s, c.Schema)
 	case c.DropSchema != nil:
 		return dropSchema(s, c.DropSchema)
+	case c.RenameSchema != nil:
+		return renameSchema(s, c.RenameSchema)
 	case c.Sequence != nil:
 		return redefineSequence(s, *c.Sequence, c.FormerSequence)
 	case c.DropSequences != nil:
