@@ -160,7 +160,7 @@ func (b *sequenceBlocks) giveAllBack(ctx context.Context) {
 // ignoresPositions reports whether a frequent call can leave the blocks in place.
 func ignoresPositions(command string) bool {
 	switch command {
-	case MetaAllocateValues, MetaReturnValues, metastore.CmdCloseCatalog, metastore.CallVersion, metastore.CallWatch,
+	case MetaAllocateValues, MetaReturnValues, metastore.CmdCloseCatalog, metastore.CallVersion, metastore.CallWatch, metastore.CmdNumberTransaction,
 		advisory.CmdOpen, advisory.CmdUpdate, advisory.CallAwait, advisory.CallList, sessionrecord.CmdPut, sessionrecord.CallGet:
 		return true
 	}

@@ -114,6 +114,10 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 	if owner, ok := bind.OwnerIn(ctx); ok {
 		state.Role = owner
 	}
+	if tx, _ := s.gw.sessions.Transaction(ctx, s.env.Tx); tx != nil { // CachedScope has reported an ended session.
+		state.Uncommitted, _ = tx.Preview()
+		state.TransactionNumber = func() (uint64, error) { return tx.Number(ctx) }
+	}
 	if system.ShowsColumnTypes(t) {
 		state.PresentViews = func(views []*catalog.Table) []*catalog.Table {
 			return s.gw.compiler.WithLakeTypes(ctx, s.env.State, in, views)

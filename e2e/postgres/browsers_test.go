@@ -18,7 +18,7 @@ func TestBrowserProbes(t *testing.T) {
 	ann := connectTo(t, s.as("ann", annsPassword))
 	mustExec(t, ann, "CREATE TABLE hits AS SELECT n, md5(n::text) AS url FROM generate_series(1, 5000) n", "ANALYZE hits",
 		"CREATE USER bob PASSWORD 'the password of bob'", "EXPLAIN (FORMAT JSON, BUFFERS false, SETTINGS off, WAL false) TABLE hits")
-	expectRows(t, ann, "SELECT relpages, reltuples, xmin FROM pg_class WHERE relname = 'hits'", "0|5000|NULL")
+	expectRows(t, ann, "SELECT relpages, reltuples, age(xmin) > 0 FROM pg_class WHERE relname = 'hits'", "0|5000|t")
 	for pages, rows := range map[[2]uint32]string{{0, 0}: "0", {0, 1000}: "5000", {1000, 1<<32 - 1}: "0"} {
 		expectRows(t, ann, fmt.Sprintf("SELECT count(*) FROM hits WHERE ctid BETWEEN '(%d,0)'::tid AND '(%d,0)'::tid", pages[0], pages[1]), rows)
 	}

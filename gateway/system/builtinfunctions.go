@@ -85,6 +85,9 @@ func fillBuiltInFunctions(r *rows) {
 	for _, name := range slices.Sorted(maps.Keys(routines)) {
 		add(routines[name], builtInFunction{Function: &scalar.Function{Name: name}, params: []int64{internal}, result: internal})
 	}
+	for _, h := range methodHandlers {
+		add(h.oid, builtInFunction{Function: &scalar.Function{Name: h.name}, params: []int64{internal}, result: signatureType(h.result)})
+	}
 	for i, f := range builtInFunctions() {
 		add(firstBuiltInFunction+int64(i), f)
 	}

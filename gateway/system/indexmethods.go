@@ -14,6 +14,22 @@ import (
 // keylessMethodOIDs has PostgreSQL's OIDs of the keyless index methods.
 var keylessMethodOIDs = map[string]int64{catalog.GiST: 783, catalog.GIN: 2742, catalog.BRIN: 3580}
 
+// methodHandler is the function that pg_am names for an access method. Browsers skip a method without one.
+type methodHandler struct {
+	method, name, result string
+	oid                  int64
+}
+
+var methodHandlers = []methodHandler{
+	{"heap", "heap_tableam_handler", "table_am_handler", 3}, {"btree", "bthandler", "index_am_handler", 330},
+	{"hash", "hashhandler", "index_am_handler", 331}, {catalog.GiST, "gisthandler", "index_am_handler", 332},
+	{catalog.GIN, "ginhandler", "index_am_handler", 333}, {catalog.BRIN, "brinhandler", "index_am_handler", 335},
+}
+
+func handlerOf(method string) methodHandler {
+	return methodHandlers[slices.IndexFunc(methodHandlers, func(h methodHandler) bool { return h.method == method })]
+}
+
 const (
 	// firstKeylessClass is the OID of the first class in opclass.All, and of its family.
 	firstKeylessClass = 10200

@@ -275,11 +275,14 @@ func presetSettings(s *State) (list []session.Description) {
 }
 
 func fillAccessMethods(s *State, r *rows) {
-	r.row().set("oid", amHeap).set("amname", "heap").set("amtype", "t")
-	r.row().set("oid", amBtree).set("amname", "btree").set("amtype", "i")
-	r.row().set("oid", amHash).set("amname", "hash").set("amtype", "i")
+	add := func(oid int64, name, kind string) {
+		r.row().set("oid", oid).set("amname", name).set("amtype", kind).set("amhandler", handlerOf(name).oid)
+	}
+	add(amHeap, "heap", "t")
+	add(amBtree, "btree", "i")
+	add(amHash, "hash", "i")
 	for _, method := range keylessMethods(s) {
-		r.row().set("oid", keylessMethodOIDs[method]).set("amname", method).set("amtype", "i")
+		add(keylessMethodOIDs[method], method, "i")
 	}
 }
 

@@ -24,6 +24,7 @@ type rows struct {
 	projection []int // the columns of b
 	// wanted has the values that some columns are restricted to. A fill function may skip other rows.
 	wanted map[string]*valueset.Set
+	xmin   *stamper // may be nil
 
 	current []any // the values of the last row; empty before the first
 	count   int
@@ -81,7 +82,9 @@ func (r *rows) flush() {
 	if len(r.current) == 0 {
 		return
 	}
-	r.count++
+	if r.count++; r.xmin != nil {
+		r.xmin.stamp(r)
+	}
 	for i, at := range r.projection {
 		v := r.current[at]
 		switch special := v.(type) {

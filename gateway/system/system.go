@@ -87,6 +87,9 @@ type State struct {
 	Logins bool
 	// Load is set only for skein.health.
 	Load GatewayLoad
+	// Uncommitted has the changes of the calling transaction, or is nil. TransactionNumber then numbers that transaction.
+	Uncommitted       *metastore.Preview
+	TransactionNumber func() (uint64, error)
 	// Indexes keeps the indexes of the catalog between statements. If it is nil, each call builds its own.
 	Indexes *IndexCache
 	// PresentViews, unless nil, returns the listed views with their current column types.

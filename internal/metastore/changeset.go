@@ -24,6 +24,7 @@ type ChangeSet struct {
 	Schemas    []string             `json:"schemas,omitempty"`
 	Users      []string             `json:"users,omitempty"`
 	Comments   []string             `json:"comments,omitempty"`
+	Stamps     []uint64             `json:"stamps,omitempty"`
 }
 
 // keyedField is a field of MetaSnapshot that ChangeSet tracks.
@@ -50,6 +51,7 @@ var keyedFields = []keyedField{
 	keyedList(successorList, func(s *MetaSnapshot) *[]Successor { return &s.Successors }, func(c *ChangeSet) *[]catalog.TabletID { return &c.Successors }),
 	keyedList(schemaList.Order, func(s *MetaSnapshot) *[]Schema { return &s.Schemas }, func(c *ChangeSet) *[]string { return &c.Schemas }),
 	keyedList(userList, func(s *MetaSnapshot) *[]User { return &s.Users }, func(c *ChangeSet) *[]string { return &c.Users }),
+	keyedList(stampList, func(s *MetaSnapshot) *[]Stamp { return &s.Stamps }, func(c *ChangeSet) *[]uint64 { return &c.Stamps }),
 	keyedMap(func(s *MetaSnapshot) *map[catalog.TableID]*catalog.History { return &s.Histories }, func(c *ChangeSet) *[]catalog.TableID { return &c.Histories }),
 	keyedMap(func(s *MetaSnapshot) *map[string]string { return &s.Comments }, func(c *ChangeSet) *[]string { return &c.Comments }),
 }

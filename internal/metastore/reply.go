@@ -17,6 +17,8 @@ type TableReply struct {
 	Replaced catalog.TableID `json:"replaced,omitempty"`
 	// Values are those that were allocated from a sequence.
 	Values *ValueRange `json:"values,omitempty"`
+	// Number is the one that a NumberTransaction has taken.
+	Number uint64 `json:"number,omitempty"`
 	// Job is the state of the command's job afterwards.
 	Job *Job `json:"job,omitempty"`
 	// Preview is what the changes of an open transaction would do.

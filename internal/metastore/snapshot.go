@@ -41,6 +41,8 @@ type MetaSnapshot struct {
 	Sequences []*SequenceState `json:"sequences,omitempty"`
 	// Objects are the functions and types, by id.
 	Objects []*catalog.Object `json:"objects,omitempty"`
+	// Stamps are ordered by id. See LastChange.
+	Stamps []Stamp `json:"stamps,omitempty"`
 	// ClusterID distinguishes clusters with the same name. It is "" in clusters of early releases.
 	ClusterID string `json:"cluster_id,omitempty"`
 	// Compatibility is the cluster's version. Check it before writing a gated format or message.

@@ -68,6 +68,8 @@ type (
 	SetConfigCatalog = bindenv.SetConfigCatalog
 	// NoticeCatalog is a Catalog that passes notices on to the client.
 	NoticeCatalog = bindenv.NoticeCatalog
+	// TransactionCatalog is a Catalog that numbers transactions.
+	TransactionCatalog = bindenv.TransactionCatalog
 	// CursorCatalog is a Catalog that provides the cursors of a session.
 	CursorCatalog = bindenv.CursorCatalog
 	// SearchCatalog is a Catalog that can run a query during binding, as PIVOT does to find its columns.

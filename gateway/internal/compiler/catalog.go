@@ -82,6 +82,7 @@ var (
 		bind.SettingCatalog
 		bind.SetConfigCatalog
 		bind.NoticeCatalog
+		bind.TransactionCatalog
 		bind.PreparedCatalog
 		bind.CursorCatalog
 		bind.PathCatalog

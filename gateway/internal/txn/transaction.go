@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"skein/catalog"
@@ -47,6 +48,7 @@ type Transaction struct {
 	user    auth.Identity
 	handle  string // guarded by the Manager's mutex
 	started time.Time
+	number  atomic.Uint64 // see Number
 
 	// statementLock holds a token while it is locked. It guards the fields down to mu.
 	statementLock chan struct{}

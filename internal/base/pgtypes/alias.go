@@ -6,7 +6,7 @@ import (
 	"skein/internal/base/coltype"
 )
 
-// The alias types occur in PostgreSQL's catalog, but in no table. Each is a separate instance of an ordinary Arrow
+// The alias types occur in PostgreSQL's catalog, and no table stores them. Each is a separate instance of an ordinary Arrow
 // type, distinguished only by pointer identity. It therefore passes through the binder with its values, while plans,
 // operators and workers see the ordinary type. A list of an alias type is the array of that type.
 var (
@@ -24,6 +24,8 @@ var (
 	RegProcedure = integer()
 	RegNamespace = integer()
 	RegRole      = integer()
+	RegOper      = integer()
+	RegOperator  = integer()
 
 	Name     = text()
 	Char     = text()
@@ -59,7 +61,7 @@ var aliases = [...]struct {
 	name string
 }{
 	{OID, "oid"}, {XID, "xid"}, {TableOID, "oid"}, {XMin, "xid"}, {RegClass, "regclass"}, {RegType, "regtype"}, {RegProc, "regproc"},
-	{RegProcedure, "regprocedure"}, {RegNamespace, "regnamespace"}, {RegRole, "regrole"},
+	{RegProcedure, "regprocedure"}, {RegNamespace, "regnamespace"}, {RegRole, "regrole"}, {RegOper, "regoper"}, {RegOperator, "regoperator"},
 	{Name, "name"}, {Char, "char"}, {Varchar, "varchar"}, {ACLItem, "aclitem"}, {NodeTree, "pg_node_tree"},
 	{Int2Vector, "int2vector"}, {OIDVector, "oidvector"},
 }
@@ -139,7 +141,7 @@ func Plain(dt arrow.DataType) arrow.DataType {
 // IsReference reports whether dt is a reference type or an array of one.
 func IsReference(dt arrow.DataType) bool {
 	switch leaf, _ := coltype.Leaf(dt); leaf {
-	case RegClass, RegType, RegProc, RegProcedure, RegNamespace, RegRole:
+	case RegClass, RegType, RegProc, RegProcedure, RegNamespace, RegRole, RegOper, RegOperator:
 		return true
 	}
 	return false

@@ -52,6 +52,8 @@ var builtIn = []Type{
 	{1186, 1187, "interval", "interval", 16, 'T', 'd', 'p', "interval_in"},
 	{1700, 1231, "numeric", "numeric", -1, 'N', 'i', 'm', "numeric_in"},
 	{2202, 2207, "regprocedure", "regprocedure", 4, 'N', 'i', 'p', "regprocedurein"},
+	{2203, 2208, "regoper", "regoper", 4, 'N', 'i', 'p', "regoperin"},
+	{2204, 2209, "regoperator", "regoperator", 4, 'N', 'i', 'p', "regoperatorin"},
 	{2205, 2210, "regclass", "regclass", 4, 'N', 'i', 'p', "regclassin"},
 	{2206, 2211, "regtype", "regtype", 4, 'N', 'i', 'p', "regtypein"},
 	{2249, 2287, "record", "record", -1, 'P', 'd', 'x', "record_in"},

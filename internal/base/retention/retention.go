@@ -20,7 +20,7 @@ var (
 // IdleLease is how long after its last statement a gateway keeps renewing its metadata lease in the background.
 var IdleLease = 2 * time.Second
 
-// CatalogChanges bounds the keys in a worker's log of metadata changes, which then has about 1,700 small versions. A
+// CatalogChanges bounds the keys in a worker's log of metadata changes, which then has about 1,500 small versions. A
 // gateway that is further behind reads all metadata.
 var CatalogChanges = 1 << 16
 

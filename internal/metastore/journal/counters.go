@@ -19,6 +19,8 @@ type Counters struct {
 	LastBackup  int64            `json:"last_backup,omitempty"`  // see metastore.RecordBackup
 	NextCommit  uint64           `json:"next_commit,omitempty"`  // the last record's number
 	TotalsReset int64            `json:"totals_reset,omitempty"` // see MetaSnapshot.TotalsReset
+	// LastTransaction is the last transaction number. It needs the gate compat.TransactionNumbers.
+	LastTransaction uint64 `json:"last_transaction,omitempty"`
 	// ForgottenOutcome is the greatest Stamp of an evicted outcome.
 	ForgottenOutcome uint64 `json:"forgotten_outcome,omitempty"`
 	// ForgottenAnswer is the greatest Version of an evicted answer.

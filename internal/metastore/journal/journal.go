@@ -30,9 +30,20 @@ type Journal struct {
 	HistoryGrew bool
 
 	dirty  map[string][]byte // changed records by key; nil means deleted
+	recent []Touch           // of the present command
 	change Change
 	err    error // the first failure to encode a record
 }
+
+// Touch names a record that was written or erased.
+type Touch struct {
+	Kind   byte
+	Number uint64
+	Erased bool
+}
+
+// Touched lists the writes since Begin, in their order. The list is valid until the next Begin.
+func (j *Journal) Touched() []Touch { return j.recent }
 
 // New returns the journal of a new cluster.
 func New() *Journal {
@@ -53,7 +64,9 @@ func (j *Journal) TakeChange() Change {
 }
 
 // Erase marks a record as deleted.
-func (j *Journal) Erase(kind byte, number uint64) { j.dirty[Key(kind, number)] = nil }
+func (j *Journal) Erase(kind byte, number uint64) {
+	j.dirty[Key(kind, number)], j.recent = nil, append(j.recent, Touch{kind, number, true})
+}
 
 // Write marks a record as changed.
 func (j *Journal) Write(kind byte, number uint64, value any) {
@@ -61,7 +74,7 @@ func (j *Journal) Write(kind byte, number uint64, value any) {
 	if err != nil && j.err == nil {
 		j.err = fmt.Errorf("encoding meta record %c%d: %w", kind, number, err)
 	}
-	j.dirty[Key(kind, number)] = encoded
+	j.dirty[Key(kind, number)], j.recent = encoded, append(j.recent, Touch{kind, number, false})
 }
 
 // TakeDirty returns the records that changed since the last call, with their keys in
@@ -80,6 +93,7 @@ func (j *Journal) Accepted(t *catalog.Table) metastore.Answer {
 // Begin chooses the commit timestamp that a command gets if it creates a version. The timestamp exceeds both the closed
 // timestamp and that of the last version. Entries of earlier releases have no clock, and get no timestamp.
 func (j *Journal) Begin(clock uint64) {
+	j.recent = j.recent[:0]
 	if j.Now = 0; clock != 0 {
 		j.Now = max(clock, j.Counters.Closed+1, j.Counters.Timestamp+1)
 	}

@@ -132,6 +132,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 		if s.HistoryGrew = false; s.Counters.HistoryBegan == 0 && c.Clock > NoClock {
 			s.Counters.HistoryBegan = s.Now
 		}
+		stampChanges(s)
 		s.commit()
 		s.Mark(journal.VersionChanged)
 		s.pruneDropped()

@@ -72,6 +72,9 @@ type State struct {
 	dropped     *recordset.Set[catalog.TableID, *metastore.DroppedTable]
 	droppedList recordset.List[catalog.TableID, *metastore.DroppedTable, *metastore.DroppedTable]
 
+	stamps    *recordset.Set[uint64, metastore.Stamp]
+	stampList recordset.List[uint64, metastore.Stamp, metastore.Stamp]
+
 	answers map[string]answerRecord // by request id
 	order   []string                // request ids in log order
 
@@ -93,6 +96,7 @@ func NewState() *State {
 		answers:  map[string]answerRecord{},
 		commits:  map[string]storedCommit{},
 		dropped:  recordset.New[catalog.TableID](nodesOf),
+		stamps:   recordset.New[uint64, metastore.Stamp](nil),
 	}
 	s.jobs, s.defs = jobs.NewSet(jobHost{s}), definitions.NewSet(j, catalogHost{s})
 	s.tables = s.defs.Tables()
@@ -120,6 +124,8 @@ func (s *State) Load(key, value []byte) error {
 		err = s.Advisory.Load(value)
 	case cataloglog.HeadRecord, cataloglog.EntryRecord:
 		err = s.CatalogLog.Load(key[0], value)
+	case recordStamp:
+		err = loadStamp(s, value)
 	case recordKeyring:
 		err = json.Unmarshal(value, &s.keys)
 	case recordSettings:
@@ -183,6 +189,7 @@ func (s *State) Snapshot() *metastore.MetaSnapshot {
 		Jobs: s.jobs.List(), Moves: s.jobs.Moves(), Repairs: s.jobs.Repairs(),
 		Keys: s.keys, Settings: s.settings, CommitRecords: s.commitList(), Chains: s.CatalogLog.Chains(),
 		Dropped: s.droppedList.Of(s.dropped, func(d *metastore.DroppedTable) catalog.TableID { return d.Table.ID }, recordset.Itself),
+		Stamps:  s.stampList.Of(s.stamps, func(stamp metastore.Stamp) uint64 { return stamp.ID }, recordset.Itself),
 	}
 	s.defs.Snapshot(snap)
 	return snap

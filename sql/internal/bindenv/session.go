@@ -24,6 +24,7 @@ type Session struct {
 	Path      PathCatalog
 	Caller    CallerCatalog
 	Protocol  PostgresCatalog
+	Numbers   TransactionCatalog
 }
 
 // SettingCatalog is a Catalog that provides the session's settings.
@@ -41,6 +42,12 @@ type SetConfigCatalog interface {
 	SetsConfig() bool
 	// IsCustomSetting reports whether a later SET can create a setting of that name.
 	IsCustomSetting(name string) bool
+}
+
+// TransactionCatalog is a Catalog that numbers transactions.
+type TransactionCatalog interface {
+	// TransactionNumber returns the value of txid_current(). It becomes a constant, so the bound statement is valid for one execution.
+	TransactionNumber(ctx context.Context) (uint64, error)
 }
 
 // NoticeCatalog is a Catalog that passes notices on to the client.

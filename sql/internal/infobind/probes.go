@@ -56,6 +56,12 @@ func statementCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, e
 		bind = tablespaceSize
 	case name == "to_regprocedure" && b.Semantics.Has(semantics.PostgresCatalog):
 		bind = signatureCall
+	case (name == "to_regoper" || name == "to_regoperator") && b.Semantics.Has(semantics.PostgresCatalog):
+		bind = operatorCall
+	case name == "txid_current" || name == "pg_current_xact_id":
+		bind = transactionNumberCall
+	case name == "pg_indexam_has_property":
+		bind = methodProperty
 	case isCastFunction(name) && len(f.Args) == 1 && b.Semantics.Has(semantics.PostgresCatalog):
 		bind = castCall
 	default:
@@ -74,6 +80,13 @@ func statementCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, e
 
 func probeCall(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
 	return b.formulaCall(name, formula{0, always(probes[name])}, f)
+}
+
+// methodProperty binds pg_indexam_has_property, by the OIDs of btree, hash, gist, gin and brin.
+func methodProperty(b *Binder, name string, f *pgquery.FuncCall) (planner.Expr, error) {
+	return b.formulaCall(name, formula{2, always(`CASE WHEN $1::oid IN (403, 405, 783, 2742, 3580) THEN CASE lower($2::text)
+		WHEN 'can_order' THEN $1::oid = 403 WHEN 'can_unique' THEN $1::oid = 403 WHEN 'can_multi_col' THEN $1::oid <> 405
+		WHEN 'can_exclude' THEN $1::oid IN (403, 405, 783) WHEN 'can_include' THEN $1::oid IN (403, 783) END END`)}, f)
 }
 
 // tablespaceSize binds pg_tablespace_size. The only tablespace holds the whole database.

@@ -30,6 +30,9 @@ func classOf(dt arrow.DataType) objectfn.Class {
 
 // NameOf returns the name of a referenced object, or the digits of its oid if no such object exists.
 func (b *Binder) NameOf(reference planner.Expr, location int32) (planner.Expr, error) {
+	if isOperatorType(reference.Type()) {
+		return operatorText(b, reference, location)
+	}
 	constant, trimmed := reference.(*planner.Literal)
 	trimmed = trimmed && !b.looksUp()
 	names := objectsOf(classOf(reference.Type()), "name by oid", false, func(d *objectfn.Directory) {
@@ -46,6 +49,9 @@ func (b *Binder) NameOf(reference planner.Expr, location int32) (planner.Expr, e
 
 // Named returns the identifier of the object that a text names. An unknown name is an error.
 func (b *Binder) Named(text planner.Expr, dt arrow.DataType, location int32) (planner.Expr, error) {
+	if isOperatorType(dt) {
+		return operatorNamed(b, text, dt, true, location)
+	}
 	constant, _ := text.(*planner.Literal)
 	if constant == nil {
 		return b.identifier(text, dt, true, location)

@@ -105,6 +105,9 @@ func (b *Binder) ServerCall(name string, args []planner.Expr, location int32) (p
 		}
 		return b.enumTypeOf(args[0], location), nil
 	}
+	if name == "age" && len(args) == 1 && args[0].Type() == pgtypes.XID {
+		return transactionAge(b, args[0], location)
+	}
 	fn, ok := infoFuncs(name)
 	if !ok {
 		return lockCall(b, name, args, location)
