@@ -39,6 +39,21 @@ func TestSchemaRenameBesideOtherSessions(t *testing.T) {
 	expectRows(t, other, "SELECT (SELECT count(*) FROM d.meanwhile), (SELECT max(id) FROM d.gone), * FROM d.total", "2|2|3")
 }
 
+func TestSchemaRenameFindsEverySpelling(t *testing.T) {
+	t.Parallel()
+	conn := start(t).connect(t)
+	mustExec(t, conn, "CREATE SCHEMA live", "CREATE SEQUENCE live.s START 1000", "CREATE SCHEMA next", "CREATE SEQUENCE next.s",
+		"CREATE FUNCTION whole() RETURNS bigint RETURN nextval('skein.live.s')", "CREATE FUNCTION escaped() RETURNS bigint RETURN nextval(E'live.s')",
+		"CREATE FUNCTION tagged() RETURNS bigint RETURN nextval($x$live.s$x$)", "CREATE TABLE live.gone (id bigint DEFAULT tagged())", "DROP TABLE live.gone",
+		"CREATE TABLE live.t (k int)", "CREATE VIEW keys AS SELECT skein.live.t.k FROM live.t",
+		"ALTER SCHEMA live RENAME TO former", "ALTER SCHEMA next RENAME TO live", "UNDROP TABLE former.gone")
+	for _, call := range []string{"whole()", "escaped()", "tagged()"} {
+		expectRows(t, conn, "SELECT ("+call+" >= 1000)::int", "1")
+	}
+	expectRows(t, conn, "INSERT INTO former.gone DEFAULT VALUES RETURNING (id >= 1000)::int", "1")
+	expectRows(t, conn, "SELECT strpos(pg_get_viewdef('keys'), 't.t.k')", "0")
+}
+
 func TestSchemaRenameNeedsPrivileges(t *testing.T) {
 	t.Parallel()
 	conn := start(t).connect(t)

@@ -71,6 +71,7 @@ func (e *Executor) RenameSchema(ctx context.Context, env txn.Env, b *bind.Rename
 
 // mayRenameSchema checks a rename before it waits for any lock.
 func (e *Executor) mayRenameSchema(ctx context.Context, env txn.Env, meta *metastore.MetaSnapshot, b *bind.RenameSchema) error {
+	_, hasMirrorState := meta.TableNamed(b.Name, catalog.MirrorsTable)
 	switch {
 	case slices.Contains(system.Schemas(), b.Name):
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "schema %q cannot be renamed: it belongs to the system", b.Name)
@@ -78,6 +79,9 @@ func (e *Executor) mayRenameSchema(ctx context.Context, env txn.Env, meta *metas
 		return sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", b.Name)
 	case meta.HasSchema(b.NewName):
 		return sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", b.NewName)
+	case hasMirrorState:
+		return sqlstate.New(sqlstate.ObjectNotInState, "schema %q cannot be renamed, because skein mirror finds its table %s by that name", b.Name, catalog.MirrorsTable).
+			WithHint("Remove the mirrors and that table first.")
 	case staging.IsSchema(b.Name) || staging.IsSchema(b.NewName): // The cluster drops such a schema once no restore uses it.
 		return sqlstate.New(sqlstate.ReservedName, "schema %q cannot be renamed to %q, because one of the names belongs to a restore", b.Name, b.NewName)
 	}

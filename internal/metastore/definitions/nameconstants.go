@@ -33,6 +33,11 @@ func rewriteConstants(s *Set, c schemaChange) {
 			rewriteCopies(s, c, o.ID)
 		}
 	}
+	for _, dropped := range s.tables.Retired() { // UNDROP TABLE discards a default whose copy differs from its function.
+		if dropped.Public().CanUndrop() && dropped.Table.Callers() != nil {
+			s.tables.Amend(dropped, func(r *tableset.Record) { r.Table = r.Table.MapCalls(c.inFunction) })
+		}
+	}
 }
 
 // rewriteCopies updates the tables and domains that call a function.
@@ -117,8 +122,8 @@ func (c schemaChange) inConstant(tokens []sqllex.Token, at int) (string, bool) {
 		}
 		return ""
 	}
-	text := strings.ReplaceAll(strings.TrimSuffix(strings.TrimPrefix(tokens[at].Text, "'"), "'"), "''", "'")
-	if tokens[at].Kind != sqllex.String || sqllex.QuoteString(text) != tokens[at].Text {
+	text, ok := constantValue(tokens[at])
+	if !ok {
 		return "", false
 	}
 	castTo := ""
@@ -128,14 +133,40 @@ func (c schemaChange) inConstant(tokens []sqllex.Token, at int) (string, bool) {
 		castTo = word(5)
 	} else if word(1) == ":" {
 		castTo = word(3)
+	} else {
+		castTo = word(-1) // as in regclass 'shop.items'
 	}
-	isSequence := word(-1) == "(" && slices.Contains([]string{"nextval", "currval", "setval"}, word(-2))
-	isMember := isSequence || slices.Contains([]string{"regclass", "regtype", "regproc"}, castTo)
-	switch parts := sqllex.SplitName(text); {
+	isArgument := word(-1) == "(" && slices.Contains(takeRelations, word(-2))
+	isMember := isArgument || slices.Contains([]string{"regclass", "regtype", "regproc"}, castTo)
+	parts := sqllex.SplitName(text)
+	if isMember && len(parts) == 3 { // The first part is the database.
+		parts = parts[1:]
+	}
+	switch {
 	case isMember && len(parts) == 2 && parts[0] == c.from:
 		return sqllex.QuoteString(sqllex.QuoteIfNeeded(c.to) + "." + sqllex.QuoteIfNeeded(parts[1])), true
 	case castTo == "regnamespace" && slices.Equal(parts, []string{c.from}):
 		return sqllex.QuoteString(sqllex.QuoteIfNeeded(c.to)), true
 	}
 	return "", false
+}
+
+// takeRelations are the functions whose first argument is a regclass.
+var takeRelations = []string{"nextval", "currval", "setval", "pg_relation_size", "pg_table_size", "pg_indexes_size", "pg_total_relation_size"}
+
+// constantValue returns the value of a string constant that has no escapes with a backslash.
+func constantValue(t sqllex.Token) (string, bool) {
+	if t.Kind != sqllex.String {
+		return "", false
+	}
+	quoted := t.Text
+	if rest, isDollar := strings.CutPrefix(quoted, "$"); isDollar {
+		tag, body, _ := strings.Cut(rest, "$")
+		return strings.CutSuffix(body, "$"+tag+"$")
+	}
+	if (quoted[0] == 'e' || quoted[0] == 'E') && !strings.Contains(quoted, `\`) {
+		quoted = quoted[1:]
+	}
+	text := strings.ReplaceAll(strings.TrimSuffix(strings.TrimPrefix(quoted, "'"), "'"), "''", "'")
+	return text, sqllex.QuoteString(text) == quoted
 }

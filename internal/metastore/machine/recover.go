@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/metastore/tableset"
 )
@@ -77,6 +78,9 @@ func (s *State) skipLostEntries() {
 	c.NextTablet += recoveryGap
 	for _, counter := range []*uint64{&c.Version, &c.NextReplica, &c.NextJob, &c.NextUser, &c.NextSchema} {
 		*counter += recoveryGap
+	}
+	if s.nodes.Version().Open(compat.TransactionNumbers) {
+		c.LastTransaction += recoveryGap
 	}
 	for _, old := range s.Snapshot().Tables {
 		t := *old

@@ -84,8 +84,13 @@ func withQualifier(edits []edit, stmt *parse.Statement, source *catalog.ViewSour
 			continue
 		}
 		at := stmt.Offset(ref.Location)
-		if _, ends := dottedNames(stmt.Text[at:]); len(ends) > 1 && !slices.ContainsFunc(edits, func(e edit) bool { return e.at == at }) {
-			edits = append(edits, edit{at, ends[1], qualifier})
+		names, ends := dottedNames(stmt.Text[at:])
+		table := 1
+		if len(names) > 3 || len(names) == 3 && names[0] != source.Schema { // The text starts with the database.
+			table = 2
+		}
+		if len(ends) > table && !slices.ContainsFunc(edits, func(e edit) bool { return e.at == at }) {
+			edits = append(edits, edit{at, ends[table], qualifier})
 		}
 	}
 	return edits
