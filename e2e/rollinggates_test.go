@@ -32,6 +32,10 @@ var gatedOverFlight = []string{
 	"CREATE MATERIALIZED VIEW last_days WITH (refresh = 'incremental') AS SELECT day FROM stamps ORDER BY day DESC LIMIT 3",
 	"CREATE MATERIALIZED VIEW this_week WITH (refresh = 'incremental') AS SELECT count(*) FROM stamps WHERE day > current_date - 7",
 	"CREATE MATERIALIZED VIEW day_ranks WITH (refresh = 'incremental') AS SELECT day, rank() OVER (ORDER BY count(*)) FROM stamps GROUP BY 1",
+	"SELECT txid_current()",
+	"CREATE TABLE large_objects (blob oid)",
+	"CREATE SCHEMA IF NOT EXISTS to_rename; ALTER SCHEMA to_rename RENAME TO was_renamed",
+	"EXPLAIN (ANALYZE, BUFFERS) SELECT * FROM digits",
 }
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with

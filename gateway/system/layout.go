@@ -106,7 +106,7 @@ func (all *layoutSet) parseTable(schema, paragraph string) {
 		flight = flightColumns(columns, parseColumns(second))
 		all.flight[name] = newLayout(name, flight, columns...)
 	}
-	if header[1] == "table" { // Browsers select it. It is NULL, because transactions have no such numbers.
+	if header[1] == "table" { // See stamper.
 		columns = append(columns, layoutColumn{"xmin", "xmin", "?"})
 	}
 	l := newLayout(name, append(columns, layoutColumn{"tableoid", "tableoid", "=" + header[2]}), flight...)

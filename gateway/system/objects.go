@@ -68,6 +68,10 @@ func (s *State) typeOf(c *catalog.Column) sqlType {
 	if t, array, ok := pgtypes.Of(c.Type); ok && s.PostgreSQL && !array && c.TextKind() == "" {
 		return builtInType(t)
 	}
+	if c.Declared.OID && c.Type.ID() == arrow.INT64 && s.PostgreSQL {
+		t, _ := pgtypes.Named("oid")
+		return builtInType(t)
+	}
 	switch t := c.Type.(type) {
 	case *arrow.TimestampType:
 		out := timestampType

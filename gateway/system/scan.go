@@ -103,6 +103,7 @@ const wholeScanPenalty = 8
 // Read returns some columns of the rows, in physical types.
 func (s *Scan) Read(projection []int) (*columnar.Batch, error) {
 	r := newRows(s.layout, s.state.PostgreSQL, projection)
+	r.xmin = newStamper(&s.state, s.table, r)
 	if r.wanted = s.wanted; s.fill != nil {
 		s.fill(&s.state, r)
 	}

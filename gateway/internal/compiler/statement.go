@@ -93,6 +93,7 @@ type sources struct {
 	prepared  string                      // the text of the PREPARE that an EXECUTE names
 	directory bool                        // the statement holds a list of objects or their sizes, which must be current in each execution
 	status    []*flightproto.WorkerStatus // the status from which table sizes were taken
+	number    uint64                      // of the statement's transaction, or 0 if it has not asked
 	backup    bool
 	postgres  bool // the client uses PostgreSQL's protocol
 	volatile  []volatileRead
@@ -118,7 +119,7 @@ type sources struct {
 // unversioned reports whether the statement holds something that can change while the
 // metadata version and the scope stay the same.
 func (s *sources) unversioned() bool {
-	return s.files || s.settings || s.directory || !s.past.now.IsZero()
+	return s.files || s.settings || s.directory || s.number != 0 || !s.past.now.IsZero()
 }
 
 // ReadsFiles reports whether the statement holds a listing of files.

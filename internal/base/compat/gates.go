@@ -203,3 +203,15 @@ const DenseAggregates Gate = 6
 // DashboardViews gates the incremental views that release 0.5 cannot maintain or stores in another layout, rollups, the
 // time zone of a view that is not maintained, and the widening of columns that views use.
 const DashboardViews Gate = 6
+
+// TransactionNumbers gates the meta group's counter for txid_current, and its record of the last change of each definition.
+const TransactionNumbers Gate = 6
+
+// SchemaRenames gates the command and the transaction's change that rename a schema.
+const SchemaRenames Gate = 6
+
+// OIDColumns gates the columns and domains of type oid.
+const OIDColumns Gate = 6
+
+// MeasuredBuffers allows pb.StartRequest.MeasureBuffers, and the fields of pb.ScanReport that it asks for.
+const MeasuredBuffers Gate = 6

@@ -159,6 +159,8 @@ func (p PostgreSQL) writtenDefault(text string, c *catalog.Column) string {
 func (p PostgreSQL) constantType(c *catalog.Column) string {
 	leaf, dims := coltype.Leaf(c.Type)
 	switch {
+	case c.Declared.OID:
+		return DeclaredType(c)
 	case c.TextKind() == catalog.Char:
 		return "bpchar" + strings.Repeat("[]", dims)
 	case c.TextKind() == catalog.Varchar:

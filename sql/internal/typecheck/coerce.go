@@ -115,6 +115,9 @@ func (c *Checker) Convert(e planner.Expr, dt arrow.DataType) (planner.Expr, erro
 
 // Assign converts e to the type of a column by an assignment cast.
 func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, error) {
+	if column.Declared.OID {
+		return c.assignOID(e, column)
+	}
 	if column.Declared.Text == catalog.Char {
 		return c.Aliases.assign(e, column)
 	}
