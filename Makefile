@@ -672,8 +672,8 @@ bench-concurrency: .cache/venv/bench/python/installed build ## A small report be
 	$(<D)/bin/python bench/python/concurrency.py $(BENCH_FLAGS)
 
 .PHONY: bench-frames
-bench-frames: build python-package ## Write and read a frame of 5 M rows through skein.connect(), against hand-tuned ADBC
-	$(CLIENT_VENV)/bin/python bench/python/frames.py $(BENCH_FLAGS)
+bench-frames: .cache/venv/clients/python/suites/notebook/installed build ## Query a frame of 5 M rows against DuckDB, and write and read it against hand-tuned ADBC
+	PYTHONPATH=clients/python/src $(<D)/bin/python bench/python/frames.py $(BENCH_FLAGS)
 
 .PHONY: bench-embedded
 bench-embedded: .cache/venv/bench/python/installed build ## Open a database through skein.connect(path=...): time, memory and disk, against DuckDB

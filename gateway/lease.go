@@ -7,9 +7,11 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 
 	"skein/flightproto"
 	"skein/gateway/internal/caller"
+	"skein/internal/files/frames"
 	"skein/sqlstate"
 )
 
@@ -26,7 +28,7 @@ func (g *Server) Lease(check func() error) (_ []grpc.ServerOption, end func()) {
 		if err != nil {
 			return nil, flightproto.ToStatus(err)
 		}
-		return caller.WithLocal(ctx, caller.Local{Lease: lease, Directory: directory}), nil
+		return caller.WithLocal(ctx, caller.Local{Lease: lease, Directory: directory, Frames: frameSocket(ctx)}), nil
 	}
 	return []grpc.ServerOption{
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
@@ -57,6 +59,14 @@ func workingDirectory(ctx context.Context) (string, error) {
 		return "", sqlstate.New(sqlstate.InvalidParameter, "the header %s is %q, but must be an absolute path with percent-encoding", flightproto.DirectoryHeader, last)
 	}
 	return directory, nil
+}
+
+// frameSocket returns the socket beside the one that has received a call, or "" if that is not a Unix socket.
+func frameSocket(ctx context.Context) string {
+	if p, ok := peer.FromContext(ctx); ok && p.LocalAddr != nil && p.LocalAddr.Network() == "unix" {
+		return frames.SocketOf(p.LocalAddr.String())
+	}
+	return ""
 }
 
 type leasedStream struct {

@@ -10,13 +10,14 @@ import (
 	"skein/columnar"
 	"skein/internal/datum"
 	"skein/internal/exec/operator"
+	"skein/internal/files/frames"
 	"skein/internal/files/lakescan"
 	"skein/internal/files/source"
 	"skein/worker/internal/pushdown"
 )
 
 // fileHints holds the runtime filters and other hints that downstream operators have pushed into a scan. Only the scan
-// of a lake table uses them.
+// of a lake table uses them all. That of a frame uses counts.
 type fileHints struct {
 	counts bool
 	tests  []lakescan.Test
@@ -28,7 +29,9 @@ var (
 )
 
 // OnlyCounts implements operator.CountingScan.
-func (o *fileScanOp) OnlyCounts() { o.hints.counts = o.table != nil }
+func (o *fileScanOp) OnlyCounts() {
+	o.hints.counts = o.table != nil || len(o.plan.Files) > 0 && frames.IsFrame(&o.plan.Files[0])
+}
 
 // SkipUnless implements operator.SkippingScan.
 func (o *fileScanOp) SkipUnless(column int, mayHold func(low, high int64) bool) {

@@ -14,6 +14,7 @@ import (
 	"skein/flightproto"
 	"skein/internal/base/notice"
 	"skein/internal/exec/operator"
+	"skein/internal/files/frames"
 	"skein/internal/files/lakescan"
 	"skein/internal/files/reader"
 	"skein/internal/files/source"
@@ -160,6 +161,12 @@ func (s *fileScan) open(ctx context.Context, t fileTask, hints fileHints) (sourc
 	}
 	if s.table != nil {
 		return t.shared.data.Read(ctx, s.readOptions(t, hints))
+	}
+	if frames.IsFrame(t.file) {
+		if hints.counts {
+			return frames.Open(ctx, t.file, s.plan.Schema, t.parts, nil)
+		}
+		return frames.Open(ctx, t.file, s.plan.Schema, t.parts, s.plan.Projection)
 	}
 	file, err := t.shared.open(ctx, s.service.cfg.files, t.file)
 	if err != nil {

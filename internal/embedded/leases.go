@@ -14,6 +14,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
+	"skein/internal/files/frames"
 	"skein/sqlstate"
 )
 
@@ -123,7 +124,7 @@ func (s *Server) grant(conn net.Conn, handle Handler, left chan<- *lease) bool {
 	}
 	s.held[l] = true
 	stop := handle(flight)
-	greeting := message{Protocol: protocol, Flight: flight.path, PID: os.Getpid(), Version: s.version, Log: s.log.path}
+	greeting := message{Protocol: protocol, Flight: flight.path, Frames: frames.SocketOf(flight.path), PID: os.Getpid(), Version: s.version, Log: s.log.path}
 	s.tasks.Go(func() {
 		if greeting.write(conn) == nil {
 			_, _ = io.Copy(io.Discard, conn) // Any error ends the lease too.
@@ -134,7 +135,8 @@ func (s *Server) grant(conn net.Conn, handle Handler, left chan<- *lease) bool {
 		default:
 		}
 		stop()
-		_ = flight.Close() // If the socket file stays, it is deleted with the directory.
+		_ = flight.Close() // If a socket file stays, it is deleted with the directory.
+		_ = os.Remove(greeting.Frames)
 		select {
 		case left <- l:
 		case <-s.stopped:

@@ -22,6 +22,7 @@ type message struct {
 	Lease    string `json:"lease,omitempty"`
 	Protocol int    `json:"protocol,omitempty"`
 	Flight   string `json:"flight,omitempty"`
+	Frames   string `json:"frames,omitempty"`
 	PID      int    `json:"pid,omitempty"`
 	Version  string `json:"version,omitempty"`
 	Log      string `json:"log,omitempty"`

@@ -58,6 +58,8 @@ type Local struct {
 	Lease *Lease
 	// Directory is the client's current directory, or "" if the client did not send it.
 	Directory string
+	// Frames is the Unix socket at which the client may offer data frames.
+	Frames string
 }
 
 type localKey struct{}

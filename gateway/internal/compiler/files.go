@@ -7,6 +7,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/gateway/internal/fileset"
 	"skein/internal/base/notice"
 	"skein/internal/files/icebergrest"
 	"skein/internal/privilege"
@@ -17,6 +18,9 @@ import (
 // Files implements bind.FileCatalog.
 func (c fileCatalog) Files(ctx context.Context, r bind.FileRequest) (*planner.FileSet, *arrow.Schema, error) {
 	c.sources.files = true
+	if r.Format == "frame" { // The rows are the caller's own, so nothing is redacted.
+		return fileset.Frame(ctx, r.Paths[0], c.snapshot().Meta.Compatibility)
+	}
 	set, schema, err := c.compiler.files.Files(ctx, c.sources.lakes, r)
 	switch {
 	case c.redactsFiles() && err != nil:

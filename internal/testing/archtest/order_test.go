@@ -54,7 +54,7 @@ var order = strings.Fields(`
 	sql/internal/typecheck sql/internal/inline sql/internal/duckbind sql/internal/opbind sql/internal/funcbind sql/internal/jsonbind sql/internal/bindenv sql/internal/infobind sql/internal/windowframe sql/internal/pivotbind
 	sql/internal/extension sql/internal/querybind sql/internal/ddltext sql/internal/tabledef sql/internal/funcdef sql/bind sql
 
-	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/xlsxtable internal/files/reader internal/files/lakescan internal/files/delta
+	internal/assign internal/files/textrows internal/files/textcol internal/files/csvsniff internal/files/xlsxtable internal/files/reader internal/files/frames internal/files/lakescan internal/files/delta
 
 	internal/indexkey internal/rowrules internal/peercall worker/internal/delivery worker/internal/encoders worker/internal/locktable worker/internal/pushdown worker/internal/statuslog worker/internal/barrier worker/internal/tabletscan worker
 

@@ -33,7 +33,7 @@ func origins(n Node, commons map[CommonID][]Origin, visit func(Node, []Origin)) 
 	case *Scan:
 		out := make([]Origin, len(n.Projection))
 		for i, c := range n.Projection {
-			if n.Files == nil && c >= 0 {
+			if (n.Files == nil || n.Table.Temporary != nil) && c >= 0 { // A client's frame counts as a temporary table.
 				out[i] = Origin{n.Table, c}
 			}
 		}

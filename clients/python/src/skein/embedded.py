@@ -24,6 +24,7 @@ from adbc_driver_manager import Error
 
 from . import binary, forks, interrupts
 from .errors import CONNECTION_FAILURE, error, misuse, translated
+from .offers import Offers, has_threads
 
 MEMORY = ":memory:"
 # No address of a gateway begins like this.
@@ -81,6 +82,7 @@ class Lease:
         self._address = address
         self._greeting = greeting
         self._reason = ""  # Why the server has stopped.
+        self._offers: Offers | None = None
         self.path = path
         self.uri = f"grpc+unix://{greeting['flight']}"
         self.pid = int(greeting["pid"])
@@ -192,11 +194,37 @@ class Lease:
         finally:
             interrupts.deliver()
 
+    def offers(self) -> Offers | None:
+        """Return the socket from which the server pulls frames, or None if it cannot.
+
+        A server of release 0.5 cannot. Nor can one whose directory a cleaner of temporary
+        files has just deleted, or whose client has no threads to answer it.
+        """
+        path = self._greeting.get("frames")
+        if not (path and has_threads() and _is_private(os.path.dirname(path))):
+            return None
+        if not (self._offers and os.path.exists(path)):
+            self._close_offers()
+            with suppress(OSError, RuntimeError):  # Python may be exiting.
+                self._offers = Offers(path)
+        return self._offers
+
+    def _close_offers(self) -> None:
+        offers, self._offers = self._offers, None
+        if offers:
+            offers.close()
+
     def close(self) -> None:
         """End the lease. After the last one, this waits until the directory is free."""
-        self._link.end()
+        try:
+            self._close_offers()
+        finally:
+            self._link.end()
 
     def _after_fork(self) -> None:
+        offers, self._offers = self._offers, None
+        if offers:
+            offers.abandon()
         self._link.close()
 
 

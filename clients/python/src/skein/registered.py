@@ -50,10 +50,8 @@ class Registry:
         name = driver_text(name)
         connection._transaction.prepare()
         source = OrderedFrame(_arrow(frame))
-        columns = unique(
-            (field.name or f"C{i}" for i, field in enumerate(source.fields)),
-            any_case=connection._preserves_names(),
-        )
+        labels = [field.name for field in source.fields]
+        columns = column_names(labels, connection._preserves_names())
         reader = source.reader(columns)
         rows = _spooled(reader) if connection.in_transaction else lambda: reader
         views = self._views.setdefault(table, set())
@@ -76,13 +74,7 @@ class Registry:
         if source.declared and not self._has_categories(table):
             reason = "the cluster has not finalized its upgrade to release 0.5"
             source.lost |= dict.fromkeys(source.declared, reason)
-        for i, reason in source.lost.items():
-            warnings.warn(
-                f"column {columns[i]!r} of {name!r} does not sort by its categories, "
-                f"because {reason}. Add a column with their codes, and sort by that.",
-                NoticeWarning,
-                stacklevel=3,
-            )
+        warn_of_order(repr(name), columns, source.lost)
 
     def _has_categories(self, table: str) -> bool:
         """Return whether the server has kept categories. This begins no transaction."""
@@ -101,6 +93,22 @@ class Registry:
             connection._transaction.prepare()
             connection._transaction.lasting(table, lambda: connection._send(drop))
             self._registered.remove(table)
+
+
+def column_names(labels: list[str], any_case: bool) -> list[str]:
+    """Return the names that SQL has for the columns of a frame."""
+    return unique((label or f"C{i}" for i, label in enumerate(labels)), any_case)
+
+
+def warn_of_order(frame: str, columns: list[str], lost: dict[int, str]) -> None:
+    """Warn of each column whose categories are lost, with the reason."""
+    for i, reason in lost.items():
+        warnings.warn(
+            f"column {columns[i]!r} of {frame} does not sort by its categories, "
+            f"because {reason}. Add a column with their codes, and sort by that.",
+            NoticeWarning,
+            stacklevel=4,
+        )
 
 
 def _table_of(name: str) -> str:

@@ -48,6 +48,8 @@ _NEVER_WAIT = (
     "abort",
 )
 _MISSING = re.compile(r'table ".*" does not exist \(SQLSTATE 42P01', re.DOTALL)
+# LIKE and FOR UPDATE look for a stored table.
+_NO_TABLE = 'table "pg_frame.'
 
 
 class _RemoteCursor(EmbeddedCursor):
@@ -153,7 +155,7 @@ class Runner:
 
     def tidy(self) -> None:
         """Make the connection ready for a call that does not pass through this object."""
-        self.call(lambda: self._uploads.provide([]))
+        self.call(self._uploads.clear)
 
     def interrupt(self) -> None:
         """Cancel the running statements. Any thread may call this."""
@@ -169,15 +171,18 @@ class Runner:
         self.connection._cursors.add(cursor)
         return cursor
 
-    def _send(self, query: Query, action: Callable[[Cursor, Text], T]) -> T:
+    def _send(
+        self, query: Query, action: Callable[[Cursor, Text], T], runs: bool = True
+    ) -> T:
         """Call action with a new cursor, and again after each variable that was missing."""
         resolver = Resolver(self)
         may_wait = query.key(0) not in _NEVER_WAIT
 
         def attempt() -> T:
             nonlocal query
+            as_tables = any(token.key == "tablesample" for token in query.tokens)
             while True:
-                text = query.render(self._uploads.provide(query.frames))
+                text = query.render(self._uploads.provide(query, runs, as_tables))
                 cursor = self._cursor()
                 try:
                     with (
@@ -190,6 +195,9 @@ class Runner:
                     if not isinstance(failure, Error) or not failure.sqlstate:
                         raise
                     code, message = failure.sqlstate, str(failure)
+                if message.startswith(_NO_TABLE) and not as_tables:
+                    as_tables = True
+                    continue
                 at = text.culprit(message) if _MISSING.match(message) else None
                 if at is None or not (resolved := resolver.resolve(query, at)):
                     raise error(code, text.relocated(message))
@@ -213,7 +221,7 @@ class Runner:
                 return text.query, None
             return text.query, schema if len(schema) else None
 
-        return self._send(query, action)
+        return self._send(query, action, runs=False)
 
     def run(self, query: Query) -> Rows:
         """Run a statement, and receive its first rows."""
@@ -223,7 +231,7 @@ class Runner:
         def action(cursor: Cursor, text: Text) -> Rows:
             cursor.execute(text.sql, text.query.values)
             self._has_state = self._has_state or self._leaves_state(query)
-            changed, stream = cursor.rowcount, Stream(cursor)
+            changed, stream = cursor.rowcount, Stream(cursor, text.query.frames)
             self._stream = weakref.ref(stream)
             rows = Rows(stream.schema, stream, partial(self.working, text.sql))
             rows.changed = changed

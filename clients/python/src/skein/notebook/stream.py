@@ -8,7 +8,7 @@ from adbc_driver_manager import Error
 
 from ..cursor import Cursor
 from .exceptions import refusal
-from .variables import spooled
+from .variables import Frame, spooled
 
 # The limits of what detach() receives.
 KEPT_BYTES = 256 << 20
@@ -18,7 +18,8 @@ KEPT_SECONDS = 10
 class Stream(Iterator[pa.RecordBatch]):
     """The result of a cursor, which is closed after the last batch or an error."""
 
-    def __init__(self, cursor: Cursor) -> None:
+    def __init__(self, cursor: Cursor, frames: list[Frame]) -> None:
+        self._frames = frames  # The server reads them until the last batch.
         reader = cursor.fetch_record_batch()
         self.schema: pa.Schema = reader.schema
         self._cursor = cursor

@@ -1,42 +1,114 @@
-"""Keeps frames on the server for as long as statements read them."""
+"""Makes the frames of a statement available to the server."""
 
 import weakref
 from itertools import count
+from typing import NamedTuple
 
 from adbc_driver_manager import Error
 
 from ..connection import Connection
+from ..offers import Offers
+from ..registered import warn_of_order
+from .demand import Demand, demand_of
+from .exceptions import refusal
+from .excerpts import UNREADABLE, Excerpt, is_lazy
+from .query import Query
 from .variables import Frame
+
+# All rows of a shorter frame are copied, which costs less than a second table.
+SMALL_ROWS = 10_000
+
+
+class _Copy(NamedTuple):
+    """What a temporary table holds."""
+
+    frame: weakref.ref[Frame]
+    columns: list[str]
+    demand: Demand
+
+    def covers(self, demand: Demand) -> bool:
+        """Return whether the table has all that a statement needs."""
+        rows = self.demand.rows
+        has_rows = rows is None or demand.rows is not None and demand.rows <= rows
+        wanted = filter(demand.includes, self.columns)
+        return has_rows and all(map(self.demand.includes, wanted))
 
 
 class Uploads:
-    """The temporary tables of a session's variables.
+    """The frames of a session's latest statement.
 
-    A table stays until a statement starts that does not read it. So sql() and the fetch
-    after it share one copy, and SHOW TABLES sees none.
+    An embedded server pulls from them. Any other server gets temporary tables with the
+    columns and rows that the statement may read. A table stays until a statement starts
+    that cannot use it. So sql() and the fetch after it can share one copy, and SHOW TABLES
+    sees none.
     """
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        self._tables: dict[str, weakref.ref[Frame] | None] = {}
+        self._tables: dict[str, _Copy | None] = {}
+        self._offered: weakref.WeakKeyDictionary[Frame, Excerpt]
+        self._offered = weakref.WeakKeyDictionary()
 
-    def provide(self, frames: list[Frame]) -> dict[Frame, str]:
-        """Return the table of each frame, and drop the others."""
+    def provide(self, query: Query, runs: bool, as_tables: bool) -> dict[Frame, str]:
+        """Return the SQL name of each frame, and drop the other frames.
+
+        Args:
+            query: The next statement. Its frames must outlive its execution.
+            runs: False if the statement is only checked.
+            as_tables: The statement uses a frame as only a stored table can be used.
+        """
+        self._offered.clear()
+        demands = {frame: demand_of(query, frame, runs) for frame in query.frames}
+        lease = self._connection._lease
+        if demands and lease and not as_tables and (offers := lease.offers()):
+            self._keep_tables({})
+            return {f: self._offer(offers, f, d) for f, d in demands.items()}
+        names = self._keep_tables(demands)
+        return {
+            frame: "pg_temp." + (names.get(frame) or self._upload(frame, demand))
+            for frame, demand in demands.items()
+        }
+
+    def clear(self) -> None:
+        """Drop all frames."""
+        self._offered.clear()
+        self._keep_tables({})
+
+    def _excerpt(self, frame: Frame, demand: Demand, narrow: bool) -> Excerpt:
+        return Excerpt(frame, demand, self._connection._preserves_names(), narrow)
+
+    def _offer(self, offers: Offers, frame: Frame, demand: Demand) -> str:
+        excerpt = self._offered[frame] = self._excerpt(frame, demand, narrow=False)
+        warn_of_order("a frame", excerpt.schema.names, excerpt.lost)
+        return offers.add(excerpt)
+
+    def _keep_tables(self, demands: dict[Frame, Demand]) -> dict[Frame, str]:
+        """Return the tables that meet a demand, and drop the others."""
         names = {}
-        for name, held in list(self._tables.items()):
-            if held and (frame := held()) and frame in frames:
+        for name, copy in list(self._tables.items()):
+            frame = copy.frame() if copy else None
+            if copy and frame and frame in demands and copy.covers(demands[frame]):
                 names[frame] = name
             else:
                 self._drop(name)
-        return {f: "pg_temp." + (names.get(f) or self._upload(f)) for f in frames}
+        return names
 
-    def _upload(self, frame: Frame) -> str:
+    def _upload(self, frame: Frame, demand: Demand) -> str:
+        excerpt = self._excerpt(frame, demand, narrow=True)
+        for field in excerpt.schema:
+            if reason := (field.metadata or {}).get(UNREADABLE):
+                hint = "Convert it, as with astype(str), or leave it out of the query."
+                raise refusal("42804", reason.decode(), hint)
+        if excerpt.rows <= SMALL_ROWS and not is_lazy(frame):
+            demand = Demand(demand.names)
+        rows = excerpt.rows if demand.rows is None else demand.rows
         name = next(
             n for i in count(1) if (n := f"skein_frame_{i}") not in self._tables
         )
         self._tables[name] = None  # Ctrl-C may come after the table exists.
-        self._connection.register(name, frame.data)
-        self._tables[name] = weakref.ref(frame)
+        columns = list(range(len(excerpt.schema)))
+        self._connection.register(name, excerpt.reader(columns, 0, rows))
+        self._tables[name] = _Copy(weakref.ref(frame), excerpt.schema.names, demand)
         return name
 
     def _drop(self, name: str) -> None:
