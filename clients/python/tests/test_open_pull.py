@@ -22,6 +22,7 @@ import pytest
 import servers
 
 import skein
+from skein import socket_sink
 from skein.notebook import excerpts, uploads
 
 ROWS = 300_000  # More than two slices.
@@ -131,6 +132,23 @@ def test_row_order(monkeypatch):
         }.items():
             found = db.sql(sql).to_arrow_table()[0]
             np.testing.assert_array_equal(found, want, err_msg=sql)
+
+
+@pytest.mark.parametrize("obstacle", ["none", "bound", "vmsplice", "splice"])
+def test_converted_buffers_arrive_intact(db, monkeypatch, obstacle):
+    def forbidden(*_):
+        raise PermissionError
+
+    if obstacle == "bound":
+        monkeypatch.setattr(socket_sink, "MAX_SPLICED_BYTES", 1 << 20)
+    elif obstacle == "vmsplice":
+        monkeypatch.setattr(socket_sink, "_vmsplice", lambda *_: -1)
+    elif obstacle == "splice":
+        monkeypatch.setattr(os, "splice", forbidden, raising=False)
+    # Each slice of polars' texts is a new buffer, which Arrow would use again.
+    df = pl.select(i=pl.int_range(2_000_000)).with_columns(s=pl.col("i").cast(str))
+    query = "SELECT count(*) FILTER (s::bigint = i) FROM df"
+    assert db.sql(query).fetchall() == [(len(df),)]
 
 
 def test_nothing_is_stored(db, monkeypatch):

@@ -217,9 +217,9 @@ class Lease:
     def close(self) -> None:
         """End the lease. After the last one, this waits until the directory is free."""
         try:
-            self._close_offers()
-        finally:
             self._link.end()
+        finally:
+            self._close_offers()  # The server reads no frame any more.
 
     def _after_fork(self) -> None:
         offers, self._offers = self._offers, None

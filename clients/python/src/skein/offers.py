@@ -18,15 +18,14 @@ from typing import Any, Protocol
 
 import pyarrow as pa
 
+from .socket_sink import SEND_FLAGS, SocketSink
+
 _END_OF_STREAM = b"\xff\xff\xff\xff\0\0\0\0"
 _MAX_REQUEST_BYTES = 1 << 20
 _MAX_ERROR_LENGTH = 2000
-_SMALL_BYTES = 16 << 10
 # The seconds that close() waits for each thread, and the pause after a failed accept().
 _JOIN_SECONDS = 5
 _ACCEPT_PAUSE = 0.02
-# A program may have restored the default action of SIGPIPE, which would end it.
-_SEND_FLAGS = getattr(socket, "MSG_NOSIGNAL", 0)
 
 
 class Offer(Protocol):
@@ -96,18 +95,22 @@ class Offers:
                 link.setblocking(True)
                 with link.makefile("rb") as file:
                     request = file.readline(_MAX_REQUEST_BYTES)
-                sink = _Sink(link)
+                sink = SocketSink(link)
                 try:
-                    outcome = self._send(json.loads(request), sink)
-                except Exception as cause:  # noqa: BLE001
-                    sink.write(_END_OF_STREAM)
-                    outcome = _failure(cause)
-                sink.write(json.dumps(outcome).encode() + b"\n")
-                sink.flush()
+                    sink.write(json.dumps(self._answer(request, sink)).encode() + b"\n")
+                finally:
+                    sink.finish()
         finally:
             del self._replies[link]
 
-    def _send(self, request: dict[str, Any], sink: "_Sink") -> dict[str, Any]:
+    def _answer(self, request: bytes, sink: SocketSink) -> dict[str, Any]:
+        try:
+            return self._send(json.loads(request), sink)
+        except Exception as cause:  # noqa: BLE001
+            sink.write(_END_OF_STREAM)
+            return _failure(cause)
+
+    def _send(self, request: dict[str, Any], sink: SocketSink) -> dict[str, Any]:
         """Write the stream of a request, and return its outcome."""
         name = request["frame"]
         if (frame := self._frames.get(name)) is None:
@@ -131,7 +134,7 @@ class Offers:
     def close(self) -> None:
         """Stop the threads. One that is inside pyarrow when Python exits would abort it."""
         with self._stop, suppress(OSError):
-            self._stop.send(b"\0", _SEND_FLAGS)
+            self._stop.send(b"\0", SEND_FLAGS)
         _join(self._thread)
         for link, thread in self._replies.copy().items():
             with suppress(OSError):  # Its thread has closed it.
@@ -142,30 +145,6 @@ class Offers:
         """Close the sockets in a forked child, which has none of the threads."""
         for link in self._listener, self._stop, self._stopped, *self._replies:
             link.close()
-
-
-class _Sink:
-    """A socket as the file that pyarrow writes to."""
-
-    closed = False
-
-    def __init__(self, link: socket.socket) -> None:
-        self._link = link
-        self._pending = bytearray()
-
-    def write(self, data: Any) -> None:
-        """Send a large buffer without a copy. Small ones wait for the next."""
-        if len(data) < _SMALL_BYTES:
-            self._pending += data
-        else:
-            self.flush()
-            self._link.sendall(data, _SEND_FLAGS)
-
-    def flush(self) -> None:
-        """Send what is waiting."""
-        if self._pending:
-            self._link.sendall(self._pending, _SEND_FLAGS)
-            self._pending.clear()
 
 
 def _failure(cause: Exception) -> dict[str, Any]:
