@@ -223,7 +223,7 @@ def test_types_are_those_of_a_registered_frame(both):
             "at": pd.to_datetime(steps, unit="s", utc=True).tz_convert("Asia/Tokyo"),
             "took": pd.to_timedelta(steps, unit="h"),
             "risk": pd.Categorical.from_codes(steps % 2, ["low", "high"], ordered=True),
-            "many": pd.Categorical((steps % 5000).astype(str)),
+            "many": pd.Categorical((steps % 9000).astype(str)),
             "text_first": pd.Series(["a"] + [1] * (n - 2) + [b"b"], dtype=object),
             "text_last": late(1, "a"),
             "float_last": late(1, 0.5),
@@ -234,7 +234,8 @@ def test_types_are_those_of_a_registered_frame(both):
     both.register("stored", df)
     pulled, stored = (both.sql(f"FROM {name}").df() for name in ("df", "stored"))
     pd.testing.assert_frame_equal(pulled, stored)
-    for sql in "FROM {} LIMIT 1", "SELECT max(risk), min(text_last) FROM {}":
+    extremes = "SELECT max(risk), min(text_last), max(took)::text AS took FROM {}"
+    for sql in "FROM {} LIMIT 1", extremes:
         pulled, stored = (both.sql(sql.format(name)) for name in ("df", "stored"))
         assert pulled.types == stored.types
         assert pulled.to_arrow_table().equals(stored.to_arrow_table())
@@ -249,6 +250,14 @@ def test_categories_keep_their_order(both):
     df = pd.DataFrame({"x": pd.Categorical([b"a"], [b"b", b"a"], ordered=True)})
     with pytest.warns(skein.NoticeWarning, match="type binary"):
         both.execute("FROM df")
+
+
+def test_many_categories_of_polars(both):
+    texts = pl.int_range(ROWS, eager=True).cast(str).alias("c")
+    for kind in pl.Categorical, pl.Enum(texts[:9000]):
+        df = texts.cast(kind, strict=False).to_frame()
+        found = both.sql("SELECT count(DISTINCT c) FROM df").fetchall()
+        assert found == [(df["c"].count(),)]
 
 
 def test_a_bad_column_fails_only_if_it_is_read(both):

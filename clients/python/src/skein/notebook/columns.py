@@ -46,10 +46,9 @@ def columns_of(data: Any) -> Columns:
     pandas, polars = sys.modules.get("pandas"), sys.modules.get("polars")
     if pandas and isinstance(data, (pandas.DataFrame, pandas.Series)):
         return _Pandas(pandas.DataFrame(data))
-    data = _arrow(data)
-    if polars and isinstance(data, polars.DataFrame):
-        return _Polars(data)
-    return _Arrow(data if isinstance(data, pa.Table) else pa.table(data))
+    if polars and isinstance(data, (polars.DataFrame, polars.Series)):
+        return _Polars(data.to_frame() if isinstance(data, polars.Series) else data)
+    return _Arrow(data if isinstance(data, pa.Table) else pa.table(_arrow(data)))
 
 
 class _Arrow(Columns):
@@ -79,10 +78,10 @@ class _Polars(Columns):
         return ""
 
     def sample(self, columns: list[int]) -> Any:
-        return self._empty.select(sys.modules["polars"].nth(columns))
+        return _arrow(self._empty.select(sys.modules["polars"].nth(columns)))
 
     def slice(self, i: int, start: int, stop: int) -> pa.ChunkedArray:
-        part = self._series[i].slice(start, stop - start).to_frame()
+        part = _arrow(self._series[i].slice(start, stop - start))
         return pa.RecordBatchReader.from_stream(part).read_all().column(0)
 
 

@@ -109,10 +109,11 @@ class Excerpt:
 
 def _as_sent(field: pa.Field, values: pa.Array) -> pa.Field:
     kind = field.type
-    if not pa.types.is_dictionary(kind) or pa.types.is_nested(kind.value_type):
+    if not pa.types.is_dictionary(kind) or len(values.dictionary) <= _MAX_DICTIONARY:
         return field
-    is_large = len(values.dictionary) > _MAX_DICTIONARY
-    return field.with_type(kind.value_type) if is_large else field
+    decodable = pa.types.is_string, pa.types.is_large_string, pa.types.is_primitive
+    can_decode = any(test(kind.value_type) for test in decodable)
+    return field.with_type(kind.value_type) if can_decode else field
 
 
 def _ordered(sample: Any) -> OrderedFrame:
@@ -150,7 +151,9 @@ def _load(frame: Frame, columns: list[int], limit: int | None) -> _Loaded:
     known, data = _loaded.get(frame), frame.data
     if known and _covers(known, columns, limit):
         return known
-    if is_lazy(frame):
+    if is_lazy(frame) and not _labels(frame):
+        known = _Loaded(columns_of(pa.table({})))
+    elif is_lazy(frame):
         # A column is needed to count rows, and a row to see what a Python function returns.
         columns, limit = columns or [0], None if limit is None else max(limit, 1)
         source = columns_of(_evaluated(data, columns, limit))
