@@ -174,34 +174,40 @@ class Runner:
     def _send(
         self, query: Query, action: Callable[[Cursor, Text], T], runs: bool = True
     ) -> T:
-        """Call action with a new cursor, and again after each variable that was missing."""
+        """Call action with a cursor, and again after each variable that was missing."""
         resolver = Resolver(self)
         may_wait = query.key(0) not in _NEVER_WAIT
 
         def attempt() -> T:
             nonlocal query
             as_tables = any(token.key == "tablesample" for token in query.tokens)
-            while True:
-                text = query.render(self._uploads.provide(query, runs, as_tables))
-                cursor = self._cursor()
-                try:
-                    with (
-                        self.progress.watching(text.sql),
-                        rivals.bounded(self.connection, may_wait),
-                    ):
-                        return action(cursor, text)
-                except BaseException as failure:
+            cursor = None  # The tries share it, because closing one takes milliseconds.
+            try:
+                while True:
+                    text = query.render(self._uploads.provide(query, runs, as_tables))
+                    if cursor is None or cursor._closed:
+                        cursor = self._cursor()
+                    try:
+                        with (
+                            self.progress.watching(text.sql),
+                            rivals.bounded(self.connection, may_wait),
+                        ):
+                            return action(cursor, text)
+                    except Error as failure:
+                        if not failure.sqlstate:
+                            raise
+                        code, message = failure.sqlstate, str(failure)
+                    if message.startswith(_NO_TABLE) and not as_tables:
+                        as_tables = True
+                        continue
+                    at = text.culprit(message) if _MISSING.match(message) else None
+                    if at is None or not (resolved := resolver.resolve(query, at)):
+                        raise error(code, text.relocated(message))
+                    query = resolved
+            except BaseException:
+                if cursor is not None:
                     cursor.close()
-                    if not isinstance(failure, Error) or not failure.sqlstate:
-                        raise
-                    code, message = failure.sqlstate, str(failure)
-                if message.startswith(_NO_TABLE) and not as_tables:
-                    as_tables = True
-                    continue
-                at = text.culprit(message) if _MISSING.match(message) else None
-                if at is None or not (resolved := resolver.resolve(query, at)):
-                    raise error(code, text.relocated(message))
-                query = resolved
+                raise
 
         return self.call(attempt)
 
@@ -209,13 +215,13 @@ class Runner:
         """Resolve a query. Return its columns too, if it can be deferred and repeated."""
 
         def action(cursor: Cursor, text: Text) -> tuple[Query, pa.Schema | None]:
-            with cursor:
-                try:
-                    schema = cursor.adbc_execute_schema(text.sql)
-                except NotSupportedError as failure:
-                    if failure.sqlstate:
-                        raise
-                    return text.query, None  # Its parameters decide what it does.
+            try:
+                schema = cursor.adbc_execute_schema(text.sql)
+            except NotSupportedError as failure:
+                if failure.sqlstate:
+                    raise
+                schema = pa.schema([])  # Its parameters decide what it does.
+            cursor.close()
             if _HAS_EFFECT in (schema.metadata or ()):
                 self._has_state = True
                 return text.query, None
