@@ -16,6 +16,16 @@ import (
 
 const dayMillis = 24 * 60 * 60 * 1000
 
+// HalfToFloat returns the value of a half-precision float. The conversion of arrow-go is wrong for subnormal numbers.
+func HalfToFloat(half uint16) float32 {
+	magnitude := uint32(half&0x7fff) << 13
+	x := math.Float32frombits(magnitude) * 0x1p112 // the difference of the exponent biases
+	if half&0x7c00 == 0x7c00 {
+		x = math.Float32frombits(magnitude | 0x7f800000)
+	}
+	return math.Float32frombits(math.Float32bits(x) | uint32(half&0x8000)<<16)
+}
+
 func fillDate64(v *Vector, a *array.Date64) error {
 	out := make([]int32, a.Len())
 	for i, x := range a.Date64Values() {

@@ -130,7 +130,7 @@ func fillNatural(v *Vector, arr arrow.Array) error {
 	case *array.Float16:
 		out := make([]float32, a.Len())
 		for i, x := range a.Values() {
-			out[i] = x.Float32()
+			out[i] = HalfToFloat(x.Uint16())
 		}
 		v.Data = Bytes(out)
 	case *array.String, *array.Binary:

@@ -46,7 +46,7 @@ func Convert(in arrow.Array, to arrow.DataType) (arrow.Array, error) {
 	case *array.Timestamp:
 		return build(in, to, nil, arrow.GetBytes(in.TimestampValues())), nil
 	case *array.Float32:
-		return mapped(in, in.Float32Values(), to, func(v float32) (uint16, bool) { h := float16.New(v); return h.Uint16(), h.Float32() == v || v != v })
+		return mapped(in, in.Float32Values(), to, toHalf)
 	case *array.Date32:
 		return mapped(in, in.Date32Values(), to, func(v arrow.Date32) (int64, bool) { return int64(v) * 86_400_000, true })
 	case *array.Time64:
@@ -98,6 +98,17 @@ func mapped[From any, To arrow.FixedWidthType](in arrow.Array, values []From, to
 		}
 	}
 	return build(in, to, nil, arrow.GetBytes(out)), nil
+}
+
+// toHalf converts subnormal numbers by itself, because arrow-go gets them wrong. Release 0.5 has stored them with that
+// fault, as far smaller numbers, which arrow-go turns back into the ingested ones.
+func toHalf(v float32) (uint16, bool) {
+	const smallest, subnormals = 0x1p-24, 1 << 10
+	if steps := math.Abs(float64(v)) / smallest; steps < subnormals && steps == math.Trunc(steps) {
+		return uint16(math.Float32bits(v)>>16)&0x8000 | uint16(steps), true
+	}
+	h := float16.New(v)
+	return h.Uint16(), h.Float32() == v || v != v
 }
 
 type signed interface{ int16 | int32 | int64 }

@@ -164,16 +164,10 @@ func refuseInfinity(l *leaf, dst, stored *columnar.Vector) error {
 	return nil
 }
 
-// convertFloat16 does not use arrow-go, whose conversion is wrong for subnormal numbers.
 func convertFloat16(_ *leaf, dst, stored *columnar.Vector) error {
 	out := extend[float32](dst, stored.Len)
 	for i, half := range columnar.Values[uint16](stored) {
-		magnitude := uint32(half&0x7fff) << 13
-		x := math.Float32frombits(magnitude) * 0x1p112 // the difference of the exponent biases
-		if half&0x7c00 == 0x7c00 {
-			x = math.Float32frombits(magnitude | 0x7f800000)
-		}
-		out[i] = math.Float32frombits(math.Float32bits(x) | uint32(half&0x8000)<<16)
+		out[i] = columnar.HalfToFloat(half)
 	}
 	return nil
 }
