@@ -172,6 +172,7 @@ func (c *Converter) Convert(rec arrow.RecordBatch) (*columnar.Batch, error) {
 		if err != nil {
 			return nil, c.in(c.physical.Field(i).Name, err)
 		}
+		arrowtype.SplitDays(c.incoming.Field(i), v)
 		in.Cols[i] = v
 	}
 	out := &columnar.Batch{Len: in.Len, Cols: make([]*columnar.Vector, len(c.columns))}

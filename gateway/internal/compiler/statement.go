@@ -239,6 +239,9 @@ func (st *Statement) clientSchema() (_ *arrow.Schema, ingested bool) {
 			labels, enum := st.Categories(i)
 			fields[i].Metadata = arrowconv.WithCategories(fields[i].Metadata, labels, enum)
 		}
+		if st.Scope != nil {
+			fields[i].Metadata = arrowconv.WithZone(fields[i], st.Scope.Zone)
+		}
 		if st.Scope != nil && st.Scope.Has(semantics.PostgresResults) {
 			fields[i].Metadata = withPostgresKeys(fields[i].Metadata, schema.Field(i), from[i])
 		}
