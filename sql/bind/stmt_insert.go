@@ -267,6 +267,7 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 			if err := n.width(len(items), location); err != nil {
 				return nil, err
 			}
+			n.noticeShortRows(len(items), nil)
 		}
 		if len(items) != len(n.columns) {
 			return nil, n.UnevenRows(items)
@@ -336,6 +337,7 @@ func (n *insertion) query(sel *pgquery.SelectStmt) (planner.Node, error) {
 	if err := n.width(len(out.Fields), n.location); err != nil {
 		return nil, err
 	}
+	n.noticeShortRows(len(out.Fields), out.Fields)
 	values := make([]planner.Expr, len(out.Fields))
 	schema := arrow.NewSchema(out.Fields, nil)
 	for i := range values {

@@ -115,7 +115,8 @@ func ColumnTraits(c *catalog.Column) Traits {
 		t.Exact = d.Scale <= scalar.UnboundedScale // CREATE TABLE AS gives quotients a greater scale.
 		t.Trimmed = fixednumeric.Trims(d)
 	}
-	if c.Declared.Integer {
+	wasUint64 := leaf.ID() == arrow.DECIMAL128 && strings.Contains(c.ArrowType, `"type":"uint64"`)
+	if c.Declared.Integer || wasUint64 {
 		t.Number = Integer
 	}
 	return t
