@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Mapping
+from datetime import timedelta
 from decimal import Decimal
 from typing import Any
 
@@ -12,6 +13,7 @@ from .errors import error
 from .frames import checked
 
 _UNCONVERTIBLE = (pa.ArrowException, ValueError, TypeError, OverflowError)
+_WHOLE_DAYS = {"skein.whole_days": "true"}
 
 
 def arrow_table(frame: Any) -> pa.Table:
@@ -32,7 +34,20 @@ def arrow_table(frame: Any) -> pa.Table:
                 f"column {names[-1]!r} has no Arrow form: {cause} (SQLSTATE 42804). "
                 "Hint: Convert it, as with astype(str).",
             ) from cause
-    return pa.table(columns, names=names)
+    table = pa.table(columns, names=names)
+    return pa.table(table.columns, schema=pa.schema(map(_with_days, table.schema)))
+
+
+def _with_days(field: pa.Field) -> pa.Field:
+    """Have the server store 29 hours as a day and 5 hours, as a timedelta counts them."""
+    return field.with_metadata(_WHOLE_DAYS) if _has_durations(field.type) else field
+
+
+def _has_durations(kind: pa.DataType) -> bool:
+    if pa.types.is_dictionary(kind):
+        kind = kind.value_type
+    parts = (kind.field(i).type for i in range(kind.num_fields))
+    return bool(pa.types.is_duration(kind)) or any(map(_has_durations, parts))
 
 
 def _name(label: Any) -> str:
@@ -62,15 +77,36 @@ def _objects(values: Any) -> Any:
     """Convert Python objects. They become text unless one type holds them all."""
     present = values.dropna().to_numpy()
     classes = set(map(type, present))
+    pandas = sys.modules["pandas"]
     if len(set(map(_family, classes))) > 1:
+        return _texts(values)
+    if pandas.DateOffset in classes and not all(map(_is_interval, present)):
         return _texts(values)
     if {float, Decimal} <= classes:
         values = values.map(float, na_action="ignore")
     try:
-        table = pa.table({"x": pa.array(values, from_pandas=True)})
+        column = pa.array(values, _exact_type(present, classes), from_pandas=True)
+        table = pa.table({"x": column})
         return checked(table, values.to_frame())["x"]
     except (*_UNCONVERTIBLE, Error):
         return _texts(values)
+
+
+def _exact_type(values: Any, classes: set[type]) -> pa.DataType | None:
+    """Return the type of objects that the one which Arrow infers cannot hold."""
+    if classes == {int} and values.max() >= 2**63:
+        return pa.uint64()
+    are_durations = all(issubclass(kind, timedelta) for kind in classes)
+    if are_durations and any(getattr(value, "nanoseconds", 0) for value in values):
+        return pa.duration("ns")
+    return None
+
+
+def _is_interval(offset: Any) -> bool:
+    """Return whether Arrow keeps a DateOffset. It drops a factor, and parts such as day=3."""
+    parts = getattr(offset, "kwds", ())
+    is_single = getattr(offset, "n", 1) == 1
+    return is_single and bool(parts) and all(part.endswith("s") for part in parts)
 
 
 def _family(kind: type) -> object:

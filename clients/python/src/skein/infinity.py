@@ -42,6 +42,9 @@ def python_value(scalar: pa.Scalar) -> Any:
             if scalar.value > 0:
                 return datetime.max.replace(tzinfo=zone)
             return datetime.min.replace(tzinfo=zone)
+        if isinstance(scalar, pa.TimestampScalar) and scalar.type.tz:
+            # The local time may be outside Python's years while that of UTC is not.
+            return scalar.cast(pa.timestamp(scalar.type.unit, "UTC")).as_py()
         raise
 
 

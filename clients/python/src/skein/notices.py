@@ -19,6 +19,11 @@ def warn(schema: pa.Schema) -> None:
         warnings.warn(text, NoticeWarning, stacklevel=_caller_level())
 
 
+def warn_of(text: str) -> None:
+    """Warn of a notice of the package itself, at the line that has called the session."""
+    warnings.warn(text, NoticeWarning, stacklevel=_caller_level())
+
+
 def _caller_level() -> int:
     """Skip the calls within skein.open(). Python shows a text only once for each line."""
     level, call = 3, sys._getframe(2).f_back

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
@@ -12,17 +13,23 @@ from .categories import pandas_frame, polars_frame, restored
 from .errors import error
 from .infinity import finite, python_values
 from .labels import unique
+from .timestamps import polars_zone, with_zones
+from .values import MONTH_DAYS
 
 if TYPE_CHECKING:
     import pandas
     import polars
 
 _DAY_MICROSECONDS = 86_400_000_000
-_MONTH_DAYS = 30
+# A float holds every integer up to this one.
+_EXACT_FLOAT = 2**53
+# The SQL type of uint64 is DECIMAL(20,0), and that of a sum of integers DECIMAL(38,0).
+_UINT64_DIGITS = 20
+_SUM_DIGITS = 38
 
 
 def to_pandas(table: pa.Table) -> pandas.DataFrame:
-    """Return a frame. Dates are datetime64, decimals floats and intervals timedelta64."""
+    """Return a frame. Dates are datetime64, most decimals floats, intervals timedelta64."""
     import pandas
 
     table = finite(_named(table))
@@ -38,9 +45,14 @@ def to_numpy(table: pa.Table) -> dict[str, Any]:
 
 def to_polars(table: pa.Table) -> polars.DataFrame:
     """Return a frame. Intervals are durations and UUIDs text, as polars has neither."""
+    return polars_frame(for_polars(table))
+
+
+def for_polars(table: pa.Table) -> pa.Table:
+    """Return a table with only the types and names that polars can read."""
     table = _named(table)
     columns = [_mapped(column, _for_polars) for column in table.columns]
-    return polars_frame(pa.table(columns, names=table.column_names))
+    return pa.table(columns, names=table.column_names)
 
 
 def _named(table: pa.Table) -> pa.Table:
@@ -50,7 +62,8 @@ def _named(table: pa.Table) -> pa.Table:
 def _series(column: pa.ChunkedArray) -> Any:
     import pandas
 
-    if _has_objects(column.type):
+    column = _as_integers(column)
+    if _has_objects(column):
         return pandas.Series(_objects(column), dtype=object)
     if column.null_count and pa.types.is_integer(column.type):
         values = _array(column)
@@ -58,6 +71,11 @@ def _series(column: pa.ChunkedArray) -> Any:
     if column.null_count and pa.types.is_boolean(column.type):
         values = _array(column)
         return pandas.arrays.BooleanArray(values.data, values.mask)
+    if pa.types.is_timestamp(column.type) and column.type.tz:
+        try:
+            pc.min_max(column).as_py()
+        except OverflowError:  # pandas cannot show a local time after the year 9999.
+            column = column.cast(pa.timestamp(column.type.unit, "UTC"))
     return pandas_frame(pa.table({"x": _mapped(column, _computable)}))["x"]
 
 
@@ -66,7 +84,8 @@ def _array(column: pa.ChunkedArray) -> Any:
 
     if pa.types.is_dictionary(column.type):
         column = column.cast(column.type.value_type)
-    if _has_objects(column.type):
+    column = _as_integers(column)
+    if _has_objects(column):
         values = _objects(column)
     elif pa.types.is_integer(column.type) or pa.types.is_boolean(column.type):
         values = column.fill_null(pa.scalar(0).cast(column.type)).to_numpy()
@@ -78,7 +97,37 @@ def _array(column: pa.ChunkedArray) -> Any:
     return values
 
 
-def _has_objects(kind: pa.DataType) -> bool:
+def _as_integers(column: pa.ChunkedArray) -> pa.ChunkedArray:
+    """Convert the SQL type of uint64, and other whole decimals that floats would round."""
+    if not _is_whole_decimal(column.type):
+        return column
+    low, high = _bounds(column)
+    is_unsigned = low >= 0 and high < 2**64
+    if is_unsigned and column.type.precision == _UINT64_DIGITS:
+        return column.cast(pa.uint64())
+    if max(-low, high) <= _EXACT_FLOAT:
+        return column
+    if low >= -(2**63) and high < 2**63:
+        return column.cast(pa.int64())
+    return column.cast(pa.uint64()) if is_unsigned else column
+
+
+def _is_whole_decimal(kind: pa.DataType) -> bool:
+    return bool(pa.types.is_decimal(kind) and kind.scale == 0)
+
+
+def _bounds(column: pa.ChunkedArray) -> tuple[int, int]:
+    """Return the least and the greatest of whole decimals, or zeros without any."""
+    found = pc.min_max(column.cast(pa.decimal128(_SUM_DIGITS))).as_py()
+    return int(found["min"] or 0), int(found["max"] or 0)
+
+
+def _has_objects(column: pa.ChunkedArray) -> bool:
+    """Return whether NumPy has no type for a column of _as_integers()."""
+    kind = column.type
+    # Keys may exceed 64 bits, as in a UNION of both signs. Such a sum is a float in DuckDB.
+    if _is_whole_decimal(kind) and kind.precision != _SUM_DIGITS:
+        return max(map(abs, _bounds(column))) > _EXACT_FLOAT
     return bool(pa.types.is_nested(kind) or kind == pa.uuid())
 
 
@@ -96,6 +145,8 @@ def _values(array: pa.Array) -> list[Any]:
         if pa.types.is_nested(array.type.key_type):  # Such keys cannot be hashed.
             return maps
         return [None if entries is None else dict(entries) for entries in maps]
+    if _is_whole_decimal(array.type):
+        return [None if v is None else int(v) for v in array.to_pylist()]
     if not _is_list(array.type):
         return python_values(_leaves(array, _durations))
     elements, at = _array(pa.chunked_array([array.flatten()])), 0
@@ -113,8 +164,10 @@ def _is_list(kind: pa.DataType) -> bool:
 def _mapped(
     column: pa.ChunkedArray, convert: Callable[[pa.Array], pa.Array]
 ) -> pa.ChunkedArray:
-    chunks = column.chunks or [pa.nulls(0, column.type)]
-    return pa.chunked_array(_leaves(chunk, convert) for chunk in chunks)
+    chunks = [_leaves(c, convert) for c in column.chunks or [pa.nulls(0, column.type)]]
+    if len({chunk.type for chunk in chunks}) > 1:  # The unit of durations varies.
+        chunks = [_leaves(pa.concat_arrays(column.chunks), convert)]
+    return pa.chunked_array(chunks)
 
 
 def _leaves(array: pa.Array, convert: Callable[[pa.Array], pa.Array]) -> pa.Array:
@@ -152,13 +205,21 @@ def _computable(array: pa.Array) -> pa.Array:
 
 
 def _for_polars(array: pa.Array) -> pa.Array:
-    if array.type == pa.uuid():
+    kind = array.type
+    if kind == pa.uuid():
         return pa.array([v and str(v) for v in array.to_pylist()], pa.string())
+    if pa.types.is_decimal256(kind):  # The server's values have at most 38 digits.
+        return array.cast(pa.decimal128(_SUM_DIGITS, kind.scale))
+    if (known := with_zones(kind, polars_zone)) != kind:
+        return array.view(known)
     return _durations(array)
 
 
 def _durations(array: pa.Array) -> pa.Array:
-    """Convert intervals, with 30 days for a month. Other arrays stay as they are."""
+    """Convert intervals, with 30 days for a month. Other arrays stay as they are.
+
+    The unit is the microsecond, unless a value is finer and all fit into nanoseconds.
+    """
     if array.type != pa.month_day_nano_interval():
         return array
 
@@ -172,10 +233,16 @@ def _durations(array: pa.Array) -> pa.Array:
         )
         return pc.list_element(rows, at).cast(pa.int64())
 
-    days = pc.add(pc.multiply(part(pa.int32(), 0), _MONTH_DAYS), part(pa.int32(), 1))
+    days = pc.add(pc.multiply(part(pa.int32(), 0), MONTH_DAYS), part(pa.int32(), 1))
+    nanoseconds = part(pa.int64(), 1)
+    microseconds = pc.divide(nanoseconds, 1000)
+    if pc.multiply(microseconds, 1000) != nanoseconds:
+        with suppress(pa.ArrowInvalid):
+            whole = pc.multiply_checked(days, 1000 * _DAY_MICROSECONDS)
+            return pc.add_checked(whole, nanoseconds).cast(pa.duration("ns"))
     try:
         whole = pc.multiply_checked(days, _DAY_MICROSECONDS)
-        total = pc.add_checked(whole, pc.divide(part(pa.int64(), 1), 1000))
+        total = pc.add_checked(whole, microseconds)
     except pa.ArrowInvalid as cause:
         raise error(
             "22015",

@@ -12,6 +12,8 @@ from .parameters import map_leaves
 
 Row = tuple[Any, ...]
 
+MONTH_DAYS = 30
+
 
 def rows_of(batch: pa.RecordBatch) -> Iterator[Row]:
     """Return the rows of a batch, with UUIDs and intervals as Python's own types."""
@@ -30,8 +32,8 @@ def _values(column: pa.Array) -> list[Any]:
     return values
 
 
-def as_timedelta(interval: pa.MonthDayNano) -> timedelta:
-    """Count a year as 365 days and a month as 30, as PostgreSQL's drivers do.
+def as_timedelta(interval: pa.MonthDayNano, year_days: int = 365) -> timedelta:
+    """Count a month as 30 days, and by default a year as PostgreSQL's drivers do.
 
     An infinite interval becomes the greatest or least timedelta.
     """
@@ -40,5 +42,7 @@ def as_timedelta(interval: pa.MonthDayNano) -> timedelta:
     if interval == (-(2**31), -(2**31), -(2**63)):
         return timedelta.min
     years, months = divmod(abs(interval.months), 12)
-    days = (365 * years + 30 * months) * (-1 if interval.months < 0 else 1)
+    days = (year_days * years + MONTH_DAYS * months) * (
+        -1 if interval.months < 0 else 1
+    )
     return timedelta(days + interval.days, microseconds=interval.nanoseconds // 1000)

@@ -56,6 +56,8 @@ class Preview:
     def _cell(self, one: pa.ChunkedArray, width: int) -> str:
         if not one[0].is_valid:
             return self._null
+        if pa.types.is_dictionary(one.type):
+            one = one.cast(one.type.value_type)
         if pa.types.is_interval(one.type):
             return _interval(one[0].as_py())
         if (

@@ -13,6 +13,7 @@ from ..embedded import MEMORY, resolve
 from ..errors import misuse
 from .exceptions import named, refusal
 from .session import Session
+from .zones import machine_zone
 
 SETTINGS = {
     "skein.integer_division": "off",
@@ -37,6 +38,7 @@ def open(
     read_only: bool = False,
     *,
     settings: Mapping[str, str] | None = None,
+    timezone: str | None = None,
     progress: bool = True,
     database: str | os.PathLike[str] | None = None,
     **login: Any,
@@ -48,6 +50,8 @@ def open(
             temporary database, or a cluster, as in skein://ann@host:8815?tls=true.
         read_only: Refuses changes of the database. Frames and temporary tables work.
         settings: Session settings, such as {"search_path": "sales"}.
+        timezone: The session's time zone, such as "Asia/Tokyo", or "local" for that of
+            this machine. The default is UTC.
         progress: Shows the progress of long statements in a terminal and in Jupyter.
         database: DuckDB's name for path.
         login: connect()'s user, password, token, tls, tls_ca, insecure, connect_timeout
@@ -68,6 +72,9 @@ def open(
     else:
         arguments, chosen = {"path": _directory(path, read_only)}, {}
     chosen = {**SETTINGS, **chosen, **(settings or {})}
+    if timezone is not None:
+        zone = str(timezone)  # A ZoneInfo works too.
+        chosen["TimeZone"] = machine_zone() if zone.lower() == "local" else zone
     if read_only:
         chosen[_READ_ONLY] = "on"
     try:

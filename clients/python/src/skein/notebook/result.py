@@ -9,9 +9,12 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 import pyarrow as pa
 
+from ..frames import called_by_frames
 from ..labels import unique
+from ..timestamps import polars_zone, with_zones
 from ..values import Row
 from . import advice, display, files
+from .hidden import HiddenTables
 from .query import QUERIES, Query
 from .references import Source, outlives, with_unique_names
 from .rows import Fetching, Rows
@@ -31,8 +34,8 @@ def select_from(frame: Frame) -> Query:
 class Result(Fetching, Source):
     """A query that runs at each use, or the rows of another statement, which has run."""
 
-    def __init__(self, runner: Runner, query: Query) -> None:
-        self._runner = runner
+    def __init__(self, runner: Runner, query: Query, hidden: HiddenTables) -> None:
+        self._runner, self._hidden = runner, hidden
         self._is_plan = query.key(0) == "explain"
         self._stored: pa.Table | None = None
         self._position: Rows | None = None  # Of fetchone() and fetchmany().
@@ -94,7 +97,14 @@ class Result(Fetching, Source):
         return self._run().reader(batch_size)
 
     def __arrow_c_stream__(self, requested_schema: object = None) -> object:
-        return self.to_arrow_reader().__arrow_c_stream__(requested_schema)
+        reader = self.to_arrow_reader()
+        if called_by_frames():
+            fields = (
+                f.with_type(with_zones(f.type, polars_zone)) for f in reader.schema
+            )
+            if (known := pa.schema(fields)) != reader.schema:
+                reader = reader.cast(known)
+        return reader.__arrow_c_stream__(requested_schema)
 
     def iter_rows(self) -> Iterator[Row]:
         """Yield each row."""
@@ -208,7 +218,9 @@ class Result(Fetching, Source):
 
     def insert_into(self, table_name: str) -> None:
         """Add the rows to a table."""
-        self._within(f"INSERT INTO {sql_name(table_name)} SELECT * FROM", "AS result")
+        insert = f"INSERT INTO {sql_name(table_name)}"
+        self._hidden.warn(insert)
+        self._within(f"{insert} SELECT * FROM", "AS result")
 
     def to_view(self, view_name: str, replace: bool = True) -> Result:
         """Store the query as a view. It cannot have frames or parameters."""

@@ -6,6 +6,7 @@ from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, nullcontext
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
@@ -15,6 +16,7 @@ from ..pandas_types import to_numpy, to_pandas, to_polars
 from ..values import Row
 from .exceptions import refusal
 from .types import TYPE_NAME, to_rows
+from .zones import localized
 
 if TYPE_CHECKING:
     import pandas
@@ -32,7 +34,9 @@ class Rows:
         batches: Iterator[pa.RecordBatch],
         waiting: Callable[[], AbstractContextManager[Any]] = nullcontext,
     ) -> None:
-        self.schema = schema
+        self.schema = localized(schema)
+        if self.schema != schema:
+            batches = map(partial(_with_schema, self.schema), batches)
         self.changed = -1
         self._batches: Iterator[pa.RecordBatch] | None = batches
         self._waiting = waiting
@@ -109,6 +113,15 @@ class Rows:
                 self.load(1)
 
         return pa.RecordBatchReader.from_batches(schema, batches())
+
+
+def _with_schema(schema: pa.Schema, batch: pa.RecordBatch) -> pa.RecordBatch:
+    """Give a batch types that have the same layout as its own."""
+    columns = [
+        column if column.type == kind else column.view(kind)
+        for column, kind in zip(batch.columns, schema.types, strict=True)
+    ]
+    return pa.RecordBatch.from_arrays(columns, schema=schema)
 
 
 class Fetching(ABC):

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import weakref
+from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from adbc_driver_manager import Error, dbapi
 
@@ -14,12 +14,17 @@ from ..frames import called_by_frames
 from ..values import Row
 from . import advice, files
 from .exceptions import refusal
+from .hidden import HiddenTables
+from .marimo import CellCursor, called_by_marimo
+from .query import Query
 from .references import frame_of
 from .result import Result, select_from
 from .rows import Fetching, Rows
 from .runner import Runner
-from .tokens import sql_name
+from .tokens import generated, sql_name
 from .types import describe
+
+T = TypeVar("T")
 
 
 class Session(Fetching):
@@ -31,6 +36,7 @@ class Session(Fetching):
     def __init__(self, connection: Connection, progress: bool) -> None:
         self._connection = connection
         self._runner = Runner(connection, progress)
+        self._hidden = HiddenTables(self._runner)
         self._closed = False
         self._last: Rows | None = None
         self._cursors: weakref.WeakSet[Session] = weakref.WeakSet()
@@ -43,9 +49,23 @@ class Session(Fetching):
                 a frame or a result.
             params: A list for ? and $1 in the last statement, or a dict for $name.
         """
-        return self._runner.script(query, params, partial(Result, self._runner))
+        return self._script(query, params, self._result)
 
     query = from_query = sql
+
+    def _result(self, query: Query) -> Result:
+        return Result(self._runner, query, self._hidden)
+
+    def _script(self, sql: str, values: Any, finish: Callable[[Query], T]) -> T:
+        def checked(last: Query) -> T:
+            # The earlier statements may have created the table that a frame hides.
+            self._hidden.warn(sql)
+            return finish(last)
+
+        return self._runner.script(sql, values, checked)
+
+    def _run(self, sql: str, values: Any) -> Rows:
+        return self._script(sql, values, self._runner.run)
 
     def execute(
         self, query: str, parameters: Any = None, *, params: Any = None
@@ -55,13 +75,14 @@ class Session(Fetching):
             raise TypeError("pass parameters or params, not both")
         self._last = None
         values = params if parameters is None else parameters
-        self._last = self._runner.script(query, values, self._runner.run)
+        self._last = self._run(query, values)
         return self
 
     def executemany(self, query: str, parameters: Any) -> Session:
         """Run a statement once for each list or dict of parameters, all or none."""
         self._last = None
         self._last = self._runner.run_many(query, parameters)
+        self._hidden.warn(query)
         return self
 
     def _rows(self, to_end: bool) -> Rows:
@@ -100,7 +121,7 @@ class Session(Fetching):
 
     def commit(self) -> Session:
         """Commit the transaction, if there is one."""
-        if not called_by_frames():
+        if not (called_by_frames() or called_by_marimo()):
             self._runner.tidy()
             self._runner.call(self._connection.commit)
         return self
@@ -118,6 +139,8 @@ class Session(Fetching):
             return cast(Session, self._connection.cursor())
         if self._closed:
             raise refusal("08003", "the session is closed", "Call skein.open() again.")
+        if called_by_marimo():
+            return cast(Session, CellCursor(self._run))
         other = Session(self._connection.adbc_clone(), self._runner.progress.enabled)
         self._cursors.add(other)
         return other
@@ -127,20 +150,43 @@ class Session(Fetching):
     def register(self, view_name: str, python_object: Any) -> Session:
         """Copy a frame or a result into a temporary table."""
         self._runner.register(view_name, frame_of(python_object))
+        self._hidden.add(view_name)
         return self
 
     def unregister(self, view_name: str) -> Session:
         """Drop the table of register(). Other names are ignored."""
         self._runner.unregister(view_name)
+        self._hidden.discard(view_name)
         return self
 
     def append(self, table_name: str, df: Any, *, by_name: bool = False) -> Session:
-        """Insert the rows of a frame. Its columns are matched by position or by name."""
-        insert = (
-            f"INSERT INTO {sql_name(table_name)} {'BY NAME ' * by_name}SELECT * FROM"
-        )
-        self._runner.run(select_from(frame_of(df)).within(insert, "AS frame"))
+        """Insert the rows of a frame. Its columns are matched by position or by name.
+
+        A frame with fewer columns than the table is matched by name, if the table has
+        all its names.
+        """
+        table, rows = sql_name(table_name), select_from(frame_of(df))
+        self._hidden.warn(f"INSERT INTO {table}")
+        by_name = by_name or self._has_fewer_columns(rows, table)
+        insert = f"INSERT INTO {table} {'BY NAME ' * by_name}SELECT * FROM"
+        self._runner.run(rows.within(insert, "AS frame"))
         return self
+
+    def _has_fewer_columns(self, rows: Query, table: str) -> bool:
+        """Return whether the columns of a query are some of a table's, but not all."""
+
+        def names(query: Query) -> list[str]:
+            _, schema = self._runner.describe(query)
+            return [field.name.lower() for field in schema or ()]
+
+        try:
+            stored = names(Query(generated(f"SELECT * FROM {table}")))
+        except Error as failure:
+            if failure.sqlstate not in ("42501", "42P01"):
+                raise
+            return False  # The INSERT needs no SELECT, and reports a missing table.
+        given = names(rows)
+        return len(given) < len(stored) and set(given) <= set(stored)
 
     def table(self, table_name: str) -> Result:
         """Return the rows of a table or a view."""
@@ -150,7 +196,7 @@ class Session(Fetching):
 
     def from_df(self, df: Any) -> Result:
         """Return the rows of a frame of pandas or polars, or of Arrow data."""
-        return Result(self._runner, select_from(frame_of(df)))
+        return self._result(select_from(frame_of(df)))
 
     from_arrow = from_df
 

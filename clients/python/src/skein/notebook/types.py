@@ -1,12 +1,14 @@
 """Names the types of results, and converts their values for Python."""
 
+import sys
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from typing import Any
 
 import pyarrow as pa
 
 from ..infinity import python_values
-from ..values import Row, as_timedelta
+from ..values import MONTH_DAYS, Row, as_timedelta
 
 TYPE_NAME = b"ARROW:FLIGHT:SQL:TYPE_NAME"
 _SYNONYMS = {"text": "varchar", "double precision": "double", "bytea": "blob"}
@@ -47,9 +49,19 @@ def _apply(convert: Callable[[Any], Any] | None, value: Any) -> Any:
     return value if convert is None or value is None else convert(value)
 
 
+def _timedelta(interval: pa.MonthDayNano) -> Any:
+    """Return the value that a frame has. As in DuckDB, a year is 12 months of 30 days."""
+    value = as_timedelta(interval, 12 * MONTH_DAYS)
+    nanoseconds, pandas = interval.nanoseconds % 1000, sys.modules.get("pandas")
+    if nanoseconds and pandas:  # Only its subclass has nanoseconds.
+        with suppress(OverflowError, ValueError):  # It ends at 292 years.
+            return pandas.Timedelta(value // value.resolution * 1000 + nanoseconds)
+    return value
+
+
 def _converter(kind: pa.DataType) -> Callable[[Any], Any] | None:
     if pa.types.is_interval(kind):
-        return as_timedelta
+        return _timedelta
     if pa.types.is_map(kind):
         if pa.types.is_nested(kind.key_type):  # A dict cannot have such keys.
             return None

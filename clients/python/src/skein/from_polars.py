@@ -1,0 +1,29 @@
+"""Converts the columns of a polars frame that have no valid Arrow form."""
+
+import sys
+from typing import Any
+
+from .errors import error
+
+
+def exportable(frame: Any) -> Any:
+    """Return a frame whose Python objects are texts, and whose 128-bit integers decimals.
+
+    polars would export the addresses of the objects, and a private type for the integers.
+    """
+    polars = sys.modules["polars"]
+    changed = []
+    for name, kind in frame.schema.items():
+        if kind == polars.Object:
+            texts = [None if value is None else str(value) for value in frame[name]]
+            changed.append(polars.Series(name, texts, polars.String))
+        elif str(kind) in ("Int128", "UInt128"):  # Older releases lack the classes.
+            try:
+                changed.append(frame[name].cast(polars.Decimal(38, 0)))
+            except polars.exceptions.PolarsError as cause:
+                raise error(
+                    "22003",
+                    f"column {name!r} has an integer of more than 38 digits "
+                    "(SQLSTATE 22003). Hint: Cast it to polars.String.",
+                ) from cause
+    return frame.with_columns(changed) if changed else frame
