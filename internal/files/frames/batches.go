@@ -77,6 +77,7 @@ func (b *batches) nextRecord() (_ bool, err error) {
 		if columns[i], err = importColumn(record.Column(i), f); err != nil {
 			return false, inColumn(f.Name, err)
 		}
+		arrowtype.SplitDays(record.Schema().Field(i), columns[i])
 	}
 	b.record, b.missing = columnar.Batch{Len: int(record.NumRows()), Cols: columns}, b.missing-record.NumRows()
 	return true, nil

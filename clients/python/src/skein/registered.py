@@ -19,6 +19,7 @@ from .categories import CATEGORIES
 from .category_order import OrderedFrame
 from .errors import driver_text, error
 from .from_pandas import arrow_table
+from .from_polars import exportable
 from .labels import unique
 from .notices import NoticeWarning
 
@@ -55,7 +56,8 @@ class Registry:
         reader = source.reader(columns)
         rows = _spooled(reader) if connection.in_transaction else lambda: reader
         views = self._views.setdefault(table, set())
-        views |= {name} - {table}
+        needs_view = name != table and not connection._preserves_names()
+        views |= {name} if needs_view else set()
 
         def create() -> None:
             for view in views:
@@ -64,7 +66,7 @@ class Registry:
                 dbapi.Cursor.adbc_ingest(
                     cursor, table, rows(), "replace", temporary=True
                 )
-            if name != table:
+            if needs_view:
                 connection._send(
                     f"CREATE VIEW {_temporary(name)} AS TABLE {_temporary(table)}"
                 )
@@ -133,9 +135,11 @@ def _arrow(frame: Any) -> Any:
     if pandas and isinstance(frame, (pandas.DataFrame, pandas.Series)):
         return arrow_table(pandas.DataFrame(frame))
     if polars and isinstance(frame, polars.LazyFrame):
-        return frame.collect()
+        frame = frame.collect()
     if polars and isinstance(frame, polars.Series):
-        return frame.to_frame()
+        frame = frame.to_frame()
+    if polars and isinstance(frame, polars.DataFrame):
+        return exportable(frame)
     is_column = isinstance(frame, (pa.Array, pa.ChunkedArray))
     if (not is_column or pa.types.is_struct(frame.type)) and (
         hasattr(frame, "__arrow_c_stream__")

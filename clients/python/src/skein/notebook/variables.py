@@ -55,7 +55,8 @@ def find(name: str) -> Any:
 
 def _scopes() -> Iterator[Mapping[str, Any]]:
     call = sys._getframe()
-    while call.f_back and call.f_globals.get("__package__") == __package__:
+    callers = (__package__, "marimo._sql", "marimo._sql.engines")
+    while call.f_back and call.f_globals.get("__package__") in callers:
         call = call.f_back
     yield call.f_locals
     while (
