@@ -27,6 +27,8 @@ type Object struct {
 	Comment   string `json:"comment,omitempty"`
 	// ACL has the owner and the grants. In a request to create the object, only its owner counts.
 	ACL *privilege.ACL `json:"acl,omitempty"`
+	// Temporary is the session that owns a temporary macro, or nil.
+	Temporary *Temporary `json:"temporary,omitempty"`
 
 	Function *Function `json:"function,omitempty"`
 	Enum     *Enum     `json:"enum,omitempty"`
@@ -67,6 +69,9 @@ type Function struct {
 	// Unresolved says that Body named something that did not exist yet. It has no sources or objects, and each statement
 	// resolves its names. It needs the gate compat.DefinitionSettings.
 	Unresolved bool `json:"unresolved,omitempty"`
+	// Macro says that each call derives the results from its arguments. The body is Unresolved. The one result has the type Null,
+	// and so has a parameter that accepts any type. It needs the gate compat.NewerForms.
+	Macro bool `json:"macro,omitempty"`
 }
 
 // SequenceSchema returns the one schema of the function's search path that can hold sequences, or "".
@@ -94,6 +99,9 @@ func (o *Object) Kind() privilege.Kind {
 
 // IsDefiner reports whether the object, which may be nil, is a SECURITY DEFINER function.
 func (o *Object) IsDefiner() bool { return o != nil && o.Function != nil && o.Function.Definer }
+
+// IsMacro reports whether the object, which may be nil, is a macro.
+func (o *Object) IsMacro() bool { return o != nil && o.Function != nil && o.Function.Macro }
 
 // QualifiedName is schema.name, quoted where SQL needs it.
 func (o *Object) QualifiedName() string {
@@ -123,8 +131,14 @@ func FunctionTypeName(dt arrow.DataType) string {
 	return QualifiedTypeName(dt)
 }
 
-// SignatureType is FunctionTypeName for a parameter or a result that may have a domain.
+// AnyType spells the type of a macro's result, and of a parameter that accepts any type.
+const AnyType = `"any"`
+
+// SignatureType is FunctionTypeName for a parameter or a result that may have a domain, or belong to a macro.
 func (c *Column) SignatureType() string {
+	if c.Type.ID() == arrow.NULL {
+		return AnyType
+	}
 	if c.Domain != nil {
 		return c.Domain.QualifiedName()
 	}
@@ -152,6 +166,7 @@ func (f *Function) BrokenBy(next *Function) string {
 	}
 	for i, was := range f.Params {
 		switch {
+		case f.Macro: // Each call matches its arguments again.
 		case (was.Domain != nil || next.Params[i].Domain != nil) && was.SignatureType() != next.Params[i].SignatureType():
 			return "change the domain of a parameter"
 		case was.Name != "" && was.Name != next.Params[i].Name:

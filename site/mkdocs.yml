@@ -101,6 +101,7 @@ nav:
           - sql/row-order.md
           - sql/aggregates.md
           - sql/duckdb.md
+          - sql/duckdb-statements.md
           - sql/parameters.md
           - sql/explain.md
       - Changing data:

@@ -1,6 +1,40 @@
 package session
 
-import "strings"
+import (
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// DuckDBMemoryLimit is DuckDB's name for skein.query_memory.
+const DuckDBMemoryLimit = "memory_limit"
+
+func duckDBThreads() Setting {
+	return Setting{"threads", strconv.Itoa(runtime.GOMAXPROCS(0)), "cores that the gateway uses"}
+}
+
+// WithDuckDBSettings adds DuckDB's settings threads and memory_limit to a result of Describe.
+func WithDuckDBSettings(list []Description) []Description {
+	if at := slices.IndexFunc(list, func(d Description) bool { return d.Name == "skein.query_memory" }); at >= 0 {
+		limit := list[at]
+		limit.Name = DuckDBMemoryLimit
+		list = append(list, limit)
+	}
+	return append(list, Description{Setting: duckDBThreads(), Type: "integer"})
+}
+
+// ShowInDialect is Show that also knows those two settings, if the session has DuckDB's dialect.
+func (s *Settings) ShowInDialect(name string, duckDB bool) (Setting, error) {
+	switch lower := strings.ToLower(name); {
+	case !duckDB:
+	case lower == "threads":
+		return duckDBThreads(), nil
+	case lower == DuckDBMemoryLimit || lower == "max_memory":
+		name = "skein.query_memory"
+	}
+	return s.Show(name)
+}
 
 // duckDBAlternative says what replaces a setting of DuckDB. It returns "" for other names.
 func duckDBAlternative(name string) string {

@@ -1,10 +1,12 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/metastore"
 	"skein/sql/bind"
 )
 
@@ -72,6 +74,9 @@ func fillDependencies(s *State, r *rows) {
 		}
 	}
 	for _, o := range s.Meta.Objects {
+		if s.ofOtherSession(o) {
+			continue
+		}
 		d.add(d.object(o), normalDependency, d.schema(o.Schema))
 		if name := o.ExtensionName(); name != "" {
 			x := catalogEntry{"pg_extension", extensionOID(name), 0}
@@ -80,6 +85,7 @@ func fillDependencies(s *State, r *rows) {
 		}
 		if f := o.Function; f != nil {
 			d.ofQuery(d.object(o), &f.Body)
+			d.ofMacro(o)
 			for _, p := range slices.Concat(f.Params, f.Results) {
 				d.ofType(d.object(o), &p)
 			}
@@ -204,6 +210,50 @@ func (d dependencies) ofQuery(dependent catalogEntry, query *catalog.View) {
 			d.add(dependent, normalDependency, d.object(o))
 		}
 	}
+}
+
+// ofMacro adds what the names in the body of a macro mean now. A dump must create those before a view that calls the macro.
+func (d dependencies) ofMacro(o *catalog.Object) {
+	if !o.IsMacro() {
+		return
+	}
+	for _, name := range bind.MacroNames(o.Function) {
+		schemas := o.Function.SearchPath
+		if name[0] != "" || schemas == nil {
+			schemas = []string{cmp.Or(name[0], catalog.DefaultSchema)}
+		}
+		for _, schema := range schemas {
+			table, _ := d.Meta.TableNamed(schema, name[1])
+			view, _ := d.Meta.ViewNamed(schema, name[1])
+			if t := cmp.Or(table, view); t != nil && !d.hidden.relation(t) && !callsObject(d.Meta, t, o.ID) {
+				d.add(d.object(o), normalDependency, d.relation(t))
+			}
+			for _, other := range metastore.ObjectsNamed(d.Meta, schema, name[1]) {
+				if other.Name != o.Name {
+					d.add(d.object(o), normalDependency, d.object(other))
+				}
+			}
+		}
+	}
+}
+
+// callsObject reports whether a relation is a view that calls a function, directly or through other views. A name in that
+// function cannot mean the view.
+func callsObject(meta *metastore.MetaSnapshot, t *catalog.Table, id catalog.ObjectID) bool {
+	seen := map[catalog.TableID]bool{}
+	for queue := []*catalog.Table{t}; len(queue) > 0; queue = queue[1:] {
+		v := queue[0]
+		if v == nil || v.View == nil || seen[v.ID] {
+			continue
+		}
+		if seen[v.ID] = true; slices.Contains(v.View.Uses(nil), id) {
+			return true
+		}
+		for _, source := range v.View.Sources {
+			queue = append(queue, meta.Relation(source.Table))
+		}
+	}
+	return false
 }
 
 // ofView adds the dependencies of a view's rule. If a view's GROUP BY relies on a primary key, pg_dump first writes a

@@ -10,6 +10,14 @@ var fills = map[string]map[string]func(*State, *rows){
 		"query_progress": fillQueryProgress, "recent_queries": fillRecentQueries, "replicas": fillReplicas, "role_limits": fillRoleLimits, "roles": fillOwnRoles,
 		"settings": fillClusterSettings, "table_history": fillHistory, "tables": fillTables, "tablets": fillTablets,
 		"materialized_views": fillRefreshes, "transactions": fillTransactions, "users": fillUsers, "versions": fillVersions,
+
+		"duckdb_columns": fillDuckDBColumns, "duckdb_constraints": fillDuckDBConstraints, "duckdb_databases": fillDuckDBDatabases,
+		"duckdb_extensions": fillDuckDBExtensions,
+		"duckdb_functions":  fillDuckDBFunctions, "duckdb_indexes": fillDuckDBIndexes, "duckdb_schemas": fillDuckDBSchemas,
+		"duckdb_sequences": fillDuckDBSequences, "duckdb_settings": fillDuckDBSettings, "duckdb_tables": fillDuckDBTables,
+		"duckdb_views": fillDuckDBViews, "pragma_database_list": fillDatabaseList, "pragma_database_size": fillDatabaseSize,
+		"pragma_platform": fillPlatform, "pragma_show_databases": oneRow, "pragma_show_tables": fillShownTables,
+		"pragma_show_tables_expanded": fillExpandedTables, "pragma_version": fillLibraryVersion,
 	},
 	informationSchema: {
 		"administrable_role_authorizations": fillApplicableRoles(true), "applicable_roles": fillApplicableRoles(false),

@@ -64,7 +64,7 @@ type required struct{}
 // layoutSet has the layouts of all system tables.
 type layoutSet struct {
 	flight, postgres map[tableName]*layout
-	names            []tableName // sorted
+	names            []tableName // sorted, without DuckDB's listings
 }
 
 // layouts parses the files on first use. It panics if one is malformed.
@@ -96,7 +96,9 @@ func (all *layoutSet) parseTable(schema, paragraph string) {
 	first, second, shared := strings.Cut(lists, "flight:")
 	header, columns := strings.Fields(firstLine), parseColumns(first)
 	name := tableName{schema, header[0]}
-	all.names = append(all.names, name)
+	if !isDuckDBListing(name) {
+		all.names = append(all.names, name)
+	}
 	if len(header) == 1 {
 		all.flight[name] = newLayout(name, columns)
 		return

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/sqllex"
@@ -38,7 +40,28 @@ func FunctionTexts(s State, describer string) (list []bind.ObjectText) {
 }
 
 func (s *State) functions() []*catalog.Object {
-	return slices.DeleteFunc(slices.Clone(s.Meta.Objects), func(o *catalog.Object) bool { return o.Function == nil })
+	return slices.DeleteFunc(slices.Clone(s.Meta.Objects), func(o *catalog.Object) bool { return o.Function == nil || s.ofOtherSession(o) })
+}
+
+// ofOtherSession reports whether an object is a temporary macro that the session cannot call.
+func (s *State) ofOtherSession(o *catalog.Object) bool {
+	return o.Temporary != nil && (s.Temporary == nil || *o.Temporary != *s.Temporary)
+}
+
+// signatureColumn returns the type of a parameter or a result. That of a macro may be the pseudo-type "any".
+func signatureColumn(s *State, c *catalog.Column) sqlType {
+	if c.Type.ID() == arrow.NULL {
+		return sqlType{name: catalog.AnyType, udt: "any", oid: signatureType(catalog.AnyType), length: 4, category: "P"}
+	}
+	return declaredType(s, c)
+}
+
+// parameterDefault writes the default of a parameter, or "".
+func parameterDefault(s *State, f *catalog.Function, p *catalog.Column) string {
+	if f.Macro {
+		return p.Default
+	}
+	return skeinText(s).Default(p)
 }
 
 // usableFunctions are those that the role owns or may call.
@@ -57,7 +80,7 @@ func (s *State) resultType(f *catalog.Function) sqlType {
 	if len(f.Results) > 1 {
 		return recordType
 	}
-	return declaredType(s, &f.Results[0])
+	return signatureColumn(s, &f.Results[0])
 }
 
 // parameters returns the inputs, and then the results that have names.
@@ -123,9 +146,9 @@ func (s *State) setParameters(r *rows, f *catalog.Function) {
 			element = quoteElement(p.Name)
 		}
 		if p.Default != "" {
-			defaults = append(defaults, skeinText(s).Default(&p))
+			defaults = append(defaults, parameterDefault(s, f, &p))
 		}
-		types, modes, names, quoted = append(types, typeOID(s, &p)), append(modes, mode), append(names, p.Name), append(quoted, element)
+		types, modes, names, quoted = append(types, signatureColumn(s, &p).oid), append(modes, mode), append(names, p.Name), append(quoted, element)
 	}
 	r.set("pronargs", len(f.Params)).set("proargtypes", vector(types[:len(f.Params)])).
 		set("pronargdefaults", len(defaults)).set("proargdefaults", unlessZero(strings.Join(defaults, ", ")))
@@ -155,8 +178,8 @@ func fillParameters(s *State, r *rows) {
 				mode = "OUT"
 			}
 			r.row().set("specific_schema", o.Schema).set("specific_name", s.specificName(o)).set("ordinal_position", i+1).set("dtd_identifier", strconv.Itoa(i+1)).
-				set("parameter_mode", mode).set("parameter_name", unlessZero(p.Name)).set("parameter_default", unlessZero(skeinText(s).Default(&p))).
-				set("data_type", declaredType(s, &p).name).setUDT(declaredType(s, &p))
+				set("parameter_mode", mode).set("parameter_name", unlessZero(p.Name)).set("parameter_default", unlessZero(parameterDefault(s, o.Function, &p))).
+				set("data_type", signatureColumn(s, &p).name).setUDT(signatureColumn(s, &p))
 		}
 	}
 }

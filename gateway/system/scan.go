@@ -31,10 +31,11 @@ func NewScan(t *catalog.Table, state *State) (*Scan, error) {
 	if scan.layout == nil {
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "there is no system table %s", t.QualifiedName())
 	}
-	if t.Schema != Schema { // The tables of schema skein are for operators, and show all sessions' tables.
+	listing := isDuckDBListing(tableName{t.Schema, t.Name})
+	if t.Schema != Schema || listing { // The tables of schema skein are for operators, and show all sessions' tables.
 		s.hideTemporary()
 	}
-	s.hideForbidden(t.Schema == informationSchema)
+	s.hideForbidden(t.Schema == informationSchema || listing)
 	return scan, nil
 }
 

@@ -24,7 +24,7 @@ func SequenceTable(q *metastore.SequenceState) *catalog.Table {
 // ShowsPositions reports whether a system table shows the positions of sequences. Those
 // change without a new metadata version, so the table needs fresh metadata.
 func ShowsPositions(t *catalog.Table) bool {
-	return t.Name == "pg_sequences" || !slices.Contains(Schemas(), t.Schema)
+	return t.Name == "pg_sequences" || t.Name == "duckdb_sequences" || !slices.Contains(Schemas(), t.Schema)
 }
 
 func decimalText(n int64) string { return strconv.FormatInt(n, 10) }

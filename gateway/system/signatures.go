@@ -55,7 +55,7 @@ func userSignature(s *State, o *catalog.Object, path []string) objectfn.Object {
 	var printed []string
 	var long, short [][]string
 	for i, p := range o.Function.Params {
-		t := declaredType(s, &p)
+		t := signatureColumn(s, &p)
 		printed = append(printed, cmp.Or(standardTypeName(t.oid), catalog.TypeName(p.Type)))
 		if p.Domain != nil {
 			printed[i] = catalog.EnumName{Type: p.Domain, Visible: slices.Contains(path, t.schema)}.String()

@@ -3,7 +3,9 @@ package system
 import "skein/catalog"
 
 // ShowsLiveRows reports whether a system table needs a new status of the workers for its row counts.
-func ShowsLiveRows(t *catalog.Table) bool { return t.Column("n_live_tup") >= 0 }
+func ShowsLiveRows(t *catalog.Table) bool {
+	return t.Column("n_live_tup") >= 0 || t.Schema == Schema && (t.Name == "duckdb_tables" || t.Name == "pragma_database_size")
+}
 
 func fillTableStatistics(s *State, r *rows) {
 	for _, t := range selected(s).tables {

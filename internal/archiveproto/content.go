@@ -28,7 +28,7 @@ func lasting(s *metastore.MetaSnapshot, visible []*catalog.Table) *metastore.Met
 		ClusterID: s.ClusterID, Comments: s.Comments, Settings: s.Settings, Users: s.Users, Policy: s.Policy, Nodes: s.InUse(),
 		Tables: without(s.Tables, transient), Views: without(s.Views, transient), Compatibility: s.Compatibility,
 		Schemas: without(s.Schemas, func(c metastore.Schema) bool { return staging.IsSchema(c.Name) }),
-		Objects: without(s.Objects, func(o *catalog.Object) bool { return staging.IsSchema(o.Schema) }),
+		Objects: without(s.Objects, func(o *catalog.Object) bool { return staging.IsSchema(o.Schema) || o.Temporary != nil }),
 		Sequences: without(s.Sequences, func(q *metastore.SequenceState) bool {
 			_, owned := relationOrder.Search(visible, q.OwnerTable)
 			return q.Temporary != nil || staging.IsSchema(q.Schema) || q.OwnerTable != 0 && !owned

@@ -15,6 +15,9 @@ type CreateView struct {
 	// Retype lets an unchanged query change the digits of its decimals, even if other views
 	// read it. Entries of earlier releases lack it.
 	Retype bool `json:"retype,omitempty"`
+	// Reshapes, unless empty, is the query of the view that is replaced, whose columns may then change in any way. Its readers,
+	// comments and grants follow the columns by name. It needs the gate compat.NewerForms.
+	Reshapes string `json:"reshapes,omitempty"`
 }
 
 func (CreateView) Command() string { return CmdCreateView }

@@ -97,8 +97,6 @@ func (b *ddlBinder) newTableSchema(r *pgquery.RangeVar) (schema string, temporar
 		return "", false, b.ErrorAt(sqlstate.InvalidTableDefinition, r.Location, "cannot create temporary relation in non-temporary schema")
 	case r.Relpersistence == "t" || cmp.Or(r.Schemaname, querybind.CurrentSchema(b.session)) == querybind.TempSchema:
 		return "", true, nil
-	case r.Schemaname != "":
-		return r.Schemaname, false, nil
 	}
-	return querybind.CurrentSchema(b.session), false, nil
+	return b.creationSchema(r.Schemaname), false, nil
 }

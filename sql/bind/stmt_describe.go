@@ -130,6 +130,9 @@ func (b *describer) describeTable(r *pgquery.RangeVar) (*Query, error) {
 		}
 		return constants(result, [][]any{{b.printer().Create(t)}}), nil
 	}
+	if UnresolvedQuery(t) != "" { // Its stored columns say nothing about its query.
+		return b.describe(&pgquery.Node{Node: &pgquery.Node_SelectStmt{SelectStmt: selectAll(r)}})
+	}
 	rows := make([][]any, len(t.Columns))
 	columns := b.currentColumns(b.printer().Table(t), r.Location)
 	if b.Follows(semantics.DuckDBListings) {

@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"slices"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 )
 
@@ -19,8 +21,7 @@ func (b *sessionBinder) unlisten(*pgquery.UnlistenStmt) (*NoEffect, error) { ret
 
 // load accepts the extensions of DuckDB whose subject is built into Skein.
 func (b *sessionBinder) load(s *pgquery.LoadStmt) (*NoEffect, error) {
-	switch s.Filename {
-	case "json", "parquet", "excel", "icu", "httpfs", "aws", "delta", "iceberg":
+	if slices.Contains(DuckDBExtensions(), s.Filename) {
 		return &NoEffect{}, nil
 	}
 	return nil, b.Unsupported(-1, "the statement LOAD").WithHint("Skein has no loadable extensions. JSON, Parquet, Excel, S3, Delta Lake and Iceberg are built in.")

@@ -1,14 +1,12 @@
 package bind
 
 import (
-	"cmp"
 	"strings"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/internal/privilege"
-	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sqlstate"
@@ -43,7 +41,7 @@ func (d *DropObjects) substitute(*substitution) (Statement, error) { return d, n
 // newObject returns an object that has only a schema and a name.
 func (b *ddlBinder) newObject(parts []string) (catalog.Object, error) {
 	name, err := NameOf(parts)
-	o := catalog.Object{Schema: cmp.Or(name.Schema, querybind.CurrentSchema(b.session)), Name: name.Name}
+	o := catalog.Object{Schema: b.creationSchema(name.Schema), Name: name.Name}
 	if err == nil && catalog.ReservedSchema(o.Schema) {
 		err = b.Unsupported(-1, "a function or type in schema %q", o.Schema)
 	}
@@ -81,6 +79,10 @@ func (b *ddlBinder) object(n *pgquery.Node) (*catalog.Object, error) {
 func (b *ddlBinder) dropObjects(stmt *pgquery.DropStmt) (*DropObjects, error) {
 	out := &DropObjects{IfExists: stmt.MissingOk, Cascade: stmt.Behavior == pgquery.DropBehavior_DROP_CASCADE}
 	for _, n := range stmt.Objects {
+		if macros := b.macrosNamed(n.GetObjectWithArgs()); len(macros) > 0 {
+			out.Objects = append(out.Objects, macros...)
+			continue
+		}
 		o, err := b.object(n)
 		switch code := sqlstate.CodeOf(err); {
 		case err == nil:

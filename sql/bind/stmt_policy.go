@@ -118,7 +118,7 @@ func (p policyBinder) condition(t *catalog.Table, table *pgquery.RangeVar, keywo
 	}
 	text = syntax.Stored(first.Reporter, ddltext.ConditionQuery(t, ddltext.NewTimeFixer(b.Ctx, session).Text(first.Notes, text, stmt.Start+offset)))
 	text = parse.ForStorage(text)
-	recorded := &querybind.ViewScope{Defining: true}
+	recorded := &querybind.ViewScope{Defining: true, Policy: true}
 	_, err = b.checkerUnder(session.Semantics()).ViewQuery(text, recorded)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok {
 		return nil, cause.At(stmt.Position(table.Location))

@@ -6,6 +6,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/parse"
@@ -14,6 +15,7 @@ import (
 
 func init() {
 	registerDDL((*ddlBinder).createSequence)
+	registerVerb(parse.ReplaceSequence, (*binder).replaceSequence)
 	registerDDL((*ddlBinder).alterSequence)
 	registerDDL((*ddlBinder).renameSequence, pgquery.ObjectType_OBJECT_SEQUENCE)
 	registerDDL((*ddlBinder).moveSequence, pgquery.ObjectType_OBJECT_SEQUENCE)
@@ -79,6 +81,27 @@ func (b *ddlBinder) createSequence(stmt *pgquery.CreateSeqStmt) (*DefineSequence
 	q := &catalog.Sequence{Schema: schema, Name: stmt.Sequence.Relname, SequenceOptions: sqltype.PlainSequence(catalog.BigInt)}
 	out := &DefineSequence{Sequence: q, IfNotExists: stmt.IfNotExists, Temporary: temporary}
 	return out, b.sequenceOptions(out, stmt.Options)
+}
+
+// replaceSequence binds CREATE OR REPLACE SEQUENCE. An existing sequence gets the new options, and restarts.
+func (b *binder) replaceSequence() (*DefineSequence, error) {
+	out, err := b.ddl().createSequence(b.Statement().Tree.GetCreateSeqStmt())
+	if err != nil {
+		return nil, err
+	}
+	if out.IfNotExists {
+		return nil, b.ErrorAt(sqlstate.SyntaxError, -1, "OR REPLACE and IF NOT EXISTS exclude each other")
+	}
+	q := out.Sequence
+	old, err := b.ddl().sequence([]string{cmp.Or(q.Schema, querybind.TempSchema), q.Name}, true)
+	if old == nil {
+		return out, err
+	}
+	q.ID, q.Schema, q.Version, q.Temporary = old.ID, old.Schema, old.Version, old.Temporary
+	if q.OwnerTable == 0 {
+		q.OwnerTable, q.OwnerColumn = old.OwnerTable, old.OwnerColumn
+	}
+	return &DefineSequence{Sequence: q, Restart: cmp.Or(out.Restart, &q.Start)}, nil
 }
 
 func (b *ddlBinder) sequenceOptions(out *DefineSequence, options []*pgquery.Node) error {

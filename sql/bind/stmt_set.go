@@ -12,7 +12,7 @@ import (
 )
 
 func init() {
-	registerOn((*binder).session, (*sessionBinder).set)
+	register((*binder).setInDialect)
 }
 
 // Set changes settings of the session.

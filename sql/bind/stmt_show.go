@@ -31,6 +31,9 @@ func (b *binder) show(stmt *pgquery.VariableShowStmt) (Statement, error) {
 	if query := listing(name); query != "" {
 		return b.list(query)
 	}
+	if table := (&pgquery.RangeVar{Relname: stmt.Name, Inh: true, Relpersistence: "p", Location: -1}); b.showsTable(table) {
+		return (&describer{Reporter: b.Reporter, lookup: b, describes: parse.Columns}).describeTable(table)
+	}
 	if name == "catalogs" {
 		return newLister(b).showCatalogs(), nil
 	}
@@ -61,6 +64,19 @@ func listing(name string) string {
 		return `SELECT catalog_name AS database_name FROM information_schema.information_schema_catalog_name`
 	}
 	return ""
+}
+
+// showsTable reports whether SHOW means DESCRIBE. It does in DuckDB's dialect, for a table whose name no setting has.
+func (b *binder) showsTable(r *pgquery.RangeVar) bool {
+	settings := b.Env.Session.Settings
+	if !b.Semantics.Has(semantics.DuckDBListings) || settings == nil || r.Relname == "all" || r.Relname == "catalogs" {
+		return false
+	}
+	if _, unknown := settings.Setting(b.Ctx, r.Relname); unknown == nil {
+		return false
+	}
+	_, err := b.Resolver.Table(r)
+	return err == nil
 }
 
 // list binds a query that the binder has generated.

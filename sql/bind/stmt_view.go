@@ -25,6 +25,7 @@ import (
 func init() {
 	views := []pgquery.ObjectType{pgquery.ObjectType_OBJECT_VIEW, pgquery.ObjectType_OBJECT_MATVIEW}
 	register((*binder).createView)
+	registerVerb(parse.CreateViewIfNotExists, (*binder).createViewIfNotExists)
 	registerDDL((*ddlBinder).dropTable, views...)
 	registerDDL((*ddlBinder).renameView, views...)
 	registerDDL((*ddlBinder).setViewSchema, views...)
@@ -42,6 +43,8 @@ type CreateView struct {
 	View      *catalog.Table // without an id; without a schema if it is temporary
 	Replace   bool
 	Temporary bool
+	// IfNotExists makes the statement do nothing if the name is taken.
+	IfNotExists bool
 	// Interim, if not nil, must replace the old view first. It is View with the old view's types of decimals.
 	Interim *catalog.Table
 	// Superseded, if not nil, must run first, in the same transaction.
@@ -93,6 +96,14 @@ func (b *binder) createView(stmt *pgquery.ViewStmt) (*CreateView, error) {
 		out.Interim = b.interimView(v)
 	}
 	return out, nil
+}
+
+func (b *binder) createViewIfNotExists() (*CreateView, error) {
+	out, err := b.createView(b.Statement().Tree.GetViewStmt())
+	if err == nil {
+		out.IfNotExists = true
+	}
+	return out, err
 }
 
 // interimView returns the Interim of a view, or nil. pg_dump replaces a view that others depend on with a placeholder,

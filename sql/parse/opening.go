@@ -33,11 +33,22 @@ const (
 	Undrop Verb = "undrop"
 	// Restore is RESTORE TABLE. The tree is a SELECT from what follows these words.
 	Restore Verb = "restore"
+	// CreateMacro is CREATE MACRO. The tree is a REINDEX TABLE of its name.
+	CreateMacro Verb = "create macro"
+	// CreateViewIfNotExists has the tree of CREATE VIEW.
+	CreateViewIfNotExists Verb = "create view if not exists"
+	// ReplaceSequence is CREATE OR REPLACE SEQUENCE. The tree is a CREATE SEQUENCE.
+	ReplaceSequence Verb = "create or replace sequence"
+	// SetVariable is SET VARIABLE. The tree is a SELECT of the value.
+	SetVariable Verb = "set variable"
 )
 
 var (
 	descriptions = map[dialect.Form]Description{dialect.Describe: Columns, dialect.ShowCreate: Definition, dialect.ShowSchemas: Schemas, dialect.ShowTables: Tables}
-	verbs        = map[dialect.Form]Verb{dialect.Undrop: Undrop, dialect.Restore: Restore}
+	verbs        = map[dialect.Form]Verb{
+		dialect.Undrop: Undrop, dialect.Restore: Restore, dialect.CreateMacro: CreateMacro, dialect.ViewIfNotExists: CreateViewIfNotExists,
+		dialect.ReplaceSequence: ReplaceSequence, dialect.SetVariable: SetVariable,
+	}
 )
 
 // opening is how a statement begins.
@@ -69,7 +80,7 @@ func (o opening) hint() string {
 	case "pivot", "unpivot", "pivot_wider", "pivot_longer":
 		return dialect.PivotStatementHint
 	case "pragma":
-		return "SHOW ALL lists the settings, SET changes one, DESCRIBE shows the columns of a table."
+		return "Write PRAGMA name, PRAGMA name('argument') or PRAGMA setting = value."
 	case "restore":
 		return "Write RESTORE TABLE t AS OF SYSTEM TIME '-10m'. The command skein restore restores a backup."
 	case "undrop":

@@ -144,7 +144,7 @@ func (c *binding) ObjectsNamed(kind privilege.Kind, schema, name string) (found 
 	meta := c.in.Catalog(c.snapshot())
 	for _, in := range c.in.Schemas(schema) {
 		for _, o := range metastore.ObjectsNamed(meta, in, name) {
-			if o.Kind() != kind || slices.ContainsFunc(found, o.SameSignature) {
+			if o.Kind() != kind || !c.in.Visible(&catalog.Table{Temporary: o.Temporary}) || slices.ContainsFunc(found, o.SameSignature) {
 				continue
 			}
 			if err := meta.AccessOf(c.in.Role).Schema(in, privilege.Usage); err == nil {

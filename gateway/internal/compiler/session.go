@@ -8,6 +8,7 @@ import (
 
 	"skein/gateway/session"
 	"skein/internal/base/notice"
+	"skein/internal/semantics"
 	"skein/sql"
 	"skein/sql/bind"
 )
@@ -39,7 +40,7 @@ func (c sessionCatalog) Setting(ctx context.Context, name string) (string, error
 	if err != nil {
 		return "", err
 	}
-	one, err := settings.Show(name)
+	one, err := settings.ShowInDialect(name, c.in.Has(semantics.DuckDBListings))
 	return one.Value, err
 }
 

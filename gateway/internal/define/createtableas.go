@@ -226,7 +226,7 @@ func (e *Executor) createHidden(ctx context.Context, env txn.Env, b *bind.Create
 		e.ddl.DiscardTable(t)
 		return err
 	}
-	if err = e.ddl.PublishTable(ctx, env, t, b.Replace); err == nil {
+	if err = e.publish(ctx, env, t, b.Replace); err == nil {
 		err = e.sessions.CheckOwner(owner)
 	}
 	if err == nil && b.DropOnCommit {

@@ -2,6 +2,7 @@ package define
 
 import (
 	"context"
+	"slices"
 
 	"skein/catalog"
 	"skein/gateway/internal/txn"
@@ -29,6 +30,8 @@ func (e *Executor) checkObjectKind(o *catalog.Object) error {
 		return e.cluster.RequireGate(compat.IndexMethods, "the extension "+o.ExtensionName())
 	case o.ExtensionName() != "":
 		return e.cluster.RequireGate(compat.Extensions, "an extension")
+	case o.IsMacro():
+		return e.cluster.RequireGate(compat.NewerForms, "a macro")
 	case o.Function != nil && o.Function.Unresolved:
 		return e.cluster.RequireGate(compat.DefinitionSettings, "a function with an unresolved body")
 	case o.IsDefiner():
@@ -61,6 +64,9 @@ func (e *Executor) storeObject(ctx context.Context, env txn.Env, request metasto
 				return err
 			}
 		}
+		if o.Temporary != nil {
+			return a.Database(privilege.Temporary)
+		}
 		return a.Schema(o.Schema, privilege.Create)
 	})
 	if err != nil {
@@ -76,7 +82,14 @@ func (e *Executor) DropObjects(ctx context.Context, env txn.Env, b *bind.DropObj
 			return err
 		}
 	}
-	return e.removeObjects(ctx, env, b)
+	if b.Cascade || slices.ContainsFunc(b.Objects, func(o *catalog.Object) bool { return !o.IsMacro() }) {
+		return e.removeObjects(ctx, env, b)
+	}
+	above, err := e.viewsAbove(ctx, env, idsOf(b.Objects)...)
+	if err != nil {
+		return err
+	}
+	return above.around(ctx, env, func(ctx context.Context, env txn.Env) error { return e.removeObjects(ctx, env, b) })
 }
 
 func (e *Executor) removeObjects(ctx context.Context, env txn.Env, b *bind.DropObjects) error {

@@ -131,7 +131,17 @@ func (e *Executor) dropNamed(ctx context.Context, env txn.Env, b *bind.DropTable
 		}
 		tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
 	}
-	return e.ddl.ExclusivelyToDrop(ctx, env, tables, b.Cascade, func() error { return e.dropFound(ctx, env, tables, request) })
+	drop := func(ctx context.Context, env txn.Env) error {
+		return e.ddl.ExclusivelyToDrop(ctx, env, tables, b.Cascade, func() error { return e.dropFound(ctx, env, tables, request) })
+	}
+	if b.Cascade {
+		return drop(ctx, env)
+	}
+	above, err := e.viewsAbove(ctx, env, request.IDs...)
+	if err != nil {
+		return err
+	}
+	return above.around(ctx, env, drop)
 }
 
 func (e *Executor) dropFound(ctx context.Context, env txn.Env, tables []*catalog.Table, request metastore.DropRelations) error {

@@ -11,8 +11,15 @@ import (
 
 // CreateView runs CREATE VIEW.
 func (e *Executor) CreateView(ctx context.Context, env txn.Env, b *bind.CreateView) error {
+	if done, err := e.reshapeView(ctx, env, b); done || err != nil {
+		return err
+	}
 	if b.Superseded == nil {
-		return e.defineView(ctx, env, b)
+		err := e.defineView(ctx, env, b)
+		if b.IfNotExists && sqlstate.CodeOf(err) == sqlstate.DuplicateTable {
+			return nil
+		}
+		return err
 	}
 	return e.atomically(ctx, env, func(ctx context.Context, env txn.Env) error {
 		if err := e.DropTables(ctx, env, b.Superseded); err != nil {

@@ -44,6 +44,8 @@ type Scope struct {
 	temp *catalog.Temporary // marks the session's temporary tables; nil if it has none
 	// exactNames keeps a caller's settings from deciding which tables a function finds.
 	exactNames bool
+	// mainIsDefault makes DuckDB's schema main another name of the default schema.
+	mainIsDefault bool
 	// preview has the uncommitted changes of the catalog, or is nil.
 	preview *metastore.Preview
 	// fixed is the metadata of the transaction's snapshot, or nil. See FixesCatalog.
@@ -167,7 +169,9 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 		out.Zone = settings.Zone
 	}
 	meta := preview.Apply(m.cluster.Current().Meta)
+	out.mainIsDefault = out.Has(semantics.DuckDBListings) && !meta.HasSchema(bind.DuckDBSchema)
 	for _, name := range settings.SearchPath {
+		name = out.aliased(name)
 		if name == session.UserSchema {
 			name = cmp.Or(settings.Role, m.cluster.Signer.Caller(ctx).User)
 		}
@@ -266,7 +270,15 @@ func (c *Scope) Schemas(schema string) []string {
 		}
 		return []string{c.temp.TempSchema()}
 	}
-	return []string{schema}
+	return []string{c.aliased(schema)}
+}
+
+// aliased returns the schema that a name stands for.
+func (c *Scope) aliased(schema string) string {
+	if c.mainIsDefault && schema == bind.DuckDBSchema {
+		return catalog.DefaultSchema
+	}
+	return schema
 }
 
 // appendSchemas appends the schemas that some entries of a search path stand for.

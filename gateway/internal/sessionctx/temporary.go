@@ -3,6 +3,7 @@ package sessionctx
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -189,7 +190,8 @@ func (m *Manager) hasTemporaryObjects(s *session.Session) bool {
 		return false
 	}
 	meta, schema := m.cluster.Current().Meta, m.temporaryOf(s).TempSchema()
-	return len(metastore.TablesIn(meta, schema))+len(metastore.ViewsIn(meta, schema))+len(metastore.SequencesIn(meta, schema)) > 0
+	return len(metastore.TablesIn(meta, schema))+len(metastore.ViewsIn(meta, schema))+len(metastore.SequencesIn(meta, schema)) > 0 ||
+		slices.ContainsFunc(meta.Objects, func(o *catalog.Object) bool { return o.Schema == schema })
 }
 
 // checkTemporary ends a session whose temporary objects the meta group has dropped, because their names could now stand

@@ -17,3 +17,13 @@ func ViewScope(tx *txn.Transaction, view *catalog.Table) *Scope {
 	in.preview, _ = tx.Preview()
 	return in
 }
+
+// ForRedefinition returns the scope in which a view is defined again. It has the default search path, and the temporary tables only
+// if the view is temporary too. It has no Key, so its statements must not be cached.
+func (c *Scope) ForRedefinition(view *catalog.Table) *Scope {
+	out := c.ForStoredSQL()
+	if out.path, out.Key = []string{catalog.DefaultSchema}, ""; view.Temporary == nil {
+		out.temp = nil
+	}
+	return out
+}

@@ -17,10 +17,10 @@ func init() {
 		kind: "ddl", event: audit.Grant, transactional: true,
 		exec: byDefine((*define.Executor).ChangeAccess),
 	})
-	register(handler[*bind.AlterTable]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).AlterTable)})
+	register(handler[*bind.AlterTable]{kind: "ddl", transactional: true, exec: resolvingViews(byDefine((*define.Executor).AlterTable))})
 	register(handler[*bind.Comment]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).SetComment)})
 	register(handler[*bind.CreateTableAs]{
-		kind: "ddl", transactional: true, update: countedByDefine((*define.Executor).CreateTableAs),
+		kind: "ddl", transactional: true, update: createTableAs,
 		describe: func(b *bind.CreateTableAs) (compiler.Description, error) {
 			return compiler.Description{Target: b.Create.Table}, nil
 		},
@@ -54,7 +54,7 @@ func init() {
 	register(handler[*bind.DropSchema]{kind: "ddl", anyKind: true, exec: byDefine((*define.Executor).DropSchemas)})
 	register(handler[*bind.DefineSequence]{kind: "ddl", anyKind: true, exec: byDefine((*define.Executor).DefineSequence)})
 	register(handler[*bind.DropSequence]{kind: "ddl", anyKind: true, exec: byDefine((*define.Executor).DropSequences)})
-	register(handler[*bind.CreateTable]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).CreateTable)})
+	register(handler[*bind.CreateTable]{kind: "ddl", transactional: true, exec: resolvingViews(byDefine((*define.Executor).CreateTable))})
 	register(handler[*bind.DropTable]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).DropTables)})
 	register(handler[*bind.Truncate]{kind: "ddl", transactional: true, update: countedByDefine((*define.Executor).TruncateTables)})
 	register(handler[*bind.UndropTable]{kind: "ddl", exec: byDefine((*define.Executor).UndropTable)})
@@ -71,7 +71,8 @@ func init() {
 		exec: byDefine((*define.Executor).DropUsers),
 	})
 	register(handler[*bind.Vacuum]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).Vacuum)})
-	register(handler[*bind.CreateView]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).CreateView)})
+	register(handler[*bind.CreateView]{kind: "ddl", transactional: true, exec: resolvingViews(byDefine((*define.Executor).CreateView))})
+	register(handler[*bind.CreateMacro]{kind: "ddl", transactional: true, exec: resolvingViews(byDefine((*define.Executor).CreateMacro))})
 	register(handler[*bind.AlterView]{kind: "ddl", transactional: true, exec: byDefine((*define.Executor).AlterView)})
 }
 
@@ -80,6 +81,25 @@ func byDefine[S bind.Statement](run func(*define.Executor, context.Context, txn.
 	return func(ctx context.Context, tx *txn.Transaction, e *Executor, b S) error {
 		return run(e.definitions, ctx, e.env(tx), b)
 	}
+}
+
+// resolvingViews wraps the exec of a statement that may create what an unresolved view lacks.
+func resolvingViews[S bind.Statement](exec execFunc[S]) execFunc[S] {
+	return func(ctx context.Context, tx *txn.Transaction, e *Executor, b S) error {
+		err := exec(ctx, tx, e, b)
+		if err == nil {
+			e.definitions.ResolveViews(ctx, e.env(tx))
+		}
+		return err
+	}
+}
+
+func createTableAs(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
+	done, err := e.definitions.CreateTableAs(ctx, e.env(tx), r)
+	if err == nil {
+		e.definitions.ResolveViews(ctx, e.env(tx))
+	}
+	return done, err
 }
 
 // countedByDefine is byDefine for a statement with parameters or a row count.

@@ -43,14 +43,14 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 		now = e.cluster.Current().Meta
 		same := func(a, b *catalog.Table) bool { return a.ID == b.ID && a.Version == b.Version }
 		sameObject := func(a, b *catalog.Object) bool { return a.ID == b.ID && a.Revision == b.Revision }
-		if before.Timestamp > at || !slices.EqualFunc(before.Objects, now.Objects, sameObject) ||
+		if before.Timestamp > at || !slices.EqualFunc(permanentObjects(before), permanentObjects(now), sameObject) ||
 			!slices.EqualFunc(permanent(before.Tables), permanent(now.Tables), same) || !slices.EqualFunc(permanent(before.Views), permanent(now.Views), same) {
 			return nil, sqlstate.New(sqlstate.SerializationFailure, "a table was defined while the snapshot was taken").WithHint("Roll back, and run the transaction again.")
 		}
 	}
 	dump := &metastore.MetaSnapshot{
 		Version: now.Version, ClusterID: now.ClusterID, Tables: permanent(now.Tables), Views: permanent(now.Views), Schemas: now.Schemas,
-		Comments: now.Comments, Settings: now.Settings, Users: now.Users, Policy: now.Policy, Nodes: now.InUse(), Objects: now.Objects,
+		Comments: now.Comments, Settings: now.Settings, Users: now.Users, Policy: now.Policy, Nodes: now.InUse(), Objects: permanentObjects(now),
 		Compatibility: now.Compatibility,
 		Sequences: slices.DeleteFunc(slices.Clone(now.Sequences), func(q *metastore.SequenceState) bool {
 			return q.Temporary != nil || q.OwnerTable != 0 && metastore.VisibleTable(now, q.OwnerTable) == nil
@@ -63,6 +63,10 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 		}
 		return nil
 	})
+}
+
+func permanentObjects(meta *metastore.MetaSnapshot) []*catalog.Object {
+	return slices.DeleteFunc(slices.Clone(meta.Objects), func(o *catalog.Object) bool { return o.Temporary != nil })
 }
 
 func permanent(relations []*catalog.Table) []*catalog.Table {

@@ -83,17 +83,23 @@ func discardTemporary(ctx context.Context, tx *txn.Transaction, e *Executor, s *
 			request.IDs = append(request.IDs, t.ID)
 		}
 	}
+	for _, o := range meta.Objects {
+		if own(o.Temporary) {
+			request.Objects = append(request.Objects, o.ID)
+		}
+	}
+	drops := len(request.IDs)+len(request.Objects) > 0
 	var sequences metastore.DropSequences
 	for _, q := range metastore.SequencesIn(meta, owner.TempSchema()) {
 		if own(q.Temporary) && q.OwnerTable == 0 {
 			sequences.IDs = append(sequences.IDs, q.ID)
 		}
 	}
-	if request.IDs == nil && sequences.IDs == nil {
+	if !drops && sequences.IDs == nil {
 		return nil
 	}
 	return tx.Write(ctx, e.state, func(ctx context.Context) (err error) {
-		if request.IDs != nil {
+		if drops {
 			err = tx.Catalog.Define(ctx, metastore.CatalogChange{Drop: &request})
 		}
 		if err == nil && sequences.IDs != nil {

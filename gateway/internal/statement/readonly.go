@@ -31,6 +31,10 @@ func sparesDatabase(tx *txn.Transaction, e *Executor, statement bind.Statement) 
 		return b.Create.Temporary
 	case *bind.CreateView:
 		return b.Temporary
+	case *bind.CreateMacro:
+		return b.Temporary
+	case *bind.DropObjects:
+		return len(b.Objects) > 0 && !slices.ContainsFunc(b.Objects, func(o *catalog.Object) bool { return o.Temporary == nil })
 	case *bind.DefineSequence:
 		return b.Temporary || b.Sequence.Temporary != nil
 	case *bind.DropSequence:

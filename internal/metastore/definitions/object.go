@@ -34,6 +34,9 @@ type storedObject struct {
 
 func (o storedObject) terms() []tableset.Term {
 	terms := []tableset.Term{tableset.InSchema(o.Schema), tableset.Called(tableset.Name{Schema: o.Schema, Name: o.Name})}
+	if o.Temporary != nil {
+		terms = append(terms, tableset.OnGateway(o.Temporary.Gateway))
+	}
 	if o.Relabeled != 0 {
 		terms = append(terms, tableset.Relabeled)
 	}
@@ -89,7 +92,9 @@ func (s *objectSet) snapshot(snap *metastore.MetaSnapshot) {
 
 func (s *objectSet) list(_ *Set, in *scope) (list []entry) {
 	for _, o := range inScope(s.byID, in) {
-		list = append(list, entry{Object: privilege.Object{Kind: o.Kind(), ID: uint64(o.ID)}, ref: objectRef(o.ID), acl: o.ACL, schema: o.Schema})
+		list = append(list, entry{
+			Object: privilege.Object{Kind: o.Kind(), ID: uint64(o.ID)}, ref: objectRef(o.ID), acl: o.ACL, schema: o.Schema, temporary: o.Temporary,
+		})
 	}
 	return list
 }
@@ -214,7 +219,8 @@ func defineObject(s *Set, r *metastore.DefineObject) metastore.Answer {
 	if o.Function != nil {
 		o.Function = functionWithEnums(*o.Function, s.objects.get)
 	}
-	if err := cmp.Or(tablecheck.Name(string(o.Kind()), o.Name), s.checkSchema(&catalog.Table{Schema: o.Schema}), checkNewMember(s, &o), checkDomainName(s, &o), checkObject(s, &o)); err != nil {
+	place := &catalog.Table{Schema: o.Schema, Name: o.Name, Temporary: o.Temporary}
+	if err := cmp.Or(tablecheck.Name(string(o.Kind()), o.Name), s.checkSchema(place), checkNewMember(s, &o), checkDomainName(s, &o), checkObject(s, &o)); err != nil {
 		return metastore.Reject(err)
 	}
 	current, err := withCurrentCopies(&o, s.objects.get)

@@ -139,6 +139,14 @@ func brokenViews(s *Set, old, altered *catalog.Table, actions []metastore.AlterA
 	return broken, nil
 }
 
+// replacedKind names a relation that is being replaced. The rows of a materialized view are in a table.
+func replacedKind(t *catalog.Table) catalog.RelationKind {
+	if t.Kind() == catalog.KindView {
+		return catalog.KindView
+	}
+	return catalog.KindTable
+}
+
 // redirectedReaders returns the readers of old as they read its replacement t, and stores nothing.
 // Columns are matched by name, unless byID is set. It fails if t lacks a column that a reader uses.
 func redirectedReaders(s *Set, old, t *catalog.Table, byID bool) (changed []reader, err *sqlstate.Error) {
@@ -164,7 +172,8 @@ func redirectedReaders(s *Set, old, t *catalog.Table, byID bool) (changed []read
 					c.ID = t.ColumnID(at)
 				}
 				if !provides(t, *c) {
-					return nil, sqlstate.New(sqlstate.DependentObjects, "cannot replace table %s because %s needs its column %q of type %s", old.QualifiedName(), s.describe(v.ref), name, c.Type).
+					return nil, sqlstate.New(sqlstate.DependentObjects, "cannot replace %s %s because %s needs its column %q of type %s",
+						replacedKind(old), old.QualifiedName(), s.describe(v.ref), name, c.Type).
 						WithHint("Keep that column, or drop what needs it first.")
 				}
 			}

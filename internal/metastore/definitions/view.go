@@ -35,6 +35,10 @@ func createView(s *Set, r *metastore.CreateView) metastore.Answer {
 	name := tableset.Name{Schema: v.Schema, Name: v.Name}
 	old := s.tables.Relation(s.tables.Named(name))
 	switch {
+	case r.Reshapes != "":
+		if err := reshape(s, old, &v, r.Reshapes); err != nil {
+			return metastore.Reject(err)
+		}
 	case old != nil && r.Replace:
 		if err := cmp.Or(checkReplace(s, old, &v), redefine(s, old, &v, r.Retype && sameQuery(old.View, v.View))); err != nil {
 			return metastore.Reject(err)
@@ -53,6 +57,30 @@ func createView(s *Set, r *metastore.CreateView) metastore.Answer {
 		retypeReaders(s, &v)
 	}
 	return s.Accepted(nil)
+}
+
+// reshape lets v take the place of old, which must still have a query. It gives v the id, comments and grants of old, and
+// updates the readers. It fails if v lacks a column that a reader uses.
+func reshape(s *Set, old, v *catalog.Table, query string) *sqlstate.Error {
+	if old == nil || old.Kind() != catalog.KindView || old.View.Query != query {
+		return sqlstate.New(sqlstate.SerializationFailure, "another statement has changed or dropped view %s", v.QualifiedName()).
+			WithHint("Run the statement again.")
+	}
+	if err := checkReplace(s, old, v); err != nil {
+		return err
+	}
+	if viewReader(v).needsAny(s.withDependents(relationRef(old.ID))) {
+		return sqlstate.New(sqlstate.InvalidObjectDefinition, "view %s would depend on itself", old.QualifiedName())
+	}
+	v.ID, v.Comment, v.ACL = old.ID, old.Comment, aclByColumnName(old, v)
+	for i, c := range v.Columns {
+		if was := old.Column(c.Name); was >= 0 {
+			v.Columns[i].Comment = old.Columns[was].Comment
+		}
+	}
+	readers, err := redirectedReaders(s, old, v, false)
+	updateReaders(s, readers...)
+	return err
 }
 
 // sameQuery reports whether two definitions compute the same rows. old is nil for a table.

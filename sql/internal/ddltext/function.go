@@ -52,6 +52,16 @@ func bodyOf(o *catalog.Object, object func(catalog.ObjectID) *catalog.Object, ba
 
 func formatFunction(o *catalog.Object, body string, typeName func(catalog.Column) string, defaultOf func(*catalog.Column) string) (text FunctionText) {
 	f := o.Function
+	if f.Macro { // Its defaults have no declared type, and its body decides what they mean.
+		declared := typeName
+		defaultOf = func(p *catalog.Column) string { return p.Default }
+		typeName = func(c catalog.Column) string {
+			if inline.TakesAny(&c) {
+				return catalog.AnyType
+			}
+			return declared(c)
+		}
+	}
 	parameter := func(p catalog.Column) string {
 		if p.Name == "" {
 			return typeName(p)

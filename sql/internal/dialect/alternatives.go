@@ -12,11 +12,9 @@ const MapHint = "Skein has no maps. Use a struct such as {'a': 1}, or jsonb."
 // alternatives has a hint for the words of DuckDB's syntax that no rewrite accepts. The grammar fails at one of those
 // words, or at the next token.
 var alternatives = []struct{ words, hint string }{
-	{"macro", "Write a function with types, as in CREATE FUNCTION twice(x bigint) RETURNS bigint RETURN x * 2."},
+	{"macro", MacroHint},
 	{"create secret", "The credentials of S3 come from the server's s3_ settings, or in embedded mode from the AWS_ variables."},
-	{"set variable", "Pass the value as a parameter, or run SET app.name = 'value' and read current_setting('app.name')."},
-	{"view if not", "Write CREATE OR REPLACE VIEW."},
-	{"replace sequence", "Run DROP SEQUENCE IF EXISTS first."},
+	{"set variable", "Write SET VARIABLE name = value."},
 	{"replace type", "Run DROP TYPE IF EXISTS first."},
 	{"positional join", "Number the rows of both sides with row_number() OVER (ORDER BY ...), and join on that."},
 	{"using sample", "Write USING SAMPLE 100 or USING SAMPLE 10%. For a seed, write TABLESAMPLE BERNOULLI (10) REPEATABLE (1)."},

@@ -8,9 +8,14 @@ import "skein/internal/base/sqllex"
 //	DESCRIBE [TABLE] 'a.csv'    SELECT * FROM 'a.csv'
 //	DESCRIBE f(x)               SELECT * FROM f(x)
 //	DESCRIBE query              query
+//	DESCRIBE                    as SHOW ALL TABLES
 func describe(c cursor) (Form, []Edit) {
 	e := Edit{From: c.Start, To: c.End(), Text: oneName}
 	word := c.next()
+	if word == "" || word == ";" {
+		e.Text = allTables
+		return Plain, []Edit{e}
+	}
 	if word == "table" {
 		e.To = c.End()
 		c.next()

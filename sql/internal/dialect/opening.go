@@ -19,18 +19,28 @@ const (
 	Restore
 	ShowSchemas
 	ShowTables
+	CreateMacro
+	ViewIfNotExists
+	ReplaceSequence
+	SetVariable
 )
 
 // openers has the statement rewrites by their first word. Each gets a cursor on that word.
 var openers = map[string]func(cursor) (Form, []Edit){
-	"create":   orReplace,
+	"call":     callListing,
+	"comment":  macroAsFunction,
+	"create":   create,
+	"drop":     macroAsFunction,
 	"desc":     describe,
 	"describe": describe,
 	"explain":  orReplace,
 	"install":  load,
 	"load":     load,
+	"pragma":   pragma,
+	"reset":    variable,
 	"restore":  restore,
 	"select":   resetTotals,
+	"set":      variable,
 	"show":     show,
 	"undrop":   undrop,
 }
@@ -64,6 +74,18 @@ func (c *cursor) word() string { return strings.ToLower(c.Text) }
 func (c *cursor) next() string {
 	c.Token = c.lexer.Next()
 	return c.word()
+}
+
+// skip advances to the last of some words if they follow, and reports whether they do.
+func (c *cursor) skip(words ...string) bool {
+	ahead := *c
+	for _, word := range words {
+		if ahead.next() != word {
+			return false
+		}
+	}
+	*c = ahead
+	return true
 }
 
 // nextName advances past a dotted name, and returns the token that follows it in lower case.

@@ -1,7 +1,10 @@
 package dialect
 
+const allTables = "SELECT * FROM " + PragmaPrefix + "show_tables_expanded()"
+
 // show rewrites
 //
+//	SHOW ALL TABLES                 SELECT * FROM pragma_show_tables_expanded()
 //	SHOW COLUMNS FROM t             REINDEX TABLE t
 //	SHOW CREATE {TABLE | VIEW} t    REINDEX TABLE t
 //	SHOW CREATE TYPE t              REINDEX INDEX t
@@ -10,6 +13,8 @@ package dialect
 func show(c cursor) (Form, []Edit) {
 	from, form := c.Start, Describe
 	switch c.next() + " " + c.next() {
+	case "all tables":
+		return Plain, []Edit{{From: from, To: c.End(), Text: allTables}}
 	case "columns from":
 	case "create table", "create view":
 		form = ShowCreate

@@ -31,15 +31,9 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 	if err := b.Options(f, stmt.Options); err != nil {
 		return err
 	}
-	if err := b.signature(stmt, f); err != nil {
-		return err
-	}
 	o.Function = f
 	others, err := b.Resolver.FindObjects(privilege.Function, []string{o.Schema, o.Name}, -1)
-	if err = cmp.Or(err, b.body(stmt, o)); err != nil {
-		return err
-	}
-	if err := b.checkPathReaders(f); err != nil {
+	if err = cmp.Or(b.definition(stmt, o), err); err != nil {
 		return err
 	}
 	at := slices.IndexFunc(others, o.SameSignature)
@@ -52,6 +46,20 @@ func (b Binder) Create(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) erro
 	}
 	o.ID, o.Revision, o.Comment = old.ID, old.Revision, old.Comment
 	return nil
+}
+
+// definition binds the signature and the body.
+func (b Binder) definition(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error {
+	if isAnyType(stmt.ReturnType) {
+		return b.macro(stmt, o)
+	}
+	if err := b.signature(stmt, o.Function); err != nil {
+		return err
+	}
+	if err := b.body(stmt, o); err != nil {
+		return err
+	}
+	return b.checkPathReaders(o.Function)
 }
 
 // Options applies the options of CREATE FUNCTION or ALTER FUNCTION.
@@ -81,7 +89,7 @@ func (b Binder) Options(f *catalog.Function, options []*pgquery.Node) error {
 			return b.Unsupported(def.Location, "the function option %s", strings.ToUpper(def.Defname))
 		}
 	}
-	return nil
+	return b.checkMacroOptions(f)
 }
 
 // option returns the option of a name, or nil.

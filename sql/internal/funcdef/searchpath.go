@@ -84,6 +84,9 @@ func (b Binder) Alter(o *catalog.Object, options []*pgquery.Node) error {
 	if err := b.Options(o.Function, options); err != nil || o.Function.SearchPath == nil || slices.Equal(was.SearchPath, o.Function.SearchPath) {
 		return err
 	}
+	if was.Macro { // Each call resolves its names.
+		return nil
+	}
 	trial := *o
 	trial.Function = new(*o.Function)
 	trial.Function.Qualifiers = nil

@@ -35,7 +35,7 @@ func (b Binder) Find(n *pgquery.ObjectWithArgs) (*catalog.Object, error) {
 	if !n.ArgsUnspecified {
 		params, shown := make([]catalog.Column, len(n.Objargs)), make([]string, len(n.Objargs))
 		for i, arg := range n.Objargs {
-			if params[i], err = b.valueType(arg.GetTypeName()); err != nil {
+			if params[i], err = b.anyOrValueType(arg.GetTypeName()); err != nil {
 				return nil, err
 			}
 			shown[i] = params[i].SignatureType()

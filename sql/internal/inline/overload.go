@@ -65,7 +65,10 @@ func arrange(o *catalog.Object, args []planner.Expr, names []string) (Call, bool
 		if name := names[at]; name != "" {
 			at = slices.IndexFunc(params, func(p catalog.Column) bool { return p.Name == name })
 		}
-		if at < 0 || at >= len(params) || call.Args[at] != nil || !sqltype.Implicit(Unmodified(a.Type()), params[at].Type) {
+		if at < 0 || at >= len(params) || call.Args[at] != nil {
+			return call, false
+		}
+		if !TakesAny(&params[at]) && !sqltype.Implicit(Unmodified(a.Type()), params[at].Type) {
 			return call, false
 		}
 		call.Args[at] = a
@@ -78,6 +81,9 @@ func arrange(o *catalog.Object, args []planner.Expr, names []string) (Call, bool
 	return call, true
 }
 
+// TakesAny reports whether a parameter is one of a macro that has no type.
+func TakesAny(p *catalog.Column) bool { return p.Type.ID() == arrow.NULL }
+
 // score counts, most important first: exact types, conversions to a preferred type, untyped
 // arguments that become text, and those that become another preferred type.
 func (c Call) score() []int {
@@ -86,7 +92,7 @@ func (c Call) score() []int {
 		dt := c.Function.Params[i].Type
 		preferred := dt.ID() == arrow.FLOAT64 || arrow.TypeEqual(dt, catalog.TimestampTZ) || dt == coltype.Inet
 		switch {
-		case a == nil:
+		case a == nil, TakesAny(&c.Function.Params[i]):
 		case arrow.TypeEqual(Unmodified(a.Type()), dt):
 			score[0]++
 		case preferred && !typecheck.IsUntyped(a):

@@ -41,7 +41,7 @@ func Copyable(e planner.Expr) bool {
 
 // Constant reports whether a copyable argument has one value throughout the statement.
 func Constant(e planner.Expr) bool {
-	return Copyable(e) && !planner.ContainsExpr(e, func(x planner.Expr) bool {
+	return typecheck.IsUntyped(e) || Copyable(e) && !planner.ContainsExpr(e, func(x planner.Expr) bool {
 		switch x.(type) {
 		case *planner.Literal, *planner.Param, *planner.Call, *planner.Cast, *planner.Case, *planner.InList:
 			return false

@@ -19,7 +19,13 @@ import (
 
 // reference binds a dotted name. It is a column, else the whole row of a FROM entry, else
 // a column followed by struct fields, else a function's parameter, else an alias of the select list.
+// The parameter of a macro comes first.
 func (b *ExprBinder) reference(ref *pgquery.ColumnRef, c *ExprContext) (planner.Expr, error) {
+	if len(ref.Fields) == 1 && b.names.inMacro() {
+		if e, err := b.namedArgument(ref, c); e != nil || err != nil {
+			return e, err
+		}
+	}
 	e, missing := b.Columns.columnRef(ref, c.Scope)
 	if code := sqlstate.CodeOf(missing); missing == nil || code == sqlstate.AmbiguousColumn || code == sqlstate.AmbiguousAlias {
 		return e, missing

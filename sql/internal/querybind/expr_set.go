@@ -39,6 +39,9 @@ func (b *ExprBinder) callOrSet(f *pgquery.FuncCall, c *ExprContext) (planner.Exp
 		}
 		return b.functions(c).Series(args, f.Location)
 	}
+	if name == "getvariable" {
+		return b.getVariable(f, c)
+	}
 	if name == "range" {
 		return b.rangeCall(f, c, false)
 	}

@@ -126,11 +126,19 @@ func (b *Binder) sampledOrPast(entry *pgquery.RangeTableSample) (from *Source, e
 // namedRelation binds a table or a view.
 func (b *Binder) namedRelation(r *pgquery.RangeVar) (*Source, error) {
 	t, pinned, err := b.Resolver.resolve(r)
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedTable && r.Schemaname == "" {
+		if from, err := b.duckDBListing(r.Relname, r.Alias, r.Location); from != nil || err != nil { // DuckDB has each as a view too.
+			return from, err
+		}
+	}
 	if err == nil {
 		err = b.Resolver.RequireColumns(t, privilege.Select, r.Location)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if query := UnresolvedQuery(t); query != "" {
+		return b.unresolvedView(t, query, r)
 	}
 	return b.relationSource(t, r, pinned)
 }

@@ -47,6 +47,12 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 	if call := skeinCall(r, "stored_rows"); call != nil {
 		return b.storedRows(r, call)
 	}
+	if call := skeinCall(r, unresolvedFunction); call != nil {
+		return b.unresolvedStandIn(call)
+	}
+	if call := b.duckDBCall(r); call != nil {
+		return b.duckDBFunction(r, call)
+	}
 	if call := b.History.changesCall(r); call != nil {
 		from, err := b.History.changes(r, call)
 		if err == nil { // The policies apply to each version of a row separately.
@@ -234,7 +240,7 @@ func (b *Binder) joinFunctions(kind planner.JoinKind, left *Source, n *pgquery.N
 	switch r := n.GetRangeFunction(); {
 	case r == nil:
 		entry, err = b.jsonTableEntry(n.GetJsonTable(), left.Scope)
-	case b.tableCall(r) != nil || b.History.changesCall(r) != nil:
+	case b.tableCall(r) != nil || b.History.changesCall(r) != nil || b.duckDBCall(r) != nil:
 		return b.joinAsSubquery(kind, left, n, j)
 	default:
 		entry, err = b.functionEntry(r, left.Scope)

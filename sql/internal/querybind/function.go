@@ -39,6 +39,8 @@ type inliner struct {
 	stored map[int32]*catalog.Object
 	// depth counts the bodies that are being bound, and inner the calls within the outermost one.
 	depth, inner int
+	// tableMacros counts the bodies of table macros that have been bound.
+	tableMacros int
 	// live is set if the statement is a live default.
 	live *liveDefault
 }
@@ -50,6 +52,7 @@ func (b *inliner) callScope(call inline.Call) *ViewScope {
 	return &ViewScope{
 		Sources: body.Sources, Objects: body.Objects, Lakes: body.Lakes, View: b.Resolver.caller, call: &call,
 		calledByClient: inStatement || outer != nil && outer.calledByClient,
+		Defining:       call.Function.Macro, late: call.Function.Macro,
 	}
 }
 
@@ -78,7 +81,7 @@ func (b *inliner) inBody(scope *ViewScope, location int32, bind func(*pgquery.Se
 			WithHint("Functions are inlined. Let them call fewer other functions.")
 	}
 	stmt := b.parsed[call.ID]
-	if stmt == nil || call.Function.Unresolved { // resolveBody may have replaced the text.
+	if stmt == nil || call.Function.Unresolved && !call.Function.Macro { // resolveBody may have replaced the text.
 		if stmt, err = parseQuery(call.Function.Body.Query); err != nil {
 			return err
 		}
@@ -96,13 +99,16 @@ func (b *inliner) inBody(scope *ViewScope, location int32, bind func(*pgquery.Se
 			return err
 		}
 	}
+	if call.Function.Macro {
+		defer b.enterMacroPath(scope)()
+	}
 	leave := b.enterStored(stmt, scope, call.Function.Body.NumericRules)
 	b.depth++
 	err = bind(stmt.Tree.GetSelectStmt())
 	b.depth--
 	leave()
 	err = leaveDefiner(err)
-	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && !scope.Defining {
+	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && (!scope.Defining || scope.late) {
 		if cause.Detail == "" {
 			cause = cause.WithDetail("The error is in the body of %s.", call.Object)
 		}
@@ -113,6 +119,9 @@ func (b *inliner) inBody(scope *ViewScope, location int32, bind func(*pgquery.Se
 
 // query binds a body with the names and types of the function's results.
 func (b *inliner) query(call *inline.Call, stmt *pgquery.SelectStmt) (*planner.Project, error) {
+	if call.Function.Macro {
+		return b.macroRows(stmt)
+	}
 	p := &planner.Project{}
 	var wanted []arrow.DataType
 	for _, r := range call.Function.Results {
@@ -145,6 +154,9 @@ func (b *inliner) rows(scope *ViewScope, location int32) (node planner.Node, err
 
 // value inlines a call into an expression.
 func (b *inliner) value(call inline.Call, c *ExprContext, location int32) (e planner.Expr, err error) {
+	if call.Function.Macro {
+		return b.macroValue(call, c, location)
+	}
 	hasSet := slices.ContainsFunc(call.Args, typecheck.HasSet)
 	var failures []planner.Expr
 	if call.Function.Definer {

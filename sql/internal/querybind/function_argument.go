@@ -27,6 +27,10 @@ func (b *ExprBinder) argument(position int, c *ExprContext, location int32) (pla
 		return value, b.step(planner.ExprSize(value))
 	case c.noColumns != "":
 		return nil, b.Unsupported(location, "an argument that is not constant in %s", c.noColumns)
+	case call.Function.Macro:
+		if err := b.checkMacroArgument(value, c, location); err != nil {
+			return nil, err
+		}
 	}
 	return b.Columns.frame.argument(value, cmp.Or(call.Function.Params[position-1].Name, "argument")), b.step(inline.Size(value))
 }
@@ -42,7 +46,7 @@ func (b *ExprBinder) namedArgument(ref *pgquery.ColumnRef, c *ExprContext) (plan
 	}
 	if slices.Contains(f.Qualifiers, offset) {
 		name = name[1:]
-	} else if b.names.view.Defining && len(name) > 1 && name[0].GetString_().GetSval() == b.names.view.call.Name && position(name[1]) > 0 {
+	} else if b.names.view.Defining && !f.Macro && len(name) > 1 && name[0].GetString_().GetSval() == b.names.view.call.Name && position(name[1]) > 0 {
 		name, f.Qualifiers = name[1:], append(f.Qualifiers, offset)
 	}
 	if position(name[0]) == 0 {

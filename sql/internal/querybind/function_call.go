@@ -51,7 +51,7 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 	call, err := inline.Resolve(candidates, args, names)
 	plain := f.Over == nil && !f.AggStar && !f.AggDistinct && f.AggFilter == nil && f.AggOrder == nil
 	overrides := plain && sqlstate.CodeOf(err) != sqlstate.UndefinedFunction && !inline.IsPostgresName(candidates[0].Name)
-	overrides = overrides || plain && err == nil && b.Resolver.beatsBuiltIn(call, names)
+	overrides = overrides || plain && err == nil && (b.hidesBuiltIn(call.Object) || !call.IsMacro() && b.Resolver.beatsBuiltIn(call, names))
 	if pinned := b.Resolver.view != nil && !b.Resolver.view.Defining; !pinned && !overrides && b.isBuiltIn(f, args, names, plain && err == nil) {
 		if b.builtIn == nil {
 			b.builtIn = map[*pgquery.FuncCall]bool{}
@@ -70,6 +70,9 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 			b.stored = map[int32]*catalog.Object{}
 		}
 		b.stored[f.Location] = call.Object
+	}
+	if call.IsMacro() {
+		return &call, cmp.Or(b.completeMacroCall(&call, f.Location), b.OnlyFields(f, "funcname", "args"), b.Resolver.UseObject(call.Object, f.Location))
 	}
 	if call.Function.Unresolved {
 		if call.Object, err = resolveBody(b.Binder, call.Object, f.Location); err != nil {

@@ -50,6 +50,9 @@ func (b *Binder) tableFunction(r *pgquery.RangeFunction) (*Source, error) {
 	}
 	results, fields := call.Function.Results, node.Schema().Fields()
 	rel := &Relation{Alias: syntax.Strings(f.Funcname)[len(f.Funcname)-1], Location: f.Location, scalar: len(fields) == 1}
+	if call.IsMacro() && call.Function.Set {
+		results, rel.scalar = nil, false
+	}
 	for i := range results {
 		fields[i].Name = cmp.Or(results[i].Name, r.Alias.GetAliasname(), rel.Alias)
 	}
@@ -69,6 +72,9 @@ func (b *inliner) table(call inline.Call, c *ExprContext, location int32) (_ pla
 	}
 	if !call.Function.Set {
 		e, err := b.value(call, c, location)
+		if err == nil {
+			e, err = b.Types.DefaultToText(e)
+		}
 		if err == nil {
 			e, err = compute(e)
 		}
@@ -108,6 +114,7 @@ func (b *inliner) table(call inline.Call, c *ExprContext, location int32) (_ pla
 	case row.Exprs == nil:
 		return node, nil
 	}
+	width := ir.Width(node)
 	node, keys, err := b.Build.OrderOf(node, true).Keyed(node)
 	if err != nil {
 		return nil, err
@@ -120,5 +127,5 @@ func (b *inliner) table(call inline.Call, c *ExprContext, location int32) (_ pla
 	if node = results; keys != nil {
 		node = &planner.Sort{Input: node, Keys: keys, Limit: -1}
 	}
-	return ir.FirstColumns(node, len(call.Function.Results)), nil
+	return ir.FirstColumns(node, width), nil
 }

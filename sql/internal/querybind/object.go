@@ -69,6 +69,7 @@ func (b *Resolver) findType(name []string, location int32) (arrow.DataType, erro
 func (b *Resolver) UseObject(o *catalog.Object, location int32) error {
 	if b.view != nil && b.view.Defining {
 		b.view.use(catalog.ObjectUse{Offset: b.Statement().Offset(location), ID: o.ID})
+		b.view.Temporary = b.view.Temporary || o.Temporary != nil
 	}
 	wanted := o.Kind().All() & privilege.Execute
 	if b.skipsChecks() {

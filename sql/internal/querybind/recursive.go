@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/sqltype"
@@ -299,13 +300,21 @@ func typesOf(fields []arrow.Field) []arrow.DataType {
 	return out
 }
 
+// keepsDates reports whether a recursion that starts with a date converts the timestamps of its term to dates, as DuckDB
+// does. The sum of a date and an interval is a timestamp.
+func (b *WithBinder) keepsDates(term, first arrow.DataType) bool {
+	return term.ID() == arrow.TIMESTAMP && first.ID() == arrow.DATE32 && !b.Semantics.Has(semantics.AsLastRelease) && b.Follows(semantics.DuckDBFunctions)
+}
+
 // asColumns converts the rows of a recursion's term to its columns. A type that
 // the first term cannot hold is an error.
 func (b *WithBinder) asColumns(c *cte, rows *Output, fields []arrow.Field) (planner.Node, error) {
 	p := &planner.Project{Input: rows.Node}
 	for i, f := range rows.Fields {
 		e := planner.Expr(ir.Column(i, f))
-		if common, ok := sqltype.Common(f.Type, fields[i].Type); !ok || !sqltype.IsDecimalOrNumeric(common) && !arrow.TypeEqual(common, fields[i].Type) {
+		if b.keepsDates(f.Type, fields[i].Type) {
+			e = typecheck.CastIfNeeded(e, fields[i].Type)
+		} else if common, ok := sqltype.Common(f.Type, fields[i].Type); !ok || !sqltype.IsDecimalOrNumeric(common) && !arrow.TypeEqual(common, fields[i].Type) {
 			return nil, b.ErrorAt(sqlstate.DatatypeMismatch, c.location,
 				"column %d of the recursive query %q has type %s in its non-recursive term but %s in its recursive term",
 				i+1, c.name, catalog.TypeName(fields[i].Type), catalog.TypeName(f.Type)).

@@ -94,7 +94,9 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 	view, offset := b.view, b.Statement().Offset(r.Location)
 	if view == nil || view.Defining {
 		if t, err = b.Table(r); err == nil && b.Semantics.Has(semantics.AsLastRelease) {
-			t = inLastRelease(t)
+			if t = inLastRelease(t); t.System && isDuckDBListing(t.Name) && catalog.ReservedSchema(t.Schema) {
+				return nil, nil, b.ErrorAt(sqlstate.UndefinedTable, r.Location, "table %q does not exist", t.Name)
+			}
 		}
 		if err == nil && view != nil {
 			if t.System && (!catalog.ReservedSchema(t.Schema) || t.Temporary != nil) {

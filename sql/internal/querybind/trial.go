@@ -30,6 +30,9 @@ func NewTrial(stmt *parse.Statement, session Session, c StoredCatalog) *Binder {
 // TrialQuery binds a stored query, which is the body of function unless that is nil. It returns the plan and the columns.
 func TrialQuery(b *Binder, query *catalog.View, function *catalog.Object) (planner.Node, []arrow.Field, error) {
 	scope := &ViewScope{Sources: query.Sources, Objects: query.Objects, Lakes: query.Lakes}
+	if function.IsMacro() {
+		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "the body of %s has no meaning without arguments", function)
+	}
 	if function != nil {
 		scope.call = trialCall(function)
 		node, err := b.Scalar.inliner.rows(scope, -1)

@@ -79,7 +79,7 @@ func (b *Binder) enterStored(stmt *parse.Statement, scope *ViewScope, rules cata
 
 // ExpandView binds the query of a view that the statement names at a location.
 func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
-	before := b.Files.Scans
+	before, macros := b.Files.Scans, b.Scalar.inliner.tableMacros
 	out, err := storedViewQuery(b, &ViewScope{Sources: v.View.Sources, Objects: v.View.Objects, Lakes: v.View.Lakes, View: v})
 	err = redactFiles(b, before, err)
 	if cause := (*sqlstate.Error)(nil); errors.As(err, &cause) {
@@ -94,6 +94,10 @@ func (b *Binder) ExpandView(v *catalog.Table, location int32) (*Output, error) {
 	if b.Files.Scans > before && !hasNames(out, v.View.Outputs) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the files of view %s no longer have the columns that it was created with", v.QualifiedName()).
 			WithHint("Drop the view and create it again.")
+	}
+	if b.Scalar.inliner.tableMacros > macros && !hasNames(out, v.View.Outputs) {
+		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "a macro of view %s no longer returns the columns that it had", v.QualifiedName()).
+			WithHint("Run CREATE OR REPLACE VIEW again.")
 	}
 	if len(out.Fields) != len(v.Columns) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, location, "the query of view %s no longer returns its %d columns", v.QualifiedName(), len(v.Columns))

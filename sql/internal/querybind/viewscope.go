@@ -18,11 +18,16 @@ type ViewScope struct {
 	// Defining says that the view is new. Names then resolve as usual and are recorded.
 	Defining  bool
 	Temporary bool // a recorded source is temporary
+	// Policy says that the query is the condition of a new policy.
+	Policy bool
 	// RowColumns are the offsets of the names that mean columns of the first recorded source.
 	RowColumns []int
 
 	// calledByClient marks the body of a function that the statement itself calls, directly or through other functions.
 	calledByClient bool
+
+	// late says that each use resolves the names, as those of a new view are. Nothing keeps what the scope records.
+	late bool
 
 	rebinding bool         // the constants of enum types are recorded again
 	call      *inline.Call // whose body the query is, or nil

@@ -60,6 +60,9 @@ func overloadedCall(b *Binder, o *catalog.Object, what string, location int32) e
 // checkCallable refuses a function that cannot be bound without a catalog.
 func (b *Binder) checkCallable(o *catalog.Object, what string, immutable bool, location int32) error {
 	f := o.Function
+	if f.Macro {
+		return b.Unsupported(location, "%s, which is a macro, in %s", o, what).WithHint("Write a function with types.")
+	}
 	if f.Unresolved {
 		return b.Unsupported(location, "%s, whose body check_function_bodies has left unresolved, in %s", o, what).WithHint("Run CREATE OR REPLACE FUNCTION again.")
 	}

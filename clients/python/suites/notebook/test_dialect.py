@@ -97,10 +97,6 @@ def test_query_and_its_view_agree(engines, query):
 @pytest.mark.parametrize(
     ("statement", "advice"),
     [
-        ("SET threads = 2", "GOMAXPROCS"),
-        ("SET VARIABLE n = 1", "parameter"),
-        ("SET enable_progress_bar = false", "progress=False"),
-        ("SHOW ALL TABLES", "information_schema.tables"),
         ("COPY t TO 'a.parquet' (ROW_GROUP_SIZE 1000)", "Omit"),
         ("COPY t TO 'a' (PARTITION_BY n, OVERWRITE_OR_IGNORE)", "Write OVERWRITE"),
         ("FROM t LIMIT 10%", "USING SAMPLE"),
@@ -110,10 +106,7 @@ def test_query_and_its_view_agree(engines, query):
         ("INSTALL spatial", "built in"),
         ("EXPORT DATABASE 'copy'", "skein backup"),
         ("CHECKPOINT", "Omit"),
-        ("CREATE VIEW IF NOT EXISTS v AS FROM t", "OR REPLACE"),
-        ("FROM main.t", "public"),
         ('FROM "a.csv"', "single quotes"),
-        ("FROM duckdb_tables()", "SHOW TABLES"),
         ("FROM t a POSITIONAL JOIN t b", "row_number"),
         ("FROM t USING SAMPLE 10% (bernoulli, 1)", "REPEATABLE"),
         ("SELECT 1::hugeint", "decimal"),

@@ -17,8 +17,6 @@ import skein
 REFUSED = {
     "relational_methods": "Ibis",
     "python_function": "CREATE FUNCTION",
-    "macro": "CREATE FUNCTION",
-    "memory_limit": "SET skein.query_memory",
     "attach": "CREATE SCHEMA",
 }
 

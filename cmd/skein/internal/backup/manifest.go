@@ -94,7 +94,8 @@ func seal(format int, body []byte) []byte {
 
 func needsFormat5(c *metastore.MetaSnapshot) bool {
 	hasNewOption := func(t *catalog.Table) bool { return t.HasSortKey() || t.AllReplicas || isDashboardView(t) }
-	return hasNumerics(c) || hasGatedSQL(c) || hasGatedRefresh(c) || hasIndexMethods(c) || slices.ContainsFunc(c.Tables, hasNewOption)
+	return hasNumerics(c) || hasGatedSQL(c) || hasGatedRefresh(c) || hasIndexMethods(c) || slices.ContainsFunc(c.Tables, hasNewOption) ||
+		slices.ContainsFunc(c.Objects, (*catalog.Object).IsMacro)
 }
 
 // formatOf returns the lowest format that holds a manifest, whose JSON is body.

@@ -1,0 +1,77 @@
+package compiler
+
+import (
+	"context"
+	"slices"
+
+	"skein/catalog"
+	"skein/gateway/internal/fileset"
+	"skein/gateway/internal/txn"
+	"skein/internal/metastore"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// DependentView is a view that must be defined again after something beneath it has changed.
+type DependentView struct {
+	*catalog.Table
+	// Needed says that a materialized view, a function, a policy or a view that is not defined again reads the view.
+	Needed bool
+}
+
+// DependentViews returns the views that read some relations or macros, directly or through each other. Each view follows
+// those that it reads. Only the views that eligible accepts count. Relations and macros draw their ids from one counter.
+func DependentViews(meta *metastore.MetaSnapshot, roots []catalog.TableID, eligible func(*catalog.Table) bool) (views []DependentView) {
+	readersOf := map[catalog.TableID][]*reader{}
+	for _, r := range readersIn(meta) {
+		for _, source := range r.Old.Sources {
+			readersOf[source.Table] = append(readersOf[source.Table], r)
+		}
+		for _, use := range r.Old.Objects {
+			readersOf[catalog.TableID(use.ID)] = append(readersOf[catalog.TableID(use.ID)], r)
+		}
+	}
+	seen := map[catalog.TableID]bool{}
+	for _, id := range roots {
+		seen[id] = true
+	}
+	var visit func(id catalog.TableID) (needed bool)
+	visit = func(id catalog.TableID) (needed bool) {
+		for _, r := range readersOf[id] {
+			switch v := r.relation; {
+			case v != nil && seen[v.ID] && r.Policy == "":
+			case v == nil || v.Kind() != catalog.KindView || !eligible(v):
+				needed = true
+			default:
+				seen[v.ID] = true
+				view := DependentView{v, visit(v.ID)} // It appends the readers of v first.
+				views = append(views, view)
+			}
+		}
+		return needed
+	}
+	for _, id := range roots {
+		visit(id)
+	}
+	slices.Reverse(views)
+	return views
+}
+
+// RedefineView is bind.RedefineView with the caller's catalog. It checks no privileges on tables, because each read of the
+// view does. misfit says that the error is one of the query, as opposed to a failure of the cluster.
+func (c *Compiler) RedefineView(ctx context.Context, env txn.Env, view *catalog.Table, query string) (_ *catalog.Table, misfit bool, _ error) {
+	scope, err := c.sessions.Scope(ctx, env)
+	if err != nil {
+		return nil, false, err
+	}
+	env.State = c.withClock(ctx, env)
+	tables := alteredCatalog{c.catalog(scope.ForRedefinition(view), &sources{env: env, lakes: new(fileset.Lakes)}), &catalog.Table{}}
+	redefined, err := bind.RedefineView(env.State.Context(ctx), tables, view, query)
+	return redefined, err != nil && isMisfit(err), err
+}
+
+// isMisfit also counts a file that is missing, or that the role may not read.
+func isMisfit(err error) bool {
+	code := sqlstate.CodeOf(err)
+	return blamesStatement(err) || code == sqlstate.InsufficientPrivilege || code == sqlstate.UndefinedFile
+}

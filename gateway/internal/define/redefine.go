@@ -1,0 +1,224 @@
+package define
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"skein/catalog"
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/sessionctx"
+	"skein/gateway/internal/txn"
+	"skein/gateway/system"
+	"skein/internal/base/compat"
+	"skein/internal/base/notice"
+	"skein/internal/metastore"
+	"skein/internal/semantics"
+	"skein/sql/bind"
+	"skein/sqlstate"
+)
+
+// DuckDB binds a view at each use, so a script can drop or replace whatever a view reads. Skein binds a view once. In DuckDB's
+// dialect it therefore defines the views above such a change again, in the same transaction. A view whose query no longer
+// fits stays unresolved, until a later statement creates what it lacks.
+//
+// A view that other roles use never gains a column in this way. Neither it nor a view that other objects need is left
+// unresolved: the statement fails instead.
+
+// redefinition is the work on the views above one change of the catalog.
+type redefinition struct {
+	*Executor
+	before *metastore.MetaSnapshot
+	role   string
+	views  []compiler.DependentView
+}
+
+// redefinesViews reports whether a session has that behavior.
+func (e *Executor) redefinesViews(in *sessionctx.Scope) bool {
+	return in.Has(semantics.ReplaceAnyView) && e.cluster.Current().Meta.Compatibility.Open(compat.NewerForms)
+}
+
+// mayRedefine returns the test of whether the caller could run CREATE OR REPLACE on a view.
+func mayRedefine(env txn.Env, in *sessionctx.Scope, meta *metastore.MetaSnapshot) func(*catalog.Table) bool {
+	access := meta.AccessOf(in.Role)
+	return func(v *catalog.Table) bool {
+		return in.Visible(v) && access.OwnTable(v) == nil && checkReadOnlyRelation(env.State, v) == nil
+	}
+}
+
+// viewsAbove prepares the redefinition of the views that read some relations or macros. It has no views in another dialect.
+func (e *Executor) viewsAbove(ctx context.Context, env txn.Env, ids ...catalog.TableID) (*redefinition, error) {
+	in, err := e.sessions.Scope(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	r := &redefinition{Executor: e, before: e.txns.Catalog(env.Tx), role: in.Role}
+	if len(ids) > 0 && e.redefinesViews(in) {
+		r.views = compiler.DependentViews(r.before, ids, mayRedefine(env, in, r.before))
+	}
+	return r, nil
+}
+
+// around runs a change while no view depends on what it changes, and then defines the views again.
+func (r *redefinition) around(ctx context.Context, env txn.Env, change func(context.Context, txn.Env) error) error {
+	if len(r.views) == 0 {
+		return change(ctx, env)
+	}
+	return r.atomically(ctx, env, func(ctx context.Context, env txn.Env) error {
+		unresolved := make([]*catalog.Table, len(r.views))
+		for i, v := range slices.Backward(r.views) {
+			unresolved[i] = bind.UnresolvedView(v.Table, r.query(v.Table, nil), v.Needed)
+			if err := r.reshape(ctx, env, v.Table, unresolved[i]); err != nil {
+				return err
+			}
+		}
+		if err := change(ctx, env); err != nil {
+			return err
+		}
+		for i, v := range r.views {
+			if err := r.redefine(ctx, env, v, unresolved[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (r *redefinition) query(v *catalog.Table, successor func(*catalog.Table) *catalog.Table) string {
+	return bind.Redefinition(bind.StoredCatalog{Relation: r.before.Relation, Object: r.before.Object, System: system.Lookup}, v, successor)
+}
+
+// redefine replaces the unresolved form of a view. It first lets each star stand for the new columns, and else for the former ones.
+func (r *redefinition) redefine(ctx context.Context, env txn.Env, v compiler.DependentView, unresolved *catalog.Table) error {
+	isShared := bind.IsShared(v.Table) || v.ACL.OwnerName() != r.role
+	if !isShared {
+		if misfit, err := r.resolve(ctx, env, unresolved, bind.UnresolvedQuery(unresolved)); !misfit {
+			return err
+		}
+	}
+	now := r.txns.Catalog(env.Tx)
+	misfit, err := r.resolve(ctx, env, unresolved, r.query(v.Table, func(t *catalog.Table) *catalog.Table {
+		if next, ok := now.TableNamed(t.Schema, t.Name); ok {
+			return next
+		}
+		next, _ := now.ViewNamed(t.Schema, t.Name)
+		return next
+	}))
+	cause, _ := errors.AsType[*sqlstate.Error](err)
+	switch {
+	case !misfit:
+		return err
+	case isShared:
+		return sqlstate.New(sqlstate.DependentObjects, "view %s, which other roles use, would fail: %s", v.QualifiedName(), cause.Message).
+			WithHint("Use CREATE OR REPLACE and keep what the view reads, or change or drop the view first.")
+	case v.Needed:
+		return sqlstate.New(sqlstate.DependentObjects, "view %s, on which other objects depend, would not fit them: %s", v.QualifiedName(), cause.Message).
+			WithHint("Use CREATE OR REPLACE and keep what they read, or drop them first.")
+	}
+	return nil
+}
+
+// resolve gives an unresolved view a query. misfit says that the query does not fit its sources or its readers.
+func (e *Executor) resolve(ctx context.Context, env txn.Env, unresolved *catalog.Table, query string) (misfit bool, _ error) {
+	view, misfit, err := e.compiler.RedefineView(ctx, env, unresolved, query)
+	if err != nil {
+		return misfit, err
+	}
+	err = e.reshape(ctx, env, unresolved, view)
+	return sqlstate.CodeOf(err) == sqlstate.DependentObjects, err
+}
+
+// reshape replaces a view by one with any columns.
+func (e *Executor) reshape(ctx context.Context, env txn.Env, old, view *catalog.Table) error {
+	view = new(*view)
+	if err := e.authorizeCreate(ctx, env, view, true); err != nil {
+		return err
+	}
+	request := metastore.CreateView{View: view, Replace: true, Reshapes: old.View.Query}
+	if env.Tx == nil {
+		return e.ddl.Define(ctx, nil, metastore.CatalogChange{View: &request})
+	}
+	return env.Tx.Write(ctx, env.State, func(ctx context.Context) error {
+		return env.Tx.Catalog.Define(ctx, metastore.CatalogChange{View: &request})
+	})
+}
+
+// ResolveViews defines the caller's unresolved views again, if their queries now fit. It follows a statement that has
+// succeeded, so a failure is only a notice. Such a view can be read in any case.
+func (e *Executor) ResolveViews(ctx context.Context, env txn.Env) {
+	if err := e.resolveViews(ctx, env); err != nil {
+		notice.From(ctx).Add("a view that had lost a table or a column could not be defined again: " + err.Error())
+	}
+}
+
+func (e *Executor) resolveViews(ctx context.Context, env txn.Env) error {
+	meta := e.txns.Catalog(env.Tx)
+	var waiting []*catalog.Table
+	for _, v := range meta.Views {
+		if bind.UnresolvedQuery(v) != "" {
+			waiting = append(waiting, v)
+		}
+	}
+	if waiting == nil {
+		return nil
+	}
+	in, err := e.sessions.Scope(ctx, env)
+	if err != nil || !e.redefinesViews(in) {
+		return err
+	}
+	eligible := mayRedefine(env, in, meta)
+	waiting = slices.DeleteFunc(waiting, func(v *catalog.Table) bool { return v.ACL.OwnerName() != in.Role || !eligible(v) })
+	for before := len(waiting) + 1; len(waiting) < before; { // A view may wait for a later one.
+		before = len(waiting)
+		var misfits []*catalog.Table
+		for _, v := range waiting {
+			if misfit, err := e.resolve(ctx, env, v, bind.UnresolvedQuery(v)); misfit {
+				misfits = append(misfits, v)
+			} else if err != nil {
+				return err
+			}
+		}
+		waiting = misfits
+	}
+	return nil
+}
+
+// publish makes a hidden table visible. If it replaces a table with other columns, the views above follow.
+func (e *Executor) publish(ctx context.Context, env txn.Env, t *catalog.Table, replace bool) error {
+	publish := func(ctx context.Context, env txn.Env) error { return e.ddl.PublishTable(ctx, env, t, replace) }
+	old, ok := e.txns.Catalog(env.Tx).TableNamed(t.Schema, t.Name)
+	if !ok || !replace || t.View != nil || bind.SameColumns(old, t) {
+		return publish(ctx, env)
+	}
+	above, err := e.viewsAbove(ctx, env, old.ID)
+	if err != nil {
+		return err
+	}
+	return above.around(ctx, env, publish)
+}
+
+// reshapeView runs a CREATE OR REPLACE VIEW that changes the columns, in DuckDB's dialect. It reports false for any other.
+func (e *Executor) reshapeView(ctx context.Context, env txn.Env, b *bind.CreateView) (done bool, _ error) {
+	in, err := e.sessions.Scope(ctx, env)
+	if err != nil || !b.Replace || !e.redefinesViews(in) {
+		return false, err
+	}
+	view := *b.View
+	if b.Temporary && in.Temporary() != nil {
+		view.Temporary, view.Schema = in.Temporary(), in.Temporary().TempSchema()
+	}
+	old, ok := e.txns.Catalog(env.Tx).ViewNamed(view.Schema, view.Name)
+	if !ok || bind.SameColumns(old, &view) {
+		return false, nil
+	}
+	above, err := e.viewsAbove(ctx, env, old.ID)
+	if err != nil {
+		return false, err
+	}
+	for _, v := range above.views {
+		if slices.ContainsFunc(view.View.Sources, func(s catalog.ViewSource) bool { return s.Table == v.ID }) {
+			return false, sqlstate.New(sqlstate.InvalidObjectDefinition, "view %s would depend on itself", old.QualifiedName())
+		}
+	}
+	return true, above.around(ctx, env, func(ctx context.Context, env txn.Env) error { return e.reshape(ctx, env, old, &view) })
+}
