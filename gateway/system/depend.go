@@ -217,24 +217,45 @@ func (d dependencies) ofMacro(o *catalog.Object) {
 	if !o.IsMacro() {
 		return
 	}
+	relations, objects := MacroTargets(d.Meta, o)
+	for _, t := range relations {
+		if !d.hidden.relation(t) && !callsObject(d.Meta, t, o.ID) {
+			d.add(d.object(o), normalDependency, d.relation(t))
+		}
+	}
+	for _, other := range objects {
+		d.add(d.object(o), normalDependency, d.object(other))
+	}
+}
+
+// MacroTargets returns the relations and the other objects that the names in the body of a macro may mean beneath a view.
+func MacroTargets(meta *metastore.MetaSnapshot, o *catalog.Object) (relations []*catalog.Table, objects []*catalog.Object) {
+	path := o.Function.SearchPath
+	if path == nil {
+		path = []string{catalog.DefaultSchema}
+	}
+	if o.Temporary != nil {
+		path = append([]string{o.Schema}, path...)
+	}
 	for _, name := range bind.MacroNames(o.Function) {
-		schemas := o.Function.SearchPath
-		if name[0] != "" || schemas == nil {
-			schemas = []string{cmp.Or(name[0], catalog.DefaultSchema)}
+		schemas := path
+		if name[0] == bind.DuckDBSchema && !meta.HasSchema(name[0]) {
+			schemas = []string{catalog.DefaultSchema}
+		} else if name[0] != "" {
+			schemas = name[:1]
 		}
 		for _, schema := range schemas {
-			table, _ := d.Meta.TableNamed(schema, name[1])
-			view, _ := d.Meta.ViewNamed(schema, name[1])
-			if t := cmp.Or(table, view); t != nil && !d.hidden.relation(t) && !callsObject(d.Meta, t, o.ID) {
-				d.add(d.object(o), normalDependency, d.relation(t))
+			table, _ := meta.TableNamed(schema, name[1])
+			view, _ := meta.ViewNamed(schema, name[1])
+			if t := cmp.Or(table, view); t != nil {
+				relations = append(relations, t)
 			}
-			for _, other := range metastore.ObjectsNamed(d.Meta, schema, name[1]) {
-				if other.Name != o.Name {
-					d.add(d.object(o), normalDependency, d.object(other))
-				}
+			if name[1] != o.Name {
+				objects = append(objects, metastore.ObjectsNamed(meta, schema, name[1])...)
 			}
 		}
 	}
+	return relations, objects
 }
 
 // callsObject reports whether a relation is a view that calls a function, directly or through other views. A name in that

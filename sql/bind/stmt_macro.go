@@ -36,7 +36,8 @@ func (b *binder) createMacro() (*CreateMacro, error) {
 	m, name := dialect.ReadMacro(s.Text[s.Start:s.End]), s.Tree.GetReindexStmt().GetRelation()
 	switch {
 	case m == nil || m.Overloads == nil || m.Replace && m.IfNotExists:
-		return nil, b.ErrorAt(sqlstate.SyntaxError, name.GetLocation(), "syntax error in the definition of macro %q", name.GetRelname()).WithHint(dialect.MacroHint)
+		return nil, b.ErrorAt(sqlstate.SyntaxError, name.GetLocation(), "syntax error in the definition of macro %q", name.GetRelname()).
+			WithHint(dialect.MacroHint)
 	case m.Temporary && name.Schemaname != "":
 		return nil, b.ErrorAt(sqlstate.InvalidFunction, name.Location, "a temporary macro cannot be in schema %q", name.Schemaname)
 	}

@@ -88,7 +88,8 @@ func (b *binder) setMemoryLimit(set *Set) (*Set, error) {
 	}
 	parts := memorySize.FindStringSubmatch(set.Values[0])
 	if parts == nil {
-		return nil, sqlstate.New(sqlstate.InvalidParameter, "invalid value for %s: %.100q", name, set.Values[0]).WithHint("Write a size such as '4GB' or '512MiB'.")
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "invalid value for %s: %.100q", name, set.Values[0]).
+			WithHint("Write a size such as '4GB' or '512MiB'.")
 	}
 	bytes, _ := strconv.ParseFloat(parts[1], 64) // The pattern has checked the digits.
 	base := 1000.0
@@ -99,6 +100,7 @@ func (b *binder) setMemoryLimit(set *Set) (*Set, error) {
 		bytes *= base
 	}
 	set.Values = []string{fmt.Sprintf("%.0fkB", bytes/1024)}
-	querybind.Notice(b.Resolver, name+" limits each query of this session, as skein.query_memory does; the variable SKEIN_MEMORY_LIMIT limits the server that starts with it")
+	querybind.Notice(b.Resolver, name+" limits each query of this session, as skein.query_memory does; "+
+		"the variable SKEIN_MEMORY_LIMIT limits the server that starts with it")
 	return set, nil
 }

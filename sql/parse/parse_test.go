@@ -202,7 +202,7 @@ func TestHints(t *testing.T) {
 		"SHOW TABLES; use x":        "search_path",
 		"SELECT 1; SHOW INDEXES ON": "SHOW takes",
 		"SHOW TABLES; SELECT FROM":  "",
-		"DESCRIBE; USE x":           "",
+		"DESCRIBE 1; USE x":         "",
 	} {
 		_, err := Parse(text)
 		e, ok := err.(*sqlstate.Error)

@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/fileset"
 	"skein/gateway/internal/txn"
+	"skein/gateway/system"
 	"skein/internal/metastore"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -19,8 +20,9 @@ type DependentView struct {
 	Needed bool
 }
 
-// DependentViews returns the views that read some relations or macros, directly or through each other. Each view follows
-// those that it reads. Only the views that eligible accepts count. Relations and macros draw their ids from one counter.
+// DependentViews returns the views that read some relations or macros, directly or through views and macros. Each view
+// follows those that it reads. Only the views that eligible accepts count.
+// Relations and macros draw their ids from one counter.
 func DependentViews(meta *metastore.MetaSnapshot, roots []catalog.TableID, eligible func(*catalog.Table) bool) (views []DependentView) {
 	readersOf := map[catalog.TableID][]*reader{}
 	for _, r := range readersIn(meta) {
@@ -29,6 +31,15 @@ func DependentViews(meta *metastore.MetaSnapshot, roots []catalog.TableID, eligi
 		}
 		for _, use := range r.Old.Objects {
 			readersOf[catalog.TableID(use.ID)] = append(readersOf[catalog.TableID(use.ID)], r)
+		}
+		if r.function.IsMacro() {
+			relations, objects := system.MacroTargets(meta, r.function)
+			for _, t := range relations {
+				readersOf[t.ID] = append(readersOf[t.ID], r)
+			}
+			for _, o := range objects {
+				readersOf[catalog.TableID(o.ID)] = append(readersOf[catalog.TableID(o.ID)], r)
+			}
 		}
 	}
 	seen := map[catalog.TableID]bool{}
@@ -39,6 +50,11 @@ func DependentViews(meta *metastore.MetaSnapshot, roots []catalog.TableID, eligi
 	visit = func(id catalog.TableID) (needed bool) {
 		for _, r := range readersOf[id] {
 			switch v := r.relation; {
+			case r.function.IsMacro():
+				if macro := catalog.TableID(r.function.ID); !seen[macro] {
+					seen[macro] = true
+					needed = visit(macro) || needed
+				}
 			case v != nil && seen[v.ID] && r.Policy == "":
 			case v == nil || v.Kind() != catalog.KindView || !eligible(v):
 				needed = true

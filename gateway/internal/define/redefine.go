@@ -215,10 +215,11 @@ func (e *Executor) reshapeView(ctx context.Context, env txn.Env, b *bind.CreateV
 	if err != nil {
 		return false, err
 	}
-	for _, v := range above.views {
-		if slices.ContainsFunc(view.View.Sources, func(s catalog.ViewSource) bool { return s.Table == v.ID }) {
-			return false, sqlstate.New(sqlstate.InvalidObjectDefinition, "view %s would depend on itself", old.QualifiedName())
-		}
+	closesCycle := func(s catalog.ViewSource) bool {
+		return s.Table == old.ID || slices.ContainsFunc(above.views, func(v compiler.DependentView) bool { return v.ID == s.Table })
+	}
+	if slices.ContainsFunc(view.View.Sources, closesCycle) { // The meta group refuses that.
+		return false, nil
 	}
 	return true, above.around(ctx, env, func(ctx context.Context, env txn.Env) error { return e.reshape(ctx, env, old, &view) })
 }

@@ -70,7 +70,8 @@ func (b *Binder) duckDBFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall
 				"PRAGMA setting = value means SET.")
 	case from == nil:
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, call.Location, "function %s() does not exist", name).
-			WithHint("There are duckdb_tables, _views, _columns, _constraints, _indexes, _sequences, _schemas, _databases, _functions, _settings and _extensions.")
+			WithHint("There are duckdb_tables, _views, _columns, _constraints, _indexes, _sequences, " +
+				"_schemas, _databases, _functions, _settings and _extensions.")
 	case len(call.Args) > 0:
 		return nil, b.ErrorAt(sqlstate.UndefinedFunction, call.Location, "function %s takes no arguments", name)
 	}

@@ -49,6 +49,9 @@ type inliner struct {
 func (b *inliner) callScope(call inline.Call) *ViewScope {
 	body, outer := &call.Function.Body, b.Resolver.view
 	inStatement := outer == nil && !b.Statement().IsStored() && !syntax.DefinesExpressions(b.Reporter)
+	if call.Function.Macro && definesView(b.Statement()) { // The first pass over a new view must find what its readers will.
+		inStatement = false
+	}
 	return &ViewScope{
 		Sources: body.Sources, Objects: body.Objects, Lakes: body.Lakes, View: b.Resolver.caller, call: &call,
 		calledByClient: inStatement || outer != nil && outer.calledByClient,

@@ -24,6 +24,10 @@ import (
 // inMacro reports whether the text that is being bound is the body of a macro.
 func (b *Resolver) inMacro() bool { return b.inFunction() && b.view.call.Function.Macro }
 
+func definesView(s *parse.Statement) bool {
+	return s.Tree.GetViewStmt() != nil || s.Tree.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW
+}
+
 // enterMacroPath makes names resolve as they must in the scope of a macro's body, until leave is called.
 func (b *inliner) enterMacroPath(scope *ViewScope) (leave func()) {
 	paths, path := b.Env.Session.Path, scope.call.Function.SearchPath
@@ -54,6 +58,9 @@ func (b *inliner) macroValue(call inline.Call, c *ExprContext, location int32) (
 	}
 	if sets := b.Scalar.Columns.groupingSets; sets[c.Scope] != nil {
 		sets[inner.Scope] = sets[c.Scope]
+	}
+	if b.Scalar.Columns.frame != nil && decorrelate.OnlyOuter(call.Args) { // An aggregate of such arguments would belong to the outer query.
+		inner.aggregates, inner.Clause = nil, "a macro whose arguments all come from an outer query"
 	}
 	err = b.inBody(b.callScope(call), location, func(stmt *pgquery.SelectStmt) (err error) {
 		e, err = b.Scalar.Expr(stmt.TargetList[0].GetResTarget().Val, inner)

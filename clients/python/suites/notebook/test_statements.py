@@ -115,6 +115,13 @@ SCRIPTS = {
         CREATE VIEW w AS FROM rows_of()
         CREATE OR REPLACE MACRO rows_of() AS TABLE SELECT 3 AS b, 4 AS c, 5 AS d
         SELECT b, d FROM w
+        CREATE OR REPLACE MACRO rows_of() AS TABLE FROM t
+        CREATE OR REPLACE TABLE t AS SELECT 'new' AS only_column
+        FROM w
+        DROP TABLE t
+        FROM w
+        CREATE TABLE t AS SELECT 1 AS id, 2 AS other
+        FROM w
         BEGIN
         CREATE OR REPLACE MACRO f(n) AS 0
         ROLLBACK
