@@ -1,10 +1,12 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/metastore"
 	"skein/sql/bind"
 )
 
@@ -72,6 +74,9 @@ func fillDependencies(s *State, r *rows) {
 		}
 	}
 	for _, o := range s.Meta.Objects {
+		if s.ofOtherSession(o) {
+			continue
+		}
 		d.add(d.object(o), normalDependency, d.schema(o.Schema))
 		if name := o.ExtensionName(); name != "" {
 			x := catalogEntry{"pg_extension", extensionOID(name), 0}
@@ -80,6 +85,7 @@ func fillDependencies(s *State, r *rows) {
 		}
 		if f := o.Function; f != nil {
 			d.ofQuery(d.object(o), &f.Body)
+			d.ofMacro(o)
 			for _, p := range slices.Concat(f.Params, f.Results) {
 				d.ofType(d.object(o), &p)
 			}
@@ -204,6 +210,71 @@ func (d dependencies) ofQuery(dependent catalogEntry, query *catalog.View) {
 			d.add(dependent, normalDependency, d.object(o))
 		}
 	}
+}
+
+// ofMacro adds what the names in the body of a macro mean now. A dump must create those before a view that calls the macro.
+func (d dependencies) ofMacro(o *catalog.Object) {
+	if !o.IsMacro() {
+		return
+	}
+	relations, objects := MacroTargets(d.Meta, o)
+	for _, t := range relations {
+		if !d.hidden.relation(t) && !callsObject(d.Meta, t, o.ID) {
+			d.add(d.object(o), normalDependency, d.relation(t))
+		}
+	}
+	for _, other := range objects {
+		d.add(d.object(o), normalDependency, d.object(other))
+	}
+}
+
+// MacroTargets returns the relations and the other objects that the names in the body of a macro may mean beneath a view.
+func MacroTargets(meta *metastore.MetaSnapshot, o *catalog.Object) (relations []*catalog.Table, objects []*catalog.Object) {
+	path := o.Function.SearchPath
+	if path == nil {
+		path = []string{catalog.DefaultSchema}
+	}
+	if o.Temporary != nil {
+		path = append([]string{o.Schema}, path...)
+	}
+	for _, name := range bind.MacroNames(o.Function) {
+		schemas := path
+		if name[0] == bind.DuckDBSchema && !meta.HasSchema(name[0]) {
+			schemas = []string{catalog.DefaultSchema}
+		} else if name[0] != "" {
+			schemas = name[:1]
+		}
+		for _, schema := range schemas {
+			table, _ := meta.TableNamed(schema, name[1])
+			view, _ := meta.ViewNamed(schema, name[1])
+			if t := cmp.Or(table, view); t != nil {
+				relations = append(relations, t)
+			}
+			if name[1] != o.Name {
+				objects = append(objects, metastore.ObjectsNamed(meta, schema, name[1])...)
+			}
+		}
+	}
+	return relations, objects
+}
+
+// callsObject reports whether a relation is a view that calls a function, directly or through other views. A name in that
+// function cannot mean the view.
+func callsObject(meta *metastore.MetaSnapshot, t *catalog.Table, id catalog.ObjectID) bool {
+	seen := map[catalog.TableID]bool{}
+	for queue := []*catalog.Table{t}; len(queue) > 0; queue = queue[1:] {
+		v := queue[0]
+		if v == nil || v.View == nil || seen[v.ID] {
+			continue
+		}
+		if seen[v.ID] = true; slices.Contains(v.View.Uses(nil), id) {
+			return true
+		}
+		for _, source := range v.View.Sources {
+			queue = append(queue, meta.Relation(source.Table))
+		}
+	}
+	return false
 }
 
 // ofView adds the dependencies of a view's rule. If a view's GROUP BY relies on a primary key, pg_dump first writes a
