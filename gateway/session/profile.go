@@ -34,9 +34,9 @@ func (s *Settings) Semantics(clusterRules string) semantics.Set {
 	own := semantics.Skein.WithNumerics(rules).With(semantics.PostgresClient|semantics.ValueRules, s.PostgreSQL).
 		With(semantics.FloatDivision, s.FloatDivision).With(semantics.PreserveNames, s.PreserveNames).With(semantics.DuckDBDialect, s.DuckDB)
 	if chosen, isSet := semantics.Profile(s.profile); isSet && !s.restoresDump() {
-		return own.WithPart(semantics.Text&^s.overridden, chosen)
+		own = own.WithPart(semantics.Text&^s.overridden, chosen)
 	}
-	return own
+	return own.WithDialect(own.Has(semantics.DuckDBDialect))
 }
 
 // restoresDump reports whether the session has the settings with which a script of pg_dump begins, and has not chosen a

@@ -85,12 +85,18 @@ const (
 	// OwnScales marks an expression of a table that was defined with that gate open. One without the mark keeps the fixed scales
 	// with which its stored rows were computed, checked and indexed.
 	OwnScales
+	// DuckDBExpressions is the part of DuckDB's dialect that release 0.5 lacks: DuckDB's implicit casts, constants with
+	// exponents, regular expressions and JSON builders. It is stored on its own, so older definitions keep their meaning.
+	DuckDBExpressions
+	// KeywordColumns lets a keyword such as user mean a column of that name. It is never stored: a definition quotes the
+	// keywords that meant columns, so that no later column can capture the others.
+	KeywordColumns
 )
 
 // The behaviors on which PostgreSQL's drivers and tools rely.
 const (
 	// PostgresCatalog shows the system tables, their types and their functions in PostgreSQL's form.
-	PostgresCatalog Set = OwnScales << (iota + 1)
+	PostgresCatalog Set = KeywordColumns << (iota + 1)
 	// PostgresResults gives results and parameters the type OIDs, the padding and the column names of PostgreSQL.
 	PostgresResults
 	// InferredParameters types a parameter by its context alone, instead of its argument.
@@ -116,7 +122,7 @@ const (
 const (
 	Skein      Set = 0
 	PostgreSQL     = NumericRules | ValueRules
-	DuckDB         = DuckDBDialect | FloatDivision | PreserveNames
+	DuckDB         = DuckDBDialect | DuckDBExpressions | FloatDivision | PreserveNames
 )
 
 // ProfileSetting names the setting that chooses a profile.
@@ -145,6 +151,11 @@ func (s Set) With(behaviors Set, on bool) Set {
 		return s | behaviors
 	}
 	return s &^ behaviors
+}
+
+// WithDialect returns s with all that DuckDB's dialect means to a session turned on or off.
+func (s Set) WithDialect(duckDB bool) Set {
+	return s.With(DuckDBDialect|DuckDBExpressions|KeywordColumns, duckDB)
 }
 
 // WithPart returns s with some behaviors as they are in another set.

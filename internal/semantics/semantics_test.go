@@ -7,13 +7,13 @@ import (
 
 func TestEachBehaviorIsInOneGroup(t *testing.T) {
 	var all Set
-	for _, w := range append([]Switch{{Behaviors: AsLastRelease | FixedScales}, {Behaviors: PostgresClient}}, Switches...) {
+	for _, w := range append([]Switch{{Behaviors: AsLastRelease | FixedScales | KeywordColumns}, {Behaviors: PostgresClient}}, Switches...) {
 		if all.Has(w.Behaviors) {
 			t.Errorf("the group %b overlaps another", w.Behaviors)
 		}
 		all |= w.Behaviors
 	}
-	if all&(all+1) != 0 || all != Text|AsLastRelease|FixedScales|OwnScales|PostgresClient {
+	if all&(all+1) != 0 || all != Text|AsLastRelease|FixedScales|OwnScales|KeywordColumns|PostgresClient {
 		t.Errorf("the groups cover %b", all)
 	}
 }
@@ -22,7 +22,7 @@ func TestReleasedComments(t *testing.T) {
 	for stored, want := range map[string]Set{
 		"x":                                     Skein,
 		"/* skein: value_rules=postgresql */ x": ValueRules,
-		"/* skein: integer_division=off column_names=preserve dialect=duckdb value_rules=postgresql */ x": DuckDB | ValueRules,
+		"/* skein: integer_division=off column_names=preserve dialect=duckdb value_rules=postgresql */ x": DuckDB&^DuckDBExpressions | ValueRules,
 	} {
 		if text, got := Cut(stored); text != "x" || got != want || Mark("x", want|NumericRules|PostgresClient) != stored {
 			t.Errorf("%s is read as %q under %b, and written as %s", stored, text, got, Mark("x", want))

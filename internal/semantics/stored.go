@@ -26,6 +26,7 @@ var Switches = []Switch{
 	{FloatDivision, "integer_division", "on", "off"},
 	{PreserveNames, "column_names", "fold", "preserve"},
 	{DuckDBDialect, "dialect", "postgresql", "duckdb"},
+	{DuckDBExpressions, "expressions", "skein", "duckdb"},
 	{ValueRules, "value_rules", "skein", "postgresql"},
 	{OwnScales, "scales", "fixed", "own"},
 }

@@ -7,6 +7,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"skein/internal/semantics"
+	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
@@ -71,6 +73,9 @@ func registerVerb[S Statement](verb parse.Verb, bind func(*binder) (S, error)) {
 
 // statement binds a statement with its registered function, and refuses one without.
 func (b *binder) statement(n *pgquery.Node) (Statement, error) {
+	if err := syntax.RefuseKeywordNames(b.Reporter); err != nil && !b.Semantics.Has(semantics.KeywordColumns) {
+		return nil, err
+	}
 	if describes := b.Statement().Describes; describes == parse.Schemas || describes == parse.Tables {
 		return newLister(b).showFrom(n.GetSelectStmt(), describes == parse.Tables)
 	} else if describes != parse.Nothing {

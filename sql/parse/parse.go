@@ -7,6 +7,7 @@ import (
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/base/sqllex"
 	"skein/sql/internal/dialect"
 	"skein/sqlstate"
 )
@@ -35,6 +36,7 @@ type Statement struct {
 	foldedTree *pgquery.Node         // the tree before WithWrittenNames, if that has changed it
 	keywords   []dialect.BareKeyword // of the request
 	joins      []keywordJoin
+	names      []sqllex.Token // the keywords that had to become names, in order
 }
 
 // WithTree returns a copy for a statement that is part of this one.
@@ -88,7 +90,13 @@ func parseText(text string, placeholders, stored bool) ([]*Statement, error) {
 	if err := s.checkPlaceholders(); err != nil {
 		return nil, err
 	}
-	if s.stored = stored; s.bareWords && !stored {
+	s.stored = stored
+	return s.withKeywordNames()
+}
+
+// statements parses the text with the edits that are known so far.
+func (s *scanner) statements() ([]*Statement, error) {
+	if s.bareWords && !s.stored {
 		return s.withBareKeywords()
 	}
 	return s.parse(nil)

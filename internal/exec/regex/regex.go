@@ -27,6 +27,8 @@ const (
 	// PostgreSQL is POSIX with PostgreSQL's division of a match among its groups, and with its
 	// escapes: \b is a backspace. Its letters include the marks that are Alphabetic in Unicode.
 	PostgreSQL
+	// DuckDB is RE2 with RE2's own default, in which . does not match a newline.
+	DuckDB
 )
 
 // options holds the flags of a pattern.
@@ -35,6 +37,7 @@ type options struct {
 	expanded    bool // white space and comments are ignored
 	lineAnchors bool // ^ and $ match at newlines
 	stopAtLine  bool // . and negated classes do not match a newline
+	dotInLine   bool // . does not match a newline, whereas negated classes do
 	flavor      rune // 'b' for basic, 'e' for extended, 'q' for literal, 0 for advanced
 }
 
@@ -48,7 +51,7 @@ func (o *options) set(flag rune) bool {
 	case 'n', 'm':
 		o.lineAnchors, o.stopAtLine = true, true
 	case 's', 'p', 'w':
-		o.lineAnchors, o.stopAtLine = flag == 'w', flag == 'p'
+		o.lineAnchors, o.stopAtLine, o.dotInLine = flag == 'w', flag == 'p', false
 	case 'b', 'e', 'q':
 		o.flavor = flag
 	default:
@@ -66,7 +69,7 @@ func (o options) prefix() string {
 	if o.lineAnchors {
 		prefix += "(?m)"
 	}
-	if !o.stopAtLine {
+	if !o.stopAtLine && !o.dotInLine {
 		prefix += "(?s)"
 	}
 	return prefix
@@ -90,7 +93,7 @@ type Regexp struct {
 
 // Compile prepares a pattern with PostgreSQL's flags.
 func Compile(pattern, flags string, dialect Dialect) (*Regexp, error) {
-	return compile(pattern, flags, dialect, dialect != RE2)
+	return compile(pattern, flags, dialect, dialect == POSIX || dialect == PostgreSQL)
 }
 
 // CompileCondition is Compile for a caller that only asks Match, for which any match will do.
@@ -101,6 +104,9 @@ func CompileCondition(pattern, flags string, dialect Dialect) (*Regexp, error) {
 func compile(pattern, flags string, dialect Dialect, prefers bool) (*Regexp, error) {
 	r := &Regexp{}
 	t := translator{rest: pattern, dialect: dialect}
+	if dialect == DuckDB {
+		t.dialect, t.dotInLine = RE2, true
+	}
 	for _, flag := range flags {
 		if flag == 'g' {
 			r.Global = true

@@ -33,8 +33,9 @@ func NewTimeFixer(ctx context.Context, s querybind.Session) TimeFixer {
 }
 
 // Text replaces the constants in a text, which stands at an offset of the statement that the notes describe.
+// It also quotes the keywords that stood for names.
 func (f TimeFixer) Text(notes syntax.Notes, text string, offset int) string {
-	if len(notes.Times) == 0 {
+	if len(notes.Times) == 0 && len(notes.Names) == 0 {
 		return text
 	}
 	var out strings.Builder
@@ -43,6 +44,10 @@ func (f TimeFixer) Text(notes syntax.Notes, text string, offset int) string {
 		first, end := t, t.End()
 		for t = lexer.Next(); first.Kind == sqllex.String && t.Kind == sqllex.String; t = lexer.Next() { // The string continues on another line.
 			end = t.End()
+		}
+		if name := notes.Names[offset+first.Start]; name != "" {
+			out.WriteString(text[copied:first.Start] + sqllex.QuoteName(name))
+			copied = end
 		}
 		if first.Kind != sqllex.String {
 			continue

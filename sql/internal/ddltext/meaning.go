@@ -9,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/sqllex"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/querybind"
@@ -26,8 +27,10 @@ type definition struct {
 	unmarked bool
 	// fixedScales says that an earlier release has stored the expression, whose values may have other digits if it is defined again.
 	fixedScales bool
-	bind        func(settings) meaning
-	bound       map[settings]meaning
+	// names are the present columns of the relations that the text reads, and the parameters of its function.
+	names []catalog.Column
+	bind  func(settings) meaning
+	bound map[settings]meaning
 }
 
 // meaning is the result of binding a definition.
@@ -81,6 +84,33 @@ func (d *definition) meansTheSame(other settings) bool {
 		return true
 	}
 	return m.equals(d.under(d.own))
+}
+
+// mayCaptureKeyword reports whether a keyword such as current_user in the printed text could mean a column in DuckDB's dialect.
+func (d *definition) mayCaptureKeyword(text string) bool {
+	keywords, others := map[string]bool{}, map[string]bool{}
+	for _, c := range d.names {
+		others[strings.ToLower(c.Name)] = true
+	}
+	before, lexer := "", sqllex.New(text)
+	for t := lexer.Next(); t.Kind != sqllex.EOF; before, t = strings.ToLower(t.Text), lexer.Next() {
+		if word := strings.ToLower(strings.Trim(t.Text, `"`)); parse.IsValueKeyword(t) && before != "as" && before != "." {
+			keywords[word] = true
+		} else {
+			others[word] = true
+		}
+	}
+	for word := range keywords {
+		if others[word] || d.under(d.own).err != nil { // Only a session knows the columns of files.
+			return true
+		}
+	}
+	return false
+}
+
+func (d *definition) over(t *catalog.Table) *definition {
+	d.names = t.Columns
+	return d
 }
 
 func hasRelativeTime(notes syntax.Notes) bool {
@@ -144,7 +174,19 @@ func (d *definition) inZone(zone string) *definition {
 
 // storedQuery describes the query of a view or a policy, or the body of function unless that is nil.
 func storedQuery(c querybind.StoredCatalog, v *catalog.View, function *catalog.Object) *definition {
-	return &definition{text: v.Query, own: settingsOf(semantics.Of(v.Query, v.NumericRules), ""), bind: func(s settings) meaning {
+	var names []catalog.Column
+	for _, source := range v.Sources {
+		if c.Relation == nil {
+			break
+		}
+		if t := c.Relation(source.Table); t != nil {
+			names = append(names, t.Columns...)
+		}
+	}
+	if function != nil {
+		names = append(names, function.Function.Params...)
+	}
+	return &definition{text: v.Query, names: names, own: settingsOf(semantics.Of(v.Query, v.NumericRules), ""), bind: func(s settings) meaning {
 		query, o := withSemantics(v, s.behaviors), function
 		if o != nil {
 			o = withBody(*o, query)

@@ -39,6 +39,9 @@ func (p Printer) commented(text string, d *definition, always semantics.Set) str
 	}
 	var readers []settings
 	if p.Reader != nil {
+		if p.Reader.Semantics().Has(semantics.KeywordColumns) && d.mayCaptureKeyword(text) {
+			always |= semantics.DuckDBDialect
+		}
 		readers = append(readers, settingsOf(p.Reader.Semantics(), p.Reader.Zone))
 	}
 	if p.dumps {
@@ -82,13 +85,13 @@ func (p Printer) Generated(t *catalog.Table, c *catalog.Column) string {
 	bind := func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) {
 		return b.ColumnValue(n, c, querybind.RowContext(t, "a generated column"))
 	}
-	return p.commented(c.Generated, expression(p.Catalog, c.Generated, c.NumericRules, c.Calls, bind).inZone(c.Zone), semantics.Skein)
+	return p.commented(c.Generated, expression(p.Catalog, c.Generated, c.NumericRules, c.Calls, bind).inZone(c.Zone).over(t), semantics.Skein)
 }
 
 // Condition writes the expression of a CHECK constraint.
 func (p Printer) Condition(t *catalog.Table, k catalog.Check) string {
 	bind := func(b *querybind.ExprBinder, n *pgquery.Node) (planner.Expr, error) { return b.CheckCondition(n, t) }
-	return p.commented(k.Expr, expression(p.Catalog, k.Expr, k.NumericRules, k.Calls, bind).inZone(k.Zone), semantics.Skein)
+	return p.commented(k.Expr, expression(p.Catalog, k.Expr, k.NumericRules, k.Calls, bind).inZone(k.Zone).over(t), semantics.Skein)
 }
 
 // Index returns a copy of an index whose expressions are written for printing.

@@ -15,11 +15,13 @@ import (
 // Stored SQL keeps the semantics and the time zone of the session that declared it. Where it would mean something else
 // in the session that runs its printed form, a comment before it names the settings that matter, as in /* skein:
 // numeric_rules=skein time_zone=Europe/Berlin */. PostgreSQL can read such a dump too. Skein's numeric rules
-// imply Skein's value rules, unless the comment names the value rules.
+// imply Skein's value rules, unless the comment names the value rules. Likewise, a comment that names the dialect
+// has Skein's expressions by default, as in release 0.5, and its keywords never mean columns.
 const (
-	valuesWord = "value_rules"
-	scalesWord = "scales"
-	zoneWord   = "time_zone"
+	dialectWord = "dialect"
+	valuesWord  = "value_rules"
+	scalesWord  = "scales"
+	zoneWord    = "time_zone"
 )
 
 // settings decide what a text means. The zone "" is UTC.
@@ -45,6 +47,9 @@ type comment struct {
 func (c comment) applied(own, reader settings) settings {
 	if c.switches.Has(semantics.NumericRules) && !own.behaviors.Has(semantics.NumericRules) {
 		reader.behaviors &^= semantics.ValueRules
+	}
+	if c.switches.Has(semantics.DuckDBDialect) {
+		reader.behaviors &^= semantics.DuckDBExpressions
 	}
 	reader.behaviors = reader.behaviors.WithPart(c.switches, own.behaviors)
 	if c.zone {
@@ -108,6 +113,10 @@ func SessionAt(text string, offset int, s querybind.Session) (_ querybind.Sessio
 		case valuesWord:
 			if own, found = own.WithWord(word); !found {
 				return s, sqlstate.New(sqlstate.InvalidParameter, "the comment before the definition has the unknown value rules %q", value).WithHint("The valid values are skein and postgresql.")
+			}
+		case dialectWord:
+			if named, known := own.WithDialect(false).WithWord(word); known {
+				own = named
 			}
 		case scalesWord:
 			own = own.With(semantics.FixedScales, value == "fixed")

@@ -7,6 +7,7 @@ package duckbind
 import (
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -74,10 +75,27 @@ func (b *Binder) typed(e planner.Expr) planner.Expr {
 	return b.step(func() (planner.Expr, error) { return b.types.DefaultToText(e) })
 }
 
-// ifNegative chooses between two values of one type by the sign of n.
+// internal is call for a function that SQL text cannot name.
+func (b *Binder) internal(name string, args ...planner.Expr) planner.Expr {
+	return b.step(func() (planner.Expr, error) { return b.types.CallInternal(name, args, b.location) })
+}
+
+func (b *Binder) compare(operator string, left, right planner.Expr) planner.Expr {
+	return b.step(func() (planner.Expr, error) { return b.types.Operators.Compare(operator, left, right, b.location) })
+}
+
+func (b *Binder) isNull(e planner.Expr) planner.Expr {
+	return &planner.Call{Func: "is null", Args: []planner.Expr{e}, DataType: catalog.Boolean}
+}
+
+// choose is a CASE with two values of one type.
+func (b *Binder) choose(condition, then, otherwise planner.Expr) planner.Expr {
+	return &planner.Case{Whens: []planner.When{{Cond: condition, Then: then}}, Else: otherwise, DataType: otherwise.Type()}
+}
+
+// ifNegative chooses by the sign of n.
 func (b *Binder) ifNegative(n, then, otherwise planner.Expr) planner.Expr {
-	negative := b.step(func() (planner.Expr, error) { return b.types.Operators.Compare("<", n, integer(0), b.location) })
-	return &planner.Case{Whens: []planner.When{{Cond: negative, Then: then}}, Else: otherwise, DataType: otherwise.Type()}
+	return b.choose(b.compare("<", n, integer(0)), then, otherwise)
 }
 
 // constant returns the value of a string constant.
@@ -91,7 +109,29 @@ func (b *Binder) constant(e planner.Expr) (text string, ok bool) {
 	return text, ok
 }
 
+// constants returns the values of a list of string constants.
+func (b *Binder) constants(list planner.Expr) (texts []string, ok bool) {
+	elements, ok := typecheck.Elements(list)
+	for i := 0; i < len(elements) && ok; i++ {
+		texts = append(texts, "")
+		texts[i], ok = b.constant(elements[i])
+	}
+	return texts, ok
+}
+
+// isNewFunction reports whether the text has the functions that the dialect of release 0.5 lacks. A user's function of the
+// same name takes precedence over them.
+func (b *Binder) isNewFunction() bool {
+	if !b.report.FollowsDuckDB() {
+		return false
+	}
+	b.report.NoteNewForm()
+	return true
+}
+
 func integer(n int) planner.Expr { return typecheck.IntegerLiteral(n) }
+
+func double(x float64) planner.Expr { return &planner.Literal{Value: x, DataType: catalog.Double} }
 
 func quoted(text string) planner.Expr { return typecheck.UntypedString(text) }
 

@@ -1,6 +1,7 @@
 package duckbind
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/typecheck"
@@ -22,11 +24,19 @@ func (b *Binder) Call(name string, args []planner.Expr) (planner.Expr, error) {
 }
 
 func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
+	if e := b.jsonFunction(name, args); e != nil {
+		return e
+	}
+	if e := b.added(name, args); e != nil {
+		return e
+	}
 	switch x, dt, n := args[0], args[0].Type(), len(args); {
 	case (name == "substr" || name == "substring") && (n == 2 || n == 3):
 		return b.substring(x, args[1:])
 	case (name == "json_extract" || name == "json_extract_string" || name == "json_array_length") && coltype.IsNested(dt):
-		return b.call(name, append([]planner.Expr{b.call("to_json", x)}, args[1:]...)...)
+		return b.call(name, append([]planner.Expr{b.toJSON(x)}, args[1:]...)...)
+	case name == "regexp_extract" && n > 2:
+		return b.regexpExtract(args)
 	case name == "format":
 		return b.format(x, args[1:])
 	case (name == "concat" || name == "concat_ws") && slices.ContainsFunc(args, hasOwnText):
@@ -46,6 +56,8 @@ func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
 	case n != 1:
 	case name == "round" && sqltype.IsFloat(dt): // With places, a half rounds away from zero.
 		return b.cast(b.call(name, x, integer(0)), dt)
+	case slices.Contains([]string{"sqrt", "ln", "log", "log10", "log2"}, name):
+		return b.outsideDomain(name, x)
 	case name == "sign":
 		return b.cast(b.call(name, x), catalog.SmallInt)
 	case name == "typeof":
@@ -53,15 +65,28 @@ func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
 	case (name == "hex" || name == "to_hex") && sqltype.IsInteger(dt):
 		return b.call("upper", b.call("to_hex", b.cast(x, catalog.BigInt)))
 	case name == "sha256":
-		if isText(x) {
-			x = b.call("convert_to", x, quoted("UTF8"))
-		}
-		return b.call("encode", b.call(name, x), quoted("hex"))
+		return b.call("encode", b.call(name, b.bytes(x)), quoted("hex"))
 	case name == "unnest" && dt.ID() == arrow.LIST && dt.(*arrow.ListType).Elem().ID() == arrow.LIST:
 		// The caller makes a set of the result. The copy keeps it from mistaking a set of lists for that set.
 		return b.call("list_slice", x, integer(1), integer(-1))
 	}
 	return nil
+}
+
+// outsideDomain makes a root or a logarithm of a negative number NaN, and the logarithm of 0 minus infinity.
+// It returns nil where PostgreSQL's numeric rules make the result a numeric.
+func (b *Binder) outsideDomain(name string, x planner.Expr) planner.Expr {
+	isExact := sqltype.IsDecimalOrNumeric(x.Type()) && b.report.Semantics.Has(semantics.PostgresNumerics)
+	if !sqltype.IsNumber(x.Type()) || isExact || !b.report.FollowsDuckDB() {
+		return nil
+	}
+	shared := b.types.Let()
+	x = shared.Share(b.cast(x, catalog.Double), 3)
+	if name == "sqrt" {
+		return shared.Around(b.call(name, b.ifNegative(x, double(math.NaN()), x)))
+	}
+	logarithm := b.call(name, b.choose(b.compare("<=", x, integer(0)), double(math.NaN()), x))
+	return shared.Around(b.choose(b.compare("=", x, integer(0)), double(math.Inf(-1)), logarithm))
 }
 
 // substring counts a negative start from the end, and a negative length backwards from the start.

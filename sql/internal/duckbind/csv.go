@@ -9,13 +9,10 @@ import (
 // Unlike a cast, it keeps the spellings NaN and Infinity. x is evaluated several times.
 func (b *Binder) CSVFloat(x planner.Expr) (planner.Expr, error) {
 	return b.lower(func() planner.Expr {
-		compare := func(operator string, left, right planner.Expr) planner.Expr {
-			return b.step(func() (planner.Expr, error) { return b.types.Operators.Compare(operator, left, right, b.location) })
-		}
 		wide := b.cast(x, catalog.Double)
-		firstWithExponent := &planner.Literal{Value: 1e15, DataType: catalog.Double}
+		firstWithExponent := double(1e15)
 		whole := planner.When{
-			Cond: planner.And(compare("=", wide, b.call("trunc", wide)), compare("<", b.call("abs", wide), firstWithExponent)),
+			Cond: planner.And(b.compare("=", wide, b.call("trunc", wide)), b.compare("<", b.call("abs", wide), firstWithExponent)),
 			Then: b.call("||", b.cast(wide, catalog.Text), quoted(".0")),
 		}
 		return &planner.Case{Whens: []planner.When{whole}, Else: b.cast(x, catalog.Text), DataType: catalog.Text}

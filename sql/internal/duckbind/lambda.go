@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
 	"skein/sql/internal/typecheck"
@@ -16,8 +17,9 @@ const SubqueryHint = "Write a subquery, as in ARRAY(SELECT x + i FROM unnest(lis
 
 // Lambda is a bound function of a list's element.
 type Lambda struct {
-	// Parameter is the leaf that stands for the element in Body.
-	Parameter, Body planner.Expr
+	// Parameters are the leaves that stand in Body for the element and, optionally, for its position.
+	Parameters []planner.Expr
+	Body       planner.Expr
 }
 
 // Transform returns the list of a lambda's results.
@@ -36,12 +38,27 @@ func (b *Binder) Filter(list planner.Expr, f Lambda) (planner.Expr, error) {
 	})
 }
 
+// numbered pairs each element of a list with its position.
+func (b *Binder) numbered(list planner.Expr) planner.Expr {
+	shared := b.types.Let()
+	list = shared.Share(list, 3)
+	end := b.add(b.cast(b.call("len", list), catalog.BigInt), integer(1))
+	positions := b.call("range", b.cast(integer(1), catalog.BigInt), end, b.cast(integer(1), catalog.BigInt))
+	return shared.Around(typecheck.NullWith(b.call("list_zip", list, positions), list))
+}
+
 // transform builds a planner.MapFunc. Its body can read no columns, so the values that the lambda captures become the
 // fields of its operand.
 func (b *Binder) transform(list planner.Expr, f Lambda) planner.Expr {
 	body := b.typed(f.Body)
 	if planner.IsVolatile(body) || decorrelate.HasSubquery(body) || typecheck.HasSet(body) {
 		return b.refuse("a subquery, a set or a random value in a lambda", SubqueryHint)
+	}
+	if len(f.Parameters) == 2 {
+		list = b.numbered(list)
+	}
+	if b.err != nil {
+		return list
 	}
 	captured := &planner.Call{Func: "row"}
 	operand := &planner.Call{Func: planner.OperandFunc}
@@ -52,8 +69,11 @@ func (b *Binder) transform(list planner.Expr, f Lambda) planner.Expr {
 		case *planner.Literal, *planner.Call, *planner.Cast, *planner.Case, *planner.InList:
 			return planner.RebuildExpr(e, enclose)
 		}
-		if planner.EqualExpr(e, f.Parameter) {
-			return &planner.Call{Func: planner.ElementFunc, DataType: e.Type(), Null: true}, nil
+		if at := slices.IndexFunc(f.Parameters, func(p planner.Expr) bool { return planner.EqualExpr(p, e) }); at >= 0 {
+			if len(f.Parameters) == 1 {
+				return &planner.Call{Func: planner.ElementFunc, DataType: e.Type(), Null: true}, nil
+			}
+			return typecheck.Field(&planner.Call{Func: planner.ElementFunc, DataType: list.Type().(*arrow.ListType).Elem(), Null: true}, at), nil
 		}
 		at := slices.IndexFunc(captured.Args, func(known planner.Expr) bool { return planner.EqualExpr(known, e) })
 		if at < 0 {

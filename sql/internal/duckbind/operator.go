@@ -17,9 +17,14 @@ var jsonExtractors = map[string]string{"->": "json_extract", "->>": "json_extrac
 // Operator binds a binary operator.
 func (b *Binder) Operator(name string, left, right planner.Expr) (planner.Expr, error) {
 	return b.lower(func() planner.Expr {
+		if function := jsonExtractors[name]; function != "" {
+			if values := b.extractSeveral(function, left, right); values != nil {
+				return values
+			}
+		}
 		switch l, r := left.Type(), right.Type(); {
 		case jsonExtractors[name] != "" && coltype.IsNested(l):
-			return b.call(jsonExtractors[name], b.call("to_json", left), b.typed(right))
+			return b.call(jsonExtractors[name], b.toJSON(left), b.typed(right))
 		case jsonExtractors[name] != "" && (isText(left) || b.mayBePath(right)):
 			return b.call(jsonExtractors[name], b.typed(left), b.typed(right))
 		case name == "||" && l.ID() == arrow.LIST && r.ID() == arrow.LIST:
@@ -27,9 +32,20 @@ func (b *Binder) Operator(name string, left, right planner.Expr) (planner.Expr, 
 		case name != "||", l.ID() == arrow.LIST, r.ID() == arrow.LIST:
 		case sqltype.IsFloat(l), sqltype.IsFloat(r), sqltype.IsNumber(l) && sqltype.IsNumber(r):
 			return b.call(name, b.text(left), b.text(right))
+		case isPrinted(l) && isPrinted(r) && b.report.FollowsDuckDB():
+			return b.call(name, b.text(left), b.text(right))
 		}
 		return nil
 	})
+}
+
+// isPrinted reports whether || takes the text of a type that has no || of its own.
+func isPrinted(dt arrow.DataType) bool {
+	switch dt.ID() {
+	case arrow.BOOL, arrow.DATE32, arrow.TIME64, arrow.TIMESTAMP, arrow.INTERVAL_MONTH_DAY_NANO:
+		return true
+	}
+	return sqltype.IsNumber(dt)
 }
 
 // concatenate joins two lists, and is NULL if either is.

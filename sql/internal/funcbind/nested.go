@@ -2,12 +2,14 @@ package funcbind
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/internal/exec/scalar"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -23,6 +25,8 @@ func (b *Binder) StructPack(f *pgquery.FuncCall) (planner.Expr, error) {
 		name, location := syntax.ColumnName(n), syntax.Location(n)
 		if named := n.GetNamedArgExpr(); named != nil {
 			name, n = named.Name, named.Arg
+		} else if word := syntax.ValueKeyword(n); word != "" && b.Semantics.Has(semantics.KeywordColumns) {
+			name, n = word, syntax.AsName(b.Reporter, n, word)
 		} else if n.GetColumnRef() == nil || syntax.EndsInStar(n) {
 			return nil, b.ErrorAt(sqlstate.SyntaxError, location, "a field of struct_pack needs a name").WithHint("Write name := value.")
 		} else {
@@ -38,6 +42,44 @@ func (b *Binder) StructPack(f *pgquery.FuncCall) (planner.Expr, error) {
 		names, values = append(names, name), append(values, e)
 	}
 	return b.types.Struct(values, names, f.Location)
+}
+
+// StructUpdate binds struct_insert(s, name => value, ...). With replaces, a name may be that of a field of s.
+func (b *Binder) StructUpdate(f *pgquery.FuncCall, replaces bool) (planner.Expr, error) {
+	base, err := b.operands.Expr(f.Args[0])
+	if err != nil {
+		return nil, err
+	}
+	dt, ok := base.Type().(*arrow.StructType)
+	if !ok {
+		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, f.Location, "the first argument must be a struct, not %s", catalog.TypeName(base.Type()))
+	}
+	added, err := b.StructPack(&pgquery.FuncCall{Args: f.Args[1:], Location: f.Location})
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	var values []planner.Expr
+	shared := b.types.Let()
+	base, added = shared.Share(base, dt.NumFields()), shared.Share(added, len(f.Args)-1)
+	for i, field := range dt.Fields() {
+		names, values = append(names, field.Name), append(values, typecheck.Field(base, i))
+	}
+	for i, field := range added.Type().(*arrow.StructType).Fields() {
+		switch at := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, field.Name) }); {
+		case at < 0:
+			names, values = append(names, field.Name), append(values, typecheck.Field(added, i))
+		case replaces:
+			values[at] = typecheck.Field(added, i)
+		default:
+			return nil, b.ErrorAt(sqlstate.DuplicateColumn, f.Location, "the struct already has a field named %q", field.Name).WithHint("Use struct_update.")
+		}
+	}
+	row, err := b.types.Struct(values, names, f.Location)
+	if err != nil {
+		return nil, err
+	}
+	return shared.Around(row), nil
 }
 
 // nestedCall binds the constructors of lists, and the subscripts of texts, structs and documents. It

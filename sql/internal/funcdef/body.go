@@ -74,7 +74,7 @@ func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session qu
 	body, written := &o.Function.Body, o.Function.Body.Query
 	body.Query = semantics.Mark(written, session.Semantics())
 	comment := len(body.Query) - len(written)
-	notes, err := b.checkQuery(o, tables)
+	notes, err := b.checkWritten(o, tables, session.Semantics().Has(semantics.KeywordColumns))
 	if !standard && mayResolveLater(b, err) {
 		o.Function.Unresolved, o.Function.Qualifiers = true, nil
 		return nil
@@ -84,9 +84,10 @@ func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session qu
 	} else if err != nil {
 		return err
 	}
-	if standard {
-		written = ddltext.NewTimeFixer(b.Ctx, session).Text(notes, written, comment)
+	if !standard {
+		notes.Times = nil
 	}
+	written = ddltext.NewTimeFixer(b.Ctx, session).Text(notes, written, comment)
 	if stored := semantics.Mark(written, notes.Needed); stored != body.Query {
 		body.Query, o.Function.Qualifiers = stored, nil
 		_, err = b.checkQuery(o, tables)
@@ -111,7 +112,12 @@ func mayResolveLater(b Binder, err error) bool {
 }
 
 // checkQuery binds the body. Positions in its errors are those of the stored query.
-func (b Binder) checkQuery(o *catalog.Object, tables bindenv.Catalog) (none syntax.Notes, _ error) {
+func (b Binder) checkQuery(o *catalog.Object, tables bindenv.Catalog) (syntax.Notes, error) {
+	return b.checkWritten(o, tables, false)
+}
+
+// checkWritten is checkQuery for a body in which keywords may still stand for columns.
+func (b Binder) checkWritten(o *catalog.Object, tables bindenv.Catalog, keywordColumns bool) (none syntax.Notes, _ error) {
 	statements, err := parse.Stored(o.Function.Body.Query)
 	switch {
 	case err != nil:
@@ -127,7 +133,7 @@ func (b Binder) checkQuery(o *catalog.Object, tables bindenv.Catalog) (none synt
 	}
 	session := querybind.WithNumerics(b.Session, o.Function.Body.NumericRules)
 	checker := querybind.New(b.Ctx, s, session, tables, nil)
-	checker.ReadsNoRows = true
+	checker.ReadsNoRows, checker.Scalar.KeywordsInBody = true, keywordColumns
 	err = checker.DefineBody(o)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code == sqlstate.UndefinedFunction &&
 		slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](s.Tree), func(f *pgquery.FuncCall) bool {

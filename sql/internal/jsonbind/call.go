@@ -40,6 +40,9 @@ func (b *Binder) Call(name string, f *pgquery.FuncCall) (planner.Expr, error) {
 		}
 		return b.types.CallInternal(m[1]+"_final", append([]planner.Expr{input}, flagLiterals(flags...)...), f.Location)
 	}
+	if groupArguments[name] > 0 && groupArguments[name] == len(f.Args) && b.FollowsDuckDB() {
+		return b.groupAsDuckDB(name, f)
+	}
 	switch rest := strings.TrimPrefix(name[len("json"):], "b"); {
 	case jsonRecordName.MatchString(name):
 		return b.jsonRecord(name, f)

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/exec/scalar/jsonfn"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
@@ -24,6 +25,9 @@ func (b *Binder) Syntax(n *pgquery.Node) (planner.Expr, error) {
 	case *pgquery.Node_JsonParseExpr:
 		x := e.JsonParseExpr
 		value, err := b.jsonInput(x.Expr.RawExpr, catalog.JSON)
+		if err == nil && !x.UniqueKeys && b.Statement().WordAt(x.Location) == "json" && b.RunsAsDuckDB() { // DuckDB's json() removes white space.
+			return b.types.CallInternal(jsonfn.DuckDBPrefix+"to_json", []planner.Expr{value}, x.Location)
+		}
 		if err != nil || !x.UniqueKeys {
 			return value, err
 		}
@@ -43,6 +47,9 @@ func (b *Binder) Syntax(n *pgquery.Node) (planner.Expr, error) {
 		return b.jsonReturning(value, x.Output, catalog.Text, x.Location)
 	case *pgquery.Node_JsonArrayConstructor:
 		x := e.JsonArrayConstructor
+		if len(x.Exprs) > 0 && x.Output == nil && !b.saysAbsent(x.Location) && b.RunsAsDuckDB() {
+			return b.arrayAsDuckDB(x)
+		}
 		return b.jsonConstructor("_array_constructor", x.Exprs, x.Output, x.Location, x.AbsentOnNull)
 	case *pgquery.Node_JsonObjectConstructor:
 		x := e.JsonObjectConstructor

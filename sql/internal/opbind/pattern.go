@@ -53,7 +53,7 @@ func (b *Binder) like(e *pgquery.A_Expr) (planner.Expr, error) {
 		args[0] = typecheck.Padded(args[0])
 	}
 	for i, a := range args {
-		if !typecheck.IsUntyped(a) && !sqltype.IsText(a.Type()) {
+		if isText := typecheck.IsUntyped(a) || sqltype.IsText(a.Type()); !isText && (a.Type() != catalog.JSON || !b.FollowsDuckDB()) {
 			return nil, b.types.Operators.UndefinedOperator(strings.ToUpper(name), args[0].Type(), args[1].Type(), e.Location)
 		}
 		if args[i], err = b.types.Convert(a, catalog.Text); err != nil {

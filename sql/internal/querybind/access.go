@@ -8,6 +8,8 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
+	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
@@ -52,6 +54,11 @@ func (b *Resolver) RequireTarget(t *catalog.Table, r *pgquery.RangeVar, wanted p
 		}
 		if _, all := isStar(clause.GetResTarget().GetVal()); all {
 			wanted |= privilege.Select
+		}
+		for _, keyword := range syntax.ValueKeywords(clause) {
+			if b.Semantics.Has(semantics.KeywordColumns) && spelledAs(syntax.ValueKeyword(keyword), names) != "" {
+				wanted |= privilege.Select
+			}
 		}
 		for _, ref := range parse.FindAll[*pgquery.ColumnRef](clause) {
 			first := ref.Fields[0].GetString_()

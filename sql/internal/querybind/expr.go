@@ -44,6 +44,9 @@ type ExprBinder struct {
 	Clock bool // an expression reads the time of execution
 	sets  bool // an expression calls a set-returning function
 
+	// KeywordsInBody is semantics.KeywordColumns for the body of a new function.
+	KeywordsInBody bool
+
 	depth   int       // of the expressions that are being bound
 	pending []operand // their operands so far
 
@@ -57,7 +60,7 @@ type ExprBinder struct {
 
 func newExprBinder(ctx context.Context, stmt *parse.Statement, session Session, tables bindenv.Catalog, params []arrow.DataType, subquery subqueryBinder) *ExprBinder {
 	report := syntax.NewReporter(stmt)
-	report.Semantics = session.Semantics().WithPart(semantics.Text&^semantics.NumericRules, report.Semantics)
+	report.Semantics = session.Semantics().WithPart(semantics.Text&^semantics.NumericRules, report.Semantics) &^ semantics.KeywordColumns
 	build := ir.NewBuilder(report)
 	types := typecheck.New(report, build, session.Zone, params)
 	env := bindenv.New(ctx, tables)
@@ -122,6 +125,7 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	if err := b.step(1); err != nil {
 		return nil, err
 	}
+	n = b.resolveKeyword(n, c)
 	first, rounded := len(b.pending), b.types.Places.Rounded
 	b.types.Places.Rounded = rounded || roundsOperands(n)
 	b.depth++
@@ -173,7 +177,13 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		if e, err := b.hidingAlias(e.ColumnRef, c); e != nil || err != nil {
 			return e, err
 		}
-		return b.reference(e.ColumnRef, c)
+		column, err := b.reference(e.ColumnRef, c)
+		if err != nil {
+			if member := jsonMember(b, e.ColumnRef, c); member != nil {
+				return member, nil
+			}
+		}
+		return column, err
 	case *pgquery.Node_AIndirection:
 		return b.indirection(e.AIndirection, c)
 	case *pgquery.Node_AArrayExpr:
@@ -342,7 +352,11 @@ func (b *ExprBinder) typeCast(t *pgquery.TypeCast, c *ExprContext) (planner.Expr
 	if e, err := duckbind.At(b.Reporter, b.types, location).Cast(arg, target); e != nil || err != nil {
 		return e, err
 	}
-	return b.types.ExplicitCast(arg, target, location)
+	e, err := b.types.ExplicitCast(arg, target, location)
+	if err == nil && target.ID() == arrow.FLOAT64 && b.Semantics.Has(semantics.DuckDBExpressions) && b.Statement().WordAt(t.TypeName.Location) == "float" {
+		b.types.DuckDB.NoteFloatCast(e)
+	}
+	return e, err
 }
 
 // castTarget resolves the type of a cast. A table's definition cannot use the types of the catalog.
@@ -471,6 +485,9 @@ func (b *ExprBinder) constant(c *pgquery.A_Const) (planner.Expr, error) {
 	case *pgquery.A_Const_Sval:
 		return b.At(typecheck.UntypedString(v.Sval.Sval), c.Location), nil
 	case *pgquery.A_Const_Fval:
+		if float := b.types.DuckDB.FloatConstant(v.Fval.Fval, c.Location); float != nil {
+			return float, nil
+		}
 		l, ok := sqltype.ParseNumber(v.Fval.Fval)
 		if (!ok || sqltype.IsFloat(l.DataType)) && b.types.Decimals.OwnScales() {
 			return b.types.Decimals.Constant(v.Fval.Fval, c.Location)

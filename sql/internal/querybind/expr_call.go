@@ -41,6 +41,9 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 		b.NoteNewForm()
 		return b.Expr(expanded, c)
 	}
+	if n := duckDBSyntax(b, name, f); n != nil {
+		return b.expr(n, c)
+	}
 	f = funcbind.FullForm(name, funcbind.SpreadVariadic(name, f))
 	if e, err := b.json(c).Call(name, f); e != nil || err != nil {
 		return e, err
@@ -82,6 +85,10 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 	}
 	if name == "struct_pack" {
 		return b.functions(c).StructPack(f)
+	}
+	if (name == "struct_insert" || name == "struct_update") && len(f.Args) > 1 && b.FollowsDuckDB() {
+		b.NoteNewForm()
+		return b.functions(c).StructUpdate(f, name == "struct_update")
 	}
 	if name == "try_cast" {
 		return b.functions(c).TryCast(f)

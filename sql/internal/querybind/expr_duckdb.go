@@ -6,10 +6,13 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/catalog"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
+	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
+	"skein/sqlstate"
 )
 
 // duckDBSeries binds DuckDB's generate_series, which starts at 0 by default, and is a list outside FROM.
@@ -29,6 +32,62 @@ func duckDBSeries(b *ExprBinder, f *pgquery.FuncCall, c *ExprContext) (planner.E
 		return set, b.checkSetAllowed(c, f.Location)
 	}
 	return duckbind.At(b.Reporter, b.types, f.Location).Series(args, set)
+}
+
+// jsonMember binds a name such as doc.a.b, whose first parts are a JSON column. It returns nil for other names.
+func jsonMember(b *ExprBinder, ref *pgquery.ColumnRef, c *ExprContext) planner.Expr {
+	if !b.Semantics.Has(semantics.DuckDBExpressions) {
+		return nil
+	}
+	for n := len(ref.Fields) - 1; n > 0; n-- {
+		column, err := b.Columns.columnRef(&pgquery.ColumnRef{Fields: ref.Fields[:n], Location: ref.Location}, c.Scope)
+		if err != nil || column.Type() != catalog.JSON {
+			continue
+		}
+		if member, err := b.path(column, ref.Fields[n:], c, ref.Location); err == nil {
+			return member
+		}
+	}
+	return nil
+}
+
+// jsonStep reads a member or an element of a JSON document. It returns nil if the step is none of DuckDB's.
+func jsonStep(b *partBinder, doc planner.Expr, step *pgquery.Node, bind valueBinder, location int32) (key planner.Expr, err error) {
+	name, index := step.GetString_().GetSval(), step.GetAIndices()
+	isMember := name != "" && !syntax.DefinesExpressions(b.Reporter) // A table stores its expressions with folded names.
+	if doc.Type() != catalog.JSON || !isMember && (index == nil || index.IsSlice) || !b.FollowsDuckDB() {
+		return nil, nil
+	}
+	if !isMember {
+		if key, err = bind(index.Uidx, catalog.Text); err != nil {
+			return nil, err
+		}
+	} else if written := b.Statement().Spellings(name, location); len(written) > 1 {
+		return nil, b.ErrorAt(sqlstate.AmbiguousColumn, location, "the statement spells the JSON member %q in several ways", name).WithHint("Put the name in double quotes.")
+	} else {
+		key = typecheck.UntypedString(append(written, name)[0])
+	}
+	return duckbind.At(b.Reporter, b.types, location).Call("list_extract", []planner.Expr{doc, key})
+}
+
+// duckDBSyntax returns the node for a function of DuckDB that is another name of some syntax, or nil.
+func duckDBSyntax(b *ExprBinder, name string, f *pgquery.FuncCall) (n *pgquery.Node) {
+	clock := func(op pgquery.SQLValueFunctionOp) *pgquery.Node {
+		return &pgquery.Node{Node: &pgquery.Node_SqlvalueFunction{SqlvalueFunction: &pgquery.SQLValueFunction{Op: op, Typmod: -1, Location: f.Location}}}
+	}
+	switch {
+	case name == "grouping_id" && len(f.Args) > 0:
+		n = &pgquery.Node{Node: &pgquery.Node_GroupingFunc{GroupingFunc: &pgquery.GroupingFunc{Args: f.Args, Location: f.Location}}}
+	case name == "get_current_timestamp" && len(f.Args) == 0:
+		n = clock(pgquery.SQLValueFunctionOp_SVFOP_CURRENT_TIMESTAMP)
+	case name == "current_localtimestamp" && len(f.Args) == 0:
+		n = clock(pgquery.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP)
+	}
+	if n == nil || b.OnlyFields(f, "funcname", "args") != nil || !b.FollowsDuckDB() {
+		return nil
+	}
+	b.NoteNewForm()
+	return n
 }
 
 // selectUnnested adds the columns of unnest(struct) or unnest(value, recursive := true) to the select list. It reports

@@ -59,14 +59,15 @@ func (l lambdaBinder) call(name string, f *pgquery.FuncCall) (planner.Expr, erro
 		return nil, b.ErrorAt(sqlstate.SyntaxError, f.Location, "%s takes a list and a lambda", name).WithHint("Write %s(list, lambda x: x > 0).", name)
 	}
 	parts := f.Args[1].GetFuncCall().Args
-	if len(parts) != 2 {
-		return nil, b.Unsupported(f.Location, "a lambda with several parameters").WithHint(duckbind.SubqueryHint)
+	last := len(parts) - 1
+	if last != 1 && (last != 2 || !b.FollowsDuckDB()) {
+		return nil, b.Unsupported(f.Location, "a lambda with these parameters").WithHint(duckbind.SubqueryHint)
 	}
 	list, err := b.Expr(f.Args[0], l.context)
 	if err != nil {
 		return nil, err
 	}
-	return l.apply(operation, list, parts[0], parts[1], f.Location)
+	return l.apply(operation, list, parts[:last], parts[last], f.Location)
 }
 
 func (l lambdaBinder) comprehension(f *pgquery.FuncCall) (planner.Expr, error) {
@@ -75,24 +76,29 @@ func (l lambdaBinder) comprehension(f *pgquery.FuncCall) (planner.Expr, error) {
 	}
 	list, err := l.scalar.Expr(f.Args[2], l.context)
 	if err == nil && len(f.Args) == 4 {
-		list, err = l.apply((*duckbind.Binder).Filter, list, f.Args[1], f.Args[3], f.Location)
+		list, err = l.apply((*duckbind.Binder).Filter, list, f.Args[1:2], f.Args[3], f.Location)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return l.apply((*duckbind.Binder).Transform, list, f.Args[1], f.Args[0], f.Location)
+	return l.apply((*duckbind.Binder).Transform, list, f.Args[1:2], f.Args[0], f.Location)
 }
 
-func (l lambdaBinder) apply(operation listOperation, list planner.Expr, parameter, body *pgquery.Node, location int32) (_ planner.Expr, err error) {
-	b, name := l.scalar, parameter.GetAConst().GetSval().GetSval()
+// apply binds a lambda whose parameters are an element and, optionally, its position.
+func (l lambdaBinder) apply(operation listOperation, list planner.Expr, parameters []*pgquery.Node, body *pgquery.Node, location int32) (_ planner.Expr, err error) {
+	b := l.scalar
 	dt, ok := list.Type().(*arrow.ListType)
 	if !ok {
 		return nil, b.ErrorAt(sqlstate.DatatypeMismatch, location, "a lambda needs a list, not a value of type %s", catalog.TypeName(list.Type())).
 			WithHint("Cast the value, as in $1::integer[].")
 	}
 	inner := *l.context
-	f := duckbind.Lambda{Parameter: decorrelate.OutputColumn(len(inner.lambdas), arrow.Field{Name: name, Type: dt.Elem(), Nullable: true})}
-	inner.lambdas = append(slices.Clip(inner.lambdas), lambdaParameter{name, f.Parameter, len(b.aliasUses)})
+	var f duckbind.Lambda
+	for i, parameter := range parameters {
+		name, types := parameter.GetAConst().GetSval().GetSval(), [...]arrow.DataType{dt.Elem(), catalog.BigInt}
+		value := decorrelate.OutputColumn(len(inner.lambdas), arrow.Field{Name: name, Type: types[i], Nullable: true})
+		f.Parameters, inner.lambdas = append(f.Parameters, value), append(slices.Clip(inner.lambdas), lambdaParameter{name, value, len(b.aliasUses)})
+	}
 	inner.Clause, inner.aggregates, inner.windows, inner.Subqueries, inner.Sets = "a lambda", nil, false, false, false
 	if f.Body, err = b.Expr(body, &inner); err != nil {
 		return nil, err

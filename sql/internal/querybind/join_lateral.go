@@ -1,6 +1,9 @@
 package querybind
 
 import (
+	"slices"
+	"strings"
+
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
@@ -82,8 +85,17 @@ func hasLateral(n *pgquery.Node) bool {
 // isLateral reports whether a FROM entry may read the entries before it. A function needs
 // no keyword for that.
 func isLateral(n *pgquery.Node) bool {
-	return n.GetRangeSubselect().GetLateral() ||
-		(n.GetJsonTable() != nil || n.GetRangeFunction() != nil && fileCall(n.GetRangeFunction()) == nil) && syntax.NamesColumn(n)
+	isFunction := n.GetJsonTable() != nil || n.GetRangeFunction() != nil && fileCall(n.GetRangeFunction()) == nil
+	return n.GetRangeSubselect().GetLateral() || isFunction && (syntax.NamesColumn(n) || passesKeyword(n))
+}
+
+// passesKeyword reports whether an argument of a function in FROM has a keyword that may stand for a column. The
+// functions that take a moment of a table's history need constants, so the timestamps do not count.
+func passesKeyword(n *pgquery.Node) bool {
+	if r := n.GetRangeFunction(); r != nil && syntax.ValueKeyword(r.Functions[0].GetList().GetItems()[0]) != "" {
+		return false
+	}
+	return slices.ContainsFunc(syntax.ValueKeywords(n), func(k *pgquery.Node) bool { return !strings.HasSuffix(syntax.ValueKeyword(k), "timestamp") })
 }
 
 // startsFrom reports whether the FROM entries before a JOIN tree can be cross-joined with its first entry instead of

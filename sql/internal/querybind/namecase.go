@@ -110,6 +110,7 @@ func (s *Selection) outputSpelling(name string, location int32) (string, error) 
 
 // outputName names a select list entry without an alias. A column keeps its own spelling.
 func (s *Selection) outputName(n *pgquery.Node, e planner.Expr) string {
+	n = syntax.WithNames(s.Binder.Reporter, n)
 	if keyword := n.GetSqlvalueFunction(); keyword != nil && s.Binder.Semantics.Has(semantics.PostgresResults) { // Released versions give CURRENT_USER no column name over Flight.
 		return strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(keyword.Op.String(), "SVFOP_"), "_N"))
 	}

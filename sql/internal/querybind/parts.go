@@ -31,9 +31,17 @@ type part struct {
 // valueBinder binds an expression. It may give an untyped one the wanted type.
 type valueBinder = func(n *pgquery.Node, wanted arrow.DataType) (planner.Expr, error)
 
-// firstPart applies the first of some steps to e, and returns the remaining steps. If one
+// firstPart is storedPart for a step that only reads, and so may also lead into a JSON document.
+func (b *partBinder) firstPart(e planner.Expr, steps []*pgquery.Node, bind valueBinder, location int32) (part, []*pgquery.Node, error) {
+	if member, err := jsonStep(b, e, steps[0], bind, location); member != nil || err != nil {
+		return part{value: member}, steps[1:], err
+	}
+	return b.storedPart(e, steps, bind, location)
+}
+
+// storedPart applies the first of some steps to e, and returns the remaining steps. If one
 // of several adjacent subscripts is a slice, they form one step, and [n] means [1:n].
-func (b *partBinder) firstPart(e planner.Expr, steps []*pgquery.Node, bind valueBinder, location int32) (p part, rest []*pgquery.Node, err error) {
+func (b *partBinder) storedPart(e planner.Expr, steps []*pgquery.Node, bind valueBinder, location int32) (p part, rest []*pgquery.Node, err error) {
 	if steps[0].GetAStar() != nil && e.Type().ID() == arrow.STRUCT {
 		return part{value: e}, nil, nil
 	}
@@ -44,7 +52,7 @@ func (b *partBinder) firstPart(e planner.Expr, steps []*pgquery.Node, bind value
 		return p, steps[1:], err
 	}
 	if key := steps[0].GetAIndices(); !key.IsSlice && key.Uidx.GetAConst().GetSval() != nil && e.Type().ID() == arrow.STRUCT {
-		p, _, err = b.firstPart(e, []*pgquery.Node{pgquery.MakeStrNode(key.Uidx.GetAConst().GetSval().Sval)}, bind, location)
+		p, _, err = b.storedPart(e, []*pgquery.Node{pgquery.MakeStrNode(key.Uidx.GetAConst().GetSval().Sval)}, bind, location)
 		return p, steps[1:], err
 	}
 	var bounds []*pgquery.Node
@@ -109,7 +117,7 @@ func (b *partBinder) assignPart(old planner.Expr, r *pgquery.ResTarget, steps []
 	if err := b.step(planner.ExprSize(old)); err != nil { // old is copied
 		return nil, err
 	}
-	p, rest, err := b.firstPart(old, steps, bind, r.Location)
+	p, rest, err := b.storedPart(old, steps, bind, r.Location)
 	if err != nil {
 		return nil, err
 	}

@@ -161,7 +161,7 @@ func (s pivotBinder) pivotGroups(clause *pivotbind.Clause, read []planner.Expr) 
 		return s.unreadColumns(read, clause.Location), nil
 	}
 	for _, n := range s.Stmt.GroupClause {
-		if n.GetColumnRef() == nil {
+		if n = s.Binder.Scalar.keywordAsName(n, NamesOf(s.From.Scope.Columns)); n.GetColumnRef() == nil {
 			return nil, s.Binder.ErrorAt(sqlstate.SyntaxError, syntax.Location(n), "the GROUP BY of PIVOT takes the names of columns")
 		}
 		e, err := s.Binder.Scalar.Expr(n, s.Context)

@@ -311,7 +311,7 @@ func (s *Selection) outputValue(n *pgquery.Node, at int, wanted []arrow.DataType
 	}
 	traits := s.Binder.Types.Traits.Of(e)
 	if at < len(wanted) && wanted[at] != nil {
-		e, err = s.Binder.Types.Infer(e, wanted[at])
+		e, err = s.Binder.Types.DuckDB.InferOrText(e, wanted[at])
 	} else {
 		s.untyped = append(s.untyped, at)
 		e, err = s.Binder.Types.DefaultToText(e)

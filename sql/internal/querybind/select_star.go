@@ -42,7 +42,7 @@ func (s *Selection) modifyStar(t *pgquery.ResTarget, star *pgquery.Node, first i
 	excluded := map[int]bool{} // the keys of USING, by their index in the scope
 	for _, n := range list.TargetList {
 		entry := n.GetResTarget()
-		ref := entry.Val.GetColumnRef()
+		ref := s.Binder.Scalar.keywordAsName(entry.Val, targetNames(columns)).GetColumnRef()
 		if clause == "REPLACE" {
 			ref = &pgquery.ColumnRef{Fields: []*pgquery.Node{pgquery.MakeStrNode(entry.Name)}, Location: entry.Location}
 			if table, name, ok := strings.Cut(entry.Name, "."); ok && !slices.ContainsFunc(columns, func(c Target) bool { return strings.EqualFold(c.Name, entry.Name) }) {

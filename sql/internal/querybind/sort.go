@@ -45,6 +45,9 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, catalog.Categories, error)
 		i := int(c.GetIval().Ival) - 1
 		return i, s.traits[i].Order, nil
 	}
+	if syntax.ValueKeyword(n) != "" {
+		n = s.Binder.Scalar.keywordAsName(n, targetNames(s.Targets[:s.visible]))
+	}
 	if name, ref := plainName(n); ref != nil {
 		i, err := s.outputNamed(name, ref.Location)
 		if err != nil {
@@ -69,6 +72,14 @@ func (s *Selection) sortColumn(n *pgquery.Node) (int, catalog.Categories, error)
 	}
 	s.Targets = append(s.Targets, Target{e, syntax.ColumnName(n)})
 	return len(s.Targets) - 1, categories, nil
+}
+
+func targetNames(targets []Target) []string {
+	names := make([]string, len(targets))
+	for i, t := range targets {
+		names[i] = t.Name
+	}
+	return names
 }
 
 // inputOrder adds the sort keys of an order to the rows of the SELECT as columns, and returns those keys.

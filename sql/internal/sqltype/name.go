@@ -107,6 +107,18 @@ var foreignTypes = []string{
 // networkTypes yield to a user's type of the same name, which an earlier release has allowed.
 var networkTypes = map[string]arrow.DataType{"inet": coltype.Inet, "cidr": coltype.CIDR}
 
+// duckDBTypes has, for further types of DuckDB, the narrowest type that holds their values. A 128-bit integer gets 38 digits.
+var duckDBTypes = map[string]arrow.DataType{
+	"int1": catalog.SmallInt, "int16": catalog.SmallInt, "short": catalog.SmallInt, "utinyint": catalog.SmallInt, "uint8": catalog.SmallInt,
+	"int32": catalog.Integer, "signed": catalog.Integer, "usmallint": catalog.Integer, "uint16": catalog.Integer,
+	"int64": catalog.BigInt, "long": catalog.BigInt, "uinteger": catalog.BigInt, "uint32": catalog.BigInt,
+	"ubigint": catalog.Decimal(20, 0), "uint64": catalog.Decimal(20, 0),
+	"hugeint": catalog.Decimal(38, 0), "uhugeint": catalog.Decimal(38, 0), "int128": catalog.Decimal(38, 0),
+	"timestamp_s": &arrow.TimestampType{Unit: arrow.Second}, "timestamp_ms": &arrow.TimestampType{Unit: arrow.Millisecond},
+	"timestamp_ns": &arrow.TimestampType{Unit: arrow.Nanosecond},
+	"logical":      catalog.Boolean, "binary": catalog.Bytea, "varbinary": catalog.Bytea,
+}
+
 // GateNetworks refuses a type that is or contains inet or cidr, until the upgrade from release 0.5 is finalized.
 func GateNetworks(r *syntax.Reporter, dt arrow.DataType, location int32) error {
 	if !coltype.HasNetwork(dt) {
@@ -151,6 +163,9 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 	}
 	if name == "struct" {
 		return structType(r, t)
+	}
+	if dt := duckDBTypes[name]; dt != nil && len(t.Typmods) == 0 && r.FollowsDuckDB() {
+		return Type{DataType: dt}, nil
 	}
 	dt, ok := typeNames(name)
 	if !ok {

@@ -18,11 +18,13 @@ type Dialect struct {
 // SemanticsOf returns the behaviors that a Dialect turns on.
 func SemanticsOf(d Dialect) semantics.Set {
 	return semantics.Skein.With(semantics.FloatDivision, d.FloatDivision).With(semantics.PreserveNames, d.PreserveNames).
-		With(semantics.DuckDBDialect, d.DuckDB)
+		WithDialect(d.DuckDB)
 }
 
 // Words lists the settings that are not at their defaults.
-func (d Dialect) Words() (words []string) { return SemanticsOf(d).Words(SemanticsOf(d)) }
+func (d Dialect) Words() (words []string) {
+	return SemanticsOf(d).Words(SemanticsOf(d) &^ semantics.DuckDBExpressions)
+}
 
 // With adds the setting that one of Words names. It ignores other words.
 func (d Dialect) With(word string) Dialect {

@@ -13,6 +13,8 @@ type Notes struct {
 	Needed semantics.Set
 	// Times has the strings whose values may depend on the time zone or the clock, by their offsets.
 	Times map[int]TimeConstant
+	// Names has the names that keywords such as user stand for, by the offsets of those keywords.
+	Names map[int]string
 }
 
 // TimeConstant is a string that is read as a date or a time, or as an array of them. The zero value marks a string that

@@ -46,7 +46,7 @@ type Reporter struct {
 func NewReporter(stmt *parse.Statement) *Reporter {
 	return &Reporter{
 		stmt: stmt, loc: make(map[planner.Expr]int32), Semantics: semantics.Marked(stmt.Text),
-		Notes: Notes{Needed: semantics.Skein.With(semantics.PreserveNames, stmt.Respelled())},
+		Notes: Notes{Needed: semantics.Skein.With(semantics.PreserveNames, stmt.Respelled()), Names: stmt.KeywordNames()},
 	}
 }
 
@@ -58,7 +58,7 @@ func (r *Reporter) Statement() *parse.Statement { return r.stmt }
 func (r *Reporter) Enter(stmt *parse.Statement) (leave func()) {
 	outer := *r
 	*r = *NewReporter(stmt)
-	r.Semantics = outer.Semantics.WithPart(semantics.Text, r.Semantics).WithNumerics(outer.Semantics.Numerics())
+	r.Semantics = outer.Semantics.WithPart(semantics.Text, r.Semantics).WithNumerics(outer.Semantics.Numerics()) &^ semantics.KeywordColumns
 	r.FindType, r.Inspect, r.OnNewForm, r.Open = outer.FindType, outer.Inspect, outer.OnNewForm, outer.Open
 	return func() {
 		outer.Entered = r.Notes
@@ -132,7 +132,7 @@ func (r *Reporter) NoteNewForm() {
 
 // RequireGate refuses a feature while its gate is closed.
 func RequireGate(r *Reporter, gate compat.Gate, location int32, feature string) error {
-	if r.Open == nil || r.Open(gate) {
+	if r.IsOpen(gate) {
 		return nil
 	}
 	return r.ErrorAt(sqlstate.ObjectNotInState, location, "%s is not available while the cluster's upgrade is not finalized", feature).

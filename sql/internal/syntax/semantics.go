@@ -1,6 +1,8 @@
 package syntax
 
 import (
+	pgquery "github.com/pganalyze/pg_query_go/v6"
+
 	"skein/internal/base/compat"
 	"skein/internal/semantics"
 	"skein/sql/parse"
@@ -11,6 +13,27 @@ import (
 func (r *Reporter) Follows(behavior semantics.Set) bool {
 	r.Notes.Needed |= r.Semantics & behavior
 	return r.Semantics.Has(behavior)
+}
+
+// FollowsDuckDB is Follows for semantics.DuckDBExpressions. Until an upgrade is finalized it reports false for a
+// definition, which must mean to release 0.5 what it means here.
+func (r *Reporter) FollowsDuckDB() bool {
+	if !r.IsOpen(compat.NewerForms) && (r.stmt.IsStored() || DefinesExpressions(r) || definesQuery(r.stmt.Tree)) {
+		return false
+	}
+	return r.Follows(semantics.DuckDBExpressions)
+}
+
+// RunsAsDuckDB is FollowsDuckDB for a form whose plan needs a function that release 0.5 lacks.
+func (r *Reporter) RunsAsDuckDB() bool { return r.IsOpen(compat.NewerFunctions) && r.FollowsDuckDB() }
+
+// IsOpen reports whether a gate of the cluster is open. Without a cluster, all are.
+func (r *Reporter) IsOpen(gate compat.Gate) bool { return r.Open == nil || r.Open(gate) }
+
+func definesQuery(tree *pgquery.Node) bool {
+	isPolicy := tree.GetCreatePolicyStmt() != nil || tree.GetAlterPolicyStmt() != nil
+	isView := tree.GetViewStmt() != nil || tree.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW
+	return isPolicy || isView || tree.GetCreateFunctionStmt() != nil
 }
 
 // Stored returns the stored form of SQL that has been bound with r.

@@ -9,6 +9,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/ddltext"
 	"skein/sql/internal/querybind"
+	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
@@ -26,7 +27,7 @@ func (b *Binder) bindDefinition(n *pgquery.Node, bind func(*pgquery.Node) (plann
 	decimals.Used, decimals.Available = false, decimals.Available && !b.Semantics.Has(semantics.FixedScales)
 	e, err := bind(n)
 	b.Notes.Needed = b.Notes.Needed.With(semantics.OwnScales, decimals.Used)
-	if len(b.Notes.Times) == 0 {
+	if n = syntax.WithNames(b.Reporter, n); len(b.Notes.Times) == 0 {
 		return n, e, err
 	}
 	n = proto.CloneOf(n)

@@ -25,7 +25,10 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 	if err := c.Constructors.checkStructLiterals(what, exprs); err != nil {
 		return nil, nil, err
 	}
-	exprs = c.Constructors.retypeRows(exprs...)
+	exprs, err := c.DuckDB.branches(what, c.Constructors.retypeRows(exprs...))
+	if err != nil {
+		return nil, nil, err
+	}
 	decimals := anyDecimal(exprs)
 	for _, e := range exprs {
 		if IsUntyped(e) {
@@ -39,7 +42,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 			common = dt
 			continue
 		}
-		joined, ok := sqltype.Common(common, dt)
+		joined, ok := c.DuckDB.common(common, dt)
 		if !ok {
 			return nil, nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e), "%s types %s cannot be matched", what, sqltype.JoinNames(common, dt))
 		}
@@ -54,7 +57,6 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 	}
 	out := make([]planner.Expr, len(exprs))
 	for i, e := range exprs {
-		var err error
 		if out[i], err = c.convertExactly(e, common); err != nil {
 			return nil, nil, err
 		}
@@ -120,12 +122,21 @@ func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, 
 	}
 	e = c.Constructors.retypeRow(e, column.Type)
 	c.Params.noteAssignment(e, column.Type)
+	if exact := c.DuckDB.Exact(e); exact != nil && sqltype.IsDecimalOrNumeric(column.Type) {
+		e = exact[0]
+	}
+	var err error
+	if IsUntyped(e) || !sqltype.Assignable(e.Type(), column.Type) {
+		if e, err = c.DuckDB.implicit(e, column.Type); err != nil {
+			return nil, err
+		}
+	}
 	if !IsUntyped(e) && !sqltype.Assignable(e.Type(), column.Type) {
 		return nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e),
 			"column %q is of type %s but the expression is of type %s", column.Name, catalog.TypeName(column.Type), catalog.TypeName(e.Type())).
 			WithHint("Cast the expression, as in CAST(... AS %s).", catalog.TypeName(column.Type))
 	}
-	e, err := c.Places.assigned(e, column)
+	e, err = c.Places.assigned(e, column)
 	if err == nil {
 		e, err = c.roundedTime(e, column.Type, column.Declared)
 	}
@@ -150,7 +161,12 @@ func (c *Checker) withoutExcessSpaces(e planner.Expr, length int) planner.Expr {
 }
 
 // ToBoolean checks that e is a condition. what names the clause in errors.
-func (c *Checker) ToBoolean(e planner.Expr, what string) (planner.Expr, error) {
+func (c *Checker) ToBoolean(e planner.Expr, what string) (_ planner.Expr, err error) {
+	if sqltype.IsNumber(e.Type()) || sqltype.IsText(e.Type()) {
+		if e, err = c.DuckDB.implicit(e, catalog.Boolean); err != nil {
+			return nil, err
+		}
+	}
 	if !IsUntyped(e) && e.Type().ID() != arrow.BOOL {
 		return nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e),
 			"the argument of %s must be of type boolean, not %s", what, catalog.TypeName(e.Type()))

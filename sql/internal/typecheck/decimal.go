@@ -76,6 +76,11 @@ func (ds *Decimals) arithmetic(op string, left, right planner.Expr, location int
 		return ds.build.Call(op, NumericResult(op, left, right), left.Nullable() || right.Nullable(), location, left, right)
 	}
 	d := scalar.ArithmeticDigits(op, ds.digitsOf(left), ds.digitsOf(right), ds.Rules())
+	if op == "*" {
+		if e, err = ds.types.DuckDB.smallProduct(left, right, d.Room(), location); e != nil || err != nil {
+			return e, err
+		}
+	}
 	e = ds.report.At(&planner.Call{Func: op, Args: []planner.Expr{left, right}, DataType: d.Type(), Null: left.Nullable() || right.Nullable()}, location)
 	_, leftConstant := left.(*planner.Literal)
 	if _, rightConstant := right.(*planner.Literal); leftConstant && rightConstant {

@@ -20,9 +20,13 @@ func (c *Checker) jsonInZone(s exec.Signature, args []planner.Expr, location int
 	if c.timeZone == utc || !coltype.IsJSON(s.Result) || !strings.Contains(s.Name, "json") {
 		return nil
 	}
+	localize := "json_local_times"
+	if strings.HasPrefix(s.Name, jsonfn.DuckDBPrefix) {
+		localize = jsonfn.DuckDBPrefix + localize
+	}
 	for i, a := range args {
 		if err == nil && containsZoned(a.Type()) {
-			args[i], err = c.CallInternal("json_local_times", []planner.Expr{a, c.Zone()}, location)
+			args[i], err = c.CallInternal(localize, []planner.Expr{a, c.Zone()}, location)
 		}
 	}
 	return err

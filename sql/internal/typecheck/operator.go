@@ -53,6 +53,12 @@ func (o *Operators) Comparable(op string, left, right planner.Expr, location int
 	if left, right, err = o.types.Aliases.comparedCharacters(left, right); err != nil {
 		return nil, nil, err
 	}
+	if left, err = o.types.DuckDB.compared(left, right, location); err == nil {
+		right, err = o.types.DuckDB.compared(right, left, location)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
 	if o.types.reals.isReal(left) && o.types.reals.isReal(right) {
 		pair, err := o.types.allNarrowed([]planner.Expr{left, right})
 		if err != nil {
@@ -84,6 +90,9 @@ func (o *Operators) Comparable(op string, left, right planner.Expr, location int
 		return left, right, nil
 	}
 	common, ok := sqltype.Common(lt, rt)
+	if coltype.IsNested(lt) {
+		common, ok = o.types.DuckDB.common(lt, rt)
+	}
 	if !ok {
 		return nil, nil, o.UndefinedOperator(op, lt, rt, location)
 	}
@@ -108,6 +117,7 @@ func (o *Operators) InferOperands(left, right planner.Expr) (planner.Expr, plann
 		rows := o.types.Constructors.retypeRows(left, o.types.Constructors.byPosition(left, right))
 		left, right = rows[0], rows[1]
 	}
+	left, right = o.types.DuckDB.numberBeside(left, right.Type()), o.types.DuckDB.numberBeside(right, left.Type())
 	var err error
 	if IsUntyped(left) && IsUntyped(right) {
 		if left, err = o.types.Convert(left, catalog.Text); err != nil {
@@ -157,6 +167,14 @@ func (o *Operators) UndefinedOperator(op string, left, right arrow.DataType, loc
 
 // Arithmetic applies a binary arithmetic operator, after converting its operands.
 func (o *Operators) Arithmetic(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
+	e, err := o.arithmetic(op, left, right, location)
+	if err == nil {
+		o.types.DuckDB.noteArithmetic(e, op, left, right, location)
+	}
+	return e, err
+}
+
+func (o *Operators) arithmetic(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
 	o.types.Params.noteArithmetic(op, left, right)
 	left, err := o.types.Decimals.Operand(left)
 	if err == nil {
@@ -180,9 +198,14 @@ func (o *Operators) Arithmetic(op string, left, right planner.Expr, location int
 		common := sqltype.CommonNumeric(lt, rt)
 		if arrow.TypeEqual(lt, rt) {
 			common = lt
+		} else if op == "+" || op == "-" || op == "*" || op == "%" {
+			common, _ = o.types.DuckDB.common(lt, rt)
 		}
 		if left, err = o.types.Convert(left, common); err == nil {
 			right, err = o.types.Convert(right, common)
+		}
+		if err == nil && op == "*" && common.ID() == arrow.FLOAT32 && lt.ID() != rt.ID() {
+			return o.types.DuckDB.realProduct(left, right, location)
 		}
 	default:
 		left, right, err = o.decimals(left, right)
@@ -252,7 +275,7 @@ func (o *Operators) Concatenate(left, right planner.Expr, location int32) (plann
 // ListElement converts an element of an IN list to a literal of type dt. l is nil if
 // there is no exact conversion. null reports a NULL element.
 func (o *Operators) ListElement(e planner.Expr, dt arrow.DataType) (l *planner.Literal, null bool, err error) {
-	if u, ok := e.(*untyped); ok {
+	if u, ok := o.types.DuckDB.numberBeside(e, dt).(*untyped); ok {
 		if u.null {
 			return nil, true, nil
 		}

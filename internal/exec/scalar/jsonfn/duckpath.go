@@ -76,7 +76,7 @@ func appendDollarPath(steps []step, path []byte) ([]step, error) {
 		switch {
 		case len(rest) > 1 && (rest[1] == '*' || rest[0] == '.' && rest[1] == '.'):
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a wildcard in the JSON path %q is not supported", path).
-				WithHint("Use json_array_elements or json_each.")
+				WithHint("Use json_array_elements or json_each. In DuckDB's dialect, a constant path may have [*] and .*.")
 		case bytes.HasPrefix(rest, []byte(`."`)):
 			next.key, rest, ok = bytes.Cut(rest[2:], []byte(`"`))
 		case rest[0] == '.':

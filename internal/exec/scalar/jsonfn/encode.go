@@ -37,6 +37,8 @@ func (c *call) encode(dst []byte, v *columnar.Vector, i int, separator string) (
 		return dst, err
 	case kind == scalar.Unknown || v.IsNull(i):
 		return append(dst, jsonNull...), nil
+	case c.asDuckDB && (coltype.IsJSON(v.Type) || kind.IsNumber() || v.Type.ID() == arrow.TIMESTAMP):
+		return c.encodeAsDuckDB(dst, v, i)
 	case coltype.IsJSON(v.Type):
 		return append(dst, v.BytesAt(i)...), nil
 	case kind == scalar.List:

@@ -43,6 +43,7 @@ type call struct {
 	value      []byte   // the text of one SQL value
 	path       [][]byte // nil for a NULL element
 	steps      int
+	asDuckDB   bool       // values are encoded with DuckDB's text
 	paths      *pathState // of a function that runs a jsonpath
 }
 
@@ -61,7 +62,8 @@ func form(result arrow.DataType, run func(c *call) error, params ...arrow.DataTy
 }
 
 func newKernel(name string, run func(c *call) error) kernel.Func {
-	c := &call{name: name}
+	c := &call{}
+	c.name, c.asDuckDB = strings.CutPrefix(name, DuckDBPrefix)
 	c.doc.Grow = func(dst []byte, n int) ([]byte, error) { return c.Grow(dst, n) }
 	return func(f *kernel.Frame) error {
 		c.Frame = f

@@ -16,6 +16,9 @@ import (
 )
 
 func init() {
+	lenient := firstIs(scalar.Struct, form(json, nil, nil, json, text))
+	lenient.Result, lenient.Make = scalar.ReturnsArg(0), makePopulate
+	forDuckDB("json_populate_record", "json_populate_record with NULL for each value that does not convert.", lenient).NonStrict = true
 	for _, dt := range bothTypes {
 		name := dt.String() + "_populate_record"
 		o := firstIs(scalar.Struct, form(dt, nil, nil, dt, text))
@@ -116,6 +119,9 @@ func (d *decoder) appendValue(c *call, out *columnar.Builder, v jsondoc.Value, b
 		return nil
 	case !arrow.IsNested(dt.ID()):
 		return d.appendScalar(c, out, v)
+	case c.asDuckDB && (v.Kind().Scalar() || (v.Kind() == jsondoc.Object) != (dt.ID() == arrow.STRUCT)):
+		out.AppendNull()
+		return nil
 	case v.Kind() == jsondoc.String:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "converting a JSON string to type %s is not supported", catalog.TypeName(dt)).
 			WithHint("Declare the field as text, and cast it.")
@@ -146,7 +152,10 @@ func (d *decoder) appendScalar(c *call, out *columnar.Builder, v jsondoc.Value) 
 	input := d.frame.Args[0]
 	input.Data, input.Offsets[1] = value, int32(len(value))
 	*d.frame.Out = columnar.Vector{Type: out.Type(), Len: 1}
-	if err := d.cast(&d.frame); err != nil {
+	if err := d.cast(&d.frame); err != nil && c.asDuckDB {
+		out.AppendNull()
+		return nil
+	} else if err != nil {
 		return err
 	}
 	return out.AppendRow(d.frame.Out, 0)

@@ -15,6 +15,7 @@ func init() {
 	o := form(text, localTimes, nil, text)
 	o.Result = scalar.ResultRule{Name: "any", Of: func(args []arrow.DataType) (arrow.DataType, error) { return localType(args[0]), nil }}
 	lowered("json_local_times", "Implements the session's time zone for JSON: each timestamptz in a value becomes ISO 8601 text in a constant zone.", o)
+	forDuckDB("json_local_times", "The same with DuckDB's text of a timestamptz.", o)
 }
 
 // localType returns dt with text in place of each timestamptz.
@@ -40,17 +41,17 @@ func localTimes(c *call) error {
 	}
 	zone, err := casts.NewZone(string(c.bytes(1, 0)))
 	if err == nil {
-		*c.Out = *localVector(c.Args[0], zone)
+		*c.Out = *c.localVector(c.Args[0], zone)
 	}
 	return err
 }
 
 // localVector converts v to its localType. The result shares v's other values.
-func localVector(v *columnar.Vector, zone *casts.Zone) *columnar.Vector {
+func (c *call) localVector(v *columnar.Vector, zone *casts.Zone) *columnar.Vector {
 	out := *v
 	out.Type, out.Children = localType(v.Type), nil
 	for _, child := range v.Children {
-		out.Children = append(out.Children, localVector(child, zone))
+		out.Children = append(out.Children, c.localVector(child, zone))
 	}
 	if scalar.KindOf(v.Type) != scalar.TimestampTZ {
 		return &out
@@ -62,7 +63,10 @@ func localVector(v *columnar.Vector, zone *casts.Zone) *columnar.Vector {
 		if err != nil {
 			local = t // at the ends of the range, the same instant is written in UTC
 		}
-		out.Data = appendTimestamp(out.Data, local, v.Type, (local-t)/per)
+		start := len(out.Data)
+		if out.Data = appendTimestamp(out.Data, local, v.Type, (local-t)/per); c.asDuckDB {
+			out.Data = out.Data[:start+len(toDuckDBTime(out.Data[start:], true))]
+		}
 		out.Offsets = append(out.Offsets, int32(len(out.Data)))
 	}
 	return &out

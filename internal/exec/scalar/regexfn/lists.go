@@ -13,7 +13,10 @@ import (
 func init() {
 	texts := arrow.ListOf(catalog.Text)
 	scalar.Register(withVariants(func(_, dialect regex.Dialect) []*scalar.Function {
-		posix := search{dialect: dialect}
+		posix, split := search{dialect: dialect}, split
+		if dialect == regex.DuckDB {
+			split = splitAsDuckDB
+		}
 		return []*scalar.Function{
 			{Name: "regexp_match", MayBeNull: true, Doc: "The groups of the first match, or the match itself if the pattern has no groups. NULL without a match.",
 				Overloads: posix.forms("", "flags", texts, firstMatch)},
@@ -25,8 +28,10 @@ func init() {
 				Overloads: posix.forms("", "flags", texts, split)},
 		}
 	})...)
-	scalar.Register(&scalar.Function{Name: "regexp_extract_all", Doc: "All matches, or the group subexpr of each.",
-		Overloads: search{}.forms("", "subexpr flags", texts, extractAll)})
+	scalar.Register(withDuckDBVariants(func(dialect regex.Dialect) []*scalar.Function {
+		return []*scalar.Function{{Name: "regexp_extract_all", Doc: "All matches, or the group subexpr of each.",
+			Overloads: search{dialect: dialect}.forms("", "subexpr flags", texts, extractAll)}}
+	})...)
 }
 
 // appendPart appends a part of the text, or NULL for a negative start.

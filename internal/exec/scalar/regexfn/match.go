@@ -1,6 +1,7 @@
 package regexfn
 
 import (
+	"bytes"
 	"cmp"
 	"strings"
 	"unicode/utf8"
@@ -16,11 +17,15 @@ import (
 func init() {
 	scalar.Register(withVariants(matchFunctions)...)
 	scalar.Extend(withVariants(substringFunction)...)
+	scalar.Register(withDuckDBVariants(func(dialect regex.Dialect) []*scalar.Function {
+		return []*scalar.Function{
+			{Name: "regexp_full_match", Total: true, Doc: "Whether the whole text matches a regular expression.",
+				Overloads: search{dialect: dialect, rewrite: anchored}.forms("", "flags", catalog.Boolean, test(true))},
+			{Name: "regexp_extract", Total: true, Doc: "The first match or its group subexpr, an empty text if there is none.",
+				Overloads: search{dialect: dialect}.forms("", "subexpr flags", catalog.Text, extract)},
+		}
+	})...)
 	scalar.Register(
-		&scalar.Function{Name: "regexp_full_match", Total: true, Doc: "Whether the whole text matches a regular expression.",
-			Overloads: search{rewrite: anchored}.forms("", "flags", catalog.Boolean, test(true))},
-		&scalar.Function{Name: "regexp_extract", Total: true, Doc: "The first match or its group subexpr, an empty text if there is none.",
-			Overloads: search{}.forms("", "subexpr flags", catalog.Text, extract)},
 		&scalar.Function{Name: "similar_to_escape", Doc: "The regular expression for a SIMILAR TO pattern and its escape character.",
 			Overloads: []scalar.Overload{scalar.TextForm(fromSimilar, scalar.Text), scalar.TextForm(fromSimilar, scalar.Text, scalar.Text)}},
 	)
@@ -132,6 +137,9 @@ func substring(s *search) error {
 func extract(s *search) error {
 	return s.f.Text(func(dst []byte, i int) ([]byte, error) {
 		start, end, err := s.locate(i)
+		if start < 0 && bytes.IndexByte(s.option, 'k') >= 0 { // DuckDB's flag keeps a text without a match.
+			return append(dst, s.text...), err
+		}
 		if start < 0 || s.group > s.re.Groups {
 			return dst, err
 		}

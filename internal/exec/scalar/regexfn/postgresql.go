@@ -21,6 +21,7 @@ func withVariants(declare func(re2, posix regex.Dialect) []*scalar.Function) []*
 		f.Name, f.Internal, f.Infix = postgresPrefix+f.Name, true, false
 		scalar.Register(f)
 	}
+	registerForDuckDB(declare(regex.DuckDB, regex.DuckDB))
 	return declare(regex.RE2, regex.POSIX)
 }
 
@@ -34,11 +35,7 @@ func PostgresVariant(function string, pattern *string) string {
 	return postgresPrefix + function
 }
 
-// TakesPattern reports whether the second argument of a function of PostgreSQL is a regular expression, if it is text.
-func TakesPattern(function string) bool {
-	_, has := variants[function]
-	return has
-}
-
 // writtenName returns the name by which a statement calls a function or its variant.
-func writtenName(function string) string { return strings.TrimPrefix(function, postgresPrefix) }
+func writtenName(function string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(function, postgresPrefix), duckDBPrefix)
+}

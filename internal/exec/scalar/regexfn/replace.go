@@ -23,6 +23,7 @@ func replaceFunction(re2, _ regex.Dialect) []*scalar.Function {
 func replace(s *search) error {
 	const fewParts = 16 // up to which a replacement is expanded only once
 	var parts [][]byte  // of one replacement
+	asDuckDB := s.dialect == regex.DuckDB
 	return s.f.Text(func(dst []byte, i int) ([]byte, error) {
 		start, last, seen := len(dst), 0, 0
 		if err := s.load(i); err != nil {
@@ -30,6 +31,9 @@ func replace(s *search) error {
 		}
 		plain := bytes.IndexByte(s.replacement, '\\') < 0
 		err := s.re.Each(s.f, s.text, s.from, func(m []int) (_ bool, err error) {
+			if asDuckDB && seen > 0 && m[1] == last { // RE2 skips an empty match directly after a replaced one.
+				return true, nil
+			}
 			if seen++; seen < s.nth {
 				return true, nil
 			}
@@ -39,7 +43,7 @@ func replace(s *search) error {
 				return more, nil
 			}
 			parts = parts[:0]
-			expandMatch(s.replacement, s.text, m, func(part []byte) {
+			expandMatch(s.replacement, s.text, m, asDuckDB, func(part []byte) {
 				if size += len(part); len(part) > 0 && len(parts) <= fewParts {
 					parts = append(parts, part)
 				}
@@ -52,7 +56,7 @@ func replace(s *search) error {
 			}
 			if dst = append(dst, s.text[last:m[0]]...); len(parts) > fewParts {
 				parts = parts[:0]
-				expandMatch(s.replacement, s.text, m, func(part []byte) { dst = append(dst, part...) })
+				expandMatch(s.replacement, s.text, m, asDuckDB, func(part []byte) { dst = append(dst, part...) })
 			}
 			for _, part := range parts {
 				dst = append(dst, part...)
@@ -68,8 +72,8 @@ func replace(s *search) error {
 }
 
 // expandMatch emits the parts of a replacement in which \1 to \9 and \& are parts of
-// the match and \\ is a backslash.
-func expandMatch(with, p []byte, m []int, emit func([]byte)) {
+// the match and \\ is a backslash. With zero, \0 is the whole match too.
+func expandMatch(with, p []byte, m []int, zero bool, emit func([]byte)) {
 	for {
 		k := bytes.IndexByte(with, '\\')
 		if k < 0 || k+1 == len(with) {
@@ -77,7 +81,7 @@ func expandMatch(with, p []byte, m []int, emit func([]byte)) {
 			return
 		}
 		switch c := with[k+1]; {
-		case c == '&' || c >= '1' && c <= '9':
+		case c == '&' || c >= '1' && c <= '9' || zero && c == '0':
 			emit(with[:k])
 			group := 0
 			if c != '&' {

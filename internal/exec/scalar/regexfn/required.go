@@ -21,7 +21,10 @@ func Required(function, pattern, flags string) []regex.Alternatives {
 	default:
 		return nil
 	}
-	if writtenName(function) != function {
+	if name, isDuckDB := strings.CutPrefix(function, duckDBPrefix); isDuckDB {
+		pattern, flags = fromDuckDBFlags(name, pattern, flags)
+		dialect = regex.DuckDB
+	} else if writtenName(function) != function {
 		dialect = regex.PostgreSQL
 	}
 	re, err := regex.CompileCondition(pattern, flags, dialect)

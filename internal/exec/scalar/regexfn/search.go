@@ -125,6 +125,9 @@ func (s *search) compile(pattern, option []byte) error {
 		return nil
 	}
 	source, flags, err := string(pattern), string(option), s.f.Interrupted()
+	if s.dialect == regex.DuckDB {
+		source, flags = fromDuckDBFlags(s.function, source, flags)
+	}
 	if err == nil && s.rewrite != nil {
 		source, flags, err = s.rewrite(source, flags)
 	}

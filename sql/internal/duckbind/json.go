@@ -1,0 +1,126 @@
+package duckbind
+
+import (
+	"strings"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/catalog"
+	"skein/internal/base/coltype"
+	"skein/internal/exec/scalar/jsonfn"
+	"skein/planner"
+	"skein/sql/internal/typecheck"
+)
+
+// jsonFunction binds DuckDB's JSON functions. It returns nil for other calls.
+func (b *Binder) jsonFunction(name string, args []planner.Expr) planner.Expr {
+	x, n := args[0], len(args)
+	switch name {
+	case "to_json", "array_to_json", "row_to_json":
+		if n == 1 && b.report.RunsAsDuckDB() {
+			return b.jsonCall("to_json", x)
+		}
+	case "json_object": // With one argument or with arrays, it is PostgreSQL's function.
+		if n > 1 && x.Type().ID() != arrow.LIST && b.report.RunsAsDuckDB() {
+			return b.jsonCall(name, args...)
+		}
+	case "json_array_length":
+		if n <= 2 && b.report.RunsAsDuckDB() {
+			return b.jsonCall(name, b.documentAt(args))
+		}
+	case "json_extract", "json_extract_string":
+		if n == 2 {
+			return b.extractSeveral(name, x, args[1])
+		}
+	case "list_extract":
+		if n == 2 && x.Type() == catalog.JSON && b.report.FollowsDuckDB() {
+			return b.member(x, args[1])
+		}
+	case "json_transform", "from_json", "json_transform_strict", "from_json_strict":
+		if n == 2 && b.isNewFunction() {
+			return b.transformJSON(b.document(x), args[1], strings.HasSuffix(name, "_strict"))
+		}
+	case "json_quote":
+		if n == 1 && b.isNewFunction() {
+			return b.jsonCall("to_json", x)
+		}
+	case "json_valid":
+		if n == 1 && b.isNewFunction() {
+			return b.jsonCall(name, b.cast(x, catalog.Text))
+		}
+	case "json_keys", "json_type", "json_pretty":
+		if n <= 2 && b.isNewFunction() {
+			return b.jsonCall(name, b.documentAt(args))
+		}
+	case "json_contains":
+		if n == 2 && b.isNewFunction() {
+			return b.jsonCall(name, b.document(x), b.document(args[1]))
+		}
+	case "json_merge_patch":
+		if n > 1 && b.isNewFunction() {
+			merged := b.document(x)
+			for _, patch := range args[1:] {
+				merged = b.jsonCall(name, merged, b.document(patch))
+			}
+			return merged
+		}
+	}
+	return nil
+}
+
+func (b *Binder) jsonCall(name string, args ...planner.Expr) planner.Expr {
+	return b.internal(jsonfn.DuckDBPrefix+name, args...)
+}
+
+// extractSeveral binds the extraction of a list of values: by a path with wildcards, or by a list of paths. It returns nil for one path.
+func (b *Binder) extractSeveral(function string, doc, path planner.Expr) planner.Expr {
+	if isList(path) {
+		paths, known := b.constants(path)
+		if !known || len(paths) == 0 || !b.report.FollowsDuckDB() {
+			return nil
+		}
+		shared := b.types.Let()
+		doc = shared.Share(b.document(doc), len(paths)+1)
+		values := make([]planner.Expr, len(paths))
+		for i, p := range paths {
+			values[i] = b.call(function, doc, b.typed(quoted(p)))
+		}
+		return shared.Around(typecheck.NullWith(b.list(values), doc))
+	}
+	if text, _ := b.constant(path); jsonfn.HasWildcard(text) && b.report.FollowsDuckDB() {
+		return b.jsonCall(function, b.document(doc), path)
+	}
+	return nil
+}
+
+// member binds doc[key]. A text is never a path there.
+func (b *Binder) member(doc, key planner.Expr) planner.Expr {
+	if isText(key) {
+		return b.call("json_extract", b.call("->", doc, b.typed(key)), b.typed(quoted("$")))
+	}
+	return b.call("json_extract", doc, key)
+}
+
+// toJSON encodes a value.
+func (b *Binder) toJSON(e planner.Expr) planner.Expr {
+	if b.report.RunsAsDuckDB() {
+		return b.jsonCall("to_json", e)
+	}
+	return b.call("to_json", e)
+}
+
+// document parses a text as JSON, and encodes any other value.
+func (b *Binder) document(e planner.Expr) planner.Expr {
+	if isText(e) || coltype.IsJSON(e.Type()) {
+		return b.cast(e, catalog.JSON)
+	}
+	return b.toJSON(e)
+}
+
+// documentAt is document for the arguments of a function that takes an optional path.
+func (b *Binder) documentAt(args []planner.Expr) planner.Expr {
+	if len(args) == 1 {
+		return b.document(args[0])
+	}
+	return b.call("json_extract", b.document(args[0]), b.typed(args[1]))
+}
