@@ -48,8 +48,8 @@ func (s *scanner) asWritten(message string, at int, edit *dialect.Edit) (written
 
 // Added reports whether the token at a location of the tree comes from a rewrite.
 func (s *Statement) Added(location int32) bool {
-	_, edit := s.rewritten.Trace(int(location))
-	return edit != nil
+	at, edit := s.rewritten.Trace(int(location))
+	return edit != nil && !s.quotesKeyword(at, edit)
 }
 
 // WordAt returns, in lower case, the token that the client wrote at a location of the tree.

@@ -95,6 +95,12 @@ func (s *scanner) refusedKeywords(at int) (found []sqllex.Token) {
 	return found
 }
 
+// quotesKeyword reports whether an edit at an offset has only quoted a word that the client wrote.
+func (s *Statement) quotesKeyword(at int, edit *dialect.Edit) bool {
+	i, found := slices.BinarySearchFunc(s.names, at, func(t sqllex.Token, at int) int { return t.Start - at })
+	return found && edit.Text == sqllex.QuoteName(lower(s.names[i]))
+}
+
 // KeywordNames returns the value keywords that stand where the grammar needs a name, in lower case and by their offsets.
 func (s *Statement) KeywordNames() map[int]string {
 	if len(s.names) == 0 {

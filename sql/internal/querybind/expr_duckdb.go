@@ -10,6 +10,8 @@ import (
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
+	"skein/sql/internal/ir"
+	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -88,6 +90,26 @@ func duckDBSyntax(b *ExprBinder, name string, f *pgquery.FuncCall) (n *pgquery.N
 	}
 	b.NoteNewForm()
 	return n
+}
+
+// withoutFloats casts the floats of a recursive term to decimals where the first term has exact numbers. DuckDB converts
+// them too, and a constant such as 1e-2 is enough to make one.
+func withoutFloats(b *WithBinder, term *Output, first []arrow.Field) *Output {
+	p, changed := &planner.Project{Input: term.Node}, false
+	for i, f := range term.Fields {
+		e, dt := planner.Expr(ir.Column(i, f)), first[i].Type
+		if sqltype.IsFloat(f.Type) && sqltype.IsNumber(dt) && !sqltype.IsFloat(dt) && b.FollowsDuckDB() {
+			if sqltype.IsInteger(dt) {
+				dt = typecheck.TextNumber
+			}
+			e, changed = typecheck.CastIfNeeded(e, dt), true
+		}
+		p.Exprs, p.Names = append(p.Exprs, e), append(p.Names, f.Name)
+	}
+	if !changed {
+		return term
+	}
+	return &Output{Node: p, Fields: p.Schema().Fields()}
 }
 
 // selectUnnested adds the columns of unnest(struct) or unnest(value, recursive := true) to the select list. It reports

@@ -151,6 +151,7 @@ func RowContext(t *catalog.Table, clause string) *ExprContext {
 // ReadsSession reports whether an expression reads the session's user or schema. The
 // binder turns those into constants.
 func (b *ExprBinder) ReadsSession(n *pgquery.Node) bool {
+	n = syntax.WithNames(b.Reporter, n)
 	return slices.ContainsFunc(parse.FindAll[*pgquery.SQLValueFunction](n), func(f *pgquery.SQLValueFunction) bool {
 		_, ok := b.info(&ExprContext{stored: true}).SessionValue(f)
 		return ok || f.Op == pgquery.SQLValueFunctionOp_SVFOP_CURRENT_SCHEMA

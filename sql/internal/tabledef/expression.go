@@ -213,7 +213,7 @@ func (c *creation) check(k *pgquery.Constraint) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if c.scalar.ReadsSession(n) || querybind.NeedsSession(e) {
+	if c.scalar.ReadsSession(k.RawExpr) || querybind.NeedsSession(e) {
 		return "", c.Unsupported(k.Location, "a CHECK constraint that reads the session or a sequence")
 	}
 	session, err := c.sessionOf(k.RawExpr)

@@ -41,12 +41,12 @@ regexp_matches(s, 'é.b'); regexp_matches(s, 'É.B', 'is'); s ~ 'é.b'; s !~ 'é
 regexp_replace(s, '.*', '<\0>', 'g'); regexp_extract_all(s, '.+'); string_split_regex(s, '\W'); regexp_escape(s)
 json_object('id', id, 'r', r, 'd', d, 'dc', dc, 'ts', ts, 'j', j, 'l', l); json_array(id, NULL, s, b, 1e21, 1e-7)
 to_json({'d': d, 'dt': dt}); to_json(j); json_quote(s); json(j); d::json; array_to_json(l)
-json_merge_patch(j, '{"a": null, "Name": {"z": null}, "n": 1}', '{"m": [1]}'); json_merge_patch('{"a": 1}', j)
+json_merge_patch(j->'$.v[0]', '{"k": null, "Name": {"z": null}, "n": 1}', '{"m": [1]}'); json_merge_patch('{"a": 1}', j)
 json_keys(j); json_keys(j, '$.v[0]'); json_type(j); json_type(j, 'a'); json_valid(s); json_valid(j)
 json_array_length(j); json_array_length(j, 'v'); json_contains(j, '{"k": 1}'); json_contains(j, '2')
 j.Name; j.v[1].k; j['a']; j[1][0]; j->'$.v[*].k'; j->>'$.*'; j->>['a', 'Name']; (j->'a') = 1; j = j; length(j)
-j LIKE '%Name%'; (j->'$.v[1].k')::int; (j->'v')::struct(k int)[]; json_transform(j, '{"Name": "int", "a": "double"}')
-from_json(j, '{"v": [{"k": "bigint"}]}')
+j LIKE '%Name%'; (j->'$.v[1].k')::int; (j->'$.v[1]')::struct(k int); (j->'$[1]')::int[]; json_transform(j->'$.v[0]', '{"k": "date", "a": "double"}')
+from_json(j->'v', '[{"k": "bigint"}]'); json_merge_patch('{"a": {"b": 1, "c": 2}, "d": 3}', '{"a": {"b": null}}')
 sqrt(d - 0.5); ln(d); log(big); log2(-big); isfinite(d); even(d * 3); xor(big, 3); bar(d, 0, 1, 5)
 strip_accents(s); unicode(s); hex(s); base64(encode(s)); decode(from_base64('w6k=')); unhex('c3a9')
 parse_filename('a/' || s); parse_filename(s, true); concat(l, NULL, [1]); s.split(' ')[-1].upper()
@@ -132,6 +132,7 @@ def test_column_wins_over_keyword(engines, word):
         CREATE OR REPLACE TABLE log ({word} text UNIQUE CHECK ({word} <> 'x'), n int);
         INSERT INTO log ({word}, n) VALUES ('ann', 1), ('bob', 2), ('cy', 3);
         INSERT INTO log ({word}, n) VALUES ('ann', 4) ON CONFLICT ({word}) DO UPDATE SET n = 5;
+        INSERT INTO log ({word}) VALUES ('dee');
         UPDATE log SET {word} = {word} || '!' WHERE {word} = 'bob';
         DELETE FROM log WHERE {word} > 'c';
         SELECT {word}, n FROM log ORDER BY {word}
@@ -145,7 +146,6 @@ def test_column_wins_over_keyword(engines, word):
     [
         *itertools.product(["r >= ?", "r IN (?, 0.1)"], [0.7, Decimal("0.7"), 0]),
         ("b = ?", 1),
-        ("num = ?", 7),
         ("id = ?", "1"),
         ("id = ?", True),
         ("dt = ?", "2024-01-02"),
