@@ -65,7 +65,8 @@ func jsonStep(b *partBinder, doc planner.Expr, step *pgquery.Node, bind valueBin
 			return nil, err
 		}
 	} else if written := b.Statement().Spellings(name, location); len(written) > 1 {
-		return nil, b.ErrorAt(sqlstate.AmbiguousColumn, location, "the statement spells the JSON member %q in several ways", name).WithHint("Put the name in double quotes.")
+		return nil, b.ErrorAt(sqlstate.AmbiguousColumn, location, "the statement spells the JSON member %q in several ways", name).
+			WithHint("Put the name in double quotes.")
 	} else {
 		key = typecheck.UntypedString(append(written, name)[0])
 	}

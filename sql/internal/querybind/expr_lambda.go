@@ -85,7 +85,9 @@ func (l lambdaBinder) comprehension(f *pgquery.FuncCall) (planner.Expr, error) {
 }
 
 // apply binds a lambda whose parameters are an element and, optionally, its position.
-func (l lambdaBinder) apply(operation listOperation, list planner.Expr, parameters []*pgquery.Node, body *pgquery.Node, location int32) (_ planner.Expr, err error) {
+func (l lambdaBinder) apply(operation listOperation, list planner.Expr, parameters []*pgquery.Node, body *pgquery.Node,
+	location int32,
+) (_ planner.Expr, err error) {
 	b := l.scalar
 	dt, ok := list.Type().(*arrow.ListType)
 	if !ok {
