@@ -22,6 +22,8 @@ var gatedOverFlight = []string{
 	"CREATE TABLE ordered_ids (id uuid DEFAULT uuidv7(), other uuid DEFAULT uuidv4())",
 	"CREATE VIEW url_hosts AS SELECT url_extract_host('http://example.com')",
 	"CREATE VIEW networks AS SELECT network('10.1.2.3/8')",
+	"CREATE MACRO doubled(n) AS n * 2",
+	"CREATE VIEW table_names AS SELECT table_name FROM duckdb_tables()",
 	"CREATE TABLE sorted_empty (a int) WITH (sort_key = 'a')",
 	"CREATE MATERIALIZED VIEW sorted_view WITH (sort_key = 'a') AS SELECT 1 AS a",
 	"ALTER TABLE digits SET (sort_key = 'n DESC')",

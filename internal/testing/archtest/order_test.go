@@ -33,7 +33,7 @@ var order = strings.Fields(`
 
 	internal/exec/scalar internal/exec/scalar/casts internal/exec/scalar/arrayfn internal/exec/scalar/listfn internal/exec/scalar/operators internal/exec/scalar/mathfn
 	internal/exec/scalar/textfn internal/exec/scalar/regexfn internal/exec/scalar/timefn internal/exec/scalar/seqfn internal/exec/scalar/sessionfn internal/exec/scalar/objectfn
-	internal/exec/scalar/netfn internal/exec/scalar/urlfn
+	internal/exec/scalar/netfn internal/exec/scalar/urlfn internal/exec/scalar/duckfn
 
 	internal/exec/hashing internal/exec/scalar/hashfn internal/exec/jsonpath internal/exec/scalar/jsonfn internal/exec/eval internal/exec/monotonic
 	internal/exec/pathscan internal/viewdelta

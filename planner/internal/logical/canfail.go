@@ -122,7 +122,8 @@ func safeCall(c *Call) bool {
 	case "%":
 		return atLeastOne(c.Args[1])
 	case "like", "not like", "ilike", "not ilike", "~", "~*", "!~", "!~*",
-		"postgresql ~", "postgresql ~*", "postgresql !~", "postgresql !~*": // only a pattern can be invalid
+		"postgresql ~", "postgresql ~*", "postgresql !~", "postgresql !~*",
+		"duckdb ~", "duckdb ~*", "duckdb !~", "duckdb !~*": // only a pattern can be invalid
 		return !slices.ContainsFunc(c.Args[1:], dependsOnRow)
 	case "floor", "ceil", "round", "trunc", "abs", "sign":
 		return len(c.Args) == 1 && arrow.IsFloating(c.Args[0].Type().ID())

@@ -106,6 +106,9 @@ func (b *Binder) rangeVar(r *pgquery.RangeVar) (*Source, error) {
 	if c := b.CTEs.findCTE(r); c != nil {
 		return b.CTEs.cteReference(c, r)
 	}
+	if b.Files.readsFrame(r) {
+		return b.Files.frame(r)
+	}
 	return b.namedRelation(r)
 }
 

@@ -35,6 +35,9 @@ type functionEntry struct {
 
 // rangeFunction binds functions in FROM that see no other entry.
 func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
+	if table := keywordTable(b, r); table != nil {
+		return b.rangeVar(table)
+	}
 	if call := fileCall(r); call != nil {
 		return b.Files.fileFunction(r, call)
 	}

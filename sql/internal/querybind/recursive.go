@@ -275,7 +275,7 @@ func (b *WithBinder) recursiveTerm(c *cte, term *pgquery.SelectStmt, fields []ar
 			}
 		}
 		if !widened {
-			return step, nil
+			return withoutFloats(b, step, fields), nil
 		}
 	}
 }
