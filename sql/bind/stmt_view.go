@@ -204,6 +204,9 @@ func (b *binder) checkerUnder(s semantics.Set) *binder {
 
 // checkStoredQuery binds a query of the statement in the dialect under which it will be stored.
 func checkStoredQuery(b *binder, query *pgquery.SelectStmt) error {
+	if err := prepareStoredQuery(b, query); err != nil {
+		return err
+	}
 	_, err := b.SelectStmt(spelledQuery(b, query), nil)
 	return err
 }

@@ -52,6 +52,16 @@ func (s *Statement) Added(location int32) bool {
 	return edit != nil && !s.quotesKeyword(at, edit)
 }
 
+// ChainsAfterBracket reports whether the statement has a call such as [1, 2].len(), which release 0.5 cannot parse.
+func (s *Statement) ChainsAfterBracket() bool {
+	for _, f := range FindAll[*pgquery.FuncCall](s.Tree) {
+		if _, edit := s.rewritten.Trace(int(f.Location)); edit != nil && edit.Newer {
+			return true
+		}
+	}
+	return false
+}
+
 // WordAt returns, in lower case, the token that the client wrote at a location of the tree.
 func (s *Statement) WordAt(location int32) string {
 	lexer := sqllex.New(s.Text[s.Offset(location):])

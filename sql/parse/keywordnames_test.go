@@ -45,3 +45,15 @@ func FuzzKeywordNames(f *testing.F) {
 		}
 	})
 }
+
+func TestChainsAfterBracket(t *testing.T) {
+	for text, want := range map[string]bool{"SELECT [1, 2].len()": true, "SELECT l[1].abs().sign()": true, "SELECT f([1]).len()": false} {
+		statements, err := Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := statements[0].ChainsAfterBracket(); got != want {
+			t.Errorf("%s: got %v, want %v", text, got, want)
+		}
+	}
+}

@@ -29,8 +29,10 @@ type definition struct {
 	fixedScales bool
 	// names are the present columns of the relations that the text reads, and the parameters of its function.
 	names []catalog.Column
-	bind  func(settings) meaning
-	bound map[settings]meaning
+	// callsObjects says that the text may call a function, whose result has further columns.
+	callsObjects bool
+	bind         func(settings) meaning
+	bound        map[settings]meaning
 }
 
 // meaning is the result of binding a definition.
@@ -101,7 +103,7 @@ func (d *definition) mayCaptureKeyword(text string) bool {
 		}
 	}
 	for word := range keywords {
-		if others[word] || d.under(d.own).err != nil { // Only a session knows the columns of files.
+		if others[word] || d.callsObjects || d.under(d.own).err != nil { // Only a session knows the columns of files.
 			return true
 		}
 	}
@@ -186,7 +188,8 @@ func storedQuery(c querybind.StoredCatalog, v *catalog.View, function *catalog.O
 	if function != nil {
 		names = append(names, function.Function.Params...)
 	}
-	return &definition{text: v.Query, names: names, own: settingsOf(semantics.Of(v.Query, v.NumericRules), ""), bind: func(s settings) meaning {
+	own := settingsOf(semantics.Of(v.Query, v.NumericRules), "")
+	return &definition{text: v.Query, names: names, callsObjects: len(v.Objects) > 0, own: own, bind: func(s settings) meaning {
 		query, o := withSemantics(v, s.behaviors), function
 		if o != nil {
 			o = withBody(*o, query)

@@ -22,7 +22,7 @@ func chainedCall(x *text) {
 		}
 		start := x.startOfSubject(dot-1, starts)
 		starts[x.at(dot+2).closer] = start
-		links = append(links, Edit{From: x.at(start).Start, To: x.at(start).Start, Text: x.at(dot+1).Text + "("})
+		links = append(links, Edit{From: x.at(start).Start, To: x.at(start).Start, Text: x.at(dot+1).Text + "(", Newer: x.word(dot-1) == "]"})
 		if x.word(dot+3) == ")" {
 			x.replaceAll(dot, dot+2, " ")
 		} else {

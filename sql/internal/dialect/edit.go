@@ -15,6 +15,8 @@ type Edit struct {
 	Text     string
 	// Hint is added to a syntax error that the grammar reports at the edit.
 	Hint string
+	// Newer marks the name of a call that release 0.5 cannot parse.
+	Newer bool
 }
 
 // Rewritten is a text after any number of passes of edits.

@@ -3,8 +3,6 @@ package duckbind
 import (
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/jsonfn"
@@ -21,7 +19,7 @@ func (b *Binder) jsonFunction(name string, args []planner.Expr) planner.Expr {
 			return b.jsonCall("to_json", x)
 		}
 	case "json_object": // With one argument or with arrays, it is PostgreSQL's function.
-		if n > 1 && x.Type().ID() != arrow.LIST && b.report.RunsAsDuckDB() {
+		if n > 1 && !takesArrays(args) && b.report.RunsAsDuckDB() {
 			return b.jsonCall(name, args...)
 		}
 	case "json_array_length":
@@ -66,6 +64,13 @@ func (b *Binder) jsonFunction(name string, args []planner.Expr) planner.Expr {
 		}
 	}
 	return nil
+}
+
+// takesArrays reports whether the arguments of json_object are an array of keys and an array of values.
+func takesArrays(args []planner.Expr) bool {
+	keys := strings.TrimSpace(typecheck.WrittenString(args[0]))
+	isLiteral := strings.HasPrefix(keys, "{") && strings.HasSuffix(keys, "}")
+	return isList(args[0]) || isLiteral && len(args) == 2 && (isList(args[1]) || typecheck.IsUntyped(args[1]))
 }
 
 func (b *Binder) jsonCall(name string, args ...planner.Expr) planner.Expr {

@@ -15,9 +15,6 @@ import (
 // Series builds generate_series. A series of numbers is computed from the position of
 // each row, so it needs no list.
 func (b *Binder) Series(args []planner.Expr, location int32) (planner.Expr, error) {
-	if exact := b.types.DuckDB.Exact(args...); exact != nil {
-		args = exact
-	}
 	if len(args) < 2 || len(args) > 3 || slices.ContainsFunc(args, func(a planner.Expr) bool {
 		return !typecheck.IsUntyped(a) && !sqltype.IsInteger(a.Type()) && !sqltype.IsDecimalOrNumeric(a.Type())
 	}) {

@@ -72,7 +72,11 @@ func (b Binder) body(stmt *pgquery.CreateFunctionStmt, o *catalog.Object) error 
 // errors refer to the written query.
 func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session querybind.Session, standard bool) error {
 	body, written := &o.Function.Body, o.Function.Body.Query
-	body.Query = semantics.Mark(written, session.Semantics())
+	marked := session.Semantics()
+	if !b.IsOpen(compat.NewerForms) { // An unchecked body keeps this comment, which release 0.5 must be able to read.
+		marked &^= semantics.DuckDBExpressions
+	}
+	body.Query = semantics.Mark(written, marked)
 	comment := len(body.Query) - len(written)
 	notes, err := b.checkWritten(o, tables, session.Semantics().Has(semantics.KeywordColumns))
 	if !standard && mayResolveLater(b, err) {
@@ -130,6 +134,9 @@ func (b Binder) checkWritten(o *catalog.Object, tables bindenv.Catalog, keywordC
 	s := statements[0]
 	if s.Tree.GetSelectStmt() == nil || s.Describes != parse.Nothing || s.Verb != "" {
 		return none, b.Unsupported(-1, "a function whose body is not a query").WithHint("A function cannot change rows or definitions.")
+	}
+	if err := syntax.GateNewerSyntax(b.Reporter, s); err != nil {
+		return none, err
 	}
 	session := querybind.WithNumerics(b.Session, o.Function.Body.NumericRules)
 	checker := querybind.New(b.Ctx, s, session, tables, nil)

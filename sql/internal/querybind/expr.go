@@ -46,6 +46,8 @@ type ExprBinder struct {
 
 	// KeywordsInBody is semantics.KeywordColumns for the body of a new function.
 	KeywordsInBody bool
+	// FunctionKeywords has the keywords that stay functions in spite of semantics.KeywordColumns.
+	FunctionKeywords []string
 
 	depth   int       // of the expressions that are being bound
 	pending []operand // their operands so far
@@ -485,18 +487,19 @@ func (b *ExprBinder) constant(c *pgquery.A_Const) (planner.Expr, error) {
 	case *pgquery.A_Const_Sval:
 		return b.At(typecheck.UntypedString(v.Sval.Sval), c.Location), nil
 	case *pgquery.A_Const_Fval:
-		if float := b.types.DuckDB.FloatConstant(v.Fval.Fval, c.Location); float != nil {
-			return float, nil
-		}
 		l, ok := sqltype.ParseNumber(v.Fval.Fval)
 		if (!ok || sqltype.IsFloat(l.DataType)) && b.types.Decimals.OwnScales() {
 			return b.types.Decimals.Constant(v.Fval.Fval, c.Location)
 		}
 		if !ok {
+			if float := b.types.DuckDB.LongConstant(v.Fval.Fval); float != nil {
+				return b.At(float, c.Location), nil
+			}
 			return nil, b.ErrorAt(sqlstate.NumericOutOfRange, c.Location,
 				"the number %s has more than %d digits", v.Fval.Fval, catalog.MaxDecimalPrecision).
 				WithHint("Write it with an exponent or as a string cast to double precision.")
 		}
+		b.types.DuckDB.NoteConstant(l, v.Fval.Fval)
 		return b.At(l, c.Location), nil
 	}
 	return nil, b.Unsupported(c.Location, "a bit string constant")

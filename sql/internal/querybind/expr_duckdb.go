@@ -94,7 +94,7 @@ func duckDBSyntax(b *ExprBinder, name string, f *pgquery.FuncCall) (n *pgquery.N
 }
 
 // withoutFloats casts the floats of a recursive term to decimals where the first term has exact numbers. DuckDB converts
-// them too, and a constant such as 1e-2 is enough to make one.
+// them too, and a very small product of decimals is a float.
 func withoutFloats(b *WithBinder, term *Output, first []arrow.Field) *Output {
 	p, changed := &planner.Project{Input: term.Node}, false
 	for i, f := range term.Fields {

@@ -12,9 +12,12 @@ import (
 	"skein/sql/internal/syntax"
 )
 
-// keywordsAreNames reports whether a keyword such as user may stand for a name in the text that is being bound. It never
+// mayBeName reports whether a keyword such as user may stand for a name in the text that is being bound. It never
 // does in stored SQL, which has quoted such names.
-func (b *ExprBinder) keywordsAreNames() bool {
+func (b *ExprBinder) mayBeName(word string) bool {
+	if slices.Contains(b.FunctionKeywords, word) {
+		return false
+	}
 	if view := b.names.view; view != nil {
 		return b.KeywordsInBody && view.Defining && !b.names.resolving
 	}
@@ -23,7 +26,7 @@ func (b *ExprBinder) keywordsAreNames() bool {
 
 // keywordAsName returns the reference to one of some names if n is a keyword that stands for it, and otherwise n.
 func (b *ExprBinder) keywordAsName(n *pgquery.Node, names []string) *pgquery.Node {
-	if name := spelledAs(syntax.ValueKeyword(n), names); name != "" && b.keywordsAreNames() {
+	if name := spelledAs(syntax.ValueKeyword(n), names); name != "" && b.mayBeName(syntax.ValueKeyword(n)) {
 		return syntax.AsName(b.Reporter, n, name)
 	}
 	return n
@@ -58,7 +61,7 @@ func (b *ExprBinder) resolveKeyword(n *pgquery.Node, c *ExprContext) *pgquery.No
 		switch column := spelledAs(word, NamesOf(level.Scope.Columns)); {
 		case column == "":
 			continue
-		case b.keywordsAreNames():
+		case b.mayBeName(word):
 			return syntax.AsName(b.Reporter, n, column)
 		case b.names.view == nil:
 			Notice(b.names, fmt.Sprintf("%s is read as a function, not as the column: for the column, write %s with the double quotes", word, sqllex.QuoteName(column)))
@@ -70,7 +73,7 @@ func (b *ExprBinder) resolveKeyword(n *pgquery.Node, c *ExprContext) *pgquery.No
 
 // otherNames returns the names besides columns that a keyword may stand for: parameters and aliases.
 func (b *ExprBinder) otherNames(word string, c *ExprContext) (names []string) {
-	if !b.keywordsAreNames() {
+	if !b.mayBeName(word) {
 		return nil
 	}
 	for _, p := range c.lambdas {
@@ -98,7 +101,7 @@ func (b *ExprBinder) filtersBy(alias string, c *ExprContext) bool {
 func keywordTable(b *Binder, r *pgquery.RangeFunction) *pgquery.RangeVar {
 	keyword := r.Functions[0].GetList().GetItems()[0]
 	word := syntax.ValueKeyword(keyword)
-	if word == "" || len(r.Functions) > 1 || !b.Scalar.keywordsAreNames() {
+	if word == "" || len(r.Functions) > 1 || !b.Scalar.mayBeName(word) {
 		return nil
 	}
 	table := &pgquery.RangeVar{Relname: word, Inh: true, Relpersistence: "p", Alias: r.Alias, Location: syntax.Location(keyword)}

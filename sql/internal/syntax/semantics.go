@@ -57,6 +57,14 @@ func GateValueForm(r *Reporter, location int32, form string) error {
 	return RequireGate(r, compat.NewerForms, location, form+" in a definition")
 }
 
+// GateNewerSyntax refuses to store a text that release 0.5 cannot parse, while the cluster can go back to that release.
+func GateNewerSyntax(r *Reporter, stmt *parse.Statement) error {
+	if r.IsOpen(compat.NewerForms) || !stmt.ChainsAfterBracket() {
+		return nil
+	}
+	return RequireGate(r, compat.NewerForms, -1, "a chained call after ] in a definition")
+}
+
 // DefinesExpressions reports whether the statement may store expressions in a table or a domain.
 func DefinesExpressions(r *Reporter) bool {
 	tree := r.Statement().Tree

@@ -70,10 +70,13 @@ func (b *Binder) inferKey(t *catalog.Table, alias string, infer *pgquery.InferCl
 	for _, x := range candidates {
 		// The clause repeats the text of an index, so compare the two under the same value rules and scales.
 		alike, _ := x.Rewritten(func(text string) (string, error) {
-			rules := semantics.Marked(text).WithPart(semantics.ValueRules|semantics.DuckDBExpressions, b.Semantics)
+			rules := semantics.Marked(text).WithPart(semantics.ValueRules|semantics.DuckDBExpressions, b.Semantics) | b.Semantics&semantics.DuckDBDialect
 			return semantics.Mark(text, rules.With(semantics.OwnScales, b.types.Decimals.Available)), nil
 		})
 		own, err := BindIndex(b.scalar.Ctx, t, alike)
+		if err != nil { // The index needs a function or a cast that the session lacks.
+			own, err = BindIndex(b.scalar.Ctx, t, x)
+		}
 		if err != nil {
 			return nil, nil, err
 		}

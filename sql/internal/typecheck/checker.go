@@ -45,7 +45,7 @@ func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow
 	c.Decimals = Decimals{types: c, report: report, build: build}
 	c.Operators = Operators{report: report, types: c}
 	c.Parts = Parts{report: report, build: build, convert: c.Convert, aliases: &c.Aliases}
-	c.DuckDB = DuckDB{types: c, decimals: map[planner.Expr]planner.Expr{}, floats: map[planner.Expr]bool{}}
+	c.DuckDB = DuckDB{types: c, exponents: map[planner.Expr]bool{}, floats: map[planner.Expr]bool{}}
 	c.Orders = Orders{types: c}
 	c.Lists = Lists{types: c}
 	c.Aliases = Aliases{types: c}

@@ -42,7 +42,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 			common = dt
 			continue
 		}
-		joined, ok := c.DuckDB.common(common, dt)
+		joined, ok := sqltype.Common(common, dt)
 		if !ok {
 			return nil, nil, c.report.ErrorAt(sqlstate.DatatypeMismatch, c.report.LocationOf(e), "%s types %s cannot be matched", what, sqltype.JoinNames(common, dt))
 		}
@@ -122,9 +122,6 @@ func (c *Checker) Assign(e planner.Expr, column *catalog.Column) (planner.Expr, 
 	}
 	e = c.Constructors.retypeRow(e, column.Type)
 	c.Params.noteAssignment(e, column.Type)
-	if exact := c.DuckDB.Exact(e); exact != nil && sqltype.IsDecimalOrNumeric(column.Type) {
-		e = exact[0]
-	}
 	var err error
 	if IsUntyped(e) || !sqltype.Assignable(e.Type(), column.Type) {
 		if e, err = c.DuckDB.implicit(e, column.Type); err != nil {

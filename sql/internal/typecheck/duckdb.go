@@ -13,15 +13,16 @@ import (
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
+	"skein/sqlstate"
 )
 
 // DuckDB has DuckDB's rules for the types of constants, and its implicit casts. Each method leaves its arguments
 // unchanged unless the text follows semantics.DuckDBExpressions.
 type DuckDB struct {
 	types *Checker
-	// decimals has, for a double that comes from constants with exponents, the same expression over decimals.
-	decimals map[planner.Expr]planner.Expr
-	floats   map[planner.Expr]bool // see NoteFloatCast
+	// exponents has the decimal constants that were written with an exponent, or computed from such constants.
+	exponents map[planner.Expr]bool
+	floats    map[planner.Expr]bool // see NoteFloatCast
 }
 
 // TextNumber is the type through which a text becomes an exact number without being rounded to an integer.
@@ -35,50 +36,57 @@ func (d *DuckDB) mayApply() bool { return d.types.report.Semantics.Has(semantics
 
 func (d *DuckDB) applies() bool { return d.types.report.FollowsDuckDB() }
 
-// FloatConstant returns the double of a number that has an exponent, or too many digits for a decimal. It returns nil for other numbers.
-func (d *DuckDB) FloatConstant(text string, location int32) planner.Expr {
-	if !d.mayApply() || strings.ContainsAny(text, "xX") {
-		return nil
-	}
-	exact, fits := sqltype.ParseNumber(text)
-	isFloat := fits && strings.ContainsAny(text, "eE") || !fits && strings.Contains(text, ".")
+// LongConstant returns the double of a fraction that has too many digits for a decimal, or nil.
+func (d *DuckDB) LongConstant(text string) planner.Expr {
 	value, err := strconv.ParseFloat(strings.ReplaceAll(text, "_", ""), 64)
-	if !isFloat || err != nil || !d.applies() {
+	if err != nil || !strings.Contains(text, ".") || !d.applies() {
 		return nil
 	}
-	float := d.types.report.At(&planner.Literal{Value: value, DataType: catalog.Double}, location)
-	if fits && sqltype.IsDecimal(exact.DataType) {
-		d.decimals[float] = d.types.report.At(exact, location)
-	}
-	return float
+	return &planner.Literal{Value: value, DataType: catalog.Double}
 }
 
-// Exact returns exprs with decimals in place of the doubles that come from constants with exponents. It returns nil if
-// there are none. What takes no double, such as generate_series(1, 1e3), gets those.
-func (d *DuckDB) Exact(exprs ...planner.Expr) (exact []planner.Expr) {
-	for i, e := range exprs {
-		if decimal := d.decimals[e]; decimal != nil {
-			if exact == nil {
-				exact = slices.Clone(exprs)
-			}
-			exact[i] = decimal
-		}
-	}
-	return exact
-}
-
-// noteArithmetic extends Exact to the result of an operator.
-func (d *DuckDB) noteArithmetic(result planner.Expr, op string, left, right planner.Expr, location int32) {
-	exact := d.Exact(left, right)
-	if exact == nil || !isExact(exact[0].Type()) || !isExact(exact[1].Type()) {
-		return
-	}
-	if e, err := d.types.Operators.Arithmetic(op, exact[0], exact[1], location); err == nil && isExact(e.Type()) {
-		d.decimals[result] = e
+// NoteConstant records a decimal constant if its text has an exponent.
+func (d *DuckDB) NoteConstant(l *planner.Literal, text string) {
+	if d.mayApply() && sqltype.IsDecimal(l.DataType) && strings.ContainsAny(text, "eE") {
+		d.exponents[l] = true
 	}
 }
 
-// common is sqltype.Common, except that REAL stays REAL beside integers and decimals.
+// hasExponent reports whether two operands are exact numbers, of which one is a constant with an exponent.
+func (d *DuckDB) hasExponent(left, right planner.Expr) bool {
+	return (d.exponents[left] || d.exponents[right]) && isExact(left.Type()) && isExact(right.Type())
+}
+
+// scientific is arithmetic for such operands. The result is a decimal, unless that would overflow or lose the value.
+func (d *DuckDB) scientific(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
+	c := d.types
+	e, err := c.Operators.arithmetic(op, left, right, location)
+	needsDouble := sqlstate.CodeOf(err) == sqlstate.NumericOutOfRange
+	if err == nil && sqltype.IsDecimal(e.Type()) {
+		_, leftConstant := left.(*planner.Literal)
+		_, rightConstant := right.(*planner.Literal)
+		_, folded := e.(*planner.Literal)
+		overflows := leftConstant && rightConstant && !folded && op != "/" && op != "%"
+		needsDouble = overflows || op == "*" && d.losesPlaces(e, left, right)
+		d.exponents[e] = folded
+	}
+	if !needsDouble || !d.applies() {
+		return e, err
+	}
+	if left, err = c.Convert(left, catalog.Double); err != nil {
+		return nil, err
+	}
+	return c.Operators.arithmetic(op, left, right, location)
+}
+
+// losesPlaces reports whether no decimal has the places of a product, or its type lacks even those of a constant factor.
+func (d *DuckDB) losesPlaces(product, left, right planner.Expr) bool {
+	scale := int(sqltype.AsDecimal(product.Type()).Scale)
+	l, r := d.types.Decimals.NeededPlaces(left), d.types.Decimals.NeededPlaces(right)
+	return l+r > catalog.MaxDecimalPrecision || d.exponents[left] && l > scale || d.exponents[right] && r > scale
+}
+
+// common is sqltype.Common for a comparison of lists or structs, except that REAL stays REAL beside integers and decimals.
 func (d *DuckDB) common(a, b arrow.DataType) (arrow.DataType, bool) {
 	own, ok := sqltype.Common(a, b)
 	if ok && d.mayApply() {
@@ -103,9 +111,6 @@ func commonKeepingReal(a, b arrow.DataType) (arrow.DataType, bool) {
 func (d *DuckDB) compared(e, other planner.Expr, location int32) (planner.Expr, error) {
 	if !d.mayApply() {
 		return e, nil
-	}
-	if _, constant := e.(*planner.Literal); constant && d.decimals[e] != nil && isExactNumber(other.Type()) { // The column needs no cast.
-		return d.decimals[e], nil
 	}
 	if isRealInteger(e) && other.Type().ID() == arrow.FLOAT32 {
 		return e, nil
@@ -200,11 +205,11 @@ func (d *DuckDB) InferOrText(e planner.Expr, dt arrow.DataType) (planner.Expr, e
 	return typed, err
 }
 
-// arguments returns the arguments with which a call that has no overload resolves, or nil. Those have decimals in place
-// of constants with exponents, text in place of JSON, or integers in place of the bigints that follow the first argument.
+// arguments returns the arguments with which a call that has no overload resolves, or nil. Those have text in place
+// of JSON, or integers in place of the bigints that follow the first argument.
 func (d *DuckDB) arguments(args []planner.Expr, resolve func([]planner.Expr) (exec.Signature, error), location int32) []planner.Expr {
-	if exact := d.Exact(args...); exact != nil || !d.mayApply() {
-		return exact
+	if !d.mayApply() {
+		return nil
 	}
 	cast := slices.Clone(args)
 	for i, e := range args {
@@ -307,42 +312,6 @@ func (d *DuckDB) branches(what string, exprs []planner.Expr) (_ []planner.Expr, 
 		}
 	}
 	return exprs, err
-}
-
-// realProduct multiplies two values of type REAL. A result beyond its range is 0 or infinite instead of an error.
-func (d *DuckDB) realProduct(left, right planner.Expr, location int32) (planner.Expr, error) {
-	c, shared := d.types, d.types.Let()
-	wide, err := c.Call("*", []planner.Expr{c.Cast(left, catalog.Double, location), c.Cast(right, catalog.Double, location)}, location)
-	if err != nil {
-		return nil, err
-	}
-	wide = shared.Share(wide, 3)
-	narrow, err := c.TryCast(wide, sqltype.Type{DataType: catalog.Real}, location)
-	if err != nil {
-		return nil, err
-	}
-	beyond := &planner.Case{DataType: catalog.Real}
-	if beyond.Else, err = c.Convert(IntegerLiteral(0), catalog.Real); err != nil {
-		return nil, err
-	}
-	for _, side := range []struct {
-		op, infinity string
-		bound        int
-	}{{">", "Infinity", 1}, {"<", "-Infinity", -1}} {
-		var when planner.When
-		if when.Cond, err = c.Operators.Compare(side.op, wide, IntegerLiteral(side.bound), location); err == nil {
-			when.Then, err = c.Convert(UntypedString(side.infinity), catalog.Real)
-		}
-		if err != nil {
-			return nil, err
-		}
-		beyond.Whens = append(beyond.Whens, when)
-	}
-	product, err := c.Call("coalesce", []planner.Expr{narrow, NullWith(beyond, wide)}, location)
-	if err != nil {
-		return nil, err
-	}
-	return shared.Around(product), nil
 }
 
 // smallProduct multiplies two decimals as doubles if their product is so small that no decimal has its digits.

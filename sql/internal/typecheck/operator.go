@@ -167,11 +167,10 @@ func (o *Operators) UndefinedOperator(op string, left, right arrow.DataType, loc
 
 // Arithmetic applies a binary arithmetic operator, after converting its operands.
 func (o *Operators) Arithmetic(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
-	e, err := o.arithmetic(op, left, right, location)
-	if err == nil {
-		o.types.DuckDB.noteArithmetic(e, op, left, right, location)
+	if o.types.DuckDB.hasExponent(left, right) {
+		return o.types.DuckDB.scientific(op, left, right, location)
 	}
-	return e, err
+	return o.arithmetic(op, left, right, location)
 }
 
 func (o *Operators) arithmetic(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
@@ -198,14 +197,9 @@ func (o *Operators) arithmetic(op string, left, right planner.Expr, location int
 		common := sqltype.CommonNumeric(lt, rt)
 		if arrow.TypeEqual(lt, rt) {
 			common = lt
-		} else if op == "+" || op == "-" || op == "*" || op == "%" {
-			common, _ = o.types.DuckDB.common(lt, rt)
 		}
 		if left, err = o.types.Convert(left, common); err == nil {
 			right, err = o.types.Convert(right, common)
-		}
-		if err == nil && op == "*" && common.ID() == arrow.FLOAT32 && lt.ID() != rt.ID() {
-			return o.types.DuckDB.realProduct(left, right, location)
 		}
 	default:
 		left, right, err = o.decimals(left, right)

@@ -15,14 +15,16 @@ import (
 	"skein/sqlstate"
 )
 
-// gatedSQL matches the calls of the functions that release 0.5 lacks, the casts to inet and cidr, and a switch that it cannot read.
+// gatedSQL matches the calls of the functions that release 0.5 lacks, the casts to inet and cidr, a switch that it cannot
+// read, and a chained call after a bracket.
 // A manifest is valid only with the format that this yields, so later releases must match the same names.
 var gatedSQL = sync.OnceValue(func() *regexp.Regexp {
 	names := slices.DeleteFunc(scalar.Names(), func(name string) bool {
 		f := scalar.Lookup(name)
 		return f.Gate != compat.NewerFunctions || f.Infix
 	})
-	return regexp.MustCompile(`(?i)\b(inet|cidr|` + strings.Join(names, "|") + `) *\(|(:: *|\bas +|pg_catalog\.)(inet|cidr)\b|\b(inet|cidr) +'|expressions=duckdb`)
+	return regexp.MustCompile(`(?i)\b(inet|cidr|` + strings.Join(names, "|") + `) *\(|(:: *|\bas +|pg_catalog\.)(inet|cidr)\b|\b(inet|cidr) +'` +
+		`|expressions=duckdb|\] *\. *(\w+|\\"[^"]*") *\(`)
 })
 
 // hasGatedSQL reports whether a catalog may use a network type, or a function that release 0.5 lacks. A restore binds no SQL,
