@@ -49,9 +49,6 @@ func (b *inliner) resolveCall(f *pgquery.FuncCall, c *ExprContext) (*inline.Call
 		b.Types.Params.NoteOverloaded(args)
 	}
 	call, err := inline.Resolve(candidates, args, names)
-	if exact := b.Types.DuckDB.Exact(args...); err != nil && exact != nil {
-		call, err = inline.Resolve(candidates, exact, names)
-	}
 	plain := f.Over == nil && !f.AggStar && !f.AggDistinct && f.AggFilter == nil && f.AggOrder == nil
 	overrides := plain && sqlstate.CodeOf(err) != sqlstate.UndefinedFunction && !inline.IsPostgresName(candidates[0].Name)
 	overrides = overrides || plain && err == nil && (b.hidesBuiltIn(call.Object) || !call.IsMacro() && b.Resolver.beatsBuiltIn(call, names))
