@@ -18,12 +18,18 @@ type DependentView struct {
 	*catalog.Table
 	// Needed says that a materialized view, a function, a policy or a view that is not defined again reads the view.
 	Needed bool
+	// Protected says that the view, or one above it, is needed, has grants or has another owner than the caller.
+	Protected bool
 }
 
 // DependentViews returns the views that read some relations or macros, directly or through views and macros. Each view
 // follows those that it reads. Only the views that eligible accepts count.
 // Relations and macros draw their ids from one counter.
-func DependentViews(meta *metastore.MetaSnapshot, roots []catalog.TableID, eligible func(*catalog.Table) bool) (views []DependentView) {
+//
+// neededMacro is a macro that names a root and is needed as a view can be, or nil. The meta group does not know that dependency.
+func DependentViews(
+	meta *metastore.MetaSnapshot, roots []catalog.TableID, role string, eligible func(*catalog.Table) bool,
+) (views []DependentView, neededMacro *catalog.Object) {
 	readersOf := map[catalog.TableID][]*reader{}
 	for _, r := range readersIn(meta) {
 		for _, source := range r.Old.Sources {
@@ -42,35 +48,49 @@ func DependentViews(meta *metastore.MetaSnapshot, roots []catalog.TableID, eligi
 			}
 		}
 	}
-	seen := map[catalog.TableID]bool{}
+	type demand struct{ needed, protected bool } // what the readers of a view or macro ask of it
+	seen := map[catalog.TableID]demand{}
 	for _, id := range roots {
-		seen[id] = true
+		seen[id] = demand{}
 	}
-	var visit func(id catalog.TableID) (needed bool)
-	visit = func(id catalog.TableID) (needed bool) {
+	var visit func(id catalog.TableID) demand
+	visit = func(id catalog.TableID) (all demand) {
 		for _, r := range readersOf[id] {
-			switch v := r.relation; {
-			case r.function.IsMacro():
-				if macro := catalog.TableID(r.function.ID); !seen[macro] {
-					seen[macro] = true
-					needed = visit(macro) || needed
-				}
-			case v != nil && seen[v.ID] && r.Policy == "":
-			case v == nil || v.Kind() != catalog.KindView || !eligible(v):
-				needed = true
-			default:
-				seen[v.ID] = true
-				view := DependentView{v, visit(v.ID)} // It appends the readers of v first.
-				views = append(views, view)
+			v, isMacro := r.relation, r.function.IsMacro()
+			var readerID catalog.TableID
+			if isMacro {
+				readerID = catalog.TableID(r.function.ID)
+			} else if v != nil {
+				readerID = v.ID
 			}
+			above, isSeen := seen[readerID]
+			switch {
+			case isSeen && r.Policy == "":
+			case isMacro:
+				seen[readerID] = demand{}
+				above = visit(readerID)
+				seen[readerID] = above
+			case v == nil || v.Kind() != catalog.KindView || !eligible(v):
+				above = demand{needed: true, protected: true}
+			default:
+				seen[readerID] = demand{}
+				own := visit(readerID) // It appends the readers of v first.
+				above = demand{protected: own.protected || bind.IsShared(v) || v.ACL.OwnerName() != role}
+				seen[readerID] = above
+				views = append(views, DependentView{Table: v, Needed: own.needed, Protected: above.protected})
+			}
+			if isMacro && above.needed && slices.Contains(roots, id) {
+				neededMacro = r.function
+			}
+			all = demand{needed: all.needed || above.needed, protected: all.protected || above.protected}
 		}
-		return needed
+		return all
 	}
 	for _, id := range roots {
 		visit(id)
 	}
 	slices.Reverse(views)
-	return views
+	return views, neededMacro
 }
 
 // RedefineView is bind.RedefineView with the caller's catalog. It checks no privileges on tables, because each read of the

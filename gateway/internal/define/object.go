@@ -82,6 +82,9 @@ func (e *Executor) DropObjects(ctx context.Context, env txn.Env, b *bind.DropObj
 			return err
 		}
 	}
+	if err := e.checkMacroReaders(ctx, env, idsOf(b.Objects), b.Cascade); err != nil {
+		return err
+	}
 	if b.Cascade || slices.ContainsFunc(b.Objects, func(o *catalog.Object) bool { return !o.IsMacro() }) {
 		return e.removeObjects(ctx, env, b)
 	}

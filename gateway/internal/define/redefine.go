@@ -22,8 +22,8 @@ import (
 // dialect it therefore defines the views above such a change again, in the same transaction. A view whose query no longer
 // fits stays unresolved, until a later statement creates what it lacks.
 //
-// A view that other roles use never gains a column in this way. Neither it nor a view that other objects need is left
-// unresolved: the statement fails instead.
+// A view that other roles or objects use, directly or through views, never gains a column in this way and is never left
+// unresolved: the statement fails instead. A replacement that PostgreSQL's rules allow leaves the views as they are.
 
 // redefinition is the work on the views above one change of the catalog.
 type redefinition struct {
@@ -54,9 +54,48 @@ func (e *Executor) viewsAbove(ctx context.Context, env txn.Env, ids ...catalog.T
 	}
 	r := &redefinition{Executor: e, before: e.txns.Catalog(env.Tx), role: in.Role}
 	if len(ids) > 0 && e.redefinesViews(in) {
-		r.views = compiler.DependentViews(r.before, ids, mayRedefine(env, in, r.before))
+		r.views, _ = compiler.DependentViews(r.before, ids, in.Role, mayRedefine(env, in, r.before))
 	}
 	return r, nil
+}
+
+// checkMacroReaders refuses to drop what a macro names, if something that cannot follow the drop calls that macro.
+func (e *Executor) checkMacroReaders(ctx context.Context, env txn.Env, ids []catalog.TableID, cascade bool) error {
+	meta := e.txns.Catalog(env.Tx)
+	if !slices.ContainsFunc(meta.Objects, (*catalog.Object).IsMacro) {
+		return nil
+	}
+	in, err := e.sessions.Scope(ctx, env)
+	if err != nil {
+		return err
+	}
+	eligible := mayRedefine(env, in, meta)
+	follows := func(v *catalog.Table) bool { return !cascade && e.redefinesViews(in) && eligible(v) }
+	if _, macro := compiler.DependentViews(meta, ids, in.Role, follows); macro != nil {
+		return sqlstate.New(sqlstate.DependentObjects, "cannot drop what macro %s reads, because a view or a function calls that macro", macro.QualifiedName()).
+			WithHint("Drop what calls the macro first. DROP MACRO ... CASCADE does that.")
+	}
+	return nil
+}
+
+// callsMacro reports whether one of the views calls a macro, whose result may change with any column.
+func (r *redefinition) callsMacro() bool {
+	isMacro := func(use catalog.ObjectUse) bool { return r.before.Object(use.ID).IsMacro() }
+	return slices.ContainsFunc(r.views, func(v compiler.DependentView) bool { return slices.ContainsFunc(v.View.Objects, isMacro) })
+}
+
+// keepsUsedColumns reports whether next has each column that the views use of old, with the same type.
+func (r *redefinition) keepsUsedColumns(old, next *catalog.Table) bool {
+	isLost := func(c catalog.ViewColumn) bool {
+		was := c.Ordinal(old)
+		if !c.Used() || was < 0 {
+			return false
+		}
+		at := next.Column(old.Columns[was].Name)
+		return at < 0 || catalog.TypeName(next.Columns[at].Type) != c.Type
+	}
+	losesColumn := func(s catalog.ViewSource) bool { return s.Table == old.ID && slices.ContainsFunc(s.Columns, isLost) }
+	return !slices.ContainsFunc(r.views, func(v compiler.DependentView) bool { return slices.ContainsFunc(v.View.Sources, losesColumn) })
 }
 
 // around runs a change while no view depends on what it changes, and then defines the views again.
@@ -88,32 +127,54 @@ func (r *redefinition) query(v *catalog.Table, successor func(*catalog.Table) *c
 	return bind.Redefinition(bind.StoredCatalog{Relation: r.before.Relation, Object: r.before.Object, System: system.Lookup}, v, successor)
 }
 
-// redefine replaces the unresolved form of a view. It first lets each star stand for the new columns, and else for the former ones.
+// redefine replaces the unresolved form of a view. The view keeps its columns if it can. Otherwise each star stands for the new
+// columns, and as a last resort for the former ones with their new types.
 func (r *redefinition) redefine(ctx context.Context, env txn.Env, v compiler.DependentView, unresolved *catalog.Table) error {
-	isShared := bind.IsShared(v.Table) || v.ACL.OwnerName() != r.role
-	if !isShared {
-		if misfit, err := r.resolve(ctx, env, unresolved, bind.UnresolvedQuery(unresolved)); !misfit {
-			return err
-		}
-	}
 	now := r.txns.Catalog(env.Tx)
-	misfit, err := r.resolve(ctx, env, unresolved, r.query(v.Table, func(t *catalog.Table) *catalog.Table {
+	former := r.query(v.Table, func(t *catalog.Table) *catalog.Table {
 		if next, ok := now.TableNamed(t.Schema, t.Name); ok {
 			return next
 		}
 		next, _ := now.ViewNamed(t.Schema, t.Name)
 		return next
-	}))
-	cause, _ := errors.AsType[*sqlstate.Error](err)
+	})
+	view, misfit, err := r.compiler.RedefineView(ctx, env, unresolved, former)
+	if columnsDiffer := misfit || err == nil && !bind.SameColumns(v.Table, view); columnsDiffer && !v.Protected {
+		if expanded, misfits, failure := r.compiler.RedefineView(ctx, env, unresolved, bind.UnresolvedQuery(unresolved)); !misfits {
+			view, misfit, err = expanded, false, failure
+		}
+	}
+	if err == nil {
+		if err := r.checkFunctions(now, v.Table, view); err != nil {
+			return err
+		}
+		err = r.reshape(ctx, env, unresolved, view)
+		misfit = sqlstate.CodeOf(err) == sqlstate.DependentObjects
+	}
 	switch {
 	case !misfit:
 		return err
-	case isShared:
-		return sqlstate.New(sqlstate.DependentObjects, "view %s, which other roles use, would fail: %s", v.QualifiedName(), cause.Message).
+	case v.Protected:
+		cause, _ := errors.AsType[*sqlstate.Error](err)
+		return sqlstate.New(sqlstate.DependentObjects, "view %s, which other roles or objects use, would fail: %s", v.QualifiedName(), cause.Message).
 			WithHint("Use CREATE OR REPLACE and keep what the view reads, or change or drop the view first.")
-	case v.Needed:
-		return sqlstate.New(sqlstate.DependentObjects, "view %s, on which other objects depend, would not fit them: %s", v.QualifiedName(), cause.Message).
-			WithHint("Use CREATE OR REPLACE and keep what they read, or drop them first.")
+	}
+	return nil
+}
+
+// checkFunctions refuses a definition that newly calls another role's function. That role could otherwise take over a call by
+// adding an overload.
+func (r *redefinition) checkFunctions(now *metastore.MetaSnapshot, old, view *catalog.Table) error {
+	known := old.View.Uses(nil)
+	for _, id := range view.View.Uses(nil) {
+		o := now.Object(id)
+		if o == nil || o.Function == nil || slices.Contains(known, id) {
+			continue
+		}
+		if owner := o.ACL.OwnerName(); owner != old.ACL.OwnerName() && owner != r.role {
+			return sqlstate.New(sqlstate.DependentObjects, "view %s would now call function %s of another role", old.QualifiedName(), o.QualifiedName()).
+				WithHint("Drop that function, or change or drop the view first.")
+		}
 	}
 	return nil
 }
@@ -194,6 +255,9 @@ func (e *Executor) publish(ctx context.Context, env txn.Env, t *catalog.Table, r
 	if err != nil {
 		return err
 	}
+	if above.keepsUsedColumns(old, t) && !above.callsMacro() {
+		return publish(ctx, env)
+	}
 	return above.around(ctx, env, publish)
 }
 
@@ -219,6 +283,10 @@ func (e *Executor) reshapeView(ctx context.Context, env txn.Env, b *bind.CreateV
 		return s.Table == old.ID || slices.ContainsFunc(above.views, func(v compiler.DependentView) bool { return v.ID == s.Table })
 	}
 	if slices.ContainsFunc(view.View.Sources, closesCycle) { // The meta group refuses that.
+		return true, e.defineView(ctx, env, b)
+	}
+	onlyAppends := len(view.Columns) > len(old.Columns) && bind.SameColumns(old, &catalog.Table{Columns: view.Columns[:len(old.Columns)]})
+	if onlyAppends && !above.callsMacro() {
 		return false, nil
 	}
 	return true, above.around(ctx, env, func(ctx context.Context, env txn.Env) error { return e.reshape(ctx, env, old, &view) })

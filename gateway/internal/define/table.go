@@ -131,6 +131,9 @@ func (e *Executor) dropNamed(ctx context.Context, env txn.Env, b *bind.DropTable
 		}
 		tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
 	}
+	if err := e.checkMacroReaders(ctx, env, request.IDs, b.Cascade); err != nil {
+		return err
+	}
 	drop := func(ctx context.Context, env txn.Env) error {
 		return e.ddl.ExclusivelyToDrop(ctx, env, tables, b.Cascade, func() error { return e.dropFound(ctx, env, tables, request) })
 	}

@@ -24,6 +24,12 @@ import (
 // inMacro reports whether the text that is being bound is the body of a macro.
 func (b *Resolver) inMacro() bool { return b.inFunction() && b.view.call.Function.Macro }
 
+// macroTrusts reports whether an object belongs to the owner of the macro that is being bound. Another role could create an
+// object that a name in the body then means, and so run its code with the privileges of a view's or a function's owner.
+func (b *Resolver) macroTrusts(acl *privilege.ACL) bool {
+	return acl.OwnerName() == b.view.call.ACL.OwnerName()
+}
+
 func definesView(s *parse.Statement) bool {
 	return s.Tree.GetViewStmt() != nil || s.Tree.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW
 }

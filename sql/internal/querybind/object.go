@@ -44,6 +44,9 @@ func (b *Resolver) FindObjects(kind privilege.Kind, name []string, location int3
 		schema = name[n-2]
 	}
 	found, err := b.Env.Relations.Objects.ObjectsNamed(kind, schema, name[n-1])
+	if b.inMacro() && (b.definer != nil || kind == privilege.Function && !b.view.calledByClient) {
+		found = slices.DeleteFunc(slices.Clone(found), func(o *catalog.Object) bool { return !b.macroTrusts(o.ACL) })
+	}
 	return found, b.WithLocation(err, location)
 }
 

@@ -48,6 +48,11 @@ func (b *Resolver) Table(r *pgquery.RangeVar) (*catalog.Table, error) {
 	schema := r.Schemaname
 	t, err := b.Env.Catalog.Table(b.Ctx, schema, r.Relname)
 	if err == nil && t != nil {
+		if b.definer != nil && b.inMacro() && !b.macroTrusts(t.ACL) {
+			return nil, b.ErrorAt(sqlstate.InsufficientPrivilege, r.Location,
+				"a macro beneath a SECURITY DEFINER function cannot read %s of another role", t.QualifiedName()).
+				WithHint("Write a function with types.")
+		}
 		if t.Name != r.Relname {
 			b.Follows(semantics.PreserveNames) // A definition must store the setting.
 		}

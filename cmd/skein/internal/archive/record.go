@@ -29,7 +29,7 @@ func (b *Body) format() int {
 	for _, v := range b.Versions {
 		relations := slices.Concat(v.Tables.Changed, v.Views.Changed)
 		newTypes := staging.HasNumerics(relations, v.Objects.Changed) || staging.HasNetworks(relations, v.Objects.Changed)
-		if newTypes || slices.ContainsFunc(v.Tables.Changed, hasNewOptions) {
+		if newTypes || slices.ContainsFunc(v.Tables.Changed, hasNewOptions) || slices.ContainsFunc(v.Objects.Changed, (*catalog.Object).IsMacro) {
 			return format
 		}
 	}

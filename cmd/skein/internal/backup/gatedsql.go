@@ -22,7 +22,9 @@ var gatedSQL = sync.OnceValue(func() *regexp.Regexp {
 		f := scalar.Lookup(name)
 		return f.Gate != compat.NewerFunctions || f.Infix
 	})
-	return regexp.MustCompile(`(?i)\b(inet|cidr|` + strings.Join(names, "|") + `) *\(|(:: *|\bas +|pg_catalog\.)(inet|cidr)\b|\b(inet|cidr) +'`)
+	const listings = `\b(duckdb_(columns|constraints|databases|extensions|functions|indexes|schemas|sequences|settings|tables|views)|` +
+		`pragma_(database_list|database_size|platform|show_databases|show_tables|show_tables_expanded|version))\b|\bunresolved_view *\(|`
+	return regexp.MustCompile(`(?i)` + listings + `\b(inet|cidr|` + strings.Join(names, "|") + `) *\(|(:: *|\bas +|pg_catalog\.)(inet|cidr)\b|\b(inet|cidr) +'`)
 })
 
 // hasGatedSQL reports whether a catalog may use a network type, or a function that release 0.5 lacks. A restore binds no SQL,
