@@ -127,22 +127,26 @@ func (r *redefinition) query(v *catalog.Table, successor func(*catalog.Table) *c
 	return bind.Redefinition(bind.StoredCatalog{Relation: r.before.Relation, Object: r.before.Object, System: system.Lookup}, v, successor)
 }
 
-// redefine replaces the unresolved form of a view. The view keeps its columns if it can. Otherwise each star stands for the new
-// columns, and as a last resort for the former ones with their new types.
-func (r *redefinition) redefine(ctx context.Context, env txn.Env, v compiler.DependentView, unresolved *catalog.Table) error {
+// redefine replaces the unresolved form of a view. Each star stands for the new columns. If that does not fit, or the view is
+// protected, it stands for the former columns with their new types.
+func (r *redefinition) redefine(ctx context.Context, env txn.Env, v compiler.DependentView, unresolved *catalog.Table) (err error) {
 	now := r.txns.Catalog(env.Tx)
-	former := r.query(v.Table, func(t *catalog.Table) *catalog.Table {
+	successor := func(t *catalog.Table) *catalog.Table {
 		if next, ok := now.TableNamed(t.Schema, t.Name); ok {
 			return next
 		}
 		next, _ := now.ViewNamed(t.Schema, t.Name)
 		return next
-	})
-	view, misfit, err := r.compiler.RedefineView(ctx, env, unresolved, former)
-	if columnsDiffer := misfit || err == nil && !bind.SameColumns(v.Table, view); columnsDiffer && !v.Protected {
-		if expanded, misfits, failure := r.compiler.RedefineView(ctx, env, unresolved, bind.UnresolvedQuery(unresolved)); !misfits {
-			view, misfit, err = expanded, false, failure
-		}
+	}
+	var view *catalog.Table
+	misfit := true
+	if v.Protected {
+		err = r.checkUsedColumns(v.Table, successor)
+	} else {
+		view, misfit, err = r.compiler.RedefineView(ctx, env, unresolved, bind.UnresolvedQuery(unresolved))
+	}
+	if lostColumn := v.Protected && err != nil; misfit && !lostColumn {
+		view, misfit, err = r.compiler.RedefineView(ctx, env, unresolved, r.query(v.Table, successor))
 	}
 	if err == nil {
 		if err := r.checkFunctions(now, v.Table, view); err != nil {
@@ -158,6 +162,24 @@ func (r *redefinition) redefine(ctx context.Context, env txn.Env, v compiler.Dep
 		cause, _ := errors.AsType[*sqlstate.Error](err)
 		return sqlstate.New(sqlstate.DependentObjects, "view %s, which other roles or objects use, would fail: %s", v.QualifiedName(), cause.Message).
 			WithHint("Use CREATE OR REPLACE and keep what the view reads, or change or drop the view first.")
+	}
+	return nil
+}
+
+// checkUsedColumns fails if a source has lost a column that a view uses. In a subquery, its name could otherwise come to mean
+// an outer column, which would void a filter.
+func (r *redefinition) checkUsedColumns(v *catalog.Table, successor func(*catalog.Table) *catalog.Table) error {
+	for _, source := range v.View.Sources {
+		old := r.before.Relation(source.Table)
+		if old == nil {
+			continue
+		}
+		next := successor(old)
+		for _, c := range source.Columns {
+			if was := c.Ordinal(old); next != nil && c.Used() && was >= 0 && next.Column(old.Columns[was].Name) < 0 {
+				return sqlstate.New(sqlstate.UndefinedColumn, "%s has no column %q", next.QualifiedName(), old.Columns[was].Name)
+			}
+		}
 	}
 	return nil
 }

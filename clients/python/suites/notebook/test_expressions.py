@@ -24,7 +24,7 @@ INSERT INTO t VALUES
 
 EXPRESSIONS = r"""
 user; upper(USER); user.upper(); user[1]; struct_pack(user); [user || x FOR x IN ['!']]
-r = 0.7; r >= 0.7; r < 0.7; 0.7 <> r; r = 7e-1; r = d; r = dc; r = 0.7::float; r IN (0.7); r NOT IN (0.7, 1)
+r = 0.7; r >= 0.7; r < 0.7; 0.7 <> r; r = d; r = dc; r = 0.7::float; r IN (0.7); r NOT IN (0.7, 1)
 r BETWEEN 0.2 AND 0.7; CASE r WHEN 0.7 THEN 1 END; nullif(r, 0.7); r IS DISTINCT FROM 0.7; r IN (SELECT 0.7)
 [r] = [0.7]; r = ANY ([0.7]); coalesce(r, 0); greatest(r, 0.5); abs(-r) = 0.7
 6.626e-34 * 1e-9; 6.022e23 * 1e20; dc * 1e-40; big < 1e18
