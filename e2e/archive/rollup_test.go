@@ -41,7 +41,7 @@ func TestRestoredRollupKeepsItsFrozenPeriods(t *testing.T) {
 	harness.NoError(t, err)
 	harness.NoError(t, harness.ContainsAll(out, "has no ttl"))
 	src.expect("SELECT n FROM rescue.e ORDER BY day", "3", "5")
-	src.expect("SELECT ttl IS NULL FROM skein.tables WHERE table_schema = 'rescue'", "true")
+	src.expect("SELECT relnamespace::regnamespace::text FROM pg_class WHERE relname = 'e' AND reloptions::text LIKE '%ttl%'", "public")
 	src.exec("DROP SCHEMA rescue CASCADE")
 
 	// The second period was open then, and its rows have expired since.

@@ -214,7 +214,7 @@ func TestDefinitionsWithOneMeaningHaveNoComment(t *testing.T) {
 		CREATE INDEX ON t (lower(who)) WHERE id > 0;
 		CREATE FUNCTION f(n int DEFAULT 1) RETURNS int RETURN f.n + 1;
 		CREATE VIEW v AS WITH w AS (SELECT * FROM t WHERE at < now()) SELECT who, max(f(id)) AS most FROM w JOIN pg_roles ON rolname = who GROUP BY who;
-		CREATE POLICY p ON t USING (who = current_user OR id = current_setting('app.id')::int)`)
+		CREATE POLICY p ON t USING (who = current_user OR id::text = current_setting('app.id'))`)
 	for protocol, run := range sessions {
 		for _, profile := range profiles {
 			run.must(t, "SET skein.profile = "+profile)

@@ -9,6 +9,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
 	"skein/internal/metastore"
+	"skein/internal/staging"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -38,7 +39,7 @@ func DependentViews(
 		for _, use := range r.Old.Objects {
 			readersOf[catalog.TableID(use.ID)] = append(readersOf[catalog.TableID(use.ID)], r)
 		}
-		if r.function.IsMacro() {
+		if r.function.IsMacro() && !staging.IsSchema(r.function.Schema) { // A restore has staged it to read what replaces the roots.
 			relations, objects := system.MacroTargets(meta, r.function)
 			for _, t := range relations {
 				readersOf[t.ID] = append(readersOf[t.ID], r)
