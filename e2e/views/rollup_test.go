@@ -72,7 +72,8 @@ func TestRandomRollups(t *testing.T) {
 		insert := func() {
 			s.do("INSERT INTO e SELECT now() - nullif(i * %d %% 1500, 7) * interval '1 hour', i %% 3, i FROM range(100) r(i)", 1+rng.IntN(1500))
 		}
-		s.do("SET TIME ZONE '%s'; CREATE TABLE e (at timestamptz, k int, x int)", []string{"UTC", "Asia/Kolkata", "America/Santiago"}[rng.IntN(3)])
+		zone, pauses := []string{"UTC", "Asia/Kolkata", "America/Santiago"}[rng.IntN(3)], rand.New(rand.NewPCG(seed, 5))
+		s.do("SET TIME ZONE '%s'; CREATE TABLE e (at timestamptz, k int, x int)", zone)
 		insert()
 		s.do("CREATE MATERIALIZED VIEW r WITH (refresh = 'incremental', freeze_after = '50 days') AS %s", query)
 		for days := 50; days > 0; days -= rng.IntN(6) {
@@ -85,6 +86,11 @@ func TestRandomRollups(t *testing.T) {
 			harness.ExpectRows(t, s.Client, differences("TABLE r", "TABLE kept UNION ALL SELECT * FROM ("+query+") q WHERE ("+frozen+") IS NOT TRUE"))
 			harness.ExpectRows(t, s.Client, `SELECT as_of - freeze_after - frozen_before BETWEEN '0' AND '8 days', coalesce(last_reason, '') ~ 'match|failed'
 				FROM skein.materialized_views`, "true,false")
+			if pauses.IntN(4) == 0 { // A session in another zone starts and pauses a schedule. The view must keep its own zone.
+				s.do("SET TIME ZONE 'Asia/Tokyo'; ALTER MATERIALIZED VIEW r SET (refresh_every = '1 hour')")
+				s.do("ALTER MATERIALIZED VIEW r RESET (refresh_every); REFRESH MATERIALIZED VIEW r")
+				s.do("SET TIME ZONE '%s'", zone)
+			}
 		}
 		s.do("DROP MATERIALIZED VIEW r; DROP TABLE e")
 	}
