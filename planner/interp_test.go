@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
 	"skein/internal/base/keyrange"
@@ -29,7 +30,14 @@ func evalExpr(e Expr, r row) any {
 	case *Column:
 		return r[e.Index]
 	case *Literal:
+		if d, ok := e.Value.(decimal128.Num); ok {
+			return d.BigInt().Int64()
+		}
 		return e.Value
+	case *Cast:
+		if isWhole(e.Arg.Type()) && isWhole(e.DataType) {
+			return evalExpr(e.Arg, r)
+		}
 	case *Case:
 		for _, w := range e.Whens {
 			if evalExpr(w.Cond, r) == true {
@@ -58,6 +66,12 @@ func evalExpr(e Expr, r row) any {
 		return evalCall(e, r)
 	}
 	panic(fmt.Sprintf("cannot evaluate %T", e))
+}
+
+// isWhole reports whether the interpreter holds a type's values as int64. Rewrites add up integers as decimals.
+func isWhole(dt arrow.DataType) bool {
+	d, isDecimal := dt.(*arrow.Decimal128Type)
+	return arrow.IsInteger(dt.ID()) || isDecimal && d.Scale == 0
 }
 
 func evalCall(e *Call, r row) any {
@@ -108,6 +122,8 @@ func evalCall(e *Call, r row) any {
 		return args[0].(int64) + args[1].(int64)
 	case "-":
 		return args[0].(int64) - args[1].(int64)
+	case "*":
+		return args[0].(int64) * args[1].(int64)
 	}
 	c := compareValues(args[0], args[1])
 	switch e.Func {
