@@ -67,6 +67,9 @@ RACE_ENV := CGO_ENABLED=1 CGO_CFLAGS=-O0
 # The detector would otherwise sleep for a second at the end of each package.
 export GORACE ?= atexit_sleep_ms=0
 
+# Property tests draw the same cases in every run, so that a commit passes or fails each time. 0 draws new ones.
+export RAPID_SEED ?= 1
+
 # The Python code that ruff and mypy check.
 PYTHON := bench/python clients/python/wheels examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata site
 

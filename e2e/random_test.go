@@ -46,8 +46,9 @@ func TestRandomQueriesAnswerAsOnOneNode(t *testing.T) {
 		}
 		return err
 	})
-	for range randomRounds {
+	for round := range randomRounds {
 		rapid.Check(t, func(r *rapid.T) {
+			rapid.SliceOfN(rapid.Uint64(), round, round).Draw(r, "skipped") // All rounds may have one seed.
 			text := relations.Draw(r, rapid.IntRange(1, 3).Draw(r, "depth"))
 			if rapid.Bool().Draw(r, "ordered") {
 				text = fmt.Sprintf("SELECT id, k, v, t FROM (%s) AS x ORDER BY v DESC, id, k, t LIMIT %d", text, rapid.IntRange(1, 300).Draw(r, "rows"))

@@ -94,7 +94,7 @@ func TestWrongKeyRangesKeepResults(t *testing.T) {
 	defer threshold.Shrink()()
 	ranged := 0
 	for i := range 16 {
-		rapid.Check(t, func(rt *rapid.T) {
+		checkRound(t, i, func(rt *rapid.T) {
 			w, db := randomWorld(rt, t)
 			for _, name := range []string{"a", "b", "c"} {
 				table := w.Tables[name]

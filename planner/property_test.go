@@ -12,6 +12,15 @@ import (
 	"skein/planner/internal/plantest"
 )
 
+// checkRound is rapid.Check for a loop. All rounds may have one seed, so each skips another number of draws.
+func checkRound(t *testing.T, round int, property func(*rapid.T)) {
+	t.Helper()
+	rapid.Check(t, func(rt *rapid.T) {
+		rapid.SliceOfN(rapid.Uint64(), round, round).Draw(rt, "skipped")
+		property(rt)
+	})
+}
+
 // randomWorld has tables whose tablets line up in some pairs and not in others,
 // small enough that every plan over them can be interpreted.
 func randomWorld(t *rapid.T, tb testing.TB) (*plantest.Catalog, database) {
@@ -372,7 +381,7 @@ func TestOptimizeAndDistributeKeepResults(t *testing.T) {
 	} {
 		for i := range 10 { // rapid draws 100 trees each time
 			t.Run(fmt.Sprintf("%s/%d", name, i), func(t *testing.T) {
-				rapid.Check(t, func(rt *rapid.T) { checkTree(rt, t, draw) })
+				checkRound(t, i, func(rt *rapid.T) { checkTree(rt, t, draw) })
 			})
 		}
 	}
