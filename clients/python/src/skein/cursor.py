@@ -6,11 +6,11 @@ import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast
 from urllib.parse import quote
 
 import pyarrow as pa
-from adbc_driver_manager import ArrowArrayStreamHandle, dbapi
+from adbc_driver_manager import AdbcStatement, ArrowArrayStreamHandle, dbapi
 from adbc_driver_manager._lib import _blocking_call
 
 from . import interrupts, notices
@@ -362,11 +362,15 @@ class EmbeddedCursor(Cursor):
     def __init__(
         self, conn: Connection, options: Mapping[str, Any] | None, **others: Any
     ) -> None:
-        super().__init__(conn, **others)
-        self._stmt.close()
-        self._stmt = interrupts.Statement(conn.adbc_connection)
-        self._stmt.set_options(**(options or {}))
+        super().__init__(conn, options, **others)
+        self._driver_statement = self._stmt
+        self._stmt = cast(AdbcStatement, interrupts.Statement(self._stmt))
         self._directory = ""
+
+    @property
+    def adbc_statement(self) -> AdbcStatement:
+        """The driver's statement."""
+        return self._driver_statement
 
     def __del__(self) -> None:
         try:

@@ -8,23 +8,30 @@ import signal
 import sys
 import threading
 from contextlib import suppress
+from typing import Any
 
 from adbc_driver_manager import AdbcStatement, Error
 
 _caught = threading.Event()
 
 
-class Statement(AdbcStatement):
-    """A statement that distinguishes Ctrl-C from a program's own call of cancel()."""
+class Statement:
+    """Wraps a statement, and distinguishes Ctrl-C from a program's own call of cancel()."""
+
+    def __init__(self, wrapped: AdbcStatement) -> None:
+        self._wrapped = wrapped
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._wrapped, name)
 
     def cancel(self) -> None:
         """Stop the running call, and note a signal for deliver()."""
         if sys._getframe().f_back:  # The handler's thread has no other Python code.
-            super().cancel()
+            self._wrapped.cancel()
         elif signal.getsignal(signal.SIGINT) != signal.SIG_IGN:
             defer()
             with suppress(Error):  # The call has just ended.
-                super().cancel()
+                self._wrapped.cancel()
 
 
 def defer() -> None:

@@ -143,6 +143,8 @@ class _PandasColumn:
         self._is_whole = has_many or is_object and not self._is_text
         is_numpy = isinstance(dtype, self._numpy.dtype)
         self._is_number = is_numpy and dtype.kind in "iuf"
+        if self._is_number:  # NumPy slices faster than pandas.
+            self._values = self._numpy.asarray(values)
         self._is_string = isinstance(dtype, sys.modules["pandas"].StringDtype)
         if self._is_whole:
             self.head = self._converted(values)
@@ -166,9 +168,8 @@ class _PandasColumn:
         values = self._values[start:stop]
         if self._is_number:
             # min() finds a NaN several times faster than pyarrow does.
-            numbers = self._numpy.asarray(values)
-            has_nan = self._dtype.kind == "f" and self._numpy.isnan(numbers.min())
-            return pa.array(numbers, from_pandas=bool(has_nan))
+            has_nan = self._dtype.kind == "f" and self._numpy.isnan(values.min())
+            return pa.array(values, from_pandas=bool(has_nan))
         if self._is_string:
             return pa.array(values)
         if self._is_text:

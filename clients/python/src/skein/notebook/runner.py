@@ -78,6 +78,7 @@ class Runner:
         self.definitions = 0
         self._uploads = Uploads(connection)
         self._stream: weakref.ref[Stream] | None = None
+        self._idle: Cursor | None = None  # See _release().
         self._lock = threading.RLock()
         # The frames of register(), and those that a new server session still lacks.
         self._registered: dict[str, tuple[str, Frame]] = {}
@@ -165,11 +166,26 @@ class Runner:
                     cursor.adbc_cancel()
 
     def _cursor(self) -> Cursor:
+        idle, self._idle = self._idle, None
+        if idle is not None and not idle._closed:
+            return idle
         if self.embedded:
             return self.connection.cursor()
         cursor = _RemoteCursor(self.connection, None)
         self.connection._cursors.add(cursor)
         return cursor
+
+    def _release(self, cursor: Cursor, query: Query) -> None:
+        """Keep the cursor of a complete statement for the next one, or close it.
+
+        The driver collects its garbage at each close, which takes milliseconds. A cursor
+        cannot be kept with parameters, or in a session that may expire.
+        """
+        if self.embedded and not query.values and self._idle is None:
+            cursor._clear()
+            cursor._last_query, self._idle = None, cursor
+        else:
+            cursor.close()
 
     def _send(
         self, query: Query, action: Callable[[Cursor, Text], T], runs: bool = True
@@ -181,7 +197,7 @@ class Runner:
         def attempt() -> T:
             nonlocal query
             as_tables = any(token.key == "tablesample" for token in query.tokens)
-            cursor = None  # The tries share it, because closing one takes milliseconds.
+            cursor = None  # The tries share it.
             try:
                 while True:
                     text = query.render(self._uploads.provide(query, runs, as_tables))
@@ -221,7 +237,7 @@ class Runner:
                 if failure.sqlstate:
                     raise
                 schema = pa.schema([])  # Its parameters decide what it does.
-            cursor.close()
+            self._release(cursor, text.query)
             if _HAS_EFFECT in (schema.metadata or ()):
                 self._has_state = True
                 return text.query, None
@@ -237,7 +253,9 @@ class Runner:
         def action(cursor: Cursor, text: Text) -> Rows:
             cursor.execute(text.sql, text.query.values)
             self._has_state = self._has_state or self._leaves_state(query)
-            changed, stream = cursor.rowcount, Stream(cursor, text.query.frames)
+            release = partial(self._release, cursor, text.query)
+            changed = cursor.rowcount
+            stream = Stream(cursor, text.query.frames, release)
             self._stream = weakref.ref(stream)
             rows = Rows(stream.schema, stream, partial(self.working, text.sql))
             rows.changed = changed
