@@ -320,6 +320,66 @@ def test_a_lazy_frame_is_computed_once_for_all_scans(both):
         both.sql("SELECT s FROM failing")
 
 
+def test_a_lazy_frame_is_evaluated_at_the_call(both, tmp_path):
+    path = tmp_path / "a.parquet"
+    pq.write_table(SHORT, path)
+    for df in pyarrow.dataset.dataset(path), pl.scan_parquet(path):
+        result = both.sql("SELECT sum(a) FROM df")
+        assert len(both.sql("FROM df LIMIT 9999999999").fetchall()) == 3
+        moved = path.rename(tmp_path / "moved")
+        assert result.fetchall() == [(5,)]
+        moved.rename(path)
+
+
+def test_an_order_after_parentheses_precedes_their_limit(both):
+    for df in LONG, pl.DataFrame(LONG).lazy():
+        found = both.sql("((SELECT i FROM df LIMIT 1)) ORDER BY i DESC").fetchall()
+        assert found == [(ROWS - 1,)]
+
+
+def test_a_reader_that_has_failed_is_not_read_again(db):
+    def batches():
+        yield from SHORT.to_batches()
+        raise OSError("the source is gone")
+
+    reader = pa.RecordBatchReader.from_batches(SHORT.schema, batches())
+    with pytest.raises(OSError, match="is gone"):
+        db.sql("CREATE TABLE t AS FROM reader")
+    with pytest.raises(skein.Error, match="Create the reader again"):
+        db.sql("CREATE TABLE t AS FROM reader")
+
+
+def test_interrupt_stops_the_scan_of_a_scanner(db):
+    def batches():
+        db.interrupt()
+        yield from SHORT.to_batches()
+
+    scanner = pyarrow.dataset.Scanner.from_batches(batches(), schema=SHORT.schema)
+    with pytest.raises(skein.InterruptException):
+        db.execute("CREATE TABLE t AS FROM scanner")
+    assert db.sql("SHOW TABLES").fetchall() == []
+    db.interrupt()  # No statement runs, so the next one is not affected.
+    assert db.sql("SELECT 1").fetchall() == [(1,)]
+
+
+def test_slices_of_list_views(both):
+    lists = pa.ListViewArray.from_arrays(ALL, np.ones(ROWS, "int32"), ALL)
+    df = pa.table({"v": lists})
+    assert both.sql("SELECT sum(v[1]) FROM df").fetchall() == [(ALL.sum(),)]
+
+
+def test_a_frame_is_read_after_the_main_thread_has_ended():
+    program = """if True:
+        import atexit, pyarrow, skein
+        db, df = skein.open(), pyarrow.table({"a": [1, 2]})
+        def show():
+            print(db.sql("SELECT sum(a) FROM df").fetchall())
+        show()
+        atexit.register(show)"""
+    command = [sys.executable, "-c", program]
+    assert subprocess.check_output(command, text=True, timeout=120) == "[(3,)]\n" * 2
+
+
 @pytest.mark.parametrize("name", ["b", "a.b", "^a$", "*"])
 def test_names_in_lazy_frames(db, tmp_path, name):
     table = pa.table({"a": [1], name: [2]})

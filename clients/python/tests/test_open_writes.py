@@ -32,6 +32,23 @@ def test_append_matches_other_frames_by_position(shop):
         shop.append("nothing", short)
 
 
+@pytest.mark.parametrize("by_name", [False, True])
+def test_an_index_shifts_no_column(shop, by_name):
+    full = short.assign(discount=5)[["id", "discount", "price"]]
+    for frame in short, full:
+        with pytest.warns(skein.NoticeWarning, match="index .* is not stored"):
+            shop.append("line", frame.rename_axis("row"), by_name=by_name)
+    shop.append("line", short.set_index("id"), by_name=by_name)
+    found = shop.sql("FROM line ORDER BY discount").fetchall()
+    assert found == [(1, 0, 80), (1, 0, 80), (1, 5, 80)]
+
+
+def test_an_index_fills_the_first_column_if_the_others_fit(shop):
+    frame = pd.DataFrame({"key": [7], "discount": [5], "price": [80]})
+    shop.append("line", frame.set_index("key"))
+    assert shop.table("line").fetchall() == [(7, 5, 80)]
+
+
 def test_append_needs_no_select(shop):
     shop.execute("""CREATE ROLE clerk; GRANT USAGE ON SCHEMA own TO clerk;
         GRANT INSERT ON line TO clerk; SET ROLE clerk""")

@@ -29,7 +29,21 @@ def reader_of(data: Any) -> pa.RecordBatchReader:
         if not sent:  # The driver sends the table's name with the first batch.
             yield pa.RecordBatch.from_pylist([], schema=schema)
 
-    return pa.RecordBatchReader.from_batches(schema, batches())
+    has_list_views = any(map(_has_list_view, schema.types))
+    parts = map(_compact, batches()) if has_list_views else batches()
+    return pa.RecordBatchReader.from_batches(schema, parts)
+
+
+def _has_list_view(kind: pa.DataType) -> bool:
+    parts = (kind.field(i).type for i in range(kind.num_fields))
+    is_view = pa.types.is_list_view(kind) or pa.types.is_large_list_view(kind)
+    return is_view or any(map(_has_list_view, parts))
+
+
+def _compact(batch: pa.RecordBatch) -> pa.RecordBatch:
+    """Copy a slice. The driver misreads list views that begin inside their buffers."""
+    columns = [pa.concat_arrays([column]) for column in batch.columns]
+    return pa.RecordBatch.from_arrays(columns, schema=batch.schema)
 
 
 def _open(data: Any) -> pa.RecordBatchReader:

@@ -24,7 +24,7 @@ from adbc_driver_manager import Error
 
 from . import binary, forks, interrupts
 from .errors import CONNECTION_FAILURE, error, misuse, translated
-from .offers import Offers, has_threads
+from .offers import Offers, can_serve
 
 MEMORY = ":memory:"
 # No address of a gateway begins like this.
@@ -201,7 +201,7 @@ class Lease:
         files has just deleted, or whose client has no threads to answer it.
         """
         path = self._greeting.get("frames")
-        if not (path and has_threads() and _is_private(os.path.dirname(path))):
+        if not (path and can_serve() and _is_private(os.path.dirname(path))):
             return None
         if not (self._offers and os.path.exists(path)):
             self._close_offers()

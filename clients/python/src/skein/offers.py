@@ -38,9 +38,13 @@ class Offer(Protocol):
         """Return a range of rows."""
 
 
-def has_threads() -> bool:
-    """Return whether a thread can run while another waits in the driver. gevent's cannot."""
-    return isinstance(threading.get_ident, BuiltinFunctionType)
+def can_serve() -> bool:
+    """Return whether a new thread can run while another waits in the driver.
+
+    gevent's cannot. Python 3.12 starts none after the main thread has ended.
+    """
+    is_native = isinstance(threading.get_ident, BuiltinFunctionType)
+    return is_native and threading.main_thread().is_alive()
 
 
 class Offers:

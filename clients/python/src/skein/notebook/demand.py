@@ -6,7 +6,7 @@ The bound comes from the tokens alone. Any form that is not known to be safe nee
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import count, pairwise
 
 from .query import Query
 from .variables import Frame
@@ -143,6 +143,11 @@ def _limit(query: Query, start: int, stop: int) -> int | None:
         return None
     first, end = group[0], max(group[-1] + 1, stop)
     is_subquery = query.key(first - 1) == "(" and query.key(end) == ")"
+    after = next(i for i in count(end) if query.key(i) != ")")
+    if query.key(after) == "order":
+        return (
+            None  # The clause may belong to this SELECT, and then precedes its LIMIT.
+        )
     limits = [] if head["limit"] is None else [int(head["limit"])]
     if is_subquery and (outer := _limit(query, first - 1, end + 1)) is not None:
         limits.append(outer)

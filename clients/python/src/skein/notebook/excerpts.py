@@ -2,7 +2,7 @@
 
 import sys
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import chain
 from typing import Any, NamedTuple
@@ -25,6 +25,11 @@ UNREADABLE = b"skein.unreadable"
 _SLICE_ROWS = 128 << 10
 # An embedded server checks a dictionary for each batch, so a larger one is decoded.
 _MAX_DICTIONARY = 8192
+# A lazy frame is evaluated whole for a greater LIMIT. A scanner keeps its head in memory.
+_MAX_HEAD_ROWS = 1 << 22
+
+# Raises an error if the statement was interrupted.
+Check = Callable[[], None]
 
 
 class _Loaded(NamedTuple):
@@ -47,12 +52,12 @@ class Excerpt:
     """
 
     def __init__(
-        self, frame: Frame, demand: Demand, any_case: bool, narrow: bool
+        self, frame: Frame, demand: Demand, any_case: bool, narrow: bool, check: Check
     ) -> None:
         self._narrow = narrow
-        names = column_names(_labels(frame), any_case)
+        names = column_names(_labels(frame, check), any_case)
         wanted = [i for i, name in enumerate(names) if demand.includes(name)]
-        self._source, held, _ = _load(frame, wanted, demand.rows)
+        self._source, held, _ = _load(frame, wanted, demand.rows, check)
         self.rows = self._source.rows
         # The position in the source of each column that has values.
         self._positions = {
@@ -138,29 +143,30 @@ def is_lazy(frame: Frame) -> bool:
     )
 
 
-def _labels(frame: Frame) -> list[str]:
+def _labels(frame: Frame, check: Check) -> list[str]:
     if _is_lazy_polars(frame.data):
         return list(frame.data.collect_schema())
     if is_lazy(frame):
         return list(frame.data.schema.names)
-    return _load(frame, [], None).source.labels
+    return _load(frame, [], None, check).source.labels
 
 
-def _load(frame: Frame, columns: list[int], limit: int | None) -> _Loaded:
+def _load(frame: Frame, columns: list[int], limit: int | None, check: Check) -> _Loaded:
     """Return at least some columns and first rows. A frame keeps the last answer."""
     known, data = _loaded.get(frame), frame.data
     if known and _covers(known, columns, limit):
         return known
-    if is_lazy(frame) and not _labels(frame):
+    if is_lazy(frame) and not _labels(frame, check):
         known = _Loaded(columns_of(pa.table({})))
     elif is_lazy(frame):
         # A column is needed to count rows, and a row to see what a Python function returns.
-        columns, limit = columns or [0], None if limit is None else max(limit, 1)
-        source = columns_of(_evaluated(data, columns, limit))
+        columns = columns or [0]
+        limit = None if limit is None or limit > _MAX_HEAD_ROWS else max(limit, 1)
+        source = columns_of(_evaluated(data, columns, limit, check))
         is_cut = limit is not None and source.rows >= limit
         known = _Loaded(source, columns, limit if is_cut else None)
     elif isinstance(data, pyarrow.dataset.Scanner):  # It may be readable only once.
-        known = _Loaded(columns_of(spooled(data.to_reader())))
+        known = _Loaded(columns_of(_scanned(data, check)))
     else:
         known = _Loaded(columns_of(data))
     _loaded[frame] = known
@@ -172,7 +178,7 @@ def _covers(known: _Loaded, columns: list[int], limit: int | None) -> bool:
     return has_rows and (known.columns is None or set(columns) <= set(known.columns))
 
 
-def _evaluated(data: Any, columns: list[int], limit: int | None) -> Any:
+def _evaluated(data: Any, columns: list[int], limit: int | None, check: Check) -> Any:
     """Compute a lazy frame once for all scans, which could otherwise get other rows."""
     if _is_lazy_polars(data):
         data = data.select(sys.modules["polars"].nth(columns))
@@ -181,5 +187,16 @@ def _evaluated(data: Any, columns: list[int], limit: int | None) -> Any:
     # A scanner takes a name with a dot for a path.
     by_name = len(set(names)) == len(names) and not any("." in name for name in names)
     scanner = data.scanner(columns=[names[i] for i in columns] if by_name else None)
-    table = spooled(scanner.to_reader()) if limit is None else scanner.head(limit)
+    table = _scanned(scanner, check) if limit is None else scanner.head(limit)
     return table if by_name else table.select(columns)
+
+
+def _scanned(scanner: pyarrow.dataset.Scanner, check: Check) -> pa.Table:
+    reader = scanner.to_reader()
+
+    def batches() -> Iterator[pa.RecordBatch]:
+        for batch in reader:
+            check()
+            yield batch
+
+    return spooled(pa.RecordBatchReader.from_batches(reader.schema, batches()))

@@ -76,7 +76,8 @@ class Runner:
         self.progress = Progress(connection, progress)
         # Counts the statements that may have changed the columns of a query.
         self.definitions = 0
-        self._uploads = Uploads(connection)
+        self._interrupted = threading.Event()
+        self._uploads = Uploads(connection, partial(_check, self._interrupted))
         self._stream: weakref.ref[Stream] | None = None
         self._idle: Cursor | None = None  # See _release().
         self._lock = threading.RLock()
@@ -160,6 +161,7 @@ class Runner:
 
     def interrupt(self) -> None:
         """Cancel the running statements. Any thread may call this."""
+        self._interrupted.set()
         for cursor in list(self.connection._cursors):
             if not cursor._closed:
                 with suppress(Error):  # It is not running.
@@ -198,9 +200,11 @@ class Runner:
             nonlocal query
             as_tables = any(token.key == "tablesample" for token in query.tokens)
             cursor = None  # The tries share it.
+            self._interrupted.clear()
             try:
                 while True:
                     text = query.render(self._uploads.provide(query, runs, as_tables))
+                    _check(self._interrupted)
                     if cursor is None or cursor._closed:
                         cursor = self._cursor()
                     try:
@@ -368,6 +372,12 @@ class Runner:
                 # Other errors may be gone when their statement's turn comes.
                 if failure.sqlstate in ("42601", _SESSION_ENDED):
                     raise
+
+
+def _check(interrupted: threading.Event) -> None:
+    """Stop a statement that is still reading its frames, so that no cursor runs yet."""
+    if interrupted.is_set():
+        raise refusal("57014", "the statement was interrupted", "It has not run.")
 
 
 def _text(sql: str) -> str:

@@ -13,6 +13,7 @@ from ..connection import Connection
 from ..frames import called_by_frames
 from ..values import Row
 from . import advice, files
+from .appending import append
 from .exceptions import refusal
 from .hidden import HiddenTables
 from .marimo import CellCursor, called_by_marimo
@@ -21,7 +22,7 @@ from .references import frame_of
 from .result import Result, select_from
 from .rows import Fetching, Rows
 from .runner import Runner
-from .tokens import generated, sql_name
+from .tokens import sql_name
 from .types import describe
 
 T = TypeVar("T")
@@ -165,28 +166,10 @@ class Session(Fetching):
         A frame with fewer columns than the table is matched by name, if the table has
         all its names.
         """
-        table, rows = sql_name(table_name), select_from(frame_of(df))
+        table = sql_name(table_name)
         self._hidden.warn(f"INSERT INTO {table}")
-        by_name = by_name or self._has_fewer_columns(rows, table)
-        insert = f"INSERT INTO {table} {'BY NAME ' * by_name}SELECT * FROM"
-        self._runner.run(rows.within(insert, "AS frame"))
+        append(self._runner, table, frame_of(df), by_name)
         return self
-
-    def _has_fewer_columns(self, rows: Query, table: str) -> bool:
-        """Return whether the columns of a query are some of a table's, but not all."""
-
-        def names(query: Query) -> list[str]:
-            _, schema = self._runner.describe(query)
-            return [field.name.lower() for field in schema or ()]
-
-        try:
-            stored = names(Query(generated(f"SELECT * FROM {table}")))
-        except Error as failure:
-            if failure.sqlstate not in ("42501", "42P01"):
-                raise
-            return False  # The INSERT needs no SELECT, and reports a missing table.
-        given = names(rows)
-        return len(given) < len(stored) and set(given) <= set(stored)
 
     def table(self, table_name: str) -> Result:
         """Return the rows of a table or a view."""

@@ -11,7 +11,7 @@ from ..offers import Offers
 from ..registered import warn_of_order
 from .demand import Demand, demand_of
 from .exceptions import refusal
-from .excerpts import UNREADABLE, Excerpt, is_lazy
+from .excerpts import UNREADABLE, Check, Excerpt, is_lazy
 from .query import Query
 from .variables import Frame
 
@@ -43,8 +43,8 @@ class Uploads:
     sees none.
     """
 
-    def __init__(self, connection: Connection) -> None:
-        self._connection = connection
+    def __init__(self, connection: Connection, check: Check) -> None:
+        self._connection, self._check = connection, check
         self._tables: dict[str, _Copy | None] = {}
         self._offered: weakref.WeakKeyDictionary[Frame, Excerpt]
         self._offered = weakref.WeakKeyDictionary()
@@ -58,7 +58,8 @@ class Uploads:
             as_tables: The statement uses a frame as only a stored table can be used.
         """
         self._offered.clear()
-        demands = {frame: demand_of(query, frame, runs) for frame in query.frames}
+        # A lazy frame is evaluated at once, because its files may be gone at the fetch.
+        demands = {f: demand_of(query, f, runs or is_lazy(f)) for f in query.frames}
         lease = self._connection._lease
         if demands and lease and not as_tables and (offers := lease.offers()):
             self._keep_tables({})
@@ -75,7 +76,8 @@ class Uploads:
         self._keep_tables({})
 
     def _excerpt(self, frame: Frame, demand: Demand, narrow: bool) -> Excerpt:
-        return Excerpt(frame, demand, self._connection._preserves_names(), narrow)
+        any_case = self._connection._preserves_names()
+        return Excerpt(frame, demand, any_case, narrow, self._check)
 
     def _offer(self, offers: Offers, frame: Frame, demand: Demand) -> str:
         excerpt = self._offered[frame] = self._excerpt(frame, demand, narrow=False)

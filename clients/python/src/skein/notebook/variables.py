@@ -13,8 +13,8 @@ import pyarrow.dataset
 from .exceptions import refusal
 
 _COMPREHENSIONS = ("<listcomp>", "<dictcomp>", "<setcomp>", "<genexpr>")
-# The rows of readers, which would be empty for a second query.
-_consumed: weakref.WeakKeyDictionary[Any, pa.Table] = weakref.WeakKeyDictionary()
+# The rows of readers, which would be empty for a second query. None means that some are lost.
+_consumed: weakref.WeakKeyDictionary[Any, pa.Table | None] = weakref.WeakKeyDictionary()
 
 
 class Frame:
@@ -115,13 +115,24 @@ def _snapshot(value: Any) -> Any:
             {str(k): pa.array(c.copy(), from_pandas=True) for k, c in columns.items()}
         )
     if isinstance(value, pa.RecordBatchReader):
-        if value not in _consumed:
-            _consumed[value] = spooled(value)
-        return _consumed[value]
+        return _rows_of(value)
     immutable = isinstance(value, (pa.Table, pa.RecordBatch, pa.ChunkedArray))
     if hasattr(value, "__arrow_c_stream__") and not immutable:
         return spooled(pa.RecordBatchReader.from_stream(value))
     return value
+
+
+def _rows_of(reader: pa.RecordBatchReader) -> pa.Table:
+    if reader not in _consumed:
+        _consumed[reader] = None
+        _consumed[reader] = spooled(reader)
+    if (rows := _consumed[reader]) is None:
+        raise refusal(
+            "55000",
+            "an earlier statement has stopped after a part of this reader's rows",
+            "Create the reader again.",
+        )
+    return rows
 
 
 def spooled(reader: pa.RecordBatchReader) -> pa.Table:
