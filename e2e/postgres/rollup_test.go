@@ -18,11 +18,16 @@ func TestDumpStopsAtFrozenPeriods(t *testing.T) {
 
 	mustExec(t, c, "ALTER MATERIALIZED VIEW r RESET (freeze_paused)", "REFRESH MATERIALIZED VIEW r")
 	target.restore(t, source.dump(t, "--clean", "--dbname=options='-c skein.dump_rollups=definition'"))
-	for _, flag := range []string{"--format=plain", "--format=custom", "--dbname=application_name=nightly"} {
+	for _, flag := range []string{"--format=plain", "--format=custom", "--dbname=application_name=nightly", "--schema-only", "--data-only", "--section=data"} {
 		out, err := source.command(t, pgProgram(t, "pg_dump"), flag).CombinedOutput()
 		harness.NoError(t, harness.ContainsAll(fmt.Sprint(string(out), err), "frozen periods of materialized view public.r", "skein.dump_rollups", "exit status 1"))
 	}
-	source.dump(t, "--exclude-table=r")
+	for _, flag := range []string{"--exclude-table=r", "--table=e", "--dbname=options='-c skein.dump_rollups=definition'"} {
+		source.dump(t, flag)
+		harness.NoError(t, harness.ContainsAll(source.dump(t, "--data-only", flag), "COPY public.e"))
+	}
+	out, err := source.command(t, pgProgram(t, "pg_dump"), "--data-only").CombinedOutput() // The last dump has sent the same queries.
+	harness.NoError(t, harness.ContainsAll(fmt.Sprint(string(out), err), "frozen periods"))
 	source.restore(t, `\d+ r`)
 }
 

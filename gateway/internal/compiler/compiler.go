@@ -139,6 +139,9 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 		env := txn.Env{State: state, Tx: env.Tx}
 		env.State = c.withClock(ctx, env).WithRules(in.Rules)
 		reads.env = env
+		if err := checkDumpedRelations(ctx, &binding{c, in, &reads}, text); err != nil {
+			return err
+		}
 		bound, err = sql.BindIn(env.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
 		if reads.setConfig && reads.settings { // A setting may have been folded to a constant before the binder reached set_config.
 			bound, err = sql.BindIn(env.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
