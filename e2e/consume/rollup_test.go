@@ -38,3 +38,48 @@ func TestRollupWaitsForItsConsumer(t *testing.T) {
 	r.command("restore", backup, "--addr", r.addr)
 	consumeLater("4")
 }
+
+// Each case leaves the rollup without a checkpoint that names the offsets of its renamed table.
+func TestRollupFindsTheConsumerOfARenamedTable(t *testing.T) {
+	t.Parallel()
+	const create, refresh = "CREATE MATERIALIZED VIEW r WITH (freeze_after = '1 second') AS SELECT at, count(*) FROM t GROUP BY 1", "REFRESH MATERIALIZED VIEW r"
+	const rename = "ALTER TABLE t RENAME TO renamed"
+	// This replaces the state table and stores no checkpoint in it, as a kill at that moment does.
+	const loseState = "BEGIN; ALTER MATERIALIZED VIEW r SET (refresh = 'incremental'); " + refresh + "; ROLLBACK"
+	for name, change := range map[string]func(r *rig){
+		"lost state": func(r *rig) { r.sql(refresh, rename, loseState) },
+		"swapped":    func(r *rig) { r.sql(refresh, rename, "CREATE TABLE t (at timestamptz)", loseState) },
+		"never seen": func(r *rig) { r.sql(rename) },
+		"restored alone": func(r *rig) {
+			now, err := harness.Query(harness.Context(r.t), r.skein, "SELECT now()::text")
+			harness.NoError(r.t, err)
+			r.sql("RESTORE TABLE t AS OF SYSTEM TIME '"+now[0]+"'", refresh, rename, loseState)
+		},
+		"backup": func(r *rig) {
+			backup := r.t.TempDir()
+			r.sql(refresh, rename)
+			r.command("backup", backup, "--addr", r.addr)
+			r.command("restore", backup, "--addr", r.addr, "--replace")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := start(t, 1, "CREATE TABLE t (at timestamptz)", create)
+			r.seek("earliest")
+			r.sql("INSERT INTO t VALUES ('2020-01-01')", "UPDATE skein_offsets_t SET current_as_of = '2020-01-02'")
+			change(r)
+			r.sql(refresh, refresh, "INSERT INTO renamed VALUES ('2020-01-03')", refresh)
+			harness.ExpectRows(t, r.skein, "SELECT count(*) FROM r", "2")
+		})
+	}
+}
+
+func TestRollupIgnoresOtherAndRetiredConsumers(t *testing.T) {
+	const frozen = "SELECT table_name FROM skein.materialized_views WHERE frozen_before > '2021-01-01' ORDER BY 1"
+	r := start(t, 1, "CREATE TABLE t (at timestamptz)", "CREATE TABLE other AS SELECT timestamptz '2020-01-01' AS at")
+	r.seek("earliest")
+	r.sql("INSERT INTO t TABLE other", "CREATE MATERIALIZED VIEW fed WITH (freeze_after = '1 second') AS TABLE t",
+		"CREATE MATERIALIZED VIEW unfed WITH (freeze_after = '1 second') AS TABLE other")
+	harness.ExpectRows(t, r.skein, frozen, "unfed")
+	r.sql("UPDATE skein_offsets_t SET current_as_of = 'infinity'", "REFRESH MATERIALIZED VIEW fed")
+	harness.ExpectRows(t, r.skein, frozen, "fed", "unfed")
+}

@@ -126,3 +126,15 @@ func TestRollupSurvivesKills(t *testing.T) {
 	s.do(refresh)
 	harness.ExpectRows(t, s.Client, "SELECT sum(n), max(late_rows) FROM r, skein.materialized_views", fmt.Sprint(2*rounds*rows, ",0"))
 }
+
+// A script of pg_dump creates the view, loads the table, and only then refreshes.
+func TestExpiryWaitsForAnUnpopulatedRollup(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, startNode(t))
+	s.do("CREATE TABLE e (at timestamptz) WITH (ttl = '1 second'); " + createRollup + "TABLE e WITH NO DATA")
+	s.do("INSERT INTO e VALUES ('2020-01-01')")
+	s.awaitPass()
+	s.do("REFRESH MATERIALIZED VIEW r")
+	harness.Until(t, s.Client, "SELECT count(*) FROM e", "0")
+	harness.ExpectRows(t, s.Client, "SELECT year(at) FROM r", "2020")
+}

@@ -32,7 +32,7 @@ func (r *Refresher) Boundaries(ctx context.Context, t *catalog.Table) (map[catal
 	}
 	meta, boundaries := r.cfg.Cluster.Current().Meta, map[catalog.TableID]time.Time{}
 	for _, view := range rollupsOf(meta, t) {
-		if !view.View.Unpopulated && mayDelayExpiry(meta, view, t) {
+		if mayDelayExpiry(meta, view, t) {
 			boundaries[view.ID] = view.Freeze().Before
 		}
 	}
@@ -88,10 +88,10 @@ func (r *Refresher) NeededRows(ctx context.Context, t *catalog.Table) (condition
 	r.releaseExpiredLocks(ctx, t)
 	meta := r.cfg.Cluster.Current().Meta
 	for _, view := range rollupsOf(meta, t) {
-		if view.View.Unpopulated {
-			continue
-		}
 		if !mayDelayExpiry(meta, view, t) {
+			if view.View.Unpopulated { // It has no rows to protect.
+				continue
+			}
 			if err := ddl.DetachRollup(ctx, r.cfg.DDL, view); err != nil {
 				return nil, err
 			}

@@ -47,14 +47,13 @@ func (p *pipeline) freeze(ctx context.Context) error {
 	if p.periods == nil {
 		return nil
 	}
-	known := p.last.Offsets
-	if known == nil {
-		known = p.former.Offsets
-	}
-	p.next.Offsets = known.Find(p.cfg.Transactions.Catalog(p.env.Tx), p.periods.Tables())
 	now := hlc.TimeOf(p.env.Tx.Snapshot.At())
 	f, err := p.frozenAt(now)
-	if err == nil && f != p.view.Freeze() { // The watermark takes queries, and is never later.
+	if err != nil {
+		return err
+	}
+	mayMove := f != p.view.Freeze()
+	if err = p.findConsumers(ctx, mayMove); err == nil && mayMove { // The watermark takes queries, and is never later.
 		if now, err = p.watermark(ctx, now); err == nil {
 			f, err = p.frozenAt(now)
 		}
@@ -69,6 +68,36 @@ func (p *pipeline) freeze(ctx context.Context) error {
 		return nil
 	}
 	return ddl.SetFreeze(ctx, p.cfg.DDL, p.env, p.view, f)
+}
+
+// findConsumers finds the offsets of the rollup's tables by their names, by the last checkpoint, or else by their rows.
+// A checkpoint cannot be the only link between renamed tables, because a crash or a restore can lose it.
+func (p *pipeline) findConsumers(ctx context.Context, mayMove bool) error {
+	meta, known := p.cfg.Transactions.Catalog(p.env.Tx), p.last.Offsets
+	if known == nil {
+		known = p.former.Offsets
+	}
+	p.next.Offsets = known.Find(meta, p.periods.Tables())
+	lacksCheckpoint := p.last.Late.Since == 0
+	if !lacksCheckpoint && !mayMove {
+		return nil
+	}
+	for _, t := range p.periods.Tables() {
+		if _, found := p.next.Offsets[meta.Lineage(t)]; found {
+			continue
+		}
+		for _, offsets := range rollup.Candidates(meta, t, lacksCheckpoint) {
+			rows, err := p.countRows(ctx, rollup.BoundRows(meta, offsets, t))
+			if err != nil {
+				return p.cfg.Cluster.ReportDropped(ctx, err, offsets)
+			}
+			if rows > 0 {
+				p.next.Offsets[meta.Lineage(t)] = meta.Lineage(offsets)
+				break
+			}
+		}
+	}
+	return nil
 }
 
 // frozenAt returns the view's Freeze with the boundary that a watermark allows.
