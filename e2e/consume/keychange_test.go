@@ -84,13 +84,18 @@ func TestKeyChangeOfEveryType(t *testing.T) {
 }
 
 func TestRandomKeyChanges(t *testing.T) {
-	r, random := start(t, 3, toastTable), rand.New(rand.NewPCG(1, 2))
-	source := map[int]int{}
-	for _, changes := range []int{600, 60} { // The second round has two consumers.
-		r.consume("--debezium").AwaitLog("consuming partitions")
+	r := start(t, 3, toastTable)
+	r.changeKeys(20, 600, "body", r.produce, "--debezium")
+}
+
+// changeKeys sends random changes of some keys, and expects an expression of the table to follow the source's column body.
+func (r *rig) changeKeys(keys, count int, body string, produce func(...*kgo.Record), flags ...string) {
+	source, random := map[int]int{}, rand.New(rand.NewPCG(1, 2))
+	for _, changes := range []int{count, count / 10} { // The second round has two consumers.
+		r.consume(flags...).AwaitLog("consuming partitions")
 		var records []*kgo.Record
 		for range changes {
-			id, other := random.IntN(20), random.IntN(20)
+			id, other := random.IntN(keys), random.IntN(keys)
 			switch {
 			case source[id] != 0 && source[other] == 0:
 				records, source[other] = append(records, r.keyChange(id, other, toastField)...), source[id]
@@ -103,13 +108,13 @@ func TestRandomKeyChanges(t *testing.T) {
 				records = append(records, r.event("u", id, fmt.Sprintf(`"body":"%d"`, source[id])))
 			}
 		}
-		r.produce(records...)
+		produce(records...)
 		var want []string
 		for _, id := range slices.Sorted(maps.Keys(source)) {
 			want = append(want, fmt.Sprint(id, ",", source[id]))
 		}
-		r.await("SELECT * FROM t ORDER BY id", want...)
-		harness.ExpectRows(t, r.skein, "SELECT count(*) FROM t_rejects", "0")
+		r.await("SELECT id, "+body+" FROM t ORDER BY id", want...)
+		harness.ExpectRows(r.t, r.skein, "SELECT count(*) FROM t_rejects", "0")
 	}
 }
 

@@ -81,12 +81,19 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 	if err != nil {
 		return err
 	}
-	if columns := a.newColumns(accepted, d.rows); len(columns) > 0 { // The transaction has only shown which records deserve them.
+	if columns, stop := a.newColumns(accepted, d.rows); len(columns) > 0 || stop > 0 { // The transaction has only shown which records deserve them.
 		if err := a.writer.Rollback(ctx); err != nil {
 			return err
 		}
-		*s = start
+		if *s = start; len(columns) == 0 {
+			s.end = stop
+			return nil
+		}
 		return a.addColumns(ctx, columns)
+	}
+	s.end = s.total
+	if err := a.keepCopies(ctx, d.Records, rejects); err != nil {
+		return err
 	}
 	progress := a.tracker.after(d.Through(s.done))
 	if err := a.writer.Commit(ctx, d.Records, rejects, progress); err != nil {
@@ -97,14 +104,14 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 	a.reportRejects(d.Records, rejects)
 	a.notify(d.rows.Notices)
 	for _, rows := range accepted {
-		a.report(rows)
+		a.report(rows.Batch)
 	}
 	return nil
 }
 
 // settle applies or rejects records in the open transaction, until that should commit.
-func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []*records.Batch, rejects []records.Reject, _ error) {
-	for began, tries := time.Now(), 0; !s.finished() && time.Since(began) < searchTime; tries++ {
+func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []part, rejects []records.Reject, _ error) {
+	for began, tries := time.Now(), 0; s.done < s.end && time.Since(began) < searchTime; tries++ {
 		from, to := s.next()
 		rows, err := a.rowsOf(ctx, d, from, to)
 		if err != nil {
@@ -115,7 +122,7 @@ func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []
 			return nil, nil, err
 		case refusal == nil:
 			s.accepted()
-			accepted = append(accepted, rows)
+			accepted = append(accepted, part{rows, from})
 			for _, r := range rows.Rejects {
 				rejects = append(rejects, records.Reject{Record: from + r.Record, Err: r.Err})
 			}

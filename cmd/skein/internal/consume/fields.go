@@ -19,39 +19,73 @@ var badFieldCodes = []sqlstate.Code{
 	sqlstate.SyntaxError, sqlstate.InvalidByteSequence, sqlstate.ProgramLimitExceeded,
 }
 
+// part is a range of a batch that the server has accepted.
+type part struct {
+	*records.Batch
+	from int
+}
+
 // newColumns returns the columns that --add-columns owes to the first accepted part of a batch that needs any.
 // Their types are those for the whole batch, which shows more values.
-func (a *applier) newColumns(accepted []*records.Batch, whole *records.Batch) (columns []records.Column) {
-	for i := 0; a.consumer.AddColumns && i < len(accepted) && columns == nil; i++ {
+//
+// The column for a second spelling would take that field from the records before it. So it waits until its record is
+// the first of a transaction, and stop is that record if no other column comes earlier.
+func (a *applier) newColumns(accepted []part, whole *records.Batch) (columns []records.Column, stop int) {
+	for i := 0; a.consumer.AddColumns && i < len(accepted) && len(columns) == 0 && stop == 0; i++ {
 		for _, column := range accepted[i].Unknown {
+			if a.badFields[column.Name] || a.writer.Table().Schema.HasField(column.Name) {
+				continue
+			}
 			if at := slices.IndexFunc(whole.Unknown, func(c records.Column) bool { return c.Name == column.Name }); at >= 0 {
-				column = whole.Unknown[at]
+				column.Type, column.Default = whole.Unknown[at].Type, whole.Unknown[at].Default
 			}
-			if !a.badFields[column.Name] && !a.writer.Table().Schema.HasField(column.Name) {
-				columns = append(columns, column)
+			if record := accepted[i].from + column.First; column.Respelled && record > accepted[0].from {
+				columns, stop = slices.DeleteFunc(columns, func(c records.Column) bool { return c.First >= column.First }), record
+				break
 			}
+			columns = append(columns, column)
 		}
 	}
-	return columns
+	return columns, stop
 }
 
 // addColumns returns sink.ErrStale if the records must be decoded again.
-func (a *applier) addColumns(ctx context.Context, columns []records.Column) (outcome error) {
+func (a *applier) addColumns(ctx context.Context, columns []records.Column) error {
 	c := a.consumer
-	for _, column := range columns {
-		switch err := a.session.AddColumn(ctx, column); {
-		case err == nil:
-			c.logf("added the column %q of type %s", column.Name, column.Type)
-			c.metrics.progressed.Store(true)
-			outcome = sink.ErrStale
-		case !slices.Contains(badFieldCodes, sqlstate.CodeOf(err)):
-			return fmt.Errorf("--add-columns: %w", err)
-		default:
-			a.badFields[column.Name] = true
-			c.warnings.once(fieldSubject(column), fmt.Sprintf("the field %.100q cannot become a column, and is not stored: %v", column.Name, err))
-		}
+	if err := a.writer.BeginAlter(ctx); err != nil {
+		return fmt.Errorf("--add-columns: %w", err)
 	}
-	return outcome
+	added, err := a.addValidColumns(ctx, columns)
+	if err != nil {
+		return fmt.Errorf("--add-columns: %w", err)
+	}
+	if err := a.writer.CommitAlter(ctx); err != nil || len(added) == 0 {
+		return err
+	}
+	for _, column := range added {
+		c.logf("added the column %q of type %s", column.Name, column.Type)
+	}
+	c.metrics.progressed.Store(true)
+	return sink.ErrStale
+}
+
+// addValidColumns returns the columns that it has added. It finds the bad fields by bisection.
+func (a *applier) addValidColumns(ctx context.Context, columns []records.Column) ([]records.Column, error) {
+	refusal := a.session.AddColumns(ctx, columns)
+	if refusal == nil || !slices.Contains(badFieldCodes, sqlstate.CodeOf(refusal)) {
+		return columns, refusal
+	}
+	if column := columns[0]; len(columns) == 1 {
+		a.badFields[column.Name] = true
+		a.consumer.warnings.once(fieldSubject(column), fmt.Sprintf("the field %.100q cannot become a column, and is not stored: %v", column.Name, refusal))
+		return nil, nil
+	}
+	head, err := a.addValidColumns(ctx, columns[:len(columns)/2])
+	if err != nil {
+		return nil, err
+	}
+	tail, err := a.addValidColumns(ctx, columns[len(columns)/2:])
+	return slices.Concat(head, tail), err
 }
 
 func fieldSubject(c records.Column) string { return fmt.Sprintf("field %.100q", c.Name) }

@@ -29,7 +29,7 @@ const (
 type moveOrder struct {
 	applier *applier
 	decoder *records.Decoder
-	session *sink.Session   // nil until a record waits
+	session *sink.Session   // nil until it is needed
 	settled map[string]bool // the moves that need no wait
 	waits   map[int32]*moveWait
 	// ends is the latest state that was taken to bound a wait.
@@ -68,7 +68,7 @@ func (o *moveOrder) admit(ctx context.Context, r *records.Record) (awaited strin
 	w := o.waits[r.Partition]
 	if w == nil {
 		action, id, err := o.decoder.MoveOf(ctx, r)
-		if action == records.MoveOut {
+		if action.Copies() {
 			o.settle(id)
 		}
 		if action != records.MoveIn {
@@ -188,4 +188,21 @@ func (w *moveWait) deadlocked(blocked []sink.Standing) bool {
 		w.stuckAt, w.stuckSince = sum, latest
 	}
 	return oldest-w.stuckSince > deadlockTime.Milliseconds()
+}
+
+// keepCopies stops the expiry of the old rows whose new ones are among some rejects.
+func (a *applier) keepCopies(ctx context.Context, all []records.Record, rejects []records.Reject) error {
+	var creations []sink.Half
+	for _, reject := range rejects {
+		r := &all[reject.Record]
+		if r.KeyChange == nil || !r.KeyChange.Creates || !a.consumer.Records.MovesRows() {
+			continue
+		}
+		if id, err := a.decoder.MoveID(ctx, r); err != nil {
+			return err
+		} else if id != "" {
+			creations = append(creations, sink.Half{Hash: id[:records.HashLength], Partition: r.Partition, Offset: r.Offset, Millis: r.Time.UnixMilli()})
+		}
+	}
+	return a.writer.KeepCopies(ctx, creations)
 }

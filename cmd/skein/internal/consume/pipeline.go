@@ -101,7 +101,9 @@ func (p *pipeline) read(ctx context.Context, from topic.Positions) error {
 			return err
 		}
 		defer order.close()
-		reader.Admit = order.admit
+		if reader.Admit = order.admit; !p.consumer.Records.Debezium {
+			reader.Identify = order.identify
+		}
 	}
 	tombstones := tombstoneGuard{applier: p.applier, reader: reader}
 	for i := 0; ; i++ {

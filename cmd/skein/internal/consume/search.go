@@ -5,6 +5,8 @@ package consume
 // and a batch of bad records one try each.
 type search struct {
 	total int
+	// end bounds the ranges of the present transaction.
+	end int
 	// done counts the records that are applied or rejected.
 	done int
 	// size is the length of the next range.
@@ -13,12 +15,12 @@ type search struct {
 	suspect int
 }
 
-func newSearch(total int) *search { return &search{total: total, size: total} }
+func newSearch(total int) *search { return &search{total: total, end: total, size: total} }
 
 func (s *search) finished() bool { return s.done == s.total }
 
 // next returns the range to try.
-func (s *search) next() (from, to int) { return s.done, min(s.done+s.size, s.total) }
+func (s *search) next() (from, to int) { return s.done, min(s.done+s.size, s.end) }
 
 func (s *search) accepted() {
 	if _, s.done = s.next(); s.done < s.suspect {

@@ -110,7 +110,13 @@ func TestBatchEqualsSingleRecords(t *testing.T) {
 
 func TestWholeValueWithPlaceholder(t *testing.T) {
 	const table, partial = "id integer KEY; v jsonb", `{"id":1,"body":` + toast + `}`
-	expect(t, decoderOf(t, table, Options{Upsert: true, ValueColumn: "v"}), `{"id":1}`, `[id=1 v={"id": 1}]`, partial, "22000")
+	expect(t, decoderOf(t, table, Options{Upsert: true, ValueColumn: "v"}), `{"id":2}`, `[id=2 v={"id": 2}]`, `{"id":3,"":`+toast+`}`, "22000")
+	wide := partial
+	for i := range maxUnchanged {
+		wide = fmt.Sprintf(`{"f%d":%s,%s`, i, toast, wide[1:])
+	}
+	b := decode(t, decoderOf(t, table, Options{Upsert: true, ValueColumn: "v"}), recordsOf(partial, wide))
+	same(t, []any{len(b.Steps), b.Steps[0].Action, b.Steps[0].Partial, len(b.Rejects)}, []any{1, Update, PartialValue{"v", []string{"body"}}, 1})
 	expect(t, decoderOf(t, "v text", Options{ValueColumn: "v"}), partial, "[v="+partial+"]")
 }
 

@@ -34,7 +34,7 @@ func Infer(ctx context.Context, sample []Record, o Options, key []string) (colum
 		firstBad = cmp.Or(firstBad, err)
 	}
 	if o.MaxColumns > 0 {
-		in.omitUntyped(key)
+		in.omitUndecided(key)
 	}
 	needsFields, needsKeys := o.ValueColumn == "", o.Upsert && o.KeyColumn == ""
 	if needsFields && len(in.values.fields) == 0 || needsKeys && in.usable == 0 {
@@ -91,8 +91,8 @@ func (in *inference) add(ctx context.Context, record *Record) error {
 	return nil
 }
 
-// omitUntyped leaves the fields that have had only nulls to --add-columns, unless a flag names them.
-func (in *inference) omitUntyped(key []string) {
+// omitUndecided leaves some fields to --add-columns, unless a flag names them: those that have had only nulls, and later spellings.
+func (in *inference) omitUndecided(key []string) {
 	units, _ := in.options.epochUnits() // Check has accepted them.
 	var named []Column
 	for _, name := range slices.AppendSeq(slices.Clone(key), maps.Keys(units)) {
@@ -101,6 +101,7 @@ func (in *inference) omitUntyped(key []string) {
 	in.values.fields = slices.DeleteFunc(in.values.fields, func(f *surveyed) bool {
 		return f.declared == nil && f.profile.Empty() && findColumn(named, f.name) < 0
 	})
+	in.values.omitLaterSpellings(named)
 }
 
 func (in *inference) defaultKey() []string {

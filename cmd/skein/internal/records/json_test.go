@@ -75,7 +75,7 @@ func TestInference(t *testing.T) {
 	same(t, inferred(t, Options{Upsert: true, ValueColumn: "v"}, []string{"ID"}, `1 => {"id":1,"a":2}`), "id bigint KEY; v jsonb")
 	same(t, inferred(t, Options{EpochUnits: []string{"at=ms"}}, nil, `{"at":1,"_":1}`), "at timestamptz(6); _ bigint")
 	same(t, decode(t, decoderOf(t, "c text; e text", Options{}), recordsOf(sample...)).Unknown,
-		[]Column{{"a", "double precision", 2, ""}, {"b", "bigint[]", 1, ""}, {"d", "jsonb", 1, ""}})
+		[]Column{{"a", "double precision", 2, "", 1, false}, {"b", "bigint[]", 1, "", 1, false}, {"d", "jsonb", 1, "", 2, false}})
 	_, _, err := Infer(t.Context(), recordsOf(`{`, `{}`), Options{}, nil)
 	same(t, errors.Is(err, ErrNoSample), true)
 }
@@ -89,7 +89,7 @@ func TestExactNamesWin(t *testing.T) {
 	d := decoderOf(t, "id integer; user_id integer", Options{})
 	const contested = `{"_id":"x","userId":"y","id":2,"user_id":3}`
 	expect(t, d, contested, "[id=2 user_id=3]", `{"_id":77,"userId":4}`, "[user_id=4]", `{"id":1,"id":2}`, "22P04")
-	same(t, decode(t, d, recordsOf(contested)).Unknown, []Column{{"_id", "text", 1, ""}, {"userId", "text", 1, ""}})
+	same(t, decode(t, d, recordsOf(contested)).Unknown, []Column{{"_id", "text", 1, "", 0, false}, {"userId", "text", 1, "", 0, true}})
 }
 
 func TestOptionsThatDoNotFit(t *testing.T) {

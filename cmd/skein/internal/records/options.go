@@ -104,5 +104,5 @@ func (o *Options) parts() (wanted []part) {
 	return wanted
 }
 
-// MovesRows reports whether steps can have the actions MoveOut and MoveIn.
-func (o *Options) MovesRows() bool { return o.Debezium && o.ValueColumn == "" }
+// MovesRows reports whether steps can have the actions Copy, MoveOut and MoveIn.
+func (o *Options) MovesRows() bool { return o.upserts() }

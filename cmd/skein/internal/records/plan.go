@@ -60,12 +60,13 @@ func (p *plan) add(rows []row, vectors []*columnar.Vector, sent *columnar.Batch)
 	p.blocks = append(p.blocks, block)
 	for i, r := range rows {
 		c := change{row: r, block: int32(len(p.blocks) - 1), at: int32(i), previous: -1}
-		switch p.shapes.all[r.shape].action {
+		switch action := p.shapes.all[r.shape].action; action {
 		case Truncate:
 			p.changes = p.changes[:0]
 			clear(p.latest)
-		case Delete, MoveOut, Update, Upsert, MoveIn:
-			if keepsKey := i+1 < len(rows) && rows[i+1].record == r.record && bytes.Equal(block.keys.Key(i), block.keys.Key(i+1)); keepsKey {
+		case Delete, Copy, MoveOut, Update, Upsert, MoveIn:
+			deletesOldKey := action == Delete && i+1 < len(rows) && rows[i+1].record == r.record
+			if deletesOldKey && bytes.Equal(block.keys.Key(i), block.keys.Key(i+1)) {
 				continue // The old key is only spelled differently, so nothing is deleted.
 			}
 			if p.needsBarrier(r) {
@@ -131,7 +132,7 @@ func (p *plan) order(c *change, hash uint64) {
 // overwrites reports whether a change makes an earlier one of its key needless.
 func (p *plan) overwrites(c, earlier *change) bool {
 	action := p.shapes.all[c.shape].action
-	if copies := action == MoveOut || p.shapes.all[earlier.shape].action == MoveOut; copies {
+	if action.Copies() || p.shapes.all[earlier.shape].action.Copies() {
 		return false
 	}
 	return action != Update || c.shape == earlier.shape
@@ -140,7 +141,7 @@ func (p *plan) overwrites(c, earlier *change) bool {
 // orderMove places a MoveIn after its MoveOut.
 func (p *plan) orderMove(c *change) {
 	switch p.shapes.all[c.shape].action {
-	case MoveOut:
+	case Copy, MoveOut:
 		p.afterMove[p.moves[c.record]] = c.round + 1
 	case MoveIn:
 		c.round = max(c.round, p.afterMove[p.moves[c.record]])
@@ -178,11 +179,11 @@ func sameStep(x, y *change) bool { return x.round == y.round && x.shape == y.sha
 
 func (p *plan) step(changes []change) (Step, error) {
 	shape := p.shapes.all[changes[0].shape]
-	s := Step{Action: shape.action, Schema: shape.schema, Unavailable: shape.unavailable, Records: make([]int, len(changes))}
+	s := Step{Action: shape.action, Schema: shape.schema, Unavailable: shape.unavailable, Partial: shape.partial, Records: make([]int, len(changes))}
 	selected := make([]int32, len(changes))
 	for i, c := range changes {
 		s.Records[i], selected[i] = int(c.record), c.at
-		if s.Action == MoveOut || s.Action == MoveIn {
+		if s.Action.Copies() || s.Action == MoveIn {
 			s.Moves = append(s.Moves, p.moves[c.record])
 		}
 	}

@@ -24,7 +24,12 @@ type Record struct {
 }
 
 // KeyChange marks the deletion and the creation by which Debezium changes a primary key.
-type KeyChange struct{ OtherKey []byte }
+type KeyChange struct {
+	OtherKey []byte
+	Creates  bool
+	// ID is the same for both halves. The caller sets it for flattened events, which lack their place in the source's log.
+	ID string
+}
 
 // Table describes the table that receives the records.
 type Table struct {
@@ -59,7 +64,8 @@ const (
 	none     Action = iota
 	Truncate        // deletes all rows of the table
 	Delete          // has the key's columns
-	MoveOut         // is a Delete that keeps a copy of each row
+	Copy            // has the key's columns, and saves a copy of each row
+	MoveOut         // is a Copy and then a Delete
 	Update          // has the key's columns, and then any to set; each row must exist
 	Upsert          // replaces the rows that have the same keys
 	MoveIn          // is an Upsert that takes some values from those copies, which must exist
@@ -68,16 +74,27 @@ const (
 
 func (a Action) deletes() bool { return a == Delete || a == MoveOut }
 
+// Copies reports whether an action is the first half of a key change.
+func (a Action) Copies() bool { return a == Copy || a == MoveOut }
+
 // Step is one statement. The columns that an Insert or an Upsert lacks take their defaults.
 type Step struct {
 	Action  Action
 	Schema  *arrow.Schema
 	Rows    []arrow.RecordBatch
 	Records []int // of each row
-	// Moves has an id for each row, which a MoveOut shares with its MoveIn.
+	// Moves has an id for each row, which a Copy or MoveOut shares with its MoveIn.
 	Moves []string
 	// Unavailable names the columns that a MoveIn takes from the copies.
 	Unavailable []string
+	// Partial is set if an Update or a MoveIn stores whole values that lack some fields.
+	Partial PartialValue
+}
+
+// PartialValue names the column of --value-column, and the fields that keep their values from the earlier row.
+type PartialValue struct {
+	Column string
+	Fields []string
 }
 
 // Reject is a record that does not fit the table.
@@ -95,6 +112,9 @@ type Column struct {
 	Type    string // as SQL spells it
 	Records int    // how many have the field
 	Default string // as SQL spells it, or ""
+	First   int    // the first record that has the field
+	// Respelled says that the name also finds an earlier column, which gets the field until this one exists.
+	Respelled bool
 }
 
 // Member is a member of objects that the struct type of their column lacks.

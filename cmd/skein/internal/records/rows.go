@@ -20,6 +20,9 @@ const (
 	blockCells = 256 << 10
 )
 
+// maxUnchanged bounds the fields that a statement puts back into a whole value.
+const maxUnchanged = 50
+
 // presence says whether a record has a value for a column.
 type presence uint8
 
@@ -50,6 +53,8 @@ type rowBuilder struct {
 	event event
 	cells []textrows.Cell // of the current row
 	has   []presence      // likewise
+	// unchanged has the fields that the current row's whole value lacks.
+	unchanged []string
 }
 
 func (b *rowBuilder) reset() {
@@ -104,11 +109,12 @@ func (b *rowBuilder) beginRow() {
 		b.cells[i] = nullCell
 	}
 	clear(b.has)
+	b.unchanged = b.unchanged[:0]
 }
 
 func (b *rowBuilder) endRow(action Action) {
 	b.block.Cells = b.block.Cells[:len(b.block.Cells)+len(b.cells)]
-	b.rows = append(b.rows, row{shape: b.shapes.of(action, b.has)})
+	b.rows = append(b.rows, row{shape: b.shapes.of(action, b.has, b.unchanged)})
 }
 
 func (b *rowBuilder) addRow(ctx context.Context) (err error) {
@@ -120,7 +126,7 @@ func (b *rowBuilder) addRow(ctx context.Context) (err error) {
 	if b.events.options.ValueColumn == "" {
 		err = b.setFields(false)
 	} else if e.action == Upsert {
-		err = cmp.Or(checkComplete(e.after), b.setKeyFields(e.after))
+		err = cmp.Or(b.findUnchanged(e.after), b.setKeyFields(e.after))
 	}
 	if err == nil {
 		err = b.setParts(ctx, b.parts)
@@ -135,16 +141,22 @@ func (b *rowBuilder) addRow(ctx context.Context) (err error) {
 	return nil
 }
 
-// checkComplete fails if a value that is stored whole would replace a field with Debezium's placeholder.
-func checkComplete(value document) error {
+// findUnchanged lists the fields that have Debezium's placeholder, in a value that is stored whole.
+func (b *rowBuilder) findUnchanged(value document) error {
 	if !value.is(jsondoc.Object) {
 		return nil
 	}
 	for key := value.First(); key.Exists(); key = key.NextKey() {
-		if connect.Unavailable(key.Next().Raw()) {
-			return sqlstate.New(sqlstate.DataException, "the record lacks the value of the TOAST column %.100s, and --value-column would overwrite the stored one", key.Raw()).
+		if !connect.Unavailable(key.Next().Raw()) {
+			continue
+		}
+		name := plainText(key)
+		if !isColumnName(name) || bytes.IndexByte(name, 0) >= 0 || len(b.unchanged) == maxUnchanged {
+			return sqlstate.New(sqlstate.DataException, "the record lacks the value of %.100s, and --value-column keeps only %d fields with valid names",
+				key.Raw(), maxUnchanged).
 				WithHint("Set REPLICA IDENTITY FULL on the source table, or store the fields in columns.")
 		}
+		b.unchanged = append(b.unchanged, string(name))
 	}
 	return nil
 }
@@ -154,18 +166,42 @@ func (b *rowBuilder) endUpsert(ctx context.Context) error {
 		return err
 	}
 	newRow, action := b.cells, Upsert
-	if slices.Contains(b.has, unavailable) {
-		if b.event.isNew && b.changesKey() {
-			return b.endMove(ctx, MoveIn, b.event.KeyChange.OtherKey)
+	if slices.Contains(b.has, unavailable) || len(b.unchanged) > 0 {
+		if b.changesKey() && b.event.KeyChange.Creates {
+			return b.endMove(ctx, MoveIn)
 		}
 		action = Update
 	}
 	b.endRow(action)
+	if b.changesKey() && !b.event.KeyChange.Creates {
+		return b.copyFirst(ctx, newRow)
+	}
 	moved, err := b.deleteOldKey(newRow)
 	if action == Update && (moved || b.event.isNew) {
 		return ErrNoRow
 	}
 	return err
+}
+
+// copyFirst saves the row that the last one overwrites. A flattened deletion can be such a write, with the field __deleted.
+func (b *rowBuilder) copyFirst(ctx context.Context, newRow []textrows.Cell) error {
+	b.beginRow()
+	for _, at := range b.key {
+		b.cells[at] = newRow[at]
+	}
+	if err := b.endMove(ctx, Copy); err != nil {
+		return err
+	}
+	b.swapLastRows()
+	return nil
+}
+
+func (b *rowBuilder) swapLastRows() {
+	both := b.block.Cells[len(b.block.Cells)-2*len(b.cells):]
+	for i := range b.cells {
+		both[i], b.cells[i] = b.cells[i], both[i]
+	}
+	slices.Reverse(b.rows[len(b.rows)-2:])
 }
 
 // deleteOldKey adds a deletion before the last row if the event has changed that row's key.
@@ -182,12 +218,7 @@ func (b *rowBuilder) deleteOldKey(newRow []textrows.Cell) (moved bool, _ error) 
 		return false, nil
 	}
 	b.endRow(Delete)
-	// The deletion comes first, because two texts may be the same key.
-	both := b.block.Cells[len(b.block.Cells)-2*len(b.cells):]
-	for i := range b.cells {
-		both[i], b.cells[i] = b.cells[i], both[i]
-	}
-	slices.Reverse(b.rows[len(b.rows)-2:])
+	b.swapLastRows() // The deletion comes first, because two texts may be the same key.
 	return true, nil
 }
 
@@ -206,7 +237,7 @@ func (b *rowBuilder) addDelete(ctx context.Context) error {
 		return err
 	}
 	if b.changesKey() {
-		return b.endMove(ctx, MoveOut, b.event.Key)
+		return b.endMove(ctx, MoveOut)
 	}
 	b.endRow(Delete)
 	return nil

@@ -13,6 +13,7 @@ type shape struct {
 	columns     []int
 	schema      *arrow.Schema
 	unavailable []string
+	partial     PartialValue
 }
 
 // shapes numbers the shapes of a batch.
@@ -25,12 +26,15 @@ type shapes struct {
 	last         int32
 }
 
-// of returns the shape of a row.
-func (s *shapes) of(action Action, has []presence) int32 {
+// of returns the shape of a row. unchanged has the fields that its whole value lacks.
+func (s *shapes) of(action Action, has []presence, unchanged []string) int32 {
 	s.key = append(s.key[:0], byte(action))
 	if action == Update || action == MoveIn {
 		for _, p := range has {
 			s.key = append(s.key, byte(p))
+		}
+		for _, name := range unchanged {
+			s.key = append(append(s.key, name...), 0)
 		}
 	} else {
 		for _, at := range s.target.optional {
@@ -43,26 +47,30 @@ func (s *shapes) of(action Action, has []presence) int32 {
 	id, ok := s.byKey[string(s.key)]
 	if !ok {
 		id = int32(len(s.all))
-		s.all, s.byKey[string(s.key)] = append(s.all, s.target.newShape(action, has)), id
+		s.all, s.byKey[string(s.key)] = append(s.all, s.target.newShape(action, has, unchanged)), id
 	}
 	s.key, s.lastKey, s.last = s.lastKey, s.key, id
 	return id
 }
 
-func (t *target) newShape(action Action, has []presence) shape {
+func (t *target) newShape(action Action, has []presence, unchanged []string) shape {
 	s := shape{action: action}
 	if action == Truncate {
 		return s
 	}
-	if action.deletes() || action == Update {
+	onlyKey := action.deletes() || action.Copies()
+	if onlyKey || action == Update {
 		s.columns = slices.Clone(t.key)
 	}
 	for at, p := range has {
 		if p == unavailable && action == MoveIn {
 			s.unavailable = append(s.unavailable, t.columns[at].Name)
 		}
+		if t.columns[at].origin == fromValue && !onlyKey && len(unchanged) > 0 {
+			s.partial = PartialValue{t.columns[at].Name, slices.Clone(unchanged)}
+		}
 		isSet := p == present || p == missing && !slices.Contains(t.optional, at)
-		if isSet && !action.deletes() && !slices.Contains(s.columns, at) {
+		if isSet && !onlyKey && !slices.Contains(s.columns, at) {
 			s.columns = append(s.columns, at)
 		}
 	}

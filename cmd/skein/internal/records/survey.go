@@ -24,6 +24,8 @@ var leftOutNotice = fmt.Sprintf("some fields cannot become columns, and are igno
 type survey struct {
 	fields  []*surveyed // in the order of their first occurrence
 	byName  map[string]*surveyed
+	groups  map[string]*spellings
+	record  int  // to which the next fields belong
 	leftOut bool // see leftOutNotice
 
 	conventions textcol.Conventions
@@ -32,6 +34,8 @@ type survey struct {
 
 type surveyed struct {
 	name     string
+	group    *spellings
+	first    int // record
 	records  int
 	profile  textcol.Profile // of the values without a schema
 	declared arrow.DataType  // holds the others
@@ -40,7 +44,7 @@ type surveyed struct {
 }
 
 func newSurvey() *survey {
-	return &survey{byName: map[string]*surveyed{}, conventions: textcol.Conventions{JSON: true}}
+	return &survey{byName: map[string]*surveyed{}, groups: map[string]*spellings{}, conventions: textcol.Conventions{JSON: true}}
 }
 
 func isColumnName(name []byte) bool { return len(name) > 0 && len(name) <= maxNameBytes }
@@ -52,10 +56,11 @@ func (s *survey) add(name []byte, value document) {
 			s.leftOut = true
 			return
 		}
-		f = &surveyed{name: string(name)}
+		f = &surveyed{name: string(name), group: s.groupOf(string(name)), first: s.record}
 		s.fields, s.byName[f.name] = append(s.fields, f), f
 	}
 	f.records++
+	f.group.note(f, s.record)
 	switch {
 	case value.typ != nil:
 		if value.typ != f.last {
@@ -76,6 +81,7 @@ func (s *survey) addObject(object document) (names []string) {
 	if !object.is(jsondoc.Object) {
 		return nil
 	}
+	s.record++
 	for key := object.First(); key.Exists(); key = key.NextKey() {
 		if name, err := key.Text(); err == nil {
 			s.add(name, document{key.Next(), object.typ.Field(name)})
@@ -98,9 +104,10 @@ func commonType(x, y arrow.DataType) arrow.DataType {
 
 func (s *survey) columns() (columns []Column) {
 	s.mergeRenamed()
+	firsts := s.mergeSpellings()
 	for _, f := range s.fields {
 		typ := s.typeOf(f)
-		c := Column{Name: f.name, Type: catalog.TypeName(typ), Records: f.records}
+		c := Column{Name: f.name, Type: catalog.TypeName(typ), Records: f.records, First: f.first, Respelled: firsts[f.group] != f}
 		if f.last != nil && arrow.TypeEqual(typ, f.last.SQL) {
 			c.Default = f.last.Default
 		}

@@ -73,6 +73,7 @@ func (u *unknownFields) endBlock(failures map[int32]error) {
 		if failures[r.index] != nil {
 			continue
 		}
+		u.survey.record = int(r.index)
 		if err := u.accept(u.fields[r.from:r.to]); err != nil {
 			failures[r.index] = err
 		} else if r.unmatched {

@@ -19,14 +19,14 @@ import (
 )
 
 // movedDefinition holds the rows whose keys have changed, as text. old_values is NULL if the table lacked the row.
-// partition, record_offset and key_hash describe the record of the deletion.
-const movedDefinition = ` (topic text, move_id text, column_names text[] NOT NULL, old_values text[],
-	partition int NOT NULL, record_offset bigint NOT NULL, key_hash text NOT NULL,
+// partition, record_offset and key_hash describe the record of the deletion. See kindCopy for the other rows.
+const movedDefinition = ` (topic text, move_id text, kind text NOT NULL DEFAULT '` + kindCopy + `', column_names text[], old_values text[],
+	partition int NOT NULL, record_offset bigint NOT NULL, key_hash text, record_ms bigint, change_number bigint,
 	moved_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (topic, move_id))`
 
 const expiryInterval = 10 * time.Minute
 
-// saveMoved copies the rows that a step is about to delete. If Debezium or a replay repeats a change, the first copy
+// saveMoved copies the rows that a step is about to delete or overwrite. If Debezium or a replay repeats a change, the first copy
 // stays, because the old key may have no row by now, or another. See forgetRewritten for the exception.
 func (w *Writer) saveMoved(ctx context.Context, all []records.Record, step records.Step) error {
 	s, key, columns := w.session, w.definition.Key, fieldNames(w.definition.Schema)
@@ -47,18 +47,27 @@ func (w *Writer) moveIn(ctx context.Context, step records.Step) error {
 	if err := s.requireMoved(ctx, step); err != nil {
 		return err
 	}
-	types, err := s.query(ctx, fmt.Sprintf("SELECT attname, format_type(atttypid, atttypmod) FROM pg_catalog.pg_attribute WHERE attrelid = to_regclass(%s) AND attname IN (%s)",
-		sqllex.QuoteString(quoted(s.table)), stringList(step.Unavailable...)))
-	if err != nil {
-		return err
+	id := len(sent) + 1
+	fromCopy := func(expression string) string {
+		return fmt.Sprintf("(SELECT %s FROM %s WHERE %s AND move_id = $%d)", expression, quoted(s.moved), s.ofTopic(), id)
 	}
-	values, id := parameterList(sent), len(sent)+1
-	for _, column := range types {
-		sent = append(sent, column[0])
-		values += fmt.Sprintf(", (SELECT old_values[array_position(column_names, %s)] FROM %s WHERE %s AND move_id = $%d)::%s",
-			sqllex.QuoteString(column[0]), quoted(s.moved), s.ofTopic(), id, w.definition.castType(column[0], column[1]))
+	values := w.definition.values(step, fromCopy(unchangedFields(copiedValue(step.Partial.Column), step.Partial)))
+	if len(step.Unavailable) > 0 {
+		types, err := s.query(ctx, fmt.Sprintf(`SELECT attname, format_type(atttypid, atttypmod) FROM pg_catalog.pg_attribute
+			WHERE attrelid = to_regclass(%s) AND attname IN (%s)`, sqllex.QuoteString(quoted(s.table)), stringList(step.Unavailable...)))
+		if err != nil {
+			return err
+		}
+		for _, column := range types {
+			sent, values = append(sent, column[0]), append(values, fromCopy(copiedValue(column[0]))+"::"+w.definition.castType(column[0], column[1]))
+		}
 	}
 	return s.execMoves(ctx, step, w.definition.upsert(quoted(s.table), sent, values), step.Moves)
+}
+
+// copiedValue returns the expression for a column's text in a copy.
+func copiedValue(column string) string {
+	return "(old_values[array_position(column_names, " + sqllex.QuoteString(column) + ")])"
 }
 
 // castType corrects what format_type says of a column in a Flight session: "record" for a struct, and a fixed scale for a numeric.
@@ -78,9 +87,13 @@ func (d definition) castType(column, formatted string) string {
 
 // requireMoved fails with records.ErrNoRow unless the copies have all values that a step lacks.
 func (s *Session) requireMoved(ctx context.Context, step records.Step) error {
+	complete := "column_names @> ARRAY[" + stringList(step.Unavailable...) + "]"
+	if step.Partial.Column != "" {
+		complete = hasFields(copiedValue(step.Partial.Column), step.Partial)
+	}
 	for ids := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(step.Moves))), maxKeys) {
-		rows, err := s.query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE %s AND move_id IN (%s) AND old_values IS NOT NULL AND column_names @> ARRAY[%s] FOR SHARE",
-			quoted(s.moved), s.ofTopic(), stringList(ids...), stringList(step.Unavailable...)))
+		rows, err := s.query(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE %s AND move_id IN (%s) AND old_values IS NOT NULL AND %s FOR SHARE",
+			quoted(s.moved), s.ofTopic(), stringList(ids...), complete))
 		if err != nil {
 			return err
 		}
@@ -121,13 +134,16 @@ func (s *Session) MovedOut(ctx context.Context, ids ...string) (map[string]bool,
 }
 
 // ExpireMoved now and then deletes the copies that all partitions have passed by a day. It runs between transactions.
+// The halves last longer, so that the id of a remaining copy is never given out again.
 func (w *Writer) ExpireMoved(ctx context.Context) error {
 	if time.Since(w.expired) < expiryInterval {
 		return nil
 	}
 	w.expired = time.Now()
 	s := w.session
-	return s.forgetMoved(ctx, fmt.Sprintf("moved_at + interval '1 day' < (SELECT min(coalesce(current_as_of, 'epoch')) FROM %s WHERE %s)", quoted(s.offsets), s.ofTopic()))
+	return s.forgetMoved(ctx, fmt.Sprintf(`moved_at + CASE kind WHEN '%s' THEN interval '1 day' ELSE interval '2 days' END
+		< (SELECT min(coalesce(current_as_of, 'epoch')) FROM %s WHERE %s) AND %[4]s NOT IN (SELECT %[4]s FROM %[5]s WHERE %[3]s AND kind = '%[6]s')`,
+		kindCopy, quoted(s.offsets), s.ofTopic(), moveHash, quoted(s.moved), kindReject))
 }
 
 func (s *Session) forgetMoved(ctx context.Context, condition string) error {

@@ -21,7 +21,8 @@ func (s *Session) lastMoves(ctx context.Context) (map[int32]int64, error) {
 	if s.moved.Name == "" {
 		return nil, nil
 	}
-	rows, err := s.query(ctx, fmt.Sprintf("SELECT partition, max(record_offset) FROM %s WHERE %s GROUP BY 1", quoted(s.moved), s.ofTopic()))
+	rows, err := s.query(ctx, fmt.Sprintf("SELECT partition, max(record_offset) FROM %s WHERE %s AND kind = '%s' GROUP BY 1",
+		quoted(s.moved), s.ofTopic(), kindCopy))
 	last := map[int32]int64{}
 	for _, r := range rows {
 		var partition int32

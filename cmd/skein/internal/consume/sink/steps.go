@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 
 	"skein/cmd/skein/internal/records"
+	"skein/internal/base/sqllex"
 	"skein/internal/client"
 )
 
@@ -27,6 +29,8 @@ func (w *Writer) runStep(ctx context.Context, all []records.Record, step records
 		return s.truncate(ctx)
 	case records.MoveIn:
 		return w.moveIn(ctx, step)
+	case records.Copy:
+		return w.saveMoved(ctx, all, step)
 	case records.MoveOut:
 		if err := w.saveMoved(ctx, all, step); err != nil {
 			return err
@@ -87,6 +91,8 @@ func (s *Session) ingest(ctx context.Context, step records.Step) error {
 // statement returns the SQL of a delete, update or upsert. Its parameters are the step's columns.
 func (d definition) statement(table string, step records.Step) string {
 	sent, hasKey := fieldNames(step.Schema), eachName(d.Key, 1, equalsParameter, " AND ")
+	stored := sqllex.QuoteName(step.Partial.Column)
+	values := d.values(step, unchangedFields(stored, step.Partial))
 	switch step.Action {
 	case records.Delete, records.MoveOut:
 		return fmt.Sprintf("DELETE FROM %s WHERE %s", table, hasKey)
@@ -95,19 +101,26 @@ func (d definition) statement(table string, step records.Step) string {
 		if first == len(sent) { // Nothing changes, but the row must exist.
 			first = 0
 		}
-		return fmt.Sprintf("UPDATE %s SET %s WHERE %s", table, eachName(sent[first:], first+1, equalsParameter, ", "), hasKey)
+		for i, name := range sent {
+			values[i] = sqllex.QuoteName(name) + " = " + values[i]
+		}
+		if step.Partial.Column != "" {
+			hasKey += " AND " + hasFields(stored, step.Partial)
+		}
+		return fmt.Sprintf("UPDATE %s SET %s WHERE %s", table, strings.Join(values[first:], ", "), hasKey)
 	}
-	return d.upsert(table, sent, parameterList(sent))
+	return d.upsert(table, sent, values)
 }
 
 func parameterList(columns []string) string { return eachName(columns, 1, "$%[2]d", ", ") }
 
-func (d definition) upsert(table string, sent []string, values string) string {
+func (d definition) upsert(table string, sent, values []string) string {
 	action := "NOTHING"
 	if replaced := d.replacedColumns(sent); len(replaced) > 0 {
 		action = "UPDATE SET " + eachName(replaced, 1, "%[1]s = excluded.%[1]s", ", ")
 	}
-	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE VALUES (%s) ON CONFLICT (%s) DO %s", table, nameList(sent), values, nameList(d.Key), action)
+	return fmt.Sprintf("INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE VALUES (%s) ON CONFLICT (%s) DO %s",
+		table, nameList(sent), strings.Join(values, ", "), nameList(d.Key), action)
 }
 
 // replacedColumns returns the columns that an upsert assigns. A row keeps the numbers that it has drawn from sequences.

@@ -87,9 +87,25 @@ func (s *Session) Create(ctx context.Context, columns []records.Column, key []st
 	return statement, s.exec(ctx, statement)
 }
 
-// AddColumn adds a column to the target table, unless another consumer was first.
-func (s *Session) AddColumn(ctx context.Context, c records.Column) error {
-	return s.exec(ctx, fmt.Sprintf("ALTER TABLE %s ADD COLUMN IF NOT EXISTS %s", quoted(s.table), columnDefinition(c)))
+// BeginAlter starts a transaction for AddColumns. It fails with ErrStale if the table has changed, because another
+// consumer may have added the same field in another spelling.
+func (w *Writer) BeginAlter(ctx context.Context) error {
+	if err := w.session.exec(ctx, "BEGIN; LOCK TABLE "+quoted(w.session.table)); err != nil {
+		return err
+	}
+	return w.checkTables(ctx)
+}
+
+// CommitAlter commits that transaction.
+func (w *Writer) CommitAlter(ctx context.Context) error { return w.session.exec(ctx, "COMMIT") }
+
+// AddColumns adds all of some columns to the target table, or none.
+func (s *Session) AddColumns(ctx context.Context, columns []records.Column) error {
+	actions := make([]string, len(columns))
+	for i, c := range columns {
+		actions[i] = "ADD COLUMN " + columnDefinition(c)
+	}
+	return s.exec(ctx, fmt.Sprintf("ALTER TABLE %s %s", quoted(s.table), strings.Join(actions, ", ")))
 }
 
 func columnDefinition(c records.Column) string {

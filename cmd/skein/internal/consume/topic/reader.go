@@ -94,19 +94,11 @@ func recordOf(r *kgo.Record) records.Record {
 	return records.Record{Key: r.Key, Value: r.Value, Time: r.Timestamp, Partition: r.Partition, Offset: r.Offset, KeyChange: keyChangeOf(r)}
 }
 
-func keyChangeOf(r *kgo.Record) *records.KeyChange {
-	for _, h := range r.Headers {
-		if h.Key == "__debezium.oldkey" || h.Key == "__debezium.newkey" {
-			return &records.KeyChange{OtherKey: h.Value}
-		}
-	}
-	return nil
-}
-
 // Reader reads the committed records of some partitions.
 type Reader struct {
-	// Admit may be set before the first Read.
-	Admit Admit
+	// Admit and Identify may be set before the first Read.
+	Admit    Admit
+	Identify Identify
 
 	budget *budget
 	config Config
@@ -184,6 +176,9 @@ func (r *Reader) collect(ctx context.Context, wait time.Duration, b *Batch, l Li
 		waiting, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
 		if err := r.poll(waiting); err != nil {
+			return err
+		}
+		if err := r.identifyPending(ctx); err != nil {
 			return err
 		}
 	}
