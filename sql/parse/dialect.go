@@ -52,15 +52,8 @@ func (s *Statement) Added(location int32) bool {
 	return edit != nil && !s.quotesKeyword(at, edit)
 }
 
-// ChainsAfterBracket reports whether the statement has a call such as [1, 2].len(), which release 0.5 cannot parse.
-func (s *Statement) ChainsAfterBracket() bool {
-	for _, f := range FindAll[*pgquery.FuncCall](s.Tree) {
-		if _, edit := s.rewritten.Trace(int(f.Location)); edit != nil && edit.Newer {
-			return true
-		}
-	}
-	return false
-}
+// NeedsNewerParser reports whether the statement has syntax that release 0.5 cannot parse, such as [1, 2].len().
+func (s *Statement) NeedsNewerParser() bool { return s.rewritten.HasNewer(s.Start, s.End) }
 
 // WordAt returns, in lower case, the token that the client wrote at a location of the tree.
 func (s *Statement) WordAt(location int32) string {
@@ -123,6 +116,31 @@ func (s *Statement) resolveSemiJoins() {
 			s.joins = append(s.joins, keywordJoin{j, s.Offset(marker.Location)})
 		}
 	}
+}
+
+// restoreGlobs gives GLOB its own operators. The grammar has seen LIKE, which has the same precedence.
+func (s *Statement) restoreGlobs() {
+	for _, e := range FindAll[*pgquery.A_Expr](s.Tree) {
+		if _, edit := s.rewritten.Trace(int(e.Location)); e.Kind == pgquery.A_Expr_Kind_AEXPR_LIKE && edit != nil && edit.Newer {
+			e.Kind = pgquery.A_Expr_Kind_AEXPR_OP
+			e.Name[0].GetString_().Sval += "~" // ~~ and !~~ become ~~~ and !~~~.
+		}
+	}
+}
+
+// resolvePositionalJoins removes the markers of POSITIONAL, and makes each such join a full one without a condition.
+func (s *Statement) resolvePositionalJoins() {
+	for _, j := range FindAll[*pgquery.JoinExpr](s.Tree) {
+		cross := j.Larg.GetJoinExpr()
+		if marker := cross.GetRarg().GetRangeVar(); marker.GetRelname() == dialect.PositionalMarker && s.Added(marker.Location) {
+			j.Larg, j.Jointype = cross.Larg, pgquery.JoinType_JOIN_FULL
+		}
+	}
+}
+
+// IsPositional reports whether a join is a POSITIONAL JOIN. The grammar itself accepts no full join without a condition.
+func IsPositional(j *pgquery.JoinExpr) bool {
+	return j.Jointype == pgquery.JoinType_JOIN_FULL && j.Quals == nil && len(j.UsingClause) == 0 && !j.IsNatural
 }
 
 // MayCallColumns reports false if the statement has no call of COLUMNS, which saves a search of its tree.

@@ -155,6 +155,7 @@ func FuzzDialect(f *testing.F) {
 	f.Add("UNPIVOT (SUMMARIZE t) ON COLUMNS(* EXCLUDE a), (b, c) AS 'd' INTO NAME 'n' VALUES v, w LIMIT 1; SUMMARIZE FROM (DESCRIBE t)")
 	f.Add("SELECT a==-?, ?//2**+3, a //* c */ b, x: f(a).g().h(1), min(COLUMNS(t.* REPLACE (1 AS t.a))) FROM s: t SEMI JOIN VALUES (1, 2), (3, 4) v(a) ON a NOT NULL")
 	f.Add("FROM VALUES (1), VALUES (2) WHERE true USING SAMPLE system(5%) UNION FROM t a ANTI JOIN u USING (k) USING SAMPLE ? ROWS")
+	f.Add("USE s.t; FROM 'f' AS 'a' POSITIONAL JOIN u glob JOIN v ON b NOT GLOB ? || c SELECT d GLOB (e) AS 'g'")
 	f.Add("GRANT select, insert, select ON t TO u; SET a = b, on; COPY t (a) FROM 'f'")
 	for _, text := range lookalikes {
 		f.Add(text)

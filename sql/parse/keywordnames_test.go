@@ -46,13 +46,18 @@ func FuzzKeywordNames(f *testing.F) {
 	})
 }
 
-func TestChainsAfterBracket(t *testing.T) {
-	for text, want := range map[string]bool{"SELECT [1, 2].len()": true, "SELECT l[1].abs().sign()": true, "SELECT f([1]).len()": false} {
+func TestNeedsNewerParser(t *testing.T) {
+	for text, want := range map[string]bool{
+		"SELECT [1, 2].len()": true, "SELECT l[1].abs().sign()": true, "SELECT f([1]).len()": false,
+		"FROM t WHERE s GLOB 'a*'": true, "SELECT 1 AS 'a'": true, "FROM t AS 'a'": true, "FROM t POSITIONAL JOIN u": true,
+		"FROM t; SELECT 1 AS 'a'": false, "FROM t glob (a) JOIN u positional ON glob.a": false, "FROM t positional JOIN u USING (a)": false,
+		"FROM t UNPIVOT (v FOR n IN (a AS 'x'))": false, "UNPIVOT t ON a AS 'x'": false, "SELECT [a] glob, sum(b) OVER glob total FROM t": false,
+	} {
 		statements, err := Parse(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := statements[0].ChainsAfterBracket(); got != want {
+		if got := statements[0].NeedsNewerParser(); got != want {
 			t.Errorf("%s: got %v, want %v", text, got, want)
 		}
 	}

@@ -41,13 +41,15 @@ const (
 	ReplaceSequence Verb = "create or replace sequence"
 	// SetVariable is SET VARIABLE. The tree is a SELECT of the value.
 	SetVariable Verb = "set variable"
+	// Use is USE. The tree is a REINDEX TABLE of its name.
+	Use Verb = "use"
 )
 
 var (
 	descriptions = map[dialect.Form]Description{dialect.Describe: Columns, dialect.ShowCreate: Definition, dialect.ShowSchemas: Schemas, dialect.ShowTables: Tables}
 	verbs        = map[dialect.Form]Verb{
 		dialect.Undrop: Undrop, dialect.Restore: Restore, dialect.CreateMacro: CreateMacro, dialect.ViewIfNotExists: CreateViewIfNotExists,
-		dialect.ReplaceSequence: ReplaceSequence, dialect.SetVariable: SetVariable,
+		dialect.ReplaceSequence: ReplaceSequence, dialect.SetVariable: SetVariable, dialect.Use: Use,
 	}
 )
 
@@ -91,7 +93,7 @@ func (o opening) hint() string {
 	case "summarize":
 		return "SUMMARIZE takes a table, a path or a query."
 	case "use":
-		return "SET search_path = s makes s the schema where names are looked for."
+		return "Write USE name, with the name of a schema. It sets search_path."
 	}
 	return ""
 }

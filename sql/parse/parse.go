@@ -157,6 +157,10 @@ func (s *scanner) parse(keywords []dialect.BareKeyword) ([]*Statement, error) {
 		if s.bareWords {
 			statements[len(statements)-1].resolveSemiJoins()
 		}
+		if last := statements[len(statements)-1]; extended && last.NeedsNewerParser() {
+			last.restoreGlobs()
+			last.resolvePositionalJoins()
+		}
 		if reshaped {
 			statements[len(statements)-1].reshape()
 		}

@@ -199,7 +199,7 @@ func TestDescribing(t *testing.T) {
 // A hint is for the statement that is wrong, not for its neighbours.
 func TestHints(t *testing.T) {
 	for text, want := range map[string]string{
-		"SHOW TABLES; use x":        "search_path",
+		"SHOW TABLES; use 1":        "search_path",
 		"SELECT 1; SHOW INDEXES ON": "SHOW takes",
 		"SHOW TABLES; SELECT FROM":  "",
 		"DESCRIBE 1; USE x":         "",

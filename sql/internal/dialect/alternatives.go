@@ -16,9 +16,8 @@ var alternatives = []struct{ words, hint string }{
 	{"create secret", "The credentials of S3 come from the server's s3_ settings, or in embedded mode from the AWS_ variables."},
 	{"set variable", "Write SET VARIABLE name = value."},
 	{"replace type", "Run DROP TYPE IF EXISTS first."},
-	{"positional join", "Number the rows of both sides with row_number() OVER (ORDER BY ...), and join on that."},
+	{"positional join", "POSITIONAL JOIN takes no condition."},
 	{"using sample", "Write USING SAMPLE 100 or USING SAMPLE 10%. For a seed, write TABLESAMPLE BERNOULLI (10) REPEATABLE (1)."},
-	{"glob", "Use LIKE, or a regular expression with ~."},
 	{"map {", MapHint},
 	{"* like", "Write COLUMNS('regular expression')."},
 }

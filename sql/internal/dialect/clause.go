@@ -11,10 +11,11 @@ import (
 // clauses lists the rewrites within a statement. Each reads the text that the previous rewrite produced.
 var clauses = []func(*text){
 	summarize, pivotStatement, usingSample, lambda, comprehension,
-	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, filePath, pivot,
-	bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, semiJoin,
+	trailingComma, structType, structLiteral, intervalCount, insertOr, insertBy, byName, fromFirst, stringAlias, filePath, pivot,
+	bareValues, columnsOfStar, prefixAlias, qualifiedReplace, starModifiers, positionalJoin, semiJoin,
 	notNull, chainedCall, copyPartition, copyPath,
 	asOf, byAll, copyFormat, fileArguments, bareFilter, nullTreatment, qualify, tryCast, listLiteral, subscript, inList,
+	glob,
 }
 
 // Clauses rewrites a text that the grammar has refused. It skips a statement if accepted reports true for an offset of
@@ -113,6 +114,11 @@ func (x *text) replace(t token, text string) {
 
 // insertBefore inserts text before a token. Its line feed ends a comment at the end of the request.
 func (x *text) insertBefore(i int, text string) { x.insert(x.at(i).Start, "\n"+text+" ") }
+
+// replaceNewer is replaceAll for syntax that release 0.5 cannot parse.
+func (x *text) replaceNewer(first, last int, text string) {
+	x.edits = append(x.edits, Edit{From: x.at(first).Start, To: x.at(last).End(), Text: text, Newer: true})
+}
 
 // replaceAll replaces the tokens from first to last.
 func (x *text) replaceAll(first, last int, text string) {

@@ -15,7 +15,7 @@ type Edit struct {
 	Text     string
 	// Hint is added to a syntax error that the grammar reports at the edit.
 	Hint string
-	// Newer marks the name of a call that release 0.5 cannot parse.
+	// Newer marks syntax that release 0.5 cannot parse.
 	Newer bool
 }
 
@@ -64,6 +64,19 @@ func (r Rewritten) Apply(edits []Edit) Rewritten {
 func (r Rewritten) Original(at int) int {
 	at, _ = r.Trace(at)
 	return at
+}
+
+// HasNewer reports whether an edit with Newer begins between two byte offsets of the original text.
+func (r Rewritten) HasNewer(from, to int) bool {
+	for i, pass := range r.passes {
+		earlier := Rewritten{passes: r.passes[:i]}
+		for _, e := range pass {
+			if e.Newer && from <= earlier.Original(e.From) && earlier.Original(e.From) < to {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Trace is like Original, and also returns the earliest edit that wrote the byte, or nil. Every byte that an edit wrote

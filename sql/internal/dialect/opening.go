@@ -23,6 +23,7 @@ const (
 	ViewIfNotExists
 	ReplaceSequence
 	SetVariable
+	Use
 )
 
 // openers has the statement rewrites by their first word. Each gets a cursor on that word.
@@ -43,6 +44,7 @@ var openers = map[string]func(cursor) (Form, []Edit){
 	"set":      variable,
 	"show":     show,
 	"undrop":   undrop,
+	"use":      use,
 }
 
 // Opening is how a statement begins.

@@ -4,6 +4,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
+	"skein/sql/parse"
 )
 
 // join binds any form of JOIN. Unless before is nil, the join's first entry is cross-joined with before.
@@ -35,6 +36,9 @@ func (b *Binder) joinEntries(j *pgquery.JoinExpr, before *Source) (*Source, erro
 	left, err := b.firstItem(j.Larg, before)
 	if err != nil {
 		return nil, err
+	}
+	if parse.IsPositional(j) {
+		return positionalJoin(b, left, j.Rarg)
 	}
 	if b.isAsOf(j, left) {
 		return b.asOfJoin(kind, left, j)

@@ -59,10 +59,10 @@ func GateValueForm(r *Reporter, location int32, form string) error {
 
 // GateNewerSyntax refuses to store a text that release 0.5 cannot parse, while the cluster can go back to that release.
 func GateNewerSyntax(r *Reporter, stmt *parse.Statement) error {
-	if r.IsOpen(compat.NewerForms) || !stmt.ChainsAfterBracket() {
+	if r.IsOpen(compat.NewerForms) || !stmt.NeedsNewerParser() {
 		return nil
 	}
-	return RequireGate(r, compat.NewerForms, -1, "a chained call after ] in a definition")
+	return RequireGate(r, compat.NewerForms, -1, "GLOB, an alias in single quotes or a chained call after ] in a definition")
 }
 
 // DefinesExpressions reports whether the statement may store expressions in a table or a domain.

@@ -16,7 +16,7 @@ import (
 )
 
 // gatedSQL matches the calls of the functions that release 0.5 lacks, the casts to inet and cidr, a switch that it cannot
-// read, and a chained call after a bracket.
+// read, a chained call after a bracket, GLOB, and an alias in single quotes.
 // A manifest is valid only with the format that this yields, so later releases must match the same names.
 var gatedSQL = sync.OnceValue(func() *regexp.Regexp {
 	names := slices.DeleteFunc(scalar.Names(), func(name string) bool {
@@ -25,7 +25,7 @@ var gatedSQL = sync.OnceValue(func() *regexp.Regexp {
 	})
 	const listings = `\b(duckdb_(columns|constraints|databases|extensions|functions|indexes|schemas|sequences|settings|tables|views)|` +
 		`pragma_(database_list|database_size|platform|show_databases|show_tables|show_tables_expanded|version))\b|\bunresolved_view *\(|`
-	const dialect = `expressions=duckdb|\] *\. *(\w+|\\"[^"]*") *\(|`
+	const dialect = `expressions=duckdb|\] *\. *(\w+|\\"[^"]*") *\(|\bglob\b|~~~|\bas *'|`
 	return regexp.MustCompile(`(?i)` + listings + dialect +
 		`\b(inet|cidr|` + strings.Join(names, "|") + `) *\(|(:: *|\bas +|pg_catalog\.)(inet|cidr)\b|\b(inet|cidr) +'`)
 })
