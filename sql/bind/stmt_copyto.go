@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -26,6 +25,8 @@ type CopyTo struct {
 	// Append keeps the files that a folder has, and Overwrite replaces them. Without either,
 	// the folder must be empty.
 	Append, Overwrite bool
+	// KeepsPartitions limits Overwrite to the partitions that get rows.
+	KeepsPartitions bool
 	// Transforms has Iceberg's partition transform for each of Target.PartitionBy, such as bucket[16].
 	Transforms []string
 }
@@ -64,7 +65,12 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOptio
 				return nil, err
 			}
 		}
-		if err := c.set(o, &format, iceberg); err != nil {
+		if isDuckDBCopyOption(o) && !iceberg {
+			err = setDuckDBCopyOption(b, c, o, options)
+		} else {
+			err = c.set(o, &format, iceberg)
+		}
+		if err != nil {
 			if known := (*sqlstate.Error)(nil); errors.As(err, &known) {
 				err = b.ErrorAt(known.Code, o.location, "%s", known.Message).WithHint("%s", known.Hint)
 			}
@@ -174,9 +180,9 @@ func (c *CopyTo) set(o copyOption, format *writer.Options, iceberg bool) error {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "COPY TO writes only the encoding UTF8")
 		}
 	case "append", "overwrite":
-		on := word == "true" || word == "on" || word == "1"
-		if !on && word != "false" && word != "off" && word != "0" {
-			return sqlstate.New(sqlstate.InvalidParameter, "option %s takes true or false", o.name)
+		on, err := copyFlag(o)
+		if err != nil {
+			return err
 		}
 		if o.name == "append" {
 			c.Append = on
@@ -185,9 +191,20 @@ func (c *CopyTo) set(o copyOption, format *writer.Options, iceberg bool) error {
 		}
 	default:
 		return sqlstate.New(sqlstate.InvalidParameter, "COPY TO has no option %s", o.name).
-			WithHint("%s", cmp.Or(duckDBCopyHints[o.name], "The options are format, compression, header, delimiter, null, encoding, partition_by, overwrite and append."))
+			WithHint("The options are format, compression, header, delimiter, null, encoding, partition_by, overwrite and append.")
 	}
 	return nil
+}
+
+// copyFlag returns the value of an option that is true or false.
+func copyFlag(o copyOption) (bool, error) {
+	switch strings.ToLower(strings.Join(o.values, ",")) {
+	case "true", "on", "1":
+		return true, nil
+	case "false", "off", "0":
+		return false, nil
+	}
+	return false, sqlstate.New(sqlstate.InvalidParameter, "option %s takes true or false", o.name)
 }
 
 var transformCall = regexp.MustCompile(`(?i)^(?:(year|month|day|hour)s? *\(|(bucket|truncate) *\( *([1-9]\d{0,8}) *,) *(?:"((?:[^"]|"")+)"|([^ ",()]+)) *\)$`)

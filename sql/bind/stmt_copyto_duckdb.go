@@ -8,13 +8,34 @@ import (
 	"skein/catalog"
 	"skein/planner"
 	"skein/sql/internal/duckbind"
+	"skein/sql/internal/querybind"
 	"skein/sql/internal/sqltype"
+	"skein/sqlstate"
 )
 
-// duckDBCopyHints say what replaces the options of DuckDB's COPY TO.
-var duckDBCopyHints = map[string]string{
-	"row_group_size":      "Omit it. A row group ends at about 131,072 rows or 32 MiB.",
-	"overwrite_or_ignore": "Write OVERWRITE to replace all files of a folder, or APPEND to keep them. A single file needs neither.",
+// inertCopyOptions are DuckDB's options that only tune a file. Each says what Skein does instead.
+var inertCopyOptions = map[string]string{
+	"row_group_size":       "a row group ends at about 131,072 rows or 32 MiB",
+	"row_group_size_bytes": "a row group ends at about 131,072 rows or 32 MiB",
+	"compression_level":    "each codec has a fixed level",
+}
+
+func isDuckDBCopyOption(o copyOption) bool {
+	return o.name == "overwrite_or_ignore" || inertCopyOptions[o.name] != ""
+}
+
+// setDuckDBCopyOption applies such an option, which is one of all.
+func setDuckDBCopyOption(b *binder, c *CopyTo, o copyOption, all []copyOption) error {
+	if instead := inertCopyOptions[o.name]; instead != "" {
+		querybind.Notice(b.Resolver, "the option "+o.name+" has no effect: "+instead)
+		return nil
+	}
+	if slices.ContainsFunc(all, func(o copyOption) bool { return o.name == "overwrite" || o.name == "append" }) {
+		return sqlstate.New(sqlstate.InvalidParameter, "option %s cannot be combined with overwrite or append", o.name)
+	}
+	on, err := copyFlag(o)
+	c.Overwrite, c.KeepsPartitions = on, on
+	return err
 }
 
 // spellFloats converts the floats of a CSV file to text, in DuckDB's dialect. The query does that, so the workers of

@@ -56,6 +56,8 @@ func copyOnce(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Reque
 	b, existing := bound.(*bind.CopyTo), export.Refuse
 	if b.Append {
 		existing = export.Append
+	} else if b.KeepsPartitions {
+		existing = export.OverwritePartitions
 	} else if b.Overwrite {
 		existing = export.Overwrite
 	}

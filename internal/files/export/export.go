@@ -42,9 +42,10 @@ type Existing int
 
 // The rules for a folder that has files.
 const (
-	Refuse    Existing = iota
-	Append             // keep them
-	Overwrite          // remove them at the end, provided that COPY TO wrote them all
+	Refuse              Existing = iota
+	Append                       // keep them
+	Overwrite                    // remove them at the end, provided that COPY TO wrote them all
+	OverwritePartitions          // the same, but only in the partitions that get new files
 )
 
 const (
@@ -62,11 +63,12 @@ type Job struct {
 	// Plan is the operator for the end of the query.
 	Plan *planner.FileWrite
 
-	files *store.Store
-	old   []string // files to remove at the end
-	parts []part
-	table *iceberg.Append          // nil unless the target is an Iceberg table
-	creds *store.VendedCredentials // nil unless that table is in a catalog
+	files    *store.Store
+	old      []string // files to remove at the end
+	existing Existing
+	parts    []part
+	table    *iceberg.Append          // nil unless the target is an Iceberg table
+	creds    *store.VendedCredentials // nil unless that table is in a catalog
 	// committed means that the parts are in the table, or that the commit's outcome is ambiguous.
 	committed bool
 }
@@ -93,7 +95,7 @@ func start(ctx context.Context, files *store.Store, plan planner.FileWrite, exis
 	}
 	id := uuid.NewString()
 	plan.ID = id[len(id)-12:]
-	j := &Job{Plan: &plan, files: files}
+	j := &Job{Plan: &plan, files: files, existing: existing}
 	if !folder {
 		return j, j.checkReplaceable(ctx)
 	}
@@ -237,11 +239,23 @@ func (j *Job) Commit(ctx context.Context) (rows int64, err error) {
 	if j.table != nil {
 		return rows, j.commitTable(ctx, visible)
 	}
-	if err := removeAll(ctx, j.files, j.old); err != nil {
+	if err := removeAll(ctx, j.files, j.replaced()); err != nil {
 		return 0, sqlstate.New(sqlstate.IOError, "the new files in %s are complete, but old ones are left: %w", j.Plan.URL, err).
 			WithHint("Run the statement again.")
 	}
 	return rows, nil
+}
+
+// replaced returns the old files that the recorded ones replace.
+func (j *Job) replaced() []string {
+	if j.existing != OverwritePartitions {
+		return j.old
+	}
+	written := map[string]bool{}
+	for _, p := range j.parts {
+		written[j.Plan.URL+p.partition] = true
+	}
+	return slices.DeleteFunc(slices.Clone(j.old), func(url string) bool { return !written[strings.TrimSuffix(url, path.Base(url))] })
 }
 
 // Close removes the statement's files that are not part of its result, even if ctx has ended.
