@@ -36,14 +36,15 @@ var (
 		"progress_bar_time": progressSetting, "threads": threadsSetting, "worker_threads": threadsSetting,
 		"temp_directory": spillSetting, "max_temp_directory_size": spillSetting, "checkpoint_threshold": logSetting, "wal_autocheckpoint": logSetting,
 		"autoinstall_known_extensions": builtInSetting, "autoload_known_extensions": builtInSetting,
-		"enable_object_cache":      {otherwise: "the server decides what it caches"},
-		"explain_output":           {holds: []string{"physical_only"}, otherwise: "EXPLAIN shows the optimized plan"},
-		"preserve_insertion_order": {holds: []string{"false"}, otherwise: "one node keeps the order of rows where it can, and only ORDER BY guarantees it"},
-		"enable_profiling":         {holds: []string{"false"}, otherwise: "EXPLAIN ANALYZE profiles a query"},
-		"profiling_mode":           {otherwise: "EXPLAIN ANALYZE profiles a query"},
-		"enable_optimizer":         {holds: []string{"true"}, otherwise: "the setting disabled_rules turns single rules off"},
-		"default_null_order":       {holds: []string{"nulls_last", "nulls last"}, otherwise: "write NULLS FIRST in ORDER BY", refuses: true},
-		"default_order":            {holds: []string{"asc", "ascending"}, otherwise: "write DESC in ORDER BY", refuses: true},
+		"enable_checkpoint_on_shutdown": logSetting,
+		"enable_object_cache":           {otherwise: "the server decides what it caches"},
+		"explain_output":                {holds: []string{"physical_only"}, otherwise: "EXPLAIN shows the optimized plan"},
+		"preserve_insertion_order":      {holds: []string{"false"}, otherwise: "one node keeps the order of rows where it can, and only ORDER BY guarantees it"},
+		"enable_profiling":              {holds: []string{"false"}, otherwise: "EXPLAIN ANALYZE profiles a query"},
+		"profiling_mode":                {otherwise: "EXPLAIN ANALYZE profiles a query"},
+		"enable_optimizer":              {holds: []string{"true"}, otherwise: "the setting disabled_rules turns single rules off"},
+		"default_null_order":            {holds: []string{"nulls_last", "nulls last"}, otherwise: "write NULLS FIRST in ORDER BY", refuses: true},
+		"default_order":                 {holds: []string{"asc", "ascending"}, otherwise: "write DESC in ORDER BY", refuses: true},
 	}
 )
 

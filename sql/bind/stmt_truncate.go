@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/privilege"
+	"skein/internal/semantics"
 	"skein/sqlstate"
 )
 
@@ -24,7 +25,7 @@ type Truncate struct {
 func (t *Truncate) substitute(*substitution) (Statement, error) { return t, nil }
 
 // truncate binds TRUNCATE. With CASCADE it adds the tables that reference the named ones.
-func (b *binder) truncate(stmt *pgquery.TruncateStmt) (*Truncate, error) {
+func (b *binder) truncate(stmt *pgquery.TruncateStmt) (Statement, error) {
 	if err := b.OnlyFields(stmt, "relations", "behavior", "restart_seqs"); err != nil {
 		return nil, err
 	}
@@ -48,6 +49,9 @@ func (b *binder) truncate(stmt *pgquery.TruncateStmt) (*Truncate, error) {
 			if r.Hidden || slices.ContainsFunc(out.Tables, func(t *catalog.Table) bool { return t.ID == r.Child.ID }) {
 				continue
 			}
+			if truncatesAsDelete(b, stmt, out.Tables[i]) {
+				return b.deleteRows(&pgquery.DeleteStmt{Relation: stmt.Relations[0].GetRangeVar()})
+			}
 			if stmt.Behavior != pgquery.DropBehavior_DROP_CASCADE {
 				return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot truncate table %s because foreign key %q of table %s references it",
 					r.Parent.QualifiedName(), r.Key.Name, r.Child.QualifiedName()).WithHint("Name both tables, or use TRUNCATE ... CASCADE.")
@@ -56,4 +60,14 @@ func (b *binder) truncate(stmt *pgquery.TruncateStmt) (*Truncate, error) {
 		}
 	}
 	return out, nil
+}
+
+// truncatesAsDelete reports whether a TRUNCATE of a referenced table means DELETE, as it does in DuckDB. It then fails
+// only if a row is referenced. The DELETE must remove all rows of the table, and change no other.
+func truncatesAsDelete(b *binder, stmt *pgquery.TruncateStmt, t *catalog.Table) bool {
+	isPlain := len(stmt.Relations) == 1 && !stmt.RestartSeqs && stmt.Behavior != pgquery.DropBehavior_DROP_CASCADE
+	changesChild := func(r catalog.Reference) bool {
+		return r.Key.OnDelete != catalog.NoAction && r.Key.OnDelete != catalog.Restrict
+	}
+	return isPlain && b.Semantics.Has(semantics.DuckDBListings) && t.RowSecurity == nil && !slices.ContainsFunc(b.Env.Relations.ReferencesTo(t), changesChild)
 }

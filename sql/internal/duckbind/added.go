@@ -39,8 +39,8 @@ var addedFunctions = map[string]addedFunction{
 	"even":           {1, 1, nil, (*Binder).even},
 	"array_value":    {1, math.MaxInt, nil, (*Binder).list},
 	"concat":         {1, math.MaxInt, onlyLists, (*Binder).concatenateLists},
-	"strptime":       {2, 2, secondIsList, func(b *Binder, args []planner.Expr) planner.Expr { return b.firstTime("strptime", args) }},
-	"try_strptime":   {2, 2, secondIsList, func(b *Binder, args []planner.Expr) planner.Expr { return b.firstTime("try_strptime", args) }},
+	"strptime":       timeParser("strptime"),
+	"try_strptime":   timeParser("try_strptime"),
 	"date_part":      {2, 2, firstIs(isList), (*Binder).dateParts},
 	"datepart":       {2, 2, firstIs(isList), (*Binder).dateParts},
 }
@@ -67,6 +67,24 @@ func withConstant(name, second string) addedFunction {
 	return addedFunction{1, 1, nil, func(b *Binder, args []planner.Expr) planner.Expr { return b.call(name, args[0], quoted(second)) }}
 }
 
+// timeParser has the overloads for a list of formats, and for a value that is a time already. The latter serves scripts
+// that parse a column which DuckDB reads as text, and in which Skein has recognized the dates.
+func timeParser(name string) addedFunction {
+	takes := func(args []planner.Expr) bool {
+		return isList(args[1]) || isDateOrTimestamp(args[0]) && isText(args[1])
+	}
+	return addedFunction{2, 2, takes, func(b *Binder, args []planner.Expr) planner.Expr {
+		switch time := args[0]; {
+		case !isDateOrTimestamp(time):
+			return b.firstTime(name, args)
+		case time.Type().ID() == arrow.DATE32:
+			return b.cast(time, catalog.Timestamp)
+		default:
+			return time
+		}
+	}}
+}
+
 func firstIs(is func(planner.Expr) bool) func([]planner.Expr) bool {
 	return func(args []planner.Expr) bool { return is(args[0]) }
 }
@@ -77,7 +95,9 @@ func isBytes(e planner.Expr) bool {
 	return isText(e) && !typecheck.IsUntypedParam(e) || e.Type().ID() == arrow.BINARY
 }
 
-func secondIsList(args []planner.Expr) bool { return isList(args[1]) }
+func isDateOrTimestamp(e planner.Expr) bool {
+	return e.Type().ID() == arrow.DATE32 || e.Type().ID() == arrow.TIMESTAMP
+}
 
 func onlyLists(args []planner.Expr) bool {
 	isOther := func(e planner.Expr) bool { return !isList(e) && (!typecheck.IsUntyped(e) || !e.Nullable()) }

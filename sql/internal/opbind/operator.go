@@ -111,11 +111,16 @@ func (b *Binder) binaryOperator(name string, left, right planner.Expr, location 
 	}
 	switch name {
 	case "=", "<>", "<", "<=", ">", ">=":
+		if test := b.missingTest(name, left, right, location); test != nil {
+			return test, nil
+		}
 		return b.types.Operators.Compare(name, left, right, location)
 	case "/":
 		return b.types.Operators.Divide(left, right, location)
 	case "//":
 		return b.types.Operators.Quotient(left, right, location)
+	case "~~~", "!~~~":
+		return duckbind.At(b.Reporter, b.types, location).Glob(left, right, name == "!~~~")
 	case "**":
 		return b.types.Operators.Power(left, right, location)
 	case "||":
@@ -162,6 +167,9 @@ func (b *Binder) nullIf(e *pgquery.A_Expr) (planner.Expr, error) {
 	left, right, err := b.pair(e)
 	if err != nil {
 		return nil, err
+	}
+	if b.isMissingMark(right, left) {
+		return left, nil
 	}
 	if left, right, err = b.types.Operators.InferOperands(left, right); err != nil {
 		return nil, err

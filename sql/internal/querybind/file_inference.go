@@ -15,6 +15,8 @@ type FileInference struct {
 	Times *FileTimes
 	// PreviewRows is the result of the function PreviewRows.
 	PreviewRows int
+
+	filenames bool // see WithFilenames
 }
 
 // FileTimes records whether a text file of a statement has a column of the type TIME.
@@ -22,6 +24,7 @@ type FileTimes struct{ Found bool }
 
 // WithInference returns a copy of a session with a FileInference.
 func WithInference(s Session, inference FileInference) Session {
+	inference.filenames = s.inference.filenames
 	s.inference = inference
 	return s
 }

@@ -108,6 +108,9 @@ func (b *FileBinder) source(r bindenv.FileRequest, at *pgquery.Node, rel *Relati
 	if err != nil {
 		return nil, err
 	}
+	if b.lacksFilename(r, scan) {
+		return b.filenameSource(r, rel, alias)
+	}
 	node := planner.Node(scan)
 	if isLake(r) && b.names.view != nil {
 		if node, err = b.storedColumns(scan, rel.Location); err != nil {

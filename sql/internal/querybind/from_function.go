@@ -29,6 +29,7 @@ type functionEntry struct {
 	traits  []typecheck.Traits // of the values
 	notNull bool
 	sets    bool // a call returns a set
+	whole   bool // a struct is one column
 	// expand, if not nil, plans an entry whose values are its operands. It keeps the columns of input.
 	expand func(input planner.Node, values []planner.Expr, outer bool) (planner.Node, []Target, error)
 }
@@ -108,6 +109,11 @@ func (b *Binder) functionEntry(r *pgquery.RangeFunction, s *Scope) (*functionEnt
 				entry.sets = true
 			} else { // an ordinary function has one row
 				e = typecheck.NullWith(e, typecheck.SetValue(&planner.Literal{Value: int64(1), DataType: catalog.BigInt}))
+			}
+			if only && record == nil {
+				if element := elementName(b, r, call, e); element != "" {
+					name, entry.whole = element, true
+				}
 			}
 			entry.values, entry.names = append(entry.values, e), append(entry.names, name)
 		}
@@ -202,12 +208,13 @@ func (b *Binder) planFunctions(entry *functionEntry, left *Source, outer bool) (
 	}
 	p := ir.Identity(node)
 	p.Exprs, p.Names = p.Exprs[:left.Width], p.Names[:left.Width]
+	hasFields := !entry.whole && slices.ContainsFunc(entry.values, func(e planner.Expr) bool { return e.Type().ID() == arrow.STRUCT })
 	for i, c := range columns {
 		p.Exprs, p.Names = append(p.Exprs, c.Expr), append(p.Names, c.Name)
 		rel.Columns = append(rel.Columns, ScopeColumn{Name: c.Name, Index: i, Type: c.Expr.Type(), Null: c.Expr.Nullable()})
-		if i < len(entry.traits) && !slices.ContainsFunc(entry.values, func(e planner.Expr) bool { return e.Type().ID() == arrow.STRUCT }) {
+		if i < len(entry.traits) && !hasFields {
 			rel.Columns[i].traits = entry.traits[i]
-		} else if len(entry.traits) == 1 {
+		} else if len(entry.traits) == 1 && !entry.whole {
 			rel.Columns[i].traits.Seconds = entry.traits[0].Field(i).Seconds
 		}
 	}
@@ -227,7 +234,11 @@ func (entry *functionEntry) expandSets(report *syntax.Reporter, input planner.No
 	}
 	node := computeRowsOnce(u, entry.values)
 	for i, e := range entry.values {
-		columns = append(columns, fieldsOf(e, entry.names[i])...)
+		if entry.whole {
+			columns = append(columns, Target{e, entry.names[i]})
+		} else {
+			columns = append(columns, fieldsOf(e, entry.names[i])...)
+		}
 	}
 	if entry.syntax.Ordinality {
 		columns = append(columns, Target{planner.ColumnOf(u.Schema(), ir.Width(u.Input)), "ordinality"})

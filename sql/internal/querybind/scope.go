@@ -22,10 +22,14 @@ type ScopeColumn struct {
 
 	traits typecheck.Traits
 	guard  *columnGuard // nil if reading the column takes no privilege of its own
+	// implicit says that the column is there only for statements that name it.
+	implicit bool
 }
 
 // hidden reports whether a star omits the column.
-func (c ScopeColumn) hidden() bool { return c.Type == pgtypes.TableOID || c.Type == pgtypes.XMin }
+func (c ScopeColumn) hidden() bool {
+	return c.implicit || c.Type == pgtypes.TableOID || c.Type == pgtypes.XMin
+}
 
 // shown returns the columns that are not hidden.
 func shown(columns []ScopeColumn) []ScopeColumn {

@@ -8,13 +8,19 @@ import (
 	"skein/sqlstate"
 )
 
-// distinct checks SELECT DISTINCT.
+// distinct checks SELECT DISTINCT. In DuckDB's dialect, one that sorts by other values becomes DISTINCT ON its output columns.
 func (s *Selection) distinct() (bool, error) {
 	if len(s.Stmt.DistinctClause) == 0 {
 		return false, nil
 	}
 	if s.Stmt.DistinctClause[0].GetNode() != nil {
 		return false, nil // DISTINCT ON
+	}
+	if len(s.Targets) > s.visible && s.visible > 0 && s.Binder.FollowsDuckDB() {
+		for i := range s.visible {
+			s.on = append(s.on, i)
+		}
+		return false, nil
 	}
 	if len(s.Targets) > s.visible {
 		hidden := s.Targets[s.visible].Expr
