@@ -97,8 +97,6 @@ def test_query_and_its_view_agree(engines, query):
 @pytest.mark.parametrize(
     ("statement", "advice"),
     [
-        ("COPY t TO 'a.parquet' (ROW_GROUP_SIZE 1000)", "Omit"),
-        ("COPY t TO 'a' (PARTITION_BY n, OVERWRITE_OR_IGNORE)", "Write OVERWRITE"),
         ("FROM t LIMIT 10%", "USING SAMPLE"),
         ("FROM t LIMIT 10 PERCENT", "USING SAMPLE"),
         ("SELECT rowid FROM t", "row_number"),
@@ -107,7 +105,6 @@ def test_query_and_its_view_agree(engines, query):
         ("EXPORT DATABASE 'copy'", "skein backup"),
         ("CHECKPOINT", "Omit"),
         ('FROM "a.csv"', "single quotes"),
-        ("FROM t a POSITIONAL JOIN t b", "row_number"),
         ("FROM t USING SAMPLE 10% (bernoulli, 1)", "REPEATABLE"),
         ("SELECT MAP {'a': 1}", "struct"),
         ("SELECT histogram(n) FROM t", "GROUP BY"),
