@@ -6,17 +6,58 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/metastore"
 	"skein/internal/metastore/tableset"
+	"skein/internal/staging"
 )
 
 // Stored SQL refers to relations and objects by their ids, except in constants such as nextval('shop.ids') and
-// 'shop.items'::regclass. Those are looked up for each statement, so the rename of a schema must rewrite them.
+// 'shop.items'::regclass. Those are looked up for each statement, so the rename of a schema or a sequence must rewrite them.
 
-// schemaChange is the old and the new name of a schema.
-type schemaChange struct{ from, to string }
+// nameChange is the rename of a schema, or of some sequences.
+type nameChange struct {
+	from, to string // the names of the schema, or ""
+	// sequences has the new names by the former ones. A sequence is also there without its schema, if no other had its name.
+	sequences map[tableset.Name]tableset.Name
+	// path is the schema of unqualified names, or "" if that depends on the session.
+	path string
+	// needsCast spares the arguments of nextval and its kin that lack a cast to regclass.
+	needsCast bool
+}
+
+// movedSequences returns the change that some sequences have gone through. was has their former definitions.
+func movedSequences(s *Set, was []*metastore.SequenceState) nameChange {
+	c := nameChange{sequences: map[tableset.Name]tableset.Name{}}
+	moved := map[catalog.SequenceID]bool{}
+	for _, old := range was {
+		now := s.sequences.byID.Get(old.ID)
+		if now == nil || now.QualifiedName() == old.QualifiedName() || old.Temporary != nil || staging.IsSchema(old.Schema) {
+			continue
+		}
+		to := tableset.Name{Schema: now.Schema, Name: now.Name}
+		c.sequences[tableset.Name{Schema: old.Schema, Name: old.Name}], c.sequences[tableset.Name{Name: old.Name}] = to, to
+		moved[old.ID] = true
+	}
+	if len(moved) == 0 {
+		return c
+	}
+	for q := range s.sequences.byID.All() {
+		if !moved[q.ID] && q.Temporary == nil && !staging.IsSchema(q.Schema) {
+			delete(c.sequences, tableset.Name{Name: q.Name})
+		}
+	}
+	return c
+}
+
+// followSequences rewrites the constants that name some sequences. was has their former definitions.
+func followSequences(s *Set, was ...*metastore.SequenceState) {
+	if c := movedSequences(s, was); len(c.sequences) > 0 {
+		rewriteConstants(s, c)
+	}
+}
 
 // rewriteConstants updates the constants of all views, policies and functions, and the copies of those functions.
-func rewriteConstants(s *Set, c schemaChange) {
+func rewriteConstants(s *Set, c nameChange) {
 	for _, t := range slices.Concat(s.tables.ActiveList(), s.tables.ViewList()) {
 		for _, k := range []kindID{relationKind, policyKind} {
 			for _, r := range s.kinds[k].(readerKind).readers(&scope{ids: []uint64{uint64(t.ID)}}) {
@@ -41,7 +82,7 @@ func rewriteConstants(s *Set, c schemaChange) {
 }
 
 // rewriteCopies updates the tables and domains that call a function.
-func rewriteCopies(s *Set, c schemaChange, function catalog.ObjectID) {
+func rewriteCopies(s *Set, c nameChange, function catalog.ObjectID) {
 	for _, id := range tablesCalling(s, function) {
 		s.tables.Amend(s.tables.Stored(id), func(r *tableset.Record) {
 			r.Table = r.Table.MapCalls(c.inFunction)
@@ -57,11 +98,14 @@ func rewriteCopies(s *Set, c schemaChange, function catalog.ObjectID) {
 	storeDomains(s, domains)
 }
 
-// inFunction returns a changed copy of a function, or the object itself if nothing changes.
-func (c schemaChange) inFunction(o *catalog.Object) *catalog.Object {
-	if o.Function == nil {
+// inFunction returns a changed copy of a function, or the object itself if nothing changes. As in PostgreSQL, a quoted
+// body keeps its names.
+func (c nameChange) inFunction(o *catalog.Object) *catalog.Object {
+	if o.Function == nil || o.Function.Quoted || o.Function.Unresolved {
 		return o
 	}
+	// Earlier releases have not marked such a body as quoted, and have not added the cast to an SQL-standard one.
+	c.path, c.needsCast = o.Function.SequenceSchema(), c.from == ""
 	body, moved := c.inQuery(&o.Function.Body)
 	if body == nil {
 		return o
@@ -75,7 +119,7 @@ func (c schemaChange) inFunction(o *catalog.Object) *catalog.Object {
 }
 
 // inQuery returns a changed copy of a query, and the function that maps its offsets. It returns nil if nothing changes.
-func (c schemaChange) inQuery(v *catalog.View) (_ *catalog.View, moved func(offset int) int) {
+func (c nameChange) inQuery(v *catalog.View) (_ *catalog.View, moved func(offset int) int) {
 	growth := map[int]int{} // by the offset of a constant
 	out, tokens := *v, []sqllex.Token{}
 	for lexer := sqllex.New(v.Query); len(tokens) == 0 || tokens[len(tokens)-1].Kind != sqllex.EOF; {
@@ -114,45 +158,73 @@ func (c schemaChange) inQuery(v *catalog.View) (_ *catalog.View, moved func(offs
 	return &out, moved
 }
 
-// inConstant returns the new text of a token, or false unless it is a constant that names the schema or one of its members.
-func (c schemaChange) inConstant(tokens []sqllex.Token, at int) (string, bool) {
-	word := func(distance int) string {
-		if i := at + distance; i >= 0 && i < len(tokens) {
-			return strings.ToLower(tokens[i].Text)
-		}
-		return ""
-	}
+// inConstant returns the new text of a token, or false unless it is a constant with one of the former names.
+func (c nameChange) inConstant(tokens []sqllex.Token, at int) (string, bool) {
 	text, ok := constantValue(tokens[at])
 	if !ok {
 		return "", false
 	}
-	castTo := ""
-	if word(1) == "as" {
-		castTo = word(2)
-	} else if word(1) == ":" && word(3) == "pg_catalog" {
-		castTo = word(5)
-	} else if word(1) == ":" {
-		castTo = word(3)
-	} else {
-		castTo = word(-1) // as in regclass 'shop.items'
-	}
-	isArgument := word(-1) == "(" && slices.Contains(takeRelations, word(-2))
-	isMember := isArgument || slices.Contains([]string{"regclass", "regtype", "regproc"}, castTo)
-	parts := sqllex.SplitName(text)
-	if isMember && len(parts) == 3 { // The first part is the database.
-		parts = parts[1:]
-	}
-	switch {
-	case isMember && len(parts) == 2 && parts[0] == c.from:
-		return sqllex.QuoteString(sqllex.QuoteIfNeeded(c.to) + "." + sqllex.QuoteIfNeeded(parts[1])), true
-	case castTo == "regnamespace" && slices.Equal(parts, []string{c.from}):
+	kind, parts := c.constantType(tokens, at), sqllex.SplitName(text)
+	if kind == "regnamespace" && c.from != "" && slices.Equal(parts, []string{c.from}) {
 		return sqllex.QuoteString(sqllex.QuoteIfNeeded(c.to)), true
 	}
-	return "", false
+	if !slices.Contains([]string{"regclass", "regtype", "regproc"}, kind) || len(parts) == 0 || len(parts) > 3 {
+		return "", false
+	}
+	name := tableset.Name{Schema: c.path, Name: parts[len(parts)-1]}
+	if len(parts) > 1 { // A third part is the database.
+		name.Schema = parts[len(parts)-2]
+	}
+	now, isSequence := c.sequences[name]
+	switch {
+	case isSequence && kind == "regclass":
+	case len(parts) > 1 && c.from != "" && name.Schema == c.from:
+		now = tableset.Name{Schema: c.to, Name: name.Name}
+	default:
+		return "", false
+	}
+	return sqllex.QuoteString(sqllex.QuoteIfNeeded(now.Schema) + "." + sqllex.QuoteIfNeeded(now.Name)), true
 }
 
-// takeRelations are the functions whose first argument is a regclass.
-var takeRelations = []string{"nextval", "currval", "setval", "pg_relation_size", "pg_table_size", "pg_indexes_size", "pg_total_relation_size"}
+// constantType returns the word that names the type of a string constant, if the tokens around it have one.
+func (c nameChange) constantType(tokens []sqllex.Token, at int) string {
+	word := func(i int) string {
+		if i < 0 || i >= len(tokens) {
+			return ""
+		}
+		return strings.ToLower(strings.Trim(tokens[i].Text, `"`))
+	}
+	typeAt := func(i int) string {
+		if word(i) == "pg_catalog" {
+			i += 2
+		}
+		return word(i)
+	}
+	for before, after := at-1, at+1; ; before, after = before-1, after+1 {
+		isFirstArgument := word(before) == "(" && (word(after) == ")" || word(after) == ",")
+		isCall := sqllex.IsPlain(word(before-1)) && !sqllex.IsRestricted(word(before-1))
+		switch {
+		case strings.HasPrefix(word(before), "reg"): // as in regclass 'shop.items'
+			return word(before)
+		case word(after) == ":":
+			return typeAt(after + 2)
+		case word(after) == "as" && word(before-1) == "cast":
+			return typeAt(after + 1)
+		case isFirstArgument && slices.Contains(takeRelations, word(before-1)):
+			return "regclass"
+		case isFirstArgument && slices.Contains(takeSequences, word(before-1)) && !c.needsCast:
+			return "regclass"
+		case word(before) != "(" || word(after) != ")" || isCall: // The constant is not just in parentheses.
+			return ""
+		}
+	}
+}
+
+// The functions whose first argument is a regclass.
+var (
+	takeSequences = []string{"nextval", "currval", "setval"}
+	takeRelations = []string{"pg_sequence_last_value", "pg_relation_size", "pg_table_size", "pg_indexes_size", "pg_total_relation_size"}
+)
 
 // constantValue returns the value of a string constant that has no escapes with a backslash.
 func constantValue(t sqllex.Token) (string, bool) {

@@ -33,7 +33,7 @@ func renameSchema(s *Set, r *metastore.RenameSchema) metastore.Answer {
 	}
 	s.Counters.Version++
 	moveSchemaRecord(s, r.Name, r.NewName)
-	inside := members(s, r.Name)
+	inside, sequences := members(s, r.Name), s.sequences.byID.Find(tableset.InSchema(r.Name))
 	for _, id := range idsOf[catalog.ObjectID](objectKind, inside) {
 		o := *s.objects.get(id)
 		o.Schema = r.NewName
@@ -43,7 +43,7 @@ func renameSchema(s *Set, r *metastore.RenameSchema) metastore.Answer {
 	}
 	move := []metastore.AlterAction{{Kind: metastore.AlterSetSchema, NewName: r.NewName}}
 	for _, id := range idsOf[catalog.TableID](relationKind, inside) {
-		if answer := alterAlone(s, &metastore.AlterTable{ID: id, Actions: move}); answer.Rejected != nil {
+		if answer := alterTable(s, &metastore.AlterTable{ID: id, Actions: move}, prepared{movesSchema: true}); answer.Rejected != nil {
 			return answer
 		}
 	}
@@ -53,7 +53,9 @@ func renameSchema(s *Set, r *metastore.RenameSchema) metastore.Answer {
 		s.sequences.store(moved)
 	}
 	moveRetired(s, r.Name, r.NewName)
-	rewriteConstants(s, schemaChange{r.Name, r.NewName})
+	change := movedSequences(s, sequences)
+	change.from, change.to = r.Name, r.NewName
+	rewriteConstants(s, change)
 	return s.Accepted(nil)
 }
 

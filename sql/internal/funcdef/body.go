@@ -92,6 +92,9 @@ func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session qu
 		notes.Times = nil
 	}
 	written = ddltext.NewTimeFixer(b.Ctx, session).Text(notes, written, comment)
+	if standard {
+		written = b.castSequences(written, body.Objects)
+	}
 	if stored := semantics.Mark(written, notes.Needed); stored != body.Query {
 		body.Query, o.Function.Qualifiers = stored, nil
 		_, err = b.checkQuery(o, tables)
@@ -141,6 +144,9 @@ func (b Binder) checkWritten(o *catalog.Object, tables bindenv.Catalog, keywordC
 	session := querybind.WithNumerics(b.Session, o.Function.Body.NumericRules)
 	checker := querybind.New(b.Ctx, s, session, tables, nil)
 	checker.ReadsNoRows, checker.Scalar.KeywordsInBody = true, keywordColumns
+	if keywordColumns {
+		checker.Scalar.FunctionKeywords = querybind.FunctionKeywords(s, s.Tree.GetSelectStmt())
+	}
 	err = checker.DefineBody(o)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code == sqlstate.UndefinedFunction &&
 		slices.ContainsFunc(parse.FindAll[*pgquery.FuncCall](s.Tree), func(f *pgquery.FuncCall) bool {

@@ -13,8 +13,11 @@ import (
 )
 
 // mayBeName reports whether a keyword such as user may stand for a name in the text that is being bound. It never
-// does in stored SQL, which has quoted such names.
+// does in stored SQL, which has quoted such names. Only a macro has not, because each call resolves its names.
 func (b *ExprBinder) mayBeName(word string) bool {
+	if b.names.inMacro() {
+		return b.Semantics.Has(semantics.DuckDBExpressions)
+	}
 	if slices.Contains(b.FunctionKeywords, word) {
 		return false
 	}
@@ -61,14 +64,18 @@ func (b *ExprBinder) resolveKeyword(n *pgquery.Node, c *ExprContext) *pgquery.No
 		switch column := spelledAs(word, NamesOf(level.Scope.Columns)); {
 		case column == "":
 			continue
-		case b.mayBeName(word):
+		case b.mayBeName(word) && !meetsOwnColumn(b.Statement(), n, level.Scope):
 			return syntax.AsName(b.Reporter, n, column)
 		case b.names.view == nil:
 			Notice(b.names, fmt.Sprintf("%s is read as a function, not as the column: for the column, write %s with the double quotes", word, sqllex.QuoteName(column)))
 		}
 		return n
 	}
-	return b.keywordAsName(n, b.otherNames(word, c))
+	names := b.otherNames(word, c)
+	if spelledAs(word, names) != "" && meetsOwnColumn(b.Statement(), n, nil) {
+		return n
+	}
+	return b.keywordAsName(n, names)
 }
 
 // otherNames returns the names besides columns that a keyword may stand for: parameters and aliases.
