@@ -31,6 +31,7 @@ type binder struct {
 }
 
 func newBinder(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) *binder {
+	tables = catalogFor(ctx, stmt, tables)
 	b := &binder{Binder: querybind.New(ctx, stmt, session, tables, params)}
 	b.prepared, _ = tables.(PreparedCatalog)
 	b.Semantics = session.Semantics()

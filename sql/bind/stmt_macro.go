@@ -78,6 +78,10 @@ func (b *binder) macroOverload(m dialect.Overload, o *catalog.Object) error {
 	if body[0].Parameterized {
 		return sqlstate.New(sqlstate.UndefinedParameter, "the body of a macro cannot have the parameters of a statement").At(bodyPosition)
 	}
+	query := prefix + m.Body
+	if b.mainIsDefault() {
+		query = withoutMain(body[0])
+	}
 	params := make([]string, len(m.Params))
 	for i, p := range m.Params {
 		params[i] = sqllex.QuoteName(sqllex.SplitName(p.Name.Text)...) + " " + cmp.Or(p.Type, catalog.AnyType)
@@ -85,7 +89,7 @@ func (b *binder) macroOverload(m dialect.Overload, o *catalog.Object) error {
 			params[i] += " DEFAULT " + p.Default
 		}
 	}
-	err = b.bindFunction("CREATE FUNCTION f("+strings.Join(params, ", ")+") RETURNS "+result+" LANGUAGE sql AS "+sqllex.QuoteString(prefix+m.Body), o)
+	err = b.bindFunction("CREATE FUNCTION f("+strings.Join(params, ", ")+") RETURNS "+result+" LANGUAGE sql AS "+sqllex.QuoteString(query), o)
 	if cause, ok := errors.AsType[*sqlstate.Error](err); ok {
 		return cause.At(0)
 	}

@@ -28,6 +28,10 @@ func (c sessionCatalog) WithSearchPath(path []string) bind.Catalog {
 	return c.compiler.catalog(c.in.WithSearchPath(path), c.sources)
 }
 
+func (c sessionCatalog) WithoutAlias() bind.Catalog {
+	return c.compiler.catalog(c.in.WithoutAlias(), c.sources)
+}
+
 func (c sessionCatalog) NoteSetConfig() { c.sources.setConfig = true }
 
 func (c sessionCatalog) SetsConfig() bool { return c.sources.setConfig }

@@ -171,7 +171,6 @@ func (m *Manager) scope(ctx context.Context, found *session.Session, settings *s
 	meta := preview.Apply(m.cluster.Current().Meta)
 	out.mainIsDefault = out.Has(semantics.DuckDBListings) && !meta.HasSchema(bind.DuckDBSchema)
 	for _, name := range settings.SearchPath {
-		name = out.aliased(name)
 		if name == session.UserSchema {
 			name = cmp.Or(settings.Role, m.cluster.Signer.Caller(ctx).User)
 		}
@@ -270,15 +269,22 @@ func (c *Scope) Schemas(schema string) []string {
 		}
 		return []string{c.temp.TempSchema()}
 	}
-	return []string{c.aliased(schema)}
+	if c.IsAlias(schema) {
+		return []string{catalog.DefaultSchema}
+	}
+	return []string{schema}
 }
 
-// aliased returns the schema that a name stands for.
-func (c *Scope) aliased(schema string) string {
-	if c.mainIsDefault && schema == bind.DuckDBSchema {
-		return catalog.DefaultSchema
-	}
-	return schema
+// IsAlias reports whether a qualifier is another name of the default schema. An entry of the search path never is, because
+// a missing schema is valid there.
+func (c *Scope) IsAlias(schema string) bool { return c.mainIsDefault && schema == bind.DuckDBSchema }
+
+// WithoutAlias returns the scope of a statement with IF EXISTS. Such a statement is valid for a missing schema, and must not
+// reach the default schema instead.
+func (c *Scope) WithoutAlias() *Scope {
+	out := *c
+	out.mainIsDefault = false
+	return &out
 }
 
 // appendSchemas appends the schemas that some entries of a search path stand for.

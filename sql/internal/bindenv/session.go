@@ -77,6 +77,8 @@ type PathCatalog interface {
 	SearchPath(implicit bool) []string
 	// WithSearchPath returns the catalog with another path.
 	WithSearchPath([]string) Catalog
+	// WithoutAlias returns the catalog in which the default schema has no other name.
+	WithoutAlias() Catalog
 }
 
 // CallerCatalog is a Catalog with which the binder detects where an inlined function would behave differently from PostgreSQL.
