@@ -3,6 +3,7 @@ package system
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
@@ -228,6 +229,35 @@ func (d dependencies) ofMacro(o *catalog.Object) {
 	}
 }
 
+// ofTableArguments adds the relations that a view's macros may read by the names in strings, as with query_table.
+func (d dependencies) ofTableArguments(v *catalog.Table) {
+	var names []string
+	takesNames := false
+	var macros []*catalog.Object
+	for _, use := range v.View.Objects {
+		macros = append(macros, d.Meta.Object(use.ID))
+	}
+	for i := 0; i < len(macros); i++ {
+		if o := macros[i]; o.IsMacro() && !slices.Contains(macros[:i], o) {
+			_, called := MacroTargets(d.Meta, o)
+			macros, names = append(macros, called...), append(names, bind.NamesInStrings(o.Function.Body.Query)...)
+			takesNames = takesNames || strings.Contains(strings.ToLower(o.Function.Body.Query), "query_table")
+		}
+	}
+	if !takesNames {
+		return
+	}
+	names = append(names, bind.NamesInStrings(v.View.Query)...)
+	for _, t := range slices.Concat(d.Meta.Tables, d.Meta.Views) {
+		if !slices.Contains(names, t.Name) || t.ID == v.ID || d.hidden.relation(t) || t.Temporary != nil {
+			continue
+		}
+		if !metastore.Reads(d.Meta, t, v.ID) {
+			d.add(d.rule(v), normalDependency, d.relation(t))
+		}
+	}
+}
+
 // MacroTargets returns the relations and the other objects that the names in the body of a macro may mean beneath a view.
 func MacroTargets(meta *metastore.MetaSnapshot, o *catalog.Object) (relations []*catalog.Table, objects []*catalog.Object) {
 	path := o.Function.SearchPath
@@ -239,9 +269,7 @@ func MacroTargets(meta *metastore.MetaSnapshot, o *catalog.Object) (relations []
 	}
 	for _, name := range bind.MacroNames(o.Function) {
 		schemas := path
-		if name[0] == bind.DuckDBSchema && !meta.HasSchema(name[0]) {
-			schemas = []string{catalog.DefaultSchema}
-		} else if name[0] != "" {
+		if name[0] != "" {
 			schemas = name[:1]
 		}
 		for _, schema := range schemas {
@@ -283,6 +311,7 @@ func callsObject(meta *metastore.MetaSnapshot, t *catalog.Table, id catalog.Obje
 func (d dependencies) ofView(v *catalog.Table) {
 	d.add(d.rule(v), internalDependency, d.relation(v))
 	d.ofQuery(d.rule(v), v.View)
+	d.ofTableArguments(v)
 	for _, t := range d.keysOf(v) {
 		d.add(d.rule(v), normalDependency, catalogEntry{"pg_constraint", d.indexesOf(t)[0].constraintOID, 0})
 	}

@@ -22,9 +22,10 @@ func Redefinition(c StoredCatalog, v *catalog.Table, successor func(*catalog.Tab
 }
 
 // UnresolvedView returns a view that has the result of Redefinition as a text, and so depends on nothing. Its columns are of
-// type text, unless keepsTypes is set.
-func UnresolvedView(v *catalog.Table, query string, keepsTypes bool) *catalog.Table {
-	out := redefined(v, &catalog.Table{View: &catalog.View{Query: querybind.UnresolvedStandIn(v.Columns, query), NumericRules: v.View.NumericRules}})
+// type text, unless keepsTypes is set. The query may use the objects of the view's owner, and those of the trusted roles.
+func UnresolvedView(v *catalog.Table, query string, trusted []string, keepsTypes bool) *catalog.Table {
+	standIn := querybind.UnresolvedStandIn(v.Columns, query, trusted)
+	out := redefined(v, &catalog.Table{View: &catalog.View{Query: standIn, NumericRules: v.View.NumericRules}})
 	for _, c := range v.Columns {
 		if !keepsTypes {
 			c = catalog.Column{Name: c.Name, Type: catalog.Text, Nullable: true}
@@ -37,6 +38,9 @@ func UnresolvedView(v *catalog.Table, query string, keepsTypes bool) *catalog.Ta
 
 // UnresolvedQuery returns the query of a result of UnresolvedView, and "" for any other relation.
 func UnresolvedQuery(t *catalog.Table) string { return querybind.UnresolvedQuery(t) }
+
+// TrustedRoles returns the roles whose objects the query of an unresolved view may use.
+func TrustedRoles(v *catalog.Table) []string { return querybind.TrustedRoles(v) }
 
 // RedefineView returns a view with a result of Redefinition as its query. tables must have the default search path.
 func RedefineView(ctx context.Context, tables Catalog, v *catalog.Table, query string) (*catalog.Table, error) {

@@ -26,11 +26,7 @@ type DependentView struct {
 // DependentViews returns the views that read some relations or macros, directly or through views and macros. Each view
 // follows those that it reads. Only the views that eligible accepts count.
 // Relations and macros draw their ids from one counter.
-//
-// neededMacro is a macro that names a root and is needed as a view can be, or nil. The meta group does not know that dependency.
-func DependentViews(
-	meta *metastore.MetaSnapshot, roots []catalog.TableID, role string, eligible func(*catalog.Table) bool,
-) (views []DependentView, neededMacro *catalog.Object) {
+func DependentViews(meta *metastore.MetaSnapshot, roots []catalog.TableID, role string, eligible func(*catalog.Table) bool) (views []DependentView) {
 	readersOf := map[catalog.TableID][]*reader{}
 	for _, r := range readersIn(meta) {
 		for _, source := range r.Old.Sources {
@@ -80,9 +76,6 @@ func DependentViews(
 				seen[readerID] = above
 				views = append(views, DependentView{Table: v, Needed: own.needed, Protected: above.protected})
 			}
-			if isMacro && above.needed && slices.Contains(roots, id) {
-				neededMacro = r.function
-			}
 			all = demand{needed: all.needed || above.needed, protected: all.protected || above.protected}
 		}
 		return all
@@ -91,7 +84,7 @@ func DependentViews(
 		visit(id)
 	}
 	slices.Reverse(views)
-	return views, neededMacro
+	return views
 }
 
 // RedefineView is bind.RedefineView with the caller's catalog. It checks no privileges on tables, because each read of the

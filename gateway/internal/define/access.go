@@ -1,12 +1,16 @@
 package define
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
+	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
 	"skein/internal/metastore"
 	"skein/internal/metastore/access"
+	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
@@ -33,10 +37,10 @@ func (e *Executor) ChangeAccess(ctx context.Context, env txn.Env, b *bind.Change
 		return err
 	}
 	request := metastore.ChangeAccess{Actor: in.Role, Change: change}
-	if err := e.ddl.Define(ctx, env.Tx, metastore.CatalogChange{Access: &request}); err != nil {
+	if err := e.defineAccess(ctx, env, &request); err != nil {
 		return err
 	}
-	if env.Tx != nil && env.Tx.Catalog.IsRestore() { // It shows no notices, and each would cost a pass over its many grants.
+	if isRestore(env) { // It shows no notices, and each would cost a pass over its many grants.
 		return nil
 	}
 	var pending pendingAccess
@@ -45,4 +49,67 @@ func (e *Executor) ChangeAccess(ctx context.Context, env txn.Env, b *bind.Change
 	}
 	notice.From(ctx).Add(accessNotices(e.txns.Catalog(env.Tx), pending, &change)...)
 	return nil
+}
+
+// defineAccess sends a request. A transaction does not see its own changes of access, so what DROP OWNED would drop beneath a
+// macro is first dropped by name.
+func (e *Executor) defineAccess(ctx context.Context, env txn.Env, request *metastore.ChangeAccess) error {
+	define := func(ctx context.Context, env txn.Env) error {
+		return e.ddl.Define(ctx, env.Tx, metastore.CatalogChange{Access: request})
+	}
+	if request.Change.Action != privilege.DropOwned {
+		return define(ctx, env)
+	}
+	meta := e.txns.Catalog(env.Tx)
+	owned, drops := ownedBy(meta, &request.Change)
+	if !compiler.IsBeneathMacro(meta, owned.names...) {
+		return define(ctx, env)
+	}
+	err := e.sessions.Check(ctx, env, func(a metastore.Access) (err error) {
+		for _, role := range request.Change.Roles {
+			err = cmp.Or(err, a.Member(role))
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return e.atomically(ctx, env, func(ctx context.Context, env txn.Env) error {
+		err := e.keepingMacroCallers(ctx, env, owned, func(ctx context.Context, env txn.Env) error {
+			for _, drop := range drops {
+				if err := e.ddl.Define(ctx, env.Tx, drop); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		return define(ctx, env)
+	})
+}
+
+// ownedBy returns the names of the relations, objects and schemas that DROP OWNED drops, and the changes that drop them.
+func ownedBy(meta *metastore.MetaSnapshot, change *privilege.Change) (owned subject, drops []metastore.CatalogChange) {
+	isOwned := func(acl *privilege.ACL) bool { return slices.Contains(change.Roles, acl.OwnerName()) }
+	members := &metastore.DropRelations{IfExists: true, Cascade: change.Cascade}
+	owned.cascade, drops = change.Cascade, []metastore.CatalogChange{{Drop: members}}
+	for _, t := range slices.Concat(meta.Tables, meta.Views) {
+		if isOwned(t.ACL) {
+			owned.names, members.IDs = append(owned.names, t.Name), append(members.IDs, t.ID)
+		}
+	}
+	for _, o := range meta.Objects {
+		if isOwned(o.ACL) {
+			owned.names, members.Objects = append(owned.names, o.Name), append(members.Objects, o.ID)
+		}
+	}
+	for _, schema := range meta.Schemas {
+		if isOwned(schema.ACL) && change.Cascade { // It may have the members of other roles.
+			owned.names = append(owned.names, schema.Name)
+			drops = append(drops, metastore.CatalogChange{DropSchema: &metastore.DropSchema{Name: schema.Name, Cascade: true}})
+		}
+	}
+	return owned, drops
 }

@@ -38,7 +38,7 @@ func (e *Executor) alteredTable(ctx context.Context, env txn.Env, b *bind.AlterT
 	if _, err := e.cluster.Fresh(ctx); err != nil {
 		return nil, err
 	}
-	in, err := e.sessions.Scope(ctx, env)
+	in, err := e.scopeOf(ctx, env, b.Name, b.IfExists)
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +82,23 @@ func (e *Executor) alterVersion(ctx context.Context, env txn.Env, b *bind.AlterT
 	if err := e.views.CheckTTL(ctx, env, t, plan.Table); err != nil {
 		return err
 	}
+	apply := func(ctx context.Context, env txn.Env) error { return e.applyPlan(ctx, env, b, plan, t) }
+	if bind.SameColumns(t, plan.Table) && !slices.ContainsFunc(b.Actions, renamesTable) {
+		return apply(ctx, env)
+	}
+	change := named(t.Name)
+	for _, a := range b.Actions {
+		change.names, change.cascade = append(change.names, a.NewName), change.cascade || a.Cascade
+	}
+	return e.keepingMacroCallers(ctx, env, change, apply)
+}
+
+func renamesTable(a bind.AlterAction) bool {
+	return a.Kind == bind.RenameTable || a.Kind == bind.SetSchema
+}
+
+// applyPlan applies a checked plan to table t.
+func (e *Executor) applyPlan(ctx context.Context, env txn.Env, b *bind.AlterTable, plan *bind.AlterPlan, t *catalog.Table) error {
 	if env.Tx != nil {
 		return e.alterWithDeferred(ctx, env, b.Actions, plan, t)
 	}
@@ -120,11 +137,10 @@ func (e *Executor) alterOutsideTransaction(ctx context.Context, env txn.Env, b *
 
 // failsWriters reports whether a plan prevents open transactions from committing their writes to the table.
 func failsWriters(plan *bind.AlterPlan, t *catalog.Table) bool {
-	renames := func(a bind.AlterAction) bool { return a.Kind == bind.RenameTable || a.Kind == bind.SetSchema }
 	before := *t
 	before.Columns = slices.Clone(t.Columns)
 	before.AssignColumnIDs() // The plan's table has ids too.
-	return plan.Method >= bind.ByValidation || slices.ContainsFunc(plan.Actions, renames) || !txn.SameRules(&before, plan.Table)
+	return plan.Method >= bind.ByValidation || slices.ContainsFunc(plan.Actions, renamesTable) || !txn.SameRules(&before, plan.Table)
 }
 
 // alterRequest returns the command that applies a plan to a version of its table.

@@ -60,7 +60,8 @@ func (e *Executor) AlterExtension(ctx context.Context, env txn.Env, b *bind.Alte
 		o.Schema, o.Function, f.Extension = cmp.Or(b.Schema, o.Schema), &f, &x
 		changed = append(changed, o)
 	}
-	return e.storeObjects(ctx, env, changed)
+	store := func(ctx context.Context, env txn.Env) error { return e.storeObjects(ctx, env, changed) }
+	return e.keepingMacroCallers(ctx, env, named(namesOf(members)...), store)
 }
 
 func (e *Executor) storeObjects(ctx context.Context, env txn.Env, objects []catalog.Object) error {
@@ -84,7 +85,8 @@ func (e *Executor) DropExtensions(ctx context.Context, env txn.Env, b *bind.Drop
 		}
 		drop.Objects = append(drop.Objects, members...)
 	}
-	return e.removeObjects(ctx, env, drop)
+	remove := func(ctx context.Context, env txn.Env) error { return e.removeObjects(ctx, env, drop) }
+	return e.keepingMacroCallers(ctx, env, subject{names: namesOf(drop.Objects), cascade: b.Cascade}, remove)
 }
 
 // checkNoMember refuses to change or drop one function of an extension, except while a restore moves it into place. o may be nil.

@@ -31,7 +31,7 @@ func (e *Executor) indexedTable(ctx context.Context, env txn.Env, name bind.Tabl
 	if _, err := e.cluster.Fresh(ctx); err != nil {
 		return nil, err
 	}
-	in, err := e.sessions.Scope(ctx, env)
+	in, err := e.scopeOf(ctx, env, name, ifExists)
 	if err != nil {
 		return nil, err
 	}

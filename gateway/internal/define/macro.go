@@ -34,7 +34,10 @@ func (e *Executor) CreateMacro(ctx context.Context, env txn.Env, b *bind.CreateM
 	change := func(ctx context.Context, env txn.Env) error {
 		return e.replaceMacros(ctx, env, &place, former, b.Overloads)
 	}
-	if err := e.atomically(ctx, env, func(ctx context.Context, env txn.Env) error { return above.around(ctx, env, change) }); err != nil {
+	err = e.keepingMacroCallers(ctx, env, named(first.Name), func(ctx context.Context, env txn.Env) error {
+		return e.atomically(ctx, env, func(ctx context.Context, env txn.Env) error { return above.around(ctx, env, change) })
+	})
+	if err != nil {
 		return err
 	}
 	return e.sessions.CheckOwner(owner)

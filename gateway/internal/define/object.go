@@ -15,10 +15,16 @@ import (
 
 // DefineObject runs CREATE or ALTER of a function or a type.
 func (e *Executor) DefineObject(ctx context.Context, env txn.Env, b *bind.DefineObject) error {
-	if err := checkNoMember(e.txns.Catalog(env.Tx).Object(b.Object.ID)); err != nil {
+	old, changed := e.txns.Catalog(env.Tx).Object(b.Object.ID), named(b.Object.Name)
+	if err := checkNoMember(old); err != nil {
 		return err
 	}
-	return e.storeObject(ctx, env, metastore.DefineObject{Object: b.Object})
+	if old != nil {
+		changed.names = append(changed.names, old.Name)
+	}
+	return e.keepingMacroCallers(ctx, env, changed, func(ctx context.Context, env txn.Env) error {
+		return e.storeObject(ctx, env, metastore.DefineObject{Object: b.Object})
+	})
 }
 
 // checkObjectKind refuses a kind of object that the previous release cannot read.
@@ -82,9 +88,18 @@ func (e *Executor) DropObjects(ctx context.Context, env txn.Env, b *bind.DropObj
 			return err
 		}
 	}
-	if err := e.checkMacroReaders(ctx, env, idsOf(b.Objects), b.Cascade); err != nil {
-		return err
+	drop := func(ctx context.Context, env txn.Env) error { return e.dropBeneathViews(ctx, env, b) }
+	return e.keepingMacroCallers(ctx, env, subject{names: namesOf(b.Objects), cascade: b.Cascade}, drop)
+}
+
+func namesOf(objects []*catalog.Object) (names []string) {
+	for _, o := range objects {
+		names = append(names, o.Name)
 	}
+	return names
+}
+
+func (e *Executor) dropBeneathViews(ctx context.Context, env txn.Env, b *bind.DropObjects) error {
 	if b.Cascade || slices.ContainsFunc(b.Objects, func(o *catalog.Object) bool { return !o.IsMacro() }) {
 		return e.removeObjects(ctx, env, b)
 	}

@@ -54,28 +54,9 @@ func (e *Executor) viewsAbove(ctx context.Context, env txn.Env, ids ...catalog.T
 	}
 	r := &redefinition{Executor: e, before: e.txns.Catalog(env.Tx), role: in.Role}
 	if len(ids) > 0 && e.redefinesViews(in) {
-		r.views, _ = compiler.DependentViews(r.before, ids, in.Role, mayRedefine(env, in, r.before))
+		r.views = compiler.DependentViews(r.before, ids, in.Role, mayRedefine(env, in, r.before))
 	}
 	return r, nil
-}
-
-// checkMacroReaders refuses to drop what a macro names, if something that cannot follow the drop calls that macro.
-func (e *Executor) checkMacroReaders(ctx context.Context, env txn.Env, ids []catalog.TableID, cascade bool) error {
-	meta := e.txns.Catalog(env.Tx)
-	if !slices.ContainsFunc(meta.Objects, (*catalog.Object).IsMacro) {
-		return nil
-	}
-	in, err := e.sessions.Scope(ctx, env)
-	if err != nil {
-		return err
-	}
-	eligible := mayRedefine(env, in, meta)
-	follows := func(v *catalog.Table) bool { return !cascade && e.redefinesViews(in) && eligible(v) }
-	if _, macro := compiler.DependentViews(meta, ids, in.Role, follows); macro != nil {
-		return sqlstate.New(sqlstate.DependentObjects, "cannot drop what macro %s reads, because a view or a function calls that macro", macro.QualifiedName()).
-			WithHint("Drop what calls the macro first. DROP MACRO ... CASCADE does that.")
-	}
-	return nil
 }
 
 // callsMacro reports whether one of the views calls a macro, whose result may change with any column.
@@ -106,7 +87,7 @@ func (r *redefinition) around(ctx context.Context, env txn.Env, change func(cont
 	return r.atomically(ctx, env, func(ctx context.Context, env txn.Env) error {
 		unresolved := make([]*catalog.Table, len(r.views))
 		for i, v := range slices.Backward(r.views) {
-			unresolved[i] = bind.UnresolvedView(v.Table, r.query(v.Table, nil), v.Needed)
+			unresolved[i] = bind.UnresolvedView(v.Table, r.query(v.Table, nil), ownersBeneath(r.before, v.Table), v.Needed)
 			if err := r.reshape(ctx, env, v.Table, unresolved[i]); err != nil {
 				return err
 			}
@@ -148,6 +129,9 @@ func (r *redefinition) redefine(ctx context.Context, env txn.Env, v compiler.Dep
 	if lostColumn := v.Protected && err != nil; misfit && !lostColumn {
 		view, misfit, err = r.compiler.RedefineView(ctx, env, unresolved, r.query(v.Table, successor))
 	}
+	if err == nil && v.Protected && !sameColumnNames(v.Table, view) {
+		misfit, err = true, sqlstate.New(sqlstate.InvalidObjectDefinition, "a macro would give it other columns")
+	}
 	if err == nil {
 		if err := r.checkFunctions(now, v.Table, view); err != nil {
 			return err
@@ -164,6 +148,10 @@ func (r *redefinition) redefine(ctx context.Context, env txn.Env, v compiler.Dep
 			WithHint("Use CREATE OR REPLACE and keep what the view reads, or change or drop the view first.")
 	}
 	return nil
+}
+
+func sameColumnNames(a, b *catalog.Table) bool {
+	return slices.EqualFunc(a.Columns, b.Columns, func(x, y catalog.Column) bool { return x.Name == y.Name })
 }
 
 // checkUsedColumns fails if a source has lost a column that a view uses. In a subquery, its name could otherwise come to mean
@@ -201,11 +189,40 @@ func (r *redefinition) checkFunctions(now *metastore.MetaSnapshot, old, view *ca
 	return nil
 }
 
-// resolve gives an unresolved view a query. misfit says that the query does not fit its sources or its readers.
-func (e *Executor) resolve(ctx context.Context, env txn.Env, unresolved *catalog.Table, query string) (misfit bool, _ error) {
-	view, misfit, err := e.compiler.RedefineView(ctx, env, unresolved, query)
+// ownersBeneath returns the other roles that own the relations, functions and types which a view names.
+func ownersBeneath(meta *metastore.MetaSnapshot, v *catalog.Table) (roles []string) {
+	for _, source := range v.View.Sources {
+		if t := meta.Relation(source.Table); t != nil {
+			roles = append(roles, t.ACL.OwnerName())
+		}
+	}
+	for _, use := range v.View.Objects {
+		if o := meta.Object(use.ID); o != nil {
+			roles = append(roles, o.ACL.OwnerName())
+		}
+	}
+	slices.Sort(roles)
+	return slices.DeleteFunc(slices.Compact(roles), func(role string) bool { return role == v.ACL.OwnerName() })
+}
+
+// resolve defines an unresolved view again. misfit says that its query does not fit its sources or its readers, or that a name
+// has come to mean an object of a role which the view does not trust.
+func (e *Executor) resolve(ctx context.Context, env txn.Env, unresolved *catalog.Table) (misfit bool, _ error) {
+	view, misfit, err := e.compiler.RedefineView(ctx, env, unresolved, bind.UnresolvedQuery(unresolved))
 	if err != nil {
 		return misfit, err
+	}
+	if bind.IsShared(unresolved) && !sameColumnNames(unresolved, view) { // Its grants were made for the columns that it shows.
+		return true, nil
+	}
+	meta, trusted := e.txns.Catalog(env.Tx), bind.TrustedRoles(unresolved)
+	if slices.ContainsFunc(ownersBeneath(meta, view), func(role string) bool { return !slices.Contains(trusted, role) }) {
+		return true, nil
+	}
+	if slices.ContainsFunc(view.View.Objects, func(use catalog.ObjectUse) bool { return meta.Object(use.ID).IsMacro() }) {
+		if _, err := e.compiler.Compile(ctx, env, "TABLE "+unresolved.QualifiedName()); err != nil { // A read checks the owners beneath macros.
+			return true, err
+		}
 	}
 	err = e.reshape(ctx, env, unresolved, view)
 	return sqlstate.CodeOf(err) == sqlstate.DependentObjects, err
@@ -255,7 +272,7 @@ func (e *Executor) resolveViews(ctx context.Context, env txn.Env) error {
 		before = len(waiting)
 		var misfits []*catalog.Table
 		for _, v := range waiting {
-			if misfit, err := e.resolve(ctx, env, v, bind.UnresolvedQuery(v)); misfit {
+			if misfit, err := e.resolve(ctx, env, v); misfit {
 				misfits = append(misfits, v)
 			} else if err != nil {
 				return err
@@ -268,6 +285,14 @@ func (e *Executor) resolveViews(ctx context.Context, env txn.Env) error {
 
 // publish makes a hidden table visible. If it replaces a table with other columns, the views above follow.
 func (e *Executor) publish(ctx context.Context, env txn.Env, t *catalog.Table, replace bool) error {
+	publish := func(ctx context.Context, env txn.Env) error { return e.publishBeneathViews(ctx, env, t, replace) }
+	if old, ok := e.txns.Catalog(env.Tx).TableNamed(t.Schema, t.Name); ok && bind.SameColumns(old, t) {
+		return publish(ctx, env)
+	}
+	return e.keepingMacroCallers(ctx, env, named(t.Name), publish)
+}
+
+func (e *Executor) publishBeneathViews(ctx context.Context, env txn.Env, t *catalog.Table, replace bool) error {
 	publish := func(ctx context.Context, env txn.Env) error { return e.ddl.PublishTable(ctx, env, t, replace) }
 	old, ok := e.txns.Catalog(env.Tx).TableNamed(t.Schema, t.Name)
 	if !ok || !replace || t.View != nil || bind.SameColumns(old, t) {

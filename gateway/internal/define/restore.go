@@ -34,9 +34,13 @@ func (e *Executor) RestoreTables(ctx context.Context, env txn.Env, r dml.Request
 	}
 	var last *restoration
 	violated := map[catalog.TableID][]string{}
+	tables, restored := bound.(*bind.RestoreTables).Tables, subject{}
+	for _, t := range tables {
+		restored.names = append(restored.names, t.Name.Name)
+	}
 	attempt := func(ctx context.Context, env txn.Env) error {
 		last = &restoration{Executor: e, env: env, successors: map[catalog.TableID]catalog.TableID{}, violated: violated, shift: rand.Int64()}
-		return last.run(ctx, bound.(*bind.RestoreTables).Tables)
+		return e.keepingMacroCallers(ctx, env, restored, func(ctx context.Context, _ txn.Env) error { return last.run(ctx, tables) })
 	}
 	err = e.untilLocked(ctx, env, func() (bool, error) {
 		if env.Tx != nil {

@@ -65,7 +65,9 @@ func (e *Executor) RenameSchema(ctx context.Context, env txn.Env, b *bind.Rename
 				x.Named = append(x.Named, t)
 			}
 		}
-		return false, e.ddl.Exclusively(ctx, env, x, func() error { return e.ddl.Define(ctx, env.Tx, metastore.CatalogChange{RenameSchema: &request}) })
+		return false, e.keepingMacroCallers(ctx, env, named(b.Name, b.NewName), func(ctx context.Context, env txn.Env) error {
+			return e.ddl.Exclusively(ctx, env, x, func() error { return e.ddl.Define(ctx, env.Tx, metastore.CatalogChange{RenameSchema: &request}) })
+		})
 	})
 }
 
@@ -90,6 +92,11 @@ func (e *Executor) mayRenameSchema(ctx context.Context, env txn.Env, meta *metas
 
 // DropSchemas runs DROP SCHEMA.
 func (e *Executor) DropSchemas(ctx context.Context, env txn.Env, b *bind.DropSchema) error {
+	drop := func(ctx context.Context, env txn.Env) error { return e.dropSchemas(ctx, env, b) }
+	return e.keepingMacroCallers(ctx, env, subject{names: b.Names, cascade: b.Cascade}, drop)
+}
+
+func (e *Executor) dropSchemas(ctx context.Context, env txn.Env, b *bind.DropSchema) error {
 	var requests []metastore.DropSchema
 	for _, name := range b.Names {
 		if !e.txns.Catalog(env.Tx).HasSchema(name) { // Another gateway may have just created it.

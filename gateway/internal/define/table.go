@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"skein/catalog"
+	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
 	"skein/internal/metastore"
@@ -14,8 +15,9 @@ import (
 
 // CreateTable runs CREATE TABLE.
 func (e *Executor) CreateTable(ctx context.Context, env txn.Env, b *bind.CreateTable) error {
+	mayHideTable := env.Tx == nil && compiler.IsBeneathMacro(e.txns.Catalog(nil), b.Table.Name) // on the search path of a macro
 	// createHidden checks the name first, so IF NOT EXISTS does not lock parents needlessly.
-	if b.Replace || b.DropOnCommit || env.Tx != nil || len(b.Table.ForeignKeys) > 0 {
+	if b.Replace || b.DropOnCommit || env.Tx != nil || len(b.Table.ForeignKeys) > 0 || mayHideTable {
 		create := func(ctx context.Context) error {
 			return e.createHidden(ctx, env, b, func(*catalog.Table) error { return nil })
 		}
@@ -105,7 +107,12 @@ func inheritLayout(t, source *catalog.Table) *catalog.Table {
 
 // DropTables runs DROP TABLE and DROP VIEW.
 func (e *Executor) DropTables(ctx context.Context, env txn.Env, b *bind.DropTable) error {
-	return e.untilLocked(ctx, env, func() (bool, error) { return false, e.dropNamed(ctx, env, b) })
+	dropped := subject{cascade: b.Cascade}
+	for _, name := range b.Names {
+		dropped.names = append(dropped.names, name.Name)
+	}
+	drop := func(ctx context.Context, env txn.Env) error { return e.dropNamed(ctx, env, b) }
+	return e.untilLocked(ctx, env, func() (bool, error) { return false, e.keepingMacroCallers(ctx, env, dropped, drop) })
 }
 
 // dropNamed looks the names up, and drops those relations.
@@ -130,9 +137,6 @@ func (e *Executor) dropNamed(ctx context.Context, env txn.Env, b *bind.DropTable
 			return err
 		}
 		tables, request.IDs = append(tables, t), append(request.IDs, t.ID)
-	}
-	if err := e.checkMacroReaders(ctx, env, request.IDs, b.Cascade); err != nil {
-		return err
 	}
 	drop := func(ctx context.Context, env txn.Env) error {
 		return e.ddl.ExclusivelyToDrop(ctx, env, tables, b.Cascade, func() error { return e.dropFound(ctx, env, tables, request) })

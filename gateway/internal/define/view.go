@@ -2,15 +2,22 @@ package define
 
 import (
 	"context"
+	"fmt"
 
 	"skein/catalog"
+	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/notice"
 	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
 // CreateView runs CREATE VIEW.
 func (e *Executor) CreateView(ctx context.Context, env txn.Env, b *bind.CreateView) error {
+	return e.keepingMacroCallers(ctx, env, named(b.View.Name), func(ctx context.Context, env txn.Env) error { return e.createView(ctx, env, b) })
+}
+
+func (e *Executor) createView(ctx context.Context, env txn.Env, b *bind.CreateView) error {
 	if done, err := e.reshapeView(ctx, env, b); done || err != nil {
 		return err
 	}
@@ -67,15 +74,27 @@ func (e *Executor) AlterView(ctx context.Context, env txn.Env, b *bind.AlterView
 		return err
 	}
 	plan := &bind.AlterPlan{Table: view, Actions: []bind.AlterAction{b.Action}}
-	if env.Tx != nil {
-		return e.alterInTransaction(ctx, env, plan, view)
+	return e.keepingMacroCallers(ctx, env, named(view.Name, b.Action.NewName), func(ctx context.Context, env txn.Env) error {
+		if env.Tx != nil {
+			return e.alterInTransaction(ctx, env, plan, view)
+		}
+		return e.ddl.AlterTable(ctx, alterRequest(plan, view))
+	})
+}
+
+// scopeOf returns the scope in which a statement looks a name up.
+func (e *Executor) scopeOf(ctx context.Context, env txn.Env, name bind.TableName, ifExists bool) (*sessionctx.Scope, error) {
+	in, err := e.sessions.Scope(ctx, env)
+	if err != nil || !ifExists || !in.IsAlias(name.Schema) {
+		return in, err
 	}
-	return e.ddl.AlterTable(ctx, alterRequest(plan, view))
+	notice.From(ctx).Add(fmt.Sprintf("schema %q does not exist, skipping: after IF EXISTS, write %s for the default schema", name.Schema, catalog.DefaultSchema))
+	return in.WithoutAlias(), nil
 }
 
 // relation finds a relation that must be of a kind. With ifExists, a missing one is nil.
 func (e *Executor) relation(ctx context.Context, env txn.Env, name bind.TableName, kind catalog.RelationKind, ifExists bool) (*catalog.Table, error) {
-	in, err := e.sessions.Scope(ctx, env)
+	in, err := e.scopeOf(ctx, env, name, ifExists)
 	if err != nil {
 		return nil, err
 	}

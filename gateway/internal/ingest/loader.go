@@ -135,7 +135,7 @@ func (l *Loader) ingest(ctx context.Context, env txn.Env, target *ingestTarget, 
 // publish makes the table that an ingest has filled visible. If that fails, the table is dropped, unless the outcome is
 // unknown and it may have replaced another table.
 func (l *Loader) publish(ctx context.Context, env txn.Env, target *ingestTarget) error {
-	err := l.ddl.PublishTable(ctx, env, target.table, target.replace)
+	err := l.publishBeneathMacros(ctx, env, target)
 	if err == nil {
 		err = l.sessions.CheckOwner(target.owner)
 	}
@@ -150,6 +150,31 @@ func (l *Loader) publish(ctx context.Context, env txn.Env, target *ingestTarget)
 	}
 	audit.Record(ctx, l.audit, audit.DDL, user, err, attrs...)
 	return err
+}
+
+// publishBeneathMacros publishes the table, unless that would break a view or a function that reads it through a macro.
+func (l *Loader) publishBeneathMacros(ctx context.Context, env txn.Env, target *ingestTarget) error {
+	if !target.replace || !compiler.IsBeneathMacro(l.txns.Catalog(env.Tx), target.table.Name) {
+		return l.ddl.PublishTable(ctx, env, target.table, target.replace)
+	}
+	publish := func(ctx context.Context, env txn.Env) error {
+		callers, err := l.compiler.BindMacroCallers(ctx, env)
+		if err == nil {
+			err = l.ddl.PublishTable(ctx, env, target.table, true)
+		}
+		if err != nil {
+			return err
+		}
+		broken, err := callers.Broken(ctx, env)
+		if len(broken) > 0 {
+			return broken[0].Refusal()
+		}
+		return err
+	}
+	if env.Tx == nil {
+		return l.txns.Implicit(ctx, env.State, false, publish)
+	}
+	return env.Tx.Write(ctx, env.State, func(ctx context.Context) error { return publish(ctx, env) })
 }
 
 // sentSchema returns the schema of a stream of rows. The Arrow reader decodes it on first use, and panics if it is

@@ -122,7 +122,7 @@ func (m *Manager) DiscardTable(ids ...catalog.TableID) {
 		for _, id := range ids {
 			ctx, cancel := context.WithTimeout(context.Background(), cluster.MetaTimeout)
 			err := m.cluster.Apply(ctx, metastore.DropTable{ID: id})
-			if cancel(); err != nil {
+			if cancel(); err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable { // Both a rollback and its statement may discard a table.
 				m.log.Warn("a table that was never published could not be dropped and will expire", "table_id", uint64(id), "err", err)
 			}
 		}

@@ -52,8 +52,12 @@ func (b *inliner) callScope(call inline.Call) *ViewScope {
 	if call.Function.Macro && definesView(b.Statement()) { // The first pass over a new view must find what its readers will.
 		inStatement = false
 	}
+	var trusted []string
+	if outer != nil && call.Function.Macro {
+		trusted = outer.trusted
+	}
 	return &ViewScope{
-		Sources: body.Sources, Objects: body.Objects, Lakes: body.Lakes, View: b.Resolver.caller, call: &call,
+		Sources: body.Sources, Objects: body.Objects, Lakes: body.Lakes, View: b.Resolver.caller, call: &call, trusted: trusted,
 		calledByClient: inStatement || outer != nil && outer.calledByClient,
 		Defining:       call.Function.Macro, late: call.Function.Macro,
 	}

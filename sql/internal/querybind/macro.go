@@ -149,6 +149,9 @@ func (b *inliner) completeMacroCall(call *inline.Call, location int32) (err erro
 // macro does not, because it could then change the meaning of any query.
 func (b *inliner) hidesBuiltIn(o *catalog.Object) bool {
 	isOwn := b.Session.User == "" || b.Session.User == privilege.Shown(o.ACL.OwnerName())
+	if r := b.Resolver; r.inMacro() && !r.view.calledByClient { // A view means the same for each reader.
+		isOwn = r.macroTrusts(o.ACL)
+	}
 	return o.IsMacro() && isOwn && b.Follows(semantics.DuckDBFunctions)
 }
 

@@ -47,6 +47,9 @@ func (b *Resolver) FindObjects(kind privilege.Kind, name []string, location int3
 	if b.inMacro() && (b.definer != nil || kind == privilege.Function && !b.view.calledByClient) {
 		found = slices.DeleteFunc(slices.Clone(found), func(o *catalog.Object) bool { return !b.macroTrusts(o.ACL) })
 	}
+	if b.view != nil && b.view.trusted != nil {
+		found = slices.DeleteFunc(slices.Clone(found), func(o *catalog.Object) bool { return b.distrusts(o.ACL) })
+	}
 	return found, b.WithLocation(err, location)
 }
 

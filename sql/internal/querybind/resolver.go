@@ -53,6 +53,10 @@ func (b *Resolver) Table(r *pgquery.RangeVar) (*catalog.Table, error) {
 				"a macro beneath a SECURITY DEFINER function cannot read %s of another role", t.QualifiedName()).
 				WithHint("Write a function with types.")
 		}
+		if !t.System && b.distrusts(t.ACL) {
+			return nil, b.ErrorAt(sqlstate.InsufficientPrivilege, r.Location, "an unresolved view cannot come to read %s of another role", t.QualifiedName()).
+				WithHint("If the view should read it, run CREATE OR REPLACE VIEW.")
+		}
 		if t.Name != r.Relname {
 			b.Follows(semantics.PreserveNames) // A definition must store the setting.
 		}

@@ -29,6 +29,9 @@ type ViewScope struct {
 	// late says that each use resolves the names, as those of a new view are. Nothing keeps what the scope records.
 	late bool
 
+	// trusted has the roles whose objects an unresolved view and its macros may use. It is nil for any other query.
+	trusted []string
+
 	rebinding bool         // the constants of enum types are recorded again
 	call      *inline.Call // whose body the query is, or nil
 	lake      lakeColumns
