@@ -61,7 +61,9 @@ func (b *binder) setInDialect(stmt *pgquery.VariableSetStmt) (Statement, error) 
 	case "integer_division":
 		set.Name = "skein.integer_division"
 	case "schema":
-		set.Name = "search_path"
+		if set.Name = "search_path"; slices.Equal(set.Values, []string{DuckDBSchema}) {
+			set.Values = []string{b.ddl().creationSchema(DuckDBSchema)}
+		}
 	}
 	inert, known := inertSettings[set.Name]
 	switch {
