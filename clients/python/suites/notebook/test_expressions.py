@@ -4,11 +4,9 @@ import itertools
 import random
 from decimal import Decimal
 
-import duckdb
 import pytest
 from comparison import comparable
-
-import skein
+from oracle import check_query_and_view, rows
 
 SETUP = r"""
 CREATE TABLE t (
@@ -95,34 +93,9 @@ KEYWORDS = [
 ]
 
 
-@pytest.fixture(scope="module")
-def engines():
-    with (
-        duckdb.connect(config={"autoinstall_known_extensions": False}) as oracle,
-        skein.open() as con,
-    ):
-        oracle.execute(SETUP)
-        con.execute(SETUP)
-        yield oracle, con
-
-
-@pytest.fixture(autouse=True)
-def in_dialect(engines):
-    engines[1].execute("SET skein.dialect = duckdb")
-
-
-def rows(con, query, parameters=None):
-    return sorted(comparable(con.execute(query, parameters).fetchall()), key=repr)
-
-
 @pytest.mark.parametrize("query", QUERIES)
 def test_query_and_its_view_agree(engines, query):
-    oracle, con = engines
-    expected = rows(oracle, query)
-    assert rows(con, query) == expected
-    con.execute(f"CREATE OR REPLACE VIEW stored AS {query}")
-    con.execute("SET skein.dialect = postgresql")
-    assert rows(con, "FROM stored") == expected
+    check_query_and_view(engines, query)
 
 
 @pytest.mark.parametrize("word", KEYWORDS)
@@ -148,6 +121,9 @@ def test_column_wins_over_keyword(engines, word):
         ("id = ?", "1"),
         ("id = ?", True),
         ("dt = ?", "2024-01-02"),
+        *itertools.product(
+            ["num = ?", "? <> num", "num IN (?, 3)"], [7, 7.0, Decimal(7)]
+        ),
     ],
 )
 def test_parameter(engines, condition, value):

@@ -275,18 +275,13 @@ def outcome(con, error, statement):
         return "fails"
 
 
-@pytest.fixture(scope="module")
-def database():
-    with skein.open() as con:
-        yield con
-
-
 @pytest.fixture
-def con(database):
-    with database.cursor() as con:
+def con(local_database):
+    """A session in the default schema, unlike the fixture db."""
+    with local_database.cursor() as con:
         yield con
-    database.execute("DROP SCHEMA IF EXISTS public, other CASCADE")
-    database.execute("CREATE SCHEMA public")
+    local_database.execute("DROP SCHEMA IF EXISTS public, other CASCADE")
+    local_database.execute("CREATE SCHEMA public")
 
 
 @pytest.mark.parametrize("name", SCRIPTS)
