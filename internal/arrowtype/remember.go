@@ -41,8 +41,9 @@ var fixedTypes = func() map[string]arrow.DataType {
 
 // Remember returns the text from which Ingested restores a field's Arrow type, or "" if the SQL type determines it.
 // View, run-end and null types are only encodings, and are not recorded.
-func Remember(f arrow.Field) string {
-	d := differenceOf(f)
+func Remember(f arrow.Field) string { return differenceOf(f).remembered() }
+
+func (d difference) remembered() string {
 	if d.isZero() {
 		return ""
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/internal/arrowtype"
 	"skein/internal/files/reader"
 )
 
@@ -13,7 +14,8 @@ import (
 const maxKeyDigits = 18
 
 // markedSchema returns the schema of a dataset for the binder. A text column that comes only
-// from folders such as month=09 has the metadata key "digits".
+// from folders such as month=09 has the metadata key "digits". The key "arrow_type" has the catalog.Column.ArrowType of a
+// uint64 or of an inferred TIME, and "irregular_times" marks a TIME whose values have several formats.
 func markedSchema(data *reader.Dataset) *arrow.Schema {
 	fields := data.Schema.Fields()
 	for i, f := range fields {
@@ -23,6 +25,20 @@ func markedSchema(data *reader.Dataset) *arrow.Schema {
 		}
 		if f.Type.ID() == arrow.STRING && !slices.ContainsFunc(data.Layouts, other) {
 			fields[i].Metadata = arrow.MetadataFrom(map[string]string{"digits": ""})
+		}
+	}
+	for i, d := range data.Details {
+		marks := map[string]string{}
+		if d.Uint64 {
+			marks["arrow_type"] = arrowtype.Uint64
+		} else if d.TimeFormat != "" {
+			marks["arrow_type"] = arrowtype.Text{TimeFormat: d.TimeFormat}.Remembered()
+		}
+		if d.IrregularTimes {
+			marks["irregular_times"] = ""
+		}
+		if len(marks) > 0 {
+			fields[i].Metadata = arrow.MetadataFrom(marks)
 		}
 	}
 	return arrow.NewSchema(fields, nil)

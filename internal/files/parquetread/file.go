@@ -56,6 +56,13 @@ func OpenWith(ctx context.Context, src source.File, numerics bool) (*File, error
 // Schema returns the columns with their public SQL types.
 func (f *File) Schema() *arrow.Schema { return arrow.NewSchema(f.fields, nil) }
 
+// IsUint64 reports whether a column has one leaf, whose decimals are stored as unsigned 64-bit integers.
+func (f *File) IsUint64(column int) bool {
+	c := f.columns[column]
+	e := &f.leaves[c.first].element
+	return c.end == c.first+1 && e.kind == logicalInteger && e.physical == typeInt64 && e.unsigned
+}
+
 // Identity is a field's metadata besides its name and its type.
 type Identity struct {
 	// ID is the field id of a column or of a struct's field. It is negative if there is none.

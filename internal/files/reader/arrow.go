@@ -32,6 +32,7 @@ type arrowFile struct {
 	file   source.File
 	layout *Layout
 	schema *arrow.Schema
+	stored *arrow.Schema // with the file's own types
 }
 
 func openArrow(ctx context.Context, f source.File, l *Layout) (*arrowFile, error) {
@@ -48,11 +49,25 @@ func openArrow(ctx context.Context, f source.File, l *Layout) (*arrowFile, error
 		}
 		fields[i] = arrow.Field{Name: field.Name, Type: dt, Nullable: field.Nullable || field.Type.ID() == arrow.NULL, Metadata: field.Metadata}
 	}
-	a.schema = arrow.NewSchema(fields, nil)
+	a.schema, a.stored = arrow.NewSchema(fields, nil), records.schema
 	return a, records.Close()
 }
 
 func (a *arrowFile) Schema() *arrow.Schema { return a.schema }
+
+// IsUint64 reports whether a column, or the elements of its lists, has that Arrow type.
+func (a *arrowFile) IsUint64(column int) bool {
+	for dt := a.stored.Field(column).Type; ; {
+		switch t := dt.(type) {
+		case *arrow.DictionaryType:
+			dt = t.ValueType
+		case arrow.ListLikeType:
+			dt = t.Elem()
+		default:
+			return dt.ID() == arrow.UINT64
+		}
+	}
+}
 
 func (a *arrowFile) RowGroups() []source.Part {
 	width := int64(8 * (1 + a.schema.NumFields()))

@@ -84,6 +84,22 @@ type column struct {
 	text  bool          // some file has it as text
 }
 
+// details describes a column whose type is decided.
+func (c *column) details() (d ColumnDetails) {
+	if c.table != nil { // The table has given the type.
+		return d
+	}
+	if format, exact := c.Profile.TimeFormat(); format != "" && c.Spelling.Inferred && c.Type.ID() == arrow.TIME64 {
+		d.TimeFormat, d.IrregularTimes = format, !exact
+	}
+	isUint64 := func(f *fileColumn) bool { return f != nil && f.isUint64 && arrow.TypeEqual(f.stored, c.Type) }
+	isDecimal := func(f *fileColumn) bool {
+		return f != nil && !f.isUint64 && f.stored != nil && arrow.IsDecimal(f.stored.ID())
+	}
+	d.Uint64 = slices.ContainsFunc(c.in, isUint64) && !slices.ContainsFunc(c.in, isDecimal)
+	return d
+}
+
 // union matches the columns of files.
 type union struct {
 	*Options
@@ -109,6 +125,7 @@ func combine(infos []*fileInfo, o *Options) (_ *Dataset, undecided bool, _ error
 		required := !slices.ContainsFunc(c.in, func(f *fileColumn) bool { return f == nil || !f.required })
 		fields[i] = arrow.Field{Name: c.Name, Type: c.Type, Nullable: !required}
 		undecided = undecided || c.Undecided
+		d.Details = append(d.Details, c.details())
 	}
 	d.Schema = arrow.NewSchema(fields, nil)
 	for i, info := range infos {

@@ -53,6 +53,7 @@ type fileColumn struct {
 	stored    arrow.DataType
 	required  bool // the file declares it NOT NULL
 	valueless bool // the statistics say that all values are NULL
+	isUint64  bool // the stored decimals stand for that type
 	partition bool
 	optional  bool // it is left out if the table lacks it
 }

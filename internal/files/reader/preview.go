@@ -48,11 +48,19 @@ func (in *inspection) preview(ctx context.Context, files []source.File) *Dataset
 	if undecided || err != nil {
 		return nil
 	}
+	var mayGroup, hasDecimalPoint bool
 	for i, c := range infos[0].columns {
+		if id := d.Schema.Field(i).Type.ID(); c.profile != nil && (arrow.IsFloating(id) || arrow.IsDecimal(id)) {
+			doubtful, decimal := c.profile.Points()
+			mayGroup, hasDecimalPoint = mayGroup || doubtful, hasDecimalPoint || decimal
+		}
 		fellToText := !in.allText && !c.partition && c.profile != nil && d.Schema.Field(i).Type.ID() == arrow.STRING
 		if fellToText && c.profile.MayGetType() {
 			return nil
 		}
+	}
+	if mayGroup && !hasDecimalPoint { // A later 1.200,5 would make 1.200 twelve hundred.
+		return nil
 	}
 	d.Sampled = true
 	return d

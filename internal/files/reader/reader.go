@@ -39,6 +39,17 @@ type Dataset struct {
 	Notices []string        // describe guesses that may be wrong
 	// Sampled says that only the first Options.PreviewRows rows are known to fit the schema.
 	Sampled bool
+	// Details has an entry for each column of the schema. It is nil unless Inspect has made the dataset.
+	Details []ColumnDetails
+}
+
+// ColumnDetails is what the files say of a column besides its SQL type.
+type ColumnDetails struct {
+	// Uint64 marks a decimal, or a list of them, that the files store as unsigned integers.
+	Uint64 bool
+	// TimeFormat is the format of an inferred TIME, or "". IrregularTimes says that some values have another one.
+	TimeFormat     string
+	IrregularTimes bool
 }
 
 // Layout says how to read one file. It is immutable, and can be encoded as JSON.

@@ -59,10 +59,11 @@ func inspectTyped(ctx context.Context, info *fileInfo) error {
 		return err
 	}
 	info.parts = file.RowGroups()
+	unsigned, mayBeUnsigned := file.(interface{ IsUint64(column int) bool })
 	for i, f := range file.Schema().Fields() {
 		valueless := !slices.ContainsFunc(info.parts, func(p source.Part) bool { return !p.Bounds[i].AllNull })
 		info.columns = append(info.columns, &fileColumn{name: f.Name, from: Source{Field: i}, stored: DeclaredType(f), required: !f.Nullable, valueless: valueless,
-			optional: f.Name == pandasIndex && arrow.IsInteger(f.Type.ID())})
+			optional: f.Name == pandasIndex && arrow.IsInteger(f.Type.ID()), isUint64: mayBeUnsigned && unsigned.IsUint64(i)})
 	}
 	if isMember(info.file) {
 		info.parts = asOnePart(info.parts)

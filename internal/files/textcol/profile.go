@@ -19,6 +19,7 @@ type Profile struct {
 	magnitude magnitude
 	ruledOut  Order
 	patterns  matches
+	times     timeShapes
 	// typed and texts count the values that look like another type, and the rest.
 	typed, texts int64
 	// The first value that is text, that is padded, that needs a decision, that spells NULL.
@@ -57,6 +58,7 @@ func (e example) String() string {
 func (p *Profile) Merge(o *Profile, file string) {
 	p.classes |= o.classes
 	p.ruledOut |= o.ruledOut
+	p.times |= o.times
 	p.patterns = matches{p.patterns.fit | o.patterns.fit, p.patterns.miss | o.patterns.miss}
 	p.merged = cmp.Or(p.merged, o.merged)
 	p.magnitude.merge(o.magnitude)
@@ -93,6 +95,11 @@ func (p *Profile) IsText() bool { return p.classes.has(other) }
 // MayGetType reports whether a column that is text so far could get a type from further values, as ambiguous dates can.
 func (p *Profile) MayGetType() bool {
 	return !p.classes.has(other|padded) && !p.classes.only(spelledNull)
+}
+
+// Points reports whether a column has numbers such as 1.200, whose point may group thousands, and numbers such as 1.5, whose point cannot.
+func (p *Profile) Points() (doubtful, decimal bool) {
+	return p.classes.has(pointOrGroup), p.classes.has(point | groupedPoint)
 }
 
 // Covers reports whether adding the values of o would leave the decisions of Decide as they
@@ -177,6 +184,7 @@ func (p *Profile) classify(text []byte, c *Conventions) class {
 		return k
 	}
 	if c.Times && isTimeOfDay(text) {
+		p.times.add(text)
 		return timeOfDay
 	}
 	k, ruledOut := classifyDate(text, c.DateOrder)
@@ -241,6 +249,7 @@ func (p *Profile) addJSON(v jsondoc.Value, line int64, c *Conventions, depth int
 		case s == "NaN" || s == "Infinity" || s == "-Infinity":
 			k = nonFinite
 		case c.Times && depth == 0 && isTimeOfDay(text):
+			p.times.add(text)
 			k = timeOfDay
 		case p.texts <= p.typed:
 			if d, ruledOut := classifyDate(text, c.DateOrder); d != other {

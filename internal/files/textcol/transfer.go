@@ -34,7 +34,7 @@ func (p *Profile) ForgetLines() {
 func (p *Profile) sent() []any {
 	m := &p.magnitude
 	return []any{
-		&p.classes, &p.ruledOut, &p.patterns.fit, &p.patterns.miss, &p.typed, &p.texts, &p.elements, &p.members,
+		&p.classes, &p.ruledOut, &p.patterns.fit, &p.patterns.miss, &p.typed, &p.texts, &p.elements, &p.members, &p.times,
 		&m.whole, &m.scale, &m.beyondInt64, &m.beyondDouble, &m.zeroPlaces, &m.fewestPlaces, &m.trailingZero,
 		&p.text.line, &p.text.value, &p.padded.line, &p.padded.value, &p.doubtful.line, &p.doubtful.value, &p.null.line, &p.null.value,
 	}
