@@ -6,7 +6,6 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"skein/sql/internal/querybind"
 	"skein/sql/internal/typecheck"
 	"skein/sql/parse"
 )
@@ -47,4 +46,4 @@ func DependsOnParamTypes(ctx context.Context, stmt *parse.Statement, session Ses
 
 // IsDigitsText reports whether a parameter has its type from a partition column such as
 // month=09. A number must not be converted to that type, because 9 would not match.
-func IsDigitsText(dt arrow.DataType) bool { return dt == querybind.DigitsText }
+func IsDigitsText(dt arrow.DataType) bool { return dt == typecheck.DigitsText }

@@ -135,6 +135,7 @@ func queryColumns(report *syntax.Reporter, t *catalog.Table, rows *Query, names 
 	for i, f := range rows.Schema.Fields() {
 		column := catalog.Column{Name: f.Name, Type: pgtypes.Plain(f.Type), Nullable: true}
 		if rows.output != nil {
+			keepArrowType(&column, rows.output, i, report.Semantics)
 			column.SetCategories(rows.output.Categories(i))
 		}
 		if i < len(names) {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/sql/internal/ir"
@@ -53,18 +54,22 @@ func (b *binder) createMaterializedView(stmt *pgquery.CreateTableAsStmt) (*Creat
 	}
 	v.View.Materialized, v.View.Unpopulated = true, out.NoData
 	out.Create.Table.View = v.View
-	if v.IsRollup() {
-		keepPadding(out)
-	}
+	keepPadding(out, v.IsRollup())
 	return out, nil
 }
 
-// keepPadding declares an aggregate of a CHAR(n) with its length, from which readers restore the padding. Other
-// materialized views and tables have PostgreSQL's BPCHAR there, on which released programs rely.
-func keepPadding(out *CreateTableAs) {
+// keepPadding records the length of an aggregate of a CHAR(n), from which readers restore the padding. Only a rollup
+// declares it. Other views have PostgreSQL's BPCHAR there, on which released programs rely.
+func keepPadding(out *CreateTableAs, declare bool) {
 	for i := range out.Create.Table.Columns {
-		if c := &out.Create.Table.Columns[i]; c.Declared.Text == catalog.Char && c.MaxLength == 0 {
-			c.MaxLength, _ = pgtypes.CharacterLength(out.query.Fields[i].Type)
+		c := &out.Create.Table.Columns[i]
+		if c.Declared.Text != catalog.Char || c.MaxLength > 0 {
+			continue
+		}
+		if length, _ := pgtypes.CharacterLength(out.query.Fields[i].Type); declare {
+			c.MaxLength = length
+		} else if c.ArrowType == "" {
+			c.ArrowType = arrowtype.Text{Padding: length}.Remembered()
 		}
 	}
 }

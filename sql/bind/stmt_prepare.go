@@ -103,7 +103,7 @@ func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, _ *Bound, err err
 		}
 		declared = append(declared, t.DataType)
 	}
-	bound, err := Bind(b.Ctx, s.WithTree(stmt.Query), b.Session, b.Env.Catalog, declared)
+	bound, err := bindPreviewing(b.Ctx, s.WithTree(stmt.Query), b.Session, b.Env.Catalog, declared, 0)
 	if err != nil {
 		return nil, nil, err
 	}

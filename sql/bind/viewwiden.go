@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
 	"skein/internal/base/pgtypes"
@@ -34,7 +35,11 @@ func WidenColumns(stored, wanted []catalog.Column) (columns []catalog.Column, ch
 		if finer {
 			c.Declared = w.Declared
 		}
-		if longer || unpadded || finer || c.Domain != nil && c.DomainID() != w.DomainID() {
+		repadded := arrowtype.TextOf(c.ArrowType).Padding > 0 && typecheck.PaddedLength(c) != typecheck.PaddedLength(w)
+		if repadded {
+			c.ArrowType = arrowtype.Text{Padding: typecheck.PaddedLength(w)}.Remembered()
+		}
+		if longer || unpadded || finer || repadded || c.Domain != nil && c.DomainID() != w.DomainID() {
 			c.Domain, changed = nil, true
 		}
 	}

@@ -33,45 +33,12 @@ def test_times_compare_as_times(db, tmp_path):
         labels = (
             "SELECT line || ' at ' || leaves FROM 'bus.csv' ORDER BY leaves LIMIT 1"
         )
-        assert db.sql(labels).fetchall() == [("1 at 09:30:00",)]
+        assert db.sql(labels).fetchall() == [("1 at 9:30",)]
         db.execute("""CREATE TABLE bus AS FROM 'bus.csv'; INSERT INTO bus FROM 'bus.csv';
             CREATE MATERIALIZED VIEW last AS SELECT max(leaves) FROM 'bus.csv';
             REFRESH MATERIALIZED VIEW last""")
         assert db.sql("SELECT min(leaves) FROM bus").fetchone() == (time(9, 30),)
         assert db.table("last").fetchall() == [(time(10, 30),)]
-
-
-@pytest.mark.parametrize(
-    ("expression", "value"),
-    [
-        ("leaves LIKE '9%'", True),
-        ("split_part(leaves, ':', 1)", "9"),
-        ("leaves <> ''", True),
-        ("coalesce(leaves, 'none')", "9:30"),
-        (
-            "strptime(day || ' ' || leaves, '%Y-%m-%d %H:%M')",
-            datetime(2024, 3, 1, 9, 30),
-        ),
-        (
-            "strptime(concat(day, 'T', leaves), '%Y-%m-%dT%H:%M')",
-            datetime(2024, 3, 1, 9, 30),
-        ),
-    ],
-)
-def test_a_use_as_text_gets_the_text(db, expression, value):
-    query = f"SELECT {expression} FROM 'bus.csv' WHERE line = 1"
-    with pytest.warns(NoticeWarning, match="stay text"):
-        assert db.sql(query).fetchall() == [(value,)]
-    db.execute(f"CREATE VIEW first AS {query}")
-    with pytest.warns(NoticeWarning, match="stay text"):
-        assert db.table("first").fetchall() == [(value,)]
-
-
-def test_a_text_column_gets_the_text(db):
-    db.execute("CREATE TABLE bus (line int, day date, leaves text)")
-    with pytest.warns(NoticeWarning, match="stay text"):
-        db.execute("INSERT INTO bus FROM 'bus.csv'")
-    assert db.sql("SELECT leaves FROM bus WHERE line = 1").fetchall() == [("9:30",)]
 
 
 def test_other_dialects_keep_text(db):
@@ -113,7 +80,50 @@ def test_a_preview_leaves_no_wrong_type(db, big):
         "SELECT n FROM (FROM 'big.csv' OFFSET 10999) LIMIT 5",
         "SELECT n FROM read_csv('big.csv', sample_size = -1) LIMIT 5",
         "CREATE TABLE t AS SELECT n FROM 'big.csv' LIMIT 5; FROM t",
+        "CREATE VIEW v AS SELECT n FROM 'big.csv' LIMIT 5; FROM v",
+        "PREPARE p AS SELECT n FROM 'big.csv' LIMIT 5; EXECUTE p",
     ],
 )
 def test_other_statements_examine_all_rows(db, big, statement):
     assert db.sql(statement).types == ["DOUBLE"]
+
+
+@pytest.mark.parametrize("way", ["register", "variable", "to_table"])
+def test_a_stored_preview_has_the_types_of_all_rows(db, big, way):
+    with db.cursor() as other:
+        head = (other if way == "variable" else db).sql("FROM 'big.csv' LIMIT 5")
+        if way == "register":
+            db.register("t", head)
+        elif way == "variable":
+            db.execute("CREATE TABLE t AS FROM head")
+        else:
+            head.to_table("t")
+    assert db.table("t").types[1] == "DOUBLE"
+
+
+def test_a_copied_result_keeps_its_order(db):
+    db.register("t", db.sql("FROM range(5) ORDER BY range DESC"))
+    assert db.table("t").fetchall() == [(4,), (3,), (2,), (1,), (0,)]
+
+
+@pytest.mark.parametrize(
+    ("usual", "late", "first"),
+    [
+        ("1.200", "1.200,5", 1200),
+        ("007", "8", "007"),
+        ("03/04/2024", "x", "03/04/2024"),
+    ],
+)
+def test_a_preview_has_the_values_of_the_file(db, tmp_path, usual, late, first):
+    row = "a" * 100 + f"\t{usual}\n"
+    text = "name\tn\n" + row * 11_000 + f"b\t{late}\n" + row * 160_000
+    (tmp_path / "big.csv").write_text(text)
+    assert db.sql("SELECT n FROM 'big.csv' LIMIT 1").fetchall() == [(first,)]
+
+
+@pytest.mark.parametrize("clause", ["LIMIT 1101", "LIMIT 1 OFFSET 1100"])
+def test_a_preview_reaches_a_text_after_the_first_block(db, tmp_path, clause):
+    row = "a" * 1000 + ",1\n"
+    (tmp_path / "big.csv").write_text("name,n\n" + row * 1100 + "b,x\n" + row * 16_000)
+    assert db.sql("SELECT n FROM 'big.csv' LIMIT 1").fetchall() == [(1,)]
+    assert db.sql(f"SELECT n FROM 'big.csv' {clause}").fetchall()[-1] == ("x",)

@@ -11,6 +11,9 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 import pytest
+from pyarrow import feather
+
+from skein.notices import NoticeWarning
 
 KEYS = [2**60 + 1, 2**64 - 1]
 INTEGERS = [f"{sign}int{bits}" for sign in ("", "u") for bits in (8, 16, 32, 64)]
@@ -116,6 +119,7 @@ def test_keys_stay_exact_in_expressions(db):
         ("SELECT max(k) FROM frame", KEYS[1:]),
         ("SELECT k - 1 FROM frame", [k - 1 for k in KEYS]),
         ("SELECT k // 10007 FROM frame", [k // 10007 for k in KEYS]),
+        ("SELECT (k - 1) // 3 FROM frame", [(k - 1) // 3 for k in KEYS]),
         ("SELECT k % 10 FROM frame", sorted(k % 10 for k in KEYS)),
         ("SELECT sum(i) FROM frame", [1 - 2**60]),
         ("SELECT k FROM frame UNION SELECT i FROM frame", [*frame.i, *KEYS]),
@@ -125,6 +129,91 @@ def test_keys_stay_exact_in_expressions(db):
     assert db.sql("SELECT list(k ORDER BY k) l FROM frame").df().l[0].tolist() == KEYS
     floats = db.sql("SELECT sum(k) s, 5::decimal(10, 0) d, 1.5 x FROM frame").df()
     assert set(floats.dtypes) == {np.dtype("float64")}
+
+
+def test_only_unsigned_integers_become_uint64(db, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    frame = pd.DataFrame({"k": np.array([7], "uint64")})
+    frame.to_parquet("a.parquet")
+    feather.write_feather(frame, "a.arrow")
+    db.execute("""CREATE TABLE copied AS FROM 'a.parquet';
+        CREATE TABLE declared (k ubigint, d decimal(20, 0)); INSERT INTO declared VALUES (7, 7)""")
+    queries = "(FROM frame UNION FROM copied)", "(SELECT 7::ubigint AS k)"
+    for source in "frame", "'a.parquet'", "'a.arrow'", "copied", "declared", *queries:
+        got = db.sql(f"SELECT max(k), max(k // 2), list(k) FROM {source}").df()
+        values = got.iloc[0, 0], got.iloc[0, 1], *got.iloc[0, 2]
+        assert [(v, v.dtype) for v in values] == [(n, "uint64") for n in (7, 3, 7)]
+    got = db.sql("SELECT d, d % 4, d // 2, k::decimal(20, 0) FROM declared").df()
+    assert (set(got.dtypes), got.iloc[0].tolist()) == (
+        {np.dtype(float)},
+        [7, 3, 3.5, 7],
+    )
+    db.execute("UPDATE copied SET k = k - 8")
+    assert db.table("copied").df().k.tolist() == [-1]
+
+
+def test_maps_and_bytes_stay_what_they_are(db):
+    raw, pairs = b"0123456789abcdef", pa.map_(pa.string(), pa.binary(16))
+    frame = pa.table(
+        {
+            "m": pa.array([[("a", raw)]], pairs),
+            "b": pa.array([raw], pa.binary(16)),
+            "s": pa.array([{"l": [[("a", raw)]]}], pa.struct({"l": pa.list_(pairs)})),
+            "u": pa.array([raw], pa.uuid()),
+        }
+    )
+    want = [({"a": raw}, raw, {"l": [{"a": raw}]}, UUID(bytes=raw))]
+    db.execute("""CREATE TABLE t AS FROM frame; CREATE TABLE u AS FROM t UNION FROM frame;
+        CREATE VIEW v AS FROM t UNION FROM u; CREATE MATERIALIZED VIEW w AS FROM v""")
+    for query in [
+        *(f"FROM {name}" for name in "tuvw"),
+        "FROM t INTERSECT FROM u",
+        "FROM t UNION BY NAME (SELECT u FROM t WHERE false)",
+        "SELECT first(m), coalesce(max(b), NULL), any_value(s), min(u) FROM t",
+    ]:
+        assert db.sql(query).fetchall() == want, query
+    assert db.sql("SELECT b FROM t UNION SELECT u FROM t").fetchall() == [want[0][3:]]
+    assert len(db.sql("SELECT m || m FROM t").fetchall()[0][0]) == 2
+
+
+@pytest.mark.parametrize(
+    ("condition", "value", "codes"),
+    [
+        ("code = ?", 7, ["007", "7"]),
+        ("code <> ?", 7, ["10", "2024-1-2", "abc"]),
+        ("code > ?", 8, ["10", "abc"]),
+        ("code = ?", "7", ["7"]),
+        ("code = ?::text", 7, ["7"]),
+        ("code = ?", 2**63 - 1, []),
+        ("code = ?", date(2024, 1, 2), ["2024-1-2"]),
+        ("code IS NOT DISTINCT FROM ?", 7.0, ["007", "7"]),
+        ("code = ANY (?)", [7, 10], ["007", "10", "7"]),
+        ("code <> ALL (?)", [7.0, 1.5], ["10", "2024-1-2", "abc"]),
+        ("code IN (?, 'abc', 10)", 7, ["007", "10", "7", "abc"]),
+        ("code NOT IN (?, 'abc')", 7, ["10", "2024-1-2"]),
+        ("code NOT IN (?, NULL)", 7, []),
+        (f"trim(code) IN ({'$1, ' * 40}8)", 7, ["007", "7"]),
+        ("code IN (SELECT ?)", 10, ["10"]),
+        ("'2024-01-02 10:00' || left(code, 0) <= ?", date(2024, 1, 2), []),
+    ],
+)
+def test_a_text_is_compared_by_the_type_of_an_argument(db, condition, value, codes):
+    frame = pa.table({"code": ["007", "10", "2024-1-2", "7", "abc", None]})
+    db.execute("CREATE TABLE t (code text UNIQUE); INSERT INTO t FROM frame")
+    found = db.execute(f"SELECT code FROM t WHERE {condition} ORDER BY 1", [value])
+    assert [code for (code,) in found.fetchall()] == codes
+
+
+def test_a_tiny_product_is_not_lost_silently(db, tmp_path):
+    (tmp_path / "a.csv").write_text("x\n1.234500000000000012e-15\n")
+    file = db.read_csv(tmp_path / "a.csv")
+    frame = pl.DataFrame({"x": [Decimal("1.2345e-25")]})
+    for source, want in ("file", 1.2345e-15), ("frame", 1.2345e-25):
+        [(square,)] = db.sql(f"SELECT x * x FROM {source}").fetchall()
+        assert square == pytest.approx(want**2, rel=1e-12, abs=0)
+    db.execute("CREATE TABLE t AS SELECT 1.5::decimal(38, 18) AS x")
+    with pytest.warns(NoticeWarning, match="product of decimals is rounded"):
+        assert db.sql("SELECT x * x FROM t").fetchall() == [(Decimal("2.25"),)]
 
 
 def test_objects_without_a_type_become_text(db):

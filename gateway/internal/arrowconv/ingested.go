@@ -11,25 +11,26 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/internal/arrowtype"
-	"skein/planner"
 	"skein/sqlstate"
 )
 
 // largeKey marks a field that has 32-bit offsets although it was ingested with 64-bit ones.
 const largeKey = "skein.large"
 
+// WithUnsigned marks a field whose decimals stand for unsigned 64-bit integers. Unlike a conversion, the mark does not
+// fail for a value outside that range.
+func WithUnsigned(md arrow.Metadata) arrow.Metadata {
+	return arrow.NewMetadata(append([]string{"skein.unsigned"}, md.Keys()...), append([]string{"true"}, md.Values()...))
+}
+
 // IngestedSchema gives the columns of a result the Arrow types that they were ingested as, and
 // reports whether the rows need an IngestedWriter. With narrow, large strings and binaries are
-// only marked, so that the gateway can forward the workers' messages.
-func IngestedSchema(result *arrow.Schema, from []planner.Origin, narrow bool) (_ *arrow.Schema, converts bool) {
+// only marked, so that the gateway can forward the workers' messages. remembered has a catalog.Column.ArrowType for each column.
+func IngestedSchema(result *arrow.Schema, remembered []string, narrow bool) (_ *arrow.Schema, converts bool) {
 	fields := result.Fields()
 	for i, f := range fields {
-		remembered := ""
-		if t := from[i].Table; t != nil {
-			remembered = t.Columns[from[i].Column].ArrowType
-		}
 		// It fails only for a result column that has another SQL type than its origin.
-		ingested, _ := arrowtype.Ingested(f, remembered)
+		ingested, _ := arrowtype.Ingested(f, remembered[i])
 		if narrow && arrow.IsLargeBinaryLike(ingested.Type.ID()) && ingested.Metadata.Equal(f.Metadata) {
 			fields[i].Metadata = arrow.NewMetadata(append([]string{largeKey}, f.Metadata.Keys()...), append([]string{"true"}, f.Metadata.Values()...))
 			continue

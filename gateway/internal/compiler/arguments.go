@@ -16,6 +16,7 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/coltype"
+	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql"
 	"skein/sql/bind"
@@ -201,7 +202,7 @@ func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Cast
 		case own.ID() == arrow.NULL || own.ID() == arrow.STRING: // NULL and text arguments convert to any type, as their literals do.
 		case use == 0 && to.ID() == arrow.STRING, st.isDeclared(i), arrow.TypeEqual(own, to):
 		case use == bind.ParamAssigned && isNumber(own) && isNumber(to): // The cast rounds.
-		case isNumber(own) && bind.IsDigitsText(to):
+		case isNumber(own) && bind.IsDigitsText(to), st.comparesWithText(own, to, use):
 			wanted = append(wanted, retypingOf(i, a, caster, nil))
 		case coltype.IsNumeric(own) && isExact(to) && !ignoresScale(use):
 			wanted = append(wanted, retypingOf(i, a, caster, caster.CheckExact(a, implied, st.Scope.Zone)))
@@ -217,6 +218,13 @@ func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Cast
 		}
 	}
 	return wanted
+}
+
+// comparesWithText reports whether DuckDB's dialect compares an argument with a text as a value of its own type, so that 7 equals '007'.
+func (st *Statement) comparesWithText(own, implied arrow.DataType, use bind.ParamUse) bool {
+	hasManyTexts := isNumber(own) || own.ID() == arrow.DATE32 || own.ID() == arrow.TIMESTAMP || own.ID() == arrow.TIME64
+	isCompared := use&(bind.ParamMatched|bind.ParamConverted) == bind.ParamMatched
+	return hasManyTexts && isCompared && implied.ID() == arrow.STRING && st.Scope.Has(semantics.DuckDBExpressions)
 }
 
 // ignoresScale reports whether a parameter is only compared or rounded, so that 1.5 and 1.50 give the same result.

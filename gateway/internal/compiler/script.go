@@ -63,9 +63,9 @@ func (c *Compiler) script(ctx context.Context, env txn.Env, in *sessionctx.Scope
 		if err != nil {
 			return nil, s.Refused(last, err)
 		}
-		st.Result, st.Origins, st.Categories = final.Result, final.Origins, final.Categories
+		st.Result, st.Origins, st.Categories, st.ArrowType = final.Result, final.Origins, final.Categories, final.ArrowType
 		if final.Snapshot() != 0 { // The earlier statements may change the rows that decide its columns.
-			st.Result, st.Origins, st.Categories, s.SchemaUnknown = unknownResult, nil, nil, true
+			st.Result, st.Origins, st.Categories, st.ArrowType, s.SchemaUnknown = unknownResult, nil, nil, nil, true
 		}
 	}
 	return st, nil

@@ -36,6 +36,8 @@ type Description struct {
 	Origins func() []planner.Origin
 	// Categories is that method of a bind.Query. It may be nil.
 	Categories func(column int) (_ catalog.Categories, enum bool)
+	// ArrowType is that method of a bind.Query. It may be nil.
+	ArrowType func(column int) (kept string, unsigned bool)
 	// Target is the table whose rows the statement changes, or nil.
 	Target *catalog.Table
 	// Redacted, if not empty, replaces the statement's text in logs and listings.
@@ -233,9 +235,19 @@ func (st *Statement) clientSchema() (_ *arrow.Schema, ingested bool) {
 	} else {
 		from = make([]planner.Origin, schema.NumFields())
 	}
-	fields := schema.Fields()
+	fields, remembered := schema.Fields(), make([]string, schema.NumFields())
+	keepsArrowTypes := st.Scope != nil && st.Scope.ArrowTypes && st.Scope.Has(semantics.DuckDBDialect) && st.ArrowType != nil
 	for i := range fields {
 		fields[i].Metadata = arrowconv.ColumnMetadata(fields[i].Type, from[i])
+		if keepsArrowTypes {
+			var unsigned bool
+			if remembered[i], unsigned = st.ArrowType(i); unsigned {
+				fields[i].Metadata = arrowconv.WithUnsigned(fields[i].Metadata)
+			}
+		}
+		if t := from[i].Table; t != nil {
+			remembered[i] = t.Columns[from[i].Column].ArrowType
+		}
 		if st.Scope != nil && st.Scope.ArrowTypes && st.Categories != nil {
 			labels, enum := st.Categories(i)
 			fields[i].Metadata = arrowconv.WithCategories(fields[i].Metadata, labels, enum)
@@ -249,7 +261,7 @@ func (st *Statement) clientSchema() (_ *arrow.Schema, ingested bool) {
 	}
 	told := coltype.StorageSchema(arrow.NewSchema(fields, nil))
 	if st.Scope != nil && st.Scope.ArrowTypes {
-		return arrowconv.IngestedSchema(told, from, st.Scope.NarrowOffsets)
+		return arrowconv.IngestedSchema(told, remembered, st.Scope.NarrowOffsets)
 	}
 	return told, false
 }

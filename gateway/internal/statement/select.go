@@ -18,7 +18,10 @@ func init() {
 
 func describeSelect(b *bind.Query) (compiler.Description, error) {
 	origins := func() []planner.Origin { return planner.Origins(b.Node) }
-	return compiler.Description{Result: b.Schema, Origins: origins, Categories: b.Categories, Cacheable: true, HasEffect: b.Node != nil && planner.ChangesState(b.Node)}, nil
+	return compiler.Description{
+		Result: b.Schema, Origins: origins, Categories: b.Categories, ArrowType: b.ArrowType,
+		Cacheable: true, HasEffect: b.Node != nil && planner.ChangesState(b.Node),
+	}, nil
 }
 
 func planSelect(ctx context.Context, _ *txn.Transaction, e *Executor, q *Query, b *bind.Query, set []*planner.Literal) error {

@@ -95,7 +95,31 @@ func (b *Binder) inSubject(subject planner.Expr, elements []planner.Expr) (plann
 	return b.types.DefaultToText(subject)
 }
 
+// membership tests a typed subject against a list. Elements for which a text must be converted form a list of their own.
 func (b *Binder) membership(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {
+	key, keys, others, err := b.types.Operators.ListKeys(subject, elements, location)
+	if err != nil {
+		return nil, err
+	}
+	if len(keys) == 0 {
+		return b.equalsOneOf(subject, elements, negate, location)
+	}
+	byKey, err := b.equalsOneOf(key, keys, negate, location)
+	if err != nil || len(others) == 0 {
+		return byKey, err
+	}
+	byValue, err := b.equalsOneOf(subject, others, negate, location)
+	if err != nil {
+		return nil, err
+	}
+	connective := "or"
+	if negate {
+		connective = "and"
+	}
+	return b.build.Combine(connective, []planner.Expr{byKey, byValue}, location), nil
+}
+
+func (b *Binder) equalsOneOf(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {
 	in := &planner.InList{Negate: negate}
 	op, connective := "=", "or"
 	if negate {

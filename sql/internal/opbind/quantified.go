@@ -59,6 +59,11 @@ func (b *Binder) anyArray(e *pgquery.A_Expr) (planner.Expr, error) {
 	if elements, ok := typecheck.Elements(array); ok && !planner.IsVolatile(subject) {
 		return b.anyOf(op, all, subject, elements, e.Location)
 	}
+	if op == "=" || op == "<>" {
+		if subject, array, err = b.types.Operators.ArrayKeys(subject, array, e.Location); err != nil {
+			return nil, err
+		}
+	}
 	return b.types.Operators.Quantified(all, subject, array, e.Location, func(left, right planner.Expr) (planner.Expr, error) {
 		return b.QuantifiedTest(op, left, right, e.Location)
 	})

@@ -24,17 +24,33 @@ var sortingFunctions = strings.Fields("list_sort array_sort list_reverse_sort ar
 // categories returns those of e, to which n is bound. Only an expression that returns one of its operands keeps them.
 // It must run before derive, which may overwrite the traits of an operand.
 func (r traitRules) categories(orders *typecheck.Orders, n *pgquery.Node, e planner.Expr) catalog.Categories {
-	switch n.Node.(type) {
-	case *pgquery.Node_ColumnRef, *pgquery.Node_ParamRef, *pgquery.Node_AIndirection, *pgquery.Node_SubLink, *pgquery.Node_MultiAssignRef:
-		return orders.Of(e)
-	}
-	if len(r.operands) == 0 { // COLUMNS
+	if r.hasOwnTraits(n) {
 		return orders.Of(e)
 	}
 	if !slices.ContainsFunc(r.operands, func(o operand) bool { return orders.Of(o.expr) != "" }) {
 		return ""
 	}
-	var sources []planner.Expr
+	sources := r.returnedOperands(n, e)
+	result, _ := coltype.Leaf(e.Type())
+	for _, source := range sources {
+		if leaf, _ := coltype.Leaf(source.Type()); orders.Of(source) != "" && !arrow.TypeEqual(leaf, result) {
+			return ""
+		}
+	}
+	return orders.Shared(sources...)
+}
+
+// hasOwnTraits reports whether the binder of an expression has passed on the traits of what it reads.
+func (r traitRules) hasOwnTraits(n *pgquery.Node) bool {
+	switch n.Node.(type) {
+	case *pgquery.Node_ColumnRef, *pgquery.Node_ParamRef, *pgquery.Node_AIndirection, *pgquery.Node_SubLink, *pgquery.Node_MultiAssignRef:
+		return true
+	}
+	return len(r.operands) == 0 // COLUMNS
+}
+
+// returnedOperands returns the operands from which an expression takes its result e.
+func (r traitRules) returnedOperands(n *pgquery.Node, e planner.Expr) (sources []planner.Expr) {
 	switch x := n.Node.(type) {
 	case *pgquery.Node_CoalesceExpr, *pgquery.Node_MinMaxExpr, *pgquery.Node_AArrayExpr:
 		sources = r.all()
@@ -47,13 +63,7 @@ func (r traitRules) categories(orders *typecheck.Orders, n *pgquery.Node, e plan
 	case *pgquery.Node_FuncCall:
 		sources = r.returnedArguments(x.FuncCall, e)
 	}
-	result, _ := coltype.Leaf(e.Type())
-	for _, source := range sources {
-		if leaf, _ := coltype.Leaf(source.Type()); orders.Of(source) != "" && !arrow.TypeEqual(leaf, result) {
-			return ""
-		}
-	}
-	return orders.Shared(sources...)
+	return sources
 }
 
 // returnedArguments returns the arguments from which a call takes its result e.

@@ -49,8 +49,9 @@ type ExprBinder struct {
 	// FunctionKeywords has the keywords that stay functions in spite of semantics.KeywordColumns.
 	FunctionKeywords []string
 
-	depth   int       // of the expressions that are being bound
-	pending []operand // their operands so far
+	depth   int          // of the expressions that are being bound
+	pending []operand    // their operands so far
+	asText  textOperands // of the innermost one
 
 	// picked has the column that each call of COLUMNS currently stands for.
 	picked map[*pgquery.FuncCall]planner.Expr
@@ -131,7 +132,7 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 	first, rounded := len(b.pending), b.types.Places.Rounded
 	b.types.Places.Rounded = rounded || roundsOperands(n)
 	b.depth++
-	e, err := b.expr(n, c)
+	e, err := b.exprWithFileTimes(n, c)
 	b.depth--
 	parts := b.pending[first:]
 	if b.pending, b.types.Places.Rounded = b.pending[:first], rounded; err != nil {
@@ -143,13 +144,16 @@ func (b *ExprBinder) Expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		before = b.types.Traits.Of(parts[0].expr)
 	}
 	traits := traitRules{b.types.Traits, parts}
-	categories := traits.categories(&b.types.Orders, n, e)
+	categories, arrowType := traits.categories(&b.types.Orders, n, e), traits.arrowType(n, e)
 	traits.derive(n, e)
 	traits.deriveSeconds(b.Reporter, n, e)
-	b.types.Orders.Set(e, categories)
+	b.types.Orders.Set(b.types.Traits.SetArrowType(e, arrowType), categories)
 	if sets != nil {
 		sets.noteWritten(n, e)
 		sets.noteSpelling(n, e, parts, before, b.types.Traits.Of(e))
+	}
+	if b.asText.has(n) {
+		e = b.types.FileTimes.Text(e)
 	}
 	if b.depth > 0 {
 		b.pending = append(b.pending, operand{n, e})

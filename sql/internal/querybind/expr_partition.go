@@ -1,21 +1,14 @@
 package querybind
 
 import (
-	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/planner"
 	"skein/sql/internal/opbind"
+	"skein/sql/internal/typecheck"
 )
 
-// DigitsText is the type of a partition column that is text but has only digits, as in month=09. It is text in every
-// respect, and only its address distinguishes it. The address follows the column through subqueries, joins and views.
-var DigitsText arrow.DataType = &new(struct {
-	text arrow.StringType
-	_    byte // Values without a size may share an address.
-}).text
-
-// operatorBinder binds operators. It reads a column of DigitsText as a number where an
+// operatorBinder binds operators. It reads a column of typecheck.DigitsText as a number where an
 // operator does not take it as text.
 type operatorBinder struct {
 	*opbind.Binder
@@ -43,7 +36,7 @@ func (o operatorBinder) asNumber(n *pgquery.Node) *pgquery.Node {
 	if ref == nil {
 		return n
 	}
-	if column, err := o.exprs.Expr(n, o.context); err != nil || column.Type() != DigitsText {
+	if column, err := o.exprs.Expr(n, o.context); err != nil || column.Type() != typecheck.DigitsText {
 		return n
 	}
 	bigint := &pgquery.TypeName{Names: []*pgquery.Node{pgquery.MakeStrNode("int8")}, Typemod: -1, Location: ref.Location}

@@ -133,6 +133,7 @@ func (b *sublinkBinder) quantified(e *pgquery.SubLink, query *Output, outer *dec
 			return nil, err
 		}
 		right := b.types.Orders.Set(decorrelate.OutputColumn(i, query.Fields[i]), query.Traits(i).Order)
+		b.types.Traits.SetArrowType(right, query.Traits(i).ArrowType)
 		cond, err := b.operands.operators(c).QuantifiedTest(rowOp, left, b.At(right, e.Location), e.Location)
 		if err == nil && all && !cmpop.Is(op) {
 			cond, err = b.build.Predicate("not", e.Location, cond.Nullable(), cond)

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
@@ -144,6 +145,7 @@ func (p *RowPolicies) Restrict(scan *planner.Scan, commands privilege.Set) (plan
 	for i, at := range scan.Projection {
 		if at >= 0 {
 			row[at] = ScopeColumn{Index: i, Type: typecheck.ValueType(&p.table.Columns[at]), Null: p.table.Columns[at].Nullable}
+			row[at].traits.ArrowType = arrowtype.Kept(p.table.Columns[at].ArrowType)
 		}
 	}
 	var inScan, above []planner.Expr

@@ -144,6 +144,9 @@ func RowContext(t *catalog.Table, clause string) *ExprContext {
 	rel, _ := TableRelation(t, -1)
 	for i := range rel.Columns {
 		rel.Columns[i].Null, rel.Columns[i].guard = true, nil
+		if clause != UsingClause { // A stored expression must keep its meaning if the column's arrow_type changes.
+			rel.Columns[i].traits.ArrowType = ""
+		}
 	}
 	return &ExprContext{Scope: &Scope{Relations: []*Relation{rel}, Columns: rel.Columns}, Clause: clause, stored: true}
 }

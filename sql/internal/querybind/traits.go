@@ -142,6 +142,9 @@ func (r traitRules) cast(c *pgquery.TypeCast, to arrow.DataType) typecheck.Trait
 			return sqltype.IsFloat(from) || sqltype.IsDecimal(from) && !r.known.Of(o.expr).Exact
 		})
 	}
+	if sqltype.IsDecimal(to) && sqltype.IsWideInteger(lastName(c.TypeName.Names)) {
+		t.Number = typecheck.Integer
+	}
 	switch lastName(c.TypeName.Names) {
 	case "varchar":
 		t.Text = catalog.Varchar

@@ -119,6 +119,9 @@ var duckDBTypes = map[string]arrow.DataType{
 	"logical":      catalog.Boolean, "binary": catalog.Bytea, "varbinary": catalog.Bytea,
 }
 
+// IsWideInteger reports whether a name is that of an integer type of DuckDB for which a decimal stands.
+func IsWideInteger(name string) bool { return duckDBTypes[name] != nil && IsDecimal(duckDBTypes[name]) }
+
 // GateNetworks refuses a type that is or contains inet or cidr, until the upgrade from release 0.5 is finalized.
 func GateNetworks(r *syntax.Reporter, dt arrow.DataType, location int32) error {
 	if !coltype.HasNetwork(dt) {
@@ -165,7 +168,7 @@ func Resolve(r *syntax.Reporter, t *pgquery.TypeName) (Type, error) {
 		return structType(r, t)
 	}
 	if dt := duckDBTypes[name]; dt != nil && len(t.Typmods) == 0 && r.FollowsDuckDB() {
-		return Type{DataType: dt}, nil
+		return Type{DataType: dt, Declared: catalog.Declared{Integer: IsWideInteger(name)}}, nil
 	}
 	dt, ok := typeNames(name)
 	if !ok {

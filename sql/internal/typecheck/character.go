@@ -8,6 +8,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
 	"skein/internal/semantics"
@@ -26,11 +27,16 @@ func ValueType(c *catalog.Column) arrow.DataType {
 	}
 	switch c.TextKind() {
 	case catalog.Char:
-		return coltype.ArrayOf(pgtypes.Character(c.MaxLength), dims)
+		return coltype.ArrayOf(pgtypes.Character(PaddedLength(c)), dims)
 	case catalog.Varchar:
 		return coltype.ArrayOf(pgtypes.Varchar, dims)
 	}
 	return c.Type
+}
+
+// PaddedLength returns the length to which readers pad a column of CHAR, or 0.
+func PaddedLength(c *catalog.Column) int {
+	return cmp.Or(c.MaxLength, max(arrowtype.TextOf(c.ArrowType).Padding, 0))
 }
 
 // MayBePadded reports whether a VARCHAR(n) may have been declared as CHAR(n), in release 0.4 or over Flight.

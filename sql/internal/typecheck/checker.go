@@ -21,6 +21,7 @@ type Checker struct {
 	Decimals     Decimals
 	Divisions    Divisions
 	DuckDB       DuckDB
+	FileTimes    FileTimes
 	Constructors Constructors
 	Operators    Operators
 	Lists        Lists
@@ -42,10 +43,12 @@ type Checker struct {
 func New(report *syntax.Reporter, build *ir.Builder, zone string, params []arrow.DataType) *Checker {
 	c := &Checker{report: report, build: build, timeZone: cmp.Or(zone, utc), reals: widenedReals{}}
 	c.Params = Params{report: report, types: slices.Clone(params)}
+	c.Params.anyDeclared = slices.ContainsFunc(params, func(dt arrow.DataType) bool { return dt != nil })
 	c.Decimals = Decimals{types: c, report: report, build: build}
 	c.Operators = Operators{report: report, types: c}
 	c.Parts = Parts{report: report, build: build, convert: c.Convert, aliases: &c.Aliases}
 	c.DuckDB = DuckDB{types: c, exponents: map[planner.Expr]bool{}, floats: map[planner.Expr]bool{}}
+	c.FileTimes = FileTimes{types: c}
 	c.Orders = Orders{types: c}
 	c.Lists = Lists{types: c}
 	c.Aliases = Aliases{types: c}

@@ -25,7 +25,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 	if err := c.Constructors.checkStructLiterals(what, exprs); err != nil {
 		return nil, nil, err
 	}
-	exprs, err := c.DuckDB.branches(what, c.Constructors.retypeRows(exprs...))
+	exprs, err := c.DuckDB.branches(what, c.Constructors.retypeRows(c.FileTimes.amongTexts(exprs)...))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -77,7 +77,7 @@ func (ds *Decimals) arithmetic(op string, left, right planner.Expr, location int
 	}
 	d := scalar.ArithmeticDigits(op, ds.digitsOf(left), ds.digitsOf(right), ds.Rules())
 	if op == "*" {
-		if e, err = ds.types.DuckDB.smallProduct(left, right, d.Room(), location); e != nil || err != nil {
+		if e, err = ds.types.DuckDB.smallProduct(left, right, d, location); e != nil || err != nil {
 			return e, err
 		}
 	}

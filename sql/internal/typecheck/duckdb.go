@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/internal/base/coltype"
+	"skein/internal/exec/scalar"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -19,6 +20,9 @@ import (
 // DuckDB has DuckDB's rules for the types of constants, and its implicit casts. Each method leaves its arguments
 // unchanged unless the text follows semantics.DuckDBExpressions.
 type DuckDB struct {
+	// RoundsProduct says that a product of decimals has fewer places than its factors together. DuckDB never rounds one.
+	RoundsProduct bool
+
 	types *Checker
 	// exponents has the decimal constants that were written with an exponent, or computed from such constants.
 	exponents map[planner.Expr]bool
@@ -27,6 +31,9 @@ type DuckDB struct {
 
 // TextNumber is the type through which a text becomes an exact number without being rounded to an integer.
 var TextNumber = catalog.Decimal(catalog.MaxDecimalPrecision, 18)
+
+// roundedProductScale is the scale of a rounded product of wide decimals.
+const roundedProductScale = 22
 
 // largestRealInteger is the integer up to which REAL holds all integers.
 const largestRealInteger = 1 << 24
@@ -314,14 +321,19 @@ func (d *DuckDB) branches(what string, exprs []planner.Expr) (_ []planner.Expr, 
 	return exprs, err
 }
 
-// smallProduct multiplies two decimals as doubles if their product is so small that no decimal has its digits.
-// It returns nil for other decimals.
-func (d *DuckDB) smallProduct(left, right planner.Expr, room int, location int32) (planner.Expr, error) {
+// smallProduct multiplies two decimals as doubles if no decimal has the places of their product, and both are made for
+// small numbers. It returns nil for other decimals, and sets RoundsProduct if their product loses places.
+func (d *DuckDB) smallProduct(left, right planner.Expr, product scalar.Digits, location int32) (planner.Expr, error) {
 	c := d.types
-	if !d.mayApply() || room < catalog.MaxDecimalPrecision {
+	if !d.mayApply() {
 		return nil, nil
 	}
-	if c.Decimals.NeededPlaces(left)+c.Decimals.NeededPlaces(right) <= catalog.MaxDecimalPrecision || !d.applies() {
+	l, r := c.Decimals.NeededPlaces(left), c.Decimals.NeededPlaces(right)
+	isSmall := product.Room() == catalog.MaxDecimalPrecision || min(l, r) > roundedProductScale
+	if !isSmall || l+r <= catalog.MaxDecimalPrecision || !d.applies() {
+		rules := c.Decimals.Rules()
+		places := c.Decimals.digitsOf(left).NeededPlaces(rules) + c.Decimals.digitsOf(right).NeededPlaces(rules)
+		d.RoundsProduct = d.RoundsProduct || places > int(sqltype.AsDecimal(product.Type()).Scale)
 		return nil, nil
 	}
 	left, err := c.Convert(left, catalog.Double)

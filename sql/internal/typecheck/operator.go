@@ -26,9 +26,18 @@ type Operators struct {
 func (o *Operators) Compare(op string, left, right planner.Expr, location int32) (planner.Expr, error) {
 	o.types.Params.noteComparison(op, left, right)
 	categories := o.types.Orders.compared(op, left, right)
-	left, right, err := o.InferOperands(left, right)
+	left, err := o.types.FileTimes.parameterBeside(left, right)
+	if err == nil {
+		right, err = o.types.FileTimes.parameterBeside(right, left)
+	}
+	if err == nil {
+		left, right, err = o.InferOperands(left, right)
+	}
 	if err != nil {
 		return nil, err
+	}
+	if texts := o.textComparison(left, right, location); texts != nil && operatorUses[op] == ParamOrdered {
+		return texts.order(op, left, right)
 	}
 	if common, ok := sqltype.Common(left.Type(), right.Type()); ok && isNanoseconds(common) && cmpop.Is(op) {
 		op, left, right, err = o.nanosecondOperands(op, left, right, common, location)
@@ -49,6 +58,9 @@ func (o *Operators) Comparable(op string, left, right planner.Expr, location int
 	left, right, err := o.InferOperands(left, right)
 	if err != nil {
 		return nil, nil, err
+	}
+	if texts := o.textComparison(left, right, location); texts != nil {
+		return texts.keys(left, right)
 	}
 	if left, right, err = o.types.Aliases.comparedCharacters(left, right); err != nil {
 		return nil, nil, err

@@ -58,6 +58,8 @@ type Params struct {
 	report *syntax.Reporter
 	types  []arrow.DataType // by ordinal-1; nil while not inferred
 	uses   map[paramRef]ParamUse
+	// anyDeclared says that the client has declared a type, or that an argument has given its own.
+	anyDeclared bool
 	// defaulted has the parameters that became text for lack of a context. A later
 	// context casts them, as in $1 IS NULL OR id = $1.
 	defaulted map[int]bool

@@ -10,6 +10,7 @@ import (
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
+	"skein/sql/internal/syntax"
 	"skein/sql/parse"
 )
 
@@ -66,8 +67,9 @@ func (o *Operators) Quotient(left, right planner.Expr, location int32) (_ planne
 	return o.Arithmetic("/", operands[0], operands[1], location)
 }
 
-// truncatedQuotient divides floats or decimals that stand for integers. The result is a DOUBLE PRECISION.
+// truncatedQuotient divides floats or decimals that stand for integers.
 func (o *Operators) truncatedQuotient(operands []planner.Expr, location int32) (e planner.Expr, err error) {
+	result := o.truncatedType(operands)
 	exact := !slices.ContainsFunc(operands, func(e planner.Expr) bool { return sqltype.IsFloat(e.Type()) || IsUntyped(e) })
 	for i, operand := range operands {
 		if IsUntyped(operand) {
@@ -83,7 +85,7 @@ func (o *Operators) truncatedQuotient(operands []planner.Expr, location int32) (
 		if e, err = o.types.Call("div", operands, location); err != nil {
 			return nil, err
 		}
-		return o.types.Convert(e, catalog.Double)
+		return o.types.Convert(e, result)
 	}
 	if operands[0], err = o.types.Convert(operands[0], catalog.Double); err != nil {
 		return nil, err
@@ -95,6 +97,23 @@ func (o *Operators) truncatedQuotient(operands []planner.Expr, location int32) (
 		return nil, err
 	}
 	return o.Arithmetic("+", e, &planner.Literal{Value: 0.0, DataType: catalog.Double}, location) // -0 becomes 0
+}
+
+// truncatedType returns the type of truncatedQuotient for exact operands. That is DOUBLE PRECISION, except that DuckDB's
+// dialect keeps all digits of a uint64 and of what is computed from it.
+// Programs rely on the double for 38 digits, as of factorial.
+func (o *Operators) truncatedType(operands []planner.Expr) arrow.DataType {
+	digits := 0
+	for _, e := range operands {
+		if d, ok := e.Type().(*arrow.Decimal128Type); ok && d.Scale == 0 {
+			digits = max(digits, int(d.Precision))
+		}
+	}
+	isWide := digits >= uint64Digits && digits < catalog.MaxDecimalPrecision
+	if isWide && !syntax.DefinesExpressions(o.report) && !o.types.Quotients.ByTypes && o.report.FollowsDuckDB() {
+		return catalog.Decimal(digits, 0)
+	}
+	return catalog.Double
 }
 
 // Divide applies the / that a statement has written. Under FloatDivision it follows DuckDB: the quotient of two numbers is

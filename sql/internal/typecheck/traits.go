@@ -1,11 +1,13 @@
 package typecheck
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar"
 	"skein/internal/fixednumeric"
@@ -36,6 +38,8 @@ type Traits struct {
 	Seconds Seconds
 	// Order has the categories of an ordered categorical. See Orders.
 	Order catalog.Categories
+	// ArrowType is what a copy must keep of the source's Arrow type. See arrowtype.Kept.
+	ArrowType string
 	// Null marks the constant NULL, which fits any Order.
 	Null bool
 }
@@ -85,6 +89,7 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 	case b.Null, a.Order == b.Order:
 		out.Order = a.Order
 	}
+	out.ArrowType = eitherArrowType(a, x, b, y)
 	out.Trimmed = a.Trimmed && b.Trimmed && arrow.TypeEqual(x, y)
 	if a.Text == b.Text && a.Length == b.Length {
 		out.Text, out.Length = a.Text, a.Length
@@ -105,6 +110,32 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 	return out
 }
 
+func eitherArrowType(a Traits, x arrow.DataType, b Traits, y arrow.DataType) string {
+	areTimes := x.ID() == arrow.TIME64 && y.ID() == arrow.TIME64
+	if a.Null || b.Null || areTimes || a.ArrowType == b.ArrowType && arrow.TypeEqual(x, y) {
+		return cmp.Or(a.ArrowType, b.ArrowType)
+	}
+	return ""
+}
+
+// StandsForUint64 reports whether a type, or that of its elements, is the SQL type of Arrow's uint64.
+func StandsForUint64(dt arrow.DataType) bool {
+	leaf, _ := coltype.Leaf(dt)
+	d, ok := leaf.(*arrow.Decimal128Type)
+	return ok && d.Precision == uint64Digits && d.Scale == 0
+}
+
+const uint64Digits = 20
+
+// ArrowTraits returns the traits that a column has from its catalog.Column.ArrowType alone, except for its categories.
+func ArrowTraits(dt arrow.DataType, remembered string) Traits {
+	t := Traits{ArrowType: arrowtype.Kept(remembered)}
+	if StandsForUint64(dt) && strings.Contains(remembered, `"type":"uint64"`) {
+		t.Number = Integer
+	}
+	return t
+}
+
 // ColumnTraits returns the traits of a table's column.
 func ColumnTraits(c *catalog.Column) Traits {
 	t := Traits{Plain: c.Declared.Plain, Exact: true, Text: c.TextKind(), Length: c.MaxLength, Domain: c.Domain, Seconds: SecondsOf(c.Type, c.Declared), Order: c.Categories()}
@@ -115,8 +146,8 @@ func ColumnTraits(c *catalog.Column) Traits {
 		t.Exact = d.Scale <= scalar.UnboundedScale // CREATE TABLE AS gives quotients a greater scale.
 		t.Trimmed = fixednumeric.Trims(d)
 	}
-	wasUint64 := leaf.ID() == arrow.DECIMAL128 && strings.Contains(c.ArrowType, `"type":"uint64"`)
-	if c.Declared.Integer || wasUint64 {
+	ingested := ArrowTraits(c.Type, c.ArrowType)
+	if t.ArrowType = ingested.ArrowType; c.Declared.Integer || ingested.Number == Integer {
 		t.Number = Integer
 	}
 	return t
@@ -141,10 +172,19 @@ func (m TraitTable) Of(e planner.Expr) Traits {
 func (m TraitTable) Set(e planner.Expr, t Traits) planner.Expr {
 	switch leaf, _ := coltype.Leaf(e.Type()); {
 	case sqltype.IsDecimalOrNumeric(leaf), sqltype.IsFloat(leaf), t.Fields != nil, t.Text != "", t.Domain != nil, t.Seconds.Precise, t.Order != "",
-		sqltype.IsInteger(leaf) && t.Number == NonInteger, t.Number == AnyNumber && !IsUntyped(e):
+		t.ArrowType != "", sqltype.IsInteger(leaf) && t.Number == NonInteger, t.Number == AnyNumber && !IsUntyped(e):
 		m[e] = t
 	default:
 		delete(m, e)
+	}
+	return e
+}
+
+// SetArrowType replaces that trait of an expression, and returns the expression.
+func (m TraitTable) SetArrowType(e planner.Expr, kept string) planner.Expr {
+	if t := m[e]; t.ArrowType != kept {
+		t.ArrowType = kept
+		m.Set(e, t)
 	}
 	return e
 }

@@ -20,6 +20,9 @@ func (c *Checker) TryCast(e planner.Expr, t sqltype.Type, location int32) (plann
 	if err != nil {
 		return nil, err
 	}
+	if sqltype.IsText(t.DataType) {
+		e = c.FileTimes.Text(e)
+	}
 	// The cast of a placeholder shows which steps belong to the cast and not to e.
 	cast, err := c.ExplicitCast(&planner.Column{DataType: e.Type(), Null: true}, t, location)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/base/coltype"
 	"skein/internal/exec/scalar/casts"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
@@ -85,6 +86,9 @@ func (c *Checker) Zone() *planner.Literal { return zoneName(c.timeZone) }
 func (c *Checker) Cast(e planner.Expr, dt arrow.DataType, location int32) planner.Expr {
 	if text := maskedText(e, dt); text != nil {
 		return c.report.At(text, location)
+	}
+	if leaf, _ := coltype.Leaf(dt); sqltype.IsText(leaf) && c.FileTimes.Has(e) {
+		return c.report.At(CastIfNeeded(c.FileTimes.Text(e), dt), location)
 	}
 	if sqltype.IsText(dt) && c.Decimals.printsTrimmed(e) {
 		return c.report.At(&planner.Call{Func: casts.TrimmedText, Args: []planner.Expr{e}, DataType: dt, Null: e.Nullable()}, location)

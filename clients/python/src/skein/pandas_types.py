@@ -23,8 +23,9 @@ if TYPE_CHECKING:
 _DAY_MICROSECONDS = 86_400_000_000
 # A float holds every integer up to this one.
 _EXACT_FLOAT = 2**53
-# The SQL type of uint64 is DECIMAL(20,0), and that of a sum of integers DECIMAL(38,0).
-_UINT64_DIGITS = 20
+# The server marks the decimals that stand for a uint64 or a UBIGINT with this key.
+_UNSIGNED = b"skein.unsigned"
+# The SQL type of a sum of such integers is DECIMAL(38,0).
 _SUM_DIGITS = 38
 
 
@@ -32,14 +33,14 @@ def to_pandas(table: pa.Table) -> pandas.DataFrame:
     """Return a frame. Dates are datetime64, most decimals floats, intervals timedelta64."""
     import pandas
 
-    table = finite(_named(table))
+    table = finite(_named(_with_unsigned(table)))
     series = map(_series, table.columns)
     return pandas.DataFrame(dict(zip(table.column_names, series, strict=True)))
 
 
 def to_numpy(table: pa.Table) -> dict[str, Any]:
     """Return an array for each column, which is masked if the column has NULLs."""
-    table = finite(_named(table))
+    table = finite(_named(_with_unsigned(table)))
     return dict(zip(table.column_names, map(_array, table.columns), strict=True))
 
 
@@ -57,6 +58,20 @@ def for_polars(table: pa.Table) -> pa.Table:
 
 def _named(table: pa.Table) -> pa.Table:
     return restored(table, plain=True).rename_columns(unique(table.column_names))
+
+
+def _with_unsigned(table: pa.Table) -> pa.Table:
+    """Convert the marked decimals to uint64, unless a value of their column does not fit."""
+
+    def convert(array: pa.Array) -> pa.Array:
+        return array.cast(pa.uint64()) if pa.types.is_decimal(array.type) else array
+
+    for i, field in enumerate(table.schema):
+        if _UNSIGNED in (field.metadata or {}):
+            with suppress(pa.ArrowInvalid):
+                column = _mapped(table[i], convert)
+                table = table.set_column(i, field.with_type(column.type), column)
+    return table
 
 
 def _series(column: pa.ChunkedArray) -> Any:
@@ -98,18 +113,15 @@ def _array(column: pa.ChunkedArray) -> Any:
 
 
 def _as_integers(column: pa.ChunkedArray) -> pa.ChunkedArray:
-    """Convert the SQL type of uint64, and other whole decimals that floats would round."""
+    """Convert the whole decimals that floats would round."""
     if not _is_whole_decimal(column.type):
         return column
     low, high = _bounds(column)
-    is_unsigned = low >= 0 and high < 2**64
-    if is_unsigned and column.type.precision == _UINT64_DIGITS:
-        return column.cast(pa.uint64())
     if max(-low, high) <= _EXACT_FLOAT:
         return column
     if low >= -(2**63) and high < 2**63:
         return column.cast(pa.int64())
-    return column.cast(pa.uint64()) if is_unsigned else column
+    return column.cast(pa.uint64()) if low >= 0 and high < 2**64 else column
 
 
 def _is_whole_decimal(kind: pa.DataType) -> bool:

@@ -39,8 +39,8 @@ class Source(ABC):
         """Return the query and its columns, if that runner can run it."""
 
     @abstractmethod
-    def to_arrow_reader(self) -> pa.RecordBatchReader:
-        """Return the rows."""
+    def _copied(self) -> pa.RecordBatchReader:
+        """Return the rows, with types that may be stored."""
 
 
 class Resolver:
@@ -76,7 +76,7 @@ class Resolver:
 
 def frame_of(value: object) -> Frame:
     """Return the present rows of a frame or a result."""
-    return Frame(value.to_arrow_reader() if isinstance(value, Source) else value)
+    return Frame(value._copied() if isinstance(value, Source) else value)
 
 
 def with_unique_names(query: Query, columns: list[str]) -> Query:

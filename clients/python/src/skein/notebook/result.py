@@ -24,6 +24,8 @@ from .types import describe, to_rows, type_name
 from .variables import Frame, spooled
 
 _ROW_GROUP = 1 << 17
+# A query with a condition is no preview, whose types would come from a sample of a file.
+_ALL_ROWS = "AS result WHERE true"
 
 
 def select_from(frame: Frame) -> Query:
@@ -68,6 +70,11 @@ class Result(Fetching, Source):
         if runner is self._runner and self._stored is None:
             return self._query, self.columns
         return None
+
+    def _copied(self) -> pa.RecordBatchReader:
+        if self._stored is not None:
+            return self.to_arrow_reader()
+        return self._start(self._query.within("SELECT * FROM", _ALL_ROWS)).reader()
 
     def _run(self) -> Rows:
         if self._stored is not None:
@@ -245,7 +252,7 @@ class Result(Fetching, Source):
         fields = zip(unique(self.columns), self._schema.types, strict=True)
         columns = ", ".join(files.saved_column(*field, kind) for field in fields)
         with self._runner.working():
-            rows = self._within(f"SELECT {columns} FROM", "AS result")
+            rows = self._within(f"SELECT {columns} FROM", _ALL_ROWS)
             files.save(rows.reader(_ROW_GROUP), path, kind, options)
 
     create, create_view = to_table, to_view

@@ -1,0 +1,25 @@
+package bind
+
+import (
+	"skein/catalog"
+	"skein/internal/arrowtype"
+	"skein/internal/semantics"
+	"skein/sql/internal/querybind"
+)
+
+// ArrowType returns what a result column keeps of the Arrow type of its source, in the form of catalog.Column.ArrowType.
+// unsigned says that its decimals stand for DuckDB's UBIGINT, although a write or a computation may have left that range.
+func (q *Query) ArrowType(column int) (kept string, unsigned bool) {
+	if q.output == nil {
+		return "", false
+	}
+	return q.output.ArrowType(column), q.output.IsUnsigned(column)
+}
+
+// keepArrowType gives a column of CREATE TABLE AS what it needs of the Arrow type of its source. Outside DuckDB's dialect,
+// that is only the format of a time, because programs rely on getting the SQL types.
+func keepArrowType(c *catalog.Column, query *querybind.Output, column int, s semantics.Set) {
+	if kept := query.ArrowType(column); s.Has(semantics.DuckDBDialect) || arrowtype.TextOf(kept).TimeFormat != "" {
+		c.ArrowType = kept
+	}
+}
