@@ -82,18 +82,25 @@ func (b *ddlBinder) definitions() *tabledef.Binder {
 // Bind resolves a statement against the catalog. params has the parameter types that the client declared. Nil and
 // missing entries are inferred from their context, and default to text.
 func Bind(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType) (*Bound, error) {
+	return bindPreviewing(ctx, stmt, session, tables, params, querybind.PreviewRows(stmt, session))
+}
+
+// bindPreviewing is Bind with querybind.FileInference.PreviewRows, which must be 0 if the types of the result are kept.
+func bindPreviewing(ctx context.Context, stmt *parse.Statement, session Session, tables Catalog, params []arrow.DataType, rows int) (*Bound, error) {
 	if len(params) > parse.MaxParams {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement declares %d parameters, the limit is %d", len(params), parse.MaxParams)
 	}
 	stmt = syntax.Spelled(stmt, session.Semantics())
 	times := new(querybind.FileTimes)
-	session = querybind.WithInference(session, querybind.FileInference{Times: times, PreviewRows: querybind.PreviewRows(stmt)})
+	session = querybind.WithInference(session, querybind.FileInference{Times: times, PreviewRows: rows})
 	b := newBinder(ctx, stmt, session, tables, params)
 	if needsWordBoundaries(b) {
 		querybind.Notice(b.Resolver, `the definition gets Skein's value rules, under which \b is a word boundary as in release 0.4`)
 		b = newBinder(ctx, stmt, session.WithSemantics(session.Semantics()&^semantics.ValueRules), tables, params)
 	}
-	return b.withFileTimes(times, params, func(b *binder) (*Bound, error) { return b.bindStatement(stmt, params) })
+	return b.withFilenames(params, func(b *binder) (*Bound, error) {
+		return b.withFileTimes(times, params, func(b *binder) (*Bound, error) { return b.bindStatement(stmt, params) })
+	})
 }
 
 // bindStatement is Bind with a new binder.
@@ -104,9 +111,8 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 		}
 	}
 	var ignored error
-	if styled, inspect := b.Session.Styled, b.Inspect; styled != (Styled{}) {
+	if styled := b.Session.Styled; styled != (Styled{}) {
 		b.Inspect = func(e planner.Expr, location int32) {
-			inspect(e, location)
 			if setting := styled.Conflict(e); setting != "" && ignored == nil {
 				ignored = b.Unsupported(location, "a conversion to text under this value of %s", setting).
 					WithHint("Only results follow the setting. Select the value itself, or RESET %s.", setting)
@@ -125,6 +131,10 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 		return nil, err
 	}
 	b.noteTruncation(stmt, params)
+	if b.Types.DuckDB.RoundsProduct {
+		querybind.Notice(b.Resolver, "a product of decimals is rounded, because it needs over 38 digits, so a tiny one becomes 0: "+
+			"cast a factor to DOUBLE, or to a decimal with fewer digits")
+	}
 	out := boundBy(b, bound)
 	out.Params, out.OwnScales = paramTypes, b.Types.Decimals.OwnScales()
 	return out, nil

@@ -6,6 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
+	"skein/internal/semantics"
 	"skein/sql/parse"
 )
 
@@ -19,8 +20,12 @@ type FileInference struct {
 	filenames bool // see WithFilenames
 }
 
-// FileTimes records whether a text file of a statement has a column of the type TIME.
-type FileTimes struct{ Found bool }
+// FileTimes records the columns of the type TIME in the text files of a statement.
+type FileTimes struct {
+	Found bool
+	// Irregular says that no single format gives back the texts of some column.
+	Irregular bool
+}
 
 // WithInference returns a copy of a session with a FileInference.
 func WithInference(s Session, inference FileInference) Session {
@@ -29,11 +34,14 @@ func WithInference(s Session, inference FileInference) Session {
 	return s
 }
 
-// noteTimes sets Times.Found if a text file has a column of that type.
+// noteTimes adds the columns of some files to Times.
 func (i FileInference) noteTimes(o OpenedFiles) {
-	isTime := func(f arrow.Field) bool { return f.Type.ID() == arrow.TIME64 }
-	if o.request.Times && !o.set.RowGroups && slices.ContainsFunc(o.schema.Fields(), isTime) {
-		i.Times.Found = true
+	if !o.request.Times || o.set.RowGroups {
+		return
+	}
+	for _, f := range o.schema.Fields() {
+		i.Times.Found = i.Times.Found || f.Type.ID() == arrow.TIME64
+		i.Times.Irregular = i.Times.Irregular || f.Metadata.FindKey("irregular_times") >= 0
 	}
 }
 
@@ -42,9 +50,10 @@ const maxPreviewRows = 10_000
 
 // PreviewRows returns how many rows a statement reads, if it only returns columns of the first rows of a file. Otherwise it
 // returns 0. Nothing is computed from such rows or stored, so their types need not fit the rest of the file.
-// LIMIT 0 does not count, because programs use it to ask for the types.
-func PreviewRows(stmt *parse.Statement) int {
-	if stmt.Describes != parse.Nothing || stmt.Verb != "" {
+// LIMIT 0 does not count, because programs use it to ask for the types. Neither does the query of a PostgreSQL client,
+// whose driver may prepare it and keep its types.
+func PreviewRows(stmt *parse.Statement, s Session) int {
+	if stmt.Describes != parse.Nothing || stmt.Verb != "" || s.Semantics().Has(semantics.PostgresResults) {
 		return 0
 	}
 	rows, _ := leadingRows(stmt.Tree.GetSelectStmt())

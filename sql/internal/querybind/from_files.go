@@ -11,6 +11,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -117,7 +118,14 @@ func (b *FileBinder) source(r bindenv.FileRequest, at *pgquery.Node, rel *Relati
 			return nil, err
 		}
 	}
-	return b.names.subquery(&Output{Node: node, Fields: node.Schema().Fields()}, rel, alias)
+	out := &Output{Node: node, Fields: node.Schema().Fields()}
+	if !isLake(r) {
+		for _, at := range scan.Projection {
+			c := &scan.Table.Columns[at]
+			out.traits = append(out.traits, typecheck.ArrowTraits(c.Type, c.ArrowType))
+		}
+	}
+	return b.names.subquery(out, rel, alias)
 }
 
 func (b *FileBinder) fileUsage(function string, location int32) error {
@@ -182,7 +190,8 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
 	if r.DuckDB && r.Columns == nil {
-		r.Times = b.session.inference.Times != nil && !b.session.Semantics().Has(semantics.AsLastRelease)
+		asLastRelease := b.session.Semantics().Has(semantics.AsLastRelease) || !b.IsOpen(compat.NewerForms)
+		r.Times = b.session.inference.Times != nil && !asLastRelease
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
 	opened, err := b.openFiles(files, r)
@@ -201,9 +210,10 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 			return nil, err
 		}
 		if f.Metadata.FindKey("digits") >= 0 {
-			f.Type = DigitsText
+			f.Type = typecheck.DigitsText
 		}
-		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true})
+		arrowType, _ := f.Metadata.GetValue("arrow_type")
+		scan.Table.Columns = append(scan.Table.Columns, catalog.Column{Name: f.Name, Type: f.Type, Nullable: true, ArrowType: arrowType})
 		if view := b.names.view; view == nil || view.lake.admit(r, f.Name) {
 			scan.Projection = append(scan.Projection, i)
 		}

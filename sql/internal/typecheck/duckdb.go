@@ -289,6 +289,9 @@ func (d *DuckDB) textToInteger(text planner.Expr, to sqltype.Type, location int3
 // It returns e if there is no such cast.
 func (d *DuckDB) implicit(e planner.Expr, to arrow.DataType) (planner.Expr, error) {
 	location, target := d.types.report.LocationOf(e), sqltype.Type{DataType: to}
+	if document, err := d.assignedJSON(e, to, location); document != nil || err != nil {
+		return document, err
+	}
 	if cast, err := d.Cast(e, target, location); cast != nil || err != nil {
 		return cast, err
 	}

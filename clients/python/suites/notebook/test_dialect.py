@@ -1,8 +1,7 @@
 """The edge cases of skein.dialect = duckdb, with DuckDB as the oracle."""
 
-import duckdb
 import pytest
-from comparison import comparable
+from oracle import check_query_and_view
 
 import skein
 
@@ -68,30 +67,9 @@ QUERIES = [
 ]
 
 
-@pytest.fixture(scope="module")
-def engines():
-    with (
-        duckdb.connect(config={"autoinstall_known_extensions": False}) as oracle,
-        skein.open() as con,
-    ):
-        oracle.execute(SETUP)
-        con.execute(SETUP)
-        yield oracle, con
-
-
-def rows(con, query):
-    return sorted(comparable(con.execute(query).fetchall()), key=repr)
-
-
 @pytest.mark.parametrize("query", QUERIES)
 def test_query_and_its_view_agree(engines, query):
-    oracle, con = engines
-    expected = rows(oracle, query)
-    con.execute("SET skein.dialect = duckdb")
-    assert rows(con, query) == expected
-    con.execute(f"CREATE OR REPLACE VIEW stored AS {query}")
-    con.execute("SET skein.dialect = postgresql")
-    assert rows(con, "FROM stored") == expected
+    check_query_and_view(engines, query)
 
 
 @pytest.mark.parametrize(
@@ -117,6 +95,5 @@ def test_query_and_its_view_agree(engines, query):
 )
 def test_refusal_says_what_to_write(engines, statement, advice):
     _, con = engines
-    con.execute("SET skein.dialect = duckdb")
     with pytest.raises(skein.Error, match=advice):
         con.execute(statement).fetchall()
