@@ -47,7 +47,7 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	if clause == nil {
 		return nil, nil
 	}
-	clause, err := n.orReplace(clause)
+	clause, err := n.orReplace(n.withSoleKey(clause))
 	if err != nil {
 		return nil, err
 	}
@@ -113,18 +113,41 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	return out, nil
 }
 
+func (n *insertion) uniqueIndexes() (names []string) {
+	for _, index := range n.table.Indexes {
+		if index.Unique {
+			names = append(names, index.Name)
+		}
+	}
+	return names
+}
+
+// withSoleKey completes a DO UPDATE without a target, which DuckDB accepts for a table with one key.
+func (n *insertion) withSoleKey(clause *pgquery.OnConflictClause) *pgquery.OnConflictClause {
+	lacksTarget := clause.Action == pgquery.OnConflictAction_ONCONFLICT_UPDATE && clause.Infer == nil
+	if !lacksTarget || n.Statement().Added(clause.Location) {
+		return clause
+	}
+	keys := n.uniqueIndexes()
+	if len(n.table.PrimaryKey) > 0 {
+		keys = append(keys, n.table.PrimaryKeyName())
+	}
+	if len(keys) != 1 || !n.FollowsDuckDB() {
+		return clause
+	}
+	return &pgquery.OnConflictClause{
+		Action: clause.Action, Infer: &pgquery.InferClause{Conname: keys[0], Location: clause.Location},
+		TargetList: clause.TargetList, WhereClause: clause.WhereClause, Location: clause.Location,
+	}
+}
+
 // orReplace completes the clause that stands for INSERT OR REPLACE, which assigns the inserted
 // columns. It returns any other clause unchanged.
 func (n *insertion) orReplace(clause *pgquery.OnConflictClause) (*pgquery.OnConflictClause, error) {
 	if clause.Action != pgquery.OnConflictAction_ONCONFLICT_UPDATE || !n.Statement().Added(clause.Location) {
 		return clause, nil
 	}
-	var keys []string
-	for _, index := range n.table.Indexes {
-		if index.Unique {
-			keys = append(keys, index.Name)
-		}
-	}
+	keys := n.uniqueIndexes()
 	if len(n.table.PrimaryKey) > 0 {
 		keys = []string{n.table.PrimaryKeyName()}
 	}
@@ -153,6 +176,9 @@ func (n *insertion) conflictContext(alias *pgquery.Alias) (*querybind.ExprContex
 	both, err := n.Joins.Joined(&querybind.Scope{Relations: []*querybind.Relation{stored}, Columns: stored.Columns}, &querybind.Scope{Relations: []*querybind.Relation{excluded}, Columns: excluded.Columns}, len(n.table.Columns))
 	if err != nil {
 		return nil, err
+	}
+	if n.FollowsDuckDB() { // An unqualified name means the stored row.
+		both.Columns = both.Columns[:len(stored.Columns)]
 	}
 	return &querybind.ExprContext{Scope: both, Clause: "ON CONFLICT DO UPDATE"}, nil
 }

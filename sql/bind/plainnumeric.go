@@ -41,8 +41,11 @@ func (b *Bound) ParamPlaces(i int) *casts.PlacesCheck {
 // declared precision becomes a plain NUMERIC, because its own type fits only the query's values.
 func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectStmt, ifNotExists bool) (*CreateTableAs, error) {
 	computed, err := b.tableFromQuery(into, query, ifNotExists)
-	if err != nil || b.Types.Decimals.Rules() != catalog.PostgreSQLNumerics {
-		return computed, err
+	if err != nil {
+		return nil, err
+	}
+	if b.Types.Decimals.Rules() != catalog.PostgreSQLNumerics {
+		return computed, b.storeExponentsAsDoubles(computed)
 	}
 	out, table, p := *computed, *computed.Create.Table, ir.Identity(computed.Source)
 	table.Columns = slices.Clone(table.Columns)
@@ -72,4 +75,20 @@ func (b *binder) writableTable(into *pgquery.IntoClause, query *pgquery.SelectSt
 	out.Create = new(*computed.Create)
 	out.Create.Table = &table
 	return &out, nil
+}
+
+// storeExponentsAsDoubles gives DuckDB's type to the columns of constants such as 5e-2. A decimal would store a later 3e-12 as 0.
+func (b *binder) storeExponentsAsDoubles(c *CreateTableAs) (err error) {
+	p := ir.Identity(c.Source)
+	for i := range c.Create.Table.Columns {
+		column := &c.Create.Table.Columns[i]
+		if !sqltype.IsDecimal(column.Type) || !c.query.Traits(i).Exponent || !b.FollowsDuckDB() {
+			continue
+		}
+		if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], catalog.Double); err != nil {
+			return err
+		}
+		column.Type, c.Source = catalog.Double, p
+	}
+	return nil
 }

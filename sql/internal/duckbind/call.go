@@ -58,6 +58,8 @@ func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
 		return b.cast(b.call(name, x, integer(0)), dt)
 	case slices.Contains([]string{"sqrt", "ln", "log", "log10", "log2"}, name):
 		return b.outsideDomain(name, x)
+	case name == "exp":
+		return b.withoutUnderflow(x)
 	case name == "sign":
 		return b.cast(b.call(name, x), catalog.SmallInt)
 	case name == "typeof":
@@ -74,10 +76,8 @@ func (b *Binder) function(name string, args []planner.Expr) planner.Expr {
 }
 
 // outsideDomain makes a root or a logarithm of a negative number NaN, and the logarithm of 0 minus infinity.
-// It returns nil where PostgreSQL's numeric rules make the result a numeric.
 func (b *Binder) outsideDomain(name string, x planner.Expr) planner.Expr {
-	isExact := sqltype.IsDecimalOrNumeric(x.Type()) && b.report.Semantics.Has(semantics.PostgresNumerics)
-	if !sqltype.IsNumber(x.Type()) || isExact || !b.report.FollowsDuckDB() {
+	if !b.computesDouble(x) {
 		return nil
 	}
 	shared := b.types.Let()
@@ -87,6 +87,23 @@ func (b *Binder) outsideDomain(name string, x planner.Expr) planner.Expr {
 	}
 	logarithm := b.call(name, b.choose(b.compare("<=", x, integer(0)), double(math.NaN()), x))
 	return shared.Around(b.choose(b.compare("=", x, integer(0)), double(math.Inf(-1)), logarithm))
+}
+
+// withoutUnderflow makes the exponential 0 where it is too small for a double.
+func (b *Binder) withoutUnderflow(x planner.Expr) planner.Expr {
+	const leastExponent = -745.13
+	if !b.computesDouble(x) {
+		return nil
+	}
+	shared := b.types.Let()
+	x = shared.Share(b.cast(x, catalog.Double), 2)
+	return shared.Around(b.call("exp", b.choose(b.compare("<", x, double(leastExponent)), double(math.Inf(-1)), x)))
+}
+
+// computesDouble reports whether a function of x follows DuckDB's doubles. PostgreSQL's numeric rules may make it a numeric.
+func (b *Binder) computesDouble(x planner.Expr) bool {
+	isExact := sqltype.IsDecimalOrNumeric(x.Type()) && b.report.Semantics.Has(semantics.PostgresNumerics)
+	return sqltype.IsNumber(x.Type()) && !isExact && b.report.FollowsDuckDB()
 }
 
 // substring counts a negative start from the end, and a negative length backwards from the start.

@@ -235,8 +235,9 @@ func (b *setOpBinder) sameColumns(what string, all bool, left, right *Output) (l
 	changed := [2]bool{}
 	for i := range width {
 		pair := []planner.Expr{ir.Column(i, left.Fields[i]), ir.Column(i, right.Fields[i])}
-		b.types.Traits.SetArrowType(pair[0], left.Traits(i).ArrowType)
-		b.types.Traits.SetArrowType(pair[1], right.Traits(i).ArrowType)
+		for k, side := range []typecheck.Traits{left.Traits(i), right.Traits(i)} {
+			b.types.Traits.Set(pair[k], typecheck.Traits{ArrowType: side.ArrowType, Exponent: side.Exponent})
+		}
 		own := [2]arrow.DataType{left.Fields[i].Type, right.Fields[i].Type}
 		if what != "UNION" || !all {
 			pair[0] = typecheck.WithoutPadding(pair[0], left.Traits(i), own[1])

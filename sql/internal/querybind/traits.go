@@ -69,10 +69,13 @@ func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
 		if t.Exact = true; !strings.ContainsAny(x.AConst.GetFval().GetFval(), ".eE") {
 			t.Number = typecheck.Integer
 		}
+		t.Exponent = sqltype.IsDecimal(leaf) && hasExponent(x.AConst.GetFval().GetFval())
 	case *pgquery.Node_TypeCast:
 		t = r.cast(x.TypeCast, leaf)
 	case *pgquery.Node_AExpr:
 		t = r.operator(x.AExpr)
+		_, isConstant := e.(*planner.Literal)
+		t.Exponent = t.Exponent && isConstant
 	case *pgquery.Node_FuncCall:
 		if len(r.operands) == 0 && x.FuncCall.Over == nil && !x.FuncCall.AggStar && r.known[e] != (typecheck.Traits{}) {
 			return // COLUMNS
@@ -88,6 +91,11 @@ func (r traitRules) derive(n *pgquery.Node, e planner.Expr) {
 	}
 	t.Domain, t.Seconds, t.Trimmed = nil, typecheck.Seconds{}, false
 	r.known.Set(e, t.Resolved(e.Type()))
+}
+
+// hasExponent reports whether a number has an exponent. The E of a hexadecimal number is a digit.
+func hasExponent(number string) bool {
+	return strings.ContainsAny(number, "eE") && !strings.ContainsAny(number, "xX")
 }
 
 func (r traitRules) caseResults(x *pgquery.CaseExpr) typecheck.Traits {
@@ -166,6 +174,8 @@ func (r traitRules) operator(x *pgquery.A_Expr) typecheck.Traits {
 	case "+", "-", "%", "@", "||":
 	case "*", "//":
 		t.Exact = false
+	case "/":
+		return typecheck.Traits{Plain: true, Float: t.Float}
 	default:
 		return typecheck.Traits{Plain: true}
 	}
@@ -251,6 +261,9 @@ func (r traitRules) call(f *pgquery.FuncCall, e planner.Expr) typecheck.Traits {
 		if t = r.known.OneOf(args...); args[0].Type().ID() == arrow.BOOL {
 			t.Number = typecheck.AsTyped
 		}
+	}
+	if strings.HasSuffix(name, "sum") || strings.HasPrefix(name, "list_aggr") { // DuckDB adds FLOATs up as a DOUBLE.
+		t.Float = typecheck.AsFloatTyped
 	}
 	t.Plain = true
 	return t

@@ -49,7 +49,7 @@ func (c *Checker) unify(what string, exprs []planner.Expr, adjust func(arrow.Dat
 		common = joined
 	}
 	common = c.commonWithStrings(c.commonBeyondNanoseconds(adjust(c.Decimals.commonType(exprs, common)), exprs), exprs)
-	common = commonAlias(common, exprs)
+	common = commonAlias(c.DuckDB.withExponents(common, exprs), exprs)
 	c.Constructors.noteCommon(common, exprs)
 	widens := common.ID() == arrow.FLOAT64 && c.reals.commonIsReal(exprs)
 	if widens && c.Decimals.Rules() == catalog.PostgreSQLNumerics {

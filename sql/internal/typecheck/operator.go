@@ -65,6 +65,11 @@ func (o *Operators) Comparable(op string, left, right planner.Expr, location int
 	if left, right, err = o.types.Aliases.comparedCharacters(left, right); err != nil {
 		return nil, nil, err
 	}
+	pair, err := o.types.DuckDB.singles([]planner.Expr{left, right}, location)
+	if err != nil {
+		return nil, nil, err
+	}
+	left, right = pair[0], pair[1]
 	if left, err = o.types.DuckDB.compared(left, right, location); err == nil {
 		right, err = o.types.DuckDB.compared(right, left, location)
 	}

@@ -98,6 +98,11 @@ func (o *Operators) RealList(subject planner.Expr, list []planner.Expr) (planner
 	if !sqltype.IsNumber(subject.Type()) {
 		return subject, list, nil
 	}
+	all, err := o.types.DuckDB.singles(append([]planner.Expr{subject}, list...), o.report.LocationOf(subject))
+	if err != nil {
+		return nil, nil, err
+	}
+	subject, list = all[0], all[1:]
 	constants, others := []planner.Expr{subject}, []planner.Expr(nil)
 	for _, e := range list {
 		if ir.HasColumn(e) {
@@ -109,8 +114,7 @@ func (o *Operators) RealList(subject planner.Expr, list []planner.Expr) (planner
 	if len(constants) < 3 || !o.types.reals.commonIsReal(constants) {
 		return subject, list, nil
 	}
-	constants, err := o.types.RealElements(constants)
-	if err != nil {
+	if constants, err = o.types.RealElements(constants); err != nil {
 		return nil, nil, err
 	}
 	if o.types.reals.isReal(subject) {

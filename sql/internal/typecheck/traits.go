@@ -19,6 +19,9 @@ import (
 // not show. The traits of an array describe its elements. The zero value adds nothing to the type.
 type Traits struct {
 	Number NumberKind
+	Float  FloatKind
+	// Exponent says that the value may be a constant that was written with an exponent, which is a DOUBLE in DuckDB.
+	Exponent bool
 	// Plain says that PostgreSQL's type has no modifier, such as the precision of a numeric.
 	Plain bool
 	// Exact says that no operation has added decimal places to the value, so all its places are significant.
@@ -90,6 +93,7 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 		out.Order = a.Order
 	}
 	out.ArrowType = eitherArrowType(a, x, b, y)
+	out.Float, out.Exponent = max(a.floatKind(x), b.floatKind(y)), a.Exponent || b.Exponent
 	out.Trimmed = a.Trimmed && b.Trimmed && arrow.TypeEqual(x, y)
 	if a.Text == b.Text && a.Length == b.Length {
 		out.Text, out.Length = a.Text, a.Length
