@@ -29,8 +29,6 @@ type DefineSequence struct {
 	Restart *int64 `json:"restart,omitempty"`
 	// Owner is the role that owns a new sequence.
 	Owner string `json:"owner,omitempty"`
-	// RenamesConstants makes the constants in views, policies and functions follow a new name. It needs the gate compat.SchemaRenames.
-	RenamesConstants bool `json:"renames_constants,omitempty"`
 }
 
 func (DefineSequence) Command() string { return CmdDefineSequence }

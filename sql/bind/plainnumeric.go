@@ -82,7 +82,7 @@ func (b *binder) storeExponentsAsDoubles(c *CreateTableAs) (err error) {
 	p := ir.Identity(c.Source)
 	for i := range c.Create.Table.Columns {
 		column := &c.Create.Table.Columns[i]
-		if !sqltype.IsDecimal(column.Type) || !c.query.Traits(i).Exponent || !b.FollowsDuckDB() {
+		if t := c.query.Traits(i); !sqltype.IsDecimal(column.Type) || !t.Exponent || !t.Constant || !b.FollowsDuckDB() {
 			continue
 		}
 		if p.Exprs[i], err = b.Types.Convert(p.Exprs[i], catalog.Double); err != nil {

@@ -51,6 +51,9 @@ func TestNeedsNewerParser(t *testing.T) {
 		"SELECT [1, 2].len()": true, "SELECT l[1].abs().sign()": true, "SELECT f([1]).len()": false,
 		"FROM t WHERE s GLOB 'a*'": true, "SELECT 1 AS 'a'": true, "FROM t AS 'a'": true, "FROM t POSITIONAL JOIN u": true,
 		"FROM t; SELECT 1 AS 'a'": false, "FROM t glob (a) JOIN u positional ON glob.a": false, "FROM t positional JOIN u USING (a)": false,
+		"FROM t positional JOIN LATERAL (SELECT 1) x ON true": false, "FROM t positional JOIN unnest(a) WITH ORDINALITY x ON true": false,
+		"FROM t positional JOIN u JOIN v ON a ON b": false, "FROM t positional JOIN ONLY u CROSS JOIN v ON a": false,
+		"FROM t POSITIONAL JOIN u JOIN v ON a": true, "FROM t POSITIONAL JOIN u POSITIONAL JOIN v": true,
 		"FROM t UNPIVOT (v FOR n IN (a AS 'x'))": false, "UNPIVOT t ON a AS 'x'": false, "SELECT [a] glob, sum(b) OVER glob total FROM t": false,
 	} {
 		statements, err := Parse(text)

@@ -204,6 +204,11 @@ def test_a_text_is_compared_by_the_type_of_an_argument(db, condition, value, cod
     assert [code for (code,) in found.fetchall()] == codes
 
 
+def test_a_comparison_with_text_keeps_the_types_of_the_result(db):
+    query = "SELECT code = $1, $1 FROM (SELECT '7' AS code)"
+    assert db.execute(query, [7]).fetchall() == [(True, "7")]
+
+
 def test_a_tiny_product_is_not_lost_silently(db, tmp_path):
     (tmp_path / "a.csv").write_text("x\n1.234500000000000012e-15\n")
     file = db.read_csv(tmp_path / "a.csv")

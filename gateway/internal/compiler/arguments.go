@@ -142,7 +142,10 @@ func (c *Compiler) Apply(ctx context.Context, tx *txn.Transaction, st *Statement
 		}
 		st = next
 	}
-	st, err := c.widen(ctx, tx, st, args)
+	st, err := c.retypeWithinSchema(ctx, tx, st, "/wide", st.widenings(args))
+	if err == nil {
+		st, err = c.retypeWithinSchema(ctx, tx, st, "/text", st.textComparisons(args, caster))
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -158,10 +161,8 @@ func (c *Compiler) Apply(ctx context.Context, tx *txn.Transaction, st *Statement
 	return st, sets, err
 }
 
-// widen lets integer arithmetic on columns use the width of the arguments, so that it does
-// not overflow early. It does so only if the result keeps the schema that was prepared.
-func (c *Compiler) widen(ctx context.Context, tx *txn.Transaction, st *Statement, args *arrowconv.Arguments) (*Statement, error) {
-	var wanted []retyping
+// widenings let integer arithmetic on columns use the width of the arguments, so that it does not overflow early.
+func (st *Statement) widenings(args *arrowconv.Arguments) (wanted []retyping) {
 	for i, implied := range st.Params() {
 		own, use := args.Columns[i].Type, st.Bound.ParamUse(i)
 		if use&(bind.ParamWithColumn|bind.ParamMatched) == bind.ParamWithColumn && !st.isDeclared(i) &&
@@ -169,15 +170,31 @@ func (c *Compiler) widen(ctx context.Context, tx *txn.Transaction, st *Statement
 			wanted = append(wanted, retyping{index: i, own: own})
 		}
 	}
+	return wanted
+}
+
+// textComparisons give their own types to the arguments for which comparesWithText holds.
+func (st *Statement) textComparisons(args *arrowconv.Arguments, caster *arrowconv.Caster) (wanted []retyping) {
+	for i, implied := range st.Params() {
+		a := &args.Columns[i]
+		if own, to := elementTypes(a.Type, implied); !st.isDeclared(i) && st.comparesWithText(own, to, st.Bound.ParamUse(i)) {
+			wanted = append(wanted, retypingOf(i, a, caster, nil))
+		}
+	}
+	return wanted
+}
+
+// retypeWithinSchema declares more types, but only if the result keeps the schema that was prepared.
+func (c *Compiler) retypeWithinSchema(ctx context.Context, tx *txn.Transaction, st *Statement, kind string, wanted []retyping) (*Statement, error) {
 	if len(wanted) == 0 {
 		return st, nil
 	}
-	return c.variant(st.Scope, st.Text, variantKey(st.variant+"/wide", wanted), func(version uint64) (*Statement, error) {
+	return c.variant(st.Scope, st.Text, variantKey(st.variant+kind, wanted), func(version uint64) (*Statement, error) {
 		declared := make([]arrow.DataType, len(st.Params()))
 		copy(declared, st.declared)
-		wide, err := c.bindWith(ctx, tx, st.Scope, st.Text, version, declared, wanted)
-		if err == nil && wide.Schema().Equal(st.Schema()) {
-			return wide, nil
+		retyped, err := c.bindWith(ctx, tx, st.Scope, st.Text, version, declared, wanted)
+		if err == nil && retyped.Schema().Equal(st.Schema()) {
+			return retyped, nil
 		}
 		return c.bind(ctx, txn.Env{Tx: tx}, st.Scope, st.Text, version, declared)
 	})
@@ -202,8 +219,9 @@ func (st *Statement) retypings(args *arrowconv.Arguments, caster *arrowconv.Cast
 		case own.ID() == arrow.NULL || own.ID() == arrow.STRING: // NULL and text arguments convert to any type, as their literals do.
 		case use == 0 && to.ID() == arrow.STRING, st.isDeclared(i), arrow.TypeEqual(own, to):
 		case use == bind.ParamAssigned && isNumber(own) && isNumber(to): // The cast rounds.
-		case isNumber(own) && bind.IsDigitsText(to), st.comparesWithText(own, to, use):
+		case isNumber(own) && bind.IsDigitsText(to):
 			wanted = append(wanted, retypingOf(i, a, caster, nil))
+		case st.comparesWithText(own, to, use): // See textComparisons.
 		case coltype.IsNumeric(own) && isExact(to) && !ignoresScale(use):
 			wanted = append(wanted, retypingOf(i, a, caster, caster.CheckExact(a, implied, st.Scope.Zone)))
 		case coltype.IsNumeric(own) && isExact(to):

@@ -88,7 +88,8 @@ func (e *Executor) alterVersion(ctx context.Context, env txn.Env, b *bind.AlterT
 	}
 	change := named(t.Name)
 	for _, a := range b.Actions {
-		change.names, change.cascade = append(change.names, a.NewName), change.cascade || a.Cascade
+		change.names = append(change.names, a.NewName)
+		change.cascade = change.cascade || a.Cascade && a.Kind == bind.DropColumn
 	}
 	return e.keepingMacroCallers(ctx, env, change, apply)
 }

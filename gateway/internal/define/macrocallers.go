@@ -46,11 +46,15 @@ func (e *Executor) keepingMacroCallers(ctx context.Context, env txn.Env, s subje
 	})
 }
 
-// dropCallers drops views and functions as CASCADE does, whoever owns them.
+// dropCallers drops views and functions for CASCADE. The role must own them, because its own table may merely hide
+// the one that their macro reads.
 func (e *Executor) dropCallers(ctx context.Context, env txn.Env, broken []compiler.BrokenCaller) error {
 	var tables []*catalog.Table
 	request := metastore.DropRelations{Cascade: true}
 	for _, b := range broken {
+		if err := e.sessions.Check(ctx, env, func(a metastore.Access) error { return mayDropCaller(a, b) }); err != nil {
+			return err
+		}
 		switch {
 		case b.Function != nil:
 			request.Objects = append(request.Objects, b.Function.ID)
@@ -61,6 +65,13 @@ func (e *Executor) dropCallers(ctx context.Context, env txn.Env, broken []compil
 		}
 	}
 	return e.ddl.ExclusivelyToDrop(ctx, env, tables, true, func() error { return e.ddl.Define(ctx, env.Tx, metastore.CatalogChange{Drop: &request}) })
+}
+
+func mayDropCaller(a metastore.Access, b compiler.BrokenCaller) error {
+	if b.Function != nil && a.OwnObject(b.Function) == nil || b.Relation != nil && a.OwnTable(b.Relation) == nil {
+		return nil
+	}
+	return b.Refusal()
 }
 
 // redefineCallers defines the views above the macros of some callers again, if the session's dialect does that.

@@ -309,3 +309,6 @@ func (r *restoration) lastValue(ctx context.Context, t *catalog.Table, at int, d
 	})
 	return values, err
 }
+
+// isRestore reports whether a statement belongs to the transaction that completes a restore.
+func isRestore(env txn.Env) bool { return env.Tx != nil && env.Tx.Catalog.IsRestore() }

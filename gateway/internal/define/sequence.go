@@ -8,7 +8,6 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sql/bind"
@@ -28,8 +27,6 @@ func (e *Executor) DefineSequence(ctx context.Context, env txn.Env, b *bind.Defi
 	}
 	q.Schema, q.Temporary = place.Schema, place.Temporary
 	request := metastore.DefineSequence{Sequence: q, Restart: b.Restart}
-	// A restore renames a sequence to put another in its place.
-	request.RenamesConstants = !isRestore(env) && e.cluster.Current().Meta.Compatibility.Open(compat.SchemaRenames)
 	if err := e.sessions.Check(ctx, env, func(a metastore.Access) error {
 		request.Owner = a.Name
 		return mayDefineSequence(a, e.txns.Catalog(env.Tx), &q)
@@ -48,9 +45,6 @@ func (e *Executor) DefineSequence(ctx context.Context, env txn.Env, b *bind.Defi
 	}
 	return e.sessions.CheckOwner(owner)
 }
-
-// isRestore reports whether a statement belongs to the transaction that completes a restore.
-func isRestore(env txn.Env) bool { return env.Tx != nil && env.Tx.Catalog.IsRestore() }
 
 // mayDefineSequence checks that the role owns the sequence and its owning table, and may create it under a new name.
 func mayDefineSequence(a metastore.Access, meta *metastore.MetaSnapshot, q *catalog.Sequence) error {

@@ -207,7 +207,7 @@ const DashboardViews Gate = 6
 // TransactionNumbers gates the meta group's counter for txid_current, and its record of the last change of each definition.
 const TransactionNumbers Gate = 6
 
-// SchemaRenames gates the command and the transaction's change that rename a schema, and the constants that follow a sequence.
+// SchemaRenames gates the command and the transaction's change that rename a schema.
 const SchemaRenames Gate = 6
 
 // OIDColumns gates the columns and domains of type oid.

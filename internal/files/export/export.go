@@ -55,8 +55,8 @@ const (
 	parallelRequests = 16
 )
 
-// partName matches the visible name of a file that COPY TO has written to a folder.
-var partName = regexp.MustCompile(`^part-\d{5}-[0-9a-f]{12}\.[a-z.]+$`)
+// partName matches the visible name of a file that COPY TO has written to a folder. Its group is the job.
+var partName = regexp.MustCompile(`^part-\d{5}-([0-9a-f]{12})\.[a-z.]+$`)
 
 // Job is the gateway's side of one COPY TO.
 type Job struct {
@@ -138,6 +138,9 @@ func (j *Job) replaceable(ctx context.Context, existing Existing) (urls []string
 		}
 		urls = append(urls, e.URL)
 	}
+	if err == nil && existing == OverwritePartitions {
+		err = checkNotAppended(urls)
+	}
 	if err != nil || !slices.ContainsFunc(urls, tableformat.MayHold) {
 		return urls, err
 	}
@@ -147,6 +150,21 @@ func (j *Job) replaceable(ctx context.Context, existing Existing) (urls []string
 			WithHint("Name a folder that is apart from the table. To replace the rows of an Iceberg table, name its folder and add FORMAT iceberg.")
 	}
 	return urls, err
+}
+
+// checkNotAppended fails if a folder has the parts of several jobs. DuckDB's OVERWRITE_OR_IGNORE keeps those of APPEND.
+func checkNotAppended(urls []string) error {
+	jobs := map[string]string{} // by folder
+	for _, url := range urls {
+		name := path.Base(url)
+		folder, job := strings.TrimSuffix(url, name), partName.FindStringSubmatch(name)[1]
+		if other, found := jobs[folder]; found && other != job {
+			return sqlstate.New(sqlstate.DuplicateFile, "OVERWRITE_OR_IGNORE does not remove the files that were appended to %s", folder).
+				WithHint("Use APPEND to keep all files, or OVERWRITE to replace the whole folder.")
+		}
+		jobs[folder] = job
+	}
+	return nil
 }
 
 // checkReplaceable fails if the single file of the job would take the place of a lake table's file.

@@ -25,8 +25,6 @@ func alterAlone(s *Set, r *metastore.AlterTable) metastore.Answer {
 type prepared struct {
 	locks bool            // The transaction holds the write locks of the table and its new parents.
 	copy  catalog.TableID // the hidden table that the transaction has filled, or 0
-	// movesSchema says that the table moves with its schema, whose rename rewrites all constants at once.
-	movesSchema bool
 }
 
 func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer {
@@ -125,12 +123,7 @@ func alterTable(s *Set, r *metastore.AlterTable, held prepared) metastore.Answer
 	}
 	s.tables.Release(tableset.Name{Schema: record.Table.Schema, Name: record.Table.Name})
 	s.tables.Put(&tableset.Record{Table: &t, CreatedUnixMS: record.CreatedUnixMS})
-	var moving []*metastore.SequenceState
-	if t.Schema != record.Table.Schema && !held.movesSchema && s.host.Compatibility().Open(compat.SchemaRenames) {
-		moving = s.sequences.owned(r.ID)
-	}
 	s.sequences.apply(sequences)
-	followSequences(s, moving...)
 	return s.Accepted(s.tables.Stored(t.ID).Table)
 }
 

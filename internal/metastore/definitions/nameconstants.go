@@ -12,17 +12,15 @@ import (
 )
 
 // Stored SQL refers to relations and objects by their ids, except in constants such as nextval('shop.ids') and
-// 'shop.items'::regclass. Those are looked up for each statement, so the rename of a schema or a sequence must rewrite them.
+// 'shop.items'::regclass. Those are looked up for each statement, so the rename of a schema must rewrite them.
 
-// nameChange is the rename of a schema, or of some sequences.
+// nameChange is the rename of a schema, which moves its sequences.
 type nameChange struct {
-	from, to string // the names of the schema, or ""
+	from, to string // the names of the schema
 	// sequences has the new names by the former ones. A sequence is also there without its schema, if no other had its name.
 	sequences map[tableset.Name]tableset.Name
 	// path is the schema of unqualified names, or "" if that depends on the session.
 	path string
-	// needsCast spares the arguments of nextval and its kin that lack a cast to regclass.
-	needsCast bool
 }
 
 // movedSequences returns the change that some sequences have gone through. was has their former definitions.
@@ -47,13 +45,6 @@ func movedSequences(s *Set, was []*metastore.SequenceState) nameChange {
 		}
 	}
 	return c
-}
-
-// followSequences rewrites the constants that name some sequences. was has their former definitions.
-func followSequences(s *Set, was ...*metastore.SequenceState) {
-	if c := movedSequences(s, was); len(c.sequences) > 0 {
-		rewriteConstants(s, c)
-	}
 }
 
 // rewriteConstants updates the constants of all views, policies and functions, and the copies of those functions.
@@ -104,8 +95,7 @@ func (c nameChange) inFunction(o *catalog.Object) *catalog.Object {
 	if o.Function == nil || o.Function.Quoted || o.Function.Unresolved {
 		return o
 	}
-	// Earlier releases have not marked such a body as quoted, and have not added the cast to an SQL-standard one.
-	c.path, c.needsCast = o.Function.SequenceSchema(), c.from == ""
+	c.path = o.Function.SequenceSchema()
 	body, moved := c.inQuery(&o.Function.Body)
 	if body == nil {
 		return o
@@ -164,8 +154,8 @@ func (c nameChange) inConstant(tokens []sqllex.Token, at int) (string, bool) {
 	if !ok {
 		return "", false
 	}
-	kind, parts := c.constantType(tokens, at), sqllex.SplitName(text)
-	if kind == "regnamespace" && c.from != "" && slices.Equal(parts, []string{c.from}) {
+	kind, parts := constantType(tokens, at), sqllex.SplitName(text)
+	if kind == "regnamespace" && slices.Equal(parts, []string{c.from}) {
 		return sqllex.QuoteString(sqllex.QuoteIfNeeded(c.to)), true
 	}
 	if !slices.Contains([]string{"regclass", "regtype", "regproc"}, kind) || len(parts) == 0 || len(parts) > 3 {
@@ -178,7 +168,7 @@ func (c nameChange) inConstant(tokens []sqllex.Token, at int) (string, bool) {
 	now, isSequence := c.sequences[name]
 	switch {
 	case isSequence && kind == "regclass":
-	case len(parts) > 1 && c.from != "" && name.Schema == c.from:
+	case len(parts) > 1 && name.Schema == c.from:
 		now = tableset.Name{Schema: c.to, Name: name.Name}
 	default:
 		return "", false
@@ -187,7 +177,7 @@ func (c nameChange) inConstant(tokens []sqllex.Token, at int) (string, bool) {
 }
 
 // constantType returns the word that names the type of a string constant, if the tokens around it have one.
-func (c nameChange) constantType(tokens []sqllex.Token, at int) string {
+func constantType(tokens []sqllex.Token, at int) string {
 	word := func(i int) string {
 		if i < 0 || i >= len(tokens) {
 			return ""
@@ -212,19 +202,16 @@ func (c nameChange) constantType(tokens []sqllex.Token, at int) string {
 			return typeAt(after + 1)
 		case isFirstArgument && slices.Contains(takeRelations, word(before-1)):
 			return "regclass"
-		case isFirstArgument && slices.Contains(takeSequences, word(before-1)) && !c.needsCast:
-			return "regclass"
 		case word(before) != "(" || word(after) != ")" || isCall: // The constant is not just in parentheses.
 			return ""
 		}
 	}
 }
 
-// The functions whose first argument is a regclass.
-var (
-	takeSequences = []string{"nextval", "currval", "setval"}
-	takeRelations = []string{"pg_sequence_last_value", "pg_relation_size", "pg_table_size", "pg_indexes_size", "pg_total_relation_size"}
-)
+// takeRelations are the functions whose first argument is a regclass.
+var takeRelations = []string{
+	"nextval", "currval", "setval", "pg_sequence_last_value", "pg_relation_size", "pg_table_size", "pg_indexes_size", "pg_total_relation_size",
+}
 
 // constantValue returns the value of a string constant that has no escapes with a backslash.
 func constantValue(t sqllex.Token) (string, bool) {

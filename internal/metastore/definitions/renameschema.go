@@ -43,7 +43,7 @@ func renameSchema(s *Set, r *metastore.RenameSchema) metastore.Answer {
 	}
 	move := []metastore.AlterAction{{Kind: metastore.AlterSetSchema, NewName: r.NewName}}
 	for _, id := range idsOf[catalog.TableID](relationKind, inside) {
-		if answer := alterTable(s, &metastore.AlterTable{ID: id, Actions: move}, prepared{movesSchema: true}); answer.Rejected != nil {
+		if answer := alterAlone(s, &metastore.AlterTable{ID: id, Actions: move}); answer.Rejected != nil {
 			return answer
 		}
 	}

@@ -168,8 +168,8 @@ func (s *sequenceSet) put(q metastore.SequenceState) *metastore.SequenceState {
 func defineSequence(s *Set, r *metastore.DefineSequence) metastore.Answer {
 	q := metastore.SequenceState{Sequence: r.Sequence, Last: r.Sequence.Start}
 	q.ACL = s.roles.policy.OrInitial().NewACL(privilege.Sequence, r.Owner, q.Schema)
-	old := s.sequences.byID.Get(q.ID)
 	if q.ID != 0 {
+		old := s.sequences.byID.Get(q.ID)
 		switch {
 		case old == nil:
 			return metastore.Reject(droppedSequence())
@@ -190,9 +190,6 @@ func defineSequence(s *Set, r *metastore.DefineSequence) metastore.Answer {
 	}
 	s.Counters.Version++
 	s.sequences.store(q)
-	if old != nil && r.RenamesConstants {
-		followSequences(s, old)
-	}
 	if t := s.tables.Relation(q.OwnerTable); t != nil {
 		s.passOwner(relationRef(t.ID), t.ACL.OwnerName())
 	}

@@ -92,9 +92,6 @@ func (b Binder) storeQuery(o *catalog.Object, tables bindenv.Catalog, session qu
 		notes.Times = nil
 	}
 	written = ddltext.NewTimeFixer(b.Ctx, session).Text(notes, written, comment)
-	if standard {
-		written = b.castSequences(written, body.Objects)
-	}
 	if stored := semantics.Mark(written, notes.Needed); stored != body.Query {
 		body.Query, o.Function.Qualifiers = stored, nil
 		_, err = b.checkQuery(o, tables)

@@ -132,8 +132,9 @@ func (b *sublinkBinder) quantified(e *pgquery.SubLink, query *Output, outer *dec
 		if err != nil {
 			return nil, err
 		}
-		right := b.types.Orders.Set(decorrelate.OutputColumn(i, query.Fields[i]), query.Traits(i).Order)
-		b.types.Traits.SetArrowType(right, query.Traits(i).ArrowType)
+		own := query.Traits(i)
+		right := b.types.Traits.Set(decorrelate.OutputColumn(i, query.Fields[i]), typecheck.Traits{ArrowType: own.ArrowType, Float: own.Float})
+		b.types.Orders.Set(right, own.Order)
 		cond, err := b.operands.operators(c).QuantifiedTest(rowOp, left, b.At(right, e.Location), e.Location)
 		if err == nil && all && !cmpop.Is(op) {
 			cond, err = b.build.Predicate("not", e.Location, cond.Nullable(), cond)

@@ -21,7 +21,11 @@ func WithFilenames(s Session) Session {
 }
 
 // lacksFilename reports whether a scan needs the implicit column. It does not if the statement has set the option.
+// Stored SQL never does, because the column could capture one of its names.
 func (b *FileBinder) lacksFilename(r bindenv.FileRequest, scan *planner.Scan) bool {
+	if b.names.view != nil {
+		return false
+	}
 	isOption := func(o bindenv.FileOption) bool { return o.Name == FilenameColumn }
 	isColumn := func(f arrow.Field) bool { return strings.EqualFold(f.Name, FilenameColumn) }
 	return b.session.inference.filenames && !isLake(r) && !slices.ContainsFunc(r.Options, isOption) && !slices.ContainsFunc(scan.Schema().Fields(), isColumn)

@@ -24,6 +24,8 @@ const (
 // floatKind replaces AsFloatTyped by what a type says.
 func (t Traits) floatKind(dt arrow.DataType) FloatKind {
 	switch leaf, _ := coltype.Leaf(dt); {
+	case t.Exponent:
+		return Double
 	case t.Float != AsFloatTyped:
 		return t.Float
 	case leaf.ID() == arrow.FLOAT32:
@@ -41,7 +43,7 @@ func (d *DuckDB) isWidened(e planner.Expr) bool {
 
 // fitsSingle reports whether DuckDB compares e with a FLOAT as FLOAT.
 func (d *DuckDB) fitsSingle(e planner.Expr) bool {
-	return isExactNumber(e.Type()) || e.Type().ID() == arrow.FLOAT32 || d.isWidened(e)
+	return isExactNumber(e.Type()) && !d.types.Traits.Of(e).Exponent || e.Type().ID() == arrow.FLOAT32 || d.isWidened(e)
 }
 
 // singles rounds the operands of a comparison to the digits of a REAL, if one is widened and DuckDB has no DOUBLE among them.

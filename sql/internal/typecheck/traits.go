@@ -22,6 +22,8 @@ type Traits struct {
 	Float  FloatKind
 	// Exponent says that the value may be a constant that was written with an exponent, which is a DOUBLE in DuckDB.
 	Exponent bool
+	// Constant says that the value is one of some constants.
+	Constant bool
 	// Plain says that PostgreSQL's type has no modifier, such as the precision of a numeric.
 	Plain bool
 	// Exact says that no operation has added decimal places to the value, so all its places are significant.
@@ -94,6 +96,7 @@ func Either(a Traits, x arrow.DataType, b Traits, y arrow.DataType) Traits {
 	}
 	out.ArrowType = eitherArrowType(a, x, b, y)
 	out.Float, out.Exponent = max(a.floatKind(x), b.floatKind(y)), a.Exponent || b.Exponent
+	out.Constant = a.Constant && b.Constant
 	out.Trimmed = a.Trimmed && b.Trimmed && arrow.TypeEqual(x, y)
 	if a.Text == b.Text && a.Length == b.Length {
 		out.Text, out.Length = a.Text, a.Length
@@ -163,9 +166,12 @@ type TraitTable map[planner.Expr]Traits
 // Of returns the traits of an expression.
 func (m TraitTable) Of(e planner.Expr) Traits {
 	if u, ok := e.(*untyped); ok {
-		return Traits{Number: AnyNumber, Plain: true, Exact: true, Null: u.null}
+		return Traits{Number: AnyNumber, Plain: true, Exact: true, Constant: true, Null: u.null}
 	}
 	t := m[e]
+	if _, isLiteral := e.(*planner.Literal); isLiteral {
+		t.Constant = true
+	}
 	if sqltype.IsInteger(e.Type()) && t.Number != NonInteger {
 		t.Exact = true
 	}

@@ -82,6 +82,16 @@ def test_implicit_filename_yields_to_other_names(engines):
         con.execute("SELECT filename, other FROM 'a1.csv'")
 
 
+def test_implicit_filename_does_not_reach_a_view(engines):
+    _, con = engines
+    con.execute("""CREATE TABLE docs AS SELECT 'g' AS filename;
+        CREATE VIEW allowed AS
+        FROM docs WHERE NOT EXISTS (FROM 'a2.csv' WHERE s = filename)""")
+    assert con.sql("SELECT f.filename FROM 'a1.csv' f, allowed").fetchall() == []
+    with pytest.raises(skein.Error, match='"filename" does not exist'):
+        con.execute("CREATE VIEW names AS SELECT filename FROM 'a1.csv'")
+
+
 def test_positional_join_of_frames(engines):
     _, con = engines
     con.register("letters", pa.table({"s": ["c", "a", "b"]}))
@@ -127,6 +137,10 @@ def test_overwrite_or_ignore_replaces_only_the_written_partitions(engines):
         con.execute("COPY (SELECT 1) TO 'plain/' (OVERWRITE_OR_IGNORE false)")
     with pytest.raises(skein.Error, match="cannot be combined"):
         con.execute("COPY (SELECT 1) TO 'plain/' (OVERWRITE_OR_IGNORE, APPEND)")
+    con.execute("COPY (SELECT 3 AS n) TO 'plain/' (APPEND)")
+    with pytest.raises(skein.Error, match="were appended"):
+        con.execute("COPY (SELECT 4 AS n) TO 'plain/' (OVERWRITE_OR_IGNORE)")
+    assert con.sql("FROM 'plain/' ORDER BY n").fetchall() == [(2,), (3,)]
 
 
 def test_option_that_only_tunes_a_file_gives_a_notice(engines):
