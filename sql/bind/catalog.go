@@ -74,6 +74,8 @@ type (
 	CursorCatalog = bindenv.CursorCatalog
 	// SearchCatalog is a Catalog that can run a query during binding, as PIVOT does to find its columns.
 	SearchCatalog = bindenv.SearchCatalog
+	// AliasCatalog is a Catalog in which the default schema may have another name.
+	AliasCatalog = bindenv.AliasCatalog
 	// PathCatalog is a Catalog that has a search path.
 	PathCatalog = bindenv.PathCatalog
 	// CallerCatalog is a Catalog with which the binder detects where an inlined function would behave differently from PostgreSQL.

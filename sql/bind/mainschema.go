@@ -23,8 +23,8 @@ func catalogFor(ctx context.Context, stmt *parse.Statement, tables Catalog) Cata
 		if !s.GetMissingOk() {
 			continue
 		}
-		if paths := bindenv.New(ctx, tables).Session.Path; paths != nil {
-			return paths.WithoutAlias()
+		if aliased := bindenv.New(ctx, tables).Session.Alias; aliased != nil {
+			return aliased.WithoutAlias()
 		}
 	}
 	return tables

@@ -86,6 +86,7 @@ var (
 		bind.PreparedCatalog
 		bind.CursorCatalog
 		bind.PathCatalog
+		bind.AliasCatalog
 		bind.CallerCatalog
 		bind.PostgresCatalog
 	} = sessionCatalog{}, bindCatalog{}

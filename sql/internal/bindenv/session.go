@@ -22,6 +22,7 @@ type Session struct {
 	Cursors   CursorCatalog
 	Search    SearchCatalog
 	Path      PathCatalog
+	Alias     AliasCatalog
 	Caller    CallerCatalog
 	Protocol  PostgresCatalog
 	Numbers   TransactionCatalog
@@ -77,6 +78,10 @@ type PathCatalog interface {
 	SearchPath(implicit bool) []string
 	// WithSearchPath returns the catalog with another path.
 	WithSearchPath([]string) Catalog
+}
+
+// AliasCatalog is a Catalog in which the default schema may have another name.
+type AliasCatalog interface {
 	// WithoutAlias returns the catalog in which the default schema has no other name.
 	WithoutAlias() Catalog
 }
