@@ -16,6 +16,7 @@ func TestAbortedTransactions(t *testing.T) {
 	p := newPipeline(t, 1)
 	p.begin(-10, 0)(kgo.TryAbort)
 	p.begin(0, 10)(kgo.TryCommit)
+	p.awaitEnd(22) // The broker writes a transaction's marker after it has answered.
 	endAborted, endCommitted := p.begin(-20, -10), p.begin(10, 20)
 	p.produce(20, 30)
 	consumer := p.consume()

@@ -48,6 +48,17 @@ func (k *topic) awaitPartitions() {
 	})
 }
 
+// awaitEnd waits until the first partition has so many records and markers.
+func (k *topic) awaitEnd(offset int64) {
+	harness.Eventually(k.t, "the end of the partition", func(ctx context.Context) error {
+		ends, err := k.admin.ListEndOffsets(ctx, k.name)
+		if end, _ := ends.Lookup(k.name, 0); err != nil || end.Offset != offset {
+			return fmt.Errorf("offsets %v, error %v", ends, err)
+		}
+		return nil
+	})
+}
+
 func (k *topic) client(options ...kgo.Opt) *kgo.Client {
 	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(broker.Address), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.DefaultProduceTopic(k.name), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
