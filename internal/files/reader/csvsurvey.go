@@ -24,8 +24,9 @@ type csvSurvey struct {
 
 func (*csvSurvey) kind() string { return "csv" }
 
+// empty copies Typed, because the answer of a worker is decoded into the result.
 func (s *csvSurvey) empty(p *pass) survey {
-	return &csvSurvey{layout: p.layout, Typed: s.Typed, Profiles: make([]textcol.Profile, p.layout.Shape.Width)}
+	return &csvSurvey{layout: p.layout, Typed: slices.Clone(s.Typed), Profiles: make([]textcol.Profile, p.layout.Shape.Width)}
 }
 
 func (s *csvSurvey) run(b *textrows.Block) {

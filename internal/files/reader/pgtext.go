@@ -29,7 +29,7 @@ var escapedText = regexp.MustCompile(`^(\\N|([^\\]|\\[[:punct:]bfnrtv0-7 \t]|\\x
 func (*textComparison) kind() string { return "text format" }
 
 func (c *textComparison) empty(p *pass) survey {
-	return &textComparison{Families: c.Families, nulls: p.layout.Conventions.Nulls}
+	return &textComparison{Families: slices.Clone(c.Families), nulls: p.layout.Conventions.Nulls}
 }
 
 func (c *textComparison) add(later survey, shift int64) error {
