@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pyarrow as pa
 
+from .. import forks
 from ..categories import restored
 from ..pandas_types import to_numpy, to_pandas, to_polars
 from ..values import Row
@@ -43,6 +44,11 @@ class Rows:
         self._ready: deque[pa.RecordBatch] = deque()
         self._count = 0  # Of the rows that are ready.
         self._broken = False
+        forks.track(self)
+
+    def _after_fork(self) -> None:
+        """Keep the batches. Their release would call the parent's driver, and may hang."""
+        forks.leak(self)
 
     @classmethod
     def of(cls, table: pa.Table) -> Rows:
