@@ -91,18 +91,7 @@ func TestKeyRangesKeepResults(t *testing.T) {
 func (g gateChecks) rangesAfterFinalization() {
 	c := harness.Dial(g.T, g.Flights[0])
 	harness.MustExec(g.T, c, "SET disabled_rules = 'few_workers'")
-	// A busy cluster may add tablets too late for a load to fill them evenly. The table then has no use for ranges.
-	for loads := 1; ; loads++ {
-		harness.MustExec(g.T, c, "ANALYZE lines")
-		harness.ExpectAnswer(g.T, c, orderedQueries[0], "100001,4899988,100001")
-		plan, err := planText(harness.Context(g.T), c, orderedQueries[0])
-		if harness.NoError(g.T, err); loads == 3 || strings.Contains(plan, "in ranges of id") {
-			break
-		}
-		layout, err := harness.Query(harness.Context(g.T), c, "SELECT * FROM skein.tablets WHERE table_name = 'lines'")
-		g.T.Log("no key ranges with the tablets", layout, err)
-		harness.MustExec(g.T, c, "DROP TABLE lines, heads")
-		createOrdered(g.T, c, 3)
-	}
+	harness.MustExec(g.T, c, "ANALYZE lines")
 	awaitKeyRanges(g.T, c)
+	harness.ExpectAnswer(g.T, c, orderedQueries[0], "100001,4899988,100001")
 }

@@ -57,10 +57,11 @@ func (w *Writer) awaitLastTablet(ctx context.Context, timeout time.Duration) err
 	return nil
 }
 
-// These bound the wait of awaitLastTablet.
+// These pace and bound the waits for the workers' status.
 const (
-	statusPause   = 5 * time.Millisecond
-	statusTimeout = 30 * time.Second
+	statusPause        = 5 * time.Millisecond
+	longestStatusPause = 100 * time.Millisecond
+	statusTimeout      = 30 * time.Second
 )
 
 // skipsAnchor reports whether the first rows of a named write must go to a later tablet than its anchor. The anchor then

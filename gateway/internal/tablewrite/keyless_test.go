@@ -1,6 +1,7 @@
 package tablewrite
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,41 @@ func TestAddedTabletsWaitForAllWorkers(t *testing.T) {
 		l := &layout{snap: snap, table: table, parts: make([]*writePart, 2)}
 		if got := l.chooseTablet(policy, false, nil); got != tc.want {
 			t.Errorf("%+v: chose tablet %d", tc, got)
+		}
+	}
+}
+
+// A load that adds tablets must not start while a worker has yet to learn of them, unless that worker has failed.
+func TestLoadWaitsForALateWorker(t *testing.T) {
+	const lateReports = 5
+	replicas := []catalog.Replica{{ID: 1, Node: 1}, {ID: 2, Node: 2}}
+	table := &catalog.Table{ID: 1, Tablets: []catalog.Tablet{{ID: 100, Replicas: replicas}, {ID: 101, Replicas: replicas, Added: 7}}}
+	for _, fails := range []bool{false, true} {
+		f := gatewaytest.NewCluster(t, 2)
+		meta := *f.Metadata.Load()
+		meta.Version, meta.Tables = 7, []*catalog.Table{table}
+		f.Metadata.Store(&meta)
+		var waiting atomic.Bool
+		var reports atomic.Int32
+		f.Workers[0].OnReport = func(s *flightproto.WorkerStatus) { s.MetadataVersion = 7 }
+		f.Workers[1].OnReport = func(s *flightproto.WorkerStatus) {
+			s.MetadataVersion = 6
+			if waiting.Load() && reports.Add(1) > lateReports {
+				s.MetadataVersion = 7
+			}
+		}
+		client := clustertest.Connect(t, f, time.Now)
+		f.Eventually("both workers have reported", func() bool { return len(client.Current().Status()) == 2 })
+		if fails {
+			f.Workers[1].Stop()
+		}
+		waiting.Store(true)
+		l := &layout{cluster: client, table: table}
+		if err := l.awaitFence(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if writable := client.Current().FencedVersion(table) >= 7; writable == fails {
+			t.Errorf("the worker fails: %t; the added tablet is writable: %t", fails, writable)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/gateway/internal/retry"
 	"skein/internal/metastore"
 )
 
@@ -44,12 +45,11 @@ func (l *layout) mayAddTablets() bool {
 	inUse := l.table.StateOf != 0 || metastore.VisibleTable(l.snap.Meta, l.table.ID) == l.table
 	return !inUse || !slices.ContainsFunc(l.table.Tablets, func(t catalog.Tablet) bool {
 		job, _ := l.snap.Meta.JobOf(t.ID)
-		return job.Kind == metastore.JobSplit ||
-			slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return slices.Contains(unreachable, r.Node) })
+		return job.Kind == metastore.JobSplit || hasReplicaOn(t, unreachable)
 	})
 }
 
-// addTablets raises the table's tablets to a total and waits for their leaders.
+// addTablets raises the table's tablets to a total and waits until they can take rows.
 func (l *layout) addTablets(ctx context.Context, total int) error {
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
@@ -65,8 +65,34 @@ func (l *layout) addTablets(ctx context.Context, total int) error {
 	if err := l.cluster.SyncCommitted(ctx, reply.Version); err != nil {
 		return err
 	}
-	defer l.cluster.Monitor.RequestStatus() // a slow worker may not have reported the version yet
-	return l.cluster.WaitTablets(ctx, l.table, reply.Version)
+	defer l.cluster.Monitor.RequestStatus() // A worker that fails may not have reported the version yet.
+	if err := l.cluster.WaitTablets(ctx, l.table, reply.Version); err != nil {
+		return err
+	}
+	return l.awaitFence(ctx)
+}
+
+// awaitFence waits until the table's added tablets may be written to. A majority elects their leaders, but every worker
+// of the table must report that it knows of them. A delegated write chooses its tablets once, so a worker that is a
+// moment late would otherwise send the whole load to the old tablets. A worker that has failed is not waited for.
+func (l *layout) awaitFence(ctx context.Context) error {
+	for snap, pause := l.cluster.Current(), statusPause; ; snap, pause = l.cluster.Monitor.Polled(ctx), min(2*pause, longestStatusPause) {
+		table, exists := snap.TableByID(l.table.ID)
+		if !exists || snap.FencedVersion(table) >= table.LastAdded() {
+			return nil
+		}
+		avoided := snap.Avoided()
+		if slices.ContainsFunc(table.Tablets, func(t catalog.Tablet) bool { return hasReplicaOn(t, avoided) }) {
+			return nil
+		}
+		if retry.Sleep(ctx, pause); ctx.Err() != nil {
+			return retry.Cause(ctx, ctx.Err())
+		}
+	}
+}
+
+func hasReplicaOn(t catalog.Tablet, nodes []catalog.NodeID) bool {
+	return slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return slices.Contains(nodes, r.Node) })
 }
 
 // splitOnlyTablet starts a split, unless another write has, and waits until the
