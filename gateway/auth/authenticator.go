@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"golang.org/x/sync/singleflight"
 
 	"skein/flightproto"
@@ -113,15 +114,16 @@ type Authenticator struct {
 	throttle    *throttle
 	connections *connections
 	// key is the random HMAC key from which the keys of logins are derived, so that the cache reveals no password.
-	key    []byte
-	decoy  *hash // checked for unknown users, so that their logins take as long as others
-	logins *lru.Cache[[sha256.Size]byte, login]
-	tokens *lru.Cache[string, verifiedToken]
+	key   []byte
+	decoy *hash // checked for unknown users, so that their logins take as long as others
+	// The caches are safe for concurrent use. Their fields are interfaces, for the reason that package cowtree gives.
+	logins simplelru.LRUCache[[sha256.Size]byte, login]
+	tokens simplelru.LRUCache[string, verifiedToken]
 	flight singleflight.Group // deduplicates concurrent logins with the same password
 
-	signedOn  *lru.Cache[[sha256.Size]byte, signedOn] // by the hash of a provider's token
+	signedOn  simplelru.LRUCache[[sha256.Size]byte, signedOn] // by the hash of a provider's token
 	exchanges singleflight.Group
-	refused   *lru.Cache[attempt, time.Time] // when Refuse last wrote an audit record
+	refused   simplelru.LRUCache[attempt, time.Time] // when Refuse last wrote an audit record
 
 	refreshed atomic.Pointer[time.Time]
 	refresh   sync.Mutex

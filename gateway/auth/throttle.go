@@ -7,6 +7,7 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"skein/sqlstate"
 )
@@ -37,7 +38,7 @@ type throttle struct {
 	mu       sync.Mutex
 	waiting  map[string]int // logins in flight, by host
 	total    int
-	failures *lru.Cache[attempt, *failures]
+	failures simplelru.LRUCache[attempt, *failures]
 }
 
 // attempt is the user and the host of a login. Failures from one host do not lock the user out on other hosts.

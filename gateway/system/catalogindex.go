@@ -8,9 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/tidwall/btree"
-
 	"skein/catalog"
+	"skein/internal/base/cowtree"
 	"skein/internal/metastore"
 )
 
@@ -89,7 +88,7 @@ func (l catalogLists) distance(other catalogLists) int {
 type catalogIndex struct {
 	postgreSQL bool
 	lists      catalogLists
-	entries    *btree.BTreeG[entry]
+	entries    cowtree.Set[entry]
 	collisions
 }
 
@@ -121,7 +120,7 @@ func (e entry) precedes(other entry) bool {
 
 // emptyIndex returns the index of a new cluster.
 func emptyIndex(postgreSQL bool) *catalogIndex {
-	x := &catalogIndex{postgreSQL: postgreSQL, entries: btree.NewBTreeGOptions(entry.less, btree.Options{NoLocks: true})}
+	x := &catalogIndex{postgreSQL: postgreSQL, entries: cowtree.NewSet(entry.less, cowtree.DefaultDegree)}
 	m := keyMaker{postgreSQL: postgreSQL}
 	for i, t := range TablesOf(postgreSQL) {
 		x.insert(m.systemTable(i, t))

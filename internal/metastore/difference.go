@@ -16,13 +16,16 @@ type Difference[T any, K cmp.Ordered] struct {
 
 func keyOrder[K cmp.Ordered]() sorted.Order[K, K] { return sorted.By(func(k K) K { return k }) }
 
-// then returns the difference in which next replaces all that d says of some keys.
-func (d Difference[T, K]) then(o sorted.Order[T, K], keys []K, next Difference[T, K]) Difference[T, K] {
+// The operations on Difference and overlaid are functions. As methods, they would be compiled again in each package that
+// uses a MetaSnapshot. See package cowtree.
+
+// amend returns the difference in which next replaces all that d says of some keys.
+func amend[T any, K cmp.Ordered](d Difference[T, K], o sorted.Order[T, K], keys []K, next Difference[T, K]) Difference[T, K] {
 	return Difference[T, K]{o.Patch(d.Changed, keys, next.Changed), keyOrder[K]().Patch(d.Dropped, keys, next.Dropped)}
 }
 
-// since returns the keys of which d says something else than old.
-func (d Difference[T, K]) since(o sorted.Order[T, K], old Difference[T, K]) []K {
+// amendedKeys returns the keys of which d says something else than old.
+func amendedKeys[T any, K cmp.Ordered](d Difference[T, K], o sorted.Order[T, K], old Difference[T, K]) []K {
 	return append(differingKeys(o, old.Changed, d.Changed), differingKeys(keyOrder[K](), old.Dropped, d.Dropped)...)
 }
 
@@ -43,14 +46,16 @@ type overlaid[T comparable, K cmp.Ordered] struct {
 	difference      Difference[T, K]
 }
 
-// update returns the list for other inputs, and the elements that are new in it. It looks only at the keys whose inputs
+// reapply returns the list for other inputs, and the elements that are new in it. It looks only at the keys whose inputs
 // differ from those of the last call, and at the stale ones. merge gets each changed object with the committed one or
 // the zero value, and may return the zero value to leave it out.
-func (l *overlaid[T, K]) update(o sorted.Order[T, K], committed []T, d Difference[T, K], stale []K, merge func(changed, committed T) T) (list, put []T) {
+func reapply[T comparable, K cmp.Ordered](
+	l *overlaid[T, K], o sorted.Order[T, K], committed []T, d Difference[T, K], stale []K, merge func(changed, committed T) T,
+) (list, put []T) {
 	if len(l.difference.Changed)+len(l.difference.Dropped) == 0 {
 		l.committed, l.list = committed, committed
 	}
-	keys := slices.Concat(stale, d.since(o, l.difference), differingKeys(o, l.committed, committed))
+	keys := slices.Concat(stale, amendedKeys(d, o, l.difference), differingKeys(o, l.committed, committed))
 	slices.Sort(keys)
 	var removed []K
 	var none T

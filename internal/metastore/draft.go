@@ -68,12 +68,12 @@ func ExtendPreview(before *Preview, r DraftReply) *Preview {
 	p.originals = before.originals
 	var maybeGone []catalog.SequenceID
 	if t := r.Touched; t != nil {
-		relations := before.relations().then(relationList.Order, t.Relations, p.relations())
-		objects := before.objects().then(objectList.Order, t.Objects, p.objects())
+		relations := amend(before.relations(), relationList.Order, t.Relations, p.relations())
+		objects := amend(before.objects(), objectList.Order, t.Objects, p.objects())
 		p.Relations, p.Dropped, p.Objects, p.DroppedObjects = relations.Changed, relations.Dropped, objects.Changed, objects.Dropped
-		p.Sequences = before.Sequences.then(sequenceList.Order, t.Sequences, p.Sequences)
-		p.Schemas = before.Schemas.then(schemaList.Order, t.Schemas, p.Schemas)
-		p.Users = before.Users.then(userList, t.Users, p.Users)
+		p.Sequences = amend(before.Sequences, sequenceList.Order, t.Sequences, p.Sequences)
+		p.Schemas = amend(before.Schemas, schemaList.Order, t.Schemas, p.Schemas)
+		p.Users = amend(before.Users, userList, t.Users, p.Users)
 		p.Drafts = keyOrder[catalog.TableID]().Patch(before.Drafts, nil, p.Drafts)
 		p.ReplacedSchemas = slices.Concat(before.ReplacedSchemas, p.ReplacedSchemas)
 		p.StoredKeys, maybeGone = withStoredKeys(before.StoredKeys, p.StoredKeys), t.Sequences

@@ -29,10 +29,10 @@ func Index(s, similar *MetaSnapshot) {
 		old = similar.by
 	}
 	s.by = indexes{
-		tables: relationList.index(s.Tables, old.tables), views: relationList.index(s.Views, old.views),
-		hidden: hiddenList.index(s.Hidden, old.hidden), retired: retiredList.index(s.Retired, old.retired),
-		sequences: sequenceList.index(s.Sequences, old.sequences), objects: objectList.index(s.Objects, old.objects),
-		schemas: schemaList.index(s.Schemas, old.schemas), histories: old.histories.of(s.Histories),
+		tables: indexList(relationList, s.Tables, old.tables), views: indexList(relationList, s.Views, old.views),
+		hidden: indexList(hiddenList, s.Hidden, old.hidden), retired: indexList(retiredList, s.Retired, old.retired),
+		sequences: indexList(sequenceList, s.Sequences, old.sequences), objects: indexList(objectList, s.Objects, old.objects),
+		schemas: indexList(schemaList, s.Schemas, old.schemas), histories: old.histories.of(s.Histories),
 	}
 }
 

@@ -6,8 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/tidwall/btree"
-
+	"skein/internal/base/cowtree"
 	"skein/internal/base/sorted"
 )
 
@@ -21,7 +20,7 @@ type listKind[T any, K cmp.Ordered] struct {
 // listIndex is an inverted index of one version of a list. It is immutable, and shares its nodes with other versions.
 type listIndex[T any, K cmp.Ordered] struct {
 	list     []T
-	postings *btree.BTreeG[posting[K]]
+	postings cowtree.Set[posting[K]]
 	copying  sync.Mutex // Copy writes a field of postings that searches do not read.
 }
 
@@ -37,13 +36,14 @@ func (a posting[K]) less(b posting[K]) bool {
 // covers reports whether an index, which may be nil, is that of a list.
 func (x *listIndex[T, K]) covers(list []T) bool { return x != nil && sorted.Same(x.list, list) }
 
-// index derives the index of a list from that of another version, which may be nil. It returns nil if the list is not sorted.
-func (k listKind[T, K]) index(list []T, old *listIndex[T, K]) *listIndex[T, K] {
+// indexList derives the index of a list from that of another version, which may be nil. It returns nil if the list is not sorted.
+// It is no method of listKind, for the reason that package cowtree gives.
+func indexList[T any, K cmp.Ordered](k listKind[T, K], list []T, old *listIndex[T, K]) *listIndex[T, K] {
 	if old.covers(list) {
 		return old
 	}
 	if old == nil {
-		old = &listIndex[T, K]{postings: btree.NewBTreeGOptions(posting[K].less, btree.Options{NoLocks: true})}
+		old = &listIndex[T, K]{postings: cowtree.NewSet(posting[K].less, cowtree.DefaultDegree)}
 	}
 	old.copying.Lock()
 	postings := old.postings.Copy()

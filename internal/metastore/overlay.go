@@ -47,10 +47,10 @@ func (o *overlay) apply(p *Preview, s *MetaSnapshot) *MetaSnapshot {
 			}
 		}
 	}
-	out.Sequences, _ = o.sequences.update(sequenceList.Order, s.Sequences, p.Sequences, moved, p.mergeSequence)
-	out.Objects, _ = o.objects.update(objectList.Order, s.Objects, p.objects(), nil, mergeObject)
-	out.Schemas, _ = o.schemas.update(schemaList.Order, s.Schemas, p.Schemas, nil, p.mergeSchema)
-	out.Users, _ = o.users.update(userList, s.Users, p.Users, nil, mergeUser)
+	out.Sequences, _ = reapply(&o.sequences, sequenceList.Order, s.Sequences, p.Sequences, moved, p.mergeSequence)
+	out.Objects, _ = reapply(&o.objects, objectList.Order, s.Objects, p.objects(), nil, mergeObject)
+	out.Schemas, _ = reapply(&o.schemas, schemaList.Order, s.Schemas, p.Schemas, nil, p.mergeSchema)
+	out.Users, _ = reapply(&o.users, userList, s.Users, p.Users, nil, mergeUser)
 	if p.DropsInitialSchema {
 		out.Policy = s.Policy.OrInitial().WithoutInitialSchema()
 	}
@@ -72,7 +72,7 @@ func (o *overlay) applyRelations(p *Preview, s, out *MetaSnapshot) []*catalog.Ta
 		}
 	}
 	var tables, views []*catalog.Table
-	out.Tables, tables = o.tables.update(relationList.Order, s.Tables, p.relations(), stale, func(changed, _ *catalog.Table) *catalog.Table {
+	out.Tables, tables = reapply(&o.tables, relationList.Order, s.Tables, p.relations(), stale, func(changed, _ *catalog.Table) *catalog.Table {
 		stored, ok := s.Table(changed.ID)
 		if !ok {
 			return nil
@@ -83,13 +83,13 @@ func (o *overlay) applyRelations(p *Preview, s, out *MetaSnapshot) []*catalog.Ta
 		}
 		return t
 	})
-	out.Views, views = o.views.update(relationList.Order, s.Views, p.relations(), nil, mergeView)
+	out.Views, views = reapply(&o.views, relationList.Order, s.Views, p.relations(), nil, mergeView)
 
 	// The tables that the transaction has created are no longer hidden from it.
 	touched := differingKeys(relationList.Order, last.Relations, p.Relations)
 	own := slices.DeleteFunc(slices.Clone(touched), func(id catalog.TableID) bool { return !p.Has(id) })
 	shown := Difference[HiddenTable, catalog.TableID]{Dropped: keyOrder[catalog.TableID]().Patch(o.hidden.difference.Dropped, touched, own)}
-	out.Hidden, _ = o.hidden.update(hiddenList.Order, s.Hidden, shown, nil, nil)
+	out.Hidden, _ = reapply(&o.hidden, hiddenList.Order, s.Hidden, shown, nil, nil)
 	return append(tables, views...)
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"skein/gateway/internal/caller"
 	"skein/gateway/session"
@@ -70,7 +71,7 @@ type Config struct {
 // Tracker follows the Flight clients of one gateway. It is safe for concurrent use.
 type Tracker struct {
 	cfg    Config
-	offers *lru.Cache[string, time.Time] // with the end of each first lease
+	offers simplelru.LRUCache[string, time.Time] // with the end of each first lease
 
 	disconnected atomic.Int64 // see Disconnected
 

@@ -15,7 +15,7 @@ type Cache[K comparable, V any] struct {
 	maxBytes   int64
 
 	mu    sync.Mutex
-	list  *simplelru.LRU[K, *cached[V]]
+	list  simplelru.LRUCache[K, *cached[V]] // an interface, for the reason that package cowtree gives
 	stats CacheStats
 }
 

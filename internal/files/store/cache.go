@@ -30,7 +30,7 @@ type Cache struct {
 	prefetches mem.Semaphore
 
 	mu      sync.Mutex
-	entries *simplelru.LRU[cacheKey, any]
+	entries simplelru.LRUCache[cacheKey, any]
 }
 
 // cacheKey is a blockKey with a *block, or a versionKey with a knownVersion.

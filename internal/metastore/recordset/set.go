@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/tidwall/btree"
+	"skein/internal/base/cowtree"
 )
 
 // Term is a property under which the index lists records. The caller defines the fields.
@@ -37,8 +37,8 @@ const degree = 16
 
 // Set maps keys to immutable values. The zero value of V stands for an absent record, and no key is below that of K.
 type Set[K cmp.Ordered, V comparable] struct {
-	values *btree.Map[K, V]
-	index  *btree.BTreeG[posting[K]]
+	values cowtree.Map[K, V]
+	index  cowtree.Set[posting[K]]
 	terms  func(V) []Term
 	// begin is nil except in a clone. end is the entry that the next change fills.
 	begin, end *logEntry[K, V]
@@ -48,8 +48,8 @@ type Set[K cmp.Ordered, V comparable] struct {
 // New returns an empty Set that indexes each value under its terms. The function may be nil.
 func New[K cmp.Ordered, V comparable](terms func(V) []Term) *Set[K, V] {
 	return &Set[K, V]{
-		values: btree.NewMap[K, V](degree), terms: terms, end: &logEntry[K, V]{},
-		index: btree.NewBTreeGOptions(posting[K].less, btree.Options{Degree: degree, NoLocks: true}),
+		values: cowtree.NewMap[K, V](degree), terms: terms, end: &logEntry[K, V]{},
+		index: cowtree.NewSet(posting[K].less, degree),
 	}
 }
 
