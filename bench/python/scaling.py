@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 
@@ -30,7 +30,6 @@ from servers import Servers
 
 MIB = 1 << 20
 LONGEST_SETTLING = 1800  # seconds
-LOADS = 3  # see by_fast_paths
 THROTTLE_PERIOD = 0.022  # seconds
 # Linux gives a process that has just woken all cores, and the two other workers share
 # them while it is stopped. For this share of the time, it gets a fifth of another's CPU.
@@ -219,14 +218,13 @@ def beside_ideal(suite: Suite) -> None:
 
 
 def fast_paths_on(
-    suite: Suite, workers: int, names: Iterable[str], least_rows: int = 0
+    suite: Suite, workers: int, least_rows: int = 0
 ) -> dict[str, list[fastpaths.Paths]]:
-    """Load a cluster, and return the fast paths in each run of some queries."""
+    """Load a cluster, and return the fast paths in each run of each query."""
     runs = {}
     with suite.cluster(workers) as skein:
-        for name in names:
+        for name, sql in suite.work.statements.items():
             suite.measure(skein, name)
-            sql = suite.work.statements[name]
             runs[name] = [
                 fastpaths.taken(skein, sql, least_rows) for _ in range(suite.args.runs)
             ]
@@ -234,32 +232,20 @@ def fast_paths_on(
 
 
 def by_fast_paths(suite: Suite) -> None:
-    """List the fast paths that the first size takes, and another one does not.
-
-    A plan depends on how a load has divided the tables, which varies with its timing.
-    A path therefore counts as lost only if none of several loads leads to it.
-    """
+    """List the fast paths that the first size takes, and another one does not."""
     size, *others = suite.args.workers
-    first = fast_paths_on(suite, size, suite.work.statements, fastpaths.LEAST_ROWS)
+    first = fast_paths_on(suite, size, fastpaths.LEAST_ROWS)
     if not any(any(runs[0].values()) for runs in first.values()):
         raise SystemExit("EXPLAIN lists no fast path")
     for workers in others:
-        suspects: dict[str, list[fastpaths.Paths]] = {name: [] for name in first}
-        for load in range(1, LOADS + 1):
-            for name, runs in fast_paths_on(suite, workers, suspects).items():
-                runs += suspects.pop(name)
-                for subject, path in fastpaths.lost(first[name], runs):
-                    reason = fastpaths.REASONS.get((name, path))
-                    if reason is None:
-                        suspects[name] = runs
-                    print(
-                        f"{name} on {workers} workers, load {load} of {LOADS}:",
-                        f"the {subject} loses {path!r}:",
-                        reason or "NO REASON IS STATED in fastpaths.py",
-                    )
-            if not suspects:
-                break
-        suite.failed |= bool(suspects)
+        for name, runs in fast_paths_on(suite, workers).items():
+            for subject, path in fastpaths.lost(first[name], runs):
+                reason = fastpaths.REASONS.get((name, path))
+                suite.failed |= reason is None
+                print(
+                    f"{name} on {workers} workers: the {subject} loses {path!r}:",
+                    reason or "NO REASON IS STATED in fastpaths.py",
+                )
 
 
 def by_tablets(suite: Suite) -> None:
