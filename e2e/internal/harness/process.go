@@ -134,6 +134,7 @@ func StartProgram(t *testing.T, program string, args ...string) *Process {
 
 // Kill ends the process as a power cut would end it, and waits.
 func (p *Process) Kill() {
+	p.saveCoverage()
 	_ = p.Cmd.Process.Kill() // it may have ended already
 	<-p.Exited
 }
