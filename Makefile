@@ -24,16 +24,38 @@ CA_FILE   ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/
 RELEASES := 5dc2c47 fe1c4ab 512b66b 25cb0e2 15cc590
 SHELL    := bash
 
-# Without the checkout's path, all checkouts and all targets share one build cache.
-export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+GOFLAGS := $(shell $(GO) env GOFLAGS)
 
-# Tests run with assertions, unless another goal builds the program as users get it. The last -tags counts.
-TEST_GOALS := test test-% chaos simulate fuzz fuzz-protocol
+# $(call add-flag,FLAG) adds a flag unless GOFLAGS has it, as it does in a make that this one has started.
+add-flag = $(if $(findstring $(1),$(GOFLAGS)),,$(eval GOFLAGS += $(1)))
+
+# $(call add-tag,TAG) repeats the tags with one more, because only the last -tags counts.
+comma     := ,
+tags-flag  = $(lastword $(filter -tags=%,$(GOFLAGS)))
+add-tag    = $(if $(findstring $(1),$(tags-flag)),,$(eval GOFLAGS += $(if $(tags-flag),$(tags-flag)$(comma),-tags=)$(1)))
+
+# Without the checkout's path, all checkouts and all targets share one build cache.
+$(call add-flag,-trimpath)
+
+# The next flags shorten a build and leave the program's code as it is. clients/python/wheels/hook.py and the Dockerfile repeat them.
+# The compiler and the linker collect their garbage less often.
+$(call add-flag,'-toolexec=env GOGC=400 GOMEMLIMIT=2GiB')
+# Pebble would compile zstd's C library, which the Raft logs never use.
+$(call add-tag,pebblegozstd)
+# Stack traces and profiles need no debug information. DEBUG=1 keeps it, for a debugger.
+ifndef DEBUG
+$(call add-flag,-gcflags=all=-dwarf=false)
+export CGO_CFLAGS ?= -O2
+LDFLAGS += -w
+endif
+export GOFLAGS
+
+# Tests run with assertions, unless another goal builds the program as users get it.
+TEST_GOALS := test test-% env chaos simulate fuzz fuzz-protocol
 USER_GOALS := build run install cluster dist wheels image-root bench bench-% test-dist test-compose test-install test-wheels
-TAGS_FLAG  := $(lastword $(filter -tags=%,$(GOFLAGS)))
 ifneq ($(filter $(TEST_GOALS),$(MAKECMDGOALS)),)
-ifeq ($(filter $(USER_GOALS),$(MAKECMDGOALS))$(findstring assertions,$(TAGS_FLAG)),)
-GOFLAGS += $(or $(TAGS_FLAG:%=%,assertions),-tags=assertions)
+ifeq ($(filter $(USER_GOALS),$(MAKECMDGOALS)),)
+$(call add-tag,assertions)
 endif
 endif
 
@@ -70,12 +92,22 @@ export GORACE ?= atexit_sleep_ms=0
 # Property tests draw the same cases in every run, so that a commit passes or fails each time. 0 draws new ones.
 export RAPID_SEED ?= 1
 
+# With COVER=1, bin/skein counts the statements that it runs, and each of its processes saves the counts. See .ci/coverage.
+ifdef COVER
+COVER_FLAGS       := $(shell .ci/coverage --flags)
+export GOCOVERDIR := $(CURDIR)/.cache/coverage/processes
+endif
+
 # The Python code that ruff and mypy check.
 PYTHON := bench/python clients/python/wheels examples/defaults_adbc.py examples/proxy internal/files/parquetread/testdata site
 
 .PHONY: help
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
+
+.PHONY: env
+env: ## Print the tests' build flags; after eval "$(make env)", your own go commands share their build cache
+	@printf 'export GOFLAGS=%q CGO_CFLAGS=%q\n' "$$GOFLAGS" "$$CGO_CFLAGS"
 
 POSTGRES ?= 127.0.0.1:5433
 
@@ -86,7 +118,7 @@ run: build ## Run Skein on this machine with sample tables, until Ctrl-C; POSTGR
 .PHONY: build
 build: ## Build bin/skein
 	@test -x bin/skein || echo "The first build takes some minutes: it downloads the dependencies and compiles PostgreSQL's parser."
-	$(GO) build -ldflags "$(LDFLAGS)" -o bin/skein ./cmd/skein
+	$(GO) build $(COVER_FLAGS) -ldflags "$(LDFLAGS)" -o bin/skein ./cmd/skein
 
 .PHONY: install
 install: build ## Copy bin/skein to PREFIX/bin; PREFIX is ~/.local
@@ -306,7 +338,8 @@ test-kafka: build $(KAFKA)/installed ## Test skein consume and its guide against
 
 .cache/node/postgres/installed: e2e/postgres/node/package.json
 .cache/node/migrations/installed: e2e/postgres/migrations/package.json
-.cache/node/postgres/installed .cache/node/migrations/installed:
+.cache/node/eslint/installed: .ci/eslint/package.json
+.cache/node/postgres/installed .cache/node/migrations/installed .cache/node/eslint/installed:
 	$(call install-once,cp $< $(@D) && npm install --silent --no-fund --no-audit --prefix $(@D))
 
 PGJDBC_VERSION := 42.7.8
@@ -454,13 +487,18 @@ lint: ## Check formatting, vet and staticcheck, of the nested modules too
 	$(GO) vet ./... $(STAND_INS)
 	$(GO) build -ldflags=-w -o .cache/bin/staticcheck honnef.co/go/tools/cmd/staticcheck
 	$(STATICCHECK) ./... $(STAND_INS)
-	set -e; for module in e2e/adbc examples/go_adbc; do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
+	set -e; for module in e2e/adbc examples/go_adbc bench; do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
 	GOWORK=off $(GO) -C e2e/adbc list -deps -test ./... >/dev/null
-	cd bench && $(GO) vet ./...
+
+# Node looks for packages beside the configuration.
+.PHONY: lint-js
+lint-js: npm .cache/node/eslint/installed ## Run ESLint; also needs Node
+	cp .ci/eslint/eslint.config.mjs .cache/node/eslint
+	.cache/node/eslint/node_modules/.bin/eslint --config .cache/node/eslint/eslint.config.mjs $$(git ls-files -co --exclude-standard '*.js' '*.mjs')
 
 .PHONY: lint-shell
 lint-shell: shellcheck ## Check the shell scripts, and the compose file if Docker's client is installed
-	shellcheck --external-sources .ci/run .ci/full .ci/concurrent e2e/programs/python.sh
+	shellcheck --external-sources .ci/run .ci/full .ci/base .ci/concurrent .ci/coverage e2e/programs/python.sh
 	bash -n examples/run.sh && bash -n examples/cluster/run.sh
 	if docker compose version >/dev/null 2>&1; then docker compose config --quiet; fi
 

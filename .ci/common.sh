@@ -3,17 +3,12 @@
 set -euo pipefail
 
 # Compiling takes about as long as testing. All steps have the same flags, so they share the build cache.
-flags=(
-  -trimpath                                   # as in the Makefile
-  -tags=netgo,osusergo,assertions             # With the first two, builds with and without cgo share all that imports net.
-  -gcflags=all=-dwarf=false                   # Stack traces need no debug information.
-  "'-toolexec=env GOGC=400 GOMEMLIMIT=3GiB'"  # for the compiler and vet, but not for the tests
-)
+flags=("-tags=netgo,osusergo") # Builds with and without cgo then share all that imports net.
 if command -v ld.gold >/dev/null; then
   flags+=(-ldflags=-extldflags=-fuse-ld=gold) # It links the tests that contain C faster.
 fi
-GOFLAGS="$(go env GOFLAGS) ${flags[*]}"
-export GOFLAGS CGO_CFLAGS=-O2 TEST_FLAGS=-count=1
+eval "$(GOFLAGS="$(go env GOFLAGS) ${flags[*]}" make --no-print-directory env)"
+export TEST_FLAGS=-count=1
 export E2E_BINARY=$PWD/bin/skein
 
 logs=.cache/ci
@@ -44,7 +39,7 @@ has_failed() { grep -qs ^FAILED "$logs/steps"; }
 # The checks without servers and deadlines.
 static_checks() {
   step lint-python lint-python # It is first, because the clients' suites reinstall the package in its environment.
-  step lint lint lint-shell
+  step lint lint lint-shell lint-js
   step apidiff apidiff
   step docs test-docs
 }
@@ -77,7 +72,7 @@ clean_up() {
   [ -z "$scratch" ] || rm -rf "$scratch"
 }
 
-# report waits for all steps, prints their times and the slowest tests, and exits with the run's outcome.
+# report waits for all steps, prints their times and the slowest tests, and exits if one has failed.
 report() {
   local job broken=
   for job in $(jobs -p); do wait "$job" || broken=1; done
@@ -91,7 +86,6 @@ report() {
     exit 1
   fi
   echo "The checks that ran passed after $SECONDS s.${CI_SKIP:+ CI_SKIP left out: $CI_SKIP.}"
-  exit 0
 }
 
 # The tests sync often, and none needs a real disk. A file system in memory saves them the waits.

@@ -76,17 +76,18 @@ class ServerHook(BuildHookInterface):  # type: ignore[misc]
     def build_server(self, source: Path, binary: Path) -> None:
         if os.name != "posix":
             raise NoServer("The server runs on Linux and macOS.")
-        build = ["build", "-trimpath", "-buildvcs=false"]
+        build = ["build", "-trimpath", "-buildvcs=false", *quicker_flags(source)]
+        c_flags = os.environ.get("CGO_CFLAGS", "-O2")  # The default adds -g.
         cgo = go(source, "env", "CGO_ENABLED").strip()
         if cgo == "1":
             try:  # A compiler may lack its headers, or be macOS's placeholder.
-                go(source, *build, "runtime/cgo")
+                go(source, *build, "runtime/cgo", CGO_CFLAGS=c_flags)
             except NoServer as reason:
                 self.app.display_warning(f"Building without the C compiler: {reason}")
                 cgo = "0"
         self.app.display_info("Building Skein's server. The first build takes minutes.")
         build += ["-ldflags=-s -w", "-o", str(binary), "./cmd/skein"]
-        go(source, *build, CGO_ENABLED=cgo)
+        go(source, *build, CGO_ENABLED=cgo, CGO_CFLAGS=c_flags)
 
     def add_metadata(self, build_data: dict[str, Any], name: str, text: str) -> None:
         file = Path(self.scratch.name, name)
@@ -96,6 +97,16 @@ class ServerHook(BuildHookInterface):  # type: ignore[misc]
     def finalize(self, version: str, build_data: dict[str, Any], artifact: str) -> None:
         if self.target_name != "sdist":
             self.scratch.cleanup()
+
+
+def quicker_flags(source: Path) -> list[str]:
+    """Return the flags by which the Makefile shortens a build, with the user's own tags."""
+    own = re.findall(r"-tags=([\w,.]*)", go(source, "env", "GOFLAGS"))
+    return [
+        f"-tags={','.join([*own[-1:], 'pebblegozstd'])}",
+        "-gcflags=all=-dwarf=false",
+        "-toolexec=env GOGC=400 GOMEMLIMIT=2GiB",
+    ]
 
 
 def find_source(package: Path) -> Path | None:
