@@ -2,6 +2,6 @@
 // any size, checksums on large values, key spaces that a snapshot can replace
 // atomically, and garbage collection of the value log.
 //
-// Commits are not synced. They survive a crash of the process. After a power failure
-// the database returns to its state at the last Sync. Values must not be empty.
+// Commits are not synced. After any unclean stop, even a crash of the process alone, the
+// database returns to its last checkpoint: see Sync and disk.Recover. Values must not be empty.
 package kv

@@ -9,6 +9,8 @@
 //     stores the new position in it. The position is confirmed to PostgreSQL only after that commit.
 //   - A background copy changes only the tables that it has claimed, and checks the claim in each transaction.
 //   - The slot is not confirmed beyond the position of a table that waits for a partial copy.
+//   - A partial copy deletes rows by the stored bounds of their partitions, so those bounds must match the stored rows.
+//     A table's set of partitions is therefore checked before each commit that changes its rows.
 //   - A tuple is committed only if its table's definition was compared with PostgreSQL's catalog after its layout
 //     arrived.
 //   - After a failure the state is reloaded, which also resolves an ambiguous commit.
