@@ -52,9 +52,9 @@ func TestLoadWaitsForALateWorker(t *testing.T) {
 		f.Metadata.Store(&meta)
 		var waiting atomic.Bool
 		var reports atomic.Int32
-		f.Workers[0].OnReport = func(s *flightproto.WorkerStatus) { s.MetadataVersion = 7 }
+		f.Workers[0].OnReport = func(s *flightproto.WorkerStatus) { s.MetadataVersion, s.Tablets = 7, nil }
 		f.Workers[1].OnReport = func(s *flightproto.WorkerStatus) {
-			s.MetadataVersion = 6
+			s.MetadataVersion, s.Tablets = 6, nil
 			if waiting.Load() && reports.Add(1) > lateReports {
 				s.MetadataVersion = 7
 			}
@@ -63,6 +63,9 @@ func TestLoadWaitsForALateWorker(t *testing.T) {
 		f.Eventually("both workers have reported", func() bool { return len(client.Current().Status()) == 2 })
 		if fails {
 			f.Workers[1].Stop()
+		}
+		if client.Current().FencedVersion(table) >= 7 {
+			t.Fatal("the added tablet is writable too early")
 		}
 		waiting.Store(true)
 		l := &layout{cluster: client, table: table}
