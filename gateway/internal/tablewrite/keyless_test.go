@@ -45,10 +45,13 @@ func TestLoadWaitsForALateWorker(t *testing.T) {
 	const lateReports = 5
 	replicas := []catalog.Replica{{ID: 1, Node: 1}, {ID: 2, Node: 2}}
 	table := &catalog.Table{ID: 1, Tablets: []catalog.Tablet{{ID: 100, Replicas: replicas}, {ID: 101, Replicas: replicas, Added: 7}}}
-	for _, fails := range []bool{false, true} {
+	for _, state := range []string{"late", "stopped", "removed"} {
 		f := gatewaytest.NewCluster(t, 2)
 		meta := *f.Metadata.Load()
 		meta.Version, meta.Tables = 7, []*catalog.Table{table}
+		if state == "removed" {
+			meta.Nodes = meta.Nodes[:1]
+		}
 		f.Metadata.Store(&meta)
 		var waiting atomic.Bool
 		var reports atomic.Int32
@@ -60,8 +63,8 @@ func TestLoadWaitsForALateWorker(t *testing.T) {
 			}
 		}
 		client := clustertest.Connect(t, f, time.Now)
-		f.Eventually("both workers have reported", func() bool { return len(client.Current().Status()) == 2 })
-		if fails {
+		f.Eventually("the workers have reported", func() bool { return len(client.Current().Status()) == len(meta.Nodes) })
+		if state == "stopped" {
 			f.Workers[1].Stop()
 		}
 		if client.Current().FencedVersion(table) >= 7 {
@@ -72,8 +75,8 @@ func TestLoadWaitsForALateWorker(t *testing.T) {
 		if err := l.awaitFence(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if writable := client.Current().FencedVersion(table) >= 7; writable == fails {
-			t.Errorf("the worker fails: %t; the added tablet is writable: %t", fails, writable)
+		if writable := client.Current().FencedVersion(table) >= 7; writable != (state == "late") {
+			t.Errorf("the worker is %s, and the added tablet is writable: %t", state, writable)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
 	"skein/internal/metastore"
 )
@@ -45,7 +46,8 @@ func (l *layout) mayAddTablets() bool {
 	inUse := l.table.StateOf != 0 || metastore.VisibleTable(l.snap.Meta, l.table.ID) == l.table
 	return !inUse || !slices.ContainsFunc(l.table.Tablets, func(t catalog.Tablet) bool {
 		job, _ := l.snap.Meta.JobOf(t.ID)
-		return job.Kind == metastore.JobSplit || hasReplicaOn(t, unreachable)
+		return job.Kind == metastore.JobSplit ||
+			slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return slices.Contains(unreachable, r.Node) })
 	})
 }
 
@@ -78,11 +80,7 @@ func (l *layout) addTablets(ctx context.Context, total int) error {
 func (l *layout) awaitFence(ctx context.Context) error {
 	for snap, pause := l.cluster.Current(), statusPause; ; snap, pause = l.cluster.Monitor.Polled(ctx), min(2*pause, longestStatusPause) {
 		table, exists := snap.TableByID(l.table.ID)
-		if !exists || snap.FencedVersion(table) >= table.LastAdded() {
-			return nil
-		}
-		avoided := snap.Avoided()
-		if slices.ContainsFunc(table.Tablets, func(t catalog.Tablet) bool { return hasReplicaOn(t, avoided) }) {
+		if !exists || snap.FencedVersion(table) >= table.LastAdded() || hasFailedReplica(snap, table) {
 			return nil
 		}
 		if retry.Sleep(ctx, pause); ctx.Err() != nil {
@@ -91,8 +89,15 @@ func (l *layout) awaitFence(ctx context.Context) error {
 	}
 }
 
-func hasReplicaOn(t catalog.Tablet, nodes []catalog.NodeID) bool {
-	return slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return slices.Contains(nodes, r.Node) })
+// hasFailedReplica reports whether a replica of a table is on a worker that is unreachable, has withdrawn or was removed.
+// Both ends of a move count, as they do for the fence.
+func hasFailedReplica(snap *cluster.Snapshot, table *catalog.Table) bool {
+	avoided, inUse := snap.Avoided(), snap.Meta.InUse()
+	failed := func(r catalog.Replica) bool {
+		removed := !slices.ContainsFunc(inUse, func(n metastore.NodeInfo) bool { return n.ID == r.Node })
+		return removed || slices.Contains(avoided, r.Node)
+	}
+	return slices.ContainsFunc(table.Tablets, func(t catalog.Tablet) bool { return slices.ContainsFunc(snap.Meta.Running(&t).Replicas, failed) })
 }
 
 // splitOnlyTablet starts a split, unless another write has, and waits until the
