@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"skein/bench/internal/figures"
 	"skein/bench/internal/program"
 	"skein/bench/internal/skeinproc"
 )
@@ -27,7 +28,8 @@ const (
 )
 
 type options struct {
-	skein, scratch                  string
+	skein, scratch, json            string
+	strict                          bool
 	kills, writers, readers, ingest int
 }
 
@@ -42,6 +44,8 @@ func mainError(ctx context.Context, args []string) (err error) {
 	fs.IntVar(&o.writers, "writers", 4, "clients that insert rows, one by one")
 	fs.IntVar(&o.readers, "readers", 4, "clients that read rows that were acknowledged")
 	fs.IntVar(&o.ingest, "ingest", 0, "clients that ingest in bulk meanwhile")
+	fs.StringVar(&o.json, "json", "", "also write the figures to this file")
+	fs.BoolVar(&o.strict, "strict", true, "fail if the target is missed")
 	if err := fs.Parse(args); err != nil {
 		return err
 	}
@@ -84,10 +88,13 @@ func measure(ctx context.Context, o *options, cluster *skeinproc.Cluster, client
 		return err
 	}
 	slices.Sort(waits)
-	p95 := waits[(len(waits)*95+99)/100-1]
+	p50, p95 := waits[(len(waits)-1)/2], waits[(len(waits)*95+99)/100-1]
 	fmt.Printf("%d kills: p50 %v, p95 %v, longest %v; all %d rows are there, and no others\n", len(waits),
-		waits[(len(waits)-1)/2].Round(time.Millisecond), p95.Round(time.Millisecond), waits[len(waits)-1].Round(time.Millisecond), all.written())
-	if p95 > mostWait {
+		p50.Round(time.Millisecond), p95.Round(time.Millisecond), waits[len(waits)-1].Round(time.Millisecond), all.written())
+	if err := figures.Save(o.json, map[string]float64{"p50 s": p50.Seconds(), "p95 s": p95.Seconds()}); err != nil {
+		return err
+	}
+	if o.strict && p95 > mostWait {
 		return fmt.Errorf("the p95 is above %v", mostWait)
 	}
 	return nil

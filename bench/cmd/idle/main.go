@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"skein/bench/internal/figures"
 	"skein/bench/internal/program"
 	"skein/bench/internal/skeinproc"
 )
@@ -37,6 +38,20 @@ type options struct {
 	unused         time.Duration
 	measured       time.Duration
 	replicas       int
+	json           string
+	strict         bool
+}
+
+// usage is what one worker took while it was watched.
+type usage struct {
+	Processor float64 `json:"share of a core"`
+	Memory    int64   `json:"resident bytes"`
+	Sent      float64 `json:"bytes sent a second"`
+}
+
+// report has the usage of each worker, in the order of measurement.
+type report struct {
+	Workers []usage `json:"workers"`
 }
 
 func main() { program.Main("idle", mainError) }
@@ -50,6 +65,8 @@ func mainError(ctx context.Context, args []string) (err error) {
 	fs.DurationVar(&o.unused, "unused", 3*time.Minute, "how long nobody has written to them before the second look, 0 for none; they rest after a minute or two")
 	fs.DurationVar(&o.measured, "time", 30*time.Second, "how long they are watched")
 	fs.IntVar(&o.replicas, "replicas", 0, "only this many workers, and replicas of each tablet (default: 1, then 3)")
+	fs.StringVar(&o.json, "json", "", "also write the figures to this file")
+	fs.BoolVar(&o.strict, "strict", true, "fail if a single worker exceeds its bounds")
 	if err := fs.Parse(args); err != nil {
 		return err
 	}
@@ -60,14 +77,17 @@ func mainError(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(o.scratch)) }()
+	r := &report{}
 	if o.replicas > 0 {
-		return measure(ctx, o, o.replicas)
+		err = measure(ctx, o, r, o.replicas)
+	} else {
+		err = errors.Join(measure(ctx, o, r, 1), measure(ctx, o, r, 3))
 	}
-	return errors.Join(measure(ctx, o, 1), measure(ctx, o, 3))
+	return errors.Join(err, figures.Save(o.json, r))
 }
 
 // measure creates the tablets on n workers, each with n replicas, and measures the idle cluster.
-func measure(ctx context.Context, o *options, n int) (err error) {
+func measure(ctx context.Context, o *options, r *report, n int) (err error) {
 	cluster, err := skeinproc.StartCluster(ctx, o.skein, filepath.Join(o.scratch, fmt.Sprint(n)), n)
 	if err != nil {
 		return err
@@ -81,18 +101,18 @@ func measure(ctx context.Context, o *options, n int) (err error) {
 	if err := wait(ctx, afterLoad); err != nil {
 		return err
 	}
-	missed := watch(ctx, o, cluster, "just after the load")
+	missed := watch(ctx, o, r, cluster, "just after the load")
 	if o.unused == 0 {
 		return missed
 	}
 	if err := errors.Join(wait(ctx, o.unused), settle(ctx, cluster)); err != nil {
 		return err
 	}
-	return errors.Join(missed, watch(ctx, o, cluster, "later"))
+	return errors.Join(missed, watch(ctx, o, r, cluster, "later"))
 }
 
-// watch prints what each worker uses. It fails if a single worker exceeds the bounds.
-func watch(ctx context.Context, o *options, cluster *skeinproc.Cluster, when string) (err error) {
+// watch prints and records what each worker uses. With o.strict, it fails if a single worker exceeds the bounds.
+func watch(ctx context.Context, o *options, r *report, cluster *skeinproc.Cluster, when string) (err error) {
 	sent := make([]int64, len(cluster.Workers()))
 	for i := range sent {
 		if sent[i], err = cluster.SentBytes(ctx, i); err != nil {
@@ -112,7 +132,8 @@ func watch(ctx context.Context, o *options, cluster *skeinproc.Cluster, when str
 		processor, rate := (now.Processor-before[i].Processor).Seconds()/took, float64(total-sent[i])/took
 		fmt.Printf("worker %d, %s: %.1f %% of a core over %.0f s, %d MiB resident, %.1f KiB/s to the gateway\n",
 			i+1, when, 100*processor, took, now.Memory>>20, rate/1024)
-		if len(sent) == 1 && (processor > mostProcessor || now.Memory > mostMemory || rate > mostSent) {
+		r.Workers = append(r.Workers, usage{processor, now.Memory, rate})
+		if o.strict && len(sent) == 1 && (processor > mostProcessor || now.Memory > mostMemory || rate > mostSent) {
 			return fmt.Errorf("%s, at most %.1f %% of a core, %d MiB and %d KiB/s were to be used", when, 100*mostProcessor, mostMemory>>20, mostSent>>10)
 		}
 	}

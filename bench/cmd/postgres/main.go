@@ -22,6 +22,7 @@ type options struct {
 	duration       time.Duration
 	connections    int
 	data, pgBin    string
+	json           string // for the figures of rates
 	scale          float64
 	runs           int
 
@@ -59,6 +60,7 @@ func mainError(ctx context.Context, args []string) error {
 	fs.IntVar(&o.seconds, "seconds", 3, "length of one turn of pgbench")
 	fs.IntVar(&o.turns, "turns", 5, "turns of pgbench on each server")
 	fs.DurationVar(&o.endurance, "endurance", 5*time.Minute, "length of the endurance run; each fifth is rounded down to seconds")
+	fs.StringVar(&o.json, "json", "", "also write the figures of the measurement rates to this file")
 	only := fs.String("only", strings.Join(names, ","), "the measurements to run")
 	if err := fs.Parse(args); err != nil {
 		return err

@@ -5,7 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
+	"github.com/jackc/pgx/v5"
+
+	"skein/bench/internal/figures"
 	"skein/bench/internal/pgdiff"
 	"skein/bench/internal/skeinproc"
 )
@@ -19,6 +23,12 @@ type workload struct {
 var workloads = []workload{
 	{"Transaction", transactionScript, [2]float64{0.25, 0.06}},
 	{"Point read", pointReadScript, [2]float64{0.5, 0.2}},
+}
+
+// rate is a server's median rate, and its median ratio to PostgreSQL's.
+type rate struct {
+	PerSecond float64 `json:"per second"`
+	Ratio     float64 `json:"ratio"`
 }
 
 // pgbenchRates compares one node and three workers with PostgreSQL.
@@ -58,6 +68,7 @@ func compareRates(ctx context.Context, o *options, banks []*bank) error {
 		}
 	}
 	fmt.Printf("\npgbench, %d clients, scale %d, medians of %d turns of %d s\n", pgbenchClients, pgbenchScale, o.turns, o.seconds)
+	rates := map[string]map[string]rate{} // by workload and server
 	for _, w := range workloads {
 		all, err := takeTurns(ctx, o, w.script, banks...)
 		if err != nil {
@@ -65,8 +76,10 @@ func compareRates(ctx context.Context, o *options, banks []*bank) error {
 		}
 		fmt.Printf("%-22s %10s %7s %12s  %s\n", w.name, "per second", "ratio", "log entries", "Target ratio")
 		fmt.Printf("%-22s %10.0f\n", banks[0].name, median(all[0].rates))
+		rates[w.name] = map[string]rate{banks[0].name: {median(all[0].rates), 1}}
 		for i, s := range all[1:] {
 			ratio := medianRatio(s.rates, all[0].rates)
+			rates[w.name][banks[i+1].name] = rate{median(s.rates), ratio}
 			fmt.Printf("%-22s %10.0f %7.3f %12.2f  %v: %s\n", banks[i+1].name, median(s.rates), ratio,
 				float64(s.entries)/float64(s.transactions), w.targets[i], verdict(ratio >= w.targets[i]))
 		}
@@ -78,5 +91,20 @@ func compareRates(ctx context.Context, o *options, banks []*bank) error {
 		}
 	}
 	fmt.Println()
-	return nil
+	version, err := serverVersion(ctx, banks[0].url)
+	if err != nil {
+		return err
+	}
+	return figures.Save(o.json, map[string]any{"peers": map[string]string{banks[0].name: version}, "rates": rates})
+}
+
+// serverVersion returns a server's version number, without the name of its package.
+func serverVersion(ctx context.Context, url string) (string, error) {
+	conn, err := pgx.Connect(ctx, url)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close(ctx)
+	version, _, _ := strings.Cut(conn.PgConn().ParameterStatus("server_version"), " ")
+	return version, nil
 }

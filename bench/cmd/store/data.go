@@ -27,7 +27,7 @@ type lineitem struct {
 func readLineitem(ctx context.Context, path string) (l *lineitem, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("%w (run `make bench BENCH_FLAGS=tpch` once to make it)", err)
+		return nil, err
 	}
 	reader, err := file.NewParquetReader(f)
 	if err != nil {

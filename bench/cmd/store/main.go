@@ -8,15 +8,18 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
+	"skein/bench/internal/figures"
 	"skein/bench/internal/program"
+	"skein/bench/internal/tpchdata"
 )
 
 type options struct {
 	skein   string // the binary
 	module  string // Skein's source, for the benchmarks inside the store
+	cache   string // of generated tables
+	scale   float64
 	parquet string // lineitem
 	output  string // JSON
 	scratch string
@@ -42,6 +45,11 @@ func mainError(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(o.scratch)) }()
+	tables, err := tpchdata.Generate(ctx, o.cache, fmt.Sprint(o.scale))
+	if err != nil {
+		return err
+	}
+	o.parquet = tpchdata.File(tables, "lineitem")
 	data, err := readLineitem(ctx, o.parquet)
 	if err != nil {
 		return err
@@ -52,10 +60,10 @@ func mainError(ctx context.Context, args []string) (err error) {
 	if err := b.run(ctx); err != nil {
 		return err
 	}
-	if err := r.print(os.Stdout); err != nil || o.output == "" {
+	if err := r.print(os.Stdout); err != nil {
 		return err
 	}
-	return r.save(o.output)
+	return figures.Save(o.output, r)
 }
 
 func parse(args []string) (*options, error) {
@@ -63,8 +71,9 @@ func parse(args []string) (*options, error) {
 	fs := flag.NewFlagSet("store", flag.ContinueOnError)
 	fs.StringVar(&o.skein, "skein", "../bin/skein", "Skein's binary")
 	fs.StringVar(&o.module, "module", "..", "directory of Skein's module, for the parts lookup and upsert")
-	dir := fs.String("parquet", ".data/sf1", "directory with lineitem.parquet, as make bench writes it")
-	fs.StringVar(&o.output, "json", "results/store.json", "result file, empty for none")
+	fs.StringVar(&o.cache, "data", ".data", "where generated tables are kept")
+	fs.Float64Var(&o.scale, "sf", 1, "TPC-H scale factor")
+	fs.StringVar(&o.output, "json", "", "also write the figures to this file")
 	fs.StringVar(&o.scratch, "scratch", "", "where data directories are made (default the system's)")
 	fs.IntVar(&o.runs, "runs", 5, "warm runs of each query, of which the best counts")
 	parts := fs.String("parts", strings.Join(partNames, ","), "what to measure")
@@ -72,10 +81,9 @@ func parse(args []string) (*options, error) {
 	if err := fs.Parse(args); err != nil {
 		return nil, err
 	}
-	if fs.NArg() > 0 || o.runs < 1 {
-		return nil, fmt.Errorf("unexpected arguments %v or fewer than 1 run", fs.Args())
+	if fs.NArg() > 0 || o.runs < 1 || o.scale <= 0 {
+		return nil, fmt.Errorf("unexpected arguments %v, or runs or sf out of range", fs.Args())
 	}
-	o.parquet = filepath.Join(*dir, "lineitem.parquet")
 	o.flags = strings.Fields(*flags)
 	for name := range strings.SplitSeq(*parts, ",") {
 		o.parts[name] = true

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"runtime"
 	"text/tabwriter"
 )
@@ -49,6 +47,8 @@ func (r *report) add(m metric) {
 	m.Value = m.Skein
 	if m.Other > 0 {
 		m.Value = m.Skein / m.Other
+	} else if m.Versus != "" {
+		m.Target = 0 // It bounds a ratio, whose baseline was not measured.
 	}
 	m.Met = m.Target == 0 || (m.AtMost && m.Value <= m.Target) || (!m.AtMost && m.Value >= m.Target)
 	r.Metrics = append(r.Metrics, m)
@@ -82,15 +82,4 @@ func (r *report) print(out io.Writer) error {
 		fmt.Fprintf(w, "%s\t%.4g\t%s\t%s\t%s\t%s\t\n", m.Name, m.Skein, m.Unit, against, ratio, target)
 	}
 	return w.Flush()
-}
-
-func (r *report) save(path string) error {
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(path, append(text, '\n'), 0o644)
 }
