@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import LiteralString
 
 import psycopg
+from common import add_json_flag, save_json
 from engines import Skein
 from meters import cpu_seconds
 from scaling import counts, settle
@@ -153,6 +154,7 @@ def parse_flags() -> argparse.Namespace:
     flag("--rounds", type=int, default=3, help="turns of each size; the median counts")
     flag("--seconds", type=float, default=2, help="of one turn")
     flag("--calm", type=float, default=12, help="seconds that the layout must last")
+    add_json_flag(parser)
     args = parser.parse_args()
     if unknown := set(args.statements) - set(STATEMENTS):
         parser.error(f"{unknown.pop()} is unknown; choose {', '.join(STATEMENTS)}")
@@ -164,6 +166,7 @@ def parse_flags() -> argparse.Namespace:
 def main() -> None:
     """Measure each statement. The sizes take turns, so that drift affects all."""
     args = parse_flags()
+    figures: dict[str, dict[int, dict[str, float]]] = {}
     with ExitStack() as stack:
         clusters = {size: Cluster(stack, args, size) for size in args.workers}
         with ThreadPoolExecutor(len(clusters)) as pool:
@@ -185,11 +188,19 @@ def main() -> None:
                 costs = zip(*(r[size] for r in rounds), strict=True)
                 total, gateway, busiest = map(statistics.median, costs)
                 first = first or busiest
+                gain, fed = first / busiest, (total - gateway) / gateway
+                figures.setdefault(name, {})[size] = {
+                    "total ms": total,
+                    "gateway ms": gateway,
+                    "gain": gain,
+                    "workers/gateway": fed,
+                }
                 print(
                     f"{name:11} {size:7} {total:9.2f} {gateway:8.2f} {busiest:8.3f}"
-                    f" {first / busiest:6.2f} {(total - gateway) / gateway:16.1f}",
+                    f" {gain:6.2f} {fed:16.1f}",
                     flush=True,
                 )
+    save_json(args.json, {"statements": figures})
 
 
 if __name__ == "__main__":

@@ -1,8 +1,10 @@
-"""What the benchmarks share: flags and the data generator."""
+"""What the benchmarks share: flags, the result file and the data generator."""
 
 import argparse
+import json
 import subprocess
 import sys
+from collections.abc import Mapping
 from pathlib import Path
 
 
@@ -13,12 +15,28 @@ def positive(text: str) -> int:
     return int(text)
 
 
-def parse_flags(description: str | None, runs: int) -> argparse.Namespace:
+def add_json_flag(parser: argparse.ArgumentParser) -> None:
+    """Add the flag that names the file of save_json."""
+    parser.add_argument("--json", type=Path, help="also write the figures to this file")
+
+
+def save_json(path: Path | None, figures: Mapping[str, object]) -> None:
+    """Write figures to a file, if there is one. The key "peers" has their versions."""
+    if path:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(json.dumps(figures, indent=1) + "\n")
+
+
+def parse_flags(
+    description: str | None, runs: int, with_json: bool = False
+) -> argparse.Namespace:
     """Read the command line. runs is the default number of runs."""
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--skein", default="bin/skein", help="the binary")
     parser.add_argument("--sf", default="1", help="scale factor")
     parser.add_argument("--runs", type=int, default=runs, help="the best run counts")
+    if with_json:
+        add_json_flag(parser)
     args = parser.parse_args()
     if args.runs < 1:
         parser.error("--runs must be at least 1")

@@ -17,7 +17,7 @@ from typing import Any
 
 import duckdb
 import skein
-from common import parse_flags
+from common import parse_flags, save_json
 
 TABLES, ROWS = 100, 1000
 SETTLE_SECONDS, IDLE_SECONDS = 3, 5
@@ -53,11 +53,11 @@ def visit(engine: str, path: str, query: str, want: int) -> tuple[float, float]:
     return (answered - start) * 1000, (time.perf_counter() - answered) * 1000
 
 
-def disk(path: Path) -> str:
-    """Describe the space that a file or a directory takes, and its apparent size."""
+def disk(path: Path) -> dict[str, float]:
+    """Return the space that a file or a directory takes, and its apparent size."""
     files = [p.stat() for p in [path, *path.rglob("*")]]
     used, size = sum(f.st_blocks * 512 for f in files), sum(f.st_size for f in files)
-    return f"{used / MIB:.1f} MiB, apparent {size / MIB:.1f}"
+    return {"disk MiB": used / MIB, "apparent MiB": size / MIB}
 
 
 def cpu_seconds(process: Path) -> float:
@@ -66,8 +66,8 @@ def cpu_seconds(process: Path) -> float:
     return sum(int(t.read_text().split()[0]) for t in threads) / 1e9
 
 
-def idle(path: Path, query: str) -> str:
-    """Describe a server that has answered one query, and then waited."""
+def idle(path: Path, query: str) -> dict[str, float]:
+    """Measure a server that has answered one query, and then waited."""
     with skein.connect(path=str(path)) as connection, connection.cursor() as cursor:
         cursor.execute(query)
         cursor.fetchall()
@@ -80,15 +80,13 @@ def idle(path: Path, query: str) -> str:
         lines = (process / "status").read_text().splitlines()
         status = {line.split()[0]: line.split()[1:] for line in lines}
         rss, anonymous = (int(status[k][0]) / 1024 for k in ("VmRSS:", "RssAnon:"))
-        return (
-            f"resident {rss:.0f} MiB, of it anonymous {anonymous:.0f}; "
-            f"{share:.2%} of a core; directory {disk(path)}"
-        )
+        memory = {"resident MiB": rss, "anonymous MiB": anonymous}
+        return memory | {"% of a core": 100 * share} | disk(path)
 
 
 def main() -> None:
     """Print the figures."""
-    args = parse_flags(__doc__, runs=9)
+    args = parse_flags(__doc__, runs=9, with_json=True)
     os.environ["SKEIN_BINARY"] = str(Path(args.skein).resolve())
     one = ("SELECT 1", 1)
     total = (f"SELECT sum(n) FROM t{TABLES - 1}", ROWS * (ROWS + 1) // 2)
@@ -106,18 +104,23 @@ def main() -> None:
                     (f"{TABLES} tables", str(root / f"{engine}-full"), total),
                 ):
                     times[case, engine].append(visit(engine, path, *query))
-        print(f"{'database':12}{'engine':8}first result ms  close ms")
-        for (case, engine), runs in sorted(times.items()):
+        figures: dict[str, dict[str, dict[str, float]]] = defaultdict(dict)
+        for (case, engine), runs in times.items():
             first, close = (statistics.median(ms) for ms in zip(*runs, strict=True))
-            print(f"{case:12}{engine:8}{first:15.0f}{close:10.0f}")
+            figures[case][engine] = {"first result ms": first, "close ms": close}
         for case, name, query in (
             ("new", "0", one),
             (f"{TABLES} tables", "full", total),
         ):
             for engine in ENGINES:
-                print(f"{case}, {engine}, closed: {disk(root / f'{engine}-{name}')}")
+                figures[case][f"{engine}, closed"] = disk(root / f"{engine}-{name}")
             if Path("/proc/self/schedstat").exists():
-                print(f"{case}, Skein, idle: {idle(root / f'Skein-{name}', query[0])}")
+                figures[case]["Skein, idle"] = idle(root / f"Skein-{name}", query[0])
+    for case, subjects in figures.items():
+        for subject, values in subjects.items():
+            listed = ", ".join(f"{value:.1f} {unit}" for unit, value in values.items())
+            print(f"{case:12}{subject:16}{listed}")
+    save_json(args.json, {"peers": {"DuckDB": duckdb.__version__}, "cases": figures})
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ from contextlib import ExitStack, closing
 from importlib.metadata import version
 from pathlib import Path
 
-from common import positive
+from common import add_json_flag, positive, save_json
 from events_documents import documents
 from events_queries import QUERIES
 from events_reads import blocks, cold, dashboard, ingest, large, warm
@@ -49,6 +49,7 @@ def parse_flags() -> argparse.Namespace:
     flag("--key-rows", type=positive, default=4_000_000, help="the last size in keys")
     flag("--key-batches", type=positive, default=54, help="measured at each size")
     flag("--wait-rows", type=positive, default=3_000_000, help="of the load in waits")
+    add_json_flag(parser)
     args = parser.parse_args()
     if unknown := set(args.sections) - set(SECTIONS):
         parser.error(f"there is no section {unknown.pop()}")
@@ -81,6 +82,7 @@ def measure(args: argparse.Namespace, folder: Path, stack: ExitStack) -> Rig:
         print(f"\n{name}: {section.__doc__}", flush=True)
         if section in (load, ingest):
             marker.unlink(missing_ok=True)
+        rig.section = name
         section(rig)
         if section is load:
             marker.write_text(content)
@@ -95,6 +97,8 @@ def main() -> None:
         folder = args.keep or Path(stack.enter_context(tempfile.TemporaryDirectory()))
         rig = measure(args, folder.resolve(), stack)
     print(f"\n{len(rig.wrong)} wrong results, {len(rig.missed)} missed targets")
+    figures = {"ratios": rig.ratios, "summaries": rig.summaries}
+    save_json(args.json, {"peers": {"ClickHouse": version("chdb-core")}, **figures})
     raise SystemExit(bool(rig.wrong or (args.strict and rig.missed)))
 
 

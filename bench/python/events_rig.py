@@ -23,6 +23,10 @@ class Rig:
     peers: list[Store]  # ClickHouse first
     wrong: list[str] = field(default_factory=list)
     missed: list[str] = field(default_factory=list)
+    section: str = ""  # the one that is running
+    # The ratios to ClickHouse by section and label, and each section's summary of them
+    ratios: dict[str, dict[str, float]] = field(default_factory=dict)
+    summaries: dict[str, dict[str, float]] = field(default_factory=dict)
 
     @property
     def stores(self) -> list[Store]:
@@ -42,6 +46,7 @@ class Rig:
         """Print each engine's figure. Return the ratio to ClickHouse, which target bounds."""
         ratios = [divide(figures[0], figure) for figure in figures[1:]]
         self.line(label, [*figures, *ratios], ratios[0], target)
+        self.ratios.setdefault(self.section, {})[label] = ratios[0]
         return ratios[0]
 
     def against(self, label: str, got: float, base: float, target: float = 0) -> None:
@@ -71,5 +76,6 @@ class Rig:
         if ratios:
             mean = statistics.geometric_mean(ratios.values())
             worst, name = max((ratio, name) for name, ratio in ratios.items())
+            self.summaries[self.section] = {"mean": mean, "worst": worst}
             self.line("Skein/ClickHouse, geometric mean", [mean], mean, mean_target)
             self.line(f"Skein/ClickHouse, worst: {name}", [worst], worst, worst_target)

@@ -10,11 +10,11 @@ import select
 import subprocess
 import tempfile
 import time
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 import duckdb
-from common import generate, parse_flags
+from common import generate, parse_flags, save_json
 from servers import Servers
 
 MIB = 1 << 20
@@ -92,7 +92,7 @@ def measure(
 
 def main() -> None:
     """Generate the files, then time the loads and the export."""
-    args = parse_flags(__doc__, runs=3)
+    args = parse_flags(__doc__, runs=3, with_json=True)
     from_csv, from_parquet, export = Figures(), Figures(), Figures()
     with tempfile.TemporaryDirectory() as folder:
         for kind in "csv", "parquet":
@@ -110,6 +110,8 @@ def main() -> None:
         print(f"{name:14}{times}{f.memory / MIB:12.0f}")
     sizes = f"{ours / MIB:9.0f}{theirs / MIB:10.0f}{ours / theirs:7.2f}"
     print(f"{'export, MiB':14}{sizes}")
+    figures = {name: asdict(f) for name, f in tasks.items()}
+    save_json(args.json, {"peers": {"DuckDB": duckdb.__version__}, "tasks": figures})
 
 
 if __name__ == "__main__":

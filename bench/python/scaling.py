@@ -22,6 +22,7 @@ import meters
 import network
 import pyarrow as pa
 import workloads
+from common import add_json_flag, save_json
 from engines import Skein
 from memory import Sampler
 from meters import Work
@@ -58,6 +59,7 @@ def parse_flags() -> argparse.Namespace:
     flag("--pin", action="store_true", help="give each worker one core")
     flag("--keep", type=Path, help="a folder that keeps loaded clusters for later runs")
     flag("--flags", default="", help="for the servers: --flags='--cache 1GiB'")
+    add_json_flag(parser)
     args = parser.parse_args()
     if unknown := set(args.modes) - set(MODES):
         parser.error(f"there is no mode {unknown.pop()}; choose {', '.join(MODES)}")
@@ -67,6 +69,8 @@ def parse_flags() -> argparse.Namespace:
         parser.error(f"{args.data} has no lineitem.parquet")
     if {"workers", "ideal", "paths"} & set(args.modes) and len(args.workers) < 2:
         parser.error("--workers needs two sizes or more")
+    if args.json and "ideal" not in args.modes:
+        parser.error("only the mode ideal has figures for --json")
     if args.keep and "delay" in args.modes:
         parser.error("the mode delay cannot use --keep")
     return args
@@ -212,10 +216,14 @@ def beside_ideal(suite: Suite) -> None:
             times.append(row)
             print(name, *(f"{1000 * seconds:8.1f}" for seconds in row), flush=True)
     single, workers, together, alone = map(sum, zip(*times, strict=True))
-    print(
-        f"speed-up {single / workers:.2f}; ideal {single / together:.2f},"
-        f" alone {single / alone:.2f}; share of the ideal {together / workers:.2f}"
-    )
+    figures = {
+        "speed-up": single / workers,
+        "ideal": single / together,
+        "alone": single / alone,
+        "share of the ideal": together / workers,
+    }
+    print(", ".join(f"{name} {value:.2f}" for name, value in figures.items()))
+    save_json(args.json, figures)
 
 
 def fast_paths_on(

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import results
 import workloads
+from common import add_json_flag, save_json
 from engines import (
     ClickHouse,
     Client,
@@ -77,8 +78,7 @@ def parse_flags() -> argparse.Namespace:
     flag("--no-datafusion", action="store_true", help="leave this peer out")
     flag("--no-clickhouse", action="store_true", help="leave this peer of web out")
     flag("--tpcds-python", help="the interpreter that has the TPC-DS generator")
-    flag("--json", type=Path, default="bench/results/suites.json", help="result file")
-    flag("--chart", type=Path, help="run nothing; draw the result file as SVG")
+    add_json_flag(parser)
     args = parser.parse_args()
     if unknown := set(args.suites) - set(SUITES):
         parser.error(f"there is no suite {unknown.pop()}; choose {', '.join(SUITES)}")
@@ -207,13 +207,10 @@ def measure(suite: str, title: str, args: argparse.Namespace) -> dict[str, Figur
 
 
 def main() -> None:
-    """Run the suites, or draw their chart."""
+    """Run the suites."""
     args = parse_flags()
-    if args.chart:
-        args.chart.write_text(results.chart(args.json, results.processor()))
-        return
     print(", ".join(f"{p} {version(p)}" for p in ("duckdb", "datafusion", "chdb")))
-    failed = False
+    failed, suites = False, {}
     for suite in args.suites:
         title = f"{SUITES[suite]} SF {args.sf}"
         title += f", {args.workers} workers" if args.workers else ""
@@ -224,8 +221,9 @@ def main() -> None:
         results.print_summary(figures)
         if figures["Skein"].failed:
             failed = True
-        elif not args.only and not args.before:
-            results.save(args.json, title, figures)
+        else:
+            suites[suite] = results.as_data(figures)
+    save_json(args.json, {"peers": {"DuckDB": version("duckdb")}, "suites": suites})
     raise SystemExit(failed)
 
 
