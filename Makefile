@@ -29,7 +29,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 
 # Tests run with assertions, unless another goal builds the program as users get it. The last -tags counts.
 TEST_GOALS := test test-% chaos simulate fuzz fuzz-protocol
-USER_GOALS := build run install cluster dist wheels image-root bench bench-% test-dist test-compose test-install test-wheels
+USER_GOALS := build run install cluster dist wheels image-root bench bench-% figures figures-smoke test-dist test-compose test-install test-wheels
 TAGS_FLAG  := $(lastword $(filter -tags=%,$(GOFLAGS)))
 ifneq ($(filter $(TEST_GOALS),$(MAKECMDGOALS)),)
 ifeq ($(filter $(USER_GOALS),$(MAKECMDGOALS))$(findstring assertions,$(TAGS_FLAG)),)
@@ -568,8 +568,9 @@ docs: .cache/venv/site/installed .cache/mermaid-$(MERMAID).js ## Build the manua
 	@echo "Open dist/docs/index.html"
 
 .PHONY: test-docs
-test-docs: docs ## Also test the site's parser and checks
+test-docs: docs ## Also test the site's parser and checks, and how make figures writes its pages
 	.cache/venv/site/bin/python -B -m unittest discover --quiet site
+	.cache/venv/site/bin/python -B -m unittest discover --quiet --top-level-directory bench/python bench/python/figures
 
 .PHONY: apidiff
 apidiff: ## Check that the exported Go names of the releases still compile; needs the git history
@@ -589,9 +590,14 @@ cluster: build ## Run three workers and a gateway on this machine, until Ctrl-C
 bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed build ## Suites of queries and writes against DuckDB, DataFusion and ClickHouse at SF=1; also needs python3 with venv
 	$(<D)/bin/python bench/python/suites.py --sf $(SF) --tpcds-python $(<D)/tpcds/bin/python $(BENCH_FLAGS)
 
-.PHONY: bench-chart
-bench-chart: .cache/venv/bench/python/installed ## Draw the README's chart from the results of make bench
-	$(<D)/bin/python bench/python/suites.py --chart docs/speed.svg
+# DuckDB's libraries get the usual linker.
+.PHONY: figures figures-smoke
+figures: ## Measure the published figures in about 75 minutes, and write their tables and the chart; FIGURES="files memory" measures some sections again
+figures-smoke: ## The same at tiny sizes, into a copy of the pages in bench/results/smoke
+figures figures-smoke: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed build postgresql
+	$(GO) -C bench build -ldflags= -o bin/ ./cmd/failover ./cmd/idle ./cmd/postgres ./cmd/store
+	PYTHONPATH=bench/python $(<D)/bin/python -m figures --go $(GO) --pg-bin $(FIND_PG_BIN) --tpcds-python $(<D)/tpcds/bin/python \
+	  $(if $(filter %-smoke,$@),--smoke) $(FIGURES)
 
 .PHONY: bench-scaling
 bench-scaling: .cache/venv/bench/python/installed build ## The modelled speed-up of TPC-H at SF=1 on 2, 4 and 8 workers, and of an ideal cluster; BENCH_FLAGS="tablets throttle delay" for the other modes
@@ -732,7 +738,7 @@ bench-history: build ## What the query history costs point reads
 	cd bench && $(GO) build -o bin/history ./cmd/history && ./bin/history --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-store
-bench-store: build ## Ingest, scans, point reads, disk and memory against DuckDB; make bench generates its data
+bench-store: build ## Ingest, scans, point reads, disk and memory against DuckDB
 	cd bench && $(GO) build -tags duckdb_arrow -o bin/store ./cmd/store && ./bin/store --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-split
