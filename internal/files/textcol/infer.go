@@ -210,7 +210,11 @@ func marksNotice(name string, s *Share, o Origin) string {
 	switch {
 	case m.Ambiguous || !k.only(m.accepted()):
 	case c.Thousands == "" && !k.only(Marks{Comma: m.Comma}.accepted()):
-		return fmt.Sprintf("column %q has thousands separators, as in %s; %s overrides this", name, s.Profile.doubtful, c.Syntax.Option("thousands", None))
+		what := "thousands separators,"
+		if m.Comma && strings.Trim(s.Profile.doubtful.value, " +-0123456789") == "," { // The example has no thousands separator.
+			what = "thousands separators, and decimal commas"
+		}
+		return fmt.Sprintf("column %q has %s as in %s; %s overrides this", name, what, s.Profile.doubtful, c.Syntax.Option("thousands", None))
 	case c.Decimal == "" && m.Comma && k.has(comma|commaOrGroup):
 		return fmt.Sprintf("column %q has decimal commas, as in %s; %s overrides this", name, s.Profile.doubtful, c.Syntax.Option("decimal", "."))
 	case c.Decimal == "" && c.Thousands == "" && m == Marks{} && k.has(pointOrGroup) && !k.has(point) && o.Delimiter != "," && !c.JSON:
