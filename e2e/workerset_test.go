@@ -83,9 +83,11 @@ func (s *workerSet) seeds() string {
 
 func (s *workerSet) data(ordinal int) string { return fmt.Sprint(s.dir, "/data-", ordinal) }
 
-func (s *workerSet) start(ordinals ...int) {
+func (s *workerSet) start(ordinals ...int) { s.startWith(harness.Binary, ordinals...) }
+
+func (s *workerSet) startWith(program string, ordinals ...int) {
 	for _, n := range ordinals {
-		s.workers[n] = harness.Start(s.t, slices.Concat([]string{
+		s.workers[n] = harness.StartProgram(s.t, program, slices.Concat([]string{
 			"worker", "--cluster", "set", "--ordinal", fmt.Sprint("skein-worker-", n), "--set-size", fmt.Sprint(s.size),
 			"--data", s.dir + "/data-{ordinal}", "--raft", s.ports[0], "--advertise", s.ports[1], "--http", s.ports[2],
 		}, s.credentials("worker"), s.settings)...)
