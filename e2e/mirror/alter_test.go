@@ -52,7 +52,7 @@ func TestColumnThatIsStreamedBeforeItIsVisible(t *testing.T) {
 	m := p.follow("--tables", "t")
 	p.sql("ALTER SYSTEM SET synchronous_standby_names = 'absent'", "SELECT pg_reload_conf()")
 	p.await("SHOW synchronous_standby_names", "absent")
-	psql := p.command("psql", p.url(), "-c", "ALTER TABLE t ADD a int DEFAULT 1; UPDATE t SET a = 2 WHERE id = 1")
+	psql := p.Command("psql", p.URL(), "-c", "ALTER TABLE t ADD a int DEFAULT 1; UPDATE t SET a = 2 WHERE id = 1")
 	harness.NoError(t, psql.Start())
 	defer end(psql)
 	p.await("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = 'psql'", "1")

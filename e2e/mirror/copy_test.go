@@ -109,7 +109,7 @@ func TestResumedCopy(t *testing.T) {
 		"keyless":   {identity: "ALTER TABLE big REPLICA IDENTITY FULL"},
 		"once":      {identity: bigKey, flag: "--once"},
 		"rewritten": {identity: bigKey, disturb: func(p *pair) { p.sql("VACUUM FULL big") }},
-		"restarted": {identity: bigKey, disturb: func(p *pair) { p.crash(); p.start() }},
+		"restarted": {identity: bigKey, disturb: func(p *pair) { p.Crash(); p.Start() }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := startPair(t, bigTable, c.identity)

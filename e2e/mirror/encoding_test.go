@@ -8,7 +8,7 @@ import (
 // startEncoded returns a pair whose database has an encoding.
 func startEncoded(t *testing.T, encoding string, setup ...string) *pair {
 	p := startPair(t, "CREATE DATABASE encoded TEMPLATE template0 LOCALE 'C' ENCODING '"+encoding+"'")
-	p.database = "encoded"
+	p.Database = "encoded"
 	p.sql(setup...)
 	return p
 }

@@ -5,16 +5,18 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"skein/e2e/internal/scratchpg"
 )
 
 // startStandby starts a physical standby. Later mirrors get the addresses of both servers, the standby's first.
 func (p *pair) startStandby() *postgres {
-	s := planPostgres(p.t)
-	s.run("pg_basebackup", "-d", p.url(), "-D", "data", "--write-recovery-conf", "--create-slot", "--slot=standby", "--checkpoint=fast", "--no-sync")
-	s.start()
+	s := &postgres{scratchpg.Plan(p.t), p.t}
+	s.Run("pg_basebackup", "-d", p.URL(), "-D", "data", "--write-recovery-conf", "--create-slot", "--slot=standby", "--checkpoint=fast", "--no-sync")
+	s.Start()
 	s.sql("ALTER SYSTEM SET hot_standby_feedback = on", "ALTER SYSTEM SET wal_receiver_status_interval = 1", "SELECT pg_reload_conf()")
 	p.await("SELECT xmin IS NOT NULL FROM pg_replication_slots WHERE slot_name = 'standby'", "t")
-	p.source = strings.Replace(p.url(), "@", "@127.0.0.1:"+s.port+",", 1)
+	p.source = strings.Replace(p.URL(), "@", "@127.0.0.1:"+s.Port+",", 1)
 	return s
 }
 
@@ -38,7 +40,7 @@ func (p *postgres) awaitReplay(s *postgres) {
 }
 
 func (p *pair) promote(s *postgres) {
-	s.run("pg_ctl", "-D", "data", "promote")
+	s.Run("pg_ctl", "-D", "data", "promote")
 	p.postgres = s
 }
 
@@ -55,7 +57,7 @@ func TestFailover(t *testing.T) {
 			p.sql(write) // The standby's slot will send this again.
 			p.same("t", "log")
 			p.sql(write)
-			p.stop(mode)
+			p.Stop(mode)
 			p.promote(s)
 			p.sql(write)
 			p.same("t", "log")
@@ -76,11 +78,11 @@ func TestFailoverThatLosesTransactions(t *testing.T) {
 	s := p.startStandby()
 	m := p.follow("--tables", "t")
 	p.syncSlot(s)
-	s.stop("fast")
+	s.Stop("fast")
 	p.sql("INSERT INTO t VALUES (3, 3)")
 	p.same("t")
-	p.crash()
-	s.start()
+	p.Crash()
+	s.Start()
 	p.promote(s)
 	m.AwaitRefusal("--recopy")
 	p.sql("INSERT INTO t VALUES (4, 4)", filler)

@@ -33,7 +33,7 @@ func TestRefusals(t *testing.T) {
 	}
 	p.await(leftInSource, "0")
 	harness.ExpectRows(t, p.skein, "SELECT * FROM taken", "7")
-	wrong := strings.Replace(p.url(), password, password+"x", 1)
+	wrong := strings.Replace(p.URL(), password, password+"x", 1)
 	if _, stderr, code := harness.Command(t, "", "mirror", wrong, "--addr", p.addr, "--tables", "t"); code == 0 || strings.Contains(stderr, password) || !strings.Contains(stderr, "28P01") {
 		t.Errorf("a wrong password gives %d: %s", code, stderr)
 	}
@@ -43,7 +43,7 @@ func TestOnce(t *testing.T) {
 	p := startPair(t, oneTable, "CREATE TABLE bare (n int); CREATE TABLE hidden (n int); ALTER TABLE hidden ENABLE ROW LEVEL SECURITY",
 		"CREATE USER reader PASSWORD '"+password+"'; GRANT SELECT ON t, bare, hidden TO reader")
 	once := func(flags ...string) *harness.Process {
-		url := strings.Replace(p.url(), "//postgres", "//reader", 1)
+		url := strings.Replace(p.URL(), "//postgres", "//reader", 1)
 		m := harness.Start(t, append([]string{"mirror", url, "--addr", p.addr, "--once"}, flags...)...)
 		<-m.Exited
 		return m
@@ -68,7 +68,7 @@ func TestUsersWithFewPrivileges(t *testing.T) {
 	p.server.Stop()
 	harness.StartDev(t, p.data, "--flight", p.addr, "--auth", "users")
 	p.skein = harness.DialAs(t, p.addr, client.Access{User: "root", Password: "long enough"})
-	command := []string{"mirror", strings.Replace(p.url(), "//postgres", "//app", 1), "--addr", p.addr, "--schema", "pg",
+	command := []string{"mirror", strings.Replace(p.URL(), "//postgres", "//app", 1), "--addr", p.addr, "--schema", "pg",
 		"--user", "etl", "--password-file", harness.PasswordFile(t, "long enough")}
 	m := harness.Start(t, append(command, "--tables", "t")...)
 	m.AwaitLog("following ")
@@ -189,8 +189,8 @@ func TestIdleTablesAndLag(t *testing.T) {
 			return err
 		})
 	}
-	p.stop("fast") // This waits for the mirror's confirmation.
+	p.Stop("fast") // This waits for the mirror's confirmation.
 	awaitLag(func(lag float64) bool { return lag > 3 })
-	p.start()
+	p.Start()
 	awaitLag(func(lag float64) bool { return lag < 2 })
 }

@@ -25,7 +25,7 @@ const sums = `SELECT (SELECT sum(abalance) FROM pgbench_accounts) = ALL (ARRAY[(
 
 // load runs pgbench until stop is called.
 func (p *postgres) load() (stop func()) {
-	cmd := p.command("pgbench", "-n", "-c", "4", "-R", "1000", "-T", "600", p.url())
+	cmd := p.Command("pgbench", "-n", "-c", "4", "-R", "1000", "-T", "600", p.URL())
 	harness.NoError(p.t, cmd.Start())
 	stop = func() { end(cmd) }
 	p.t.Cleanup(stop)
@@ -62,7 +62,7 @@ func (p *pair) awaitProgress(m *harness.Process, commits int) {
 }
 
 func (p *pair) underKills(killSkein func(random *rand.Rand)) {
-	p.run("pgbench", "-i", "-q", "-s", "2", p.url())
+	p.Run("pgbench", "-i", "-q", "-s", "2", p.URL())
 	p.sql("ALTER TABLE pgbench_history REPLICA IDENTITY FULL")
 	stop := p.load()
 	m := p.launch("--tables", pgbenchTables)
@@ -80,9 +80,9 @@ func (p *pair) underKills(killSkein func(random *rand.Rand)) {
 		case 1:
 			killSkein(random)
 		case 2:
-			p.crash()
+			p.Crash()
 			stop()
-			p.start()
+			p.Start()
 			stop = p.load()
 		}
 	}

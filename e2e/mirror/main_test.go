@@ -14,16 +14,14 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/e2e/internal/harness"
+	"skein/e2e/internal/scratchpg"
 	"skein/internal/client"
 )
 
-// pgBin is the folder of PostgreSQL's programs. Without it the tests are skipped.
-var pgBin = os.Getenv("E2E_PG_BIN")
-
-const password = "s3cret-of-the-source"
+const password = scratchpg.Password
 
 func TestMain(m *testing.M) {
-	if pgBin == "" {
+	if scratchpg.Bin == "" {
 		fmt.Println("skipped: run make test-mirror")
 		return
 	}
@@ -43,7 +41,7 @@ type pair struct {
 // startPair also makes the test parallel.
 func startPair(t *testing.T, setup ...string) *pair {
 	t.Parallel()
-	return startPairWith(t, startFromTemplate(t), setup)
+	return startPairWith(t, &postgres{scratchpg.StartFromTemplate(t), t}, setup)
 }
 
 // startAnotherPair starts a pair whose source differs from that of startPair.
@@ -64,7 +62,7 @@ func (p *pair) startSkein() {
 }
 
 func (p *pair) arguments(flags []string) []string {
-	return append([]string{"mirror", cmp.Or(p.source, p.url()), "--addr", p.addr}, flags...)
+	return append([]string{"mirror", cmp.Or(p.source, p.URL()), "--addr", p.addr}, flags...)
 }
 
 func (p *pair) launch(flags ...string) *harness.Process {
@@ -110,7 +108,7 @@ func (p *pair) eventually(what string, f func(context.Context) error) {
 // loginAs creates a user of PostgreSQL, with which later mirrors connect.
 func (p *pair) loginAs(name, attributes string) {
 	p.sql("CREATE USER " + name + " " + attributes + " PASSWORD '" + password + "'")
-	p.source = strings.Replace(p.url(), "//postgres", "//"+name, 1)
+	p.source = strings.Replace(p.URL(), "//postgres", "//"+name, 1)
 }
 
 // settle waits until the mirror of a home schema has passed PostgreSQL's present, with all its tables.

@@ -70,7 +70,7 @@ func TestPartitionThatIsBeingDetached(t *testing.T) {
 	p := startPair(t, `CREATE TABLE r (k int PRIMARY KEY) PARTITION BY LIST (k); CREATE TABLE r1 PARTITION OF r FOR VALUES IN (1, 5);
 		CREATE TABLE r2 PARTITION OF r FOR VALUES IN (2, 3, 4); INSERT INTO r VALUES (1), (2)`)
 	p.follow("--tables", "r")
-	reader, detacher := p.session(), p.command("psql", p.url(), "-c", "ALTER TABLE r DETACH PARTITION r2 CONCURRENTLY")
+	reader, detacher := p.session(), p.Command("psql", p.URL(), "-c", "ALTER TABLE r DETACH PARTITION r2 CONCURRENTLY")
 	reader("BEGIN; SELECT * FROM r")
 	harness.NoError(t, detacher.Start())
 	p.await("SELECT count(*) FROM pg_inherits WHERE inhdetachpending", "1")

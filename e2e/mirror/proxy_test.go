@@ -20,8 +20,8 @@ func (p *pair) tap(see func(chunk []byte, total int)) {
 	const overlap = 64
 	listener := harness.ListenAt(p.t, "127.0.0.1:0")
 	p.t.Cleanup(func() { _ = listener.Close() })
-	address := "127.0.0.1:" + p.port
-	p.source = strings.Replace(cmp.Or(p.source, p.url()), address, listener.Addr().String(), 1)
+	address := "127.0.0.1:" + p.Port
+	p.source = strings.Replace(cmp.Or(p.source, p.URL()), address, listener.Addr().String(), 1)
 	var mu sync.Mutex
 	total := 0
 	serve := func(mirror net.Conn) {

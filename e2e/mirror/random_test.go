@@ -161,8 +161,8 @@ func TestRandomMigrations(t *testing.T) {
 						p.server.Kill()
 						p.startSkein()
 					case "PostgreSQL":
-						p.crash()
-						p.start()
+						p.Crash()
+						p.Start()
 					}
 				}
 			}

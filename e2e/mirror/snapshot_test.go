@@ -14,15 +14,15 @@ const filler = "DROP TABLE IF EXISTS filler; CREATE TABLE filler AS SELECT gener
 
 // snapshot copies the data directory, with its slots and its timeline. The result goes back to that copy.
 func (p *postgres) snapshot(mode string) (restore func()) {
-	data, saved := filepath.Join(p.dir, "data"), filepath.Join(p.dir, "snapshot")
-	p.stop(mode)
+	data, saved := filepath.Join(p.Dir, "data"), filepath.Join(p.Dir, "snapshot")
+	p.Stop(mode)
 	harness.NoError(p.t, exec.Command("cp", "-a", data, saved).Run())
-	p.start()
+	p.Start()
 	return func() {
-		p.crash()
+		p.Crash()
 		harness.NoError(p.t, os.RemoveAll(data))
 		harness.NoError(p.t, os.Rename(saved, data))
-		p.start()
+		p.Start()
 	}
 }
 
@@ -68,8 +68,8 @@ func TestRestartIsNoRestore(t *testing.T) {
 			p.sql(change)
 			p.settle("public")
 			m.Stop()
-			p.stop(mode)
-			p.start()
+			p.Stop(mode)
+			p.Start()
 			p.sql("INSERT INTO log VALUES (2); UPDATE t SET n = n + 1")
 			m = p.follow("--tables", "t,log")
 			p.same("t", "log")
