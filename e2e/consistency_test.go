@@ -23,22 +23,6 @@ import (
 const integrityFaults = `SELECT coalesce(string_agg(name || ':' || status, ' '), 'none') FROM skein.health
 	WHERE name IN ('corruption', 'consistency') AND status <> 'ok'`
 
-// awaitConsistent waits until a check has reached every replica. Any finding fails the test at once.
-func awaitConsistent(t *testing.T, c *client.Client) {
-	t.Helper()
-	harness.Eventually(t, "a complete check", func(ctx context.Context) error {
-		rows, err := harness.Query(ctx, c, "CALL skein.check_consistency()")
-		for _, row := range rows {
-			if strings.Contains(row, ",incomplete,") {
-				err = fmt.Errorf("%s", row)
-			} else if !strings.Contains(row, ",consistent,") {
-				t.Fatalf("the check has found %s", row)
-			}
-		}
-		return err
-	})
-}
-
 func awaitMetricLine(t *testing.T, address, line string) {
 	t.Helper()
 	harness.Eventually(t, line, func(context.Context) error {
@@ -74,7 +58,7 @@ func startDivergence(t *testing.T) *divergence {
 	harness.NoError(t, err)
 	_, err = fmt.Sscan(ids, &d.table, &d.tablet)
 	harness.NoError(t, err)
-	awaitConsistent(t, d.conn)
+	harness.AwaitConsistent(t, d.conn)
 	return d
 }
 
@@ -117,7 +101,7 @@ func TestDivergedReplicaIsReplaced(t *testing.T) {
 	d.awaitFinding("diverged", "node 1 has 99 rows")
 	harness.ExpectAnswer(t, d.conn, "SELECT sum(id) FROM t", "5050")
 	d.awaitRowCounts("100 100 100")
-	awaitConsistent(t, d.conn)
+	harness.AwaitConsistent(t, d.conn)
 
 	d.loseRow(2, 8)
 	d.awaitRowCounts("100 100 99")
@@ -157,7 +141,7 @@ func TestCheckConsistencyArguments(t *testing.T) {
 	if err != nil || len(rows) != 1 || harness.ContainsAll(rows[0], "s,Odd.name,", ",consistent,1,") != nil {
 		t.Errorf("%q, %v", rows, err)
 	}
-	awaitConsistent(t, c)
+	harness.AwaitConsistent(t, c)
 	for argument, code := range map[string]string{"NULL": "22023", "''": "42602", "'t'": "42P01", "'v'": "42809", "'skein.nodes'": "42809"} {
 		harness.Refused(t, c, "CALL skein.check_consistency("+argument+")", code)
 	}
@@ -178,7 +162,7 @@ func checkThroughDefinitions(t *testing.T, _ string, records []slt.Record) {
 	cluster.AwaitAll()
 	observer := harness.Dial(t, cluster.Flight)
 	harness.AwaitNodes(t, observer, harness.Workers)
-	awaitConsistent(t, observer)
+	harness.AwaitConsistent(t, observer)
 	harness.MustExec(t, observer, "CALL skein.set_setting('consistency_check_interval', '1s')")
 	checkRecords(t, harness.Dial(t, cluster.Flight), records, func(ctx context.Context, c *client.Client, r slt.Record) error {
 		if err := checkOnce(ctx, c, r); err != nil || !strings.Contains(strings.ToUpper(r.SQL), "ALTER ") {

@@ -165,7 +165,7 @@ func (g gateChecks) afterFinalization() {
 	for _, statement := range gatedOverFlight {
 		harness.MustExec(g.T, g.client(), statement)
 	}
-	awaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
+	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.
 	g.expectAllDigits()
 	g.readLargeCSV(true)
 	g.rankManyRows(true)

@@ -40,5 +40,5 @@ func TestUpgradeSpreadsVoters(t *testing.T) {
 	u.StartWorker(0)
 	u.StartWorker(1)
 	u.AwaitAll()
-	awaitConsistent(t, c)
+	harness.AwaitConsistent(t, c)
 }

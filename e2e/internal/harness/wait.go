@@ -109,6 +109,22 @@ func AwaitNodes(t *testing.T, c *client.Client, n int) {
 	})
 }
 
+// AwaitConsistent waits until a check has reached every replica. Any finding fails the test at once.
+func AwaitConsistent(t *testing.T, c *client.Client) {
+	t.Helper()
+	Eventually(t, "a complete check", func(ctx context.Context) error {
+		rows, err := Query(ctx, c, "CALL skein.check_consistency()")
+		for _, row := range rows {
+			if strings.Contains(row, ",incomplete,") {
+				err = fmt.Errorf("%s", row)
+			} else if !strings.Contains(row, ",consistent,") {
+				t.Fatalf("the check has found %s", row)
+			}
+		}
+		return err
+	})
+}
+
 // MustCreate repeats a CREATE TABLE until the table exists.
 func MustCreate(t *testing.T, c *client.Client, table string) {
 	t.Helper()
