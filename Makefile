@@ -8,6 +8,7 @@ SEED    ?= 1
 SEEDS   ?= 100000
 N       ?= 10000
 SECONDS ?= 60
+MINUTES ?= 45
 FAULTS  ?= 0
 CLIENTS ?= 100
 VERSION ?=
@@ -167,7 +168,7 @@ test: ## Run the quick tests; RACE=1 adds test-race
 .PHONY: test-e2e
 test-e2e: $(RUNPART) ## Run the short end-to-end tests that need no other program, the simulation, and the tests of the test tools
 	$(GOTEST) $(BY_LONG_TEST) -short -timeout 20m -run . \
-	  $$($(GO) list -find ./e2e/... ./internal/testing/... | grep -Ev '/(mirror|kafka|sso|kubernetes|archtest|doctest)$$') $(TEST_FLAGS)
+	  $$($(GO) list -find ./e2e/... ./internal/testing/... | grep -Ev '/(mirror|soak|kafka|sso|kubernetes|archtest|doctest)$$') $(TEST_FLAGS)
 
 .PHONY: test-long
 test-long: ## Run all Go tests that need no other program at full size, with the crash and chaos tests, and then test-race
@@ -187,7 +188,7 @@ UPGRADE_TESTS := Upgrade|Release|Conversion
 .PHONY: test-long-packages
 test-long-packages: $(RUNPART) ## Run the packages that have long or reduced tests and no target of their own, at full size
 	$(GOTEST) $(BY_LONG_TEST) -timeout 30m $(TEST_FLAGS) \
-	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/consume|/damage|/faults|/programs|/restarts|/sorting)?')
+	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/consume|/damage|/faults|/programs|/restarts|/soak|/sorting)?')
 
 .PHONY: test-long-e2e
 test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
@@ -309,6 +310,13 @@ test-programs: build postgresql ## Compare the SQL suites of releases 0.4 and 0.
 .PHONY: test-mirror
 test-mirror: build postgresql $(RUNPART) ## Test skein mirror against a scratch PostgreSQL, under pgbench with kills; installs Debian's postgresql as root
 	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) $(BY_TEST) ./e2e/mirror -count=1 -timeout 60m $(TEST_FLAGS)
+
+# The test logs its progress, which GOTEST would hide.
+.PHONY: test-soak
+test-soak: build postgresql ## Run all features at once under faults for MINUTES=45 with SEED=1; copies must agree, and nothing may leak
+	mkdir -p .cache/soak
+	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GO) test ./e2e/soak -vet=off -count=1 -v -timeout $$(($(MINUTES) + 30))m \
+	  -artifacts -outputdir $(CURDIR)/.cache/soak $(TEST_FLAGS) -args -minutes=$(MINUTES) -seed=$(SEED)
 
 PG_VERSIONS ?= 14 17 18
 
