@@ -271,6 +271,8 @@ func (c *Client) TableSchema(ctx context.Context, table Table) (*arrow.Schema, b
 }
 
 func (c *Client) findSchema(ctx context.Context, ticket *flight.Ticket, table Table) (*arrow.Schema, error) {
+	ctx, cancel := context.WithCancel(ctx) // It ends a stream that is not read to its end.
+	defer cancel()
 	reader, err := c.sql.DoGet(ctx, ticket)
 	if err != nil {
 		return nil, c.explain(err)

@@ -9,7 +9,7 @@ import (
 
 // ExecWith runs a statement once for each row of parameters, and returns the rows changed.
 func (c *Client) ExecWith(ctx context.Context, statement string, parameters arrow.RecordBatch) (changed int64, err error) {
-	err = c.bound(ctx, statement, parameters, func(prepared *flightsql.PreparedStatement) error {
+	err = c.bound(ctx, statement, parameters, func(ctx context.Context, prepared *flightsql.PreparedStatement) error {
 		changed, err = prepared.ExecuteUpdate(ctx)
 		return err
 	})
@@ -18,7 +18,7 @@ func (c *Client) ExecWith(ctx context.Context, statement string, parameters arro
 
 // QueryWith runs a query with one row of parameters. A batch is valid until visit returns.
 func (c *Client) QueryWith(ctx context.Context, query string, parameters arrow.RecordBatch, visit func(arrow.RecordBatch)) error {
-	return c.bound(ctx, query, parameters, func(prepared *flightsql.PreparedStatement) error {
+	return c.bound(ctx, query, parameters, func(ctx context.Context, prepared *flightsql.PreparedStatement) error {
 		info, err := prepared.Execute(ctx)
 		if err != nil {
 			return err
@@ -37,7 +37,10 @@ func (c *Client) QueryWith(ctx context.Context, query string, parameters arrow.R
 }
 
 // bound prepares a statement for the duration of run. parameters may be nil.
-func (c *Client) bound(ctx context.Context, statement string, parameters arrow.RecordBatch, run func(*flightsql.PreparedStatement) error) error {
+func (c *Client) bound(ctx context.Context, statement string, parameters arrow.RecordBatch, run func(context.Context, *flightsql.PreparedStatement) error) error {
+	// arrow-go does not read a DoPut to its end. gRPC keeps such a stream, with a goroutine, until its context ends.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	prepared, err := c.sql.Prepare(ctx, statement)
 	if err != nil {
 		return c.explain(err)
@@ -50,7 +53,7 @@ func (c *Client) bound(ctx context.Context, statement string, parameters arrow.R
 	if parameters != nil {
 		prepared.SetParameters(parameters)
 	}
-	if err := run(prepared); err != nil {
+	if err := run(ctx, prepared); err != nil {
 		return c.explain(err)
 	}
 	return nil
