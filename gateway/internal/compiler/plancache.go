@@ -46,6 +46,7 @@ const (
 type planCache struct {
 	statements *lru.Cache[statementKey, *Statement]
 	templates  *lru.Cache[templateKey, *coordinator.Templates]
+	version    atomic.Uint64 // the newest metadata version of a kept statement
 
 	hits, misses, custom atomic.Uint64 // counts of the executions that looked for a template
 }
@@ -78,8 +79,19 @@ func (c *planCache) statement(in *sessionctx.Scope, text, variant string, versio
 // keep caches a bound statement. It skips DDL, which runs only once, and statements that read files, settings or
 // history, which must be bound for each execution.
 func (c *planCache) keep(st *Statement) {
+	c.advance(st.version)
 	if st.Cacheable && !st.reads.unversioned() && len(st.Text) <= maxCachedText {
 		c.statements.Put(statementKey{st.Scope.Key, st.Text, st.variant}, st, statementBase+treeFactor*int64(len(st.Text))+int64(len(st.variant))+pinnedFactor*int64(st.reads.pinned))
+	}
+}
+
+// advance empties the cache at a newer metadata version. The older entries cannot be used again, and they keep their
+// versions' tables and replica lists alive, which their estimated sizes leave out. An entry that arrives late stays until
+// the next version.
+func (c *planCache) advance(version uint64) {
+	if last := c.version.Load(); version > last && c.version.CompareAndSwap(last, version) {
+		c.statements.Clear()
+		c.templates.Clear()
 	}
 }
 

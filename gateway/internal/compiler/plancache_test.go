@@ -49,6 +49,24 @@ func TestOpenPlansAgeWithTheCluster(t *testing.T) {
 	}
 }
 
+func TestPlanCacheDropsOlderVersions(t *testing.T) {
+	c := newPlanCache(1 << 20)
+	keep := func(text string, version uint64) {
+		c.keep(&Statement{Description: Description{Cacheable: true}, Scope: &sessionctx.Scope{}, Text: text, version: version})
+	}
+	keep("SELECT 1", 1)
+	c.templates.Put(templateKey{}, nil, 100)
+	keep("SELECT 2", 2)
+	keep("SELECT 3", 2)
+	if statements, templates := c.statements.Stats(), c.templates.Stats(); statements.Entries != 2 || templates.Entries != 0 || templates.Bytes != 0 {
+		t.Errorf("statements %+v, templates %+v", statements, templates)
+	}
+	keep("SELECT 4", 1)
+	if _, ok := c.statement(&sessionctx.Scope{}, "SELECT 2", "", 2); !ok {
+		t.Error("a late statement of an older version has emptied the cache")
+	}
+}
+
 func TestPlanCacheIsBounded(t *testing.T) {
 	c := newPlanCache(1 << 20)
 	cacheable := Description{Cacheable: true}

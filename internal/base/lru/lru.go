@@ -82,6 +82,14 @@ func (c *Cache[K, V]) Remove(key K) {
 	c.removeLocked(key)
 }
 
+// Clear forgets all keys.
+func (c *Cache[K, V]) Clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.list.Purge()
+	c.stats.Bytes = 0
+}
+
 func (c *Cache[K, V]) removeLocked(key K) {
 	if e, ok := c.list.Peek(key); ok {
 		c.list.Remove(key)
