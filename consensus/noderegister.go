@@ -58,6 +58,7 @@ func (n *Node) register(ctx context.Context) {
 	}
 	n.loops.Go(func() { n.followVersion(ctx) })
 	n.loops.Go(func() { expireAdvisoryLeases(ctx, n) })
+	n.loops.Go(func() { (&tombstoneSweeper{host: n.host, meta: n.meta}).run(ctx) })
 	n.sweep(ctx)
 }
 

@@ -29,7 +29,7 @@ func (l *Logs) VerifyRemaining(ctx context.Context) (unneeded []*raftdir.Damage,
 		case slices.ContainsFunc(l.Damages, func(d *raftdir.Damage) bool { return d.Path == path }):
 		case entry.Name() == UnfinishedFlag:
 			l.note(raftdir.VerifyFlagFile(path))
-		case entry.Name() == "snapshot.metadata" || entry.Name() == "DELETED.dragonboat":
+		case entry.Name() == "snapshot.metadata" || entry.Name() == raftdir.TombstoneFile:
 			err = raftdir.VerifyFlagFile(path)
 		case filepath.Ext(path) == ".gbsnap":
 			_, err = verifySnapshotFile(ctx, path)

@@ -1,5 +1,5 @@
 // Package raftdir does the maintenance of dragonboat's directory that dragonboat has no API for. It moves the logs to
-// another host name, converts the logs of earlier releases, and frees recycled write-ahead logs.
+// another host name, converts the logs of earlier releases, frees recycled write-ahead logs, and finds tombstones.
 package raftdir
 
 import (
