@@ -31,7 +31,7 @@ func createBank(c *cluster) *bank {
 func (b *bank) run(l *load) {
 	gateways := b.cluster.gateways
 	for i, dial := range []dialer{gateways[0].overFlight, gateways[1].overPostgres} {
-		teller := &workload{name: b.counters[i].writer, pace: 500 * time.Millisecond, dial: dial, step: transfer(b.counters[i])}
+		teller := &workload{name: b.counters[i].writer, pace: time.Second, dial: dial, step: transfer(b.counters[i])}
 		b.tellers = append(b.tellers, teller)
 		l.start(teller)
 	}

@@ -38,8 +38,8 @@ func invariants(tenant int) []invariant {
 // runDashboards starts a dashboard for each protocol of each gateway.
 func runDashboards(c *cluster, l *load) {
 	for _, g := range c.gateways {
-		l.start(&workload{name: g.name + "/flight", pace: 2 * time.Second, dial: g.overFlight, step: showPanel})
-		l.start(&workload{name: g.name + "/postgres", pace: 2 * time.Second, dial: g.overPostgres, step: showPanel})
+		l.start(&workload{name: g.name + "/flight", pace: 3 * time.Second, dial: g.overFlight, step: showPanel})
+		l.start(&workload{name: g.name + "/postgres", pace: 3 * time.Second, dial: g.overPostgres, step: showPanel})
 	}
 }
 

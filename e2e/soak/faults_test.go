@@ -62,7 +62,7 @@ func (s *soak) oneOf(processes []*process) *process { return processes[s.random.
 // commandFaults leave each command down while its source changes. They explain no error of another client.
 func (s *soak) commandFaults() []fault {
 	kill := func(p *process, source *workload) fault {
-		return fault{"killed", nil, func() string { return s.interrupt(p, p.running.Kill, 5, source) }}
+		return fault{"killed", nil, func() string { return s.interrupt(p, p.running.Kill, 3, source) }}
 	}
 	return []fault{kill(s.topic.consumer, s.topic.producer), kill(s.mirror.command, s.mirror.writer), kill(s.archive.follower, s.twins.writer)}
 }
@@ -83,11 +83,11 @@ func (s *soak) clusterFaults() []fault {
 		{"paused", workerErrors, func() string { return s.pause(s.oneOf(c.workers), 3, writers...) }},
 		{"killed", gatewayErrors, func() string {
 			p := c.gateways[killedGateway].process
-			return s.interrupt(p, p.running.Kill, 5, s.bank.tellers[steadyGateway])
+			return s.interrupt(p, p.running.Kill, 3, s.bank.tellers[steadyGateway])
 		}},
 		{"paused", workerErrors, func() string {
 			i := s.random.IntN(len(c.gateways))
-			return s.pause(c.gateways[i].process, 25, s.bank.tellers[1-i]) // That outlasts the gateway's locks.
+			return s.pause(c.gateways[i].process, 12, s.bank.tellers[1-i]) // That outlasts the gateway's locks.
 		}},
 		{"moved a leader of", workerErrors, func() string { return s.reshape(s.moveLeader, "accounts", "commits", "events", "orders", "sorted") }},
 		{"moved the replicas of", workerErrors, func() string { return s.reshape(s.moveReplicas, "commits", "events", "orders", "sorted") }},

@@ -36,11 +36,11 @@ var (
 	resources = []*resource{heap, anonymous, goroutines, openFiles, files, disk}
 )
 
-// levelsOf returns the median of each part of a series. Medians ignore the peaks that faults and compactions cause.
+// levelsOf returns the lower quartile of each part of a series. A leak raises it, and the peaks of faults and compactions do not.
 func levelsOf(series []float64) (levels [parts]float64) {
 	for i := range levels {
 		part := slices.Sorted(slices.Values(series[i*len(series)/parts : (i+1)*len(series)/parts]))
-		levels[i] = part[len(part)/2]
+		levels[i] = part[len(part)/4]
 	}
 	return levels
 }

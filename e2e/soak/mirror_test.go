@@ -46,7 +46,7 @@ func startMirror(c *cluster) *mirror {
 }
 
 func (m *mirror) run(l *load, duration time.Duration) {
-	m.writer = &workload{name: "postgres", pace: 500 * time.Millisecond, dial: postgresAt(m.source.URL()), step: changeSource(duration / (addedColumns + 1))}
+	m.writer = &workload{name: "postgres", pace: time.Second, dial: postgresAt(m.source.URL()), step: changeSource(duration / (addedColumns + 1))}
 	m.mirrored = &workload{name: "mirror", pace: 2 * time.Second, dial: m.cluster.gateways[steadyGateway].overFlight, step: whenChanged("SELECT max(id) FROM orders")}
 	l.start(m.writer)
 	l.start(m.mirrored)

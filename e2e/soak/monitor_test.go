@@ -83,7 +83,7 @@ func (m *monitor) sample() {
 // checkLevels logs the levels of all processes, and fails the test for those that still grow.
 func (m *monitor) checkLevels(longRun bool) {
 	t := m.cluster.t
-	table := fmt.Sprintf("the medians of the %d parts of the run; those in parentheses are not checked\n", parts)
+	table := fmt.Sprintf("the lower quartiles of the %d parts of the run; those in parentheses are not checked\n", parts)
 	for _, r := range resources {
 		table += r.name + "\n"
 		for _, p := range m.cluster.processes {
@@ -95,7 +95,8 @@ func (m *monitor) checkLevels(longRun bool) {
 				t.Fatalf("%s has only %d samples", p.name, len(series))
 			}
 			levels := levelsOf(series)
-			tooEarly, wasReset := r.fillsSlowly && !longRun, r.lostAtRestart && p.killed
+			ofArchive := r == files && !p.server // An archive grows until --keep-for deletes from it.
+			tooEarly, wasReset := (r.fillsSlowly || ofArchive) && !longRun, r.lostAtRestart && p.killed
 			if tooEarly || wasReset {
 				table += fmt.Sprintf("  %-9s (%4.0f)\n", p.name, levels)
 				continue

@@ -23,9 +23,11 @@ type sample map[*resource]float64
 
 // takeSample measures a process. For a server, it also returns a heap profile.
 func takeSample(ctx context.Context, p *process) (_ sample, profile []byte, err error) {
-	if p.server { // This collects the garbage, so the heap that follows is the live one.
-		if profile, err = get(ctx, p.http, "/debug/pprof/heap?gc=1"); err != nil {
-			return nil, nil, err
+	if p.server {
+		for range 2 { // Each call collects the garbage. The second one also empties the pools of buffers.
+			if profile, err = get(ctx, p.http, "/debug/pprof/heap?gc=1"); err != nil {
+				return nil, nil, err
+			}
 		}
 	}
 	metrics, err := scrape(ctx, p.http)
@@ -88,11 +90,14 @@ func anonymousMemory(pid int) (float64, error) {
 	return kibibytes / 1024, err
 }
 
-// diskUse counts the files and folders below a folder, and their allocated space. Some files are sparse.
+// diskUse returns the number of files below a folder, and the allocated space. Some files are sparse. Folders count only
+// with their space, because dragonboat slowly makes a fixed set of 512.
 func diskUse(folder string) (count, size float64, err error) {
 	err = filepath.Walk(folder, func(_ string, info fs.FileInfo, err error) error {
 		if err == nil {
-			count++
+			if !info.IsDir() {
+				count++
+			}
 			size += float64(info.Sys().(*syscall.Stat_t).Blocks) * 512 / mebibyte
 		} else if !errors.Is(err, fs.ErrNotExist) { // The process removes files meanwhile.
 			return err

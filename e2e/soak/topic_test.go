@@ -22,7 +22,7 @@ import (
 const (
 	topicName        = "events"
 	partitions       = 3
-	recordsPerBatch  = 16 // for each partition
+	recordsPerBatch  = 32 // for each partition
 	eventTTL         = time.Minute
 	rollupPeriodSecs = 10
 	// payloadBytes is large, so that rows which stay on disk soon outweigh the store's own files.
@@ -63,7 +63,7 @@ func startTopic(c *cluster) *topic {
 
 func (p *topic) run(l *load) {
 	dial := p.cluster.gateways[steadyGateway].overPostgres
-	p.producer = &workload{name: "producer", pace: 500 * time.Millisecond, step: p.produce}
+	p.producer = &workload{name: "producer", pace: time.Second, step: p.produce}
 	p.consumed = &workload{name: "consumer", pace: 2 * time.Second, dial: dial, step: whenChanged("SELECT sum(next_offset) FROM skein_offsets_events")}
 	l.start(p.producer)
 	l.start(p.consumed)

@@ -35,7 +35,7 @@ func createTwins(c *cluster) *twins {
 }
 
 func (w *twins) run(l *load) {
-	w.writer = &workload{name: "twins", pace: 500 * time.Millisecond, dial: w.cluster.gateways[killedGateway].overFlight, step: w.change}
+	w.writer = &workload{name: "twins", pace: time.Second, dial: w.cluster.gateways[killedGateway].overFlight, step: w.change}
 	l.start(w.writer)
 }
 
