@@ -32,11 +32,22 @@ const (
 	historyText = 16 << 10
 )
 
+// reportedCode returns the SQLSTATE that a client gets for an error. The error of an ended context has none of its own, and
+// is not an internal error.
+func reportedCode(err error) sqlstate.Code {
+	code := sqlstate.CodeOf(err)
+	contextEnded := errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+	if code == sqlstate.InternalError && contextEnded {
+		return sqlstate.QueryCanceled
+	}
+	return code
+}
+
 // ended updates the metrics for a finished statement and logs it: as a warning if it was slow, and else at level debug.
 // Operators search for the log keys, so they must not change.
 func (e *Executor) ended(ctx context.Context, monitoring bool, s coordinator.EndedStatement, err error) {
 	if s.Code = "00000"; err != nil {
-		s.Code, s.Error = sqlstate.CodeOf(err), clipped(err.Error(), loggedText)
+		s.Code, s.Error = reportedCode(err), clipped(err.Error(), loggedText)
 	}
 	if err != nil || !monitoring {
 		e.addToHistory(ctx, s)
