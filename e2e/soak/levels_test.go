@@ -3,6 +3,7 @@
 package soak
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -23,13 +24,15 @@ type resource struct {
 	// fillsSlowly marks a resource that caches, logs and history take for many minutes. Only a long run checks it.
 	fillsSlowly   bool
 	lostAtRestart bool
+	// steady marks a resource whose use hardly varies under an even load.
+	steady bool
 }
 
 var (
 	heap       = &resource{name: "heap in MiB", slack: 8, fillsSlowly: true, lostAtRestart: true}
 	anonymous  = &resource{name: "anonymous memory in MiB", slack: 16, fillsSlowly: true, lostAtRestart: true}
-	goroutines = &resource{name: "goroutines", slack: 10}
-	openFiles  = &resource{name: "open files", slack: 8}
+	goroutines = &resource{name: "goroutines", slack: 10, steady: true}
+	openFiles  = &resource{name: "open files", slack: 8, steady: true}
 	files      = &resource{name: "files on disk", slack: 16}
 	disk       = &resource{name: "disk in MiB", slack: 32, fillsSlowly: true} // The slack is one file of the value log.
 
@@ -54,22 +57,34 @@ func (r *resource) checkLevels(levels [parts]float64) error {
 	return nil
 }
 
+// checkSwing returns an error if a steady resource is often far above its floor in the later half of a series. That finds a
+// leak which each restart or new connection resets, and whose levels are therefore equal.
+func (r *resource) checkSwing(series []float64) error {
+	later := slices.Sorted(slices.Values(series[len(series)/2:]))
+	floor, high := later[len(later)/10], later[len(later)*3/4]
+	if limit := floor*1.5 + r.slack; r.steady && high > limit {
+		return fmt.Errorf("%s: swings from %.0f to %.0f, above the limit of %.0f", r.name, floor, high, limit)
+	}
+	return nil
+}
+
 func TestLevelsFindALeak(t *testing.T) {
 	for name, test := range map[string]struct {
 		value func(i int) int
 		leaks bool
 	}{
 		"a cache that fills":      {func(i int) int { return min(10*i, 300) }, false},
-		"a sawtooth":              {func(i int) int { return 100 + i%10*20 }, false},
+		"a small sawtooth":        {func(i int) int { return 100 + i%10*5 }, false},
 		"a late peak":             {func(i int) int { return 100 + i/95*1000 }, false},
 		"a leak":                  {func(i int) int { return 100 + i }, true},
-		"a leak below a sawtooth": {func(i int) int { return 100 + i%10*20 + 2*i }, true},
+		"a leak below a sawtooth": {func(i int) int { return 100 + i%10*5 + i }, true},
+		"a leak that is reset":    {func(i int) int { return 20 + i%10*20 }, true},
 	} {
 		series := make([]float64, 100)
 		for i := range series {
 			series[i] = float64(test.value(i))
 		}
-		if err := goroutines.checkLevels(levelsOf(series)); (err != nil) != test.leaks {
+		if err := errors.Join(goroutines.checkLevels(levelsOf(series)), goroutines.checkSwing(series)); (err != nil) != test.leaks {
 			t.Errorf("%s: the check returns %v", name, err)
 		}
 	}

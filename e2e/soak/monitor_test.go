@@ -4,6 +4,7 @@ package soak
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -102,7 +103,7 @@ func (m *monitor) checkLevels(longRun bool) {
 				continue
 			}
 			table += fmt.Sprintf("  %-9s  %4.0f\n", p.name, levels)
-			if err := r.checkLevels(levels); err != nil {
+			if err := errors.Join(r.checkLevels(levels), r.checkSwing(series)); err != nil {
 				t.Errorf("%s: %v", p.name, err)
 			}
 		}
