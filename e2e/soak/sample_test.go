@@ -3,6 +3,7 @@
 package soak
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +12,13 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
+	"testing"
+
+	"skein/e2e/internal/harness"
 )
 
 const mebibyte = 1 << 20
@@ -90,19 +95,49 @@ func anonymousMemory(pid int) (float64, error) {
 	return kibibytes / 1024, err
 }
 
-// diskUse returns the number of files below a folder, and the allocated space. Some files are sparse. Folders count only
-// with their space, because dragonboat slowly makes a fixed set of 512.
+// raftSnapshot matches the folder of a Raft snapshot and its files. The groups are the replica's folder and the snapshot's name.
+var raftSnapshot = regexp.MustCompile(`^(.*)/(snapshot-[0-9A-F]{16})(?:/|$)`)
+
+// diskUse counts the files and folders below a folder, and their allocated space. Some files are sparse.
+//
+// The count leaves out two bounded sets that take longer than a run to appear. They are dragonboat's 512 parent folders,
+// and the one snapshot that a replica keeps from the first truncation of its log on. A second snapshot counts.
 func diskUse(folder string) (count, size float64, err error) {
-	err = filepath.Walk(folder, func(_ string, info fs.FileInfo, err error) error {
-		if err == nil {
-			if !info.IsDir() {
-				count++
-			}
-			size += float64(info.Sys().(*syscall.Stat_t).Blocks) * 512 / mebibyte
-		} else if !errors.Is(err, fs.ErrNotExist) { // The process removes files meanwhile.
+	kept := map[string]string{} // by replica
+	err = filepath.Walk(folder, func(path string, info fs.FileInfo, err error) error {
+		if errors.Is(err, fs.ErrNotExist) { // The process removes files meanwhile.
+			return nil
+		} else if err != nil {
 			return err
+		}
+		size += float64(info.Sys().(*syscall.Stat_t).Blocks) * 512 / mebibyte
+		bounded := strings.HasPrefix(info.Name(), "snapshot-part-")
+		if match := raftSnapshot.FindStringSubmatch(path); match != nil {
+			replica, snapshot := match[1], match[2]
+			kept[replica] = cmp.Or(kept[replica], snapshot)
+			bounded = kept[replica] == snapshot
+		}
+		if !bounded {
+			count++
 		}
 		return nil
 	})
 	return count, size, err
+}
+
+func TestDiskUseCountsWhatCanLeak(t *testing.T) {
+	folder := t.TempDir()
+	countWith := func(file string) float64 {
+		path := filepath.Join(folder, "snapshot-part-1", file)
+		harness.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600)))
+		count, _, err := diskUse(folder)
+		harness.NoError(t, err)
+		return count
+	}
+	first := countWith("snapshot-1-1/snapshot-000000000000000A/data")
+	second := countWith("snapshot-1-1/snapshot-000000000000000B/data")
+	tombstone := countWith("snapshot-513-2/DELETED.dragonboat")
+	if first != 2 || second != 4 || tombstone != 6 {
+		t.Errorf("the counts are %v, %v and %v, want 2, 4 and 6", first, second, tombstone)
+	}
 }
