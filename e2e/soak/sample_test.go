@@ -3,6 +3,7 @@
 package soak
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -28,18 +29,19 @@ type sample map[*resource]float64
 
 // takeSample measures a process. For a server, it also returns a heap profile.
 func takeSample(ctx context.Context, p *process) (_ sample, profile []byte, err error) {
-	if p.server {
-		for range 2 { // Each call collects the garbage. The second one also empties the pools of buffers.
-			if profile, err = get(ctx, p.http, "/debug/pprof/heap?gc=1"); err != nil {
-				return nil, nil, err
-			}
-		}
-	}
 	metrics, err := scrape(ctx, p.http)
 	if err != nil {
 		return nil, nil, err
 	}
 	s := sample{heap: metrics["go_memstats_heap_alloc_bytes"] / mebibyte, goroutines: metrics["go_goroutines"], openFiles: metrics["process_open_fds"]}
+	if p.server {
+		if profile, err = get(ctx, p.http, "/debug/pprof/heap?gc=1"); err != nil {
+			return nil, nil, err
+		}
+		if s[heap], err = liveHeap(ctx, p.http); err != nil { // This second collection also empties the pools of buffers.
+			return nil, nil, err
+		}
+	}
 	for r, value := range s {
 		if value == 0 {
 			return nil, nil, fmt.Errorf("the metrics lack the %s", r.name)
@@ -52,6 +54,19 @@ func takeSample(ctx context.Context, p *process) (_ sample, profile []byte, err 
 		s[files], s[disk], err = diskUse(p.folder)
 	}
 	return s, profile, err
+}
+
+// liveHeap returns the size of a server's heap right after a collection. The metric would add the garbage of writing a
+// profile, which grows for as long as the process meets new call stacks.
+func liveHeap(ctx context.Context, address string) (float64, error) {
+	page, err := get(ctx, address, "/debug/pprof/heap?gc=1&debug=1")
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := bytes.Cut(page, []byte("\n# HeapAlloc = "))
+	number, _, _ := bytes.Cut(rest, []byte("\n"))
+	size, err := strconv.ParseFloat(string(number), 64)
+	return size / mebibyte, err
 }
 
 func get(ctx context.Context, address, path string) ([]byte, error) {
