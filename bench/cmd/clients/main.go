@@ -101,7 +101,7 @@ func report(best map[string]time.Duration, rows int) error {
 	share := best["Go"].Seconds() / best["Python"].Seconds()
 	fmt.Printf("Python reaches %.0f %% of Go's rate (at least %.0f %%)\n", 100*share, 100*leastShare)
 	if share < leastShare || best["Python"] > mostTime {
-		return errors.New("Python loads too slowly")
+		return errors.New("the load from Python is too slow")
 	}
 	return nil
 }

@@ -60,7 +60,6 @@ type duckFigures struct {
 	copyRate, insertRate float64 // rows/s
 	diskBytes            float64 // of the file with a primary key
 	scan, q6             float64 // ms
-	sum                  string
 }
 
 func (b *bench) runDuck(ctx context.Context, d *duckFigures) error {
