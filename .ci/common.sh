@@ -28,7 +28,8 @@ step() {
     outcome=SKIPPED
     : >"$logs/$name.log"
   else
-    make --no-print-directory TEST_LOG="$name" "$@" >"$logs/$name.log" 2>&1 </dev/null || outcome=FAILED
+    # A run in the background of a script ignores SIGINT. The tests of Ctrl-C must not inherit that.
+    env --default-signal=INT make --no-print-directory TEST_LOG="$name" "$@" >"$logs/$name.log" 2>&1 </dev/null || outcome=FAILED
   fi
   printf '%-8s %5d s  %-16s make %s\n' "$outcome" $((SECONDS - began)) "$name" "$*" >>"$logs/steps"
   printf '\n==> %s: %s after %d s\n%s\n' "$name" "$outcome" $((SECONDS - began)) "$(<"$logs/$name.log")"
