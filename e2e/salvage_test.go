@@ -18,10 +18,16 @@ const (
 	firstBody = "\xc4\xca\x42\x38\xa0\xb9" // the beginning of md5('1')
 )
 
-// flipText changes one bit of each occurrence of a text in a store's value logs.
+// flipText changes one bit of each occurrence of a text in the value logs of a single node.
 func flipText(t *testing.T, data, text string) {
 	t.Helper()
-	paths, err := filepath.Glob(data + "/worker/store/*.vlog")
+	flipWorkerText(t, data+"/worker", text)
+}
+
+// flipWorkerText does the same in the directory of a worker.
+func flipWorkerText(t *testing.T, worker, text string) {
+	t.Helper()
+	paths, err := filepath.Glob(worker + "/store/*.vlog")
 	harness.NoError(t, err)
 	flipped, found := append([]byte{text[0] ^ 1}, text[1:]...), false
 	for _, path := range paths {

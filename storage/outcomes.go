@@ -38,10 +38,16 @@ func (st *tabletState) resultOf(txn string) (command.Result, bool) {
 // Finished reports whether the outcome of a transaction is known here. It waits for a
 // running Apply.
 func (t *Tablet) Finished(txn string) bool {
+	_, known := t.Outcome(txn)
+	return known
+}
+
+// Outcome returns the result of a transaction that has finished here, unless it has been evicted. It waits for a
+// running Apply.
+func (t *Tablet) Outcome(txn string) (Result, bool) {
 	t.applyMu.Lock()
 	defer t.applyMu.Unlock()
-	_, known := t.state.resultOf(txn)
-	return known
+	return t.state.resultOf(txn)
 }
 
 // MayHaveForgotten reports whether a Commit with a Since would now be answered Forgotten. It

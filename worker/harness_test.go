@@ -60,6 +60,7 @@ type node struct {
 	mu           sync.Mutex
 	tablets      map[catalog.TabletID]*storage.Tablet
 	indexes      map[catalog.TabletID]uint64
+	unopened     []consensus.TabletStatus
 	proposed     []storage.Command
 	ahead        atomic.Int64 // how far the store's clock is ahead, in nanoseconds
 	pinned       atomic.Int64 // snapshots taken
@@ -308,7 +309,7 @@ func (n *node) Tablets() []consensus.TabletStatus {
 	for id, tablet := range n.tablets {
 		list = append(list, consensus.TabletStatus{Tablet: id, Table: tablet.Table().ID, Leader: n.id, Applied: tablet.Applied(), Open: true})
 	}
-	return list
+	return append(list, n.unopened...)
 }
 
 func (n *node) refuse(before func(storage.Command) error) {

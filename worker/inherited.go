@@ -70,7 +70,7 @@ func (r *resolver) applyCommitted(ctx context.Context, id catalog.TabletID) {
 	_ = parallel.Each(len(prepared), releaseCalls, func(i int) error {
 		// A transaction that changes the catalog commits no secondary in the background.
 		if t := prepared[i]; t.Primary != id && t.Primary != catalog.MetaGroupID && r.hasCommitted(ctx, t) {
-			r.attempt(ctx, id, t)
+			_, _ = r.attempt(ctx, id, t) // The resolver's rounds try again.
 		}
 		return nil
 	})

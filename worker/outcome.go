@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"encoding/json"
+	"errors"
 
 	"skein/catalog"
 	"skein/flightproto/pb"
@@ -17,7 +18,7 @@ func (r *resolver) outcome(ctx context.Context, tablet catalog.TabletID, t stora
 		return r.askMeta(ctx, t.Txn)
 	}
 	if len(r.service.node.Metadata().Follow(t.Primary)) > 0 {
-		return r.ask(ctx, t)
+		return r.askPrimary(ctx, t)
 	}
 	// The local metadata may be older than the primary.
 	metadata, err := r.service.latestMetadata(ctx)
@@ -25,7 +26,7 @@ func (r *resolver) outcome(ctx context.Context, tablet catalog.TabletID, t stora
 	case err != nil:
 		return 0, 0, err
 	case len(metadata.Follow(t.Primary)) > 0:
-		return r.ask(ctx, t)
+		return r.askPrimary(ctx, t)
 	case metadata.AwaitsHandOver(t.Primary):
 		return 0, 0, sqlstate.New(sqlstate.ConnectionFailure, "primary tablet %d was dropped and has yet to hand over its commit records", t.Primary)
 	}
@@ -36,10 +37,24 @@ func (r *resolver) outcome(ctx context.Context, tablet catalog.TabletID, t stora
 	return outcome, timestamp, err
 }
 
+// askPrimary asks a primary that exists. If its only replica is damaged, another participant's commit is proof enough.
+func (r *resolver) askPrimary(ctx context.Context, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
+	outcome, timestamp, err := r.ask(ctx, t)
+	if errors.Is(err, errPrimaryDamaged) {
+		if timestamp, found := r.committedHere(t.Txn); found {
+			return pb.TransactResponse_COMMITTED, timestamp, nil
+		}
+	}
+	return outcome, timestamp, err
+}
+
 // askSiblings finds the outcome of a transaction whose primary was dropped without leaving a commit record. The
 // transaction may still have committed, under an earlier release or on replicas that are lost. It counts as committed
-// if any tablet of the participant's table has committed it.
+// if any tablet on this worker, or of the participant's table, has committed it.
 func (r *resolver) askSiblings(ctx context.Context, table *catalog.Table, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
+	if timestamp, found := r.committedHere(t.Txn); found {
+		return pb.TransactResponse_COMMITTED, timestamp, nil
+	}
 	for _, sibling := range table.Tablets {
 		t.Primary = sibling.ID
 		outcome, timestamp, err := r.ask(ctx, t)

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"skein/catalog"
@@ -139,7 +140,7 @@ func hosts(tablet *catalog.Tablet, node catalog.NodeID) bool {
 // damaged converts an error from reading a pinned snapshot into the error for the reader. If the data is corrupt and
 // other replicas exist, the local replica is rebuilt and the reader is redirected to the others.
 func (r *localReplicas) damaged(id catalog.TabletID, pinned interface{ Err() error }, err error) error {
-	if sqlstate.CodeOf(err) != sqlstate.DataCorrupted {
+	if sqlstate.CodeOf(err) != sqlstate.DataCorrupted || errors.Is(err, errPrimaryDamaged) {
 		return err
 	}
 	if stopped := pinned.Err(); stopped != nil { // its data is being removed

@@ -150,9 +150,9 @@ func (r *resolver) round(ctx context.Context) {
 			switch lives, asked := alive[t.Txn]; {
 			case r.idle(seen, pendingTxn{id, t.Txn, storage.Prepared}, 0, now) < r.service.cfg.resolveAfter:
 			case !asked:
-				alive[t.Txn] = r.attempt(ctx, id, t)
+				alive[t.Txn], _ = r.attempt(ctx, id, t)
 			case !lives:
-				ending.Go(func() error { r.attempt(ctx, id, t); return nil })
+				ending.Go(func() error { _, err := r.attempt(ctx, id, t); return err })
 			}
 		}
 		for _, t := range tablet.Staged() {
@@ -202,15 +202,16 @@ func (r *resolver) idle(seen map[pendingTxn]lastProgress, w pendingTxn, progress
 	return now.Sub(s.since)
 }
 
-// attempt tries once to resolve a transaction. It reports whether the coordinator is alive and has yet to decide.
-func (r *resolver) attempt(ctx context.Context, tablet catalog.TabletID, t storage.InDoubt) (lives bool) {
+// attempt tries once to resolve a transaction, and logs a failure. It reports whether the coordinator is alive and has
+// yet to decide.
+func (r *resolver) attempt(ctx context.Context, tablet catalog.TabletID, t storage.InDoubt) (lives bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	lives, err := r.resolve(ctx, tablet, t)
+	lives, err = r.resolve(ctx, tablet, t)
 	if err != nil && r.service.ctx.Err() == nil {
 		r.service.log.Warn("resolving a transaction failed, will retry", "txn", t.Txn, "tablet", tablet, "primary", t.Primary, "err", err)
 	}
-	return lives
+	return lives, err
 }
 
 // abortStaged aborts an abandoned transaction that has only staged rows. If the transaction has meanwhile been
@@ -275,9 +276,16 @@ func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactRespo
 	if now := r.service.node.Metadata().Follow(t.Primary); len(now) > 0 {
 		t.Primary = now[0]
 	}
-	response, err := r.service.send(ctx, &pb.TransactRequest{
-		Step: pb.TransactRequest_RESOLVE, TransactionId: t.Txn, TabletId: uint64(t.Primary), Since: r.service.node.Clock().Now(),
-	})
+	var response *pb.TransactResponse
+	err := r.service.checkIntact(t.Primary) // send skips a local replica that is not open.
+	if err == nil {
+		response, err = r.service.send(ctx, &pb.TransactRequest{
+			Step: pb.TransactRequest_RESOLVE, TransactionId: t.Txn, TabletId: uint64(t.Primary), Since: r.service.node.Clock().Now(),
+		})
+	}
+	if table, _, only := r.service.onlyReplica(t.Primary); only && sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
+		err = primaryDamaged(table, t.Primary)
+	}
 	return response.GetOutcome(), response.GetCommitTimestamp(), err
 }
 
@@ -312,8 +320,11 @@ func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtErro
 	for time.Since(lastAlive) < r.service.cfg.readDoubtWait && r.awaitEnd(ctx, doubt.Tablet, doubt.Txns[0].Txn) {
 		if time.Since(started) >= timeout {
 			for _, t := range doubt.Txns {
-				if r.attempt(ctx, doubt.Tablet, t) {
+				switch lives, err := r.attempt(ctx, doubt.Tablet, t); {
+				case lives:
 					lastAlive = time.Now()
+				case errors.Is(err, errPrimaryDamaged):
+					return err // No wait can help.
 				}
 			}
 		}

@@ -55,6 +55,11 @@ func (s *writeService) runStep(ctx context.Context, request *pb.TransactRequest,
 		return nil, err
 	}
 	tablet := catalog.TabletID(request.GetTabletId())
+	if request.GetStep() == pb.TransactRequest_RESOLVE {
+		if err := s.checkIntact(tablet); err != nil {
+			return nil, err
+		}
+	}
 	if commit, ok := command.(storage.Commit); ok && request.GetAsync() && s.commitAsync(tablet, commit) {
 		return &pb.TransactResponse{Outcome: pb.TransactResponse_COMMITTED, CommitTimestamp: commit.Timestamp, Clock: s.node.Clock().Now()}, nil
 	}

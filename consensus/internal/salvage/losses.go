@@ -18,7 +18,9 @@ func (s *salvage) losses() []string {
 		lines = append(lines, "lost: all rows of "+s.describe(id))
 	}
 	if len(s.lost) > 0 {
-		lines = append(lines, "A lost tablet without other replicas fails with XX001. Drop its table, and restore that from a backup.")
+		lines = append(lines, "A lost tablet without other replicas fails with XX001. Drop its table, and restore that from a backup.",
+			"A transaction that was committing on a lost tablet may be lost as a whole, even if it was acknowledged. "+
+				"Its other tables then fail with XX001 too, until you run DROP TABLE and VACUUM on the lost one.")
 	}
 	if s.hasPeers() {
 		lines = append(lines, "If the other workers have these tablets, do not salvage. Start this worker, and it rebuilds itself without a loss.")
