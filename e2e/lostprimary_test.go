@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"slices"
 	"strconv"
@@ -76,7 +77,7 @@ func TestParticipantsOfALostPrimary(t *testing.T) {
 	cluster.StopAll()
 	flipWorkerText(t, cluster.Data[0], firstBody)
 	harness.NoError(t, os.RemoveAll(cluster.Data[0]+"/raft"))
-	expectAdmin(t, []string{"salvage", cluster.Data[0], "--confirm"}, 0, "lost: all rows of tablet", "may be lost as a whole")
+	expectAdmin(t, []string{"salvage", cluster.Data[0], "--confirm"}, 0, "lost: all rows of tablet", "VACUUM on the dropped table")
 	cluster.StartAll()
 	c = harness.Dial(t, cluster.Flight)
 	harness.AwaitAnswer(t, c, "SELECT (SELECT count(*) FROM a) + (SELECT count(*) FROM b)", "2")
@@ -102,6 +103,9 @@ func TestParticipantsOfALostPrimary(t *testing.T) {
 	harness.ExpectRows(t, c, "SELECT table_name FROM skein.ranges WHERE health = 'corrupt'", "hit")
 
 	harness.MustExec(t, c, "DROP TABLE hit")
+	harness.MustExec(t, c, "CREATE TABLE hit AS SELECT 7 AS restored")
+	_, err := c.Exec(harness.Context(t), "SELECT id FROM a")
+	harness.NoError(t, harness.ContainsAll(fmt.Sprint(err), "the former table public.hit", "run VACUUM on public.hit"))
 	harness.MustExec(t, c, "VACUUM hit")
-	harness.AwaitAnswer(t, c, "SELECT (SELECT sum(id) FROM a), (SELECT sum(id) FROM b)", "1,1")
+	harness.AwaitAnswer(t, c, "SELECT (SELECT sum(id) FROM a), (SELECT sum(id) FROM b), restored FROM hit", "1,1,7")
 }

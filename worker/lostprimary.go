@@ -1,26 +1,33 @@
 package worker
 
 import (
+	"context"
 	"errors"
+	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/parallel"
+	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
 )
 
 // A primary whose only replica is damaged cannot tell the outcome of its transactions. Their other participants may be
-// intact. They commit if one of them already has. Otherwise they stay prepared until the primary's table is dropped for
-// good, because a salvage may still bring the commit record back.
+// intact. They commit if one of them already has. Otherwise they stay prepared until the history of the primary's table
+// ends, because a salvage may still bring the commit record back.
 
 // errPrimaryDamaged marks the error of a read that such a transaction blocks. The tablet that is read is intact.
 var errPrimaryDamaged = errors.New("its only replica is damaged")
 
 // primaryDamaged is that error.
-func primaryDamaged(table *catalog.Table, primary catalog.TabletID) error {
-	return sqlstate.New(sqlstate.DataCorrupted, "the outcome of a transaction that wrote here is in tablet %d of table %s, and %w",
-		primary, table.QualifiedName(), errPrimaryDamaged).
-		WithHint("Try skein admin salvage. If that tablet is lost, run DROP TABLE and then VACUUM on %s, which rolls the transaction back.",
-			table.QualifiedName())
+func primaryDamaged(metadata *metastore.MetaSnapshot, table *catalog.Table, primary catalog.TabletID) error {
+	kind, remedy := "table", "DROP TABLE and then VACUUM"
+	if _, retired := metadata.RetiredByID(table.ID); retired { // Its name may belong to a restored table by now.
+		kind, remedy = "the former table", "VACUUM"
+	}
+	return sqlstate.New(sqlstate.DataCorrupted, "the outcome of a transaction that wrote here is in tablet %d of %s %s, and %w",
+		primary, kind, table.QualifiedName(), errPrimaryDamaged).
+		WithHint("Try skein admin salvage. If that tablet is lost, run %s on %s, which ends the transaction.", remedy, table.QualifiedName())
 }
 
 // checkIntact returns XX001 if the only replica of a tablet is on this worker, and has stopped because of damage.
@@ -46,10 +53,42 @@ func (s *writeService) onlyReplica(id catalog.TabletID) (*catalog.Table, *catalo
 	return table, tablet, ok && len(tablet.Replicas) == 1
 }
 
-// committedHere returns the commit timestamp of a transaction if any replica on this worker has committed it.
-func (r *resolver) committedHere(txn string) (timestamp uint64, found bool) {
-	for _, status := range r.service.node.Tablets() {
-		tablet, _ := r.service.node.Tablet(status.Tablet)
+// neighbours lists the tablets whose only replica is on this worker, if the whole table of a participant is among them.
+// The tablets of any other table would see different neighbours, and so could decide differently.
+func (r *resolver) neighbours(participant catalog.TabletID) (ids []catalog.TabletID) {
+	metadata := r.service.node.Metadata()
+	elsewhere := func(t catalog.Tablet) bool { return len(t.Replicas) != 1 || !hosts(&t, r.service.node.ID()) }
+	if table := metadata.TableOf(participant); table == nil || slices.ContainsFunc(table.Tablets, elsewhere) {
+		return nil
+	}
+	metastore.EachTable(metadata, func(table *catalog.Table) {
+		for _, tablet := range table.Tablets {
+			if !elsewhere(tablet) {
+				ids = append(ids, tablet.ID)
+			}
+		}
+	})
+	return ids
+}
+
+// catchUp waits until some local tablets have replayed their logs. It skips those that are damaged.
+func (r *resolver) catchUp(ctx context.Context, ids []catalog.TabletID) error {
+	node, ok := r.service.node.(realNode)
+	if !ok {
+		return nil
+	}
+	return parallel.Each(len(ids), releaseCalls, func(i int) error {
+		if r.service.checkIntact(ids[i]) != nil {
+			return nil
+		}
+		return node.ReadIndex(ctx, ids[i])
+	})
+}
+
+// committedOn returns the commit timestamp of a transaction if one of some local tablets has committed it.
+func (r *resolver) committedOn(ids []catalog.TabletID, txn string) (timestamp uint64, found bool) {
+	for _, id := range ids {
+		tablet, _ := r.service.node.Tablet(id)
 		if stored, ok := tablet.(realTablet); ok {
 			if result, _ := stored.Outcome(txn); result.Outcome == storage.Committed {
 				return result.Timestamp, true

@@ -37,6 +37,16 @@ func (n *node) mustPrepare(table *catalog.Table, txn string, primary catalog.Tab
 	return response.GetClock()
 }
 
+func (n *node) mustCommit(table *catalog.Table, txn string, at uint64) {
+	n.t.Helper()
+	if _, err := n.transact(pb.TransactRequest_COMMIT, table.Tablets[0].ID, txn, func(r *pb.TransactRequest) { r.Segments, r.CommitTimestamp = 1, at }); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// droppedPrimary is a tablet that the metadata does not know.
+const droppedPrimary = 999
+
 func resolveOnRead(cfg *worker.Config) {
 	cfg.ResolveInterval, cfg.ResolveAfter = time.Hour, time.Millisecond
 }
@@ -60,11 +70,19 @@ func TestCommitInAnotherTableOutlivesItsPrimary(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, resolveOnRead)
 	c.uncounted.Store(true)
-	const droppedTablet = 999
 	n, a, b := c.nodes[0], c.createTable("a", nil, 0), c.createTable("b", nil, 0)
-	at := max(n.mustPrepare(a, "txn", droppedTablet), n.mustPrepare(b, "txn", droppedTablet))
-	if _, err := n.transact(pb.TransactRequest_COMMIT, a.Tablets[0].ID, "txn", func(r *pb.TransactRequest) { r.Segments, r.CommitTimestamp = 1, at }); err != nil {
-		t.Fatal(err)
-	}
+	at := max(n.mustPrepare(a, "txn", droppedPrimary), n.mustPrepare(b, "txn", droppedPrimary))
+	n.mustCommit(a, "txn", at)
 	c.checkTable(b, 0, 10)
+}
+
+// Only one tablet of the table could see the commit, so following it would split the transaction within the table.
+func TestTableOnSeveralWorkersIgnoresItsNeighbours(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, resolveOnRead)
+	c.uncounted.Store(true)
+	n, a, b := c.nodes[0], c.createTable("a", nil, 0), c.createTable("b", []int{0}, 0, 1)
+	at := max(n.mustPrepare(a, "txn", droppedPrimary), n.mustPrepare(b, "txn", droppedPrimary))
+	n.mustCommit(a, "txn", at)
+	c.checkTable(b, 0, 0)
 }

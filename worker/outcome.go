@@ -3,7 +3,6 @@ package worker
 import (
 	"context"
 	"encoding/json"
-	"errors"
 
 	"skein/catalog"
 	"skein/flightproto/pb"
@@ -17,42 +16,49 @@ func (r *resolver) outcome(ctx context.Context, tablet catalog.TabletID, t stora
 	if t.Primary == catalog.MetaGroupID {
 		return r.askMeta(ctx, t.Txn)
 	}
-	if len(r.service.node.Metadata().Follow(t.Primary)) > 0 {
-		return r.askPrimary(ctx, t)
+	if now := r.service.node.Metadata().Follow(t.Primary); len(now) > 0 {
+		return r.askPrimary(ctx, tablet, now[0], t)
 	}
 	// The local metadata may be older than the primary.
 	metadata, err := r.service.latestMetadata(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return 0, 0, err
-	case len(metadata.Follow(t.Primary)) > 0:
-		return r.askPrimary(ctx, t)
+	}
+	switch now := metadata.Follow(t.Primary); {
+	case len(now) > 0:
+		return r.askPrimary(ctx, tablet, now[0], t)
 	case metadata.AwaitsHandOver(t.Primary):
 		return 0, 0, sqlstate.New(sqlstate.ConnectionFailure, "primary tablet %d was dropped and has yet to hand over its commit records", t.Primary)
 	}
 	outcome, timestamp, err := r.askMeta(ctx, t.Txn)
 	if table := metadata.TableOf(tablet); err == nil && outcome == pb.TransactResponse_ABORTED && table != nil {
-		return r.askSiblings(ctx, table, t)
+		return r.askParticipants(ctx, table, tablet, t)
 	}
 	return outcome, timestamp, err
 }
 
-// askPrimary asks a primary that exists. If its only replica is damaged, another participant's commit is proof enough.
-func (r *resolver) askPrimary(ctx context.Context, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
+// askPrimary asks a primary that exists. If its only replica is damaged, a neighbour's commit is proof enough.
+func (r *resolver) askPrimary(ctx context.Context, tablet, primary catalog.TabletID, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
 	outcome, timestamp, err := r.ask(ctx, t)
-	if errors.Is(err, errPrimaryDamaged) {
-		if timestamp, found := r.committedHere(t.Txn); found {
-			return pb.TransactResponse_COMMITTED, timestamp, nil
-		}
+	table, _, only := r.service.onlyReplica(primary)
+	if !only || sqlstate.CodeOf(err) != sqlstate.DataCorrupted {
+		return outcome, timestamp, err
 	}
-	return outcome, timestamp, err
+	if timestamp, found := r.committedOn(r.neighbours(tablet), t.Txn); found {
+		return pb.TransactResponse_COMMITTED, timestamp, nil
+	}
+	return 0, 0, primaryDamaged(r.service.node.Metadata(), table, primary)
 }
 
-// askSiblings finds the outcome of a transaction whose primary was dropped without leaving a commit record. The
+// askParticipants finds the outcome of a transaction whose primary was dropped without leaving a commit record. The
 // transaction may still have committed, under an earlier release or on replicas that are lost. It counts as committed
-// if any tablet on this worker, or of the participant's table, has committed it.
-func (r *resolver) askSiblings(ctx context.Context, table *catalog.Table, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
-	if timestamp, found := r.committedHere(t.Txn); found {
+// if a neighbour, or any tablet of the participant's table, has committed it.
+func (r *resolver) askParticipants(ctx context.Context, table *catalog.Table, tablet catalog.TabletID, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
+	neighbours := r.neighbours(tablet)
+	if err := r.catchUp(ctx, neighbours); err != nil {
+		return 0, 0, err
+	}
+	if timestamp, found := r.committedOn(neighbours, t.Txn); found {
 		return pb.TransactResponse_COMMITTED, timestamp, nil
 	}
 	for _, sibling := range table.Tablets {

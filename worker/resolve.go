@@ -283,9 +283,6 @@ func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactRespo
 			Step: pb.TransactRequest_RESOLVE, TransactionId: t.Txn, TabletId: uint64(t.Primary), Since: r.service.node.Clock().Now(),
 		})
 	}
-	if table, _, only := r.service.onlyReplica(t.Primary); only && sqlstate.CodeOf(err) == sqlstate.DataCorrupted {
-		err = primaryDamaged(table, t.Primary)
-	}
 	return response.GetOutcome(), response.GetCommitTimestamp(), err
 }
 

@@ -19,8 +19,7 @@ func (s *salvage) losses() []string {
 	}
 	if len(s.lost) > 0 {
 		lines = append(lines, "A lost tablet without other replicas fails with XX001. Drop its table, and restore that from a backup.",
-			"A transaction that was committing on a lost tablet may be lost as a whole, even if it was acknowledged. "+
-				"Its other tables then fail with XX001 too, until you run DROP TABLE and VACUUM on the lost one.")
+			"The other tables of a transaction that was committing on it can fail too, until you also run VACUUM on the dropped table.")
 	}
 	if s.hasPeers() {
 		lines = append(lines, "If the other workers have these tablets, do not salvage. Start this worker, and it rebuilds itself without a loss.")
@@ -35,7 +34,7 @@ func (s *salvage) losses() []string {
 func (s *salvage) lostCommits() []string {
 	nothing := "No acknowledged write is lost."
 	if len(s.lost) > 0 {
-		nothing = "No acknowledged write is lost, except in these tablets:"
+		nothing = "No acknowledged write is lost, except in these tablets and in the transactions that were committing on them:"
 	}
 	switch {
 	case !s.logsReset && s.unverified:
