@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -262,5 +263,64 @@ func TestCopyDividesAtAQuantile(t *testing.T) {
 		if slices.SortFunc(got, func(a, b [2]int64) int { return int(a[0] - b[0]) }); !slices.Equal(got, rowsAt(t, source, 3000)) {
 			t.Fatalf("key %v: the targets have %d rows", key, len(got))
 		}
+	}
+}
+
+// A replica that lags behind the metadata would copy rows without a column, or without history that must stay.
+func TestCopyRefusesWhatItsReplicaDoesNotKnow(t *testing.T) {
+	wide := vectortest.IntsTable()
+	wide.AssignColumnIDs()
+	narrow := *wide
+	narrow.Columns, narrow.NextColumnID = wide.Columns[:1], wide.ColumnID(1)
+	for name, tc := range map[string]struct {
+		table          *catalog.Table
+		knowsRetention bool
+	}{"a column": {&narrow, true}, "the retention": {wide, false}} {
+		t.Run(name, func(t *testing.T) {
+			s := openQuiet(t, t.TempDir(), Options{})
+			s.SetRetention(func(*catalog.Table) (Retention, bool) { return Retention{}, tc.knowsRetention })
+			source, target := numberedTablet(t, s, tc.table, 1), numberedTablet(t, s, wide, 2)
+			seg := encoded(t, wide, vectortest.BatchOf(vectortest.Ints(1, 2), vectortest.Ints(10, 20)))
+			mustOutcome(t, source, Committed, Commit{Txn: "a", Timestamp: 5, Inline: seg.Parts()[0]})
+			c := &copied{t: t, rng: rand.New(rand.NewPCG(1, 1)), targets: []*Tablet{target}}
+			copyAll := func() error {
+				copy := source.NewCopy(nil, make([]uint64, 1), 0)
+				defer copy.Release()
+				_, err := copy.Round(t.Context(), c.take)
+				return err
+			}
+			if err := copyAll(); sqlstate.CodeOf(err) != sqlstate.SerializationFailure || c.steps != 0 {
+				t.Fatalf("%v after %d steps, want 40001 before the first", err, c.steps)
+			}
+			tc.knowsRetention = true
+			if err := errors.Join(source.SetTable(wide), copyAll()); err != nil {
+				t.Fatal(err)
+			}
+			if got := rowsAt(t, target, 5); !slices.Equal(got, [][2]int64{{1, 10}, {2, 20}}) {
+				t.Errorf("the second copy has the rows %v", got)
+			}
+			mustOutcome(t, source, Committed, Truncate{Txn: "b", Timestamp: 6})
+			if settle(t, source); partCount(t, source) != 0 {
+				t.Error("the refused copy still pins the source's rows")
+			}
+		})
+	}
+}
+
+func TestAdoptOfAnUnreadableSegmentAbortsOnlyItself(t *testing.T) {
+	l := newTimeline(t, Options{})
+	tab, times := l.tablet(1), []RowTime{{Row: 0, Time: 5}}
+	part := pairs(t, 1, 10, 2, 20).Parts()[0]
+	bad := Adopt{Txn: "bad", Inline: part[:10], Times: times, Horizon: 9}
+	if r := mustOutcome(t, tab, Aborted, bad)[0]; sqlstate.CodeOf(r.Err) != sqlstate.ProtocolViolation {
+		t.Errorf("the cause is %v", r.Err)
+	}
+	mustOutcome(t, tab, Committed, Adopt{Txn: "good", Inline: part, Times: times})
+	l.reopen()
+	tab, bad.Inline, bad.First = l.tablet(1), part, 2
+	mustOutcome(t, tab, Aborted, bad) // The outcome is final.
+	l.mustRead(tab, 5, [][2]int64{{1, 10}, {2, 20}})
+	if staged, parts := tab.Staged(), partCount(t, tab); len(staged) != 0 || parts != 1 {
+		t.Errorf("%d parts are stored, and %+v is staged", parts, staged)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/sqlstate"
+	"skein/storage/internal/chunks"
 	"skein/storage/internal/vectortest"
 )
 
@@ -39,6 +40,14 @@ func newTimeline(t testing.TB, opts Options) *timeline {
 func (l *timeline) open() {
 	l.store = openQuiet(l, l.dir, l.opts)
 	l.store.SetRetention(func(*catalog.Table) (Retention, bool) { return l.retention, true })
+}
+
+func (l *timeline) reopen() {
+	l.Helper()
+	if err := l.store.Close(); err != nil {
+		l.Fatal(err)
+	}
+	l.open()
 }
 
 func (l *timeline) tablet(id catalog.TabletID) *Tablet {
@@ -394,4 +403,39 @@ func TestUnarchivedHistoryGivesWayOnlyToWrites(t *testing.T) {
 	relieve(1 << 30)
 	l.mustRefuse(large, held, last)
 	l.mustRead(small, held, wantSmall)
+}
+
+// Only reads of the past meet a history segment, and they must start its replica's repair too.
+func TestDamagedHistoryIsReported(t *testing.T) {
+	l := newTimeline(t, Options{})
+	tab := l.tablet(1)
+	loaded := l.upsert(tab, vectortest.Sequence(0, 3000)...)
+	updated := l.upsert(tab, vectortest.Sequence(0, 2000)...)
+	want := l.rows(tab, updated)
+	l.after(2 * time.Minute)
+	settle(t, tab)
+	h := tab.views.current().history.segments[0]
+	seg, err := readEntry(l.store.reader(tab.Table(), tab.views.current()), h)
+	if err != nil {
+		t.Fatal(err)
+	}
+	values := seg.Meta.Columns[1].Chunk
+	flipByte(t, tab, chunks.PartKey(h.ID, 0), seg.Meta.HeaderBytes+int(values.Offset+values.Size/2))
+	l.reopen()
+	tab = l.tablet(1)
+	var reported error
+	ObserveDamage(tab, func(cause error) { reported = cause })
+	if l.mustRead(tab, updated, want); reported != nil {
+		t.Fatalf("a read of the present reports %v", reported)
+	}
+	scanners, err := mustSnapshot(t, tab, loaded).Scan(ScanOptions{Columns: []int{0, 1}})
+	for _, s := range scanners {
+		for more := true; more && err == nil; {
+			var b *columnar.Batch
+			b, err = s.Next(t.Context())
+			more = b != nil
+		}
+	}
+	expectCorrupted(t, "a read of the past", err)
+	expectCorrupted(t, "the observer", reported)
 }

@@ -651,3 +651,45 @@ func TestTabletsAreSortedBesideWrites(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A sorting merge discards the expired rows, moves older deleted ones to history segments, and keeps the latest in place.
+func TestSortingKeepsTheHistoryOfDeletedRows(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]func(*sortLab){
+		"unsorted segments": func(*sortLab) {},
+		"another sort key":  func(l *sortLab) { l.sortBy(-2).vacuum() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newSortLab(t, Options{memberRows: 100})
+			l.tab.store.SetRetention(func(*catalog.Table) (Retention, bool) { return Retention{Period: time.Hour}, true })
+			l.load(10, 100)
+			prepare(l)
+			loaded := l.pass(0)
+			var moments []func()
+			for i, age := range []time.Duration{2 * time.Hour, time.Minute, 2 * time.Minute, 0} {
+				for id := uint64(i); id < 1000; id += 100 {
+					if l.delete(id); i > 0 {
+						moments = append(moments, l.remember())
+					}
+				}
+				l.pass(age)
+			}
+			l.tab.expiry.wrote()
+			l.sortBy(1, 2).vacuum()
+			l.expectSorted(1)
+			for _, expectSame := range moments {
+				expectSame()
+			}
+			v, stored := l.tab.views.current(), 0
+			for _, s := range v.manifest {
+				stored += s.Meta.Rows
+			}
+			if stored != 970 || l.tab.Rows() != 960 {
+				t.Errorf("the run stores %d rows, of which %d are live", stored, l.tab.Rows())
+			}
+			if _, err := l.tab.Snapshot(loaded); !errors.As(err, new(*TooOldError)) {
+				t.Errorf("a read that needs the discarded rows: %v", err)
+			}
+		})
+	}
+}
