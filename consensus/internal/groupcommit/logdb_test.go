@@ -386,3 +386,80 @@ func TestAllWritesOfDragonboatAreKnown(t *testing.T) {
 		}
 	}
 }
+
+var errDisk = errors.New("the disk has failed")
+
+// failingStore is a store whose syncs fail.
+type failingStore struct{ Store }
+
+func (failingStore) LogData([]byte, *pebble.WriteOptions) error { return errDisk }
+
+// failingFile is a file whose syncs fail.
+type failingFile struct{ vfs.File }
+
+func (failingFile) SyncData() error { return errDisk }
+
+// A failed sync may have dropped its pages, so a later one proves nothing. The WAL may then have the only copy of a write.
+func TestAFailedSyncEndsAllWritesAndKeepsTheWAL(t *testing.T) {
+	for name, fail := range map[string]func(*machine) (mend func()){
+		"of a store": func(m *machine) func() {
+			m.logs.stores[1].db = failingStore{m.dbs[1]}
+			return func() { m.logs.stores[1].db = m.dbs[1] }
+		},
+		"of the WAL": func(m *machine) func() {
+			w := m.logs.wal.Load()
+			file := w.file
+			w.file = failingFile{file}
+			return func() { w.file = file }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := boot(t, vfs.NewCrashableMem())
+			must(t, errors.Join(m.logs.Enable(1), m.save(1, 1, 1, 10), m.save(2, 1, 1, 10)))
+			mend, last := fail(m), uint64(1)
+			for m.save(2, last+1, 1, maxRecordBytes/2) == nil { // The stores are synced when the WAL is full.
+				m.logs.resets.Wait()
+				if last++; last > 2*maxWALBytes/maxRecordBytes {
+					t.Fatal("the writes go on")
+				}
+			}
+			mend()
+			for what, err := range map[string]error{
+				"a small write": m.save(3, 1, 1, 10), "a deferred write": m.save(3, 1, DeferredClient, 10),
+				"a large write": m.save(3, 1, 1, 2*maxRecordBytes), "a removal": m.logs.RemoveNodeData(1, 1), "a sync": m.logs.Sync(),
+			} {
+				if !errors.Is(err, errDisk) {
+					t.Errorf("%s: %v", what, err)
+				}
+			}
+			crashed := m.powerFailure(0, nil)
+			if err := m.logs.Close(); !errors.Is(err, errDisk) {
+				t.Errorf("closing: %v", err)
+			}
+			m.logs.wal.Store(nil) // The cleanup closes it again.
+			for _, disk := range []*vfs.MemFS{crashed, m.powerFailure(0, nil)} {
+				if contentOf(t, disk, FileName) == nil {
+					t.Error("the WAL is gone")
+				}
+				after := boot(t, disk)
+				if got, want := []uint64{after.last(t, 1), after.last(t, 2), after.last(t, 3)}, []uint64{1, last, 0}; !slices.Equal(got, want) {
+					t.Errorf("the logs end at %v, want %v", got, want)
+				}
+			}
+		})
+	}
+}
+
+func (m *machine) ImportSnapshot(s raftpb.Snapshot, _ uint64) error {
+	return m.dbs[s.ShardID%testStores].Set(keyOf(s.ShardID), binary.BigEndian.AppendUint64(nil, s.Index), pebble.NoSync)
+}
+
+func TestAnImportedSnapshotIsDurableWithAllEarlierWrites(t *testing.T) {
+	m := boot(t, vfs.NewCrashableMem())
+	must(t, errors.Join(m.logs.Enable(1), m.save(1, 1, 1, 10), m.save(2, 1, 1, 10), m.save(2, 2, DeferredClient, 10)))
+	must(t, m.logs.ImportSnapshot(raftpb.Snapshot{ShardID: 1, Index: 9}, 1))
+	m = boot(t, m.powerFailure(0, nil))
+	if got := []uint64{m.last(t, 1), m.last(t, 2)}; !slices.Equal(got, []uint64{9, 2}) {
+		t.Errorf("the logs end at %v", got)
+	}
+}
