@@ -10,6 +10,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -251,4 +252,51 @@ func TestAnInterruptedFirstStartIsNoDamage(t *testing.T) {
 	must(t, errors.Join(os.WriteFile(dir+"/raft/"+raftdir.IDFile, nil, 0o600), raftdir.RemoveTornFlags(dir+"/raft")))
 	must(t, inspect(t, dir).Err())
 	withLogs(t, dir, func(raftio.ILogDB) {})
+}
+
+// A salvage replaces a damaged sync record by an empty one. Only the gap then shows the loss of a write that bypassed the WAL.
+func TestAGapBeforeTheEntriesOfTheWALIsDamage(t *testing.T) {
+	killed, _ := written(t)
+	must(t, raftdir.ReplaceFile(killed+"/raft/"+groupcommit.SyncRecordName, new(groupcommit.SyncRecord).Encode(nil)))
+	must(t, inspect(t, killed).Err())
+	logs, err := filepath.Glob(string(firstStore(t, killed)) + "/*.log")
+	must(t, errors.Join(err, os.Truncate(logs[len(logs)-1], 0)))
+	err = inspect(t, killed).Err()
+	if !errors.Is(err, raftdir.ErrDamaged) || !strings.Contains(err.Error(), "ends at entry 29, and the shared WAL continues at 31") {
+		t.Errorf("got %v, want the gap at entry 30", err)
+	}
+}
+
+func TestStoresOfAnEarlierFormatAreVerifiedUnchanged(t *testing.T) {
+	const releasedDeployment = 7345176777121220583
+	root := t.TempDir()
+	if out, err := exec.Command("tar", "-xzf", "../../../e2e/testdata/released/5dc2c47.tar.gz", "-C", root, "worker1/raft").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	dir := filepath.Join(root, "worker1")
+	verify := func() []*raftdir.Damage {
+		before := contents(t, dir)
+		logs, err := logcheck.Inspect(t.Context(), dir, releasedDeployment)
+		must(t, err)
+		_, err = logs.VerifyRemaining(t.Context())
+		if must(t, err); !maps.Equal(before, contents(t, dir)) {
+			t.Error("the check has changed a file")
+		}
+		return logs.Damages
+	}
+	if found := verify(); len(found) != 0 {
+		t.Fatalf("a healthy directory has %v", found)
+	}
+	store := string(raftdir.Store(dir+"/raft", "fixture-host", releasedDeployment, 1))
+	table, err := os.ReadFile(store + "/000005.sst")
+	must(t, err)
+	must(t, os.WriteFile(store+"/000005.sst", damages["bit"](table, 10), 0o600))
+	for _, path := range []string{store, store + ".old"} { // An interrupted conversion leaves the second name.
+		if path != store {
+			must(t, os.Rename(store, path))
+		}
+		if found := verify(); len(found) != 1 || found[0].Path != path {
+			t.Errorf("found %v, want the damage of %s", found, path)
+		}
+	}
 }
