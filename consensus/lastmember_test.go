@@ -4,11 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/raftpb"
 
+	"skein/catalog"
+	"skein/consensus/internal/consensustest"
+	"skein/internal/metastore"
+	"skein/internal/metastore/metastoretest"
 	"skein/internal/testing/testtier"
 )
 
@@ -118,5 +123,77 @@ func TestOnlyLeaderlessSingleReplicasAreStuck(t *testing.T) {
 	stopWith(h.addReplica(4, 1, 0), errVolumeFull)
 	if got := h.lastMembers.stuck(); !slices.Equal(got, []*replica{stuck}) {
 		t.Errorf("%d replicas are stuck, want that of tablet 1", len(got))
+	}
+}
+
+// The metadata is real. The replica is a fake one with three entries, which waits for the vote of member 99.
+func TestWholeLogIsCommittedOnlyAfterTheMove(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	const gone = 99
+	switched, held := make(chan struct{}), make(chan struct{})
+	reach, resume := sync.OnceFunc(func() { close(switched) }), sync.OnceFunc(func() { close(held) })
+	c := newMoveCase(t, 2, 1, func(cfg *NodeConfig) {
+		cfg.Host.repair = func(p faultPoint) {
+			if p == moveSwitched {
+				reach()
+				<-held
+			}
+		}
+	})
+	defer resume()
+	commits := func(tablet catalog.TabletID, replica uint64, others ...uint64) bool {
+		t.Helper()
+		h, members := newFakeHost(t), map[uint64]string{replica: "a"}
+		for _, id := range others {
+			members[id] = "b"
+		}
+		r := h.addReplica(tablet, 1, 0)
+		r.replica = replica
+		h.fakeRaft.info.ShardInfoList = []dragonboat.ShardInfo{{ShardID: r.id, ReplicaID: replica, Nodes: members}}
+		h.fakeRaft.log = logOf{{Index: 1}, {Index: 2}, {Index: 3}}
+		var told []raftpb.Message
+		h.lastMembers.meta, h.lastMembers.deliver = c.nodes[1].Meta, func(m ...raftpb.Message) { told = append(told, m...) }
+		if err := h.lastMembers.commitAsLastMember(consensustest.Context(t), r); err != nil {
+			t.Fatal(err)
+		}
+		if told != nil && (told[0].Commit != 3 || told[0].From != gone || told[0].To != replica || told[0].ShardID != r.id) {
+			t.Errorf("told %+v, want the commit of the whole log", told[0])
+		}
+		return told != nil
+	}
+	before, _ := c.described()
+	old, to := before.Replicas[0], c.free()
+	if err := c.ask(old.Node, to); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case <-switched:
+	case <-consensustest.Context(t).Done():
+		t.Fatal("the move does not switch")
+	}
+	after, _ := c.described()
+	survivor := metastore.ReplicaOn(after, to).ID
+	if len(after.Replicas) != 1 || survivor == 0 {
+		t.Fatalf("after the switch, the replicas are %+v", after.Replicas)
+	}
+	if commits(c.tablet, survivor, gone) {
+		t.Error("a replica commits its log during the move")
+	}
+	resume()
+	c.moved(old.Node, to)
+	if !commits(c.tablet, survivor, gone) {
+		t.Error("the only replica does not commit its log after the move")
+	}
+	pair := c.create(1, metastoretest.PlainTable("pair", 2)).Tablets[0]
+	for name, committed := range map[string]bool{
+		"the removed replica":            commits(c.tablet, old.ID, gone),
+		"a replica that awaits no vote":  commits(c.tablet, survivor),
+		"one of two replicas":            commits(pair.ID, pair.Replicas[0].ID, gone),
+		"a replica of an unknown tablet": commits(pair.ID+100, survivor, gone),
+	} {
+		if committed {
+			t.Errorf("%s commits its log", name)
+		}
 	}
 }

@@ -152,3 +152,35 @@ func TestLogOfAQuiescedReplicaIsTruncated(t *testing.T) {
 		t.Errorf("the log is not truncated in its turn, at the cost %d", cost)
 	}
 }
+
+func TestTidyTruncatesLogsAndLosesNothing(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.ready()
+	table := c.create(1, metastoretest.HashTable("t", 1, 2))
+	for _, tablet := range table.Tablets {
+		for i := range tidyLogBytes>>21 + 1 {
+			c.propose(1, tablet.ID, bulk(fmt.Sprint(i), 1<<20))
+		}
+		c.commit(1, table, tablet.ID, 1)
+	}
+	ctx := consensustest.Context(t)
+	if err := c.nodes[1].Tidy(ctx); err != nil {
+		t.Fatal(err)
+	}
+	for _, tablet := range table.Tablets {
+		r, _ := c.nodes[1].Host().replicas.get(tablet.ID)
+		c.eventually(c.nodes[1], func() bool { // dragonboat truncates in the background
+			exceeds, err := r.logExceeds(ctx, r.sm.tablet.Applied(), smallEntry)
+			return err == nil && !exceeds
+		}, "the log of tablet %d is not truncated", tablet.ID)
+	}
+	c.stop(1)
+	c.start(1)
+	c.ready()
+	for _, tablet := range table.Tablets {
+		c.commit(1, table, tablet.ID, 2)
+		c.expectRows(tablet.ID, 2)
+	}
+}

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"testing"
@@ -50,4 +51,40 @@ func TestTruncationOfAFailedReplicaIsDropped(t *testing.T) {
 	if result := <-request.ResultC(); result.Completed() || c.firstLogged(1, tablet) != 1 {
 		t.Errorf("the log was truncated and begins at %d", c.firstLogged(1, tablet))
 	}
+}
+
+// After a failed installation, dragonboat counts entries as applied that the replica lacks.
+func TestUnreadableSnapshotStopsTheReplicaAndKeepsItsRows(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *NodeConfig) { cfg.Host.RestAfter = time.Hour })
+	c.start(1)
+	c.ready()
+	table := c.create(1, metastoretest.PlainTable("t", 1))
+	tablet := table.Tablets[0].ID
+	c.commit(1, table, tablet, 1)
+	r, _ := c.nodes[1].Host().replicas.get(tablet)
+	var stream bytes.Buffer
+	save := func() error {
+		stream.Reset()
+		view, err := r.sm.PrepareSnapshot()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r.sm.SaveSnapshot(view, &stream, nil)
+	}
+	if err := save(); err != nil {
+		t.Fatal(err)
+	}
+	c.commit(1, table, tablet, 2)
+	stream.Truncate(stream.Len() - 1)
+	if err := r.sm.RecoverFromSnapshot(&stream, nil); !errors.Is(err, sm.ErrSnapshotStopped) || !errors.Is(r.err(), ErrReplicaFailed) {
+		t.Fatalf("the installation ends with %v, and the replica's failure is %v", err, r.err())
+	}
+	if err := save(); !errors.Is(err, sm.ErrSnapshotAborted) || stream.Len() != 0 {
+		t.Errorf("the failed replica streams %d bytes: %v", stream.Len(), err)
+	}
+	c.stop(1)
+	c.start(1)
+	c.ready()
+	c.expectRows(tablet, 2)
 }

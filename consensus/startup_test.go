@@ -115,3 +115,41 @@ func TestOnlyAnAppliedLogStartsAsleep(t *testing.T) {
 		}
 	}
 }
+
+// The opener tries a replica only once. Neither a request nor a change of the metadata follows here.
+func TestReplicaThatFailsToOpenIsRetried(t *testing.T) {
+	t.Parallel()
+	opening, held := make(chan struct{}), make(chan struct{})
+	defer close(held)
+	c := newCluster(t, 1, func(cfg *NodeConfig) {
+		cfg.Host.BalanceEvery = time.Hour // Without a report of sizes, the tablets with the lowest ids are the eager ones.
+		cfg.Host.repair = func(p faultPoint) {
+			if p == replicaOpening {
+				close(opening)
+				<-held
+			}
+		}
+	})
+	c.start(1)
+	c.ready()
+	c.create(1, metastoretest.HashTable("eager", 1, eagerReplicas))
+	table := c.create(1, metastoretest.PlainTable("t", 1))
+	tablet := table.Tablets[0].ID
+	c.stop(1)
+	c.start(1)
+	select {
+	case <-opening:
+	case <-consensustest.Context(t).Done():
+		t.Fatal("no replica is postponed")
+	}
+	h := c.nodes[1].Host()
+	own := h.replicas.logOwner(tablet)
+	h.replicas.setLogOwner(tablet, own+1) // The replica does not start over the log of a later one.
+	h.opener.open(tablet)
+	if _, started := h.replicas.get(tablet); started || h.Opening() != 0 {
+		t.Fatalf("started: %t, and %d replicas are left to open", started, h.Opening())
+	}
+	h.replicas.setLogOwner(tablet, own)
+	c.eventually(c.nodes[1], func() bool { r, ok := h.replicas.get(tablet); return ok && r.isOpen() }, "the replica stays closed")
+	c.commit(1, table, tablet, 1)
+}
