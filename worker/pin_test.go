@@ -10,6 +10,7 @@ import (
 	"skein/flightproto"
 	"skein/sqlstate"
 	"skein/storage"
+	"skein/worker"
 )
 
 // TestStartPinsWhatItWillRead: between the start of a fragment and its first reader, all rows are deleted and their
@@ -128,5 +129,30 @@ func TestRemovedReplicaSendsReadersElsewhere(t *testing.T) {
 	if _, err := p.pull(t.Context(), x); sqlstate.CodeOf(err) != sqlstate.ConnectionFailure || flightproto.ReasonOf(err) != flightproto.TabletMoved ||
 		!strings.Contains(err.Error(), "has left node") {
 		t.Errorf("%v, for the reason %v", err, flightproto.ReasonOf(err))
+	}
+}
+
+func TestAReadOfASealedTabletAsksForAnotherPlan(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.MetadataWait = 20 * time.Millisecond })
+	n, table := c.nodes[0], c.createTable("t", []int{0}, 0)
+	n.mustWrite(table, 0, "w", 0, 10)
+	read := func(seal storage.Seal) ([]int64, error) {
+		if r, err := n.Propose(t.Context(), table.Tablets[0].ID, seal); err != nil || r.Err != nil {
+			t.Fatal(err, r.Err)
+		}
+		p := newPlan()
+		x := p.exchange(p.scan(n, table, 0, nil), coordinator, merge(table))
+		if _, err := n.conn.StartFragments(t.Context(), p.requests(t, n.clock.Now()+1)[n]); err != nil {
+			return nil, err
+		}
+		return p.pull(t.Context(), x)
+	}
+	rows, err := read(storage.Seal{Job: 1, Number: 1, Timestamp: n.clock.Now()})
+	if sqlstate.CodeOf(err) != sqlstate.SerializationFailure || flightproto.ReasonOf(err) != flightproto.TabletSplit {
+		t.Errorf("while it is sealed: %d rows, %v", len(rows), err)
+	}
+	if rows, err := read(storage.Seal{Job: 1, Number: 2, Release: true}); err != nil || len(rows) != 10 {
+		t.Errorf("after its release: %d rows, %v", len(rows), err)
 	}
 }

@@ -1,12 +1,18 @@
 package worker_test
 
 import (
+	"errors"
 	"testing"
+	"time"
 
+	"skein/catalog"
+	"skein/consensus"
+	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
+	"skein/worker"
 )
 
 func TestRelayTakesOnlyTheWritesOfItsTransaction(t *testing.T) {
@@ -66,5 +72,102 @@ func TestRelayCommitsNothingToADroppedTable(t *testing.T) {
 	}
 	if result, err := storage.DecodeResult(response.GetResult()); err != nil || result.Outcome != storage.Aborted {
 		t.Errorf("the answer is %+v, %v", result, err)
+	}
+}
+
+// relayingCluster returns workers that all list a replica of a table's tablet. The replicas are independent.
+// The first worker has no disk space.
+func relayingCluster(t *testing.T, nodes int) (*cluster, *catalog.Table) {
+	c := newCluster(t, nodes, func(cfg *worker.Config) { cfg.Authority = authority(1) })
+	table := c.createTable("t", nil, 0)
+	for _, n := range c.nodes[1:] {
+		tablet, err := n.store.OpenTablet(table, table.Tablets[0].ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.mu.Lock()
+		n.tablets[tablet.ID()] = tablet
+		n.mu.Unlock()
+	}
+	next, replicated := *c.metadata.Load(), *table
+	replicated.Tablets = []catalog.Tablet{table.Tablets[0]}
+	for _, n := range c.nodes[1:] {
+		replicated.Tablets[0].Replicas = append(replicated.Tablets[0].Replicas, catalog.Replica{ID: uint64(n.id), Node: n.id})
+	}
+	next.Tables = []*catalog.Table{&replicated}
+	c.metadata.Store(&next)
+	c.nodes[0].refuse(func(storage.Command) error { return errDiskFull })
+	return c, &replicated
+}
+
+var errDiskFull = sqlstate.New(sqlstate.DiskFull, "the disk is full")
+
+func TestAWorkerWithoutSpaceWritesThroughAnother(t *testing.T) {
+	t.Parallel()
+	c, table := relayingCluster(t, 2)
+	tablet := table.Tablets[0].ID
+	for txn, commit := range map[string]bool{"staged": false, "committed": true} {
+		header := &pb.WriteHeader{TransactionId: txn, AutoCommit: commit, Authorization: sign(t, authority(1), txn, time.Hour)}
+		if _, err := c.nodes[0].change(table, header, table.ArrowSchema(), rows(t, 0, 10)); err != nil {
+			t.Fatalf("%s: %v", txn, err)
+		}
+	}
+	other := c.nodes[1]
+	if r, err := other.Propose(t.Context(), tablet, storage.Resolve{Txn: "committed"}); err != nil || r.Outcome != storage.Committed {
+		t.Errorf("the committed write: %+v, %v", r, err)
+	}
+	commit := storage.Commit{Txn: "staged", Segments: 1, Epoch: table.WriteEpoch, Timestamp: other.Clock().Now()}
+	if r, err := other.Propose(t.Context(), tablet, commit); err != nil || r.Err != nil || r.Outcome != storage.Committed {
+		t.Errorf("the staged write: %+v, %v", r, err)
+	}
+}
+
+// A gateway takes any error but Unavailable as proof that nothing was committed.
+func TestARefusalDoesNotHideAnUnansweredRelay(t *testing.T) {
+	t.Parallel()
+	unanswered := errors.New("no answer")
+	for name, test := range map[string]struct {
+		second, third error
+		reason        flightproto.Reason
+	}{
+		"all are full":           {errDiskFull, errDiskFull, flightproto.NoReason},
+		"gone, then full":        {consensus.ErrTabletNotHere, errDiskFull, flightproto.TabletMoved},
+		"full, then unanswered":  {errDiskFull, unanswered, flightproto.Unavailable},
+		"unanswered, then full":  {unanswered, errDiskFull, flightproto.Unavailable},
+		"unanswered, then gone":  {unanswered, consensus.ErrTabletNotHere, flightproto.Unavailable},
+		"unanswered, then split": {unanswered, consensus.ErrTabletReplaced, flightproto.Unavailable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, table := relayingCluster(t, 3)
+			c.nodes[1].refuse(func(storage.Command) error { return test.second })
+			c.nodes[2].refuse(func(storage.Command) error { return test.third })
+			header := &pb.WriteHeader{TransactionId: "w", AutoCommit: true, Authorization: sign(t, authority(1), "w", time.Hour)}
+			_, err := c.nodes[0].change(table, header, table.ArrowSchema(), rows(t, 0, 10))
+			if flightproto.ReasonOf(err) != test.reason || test.reason == flightproto.NoReason && sqlstate.CodeOf(err) != sqlstate.DiskFull {
+				t.Errorf("reason %q, error %v", flightproto.ReasonOf(err), err)
+			}
+		})
+	}
+}
+
+// A relayed command names no table, so an envelope that is limited to tables must not carry one.
+func TestRelayRefusesTheEnvelopeOfAUser(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = authority(1) })
+	n, table := c.nodes[0], c.createTable("t", nil, 0)
+	tablet := table.Tablets[0].ID
+	envelope, err := authority(1).Sign(flightproto.Claims{
+		User: "ann", Subject: "w", Expires: time.Now().Add(time.Hour), Coverage: &flightproto.Coverage{Tables: []catalog.TableID{table.ID}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	entry, err := storage.EncodeCommand(storage.Resolve{Txn: "w"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = n.transact(pb.TransactRequest_RELAY, tablet, "w", func(r *pb.TransactRequest) { r.Command, r.Authorization = entry, envelope })
+	if sqlstate.CodeOf(err) != sqlstate.InsufficientPrivilege || n.tablet(tablet).Applied() != 0 {
+		t.Errorf("%d entries are applied, error %v", n.tablet(tablet).Applied(), err)
 	}
 }
