@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -57,4 +58,59 @@ func (v versioned) update(ctx context.Context, r advisory.Update) (advisory.Outc
 	outcome, err := v.store.update(ctx, r)
 	outcome.Version = 7
 	return outcome, err
+}
+
+// cutOff is a meta group that answers nothing once cut is set.
+type cutOff struct {
+	store
+	cut atomic.Bool
+}
+
+func (s *cutOff) update(ctx context.Context, r advisory.Update) (advisory.Outcome, error) {
+	if s.cut.Load() {
+		<-ctx.Done()
+		return advisory.Outcome{}, ctx.Err()
+	}
+	return s.store.update(ctx, r)
+}
+
+func (s *cutOff) list(ctx context.Context, r advisory.List) ([]*advisory.Claim, error) {
+	if s.cut.Load() {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return s.store.list(ctx, r)
+}
+
+func TestLosingTheMetaGroupEndsHoldersAndFailsWaiters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, table, lost := t.Context(), &cutOff{store: newMemoryStore()}, make(chan error, 1)
+		c := &Client{life: ctx, store: table, trust: leaseTrust, background: new(sync.WaitGroup), log: slog.New(slog.DiscardHandler)}
+		c.syncVersion = func(context.Context, uint64) error { return nil }
+		holder, waiter := c.NewOwner(1, func(err error) { lost <- err }), c.NewOwner(2, func(error) { t.Error("a session without locks was ended") })
+		if taken, _, err := holder.Acquire(ctx, Request{}); !taken || err != nil {
+			t.Fatalf("taken: %v, %v", taken, err)
+		}
+		park := func() func() error { return func() error { return nil } }
+		var waiting sync.WaitGroup
+		waiting.Go(func() {
+			if taken, _, err := waiter.Acquire(ctx, Request{Wait: true, Park: park}); taken || sqlstate.CodeOf(err) != sqlstate.ConnectionFailure {
+				t.Errorf("the waiter has taken the lock: %v, %v", taken, err)
+			}
+		})
+		synctest.Wait()
+		table.cut.Store(true)
+		cut := time.Now()
+		err := <-lost
+		if sqlstate.CodeOf(err) != sqlstate.AdminShutdown || time.Since(cut) > leaseTrust {
+			t.Errorf("the holder is ended after %v with %v", time.Since(cut), err)
+		}
+		waiting.Wait()
+		if taken, _, again := holder.Acquire(ctx, Request{}); taken || again != err {
+			t.Errorf("the holder takes its lock again: %v, %v", taken, again)
+		}
+		if claims, err := c.List(ctx, advisory.List{}); sqlstate.CodeOf(err) != sqlstate.ConnectionFailure {
+			t.Errorf("listed %v, %v", claims, err)
+		}
+	})
 }

@@ -235,3 +235,23 @@ func TestLossReportedWithoutAQuorumStands(t *testing.T) {
 		}
 	}
 }
+
+// Two gateways run a call of one client, and each makes state. The one that replies last must not confirm its own.
+func TestOnlyOneGatewayKeepsTheStateOfConcurrentCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, ctx := newMeta(nil), t.Context()
+		slow, fast := startGateway(t, m, false), startGateway(t, m, false)
+		token := slow.tracker.Offer()
+		call := slow.tracker.Call(ctx, &request{delivery: caller.Ignored}, token, "")
+		s, err := call.Open(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		expectCode(t, fast, token, contents{transaction: 1}, "")
+		slow.contents[s] = contents{setting: 2}
+		if err := call.BeforeReply(nil); sqlstate.CodeOf(err) != sqlstate.ConnectionFailure || !s.Closed() {
+			t.Errorf("the session is closed: %t, the reply: %v", s.Closed(), err)
+		}
+		expectCode(t, slow, token, contents{}, sqlstate.SessionExpired)
+	})
+}
