@@ -192,3 +192,12 @@ func FuzzScram(f *testing.F) {
 		}
 	})
 }
+
+func TestScramRefusesAMalformedFirstMessage(t *testing.T) {
+	_, a, _ := scramWorld(t)
+	for _, first := range []string{"", "n,,n=", "n,,r=abc,n=", "n,,n=,r=", "n,,n=,r=a b", "n,,n=,r=é", "n,,m=x,n=,r=abc"} {
+		if challenge, err := beginScram(t, a, "ann", nil).Challenge(ScramSHA256, first); sqlstate.CodeOf(err) != sqlstate.ProtocolViolation {
+			t.Errorf("%q gets the challenge %q, error %v", first, challenge, err)
+		}
+	}
+}
