@@ -1,12 +1,14 @@
 package worker_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -309,7 +311,9 @@ func (n *node) Tablets() []consensus.TabletStatus {
 	for id, tablet := range n.tablets {
 		list = append(list, consensus.TabletStatus{Tablet: id, Table: tablet.Table().ID, Leader: n.id, Applied: tablet.Applied(), Open: true})
 	}
-	return append(list, n.unopened...)
+	list = append(list, n.unopened...)
+	slices.SortFunc(list, func(a, b consensus.TabletStatus) int { return cmp.Compare(a.Tablet, b.Tablet) })
+	return list
 }
 
 func (n *node) refuse(before func(storage.Command) error) {

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"skein/catalog"
@@ -53,17 +54,17 @@ func (s *writeService) onlyReplica(id catalog.TabletID) (*catalog.Table, *catalo
 	return table, tablet, ok && len(tablet.Replicas) == 1
 }
 
-// neighbours lists the tablets whose only replica is on this worker, if the whole table of a participant is among them.
-// The tablets of any other table would see different neighbours, and so could decide differently.
-func (r *resolver) neighbours(participant catalog.TabletID) (ids []catalog.TabletID) {
-	metadata := r.service.node.Metadata()
+// isLocal reports whether each tablet of a table has its only replica on this worker.
+func (r *resolver) isLocal(table *catalog.Table) bool {
 	elsewhere := func(t catalog.Tablet) bool { return len(t.Replicas) != 1 || !hosts(&t, r.service.node.ID()) }
-	if table := metadata.TableOf(participant); table == nil || slices.ContainsFunc(table.Tablets, elsewhere) {
-		return nil
-	}
-	metastore.EachTable(metadata, func(table *catalog.Table) {
-		for _, tablet := range table.Tablets {
-			if !elsewhere(tablet) {
+	return table != nil && !slices.ContainsFunc(table.Tablets, elsewhere)
+}
+
+// localTablets lists the tablets of the tables that are wholly on this worker.
+func (r *resolver) localTablets() (ids []catalog.TabletID) {
+	metastore.EachTable(r.service.node.Metadata(), func(table *catalog.Table) {
+		if r.isLocal(table) {
+			for _, tablet := range table.Tablets {
 				ids = append(ids, tablet.ID)
 			}
 		}
@@ -71,9 +72,30 @@ func (r *resolver) neighbours(participant catalog.TabletID) (ids []catalog.Table
 	return ids
 }
 
+// neighbours lists the local tablets if a participant is one of them. All of them then decide from the same evidence.
+// A table on several workers has other evidence, so it may commit after one tablet here has already aborted. If another
+// tablet followed that commit, its table would have half of the transaction.
+func (r *resolver) neighbours(participant catalog.TabletID) []catalog.TabletID {
+	if !r.isLocal(r.service.node.Metadata().TableOf(participant)) {
+		return nil
+	}
+	return r.localTablets()
+}
+
+// blocksAll reports whether the error of one attempt on a transaction would end the attempt on each other tablet too.
+func (r *resolver) blocksAll(txn string, err error) bool {
+	if !errors.Is(err, errPrimaryDamaged) {
+		return false
+	}
+	_, found := r.committedOn(r.localTablets(), txn)
+	return !found
+}
+
 // catchUp waits until some local tablets have replayed their logs. It skips those that are damaged.
 func (r *resolver) catchUp(ctx context.Context, ids []catalog.TabletID) error {
-	node, ok := r.service.node.(realNode)
+	node, ok := r.service.node.(interface {
+		ReadIndex(context.Context, catalog.TabletID) error
+	})
 	if !ok {
 		return nil
 	}
@@ -81,7 +103,10 @@ func (r *resolver) catchUp(ctx context.Context, ids []catalog.TabletID) error {
 		if r.service.checkIntact(ids[i]) != nil {
 			return nil
 		}
-		return node.ReadIndex(ctx, ids[i])
+		if err := node.ReadIndex(ctx, ids[i]); err != nil {
+			return fmt.Errorf("tablet %d may have committed the transaction, and is not running: %w", ids[i], err)
+		}
+		return nil
 	})
 }
 

@@ -1,7 +1,13 @@
 package worker_test
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -9,6 +15,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
+	"skein/storage"
 	"skein/worker"
 )
 
@@ -85,4 +92,114 @@ func TestTableOnSeveralWorkersIgnoresItsNeighbours(t *testing.T) {
 	at := max(n.mustPrepare(a, "txn", droppedPrimary), n.mustPrepare(b, "txn", droppedPrimary))
 	n.mustCommit(a, "txn", at)
 	c.checkTable(b, 0, 0)
+}
+
+// The table on two workers can commit at any time, on the word of its other tablet. A local table that followed it
+// could have aborted on one tablet and committed on the next.
+func TestLocalTableIgnoresATableOnSeveralWorkers(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, resolveOnRead)
+	c.uncounted.Store(true)
+	n, local, spread := c.nodes[0], c.createTable("local", nil, 0), c.createTable("spread", []int{0}, 0, 1)
+	at := max(n.mustPrepare(local, "txn", droppedPrimary), n.mustPrepare(spread, "txn", droppedPrimary))
+	n.mustCommit(spread, "txn", at)
+	c.checkTable(local, 0, 0)
+}
+
+// replayingNode is a node that calls a function where a real one waits for a tablet's log.
+type replayingNode struct {
+	worker.Node
+	replay func(catalog.TabletID) error
+}
+
+func (n replayingNode) ReadIndex(_ context.Context, id catalog.TabletID) error { return n.replay(id) }
+
+func newReplayingCluster(t *testing.T, replay func(catalog.TabletID) error) *cluster {
+	c := newCluster(t, 1, func(cfg *worker.Config) {
+		resolveOnRead(cfg)
+		cfg.Node, cfg.ReadDoubtWait = replayingNode{cfg.Node, replay}, time.Second
+	})
+	c.uncounted.Store(true)
+	return c
+}
+
+func TestAbortWaitsForACommitThatIsBeingReplayed(t *testing.T) {
+	t.Parallel()
+	var commit atomic.Pointer[func(catalog.TabletID) error]
+	c := newReplayingCluster(t, func(id catalog.TabletID) error { return (*commit.Load())(id) })
+	n, a, b := c.nodes[0], c.createTable("a", nil, 0), c.createTable("b", nil, 0)
+	at := max(n.mustPrepare(a, "txn", droppedPrimary), n.mustPrepare(b, "txn", droppedPrimary))
+	commit.Store(new(func(id catalog.TabletID) (err error) {
+		if id == a.Tablets[0].ID {
+			_, err = n.Propose(t.Context(), id, storage.Commit{Txn: "txn", Segments: 1, Timestamp: at})
+		}
+		return err
+	}))
+	c.checkTable(b, 0, 10)
+}
+
+func TestStoppedNeighbourDelaysOnlyAnAbort(t *testing.T) {
+	t.Parallel()
+	var stopped atomic.Uint64
+	c := newReplayingCluster(t, func(id catalog.TabletID) error {
+		if uint64(id) == stopped.Load() {
+			return errDiskFull
+		}
+		return nil
+	})
+	n, a, b, full := c.nodes[0], c.createTable("a", nil, 0), c.createTable("b", nil, 0), c.createTable("full", nil, 0)
+	stopped.Store(uint64(full.Tablets[0].ID))
+	at := max(n.mustPrepare(a, "committed", droppedPrimary), n.mustPrepare(b, "committed", droppedPrimary))
+	n.mustCommit(a, "committed", at)
+	c.checkTable(b, 0, 10)
+
+	n.mustPrepare(b, "undecided", droppedPrimary)
+	_, err := c.ids(b)
+	var failure *sqlstate.Error
+	if !errors.As(err, &failure) || !strings.Contains(failure.Detail, fmt.Sprintf("tablet %d may have committed", stopped.Load())) {
+		t.Errorf("the read gives %#v", err)
+	}
+	stopped.Store(0)
+	c.checkTable(b, 0, 10)
+}
+
+// warnings sends each logged warning about a transaction's tablet to a channel, for as long as that has room.
+type warnings chan<- catalog.TabletID
+
+func (w warnings) Write(line []byte) (int, error) {
+	var record struct {
+		Msg    string
+		Tablet catalog.TabletID
+	}
+	if json.Unmarshal(line, &record) == nil && strings.HasPrefix(record.Msg, "resolving a transaction failed") {
+		select {
+		case w <- record.Tablet:
+		default:
+		}
+	}
+	return len(line), nil
+}
+
+// An attempt looks at every local tablet, so an attempt on each of them would make a round quadratic.
+func TestRoundTriesOneTabletWhileThePrimaryIsDamaged(t *testing.T) {
+	t.Parallel()
+	tried := make(chan catalog.TabletID, 20)
+	c := newCluster(t, 1, func(cfg *worker.Config) {
+		cfg.ResolveInterval, cfg.ResolveAfter = time.Millisecond, time.Millisecond
+		cfg.Logger = slog.New(slog.NewJSONHandler(warnings(tried), nil))
+	})
+	c.uncounted.Store(true)
+	n, lost, a, b := c.nodes[0], c.createTable("lost", nil, 0), c.createTable("a", nil, 0), c.createTable("b", nil, 0)
+	n.lose(lost.Tablets[0].ID)
+	at := n.mustPrepare(a, "txn", lost.Tablets[0].ID)
+	<-tried
+	at = max(at, n.mustPrepare(b, "txn", lost.Tablets[0].ID))
+	for range 3 * cap(tried) {
+		if id := <-tried; id != a.Tablets[0].ID {
+			t.Fatalf("a round has also tried tablet %d", id)
+		}
+	}
+	n.mustCommit(a, "txn", at)
+	eventually(t, "a round follows the commit", func() bool { return !n.tablet(b.Tablets[0].ID).Prepared("txn") })
+	c.checkTable(b, 0, 10)
 }

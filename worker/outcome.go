@@ -55,9 +55,6 @@ func (r *resolver) askPrimary(ctx context.Context, tablet, primary catalog.Table
 // if a neighbour, or any tablet of the participant's table, has committed it.
 func (r *resolver) askParticipants(ctx context.Context, table *catalog.Table, tablet catalog.TabletID, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
 	neighbours := r.neighbours(tablet)
-	if err := r.catchUp(ctx, neighbours); err != nil {
-		return 0, 0, err
-	}
 	if timestamp, found := r.committedOn(neighbours, t.Txn); found {
 		return pb.TransactResponse_COMMITTED, timestamp, nil
 	}
@@ -67,6 +64,13 @@ func (r *resolver) askParticipants(ctx context.Context, table *catalog.Table, ta
 		if err != nil || outcome == pb.TransactResponse_COMMITTED || outcome == pb.TransactResponse_STAGED {
 			return outcome, timestamp, err
 		}
+	}
+	// Only an abort needs every neighbour: one that is still replaying its log may have the commit.
+	if err := r.catchUp(ctx, neighbours); err != nil {
+		return 0, 0, err
+	}
+	if timestamp, found := r.committedOn(neighbours, t.Txn); found {
+		return pb.TransactResponse_COMMITTED, timestamp, nil
 	}
 	return pb.TransactResponse_ABORTED, 0, nil
 }

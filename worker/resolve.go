@@ -136,7 +136,7 @@ func (r *resolver) round(ctx context.Context) {
 	}
 	r.renewed = nil
 	r.mu.Unlock()
-	seen, alive := map[pendingTxn]lastProgress{}, map[string]bool{}
+	seen, mustWait := map[pendingTxn]lastProgress{}, map[string]bool{}
 	var ending errgroup.Group
 	ending.SetLimit(releaseCalls)
 	for _, id := range ledWithTransactions(r.service.node) {
@@ -146,12 +146,13 @@ func (r *resolver) round(ctx context.Context) {
 		}
 		for _, t := range tablet.InDoubt() {
 			// A transaction may be prepared on thousands of tablets. The attempt on the first one shows whether its
-			// coordinator is alive.
-			switch lives, asked := alive[t.Txn]; {
+			// coordinator is alive, or its primary damaged.
+			switch waits, asked := mustWait[t.Txn]; {
 			case r.idle(seen, pendingTxn{id, t.Txn, storage.Prepared}, 0, now) < r.service.cfg.resolveAfter:
 			case !asked:
-				alive[t.Txn], _ = r.attempt(ctx, id, t)
-			case !lives:
+				lives, err := r.attempt(ctx, id, t)
+				mustWait[t.Txn] = lives || r.blocksAll(t.Txn, err)
+			case !waits:
 				ending.Go(func() error { _, err := r.attempt(ctx, id, t); return err })
 			}
 		}
@@ -314,6 +315,7 @@ func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtErro
 	r.resolveInherited(ctx, doubt.Tablet)
 	started, lastAlive := time.Now(), time.Now()
 	timeout := min(r.service.cfg.resolveAfter, r.service.cfg.readDoubtWait/4)
+	var failure error // of the last attempt that had one
 	for time.Since(lastAlive) < r.service.cfg.readDoubtWait && r.awaitEnd(ctx, doubt.Tablet, doubt.Txns[0].Txn) {
 		if time.Since(started) >= timeout {
 			for _, t := range doubt.Txns {
@@ -322,6 +324,8 @@ func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtErro
 					lastAlive = time.Now()
 				case errors.Is(err, errPrimaryDamaged):
 					return err // No wait can help.
+				case err != nil:
+					failure = err
 				}
 			}
 		}
@@ -333,8 +337,12 @@ func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtErro
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	detail := fmt.Sprintf("%d transactions are prepared and their coordinators have not answered within %v.", len(doubt.Txns), r.service.cfg.readDoubtWait)
+	if failure != nil {
+		detail += fmt.Sprintf(" The last attempt to resolve one failed: %v.", failure)
+	}
 	return flightproto.WithReason(flightproto.Unavailable,
 		sqlstate.New(sqlstate.ConnectionFailure, "tablet %d waits for the outcome of transaction %s", doubt.Tablet, doubt.Txns[0].Txn).
-			WithDetail("%d transactions are prepared and their coordinators have not answered within %v.", len(doubt.Txns), r.service.cfg.readDoubtWait).
+			WithDetail("%s", detail).
 			WithHint("Check that a majority of the workers is running."))
 }
