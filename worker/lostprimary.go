@@ -14,7 +14,7 @@ import (
 )
 
 // A primary whose only replica is damaged cannot tell the outcome of its transactions. Their other participants may be
-// intact. They commit if one of them already has. Otherwise they stay prepared until the history of the primary's table
+// intact. They commit if a neighbour already has. Otherwise they stay prepared until the history of the primary's table
 // ends, because a salvage may still bring the commit record back.
 
 // errPrimaryDamaged marks the error of a read that such a transaction blocks. The tablet that is read is intact.
@@ -72,9 +72,9 @@ func (r *resolver) localTablets() (ids []catalog.TabletID) {
 	return ids
 }
 
-// neighbours lists the local tablets if a participant is one of them. All of them then decide from the same evidence.
-// A table on several workers has other evidence, so it may commit after one tablet here has already aborted. If another
-// tablet followed that commit, its table would have half of the transaction.
+// neighbours lists the local tablets if a participant is one of them. Unless a tablet moves meanwhile, all of them then
+// decide from the same evidence. A table on several workers has other evidence, so it may commit after one tablet here
+// has already aborted. If another tablet followed that commit, its table would have half of the transaction.
 func (r *resolver) neighbours(participant catalog.TabletID) []catalog.TabletID {
 	if !r.isLocal(r.service.node.Metadata().TableOf(participant)) {
 		return nil
@@ -104,7 +104,7 @@ func (r *resolver) catchUp(ctx context.Context, ids []catalog.TabletID) error {
 			return nil
 		}
 		if err := node.ReadIndex(ctx, ids[i]); err != nil {
-			return fmt.Errorf("tablet %d may have committed the transaction, and is not running: %w", ids[i], err)
+			return fmt.Errorf("tablet %d may have committed the transaction, and cannot be read: %w", ids[i], err)
 		}
 		return nil
 	})

@@ -184,6 +184,10 @@ func (w warnings) Write(line []byte) (int, error) {
 func TestRoundTriesOneTabletWhileThePrimaryIsDamaged(t *testing.T) {
 	t.Parallel()
 	tried := make(chan catalog.TabletID, 20)
+	next := func() catalog.TabletID {
+		eventually(t, "an attempt fails", func() bool { return len(tried) > 0 })
+		return <-tried
+	}
 	c := newCluster(t, 1, func(cfg *worker.Config) {
 		cfg.ResolveInterval, cfg.ResolveAfter = time.Millisecond, time.Millisecond
 		cfg.Logger = slog.New(slog.NewJSONHandler(warnings(tried), nil))
@@ -192,10 +196,10 @@ func TestRoundTriesOneTabletWhileThePrimaryIsDamaged(t *testing.T) {
 	n, lost, a, b := c.nodes[0], c.createTable("lost", nil, 0), c.createTable("a", nil, 0), c.createTable("b", nil, 0)
 	n.lose(lost.Tablets[0].ID)
 	at := n.mustPrepare(a, "txn", lost.Tablets[0].ID)
-	<-tried
+	next()
 	at = max(at, n.mustPrepare(b, "txn", lost.Tablets[0].ID))
 	for range 3 * cap(tried) {
-		if id := <-tried; id != a.Tablets[0].ID {
+		if id := next(); id != a.Tablets[0].ID {
 			t.Fatalf("a round has also tried tablet %d", id)
 		}
 	}

@@ -58,19 +58,19 @@ func (r *resolver) askParticipants(ctx context.Context, table *catalog.Table, ta
 	if timestamp, found := r.committedOn(neighbours, t.Txn); found {
 		return pb.TransactResponse_COMMITTED, timestamp, nil
 	}
-	for _, sibling := range table.Tablets {
-		t.Primary = sibling.ID
-		outcome, timestamp, err := r.ask(ctx, t)
-		if err != nil || outcome == pb.TransactResponse_COMMITTED || outcome == pb.TransactResponse_STAGED {
-			return outcome, timestamp, err
-		}
-	}
 	// Only an abort needs every neighbour: one that is still replaying its log may have the commit.
 	if err := r.catchUp(ctx, neighbours); err != nil {
 		return 0, 0, err
 	}
 	if timestamp, found := r.committedOn(neighbours, t.Txn); found {
 		return pb.TransactResponse_COMMITTED, timestamp, nil
+	}
+	for _, sibling := range table.Tablets {
+		t.Primary = sibling.ID
+		outcome, timestamp, err := r.ask(ctx, t)
+		if err != nil || outcome == pb.TransactResponse_COMMITTED || outcome == pb.TransactResponse_STAGED {
+			return outcome, timestamp, err
+		}
 	}
 	return pb.TransactResponse_ABORTED, 0, nil
 }

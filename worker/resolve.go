@@ -136,7 +136,12 @@ func (r *resolver) round(ctx context.Context) {
 	}
 	r.renewed = nil
 	r.mu.Unlock()
-	seen, mustWait := map[pendingTxn]lastProgress{}, map[string]bool{}
+	// A named write that was sent again can have another primary under the same id.
+	type decision struct {
+		txn     string
+		primary catalog.TabletID
+	}
+	seen, mustWait := map[pendingTxn]lastProgress{}, map[decision]bool{}
 	var ending errgroup.Group
 	ending.SetLimit(releaseCalls)
 	for _, id := range ledWithTransactions(r.service.node) {
@@ -147,11 +152,11 @@ func (r *resolver) round(ctx context.Context) {
 		for _, t := range tablet.InDoubt() {
 			// A transaction may be prepared on thousands of tablets. The attempt on the first one shows whether its
 			// coordinator is alive, or its primary damaged.
-			switch waits, asked := mustWait[t.Txn]; {
+			switch waits, asked := mustWait[decision{t.Txn, t.Primary}]; {
 			case r.idle(seen, pendingTxn{id, t.Txn, storage.Prepared}, 0, now) < r.service.cfg.resolveAfter:
 			case !asked:
 				lives, err := r.attempt(ctx, id, t)
-				mustWait[t.Txn] = lives || r.blocksAll(t.Txn, err)
+				mustWait[decision{t.Txn, t.Primary}] = lives || r.blocksAll(t.Txn, err)
 			case !waits:
 				ending.Go(func() error { _, err := r.attempt(ctx, id, t); return err })
 			}
@@ -315,9 +320,10 @@ func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtErro
 	r.resolveInherited(ctx, doubt.Tablet)
 	started, lastAlive := time.Now(), time.Now()
 	timeout := min(r.service.cfg.resolveAfter, r.service.cfg.readDoubtWait/4)
-	var failure error // of the last attempt that had one
+	var failure error // of the latest attempts
 	for time.Since(lastAlive) < r.service.cfg.readDoubtWait && r.awaitEnd(ctx, doubt.Tablet, doubt.Txns[0].Txn) {
 		if time.Since(started) >= timeout {
+			failure = nil
 			for _, t := range doubt.Txns {
 				switch lives, err := r.attempt(ctx, doubt.Tablet, t); {
 				case lives:
