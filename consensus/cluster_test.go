@@ -42,22 +42,24 @@ func newCluster(t testing.TB, size int, adjust func(*NodeConfig)) *testCluster {
 	return c
 }
 
+// testTimeouts returns Raft's timeouts for the tests. With loopback and small data, short ones are safe. A node in a
+// child process needs the same, or it takes the lead from the others.
+func testTimeouts() Config {
+	// Under the race detector, the ticks of the parallel tests' nodes fill two cores. A round of
+	// votes then outlasts the timeout, and a cluster that restarts never elects a leader.
+	if testtier.Race() {
+		return Config{RTT: 50 * time.Millisecond, Heartbeat: 100 * time.Millisecond, Election: time.Second}
+	}
+	return Config{RTT: 25 * time.Millisecond, Heartbeat: 50 * time.Millisecond, Election: 400 * time.Millisecond}
+}
+
 func (c *testCluster) config(id catalog.NodeID) NodeConfig {
 	cfg := NodeConfig{
 		Cluster: "test", NodeID: id, Members: c.members, Logger: consensustest.Logger(),
 		DataDir: filepath.Join(c.dir, fmt.Sprint("node", id)), InitIfEmpty: true, Standalone: len(c.members) == 1, LocalGateways: true,
-		// With loopback and small data, shorter election timeouts are safe. Tablets quiesce as soon as writes stop, so
-		// that every test exercises quiescence.
-		Host: Config{
-			RTT: 25 * time.Millisecond, Heartbeat: 50 * time.Millisecond, Election: 400 * time.Millisecond,
-			RestAfter: 100 * time.Millisecond,
-		},
+		Host: testTimeouts(),
 	}
-	// Under the race detector, the ticks of the parallel tests' nodes fill two cores. A round of
-	// votes then outlasts the timeout, and a cluster that restarts never elects a leader.
-	if testtier.Race() {
-		cfg.Host.RTT, cfg.Host.Heartbeat, cfg.Host.Election = 50*time.Millisecond, 100*time.Millisecond, time.Second
-	}
+	cfg.Host.RestAfter = 100 * time.Millisecond // Tablets quiesce as soon as writes stop, so that every test exercises quiescence.
 	if c.adjust != nil {
 		c.adjust(&cfg)
 	}

@@ -59,8 +59,10 @@ func (w childWork) config() NodeConfig {
 	var hits atomic.Int64
 	cfg := NodeConfig{
 		Cluster: "test", NodeID: w.Node, Members: w.Members, DataDir: w.Dir, InitIfEmpty: true, Standalone: len(w.Members) == 1, LocalGateways: true, Logger: consensustest.Logger(),
-		Host: Config{RTT: 25 * time.Millisecond, Heartbeat: 50 * time.Millisecond, Election: cmp.Or(w.Election, 400*time.Millisecond), LogBytes: 1 << 20, LogEntries: 20, Drain: w.Drain},
+		Host: testTimeouts(),
 	}
+	cfg.Host.Election, cfg.Host.Drain = cmp.Or(w.Election, cfg.Host.Election), w.Drain
+	cfg.Host.LogBytes, cfg.Host.LogEntries = 1<<20, 20
 	cfg.Store.CompactAfter = 2
 	cfg.Store.Fault = func(p storage.FaultPoint) {
 		if p == w.Point && hits.Add(1) == w.Hit {

@@ -254,7 +254,7 @@ func othersEnd(t *testing.T, kind metastore.JobKind, point scheduler.FaultPoint,
 	case <-time.After(time.Second): // Other nodes finished the job while it was alive.
 		_ = child.Kill()
 		<-died
-		return errNotReached
+		return fmt.Errorf("%w: node %d has ended the job in epoch %d", errNotReached, job.Owner, job.Epoch)
 	}
 	if driver && undoable(point) && (job.Owner == 1 || job.Epoch < 2) {
 		t.Fatalf("the job is %+v", job)

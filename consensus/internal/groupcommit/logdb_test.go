@@ -423,6 +423,7 @@ func TestAFailedSyncEndsAllWritesAndKeepsTheWAL(t *testing.T) {
 					t.Fatal("the writes go on")
 				}
 			}
+			m.logs.resets.Wait() // The refused write has started another reset.
 			mend()
 			for what, err := range map[string]error{
 				"a small write": m.save(3, 1, 1, 10), "a deferred write": m.save(3, 1, DeferredClient, 10),
