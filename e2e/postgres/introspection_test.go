@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -63,11 +64,23 @@ func (c *catalogCopy) refresh(conn *pgx.Conn, after string) map[string]string {
 	maps.Copy(c.rows, changed)
 	c.number = now[0]
 	for key, want := range readCatalog(c.t, conn, "true") {
-		if c.rows[key] != want {
+		if c.rows[key] != want && !c.onlyRestamped(c.rows[key], want) {
 			c.t.Fatalf("after %s, the refresh has missed %s:\n got %s\nwant %s", after, key, c.rows[key], want)
 		}
 	}
 	return changed
+}
+
+// onlyRestamped reports whether a row has merely got another xmin since the last refresh began, which the next one will
+// find. Background work can do that at any time.
+func (c *catalogCopy) onlyRestamped(copied, current string) bool {
+	_, before, _ := strings.Cut(copied, "|")
+	xmin, after, _ := strings.Cut(current, "|")
+	stamp, err := strconv.Atoi(xmin)
+	harness.NoError(c.t, err)
+	refreshed, err := strconv.Atoi(c.number)
+	harness.NoError(c.t, err)
+	return before == after && stamp > refreshed
 }
 
 // catalogChanges each change a row that the IDE shows.
