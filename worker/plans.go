@@ -1,6 +1,8 @@
 package worker
 
 import (
+	"sync/atomic"
+
 	"skein/exec"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -12,11 +14,12 @@ import (
 // plans caches the decoded and checked programs that gateways have sent, so that a later execution sends only a digest
 // and parameters.
 type plans struct {
-	kept *lru.Cache[flightproto.Digest, *program]
+	kept   *lru.Cache[flightproto.Digest, *program]
+	newest atomic.Uint64 // the highest metadata version of a lookup
 }
 
 func newPlans(entries int, bytes int64) *plans {
-	return &plans{lru.New[flightproto.Digest, *program](entries, bytes)}
+	return &plans{kept: lru.New[flightproto.Digest, *program](entries, bytes)}
 }
 
 // program is a decoded Program. A cached program is immutable, because its executions share it.
@@ -25,15 +28,24 @@ type program struct {
 	version   uint64 // of the metadata that tables and tablets were checked with
 }
 
-// find returns the cached program with a request's digest. A program that was checked against another metadata version
-// counts as a miss.
+// get returns the cached program with a digest, if it was checked against a metadata version. The first lookup with a
+// newer version empties the cache, because the older programs can never be used again.
+func (p *plans) get(digest flightproto.Digest, version uint64) (*program, bool) {
+	if newest := p.newest.Load(); version > newest && p.newest.CompareAndSwap(newest, version) {
+		p.kept.Clear()
+	}
+	known, ok := p.kept.Get(digest)
+	return known, ok && known.version == version
+}
+
+// find returns the program of a request, from the cache or by decoding it.
 func (p *plans) find(s *fragmentService, request *pb.StartRequest) (*program, error) {
 	digest, err := flightproto.DigestFrom(request.GetPlanDigest())
 	if err != nil {
 		return nil, err
 	}
 	version := s.node.Metadata().Version
-	if known, ok := p.kept.Get(digest); ok && known.version == version {
+	if known, ok := p.get(digest, version); ok {
 		return known, nil
 	}
 	if len(request.GetPlan()) == 0 {
