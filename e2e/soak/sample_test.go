@@ -50,6 +50,8 @@ func takeSample(ctx context.Context, p *process) (_ sample, profile []byte, err 
 	if s[anonymous], err = anonymousMemory(p.running.Cmd.Process.Pid); err != nil {
 		return nil, nil, err
 	}
+	// The heap profiler keeps every call stack that it meets. It runs only because this test asks for profiles.
+	s[anonymous] -= metrics["go_memstats_buck_hash_sys_bytes"] / mebibyte
 	if p.folder != "" {
 		s[files], s[disk], err = diskUse(p.folder)
 	}
