@@ -638,7 +638,7 @@ bench: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/install
 
 # DuckDB's libraries get the usual linker.
 .PHONY: figures figures-smoke
-figures: ## Measure the published figures in about 75 minutes, and write their tables and the chart; FIGURES="files memory" measures some sections again
+figures: ## Measure the published figures in about 40 minutes, and write their tables and the chart; FIGURES="files memory" measures some sections again
 figures-smoke: ## The same at tiny sizes, into a copy of the pages in bench/results/smoke
 figures figures-smoke: .cache/venv/bench/python/installed .cache/venv/bench/python/tpcds/installed build postgresql
 	$(GO) -C bench build -ldflags= -o bin/ ./cmd/failover ./cmd/idle ./cmd/postgres ./cmd/store
