@@ -66,6 +66,8 @@ func (c *deferredCase) commitAt(timestamp uint64) storage.Commit {
 func (c *deferredCase) copyOut(part string) (restore func()) {
 	c.t.Helper()
 	from, kept := filepath.Join(c.config(1).DataDir, part), filepath.Join(c.t.TempDir(), part)
+	c.disk.Lock() // A sync during the copy would give it a sync record that is ahead of its log.
+	defer c.disk.Unlock()
 	if err := os.CopyFS(kept, os.DirFS(from)); err != nil {
 		c.t.Fatal(err)
 	}

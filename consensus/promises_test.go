@@ -70,6 +70,7 @@ func TestWritesRespectPromises(t *testing.T) {
 		if result.Timestamp <= floor || tc.name == "revoked" && result.Timestamp > end {
 			t.Errorf("%s: committed at %d, after a read at %d under a promise until %d", tc.name, result.Timestamp, served, end)
 		}
+		c.agree(tablet) // The leader may apply a forwarded write after the writer. Until then it promises the same end.
 		if _, end := h.Promise(tablet, holder); end != 0 {
 			t.Errorf("%s: a tablet that is being written promises until %d", tc.name, end)
 		}
