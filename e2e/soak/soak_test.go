@@ -56,6 +56,7 @@ func TestSoak(t *testing.T) {
 	t.Logf("%d minutes with the seed %d", *minutes, *seed)
 	c := startCluster(t)
 	defer c.checkLogs()
+	fillMemtables(c)
 	s := &soak{t: t, duration: time.Duration(*minutes) * time.Minute, random: rand.New(rand.NewPCG(*seed, 0)), cluster: c}
 	s.bank, s.twins, s.topic, s.mirror = createBank(c), createTwins(c), startTopic(c), startMirror(c)
 	createViews(c)
