@@ -138,6 +138,38 @@ func TestAbortWaitsForACommitThatIsBeingReplayed(t *testing.T) {
 	c.checkTable(b, 0, 10)
 }
 
+// questionedNode is a node that calls a function before a tablet is asked for an outcome.
+type questionedNode struct {
+	worker.Node
+	before func() error
+}
+
+func (n questionedNode) Propose(ctx context.Context, id catalog.TabletID, command storage.Command) (storage.Result, error) {
+	if _, asks := command.(storage.Resolve); asks {
+		if err := n.before(); err != nil {
+			return storage.Result{}, err
+		}
+	}
+	return n.Node.Propose(ctx, id, command)
+}
+
+func TestAbortYieldsToACommitThatArrivesDuringTheQuestions(t *testing.T) {
+	t.Parallel()
+	var commit atomic.Pointer[func() error]
+	c := newCluster(t, 1, func(cfg *worker.Config) {
+		resolveOnRead(cfg)
+		cfg.Node = questionedNode{cfg.Node, func() error { return (*commit.Load())() }}
+	})
+	c.uncounted.Store(true)
+	n, a, b := c.nodes[0], c.createTable("a", nil, 0), c.createTable("b", nil, 0)
+	at := max(n.mustPrepare(a, "txn", droppedPrimary), n.mustPrepare(b, "txn", droppedPrimary))
+	commit.Store(new(func() error {
+		_, err := n.Propose(t.Context(), a.Tablets[0].ID, storage.Commit{Txn: "txn", Segments: 1, Timestamp: at})
+		return err
+	}))
+	c.checkTable(b, 0, 10)
+}
+
 func TestStoppedNeighbourDelaysOnlyAnAbort(t *testing.T) {
 	t.Parallel()
 	var stopped atomic.Uint64
@@ -158,6 +190,9 @@ func TestStoppedNeighbourDelaysOnlyAnAbort(t *testing.T) {
 	var failure *sqlstate.Error
 	if !errors.As(err, &failure) || !strings.Contains(failure.Detail, fmt.Sprintf("tablet %d may have committed", stopped.Load())) {
 		t.Errorf("the read gives %#v", err)
+	}
+	if questions := n.commands()["abort"]; questions != 0 {
+		t.Errorf("the attempts that could not end have written %d log entries", questions)
 	}
 	stopped.Store(0)
 	c.checkTable(b, 0, 10)
@@ -206,4 +241,20 @@ func TestRoundTriesOneTabletWhileThePrimaryIsDamaged(t *testing.T) {
 	n.mustCommit(a, "txn", at)
 	eventually(t, "a round follows the commit", func() bool { return !n.tablet(b.Tablets[0].ID).Prepared("txn") })
 	c.checkTable(b, 0, 10)
+}
+
+// A client chooses the id of a named write, so two attempts with different primaries can share it.
+func TestDamagedPrimaryDoesNotHoldUpTheSameIDWithAnotherPrimary(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.ResolveInterval, cfg.ResolveAfter = time.Millisecond, time.Millisecond })
+	c.uncounted.Store(true)
+	n, lost, intact := c.nodes[0], c.createTable("lost", nil, 0), c.createTable("intact", nil, 0)
+	a, b := c.createTable("a", nil, 0), c.createTable("b", nil, 0)
+	n.lose(lost.Tablets[0].ID)
+	n.mustPrepare(a, "txn", lost.Tablets[0].ID)
+	n.mustPrepare(b, "txn", intact.Tablets[0].ID)
+	eventually(t, "a round ends the transaction whose primary is intact", func() bool { return !n.tablet(b.Tablets[0].ID).Prepared("txn") })
+	if !n.tablet(a.Tablets[0].ID).Prepared("txn") {
+		t.Error("the transaction whose primary is damaged has ended too")
+	}
 }

@@ -72,6 +72,10 @@ func (r *resolver) askParticipants(ctx context.Context, table *catalog.Table, ta
 			return outcome, timestamp, err
 		}
 	}
+	// A delayed commit may have reached a neighbour during the questions. The table's next tablet would follow it.
+	if timestamp, found := r.committedOn(neighbours, t.Txn); found {
+		return pb.TransactResponse_COMMITTED, timestamp, nil
+	}
 	return pb.TransactResponse_ABORTED, 0, nil
 }
 
