@@ -36,7 +36,7 @@ def headlines(data: Data) -> str:
         ),
         (
             f"TPC-H over Parquet files takes {number(time(PARQUET))} times DuckDB's"
-            f" time. The worst query of all suites takes {worst:.1f} times as long."
+            f" time. The worst read of all suites takes {worst:.1f} times as long."
         ),
         (
             f"The suite of writes takes {number(time(WRITES))} times DuckDB's time,"
