@@ -26,7 +26,7 @@ import (
 var Version, _ = strconv.Atoi(version)
 
 // version is text so that the tests of upgrades can link a program with another one.
-var version = "6"
+var version = "7"
 
 // Unannounced is the version of a node that announces none, which is release 0.1.
 const Unannounced = 1
@@ -41,7 +41,7 @@ func Adjacent(peer int) bool {
 }
 
 // releases names the earlier releases by their versions.
-var releases = map[int]string{Unannounced: "0.1", 2: "0.2", 3: "0.3", 4: "0.4", 5: "0.5"}
+var releases = map[int]string{Unannounced: "0.1", 2: "0.2", 3: "0.3", 4: "0.4", 5: "0.5", 6: "0.6"}
 
 // ErrMismatch is in the chain of the errors that this package makes.
 var ErrMismatch = errors.New("nodes of incompatible releases cannot work together")

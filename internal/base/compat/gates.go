@@ -5,7 +5,7 @@ type Gate int
 
 // Rehearsal gates a tablet log entry and a message that only the test of rolling upgrades
 // writes. It is always one above the default of version, so no release passes it.
-const Rehearsal Gate = 7
+const Rehearsal Gate = 8
 
 // Known reports whether this build reads what is behind the gate. A reader must not ask
 // whether the gate is open, because the writer may have learned that first.
@@ -215,3 +215,14 @@ const OIDColumns Gate = 6
 
 // MeasuredBuffers allows pb.StartRequest.MeasureBuffers, and the fields of pb.ScanReport that it asks for.
 const MeasuredBuffers Gate = 6
+
+// The gates of version 7 are closed while nodes of release 0.6 may run, or may get their data directories back.
+
+// ClockReports gates the messages in which nodes compare their wall clocks.
+const ClockReports Gate = 7
+
+// OutcomeChecks gates the requests with which the replica check compares the outcomes of a transaction's participants.
+const OutcomeChecks Gate = 7
+
+// KeptKeys gates the upserts that leave a stored key as it is when they are given an equal one.
+const KeptKeys Gate = 7
