@@ -11,7 +11,7 @@ import (
 
 // Sleep waits for the next multiple of a period. It returns false if ctx ends first.
 func Sleep(ctx context.Context, period time.Duration) bool {
-	timer := time.NewTimer(untilNext(time.Now(), period))
+	timer := time.NewTimer(UntilNext(period))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -20,6 +20,9 @@ func Sleep(ctx context.Context, period time.Duration) bool {
 		return false
 	}
 }
+
+// UntilNext returns the time until the next multiple of a period.
+func UntilNext(period time.Duration) time.Duration { return untilNext(time.Now(), period) }
 
 // A multiple that is less than 1/slack of a period away counts as reached.
 const slack = 64

@@ -22,18 +22,41 @@ var ErrClockAhead = errors.New("timestamp is too far ahead of the local clock")
 // repeat or go back, and stay ahead of every timestamp observed from elsewhere.
 // It is safe for concurrent use.
 type Clock struct {
-	wall     func() time.Time
+	source   Source
 	maxAhead time.Duration
 	last     atomic.Uint64
 }
+
+// Source gives a Clock its times. The two differ while timestamps are ahead of the time of day, as after a clock
+// was set back.
+type Source interface {
+	// Wall returns the time of day.
+	Wall() time.Time
+	// Physical returns the time that timestamps follow.
+	Physical() time.Time
+}
+
+// wallSource takes both times from one wall clock.
+type wallSource func() time.Time
+
+func (now wallSource) Wall() time.Time     { return now() }
+func (now wallSource) Physical() time.Time { return now() }
 
 // ClockOption adjusts a new Clock.
 type ClockOption func(*Clock)
 
 // WithWall replaces the wall clock.
 func WithWall(now func() time.Time) ClockOption {
-	return func(c *Clock) { c.wall = now }
+	return WithSource(wallSource(now))
 }
+
+// WithSource replaces the wall clock by a Source.
+func WithSource(source Source) ClockOption {
+	return func(c *Clock) { c.source = source }
+}
+
+// SourceOf returns the Source of a clock.
+func SourceOf(c *Clock) Source { return c.source }
 
 // WithMaxAhead sets how far ahead of the wall clock Observe accepts timestamps.
 func WithMaxAhead(d time.Duration) ClockOption {
@@ -42,7 +65,7 @@ func WithMaxAhead(d time.Duration) ClockOption {
 
 // NewClock returns a clock that reads the system's wall clock.
 func NewClock(options ...ClockOption) *Clock {
-	c := &Clock{wall: time.Now, maxAhead: DefaultMaxAhead}
+	c := &Clock{source: wallSource(time.Now), maxAhead: DefaultMaxAhead}
 	for _, option := range options {
 		option(c)
 	}
@@ -61,12 +84,13 @@ func (c *Clock) Now() uint64 {
 	}
 }
 
-// Wall returns the physical time, which ignores observed timestamps.
-func (c *Clock) Wall() time.Time { return c.wall() }
+// Wall returns the time of day, which ignores observed timestamps.
+func (c *Clock) Wall() time.Time { return c.source.Wall() }
 
 // Observe makes later timestamps exceed ts. It refuses, with ErrClockAhead, a
 // ts that lies further ahead of the wall clock than the clock allows: following
-// it would drag the whole cluster into the future.
+// it would drag the whole cluster into the future. It is for timestamps from outside
+// the cluster. Nodes use Advance for those of their peers.
 func (c *Clock) Observe(ts uint64) error {
 	if ts <= c.last.Load() {
 		return nil
@@ -80,8 +104,8 @@ func (c *Clock) Observe(ts uint64) error {
 	return nil
 }
 
-// Advance raises the clock to ts without the check that Observe makes. It is for
-// timestamps that are already committed.
+// Advance raises the clock to ts without the check that Observe makes. A node must never
+// drop a peer's timestamp, because it would then order a later event before an earlier one.
 func Advance(c *Clock, ts uint64) {
 	for {
 		last := c.last.Load()
@@ -91,15 +115,9 @@ func Advance(c *Clock, ts uint64) {
 	}
 }
 
-// Physical returns the wall-clock time as a timestamp. It ignores observed
+// Physical returns the time that timestamps follow, as a timestamp. It ignores observed
 // timestamps.
-func Physical(c *Clock) uint64 {
-	micros := c.wall().UnixMicro()
-	if micros < 0 {
-		return 0
-	}
-	return uint64(micros) << logicalBits
-}
+func Physical(c *Clock) uint64 { return TimestampOf(c.source.Physical()) }
 
 // TimestampOf returns the smallest timestamp at t.
 func TimestampOf(t time.Time) uint64 {

@@ -1,0 +1,158 @@
+package clocksync
+
+import (
+	"slices"
+	"time"
+
+	"skein/catalog"
+)
+
+const (
+	// precision is the error that a worker leaves uncorrected. Each correction delays commits by its size, for Validity.
+	precision = time.Millisecond
+	// pollAge is the age up to which a reading takes part in the median.
+	pollAge = 1500 * time.Millisecond
+	// patience is how long a doubtful median must persist. It exceeds pollAge, so that the last reading of a clock that has
+	// since been corrected cannot form a majority with the next clock that goes wrong.
+	patience = 2 * time.Second
+)
+
+// poll has the workers' clocks at one moment. Like Course.Wall, each time of day has the local monotonic clock subtracted.
+type poll struct {
+	now      time.Duration
+	own      time.Duration // the wall clock of the local machine
+	walls    []span        // the wall clocks of the electors that have answered
+	electors int           // the number of all electors
+	agreed   []sample      // of the other workers whose clocks are set
+}
+
+func newPoll(peers *Peers, cluster Cluster, own, now time.Duration) poll {
+	p := poll{now: now, own: own, electors: len(cluster.Members)}
+	heard := peers.recent(cluster.Members, pollAge, now)
+	self := peers.recent([]catalog.NodeID{cluster.Self}, pollAge, now)
+	for _, s := range heard {
+		if s.isAgreed() && (len(self) == 0 || s.Process != self[0].Process) {
+			p.agreed = append(p.agreed, s)
+		}
+	}
+	if len(heard) < quorumOf(p.electors) && len(cluster.Voters) > 1 {
+		heard, p.electors = peers.recent(cluster.Voters, pollAge, now), len(cluster.Voters)
+	}
+	for _, s := range heard {
+		p.walls = append(p.walls, s.offset.plus(s.Own))
+	}
+	return p
+}
+
+// median returns the span in which the median of all wall clocks lies, whatever the silent ones show. It is wide if the
+// answers disagree and none has a majority, and does not exist unless a majority has answered.
+func (p poll) median() (_ span, exists bool) {
+	quorum := quorumOf(p.electors)
+	if len(p.walls) < quorum {
+		return span{}, false
+	}
+	var least, most []time.Duration
+	for _, w := range p.walls {
+		least, most = append(least, w.least), append(most, w.most)
+	}
+	slices.Sort(least)
+	slices.Sort(most)
+	return span{least[len(least)-quorum], most[quorum-1]}, true
+}
+
+// confirms reports whether the wall clocks of a majority are close to a time.
+func (p poll) confirms(wall time.Duration) bool {
+	near := 0
+	for _, w := range p.walls {
+		if w.widened(Tolerance).has(wall) {
+			near++
+		}
+	}
+	return near >= quorumOf(p.electors)
+}
+
+// within returns the time to choose in the span of the median, instead of one that lies outside.
+func (p poll) within(median span, outside time.Duration) time.Duration {
+	switch {
+	case median.width() > Tolerance: // The middle of two different clocks is the time of neither.
+		return median.nearest(outside)
+	case median.has(p.own):
+		return p.own
+	}
+	return median.middle()
+}
+
+// earliestAfter returns the earliest wall clock that is not before a time, or else the latest.
+func (p poll) earliestAfter(t time.Duration) span {
+	walls := slices.Clone(p.walls)
+	slices.SortFunc(walls, byMiddle)
+	for _, w := range walls {
+		if w.most+MaxWait >= t {
+			return w
+		}
+	}
+	return walls[len(walls)-1]
+}
+
+// decider chooses a worker's time of day from successive polls.
+type decider struct {
+	doubting bool
+	since    time.Duration // when the doubt began
+}
+
+// hasWaited reports whether a doubt has lasted long enough to act on.
+func (d *decider) hasWaited(now time.Duration) bool {
+	if !d.doubting {
+		d.doubting, d.since = true, now
+	}
+	return now-d.since >= patience
+}
+
+// first returns the time at which to set a clock. stored is the time of the worker's last timestamp.
+func (d *decider) first(p poll, stored time.Duration, opening bool) (wall time.Duration, decided bool) {
+	median, exists := p.median()
+	switch {
+	case len(p.agreed) > 0:
+		peer := p.agreed[0]
+		wall = peer.offset.plus(peer.Course.Wall).widened(precision).nearest(p.own)
+	case !exists || opening:
+		return 0, false
+	case median.width() > Tolerance && len(p.walls) < p.electors && !d.hasWaited(p.now):
+		return 0, false // The next worker may settle the disagreement.
+	default:
+		// A time that is too early can be corrected at once, and one that is too late cannot.
+		wall = p.earliestAfter(stored).nearest(p.own)
+	}
+	d.doubting = false
+	if exists && !median.widened(precision).has(wall) && (len(p.agreed) == 0 || median.widened(Tolerance).has(wall)) {
+		wall = p.within(median, wall)
+	}
+	return wall, true
+}
+
+// next returns the time that replaces that of a running clock. It stays as it is for as long as it may be the median, so
+// the clocks of a minority can never move it beyond those of the others.
+func (d *decider) next(p poll, wall time.Duration) time.Duration {
+	median, exists := p.median()
+	if exists && !median.widened(Tolerance).has(wall) {
+		if !d.hasWaited(p.now) {
+			return wall
+		}
+		d.doubting = false
+		return p.within(median, wall)
+	}
+	d.doubting = false
+	switch {
+	case !exists:
+		return wall
+	case !median.widened(precision).has(wall):
+		return p.within(median, wall)
+	}
+	// Where the median leaves a choice, all workers must make the same. Commits would otherwise wait for the difference.
+	for _, peer := range p.agreed {
+		if theirs := peer.offset.most + peer.Course.Wall; theirs+precision < wall && median.has(theirs) {
+			wall = theirs
+		}
+	}
+	return wall
+}

@@ -1,0 +1,281 @@
+package clocksync
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"skein/catalog"
+)
+
+// sampleLife is how long the last reading of a silent worker is kept, for want of a better one.
+const sampleLife = 30 * time.Second
+
+// Peers has what one node knows of the workers' clocks. It is safe for concurrent use.
+type Peers struct {
+	origin time.Time // of the local monotonic clock
+	view   atomic.Pointer[view]
+
+	mu      sync.Mutex
+	members []catalog.NodeID
+	samples map[catalog.NodeID]sample
+}
+
+// sample is a Reading with the means to convert it to the local monotonic clock.
+type sample struct {
+	Reading
+	offset   span          // the worker's monotonic clock minus the local one
+	received time.Duration // when offset held
+	outdated bool          // see Peers.Check
+}
+
+// offsetAt returns the offset at a later time.
+func (s *sample) offsetAt(now time.Duration) span {
+	return s.offset.widened(max(now-s.received, 0) / DriftShare)
+}
+
+// view is the immutable summary of all samples.
+type view struct {
+	Bounds               // on a majority, in the local monotonic clock
+	at     time.Duration // when they held. Drift widens them from then on.
+	passed time.Duration // the latest time that earlier views have shown to be passed
+	wall   span          // the cluster's time of day, minus the local monotonic clock
+}
+
+// NewPeers returns a Peers that knows no clock.
+func NewPeers() *Peers { return &Peers{origin: time.Now(), samples: map[catalog.NodeID]sample{}} }
+
+// Elapsed reads the local monotonic clock.
+func (p *Peers) Elapsed() time.Duration { return time.Since(p.origin) }
+
+// SetMembers names all workers of the cluster, and forgets the others. With a removed worker, two majorities need not
+// have a clock in common.
+func (p *Peers) SetMembers(members []catalog.NodeID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.members = members
+	maps.DeleteFunc(p.samples, func(id catalog.NodeID, _ sample) bool { return !slices.Contains(members, id) })
+}
+
+// Record notes a reading that a member has taken between two results of time.Now.
+func (p *Peers) Record(id catalog.NodeID, r Reading, sent, received time.Time) {
+	p.record(id, r, sent.Sub(p.origin), received.Sub(p.origin))
+}
+
+func (p *Peers) record(id catalog.NodeID, r Reading, sent, received time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !slices.Contains(p.members, id) {
+		return
+	}
+	offset := span{r.Elapsed - received, r.Elapsed - sent}.widened((received - sent) / DriftShare)
+	if old, known := p.samples[id]; known && old.Process == r.Process {
+		if r.Process != 0 && r.Elapsed < old.Elapsed { // Two pings have crossed.
+			return
+		}
+		// Earlier round trips narrow this one, unless one of the two monotonic clocks has stood still in between.
+		if before := old.offsetAt(received); before.meets(offset) {
+			offset = span{max(before.least, offset.least), min(before.most, offset.most)}
+		}
+	}
+	p.samples[id] = sample{Reading: r, offset: offset, received: received}
+	p.publish(received)
+}
+
+// Check compares the bounds on a worker with the time of its timestamps in a reply that has just arrived. If that time
+// is beyond them, the worker has changed its course, or this machine was suspended. All readings then count as expired.
+func (p *Peers) Check(id catalog.NodeID, physical time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := p.Elapsed()
+	s, known := p.samples[id]
+	if !known || s.outdated || s.Bounds == nil || sinceEpoch(physical) <= s.Bounds.shifted(s.offsetAt(now)).Latest.at(now)+precision {
+		return
+	}
+	for id, s := range p.samples {
+		s.outdated = true
+		p.samples[id] = s
+	}
+	p.publish(now)
+}
+
+// publish summarizes the samples. The caller holds mu.
+func (p *Peers) publish(now time.Duration) {
+	maps.DeleteFunc(p.samples, func(_ catalog.NodeID, s sample) bool { return now-s.received > sampleLife })
+	bounds, known := p.majority(now)
+	if !known {
+		return
+	}
+	next := &view{Bounds: bounds, at: now, wall: p.agreedWall(now)}
+	if old := p.view.Load(); old != nil {
+		next.passed = old.passed
+		if now < old.Until {
+			next.passed = old.earliest(now)
+		}
+	}
+	p.view.Store(next)
+}
+
+// majority returns the best bounds that the samples give. They have expired already if they do not stand for a majority.
+func (p *Peers) majority(now time.Duration) (_ Bounds, known bool) {
+	var valid, relayed, expired []Bounds
+	for _, id := range p.members {
+		s := p.samples[id]
+		if s.Bounds == nil {
+			continue
+		}
+		offset := s.offsetAt(now)
+		if b := s.Bounds.shifted(offset); now < b.Until && !s.outdated {
+			valid = append(valid, b)
+		} else {
+			expired = append(expired, b)
+		}
+		if s.Majority != nil && now < s.Majority.shifted(offset).Until && !s.outdated {
+			relayed = append(relayed, s.Majority.shifted(offset))
+		}
+	}
+	switch quorum := quorumOf(len(p.members)); {
+	case len(valid) >= quorum:
+		return combine(valid, quorum, now), true
+	case len(relayed) > 0:
+		return slices.MaxFunc(relayed, func(a, b Bounds) int { return cmp.Compare(a.Until, b.Until) }), true
+	case len(valid) > 0:
+		return enclose(valid), true
+	case len(expired) > 0:
+		return enclose(expired), true
+	}
+	return Bounds{}, false
+}
+
+func quorumOf(members int) int { return members/2 + 1 }
+
+// combine returns a time that a quorum of the clocks has passed, and one that a quorum has not.
+func combine(all []Bounds, quorum int, now time.Duration) Bounds {
+	// The quorum that has not passed a time may be any. The one with the earliest clocks gives the tightest bound.
+	slices.SortFunc(all, func(a, b Bounds) int { return cmp.Compare(a.Latest.at(now), b.Latest.at(now)) })
+	out := Bounds{Latest: enclose(all[:quorum]).Latest, Until: all[0].Until}
+	var walls, floors []time.Duration
+	for _, b := range all {
+		walls, floors = append(walls, b.Earliest.Wall), append(floors, b.Earliest.Floor)
+		out.Until = min(out.Until, b.Until)
+	}
+	slices.Sort(walls)
+	slices.Sort(floors)
+	out.Earliest = Course{walls[len(all)-quorum], floors[len(all)-quorum]}
+	return out
+}
+
+// enclose returns expired bounds that hold for all of some clocks.
+func enclose(all []Bounds) Bounds {
+	out := Bounds{Earliest: all[0].Earliest, Latest: all[0].Latest}
+	for _, b := range all[1:] {
+		out.Earliest, out.Latest = below(out.Earliest, b.Earliest), above(out.Latest, b.Latest)
+	}
+	return out
+}
+
+// agreedWall returns the median of the workers' times of day. Of two in the middle it takes the earlier, by which less
+// data expires. It prefers the workers that have themselves asked a majority. The caller holds mu.
+func (p *Peers) agreedWall(now time.Duration) span {
+	var agreed, others []span
+	for _, id := range p.members {
+		switch s := p.samples[id]; {
+		case s.isAgreed() && now-s.received < Validity:
+			agreed = append(agreed, s.offsetAt(now).plus(s.Course.Wall))
+		case s.Course != nil:
+			others = append(others, s.offsetAt(now).plus(s.Course.Wall))
+		}
+	}
+	if len(agreed) == 0 {
+		agreed = others
+	}
+	slices.SortFunc(agreed, byMiddle)
+	return agreed[(len(agreed)-1)/2]
+}
+
+func (v *view) drift(now time.Duration) time.Duration { return max(now-v.at, 0) / DriftShare }
+
+func (v *view) earliest(now time.Duration) time.Duration {
+	return max(v.passed, v.Earliest.at(now)-v.drift(now))
+}
+
+// Known reports whether any worker has told the cluster's time.
+func (p *Peers) Known() bool { return p.view.Load() != nil }
+
+// ValidFor reports whether the bounds stand for a majority, and do so for a further duration.
+func (p *Peers) ValidFor(d time.Duration) bool {
+	v := p.view.Load()
+	return v != nil && p.Elapsed()+d < v.Until
+}
+
+// Passed returns a time that the timestamps of a majority have passed. It is the Unix epoch while no clock is known.
+func (p *Peers) Passed() time.Time {
+	v := p.view.Load()
+	if v == nil {
+		return timeOf(0)
+	}
+	return timeOf(v.earliest(p.Elapsed()))
+}
+
+// Ahead returns a time that the timestamps of a majority have not passed. It is the Unix epoch while no clock is known.
+func (p *Peers) Ahead() time.Time {
+	v := p.view.Load()
+	if v == nil {
+		return timeOf(0)
+	}
+	now := p.Elapsed()
+	return timeOf(v.Latest.at(now) + v.drift(now))
+}
+
+// Wall returns the cluster's time of day, or false while no clock is known. That is own, the time of the local machine,
+// if the readings cannot tell the two apart.
+func (p *Peers) Wall(own time.Time) (_ time.Time, known bool) {
+	v := p.view.Load()
+	if v == nil {
+		return own, false
+	}
+	now := p.Elapsed()
+	return timeOf(v.wall.widened(v.drift(now) + precision).plus(now).nearest(sinceEpoch(own))), true
+}
+
+// Offsets returns how far the wall clock of each worker that has answered lately is at least from the cluster's time.
+func (p *Peers) Offsets() map[catalog.NodeID]time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	offsets, now, v := map[catalog.NodeID]time.Duration{}, p.Elapsed(), p.view.Load()
+	for id, s := range p.samples {
+		if v != nil && now-s.received < Validity {
+			own := s.offsetAt(now).plus(s.Own)
+			offsets[id] = span{own.least - v.wall.most, own.most - v.wall.least}.nearest(0)
+		}
+	}
+	return offsets
+}
+
+// relayed returns the bounds on a majority for another node, or nil if they have expired.
+func (p *Peers) relayed(now time.Duration) *Bounds {
+	v := p.view.Load()
+	if v == nil || now >= v.Until {
+		return nil
+	}
+	drift := v.drift(now)
+	earliest := Course{v.Earliest.Wall - drift, v.Earliest.Floor - drift}
+	latest := Course{v.Latest.Wall + drift, v.Latest.Floor + drift}
+	return &Bounds{earliest, latest, v.Until}
+}
+
+// recent returns the samples of some workers that are younger than an age, with their offsets as of now.
+func (p *Peers) recent(ids []catalog.NodeID, age, now time.Duration) (found []sample) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, id := range ids {
+		if s, known := p.samples[id]; known && now-s.received < age {
+			s.offset = s.offsetAt(now)
+			found = append(found, s)
+		}
+	}
+	return found
+}

@@ -1,0 +1,47 @@
+package clocksync
+
+import "time"
+
+const (
+	// Validity is how long a Reading may be extrapolated. It outlasts two missed pings of a gateway.
+	Validity = 3 * time.Second
+	// Tolerance is how far a wall clock may be from the cluster's time before its node withdraws.
+	Tolerance = 500 * time.Millisecond
+	// DriftShare says that the rates of two monotonic clocks are assumed to differ by at most 1/DriftShare.
+	DriftShare = 2000
+)
+
+// Reading is what a worker tells about its clocks in the answer to a ping.
+type Reading struct {
+	// Process is a random id. Elapsed is that process's monotonic clock, to which the courses refer.
+	Process uint64        `json:"process"`
+	Elapsed time.Duration `json:"elapsed"`
+	// Own is the machine's wall clock, minus Elapsed.
+	Own time.Duration `json:"own"`
+
+	// Course and Bounds are nil until the worker's clock is set.
+	Course *Course `json:"course,omitempty"`
+	Bounds *Bounds `json:"bounds,omitempty"`
+	// Majority has the worker's bounds on a majority, for a node that cannot reach one itself. It may be nil.
+	Majority *Bounds `json:"majority,omitempty"`
+}
+
+// ReadingOfWall stands for the Reading of a worker of release 0.6, whose timestamps follow its own wall clock.
+func ReadingOfWall(wall time.Time) Reading {
+	elapsed := sinceEpoch(wall)
+	course := Course{Floor: -elapsed / 2}
+	latest := course.shifted(time.Microsecond) // The worker has rounded its clock down.
+	return Reading{Elapsed: elapsed, Course: &course, Bounds: &Bounds{course, latest, elapsed + Validity}}
+}
+
+// isAgreed reports whether the worker has taken its time from a majority.
+func (r *Reading) isAgreed() bool { return r.Course != nil && r.Process != 0 }
+
+// IsWrong reports whether a wall clock with an offset from the cluster's time counts as wrong. One that was wrong must
+// come closer, so that a clock at the limit does not keep withdrawing and returning.
+func IsWrong(offset time.Duration, wasWrong bool) bool {
+	if wasWrong {
+		return offset.Abs() > Tolerance/2
+	}
+	return offset.Abs() > Tolerance
+}
