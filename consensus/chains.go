@@ -16,7 +16,7 @@ func pollChain(ctx context.Context, m *Meta, r metastore.PollChain) (*archivepro
 	if err := checkGate(ctx, compat.Archiving, m.Local(), m.Snapshot); err != nil {
 		return nil, err
 	}
-	if err := checkClosable(m, archiveproto.TimestampOf(r.UpTo)); err != nil {
+	if err := checkPlausible(m.host.clock, m.Local(), archiveproto.TimestampOf(r.UpTo)); err != nil {
 		return nil, err
 	}
 	if _, err := m.command(ctx, r); err != nil {

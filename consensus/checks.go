@@ -12,6 +12,7 @@ import (
 	"skein/consensus/internal/checker"
 	"skein/consensus/internal/ledger"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 	"skein/internal/consistency"
 	"skein/sqlstate"
 	"skein/storage"
@@ -187,7 +188,7 @@ func (c *Checks) judge(request consistency.Request) error {
 		return sqlstate.New(sqlstate.ProtocolViolation, "a comparison of replicas has no verdict %q", request.Verdict)
 	}
 	c.host.ledger.Update(request.Group, request.Replica, func(record *ledger.Record) {
-		record.Compared, record.Conflict = time.Now().UnixMilli(), conflict
+		record.Compared, record.Conflict = walltime.Now().UnixMilli(), conflict
 		if request.Verdict != consistency.Inconsistent {
 			record.LastVoter = 0
 		} else if record.LastVoter == 0 {

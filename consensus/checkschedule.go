@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/walltime"
 )
 
 const (
@@ -38,7 +39,7 @@ type checkTask struct {
 }
 
 // age is positive for a time in the future too, so that a clock which was once far ahead does not end the checks.
-func (t checkTask) age() time.Duration { return time.Since(time.UnixMilli(t.last)).Abs() }
+func (t checkTask) age() time.Duration { return walltime.Since(time.UnixMilli(t.last)).Abs() }
 
 func (t checkTask) due(interval time.Duration) bool {
 	return t.age() >= interval || t.urgent && t.age() >= interval/retryShare

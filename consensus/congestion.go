@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 )
 
@@ -43,7 +44,7 @@ func (c *congestion) local() bool {
 func (c *congestion) anywhere() bool {
 	if metadata := c.metadata(); metadata != nil {
 		for node, beat := range metadata.Seen {
-			recent := time.Since(time.UnixMilli(beat.UnixMS)).Abs() < maxHeartbeatAge
+			recent := walltime.Since(time.UnixMilli(beat.UnixMS)).Abs() < maxHeartbeatAge
 			if beat.Congested && recent && !c.withdrawn(node) {
 				return true
 			}

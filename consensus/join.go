@@ -7,13 +7,13 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/google/uuid"
 
 	"skein/catalog"
 	"skein/consensus/internal/datadir"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/metastore/jointoken"
 	"skein/sqlstate"
@@ -95,7 +95,7 @@ func (m *Meta) NewToken(ctx context.Context, r NewTokenRequest) (NewTokenReply, 
 	key := snapshot.Keys[len(snapshot.Keys)-1]
 	random := make([]byte, 8+sha256.Size)
 	rand.Read(random) // never fails
-	now := time.Now()
+	now := walltime.Now()
 	claims := jointoken.TokenClaims{
 		Cluster: m.host.cfg.Cluster, ClusterID: snapshot.ClusterID, Key: key.ID,
 		ID: binary.LittleEndian.Uint64(random)>>1 | 1, ExpiresMS: now.UnixMilli() + r.LifeMillis, Nonce: random[8:],
@@ -141,7 +141,7 @@ func (m *Meta) Join(ctx context.Context, r JoinRequest) (JoinReply, error) {
 		r.Node.Compatibility = snapshot.Compatibility.Announced()
 	}
 	reply, err := m.RedeemToken(ctx, metastore.RedeemToken{
-		RequestID: r.RequestID, ID: claims.ID, Hash: jointoken.Hash(r.Token), UnixMS: time.Now().UnixMilli(), Node: r.Node,
+		RequestID: r.RequestID, ID: claims.ID, Hash: jointoken.Hash(r.Token), UnixMS: walltime.Now().UnixMilli(), Node: r.Node,
 	})
 	if err != nil {
 		return JoinReply{}, err

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/lni/dragonboat/v4/raftio"
+
+	"skein/consensus/internal/syncutil"
 )
 
 // leaderEvents passes dragonboat's leader changes to the local replicas.
@@ -63,6 +65,6 @@ func (l *leaderEvents) wasRemoved(shard uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if g := l.groups[shard]; g != nil {
-		g.removed.CompareAndSwap(0, time.Now().UnixNano())
+		g.removed.CompareAndSwap(0, syncutil.SteadyNanos())
 	}
 }

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/lni/dragonboat/v4"
 
 	"skein/catalog"
 	"skein/consensus/internal/groupcommit"
 	"skein/consensus/internal/raftdir"
+	"skein/consensus/internal/syncutil"
 	"skein/internal/base/raftapi"
 )
 
@@ -40,7 +40,7 @@ type raftLogs struct {
 // each flush, in a new goroutine each time, so a stale sample can overwrite a newer one. The store then counts as busy
 // although it is idle. No write is accepted, so no flush would ever correct that. recheckBusy forces a flush.
 func (l *raftLogs) recheckBusy(group uint64) {
-	last, now := &l.rechecked[group%logStores], time.Now().UnixNano()
+	last, now := &l.rechecked[group%logStores], syncutil.SteadyNanos()
 	before := last.Load()
 	if now-before < int64(refusedTimeout) || !last.CompareAndSwap(before, now) {
 		return

@@ -68,6 +68,10 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		if err := checkGate(ctx, compat.Archiving, m.Local(), m.Snapshot); err != nil {
 			return nil, err
 		}
+	case membership.CmdAnnounceGateway:
+		if !m.host.hasClusterTime() { // The record would look expired.
+			return nil, sqlstate.New(sqlstate.CannotConnectNow, "this worker does not know the cluster's time yet")
+		}
 	case metastore.CmdCloseCatalog:
 		return handle(ctx, command, body, m.closeCatalog)
 	case membership.CmdRegisterNode:
@@ -101,14 +105,14 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 			return metastore.ReplyTo(r, m.Local()), nil
 		})
 	case metastore.CallVersion:
-		return handle(ctx, command, body, func(ctx context.Context, r metastore.SnapshotRequest) (_ versionReply, err error) {
+		return handle(ctx, command, body, func(ctx context.Context, r versionRequest) (_ versionReply, err error) {
 			if r.Delta { // A gateway in this process is about to take the changes from the snapshot, with the sequences' positions.
 				defer m.blocks.suspend(ctx)()
 			}
 			if !r.Stale {
 				_, err = m.Snapshot(ctx)
 			}
-			return versionReply{metastore.WatchReply{Version: m.Local().Version}, vitals.PingReply{Vitals: m.host.vitals.Report()}}, err
+			return versionReply{metastore.WatchReply{Version: m.Local().Version}, m.host.vitals.answer(r.Gateway)}, err
 		})
 	case metastore.CallWatch:
 		return handle(ctx, command, body, func(ctx context.Context, r metastore.WatchRequest) (metastore.WatchReply, error) {
@@ -121,6 +125,12 @@ func (m *Meta) Handle(ctx context.Context, command string, body []byte) ([]byte,
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unknown meta command %q", command)
 	}
 	return serveJSON(command, body, request, func() (any, error) { return m.command(ctx, request.(metastore.Request)) })
+}
+
+// versionRequest is the body of metastore.CallVersion. It accepts a vitals.GatewayPing.
+type versionRequest struct {
+	metastore.SnapshotRequest
+	Gateway *vitals.GatewayClock `json:"gateway,omitempty"`
 }
 
 // versionReply answers metastore.CallVersion, which is also the ping of gateways and workers.

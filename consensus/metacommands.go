@@ -9,7 +9,6 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
-	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/internal/metastore/machine"
 	"skein/sqlstate"
@@ -255,18 +254,10 @@ func (m *Meta) FinishRepair(ctx context.Context, r metastore.FinishRepair) (meta
 }
 
 func (m *Meta) closeCatalog(ctx context.Context, r metastore.CloseCatalog) (metastore.TableReply, error) {
-	if err := checkClosable(m, r.Until); err != nil {
+	if err := checkPlausible(m.host.clock, m.Local(), r.Until); err != nil {
 		return metastore.TableReply{}, err
 	}
 	return m.command(ctx, r)
-}
-
-// checkClosable refuses a timestamp that is too far in the future, because catalog changes would have to wait for it.
-func checkClosable(m *Meta, until uint64) error {
-	if ahead := hlc.TimeOf(until).Sub(hlc.TimeOf(m.host.clock.Now())); ahead > hlc.DefaultMaxAhead {
-		return sqlstate.New(sqlstate.InvalidParameter, "the gateway's clock is %s ahead of the worker's", ahead).WithHint("Synchronize the clocks.")
-	}
-	return nil
 }
 
 // extendDraft previews a transaction's changes on the local replica, once that has all that was committed before the

@@ -11,6 +11,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/clocksync"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/internal/metastore/journal"
@@ -72,7 +73,8 @@ func (m *metaSM) reload() error {
 }
 
 // snapshot returns a view of the state, with its indexes and the log of its changes. It moves the clock past the polls
-// of all archives, so that a clock which was set back does not commit into an archived interval.
+// of all archives, so that a clock which was set back does not commit into an archived interval. The other
+// timestamps of the state may be far ahead too, and would then keep changes waiting or refused.
 func (m *metaSM) snapshot() *metastore.MetaSnapshot {
 	next := m.state.Snapshot()
 	metastore.Succeed(next, m.logged)
@@ -80,6 +82,8 @@ func (m *metaSM) snapshot() *metastore.MetaSnapshot {
 	for _, chain := range next.Chains {
 		hlc.Advance(m.host.clock, hlc.TimestampOf(time.UnixMicro(chain.Served+1)))
 	}
+	counters := &m.state.Counters
+	clocksync.CatchUp(m.host.clock, max(counters.Timestamp, counters.Closed, counters.ForgottenOutcome))
 	return next
 }
 

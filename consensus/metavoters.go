@@ -16,6 +16,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/metagroup"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 )
 
@@ -131,7 +132,7 @@ func (s *metaMembership) view(members *dragonboat.Membership) metagroup.View {
 	v := metagroup.View{Metadata: snapshot, Members: members, Leader: own, Alive: map[catalog.NodeID]bool{}, Dead: map[catalog.NodeID]bool{}}
 	for _, n := range snapshot.Nodes {
 		beat := snapshot.Seen[n.ID]
-		keepsUp := time.Since(time.UnixMilli(beat.UnixMS)) < maxHeartbeatAge && beat.Applied+maxPromotionLag >= s.meta.Applied()
+		keepsUp := walltime.Since(time.UnixMilli(beat.UnixMS)) < maxHeartbeatAge && beat.Applied+maxPromotionLag >= s.meta.Applied()
 		leaving := n.Voter && n.State == metastore.NodeRemoved && !n.Lost
 		if healthy := keepsUp && !s.host.vitals.Of(n.ID).Withdrawn; healthy || leaving || n.ID == own {
 			v.Alive[n.ID] = true

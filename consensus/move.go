@@ -150,7 +150,7 @@ func (m *mover) advanceMove(ctx context.Context, move metastore.Move) error {
 		return nil
 	}
 	if left := r.removed.Load(); left != 0 && move.Phase == metastore.MoveLeaving && r.replica == move.Old.ID {
-		if time.Since(time.Unix(0, left)) < removalTimeout {
+		if syncutil.SteadySince(left) < removalTimeout {
 			return nil // Give the leader time to finish the move.
 		}
 		return (&moveStep{mover: m, leader: r, move: move}).finish(ctx)

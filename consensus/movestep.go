@@ -11,7 +11,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/lni/dragonboat/v4"
 
+	"skein/consensus/internal/syncutil"
 	"skein/consensus/placement"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
@@ -204,7 +206,7 @@ func (s *moveStep) majorityHealthy(ctx context.Context, members []uint64) (bool,
 func (s *moveStep) advance(ctx context.Context, to metastore.MovePhase) error {
 	_, err := s.meta.AdvanceMove(ctx, metastore.AdvanceMove{
 		RequestID: fmt.Sprintf("advance-move-%d-%s", s.move.New.ID, to), Tablet: s.move.Tablet, New: s.move.New.ID, To: to,
-		AtUnixMS: time.Now().UnixMilli(),
+		AtUnixMS: walltime.Now().UnixMilli(),
 	})
 	if sqlstate.CodeOf(err) == sqlstate.ObjectNotInState { // aborted meanwhile
 		return nil
@@ -215,7 +217,7 @@ func (s *moveStep) advance(ctx context.Context, to metastore.MovePhase) error {
 func (s *moveStep) finish(ctx context.Context) error {
 	_, err := s.meta.FinishMove(ctx, metastore.FinishMove{
 		RequestID: fmt.Sprintf("finish-move-%d", s.move.New.ID), Tablet: s.move.Tablet, New: s.move.New.ID,
-		AtUnixMS: time.Now().UnixMilli(),
+		AtUnixMS: walltime.Now().UnixMilli(),
 	})
 	if err = ignoreGone(err); err != nil {
 		return err
@@ -229,7 +231,7 @@ func (s *moveStep) finish(ctx context.Context) error {
 // unused reports whether no statement reads or writes through the replica.
 func (r *replica) unused() bool {
 	return r.sm.tablet.Pins() == 0 && r.proposals.Load() == 0 &&
-		time.Since(time.Unix(0, r.proposed.Load())) > quietTime
+		syncutil.SteadySince(r.proposed.Load()) > quietTime
 }
 
 // leaveSingleReplicaMode prepares a tablet's only replica for a second member. Afterwards the log covers all reads that

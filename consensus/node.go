@@ -240,6 +240,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	n.logs.Store(n.host.logs)
+	n.host.ceiling = restoreCeiling(ctx, n.host)
 	if err := n.timestamps.restore(n.host); err != nil {
 		return err
 	}
@@ -275,6 +276,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	loops, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	n.cancel = cancel
 	n.startGossip(loops)
+	n.loops.Go(func() { n.keepClock(loops) })
 	if err := n.recordFork(ctx); err != nil {
 		return err
 	}
@@ -303,6 +305,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 	if !n.cfg.Standalone {
 		n.host.sleepers.connect()
+		n.host.vitals.started.Store(true)
 		n.loops.Go(func() { n.host.vitals.run(ctx) })
 		n.loops.Go(func() { withdrawals{n.host}.run(ctx) })
 	}
@@ -417,6 +420,7 @@ func (n *Node) Close(ctx context.Context) error {
 		if err := n.host.Close(ctx); err != nil {
 			return err
 		}
+		n.host.ceiling.close()
 		if n.cfg.Standalone {
 			n.timestamps.save(n.host, *n.noted.Load())
 		}

@@ -15,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/metastore/membership"
 	"skein/sqlstate"
@@ -146,7 +147,7 @@ func (n *Node) announce(ctx context.Context) error {
 	if err := n.initPrivileges(ctx, snapshot); err != nil {
 		return err
 	}
-	_, err = n.meta.AddKey(ctx, metastore.AddKey{RequestID: uuid.NewString(), Secret: metastore.NewSecret(), First: true, Unix: time.Now().UnixMilli()})
+	_, err = n.meta.AddKey(ctx, metastore.AddKey{RequestID: uuid.NewString(), Secret: metastore.NewSecret(), First: true, Unix: walltime.Now().UnixMilli()})
 	return err
 }
 
@@ -193,6 +194,12 @@ func (n *Node) registerViaPeer(ctx context.Context, request metastore.RegisterNo
 	return last
 }
 
+// heartbeatTime returns the time for the next heartbeat. The meta group ignores one that is not later than the last, so a
+// time that has gone back is replaced.
+func (n *Node) heartbeatTime() int64 {
+	return max(n.host.clock.Wall().UnixMilli(), n.meta.Local().Seen[n.ID()].UnixMS+1)
+}
+
 // heartbeat records the node's liveness in the meta group until ctx ends or the cluster has removed the node.
 func (n *Node) heartbeat(ctx context.Context) {
 	missed := 0
@@ -201,7 +208,7 @@ func (n *Node) heartbeat(ctx context.Context) {
 	for first := positionOf(n).joinsItself(); first || syncutil.Sleep(ctx, metastore.HeartbeatInterval/2+rand.N(metastore.HeartbeatInterval)); first = false {
 		trying, cancel := context.WithTimeout(ctx, registerTimeout)
 		_, err := n.meta.command(trying, metastore.Heartbeat{
-			Node: n.identity.Node, UnixMS: time.Now().UnixMilli(), Applied: n.meta.Applied(),
+			Node: n.identity.Node, UnixMS: n.heartbeatTime(), Applied: n.meta.Applied(),
 			Congested: n.host.congestion.local() && n.meta.Local().Compatibility.Open(compat.PacedJobs),
 		})
 		cancel()

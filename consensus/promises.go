@@ -183,7 +183,7 @@ func (r *readTracker) revokeAll(ctx context.Context, ends map[PromiseHolder]uint
 // revokeOne turns a promise into a served read. Without an answer, it waits for the promise's end. A commit above that end
 // would be safe at once, but it would pull all clocks ahead, and so delay the commits of other tablets too.
 func (r *readTracker) revokeOne(ctx context.Context, holder PromiseHolder, end uint64) {
-	rest := min(hlc.TimeOf(end).Sub(r.clock.Wall()), leaseDuration)
+	rest := min(hlc.TimeOf(end).Sub(hlc.TimeOf(hlc.Physical(r.clock))), leaseDuration)
 	ctx, cancel := context.WithTimeout(ctx, rest)
 	defer cancel()
 	served, err := (*r.group.host.revoke.Load())(ctx, holder, catalog.TabletID(r.group.id))

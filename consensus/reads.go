@@ -50,7 +50,7 @@ const leaseDuration = 500 * time.Millisecond
 // Most reads of followers rely on the leader's lease instead of an entry of their own: see promises.
 //
 // A single replica needs no lease, because no other node proposes. After an ambiguous write, it waits for a no-op entry
-// that it proposes behind that write.
+// that it proposes behind that write. Its log has no record of its reads, so they rely on the node's ceiling.
 type readTracker struct {
 	group    *group
 	tablet   *storage.Tablet
@@ -159,6 +159,9 @@ func (r *readTracker) awaitReadable(ctx context.Context, timestamp uint64) error
 		if err := r.group.readIndex(ctx); err != nil {
 			return err
 		}
+		if err := r.group.host.ceiling.await(ctx, timestamp); err != nil {
+			return err
+		}
 	}
 	for {
 		if closed, _ := r.tablet.Promised(0); closed >= timestamp && !r.group.singleReplica.Load() {
@@ -179,7 +182,7 @@ func (r *readTracker) awaitReadable(ctx context.Context, timestamp uint64) error
 
 // readableNow is awaitReadable for the usual read, which has nothing to wait for and so needs no timer.
 func (r *readTracker) readableNow(timestamp uint64) bool {
-	if g := r.group; g.singleReplica.Load() && (!g.needsNoReadIndex() || g.err() != nil) {
+	if g := r.group; g.singleReplica.Load() && (!g.needsNoReadIndex() || g.err() != nil || !g.host.ceiling.covers(timestamp)) {
 		return false
 	}
 	session, ahead := r.register(timestamp)
@@ -312,7 +315,7 @@ func (r *readTracker) holdFor(timestamp uint64) storage.Hold {
 	}
 	hold := storage.Hold{Session: r.session, Until: now}
 	if time.Now().After(r.shortUntil) {
-		// Measure from the wall clock. Successive leases would otherwise push the cluster's clocks ever further ahead.
+		// Measure from the physical clock. Successive leases would otherwise push the cluster's clocks ever further ahead.
 		hold.Until = max(timestamp, hlc.Add(hlc.Physical(r.clock), leaseDuration))
 	}
 	// Also close the timestamps below all pending writes, so that followers can read there without an entry of their

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus/internal/syncutil"
 	"skein/internal/base/compat"
 	"skein/storage"
 )
@@ -90,7 +91,7 @@ func (h *Host) proposeOnce(ctx context.Context, id catalog.TabletID, command sto
 	r.uses.Add(1)
 	r.proposals.Add(1)
 	defer func() {
-		r.proposed.Store(time.Now().UnixNano())
+		r.proposed.Store(syncutil.SteadyNanos())
 		r.proposals.Add(-1)
 	}()
 	defer r.pace.Done(r.pace.Wait(ctx))

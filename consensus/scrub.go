@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/ledger"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
@@ -79,7 +80,7 @@ func (s *scrubber) scrub(ctx context.Context, r *replica, at *storage.VerifyPosi
 		clearDamage(r)
 	}
 	s.host.ledger.Update(r.tabletID, r.replica, func(record *ledger.Record) {
-		record.Scrubbed, record.Position = time.Now().UnixMilli(), storage.VerifyPosition{}
+		record.Scrubbed, record.Position = walltime.Now().UnixMilli(), storage.VerifyPosition{}
 	})
 	return err
 }

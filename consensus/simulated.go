@@ -62,6 +62,8 @@ func StartSimulated(ctx context.Context, cfg NodeConfig, id datadir.Identity, op
 	ctx, n.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	machine.listen(n.guard, h.book)
 	n.startGossip(ctx)
+	h.vitals.started.Store(true)
+	n.loops.Go(func() { n.keepClock(ctx) })
 	n.loops.Go(func() { n.register(ctx) })
 	n.loops.Go(func() { reconcile.run(ctx) })
 	n.loops.Go(func() { newMover(h, n.meta).run(ctx) })

@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
 	"skein/internal/base/cadence"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/metastore/membership"
 	"skein/storage"
@@ -109,7 +110,8 @@ func (s *diskSpace) isUnreachable(r *replica, member uint64, node catalog.NodeID
 	}
 	seen := m.Seen
 	beat, ok := seen[node]
-	return ok && seen[s.node].UnixMS-beat.UnixMS > maxHeartbeatAge.Milliseconds()
+	own := min(seen[s.node].UnixMS, walltime.Now().UnixMilli()) // A clock that was ahead may have left a later one.
+	return ok && own-beat.UnixMS > maxHeartbeatAge.Milliseconds()
 }
 
 // anyLow reports whether a member of a replica's group is low on space.

@@ -18,10 +18,10 @@ func (n *Node) sweep(ctx context.Context) {
 	hidden := true
 	for {
 		if !n.cfg.Host.Isolated { // On an isolated node, a lease expires only because the machine was suspended.
-			n.sweepSessions(ctx, time.Now())
+			n.sweepSessions(ctx, n.host.clock.Wall())
 		}
 		if hidden {
-			if dropped, err := n.meta.SweepHidden(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			if dropped, err := n.meta.SweepHidden(ctx, n.host.clock.Wall()); err != nil && ctx.Err() == nil {
 				n.log.Warn("sweeping unpublished tables failed", "error", err)
 			} else if dropped > 0 {
 				n.log.Info("dropped unpublished tables", "tables", dropped)

@@ -8,6 +8,7 @@ import (
 
 	"skein/consensus/internal/proposals"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/clocksync"
 	"skein/internal/base/hlc"
 	"skein/sqlstate"
 	"skein/storage"
@@ -96,6 +97,10 @@ func (t *tabletSM) apply(entries []sm.Entry, commands []storage.Command) error {
 	for i := range results {
 		// Any replica may lead next, and must not issue timestamps below a committed one.
 		hlc.Advance(t.clock, results[i].Timestamp)
+		if results[i].Outcome == storage.Aborted || results[i].Outcome == storage.Forgotten {
+			// A stamp from a clock that was far ahead would make the tablet refuse every step as a possible repetition.
+			clocksync.CatchUp(t.clock, t.tablet.EvictedStamp())
+		}
 		t.reads.applied(commands[i])
 	}
 	for i := range entries {
@@ -136,5 +141,9 @@ func (t *tabletSM) SaveSnapshot(view any, w io.Writer, stopc <-chan struct{}) er
 
 // RecoverFromSnapshot implements statemachine.IOnDiskStateMachine.
 func (t *tabletSM) RecoverFromSnapshot(r io.Reader, stopc <-chan struct{}) error {
-	return t.recovered(t.tablet.InstallSnapshot(r, stopc), stopc)
+	err := t.tablet.InstallSnapshot(r, stopc)
+	if err == nil {
+		advancePast(t.clock, t.tablet)
+	}
+	return t.recovered(err, stopc)
 }

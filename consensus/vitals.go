@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/cadence"
+	"skein/internal/base/clocksync"
 	"skein/internal/vitals"
 )
 
@@ -21,11 +22,14 @@ const (
 	silentAfter, refusedAfter = 5 * time.Second, time.Second
 )
 
-// Vitals watches a node's disk and links, and withdraws the node while they keep it from making progress. Package vitals has
+// Vitals watches a node's disk, links and clock, and withdraws the node while they keep it from making progress. Package vitals has
 // the rules. Nothing here waits for the disk before it has published a report. It is safe for concurrent use.
 type Vitals struct {
 	host  *Host
 	tasks sync.WaitGroup // of run
+
+	started  atomic.Bool
+	gateways vitals.Gateways
 
 	mu       sync.Mutex
 	detector *vitals.Detector
@@ -43,6 +47,21 @@ func (v *Vitals) Report() vitals.Report {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.report
+}
+
+// Started reports whether the node may call the other workers. A copy of a cluster must not call the stored addresses.
+func (v *Vitals) Started() bool { return v.started.Load() }
+
+// answer returns the reply to a ping. gateway is nil unless the ping has a gateway's clock.
+func (v *Vitals) answer(gateway *vitals.GatewayClock) vitals.PingReply {
+	reply := vitals.PingReply{Vitals: v.Report()}
+	if gateway != nil {
+		reply.Gateways = v.gateways.Exchange(*gateway)
+	}
+	if clock := clocksync.Of(v.host.clock); clock != nil {
+		reply.Clock = new(clock.Read())
+	}
+	return reply
 }
 
 // Answered records a peer's answer to a ping. The node's Flight service sends those.
@@ -102,18 +121,26 @@ func (v *Vitals) tick(ctx context.Context, disk vitals.Disk, heard map[catalog.N
 	v.mu.Lock()
 	before, r := v.report, v.detector.Tick(disk, heard)
 	v.mu.Unlock()
+	stalls := r.Withdrawn
+	if clock := clocksync.Of(v.host.clock); clock != nil {
+		_, wrong := clock.Offset()
+		r.Withdrawn = r.Withdrawn || wrong
+	}
 	if v.calm += vitals.Tick; r.Withdrawn {
 		v.calm = 0
 	}
 	if before.Withdrawn && !v.mayRejoin(ctx) {
 		r.Withdrawn = true
 	}
+	r.OnlyClock = r.Withdrawn && !stalls && !before.Stalls()
 	r.Redundant = r.Withdrawn && !slices.ContainsFunc(v.host.replicas.all(), func(r *replica) bool { return !r.toleratesLoss() })
 	v.mu.Lock()
 	v.report = r
 	v.mu.Unlock()
 	v.host.sleepers.peers.Withdraw(r.Withdrawn)
 	switch {
+	case r.Withdrawn && !before.Withdrawn && r.OnlyClock:
+		v.host.log.Warn("this worker withdraws, because its clock is wrong")
 	case r.Withdrawn && !before.Withdrawn:
 		v.host.log.Warn("this worker withdraws, because its disk is slow or a link is broken", "disk_delay", r.DiskDelay, "links", r.Broken)
 	case before.Withdrawn && !r.Withdrawn:

@@ -226,11 +226,23 @@ func (a *Authority) Open(envelope []byte) (*Claims, error) {
 		}
 	}
 	if late := a.now().Sub(c.Expires); late > skew {
-		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "the authorization of user %q for %s expired %s ago", c.User, c.Subject, late.Round(time.Second)).
-			WithHint("Run the statement again.")
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "%w", &ExpiredError{c, late}).WithHint("Run the statement again.")
 	}
 	return c, nil
 }
+
+// ExpiredError is the cause with which an envelope is refused that this cluster has signed, but whose time is over.
+type ExpiredError struct {
+	Claims *Claims
+	Late   time.Duration
+}
+
+func (e *ExpiredError) Error() string {
+	return fmt.Sprintf("the authorization of user %q for %s expired %s ago", e.Claims.User, e.Claims.Subject, e.Late.Round(time.Second))
+}
+
+// Now returns the time by which envelopes expire.
+func (a *Authority) Now() time.Time { return a.now() }
 
 func (a *Authority) secret(id uint64) ([]byte, error) {
 	if id == clusterKeyID {

@@ -58,6 +58,13 @@ func (t *Tablet) MayHaveForgotten(txn string, since uint64) bool {
 	return t.state.mayHaveForgotten(txn, since)
 }
 
+// EvictedStamp returns the timestamp that the Since of a new step must exceed. It waits for a running Apply.
+func (t *Tablet) EvictedStamp() uint64 {
+	t.applyMu.Lock()
+	defer t.applyMu.Unlock()
+	return t.state.evictedStamp
+}
+
 // timesOf returns a command's Since, and the stamp to store with an outcome that the command records.
 func timesOf(c command.Command) (since, stamp uint64) {
 	switch c := c.(type) {

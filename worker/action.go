@@ -201,5 +201,5 @@ func (s *Server) meta(ctx context.Context, request *pb.MetaRequest) (*pb.MetaRes
 	if err != nil {
 		return nil, err
 	}
-	return &pb.MetaResponse{Body: body, Clock: s.cfg.Node.Clock().Now(), WallMicros: s.cfg.Node.Clock().Wall().UnixMicro()}, nil
+	return &pb.MetaResponse{Body: body, Clock: s.cfg.Node.Clock().Now(), WallMicros: physicalMicros(s.cfg.Node.Clock())}, nil
 }

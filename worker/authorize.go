@@ -12,6 +12,7 @@ import (
 	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/clocksync"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -28,7 +29,6 @@ const (
 type authorizer struct {
 	authority *flightproto.Authority // nil accepts every request
 	node      Node
-	now       func() time.Time
 }
 
 // authorize verifies that an envelope covers a subject: a query id, a transaction id, or one of flightproto's fixed
@@ -132,6 +132,10 @@ func (z *authorizer) verified(ctx context.Context, verify func(*flightproto.Auth
 	}
 	known := z.node.Metadata().Version
 	claims, err := verify(z.authority)
+	if clock := clocksync.Of(z.node.Clock()); clock != nil && !clock.IsSet() && errors.As(err, new(*flightproto.ExpiredError)) {
+		return nil, flightproto.WithReason(flightproto.Unavailable,
+			sqlstate.New(sqlstate.CannotConnectNow, "this worker does not know the cluster's time yet, and by its own clock %w", err))
+	}
 	var unknown *flightproto.UnknownKeyError
 	if !errors.As(err, &unknown) {
 		return claims, err
@@ -156,7 +160,14 @@ func (z *authorizer) authorizeMeta(ctx context.Context, request *pb.MetaRequest)
 	case consensus.MetaJoin:
 		return nil // The request carries a join token.
 	}
-	return z.authorize(ctx, flightproto.SubjectMeta, request.GetAuthorization())
+	err := z.authorize(ctx, flightproto.SubjectMeta, request.GetAuthorization())
+	// A node learns the cluster's time from pings, so they must succeed however wrong its clock is.
+	if expired, ok := errors.AsType[*flightproto.ExpiredError](err); ok && request.GetCommand() == metastore.CallVersion {
+		if expired.Claims.Subject == flightproto.SubjectMeta && expired.Claims.Pull == "" {
+			return nil
+		}
+	}
+	return err
 }
 
 // signed returns an envelope for a request that this worker makes on its own behalf.
@@ -165,6 +176,6 @@ func (z *authorizer) signed(subject string) ([]byte, error) {
 		return nil, nil
 	}
 	return z.authority.Sign(flightproto.Claims{
-		User: fmt.Sprintf("node %d", z.node.ID()), Subject: subject, Expires: z.now().Add(ownEnvelope),
+		User: fmt.Sprintf("node %d", z.node.ID()), Subject: subject, Expires: z.authority.Now().Add(ownEnvelope),
 	})
 }

@@ -56,9 +56,7 @@ func (s *writeService) preparable(ctx context.Context, header *pb.WriteHeader, i
 	if !load && s.locks.IsOpen(id, header.GetTransactionId()) { // Its statements have waited for the earlier writers of its rows.
 		return table, nil
 	}
-	if err := s.followDefinition(table); err != nil {
-		return nil, err
-	}
+	s.followDefinition(table)
 	// The prepare of a load can share a log entry with the commits that are under way. If it meets one of their keys, it
 	// fails with 40001, and the gateway uploads the rows, which waits. Rows without a key must keep the order of their commits.
 	if load && len(table.PrimaryKey) > 0 {

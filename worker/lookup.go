@@ -98,5 +98,8 @@ func (s *fragmentService) readRow(ctx context.Context, table *catalog.Table, id 
 	if now := tablet.Table(); now.Version > table.Version { // Compaction may have removed a dropped column meanwhile.
 		return nil, staleTable(now, table.Version)
 	}
-	return row, nil
+	if stored, ok := tablet.(realTablet); ok {
+		err = awaitVisible(ctx, s.node.Clock(), min(request.GetSnapshot(), stored.LastTimestamp()))
+	}
+	return row, err
 }

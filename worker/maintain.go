@@ -49,7 +49,7 @@ func (s *Server) maintainAction(ctx context.Context, body []byte) ([][]byte, err
 // caughtUp returns the replica once it has the metadata and the commits that the gateway saw.
 func (s *Server) caughtUp(ctx context.Context, work *flightproto.Maintenance) (maintainable, error) {
 	node := s.cfg.Node
-	if err := node.Clock().Observe(work.Clock); err != nil {
+	if err := observeRequest(node, work.Clock); err != nil {
 		return nil, err
 	}
 	if err := node.WaitMetadata(ctx, work.MetadataVersion); err != nil {

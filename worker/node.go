@@ -91,8 +91,6 @@ func toWireError(err error) error {
 	case errors.Is(err, consensus.ErrNotReady), errors.Is(err, consensus.ErrUnavailable), errors.Is(err, consensus.ErrReplicaFailed),
 		errors.Is(err, consensus.ErrReplicaDamaged):
 		return flightproto.WithReason(flightproto.Unavailable, consensus.SQLState(err))
-	case errors.Is(err, hlc.ErrClockAhead):
-		return consensus.SQLState(err)
 	}
 	return err
 }

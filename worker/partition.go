@@ -12,6 +12,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sqlstate"
@@ -29,7 +30,7 @@ func (s *fragmentService) getPartition(ticket *pb.Ticket, stream flight.FlightSe
 	}
 	timedOut := flightproto.WithReason(flightproto.Cancelled,
 		sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to statement timeout").WithHint("Run the statement again."))
-	limited, left := partition.GetDeadlineUnixMillis() != 0, time.UnixMilli(partition.GetDeadlineUnixMillis()).Sub(s.now())
+	limited, left := partition.GetDeadlineUnixMillis() != 0, time.UnixMilli(partition.GetDeadlineUnixMillis()).Sub(walltime.Now())
 	if limited && left <= 0 {
 		return timedOut
 	}
@@ -67,7 +68,7 @@ func (s *fragmentService) startPartition(ctx context.Context, request *pb.StartR
 	request.QueryId = prefix + rand.Text()
 	request.MetadataVersion = meta.Version // Tablets that were added since have no rows of this partition.
 	request.Authorization, err = s.auth.authority.Sign(flightproto.Claims{
-		User: ticket.User, Subject: request.QueryId, Expires: s.now().Add(s.cfg.maxLease),
+		User: ticket.User, Subject: request.QueryId, Expires: s.auth.authority.Now().Add(s.cfg.maxLease),
 	})
 	if err != nil {
 		return nil, err

@@ -33,7 +33,8 @@ func (s *writeService) send(ctx context.Context, request *pb.TransactRequest) (r
 		response, err = step(asking, request)
 		cancel()
 		if err == nil {
-			return response, s.observe(response.GetClock())
+			s.advance(response.GetClock())
+			return response, nil
 		}
 		errs = append(errs, err)
 	}

@@ -19,8 +19,20 @@ import (
 	"skein/storage"
 )
 
-// pinFor returns a query's snapshot of a tablet.
+// pinFor returns a query's snapshot of a tablet, once every later read sees all commits in it.
 func (s *fragmentService) pinFor(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
+	pinned, err := s.pinOnce(ctx, q, table, tablet)
+	if stored, ok := pinned.(realSnapshot); ok {
+		err = awaitVisible(ctx, s.node.Clock(), min(stored.Timestamp(), stored.LastCommit()))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return pinned, nil
+}
+
+// pinOnce pins a tablet for a query, unless an earlier call has.
+func (s *fragmentService) pinOnce(ctx context.Context, q *query, table *catalog.Table, tablet *catalog.Tablet) (Snapshot, error) {
 	return q.pins.get(pinKey{tablet.ID, table.AsOf}, func() (Snapshot, error) {
 		if table.AsOf != 0 {
 			return s.pinHistorical(ctx, table, tablet)
@@ -141,7 +153,7 @@ func (s *fragmentService) pinAll(ctx context.Context, q *query, tablets []tablet
 	group.SetLimit(concurrentReads)
 	for i, t := range tablets {
 		group.Go(func() error {
-			if _, err := s.pinFor(ctx, q, t.table, t.tablet); err == nil {
+			if _, err := s.pinOnce(ctx, q, t.table, t.tablet); err == nil {
 				pinned[i] = t.tablet.ID
 			} else if !errors.Is(err, errQueryOver) {
 				s.log.Debug("pinning a tablet ahead of its scan failed", "query_id", q.id, "tablet", t.tablet.ID, "err", err)
@@ -229,10 +241,7 @@ func (s *fragmentService) pinForValidation(ctx context.Context, table *catalog.T
 			return nil, err
 		}
 		if of.GetCertain() { // The transaction must commit after the rows that it relies on.
-			if err := s.observe(pinned.LastCommit()); err != nil {
-				pinned.Release()
-				return nil, err
-			}
+			s.advance(pinned.LastCommit())
 		}
 		return realSnapshot{pinned}, nil
 	}

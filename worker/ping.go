@@ -11,6 +11,7 @@ import (
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/internal/base/cadence"
+	"skein/internal/base/clocksync"
 	"skein/internal/metastore"
 	"skein/internal/vitals"
 )
@@ -20,19 +21,22 @@ const (
 	// gatewayLag is how much later than a worker a gateway may learn of a withdrawal. The queries that it places meanwhile
 	// must be interrupted too.
 	gatewayLag = 1500 * time.Millisecond
+	// hurryTime is how long after its start a worker without the cluster's time pings more often.
+	hurryTime = 10 * time.Second
 )
 
-// pinger fetches the vitals of the other workers. It uses the connections of exchanges, and so also tests those.
+// pinger fetches the vitals and the clocks of the other workers. It uses the connections of exchanges, and so also tests those.
 type pinger struct {
 	serviceEnv
 	vitals *consensus.Vitals
+	began  time.Time
 }
 
 // run keeps a goroutine for each other worker, until the server closes.
 func (p *pinger) run() {
 	var watched sync.Map // of catalog.NodeID
-	for p.pause() {
-		if p.vitals.Report().Node == 0 { // A copy of a cluster must not call the stored addresses.
+	for p.pause(false) {
+		if !p.vitals.Started() {
 			continue
 		}
 		for _, n := range p.node.Metadata().InUse() {
@@ -46,12 +50,18 @@ func (p *pinger) run() {
 	}
 }
 
-// pause waits for the next ping. It returns false if the server closes.
-func (p *pinger) pause() bool { return cadence.Sleep(p.ctx, vitals.PingEvery) }
+// pause waits for the next ping. It is short if a worker's clock waits for the others. It returns false if the server closes.
+func (p *pinger) pause(hurry bool) bool {
+	if clock := clocksync.Of(p.node.Clock()); hurry || clock != nil && !clock.IsSet() && time.Since(p.began) < hurryTime {
+		return cadence.Sleep(p.ctx, vitals.FirstPingsEvery)
+	}
+	return cadence.Sleep(p.ctx, vitals.PingEvery)
+}
 
 // watch pings a worker for as long as it is in use, and interrupts the calls to it when it withdraws.
 func (p *pinger) watch(id catalog.NodeID) {
-	for withdrawn, more := false, true; more; more = p.pause() {
+	// The first round trip includes the set-up of the connection, and so says little about the worker's clock.
+	for stalled, first, more := false, true, true; more; more, first = p.pause(first), false {
 		n, ok := p.node.Metadata().Node(id)
 		if !ok || n.Lost || n.State == metastore.NodeRemoved || n.FlightAddress == "" {
 			return
@@ -60,22 +70,23 @@ func (p *pinger) watch(id catalog.NodeID) {
 		if err != nil {
 			return
 		}
-		r, err := p.ping(conn)
-		if otherNode := r.Node != 0 && r.Node != id; err != nil || otherNode {
+		r, err := p.ping(id, conn)
+		if err != nil {
 			continue // The detector notices the silence.
 		}
 		switch {
-		case r.Withdrawn && !withdrawn:
+		case r.Stalls() && !stalled:
 			conn.Interrupt(flightproto.Interruption{At: time.Now().Add(gatewayLag), Results: r.SlowDisk && r.Redundant})
-		case withdrawn && !r.Withdrawn:
+		case stalled && !r.Stalls():
 			conn.Interrupt(flightproto.Interruption{})
 		}
-		withdrawn = r.Withdrawn
+		stalled = r.Stalls()
 		p.vitals.Answered(id, r)
 	}
 }
 
-func (p *pinger) ping(conn *flightproto.Conn) (_ vitals.Report, err error) {
+// ping returns the vitals of a worker, and records its clock.
+func (p *pinger) ping(id catalog.NodeID, conn *flightproto.Conn) (_ vitals.Report, err error) {
 	var envelope []byte
 	if authority := p.auth.authority; authority != nil {
 		if envelope, err = authority.SignMeta(fmt.Sprint("node ", p.node.ID())); err != nil {
@@ -84,11 +95,24 @@ func (p *pinger) ping(conn *flightproto.Conn) (_ vitals.Report, err error) {
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, pingTimeout)
 	defer cancel()
-	reply, err := conn.Ping(ctx, p.node.Metadata().Compatibility, metastore.CallVersion, []byte(vitals.PingRequest), envelope)
+	clock, sent := clocksync.Of(p.node.Clock()), time.Now()
+	response, err := conn.Ping(ctx, p.node.Metadata().Compatibility, metastore.CallVersion, []byte(vitals.PingRequest), envelope)
 	if err != nil {
 		return vitals.Report{}, err
 	}
-	return vitals.Decode(reply.GetBody())
+	received := time.Now()
+	reply, err := vitals.Decode(response.GetBody(), response.GetWallMicros())
+	if err != nil {
+		return vitals.Report{}, err
+	}
+	if other := reply.Vitals.Node; other != 0 && other != id {
+		return vitals.Report{}, fmt.Errorf("node %d answers at the address of node %d", other, id)
+	}
+	clocksync.CatchUp(p.node.Clock(), response.GetClock())
+	if clock != nil && reply.Clock != nil {
+		clock.Record(id, *reply.Clock, sent, received)
+	}
+	return reply.Vitals, nil
 }
 
 // isPing reports whether the body of a skein.meta only reads the version and the vitals.

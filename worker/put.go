@@ -9,7 +9,6 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/base/hlc"
 	"skein/sqlstate"
 )
 
@@ -91,14 +90,9 @@ func (s *writeService) header(ctx context.Context, first *flight.FlightData) (*p
 	return header, s.checkSince(header)
 }
 
-// checkSince refuses a Since far in the future. Once its outcome is evicted, the tablet would refuse every write as a
-// possible repetition. A nearby value is not observed, because advancing the clock would lengthen the commit wait.
-func (s *writeService) checkSince(header *pb.WriteHeader) error {
-	if hlc.TimeOf(header.GetSince()).Sub(s.node.Clock().Wall()) > hlc.DefaultMaxAhead {
-		return s.observe(header.GetSince())
-	}
-	return nil
-}
+// checkSince moves the clock past the start of a write. The write then commits above all that was acknowledged before,
+// although this worker chooses its timestamp.
+func (s *writeService) checkSince(header *pb.WriteHeader) error { return s.observe(header.GetSince()) }
 
 // writable finds the table of a header for one tablet.
 func (s *writeService) writable(ctx context.Context, header *pb.WriteHeader) (*catalog.Table, error) {
@@ -112,18 +106,15 @@ func (s *writeService) writableAt(ctx context.Context, header *pb.WriteHeader, v
 	if err != nil {
 		return nil, err
 	}
-	if err := s.followDefinition(table); err != nil {
-		return nil, err
-	}
+	s.followDefinition(table)
 	return table, s.resolver.awaitAcknowledged(ctx, tablets...)
 }
 
 // followDefinition moves the clock past the commit of a table's definition.
-func (s *writeService) followDefinition(table *catalog.Table) error {
-	if table.Draft {
-		return nil
+func (s *writeService) followDefinition(table *catalog.Table) {
+	if !table.Draft {
+		s.advance(s.floor.For(s.node.Metadata(), table.ID, s.node.Clock().Now))
 	}
-	return s.observe(s.floor.For(s.node.Metadata(), table.ID, s.node.Clock().Now))
 }
 
 // hostedTable finds the table of a header in metadata of at least some version, and checks that

@@ -345,7 +345,7 @@ func TestStartRefusesBadRequests(t *testing.T) {
 		"no exchanges":     {func(r *pb.StartRequest) { r.Exchanges = nil }, sqlstate.ProtocolViolation, ""},
 		"no sink":          {func(r *pb.StartRequest) { r.Fragments[0].Operators = r.Fragments[0].Operators[:1] }, sqlstate.ProtocolViolation, ""},
 		"newer metadata":   {func(r *pb.StartRequest) { r.MetadataVersion = 1 << 40 }, sqlstate.CannotConnectNow, flightproto.Unavailable},
-		"far future":       {func(r *pb.StartRequest) { r.Snapshot = 1 << 63 }, sqlstate.InternalError, ""},
+		"far future":       {func(r *pb.StartRequest) { r.Snapshot = 1 << 63 }, sqlstate.CannotConnectNow, flightproto.Unavailable},
 		"other generation": {func(r *pb.StartRequest) { r.Fragments[0].TabletGeneration = 8 }, sqlstate.SerializationFailure, flightproto.StaleMetadata},
 		"dropped table": {func(r *pb.StartRequest) { r.Fragments[0].Operators[0].GetTabletScan().TableId = 404 },
 			sqlstate.UndefinedTable, flightproto.StaleMetadata},

@@ -7,6 +7,7 @@ import (
 	"skein/consensus"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
+	"skein/sqlstate"
 	"skein/storage"
 	"skein/worker/internal/tabletscan"
 )
@@ -42,7 +43,13 @@ func (n realNode) Propose(ctx context.Context, id catalog.TabletID, command stor
 			return storage.Result{}, err
 		}
 	}
-	return n.node.Host().Propose(consensus.FailFast(ctx), id, command)
+	result, err := n.node.Host().Propose(consensus.FailFast(ctx), id, command)
+	if err == nil && result.Err != nil && result.Err.Code == sqlstate.UniqueViolation { // The error reveals a row.
+		if tablet, hosted := n.node.Host().Tablet(id); hosted {
+			_ = awaitVisible(ctx, n.Clock(), tablet.LastTimestamp()) // The refusal stands in any case.
+		}
+	}
+	return result, err
 }
 
 // carriesRows reports whether a command adds rows. Other commands must be accepted even on a full disk, because they

@@ -32,9 +32,7 @@ func (w *write) replicate(ctx context.Context, command storage.Command) (storage
 	for _, step := range s.peers(w.tablet) {
 		response, err := step(ctx, request)
 		if err == nil {
-			if err := s.observe(response.GetClock()); err != nil {
-				return result, flightproto.WithReason(flightproto.Unavailable, err)
-			}
+			s.advance(response.GetClock())
 			return storage.DecodeResult(response.GetResult())
 		}
 		// A refusal must not replace an ambiguous error, because the earlier proposal may still be applied.

@@ -242,10 +242,13 @@ func (r *resolver) resolve(ctx context.Context, tablet catalog.TabletID, t stora
 		if err != nil {
 			return false, err
 		}
-		// A commit is above the floors of all its participants. This tablet was therefore not one of them: a client has sent
-		// the attempt of a named write again, and its generated keys have led elsewhere.
-		if outcome == pb.TransactResponse_COMMITTED && timestamp != 0 && timestamp <= t.Floor {
-			outcome = pb.TransactResponse_ABORTED
+		if outcome == pb.TransactResponse_COMMITTED && timestamp != 0 {
+			if timestamp, err = r.followCommit(ctx, tablet, t, timestamp); err != nil {
+				return false, err
+			}
+			if timestamp == 0 {
+				outcome = pb.TransactResponse_ABORTED
+			}
 		}
 		var command storage.Command
 		switch outcome {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/flightproto/pb"
+	"skein/internal/base/hlc"
 	"skein/worker"
 )
 
@@ -56,6 +57,21 @@ func TestTransactionsInDoubtAreResolved(t *testing.T) {
 	}
 	eventually(t, "a tablet that was no participant aborts", settled)
 	c.checkTable(table, 0, 30)
+
+	// A gateway of release 0.6 ignores the second worker's clock, and commits below that tablet's floor.
+	c.uncounted.Store(true) // Only a real tablet lists its commit records.
+	hlc.Advance(c.nodes[1].Clock(), hlc.TimestampOf(time.Now().Add(time.Second)))
+	c.prepareBoth(table, "below the floor", 100)
+	if _, err := c.nodes[0].transact(pb.TransactRequest_COMMIT, table.Tablets[0].ID, "below the floor", func(r *pb.TransactRequest) {
+		r.Segments, r.Participants = 1, []uint64{uint64(table.Tablets[1].ID)}
+		r.CommitTimestamp = c.nodes[0].tablet(table.Tablets[0].ID).InDoubt()[0].Floor + 1
+	}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "a participant follows the commit", settled)
+	if rows := c.nodes[1].tablet(table.Tablets[1].ID).Rows(); rows != 20 {
+		t.Errorf("the second participant has %d rows, want 20", rows)
+	}
 }
 
 // While its coordinator sends heartbeats, a transaction is not resolved, however long the prepare of another

@@ -60,7 +60,7 @@ func New(cfg Config) (*Server, error) {
 		surveys:  make(chan struct{}, cfg.Parallelism+2),
 		status:   statuslog.New(),
 		gateways: peercall.NewHub(),
-		auth:     &authorizer{authority: cfg.Authority, node: cfg.Node, now: cfg.Now},
+		auth:     &authorizer{authority: cfg.Authority, node: cfg.Node},
 		pool:     flightproto.NewPool(cfg.DialOptions...),
 		ctx:      ctx,
 		cancel:   cancel,
@@ -82,7 +82,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	if node, ok := cfg.Node.(realNode); ok {
 		consensus.ChecksOf(node.node).Connect(s.sendConsistency)
-		s.tasks.Go((&pinger{env, consensus.VitalsOf(node.node)}).run)
+		s.tasks.Go((&pinger{env, consensus.VitalsOf(node.node), time.Now()}).run)
 	}
 	s.tasks.Go(s.fragments.sweepLeases)
 	s.tasks.Go(s.writes.resolver.run)
@@ -200,14 +200,6 @@ type serviceEnv struct {
 	now      func() time.Time
 	ctx      context.Context // ends when the server closes
 	tasks    *sync.WaitGroup // goroutines that Close waits for
-}
-
-// observe moves the clock past a timestamp seen in a request.
-func (e *serviceEnv) observe(timestamp uint64) error {
-	if err := e.node.Clock().Observe(timestamp); err != nil {
-		return sqlstate.New(sqlstate.InternalError, "%w", err).WithHint("Synchronise the clocks of the cluster's machines.")
-	}
-	return nil
 }
 
 // conn returns the connection to another worker.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/consensus"
 	"skein/flightproto"
 	"skein/flightproto/pb"
 	"skein/sqlstate"
@@ -91,7 +92,7 @@ func (s *writeService) runStep(ctx context.Context, request *pb.TransactRequest,
 	s.log.DebugContext(ctx, "transaction step", "txn", request.GetTransactionId(), "tablet", tablet, "step", request.GetStep(), "outcome", result.Outcome)
 	return &pb.TransactResponse{
 		Outcome: outcome, CommitTimestamp: result.Timestamp, Clock: s.node.Clock().Now(),
-		Changes: changesOf(result),
+		Changes: changesOf(result), InDoubt: s.awaitedOn(request),
 	}, nil
 }
 
@@ -199,11 +200,11 @@ func (s *writeService) undecided(request *pb.TransactRequest) bool {
 func (s *writeService) observeFloor(id catalog.TabletID, txn string) error {
 	tablet, ok := s.node.Tablet(id)
 	if !ok {
-		return nil // The replica has just been removed. A repeated Prepare reports that.
+		return toWireError(consensus.ErrTabletNotHere) // The reply's clock might be below the floor.
 	}
 	for _, t := range tablet.InDoubt() {
 		if t.Txn == txn {
-			return s.observe(t.Floor)
+			s.advance(t.Floor)
 		}
 	}
 	return nil

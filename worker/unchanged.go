@@ -29,14 +29,14 @@ func (s *Server) unchangedAction(ctx context.Context, body []byte) ([][]byte, er
 	if err := s.auth.authorize(ctx, flightproto.SubjectUnchanged, request.Authorization); err != nil {
 		return nil, err
 	}
-	if err := s.cfg.Node.Clock().Observe(request.UpTo); err != nil {
+	if err := observeRequest(s.cfg.Node, request.UpTo); err != nil {
 		return nil, err
 	}
 	node, ok := s.cfg.Node.(realNode)
 	if !ok {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a node of type %T does not support %s", s.cfg.Node, flightproto.ActionUnchanged)
 	}
-	if !awaitWallClock(ctx, s.cfg.Node.Clock(), request.UpTo) {
+	if !awaitPhysicalClock(ctx, s.cfg.Node.Clock(), request.UpTo) {
 		request.Wake = true
 	}
 	var mu sync.Mutex
@@ -64,10 +64,10 @@ func (s *Server) unchangedAction(ctx context.Context, body []byte) ([][]byte, er
 	return [][]byte{result}, cmp.Or(ctx.Err(), err)
 }
 
-// awaitWallClock waits until the physical clock has passed a timestamp, and reports whether it has. A promise in memory
-// then outlasts a restart, because replicas commit above the clock of their start. It does not wait for a clock that was
-// set back by more than the greatest offset between nodes.
-func awaitWallClock(ctx context.Context, clock *hlc.Clock, timestamp uint64) bool {
+// awaitPhysicalClock waits until the physical clock has passed a timestamp, and reports whether it has. A promise in memory
+// then outlasts a restart, because replicas commit above the clock of their start. It does not wait for a clock that is
+// not set, or has yet to catch up with its peers.
+func awaitPhysicalClock(ctx context.Context, clock *hlc.Clock, timestamp uint64) bool {
 	for ctx.Err() == nil {
 		lag := hlc.TimeOf(timestamp).Sub(hlc.TimeOf(hlc.Physical(clock)))
 		if lag < 0 || lag > hlc.DefaultMaxAhead {

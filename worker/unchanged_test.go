@@ -26,7 +26,7 @@ func TestPromiseWaitsForASlowClock(t *testing.T) {
 			start, clock := time.Now(), hlc.NewClock()
 			promised := hlc.TimestampOf(start.Add(c.lag)) + 7
 			hlc.Advance(clock, promised)
-			if passed := awaitWallClock(ctx, clock, promised); passed != c.passed || time.Since(start) != c.waited {
+			if passed := awaitPhysicalClock(ctx, clock, promised); passed != c.passed || time.Since(start) != c.waited {
 				t.Errorf("%+v: %t after %s", c, passed, time.Since(start))
 			}
 			if restarted := hlc.NewClock(); c.passed && restarted.Now() <= promised {

@@ -14,6 +14,8 @@ const (
 	Tick = 250 * time.Millisecond
 	// PingEvery is the interval of the pings between two workers.
 	PingEvery = 2 * Tick
+	// FirstPingsEvery is their interval while a node waits for the cluster's time.
+	FirstPingsEvery = 25 * time.Millisecond
 
 	// A disk is slow if half of the last diskTicks have each found a write that had waited for slowWrite.
 	slowWrite = 200 * time.Millisecond

@@ -118,7 +118,7 @@ func TestWhoWithdraws(t *testing.T) {
 }
 
 func TestReplyOfAnEarlierRelease(t *testing.T) {
-	if r, err := Decode([]byte(`{"version":7}`)); err != nil || r.Node != 0 || r.Withdrawn {
+	if r, err := Decode([]byte(`{"version":7}`), 0); err != nil || r.Vitals.Node != 0 || r.Vitals.Withdrawn {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

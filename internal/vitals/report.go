@@ -1,5 +1,5 @@
 // Package vitals detects the faults that a worker survives, and with which it still answers pings: a stalled or very slow
-// disk, and a broken link to another worker.
+// disk, a broken link to another worker, and a wrong clock.
 //
 // Workers exchange a [Report] of their disks and links. From those, the [Detector] of each worker decides whether that
 // worker must withdraw. A withdrawn worker gives up its leaderships, and gets only the work that no other replica can do.
@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/clocksync"
 )
 
 // Port is one of a worker's two listeners.
@@ -45,6 +46,8 @@ type Report struct {
 	// DiskDelay is the longest time that a write has lately waited. SlowDisk says that such waits are long and persist.
 	DiskDelay time.Duration `json:"disk_delay,omitempty"`
 	SlowDisk  bool          `json:"slow_disk,omitempty"`
+	// OnlyClock says that the worker has withdrawn for no other fault than its wall clock.
+	OnlyClock bool `json:"only_clock,omitempty"`
 	// Redundant says that each tablet of a withdrawn worker has a majority of its replicas elsewhere.
 	Redundant bool `json:"redundant,omitempty"`
 	// Connected lists the peers with which all four links work.
@@ -55,19 +58,36 @@ type Report struct {
 	Broken []Link `json:"broken,omitempty"`
 }
 
+// Stalls reports whether the worker has withdrawn for a fault that may keep calls to it from ending. One with only a
+// wrong clock finishes its work.
+func (r Report) Stalls() bool { return r.Withdrawn && !r.OnlyClock }
+
 // PingRequest is the body of the meta call "version" that every release answers from memory.
 const PingRequest = `{"stale":true}`
 
-// PingReply is the part of that call's reply that has the report. Release 0.5 neither sets nor reads it.
-type PingReply struct {
-	Vitals Report `json:"vitals,omitzero"`
+// GatewayPing is PingRequest with a gateway's clock. It is behind the gate compat.ClockReports.
+type GatewayPing struct {
+	Stale   bool          `json:"stale,omitempty"`
+	Gateway *GatewayClock `json:"gateway,omitempty"`
 }
 
-// Decode returns the report in the reply to a ping. Its Node is 0 if the worker sends none.
-func Decode(body []byte) (Report, error) {
+// PingReply is the part of that call's reply that has the report. A release ignores the fields that it does not know.
+type PingReply struct {
+	Vitals Report             `json:"vitals,omitzero"` // Its Node is 0 until the worker has started.
+	Clock  *clocksync.Reading `json:"clock,omitempty"`
+	// Gateways is set in the reply to a GatewayPing.
+	Gateways GatewayClocks `json:"gateways,omitzero"`
+}
+
+// Decode returns the reply to a ping. wallMicros is the field of that name beside the body, which is all that a worker of
+// release 0.6 tells of its clock. Clock is nil if there is not even that.
+func Decode(body []byte, wallMicros int64) (PingReply, error) {
 	var reply PingReply
 	if err := json.Unmarshal(body, &reply); err != nil {
-		return Report{}, fmt.Errorf("decoding the reply to a ping: %w", err)
+		return PingReply{}, fmt.Errorf("decoding the reply to a ping: %w", err)
 	}
-	return reply.Vitals, nil
+	if reply.Clock == nil && wallMicros != 0 {
+		reply.Clock = new(clocksync.ReadingOfWall(time.UnixMicro(wallMicros)))
+	}
+	return reply, nil
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/walltime"
 	"skein/internal/base/wire"
 	"skein/storage"
 )
@@ -74,7 +75,7 @@ func (l *Ledger) Add(id catalog.TabletID, replica uint64) Record {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.records[id].Replica != replica {
-		l.records[id], l.dirty[id] = Record{Replica: replica, Since: time.Now().UnixMilli()}, struct{}{}
+		l.records[id], l.dirty[id] = Record{Replica: replica, Since: walltime.Now().UnixMilli()}, struct{}{}
 	}
 	return l.records[id]
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"skein/catalog"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -83,7 +84,7 @@ func (r *reshaper) withinBudget(start func(unseen uint64) (metastore.TableReply,
 func (r *reshaper) split(ctx context.Context, id catalog.TabletID, at *catalog.Splitter) error {
 	return r.withinBudget(func(unseen uint64) (metastore.TableReply, error) {
 		return r.Meta.SplitTablet(ctx, metastore.SplitTablet{
-			RequestID: uuid.NewString(), Tablet: id, At: at, Automatic: true, AtUnixMS: time.Now().UnixMilli(), UnseenJobs: unseen,
+			RequestID: uuid.NewString(), Tablet: id, At: at, Automatic: true, AtUnixMS: walltime.Now().UnixMilli(), UnseenJobs: unseen,
 		})
 	})
 }
@@ -155,7 +156,7 @@ func reshapedLately(s *metastore.MetaSnapshot, id catalog.TabletID, match func(*
 	for i := range s.Jobs {
 		job := &s.Jobs[i]
 		r, ok := job.Reshape()
-		if !ok || time.Since(time.UnixMilli(job.UpdatedUnixMS)) >= pause || !match(job, r) {
+		if !ok || walltime.Since(time.UnixMilli(job.UpdatedUnixMS)) >= pause || !match(job, r) {
 			continue
 		}
 		for _, tablet := range append(r.Sources, r.Targets...) {
@@ -201,7 +202,7 @@ func (r *reshaper) suggest(ctx context.Context, snapshot *metastore.MetaSnapshot
 			err := r.withinBudget(func(unseen uint64) (metastore.TableReply, error) {
 				return r.Meta.Submit(ctx, metastore.ReshapeTablets{
 					RequestID: uuid.NewString(), Kind: metastore.JobMerge, Tablets: []catalog.TabletID{lower.ID, upper.ID},
-					Automatic: true, AtUnixMS: time.Now().UnixMilli(), UnseenJobs: unseen,
+					Automatic: true, AtUnixMS: walltime.Now().UnixMilli(), UnseenJobs: unseen,
 				})
 			})
 			if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {

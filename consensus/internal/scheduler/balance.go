@@ -15,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/consensus/placement"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/metastore/membership"
 	"skein/sqlstate"
@@ -138,7 +139,7 @@ func (b *balancer) pause(ctx context.Context, d time.Duration) bool {
 func (b *balancer) progressing(snapshot *metastore.MetaSnapshot) bool {
 	return slices.ContainsFunc(snapshot.Jobs, func(j metastore.Job) bool {
 		return (j.Kind == metastore.JobMove || j.Kind == metastore.JobSplit || j.Kind == metastore.JobMerge) && j.State != metastore.JobAborted &&
-			time.Since(time.UnixMilli(j.UpdatedUnixMS)).Abs() < b.BalanceEvery
+			walltime.Since(time.UnixMilli(j.UpdatedUnixMS)).Abs() < b.BalanceEvery
 	})
 }
 
@@ -322,7 +323,7 @@ func (b *balancer) changing(snapshot *metastore.MetaSnapshot) map[catalog.TableI
 	tables := map[catalog.TableID]bool{}
 	for _, j := range snapshot.Jobs {
 		reshapes := j.State == metastore.JobRunning && (j.Kind == metastore.JobSplit || j.Kind == metastore.JobMerge)
-		if reshapes || time.Since(time.UnixMilli(j.UpdatedUnixMS)).Abs() < manualRounds*b.BalanceEvery && j.Manual() {
+		if reshapes || walltime.Since(time.UnixMilli(j.UpdatedUnixMS)).Abs() < manualRounds*b.BalanceEvery && j.Manual() {
 			tables[j.Table] = true
 		}
 	}
@@ -432,7 +433,7 @@ func (b *balancer) move(ctx context.Context, m placement.Move) {
 	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
 	var err error
-	if id, now := uuid.NewString(), time.Now().UnixMilli(); m.Reason == placement.Resize {
+	if id, now := uuid.NewString(), walltime.Now().UnixMilli(); m.Reason == placement.Resize {
 		_, err = b.Meta.Submit(ctx, metastore.ResizeGroup{RequestID: id, Tablet: m.Tablet, Node: max(m.From, m.To), AtUnixMS: now})
 	} else {
 		_, err = b.Meta.Submit(ctx, metastore.MoveReplica{RequestID: id, Tablet: m.Tablet, From: m.From, To: m.To, Cause: string(m.Reason), StartedUnixMS: now})
@@ -462,7 +463,7 @@ func (b *balancer) abortMoves(ctx context.Context, snapshot *metastore.MetaSnaps
 			continue
 		}
 		trying, cancel := context.WithTimeout(ctx, balanceTimeout)
-		_, err := b.Meta.Submit(trying, metastore.AbortMove{RequestID: uuid.NewString(), Tablet: m.Tablet, Cause: why, AtUnixMS: time.Now().UnixMilli()})
+		_, err := b.Meta.Submit(trying, metastore.AbortMove{RequestID: uuid.NewString(), Tablet: m.Tablet, Cause: why, AtUnixMS: walltime.Now().UnixMilli()})
 		cancel()
 		if err != nil && sqlstate.CodeOf(err) != sqlstate.ObjectNotInState && ctx.Err() == nil {
 			b.Logger.Info("aborting a move failed, will retry", "tablet", uint64(m.Tablet), "error", err)

@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
@@ -209,7 +210,7 @@ func (d *reshape) advance(ctx context.Context, phase, note string) error {
 	ctx, cancel := context.WithTimeout(ctx, reshapeTimeout)
 	defer cancel()
 	reply, err := d.Meta.Submit(ctx, metastore.AdvanceJob{
-		RequestID: uuid.NewString(), ID: d.job.ID, Epoch: d.job.Epoch, From: d.job.Phase, To: phase, Note: note, AtUnixMS: time.Now().UnixMilli(),
+		RequestID: uuid.NewString(), ID: d.job.ID, Epoch: d.job.Epoch, From: d.job.Phase, To: phase, Note: note, AtUnixMS: walltime.Now().UnixMilli(),
 	})
 	if err != nil {
 		return fmt.Errorf("recording phase %s: %w", phase, err)

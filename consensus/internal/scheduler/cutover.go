@@ -10,6 +10,7 @@ import (
 
 	"skein/consensus/internal/syncutil"
 	"skein/internal/base/hlc"
+	"skein/internal/base/walltime"
 	"skein/internal/lockmove"
 	"skein/internal/metastore"
 	"skein/sqlstate"
@@ -113,7 +114,7 @@ func (d *reshape) publish(ctx context.Context, sealed uint64, began time.Time) (
 	reply, err := d.Meta.Submit(ctx, metastore.PublishReshape{
 		RequestID: fmt.Sprintf("publish-%d-%d", d.job.ID, d.job.Epoch), ID: d.job.ID, Epoch: d.job.Epoch,
 		Note:     fmt.Sprintf("writers waited for %d ms", time.Since(began).Milliseconds()),
-		AtUnixMS: time.Now().UnixMilli(),
+		AtUnixMS: walltime.Now().UnixMilli(),
 	})
 	if err != nil {
 		return d.job, fmt.Errorf("publishing the tablets: %w", err)
@@ -152,7 +153,7 @@ func (d *reshape) wasPublished(ctx context.Context) (published *metastore.Job, k
 	defer cancel()
 	// A new claim fences this epoch. If the claim is refused, the epoch or the job has already ended.
 	if _, err := d.Meta.Submit(ctx, metastore.ClaimJob{
-		RequestID: uuid.NewString(), ID: d.job.ID, Epoch: d.job.Epoch, Owner: d.NodeID, AtUnixMS: time.Now().UnixMilli(),
+		RequestID: uuid.NewString(), ID: d.job.ID, Epoch: d.job.Epoch, Owner: d.NodeID, AtUnixMS: walltime.Now().UnixMilli(),
 	}); err != nil && sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
 		return nil, false
 	}

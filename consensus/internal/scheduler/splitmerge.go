@@ -13,6 +13,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
@@ -221,7 +222,7 @@ func (r *reshaper) drive(ctx context.Context, job metastore.Job) error {
 		return r.abort(ctx, job, fmt.Errorf("it was attempted %d times", job.Epoch))
 	}
 	reply, err := r.Meta.Submit(ctx, metastore.ClaimJob{
-		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, Owner: r.NodeID, AtUnixMS: time.Now().UnixMilli(),
+		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, Owner: r.NodeID, AtUnixMS: walltime.Now().UnixMilli(),
 	})
 	if permanent(err) {
 		return r.abort(ctx, job, err)
@@ -266,7 +267,7 @@ func permanent(err error) bool {
 // abort ends a job that has not taken effect.
 func (r *reshaper) abort(ctx context.Context, job metastore.Job, why error) error {
 	_, err := r.Meta.Submit(ctx, metastore.EndJob{
-		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, From: job.Phase, State: metastore.JobAborted, Error: why.Error(), AtUnixMS: time.Now().UnixMilli(),
+		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, From: job.Phase, State: metastore.JobAborted, Error: why.Error(), AtUnixMS: walltime.Now().UnixMilli(),
 	})
 	if err != nil {
 		return fmt.Errorf("aborting the job because %w: %w", why, err)
@@ -282,7 +283,7 @@ func (r *reshaper) retire(ctx context.Context, job metastore.Job) error {
 		return context.Cause(ctx)
 	}
 	_, err := r.Meta.Submit(ctx, metastore.EndJob{
-		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, From: metastore.PhasePublished, State: metastore.JobDone, AtUnixMS: time.Now().UnixMilli(),
+		RequestID: uuid.NewString(), ID: job.ID, Epoch: job.Epoch, From: metastore.PhasePublished, State: metastore.JobDone, AtUnixMS: walltime.Now().UnixMilli(),
 	})
 	if err != nil && sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
 		return fmt.Errorf("ending the job: %w", err)

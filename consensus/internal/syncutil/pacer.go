@@ -20,12 +20,12 @@ type Pacer struct {
 // Slow inserts a pause after each operation, of factor times its duration, for a period.
 func (p *Pacer) Slow(factor int, period time.Duration) {
 	p.factor.Store(int64(factor))
-	p.until.Store(time.Now().Add(period).UnixNano())
+	p.until.Store(SteadyNanos() + int64(period))
 }
 
 // Wait returns when an operation may begin or ctx ends. The caller passes the result to Done.
 func (p *Pacer) Wait(ctx context.Context) (began time.Time) {
-	if pause := time.Until(time.Unix(0, p.notBefore.Load())); pause > 0 {
+	if pause := -SteadySince(p.notBefore.Load()); pause > 0 {
 		Sleep(ctx, min(pause, maxPause))
 	}
 	return time.Now()
@@ -33,7 +33,7 @@ func (p *Pacer) Wait(ctx context.Context) (began time.Time) {
 
 // Done ends an operation.
 func (p *Pacer) Done(began time.Time) {
-	if now := time.Now(); now.UnixNano() < p.until.Load() {
-		p.notBefore.Store(now.Add(min(time.Duration(p.factor.Load())*now.Sub(began), maxPause)).UnixNano())
+	if now := SteadyNanos(); now < p.until.Load() {
+		p.notBefore.Store(now + int64(min(time.Duration(p.factor.Load())*time.Since(began), maxPause)))
 	}
 }

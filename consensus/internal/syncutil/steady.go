@@ -1,0 +1,12 @@
+package syncutil
+
+import "time"
+
+var origin = time.Now()
+
+// SteadyNanos is like time.Now().UnixNano(), but no step of the wall clock affects it. It is for the times that one process
+// keeps in atomic integers.
+func SteadyNanos() int64 { return origin.UnixNano() + int64(time.Since(origin)) }
+
+// SteadySince returns the time since a result of SteadyNanos.
+func SteadySince(nanos int64) time.Duration { return time.Duration(SteadyNanos() - nanos) }
