@@ -8,6 +8,8 @@ import (
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/system"
+	"skein/internal/base/walltime"
+	"skein/internal/vitals"
 )
 
 var (
@@ -29,6 +31,9 @@ var (
 	damagedDesc       = prometheus.NewDesc("skein_cluster_damaged_replicas", "Replicas whose data is known to be corrupt or wrong.", nil, nil)
 	archiveDamageDesc = prometheus.NewDesc("skein_cluster_archive_damaged_files",
 		"Files of an archive that its follower has found missing or damaged.", []string{"chain"}, nil)
+	clockOffsetDesc = prometheus.NewDesc("skein_cluster_clock_offset_seconds",
+		"How far the wall clock of a worker is ahead of the cluster's time. The node \"gateway\" is this gateway.", []string{"node"}, nil)
+	leadDesc      = prometheus.NewDesc("skein_cluster_timestamp_lead_seconds", "How far new timestamps are ahead of the time of day.", nil, nil)
 	conflictsDesc = prometheus.NewDesc("skein_cluster_inconsistent_groups", "Raft groups whose replicas differ and stay so.", nil, nil)
 )
 
@@ -40,6 +45,7 @@ func (clusterCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		workersDesc, tabletsDesc, leaderlessDesc, underReplicatedDesc, backupAgeDesc, archiveAgeDesc, activeVersionDesc,
 		lagDesc, freeDesc, lowDiskDesc, historyAtRiskDesc, damagedDesc, conflictsDesc, withdrawnDesc, archiveDamageDesc,
+		clockOffsetDesc, leadDesc,
 	} {
 		out <- d
 	}
@@ -65,11 +71,11 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(damagedDesc, damaged)
 	gauge(conflictsDesc, conflicts)
 	if taken := snap.Meta.LastBackupUnixMS; taken != 0 {
-		gauge(backupAgeDesc, int(time.Since(time.UnixMilli(taken)).Seconds()))
+		gauge(backupAgeDesc, int(walltime.Since(time.UnixMilli(taken)).Seconds()))
 	}
 	for _, chain := range snap.Meta.Chains {
 		if chain.Archived != 0 {
-			gauge(archiveAgeDesc, max(0, int(time.Since(time.UnixMicro(chain.Archived)).Seconds())), chain.ID)
+			gauge(archiveAgeDesc, max(0, int(walltime.Since(time.UnixMicro(chain.Archived)).Seconds())), chain.ID)
 			gauge(archiveDamageDesc, int(chain.Verification.Damaged), chain.ID)
 		}
 	}
@@ -98,5 +104,20 @@ func (c clusterCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	for node, lag := range health.Lag {
 		gauge(lagDesc, int(lag), fmt.Sprint(uint64(node)))
+	}
+	collectClocks(out, c.cluster.Monitor.Clocks())
+}
+
+func collectClocks(out chan<- prometheus.Metric, clocks vitals.Clocks) {
+	if !clocks.Known {
+		return
+	}
+	seconds := func(d *prometheus.Desc, value time.Duration, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value.Seconds(), labels...)
+	}
+	seconds(leadDesc, clocks.Lead)
+	seconds(clockOffsetDesc, clocks.Own.Offset, "gateway")
+	for node, offset := range clocks.Workers {
+		seconds(clockOffsetDesc, offset, fmt.Sprint(uint64(node)))
 	}
 }

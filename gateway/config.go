@@ -15,6 +15,7 @@ import (
 	"skein/flightproto"
 	"skein/gateway/internal/admission"
 	"skein/gateway/session"
+	"skein/internal/base/hlc"
 	"skein/internal/base/rules"
 	"skein/internal/files/icebergrest"
 	"skein/internal/files/store"
@@ -54,6 +55,10 @@ type Config struct {
 	// LocalMeta, if set, returns the metadata of the cluster's only worker, which is in Local. The gateway then shares
 	// it instead of reading a copy.
 	LocalMeta func() *metastore.MetaSnapshot
+	// LocalClock, if set, is the clock of that worker, which the gateway then shares too.
+	LocalClock *hlc.Clock
+	// Wall replaces the wall clock of the gateway's machine, for tests.
+	Wall func() time.Time
 	// Embedded promises that every client comes through Server.Lease. Sessions and idle transactions then
 	// last as long as their lease, and there are no direct endpoints.
 	Embedded bool

@@ -16,7 +16,7 @@ func (g *Server) newPostgres() *pgserver.Server {
 		if len(g.cluster.Current().Meta.Nodes) > 0 { // As for Flight, an unreachable worker does not prevent logins.
 			return nil
 		}
-		return g.Ready()
+		return g.cluster.Ready() // A gateway that has withdrawn still serves.
 	}}
 	if g.cfg.Authenticate {
 		cfg.Auth = g.auth

@@ -103,7 +103,8 @@ func New(cfg Config) (*Server, error) {
 	}
 	g.cluster = cluster.New(cluster.Config{
 		Seeds: cfg.Workers, Pool: g.pool, Secret: cfg.ClusterSecret, WorkerLease: cfg.WorkerLease, HungAfter: cfg.hungAfter,
-		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, LocalMeta: cfg.LocalMeta, Self: self, Logger: cfg.Logger,
+		Identify: cfg.Identify, Now: cfg.now, Alone: cfg.Alone, LocalMeta: cfg.LocalMeta, LocalClock: cfg.LocalClock, Wall: cfg.Wall,
+		Self: self, Logger: cfg.Logger,
 	})
 	g.commits, g.checker = twophase.New(g.cluster, cfg.Logger), &constraint.Checker{Cluster: g.cluster}
 	g.writes = tablewrite.New(tablewrite.Config{
@@ -245,7 +246,10 @@ func (g *Server) AuthOptions() []grpc.ServerOption {
 
 // Ready returns nil once the gateway has the cluster's metadata and the workers respond. Otherwise it returns the
 // reason.
-func (g *Server) Ready() error { return g.cluster.Ready() }
+func (g *Server) Ready() error { return cmp.Or(g.cluster.Ready(), g.cluster.Monitor.Withdrawal()) }
+
+// Time returns the cluster's time of day. Until the gateway knows that, it returns its machine's time and false.
+func (g *Server) Time() (_ time.Time, known bool) { return g.cluster.Clock.Agreed() }
 
 // Compatibility returns the cluster's version according to the gateway's cached metadata.
 func (g *Server) Compatibility() compat.Cluster { return g.cluster.Current().Meta.Compatibility }

@@ -94,6 +94,7 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 		state.Status, state.Vitals = s.snap.Status(), s.snap.Vitals()
 	}
 	if system.ShowsHealth(t) {
+		state.Clocks = s.gw.cluster.Monitor.Clocks()
 		queue := s.gw.ledger.Stats()
 		state.Load = system.GatewayLoad{
 			Waiting: queue.Waiting, Waited: queue.Waited, Limit: queue.Limit,

@@ -17,7 +17,22 @@ groups:
         expr: max by (node) (skein_cluster_withdrawn) > 0
         for: 2m
         labels: {severity: warning}
-        annotations: {summary: "Worker {{ $labels.node }} has a slow disk or a broken link. See skein.health."}
+        annotations: {summary: "Worker {{ $labels.node }} has a slow disk, a broken link or a wrong clock. See skein.health."}
+      - alert: SkeinClockWrong
+        expr: max by (node) (abs(skein_cluster_clock_offset_seconds{node!="gateway"})) > 0.5
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "The clock of worker {{ $labels.node }} is off by {{ $value }} s. Check NTP on its machine."}
+      - alert: SkeinGatewayClockWrong
+        expr: max by (instance) (abs(skein_cluster_clock_offset_seconds{node="gateway"})) > 0.5
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "The clock of the gateway {{ $labels.instance }} is off by {{ $value }} s. Check NTP on its machine."}
+      - alert: SkeinTimestampsAhead
+        expr: min(skein_cluster_timestamp_lead_seconds) > 3
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Commit timestamps are {{ $value }} s ahead, because clocks were set back. See skein.health."}
       - alert: SkeinTabletsLeaderless
         expr: min(skein_cluster_leaderless_tablets) > 0
         for: 1m

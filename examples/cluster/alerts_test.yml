@@ -31,7 +31,32 @@ tests:
         alertname: SkeinWorkerWithdrawn
         exp_alerts:
           - exp_labels: {severity: warning, node: "2"}
-            exp_annotations: {summary: "Worker 2 has a slow disk or a broken link. See skein.health."}
+            exp_annotations: {summary: "Worker 2 has a slow disk, a broken link or a wrong clock. See skein.health."}
+  - interval: 1m
+    input_series:
+      - {series: 'skein_cluster_clock_offset_seconds{instance="a",node="1"}', values: 0.04x20}
+      - {series: 'skein_cluster_clock_offset_seconds{instance="a",node="2"}', values: 0x9 -30x10}
+      - {series: 'skein_cluster_clock_offset_seconds{instance="a",node="gateway"}', values: 0x9 15x10}
+      - {series: 'skein_cluster_timestamp_lead_seconds{instance="a"}', values: 0.3x9 3600x10}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: SkeinClockWrong}
+      - {eval_time: 9m, alertname: SkeinGatewayClockWrong}
+      - {eval_time: 9m, alertname: SkeinTimestampsAhead}
+      - eval_time: 18m
+        alertname: SkeinClockWrong
+        exp_alerts:
+          - exp_labels: {severity: warning, node: "2"}
+            exp_annotations: {summary: "The clock of worker 2 is off by 30 s. Check NTP on its machine."}
+      - eval_time: 18m
+        alertname: SkeinGatewayClockWrong
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: "The clock of the gateway a is off by 15 s. Check NTP on its machine."}
+      - eval_time: 18m
+        alertname: SkeinTimestampsAhead
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: "Commit timestamps are 3600 s ahead, because clocks were set back. See skein.health."}
   - interval: 1m
     input_series:
       - {series: 'skein_cluster_leaderless_tablets{instance="a"}', values: 4x29}

@@ -24,6 +24,7 @@ import (
 	"skein/gateway/internal/audit"
 	"skein/gateway/internal/callheader"
 	"skein/gateway/internal/provider"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sqlstate"
@@ -146,7 +147,7 @@ type verifiedToken struct {
 // New returns an Authenticator.
 func New(cfg Config) (*Authenticator, error) {
 	if cfg.Now == nil {
-		cfg.Now = time.Now
+		cfg.Now = walltime.Now
 	}
 	a := &Authenticator{cfg: cfg, connections: newConnections(), key: make([]byte, sha256.Size)}
 	rand.Read(a.key) // never fails: it aborts the process when the system has no randomness

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"sync"
-	"time"
 
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -46,7 +46,7 @@ func (l *Login) Check(meta *metastore.MetaSnapshot) error {
 	if u, _ := meta.User(l.user.Name); l.chosen != "" && u.PasswordHash == l.chosen {
 		l.user.Credential = u.Credential
 	}
-	return cmp.Or(CheckLogin(meta, l.user), l.id.CheckExpiry(time.Now()))
+	return cmp.Or(CheckLogin(meta, l.user), l.id.CheckExpiry(walltime.Now()))
 }
 
 // KeepLogin must be called before a user's stored password is changed to stored. If the call comes over a connection of

@@ -3,6 +3,8 @@ package system
 import (
 	"fmt"
 	"time"
+
+	"skein/internal/base/walltime"
 )
 
 // maxArchiveAge is the age of its last complete moment from which an archive is behind. The alert rules fire at that age too.
@@ -24,7 +26,7 @@ func (s healthChecker) checkBackupAndArchives() finding {
 		if c.Verification.Failing {
 			add(statusWarning, "cannot be verified", "See the log of skein backup --follow.")
 		}
-		if age := time.Since(time.UnixMicro(c.Archived)); c.Archived != 0 && age > maxArchiveAge {
+		if age := walltime.Since(time.UnixMicro(c.Archived)); c.Archived != 0 && age > maxArchiveAge {
 			add(statusWarning, "is "+roughly(age)+" behind", "See the log of skein backup --follow. If it is off for good, call skein.end_archive.")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 )
@@ -63,6 +64,7 @@ var healthChecks = []struct {
 	{"admission", healthChecker.checkAdmission},
 	{"clients", healthChecker.checkClients},
 	{"fault_tolerance", checkFaultTolerance},
+	{"clocks", healthChecker.checkClocks},
 }
 
 // fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker.
@@ -241,7 +243,7 @@ func (s healthChecker) checkBackup() finding {
 		return finding{statusWarning, nil, "No backup is recorded.", "Run skein backup."}
 	}
 	taken := time.UnixMilli(s.Meta.LastBackupUnixMS)
-	age := max(time.Since(taken), 0)
+	age := max(walltime.Since(taken), 0)
 	f := finding{statusOK, int64(age.Seconds()), fmt.Sprintf("Taken %s ago, at %s UTC.", roughly(age), taken.UTC().Format("2006-01-02 15:04")), ""}
 	if age > maxBackupAge {
 		f.status, f.hint = statusWarning, "Check the job that runs skein backup."

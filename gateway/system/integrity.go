@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 	"skein/internal/consistency"
 	"skein/internal/metastore"
 )
@@ -63,7 +64,7 @@ func (c coverage) summary(verb string) string {
 	if c.checked == 0 {
 		return fmt.Sprintf("No replica was %s yet.", verb)
 	}
-	age := max(time.Since(time.UnixMilli(c.oldest)), 0)
+	age := max(walltime.Since(time.UnixMilli(c.oldest)), 0)
 	return fmt.Sprintf("%d of %s %s, the oldest %s ago.", c.checked, counted(c.all, "replica was", "replicas were"), verb, roughly(age))
 }
 

@@ -85,8 +85,9 @@ type State struct {
 	Unconfirmed bool
 	// Logins means that the gateway authenticates its clients.
 	Logins bool
-	// Load is set only for skein.health.
-	Load GatewayLoad
+	// Load and Clocks are set only for skein.health.
+	Load   GatewayLoad
+	Clocks vitals.Clocks
 	// Uncommitted has the changes of the calling transaction, or is nil. TransactionNumber then numbers that transaction.
 	Uncommitted       *metastore.Preview
 	TransactionNumber func() (uint64, error)

@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 )
 
 // ShowsGateways reports whether a table lists the gateways, which change without a new metadata version.
@@ -41,7 +42,7 @@ func fillVersions(s *State, r *rows) {
 			set("state", state(n.Compatibility, n.Required)).set("last_seen", s.lastSeen(n.ID))
 	}
 	for _, g := range s.Meta.Gateways {
-		if !g.Gone(time.Now()) {
+		if !g.Gone(walltime.Now()) {
 			r.row().set("role", "gateway").set("address", g.Address).set("build", unlessZero(g.Build)).
 				set("version", versionOf(s, g.Build, g.Compatibility)).set("active_version", cluster.Active).
 				set("state", state(g.Compatibility, g.Compatibility)).set("last_seen", time.UnixMilli(g.SeenUnixMS))

@@ -45,7 +45,7 @@ func (s healthChecker) addLinks(f *finding) {
 		f.warn("Broken link: "+strings.Join(links, ", ")+".", "Check the routes and firewalls between those machines.")
 	}
 	if len(withdrawn) > 0 {
-		f.warn("Withdrawn: "+namedNodes(withdrawn)+".", "A withdrawn worker returns by itself when its disk and its links work.")
+		f.warn("Withdrawn: "+namedNodes(withdrawn)+".", "A withdrawn worker returns by itself when its disk, its links and its clock work.")
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/walltime"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
@@ -194,7 +195,7 @@ func (b *Bound) StatementTime() time.Time {
 	if b.present != nil {
 		return time.UnixMicro(b.present.Value.(int64))
 	}
-	return time.Now()
+	return walltime.Now()
 }
 
 // In returns the statement with the times of WithTransactionTime and WithStatementTime, if ctx has them.

@@ -2,12 +2,12 @@ package bind
 
 import (
 	"strings"
-	"time"
 
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
 	"skein/internal/base/sqllex"
+	"skein/internal/base/walltime"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
 	"skein/planner"
@@ -220,7 +220,7 @@ func (b *roleBinder) userOptions(nodes []*pgquery.Node) (userOptions, error) {
 // instant reads a TIMESTAMPTZ in the session's time zone. It may be a word such as tomorrow.
 func (b *roleBinder) instant(text string) (*planner.Literal, error) {
 	types := typecheck.New(b.Reporter, ir.NewBuilder(b.Reporter), b.session.Zone, nil)
-	types.Now = func(int32) planner.Expr { return querybind.TimeValue(time.Now()) }
+	types.Now = func(int32) planner.Expr { return querybind.TimeValue(walltime.Now()) }
 	value, err := types.Convert(typecheck.UntypedString(text), catalog.TimestampTZ)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/gateway/auth"
+	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 )
 
@@ -45,6 +46,10 @@ type Config struct {
 	Alone bool
 	// LocalMeta, if set, returns the metadata of the only worker, which is in this process.
 	LocalMeta func() *metastore.MetaSnapshot
+	// LocalClock, if set, is the clock of that worker.
+	LocalClock *hlc.Clock
+	// Wall is the wall clock of the gateway's machine. Nil is time.Now.
+	Wall func() time.Time
 	// Self is the record that the client keeps in the meta group. It keeps none without an ID.
 	Self metastore.GatewayInfo
 	// Logger must not be nil.
@@ -87,7 +92,7 @@ type Client struct {
 func New(cfg Config) *Client {
 	ctx, stop := context.WithCancel(context.Background())
 	c := &Client{
-		Clock: newClock(cfg.Alone, cfg.Logger), workers: newWorkers(cfg.Pool, cfg.Now), seeds: slices.Clone(cfg.Seeds),
+		Clock: newClock(cfg), workers: newWorkers(cfg.Pool, cfg.Now), seeds: slices.Clone(cfg.Seeds),
 		log: cfg.Logger, alone: cfg.Alone, self: cfg.Self, life: ctx, stop: stop,
 		localMeta: cfg.LocalMeta, firstRead: make(chan struct{}, 1),
 	}
@@ -97,10 +102,11 @@ func New(cfg Config) *Client {
 	c.replicas = newCoalescer(ctx, c.refreshWithin(MetaTimeout, true))
 
 	keys := func() []catalog.SigningKey { return c.Current().Meta.Keys }
-	c.Signer = &Signer{authority: flightproto.NewAuthority(keys, cfg.Secret, time.Now), identify: cfg.Identify}
+	c.Signer = &Signer{authority: flightproto.NewAuthority(keys, cfg.Secret, c.Clock.Wall), identify: cfg.Identify}
 	c.Lease = newLease(ctx, &c.running, c, c.Clock, c.log)
 	c.Monitor = &Monitor{
 		snapshots: &c.snapshots, workers: c.workers, leases: newLeases(cfg.WorkerLease), clock: c.Clock, signer: c.Signer,
+		seeds: c.seeds, address: cfg.Self.Address,
 		hungAfter: max(cfg.HungAfter, flightproto.HungAfter), log: c.log, tasks: &c.running, afterRound: c.checkVersions,
 		kick: make(chan struct{}, 1), reports: reports{latest: map[catalog.NodeID]*tracked{}},
 		sizedBy: sync.OnceValue(func() time.Time { return time.Now().Add(polledTimeout) }),
@@ -132,7 +138,7 @@ func (c *Client) Close() {
 // Current returns the latest snapshot. It is empty before the first contact.
 func (c *Client) Current() *Snapshot { return c.snapshots.current() }
 
-// Ready returns nil once the metadata is known, a worker is reachable and the gateway is announced.
+// Ready returns nil once the metadata and the cluster's time are known, a worker is reachable and the gateway is announced.
 func (c *Client) Ready() error {
 	snap := c.Current()
 	if len(snap.Meta.Nodes) == 0 {
@@ -140,6 +146,9 @@ func (c *Client) Ready() error {
 	}
 	if err := c.Refusal(); err != nil {
 		return err
+	}
+	if !c.Clock.known() {
+		return errTimeUnknown
 	}
 	for _, n := range snap.Meta.InUse() {
 		if (!c.workers.IsDown(n.FlightAddress) || snap.answers(n.FlightAddress)) && c.workers.pool.Incompatible("", []string{n.FlightAddress}) == nil {

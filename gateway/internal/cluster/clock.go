@@ -2,13 +2,20 @@ package cluster
 
 import (
 	"context"
-	"log/slog"
+	"errors"
+	"sync/atomic"
 	"time"
 
+	"skein/catalog"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/clocksync"
 	"skein/internal/base/hlc"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 )
+
+// errTimeUnknown keeps a gateway from being ready, and its lease from being renewed.
+var errTimeUnknown = errors.New("no worker has told this gateway the cluster's time yet")
 
 // Clock is the gateway's hybrid logical clock. It is safe for concurrent use.
 //
@@ -19,70 +26,129 @@ import (
 // acknowledgement until a majority has passed the commit timestamp. Two majorities share a worker, so the read is above
 // the commit. Without the commit wait, a client could miss its own write by switching gateways.
 //
-// This relies on bounded drift, and on clocks not being stepped (see workerClocks). If that fails, a read can be stale,
-// but it is still a consistent snapshot. The clocks need not agree. A cluster with a single gateway skips the wait,
-// because one clock orders everything. The wait also ends early if its context ends.
+// The wall clock of the gateway's machine has no part in this: see package clocksync. A cluster with a single gateway
+// skips the wait, because one clock orders everything.
 type Clock struct {
 	hybrid  *hlc.Clock
-	workers *workerClocks
-	alone   bool // the cluster has no other gateway
-	log     *slog.Logger
+	workers *clocksync.Peers
+	machine func() time.Time // the wall clock of the gateway's machine
+	origin  time.Time        // of the monotonic times
+	alone   bool             // the cluster has no other gateway
+	// seedOffset is the cluster's time minus the machine's, according to a seed. It serves until the workers are known.
+	seedOffset atomic.Int64
 }
 
-func newClock(alone bool, log *slog.Logger) *Clock {
-	return &Clock{hybrid: hlc.NewClock(), workers: newWorkerClocks(), alone: alone, log: log}
+func newClock(cfg Config) *Clock {
+	c := &Clock{hybrid: cfg.LocalClock, workers: clocksync.NewPeers(), machine: cfg.Wall, origin: time.Now(), alone: cfg.Alone}
+	if c.machine == nil {
+		c.machine = time.Now
+	}
+	switch {
+	case c.hybrid != nil:
+	case c.alone:
+		c.hybrid = hlc.NewClock(hlc.WithWall(c.machine))
+	default:
+		c.hybrid = hlc.NewClock(hlc.WithSource(workerTime{c}))
+	}
+	return c
 }
 
-// monotonic returns the time in which leases and round trips are measured.
-func (c *Clock) monotonic() time.Duration { return c.workers.now() }
+// workerTime is the hlc.Source of a gateway that follows the workers.
+type workerTime struct{ *Clock }
+
+func (t workerTime) Physical() time.Time { return t.workers.Ahead() }
+
+// monotonic returns the time in which leases are measured.
+func (c *Clock) monotonic() time.Duration { return time.Since(c.origin) }
+
+// known reports whether the clock has the cluster's time. Until then, it only counts up from the workers' timestamps.
+func (c *Clock) known() bool { return c.alone || c.workers.Known() }
 
 // Now returns a timestamp above every commit that any gateway has acknowledged.
-func (c *Clock) Now() uint64 {
-	if !c.alone {
-		_, ahead := c.workers.bounds()
-		_ = c.hybrid.Observe(hlc.TimestampOf(ahead)) // Observe logs clocks that are too far ahead
+func (c *Clock) Now() uint64 { return c.hybrid.Now() }
+
+// Observe advances the gateway's clock to a worker's, however far ahead that is. Later reads and commits then follow
+// what that worker has done.
+func (c *Clock) Observe(clock uint64) { hlc.Advance(c.hybrid, clock) }
+
+// Agreed returns the cluster's time of day, or a guess and false.
+func (c *Clock) Agreed() (_ time.Time, known bool) {
+	own := c.machine().Round(0)
+	if c.alone {
+		return own, true
 	}
-	return c.hybrid.Now()
+	if wall, known := c.workers.Wall(own); known {
+		return wall, true
+	}
+	return own.Add(time.Duration(c.seedOffset.Load())), false
 }
 
-// AwaitVisible is the commit wait. It returns when every gateway reads above a commit timestamp. That is normally
+// Wall is Agreed for a caller that can do with a guess.
+func (c *Clock) Wall() time.Time {
+	wall, _ := c.Agreed()
+	return wall
+}
+
+// Lead returns how far new timestamps are ahead of the time of day.
+func (c *Clock) Lead() time.Duration { return max(hlc.TimeOf(c.Now()).Sub(c.Wall()), 0) }
+
+// Present returns the value of now() for a transaction that begins. That is the time of a new timestamp, so that AS OF
+// SYSTEM TIME now() has every earlier commit, unless that is far from the time of day.
+func (c *Clock) Present() time.Time {
+	wall, now := c.Wall(), hlc.TimeOf(c.Now())
+	if now.Sub(wall).Abs() > walltime.MaxLead {
+		return wall.Truncate(time.Microsecond)
+	}
+	return now
+}
+
+// Expiry returns the time by which data may be deleted for its age. Neither the time of day nor the timestamps are before it.
+func (c *Clock) Expiry() time.Time {
+	wall, known := c.Agreed()
+	if !known {
+		return time.Unix(0, 0)
+	}
+	if now := hlc.TimeOf(c.Now()); now.Before(wall) {
+		return now
+	}
+	return wall
+}
+
+// AwaitVisible is the commit wait. It returns true when every gateway reads above a commit timestamp. That is normally
 // already the case when the commit becomes durable.
-func (c *Clock) AwaitVisible(ctx context.Context, timestamp uint64) {
+func (c *Clock) AwaitVisible(ctx context.Context, timestamp uint64) bool {
 	c.Observe(timestamp)
-	c.awaitClocks(ctx, timestamp)
+	return c.awaitClocks(ctx, timestamp)
 }
 
-// awaitClocks returns when the clocks of a majority of the workers have passed a timestamp. A cancellation does
-// not end the wait, because the caller then acknowledges a commit, which every gateway must see. The wait is bounded
-// all the same, in case a worker's clock is far ahead.
-func (c *Clock) awaitClocks(ctx context.Context, timestamp uint64) {
-	for deadline := c.monotonic() + retry.DecisionTimeout; !c.alone && c.monotonic() < deadline; {
-		passed, _ := c.workers.bounds()
-		wait := hlc.TimeOf(timestamp).Sub(passed) + time.Microsecond
-		if wait <= 0 {
-			return
-		}
-		retry.Sleep(context.WithoutCancel(ctx), min(wait, deadline-c.monotonic()))
+// awaitClocks waits until the clocks of a majority of the workers have passed a timestamp. A cancellation does not end the
+// wait, because the caller then acknowledges a commit, which every gateway must see. The wait is bounded all the same,
+// in case the workers stop answering.
+func (c *Clock) awaitClocks(ctx context.Context, timestamp uint64) (passed bool) {
+	if c.alone || c.workers.HasPassed(timestamp) {
+		return true
 	}
+	if !c.known() { // The gateway has had no lease, so nothing that it acknowledges is a change.
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), retry.DecisionTimeout)
+	defer cancel()
+	return c.workers.AwaitPassed(ctx, timestamp) == nil
 }
 
-// record notes the clock in a reply. A seed may be a second address of a worker, so
-// only registered addresses count.
-func (c *Clock) record(meta *metastore.MetaSnapshot, addr string, wallMicros int64, sent time.Duration) {
-	if meta.NodeAt(addr) != 0 {
-		inUse := meta.InUse()
-		c.workers.keepOnly(inUse)
-		c.workers.record(addr, time.Duration(wallMicros)*time.Microsecond, sent, c.workers.now(), len(inUse))
+// record notes a worker's answer to a ping.
+func (c *Clock) record(meta *metastore.MetaSnapshot, id catalog.NodeID, r clocksync.Reading, sent, received time.Time) {
+	var members []catalog.NodeID
+	for _, n := range meta.InUse() {
+		members = append(members, n.ID)
 	}
+	c.workers.SetMembers(members)
+	c.workers.Record(id, r, sent, received)
 }
 
-// Observe advances the gateway's clock to a worker's. Later reads then see what
-// that worker has committed.
-func (c *Clock) Observe(clock uint64) {
-	if clock == 0 {
-		return
-	}
-	if err := c.hybrid.Observe(clock); err != nil {
-		c.log.Warn("a worker's clock is too far ahead", "err", err)
+// check compares the bounds on a worker's clock with its time in any reply, which is 0 if the worker has none.
+func (c *Clock) check(id catalog.NodeID, physicalMicros int64) {
+	if physicalMicros != 0 {
+		c.workers.Check(id, time.UnixMicro(physicalMicros))
 	}
 }

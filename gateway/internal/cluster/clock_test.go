@@ -2,31 +2,71 @@ package cluster
 
 import (
 	"context"
-	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"skein/catalog"
+	"skein/internal/base/clocksync"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 )
 
+// hear lets a clock hear of a worker whose clock has an offset, in a cluster whose only worker is node 1.
+func hear(c *Clock, id catalog.NodeID, offset time.Duration) {
+	meta := &metastore.MetaSnapshot{Nodes: []metastore.NodeInfo{{ID: 1, FlightAddress: "worker", State: metastore.NodeActive}}}
+	now := time.Now()
+	c.record(meta, id, clocksync.ReadingOfWall(now.Add(offset)), now, now)
+}
+
 func TestClockFollowsRegisteredWorkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newClock(false, slog.New(slog.DiscardHandler))
-		meta := &metastore.MetaSnapshot{Nodes: []metastore.NodeInfo{{ID: 1, FlightAddress: "worker", State: metastore.NodeActive}}}
-		ahead := time.Now().Add(100 * time.Millisecond)
-		if c.record(meta, "seed", ahead.UnixMicro(), c.monotonic()); c.Now() >= hlc.TimestampOf(ahead) {
-			t.Error("the clock followed an address that no worker has registered")
+		c, ahead := newClock(Config{}), time.Now().Add(100*time.Millisecond)
+		if hear(c, 2, 100*time.Millisecond); c.Now() >= hlc.TimestampOf(ahead) {
+			t.Error("the clock followed a worker that has not registered")
 		}
-		if c.record(meta, "worker", ahead.UnixMicro(), c.monotonic()); c.Now() < hlc.TimestampOf(ahead) {
+		if hear(c, 1, 100*time.Millisecond); c.Now() < hlc.TimestampOf(ahead) {
 			t.Error("a read would lie below the worker's clock")
 		}
 		began, commit := time.Now(), hlc.TimestampOf(ahead.Add(20*time.Millisecond))
 		cancelled, cancel := context.WithCancel(t.Context())
 		cancel() // A statement that is cancelled after its commit still succeeds, so it must wait too.
-		if c.AwaitVisible(cancelled, commit); time.Since(began) < 20*time.Millisecond || c.Now() <= commit {
+		if !c.AwaitVisible(cancelled, commit) || time.Since(began) < 20*time.Millisecond || c.Now() <= commit {
 			t.Errorf("the commit was acknowledged after %s of simulated time", time.Since(began))
+		}
+	})
+}
+
+func TestClockIgnoresItsMachine(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	for _, offset := range []time.Duration{-year, -30 * time.Second, 50 * time.Millisecond, year} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newClock(Config{Wall: func() time.Time { return time.Now().Add(offset) }})
+			if c.Now(); c.Expiry().Unix() != 0 {
+				t.Errorf("%v: before any worker has answered, data expires by %v", offset, c.Expiry())
+			}
+			hear(c, 1, 0)
+			for name, got := range map[string]time.Time{"timestamp": hlc.TimeOf(c.Now()), "now()": c.Present(), "expiry": c.Expiry()} {
+				if time.Since(got).Abs() > 2*time.Millisecond {
+					t.Errorf("%v: the %s is off by %v", offset, name, time.Until(got))
+				}
+			}
+		})
+	}
+}
+
+func TestClockDropsNoTimestamp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, floor := newClock(Config{}), hlc.TimestampOf(time.Now().Add(time.Hour))
+		hear(c, 1, 0)
+		if c.Observe(floor); c.Now() <= floor {
+			t.Error("a transaction would commit below a participant's floor")
+		}
+		if time.Since(c.Present()).Abs() > time.Millisecond || time.Since(c.Expiry()).Abs() > time.Millisecond {
+			t.Errorf("now() is %v, and data expires by %v", c.Present(), c.Expiry())
+		}
+		if c.AwaitVisible(t.Context(), floor) {
+			t.Error("a commit is acknowledged although no worker has passed it")
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
+	"skein/sqlstate"
 )
 
 // keepLease renews the lease while statements arrive, and while the quorum is lost.
@@ -38,15 +39,7 @@ func (l *Lease) wanted() bool {
 
 func (l *Lease) renewLease(ctx context.Context) (err error) {
 	for began := l.clock.monotonic(); ; retry.Sleep(ctx, metadataLease/2) {
-		asked, until := l.clock.monotonic(), l.clock.Now()
-		var extension time.Duration
-		if !l.alone { // A commit above the closed timestamp would have to wait for it.
-			extension = l.extension(asked)
-			until = hlc.TimestampOf(hlc.TimeOf(until).Add(closeAhead + extension))
-		}
-		if err = l.readVersion(ctx, until); err == nil {
-			l.closed.Store(max(until, l.closed.Load()))
-			l.until.Store(int64(asked + metadataLease + extension))
+		if err = l.renewOnce(ctx); err == nil {
 			l.noQuorum.Store(false)
 			return nil
 		}
@@ -62,6 +55,30 @@ func (l *Lease) renewLease(ctx context.Context) (err error) {
 			return err
 		}
 	}
+}
+
+func (l *Lease) renewOnce(ctx context.Context) error {
+	wall := time.Now()
+	asked, until := wall.Sub(l.clock.origin), l.clock.Now()
+	length := metadataLease
+	if !l.alone { // A commit above the closed timestamp would have to wait for it.
+		extension := l.extension(asked)
+		length += extension
+		until = hlc.TimestampOf(hlc.TimeOf(until).Add(closeAhead + extension))
+	}
+	if err := l.readVersion(ctx, until); err != nil {
+		return err
+	}
+	l.closed.Store(max(until, l.closed.Load()))
+	if !l.alone && !l.clock.workers.ValidFor(length) {
+		l.group.readClocks(ctx, length)
+	}
+	if !l.clock.known() {
+		return flightproto.WithReason(flightproto.Unavailable, sqlstate.New(sqlstate.CannotConnectNow, "%w", errTimeUnknown))
+	}
+	l.wallUntil.Store(wall.Add(length).UnixNano())
+	l.until.Store(int64(asked + length))
+	return nil
 }
 
 // readVersion closes the catalog up to a timestamp, and brings Current up to the quorum's version.

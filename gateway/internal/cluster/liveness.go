@@ -18,8 +18,12 @@ const (
 
 // keepPinging pings the workers periodically, until ctx ends.
 func (m *Monitor) keepPinging(ctx context.Context) {
-	for cadence.Sleep(ctx, pingEvery) {
+	for began := time.Now(); cadence.Sleep(ctx, m.pingPause(began)); {
 		nodes := m.snapshots.current().Meta.InUse()
+		if !m.clock.known() {
+			m.askSeedsForTime(ctx)
+		}
+		m.noteOwnClock()
 		m.workers.forgetOthers(nodes)
 		for _, n := range nodes {
 			if done, ok := m.reports.startPing(n.ID); ok {
@@ -58,29 +62,36 @@ func (m *Monitor) ping(ctx context.Context, n metastore.NodeInfo) bool {
 // readVitals reads the metadata version of a worker for the clocks and the vitals in the reply. Every release
 // answers that from memory, at a cost that does not depend on its tablets.
 func (m *Monitor) readVitals(ctx context.Context, n metastore.NodeInfo) error {
-	addr := n.FlightAddress
+	sent := time.Now()
+	reply, err := m.sendPing(ctx, n.FlightAddress)
+	if err != nil {
+		return err
+	}
+	if reply.Clock != nil {
+		m.clock.record(m.snapshots.current().Meta, n.ID, *reply.Clock, sent, time.Now())
+	}
+	m.clocks.note(reply.Gateways)
+	m.noteVitals(n, reply.Vitals)
+	return nil
+}
+
+func (m *Monitor) sendPing(ctx context.Context, addr string) (vitals.PingReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	conn, err := m.workers.Conn(addr)
 	if err != nil {
-		return err
+		return vitals.PingReply{}, err
 	}
 	envelope, err := m.signer.authority.SignMeta(gatewayUser)
 	if err != nil {
-		return err
+		return vitals.PingReply{}, err
 	}
-	sent := m.clock.monotonic()
-	reply, err := conn.Meta(ctx, metastore.CallVersion, []byte(vitals.PingRequest), envelope)
+	response, err := conn.Meta(ctx, metastore.CallVersion, m.pingRequest(), envelope)
 	if err != nil {
-		return err
+		return vitals.PingReply{}, err
 	}
-	m.clock.record(m.snapshots.current().Meta, addr, reply.GetWallMicros(), sent)
-	m.clock.Observe(reply.GetClock())
-	report, err := vitals.Decode(reply.GetBody())
-	if err == nil {
-		m.noteVitals(n, report)
-	}
-	return err
+	m.clock.Observe(response.GetClock())
+	return vitals.Decode(response.GetBody(), response.GetWallMicros())
 }
 
 // silence returns the time since a worker last answered, or 0 if it has not missed a ping since.

@@ -10,6 +10,7 @@ import (
 
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
+	"skein/internal/base/clocksync"
 	"skein/internal/base/retention"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
@@ -37,6 +38,7 @@ type metaGroup interface {
 	addresses() []string
 	refreshAt(ctx context.Context, addresses []string, stale bool) error
 	incompatible() error
+	readClocks(ctx context.Context, validFor time.Duration)
 }
 
 // Lease is the gateway's metadata lease. Its times are those of Clock.monotonic. It is safe for concurrent use.
@@ -51,6 +53,9 @@ type metaGroup interface {
 //     wait, a statement could use a dropped table or a revoked privilege.
 //   - Current has every change up to the closed timestamp, because later versions commit above it. This depends only on
 //     the order of the log, and is what a Permit relies on.
+//
+// A renewal also makes sure that the bounds on the workers' clocks outlast the lease, so a statement that has confirmed
+// its metadata gets a fresh timestamp too.
 //
 // Without a quorum, reads continue on the last known metadata, with a notice. Writes fail, because they could be
 // acknowledged in a table that has been dropped or replaced.
@@ -68,6 +73,7 @@ type Lease struct {
 	planned   atomic.Int64  // when the last plan ended; 0 before
 	wake      chan struct{}
 	until     atomic.Int64
+	wallUntil atomic.Int64  // until by the machine's wall clock, which also runs while the machine is suspended
 	closed    atomic.Uint64 // Current has every change up to this timestamp
 	commits   atomic.Int64  // commits in flight of definitions together with rows, which Current may lack
 	used      atomic.Int64
@@ -169,11 +175,12 @@ func (l *Lease) BeginPlan() (end func()) {
 
 // useLease reports whether the lease is valid and covers a timestamp. It keeps the renewals going.
 func (l *Lease) useLease(timestamp uint64) bool {
-	now := int64(l.clock.monotonic())
+	wall := time.Now()
+	now := int64(wall.Sub(l.clock.origin))
 	if !l.alone {
 		l.used.Store(now)
 	}
-	if now < l.until.Load() && timestamp <= l.closed.Load() {
+	if now < l.until.Load() && wall.UnixNano() < l.wallUntil.Load() && timestamp <= l.closed.Load() {
 		return true
 	}
 	select {
@@ -255,7 +262,7 @@ func (l *Lease) noQuorumText() string {
 // every gateway reads above its timestamp. A cancellation does not end the wait, because the change has been made.
 func (l *Lease) AwaitLeases(ctx context.Context) {
 	timestamp := l.group.Current().Meta.Timestamp
-	end := time.Duration(l.changed.Load()) + metadataLease + metadataLease/driftShare
+	end := time.Duration(l.changed.Load()) + metadataLease + metadataLease/clocksync.DriftShare
 	wait := end - l.clock.monotonic()
 	if l.alone {
 		wait = l.local.outstanding(l.group.Current(), l.clock.Now())

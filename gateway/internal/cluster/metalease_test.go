@@ -11,6 +11,7 @@ import (
 
 	"skein/flightproto"
 	"skein/gateway/internal/stmtstate"
+	"skein/internal/base/clocksync"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -18,6 +19,7 @@ import (
 // fakeGroup is a meta group of one worker. The gateway's copy follows it only by a refresh.
 type fakeGroup struct {
 	snapshots
+	clock   *Clock
 	version atomic.Uint64
 	down    atomic.Bool
 	asked   atomic.Int64
@@ -27,6 +29,11 @@ func (g *fakeGroup) Current() *Snapshot  { return g.current() }
 func (g *fakeGroup) Refusal() error      { return nil }
 func (g *fakeGroup) incompatible() error { return nil }
 func (g *fakeGroup) addresses() []string { return []string{"worker"} }
+
+func (g *fakeGroup) readClocks(context.Context, time.Duration) {
+	now := time.Now()
+	g.clock.record(&metastore.MetaSnapshot{Nodes: []metastore.NodeInfo{{ID: 1}}}, 1, clocksync.ReadingOfWall(now), now, now)
+}
 
 func (g *fakeGroup) MetaAt(_ context.Context, _ []string, _ metastore.Request, reply any) error {
 	g.asked.Add(1)
@@ -49,9 +56,10 @@ func withLease(t *testing.T, test func(*testing.T, *Lease, *fakeGroup)) {
 		defer tasks.Wait()
 		life, stop := context.WithCancel(t.Context())
 		defer stop()
-		group, log := &fakeGroup{}, slog.New(slog.DiscardHandler)
+		group, log := &fakeGroup{clock: newClock(Config{})}, slog.New(slog.DiscardHandler)
 		group.latest.Store(newSnapshot(&metastore.MetaSnapshot{}, nil))
-		lease := newLease(life, &tasks, group, newClock(false, log), log)
+		lease := newLease(life, &tasks, group, group.clock, log)
+		group.readClocks(life, 0)
 		lease.start()
 		test(t, lease, group)
 	})

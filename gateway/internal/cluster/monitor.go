@@ -39,6 +39,8 @@ type Monitor struct {
 	leases     *leases
 	clock      *Clock
 	signer     *Signer
+	seeds      []string
+	address    string        // of this gateway
 	hungAfter  time.Duration // see Config
 	log        *slog.Logger
 	tasks      *sync.WaitGroup       // counts the goroutines, which end with the context of start
@@ -48,6 +50,7 @@ type Monitor struct {
 	kick     chan struct{} // asks for a round soon
 	commits  atomic.Int64  // since the last periodic round
 	reports  reports
+	clocks   gatewayClocks
 	// sizedBy returns the deadline of Sized. Its first call sets that deadline.
 	sizedBy func() time.Time
 }

@@ -82,7 +82,10 @@ func (l *Lease) Acknowledge(ctx context.Context, p Permit, timestamp uint64) err
 	for _, t := range p.tables {
 		effective = max(effective, t.Defined)
 	}
-	l.clock.AwaitVisible(ctx, effective)
+	if !l.clock.AwaitVisible(ctx, effective) {
+		return sqlstate.New(sqlstate.UnknownTxnOutcome, "the write is stored, but other gateways may not see it yet, because its timestamp is ahead of the workers' clocks").
+			WithHint("Do not repeat the statement. See the check \"clocks\" in skein.health.")
+	}
 	if timestamp <= p.until || len(p.tables) == 0 {
 		return nil
 	}

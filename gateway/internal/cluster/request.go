@@ -91,10 +91,9 @@ func (c *Client) MetaAt(ctx context.Context, addresses []string, request metasto
 			last = err
 			continue
 		}
-		sent := c.Clock.monotonic()
 		resp, err := conn.Meta(ctx, command, body, envelope)
 		if err == nil {
-			c.Clock.record(c.Current().Meta, addr, resp.GetWallMicros(), sent)
+			c.Clock.check(c.Current().Meta.NodeAt(addr), resp.GetWallMicros())
 			c.Clock.Observe(resp.GetClock())
 			if err := json.Unmarshal(resp.GetBody(), reply); err != nil {
 				return retry.Ambiguous(fmt.Errorf("decoding the reply to %s: %w", command, err))

@@ -14,7 +14,7 @@ const keyOverlap = envelopeLife + time.Hour
 // RotateKey makes the cluster sign with a new key.
 func (c *Client) RotateKey(ctx context.Context) error {
 	request := metastore.AddKey{
-		Secret: metastore.NewSecret(), Unix: time.Now().UnixMilli(), Keep: keyOverlap.Milliseconds(),
+		Secret: metastore.NewSecret(), Unix: c.Clock.Wall().UnixMilli(), Keep: keyOverlap.Milliseconds(),
 	}
 	var reply metastore.TableReply
 	if err := c.Meta(ctx, request, &reply); err != nil {

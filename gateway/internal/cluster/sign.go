@@ -30,13 +30,13 @@ func (s *Signer) Sign(ctx context.Context, subject string) ([]byte, error) {
 func (s *Signer) SignFor(ctx context.Context, subject string, data flightproto.Coverage) ([]byte, error) {
 	who := s.Caller(ctx)
 	return s.authority.Sign(flightproto.Claims{
-		User: who.User, Roles: who.Roles, Subject: subject, Expires: time.Now().Add(envelopeLife), Coverage: &data,
+		User: who.User, Roles: who.Roles, Subject: subject, Expires: s.authority.Now().Add(envelopeLife), Coverage: &data,
 	})
 }
 
 // SignOwn returns an envelope for a request that the gateway makes on its own behalf.
 func (s *Signer) SignOwn(subject string) ([]byte, error) {
-	return s.authority.Sign(flightproto.Claims{User: gatewayUser, Subject: subject, Expires: time.Now().Add(time.Minute), Coverage: &flightproto.Coverage{}})
+	return s.authority.Sign(flightproto.Claims{User: gatewayUser, Subject: subject, Expires: s.authority.Now().Add(time.Minute), Coverage: &flightproto.Coverage{}})
 }
 
 type callerKey struct{}

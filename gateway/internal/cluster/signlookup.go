@@ -42,7 +42,9 @@ func (s *Signer) SignLookup(ctx context.Context, table catalog.TableID) ([]byte,
 	all.mu.RLock()
 	known, ok := all.recent[key]
 	all.mu.RUnlock()
-	if ok && time.Since(known.signed) < lookupEnvelopeReuse && slices.Equal(known.roles, who.Roles) {
+	// The age counts by the clock of the expiry, which can jump.
+	now := s.authority.Now()
+	if ok && now.Sub(known.signed).Abs() < lookupEnvelopeReuse && slices.Equal(known.roles, who.Roles) {
 		return known.bytes, nil
 	}
 	envelope, err := s.SignFor(ctx, flightproto.SubjectLookup, flightproto.Coverage{Tables: []catalog.TableID{table}})
@@ -54,6 +56,6 @@ func (s *Signer) SignLookup(ctx context.Context, table catalog.TableID) ([]byte,
 	if all.recent == nil || len(all.recent) >= maxLookupEnvelopes {
 		all.recent = map[userAndTable]lookupEnvelope{}
 	}
-	all.recent[key] = lookupEnvelope{who.Roles, time.Now(), envelope}
+	all.recent[key] = lookupEnvelope{who.Roles, now, envelope}
 	return envelope, nil
 }

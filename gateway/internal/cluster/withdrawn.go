@@ -15,20 +15,24 @@ import (
 const placementLag = 500 * time.Millisecond
 
 // noteVitals records the report in a worker's answer to a ping. Once the worker has withdrawn, it gets only the work that no
-// other replica can do, and the calls that wait for it are interrupted.
+// other replica can do, and the calls that it may stall are interrupted.
 func (m *Monitor) noteVitals(n metastore.NodeInfo, r vitals.Report) {
 	m.reports.mu.Lock()
-	m.reports.track(n.ID).vitals = r
+	tracked := m.reports.track(n.ID)
+	stalled := tracked.vitals.Stalls()
+	tracked.vitals = r
 	m.reports.mu.Unlock()
-	if !m.workers.setWithdrawn(n.FlightAddress, r.Withdrawn) {
+	if !m.workers.setWithdrawn(n.FlightAddress, r.Withdrawn) && stalled == r.Stalls() {
 		return
 	}
 	m.publish()
 	m.RequestStatus() // Its tablets get other leaders.
 	var interruption flightproto.Interruption
-	if r.Withdrawn {
+	if r.Stalls() {
 		interruption = flightproto.Interruption{At: time.Now().Add(placementLag), Results: r.SlowDisk && r.Redundant, RedundantResults: r.SlowDisk}
-		m.log.Warn("a worker has withdrawn, using other replicas", "worker", n.FlightAddress, "disk_delay", r.DiskDelay, "links", r.Broken)
+	}
+	if r.Withdrawn {
+		m.log.Warn("a worker has withdrawn, using other replicas", "worker", n.FlightAddress, "disk_delay", r.DiskDelay, "links", r.Broken, "wrong_clock", r.OnlyClock)
 	}
 	if conn, err := m.workers.Conn(n.FlightAddress); err == nil { // Otherwise the gateway is closing.
 		conn.Interrupt(interruption)

@@ -63,7 +63,7 @@ func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waite
 		if err := state.CheckLockTimeout(t, time.Since(began)); err != nil {
 			return err
 		}
-		now := time.Now().UnixMilli()
+		now := c.LockTime(t.Lock)
 		if c.lockExpired(ctx, waiter, t.Lock, now) {
 			request := metastore.UnlockTable{ID: id, Epoch: t.Lock.Epoch, ExpiredUnixMS: now}
 			var reply metastore.TableReply
@@ -76,6 +76,19 @@ func (c *Client) AwaitUnlocked(ctx context.Context, state stmtstate.State, waite
 		}
 	}
 	return retry.Cause(ctx, ctx.Err())
+}
+
+// maxLockLife is far more than any gateway asks for.
+const maxLockLife = time.Minute
+
+// LockTime returns the time in milliseconds by which a write lock is judged. A lock that ends implausibly late was taken by
+// a clock that has since been set back, and counts as ending now. Its holder, if there is one, then fails without a change.
+func (c *Client) LockTime(lock *catalog.WriteLock) int64 {
+	now := c.Clock.Wall().UnixMilli()
+	if lock.UntilUnixMS > now+maxLockLife.Milliseconds() {
+		return lock.UntilUnixMS
+	}
+	return now
 }
 
 // lockExpired reports whether a lock may be released. A transaction renews only one of its locks, which keeps the others.

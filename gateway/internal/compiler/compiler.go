@@ -147,6 +147,9 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 			bound, err = sql.BindIn(env.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
 		}
 		if err != nil {
+			if sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // The table must be gone for the other gateways too.
+				c.cluster.Clock.AwaitVisible(ctx, c.cluster.Current().Meta.Timestamp)
+			}
 			return c.bindFailure(ctx, env, in, statements[0], declared, err)
 		}
 		return checkWayBack(ctx, &binding{c, in, &sources{text: text, env: env, lakes: reads.lakes, postgres: in.Has(semantics.PostgresLookup)}}, statements[0], declared)

@@ -3,6 +3,7 @@ package compiler
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"reflect"
 	"slices"
 	"time"
@@ -15,6 +16,8 @@ import (
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/hlc"
+	"skein/internal/base/notice"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/planner"
@@ -87,6 +90,10 @@ func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when t
 	// A time includes all commits of its microsecond. Later reads and commits must lie above it.
 	at := hlc.TimestampOf(cmp.Or(when, c.Now()).Add(time.Microsecond)) - 1
 	client.Clock.Observe(at)
+	if lead := c.Now().Sub(client.Clock.Wall()); lead > walltime.MaxLead && !when.IsZero() && when.Before(client.Clock.Wall()) {
+		notice.From(ctx).Add(fmt.Sprintf("commit timestamps are %v ahead of the time of day, because a clock was set back: "+
+			"this read may lack commits from before its time; an interval such as '-10m' counts from the newest commit timestamp", lead.Round(time.Second)))
+	}
 	confirm := client.Lease.ConfirmPast
 	if when.IsZero() { // The statement is only described.
 		confirm = client.Lease.ConfirmAt

@@ -1,6 +1,8 @@
 package compiler
 
 import (
+	"context"
+
 	"skein/catalog"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
@@ -39,6 +41,7 @@ func (c *Compiler) Verifier(st *Statement) func(at uint64) error {
 	}
 	return func(at uint64) error {
 		snap := c.cluster.Current()
+		var defined uint64
 		for _, r := range st.reads.relations {
 			if o := r.object; o != nil {
 				if now := st.Scope.Catalog(snap).Object(o.ID); now == nil || now.Revision != o.Revision {
@@ -61,7 +64,12 @@ func (c *Compiler) Verifier(st *Statement) func(at uint64) error {
 			if bound.Defined > at && (r.name != "" || bound.Kind() == catalog.KindView) {
 				return txn.TooNew(bound)
 			}
+			if !bound.Draft && bound.Temporary == nil {
+				defined = max(defined, min(bound.Defined, at))
+			}
 		}
+		// A definition commits ahead of the clocks. Other gateways use the former one until those have passed it.
+		c.cluster.Clock.AwaitVisible(context.Background(), defined)
 		return nil
 	}
 }

@@ -62,9 +62,8 @@ func (k *Checker) committedRows(snap *cluster.Snapshot, table *catalog.Table, si
 	rows := Prechecked{}
 	for _, tablet := range table.Tablets {
 		if status := snap.StatusSince(tablet.ID, since); status != nil {
-			if k.Cluster.Clock.Observe(status.LastCommit); status.LastCommit <= k.Cluster.Clock.Now() {
-				rows[tablet.ID] = precheckedRows{tablet.Generation, status.EndRow}
-			}
+			k.Cluster.Clock.Observe(status.LastCommit)
+			rows[tablet.ID] = precheckedRows{tablet.Generation, status.EndRow}
 		}
 	}
 	return rows

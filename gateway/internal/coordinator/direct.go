@@ -18,6 +18,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
 	"skein/internal/base/rules"
+	"skein/internal/base/walltime"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -228,7 +229,7 @@ func (c *Coordinator) RenewDirect(ctx context.Context, e *flight.FlightEndpoint,
 	if err != nil {
 		return nil, err
 	}
-	claims.Expires = time.Now().Add(c.cfg.DirectLife)
+	claims.Expires = walltime.Now().Add(c.cfg.DirectLife)
 	err = conn.Renew(ctx, &pb.RenewRequest{
 		QueryId: ticket.GetQueryId(), Fragment: ticket.GetFragment(), LeaseMillis: uint32(c.cfg.DirectLife.Milliseconds()), Authorization: authorization,
 	})

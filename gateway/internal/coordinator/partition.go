@@ -11,6 +11,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/cluster"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 	"skein/planner"
 )
 
@@ -45,7 +46,7 @@ func (r *run) partition(x *planner.Exchange, schema *ResultSchema, q *directRun)
 		return nil, err
 	}
 	if p.Start.Exchanges[0].StreamSchema = schema.Info; q.settings.Timeout > 0 {
-		p.DeadlineUnixMillis = q.began.Add(q.settings.Timeout).UnixMilli()
+		p.DeadlineUnixMillis = walltime.Of(q.began).Add(q.settings.Timeout).UnixMilli()
 	}
 	if proto.Size(p) > min(maxPartitionBytes, maxPartitionsBytes/len(r.plan.Root().Operators)) {
 		return nil, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"time"
 
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
@@ -13,6 +12,7 @@ import (
 	"skein/gateway/internal/twophase"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sqlstate"
@@ -75,7 +75,7 @@ func (e *Executor) CreateTable(ctx context.Context, env txn.Env, t *catalog.Tabl
 	defer reopen()
 	err = e.WithParentsLocked(ctx, env, parents, func(ctx context.Context, locks *metastore.ParentLocks) error {
 		return e.cluster.Meta(ctx, metastore.CreateTable{
-			Table: t, Hidden: hidden, NewSchema: newSchema, CreatedUnixMS: time.Now().UnixMilli(), ParentLocks: locks,
+			Table: t, Hidden: hidden, NewSchema: newSchema, CreatedUnixMS: walltime.Now().UnixMilli(), ParentLocks: locks,
 		}, &reply)
 	})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 )
 
@@ -74,7 +75,7 @@ func (e *Executor) lock(ctx context.Context, t *catalog.Table, holder string) (*
 	defer cancel()
 	var reply metastore.TableReply
 	err := e.cluster.Meta(ctx, metastore.LockTable{
-		ID: t.ID, Version: t.Version, UntilUnixMS: time.Now().Add(lockLife).UnixMilli(), Renew: t.Lock != nil,
+		ID: t.ID, Version: t.Version, UntilUnixMS: walltime.Now().Add(lockLife).UnixMilli(), Renew: t.Lock != nil,
 		Holder: holder,
 	}, &reply)
 	return reply.Table, err

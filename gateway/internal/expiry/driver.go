@@ -17,7 +17,6 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/internal/metastore/jobs"
 	"skein/internal/staging"
@@ -76,13 +75,20 @@ func (d *Driver) Run(ctx context.Context) {
 	}
 }
 
-// now returns the wall clock, capped at the gateway's hybrid logical clock.
-func (d *Driver) now() time.Time {
-	now, commits := time.Now(), hlc.TimeOf(d.Cluster.Clock.Now())
-	if commits.Before(now) {
-		return commits
+// now returns the time by which rows expire.
+func (d *Driver) now() time.Time { return d.Cluster.Clock.Expiry() }
+
+// maxJobLead is more than the times of two gateways differ.
+const maxJobLead = 10 * time.Second
+
+// takeOverTime returns the time in milliseconds with which a pass asks for a table's job. If a clock that has since been set
+// back has updated the job, that is the end of the job's lease or pause. No row would expire until then otherwise.
+func takeOverTime(job *metastore.Job, now time.Time) int64 {
+	if job == nil || job.UpdatedUnixMS <= now.Add(maxJobLead).UnixMilli() {
+		return now.UnixMilli()
 	}
-	return now
+	e, _ := job.Expiry()
+	return max(e.UntilUnixMS, job.UpdatedUnixMS+jobs.ExpiryPause.Milliseconds())
 }
 
 // take returns the tables whose passes begin now, and marks them as running. Those that have
@@ -91,6 +97,9 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now, jobOf := d.now(), map[catalog.TableID]*metastore.Job{}
+	if _, known := d.Cluster.Clock.Agreed(); !known {
+		return nil
+	}
 	tables := append(metastore.TablesWith(snap.Meta, metastore.HasTTL), snap.Meta.Internal...)
 	for i := range snap.Meta.Jobs {
 		if j := &snap.Meta.Jobs[i]; j.Kind == jobs.JobExpiry {
@@ -112,7 +121,7 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 			s = &schedule{version: t.Version}
 			d.schedules[t.ID] = s
 		}
-		if t.Lock != nil || job != nil && !job.AdmitsPass(t.Version, now.UnixMilli()) {
+		if t.Lock != nil || job != nil && !job.AdmitsPass(t.Version, takeOverTime(job, now)) {
 			continue
 		}
 		mayExpire := false
@@ -129,6 +138,7 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 	for _, t := range due {
 		s := d.schedules[t.ID]
 		s.running, s.size = true, sizes[t.ID]
+		s.began = takeOverTime(jobOf[t.ID], now)
 		if job := jobOf[t.ID]; job != nil {
 			s.seen = job.UpdatedUnixMS
 		}
@@ -140,13 +150,21 @@ func (d *Driver) take(snap *cluster.Snapshot) (due []*catalog.Table) {
 // drive runs one pass over a table, if the table's job admits it.
 func (d *Driver) drive(ctx context.Context, t *catalog.Table) {
 	p := &pass{Driver: d, id: cluster.NewID(), table: t}
-	err := p.report(ctx, jobs.ReportExpiry{Step: jobs.ExpiryBegins})
+	d.mu.Lock()
+	began := d.schedules[t.ID].began
+	d.mu.Unlock()
+	err := p.report(ctx, jobs.ReportExpiry{Step: jobs.ExpiryBegins, AtUnixMS: began})
 	if err != nil {
 		d.Logger.Debug("a pass of expiry did not begin", "table", t.QualifiedName(), "err", err)
 		d.finish(t, outcome{failed: !errors.Is(err, errRefused)})
 		return
 	}
-	err = p.run(ctx)
+	if began > d.now().Add(maxJobLead).UnixMilli() { // The other gateways would take the job over in the same way.
+		err = p.renew(ctx)
+	}
+	if err == nil {
+		err = p.run(ctx)
+	}
 	end, result := jobs.ReportExpiry{Step: jobs.ExpiryEnds}, "done"
 	switch {
 	case err == nil:

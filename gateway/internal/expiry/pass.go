@@ -61,7 +61,7 @@ type pass struct {
 func (p *pass) report(ctx context.Context, r jobs.ReportExpiry) error {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	r.Table, r.TableVersion, r.Pass, r.Rows, r.AtUnixMS = p.table.ID, p.table.Version, p.id, p.removed.Load(), p.now().UnixMilli()
+	r.Table, r.TableVersion, r.Pass, r.Rows, r.AtUnixMS = p.table.ID, p.table.Version, p.id, p.removed.Load(), max(r.AtUnixMS, p.now().UnixMilli())
 	err := p.Cluster.Meta(ctx, r, &metastore.TableReply{})
 	if sqlstate.CodeOf(err) == sqlstate.ObjectInUse {
 		return errRefused

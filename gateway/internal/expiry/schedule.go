@@ -29,6 +29,8 @@ type schedule struct {
 	size     size      // at the start of the last pass
 	next     time.Time // if the table has changed since
 	quiet    time.Time // if it has not
+	planned  time.Time // when those two were chosen
+	began    int64     // see takeOverTime; of the last pass
 	failures int       // of passes in a row
 	seen     int64     // when the job was last updated, as known at the start of the last pass
 }
@@ -43,7 +45,9 @@ func (s *schedule) needsCleanup(job *metastore.Job) bool {
 type size struct{ rows, bytes, history uint64 }
 
 func (s *schedule) due(now time.Time, current size) bool {
-	return !s.running && !now.Before(s.next) && (current != s.size || !now.Before(s.quiet))
+	wentBack := now.Before(s.planned.Add(-maxJobLead))
+	isTime := !now.Before(s.next) && (current != s.size || !now.Before(s.quiet))
+	return !s.running && (isTime || wentBack)
 }
 
 // outcome is the result of a pass, as far as scheduling needs it.
@@ -70,6 +74,7 @@ func (s *schedule) after(now time.Time, ttl *catalog.TTL, o outcome) time.Durati
 		interval = 0
 	}
 	s.running, s.failures, s.next, s.quiet = false, failures, now.Add(interval), now
+	s.planned = now
 	if o.quiet {
 		s.quiet = now.Add(quietTime - o.scanTime)
 	}

@@ -18,6 +18,7 @@ import (
 	"skein/gateway/internal/txn"
 	"skein/internal/base/hlc"
 	"skein/internal/base/sqllex"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -99,7 +100,7 @@ func (f *follower) advance(ctx context.Context, upTo time.Time) error {
 func (f *follower) compile(ctx context.Context, text string) (*compiler.Statement, error) {
 	st, err := f.cfg.Compiler.Compile(ctx, txn.Env{}, text)
 	if f.login != nil {
-		err = cmp.Or(auth.CheckLogin(f.cfg.Cluster.Current().Meta, *f.login), f.cfg.Cluster.Signer.Caller(ctx).CheckExpiry(time.Now()), err)
+		err = cmp.Or(auth.CheckLogin(f.cfg.Cluster.Current().Meta, *f.login), f.cfg.Cluster.Signer.Caller(ctx).CheckExpiry(walltime.Now()), err)
 	}
 	return st, err
 }

@@ -20,6 +20,7 @@ import (
 	"skein/gateway/internal/statement"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/walltime"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -244,7 +245,7 @@ func (s *pollService) poll(ctx context.Context, p *polledQuery, d *flight.Flight
 		return nil, fail(ctx, s.engine, ctx.Err())
 	case <-limit.C:
 	}
-	expires := timestamppb.New(time.Now().Add(polledTTL))
+	expires := timestamppb.New(walltime.Now().Add(polledTTL))
 	return &flight.PollInfo{
 		Info:             flightInfo(p.q, d),
 		FlightDescriptor: &flight.FlightDescriptor{Type: flight.DescriptorCMD, Cmd: append(bytes.Clone(retryPrefix), p.handle...)},
@@ -262,7 +263,7 @@ func (s *pollService) polledReady(p *polledQuery, d *flight.FlightDescriptor) (*
 	info := flightInfo(p.q, d)
 	info.Endpoint = []*flight.FlightEndpoint{{Ticket: &flight.Ticket{Ticket: ticket}}}
 	out := complete(info)
-	out.ExpirationTime = timestamppb.New(time.Now().Add(polledTTL))
+	out.ExpirationTime = timestamppb.New(walltime.Now().Add(polledTTL))
 	return out, nil
 }
 
@@ -321,6 +322,6 @@ func (s *pollService) RenewFlightEndpoint(ctx context.Context, req *flight.Renew
 	}
 	return &flight.FlightEndpoint{
 		Ticket: ticket, Location: endpoint.GetLocation(), AppMetadata: endpoint.GetAppMetadata(),
-		ExpirationTime: timestamppb.New(time.Now().Add(ttl)),
+		ExpirationTime: timestamppb.New(walltime.Now().Add(ttl)),
 	}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/engine"
 	"skein/gateway/internal/statement"
+	"skein/internal/base/walltime"
 	"skein/internal/base/wire"
 	"skein/planner"
 	"skein/sql/bind"
@@ -104,7 +105,7 @@ func meaning(ctx context.Context, st *compiler.Statement) uint64 {
 
 // issue signs a ticket that is valid for HandleTTL from now.
 func (s *results) issue(ctx context.Context, t *ticket) (*flight.Ticket, error) {
-	t.expires = time.Now().Add(s.ttl + time.Second) // the encoding rounds down
+	t.expires = walltime.Now().Add(s.ttl + time.Second) // the encoding rounds down
 	packed, err := flightsql.CreateStatementQueryTicket(s.signer.sign(ctx, forQuery, t.encode()))
 	return &flight.Ticket{Ticket: packed}, err
 }
@@ -137,7 +138,7 @@ func (s *results) checkTicket(t *ticket) error {
 		return unknownHandle(forQuery).WithHint("The result was fetched or cancelled.")
 	case state == ticketRenewed: // The client may still use the ticket that it had before.
 		t.renewed = true
-	case time.Now().After(t.expires):
+	case walltime.Now().After(t.expires):
 		return unknownHandle(forQuery).WithHint("A result must be fetched within %s.", s.ttl)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/flight"
@@ -121,7 +122,7 @@ func (w *Worker) act(ctx context.Context, a *flight.Action) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		return encode(&pb.MetaResponse{Body: reply})
+		return encode(&pb.MetaResponse{Body: reply, WallMicros: time.Now().UnixMicro()})
 	case flightproto.ActionStart:
 		request := &pb.StartRequest{}
 		if err := decode(request); err != nil {

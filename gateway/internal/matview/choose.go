@@ -76,6 +76,8 @@ func (p *pipeline) whyChangesDoNotApply() string {
 		return "this is the first refresh"
 	case p.last.Labels == "":
 		return reasonNoState
+	case p.leads:
+		return "the view reads the clock, and timestamps are ahead of the time of day"
 	case p.next.At == 0:
 		return "the transaction has changed a table of the view"
 	case p.last.At == 0:

@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sqlstate"
@@ -44,7 +45,7 @@ func (r *Refresher) Boundaries(ctx context.Context, t *catalog.Table) (map[catal
 		if !view.IsRollup() || !mayRead(meta, view, t) || !mayDelayExpiry(meta, view, t) {
 			continue
 		}
-		if time.Since(time.UnixMilli(hidden.CreatedUnixMS)) > longCreation {
+		if walltime.Since(time.UnixMilli(hidden.CreatedUnixMS)) > longCreation {
 			return nil, sqlstate.New(sqlstate.ObjectNotInState, "no row can expire until the transaction that creates materialized view %s ends, or for a day if its gateway has died", view.QualifiedName())
 		}
 		boundaries[view.ID] = time.Time{}
@@ -76,7 +77,7 @@ func (r *Refresher) releaseExpiredLocks(ctx context.Context, t *catalog.Table) {
 	ctx, cancel := context.WithTimeout(ctx, lockPatience)
 	defer cancel()
 	for _, view := range lockedViewsOf(r.cfg.Cluster.Current().Meta, t) {
-		if view.Lock.UntilUnixMS < time.Now().UnixMilli() {
+		if view.Lock.UntilUnixMS <= r.cfg.Cluster.LockTime(view.Lock) {
 			_ = r.cfg.Cluster.AwaitUnlocked(ctx, stmtstate.None, nil, view.ID) // The next pass tries again.
 		}
 	}

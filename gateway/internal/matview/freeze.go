@@ -2,6 +2,7 @@ package matview
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"skein/catalog"
@@ -47,7 +48,8 @@ func (p *pipeline) freeze(ctx context.Context) error {
 	if p.periods == nil {
 		return nil
 	}
-	now := hlc.TimeOf(p.env.Tx.Snapshot.At())
+	// Timestamps may be far ahead of the time of day, by which periods end.
+	now := slices.MinFunc([]time.Time{hlc.TimeOf(p.env.Tx.Snapshot.At()), p.cfg.Cluster.Clock.Expiry()}, time.Time.Compare)
 	f, err := p.frozenAt(now)
 	if err != nil {
 		return err

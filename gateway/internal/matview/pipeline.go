@@ -16,6 +16,8 @@ import (
 	"skein/gateway/internal/rollup"
 	"skein/gateway/internal/tablewrite"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/hlc"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/viewdelta"
 	"skein/planner"
@@ -25,6 +27,8 @@ import (
 
 // pipeline is one attempt to refresh a view. The package comment has its steps and invariants.
 type pipeline struct {
+	began time.Time // when the refresh got its lock
+	leads bool      // Timestamps are far ahead of the time of day, and the view reads the clock.
 	*Refresher
 	env      txn.Env
 	id       catalog.TableID // of the view
@@ -91,7 +95,8 @@ func (p *pipeline) lock(ctx context.Context) error {
 	if err := txn.LockRefresh(ctx, p.env.Tx, p.view); err != nil {
 		return err
 	}
-	p.next.Started = time.Now()
+	p.began = time.Now()
+	p.next.Started = walltime.Of(p.began)
 	return p.findView(ctx) // Its owner and its options may have changed during the wait.
 }
 
@@ -201,8 +206,15 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 			return txn.TooNew(p.view)
 		}
 	}
+	now := p.env.Tx.Snapshot.At()
+	// An incremental refresh takes the timestamps of two snapshots for the old and the new value of now(). While those are far
+	// ahead, the view is computed in full with the time of day, and its checkpoint has no timestamp to go on from.
+	if p.delta != nil && p.delta.ReadsClock() && walltime.IsFarAhead(hlc.TimeOf(now)) {
+		p.delta, p.leads = p.delta.At(hlc.TimestampOf(walltime.Now())), true
+		return nil
+	}
 	if p.delta != nil {
-		p.delta = p.delta.At(p.env.Tx.Snapshot.At())
+		p.delta = p.delta.At(now)
 	}
 	if !slices.ContainsFunc(coordinator.ScannedTables(p.source, nil), p.hasOwnWrites) {
 		p.next.At = p.env.Tx.Snapshot.At()
@@ -241,7 +253,7 @@ func (p *pipeline) readCheckpoint(ctx context.Context) error {
 }
 
 func (p *pipeline) record(ctx context.Context) error {
-	p.next.Duration = time.Since(p.next.Started)
+	p.next.Duration = time.Since(p.began)
 	return p.replaceCheckpoint(ctx, p.env.Tx, p.next)
 }
 

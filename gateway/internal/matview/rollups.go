@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"skein/catalog"
 	"skein/columnar"
@@ -14,6 +13,7 @@ import (
 	"skein/gateway/internal/rollup"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/staging"
 	"skein/planner"
@@ -112,7 +112,7 @@ func (r *Refresher) CheckFreeze(ctx context.Context, env txn.Env, view *catalog.
 	if f := view.Freeze(); f.Before.Equal(former.Before) && f.Detached == former.Detached {
 		return nil
 	}
-	return periods.CheckMove(former, time.Now(), func(query planner.Node) (int64, error) { return r.oldestPeriod(ctx, env, query) })
+	return periods.CheckMove(former, walltime.Now(), func(query planner.Node) (int64, error) { return r.oldestPeriod(ctx, env, query) })
 }
 
 // oldestPeriod implements rollup.Oldest.

@@ -8,6 +8,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql"
@@ -42,7 +43,7 @@ func (e *Executor) Call(ctx context.Context, state stmtstate.State, c *sql.Call)
 	case bind.FinalizeUpgrade:
 		return e.callFinalizeUpgrade(ctx)
 	case bind.ResetStatementTotals:
-		return 1, e.cluster.Apply(ctx, metastore.ResetTotals{UnixMicro: time.Now().UnixMicro()})
+		return 1, e.cluster.Apply(ctx, metastore.ResetTotals{UnixMicro: walltime.Now().UnixMicro()})
 	case sql.SetSetting:
 		return e.callSetSetting(ctx, c)
 	case sql.MoveReplica, sql.AbortMove, sql.TransferLeader, sql.DrainNode, sql.ActivateNode, sql.RemoveNode, sql.CancelJob:

@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/retry"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql"
@@ -60,7 +61,7 @@ func (e *Executor) callPlacement(ctx context.Context, c *sql.Call) (int64, error
 func (e *Executor) moveReplica(ctx context.Context, tablet catalog.TabletID, from, to catalog.NodeID) error {
 	var reply metastore.TableReply
 	err := e.cluster.Meta(ctx, metastore.MoveReplica{
-		Tablet: tablet, From: from, To: to, StartedUnixMS: time.Now().UnixMilli(),
+		Tablet: tablet, From: from, To: to, StartedUnixMS: walltime.Now().UnixMilli(),
 	}, &reply)
 	if err != nil {
 		return err
@@ -84,7 +85,7 @@ func (e *Executor) moveReplica(ctx context.Context, tablet catalog.TabletID, fro
 func (e *Executor) abortMove(ctx context.Context, tablet catalog.TabletID) error {
 	var reply metastore.TableReply
 	return e.cluster.Meta(ctx, metastore.AbortMove{
-		Tablet: tablet, AtUnixMS: time.Now().UnixMilli(),
+		Tablet: tablet, AtUnixMS: walltime.Now().UnixMilli(),
 	}, &reply)
 }
 
@@ -92,7 +93,7 @@ func (e *Executor) abortMove(ctx context.Context, tablet catalog.TabletID) error
 func (e *Executor) cancelJob(ctx context.Context, id uint64) error {
 	var reply metastore.TableReply
 	if err := e.cluster.Meta(ctx, metastore.CancelJob{
-		ID: id, Cause: "asked for", AtUnixMS: time.Now().UnixMilli(),
+		ID: id, Cause: "asked for", AtUnixMS: walltime.Now().UnixMilli(),
 	}, &reply); err != nil {
 		return err
 	}

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/stmtstate"
 	"skein/internal/base/sqllex"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql"
@@ -83,7 +83,7 @@ func (e *Executor) beginSplitOrMerge(ctx context.Context, state stmtstate.State,
 			}
 			tablets = slices.SortedFunc(slices.Values(tablets), func(a, b catalog.TabletID) int { return place(a) - place(b) })
 		}
-		request := metastore.ReshapeTablets{Kind: metastore.JobMerge, Tablets: tablets, AtUnixMS: time.Now().UnixMilli()}
+		request := metastore.ReshapeTablets{Kind: metastore.JobMerge, Tablets: tablets, AtUnixMS: walltime.Now().UnixMilli()}
 		err = e.cluster.Meta(ctx, request, &reply)
 		return reply, err
 	}
@@ -92,7 +92,7 @@ func (e *Executor) beginSplitOrMerge(ctx context.Context, state stmtstate.State,
 	if table == nil {
 		return reply, sqlstate.New(sqlstate.UndefinedObject, "tablet %d does not exist", tablet).WithHint("See the table skein.tablets.")
 	}
-	request := metastore.SplitTablet{Tablet: tablet, AtUnixMS: time.Now().UnixMilli()}
+	request := metastore.SplitTablet{Tablet: tablet, AtUnixMS: walltime.Now().UnixMilli()}
 	if len(c.Args) > 1 {
 		if request.At, err = splitKeyOf(ctx, state, table, c.Args[1].(*planner.Literal)); err != nil {
 			return reply, err

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/retry"
 	"skein/internal/base/compat"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -47,7 +48,7 @@ func (e *Executor) awaitAnnouncements(ctx context.Context) error {
 		meta := e.cluster.Current().Meta
 		active := meta.Compatibility.Active
 		behind := slices.ContainsFunc(meta.InUse(), func(n metastore.NodeInfo) bool { return n.Compatibility <= active }) ||
-			slices.ContainsFunc(meta.Gateways, func(g metastore.GatewayInfo) bool { return g.Compatibility <= active && !g.Gone(time.Now()) })
+			slices.ContainsFunc(meta.Gateways, func(g metastore.GatewayInfo) bool { return g.Compatibility <= active && !g.Gone(walltime.Now()) })
 		if !behind || time.Since(began) > finalizeTimeout {
 			return nil
 		}

@@ -18,6 +18,7 @@ import (
 	"skein/gateway/system"
 	"skein/internal/base/cmpop"
 	"skein/internal/base/sqllex"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/planner"
 	"skein/sql"
@@ -69,7 +70,7 @@ func (r *Recorder) Open(ctx context.Context, query constraint.QueryFunc, who aut
 		outputs = append(outputs, fmt.Sprintf("CAST(%s AS %s)", value, catalog.TypeName(c.Type)))
 	}
 	outputs = append(outputs, "true") // The scan may need no column.
-	oldest := time.Now().Add(-time.Duration(table.TTL.Nanos)).UTC().Format(time.RFC3339Nano)
+	oldest := walltime.Now().Add(-time.Duration(table.TTL.Nanos)).UTC().Format(time.RFC3339Nano)
 	where := fmt.Sprintf("%s >= '%s'", table.Columns[1].Name, oldest)
 	if !who.Superuser {
 		user, _ := meta.User(who.User)

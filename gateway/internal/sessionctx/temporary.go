@@ -10,6 +10,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/session"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 )
@@ -125,7 +126,7 @@ func (k *cleaner) close(ctx context.Context) {
 func (k *cleaner) renewLease(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.MetaTimeout)
 	defer cancel()
-	until := time.Now().Round(0).Add(metastore.GatewayLeaseLife) // The monotonic clock stands still while a laptop sleeps.
+	until := walltime.Now().Add(metastore.GatewayLeaseLife) // The monotonic clock stands still while a laptop sleeps.
 	var reply metastore.TableReply
 	err := k.cluster.Meta(ctx, metastore.LeaseGateway{Gateway: k.id, UntilUnixMS: until.UnixMilli()}, &reply)
 	if err != nil {
@@ -151,7 +152,7 @@ func (k *cleaner) renewLease(ctx context.Context) error {
 }
 
 // expired needs mu.
-func (k *cleaner) expired() bool { return !k.until.IsZero() && time.Until(k.until) < leaseMargin }
+func (k *cleaner) expired() bool { return !k.until.IsZero() && walltime.Until(k.until) < leaseMargin }
 
 // lostObjects reports whether the temporary objects of a session have vanished while the lease was expired.
 func (k *cleaner) lostObjects(s *session.Session, hasObjects func(*session.Session) bool) bool {
@@ -172,7 +173,7 @@ func (k *cleaner) lostObjects(s *session.Session, hasObjects func(*session.Sessi
 // ensureLease renews the lease unless more than leaseReserve remains.
 func (k *cleaner) ensureLease(ctx context.Context) error {
 	k.mu.Lock()
-	enough := time.Until(k.until) > leaseReserve
+	enough := walltime.Until(k.until) > leaseReserve
 	k.mu.Unlock()
 	if enough {
 		return nil

@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/queryhistory"
+	"skein/internal/base/walltime"
 	"skein/sqlstate"
 )
 
@@ -50,7 +51,9 @@ func (e *Executor) ended(ctx context.Context, monitoring bool, s coordinator.End
 		s.Code, s.Error = reportedCode(err), clipped(err.Error(), loggedText)
 	}
 	if err != nil || !monitoring {
-		e.addToHistory(ctx, s)
+		stored := s
+		stored.Started = walltime.Of(s.Started)
+		e.addToHistory(ctx, stored)
 	}
 	kind, took, code := s.Kind, s.Took, s.Code
 	if !monitoring {

@@ -15,6 +15,7 @@ import (
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/gateway/session"
+	"skein/internal/base/walltime"
 	"skein/internal/exec/scalar/sessionfn"
 	"skein/sqlstate"
 )
@@ -128,7 +129,7 @@ func (e *Executor) inSession(ctx context.Context, tx *txn.Transaction, in *sessi
 	t := sessionctx.TransactionOf(tx, in)
 	e = withState(e, startState(e.state, id, settings))
 	if kind == "ingest" {
-		e.state.Writes, e.state.StatementTime = true, time.Now()
+		e.state.Writes, e.state.StatementTime = true, walltime.Now()
 	}
 	if !how.autocommit {
 		e.state = t.WithClock(e.state)

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/retry"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 )
 
@@ -107,7 +108,7 @@ func (l *layout) splitOnlyTablet(ctx context.Context, at *catalog.Splitter) erro
 	defer cancel()
 	d, id := l.cluster, l.table.Tablets[0].ID
 	refusal := d.Meta(ctx, metastore.ReshapeTablets{
-		Kind: metastore.JobSplit, Tablets: []catalog.TabletID{id}, At: at, Automatic: true, AtUnixMS: time.Now().UnixMilli(),
+		Kind: metastore.JobSplit, Tablets: []catalog.TabletID{id}, At: at, Automatic: true, AtUnixMS: walltime.Now().UnixMilli(),
 	}, &metastore.TableReply{})
 	if err := d.Refresh(ctx, false); err != nil {
 		return err

@@ -31,6 +31,8 @@ type Participant struct {
 	// The commit sets these if the tablet confirms it. An inline write without a conflict mode may get no Changes.
 	Worker  string
 	Changes *pb.Changes
+
+	preparedAt uint64 // the clock of the reply to Prepare
 }
 
 // InlineWrite is a small write to one tablet, which travels with the request to prepare.
@@ -61,7 +63,7 @@ type InlineWrite struct {
 //   - No participant is aborted while the outcome is unknown. If the decision gets no definite reply, the error is
 //     40003, and the participants resolve the transaction through the primary. An abort could otherwise undo part of a
 //     committed transaction.
-//   - The commit timestamp is above the clock of every Prepare reply. No participant has therefore served a read that
+//   - The commit timestamp is above the clock of every Prepare reply, however far ahead. No participant has therefore served a read that
 //     should have seen the commit, and later reads wait for the outcome.
 //   - Rows and catalog changes have one timestamp. The meta group puts it above every read of the old catalog.
 //   - A commit is acknowledged only if Tables had their names at its timestamp, so no acknowledged row goes to a table
@@ -129,6 +131,7 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 		return err
 	}
 	c.cluster.Clock.Observe(d.timestamp)
+	assertObserved(t, d, c.cluster.Clock)
 	for _, h := range t.Heartbeats {
 		h.Stop()
 	}
@@ -205,6 +208,7 @@ func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 		}
 	}
 	t.timestamp = c.cluster.Lease.CommitTimestamp(t.Tables)
+	assertAbovePrepares(t)
 	if t.permit, err = c.cluster.Lease.PermitWrite(ctx, t.Tables...); err != nil {
 		return err
 	}
@@ -245,6 +249,7 @@ func (c *Client) prepareTogether(ctx context.Context, t *Commit, participants []
 		steps = append(steps, request)
 	}
 	err := c.Steps(ctx, t.Snapshot, steps, func(i int, r Reply) error {
+		participants[i].preparedAt = r.Response.GetClock()
 		switch p, err := participants[i], r.Err; {
 		case sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
 			duplicates[i] = err
@@ -327,6 +332,7 @@ func (c *Client) commitSecondaries(ctx context.Context, t *Commit, timestamp uin
 	}
 	c.notifyAll(ctx, t.Snapshot, steps, retry.DecisionTimeout, func(i int, r Reply) {
 		p := others[i]
+		assertFollowed(t, p, timestamp, r)
 		if r.Err != nil {
 			c.log.Warn("a commit did not reach a participant, which will ask the primary", "txn", t.ID, "tablet", p.Tablet, "err", r.Err)
 		}

@@ -35,7 +35,8 @@ func (c *Client) Fence(ctx context.Context, locked *catalog.Table) (uint64, erro
 				}
 				if resp.GetOutcome() == pb.TransactResponse_COMMITTED {
 					last[i] = resp.GetCommitTimestamp()
-					return c.waitForClock(ctx, last[i])
+					c.cluster.Clock.Observe(last[i])
+					return nil
 				}
 				retry.Sleep(ctx, fencePoll)
 			}
@@ -43,13 +44,4 @@ func (c *Client) Fence(ctx context.Context, locked *catalog.Table) (uint64, erro
 	}
 	err := group.Wait()
 	return slices.Max(last), err
-}
-
-// waitForClock returns when the gateway's clock is above a timestamp. It has to wait only if the timestamp is too far
-// ahead for the clock to observe.
-func (c *Client) waitForClock(ctx context.Context, timestamp uint64) error {
-	for c.cluster.Clock.Observe(timestamp); c.cluster.Clock.Now() <= timestamp && ctx.Err() == nil; {
-		retry.Sleep(ctx, fencePoll)
-	}
-	return ctx.Err()
 }

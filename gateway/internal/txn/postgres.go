@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"skein/gateway/internal/stmtstate"
-	"skein/internal/base/hlc"
 )
 
 // postgresRules is the state of a transaction that follows PostgreSQL's rules. The transaction's mutex guards it.
@@ -17,7 +16,7 @@ type postgresRules struct {
 // FollowPostgreSQL gives a new transaction PostgreSQL's rules: now() is constant, a rollback undoes SET, and
 // StatementFailed takes effect.
 func (t *Transaction) FollowPostgreSQL() {
-	now := hlc.TimeOf(t.manager.cluster.Clock.Now()) // AS OF SYSTEM TIME now() must have every earlier commit.
+	now := t.manager.cluster.Clock.Present()
 	t.mu.do(func() { t.postgres.now = now })
 }
 

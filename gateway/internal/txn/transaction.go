@@ -17,6 +17,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/session"
+	"skein/internal/base/walltime"
 	"skein/sqlstate"
 )
 
@@ -86,7 +87,7 @@ func (m *mutex) do(f func()) {
 }
 
 // newID returns the id of a new transaction. Ids sort by age.
-func newID() string { return fmt.Sprintf("%014x%s", time.Now().UnixMicro(), cluster.NewID()) }
+func newID() string { return fmt.Sprintf("%014x%s", walltime.Now().UnixMicro(), cluster.NewID()) }
 
 func newTransaction(m *Manager, id string, user auth.Identity) *Transaction {
 	now := time.Now()

@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
+	"skein/internal/base/hlc"
 )
 
 // Schedules lists the views that this gateway refreshes.
@@ -45,7 +46,7 @@ func (s *Scheduler) Refreshes(ctx context.Context, env txn.Env, snapshot uint64,
 			r.ViewSchedule = schedules[t.ID]
 		}
 		if r.Current, r.Failure = later(r.Current, timeOf(c)), unresolved(r.Failure, c); c.At != 0 {
-			r.AsOf = timeOf(c)
+			r.AsOf = hlc.TimeOf(c.At)
 		}
 		states[t.ID] = r
 	}

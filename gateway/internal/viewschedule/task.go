@@ -14,8 +14,8 @@ import (
 	"skein/gateway/internal/matview"
 	"skein/gateway/internal/txn"
 	"skein/gateway/system"
-	"skein/internal/base/hlc"
 	"skein/internal/base/sqllex"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 	"skein/internal/privilege"
 	"skein/sqlstate"
@@ -67,7 +67,7 @@ func ownerOf(meta *metastore.MetaSnapshot, view *catalog.Table) auth.Identity {
 
 func (s *Scheduler) refresh(ctx context.Context, t *task) {
 	clock, name := s.cfg.Cluster.Clock, t.table.QualifiedName()
-	started := hlc.TimeOf(clock.Now())
+	started := walltime.Local(clock.Present())
 	text := "REFRESH MATERIALIZED VIEW " + sqllex.QuoteName(t.table.Schema) + "." + sqllex.QuoteName(t.table.Name) + " /* scheduled */"
 	var done matview.Checkpoint
 	err := s.cfg.AsStatement(ctx, txn.Env{}, text, func(ctx context.Context, env txn.Env, _ string) (err error) {

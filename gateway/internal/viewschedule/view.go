@@ -9,6 +9,7 @@ import (
 	"skein/gateway/internal/matview"
 	"skein/gateway/system"
 	"skein/internal/base/hlc"
+	"skein/internal/base/walltime"
 	"skein/internal/metastore"
 )
 
@@ -171,12 +172,19 @@ func unresolved(f system.RefreshFailure, c matview.Checkpoint) system.RefreshFai
 	return f
 }
 
-// timeOf returns the time of a checkpoint, which is zero if there is none.
+// timeOf returns the time of a checkpoint by this machine's clock, which is zero if there is none.
 func timeOf(c matview.Checkpoint) time.Time {
-	if c.At == 0 {
-		return c.Started
+	at := hlc.TimeOf(c.At)
+	if leads := at.Sub(c.Started) > c.Duration+walltime.MaxLead; c.At == 0 || leads && !c.Started.IsZero() {
+		at = c.Started
 	}
-	return hlc.TimeOf(c.At)
+	if at.IsZero() {
+		return at
+	}
+	if walltime.IsFarAhead(at) { // The clock was set back since. The view must not wait for that time.
+		return time.Unix(0, 0)
+	}
+	return walltime.Local(at)
 }
 
 func later(a, b time.Time) time.Time {

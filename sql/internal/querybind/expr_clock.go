@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/walltime"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 )
@@ -39,7 +40,7 @@ type Clock struct{ Now, Statement *planner.Literal }
 // NewClock returns the times of an execution. transaction may be zero. A nil statement stands for the current time.
 func NewClock(transaction time.Time, statement *planner.Literal) Clock {
 	if statement == nil {
-		statement = TimeValue(time.Now())
+		statement = TimeValue(walltime.Now())
 	}
 	if transaction.IsZero() {
 		return Clock{statement, statement}

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/walltime"
 	"skein/planner"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
@@ -82,6 +83,10 @@ func (b *HistoryBinder) PastTable(r *pgquery.RangeVar, at *pgquery.Node) (*catal
 
 // clock returns the times of the statement, and fixes them as the times of its execution.
 func (b *HistoryBinder) clock(history bindenv.HistoryCatalog) Clock {
+	// After a clock was set back, the history's times are ahead of the time of day. Only its clauses then count from there.
+	if now := history.Now(); walltime.IsFarAhead(now) {
+		return NewClock(time.Time{}, TimeValue(now))
+	}
 	b.Present = TimeValue(history.Now())
 	return NewClock(b.names.Env.Session.TransactionTime, b.Present)
 }

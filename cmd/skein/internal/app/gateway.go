@@ -166,6 +166,7 @@ func (p *process) newGateway(address string, workers []string, statements config
 		Address:      address,
 		Local:        p.workers,
 		LocalMeta:    p.localMeta,
+		LocalClock:   p.localClock,
 		Alone:        p.workers != nil,
 		Embedded:     p.embedded,
 		Files:        p.files,
@@ -189,6 +190,9 @@ func (p *process) newGateway(address string, workers []string, statements config
 		return nil, nil, err
 	}
 	started.Store(g)
+	if p.localClock == nil {
+		p.followTime(g.Time)
+	}
 	p.onStop("gateway", g.Close)
 	rpc, err := ops.NewRPC(p.registry, "gateway", p.logger.With("role", "gateway"))
 	return g, rpc, err

@@ -23,6 +23,7 @@ import (
 	"skein/flightproto"
 	"skein/internal/base/certfiles"
 	"skein/internal/base/cpusched"
+	"skein/internal/base/hlc"
 	"skein/internal/config"
 	"skein/internal/files/store"
 	"skein/internal/metastore"
@@ -54,7 +55,8 @@ type process struct {
 	// workers maps Flight addresses to the workers in this process, which its gateway calls without the network.
 	workers map[string]*flightproto.Local
 	// localMeta returns the metadata of that worker.
-	localMeta func() *metastore.MetaSnapshot
+	localMeta  func() *metastore.MetaSnapshot
+	localClock *hlc.Clock
 	// embedded says that the process serves only its own user, whose clients hold leases.
 	embedded bool
 	// files is the store that SQL may read and write.

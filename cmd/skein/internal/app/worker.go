@@ -17,7 +17,8 @@ import (
 	"skein/cmd/skein/internal/ops"
 	"skein/consensus"
 	"skein/flightproto"
-	"skein/internal/base/hlc"
+	"skein/internal/base/clocksync"
+	"skein/internal/base/walltime"
 	"skein/internal/config"
 	"skein/internal/metastore"
 	"skein/storage"
@@ -123,7 +124,7 @@ func workerNode(ctx context.Context, c config.Worker, version string, logger *sl
 		}
 	}
 	if c.Wall != nil {
-		out.Host.Clock = hlc.NewClock(hlc.WithWall(c.Wall))
+		out.Host.Clock = clocksync.NewClock(c.Wall, false)
 	}
 	id, err := consensus.ReadIdentity(c.Data)
 	switch {
@@ -198,7 +199,9 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 		}
 		return &metastore.MetaSnapshot{}
 	}
-	authority := flightproto.NewAuthority(func() []catalog.SigningKey { return metadata().Keys }, secret, time.Now)
+	clock := p.newClock(&nodeConfig)
+	now := func() time.Time { t, _ := clock.Agreed(); return t }
+	authority := flightproto.NewAuthority(func() []catalog.SigningKey { return metadata().Keys }, secret, now)
 	if certificates != nil {
 		nodeConfig.Host.Certificates = certificates
 	}
@@ -243,8 +246,30 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 		return nil, nil, err
 	}
 	p.workers = map[string]*flightproto.Local{address: flightproto.NewLocal(w, rpc, rpc.Intercept)}
-	p.localMeta = node.Meta().Local
+	p.localMeta, p.localClock = node.Meta().Local, node.Clock()
 	return node, &measuredWorker{w, rpc}, nil
+}
+
+// newClock gives a node a clock that follows the cluster's time, and lets its store and the process use that time too.
+func (p *process) newClock(c *consensus.NodeConfig) *clocksync.Clock {
+	if c.Host.Clock == nil {
+		c.Host.Clock = clocksync.NewClock(time.Now, c.Standalone)
+	}
+	clock := clocksync.Of(c.Host.Clock)
+	c.Store.Now = clock.Physical // History ends by the timestamps of its commits.
+	if !c.Standalone {
+		p.followTime(clock.Agreed)
+	}
+	return clock
+}
+
+// followTime makes the cluster's time that of the process, until it stops.
+func (p *process) followTime(source walltime.Source) {
+	stop := walltime.Follow(source)
+	p.onStop("clock", func(context.Context) error {
+		stop()
+		return nil
+	})
 }
 
 // makeSpillDir creates the directory of temporary files, unless it is the system's.

@@ -173,7 +173,7 @@ func (s *Session) advance(ctx context.Context, from Checkpoint, to map[int32]Pro
 			next.Offset, next.Epoch, next.End, rejected[p], timeLiteral(next.AsOf), timeLiteral(next.CaughtUp), next.LoadEnd, next.HeldMillis, sqllex.QuoteString(next.HeldMove)))
 	}
 	changed, err := s.client.Exec(ctx, fmt.Sprintf(`UPDATE %s SET next_offset = v.new_offset, leader_epoch = v.new_epoch, end_offset = v.new_end,
-		rejected = rejected + v.rejects, current_as_of = coalesce(v.as_of, current_as_of), updated_at = now(), held_ms = v.held, held_move = v.awaited,
+		rejected = rejected + v.rejects, current_as_of = CASE WHEN v.as_of > now() THEN now() ELSE coalesce(v.as_of, current_as_of) END, updated_at = now(), held_ms = v.held, held_move = v.awaited,
 		load_end = greatest(load_end, v.new_load_end),
 		caught_up_at = CASE WHEN caught_up_at IS NOT NULL OR v.new_offset > v.old_offset THEN greatest(caught_up_at, v.caught_up) END
 		FROM (VALUES %s) v (id, old_offset, old_epoch, new_offset, new_epoch, new_end, rejects, as_of, caught_up, new_load_end, held, awaited)

@@ -1,0 +1,41 @@
+package twophase
+
+import (
+	"skein/flightproto/pb"
+	"skein/gateway/internal/cluster"
+	"skein/internal/base/invariants"
+)
+
+// assertAbovePrepares checks that a commit timestamp is above the clock of every reply to Prepare. A participant would refuse
+// a lower one, after the primary may have committed.
+func assertAbovePrepares(t *Commit) {
+	if !invariants.Enabled {
+		return
+	}
+	for _, p := range t.Participants {
+		if t.timestamp <= p.preparedAt {
+			invariants.Violated("transaction %s commits at %d, but tablet %d was prepared at %d", t.ID, t.timestamp, p.Tablet, p.preparedAt)
+		}
+	}
+}
+
+// assertObserved checks that the gateway's clock is above a decided commit, so that its next statement sees the commit.
+func assertObserved(t *Commit, d decision, clock *cluster.Clock) {
+	if !invariants.Enabled {
+		return
+	}
+	if now := clock.Now(); now <= d.timestamp {
+		invariants.Violated("transaction %s has committed at %d, but the gateway's clock is at %d", t.ID, d.timestamp, now)
+	}
+}
+
+// assertFollowed checks the reply of a secondary to the commit: it has the primary's outcome and timestamp.
+func assertFollowed(t *Commit, p *Participant, timestamp uint64, r Reply) {
+	if !invariants.Enabled || r.Err != nil {
+		return
+	}
+	if r.Response.GetOutcome() != pb.TransactResponse_COMMITTED || r.Response.GetCommitTimestamp() != timestamp {
+		invariants.Violated("transaction %s has committed at %d, but tablet %d answers %s at %d",
+			t.ID, timestamp, p.Tablet, r.Response.GetOutcome(), r.Response.GetCommitTimestamp())
+	}
+}
