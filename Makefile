@@ -188,7 +188,7 @@ UPGRADE_TESTS := Upgrade|Release|Conversion
 .PHONY: test-long-packages
 test-long-packages: $(RUNPART) ## Run the packages that have long or reduced tests and no target of their own, at full size
 	$(GOTEST) $(BY_LONG_TEST) -timeout 30m $(TEST_FLAGS) \
-	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/consume|/damage|/faults|/programs|/restarts|/soak|/sorting)?')
+	  $$(git grep --untracked -lE 'testtier\.(Long|Reduced)' -- '*_test.go' | sed -E 's,(.*)/.*,./\1,' | sort -u | grep -Evx './e2e(/archive|/clocks|/consume|/damage|/faults|/programs|/restarts|/soak|/sorting)?')
 
 .PHONY: test-long-e2e
 test-long-e2e: $(RUNPART) ## Run the end-to-end tests at full size, except the SQL suites and the upgrades
@@ -213,6 +213,10 @@ test-sorting: build $(RUNPART) ## Compare tables that have a sort key with unsor
 .PHONY: test-faults
 test-faults: build ## Run reads, writes and DDL beside each fault of one worker, disk, link or client
 	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) -count=1 -timeout 90m ./e2e/faults $(TEST_FLAGS)
+
+.PHONY: test-clocks
+test-clocks: build $(RUNPART) ## Commit, read and expire rows while the clocks of workers and gateways are wrong
+	E2E_BINARY=$(CURDIR)/bin/skein $(GOTEST) $(BY_LONG_TEST) -count=1 -timeout 30m ./e2e/clocks $(TEST_FLAGS)
 
 .PHONY: test-upgrade
 test-upgrade: $(RUNPART) ## Open the data and backups of the releases, upgrade a cluster, and try mixed releases

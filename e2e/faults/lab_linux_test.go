@@ -31,6 +31,7 @@ type lab struct {
 	// faulty is the worker with the role. peer is the meta group's leader, or the first worker if the faulty one leads.
 	faulty, peer int
 	proxies      map[endpoint]*faultproxy.Links
+	clocks       map[int]*harness.Clock // by worker, and of the gateway; nil unless the fault needs them
 }
 
 // endpoint is a port of a worker.
@@ -59,6 +60,7 @@ func startLab(t *testing.T, f fault) *lab {
 	for i := range nodes {
 		l.startWorker(i)
 	}
+	l.useProgramOf(gateway)
 	l.StartGateway(0)
 	l.register(gateway, l.Gateways[0])
 	l.AwaitAll()
@@ -85,6 +87,7 @@ func (l *lab) proxy(t *testing.T, e endpoint, address string) (behind string) {
 }
 
 func (l *lab) startWorker(i int) {
+	l.useProgramOf(i)
 	l.StartWorker(i)
 	l.register(i, l.Workers[i])
 }

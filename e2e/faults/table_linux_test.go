@@ -3,6 +3,7 @@ package faults
 import (
 	"fmt"
 	"syscall"
+	"time"
 
 	"skein/e2e/internal/harness"
 )
@@ -37,6 +38,13 @@ var table = []fault{
 	{name: "link among five", workers: 5, roles: []role{tabletLeader}, proxied: true, begin: cutBothWays, health: brokenLink(raftPort)},
 	{name: "lost zone", workers: len(zones), prepare: useZones, begin: killZone, health: nextZoneIsFatal},
 	{name: "second loss", workers: 5, begin: killTwoVoters, health: twoDoNotAnswer},
+	{name: "clock a year ahead", roles: []role{metaLeader, tabletLeader}, prepare: useClocks, begin: stepClock(year), health: withdrawnForClock},
+	{name: "clock a year behind", roles: []role{firstWorker}, prepare: useClocks, begin: stepClock(-year), health: withdrawnForClock},
+	{name: "clock 1 ms ahead", roles: []role{tabletLeader}, prepare: useClocks, begin: stepClock(time.Millisecond)},
+	{name: "stopped clock", roles: []role{tabletLeader}, prepare: useClocks, begin: stopClock, health: withdrawnForClock},
+	{name: "restart 30 s ahead", roles: []role{metaLeader}, prepare: useClocks, begin: restartWithClock(30 * time.Second), health: withdrawnForClock},
+	{name: "gateway's clock", roles: anyRole, prepare: useClocks, begin: stepGatewayClock(-year), health: wrongGatewayClock},
+	{name: "all clocks set back", roles: anyRole, prepare: useClocks, begin: setAllClocksBack, health: timestampsAhead},
 	{name: "stalled exports", roles: anyRole, prepare: narrowGateway, begin: stallExports, health: admissionQueue},
 	{name: "dead client", roles: anyRole, begin: loseClient},
 }

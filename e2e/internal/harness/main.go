@@ -50,8 +50,9 @@ func Build(program, linkerFlags string) error {
 	return buildIn(Root, "./cmd/skein", program, linkerFlags)
 }
 
-func buildIn(source, pkg, program, linkerFlags string) error {
-	build := exec.Command("go", "build", "-tags="+buildTags(), "-ldflags=-w "+linkerFlags, "-o", program, pkg)
+func buildIn(source, pkg, program, linkerFlags string, flags ...string) error {
+	args := append([]string{"build", "-tags=" + buildTags(), "-ldflags=-w " + linkerFlags, "-o", program}, flags...)
+	build := exec.Command("go", append(args, pkg)...)
 	build.Dir = source
 	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("building skein: %w\n%s", err, out)

@@ -25,6 +25,7 @@ func (c *session) checkSnapshot(seen *snapshot) {
 		s.result.Counts["reads without a quorum"]++
 		return
 	}
+	seen.ended = s.now()
 	s.history.snapshots = append(s.history.snapshots, seen)
 	for _, invariant := range invariants {
 		if err := invariant(seen); err != nil {
@@ -122,7 +123,6 @@ const recoveryTime = 2 * time.Minute
 func (s *simulation) checkEnd() {
 	c := &session{sim: s, name: "audit", timeout: recoveryTime}
 	defer c.close()
-	time.Sleep(s.history.staleness)
 	s.eventually(func() (err error) {
 		c.connect()
 		c.warned = false
@@ -192,6 +192,7 @@ func (h *history) violations() (found []error) {
 			}
 		}
 	}
+	found = append(found, h.readsThatWentBack()...)
 	for _, p := range h.posts {
 		if err := h.checkPost(p); err != nil {
 			found = append(found, err)
@@ -210,12 +211,29 @@ func (h *history) violations() (found []error) {
 	return found
 }
 
+// readsThatWentBack checks that what one read has seen of a table that only grows, every later read sees.
+func (h *history) readsThatWentBack() (found []error) {
+	for _, table := range []string{"ledger", "marks"} {
+		reads := slices.DeleteFunc(slices.Clone(h.snapshots), func(s *snapshot) bool { return !s.has(table) })
+		for _, later := range reads {
+			ids := later.column(table, "id")
+			lacks := func(id int64) bool { return !slices.Contains(ids, id) }
+			for _, earlier := range reads {
+				if earlier.ended < later.began && slices.ContainsFunc(earlier.column(table, "id"), lacks) {
+					found = append(found, fmt.Errorf("read went back: %s lacks a row of %s that %s had", later.reader, table, earlier.reader))
+				}
+			}
+		}
+	}
+	return found
+}
+
 func (h *history) checkWrite(seen *snapshot, w *write) error {
 	ids := seen.column(w.table, columns[w.table][0])
 	switch visible := slices.Contains(ids, w.id); {
 	case visible && w.outcome == aborted:
 		return fmt.Errorf("aborted write: %s has write %d, which failed", w.table, w.id)
-	case visible || !seen.has(w.table) || !w.acknowledgedBefore(seen.began-h.staleness):
+	case visible || !seen.has(w.table) || !w.acknowledgedBefore(seen.began):
 		return nil
 	case w.table == "edition" && slices.ContainsFunc(h.writes, func(later *write) bool {
 		return slices.Contains(ids, later.id) && !later.acknowledgedBefore(w.began)

@@ -54,7 +54,7 @@ func (s *simulation) answers(w *workerNode, caller *process) bool {
 // snapshot returns a machine with a copy of a worker's disk.
 func (w *workerNode) snapshot() *workerNode {
 	return &workerNode{
-		identity: w.identity, name: w.name, disk: must(w.disk.Copy()), logs: maps.Clone(w.logs), generations: w.generations, stale: true,
+		identity: w.identity, name: w.name, wall: w.wall, disk: must(w.disk.Copy()), logs: maps.Clone(w.logs), generations: w.generations, stale: true,
 	}
 }
 

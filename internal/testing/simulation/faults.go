@@ -101,8 +101,8 @@ func (s *simulation) step(kind stepKind, from, to *process) {
 		s.copyDisk(pick(s.scheduler, s.workers...))
 	case roll == 9 && at >= 0:
 		s.rollBackDisk(s.workers[at])
-	case roll == 8:
-		s.stepClock(pick(s.scheduler, s.workers...))
+	case roll == 8 || s.knobs.WrongClocks && s.chance(0.5):
+		s.breakClock()
 	case roll < 5:
 		s.crash(victim)
 	case roll < 7:

@@ -3,7 +3,6 @@ package simulation
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"skein/catalog"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/base/hlc"
 )
 
 // Clients add rows to the table marks after quiet phases, and watch each row appear on all replicas. They ask the workers
@@ -43,6 +41,7 @@ type watch struct {
 	table   catalog.TableID
 	absent  uint64 // the highest timestamp of a read without the row
 	present uint64 // the lowest of a read with it, 0 for none
+	read    bool   // a read has returned the row
 	probes  taskGroup
 	// sparesLeader leaves the leader out until the insert ends. Its own reads would push the commit above those of the followers.
 	sparesLeader bool
@@ -79,17 +78,6 @@ func watchMark(c *session, t topic) error {
 	return err
 }
 
-// freshTimestamp returns a timestamp that the clocks of a majority have not passed. Like a gateway's, it may lie
-// ahead of them by a few delays of the network.
-func (s *simulation) freshTimestamp() uint64 {
-	var clocks []uint64
-	for _, w := range s.workers {
-		clocks = append(clocks, hlc.TimestampOf(w.wall().Add(time.Microsecond)))
-	}
-	slices.Sort(clocks)
-	return hlc.Add(pick(s.scheduler, clocks[len(clocks)/2:]...), pick(s.scheduler, 0, 4*s.knobs.Latency))
-}
-
 func (w *watch) probeEach(probe func(*workerNode)) {
 	for _, node := range w.sim.workers {
 		w.probes.Go(func() { probe(node) })
@@ -99,10 +87,16 @@ func (w *watch) probeEach(probe func(*workerNode)) {
 // probeAll starts a read on each replica, which must have the row if its insert was acknowledged.
 func (w *watch) probeAll(fresh uint64) {
 	s := w.sim
-	due := w.write.acknowledgedBefore(s.now() - s.history.staleness)
+	if fresh == 0 {
+		return
+	}
+	due := w.write.acknowledgedBefore(s.now())
+	wasRead := w.read
 	w.probeEach(func(node *workerNode) {
 		if missing := w.probe(node, fresh); missing && due {
 			s.failf("stale read: marks on %s lacks write %d, which was acknowledged at %.6f", node.name, w.write.id, w.write.ended.Seconds())
+		} else if missing && wasRead {
+			s.failf("read went back: marks on %s lacks write %d, which a replica has returned before", node.name, w.write.id)
 		}
 	})
 }
@@ -120,12 +114,12 @@ func (w *watch) probe(node *workerNode, timestamp uint64) (missing bool) {
 	if w.sparesLeader && w.write.ended == 0 && node.node.Host().IsLeader(tablet.ID) {
 		return false
 	}
-	authority := flightproto.NewAuthority(func() []catalog.SigningKey { return metadata.Keys }, "", node.wall)
+	authority := flightproto.NewAuthority(func() []catalog.SigningKey { return metadata.Keys }, "", node.agreedTime)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	response, err := node.server.LookUp(ctx, &pb.Ticket{
 		MetadataVersion: metadata.Version,
-		Authorization:   must(authority.Sign(flightproto.Claims{Subject: flightproto.SubjectLookup, Expires: node.wall().Add(time.Minute)})),
+		Authorization:   must(authority.Sign(flightproto.Claims{Subject: flightproto.SubjectLookup, Expires: node.agreedTime().Add(time.Minute)})),
 		Lookup: &pb.LookupRequest{
 			TableId: uint64(table.ID), TableVersion: table.Version, TabletId: uint64(tablet.ID),
 			Snapshot: timestamp, Key: key, Columns: []uint32{0},
@@ -136,6 +130,7 @@ func (w *watch) probe(node *workerNode, timestamp uint64) (missing bool) {
 	}
 	missing = response.GetRow() == nil
 	s.tracef("%s reads tablet %d at %d, and misses mark %d: %t", node.name, tablet.ID, timestamp, w.write.id, missing)
+	w.read = w.read || !missing
 	if missing {
 		w.absent = max(w.absent, timestamp)
 	} else if w.present == 0 || timestamp < w.present {

@@ -13,8 +13,8 @@ type history struct {
 	lastID    int64
 	writes    []*write
 	snapshots []*snapshot
-	// staleness is by how much a read may lag, after the faults that fresh reads do not tolerate.
-	staleness time.Duration
+	// timeMoved says that the cluster's time is no longer that of the clients.
+	timeMoved bool
 
 	posts       []post
 	retired     map[catalog.TableID]time.Duration // when a client learned that a table is no longer inbox

@@ -24,6 +24,8 @@ type knobs struct {
 	Aim                 stepKind // the lowest kind of step at which faults are injected
 	Lasting             bool     // outages continue after the clients have finished
 	Readers             int      // that begin in the middle of a commit
+	WrongClocks         bool     // half of the faults are those of clocks, which may also be wrong from the start
+	WrongWorker         int      // the one whose clock may differ from the others' by more than Skew
 	Faults, Operations  int      // in all, and per client
 }
 
@@ -39,6 +41,7 @@ func chooseKnobs(s *scheduler) knobs {
 		Latency: pick(s, 200*time.Microsecond, ms, 4*ms), Skew: pick(s, 0, 2*ms, 40*ms),
 		Loss: pick(s, 0, 0.002, 0.01), Repeat: pick(s, 0, 0.005, 0.03), Stall: pick(s, 0, 0.005, 0.03),
 		Aim: pick(s, writeStep, commitStep), Lasting: s.chance(0.1), Readers: s.IntN(4), Faults: s.IntN(4), Operations: pick(s, 2, 3, 3, 6),
+		WrongClocks: s.chance(0.3), WrongWorker: s.IntN(workerCount),
 	}
 }
 

@@ -32,15 +32,17 @@ const (
 
 // workerNode is a worker's machine. Its disk and its Raft logs survive a crash.
 type workerNode struct {
-	identity    consensus.Identity
-	name        string
-	skew        time.Duration // of its wall clock
-	disk        *memdisk.Disk
-	logs        map[uint64]uint64 // the ids of the replicas that have a log, by group
-	generations []byte            // the content of their file
-	stale       bool              // The disk is a snapshot of another machine's.
+	identity      consensus.Identity
+	name          string
+	wall          *wallClock
+	disk          *memdisk.Disk
+	logs          map[uint64]uint64 // the ids of the replicas that have a log, by group
+	generations   []byte            // the content of their file
+	lastTimestamp uint64            // of its last process
+	stale         bool              // The disk is a snapshot of another machine's.
 
 	process *process
+	clock   *hlc.Clock
 	raft    *raftHost
 	node    *consensus.Node
 	server  *worker.Server
@@ -54,6 +56,7 @@ type workerNode struct {
 // gatewayNode is a gateway's machine. Clients reach it without faults or delay.
 type gatewayNode struct {
 	name     string
+	wall     *wallClock
 	process  *process
 	server   *gateway.Server
 	rpc      *grpc.Server
@@ -69,7 +72,7 @@ func (s *simulation) startCluster() {
 	for id := catalog.NodeID(1); id <= workerCount; id++ {
 		s.workers = append(s.workers, &workerNode{
 			identity: must(consensus.Founder(consensus.DefaultCluster, "", id, members)), name: fmt.Sprint("w", id),
-			skew: s.between(-s.knobs.Skew, s.knobs.Skew), disk: must(memdisk.New()), logs: map[uint64]uint64{},
+			wall: s.newWallClock(int(id-1) == s.knobs.WrongWorker), disk: must(memdisk.New()), logs: map[uint64]uint64{},
 		})
 	}
 	for _, w := range s.workers {
@@ -79,9 +82,14 @@ func (s *simulation) startCluster() {
 		check(w.node.WaitReady(context.Background()))
 	}
 	for i := range gatewayCount {
-		g := &gatewayNode{name: fmt.Sprint("g", i+1)}
+		g := &gatewayNode{name: fmt.Sprint("g", i+1), wall: s.newWallClock(true)}
 		s.gateways = append(s.gateways, g)
 		s.startGateway(g)
+	}
+	for _, g := range s.gateways {
+		for g.server.Ready() != nil && s.now() < time.Minute {
+			time.Sleep(10 * time.Millisecond)
+		}
 	}
 }
 
@@ -119,8 +127,6 @@ func (s *simulation) metadata() *metastore.MetaSnapshot {
 	return newest
 }
 
-func (w *workerNode) wall() time.Time { return time.Now().Add(w.skew) }
-
 // startNode starts a process with a node. self is the zero Peer for the addresses of its identity.
 func (s *simulation) startNode(w *workerNode, self consensus.Peer) (*consensus.Node, error) {
 	p, k := &process{name: w.name}, &s.knobs
@@ -128,14 +134,16 @@ func (s *simulation) startNode(w *workerNode, self consensus.Peer) (*consensus.N
 	host := &raftHost{sim: s, worker: w, process: p, replicas: map[uint64]*replica{}, greeted: map[*raftHost]bool{}}
 	w.process, w.raft, w.stopped = p, host, make(chan struct{})
 	w.cpu = s.startScheduler(w)
+	w.startClock()
+	clock := w.clock
 	return consensus.StartSimulated(context.Background(), consensus.NodeConfig{
 		Logger: s.logger(p), Self: self,
 		Store: storage.Options{
-			Memory: w.disk, Logger: s.logger(p), Now: w.wall,
+			Memory: w.disk, Logger: s.logger(p), Now: hlc.SourceOf(clock).Physical,
 			History: k.History, DeletedHistory: k.History, CompactAfter: k.CompactAfter, QuietAfter: k.History, Scheduler: w.cpu,
 		},
 		// Clients move the replicas, and the balancer never has a turn.
-		Host: consensus.Config{Clock: hlc.NewClock(hlc.WithWall(w.wall)), BalanceEvery: 24 * time.Hour, PromiseAfter: k.PromiseAfter},
+		Host: consensus.Config{Clock: clock, BalanceEvery: 24 * time.Hour, PromiseAfter: k.PromiseAfter},
 	}, w.identity, func(listener raftio.IRaftEventListener) raftapi.Host {
 		host.listener = listener
 		return host
@@ -147,8 +155,8 @@ func (s *simulation) startWorker(w *workerNode) {
 	p, k := w.process, &s.knobs
 	w.node, w.metrics = node, prometheus.NewRegistry()
 	w.server = must(worker.New(worker.Config{
-		Node: worker.NodeOf(node), Logger: s.logger(p), DialOptions: s.dialOptions(p), Now: w.wall, Scheduler: w.cpu,
-		Authority:   flightproto.NewAuthority(func() []catalog.SigningKey { return node.Meta().Local().Keys }, "", w.wall),
+		Node: worker.NodeOf(node), Logger: s.logger(p), DialOptions: s.dialOptions(p), Scheduler: w.cpu,
+		Authority:   flightproto.NewAuthority(func() []catalog.SigningKey { return node.Meta().Local().Keys }, "", w.agreedTime),
 		InlineBytes: k.InlineBytes, MaxPlans: k.Plans, ResolveAfter: k.ResolveAfter, StagedAlone: k.StagedAlone, Registerer: w.metrics,
 		CPUTime: func() time.Duration { return 0 },
 	}))
@@ -163,6 +171,7 @@ var wrapWorker = func(server flight.FlightServer) flight.FlightServer { return s
 func (s *simulation) crashWorker(w *workerNode) {
 	s.tracef("%s crashes", w.name)
 	s.checkNotRefused(w)
+	w.lastTimestamp = w.clock.Now()
 	s.kill(w.process)
 	w.raft.crash()
 	w.stopScheduler()
@@ -181,7 +190,7 @@ func (s *simulation) startGateway(g *gatewayNode) {
 	for _, w := range s.workers {
 		seeds = append(seeds, w.identity.Own().FlightAddress)
 	}
-	server := must(gateway.New(gateway.Config{Workers: seeds, Logger: s.logger(p), DialOptions: s.dialOptions(p)}))
+	server := must(gateway.New(gateway.Config{Workers: seeds, Wall: g.wall.now, Logger: s.logger(p), DialOptions: s.dialOptions(p)}))
 	rpc := grpc.NewServer(append(gateway.ServerOptions(), grpc.NumStreamWorkers(0), grpc.WaitForHandlers(true),
 		grpc.ReadBufferSize(0), grpc.WriteBufferSize(socketBytes))...)
 	server.Register(rpc)

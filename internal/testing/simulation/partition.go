@@ -54,7 +54,6 @@ func (s *simulation) startPartition() {
 		depth: pick(s.scheduler, losesNothing, losesMetaGroup, losesMetaGroup, losesAllOthers, losesAllOthers),
 	}
 	s.result.Counts["partitions"]++
-	s.history.staleness += 2 * s.knobs.Skew // The gateway may go by the clock of that one worker.
 	s.tracef("%s reaches only %s, which has lost %s", p.gateway.name, p.worker.name, p.depth)
 	s.setPartition(p)
 	s.clients.Go(func() {
@@ -71,13 +70,4 @@ func (s *simulation) setPartition(p *partition) {
 	for _, g := range s.groups {
 		g.review()
 	}
-}
-
-// stepClock sets a worker's wall clock forward or back.
-func (s *simulation) stepClock(w *workerNode) {
-	size := s.between(0, pick(s.scheduler, 20*time.Millisecond, 200*time.Millisecond, time.Second))
-	w.skew += pick(s.scheduler, size, -size)
-	s.result.Counts["clock steps"]++
-	s.history.staleness += size + 2*s.knobs.Skew
-	s.tracef("the clock of %s is set to an offset of %v", w.name, w.skew)
 }

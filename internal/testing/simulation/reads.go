@@ -11,10 +11,10 @@ import (
 
 // snapshot is what a client has read of some tables, supposedly at one timestamp.
 type snapshot struct {
-	reader string
-	began  time.Duration
-	tables map[string][]row // by family; a row begins with the columns that the checks read
-	whole  bool             // it has all tables that its catalog lists
+	reader       string
+	began, ended time.Duration
+	tables       map[string][]row // by family; a row begins with the columns that the checks read
+	whole        bool             // it has all tables that its catalog lists
 }
 
 func (c *session) newSnapshot(kind string) *snapshot {
@@ -28,17 +28,25 @@ func readStatement(c *session, t topic) error { return c.readTables(c.newSnapsho
 // readHistorical records the time, lets others change a topic's tables, and then reads them as of that time.
 func readHistorical(c *session, t topic) error {
 	// The checks expect the rows of the set-up, whose timestamps may still be ahead of now().
-	if early := c.sim.history.setUp + 2*c.sim.knobs.Skew - c.sim.now(); early > 0 {
+	if early := c.sim.history.setUp + c.sim.clockError() - c.sim.now(); early > 0 {
 		time.Sleep(early)
 	}
 	seen := c.newSnapshot("read of the past")
-	seen.began -= 2 * c.sim.knobs.Skew // now() may lag behind the clocks that date commits.
+	seen.began -= c.sim.clockError() // now() may lag behind the clocks that date commits.
 	now, err := c.query("SELECT (extract(epoch FROM now()) * 1000000)::BIGINT")
 	if err != nil {
 		return err
 	}
 	time.Sleep(pick(c.sim.scheduler, 20*c.sim.knobs.Latency, 300*time.Millisecond, 1200*time.Millisecond))
+	if c.sim.history.timeMoved { // All gateways of the simulation take now() from the true time.
+		return readStatement(c, t)
+	}
 	return c.readTables(seen, t, asOf(time.UnixMicro(now[0][0])))
+}
+
+// clockError bounds how far the cluster's time is from the true time. Workers cannot tell offsets below a round trip.
+func (s *simulation) clockError() time.Duration {
+	return 2*s.knobs.Skew + 4*s.knobs.Latency + 2*time.Millisecond
 }
 
 func (c *session) readTables(seen *snapshot, t topic, when string) error {

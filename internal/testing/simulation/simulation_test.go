@@ -76,7 +76,8 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	for _, what := range []string{
-		"crashes", "partitions", "clock steps", "refused copies", "refused snapshots", "reads without a quorum",
+		"crashes", "partitions", "clock steps", "stopped clocks", "steps of all clocks", "wrong clocks at the start",
+		"refused copies", "refused snapshots", "reads without a quorum",
 		"follower_reads: promise", "follower_reads: barrier", "follower_reads: log", "barrier_calls: renewal",
 		"revocations: answered", "revocations: expired",
 	} {
