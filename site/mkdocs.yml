@@ -75,6 +75,7 @@ nav:
           - operations/backup-encryption.md
           - operations/volumes.md
           - operations/failures.md
+          - operations/clocks.md
           - operations/consistency.md
           - operations/damage.md
           - operations/recovery.md
