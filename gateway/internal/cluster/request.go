@@ -75,6 +75,13 @@ func (c *Client) Meta(ctx context.Context, request metastore.Request, reply any)
 
 // MetaAt is Meta restricted to the given workers.
 func (c *Client) MetaAt(ctx context.Context, addresses []string, request metastore.Request, reply any) error {
+	err := c.askInTurn(ctx, addresses, request, reply)
+	noteEffect(ctx, request, err)
+	return err
+}
+
+// askInTurn sends a command to one worker after the other, until one answers.
+func (c *Client) askInTurn(ctx context.Context, addresses []string, request metastore.Request, reply any) error {
 	command := request.Command()
 	body, err := json.Marshal(fenced(ctx, c.stamped(request)))
 	if err != nil {

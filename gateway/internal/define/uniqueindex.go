@@ -9,6 +9,7 @@ import (
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/effects"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/indexkey"
@@ -53,6 +54,9 @@ func (e *Executor) addUniqueOnline(ctx context.Context, env txn.Env, plan *bind.
 	if err != nil {
 		return sqlstate.New(sqlstate.ObjectNotInState, "index %q was not completed: %v", name, err).
 			WithHint("Drop it if it is still there, and create it again.")
+	}
+	if failure != nil {
+		effects.NoteUndone(ctx)
 	}
 	return failure
 }

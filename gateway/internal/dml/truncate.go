@@ -9,6 +9,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/effects"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/planner"
@@ -47,6 +48,7 @@ func (e *Executor) Truncate(ctx context.Context, env txn.Env, r Request) error {
 			_, err := e.changeRows(ctx, env, r, attemptDeleteAll)
 			return err
 		}
+		effects.Note(ctx)
 	}
 	e.cluster.Monitor.RequestStatus()
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"skein/gateway/internal/backend"
+	"skein/gateway/internal/effects"
 	"skein/gateway/internal/engine"
 	"skein/internal/base/notice"
 	"skein/sqlstate"
@@ -189,11 +190,17 @@ func (c *conn) call(f func(context.Context) error) error {
 	if err = c.engine.Report(ctx, f(ctx)); err == nil {
 		return nil
 	}
+	if sqlstate.CodeOf(err) == sqlstate.UnknownTxnOutcome {
+		effects.Note(ctx) // An error that ends the connection must not hide this one.
+	}
+	if errors.Is(context.Cause(ctx), errShutdown) {
+		return errShutdown
+	}
 	if fatal := cmp.Or(c.termination(), c.broken, c.out.err, c.in.failure()); fatal != nil {
 		return fatal
 	}
 	c.engine.Fail(context.WithoutCancel(ctx), err)
-	response := errorResponse("ERROR", err)
+	response := errorResponse("ERROR", clientError(err, c.effects.Extent()))
 	response.Where, c.where = sendable(c.where), ""
 	c.out.send(response)
 	c.skipping = true
@@ -267,6 +274,7 @@ func (c *conn) sendStatus(ctx context.Context) error {
 	}
 	c.reported = settings
 	c.activity.endRequest(status, settings)
+	c.effects.EndRequest()
 	c.shrink()
 	c.out.send(&pgproto3.ReadyForQuery{TxStatus: statusBytes[status]})
 	return nil

@@ -94,7 +94,10 @@ func (c *conn) copyIn(ctx context.Context, p *portal) (pgproto3.BackendMessage, 
 	case reader.Ignored() > 0:
 		notice.From(ctx).Add(fmt.Sprintf(`COPY has ignored the %d bytes after the line \. that ends the data`, reader.Ignored()))
 	}
-	return complete(p.stmt, rows), err
+	if err != nil {
+		return nil, failedCopy{err}
+	}
+	return complete(p.stmt, rows), nil
 }
 
 // interruptReads makes reads fail once ctx has ended, until restore is called. The backend keeps a message that

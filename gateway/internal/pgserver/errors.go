@@ -2,7 +2,6 @@ package pgserver
 
 import (
 	"context"
-	"errors"
 	"regexp"
 	"strconv"
 	"strings"
@@ -19,11 +18,7 @@ const successfulCompletion sqlstate.Code = "00000"
 const resultChanged = "cached plan must not change result type"
 
 // errorResponse returns the message for an error.
-func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
-	e, ok := errors.AsType[*sqlstate.Error](err)
-	if !ok {
-		e = sqlstate.New(sqlstate.InternalError, "%w", err)
-	}
+func errorResponse(severity string, e *sqlstate.Error) *pgproto3.ErrorResponse {
 	m := &pgproto3.ErrorResponse{
 		Severity: severity, SeverityUnlocalized: severity, Code: string(e.Code),
 		Message: sendable(e.Message), Detail: sendable(e.Detail), Hint: sendable(e.Hint), Position: int32(e.Position),

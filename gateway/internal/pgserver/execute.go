@@ -56,6 +56,7 @@ func (c *conn) execute(ctx context.Context, name string, limit int64, last bool)
 		err = cmp.Or[error](c.engine.CheckTransaction(ctx), sqlstate.New(sqlstate.ObjectNotInState, "portal %q cannot be run", name))
 	}
 	if err == nil {
+		c.effects.EndStatement()
 		c.out.send(end)
 	}
 	return err

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"skein/gateway/auth"
+	"skein/gateway/internal/effects"
 	"skein/gateway/internal/engine"
 	"skein/gateway/internal/retry"
 	"skein/sqlstate"
@@ -85,6 +86,7 @@ type client struct {
 	end       context.CancelCauseFunc
 	idle      atomic.Bool
 	activity  activity
+	effects   effects.Record // of the request that has not got its ReadyForQuery yet
 }
 
 // setIdle records whether the connection is waiting for a request, after ReadyForQuery. Stop interrupts only the read
@@ -172,7 +174,7 @@ func (s *Server) handle(socket net.Conn, secure *tls.Config, place *list.Element
 	}
 	if err != nil {
 		s.cfg.Logger.Debug("a PostgreSQL connection has ended", "client", socket.RemoteAddr().String(), "err", err)
-		sendFatal(c.socket, err)
+		sendFatal(c.socket, err, c.effects.Extent())
 	}
 	_ = c.socket.Close() // There is nowhere to report an error.
 	s.mu.Lock()
@@ -193,14 +195,16 @@ func (s *Server) recovering(f func() error) (err error) {
 }
 
 // sendFatal sends the error that ends a connection. Errors of the socket itself are not sent.
-func sendFatal(socket net.Conn, err error) {
+func sendFatal(socket net.Conn, err error, committed effects.Extent) {
 	var e *sqlstate.Error
 	var large *pgproto3.ExceededMaxBodyLenErr
 	switch {
 	case errors.As(err, &large):
 		e = sqlstate.New(sqlstate.ProgramLimitExceeded, "a message has %d bytes, at most %d are possible", large.ActualBodyLen, large.MaxExpectedBodyLen).
 			WithHint("Send the data in smaller parts.")
-	case !errors.As(err, &e):
+	case errors.As(err, &e):
+		e = clientError(err, committed)
+	default:
 		return
 	}
 	_ = socket.SetDeadline(time.Now().Add(fatalWriteTimeout))
@@ -210,7 +214,7 @@ func sendFatal(socket net.Conn, err error) {
 }
 
 // Stop closes the listener and the idle connections, with SQLSTATE 57P01. The others close after their
-// request, which is cancelled when ctx ends. Stop returns when all have closed.
+// request, which fails with that code when ctx ends. Stop returns when all have closed.
 func (s *Server) Stop(ctx context.Context) {
 	s.mu.Lock()
 	s.stop()
@@ -228,7 +232,7 @@ func (s *Server) Stop(ctx context.Context) {
 		defer s.mu.Unlock()
 		for _, c := range s.clients {
 			if c.session != nil {
-				c.session.Cancel()
+				c.session.Refuse(errShutdown)
 			}
 			// The socket stays open for the last error, unless its client does not read.
 			time.AfterFunc(fatalWriteTimeout, func() { _ = c.socket.Close() })

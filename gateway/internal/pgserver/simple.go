@@ -58,6 +58,7 @@ func (c *conn) simple(ctx context.Context, st *compiler.Statement, last bool) er
 	if err != nil {
 		return err
 	}
+	c.effects.EndStatement()
 	c.out.send(end)
 	return c.flushIfFull()
 }

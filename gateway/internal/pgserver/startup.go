@@ -15,6 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"skein/gateway/internal/effects"
 	"skein/gateway/system"
 	"skein/sqlstate"
 )
@@ -98,9 +99,9 @@ func (s *Server) open(c *client, secure *tls.Config) error {
 	}
 	s.register(c, asked.version)
 	socket := describeSocket(c.socket)
-	session, err := s.cfg.Engine.ConnectPostgres(ctx, id, host, socket, c.processID, asked.settings)
+	session, err := s.cfg.Engine.ConnectPostgres(effects.With(ctx, &c.effects), id, host, socket, c.processID, asked.settings)
 	if err != nil {
-		return err
+		return sessionRefusal(err)
 	}
 	c.activity.open(socket)
 	s.mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"skein/gateway/internal/caller"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/effects"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/notice"
@@ -45,6 +46,7 @@ func copyTo(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request
 	if err != nil {
 		return dml.Result{}, err
 	}
+	effects.Note(ctx) // No rollback removes the files.
 	return dml.Result{Rows: rows}, nil
 }
 

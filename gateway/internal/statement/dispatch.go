@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/ddl"
 	"skein/gateway/internal/define"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/effects"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/planner"
@@ -170,7 +171,11 @@ func (h *handler[S]) runChecked(ctx context.Context, tx *txn.Transaction, e *Exe
 		return dml.Result{}, err
 	}
 	if tx == nil {
-		return h.run(ctx, tx, e, r)
+		done, err := h.run(ctx, tx, e, r)
+		if err == nil && h.kind != "lock" {
+			effects.Note(ctx)
+		}
+		return done, err
 	}
 	var done dml.Result
 	err := tx.Write(ctx, e.state, func(ctx context.Context) (err error) {

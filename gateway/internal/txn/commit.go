@@ -6,6 +6,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/effects"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/tablewrite"
@@ -102,6 +103,9 @@ func commitAs(ctx context.Context, t *Transaction, id string) error {
 	}
 	for _, p := range g.Participants() {
 		t.Locks.released(lockSite{p.Tablet, p.Worker})
+	}
+	if !twophase.MustAbort(err) {
+		effects.Note(ctx)
 	}
 	t.manager.cluster.Monitor.NoteCommit()
 	return err

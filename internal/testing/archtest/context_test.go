@@ -23,6 +23,7 @@ var contextKeys = map[string]string{
 
 	"gateway/internal/txn.requestKey":       "belongs to the client's request, which may run many statements",
 	"internal/base/notice.contextKey":       "belongs to the client's request, and is filled by operators and by each call of the meta group",
+	"gateway/internal/effects.recordKey":    "belongs to the client's request, and is filled by each commit and by each call of the meta group",
 	"gateway/internal/txn.statementLockKey": "marks the context that is cancelled when its transaction aborts",
 	"gateway/internal/cluster.fenceKey":     "ends the right to commit, as a cancellation does, and no commit may miss it",
 	"consensus.failFastKey":                 "shortens the wait of a request, as a deadline does",

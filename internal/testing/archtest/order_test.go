@@ -60,7 +60,7 @@ var order = strings.Fields(`
 
 	gateway/internal/presence gateway/internal/caller gateway/internal/callheader gateway/internal/redact gateway/internal/audit gateway/internal/activity gateway/internal/provider gateway/auth gateway/session
 	gateway/internal/valueset gateway/system gateway/internal/systemscan
-	gateway/internal/batchutil gateway/internal/retry gateway/internal/arrowconv gateway/internal/pgcodec gateway/internal/admission gateway/internal/stmtstate
+	gateway/internal/batchutil gateway/internal/effects gateway/internal/retry gateway/internal/arrowconv gateway/internal/pgcodec gateway/internal/admission gateway/internal/stmtstate
 	gateway/internal/cluster gateway/internal/twophase gateway/internal/constraint gateway/internal/tablewrite
 	gateway/internal/txn gateway/internal/lookup gateway/internal/sentrows gateway/internal/routing gateway/internal/coordinator gateway/internal/sessiontrack gateway/internal/sessionctx gateway/internal/advisorylock gateway/internal/backend gateway/internal/fileset
 	gateway/internal/compiler gateway/internal/ddl gateway/internal/ownchanges gateway/internal/dml gateway/internal/rollup gateway/internal/matview gateway/internal/viewschedule gateway/internal/expiry gateway/internal/queryhistory gateway/internal/mirrorstate gateway/internal/ingest gateway/internal/sequence
