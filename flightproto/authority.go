@@ -63,9 +63,10 @@ type Claims struct {
 // Authority signs and checks envelopes with a cluster's keys. It is safe for
 // concurrent use.
 type Authority struct {
-	keys    func() []catalog.SigningKey
-	cluster []byte // key made from the cluster's secret; nil for none
-	now     func() time.Time
+	keys     func() []catalog.SigningKey
+	cluster  []byte           // key made from the cluster's secret; nil for none
+	now      func() time.Time // by which envelopes are signed
+	earliest func() time.Time // by which they are checked
 
 	mu    sync.Mutex
 	ready []*cachedKey // in order of first use; at most maxCachedKeys
@@ -113,7 +114,7 @@ func (k *cachedKey) mac(out, envelope []byte) []byte {
 // NewAuthority returns an authority. keys returns the signing keys, the newest last. secret is the cluster secret by
 // which nodes authenticate each other, or "" for none. now is the wall clock.
 func NewAuthority(keys func() []catalog.SigningKey, secret string, now func() time.Time) *Authority {
-	a := &Authority{keys: keys, now: now}
+	a := &Authority{keys: keys, now: now, earliest: now}
 	if secret != "" {
 		h := hmac.New(sha256.New, []byte(secret))
 		h.Write([]byte("skein cluster key"))
@@ -225,7 +226,7 @@ func (a *Authority) Open(envelope []byte) (*Claims, error) {
 			return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the request's authorization cannot be read: %w", err)
 		}
 	}
-	if late := a.now().Sub(c.Expires); late > skew {
+	if late := a.earliest().Sub(c.Expires); late > skew {
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "%w", &ExpiredError{c, late}).WithHint("Run the statement again.")
 	}
 	return c, nil
@@ -241,7 +242,13 @@ func (e *ExpiredError) Error() string {
 	return fmt.Sprintf("the authorization of user %q for %s expired %s ago", e.Claims.User, e.Claims.Subject, e.Late.Round(time.Second))
 }
 
-// Now returns the time by which envelopes expire.
+// WithClocks returns an authority with the same keys, which signs by one clock and checks by another. While the cluster's
+// time jumps, the second must be the earliest time that another node may still sign by.
+func (a *Authority) WithClocks(now, earliest func() time.Time) *Authority {
+	return &Authority{keys: a.keys, cluster: a.cluster, now: now, earliest: earliest}
+}
+
+// Now returns the time from which the life of a new envelope counts.
 func (a *Authority) Now() time.Time { return a.now() }
 
 func (a *Authority) secret(id uint64) ([]byte, error) {
@@ -256,7 +263,7 @@ func (a *Authority) secret(id uint64) ([]byte, error) {
 		if k.ID != id {
 			continue
 		}
-		if !k.ValidAt(a.now().Add(-skew)) {
+		if !k.ValidAt(a.earliest().Add(-skew)) {
 			return nil, sqlstate.New(sqlstate.InvalidAuthorization, "the authorization is signed with key %d, which was replaced and has expired", id).
 				WithHint("Run the statement again.")
 		}

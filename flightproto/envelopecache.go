@@ -24,7 +24,7 @@ func (a *Authority) VerifyShared(subject string, envelope []byte) (*Claims, erro
 	a.opened.mu.RLock()
 	c := a.opened.claims[string(envelope)]
 	a.opened.mu.RUnlock()
-	if c != nil && c.Subject == subject && a.now().Sub(c.Expires) <= skew {
+	if c != nil && c.Subject == subject && a.earliest().Sub(c.Expires) <= skew {
 		if _, err := a.secret(binary.LittleEndian.Uint64(envelope[1:])); err == nil {
 			return c, nil
 		}

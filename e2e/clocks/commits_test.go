@@ -117,7 +117,11 @@ func TestClusterIsFoundedBesideWrongClocks(t *testing.T) {
 			l := planLab(t, *release)
 			l.workers[0].Set(offset)
 			l.gateways[1].Set(-offset)
-			l.start()
+			if offset < 0 {
+				l.startFirstWorkerLast()
+			} else {
+				l.start()
+			}
 			createShop(l)
 			harness.NoError(t, order(harness.Context(t), l.second, 1))
 			harness.ExpectRows(t, l.first, countShop, "1,1")

@@ -59,6 +59,20 @@ func (l *lab) start() {
 	for i := range l.Workers {
 		l.startWorker(i)
 	}
+	l.startGateways()
+}
+
+// startFirstWorkerLast is start for a first worker that finds the cluster founded.
+func (l *lab) startFirstWorkerLast() {
+	l.startWorker(1)
+	l.startWorker(2)
+	l.AwaitWorker(1)
+	l.startWorker(0)
+	l.startGateways()
+}
+
+// startGateways starts the gateways, and waits for all nodes.
+func (l *lab) startGateways() {
 	for i := range l.Gateways {
 		l.startGateway(i)
 	}

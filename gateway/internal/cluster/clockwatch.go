@@ -76,8 +76,7 @@ func (m *Monitor) askSeedsForTime(ctx context.Context) {
 	}
 	for _, addr := range m.seeds {
 		if reply, err := m.sendPing(ctx, addr); err == nil && reply.Clock != nil && reply.Clock.Course != nil {
-			wall := time.Unix(0, int64(reply.Clock.Course.Wall+reply.Clock.Elapsed))
-			m.clock.seedOffset.Store(int64(wall.Sub(m.clock.machine())))
+			m.clock.seedOffset.Store(int64(reply.Clock.Wall().Sub(m.clock.machine())))
 			return
 		}
 	}

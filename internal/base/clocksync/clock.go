@@ -18,12 +18,13 @@ const MaxWait = 2 * time.Second
 // Clock is the hlc.Source of a worker. It is safe for concurrent use.
 type Clock struct {
 	*Peers
-	hybrid  *hlc.Clock
-	machine func() time.Time // the machine's wall clock
-	alone   bool             // The cluster can have no other worker, so the machine's clock is the cluster's.
-	process uint64
-	course  atomic.Pointer[Course] // nil until the clock is set
-	stored  atomic.Uint64          // see Restore
+	hybrid   *hlc.Clock
+	machine  func() time.Time // the machine's wall clock
+	alone    bool             // The cluster can have no other worker, so the machine's clock is the cluster's.
+	process  uint64
+	course   atomic.Pointer[Course] // nil until the clock is set
+	stored   atomic.Uint64          // see Restore
+	earliest atomic.Int64           // Earliest minus the monotonic clock, once the clock is set
 
 	mu      sync.Mutex
 	former  []formerCourse // those that still bear on the bounds
@@ -111,6 +112,27 @@ func (c *Clock) Agreed() (_ time.Time, known bool) {
 	return timeOf(course.Wall + c.Elapsed()), true
 }
 
+// Earliest is Agreed, or an earlier time while the cluster's time jumps. The other nodes follow a jump at slightly different
+// moments, and none has an earlier time of day than this.
+func (c *Clock) Earliest() time.Time {
+	if wall, known := c.Agreed(); !known || c.alone {
+		return wall
+	}
+	return timeOf(time.Duration(c.earliest.Load()) + c.Elapsed())
+}
+
+// noteEarliest computes Earliest for a course, before that becomes the current one. The caller holds mu.
+func (c *Clock) noteEarliest(course Course, poll poll) {
+	earliest := course.Wall
+	if median, exists := poll.median(); exists {
+		earliest = min(earliest, median.most)
+	}
+	for _, f := range c.former {
+		earliest = min(earliest, f.Wall)
+	}
+	c.earliest.Store(int64(earliest))
+}
+
 // Offset returns how far the machine's wall clock is ahead of the cluster's time. wrong says that it disagrees with a
 // majority of the workers, which agree with each other.
 func (c *Clock) Offset() (offset time.Duration, wrong bool) {
@@ -190,6 +212,7 @@ func (c *Clock) Adjust(cluster Cluster) {
 	if current != nil && *current != next {
 		c.former = append(c.former, formerCourse{*current, c.Elapsed() + Validity})
 	}
+	c.noteEarliest(next, poll)
 	c.course.Store(&next)
 	c.wrong = poll.confirms(next.Wall) && IsWrong(own-next.Wall, c.wrong)
 	c.recordSelf(cluster.Self)

@@ -156,6 +156,30 @@ func TestVotersDecideWhileMostWorkersAreDown(t *testing.T) {
 	})
 }
 
+// No worker may take an envelope for expired that another has just signed.
+func TestEarliestCoversAJump(t *testing.T) {
+	for _, step := range []time.Duration{time.Hour, -time.Hour} {
+		simulate(t, 1, []time.Duration{0, 0, 0}, func(c *testCluster) {
+			c.run(2 * time.Second)
+			c.machines[0].offset, c.machines[1].offset = step, step
+			for range 20 {
+				for _, m := range c.machines {
+					c.round(m)
+					for _, other := range c.machines {
+						if late := other.Earliest().Sub(m.Wall()); late > time.Second {
+							t.Errorf("node %d checks by a time %v after that of node %d", other.id, late, m.id)
+						}
+					}
+				}
+				time.Sleep(tick)
+			}
+			if left := time.Until(c.machines[2].Earliest()) - step; left.Abs() > time.Second {
+				t.Errorf("after the jump, envelopes are checked by a time that is off by %v", left)
+			}
+		})
+	}
+}
+
 func TestLeadShrinksAtHalfSpeed(t *testing.T) {
 	simulate(t, 1, []time.Duration{0, 0, 0}, func(c *testCluster) {
 		c.run(2 * time.Second)

@@ -135,7 +135,9 @@ func (d *decider) first(p poll, stored time.Duration, opening bool) (wall time.D
 func (d *decider) next(p poll, wall time.Duration) time.Duration {
 	median, exists := p.median()
 	if exists && !median.widened(Tolerance).has(wall) {
-		if !d.hasWaited(p.now) {
+		// All clocks jump ahead together when a machine with the whole cluster wakes from sleep.
+		allAhead := len(p.walls) == p.electors && !slices.ContainsFunc(p.walls, func(w span) bool { return w.least <= wall+Tolerance })
+		if !allAhead && !d.hasWaited(p.now) {
 			return wall
 		}
 		d.doubting = false

@@ -34,6 +34,9 @@ func ReadingOfWall(wall time.Time) Reading {
 	return Reading{Elapsed: elapsed, Course: &course, Bounds: &Bounds{course, latest, elapsed + Validity}}
 }
 
+// Wall returns the worker's time of day at the reading. Its clock must be set.
+func (r *Reading) Wall() time.Time { return timeOf(r.Course.Wall + r.Elapsed) }
+
 // isAgreed reports whether the worker has taken its time from a majority.
 func (r *Reading) isAgreed() bool { return r.Course != nil && r.Process != 0 }
 

@@ -36,11 +36,19 @@ func (w *workerNode) startClock() {
 	}
 }
 
-// agreedTime is the time by which a worker's envelopes expire.
+// agreedTime is the time by which a worker signs envelopes.
 func (w *workerNode) agreedTime() time.Time {
 	if source := clocksync.Of(w.clock); source != nil {
 		now, _ := source.Agreed()
 		return now
+	}
+	return w.wall.now()
+}
+
+// earliestTime is the time by which it checks them.
+func (w *workerNode) earliestTime() time.Time {
+	if source := clocksync.Of(w.clock); source != nil {
+		return source.Earliest()
 	}
 	return w.wall.now()
 }

@@ -156,7 +156,7 @@ func (s *simulation) startWorker(w *workerNode) {
 	w.node, w.metrics = node, prometheus.NewRegistry()
 	w.server = must(worker.New(worker.Config{
 		Node: worker.NodeOf(node), Logger: s.logger(p), DialOptions: s.dialOptions(p), Scheduler: w.cpu,
-		Authority:   flightproto.NewAuthority(func() []catalog.SigningKey { return node.Meta().Local().Keys }, "", w.agreedTime),
+		Authority:   flightproto.NewAuthority(func() []catalog.SigningKey { return node.Meta().Local().Keys }, "", nil).WithClocks(w.agreedTime, w.earliestTime),
 		InlineBytes: k.InlineBytes, MaxPlans: k.Plans, ResolveAfter: k.ResolveAfter, StagedAlone: k.StagedAlone, Registerer: w.metrics,
 		CPUTime: func() time.Duration { return 0 },
 	}))

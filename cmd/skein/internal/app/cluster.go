@@ -19,6 +19,7 @@ import (
 	"skein/internal/config"
 	"skein/internal/metastore"
 	"skein/internal/metastore/jointoken"
+	"skein/internal/vitals"
 	"skein/sqlstate"
 )
 
@@ -179,10 +180,24 @@ func askMeta(ctx context.Context, t *nodeTLS, authority *flightproto.Authority, 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, conn.Close()) }()
-	envelope, err := authority.SignMeta(operator)
-	if err != nil {
+	send := func(authority *flightproto.Authority, command string, body []byte) ([]byte, error) {
+		envelope, err := authority.SignMeta(operator)
+		if err != nil {
+			return nil, err
+		}
+		response, err := conn.Meta(ctx, command, body, envelope)
+		return response.GetBody(), err
+	}
+	answer, err = send(authority, command, body)
+	if sqlstate.CodeOf(err) != sqlstate.InsufficientPrivilege {
+		return answer, err
+	}
+	// The envelope has expired if this machine's clock is behind. A ping succeeds all the same, and has the worker's time.
+	pong, pingErr := send(authority, metastore.CallVersion, []byte(vitals.PingRequest))
+	reply, _ := vitals.Decode(pong, 0) // Without a clock in it, the first error stands.
+	if pingErr != nil || reply.Clock == nil || reply.Clock.Course == nil {
 		return nil, err
 	}
-	response, err := conn.Meta(ctx, command, body, envelope)
-	return response.GetBody(), err
+	now := reply.Clock.Wall
+	return send(authority.WithClocks(now, now), command, body)
 }

@@ -201,7 +201,7 @@ func (p *process) newWorker(ctx context.Context, address, secret string, certifi
 	}
 	clock := p.newClock(&nodeConfig)
 	now := func() time.Time { t, _ := clock.Agreed(); return t }
-	authority := flightproto.NewAuthority(func() []catalog.SigningKey { return metadata().Keys }, secret, now)
+	authority := flightproto.NewAuthority(func() []catalog.SigningKey { return metadata().Keys }, secret, now).WithClocks(now, clock.Earliest)
 	if certificates != nil {
 		nodeConfig.Host.Certificates = certificates
 	}
