@@ -58,13 +58,13 @@ func restoreCeiling(ctx context.Context, h *Host) *ceiling {
 	}
 	if !last.Exact && last.Timestamp != 0 {
 		rest := hlc.TimeOf(last.Timestamp).Sub(source.Machine())
-		if setBack := rest > ceilingAhead+clocksync.MaxWait; setBack {
+		if setBack := rest > ceilingAhead+leaseDuration; setBack {
 			last.Timestamp = hlc.Add(last.Timestamp, ceilingSyncEvery)
 		} else { // Otherwise the first timestamps would lie in the future.
 			syncutil.Sleep(ctx, max(min(rest, ceilingAhead), 0))
 		}
 	}
-	source.Restore(last.Timestamp)
+	source.Restore(last.Timestamp, hlc.TimeOf(last.Wall))
 	c.stored.Store(last.Timestamp)
 	return c
 }
@@ -98,12 +98,13 @@ func (c *ceiling) raise(sync bool) {
 	c.writing.Start()
 	defer c.writing.Stop()
 	next := hlc.Add(c.clock.Now(), ceilingAhead)
-	err := c.writer.Write(raftdir.Ceiling{Timestamp: next})
+	err := c.writer.Write(raftdir.Ceiling{Timestamp: next, Wall: hlc.TimestampOf(c.clock.Wall())})
+	hasJumped := next > hlc.Add(c.stored.Load(), ceilingSyncEvery)
 	if err == nil {
 		c.stored.Store(next)
 	}
 	c.raised.Notify()
-	if err == nil && sync {
+	if err == nil && (sync || hasJumped) {
 		err = c.writer.Sync()
 	}
 	if failedBefore := c.failing.Swap(err != nil); err != nil && !failedBefore {
@@ -146,7 +147,7 @@ func (c *ceiling) close() {
 	}
 	var err error
 	if c.known() {
-		err = c.writer.Write(raftdir.Ceiling{Timestamp: c.clock.Now(), Exact: true})
+		err = c.writer.Write(raftdir.Ceiling{Timestamp: c.clock.Now(), Wall: hlc.TimestampOf(c.clock.Wall()), Exact: true})
 	}
 	if err = errors.Join(err, c.writer.Close()); err != nil {
 		c.log.Warn("storing this node's last timestamp failed", "error", err)

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -41,7 +42,7 @@ func (n *Node) keepClock(ctx context.Context) {
 }
 
 // clockCluster lists the workers whose clocks count. Those include the founders that have yet to register, or the first
-// one would be a majority by itself.
+// one would be a majority by itself. So do the first workers of a set, which has only one founder.
 func (n *Node) clockCluster() clocksync.Cluster {
 	metadata := n.meta.Local()
 	opening := !syncutil.IsClosed(n.host.opener.begun) || n.host.Opening() > 0
@@ -58,6 +59,15 @@ func (n *Node) clockCluster() clocksync.Cluster {
 	for _, id := range n.founding().Founders {
 		if isUnregistered(id) {
 			c.Members = append(c.Members, id)
+		}
+	}
+	if len(c.Voters) == 0 { // The metadata records the founders' votes a little later.
+		c.Voters = n.founding().Founders
+	}
+	if forming := &n.meta.forming; forming.check(metadata) != nil {
+		c.Voters = nil
+		for awaited := catalog.NodeID(math.MaxUint32); len(c.Members) < forming.awaited(metadata); awaited-- {
+			c.Members = append(c.Members, awaited)
 		}
 	}
 	return c
@@ -86,6 +96,12 @@ func (l *clockLog) note(clock *clocksync.Clock) {
 	l.wrong, l.ahead = wrong, ahead
 }
 
+// agingTime returns the timestamp from which a period of history counts back. That is not the clock's while a recent jump
+// of timestamps makes history look older than it is.
+func (h *Host) agingTime(period time.Duration) uint64 {
+	return hlc.TimestampOf(hlc.TimeOf(hlc.Physical(h.clock)).Add(-clocksync.Of(h.clock).RecentLead(period)))
+}
+
 // hasClusterTime reports whether the host's clock is set.
 func (h *Host) hasClusterTime() bool {
 	clock := clocksync.Of(h.clock)
@@ -109,8 +125,12 @@ func checkPlausible(clock *hlc.Clock, metadata *metastore.MetaSnapshot, timestam
 	if metadata.Compatibility.Open(compat.ClockReports) {
 		return nil
 	}
-	ahead := hlc.TimeOf(timestamp).Sub(hlc.TimeOf(clock.Now()))
-	if source := clocksync.Of(clock); ahead <= hlc.DefaultMaxAhead || source != nil && !source.IsSet() {
+	now := clock.Now()
+	if source := clocksync.Of(clock); source != nil && !source.IsSet() {
+		now = max(now, hlc.TimestampOf(source.Machine()))
+	}
+	ahead := hlc.TimeOf(timestamp).Sub(hlc.TimeOf(now))
+	if ahead <= hlc.DefaultMaxAhead {
 		return nil
 	}
 	return sqlstate.New(sqlstate.CannotConnectNow, "%w: a timestamp is %v ahead of this worker's clock", ErrNotReady, ahead.Round(time.Millisecond)).

@@ -11,6 +11,8 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/syncutil"
+	"skein/internal/base/clocksync"
+	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/storage"
 )
@@ -43,7 +45,7 @@ func (n *Node) endHistory(ctx context.Context) {
 		}
 		snapshot := n.meta.Local()
 		if n.meta.IsLeader() {
-			if expired := snapshot.ExpiredHistory(n.host.clock.Now()); len(expired) > 0 || snapshot.HistoryBegan == 0 {
+			if expired := snapshot.ExpiredHistory(n.historyTime(snapshot)); len(expired) > 0 || snapshot.HistoryBegan == 0 {
 				n.submitEnd(ctx, expired)
 			}
 		}
@@ -75,6 +77,16 @@ func (n *Node) endHistory(ctx context.Context) {
 			freeing, freed = freeing+bytes, time.Now()
 		}
 	}
+}
+
+// historyTime returns the timestamp by which retired tables and former definitions expire.
+func (n *Node) historyTime(snapshot *metastore.MetaSnapshot) uint64 {
+	if clocksync.Of(n.host.clock).RecentLead(math.MaxInt64) == 0 {
+		return hlc.Physical(n.host.clock)
+	}
+	longest := metastore.HoldLife
+	metastore.EachTable(snapshot, func(t *catalog.Table) { longest = max(longest, snapshot.HistoryRetention(t)) })
+	return n.host.agingTime(longest)
 }
 
 // splitByArchive separates the history that no archive needs from that which ended after unarchived, unless that is 0.

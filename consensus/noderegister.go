@@ -194,10 +194,15 @@ func (n *Node) registerViaPeer(ctx context.Context, request metastore.RegisterNo
 	return last
 }
 
-// heartbeatTime returns the time for the next heartbeat. The meta group ignores one that is not later than the last, so a
-// time that has gone back is replaced.
+// heartbeatTime returns the time for the next heartbeat. The meta group ignores one that is a little earlier than the last, and
+// below version 7 any earlier one, so such a time is replaced.
 func (n *Node) heartbeatTime() int64 {
-	return max(n.host.clock.Wall().UnixMilli(), n.meta.Local().Seen[n.ID()].UnixMS+1)
+	metadata, now := n.meta.Local(), n.host.clock.Wall().UnixMilli()
+	last := metadata.Seen[n.ID()].UnixMS
+	if n.host.hasClusterTime() && membership.WasSetBack(metadata.Compatibility, last, now) {
+		return now
+	}
+	return max(now, last+1)
 }
 
 // heartbeat records the node's liveness in the meta group until ctx ends or the cluster has removed the node.

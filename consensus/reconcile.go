@@ -10,7 +10,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"skein/catalog"
-	"skein/internal/base/hlc"
+	"skein/internal/base/clocksync"
 	"skein/internal/metastore"
 	"skein/sqlstate"
 	"skein/storage"
@@ -34,7 +34,9 @@ func newReconciler(h *Host, m *Meta) *reconciler {
 	r := &reconciler{host: h, meta: m, wake: make(chan struct{}, 1)}
 	r.remover = remover{host: h, unplaced: map[catalog.TabletID]struct{}{}, read: map[catalog.TabletID]time.Time{}}
 	h.cfg.Store.SetRetention(func(t *catalog.Table) (storage.Retention, bool) {
-		return retentionOf(r.meta.Local(), t, hlc.Physical(h.clock))
+		retention, known := retentionOf(r.meta.Local(), t, h.agingTime(metastore.HoldLife))
+		retention.Period += clocksync.Of(h.clock).RecentLead(retention.Period)
+		return retention, known
 	})
 	return r
 }

@@ -81,14 +81,20 @@ type forming struct {
 	workers atomic.Int64 // the expected number, 0 once the cluster has formed
 }
 
-// check returns ErrNotReady while the cluster is forming.
-func (f *forming) check(s *metastore.MetaSnapshot) error {
+// awaited returns the number of the first workers, or 0 if the cluster is known to have formed.
+func (f *forming) awaited(s *metastore.MetaSnapshot) int {
 	want := min(int(f.workers.Load()), fullQuorum)
-	if want == 0 {
-		return nil
-	}
 	if s.SetSize != 0 {
 		want = min(want, s.SetSize)
+	}
+	return want
+}
+
+// check returns ErrNotReady while the cluster is forming.
+func (f *forming) check(s *metastore.MetaSnapshot) error {
+	want := f.awaited(s)
+	if want == 0 {
+		return nil
 	}
 	joined := len(slices.DeleteFunc(s.InUse(), func(n metastore.NodeInfo) bool { return n.State == metastore.NodeJoining }))
 	if joined >= want && CheckVoters(s) == nil || len(s.Tables)+len(s.Users) > 0 {

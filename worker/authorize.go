@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -162,12 +163,18 @@ func (z *authorizer) authorizeMeta(ctx context.Context, request *pb.MetaRequest)
 	}
 	err := z.authorize(ctx, flightproto.SubjectMeta, request.GetAuthorization())
 	// A node learns the cluster's time from pings, so they must succeed however wrong its clock is.
-	if expired, ok := errors.AsType[*flightproto.ExpiredError](err); ok && request.GetCommand() == metastore.CallVersion {
+	if expired, ok := errors.AsType[*flightproto.ExpiredError](err); ok && readsOnlyMemory(request) {
 		if expired.Claims.Subject == flightproto.SubjectMeta && expired.Claims.Pull == "" {
 			return nil
 		}
 	}
 	return err
+}
+
+// readsOnlyMemory reports whether a request is a ping, which neither asks the quorum nor changes anything.
+func readsOnlyMemory(request *pb.MetaRequest) bool {
+	var body metastore.SnapshotRequest
+	return request.GetCommand() == metastore.CallVersion && json.Unmarshal(request.GetBody(), &body) == nil && body.Stale && !body.Delta
 }
 
 // signed returns an envelope for a request that this worker makes on its own behalf.

@@ -2,13 +2,17 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"skein/catalog"
 	"skein/flightproto/pb"
+	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/storage"
 )
+
+var errNoRecordAnswer = errors.New("the primary's worker does not tell the participants of a commit, which needs release 0.7")
 
 // followCommit returns the timestamp at which a prepared tablet follows its primary's commit, or 0 if the tablet has no part
 // in that commit.
@@ -25,6 +29,10 @@ func (r *resolver) followCommit(ctx context.Context, tablet catalog.TabletID, t 
 		return timestamp, nil
 	}
 	listed, err := r.isParticipant(ctx, tablet, t)
+	// A gateway ignored only clocks that were far ahead. Any other transaction need not wait for the primary's upgrade.
+	if errors.Is(err, errNoRecordAnswer) && t.Floor < hlc.Add(timestamp, hlc.DefaultMaxAhead/2) {
+		return 0, nil
+	}
 	if err != nil || !listed {
 		return 0, err
 	}
@@ -51,11 +59,14 @@ func (r *resolver) isParticipant(ctx context.Context, tablet catalog.TabletID, t
 		Step: pb.TransactRequest_RESOLVE, TransactionId: t.Txn, TabletId: uint64(primary[0]), Since: r.service.node.Clock().Now(),
 		Participants: []uint64{uint64(tablet)},
 	})
+	if err == nil && len(response.GetInDoubt()) == 0 {
+		err = errNoRecordAnswer
+	}
 	return slices.Contains(response.GetInDoubt(), t.Txn), err
 }
 
 // awaitedOn answers the question of isParticipant on the primary, after the RESOLVE has been applied. It returns the
-// transaction's id if its commit record lists the tablet that asks. Release 0.6 neither asks nor answers.
+// transaction's id if its commit record lists the tablet that asks, and an empty id if not. Release 0.6 neither asks nor answers.
 func (s *writeService) awaitedOn(request *pb.TransactRequest) []string {
 	if request.GetStep() != pb.TransactRequest_RESOLVE || len(request.GetParticipants()) != 1 {
 		return nil
@@ -71,7 +82,7 @@ func (s *writeService) awaitedOn(request *pb.TransactRequest) []string {
 			return []string{record.Txn}
 		}
 	}
-	return nil
+	return []string{""}
 }
 
 // listsTablet reports whether a tablet is one of some participants, or has taken the place of one.

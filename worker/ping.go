@@ -108,8 +108,10 @@ func (p *pinger) ping(id catalog.NodeID, conn *flightproto.Conn) (_ vitals.Repor
 	if other := reply.Vitals.Node; other != 0 && other != id {
 		return vitals.Report{}, fmt.Errorf("node %d answers at the address of node %d", other, id)
 	}
-	clocksync.CatchUp(p.node.Clock(), response.GetClock())
 	if clock != nil && reply.Clock != nil {
+		if !reply.Clock.FollowsMachine() {
+			clocksync.CatchUp(p.node.Clock(), response.GetClock())
+		}
 		clock.Record(id, *reply.Clock, sent, received)
 	}
 	return reply.Vitals, nil

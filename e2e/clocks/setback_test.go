@@ -91,10 +91,13 @@ func TestClusterRecoversFromRelease06(t *testing.T) {
 	l.start()
 	l.exec("CALL skein.set_setting('rebalance', 'false')", "CREATE TABLE notes (id int PRIMARY KEY)")
 	createShop(l)
+	l.exec("CREATE TABLE dropped AS SELECT 1 AS id", "CREATE TABLE emptied AS SELECT 1 AS id")
+	before := value(t, l.first, "SELECT now()::text")
+	l.exec("DROP TABLE dropped", "DELETE FROM emptied")
 	l.lead("orders", 0)
 	l.lead("items", 1)
 	l.lead("notes", 1)
-	l.workers[1].Set(time.Hour)
+	l.workers[1].Set(50 * time.Minute)                             // Release 0.6 keeps the history of an hour even so.
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // It must end before 0.6 aborts the item.
 	defer cancel()
 	acknowledged := order(ctx, l.first, 1) == nil
@@ -105,6 +108,10 @@ func TestClusterRecoversFromRelease06(t *testing.T) {
 
 	l.install("")
 	l.start()
+	harness.Eventually(t, "a shorter retention", func(ctx context.Context) error {
+		_, err := l.first.Exec(ctx, "CALL skein.set_setting('history_retention', '10 minutes')")
+		return err
+	})
 	harness.Eventually(t, "the order and its item", func(ctx context.Context) error {
 		rows, err := harness.Query(ctx, l.second, countShop)
 		if err == nil && rows[0] != "1,1" && (acknowledged || rows[0] != "0,0") {
@@ -120,4 +127,24 @@ func TestClusterRecoversFromRelease06(t *testing.T) {
 	harness.ExpectRows(t, l.second, "SELECT count(*) FROM notes", "2")
 	harness.NoError(t, order(harness.Context(t), l.second, 2))
 	expectWorkingTime(t, l.first)
+
+	// The history is 50 minutes old by the timestamps, but not in truth.
+	harness.ExpectRows(t, l.second, fmt.Sprintf("SELECT id FROM emptied AS OF SYSTEM TIME '%s'", before), "1")
+	l.exec("UNDROP TABLE dropped")
+	harness.ExpectRows(t, l.second, "SELECT id FROM dropped", "1")
+}
+
+// The gateways are upgraded first, and the workers of release 0.6 refuse timestamps that are far ahead.
+func TestUpgradeBesideAWrongClock(t *testing.T) {
+	l := planLab(t, "0d0e464")
+	for i := range l.Gateways {
+		l.gateways[i] = harness.NewClock(t, "")
+	}
+	l.start()
+	l.exec("CALL skein.set_setting('rebalance', 'false')", "CREATE TABLE notes (id int PRIMARY KEY)", "INSERT INTO notes VALUES (1)")
+	l.lead("notes", 0)
+	l.workers[1].Set(30 * time.Second)
+	awaitHealth(t, l.first, `^clocks warning Wrong clock: node 2 is 30.0 s ahead\.$`)
+	harness.ExpectRows(t, l.first, "SELECT count(*) FROM notes", "1")
+	awaitHealth(t, l.second, `^clocks warning Wrong clock: node 2 is 30.0 s ahead\.$`) // The timestamps have no lead.
 }

@@ -15,7 +15,10 @@ import (
 // dropped, replaced or rewritten. A role sees the tables that it owns or has a privilege on, except
 // for those that had ended before it got SELECT.
 func fillHistory(s *State, r *rows) {
-	access, now := s.Meta.AccessOf(s.Role), max(hlc.TimestampOf(walltime.Now()), s.Meta.Timestamp)
+	access, now := s.Meta.AccessOf(s.Role), hlc.TimestampOf(walltime.Now())
+	if !walltime.IsFarAhead(hlc.TimeOf(s.Meta.Timestamp)) {
+		now = max(now, s.Meta.Timestamp)
+	}
 	held := metastore.HeldFrom(s.Meta, now)
 	add := func(t *catalog.Table, retired *metastore.RetiredTable) {
 		definitions := s.Meta.Definitions(t, now)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/walltime"
 )
 
 func fillMirroredTables(s *State, r *rows) {
@@ -31,7 +32,7 @@ const maxMirrorLag = 30 * time.Second
 func ShowsMirrors(t *catalog.Table) bool { return t.Schema == Schema && t.Name == "mirrors" }
 
 func fillMirrors(s *State, r *rows) {
-	now := time.Now()
+	now := walltime.Now()
 	for _, t := range s.Mirrors {
 		r.row().set("mirror", t.Mirror).set("table_schema", t.Schema).set("table_name", t.Name).set("source", t.Source).
 			set("state", t.State).set("position", t.Position).set("detail", unlessZero(t.Detail))

@@ -9,7 +9,7 @@ import (
 
 func TestHeldFrom(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	recent, stale := now.Add(-time.Minute).UnixMicro(), now.Add(-holdLife).UnixMicro()
+	recent, stale := now.Add(-time.Minute).UnixMicro(), now.Add(-HoldLife).UnixMicro()
 	s := &MetaSnapshot{Chains: []Chain{{Held: 1, Polled: stale}, {Held: 2, Polled: recent, Lost: "reset"}, {Polled: recent}}}
 	if held := HeldFrom(s, hlc.TimestampOf(now)); held != 0 {
 		t.Errorf("stale, lost and released chains hold from %d", held)

@@ -12,18 +12,20 @@ import (
 
 // ceilingFile has a Ceiling. It is overwritten in place, which needs no free space, and is atomic within a sector.
 //
-//	format, 1 byte | 1 if exact, 1 byte | timestamp, 8 bytes big-endian | CRC-32 of all that, 4 bytes
+//	format, 1 byte | 1 if exact, 1 byte | timestamp, 8 bytes big-endian | Wall, the same | CRC-32 of all that, 4 bytes
 //
 // Release 0.6 ignores the file. A ceiling that it has outdated is only too low, like a missing one.
 const (
 	ceilingFile   = "skein-clock"
 	ceilingFormat = 1
-	ceilingBytes  = 14
+	ceilingBytes  = 22
 )
 
 // Ceiling is a timestamp that a node has not exceeded.
 type Ceiling struct {
 	Timestamp uint64
+	// Wall is the cluster's time of day at the write, as a timestamp.
+	Wall uint64
 	// Exact says that the node has stopped at the timestamp. Otherwise it had reserved the timestamps up to there.
 	Exact bool
 }
@@ -37,12 +39,12 @@ func ReadCeiling(dir string) (Ceiling, error) {
 		return Ceiling{}, nil
 	case err != nil:
 		return Ceiling{}, err
-	case len(data) != ceilingBytes || crc32.ChecksumIEEE(data[:10]) != binary.BigEndian.Uint32(data[10:]):
+	case len(data) != ceilingBytes || crc32.ChecksumIEEE(data[:18]) != binary.BigEndian.Uint32(data[18:]):
 		return Ceiling{}, fmt.Errorf("%s is damaged", path)
 	case data[0] != ceilingFormat:
 		return Ceiling{}, fmt.Errorf("%s has the unknown format %d", path, data[0])
 	}
-	return Ceiling{Timestamp: binary.BigEndian.Uint64(data[2:]), Exact: data[1] == 1}, nil
+	return Ceiling{Timestamp: binary.BigEndian.Uint64(data[2:]), Wall: binary.BigEndian.Uint64(data[10:]), Exact: data[1] == 1}, nil
 }
 
 // CeilingWriter stores the ceilings of a running node. It is not safe for concurrent use.
@@ -62,6 +64,7 @@ func (w *CeilingWriter) Write(c Ceiling) error {
 		data[1] = 1
 	}
 	data = binary.BigEndian.AppendUint64(data, c.Timestamp)
+	data = binary.BigEndian.AppendUint64(data, c.Wall)
 	data = binary.BigEndian.AppendUint32(data, crc32.ChecksumIEEE(data))
 	if w.file != nil {
 		_, err := w.file.WriteAt(data, 0)

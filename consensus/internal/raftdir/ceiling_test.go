@@ -9,8 +9,8 @@ import (
 )
 
 func TestCeilingFormat(t *testing.T) {
-	const format1 = "0101010203040506070841db40a7"
-	dir, want := t.TempDir(), Ceiling{Timestamp: 0x0102030405060708, Exact: true}
+	const format1 = "010101020304050607080000000000000009e5176134"
+	dir, want := t.TempDir(), Ceiling{Timestamp: 0x0102030405060708, Wall: 9, Exact: true}
 	path := filepath.Join(dir, ceilingFile)
 	if got, err := ReadCeiling(dir); got != (Ceiling{}) || err != nil {
 		t.Errorf("without a file: %+v, %v", got, err)

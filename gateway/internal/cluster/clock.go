@@ -12,6 +12,7 @@ import (
 	"skein/internal/base/hlc"
 	"skein/internal/base/walltime"
 	"skein/internal/metastore"
+	"skein/sqlstate"
 )
 
 // errTimeUnknown keeps a gateway from being ready, and its lease from being renewed.
@@ -69,7 +70,23 @@ func (c *Clock) Now() uint64 { return c.hybrid.Now() }
 
 // Observe advances the gateway's clock to a worker's, however far ahead that is. Later reads and commits then follow
 // what that worker has done.
-func (c *Clock) Observe(clock uint64) { hlc.Advance(c.hybrid, clock) }
+//
+// The exception is a cluster with workers of release 0.6, which follow their own wall clocks. The others would refuse every
+// request of a gateway that has followed a wrong one. A caller that relies on the order must therefore use Follow.
+func (c *Clock) Observe(clock uint64) { _ = c.Follow(clock) }
+
+// Follow is Observe that fails if the clock does not move past the timestamp.
+func (c *Clock) Follow(timestamp uint64) error {
+	if c.alone || c.workers.AllAgree() {
+		hlc.Advance(c.hybrid, timestamp)
+		return nil
+	}
+	if err := c.hybrid.Observe(timestamp); err != nil {
+		return sqlstate.New(sqlstate.ConnectionFailure, "a worker's clock is wrong: %w", err).
+			WithHint("Correct the clocks, and upgrade all workers. See the check \"clocks\" in skein.health.")
+	}
+	return nil
+}
 
 // Agreed returns the cluster's time of day, or a guess and false.
 func (c *Clock) Agreed() (_ time.Time, known bool) {
@@ -112,6 +129,15 @@ func (c *Clock) Expiry() time.Time {
 		return now
 	}
 	return wall
+}
+
+// Aging returns the timestamp from which the retention of history counts back, given a new one. While timestamps are far
+// ahead, the workers alone decide when history ends.
+func (c *Clock) Aging(now uint64) uint64 {
+	if wall := c.Wall(); hlc.TimeOf(now).Sub(wall) > walltime.MaxLead {
+		return hlc.TimestampOf(wall)
+	}
+	return now
 }
 
 // AwaitVisible is the commit wait. It returns true when every gateway reads above a commit timestamp. That is normally

@@ -59,6 +59,11 @@ func TestClockDropsNoTimestamp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, floor := newClock(Config{}), hlc.TimestampOf(time.Now().Add(time.Hour))
 		hear(c, 1, 0)
+		if err := c.Follow(floor); err == nil || c.Now() > floor {
+			t.Errorf("beside a worker of release 0.6, the gateway follows a clock an hour ahead, with error %v", err)
+		}
+		worker, now := clocksync.Of(clocksync.NewClock(time.Now, true)), time.Now()
+		c.workers.Record(1, worker.Read(), now, now)
 		if c.Observe(floor); c.Now() <= floor {
 			t.Error("a transaction would commit below a participant's floor")
 		}

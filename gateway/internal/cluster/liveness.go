@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"skein/internal/base/cadence"
+	"skein/internal/base/hlc"
 	"skein/internal/metastore"
 	"skein/internal/vitals"
 )
@@ -90,8 +91,12 @@ func (m *Monitor) sendPing(ctx context.Context, addr string) (vitals.PingReply, 
 	if err != nil {
 		return vitals.PingReply{}, err
 	}
+	reply, err := vitals.Decode(response.GetBody(), response.GetWallMicros())
+	if reply.Clock != nil && !reply.Clock.FollowsMachine() && !m.clock.known() { // Reads have nothing else to go by.
+		hlc.Advance(m.clock.hybrid, response.GetClock())
+	}
 	m.clock.Observe(response.GetClock())
-	return vitals.Decode(response.GetBody(), response.GetWallMicros())
+	return reply, err
 }
 
 // silence returns the time since a worker last answered, or 0 if it has not missed a ping since.

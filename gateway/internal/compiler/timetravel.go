@@ -140,7 +140,7 @@ func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when t
 // tableIn is TableAt for one schema. A table that has since been renamed is found under both names, unless the later
 // name may have belonged to a table whose history has been discarded.
 func (c historyCatalog) tableIn(ctx context.Context, snap *cluster.Snapshot, schema, name string, at uint64) (*catalog.Table, error) {
-	now := hlc.TimestampOf(c.Now())
+	now := c.compiler.cluster.Clock.Aging(hlc.TimestampOf(c.Now()))
 	present, exists := c.in.Find(snap, schema, name)
 	past, err := snap.Meta.TableAt(schema, name, at, now)
 	switch {

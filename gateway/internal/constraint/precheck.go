@@ -61,8 +61,7 @@ func (k *Checker) Precheck(ctx context.Context, w Prepared, staged []*pb.Uncommi
 func (k *Checker) committedRows(snap *cluster.Snapshot, table *catalog.Table, since time.Time) Prechecked {
 	rows := Prechecked{}
 	for _, tablet := range table.Tablets {
-		if status := snap.StatusSince(tablet.ID, since); status != nil {
-			k.Cluster.Clock.Observe(status.LastCommit)
+		if status := snap.StatusSince(tablet.ID, since); status != nil && k.Cluster.Clock.Follow(status.LastCommit) == nil {
 			rows[tablet.ID] = precheckedRows{tablet.Generation, status.EndRow}
 		}
 	}

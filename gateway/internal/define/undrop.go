@@ -90,7 +90,7 @@ func (e *Executor) latestDropped(in *sessionctx.Scope, snap *cluster.Snapshot, n
 	}
 	for _, r := range named {
 		switch {
-		case len(snap.Meta.Definitions(r.Table, e.cluster.Clock.Now())) == 0:
+		case len(snap.Meta.Definitions(r.Table, e.cluster.Clock.Aging(e.cluster.Clock.Now()))) == 0:
 		case r.CanUndrop():
 			return r, nil
 		case r.Table.View != nil:

@@ -10,6 +10,7 @@ import (
 	"skein/columnar"
 	"skein/exec"
 	"skein/internal/base/coltype"
+	"skein/internal/base/walltime"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
 	"skein/internal/exec/vec"
@@ -86,7 +87,7 @@ func (p *parser) parseScalars(v *columnar.Vector) (*columnar.Vector, error) {
 		return out, err
 	}
 	if p.style.Now.IsZero() {
-		p.style.Now = time.Now()
+		p.style.Now = walltime.Now()
 	}
 	absolute, _ := columnar.NewBuilder(catalog.Text)
 	for row := range v.Len {

@@ -2,7 +2,6 @@ package procedure
 
 import (
 	"context"
-	"time"
 
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
@@ -79,7 +78,7 @@ func (e *Executor) callEndArchive(ctx context.Context, c *sql.Call) (int64, erro
 
 // callRecordBackup takes an age and not a time, so that the client's clock does not matter.
 func (e *Executor) callRecordBackup(ctx context.Context, c *sql.Call) (int64, error) {
-	now := time.Now()
+	now := walltime.Now()
 	age, ok := c.Args[0].(*planner.Literal).Value.(int64)
 	if !ok || age < 0 || age > now.Unix() {
 		return 0, sqlstate.New(sqlstate.InvalidParameter, "%s takes the seconds since the backup began", c.Procedure)

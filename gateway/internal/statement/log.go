@@ -112,7 +112,7 @@ func (e *Executor) LogFault(ctx context.Context, err error) {
 			e.metrics.Activity.Add(time.Now(), time.Since(f.Began), true)
 			e.addToHistory(ctx, coordinator.EndedStatement{
 				ID: id, Kind: "refused", Text: f.Text,
-				Started: f.Began, Took: time.Since(f.Began), Code: code, Error: clipped(f.Recorded(), loggedText),
+				Started: walltime.Of(f.Began), Took: time.Since(f.Began), Code: code, Error: clipped(f.Recorded(), loggedText),
 			})
 		}
 		attrs = append(attrs, slog.String("query_id", id))

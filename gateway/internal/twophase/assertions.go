@@ -2,7 +2,6 @@ package twophase
 
 import (
 	"skein/flightproto/pb"
-	"skein/gateway/internal/cluster"
 	"skein/internal/base/invariants"
 )
 
@@ -16,16 +15,6 @@ func assertAbovePrepares(t *Commit) {
 		if t.timestamp <= p.preparedAt {
 			invariants.Violated("transaction %s commits at %d, but tablet %d was prepared at %d", t.ID, t.timestamp, p.Tablet, p.preparedAt)
 		}
-	}
-}
-
-// assertObserved checks that the gateway's clock is above a decided commit, so that its next statement sees the commit.
-func assertObserved(t *Commit, d decision, clock *cluster.Clock) {
-	if !invariants.Enabled {
-		return
-	}
-	if now := clock.Now(); now <= d.timestamp {
-		invariants.Violated("transaction %s has committed at %d, but the gateway's clock is at %d", t.ID, d.timestamp, now)
 	}
 }
 

@@ -131,7 +131,6 @@ func (c *Client) Commit(ctx context.Context, t *Commit) (err error) {
 		return err
 	}
 	c.cluster.Clock.Observe(d.timestamp)
-	assertObserved(t, d, c.cluster.Clock)
 	for _, h := range t.Heartbeats {
 		h.Stop()
 	}
@@ -260,6 +259,10 @@ func (c *Client) prepareTogether(ctx context.Context, t *Commit, participants []
 		case r.Response.GetOutcome() != pb.TransactResponse_PREPARED:
 			cancel(sqlstate.New(sqlstate.SerializationFailure, "the write was aborted on tablet %d before it was prepared", p.Tablet).
 				WithHint("Retry the statement."))
+		default:
+			if err := c.cluster.Clock.Follow(p.preparedAt); err != nil {
+				cancel(err)
+			}
 		}
 		return context.Cause(ctx)
 	})

@@ -35,8 +35,7 @@ func (c *Client) Fence(ctx context.Context, locked *catalog.Table) (uint64, erro
 				}
 				if resp.GetOutcome() == pb.TransactResponse_COMMITTED {
 					last[i] = resp.GetCommitTimestamp()
-					c.cluster.Clock.Observe(last[i])
-					return nil
+					return c.cluster.Clock.Follow(last[i])
 				}
 				retry.Sleep(ctx, fencePoll)
 			}

@@ -18,13 +18,14 @@ const MaxWait = 2 * time.Second
 // Clock is the hlc.Source of a worker. It is safe for concurrent use.
 type Clock struct {
 	*Peers
-	hybrid   *hlc.Clock
-	machine  func() time.Time // the machine's wall clock
-	alone    bool             // The cluster can have no other worker, so the machine's clock is the cluster's.
-	process  uint64
-	course   atomic.Pointer[Course] // nil until the clock is set
-	stored   atomic.Uint64          // see Restore
-	earliest atomic.Int64           // Earliest minus the monotonic clock, once the clock is set
+	hybrid     *hlc.Clock
+	machine    func() time.Time // the machine's wall clock
+	alone      bool             // The cluster can have no other worker, so the machine's clock is the cluster's.
+	process    uint64
+	course     atomic.Pointer[Course] // nil until the clock is set
+	storedWall atomic.Int64           // see Restore
+	lifted     atomic.Int64           // when the floor last jumped, by the monotonic clock
+	earliest   atomic.Int64           // Earliest minus the monotonic clock, once the clock is set
 
 	mu      sync.Mutex
 	former  []formerCourse // those that still bear on the bounds
@@ -76,9 +77,10 @@ func (c *Clock) IsAlone() bool { return c.alone }
 // IsSet reports whether the clock has the cluster's time.
 func (c *Clock) IsSet() bool { return c.course.Load() != nil }
 
-// Restore makes all timestamps exceed one that is not below those of the worker's earlier processes.
-func (c *Clock) Restore(timestamp uint64) {
-	c.stored.Store(timestamp)
+// Restore makes all timestamps exceed one that is not below those of the worker's earlier processes. wall is
+// the last time of day of those processes.
+func (c *Clock) Restore(timestamp uint64, wall time.Time) {
+	c.storedWall.Store(wall.UnixNano())
 	hlc.Advance(c.hybrid, timestamp)
 }
 
@@ -87,7 +89,7 @@ func (c *Clock) Physical() time.Time {
 	course := c.course.Load()
 	switch {
 	case course == nil:
-		return hlc.TimeOf(c.stored.Load())
+		return c.Wall()
 	case c.alone:
 		return timeOf(max(sinceEpoch(c.machine()), course.Floor+c.Elapsed()/2))
 	}
@@ -97,7 +99,7 @@ func (c *Clock) Physical() time.Time {
 // Wall implements hlc.Source. Until the clock is set, it returns a time that is not too late, so that nothing expires early.
 func (c *Clock) Wall() time.Time {
 	wall, known := c.Agreed()
-	if stored := hlc.TimeOf(c.stored.Load()); !known && stored.Before(wall) {
+	if stored := time.Unix(0, c.storedWall.Load()); !known && stored.Before(wall) {
 		return stored
 	}
 	return wall
@@ -131,6 +133,18 @@ func (c *Clock) noteEarliest(course Course, poll poll) {
 		earliest = min(earliest, f.Wall)
 	}
 	c.earliest.Store(int64(earliest))
+}
+
+// RecentLead returns the lead of timestamps over the time of day, if they have jumped to it within a period, and
+// otherwise 0. History of that period looks older by that much, and must not expire for it. c may be nil.
+func (c *Clock) RecentLead(period time.Duration) time.Duration {
+	if c == nil || !c.IsSet() || c.Elapsed()-time.Duration(c.lifted.Load()) >= period {
+		return 0
+	}
+	if lead := c.Physical().Sub(c.Wall()); lead > Tolerance {
+		return lead
+	}
+	return 0
 }
 
 // Offset returns how far the machine's wall clock is ahead of the cluster's time. wrong says that it disagrees with a
@@ -176,7 +190,7 @@ func (c *Clock) read() Reading {
 type Cluster struct {
 	Self    catalog.NodeID
 	Members []catalog.NodeID // all workers
-	Voters  []catalog.NodeID // of the meta group. They decide while most members are down.
+	Voters  []catalog.NodeID // of the meta group. They decide while most members are down. It may be empty.
 	// Opening says that the worker may have stored timestamps that its hybrid clock has yet to see.
 	Opening bool
 }
@@ -192,7 +206,7 @@ func (c *Clock) Adjust(cluster Cluster) {
 	var next Course
 	switch {
 	case current == nil:
-		wall, decided := c.decider.first(poll, sinceEpoch(hlc.TimeOf(c.stored.Load()))-now, cluster.Opening)
+		wall, decided := c.decider.first(poll, time.Duration(c.storedWall.Load())-now, cluster.Opening)
 		if !decided {
 			return
 		}
@@ -208,7 +222,11 @@ func (c *Clock) Adjust(cluster Cluster) {
 			next = next.through(current.at(now), now)
 		}
 	}
+	before := next.at(now)
 	next = c.catchUp(next, poll)
+	if next.at(now) > before+Tolerance {
+		c.lifted.Store(int64(now))
+	}
 	if current != nil && *current != next {
 		c.former = append(c.former, formerCourse{*current, c.Elapsed() + Validity})
 	}

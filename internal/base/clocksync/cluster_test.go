@@ -25,7 +25,7 @@ type machine struct {
 
 func (m *machine) start(stored uint64) {
 	m.Clock = Of(NewClock(func() time.Time { return time.Now().Add(m.offset) }, false))
-	m.Restore(stored)
+	m.Restore(stored, hlc.TimeOf(stored))
 }
 
 type testCluster struct {
@@ -148,12 +148,77 @@ func TestTwoClocksDisagree(t *testing.T) {
 func TestVotersDecideWhileMostWorkersAreDown(t *testing.T) {
 	simulate(t, 1, make([]time.Duration, 7), func(c *testCluster) {
 		first, second := c.machines[0], c.machines[1]
-		c.ping(first.Peers, second)
-		first.Adjust(Cluster{Self: first.id, Members: c.members, Voters: c.members[:3]})
-		if !first.IsSet() {
-			t.Error("two of three voters cannot set a clock")
+		for name, voters := range map[string]int{"two of three voters": 3, "the only voter": 1} {
+			first.start(0)
+			first.offset, second.offset = 0, 0
+			adjustFor := func(d time.Duration) {
+				for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(tick) {
+					c.ping(first.Peers, second)
+					first.Adjust(Cluster{Self: first.id, Members: c.members, Voters: c.members[:voters]})
+				}
+			}
+			if adjustFor(votersPatience - tick); first.IsSet() {
+				t.Errorf("%s have not waited for the other workers", name)
+			}
+			if adjustFor(3 * tick); !first.IsSet() {
+				t.Errorf("%s cannot set a clock", name)
+			}
+			first.offset, second.offset = year, year
+			if adjustFor(time.Minute); time.Until(first.Wall()) > time.Second {
+				t.Errorf("%s have moved the time", name)
+			}
 		}
 	})
+}
+
+func TestRestartWithALeadTakesTheRightClock(t *testing.T) {
+	simulate(t, 1, []time.Duration{year, 0, 0}, func(c *testCluster) {
+		for _, m := range c.machines {
+			m.Restore(hlc.TimestampOf(time.Now().Add(time.Hour)), time.Now())
+		}
+		c.machines[2].down = true
+		c.run(10 * time.Second)
+		if m := c.machines[0]; !m.IsSet() || time.Until(m.Wall()).Abs() > time.Second {
+			t.Errorf("the time of day is off by %v", time.Until(m.Wall()))
+		}
+		// The history from before the lead stays for its retention, and no longer.
+		if lead := c.machines[0].RecentLead(time.Minute); lead < 59*time.Minute || c.machines[0].RecentLead(time.Second) != 0 {
+			t.Errorf("the recent lead is %v", lead)
+		}
+	})
+}
+
+// A pause stops both clocks of a machine, while the third worker is down.
+func TestPausedWorkerCatchesUp(t *testing.T) {
+	simulate(t, 1, []time.Duration{0, 0, 0}, func(c *testCluster) {
+		c.run(2 * time.Second)
+		paused := c.machines[0]
+		paused.down, c.machines[2].down = true, true
+		c.run(time.Minute)
+		paused.origin, paused.offset, paused.down = paused.origin.Add(time.Minute), -time.Minute, false
+		c.run(5 * time.Second)
+		c.expect(0, 0)
+	})
+}
+
+// NTP makes the gateway's monotonic clock 8 % fast or slow.
+func TestBoundsWidenWhileAClockIsSlewed(t *testing.T) {
+	for _, slew := range []time.Duration{8 * time.Millisecond, -8 * time.Millisecond} {
+		simulate(t, 1, []time.Duration{0, 0, 0}, func(c *testCluster) {
+			c.run(2 * time.Second)
+			g := NewPeers()
+			for step := range 100 {
+				for i := 0; step%10 == 0 && i < len(c.machines); i++ {
+					c.ping(g, c.machines[i])
+				}
+				time.Sleep(100 * time.Millisecond)
+				g.origin = g.origin.Add(slew)
+				if now := c.machines[0].Physical(); step >= 10 && (g.Passed().After(now) || g.Ahead().Before(now)) {
+					t.Fatalf("step %d: the bounds are %v and %v from the workers' time", step, g.Passed().Sub(now), g.Ahead().Sub(now))
+				}
+			}
+		})
+	}
 }
 
 // No worker may take an envelope for expired that another has just signed.

@@ -15,6 +15,8 @@ const (
 	// patience is how long a doubtful median must persist. It exceeds pollAge, so that the last reading of a clock that has
 	// since been corrected cannot form a majority with the next clock that goes wrong.
 	patience = 2 * time.Second
+	// votersPatience is how long a starting worker waits for a majority of all workers, before one of the voters will do.
+	votersPatience = 5 * time.Second
 )
 
 // poll has the workers' clocks at one moment. Like Course.Wall, each time of day has the local monotonic clock subtracted.
@@ -23,6 +25,7 @@ type poll struct {
 	own      time.Duration // the wall clock of the local machine
 	walls    []span        // the wall clocks of the electors that have answered
 	electors int           // the number of all electors
+	partial  bool          // Most workers are silent, so the electors are the meta group's voters.
 	agreed   []sample      // of the other workers whose clocks are set
 }
 
@@ -35,7 +38,8 @@ func newPoll(peers *Peers, cluster Cluster, own, now time.Duration) poll {
 			p.agreed = append(p.agreed, s)
 		}
 	}
-	if len(heard) < quorumOf(p.electors) && len(cluster.Voters) > 1 {
+	if len(heard) < quorumOf(p.electors) && len(cluster.Voters) > 0 {
+		p.partial = true
 		heard, p.electors = peers.recent(cluster.Voters, pollAge, now), len(cluster.Voters)
 	}
 	for _, s := range heard {
@@ -100,15 +104,15 @@ type decider struct {
 	since    time.Duration // when the doubt began
 }
 
-// hasWaited reports whether a doubt has lasted long enough to act on.
-func (d *decider) hasWaited(now time.Duration) bool {
+// hasWaited reports whether a doubt has lasted for a duration.
+func (d *decider) hasWaited(now, patience time.Duration) bool {
 	if !d.doubting {
 		d.doubting, d.since = true, now
 	}
 	return now-d.since >= patience
 }
 
-// first returns the time at which to set a clock. stored is the time of the worker's last timestamp.
+// first returns the time at which to set a clock. stored is the worker's last time of day.
 func (d *decider) first(p poll, stored time.Duration, opening bool) (wall time.Duration, decided bool) {
 	median, exists := p.median()
 	switch {
@@ -117,14 +121,17 @@ func (d *decider) first(p poll, stored time.Duration, opening bool) (wall time.D
 		wall = peer.offset.plus(peer.Course.Wall).widened(precision).nearest(p.own)
 	case !exists || opening:
 		return 0, false
-	case median.width() > Tolerance && len(p.walls) < p.electors && !d.hasWaited(p.now):
+	case p.partial && !d.hasWaited(p.now, votersPatience):
+		return 0, false
+	case median.width() > Tolerance && len(p.walls) < p.electors && !d.hasWaited(p.now, patience):
 		return 0, false // The next worker may settle the disagreement.
 	default:
 		// A time that is too early can be corrected at once, and one that is too late cannot.
 		wall = p.earliestAfter(stored).nearest(p.own)
 	}
 	d.doubting = false
-	if exists && !median.widened(precision).has(wall) && (len(p.agreed) == 0 || median.widened(Tolerance).has(wall)) {
+	mayOverrule := exists && (!p.partial || len(p.agreed) == 0)
+	if mayOverrule && !median.widened(precision).has(wall) {
 		wall = p.within(median, wall)
 	}
 	return wall, true
@@ -134,10 +141,11 @@ func (d *decider) first(p poll, stored time.Duration, opening bool) (wall time.D
 // the clocks of a minority can never move it beyond those of the others.
 func (d *decider) next(p poll, wall time.Duration) time.Duration {
 	median, exists := p.median()
+	exists = exists && (!p.partial || median.widened(Tolerance).has(wall)) // The voters alone correct only drift.
 	if exists && !median.widened(Tolerance).has(wall) {
 		// All clocks jump ahead together when a machine with the whole cluster wakes from sleep.
 		allAhead := len(p.walls) == p.electors && !slices.ContainsFunc(p.walls, func(w span) bool { return w.least <= wall+Tolerance })
-		if !allAhead && !d.hasWaited(p.now) {
+		if !allAhead && !d.hasWaited(p.now, patience) {
 			return wall
 		}
 		d.doubting = false
@@ -151,9 +159,14 @@ func (d *decider) next(p poll, wall time.Duration) time.Duration {
 		return p.within(median, wall)
 	}
 	// Where the median leaves a choice, all workers must make the same. Commits would otherwise wait for the difference.
+	// A large difference remains from a paused machine whose monotonic clock stood still, so the later time is the right one.
 	for _, peer := range p.agreed {
-		if theirs := peer.offset.most + peer.Course.Wall; theirs+precision < wall && median.has(theirs) {
-			wall = theirs
+		switch theirs := peer.offset.plus(peer.Course.Wall); {
+		case !median.meets(theirs):
+		case theirs.least > wall+Tolerance:
+			wall = theirs.least
+		case theirs.most+precision < wall && theirs.most+Tolerance >= wall:
+			wall = theirs.most
 		}
 	}
 	return wall

@@ -9,10 +9,15 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/hlc"
 )
 
 // sampleLife is how long the last reading of a silent worker is kept, for want of a better one.
 const sampleLife = 30 * time.Second
+
+// NTP can correct a wall clock by slewing, which changes the rate of the monotonic clock too, by up to a twelfth. A greater
+// difference than 1/maxSlewShare between two pings comes from a pause.
+const maxSlewShare = 5
 
 // Peers has what one node knows of the workers' clocks. It is safe for concurrent use.
 type Peers struct {
@@ -29,18 +34,34 @@ type sample struct {
 	Reading
 	offset   span          // the worker's monotonic clock minus the local one
 	received time.Duration // when offset held
+	trip     span          // offset according to the last round trip alone
+	share    time.Duration // The two clocks are taken to drift apart by 1/share.
 	outdated bool          // see Peers.Check
 }
 
 // offsetAt returns the offset at a later time.
 func (s *sample) offsetAt(now time.Duration) span {
-	return s.offset.widened(max(now-s.received, 0) / DriftShare)
+	return s.offset.widened(max(now-s.received, 0) / s.share)
+}
+
+// shareAfter returns the drift to assume after a further round trip: twice what the two trips prove, if that is more than usual.
+func (s *sample) shareAfter(trip span, now time.Duration) time.Duration {
+	gap, elapsed := max(trip.least-s.trip.most, s.trip.least-trip.most), now-s.received
+	switch {
+	case gap > 0 && elapsed/gap >= maxSlewShare:
+		return min(elapsed/gap/2, 2*s.share, DriftShare)
+	case gap > 0:
+		return s.share
+	}
+	return min(2*s.share, DriftShare) // A slow round trip may hide the drift.
 }
 
 // view is the immutable summary of all samples.
 type view struct {
 	Bounds               // on a majority, in the local monotonic clock
 	at     time.Duration // when they held. Drift widens them from then on.
+	share  time.Duration // of that drift
+	mixed  bool          // a worker follows its own wall clock
 	passed time.Duration // the latest time that earlier views have shown to be passed
 	wall   span          // the cluster's time of day, minus the local monotonic clock
 }
@@ -72,16 +93,19 @@ func (p *Peers) record(id catalog.NodeID, r Reading, sent, received time.Duratio
 		return
 	}
 	offset := span{r.Elapsed - received, r.Elapsed - sent}.widened((received - sent) / DriftShare)
+	trip, share := offset, time.Duration(DriftShare)
 	if old, known := p.samples[id]; known && old.Process == r.Process {
 		if r.Process != 0 && r.Elapsed < old.Elapsed { // Two pings have crossed.
 			return
 		}
+		share = old.shareAfter(trip, received)
+		old.share = min(old.share, share)
 		// Earlier round trips narrow this one, unless one of the two monotonic clocks has stood still in between.
 		if before := old.offsetAt(received); before.meets(offset) {
 			offset = span{max(before.least, offset.least), min(before.most, offset.most)}
 		}
 	}
-	p.samples[id] = sample{Reading: r, offset: offset, received: received}
+	p.samples[id] = sample{Reading: r, offset: offset, trip: trip, share: share, received: received}
 	p.publish(received)
 }
 
@@ -109,7 +133,10 @@ func (p *Peers) publish(now time.Duration) {
 	if !known {
 		return
 	}
-	next := &view{Bounds: bounds, at: now, wall: p.agreedWall(now)}
+	next := &view{Bounds: bounds, at: now, wall: p.agreedWall(now), share: p.ownShare()}
+	for _, s := range p.samples {
+		next.mixed = next.mixed || s.FollowsMachine()
+	}
 	if old := p.view.Load(); old != nil {
 		next.passed = old.passed
 		if now < old.Until {
@@ -121,16 +148,24 @@ func (p *Peers) publish(now time.Duration) {
 
 // majority returns the best bounds that the samples give. They have expired already if they do not stand for a majority.
 func (p *Peers) majority(now time.Duration) (_ Bounds, known bool) {
-	var valid, relayed, expired []Bounds
+	var valid, relayed, minority, expired []Bounds
 	for _, id := range p.members {
 		s := p.samples[id]
 		if s.Bounds == nil {
 			continue
 		}
 		offset := s.offsetAt(now)
-		if b := s.Bounds.shifted(offset); now < b.Until && !s.outdated {
+		b := s.Bounds.shifted(offset)
+		isValid := now < b.Until && !s.outdated
+		if isValid {
 			valid = append(valid, b)
-		} else {
+		}
+		// The wall clock of one worker of release 0.6 is no better than that of this machine.
+		switch doubtful := s.FollowsMachine() && time.Until(timeOf(b.Latest.at(now))).Abs() > hlc.DefaultMaxAhead; {
+		case doubtful:
+		case isValid:
+			minority = append(minority, b)
+		default:
 			expired = append(expired, b)
 		}
 		if s.Majority != nil && now < s.Majority.shifted(offset).Until && !s.outdated {
@@ -142,12 +177,22 @@ func (p *Peers) majority(now time.Duration) (_ Bounds, known bool) {
 		return combine(valid, quorum, now), true
 	case len(relayed) > 0:
 		return slices.MaxFunc(relayed, func(a, b Bounds) int { return cmp.Compare(a.Until, b.Until) }), true
-	case len(valid) > 0:
-		return enclose(valid), true
+	case len(minority) > 0:
+		return enclose(minority), true
 	case len(expired) > 0:
 		return enclose(expired), true
 	}
 	return Bounds{}, false
+}
+
+// ownShare returns the drift of the local monotonic clock, which shows against most workers. The caller holds mu.
+func (p *Peers) ownShare() time.Duration {
+	var shares []time.Duration
+	for _, s := range p.samples {
+		shares = append(shares, s.share)
+	}
+	slices.Sort(shares)
+	return shares[(len(shares)-1)/2]
 }
 
 func quorumOf(members int) int { return members/2 + 1 }
@@ -196,7 +241,7 @@ func (p *Peers) agreedWall(now time.Duration) span {
 	return agreed[(len(agreed)-1)/2]
 }
 
-func (v *view) drift(now time.Duration) time.Duration { return max(now-v.at, 0) / DriftShare }
+func (v *view) drift(now time.Duration) time.Duration { return max(now-v.at, 0) / v.share }
 
 func (v *view) earliest(now time.Duration) time.Duration {
 	return max(v.passed, v.Earliest.at(now)-v.drift(now))
@@ -204,6 +249,13 @@ func (v *view) earliest(now time.Duration) time.Duration {
 
 // Known reports whether any worker has told the cluster's time.
 func (p *Peers) Known() bool { return p.view.Load() != nil }
+
+// AllAgree reports whether all workers that are known take their time from a majority. Otherwise a timestamp far ahead
+// may come from one wrong clock.
+func (p *Peers) AllAgree() bool {
+	v := p.view.Load()
+	return v != nil && !v.mixed
+}
 
 // ValidFor reports whether the bounds stand for a majority, and do so for a further duration.
 func (p *Peers) ValidFor(d time.Duration) bool {

@@ -7,7 +7,8 @@ const (
 	Validity = 3 * time.Second
 	// Tolerance is how far a wall clock may be from the cluster's time before its node withdraws.
 	Tolerance = 500 * time.Millisecond
-	// DriftShare says that the rates of two monotonic clocks are assumed to differ by at most 1/DriftShare.
+	// DriftShare says that the rates of two monotonic clocks are assumed to differ by at most 1/DriftShare,
+	// unless the pings show more.
 	DriftShare = 2000
 )
 
@@ -34,11 +35,19 @@ func ReadingOfWall(wall time.Time) Reading {
 	return Reading{Elapsed: elapsed, Course: &course, Bounds: &Bounds{course, latest, elapsed + Validity}}
 }
 
-// Wall returns the worker's time of day at the reading. Its clock must be set.
-func (r *Reading) Wall() time.Time { return timeOf(r.Course.Wall + r.Elapsed) }
+// Wall returns the worker's time of day at the reading, which is its machine's until its clock is set.
+func (r *Reading) Wall() time.Time {
+	if r.Course == nil {
+		return timeOf(r.Own + r.Elapsed)
+	}
+	return timeOf(r.Course.Wall + r.Elapsed)
+}
+
+// FollowsMachine reports whether the worker's timestamps follow its own wall clock, as in release 0.6.
+func (r *Reading) FollowsMachine() bool { return r.Process == 0 }
 
 // isAgreed reports whether the worker has taken its time from a majority.
-func (r *Reading) isAgreed() bool { return r.Course != nil && r.Process != 0 }
+func (r *Reading) isAgreed() bool { return r.Course != nil && !r.FollowsMachine() }
 
 // IsWrong reports whether a wall clock with an offset from the cluster's time counts as wrong. One that was wrong must
 // come closer, so that a clock at the limit does not keep withdrawing and returning.

@@ -218,7 +218,8 @@ const MeasuredBuffers Gate = 6
 
 // The gates of version 7 are closed while nodes of release 0.6 may run, or may get their data directories back.
 
-// ClockReports gates the messages in which nodes compare their wall clocks.
+// ClockReports gates a gateway's clock in its pings, the trust in every timestamp of a request, and the heartbeats that
+// replace later ones. The meta group's state machine asks it.
 const ClockReports Gate = 7
 
 // OutcomeChecks gates the requests with which the replica check compares the outcomes of a transaction's participants.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/sqlstate"
 )
 
@@ -270,12 +271,17 @@ func (s *Set) SetVoter(r *SetSeat) *sqlstate.Error {
 	return nil
 }
 
+// WasSetBack reports whether a heartbeat is earlier than the last by more than a delay explains, and therefore replaces it.
+func WasSetBack(version compat.Cluster, lastUnixMS, unixMS int64) bool {
+	return version.Open(compat.ClockReports) && lastUnixMS-unixMS > LivenessTimeout.Milliseconds()
+}
+
 // Heartbeat records that a node is alive.
 func (s *Set) Heartbeat(r *Heartbeat) *sqlstate.Error {
 	if _, err := s.get(r.Node); err != nil {
 		return err
 	}
-	if last := s.seen[r.Node]; r.UnixMS < last.UnixMS { // the heartbeat was delayed, or the clock was set back
+	if last := s.seen[r.Node]; r.UnixMS < last.UnixMS && !WasSetBack(s.version, last.UnixMS, r.UnixMS) { // The heartbeat was delayed.
 		r = &last
 	}
 	r.Order = s.journal.CountBeat()

@@ -55,6 +55,7 @@ func TestHistoriesShowAnomalies(t *testing.T) {
 		for _, id := range ids {
 			seen.tables[table] = append(seen.tables[table], row{id})
 		}
+		seen.ended = seen.began + 1
 		return seen
 	}
 	for i, tc := range []struct {
@@ -66,6 +67,7 @@ func TestHistoriesShowAnomalies(t *testing.T) {
 		{"lost write", wrote("ledger", committed), []*snapshot{read("ledger", 16)}},
 		{"aborted write", wrote("ledger", aborted), []*snapshot{read("ledger", 11, 1)}},
 		{"forked history", wrote("ledger", unknown, unknown), []*snapshot{read("ledger", 30, 1), read("ledger", 30, 2)}},
+		{"read went back", wrote("ledger", unknown), []*snapshot{read("ledger", 30, 1), read("ledger", 40)}},
 		{"", wrote("edition", committed, committed), []*snapshot{read("edition", 30, 2)}},
 		{"", wrote("edition", unknown, committed), []*snapshot{read("edition", 30, 1)}},
 		{"lost write", wrote("edition", committed, committed), []*snapshot{read("edition", 30, 1)}},

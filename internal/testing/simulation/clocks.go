@@ -32,7 +32,7 @@ func (w *workerNode) startClock() {
 	former := w.clock
 	w.clock = newWorkerClock(w.wall.now)
 	if source := clocksync.Of(w.clock); source != nil && former != nil {
-		source.Restore(w.lastTimestamp)
+		source.Restore(w.lastTimestamp, w.lastWall)
 	}
 }
 

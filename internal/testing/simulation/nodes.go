@@ -39,7 +39,8 @@ type workerNode struct {
 	logs          map[uint64]uint64 // the ids of the replicas that have a log, by group
 	generations   []byte            // the content of their file
 	lastTimestamp uint64            // of its last process
-	stale         bool              // The disk is a snapshot of another machine's.
+	lastWall      time.Time
+	stale         bool // The disk is a snapshot of another machine's.
 
 	process *process
 	clock   *hlc.Clock
@@ -171,7 +172,7 @@ var wrapWorker = func(server flight.FlightServer) flight.FlightServer { return s
 func (s *simulation) crashWorker(w *workerNode) {
 	s.tracef("%s crashes", w.name)
 	s.checkNotRefused(w)
-	w.lastTimestamp = w.clock.Now()
+	w.lastTimestamp, w.lastWall = w.clock.Now(), w.clock.Wall()
 	s.kill(w.process)
 	w.raft.crash()
 	w.stopScheduler()

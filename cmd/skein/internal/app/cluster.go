@@ -15,6 +15,7 @@ import (
 	"skein/catalog"
 	"skein/consensus"
 	"skein/flightproto"
+	"skein/internal/base/clocksync"
 	"skein/internal/base/compat"
 	"skein/internal/config"
 	"skein/internal/metastore"
@@ -173,6 +174,12 @@ func (a *metaClient) ask(ctx context.Context, address, command string, request, 
 	return nil
 }
 
+// mayHaveExpired reports whether a worker may have refused an envelope for its age. One whose clock is not set asks for a retry.
+func mayHaveExpired(err error) bool {
+	code := sqlstate.CodeOf(err)
+	return code == sqlstate.InsufficientPrivilege || code == sqlstate.CannotConnectNow
+}
+
 // askMeta runs a meta command on the worker at an address, over a new connection.
 func askMeta(ctx context.Context, t *nodeTLS, authority *flightproto.Authority, address, command string, body []byte) (answer []byte, err error) {
 	conn, err := flightproto.Dial(address, t.dialOptions(func(string) catalog.NodeID { return 0 })...)
@@ -189,15 +196,18 @@ func askMeta(ctx context.Context, t *nodeTLS, authority *flightproto.Authority, 
 		return response.GetBody(), err
 	}
 	answer, err = send(authority, command, body)
-	if sqlstate.CodeOf(err) != sqlstate.InsufficientPrivilege {
+	if !mayHaveExpired(err) {
 		return answer, err
 	}
-	// The envelope has expired if this machine's clock is behind. A ping succeeds all the same, and has the worker's time.
+	// The envelope has expired if this machine's clock is behind the worker's. A ping succeeds all the same, and has the worker's time.
 	pong, pingErr := send(authority, metastore.CallVersion, []byte(vitals.PingRequest))
 	reply, _ := vitals.Decode(pong, 0) // Without a clock in it, the first error stands.
-	if pingErr != nil || reply.Clock == nil || reply.Clock.Course == nil {
+	if pingErr != nil || reply.Clock == nil {
 		return nil, err
 	}
 	now := reply.Clock.Wall
+	if now().Sub(authority.Now()) < clocksync.Tolerance {
+		return nil, err
+	}
 	return send(authority.WithClocks(now, now), command, body)
 }
