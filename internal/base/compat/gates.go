@@ -224,6 +224,3 @@ const ClockReports Gate = 7
 
 // OutcomeChecks gates the requests with which the replica check compares the outcomes of a transaction's participants.
 const OutcomeChecks Gate = 7
-
-// KeptKeys gates the upserts that leave a stored key as it is when they are given an equal one.
-const KeptKeys Gate = 7
