@@ -77,6 +77,9 @@ func (w *write) takeInline(encoded []byte) ([]byte, error) {
 	if err := w.addEncoded(encoded); err != nil {
 		return nil, err
 	}
+	if err := w.claimListed(); err != nil {
+		return nil, err
+	}
 	return w.onlySegment()
 }
 
@@ -90,5 +93,5 @@ func (w *write) addEncoded(encoded []byte) error {
 		return err
 	}
 	w.pending, w.rows = append(w.pending, rows), rows.Len
-	return w.awaitKeyLocks(rows, 0, rows.Len)
+	return nil
 }

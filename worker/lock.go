@@ -46,6 +46,9 @@ func (s *writeService) lock(ctx context.Context, request *pb.LockRequest) (*pb.L
 	if err != nil {
 		return nil, err
 	}
+	if request.GetMode() == pb.LockRequest_WAIT {
+		s.yieldToWaitingWrites(ctx, request, wanted)
+	}
 	return s.grant(ctx, request, table, wanted)
 }
 
@@ -56,6 +59,7 @@ func (s *writeService) lockFound(ctx context.Context, request *pb.LockRequest, t
 		return nil, err
 	}
 	wanted.Rows.Add(row)
+	s.yieldToWaitingWrites(ctx, request, wanted)
 	return s.grant(ctx, request, table, wanted)
 }
 
@@ -70,7 +74,7 @@ func (s *writeService) grant(ctx context.Context, request *pb.LockRequest, table
 	added := &locktable.Request{Tablet: wanted.Tablet, Rows: *s.locks.Missing(wanted), Mode: wanted.Mode}
 	response := &pb.LockResponse{Outcome: pb.LockResponse_BUSY}
 	if request.GetMode() == pb.LockRequest_SKIP {
-		err = s.lockAvailable(request, wanted, response)
+		err = s.lockAvailable(ctx, request, wanted, response)
 		added.Rows.And(&wanted.Rows)
 	} else {
 		err = whenStaged(ctx, func() error { return s.lockAll(ctx, request, wanted, response) })
@@ -203,6 +207,11 @@ func (s *writeService) lockAll(ctx context.Context, request *pb.LockRequest, wan
 	if err != nil {
 		return err
 	}
+	if holds := request.GetMode() != pb.LockRequest_CHECK && !wanted.Transient; holds {
+		if free, err := s.awaitReplacingWrites(ctx, tablet, wanted); !free {
+			return err
+		}
+	}
 	if changed, err := tablet.HasDeleted(&wanted.Rows); err != nil {
 		return err
 	} else if changed {
@@ -222,6 +231,9 @@ func (s *writeService) lockAll(ctx context.Context, request *pb.LockRequest, wan
 // unlock releases the locks of a transaction that has ended on a tablet. The abort of a subtransaction does not release
 // its parent's locks. An open transaction keeps its locks after an abort too, because it may repeat its commit.
 func (s *writeService) unlock(tablet catalog.TabletID, txn string, outcome storage.Outcome) {
+	if outcome == storage.Committed || outcome == storage.Aborted {
+		s.locks.EndIntent(tablet, txn)
+	}
 	switch {
 	case outcome == storage.Committed:
 		s.releaseLocks(tablet, flightproto.ParentTransaction(txn))

@@ -2,7 +2,10 @@ package worker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"iter"
+	"math"
 	"slices"
 	"time"
 
@@ -31,13 +34,14 @@ type keyLocker struct {
 
 // lockListed locks the request's keys, and checks that no existing row has one of them.
 //
-// If such a row exists and another transaction is changing it, lockListed releases the key before it waits, because
-// that transaction may need the key. It waits only once, so constant updates cannot starve it. A key that still exists
+// If such a row exists and another transaction is changing it, lockListed releases the keys before it waits, because
+// that transaction may need them. It waits only once, so constant updates cannot starve it. A key that still exists
 // afterwards was committed while the statement ran.
 func (k *keyLocker) lockListed(ctx context.Context) error {
 	var found [][]byte
+	added := &locktable.Request{Owner: k.wanted.Owner, Tablet: k.wanted.Tablet, Keys: k.locks.MissingKeys(k.wanted)}
 	for waited := false; len(k.wanted.Keys) > 0; waited = true {
-		if free, err := k.awaitStagedKeys(ctx); !free || !k.acquire(ctx, k.request.GetMode(), k.wanted, k.response) {
+		if granted, err := k.acquireKeys(ctx, added); !granted {
 			return err
 		}
 		var committed [][]byte
@@ -56,7 +60,8 @@ func (k *keyLocker) lockListed(ctx context.Context) error {
 		if len(committed) == 0 {
 			break
 		}
-		if k.locks.ReleaseKeys(k.wanted.Tablet, k.wanted.Owner, committed); waited {
+		k.locks.ReleaseKeys(k.wanted.Tablet, k.wanted.Owner, slices.Concat(committed, added.Keys))
+		if waited {
 			break
 		}
 		if !k.acquire(ctx, k.request.GetMode(), check, k.response) {
@@ -87,11 +92,30 @@ func (k *keyLocker) compareWithSnapshot(now [][]byte) (err error) {
 	return err
 }
 
-// awaitStagedKeys waits until no other transaction has staged one of the request's keys. It returns false on a timeout.
-func (k *keyLocker) awaitStagedKeys(ctx context.Context) (free bool, err error) {
-	return k.awaitConflicts(ctx, func() (*locktable.Request, error) {
-		return k.stagedConflict(k.tablet, k.wanted, k.locks.HeldByOthers(k.wanted.Tablet, k.wanted.Owner).Staged), nil
-	})
+// acquireKeys locks the request's keys, once no other transaction has staged one of them. It then waits for the writes that
+// are committing one. It returns false on a timeout.
+//
+// Another transaction may stage a key between the search and the grant, and miss the lock. So the search follows the grant
+// too. It covers only the added keys, because the owner of the staged rows waits for those that were locked earlier.
+func (k *keyLocker) acquireKeys(ctx context.Context, added *locktable.Request) (granted bool, _ error) {
+	if k.request.GetMode() == pb.LockRequest_CHECK {
+		return true, nil
+	}
+	staged := func() (*locktable.Request, error) { return k.stagedConflict(k.tablet, added) }
+	for {
+		if free, err := k.awaitConflicts(ctx, staged); !free || !k.acquire(ctx, k.request.GetMode(), k.wanted, k.response) {
+			return false, err
+		}
+		late, err := staged()
+		if err != nil {
+			return false, err
+		}
+		if late == nil {
+			break
+		}
+		k.locks.ReleaseKeys(added.Tablet, added.Owner, added.Keys)
+	}
+	return k.awaitCommittingWrites(ctx, k.tablet, k.wanted, func(write locktable.WrittenKeys) (bool, error) { return write.HasAny(k.wanted.Keys) })
 }
 
 // awaitConflicts calls conflict, and waits for the request that it returns, until it returns nil. It returns false on a
@@ -120,21 +144,66 @@ func (s *writeService) awaitBriefly(ctx context.Context, wait *locktable.Request
 	s.locks.Acquire(ctx, wait)
 }
 
-// stagedConflict finds an owner that has staged a key of wanted, and returns a request that waits for that owner, or
-// nil. A key that wanted's owner has already locked is no conflict, because the other owner waits for that lock.
-func (s *writeService) stagedConflict(tablet transactionalTablet, wanted *locktable.Request, owners []string) *locktable.Request {
+// awaitHolders waits for a Transient request, or until its conflict must be checked again.
+func (s *writeService) awaitHolders(ctx context.Context, wait *locktable.Request) {
+	if wait.StagedBy != "" {
+		s.awaitBriefly(ctx, wait)
+	} else {
+		s.locks.Acquire(ctx, wait)
+	}
+}
+
+// stagedConflict finds another owner that has staged a key of wanted, and returns a request that waits for that owner, or
+// nil.
+func (s *writeService) stagedConflict(tablet transactionalTablet, wanted *locktable.Request) (*locktable.Request, error) {
+	return s.findStager(tablet, wanted, s.locks.HeldByOthers(wanted.Tablet, wanted.Owner).Staged, func(txn string) (bool, error) {
+		found, err := tablet.FindStagedKeys(txn, wanted.Keys)
+		return len(found) > 0, err
+	})
+}
+
+// findStager returns a request with which the owner of waiter waits for the first of some owners that has staged conflicting
+// rows, or nil. It tests each subtransaction alone, because any of them may be dropped meanwhile.
+func (s *writeService) findStager(tablet transactionalTablet, waiter *locktable.Request, owners []string, conflicts func(txn string) (bool, error)) (*locktable.Request, error) {
 	for _, owner := range owners {
-		conflict := false
-		// The search fails if the owner has just committed or dropped the rows. It then holds no keys.
-		_ = tablet.FindKeys(0, &storage.Uncommitted{Subtransactions: stagedBy(tablet, owner)}, wanted.Keys, func(key []byte, row uint64) bool {
-			conflict = row >= rowid.Uncommitted && !s.locks.HoldsKey(wanted.Tablet, wanted.Owner, key)
-			return !conflict
-		})
-		if conflict {
-			return &locktable.Request{Owner: wanted.Owner, Tablet: wanted.Tablet, Transient: true, StagedBy: owner}
+		for txn := range s.stagingIDs(tablet, waiter, owner) {
+			conflict, err := conflicts(txn)
+			if err != nil {
+				return nil, err
+			}
+			if conflict {
+				return &locktable.Request{Owner: waiter.Owner, Tablet: waiter.Tablet, Transient: true, StagedBy: owner}, nil
+			}
 		}
 	}
-	return nil
+	return nil, nil
+}
+
+// stagingIDs yields the ids under which an owner has staged rows in the tablet of a request. The id of its commit is looked
+// up last, because the commit may absorb the subtransactions while the caller searches them.
+func (s *writeService) stagingIDs(tablet transactionalTablet, waiter *locktable.Request, owner string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, sub := range stagedBy(tablet, owner) {
+			if !yield(sub.Txn) {
+				return
+			}
+		}
+		for _, commit := range s.locks.IntentsOfOthers(waiter.Tablet, waiter.Owner, locktable.Committing) {
+			if commit.Owner == owner && !yield(commit.Txn) {
+				return
+			}
+		}
+	}
+}
+
+// shareStagedKey reports whether two transactions have staged one key.
+func shareStagedKey(tablet transactionalTablet, a, b string) (shared bool, _ error) {
+	err := tablet.StagedKeys(a, func(keys [][]byte) (more bool, _ error) {
+		found, err := tablet.FindStagedKeys(b, keys)
+		shared = len(found) > 0
+		return !shared, err
+	})
+	return shared, err
 }
 
 // lockStaged makes the keys of the transaction's staged rows count as locked, and checks the keys of its last
@@ -144,57 +213,74 @@ func (k *keyLocker) lockStaged(ctx context.Context) error {
 	if k.request.GetMode() != pb.LockRequest_CHECK {
 		others = k.locks.LockStaged(k.wanted.Tablet, k.wanted.Owner, k.wanted.Savepoint)
 	}
-	free, err := k.awaitConflicts(ctx, func() (*locktable.Request, error) { return k.conflictOfStaged(others) })
+	if len(k.own.Subtransactions) == 0 {
+		return nil
+	}
+	last := k.own.Subtransactions[len(k.own.Subtransactions)-1].Txn
+	free, err := k.awaitConflicts(ctx, func() (*locktable.Request, error) { return k.conflictOfStaged(others, last) })
+	if free && k.request.GetMode() != pb.LockRequest_CHECK {
+		free, err = k.awaitCommittingWrites(ctx, k.tablet, k.wanted, func(write locktable.WrittenKeys) (bool, error) { return write.SharesKeyWith(last) })
+	}
 	if !free {
 		k.response.Outcome = pb.LockResponse_BUSY
 		return err
 	}
 	why, err := k.tablet.CheckKeys(k.own)
-	if why != nil {
-		return why
+	if why == nil {
+		return err
 	}
-	return err
+	taken, err := k.takenSinceSnapshot(last)
+	if taken == nil {
+		return cmp.Or(err, error(why))
+	}
+	k.response.Outcome, k.response.Key = pb.LockResponse_KEY_TAKEN, taken
+	return nil
 }
 
-// conflictOfStaged finds an owner in others that holds a key of the transaction's staged rows, and returns a request
-// that waits for that owner, or nil.
-func (k *keyLocker) conflictOfStaged(others locktable.Others) (*locktable.Request, error) {
-	wait := &locktable.Request{Owner: k.wanted.Owner, Tablet: k.wanted.Tablet, Transient: true}
-	if len(k.own.Subtransactions) == 0 {
+// takenSinceSnapshot returns a key of a subtransaction that another transaction has committed after the request's snapshot.
+// It returns nil if there is none, or if it first meets a key that was taken at the snapshot already.
+func (k *keyLocker) takenSinceSnapshot(subtransaction string) (taken []byte, _ error) {
+	if k.request.GetSnapshot() == math.MaxUint64 {
 		return nil, nil
 	}
-	last := k.own.Subtransactions[len(k.own.Subtransactions)-1:]
+	committed := &storage.Uncommitted{Deleted: k.own.Deleted}
+	err := k.tablet.StagedKeys(subtransaction, func(keys [][]byte) (more bool, _ error) {
+		var now [][]byte
+		err := k.tablet.FindKeys(0, committed, keys, func(key []byte, _ uint64) bool { now = append(now, key); return true })
+		if len(now) == 0 || err != nil {
+			return true, err
+		}
+		taken = bytes.Clone(now[0])
+		return false, k.tablet.FindKeys(k.request.GetSnapshot(), committed, now, func([]byte, uint64) bool { taken = nil; return false })
+	})
+	if err != nil {
+		return nil, err
+	}
+	return taken, nil
+}
+
+// conflictOfStaged finds an owner in others that holds a key of the transaction's last subtransaction, and returns a
+// request that waits for that owner, or nil.
+func (k *keyLocker) conflictOfStaged(others locktable.Others, last string) (*locktable.Request, error) {
+	id, owner := k.wanted.Tablet, k.wanted.Owner
 	if others.Keys {
-		err := k.tablet.FindKeys(0, &storage.Uncommitted{Subtransactions: last}, k.locks.KeysOfOthers(wait.Tablet, wait.Owner), func(key []byte, row uint64) bool {
-			if row >= rowid.Uncommitted {
-				wait.Keys = append(wait.Keys, key)
-			}
-			return true
-		})
-		if err != nil || len(wait.Keys) > 0 {
-			return wait, err
+		keys, err := k.tablet.FindStagedKeys(last, k.locks.KeysOfOthers(id, owner))
+		if err != nil {
+			return nil, err
+		}
+		if len(keys) > 0 {
+			return &locktable.Request{Owner: owner, Tablet: id, Transient: true, Keys: keys}, nil
 		}
 	}
-	// collides is also true for a key that a committed row has. CheckKeys fails if the owners' staged rows have just
-	// been committed or dropped.
-	collides := func(owners ...string) bool {
-		both := &storage.Uncommitted{Deleted: k.own.Deleted}
-		for _, owner := range owners {
-			both.Subtransactions = append(both.Subtransactions, stagedBy(k.tablet, owner)...)
-		}
-		both.Subtransactions = append(both.Subtransactions, last...)
-		why, err := k.tablet.CheckKeys(both)
-		return err == nil && why != nil && why.Code == sqlstate.UniqueViolation
-	}
-	still := k.locks.HeldByOthers(wait.Tablet, wait.Owner).Staged
+	still := k.locks.HeldByOthers(id, owner).Staged
 	owners := slices.DeleteFunc(slices.Clone(others.Staged), func(owner string) bool { return !slices.Contains(still, owner) })
-	if len(owners) == 0 || !collides(owners...) || collides() {
-		return nil, nil
+	wait, err := k.findStager(k.tablet, k.wanted, owners, func(txn string) (bool, error) { return shareStagedKey(k.tablet, txn, last) })
+	if wait == nil {
+		return nil, err
 	}
-	for _, wait.StagedBy = range owners {
-		if collides(wait.StagedBy) {
-			return wait, nil
-		}
+	why, err := k.tablet.CheckKeys(k.own)
+	if err != nil || why != nil && why.Code == sqlstate.UniqueViolation { // The statement fails whatever the owner does.
+		return nil, err
 	}
-	return nil, nil
+	return wait, nil
 }

@@ -109,11 +109,15 @@ func (s *writeService) proposeStep(ctx context.Context, request *pb.TransactRequ
 	if begin, ok := command.(storage.Begin); ok {
 		s.resolver.renew(tablet, begin.Txn)
 	}
+	claim := s.beginClaim(request)
 	if subs := decodeSubtransactions(request.GetSubtransactions()); subs != nil {
 		// If Absorb aborts the transaction, the next command reports the reason.
 		if _, err := s.node.Propose(ctx, tablet, storage.Absorb{Txn: request.GetTransactionId(), Subtransactions: subs}); err != nil {
 			return storage.Result{}, markAmbiguous(err)
 		}
+	}
+	if err := s.finishClaim(ctx, request, claim); err != nil {
+		return storage.Result{}, err
 	}
 	switch command.(type) {
 	case storage.Prepare, storage.Commit, storage.Truncate:

@@ -32,6 +32,11 @@ type transactionalTablet interface {
 	FindKeys(timestamp uint64, own *storage.Uncommitted, keys [][]byte, found func(key []byte, row uint64) bool) error
 	CheckKeys(own *storage.Uncommitted) (*sqlstate.Error, error)
 	StagedUnder(prefix string) []storage.Subtransaction
+	FindStagedKeys(txn string, keys [][]byte) ([][]byte, error)
+	StagedKeys(txn string, visit func(keys [][]byte) (more bool, _ error)) error
+	ReplacedAmong(txn string, rows *rowid.Set) (*rowid.Set, error)
+	Prepared(txn string) bool
+	Finished(txn string) bool
 }
 
 // stagedBy returns the subtransactions of an open transaction that have rows in a tablet.

@@ -291,6 +291,9 @@ func (w *write) finish() (*pb.WriteResult, error) {
 	if err := w.group.Wait(); err != nil {
 		return nil, w.fail(err)
 	}
+	if err := w.claimStaged(); err != nil {
+		return nil, w.fail(err)
+	}
 	if !w.header.GetAutoCommit() {
 		return w.result(storage.Result{}), nil
 	}
@@ -301,6 +304,9 @@ func (w *write) finish() (*pb.WriteResult, error) {
 // segment is small.
 func (w *write) commitInline() (*pb.WriteResult, error) {
 	deleted := w.deleted
+	if err := w.claimListed(); err != nil {
+		return nil, w.fail(err)
+	}
 	if err := w.lockRows(deleted); err != nil {
 		return nil, w.fail(err)
 	}

@@ -1,22 +1,24 @@
 package worker
 
 import (
+	"context"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
-	"skein/internal/lockmode"
 	"skein/internal/lockmove"
 	"skein/internal/rowid"
 	"skein/sqlstate"
-	"skein/storage"
 	"skein/worker/internal/locktable"
 )
 
 // errLocked refuses a write that must not wait, because it holds locks or may acquire some. The gateway retries the
 // statement in a transaction, which can queue.
-func (w *write) errLocked() error {
-	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", w.table.Name).
+func (w *write) errLocked() error { return errLocked(w.table) }
+
+func errLocked(table *catalog.Table) error {
+	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to concurrent update", table.Name).
 		WithDetail("Another transaction has locked a row or a key.").WithHint("Run the transaction again.")
 }
 
@@ -63,71 +65,118 @@ func (w *write) lockRequest() *locktable.Request {
 	return &locktable.Request{Owner: owner, Tablet: w.tablet}
 }
 
-// awaitKeyLocks waits until no other transaction has locked a primary key in a range of a batch, or is changing the row
-// that has such a key. A write that depends on a snapshot, or that prepares with its rows, fails instead of waiting.
-func (w *write) awaitKeyLocks(batch *columnar.Batch, from, to int) error {
-	smallUpsert := w.header.GetOnConflict() == pb.WriteHeader_REPLACE && w.header.GetSince() != 0
+// checkAdmitted refuses a write that must queue in a transaction, whatever its keys are.
+func (w *write) checkAdmitted() error {
+	smallUpsert := w.replaces() && w.header.GetSince() != 0
 	if w.behindTableLock() || smallUpsert && w.bypassesLocks() {
 		return w.errLocked()
 	}
+	return nil
+}
+
+func (w *write) replaces() bool { return w.header.GetOnConflict() == pb.WriteHeader_REPLACE }
+
+// isSubtransaction reports whether the write only stages rows, whose keys its transaction locks afterwards.
+func (w *write) isSubtransaction() bool {
+	txn := w.header.GetTransactionId()
+	return flightproto.ParentTransaction(txn) != lockmove.Committer(txn)
+}
+
+// unlockedKeys returns the write's site if it has primary keys that no statement has locked. A statement outside a
+// transaction may hold other locks, such as those on its unique values.
+func (w *write) unlockedKeys() (_ intentSite, unlocked bool) {
 	if len(w.table.PrimaryKey) == 0 {
+		return intentSite{}, false
+	}
+	owner := w.lockRequest().Owner
+	commitsTransaction := w.header.GetSnapshot() != 0 && !w.header.GetYields() && !w.isSubtransaction()
+	if commitsTransaction && w.service.locks.IsOpen(w.tablet, owner) {
+		return intentSite{}, false
+	}
+	return w.service.intentSite(w.tablet, w.header.GetTransactionId())
+}
+
+// awaitKeyLocks waits until no other transaction has locked a primary key in a range of a batch, or is changing the row
+// that has such a key. A write that depends on a snapshot fails instead of waiting.
+//
+// Nothing keeps a transaction from locking those keys afterwards. The write therefore claims them when it has all rows.
+func (w *write) awaitKeyLocks(batch *columnar.Batch, from, to int) error {
+	if err := w.checkAdmitted(); err != nil {
+		return err
+	}
+	site, unlocked := w.unlockedKeys()
+	if !unlocked || !mayBlock(w.service.locks.HeldByOthers(w.tablet, site.owner), rowModeOf(w.replaces())) {
 		return nil
 	}
-	wanted := w.lockRequest()
-	commits := w.header.GetSnapshot() != 0 && wanted.Owner == lockmove.Committer(w.header.GetTransactionId())
-	if commits && w.service.locks.IsOpen(w.tablet, wanted.Owner) {
-		return nil // This write commits a transaction whose statements have already locked their keys.
-	}
-	if wanted.Transient = true; w.header.GetOnConflict() != pb.WriteHeader_REPLACE {
-		wanted.Mode = lockmode.Check
-	}
-	others := w.service.locks.HeldByOthers(w.tablet, wanted.Owner)
-	rows := wanted.Mode.Conflicts(others.Rows)
-	if !rows && !others.Keys && len(others.Staged) == 0 {
-		return nil
-	}
-	batch = sliceBatch(batch, from, to)
-	columns := make([]*columnar.Vector, len(w.table.PrimaryKey))
-	for i, at := range w.table.PrimaryKey {
-		var err error
-		if columns[i], err = batch.Cols[at].Flatten(); err != nil {
-			return err
-		}
-	}
-	encoded := catalog.EncodeKeys(columns, batch.Len)
-	wanted.Keys = make([][]byte, batch.Len)
-	for i := range wanted.Keys {
-		wanted.Keys[i] = encoded.Key(i)
-	}
-	tablet, err := w.service.transactionalTablet(w.tablet)
-	if err == nil && rows {
-		err = tablet.FindKeys(0, &storage.Uncommitted{}, wanted.Keys, func(_ []byte, row uint64) bool { wanted.Rows.Add(row); return true })
-	}
+	keys, err := site.listKeys(w.table, w.replaces(), sliceBatch(batch, from, to))
 	if err != nil {
 		return err
 	}
-	return w.awaitNoConflict(tablet, wanted)
+	wanted, err := keys.request()
+	if wanted == nil {
+		return err
+	}
+	return w.awaitNoConflict(w.ctx, func() (*locktable.Request, error) { return keys.blocked(wanted) })
 }
 
-// awaitNoConflict waits until a Transient request conflicts with no lock and no staged key.
-func (w *write) awaitNoConflict(tablet transactionalTablet, wanted *locktable.Request) error {
-	locks := w.service.locks
-	for waited := false; ; waited = true {
-		staged := w.service.stagedConflict(tablet, wanted, locks.HeldByOthers(w.tablet, wanted.Owner).Staged)
-		switch {
-		case w.ctx.Err() != nil:
-			return w.cause()
-		case waited && w.outcomeMayBeEvicted():
-			return w.errLocked()
-		case staged == nil && locks.Try(wanted):
-			return nil
-		case w.noWait:
-			return w.errLocked()
-		case staged != nil:
-			w.service.awaitBriefly(w.ctx, staged)
-		default:
-			locks.Acquire(w.ctx, wanted)
+// claimListed gives a Committing intent to a write that is about to commit or prepare its buffered rows.
+func (w *write) claimListed() error {
+	if w.rows == 0 {
+		return nil
+	}
+	if err := w.checkAdmitted(); err != nil {
+		return err
+	}
+	site, unlocked := w.unlockedKeys()
+	if !unlocked {
+		return nil
+	}
+	w.endTail()
+	keys, err := site.listKeys(w.table, w.replaces(), w.pending...)
+	if err != nil {
+		return err
+	}
+	return w.awaitNoConflict(w.parent, func() (*locktable.Request, error) { return site.claim(keys) })
+}
+
+// claimStaged gives an intent to a write that has staged all its rows, and waits for the locks on their keys. The intent
+// is Committing only if the write commits by itself. Otherwise it may yet wait on another tablet.
+func (w *write) claimStaged() error {
+	keepsKeys := len(w.header.GetChangedColumns()) > 0
+	if w.segments == 0 || keepsKeys || w.isSubtransaction() {
+		return nil
+	}
+	site, unlocked := w.unlockedKeys()
+	if !unlocked {
+		return nil
+	}
+	keys := stagedKeys{site}
+	return w.awaitNoConflict(w.parent, func() (*locktable.Request, error) {
+		if w.header.GetAutoCommit() {
+			return site.claim(keys)
 		}
+		site.publish(keys, locktable.Waiting)
+		return keys.conflict()
+	})
+}
+
+// awaitNoConflict calls conflict, and waits for the request that it returns, until it returns nil.
+func (w *write) awaitNoConflict(ctx context.Context, conflict func() (*locktable.Request, error)) error {
+	for waited := false; ; waited = true {
+		if ctx.Err() != nil {
+			return w.cause()
+		}
+		if waited && w.outcomeMayBeEvicted() {
+			return w.errLocked()
+		}
+		wait, err := conflict()
+		if wait == nil || err != nil {
+			return err
+		}
+		if w.noWait {
+			return w.errLocked()
+		}
+		w.service.awaitHolders(ctx, wait)
 	}
 }
 

@@ -11,4 +11,10 @@
 // Within one Table, a request is granted completely or not at all, and no two owners hold conflicting modes. The Table
 // does not detect deadlocks, because a cycle can span workers. It exports its edges of the wait-for graph (Waits), and
 // the gateways search the combined graph.
+//
+// # Intents
+//
+// A write outside a transaction locks no keys. It has an Intent instead, from its last check of the locks until its
+// outcome is applied. The write first publishes the intent and then looks at the locks, whereas a transaction first
+// takes its locks and then looks at the intents. At least one of the two therefore sees the other.
 package locktable

@@ -33,7 +33,7 @@ func TestReleasesReachCopiesInAnyOrder(t *testing.T) {
 		for _, step := range steps {
 			step()
 		}
-		if to.Try(rows("stale", 1)) || !to.Try(rows("b", 2, 4)) || to.HoldsKey(1, "a", []byte{7}) {
+		if to.Try(rows("stale", 1)) || !to.Try(rows("b", 2, 4)) || len(to.MissingKeys(&Request{Owner: "a", Tablet: 1, Keys: [][]byte{{7}}})) == 0 {
 			t.Errorf("early %v: the locks are %+v", early, export(to).Grants)
 		}
 		if !from.Rollback("a", 3, 3) || !from.ReleaseAll("a") || len(from.Release(1, "ended")) != 1 {

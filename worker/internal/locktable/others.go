@@ -1,6 +1,10 @@
 package locktable
 
 import (
+	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2/roaring64"
+
 	"skein/catalog"
 	"skein/internal/lockmode"
 )
@@ -69,12 +73,32 @@ func (t *Table) KeysOfOthers(id catalog.TabletID, owner string) (keys [][]byte) 
 	return keys
 }
 
-// HoldsKey reports whether an owner holds a key in mode KeyExclusive.
-func (t *Table) HoldsKey(id catalog.TabletID, owner string, key []byte) bool {
+// RowsOfOthers returns the rows that other owners hold in a tablet, in any mode.
+func (t *Table) RowsOfOthers(id catalog.TabletID, owner string) *roaring64.Bitmap {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	h := t.held(id, owner)
-	return h != nil && h.keys[string(key)].Has(lockmode.KeyExclusive)
+	rows := roaring64.New()
+	if at := t.tablets[id]; at != nil {
+		for other, h := range at.holders {
+			for mode := range h.rows {
+				if other != owner {
+					rows.Or(&h.rows[mode])
+				}
+			}
+		}
+	}
+	return rows
+}
+
+// MissingKeys returns the keys of a request that its owner does not yet hold in mode KeyExclusive.
+func (t *Table) MissingKeys(r *Request) [][]byte {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	h := t.held(r.Tablet, r.Owner)
+	if h == nil || len(h.keys) == 0 {
+		return r.Keys
+	}
+	return slices.DeleteFunc(slices.Clone(r.Keys), func(key []byte) bool { return h.keys[string(key)].Has(lockmode.KeyExclusive) })
 }
 
 // IsOpen reports whether an owner holds locks in a tablet as an open transaction.

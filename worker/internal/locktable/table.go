@@ -28,6 +28,7 @@ type Table struct {
 	renewedAt map[string]time.Time                    // by owner
 	closed    map[catalog.TabletID]map[string]closure // by owner
 	released  releaseLog
+	intents   map[catalog.TabletID]map[string]*intent // by transaction id
 
 	moved        map[string][]lockmove.MovedRows // by owner
 	copyReleases []lockmove.Release              // oldest first
@@ -48,7 +49,7 @@ func New(now func() time.Time, clock func() uint64) *Table {
 	return &Table{
 		now: now, clock: clock, tablets: map[catalog.TabletID]*tablet{}, renewedAt: map[string]time.Time{},
 		closed: map[catalog.TabletID]map[string]closure{}, released: releaseLog{evictedUpTo: clock()},
-		moved: map[string][]lockmove.MovedRows{},
+		moved: map[string][]lockmove.MovedRows{}, intents: map[catalog.TabletID]map[string]*intent{},
 	}
 }
 
@@ -295,6 +296,7 @@ func (t *Table) Renew(owners ...string) {
 			t.renewedAt[owner] = t.now()
 		}
 	}
+	t.renewIntents(owners)
 }
 
 // Expire frees the locks of the owners that have neither locked nor renewed within a lease.
@@ -311,6 +313,7 @@ func (t *Table) Expire(lease time.Duration) {
 	}
 	maps.DeleteFunc(t.moved, func(owner string, _ []lockmove.MovedRows) bool { return t.renewedAt[owner].Before(oldest) })
 	maps.DeleteFunc(t.renewedAt, func(_ string, at time.Time) bool { return at.Before(oldest) })
+	t.expireIntents(oldest)
 	maps.DeleteFunc(t.closed, func(_ catalog.TabletID, closures map[string]closure) bool {
 		maps.DeleteFunc(closures, func(_ string, c closure) bool { return c.until.Before(oldest) })
 		return len(closures) == 0
