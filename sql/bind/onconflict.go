@@ -8,7 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/coltype"
+	"skein/internal/keyimage"
 	"skein/internal/privilege"
 	"skein/planner"
 	"skein/sql/internal/querybind"
@@ -47,6 +47,7 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 	if clause == nil {
 		return nil, nil
 	}
+	keepsKey := n.isOrReplace(clause)
 	clause, err := n.orReplace(n.withSoleKey(clause))
 	if err != nil {
 		return nil, err
@@ -93,8 +94,12 @@ func (n *insertion) onConflict(clause *pgquery.OnConflictClause, alias *pgquery.
 		return nil, err
 	}
 	out.Set = set
+	var kept []int
+	if keepsKey {
+		kept = n.ambiguousKeyColumns(out)
+	}
 	for i, e := range set {
-		if e == nil {
+		if e == nil || slices.Contains(kept, i) {
 			out.Set[i] = n.Scalar.Columns.Column(c.Scope.Relations[0].Columns[i].Unguarded(), -1)
 		}
 	}
@@ -141,10 +146,25 @@ func (n *insertion) withSoleKey(clause *pgquery.OnConflictClause) *pgquery.OnCon
 	}
 }
 
+// isOrReplace reports whether a clause stands for INSERT OR REPLACE.
+func (n *insertion) isOrReplace(clause *pgquery.OnConflictClause) bool {
+	return clause.Action == pgquery.OnConflictAction_ONCONFLICT_UPDATE && n.Statement().Added(clause.Location)
+}
+
+// ambiguousKeyColumns returns the columns of a clause's key whose stored value may differ from the equal proposed one.
+// INSERT OR REPLACE leaves them unchanged, as in DuckDB.
+func (n *insertion) ambiguousKeyColumns(c *OnConflict) []int {
+	key := slices.Concat(c.Keys...)
+	if c.OnPrimaryKey() {
+		key = slices.Clone(n.table.PrimaryKey)
+	}
+	return slices.DeleteFunc(key, func(at int) bool { return keyimage.Unique(n.table.Columns[at].Type) })
+}
+
 // orReplace completes the clause that stands for INSERT OR REPLACE, which assigns the inserted
 // columns. It returns any other clause unchanged.
 func (n *insertion) orReplace(clause *pgquery.OnConflictClause) (*pgquery.OnConflictClause, error) {
-	if clause.Action != pgquery.OnConflictAction_ONCONFLICT_UPDATE || !n.Statement().Added(clause.Location) {
+	if !n.isOrReplace(clause) {
 		return clause, nil
 	}
 	keys := n.uniqueIndexes()
@@ -184,7 +204,7 @@ func (n *insertion) conflictContext(alias *pgquery.Alias) (*querybind.ExprContex
 }
 
 // replaces reports whether SET turns the stored row into the proposed row, because it assigns EXCLUDED's value to every
-// column outside the key.
+// column outside the key. A key column needs no assignment only if its equal values are identical.
 func (n *insertion) replaces(set []planner.Expr) bool {
 	width := len(n.table.Columns)
 	for i, e := range set {
@@ -192,8 +212,7 @@ func (n *insertion) replaces(set []planner.Expr) bool {
 		if !ok {
 			return false
 		}
-		// The stored key may be 1.0 where the proposed one is 1.00.
-		sameKey := c.Index == i && slices.Contains(n.table.PrimaryKey, i) && !coltype.HasNumeric(c.DataType)
+		sameKey := c.Index == i && slices.Contains(n.table.PrimaryKey, i) && keyimage.Unique(c.DataType)
 		if c.Index != width+i && !sameKey {
 			return false
 		}

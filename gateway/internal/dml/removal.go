@@ -15,8 +15,8 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
-	"skein/internal/base/coltype"
 	"skein/internal/datum"
+	"skein/internal/keyimage"
 )
 
 // removal holds the values that one statement removes from some referenced columns, by deleting or updating rows.
@@ -131,7 +131,7 @@ func (w *keyWatch) note(ctx context.Context, rows *columnar.Batch, updates bool)
 		var before, after []byte
 		_ = batchutil.EachRow(rows, func(row int) error {
 			if updates {
-				before, after = appendScaledKey(before[:0], lost.Cols[:len(key)], row), appendScaledKey(after[:0], lost.Cols[len(key):], row)
+				before, after = appendKeyImage(before[:0], lost.Cols[:len(key)], row), appendKeyImage(after[:0], lost.Cols[len(key):], row)
 			}
 			if !constraint.HasNull(lost.Cols[:len(key)], row) && (!updates || !bytes.Equal(before, after)) {
 				lost.Sel = append(lost.Sel, int32(row))
@@ -157,11 +157,12 @@ func (w *keyWatch) note(ctx context.Context, rows *columnar.Batch, updates bool)
 	return err
 }
 
-// appendScaledKey is catalog.AppendKey, but tells 1.0 from 1.00. As in PostgreSQL, a new scale runs a key's ON UPDATE actions.
-func appendScaledKey(dst []byte, key []*columnar.Vector, row int) []byte {
+// appendKeyImage is catalog.AppendKey, but tells equal values apart, such as 1.0 and 1.00. As in PostgreSQL, a change from
+// one to the other runs a key's ON UPDATE actions.
+func appendKeyImage(dst []byte, key []*columnar.Vector, row int) []byte {
 	dst = catalog.AppendKey(dst, key, row)
 	for _, v := range key {
-		if coltype.HasNumeric(v.Type) {
+		if !keyimage.Unique(v.Type) {
 			dst = datum.Pack(dst, v, row)
 		}
 	}
