@@ -61,6 +61,7 @@ func (t *Transaction) Commit(ctx context.Context, state stmtstate.State) error {
 
 // commit commits a transaction that has one level.
 func (t *Transaction) commit(ctx context.Context) error {
+	t.assertCommittable()
 	if err := t.Catalog.dropExpiring(ctx); err != nil {
 		return err
 	}

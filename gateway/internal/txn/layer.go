@@ -52,6 +52,7 @@ func (w *tableWrites) tablet(id catalog.TabletID) *tabletWrites {
 
 // add takes over later writes.
 func (w *tableWrites) add(later *tableWrites) {
+	w.assertCanAdd(later)
 	w.buffer, w.rows, w.bytes = append(w.buffer, later.buffer...), w.rows+later.rows, w.bytes+later.bytes
 	if len(w.buffer) > batchsize.BufferedBatches {
 		if all, err := batchutil.Concat(w.buffer); err == nil { // On an error the batches stay separate.

@@ -28,6 +28,7 @@ func (s *WriteSet) top(table *catalog.Table) *tableWrites {
 		s.layers[table.ID] = stack
 		s.levels[at].add(table.ID)
 	}
+	s.assertStacked(table.ID)
 	return stack[len(stack)-1]
 }
 
@@ -51,6 +52,7 @@ func (s *WriteSet) mergeLayers(id catalog.TableID, level int, removed *[]*tableW
 		into.add(later)
 	}
 	s.layers[id] = slices.Delete(stack, first+1, len(stack))
+	s.assertStacked(id)
 }
 
 // merge moves the writes from a level on into the level before.

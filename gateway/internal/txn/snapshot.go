@@ -63,6 +63,7 @@ func (s *Snapshot) At() uint64 {
 // The snapshot includes its whole microsecond, as AS OF SYSTEM TIME and changes() do. A materialized view that was computed
 // from it can thus go on with the changes after that time.
 func (s *Snapshot) take() {
+	defer s.assertNotBefore(s.at)
 	s.at = hlc.TimestampOf(hlc.TimeOf(s.cluster.Clock.Now()).Add(time.Microsecond)) - 1
 	s.cluster.Clock.Observe(s.at)
 	s.meta = s.cluster.Current().Meta
