@@ -27,7 +27,7 @@ const (
 	upsertLookups = 2
 )
 
-// missedKey is the error 23505 of an upsert whose rows were checked where they are staged. That check
+// missedKey is the error 23505 of an upsert whose rows were checked where they are staged. A worker of release 0.6
 // does not say whether the key was inserted after the upsert's lookup.
 type missedKey struct{ error }
 
@@ -67,7 +67,7 @@ func (a *attempts) after(err error) nextStep {
 			return runWithLocks
 		}
 		return runAsIs
-	case a.in != nil && txn.IsConflict(err) && a.in.Snapshot.Renew(): // It keeps the locks that it has acquired.
+	case a.in != nil && txn.IsConflict(err) && a.in.Snapshot.Renew(): // It usually keeps its locks: see upsertAttempts.
 		return runAsIs
 	case a.in != nil && errors.As(err, new(missedKey)) && a.lookups < upsertLookups && a.in.Snapshot.Renew():
 		a.lookups++
@@ -92,7 +92,9 @@ func (a *attempts) after(err error) nextStep {
 // changeRows runs a statement that changes rows, in env.Tx or in a transaction of its own.
 func (e *Executor) changeRows(ctx context.Context, env txn.Env, r Request, body attemptFunc) (done Result, err error) {
 	a, id, next := attempts{in: env.Tx, target: r.Statement.Target}, r.ID, runAsIs
+	r.upserts = newUpsertAttempts(env.Tx, r.Statement)
 	for n := 1; next != fail; n, next = n+1, a.after(err) {
+		r.upserts.beginAfter(err)
 		r.ID = fmt.Sprintf("%s-%d", id, n)
 		// A lock that follows a replaced tablet always reports contention, so the same plan would conflict forever.
 		if next == runAsIs && txn.IsConflict(err) && e.hasOldTablets(r.Statement) {
@@ -156,7 +158,7 @@ func (e *Executor) attempt(ctx context.Context, env txn.Env, r Request, body att
 	if r.Statement.OwnReads != nil {
 		c.run = attemptVolatile
 	}
-	c.alone, c.patchInterrupted = len(r.Sets) == 1, r.patchInterrupted
+	c.alone, c.patchInterrupted, c.attempts = len(r.Sets) == 1, r.patchInterrupted, r.upserts
 	once := func(ctx context.Context) (err error) {
 		done, err = c.runWithActions(ctx, r.Sets)
 		if err == nil && env.Tx != nil {
@@ -182,7 +184,7 @@ func (e *Executor) attempt(ctx context.Context, env txn.Env, r Request, body att
 		err = c.markPatchInterrupted(err)
 	case c.upserts && (errors.Is(err, txn.ErrKeyTaken) || env.Tx == nil && sqlstate.CodeOf(err) == sqlstate.UniqueViolation):
 		// The upsert has looked its key up at the snapshot, and another transaction has inserted it since.
-		err = txn.ConcurrentUpdate(c.w.Table())
+		err = txn.ConcurrentInsert(c.w.Table())
 	case c.upserts && c.w.Large() && sqlstate.CodeOf(err) == sqlstate.UniqueViolation:
 		err = missedKey{err}
 	case !retry.CanRerun(err):

@@ -30,6 +30,7 @@ type change struct {
 	alone bool
 	// patchInterrupted is as in Request.
 	patchInterrupted bool
+	attempts         *upsertAttempts // may be nil
 	// affected are the keys that an upsert has written.
 	affected writtenKeys
 	locking  planner.Node // the result of byKey

@@ -89,7 +89,8 @@ type Request struct {
 	Analysis  *coordinator.Analysis // collects measurements for EXPLAIN ANALYZE; may be nil
 	Client    OpenRows              // starts the data of COPY FROM STDIN; nil for other statements
 
-	patchInterrupted bool // an earlier attempt has ended with errPatchInterrupted
+	patchInterrupted bool            // an earlier attempt has ended with errPatchInterrupted
+	upserts          *upsertAttempts // may be nil
 }
 
 // Result is the outcome of a statement.

@@ -16,8 +16,8 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/batchsize"
-	"skein/internal/base/coltype"
 	"skein/internal/indexkey"
+	"skein/internal/keyimage"
 	"skein/internal/rowrules"
 	"skein/planner"
 	"skein/sql"
@@ -94,7 +94,7 @@ func (e *Executor) changedByUpsert(tx *txn.Transaction, b *sql.Insert) []int {
 	assigned, key := []int{}, slices.Concat(conflictColumns(b)...)
 	for at, value := range b.Conflict.Set {
 		column, ok := value.(*planner.Column)
-		sameKey := slices.Contains(key, at) && !coltype.HasNumeric(value.Type()) // An equal numeric may have another scale.
+		sameKey := slices.Contains(key, at) && keyimage.Unique(value.Type())
 		if kept := ok && (column.Index == at || column.Index == len(b.Table.Columns)+at && sameKey); !kept {
 			assigned = append(assigned, at)
 		}
@@ -211,6 +211,9 @@ func (u *upsert) process(ctx context.Context, incoming *columnar.Batch) (err err
 		if err := u.lookUp(ctx, matchings[i], u.c.query); err != nil {
 			return err
 		}
+	}
+	if u.c.attempts.findsNewRows(matchings) {
+		return txn.ConcurrentInsert(u.table)
 	}
 	if u.set == nil {
 		err = u.insertNew(ctx, incoming, matchings)

@@ -29,6 +29,9 @@ func (u *upsert) lockUnchanged(ctx context.Context) error {
 // It waits only once, because a row that is constantly updated would starve the statement. A key that still exists
 // afterwards was committed while the statement ran.
 func (u *upsert) awaitTakenKeys(ctx context.Context, matchings []*matching) error {
+	if u.c.attempts.hasAwaitedRows() {
+		return nil
+	}
 	e, rows := u.c.executor, txn.RowSet{}
 	for _, m := range matchings {
 		if m.stored.Len == 0 {

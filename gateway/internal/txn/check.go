@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -58,10 +59,23 @@ type uniqueCheck func(context.Context, constraint.QueryFunc, constraint.Read, *c
 
 // checkUnique locks new values of a table's unique keys together with other claims, and checks them with
 // checkLatest. The error has ErrKeyTaken if the check passes on the snapshot.
+//
+// The check also runs after a wait that makes the statement run again. That statement would otherwise keep the lock on a
+// value that the former holder has inserted.
 func (k *keyChecker) checkUnique(ctx context.Context, table *catalog.Table, values constraint.UniqueKeys, wanted claims, check uniqueCheck) error {
 	k.locks.claimValues(wanted, table, values)
-	lock := func() error { return k.locks.lock(ctx, table, LockMode{}, wanted) }
-	return k.findDuplicate(ctx, table, lock, check)
+	contended := false
+	lock := func() error {
+		waited, err := k.locks.lockTablets(ctx, table, LockMode{}, wanted)
+		contended = contended || waited
+		return k.locks.finish(ctx, table, LockMode{}, false, err)
+	}
+	err := k.findDuplicate(ctx, table, lock, check)
+	checked := err == nil || sqlstate.CodeOf(err) == sqlstate.UniqueViolation
+	if !contended || !checked {
+		return err
+	}
+	return cmp.Or(alsoTaken(k.snapshot.afterContention(table), err), err)
 }
 
 // findDuplicate is checkUnique with the caller's way to lock.

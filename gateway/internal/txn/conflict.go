@@ -24,12 +24,24 @@ func ConcurrentUpdate(table *catalog.Table) error {
 		WithHint("Roll back, and run the transaction again."))
 }
 
-// ErrKeyTaken is in the chain of error 23505 if the key was inserted after the snapshot.
+// ConcurrentInsert is ConcurrentUpdate for an upsert whose key was inserted after its snapshot. Its chain has ErrKeyTaken.
+func ConcurrentInsert(table *catalog.Table) error { return keyTaken{ConcurrentUpdate(table)} }
+
+// ErrKeyTaken is in the chain of error 23505, or of a Conflict, if a key of the statement was inserted after the snapshot.
 var ErrKeyTaken = errors.New("the key was inserted after the snapshot")
 
 type keyTaken struct{ error }
 
 func (e keyTaken) Unwrap() []error { return []error{e.error, ErrKeyTaken} }
+
+// alsoTaken returns a Conflict that takes precedence over the error of a duplicate key, which may be nil. It keeps the
+// ErrKeyTaken of that error.
+func alsoTaken(conflict, duplicate error) error {
+	if IsConflict(conflict) && errors.Is(duplicate, ErrKeyTaken) {
+		return keyTaken{conflict}
+	}
+	return conflict
+}
 
 // TooNew returns the Conflict of a statement whose relation was defined after its snapshot.
 func TooNew(relation *catalog.Table) error {

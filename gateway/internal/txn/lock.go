@@ -153,7 +153,7 @@ func (l *LockSet) requestClaims(ctx context.Context, table *catalog.Table, how L
 		if sqlstate.CodeOf(err) == sqlstate.UniqueViolation {
 			taken = cmp.Or(taken, err)
 		} else if err != nil {
-			return false, retry.Cause(ctx, err)
+			return false, retry.Cause(ctx, alsoTaken(err, taken))
 		}
 		contended = contended || response.GetContended()
 	}

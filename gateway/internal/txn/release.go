@@ -35,6 +35,13 @@ func (l *LockSet) releaseSince(first uint64) {
 	l.newSavepoint() // The request may arrive late, and must not release later locks.
 }
 
+// Mark returns a function that releases the locks which the transaction acquires from here on. The caller runs inside
+// Write, and has undone the writes that needed those locks when it calls the function.
+func (l *LockSet) Mark() (release func()) {
+	savepoint := l.newSavepoint()
+	return func() { l.releaseSince(savepoint) }
+}
+
 // released notes that a commit has released the locks of a site.
 func (l *LockSet) released(site lockSite) { delete(l.sites, site) }
 

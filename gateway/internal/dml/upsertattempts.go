@@ -1,0 +1,67 @@
+package dml
+
+import (
+	"errors"
+
+	"skein/gateway/internal/compiler"
+	"skein/gateway/internal/txn"
+	"skein/sql"
+)
+
+// upsertAttempts keeps the attempts of an upsert in a transaction out of deadlocks. Its methods do nothing on nil.
+//
+// A statement keeps its locks between attempts, and with them its place in the queue. But writers lock rows before keys.
+// An attempt that starts with keys must therefore not wait for a further row, whose holder may be waiting for those keys.
+// So an upsert gives its locks up when another transaction has inserted one of its keys.
+type upsertAttempts struct {
+	release func() // frees the locks of all attempts
+	// keptLocks is set if the running attempt has the locks of the one before.
+	keptLocks bool
+	// found and foundBefore count the stored rows that these two attempts have conflicted with.
+	found, foundBefore int
+}
+
+// newUpsertAttempts returns nil unless a statement has an upsert and runs in a transaction.
+func newUpsertAttempts(tx *txn.Transaction, st *compiler.Statement) *upsertAttempts {
+	isUpsert := func(step sql.Bound) bool {
+		b, ok := step.(*sql.Insert)
+		return ok && canConflict(b)
+	}
+	if tx == nil || !anyStep(st.Bound.Statement, isUpsert) {
+		return nil
+	}
+	return &upsertAttempts{release: tx.Locks.Mark()}
+}
+
+// beginAfter starts an attempt. failure is the error of the one before, or nil.
+func (a *upsertAttempts) beginAfter(failure error) {
+	if a == nil {
+		return
+	}
+	taken := errors.Is(failure, txn.ErrKeyTaken)
+	if taken {
+		a.release()
+	}
+	a.keptLocks = txn.IsConflict(failure) && !taken
+	a.found, a.foundBefore = 0, a.found
+}
+
+// findsNewRows counts the stored rows of some matchings. It reports whether the attempt has kept locks that were meant for
+// fewer rows.
+func (a *upsertAttempts) findsNewRows(matchings []*matching) bool {
+	if a == nil {
+		return false
+	}
+	for _, m := range matchings {
+		for _, at := range m.storedAt {
+			if at != none {
+				a.found++
+			}
+		}
+	}
+	return a.keptLocks && a.found > a.foundBefore
+}
+
+// hasAwaitedRows reports whether the attempt before has waited for the writers of the conflicting rows, and has left its
+// locks to this one.
+func (a *upsertAttempts) hasAwaitedRows() bool { return a != nil && a.keptLocks }
