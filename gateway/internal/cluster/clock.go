@@ -77,14 +77,13 @@ func (c *Clock) Observe(clock uint64) { _ = c.Follow(clock) }
 
 // Follow is Observe that fails if the clock does not move past the timestamp.
 func (c *Clock) Follow(timestamp uint64) error {
-	if c.alone || c.workers.AllAgree() {
-		hlc.Advance(c.hybrid, timestamp)
-		return nil
+	if !c.alone && !c.workers.AllAgree() {
+		if ahead := hlc.TimeOf(timestamp).Sub(hlc.TimeOf(c.Now())); ahead > hlc.DefaultMaxAhead {
+			return sqlstate.New(sqlstate.ConnectionFailure, "a worker's clock is %v ahead of the cluster's time", ahead.Round(time.Millisecond)).
+				WithHint("Correct the clocks, and upgrade all workers. See the check \"clocks\" in skein.health.")
+		}
 	}
-	if err := c.hybrid.Observe(timestamp); err != nil {
-		return sqlstate.New(sqlstate.ConnectionFailure, "a worker's clock is wrong: %w", err).
-			WithHint("Correct the clocks, and upgrade all workers. See the check \"clocks\" in skein.health.")
-	}
+	hlc.Advance(c.hybrid, timestamp)
 	return nil
 }
 
