@@ -66,11 +66,12 @@ func commitStaged(ctx context.Context, cfg *Config, commit *twophase.Commit, wri
 		}
 		w.txn.startHeartbeat(ctx)
 		commit.What, commit.Tables = cmp.Or(commit.What, w.describe()), append(commit.Tables, w.bound)
-		commit.Participants, commit.Heartbeats = append(commit.Participants, w.committed...), append(commit.Heartbeats, w.txn.heartbeat)
+		commit.Heartbeats = append(commit.Heartbeats, w.txn.heartbeat)
 		if !w.pending.Empty() {
 			constrained = append(constrained, w)
 		}
 	}
+	commit.Participants = orderParticipants(writers)
 	for _, w := range constrained {
 		w.prechecked = w.precheck(ctx)
 	}

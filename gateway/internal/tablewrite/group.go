@@ -65,10 +65,6 @@ func (g *Group) Commit(ctx context.Context) error {
 		g.writers[0].role = standalone
 		return g.commitEach(ctx)
 	}
-	// The primary stores the commit record, so prefer a table that outlives the session.
-	if at := slices.IndexFunc(g.writers, func(w *Writer) bool { return w.table.Temporary == nil }); at > 0 {
-		g.writers[0], g.writers[at] = g.writers[at], g.writers[0]
-	}
 	for _, w := range g.writers {
 		defer w.txn.heartbeat.Stop()
 		w.txn.startHeartbeat(ctx)

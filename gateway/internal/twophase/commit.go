@@ -27,6 +27,8 @@ type Participant struct {
 	// PreparesFirst says that another sending of a named write may commit the transaction on this tablet alone. The other
 	// participants would follow that commit if they were prepared, and store the rows a second time.
 	PreparesFirst bool
+	// Replicas is how many replicas the tablet can rely on. It orders the prepares: see prepareRounds.
+	Replicas int
 
 	// The commit sets these if the tablet confirms it. An inline write without a conflict mode may get no Changes.
 	Worker  string
@@ -217,17 +219,6 @@ func (c *Client) prepare(ctx context.Context, t *Commit) (err error) {
 		return t.fence.Confirm(ctx)
 	}
 	return ctx.Err()
-}
-
-func (c *Client) prepareTablets(ctx context.Context, t *Commit) error {
-	rest := t.Participants
-	if at := slices.IndexFunc(rest, func(p *Participant) bool { return p.PreparesFirst }); at >= 0 && len(rest) > 1 {
-		if err := c.prepareTogether(ctx, t, rest[at:at+1]); err != nil {
-			return err
-		}
-		rest = slices.Concat(rest[:at], rest[at+1:])
-	}
-	return c.prepareTogether(ctx, t, rest)
 }
 
 func (c *Client) prepareTogether(ctx context.Context, t *Commit, participants []*Participant) error {
