@@ -13,6 +13,14 @@ import (
 
 // outcome finds the outcome of a transaction that is prepared on a tablet.
 func (r *resolver) outcome(ctx context.Context, tablet catalog.TabletID, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
+	answered := r.silences.ask(preparedTxn{tablet, t.Txn})
+	outcome, timestamp, err := r.findOutcome(ctx, tablet, t)
+	answered(err)
+	return outcome, timestamp, err
+}
+
+// findOutcome asks whoever has the outcome now.
+func (r *resolver) findOutcome(ctx context.Context, tablet catalog.TabletID, t storage.InDoubt) (pb.TransactResponse_Outcome, uint64, error) {
 	if t.Primary == catalog.MetaGroupID {
 		return r.askMeta(ctx, t.Txn)
 	}
@@ -83,7 +91,7 @@ func (r *resolver) askParticipants(ctx context.Context, table *catalog.Table, ta
 // has handed over its commit records.
 func (r *resolver) askMeta(ctx context.Context, txn string) (pb.TransactResponse_Outcome, uint64, error) {
 	if r.coordinatorAlive(txn, r.service.cfg.resolveAfter) {
-		return pb.TransactResponse_STAGED, 0, nil
+		return pb.TransactResponse_STAGED, 0, r.service.checkLeader(catalog.MetaGroupID)
 	}
 	body, err := json.Marshal(metastore.ResolveTransaction{RequestID: "resolve-" + txn, Txn: txn, Now: r.service.node.Clock().Now()})
 	if err == nil {

@@ -297,6 +297,7 @@ type pinKey struct {
 type pin struct {
 	mu       sync.Mutex
 	snapshot Snapshot
+	blocked  error // by an unreachable primary, for which the query has waited long enough
 }
 
 func newPins() *pins { return &pins{tablets: map[pinKey]*pin{}} }
@@ -323,10 +324,13 @@ func (p *pins) get(id pinKey, take func() (Snapshot, error)) (Snapshot, error) {
 	p.mu.Unlock()
 	entry.mu.Lock()
 	defer entry.mu.Unlock()
-	if entry.snapshot != nil {
-		return entry.snapshot, nil
+	if entry.snapshot != nil || entry.blocked != nil {
+		return entry.snapshot, entry.blocked
 	}
 	snapshot, err := take()
+	if errors.Is(err, errBlockedByPrimary) {
+		entry.blocked = err
+	}
 	if err != nil {
 		return nil, err
 	}

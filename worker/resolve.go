@@ -2,7 +2,6 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -43,6 +42,9 @@ type resolver struct {
 	// inquired has, by tablet, the term for which resolveInherited has run.
 	inquired sync.Map
 	forgot   time.Time // the last search of forgetRemoved
+
+	silences   silences
+	recoveries recoveries
 
 	mu         sync.Mutex
 	heartbeats map[string]time.Time // time of the last heartbeat, by transaction
@@ -136,12 +138,9 @@ func (r *resolver) round(ctx context.Context) {
 	}
 	r.renewed = nil
 	r.mu.Unlock()
-	// A named write that was sent again can have another primary under the same id.
-	type decision struct {
-		txn     string
-		primary catalog.TabletID
-	}
-	seen, mustWait := map[pendingTxn]lastProgress{}, map[decision]bool{}
+	r.silences.expire()
+	seen := map[pendingTxn]lastProgress{}
+	var overdue []overdueTxn
 	var ending errgroup.Group
 	ending.SetLimit(releaseCalls)
 	for _, id := range ledWithTransactions(r.service.node) {
@@ -150,15 +149,8 @@ func (r *resolver) round(ctx context.Context) {
 			continue
 		}
 		for _, t := range tablet.InDoubt() {
-			// A transaction may be prepared on thousands of tablets. The attempt on the first one shows whether its
-			// coordinator is alive, or its primary damaged.
-			switch waits, asked := mustWait[decision{t.Txn, t.Primary}]; {
-			case r.idle(seen, pendingTxn{id, t.Txn, storage.Prepared}, 0, now) < r.service.cfg.resolveAfter:
-			case !asked:
-				lives, err := r.attempt(ctx, id, t)
-				mustWait[decision{t.Txn, t.Primary}] = lives || r.blocksAll(t.Txn, err)
-			case !waits:
-				ending.Go(func() error { _, err := r.attempt(ctx, id, t); return err })
+			if r.idle(seen, pendingTxn{id, t.Txn, storage.Prepared}, 0, now) >= r.service.cfg.resolveAfter {
+				overdue = append(overdue, overdueTxn{id, t})
 			}
 		}
 		for _, t := range tablet.Staged() {
@@ -168,6 +160,7 @@ func (r *resolver) round(ctx context.Context) {
 			}
 		}
 	}
+	r.recoverAll(ctx, overdue)
 	_ = ending.Wait() // Failures are logged.
 	r.seen = seen
 }
@@ -290,65 +283,4 @@ func (r *resolver) ask(ctx context.Context, t storage.InDoubt) (pb.TransactRespo
 		})
 	}
 	return response.GetOutcome(), response.GetCommitTimestamp(), err
-}
-
-// awaitEnd waits until a transaction is no longer in doubt on a tablet, but only briefly. It returns false if ctx has ended.
-func (r *resolver) awaitEnd(ctx context.Context, id catalog.TabletID, txn string) bool {
-	timer := time.NewTimer(50 * time.Millisecond)
-	defer timer.Stop()
-	tablet, _ := r.service.node.Tablet(id)
-	for {
-		var changed <-chan struct{}
-		if stored, ok := tablet.(realTablet); ok {
-			if changed = stored.Changed(); !stored.Prepared(txn) {
-				return ctx.Err() == nil
-			}
-		}
-		select {
-		case <-changed:
-		case <-timer.C:
-			return true
-		case <-ctx.Done():
-			return false
-		}
-	}
-}
-
-// awaitOutcomes waits for the in-doubt transactions that block a read. Most are decided within milliseconds. After a
-// delay it tries to resolve the others, and it keeps waiting for as long as their coordinators are alive.
-func (r *resolver) awaitOutcomes(ctx context.Context, doubt *storage.InDoubtError, retry func() error) error {
-	r.resolveInherited(ctx, doubt.Tablet)
-	started, lastAlive := time.Now(), time.Now()
-	timeout := min(r.service.cfg.resolveAfter, r.service.cfg.readDoubtWait/4)
-	var failure error // of the latest attempts
-	for time.Since(lastAlive) < r.service.cfg.readDoubtWait && r.awaitEnd(ctx, doubt.Tablet, doubt.Txns[0].Txn) {
-		if time.Since(started) >= timeout {
-			failure = nil
-			for _, t := range doubt.Txns {
-				switch lives, err := r.attempt(ctx, doubt.Tablet, t); {
-				case lives:
-					lastAlive = time.Now()
-				case errors.Is(err, errPrimaryDamaged):
-					return err // No wait can help.
-				case err != nil:
-					failure = err
-				}
-			}
-		}
-		err := retry()
-		if !errors.As(err, &doubt) {
-			return err
-		}
-	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	detail := fmt.Sprintf("%d transactions are prepared and their coordinators have not answered within %v.", len(doubt.Txns), r.service.cfg.readDoubtWait)
-	if failure != nil {
-		detail += fmt.Sprintf(" The last attempt to resolve one failed: %v.", failure)
-	}
-	return flightproto.WithReason(flightproto.Unavailable,
-		sqlstate.New(sqlstate.ConnectionFailure, "tablet %d waits for the outcome of transaction %s", doubt.Tablet, doubt.Txns[0].Txn).
-			WithDetail("%s", detail).
-			WithHint("Check that a majority of the workers is running."))
 }

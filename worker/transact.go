@@ -48,6 +48,11 @@ func (s *writeService) runStep(ctx context.Context, request *pb.TransactRequest,
 		return s.commitInline(ctx, request)
 	}
 	if s.undecided(request) {
+		if request.GetStep() == pb.TransactRequest_RESOLVE {
+			if err := s.checkLeader(catalog.TabletID(request.GetTabletId())); err != nil {
+				return nil, err
+			}
+		}
 		return &pb.TransactResponse{Outcome: pb.TransactResponse_STAGED, Clock: s.node.Clock().Now()}, nil
 	}
 	command, err := s.stepCommand(request)
@@ -106,6 +111,11 @@ func (s *writeService) proposeStep(ctx context.Context, request *pb.TransactRequ
 			return storage.Result{}, markAmbiguous(err)
 		}
 	}
+	if request.GetStep() == pb.TransactRequest_TRUNCATE { // It conflicts with every prepared transaction.
+		if err := s.resolver.awaitAbandoned(ctx, tablet); err != nil {
+			return storage.Result{}, err
+		}
+	}
 	if begin, ok := command.(storage.Begin); ok {
 		s.resolver.renew(tablet, begin.Txn)
 	}
@@ -129,6 +139,9 @@ func (s *writeService) proposeStep(ctx context.Context, request *pb.TransactRequ
 	result, err := s.node.Propose(ctx, tablet, command)
 	if err != nil {
 		return storage.Result{}, markAmbiguous(err)
+	}
+	if request.GetStep() == pb.TransactRequest_FENCE && result.Outcome == storage.Prepared { // The gateway then repeats the step.
+		return result, s.resolver.awaitPrepared(ctx, tablet)
 	}
 	return result, nil
 }

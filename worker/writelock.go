@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -70,8 +69,8 @@ func (w *write) awaitKeyLocks(batch *columnar.Batch, from, to int) error {
 	if w.behindTableLock() || smallUpsert && w.bypassesLocks() {
 		return w.errLocked()
 	}
-	if len(w.table.PrimaryKey) == 0 {
-		return nil
+	if err := w.awaitHeldKeys(batch, from, to); err != nil || len(w.table.PrimaryKey) == 0 {
+		return err
 	}
 	wanted := w.lockRequest()
 	commits := w.header.GetSnapshot() != 0 && wanted.Owner == lockmove.Committer(w.header.GetTransactionId())
@@ -86,18 +85,9 @@ func (w *write) awaitKeyLocks(batch *columnar.Batch, from, to int) error {
 	if !rows && !others.Keys && len(others.Staged) == 0 {
 		return nil
 	}
-	batch = sliceBatch(batch, from, to)
-	columns := make([]*columnar.Vector, len(w.table.PrimaryKey))
-	for i, at := range w.table.PrimaryKey {
-		var err error
-		if columns[i], err = batch.Cols[at].Flatten(); err != nil {
-			return err
-		}
-	}
-	encoded := catalog.EncodeKeys(columns, batch.Len)
-	wanted.Keys = make([][]byte, batch.Len)
-	for i := range wanted.Keys {
-		wanted.Keys[i] = encoded.Key(i)
+	var err error
+	if wanted.Keys, err = primaryKeys(w.table, sliceBatch(batch, from, to)); err != nil {
+		return err
 	}
 	tablet, err := w.service.transactionalTablet(w.tablet)
 	if err == nil && rows {
