@@ -110,6 +110,7 @@ func (s *State) Apply(c MetaCommand) ([]byte, error) {
 		return nil, fmt.Errorf("%w: command %q: %w", errBadMetaEntry, c.Command, malformed)
 	}
 	before, cluster := s.Counters.Version, s.nodes.Version()
+	defer assertCommand(s, c.Command, countersForAssertion(s))
 	s.Begin(c.Clock)
 	s.nodes.Avoid(c.Avoid)
 	defer s.nodes.Avoid(nil)

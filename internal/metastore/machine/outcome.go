@@ -2,6 +2,7 @@ package machine
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 
@@ -107,7 +108,19 @@ func (s *State) outcomeOf(txn string) (outcome, bool) {
 	return outcome{}, false
 }
 
+// Commits yields the transactions that the meta group remembers to have committed, with their timestamps.
+func Commits(s *State) iter.Seq2[string, uint64] {
+	return func(yield func(string, uint64) bool) {
+		for _, o := range s.outcomes {
+			if o.Timestamp != 0 && !yield(o.Txn, o.Timestamp) {
+				return
+			}
+		}
+	}
+}
+
 func (s *State) recordOutcome(o outcome) {
+	assertUndecided(s, o)
 	s.Write(recordOutcome, s.Counters.NextOutcome, o)
 	s.Counters.NextOutcome++
 	if s.outcomes = append(s.outcomes, o); len(s.outcomes) > retention.MetaOutcomes {

@@ -81,6 +81,8 @@ type State struct {
 	drafts draftCache
 	// aligned is how far alignStates has followed the tables.
 	aligned tableset.Cursor
+	// asserted is how far assertCommand has.
+	asserted tableset.Cursor
 
 	lateNumerics definitions.LateNumerics
 }
