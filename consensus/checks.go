@@ -30,6 +30,7 @@ type Checks struct {
 	host     *Host
 	scrubber scrubber
 	comparer comparer
+	outcomes outcomeComparer
 	pins     checker.Pins
 	rate     byteRate // of background comparisons, whichever nodes coordinate them
 	onDemand *semaphore.Weighted
@@ -44,6 +45,7 @@ func newChecks(h *Host) *Checks {
 		host: h, rate: byteRate{perSecond: rate}, onDemand: semaphore.NewWeighted(onDemandSums),
 		scrubber: scrubber{host: h, rate: byteRate{perSecond: rate}},
 		comparer: comparer{host: h, outcomes: map[consistency.Status]uint64{}, silent: map[catalog.NodeID]time.Time{}},
+		outcomes: outcomeComparer{host: h, turn: semaphore.NewWeighted(1)},
 	}
 }
 
@@ -92,6 +94,12 @@ func (c *Checks) Serve(ctx context.Context, request consistency.Request) (reply 
 		reply.LastVoter = c.host.ledger.Get(request.Group).LastVoter
 	case consistency.Judge:
 		err = c.judge(request)
+	case consistency.CompareOutcomes:
+		reply.Partial, err = c.outcomes.compare(ctx, true)
+	case consistency.CountOutcomes, consistency.ListOutcomes:
+		reply.Outcomes, err = c.outcomes.read(ctx, request)
+	case consistency.NotePartial:
+		c.outcomes.note(request.Partial)
 	default:
 		err = sqlstate.New(sqlstate.ProtocolViolation, "a comparison of replicas has no step %q", request.Step)
 	}

@@ -21,7 +21,7 @@ const (
 	checkPoll, checkSearch = time.Second, time.Minute
 )
 
-// periodicCheck is the scrubber or the comparer.
+// periodicCheck is the scrubber, the comparer or the outcomeComparer.
 type periodicCheck interface {
 	// interval is the time between two checks of a replica, or 0 while the checks are off.
 	interval() time.Duration

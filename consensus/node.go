@@ -314,6 +314,7 @@ func (n *Node) follow(ctx context.Context, reconcile *reconciler) {
 	n.loops.Go(func() { dropAbandonedRestores(ctx, n) })
 	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.scrubber) })
 	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.comparer) })
+	n.loops.Go(func() { runChecks(ctx, n.host, &n.host.checks.outcomes) })
 	n.loops.Go(func() { n.reportSpace(ctx) })
 	n.loops.Go(func() { n.host.leaderships.shed(ctx) })
 	n.loops.Go(func() { newResumer(n.host, reconcile.changed).run(ctx) })

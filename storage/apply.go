@@ -148,7 +148,7 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 		return res, nil
 	}
 	if forgotten {
-		_, err := a.finish(txn, abortedResult(txn))
+		_, err := a.finish(txn, a.abortedNow(txn))
 		return a.forgottenResult(c), err
 	}
 	switch c := c.(type) {
@@ -161,7 +161,7 @@ func (a *applier) apply(c command.Command) (command.Result, error) {
 	case command.Commit:
 		return a.commit(c)
 	case command.Abort:
-		res, err := a.finish(c.Txn, abortedResult(c.Txn))
+		res, err := a.finish(c.Txn, a.abortedNow(c.Txn))
 		return duplicateResult(c, res), err
 	case command.Resolve:
 		return a.resolve(c)
@@ -431,7 +431,7 @@ func (a *applier) commit(c command.Commit) (command.Result, error) {
 		return a.commitPrepared(tx, c)
 	}
 	if len(c.Participants) > 0 { // The Prepare was never applied, or it was aborted.
-		return a.finish(c.Txn, abortedResult(c.Txn))
+		return a.finish(c.Txn, a.abortedNow(c.Txn))
 	}
 	if c.Epoch < a.st.counters.fence {
 		return a.abortFenced(c.Txn)
@@ -481,7 +481,7 @@ func (a *applier) resolve(c command.Resolve) (command.Result, error) {
 	if tx := a.st.txns[c.Txn]; tx != nil && tx.prepared && tx.primary != a.t.id {
 		return command.Result{Outcome: command.Prepared}, nil
 	}
-	aborted := abortedResult(c.Txn)
+	aborted := a.abortedNow(c.Txn)
 	aborted.Timestamp = c.Token
 	res, err := a.finish(c.Txn, aborted)
 	return duplicateResult(c, res), err

@@ -47,7 +47,7 @@ groups:
       - alert: SkeinReplicasInconsistent
         expr: max(skein_cluster_inconsistent_groups) > 0
         labels: {severity: critical}
-        annotations: {summary: "Groups whose replicas differ and cannot be repaired: {{ $value }}. See skein.health."}
+        annotations: {summary: "Groups whose replicas differ and cannot be repaired, or that have a partial commit: {{ $value }}. See skein.health."}
       # A comparison that was due during a restart can end before the first scrape.
       - alert: SkeinReplicaDiverged
         expr: >

@@ -283,7 +283,7 @@ tests:
         alertname: SkeinReplicasInconsistent
         exp_alerts:
           - exp_labels: {severity: critical}
-            exp_annotations: {summary: "Groups whose replicas differ and cannot be repaired: 2. See skein.health."}
+            exp_annotations: {summary: "Groups whose replicas differ and cannot be repaired, or that have a partial commit: 2. See skein.health."}
       - eval_time: 1m
         alertname: SkeinReplicaDiverged
         exp_alerts:

@@ -104,6 +104,33 @@ func (s healthChecker) checkCorruption() finding {
 }
 
 func (s healthChecker) checkConsistency() finding {
+	replicas, tablets := s.checkDifferences(), s.countPartialCommits()
+	if tablets == 0 {
+		return replicas
+	}
+	summary := counted(tablets, "tablet has", "tablets have") + " taken part in transactions that are only partly committed."
+	const hint = "CALL skein.check_consistency() names the tables and times. Repair their rows, and then set " +
+		metastore.SettingIgnorePartialCommitsUntil + "."
+	if replicas.status == statusOK {
+		return finding{statusCritical, tablets, summary, hint}
+	}
+	differing, _ := replicas.value.(int)
+	return finding{statusCritical, differing + tablets, replicas.summary + " " + summary, hint}
+}
+
+// countPartialCommits counts the tablets with a partial commit that no operator has dealt with.
+func (s healthChecker) countPartialCommits() (tablets int) {
+	ignored := consistency.IgnoredUntil(s.Meta)
+	s.eachGroup(func(g groupFindings) {
+		if slices.ContainsFunc(g.replicas, func(r nodeFindings) bool { return r.PartialCommit > ignored }) {
+			tablets++
+		}
+	})
+	return tablets
+}
+
+// checkDifferences reports the groups whose replicas differ.
+func (s healthChecker) checkDifferences() finding {
 	var comparisons coverage
 	var tablets int
 	var meta []catalog.NodeID

@@ -25,7 +25,7 @@ func Lasting(s *metastore.MetaSnapshot) *metastore.MetaSnapshot { return lasting
 func lasting(s *metastore.MetaSnapshot, visible []*catalog.Table) *metastore.MetaSnapshot {
 	transient := func(t *catalog.Table) bool { return t.Temporary != nil || staging.IsSchema(t.Schema) }
 	return &metastore.MetaSnapshot{
-		ClusterID: s.ClusterID, Comments: s.Comments, Settings: s.Settings, Users: s.Users, Policy: s.Policy, Nodes: s.InUse(),
+		ClusterID: s.ClusterID, Comments: s.Comments, Settings: metastore.PortableSettings(s), Users: s.Users, Policy: s.Policy, Nodes: s.InUse(),
 		Tables: without(s.Tables, transient), Views: without(s.Views, transient), Compatibility: s.Compatibility,
 		Schemas: without(s.Schemas, func(c metastore.Schema) bool { return staging.IsSchema(c.Name) }),
 		Objects: without(s.Objects, func(o *catalog.Object) bool { return staging.IsSchema(o.Schema) || o.Temporary != nil }),

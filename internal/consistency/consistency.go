@@ -37,6 +37,11 @@ type Request struct {
 	Verdict Status `json:"verdict,omitempty"`
 	// LastVoter, in Judge, is the highest Raft id among the members when the difference was first seen.
 	LastVoter uint64 `json:"last_voter,omitempty"`
+
+	// These belong to the search for partial commits.
+	Groups  []catalog.TabletID `json:"groups,omitempty"`
+	Part    Part               `json:"part,omitzero"`
+	Partial []PartialCommits   `json:"partial,omitempty"`
 }
 
 // Reply answers a Request. Only Compare sets Status and Detail, and its State is that of the majority, if there is one.
@@ -46,6 +51,9 @@ type Reply struct {
 	Detail string `json:"detail,omitempty"`
 	// LastVoter answers Sum. It is that of the verdict that began the replica's conflict, or 0.
 	LastVoter uint64 `json:"last_voter,omitempty"`
+
+	Outcomes []GroupOutcomes  `json:"outcomes,omitempty"` // answers CountOutcomes and ListOutcomes
+	Partial  []PartialCommits `json:"partial,omitempty"`  // answers CompareOutcomes
 }
 
 // State summarizes a replica at one log index.
@@ -65,7 +73,7 @@ const (
 	Incomplete   Status = "incomplete"   // No difference is known, but some replica was not compared.
 	Corrupt      Status = "corrupt"      // A replica's stored data is damaged.
 	Diverged     Status = "diverged"     // A minority differs from the majority.
-	Inconsistent Status = "inconsistent" // Replicas differ, and no majority agrees.
+	Inconsistent Status = "inconsistent" // Replicas differ and no majority agrees, or the tablet has a partial commit.
 )
 
 // Statuses lists the outcomes, the gravest last.
@@ -77,6 +85,8 @@ type Findings struct {
 	Damage string `json:"damage,omitempty"`
 	// Conflict describes a difference from other replicas that needs an operator.
 	Conflict string `json:"conflict,omitempty"`
+	// PartialCommit is the timestamp of the tablet's last known partial commit, or 0. It counts only above IgnoredUntil.
+	PartialCommit uint64 `json:"partial_commit,omitempty"`
 	// Scrubbed and Compared are the ends of the last scrub and comparison in Unix milliseconds, or 0.
 	Scrubbed int64 `json:"scrubbed,omitempty"`
 	Compared int64 `json:"compared,omitempty"`

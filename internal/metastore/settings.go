@@ -2,6 +2,7 @@ package metastore
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,6 +73,9 @@ const (
 	SettingConsistencyCheckInterval = "consistency_check_interval"
 )
 
+// SettingIgnorePartialCommitsUntil hides the partial commits that an operator has repaired. It needs the gate compat.OutcomeChecks.
+const SettingIgnorePartialCommitsUntil = "ignore_partial_commits_until"
+
 // leastRepairAfter is the least value of the setting, a few heartbeats.
 const leastRepairAfter = 20 * time.Second
 
@@ -81,6 +85,7 @@ var clusterSettings = []Setting{
 	{SettingConsistencyCheckInterval, "24h0m0s", "how often the replicas of a tablet compare their rows; 0 for never", intervalValue},
 	{SettingScrubInterval, "6h0m0s", "how often a worker reads each of its replicas in search of corruption; 0 for never", intervalValue},
 	{SettingHistoryRetention, "1h0m0s", "how long changed rows and dropped tables can be read and brought back, unless a table sets its own", durationValue(0, 3650*24*time.Hour)},
+	{SettingIgnorePartialCommitsUntil, "1970-01-01T00:00:00Z", "the time up to which the consistency check reports no transaction whose participants disagree", timeValue},
 	{SettingMetaVoters, "3", "how many nodes vote in the meta group, if there are so many", oneOf("1", "3", "5")},
 	{catalog.NumericRulesSetting, catalog.SkeinNumerics.String(), "the numeric rules of sessions that set none", oneOf(catalog.SkeinNumerics.String(), catalog.PostgreSQLNumerics.String())},
 	{SettingQueryHistoryInterval, "10s", "how often a gateway writes the statements that have ended to the query history", durationValue(100*time.Millisecond, time.Hour)},
@@ -158,6 +163,35 @@ func intervalValue(v string) (string, error) {
 		return d.String(), nil
 	}
 	return durationValue(time.Second, 365*24*time.Hour)(v)
+}
+
+// timeValue takes a time with a zone, as RFC 3339 or SQL writes it.
+func timeValue(v string) (string, error) {
+	for _, layout := range []string{time.RFC3339Nano, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05Z07"} {
+		if t, err := time.Parse(layout, v); err == nil && t.Unix() >= 0 && t.UTC().Year() <= 2100 {
+			return FormatSettingTime(t), nil
+		}
+	}
+	return "", fmt.Errorf("it takes a time with a zone between the years 1970 and 2100, such as 2026-03-02T10:12:24Z")
+}
+
+// FormatSettingTime returns a time as a setting stores it.
+func FormatSettingTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.999999Z") }
+
+// SettingTime returns the value of a setting that is a time.
+func SettingTime(s *MetaSnapshot, name string) time.Time {
+	t, _ := time.Parse(time.RFC3339Nano, s.Setting(name)) // checked when it was set
+	return t
+}
+
+// PortableSettings returns the settings that were set, without those that describe this cluster's tablets.
+func PortableSettings(s *MetaSnapshot) map[string]string {
+	if _, set := s.Settings[SettingIgnorePartialCommitsUntil]; !set {
+		return s.Settings
+	}
+	portable := maps.Clone(s.Settings)
+	delete(portable, SettingIgnorePartialCommitsUntil)
+	return portable
 }
 
 // secretWords identify the names of secrets, which must not be settings: every user may list the settings, and backups

@@ -17,4 +17,6 @@
 //
 // A majority is more than half of the group's members, whether they answer or not. A replica that was added
 // after a difference was seen has no vote until the replicas agree again.
+//
+// An [OutcomeComparison] compares different groups instead. It finds transactions whose participants disagree.
 package checker

@@ -106,7 +106,7 @@ func (l *Ledger) Update(id catalog.TabletID, replica uint64, change func(*Record
 	if change(&after); after != before {
 		l.records[id], l.dirty[id] = after, struct{}{}
 	}
-	if after.Damage != before.Damage || after.Conflict != before.Conflict {
+	if after.Damage != before.Damage || after.Conflict != before.Conflict || after.PartialCommit != before.PartialCommit {
 		select {
 		case l.urgent <- struct{}{}:
 		default:

@@ -60,3 +60,18 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+// Release 0.6 would discard a record of version 2, with its other findings.
+func TestPartialCommitIsStoredOnceTheGateIsOpen(t *testing.T) {
+	r := sample
+	r.PartialCommit = 9
+	if got, err := decode(r.encode()); err != nil || got != sample || r.encode()[0] != 1 {
+		t.Errorf("before the finalization: %+v, %v", got, err)
+	}
+	r.StoresPartialCommit = true
+	for _, value := range [][]byte{r.encode(), {2, 1, 1, 3, 2, 6, 7, 4, 5, 1, 'd', 1, 'c', 9}} {
+		if got, err := decode(value); err != nil || got != r {
+			t.Errorf("%v: %+v, %v", value, got, err)
+		}
+	}
+}

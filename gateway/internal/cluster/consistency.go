@@ -34,7 +34,7 @@ func CheckConsistency(
 		running.SetLimit(concurrentComparisons)
 		for i := 0; i < len(groups) && comparing.Err() == nil; i++ {
 			running.Go(func() (err error) {
-				replies[i], err = compareGroup(comparing, c, groups[i])
+				replies[i], err = coordinateCheck(comparing, c, consistency.Request{Step: consistency.Compare, Group: groups[i]})
 				return err
 			})
 		}
@@ -48,19 +48,22 @@ func CheckConsistency(
 			outcomes[id] = replies[i]
 		}
 	}
+	if err := addPartialCommits(ctx, c, outcomes); err != nil {
+		return nil, nil, err
+	}
 	return snap, outcomes, c.Monitor.statuses.ask(ctx)
 }
 
-// compareGroup asks the workers of a group's replicas in turn, until one has coordinated the comparison.
-func compareGroup(ctx context.Context, c *Client, id catalog.TabletID) (_ consistency.Reply, err error) {
-	snap := c.Current()
+// coordinateCheck asks the workers of a group's replicas in turn, until one has coordinated a comparison.
+func coordinateCheck(ctx context.Context, c *Client, request consistency.Request) (_ consistency.Reply, err error) {
+	snap, id := c.Current(), request.Group
 	addresses := snap.ReplicasLeaderFirst(id)
 	if id == catalog.MetaGroupID {
 		for _, n := range snap.Meta.InUse() {
 			addresses = append(addresses, n.FlightAddress)
 		}
 	}
-	request := consistency.Request{Step: consistency.Compare, Group: id, MetadataVersion: snap.Version()}
+	request.MetadataVersion = snap.Version()
 	failure := consistency.Reply{Status: consistency.Incomplete, Detail: "no worker with a replica answers"}
 	for _, address := range c.workers.withoutWithdrawn(snap, addresses) {
 		if snap.hung(address) {

@@ -61,14 +61,14 @@ func (s *Snapshot) Health() Health {
 	return h
 }
 
-// Findings counts the damaged replicas, and the Raft groups whose replicas differ. It omits dropped tables.
+// Findings counts the damaged replicas, and the Raft groups whose replicas differ or that have a partial commit. It omits dropped tables.
 func Findings(s *Snapshot) (damaged, inconsistent int) {
-	conflicts := map[catalog.TabletID]bool{}
+	conflicts, ignored := map[catalog.TabletID]bool{}, consistency.IgnoredUntil(s.Meta)
 	count := func(group catalog.TabletID, f consistency.Findings) {
 		if f.Damage != "" {
 			damaged++
 		}
-		if f.Conflict != "" {
+		if f.Conflict != "" || f.PartialCommit > ignored {
 			conflicts[group] = true
 		}
 	}

@@ -10,13 +10,19 @@ func init() {
 	register(remote, (*State).setSetting)
 }
 
+// settingGates has the settings whose names a replica of an earlier release rejects.
+var settingGates = map[string]compat.Gate{
+	metastore.SettingScrubInterval:             compat.ConsistencyChecks,
+	metastore.SettingConsistencyCheckInterval:  compat.ConsistencyChecks,
+	metastore.SettingIgnorePartialCommitsUntil: compat.OutcomeChecks,
+}
+
 func (s *State) setSetting(r *metastore.SetSetting) metastore.Answer {
 	value, err := metastore.CheckSetting(r)
 	if err != nil {
 		return metastore.Reject(err)
 	}
-	gated := r.Name == metastore.SettingScrubInterval || r.Name == metastore.SettingConsistencyCheckInterval
-	if gated && !s.nodes.Version().Open(compat.ConsistencyChecks) { // A replica of release 0.5 rejects the name.
+	if gate, gated := settingGates[r.Name]; gated && !s.nodes.Version().Open(gate) {
 		return metastore.Reject(sqlstate.New(sqlstate.ObjectNotInState, "setting %s cannot change until the upgrade is finalized", r.Name).
 			WithHint("Run skein admin upgrade finalize."))
 	}
