@@ -23,18 +23,24 @@ import (
 // isStep matches a step of a transaction. A step may reuse the stream of a session, where only a
 // fault with AnyRequest sees it.
 func isStep(step pb.TransactRequest_Step) func(string, []byte) bool {
-	return func(method string, request []byte) bool {
-		action, data, r := &flight.Action{}, &flight.FlightData{}, &pb.TransactRequest{}
-		if method == "DoExchange" && proto.Unmarshal(request, data) == nil {
-			action = flightproto.ActionInSession(data)
-		} else if method != "DoAction" || proto.Unmarshal(request, action) != nil {
-			return false
-		}
-		if action.GetType() != flightproto.ActionTransact || flightproto.Decode(action.GetBody(), r, flightproto.MaxMessageBytes) != nil {
-			return false
-		}
-		return r.GetStep() == step || len(r.GetSteps()) > 0 && r.GetSteps()[0].GetStep() == step
+	return func(method string, request []byte) bool { return stepIn(method, request).GetStep() == step }
+}
+
+// stepIn returns the step in a request, or the first of a batch. It returns nil for another request.
+func stepIn(method string, request []byte) *pb.TransactRequest {
+	action, data, r := &flight.Action{}, &flight.FlightData{}, &pb.TransactRequest{}
+	if method == "DoExchange" && proto.Unmarshal(request, data) == nil {
+		action = flightproto.ActionInSession(data)
+	} else if method != "DoAction" || proto.Unmarshal(request, action) != nil {
+		return nil
 	}
+	if action.GetType() != flightproto.ActionTransact || flightproto.Decode(action.GetBody(), r, flightproto.MaxMessageBytes) != nil {
+		return nil
+	}
+	if len(r.GetSteps()) > 0 {
+		return r.GetSteps()[0]
+	}
+	return r
 }
 
 func isPut(method string, _ []byte) bool { return method == "DoPut" }
