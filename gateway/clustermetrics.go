@@ -29,7 +29,7 @@ var (
 	damagedDesc       = prometheus.NewDesc("skein_cluster_damaged_replicas", "Replicas whose data is known to be corrupt or wrong.", nil, nil)
 	archiveDamageDesc = prometheus.NewDesc("skein_cluster_archive_damaged_files",
 		"Files of an archive that its follower has found missing or damaged.", []string{"chain"}, nil)
-	conflictsDesc = prometheus.NewDesc("skein_cluster_inconsistent_groups", "Raft groups whose replicas differ and stay so, or that have a partial commit.", nil, nil)
+	conflictsDesc = prometheus.NewDesc("skein_cluster_inconsistent_groups", "Raft groups whose replicas differ and stay so.", nil, nil)
 )
 
 // clusterCollector reports the state of replication. It sends no request to workers, so a scrape never blocks.

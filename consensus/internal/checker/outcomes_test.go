@@ -45,12 +45,13 @@ func (n *outcomeNodes) send(_ context.Context, to catalog.NodeID, request consis
 func TestPartialCommits(t *testing.T) {
 	at := hlc.TimestampOf(time.Unix(1e9, 0))
 	after := func(ending consistency.Ending, d time.Duration) consistency.Outcome {
-		return consistency.Outcome{Txn: "txn", Ending: ending, Time: hlc.TimestampOf(time.Unix(1e9, 0).Add(d))}
+		return consistency.Outcome{Txn: strings.Repeat("a", namedWriteIDLength), Ending: ending, Time: hlc.TimestampOf(time.Unix(1e9, 0).Add(d))}
 	}
 	type records = map[catalog.TabletID]consistency.Outcome
 	type tablets = []catalog.TabletID
 	commit, bystander := after(consistency.Committed, 0), after(consistency.AbortedUnprepared, time.Hour)
 	oldSoon, oldLate := after(consistency.Aborted, 3*time.Second), after(consistency.Aborted, 15*time.Second)
+	explicit := func(o consistency.Outcome) consistency.Outcome { o.Txn += "0664405473357"; return o }
 	for name, c := range map[string]struct {
 		records records
 		want    tablets
@@ -68,6 +69,7 @@ func TestPartialCommits(t *testing.T) {
 		"0.6, two tables":             {records{11: commit, 21: oldSoon}, tablets{11, 21}, "tablet 21"},
 		"0.6, half of a table":        {records{11: commit, 12: oldSoon, 21: commit}, tablets{11, 12, 21}, "tablet 12"},
 		"0.6, one table":              {records{11: commit, 12: oldLate}, tablets{11, 12}, "named write"},
+		"0.6, explicit transaction":   {records{11: explicit(commit), 12: explicit(oldSoon)}, tablets{11, 12}, "tablet 12"},
 		"0.6, repeated soon":          {records: records{11: commit, 12: oldSoon}},
 		"0.6, the first has no rows":  {records: records{11: oldLate, 12: commit}},
 		"0.6, aborted before the end": {records: records{11: commit, 12: after(consistency.Aborted, -time.Second), 21: commit}},

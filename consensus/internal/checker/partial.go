@@ -16,6 +16,10 @@ import (
 // which is at least so much after the commit.
 const leastSkew = 10 * time.Second
 
+// namedWriteIDLength is the length of the transaction id of a named write. A single statement's id has it too, and that of an
+// explicit transaction is longer.
+const namedWriteIDLength = 32
+
 // record is an outcome with the position of the participant that remembers it.
 type record struct {
 	consistency.Outcome
@@ -99,7 +103,7 @@ func (t transaction) disagreement(r record, p Participant) string {
 		return fmt.Sprintf("%s has aborted it", p)
 	case r.Ending == consistency.AbortedUnprepared || r.Time <= t.commit.Time:
 		return ""
-	case len(t.committedIn) > 1: // A named write has one table.
+	case len(t.committedIn) > 1 || len(r.Txn) != namedWriteIDLength: // A named write has one table.
 		return fmt.Sprintf("%s has aborted it", p)
 	case t.firstCommitted && r.Time > hlc.Add(t.commit.Time, leastSkew): // The primary was the first participant.
 		return fmt.Sprintf("%s has aborted it (under release 0.6, a named write that was repeated late left the same records)", p)

@@ -45,7 +45,8 @@ type InlineWrite struct {
 //
 // # The commit pipeline
 //
-// The primary is the meta group if the transaction changes the catalog, and otherwise the first participant.
+// The primary is the meta group if the transaction changes the catalog, and otherwise the first participant. The caller
+// puts the best replicated one there.
 //
 //   - Prepare. Each participant checks for conflicts, and durably promises to follow the primary. Validate and
 //     BeforeCommit run. The gateway chooses the timestamp, obtains a write permit, and runs Confirm. A single tablet
