@@ -188,6 +188,7 @@ func TestReleasedDevDirectory(t *testing.T) {
 		server := harness.StartDev(t, dir)
 		r.use(t, harness.Dial(t, server.Flight))
 		finalize(t, harness.Dial(t, server.Flight))
+		harness.AwaitConsistent(t, harness.Dial(t, server.Flight))
 		server.Kill()
 		moved := filepath.Join(t.TempDir(), "moved")
 		harness.NoError(t, os.Rename(dir, moved))
@@ -216,6 +217,7 @@ func TestReleasedClusterDirectories(t *testing.T) {
 		conn := harness.Dial(t, c.Flight)
 		r.use(t, conn)
 		finalize(t, conn)
+		harness.AwaitConsistent(t, conn)
 		for _, worker := range c.Workers {
 			worker.Kill()
 		}

@@ -115,6 +115,7 @@ func TestResentAttemptIsStoredOnce(t *testing.T) {
 			})
 		}
 	}
+	harness.AwaitConsistent(t, c) // The aborts on tablets without rows are no partial commits.
 }
 
 func TestConcurrentSendingsOfAnAttempt(t *testing.T) {
@@ -143,4 +144,5 @@ func TestConcurrentSendingsOfAnAttempt(t *testing.T) {
 		}
 		harness.MustExec(t, c, "DELETE FROM raced")
 	}
+	harness.AwaitConsistent(t, c)
 }
