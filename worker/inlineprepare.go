@@ -86,6 +86,9 @@ func (w *write) addEncoded(encoded []byte) error {
 		return nil
 	}
 	rows, err := flightproto.DecodeTableRows(encoded, w.table)
+	if err == nil {
+		err = w.awaitHeldKeys(rows, 0, rows.Len)
+	}
 	if err != nil {
 		return err
 	}

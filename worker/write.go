@@ -102,6 +102,9 @@ func (w *write) addRows(batch *columnar.Batch, from, to int) error {
 	if batch.Sel != nil {
 		return fmt.Errorf("writing to tablet %d: batch is not dense", w.tablet)
 	}
+	if err := w.awaitHeldKeys(batch, from, to); err != nil {
+		return err
+	}
 	if err := w.awaitKeyLocks(batch, from, to); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"skein/catalog"
 	"skein/columnar"
 	"skein/flightproto"
 	"skein/flightproto/pb"
@@ -69,8 +70,8 @@ func (w *write) awaitKeyLocks(batch *columnar.Batch, from, to int) error {
 	if w.behindTableLock() || smallUpsert && w.bypassesLocks() {
 		return w.errLocked()
 	}
-	if err := w.awaitHeldKeys(batch, from, to); err != nil || len(w.table.PrimaryKey) == 0 {
-		return err
+	if len(w.table.PrimaryKey) == 0 {
+		return nil
 	}
 	wanted := w.lockRequest()
 	commits := w.header.GetSnapshot() != 0 && wanted.Owner == lockmove.Committer(w.header.GetTransactionId())
@@ -85,9 +86,18 @@ func (w *write) awaitKeyLocks(batch *columnar.Batch, from, to int) error {
 	if !rows && !others.Keys && len(others.Staged) == 0 {
 		return nil
 	}
-	var err error
-	if wanted.Keys, err = primaryKeys(w.table, sliceBatch(batch, from, to)); err != nil {
-		return err
+	batch = sliceBatch(batch, from, to)
+	columns := make([]*columnar.Vector, len(w.table.PrimaryKey))
+	for i, at := range w.table.PrimaryKey {
+		var err error
+		if columns[i], err = batch.Cols[at].Flatten(); err != nil {
+			return err
+		}
+	}
+	encoded := catalog.EncodeKeys(columns, batch.Len)
+	wanted.Keys = make([][]byte, batch.Len)
+	for i := range wanted.Keys {
+		wanted.Keys[i] = encoded.Key(i)
 	}
 	tablet, err := w.service.transactionalTablet(w.tablet)
 	if err == nil && rows {
