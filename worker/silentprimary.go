@@ -122,8 +122,9 @@ func errPrimaryUnreachable(metadata *metastore.MetaSnapshot, blocked catalog.Tab
 	}
 	place, remedy := describePrimary(metadata, t.Primary)
 	detail := fmt.Sprintf("Tablet %d has prepared transaction %s, and may neither commit nor abort it by itself.", blocked, t.Txn)
-	if cause, known := errors.AsType[*sqlstate.Error](failure); known { // That of the first replica stands for all.
-		detail += fmt.Sprintf(" The last question failed: %s.", cause.Message)
+	if failure != nil {
+		first, _, _ := strings.Cut(failure.Error(), "\n") // There is a line for each replica.
+		detail += fmt.Sprintf(" The last question failed: %s.", strings.TrimSuffix(first, "."))
 	}
 	return sqlstate.New(sqlstate.ConnectionFailure, "%s waits for a transaction whose outcome is in %s, which %w", subject, place, errBlockedByPrimary).
 		WithDetail("%s", detail).WithHint("%s", remedy)
