@@ -21,8 +21,8 @@ PACKAGE   := skein$(if $(VERSION),-$(VERSION))
 SHA256    := $(if $(shell command -v sha256sum),sha256sum,shasum -a 256)
 CA_FILE   ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/cert.pem))
 
-# The commits of the releases 0.1 to 0.5.
-RELEASES := 5dc2c47 fe1c4ab 512b66b 25cb0e2 15cc590
+# The commits of the releases 0.1 to 0.6.
+RELEASES := 5dc2c47 fe1c4ab 512b66b 25cb0e2 15cc590 0d0e464
 SHELL    := bash
 
 GOFLAGS := $(shell $(GO) env GOFLAGS)
@@ -304,7 +304,7 @@ postgresql:
 FIND_PG_BIN = $(or $(PG_BIN),$$(dirname $$(ls /usr/lib/postgresql/*/bin/initdb | tail -1)))
 
 .PHONY: test-programs
-test-programs: build postgresql ## Compare the SQL suites of releases 0.4 and 0.5 with those releases, also after an upgrade and from their dumps
+test-programs: build postgresql ## Compare the SQL suites of releases 0.4 to 0.6 with those releases, also after an upgrade and from their dumps
 	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) $(GOTEST) ./e2e/programs -count=1 -timeout 90m $(TEST_FLAGS)
 
 .PHONY: test-mirror
@@ -543,7 +543,7 @@ test-python: build python-package test-python-oldest ## Run the quick tests of t
 	cd clients/python && $(PYTEST)
 
 .PHONY: test-programs-python
-test-programs-python: build python-package ## Run the Python tests of releases 0.4 and 0.5, or of COMMITS
+test-programs-python: build python-package ## Run the Python tests of releases 0.4 to 0.6, or of COMMITS
 	set -e; for commit in $(or $(COMMITS),$(wordlist 4,$(words $(RELEASES)),$(RELEASES))); do \
 	  SKEIN_BINARY=$(CURDIR)/bin/skein e2e/programs/python.sh $(CURDIR)/$(CLIENT_VENV)/bin/python $$commit; \
 	done

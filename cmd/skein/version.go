@@ -10,7 +10,7 @@ import (
 )
 
 // currentRelease is the number of the release that this source is.
-const currentRelease = "0.6.0"
+const currentRelease = "0.7.0"
 
 // release is set by the linker, for `make VERSION=...`. The Dockerfile may set it to "".
 var release = ""

@@ -14,7 +14,7 @@ import (
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
 // releases has the commits of the releases whose programs are tested.
-var releases = map[string]string{"0.4": "25cb0e2", "0.5": harness.LastRelease}
+var releases = map[string]string{"0.4": "25cb0e2", "0.5": harness.Release05, "0.6": harness.LastRelease}
 
 // release is a released commit with its binary.
 type release struct{ commit, binary string }

@@ -15,7 +15,7 @@ def executable(path):
 
 
 def record(site, script):
-    metadata = site / "skein_client-0.6.0.dist-info"
+    metadata = site / "skein_client-0.7.0.dist-info"
     metadata.mkdir(parents=True)
     (metadata / "RECORD").write_text(f"skein/__init__.py,,\n{script},,\n")
     return metadata

@@ -12,7 +12,11 @@ import (
 )
 
 // LastRelease is the commit of the release that upgrades to this build node by node.
-const LastRelease = "15cc590"
+const LastRelease = "0d0e464"
+
+// Release05 is the commit of release 0.5, for the tests of what only that program does. A test that
+// only needs the gates of version 6 closed saves its build by opening the data in e2e/testdata/released.
+const Release05 = "15cc590"
 
 // buildingRelease lets parallel tests share one build.
 var buildingRelease sync.Mutex

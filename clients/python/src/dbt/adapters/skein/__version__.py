@@ -1,3 +1,3 @@
 """The adapter's version, which dbt reads from this module."""
 
-version = "0.6.0"
+version = "0.7.0"
