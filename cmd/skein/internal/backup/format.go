@@ -7,8 +7,8 @@ import (
 	"skein/catalog"
 	"skein/cmd/skein/internal/backupstore"
 	"skein/gateway/auth"
+	"skein/internal/base/compat"
 	"skein/internal/metastore"
-	"skein/internal/opclass"
 	"skein/internal/privilege"
 	"skein/internal/staging"
 )
@@ -28,8 +28,12 @@ import (
 //     It also adds sort keys, rollups, the time zones of paused views, the index methods gin, gist and brin, and what gatedSQL matches.
 const format = backupstore.NewestFormat
 
-// formatOf returns the lowest format that holds a manifest, whose JSON is body. decodeManifest compares it with the
-// stored format, so the answer for a released backup must never change.
+// formatOf returns the lowest format that holds a manifest, whose JSON is body.
+//
+// A manifest's checksum does not cover its format, so decodeManifest refuses one that states more than this answer.
+// A lower answer for a released backup would thus make that backup unreadable. The conditions of the released formats
+// therefore name their own versions, functions and extensions, and ask neither a gate nor a table of today's build.
+// TestManifestsOfRelease06 checks the answers. Give a new feature a new format, with conditions of its own.
 func formatOf(m *manifest, body []byte) int {
 	switch {
 	case needsFormat5(m.Catalog):
@@ -43,6 +47,9 @@ func formatOf(m *manifest, body []byte) int {
 	}
 	return 1
 }
+
+// hasVersion6 reports whether a cluster has finalized its upgrade to release 0.6, or was created by that release or a later one.
+func hasVersion6(c compat.Cluster) bool { return c.Active >= 6 }
 
 func needsFormat5(c *metastore.MetaSnapshot) bool {
 	newOptions := slices.ContainsFunc(c.Tables, func(t *catalog.Table) bool { return t.HasSortKey() || t.AllReplicas || isDashboardView(t) })
@@ -116,10 +123,13 @@ func contentNeedsFormat2(m *manifest, body []byte) bool {
 	return newSettings || newTables || infinities || len(c.Objects) > 0
 }
 
-// hasIndexMethods reports whether a catalog needs the gate compat.IndexMethods.
+// hasIndexMethods reports whether a catalog has the index methods of release 0.6, or their extensions.
 func hasIndexMethods(c *metastore.MetaSnapshot) bool {
+	isExtension := func(o *catalog.Object) bool {
+		return o.ExtensionName() == "pg_trgm" || o.ExtensionName() == "btree_gin"
+	}
 	return slices.ContainsFunc(c.Tables, func(t *catalog.Table) bool { return slices.ContainsFunc(t.Indexes, catalog.Index.Keyless) }) ||
-		slices.ContainsFunc(c.Objects, func(o *catalog.Object) bool { return opclass.IsExtension(o.ExtensionName()) })
+		slices.ContainsFunc(c.Objects, isExtension)
 }
 
 // namesRules reports whether stored SQL begins with a comment that release 0.4 would ignore.

@@ -5,19 +5,18 @@ import (
 	"slices"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
 // gatedRefresh matches what release 0.5 may be unable to maintain: limits, the current time and windows without PARTITION BY.
-// A manifest is valid only with the format that this yields, so later releases must match the same texts.
+// The expression is part of format 5, and must never change: see formatOf.
 var gatedRefresh = regexp.MustCompile(`(?i)\b(limit|offset|fetch|window|current_date|(current_|local)time(stamp)?)\b|` +
 	`\b(now|today|age|(transaction|statement|get_current)_timestamp)\s*\(|\bover\s*\(\s*[^p\s]`)
 
 // hasGatedRefresh reports whether an incremental view may need the gate compat.DashboardViews. As in hasGatedSQL, the text decides.
 func hasGatedRefresh(c *metastore.MetaSnapshot) bool {
 	seen := map[*catalog.View]bool{}
-	return c.Compatibility.Open(compat.DashboardViews) && slices.ContainsFunc(c.Tables, func(t *catalog.Table) bool {
+	return hasVersion6(c.Compatibility) && slices.ContainsFunc(c.Tables, func(t *catalog.Table) bool {
 		return t.Maintained() && t.View.Refresh.Incremental && isGatedQuery(c, t.View, seen)
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/metastore"
 )
 
@@ -16,11 +15,11 @@ func TestFormatOfIncrementalViews(t *testing.T) {
 		"SELECT sum(n) OVER ( PARTITION BY k) FROM e": false,
 		"SELECT max(rate_limit) FROM e":               false,
 	} {
-		for _, active := range []int{int(compat.DashboardViews) - 1, int(compat.DashboardViews)} {
+		for _, active := range []int{5, 6, 7} {
 			view := &catalog.View{Materialized: true, Sources: []catalog.ViewSource{{Table: 1}}, Refresh: &catalog.RefreshOptions{Incremental: true}}
 			c := &metastore.MetaSnapshot{Tables: []*catalog.Table{{ID: 2, View: view}}, Views: []*catalog.Table{{ID: 1, View: &catalog.View{Query: query}}}}
 			c.Compatibility.Active = active
-			if want := gated && c.Compatibility.Open(compat.DashboardViews); needsFormat5(c) != want {
+			if want := gated && active >= 6; needsFormat5(c) != want {
 				t.Errorf("%s at version %d: needsFormat5 is not %v", query, active, want)
 			}
 		}

@@ -98,7 +98,8 @@ func decodeManifest(text []byte) (*manifest, error) {
 	if err := m.checkCatalog(); err != nil {
 		return nil, err
 	}
-	if sealed.Format != 1 && sealed.Format != formatOf(m, sealed.Backup) {
+	// A format can be too low without any damage: a release that backs up a newer cluster does not know its features.
+	if sealed.Format < 1 || sealed.Format > formatOf(m, sealed.Backup) {
 		return nil, fmt.Errorf("it does not have format %d, which it states", sealed.Format)
 	}
 	return m, nil
