@@ -22,7 +22,7 @@ import (
 
 // TestWayBackFromUpgrade runs the definitions of the SQL logic tests through this build, in a cluster that the last
 // release has founded. A gateway of that release must bind whatever was stored. Each query of the suites counts as a view
-// too. To mend a failure, let the binder refuse the new form under semantics.AsLastRelease.
+// too. To mend a failure, let the binder refuse the new form where Reporter.BindsWithout reports its gate.
 func TestWayBackFromUpgrade(t *testing.T) { checkWayBack(t, true) }
 
 // TestWayBackFromUpgradeOverFlight makes the definitions with the settings of a Flight session.

@@ -78,7 +78,7 @@ const (
 	FloatDivision Set = ReplaceAnyView << (iota + 1)
 	// PreserveNames keeps the names of columns as they are written, and lets quoted names match in any case.
 	PreserveNames
-	// AsLastRelease refuses the SQL that release 0.5 cannot bind, or binds with another meaning. See compat.NewerForms.
+	// AsLastRelease refuses the SQL that the release of the active version cannot bind, or binds with another meaning. See Reporter.BindsWithout.
 	AsLastRelease
 	// FixedScales keeps the decimals of release 0.5 under PostgresNumerics, even if compat.Numerics is open.
 	FixedScales

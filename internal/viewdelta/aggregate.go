@@ -59,7 +59,7 @@ func withCalls(n *planner.Aggregate, calls []planner.AggCall) *planner.Aggregate
 // addAggregate returns the stage that has the output of n.
 func (a *analyzer) addAggregate(n *planner.Aggregate) *stage {
 	if sumsOf(n) == nil {
-		if a.lastRelease || groupingOf(withCalls(n, withoutDistinct(n.Calls))) == nil {
+		if a.asRelease05 || groupingOf(withCalls(n, withoutDistinct(n.Calls))) == nil {
 			return a.view.addGroups(n, nil)
 		}
 		n = a.splitDistinct(withPlainExtremes(n))

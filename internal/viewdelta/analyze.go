@@ -15,10 +15,10 @@ const maxReads = 1024
 // the part that cannot be maintained.
 func Analyze(query planner.Node) (*View, error) { return analyze(query, false) }
 
-// AnalyzeAsLastRelease is Analyze with the forms, the state and the fingerprints of release 0.5.
-func AnalyzeAsLastRelease(query planner.Node) (*View, error) { return analyze(query, true) }
+// AnalyzeAsRelease05 is Analyze with the forms, the state and the fingerprints of release 0.5.
+func AnalyzeAsRelease05(query planner.Node) (*View, error) { return analyze(query, true) }
 
-func analyze(query planner.Node, lastRelease bool) (*View, error) {
+func analyze(query planner.Node, asRelease05 bool) (*View, error) {
 	root, err := planner.Normalize(query)
 	if err != nil {
 		return nil, err
@@ -27,7 +27,7 @@ func analyze(query planner.Node, lastRelease bool) (*View, error) {
 		view:        &View{query: query, stageOf: map[planner.Node]*stage{}},
 		commons:     map[planner.CommonID]planner.Node{},
 		done:        map[planner.Node]subquery{},
-		lastRelease: lastRelease,
+		asRelease05: asRelease05,
 	}
 	if with, ok := root.(*planner.With); ok {
 		for _, c := range with.Commons {
@@ -49,7 +49,7 @@ type analyzer struct {
 	view        *View
 	commons     map[planner.CommonID]planner.Node
 	done        map[planner.Node]subquery
-	lastRelease bool
+	asRelease05 bool
 }
 
 // subquery is an analyzed subtree.
@@ -64,8 +64,8 @@ func (a *analyzer) visit(n planner.Node) (out subquery, err error) {
 	if known, ok := a.done[n]; ok {
 		return known, nil
 	}
-	if err = checkNode(n); err == nil && a.lastRelease {
-		err = checkLastRelease(n)
+	if err = checkNode(n); err == nil && a.asRelease05 {
+		err = checkRelease05(n)
 	}
 	if err != nil {
 		return out, err
@@ -113,7 +113,7 @@ func (a *analyzer) visitInputs(n planner.Node) (out subquery, err error) {
 func (a *analyzer) visitInput(parent, n planner.Node) (subquery, error) {
 	f, filtered := parent.(*planner.Filter)
 	w, ranks := n.(*planner.Window)
-	if a.lastRelease || !filtered || !ranks || topKOf(w, f.Predicate) == nil {
+	if a.asRelease05 || !filtered || !ranks || topKOf(w, f.Predicate) == nil {
 		return a.visit(n)
 	}
 	out, err := a.visitInputs(w)

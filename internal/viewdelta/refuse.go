@@ -37,8 +37,8 @@ func checkNode(n planner.Node) (err error) {
 	return nil
 }
 
-// checkLastRelease refuses the further nodes that release 0.5 cannot maintain.
-func checkLastRelease(n planner.Node) error {
+// checkRelease05 refuses the further nodes that release 0.5 cannot maintain.
+func checkRelease05(n planner.Node) error {
 	const hint = "Run skein admin upgrade finalize."
 	if readsClock(n) {
 		return refuse(hint, "until the upgrade is finalized, the current time")

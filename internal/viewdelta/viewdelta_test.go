@@ -119,10 +119,10 @@ func TestInsertsReadNoSnapshot(t *testing.T) {
 	}
 }
 
-func TestLastRelease(t *testing.T) {
+func TestRelease05(t *testing.T) {
 	for _, text := range []string{"TABLE t1 OFFSET 1", "SELECT sum(n) OVER () FROM t1", "SELECT 'today'::date + k FROM t1"} {
 		analyzed(t, text, nil)
-		if _, err := AnalyzeAsLastRelease(bound(t, text, nil)); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
+		if _, err := AnalyzeAsRelease05(bound(t, text, nil)); sqlstate.CodeOf(err) != sqlstate.FeatureNotSupported {
 			t.Errorf("%s: got %v, want a refusal", text, err)
 		}
 	}
@@ -133,7 +133,7 @@ func TestLastRelease(t *testing.T) {
 		"SELECT count(DISTINCT n) FROM t1":               false,
 		"SELECT DISTINCT ON (k) * FROM t1 ORDER BY k, n": false,
 	} {
-		old, err := AnalyzeAsLastRelease(bound(t, text, nil))
+		old, err := AnalyzeAsRelease05(bound(t, text, nil))
 		if err != nil || (old.Fingerprint() == analyzed(t, text, nil).Fingerprint()) != sameState {
 			t.Errorf("%s: want the same fingerprint: %t; error: %v", text, sameState, err)
 		}

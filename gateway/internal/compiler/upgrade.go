@@ -18,7 +18,8 @@ func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []
 	t := s.Tree
 	stores := t.GetViewStmt() != nil || t.GetCreateFunctionStmt() != nil || t.GetCreatePolicyStmt() != nil || t.GetAlterPolicyStmt() != nil ||
 		t.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW
-	if !stores || c.snapshot().Meta.Compatibility.Open(compat.NewerForms) {
+	finalized := c.snapshot().Meta.Compatibility.Open(compat.Gate(compat.Version))
+	if !stores || finalized {
 		return nil
 	}
 	session := c.in.WithSemantics(c.in.Semantics() | semantics.AsLastRelease)
@@ -26,7 +27,7 @@ func checkWayBack(ctx context.Context, c *binding, s *sql.Statement, declared []
 	if err == nil || !blamesStatement(err) {
 		return err
 	}
-	return sqlstate.New(sqlstate.ObjectNotInState, "a definition that release 0.5 cannot read is not available while the cluster's upgrade is not finalized").
+	return sqlstate.New(sqlstate.ObjectNotInState, "a definition that an earlier release cannot read is not available while the cluster's upgrade is not finalized").
 		WithDetail("That release would fail with: %v", err).WithHint("Run skein admin upgrade finalize.")
 }
 

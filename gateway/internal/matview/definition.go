@@ -33,7 +33,7 @@ func (r *Refresher) Check(ctx context.Context, env txn.Env, view *catalog.Table)
 	if _, err := analyzeBy(viewdelta.Analyze, st); err != nil {
 		return err
 	}
-	if _, err := viewdelta.AnalyzeAsLastRelease(sourceOf(st.Bound.Statement)); err != nil {
+	if _, err := viewdelta.AnalyzeAsRelease05(sourceOf(st.Bound.Statement)); err != nil {
 		return r.cfg.Cluster.RequireGate(compat.DashboardViews, "an incremental view with the current time, LIMIT, OFFSET or a window without PARTITION BY")
 	}
 	return nil
@@ -46,7 +46,7 @@ func (r *Refresher) analyze(st *compiler.Statement) (*viewdelta.View, error) {
 	if r.cfg.Cluster.Current().Meta.Compatibility.Open(compat.DashboardViews) {
 		return analyzeBy(viewdelta.Analyze, st)
 	}
-	return analyzeBy(viewdelta.AnalyzeAsLastRelease, st)
+	return analyzeBy(viewdelta.AnalyzeAsRelease05, st)
 }
 
 func analyzeBy(analyze func(planner.Node) (*viewdelta.View, error), st *compiler.Statement) (*viewdelta.View, error) {

@@ -9,6 +9,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
 	"skein/internal/semantics"
@@ -80,7 +81,7 @@ func (b *Binder) duckDBFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall
 
 // duckDBListing binds a listing, which is a system table of schema skein. It returns nil if there is none of that name.
 func (b *Binder) duckDBListing(name string, alias *pgquery.Alias, location int32) (*Source, error) {
-	if !isDuckDBListing(name) || b.Semantics.Has(semantics.AsLastRelease) {
+	if !isDuckDBListing(name) || b.BindsWithout(compat.NewerForms) {
 		return nil, nil
 	}
 	t, err := b.Env.Catalog.Table(b.Ctx, "skein", name)

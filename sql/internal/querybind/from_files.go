@@ -190,8 +190,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.PreserveNames, r.DuckDB = b.Follows(semantics.PreserveNames), b.Follows(semantics.DuckDBFiles)
 	}
 	if r.DuckDB && r.Columns == nil {
-		asLastRelease := b.session.Semantics().Has(semantics.AsLastRelease) || !b.IsOpen(compat.NewerForms)
-		r.Times = b.session.inference.Times != nil && !asLastRelease
+		r.Times = b.session.inference.Times != nil && b.IsOpen(compat.NewerForms)
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
 	opened, err := b.openFiles(files, r)

@@ -4,21 +4,28 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 )
 
-// firstNewColumns has, for each system table that has grown since the last release, the first of the appended columns.
-var firstNewColumns = map[[2]string]string{
-	{"skein", "materialized_views"}: "freeze_after", {"skein", "replicas"}: "damage",
-	{"skein", "tables"}: "sort_key",
+// appendedColumns lists the system tables that a release has extended, each with the first of the
+// appended columns and a gate of that release. Older releases come first.
+var appendedColumns = []struct {
+	schema, table, first string
+	gate                 compat.Gate
+}{
+	{"skein", "materialized_views", "freeze_after", compat.NewerForms},
+	{"skein", "replicas", "damage", compat.NewerForms},
+	{"skein", "tables", "sort_key", compat.NewerForms},
 }
 
-// inLastRelease returns a relation with only the columns that the last release knows.
-func inLastRelease(t *catalog.Table) *catalog.Table {
-	first, grown := firstNewColumns[[2]string{t.Schema, t.Name}]
-	if !grown {
-		return t
+// inLastRelease returns a relation with only the columns that the release of the active version knows.
+func (b *Resolver) inLastRelease(t *catalog.Table) *catalog.Table {
+	for _, appended := range appendedColumns {
+		if appended.schema == t.Schema && appended.table == t.Name && b.BindsWithout(appended.gate) {
+			old := *t
+			old.Columns = slices.Clip(t.Columns[:t.Column(appended.first)])
+			return &old
+		}
 	}
-	old := *t
-	old.Columns = slices.Clip(t.Columns[:t.Column(first)])
-	return &old
+	return t
 }

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ir"
@@ -303,7 +304,7 @@ func typesOf(fields []arrow.Field) []arrow.DataType {
 // keepsDates reports whether a recursion that starts with a date converts the timestamps of its term to dates, as DuckDB
 // does. The sum of a date and an interval is a timestamp.
 func (b *WithBinder) keepsDates(term, first arrow.DataType) bool {
-	return term.ID() == arrow.TIMESTAMP && first.ID() == arrow.DATE32 && !b.Semantics.Has(semantics.AsLastRelease) && b.Follows(semantics.DuckDBFunctions)
+	return term.ID() == arrow.TIMESTAMP && first.ID() == arrow.DATE32 && !b.BindsWithout(compat.NewerForms) && b.Follows(semantics.DuckDBFunctions)
 }
 
 // asColumns converts the rows of a recursion's term to its columns. A type that

@@ -8,6 +8,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/semantics"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
@@ -103,7 +104,9 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 	view, offset := b.view, b.Statement().Offset(r.Location)
 	if view == nil || view.Defining {
 		if t, err = b.Table(r); err == nil && b.Semantics.Has(semantics.AsLastRelease) {
-			if t = inLastRelease(t); t.System && isDuckDBListing(t.Name) && catalog.ReservedSchema(t.Schema) {
+			t = b.inLastRelease(t)
+			isListing := t.System && isDuckDBListing(t.Name) && catalog.ReservedSchema(t.Schema)
+			if isListing && b.BindsWithout(compat.NewerForms) {
 				return nil, nil, b.ErrorAt(sqlstate.UndefinedTable, r.Location, "table %q does not exist", t.Name)
 			}
 		}

@@ -42,7 +42,7 @@ type Session struct {
 	// PostgresValues chooses PostgreSQL's value rules.
 	PostgresValues bool
 	syntax.Dialect
-	// AsLastRelease makes the binder refuse the SQL that release 0.5 cannot bind.
+	// AsLastRelease makes the binder refuse the SQL that the release of the cluster's active version cannot bind.
 	AsLastRelease bool
 }
 

@@ -8,9 +8,9 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
 	"skein/internal/base/sqllex"
 	"skein/internal/privilege"
-	"skein/internal/semantics"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/ir"
 	"skein/sqlstate"
@@ -84,7 +84,7 @@ func (b *Resolver) distrusts(acl *privilege.ACL) bool {
 // unresolvedStandIn binds the call of that function, which only a new view may make. A dump restores it in that way.
 func (b *Binder) unresolvedStandIn(call *pgquery.FuncCall) (*Source, error) {
 	isDefinition := b.ReadsNoRows && (b.Resolver.view == nil || b.Resolver.view.Defining)
-	if !isDefinition || b.Semantics.Has(semantics.AsLastRelease) {
+	if !isDefinition || b.BindsWithout(compat.NewerForms) {
 		return nil, b.ErrorAt(sqlstate.InvalidObjectDefinition, call.Location, "skein.%s has no rows", unresolvedFunction).
 			WithHint("Create what the view reads, or run CREATE OR REPLACE VIEW.")
 	}

@@ -30,6 +30,15 @@ func (r *Reporter) RunsAsDuckDB() bool { return r.IsOpen(compat.NewerFunctions) 
 // IsOpen reports whether a gate of the cluster is open. Without a cluster, all are.
 func (r *Reporter) IsOpen(gate compat.Gate) bool { return r.Open == nil || r.Open(gate) }
 
+// BindsWithout reports whether the binder must act like a release that lacks the forms behind a gate.
+//
+// Until an upgrade is finalized, the cluster may go back to the earlier release, which must then bind all stored SQL. The
+// gateway therefore binds each new definition a second time, with semantics.AsLastRelease, and refuses it if that fails.
+// Each form names its own gate, because the data may be several releases old.
+func (r *Reporter) BindsWithout(gate compat.Gate) bool {
+	return r.Semantics.Has(semantics.AsLastRelease) && !r.IsOpen(gate)
+}
+
 func definesQuery(tree *pgquery.Node) bool {
 	isPolicy := tree.GetCreatePolicyStmt() != nil || tree.GetAlterPolicyStmt() != nil
 	isView := tree.GetViewStmt() != nil || tree.GetCreateTableAsStmt().GetObjtype() == pgquery.ObjectType_OBJECT_MATVIEW

@@ -11,7 +11,6 @@ import (
 	"skein/internal/arrowtype"
 	"skein/internal/base/coltype"
 	"skein/internal/base/compat"
-	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/sqltype"
 )
@@ -30,7 +29,7 @@ var timeFormat = regexp.MustCompile(`^(H?)H:MM(:SS(?:\.(F{1,9}))?)?$`)
 // format returns the groups of timeFormat for an expression, or nil if it is no time from a file.
 func (t *FileTimes) format(e planner.Expr) []string {
 	report := t.types.report
-	if leaf, _ := coltype.Leaf(e.Type()); leaf.ID() != arrow.TIME64 || report.Semantics.Has(semantics.AsLastRelease) || !report.IsOpen(compat.NewerForms) {
+	if leaf, _ := coltype.Leaf(e.Type()); leaf.ID() != arrow.TIME64 || !report.IsOpen(compat.NewerForms) {
 		return nil
 	}
 	return timeFormat.FindStringSubmatch(arrowtype.TextOf(t.types.Traits[e].ArrowType).TimeFormat)

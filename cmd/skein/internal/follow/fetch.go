@@ -33,7 +33,7 @@ type fetcher struct {
 	store    *backupstore.Store
 	record   int64
 	progress backupstore.Progress
-	bundler  *bundler // nil while the last release must be able to read the archive
+	bundler  *bundler // nil while release 0.5 must be able to read the archive
 }
 
 // attempt is one run of a transfer.
