@@ -15,10 +15,11 @@ import (
 	"skein/internal/testing/testtier"
 )
 
-// The tests of this file open the data of releases 0.3 and 0.4, whose active versions are more than one behind this build.
+// The tests of this file open the data of releases 0.3 to 0.5, whose active versions are more than one behind this build.
 const (
 	versionOf512b66b = 3
 	versionOf25cb0e2 = 4
+	versionOf15cc590 = 5
 )
 
 // Most features of version 4 work before the finalization. Those that still have a gate begin with it.
@@ -94,6 +95,7 @@ func TestUpgradePastAnUnfinalizedRelease(t *testing.T) {
 	t.Parallel()
 	t.Run("0.3", func(t *testing.T) { upgradePastLastRelease(t, release512b66b, versionOf512b66b) })
 	t.Run("0.4", func(t *testing.T) { upgradePastLastRelease(t, release25cb0e2, versionOf25cb0e2) })
+	t.Run("0.5", func(t *testing.T) { upgradePastLastRelease(t, release15cc590, versionOf15cc590) })
 }
 
 func upgradePastLastRelease(t *testing.T, r release, active int) {
@@ -113,7 +115,7 @@ func upgradePastLastRelease(t *testing.T, r release, active int) {
 	t.Log("the release is refused beside this build")
 	u.restart(harness.Binary)
 	u.Workers[0].Stop()
-	harness.StartProgram(t, old, u.WorkerArgs[0]...).AwaitRefusal("(release 0.5), whose upgrade is not finalized", tooNew)
+	harness.StartProgram(t, old, u.WorkerArgs[0]...).AwaitRefusal("(release 0.6), whose upgrade is not finalized", tooNew)
 	u.StartWorker(0)
 	u.AwaitWorker(0)
 	u.expectVersions(active, "upgraded,5")

@@ -46,7 +46,6 @@ func useTablesOf15cc590(t *testing.T, c *client.Client) {
 // useTablesAndHistoryOf15cc590 also brings back a table, whose history lasts until December 2036.
 func useTablesAndHistoryOf15cc590(t *testing.T, c *client.Client) {
 	t.Helper()
-	harness.ExpectAnswer(t, c, "SELECT DISTINCT active_version FROM skein.versions", "5")
 	useTablesOf15cc590(t, c)
 	harness.MustExec(t, c, "UNDROP TABLE bank.closed")
 	harness.ExpectAnswer(t, c, "TABLE bank.closed", "7")
@@ -58,6 +57,7 @@ func useTablesAndHistoryOf15cc590(t *testing.T, c *client.Client) {
 func TestReleasedDirectoryAfterACleanStop(t *testing.T) {
 	t.Parallel()
 	c := harness.Dial(t, harness.StartDev(t, release15cc590.unpack(t, "stopped")).Flight)
+	harness.ExpectAnswer(t, c, "SELECT DISTINCT active_version FROM skein.versions", fmt.Sprint(versionOf15cc590))
 	harness.ExpectAnswer(t, c, "SELECT id FROM bank.ordered LIMIT 3", "19999 19998 19997")
 	release15cc590.use(t, c)
 	finalize(t, c)
@@ -66,11 +66,15 @@ func TestReleasedDirectoryAfterACleanStop(t *testing.T) {
 // What a kill leaves behind is no damage, and neither is the lack of a later release's files.
 func TestReleasedDirectoriesPassTheCheck(t *testing.T) {
 	t.Parallel()
-	for _, name := range append([]string{"dev", "stopped", "fork"}, release15cc590.workers...) {
-		if out, stderr, code := harness.Command(t, "", "admin", "check", release15cc590.unpack(t, name)); code != 0 {
-			t.Error(name, out, stderr)
+	check := func(r release, names ...string) {
+		for _, name := range append(names, r.workers...) {
+			if out, stderr, code := harness.Command(t, "", "admin", "check", r.unpack(t, name)); code != 0 {
+				t.Error(r.commit, name, out, stderr)
+			}
 		}
 	}
+	check(release15cc590, "dev", "stopped", "fork")
+	check(release0d0e464, "dev", "stopped")
 }
 
 // Worker 3 has missed the last transfers, so a majority with it depends on the log and the WAL of one other worker.
@@ -102,11 +106,16 @@ func TestReleasedFork(t *testing.T) {
 
 func TestReleasedBackupsOfFormat4(t *testing.T) {
 	t.Parallel()
-	for name, flags := range map[string][]string{"backup": nil, "encrypted": {"--identity", release15cc590.unpack(t, "test-key")}} {
-		server, folder := harness.StartDev(t, ":memory:"), release15cc590.unpack(t, name)
+	release15cc590.checkBackups(t, useTablesOf15cc590)
+}
+
+// checkBackups verifies and restores the plain and the encrypted backup of a release.
+func (r release) checkBackups(t *testing.T, useTables func(*testing.T, *client.Client)) {
+	for name, flags := range map[string][]string{"backup": nil, "encrypted": {"--identity", r.unpack(t, "test-key")}} {
+		server, folder := harness.StartDev(t, ":memory:"), r.unpack(t, name)
 		mustRun(t, harness.Binary, append([]string{"backup", folder, "--verify"}, flags...)...)
 		mustRun(t, harness.Binary, append([]string{"restore", folder, "--addr", server.Flight}, flags...)...)
-		useTablesOf15cc590(t, harness.Dial(t, server.Flight))
+		useTables(t, harness.Dial(t, server.Flight))
 	}
 }
 

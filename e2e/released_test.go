@@ -33,7 +33,7 @@ var (
 	// Release 0.4 has written to the directories of release 0.3, and the upgrade was never finalized.
 	releaseUnfinalized = release{"unfinalized", "test", []string{"worker1", "worker2", "worker3"}, useUnfinalizedTables, "SELECT count(*) FROM later.bulk", "75000"}
 
-	releases = []release{release5dc2c47, releaseFe1c4ab, release512b66b, release25cb0e2, releaseUnfinalized, release15cc590}
+	releases = []release{release5dc2c47, releaseFe1c4ab, release512b66b, release25cb0e2, releaseUnfinalized, release15cc590, release0d0e464}
 )
 
 // unpack returns a directory of the release's archive.

@@ -40,9 +40,21 @@ var fixtures = []fixture{
 			{"ALTER SEQUENCE s RESTART 0; DELETE FROM t; REFRESH MATERIALIZED VIEW counted", "0,0,0"},
 		},
 	},
+	// Release 0.6 has written this one in format 2, with bundles and the definitions that need that format.
+	{
+		name:  "0d0e464",
+		query: "SET numeric_rules = 'postgresql'; SELECT host(ip), (amount * 1e30)::int, logo, twice(id), (SELECT count(*) FROM t) FROM peers ORDER BY id",
+		steps: []fixtureStep{
+			{"SET numeric_rules = 'postgresql'; CREATE MACRO twice(n) AS n * 2; " +
+				"CREATE TABLE peers (id int PRIMARY KEY, ip inet, amount numeric, logo oid) WITH (sort_key = 'ip', replicas = 'all'); " +
+				"INSERT INTO peers VALUES (1, '10.0.0.1', 5e-30, 4000000000), (2, '::1', 0, 7)", "10.0.0.1,5,4000000000,2,1; ::1,0,7,4,1"},
+			{"CREATE INDEX ON peers USING brin (id); DELETE FROM peers WHERE id = 2; UPDATE peers SET amount = amount * 3; INSERT INTO t (word) VALUES ('b')",
+				"10.0.0.1,15,4000000000,2,2"},
+		},
+	},
 }
 
-// TestStoredFormat checks that the first format stays readable.
+// TestStoredFormat checks that the released formats stay readable.
 func TestStoredFormat(t *testing.T) {
 	t.Parallel()
 	for _, x := range fixtures {

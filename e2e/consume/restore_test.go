@@ -201,12 +201,12 @@ func TestRestoreToAMoment(t *testing.T) {
 	r.catchUp()
 }
 
-func TestLastRelease(t *testing.T) {
+func TestServerOfRelease05IsRefused(t *testing.T) {
 	testtier.Long(t)
 	r := start(t, 1)
 	r.server.Stop()
 	r.data = t.TempDir()
-	old := harness.StartDevProgram(t, harness.BuildRelease(t, harness.LastRelease), r.data, "--flight", r.addr)
+	old := harness.StartDevProgram(t, harness.BuildRelease(t, harness.Release05), r.data, "--flight", r.addr)
 	r.sendIDs(1)
 	r.consume("--create").AwaitRefusal("0A000", "release 0.6")
 	old.Stop()

@@ -25,7 +25,7 @@ const capturedIn = "/tmp/journals"
 func TestJournalsOfReleasesGoOn(t *testing.T) {
 	dir := t.TempDir()
 	check(t, os.CopyFS(dir, os.DirFS("testdata/inputs")))
-	for _, release := range []string{"0.3", "0.4", "0.5"} {
+	for _, release := range []string{"0.3", "0.4", "0.5", "0.6"} {
 		for name, ids := range map[string]string{ // The bar follows the stored ones.
 			"equalities":   "0 3 4 5 | 6 8 9 10 12 13 14",
 			"positions":    "0 3 6 7 | 9 12 13 14",

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"slices"
 	"testing"
 )
 
@@ -67,6 +68,23 @@ func TestStateFormat3(t *testing.T) {
 	}
 	if path := waiting[0].Table.path(kept.Truncated[0]); len(path) != 1 || path[0].Name != "public.p1" {
 		t.Errorf("the truncated partition is %+v", path)
+	}
+}
+
+// Release 0.6 has stored this state for tables with plain, wide and narrow numerics.
+func TestStateFormat4(t *testing.T) {
+	s := readReleasedState(t, "testdata/state-4.jsonl")
+	if s.Version != 4 || !s.Selection.OwnScales || len(s.in(following)) != 2 {
+		t.Fatalf("the state is %+v", s)
+	}
+	var numerics []string
+	for _, c := range s.entries[0].Table.Columns {
+		if c.Target.Numeric {
+			numerics = append(numerics, c.Target.Name)
+		}
+	}
+	if !slices.Equal(numerics, []string{"numeric", "numeric(50,10)"}) {
+		t.Errorf("the numerics are %q", numerics)
 	}
 }
 
