@@ -180,14 +180,3 @@ func checkThroughDefinitions(t *testing.T, _ string, records []slt.Record) {
 		}
 	}
 }
-
-// consistencyWhileMixed checks that neither a comparison nor its setting takes effect beside a worker of the last release.
-func (g gateChecks) consistencyWhileMixed() {
-	c := harness.Dial(g.T, g.Flights[0])
-	harness.Refused(g.T, c, "CALL skein.check_consistency()", "55000")
-	_, err := c.Exec(harness.Context(g.T), "CALL skein.set_setting('consistency_check_interval', '1s')")
-	if code := harness.SQLState(err); code != "55000" && code != "42704" { // A worker of either release may answer.
-		g.T.Errorf("setting the interval: %v", err)
-	}
-	harness.ExpectAnswer(g.T, c, integrityFaults, "none")
-}

@@ -56,13 +56,14 @@ func TestRandomQueriesReadEveryEncoding(t *testing.T) {
 	}
 }
 
-// TestEncodingsWaitForTheFinalization lets each writer of segments work during an upgrade, and the last release read the result.
+// TestEncodingsWaitForTheFinalization lets each writer of segments work on the data of release 0.5, and the last release read the result.
 func TestEncodingsWaitForTheFinalization(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	old := harness.BuildRelease(t, harness.LastRelease)
 	u := &rollingUpgrade{Cluster: harness.PlanCluster(t, harness.FreeNodePorts(t, 1), 1)}
 	u.WorkerArgs[0] = append(u.WorkerArgs[0], "--history-min-free", "0")
+	u.SetWorkerFlag(0, "--data", release15cc590.unpack(t, "fork"))
 	u.restart(old)
 	harness.AwaitNodes(t, u.client(), 1)
 	harness.MustExec(t, u.client(), `CREATE VIEW source AS SELECT i AS id, i / 100 AS run, (i % 90)::float8 / 7 AS share, md5(i::text) AS hash,

@@ -168,7 +168,7 @@ func TestASalvagedWorkerGrowsIntoACluster(t *testing.T) {
 	expectAdmin(t, []string{"check", c.dirs[2]}, 3, ".gbsnap is damaged")
 }
 
-// The last release neither reads nor updates the sync record.
+// Both releases keep the sync record, also after a kill of the other one.
 func TestTheLastReleaseLeavesNoFalseDamage(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()

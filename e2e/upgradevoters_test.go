@@ -7,7 +7,7 @@ import (
 	"skein/internal/testing/testtier"
 )
 
-// The release has left half of the votes in one zone. They move only after the finalization, so the way back stays open.
+// Version 5 leaves half of the votes in one zone. They move only after the finalization.
 func TestUpgradeSpreadsVoters(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -15,21 +15,19 @@ func TestUpgradeSpreadsVoters(t *testing.T) {
 		voters    = "SELECT string_agg(zone, '' ORDER BY zone) FROM skein.nodes WHERE reachable AND meta_role IN ('leader', 'voter')"
 		tolerance = "SELECT summary FROM skein.health WHERE name = 'fault_tolerance'"
 	)
-	old := harness.BuildRelease(t, harness.LastRelease)
 	u := &rollingUpgrade{Cluster: harness.PlanCluster(t, harness.FreeNodePorts(t, 4), 1)}
 	for i, zone := range "aabc" {
 		u.WorkerArgs[i] = append(u.WorkerArgs[i], "--zone", string(zone))
 	}
-	u.restart(old)
+	u.restart(linkVersion(t, versionOf15cc590))
 	harness.Until(t, u.client(), voters, "aabc")
 	harness.MustExec(t, u.client(), "CREATE TABLE t (id serial PRIMARY KEY)")
 
-	u.replace(harness.Binary, 4, 0, 1, 2, 3)
+	u.StopAll()
+	u.restart(harness.Binary)
 	harness.Until(t, u.client(), tolerance, "The loss of zone a would stop the meta group.")
-	u.replace(old, 0, 1, 2, 3)
 	harness.Until(t, u.client(), voters, "aabc")
 
-	u.replace(harness.Binary, 0, 1, 2, 3)
 	succeeds(t, "the upgrade is finalized", "admin", "upgrade", "finalize", "--addr", u.Flight)
 	c := u.client()
 	harness.Until(t, c, voters, "abc")

@@ -46,7 +46,7 @@ var version5Statements = []string{
 	"CREATE TABLE deferred_tree (id int PRIMARY KEY, up int REFERENCES deferred_tree INITIALLY DEFERRED)",
 }
 
-// ungatedDefinitions have SQL that release 0.4 lacks. They need no gate, because release 0.5 is the oldest that can read them back.
+// ungatedDefinitions have SQL that release 0.4 lacks. They need no gate, because the way back leads only to a later release.
 var ungatedDefinitions = []string{
 	"CREATE VIEW typed_file AS FROM read_csv('sent.zip', types = {'id': 'text'})",
 	"CREATE VIEW waiters AS SELECT pid FROM pg_locks WHERE NOT granted",

@@ -11,7 +11,12 @@ import (
 // Both releases continue from each other's state. The finalization costs a full refresh only where the state changes.
 func TestViewStateAcrossUpgrade(t *testing.T) {
 	testtier.Long(t)
-	old, data := harness.BuildRelease(t, harness.LastRelease), t.TempDir()
+	t.Run("new data", func(t *testing.T) { checkViewState(t, t.TempDir(), false) })
+	t.Run("data of 0.5", func(t *testing.T) { checkViewState(t, release15cc590.unpack(t, "dev"), true) })
+}
+
+func checkViewState(t *testing.T, data string, ofRelease05 bool) {
+	old := harness.BuildRelease(t, harness.LastRelease)
 	views := map[string]string{
 		"sums":     "SELECT k, sum(n) FROM t GROUP BY k",
 		"extremes": "SELECT k, count(*), max(n) FROM t GROUP BY k",
@@ -31,7 +36,7 @@ func TestViewStateAcrossUpgrade(t *testing.T) {
 			mustRefresh(t, c, "REFRESH "+name)
 			harness.ExpectRows(t, c, fmt.Sprintf("(TABLE %s EXCEPT ALL (%s)) UNION ALL ((%[2]s) EXCEPT ALL TABLE %[1]s)", name, query))
 		}
-		harness.ExpectRows(t, c, "SELECT table_name FROM skein.materialized_views WHERE last_mode = 'full' ORDER BY 1", full...)
+		harness.ExpectRows(t, c, "SELECT table_name FROM skein.materialized_views WHERE table_schema = 'public' AND last_mode = 'full' ORDER BY 1", full...)
 	}
 	for _, program := range []string{harness.Binary, old, harness.Binary} {
 		server.Stop()
@@ -40,11 +45,15 @@ func TestViewStateAcrossUpgrade(t *testing.T) {
 		change()
 	}
 	newer := []string{"INCREMENTAL a AS TABLE t LIMIT 1", "INCREMENTAL b AS SELECT now()", "INCREMENTAL c AS SELECT sum(n) OVER () FROM t"}
-	for _, statement := range newer {
-		harness.Refused(t, c, refreshSQL(statement), "55000")
+	var changedStates []string
+	if ofRelease05 {
+		changedStates = []string{"extremes", "latest", "uniques"}
+		for _, statement := range newer {
+			harness.Refused(t, c, refreshSQL(statement), "55000")
+		}
 	}
 	harness.MustExec(t, c, "CALL skein.finalize_upgrade()")
-	change("extremes", "latest", "uniques")
+	change(changedStates...)
 	change()
 	mustRefresh(t, c, newer...)
 }

@@ -254,7 +254,16 @@ func TestFollowerNeedsAFinalizedCluster(t *testing.T) {
 func TestChainOutlivesAnUpgrade(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
+	t.Run("new data", func(t *testing.T) { followThroughAnUpgrade(t, false) })
+	t.Run("data of 0.5", func(t *testing.T) { followThroughAnUpgrade(t, true) })
+}
+
+// followThroughAnUpgrade expects bundles from the start, except on the data of release 0.5.
+func followThroughAnUpgrade(t *testing.T, onRelease05 bool) {
 	c, loc := harness.PlanCluster(t, harness.FreeNodePorts(t, 1), 1), newFolder(t)
+	if onRelease05 {
+		c.SetWorkerFlag(0, "--data", harness.Unpack(t, harness.Release05, "fork"))
+	}
 	src, old := &database{t: t, address: c.Flight}, harness.BuildRelease(t, harness.LastRelease)
 	start := func(program string) {
 		c.Program = program
@@ -273,7 +282,7 @@ func TestChainOutlivesAnUpgrade(t *testing.T) {
 	}
 	start(old)
 	harness.MustCreate(t, src.sql, createTicks)
-	src.exec("CREATE TABLE t (id serial PRIMARY KEY)")
+	src.exec("DROP SCHEMA IF EXISTS bank CASCADE", "CREATE TABLE t (id serial PRIMARY KEY)")
 	change(loc.startFollowerOf(old, src))
 	chain := loc.lastChain()
 	change(loc.startFollower(src))
@@ -286,8 +295,8 @@ func TestChainOutlivesAnUpgrade(t *testing.T) {
 	c.StopAll()
 	start(old)
 	change(loc.startFollowerOf(old, src))
-	if loc.bundles() != nil {
-		t.Error("there are bundles before the finalization")
+	if bundles := loc.bundles(); (bundles == nil) != onRelease05 {
+		t.Errorf("before the finalization, the bundles are %q", bundles)
 	}
 	c.StopAll()
 	start(harness.Binary)

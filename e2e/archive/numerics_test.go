@@ -73,7 +73,7 @@ func TestPlainColumnsBecomeNumerics(t *testing.T) {
 
 func upgradePlainColumns(t *testing.T, workers int) {
 	c, archive, backups := harness.PlanCluster(t, harness.FreeNodePorts(t, workers), 1), newFolder(t), newFolder(t)
-	src, old := &database{t: t, address: c.Flight}, harness.BuildRelease(t, "15cc590")
+	src, old := &database{t: t, address: c.Flight}, harness.BuildRelease(t, harness.Release05)
 	start := func(program string) {
 		c.Program = program
 		c.StartAll()

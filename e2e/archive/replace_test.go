@@ -183,7 +183,7 @@ func TestRerunSparesStagedSequencesInUse(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
 	_, loc := backedUp(t, "CREATE SEQUENCE tickets; CREATE TABLE t (n int DEFAULT nextval('tickets'))")
-	release := harness.BuildRelease(t, harness.LastRelease)
+	release := harness.BuildRelease(t, harness.Release05) // It cannot swap the tables in one transaction.
 	node := harness.StartDevProgram(t, release, t.TempDir())
 	db := &database{t: t, address: node.Flight, sql: harness.Dial(t, node.Flight)}
 	restore := restoreCommand{loc, []string{"--addr", db.interposed(sends(`"tickets" SET SCHEMA`), "CREATE SEQUENCE tickets")}}
@@ -315,12 +315,17 @@ func TestRescuedViewKeepsItsRows(t *testing.T) {
 	harness.ExpectRows(t, db.sql, rescued, "3,true")
 }
 
-// The target first runs the last release, and then this build without a finalization.
+// The target first runs a release, and then this build without a finalization. Only release 0.5 needs several transactions.
 func TestRestoreDuringAnUpgrade(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
+	t.Run("0.5", func(t *testing.T) { restoreDuringAnUpgrade(t, harness.Release05) })
+	t.Run("last", func(t *testing.T) { restoreDuringAnUpgrade(t, harness.LastRelease) })
+}
+
+func restoreDuringAnUpgrade(t *testing.T, release string) {
 	data, loc := t.TempDir(), newFolder(t)
-	for i, program := range []string{harness.BuildRelease(t, harness.LastRelease), harness.Binary} {
+	for i, program := range []string{harness.BuildRelease(t, release), harness.Binary} {
 		node := harness.StartDevProgram(t, program, data)
 		db := &database{t: t, address: node.Flight, sql: harness.Dial(t, node.Flight)}
 		if i == 0 {
@@ -330,7 +335,7 @@ func TestRestoreDuringAnUpgrade(t *testing.T) {
 		restored := db.definitions()
 		db.exec(dismissal)
 		output, err := loc.restoreInto(db, "latest", "--replace")
-		if divided := strings.Contains(output, "not fully upgraded"); err != nil || divided != (i == 0) {
+		if divided := strings.Contains(output, "not fully upgraded"); err != nil || divided != (i == 0 && release == harness.Release05) {
 			t.Fatalf("the restore into %s prints %s", program, output)
 		}
 		db.expectDefinitions(restored)
@@ -378,8 +383,6 @@ func TestGapOfOneTableSparesTheOthers(t *testing.T) {
 				t.Errorf("with %s, the restore prints %s", flag, output)
 			}
 		}
-		if program == harness.Binary { // The last release does not record that the dropped table was complete.
-			harness.ExpectRows(t, loc.restore(at, "--exclude", "lost").sql, "SELECT * FROM kept, dropped", "2,1")
-		}
+		harness.ExpectRows(t, loc.restore(at, "--exclude", "lost").sql, "SELECT * FROM kept, dropped", "2,1")
 	}
 }
