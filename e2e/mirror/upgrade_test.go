@@ -70,11 +70,11 @@ func (u *upgraded) sameTables() {
 	u.same("parted")
 }
 
-// finish finalizes the upgrade, after which the mirror goes on without a copy.
-func (u *upgraded) finish() {
+// finish finalizes the upgrade, after which the mirror goes on without a copy, in a format of the state.
+func (u *upgraded) finish(format string) {
 	harness.MustExec(u.t, u.skein, "CALL skein.finalize_upgrade()")
 	u.change(harness.Binary, "ALTER TABLE t DROP a", "")
-	harness.ExpectRows(u.t, u.skein, storedFormat, "3")
+	harness.ExpectRows(u.t, u.skein, storedFormat, format)
 	u.change(harness.Binary, "TRUNCATE p1", "")
 	harness.Refused(u.t, u.skein, "DELETE FROM t", "55000")
 	u.change(harness.Binary, rewritePartitions, "parted")
@@ -86,9 +86,16 @@ func TestUpgrade(t *testing.T) {
 	u := startUpgrade(t, t.TempDir(), "mood,2")
 	u.change(harness.Binary, rewritePartitions, "parted")
 	u.change(harness.Binary, "TRUNCATE p1", "")
-	harness.ExpectRows(t, u.skein, storedFormat, "3")
+	harness.ExpectRows(t, u.skein, storedFormat, "4")
 	u.change(u.release, "ALTER TABLE t ADD c int DEFAULT 3", "")
-	u.finish()
+	u.finish("4")
+}
+
+// On the data of release 0.5, a mirror has that release's format, and keeps it until it copies all tables.
+func TestUpgradeOfFormat3(t *testing.T) {
+	u := startUpgrade(t, harness.Unpack(t, harness.Release05, "dev"), "mood,2")
+	harness.ExpectRows(t, u.skein, storedFormat, "3")
+	u.finish("3")
 }
 
 // On the data of release 0.4, a mirror has that release's format until the finalization.
@@ -98,7 +105,7 @@ func TestUpgradeOfFormat2(t *testing.T) {
 	u.change(harness.Binary, "TRUNCATE p1", "parted") // Format 2 has no partial copies.
 	harness.ExpectRows(t, u.skein, storedFormat, "2")
 	u.change(u.release, "ALTER TABLE t ADD c int DEFAULT 3", "")
-	u.finish()
+	u.finish("3")
 }
 
 // On the data of release 0.3, a mirror has that release's types, and its format until the finalization.
@@ -110,7 +117,7 @@ func TestUpgradeOfFormat1(t *testing.T) {
 	for _, flags := range []string{"--tables public.*", "--tables t --once --exclude-columns t.code", "--publication dba"} {
 		u.launch(strings.Fields("--name gated --schema gated "+flags)...).AwaitRefusal("55000", "finalize")
 	}
-	u.finish()
+	u.finish("3")
 }
 
 // The definitions of this migration exceed the 1 MiB that a transaction may have before the finalization.

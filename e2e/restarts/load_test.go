@@ -118,9 +118,10 @@ func TestLoadsWithoutACopyOutlastARollingRestart(t *testing.T) {
 }
 
 func TestLoadsOutlastARollingUpgrade(t *testing.T) {
+	t.Setenv("SKEIN_GRACE", "50s") // as above
 	c := start(t, harness.LastRelease)
 	c.loadThrough((*harness.Process).Stop)
-	c.expectLog("its rows are sent again", 3)
+	c.expectLog("has left a worker that stops", 1)
 }
 
 func TestLoadsOutlastKills(t *testing.T) {

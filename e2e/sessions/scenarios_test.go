@@ -60,12 +60,25 @@ func TestCurrvalAfterAMove(t *testing.T) {
 	run.expect(t, "55000", "INSERT INTO t VALUES (lastval())")
 }
 
-// Until an upgrade is finalized, the tokens alone keep a lost transaction from returning.
+// A lost transaction returns on a gateway of neither release.
 func TestBesideTheLastRelease(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
+	loseTransactions(t, harness.BuildRelease(t, harness.LastRelease), t.TempDir())
+}
+
+// Until an upgrade from release 0.5 is finalized, the tokens alone keep a lost transaction from returning.
+func TestWithoutRecordsOfClients(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	loseTransactions(t, harness.Binary, harness.Unpack(t, harness.Release05, "fork"))
+}
+
+// loseTransactions moves a client between a gateway of some program and one of this build.
+func loseTransactions(t *testing.T, program, data string) {
 	c := harness.PlanCluster(t, harness.FreeNodePorts(t, 1), 2)
-	c.Program = harness.BuildRelease(t, harness.LastRelease)
+	c.SetWorkerFlag(0, "--data", data)
+	c.Program = program
 	c.StartAll()
 	c.AwaitAll()
 	c.Program = harness.Binary
@@ -79,10 +92,7 @@ func TestBesideTheLastRelease(t *testing.T) {
 		b.next.Add(1)
 		run.expect(t, "57P05", "INSERT INTO t VALUES (-2)")
 		run.expect(t, "", "ROLLBACK")
-		if b.next.Add(1); first == 1 { // The release keeps its token marked.
-			run.expect(t, "57P05", "INSERT INTO t VALUES (-3)")
-			run.expect(t, "", "ROLLBACK")
-		}
+		b.next.Add(1)
 		run.expect(t, "", "INSERT INTO t VALUES (1)")
 	}
 	harness.ExpectRows(t, harness.Dial(t, c.Flight), "SELECT n FROM t", "1", "1")
