@@ -7,7 +7,7 @@ from .text import number, span
 
 
 def headlines(data: Data) -> str:
-    """List the figures by which a user would choose."""
+    """List the figures by which a user would choose, each with its conditions."""
 
     def time(suite: Suite) -> float:
         return float(of_suite(data, suite)["warm"])
@@ -28,27 +28,39 @@ def headlines(data: Data) -> str:
         span(r for label, r in events["ratios"]["load"].items() if label.endswith(what))
         for what in ("CPU µs", "bytes stored")
     )
-    pgbench = data["pgbench"]["rates"]["Transaction"]["Skein, one node"]["ratio"]
+    one_node, three_workers = (
+        number(data["pgbench"]["rates"]["Transaction"][server]["ratio"])
+        for server in ("Skein, one node", "Skein, three workers")
+    )
     lines = [
         (
             f"Warm queries on Skein's own tables take {span(map(time, own))} times"
             f" DuckDB's time per suite, in {span(map(memory, own), 1)} times the memory."
+            "\n  The suites are TPC-H, TPC-DS and our own, on tables without keys."
         ),
         (
-            f"TPC-H over Parquet files takes {number(time(PARQUET))} times DuckDB's"
+            f"{PARQUET.title} files takes {number(time(PARQUET))} times DuckDB's"
             f" time. The worst read of all suites takes {worst:.1f} times as long."
         ),
         (
-            f"The suite of writes takes {number(time(WRITES))} times DuckDB's time,"
-            f" in {memory(WRITES):.1f} times the memory."
+            f"Our suite of writes on {WRITES.size} takes {number(time(WRITES))} times"
+            f" DuckDB's time, in {memory(WRITES):.1f} times the memory."
         ),
-        f"A load takes {csv} times DuckDB's time from CSV, and {parquet} from Parquet.",
         (
-            "Warm queries on events, logs, metrics and vectors take"
+            f"A load of TPC-H's `lineitem` without a key takes {csv} times DuckDB's"
+            f" time from CSV, and {parquet} from Parquet."
+        ),
+        (
+            "Our own warm queries on events, logs, metrics and vectors take"
             f" {number(events['summaries']['warm']['mean'])} times ClickHouse's CPU"
             " time, as a geometric mean.\n"
+            "  Their tables have at most 1 M rows, where ClickHouse's fixed cost for"
+            " each query weighs heavily.\n"
             f"  Their loads take {loads} times its CPU time, and {stored} times its space."
         ),
-        f"pgbench's transaction runs at {number(pgbench)} times PostgreSQL's rate.",
+        (
+            f"pgbench's transaction runs at {one_node} times PostgreSQL's rate on one"
+            f" node, and at {three_workers} on three workers."
+        ),
     ]
     return "\n".join(f"- {line}" for line in lines)
