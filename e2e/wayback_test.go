@@ -42,6 +42,7 @@ func checkWayBack(t *testing.T, overPostgres bool) {
 			forEachSuite(t, regexp.MustCompile("^"+first), func(t *testing.T, _ string, records []slt.Record) {
 				t.Cleanup(func() {
 					conn := harness.Dial(t, w.flight)
+					dropRollups(t, conn)
 					dropFunctionsOfSchemas(t, conn)
 					dropEverything(t, conn)
 				})
@@ -53,6 +54,17 @@ func checkWayBack(t *testing.T, overPostgres bool) {
 			// No suite has finalized the upgrade.
 			harness.ExpectAnswer(t, harness.Dial(t, w.flight), "SELECT DISTINCT active_version FROM skein.versions", fmt.Sprint(compat.Version-1))
 		})
+	}
+}
+
+// dropRollups drops the rollups by their names, the newest first. CASCADE refuses one that has frozen periods.
+func dropRollups(t *testing.T, c *client.Client) {
+	found, err := flightDatabase{c}.Run(harness.Context(t), `
+		SELECT format('%I.%I', table_schema, table_name) FROM skein.materialized_views JOIN skein.tables USING (table_schema, table_name)
+		WHERE freeze_after IS NOT NULL ORDER BY table_id DESC`)
+	harness.NoError(t, err)
+	for _, row := range found.Rows {
+		harness.MustExec(t, c, "DROP MATERIALIZED VIEW IF EXISTS "+row[0]+" CASCADE")
 	}
 }
 
