@@ -22,7 +22,7 @@ import (
 
 // TestWayBackFromUpgrade runs the definitions of the SQL logic tests through this build, in a cluster that the last
 // release has founded. A gateway of that release must bind whatever was stored. Each query of the suites counts as a view
-// too. To mend a failure, let the binder refuse the new form under semantics.AsLastRelease.
+// too. To mend a failure, let the binder refuse the new form where Reporter.BindsWithout reports its gate.
 func TestWayBackFromUpgrade(t *testing.T) { checkWayBack(t, true) }
 
 // TestWayBackFromUpgradeOverFlight makes the definitions with the settings of a Flight session.
@@ -42,6 +42,7 @@ func checkWayBack(t *testing.T, overPostgres bool) {
 			forEachSuite(t, regexp.MustCompile("^"+first), func(t *testing.T, _ string, records []slt.Record) {
 				t.Cleanup(func() {
 					conn := harness.Dial(t, w.flight)
+					dropRollups(t, conn)
 					dropFunctionsOfSchemas(t, conn)
 					dropEverything(t, conn)
 				})
@@ -53,6 +54,17 @@ func checkWayBack(t *testing.T, overPostgres bool) {
 			// No suite has finalized the upgrade.
 			harness.ExpectAnswer(t, harness.Dial(t, w.flight), "SELECT DISTINCT active_version FROM skein.versions", fmt.Sprint(compat.Version-1))
 		})
+	}
+}
+
+// dropRollups drops the rollups by their names, the newest first. CASCADE refuses one that has frozen periods.
+func dropRollups(t *testing.T, c *client.Client) {
+	found, err := flightDatabase{c}.Run(harness.Context(t), `
+		SELECT format('%I.%I', table_schema, table_name) FROM skein.materialized_views JOIN skein.tables USING (table_schema, table_name)
+		WHERE freeze_after IS NOT NULL ORDER BY table_id DESC`)
+	harness.NoError(t, err)
+	for _, row := range found.Rows {
+		harness.MustExec(t, c, "DROP MATERIALIZED VIEW IF EXISTS "+row[0]+" CASCADE")
 	}
 }
 
