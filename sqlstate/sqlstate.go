@@ -135,6 +135,7 @@ type Error struct {
 // New returns an error with a formatted message. As with fmt.Errorf, a %w verb
 // makes its operand the cause.
 func New(code Code, format string, args ...any) *Error {
+	shortenTexts(args)
 	wrapped := fmt.Errorf(format, args...)
 	return &Error{Code: code, Message: wrapped.Error(), cause: errors.Unwrap(wrapped)}
 }
