@@ -92,3 +92,21 @@ func FuzzNormalize(f *testing.F) {
 		}
 	})
 }
+
+func TestLargeIndexIsReserved(t *testing.T) {
+	const elements = 10 * smallIndex
+	text := []byte("[" + strings.Repeat(`{"a":[1]},`, elements) + "1]")
+	reserved := 0
+	p := Parser{Reserve: func(bytes int) error { reserved += bytes; return nil }}
+	v, err := p.Parse(text)
+	if err != nil || v.Len() != elements+1 || reserved < 12*(len(p.nodes)-2*smallIndex) {
+		t.Fatalf("%d bytes for %d nodes, error %v", reserved, len(p.nodes), err)
+	}
+	if !p.scan(text, MaxDepth) {
+		t.Error("the second document of that size needs the decoder")
+	}
+	refusing := Parser{Reserve: func(int) error { return sqlstate.New(sqlstate.OutOfMemory, "no memory") }}
+	if _, err := refusing.Parse(text); sqlstate.CodeOf(err) != sqlstate.OutOfMemory {
+		t.Errorf("error %v", err)
+	}
+}

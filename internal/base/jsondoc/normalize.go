@@ -150,6 +150,9 @@ func (p *Parser) pushMembers(object Value) ([]member, error) {
 	base := len(p.members)
 	for k := object.First(); k.Exists(); k = k.NextKey() {
 		key, err := k.Text()
+		if err == nil {
+			p.members, err = roomForOne(p, p.members)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"unsafe"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -31,6 +32,8 @@ var options = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.Al
 type Parser struct {
 	// Grow, if set, reserves n more bytes before output that can far exceed the input.
 	Grow func(dst []byte, n int) ([]byte, error)
+	// Reserve, if set, is asked before the index of a large document grows by so many bytes.
+	Reserve func(bytes int) error
 
 	input   bytes.Buffer
 	decoder jsontext.Decoder
@@ -87,6 +90,10 @@ func (p *Parser) index(levels int) error {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "a JSON document has more than %d values and keys", MaxValues).
 			WithHint("Split it into several rows.")
 	}
+	var err error
+	if p.nodes, err = roomForOne(p, p.nodes); err != nil {
+		return err
+	}
 	if kind := d.PeekKind(); levels == 0 || kind != '{' && kind != '[' {
 		raw, err := d.ReadValue()
 		end := int32(d.InputOffset())
@@ -102,7 +109,7 @@ func (p *Parser) index(levels int) error {
 			return err
 		}
 	}
-	_, err := d.ReadToken()
+	_, err = d.ReadToken()
 	p.nodes[at].end, p.nodes[at].next = int32(d.InputOffset()), int32(len(p.nodes))
 	return err
 }
@@ -133,4 +140,21 @@ func (p *Parser) grow(dst []byte, n int) ([]byte, error) {
 		return dst, nil
 	}
 	return p.Grow(dst, n)
+}
+
+// smallIndex is the number of entries up to which a parser's slices grow without Reserve.
+const smallIndex = 4096
+
+// roomForOne returns s with capacity for another entry, unless it is small. It leaves the margin that scan needs, so the
+// next document of this size takes the faster way.
+func roomForOne[T any](p *Parser, s []T) ([]T, error) {
+	if len(s) < max(cap(s)-nodesPerMember, smallIndex) || p.Reserve == nil {
+		return s, nil
+	}
+	var entry T
+	growth := cap(s) / 2
+	if err := p.Reserve(growth * int(unsafe.Sizeof(entry))); err != nil {
+		return s, err
+	}
+	return append(make([]T, 0, cap(s)+growth), s...), nil
 }

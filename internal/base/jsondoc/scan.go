@@ -8,6 +8,9 @@ import (
 // scanDepth is the deepest nesting that scan accepts.
 const scanDepth = 64
 
+// nodesPerMember bounds the nodes that scan adds between two commas.
+const nodesPerMember = 2*scanDepth + 2
+
 // scan is a faster index for valid documents. It writes the same nodes. It returns false for
 // invalid text and for unusually deep or long documents, which are left to the decoder.
 func (p *Parser) scan(text []byte, levels int) bool {
@@ -83,6 +86,10 @@ after:
 		return -1
 	}
 	if text[i] == ',' {
+		if len(nodes) >= smallIndex && len(nodes)+nodesPerMember > cap(nodes) && p.Reserve != nil {
+			p.nodes = nodes // The decoder enlarges them.
+			return -1
+		}
 		i++
 		goto member
 	}
