@@ -1,11 +1,15 @@
 package aggregate
 
 import (
+	"cmp"
+
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/i128"
+	"skein/internal/exec/mem"
+	"skein/internal/exec/rowstore"
 	"skein/internal/exec/vec"
 )
 
@@ -39,6 +43,12 @@ func emitArrays(groups Groups, out *columnar.Vector) error {
 	}
 	rows := groups.allRows()
 	element := out.Type.(*arrow.ListType).Elem()
+	size := len(rows)*cmp.Or(columnar.Width(element), 4) + rowstore.StoredBytes(groups.Args, rows)
+	if size > vec.BatchBytes {
+		if err := mem.HoldResult(groups.Account, out, size); err != nil {
+			return err
+		}
+	}
 	if element.ID() == groups.Args[0].Type().ID() {
 		groups.Args[0].Gather(rows, out.Children[0])
 		return nil

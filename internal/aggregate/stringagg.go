@@ -32,8 +32,9 @@ func emitStrings(groups Groups, out *columnar.Vector) error {
 	out.Data, out.Offsets = out.Data[:0], append(out.Offsets[:0], 0)
 	if size := rowstore.StoredBytes(groups.Args, groups.allRows()); size > cap(out.Data) {
 		size = max(size, min(2*cap(out.Data), vec.BatchBytes))
-		mem.Charge(groups.Account, int64(size-cap(out.Data)))
-		mem.CollectBefore(int64(size))
+		if err := mem.HoldResult(groups.Account, out, size); err != nil {
+			return err
+		}
 		out.Data = make([]byte, 0, size)
 	}
 	text, separator := groups.Args[0], groups.Args[1]

@@ -73,6 +73,7 @@ func BenchmarkExpressions(b *testing.B) {
 	q6 := mustBind(b, "and", mustBind(b, ">=", col("ship"), date("1994-01-01")), mustBind(b, "<", col("ship"), date("1995-01-01")),
 		mustBind(b, ">=", col("disc"), decimalLit(5, 2, 2)), mustBind(b, "<=", col("disc"), decimalLit(7, 2, 2)),
 		mustBind(b, "<", col("qty"), decimalLit(24, 2, 0)))
+	words := mustBind(b, "string_split", col("comment"), text(" "))
 	for _, c := range []struct {
 		name   string
 		e      planner.Expr
@@ -89,6 +90,13 @@ func BenchmarkExpressions(b *testing.B) {
 		{"year", mustBind(b, "extract", text("year"), col("ship")), false},
 		{"substring", mustBind(b, "substring", col("comment"), evaltest.Value(b, "integer:1"), evaltest.Value(b, "integer:2")), false},
 		{"in-dictionary", &planner.InList{Arg: col("type"), List: []*planner.Literal{{Value: "PROMO TYPE 0", DataType: catalog.Text}, {Value: "SMALL TYPE 2", DataType: catalog.Text}}}, true},
+		{"concat", mustBind(b, "||", col("comment"), text("!")), false},
+		{"quote", mustBind(b, "quote_literal", col("comment")), false},
+		{"to-jsonb", mustBind(b, "to_jsonb", words), false},
+		{"sort-words", mustBind(b, "list_sort", words), false},
+		{"words-as-text", &planner.Cast{Arg: words, DataType: catalog.Text}, false},
+		{"lambda", &planner.Call{Func: planner.MapFunc, DataType: words.Type(), Args: []planner.Expr{
+			words, mustBind(b, "upper", &planner.Call{Func: planner.ElementFunc, DataType: catalog.Text, Null: true})}}, false},
 		{"ratio", mustBind(b, "/", col("price"), mustBind(b, "+", col("disc"), one)), false},
 	} {
 		b.Run(c.name, func(b *testing.B) {

@@ -10,6 +10,8 @@ import (
 // Binder returns a function that replaces parameters by values, given by ordinal, and folds the resulting constants.
 // Each value is cast to its parameter's type.
 func Binder(values []*planner.Literal) planner.Binder {
+	var folder Folder
+	folder.AllowFor(values)
 	replace := func(p *planner.Param) (planner.Expr, error) {
 		if p.Ordinal < 0 || p.Ordinal >= len(values) || values[p.Ordinal] == nil {
 			return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", p.Ordinal)
@@ -28,6 +30,6 @@ func Binder(values []*planner.Literal) planner.Binder {
 		if err != nil {
 			return nil, err
 		}
-		return Fold(bound)
+		return folder.Fold(bound)
 	}
 }

@@ -27,6 +27,8 @@ type callNode struct {
 	bits  kernel.Mask
 	// fixed says that out is valid for every batch, because the arguments are constants that were too large to fold.
 	fixed bool
+	// rebind creates fn again, without the buffers that it has grown. It may be nil.
+	rebind func() (scalar.Call, error)
 }
 
 func (n *callNode) typ() arrow.DataType { return n.dt }
@@ -100,7 +102,27 @@ func (n *callNode) run() (*columnar.Vector, error) {
 	if err := n.fn.Kernel(&n.f); err != nil {
 		return nil, err
 	}
-	return &n.out, nil
+	return &n.out, n.dropWorkingMemory()
+}
+
+// dropWorkingMemory replaces a kernel that has run on a large value. Otherwise each call of a statement would keep
+// buffers of that size. It spares the kernel whose large argument is the same in all batches, and may be cached.
+func (n *callNode) dropWorkingMemory() (err error) {
+	if !n.f.OneRow() || n.rebind == nil {
+		return nil
+	}
+	row := vec.RowAt(n.f.Sel, 0)
+	for k, v := range n.f.Args {
+		if vec.CopiedBytes(v, row, row+1) <= vec.BatchBytes/2 {
+			continue
+		}
+		if runsOnce := !slices.ContainsFunc(n.args, varies); runsOnce || varies(n.args[k]) {
+			n.fn, err = n.rebind()
+			n.mem.ReleaseWorking()
+			return err
+		}
+	}
+	return nil
 }
 
 // jointValidity is the conjunction of the arguments' bitmaps.
@@ -189,7 +211,7 @@ func (n *callNode) choose(b *columnar.Batch, sel, dst []int32) ([]int32, error) 
 			dst = kernel.DropNulls(v.Valid, dst, base)
 		}
 	}
-	return dst, nil
+	return dst, n.dropWorkingMemory()
 }
 
 // entryCache holds the result of a total function (see scalar.Function.Total) for each entry of one dictionary.
@@ -296,6 +318,10 @@ func (n *callNode) fillEntries(k int) error {
 	args := append([]*columnar.Vector(nil), n.f.Args...)
 	args[k] = dict
 	f := kernel.Frame{Args: args, N: dict.Len, Out: &columnar.Vector{Type: n.dt, Len: dict.Len}, Scratch: &kernel.Scratch{}, Caller: &n.f}
+	// No budget accounts for the cache, so it may not be much larger than the dictionary.
+	quota := &kernel.TextQuota{MaxValue: 2*len(dict.Data) + vec.ShortValue*dict.Len + vec.BatchBytes/16}
+	f.Scratch.SetQuota(quota)
+	defer quota.Close()
 	// The entry that failed may be unused. Without a cached result, the kernel runs on the selected rows, and reports
 	// the error only if one of them has it.
 	if err := n.fn.Kernel(&f); err != nil || f.Out.Valid != nil {

@@ -25,6 +25,7 @@ type elementLoop struct {
 
 	rows, positions    []int32 // of the pending elements, in the frame and in the list's child
 	elements, operands columnar.Vector
+	divider            kernel.Divider
 }
 
 // elementLoop compiles planner.MapFunc, planner.AnyFunc and planner.AllFunc.
@@ -60,56 +61,97 @@ func (c *compiler) loopValue(x *planner.Call) (node, error) {
 	return &c.loop.operand, nil
 }
 
-// run passes the body's results to emit, in order. Result k belongs to row l.rows[k].
-func (l *elementLoop) run(f *kernel.Frame, emit func(results *columnar.Vector) error) error {
+// emitFunc receives the body's results for some elements. Result k belongs to the row rows[k].
+type emitFunc func(results *columnar.Vector, rows []int32) error
+
+// run passes the body's results to emit, in order.
+func (l *elementLoop) run(f *kernel.Frame, emit emitFunc) error {
 	l.rows, l.positions = l.rows[:0], l.positions[:0]
 	bytes, maxRows, maxBytes := 0, threshold.BatchRows.Int(), threshold.BatchBytes.Int()
-	// Rows need no measuring if all elements fit one batch, and the operand has one size.
-	measure, width := f.Args[0].Const || vec.VariableBytes(&columnar.Batch{Cols: f.Args[:1], Len: f.N}) > maxBytes, 0
-	for _, v := range f.Args[1:] {
-		if measure = measure || !v.Const && columnar.Width(v.Type) == 0; v.Const {
-			width += vec.RowsBytes([]*columnar.Vector{v}, []int32{0})
-		}
-	}
+	// Rows need no measuring if all elements fit one batch, and the operand is not copied for each.
+	copiesOperand := len(f.Args) > 1 && !f.Args[1].Const && columnar.Width(f.Args[1].Type) == 0
+	measure := copiesOperand || f.Args[0].Const || vec.VariableBytes(&columnar.Batch{Cols: f.Args[:1], Len: f.N}) > maxBytes
 	err := f.Each(func(i int) error {
 		from, to := f.Args[0].Elements(i)
-		if measure {
-			row := []int32{int32(i)}
-			width = vec.RowsBytes(f.Args[1:], row) + vec.RowsBytes(f.Args[:1], row)/max(to-from, 1)
+		width, alone := 0, false // the bytes that are copied for each element
+		if measure && from < to {
+			row, operandBytes := []int32{int32(i)}, 0
+			if copiesOperand {
+				operandBytes = vec.RowsBytes(f.Args[1:], row)
+			}
+			width = operandBytes + vec.RowsBytes(f.Args[:1], row)/(to-from)
+			// A large row gets batches of its own, which need no copies.
+			alone = width*(to-from) > maxBytes
+			if alone && (!copiesOperand || canRepeat(f.Args[1])) {
+				width = 0
+			}
 		}
 		for at := from; at < to; at++ {
-			l.rows, l.positions = append(l.rows, int32(i)), append(l.positions, int32(at))
-			if bytes += width; len(l.rows) == maxRows || bytes > maxBytes {
+			if len(l.rows) == maxRows || bytes+width > maxBytes || alone && at == from {
 				if err := l.flush(f, emit); err != nil {
 					return err
 				}
 				bytes = 0
 			}
+			l.rows, l.positions, bytes = append(l.rows, int32(i)), append(l.positions, int32(at)), bytes+width
+		}
+		if alone {
+			return l.flush(f, emit)
 		}
 		return nil
 	})
-	if err != nil || len(l.rows) == 0 {
+	if err != nil {
 		return err
 	}
 	return l.flush(f, emit)
 }
 
-func (l *elementLoop) flush(f *kernel.Frame, emit func(*columnar.Vector) error) error {
-	list, first, n := f.Args[0], int(l.positions[0]), len(l.positions)
-	if !list.Const && int(l.positions[n-1]) == first+n-1 { // The positions ascend, so they have no gap.
-		l.element.v = vec.Narrow(list.Children[0].Slice(first, first+n))
-	} else {
-		l.element.v = vec.Narrow(columnar.Gather(list.Children[0], l.positions, &l.elements))
-	}
-	if len(f.Args) > 1 {
-		l.operand.v = columnar.Gather(f.Args[1], l.rows, &l.operands)
-	}
-	results, err := l.body.eval(&columnar.Batch{Len: len(l.rows)}, nil)
-	if err == nil {
-		err = cmp.Or(emit(results), f.Interrupted())
+// canRepeat reports whether a slice of one row can serve as a constant. That holds for the values that a lambda
+// captures, which are the fields of a struct.
+func canRepeat(operand *columnar.Vector) bool { return operand.Type.ID() == arrow.STRUCT }
+
+// flush evaluates the pending elements, as many at a time as the quota allows.
+func (l *elementLoop) flush(f *kernel.Frame, emit emitFunc) error {
+	for rows, positions := l.rows, l.positions; len(rows) > 0; {
+		var results *columnar.Vector
+		n, err := f.Divide(&l.divider, len(rows), func(n int) (err error) {
+			l.load(f, rows[:n], positions[:n])
+			results, err = l.body.eval(&columnar.Batch{Len: n}, nil)
+			return err
+		})
+		if err == nil {
+			err = cmp.Or(emit(results, rows[:n]), f.Interrupted())
+		}
+		if err != nil {
+			return err
+		}
+		rows, positions = rows[n:], positions[n:]
 	}
 	l.rows, l.positions = l.rows[:0], l.positions[:0]
-	return err
+	return nil
+}
+
+// load gives the body some elements, and the operands of their rows.
+func (l *elementLoop) load(f *kernel.Frame, rows, positions []int32) {
+	list, first, n := f.Args[0], int(positions[0]), len(positions)
+	row, oneRow := int(rows[0]), rows[0] == rows[n-1]
+	if ascending := oneRow || !list.Const; ascending && int(positions[n-1]) == first+n-1 {
+		l.element.v = vec.Narrow(list.Children[0].Slice(first, first+n))
+	} else {
+		l.element.v = vec.Narrow(columnar.Gather(list.Children[0], positions, &l.elements))
+	}
+	if len(f.Args) == 1 {
+		return
+	}
+	switch operand := f.Args[1]; {
+	case oneRow && !operand.Const && canRepeat(operand):
+		l.operand.v = operand.Slice(row, row+1)
+		l.operand.v.Const, l.operand.v.Len = true, n
+	case n == 1 && !operand.Const:
+		l.operand.v = operand.Slice(row, row+1)
+	default:
+		l.operand.v = columnar.Gather(operand, rows, &l.operands)
+	}
 }
 
 // quantify combines the results of each row with three-valued AND or OR.
@@ -120,17 +162,17 @@ func (l *elementLoop) quantify(f *kernel.Frame, all bool) error {
 			columnar.ClearBit(valid, i)
 		}
 	}
-	return l.run(f, func(results *columnar.Vector) error {
+	return l.run(f, func(results *columnar.Vector, rows []int32) error {
 		if results.Valid == nil && !results.Const {
-			for k, result := range columnar.Values[bool](results)[:len(l.rows)] {
+			for k, result := range columnar.Values[bool](results)[:len(rows)] {
 				if result != all {
-					out[l.rows[k]] = !all
-					columnar.SetBit(valid, int(l.rows[k]))
+					out[rows[k]] = !all
+					columnar.SetBit(valid, int(rows[k]))
 				}
 			}
 			return nil
 		}
-		for k, i := range l.rows {
+		for k, i := range rows {
 			switch {
 			case out[i] != all:
 			case results.IsNull(k):
@@ -145,24 +187,14 @@ func (l *elementLoop) quantify(f *kernel.Frame, all bool) error {
 }
 
 func (l *elementLoop) transform(f *kernel.Frame) error {
-	all, err := columnar.NewBuilder(l.body.typ())
-	if err != nil {
-		return err
-	}
-	if err := l.run(f, func(results *columnar.Vector) error { return all.AppendVector(results, nil) }); err != nil {
-		return err
-	}
-	results, end := all.Vector(), 0
-	return f.List(func(b *columnar.Builder, i int) error {
-		from, to := f.Args[0].Elements(i)
-		end += to - from
-		return b.AppendRange(results, end-(to-from), end)
+	return f.MapElements(func(add func(*columnar.Vector) error) error {
+		return l.run(f, func(results *columnar.Vector, _ []int32) error { return add(results) })
 	})
 }
 
 // foldElementLoop evaluates a loop over constants. It turns "= ANY" and "<> ALL" of a
 // constant array into an IN list, which uses a hash table and lets scans skip data.
-func foldElementLoop(x *planner.Call) planner.Expr {
+func (f folding) foldElementLoop(x *planner.Call) planner.Expr {
 	last := len(x.Args) - 1
 	array, constant := x.Args[0].(*planner.Literal)
 	if !constant {
@@ -172,7 +204,7 @@ func foldElementLoop(x *planner.Call) planner.Expr {
 		if planner.ExprSize(array) > 1 || planner.ExprSize(x.Args[last-1]) > 1 {
 			return x // folding cannot be canceled
 		}
-		return constantOr(x, x.Args[:last]...)
+		return f.constantOr(x, x.Args[:last]...)
 	}
 	in := &planner.InList{Arg: x.Args[1], List: array.Parts(), Negate: x.Func == planner.AllFunc}
 	elements := len(in.List)
@@ -180,9 +212,9 @@ func foldElementLoop(x *planner.Call) planner.Expr {
 	null, hasNull := &planner.Literal{DataType: catalog.Boolean}, len(in.List) < elements
 	switch in = operators.NarrowIn(in); {
 	case len(in.List) == 0:
-		return constantOr(x, in.Arg)
+		return f.constantOr(x, in.Arg)
 	case !hasNull:
-		return constantOr(in, in.Arg)
+		return f.constantOr(in, in.Arg)
 	case in.Negate:
 		return planner.And(in, null)
 	}

@@ -1,6 +1,8 @@
 package eval
 
 import (
+	"cmp"
+	"context"
 	"runtime/debug"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -26,6 +28,9 @@ type Evaluator struct {
 	expr  planner.Expr // for errors
 
 	indexes *indexList // invalidated before each batch
+
+	quota     *kernel.TextQuota // nil until SetQuota or the first batch
+	ownsQuota bool
 }
 
 // node is one compiled expression.
@@ -67,6 +72,9 @@ func (e *Evaluator) Type() arrow.DataType { return e.root.typ() }
 // and as long as b is. Unselected rows raise no errors.
 func (e *Evaluator) Eval(b *columnar.Batch) (v *columnar.Vector, err error) {
 	defer e.recover(&err)
+	if quota := e.ownQuota(); e.ownsQuota {
+		defer quota.Close()
+	}
 	e.indexes.invalidate()
 	return e.root.eval(b, b.Sel)
 }
@@ -74,6 +82,19 @@ func (e *Evaluator) Eval(b *columnar.Batch) (v *columnar.Vector, err error) {
 // Filter appends to sel the rows that b selects and for which the expression,
 // a boolean, is true. sel must not share memory with b.Sel.
 func (e *Evaluator) Filter(b *columnar.Batch, sel []int32) (out []int32, err error) {
+	quota := e.ownQuota()
+	if !e.ownsQuota {
+		return predicate{e}.Filter(b, sel)
+	}
+	defer quota.Close()
+	defer quota.DropInput()
+	return quota.Filter(cmp.Or(quota.Ctx, context.Background()), predicate{e}, b, sel)
+}
+
+// predicate filters a batch that a quota has divided.
+type predicate struct{ *Evaluator }
+
+func (e predicate) Filter(b *columnar.Batch, sel []int32) (out []int32, err error) {
 	defer e.recover(&err)
 	e.indexes.invalidate()
 	if e.root.typ().ID() != arrow.BOOL {
@@ -268,6 +289,9 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 		return nil, err
 	}
 	n := &callNode{fn: bound, args: args, dt: site.Result}
+	if !bound.Volatile {
+		n.rebind = func() (scalar.Call, error) { return f.Bind(site) }
+	}
 	if n.memo = newMemo(n); x.Func == jsonfn.QueryFunc && !c.unfused && c.loop == nil {
 		return c.sharedQuery(n), nil
 	}
@@ -293,6 +317,12 @@ func (c *compiler) cast(x *planner.Cast) (node, error) {
 	}
 	if n.fn.Kernel, err = casts.Kernel(from, to); err != nil {
 		return nil, err
+	}
+	if coltype.IsJSON(from) || coltype.IsJSON(to) { // Only these have working memory.
+		n.rebind = func() (scalar.Call, error) {
+			cast, err := casts.Kernel(from, to)
+			return scalar.Call{Kernel: cast}, err
+		}
 	}
 	n.memo = newMemo(n)
 	return n, nil

@@ -2,6 +2,7 @@ package eval
 
 import (
 	"math"
+	"unsafe"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/decimal128"
@@ -56,7 +57,7 @@ func literalBytes(value any, dt arrow.DataType) ([]byte, bool) {
 			return columnar.Bytes([]i128.Int{wide}), true
 		}
 	case string:
-		return []byte(x), coltype.IsUTF8(dt) || coltype.IsEnum(dt)
+		return textBytes(x), coltype.IsUTF8(dt) || coltype.IsEnum(dt)
 	case []byte:
 		if dt.ID() == arrow.FIXED_SIZE_BINARY {
 			return x, len(x) == columnar.Width(dt)
@@ -66,6 +67,16 @@ func literalBytes(value any, dt arrow.DataType) ([]byte, bool) {
 		return columnar.Bytes([]arrow.MonthDayNanoInterval{x}), dt.ID() == arrow.INTERVAL_MONTH_DAY_NANO
 	}
 	return nil, false
+}
+
+// textBytes returns the bytes of a text. It does not copy a long one, which a statement may use many times as a
+// parameter. Nothing writes to a constant vector.
+func textBytes(s string) []byte {
+	const longText = 4 << 10
+	if len(s) < longText {
+		return []byte(s)
+	}
+	return unsafe.Slice(unsafe.StringData(s), len(s))
 }
 
 func intBytes(x int64, dt arrow.DataType) ([]byte, bool) {

@@ -8,6 +8,7 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/kernel"
+	"skein/internal/exec/scalar"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -54,9 +55,21 @@ func (c *compiler) try(step planner.Expr) (n node, err error) {
 		n = path.general
 	}
 	if call, ok := n.(*callNode); ok && call.fn.Kernel != nil {
-		call.fn.Kernel = (&tolerant{kernel: call.fn.Kernel}).run
+		call.tolerate()
 	}
 	return n, err
+}
+
+// tolerate makes the call return NULL for the rows on which it fails.
+func (n *callNode) tolerate() {
+	n.fn.Kernel = (&tolerant{kernel: n.fn.Kernel}).run
+	if strict := n.rebind; strict != nil {
+		n.rebind = func() (scalar.Call, error) {
+			fn, err := strict()
+			fn.Kernel = (&tolerant{kernel: fn.Kernel}).run
+			return fn, err
+		}
+	}
 }
 
 // IsDataError reports whether err was caused by a value. TRY_CAST turns such errors into NULL.

@@ -3,6 +3,7 @@ package jsonpath
 import (
 	"bytes"
 	"errors"
+	"unsafe"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -76,6 +77,8 @@ func (it Item) AppendText(dst []byte, zone *casts.Zone) []byte {
 type Evaluator struct {
 	// Interrupter is polled for cancellation during long evaluations.
 	Interrupter regex.Interrupter
+	// Reserve, if set, is told when many items need so many more bytes. Its error ends the evaluation.
+	Reserve func(bytes int) error
 	// Variables is the object with the values of the variables. It need not exist.
 	Variables jsondoc.Value
 	// Zone converts between times with and without a time zone. If it is nil, that is an error.
@@ -92,6 +95,7 @@ type Evaluator struct {
 	lists    []*[]Item // a stack, of which depth are in use
 	depth    int
 	items    int    // in those lists
+	reserved int    // the items for which Reserve was called
 	computed []byte // the JSON of computed items
 	pairs    []*jsondoc.Parser
 	paired   int // of pairs in use
@@ -170,6 +174,13 @@ func (e *Evaluator) tick() error {
 	if e.items > maxItems || len(e.computed)+e.paired*parserBytes > maxComputed {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the jsonpath yields more than %d items or computes more than %d MiB for one document", maxItems, maxComputed>>20).
 			WithHint("Add a filter, or split the document with jsonb_array_elements or jsonb_each.")
+	}
+	const itemsPerReservation = 1024
+	if e.items > e.reserved+itemsPerReservation && e.Reserve != nil {
+		if err := e.Reserve((e.items - e.reserved) * int(unsafe.Sizeof(Item{}))); err != nil {
+			return err
+		}
+		e.reserved = e.items
 	}
 	if e.steps++; e.steps%64 != 0 {
 		return nil

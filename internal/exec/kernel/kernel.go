@@ -49,6 +49,7 @@ type Scratch struct {
 	Valid   []byte            // validity bitmap
 	quota   *TextQuota        // of text results, or nil
 	held    int               // bytes of data that quota accounts for
+	working int               // bytes of Frame.Reserve
 }
 
 // FixedOut sizes the frame's result for N values of T and returns them for writing.
@@ -98,6 +99,9 @@ func (f *Frame) Each(fn func(i int) error) error {
 	}
 	return nil
 }
+
+// OneRow reports whether the frame selects a single row, as it does for a very large value.
+func (f *Frame) OneRow() bool { return f.N == 1 || len(f.Sel) == 1 }
 
 // Rows lists the rows that Each visits. The list is valid until the next call, and must not be changed.
 func (f *Frame) Rows() []int32 {

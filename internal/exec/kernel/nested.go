@@ -3,6 +3,8 @@ package kernel
 import (
 	"cmp"
 
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/columnar"
 	"skein/internal/exec/mem"
 	"skein/internal/exec/vec"
@@ -12,15 +14,11 @@ import (
 // visits, write appends one value to b, or none for NULL. The result counts against the
 // text quota. A kernel whose values can be much larger than its arguments also calls
 // Fits while it writes.
-func (f *Frame) Build(write func(b *columnar.Builder, i int) error) (err error) {
-	if f.Scratch.builder == nil {
-		if f.Scratch.builder, err = columnar.NewBuilder(f.Out.Type); err != nil {
-			return err
-		}
+func (f *Frame) Build(write func(b *columnar.Builder, i int) error) error {
+	b, err := f.startBuilding(f.Out.Type)
+	if err != nil {
+		return err
 	}
-	b := f.Scratch.builder
-	b.Reset()
-	f.room = f.textRoom()
 	err = f.Each(func(i int) error {
 		for b.Len() < i {
 			b.AppendNull()
@@ -37,10 +35,56 @@ func (f *Frame) Build(write func(b *columnar.Builder, i int) error) (err error) 
 		b.AppendNull()
 	}
 	*f.Out = *b.Vector()
-	if f.Scratch.quota != nil && f.N > 1 {
-		f.Scratch.quota.used += b.Size()
+	return f.finishBuilding()
+}
+
+func (f *Frame) startBuilding(dt arrow.DataType) (_ *columnar.Builder, err error) {
+	if f.Scratch.builder == nil {
+		if f.Scratch.builder, err = columnar.NewBuilder(dt); err != nil {
+			return nil, err
+		}
 	}
-	return f.Scratch.hold(b.Size())
+	f.Scratch.builder.Reset()
+	f.room = f.textRoom()
+	return f.Scratch.builder, nil
+}
+
+func (f *Frame) finishBuilding() error {
+	size := f.Scratch.builder.Size()
+	if f.Scratch.quota != nil && f.N > 1 {
+		f.Scratch.quota.used += size
+	}
+	return f.Scratch.hold(size)
+}
+
+// MapElements builds lists that are as long as those of the first argument. compute passes the new elements of all rows
+// to add, in order, a vector at a time.
+func (f *Frame) MapElements(compute func(add func(*columnar.Vector) error) error) error {
+	b, err := f.startBuilding(f.Out.Type.(*arrow.ListType).Elem())
+	if err != nil {
+		return err
+	}
+	err = compute(func(v *columnar.Vector) error {
+		if err := f.Fits(vec.CopiedBytes(v, 0, v.Len)); err != nil {
+			return err
+		}
+		return b.AppendRange(v, 0, v.Len)
+	})
+	if err != nil {
+		return err
+	}
+	offsets := Sized(f.Scratch.offsets, f.N+1)
+	clear(offsets)
+	for _, row := range f.Rows() {
+		from, to := f.Args[0].Elements(int(row))
+		offsets[row+1] = int32(to - from)
+	}
+	for i := range f.N {
+		offsets[i+1] += offsets[i]
+	}
+	f.Scratch.offsets = offsets
+	f.Out.Offsets, f.Out.Children = offsets, []*columnar.Vector{b.Vector()}
+	return f.finishBuilding()
 }
 
 // List is Build for a list result: write appends the elements of row i.
@@ -63,6 +107,25 @@ func (f *Frame) Fits(more int) error {
 		return cmp.Or(f.Interrupted(), f.Scratch.hold(size))
 	}
 	return nil
+}
+
+// AppendRow appends a row of v to b, a part of the result of Build, if that has room for it.
+func (f *Frame) AppendRow(b *columnar.Builder, v *columnar.Vector, row int) error {
+	if v.Offsets != nil || v.Dict != nil || v.Children != nil {
+		if err := f.Fits(vec.CopiedBytes(v, row, row+1)); err != nil {
+			return err
+		}
+	}
+	return b.AppendRow(v, row)
+}
+
+// HoldFixed accounts for a result of fixed width. A kernel that runs on the elements of lists may have any number of rows.
+func (f *Frame) HoldFixed() error {
+	size := f.N * cmp.Or(columnar.Width(f.Out.Type), 4) // or the offsets of a text
+	if f.room = f.textRoom(); size > f.room {
+		return f.noRoomForNested()
+	}
+	return f.Scratch.hold(size)
 }
 
 // noRoomForNested is noRoom for a list or a struct.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"unicode/utf8"
 
 	"skein/columnar"
 	"skein/internal/exec/execerr"
@@ -11,56 +12,82 @@ import (
 	"skein/internal/exec/vec"
 )
 
-const (
-	// quotaBytes bounds the text that an operator's expressions compute for several
-	// rows at once, intermediate results included.
-	quotaBytes = 4 * vec.BatchBytes
-	// freeTextBytes is the size up to which an operator's text buffers are never refused.
-	freeTextBytes = 4 * quotaBytes
-)
+// quotaBytes bounds the text that an operator's expressions compute for several
+// rows at once, intermediate results included.
+const quotaBytes = 4 * vec.BatchBytes
 
-// errOverQuota makes TextQuota.run try again with fewer rows.
+// errOverQuota makes a Divider try again with fewer rows.
 var errOverQuota = errors.New("the text computed for a batch exceeds its quota")
 
-// TextQuota bounds and accounts for the text that the expressions of one operator
-// compute. The size of a result is not known in advance, so an evaluation that
-// exceeds the quota is repeated with fewer rows. The zero value has no budget.
+// TextQuota bounds and accounts for the text and the lists that the expressions of one
+// operator compute. The size of a result is not known in advance, so an evaluation that
+// exceeds the quota is repeated with fewer rows. The zero value has no budget, and is
+// bounded together with all others that have none.
 type TextQuota struct {
-	Budget   *mem.Budget // charged for the text buffers
+	Budget   *mem.Budget // charged for the buffers
 	MaxValue int         // bytes of one value; 0 derives it from the budget
-	held     int64       // by the kernels' buffers
+	values   mem.ValueAccount
 
-	Ctx  context.Context // cancels the current evaluation; may be nil
-	rows int             // of the current evaluation
-	used int             // bytes that it has computed
-	next int             // rows to try next, 0 for all
+	Ctx context.Context // cancels the current evaluation; may be nil
+	// Stop is polled if there is no Ctx. Its error ends the evaluation. It may be nil.
+	Stop func() error
+	rows int // of the current evaluation
+	used int // bytes that it has computed
 
+	divider  Divider
 	checks   uint            // calls of Frame.Interrupted
 	filtered vec.BatchCursor // scratch of filter
 }
 
-// SetQuota makes the text buffer count against q, which may be nil.
-func (s *Scratch) SetQuota(q *TextQuota) { s.quota, s.held = q, 0 }
+// SetQuota makes the buffers count against q, which may be nil.
+func (s *Scratch) SetQuota(q *TextQuota) { s.quota, s.held, s.working = q, 0, 0 }
+
+// Divider learns how many rows can be evaluated together within a quota. The zero value tries all.
+type Divider struct {
+	next int // rows to try next, 0 for all
+}
+
+// run calls eval with up to left rows, and again with fewer while it exceeds the quota. It returns the rows of the last
+// call.
+func (d *Divider) run(q *TextQuota, left int, eval func(rows int) error) (int, error) {
+	for {
+		rows := left
+		if d.next > 0 {
+			rows = min(rows, d.next)
+		}
+		q.rows, q.used = rows, 0
+		err := eval(rows)
+		if errors.Is(err, errOverQuota) {
+			d.next = max(1, rows/4)
+			continue
+		}
+		if rows == d.next && q.used < quotaBytes/3 {
+			d.next *= 2
+		}
+		return rows, err
+	}
+}
 
 // Run calls eval with as many of the cursor's next rows as the quota allows, and advances past them. eval may be
 // retried with fewer rows; only the last call counts.
 func (q *TextQuota) Run(ctx context.Context, rows *vec.BatchCursor, eval func(*columnar.Batch) error) error {
-	for {
-		q.Ctx, q.rows, q.used = ctx, rows.Left(), 0
-		if q.next > 0 {
-			q.rows = min(q.rows, q.next)
-		}
-		err := eval(rows.Peek(q.rows))
-		if errors.Is(err, errOverQuota) {
-			q.next = max(1, q.rows/4)
-			continue
-		}
-		if q.rows == q.next && q.used < quotaBytes/3 {
-			q.next *= 2
-		}
-		rows.Skip(q.rows)
-		return err
+	q.Ctx = ctx
+	n, err := q.divider.run(q, rows.Left(), func(n int) error { return eval(rows.Peek(n)) })
+	rows.Skip(n)
+	return err
+}
+
+// Divide is TextQuota.Run for a kernel that evaluates an expression for each element of a list. It calls eval with up to
+// left elements, and returns the number of the last call. If the frame has several rows, the operator divides them first.
+func (f *Frame) Divide(d *Divider, left int, eval func(elements int) error) (int, error) {
+	q := f.Scratch.quota
+	if q == nil || f.divisible() {
+		return left, eval(left)
 	}
+	rows, used := q.rows, q.used
+	n, err := d.run(q, left, eval)
+	q.rows, q.used = rows, used
+	return n, err
 }
 
 // Predicate is a compiled boolean expression.
@@ -91,22 +118,16 @@ func (q *TextQuota) Filter(ctx context.Context, e Predicate, b *columnar.Batch, 
 	return sel, nil
 }
 
-// hold accounts for buffers that grow.
-func (q *TextQuota) hold(bytes int64) error {
-	if err := mem.ChargeText(q.Budget, bytes, min(bytes, q.held+bytes-freeTextBytes)); err != nil {
-		return err
-	}
-	q.held += bytes
-	return nil
-}
+// hold accounts for buffers of results that grow.
+func (q *TextQuota) hold(bytes int64) error { return q.values.Charge(q.Budget, mem.Results, bytes) }
 
 // DropInput releases the reference to the batch that Filter saw last.
 func (q *TextQuota) DropInput() { q.filtered = vec.BatchCursor{} }
 
-// Close releases the memory that the quota has charged.
+// Close releases the memory that the quota has charged, and ends the current evaluation.
 func (q *TextQuota) Close() {
-	mem.ReleaseText(q.Budget, q.held, q.held-freeTextBytes)
-	q.held = 0
+	q.values.Close(q.Budget)
+	q.rows = 0
 }
 
 // divisible reports whether the kernel's result would be smaller for fewer rows. With constant arguments it already has
@@ -148,11 +169,39 @@ func (f *Frame) Grow(dst []byte, n int) ([]byte, error) {
 		return dst, nil
 	}
 	capacity := max(need, min(cap(dst)+cap(dst)/2, f.room))
-	if err := f.Scratch.hold(capacity); err != nil {
+	err := f.Scratch.hold(capacity)
+	if err != nil { // The node may still have room for less spare capacity.
+		capacity = max(need, min(cap(dst)+cap(dst)/16, f.room))
+		err = f.Scratch.hold(capacity)
+	}
+	if err != nil {
 		return dst, err
 	}
 	f.Scratch.data = append(make([]byte, 0, capacity), dst...)
 	return f.Scratch.data, nil
+}
+
+// GrowFor makes room for what convert appends for a text, which may be several times as long. It measures a long text by
+// converting it in pieces, so convert must treat each character on its own.
+func (f *Frame) GrowFor(dst, text []byte, convert func(dst, text []byte) []byte) ([]byte, error) {
+	if len(text) <= SmallBytes {
+		return dst, nil
+	}
+	const pieceBytes = 4 << 10
+	var converted []byte
+	size := 0
+	for len(text) > 0 && size <= f.room {
+		n := min(len(text), pieceBytes)
+		for rest := utf8.UTFMax; rest > 0 && n < len(text) && !utf8.RuneStart(text[n]); rest-- {
+			n++
+		}
+		if err := f.Interrupted(); err != nil {
+			return dst, err
+		}
+		converted = convert(converted[:0], text[:n])
+		size, text = size+len(converted), text[n:]
+	}
+	return f.Grow(dst, size)
 }
 
 // hold accounts for a text buffer of the given capacity.
@@ -194,8 +243,11 @@ func (f *Frame) Interrupted() error {
 		f = f.Caller
 	}
 	q := f.Scratch.quota
-	if q == nil || q.Ctx == nil {
+	if q == nil || q.Ctx == nil && q.Stop == nil {
 		return nil
+	}
+	if q.Ctx == nil {
+		return q.Stop()
 	}
 	if q.checks++; q.checks%checksPerYield == 0 {
 		return execerr.Canceled(q.Ctx)

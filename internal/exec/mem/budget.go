@@ -189,9 +189,10 @@ type Account struct {
 	budget   *Budget
 	operator string
 	held     int64
-	granted  int64     // bytes that are never refused
-	ceiling  int64     // cap on reservations that exceed granted; 0 for none but the budget's
-	overflow *overflow // the fallback when the budget is exhausted, or nil
+	granted  int64          // bytes that are never refused
+	ceiling  int64          // cap on reservations that exceed granted; 0 for none but the budget's
+	overflow *overflow      // the fallback when the budget is exhausted, or nil
+	results  *resultBuffers // see HoldResult; may be nil
 }
 
 // Reserve takes bytes more; see Budget.Reserve.
@@ -262,6 +263,10 @@ func (a *Account) Held() int64 { return a.held }
 func (a *Account) Close() {
 	a.Release(a.held)
 	a.overflow.close()
+	if a.results != nil {
+		a.results.values.Close(a.budget)
+		a.results = nil
+	}
 }
 
 func formatBytes(n int64) string {

@@ -27,9 +27,9 @@ const (
 
 // sharing is the state from which fair shares of a budget are computed.
 type sharing struct {
-	consumers [consumerKinds]atomic.Int64
-	scanBytes atomic.Int64 // of the root: estimated for the open scans
-	textBytes atomic.Int64 // of the root: buffers of large computed values
+	consumers  [consumerKinds]atomic.Int64
+	scanBytes  atomic.Int64  // of the root: estimated for the open scans
+	valueBytes valueCounters // of the root: buffers of computed values
 
 	once    sync.Once
 	loading chan struct{} // one token for each sort that reads a tablet

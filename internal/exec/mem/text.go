@@ -24,27 +24,3 @@ func ValueTooLarge(what string, limit int) error {
 	return sqlstate.New(sqlstate.ProgramLimitExceeded, "%s exceeds %s, the limit for one value", what, formatBytes(int64(limit))).
 		WithHint("Compute a shorter value. The limit is half of node_memory, which follows memory_limit, and at most 2 GiB.")
 }
-
-// ChargeText accounts for bytes of text buffers, of which large belong to large values.
-// Text cannot spill, so it is charged even to a full budget. ChargeText fails only if
-// the node's large values alone exceed the node's budget.
-func ChargeText(b *Budget, bytes, large int64) error {
-	if root := b.root(); large > 0 && root != nil {
-		if limit := max(root.limit, 2*MaxText); root.textBytes.Add(large) > limit {
-			root.textBytes.Add(-large)
-			return sqlstate.New(sqlstate.OutOfMemory, "the text values being computed on this node need more than %s", formatBytes(limit)).
-				WithHint("Compute fewer or shorter values, or raise %s.", root.setting())
-		}
-	}
-	b.charge(bytes)
-	CollectBefore(bytes)
-	return nil
-}
-
-// ReleaseText reverses ChargeText.
-func ReleaseText(b *Budget, bytes, large int64) {
-	if root := b.root(); large > 0 && root != nil {
-		root.textBytes.Add(-large)
-	}
-	b.Release(bytes)
-}

@@ -58,6 +58,7 @@ func (f *filterOp) Next(ctx context.Context) (*columnar.Batch, error) {
 		if !ok {
 			f.out = columnar.Batch{}
 			f.quota.DropInput()
+			eval.ReleaseResults(&f.quota, f.predicate)
 			return nil, err
 		}
 		b := f.take()

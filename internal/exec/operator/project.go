@@ -95,6 +95,7 @@ func (p *projectOp) Next(ctx context.Context) (*columnar.Batch, error) {
 	for {
 		if ok, err := fillCursor(ctx, &p.rows, p.input); !ok {
 			clear(p.out.Cols)
+			eval.ReleaseResults(&p.quota, p.exprs...)
 			return nil, err
 		}
 		if err := p.quota.Run(ctx, &p.rows, p.eval); err != nil {

@@ -22,6 +22,7 @@ type valuesOp struct {
 	rows   [][]planner.Expr
 	row    []*columnar.Vector // scratch of evalRow
 	acct   *mem.Account
+	copies mem.ValueAccount // bounds the long values in out, because acct refuses nothing
 	out    columnar.Batch
 }
 
@@ -38,19 +39,25 @@ func NewValues(op *planner.ValuesSource, budget *mem.Budget) (Operator, error) {
 func (v *valuesOp) Schema() *arrow.Schema { return v.schema }
 
 func (v *valuesOp) Close() error {
-	v.acct.Close()
-	v.out = columnar.Batch{}
+	v.release()
 	return nil
 }
 
+// release frees the last batch.
+func (v *valuesOp) release() {
+	v.acct.Close()
+	v.copies.Close(mem.BudgetOf(v.acct))
+	v.out = columnar.Batch{}
+}
+
 func (v *valuesOp) Next(ctx context.Context) (*columnar.Batch, error) {
+	v.release()
 	if len(v.rows) == 0 {
 		return nil, nil
 	}
 	if err := execerr.Canceled(ctx); err != nil {
 		return nil, err
 	}
-	v.acct.Close()
 	store, err := rowstore.New(v.schema, v.acct)
 	if err != nil {
 		return nil, err
@@ -79,6 +86,11 @@ func (v *valuesOp) evalRow(ctx context.Context, store *rowstore.Store) error {
 		}
 		eval.SetQuota(quota, ev)
 		if v.row[i], err = ev.Eval(one); err != nil {
+			return err
+		}
+	}
+	if size := vec.VariableBytes(&columnar.Batch{Cols: v.row, Len: 1}); size > kernel.SmallBytes {
+		if err := v.copies.Charge(mem.BudgetOf(v.acct), mem.Working, int64(size)); err != nil {
 			return err
 		}
 	}

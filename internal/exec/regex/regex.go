@@ -91,6 +91,9 @@ type Regexp struct {
 	dissector   *dissector // nil if the matcher's groups are right
 }
 
+// CompiledBytes is about the memory that a Regexp takes for each byte of its pattern.
+const CompiledBytes = 128
+
 // Compile prepares a pattern with PostgreSQL's flags.
 func Compile(pattern, flags string, dialect Dialect) (*Regexp, error) {
 	return compile(pattern, flags, dialect, dialect == POSIX || dialect == PostgreSQL)

@@ -2,6 +2,7 @@ package scalar
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"pgregory.net/rapid"
@@ -109,6 +110,17 @@ type SampledOverload struct {
 	Name  string
 	Index int
 	*Overload
+}
+
+// Functions lists all functions by name, also the volatile and the internal ones.
+func Functions() (all []*Function) {
+	for name, f := range functions() {
+		if name == f.Name {
+			all = append(all, f)
+		}
+	}
+	slices.SortFunc(all, func(a, b *Function) int { return strings.Compare(a.Name, b.Name) })
+	return all
 }
 
 // Overloads lists the signatures of all functions that are not volatile.

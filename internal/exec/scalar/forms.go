@@ -1,6 +1,10 @@
 package scalar
 
 import (
+	"slices"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/exec/kernel"
@@ -34,6 +38,41 @@ func textKernel(fn RowText) func(*kernel.CallSite) (kernel.Func, error) {
 // TextForm is an overload that returns text.
 func TextForm(fn RowText, params ...Kind) Overload {
 	return Overload{Params: params, Result: Returns(catalog.Text), Make: textKernel(fn)}
+}
+
+// SameLengthForm is an overload of one text that returns a text of about the same length.
+func SameLengthForm(fn RowText) Overload {
+	return Overload{Params: []Kind{Text}, Result: Returns(catalog.Text), Make: Plain(func(f *kernel.Frame) error {
+		mayBeLong := f.OneRow()
+		return f.Text(func(dst []byte, i int) (_ []byte, err error) {
+			if mayBeLong && len(f.Args[0].BytesAt(i)) > kernel.SmallBytes {
+				if dst, err = f.Grow(dst, len(f.Args[0].BytesAt(i))); err != nil {
+					return dst, err
+				}
+			}
+			return fn(dst, f.Args, i)
+		})
+	})}
+}
+
+// ExpandingForm is TextForm for a function that may replace each character of its first argument by several.
+func ExpandingForm(fn RowText, params ...Kind) Overload {
+	return GrowingForm(func(f *kernel.Frame, dst []byte, i int) (_ []byte, err error) {
+		if text := f.Args[0]; text.Type.ID() != arrow.NULL && !text.IsNull(i) && len(text.BytesAt(i)) > kernel.SmallBytes {
+			var failed error // The call on the whole text reports it.
+			dst, err = f.GrowFor(dst, text.BytesAt(i), func(dst, piece []byte) []byte {
+				if failed == nil {
+					args := slices.Concat([]*columnar.Vector{columnar.NewConst(text.Type, piece, f.N)}, f.Args[1:])
+					dst, failed = fn(dst, args, i)
+				}
+				return dst
+			})
+		}
+		if err != nil {
+			return dst, err
+		}
+		return fn(dst, f.Args, i)
+	}, params...)
 }
 
 // GrowingText is a RowText whose result can be much larger than its arguments, or

@@ -2,6 +2,7 @@ package vec
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -69,9 +70,76 @@ func (k *KeyColumns) Of(cols []*columnar.Vector, keys []int, sel []int32, n int)
 // KeyOrder returns a three-way comparison of values by their key encoding. The
 // comparison has buffers, so it serves one goroutine.
 func KeyOrder() func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-	var x, y []byte
-	return func(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
-		x, y = AppendKey(x[:0], a, i), AppendKey(y[:0], b, j)
-		return bytes.Compare(x, y)
+	return new(keyOrder).compare
+}
+
+// keyOrder encodes one pair of leaves at a time, because the key of a whole list may be large.
+type keyOrder struct{ x, y []byte }
+
+func (o *keyOrder) compare(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
+	sameShape := len(a.Children) > 0 && len(a.Children) == len(b.Children) && a.Type.ID() == b.Type.ID()
+	switch {
+	case !sameShape:
+		o.x, o.y = AppendKey(o.x[:0], a, i), AppendKey(o.y[:0], b, j)
+		return bytes.Compare(o.x, o.y)
+	case a.IsNull(i) && b.IsNull(j):
+		return 0
+	case a.IsNull(i): // NULL sorts last.
+		return 1
+	case b.IsNull(j):
+		return -1
+	case a.Type.ID() == arrow.LIST:
+		return o.compareLists(a, i, b, j)
 	}
+	if a.Const {
+		i = 0
+	}
+	if b.Const {
+		j = 0
+	}
+	for k, field := range a.Children {
+		if order := o.compare(field, i, b.Children[k], j); order != 0 {
+			return order
+		}
+	}
+	return 0
+}
+
+// compareLists sorts a list before the longer ones that begin with it.
+func (o *keyOrder) compareLists(a *columnar.Vector, i int, b *columnar.Vector, j int) int {
+	i, aEnd := a.Elements(i)
+	j, bEnd := b.Elements(j)
+	for ; i < aEnd && j < bEnd; i, j = i+1, j+1 {
+		if order := o.compare(a.Children[0], i, b.Children[0], j); order != 0 {
+			return order
+		}
+	}
+	return cmp.Compare(aEnd-i, bEnd-j)
+}
+
+// KeyBytes returns about the size of the keys of rows [lo, hi).
+func KeyBytes(v *columnar.Vector, lo, hi int) int {
+	n := hi - lo
+	if n == 0 || AllNull(v) {
+		return n
+	}
+	if v.Const {
+		one := *v
+		one.Const = false
+		return n * KeyBytes(&one, 0, 1)
+	}
+	total := n // a tag for each value
+	switch width := columnar.Width(v.Type); {
+	case width > 1:
+		total += n * max(width, 8)
+	case v.Type.ID() == arrow.LIST:
+		total += n + KeyBytes(v.Children[0], int(v.Offsets[lo]), int(v.Offsets[hi]))
+	case v.Type.ID() == arrow.STRUCT:
+		for _, field := range v.Children {
+			total += KeyBytes(field, lo, hi)
+		}
+	default:
+		total += CopiedBytes(v, lo, hi)
+	}
+	return total
 }

@@ -78,7 +78,42 @@ func rangeBytes(v *columnar.Vector, lo, hi int) int {
 		total = (to-from)*max(4, columnar.Width(elems.Type)) + rangeBytes(elems, from, to)
 	default:
 		for _, field := range v.Children {
-			total += rangeBytes(field, lo, hi)
+			total += (hi-lo)*columnar.Width(field.Type) + rangeBytes(field, lo, hi)
+		}
+	}
+	return times * total
+}
+
+// CopiedBytes returns by how much rows [lo, hi) of v enlarge a columnar.Builder.
+func CopiedBytes(v *columnar.Vector, lo, hi int) int {
+	const offsetBytes = 4
+	n := hi - lo
+	if n <= 0 {
+		return 0
+	}
+	if width := columnar.Width(v.Type); width > 0 {
+		return n * width
+	}
+	if AllNull(v) {
+		return n * offsetBytes
+	}
+	times, total := 1, 0
+	if v.Const {
+		times, lo, hi = n, 0, 1
+	}
+	switch {
+	case v.Dict != nil:
+		text := TextOf(v)
+		for row := lo; row < hi; row++ {
+			total += offsetBytes + len(text.At(row))
+		}
+	case v.Type.ID() == arrow.LIST:
+		total = (hi-lo)*offsetBytes + CopiedBytes(v.Children[0], int(v.Offsets[lo]), int(v.Offsets[hi]))
+	case v.Offsets != nil:
+		total = (hi-lo)*offsetBytes + int(v.Offsets[hi]-v.Offsets[lo])
+	default:
+		for _, field := range v.Children {
+			total += CopiedBytes(field, lo, hi)
 		}
 	}
 	return times * total

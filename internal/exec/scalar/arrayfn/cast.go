@@ -111,6 +111,9 @@ func (s *step) run(outer *kernel.Frame, v *columnar.Vector, n int, sel []int32) 
 	if !v.Const {
 		f.Out.Valid = v.Valid
 	}
+	if err := f.HoldFixed(); err != nil {
+		return nil, err
+	}
 	return f.Out, s.kernel(&f)
 }
 

@@ -217,7 +217,11 @@ func sampler() rowFunc {
 				return sqlstate.New(sqlstate.InvalidParameter, "array_sample can draw 0 to %d elements, not %d", to-from, n)
 			}
 		}
-		left = vec.AppendRange(left[:0], from, to)
+		var err error
+		if left, err = kernel.WithRoom(f, left[:0], to-from); err != nil {
+			return err
+		}
+		left = vec.AppendRange(left, from, to)
 		for k := range n {
 			drawn := k + rand.IntN(len(left)-k)
 			if err := b.AppendRow(f.Args[0].Children[0], int(left[drawn])); err != nil {

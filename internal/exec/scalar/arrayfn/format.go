@@ -7,6 +7,7 @@ import (
 
 	"skein/columnar"
 	"skein/internal/exec/kernel"
+	"skein/internal/exec/vec"
 )
 
 const spaces = " \t\n\r\v\f"
@@ -27,7 +28,41 @@ func format(f *kernel.Frame) error {
 	if v.Type.ID() == arrow.STRUCT {
 		write = appendRow
 	}
-	return f.Text(func(dst []byte, i int) ([]byte, error) { return write(dst, v, i), nil })
+	return f.Text(func(dst []byte, i int) (_ []byte, err error) {
+		if vec.CopiedBytes(v, i, i+1) > longValue {
+			dst, err = f.Grow(dst, printedSize(v, i))
+		}
+		if err != nil {
+			return dst, err
+		}
+		return write(dst, v, i), nil
+	})
+}
+
+// longValue is the size from which a value is measured before it is printed.
+const longValue = 16 << 10
+
+// printedSize returns about the length of a value's text.
+func printedSize(v *columnar.Vector, row int) int {
+	size := len("{}")
+	switch {
+	case v.IsNull(row):
+		return len(nullWord)
+	case v.Type.ID() == arrow.LIST:
+		for at, to := v.Elements(row); at < to; at++ {
+			size += len(",") + printedSize(v.Children[0], at)
+		}
+	case v.Type.ID() == arrow.STRUCT:
+		for _, child := range v.Children {
+			size += len(",") + printedSize(child, row&kernel.RowMask(v))
+		}
+	default:
+		item := printed(v, row)
+		if size = len(item); size == 0 || bytes.ContainsAny(item, `{}(),"\`+spaces) {
+			size += len(`""`) + bytes.Count(item, []byte(`"`)) + bytes.Count(item, []byte(`\`))
+		}
+	}
+	return size
 }
 
 func appendArray(dst []byte, v *columnar.Vector, row int) []byte {

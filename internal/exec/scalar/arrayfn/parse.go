@@ -29,6 +29,7 @@ func TextDimensions(text string) int {
 
 // parser splits the text of an array or row. The leaves and fields stay text.
 type parser struct {
+	f          *kernel.Frame
 	text, rest []byte
 	item       []byte
 	lengths    []int // of each dimension, or -1 while unknown
@@ -43,6 +44,7 @@ func SplitRagged(text *columnar.Vector, sel []int32, to arrow.DataType) (*column
 }
 
 func (p *parser) kernel(f *kernel.Frame) error {
+	p.f = f
 	return f.Build(func(b *columnar.Builder, i int) error {
 		p.text = f.Args[0].BytesAt(i)
 		p.rest = bytes.Trim(p.text, spaces)
@@ -119,6 +121,9 @@ func (p *parser) bounds() error {
 	return nil
 }
 
+// elementsPerCheck is how many elements are read between two checks of the size. Each may add 4 bytes to its text.
+const elementsPerCheck = 64
+
 // list reads one list, after its opening brace. A list without leaves is appended only at
 // depth 0, so {{},{}} is the empty array.
 func (p *parser) list(b *columnar.Builder, depth int) error {
@@ -139,6 +144,9 @@ func (p *parser) list(b *columnar.Builder, depth int) error {
 			err = p.list(child, depth+1)
 		default:
 			err = p.element(child)
+		}
+		if err == nil && n%elementsPerCheck == elementsPerCheck-1 {
+			err = p.f.Fits(0)
 		}
 		if err != nil {
 			return err

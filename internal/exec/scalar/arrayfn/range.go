@@ -45,6 +45,9 @@ func integerRange(f *kernel.Frame, b *columnar.Builder, i int) error {
 	if err := f.Fits(8 * int(min(length, maxSeriesRows))); err != nil {
 		return err
 	}
+	if length > columnar.BatchRows { // Growing step by step would leave several copies behind.
+		b.Grow(int(length))
+	}
 	for k := range int64(length) {
 		columnar.AppendFixed(b, start+k*step)
 	}

@@ -17,7 +17,7 @@ func init() {
 
 func makeRow(f *kernel.Frame, b *columnar.Builder, i int) error {
 	for k, v := range f.Args {
-		if err := b.Child(k).AppendRow(v, i); err != nil {
+		if err := f.AppendRow(b.Child(k), v, i); err != nil {
 			return err
 		}
 	}

@@ -121,6 +121,9 @@ func (s *search) positions(b *columnar.Builder, i int) error {
 	for at := from; at < to; at++ {
 		if s.matches(v.Children[0], at) {
 			columnar.AppendFixed(b.Child(0), int32(at-from+1))
+			if err := s.f.Fits(0); err != nil {
+				return err
+			}
 		}
 	}
 	b.EndValue()
@@ -151,8 +154,18 @@ type leafSet struct {
 	keys        [][]byte
 }
 
-func (s *leafSet) load(v *columnar.Vector, row int) {
-	s.data, s.keys = s.data[:0], s.keys[:0]
+func (s *leafSet) load(f *kernel.Frame, v *columnar.Vector, row int) (err error) {
+	leaves := 0
+	_ = eachRun(v, row, func(_ *columnar.Vector, from, to int) error {
+		leaves += to - from
+		return nil
+	})
+	if s.keys, err = kernel.WithRoom(f, s.keys[:0], leaves); err != nil {
+		return err
+	}
+	if s.data, err = kernel.WithRoom(f, s.data[:0], vec.KeyBytes(v, row, row+1)); err != nil {
+		return err
+	}
 	_ = eachLeaf(v, row, func(leaves *columnar.Vector, at int) error {
 		if start := len(s.data); !leaves.IsNull(at) {
 			s.data = vec.AppendKey(s.data, leaves, at)
@@ -161,6 +174,7 @@ func (s *leafSet) load(v *columnar.Vector, row int) {
 		return nil
 	})
 	slices.SortFunc(s.keys, bytes.Compare)
+	return nil
 }
 
 func (s *leafSet) has(leaves *columnar.Vector, at int) bool {
@@ -178,7 +192,9 @@ func containment(outer int, all bool) maker {
 			out, loaded := kernel.FixedOut[bool](f), false
 			return f.Each(func(i int) error {
 				if !loaded {
-					set.load(f.Args[outer], i)
+					if err := set.load(f, f.Args[outer], i); err != nil {
+						return err
+					}
 					loaded = f.Args[outer].Const
 				}
 				out[i] = all

@@ -72,6 +72,9 @@ func flatten(site *kernel.CallSite) (kernel.Func, error) {
 
 func subscripts(f *kernel.Frame, b *columnar.Builder, i int) error {
 	n := length(f.Args[0], i, scalar.IntArg(f.Args[1], i))
+	if err := f.Fits(4 * n); err != nil {
+		return err
+	}
 	first, step := 1, 1
 	if len(f.Args) > 2 && kernel.At[bool](f.Args[2], i) {
 		first, step = n, -1

@@ -70,7 +70,10 @@ func ZoneLabel(name string) string {
 
 // loadZone finds a time zone by name, in any case, by abbreviation or by offset.
 func loadZone(name string) (*time.Location, error) {
-	name = strings.TrimSpace(name)
+	const maxName = 255 // as in PostgreSQL
+	if name = strings.TrimSpace(name); len(name) > maxName {
+		return nil, undefinedZone(name)
+	}
 	switch upper := strings.ToUpper(name); upper {
 	case "UTC", "Z", "ZULU":
 		return time.UTC, nil

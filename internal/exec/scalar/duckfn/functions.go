@@ -26,7 +26,7 @@ func init() {
 	register("strip_accents", "The text without combining marks.", scalar.TextForm(stripAccents, scalar.Text))
 	register("bar", "A bar whose length shows a value between two bounds, padded to a width.",
 		scalar.TextForm(bar, scalar.Double, scalar.Double, scalar.Double, scalar.Double))
-	register("array_text", "The text of a list in brackets as that of an array. Other texts stay as they are.", scalar.TextForm(arrayText, scalar.Text))
+	register("array_text", "The text of a list in brackets as that of an array. Other texts stay as they are.", scalar.GrowingForm(arrayText, scalar.Text))
 }
 
 func stripAccents(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {

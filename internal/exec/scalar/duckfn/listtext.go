@@ -3,15 +3,22 @@ package duckfn
 import (
 	"bytes"
 
-	"skein/columnar"
+	"skein/internal/exec/kernel"
 	"skein/sqlstate"
 )
 
 const spaces = " \t\r\n"
 
 // arrayText rewrites a text such as [1, 'a', NULL] as {"1","a",NULL}. The cast that reads the result checks the nesting.
-func arrayText(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
-	return appendArrayText(dst, args[0].BytesAt(i))
+func arrayText(f *kernel.Frame, dst []byte, i int) (_ []byte, err error) {
+	list := f.Args[0].BytesAt(i)
+	if len(list) > kernel.SmallBytes {
+		dst, err = f.Grow(dst, len(list)+len(`""`)*bytes.Count(list, []byte(",")))
+	}
+	if err != nil {
+		return dst, err
+	}
+	return appendArrayText(dst, list)
 }
 
 func appendArrayText(dst, list []byte) ([]byte, error) {

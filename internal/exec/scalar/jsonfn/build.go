@@ -99,7 +99,9 @@ func (c *call) object(dst []byte, style objectStyle, n int, member func(k int) (
 		if err = c.checkKey(key); err != nil || style.omitNulls && c.isNullMember(value) {
 			continue
 		}
-		dst = jsondoc.AppendString(append(dst, separator...), c.scalarText(key.v, key.row))
+		if dst, err = c.appendString(append(dst, separator...), c.scalarText(key.v, key.row)); err != nil {
+			break
+		}
 		dst, err = c.encode(append(dst, " : "...), value.v, value.row, ",")
 		separator = ", "
 	}

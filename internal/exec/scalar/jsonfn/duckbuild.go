@@ -75,7 +75,11 @@ func (c *call) duckMember(dst []byte, key, value cell) ([]byte, error) {
 	if key.v.Type.ID() == arrow.TIMESTAMP {
 		name = toDuckDBTime(name, scalar.KindOf(key.v.Type) == scalar.TimestampTZ)
 	}
-	return c.encode(append(jsondoc.AppendString(jsondoc.Separate(dst, ","), name), ':'), value.v, value.row, ",")
+	dst, err := c.appendString(jsondoc.Separate(dst, ","), name)
+	if err != nil {
+		return dst, err
+	}
+	return c.encode(append(dst, ':'), value.v, value.row, ",")
 }
 
 // encodeAsDuckDB appends a document, a timestamp or a number.

@@ -28,8 +28,12 @@ func duckExtract(c *call, dst []byte, i int) ([]byte, error) {
 		return dst, err
 	}
 	if c.Args[1].Type.ID() == arrow.INT32 {
-		v = v.Element(scalar.IntArg(c.Args[1], i))
-	} else if v, err = followDuckPath(v, c.bytes(1, i)); err != nil {
+		return c.emitCompact(dst, i, v.Element(scalar.IntArg(c.Args[1], i)))
+	}
+	if err := c.ReserveUpTo(parsedPathBytes * len(c.bytes(1, i))); err != nil {
+		return dst, err
+	}
+	if v, err = followDuckPath(v, c.bytes(1, i)); err != nil {
 		return dst, err
 	}
 	return c.emitCompact(dst, i, v)

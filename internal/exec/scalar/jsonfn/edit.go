@@ -56,7 +56,10 @@ func remove(c *call, dst []byte, i int) ([]byte, error) {
 	case v.Kind().Scalar():
 		return dst, invalidArgument("cannot delete from the JSON scalar %.40s", v.Raw())
 	case c.Args[1].Type.ID() != arrow.INT32:
-		keys := c.readPath(c.Args[1:], i)
+		keys, err := c.readPath(c.Args[1:], i)
+		if err != nil {
+			return dst, err
+		}
 		return c.without(dst, v, func(name, _ jsondoc.Value) bool {
 			return slices.ContainsFunc(keys, func(key []byte) bool { return key != nil && name.IsString(key) })
 		})
@@ -101,7 +104,11 @@ var jsonNull = []byte("null")
 // editor edits by the arguments document, path, value and flag. The flag chooses the action.
 func editor(ifFalse, ifTrue action) rowFunc {
 	return func(c *call, dst []byte, i int) ([]byte, error) {
-		e := pathEdit{c, ifFalse, c.readPath(c.Args[1:2], i), c.replacement(2, i)}
+		path, err := c.readPath(c.Args[1:2], i)
+		if err != nil {
+			return dst, err
+		}
+		e := pathEdit{c, ifFalse, path, c.replacement(2, i)}
 		if c.flag(3, i) {
 			e.action = ifTrue
 		}
@@ -129,7 +136,11 @@ func setLax(c *call, dst []byte, i int) ([]byte, error) {
 }
 
 func assign(c *call, dst []byte, i int) ([]byte, error) {
-	e := pathEdit{c, assignValue, c.readPath(c.Args[2:], i), c.replacement(1, i)}
+	path, err := c.readPath(c.Args[2:], i)
+	if err != nil {
+		return dst, err
+	}
+	e := pathEdit{c, assignValue, path, c.replacement(1, i)}
 	if slices.ContainsFunc(e.path, func(element []byte) bool { return element == nil }) {
 		return dst, sqlstate.New(nullNotAllowed, "a jsonb subscript in an assignment must not be NULL")
 	}

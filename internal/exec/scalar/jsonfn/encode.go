@@ -60,7 +60,7 @@ func (c *call) encode(dst []byte, v *columnar.Vector, i int, separator string) (
 	if kind == scalar.Bool || kind.IsNumber() && s[len(s)-1] <= '9' { // NaN and Infinity become strings
 		return append(dst, s...), nil
 	}
-	return jsondoc.AppendString(dst, s), nil
+	return c.appendString(dst, s)
 }
 
 // scalarText returns the text of a value that is not nested, valid until the next call.

@@ -48,6 +48,9 @@ func (c *call) expand(rows *columnar.Builder, document []byte, kind jsondoc.Kind
 		if kind == jsondoc.Object {
 			e = e.Next()
 		}
+		if err == nil {
+			err = c.Fits(0)
+		}
 	}
 	return err
 }

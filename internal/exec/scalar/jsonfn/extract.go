@@ -73,7 +73,11 @@ func extractPath(c *call, dst []byte, i int) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	for _, element := range c.readPath(c.Args[1:], i) {
+	path, err := c.readPath(c.Args[1:], i)
+	if err != nil {
+		return dst, err
+	}
+	for _, element := range path {
 		v = child(v, element)
 	}
 	return c.emit(dst, i, v)

@@ -65,6 +65,8 @@ func newKernel(name string, run func(c *call) error) kernel.Func {
 	c := &call{}
 	c.name, c.asDuckDB = strings.CutPrefix(name, DuckDBPrefix)
 	c.doc.Grow = func(dst []byte, n int) ([]byte, error) { return c.Grow(dst, n) }
+	c.doc.Reserve = func(bytes int) error { return c.Reserve(bytes) }
+	c.other.Reserve = c.doc.Reserve
 	return func(f *kernel.Frame) error {
 		c.Frame = f
 		return run(c)
@@ -169,7 +171,10 @@ func builds(fn rowFunc) func(*call) error {
 		if err != nil || len(dst) == start || c.Out.Type != jsonb {
 			return dst, err
 		}
-		c.buf = append(c.buf[:0], dst[start:]...)
+		if c.buf, err = kernel.WithRoom(c.Frame, c.buf[:0], len(dst)-start); err != nil {
+			return dst, err
+		}
+		c.buf = append(c.buf, dst[start:]...)
 		return c.doc.Normalize(dst[:start], c.buf)
 	})
 }
@@ -216,8 +221,23 @@ func elements(list *columnar.Vector, i int) (child *columnar.Vector, from, to in
 }
 
 // readPath collects row i of text and text[] arguments. A NULL becomes nil.
-func (c *call) readPath(args []*columnar.Vector, i int) [][]byte {
-	c.path = c.path[:0]
+func (c *call) readPath(args []*columnar.Vector, i int) (_ [][]byte, err error) {
+	n := len(args)
+	for _, v := range args {
+		if v.Type.ID() == arrow.LIST {
+			from, to := v.Elements(i)
+			n += to - from
+		}
+	}
+	if c.path, err = kernel.WithRoom(c.Frame, c.path[:0], n); err != nil {
+		return nil, err
+	}
+	c.path = appendPath(c.path, args, i)
+	return c.path, nil
+}
+
+// appendPath is readPath without a bound on the memory.
+func appendPath(path [][]byte, args []*columnar.Vector, i int) [][]byte {
 	for _, v := range args {
 		from, to := i, i+1
 		if v.Type.ID() == arrow.LIST {
@@ -230,10 +250,19 @@ func (c *call) readPath(args []*columnar.Vector, i int) [][]byte {
 					element = []byte{}
 				}
 			}
-			c.path = append(c.path, element)
+			path = append(path, element)
 		}
 	}
-	return c.path
+	return path
+}
+
+// appendString appends SQL text as a JSON string, which may be six times as long.
+func (c *call) appendString(dst, text []byte) ([]byte, error) {
+	dst, err := c.GrowFor(dst, text, jsondoc.AppendString)
+	if err != nil {
+		return dst, err
+	}
+	return jsondoc.AppendString(dst, text), nil
 }
 
 // arrayIndex reads a path element as an integer.

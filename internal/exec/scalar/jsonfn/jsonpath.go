@@ -49,6 +49,9 @@ func init() {
 			Overloads: []scalar.Overload{form(boolean, exists, jsonb, text)}})
 	operator("@@", "The result of a jsonpath predicate. NULL if it fails.", form(boolean, match, jsonb, text)).MayBeNull = true
 	lowered("jsonpath", "Implements the cast to jsonpath: the canonical text of a path.", form(text, writes(func(c *call, dst []byte, i int) ([]byte, error) {
+		if err := c.ReserveUpTo(parsedPathBytes * len(c.bytes(0, i))); err != nil {
+			return dst, err
+		}
 		path, err := jsonpath.Parse(string(c.bytes(0, i)))
 		if err != nil {
 			return dst, err
@@ -56,6 +59,9 @@ func init() {
 		return path.Append(dst), nil
 	}), text))
 }
+
+// parsedPathBytes is about the memory that a parsed path takes for each byte of its text.
+const parsedPathBytes = 32
 
 // pathState holds the last path, variables and time zone of a call site.
 type pathState struct {
@@ -71,10 +77,14 @@ type pathState struct {
 func (c *call) loadArguments(i int) (err error) {
 	if c.paths == nil {
 		c.paths = new(pathState)
+		c.paths.Reserve = c.doc.Reserve
 	}
 	s := c.paths
 	s.Interrupter, s.Silent = c.Frame, len(c.Args) <= silentArg || c.flag(silentArg, i)
 	if source := c.bytes(pathArg, i); s.path == nil || s.source != string(source) {
+		if err := c.ReserveUpTo(parsedPathBytes * len(source)); err != nil {
+			return err
+		}
 		s.source = string(source)
 		if s.path, err = jsonpath.Parse(s.source); err != nil {
 			return err

@@ -87,7 +87,7 @@ func (p Path) Then(function string, document arrow.DataType, args []*columnar.Ve
 			p.steps = append(p.steps, keyStep(args[0].BytesAt(0)))
 		}
 	case "#>", "#>>", "json_extract_path", "json_extract_path_text", "jsonb_extract_path", "jsonb_extract_path_text":
-		for _, element := range new(call).readPath(args, 0) {
+		for _, element := range appendPath(nil, args, 0) {
 			p.steps = append(p.steps, elementStep(element))
 		}
 	default:
@@ -180,6 +180,7 @@ func (d *Documents) placesOf(c *call, i int, document []byte) ([]place, error) {
 	if d.parsed[i] {
 		return places, nil
 	}
+	d.parser.Reserve = c.doc.Reserve
 	if d.parsed[i] = d.locate(document, places); !d.parsed[i] {
 		return nil, ErrIrregular
 	}

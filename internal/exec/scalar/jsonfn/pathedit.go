@@ -106,7 +106,8 @@ func (e *pathEdit) add(dst []byte, parent jsondoc.Value, level int) (_ []byte, e
 	}
 	dst = jsondoc.Separate(append(dst, raw[:len(raw)-1]...), ",")
 	if parent.Kind() == jsondoc.Object {
-		dst = append(jsondoc.AppendString(dst, e.path[level]), ':')
+		dst, err = e.c.appendString(dst, e.path[level])
+		dst = append(dst, ':')
 	} else if e.action == assignValue {
 		dst, err = e.c.repeat(dst, "null,", index-parent.Len())
 	}
@@ -123,7 +124,10 @@ func (e *pathEdit) nest(dst []byte, path [][]byte) (_ []byte, err error) {
 	}
 	index, ok := arrayIndex(path[0])
 	if !ok {
-		dst, err = e.nest(append(jsondoc.AppendString(append(dst, '{'), path[0]), ':'), path[1:])
+		if dst, err = e.c.appendString(append(dst, '{'), path[0]); err != nil {
+			return dst, err
+		}
+		dst, err = e.nest(append(dst, ':'), path[1:])
 		return append(dst, '}'), err
 	}
 	if dst, err = e.c.repeat(append(dst, '['), "null,", index); err == nil {

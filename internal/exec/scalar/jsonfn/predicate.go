@@ -64,8 +64,12 @@ func isJSON(c *call, i int) (bool, error) {
 // existence tests for all or for any of the keys. It ignores NULL keys.
 func existence(all bool) func(*call, int) (bool, error) {
 	return func(c *call, i int) (bool, error) {
+		keys, err := c.readPath(c.Args[1:], i)
+		if err != nil {
+			return false, err
+		}
 		v, err := c.doc.ParseTop(c.bytes(0, i))
-		for _, key := range c.readPath(c.Args[1:], i) {
+		for _, key := range keys {
 			if err != nil || key != nil && hasKey(v, key) != all {
 				return !all, err
 			}

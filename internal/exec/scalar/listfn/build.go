@@ -83,7 +83,10 @@ func resize(c *call, b *columnar.Builder, i int) error {
 	}
 	elements, from, to := c.list(0, i)
 	kept := min(length, int64(to-from))
-	err := cmp.Or(c.Fits(int(min(length, math.MaxInt32))), b.Child(0).AppendRange(elements, from, from+int(kept)))
+	if err := c.Fits(int(min(length, math.MaxInt32)) * max(1, columnar.Width(elements.Type))); err != nil {
+		return err
+	}
+	err := b.Child(0).AppendRange(elements, from, from+int(kept))
 	for ; kept < length && err == nil; kept++ {
 		if len(c.Args) > 2 {
 			err = b.Child(0).AppendRow(c.Args[2], i)

@@ -9,6 +9,7 @@ import (
 	"skein/columnar"
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
+	"skein/internal/exec/vec"
 )
 
 const (
@@ -99,12 +100,13 @@ type call struct {
 	sorted, other sortedList
 	key, wanted   []byte
 	text          []byte
+	order         func(a *columnar.Vector, i int, b *columnar.Vector, j int) int
 }
 
 // rows makes a kernel whose rows append their result to b, or nothing for NULL.
 func rows(row func(c *call, b *columnar.Builder, i int) error) maker {
 	return func(*kernel.CallSite) (kernel.Func, error) {
-		c := &call{}
+		c := &call{order: vec.KeyOrder()}
 		return func(f *kernel.Frame) error {
 			c.Frame, c.sorted.constant, c.other.constant = f, nil, nil
 			return f.Build(func(b *columnar.Builder, i int) error { return cmp.Or(row(c, b, i), c.pause(i)) })

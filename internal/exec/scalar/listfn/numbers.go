@@ -29,7 +29,10 @@ func ofNumbers(name, doc string, build maker, params ...scalar.Kind) *scalar.Fun
 }
 
 func median(c *call, b *columnar.Builder, i int) error {
-	entries := c.sorted.load(c.Args[0], i).entries
+	if err := c.sorted.load(c.Frame, 0, i); err != nil {
+		return err
+	}
+	entries := c.sorted.entries
 	if n := len(entries); n > 0 {
 		rank := func(k int) float64 { return kernel.At[float64](c.Args[0].Children[0], int(entries[k].at)) }
 		columnar.AppendFixed(b, rank((n-1)/2)/2+rank(n/2)/2)

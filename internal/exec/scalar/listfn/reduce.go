@@ -30,7 +30,11 @@ func extreme(sign int) maker {
 		elements, from, to := c.list(0, i)
 		best := -1
 		for at := from; at < to; at++ {
-			if key := c.keyOf(elements, at); !elements.IsNull(at) && (best < 0 || sign*bytes.Compare(key, c.wanted) > 0) {
+			if elements.Children != nil { // The key of a list may be large.
+				if !elements.IsNull(at) && (best < 0 || sign != 0 && sign*c.order(elements, at, elements, best) > 0) {
+					best = at
+				}
+			} else if key := c.keyOf(elements, at); !elements.IsNull(at) && (best < 0 || sign*bytes.Compare(key, c.wanted) > 0) {
 				best, c.key, c.wanted = at, c.wanted, key
 			}
 		}

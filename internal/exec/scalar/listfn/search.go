@@ -67,20 +67,32 @@ func position(b *columnar.Builder, position int) {
 	}
 }
 
+// sortArguments sorts the first list, and the second if there is one.
+func (c *call) sortArguments(i int) error {
+	if err := c.sorted.load(c.Frame, 0, i); err != nil || len(c.Args) == 1 {
+		return err
+	}
+	return c.other.load(c.Frame, 1, i)
+}
+
 // hasSome reports whether an element of the second list is present in the first, or else absent from it.
-func (c *call) hasSome(i int, present bool) bool {
-	first, second := c.sorted.load(c.Args[0], i), c.other.load(c.Args[1], i)
-	return slices.ContainsFunc(second.entries, func(e entry) bool { return (first.find(second.key(e)) >= 0) == present })
+func (c *call) hasSome(i int, present bool) (bool, error) {
+	if err := c.sortArguments(i); err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(c.other.entries, func(e entry) bool { return (c.sorted.find(c.other.key(e)) >= 0) == present }), nil
 }
 
 func hasAny(c *call, b *columnar.Builder, i int) error {
-	columnar.AppendFixed(b, c.hasSome(i, true))
-	return nil
+	found, err := c.hasSome(i, true)
+	columnar.AppendFixed(b, found)
+	return err
 }
 
 func hasAll(c *call, b *columnar.Builder, i int) error {
-	columnar.AppendFixed(b, !c.hasSome(i, false))
-	return nil
+	missing, err := c.hasSome(i, false)
+	columnar.AppendFixed(b, !missing)
+	return err
 }
 
 // distinct keeps the first occurrence of each element. With a second list, it keeps only elements of that.
@@ -88,11 +100,13 @@ func distinct(c *call, b *columnar.Builder, i int) (err error) {
 	if c.Args[0].IsNull(i) {
 		return nil
 	}
-	c.sorted.load(c.Args[0], i)
-	if len(c.Args) > 1 {
-		c.other.load(c.Args[1], i)
-	}
+	err = c.sortArguments(i)
 	for elements, at, to := c.list(0, i); at < to && err == nil; at++ {
+		if elements.Children != nil {
+			if c.key, err = kernel.WithRoom(c.Frame, c.key[:0], vec.KeyBytes(elements, at, at+1)); err != nil {
+				return err
+			}
+		}
 		if key := c.keyOf(elements, at); c.sorted.find(key) == at && (len(c.Args) == 1 || c.other.find(key) >= 0) {
 			err = b.Child(0).AppendRow(elements, at)
 		}
@@ -102,7 +116,10 @@ func distinct(c *call, b *columnar.Builder, i int) (err error) {
 }
 
 func countDistinct(c *call, b *columnar.Builder, i int) error {
-	s, n := c.sorted.load(c.Args[0], i), int64(0)
+	if err := c.sorted.load(c.Frame, 0, i); err != nil {
+		return err
+	}
+	s, n := &c.sorted, int64(0)
 	for k, e := range s.entries {
 		if k == 0 || !bytes.Equal(s.key(e), s.key(s.entries[k-1])) {
 			n++

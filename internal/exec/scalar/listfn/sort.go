@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/columnar"
+	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/vec"
 	"skein/sqlstate"
@@ -40,22 +41,30 @@ type entry struct{ at, from, to uint32 }
 
 func (s *sortedList) key(e entry) []byte { return s.keys[e.from:e.to] }
 
-func (s *sortedList) load(v *columnar.Vector, i int) *sortedList {
+// load sorts the list in row i of an argument.
+func (s *sortedList) load(f *kernel.Frame, arg, i int) (err error) {
+	v := f.Args[arg]
 	if s.constant == v {
-		return s
+		return nil
+	}
+	from, to := v.Elements(i)
+	if s.entries, err = kernel.WithRoom(f, s.entries[:0], to-from); err != nil {
+		return err
+	}
+	if s.keys, err = kernel.WithRoom(f, s.keys[:0], vec.KeyBytes(v.Children[0], from, to)); err != nil {
+		return err
 	}
 	if v.Const {
 		s.constant = v
 	}
-	s.keys, s.entries = s.keys[:0], s.entries[:0]
-	for at, to := v.Elements(i); at < to; at++ {
+	for at := from; at < to; at++ {
 		if start := len(s.keys); !v.Children[0].IsNull(at) {
 			s.keys = vec.AppendKey(s.keys, v.Children[0], at)
 			s.entries = append(s.entries, entry{uint32(at), uint32(start), uint32(len(s.keys))})
 		}
 	}
 	slices.SortFunc(s.entries, func(a, b entry) int { return cmp.Or(bytes.Compare(s.key(a), s.key(b)), cmp.Compare(a.at, b.at)) })
-	return s
+	return nil
 }
 
 // find returns the row of the first element with a key, or -1.
@@ -92,7 +101,10 @@ func reverseSort(c *call, b *columnar.Builder, i int) error { return c.appendSor
 func (c *call) appendSorted(b *columnar.Builder, i int, descending bool, nullsArg int) error {
 	nullsFirst, err := c.option(nullsArg, i, "NULLS LAST", "NULLS FIRST")
 	elements, from, to := c.list(0, i)
-	entries, first := c.sorted.load(c.Args[0], i).entries, 0
+	if err := c.sorted.load(c.Frame, 0, i); err != nil {
+		return err
+	}
+	entries, first := c.sorted.entries, 0
 	if nullsFirst {
 		first = len(entries) - (to - from)
 	}
@@ -120,10 +132,17 @@ func grade(c *call, b *columnar.Builder, i int) error {
 			}
 		}
 	}
-	s := c.sorted.load(c.Args[0], i)
+	if err := cmp.Or(c.Fits(8*(to-from)), c.sorted.load(c.Frame, 0, i)); err != nil {
+		return err
+	}
+	s := &c.sorted
 	entries := s.entries
 	if descending { // Equal elements keep their order.
-		c.other.entries = append(c.other.entries[:0], entries...)
+		reversed, err := kernel.WithRoom(c.Frame, c.other.entries[:0], len(entries))
+		if err != nil {
+			return err
+		}
+		c.other.entries = append(reversed, entries...)
 		entries = c.other.entries
 		slices.SortStableFunc(entries, func(x, y entry) int { return bytes.Compare(s.key(y), s.key(x)) })
 	}
@@ -136,7 +155,10 @@ func grade(c *call, b *columnar.Builder, i int) error {
 }
 
 func mode(c *call, b *columnar.Builder, i int) error {
-	s := c.sorted.load(c.Args[0], i)
+	if err := c.sorted.load(c.Frame, 0, i); err != nil {
+		return err
+	}
+	s := &c.sorted
 	var best entry
 	most, start := 0, 0
 	for k, e := range s.entries {

@@ -143,8 +143,9 @@ func makeExtreme(sign int) func(*kernel.CallSite) (kernel.Func, error) {
 				}
 			}
 			pick = kernel.Sized(pick, f.N)
-			for i := range f.N {
-				best := int32(-1)
+			vec.FillMissing(pick, f.N)
+			for _, row := range vec.Rows(f.Sel, f.N) {
+				i, best := int(row), int32(-1)
 				for k, v := range f.Args {
 					if !v.IsNull(i) && (best < 0 || order(v, i, f.Args[best], i)*sign > 0) {
 						best = int32(k)

@@ -51,19 +51,19 @@ func fromDuckDBFlags(function, pattern, flags string) (string, string) {
 	if !slices.Contains(inDuckDB, function) {
 		return pattern, flags
 	}
-	out := ""
-	for _, flag := range flags {
-		switch {
-		case flag == 'm' || flag == 'n' || flag == 'p':
-			out = strings.ReplaceAll(out, "s", "")
-		case flag != 'l' && (flag != 'k' || function != "regexp_extract"):
-			out += string(flag)
+	out := make([]byte, 0, len(flags))
+	lastUndo := strings.LastIndexAny(flags, "mnp")
+	for i, flag := range []byte(flags) {
+		undone := flag == 's' && i < lastUndo
+		consumed := strings.IndexByte("mnpl", flag) >= 0 || flag == 'k' && function == "regexp_extract"
+		if !undone && !consumed {
+			out = append(out, flag)
 		}
 	}
 	if strings.Contains(flags, "l") {
 		pattern = regexp.QuoteMeta(pattern)
 	}
-	return pattern, out
+	return pattern, string(out)
 }
 
 // splitAsDuckDB splits at each match. An empty match at the start of a part makes one character a part.

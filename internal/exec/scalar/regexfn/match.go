@@ -27,7 +27,7 @@ func init() {
 	})...)
 	scalar.Register(
 		&scalar.Function{Name: "similar_to_escape", Doc: "The regular expression for a SIMILAR TO pattern and its escape character.",
-			Overloads: []scalar.Overload{scalar.TextForm(fromSimilar, scalar.Text), scalar.TextForm(fromSimilar, scalar.Text, scalar.Text)}},
+			Overloads: []scalar.Overload{scalar.ExpandingForm(fromSimilar, scalar.Text), scalar.ExpandingForm(fromSimilar, scalar.Text, scalar.Text)}},
 	)
 }
 

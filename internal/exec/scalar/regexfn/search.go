@@ -124,6 +124,9 @@ func (s *search) compile(pattern, option []byte) error {
 	if s.re != nil && bytes.Equal(s.pattern, pattern) && bytes.Equal(s.option, option) {
 		return nil
 	}
+	if err := s.f.ReserveUpTo(regex.CompiledBytes * len(pattern)); err != nil {
+		return err
+	}
 	source, flags, err := string(pattern), string(option), s.f.Interrupted()
 	if s.dialect == regex.DuckDB {
 		source, flags = fromDuckDBFlags(s.function, source, flags)

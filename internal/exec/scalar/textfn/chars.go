@@ -40,7 +40,7 @@ func charFunctions() []*scalar.Function {
 		{Name: "split_part", Doc: "The n-th part between separators; a negative n counts from the end.", Overloads: []scalar.Overload{{Params: []scalar.Kind{scalar.Text, scalar.Text, scalar.Int4}, Result: scalar.Returns(catalog.Text), Make: scalar.Plain(splitParts)}}},
 		{Name: "translate", Doc: "Maps each character in the second argument to its counterpart in the third. Deletes characters without one.",
 			Overloads: []scalar.Overload{scalar.GrowingForm(translateText, scalar.Text, scalar.Text, scalar.Text)}},
-		{Name: "initcap", Total: true, Doc: "The first letter of each word in upper case, the others in lower case.", Overloads: []scalar.Overload{scalar.TextForm(initcapText, scalar.Text)}},
+		{Name: "initcap", Total: true, Doc: "The first letter of each word in upper case, the others in lower case.", Overloads: []scalar.Overload{scalar.SameLengthForm(initcapText)}},
 		{Name: "overlay", Doc: "Replaces a substring. The arguments are text, replacement, start and length, which defaults to the replacement's length.",
 			Overloads: []scalar.Overload{scalar.TextForm(overlayText, scalar.Text, scalar.Text, scalar.Int4), scalar.TextForm(overlayText, scalar.Text, scalar.Text, scalar.Int4, scalar.Int4)}},
 		{Name: "md5", Total: true, Doc: "The MD5 digest in hexadecimal.", Overloads: []scalar.Overload{scalar.TextForm(md5Text, scalar.Text), scalar.TextForm(md5Text, scalar.Bytea)}},
@@ -136,11 +136,15 @@ func splitPart(dst []byte, args []*columnar.Vector, i int) ([]byte, error) {
 func translateText(f *kernel.Frame, dst []byte, i int) ([]byte, error) {
 	p, from, to := f.Args[0].BytesAt(i), f.Args[1].BytesAt(i), f.Args[2].BytesAt(i)
 	for work := 0; len(p) > 0; {
+		var err error
 		if work += 1 + len(from); work > mem.ChunkBytes {
-			if err := f.Interrupted(); err != nil {
-				return dst, err
-			}
-			work = 0
+			work, err = 0, f.Interrupted()
+		}
+		if err == nil && cap(dst)-len(dst) < utf8.UTFMax { // A character may become a longer one.
+			dst, err = f.Grow(dst, 1)
+		}
+		if err != nil {
+			return dst, err
 		}
 		_, n := utf8.DecodeRune(p)
 		k := bytes.Index(from, p[:n])

@@ -17,10 +17,10 @@ import (
 func init() {
 	unicode := []byte("utf8")
 	scalar.Register(
-		function("convert", "Converts bytes from one character encoding to another.", byteaForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
+		function("convert", "Converts bytes from one character encoding to another.", returningBytea(scalar.ExpandingForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
 			return Convert(dst, a[0].BytesAt(i), a[1].BytesAt(i), a[2].BytesAt(i))
-		}, scalar.Bytea, scalar.Text, scalar.Text)),
-		function("convert_from", "Reads text from bytes in a character encoding.", scalar.TextForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
+		}, scalar.Bytea, scalar.Text, scalar.Text))),
+		function("convert_from", "Reads text from bytes in a character encoding.", scalar.ExpandingForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
 			return Convert(dst, a[0].BytesAt(i), a[1].BytesAt(i), unicode)
 		}, scalar.Bytea, scalar.Text)),
 		function("convert_to", "The bytes of a text in a character encoding.", byteaForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
@@ -62,9 +62,9 @@ var multibyteCharsets = strings.Fields("big5 euccn eucjp eucjis2004 euckr euctw 
 
 // Charset returns the encoding with one of PostgreSQL's names, or nil for UTF-8. It ignores case and punctuation.
 func Charset(name []byte) (*charmap.Charmap, error) {
-	key := make([]byte, 0, 32)
+	key := make([]byte, 0, 32) // longer than any name
 	for _, c := range name {
-		if lower := c | 0x20; c >= '0' && c <= '9' || lower >= 'a' && lower <= 'z' {
+		if lower := c | 0x20; len(key) < cap(key) && (c >= '0' && c <= '9' || lower >= 'a' && lower <= 'z') {
 			key = append(key, lower)
 		}
 	}
@@ -93,8 +93,11 @@ func Convert(dst, p, fromName, toName []byte) ([]byte, error) {
 		return dst, err
 	}
 	from, err := sourceCharset(p, fromName)
-	if err != nil || from == to {
-		return append(dst, p...), err
+	if err != nil {
+		return dst, err
+	}
+	if from == to {
+		return append(dst, p...), nil
 	}
 	for len(p) > 0 {
 		r, n := utf8.DecodeRune(p)

@@ -11,7 +11,10 @@ import (
 
 // byteaForm is an overload that returns bytea.
 func byteaForm(fn scalar.RowText, params ...scalar.Kind) scalar.Overload {
-	o := scalar.TextForm(fn, params...)
+	return returningBytea(scalar.TextForm(fn, params...))
+}
+
+func returningBytea(o scalar.Overload) scalar.Overload {
 	o.Result = scalar.Returns(catalog.Bytea)
 	return o
 }

@@ -149,6 +149,9 @@ func makeLike(fold, negate bool) func(*kernel.CallSite) (kernel.Func, error) {
 			load := func(i int) error {
 				escape, err := l.escapeOf(escapes.BytesAt(i))
 				if err == nil {
+					err = f.ReserveUpTo(preparedBytes * len(pattern.BytesAt(i)))
+				}
+				if err == nil {
 					err = l.prepare(pattern.BytesAt(i), escape)
 				}
 				if err == nil && len(l.source) > longPattern {
@@ -194,3 +197,6 @@ func makeLike(fold, negate bool) func(*kernel.CallSite) (kernel.Func, error) {
 		}, nil
 	}
 }
+
+// preparedBytes is about the memory that a pattern of LIKE takes for each of its bytes.
+const preparedBytes = 32

@@ -2,6 +2,7 @@ package textfn
 
 import (
 	"bytes"
+	"cmp"
 	"strings"
 	"unicode/utf8"
 
@@ -16,11 +17,11 @@ import (
 )
 
 func init() {
-	literal := scalar.TextForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) { return appendLiteral(dst, a[0], i), nil }, scalar.Printable)
+	literal := scalar.ExpandingForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) { return appendLiteral(dst, a[0], i), nil }, scalar.Printable)
 	parse := scalar.Overload{Params: []scalar.Kind{scalar.Text, scalar.Bool}, Names: []string{"str", "strict"}, Defaults: []string{"true"},
 		Result: scalar.Returns(arrow.ListOf(catalog.Text)), Make: makeParseIdent}
 	scalar.Register(
-		function("quote_ident", "The text as a SQL identifier, quoted where necessary.", scalar.TextForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
+		function("quote_ident", "The text as a SQL identifier, quoted where necessary.", scalar.ExpandingForm(func(dst []byte, a []*columnar.Vector, i int) ([]byte, error) {
 			return appendIdentifier(dst, a[0].BytesAt(i)), nil
 		}, scalar.Text)),
 		function("quote_literal", "The value as a SQL string constant.", literal),
@@ -72,7 +73,7 @@ func makeParseIdent(*kernel.CallSite) (kernel.Func, error) {
 				if len(name) == 0 || !more && len(rest) > 0 && kernel.At[byte](f.Args[1], i) != 0 {
 					return sqlstate.New(sqlstate.InvalidParameter, "%q is not a valid identifier", f.Args[0].BytesAt(i))
 				}
-				if err := names.AppendBytes(name); err != nil {
+				if err := cmp.Or(names.AppendBytes(name), f.Fits(0)); err != nil {
 					return err
 				}
 			}

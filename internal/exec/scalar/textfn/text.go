@@ -27,8 +27,8 @@ func textFunctions() []*scalar.Function {
 		}},
 		{Name: "concat", NonStrict: true, NeverNull: true, Doc: "Concatenates all arguments, skipping NULLs.", Overloads: []scalar.Overload{
 			{Params: []scalar.Kind{scalar.Printable}, Variadic: true, Result: scalar.Returns(catalog.Text), Make: makeConcat}}},
-		{Name: "lower", Aliases: []string{"lcase"}, Total: true, Doc: "Lower case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(kernel.AppendLower), scalar.Text)}},
-		{Name: "upper", Aliases: []string{"ucase"}, Total: true, Doc: "Upper case.", Overloads: []scalar.Overload{scalar.TextForm(mapCase(kernel.AppendUpper), scalar.Text)}},
+		{Name: "lower", Aliases: []string{"lcase"}, Total: true, Doc: "Lower case.", Overloads: []scalar.Overload{scalar.SameLengthForm(mapCase(kernel.AppendLower))}},
+		{Name: "upper", Aliases: []string{"ucase"}, Total: true, Doc: "Upper case.", Overloads: []scalar.Overload{scalar.SameLengthForm(mapCase(kernel.AppendUpper))}},
 		{Name: "length", Aliases: []string{"char_length", "character_length", "len"}, Total: true, Doc: "Number of characters; of bytes for bytea.",
 			Overloads: []scalar.Overload{charLength, scalar.IntForm(byteLength, scalar.Bytea)}},
 		{Name: "octet_length", Aliases: []string{"strlen"}, Total: true, Doc: "Number of bytes.", Overloads: []scalar.Overload{scalar.IntForm(byteLength, scalar.Text), scalar.IntForm(byteLength, scalar.Bytea)}},
@@ -46,7 +46,7 @@ func textFunctions() []*scalar.Function {
 		{Name: "right", Total: true, Doc: "The last n characters, or all but the first -n.", Overloads: []scalar.Overload{scalar.TextForm(rightText, scalar.Text, scalar.Int4)}},
 		{Name: "lpad", Doc: "Pads on the left to a length, with spaces or the given text. Truncates longer input.", Overloads: padForms(true)},
 		{Name: "rpad", Doc: "Pads on the right to a length, with spaces or the given text. Truncates longer input.", Overloads: padForms(false)},
-		{Name: "reverse", Total: true, Doc: "The characters in reverse order.", Overloads: []scalar.Overload{scalar.TextForm(reverseText, scalar.Text)}},
+		{Name: "reverse", Total: true, Doc: "The characters in reverse order.", Overloads: []scalar.Overload{scalar.SameLengthForm(reverseText)}},
 		{Name: "repeat", Doc: "Repeats the text n times.", Overloads: []scalar.Overload{scalar.GrowingForm(repeatText, scalar.Text, scalar.Int4)}},
 	}
 	return fs

@@ -42,7 +42,7 @@ func normalForm(args []*columnar.Vector, i int) (norm.Form, error) {
 
 // normalize works in pieces, because a decomposition can be many times longer.
 func normalize(f *kernel.Frame, dst []byte, i int) ([]byte, error) {
-	const piece = 64 << 10
+	const piece = 4 << 10
 	form, err := normalForm(f.Args, i)
 	p, start, joiner := f.Args[0].BytesAt(i), len(dst), []byte(norm.GraphemeJoiner)
 	for rest := p; len(rest) > 0 && err == nil; {
