@@ -167,7 +167,7 @@ func (b *binder) callProcedure(stmt *pgquery.CallStmt) (*Call, error) {
 			if n.GetParamRef() != nil {
 				return nil, b.Unsupported(syntax.Location(n), "a parameter of type %s as an argument of %s", catalog.TypeName(e.Type()), name)
 			}
-			if e, err = ir.Evaluate(e); err != nil {
+			if e, err = ir.EvaluateUntil(b.Scalar.Ctx, e); err != nil {
 				return nil, b.WithLocation(err, syntax.Location(n))
 			}
 		}

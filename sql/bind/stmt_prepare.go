@@ -11,8 +11,8 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/exec"
 	"skein/internal/base/sqllex"
+	"skein/internal/exec/eval"
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql/internal/ddltext"
@@ -229,6 +229,6 @@ func (b *binder) executeArgument(e planner.Expr, ordinal int, t sqltype.Type) (p
 	if err != nil || planner.HasParams(e) {
 		return e, err
 	}
-	value, err := exec.EvalConst(e)
+	value, err := eval.ConstUntil(b.Scalar.Ctx, e)
 	return value, b.WithLocation(err, location)
 }

@@ -9,6 +9,7 @@ import (
 
 	"skein/catalog"
 	"skein/exec"
+	"skein/internal/exec/eval"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
@@ -40,6 +41,7 @@ func (s *Bound) Substitute(values []*planner.Literal) (*Bound, error) {
 			return nil, err
 		}
 	}
+	sub.folder.AllowFor(sub.values)
 	statement, err := s.Statement.substitute(sub)
 	if err != nil {
 		return nil, err
@@ -71,6 +73,7 @@ func parameterValue(v *planner.Literal, dt arrow.DataType, zone string) (*planne
 }
 
 type substitution struct {
+	folder eval.Folder
 	values []*planner.Literal
 	limits map[*planner.Limit]querybind.LimitExprs
 	zone   string
@@ -152,7 +155,7 @@ func (s *substitution) expr(e planner.Expr) (planner.Expr, error) {
 	if s.check != nil {
 		return e, nil
 	}
-	return ir.Substitute(e, s.value)
+	return ir.SubstituteWith(&s.folder, e, s.value)
 }
 
 func (s *substitution) value(p *planner.Param) (planner.Expr, error) {

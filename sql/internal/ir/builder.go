@@ -6,7 +6,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/exec"
+	"skein/internal/exec/eval"
 	"skein/planner"
 	"skein/sql/internal/syntax"
 )
@@ -17,6 +17,7 @@ type Builder struct {
 	// LimitCopied, if not nil, is called for each Limit that replaces another.
 	LimitCopied func(from, to *planner.Limit)
 
+	folder    eval.Folder
 	report    *syntax.Reporter
 	commons   []*planner.Common // in the order of their creation
 	commonIDs planner.CommonID  // the last one allocated
@@ -36,7 +37,7 @@ func NewBuilder(report *syntax.Reporter) *Builder {
 // Fold evaluates the constant parts of e. A part that fails is kept, so that it fails
 // only if a row reaches it.
 func (b *Builder) Fold(e planner.Expr) (planner.Expr, error) {
-	folded, err := exec.Fold(e)
+	folded, err := b.folder.Fold(e)
 	if err != nil {
 		return nil, b.report.WithLocation(err, b.report.LocationOf(e))
 	}

@@ -1,7 +1,9 @@
 package ir
 
 import (
-	"skein/exec"
+	"context"
+
+	"skein/internal/exec/eval"
 	"skein/planner"
 	"skein/sqlstate"
 )
@@ -43,14 +45,24 @@ func HasColumn(e planner.Expr) bool { return !planner.ColumnsWithin(e, 0, 0) }
 
 // Evaluate computes a constant expression. It refuses a volatile one.
 func Evaluate(e planner.Expr) (*planner.Literal, error) {
+	return EvaluateUntil(context.Background(), e)
+}
+
+// EvaluateUntil is Evaluate for an expression that the user has written, and that may take long. It fails when ctx ends.
+func EvaluateUntil(ctx context.Context, e planner.Expr) (*planner.Literal, error) {
 	if planner.IsVolatile(e) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a random value where a constant is needed is not supported")
 	}
-	return exec.EvalConst(e)
+	return eval.ConstUntil(ctx, e)
 }
 
 // Substitute replaces the parameters of e by their values, and folds what has become constant.
 func Substitute(e planner.Expr, value func(*planner.Param) (planner.Expr, error)) (planner.Expr, error) {
+	return SubstituteWith(new(eval.Folder), e, value)
+}
+
+// SubstituteWith is Substitute for one of many expressions, whose constants the folder bounds together.
+func SubstituteWith(folder *eval.Folder, e planner.Expr, value func(*planner.Param) (planner.Expr, error)) (planner.Expr, error) {
 	if !planner.HasParams(e) {
 		return e, nil
 	}
@@ -58,5 +70,5 @@ func Substitute(e planner.Expr, value func(*planner.Param) (planner.Expr, error)
 	if err != nil {
 		return nil, err
 	}
-	return exec.Fold(replaced)
+	return folder.Fold(replaced)
 }

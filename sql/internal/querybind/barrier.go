@@ -61,7 +61,7 @@ func failureOf(b *Binder, e planner.Expr) error {
 	if planner.ContainsExpr(e, varies) {
 		return nil
 	}
-	if _, err := ir.Evaluate(e); strings.HasPrefix(string(sqlstate.CodeOf(err)), "22") {
+	if _, err := ir.EvaluateUntil(b.Ctx, e); strings.HasPrefix(string(sqlstate.CodeOf(err)), "22") {
 		return err
 	}
 	return nil

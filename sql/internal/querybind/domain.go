@@ -192,7 +192,7 @@ func domainArgument(b *ExprBinder, call *inline.Call, at int, location int32) (p
 	if e, err = inDomain(b, e, o, location); err != nil || !inline.Constant(e) || planner.HasParams(e) {
 		return e, err
 	}
-	return ir.Evaluate(e) // The body may never read it.
+	return ir.EvaluateUntil(b.Ctx, e) // The body may never read it.
 }
 
 // afterArgumentTests returns the body of a call that first tests the domains of its arguments, whether or not it reads them.

@@ -56,7 +56,7 @@ func (b *FileBinder) fileArgument(n *pgquery.Node, function string, isPath bool)
 	if e, err = b.withValues(e, what, location); err != nil {
 		return out, err
 	}
-	l, err := ir.Evaluate(e)
+	l, err := ir.EvaluateUntil(b.scalar.Ctx, e)
 	if err != nil {
 		return out, b.WithLocation(err, location)
 	}

@@ -120,7 +120,7 @@ func (b *HistoryBinder) systemTime(history bindenv.HistoryCatalog, n *pgquery.No
 		if err != nil || open {
 			return nil, err
 		}
-		return ir.Evaluate(e)
+		return ir.EvaluateUntil(b.names.Ctx, e)
 	}
 	value, err := evaluate(e)
 	if err != nil || open {

@@ -116,7 +116,7 @@ func (b *Binder) tableArgument(call *pgquery.FuncCall) (*pgquery.RangeVar, error
 		parts = syntax.Strings(ref.Fields)
 	} else if err != nil {
 		return nil, err
-	} else if value, err := ir.Evaluate(e); err == nil { // The usage also explains a parameter, which has no value yet.
+	} else if value, err := ir.EvaluateUntil(b.Ctx, e); err == nil { // The usage also explains a parameter, which has no value yet.
 		text, _ := value.Value.(string)
 		parts = sqllex.SplitName(text)
 	}

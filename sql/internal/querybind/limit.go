@@ -100,7 +100,7 @@ func (b *LimitBinder) rowCount(n *pgquery.Node, own *Scope, what string, absent 
 	case planner.HasParams(e):
 		return absent, e, nil
 	}
-	l, err := ir.Evaluate(e)
+	l, err := ir.EvaluateUntil(b.scalar.Ctx, e)
 	if err != nil {
 		return 0, nil, b.WithLocation(err, syntax.Location(n))
 	}

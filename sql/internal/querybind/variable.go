@@ -29,7 +29,7 @@ func (b *ExprBinder) getVariable(f *pgquery.FuncCall, c *ExprContext) (planner.E
 	if err != nil {
 		return nil, err
 	}
-	constant, err := ir.Evaluate(e)
+	constant, err := ir.EvaluateUntil(b.Ctx, e)
 	if err != nil {
 		return nil, b.WithLocation(err, f.Location)
 	}

@@ -81,7 +81,7 @@ func (a *alterer) fill(c *catalog.Column) error {
 		a.needs(ByRewrite)
 		return nil
 	}
-	constant, err := ir.Evaluate(value)
+	constant, err := ir.EvaluateUntil(a.scalar.Ctx, value)
 	if err != nil {
 		return err
 	}

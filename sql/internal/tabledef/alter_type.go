@@ -139,7 +139,7 @@ func (a *alterer) convertDefault(was *catalog.Column) error {
 	if err != nil {
 		return err
 	}
-	if constant, err = ir.Evaluate(value); err == nil {
+	if constant, err = ir.EvaluateUntil(a.scalar.Ctx, value); err == nil {
 		c.Default = sqltype.FormatLiteral(constant)
 	}
 	if c.WrittenDefault != "" { // The written default is kept if it also denotes the new value.

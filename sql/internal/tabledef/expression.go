@@ -90,7 +90,7 @@ func (b *Binder) defaultSQL(n *pgquery.Node, column *catalog.Column) (d storedDe
 		return d, err
 	}
 	if d.calls == nil && !planner.IsVolatile(e) && !planner.HasParams(e) && !b.scalar.ReadsSession(n) && !b.dependsOnWriterZone(n, column) {
-		l, err := ir.Evaluate(e)
+		l, err := ir.EvaluateUntil(b.scalar.Ctx, e)
 		if err != nil {
 			return d, b.WithLocation(err, syntax.Location(n))
 		}
