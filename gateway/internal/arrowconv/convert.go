@@ -17,6 +17,7 @@ import (
 	"skein/internal/base/coltype"
 	"skein/internal/exec/eval"
 	"skein/internal/exec/scalar/casts"
+	"skein/internal/exec/vec"
 	"skein/internal/numericconv"
 	"skein/internal/staging"
 	"skein/planner"
@@ -33,6 +34,8 @@ type Converter struct {
 	incoming *arrow.Schema // what the client sends
 	physical *arrow.Schema // the same, in physical types
 	columns  []columnConverter
+	// rowsPerPiece bounds the rows that Each converts together. It is 0 unless a default may be long.
+	rowsPerPiece int64
 }
 
 type columnConverter struct {
@@ -89,6 +92,9 @@ func NewConverter(ctx context.Context, t *catalog.Table, incoming *arrow.Schema,
 			if def, err = defaultOf(col); err == nil {
 				cc.eval, err = exec.Compile(def, c.physical)
 				eval.SetContext(ctx, cc.eval)
+				if mayBeLong(def) {
+					c.rowsPerPiece = 1
+				}
 			}
 		}
 		if err != nil {
@@ -161,6 +167,48 @@ func columnList(t *catalog.Table) string {
 		s += catalog.QuoteIdent(c.Name)
 	}
 	return s
+}
+
+// mayBeLong reports whether a default's value may take much memory.
+func mayBeLong(def planner.Expr) bool {
+	_, literal := def.(*planner.Literal)
+	short := literal && planner.ExprSize(def) == 1
+	return !short && columnar.Width(catalog.PhysicalType(def.Type())) == 0
+}
+
+// Each passes the results of Convert to emit. The size of a client's batch does not bound that of its defaults, so Each
+// divides the batch by the size that the defaults have had so far.
+func (c *Converter) Each(rec arrow.RecordBatch, emit func(*columnar.Batch, error) error) error {
+	const pieceBytes, growth = 8 << 20, 64
+	if c.rowsPerPiece == 0 {
+		return emit(c.Convert(rec))
+	}
+	for from := int64(0); from < rec.NumRows(); {
+		rows := min(c.rowsPerPiece, rec.NumRows()-from)
+		piece := rec.NewSlice(from, from+rows)
+		b, err := c.Convert(piece)
+		if err == nil {
+			c.rowsPerPiece = max(1, min(growth*rows, rows*pieceBytes/c.defaultBytes(b)))
+		}
+		err = emit(b, err)
+		piece.Release()
+		if err != nil {
+			return err
+		}
+		from += rows
+	}
+	return nil
+}
+
+// defaultBytes returns the size of the defaults in a converted batch, and at least 1.
+func (c *Converter) defaultBytes(b *columnar.Batch) int64 {
+	size := 1
+	for i, column := range c.columns {
+		if column.eval != nil {
+			size += vec.CopiedBytes(b.Cols[i], 0, b.Len)
+		}
+	}
+	return int64(size)
 }
 
 // Convert returns the rows as the table's physical columns. The batch is valid

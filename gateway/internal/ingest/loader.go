@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/flightproto/pb"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/audit"
@@ -285,15 +286,17 @@ func (l *Loader) copyRows(ctx context.Context, env txn.Env, convert *arrowconv.C
 	if err != nil {
 		return err
 	}
-	for r.Next() {
-		b, err := convert.Convert(r.RecordBatch())
+	write := func(b *columnar.Batch, err error) error {
 		if err != nil {
 			return fmt.Errorf("row %d and following: %w", w.Written()+1, err)
 		}
 		if err := policies.New(ctx, b); err != nil {
 			return err
 		}
-		if err := w.Write(ctx, b); err != nil {
+		return w.Write(ctx, b)
+	}
+	for r.Next() {
+		if err := convert.Each(r.RecordBatch(), write); err != nil {
 			return err
 		}
 	}
