@@ -8,7 +8,9 @@ import (
 
 // gatedOverFlight has the statements behind a gate of this release. Each fails with 55000 until the upgrade is
 // finalized, and succeeds afterwards, in this order. They may use the tables of createTables.
-var gatedOverFlight = []string{}
+var gatedOverFlight = []string{
+	"CALL skein.set_setting('ignore_partial_commits_until', '2020-01-01 00:00:00+00')",
+}
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with
 // a method for each phase. Check a gate that has an old form in those methods.

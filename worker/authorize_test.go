@@ -109,6 +109,31 @@ func TestSecretsCloseTheMetadata(t *testing.T) {
 	}
 }
 
+// A node whose clock is behind must be able to ask for the time, and for nothing else.
+func TestOnlyAPingOutlivesItsEnvelope(t *testing.T) {
+	t.Parallel()
+	const secret, ping = "correct horse battery staple", `{"stale":true}`
+	signer := func(secret string) *flightproto.Authority {
+		return flightproto.NewAuthority(func() []catalog.SigningKey { return nil }, secret, time.Now)
+	}
+	n := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = signer(secret) }).nodes[0]
+	for _, c := range []struct {
+		secret, subject, command, body string
+		want                           sqlstate.Code
+	}{
+		{secret, flightproto.SubjectMeta, "version", ping, ""},
+		{secret, flightproto.SubjectMeta, "version", `{}`, sqlstate.InsufficientPrivilege},
+		{secret, flightproto.SubjectMeta, "snapshot", ping, sqlstate.InsufficientPrivilege},
+		{secret, "a query", "version", ping, sqlstate.InsufficientPrivilege},
+		{"another secret", flightproto.SubjectMeta, "version", ping, sqlstate.InvalidAuthorization},
+	} {
+		expired := sign(t, signer(c.secret), c.subject, -time.Hour)
+		if _, err := n.conn.Meta(t.Context(), c.command, []byte(c.body), expired); sqlstate.CodeOf(err) != c.want {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 func TestEnvelopesMustCoverTheTables(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(cfg *worker.Config) { cfg.Authority = authority(1) })
