@@ -64,7 +64,7 @@ func (d idleReplicas) list(now time.Time) (running, parked []*replica) {
 			} else {
 				staying = append(staying, r)
 			}
-		case syncutil.SteadySince(r.proposed.Load()) > d.after/parkDivisor && r.leads() && r.isOpen() && r.health() == nil:
+		case time.Duration(syncutil.SteadyNanosAt(now)-r.proposed.Load()) > d.after/parkDivisor && r.leads() && r.isOpen() && r.health() == nil:
 			running = append(running, r)
 		}
 	}

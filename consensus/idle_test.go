@@ -7,6 +7,7 @@ import (
 
 	"skein/catalog"
 	"skein/consensus/internal/nodehost"
+	"skein/consensus/internal/syncutil"
 	"skein/internal/metastore/metastoretest"
 	"skein/storage"
 )
@@ -28,7 +29,7 @@ func TestIdleReplicasAreParkedBeforeTheyQuiesce(t *testing.T) {
 	h.addReplica(3, 1, 0)
 	h.addReplica(4, 3, 2)
 	for _, r := range h.replicas.all() {
-		r.proposed.Store(written.UnixNano())
+		r.proposed.Store(syncutil.SteadyNanosAt(written))
 	}
 	park := func(r *replica, after time.Duration) {
 		r.sm, r.sleeper.since = &tabletSM{tablet: rows}, written.Add(after)

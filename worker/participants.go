@@ -12,6 +12,9 @@ import (
 	"skein/storage"
 )
 
+// namedWriteIDLength is the length of a named write's transaction id. That of an explicit transaction is longer.
+const namedWriteIDLength = 32
+
 var errNoRecordAnswer = errors.New("the primary's worker does not tell the participants of a commit, which needs release 0.7")
 
 // followCommit returns the timestamp at which a prepared tablet follows its primary's commit, or 0 if the tablet has no part
@@ -29,8 +32,9 @@ func (r *resolver) followCommit(ctx context.Context, tablet catalog.TabletID, t 
 		return timestamp, nil
 	}
 	listed, err := r.isParticipant(ctx, tablet, t)
-	// A gateway ignored only clocks that were far ahead. Any other transaction need not wait for the primary's upgrade.
-	if errors.Is(err, errNoRecordAnswer) && t.Floor < hlc.Add(timestamp, hlc.DefaultMaxAhead/2) {
+	// A gateway ignored only clocks that were far ahead, so a repeated named write need not wait for the primary's upgrade.
+	looksRepeated := len(t.Txn) <= namedWriteIDLength && t.Floor < hlc.Add(timestamp, hlc.DefaultMaxAhead/2)
+	if errors.Is(err, errNoRecordAnswer) && looksRepeated {
 		return 0, nil
 	}
 	if err != nil || !listed {

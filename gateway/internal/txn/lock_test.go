@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/RoaringBitmap/roaring/v2/roaring64"
 
@@ -169,7 +170,8 @@ func TestABufferedKeyIsRefusedWithoutAWorker(t *testing.T) {
 // The deadlock detector learns of a wait for a table from the waiter alone.
 func TestAWaitForATableNamesItsHolder(t *testing.T) {
 	f := newFixture(t)
-	f.change(func(table *catalog.Table) { table.Lock = &catalog.WriteLock{Holder: "other", UntilUnixMS: 1 << 60} })
+	until := time.Now().Add(50 * time.Second).UnixMilli() // A much later end would count as that of a wrong clock.
+	f.change(func(table *catalog.Table) { table.Lock = &catalog.WriteLock{Holder: "other", UntilUnixMS: until} })
 	waitsFor := func() (holder string) {
 		f.tx.mu.do(func() { holder = f.tx.Locks.waitsFor })
 		return holder

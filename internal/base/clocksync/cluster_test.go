@@ -157,7 +157,11 @@ func TestVotersDecideWhileMostWorkersAreDown(t *testing.T) {
 					first.Adjust(Cluster{Self: first.id, Members: c.members, Voters: c.members[:voters]})
 				}
 			}
-			if adjustFor(votersPatience - tick); first.IsSet() {
+			patience := votersPatience
+			if voters == 1 {
+				patience = lonePatience
+			}
+			if adjustFor(patience - tick); first.IsSet() {
 				t.Errorf("%s have not waited for the other workers", name)
 			}
 			if adjustFor(3 * tick); !first.IsSet() {

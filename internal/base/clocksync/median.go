@@ -17,6 +17,8 @@ const (
 	patience = 2 * time.Second
 	// votersPatience is how long a starting worker waits for a majority of all workers, before one of the voters will do.
 	votersPatience = 5 * time.Second
+	// lonePatience is the same for a sole voter among several workers, whose clock nothing would check.
+	lonePatience = 30 * time.Second
 )
 
 // poll has the workers' clocks at one moment. Like Course.Wall, each time of day has the local monotonic clock subtracted.
@@ -25,6 +27,7 @@ type poll struct {
 	own      time.Duration // the wall clock of the local machine
 	walls    []span        // the wall clocks of the electors that have answered
 	electors int           // the number of all electors
+	patience time.Duration // of a starting worker, if partial
 	partial  bool          // Most workers are silent, so the electors are the meta group's voters.
 	agreed   []sample      // of the other workers whose clocks are set
 }
@@ -41,6 +44,10 @@ func newPoll(peers *Peers, cluster Cluster, own, now time.Duration) poll {
 	if len(heard) < quorumOf(p.electors) && len(cluster.Voters) > 0 {
 		p.partial = true
 		heard, p.electors = peers.recent(cluster.Voters, pollAge, now), len(cluster.Voters)
+		p.patience = votersPatience
+		if p.electors == 1 && len(cluster.Members) > 2 {
+			p.patience = lonePatience
+		}
 	}
 	for _, s := range heard {
 		p.walls = append(p.walls, s.offset.plus(s.Own))
@@ -121,7 +128,7 @@ func (d *decider) first(p poll, stored time.Duration, opening bool) (wall time.D
 		wall = peer.offset.plus(peer.Course.Wall).widened(precision).nearest(p.own)
 	case !exists || opening:
 		return 0, false
-	case p.partial && !d.hasWaited(p.now, votersPatience):
+	case p.partial && !d.hasWaited(p.now, p.patience):
 		return 0, false
 	case median.width() > Tolerance && len(p.walls) < p.electors && !d.hasWaited(p.now, patience):
 		return 0, false // The next worker may settle the disagreement.
