@@ -9,6 +9,7 @@ import (
 
 // The assembly uses these.
 var (
+	//lint:ignore U1000 The linter does not read the assembly.
 	shift    *atomic.Int64
 	original uintptr // the kernel's clock_gettime
 )
