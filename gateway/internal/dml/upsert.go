@@ -234,6 +234,7 @@ func (u *upsert) insertNew(ctx context.Context, incoming *columnar.Batch, matchi
 	if err := u.awaitTakenKeys(ctx, matchings); err != nil {
 		return err
 	}
+	u.c.attempts.markAwaited(u.table.ID, matchings)
 	var fresh []int32
 	for row := range incoming.Len {
 		if slices.ContainsFunc(matchings, func(m *matching) bool { return m.storedRow(row) != none || m.isAffected(row) }) {

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"skein/catalog"
 	"skein/columnar"
+	"skein/gateway/internal/txn"
 	"skein/internal/exec/vectest"
 	"skein/sqlstate"
 )
@@ -103,6 +105,26 @@ func TestAKeyThatAnEarlierStepHasFreedIsInserted(t *testing.T) {
 	incoming := rows([]int64{2, 12, 2})
 	must(t, u.updateOrInsert(ctx, incoming, f.match(u, incoming, rows([]int64{2, 22, 50, 7, 20}))))
 	mustHave(t, u.c.w.Changes(t.Context()).Rows, []int64{2, 12, 2})
+}
+
+func TestALaterAttemptSkipsTheWaitOnlyForAwaitedKeys(t *testing.T) {
+	f := newFixture(t)
+	u := f.upsert("INSERT INTO parent VALUES (0, 0, 0) ON CONFLICT (id) DO NOTHING")
+	a := newUpsertAttempts(u.c.env.Tx, f.compile("INSERT INTO parent VALUES (0, 0, 0) ON CONFLICT (id) DO NOTHING"))
+	incoming := rows([]int64{1, 11, 0}, []int64{2, 12, 0})
+	m := f.match(u, incoming, rows([]int64{1, 11, 0, 7, 10}))
+	awaited := func(table catalog.TableID) []bool {
+		values := a.awaitedValues(table, m)
+		return []bool{values.find(m.values.key(0)) != none, values.find(m.values.key(1)) != none}
+	}
+	a.beginAfter(txn.ConcurrentUpdate(f.parent))
+	mustPrint(t, awaited(f.parent.ID), "[false false]")
+	a.markAwaited(f.parent.ID, []*matching{m})
+	a.beginAfter(txn.ConcurrentUpdate(f.parent))
+	mustPrint(t, awaited(f.parent.ID), "[true false]")
+	mustPrint(t, awaited(f.child.ID), "[false false]")
+	a.beginAfter(txn.ConcurrentInsert(f.parent))
+	mustPrint(t, awaited(f.parent.ID), "[false false]")
 }
 
 func TestAReplacingInsertRefusesAKeyTwice(t *testing.T) {

@@ -3,10 +3,14 @@ package dml
 import (
 	"errors"
 
+	"skein/catalog"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
 	"skein/sql"
 )
+
+// awaitedKeyBytes bounds the awaited values that a statement remembers of one unique key. It waits for the others again.
+const awaitedKeyBytes = 1 << 20
 
 // upsertAttempts keeps the attempts of an upsert in a transaction out of deadlocks. Its methods do nothing on nil.
 //
@@ -19,6 +23,8 @@ type upsertAttempts struct {
 	keptLocks bool
 	// found and foundBefore count the stored rows that these two attempts have conflicted with.
 	found, foundBefore int
+	// awaited has the key values that DO NOTHING has found still taken after it has waited for the writers of their rows.
+	awaited map[catalog.TableID]writtenKeys
 }
 
 // newUpsertAttempts returns nil unless a statement has an upsert and runs in a transaction.
@@ -30,7 +36,7 @@ func newUpsertAttempts(tx *txn.Transaction, st *compiler.Statement) *upsertAttem
 	if tx == nil || !anyStep(st.Bound.Statement, isUpsert) {
 		return nil
 	}
-	return &upsertAttempts{release: tx.Locks.Mark()}
+	return &upsertAttempts{release: tx.Locks.Mark(), awaited: map[catalog.TableID]writtenKeys{}}
 }
 
 // beginAfter starts an attempt. failure is the error of the one before, or nil.
@@ -62,6 +68,29 @@ func (a *upsertAttempts) findsNewRows(matchings []*matching) bool {
 	return a.keptLocks && a.found > a.foundBefore
 }
 
-// hasAwaitedRows reports whether the attempt before has waited for the writers of the conflicting rows, and has left its
-// locks to this one.
-func (a *upsertAttempts) hasAwaitedRows() bool { return a != nil && a.keptLocks }
+// awaitedValues returns the values of a matching's key whose rows the running attempt need not wait for. An earlier attempt
+// may have failed before it reached some rows, or may have had other rows, so kept locks alone do not tell.
+func (a *upsertAttempts) awaitedValues(table catalog.TableID, m *matching) *keySet {
+	if a == nil || !a.keptLocks || a.awaited[table] == nil {
+		return &keySet{}
+	}
+	return a.awaited[table].of(m.key)
+}
+
+// markAwaited notes that the statement has waited for the stored rows of some matchings, and that their keys remain taken.
+func (a *upsertAttempts) markAwaited(table catalog.TableID, matchings []*matching) {
+	if a == nil {
+		return
+	}
+	if a.awaited[table] == nil {
+		a.awaited[table] = writtenKeys{}
+	}
+	for _, m := range matchings {
+		awaited := a.awaited[table].of(m.key)
+		for value, at := range m.storedAt {
+			if at != none && len(awaited.data) < awaitedKeyBytes {
+				awaited.add(m.values.key(value))
+			}
+		}
+	}
+}

@@ -29,17 +29,14 @@ func (u *upsert) lockUnchanged(ctx context.Context) error {
 // It waits only once, because a row that is constantly updated would starve the statement. A key that still exists
 // afterwards was committed while the statement ran.
 func (u *upsert) awaitTakenKeys(ctx context.Context, matchings []*matching) error {
-	if u.c.attempts.hasAwaitedRows() {
-		return nil
-	}
 	e, rows := u.c.executor, txn.RowSet{}
 	for _, m := range matchings {
 		if m.stored.Len == 0 {
 			continue
 		}
-		conflicts := make([]bool, m.stored.Len)
-		for _, at := range m.storedAt {
-			if at != none {
+		conflicts, awaited := make([]bool, m.stored.Len), u.c.attempts.awaitedValues(u.table.ID, m)
+		for value, at := range m.storedAt {
+			if at != none && awaited.find(m.values.key(value)) == none {
 				conflicts[at] = true
 			}
 		}
