@@ -2,6 +2,7 @@ package worker_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"skein/catalog"
@@ -139,21 +140,64 @@ func TestLocksWaitForACommittingWrite(t *testing.T) {
 	}
 }
 
-// A transaction may pass a write that has not prepared yet. The write must then not commit under its locks.
-func TestAPassedWriteDoesNotPrepare(t *testing.T) {
-	testtier.Long(t)
+// A transaction may pass a write that has not prepared yet. The write waits for it briefly, and then commits anyway.
+func TestAPassedWriteCommits(t *testing.T) {
 	t.Parallel()
 	for name, contender := range contenders {
 		t.Run(name, func(t *testing.T) {
+			if name != "row" { // Each case waits for two requests to time out.
+				testtier.Long(t)
+			}
 			t.Parallel()
 			r := newRace(t)
 			r.must(r.upload(false))
 			request := contender.request(r)
 			r.expect(request, pb.LockResponse_GRANTED)
-			if err := r.prepare(); sqlstate.CodeOf(err) != sqlstate.SerializationFailure {
-				t.Errorf("the write prepares: %v", err)
+			r.must(r.prepare())
+			r.expect(request, pb.LockResponse_BUSY)
+			r.must(r.commit())
+			r.expect(request, contender.after)
+		})
+	}
+}
+
+// lockRows asks for some rows, and returns the outcome and the rows that are reported as busy.
+func (r *race) lockRows(txn string, mode pb.LockRequest_Mode, ids ...uint64) (pb.LockResponse_Outcome, []uint64) {
+	r.t.Helper()
+	response, err := r.conn.Lock(r.t.Context(), &pb.LockRequest{
+		TransactionId: txn, TableId: uint64(r.table.ID), Snapshot: r.clock.Now(), Mode: mode,
+		Uncommitted: &pb.Uncommitted{TabletId: r.tablet}, Rows: flightproto.EncodeRowSet(new(rowid.NewSet(ids))),
+	})
+	r.must(err)
+	busy, err := flightproto.DecodeRowSet(response.GetBusy())
+	r.must(err)
+	return response.GetOutcome(), busy.ToArray()
+}
+
+func TestSkipLockedSkipsOnlyTheRowsOfASlowCommit(t *testing.T) {
+	t.Parallel()
+	for path, prepare := range map[string]func(*race){
+		"listed keys": func(r *race) {
+			encoded := flightproto.EncodeRows(rows(r.t, 0, 2), 1<<10)
+			r.must(r.step(&pb.TransactRequest{Step: pb.TransactRequest_PREPARE, Segments: 1, Write: r.header(false), Rows: encoded}))
+		},
+		"staged keys": func(r *race) {
+			r.must(r.upload(false))
+			r.must(r.prepare())
+		},
+	} {
+		t.Run(path, func(t *testing.T) {
+			t.Parallel()
+			r := newRace(t)
+			r.mustWrite(r.table, 0, "more", 10, 2) // These are the rows 1 and 2.
+			prepare(r)
+			if outcome, busy := r.lockRows("t", pb.LockRequest_SKIP, 0, 1, 2); outcome != pb.LockResponse_GRANTED || !slices.Equal(busy, []uint64{0}) {
+				t.Errorf("the locks are %v, and the rows %v are busy", outcome, busy)
 			}
-			r.expect(request, pb.LockResponse_GRANTED)
+			r.must(r.step(&pb.TransactRequest{Step: pb.TransactRequest_ABORT}))
+			if _, busy := r.lockRows("other", pb.LockRequest_SKIP, 0, 1, 2); !slices.Equal(busy, []uint64{1, 2}) {
+				t.Errorf("the rows %v stay locked, want those that were granted", busy)
+			}
 		})
 	}
 }

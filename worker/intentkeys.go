@@ -117,18 +117,20 @@ func (l *listedKeys) SharesKeyWith(txn string) (bool, error) {
 	return len(found) > 0, err
 }
 
-// ReplacesAny implements locktable.WrittenKeys.
-func (l *listedKeys) ReplacesAny(rows *rowid.Set) (replaces bool, keys [][]byte, _ error) {
+// ReplacedAmong implements locktable.WrittenKeys.
+func (l *listedKeys) ReplacedAmong(rows *rowid.Set) (replaced *rowid.Set, keys [][]byte, _ error) {
+	replaced = new(rowid.Set)
 	if !l.replaces {
-		return false, nil, nil
+		return replaced, nil, nil
 	}
 	err := l.tablet.FindKeys(0, &storage.Uncommitted{}, l.keys, func(key []byte, row uint64) bool {
 		if rows.Contains(row) {
+			replaced.Add(row)
 			keys = append(keys, key)
 		}
 		return true
 	})
-	return len(keys) > 0, keys, err
+	return replaced, keys, err
 }
 
 func (l *listedKeys) conflict() (*locktable.Request, error) {
@@ -189,10 +191,10 @@ func (s stagedKeys) SharesKeyWith(txn string) (bool, error) {
 	return shareStagedKey(s.tablet, txn, s.txn)
 }
 
-// ReplacesAny implements locktable.WrittenKeys.
-func (s stagedKeys) ReplacesAny(rows *rowid.Set) (replaces bool, keys [][]byte, _ error) {
+// ReplacedAmong implements locktable.WrittenKeys.
+func (s stagedKeys) ReplacedAmong(rows *rowid.Set) (replaced *rowid.Set, keys [][]byte, _ error) {
 	replaced, err := s.tablet.ReplacedAmong(s.txn, rows)
-	return err == nil && !replaced.IsEmpty(), nil, err
+	return replaced, nil, err
 }
 
 func (s stagedKeys) conflict() (_ *locktable.Request, err error) {

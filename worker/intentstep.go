@@ -6,7 +6,6 @@ import (
 
 	"skein/catalog"
 	"skein/flightproto/pb"
-	"skein/storage"
 	"skein/worker/internal/locktable"
 )
 
@@ -38,11 +37,11 @@ func (s *writeService) beginClaim(request *pb.TransactRequest) *stagedKeys {
 	return nil
 }
 
-// finishClaim makes the intent of the keys from beginClaim Committing. It waits briefly for the locks on them, and aborts
-// the write if one remains.
+// finishClaim makes the intent of the keys from beginClaim Committing. It waits briefly for the locks on them.
 //
-// The step may have reached the log through another worker. An error alone would then hide its commit, so the log decides.
-func (s *writeService) finishClaim(ctx context.Context, request *pb.TransactRequest, keys *stagedKeys) error {
+// If a lock remains, the write goes on, because a load cannot run again. The lock's holder is then in the same position as
+// one that has lost its lock: the tablet refuses its commit if it conflicts with the write.
+func (s *writeService) finishClaim(ctx context.Context, keys *stagedKeys) error {
 	if keys == nil {
 		return nil
 	}
@@ -50,21 +49,14 @@ func (s *writeService) finishClaim(ctx context.Context, request *pb.TransactRequ
 	defer cancel()
 	for waiting.Err() == nil {
 		wait, err := keys.claim(*keys)
-		if err != nil {
-			return markAmbiguous(err)
-		}
-		if wait == nil {
-			return nil
+		if wait == nil || err != nil {
+			return err
 		}
 		s.awaitHolders(waiting, wait)
 	}
-	result, err := s.node.Propose(ctx, keys.id, storage.Resolve{Txn: keys.txn, Since: request.GetSince(), Now: s.node.Clock().Now()})
-	if err != nil {
-		return markAmbiguous(err)
+	if err := ctx.Err(); err != nil {
+		return err
 	}
-	if result.Outcome != storage.Aborted {
-		return nil // The step itself reports what the tablet has decided.
-	}
-	s.unlock(keys.id, keys.txn, storage.Aborted)
-	return errLocked(keys.tablet.Table())
+	keys.publish(*keys, locktable.Committing)
+	return nil
 }

@@ -45,7 +45,8 @@ func needs(write locktable.WrittenKeys, request *pb.LockRequest, wanted *locktab
 		conflict, _ = write.HasAny(wanted.Keys)
 	}
 	if !conflict && !wanted.Rows.IsEmpty() {
-		conflict, _, _ = write.ReplacesAny(&wanted.Rows)
+		replaced, _, err := write.ReplacedAmong(&wanted.Rows)
+		conflict = err == nil && !replaced.IsEmpty()
 	}
 	if staged := request.GetUncommitted().GetSubtransactions(); !conflict && request.GetCheckStaged() && len(staged) > 0 {
 		conflict, _ = write.SharesKeyWith(staged[len(staged)-1].GetId())
@@ -111,11 +112,11 @@ func (s *writeService) awaitReplacingWrites(ctx context.Context, tablet transact
 		return true, nil
 	}
 	return s.awaitCommittingWrites(ctx, tablet, granted, func(write locktable.WrittenKeys) (bool, error) {
-		replaces, keys, err := write.ReplacesAny(&granted.Rows)
+		replaced, keys, err := write.ReplacedAmong(&granted.Rows)
 		if len(keys) > 0 {
 			s.locks.Try(&locktable.Request{Owner: granted.Owner, Tablet: granted.Tablet, SharedKeys: reservations(keys), Savepoint: granted.Savepoint, Open: true})
 		}
-		return replaces, err
+		return err == nil && !replaced.IsEmpty(), err
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"skein/flightproto"
 	"skein/flightproto/pb"
+	"skein/internal/rowid"
 	"skein/worker/internal/locktable"
 )
 
@@ -25,15 +26,18 @@ func (s *writeService) lockAvailable(ctx context.Context, request *pb.LockReques
 		return err
 	}
 	wanted.Rows.AndNot(changed)
+	added := s.locks.Missing(wanted)
 	busy := s.locks.TryEach(wanted, &candidates)
 	wanted.Rows.AndNot(busy)
-	free, err := s.awaitReplacingWrites(ctx, tablet, wanted)
+	replaced, err := s.stillBeingReplaced(ctx, tablet, wanted)
 	if err != nil {
 		return err
 	}
-	if !free {
-		busy.Or(&wanted.Rows)
-		wanted.Rows.Clear()
+	if !replaced.IsEmpty() { // The write may yet abort, and a skipped row must not stay locked.
+		busy.Or(replaced)
+		wanted.Rows.AndNot(replaced)
+		added.And(replaced)
+		s.locks.ReleaseRows(wanted.Tablet, wanted.Owner, wanted.Mode, added)
 	}
 	late, err := tablet.DeletedAmong(&wanted.Rows) // A holder may have committed just before the grant.
 	if err != nil {
@@ -44,4 +48,27 @@ func (s *writeService) lockAvailable(ctx context.Context, request *pb.LockReques
 	response.BusyKeys = s.locks.BusyKeys(wanted)
 	response.Outcome, response.Busy, response.Changed = pb.LockResponse_GRANTED, flightproto.EncodeRowSet(busy), flightproto.EncodeRowSet(changed)
 	return nil
+}
+
+// stillBeingReplaced waits for the committing writes that replace rows of a granted request. It returns the rows of those
+// that have no outcome after commitWait. Unlike awaitReplacingWrites, it reserves no keys, because the statement does not
+// come back for a replaced row.
+func (s *writeService) stillBeingReplaced(ctx context.Context, tablet transactionalTablet, granted *locktable.Request) (*rowid.Set, error) {
+	undecided := new(rowid.Set)
+	committing := s.locks.IntentsOfOthers(granted.Tablet, granted.Owner, locktable.Committing)
+	if len(committing) == 0 || granted.Rows.IsEmpty() {
+		return undecided, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, commitWait)
+	defer cancel()
+	for _, write := range committing {
+		replaced, _, err := write.Keys.ReplacedAmong(&granted.Rows)
+		if err != nil {
+			return nil, err
+		}
+		if !replaced.IsEmpty() && !s.awaitOutcome(ctx, tablet, write) {
+			undecided.Or(replaced)
+		}
+	}
+	return undecided, nil
 }

@@ -127,8 +127,8 @@ func (s *writeService) proposeStep(ctx context.Context, request *pb.TransactRequ
 			return storage.Result{}, markAmbiguous(err)
 		}
 	}
-	if err := s.finishClaim(ctx, request, claim); err != nil {
-		return storage.Result{}, err
+	if err := s.finishClaim(ctx, claim); err != nil {
+		return storage.Result{}, markAmbiguous(err) // The step may have reached the log through another worker.
 	}
 	switch command.(type) {
 	case storage.Prepare, storage.Commit, storage.Truncate:

@@ -16,5 +16,6 @@
 //
 // A write outside a transaction locks no keys. It has an Intent instead, from its last check of the locks until its
 // outcome is applied. The write first publishes the intent and then looks at the locks, whereas a transaction first
-// takes its locks and then looks at the intents. At least one of the two therefore sees the other.
+// takes its locks and then looks at the intents. At least one of the two therefore sees the other. A load that has
+// finished its upload waits only briefly for the locks that it sees, and then commits in spite of them.
 package locktable

@@ -117,6 +117,16 @@ func (h *holding) addKeys(keys [][]byte, mode lockmode.Mode, savepoint uint64) {
 	}
 }
 
+// dropRows also removes the rows from the undo records, whose rollback would otherwise release a later lock on them.
+func (h *holding) dropRows(rows *roaring64.Bitmap, mode lockmode.Mode) {
+	h.rows[mode].AndNot(rows)
+	for _, u := range h.undo {
+		if u.rows != nil && u.mode == mode {
+			u.rows.AndNot(rows)
+		}
+	}
+}
+
 func (h *holding) dropKey(name string, mode lockmode.Mode) {
 	if h.keys[name] &^= mode.Set(); h.keys[name] == 0 {
 		delete(h.keys, name)

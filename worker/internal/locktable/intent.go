@@ -17,8 +17,8 @@ type WrittenKeys interface {
 	HasAny(keys [][]byte) (bool, error)
 	// SharesKeyWith reports whether the write has a key that a transaction has staged.
 	SharesKeyWith(txn string) (bool, error)
-	// ReplacesAny reports whether the write replaces one of some committed rows. It returns their keys if it has a list.
-	ReplacesAny(rows *roaring64.Bitmap) (replaces bool, keys [][]byte, _ error)
+	// ReplacedAmong returns those of some committed rows that the write replaces, and their keys if it has a list.
+	ReplacedAmong(rows *roaring64.Bitmap) (replaced *roaring64.Bitmap, keys [][]byte, _ error)
 }
 
 // Phase is how far the write of an Intent has come.

@@ -257,6 +257,16 @@ func (t *Table) ReleaseKeys(id catalog.TabletID, owner string, keys [][]byte) {
 	}
 }
 
+// ReleaseRows frees some rows that an owner holds in a mode.
+func (t *Table) ReleaseRows(id catalog.TabletID, owner string, mode lockmode.Mode, rows *roaring64.Bitmap) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if h := t.held(id, owner); h != nil {
+		h.dropRows(rows, mode)
+		t.grantWaiting(t.tablets[id])
+	}
+}
+
 // Rollback releases the locks that an owner first acquired under the savepoints from first to last. The savepoint
 // numbers of an owner's requests must not decrease. It reports whether the owner's locks have copies.
 func (t *Table) Rollback(owner string, first, last uint64) (copied bool) {
