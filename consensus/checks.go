@@ -96,7 +96,7 @@ func (c *Checks) Serve(ctx context.Context, request consistency.Request) (reply 
 	case consistency.Judge:
 		err = c.judge(request)
 	case consistency.CompareOutcomes:
-		reply.Partial, err = c.outcomes.compare(ctx, true)
+		return c.outcomes.compare(ctx, request.Groups, true)
 	case consistency.CountOutcomes, consistency.ListOutcomes:
 		reply.Outcomes, err = c.outcomes.read(ctx, request)
 	case consistency.NotePartial:

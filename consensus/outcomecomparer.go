@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,7 +25,7 @@ type outcomeComparer struct {
 	host *Host
 	turn *semaphore.Weighted // one search at a time, which bounds their memory
 
-	last       atomic.Int64 // the end of the last search, in Unix milliseconds
+	last       atomic.Int64 // the end of the last search of all tablets, in Unix milliseconds
 	incomplete atomic.Bool  // it has missed a replica
 }
 
@@ -43,29 +44,34 @@ func (c *outcomeComparer) tasks() []checkTask {
 }
 
 func (c *outcomeComparer) check(ctx context.Context, _ catalog.TabletID) {
-	if _, err := c.compare(ctx, false); err != nil && ctx.Err() == nil {
+	if _, err := c.compare(ctx, nil, false); err != nil && ctx.Err() == nil {
 		c.host.log.Warn("comparing the outcomes of transactions failed", "error", err)
 	}
 }
 
-func (c *outcomeComparer) compare(ctx context.Context, onDemand bool) ([]consistency.PartialCommits, error) {
+// compare searches among the transactions of some tablets, or among all if only is empty.
+func (c *outcomeComparer) compare(ctx context.Context, only []catalog.TabletID, onDemand bool) (consistency.Reply, error) {
 	if err := c.turn.Acquire(ctx, 1); err != nil {
-		return nil, err
+		return consistency.Reply{}, err
 	}
 	defer c.turn.Release(1)
 	meta := c.host.localMetadata()
-	found, complete, err := checker.OutcomeComparison{
-		Send: c.host.checks.comparer.Send, Participants: participantsOf(meta), IgnoredUntil: consistency.IgnoredUntil(meta), OnDemand: onDemand,
+	report, err := checker.OutcomeComparison{
+		Send: c.host.checks.comparer.Send, Participants: participantsOf(meta), Only: only,
+		IgnoredUntil: consistency.IgnoredUntil(meta), OnDemand: onDemand,
 	}.Run(ctx)
 	if err != nil {
-		return nil, err
+		return consistency.Reply{}, err
 	}
-	c.last.Store(time.Now().UnixMilli())
-	c.incomplete.Store(!complete)
-	for _, f := range found {
+	report.Unread = withoutDeletedTables(report.Unread, c.host.localMetadata())
+	if len(only) == 0 {
+		c.last.Store(time.Now().UnixMilli())
+		c.incomplete.Store(len(report.Unread) > 0 || !report.Told)
+	}
+	for _, f := range report.Found {
 		c.host.log.Error("the participants of a transaction disagree", "tablet", uint64(f.Tablet), "transactions", f.Count, "detail", f.Example)
 	}
-	return found, nil
+	return report.Reply(), nil
 }
 
 // participantsOf lists the meta group and all tablets. A dropped table counts until its history ends, because it may be the
@@ -85,6 +91,13 @@ func participantsOf(meta *metastore.MetaSnapshot) []checker.Participant {
 		}
 	})
 	return all
+}
+
+// withoutDeletedTables omits the tablets of tables that were deleted during a search. Their outcomes are gone.
+func withoutDeletedTables(unread []checker.Participant, meta *metastore.MetaSnapshot) []checker.Participant {
+	exists := map[catalog.TableID]bool{}
+	metastore.EachTable(meta, func(table *catalog.Table) { exists[table.ID] = true })
+	return slices.DeleteFunc(unread, func(p checker.Participant) bool { return p.Table != nil && !exists[p.Table.ID] })
 }
 
 // read answers CountOutcomes and ListOutcomes. It leaves out the groups that have no running replica here.

@@ -126,6 +126,35 @@ func TestStatementsBehindADeadPrimaryNameIt(t *testing.T) {
 	harness.Until(t, c, "SELECT id FROM orders", "7")
 }
 
+// awaitCheckOf waits until the check of a table returns all of some texts.
+func awaitCheckOf(t *testing.T, c *client.Client, table string, texts ...string) {
+	t.Helper()
+	harness.Eventually(t, "the check of "+table, func(ctx context.Context) error {
+		rows, err := harness.Query(ctx, c, "CALL skein.check_consistency('"+table+"')")
+		if err != nil {
+			return err
+		}
+		return harness.ContainsAll(fmt.Sprint(rows), texts...)
+	})
+}
+
+func TestSearchForPartialCommitsNamesAnUnreadTablet(t *testing.T) {
+	testtier.Long(t)
+	t.Parallel()
+	cluster := harness.StartCluster(t)
+	cluster.AwaitAll()
+	c := harness.Dial(t, cluster.Flight)
+	harness.AwaitNodes(t, c, harness.Workers)
+	harness.MustCreate(t, c, "CREATE TABLE scratch (id bigint) WITH (replicas = 1, tablets = 1)")
+	harness.MustCreate(t, c, "CREATE TABLE orders (id bigint) WITH (tablets = 1)")
+	harness.MustExec(t, c, "BEGIN; INSERT INTO scratch VALUES (1); INSERT INTO orders VALUES (1); COMMIT")
+	_, dead := coordinator{t, harness.Watch(t, cluster)}.onLeaderOf(c, "scratch")
+	cluster.Workers[dead].Kill()
+	awaitCheckOf(t, c, "orders", ",incomplete,", "the search for partial commits is incomplete", "of public.scratch answers")
+	cluster.StartWorker(dead)
+	harness.AwaitConsistent(t, c)
+}
+
 func TestCheckReportsPartialCommits(t *testing.T) {
 	testtier.Long(t)
 	t.Parallel()
@@ -143,7 +172,12 @@ func TestCheckReportsPartialCommits(t *testing.T) {
 		co.step("items", &pb.TransactRequest{Step: pb.TransactRequest_ABORT, TransactionId: txn})
 		co.step("orders", &pb.TransactRequest{Step: pb.TransactRequest_COMMIT, TransactionId: txn, CommitTimestamp: at})
 	}
+	at := max(co.prepare("late", "orders", 0, primary), co.prepare("late", "items", 0, primary))
+	co.step("items", &pb.TransactRequest{Step: pb.TransactRequest_COMMIT, TransactionId: "late", CommitTimestamp: at + 1})
+	co.step("orders", &pb.TransactRequest{Step: pb.TransactRequest_COMMIT, TransactionId: "late", CommitTimestamp: at})
 	harness.AwaitConsistent(t, c)
+	awaitCheckOf(t, c, "items", ",consistent,", "commits at different timestamps: 1", "no rows are missing")
+	harness.Until(t, c, integrityFaults, "none")
 	commitOnlyOrder("first", 1)
 
 	var out string

@@ -44,7 +44,7 @@ type Request struct {
 	Partial []PartialCommits   `json:"partial,omitempty"`
 }
 
-// Reply answers a Request. Only Compare sets Status and Detail, and its State is that of the majority, if there is one.
+// Reply answers a Request. Only Compare and CompareOutcomes set Status and Detail. Compare's State is that of the majority, if any.
 type Reply struct {
 	State
 	Status Status `json:"status,omitempty"`

@@ -14,11 +14,11 @@ import (
 	"skein/internal/metastore"
 )
 
-// The steps that search for partial commits: transactions that one participant has committed and another has aborted, or that
-// they have committed at different timestamps. A gateway sends CompareOutcomes, and the worker that gets it sends the others.
+// The steps that search for partial commits: transactions that one participant has committed and another has aborted.
+// A gateway sends CompareOutcomes, and the worker that gets it sends the others.
 // They need ComparesOutcomes.
 const (
-	CompareOutcomes Step = "compare_outcomes" // Run a whole search.
+	CompareOutcomes Step = "compare_outcomes" // Search among the transactions of Groups, or among all.
 	CountOutcomes   Step = "count_outcomes"   // Count the outcomes that the replicas of Groups remember.
 	ListOutcomes    Step = "list_outcomes"    // Return those of one Part.
 	NotePartial     Step = "note_partial"     // Record the findings in Partial.
@@ -98,6 +98,6 @@ type PartialCommits struct {
 	// First and Last are their lowest and highest commit timestamp.
 	First uint64 `json:"first,omitempty"`
 	Last  uint64 `json:"last"`
-	// Example says how the participants of the last one disagree.
+	// Example says how the participants of the last one disagree. If Count is 0, it is a remark that changes no status.
 	Example string `json:"example,omitempty"`
 }

@@ -3,10 +3,8 @@ package checker
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,7 +13,7 @@ import (
 )
 
 const (
-	// partOutcomes is about how many outcomes a coordinator holds at once, in about 25 MB.
+	// partOutcomes is about how many outcomes a coordinator holds at once, in about 25 MB. Their ids take as much again.
 	partOutcomes = 1 << 18
 	// replyOutcomes is the number of outcomes from which a request takes no further group.
 	replyOutcomes = 1 << 14
@@ -38,6 +36,8 @@ type OutcomeComparison struct {
 	Send func(ctx context.Context, to catalog.NodeID, request consistency.Request) (consistency.Reply, error)
 	// Participants has the tablets of each table in their order.
 	Participants []Participant
+	// Only limits the search to the transactions that these tablets remember, unless it is empty.
+	Only         []catalog.TabletID
 	IgnoredUntil uint64 // see consistency.IgnoredUntil
 	OnDemand     bool
 	PartOutcomes int // replaces partOutcomes if it is not 0
@@ -50,26 +50,37 @@ type source struct {
 	count       int
 }
 
-// Run returns the findings by tablet, after it has told their replicas. complete is false if a group had no replica that
-// answered, or a replica has missed its finding. What the other groups show is valid all the same.
-func (c OutcomeComparison) Run(ctx context.Context) (found []consistency.PartialCommits, complete bool, err error) {
-	sources := c.chooseSources(ctx)
-	total := 0
-	for _, s := range sources {
-		total += s.count
+// OutcomeReport is the result of a search.
+type OutcomeReport struct {
+	Found   []consistency.PartialCommits // by tablet
+	Remarks []consistency.PartialCommits // on disagreements that are or may be harmless, of which no replica is told
+	Unread  []Participant                // no replica has answered for these; what the others show is valid all the same
+	Told    bool                         // all replicas have got their findings
+}
+
+// Reply returns the answer to CompareOutcomes.
+func (r OutcomeReport) Reply() consistency.Reply {
+	reply := consistency.Reply{Partial: slices.Concat(r.Found, r.Remarks)}
+	if len(r.Unread) > 0 {
+		reply.Status, reply.Detail = consistency.Incomplete, "no replica of "+r.Unread[0].String()+" answers"
 	}
-	findings := newFindings(c.Participants, c.IgnoredUntil)
-	parts := uint64(total/cmp.Or(c.PartOutcomes, partOutcomes) + 1)
-	for number := range parts {
-		records, err := c.list(ctx, sources, consistency.Part{Number: number, Of: parts})
-		if err != nil {
-			return nil, false, err
+	return reply
+}
+
+// Run searches, and tells the replicas of the affected tablets.
+func (c OutcomeComparison) Run(ctx context.Context) (report OutcomeReport, err error) {
+	s := newOutcomeSearch(c, c.chooseSources(ctx))
+	if err := s.search(ctx, consistency.Part{Of: 1}); err != nil {
+		return report, err
+	}
+	report.Found, report.Remarks = s.findings.list()
+	for i, p := range c.Participants {
+		if !s.answers[i] {
+			report.Unread = append(report.Unread, p)
 		}
-		findings.search(records)
 	}
-	found = findings.list()
-	told := c.tell(ctx, found)
-	return found, told && len(sources) == len(c.Participants), context.Cause(ctx)
+	report.Told = c.tell(ctx, report.Found)
+	return report, context.Cause(ctx)
 }
 
 // chooseSources asks all replicas how many outcomes they have, and takes the one with the most for each group.
@@ -112,31 +123,6 @@ func (c OutcomeComparison) count(ctx context.Context, node catalog.NodeID, group
 		counts = append(counts, reply.Outcomes...)
 	}
 	return counts
-}
-
-// list reads the outcomes of one part from all sources, which are ordered by node.
-func (c OutcomeComparison) list(ctx context.Context, sources []source, part consistency.Part) (records []record, _ error) {
-	for len(sources) > 0 {
-		node, position, expected := sources[0].node, map[catalog.TabletID]int{}, 0
-		request := consistency.Request{Step: consistency.ListOutcomes, Part: part, OnDemand: c.OnDemand}
-		for len(sources) > 0 && sources[0].node == node && expected < replyOutcomes && len(request.Groups) < requestGroups {
-			group := c.Participants[sources[0].participant].Group
-			position[group], request.Groups = sources[0].participant, append(request.Groups, group)
-			expected, sources = expected+sources[0].count/int(part.Of), sources[1:]
-		}
-		reply, err := c.send(ctx, listTimeout, node, request)
-		for _, g := range reply.Outcomes {
-			at := position[g.Group]
-			err = cmp.Or(err, g.Each(func(o consistency.Outcome) { records = append(records, record{o, at}) }))
-		}
-		if err != nil {
-			return nil, fmt.Errorf("reading the outcomes of transactions on node %d: %w", node, err)
-		}
-	}
-	slices.SortFunc(records, func(a, b record) int {
-		return cmp.Or(strings.Compare(a.Txn, b.Txn), cmp.Compare(a.participant, b.participant))
-	})
-	return records, nil
 }
 
 // tell sends the findings to the replicas of their tablets, and reports whether all have got them.

@@ -19,6 +19,8 @@ import (
 type outcomeNodes struct {
 	outcomes map[catalog.TabletID][]consistency.Outcome
 	down     catalog.NodeID
+	stopped  catalog.TabletID // its replicas answer only CountOutcomes
+	lists    int              // the requests to list outcomes
 	noted    map[catalog.NodeID][]catalog.TabletID
 }
 
@@ -35,7 +37,13 @@ func (n *outcomeNodes) send(_ context.Context, to catalog.NodeID, request consis
 	for _, f := range request.Partial {
 		n.noted[to] = append(n.noted[to], f.Tablet)
 	}
+	if request.Step == consistency.ListOutcomes {
+		n.lists++
+	}
 	for _, group := range request.Groups {
+		if n.stopped != 0 && group == n.stopped && request.Step == consistency.ListOutcomes {
+			continue
+		}
 		list := slices.DeleteFunc(slices.Clone(n.outcomes[group]), func(o consistency.Outcome) bool { return !request.Part.Has(o.Txn) })
 		reply.Outcomes = append(reply.Outcomes, consistency.GroupOutcomes{Group: group, Count: len(list), Encoded: consistency.EncodeOutcomes(list)})
 	}
@@ -57,18 +65,20 @@ func TestPartialCommits(t *testing.T) {
 		want    tablets
 		text    string
 	}{
-		"committed":                  {records: records{catalog.MetaGroupID: commit, 11: commit, 21: commit}},
-		"aborted":                    {records: records{11: after(consistency.AbortedPrepared, 0), 21: bystander}},
-		"two timestamps":             {records{11: commit, 12: after(consistency.Committed, time.Microsecond)}, tablets{11, 12}, "another timestamp"},
-		"aborted after a prepare":    {records{11: after(consistency.AbortedPrepared, 0), 12: commit}, tablets{11, 12}, "tablet 11 of s.a has aborted"},
-		"another table has nothing":  {records{11: commit, 21: bystander}, tablets{11, 21}, "tablet 21 of s.b has aborted"},
-		"only the catalog committed": {records{catalog.MetaGroupID: commit, 21: oldSoon}, tablets{21}, "the meta group has committed"},
-		"a repeated named write":     {records: records{11: commit, 12: bystander}},
-		"a bystander is not listed":  {records{11: commit, 12: bystander, 21: oldLate}, tablets{11, 21}, "tablet 21"},
+		"committed":                   {records: records{catalog.MetaGroupID: commit, 11: commit, 21: commit}},
+		"aborted":                     {records: records{11: after(consistency.AbortedPrepared, 0), 21: bystander}},
+		"two timestamps":              {records{11: commit, 12: after(consistency.Committed, time.Microsecond)}, nil, "tablet 12 of s.a has committed it later (no rows are missing)"},
+		"two timestamps and an abort": {records{11: after(consistency.Committed, time.Hour), 12: oldSoon, 21: commit}, tablets{11, 12, 21}, "tablet 12 of s.a has aborted"},
+		"aborted after a prepare":     {records{11: after(consistency.AbortedPrepared, 0), 12: commit}, tablets{11, 12}, "tablet 11 of s.a has aborted"},
+		"another table has nothing":   {records{11: commit, 21: bystander}, tablets{11, 21}, "tablet 21 of s.b has aborted"},
+		"only the catalog committed":  {records{catalog.MetaGroupID: commit, 21: oldSoon}, tablets{21}, "the meta group has committed"},
+		"a repeated named write":      {records: records{11: commit, 12: bystander}},
+		"a bystander is not listed":   {records{11: commit, 12: bystander, 21: oldLate}, tablets{11, 21}, "tablet 21"},
 
 		"0.6, two tables":             {records{11: commit, 21: oldSoon}, tablets{11, 21}, "tablet 21"},
 		"0.6, half of a table":        {records{11: commit, 12: oldSoon, 21: commit}, tablets{11, 12, 21}, "tablet 12"},
-		"0.6, one table":              {records{11: commit, 12: oldLate}, tablets{11, 12}, "named write"},
+		"0.6, one table":              {records{11: commit, 12: oldLate}, nil, "harmless if it was a named write"},
+		"0.6, late in two tables":     {records{11: commit, 12: oldLate, 21: oldLate}, tablets{11, 12, 21}, "tablet 21 of s.b has aborted"},
 		"0.6, explicit transaction":   {records{11: explicit(commit), 12: explicit(oldSoon)}, tablets{11, 12}, "tablet 12"},
 		"0.6, repeated soon":          {records: records{11: commit, 12: oldSoon}},
 		"0.6, the first has no rows":  {records: records{11: oldLate, 12: commit}},
@@ -79,9 +89,22 @@ func TestPartialCommits(t *testing.T) {
 			nodes.outcomes[group] = []consistency.Outcome{o}
 		}
 		comparison := nodes.comparison()
-		found, complete, err := comparison.Run(t.Context())
+		report, err := comparison.Run(t.Context())
+		var remarked, wantRemarked tablets
+		if c.want == nil && c.text != "" {
+			wantRemarked = tablets{11, 12}
+		}
+		for _, r := range report.Remarks {
+			if remarked = append(remarked, r.Tablet); r.Count != 0 || !strings.Contains(r.Example, c.text) {
+				t.Errorf("%s: the remark %+v", name, r)
+			}
+		}
+		if !slices.Equal(remarked, wantRemarked) {
+			t.Errorf("%s: remarks on %v", name, remarked)
+		}
+		complete := report.Told && len(report.Unread) == 0
 		var got tablets
-		for _, f := range found {
+		for _, f := range report.Found {
 			if got = append(got, f.Tablet); f.Count != 1 || f.First != at || f.Last != at || !strings.Contains(f.Example, c.text) {
 				t.Errorf("%s: %+v", name, f)
 			}
@@ -90,8 +113,8 @@ func TestPartialCommits(t *testing.T) {
 			t.Errorf("%s: found %v and noted %v, complete: %t, error: %v", name, got, nodes.noted, complete, err)
 		}
 		comparison.IgnoredUntil = at
-		if found, _, _ := comparison.Run(t.Context()); len(found) > 0 {
-			t.Errorf("%s: %+v is not ignored", name, found)
+		if report, _ := comparison.Run(t.Context()); len(report.Reply().Partial) > 0 {
+			t.Errorf("%s: %+v is not ignored", name, report)
 		}
 	}
 }
@@ -108,11 +131,46 @@ func TestPartialCommitsInManyPartsBesideADeadNode(t *testing.T) {
 	}
 	comparison := nodes.comparison()
 	comparison.PartOutcomes = 64
-	found, complete, err := comparison.Run(t.Context())
-	if err != nil || complete || len(found) != 2 || found[1].Count != 100 || found[1].First != 6 || found[1].Last != 996 {
-		t.Errorf("%+v, complete: %t, error: %v", found, complete, err)
+	report, err := comparison.Run(t.Context())
+	found := report.Found
+	if err != nil || report.Told || len(report.Unread) > 0 || len(found) != 2 || found[1].Count != 100 || found[1].First != 6 || found[1].Last != 996 {
+		t.Errorf("%+v, error: %v", report, err)
 	}
 	if told := slices.Sorted(maps.Keys(nodes.noted)); !slices.Equal(told, []catalog.NodeID{2, 3}) {
 		t.Errorf("the nodes %v have the findings", told)
+	}
+}
+
+func TestSearchNeedsPartsOnlyForSelectedTransactions(t *testing.T) {
+	for name, c := range map[string]struct {
+		only            []catalog.TabletID
+		findings, lists int
+	}{
+		"all tablets":               {nil, 2, 2},
+		"the tablet that aborted":   {[]catalog.TabletID{21}, 2, 2},
+		"a tablet with no outcomes": {[]catalog.TabletID{12}, 0, 1},
+		"a large tablet":            {[]catalog.TabletID{11}, 2, 200},
+	} {
+		nodes := &outcomeNodes{outcomes: map[catalog.TabletID][]consistency.Outcome{21: {{Txn: "7", Ending: consistency.AbortedPrepared}}}}
+		for i := range uint64(1000) {
+			nodes.outcomes[11] = append(nodes.outcomes[11], consistency.Outcome{Txn: fmt.Sprint(i), Ending: consistency.Committed, Time: 1 + i})
+		}
+		comparison := nodes.comparison()
+		comparison.Only, comparison.PartOutcomes = c.only, 64
+		report, err := comparison.Run(t.Context())
+		if err != nil || len(report.Found) != c.findings || nodes.lists > c.lists {
+			t.Errorf("%s: %+v after %d requests, error: %v", name, report, nodes.lists, err)
+		}
+	}
+}
+
+func TestUnreadGroupMakesTheSearchIncomplete(t *testing.T) {
+	for name, nodes := range map[string]*outcomeNodes{"a dead node": {down: 3}, "a replica that stops": {stopped: 21}} {
+		comparison := nodes.comparison()
+		comparison.Participants[3].Nodes = []catalog.NodeID{3}
+		report, err := comparison.Run(t.Context())
+		if reply := report.Reply(); err != nil || reply.Status != consistency.Incomplete || !strings.Contains(reply.Detail, "tablet 21 of s.b") {
+			t.Errorf("%s: %+v, error: %v", name, reply, err)
+		}
 	}
 }

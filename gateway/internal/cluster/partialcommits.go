@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"skein/catalog"
@@ -16,30 +17,46 @@ import (
 // addPartialCommits lets a worker search for transactions whose participants disagree, and adds them to the outcomes of a check.
 func addPartialCommits(ctx context.Context, c *Client, outcomes map[catalog.TabletID]consistency.Reply) error {
 	snap := c.Current()
-	if !consistency.ComparesOutcomes(snap.Meta) {
+	if len(outcomes) == 0 || !consistency.ComparesOutcomes(snap.Meta) {
 		return nil
 	}
-	search, err := coordinateCheck(ctx, c, consistency.Request{Step: consistency.CompareOutcomes, Group: catalog.MetaGroupID})
+	request := consistency.Request{Step: consistency.CompareOutcomes, Group: catalog.MetaGroupID}
+	if _, wholeCluster := outcomes[catalog.MetaGroupID]; !wholeCluster {
+		request.Groups = slices.Sorted(maps.Keys(outcomes))
+	}
+	search, err := coordinateCheck(ctx, c, request)
 	if err != nil || ctx.Err() != nil {
 		return retry.Cause(ctx, cmp.Or(err, ctx.Err()))
 	}
-	found := map[catalog.TabletID]consistency.PartialCommits{}
+	addSearch(outcomes, search, recordedPartialCommits(snap))
+	return nil
+}
+
+// addSearch adds the reply to CompareOutcomes, and what earlier searches have recorded, to the outcomes of a check.
+func addSearch(outcomes map[catalog.TabletID]consistency.Reply, search consistency.Reply, recorded map[catalog.TabletID]uint64) {
+	found, remarks := map[catalog.TabletID]consistency.PartialCommits{}, map[catalog.TabletID][]string{}
 	for _, f := range search.Partial {
-		found[f.Tablet] = f
-	}
-	recorded := recordedPartialCommits(snap)
-	for id, outcome := range outcomes {
-		switch f, ok := found[id]; {
-		case ok:
-			outcomes[id] = worsened(outcome, consistency.Inconsistent, fmt.Sprintf("partial commits: %d, from %s to %s; %s",
-				f.Count, commitTime(f.First), commitTime(max(f.Last, recorded[id])), f.Example))
-		case recorded[id] != 0:
-			outcomes[id] = worsened(outcome, consistency.Inconsistent, "an earlier check has found partial commits, up to "+commitTime(recorded[id]))
-		case search.Status == consistency.Incomplete:
-			outcomes[id] = worsened(outcome, consistency.Incomplete, "the outcomes of transactions were not compared: "+search.Detail)
+		if f.Count > 0 {
+			found[f.Tablet] = f
+		} else {
+			remarks[f.Tablet] = append(remarks[f.Tablet], f.Example)
 		}
 	}
-	return nil
+	for id, outcome := range outcomes {
+		if f, ok := found[id]; ok {
+			outcome = worsened(outcome, consistency.Inconsistent, fmt.Sprintf("partial commits: %d, from %s to %s; %s",
+				f.Count, commitTime(f.First), commitTime(max(f.Last, recorded[id])), f.Example))
+		} else if recorded[id] != 0 {
+			outcome = worsened(outcome, consistency.Inconsistent, "an earlier check has found partial commits, up to "+commitTime(recorded[id]))
+		}
+		if search.Status == consistency.Incomplete {
+			outcome = worsened(outcome, consistency.Incomplete, "the search for partial commits is incomplete: "+search.Detail)
+		}
+		for _, remark := range remarks[id] {
+			outcome = worsened(outcome, consistency.Consistent, remark)
+		}
+		outcomes[id] = outcome
+	}
 }
 
 // recordedPartialCommits returns the last partial commit of each tablet, as its replicas have reported it.
