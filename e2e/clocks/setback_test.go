@@ -52,7 +52,8 @@ func TestSingleNodeIsSetBack(t *testing.T) {
 			}
 			clock.Set(0)
 			if stop != nil {
-				c = harness.Dial(t, harness.StartDevProgram(t, clock.Program, data).Flight)
+				server = harness.StartDevProgram(t, clock.Program, data)
+				c = harness.Dial(t, server.Flight)
 			}
 			harness.ExpectRows(t, c, "SELECT count(*) FROM notes", "3")
 			execAll(t, c, "INSERT INTO notes VALUES (4)", "INSERT INTO old VALUES (now() - interval '2 days')")
@@ -61,8 +62,41 @@ func TestSingleNodeIsSetBack(t *testing.T) {
 			harness.Until(t, c, "SELECT count(*) FROM old", "0")
 			awaitHealth(t, c, `^clocks warning Timestamps are (2 hours|\d+ minutes) ahead`)
 			expectWorkingTime(t, c)
+			timeOfDay := fmt.Sprintf("SELECT count(*) FROM notes AS OF SYSTEM TIME '%s'", value(t, c, "SELECT now()::text"))
+			out, log, _ := harness.Command(t, "", "sql", "--addr", server.Flight, "-c", timeOfDay)
+			harness.NoError(t, harness.ContainsAll(out+log, "commit timestamps are ahead of the time of day"))
 		})
 	}
+}
+
+// A restore into a new cluster ends a lead. The backups of the old one then look newer than all later ones.
+func TestLatestMomentAfterALead(t *testing.T) {
+	testtier.LongSequential(t)
+	clock, location := harness.NewClock(t, *release), t.TempDir()
+	run := func(args ...string) {
+		t.Helper()
+		if out, log, code := harness.Command(t, "", args...); code != 0 {
+			t.Fatalf("skein %v exits with %d:\n%s%s", args, code, out, log)
+		}
+	}
+	clock.Set(time.Hour)
+	old := harness.StartDevProgram(t, clock.Program, t.TempDir())
+	execAll(t, harness.Dial(t, old.Flight), "CREATE TABLE notes (id int PRIMARY KEY)", "INSERT INTO notes VALUES (1)")
+	run("backup", location, "--addr", old.Flight)
+
+	successor := harness.StartDev(t, t.TempDir())
+	c := harness.Dial(t, successor.Flight)
+	run("restore", location, "--addr", successor.Flight, "--take-over")
+	harness.MustExec(t, c, "INSERT INTO notes VALUES (2)")
+	harness.Start(t, "backup", location, "--addr", successor.Flight, "--follow", "--interval", "1s")
+	harness.Eventually(t, "a moment to restore", func(context.Context) error {
+		out, log, _ := harness.Command(t, "", "backup", location, "--list")
+		return harness.ContainsAll(out+log, "span  ")
+	})
+
+	target := harness.StartDev(t, t.TempDir())
+	run("restore", location, "--addr", target.Flight, "--to", "latest")
+	harness.ExpectRows(t, harness.Dial(t, target.Flight), "SELECT count(*) FROM notes", "2")
 }
 
 func TestClusterIsSetBack(t *testing.T) {

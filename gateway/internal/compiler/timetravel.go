@@ -3,7 +3,6 @@ package compiler
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"reflect"
 	"slices"
 	"time"
@@ -90,10 +89,7 @@ func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when t
 	// A time includes all commits of its microsecond. Later reads and commits must lie above it.
 	at := hlc.TimestampOf(cmp.Or(when, c.Now()).Add(time.Microsecond)) - 1
 	client.Clock.Observe(at)
-	if lead := c.Now().Sub(client.Clock.Wall()); lead > walltime.MaxLead && !when.IsZero() && when.Before(client.Clock.Wall()) {
-		notice.From(ctx).Add(fmt.Sprintf("commit timestamps are %v ahead of the time of day, because a clock was set back: "+
-			"this read may lack commits from before its time; an interval such as '-10m' counts from the newest commit timestamp", lead.Round(time.Second)))
-	}
+	c.noteLead(when)
 	confirm := client.Lease.ConfirmPast
 	if when.IsZero() { // The statement is only described.
 		confirm = client.Lease.ConfirmAt
@@ -135,6 +131,18 @@ func (c historyCatalog) TableAt(ctx context.Context, schema, name string, when t
 		return past, c.requireNamesakes(snap.Meta, past, schema, name)
 	}
 	return nil, cmp.Or(access.Schema(schema, privilege.Usage), missing)
+}
+
+// noteLead warns of a time of day while commit timestamps are far ahead of it. The commits before that time then have
+// later timestamps, and the read lacks them.
+func (c historyCatalog) noteLead(when time.Time) {
+	wall := c.compiler.cluster.Clock.Wall()
+	if c.Now().Sub(wall) <= walltime.MaxLead || when.IsZero() || when.After(wall) {
+		return
+	}
+	const text = "commit timestamps are ahead of the time of day, because a clock was set back, so this read may lack commits from before its time; " +
+		"now() or an interval such as '-10m' in its place counts from the newest commit, and skein.health shows the lead"
+	c.sources.notices = new(notice.List).Add(append(c.sources.notices, text)...)
 }
 
 // tableIn is TableAt for one schema. A table that has since been renamed is found under both names, unless the later

@@ -139,6 +139,12 @@ func newerBackup(ctx context.Context, o Options, l *location, plan *archive.Plan
 		return "", err
 	}
 	for _, m := range newer {
+		// Names follow the order of writing. The times of a cluster that has lost the location may lie ahead of its successor's.
+		if m.name < plan.Base.Manifest {
+			if base, err := l.chooseHeader(ctx, plan.Base.Manifest); err == nil && base.cluster() != m.cluster() {
+				continue
+			}
+		}
 		if m.excludedCount() > 0 {
 			base, err := l.choose(ctx, plan.Base.Manifest)
 			if err != nil || l.decrypt(m) != nil || slices.ContainsFunc(m.Excluded, func(name string) bool { return !slices.Contains(base.Excluded, name) }) {
