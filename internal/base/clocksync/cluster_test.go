@@ -134,7 +134,7 @@ func TestTwoClocksDisagree(t *testing.T) {
 	for _, offset := range []time.Duration{year, -year} {
 		simulate(t, 1, []time.Duration{0, offset}, func(c *testCluster) {
 			for _, m := range c.machines {
-				m.start(hlc.TimestampOf(time.Now().Add(-time.Hour)))
+				m.start(hlc.TimestampOf(time.Now().Add(-time.Minute)))
 			}
 			c.run(5 * time.Second)
 			c.expect(0, 0)
@@ -172,6 +172,22 @@ func TestVotersDecideWhileMostWorkersAreDown(t *testing.T) {
 				t.Errorf("%s have moved the time", name)
 			}
 		}
+	})
+}
+
+func TestStartBetweenTwoWrongClocks(t *testing.T) {
+	simulate(t, 1, []time.Duration{year, -time.Minute, 0}, func(c *testCluster) {
+		for _, m := range c.machines {
+			m.start(hlc.TimestampOf(time.Now()))
+		}
+		c.machines[2].down = true
+		c.run(10 * time.Second)
+		if m := c.machines[0]; !m.IsSet() || m.Physical().After(time.Now()) || time.Since(m.Wall()) > 10*time.Second {
+			t.Errorf("the time of day is off by %v", time.Until(m.Wall()))
+		}
+		c.machines[2].down = false
+		c.run(10 * time.Second)
+		c.expect(0, 0)
 	})
 }
 

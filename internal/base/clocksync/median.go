@@ -19,6 +19,8 @@ const (
 	votersPatience = 5 * time.Second
 	// lonePatience is the same for a sole voter among several workers, whose clock nothing would check.
 	lonePatience = 30 * time.Second
+	// longestRestart is how far a clock that others contradict may be beyond the time at which the worker has stopped.
+	longestRestart = 5 * time.Minute
 )
 
 // poll has the workers' clocks at one moment. Like Course.Wall, each time of day has the local monotonic clock subtracted.
@@ -93,13 +95,19 @@ func (p poll) within(median span, outside time.Duration) time.Duration {
 	return median.middle()
 }
 
-// earliestAfter returns the earliest wall clock that is not before a time, or else the latest.
-func (p poll) earliestAfter(t time.Duration) span {
+// cautiousAfter returns the time at which a worker resumes that has stopped at a time. A time that is too early can be
+// corrected at once, but one that is too late deletes data. So it takes the earliest clock. If that has gone back, a later
+// one is trusted only as far as a restart explains.
+func (p poll) cautiousAfter(stopped time.Duration) span {
 	walls := slices.Clone(p.walls)
 	slices.SortFunc(walls, byMiddle)
-	for _, w := range walls {
-		if w.most+MaxWait >= t {
+	for i, w := range walls {
+		switch {
+		case w.most+MaxWait < stopped:
+		case i == 0 || w.least < stopped+longestRestart:
 			return w
+		default:
+			return span{stopped, stopped}
 		}
 	}
 	return walls[len(walls)-1]
@@ -133,8 +141,7 @@ func (d *decider) first(p poll, stored time.Duration, opening bool) (wall time.D
 	case median.width() > Tolerance && len(p.walls) < p.electors && !d.hasWaited(p.now, patience):
 		return 0, false // The next worker may settle the disagreement.
 	default:
-		// A time that is too early can be corrected at once, and one that is too late cannot.
-		wall = p.earliestAfter(stored).nearest(p.own)
+		wall = p.cautiousAfter(stored).nearest(p.own)
 	}
 	d.doubting = false
 	mayOverrule := exists && (!p.partial || len(p.agreed) == 0)
