@@ -25,6 +25,12 @@ func TestAKeylessWriteAsksTheAnchorThatItSkips(t *testing.T) {
 		}
 		var asked atomic.Bool
 		for _, worker := range f.Workers {
+			// A tablet that reports rows counts as in use, and is not skipped.
+			worker.OnReport = func(status *flightproto.WorkerStatus) {
+				for i := range status.Tablets {
+					status.Tablets[i].Rows = 0
+				}
+			}
 			worker.OnUpload = func(*pb.WriteHeader, []flightproto.RoutedBatch) {}
 			worker.OnTransact = func(r *pb.TransactRequest) (*pb.TransactResponse, error) {
 				if r.GetTabletId() == uint64(home) && r.GetStep() == pb.TransactRequest_END {
