@@ -53,7 +53,7 @@ func recoded(e *sqlstate.Error, code sqlstate.Code) *sqlstate.Error {
 	return &out
 }
 
-// isOutage reports whether an error means that a part of the cluster cannot serve for now.
+// isOutage reports whether an error means that a part of the cluster is temporarily unavailable.
 func isOutage(err error) bool {
 	switch sqlstate.CodeOf(err) {
 	case sqlstate.ConnectionFailure:
