@@ -10,6 +10,7 @@ import (
 // finalized, and succeeds afterwards, in this order. They may use the tables of createTables.
 var gatedOverFlight = []string{
 	"CALL skein.set_setting('ignore_partial_commits_until', '2020-01-01 00:00:00+00')",
+	"SELECT skein_column_default('declared', 'id')",
 }
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with

@@ -224,3 +224,6 @@ const ClockReports Gate = 7
 
 // OutcomeChecks gates the requests with which the replica check compares the outcomes of a transaction's participants.
 const OutcomeChecks Gate = 7
+
+// ColumnDefaults gates the function skein_column_default. A client that has found it may go on to any other gateway.
+const ColumnDefaults Gate = 7

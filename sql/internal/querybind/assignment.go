@@ -29,7 +29,12 @@ func (b *Binder) PartialAssignment(c *catalog.Column, old planner.Expr, r *pgque
 
 // ColumnDefault is a column's default within the statement that is being bound.
 func (b *Binder) ColumnDefault(c *catalog.Column) (planner.Expr, error) {
-	e, err := DefaultOf(b, b.Resolver.target, c)
+	return b.defaultIn(b.Resolver.target, c)
+}
+
+// defaultIn is ColumnDefault for a column of any table.
+func (b *Binder) defaultIn(t *catalog.Table, c *catalog.Column) (planner.Expr, error) {
+	e, err := DefaultOf(b, t, c)
 	if err == nil && planner.HasParams(e) {
 		b.Scalar.Clock = true
 	}

@@ -90,6 +90,9 @@ func (b *ExprBinder) funcCall(f *pgquery.FuncCall, c *ExprContext) (planner.Expr
 		b.NoteNewForm()
 		return b.functions(c).StructUpdate(f, name == "struct_update")
 	}
+	if name == columnDefaultFunc {
+		return columnDefaultCall(b, f)
+	}
 	if name == "try_cast" {
 		return b.functions(c).TryCast(f)
 	}
