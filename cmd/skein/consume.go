@@ -63,6 +63,8 @@ func newConsume() *cobra.Command {
 func addRecordFlags(f *pflag.FlagSet, o *records.Options) {
 	f.BoolVar(&o.Upsert, "upsert", false, "replace the row with the same primary key, and delete it for a tombstone")
 	f.BoolVar(&o.Debezium, "debezium", false, "apply Debezium's change events; implies --upsert")
+	f.StringVar(&o.VersionBy, "version-by", "", "leave out changes that are older than the stored one, by field:NAME, time or position")
+	f.StringArrayVar(&o.DeleteWhen, "delete-when", nil, "delete the row of a record whose FIELD is true, or that has FIELD=VALUE; may be repeated")
 	f.StringVar(&o.ValueColumn, "value-column", "", "jsonb column for the whole value")
 	f.StringVar(&o.KeyColumn, "key-column", "", "column for the record's key")
 	f.StringVar(&o.TimeColumn, "time-column", "", "column for the record's timestamp")

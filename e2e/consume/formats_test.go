@@ -91,7 +91,7 @@ func TestFormatsEveryTypeOfKey(t *testing.T) {
 func TestFormatsDefaultsAndBadJSON(t *testing.T) {
 	r := start(t, 1, `CREATE TABLE t (id bigint GENERATED ALWAYS AS IDENTITY, s serial, a int, n int NOT NULL DEFAULT 7,
 		twice int GENERATED ALWAYS AS (2 * a) STORED, v varchar(1))`)
-	r.send(`{"a":1}`, `{"a":`, `{"a":2}{"a":2}`, "\x00\xff", `{"a":3,"n":4,"twice":0}`, `{"n":null}`, `{"v":"ab"}`)
+	r.send(`{"a":1}`, `{"a":`, `{"a":2}}`, "\x00\xff", `{"a":3,"n":4,"twice":0}`, `{"n":null}`, `{"v":"ab"}`)
 	r.consume()
 	r.await("SELECT a, n, twice FROM t ORDER BY 1", "1,7,2", "3,4,6")
 	r.await(rejectCodes, "1,22P02", "2,22P02", "3,22021", "5,23502", "6,22001")

@@ -35,6 +35,7 @@ func newApplier(ctx context.Context, c *consumer, session *sink.Session, state *
 	if key := writer.Table().Key; c.PrimaryKey != nil && !slices.Equal(key, c.PrimaryKey) {
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "table %s exists, and its primary key is %q", c.Table.Name, key).WithHint("Leave out --primary-key, or alter the table.")
 	}
+	c.reportNewPartitions(writer.GainedPartitions)
 	decoder, err := records.NewDecoder(writer.Table(), c.Records)
 	return &applier{consumer: c, session: session, writer: writer, tracker: tracker{state: state, goals: map[int32]*topic.State{}}, decoder: decoder}, err
 }
@@ -104,6 +105,8 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 	a.reportRejects(d.Records, rejects)
 	a.notify(d.rows.Notices)
 	for _, rows := range accepted {
+		a.notify(rows.Notices)
+		a.consumer.reportOrder(rows.Batch)
 		a.report(rows.Batch)
 	}
 	return nil
@@ -117,7 +120,7 @@ func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []
 		if err != nil {
 			return nil, nil, err
 		}
-		switch refusal, err := a.writer.Apply(ctx, d.Records[from:to], rows.Steps); {
+		switch refusal, err := a.writer.Apply(ctx, d.Records[from:to], rows); {
 		case err != nil:
 			return nil, nil, err
 		case refusal == nil:

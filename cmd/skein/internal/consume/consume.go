@@ -62,6 +62,7 @@ type consumer struct {
 	metrics   *metrics
 	warnings  warnings
 	size      batchSize
+	keys      keySample
 	// member is nil until an attempt has found the table, which destination then identifies.
 	member      *topic.Member
 	destination string
@@ -162,7 +163,7 @@ func (c *consumer) attempt(ctx context.Context) error {
 }
 
 func (c *consumer) open(ctx context.Context, skein *client.Client) (*sink.Session, error) {
-	return sink.Open(ctx, skein, c.Table, c.Topic.Name, c.Records.MovesRows())
+	return sink.Open(ctx, skein, c.Table, c.Topic.Name, c.Records)
 }
 
 func (c *consumer) consumeWith(ctx context.Context, skein *client.Client) error {

@@ -17,6 +17,8 @@ type metrics struct {
 	registry                                   *prometheus.Registry
 	running, partitions, lagRecords            prometheus.Gauge
 	records, rejects, unknown, commits, errors prometheus.Counter
+	outdated                                   prometheus.Counter
+	unordered                                  prometheus.Gauge
 	// asOf is the oldest AsOf of the partitions, in Unix microseconds.
 	asOf atomic.Int64
 	// progressed is set whenever the consumer has committed records, or has had none to commit.
@@ -42,6 +44,8 @@ func newMetrics(topic string, table client.Table) *metrics {
 	m.records = counter("skein_consumer_records_total", "Records that were committed, including rejects.")
 	m.rejects = counter("skein_consumer_rejects_total", "Records that went to the table of rejects.")
 	m.unknown = counter("skein_consumer_unknown_fields_total", "Values that were not stored because their field has no column.")
+	m.outdated = counter("skein_consumer_outdated_total", "Changes that were older than the stored version of their key.")
+	m.unordered = gauge("skein_consumer_unordered", "1 once a consumer without --version-by has found that the order of a key's changes is unknown.")
 	m.commits = counter("skein_consumer_commits_total", "Transactions that were committed.")
 	m.errors = counter("skein_consumer_errors_total", "Failures after which the consumer tried again.")
 	return m

@@ -44,6 +44,9 @@ func (a *applier) report(rows *records.Batch) {
 	c := a.consumer
 	for _, column := range rows.Unknown {
 		c.metrics.unknown.Add(float64(column.Records))
+		if column.Name == "__deleted" && c.Records.Upsert {
+			c.warnings.once("__deleted", "the records have the field __deleted, but deletions remove their rows only with --delete-when __deleted")
+		}
 		c.warnings.once(fieldSubject(column), fmt.Sprintf("the field %.100q (%s) has no column, and is not stored; add one, or use --add-columns for up to %d columns", column.Name, column.Type, maxColumns))
 	}
 	for _, member := range rows.Members {

@@ -31,8 +31,7 @@ func (w *cellWriter) integer(n int64) textrows.Cell {
 }
 
 func (w *cellWriter) time(r *Record) textrows.Cell {
-	const noTimestamp = -1 // in Kafka's protocol
-	if r.Time.IsZero() || r.Time.UnixMilli() == noTimestamp {
+	if !r.hasTime() {
 		return nullCell
 	}
 	return w.end(textrows.Quoted, connect.AppendMillis(w.Data, r.Time.UnixMilli()))

@@ -11,8 +11,12 @@ import (
 	"skein/internal/files/textcol"
 )
 
-// prefixBytes bounds the text of the values that DecodePrefix converts. Its last block may exceed it.
-const prefixBytes = 48 << 20
+const (
+	// prefixBytes bounds the values that DecodePrefix converts. Its last block may exceed it.
+	prefixBytes = 64 << 20
+	// cellBytes is what a value counts beside its text, even if it is NULL.
+	cellBytes = 4
+)
 
 // Decoder decodes records for one definition of a table. It is not safe for concurrent use.
 type Decoder struct {
@@ -34,6 +38,7 @@ func NewDecoder(table Table, o Options) (*Decoder, error) {
 	}
 	d := &Decoder{target: t}
 	d.builder = rowBuilder{target: t, events: newEventReader(&o), notices: &d.notices, has: make([]presence, len(t.columns))}
+	d.builder.versions = newVersionReader(&o)
 	conventions := &textcol.Conventions{JSON: true}
 	if table.Zone != "UTC" {
 		conventions.Zone = table.Zone
@@ -64,8 +69,9 @@ func (d *Decoder) decode(ctx context.Context, records []Record, budget int) (*Ba
 	d.members = unknownMembers{byPath: map[string]int{}}
 	b.events.beginBatch()
 	b.unknown, b.shapes = newUnknownFields(len(b.columns), b.events.options.MaxColumns), &shapes{target: d.target, byKey: map[string]int32{}}
-	p := newPlan(b.shapes, len(records))
-	b.moves = p.moves
+	b.moves = map[int32]string{}
+	b.versions.beginBatch()
+	var blocks []convertedBlock
 	for next := 0; next < len(records) && budget > 0; {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -80,31 +86,55 @@ func (d *Decoder) decode(ctx context.Context, records []Record, budget int) (*Ba
 			}
 			out.Rejects = append(out.Rejects, Reject{next, withState(err)})
 		}
-		out.Records, budget = next, budget-len(b.block.Data)
-		if err := d.finishBlock(p, out); err != nil {
+		out.Records, budget = next, budget-len(b.block.Data)-len(b.block.Cells)*cellBytes
+		block, err := d.finishBlock(out)
+		if err != nil {
 			return nil, err
 		}
+		if len(block.rows) > 0 {
+			blocks = append(blocks, block)
+		}
 	}
-	var err error
-	if out.Steps, err = p.steps(); err != nil {
+	sortRejects(out.Rejects)
+	if err := d.arrange(records, blocks, out); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(out.Rejects, func(x, y Reject) int { return x.Record - y.Record })
 	if b.unknown.survey.leftOut {
 		d.notices.add("", leftOutNotice)
 	}
-	out.Skipped, out.Unknown, out.Members, out.Notices = out.others(), b.unknown.survey.columns(), d.members.found, d.notices.take()
+	out.Unknown, out.Members, out.Notices = b.unknown.survey.columns(), d.members.found, d.notices.take()
 	for i, c := range out.Unknown {
 		out.Unknown[i].Respelled = c.Respelled || d.target.find(c.Name) >= 0
 	}
 	return out, nil
 }
 
-// finishBlock converts the builder's block, and passes its good rows to the plan.
-func (d *Decoder) finishBlock(p *plan, out *Batch) error {
+func sortRejects(rejects []Reject) {
+	slices.SortFunc(rejects, func(x, y Reject) int { return x.Record - y.Record })
+}
+
+// arrange gives a batch its steps, or what Batch.Plan needs for them.
+func (d *Decoder) arrange(records []Record, blocks []convertedBlock, out *Batch) (err error) {
+	b := &d.builder
+	if b.versions != nil {
+		out.unplanned = newUnplanned(b, records, blocks, out.Rejects)
+		return nil
+	}
+	p := newPlan(b.shapes, b.moves, records)
+	for _, block := range blocks {
+		p.add(block)
+	}
+	out.Places = p.places
+	out.Steps, err = p.steps()
+	out.Skipped = out.others()
+	return err
+}
+
+// finishBlock converts the builder's block. It returns the good rows, and adds the other records to the rejects.
+func (d *Decoder) finishBlock(out *Batch) (convertedBlock, error) {
 	rows := d.builder.rows
 	if len(rows) == 0 {
-		return nil
+		return convertedBlock{}, nil
 	}
 	vectors, failures := d.convert()
 	d.builder.unknown.endBlock(failures)
@@ -118,7 +148,7 @@ func (d *Decoder) finishBlock(p *plan, out *Batch) error {
 		}
 	}
 	if len(good) == 0 {
-		return nil
+		return convertedBlock{}, nil
 	}
 	d.checkLosses(good)
 	d.members.addBlock(&d.builder.block.Block, d.target.columns, good)
@@ -126,15 +156,12 @@ func (d *Decoder) finishBlock(p *plan, out *Batch) error {
 		// The result must not share the converter's memory.
 		flat, err := v.Flatten()
 		if err != nil {
-			return err
+			return convertedBlock{}, err
 		}
 		vectors[at] = columnar.Gather(flat, good, nil)
 	}
 	sent, err := load.AsSent(&columnar.Batch{Cols: vectors, Len: len(good)})
-	if err == nil {
-		p.add(rows[:len(good)], vectors, sent)
-	}
-	return err
+	return convertedBlock{rows: slices.Clone(rows[:len(good)]), vectors: vectors, sent: sent}, err
 }
 
 // convert returns the columns of the builder's block, and the first error of each bad record.
@@ -153,7 +180,7 @@ func (d *Decoder) convert() ([]*columnar.Vector, map[int32]error) {
 			continue // All rows have failed.
 		}
 		c.constraints.Check(vectors[at], func(i int, err error) bool {
-			return !slices.Contains(b.shapes.all[b.rows[i].shape].columns, at) || fail(i, err)
+			return !b.shapes.hasValue(b.rows[i], at) || fail(i, err)
 		})
 	}
 	return vectors, failures

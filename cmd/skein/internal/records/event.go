@@ -12,15 +12,21 @@ type event struct {
 	action Action
 	after  document // the new row
 	before document // the old row, if Debezium has sent it
-	source document // where Debezium has read the change; only for a key change
+	marked document // the row that a condition has made a deletion
+	source document // where Debezium has read the change
 	move   string   // the id of a key change
 	isNew  bool     // Debezium says that the row did not exist
+	// isSnapshot says that Debezium has read the row from its table, and not from the log.
+	isSnapshot bool
 }
 
 // eventReader finds the events of records.
 type eventReader struct {
 	options      *Options
 	keys, values *messageParser
+	deletions    deleteConditions
+	splitter     jsondoc.Parser
+	elements     [][]byte // of the current message
 }
 
 func newEventReader(o *Options) *eventReader {
@@ -28,7 +34,9 @@ func newEventReader(o *Options) *eventReader {
 	if o.Debezium {
 		levels = 2
 	}
-	return &eventReader{o, newMessageParser(o.Registry, 1), newMessageParser(o.Registry, levels)}
+	r := &eventReader{options: o, deletions: parseDeleteConditions(o.DeleteWhen)}
+	r.keys, r.values = newMessageParser(o.Registry, 1), newMessageParser(o.Registry, levels)
+	return r
 }
 
 // beginBatch forgets the schemas that were missing, because the registry may have them now.
@@ -42,15 +50,31 @@ func (r *eventReader) key(ctx context.Context, record *Record) (document, error)
 	return key, placed(err, "the record's key")
 }
 
-func (r *eventReader) read(ctx context.Context, record *Record, e *event) (err error) {
-	o := r.options
-	*e = event{Record: record, action: Insert}
-	if record.Value != nil {
-		if e.after, err = r.values.value(ctx, record.Value); err != nil {
-			return err
-		}
+// read finds the event of a record that has a single one.
+func (r *eventReader) read(ctx context.Context, record *Record, e *event) error {
+	value, err := r.value(ctx, record)
+	if err != nil {
+		*e = event{Record: record}
+		return err
 	}
-	switch tombstone := record.Value == nil || o.Debezium && e.after.isNull(); {
+	return r.interpret(record, value, e)
+}
+
+// value parses a record's value. That of a tombstone does not exist.
+func (r *eventReader) value(ctx context.Context, record *Record) (document, error) {
+	if record.Value == nil {
+		return document{}, nil
+	}
+	return r.values.value(ctx, record.Value)
+}
+
+// interpret finds the event of one value of a record.
+func (r *eventReader) interpret(record *Record, value document, e *event) error {
+	o := r.options
+	*e = event{Record: record, action: Insert, after: value}
+	// Kafka Connect writes a deletion that still has a schema as null. Only --value-column could store a null without one.
+	nullDeletes := o.upserts() && (o.ValueColumn == "" || value.typ != nil)
+	switch tombstone := !value.Exists() || nullDeletes && value.isNull(); {
 	case tombstone && !o.upserts():
 		return malformed("the record is a tombstone").WithHint("With --upsert, a tombstone deletes the row of its key.")
 	case tombstone && o.Debezium && record.Key == nil: // The event before it has deleted the row.
@@ -58,11 +82,16 @@ func (r *eventReader) read(ctx context.Context, record *Record, e *event) (err e
 	case tombstone:
 		e.action = Delete
 	case o.Debezium:
-		return e.openEnvelope(e.after)
-	case o.ValueColumn == "" && !e.after.is(jsondoc.Object):
-		return malformed("the value is a JSON %s, not an object", e.after.Kind()).WithHint("--value-column stores any value.")
+		if err := e.openEnvelope(value); err != nil {
+			return err
+		}
+	case o.ValueColumn == "" && !value.is(jsondoc.Object):
+		return malformed("the value is a JSON %s, not an object", value.Kind()).WithHint("--value-column stores any value.")
 	case o.Upsert:
 		e.action = Upsert
+	}
+	if e.action == Upsert && r.deletions.match(e.after) {
+		e.action, e.marked = Delete, e.after
 	}
 	return nil
 }
@@ -75,12 +104,11 @@ func (e *event) openEnvelope(envelope document) error {
 			WithHint("If the connector flattens its events, give --upsert in place of --debezium.")
 	}
 	e.before, e.after = envelope.field([]byte("before")), envelope.field([]byte("after"))
-	if e.KeyChange != nil {
-		e.source = envelope.field([]byte("source"))
-	}
+	e.source = envelope.field([]byte("source"))
 	switch string(op.Raw()) {
 	case `"c"`, `"r"`:
 		e.action, e.isNew, e.before = Upsert, true, document{}
+		e.isSnapshot = string(op.Raw()) == `"r"`
 	case `"u"`:
 		e.action = Upsert
 	case `"d"`:

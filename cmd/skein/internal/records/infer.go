@@ -33,6 +33,7 @@ func Infer(ctx context.Context, sample []Record, o Options, key []string) (colum
 		}
 		firstBad = cmp.Or(firstBad, err)
 	}
+	in.values.fields = slices.DeleteFunc(in.values.fields, func(f *surveyed) bool { return in.events.deletions.isMarker(f.name) })
 	if o.MaxColumns > 0 {
 		in.omitUndecided(key)
 	}
@@ -65,12 +66,17 @@ type inference struct {
 
 func (in *inference) add(ctx context.Context, record *Record) error {
 	var e event
-	if err := in.events.read(ctx, record, &e); err != nil || record.Value == nil {
+	err := in.events.each(ctx, record, &e, func() error {
+		if !e.marked.Exists() { // The fields of such a deletion are not stored.
+			in.values.addObject(e.after)
+		}
+		in.values.addObject(e.before)
+		return nil
+	})
+	if err != nil || record.Value == nil {
 		return err
 	}
 	in.usable++
-	in.values.addObject(e.after)
-	in.values.addObject(e.before)
 	if !in.options.upserts() && in.options.KeyColumn == "" {
 		return nil
 	}

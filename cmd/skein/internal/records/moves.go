@@ -17,6 +17,9 @@ import (
 // MoveOf returns Copy, MoveOut or MoveIn with the move's id, if a record has such an action. Otherwise the id is "".
 func (d *Decoder) MoveOf(ctx context.Context, r *Record) (_ Action, id string, _ error) {
 	batch, err := d.Decode(ctx, []Record{*r})
+	if err == nil {
+		err = batch.Plan(nil)
+	}
 	if err != nil || len(batch.Steps) == 0 || batch.Steps[0].Moves == nil {
 		return none, "", err
 	}
@@ -78,7 +81,7 @@ func hashOf(format string, args ...any) string {
 // changesKey reports whether the event is one half of a key change.
 func (b *rowBuilder) changesKey() bool {
 	if b.events.options.Debezium {
-		return b.event.source.is(jsondoc.Object)
+		return b.event.KeyChange != nil && b.event.source.is(jsondoc.Object)
 	}
 	return b.event.KeyChange != nil && b.event.KeyChange.ID != ""
 }

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -21,6 +22,11 @@ type Options struct {
 	// The columns for the parts of a record; "" for none.
 	ValueColumn, KeyColumn, TimeColumn, PartitionColumn, OffsetColumn string
 
+	// VersionBy says what orders the changes of a key: "field:NAME", "time", "position", or "" for their order of arrival.
+	VersionBy string
+	// DeleteWhen has the conditions that make a row a deletion, each as FIELD or FIELD=VALUE. One of them suffices.
+	DeleteWhen []string
+
 	// EpochUnits has the units of numbers in columns of times, each as UNIT or COLUMN=UNIT.
 	EpochUnits []string
 	// Decimals is how Debezium's JSON without schemas encodes decimals: "base64", "text", or "" if that is unknown.
@@ -38,6 +44,9 @@ func (o Options) Check() error {
 		return errors.New("--debezium-decimals needs --debezium")
 	case o.Decimals != "" && o.Decimals != connect.Base64Decimals && o.Decimals != connect.TextDecimals:
 		return fmt.Errorf("--debezium-decimals must be base64 or text, not %q", o.Decimals)
+	}
+	if err := cmp.Or(o.checkVersionBy(), o.checkDeleteWhen()); err != nil {
+		return err
 	}
 	flags := map[string]string{}
 	for _, p := range o.parts() {

@@ -23,13 +23,24 @@ type plan struct {
 	blocks  []planBlock
 	changes []change
 	latest  map[uint64]int32 // the last change for each hash of a key
-	seed    maphash.Seed
 	scratch []byte
+	records []Record
+	places  []KeyPlace
 	// floor is the first round after the last barrier, and rounds the first unused one.
 	floor, rounds int32
 	// moves has the ids of key changes by record, and afterMove the round after the MoveOut of each.
 	moves     map[int32]string
 	afterMove map[string]int32
+}
+
+// keySeed is shared by all plans, so that the hashes of their keys can be compared.
+var keySeed = maphash.MakeSeed()
+
+// convertedBlock has the good rows of a block, in the table's types and in those in which they are sent.
+type convertedBlock struct {
+	rows    []row
+	vectors []*columnar.Vector
+	sent    *columnar.Batch
 }
 
 type planBlock struct {
@@ -46,34 +57,41 @@ type change struct {
 
 const superseded = -1
 
-func newPlan(s *shapes, records int) *plan {
-	return &plan{shapes: s, changes: make([]change, 0, records), latest: map[uint64]int32{}, seed: maphash.MakeSeed(),
-		moves: map[int32]string{}, afterMove: map[string]int32{}}
+func newPlan(s *shapes, moves map[int32]string, records []Record) *plan {
+	return &plan{shapes: s, moves: moves, records: records, changes: make([]change, 0, len(records)),
+		latest: map[uint64]int32{}, afterMove: map[string]int32{}}
 }
 
-// add adds the rows of a block. vectors has them in the table's types.
-func (p *plan) add(rows []row, vectors []*columnar.Vector, sent *columnar.Batch) {
-	block := planBlock{sent: sent}
+// add adds the rows of a block.
+func (p *plan) add(converted convertedBlock) {
+	rows, vectors := converted.rows, converted.vectors
+	block := planBlock{sent: converted.sent}
 	if key := p.shapes.target.key; key != nil {
 		block.keys = catalog.EncodeKeys(pick(vectors, key), len(rows))
 	}
 	p.blocks = append(p.blocks, block)
 	for i, r := range rows {
+		if r.outdated {
+			continue
+		}
 		c := change{row: r, block: int32(len(p.blocks) - 1), at: int32(i), previous: -1}
 		switch action := p.shapes.all[r.shape].action; action {
 		case Truncate:
 			p.changes = p.changes[:0]
 			clear(p.latest)
 		case Delete, Copy, MoveOut, Update, Upsert, MoveIn:
-			deletesOldKey := action == Delete && i+1 < len(rows) && rows[i+1].record == r.record
-			if deletesOldKey && bytes.Equal(block.keys.Key(i), block.keys.Key(i+1)) {
+			if r.oldKey && bytes.Equal(block.keys.Key(i), block.keys.Key(i+1)) {
 				continue // The old key is only spelled differently, so nothing is deleted.
 			}
 			if p.needsBarrier(r) {
 				p.floor, p.latest = p.rounds, map[uint64]int32{}
 			}
 			c.round = p.floor
-			p.order(&c, p.hashKey(vectors, i))
+			hash := p.hashKey(vectors, i)
+			if !r.oldKey { // That deletion lies in the partition of the new key.
+				p.places = append(p.places, KeyPlace{hash, p.records[r.record].Partition})
+			}
+			p.order(&c, hash)
 			p.orderMove(&c)
 			p.rounds = max(p.rounds, c.round+1)
 		}
@@ -110,7 +128,7 @@ func (p *plan) hashKey(vectors []*columnar.Vector, row int) uint64 {
 			p.scratch = catalog.AppendKey(p.scratch, vectors[at:at+1], row)
 		}
 	}
-	return maphash.Bytes(p.seed, p.scratch)
+	return maphash.Bytes(keySeed, p.scratch)
 }
 
 // order places the next change after the earlier ones of its key.
@@ -156,7 +174,7 @@ func (p *plan) steps() (steps []Step, _ error) {
 	if slices.ContainsFunc(changes, func(c change) bool { return !sameStep(&c, &changes[0]) }) {
 		slices.SortFunc(changes, func(x, y change) int {
 			if sameStep(&x, &y) {
-				return int(x.record - y.record)
+				return cmp.Or(int(x.block-y.block), int(x.at-y.at))
 			}
 			return cmp.Or(int(x.round-y.round), cmp.Compare(p.shapes.all[x.shape].action, p.shapes.all[y.shape].action), int(x.shape-y.shape))
 		})
@@ -179,7 +197,8 @@ func sameStep(x, y *change) bool { return x.round == y.round && x.shape == y.sha
 
 func (p *plan) step(changes []change) (Step, error) {
 	shape := p.shapes.all[changes[0].shape]
-	s := Step{Action: shape.action, Schema: shape.schema, Unavailable: shape.unavailable, Partial: shape.partial, Records: make([]int, len(changes))}
+	columns, gaps := p.shapes.columnsWithGaps(shape, changes)
+	s := Step{Action: shape.action, Unavailable: shape.unavailable, Partial: shape.partial, Gaps: gaps, Records: make([]int, len(changes))}
 	selected := make([]int32, len(changes))
 	for i, c := range changes {
 		s.Records[i], selected[i] = int(c.record), c.at
@@ -187,12 +206,16 @@ func (p *plan) step(changes []change) (Step, error) {
 			s.Moves = append(s.Moves, p.moves[c.record])
 		}
 	}
-	for from, to := 0, 0; from < len(changes) && s.Action != Truncate; from = to {
+	if s.Action == Truncate {
+		return s, nil
+	}
+	s.Schema = p.shapes.target.schemaOf(columns)
+	for from, to := 0, 0; from < len(changes); from = to {
 		for to < len(changes) && changes[to].block == changes[from].block {
 			to++
 		}
 		sent := p.blocks[changes[from].block].sent
-		part := &columnar.Batch{Cols: pick(sent.Cols, shape.columns), Len: sent.Len}
+		part := &columnar.Batch{Cols: pick(sent.Cols, columns), Len: sent.Len}
 		if to-from < sent.Len {
 			part.Sel = selected[from:to]
 		}
@@ -200,7 +223,7 @@ func (p *plan) step(changes []change) (Step, error) {
 		if err != nil {
 			return s, err
 		}
-		s.Rows = append(s.Rows, rows)
+		s.Rows, s.vectors = append(s.Rows, rows), append(s.vectors, part)
 	}
 	return s, nil
 }

@@ -3,7 +3,7 @@
 // Each message becomes JSON first. Its fields become the cells of a block, which the converters of `skein load`
 // turn into columns. The outcome for a record does not depend on the other records, except that a later change
 // of its key may supersede it, and that records share the room for new columns.
-// A caller can therefore decode any part of a batch again.
+// A caller can therefore decode any part of a batch again. A record with several rows is stored or rejected as a whole.
 package records
 
 import (
@@ -11,6 +11,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/columnar"
 	"skein/sqlstate"
 )
 
@@ -23,6 +24,11 @@ type Record struct {
 	KeyChange  *KeyChange // or nil
 }
 
+func (r *Record) hasTime() bool {
+	const noTimestamp = -1 // in Kafka's protocol
+	return !r.Time.IsZero() && r.Time.UnixMilli() != noTimestamp
+}
+
 // KeyChange marks the deletion and the creation by which Debezium changes a primary key.
 type KeyChange struct {
 	OtherKey []byte
@@ -33,11 +39,14 @@ type KeyChange struct {
 
 // Table describes the table that receives the records.
 type Table struct {
-	Schema    *arrow.Schema // with the metadata of Flight SQL
-	Key       []string
-	Defaults  []string // the columns that have a default, or are serial
+	Schema   *arrow.Schema // with the metadata of Flight SQL
+	Key      []string
+	Defaults []string // the columns that have a default, or are serial
+	// Fillable are those of Defaults whose values the caller can compute. See Step.Gaps.
+	Fillable  []string
 	Generated []string
-	Zone      string // of timestamps without an offset
+	Padded    []string // the columns of Key whose trailing spaces do not count; only versions need them
+	Zone      string   // of timestamps without an offset
 	// Cascades says that a deletion can change other rows, through the action of a foreign key.
 	Cascades bool
 	// CascadesUpdates says the same of an update that keeps the primary key.
@@ -45,7 +54,9 @@ type Table struct {
 }
 
 // Batch is the outcome of some records, and owns its memory. Each record is either in Steps, in Rejects or in Skipped.
-// Only a record that changes a key can be in two steps.
+// Only a record that changes a key or has several rows can be in several steps.
+//
+// With Options.VersionBy, the outcome also depends on the changes that the table has. The batch then has no Steps until Plan.
 type Batch struct {
 	Records int    // how many it covers
 	Steps   []Step // to be applied in order, in one transaction
@@ -54,6 +65,19 @@ type Batch struct {
 	Unknown []Column // the fields that have values, but no column
 	Members []Member // likewise within structs
 	Notices []string // a Decoder reports each only once
+	// Places has the key and the partition of each upsert and deletion, unless they have versions.
+	Places []KeyPlace
+	// Versions has the new versions of the keys that Steps change, and Outdated counts the changes that were too old for that.
+	Versions []KeyVersion
+	Outdated int
+
+	unplanned *unplanned // nil without versions
+}
+
+// KeyPlace says that a partition has a change of a key. Equal keys have equal hashes within one process.
+type KeyPlace struct {
+	Hash      uint64
+	Partition int32
 }
 
 // Action is what a step does with its rows.
@@ -89,6 +113,10 @@ type Step struct {
 	Unavailable []string
 	// Partial is set if an Update or a MoveIn stores whole values that lack some fields.
 	Partial PartialValue
+	// Gaps has the columns that only some rows of an Insert or an Upsert omit. Rows has NULL there, until Filled.
+	Gaps []Gap
+
+	vectors []*columnar.Batch // of Rows
 }
 
 // PartialValue names the column of --value-column, and the fields that keep their values from the earlier row.

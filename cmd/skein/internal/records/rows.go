@@ -23,6 +23,9 @@ const (
 // maxUnchanged bounds the fields that a statement puts back into a whole value.
 const maxUnchanged = 50
 
+// toastThreshold is a little below the size of a row from which PostgreSQL moves values to TOAST storage.
+const toastThreshold = 1900
+
 // presence says whether a record has a value for a column.
 type presence uint8
 
@@ -36,6 +39,16 @@ const (
 type row struct {
 	record int32
 	shape  int32
+	// omits is the row's entry in the omissions of its batch.
+	omits int32
+	// version is the row's entry in the versions of its batch.
+	version int32
+	// oldKey marks the deletion by which an update gives up its key. The update is the next row.
+	oldKey bool
+	// mayHaveToast says that the row is so large that PostgreSQL would store some values apart.
+	mayHaveToast bool
+	// outdated says that the table has a later change of the row's key.
+	outdated bool
 }
 
 // rowBuilder fills a block with the rows of records. Each row has a cell for each column of the table.
@@ -46,12 +59,15 @@ type rowBuilder struct {
 	unknown *unknownFields
 	notices *notices
 	moves   map[int32]string // the ids of key changes, by record
+	// versions is nil without Options.VersionBy.
+	versions *versionReader
 
 	block cellWriter
 	rows  []row
 
 	event event
 	cells []textrows.Cell // of the current row
+	start int             // of its text in the block
 	has   []presence      // likewise
 	// unchanged has the fields that the current row's whole value lacks.
 	unchanged []string
@@ -71,17 +87,21 @@ func (b *rowBuilder) full() bool {
 // add appends the rows of a record, or none if it fails.
 func (b *rowBuilder) add(ctx context.Context, record *Record, index int) error {
 	rows, size := len(b.rows), len(b.block.Data)
-	err := b.events.read(ctx, record, &b.event)
-	if err == nil {
-		err = b.addEvent(ctx)
-	}
+	err := b.events.each(ctx, record, &b.event, func() error {
+		if len(b.block.Cells)-rows*len(b.columns) >= maxRecordCells {
+			return errTooManyRows
+		}
+		err := b.addEvent(ctx)
+		b.unknown.endRecord(int32(index), err == nil)
+		return err
+	})
 	if err != nil {
+		b.unknown.dropRecord(int32(index))
 		b.rows, b.block.Cells, b.block.Data = b.rows[:rows], b.block.Cells[:rows*len(b.columns)], b.block.Data[:size]
 	}
 	if b.event.move != "" {
 		b.moves[int32(index)] = b.event.move
 	}
-	b.unknown.endRecord(int32(index), err == nil)
 	for i := rows; i < len(b.rows); i++ {
 		b.rows[i].record = int32(index)
 	}
@@ -89,6 +109,9 @@ func (b *rowBuilder) add(ctx context.Context, record *Record, index int) error {
 }
 
 func (b *rowBuilder) addEvent(ctx context.Context) error {
+	if err := b.versions.read(&b.event); err != nil {
+		return err
+	}
 	switch b.event.action {
 	case Insert, Upsert:
 		return b.addRow(ctx)
@@ -109,18 +132,27 @@ func (b *rowBuilder) beginRow() {
 		b.cells[i] = nullCell
 	}
 	clear(b.has)
+	b.start = len(b.block.Data)
 	b.unchanged = b.unchanged[:0]
 }
 
 func (b *rowBuilder) endRow(action Action) {
 	b.block.Cells = b.block.Cells[:len(b.block.Cells)+len(b.cells)]
-	b.rows = append(b.rows, row{shape: b.shapes.of(action, b.has, b.unchanged)})
+	r := row{shape: b.shapes.of(action, b.has, b.unchanged), version: b.versions.last()}
+	r.mayHaveToast = len(b.block.Data)-b.start >= toastThreshold
+	if action.allowsGaps() {
+		r.omits = b.shapes.omissions.add(b.fillable, b.has)
+	}
+	b.rows = append(b.rows, r)
 }
 
 func (b *rowBuilder) addRow(ctx context.Context) (err error) {
 	e := &b.event
 	if b.events.options.Debezium && e.after.typ == nil {
 		b.notices.add("", "the change events have no schemas, so dates, times, decimals and bytes are decoded only for columns of those types, which --create and --add-columns cannot infer")
+	}
+	if e.action == Upsert && e.after.isNull() {
+		b.notices.add(b.events.options.ValueColumn, "stores the value null; only a tombstone, or a null with a schema, deletes its row")
 	}
 	b.beginRow()
 	if b.events.options.ValueColumn == "" {
@@ -218,6 +250,7 @@ func (b *rowBuilder) deleteOldKey(newRow []textrows.Cell) (moved bool, _ error) 
 		return false, nil
 	}
 	b.endRow(Delete)
+	b.rows[len(b.rows)-1].oldKey = true
 	b.swapLastRows() // The deletion comes first, because two texts may be the same key.
 	return true, nil
 }
@@ -231,6 +264,9 @@ func (b *rowBuilder) addDelete(ctx context.Context) error {
 	}
 	b.beginRow()
 	if err := b.setParts(ctx, b.key); err != nil {
+		return err
+	}
+	if err := b.setKeyFields(b.event.marked); err != nil {
 		return err
 	}
 	if err := b.completeKey(ctx, b.event.before); err != nil {
@@ -267,7 +303,7 @@ func (b *rowBuilder) setFields(contested bool) error {
 		value := document{key.Next(), object.typ.Field(name)}
 		switch at = b.columnOfField(name, value.typ, at+1); {
 		case at < 0, contested && b.columns[at].prefersAnother(name, object):
-			if value.needsColumn() && !connect.Unavailable(value.Raw()) {
+			if value.needsColumn() && !connect.Unavailable(value.Raw()) && !b.events.deletions.isMarker(string(name)) {
 				b.unknown.add(name, value)
 			}
 		case b.columns[at].origin != fromField:

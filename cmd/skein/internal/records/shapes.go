@@ -11,8 +11,8 @@ import (
 type shape struct {
 	action      Action
 	columns     []int
-	schema      *arrow.Schema
 	unavailable []string
+	kept        []string // the columns whose stored values an Update keeps
 	partial     PartialValue
 }
 
@@ -21,6 +21,8 @@ type shapes struct {
 	target *target
 	all    []shape
 	byKey  map[string]int32
+	// omissions has the fillable columns that rows omit, which do not count for their shapes.
+	omissions omissions
 
 	key, lastKey []byte
 	last         int32
@@ -38,7 +40,9 @@ func (s *shapes) of(action Action, has []presence, unchanged []string) int32 {
 		}
 	} else {
 		for _, at := range s.target.optional {
-			s.key = append(s.key, byte(has[at]))
+			if !s.target.columns[at].isFillable {
+				s.key = append(s.key, byte(has[at]))
+			}
 		}
 	}
 	if bytes.Equal(s.key, s.lastKey) {
@@ -66,18 +70,26 @@ func (t *target) newShape(action Action, has []presence, unchanged []string) sha
 		if p == unavailable && action == MoveIn {
 			s.unavailable = append(s.unavailable, t.columns[at].Name)
 		}
+		if p == unavailable && action == Update {
+			s.kept = append(s.kept, t.columns[at].Name)
+		}
 		if t.columns[at].origin == fromValue && !onlyKey && len(unchanged) > 0 {
 			s.partial = PartialValue{t.columns[at].Name, slices.Clone(unchanged)}
 		}
-		isSet := p == present || p == missing && !slices.Contains(t.optional, at)
+		hasGaps := t.columns[at].isFillable && action.allowsGaps()
+		isSet := p == present || hasGaps || p == missing && !slices.Contains(t.optional, at)
 		if isSet && !onlyKey && !slices.Contains(s.columns, at) {
 			s.columns = append(s.columns, at)
 		}
 	}
-	fields := make([]arrow.Field, len(s.columns))
-	for i, at := range s.columns {
+	return s
+}
+
+// schemaOf returns the schema in which some columns are sent.
+func (t *target) schemaOf(columns []int) *arrow.Schema {
+	fields := make([]arrow.Field, len(columns))
+	for i, at := range columns {
 		fields[i] = arrow.Field{Name: t.columns[at].Name, Type: t.sent.Field(at).Type, Nullable: true}
 	}
-	s.schema = arrow.NewSchema(fields, nil)
-	return s
+	return arrow.NewSchema(fields, nil)
 }

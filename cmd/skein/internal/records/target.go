@@ -30,6 +30,7 @@ type target struct {
 	key      []int // nil if records are appended
 	parts    []int // filled from parts of the record other than its fields
 	optional []int // the server fills them if a row lacks them
+	fillable []int // those of optional that a step can have with gaps
 
 	cascades, cascadesUpdates bool // see Table
 
@@ -41,6 +42,8 @@ type column struct {
 	arrow.Field
 	origin      origin
 	inKey       bool
+	isFillable  bool
+	isPadded    bool
 	isJSON      bool
 	isInteger   bool
 	loss        lossCheck // or nil
@@ -61,6 +64,11 @@ func newTarget(table Table, o *Options) (*target, error) {
 		}
 		if c.origin == fromServer || slices.Contains(table.Defaults, f.Name) {
 			t.optional = append(t.optional, i)
+		}
+		c.isPadded = slices.Contains(table.Padded, f.Name)
+		c.isFillable = slices.Contains(table.Fillable, f.Name)
+		if c.isFillable {
+			t.fillable = append(t.fillable, i)
 		}
 		t.columns = append(t.columns, c)
 	}

@@ -11,8 +11,8 @@ import (
 
 // identity has the present ids of the session's tables, with "" for a missing one. A rewrite gives a table another id.
 type identity struct {
-	table, offsets, rejects, moved string
-	version                        string // of the target's definition
+	table, offsets, rejects, moved, versions string
+	version                                  string // of the target's definition
 	// binding is the difference between the origins of the target and the offsets. It changes when one of them is
 	// restored or replaced without the other. See catalog.Table.OriginIn.
 	binding int64
@@ -20,7 +20,7 @@ type identity struct {
 
 func (s *Session) identify(ctx context.Context) (ids identity, _ error) {
 	rows, err := s.query(ctx, fmt.Sprintf("SELECT table_name, table_id, version, origin FROM skein.tables WHERE table_schema = %s AND table_name IN (%s)",
-		sqllex.QuoteString(s.table.Schema), stringList(s.table.Name, s.offsets.Name, s.rejects.Name, s.moved.Name)))
+		sqllex.QuoteString(s.table.Schema), stringList(s.table.Name, s.offsets.Name, s.rejects.Name, s.moved.Name, s.versions.Name)))
 	if sqlstate.CodeOf(err) == sqlstate.UndefinedColumn {
 		return ids, sqlstate.New(sqlstate.FeatureNotSupported, "skein consume needs a server of release 0.6 or later").WithHint("Upgrade the cluster first.")
 	}
@@ -38,6 +38,8 @@ func (s *Session) identify(ctx context.Context) (ids identity, _ error) {
 			ids.rejects = r[1]
 		case s.moved.Name:
 			ids.moved = r[1]
+		case s.versions.Name:
+			ids.versions = r[1]
 		}
 	}
 	return ids, err
@@ -57,7 +59,7 @@ func (s *Session) checkOwners(ctx context.Context) error {
 	rows, err := s.query(ctx, fmt.Sprintf(`SELECT c.relname, r.rolname FROM pg_catalog.pg_class t
 		JOIN pg_catalog.pg_class c ON c.relnamespace = t.relnamespace JOIN pg_catalog.pg_roles r ON r.oid = c.relowner
 		WHERE t.oid = to_regclass(%[1]s) AND c.relname IN (%[2]s) AND r.rolname <> current_user AND NOT (`+privileged+" AND ("+unrestricted+"))",
-		sqllex.QuoteString(quoted(s.table)), stringList(s.offsets.Name, s.rejects.Name, s.moved.Name)))
+		sqllex.QuoteString(quoted(s.table)), stringList(s.offsets.Name, s.rejects.Name, s.moved.Name, s.versions.Name)))
 	if err != nil || len(rows) == 0 {
 		return err
 	}

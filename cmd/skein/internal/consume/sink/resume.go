@@ -10,7 +10,7 @@ import (
 
 // Resume checks that the stored offsets belong to the topic and the table, and returns a writer that continues from them.
 func (s *Session) Resume(ctx context.Context, state *topic.State) (*Writer, error) {
-	for {
+	for gained := false; ; {
 		ids, err := s.prepare(ctx)
 		if err != nil {
 			return nil, err
@@ -21,8 +21,9 @@ func (s *Session) Resume(ctx context.Context, state *topic.State) (*Writer, erro
 		}
 		sameTable := !stored.Diverged && stored.tableName == s.table.Name
 		if sameTable && stored.TopicID == state.ID && len(stored.Positions) >= int(state.Partitions) {
-			return s.newWriter(ctx, ids, stored)
+			return s.newWriter(ctx, ids, stored, gained)
 		}
+		gained = gained || len(stored.Positions) > 0 && len(stored.Positions) < int(state.Partitions)
 		err = s.amend(ctx, func(stored Checkpoint, now identity) error {
 			positions, err := s.continuation(ctx, state, stored, now)
 			if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/cmd/skein/internal/records"
 	"skein/internal/base/consumername"
 	"skein/internal/base/sqllex"
 	"skein/internal/client"
@@ -22,9 +23,10 @@ import (
 )
 
 const (
-	movedPrefix   = "skein_moved_"
-	rejectsSuffix = "_rejects"
-	closeTimeout  = 2 * time.Second
+	movedPrefix    = "skein_moved_"
+	versionsPrefix = "skein_versions_"
+	rejectsSuffix  = "_rejects"
+	closeTimeout   = 2 * time.Second
 )
 
 // timeouts bound how long the locks of a killed or paused consumer delay its successor.
@@ -38,20 +40,24 @@ type Session struct {
 	client                  *client.Client
 	table, offsets, rejects client.Table
 	moved                   client.Table // without a name unless keys can change
-	topic                   string
+	versions                client.Table // without a name unless changes have versions
+	topic, versionBy        string
 	cluster, zone           string
 }
 
-// Open takes ownership of a client, also if it fails. keysChange says that steps may move rows.
-func Open(ctx context.Context, c *client.Client, table client.Table, topic string, keysChange bool) (*Session, error) {
-	s := &Session{client: c, table: table, topic: topic}
+// Open takes ownership of a client, also if it fails.
+func Open(ctx context.Context, c *client.Client, table client.Table, topic string, o records.Options) (*Session, error) {
+	s := &Session{client: c, table: table, topic: topic, versionBy: o.VersionBy}
 	if err := s.configure(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("connecting to Skein: %w", err)
 	}
 	s.offsets, s.rejects = companion(s.table, consumername.OffsetsPrefix, ""), companion(s.table, "", rejectsSuffix)
-	if keysChange {
+	if o.MovesRows() {
 		s.moved = companion(s.table, movedPrefix, "")
+	}
+	if o.VersionBy != "" {
+		s.versions = companion(s.table, versionsPrefix, "")
 	}
 	return s, nil
 }

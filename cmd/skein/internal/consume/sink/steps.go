@@ -17,11 +17,18 @@ import (
 // maxKeys keeps a delete or update within its timeout, even where the server runs it key by key.
 const maxKeys = 4096
 
+// maxUpserts is the server's limit of parameter sets in one execution.
+const maxUpserts = 100_000
+
 const equalsParameter = "%[1]s = $%[2]d"
 
 // runStep changes the target table in the open transaction.
 func (w *Writer) runStep(ctx context.Context, all []records.Record, step records.Step) error {
 	s := w.session
+	step, err := s.fillGaps(ctx, step)
+	if err != nil {
+		return err
+	}
 	switch step.Action {
 	case records.Insert:
 		return s.ingest(ctx, step)
@@ -51,12 +58,13 @@ func (w *Writer) runStep(ctx context.Context, all []records.Record, step records
 
 // parameterSets divides a step's rows among statements.
 func parameterSets(step records.Step) (sets []arrow.RecordBatch) {
+	size := int64(maxKeys)
 	if step.Action == records.Upsert {
-		return step.Rows
+		size = maxUpserts
 	}
 	for _, rows := range step.Rows {
-		for from := int64(0); from < rows.NumRows(); from += maxKeys {
-			sets = append(sets, rows.NewSlice(from, min(from+maxKeys, rows.NumRows())))
+		for from := int64(0); from < rows.NumRows(); from += size {
+			sets = append(sets, rows.NewSlice(from, min(from+size, rows.NumRows())))
 		}
 	}
 	return sets

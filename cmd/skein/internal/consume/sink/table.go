@@ -19,7 +19,7 @@ type definition struct {
 }
 
 func (d definition) equal(o definition) bool {
-	sameColumns := d.Schema.Equal(o.Schema) && slices.Equal(d.Key, o.Key)
+	sameColumns := d.Schema.Equal(o.Schema) && slices.Equal(d.Key, o.Key) && slices.Equal(d.Padded, o.Padded)
 	return sameColumns && slices.Equal(d.Defaults, o.Defaults) && slices.Equal(d.Generated, o.Generated) && slices.Equal(d.drawn, o.drawn)
 }
 
@@ -35,6 +35,9 @@ func (s *Session) describe(ctx context.Context) (d definition, err error) {
 		return d, err
 	}
 	if d.Cascades, d.CascadesUpdates, err = s.cascades(ctx); err != nil {
+		return d, err
+	}
+	if d.Padded, err = s.paddedKeys(ctx, d); err != nil {
 		return d, err
 	}
 	d.Zone = s.zone
@@ -137,6 +140,11 @@ func (s *Session) prepare(ctx context.Context) (identity, error) {
 	if s.moved.Name != "" && ids.moved == "" {
 		if err := s.exec(ctx, "CREATE TABLE IF NOT EXISTS "+quoted(s.moved)+movedDefinition); err != nil {
 			return ids, fmt.Errorf("creating %s: %w", quoted(s.moved), err)
+		}
+	}
+	if s.versions.Name != "" && ids.versions == "" {
+		if err := s.exec(ctx, "CREATE TABLE IF NOT EXISTS "+quoted(s.versions)+versionsDefinition); err != nil {
+			return ids, fmt.Errorf("creating %s: %w", quoted(s.versions), err)
 		}
 	}
 	if ids, err = s.identify(ctx); err != nil {

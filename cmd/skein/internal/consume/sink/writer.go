@@ -13,6 +13,9 @@ import (
 
 // Writer runs the transactions of a session: Begin, any number of Apply, and Commit.
 type Writer struct {
+	// GainedPartitions says that the topic had more partitions than the stored offsets.
+	GainedPartitions bool
+
 	session    *Session
 	ids        identity
 	definition definition
@@ -21,17 +24,22 @@ type Writer struct {
 	lastMoves map[int32]int64
 	// byKey says that the transaction has done more than append.
 	byKey bool
+	// versioned has the keys whose versions the transaction has written.
+	versioned map[records.KeyHash]bool
 	// expired is when ExpireMoved has last run.
 	expired time.Time
 }
 
-func (s *Session) newWriter(ctx context.Context, ids identity, stored Checkpoint) (*Writer, error) {
+func (s *Session) newWriter(ctx context.Context, ids identity, stored Checkpoint, gained bool) (*Writer, error) {
 	d, err := s.describe(ctx)
 	if err != nil {
 		return nil, err
 	}
+	if d.Fillable, err = s.fillable(ctx, d); err != nil {
+		return nil, err
+	}
 	last, err := s.lastMoves(ctx)
-	return &Writer{session: s, ids: ids, definition: d, stored: stored, lastMoves: last}, err
+	return &Writer{GainedPartitions: gained, session: s, ids: ids, definition: d, stored: stored, lastMoves: last}, err
 }
 
 // Table describes the target table. Commit fails if the description no longer holds.
@@ -48,17 +56,28 @@ func (w *Writer) Rollback(ctx context.Context) error { return w.session.exec(ctx
 
 // Begin starts a transaction. It defers no constraint, so that a violation can be traced to its record.
 func (w *Writer) Begin(ctx context.Context) error {
-	w.byKey = false
+	w.byKey, w.versioned = false, map[records.KeyHash]bool{}
 	return w.session.exec(ctx, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE")
 }
 
-// Apply runs every step or none. The steps index all.
+// Apply runs every step of a batch or none. all has its records. A batch with versions gets its steps here.
 // If the server refuses a row, Apply returns the reason, and the transaction continues.
-func (w *Writer) Apply(ctx context.Context, all []records.Record, steps []records.Step) (refusal *sqlstate.Error, err error) {
+func (w *Writer) Apply(ctx context.Context, all []records.Record, rows *records.Batch) (refusal *sqlstate.Error, err error) {
+	revisions, err := w.plan(ctx, rows)
+	if err != nil {
+		return nil, w.explain(ctx, err)
+	}
+	steps := rows.Steps
 	// The server undoes a single failed statement by itself.
-	guarded := len(steps) > 1 || len(steps) == 1 && !isOneStatement(steps[0])
+	guarded := len(rows.Versions) > 0 || len(steps) > 1 || len(steps) == 1 && !isOneStatement(steps[0])
 	if guarded {
 		err = w.session.exec(ctx, "SAVEPOINT batch")
+	}
+	if err == nil {
+		err = w.writeVersions(ctx, rows.Versions, revisions)
+	}
+	if err != nil {
+		return nil, w.explain(ctx, err)
 	}
 	for i := 0; i < len(steps) && err == nil; i++ {
 		w.byKey = w.byKey || steps[i].Action != records.Insert
@@ -73,6 +92,9 @@ func (w *Writer) Apply(ctx context.Context, all []records.Record, steps []record
 		return refusal, nil
 	case refusal != nil:
 		return refusal, w.session.exec(ctx, "ROLLBACK TO batch; RELEASE batch")
+	}
+	for _, v := range rows.Versions {
+		w.versioned[v.Key] = true
 	}
 	return nil, w.session.exec(ctx, "RELEASE batch")
 }

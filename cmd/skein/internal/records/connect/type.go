@@ -54,6 +54,14 @@ func (t *Type) Field(name []byte) *Type {
 	return t.fields[string(name)]
 }
 
+// Element returns the type of an array's elements, or nil.
+func (t *Type) Element() *Type {
+	if t == nil {
+		return nil
+	}
+	return t.element
+}
+
 // Encoded reports whether values need a Rewriter.
 func (t *Type) Encoded() bool { return t != nil && t.encoding != plain }
 
