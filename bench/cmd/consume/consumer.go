@@ -11,13 +11,19 @@ import (
 	"skein/bench/internal/skeinproc"
 )
 
+// consumer returns the command that consumes a topic into the table of events.
+func (r *rig) consumer(ctx context.Context, s *server, topic string, flags ...string) *exec.Cmd {
+	arguments := []string{"consume", "--addr", s.Address, "--brokers", r.broker.Address, "--topic", topic, "--table", "events"}
+	return exec.CommandContext(ctx, r.skein, append(arguments, flags...)...)
+}
+
 // whileConsuming runs a function beside `skein consume`, and returns the consumer's peak memory in MiB.
 // The function's context ends if the consumer does.
-func (r *rig) whileConsuming(ctx context.Context, s *server, topic string, f func(context.Context) error) (float64, error) {
+func (r *rig) whileConsuming(ctx context.Context, s *server, topic string, f func(context.Context) error, flags ...string) (float64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var log bytes.Buffer
-	cmd := exec.CommandContext(ctx, r.skein, "consume", "--addr", s.Address, "--brokers", r.broker.Address, "--topic", topic, "--table", "events")
+	cmd := r.consumer(ctx, s, topic, flags...)
 	cmd.Stderr = &log
 	if err := cmd.Start(); err != nil {
 		return 0, err

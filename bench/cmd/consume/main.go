@@ -1,5 +1,5 @@
 // Command consume measures `skein consume` between a scratch Kafka broker and `skein dev`: its rate
-// against that of `skein load`, its memory, and the lag from a producer to a materialized view.
+// against that of `skein load`, its memory, the lag from a producer to a materialized view, and the cost of some kinds of records.
 package main
 
 import (
@@ -14,6 +14,7 @@ import (
 type options struct {
 	skein, jars                       string
 	rows, partitions, rounds, seconds int
+	onlyCosts                         bool
 }
 
 func main() { program.Main("consume", run) }
@@ -27,6 +28,7 @@ func run(ctx context.Context, args []string) (err error) {
 	fs.IntVar(&o.partitions, "partitions", 4, "the partitions of each topic")
 	fs.IntVar(&o.rounds, "rounds", 3, "how often each command runs; the median counts")
 	fs.IntVar(&o.seconds, "seconds", 30, "how long the lag is measured")
+	fs.BoolVar(&o.onlyCosts, "only-costs", false, "measure only the CPU time of omitted columns, repeated keys and versions")
 	if err := fs.Parse(args); err != nil {
 		return err
 	}
@@ -41,12 +43,20 @@ func run(ctx context.Context, args []string) (err error) {
 	if err := r.start(ctx); err != nil {
 		return err
 	}
-	rate, err := r.measureRate(ctx)
-	if err == nil {
-		err = r.withServer(ctx, func(s *server) error { return r.measureLag(ctx, s, rate/3) })
+	err = r.measureCosts(ctx)
+	if err == nil && !o.onlyCosts {
+		err = r.measureRateAndLag(ctx)
 	}
 	if err = errors.Join(err, r.figures.Print(os.Stdout, "consume", nil)); err == nil && r.figures.Missed() {
 		return errors.New("a goal is missed")
 	}
 	return err
+}
+
+func (r *rig) measureRateAndLag(ctx context.Context) error {
+	rate, err := r.measureRate(ctx)
+	if err != nil {
+		return err
+	}
+	return r.withServer(ctx, func(s *server) error { return r.measureLag(ctx, s, rate/3) })
 }
