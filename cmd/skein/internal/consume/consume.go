@@ -31,7 +31,7 @@ const (
 // quietRestarts is how often in a row sink.ErrStale counts as normal, as it is after a rebalance or an ALTER TABLE.
 const quietRestarts = 3
 
-// errReassigned ends an attempt whose partitions have changed.
+// errReassigned ends an attempt whose partitions have changed, or have become reachable or unreachable.
 var errReassigned = errors.New("the partitions have changed")
 
 // Options are the command's flags.
@@ -75,7 +75,11 @@ func newConsumer(o Options) (*consumer, error) {
 		o.Records.MaxColumns = maxColumns
 	}
 	inspector, err := topic.NewInspector(o.Topic)
-	return &consumer{Options: o, inspector: inspector, metrics: newMetrics(o.Topic.Name, o.Table), warnings: warnings{log: o.Log}}, err
+	if err != nil {
+		return nil, err
+	}
+	o.Topic = inspector.Config()
+	return &consumer{Options: o, inspector: inspector, metrics: newMetrics(o.Topic.Name, o.Table), warnings: warnings{log: o.Log}}, nil
 }
 
 func (c *consumer) close() {

@@ -3,6 +3,7 @@ package consume
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"skein/cmd/skein/internal/consume/sink"
 	"skein/cmd/skein/internal/consume/topic"
@@ -32,11 +33,8 @@ func (c *consumer) prepare(ctx context.Context, session *sink.Session) (*topic.S
 
 // infer derives a table from the first batch that has a usable record.
 func (c *consumer) infer(ctx context.Context, state *topic.State) (columns []records.Column, key []string, _ error) {
-	starts, err := state.Starts()
-	if err != nil {
-		return nil, nil, err
-	}
-	reader, err := topic.NewReader(c.Topic, state, starts)
+	c.reportWaiting(state, state.UnreachablePartitions())
+	reader, err := topic.NewReader(c.Topic, state, state.Starts())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -71,7 +69,7 @@ func (c *consumer) awaitSample(ctx context.Context, reader *topic.Reader, state 
 		if err != nil {
 			return nil, err
 		}
-		if now.ID != state.ID || now.Partitions != state.Partitions {
+		if now.ID != state.ID || now.Partitions != state.Partitions || !slices.Equal(now.UnreachablePartitions(), state.UnreachablePartitions()) {
 			return nil, errReassigned
 		}
 		if now.Empty() {

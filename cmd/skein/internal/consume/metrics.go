@@ -1,6 +1,8 @@
 package consume
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -17,6 +19,9 @@ type metrics struct {
 	registry                                   *prometheus.Registry
 	running, partitions, lagRecords            prometheus.Gauge
 	records, rejects, unknown, commits, errors prometheus.Counter
+	unreachable                                *prometheus.GaugeVec
+	// waiting lists the unreachable partitions of this process. It changes only between pipelines.
+	waiting []int32
 	// asOf is the oldest AsOf of the partitions, in Unix microseconds.
 	asOf atomic.Int64
 	// progressed is set whenever the consumer has committed records, or has had none to commit.
@@ -38,6 +43,8 @@ func newMetrics(topic string, table client.Table) *metrics {
 		func() float64 { return max(time.Since(time.UnixMicro(m.asOf.Load())).Seconds(), 0) })
 	m.lagRecords = gauge("skein_consumer_lag_records", "Offsets between the stored positions and the last known ends of those partitions.")
 	m.partitions = gauge("skein_consumer_partitions", "Partitions that the group has assigned to this process.")
+	m.unreachable = add.NewGaugeVec(prometheus.GaugeOpts{Name: "skein_consumer_partition_unreachable",
+		Help: "1 for each partition that waits because its leader is missing or does not answer."}, []string{"partition"})
 	m.running = gauge("skein_consumer_running", "1 while the consumer is in its group and connected to Skein.")
 	m.records = counter("skein_consumer_records_total", "Records that were committed, including rejects.")
 	m.rejects = counter("skein_consumer_rejects_total", "Records that went to the table of rejects.")
@@ -51,9 +58,25 @@ func (m *metrics) committed(records, rejects int, progress map[int32]sink.Progre
 	m.commits.Inc()
 	m.records.Add(float64(records))
 	m.rejects.Add(float64(rejects))
-	if lag := m.setLag(progress); records > 0 || lag == 0 {
+	lag := m.setLag(progress)
+	for _, p := range m.waiting {
+		lag -= progress[p].End - progress[p].Offset
+	}
+	if records > 0 || lag == 0 {
 		m.progressed.Store(true)
 	}
+}
+
+func (m *metrics) setWaiting(partitions []int32) {
+	for _, p := range m.waiting {
+		if !slices.Contains(partitions, p) {
+			m.unreachable.DeleteLabelValues(fmt.Sprint(p))
+		}
+	}
+	for _, p := range partitions {
+		m.unreachable.WithLabelValues(fmt.Sprint(p)).Set(1)
+	}
+	m.waiting = partitions
 }
 
 // setLag returns the lag in offsets.

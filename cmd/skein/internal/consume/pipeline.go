@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"runtime"
 	"time"
 
@@ -43,6 +44,7 @@ type pipeline struct {
 	consumer   *consumer
 	applier    *applier
 	assignment topic.Assignment
+	reach      *reach
 	lanes      []lane
 }
 
@@ -53,21 +55,31 @@ func runPipeline(ctx context.Context, c *consumer, a *applier) error {
 	if err != nil {
 		return err
 	}
+	a.tracker.resumed = maps.Clone(from)
+	p.reach = newReach(p.assignment.Partitions, a.tracker.topicState())
 	if err := p.probe(ctx); err != nil { // The reader needs a state that is newer than its positions.
 		return err
 	}
+	state := a.tracker.topicState()
+	waiting := p.reach.settle(state)
+	for _, partition := range waiting {
+		delete(from, partition)
+	}
+	if p.assignment.Joined {
+		c.reportWaiting(state, waiting)
+	}
 	group, running := errgroup.WithContext(ctx)
 	group.Go(func() error { return c.member.AwaitFailure(running) })
-	group.Go(func() error { return p.watch(running) })
 	if len(from) > 0 {
 		for range min(max(runtime.GOMAXPROCS(0)/2, 1), maxDecoders) {
 			l := lane{make(chan *topic.Batch), make(chan decoded)}
 			p.lanes = append(p.lanes, l)
 			group.Go(func() error { return p.decode(running, l) })
 		}
-		group.Go(func() error { return p.read(running, from) })
+		group.Go(func() error { return p.read(running, state, from) })
 		group.Go(func() error { return p.write(running) })
 	}
+	group.Go(func() error { return p.watch(running) })
 	if p.assignment.Joined {
 		table := a.session.Table()
 		c.logf("consuming partitions %v of topic %s into %s", p.assignment.Partitions, c.Topic.Name, sqllex.QuoteName(table.Schema, table.Name))
@@ -89,8 +101,8 @@ func send[T any](ctx context.Context, to chan<- T, value T) error {
 	}
 }
 
-func (p *pipeline) read(ctx context.Context, from topic.Positions) error {
-	reader, err := topic.NewReader(p.consumer.Topic, p.applier.tracker.topicState(), from)
+func (p *pipeline) read(ctx context.Context, state *topic.State, from topic.Positions) error {
+	reader, err := topic.NewReader(p.consumer.Topic, state, from)
 	if err != nil {
 		return err
 	}
@@ -180,7 +192,7 @@ func (p *pipeline) watch(ctx context.Context) error {
 			return err
 		}
 		p.publish(ctx)
-		if standby := p.assignment.Joined && len(p.assignment.Partitions) == 0; standby {
+		if standby := p.assignment.Joined && len(p.lanes) == 0; standby {
 			p.consumer.metrics.progressed.Store(true)
 		}
 	}
@@ -188,6 +200,9 @@ func (p *pipeline) watch(ctx context.Context) error {
 
 func (p *pipeline) probe(ctx context.Context) error {
 	state, err := p.consumer.inspector.State(ctx)
+	if err == nil && p.reach.changed(state) { // The tracker must not see the bounds of a partition that no reader has checked.
+		err = errReassigned
+	}
 	if err == nil {
 		err = p.applier.tracker.observe(state)
 	}

@@ -61,15 +61,12 @@ func (t seekTarget) named(state *topic.State) []int32 {
 	return slices.Collect(maps.Keys(state.Bounds))
 }
 
-// resolve returns the new positions of all partitions.
+// resolve returns the new positions of all partitions, which must be reachable.
 func (t seekTarget) resolve(state *topic.State, stored sink.Checkpoint) (topic.Positions, error) {
-	positions, err := state.Starts()
-	if err != nil {
-		return nil, err
-	}
 	if err := t.check(state, stored); err != nil {
 		return nil, err
 	}
+	positions := state.Starts()
 	for p, bounds := range state.Bounds {
 		given, isGiven := t.positions[p]
 		old, isStored := stored.Positions[p]
@@ -77,6 +74,7 @@ func (t seekTarget) resolve(state *topic.State, stored sink.Checkpoint) (topic.P
 		switch {
 		case isGiven:
 			positions[p] = topic.Position{Offset: min(given.Offset, bounds.Stable), Epoch: topic.NoEpoch}
+		case old == topic.UnknownStart && t.kind != seekLatest: // It begins at the start of its log.
 		case isStored && keeps:
 			positions[p] = old
 		case t.kind == seekOffsets: // All records of a new partition are due, even deleted ones.
@@ -137,6 +135,9 @@ func Seek(ctx context.Context, o Options, text string) error {
 
 func (c *consumer) seek(ctx context.Context, session *sink.Session, target seekTarget) error {
 	state, err := c.prepare(ctx, session)
+	if err == nil {
+		err = requireReachable(state)
+	}
 	if err == nil && target.kind == seekTime {
 		target.positions, err = c.inspector.After(ctx, target.time)
 	}
@@ -165,4 +166,14 @@ func (c *consumer) seek(ctx context.Context, session *sink.Session, target seekT
 	}
 	c.Log("the offsets are stored; run the command without --seek to consume")
 	return nil
+}
+
+// requireReachable fails unless the bounds of all partitions are known, because a seek stores the offsets of all.
+func requireReachable(state *topic.State) error {
+	partitions := state.UnreachablePartitions()
+	if len(partitions) == 0 {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInState, "--seek: partitions %v of topic %s are unreachable: %v", partitions, state.Name, state.Unreachable[partitions[0]]).
+		WithHint("No offset has changed. Run the command again when all partitions are reachable.")
 }

@@ -16,6 +16,14 @@ type tracker struct {
 	committed map[int32]sink.Progress
 	// goals has an earlier state for each partition, whose end even a consumer that is always behind will reach.
 	goals map[int32]*topic.State
+	// resumed has the positions at which the attempt began.
+	resumed topic.Positions
+}
+
+// endsBy reports whether an offset has reached the end that a partition had in a state. A log that ends before the
+// resumed position was truncated, and its end says nothing about the table.
+func (t *tracker) endsBy(state *topic.State, partition int32, offset int64) bool {
+	return state.EndsBy(partition, offset) && !state.EndsBy(partition, t.resumed[partition].Offset-1)
 }
 
 func (t *tracker) topicState() *topic.State {
@@ -47,17 +55,20 @@ func (t *tracker) after(entries map[int32]topic.Entry) map[int32]sink.Progress {
 				p.HeldMillis = heldMillis(e.Time)
 			}
 		}
-		if goal := t.goals[partition]; goal.EndsBy(partition, p.Offset) {
+		if goal := t.goals[partition]; t.endsBy(goal, partition, p.Offset) {
 			p.CaughtUp = goal.At
 		}
-		if t.state.EndsBy(partition, p.Offset) {
+		if t.endsBy(t.state, partition, p.Offset) {
 			reached, p.CaughtUp = t.state.At, t.state.At
 		}
 		// A producer can give a record any time, or none.
 		if plausible := reached.Unix() > 0 && !reached.After(now); plausible && reached.After(p.AsOf) {
 			p.AsOf = reached
 		}
-		p.End = max(p.End, p.Offset, t.state.Bounds[partition].End)
+		if bounds, known := t.state.Bounds[partition]; known {
+			p.End = bounds.End
+		}
+		p.End = max(p.End, p.Offset)
 		all[partition] = p
 	}
 	return all

@@ -23,3 +23,18 @@ func TestConsumerThatStaysBehindCatchesUpWithEarlierEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownOrTruncatedEndDoesNotAdvanceTheTime(t *testing.T) {
+	at := topic.Position{Offset: 10}
+	for name, c := range map[string]struct {
+		bounds   map[int32]topic.Bounds
+		complete bool
+		end      int64
+	}{"reached": {map[int32]topic.Bounds{0: {End: 10}}, true, 10}, "truncated": {map[int32]topic.Bounds{0: {End: 9}}, false, 10}, "unknown": {nil, false, 12}} {
+		tr := tracker{state: &topic.State{At: time.Unix(1, 0), Bounds: c.bounds}, goals: map[int32]*topic.State{}, resumed: topic.Positions{0: at}}
+		tr.commit(map[int32]sink.Progress{0: {Position: at, End: 12}})
+		if p := tr.after(nil)[0]; p.AsOf.IsZero() == c.complete || p.CaughtUp.IsZero() == c.complete || p.End != c.end {
+			t.Errorf("%s: %+v", name, p)
+		}
+	}
+}

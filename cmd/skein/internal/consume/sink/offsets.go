@@ -52,7 +52,7 @@ func (s *Session) ofTopic() string { return "topic = " + sqllex.QuoteString(s.to
 // readCheckpoint returns no positions if none are stored.
 func (s *Session) readCheckpoint(ctx context.Context, now identity) (Checkpoint, error) {
 	c := Checkpoint{Positions: topic.Positions{}, progress: map[int32]Progress{}}
-	rows, err := s.query(ctx, "SELECT topic_id, table_name, format, partition, next_offset, leader_epoch, binding, load_end, "+unixMillis("caught_up_at")+
+	rows, err := s.query(ctx, "SELECT topic_id, table_name, format, partition, next_offset, leader_epoch, binding, end_offset, load_end, "+unixMillis("caught_up_at")+
 		" FROM "+quoted(s.offsets)+" WHERE "+s.ofTopic())
 	if err != nil {
 		return c, fmt.Errorf("reading %s: %w", quoted(s.offsets), err)
@@ -61,7 +61,7 @@ func (s *Session) readCheckpoint(ctx context.Context, now identity) (Checkpoint,
 		var format, partition int32
 		var binding, caughtUp int64
 		var p Progress
-		_, err := fmt.Sscan(strings.Join(r[2:], " "), &format, &partition, &p.Offset, &p.Epoch, &binding, &p.LoadEnd, &caughtUp)
+		_, err := fmt.Sscan(strings.Join(r[2:], " "), &format, &partition, &p.Offset, &p.Epoch, &binding, &p.End, &p.LoadEnd, &caughtUp)
 		if err != nil || format != offsetsFormat || p.Offset < 0 {
 			return c, sqlstate.New(sqlstate.DataCorrupted, "the rows of topic %s in %s are damaged, or from a newer release", s.topic, quoted(s.offsets)).
 				WithHint("Use that release, or restore the table together with its offsets.")

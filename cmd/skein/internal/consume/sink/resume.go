@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	"skein/cmd/skein/internal/consume/topic"
 	"skein/sqlstate"
@@ -20,7 +21,7 @@ func (s *Session) Resume(ctx context.Context, state *topic.State) (*Writer, erro
 			return nil, err
 		}
 		sameTable := !stored.Diverged && stored.tableName == s.table.Name
-		if sameTable && stored.TopicID == state.ID && len(stored.Positions) >= int(state.Partitions) {
+		if sameTable && stored.TopicID == state.ID && len(stored.Positions) >= int(state.Partitions) && len(foundStarts(state, stored)) == 0 {
 			return s.newWriter(ctx, ids, stored)
 		}
 		err = s.amend(ctx, func(stored Checkpoint, now identity) error {
@@ -48,7 +49,11 @@ func (s *Session) continuation(ctx context.Context, state *topic.State, stored C
 		if err := s.forgetMoved(ctx, "true"); err != nil {
 			return nil, err
 		}
-		return state.Starts()
+		positions := state.Starts()
+		for p := range state.Unreachable {
+			positions[p] = topic.UnknownStart
+		}
+		return positions, nil
 	}
 	if err := state.CheckID(stored.TopicID); err != nil {
 		return nil, err
@@ -58,7 +63,15 @@ func (s *Session) continuation(ctx context.Context, state *topic.State, stored C
 			stored.Positions[p] = topic.Position{Epoch: topic.NoEpoch}
 		}
 	}
+	maps.Copy(stored.Positions, foundStarts(state, stored))
 	return stored.Positions, nil
+}
+
+// foundStarts returns the first positions of the partitions that are reachable for the first time.
+func foundStarts(state *topic.State, stored Checkpoint) topic.Positions {
+	starts := state.Starts()
+	maps.DeleteFunc(starts, func(p int32, _ topic.Position) bool { return stored.Positions[p] != topic.UnknownStart })
+	return starts
 }
 
 // checkFirstStart fails if the table's rows may come from the topic, as after a restore or a rename without the offsets.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // DefaultTombstoneLifetime is Kafka's default of delete.retention.ms.
@@ -21,25 +21,39 @@ const forever = time.Duration(math.MaxInt64)
 // TombstoneLifetime returns the age from which compaction may remove a tombstone.
 // For a user without DescribeConfigs, it assumes a compacted topic with Kafka's default.
 func (i *Inspector) TombstoneLifetime(ctx context.Context) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	topics, err := kadm.NewClient(i.client).DescribeTopicConfigs(ctx, i.config.Name)
-	described, missing := topics.On(i.config.Name, nil)
-	if err = cmp.Or(err, missing, described.Err); err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+	described, err := i.describeConfigs(ctx)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return 0, i.config.explain(err)
 	}
 	lifetime := DefaultTombstoneLifetime
-	for _, c := range described.Configs {
+	for _, c := range described {
 		switch {
-		case c.Key == "cleanup.policy" && !strings.Contains(c.MaybeValue(), "compact"):
+		case c.Value == nil:
+		case c.Name == "cleanup.policy" && !strings.Contains(*c.Value, "compact"):
 			return forever, nil
-		case c.Key == "delete.retention.ms":
-			if lifetime, err = time.ParseDuration(c.MaybeValue() + "ms"); err != nil { // It is centuries.
+		case c.Name == "delete.retention.ms":
+			if lifetime, err = time.ParseDuration(*c.Value + "ms"); err != nil { // It is centuries.
 				return forever, nil
 			}
 		}
 	}
 	return lifetime, nil
+}
+
+func (i *Inspector) describeConfigs(ctx context.Context) ([]kmsg.DescribeConfigsResponseResourceConfig, error) {
+	response, err := i.brokers.askAny(ctx, func() kmsg.Request {
+		r := kmsg.NewPtrDescribeConfigsRequest()
+		r.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: i.config.Name}}
+		return r
+	})
+	if err != nil {
+		return nil, err
+	}
+	topics := response.(*kmsg.DescribeConfigsResponse).Resources
+	if len(topics) != 1 {
+		return nil, kerr.UnknownTopicOrPartition
+	}
+	return topics[0].Configs, kerr.ErrorForCode(topics[0].ErrorCode)
 }
 
 // Gap is a range of offsets, some of which a reader did not get. To is the offset of the record after the last of those.

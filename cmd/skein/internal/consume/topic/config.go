@@ -6,9 +6,11 @@
 package topic
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +24,7 @@ import (
 	"skein/sqlstate"
 )
 
-// requestTimeout bounds a request with its retries.
+// requestTimeout bounds a request with its retries, and the making of a connection.
 const requestTimeout = 10 * time.Second
 
 // Config says how to reach a topic.
@@ -31,6 +33,9 @@ type Config struct {
 	Name    string
 	TLS     *tls.Config    // nil for none
 	SASL    sasl.Mechanism // nil for none
+
+	// unreachable returns why a connection to an address would fail, or nil. It may be nil.
+	unreachable func(address string) error
 }
 
 // Mechanism returns the SASL mechanism with a name.
@@ -48,9 +53,7 @@ func Mechanism(name, user, password string) (sasl.Mechanism, error) {
 
 func (c Config) client(options ...kgo.Opt) (*kgo.Client, error) {
 	options = append(options, kgo.SeedBrokers(c.Brokers...), kgo.ClientID("skein"), kgo.DisableClientMetrics(), kgo.MetadataMinAge(250*time.Millisecond))
-	if c.TLS != nil {
-		options = append(options, kgo.DialTLSConfig(c.TLS))
-	}
+	options = append(options, kgo.Dialer(c.dial))
 	if c.SASL != nil {
 		options = append(options, kgo.SASL(c.SASL))
 	}
@@ -59,6 +62,20 @@ func (c Config) client(options ...kgo.Opt) (*kgo.Client, error) {
 		return nil, sqlstate.New(sqlstate.InvalidParameter, "the settings for Kafka are invalid: %w", err)
 	}
 	return client, nil
+}
+
+// dial refuses an unreachable broker at once. The client then turns to another, if its request allows that.
+func (c Config) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if c.unreachable != nil {
+		if err := c.unreachable(address); err != nil {
+			return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+		}
+	}
+	dialer := &net.Dialer{Timeout: requestTimeout}
+	if c.TLS == nil {
+		return dialer.DialContext(ctx, network, address)
+	}
+	return (&tls.Dialer{NetDialer: dialer, Config: c.TLS}).DialContext(ctx, network, address)
 }
 
 // explain gives a SQLSTATE to the errors that a retry cannot mend.

@@ -115,7 +115,7 @@ type Reader struct {
 	lastLength int
 }
 
-// NewReader starts to read from positions, which must be older than the state.
+// NewReader starts to read from positions, which must be older than the state. Their partitions must be reachable in it.
 func NewReader(c Config, s *State, from Positions) (*Reader, error) {
 	for p, at := range from {
 		if err := s.checkPosition(p, at); err != nil {

@@ -1,15 +1,10 @@
 package topic
 
 import (
-	"cmp"
-	"context"
 	"encoding/base64"
-	"fmt"
+	"maps"
+	"slices"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"skein/sqlstate"
 )
@@ -23,6 +18,10 @@ type Position struct {
 	// Epoch is the leader epoch of the record before it, by which a broker detects a truncated log.
 	Epoch int32
 }
+
+// UnknownStart is the position of a partition that has been unreachable since the first start. It stands for the start
+// of the log at the time when the partition is first reached. Release 0.6 reads it as offset 0 without an epoch.
+var UnknownStart = Position{Offset: 0, Epoch: NoEpoch - 1}
 
 // Positions has a position for each of some partitions.
 type Positions map[int32]Position
@@ -42,70 +41,12 @@ type State struct {
 	ID         string
 	Partitions int32
 	brokers    int
-	// Bounds lacks the partitions that have no leader.
+	// Bounds lacks the unreachable partitions.
 	Bounds map[int32]Bounds
-	At     time.Time
-}
-
-// Inspector asks the brokers about a topic. It is safe for concurrent use.
-type Inspector struct {
-	config Config
-	client *kgo.Client
-}
-
-// NewInspector does not wait for the brokers.
-func NewInspector(c Config) (*Inspector, error) {
-	client, err := c.client(kgo.RetryTimeout(requestTimeout / 5))
-	return &Inspector{c, client}, err
-}
-
-// Close ends the connections.
-func (i *Inspector) Close() { i.client.Close() }
-
-// State returns the topic's present state.
-func (i *Inspector) State(ctx context.Context) (*State, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	admin, name, now := kadm.NewClient(i.client), i.config.Name, time.Now()
-	metadata, err := admin.Metadata(ctx, name)
-	detail := metadata.Topics[name]
-	if err = cmp.Or(err, detail.Err); err != nil {
-		return nil, i.config.explain(err)
-	}
-	s := &State{Name: name, ID: idText(detail.ID), Partitions: int32(len(detail.Partitions)), Bounds: map[int32]Bounds{}, At: now, brokers: len(metadata.Brokers)}
-	starts, startErr := admin.ListStartOffsets(ctx, name)
-	stables, stableErr := admin.ListCommittedOffsets(ctx, name)
-	ends, endErr := admin.ListEndOffsets(ctx, name)
-	for p := range s.Partitions {
-		if b := (Bounds{listed(starts, name, p), listed(stables, name, p), listed(ends, name, p)}); min(b.Start, b.Stable, b.End) >= 0 {
-			s.Bounds[p] = b
-		}
-	}
-	if len(s.Bounds) == 0 {
-		return nil, i.config.explain(cmp.Or[error](startErr, stableErr, endErr, starts.Error(), kerr.LeaderNotAvailable))
-	}
-	return s, nil
-}
-
-// listed returns a partition's offset, or -1.
-func listed(offsets kadm.ListedOffsets, name string, partition int32) int64 {
-	if o, ok := offsets.Lookup(name, partition); ok && o.Err == nil {
-		return o.Offset
-	}
-	return -1
-}
-
-// After returns each partition's first position at or after a time.
-func (i *Inspector) After(ctx context.Context, t time.Time) (Positions, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	offsets, err := kadm.NewClient(i.client).ListOffsetsAfterMilli(ctx, max(t.UnixMilli(), 0), i.config.Name)
-	if err = cmp.Or(err, offsets.Error()); err != nil {
-		return nil, i.config.explain(err)
-	}
-	positions := Positions{}
-	offsets.Each(func(o kadm.ListedOffset) { positions[o.Partition] = Position{o.Offset, NoEpoch} })
-	return positions, nil
+	// Unreachable has the reason for each partition whose leader is missing or has not told its bounds.
+	Unreachable map[int32]error
+	// At is a time before the brokers were asked.
+	At time.Time
 }
 
 // idText spells a topic id as Kafka's tools do.
@@ -116,18 +57,17 @@ func idText(id [16]byte) string {
 	return base64.RawURLEncoding.EncodeToString(id[:])
 }
 
-// Starts returns the first position of every partition, and fails if one is unknown.
-func (s *State) Starts() (Positions, error) {
+// Starts returns the first position of each partition that is reachable.
+func (s *State) Starts() Positions {
 	positions := Positions{}
-	for p := range s.Partitions {
-		b, ok := s.Bounds[p]
-		if !ok {
-			return nil, fmt.Errorf("partition %d of topic %s has no leader", p, s.Name)
-		}
+	for p, b := range s.Bounds {
 		positions[p] = Position{b.Start, NoEpoch}
 	}
-	return positions, nil
+	return positions
 }
+
+// UnreachablePartitions returns the keys of Unreachable in order.
+func (s *State) UnreachablePartitions() []int32 { return slices.Sorted(maps.Keys(s.Unreachable)) }
 
 // EndsBy reports whether a partition is known to end at or before an offset.
 func (s *State) EndsBy(partition int32, offset int64) bool {
@@ -135,14 +75,14 @@ func (s *State) EndsBy(partition int32, offset int64) bool {
 	return known && b.End <= offset
 }
 
-// Empty reports whether the topic has no records.
+// Empty reports whether the topic is known to have no records.
 func (s *State) Empty() bool {
 	for _, b := range s.Bounds {
 		if b.Start < b.End {
 			return false
 		}
 	}
-	return true
+	return len(s.Unreachable) == 0
 }
 
 // CheckID fails if another id was seen under the topic's name.
