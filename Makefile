@@ -719,7 +719,7 @@ bench-create: .cache/venv/bench/python/installed build ## New tables and their f
 	$(<D)/bin/python bench/python/create.py $(BENCH_FLAGS)
 
 .PHONY: bench-numeric
-bench-numeric: .cache/venv/bench/python/installed build ## TPC-H through PostgreSQL's protocol with plain numeric columns, against declared decimals
+bench-numeric: .cache/venv/bench/python/installed build ## TPC-H through PostgreSQL's protocol with plain numeric columns, against declared decimals, and buckets of the epoch against date_bin
 	$(<D)/bin/python bench/python/numeric.py $(BENCH_FLAGS)
 
 .PHONY: bench-policies

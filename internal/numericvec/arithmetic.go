@@ -53,6 +53,16 @@ func productBelow(a, b int64, limit uint64) bool {
 	return high == 0 && low < limit
 }
 
+// Factor returns what brings the coefficients to a scale that is not below theirs. It reports false unless the sum of
+// two such coefficients fits a word.
+func (s Scaled) Factor(scale int) (int64, bool) {
+	if scale-s.Scale >= len(i128.Pow10Int64) {
+		return 0, false
+	}
+	factor := i128.Pow10Int64[scale-s.Scale]
+	return factor, productBelow(s.Bound, factor, numeric.WordLimit/2)
+}
+
 // Add writes the words of a + b. It returns false if a result might not fit a word.
 func Add(a, b Scaled, out []int64) bool { return addSigned(a, b, 1, out) }
 
@@ -61,11 +71,9 @@ func Subtract(a, b Scaled, out []int64) bool { return addSigned(a, b, -1, out) }
 
 func addSigned(a, b Scaled, sign int64, out []int64) bool {
 	scale := max(a.Scale, b.Scale)
-	if scale-min(a.Scale, b.Scale) >= len(i128.Pow10Int64) {
-		return false
-	}
-	aFactor, bFactor := i128.Pow10Int64[scale-a.Scale], i128.Pow10Int64[scale-b.Scale]
-	if !productBelow(a.Bound, aFactor, numeric.WordLimit/2) || !productBelow(b.Bound, bFactor, numeric.WordLimit/2) {
+	aFactor, aFits := a.Factor(scale)
+	bFactor, bFits := b.Factor(scale)
+	if !aFits || !bFits {
 		return false
 	}
 	x, y, bias := a.Values[:len(out)], b.Values[:len(out)], numeric.Bias(scale)

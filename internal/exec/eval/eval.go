@@ -148,6 +148,9 @@ func (c *compiler) newNode(e planner.Expr) (node, error) {
 	if n, err := c.withInfinity(e); n != nil || err != nil {
 		return n, err
 	}
+	if n, err := c.rounding(e); n != nil || err != nil {
+		return n, err
+	}
 	switch x := e.(type) {
 	case *planner.Column:
 		return c.column(x)
@@ -298,13 +301,17 @@ func (c *compiler) call(x *planner.Call) (node, error) {
 	return n, nil
 }
 
-// cast compiles a conversion; one that changes nothing disappears.
 func (c *compiler) cast(x *planner.Cast) (node, error) {
 	arg, err := c.compile(x.Arg)
 	if err != nil {
 		return nil, err
 	}
-	from, to := arg.typ(), catalog.PhysicalType(x.DataType)
+	return convert(arg, x.Arg.Type(), x.DataType)
+}
+
+// convert applies a conversion between two types of the plan. One that changes nothing disappears.
+func convert(arg node, source, target arrow.DataType) (_ node, err error) {
+	from, to := arg.typ(), catalog.PhysicalType(target)
 	if arrow.TypeEqual(from, to) {
 		return arg, nil
 	}
@@ -313,7 +320,7 @@ func (c *compiler) cast(x *planner.Cast) (node, error) {
 		return n, nil // without a kernel the result is NULL
 	}
 	if coltype.HasEnum(from) { // The plan has the statement's labels, and a scan may have older ones.
-		from, n.fn.Total = x.Arg.Type(), coltype.IsEnum(from)
+		from, n.fn.Total = source, coltype.IsEnum(from)
 	}
 	if n.fn.Kernel, err = casts.Kernel(from, to); err != nil {
 		return nil, err

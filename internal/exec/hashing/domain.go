@@ -13,6 +13,7 @@ import (
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/vec"
+	"skein/internal/numericvec"
 )
 
 // domain gives the values of one key column the codes below size. The code of NULL is size.
@@ -174,6 +175,11 @@ func (s *codeScratch) loadConstant(v *columnar.Vector) bool {
 func (s *codeScratch) load(v *columnar.Vector, sel []int32, n int) bool {
 	s.low, s.high = vec.Resize(s.low, n), s.high[:0]
 	rows := vec.Rows(sel, n)
+	if coltype.IsNumeric(v.Type) {
+		if words := numericvec.Words(v, v.Len); words != nil { // They are loaded like integers.
+			v = &columnar.Vector{Type: arrow.PrimitiveTypes.Int64, Len: v.Len, Valid: v.Valid, Data: columnar.Bytes(words)}
+		}
+	}
 	switch columnar.Width(v.Type) {
 	case 0:
 		s.high = vec.Resize(s.high, n)

@@ -10,6 +10,7 @@ import (
 	"skein/internal/base/numeric"
 	"skein/internal/base/simd"
 	"skein/internal/exec/execerr"
+	"skein/internal/numericvec"
 )
 
 // DecimalParts returns precision and scale of a decimal type, physical or not.
@@ -97,7 +98,11 @@ func DecimalArith(op string, site *CallSite) (Func, error) {
 		}
 		return shortQuotient(site, s+s2-s1, p, decimalQuotient(s+s2-s1, p, s)), nil
 	case "%":
-		return decimalModulo(max(s1, s2)-s1, max(s1, s2)-s2, p, s), nil
+		general := decimalModulo(max(s1, s2)-s1, max(s1, s2)-s2, p, s)
+		if !IsDecimal64(site.Result) {
+			return general, nil
+		}
+		return scaledKernel(func(a, b numericvec.Scaled, out []int64) bool { return remainders(a, b, 0, out) }, general), nil
 	}
 	return nil, execerr.Internalf("no decimal operator %s", op)
 }

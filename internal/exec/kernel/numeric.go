@@ -1,6 +1,8 @@
 package kernel
 
 import (
+	"math"
+
 	"skein/internal/base/numeric"
 	"skein/internal/numericvec"
 )
@@ -52,7 +54,7 @@ func NumericArith(op string) Func {
 	case "/":
 		return NumericBinary(numeric.Value.Div)
 	}
-	return NumericBinary(numeric.Value.Mod)
+	return wordKernel(remainderWords, NumericBinary(numeric.Value.Mod))
 }
 
 // ToNumeric makes the kernel that converts integers or decimals to numerics of the same scale.
@@ -63,14 +65,62 @@ func ToNumeric() Func {
 	}, NumericUnary(func(v numeric.Value) (numeric.Value, error) { return v, nil }))
 }
 
-// wordLoop computes words from one or two arguments. It returns false if a result might not fit a word.
-type wordLoop func(a, b numericvec.Scaled, out []int64) bool
+// NumericToDouble speeds up general, which converts numerics to doubles.
+func NumericToDouble(general Func) Func {
+	return scaledKernel(func(a, _ numericvec.Scaled, out []float64) bool {
+		if a.Bound > 1<<53 || a.Scale > 22 { // Otherwise the coefficient and the unit are exact, so the quotient rounds once.
+			return false
+		}
+		unit := math.Pow10(a.Scale)
+		for i, x := range a.Values[:len(out)] {
+			out[i] = float64(x-a.Bias) / unit
+		}
+		return true
+	}, general)
+}
 
-// wordKernel runs loop if each argument has short values of one scale, and otherwise general.
-func wordKernel(loop wordLoop, general Func) Func {
+func remainderWords(a, b numericvec.Scaled, out []int64) bool {
+	return remainders(a, b, numeric.Bias(max(a.Scale, b.Scale)), out)
+}
+
+// remainders writes the coefficients of a % b at the greater scale, plus a bias. It returns false for a zero divisor, and
+// if a number does not fit a word at that scale.
+func remainders(a, b numericvec.Scaled, bias int64, out []int64) bool {
+	scale := max(a.Scale, b.Scale)
+	aFactor, aFits := a.Factor(scale)
+	bFactor, bFits := b.Factor(scale)
+	if !aFits || !bFits {
+		return false
+	}
+	var d divisor
+	for i := range out {
+		x, y := (a.Values[i]-a.Bias)*aFactor, (b.Values[i]-b.Bias)*bFactor
+		if y == 0 {
+			return false
+		}
+		if y != d.value {
+			d.set(y)
+		}
+		out[i] = x - d.divide(x)*y + bias
+	}
+	return true
+}
+
+// wordKernel is scaledKernel for a loop that writes the words of a numeric result.
+func wordKernel(loop func(a, b numericvec.Scaled, out []int64) bool, general Func) Func {
+	compute := scaledKernel(loop, general)
+	return func(f *Frame) error {
+		f.Out.Offsets = numericvec.WordOffsets(f.N)
+		return compute(f)
+	}
+}
+
+// scaledKernel runs loop if each of one or two arguments has short values of one scale. If not, or if loop returns
+// false, it runs general.
+func scaledKernel[R any](loop func(a, b numericvec.Scaled, out []R) bool, general Func) Func {
 	var readers [2]numericvec.Reader
-	var packed []int64
-	try := func(f *Frame, rows []int32, out []int64) (ok bool) {
+	var packed []R
+	try := func(f *Frame, rows []int32, out []R) (ok bool) {
 		var args [2]numericvec.Scaled
 		for k, v := range f.Args {
 			if args[k], ok = readers[k].Read(v, rows, len(out)); !ok {
@@ -80,8 +130,7 @@ func wordKernel(loop wordLoop, general Func) Func {
 		return loop(args[0], args[1], out)
 	}
 	return func(f *Frame) error {
-		out := FixedOut[int64](f)
-		f.Out.Offsets = numericvec.WordOffsets(f.N)
+		out := FixedOut[R](f)
 		if f.compactRows() == nil && try(f, nil, out) {
 			return nil
 		}

@@ -30,7 +30,7 @@ func numericColumn(r *rand.Rand, n int) *columnar.Vector {
 
 func TestNumericBatchesAgreeWithSingleValues(t *testing.T) {
 	for op, single := range map[string]func(a, b numeric.Value) (numeric.Value, error){
-		"+": numeric.Value.Add, "-": numeric.Value.Sub, "*": numeric.Value.Mul,
+		"+": numeric.Value.Add, "-": numeric.Value.Sub, "*": numeric.Value.Mul, "%": numeric.Value.Mod,
 	} {
 		r := rand.New(rand.NewPCG(1, uint64(op[0])))
 		batched, scratch := NumericArith(op), new(Scratch)
@@ -41,7 +41,15 @@ func TestNumericBatchesAgreeWithSingleValues(t *testing.T) {
 			for step, i := r.IntN(7), 0; step > 1 && i < n; i += step {
 				f.Sel = append(f.Sel, int32(i))
 			}
-			if err := batched(f); err != nil {
+			divisorIsZero := func(row int32) bool {
+				return op == "%" && numericvec.At(b, int(row)).IsZero() && !numericvec.At(a, int(row)).IsNaN()
+			}
+			if err := batched(f); slices.ContainsFunc(f.Rows(), divisorIsZero) {
+				if err == nil {
+					t.Fatal("a zero divisor passes")
+				}
+				continue
+			} else if err != nil {
 				t.Fatal(err)
 			}
 			comparison, passing := Comparison(r.IntN(6)), []int32(nil)

@@ -56,7 +56,7 @@ func fromNumeric(to arrow.DataType) kernel.Func {
 	case scalar.Real:
 		return numericToFloat[float32](to, 32)
 	case scalar.Double:
-		return numericToFloat[float64](to, 64)
+		return kernel.NumericToDouble(numericToFloat[float64](to, 64))
 	}
 	p, s, _ := kernel.DecimalParts(to)
 	if !kernel.IsDecimal64(to) {

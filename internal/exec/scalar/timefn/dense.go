@@ -164,27 +164,15 @@ func denseField[R int64 | float64](site *kernel.CallSite, arg int, field datetim
 	}), general)
 }
 
-// denseSeconds speeds up the epoch of argument arg as a double.
-func denseSeconds(site *kernel.CallSite, arg int, general kernel.Func) kernel.Func {
-	if !inMicros(site.Args[arg]) {
-		return general
-	}
-	return kernel.Speculate(arg, func(a []int64, out []float64) bool {
-		out, seen := out[:len(a)], uint64(0)
-		for i, t := range a {
-			out[i], seen = float64(t)/1e6, seen|uint64(max(t, -t))
-		}
-		return seen < 1<<53
-	}, general)
-}
-
 // denseExtract speeds up extract and extract_fraction.
 func denseExtract(site *kernel.CallSite, fraction bool, general kernel.Func) kernel.Func {
 	switch field, ok := constantField(site); {
-	case !ok || len(site.Args) > 2 || field.fractional() != fraction:
+	case !ok || field.fractional() != fraction:
 		return general
-	case field == fieldEpoch && inMicros(site.Args[1]):
-		return kernel.Speculate(1, func(a, out []int64) bool { copy(out, a); return !hasMagnitude(a, coltype.InfiniteTimestamp) }, general)
+	case field == fieldEpoch:
+		return denseEpoch(site, general)
+	case len(site.Args) > 2 || coltype.IsNumeric(site.Result):
+		return general
 	default:
 		return denseField[int64](site, 1, field, general)
 	}
@@ -193,10 +181,10 @@ func denseExtract(site *kernel.CallSite, fraction bool, general kernel.Func) ker
 // denseDatePart speeds up date_part.
 func denseDatePart(site *kernel.CallSite, general kernel.Func) kernel.Func {
 	switch field, ok := constantField(site); {
+	case ok && field == fieldEpoch:
+		return denseSeconds(site, 1, general)
 	case !ok || len(site.Args) > 2:
 		return general
-	case field == fieldEpoch:
-		return denseSeconds(site, 1, general)
 	default:
 		return denseField[float64](site, 1, field, general)
 	}

@@ -361,7 +361,7 @@ func extractKernel[R any](site *kernel.CallSite, dt arrow.DataType, output func(
 func makeExtract(fraction bool) maker {
 	return func(site *kernel.CallSite) (kernel.Func, error) {
 		if coltype.IsNumeric(site.Result) {
-			return numericExtract(site), nil
+			return denseExtract(site, fraction, numericExtract(site)), nil
 		}
 		convert := func(field datetimeField, x i128.Int, _ int64) (int64, error) {
 			n, ok := x.Int64()

@@ -23,7 +23,7 @@ func init() {
 			Overloads: []scalar.Overload{
 				form(catalog.TimestampTZ, makeToTimestamp, scalar.Text, scalar.Text),
 				form(catalog.TimestampTZ, makeToTimestamp, scalar.Text, scalar.Text, scalar.Text),
-				form(catalog.TimestampTZ, scalar.Plain(kernel.PerRow(timestampOfEpoch)), scalar.Double),
+				form(catalog.TimestampTZ, makeTimestampOfEpoch, scalar.Double),
 			}})
 }
 
