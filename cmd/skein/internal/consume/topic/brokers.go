@@ -93,7 +93,7 @@ func (all *brokers) update(advertised []string) error {
 		}
 		single := all.config
 		single.Brokers = []string{address}
-		client, err := single.client(kgo.RequestTimeoutOverhead(answerTimeout))
+		client, err := single.client(kgo.RequestTimeoutOverhead(answerTimeout), kgo.RetryTimeout(retryTimeout))
 		if err != nil {
 			return err
 		}
@@ -169,7 +169,7 @@ func (all *brokers) send(address string, r request, answers chan<- answer) {
 func (b *broker) exchange(r request) answer {
 	ctx, cancel := context.WithTimeout(b.ctx, answerTimeout)
 	defer cancel()
-	response, err := b.client.SeedBrokers()[0].Request(ctx, r())
+	response, err := b.client.SeedBrokers()[0].RetriableRequest(ctx, r())
 	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
 		return answer{err: fmt.Errorf("the broker at %s has not answered for %v", b.address, answerTimeout)}
 	}

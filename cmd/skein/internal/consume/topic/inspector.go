@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// electionTime is how long State asks again while partitions change their leaders.
-const electionTime = time.Second
+// retryTimeout is how long a request is repeated after a broken connection, or while partitions change their leaders.
+const retryTimeout = 2 * time.Second
 
 // The special timestamps and the isolation levels of Kafka's ListOffsets.
 const (
@@ -57,16 +57,16 @@ func (i *Inspector) State(ctx context.Context) (*State, error) {
 		if err != nil {
 			return nil, i.config.explain(err)
 		}
-		if !s.leaderMoved() || time.Since(began) > electionTime {
-			if len(s.Bounds) == 0 {
-				return nil, i.config.explain(cmp.Or(s.Unreachable[0], errNoLeader))
-			}
+		switch late := time.Since(began) > retryTimeout; {
+		case len(s.Bounds) > 0 && (late || !s.leaderMoved()):
 			return s, nil
+		case late:
+			return nil, i.config.explain(cmp.Or(s.Unreachable[0], errNoLeader))
 		}
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-time.After(electionTime / 10):
+		case <-time.After(retryTimeout / 10):
 		}
 	}
 }
@@ -191,7 +191,7 @@ func (i *Inspector) list(ctx context.Context, address string, partitions []kmsg.
 func (i *Inspector) After(ctx context.Context, t time.Time) (Positions, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	client, err := i.config.client(kgo.RetryTimeout(requestTimeout / 5))
+	client, err := i.config.client(kgo.RetryTimeout(retryTimeout))
 	if err != nil {
 		return nil, err
 	}
