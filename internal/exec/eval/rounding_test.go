@@ -73,9 +73,12 @@ func exactColumn(r *rand.Rand, dt arrow.DataType, scale int, width numeric.Value
 	v := &columnar.Vector{Type: catalog.PhysicalType(dt), Len: n, Offsets: []int32{0}}
 	span := int64(1) << []int{4, 20, 40, 51, 51, 55, 59}[r.IntN(7)]
 	step, _ := width.Abs().Times(numeric.FromInt64(5, 1)).Round(scale, numeric.Ceiling).Small()
-	coefficients := make([]int64, n)
+	coefficients, repeats := make([]int64, n), r.IntN(3) == 0
 	for i := range coefficients {
 		x := r.Int64N(2*span) - span
+		if repeats && i > 0 && r.IntN(n) > 0 {
+			x = coefficients[0]
+		}
 		if unit, short := step.Int64(); short && unit > 0 && r.IntN(4) > 0 {
 			x += r.Int64N(3) - 1 - x%unit
 		}

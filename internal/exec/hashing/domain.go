@@ -273,7 +273,7 @@ func (l *valueList) emptied() *valueList {
 func (l *valueList) number(s *codeScratch, limit int) bool {
 	s.codes = vec.Resize(s.codes, len(s.low))
 	codes, lows, highs, seed := s.codes, s.low, s.high, l.seed
-	if len(highs) == 0 && len(lows) > 1 && bytes.Equal(columnar.Bytes(lows[1:]), columnar.Bytes(lows[:len(lows)-1])) {
+	if len(lows) > 1 && allEqual(lows) && allEqual(highs) {
 		lows = lows[:1] // as with a truncated time
 	}
 	for i, low := range lows {
@@ -302,4 +302,8 @@ func (l *valueList) number(s *codeScratch, limit int) bool {
 		copy(codes[filled:], codes[:filled])
 	}
 	return len(l.values) <= limit
+}
+
+func allEqual(words []uint64) bool {
+	return len(words) == 0 || bytes.Equal(columnar.Bytes(words[1:]), columnar.Bytes(words[:len(words)-1]))
 }

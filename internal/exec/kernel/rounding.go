@@ -8,6 +8,8 @@ import (
 
 	"skein/internal/base/i128"
 	"skein/internal/base/numeric"
+	"skein/internal/base/simd"
+	"skein/internal/base/threshold"
 	"skein/internal/numericvec"
 )
 
@@ -72,8 +74,20 @@ type fusedSteps struct {
 
 func (s *fusedSteps) apply(a numericvec.Scaled, out []int64) {
 	factor, offset, division := s.factor, s.offset-a.Bias*s.factor, s.division // exact modulo 2^64
-	for i, x := range a.Values[:len(out)] {
-		out[i] = division.short(x*factor + offset)
+	quotient := func(x int64) int64 { return division.short(x*factor + offset) }
+	for from, piece := 0, threshold.PeriodRows.Int(); from < len(out); from += piece {
+		results := out[from:min(from+piece, len(out))]
+		values := a.Values[from:][:len(results)]
+		// The quotient is monotonic, and neighbouring times often lie in one bucket.
+		if results[0] = quotient(values[0]); results[0] == quotient(values[len(values)-1]) {
+			if least, most := simd.MinMax(values); quotient(least) == quotient(most) {
+				Repeat(results, 1)
+				continue
+			}
+		}
+		for i, x := range values {
+			results[i] = division.short(x*factor + offset)
+		}
 	}
 }
 
