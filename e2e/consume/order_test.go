@@ -180,3 +180,32 @@ func TestFlattenedDeletions(t *testing.T) {
 	harness.ExpectRows(t, r.skein, "TABLE t", "1,a") // A deletion adds no column.
 	harness.ExpectRows(t, r.skein, rejectCodes)
 }
+
+// Partition 0 has the rows, behind an open transaction. The later changes in partition 1 need their TOAST values.
+func TestRecordsWaitForTheirRows(t *testing.T) {
+	event := func(op string, id, lsn int, body string) string {
+		return fmt.Sprintf(`{"op":%q,"after":{"id":%d,"n":%d,"body":%s},"source":{"lsn":%[3]d}}`, op, id, lsn, body)
+	}
+	out, in := change(1, 5, `{"id":2}`, `{"op":"d","source":{"lsn":5}}`), change(1, 5, `{"id":3}`, event("c", 3, 5, toastValue))
+	out.Headers = []kgo.RecordHeader{{Key: "__debezium.newkey", Value: in.Key}}
+	in.Headers = []kgo.RecordHeader{{Key: "__debezium.oldkey", Value: out.Key}}
+	update, orphan := change(1, 5, `{"id":1}`, event("u", 1, 5, toastValue)), change(1, 6, `{"id":9}`, event("u", 9, 6, toastValue))
+	t.Parallel()
+	for name, later := range map[string][]*kgo.Record{"update": {update, out, in, orphan}, "key change": {out, in, update, orphan}} {
+		t.Run(name, func(t *testing.T) {
+			r := start(t, 2, historyTable)
+			for _, record := range later {
+				r.produce(new(*record))
+			}
+			r.connect(kgo.TransactionalID("producer"))
+			harness.NoError(t, r.producer.BeginTransaction())
+			r.produce(change(0, 1, `{"id":1}`, event("c", 1, 1, `"one"`)), change(0, 2, `{"id":2}`, event("c", 2, 2, `"two"`)))
+			c := r.consume("--debezium", "--version-by", "position")
+			c.AwaitLog("waits for the others")
+			harness.NoError(t, r.producer.EndTransaction(harness.Context(t), kgo.TryCommit))
+			r.await("SELECT sum(next_offset) FROM skein_offsets_t", "7")
+			harness.ExpectRows(t, r.skein, "TABLE t ORDER BY id", "1,5,one", "3,5,two")
+			harness.ExpectRows(t, r.skein, rejectCodes, "3,22000")
+		})
+	}
+}

@@ -2,6 +2,7 @@ package consume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -25,6 +26,8 @@ type applier struct {
 	decoder *records.Decoder
 	// badFields are those that the server has refused as columns.
 	badFields map[string]bool
+	// times is nil until the open transaction needs it.
+	times sink.PartitionTimes
 }
 
 func newApplier(ctx context.Context, c *consumer, session *sink.Session, state *topic.State) (*applier, error) {
@@ -77,6 +80,7 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 	if err := a.writer.Begin(ctx); err != nil {
 		return err
 	}
+	a.times = nil
 	start := *s
 	accepted, rejects, err := a.settle(ctx, d, s)
 	if err != nil {
@@ -97,6 +101,9 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 		return err
 	}
 	progress := a.tracker.after(d.Through(s.done))
+	if s.held {
+		holdAt(progress, &d.Records[s.done])
+	}
 	if err := a.writer.Commit(ctx, d.Records, rejects, progress); err != nil {
 		return err
 	}
@@ -109,6 +116,12 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 		a.consumer.reportOrder(rows.Batch)
 		a.report(rows.Batch)
 	}
+	if s.held {
+		r := &d.Records[s.done]
+		a.consumer.early[r.Partition] = earlyRecord{offset: r.Offset, waiting: true}
+		a.consumer.warnings.once("early", "a partition waits for the others, which may have an earlier row that one of its records needs")
+		return errReassigned
+	}
 	return nil
 }
 
@@ -120,9 +133,14 @@ func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []
 		if err != nil {
 			return nil, nil, err
 		}
-		switch refusal, err := a.writer.Apply(ctx, d.Records[from:to], rows); {
+		switch refusal, early, err := a.offer(ctx, d.Records[from:to], rows); {
 		case err != nil:
 			return nil, nil, err
+		case early == 0:
+			s.held = true
+			return accepted, rejects, nil
+		case early > 0:
+			s.size = early
 		case refusal == nil:
 			s.accepted()
 			accepted = append(accepted, part{rows, from})
@@ -136,6 +154,24 @@ func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []
 		}
 	}
 	return accepted, rejects, nil
+}
+
+// offer applies some records, unless the server refuses one, or the one at the index early must wait. Otherwise early is -1.
+func (a *applier) offer(ctx context.Context, all []records.Record, rows *records.Batch) (refusal *sqlstate.Error, early int, err error) {
+	if err := a.writer.Plan(ctx, rows); err != nil {
+		return nil, -1, err
+	}
+	if early, err := a.firstEarlyMove(ctx, all, rows); early >= 0 || err != nil {
+		return nil, early, err
+	}
+	refusal, err = a.writer.Apply(ctx, all, rows)
+	if refusal == nil || len(all) > 1 || !errors.Is(refusal, records.ErrNoRow) {
+		return refusal, -1, err
+	}
+	if waits, err := a.isEarly(ctx, &all[0]); waits || err != nil {
+		return nil, 0, err
+	}
+	return refusal, -1, err
 }
 
 // rowsOf decodes a part of a batch again, because a superseded record counts if its successor is refused.

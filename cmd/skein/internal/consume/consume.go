@@ -63,6 +63,7 @@ type consumer struct {
 	warnings  warnings
 	size      batchSize
 	keys      keySample
+	early     earlyRecords
 	// member is nil until an attempt has found the table, which destination then identifies.
 	member      *topic.Member
 	destination string
@@ -80,7 +81,7 @@ func newConsumer(o Options) (*consumer, error) {
 		return nil, err
 	}
 	o.Topic = inspector.Config()
-	return &consumer{Options: o, inspector: inspector, metrics: newMetrics(o.Topic.Name, o.Table), warnings: warnings{log: o.Log}}, nil
+	return &consumer{Options: o, inspector: inspector, metrics: newMetrics(o.Topic.Name, o.Table), warnings: warnings{log: o.Log}, early: earlyRecords{}}, nil
 }
 
 func (c *consumer) close() {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"runtime"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -62,7 +63,11 @@ func runPipeline(ctx context.Context, c *consumer, a *applier) error {
 	}
 	state := a.tracker.topicState()
 	waiting := p.reach.settle(state)
-	for _, partition := range waiting {
+	held, err := a.stillEarly(ctx, p.assignment.Partitions)
+	if err != nil {
+		return err
+	}
+	for _, partition := range slices.Concat(waiting, held) {
 		delete(from, partition)
 	}
 	if p.assignment.Joined {
@@ -70,6 +75,9 @@ func runPipeline(ctx context.Context, c *consumer, a *applier) error {
 	}
 	group, running := errgroup.WithContext(ctx)
 	group.Go(func() error { return c.member.AwaitFailure(running) })
+	if len(held) > 0 {
+		group.Go(func() error { return c.awaitTurn(running, held) })
+	}
 	if len(from) > 0 {
 		for range min(max(runtime.GOMAXPROCS(0)/2, 1), maxDecoders) {
 			l := lane{make(chan *topic.Batch), make(chan decoded)}

@@ -13,6 +13,8 @@ type search struct {
 	size int
 	// suspect is the end of the last refused range, until its bad record is found.
 	suspect int
+	// held says that the next record must wait for other partitions, which ends the search.
+	held bool
 }
 
 func newSearch(total int) *search { return &search{total: total, end: total, size: total} }

@@ -150,7 +150,7 @@ func (b *Batch) Plan(stored map[KeyHash]KeyVersion) (err error) {
 	}
 	// Consumers that write the versions in one order do not deadlock on them.
 	slices.SortFunc(j.latest, func(x, y KeyVersion) int { return compareKeys(x.Key, y.Key) })
-	b.Versions, b.Outdated = j.latest, j.outdated
+	b.Versions, b.Outdated, b.UnorderedMoves = j.latest, j.outdated, j.unorderedMoves
 	b.Steps, err = p.steps()
 	b.Skipped = b.others()
 	return err
@@ -164,9 +164,10 @@ type judge struct {
 	latest  []KeyVersion
 	changed map[KeyHash]int
 
-	outdated int
-	rejected map[int32]bool
-	sawTie   bool
+	outdated       int
+	unorderedMoves []int
+	rejected       map[int32]bool
+	sawTie         bool
 }
 
 func (j *judge) versionOf(key KeyHash) (KeyVersion, bool) {
@@ -216,6 +217,9 @@ func (j *judge) decide(r *row, key KeyHash) {
 		j.outdated++
 		j.salvage(r, stamp, last)
 		return
+	}
+	if shape.action.Copies() && stamp.Partition != last.Partition {
+		j.unorderedMoves = append(j.unorderedMoves, int(r.record))
 	}
 	next := KeyVersion{Key: key, Stamp: stamp, Deleted: shape.action.deletes(), Unchanged: last.keptBy(shape)}
 	if repeatsDeletion := next.Deleted && last.Deleted && stamp.Partition == last.Partition; repeatsDeletion && stamp.Version == nil {

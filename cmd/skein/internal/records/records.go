@@ -70,6 +70,8 @@ type Batch struct {
 	// Versions has the new versions of the keys that Steps change, and Outdated counts the changes that were too old for that.
 	Versions []KeyVersion
 	Outdated int
+	// UnorderedMoves has the records that give a row another key, although their partition lacks the row's latest change.
+	UnorderedMoves []int
 
 	unplanned *unplanned // nil without versions
 }

@@ -73,15 +73,16 @@ func (s *Session) paddedKeys(ctx context.Context, d definition) (padded []string
 	return padded, nil
 }
 
-// plan gives a batch with versions its steps. It returns the revisions that the batch's new versions replace.
-func (w *Writer) plan(ctx context.Context, rows *records.Batch) (map[records.KeyHash]int64, error) {
+// Plan gives a batch with versions its steps, for the next Apply.
+func (w *Writer) Plan(ctx context.Context, rows *records.Batch) error {
 	stored := storedVersions{valid: map[records.KeyHash]records.KeyVersion{}, revisions: map[records.KeyHash]int64{}}
 	for keys := range slices.Chunk(rows.VersionedKeys(), versionsPerStatement) {
 		if err := w.readVersions(ctx, keys, stored); err != nil {
-			return nil, fmt.Errorf("reading %s: %w", quoted(w.session.versions), err)
+			return w.explain(ctx, fmt.Errorf("reading %s: %w", quoted(w.session.versions), err))
 		}
 	}
-	return stored.revisions, rows.Plan(stored.valid)
+	w.revisions = stored.revisions
+	return rows.Plan(stored.valid)
 }
 
 func (w *Writer) readVersions(ctx context.Context, keys []records.KeyHash, into storedVersions) error {

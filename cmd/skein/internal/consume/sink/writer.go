@@ -26,6 +26,8 @@ type Writer struct {
 	byKey bool
 	// versioned has the keys whose versions the transaction has written.
 	versioned map[records.KeyHash]bool
+	// revisions has those of the stored versions that Plan has last read.
+	revisions map[records.KeyHash]int64
 	// expired is when ExpireMoved has last run.
 	expired time.Time
 }
@@ -60,13 +62,9 @@ func (w *Writer) Begin(ctx context.Context) error {
 	return w.session.exec(ctx, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE")
 }
 
-// Apply runs every step of a batch or none. all has its records. A batch with versions gets its steps here.
+// Apply runs every step of a batch or none. all has its records. Plan must come first.
 // If the server refuses a row, Apply returns the reason, and the transaction continues.
 func (w *Writer) Apply(ctx context.Context, all []records.Record, rows *records.Batch) (refusal *sqlstate.Error, err error) {
-	revisions, err := w.plan(ctx, rows)
-	if err != nil {
-		return nil, w.explain(ctx, err)
-	}
 	steps := rows.Steps
 	// The server undoes a single failed statement by itself.
 	guarded := len(rows.Versions) > 0 || len(steps) > 1 || len(steps) == 1 && !isOneStatement(steps[0])
@@ -74,7 +72,7 @@ func (w *Writer) Apply(ctx context.Context, all []records.Record, rows *records.
 		err = w.session.exec(ctx, "SAVEPOINT batch")
 	}
 	if err == nil {
-		err = w.writeVersions(ctx, rows.Versions, revisions)
+		err = w.writeVersions(ctx, rows.Versions, w.revisions)
 	}
 	if err != nil {
 		return nil, w.explain(ctx, err)
