@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -64,6 +65,7 @@ func addRecordFlags(f *pflag.FlagSet, o *records.Options) {
 	f.BoolVar(&o.Upsert, "upsert", false, "replace the row with the same primary key, and delete it for a tombstone")
 	f.BoolVar(&o.Debezium, "debezium", false, "apply Debezium's change events; implies --upsert")
 	f.StringVar(&o.ValueColumn, "value-column", "", "jsonb column for the whole value")
+	f.StringVar(&o.KeyFormat, "key-format", records.AutoKeys, "format of the keys: "+strings.Join(records.KeyFormats(), ", "))
 	f.StringVar(&o.KeyColumn, "key-column", "", "column for the record's key")
 	f.StringVar(&o.TimeColumn, "time-column", "", "column for the record's timestamp")
 	f.StringVar(&o.PartitionColumn, "partition-column", "", "column for the record's partition")
@@ -90,7 +92,8 @@ func (c *consumeFlags) complete(cmd *cobra.Command) (err error) {
 	access.PingTimeout = followPingTimeout
 	c.Dial = func() (*client.Client, error) { return client.DialAs(c.addr, access) }
 	c.Log = func(line string) { cmd.PrintErrln(printable(line)) }
-	if c.Records.Registry, err = c.registry.client(access.Insecure); err != nil {
+	c.Records.JSONValues = c.registry.format == "json"
+	if c.Records.Registry, err = c.registry.client(access.Insecure, c.Records.KeyFormat == records.AvroKeys); err != nil {
 		return err
 	}
 	return c.kafka.secure(&c.Topic, access.Insecure)

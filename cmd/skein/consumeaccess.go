@@ -112,13 +112,13 @@ func (r *registryFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&r.passwordFile, "registry-password-file", "", "file with that user's password, which may also be in "+registryPasswordVariable)
 }
 
-// client returns nil for JSON.
-func (r *registryFlags) client(insecure bool) (_ *registry.Client, err error) {
+// client returns nil unless keys or values are Avro.
+func (r *registryFlags) client(insecure, avroKeys bool) (_ *registry.Client, err error) {
 	switch {
 	case r.format != "json" && r.format != "avro":
 		return nil, fmt.Errorf("--format %q is not json or avro", r.format)
-	case (r.format == "avro") != (r.URL != ""):
-		return nil, errors.New("give --format avro and --schema-registry together")
+	case (r.format == "avro" || avroKeys) != (r.URL != ""):
+		return nil, errors.New("give --format avro and --schema-registry together; --key-format avro also needs the registry")
 	case r.URL == "":
 		return nil, nil
 	}

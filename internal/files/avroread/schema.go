@@ -47,16 +47,19 @@ type node struct {
 	kind     kind
 	typ      arrow.DataType // public
 	name     string         // of the branch in a union
+	fullName string         // of a record, an enum or a fixed
 	size     int            // of a fixed; otherwise -1
 	symbols  []string
 	children []*node
 	// branches is nil unless the type is a union. It has the child for each branch, or -1 for
 	// null. A union of one type and null is that type's node.
-	branches  []int
-	nodes     int // in the subtree, including this node
-	depth     int
-	label     string      // the attribute connect.name
-	evolution []Evolution // of a record's fields
+	branches   []int
+	nodes      int // in the subtree, including this node
+	depth      int
+	label      string      // the attribute connect.name
+	sourceType string      // see SourceTypeParameter
+	initial    any         // the attribute connect.default
+	evolution  []evolution // of a record's fields
 }
 
 func (n *node) nullable() bool { return n.kind == kindNull || slices.Contains(n.branches, -1) }
@@ -100,7 +103,7 @@ func (p *parser) parse(schema any, namespace string, depth int) (*node, error) {
 		}
 		n, err := p.parse(s["type"], namespace, depth+1)
 		if typ, _ := s["type"].(string); err == nil && primitives[typ].typ != nil {
-			n.label, _ = s[labelKey].(string)
+			n.readConnect(s)
 			err = n.annotate(s, typ, p.numerics)
 		}
 		return n, err
@@ -176,13 +179,16 @@ func (p *parser) define(s map[string]any, typ, namespace string, depth int) (n *
 	if err != nil {
 		return nil, err
 	}
-	n.label, _ = s[labelKey].(string)
-	n.name, p.named[name] = name[dot+1:], n
+	n.readConnect(s)
+	n.name, n.fullName, p.named[name] = name[dot+1:], name, n
 	return n, nil
 }
 
 // number returns a count of the schema, or -1.
 func number(value any) int {
+	if text, ok := value.(json.Number); ok {
+		value, _ = text.Float64()
+	}
 	if x, ok := value.(float64); ok && x >= 0 && x <= math.MaxInt32 && x == math.Trunc(x) {
 		return int(x)
 	}
@@ -195,7 +201,7 @@ func (p *parser) record(s map[string]any, name, namespace string, depth int) (*n
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the Avro record %.100q has no fields, and no SQL type can hold it", name)
 	}
 	names, children := make([]string, len(fields)), make([]*node, len(fields))
-	taken, evolution := map[string]bool{}, make([]Evolution, len(fields))
+	taken, evolution := map[string]bool{}, make([]evolution, len(fields))
 	for i, f := range fields {
 		field, _ := f.(map[string]any)
 		if names[i], _ = field["name"].(string); names[i] == "" || taken[names[i]] {

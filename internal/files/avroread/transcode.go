@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/catalog"
 	"skein/columnar"
 	"skein/internal/base/jsondoc"
@@ -20,11 +18,14 @@ const (
 	maxJSONDepth  = 1000
 )
 
-// Transcoder writes messages as JSON. A map becomes an object, and a union its value. A scalar that JSON lacks
-// becomes a string with its SQL text. A Transcoder is not safe for concurrent use.
+// Transcoder writes messages as JSON. A map becomes an object. A union becomes its value, with the name of the branch
+// if another branch could have the same JSON. A scalar that JSON lacks becomes a string with its SQL text.
+// A Transcoder is not safe for concurrent use.
 type Transcoder struct {
 	schema  *Schema
 	scalars map[*node]*scalarWriter
+	tags    map[*node][]string // of unions
+	types   comparison
 
 	in    decoder
 	out   []byte
@@ -40,14 +41,18 @@ type scalarWriter struct {
 
 // NewTranscoder returns a transcoder for the messages of a schema.
 func NewTranscoder(s *Schema) *Transcoder {
-	return &Transcoder{schema: s, scalars: map[*node]*scalarWriter{}}
+	return &Transcoder{schema: s, scalars: map[*node]*scalarWriter{}, tags: map[*node][]string{}, types: comparison{named: s.named}}
 }
 
 // AppendJSON appends a message as JSON.
 func (t *Transcoder) AppendJSON(dst, message []byte) ([]byte, error) {
+	return t.appendJSON(dst, t.schema.root, message)
+}
+
+func (t *Transcoder) appendJSON(dst []byte, root *node, message []byte) ([]byte, error) {
 	t.in, t.out = decoder{rest: message}, dst
 	t.limit = len(dst) + min(baseJSONBytes+maxExpansion*len(message), maxBlockBytes)
-	t.value(t.schema.root, 0)
+	t.value(root, 0)
 	if n := len(t.in.rest); n > 0 {
 		t.in.fail(fmt.Errorf("%d bytes follow the value", n))
 	}
@@ -68,11 +73,12 @@ func (t *Transcoder) value(n *node, depth int) {
 	case branch < 0:
 		t.out = append(t.out, "null"...)
 	case n.kind == kindUnion:
-		t.value(n.children[branch], depth+1)
+		t.union(n, branch, depth+1)
 	case n.kind == kindRecursion:
 		t.value(t.schema.named[n.name], depth+1)
 	case n.kind == kindRecord:
-		t.record(n, depth+1)
+		t.out = append(t.out, '{')
+		t.fields(n, depth+1)
 	case n.kind == kindList:
 		t.list(n, depth+1)
 	default:
@@ -80,8 +86,28 @@ func (t *Transcoder) value(n *node, depth int) {
 	}
 }
 
-func (t *Transcoder) record(n *node, depth int) {
-	t.out = append(t.out, '{')
+func (t *Transcoder) union(n *node, branch, depth int) {
+	if t.tags[n] == nil {
+		t.tags[n] = t.types.tags(n)
+	}
+	child, tag := t.types.resolve(n.children[branch]), t.tags[n][branch]
+	if tag == "" {
+		t.value(child, depth)
+		return
+	}
+	t.text = append(t.text[:0], tag...)
+	t.out = append(jsondoc.AppendString(append(t.out, `{"`+BranchMember+`":`...), t.text), ',')
+	if child.kind == kindRecord {
+		t.fields(child, depth+1)
+		return
+	}
+	t.out = append(t.out, `"`+ValueMember+`":`...)
+	t.value(child, depth)
+	t.out = append(t.out, '}')
+}
+
+// fields writes the rest of an object.
+func (t *Transcoder) fields(n *node, depth int) {
 	for i := 0; i < len(n.children) && t.in.err == nil; i++ {
 		t.text = append(t.text[:0], n.fieldName(i)...)
 		t.out = append(jsondoc.AppendString(t.out, t.text), ':')
@@ -126,9 +152,7 @@ func (t *Transcoder) scalar(n *node) {
 		return
 	}
 	t.text = w.format(t.text[:0], &w.column.Vector, 0)
-	id := n.typ.ID()
-	isNumber := n.kind == kindDecimal || arrow.IsInteger(id) || arrow.IsFloating(id)
-	if n.kind == kindBoolean || isNumber && casts.IsDigit(t.text[len(t.text)-1]) { // NaN and the infinities are strings.
+	if n.kind == kindBoolean || n.isNumber() && casts.IsDigit(t.text[len(t.text)-1]) { // NaN and the infinities are strings.
 		t.out = append(t.out, t.text...)
 	} else {
 		t.out = jsondoc.AppendString(t.out, t.text)

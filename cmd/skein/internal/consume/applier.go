@@ -73,6 +73,9 @@ func (a *applier) apply(ctx context.Context, d decoded) error {
 
 // transact commits the next records of a batch.
 func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
+	if err := a.evolve(ctx, d, s); err != nil {
+		return err
+	}
 	if err := a.writer.Begin(ctx); err != nil {
 		return err
 	}
@@ -81,7 +84,7 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 	if err != nil {
 		return err
 	}
-	if columns, stop := a.newColumns(accepted, d.rows); len(columns) > 0 || stop > 0 { // The transaction has only shown which records deserve them.
+	if columns, stop := a.newColumns(accepted, rejects); len(columns) > 0 || stop > 0 { // The transaction has only shown which records deserve them.
 		if err := a.writer.Rollback(ctx); err != nil {
 			return err
 		}
@@ -89,7 +92,7 @@ func (a *applier) transact(ctx context.Context, d decoded, s *search) error {
 			s.end = stop
 			return nil
 		}
-		return a.addColumns(ctx, columns)
+		return a.addColumns(ctx, columns, d.rows)
 	}
 	s.end = s.total
 	if err := a.keepCopies(ctx, d.Records, rejects); err != nil {

@@ -74,6 +74,7 @@ func newConsumer(o Options) (*consumer, error) {
 	if o.AddColumns {
 		o.Records.MaxColumns = maxColumns
 	}
+	o.Records.Widens, o.Records.Unsaved = o.Create || o.AddColumns, new(records.UnsavedNotes)
 	inspector, err := topic.NewInspector(o.Topic)
 	return &consumer{Options: o, inspector: inspector, metrics: newMetrics(o.Topic.Name, o.Table), warnings: warnings{log: o.Log}}, err
 }

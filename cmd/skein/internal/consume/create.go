@@ -3,6 +3,7 @@ package consume
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"skein/cmd/skein/internal/consume/sink"
 	"skein/cmd/skein/internal/consume/topic"
@@ -30,8 +31,16 @@ func (c *consumer) prepare(ctx context.Context, session *sink.Session) (*topic.S
 	return c.inspector.State(ctx)
 }
 
+// sortColumns returns the words of --sort-key, among which are the names of its columns, and its items as a whole.
+func sortColumns(sortKey string) (names []string) {
+	for item := range strings.SplitSeq(strings.ReplaceAll(sortKey, `"`, ""), ",") {
+		names = append(append(names, item), strings.Fields(item)...)
+	}
+	return names
+}
+
 // infer derives a table from the first batch that has a usable record.
-func (c *consumer) infer(ctx context.Context, state *topic.State) (columns []records.Column, key []string, _ error) {
+func (c *consumer) infer(ctx context.Context, state *topic.State) (columns []records.Addition, key []string, _ error) {
 	starts, err := state.Starts()
 	if err != nil {
 		return nil, nil, err
@@ -44,7 +53,7 @@ func (c *consumer) infer(ctx context.Context, state *topic.State) (columns []rec
 	c.metrics.running.Set(1)
 	defer c.metrics.running.Set(0)
 	for sample := new(topic.Batch); ; {
-		if columns, key, err = records.Infer(ctx, sample.Records, c.Records, c.PrimaryKey); !errors.Is(err, records.ErrNoSample) {
+		if columns, key, err = records.Design(ctx, sample.Records, c.Records, c.PrimaryKey, sortColumns(c.SortKey)); !errors.Is(err, records.ErrNoSample) {
 			return columns, key, err
 		}
 		if len(sample.Records) > 0 {

@@ -3,6 +3,7 @@ package consume
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	"skein/cmd/skein/internal/consume/sink"
@@ -26,21 +27,21 @@ type part struct {
 }
 
 // newColumns returns the columns that --add-columns owes to the first accepted part of a batch that needs any.
-// Their types are those for the whole batch, which shows more values.
 //
-// The column for a second spelling would take that field from the records before it. So it waits until its record is
-// the first of a transaction, and stop is that record if no other column comes earlier.
-func (a *applier) newColumns(accepted []part, whole *records.Batch) (columns []records.Column, stop int) {
+// A column must not change the outcome of earlier records. It could do that for a reject, and the column for a second
+// spelling would take that field from them. Such a column waits until its record is the first of a transaction,
+// and stop is that record if no other column comes earlier.
+func (a *applier) newColumns(accepted []part, rejects []records.Reject) (columns []records.Addition, stop int) {
 	for i := 0; a.consumer.AddColumns && i < len(accepted) && len(columns) == 0 && stop == 0; i++ {
-		for _, column := range accepted[i].Unknown {
+		p := accepted[i]
+		firstReject := p.firstReject(rejects)
+		for j, column := range p.Additions {
 			if a.badFields[column.Name] || a.writer.Table().Schema.HasField(column.Name) {
 				continue
 			}
-			if at := slices.IndexFunc(whole.Unknown, func(c records.Column) bool { return c.Name == column.Name }); at >= 0 {
-				column.Type, column.Default = whole.Unknown[at].Type, whole.Unknown[at].Default
-			}
-			if record := accepted[i].from + column.First; column.Respelled && record > accepted[0].from {
-				columns, stop = slices.DeleteFunc(columns, func(c records.Column) bool { return c.First >= column.First }), record
+			record := p.from + column.First
+			if record > firstReject || p.Unknown[j].Respelled && record > accepted[0].from {
+				columns, stop = slices.DeleteFunc(columns, func(c records.Addition) bool { return c.First >= column.First }), record
 				break
 			}
 			columns = append(columns, column)
@@ -49,11 +50,30 @@ func (a *applier) newColumns(accepted []part, whole *records.Batch) (columns []r
 	return columns, stop
 }
 
+// firstReject returns the first record of some rejects, except for those that only lack the part's new columns.
+func (p part) firstReject(rejects []records.Reject) int {
+	first := math.MaxInt
+	for i := 0; len(p.Additions) > 0 && i < len(rejects); i++ {
+		record := rejects[i].Record
+		if record < first && !slices.ContainsFunc(p.Additions, func(c records.Addition) bool { return p.from+c.First == record }) {
+			first = record
+		}
+	}
+	return first
+}
+
 // addColumns returns sink.ErrStale if the records must be decoded again.
-func (a *applier) addColumns(ctx context.Context, columns []records.Column) error {
+func (a *applier) addColumns(ctx context.Context, columns []records.Addition, whole *records.Batch) error {
 	c := a.consumer
 	if err := a.writer.BeginAlter(ctx); err != nil {
 		return fmt.Errorf("--add-columns: %w", err)
+	}
+	large, err := a.session.HasMoreRows(ctx, sink.MaxRewrittenRows/2) // The half leaves room for the rest of the batch.
+	if err != nil {
+		return fmt.Errorf("--add-columns: %w", err)
+	}
+	if large {
+		fixTypes(columns, whole)
 	}
 	added, err := a.addValidColumns(ctx, columns)
 	if err != nil {
@@ -64,20 +84,34 @@ func (a *applier) addColumns(ctx context.Context, columns []records.Column) erro
 	}
 	for _, column := range added {
 		c.logf("added the column %q of type %s", column.Name, column.Type)
+		if column.Doubt != "" {
+			c.warnings.once("default "+column.Name, fmt.Sprintf("column %q %s", column.Name, column.Doubt))
+		}
 	}
 	c.metrics.progressed.Store(true)
 	return sink.ErrStale
 }
 
+// fixTypes gives columns that cannot be widened the types for a whole batch, which shows more values.
+func fixTypes(columns []records.Addition, whole *records.Batch) {
+	for i := range columns {
+		column := &columns[i]
+		if at := slices.IndexFunc(whole.Unknown, func(c records.Column) bool { return c.Name == column.Name }); at >= 0 && whole.Unknown[at].Type != column.Type {
+			column.Type, column.Default = whole.Unknown[at].Type, whole.Unknown[at].Default
+		}
+		column.Note = column.Note.Fixed()
+	}
+}
+
 // addValidColumns returns the columns that it has added. It finds the bad fields by bisection.
-func (a *applier) addValidColumns(ctx context.Context, columns []records.Column) ([]records.Column, error) {
+func (a *applier) addValidColumns(ctx context.Context, columns []records.Addition) ([]records.Addition, error) {
 	refusal := a.session.AddColumns(ctx, columns)
 	if refusal == nil || !slices.Contains(badFieldCodes, sqlstate.CodeOf(refusal)) {
 		return columns, refusal
 	}
 	if column := columns[0]; len(columns) == 1 {
 		a.badFields[column.Name] = true
-		a.consumer.warnings.once(fieldSubject(column), fmt.Sprintf("the field %.100q cannot become a column, and is not stored: %v", column.Name, refusal))
+		a.consumer.warnings.once(fieldSubject(column.Column), fmt.Sprintf("the field %.100q cannot become a column, and is not stored: %v", column.Name, refusal))
 		return nil, nil
 	}
 	head, err := a.addValidColumns(ctx, columns[:len(columns)/2])

@@ -16,7 +16,7 @@ var nullCell = textrows.NewCell(textrows.Null, 0, 0)
 // cellWriter appends the texts of values to a block, and returns their cells.
 type cellWriter struct {
 	textrows.Block
-	rewriter connect.Rewriter
+	reshaper, rewriter connect.Rewriter
 }
 
 // end returns the cell of the text by which data extends the block's.
@@ -49,11 +49,16 @@ func (w *cellWriter) bytes(p []byte) (textrows.Cell, error) {
 }
 
 func (w *cellWriter) value(c *column, d document) (_ textrows.Cell, err error) {
-	whole := c.origin == fromValue
+	whole, reshaped := c.origin == fromValue, c.observe(d)
 	if !d.Exists() || d.Raw()[0] == 'n' && !whole {
 		return nullCell, nil
 	}
-	if typ := c.encodingOf(d); typ != nil {
+	if reshaped != nil {
+		if d.Value, err = w.reshaper.Rewrite(d.Value, reshaped); err != nil {
+			return nullCell, err
+		}
+	}
+	if typ := c.encodingOf(d); typ != nil && (reshaped == nil || typ != d.typ) { // Reshaping includes the type's own encoding.
 		if d.Value, err = w.rewriter.Rewrite(d.Value, typ); err != nil {
 			return nullCell, err
 		}

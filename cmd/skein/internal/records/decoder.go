@@ -93,6 +93,7 @@ func (d *Decoder) decode(ctx context.Context, records []Record, budget int) (*Ba
 	if b.unknown.survey.leftOut {
 		d.notices.add("", leftOutNotice)
 	}
+	d.endBatch(out)
 	out.Skipped, out.Unknown, out.Members, out.Notices = out.others(), b.unknown.survey.columns(), d.members.found, d.notices.take()
 	for i, c := range out.Unknown {
 		out.Unknown[i].Respelled = c.Respelled || d.target.find(c.Name) >= 0

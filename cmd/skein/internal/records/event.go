@@ -38,7 +38,7 @@ func (r *eventReader) beginBatch() {
 }
 
 func (r *eventReader) key(ctx context.Context, record *Record) (document, error) {
-	key, err := r.keys.key(ctx, record.Key)
+	key, err := r.ownKey(ctx, record)
 	return key, placed(err, "the record's key")
 }
 
@@ -46,7 +46,7 @@ func (r *eventReader) read(ctx context.Context, record *Record, e *event) (err e
 	o := r.options
 	*e = event{Record: record, action: Insert}
 	if record.Value != nil {
-		if e.after, err = r.values.value(ctx, record.Value); err != nil {
+		if e.after, err = r.value(ctx, record); err != nil {
 			return err
 		}
 	}

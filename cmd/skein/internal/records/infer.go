@@ -11,39 +11,59 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
-	"skein/internal/base/jsondoc"
 	"skein/sqlstate"
 )
 
 // ErrNoSample says that no record of a sample shows the columns.
 var ErrNoSample = errors.New("no record has fields to make columns from")
 
-// Infer returns the columns and the primary key of a new table for records like those of a sample. key is the
-// primary key that the user asks for, or nil. Bad records do not count.
-func Infer(ctx context.Context, sample []Record, o Options, key []string) (columns []Column, primaryKey []string, _ error) {
-	if err := o.Check(); err != nil {
+// Design returns the columns and the primary key of a new table for records like those of a sample. key is the
+// primary key that the user asks for, or nil, and sortKey names columns that must exist too. Bad records do not count.
+//
+// If the caller adds columns, the table is that of the first usable record, so it does not depend on the sample's length.
+func Design(ctx context.Context, sample []Record, o Options, key, sortKey []string) (_ []Addition, primaryKey []string, _ error) {
+	in, err := observe(ctx, sample, o, key)
+	if err != nil {
 		return nil, nil, err
+	}
+	columns, key, err := in.table(key)
+	if err != nil {
+		return nil, nil, err
+	}
+	return in.additions(columns, key, sortKey), key, nil
+}
+
+// observe fails with ErrNoSample unless a sample shows the columns.
+func observe(ctx context.Context, sample []Record, o Options, key []string) (*inference, error) {
+	if err := o.Check(); err != nil {
+		return nil, err
 	}
 	in := &inference{options: &o, events: newEventReader(&o), values: newSurvey(), keys: newSurvey()}
 	var firstBad error
 	for i := range sample {
 		err := in.add(ctx, &sample[i])
 		if isOutage(err) || ctx.Err() != nil {
-			return nil, nil, cmp.Or(ctx.Err(), err)
+			return nil, cmp.Or(ctx.Err(), err)
 		}
 		firstBad = cmp.Or(firstBad, err)
 	}
+	in.values.preferFormerNames()
 	if o.MaxColumns > 0 {
 		in.omitUndecided(key)
 	}
 	needsFields, needsKeys := o.ValueColumn == "", o.Upsert && o.KeyColumn == ""
 	if needsFields && len(in.values.fields) == 0 || needsKeys && in.usable == 0 {
 		if firstBad != nil {
-			return nil, nil, fmt.Errorf("%w: %v", ErrNoSample, firstBad)
+			return nil, fmt.Errorf("%w: %v", ErrNoSample, firstBad)
 		}
-		return nil, nil, ErrNoSample
+		return nil, ErrNoSample
 	}
-	if len(key) == 0 && o.upserts() {
+	return in, nil
+}
+
+// table returns the columns that hold the whole sample.
+func (in *inference) table(key []string) (columns []Column, primaryKey []string, _ error) {
+	if len(key) == 0 && in.options.upserts() {
 		if key = in.defaultKey(); key == nil {
 			return nil, nil, sqlstate.New(sqlstate.InvalidTableDefinition, "the keys of the records do not name the columns of a primary key").
 				WithHint("Give --primary-key, or --key-column to store the keys as they are.")
@@ -79,7 +99,7 @@ func (in *inference) add(ctx context.Context, record *Record) error {
 		in.binaryKeys = true
 		return err
 	case key.isNull():
-	case key.is(jsondoc.Object):
+	case key.hasFields():
 		if names := in.keys.addObject(key); in.keyFields == nil {
 			in.keyFields = names
 		}
@@ -101,7 +121,34 @@ func (in *inference) omitUndecided(key []string) {
 	in.values.fields = slices.DeleteFunc(in.values.fields, func(f *surveyed) bool {
 		return f.declared == nil && f.profile.Empty() && findColumn(named, f.name) < 0
 	})
+	slices.SortStableFunc(in.values.fields, func(x, y *surveyed) int { return x.position() - y.position() })
 	in.values.omitLaterSpellings(named)
+}
+
+// additions returns the columns of a table that can be widened, without those that --add-columns will add at their records.
+func (in *inference) additions(columns []Column, key, sortKey []string) (all []Addition) {
+	o := in.options
+	units, _ := o.epochUnits() // Check has accepted them.
+	surveyed := slices.Concat(in.values.additions(o.MaxColumns > 0), in.keys.additions(o.MaxColumns > 0))
+	names := func(c Column) func(string) bool {
+		return func(name string) bool { return name != "" && plainName(name) == plainName(c.Name) }
+	}
+	for _, c := range columns {
+		a, isKey := Addition{Column: c}, slices.Contains(key, c.Name)
+		isField, hasUnit := c.Records > 0, slices.ContainsFunc(slices.Collect(maps.Keys(units)), names(c))
+		if isField && !hasUnit {
+			isDue := o.MaxColumns == 0 || isKey || slices.ContainsFunc(sortKey, names(c)) || in.values.isInFirstRecord(c.Name)
+			if !isDue {
+				continue
+			}
+			a = surveyed[slices.IndexFunc(surveyed, func(s Addition) bool { return s.Name == c.Name })]
+		}
+		if isKey { // Its default would give different rows one key. Debezium has one for each serial column.
+			a.Default = ""
+		}
+		all = append(all, a)
+	}
+	return all
 }
 
 func (in *inference) defaultKey() []string {

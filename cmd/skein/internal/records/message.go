@@ -3,7 +3,6 @@ package records
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 
 	"skein/cmd/skein/internal/records/connect"
@@ -16,7 +15,6 @@ import (
 )
 
 const (
-	headerBytes           = 5        // of Confluent's wire format: a zero, and the id of a schema
 	maxMessageBytes       = 64 << 20 // also as JSON; it keeps a row within the range of a cell, and of a Flight message
 	maxConnectSchemaBytes = 4 << 20  // of all that a parser remembers
 )
@@ -33,8 +31,13 @@ func (d document) is(kind jsondoc.Kind) bool { return d.Exists() && d.Kind() == 
 
 func (d document) isNull() bool { return !d.Exists() || d.Kind() == jsondoc.Null }
 
-// needsColumn reports whether a column that is added later would show another value.
-func (d document) needsColumn() bool { return !d.isNull() || d.typ != nil && d.typ.Default != "" }
+// needsColumn reports whether a field shows the type of its column.
+func (d document) needsColumn() bool { return !d.isNull() || d.typ != nil }
+
+// hasFields reports whether a document is an object, and not only a value with the name of its union's branch.
+func (d document) hasFields() bool {
+	return d.is(jsondoc.Object) && (d.typ == nil || !d.typ.Wrapped || !d.Field([]byte(avroread.ValueMember)).Exists())
+}
 
 func (d document) field(name []byte) document {
 	if !d.is(jsondoc.Object) {
@@ -50,10 +53,12 @@ type messageParser struct {
 
 	parser       jsondoc.Parser
 	text         []byte
-	avro         map[uint32]*avroReader
-	unusable     map[uint32]error // the ids without a schema in this batch
+	avro         map[schemaRef]*avroReader
+	unusable     map[schemaRef]error // the ids without a schema in this batch
 	connect      map[string]*connect.Type
 	connectBytes int
+
+	sawAmbiguousKey bool // see ambiguousKeyNotice
 }
 
 type avroReader struct {
@@ -63,62 +68,56 @@ type avroReader struct {
 
 func newMessageParser(r *registry.Client, levels int) *messageParser {
 	return &messageParser{registry: r, levels: levels,
-		avro: map[uint32]*avroReader{}, unusable: map[uint32]error{}, connect: map[string]*connect.Type{}}
+		avro: map[schemaRef]*avroReader{}, unusable: map[schemaRef]error{}, connect: map[string]*connect.Type{}}
 }
 
-// schemaID returns the id in a message's header, or 0 if it has none.
-func schemaID(message []byte) uint32 {
-	if len(message) < headerBytes || message[0] != 0 || message[1] >= 0x80 { // An id is a positive int32.
-		return 0
-	}
-	return binary.BigEndian.Uint32(message[1:])
-}
-
-func (p *messageParser) value(ctx context.Context, message []byte) (document, error) {
-	switch framed := schemaID(message) != 0; {
-	case len(message) == 0:
-		return document{}, malformed("the value is empty")
-	case len(message) > maxMessageBytes:
+// value parses a record's value.
+func (r *eventReader) value(ctx context.Context, record *Record) (document, error) {
+	switch isAvro := r.options.Registry != nil && !r.options.JSONValues; {
+	case len(record.Value) > maxMessageBytes:
 		return document{}, errTooLarge
-	case p.registry != nil && framed:
-		return p.parseAvro(ctx, message)
-	case p.registry != nil:
-		return document{}, malformed("the value does not start with a zero byte and a schema id, as Avro with a schema registry does")
-	case framed: // as the serializer for JSON Schema writes it
-		d, err := p.parseJSON(message[headerBytes:])
-		if err != nil {
-			return d, withState(err).WithHint("The message starts with a schema id. If it is Avro, give --format avro and --schema-registry.")
-		}
+	case len(record.Value) == 0 && (!isAvro || record.ValueSchema == nil):
+		return document{}, malformed("the value is empty")
+	case isAvro:
+		return r.values.avroMessage(ctx, record.Value, record.ValueSchema)
+	}
+	d, err := r.values.json(record.Value)
+	if err == nil {
 		return d, nil
 	}
-	return p.parseJSON(message)
+	if schema, _ := cutPrefix(record.Value); schema.exists() || record.ValueSchema != nil {
+		return d, withState(err).WithHint("The message has a schema id. If it is Avro, give --format avro and --schema-registry.")
+	}
+	return d, err
 }
 
-// key parses a key. One that is neither Avro, a JSON object nor a JSON string is plain text.
-func (p *messageParser) key(ctx context.Context, message []byte) (document, error) {
-	switch {
-	case message == nil:
-		return document{}, nil
-	case len(message) > maxMessageBytes:
-		return document{}, errTooLarge
-	case schemaID(message) != 0 && (p.registry != nil || startsDocument(message[headerBytes:])):
-		return p.value(ctx, message)
-	case textenc.FirstInvalid(message) >= 0:
-		return document{}, sqlstate.New(sqlstate.InvalidByteSequence, "%.40q is not text", message).
-			WithHint("A bytea column that --key-column names holds any key.")
-	case startsDocument(message):
-		if d, err := p.parseJSON(message); err == nil {
-			return d, nil
+// json parses a message, which starts with a schema id if it is from the serializer for JSON Schema.
+func (p *messageParser) json(message []byte) (document, error) {
+	_, text := cutPrefix(message)
+	_, text = cutPrefix(text) // Record.Framed may have added another.
+	return p.parseJSON(text)
+}
+
+// avroMessage parses a message whose schema is named by a header, which may be nil, or else by its first bytes.
+func (p *messageParser) avroMessage(ctx context.Context, message, header []byte) (document, error) {
+	schema := headerSchema(header)
+	if !schema.exists() {
+		schema, message = cutPrefix(message)
+	}
+	if !schema.exists() {
+		return document{}, errNoSchema
+	}
+	d, err := p.parseAvro(ctx, schema, message)
+	// A program that writes prefixes may also pass on the headers of the records that it has read.
+	if own, rest := cutPrefix(message); err != nil && !isOutage(err) && own.exists() {
+		if d, ownErr := p.parseAvro(ctx, own, rest); ownErr == nil || isOutage(ownErr) {
+			return d, ownErr
 		}
 	}
-	p.text = jsondoc.AppendString(p.text[:0], message)
-	return p.parse(p.text, nil)
+	return d, err
 }
 
-func startsDocument(text []byte) bool {
-	kind := jsondoc.KindOf(text)
-	return kind == jsondoc.Object || kind == jsondoc.String
-}
+var errNoSchema = malformed("the message has no valid schema id, which Avro with a schema registry has in its first bytes or in a header")
 
 func (p *messageParser) parse(text []byte, typ *connect.Type) (document, error) {
 	v, err := p.parser.ParseLevels(text, p.levels)
@@ -179,14 +178,13 @@ func (p *messageParser) connectType(schema []byte) (*connect.Type, error) {
 	return typ, nil
 }
 
-func (p *messageParser) parseAvro(ctx context.Context, message []byte) (document, error) {
-	id := schemaID(message)
+func (p *messageParser) parseAvro(ctx context.Context, id schemaRef, message []byte) (document, error) {
 	r, err := p.avroReader(ctx, id)
 	if err != nil {
 		return document{}, err
 	}
-	if p.text, err = r.AppendJSON(p.text[:0], message[headerBytes:]); err != nil {
-		return document{}, fmt.Errorf("the message does not match the Avro schema %d: %w", id, err)
+	if p.text, err = r.AppendJSON(p.text[:0], message); err != nil {
+		return document{}, fmt.Errorf("the message does not match the Avro schema %s: %w", id, err)
 	}
 	if len(p.text) > maxMessageBytes {
 		return document{}, errTooLarge
@@ -194,11 +192,11 @@ func (p *messageParser) parseAvro(ctx context.Context, message []byte) (document
 	return p.parse(p.text, r.typ)
 }
 
-func (p *messageParser) avroReader(ctx context.Context, id uint32) (*avroReader, error) {
+func (p *messageParser) avroReader(ctx context.Context, id schemaRef) (*avroReader, error) {
 	if r, err := p.avro[id], p.unusable[id]; r != nil || err != nil {
 		return r, err
 	}
-	schema, err := p.registry.Schema(ctx, id)
+	schema, err := id.fetch(ctx, p.registry)
 	if err != nil {
 		p.unusable[id] = err
 		return nil, err

@@ -30,8 +30,8 @@ func (d *Decoder) KeyPair(ctx context.Context, topicID string, r *Record) (strin
 	if r.KeyChange.Creates {
 		slices.Reverse(keys)
 	}
-	for _, text := range keys {
-		switch key, err := d.builder.events.keys.key(ctx, text); {
+	for i, text := range keys {
+		switch key, err := d.builder.events.changedKey(ctx, r, i == 0); {
 		case isOutage(err) || ctx.Err() != nil:
 			return "", cmp.Or(ctx.Err(), err)
 		case err != nil || !key.Exists():
@@ -94,15 +94,12 @@ func (b *rowBuilder) endMove(ctx context.Context, action Action) error {
 
 // identifyMove sets the id of a key change. The envelopes of both halves have the same place in the source's log, and know the old key.
 func (b *rowBuilder) identifyMove(ctx context.Context) error {
-	change, oldKey := b.event.KeyChange, b.event.Key
+	change := b.event.KeyChange
 	if !b.events.options.Debezium {
 		b.event.move = change.ID
 		return nil
 	}
-	if change.Creates {
-		oldKey = change.OtherKey
-	}
-	key, err := b.events.keys.key(ctx, oldKey)
+	key, err := b.events.changedKey(ctx, b.event.Record, true)
 	if err != nil {
 		return placed(err, "the old key")
 	}

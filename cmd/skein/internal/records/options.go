@@ -27,6 +27,12 @@ type Options struct {
 	Decimals string
 	// MaxColumns is the width up to which the caller adds columns for Batch.Unknown, or 0 if it adds none.
 	MaxColumns int
+	// Widens says that the caller changes the types of inferred columns. Unsaved may be nil.
+	Widens  bool
+	Unsaved *UnsavedNotes
+
+	KeyFormat  string // one of KeyFormats, or "" for the first
+	JSONValues bool   // only the keys need the Registry
 }
 
 // Check reports options that are invalid for any table.
@@ -47,7 +53,7 @@ func (o Options) Check() error {
 		flags[p.column] = p.flag
 	}
 	_, err := o.epochUnits()
-	return err
+	return errors.Join(err, o.checkKeyFormat())
 }
 
 func (o *Options) upserts() bool { return o.Upsert || o.Debezium }

@@ -21,6 +21,8 @@ type Record struct {
 	Partition  int32
 	Offset     int64
 	KeyChange  *KeyChange // or nil
+	// KeySchema and ValueSchema are the schema ids from the headers, as they would start a message; or nil.
+	KeySchema, ValueSchema []byte
 }
 
 // KeyChange marks the deletion and the creation by which Debezium changes a primary key.
@@ -54,6 +56,9 @@ type Batch struct {
 	Unknown []Column // the fields that have values, but no column
 	Members []Member // likewise within structs
 	Notices []string // a Decoder reports each only once
+	// Additions has each of Unknown as a column that can be widened. Changes are for Decoder.NextChange.
+	Additions []Addition
+	Changes   []Change
 }
 
 // Action is what a step does with its rows.

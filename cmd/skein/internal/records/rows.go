@@ -82,6 +82,7 @@ func (b *rowBuilder) add(ctx context.Context, record *Record, index int) error {
 		b.moves[int32(index)] = b.event.move
 	}
 	b.unknown.endRecord(int32(index), err == nil)
+	b.evolution.endRecord(index, b.event.action)
 	for i := rows; i < len(b.rows); i++ {
 		b.rows[i].record = int32(index)
 	}
@@ -362,7 +363,7 @@ func (b *rowBuilder) completeKey(ctx context.Context, old document) error {
 	key, err := b.events.key(ctx, b.event.Record)
 	switch {
 	case err != nil:
-	case key.is(jsondoc.Object):
+	case key.hasFields():
 		err = b.setKeyFields(key)
 	case len(b.key) == 1 && old.isNull():
 		err = b.set(b.key[0], key)

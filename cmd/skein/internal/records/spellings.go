@@ -50,6 +50,9 @@ func (s *survey) mergeSpellings() map[*spellings]*surveyed {
 			return false
 		}
 		first.records += f.records
+		if first.initial.typ == nil || f.initial.typ != nil && f.initial.order < first.initial.order {
+			first.initial = f.initial
+		}
 		first.profile.Merge(&f.profile, "")
 		if f.declared != nil {
 			first.declared = commonType(first.declared, f.declared)

@@ -2,7 +2,6 @@ package records
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -24,33 +23,40 @@ var leftOutNotice = fmt.Sprintf("some fields cannot become columns, and are igno
 type survey struct {
 	fields  []*surveyed // in the order of their first occurrence
 	byName  map[string]*surveyed
+	aliases map[string]*surveyed // by the other names that aliases relate to them
 	groups  map[string]*spellings
-	record  int  // to which the next fields belong
-	leftOut bool // see leftOutNotice
+	object  *connect.Type // of the object in addObject
+	valued  int           // counts the fields that have a first value
+	record  int           // to which the next fields belong
+	leftOut bool          // see leftOutNotice
 
 	conventions textcol.Conventions
 	parser      jsondoc.Parser
 }
 
 type surveyed struct {
-	name     string
-	group    *spellings
-	first    int // record
-	records  int
-	profile  textcol.Profile // of the values without a schema
-	declared arrow.DataType  // holds the others
-	last     *connect.Type
-	aliased  bool // another field relies on its column
+	name       string
+	group      *spellings
+	first      int // record
+	records    int
+	profile    textcol.Profile // of the values without a schema
+	declared   arrow.DataType  // holds the others
+	last       *connect.Type
+	initial    firstValue
+	formerName string // an alias of the first value's field that a later record has used
 }
 
 func newSurvey() *survey {
-	return &survey{byName: map[string]*surveyed{}, groups: map[string]*spellings{}, conventions: textcol.Conventions{JSON: true}}
+	return &survey{byName: map[string]*surveyed{}, aliases: map[string]*surveyed{}, groups: map[string]*spellings{}, conventions: textcol.Conventions{JSON: true}}
 }
 
 func isColumnName(name []byte) bool { return len(name) > 0 && len(name) <= maxNameBytes }
 
 func (s *survey) add(name []byte, value document) {
 	f := s.byName[string(name)]
+	if f == nil {
+		f = s.renamed(string(name), value.typ)
+	}
 	if f == nil {
 		if !isColumnName(name) || len(s.fields) >= sql.MaxColumns {
 			s.leftOut = true
@@ -61,11 +67,18 @@ func (s *survey) add(name []byte, value document) {
 	}
 	f.records++
 	f.group.note(f, s.record)
+	s.noteFirst(f, value)
+	if value.typ == nil {
+		s.profile(f, value)
+	} else if value.typ != f.last {
+		f.declared, f.last = commonType(f.declared, value.typ.SQL), value.typ
+		s.noteAliases(f, value.typ)
+	}
+}
+
+// profile adds a value without a schema.
+func (s *survey) profile(f *surveyed, value document) {
 	switch {
-	case value.typ != nil:
-		if value.typ != f.last {
-			f.declared, f.last = commonType(f.declared, value.typ.SQL), value.typ
-		}
 	case connect.Unavailable(value.Raw()):
 	case value.is(jsondoc.Array): // Its elements are not indexed yet.
 		if array, err := s.parser.ParseTop(value.Raw()); err == nil {
@@ -81,7 +94,7 @@ func (s *survey) addObject(object document) (names []string) {
 	if !object.is(jsondoc.Object) {
 		return nil
 	}
-	s.record++
+	s.record, s.object = s.record+1, object.typ
 	for key := object.First(); key.Exists(); key = key.NextKey() {
 		if name, err := key.Text(); err == nil {
 			s.add(name, document{key.Next(), object.typ.Field(name)})
@@ -103,31 +116,16 @@ func commonType(x, y arrow.DataType) arrow.DataType {
 }
 
 func (s *survey) columns() (columns []Column) {
-	s.mergeRenamed()
 	firsts := s.mergeSpellings()
 	for _, f := range s.fields {
 		typ := s.typeOf(f)
 		c := Column{Name: f.name, Type: catalog.TypeName(typ), Records: f.records, First: f.first, Respelled: firsts[f.group] != f}
-		if f.last != nil && arrow.TypeEqual(typ, f.last.SQL) {
-			c.Default = f.last.Default
+		if first := f.initial; first.declared != nil && sameType(typ, first.typ) {
+			c.Default = first.declared.Default().SQL
 		}
 		columns = append(columns, c)
 	}
 	return columns
-}
-
-// mergeRenamed leaves a field that has occurred under two names with the former, which the records of both versions know.
-func (s *survey) mergeRenamed() {
-	s.fields = slices.DeleteFunc(s.fields, func(f *surveyed) bool {
-		for i := 0; f.last != nil && !f.aliased && i < len(f.last.Aliases); i++ {
-			if former := s.byName[f.last.Aliases[i]]; former != nil {
-				former.records, former.declared, former.aliased = former.records+f.records, commonType(former.declared, f.declared), true
-				delete(s.byName, f.name)
-				return true
-			}
-		}
-		return false
-	})
 }
 
 func (s *survey) typeOf(f *surveyed) arrow.DataType {

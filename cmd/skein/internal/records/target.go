@@ -35,6 +35,10 @@ type target struct {
 
 	find   func(name string) int
 	byName map[string]int
+
+	table     Table
+	evolution *evolution
+	trial     *Decoder // see trialFor
 }
 
 type column struct {
@@ -47,6 +51,14 @@ type column struct {
 	constraints reader.Source
 	// The encodings of a value without a schema, and of a value whose schema names none.
 	schemaless, unlabeled *connect.Type
+
+	note      Note
+	inferred  bool // records can change its type
+	evolution *evolution
+	// fits has the needs of declared types, and lastFit those of lastType.
+	fits     map[*connect.Type]*declaredFit
+	lastType *connect.Type
+	lastFit  *declaredFit
 }
 
 func newTarget(table Table, o *Options) (*target, error) {
@@ -64,10 +76,34 @@ func newTarget(table Table, o *Options) (*target, error) {
 		}
 		t.columns = append(t.columns, c)
 	}
-	if err := cmp.Or(t.setParts(o), t.setEncodings(o)); err != nil || !o.upserts() {
+	if err := cmp.Or(t.setParts(o), t.setEncodings(o)); err != nil {
 		return t, err
 	}
+	if t.setNotes(table, o); !o.upserts() {
+		return t, nil
+	}
 	return t, t.setKey(table.Key)
+}
+
+// setNotes lets fields find columns by the other names that they have had.
+func (t *target) setNotes(table Table, o *Options) {
+	t.table, t.evolution = table, &evolution{survey: newSurvey(), split: map[string]bool{}}
+	byField, byColumn := map[string]int{}, t.find
+	for at := range t.columns {
+		c := &t.columns[at]
+		c.note, c.evolution = o.Unsaved.of(table.Schema.Field(at)), t.evolution
+		c.inferred = o.Widens && c.origin == fromField && c.note.Inferred == catalog.TypeName(c.Type)
+		for _, name := range c.note.Fields {
+			byField[name] = at
+		}
+	}
+	t.find = func(name string) int {
+		at := byColumn(name)
+		if noted, ok := byField[name]; ok && at < 0 {
+			return noted
+		}
+		return at
+	}
 }
 
 // columnFinder matches names as the loader does, except that leading underscores count. They mark metadata, such as _id.
@@ -198,15 +234,26 @@ func (t *target) columnOf(name []byte, likely int) int {
 // columnOfField is columnOf, but then tries the field's aliases.
 func (t *target) columnOfField(name []byte, typ *connect.Type, likely int) int {
 	at := t.columnOf(name, likely)
-	for i := 0; at < 0 && typ != nil && i < len(typ.Aliases); i++ {
+	if typ == nil || len(typ.Aliases) == 0 {
+		return at
+	}
+	for i := 0; at < 0 && i < len(typ.Aliases); i++ {
 		at = t.columnOf([]byte(typ.Aliases[i]), likely)
+	}
+	if at >= 0 {
+		t.relate(at, name, typ.Aliases)
 	}
 	return at
 }
 
-// prefersAnother reports whether another field of an object has the column's exact name.
+// prefersAnother reports whether another field of an object has the column's exact name, or else a later one of its noted names.
 func (c *column) prefersAnother(name []byte, object document) bool {
-	return c.Name != string(name) && object.Field([]byte(c.Name)).Exists()
+	if c.Name == string(name) {
+		return false
+	}
+	later := c.note.Fields[slices.Index(c.note.Fields, string(name))+1:]
+	has := func(other string) bool { return object.Field([]byte(other)).Exists() }
+	return has(c.Name) || slices.ContainsFunc(later, has)
 }
 
 // encodingOf returns the type by which a value for the column is rewritten.

@@ -37,6 +37,9 @@ func newUnknownFields(width, maxColumns int) *unknownFields {
 
 // add adds a field of the current record.
 func (u *unknownFields) add(name []byte, value document) {
+	if u.maxColumns == 0 && value.isNull() && !value.typ.HasDefault() { // Nothing is lost.
+		return
+	}
 	if !isColumnName(name) || len(u.fields)-u.current.from >= sql.MaxColumns {
 		u.survey.leftOut = true
 		return

@@ -76,8 +76,9 @@ func appendReject(b *array.RecordBuilder, topic string, r records.Record, reject
 	} else {
 		b.Field(3).AppendNull()
 	}
-	b.Field(4).(*array.BinaryBuilder).AppendValues([][]byte{r.Key}, []bool{r.Key != nil})
-	b.Field(5).(*array.BinaryBuilder).AppendValues([][]byte{r.Value}, []bool{r.Value != nil})
+	key, value := r.Framed()
+	b.Field(4).(*array.BinaryBuilder).AppendValues([][]byte{key}, []bool{r.Key != nil})
+	b.Field(5).(*array.BinaryBuilder).AppendValues([][]byte{value}, []bool{r.Value != nil})
 	b.Field(6).(*array.StringBuilder).Append(string(reject.Err.Code))
 	reason := reject.Reason()
 	reason = strings.ReplaceAll(reason[:min(len(reason), maxReasonBytes)], "\x00", "\uFFFD")

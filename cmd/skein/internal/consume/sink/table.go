@@ -71,51 +71,6 @@ func (s *Session) Unused(ctx context.Context) (bool, error) {
 	return ids.table == "" && ids.offsets == "", err
 }
 
-// Create creates the target table, unless another consumer was first. It returns the statement.
-func (s *Session) Create(ctx context.Context, columns []records.Column, key []string, sortKey string) (string, error) {
-	var parts []string
-	for _, c := range columns {
-		parts = append(parts, columnDefinition(c))
-	}
-	if len(key) > 0 {
-		parts = append(parts, "PRIMARY KEY ("+nameList(key)+")")
-	}
-	statement := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s)", quoted(s.table), strings.Join(parts, ", "))
-	if sortKey != "" {
-		statement += " WITH (sort_key = " + sqllex.QuoteString(sortKey) + ")"
-	}
-	return statement, s.exec(ctx, statement)
-}
-
-// BeginAlter starts a transaction for AddColumns. It fails with ErrStale if the table has changed, because another
-// consumer may have added the same field in another spelling.
-func (w *Writer) BeginAlter(ctx context.Context) error {
-	if err := w.session.exec(ctx, "BEGIN; LOCK TABLE "+quoted(w.session.table)); err != nil {
-		return err
-	}
-	return w.checkTables(ctx)
-}
-
-// CommitAlter commits that transaction.
-func (w *Writer) CommitAlter(ctx context.Context) error { return w.session.exec(ctx, "COMMIT") }
-
-// AddColumns adds all of some columns to the target table, or none.
-func (s *Session) AddColumns(ctx context.Context, columns []records.Column) error {
-	actions := make([]string, len(columns))
-	for i, c := range columns {
-		actions[i] = "ADD COLUMN " + columnDefinition(c)
-	}
-	return s.exec(ctx, fmt.Sprintf("ALTER TABLE %s %s", quoted(s.table), strings.Join(actions, ", ")))
-}
-
-func columnDefinition(c records.Column) string {
-	text := sqllex.QuoteName(c.Name) + " " + c.Type
-	if c.Default != "" {
-		text += " DEFAULT " + c.Default
-	}
-	return text
-}
-
 // prepare creates the target's companions. It looks first, because IF NOT EXISTS needs the privilege to create.
 func (s *Session) prepare(ctx context.Context) (identity, error) {
 	ids, err := s.identify(ctx)

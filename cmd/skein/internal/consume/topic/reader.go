@@ -91,7 +91,9 @@ func sizeOf(r *kgo.Record) int {
 }
 
 func recordOf(r *kgo.Record) records.Record {
-	return records.Record{Key: r.Key, Value: r.Value, Time: r.Timestamp, Partition: r.Partition, Offset: r.Offset, KeyChange: keyChangeOf(r)}
+	record := records.Record{Key: r.Key, Value: r.Value, Time: r.Timestamp, Partition: r.Partition, Offset: r.Offset, KeyChange: keyChangeOf(r)}
+	record.KeySchema, record.ValueSchema = schemaHeaders(r)
+	return record
 }
 
 // Reader reads the committed records of some partitions.

@@ -9,6 +9,7 @@ import (
 
 	"skein/internal/base/jsondoc"
 	"skein/internal/base/numeric"
+	"skein/internal/files/avroread"
 	"skein/internal/numericconv"
 	"skein/sqlstate"
 )
@@ -48,7 +49,7 @@ func (t *Type) encodes(kind jsondoc.Kind) bool {
 		return !kind.Scalar()
 	case binary, document, iso:
 		return kind == jsondoc.String
-	case variableDecimal:
+	case variableDecimal, branch:
 		return kind == jsondoc.Object
 	case decimal, unsureDecimal:
 		return kind == jsondoc.String || kind == jsondoc.Object
@@ -71,6 +72,8 @@ func (r *Rewriter) value(v jsondoc.Value, t *Type) (err error) {
 		err = r.array(v, t)
 	case t.encoding == nested:
 		err = r.object(v, t)
+	case t.encoding == branch:
+		r.unwrap(v)
 	default:
 		err = r.variableDecimal(v)
 	}
@@ -98,7 +101,11 @@ func (r *Rewriter) object(v jsondoc.Value, t *Type) error {
 		if err != nil {
 			return err
 		}
-		r.out = append(append(r.out, key.Raw()...), ':')
+		if member, ok := t.renamed[string(name)]; ok {
+			r.out = append(jsondoc.AppendString(r.out, []byte(member)), ':')
+		} else {
+			r.out = append(append(r.out, key.Raw()...), ':')
+		}
 		if err := r.value(key.Next(), t.Field(name)); err != nil {
 			return err
 		}
@@ -108,6 +115,13 @@ func (r *Rewriter) object(v jsondoc.Value, t *Type) error {
 	}
 	r.out = append(r.out, '}')
 	return nil
+}
+
+func (r *Rewriter) unwrap(v jsondoc.Value) {
+	if value := v.Field([]byte(avroread.ValueMember)); value.Exists() {
+		v = value
+	}
+	r.out = append(r.out, v.Raw()...)
 }
 
 func (r *Rewriter) text(v jsondoc.Value, t *Type) error {

@@ -10,6 +10,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/jsondoc"
 	"skein/internal/base/numeric"
 	"skein/internal/files/avroread"
 )
@@ -29,20 +30,26 @@ const (
 	unsureDecimal            // either that, or text
 	variableDecimal          // an object with a scale and such an integer
 	document                 // a string with JSON
+	branch                   // an object with the name of a union's branch, and its value
 	nested                   // an array or an object, some of whose members are encoded
 )
 
 // Type is the immutable type of a value. A nil Type stands for a value without a schema.
 type Type struct {
-	SQL arrow.DataType // of a column that holds the values
-	// Aliases are the former names of a field, and Default is its default as SQL, or "".
-	Aliases []string
-	Default string
+	SQL     arrow.DataType // of a column that holds the values
+	Aliases []string       // the former names of a field
+	Wrapped bool           // a union whose values can be wrapped in objects that name their branches
+
+	// These describe the default of a field.
+	initial           []byte // as JSON, or nil
+	label, sourceType string
+	captured          bool // the schema is from Kafka Connect
 
 	encoding  encoding
 	perSecond int64 // 0 if the unit is unknown
 	scale     int   // of a decimal, or unknownScale
 	fields    map[string]*Type
+	renamed   map[string]string // the names that some fields get
 	element   *Type
 }
 
@@ -56,6 +63,14 @@ func (t *Type) Field(name []byte) *Type {
 
 // Encoded reports whether values need a Rewriter.
 func (t *Type) Encoded() bool { return t != nil && t.encoding != plain }
+
+// Decodes reports whether the type knows what a scalar of a kind encodes.
+func (t *Type) Decodes(kind jsondoc.Kind) bool {
+	if !kind.Scalar() || !t.encodes(kind) {
+		return false
+	}
+	return t.perSecond != 0 || t.encoding != timestamp && t.encoding != clock
+}
 
 var (
 	localMicros = &arrow.TimestampType{Unit: arrow.Microsecond}
@@ -126,7 +141,7 @@ func FromAvro(d *avroread.Description) *Type {
 	case d.Element != nil:
 		return arrayOf(FromAvro(d.Element))
 	case d.Fields == nil:
-		return &Type{SQL: d.Type}
+		return &Type{SQL: d.Type, Wrapped: d.Wrapped}
 	}
 	fields := make(map[string]*Type, len(d.Fields))
 	for name, f := range d.Fields {
@@ -141,6 +156,7 @@ type jsonSchema struct {
 	Parameters        map[string]string
 	Fields            []jsonSchema
 	Items             *jsonSchema
+	Default           json.RawMessage
 }
 
 // ParseSchema returns the type that the member "schema" of a JSON message describes.
@@ -165,7 +181,7 @@ func (s *jsonSchema) resolve() *Type {
 	}
 	fields := make(map[string]*Type, len(s.Fields))
 	for _, f := range s.Fields {
-		fields[f.Field] = f.resolve()
+		fields[f.Field] = jsonField(&f)
 	}
 	return structOf(fields)
 }

@@ -18,10 +18,10 @@ const (
 	waitPeriod   = time.Minute
 )
 
-// misses decides how long to wait for an id that the registry lacks. It is safe for concurrent use.
+// misses decides how long to wait for an id or a GUID that the registry lacks. It is safe for concurrent use.
 type misses struct {
 	lag  time.Duration
-	byID *lru.Cache[uint32, miss]
+	byID *lru.Cache[any, miss]
 
 	mu        sync.Mutex
 	periodEnd time.Time
@@ -34,12 +34,12 @@ type miss struct {
 }
 
 func newMisses(lag time.Duration) (*misses, error) {
-	byID, err := lru.New[uint32, miss](cachedMisses)
+	byID, err := lru.New[any, miss](cachedMisses)
 	return &misses{lag: lag, byID: byID}, err
 }
 
 // check returns the error of an id that was just missing, or else the time until which to ask for it.
-func (m *misses) check(id uint32, now time.Time) (deadline time.Time, _ error) {
+func (m *misses) check(id any, now time.Time) (deadline time.Time, _ error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch last, known := m.recent(id, now); {
@@ -51,13 +51,13 @@ func (m *misses) check(id uint32, now time.Time) (deadline time.Time, _ error) {
 	return now.Add(m.lag), nil
 }
 
-func (m *misses) recent(id uint32, now time.Time) (miss, bool) {
+func (m *misses) recent(id any, now time.Time) (miss, bool) {
 	last, ok := m.byID.Get(id)
 	return last, ok && now.Sub(last.at) < waitPeriod
 }
 
 // add notes that an id was still missing at its deadline.
-func (m *misses) add(id uint32, err error, now time.Time) {
+func (m *misses) add(id any, err error, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !now.Before(m.periodEnd) {

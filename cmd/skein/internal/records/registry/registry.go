@@ -11,9 +11,11 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"skein/internal/files/avroread"
@@ -29,8 +31,13 @@ const (
 	maxReferences  = 1000
 )
 
+const guidsPath = "/schemas/guids/"
+
 // The registry's error codes for a missing subject, version and schema.
 const firstNotFound, lastNotFound = 40401, 40403
+
+// unknownRoute has the answers of registries that know no GUIDs.
+var unknownRoute = []int{http.StatusBadRequest, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}
 
 // Config says how to reach a registry.
 type Config struct {
@@ -56,7 +63,7 @@ func (e *Error) Unwrap() error { return e.cause }
 type Client struct {
 	config  Config
 	http    *http.Client
-	schemas *lru.Cache[uint32, *avroread.Schema]
+	schemas *lru.Cache[any, *avroread.Schema] // by id or GUID
 	misses  *misses
 }
 
@@ -71,7 +78,7 @@ func New(c Config) (*Client, error) {
 		return nil, errors.New("the schema registry takes either a token, or a user and a password")
 	}
 	c.URL = strings.TrimRight(c.URL, "/")
-	schemas, err := lru.New[uint32, *avroread.Schema](CachedSchemas)
+	schemas, err := lru.New[any, *avroread.Schema](CachedSchemas)
 	if err != nil {
 		return nil, err
 	}
@@ -87,6 +94,15 @@ func New(c Config) (*Client, error) {
 // Schema returns the schema with an id. An error other than *Error means that the id has no usable Avro schema.
 // It waits a while for a schema that the registry lacks.
 func (c *Client) Schema(ctx context.Context, id uint32) (*avroread.Schema, error) {
+	return c.await(ctx, id, fmt.Sprintf("/schemas/ids/%d", id))
+}
+
+// SchemaByGUID is Schema for the identifier that is the same in all registries.
+func (c *Client) SchemaByGUID(ctx context.Context, guid uuid.UUID) (*avroread.Schema, error) {
+	return c.await(ctx, guid, guidsPath+guid.String())
+}
+
+func (c *Client) await(ctx context.Context, id any, path string) (*avroread.Schema, error) {
 	if s, ok := c.schemas.Get(id); ok {
 		return s, nil
 	}
@@ -96,7 +112,7 @@ func (c *Client) Schema(ctx context.Context, id uint32) (*avroread.Schema, error
 	}
 	for {
 		asked := time.Now()
-		s, err := c.fetch(ctx, id)
+		s, err := c.fetch(ctx, id, path)
 		if err == nil || sqlstate.CodeOf(err) != sqlstate.UndefinedObject {
 			return s, err
 		}
@@ -112,14 +128,14 @@ func (c *Client) Schema(ctx context.Context, id uint32) (*avroread.Schema, error
 	}
 }
 
-func (c *Client) fetch(ctx context.Context, id uint32) (*avroread.Schema, error) {
+func (c *Client) fetch(ctx context.Context, id any, path string) (*avroread.Schema, error) {
 	r := &resolution{client: c, seen: map[string]bool{}}
-	if err := r.add(ctx, fmt.Sprintf("/schemas/ids/%d", id)); err != nil {
+	if err := r.add(ctx, path); err != nil {
 		return nil, err
 	}
 	s, err := avroread.ParseSchema(r.texts...)
 	if err != nil {
-		return nil, fmt.Errorf("a message with the schema id %d cannot be read: %w", id, err)
+		return nil, fmt.Errorf("a message with the schema id %v cannot be read: %w", id, err)
 	}
 	c.schemas.Add(id, s)
 	return s, nil
@@ -184,6 +200,8 @@ func (c *Client) get(ctx context.Context, path string) (*answer, error) {
 		return &a, nil
 	case status == http.StatusNotFound && a.ErrorCode >= firstNotFound && a.ErrorCode <= lastNotFound:
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "the schema registry has no %s", path).WithHint("Check that the producer uses this registry.")
+	case strings.HasPrefix(path, guidsPath) && slices.Contains(unknownRoute, status): // Any bad record can start like a GUID.
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "the schema registry does not serve %s", path).WithHint("Check that the producer uses this registry.")
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		advice = "check the credentials, and their right to read schemas"
 	case status >= http.StatusInternalServerError, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout:
