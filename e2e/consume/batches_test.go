@@ -31,7 +31,7 @@ type delivery struct {
 }
 
 func TestTableDoesNotDependOnBatches(t *testing.T) {
-	r, random := start(t, 1), rand.New(rand.NewPCG(*batchSeed, 0))
+	r, random := start(t, 1, "SET numeric_rules = 'postgresql'"), rand.New(rand.NewPCG(*batchSeed, 0))
 	var schemas []string
 	var groups [][]*delivery
 	for i, format := range []string{"json", "connect", "avro"} {
@@ -57,7 +57,7 @@ func TestTableDoesNotDependOnBatches(t *testing.T) {
 		want := r.outcome(group[0])
 		for _, d := range group[1:] {
 			if diff := cmp.Diff(want, r.outcome(d)); diff != "" {
-				t.Errorf("seed %d: -%s +%s, with the cuts %v:\n%s\n%s\n%s", *batchSeed, group[0].name, d.name, d.cuts, diff, group[0].consumer.Stderr.String(), d)
+				t.Errorf("seed %d: -%s +%s, with the cuts %v:\n%s\n%s", *batchSeed, group[0].name, d.name, d.cuts, diff, d)
 			}
 		}
 	}
@@ -114,20 +114,24 @@ func (r *rig) deliver(d *delivery, n int, registry string) {
 
 // outcome returns the columns, the rows and the rejects.
 func (r *rig) outcome(d *delivery) (lines []string) {
+	names, err := harness.Query(harness.Context(r.t), r.skein, "SELECT column_name FROM information_schema.columns WHERE table_name = '"+d.name+"' ORDER BY ordinal_position")
+	harness.NoError(r.t, err)
 	for _, query := range []string{
 		"SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = '%s'::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum",
-		"SELECT to_jsonb(t)::text FROM %s t ORDER BY 1",
+		"SELECT ARRAY[" + strings.Join(names, "::text, ") + "::text]::text FROM %s ORDER BY 1",
 		"SELECT record_offset, sqlstate, reason FROM %s_rejects ORDER BY 1",
 	} {
 		rows, err := harness.Query(harness.Context(r.t), r.skein, fmt.Sprintf(query, d.name))
 		harness.NoError(r.t, err)
-		lines = append(lines, rows...)
+		for _, row := range rows {
+			lines = append(lines, strings.ReplaceAll(row, d.name, "t"))
+		}
 	}
 	return lines
 }
 
 func (d *delivery) String() string {
-	text := d.consumer.Stderr.String()
+	text := ""
 	for i, record := range d.records {
 		text += fmt.Sprintf("%d: %s => %q\n", i, record.Key, record.Value)
 	}

@@ -40,7 +40,7 @@ func TestAliasesOutlastTheConsumer(t *testing.T) {
 		c.Stop()
 	}
 	harness.ExpectRows(t, r.skein, "SELECT string_agg(name, ' ' ORDER BY id), count(name) FROM t", "name title title label label name,6")
-	harness.ExpectRows(t, r.skein, "SELECT col_description('t'::regclass, 2)", "mine\n"+`skein consume: {"fields":["title","label"]}`)
+	harness.ExpectRows(t, r.skein, "SELECT col_description('t'::regclass, 2) = 'mine\n"+`skein consume: {"fields":["title","label"]}'`, "true")
 }
 
 func TestConsumersShareAliases(t *testing.T) {
@@ -51,6 +51,7 @@ func TestConsumersShareAliases(t *testing.T) {
 	harness.Eventually(t, "a partition for each consumer", func(context.Context) error {
 		return harness.ContainsAll(first.Stderr.String()+second.Stderr.String(), "partitions [0]", "partitions [1]")
 	})
+	r.await("SELECT count(current_as_of) FROM skein_offsets_t", "2") // Both have read the table's definition.
 	for i := range 2 {
 		r.produce(&kgo.Record{Partition: int32(i), Value: encode(byte(i+1), object{"id": i, "title": "x"})})
 		r.await("SELECT count(name) FROM t", fmt.Sprint(i+1))
@@ -81,7 +82,7 @@ func TestAliasesOfMembers(t *testing.T) {
 		r.sendEach(string(encode(byte(i+1), object{"l": []object{{"id": i, "title": "x"}}})))
 		c.Stop()
 	}
-	harness.ExpectRows(t, r.skein, "SELECT l::text FROM t ORDER BY 1", `{"(0,x)"}`, `{"(1,x)"}`)
+	harness.ExpectRows(t, r.skein, "SELECT (l[1]).id, (l[1]).name FROM t ORDER BY 1", "0,x", "1,x")
 }
 
 func TestInferredColumnsWiden(t *testing.T) {
@@ -90,7 +91,7 @@ func TestInferredColumnsWiden(t *testing.T) {
 	r.sendEach(`{"id":1,"price":1,"big":9007199254740993,"n":null,"at":"2024-01-02","tags":[]}`,
 		`{"id":2,"price":9.99,"big":0.5,"n":5,"at":"2024-01-02T03:04:05","tags":["a"]}`, `{"id":3,"price":"junk"}`, `{"id":4,"n":"word"}`)
 	r.await(rejectCodes, "2,22P02")
-	harness.ExpectRows(t, r.skein, columnTypes, "id,bigint", "price,double precision", "big,numeric", "n,text", "at,timestamp without time zone", "tags,ARRAY")
+	harness.ExpectRows(t, r.skein, columnTypes, "id,bigint", "price,double precision", "big,numeric", "n,text", "at,timestamp without time zone", "tags,text[]")
 	harness.ExpectRows(t, r.skein, "SELECT id, price, big::text, n, at::text, tags::text FROM t ORDER BY id",
 		"1,1,9007199254740993,,2024-01-02 00:00:00,{}", "2,9.99,0.5,5,2024-01-02 03:04:05,{a}", "4,,,word,,")
 }
@@ -101,11 +102,13 @@ func TestColumnsThatDoNotWiden(t *testing.T) {
 	r.sendEach(`{"own":1,"viewed":1,"altered":1,"spared":1,"large":1}`)
 	r.sql("CREATE VIEW v AS SELECT viewed FROM t", "ALTER TABLE t ALTER altered TYPE int")
 	r.sendEach(`{"own":1.5}`, `{"viewed":1.5}`, `{"altered":1.5}`, `{"own":"junk","spared":"junk"}`)
+	r.sql("COMMENT ON COLUMN t.spared IS NULL")
+	r.sendEach(`{"spared":1.5}`)
 	r.sql("INSERT INTO t (own) SELECT 0 FROM generate_series(1, 1000000)")
 	r.sendEach(`{"large":1.5}`)
 	r.send(`{"late":1}`, `{"late":1.5}`)
 	r.await("SELECT sum(late) FROM t", "2.5")
-	r.await(rejectCodes, "1,22P02", "2,22P02", "3,22P02", "4,22P02", "5,22P02")
+	r.await(rejectCodes, "1,22P02", "2,22P02", "3,22P02", "4,22P02", "5,22P02", "6,22P02")
 	harness.ExpectRows(t, r.skein, columnTypes, "own,integer", "viewed,bigint", "altered,integer", "spared,bigint", "large,bigint", "late,double precision")
 	c.AwaitLog(`column "viewed" no longer follows`, "more than 1000000 rows")
 }
@@ -119,10 +122,10 @@ func TestAddedColumnsHaveTheSourcesDefaults(t *testing.T) {
 		{`"type":"string"`, `"it's"`, "it's"}, {`"type":"boolean"`, `false`, "false"}, {`"type":"int16"`, `0`, "0"},
 		{`"type":"int64"`, `9007199254740993`, "9007199254740993"}, {`"type":"double"`, `1.5`, "1.5"}, {`"type":"bytes"`, `"AP8="`, `\x00ff`},
 		{`"name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}`, `"/wE="`, "-2.55"},
-		{debezium + `data.VariableScaleDecimal"`, `{"scale":1,"value":"Dw=="}`, "1.5"}, {debezium + `data.Json"`, `"{\"a\":1}"`, `{"a": 1}`},
+		{debezium + `data.VariableScaleDecimal"`, `{"scale":1,"value":"Dw=="}`, "1.5"}, {debezium + `data.Json"`, `"{\"a\":1}"`, `"{""a"": 1}"`},
 		{debezium + `time.Date"`, `1`, "1970-01-02"}, {debezium + `time.MicroTimestamp"`, `1`, "1970-01-01 00:00:00.000001"},
 		{debezium + `time.ZonedTimestamp"`, `"2024-01-02T03:04:05Z"`, "2024-01-02 03:04:05+00"}, {debezium + `time.MicroTime"`, `1000000`, "00:00:01"},
-		{debezium + `time.MicroDuration"`, `60000000`, "00:01:00"}, {`"type":"array","items":{"type":"string"}`, `["a\"b",null]`, `{"a\"b",NULL}`},
+		{debezium + `time.MicroDuration"`, `60000000`, "00:01:00"}, {`"type":"array","items":{"type":"string"}`, `["a\"b",null]`, `"{""a\""b"",NULL}"`},
 		{debezium + `data.Uuid"`, `"017f22e2-79b0-7cc3-98c4-dc0c0c07398f"`, "017f22e2-79b0-7cc3-98c4-dc0c0c07398f"},
 		// These stand for functions, or do not fit.
 		{debezium + `time.Date"`, `0`, ""}, {debezium + `time.MicroTimestamp"`, `0`, ""}, {debezium + `time.MicroTime"`, `0`, ""},

@@ -13,6 +13,11 @@ import (
 // evolve ends the next transaction before the first record that changes the table. If that record is the next one,
 // it makes the change and returns sink.ErrStale, because the records must be decoded again.
 func (a *applier) evolve(ctx context.Context, d decoded, s *search) error {
+	if lacksColumns := len(d.rows.Unknown)+len(d.rows.Members)+len(d.rows.Rejects) > 0; lacksColumns && a.consumer.Records.Registry != nil {
+		if err := a.writer.CheckNotes(ctx); err != nil { // Another consumer may have met an alias.
+			return err
+		}
+	}
 	changes := d.rows.Changes
 	from, _ := slices.BinarySearchFunc(changes, s.done, func(c records.Change, record int) int { return c.Record - record })
 	change, err := a.decoder.NextChange(ctx, d.Records, changes[from:])

@@ -72,7 +72,7 @@ func (a *applier) addColumns(ctx context.Context, columns []records.Addition, wh
 	if err != nil {
 		return fmt.Errorf("--add-columns: %w", err)
 	}
-	if large {
+	if wide := a.writer.Table().Schema.NumFields()+len(columns) > records.MaxNotedColumns; large || wide {
 		fixTypes(columns, whole)
 	}
 	added, err := a.addValidColumns(ctx, columns)

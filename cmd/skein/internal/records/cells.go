@@ -64,7 +64,7 @@ func (w *cellWriter) value(c *column, d document) (_ textrows.Cell, err error) {
 		}
 	}
 	text, kind := d.Raw(), textrows.Bare
-	switch declaredJSON := c.isJSON && d.typ != nil && coltype.IsJSON(d.typ.SQL); {
+	switch declaredJSON := (c.isJSON || c.note.JSON) && d.typ != nil && coltype.IsJSON(d.typ.SQL); {
 	case len(w.Data)+len(text) > blockBytes+3*maxMessageBytes: // Rewriting can make a row much longer.
 		return nullCell, errTooLarge
 	case whole, declaredJSON:

@@ -68,6 +68,13 @@ func (e *evolution) endRecord(index int, action Action) {
 func (d *Decoder) endBatch(out *Batch) {
 	e, b := d.target.evolution, &d.builder
 	out.Changes, e.found = e.found, nil
+	for _, change := range out.Changes {
+		for _, c := range change.Columns {
+			if c.To != nil && !holdsAll(c.To) && len(d.notices.pending) > 0 { // The wider column loses nothing.
+				d.notices.retract(c.Name)
+			}
+		}
+	}
 	out.Additions = b.unknown.survey.additions(true)
 	for _, name := range slices.Sorted(maps.Keys(e.split)) {
 		d.notices.add(name, splitNotice)

@@ -136,7 +136,7 @@ func (in *inference) additions(columns []Column, key, sortKey []string) (all []A
 	for _, c := range columns {
 		a, isKey := Addition{Column: c}, slices.Contains(key, c.Name)
 		isField, hasUnit := c.Records > 0, slices.ContainsFunc(slices.Collect(maps.Keys(units)), names(c))
-		if isField && !hasUnit {
+		if isField && !hasUnit && len(columns) <= MaxNotedColumns {
 			isDue := o.MaxColumns == 0 || isKey || slices.ContainsFunc(sortKey, names(c)) || in.values.isInFirstRecord(c.Name)
 			if !isDue {
 				continue
@@ -145,6 +145,9 @@ func (in *inference) additions(columns []Column, key, sortKey []string) (all []A
 		}
 		if isKey { // Its default would give different rows one key. Debezium has one for each serial column.
 			a.Default = ""
+		}
+		if isKey && a.Type == catalog.TypeName(catalog.JSONB) {
+			a.Type, a.Note = catalog.TypeName(catalog.Text), Note{JSON: true}
 		}
 		all = append(all, a)
 	}

@@ -12,6 +12,10 @@ import (
 // notePrefix starts the line of a column's comment that holds its Note.
 const notePrefix = "skein consume: "
 
+// MaxNotedColumns is the width up to which a table's new columns can be widened. Each needs a statement for its note,
+// whose cost grows with the width.
+const MaxNotedColumns = 250
+
 // Note is what earlier records have shown about a column. It is stored in the column's comment, so that all consumers
 // share it, and so that it stays with the column in a rename, a backup or a dump.
 type Note struct {
@@ -21,6 +25,8 @@ type Note struct {
 	Empty bool `json:"empty,omitempty"`
 	// Mixable says that a value of another kind makes the column text or jsonb.
 	Mixable bool `json:"mixable,omitempty"`
+	// JSON says that a text column stands in for jsonb, which a primary key cannot have.
+	JSON bool `json:"json,omitempty"`
 	// Fields are the other names that the column's field has had.
 	Fields []string `json:"fields,omitempty"`
 	// Members has the member of a struct for each other name of a nested field. Its keys are paths, such as address.zip.
@@ -28,7 +34,7 @@ type Note struct {
 }
 
 // Fixed returns the note of a column whose type stays as it is.
-func (n Note) Fixed() Note { return Note{Fields: n.Fields, Members: n.Members} }
+func (n Note) Fixed() Note { return Note{JSON: n.JSON, Fields: n.Fields, Members: n.Members} }
 
 // CommentOf returns the comment of a column of a Table.
 func CommentOf(f arrow.Field) string {

@@ -1,6 +1,9 @@
 package records
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // notices collects warnings, each only once.
 type notices struct {
@@ -21,6 +24,16 @@ func (n *notices) add(column, text string) {
 		text = fmt.Sprintf("column %q %s", column, text)
 	}
 	n.seen[key], n.pending = true, append(n.pending, text)
+}
+
+// retract drops the pending texts about a column. They can be added again.
+func (n *notices) retract(column string) {
+	for key := range n.seen {
+		if at := slices.Index(n.pending, fmt.Sprintf("column %q %s", column, key[1])); key[0] == column && at >= 0 {
+			n.pending = slices.Delete(n.pending, at, at+1)
+			delete(n.seen, key)
+		}
+	}
 }
 
 func (n *notices) take() (texts []string) {

@@ -46,7 +46,19 @@ func (w *Writer) BeginAlter(ctx context.Context) error {
 	if err := w.session.exec(ctx, "BEGIN; LOCK TABLE "+quoted(w.session.table)); err != nil {
 		return err
 	}
-	return w.checkTables(ctx)
+	if err := w.checkTables(ctx); err != nil {
+		return err
+	}
+	return w.CheckNotes(ctx)
+}
+
+// CheckNotes fails with ErrStale if the comment of a column has changed, which leaves the table's version as it is.
+func (w *Writer) CheckNotes(ctx context.Context) error {
+	schema, visible, err := w.session.client.TableSchema(ctx, w.session.table)
+	if err == nil && (!visible || !schema.Equal(w.definition.Schema)) {
+		return ErrStale
+	}
+	return err
 }
 
 // CommitAlter commits that transaction.
