@@ -86,7 +86,7 @@ func TestAliasesOfMembers(t *testing.T) {
 }
 
 func TestInferredColumnsWiden(t *testing.T) {
-	r := start(t, 1)
+	r := start(t, 1, "SET numeric_rules = 'postgresql'")
 	r.consume("--create")
 	r.sendEach(`{"id":1,"price":1,"big":9007199254740993,"n":null,"at":"2024-01-02","tags":[]}`,
 		`{"id":2,"price":9.99,"big":0.5,"n":5,"at":"2024-01-02T03:04:05","tags":["a"]}`, `{"id":3,"price":"junk"}`, `{"id":4,"n":"word"}`)

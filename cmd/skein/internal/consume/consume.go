@@ -1,7 +1,7 @@
 // Package consume implements `skein consume`, which applies each record of a Kafka topic to a table exactly once.
 //
-// The offsets in Skein are the only state. An attempt reads them, and runs a pipeline from there until anything fails or
-// changes. The next attempt shares no records with it, so no write is ever sent again. The consumer group only divides
+// All state is in Skein: the offsets, and the notes of columns. An attempt reads them, and runs a pipeline until anything
+// fails or changes. The next attempt shares no records with it, so no write is ever sent again. The consumer group only divides
 // the work: package sink's compare-and-set keeps the table exact even if two processes read one partition.
 package consume
 
