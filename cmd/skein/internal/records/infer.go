@@ -96,7 +96,7 @@ func (in *inference) add(ctx context.Context, record *Record) error {
 	}
 	switch key, err := in.events.key(ctx, record); {
 	case err != nil:
-		in.binaryKeys = true
+		in.binaryKeys = in.options.guessesKeys()
 		return err
 	case key.isNull():
 	case key.hasFields():

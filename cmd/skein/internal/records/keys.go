@@ -80,6 +80,8 @@ func KeyFormats() []string {
 	return append([]string{AutoKeys, textKeys, jsonKeys, AvroKeys}, slices.Sorted(maps.Keys(binaryKeys))...)
 }
 
+func (o *Options) guessesKeys() bool { return o.KeyFormat == "" || o.KeyFormat == AutoKeys }
+
 func (o *Options) checkKeyFormat() error {
 	switch all := KeyFormats(); {
 	case o.KeyFormat != "" && !slices.Contains(all, o.KeyFormat):
@@ -98,7 +100,7 @@ func (r *eventReader) ownKey(ctx context.Context, record *Record) (document, err
 		return document{}, nil
 	case len(key) > maxMessageBytes:
 		return document{}, errTooLarge
-	case format == "", format == AutoKeys:
+	case r.options.guessesKeys():
 		return p.anyKey(ctx, key, record.KeySchema)
 	case format == textKeys:
 		return p.textKey(key)

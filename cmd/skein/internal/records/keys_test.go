@@ -25,7 +25,7 @@ func TestKeyFormats(t *testing.T) {
 	for format, code := range map[string]string{"int16": "22P04", "int32": "22P04", "int64": "22P04", "float": "22P04", "double": "22P04", "uuid": "22P04", "json": "22P02"} {
 		expect(t, decoderOf(t, "k text KEY", Options{Upsert: true, KeyFormat: format}), "abc => ", code)
 	}
-	same(t, designed(t, Options{Upsert: true, KeyColumn: "k", KeyFormat: "int32"}, nil, `1234 => {"a":1}`), "a bigint; k integer")
+	same(t, designed(t, Options{Upsert: true, KeyColumn: "k", KeyFormat: "int32"}, nil, `1234 => {"a":1}`, `1 => {"a":1}`), "a bigint; k integer")
 	for _, format := range []string{"int", AvroKeys} {
 		same(t, Options{KeyFormat: format}.Check() != nil, true)
 	}
