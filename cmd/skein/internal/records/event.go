@@ -46,7 +46,7 @@ func (r *eventReader) beginBatch() {
 }
 
 func (r *eventReader) key(ctx context.Context, record *Record) (document, error) {
-	key, err := r.keys.key(ctx, record.Key)
+	key, err := r.ownKey(ctx, record)
 	return key, placed(err, "the record's key")
 }
 
@@ -58,14 +58,6 @@ func (r *eventReader) read(ctx context.Context, record *Record, e *event) error 
 		return err
 	}
 	return r.interpret(record, value, e)
-}
-
-// value parses a record's value. That of a tombstone does not exist.
-func (r *eventReader) value(ctx context.Context, record *Record) (document, error) {
-	if record.Value == nil {
-		return document{}, nil
-	}
-	return r.values.value(ctx, record.Value)
 }
 
 // interpret finds the event of one value of a record.

@@ -22,6 +22,8 @@ type Record struct {
 	Partition  int32
 	Offset     int64
 	KeyChange  *KeyChange // or nil
+	// KeySchema and ValueSchema are the schema ids from the headers, as they would start a message; or nil.
+	KeySchema, ValueSchema []byte
 }
 
 func (r *Record) hasTime() bool {
@@ -65,6 +67,9 @@ type Batch struct {
 	Unknown []Column // the fields that have values, but no column
 	Members []Member // likewise within structs
 	Notices []string // a Decoder reports each only once
+	// Additions has each of Unknown as a column that can be widened. Changes are for Decoder.NextChange.
+	Additions []Addition
+	Changes   []Change
 	// Places has the key and the partition of each upsert and deletion, unless they have versions.
 	Places []KeyPlace
 	// Versions has the new versions of the keys that Steps change, and Outdated counts the changes that were too old for that.

@@ -86,11 +86,12 @@ func (b *rowBuilder) full() bool {
 
 // add appends the rows of a record, or none if it fails.
 func (b *rowBuilder) add(ctx context.Context, record *Record, index int) error {
-	rows, size := len(b.rows), len(b.block.Data)
+	rows, size, writes := len(b.rows), len(b.block.Data), false
 	err := b.events.each(ctx, record, &b.event, func() error {
 		if len(b.block.Cells)-rows*len(b.columns) >= maxRecordCells {
 			return errTooManyRows
 		}
+		writes = writes || b.event.action == Insert || b.event.action == Upsert
 		err := b.addEvent(ctx)
 		b.unknown.endRecord(int32(index), err == nil)
 		return err
@@ -102,6 +103,7 @@ func (b *rowBuilder) add(ctx context.Context, record *Record, index int) error {
 	if b.event.move != "" {
 		b.moves[int32(index)] = b.event.move
 	}
+	b.evolution.endRecord(index, writes)
 	for i := rows; i < len(b.rows); i++ {
 		b.rows[i].record = int32(index)
 	}
@@ -398,7 +400,7 @@ func (b *rowBuilder) completeKey(ctx context.Context, old document) error {
 	key, err := b.events.key(ctx, b.event.Record)
 	switch {
 	case err != nil:
-	case key.is(jsondoc.Object):
+	case key.hasFields():
 		err = b.setKeyFields(key)
 	case len(b.key) == 1 && old.isNull():
 		err = b.set(b.key[0], key)

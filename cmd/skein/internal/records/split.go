@@ -42,9 +42,10 @@ func (r *eventReader) each(ctx context.Context, record *Record, e *event, visit 
 
 // isSequence reports whether a message that is no single value begins with two objects.
 func (r *eventReader) isSequence(message []byte) bool {
-	if r.options.Registry != nil || len(message) > maxMessageBytes {
+	if r.hasAvroValues() || len(message) > maxMessageBytes {
 		return false
 	}
+	_, message = cutPrefix(message)
 	first, rest := r.cutValue(message)
 	if !bytes.HasPrefix(first, []byte("{")) || !bytes.HasPrefix(rest, []byte("{")) {
 		return false
@@ -64,7 +65,8 @@ func (r *eventReader) cutValue(text []byte) (first, rest []byte) {
 	return first, bytes.TrimLeft(rest, jsonSpace)
 }
 
-func (r *eventReader) eachOfSequence(ctx context.Context, rest []byte, visit func(document) error) error {
+func (r *eventReader) eachOfSequence(ctx context.Context, message []byte, visit func(document) error) error {
+	_, rest := cutPrefix(message)
 	for n := 1; len(rest) > 0; n++ {
 		var text []byte
 		text, rest = r.cutValue(rest)
