@@ -52,6 +52,8 @@ type follower struct {
 	// probe is the end of PostgreSQL's WAL at probeTime, or 0 once the stream has passed it.
 	probe     pglogrepl.LSN
 	probeTime time.Time
+	// watermark advances only for a follower that has no end.
+	watermark watermark
 	// invisible lists the transactions that queries in PostgreSQL may not see yet.
 	invisible []uint32
 	// unverified has the tables whose definitions must be compared with the catalog before the next commit.
@@ -70,7 +72,7 @@ func (s *session) startFollower(ctx context.Context, stream *pgsource.Stream, en
 
 func (s *session) newFollower(stream *pgsource.Stream, state *state, entries []*entry, end pglogrepl.LSN) *follower {
 	return &follower{session: s, cursor: s.source.newCursor(state.position, state.Last), stream: stream, state: state, entries: entries, end: end,
-		receivedTime: state.current, unverified: map[*entry]bool{}}
+		receivedTime: state.current, watermark: newWatermark(state.Complete), unverified: map[*entry]bool{}}
 }
 
 func (f *follower) start(ctx context.Context) error {
@@ -181,6 +183,9 @@ func (f *follower) advance(ctx context.Context) error {
 	case f.sweep == nil:
 		return f.commit(ctx, f.received)
 	}
+	if err := f.watermark.advance(ctx, f.source.Conn, f.received); err != nil {
+		return err
+	}
 	err = f.sweep.step(ctx, f, now)
 	switch idle := time.Since(f.committed); {
 	case errors.Is(err, errReplay) && (f.last != f.state.Last || f.target.open):
@@ -253,6 +258,7 @@ func (f *follower) commit(ctx context.Context, position pglogrepl.LSN) error {
 		return err
 	}
 	f.state.position, f.state.current, f.state.Last = position, f.receivedTime, f.last
+	f.state.Complete = f.watermark.complete
 	for _, e := range f.entries {
 		if e.Retained != nil {
 			e.Retained.Position, f.target.touched = position, append(f.target.touched, e)

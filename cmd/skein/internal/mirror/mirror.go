@@ -180,10 +180,10 @@ func (m *mirror) warnf(format string, args ...any) {
 	}
 }
 
-// setState changes an entry's state. When a table stops following, AsOf records how current its rows are.
+// setState changes an entry's state. When a table stops following, AsOf and Complete record how current its rows are.
 func (s *session) setState(e *entry, state tableState, detail string) {
 	if e.State == following {
-		e.AsOf = s.target.state.current
+		e.AsOf, e.Complete = s.target.state.current, s.target.state.Complete
 	}
 	e.State, e.Detail, e.Retained = state, detail, nil
 }

@@ -43,6 +43,9 @@ type header struct {
 	Origin pglogrepl.LSN `json:",omitempty"`
 	// Last is the last transaction of the stream before the position.
 	Last commit `json:",omitzero"`
+	// Complete is the time of the watermark at the position, or zero if that is unknown. Release 0.6 drops the field when
+	// it writes the state, and the server then takes the column current_as_of.
+	Complete time.Time
 }
 
 // state is what Skein stores about a mirror.
@@ -85,6 +88,8 @@ type entry struct {
 	State  tableState
 	Detail string    `json:",omitempty"`
 	AsOf   time.Time `json:",omitzero"` // how current the rows are, unless the table is following
+	// Complete is that of the header when the table last followed.
+	Complete time.Time `json:",omitzero"`
 	// Unsupported has the fingerprints of a definition that cannot be mirrored.
 	Unsupported fingerprints `json:",omitempty"`
 	// Claim identifies the background copy that may change the entry and its table.

@@ -12,6 +12,9 @@ import (
 	"skein/sqlstate"
 )
 
+// applicationName names the sessions, unless the URL gives another name.
+const applicationName = "skein mirror"
+
 // ParseURL returns errors that repeat no part of the URL, because any part may be a misplaced password.
 func ParseURL(url string) (*pgx.ConnConfig, error) {
 	malformed := sqlstate.New(sqlstate.InvalidParameter, "the source is not a valid URL of the form postgres://USER@HOST:PORT/DATABASE").
@@ -35,7 +38,7 @@ func ParseURL(url string) (*pgx.ConnConfig, error) {
 	delete(config.RuntimeParams, "replication")
 	config.RuntimeParams["client_encoding"] = "UTF8"
 	if config.RuntimeParams["application_name"] == "" {
-		config.RuntimeParams["application_name"] = "skein mirror"
+		config.RuntimeParams["application_name"] = applicationName
 	}
 	return config, nil
 }
