@@ -1,6 +1,12 @@
 package catalog
 
-import "time"
+import (
+	"time"
+
+	"github.com/apache/arrow-go/v18/arrow"
+
+	"skein/internal/base/coltype"
+)
 
 // Names of the options of materialized views.
 const (
@@ -33,6 +39,9 @@ type Freeze struct {
 	After time.Duration `json:"after"`
 	// Column is the ordinal of the view's column that has the period of a row.
 	Column int `json:"column"`
+	// Unit is the time that 1 stands for if that column is a number, which then counts from 1970. It is zero until a
+	// refresh needs it, and needs the gate compat.EpochPeriods.
+	Unit time.Duration `json:"unit,omitempty"`
 	// Paused says that refreshes leave Before where it is.
 	Paused bool `json:"paused,omitempty"`
 	// Before is the boundary: the rows with an earlier period are frozen. It is zero until a refresh freezes. For a
@@ -46,6 +55,23 @@ type Freeze struct {
 	Detached bool `json:"detached,omitempty"`
 	// Copy says that a Detached view was restored into another schema. It does not delay the expiry of rows.
 	Copy bool `json:"copy,omitempty"`
+}
+
+// CanCountTime reports whether the periods of a rollup can be numbers of a type.
+func CanCountTime(dt arrow.DataType) bool {
+	id := dt.ID()
+	return id == arrow.INT32 || id == arrow.INT64 || id == arrow.FLOAT64 || id == arrow.DECIMAL128 || coltype.IsNumeric(dt)
+}
+
+// CanFreezeBy reports whether the periods of a rollup can have a type.
+func CanFreezeBy(dt arrow.DataType) bool { return CanExpireBy(dt) || CanCountTime(dt) }
+
+// Completeness says how far the feeds beneath a materialized view had come at its last refresh.
+type Completeness struct {
+	// Until is the earliest of their times and of the refresh's own. It is zero if one of them was unknown.
+	Until time.Time `json:"until,omitzero"`
+	// Feeds counts them, so that a feed which has started since can be noticed.
+	Feeds int `json:"feeds,omitempty"`
 }
 
 // InPlace reports whether the options make a view maintained. o may be nil.
@@ -75,6 +101,22 @@ func (t *Table) Freeze() Freeze {
 
 // IsRollup reports whether t is a materialized view that freezes its old periods.
 func (t *Table) IsRollup() bool { return t.Freeze().After != 0 }
+
+// HasEpochPeriods reports whether t is a rollup whose periods are numbers.
+func (t *Table) HasEpochPeriods() bool {
+	at := t.Freeze().Column
+	return t.IsRollup() && at >= 0 && at < len(t.Columns) && CanCountTime(t.Columns[at].Type)
+}
+
+// WithoutCompleteness returns the definition that a backup stores. v may be nil.
+func (v *View) WithoutCompleteness() *View {
+	if v == nil || v.Completeness == (Completeness{}) {
+		return v
+	}
+	stored := *v
+	stored.Completeness = Completeness{}
+	return &stored
+}
 
 // HasFrozenPeriods reports whether t is a rollup that may have rows which its query can no longer compute.
 func (t *Table) HasFrozenPeriods() bool { return !t.Freeze().Before.IsZero() }

@@ -22,6 +22,9 @@ type View struct {
 	Unpopulated bool `json:"unpopulated,omitempty"`
 	// Refresh has the options of a materialized view, or is nil. It needs the gate compat.MaintainedViews.
 	Refresh *RefreshOptions `json:"refresh,omitempty"`
+	// Completeness describes the last refresh of a materialized view that is not maintained, if a feed is beneath it.
+	// It needs the gate compat.FeedTimes. Backups leave it out.
+	Completeness Completeness `json:"completeness,omitzero"`
 	// SourcesRetyped says that a column beneath a materialized view has changed its type since the view was created. It
 	// needs the gate compat.DashboardViews.
 	SourcesRetyped bool `json:"sources_retyped,omitempty"`

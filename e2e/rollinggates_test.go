@@ -10,6 +10,10 @@ import (
 // finalized, and succeeds afterwards, in this order. They may use the tables of createTables.
 var gatedOverFlight = []string{
 	"CALL skein.set_setting('ignore_partial_commits_until', '2020-01-01 00:00:00+00')",
+	"CREATE VIEW of_feeds AS SELECT * FROM skein.feeds",
+	"CREATE VIEW of_waits AS SELECT waits_for FROM skein.materialized_views",
+	"CREATE TABLE IF NOT EXISTS timed (at timestamptz); " +
+		"CREATE MATERIALIZED VIEW by_epoch WITH (freeze_after = '1 day', freeze_column = 'n') AS SELECT floor(extract(epoch FROM at)) AS n FROM timed",
 }
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with

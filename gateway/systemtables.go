@@ -129,12 +129,32 @@ func (s systemTables) stateFor(ctx context.Context, t *catalog.Table) (*system.S
 			return s.gw.schedule.Refreshes(ctx, s.env, s.at, views)
 		}
 	}
+	if system.ShowsFeeds(t) {
+		s.addFeeds(ctx, t, state)
+	}
 	if system.ShowsMirrors(t) {
 		if state.Mirrors, err = s.mirrors(ctx, state.Role); err != nil {
 			return nil, err
 		}
 	}
 	return state, nil
+}
+
+// healthPatience bounds the reads of skein.health, which must answer while tablets are unavailable.
+const healthPatience = 2 * time.Second
+
+func (s systemTables) addFeeds(ctx context.Context, t *catalog.Table, state *system.State) {
+	state.Feeds = func(relations []*catalog.Table) ([]system.Feed, error) {
+		return s.gw.views.Feeds(ctx, s.env.State, relations)
+	}
+	state.Awaited = func(rollups []*catalog.Table) (map[catalog.TableID]system.Feed, error) {
+		if !system.ShowsHealth(t) {
+			return s.gw.views.Awaited(ctx, s.env.State, rollups)
+		}
+		ctx, cancel := context.WithTimeout(ctx, healthPatience)
+		defer cancel()
+		return s.gw.views.Awaited(ctx, s.env.State, rollups)
+	}
 }
 
 // mirrors reads the committed state of the mirrors. It starts again if a state table changes.

@@ -83,3 +83,13 @@ func TestRollupIgnoresOtherAndRetiredConsumers(t *testing.T) {
 	r.sql("UPDATE skein_offsets_t SET current_as_of = 'infinity'", "REFRESH MATERIALIZED VIEW fed")
 	harness.ExpectRows(t, r.skein, frozen, "fed", "unfed")
 }
+
+func TestRollupWaitsForTheConsumerOfAJoinedTable(t *testing.T) {
+	r := start(t, 1, "CREATE TABLE t (id int)", "CREATE TABLE clicks AS SELECT 1 AS id, now() - interval '1 hour' AS at")
+	r.seek("earliest")
+	r.sql("CREATE MATERIALIZED VIEW r WITH (refresh_every = '100 ms', freeze_after = '1 second') AS SELECT at, count(*) AS n FROM clicks JOIN t USING (id) GROUP BY 1")
+	harness.ExpectRows(t, r.skein, "SELECT waits_for, complete_until, frozen_before FROM skein.materialized_views", "public.t,,")
+	r.produce(&kgo.Record{Timestamp: time.Now().Add(-2 * time.Hour), Value: []byte(`{"id": 1}`)})
+	r.consume()
+	r.await("SELECT n, at < frozen_before FROM r, skein.materialized_views", "1,true")
+}

@@ -158,6 +158,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.schema }}.{{ $labels.view }} is much older than its refresh_every. Its refresh is slow, or waits for a lock."}
+      - alert: SkeinRollupWaiting
+        expr: max by (schema, view) (skein_view_input_lag_seconds) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "An input of {{ $labels.schema }}.{{ $labels.view }} is behind, which delays freezing and expiry. See waits_for in skein.materialized_views."}
       # The lag also grows while Kafka or the cluster is down. The window spans the restarts of a consumer that gives up.
       - alert: SkeinConsumerBehind
         expr: max by (topic, table) (max_over_time(skein_consumer_lag_seconds[2m])) > 60

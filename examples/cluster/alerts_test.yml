@@ -205,7 +205,14 @@ tests:
       - {series: 'skein_view_refresh_interval_seconds{instance="h",schema="s",view="slow"}', values: 2x20}
       - {series: 'skein_view_age_seconds{instance="h",schema="s",view="hourly"}', values: 0+60x20}
       - {series: 'skein_view_refresh_interval_seconds{instance="h",schema="s",view="hourly"}', values: 3600x20}
+      - {series: 'skein_view_input_lag_seconds{instance="h",schema="s",view="daily"}', values: 3400+60x20}
     alert_rule_test:
+      - {eval_time: 6m, alertname: SkeinRollupWaiting}
+      - eval_time: 12m
+        alertname: SkeinRollupWaiting
+        exp_alerts:
+          - exp_labels: {severity: warning, schema: s, view: daily}
+            exp_annotations: {summary: "An input of s.daily is behind, which delays freezing and expiry. See waits_for in skein.materialized_views."}
       - {eval_time: 4m, alertname: SkeinViewRefreshFailing}
       - eval_time: 6m
         alertname: SkeinViewRefreshFailing

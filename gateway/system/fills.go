@@ -5,7 +5,7 @@ package system
 var fills = map[string]map[string]func(*State, *rows){
 	Schema: {
 		"activity": fillIntervals, "cluster": fillCluster, "columns": fillColumns, "default_privileges": fillDefaults,
-		"functions": fillFunctions, "grants": fillGrants, "health": fillHealth, "jobs": fillJobs, "linked_users": fillLinkedUsers,
+		"feeds": fillFeeds, "functions": fillFunctions, "grants": fillGrants, "health": fillHealth, "jobs": fillJobs, "linked_users": fillLinkedUsers,
 		"mirrored_tables": fillMirroredTables, "mirrors": fillMirrors, "nodes": fillNodes, "queries": fillQueries, "ranges": fillRanges,
 		"query_progress": fillQueryProgress, "recent_queries": fillRecentQueries, "replicas": fillReplicas, "role_limits": fillRoleLimits, "roles": fillOwnRoles,
 		"settings": fillClusterSettings, "table_history": fillHistory, "tables": fillTables, "tablets": fillTablets,

@@ -65,9 +65,11 @@ var healthChecks = []struct {
 	{"clients", healthChecker.checkClients},
 	{"fault_tolerance", checkFaultTolerance},
 	{"clocks", healthChecker.checkClocks},
+	{"rollups", healthChecker.checkRollups},
 }
 
-// fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker.
+// fillHealth has a row per check of the cluster. It needs neither a quorum nor any worker, without which
+// the check of rollups is unknown.
 func fillHealth(s *State, r *rows) {
 	for _, check := range healthChecks {
 		f := finding{statusUnknown, nil, "This gateway has not read the cluster's metadata yet.", "Start a majority of the workers."}

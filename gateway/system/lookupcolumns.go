@@ -13,7 +13,7 @@ var lookupColumns = func() map[tableName]map[string]keyKind {
 		}
 	}
 	ofTable := columns{"table_schema": bySchema, "table_name": byName}
-	add(Schema, "columns materialized_views ranges table_history tables tablets", ofTable)
+	add(Schema, "columns feeds materialized_views ranges table_history tables tablets", ofTable)
 
 	add(informationSchema, "column_domain_usage column_privileges column_udt_usage columns role_column_grants role_table_grants table_privileges tables views", ofTable)
 	add(informationSchema, "key_column_usage table_constraints",

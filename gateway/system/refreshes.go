@@ -53,6 +53,10 @@ func fillRefreshes(s *State, r *rows) {
 			return
 		}
 	}
+	var awaited map[catalog.TableID]Feed
+	if awaited, r.refusal = awaitedBy(s, maintained); r.refusal != nil {
+		return
+	}
 	for _, t := range views {
 		r.row().set("table_schema", t.Schema).set("table_name", t.Name).set("owner", ownerName(t.ACL)).set("populated", !t.View.Unpopulated)
 		if !t.Maintained() {
@@ -69,6 +73,7 @@ func fillRefreshes(s *State, r *rows) {
 		if f := t.Freeze(); t.IsRollup() {
 			r.set("freeze_after", arrow.MonthDayNanoInterval{Nanoseconds: f.After.Nanoseconds()}).set("frozen_before", unlessZero(f.Before)).
 				set("late_rows", state.LateRows).set("late_rows_exact", state.AllLateRows)
+			setAwaited(r, awaited[t.ID], access)
 		}
 		if state.Mode != "" {
 			r.set("last_mode", state.Mode).set("last_duration_ms", float64(state.Duration.Microseconds())/1000).

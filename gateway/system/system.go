@@ -79,6 +79,10 @@ type State struct {
 	Mirrors []MirrorTable
 	// Refreshes reads the state of materialized views that are refreshed in place. It may be nil.
 	Refreshes func([]*catalog.Table) (map[catalog.TableID]ViewRefresh, error)
+	// Feeds reads the feeds of some relations, and Awaited the one that is furthest behind for each of some rollups.
+	// They may be nil.
+	Feeds   func([]*catalog.Table) ([]Feed, error)
+	Awaited func([]*catalog.Table) (map[catalog.TableID]Feed, error)
 	// Vitals are the reports of the reachable workers on their disks and links.
 	Vitals []vitals.Report
 	// Unconfirmed says that the meta group's quorum has not answered the gateway's last request.

@@ -46,7 +46,7 @@ func canonical(c *metastore.MetaSnapshot) *metastore.MetaSnapshot {
 		for i, shared := range relations {
 			t := *shared
 			t.Version, t.WriteEpoch, t.Lock, t.Mirror, t.Tablets = 0, 0, nil, "", slices.Clone(t.Tablets)
-			t.SortKeyVersion = 0
+			t.SortKeyVersion, t.View = 0, t.View.WithoutCompleteness()
 			for k := range t.Tablets {
 				tablet := &t.Tablets[k]
 				tablet.Generation, tablet.Replicas, tablet.Founders = 0, nil, nil

@@ -9,8 +9,15 @@ import (
 	"skein/planner"
 )
 
-// Boundary returns the Before of a rollup as a value of the type of its periods.
-func Boundary(before time.Time, dt arrow.DataType) planner.Expr {
+// Boundary returns the Before of a rollup as a value of the type of its periods. unit is that of catalog.Freeze.
+func Boundary(before time.Time, dt arrow.DataType, unit time.Duration) planner.Expr {
+	if catalog.CanCountTime(dt) {
+		count := before.UnixNano() / int64(unit)
+		if before.UnixNano()%int64(unit) > 0 {
+			count++
+		}
+		return &planner.Cast{Arg: &planner.Literal{Value: count, DataType: catalog.BigInt}, DataType: dt}
+	}
 	value := int64(arrow.Date32FromTime(before))
 	if stamp, ok := dt.(*arrow.TimestampType); ok {
 		value = before.UnixNano() / int64(stamp.Unit.Multiplier())
@@ -28,7 +35,7 @@ func OpenRows(view *catalog.Table, rows planner.Node, first int) planner.Node {
 	}
 	f := view.Freeze()
 	period := columns(rows)[first+f.Column]
-	return filter(rows, call("or", catalog.Boolean, compare(">=", period, Boundary(f.Before, period.Type())), isNull(period)))
+	return filter(rows, call("or", catalog.Boolean, compare(">=", period, Boundary(f.Before, period.Type(), f.Unit)), isNull(period)))
 }
 
 // openStoredRows reads the rows of a view that a refresh may change, followed by their tablets and row ids.

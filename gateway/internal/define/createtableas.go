@@ -112,7 +112,11 @@ func (e *Executor) createFromQuery(ctx context.Context, env txn.Env, r dml.Reque
 
 // createAndStore creates the table of b with the rows of its source.
 func (e *Executor) createAndStore(ctx context.Context, env txn.Env, r dml.Request, b *bind.CreateTableAs) (rows int64, err error) {
-	err = e.createHidden(ctx, env, b.Create, func(t *catalog.Table) (err error) {
+	create, err := e.withCompleteness(ctx, env, b)
+	if err != nil {
+		return 0, err
+	}
+	err = e.createHidden(ctx, env, create, func(t *catalog.Table) (err error) {
 		if err := e.checkReadsWhole(ctx, env, t, b); err != nil {
 			return err
 		}
@@ -135,6 +139,26 @@ func (e *Executor) createAndStore(ctx context.Context, env txn.Env, r dml.Reques
 			"Drop the view and create it again to make room before the point.")
 	}
 	return rows, err
+}
+
+// withCompleteness returns the table of b. The definition of a materialized view then says how far its feeds have come.
+func (e *Executor) withCompleteness(ctx context.Context, env txn.Env, b *bind.CreateTableAs) (*bind.CreateTable, error) {
+	if b.Create.Table.View == nil {
+		return b.Create, nil
+	}
+	in, err := e.sessions.Scope(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	create, view, owner := *b.Create, *b.Create.Table, in.Role
+	if old, ok := e.txns.Catalog(env.Tx).TableNamed(view.Schema, view.Name); ok {
+		owner = old.ACL.OwnerName()
+	}
+	create.Table, view.View = &view, new(*view.View.WithoutCompleteness())
+	if !b.NoData {
+		view.View.Completeness, err = e.views.Completeness(ctx, env, &view, owner, b.Source)
+	}
+	return &create, err
 }
 
 // widenReplaced makes the columns of a materialized view hold the rows of its refreshed table t. Publishing t gives it

@@ -104,6 +104,8 @@ func (e *Executor) createMaintained(ctx context.Context, env txn.Env, r dml.Requ
 // gateMaintained refuses the refresh options of a view while their gate is closed.
 func (e *Executor) gateMaintained(t *catalog.Table) error {
 	switch {
+	case t.HasEpochPeriods():
+		return e.cluster.RequireGate(compat.EpochPeriods, "a freeze_column that is a number")
 	case t.IsRollup():
 		return e.cluster.RequireGate(compat.DashboardViews, "the option freeze_after")
 	case t.KeepsOnlyZone():

@@ -11,10 +11,10 @@ import (
 	"skein/catalog"
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
+	"skein/gateway/internal/completeness"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/retry"
-	"skein/gateway/internal/rollup"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
 	"skein/planner"
@@ -48,10 +48,13 @@ type Checkpoint struct {
 	// StaleState says that a full refresh has left the stages as they were. Their rows then serve only for estimates.
 	StaleState bool `json:"stale_state,omitempty"`
 
+	// Completeness is zero if release 0.6 or an earlier one has refreshed the view.
+	Completeness catalog.Completeness `json:"completeness,omitzero"`
+	Offsets      completeness.Offsets `json:"offsets,omitempty"`
+
 	// Only a rollup has these.
-	FrozenBefore time.Time      `json:"frozen_before,omitzero"`
-	Late         Late           `json:"late,omitzero"`
-	Offsets      rollup.Offsets `json:"offsets,omitempty"`
+	FrozenBefore time.Time `json:"frozen_before,omitzero"`
+	Late         Late      `json:"late,omitzero"`
 }
 
 // The first columns of a state table. Those of package viewdelta follow.

@@ -10,9 +10,10 @@
 //  4. open finds the state table, fixes the snapshot, and reads the checkpoint.
 //  5. choose decides between no work, the sources' changes, and the whole query.
 //  6. apply writes the rows of the view and of its state.
-//  7. record replaces the checkpoint.
+//  7. readFeeds finds the time until which the inputs are complete at the snapshot.
+//  8. record replaces the checkpoint.
 //
-// A rollup takes three more: tracePeriods before open, and countLate and freeze after apply.
+// A rollup takes four more: tracePeriods and storeUnit before open, and countLate and freeze before record.
 //
 // # Invariants
 //

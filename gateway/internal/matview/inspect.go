@@ -3,6 +3,7 @@ package matview
 import (
 	"context"
 	"slices"
+	"time"
 
 	"skein/catalog"
 	"skein/gateway/internal/compiler"
@@ -19,6 +20,8 @@ type Dependencies struct {
 	Sources []catalog.TableID
 	// Digest identifies the bound query. It is "" if the result also depends on something else, such as files or the clock.
 	Digest string
+	// Pace is how often the rollups above the view need a refresh of it, even if no source changes. It is 0 without any.
+	Pace time.Duration
 }
 
 // Inspect binds the query of a maintained view, with the gateway's current metadata.
@@ -27,7 +30,9 @@ func (r *Refresher) Inspect(ctx context.Context, view *catalog.Table) (Dependenc
 	if err != nil {
 		return Dependencies{}, err
 	}
-	return dependenciesOf(view, st), nil
+	d := dependenciesOf(view, st)
+	d.Pace = paceOf(r.cfg.Cluster.Current().Meta, view)
+	return d, nil
 }
 
 func dependenciesOf(view *catalog.Table, st *compiler.Statement) (d Dependencies) {

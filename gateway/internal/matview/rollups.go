@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/rollup"
 	"skein/gateway/internal/txn"
+	"skein/internal/base/compat"
 	"skein/internal/base/notice"
 	"skein/internal/base/walltime"
 	"skein/internal/metastore"
@@ -96,6 +97,11 @@ func (r *Refresher) CheckFreeze(ctx context.Context, env txn.Env, view *catalog.
 	}
 	if err := checkSources(r.cfg.Transactions.Catalog(env.Tx), view, periods); err != nil {
 		return err
+	}
+	if periods.HasLeadingFactor() {
+		if err := r.cfg.Cluster.RequireGate(compat.EpochPeriods, "a period with a factor before the epoch"); err != nil {
+			return err
+		}
 	}
 	isNew := former.After == 0 && !view.HasFrozenPeriods()
 	if isNew && !view.Freeze().Paused {

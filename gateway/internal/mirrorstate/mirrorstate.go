@@ -1,5 +1,5 @@
 // Package mirrorstate reads the tables in which skein mirror keeps its state, for the system table
-// skein.mirrors. Any user can create tables of those names. So the package reads only stored
+// skein.mirrors and for rollups. Any user can create tables of those names. So the package reads only stored
 // columns, evaluates no SQL of a user, and bounds what it reads.
 package mirrorstate
 
@@ -43,7 +43,7 @@ type home struct {
 }
 
 func (h home) read(ctx context.Context, query constraint.QueryFunc) (list []system.MirrorTable, _ error) {
-	mirrors, err := scan(ctx, query, h.mirrors, "name", "id", "position", "definition")
+	mirrors, err := scan(ctx, query, h.mirrors, nil, "name", "id", "position", "definition")
 	if err != nil || len(mirrors) == 0 {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (h home) read(ctx context.Context, query constraint.QueryFunc) (list []syst
 		list = append(list, h.versionOne(m)...)
 	}
 	// The tables are read second, so that one which has just failed does not get a later time.
-	tables, err := scan(ctx, query, h.tables, "mirror", "table_schema", "table_name", "source", "state", "detail")
+	tables, err := scan(ctx, query, h.tables, nil, "mirror", "table_schema", "table_name", "source", "state", "detail")
 	if err != nil {
 		return nil, err
 	}

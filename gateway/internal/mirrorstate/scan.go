@@ -27,8 +27,19 @@ type row struct {
 	current time.Time
 }
 
+// condition makes a filter from the first column of a scan.
+type condition func(first planner.Expr) planner.Expr
+
+// compared returns the condition that the first column compares to a text by an operator.
+func compared(operator, text string) condition {
+	return func(first planner.Expr) planner.Expr {
+		return &planner.Call{Func: operator, Args: []planner.Expr{first, &planner.Literal{Value: text, DataType: catalog.Text}}, DataType: catalog.Boolean, Null: true}
+	}
+}
+
 // scan reads some text columns and current_as_of. It returns no rows unless t is a permanent table that has them.
-func scan(ctx context.Context, query constraint.QueryFunc, t *catalog.Table, texts ...string) (rows []row, _ error) {
+// where may be nil.
+func scan(ctx context.Context, query constraint.QueryFunc, t *catalog.Table, where condition, texts ...string) (rows []row, _ error) {
 	if t == nil || t.View != nil || t.Temporary != nil {
 		return nil, nil
 	}
@@ -44,8 +55,12 @@ func scan(ctx context.Context, query constraint.QueryFunc, t *catalog.Table, tex
 		}
 		root.Projection = append(root.Projection, at)
 	}
+	var wanted planner.Node = root
+	if where != nil {
+		wanted = &planner.Filter{Input: root, Predicate: where(planner.ColumnOf(root.Schema(), 0))}
+	}
 	size := 0
-	err := query(ctx, root, constraint.Read{}, func(b *columnar.Batch) (err error) {
+	err := query(ctx, wanted, constraint.Read{}, func(b *columnar.Batch) (err error) {
 		columns := make([]*columnar.Vector, len(b.Cols))
 		for i, c := range b.Cols {
 			if columns[i], err = c.Flatten(); err != nil {

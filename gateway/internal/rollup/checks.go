@@ -41,6 +41,10 @@ func (p *Periods) CheckTTL(t *catalog.Table) error {
 // CheckUnchanged fails if the query no longer has the periods that were frozen, as when months have replaced days.
 func (p *Periods) CheckUnchanged() error {
 	f := p.view.Freeze()
+	if f.Unit != 0 && f.Unit != p.Unit() {
+		return sqlstate.New(sqlstate.ObjectNotInState, "the query of %s now counts its periods in units of %s, and its frozen rows in units of %s", p.view.QualifiedName(), p.Unit(), f.Unit).
+			WithHint("Undo the change of the view, function or column beneath it.")
+	}
 	if f.Cutoff.IsZero() {
 		return nil
 	}

@@ -59,7 +59,7 @@ func (p *Periods) checkUnexpired(o origin, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	last, err := periodAt(o.period, expired.Add(ahead), zone)
+	last, err := o.periodAt(expired.Add(ahead), zone)
 	if err != nil || last.Before(p.view.Freeze().Before) {
 		return err
 	}
@@ -70,7 +70,7 @@ func (p *Periods) checkUnexpired(o origin, now time.Time) error {
 // what an earlier TTL has removed. A table's oldest period may be partly gone, so it is reopened only if it is the view's oldest too.
 func (p *Periods) checkRowsRemain(former time.Time, oldest Oldest) error {
 	f := p.view.Freeze()
-	stored := origin{table: p.view, period: planner.ColumnOf(Scan(p.view).Schema(), f.Column)}
+	stored := origin{table: p.view, period: planner.ColumnOf(Scan(p.view).Schema(), f.Column), unit: p.Unit()}
 	first, err := oldest(stored.oldestPeriod())
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func (o origin) oldestPeriod() planner.Node {
 	if o.filter != nil {
 		rows = &planner.Filter{Input: rows, Predicate: o.filter}
 	}
-	rows = &planner.Project{Input: rows, Exprs: []planner.Expr{cast(o.period, catalog.TimestampTZ)}, Names: []string{"period"}}
+	rows = &planner.Project{Input: rows, Exprs: []planner.Expr{asTime(o.period, o.unit)}, Names: []string{"period"}}
 	return &planner.Aggregate{Input: rows, Calls: []planner.AggCall{{Func: "min", DataType: catalog.TimestampTZ, Name: "oldest"}}}
 }
 

@@ -23,7 +23,8 @@ type Periods struct {
 type origin struct {
 	table  *catalog.Table
 	period planner.Expr
-	filter planner.Expr // or nil
+	filter planner.Expr  // or nil
+	unit   time.Duration // of a period that is a number, and otherwise 0
 }
 
 // Analyze traces the period column of a rollup through its bound query. It fails with 0A000 if periods cannot be frozen.
@@ -36,8 +37,14 @@ func Analyze(view *catalog.Table, query planner.Node) (*Periods, error) {
 	if err := t.trace(root, planner.ColumnOf(root.Schema(), view.Freeze().Column)); err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(t.origins, func(o origin) bool { return o.unit != t.Unit() }) {
+		return nil, Refuse(view, "its tables count the time in different units", "Multiply the epoch by the same factor for each table.")
+	}
 	return &t.Periods, nil
 }
+
+// Unit returns the time that 1 stands for in periods that are numbers, and otherwise 0.
+func (p *Periods) Unit() time.Duration { return p.origins[0].unit }
 
 // Refuse returns the error for a query whose periods cannot be frozen.
 func Refuse(view *catalog.Table, why, hint string) error {
@@ -61,7 +68,7 @@ func (p *Periods) Lookups() []*catalog.Table { return p.lookups }
 // At returns the period of an instant, in the form of catalog.Freeze.Before. If the tables differ, it returns the earliest.
 func (p *Periods) At(instant time.Time) (earliest time.Time, _ error) {
 	for i, o := range p.origins {
-		at, err := periodAt(o.period, instant, p.view.View.Refresh.Zone)
+		at, err := o.periodAt(instant, p.view.View.Refresh.Zone)
 		if err != nil {
 			return at, err
 		}
@@ -101,7 +108,7 @@ func (p *Periods) anyOrigin(table catalog.TableID, operator string, boundary tim
 }
 
 func (o origin) compare(operator string, boundary time.Time) planner.Expr {
-	return &planner.Call{Func: operator, Args: []planner.Expr{o.period, viewdelta.Boundary(boundary, o.period.Type())}, DataType: catalog.Boolean, Null: true}
+	return &planner.Call{Func: operator, Args: []planner.Expr{o.period, viewdelta.Boundary(boundary, o.period.Type(), o.unit)}, DataType: catalog.Boolean, Null: true}
 }
 
 // Scan reads all columns of a table, as the conditions of Periods expect, followed by some pseudocolumns.

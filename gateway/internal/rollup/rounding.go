@@ -35,6 +35,9 @@ func stepArgument(c *planner.Call) (int, bool) {
 	case "to_timestamp", "floor":
 		return 0, len(c.Args) == 1 && isEpoch(c.Args[0])
 	case "*", "/":
+		if hasLeadingFactor(c) {
+			return 1, isEpoch(c.Args[1])
+		}
 		return 0, isEpoch(c.Args[0]) && isPositive(c.Args[1])
 	}
 	at, ok := timeArgument[c.Func]
@@ -55,17 +58,7 @@ func isEpoch(e planner.Expr) (ok bool) {
 	return ok
 }
 
-func isPositive(e planner.Expr) bool {
-	if varies(e) {
-		return false
-	}
-	constant, err := exec.EvalConst(cast(e, catalog.Double))
-	if err != nil {
-		return false
-	}
-	value, _ := constant.Value.(float64)
-	return value > 0
-}
+func isPositive(e planner.Expr) bool { return constantOf(e) > 0 }
 
 // replaceTime returns a period with another time of the row.
 func replaceTime(period planner.Expr, with func(rowTime planner.Expr) planner.Expr) planner.Expr {
@@ -153,15 +146,15 @@ func (o origin) rowTime() (rowTime planner.Expr) {
 	return rowTime
 }
 
-// periodAt evaluates a period for a row of an instant. A time without a zone is a local time of the given one.
-func periodAt(period planner.Expr, instant time.Time, zone string) (time.Time, error) {
-	value, err := exec.EvalConst(cast(replaceTime(period, func(rowTime planner.Expr) planner.Expr {
+// periodAt evaluates the period for a row of an instant. A time without a zone is a local time of the given one.
+func (o origin) periodAt(instant time.Time, zone string) (time.Time, error) {
+	value, err := exec.EvalConst(asTime(replaceTime(o.period, func(rowTime planner.Expr) planner.Expr {
 		var at planner.Expr = &planner.Literal{Value: instant.UnixMicro(), DataType: catalog.TimestampTZ}
 		if zone != "" && isLocal(rowTime) {
 			at = wallClock(zoneNamed(zone), instant)
 		}
 		return cast(at, rowTime.Type())
-	}), catalog.TimestampTZ))
+	}), o.unit))
 	if err != nil {
 		return time.Time{}, err
 	}

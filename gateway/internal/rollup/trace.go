@@ -7,6 +7,7 @@ import (
 	"skein/catalog"
 	"skein/exec"
 	"skein/planner"
+	"skein/sqlstate"
 )
 
 const (
@@ -79,10 +80,23 @@ func (t *tracer) inInputs(n planner.Node, period planner.Expr) (planner.Expr, er
 		below = renumber(period, func(c int) (int, bool) { return c, slices.Contains(n.PartitionBy, c) })
 		why, hint = "a window or DISTINCT ON spans several periods", "Add the period to its keys, or move it into the query that reads the view."
 	}
-	if below == nil {
-		return nil, Refuse(t.view, why, hint)
+	switch {
+	case below != nil:
+		return below, nil
+	case hint == periodHint:
+		return nil, t.noPeriod(why)
 	}
-	return below, nil
+	return nil, Refuse(t.view, why, hint)
+}
+
+// noPeriod returns the error for a column that is no rounded time of a row.
+func (t *tracer) noPeriod(why string) error {
+	if !t.view.HasEpochPeriods() {
+		return Refuse(t.view, why, periodHint)
+	}
+	c := t.view.Columns[t.view.Freeze().Column]
+	return sqlstate.New(sqlstate.DatatypeMismatch, "freeze_column %q has the type %s, but does not count from the epoch, because %s", c.Name, catalog.TypeName(c.Type), why).
+		WithHint("Name a timestamp or a date, or group by a number such as floor(extract(epoch FROM at) / 300) * 300.")
 }
 
 // traceJoin follows the period into its own side, and into the other one if the join's keys carry it there.
@@ -146,7 +160,15 @@ func (t *tracer) addOrigin(scan *planner.Scan, period planner.Expr) error {
 	}
 	o := origin{table: table, period: renumber(period, from(scan.Projection))}
 	if o.period == nil || !isPeriod(o.period) {
-		return Refuse(t.view, "the end of a period is unknown", periodHint)
+		return t.noPeriod("the end of a period is unknown")
+	}
+	if t.view.HasEpochPeriods() {
+		if !isEpoch(o.period) {
+			return t.noPeriod("it is not computed from a timestamp or a date")
+		}
+		if o.unit = unitOf(o.period); o.unit == 0 {
+			return Refuse(t.view, "their unit is shorter than a microsecond, or too long", "Count in seconds, milliseconds or microseconds.")
+		}
 	}
 	if scan.Filter != nil && !planner.IsVolatile(scan.Filter) {
 		o.filter = renumber(scan.Filter, from(scan.Projection))

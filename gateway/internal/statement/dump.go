@@ -60,6 +60,7 @@ func (e *Executor) dumpCatalog(ctx context.Context, tx *txn.Transaction) (*metas
 		for i, t := range dump.Tables { // The backup of a table fails if this removes any of its split keys.
 			dump.Tables[i] = new(*a.WithoutHiddenSplits(t))
 			dump.Tables[i].Mirror = "" // After a restore, a mirror must claim its tables again.
+			dump.Tables[i].View = t.View.WithoutCompleteness()
 		}
 		return nil
 	})

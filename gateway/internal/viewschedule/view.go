@@ -49,7 +49,7 @@ type view struct {
 	changed   bool      // The view may differ from its query.
 	outdated  bool      // The facts may have changed.
 	current   time.Time // see system.ViewSchedule
-	advanceAt time.Time // when half of the history since the checkpoint is used up, or a rollup may have periods to freeze; zero for never
+	advanceAt time.Time // when half of the history since the checkpoint is used up, or this or a rollup above it may have periods to freeze; zero for never
 
 	task      *task // the running one, or nil
 	cancel    context.CancelFunc
@@ -88,6 +88,9 @@ func (v *view) observe(snap *cluster.Snapshot, now time.Time) {
 		v.changed = v.changed || !v.table.HasFrozenPeriods() && !awaitsRows
 		v.advanceAt = timeOf(v.checkpoint).Add(min(v.table.Freeze().After/10, time.Hour))
 	}
+	if at := timeOf(v.checkpoint).Add(v.query.Pace); v.query.Pace > 0 && (v.advanceAt.IsZero() || at.Before(v.advanceAt)) {
+		v.advanceAt = at
+	}
 	confirmed := now
 	if v.version != snap.Version() {
 		confirmed = v.bound
@@ -110,6 +113,18 @@ func (v *view) observe(snap *cluster.Snapshot, now time.Time) {
 	if !v.changed {
 		v.current = later(v.current, confirmed)
 	}
+}
+
+// inputLag returns how far the inputs were behind at the last refresh. An unknown time counts from the view's listing.
+func (v *view) inputLag() time.Duration {
+	c := v.checkpoint.Completeness
+	switch {
+	case c.Feeds == 0:
+		return 0
+	case c.Until.IsZero():
+		return time.Since(v.listed)
+	}
+	return max(v.checkpoint.Started.Sub(c.Until), 0)
 }
 
 // checkpointOutdated reports whether the view may have another checkpoint by now.

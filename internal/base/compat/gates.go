@@ -222,5 +222,12 @@ const MeasuredBuffers Gate = 6
 // replace later ones. The meta group's state machine asks it.
 const ClockReports Gate = 7
 
+// FeedTimes gates the record of how complete a materialized view is, the table skein.feeds, and the columns of
+// skein.materialized_views that say what a rollup waits for.
+const FeedTimes Gate = 7
+
+// EpochPeriods gates the rollups whose periods are numbers.
+const EpochPeriods Gate = 7
+
 // OutcomeChecks gates the requests with which the replica check compares the outcomes of a transaction's participants.
 const OutcomeChecks Gate = 7

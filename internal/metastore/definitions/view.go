@@ -206,7 +206,7 @@ func checkPublished(s *Set, old, t *catalog.Table, replace bool) *sqlstate.Error
 		indexes[i].NotValid = false // The refresh has checked every row.
 	}
 	definition := *old.View
-	definition.Unpopulated = t.View.Unpopulated
+	definition.Unpopulated, definition.Completeness = t.View.Unpopulated, t.View.Completeness
 	t.View, t.Comment, t.Columns, t.Indexes, t.SortKey = &definition, old.Comment, old.Columns, indexes, old.SortKey
 	return nil
 }

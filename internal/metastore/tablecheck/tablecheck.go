@@ -94,8 +94,8 @@ func Table(t *catalog.Table) *sqlstate.Error {
 			return err
 		}
 	}
-	if at := t.Freeze().Column; t.IsRollup() && (at < 0 || at >= len(t.Columns) || !catalog.CanExpireBy(t.Columns[at].Type)) {
-		return sqlstate.New(sqlstate.InvalidTableDefinition, "the freeze_column of %s is no timestamp or date column", t.QualifiedName())
+	if at := t.Freeze().Column; t.IsRollup() && (at < 0 || at >= len(t.Columns) || !catalog.CanFreezeBy(t.Columns[at].Type)) {
+		return sqlstate.New(sqlstate.InvalidTableDefinition, "the freeze_column of %s is no timestamp, date or number", t.QualifiedName())
 	}
 	if t.TTL != nil {
 		if at := t.ColumnByID(t.TTL.Column); at < 0 || !catalog.CanExpireBy(t.Columns[at].Type) {

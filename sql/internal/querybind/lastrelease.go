@@ -16,6 +16,18 @@ var appendedColumns = []struct {
 	{"skein", "materialized_views", "freeze_after", compat.NewerForms},
 	{"skein", "replicas", "damage", compat.NewerForms},
 	{"skein", "tables", "sort_key", compat.NewerForms},
+	{"skein", "materialized_views", "waits_for", compat.FeedTimes},
+}
+
+// lastReleaseLacks reports whether a relation is a system table that the release of the active version does not have.
+func (b *Resolver) lastReleaseLacks(t *catalog.Table) bool {
+	if !t.System || !catalog.ReservedSchema(t.Schema) {
+		return false
+	}
+	if t.Schema == "skein" && t.Name == "feeds" {
+		return b.BindsWithout(compat.FeedTimes)
+	}
+	return isDuckDBListing(t.Name) && b.BindsWithout(compat.NewerForms)
 }
 
 // inLastRelease returns a relation with only the columns that the release of the active version knows.

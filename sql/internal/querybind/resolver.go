@@ -8,7 +8,6 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
-	"skein/internal/base/compat"
 	"skein/internal/semantics"
 	"skein/sql/internal/bindenv"
 	"skein/sql/internal/syntax"
@@ -105,8 +104,7 @@ func (b *Resolver) resolve(r *pgquery.RangeVar) (t *catalog.Table, pinned *catal
 	if view == nil || view.Defining {
 		if t, err = b.Table(r); err == nil && b.Semantics.Has(semantics.AsLastRelease) {
 			t = b.inLastRelease(t)
-			isListing := t.System && isDuckDBListing(t.Name) && catalog.ReservedSchema(t.Schema)
-			if isListing && b.BindsWithout(compat.NewerForms) {
+			if b.lastReleaseLacks(t) {
 				return nil, nil, b.ErrorAt(sqlstate.UndefinedTable, r.Location, "table %q does not exist", t.Name)
 			}
 		}

@@ -28,6 +28,9 @@ func changedFreeze(b *Binder, view *catalog.Table, o catalog.RefreshOptions, cha
 	} else if column.reset || !view.IsRollup() {
 		f.Column, err = onlyPeriodColumn(view)
 	}
+	if f.Column != o.Freeze.Column {
+		f.Unit = 0
+	}
 	switch {
 	case err != nil:
 	case view.HasFrozenPeriods() && (f.Column != o.Freeze.Column || o.Zone != view.View.Refresh.Zone):
@@ -65,7 +68,7 @@ func movedBoundary(b *Binder, view *catalog.Table, f catalog.Freeze, zone string
 		return f, b.ErrorAt(sqlstate.InvalidParameter, move.def.Location, "%s has no frozen period from that time on", view.QualifiedName()).
 			WithHint("Choose a time before its frozen_before in skein.materialized_views.")
 	}
-	return catalog.Freeze{After: f.After, Column: f.Column, Paused: f.Paused, Before: to, LateRows: f.LateRows}, nil
+	return catalog.Freeze{After: f.After, Column: f.Column, Unit: f.Unit, Paused: f.Paused, Before: to, LateRows: f.LateRows}, nil
 }
 
 // checkNoFreeze checks the other options of a statement that leaves a view without freeze_after.
@@ -92,8 +95,8 @@ func namedPeriodColumn(b *Binder, view *catalog.Table, def *pgquery.DefElem) (in
 	if at < 0 {
 		return 0, b.ErrorAt(sqlstate.UndefinedColumn, def.Location, "freeze_column %q is no column of %s", name, view.QualifiedName())
 	}
-	if dt := view.Columns[at].Type; !catalog.CanExpireBy(dt) {
-		return 0, b.ErrorAt(sqlstate.DatatypeMismatch, def.Location, "freeze_column %q has the type %s, but must be a timestamp or a date", name, catalog.TypeName(dt))
+	if dt := view.Columns[at].Type; !catalog.CanFreezeBy(dt) {
+		return 0, b.ErrorAt(sqlstate.DatatypeMismatch, def.Location, "freeze_column %q has the type %s, but must be a timestamp, a date or a number that counts from the epoch", name, catalog.TypeName(dt))
 	}
 	return at, nil
 }
@@ -107,12 +110,12 @@ func onlyPeriodColumn(view *catalog.Table) (at int, _ error) {
 	}
 	if found != 1 {
 		return 0, sqlstate.New(sqlstate.InvalidParameter, "option freeze_after needs one timestamp or date column, and %s has %d", view.QualifiedName(), found).
-			WithHint("Select the period, as in date_trunc('day', at) AS day, and name it with freeze_column = 'day'.")
+			WithHint("Select the period, as in date_trunc('day', at) AS day, and name it with freeze_column = 'day'. A period that is a number must always be named.")
 	}
 	return at, nil
 }
 
-// frozenBefore reads a boundary as a value of the type dt, in a time zone.
+// frozenBefore reads a boundary as a value of the type dt, in a time zone. That of a number is written as a time too.
 func frozenBefore(b *Binder, view *catalog.Table, dt arrow.DataType, zone string, def *pgquery.DefElem) (time.Time, error) {
 	if view.ID == 0 || view.View.Unpopulated {
 		return time.Time{}, b.ErrorAt(sqlstate.InvalidParameter, def.Location, "option %s needs a view that is populated already", def.Defname).
@@ -121,6 +124,9 @@ func frozenBefore(b *Binder, view *catalog.Table, dt arrow.DataType, zone string
 	text, err := b.optionText(def)
 	if err != nil {
 		return time.Time{}, err
+	}
+	if catalog.CanCountTime(dt) {
+		dt = catalog.TimestampTZ
 	}
 	typed := typecheck.CastIn(zone, &planner.Literal{Value: text, DataType: catalog.Text}, dt)
 	value, err := ir.Evaluate(typecheck.CastIfNeeded(typed, catalog.TimestampTZ))

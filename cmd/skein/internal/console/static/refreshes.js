@@ -33,6 +33,7 @@ const list = panel({
     { title: "Last mode", key: "last_mode" },
     { title: "Duration", key: "last_duration_ms", class: "number", show: (ms) => duration(Number(ms)) },
     { title: "Frozen before", key: "frozen_before", show: moment, missing: blank },
+    { title: "Waits for", key: "waits_for", missing: blank },
     { title: "Late rows", key: "late_rows", class: "number", show: lateRows, missing: blank },
     { title: "Error or reason", key: "detail", missing: blank },
   ],
