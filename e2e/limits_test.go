@@ -99,7 +99,7 @@ func TestLargeStatements(t *testing.T) {
 	}
 	wide := func(doublings int) string { return nestedSQL("(SELECT *, * FROM @) x", "t", doublings) }
 	for message, sql := range map[string]string{
-		"bytes":              "SELECT 1" + strings.Repeat(" ", 1<<20),
+		"bytes":              "SELECT 1" + strings.Repeat(" ", 64<<20),
 		"nested too deeply":  "SELECT " + strings.Repeat("(", 100_000),
 		"65535":              "SELECT " + list("?", 65_536),
 		"512 times":          "SELECT 1 FROM " + list("t t#", 513),

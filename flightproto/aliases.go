@@ -70,6 +70,7 @@ const Version = wire.Version
 // These names are documented with [wire.MaxMessageBytes].
 const (
 	MaxMessageBytes       = wire.MaxMessageBytes
+	MaxPlanBytes          = wire.MaxPlanBytes
 	MaxTicketBytes        = wire.MaxTicketBytes
 	MaxAuthorizationBytes = wire.MaxAuthorizationBytes
 )

@@ -140,7 +140,11 @@ func (c *Conn) Close() error {
 // StartFragments registers fragments on the worker.
 func (c *Conn) StartFragments(ctx context.Context, request *pb.StartRequest) (*pb.StartResponse, error) {
 	response := &pb.StartResponse{}
-	return response, c.call(ctx, ActionStart, request, response)
+	body, err := wire.Encode(request, wire.MaxPlanBytes)
+	if err != nil {
+		return response, err
+	}
+	return response, c.exchange(ctx, ActionStart, body, response)
 }
 
 // Cancel ends a query's fragments on the worker and returns how many there

@@ -62,7 +62,7 @@ func TestLongParametersAreNamed(t *testing.T) {
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
 	b.Field(0).(*array.Int64Builder).Append(7)
-	b.Field(1).(*array.StringBuilder).Append(strings.Repeat("x", 17<<20))
+	b.Field(1).(*array.StringBuilder).Append(strings.Repeat("x", flightproto.MaxPlanBytes))
 	record := b.NewRecordBatch()
 	defer record.Release()
 	statement.SetParameters(record)

@@ -203,7 +203,7 @@ func (g *Server) assemble(life context.Context) (err error) {
 	})
 	g.engine = engine.New(engine.Config{
 		Auth: g.auth, Authenticate: cfg.Authenticate, Cluster: g.cluster, Sessions: g.sessions, Transactions: txns,
-		Compiler: g.compiler, Executor: executor, Loader: loader, Coordinator: coord, Backends: g.backends,
+		Compiler: g.compiler, Executor: executor, Loader: loader, Coordinator: coord, Backends: g.backends, Texts: admission.NewTexts(cfg.Memory),
 	})
 	feeds := feed.New(feed.Config{
 		Cluster: g.cluster, Compiler: g.compiler, Executor: executor, Background: &g.background,

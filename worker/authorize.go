@@ -55,7 +55,11 @@ const maxUnverifiedBytes = 64 << 10
 // decode decodes a request. It verifies the envelope of a large request first. The caller must still authorize the
 // envelope's subject.
 func (z *authorizer) decode(ctx context.Context, frame []byte, request proto.Message) error {
-	if len(frame) > maxUnverifiedBytes && len(frame) <= flightproto.MaxMessageBytes {
+	limit := flightproto.MaxMessageBytes
+	if _, starts := request.(*pb.StartRequest); starts {
+		limit = flightproto.MaxPlanBytes
+	}
+	if len(frame) > maxUnverifiedBytes && len(frame) <= limit {
 		envelope, err := flightproto.EnvelopeIn(frame, request)
 		if err != nil {
 			return err
@@ -68,7 +72,7 @@ func (z *authorizer) decode(ctx context.Context, frame []byte, request proto.Mes
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "the authorization is good for the exchange %q alone", claims.Pull)
 		}
 	}
-	return flightproto.Decode(frame, request, flightproto.MaxMessageBytes)
+	return flightproto.Decode(frame, request, limit)
 }
 
 // authorizeTicket is authorize for a ticket that starts nothing, which a client may

@@ -16,7 +16,7 @@ const (
 	maxPrepared      = 1000
 	maxPreparedBytes = 4 << 20
 	maxParsed        = 10_000
-	maxParsedBytes   = 16 << 20
+	maxParsedBytes   = 80 << 20 // leaves room beside the longest statement
 )
 
 const (

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -253,37 +254,29 @@ func (n *insertion) defaultRow() (planner.Node, error) {
 }
 
 func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
-	rows := make([][]planner.Expr, len(lists))
 	c := &querybind.ExprContext{Scope: &querybind.Scope{}, Clause: "VALUES", Subqueries: true, Sets: len(lists) == 1}
 	n.Resolver.Volatile.InValues = len(lists) > 1
 	defer func() { n.Resolver.Volatile.InValues = false }()
+	first, location := lists[0].GetList().GetItems(), int32(-1)
+	if extra := len(n.columns); len(first) > extra {
+		location = syntax.Location(first[extra])
+	}
+	if err := n.width(len(first), location); err != nil {
+		return nil, err
+	}
+	n.noticeShortRows(len(first), nil)
+	if n.Scalar.IsLongList(lists) {
+		if node, err := n.packedRows(lists, c); !errors.Is(err, ir.ErrNotPackable) {
+			return node, err
+		}
+	}
+	lists, err := n.Statement().Expand(n.Ctx, lists)
+	if err != nil {
+		return nil, err
+	}
+	rows := make([][]planner.Expr, len(lists))
 	for i, l := range lists {
-		items := l.GetList().GetItems()
-		if i == 0 {
-			location := int32(-1)
-			if extra := len(n.columns); len(items) > extra {
-				location = syntax.Location(items[extra])
-			}
-			if err := n.width(len(items), location); err != nil {
-				return nil, err
-			}
-			n.noticeShortRows(len(items), nil)
-		}
-		if len(items) != len(n.columns) {
-			return nil, n.UnevenRows(items)
-		}
-		values := make([]planner.Expr, len(items))
-		for j, item := range items {
-			if item.GetSetToDefault() != nil {
-				continue
-			}
-			e, err := n.Scalar.Expr(item, c)
-			if err != nil {
-				return nil, err
-			}
-			values[j] = e
-		}
-		row, err := n.row(values)
+		row, err := n.listedRow(l, c)
 		if err != nil {
 			return nil, err
 		}
@@ -304,6 +297,66 @@ func (n *insertion) rows(lists []*pgquery.Node) (planner.Node, error) {
 		each.Branches = append(each.Branches, branch)
 	}
 	return each, nil
+}
+
+// listedRow binds a row of VALUES to a full row of the table.
+func (n *insertion) listedRow(list *pgquery.Node, c *querybind.ExprContext) ([]planner.Expr, error) {
+	items := list.GetList().GetItems()
+	if len(items) != len(n.columns) {
+		return nil, n.UnevenRows(items)
+	}
+	values := make([]planner.Expr, len(items))
+	for i, item := range items {
+		if item.GetSetToDefault() != nil {
+			continue
+		}
+		e, err := n.Scalar.Expr(item, c)
+		if err != nil {
+			return nil, err
+		}
+		values[i] = e
+	}
+	return n.row(values)
+}
+
+// packedRows is rows for a long list. It packs the named columns, and adds the defaults of the others above them.
+func (n *insertion) packedRows(lists []*pgquery.Node, c *querybind.ExprContext) (planner.Node, error) {
+	fields, columns := make([]arrow.Field, len(n.columns)), make([][]planner.Expr, len(n.columns))
+	for i, at := range n.columns {
+		fields[i] = arrow.Field{Name: n.table.Columns[at].Name, Type: n.table.Columns[at].Type}
+	}
+	packer := n.Build.NewPacker(fields)
+	err := n.Scalar.EachPiece(lists, func(piece []*pgquery.Node) error {
+		for i := range columns {
+			columns[i] = columns[i][:0]
+		}
+		for _, list := range piece {
+			row, err := n.listedRow(list, c)
+			if err != nil {
+				return err
+			}
+			for i, at := range n.columns {
+				columns[i] = append(columns[i], row[at])
+			}
+		}
+		if n.Resolver.Volatile.Reads(n.table.ID) { // Each row must run by itself.
+			return ir.ErrNotPackable
+		}
+		return querybind.Pack(packer, columns)
+	})
+	if err != nil {
+		packer.Discard()
+		return nil, err
+	}
+	named := packer.Rows()
+	all := &planner.Project{Input: named.Input, Exprs: slices.Clone(n.fill)}
+	for i, at := range n.columns {
+		all.Exprs[at] = named.Exprs[i]
+	}
+	for _, column := range n.table.Columns {
+		all.Names = append(all.Names, column.Name)
+	}
+	return all, nil
 }
 
 // valuesNode returns a Values node with rows of the table. A column is nullable if any of its values is.

@@ -76,8 +76,15 @@ func (b *Bound) WithFixedTimes(ctx context.Context, session Session, text string
 	if target, _ := (Step{Statement: b.Statement}).Target(); !session.Semantics().Has(semantics.FixedTimeConstants) || target == nil && resultFields(b.Statement) == nil {
 		return text
 	}
+	if b.notes.LacksTimes {
+		return text
+	}
 	return ddltext.NewTimeFixer(ctx, session).Text(b.notes, text, 0)
 }
+
+// NeedsItsZone reports whether the statement has too many time constants for WithFixedTimes. Its text then keeps its
+// meaning only in the time zone in which it was bound.
+func (b *Bound) NeedsItsZone() bool { return b.notes.LacksTimes }
 
 // checkPrepare binds a PREPARE without values for its parameters, and also returns its statement.
 func (b *binder) checkPrepare(s *parse.Statement) (_ *Prepare, _ *Bound, err error) {

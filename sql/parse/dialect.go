@@ -48,6 +48,9 @@ func (s *scanner) asWritten(message string, at int, edit *dialect.Edit) (written
 
 // Added reports whether the token at a location of the tree comes from a rewrite.
 func (s *Statement) Added(location int32) bool {
+	if location >= inRun {
+		return location >= addedInRun
+	}
 	at, edit := s.rewritten.Trace(int(location))
 	return edit != nil && !s.quotesKeyword(at, edit)
 }

@@ -2,6 +2,7 @@ package parse
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
@@ -37,6 +38,7 @@ type Statement struct {
 	keywords   []dialect.BareKeyword // of the request
 	joins      []keywordJoin
 	names      []sqllex.Token // the keywords that had to become names, in order
+	runs       []run          // of a long request
 }
 
 // WithTree returns a copy for a statement that is part of this one.
@@ -52,17 +54,24 @@ func (s *Statement) Position(location int32) int {
 	if location < 0 {
 		return 0
 	}
-	return characters(s.Text, s.rewritten.Original(int(location)))
+	return characters(s.Text, s.Offset(location))
 }
 
 // Offset converts a location of the tree to a byte offset in Text.
 func (s *Statement) Offset(location int32) int {
+	if location >= inRun {
+		return int(location % inRun)
+	}
 	return min(s.rewritten.Original(max(int(location), 0)), len(s.Text))
 }
 
 // Source is the statement's SQL between two locations of the tree, with
-// placeholders numbered.
+// placeholders numbered. In a statement of more than MaxShortBytes, long
+// strings and lists may be shortened.
 func (s *Statement) Source(from, to int32) string {
+	if from >= inRun {
+		return s.Text[s.Offset(from):max(s.Offset(from), min(s.Offset(to), len(s.Text)))]
+	}
 	lo := min(max(int(from), 0), len(s.rewritten.SQL))
 	hi := min(max(int(to), lo), len(s.rewritten.SQL))
 	return s.rewritten.SQL[lo:hi]
@@ -71,26 +80,35 @@ func (s *Statement) Source(from, to int32) string {
 // Parse splits text into statements and parses them. A text of only white space and comments has none. Errors are
 // *sqlstate.Error: SyntaxError with the position and the unexpected token, ProgramLimitExceeded for a text that is too
 // large or too deeply nested, and InvalidByteSequence for invalid UTF-8.
-func Parse(text string) ([]*Statement, error) { return parseText(text, true, false) }
+//
+// The tree of a statement of more than MaxShortBytes may lack elements of its lists. See Statement.Pieces.
+func Parse(text string) ([]*Statement, error) {
+	return parseText(context.Background(), text, options{placeholders: true})
+}
 
 // Stored is Parse for the query of a view, a function or a policy. See ForStorage.
-func Stored(text string) ([]*Statement, error) { return parseText(text, true, true) }
+func Stored(text string) ([]*Statement, error) {
+	return parseText(context.Background(), text, options{placeholders: true, stored: true})
+}
 
 // IsStored reports whether the statement comes from Stored.
 func (s *Statement) IsStored() bool { return s.stored }
 
 // WithoutPlaceholders is Parse for a text in which `?` is always an operator, as in PostgreSQL.
-func WithoutPlaceholders(text string) ([]*Statement, error) { return parseText(text, false, false) }
+func WithoutPlaceholders(text string) ([]*Statement, error) {
+	return parseText(context.Background(), text, options{})
+}
 
-func parseText(text string, placeholders, stored bool) ([]*Statement, error) {
-	s, err := scan(text, placeholders)
+// parseShort parses a text that the grammar can read as it is.
+func parseShort(text string, o options) ([]*Statement, error) {
+	s, err := scan(text, o.placeholders)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.checkPlaceholders(); err != nil {
 		return nil, err
 	}
-	s.stored = stored
+	s.stored = o.stored
 	return s.withKeywordNames()
 }
 

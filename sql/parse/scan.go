@@ -12,7 +12,7 @@ import (
 )
 
 // MaxTextBytes bounds the size of one request's SQL text.
-const MaxTextBytes = 1 << 20
+const MaxTextBytes = 64 << 20
 
 // MaxParams is the highest parameter number, as in PostgreSQL's protocol.
 const MaxParams = 65535
@@ -58,19 +58,33 @@ type frame struct {
 
 const caseFrame = 'C'
 
-// scan checks the limits on text and finds its statements and placeholders.
-func scan(text string, placeholders bool) (*scanner, error) {
+// checkText checks the size and the encoding of a request.
+func checkText(text string) error {
 	if len(text) > MaxTextBytes {
-		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded,
+		return sqlstate.New(sqlstate.ProgramLimitExceeded,
 			"the statement has %d bytes, the limit is %d", len(text), MaxTextBytes).
-			WithHint("Split it, or load the data with ingest.")
+			WithHint("Split it, or load the data with COPY or ingest.")
 	}
 	if !utf8.ValidString(text) {
-		return nil, sqlstate.New(sqlstate.InvalidByteSequence, "the statement is not valid UTF-8")
+		return sqlstate.New(sqlstate.InvalidByteSequence, "the statement is not valid UTF-8")
 	}
 	if i := strings.IndexByte(text, 0); i >= 0 {
-		return nil, sqlstate.New(sqlstate.InvalidByteSequence, "the statement contains a NUL character").
+		return sqlstate.New(sqlstate.InvalidByteSequence, "the statement contains a NUL character").
 			At(characters(text, i))
+	}
+	return nil
+}
+
+func tooDeep(text string, at int) error {
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement is nested too deeply").
+		At(characters(text, at)).
+		WithHint("Simplify the expression, or split the statement.")
+}
+
+// scan checks the limits on text and finds its statements and placeholders.
+func scan(text string, placeholders bool) (*scanner, error) {
+	if err := checkText(text); err != nil {
+		return nil, err
 	}
 	s := &scanner{text: text, lexer: sqllex.New(text), frames: []frame{{}}, literal: !placeholders}
 	s.begin(0)
@@ -85,9 +99,7 @@ func scan(text string, placeholders bool) (*scanner, error) {
 			}
 		}
 		if s.depth > maxNesting {
-			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement is nested too deeply").
-				At(characters(text, t.Start)).
-				WithHint("Simplify the expression, or split the statement.")
+			return nil, tooDeep(text, t.Start)
 		}
 	}
 	if s.asOf {

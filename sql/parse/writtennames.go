@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"math"
 	"slices"
 	"sort"
 	"strings"
@@ -61,7 +62,7 @@ func (s *Statement) Spellings(name string, location int32) (found []string) {
 
 // SpellingAt returns a part of the dotted name at location as it is written, without quotes. It returns "" if no part has the name.
 func (s *Statement) SpellingAt(name string, location int32) (written string) {
-	lexer := sqllex.New(s.Source(location, int32(len(s.rewritten.SQL))))
+	lexer := sqllex.New(s.Source(location, math.MaxInt32))
 	for more := location >= 0; more; more = lexer.Next().Text == "." {
 		if t := lexer.Next(); nameOf(t) == name {
 			if t.Kind == sqllex.QuotedName { // The dialect may have added the quotes.

@@ -24,8 +24,8 @@ func EncodeProgram(program *pb.Program) ([]byte, Digest, error) {
 	if err != nil {
 		return nil, Digest{}, fmt.Errorf("encoding a plan: %w", err)
 	}
-	if len(raw) > wire.MaxMessageBytes {
-		return nil, Digest{}, &wire.SizeError{What: "plan", Size: len(raw), Limit: wire.MaxMessageBytes}
+	if len(raw) > wire.MaxPlanBytes {
+		return nil, Digest{}, &wire.SizeError{What: "plan", Size: len(raw), Limit: wire.MaxPlanBytes}
 	}
 	return raw, DigestOf(raw), nil
 }

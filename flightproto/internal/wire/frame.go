@@ -17,6 +17,9 @@ const Version = 1
 const (
 	// MaxMessageBytes bounds requests and responses.
 	MaxMessageBytes = 16 << 20
+	// MaxPlanBytes bounds the request that starts fragments. It has room for the constants of the longest statement.
+	// Release 0.6 refuses more than MaxMessageBytes.
+	MaxPlanBytes = 80 << 20
 	// MaxTicketBytes bounds a Ticket with its authorization.
 	MaxTicketBytes = 64 << 10
 	// MaxAuthorizationBytes bounds the authorization of any message.

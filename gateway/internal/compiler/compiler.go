@@ -13,6 +13,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/fileset"
+	"skein/gateway/internal/redact"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
@@ -21,7 +22,6 @@ import (
 	"skein/internal/semantics"
 	"skein/planner"
 	"skein/sql"
-	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -115,24 +115,20 @@ func (c *Compiler) CompileIn(ctx context.Context, env txn.Env, in *sessionctx.Sc
 
 // bind parses and binds a request.
 func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, text string, version uint64, declared []arrow.DataType) (*Statement, error) {
-	parser := parse.Parse
-	if in.Has(semantics.PostgresRequests) {
-		parser = parse.WithoutPlaceholders
-	}
-	statements, err := parser(text)
+	request, err := c.read(ctx, env, in, text)
 	if err != nil {
 		return nil, withoutPassword(text, err)
 	}
-	if in.Has(semantics.PostgresRequests) && len(statements) != 1 { // The PostgreSQL server runs the statements one by one.
-		return &Statement{Script: split(text, statements), Bound: &sql.BoundStatement{}, Scope: in}, nil
-	}
-	switch len(statements) {
-	case 1:
-	case 0:
+	switch count := request.script.Len(); {
+	case count == 1:
+	case in.Has(semantics.PostgresRequests): // The PostgreSQL server runs the statements one by one.
+		return &Statement{Script: request.script, Bound: &sql.BoundStatement{}, Scope: in}, nil
+	case count == 0:
 		return nil, sqlstate.New(sqlstate.SyntaxError, "the request holds no SQL statement")
 	default:
-		return c.script(ctx, env, in, statements)
+		return c.script(ctx, env, in, request)
 	}
+	parsed := request.last
 	var bound *sql.BoundStatement
 	reads := sources{needs: slices.Clone(in.Needs), text: text, lakes: new(fileset.Lakes), postgres: in.Has(semantics.PostgresLookup)}
 	bind := func(ctx context.Context, state stmtstate.State) (err error) {
@@ -142,22 +138,22 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 		if err := checkDumpedRelations(ctx, &binding{c, in, &reads}, text); err != nil {
 			return err
 		}
-		bound, err = sql.BindIn(env.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
+		bound, err = sql.BindIn(env.Context(ctx), parsed, in.Session, c.catalog(in, &reads), declared)
 		if reads.setConfig && reads.settings { // A setting may have been folded to a constant before the binder reached set_config.
-			bound, err = sql.BindIn(env.Context(ctx), statements[0], in.Session, c.catalog(in, &reads), declared)
+			bound, err = sql.BindIn(env.Context(ctx), parsed, in.Session, c.catalog(in, &reads), declared)
 		}
 		if err != nil {
 			if sqlstate.CodeOf(err) == sqlstate.UndefinedTable { // The table must be gone for the other gateways too.
 				c.cluster.Clock.AwaitVisible(ctx, c.cluster.Current().Meta.Timestamp)
 			}
-			return c.bindFailure(ctx, env, in, statements[0], declared, err)
+			return c.bindFailure(ctx, env, in, parsed, declared, err)
 		}
-		return checkWayBack(ctx, &binding{c, in, &sources{text: text, env: env, lakes: reads.lakes, postgres: in.Has(semantics.PostgresLookup)}}, statements[0], declared)
+		return checkWayBack(ctx, &binding{c, in, &sources{text: text, env: env, lakes: reads.lakes, postgres: in.Has(semantics.PostgresLookup)}}, parsed, declared)
 	}
-	if tree := statements[0].Tree; tree.GetVariableSetStmt() != nil || tree.GetDiscardStmt() != nil { // SET and DISCARD run without the timeout, so that they can always lift it.
+	if tree := parsed.Tree; tree.GetVariableSetStmt() != nil || tree.GetDiscardStmt() != nil { // SET and DISCARD run without the timeout, so that they can always lift it.
 		err = bind(ctx, env.State)
 	} else {
-		err = c.Planning(ctx, env, cluster.NewID(), listed(statements[0], text), bind)
+		err = c.Planning(ctx, env, cluster.NewID(), listed(parsed, text), bind)
 	}
 	if err != nil {
 		return nil, err
@@ -174,14 +170,14 @@ func (c *Compiler) bind(ctx context.Context, env txn.Env, in *sessionctx.Scope, 
 		}
 		d.Result = arrow.NewSchema(fields, new(d.Result.Metadata()))
 	}
-	if statements[0].Tree.GetVariableSetStmt() != nil { // The text may hold a password, as in MySQL's SET PASSWORD.
-		text = listed(statements[0], text)
+	if parsed.Tree.GetVariableSetStmt() != nil { // The text may hold a password, as in MySQL's SET PASSWORD.
+		text = listed(parsed, text)
 	}
 	st := &Statement{Description: d, Text: cmp.Or(d.Redacted, text), Bound: bound, declared: declared, version: version, Scope: in, reads: reads}
 	if st.OwnReads, err = reads.ownReads(bound); err != nil {
 		return nil, err
 	}
-	st.Command, st.Counted = commandOf(statements[0], bound.Statement)
+	st.Command, st.Counted = commandOf(parsed, bound.Statement)
 	st.reads.warnsOfAccess = warnsOfAccess(&binding{c, in, &reads}, st)
 	return st, nil
 }
@@ -267,7 +263,7 @@ func (c *Compiler) Planning(ctx context.Context, env txn.Env, id, text string, f
 	if err != nil {
 		return err
 	}
-	return c.queries.Planning(ctx, id, text, settings, c.cluster.Signer.Caller, func(ctx context.Context) error { return f(ctx, env.WithRules(settings.Rules)) })
+	return c.queries.Planning(ctx, id, redact.Abridged(text), settings, c.cluster.Signer.Caller, func(ctx context.Context) error { return f(ctx, env.WithRules(settings.Rules)) })
 }
 
 // IsCurrent reports whether a statement was bound against the current metadata

@@ -11,6 +11,7 @@ import (
 	"skein/catalog"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/pgtypes"
+	"skein/sqlstate"
 )
 
 // CompileDeclared is Compile with the parameter types that a client has declared. Nil entries are inferred.
@@ -28,6 +29,10 @@ func (c *Compiler) CompileDeclared(
 	}
 	if known != nil && c.IsCurrent(known, in) {
 		return known, nil
+	}
+	if known != nil && known.Bound.NeedsItsZone() && known.Scope.Zone != in.Zone {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "a prepared statement with so many time constants cannot run in another time zone").
+			WithHint("Prepare the statement again.")
 	}
 	if len(declared) == 0 {
 		if st := c.compileGeneric(ctx, in, text); st != nil {

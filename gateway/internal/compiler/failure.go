@@ -27,7 +27,7 @@ const hiddenStatement = "a statement that may hold a password"
 // refused returns the Failure of a request that does not compile. After a syntax error, any string in the text could be
 // a secret, so all strings are masked.
 func refused(text string, began time.Time, err error) error {
-	switch {
+	switch text = redact.Abridged(text); {
 	case sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege: // The text has been parsed, so its secrets can be located reliably.
 		text = redact.Statement(text)
 	case sqllex.MayHoldPassword(text):
@@ -51,7 +51,7 @@ func (f *Failure) Recorded() string {
 
 // listed returns the text that the list of running statements shows while a statement is bound.
 func listed(s *sql.Statement, text string) string {
-	if mayDefine(s) && s.Tree.GetExplainStmt() == nil && s.Tree.GetCreateStmt() == nil && sqllex.MayHoldPassword(text) {
+	if mayDefine(s) && s.Tree.GetExplainStmt() == nil && s.Tree.GetCreateStmt() == nil && sqllex.MayHoldPassword(redact.Abridged(text)) {
 		return hiddenStatement
 	}
 	return text
@@ -59,11 +59,37 @@ func listed(s *sql.Statement, text string) string {
 
 // withoutPassword replaces a syntax error whose message could repeat a password, because clients log errors.
 func withoutPassword(text string, err error) error {
-	if e, ok := err.(*sqlstate.Error); ok && sqllex.MayHoldPassword(text) && !isQuery.MatchString(text) && !setsLimit.MatchString(text) {
+	e, ok := err.(*sqlstate.Error)
+	if ok && redact.IsLong(text) {
+		if e.Code != sqlstate.SyntaxError {
+			return err
+		}
+		text = redact.Abridged(statementAt(text, e.Position))
+	}
+	if ok && sqllex.MayHoldPassword(text) && !isQuery.MatchString(text) && !setsLimit.MatchString(text) {
 		return sqlstate.New(e.Code, "syntax error in "+hiddenStatement).At(e.Position).
 			WithHint("A password is set with CREATE USER or ALTER USER name PASSWORD 'text'.")
 	}
 	return err
+}
+
+// statementAt returns the statement of a request that has a 1-based character position.
+func statementAt(request string, position int) string {
+	at := 0
+	for at = range request {
+		if position--; position <= 0 {
+			break
+		}
+	}
+	lexer, start := sqllex.New(request), 0
+	for t := lexer.Next(); t.Kind != sqllex.EOF; t = lexer.Next() {
+		if t.Text == ";" && t.Start >= at {
+			return request[start:t.Start]
+		} else if t.Text == ";" {
+			start = t.End()
+		}
+	}
+	return request[start:]
 }
 
 // isQuery matches a single statement that only reads or changes rows.

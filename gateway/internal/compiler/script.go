@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -23,7 +24,7 @@ import (
 // so it sees the tables and settings that the earlier ones have changed.
 type Script struct {
 	text  string
-	spans [][2]int // byte offsets of the statements
+	spans [][2]int32 // byte offsets of the statements
 	// SchemaUnknown says that the last statement returns rows, whose columns are known
 	// only after the earlier statements have run.
 	SchemaUnknown bool
@@ -38,25 +39,21 @@ type Script struct {
 var unknownResult = arrow.NewSchema([]arrow.Field{{Name: "?column?", Type: catalog.Text, Nullable: true}}, nil)
 
 // script compiles a request with several statements. It runs none of them.
-func (c *Compiler) script(ctx context.Context, env txn.Env, in *sessionctx.Scope, statements []*sql.Statement) (*Statement, error) {
-	last := len(statements) - 1
-	if slices.ContainsFunc(statements, takesParameters) {
+func (c *Compiler) script(ctx context.Context, env txn.Env, in *sessionctx.Scope, request *outline) (*Statement, error) {
+	if request.parameters {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "a request with several statements cannot have parameters").
 			WithHint("Send the statements one by one.")
 	}
-	s, defines := split(statements[last].Text, statements), false
-	for i, one := range statements {
-		s.controls = s.controls || one.Tree.GetTransactionStmt() != nil
-		defines = defines || i < last && mayDefine(one)
-	}
+	s, last := request.script, request.script.Len()-1
+	s.controls = request.controls
 	st := &Statement{Script: s, Bound: &sql.BoundStatement{}, Scope: in}
 	switch {
-	case !c.endsWithRows(ctx, statements):
-	case defines:
+	case !c.endsWithRows(ctx, request):
+	case request.defines:
 		st.Result, s.SchemaUnknown = unknownResult, true
 	default:
 		final, err := c.CompileIn(ctx, env, in, s.Statement(last))
-		if err != nil && slices.ContainsFunc(statements[:last], callsSetConfig) { // set_config may change the search path or the role.
+		if err != nil && request.setsConfig { // set_config may change the search path or the role.
 			st.Result, s.SchemaUnknown = unknownResult, true
 			break
 		}
@@ -69,33 +66,6 @@ func (c *Compiler) script(ctx context.Context, env txn.Env, in *sessionctx.Scope
 		}
 	}
 	return st, nil
-}
-
-// split returns the Script of a text's statements, of which there may be none.
-func split(text string, statements []*sql.Statement) *Script {
-	s := &Script{text: text, firstCommit: firstCommit(statements)}
-	for _, one := range statements {
-		s.spans = append(s.spans, [2]int{one.Start, one.End})
-	}
-	return s
-}
-
-// firstCommit returns the index of the first statement that may commit a change.
-func firstCommit(statements []*sql.Statement) int {
-	begun := false
-	for i, s := range statements {
-		switch s.Tree.GetTransactionStmt().GetKind() {
-		case pgquery.TransactionStmtKind_TRANS_STMT_BEGIN, pgquery.TransactionStmtKind_TRANS_STMT_START:
-			begun = true
-		case pgquery.TransactionStmtKind_TRANS_STMT_COMMIT, pgquery.TransactionStmtKind_TRANS_STMT_ROLLBACK:
-			return i
-		default:
-			if !begun && s.Tree.GetVariableSetStmt() == nil {
-				return i
-			}
-		}
-	}
-	return len(statements)
 }
 
 // mayDefine reports whether a statement can change how later statements are bound.
@@ -132,7 +102,13 @@ func returnsRows(s *sql.Statement) bool {
 func (s *Script) Len() int { return len(s.spans) }
 
 // Statement returns the text of statement i, counted from 0.
-func (s *Script) Statement(i int) string { return s.text[s.spans[i][0]:s.spans[i][1]] }
+func (s *Script) Statement(i int) string {
+	text := s.text[s.spans[i][0]:s.spans[i][1]]
+	if len(s.text) > maxCachedText && len(text) <= parse.MaxShortBytes { // Caches must not keep the whole script alive.
+		return strings.Clone(text)
+	}
+	return text
+}
 
 // Refused describes an error that was found in statement i before any statement has run.
 func (s *Script) Refused(i int, err error) error { return s.locate(i, err, "no statement has run") }

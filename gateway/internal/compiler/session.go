@@ -2,7 +2,6 @@ package compiler
 
 import (
 	"context"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
@@ -80,16 +79,13 @@ func (c sessionCatalog) CursorSchema(ctx context.Context, name string) (*arrow.S
 }
 
 // endsWithRows reports whether the last statement of a script returns rows.
-func (c *Compiler) endsWithRows(ctx context.Context, statements []*sql.Statement) bool {
-	last := statements[len(statements)-1]
-	execute := last.Tree.GetExecuteStmt()
+func (c *Compiler) endsWithRows(ctx context.Context, request *outline) bool {
+	execute := request.last.Tree.GetExecuteStmt()
 	if execute == nil {
-		return returnsRows(last)
+		return returnsRows(request.last)
 	}
-	for _, s := range slices.Backward(statements) {
-		if p := s.Tree.GetPrepareStmt(); p.GetName() == execute.Name {
-			return returnsRows(s.WithTree(p.Query))
-		}
+	if returns, found := request.prepared[execute.Name]; found {
+		return returns
 	}
 	p, err := c.prepared(ctx, execute.Name) // EXECUTE reports the error when it runs.
 	return err == nil && p.ResultTypes != nil

@@ -64,9 +64,6 @@ func (p *placement) anyDown(w *cluster.Workers) bool {
 	return false
 }
 
-// maxEncodedBytes is the size from which a plan is refused without an attempt to encode it.
-const maxEncodedBytes = 4 * flightproto.MaxMessageBytes
-
 // prepare groups fragments and the exchanges that touch them by worker.
 func (t *Template) prepare(p *placement) error {
 	p.starts = make(map[string]*start)
@@ -85,8 +82,8 @@ func (t *Template) prepare(p *placement) error {
 			return fmt.Errorf("encoding fragment %d: %w", f.ID, err)
 		}
 		// Fragments share their constants, such as a list of all relations. Their encoding would copy each use.
-		if sizes[addr] += proto.Size(fragment); sizes[addr] > maxEncodedBytes {
-			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the plan for one worker takes more than %d MiB, and at most %d are possible", maxEncodedBytes>>20, flightproto.MaxMessageBytes>>20).
+		if sizes[addr] += proto.Size(fragment); sizes[addr] > flightproto.MaxPlanBytes {
+			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the plan for one worker takes more than %d MiB", flightproto.MaxPlanBytes>>20).
 				WithHint("Use fewer large constants, or fewer catalog functions on the columns of stored tables.")
 		}
 		p.starts[addr].fragments = append(p.starts[addr].fragments, fragment)

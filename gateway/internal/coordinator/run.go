@@ -167,7 +167,7 @@ func (r *run) startAt(ctx context.Context, addr string, request *pb.StartRequest
 	defer cancel()
 	deadline, _ := bounded.Deadline()
 	resp, err := conn.StartFragments(bounded, request)
-	if size := (*flightproto.SizeError)(nil); errors.As(err, &size) && size.Limit == flightproto.MaxMessageBytes {
+	if size := (*flightproto.SizeError)(nil); errors.As(err, &size) && size.Limit >= flightproto.MaxMessageBytes {
 		return r.job.tooLarge(size)
 	}
 	// The deadline is sent to the worker, which may end the call just before it expires here.

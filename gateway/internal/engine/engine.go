@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/gateway/auth"
+	"skein/gateway/internal/admission"
 	"skein/gateway/internal/backend"
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
@@ -31,6 +32,7 @@ type Config struct {
 	Executor     *statement.Executor      // runs statements
 	Loader       *ingest.Loader           // runs bulk ingests
 	Coordinator  *coordinator.Coordinator // cancels statements
+	Texts        *admission.Texts         // admits long requests
 	Authenticate bool                     // requires a user of each connection
 }
 
@@ -45,6 +47,7 @@ type Engine struct {
 	executor    *statement.Executor
 	loader      *ingest.Loader
 	coordinator *coordinator.Coordinator
+	texts       *admission.Texts
 
 	authenticate bool
 }
@@ -54,7 +57,7 @@ func New(cfg Config) *Engine {
 	return &Engine{
 		auth: cfg.Auth, cluster: cfg.Cluster, sessions: cfg.Sessions, backends: cfg.Backends, txns: cfg.Transactions,
 		compiler: cfg.Compiler, executor: cfg.Executor, loader: cfg.Loader, coordinator: cfg.Coordinator,
-		authenticate: cfg.Authenticate,
+		texts: cfg.Texts, authenticate: cfg.Authenticate,
 	}
 }
 

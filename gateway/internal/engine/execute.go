@@ -13,8 +13,11 @@ import (
 	"skein/sqlstate"
 )
 
-// Compile parses and binds a statement or a script. It runs nothing.
+// Compile parses and binds a statement or a script. It runs nothing. A long text keeps its admission until ctx ends.
 func (e *Engine) Compile(ctx context.Context, tx *txn.Transaction, text string) (*compiler.Statement, error) {
+	if err := e.admitCall(ctx, tx, text); err != nil {
+		return nil, err
+	}
 	return e.compiler.Compile(ctx, txn.Env{Tx: tx}, text)
 }
 

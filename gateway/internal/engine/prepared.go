@@ -8,6 +8,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
+	"skein/gateway/internal/admission"
 	"skein/gateway/internal/arrowconv"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/txn"
@@ -57,7 +58,7 @@ func (PlainDriver) Adapt(context.Context, *compiler.Statement, arrowconv.Argumen
 // Prepare compiles p.Text and completes the Definition. The statement describes the result and the
 // parameters. It is nil if the text is untyped.
 func (e *Engine) Prepare(ctx context.Context, tx *txn.Transaction, p *Prepared, driver Driver) (*compiler.Statement, error) {
-	stmt, err := e.compiler.Compile(ctx, txn.Env{Tx: tx}, p.Text)
+	stmt, err := e.Compile(ctx, tx, p.Text)
 	if err != nil && (driver.NeedsSchemas(ctx) || !e.compiler.NeedsArguments(ctx, tx, p.Text, err)) {
 		return nil, err
 	}
@@ -99,6 +100,9 @@ func (e *Engine) Describe(ctx context.Context, tx *txn.Transaction, p *Prepared,
 // Bind returns the statement for the current metadata and the types of the arguments, and its parameter
 // sets. It fails if the statement no longer has the schemas that the client was given.
 func (e *Engine) Bind(ctx context.Context, tx *txn.Transaction, p *Prepared, args arrowconv.Arguments, driver Driver) (*compiler.Statement, [][]*planner.Literal, error) {
+	if err := e.admitCall(ctx, tx, p.Text); err != nil {
+		return nil, nil, err
+	}
 	in, err := e.sessions.Scope(ctx, txn.Env{Tx: tx})
 	if err != nil {
 		return nil, nil, err
@@ -121,6 +125,9 @@ func (e *Engine) Bind(ctx context.Context, tx *txn.Transaction, p *Prepared, arg
 			return nil, nil, e.compiler.ResultChanged(ctx, tx, stmt, "The setting numeric_rules, or a table or file of the statement, has changed. Prepare the statement again.")
 		}
 		p.stmt = stmt
+	}
+	if !admission.IsFree(p.Text) { // Between its executions, nothing accounts for the constants of a long statement.
+		p.stmt = nil
 	}
 	if err := driver.Adapt(ctx, stmt, args); err != nil {
 		return nil, nil, err

@@ -35,7 +35,9 @@ func (t *Typed) Forget() { t.stmt = nil }
 // statements but those that end the transaction or return to a savepoint.
 func (e *Engine) CompileTyped(ctx context.Context, t *Typed) (*compiler.Statement, error) {
 	st, err := e.compiler.CompileDeclared(ctx, t.stmt, t.Text, t.Declared, t.FixedScales)
-	t.stmt = st
+	if err == nil {
+		t.stmt = st
+	}
 	if sqlstate.CodeOf(err) == sqlstate.SyntaxError || err == nil && (st.Script != nil || endsFailure(st)) {
 		return st, err
 	}

@@ -12,7 +12,7 @@ import (
 	"skein/internal/base/wire"
 )
 
-// maxInline bounds the SQL text, parameters and rows in one handle. Any valid text fits alone.
+// maxInline bounds the SQL text, parameters and rows in one handle.
 // A FlightInfo can hold two handles and must stay below gRPC's default limit of 4 MiB.
 const maxInline = 1 << 20
 

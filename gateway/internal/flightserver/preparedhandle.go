@@ -25,8 +25,12 @@ type preparedHandle struct {
 }
 
 func (h *preparedHandle) encode() []byte {
-	e := make(encoder, 0, 128+len(h.Text)+len(h.arguments))
-	return e.text(h.id).text(h.Text).flag(h.Untyped).number(h.Result).number(h.Parameters).text(h.binding).bytes(h.arguments).text(h.transaction)
+	text := h.Text
+	if len(text) > maxInline { // Clients limit the size of a response. Such a text stays on this gateway.
+		text = ""
+	}
+	e := make(encoder, 0, 128+len(text)+len(h.arguments))
+	return e.text(h.id).text(text).flag(h.Untyped).number(h.Result).number(h.Parameters).text(h.binding).bytes(h.arguments).text(h.transaction)
 }
 
 func decodePreparedHandle(payload []byte) (*preparedHandle, bool) {
@@ -88,6 +92,9 @@ func (s *preparedService) openPrepared(ctx context.Context, handle []byte) (*pre
 	}
 	if _, closed := s.closed.get(h.id); closed {
 		return nil, nil, unknownHandle(forPrepared).WithHint("The statement was closed. Prepare it again.")
+	}
+	if h.Text == "" {
+		return nil, nil, unknownHandle(forPrepared).WithHint("A statement of more than 1 MiB stays on the gateway that prepared it, until other statements displace it. Prepare it again.")
 	}
 	p := &preparedStatement{Prepared: engine.Prepared{Definition: h.Definition}, restored: true}
 	s.keepPrepared(ctx, h.id, p, 0)

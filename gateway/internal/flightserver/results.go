@@ -191,6 +191,9 @@ func (s *results) ticketInfo(ctx context.Context, q *statement.Query, t *ticket,
 
 // flightInfo describes a query with its endpoints.
 func flightInfo(q *statement.Query, d *flight.FlightDescriptor, endpoints ...*flight.FlightEndpoint) *flight.FlightInfo {
+	if len(d.GetCmd()) > 2*maxInline { // Clients limit the size of a response, so it does not repeat a long statement.
+		d = &flight.FlightDescriptor{Type: d.Type}
+	}
 	return &flight.FlightInfo{
 		Schema: q.Schema.Info, FlightDescriptor: d, Endpoint: endpoints,
 		TotalRecords: -1, TotalBytes: -1, AppMetadata: []byte(q.ID),

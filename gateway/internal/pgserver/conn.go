@@ -41,6 +41,8 @@ type conn struct {
 	// epoch changes whenever the connection runs a statement or waits for its client. A statement that was compiled in
 	// the current epoch need not be revalidated.
 	epoch uint64
+
+	releaseText func() // ends the turn of a long text; it may be nil
 }
 
 // Read is the source of the backend.
@@ -57,6 +59,7 @@ func (s *Server) serve(client *client) error {
 	defer c.in.timer.Stop()
 	defer context.AfterFunc(c.life, c.out.limitWrite)()
 	defer c.closePortal()
+	defer c.endTurn()
 	c.backend = pgproto3.NewBackend(c, nil)
 	c.backend.SetMaxBodyLen(maxMessage)
 	for err := c.ready(); ; {

@@ -68,6 +68,9 @@ func (c *conn) keep(ctx context.Context, name string, p *prepared) error {
 
 // prepare compiles a text. A parameter's type is inferred if its OID is missing, or does not determine a Skein type.
 func (c *conn) prepare(ctx context.Context, text string, oids []uint32) (*prepared, error) {
+	if err := c.admit(ctx, text); err != nil {
+		return nil, err
+	}
 	p := &prepared{Typed: engine.Typed{Text: text, Declared: make([]arrow.DataType, len(oids))}}
 	for i, oid := range oids {
 		p.Declared[i], _ = pgcodec.ArrowType(oid)
@@ -150,6 +153,7 @@ func (c *conn) prepared(ctx context.Context, name string) (*prepared, error) {
 
 // shrink frees what an idle connection need not hold.
 func (c *conn) shrink() {
+	c.endTurn()
 	if p := c.statement; p != nil && len(p.Text) > maxKeptText {
 		p.stmt = nil
 		p.Forget()

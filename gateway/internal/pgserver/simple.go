@@ -14,6 +14,9 @@ import (
 func (c *conn) query(ctx context.Context, text string) error {
 	c.statement = nil
 	c.closePortal()
+	if err := c.admit(ctx, text); err != nil {
+		return err
+	}
 	st, err := c.engine.CompileTyped(ctx, &engine.Typed{Text: text})
 	switch {
 	case err != nil:

@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/dml"
+	"skein/gateway/internal/redact"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
@@ -125,7 +126,7 @@ func (e *Executor) Plan(ctx context.Context, tx *txn.Transaction, st *compiler.S
 		return q, nil
 	}
 	if !retry.TableGone(err) || e.compiler.IsCurrent(st, st.Scope) {
-		return q, &compiler.Failure{Text: q.Text, Began: began, Err: err}
+		return q, &compiler.Failure{Text: redact.Abridged(q.Text), Began: began, Err: err}
 	}
 	if st, err = e.compiler.Rebind(ctx, e.env(tx), st, 1, err); err != nil {
 		return nil, err

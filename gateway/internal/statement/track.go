@@ -10,6 +10,7 @@ import (
 	"skein/gateway/internal/cluster"
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/coordinator"
+	"skein/gateway/internal/redact"
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/sessionctx"
 	"skein/gateway/internal/stmtstate"
@@ -39,6 +40,7 @@ func (e *Executor) Ingest(ctx context.Context, tx *txn.Transaction, text string,
 // in the session's transaction.
 func (e *Executor) track(ctx context.Context, tx *txn.Transaction, how tracking, id, kind, text string, rows *int64, f body) error {
 	began, version := time.Now(), e.cluster.Current().Version()
+	text = redact.Abridged(text)
 	in, err := e.sessions.Session(ctx)
 	if err == nil && kind != "query" {
 		err = e.sessions.ConfirmMoved(ctx)

@@ -41,6 +41,24 @@ type Lexer struct {
 // New returns a Lexer at the start of text.
 func New(text string) Lexer { return Lexer{text: text} }
 
+// NewAt returns a Lexer at a byte offset of text, which must not be within a token or a comment.
+func NewAt(text string, offset int) Lexer { return Lexer{text: text, pos: offset} }
+
+// UnclosedComment returns the offset of the block comment in which a text of white space and comments ends, or -1.
+func UnclosedComment(blank string) int {
+	for s := New(blank); s.pos < len(blank); {
+		switch rest := blank[s.pos:]; {
+		case strings.HasPrefix(rest, "--"):
+			s.skipLine()
+		case !strings.HasPrefix(rest, "/*"):
+			s.pos++
+		case !s.skipComment():
+			return len(blank) - len(rest)
+		}
+	}
+	return -1
+}
+
 // Next skips white space and comments and returns the next token. At the end
 // of the text it returns an empty token of kind EOF.
 func (s *Lexer) Next() Token {
@@ -93,10 +111,11 @@ func (s *Lexer) skipLine() {
 	s.pos = len(s.text)
 }
 
-// skipComment skips a block comment; they nest.
-func (s *Lexer) skipComment() {
+// skipComment skips a block comment; they nest. It reports whether the comment is closed.
+func (s *Lexer) skipComment() bool {
 	s.pos += 2
-	for open := 1; open > 0 && s.pos < len(s.text); {
+	open := 1
+	for open > 0 && s.pos < len(s.text) {
 		switch {
 		case strings.HasPrefix(s.text[s.pos:], "/*"):
 			open++
@@ -108,16 +127,19 @@ func (s *Lexer) skipComment() {
 			s.pos++
 		}
 	}
+	return open == 0
 }
 
 // skipQuoted skips to the closing quote, which a doubled one does not close.
 func (s *Lexer) skipQuoted(quote byte) {
 	s.pos++
 	for s.pos < len(s.text) {
-		if s.text[s.pos] != quote {
-			s.pos++
-			continue
+		plain := strings.IndexByte(s.text[s.pos:], quote)
+		if plain < 0 {
+			s.pos = len(s.text)
+			return
 		}
+		s.pos += plain
 		if s.pos+1 < len(s.text) && s.text[s.pos+1] == quote {
 			s.pos += 2
 			continue

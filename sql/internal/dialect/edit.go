@@ -17,6 +17,8 @@ type Edit struct {
 	Hint string
 	// Newer marks syntax that release 0.5 cannot parse.
 	Newer bool
+	// Transparent says that the edit only shortens what the client wrote. Trace does not return it.
+	Transparent bool
 }
 
 // Rewritten is a text after any number of passes of edits.
@@ -60,6 +62,11 @@ func (r Rewritten) Apply(edits []Edit) Rewritten {
 	return Rewritten{out.String(), append(slices.Clip(r.passes), pass)}
 }
 
+// After returns r as a rewrite of the original text of first. The SQL of first must be the original text of r.
+func (r Rewritten) After(first Rewritten) Rewritten {
+	return Rewritten{r.SQL, slices.Concat(first.passes, r.passes)}
+}
+
 // Original converts a byte offset of SQL to an offset of the original text.
 func (r Rewritten) Original(at int) int {
 	at, _ = r.Trace(at)
@@ -85,6 +92,8 @@ func (r Rewritten) Trace(at int) (original int, edit *Edit) {
 	for _, pass := range slices.Backward(r.passes) {
 		switch i := sort.Search(len(pass), func(i int) bool { return pass[i].start > at }) - 1; {
 		case i < 0:
+		case at < pass[i].end && pass[i].Transparent:
+			at = pass[i].From
 		case at < pass[i].end:
 			at, edit = pass[i].From, &pass[i].Edit
 		default:

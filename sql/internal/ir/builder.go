@@ -23,8 +23,9 @@ type Builder struct {
 	commonIDs planner.CommonID  // the last one allocated
 	locked    []*catalog.Table  // the results of queries that lock rows
 	// originals maps the id of each variant to the subplan from which it was derived.
-	originals map[planner.CommonID]*planner.Common
-	orders    orders
+	originals   map[planner.CommonID]*planner.Common
+	orders      orders
+	packedBytes int // held by the statement's Packers
 }
 
 // NewBuilder returns a Builder that records the locations of new expressions in report.

@@ -16,23 +16,39 @@ func (b *Binder) Array(a *pgquery.A_ArrayExpr, as *sqltype.Type) (planner.Expr, 
 	if len(a.Elements) == 0 && as != nil {
 		return b.At(typecheck.EmptyArray(as.DataType), a.Location), nil
 	}
-	elements := make([]planner.Expr, len(a.Elements))
-	for i, n := range a.Elements {
-		var err error
+	element := func(n *pgquery.Node) (planner.Expr, error) {
 		if inner := n.GetAArrayExpr(); inner != nil {
-			elements[i], err = b.Array(inner, as)
-		} else if elements[i], err = b.operands.Expr(n); err == nil && as != nil {
-			elements[i], err = b.castElement(elements[i], *as, syntax.Location(n))
+			return b.Array(inner, as)
 		}
-		if err != nil {
-			return nil, err
+		e, err := b.operands.Expr(n)
+		if err != nil || as == nil {
+			return e, err
 		}
+		return b.castElement(e, *as, syntax.Location(n))
 	}
-	array, err := b.types.Array(elements, a.Location)
+	array, err := b.operands.PackedArray(a.Elements, element)
+	if array == nil && err == nil {
+		array, err = b.listedArray(a, element)
+	}
 	if err != nil || as == nil || !as.Unbounded {
 		return array, err
 	}
 	return b.types.ExplicitCast(array, *as, a.Location)
+}
+
+// listedArray binds a constructor to one expression for each element.
+func (b *Binder) listedArray(a *pgquery.A_ArrayExpr, bind func(*pgquery.Node) (planner.Expr, error)) (planner.Expr, error) {
+	nodes, err := b.operands.Expand(a.Elements)
+	if err != nil {
+		return nil, err
+	}
+	elements := make([]planner.Expr, len(nodes))
+	for i, n := range nodes {
+		if elements[i], err = bind(n); err != nil {
+			return nil, err
+		}
+	}
+	return b.types.Array(elements, a.Location)
 }
 
 func (b *Binder) castElement(e planner.Expr, array sqltype.Type, location int32) (planner.Expr, error) {

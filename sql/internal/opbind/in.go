@@ -23,11 +23,21 @@ func (b *Binder) in(e *pgquery.A_Expr) (planner.Expr, error) {
 		return nil, err
 	}
 	if e.Lexpr.GetRowExpr() != nil {
-		return b.rowIn(op, e, list.Items)
+		rows, err := b.operands.Expand(list.Items)
+		if err != nil {
+			return nil, err
+		}
+		return b.rowIn(op, e, rows)
 	}
 	subject, err := b.operands.Expr(e.Lexpr)
 	if err != nil {
 		return nil, err
+	}
+	found, err := b.operands.InLongList(subject, list.Items, e.Location, func(elements []planner.Expr) (planner.Expr, error) {
+		return b.inList(subject, elements, false, e.Location)
+	})
+	if found != nil || err != nil {
+		return b.negatedIf(op == "<>", found, err, e.Location)
 	}
 	elements, err := b.operands.Exprs(list.Items)
 	if err != nil {
@@ -37,6 +47,14 @@ func (b *Binder) in(e *pgquery.A_Expr) (planner.Expr, error) {
 		return b.inColumns(subject, elements, op == "<>", e.Location)
 	}
 	return b.inList(subject, elements, op == "<>", e.Location)
+}
+
+// negatedIf passes on the result of a test of membership, with an optional NOT. found may be nil.
+func (b *Binder) negatedIf(negate bool, found planner.Expr, err error, location int32) (planner.Expr, error) {
+	if found == nil || err != nil || !negate {
+		return found, err
+	}
+	return b.build.Predicate("not", location, found.Nullable(), found)
 }
 
 func (b *Binder) inList(subject planner.Expr, elements []planner.Expr, negate bool, location int32) (planner.Expr, error) {

@@ -7,6 +7,7 @@ import (
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/catalog"
+	"skein/internal/datum"
 	"skein/planner"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -33,6 +34,9 @@ func (b *Binder) anyArray(e *pgquery.A_Expr) (planner.Expr, error) {
 	}
 	var array planner.Expr
 	if written := e.Rexpr.GetAArrayExpr(); written != nil {
+		if found, err := b.inLongArray(op, all, subject, written, e.Location); found != nil || err != nil {
+			return found, err
+		}
 		var elements []planner.Expr
 		if elements, err = b.operands.Exprs(written.Elements); err != nil {
 			return nil, err
@@ -56,8 +60,18 @@ func (b *Binder) anyArray(e *pgquery.A_Expr) (planner.Expr, error) {
 	if subject, array, err = b.types.Operators.QuantifiedOperands(subject, array, e.Location); err != nil {
 		return nil, err
 	}
-	if elements, ok := typecheck.Elements(array); ok && !planner.IsVolatile(subject) {
-		return b.anyOf(op, all, subject, elements, e.Location)
+	if isMembership(op, all) {
+		equals := func(element planner.Expr) (planner.Expr, error) {
+			return b.QuantifiedTest("=", subject, element, e.Location)
+		}
+		if found, err := b.operands.InLongConstant(subject, array, e.Location, equals); found != nil || err != nil {
+			return b.negatedIf(all, found, err, e.Location)
+		}
+	}
+	if !hasManyElements(array) {
+		if elements, ok := typecheck.Elements(array); ok && !planner.IsVolatile(subject) {
+			return b.anyOf(op, all, subject, elements, e.Location)
+		}
 	}
 	if op == "=" || op == "<>" {
 		if subject, array, err = b.types.Operators.ArrayKeys(subject, array, e.Location); err != nil {
@@ -69,6 +83,39 @@ func (b *Binder) anyArray(e *pgquery.A_Expr) (planner.Expr, error) {
 	})
 }
 
+// isMembership reports whether a quantified comparison is IN or NOT IN.
+func isMembership(op string, all bool) bool { return op == "=" && !all || op == "<>" && all }
+
+// hasManyElements reports whether an array has too many elements for an expression each.
+func hasManyElements(array planner.Expr) bool {
+	const maxListedElements = 1 << 19
+	l, _ := array.(*planner.Literal)
+	if l == nil {
+		return false
+	}
+	packed, _ := l.Value.([]byte)
+	return datum.Len(packed) > maxListedElements
+}
+
+// inLongArray binds = ANY or <> ALL over a long constructor with one dimension. It returns nil for other forms.
+func (b *Binder) inLongArray(op string, all bool, subject planner.Expr, array *pgquery.A_ArrayExpr, location int32) (planner.Expr, error) {
+	if !isMembership(op, all) || len(array.Elements) == 0 || array.Elements[0].GetAArrayExpr() != nil {
+		return nil, nil
+	}
+	found, err := b.operands.InLongList(subject, array.Elements, location, func(elements []planner.Expr) (planner.Expr, error) {
+		elements, err := b.types.RealElements(elements)
+		if err != nil {
+			return nil, err
+		}
+		typed, elements, err := b.types.Lists.Array(subject, elements)
+		if err != nil {
+			return nil, err
+		}
+		return b.anyOf("=", false, typed, elements, location)
+	})
+	return b.negatedIf(all, found, err, location)
+}
+
 // anyOf binds ANY or ALL over known elements as a chain of tests, which scans can use.
 func (b *Binder) anyOf(op string, all bool, subject planner.Expr, elements []planner.Expr, location int32) (planner.Expr, error) {
 	if len(elements) == 0 {
@@ -78,7 +125,7 @@ func (b *Binder) anyOf(op string, all bool, subject planner.Expr, elements []pla
 	if err != nil {
 		return nil, err
 	}
-	if op == "=" && !all || op == "<>" && all {
+	if isMembership(op, all) {
 		return b.membership(subject, elements, all, location)
 	}
 	shared := b.types.Let()

@@ -79,7 +79,7 @@ func New(ctx context.Context, stmt *parse.Statement, session Session, tables bin
 	b.Limits = LimitBinder{Reporter: report, scalar: scalar, build: build, decorrelator: b.Decorrelator}
 	b.Files = FileBinder{Reporter: report, history: &b.History, session: session, names: names, scalar: scalar, types: types}
 	b.History = HistoryBinder{Reporter: report, session: session, names: names, scalar: scalar, types: types}
-	b.setOps = setOpBinder{Reporter: report, types: types, with: &b.CTEs, budget: &b.budget, step: scalar.step, queries: b}
+	b.setOps = setOpBinder{Reporter: report, ctx: ctx, types: types, with: &b.CTEs, budget: &b.budget, step: scalar.step, queries: b}
 	b.setOps.inferred = func(n int) bool { // Flight types such a parameter by its argument.
 		return report.Semantics.Has(semantics.InferredParameters) && n > len(types.Params.Arguments) && (n > len(params) || params[n-1] == nil)
 	}

@@ -249,6 +249,8 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		return b.collate(e.CollateClause, c)
 	case *pgquery.Node_MergeSupportFunc:
 		return b.mergeSupport(e.MergeSupportFunc)
+	case *pgquery.Node_Param:
+		return nil, b.Statement().ListTooLong(n)
 	case *pgquery.Node_SetToDefault:
 		return nil, b.ErrorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "%s is not allowed here", strings.ToUpper(b.Statement().WordAt(e.SetToDefault.Location)))
 	}
@@ -256,9 +258,12 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 }
 
 func (b *ExprBinder) exprs(nodes []*pgquery.Node, c *ExprContext) ([]planner.Expr, error) {
+	nodes, err := b.Statement().Expand(b.Ctx, nodes)
+	if err != nil {
+		return nil, err
+	}
 	out := make([]planner.Expr, len(nodes))
 	for i, n := range nodes {
-		var err error
 		if out[i], err = b.Expr(n, c); err != nil {
 			return nil, err
 		}

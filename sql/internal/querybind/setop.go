@@ -1,6 +1,7 @@
 package querybind
 
 import (
+	"context"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -19,6 +20,7 @@ import (
 // the other, so an operand may be bound twice. The two maps keep nested operations from doubling that work.
 type setOpBinder struct {
 	*syntax.Reporter
+	ctx     context.Context
 	types   *typecheck.Checker
 	with    *WithBinder
 	budget  *refBudget
@@ -214,12 +216,13 @@ func (b *setOpBinder) untypedColumns(stmt *pgquery.SelectStmt) []bool {
 	for _, n := range stmt.TargetList {
 		out = append(out, untyped(n.GetResTarget().GetVal()))
 	}
-	for r, row := range stmt.ValuesLists {
-		for i, n := range row.GetList().GetItems() {
-			switch {
-			case r == 0:
-				out = append(out, untyped(n))
-			case i < len(out):
+	if len(stmt.ValuesLists) > 0 {
+		out = slices.Repeat([]bool{true}, len(stmt.ValuesLists[0].GetList().GetItems()))
+	}
+	for rows := range b.Statement().Pieces(b.ctx, stmt.ValuesLists) { // Binding the rows reports their errors.
+		for _, row := range rows {
+			items := row.GetList().GetItems()
+			for i, n := range items[:min(len(items), len(out))] {
 				out[i] = out[i] && untyped(n)
 			}
 		}

@@ -1,13 +1,16 @@
 package querybind
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
 	"skein/internal/semantics"
 	"skein/planner"
+	"skein/sql/internal/ir"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
 	"skein/sqlstate"
@@ -16,9 +19,29 @@ import (
 // values binds a VALUES list with its ORDER BY and LIMIT; the columns are named
 // column1, column2, ..., or col0, col1, ... in DuckDB's dialect.
 func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Output, error) {
-	rows, err := b.valuesRows(stmt.ValuesLists, &ExprContext{Scope: &Scope{}, Clause: "VALUES", Subqueries: true})
+	c := &ExprContext{Scope: &Scope{}, Clause: "VALUES", Subqueries: true}
+	node, traits, err := planner.Node(nil), []typecheck.Traits(nil), ir.ErrNotPackable
+	if b.Scalar.IsLongList(stmt.ValuesLists) && !slices.ContainsFunc(wanted, func(dt arrow.DataType) bool { return dt != nil }) {
+		node, traits, err = b.packedValues(stmt.ValuesLists, c)
+	}
+	if errors.Is(err, ir.ErrNotPackable) {
+		node, traits, err = b.listedValues(stmt.ValuesLists, c, wanted)
+	}
 	if err != nil {
 		return nil, err
+	}
+	out, err := b.orderedRows(stmt, node, traits)
+	if err == nil {
+		out.traits = traits
+	}
+	return out, err
+}
+
+// listedValues binds the rows of VALUES to one expression for each value.
+func (b *Binder) listedValues(lists []*pgquery.Node, c *ExprContext, wanted []arrow.DataType) (planner.Node, []typecheck.Traits, error) {
+	rows, err := b.valuesRows(lists, c)
+	if err != nil {
+		return nil, nil, err
 	}
 	width := len(rows[0])
 	fields, traits := make([]arrow.Field, width), make([]typecheck.Traits, width)
@@ -30,26 +53,23 @@ func (b *Binder) values(stmt *pgquery.SelectStmt, wanted []arrow.DataType) (*Out
 		traits[i] = b.Types.Traits.OneOf(column...)
 		column, dt, err := b.valuesColumn(column, i, wanted)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		fields[i] = arrow.Field{Name: fmt.Sprintf("column%d", i+1), Type: dt}
-		if b.Follows(semantics.DuckDBColumns) {
-			fields[i].Name = fmt.Sprintf("col%d", i)
-		}
+		fields[i] = arrow.Field{Name: b.valuesColumnName(i), Type: dt}
 		for r := range rows {
 			rows[r][i] = column[r]
 			fields[i].Nullable = fields[i].Nullable || column[r].Nullable()
 		}
 	}
 	node, err := b.Decorrelator.Values(&planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: rows})
-	if err != nil {
-		return nil, err
+	return node, traits, err
+}
+
+func (b *Binder) valuesColumnName(i int) string {
+	if b.Follows(semantics.DuckDBColumns) {
+		return fmt.Sprintf("col%d", i)
 	}
-	out, err := b.orderedRows(stmt, node, traits)
-	if err == nil {
-		out.traits = traits
-	}
-	return out, err
+	return fmt.Sprintf("column%d", i+1)
 }
 
 // valuesColumn brings one column of the rows to one type.
@@ -76,6 +96,10 @@ func allUntyped(exprs []planner.Expr) bool {
 }
 
 func (b *Binder) valuesRows(lists []*pgquery.Node, c *ExprContext) ([][]planner.Expr, error) {
+	lists, err := b.Statement().Expand(b.Ctx, lists)
+	if err != nil {
+		return nil, err
+	}
 	rows := make([][]planner.Expr, len(lists))
 	for i, l := range lists {
 		items := l.GetList().GetItems()

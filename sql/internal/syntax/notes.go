@@ -13,9 +13,14 @@ type Notes struct {
 	Needed semantics.Set
 	// Times has the strings whose values may depend on the time zone or the clock, by their offsets.
 	Times map[int]TimeConstant
+	// LacksTimes says that the text has more such strings than maxTimes.
+	LacksTimes bool
 	// Names has the names that keywords such as user stand for, by the offsets of those keywords.
 	Names map[int]string
 }
+
+// maxTimes bounds Notes.Times. No definition and no PREPARE is long enough to have more.
+const maxTimes = 1 << 19
 
 // TimeConstant is a string that is read as a date or a time, or as an array of them. The zero value marks a string that
 // must stay as it is written.
@@ -38,6 +43,9 @@ func (r *Reporter) NoteTime(location int32, c TimeConstant) {
 		return
 	case ok && c.Relative && !arrow.TypeEqual(known.Type, c.Type):
 		c.Type = catalog.TimestampTZ
+	case !ok && len(r.Notes.Times) == maxTimes:
+		r.Notes.LacksTimes = true
+		return
 	case r.Notes.Times == nil:
 		r.Notes.Times = map[int]TimeConstant{}
 	}

@@ -36,8 +36,9 @@ type Reporter struct {
 	// after that statement has been left.
 	Notes, Entered Notes
 
-	stmt *parse.Statement
-	loc  map[planner.Expr]int32
+	stmt  *parse.Statement
+	loc   map[planner.Expr]int32
+	spare map[planner.Expr]int32 // empty, for LocateApart; it may be nil
 	// constants has the types of strings by their offsets, or is nil.
 	constants map[int]arrow.DataType
 }
@@ -89,6 +90,23 @@ func (r *Reporter) At(e planner.Expr, location int32) planner.Expr {
 		}
 	}
 	return e
+}
+
+// LocateApart sets the recorded locations aside, except for those of known. restore brings them back, and drops the
+// locations that have been recorded meanwhile.
+func (r *Reporter) LocateApart(known ...planner.Expr) (restore func()) {
+	outer, own := r.loc, r.spare
+	if r.spare = nil; own == nil {
+		own = map[planner.Expr]int32{}
+	}
+	for _, e := range known {
+		own[e] = r.LocationOf(e)
+	}
+	r.loc = own
+	return func() {
+		clear(own)
+		r.loc, r.spare = outer, own
+	}
 }
 
 // LocationOf returns the recorded location of e, or -1.

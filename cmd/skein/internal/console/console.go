@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/apache/arrow-go/v18/arrow/flight/flightsql"
@@ -21,7 +21,6 @@ import (
 )
 
 const (
-	maxRequestBytes = 1 << 20
 	// maxCalls bounds the requests that use the gateway at a time.
 	maxCalls = 64
 	// transferTimeout bounds the time to read a request, and the time to write a response.
@@ -38,6 +37,7 @@ type Console struct {
 	calls    chan struct{}     // a semaphore of maxCalls
 	provider *signin.Provider  // nil without single sign-on
 	signOns  chan struct{}     // a semaphore of maxSignOns
+	longBody sync.Mutex        // is held while a long request is read
 }
 
 // New returns a console that answers to localhost, to IP addresses and to the given
@@ -130,17 +130,9 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request, op operation, wit
 	// Setting a deadline fails only on a closed connection.
 	conn := http.NewResponseController(w)
 	_ = conn.SetReadDeadline(time.Now().Add(transferTimeout))
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
-	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-		http.Error(w, "the request is larger than 1 MiB; run the statement with skein sql", http.StatusRequestEntityTooLarge)
-		return
-	}
-	req := request{origin: r.Header.Get("Origin")}
-	if err == nil {
-		err = json.Unmarshal(body, &req)
-	}
-	if err != nil {
-		http.Error(w, "the body is not a JSON request of the console: "+err.Error(), http.StatusBadRequest)
+	req, refused := c.readRequest(w, r)
+	if refused != nil {
+		http.Error(w, refused.message, refused.status)
 		return
 	}
 	select {
@@ -159,7 +151,7 @@ func (c *Console) call(w http.ResponseWriter, r *http.Request, op operation, wit
 		req.file = &fileStream{w: w}
 	}
 	who := &caller{address: r.RemoteAddr, token: req.Token, session: req.Session}
-	result, err := op(withCaller(r.Context(), who), &req)
+	result, err := op(withCaller(r.Context(), who), req)
 	reply := response{Token: who.token, Session: who.session}
 	if who.session != nil {
 		token, _ := session.ParseToken(*who.session)

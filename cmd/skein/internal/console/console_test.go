@@ -166,7 +166,7 @@ func TestRenewedTokens(t *testing.T) {
 
 func TestRequestLimits(t *testing.T) {
 	c := newConsole(t)
-	for body, want := range map[string]int{"": 400, `{"sql": 1}`: 400, "{} {}": 400, `{"sql": "` + strings.Repeat("x", maxRequestBytes) + `"}`: 413} {
+	for body, want := range map[string]int{"": 400, `{"sql": 1}`: 400, "{} {}": 400, `{"sql": "` + strings.Repeat("x", maxAnonymousBytes) + `"}`: 413} {
 		if w := serve(c, loginRequest(body)); w.Code != want {
 			t.Errorf("%.20s: %d %s, want %d", body, w.Code, w.Body, want)
 		}

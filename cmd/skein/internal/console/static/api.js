@@ -25,7 +25,7 @@ async function read(response) {
 // "unauthenticated" if the gateway wants a login. A file that comes with the result is its field file.
 export async function call(operation, fields, { session, signal, keepalive } = {}) {
   const token = login;
-  const body = JSON.stringify({ ...fields, token, session: session?.token });
+  const body = JSON.stringify({ token, ...fields, session: session?.token }); // The token comes first, so that a long body is accepted.
   let response, reply;
   try {
     response = await fetch(`console/api/${operation}`, { method: "POST", headers: { "Content-Type": "application/json" }, body, signal, keepalive });
