@@ -11,6 +11,7 @@ import (
 func TestLongStatementsOnWorkers(t *testing.T) {
 	const rows, size = 150_000, 17 << 20
 	cluster := harness.StartCluster(t)
+	cluster.AwaitAll()
 	c := harness.Dial(t, cluster.Flight)
 	list := func(pattern string, step int) string {
 		var out strings.Builder

@@ -21,11 +21,11 @@ import (
 func BenchmarkLongStatements(b *testing.B) {
 	tables := testCatalog(b)
 	for _, shape := range []struct{ name, before, element, after string }{
-		{"string", "INSERT INTO t (id, name) VALUES (1, '", "line ''#''", "')"},
-		{"escapes", "INSERT INTO t (id, name) VALUES (1, E'", `line #\n`, "')"},
-		{"rows", "INSERT INTO t (id, name, amount) VALUES ", "(#, 'name #'::text, -#.5)", ""},
-		{"expressions", "INSERT INTO t (id, name) VALUES ", "(# + 1, lower('name #'))", ""},
-		{"in", "SELECT name FROM t WHERE id IN (", "#", ")"},
+		{"string", "INSERT INTO t (id, note) VALUES (1, '", "line ''#''", "')"},
+		{"escapes", "INSERT INTO t (id, note) VALUES (1, E'", `line #\n`, "')"},
+		{"rows", "INSERT INTO t (id, note, amount) VALUES ", "(#, 'name #'::text, -#.5)", ""},
+		{"expressions", "INSERT INTO t (id, note) VALUES ", "(# + 1, lower('name #'))", ""},
+		{"in", "SELECT note FROM t WHERE id IN (", "#", ")"},
 		{"array", "SELECT ARRAY[", "#", "]"},
 	} {
 		for _, mib := range []int{1, 4, 16, 64} {

@@ -46,6 +46,7 @@ func TestLongStatementsMeanWhatShortOnesDo(t *testing.T) {
 		"bad value": {text: "INSERT INTO k VALUES " + listOf(n, "(#, 'é')") + ", ('x', 'a'), (1, 'a' §)"},
 		"uneven":    {text: "INSERT INTO k VALUES " + listOf(n, "(#, 'é')") + ", (1), (1, 'a' §)"},
 		"late type": {text: "SELECT § a, b, c, pg_typeof(a), pg_typeof(b) FROM (VALUES " + listOf(n, "(#, NULL, '#')") + ", (0.5, DATE '2026-01-01', 1)) v(a, b, c)"},
+		"decimals":  {text: "SELECT § sum(a), count(*) FILTER (WHERE a IN (" + listOf(n, "#.5") + ")) FROM (VALUES " + listOf(n, "(#.5::numeric(9, 1))") + ") v(a)"},
 		"ordered":   {text: "SELECT § string_agg(b, ''), array_agg(a) FROM (VALUES " + listOf(n, "(#.5, 'a#')", "(-#, NULL)") + ") v(a, b)"},
 		"union":     {text: "SELECT § 1 UNION ALL VALUES " + listOf(n, "('#')") + " ORDER BY 1"},
 		"update":    {text: "UPDATE § k SET v = x.v FROM (VALUES " + listOf(n, "(#, 'v#')") + ") x(id, v) WHERE k.id = x.id", check: allOfK},
@@ -106,7 +107,7 @@ func TestLongestStatement(t *testing.T) {
 	_, err = conn.Exec(harness.Context(t), "long", 1)
 	harness.NoError(t, err)
 	expectRows(t, conn, "SELECT length(v) FROM t", fmt.Sprint(size))
-	expectRows(t, conn, "SELECT statement FROM system.recent_queries WHERE statement LIKE 'UPDATE%'",
+	expectRows(t, conn, "SELECT statement FROM skein.recent_queries WHERE statement LIKE 'UPDATE%'",
 		fmt.Sprintf("UPDATE t SET v = '***' WHERE id = $1 /* %d bytes */", size+33))
 }
 

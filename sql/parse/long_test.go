@@ -116,6 +116,7 @@ func TestLongStatementsHaveTheTreesOfShortOnes(t *testing.T) {
 		"VALUES " + list(9000, []string{"1"}, "(%s)"), // several pieces
 		"VALUES " + list(100, []string{"[1, 2]", "{'a': 1}", "1 // 2"}, "(%s)"),
 		"SELECT [" + list(300, []string{"1", "[2]"}, "%s") + ",]",
+		"SELECT ARRAY[" + list(300, []string{"1", "2, 3"}, "[%s]") + "]",
 		"SELECT 1 IN (SELECT " + list(300, []string{"1"}, "%s") + ")",
 		"SELECT * FROM VALUES " + list(100, []string{"1"}, "(%s)") + " v(a), t",
 	} {

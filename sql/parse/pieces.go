@@ -24,13 +24,15 @@ func runNode(index int, location int32) *pgquery.Node_Param {
 	return &pgquery.Node_Param{Param: &pgquery.Param{Paramid: int32(index), Location: location}}
 }
 
-// IsRun reports whether an element of a list stands for many elements. Among the rows of VALUES, it is a row with
+// isRun reports whether an element of a list stands for many elements. Among rows or subarrays, it is one with only
 // such a node.
-func IsRun(element *pgquery.Node) bool { return runParam(element) != nil }
+func isRun(element *pgquery.Node) bool { return runParam(element) != nil }
 
 func runParam(element *pgquery.Node) *pgquery.Param {
 	if row := element.GetList().GetItems(); len(row) == 1 {
 		element = row[0]
+	} else if subarray := element.GetAArrayExpr().GetElements(); len(subarray) == 1 {
+		element = subarray[0]
 	}
 	return element.GetParam()
 }
@@ -59,7 +61,7 @@ func (s *Statement) omitted(list []*pgquery.Node) (bytes, tokens int) {
 func (s *Statement) Pieces(ctx context.Context, list []*pgquery.Node) iter.Seq2[[]*pgquery.Node, error] {
 	return func(yield func([]*pgquery.Node, error) bool) {
 		for len(list) > 0 {
-			complete := slices.IndexFunc(list, IsRun)
+			complete := slices.IndexFunc(list, isRun)
 			if complete < 0 {
 				complete = len(list)
 			}
@@ -80,7 +82,7 @@ func (s *Statement) Expand(ctx context.Context, list []*pgquery.Node) (all []*pg
 	case tokens == 0:
 		return list, nil
 	case tokens > maxSkeletonTokens:
-		return nil, s.ListTooLong(list[slices.IndexFunc(list, IsRun)])
+		return nil, s.ListTooLong(list[slices.IndexFunc(list, isRun)])
 	}
 	for piece, err := range s.Pieces(ctx, list) {
 		if err != nil {
@@ -115,7 +117,13 @@ func (s *Statement) eachPiece(ctx context.Context, r *run, yield func([]*pgquery
 
 // parsePiece lets the grammar read the elements of a piece.
 func (s *Statement) parsePiece(ctx context.Context, piece span, kind listKind) ([]*pgquery.Node, error) {
-	around := [...][2]string{rowList: {"VALUES ", ""}, valueList: {"VALUES (", ")"}, arrayList: {"VALUES (ARRAY[", "])"}}[kind]
+	around := [2]string{"VALUES (ARRAY[", "])"}
+	switch kind {
+	case rowList:
+		around = [2]string{"VALUES ", ""}
+	case valueList:
+		around = [2]string{"VALUES (", ")"}
+	}
 	k := &skeleton{text: s.Text}
 	k.omit(0, piece.from, around[0])
 	if err := k.condense(ctx, piece.from, piece.to); err != nil {
@@ -135,7 +143,7 @@ func (s *Statement) parsePiece(ctx context.Context, piece span, kind listKind) (
 	if kind != rowList {
 		elements = elements[0].GetList().Items
 	}
-	if kind == arrayList {
+	if kind == arrayList || kind == subarrayList {
 		elements = elements[0].GetAArrayExpr().Elements
 	}
 	return elements, nil

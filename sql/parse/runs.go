@@ -20,16 +20,20 @@ const (
 type listKind uint8
 
 const (
-	notList   listKind = iota
-	rowList            // VALUES (1), (2)
-	valueList          // IN (1, 2), or DuckDB's [1, 2]
-	arrayList          // ARRAY[1, 2], in which [1, 2] is a subarray
+	notList      listKind = iota
+	rowList               // VALUES (1), (2)
+	valueList             // IN (1, 2), or DuckDB's [1, 2]
+	arrayList             // ARRAY[1, 2]
+	subarrayList          // ARRAY[[1], [2]]
 )
 
 // element returns an element of the list that consists of one value.
 func (k listKind) element(value string) string {
-	if k == rowList {
+	switch k {
+	case rowList:
 		return "(" + value + ")"
+	case subarrayList:
+		return "[" + value + "]"
 	}
 	return value
 }
@@ -90,7 +94,8 @@ func findRuns(ctx context.Context, text string) (*listFinder, error) {
 	for first := t.Start; t.Kind != sqllex.EOF; t = lexer.Next() {
 		f.tokens++
 		f.token(t)
-		if f.last = t; t.Text != ";" {
+		f.last = t
+		if t.Text != ";" {
 			f.span = t.End() - first
 		}
 		if len(f.scopes) > maxNesting/bracketLevels+1 {
@@ -132,7 +137,8 @@ func (f *listFinder) token(t sqllex.Token) {
 		f.enter(t)
 	case closes && len(f.scopes) > 1:
 		isRow := s.isRow
-		if f.leave(); isRow {
+		f.leave()
+		if isRow {
 			f.top().rowEnd = f.tokens
 			f.endElement(f.top(), t.End(), f.tokens)
 		}
@@ -172,8 +178,10 @@ func (f *listFinder) enter(t sqllex.Token) {
 		f.beginElement(outer, t)
 	case t.Text == "(" && isWord(word, "in"):
 		inner.kind = valueList
-	case t.Text == "[" && (isWord(word, "array") || outer.kind == arrayList && outer.firstToken == f.tokens):
+	case t.Text == "[" && isWord(word, "array"):
 		inner.kind = arrayList
+	case t.Text == "[" && (outer.kind == arrayList || outer.kind == subarrayList) && outer.firstToken == f.tokens:
+		outer.kind, inner.kind = subarrayList, arrayList
 	case t.Text == "[":
 		inner.kind = valueList
 	case f.last.Kind == sqllex.Word || f.last.Kind == sqllex.QuotedName:

@@ -50,7 +50,8 @@ func (o *outline) add(s *sql.Statement, offset int) {
 	}
 	o.script.spans = append(o.script.spans, [2]int32{int32(offset + s.Start), int32(offset + s.End)})
 	previous := o.last
-	if o.last = s; !o.whole || previous == nil {
+	o.last = s
+	if !o.whole || previous == nil {
 		return
 	}
 	if o.script.Len() == 2 {

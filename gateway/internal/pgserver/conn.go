@@ -137,6 +137,7 @@ func (c *conn) answer(m pgproto3.FrontendMessage) error {
 	case *pgproto3.Close:
 		return c.call(func(ctx context.Context) error { return c.close(ctx, m) })
 	case *pgproto3.Flush:
+		c.endTurn() // The client may now stay idle without a Sync.
 		c.epoch++
 		return c.out.flush()
 	case *pgproto3.Sync:

@@ -6,8 +6,8 @@ import (
 	"skein/gateway/internal/admission"
 )
 
-// admit waits until the gateway has memory for a long text. The connection keeps its turn until the request ends, or
-// until its next long text.
+// admit waits until the gateway has memory for a long text. The connection keeps its turn until a Sync, a Flush or its
+// next long text.
 func (c *conn) admit(ctx context.Context, text string) (err error) {
 	if admission.IsFree(text) {
 		return nil

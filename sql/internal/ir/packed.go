@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/decimal128"
 
 	"skein/catalog"
+	"skein/columnar"
 	"skein/internal/datum"
 	"skein/internal/exec/eval"
 	"skein/planner"
@@ -143,6 +145,9 @@ func (c *packedColumn) split(e planner.Expr) (constant, number *planner.Literal,
 func appendPacked(dst []byte, l *planner.Literal) ([]byte, error) {
 	if l == nil || l.Value == nil {
 		return append(dst, 0), nil
+	}
+	if decimal, ok := l.Value.(decimal128.Num); ok { // Within a list, a short decimal has the full width too.
+		return datum.Pack(dst, columnar.NewConst(l.DataType, columnar.Bytes([]decimal128.Num{decimal}), 1), 0), nil
 	}
 	v, err := eval.ConstVector(l, 1)
 	if err != nil {

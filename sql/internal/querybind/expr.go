@@ -223,7 +223,11 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		if column := b.picked[e.FuncCall]; column != nil {
 			return column, nil
 		}
-		return b.repeatable(b.callOrSet(e.FuncCall, c))
+		call, err := b.withAllArguments(e.FuncCall)
+		if err != nil {
+			return nil, err
+		}
+		return b.repeatable(b.callOrSet(call, c))
 	case *pgquery.Node_CaseExpr:
 		return b.caseExpr(e.CaseExpr, c)
 	case *pgquery.Node_CoalesceExpr:

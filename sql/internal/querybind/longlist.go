@@ -6,6 +6,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"skein/planner"
 	"skein/sql/internal/decorrelate"
@@ -105,7 +106,8 @@ func (t *commonTyping) pack(list []*pgquery.Node) (*ir.Packer, error) {
 		if err == nil && stable {
 			return packer, nil
 		}
-		if packer.Discard(); err != nil {
+		packer.Discard()
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -166,7 +168,8 @@ func (t *commonTyping) unify(c *typedColumn, nodes []*pgquery.Node) ([]planner.E
 	if err != nil {
 		return nil, err
 	}
-	if c.field.Type = dt; !allUntyped(values) {
+	c.field.Type = dt
+	if !allUntyped(values) {
 		c.widest = []planner.Expr{converted[0]}
 	}
 	return converted, nil
@@ -238,6 +241,16 @@ func (o operands) PackedArray(elements []*pgquery.Node, bind func(*pgquery.Node)
 		return nil, err
 	}
 	return array, nil
+}
+
+// withAllArguments returns a call with the arguments that its tree lacks. DuckDB's [...] is such a call.
+func (b *ExprBinder) withAllArguments(call *pgquery.FuncCall) (_ *pgquery.FuncCall, err error) {
+	if b.Statement().OmittedBytes(call.Args) == 0 {
+		return call, nil
+	}
+	whole := proto.CloneOf(call)
+	whole.Args, err = b.Statement().Expand(b.Ctx, call.Args)
+	return whole, err
 }
 
 // Expand implements opbind.Operands.

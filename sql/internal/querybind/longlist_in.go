@@ -1,6 +1,9 @@
 package querybind
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/apache/arrow-go/v18/arrow"
 	pgquery "github.com/pganalyze/pg_query_go/v6"
 
@@ -30,8 +33,9 @@ func (o operands) InLongList(subject planner.Expr, list []*pgquery.Node, locatio
 		return nil, nil
 	}
 	m, terms := &longMembership{b: b}, 0
+	samples := sampleConstants(list)
 	err := b.EachPiece(list, func(piece []*pgquery.Node) error {
-		elements, err := b.exprs(piece, o.c)
+		elements, err := b.exprs(slices.Concat(samples, piece), o.c)
 		if err != nil {
 			return err
 		}
@@ -52,6 +56,19 @@ func (o operands) InLongList(subject planner.Expr, list []*pgquery.Node, locatio
 		return nil, err
 	}
 	return m.condition(location), b.step(terms)
+}
+
+// sampleConstants returns some constants of a long list, which are bound with each piece. The type of a constant depends
+// on the others in its list, and the tree has the first cast to each type.
+func sampleConstants(list []*pgquery.Node) (samples []*pgquery.Node) {
+	const maxSamples, maxSampleBytes = 16, 1 << 10
+	for _, n := range list {
+		constant := cmp.Or(n.GetAConst(), n.GetTypeCast().GetArg().GetAConst())
+		if constant != nil && len(constant.GetSval().GetSval()) <= maxSampleBytes && len(samples) < maxSamples {
+			samples = append(samples, n)
+		}
+	}
+	return samples
 }
 
 // mayJoin reports whether the test of a subject against a list can become a join.

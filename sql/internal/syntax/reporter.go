@@ -96,7 +96,8 @@ func (r *Reporter) At(e planner.Expr, location int32) planner.Expr {
 // locations that have been recorded meanwhile.
 func (r *Reporter) LocateApart(known ...planner.Expr) (restore func()) {
 	outer, own := r.loc, r.spare
-	if r.spare = nil; own == nil {
+	r.spare = nil
+	if own == nil {
 		own = map[planner.Expr]int32{}
 	}
 	for _, e := range known {
