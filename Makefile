@@ -776,7 +776,7 @@ bench-idle: build ## Processor time, memory and status traffic of 2,000 tablets 
 	cd bench && $(GO) build -o bin/idle ./cmd/idle && ./bin/idle --skein ../bin/skein $(BENCH_FLAGS)
 
 .PHONY: bench-postgres
-bench-postgres: build postgresql ## PostgreSQL's protocol: point reads against Flight, 1,000 idle connections, COPY, large results and pgbench against PostgreSQL, and five minutes of pgbench
+bench-postgres: build postgresql ## PostgreSQL's protocol: point reads against Flight, 1,000 idle connections, COPY, large results and pgbench against PostgreSQL, pipelines, and five minutes of pgbench
 	cd bench && $(GO) build -o bin/postgres ./cmd/postgres && ./bin/postgres --skein ../bin/skein --pg-bin $(FIND_PG_BIN) $(BENCH_FLAGS)
 
 .PHONY: bench-catalog

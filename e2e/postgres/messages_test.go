@@ -21,7 +21,7 @@ import (
 //	Bind PORTAL STATEMENT | VALUES | RESULT FORMATS
 //	Describe S|P NAME, Close S|P NAME
 //	Execute PORTAL ROWS
-//	Sync, FunctionCall
+//	Sync, Flush, FunctionCall
 //	-> ANSWERS                            has the answers to the lines before, up to ReadyForQuery
 //
 // A name that is missing or "-" stands for the unnamed statement or portal.
@@ -104,6 +104,8 @@ func messageOf(t *testing.T, line string) pgproto3.FrontendMessage {
 		return &pgproto3.Execute{Portal: names[0], MaxRows: numbersOf[uint32](t, names[1]+" 0")[0]}
 	case "Sync":
 		return &pgproto3.Sync{}
+	case "Flush":
+		return &pgproto3.Flush{}
 	case "FunctionCall":
 		return &pgproto3.FunctionCall{Function: 1}
 	}

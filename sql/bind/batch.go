@@ -32,31 +32,41 @@ type Batcher struct {
 	keys, values []planner.Expr
 	// fixed and residual are the remaining conditions, without and with parameters respectively.
 	fixed, residual []planner.Expr
+	returning       *Returning
 }
 
 // Batcher returns nil if the statement's sets must run one by one.
 func (s *Bound) Batcher() *Batcher {
+	if b := s.batcher(); b != nil && b.returning == nil {
+		return b
+	}
+	return nil
+}
+
+// batcher is Batcher, but accepts RETURNING.
+func (s *Bound) batcher() *Batcher {
 	var source planner.Node
 	var assigned []int
+	var returning *Returning
 	switch b := s.Statement.(type) {
 	case *Update:
-		if assigned = b.Columns; b.Returning == nil && len(b.Referenced) == 0 && !b.Check.ReadsTable() { // Referential actions may change the rows of later sets.
-			source = b.Source
+		if len(b.Referenced) == 0 && !b.Check.ReadsTable() { // Referential actions may change the rows of later sets.
+			source, assigned, returning = b.Source, b.Columns, b.Returning
 		}
 	case *Delete:
-		if b.Returning == nil && b.Referenced == 0 {
-			source = b.Source
+		if b.Referenced == 0 {
+			source, returning = b.Source, b.Returning
 		}
 	}
 	project, _ := source.(*planner.Project)
-	if project == nil || readsStatementClock(project) {
+	if project == nil || readsStatementClock(project) || returning.dependsOnSet() {
 		return nil
 	}
 	filter, _ := project.Input.(*planner.Filter)
 	if filter == nil || planner.IsVolatile(filter.Predicate) || slices.ContainsFunc(project.Exprs, planner.IsVolatile) {
 		return nil
 	}
-	b := &Batcher{bound: s, project: project}
+	b := &Batcher{bound: s, project: project, returning: returning}
 	if b.scan, _ = filter.Input.(*planner.Scan); b.scan == nil {
 		return nil
 	}
@@ -91,39 +101,62 @@ func (b *Batcher) addCondition(condition planner.Expr, assigned []int) {
 // Next returns one statement without parameters that does the work of the first n sets. It stops
 // before a set that repeats a key or has an invalid value, so n may be 0.
 func (b *Batcher) Next(sets [][]*planner.Literal) (_ Statement, n int) {
-	rows, seen, size := &planner.Values{}, map[string]bool{}, 0
+	var rows [][]planner.Expr
+	seen, size := map[string]bool{}, 0
 	for _, set := range sets[:min(len(sets), maxBatchSets)] {
 		row, key, err := b.row(set)
 		if err != nil || seen[string(key)] || size > maxBatchBytes {
 			break
 		}
-		seen[string(key)], rows.Rows = true, append(rows.Rows, row)
-		for _, value := range row {
-			size += literalBytes(value.(*planner.Literal))
-		}
+		seen[string(key)], rows = true, append(rows, row)
+		size += rowBytes(row)
 	}
-	if len(rows.Rows) == 0 {
+	if len(rows) == 0 {
 		return nil, 0
 	}
-	fields := make([]arrow.Field, len(rows.Rows[0]))
-	for i, value := range rows.Rows[0] {
-		fields[i] = arrow.Field{Name: fmt.Sprint("set", i), Type: value.Type(), Nullable: true}
-	}
-	rows.Fields = arrow.NewSchema(fields, nil)
-	clock := &substitution{zone: b.bound.zone, now: b.bound.now()} // Policies have no other parameters.
-	scan, err := clock.node(b.scan)
+	statement, err := b.statement(rows, false)
 	if err != nil {
 		return nil, 0
 	}
-	source := b.join(scan, rows)
-	if update, ok := b.bound.Statement.(*Update); ok {
-		out := &Update{Table: update.Table, Columns: update.Columns, Source: source, ForeignKeys: update.ForeignKeys, Check: update.Check}
-		if clock.rowChecks(&out.Check) != nil {
-			return nil, 0
-		}
-		return out, len(rows.Rows)
+	return statement, len(rows)
+}
+
+// statement returns the statement for some results of row. If numbered is set, each has one more value, with which the
+// rows of the statement's Source end.
+func (b *Batcher) statement(rows [][]planner.Expr, numbered bool) (Statement, error) {
+	fields := make([]arrow.Field, len(rows[0]))
+	for i, value := range rows[0] {
+		fields[i] = arrow.Field{Name: fmt.Sprint("set", i), Type: value.Type(), Nullable: true}
 	}
-	return &Delete{Table: b.scan.Table, Source: source}, len(rows.Rows)
+	clock := b.bound.clockOnly()
+	scan, err := clock.node(b.scan)
+	if err != nil {
+		return nil, err
+	}
+	project := b.join(scan, &planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: rows})
+	if numbered {
+		joined := project.Input.Schema()
+		project.Exprs = append(project.Exprs, planner.ColumnOf(joined, joined.NumFields()-1))
+		project.Names = append(slices.Clip(project.Names), "set")
+	}
+	var source planner.Node = project
+	if numbered && b.returning != nil {
+		source = &planner.Sort{Input: project, Keys: []planner.SortKey{{Column: len(project.Exprs) - 1}}, Limit: -1}
+	}
+	update, ok := b.bound.Statement.(*Update)
+	if !ok {
+		return &Delete{Table: b.scan.Table, Source: source, Returning: b.returning}, nil
+	}
+	out := &Update{Table: update.Table, Columns: update.Columns, Source: source, ForeignKeys: update.ForeignKeys, Check: update.Check, Returning: b.returning}
+	return out, clock.rowChecks(&out.Check)
+}
+
+// clockOnly returns the substitution for policies, which have no other parameters than the time.
+func (s *Bound) clockOnly() *substitution { return &substitution{zone: s.zone, now: s.now()} }
+
+// dependsOnSet reports whether a clause, which may be nil, reads a parameter, the time or the state of the session.
+func (r *Returning) dependsOnSet() bool {
+	return r != nil && (slices.ContainsFunc(r.Exprs, planner.HasParams) || slices.ContainsFunc(r.Exprs, needsOrder))
 }
 
 // row returns a set's keys followed by its parameters, and the encoding of the keys.
@@ -152,6 +185,13 @@ func (b *Batcher) row(set []*planner.Literal) (row []planner.Expr, key []byte, e
 	return row, key, nil
 }
 
+func rowBytes(row []planner.Expr) (size int) {
+	for _, value := range row {
+		size += literalBytes(value.(*planner.Literal))
+	}
+	return size
+}
+
 func literalBytes(l *planner.Literal) int {
 	const fixed = 16
 	switch v := l.Value.(type) {
@@ -164,7 +204,7 @@ func literalBytes(l *planner.Literal) int {
 }
 
 // join returns the statement's source for a batch of parameter sets, which are given as rows.
-func (b *Batcher) join(scan planner.Node, rows *planner.Values) planner.Node {
+func (b *Batcher) join(scan planner.Node, rows *planner.Values) *planner.Project {
 	conditions := slices.Clone(b.fixed)
 	for i, key := range b.keys { // These conditions let the scan use the table's keys and indexes.
 		list := &planner.InList{Arg: key}
@@ -179,23 +219,25 @@ func (b *Batcher) join(scan planner.Node, rows *planner.Values) planner.Node {
 		join.On = append(join.On, planner.JoinKey{Left: len(stored.Exprs), Right: i})
 		stored.Exprs, stored.Names = append(stored.Exprs, key), append(stored.Names, "key")
 	}
-	schema, parameters := join.Schema(), len(stored.Exprs)+len(b.keys)
-	var replace func(planner.Expr) (planner.Expr, error)
-	replace = func(e planner.Expr) (planner.Expr, error) {
-		p, ok := e.(*planner.Param)
-		if !ok {
-			return planner.RebuildExpr(e, replace)
-		}
-		column := planner.ColumnOf(schema, parameters+p.Ordinal)
-		if arrow.TypeEqual(column.DataType, p.DataType) {
-			return column, nil
-		}
-		return typecheck.CastIn(b.bound.zone, column, p.DataType), nil
-	}
+	replace := b.bound.paramsAsColumns(join.Schema(), len(stored.Exprs)+len(b.keys))
 	out := &planner.Project{Input: join, Names: b.project.Names}
 	if residual, _ := ir.RebuildList(b.residual, replace); len(residual) > 0 { // replace never fails
 		out.Input = &planner.Filter{Input: join, Predicate: planner.And(residual...)}
 	}
 	out.Exprs, _ = ir.RebuildList(b.project.Exprs, replace)
 	return out
+}
+
+// paramsAsColumns returns a function that replaces the parameters of an expression by columns of a schema. The values of
+// Arguments begin at the column first. The function never fails.
+func (s *Bound) paramsAsColumns(schema *arrow.Schema, first int) func(planner.Expr) (planner.Expr, error) {
+	return func(e planner.Expr) (planner.Expr, error) {
+		return planner.ReplaceParams(e, func(p *planner.Param) (planner.Expr, error) {
+			column := planner.ColumnOf(schema, first+p.Ordinal)
+			if arrow.TypeEqual(column.DataType, p.DataType) {
+				return column, nil
+			}
+			return typecheck.CastIn(s.zone, column, p.DataType), nil
+		})
+	}
 }

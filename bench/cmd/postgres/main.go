@@ -37,7 +37,8 @@ type measurement struct {
 }
 
 var measurements = []measurement{
-	{"point", pointReads}, {"idle", idleConnections}, {"bulk", bulkRows}, {"rates", pgbenchRates}, {"endurance", pgbenchEndurance},
+	{"point", pointReads}, {"idle", idleConnections}, {"bulk", bulkRows}, {"pipeline", pipelinedWrites},
+	{"rates", pgbenchRates}, {"endurance", pgbenchEndurance},
 }
 
 func main() { program.Main("postgres", mainError) }

@@ -12,6 +12,7 @@ import (
 	"skein/gateway/internal/compiler"
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/retry"
+	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/stmtstate"
 	"skein/gateway/internal/txn"
 	"skein/sql/bind"
@@ -93,6 +94,14 @@ func (a *attempts) after(err error) nextStep {
 func (e *Executor) changeRows(ctx context.Context, env txn.Env, r Request, body attemptFunc) (done Result, err error) {
 	a, id, next := attempts{in: env.Tx, target: r.Statement.Target}, r.ID, runAsIs
 	r.upserts = newUpsertAttempts(env.Tx, r.Statement)
+	if r.Counted {
+		release := env.Tx.Locks.Mark()
+		defer func() {
+			if err != nil {
+				release()
+			}
+		}()
+	}
 	for n := 1; next != fail; n, next = n+1, a.after(err) {
 		r.upserts.beginAfter(err)
 		r.ID = fmt.Sprintf("%s-%d", id, n)
@@ -159,6 +168,10 @@ func (e *Executor) attempt(ctx context.Context, env txn.Env, r Request, body att
 		c.run = attemptVolatile
 	}
 	c.alone, c.patchInterrupted, c.attempts = len(r.Sets) == 1, r.patchInterrupted, r.upserts
+	rewind := func() {}
+	if r.Counted {
+		c.counted, rewind = true, sequence.Mark(ctx)
+	}
 	once := func(ctx context.Context) (err error) {
 		done, err = c.runWithActions(ctx, r.Sets)
 		if err == nil && env.Tx != nil {
@@ -179,6 +192,7 @@ func (e *Executor) attempt(ctx context.Context, env txn.Env, r Request, body att
 		return done, nil
 	}
 	done.Returning.Close() // A foreign key may have failed after the statement.
+	rewind()
 	switch {
 	case c.w != nil && c.w.PatchInterrupted() && ctx.Err() == nil:
 		err = c.markPatchInterrupted(err)

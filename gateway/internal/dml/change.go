@@ -28,9 +28,13 @@ type change struct {
 	fills bool
 	// alone is set if the change is a whole statement with one parameter set.
 	alone bool
-	// patchInterrupted is as in Request.
-	patchInterrupted bool
-	attempts         *upsertAttempts // may be nil
+	// patchInterrupted and counted are as in Request.
+	patchInterrupted, counted bool
+	attempts                  *upsertAttempts // may be nil
+	// counts has the affected rows of each parameter set. It is nil unless the change is counted or runs a bind.InsertBatch.
+	counts []int64
+	// earlierSets and laterSets count the statement's parameter sets that run before and after those of this change.
+	earlierSets, laterSets int
 	// affected are the keys that an upsert has written.
 	affected writtenKeys
 	locking  planner.Node // the result of byKey

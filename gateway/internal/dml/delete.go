@@ -40,7 +40,7 @@ func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 			query, root = c.queryOptimized, found
 		}
 	}
-	return query(ctx, root, func(rows *columnar.Batch) error {
+	return query(ctx, root, c.counting(func(rows *columnar.Batch) error {
 		rows, err := once.first(rows)
 		if err != nil {
 			return err
@@ -53,7 +53,7 @@ func (c *change) deleteRows(ctx context.Context, bound sql.Bound) error {
 		}
 		c.removed += int64(rows.Rows())
 		return c.result.add(ctx, &columnar.Batch{Cols: rows.Cols[2:], Len: rows.Len, Sel: rows.Sel})
-	})
+	}))
 }
 
 // scans counts the table scans of a plan.

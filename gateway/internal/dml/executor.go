@@ -88,6 +88,9 @@ type Request struct {
 	Sets      [][]*planner.Literal  // the parameter sets; at least one
 	Analysis  *coordinator.Analysis // collects measurements for EXPLAIN ANALYZE; may be nil
 	Client    OpenRows              // starts the data of COPY FROM STDIN; nil for other statements
+	// Counted makes each set count as a statement of its own, which fails unless it could also run alone at its turn. It
+	// needs a transaction. After an error, the sets have left no locks and no gaps in sequences.
+	Counted bool
 
 	patchInterrupted bool            // an earlier attempt has ended with errPatchInterrupted
 	upserts          *upsertAttempts // may be nil
@@ -97,6 +100,8 @@ type Request struct {
 type Result struct {
 	// Rows is the number of affected rows.
 	Rows int64
+	// Counts has the affected rows of each set of a Counted request. Returning then has the rows in the order of the sets.
+	Counts []int64
 	// Returning holds the rows of a RETURNING clause, or is nil. The caller closes it.
 	Returning *RowBuffer
 }

@@ -10,6 +10,7 @@ import (
 	"skein/flightproto/pb"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/sequence"
 	"skein/gateway/internal/txn"
 	"skein/planner"
 	"skein/sql"
@@ -32,11 +33,30 @@ func attemptInsert(ctx context.Context, c *change, sets [][]*planner.Literal) (R
 			return Result{Rows: rows}, err
 		}
 	}
-	done, err := c.runSets(ctx, b.Table, sets, c.insertSets)
+	if len(sets) > 1 {
+		if batch := c.st.Bound.In(c.env.Context(ctx)).InsertBatch(); batch != nil {
+			return c.insertBatch(ctx, batch, sets)
+		}
+	}
+	done, err := c.runInsert(ctx, sets, c.insertSets)
 	if errors.Is(err, errSetsOverlap) && c.env.Tx != nil { // Otherwise the next attempt has a transaction.
 		return c.runInOrder(ctx, sets)
 	}
-	if err == nil && b.Conflict != nil && c.w.OnConflict != pb.WriteHeader_ERROR {
+	return done, err
+}
+
+// runInsert is runSets for an INSERT. After errSetsOverlap, the sets may run again in the same change.
+func (c *change) runInsert(ctx context.Context, sets [][]*planner.Literal, body func(context.Context, [][]*planner.Literal) error) (Result, error) {
+	rewind := func() {}
+	if len(sets) > 1 {
+		rewind = sequence.Mark(ctx)
+	}
+	done, err := c.runSets(ctx, c.st.Target, sets, body)
+	if errors.Is(err, errSetsOverlap) {
+		c.removals.close()
+		rewind()
+	}
+	if err == nil && c.w.OnConflict != pb.WriteHeader_ERROR {
 		done.Rows = c.w.Stored()
 	}
 	return done, err
@@ -64,26 +84,8 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 	if err := c.returning(first.Returning, tableFields(first.Table)); err != nil {
 		return err
 	}
-	conflict := first.Conflict
-	if !canConflict(first) {
-		conflict = nil // no key can conflict
-	}
-	// The store can resolve the conflicts at the commit if the result is not needed earlier.
-	write, stores := c.insertRows, first.Returning == nil && c.env.Tx == nil
-	switch {
-	case conflict == nil:
-	case stores && conflict.Set == nil && conflict.OnPrimaryKey():
-		c.w.OnConflict = pb.WriteHeader_IGNORE
-	case stores && conflict.Replace && len(c.executor.changedByUpsert(c.env.Tx, first)) == 0:
-		c.w.OnConflict = pb.WriteHeader_REPLACE
-		if len(sets) == 1 {
-			once := c.withGenerated(ctx, c.onceEach(write))
-			write = func(_ context.Context, b *columnar.Batch) error { return once(b) }
-		}
-	default:
-		c.upserts, c.affected = true, writtenKeys{}
-		c.w.DisablePresplit() // the lookups read at the snapshot, which tablets made by a split cannot serve
-		if merged := mergeValues(roots); len(merged) < len(roots) && !slices.ContainsFunc(bound, func(b *sql.Insert) bool { return !sameConflict(conflict, b.Conflict) }) {
+	if c.prepareConflicts(first) {
+		if merged := mergeValues(roots); len(merged) < len(roots) && !slices.ContainsFunc(bound, func(b *sql.Insert) bool { return !sameConflict(first.Conflict, b.Conflict) }) {
 			all := *first
 			all.Source = merged[0]
 			return c.upsertRows(ctx, &all, true)
@@ -96,6 +98,11 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 		}
 		return nil
 	}
+	write := c.insertRows
+	if c.w.OnConflict == pb.WriteHeader_REPLACE && len(sets) == 1 {
+		once := c.withGenerated(ctx, c.onceEach(write))
+		write = func(_ context.Context, b *columnar.Batch) error { return once(b) }
+	}
 	emit := c.checked(ctx, first.Check, write)
 	for _, root := range mergeValues(roots) {
 		if err := c.query(ctx, root, emit); err != nil {
@@ -103,6 +110,24 @@ func (c *change) insertSets(ctx context.Context, sets [][]*planner.Literal) erro
 		}
 	}
 	return nil
+}
+
+// prepareConflicts prepares the writer for an INSERT's ON CONFLICT, and reports whether the rows must pass through an upsert.
+func (c *change) prepareConflicts(b *sql.Insert) (upserts bool) {
+	// The store can resolve the conflicts at the commit if the result is not needed earlier.
+	stores := b.Returning == nil && c.env.Tx == nil
+	switch {
+	case !canConflict(b):
+	case stores && b.Conflict.Set == nil && b.Conflict.OnPrimaryKey():
+		c.w.OnConflict = pb.WriteHeader_IGNORE
+	case stores && b.Conflict.Replace && len(c.executor.changedByUpsert(c.env.Tx, b)) == 0:
+		c.w.OnConflict = pb.WriteHeader_REPLACE
+	default:
+		c.upserts, c.affected = true, writtenKeys{}
+		c.w.DisablePresplit() // the lookups read at the snapshot, which tablets made by a split cannot serve
+		return true
+	}
+	return false
 }
 
 func (c *change) insertRows(ctx context.Context, b *columnar.Batch) error {

@@ -16,6 +16,9 @@ import (
 
 // runStatement runs the statement with its parameter sets, together or in order.
 func (c *change) runStatement(ctx context.Context, sets [][]*planner.Literal) (Result, error) {
+	if c.counted {
+		return c.runCounted(ctx, sets)
+	}
 	if runsInOrder(c.st, sets) {
 		return c.runInOrder(ctx, sets)
 	}
@@ -31,11 +34,11 @@ func (c *change) runInOrder(ctx context.Context, sets [][]*planner.Literal) (Res
 		if batcher != nil {
 			batch, size := batcher.Next(sets[i:])
 			if n = max(size, 1); n > 1 {
-				rows, err := c.step(i).runBatch(ctx, batch)
+				together, err := c.step(i).runBatch(ctx, batch)
 				if done = err == nil; !done && !causedByValues(err) {
 					return Result{}, err
 				}
-				all.Rows += rows
+				all.Rows += together.Rows
 			}
 		}
 		for end := i + n; i < end; i++ {
@@ -43,19 +46,45 @@ func (c *change) runInOrder(ctx context.Context, sets [][]*planner.Literal) (Res
 				continue
 			}
 			// After a batch has failed, this finds the set that caused the failure.
-			step := c.step(i)
-			one, err := step.runWithActions(ctx, sets[i:i+1])
-			if err != nil {
-				all.Returning.Close()
-				c.w, c.upserts = step.w, step.upserts
-				return Result{}, failedSet(err, i+1, len(sets))
+			if err := c.runRange(ctx, sets, i, i+1, &all); err != nil {
+				return Result{}, failedSet(err, c.earlierSets+i+1, c.earlierSets+len(sets)+c.laterSets)
 			}
-			all.Rows, c.uncounted = all.Rows+one.Rows, c.uncounted+step.uncounted
-			all.Returning = all.Returning.join(one.Returning)
-			c.env.Tx.Writes.Compact(ctx)
 		}
 	}
 	return all, nil
+}
+
+// minHalvedSets is the number of parameter sets below which halving them saves too little.
+const minHalvedSets = 32
+
+// runInHalves runs parameter sets that have failed together with errSetsOverlap. A half that overlaps is halved again.
+func (c *change) runInHalves(ctx context.Context, sets [][]*planner.Literal) (all Result, err error) {
+	if len(sets) < minHalvedSets {
+		return c.runInOrder(ctx, sets)
+	}
+	if err = c.runRange(ctx, sets, 0, len(sets)/2, &all); err == nil {
+		err = c.runRange(ctx, sets, len(sets)/2, len(sets), &all)
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	return all, nil
+}
+
+// runRange runs a range of the parameter sets, and adds its result to all. After an error, it closes all.
+func (c *change) runRange(ctx context.Context, sets [][]*planner.Literal, from, to int, all *Result) error {
+	step := c.step(from)
+	step.earlierSets, step.laterSets = c.earlierSets+from, c.laterSets+len(sets)-to
+	done, err := step.runWithActions(ctx, sets[from:to])
+	if err != nil {
+		all.Returning.Close()
+		c.w, c.upserts = step.w, step.upserts
+		return err
+	}
+	all.Rows, c.uncounted = all.Rows+done.Rows, c.uncounted+step.uncounted
+	all.Returning = all.Returning.join(done.Returning)
+	c.env.Tx.Writes.Compact(ctx)
+	return nil
 }
 
 // step returns the change for the parameter set at an index.
@@ -68,9 +97,9 @@ func (c *change) step(at int) *change {
 	return &change{executor: c.executor, env: env, id: fmt.Sprintf("%s.%d.%d", c.id, at+1, c.queries), st: c.st, run: c.run, analysis: c.analysis, memory: c.memory}
 }
 
-// runBatch runs a statement of a bind.Batcher, and undoes it if it fails.
-func (c *change) runBatch(ctx context.Context, batch bind.Statement) (rows int64, err error) {
-	err = c.env.Tx.Write(ctx, c.env.State, func(ctx context.Context) error {
+// runBatch runs a statement of a bind.Batcher or of bind.Rounds, and undoes it if it fails.
+func (c *change) runBatch(ctx context.Context, batch bind.Statement) (Result, error) {
+	err := c.env.Tx.Write(ctx, c.env.State, func(ctx context.Context) error {
 		_, err := c.runSets(ctx, c.st.Target, nil, func(ctx context.Context, _ [][]*planner.Literal) error {
 			if update, ok := batch.(*sql.Update); ok {
 				c.w.Assigned = update.Columns
@@ -81,9 +110,10 @@ func (c *change) runBatch(ctx context.Context, batch bind.Statement) (rows int64
 		return err
 	})
 	if err != nil {
-		return 0, err
+		c.result.Close()
+		return Result{}, err
 	}
-	return c.w.Deleted(), nil
+	return Result{Rows: c.w.Deleted(), Returning: c.result}, nil
 }
 
 // causedByValues reports whether running the sets one by one may give another result than their failed batch. That

@@ -65,7 +65,7 @@ func (c *change) runUpdate(ctx context.Context, b *sql.Update, plan updatePlan) 
 	if err != nil {
 		return err
 	}
-	return c.queryOptimized(ctx, plan.root, plan.widened(b, func(rows *columnar.Batch) error {
+	return c.queryOptimized(ctx, plan.root, c.counting(plan.widened(b, func(rows *columnar.Batch) error {
 		rows, err := once.first(rows)
 		if err != nil {
 			return err
@@ -91,5 +91,5 @@ func (c *change) runUpdate(ctx context.Context, b *sql.Update, plan updatePlan) 
 			return err
 		}
 		return c.returnStored(ctx, rows)
-	}))
+	})))
 }

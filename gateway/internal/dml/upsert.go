@@ -14,6 +14,7 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
 	"skein/internal/base/batchsize"
 	"skein/internal/indexkey"
@@ -21,6 +22,7 @@ import (
 	"skein/internal/rowrules"
 	"skein/planner"
 	"skein/sql"
+	"skein/sql/bind"
 	"skein/sqlstate"
 )
 
@@ -53,6 +55,10 @@ type upsert struct {
 	visible, stored, updated *RowChecker
 	// later is set if other parameter sets have run before this one.
 	later bool
+	// counts is nil unless each incoming row is a parameter set. It then has the counts of the rows that are not processed yet.
+	counts []int64
+	// chains lets such rows update a row that an earlier one has written. See upsertChains.
+	chains bool
 
 	held      []*columnar.Batch
 	heldRows  int
@@ -69,6 +75,12 @@ func (c *change) upsertRows(ctx context.Context, b *sql.Insert, later bool) erro
 	if err != nil {
 		return err
 	}
+	return u.run(ctx, b.Check, func(emit coordinator.BatchFunc) error { return c.query(ctx, b.Source, emit) })
+}
+
+// run processes the incoming rows that source emits. They begin with the columns of the table.
+func (u *upsert) run(ctx context.Context, check *bind.RowCheck, source func(emit coordinator.BatchFunc) error) error {
+	c := u.c
 	domains, err := rowrules.NewDomains(c.env.Context(ctx), u.table, c.executor.budget)
 	if err != nil {
 		return err
@@ -80,7 +92,7 @@ func (c *change) upsertRows(ctx context.Context, b *sql.Insert, later bool) erro
 		return u.add(ctx, rows)
 	})
 	add := func(_ context.Context, rows *columnar.Batch) error { return generate(rows) }
-	if err := c.query(ctx, b.Source, c.checked(ctx, b.Check, add)); err != nil {
+	if err := source(c.checked(ctx, check, add)); err != nil {
 		return err
 	}
 	return u.flush(ctx)
@@ -91,6 +103,11 @@ func (e *Executor) changedByUpsert(tx *txn.Transaction, b *sql.Insert) []int {
 	if b.Conflict.Set == nil {
 		return nil
 	}
+	return b.Table.Referenced(e.txns.Catalog(tx).ReferencesTo(b.Table.ID), assignedByUpsert(b))
+}
+
+// assignedByUpsert returns the ordinals of the columns that ON CONFLICT may change. The result is not nil.
+func assignedByUpsert(b *sql.Insert) []int {
 	assigned, key := []int{}, slices.Concat(conflictColumns(b)...)
 	for at, value := range b.Conflict.Set {
 		column, ok := value.(*planner.Column)
@@ -99,10 +116,11 @@ func (e *Executor) changedByUpsert(tx *txn.Transaction, b *sql.Insert) []int {
 			assigned = append(assigned, at)
 		}
 	}
-	return b.Table.Referenced(e.txns.Catalog(tx).ReferencesTo(b.Table.ID), assigned)
+	return assigned
 }
 
-func (c *change) newUpsert(ctx context.Context, b *sql.Insert, later bool) (_ *upsert, err error) {
+// newUpsert takes the fields of the columns that DO UPDATE may read after those of the incoming row.
+func (c *change) newUpsert(ctx context.Context, b *sql.Insert, later bool, arguments ...arrow.Field) (_ *upsert, err error) {
 	u := &upsert{c: c, table: c.w.Table(), later: later, unchanged: txn.RowSet{}, maxRows: batchsize.UpsertRows}
 	u.maxBytes = min(upsertBytes, cmp.Or(c.memory/upsertMemoryShare, upsertBytes))
 	u.keys, err = uniqueKeys(ctx, u.table, conflictColumns(b), b.Conflict.Computed)
@@ -117,35 +135,32 @@ func (c *change) newUpsert(ctx context.Context, b *sql.Insert, later bool) (_ *u
 	if err != nil {
 		return nil, err
 	}
-	u.reads = slices.Concat(storedColumns(b), u.merger.foreignKeys, u.merger.referenced)
-	return u, u.compile(b.Conflict)
+	u.reads = slices.Concat(storedColumns(b, len(arguments)), u.merger.foreignKeys, u.merger.referenced)
+	return u, u.compile(b.Conflict, arguments)
 }
 
 // storedColumns returns the ordinals of the stored row's columns that DO UPDATE and its policies read.
-func storedColumns(b *sql.Insert) []int {
+func storedColumns(b *sql.Insert, arguments int) []int {
 	width, conflict := len(b.Table.Columns), b.Conflict
 	read := slices.Concat(conflict.VisibleCheck.Columns(), conflict.StoredCheck.Columns())
 	for _, e := range conflict.Set {
 		if column, ok := e.(*planner.Column); ok {
 			read = append(read, column.Index)
 		} else {
-			read = append(read, planner.ColumnsOf(e, 2*width)...)
+			read = append(read, planner.ColumnsOf(e, 2*width+arguments)...)
 		}
 	}
 	if conflict.Where != nil {
-		read = append(read, planner.ColumnsOf(conflict.Where, 2*width)...)
+		read = append(read, planner.ColumnsOf(conflict.Where, 2*width+arguments)...)
 	}
 	return slices.DeleteFunc(read, func(at int) bool { return at >= width })
 }
 
 // compile prepares the expressions and the checks of DO UPDATE.
-func (u *upsert) compile(conflict *sql.OnConflict) error {
+func (u *upsert) compile(conflict *sql.OnConflict, arguments []arrow.Field) error {
 	c := u.c
-	fields := make([]arrow.Field, 0, 2*len(u.table.Columns))
-	for range 2 {
-		fields = append(fields, c.w.Schema().Fields()...)
-	}
-	both := arrow.NewSchema(fields, nil)
+	columns := c.w.Schema().Fields()
+	both := arrow.NewSchema(slices.Concat(columns, columns, arguments), nil)
 	for i, e := range conflict.Set {
 		eval, err := exec.Compile(e, both)
 		if err != nil {
@@ -205,7 +220,7 @@ func (u *upsert) flush(ctx context.Context) error {
 func (u *upsert) process(ctx context.Context, incoming *columnar.Batch) (err error) {
 	matchings := make([]*matching, len(u.keys))
 	for i, key := range u.keys {
-		if matchings[i], err = u.newMatching(ctx, key, incoming); err != nil {
+		if matchings[i], err = u.newMatching(ctx, key, u.tableColumns(incoming)); err != nil {
 			return err
 		}
 		if err := u.lookUp(ctx, matchings[i], u.c.query); err != nil {
@@ -215,9 +230,12 @@ func (u *upsert) process(ctx context.Context, incoming *columnar.Batch) (err err
 	if u.c.attempts.findsNewRows(matchings) {
 		return txn.ConcurrentInsert(u.table)
 	}
-	if u.set == nil {
+	switch {
+	case u.set == nil:
 		err = u.insertNew(ctx, incoming, matchings)
-	} else {
+	case u.chains && matchings[0].hasRepeats:
+		err = u.runChains(ctx, incoming, matchings[0])
+	default:
 		err = u.updateOrInsert(ctx, incoming, matchings[0])
 	}
 	if err != nil {
@@ -226,7 +244,23 @@ func (u *upsert) process(ctx context.Context, incoming *columnar.Batch) (err err
 	for _, m := range matchings {
 		m.remember()
 	}
+	if u.counts != nil {
+		u.counts = u.counts[incoming.Len:]
+	}
 	return u.lockUnchanged(ctx)
+}
+
+// tableColumns returns incoming rows without the further columns that DO UPDATE reads.
+func (u *upsert) tableColumns(incoming *columnar.Batch) *columnar.Batch {
+	return &columnar.Batch{Cols: incoming.Cols[:len(u.table.Columns)], Len: incoming.Len, Sel: incoming.Sel}
+}
+
+// markAffecting notes that an incoming row has been inserted, or has updated a row.
+func (u *upsert) markAffecting(m *matching, row int) {
+	m.markAffected(row)
+	if u.counts != nil {
+		u.counts[row] = 1
+	}
 }
 
 // insertNew runs DO NOTHING. It inserts the rows none of whose keys is taken.
@@ -241,7 +275,7 @@ func (u *upsert) insertNew(ctx context.Context, incoming *columnar.Batch, matchi
 			continue
 		}
 		for _, m := range matchings {
-			m.markAffected(row)
+			u.markAffecting(m, row)
 		}
 		fresh = append(fresh, int32(row))
 	}

@@ -22,10 +22,11 @@ var errTooWide = errors.New("the conflicting rows are too large")
 
 // matching pairs incoming rows with the stored rows that have the same value of one arbiter key.
 type matching struct {
-	key      *indexkey.Key
-	values   keySet          // the distinct values of the incoming rows
-	valueOf  []int32         // by incoming row; none if its key has a NULL
-	distinct *columnar.Batch // the first incoming row of each value
+	key        *indexkey.Key
+	values     keySet          // the distinct values of the incoming rows
+	valueOf    []int32         // by incoming row; none if its key has a NULL
+	distinct   *columnar.Batch // the first incoming row of each value
+	hasRepeats bool            // two incoming rows have one value
 
 	// stored has all columns of the table, then the tablet and the row id. The columns that the upsert does not read are NULL.
 	stored   *columnar.Batch
@@ -48,6 +49,8 @@ func (u *upsert) newMatching(ctx context.Context, key *indexkey.Key, incoming *c
 		m.valueOf[row] = int32(value)
 		if added {
 			m.distinct.Sel = append(m.distinct.Sel, int32(row))
+		} else {
+			m.hasRepeats = true
 		}
 	})
 	m.affected = make([]bool, m.values.len())

@@ -9,6 +9,7 @@ import (
 	"skein/exec"
 	"skein/gateway/internal/batchutil"
 	"skein/gateway/internal/constraint"
+	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
 )
 
@@ -25,7 +26,7 @@ func (u *upsert) updateOrInsert(ctx context.Context, incoming *columnar.Batch, m
 				return u.secondTime()
 			}
 			if m.storedRow(row) == none {
-				m.markAffected(row)
+				u.markAffecting(m, row)
 				fresh = append(fresh, int32(row))
 				continue
 			}
@@ -55,7 +56,7 @@ func (u *upsert) secondTime() error {
 // writePiece inserts some incoming rows, and lets others update their stored rows.
 func (u *upsert) writePiece(ctx context.Context, incoming *columnar.Batch, m *matching, fresh, conflicting []int32) error {
 	if len(fresh) > 0 {
-		rows := gatherRows(incoming, fresh)
+		rows := gatherRows(u.tableColumns(incoming), fresh)
 		u.noteReturned(rows, fresh)
 		if err := u.c.write(ctx, rows, nil); err != nil {
 			return err
@@ -75,42 +76,49 @@ func (u *upsert) update(ctx context.Context, incoming *columnar.Batch, m *matchi
 	for i, row := range conflicting {
 		at[i] = m.storedRow(int(row))
 	}
-	stored, width := gatherRows(m.stored, at), len(u.table.Columns)
-	both := &columnar.Batch{Cols: slices.Concat(stored.Cols[:width], gatherRows(incoming, conflicting).Cols), Len: stored.Len}
-	if err := u.visible.Stored(ctx, both); err != nil {
-		return err
-	}
-	if u.where != nil {
-		passed, err := u.filter(ctx, both, stored)
-		if err != nil || len(passed) == 0 {
-			return err
-		}
-		both.Sel = passed
-	}
-	if err := u.stored.Stored(ctx, both); err != nil {
-		return err
-	}
-	old := constraint.Columns(stored, slices.Concat(u.merger.foreignKeys, u.merger.referenced))
-	return exec.EvalInPieces(ctx, u.c.executor.budget, u.set, both, func(rows *columnar.Batch) error {
-		if err := u.updated.New(ctx, rows); err != nil {
-			return err
-		}
+	stored := gatherRows(m.stored, at)
+	rejected, err := u.assign(ctx, stored, gatherRows(incoming, conflicting), func(rows *columnar.Batch) error {
 		updated := make([]int32, 0, rows.Rows())
 		_ = batchutil.EachRow(rows, func(i int) error {
-			m.markAffected(int(conflicting[i]))
+			u.markAffecting(m, int(conflicting[i]))
 			updated = append(updated, int32(i))
 			return nil
 		})
 		u.noteReturned(rows, conflicting)
-		located := &columnar.Batch{Cols: slices.Concat(stored.Cols[width:], rows.Cols, old), Len: rows.Len}
-		return u.merger.apply(ctx, located, &rowActions{removed: updated, written: updated, updated: updated})
+		return u.replace(ctx, stored, rows, updated)
+	})
+	if err != nil {
+		return err
+	}
+	return u.noteUnchanged(stored, rejected)
+}
+
+// assign applies WHERE and SET to pairs of existing and incoming rows, which are dense. emit gets the new rows, at the
+// positions of their pairs. The result has the positions that have failed WHERE.
+func (u *upsert) assign(ctx context.Context, existing, incoming *columnar.Batch, emit coordinator.BatchFunc) (rejected []int32, err error) {
+	both := &columnar.Batch{Cols: slices.Concat(existing.Cols[:len(u.table.Columns)], incoming.Cols), Len: existing.Len}
+	if err := u.visible.Stored(ctx, both); err != nil {
+		return nil, err
+	}
+	if u.where != nil {
+		if both.Sel, rejected, err = u.filter(ctx, both); err != nil || len(both.Sel) == 0 {
+			return rejected, err
+		}
+	}
+	if err := u.stored.Stored(ctx, both); err != nil {
+		return nil, err
+	}
+	return rejected, exec.EvalInPieces(ctx, u.c.executor.budget, u.set, both, func(rows *columnar.Batch) error {
+		if err := u.updated.New(ctx, rows); err != nil {
+			return err
+		}
+		return emit(rows)
 	})
 }
 
-// filter returns the rows that satisfy the condition of DO UPDATE. It records the stored rows of the others as unchanged.
-func (u *upsert) filter(ctx context.Context, both, stored *columnar.Batch) (passed []int32, _ error) {
-	failed := &columnar.Batch{Cols: stored.Cols, Len: stored.Len, Sel: []int32{}}
-	err := exec.EvalInPieces(ctx, u.c.executor.budget, []*exec.Evaluator{u.where}, both, func(b *columnar.Batch) error {
+// filter divides rows by the condition of DO UPDATE.
+func (u *upsert) filter(ctx context.Context, both *columnar.Batch) (passed, rejected []int32, err error) {
+	err = exec.EvalInPieces(ctx, u.c.executor.budget, []*exec.Evaluator{u.where}, both, func(b *columnar.Batch) error {
 		holds, err := b.Cols[0].Flatten()
 		if err != nil {
 			return err
@@ -119,15 +127,28 @@ func (u *upsert) filter(ctx context.Context, both, stored *columnar.Batch) (pass
 			if !holds.IsNull(row) && holds.Data[row] != 0 {
 				passed = append(passed, int32(row))
 			} else {
-				failed.Sel = append(failed.Sel, int32(row))
+				rejected = append(rejected, int32(row))
 			}
 			return nil
 		})
 	})
-	if err != nil {
-		return nil, err
+	return passed, rejected, err
+}
+
+// replace replaces the stored rows at some positions by the new rows at the same positions.
+func (u *upsert) replace(ctx context.Context, stored, rows *columnar.Batch, positions []int32) error {
+	old := constraint.Columns(stored, slices.Concat(u.merger.foreignKeys, u.merger.referenced))
+	located := &columnar.Batch{Cols: slices.Concat(stored.Cols[len(u.table.Columns):], rows.Cols, old), Len: rows.Len}
+	return u.merger.apply(ctx, located, &rowActions{removed: positions, written: positions, updated: positions})
+}
+
+// noteUnchanged records the stored rows at some positions as having failed the condition of DO UPDATE.
+func (u *upsert) noteUnchanged(stored *columnar.Batch, positions []int32) error {
+	if len(positions) == 0 {
+		return nil
 	}
-	return passed, txn.EachRow(failed, len(u.table.Columns), func(_ int, r txn.Row) { u.unchanged.Add(r) })
+	rows := &columnar.Batch{Cols: stored.Cols, Len: stored.Len, Sel: positions}
+	return txn.EachRow(rows, len(u.table.Columns), func(_ int, r txn.Row) { u.unchanged.Add(r) })
 }
 
 // noteReturned keeps written rows for RETURNING. places has the incoming row of each position in the batch.

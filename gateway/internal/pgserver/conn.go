@@ -34,10 +34,11 @@ type conn struct {
 	zoneName string
 	zone     *time.Location // of zoneName, or nil
 
-	statement *prepared // the unnamed one, or nil
-	portal    *portal   // the unnamed one, or nil
-	unstarted []*portal // named portals of queries that have no snapshot yet
-	hasNamed  bool      // there may be named portals
+	statement  *prepared // the unnamed one, or nil
+	portal     *portal   // the unnamed one, or nil
+	unstarted  []*portal // named portals of queries that have no snapshot yet
+	hasNamed   bool      // there may be named portals
+	collecting *pipeline // whose messages are being received, or nil
 	// epoch changes whenever the connection runs a statement or waits for its client. A statement that was compiled in
 	// the current epoch need not be revalidated.
 	epoch uint64
@@ -46,6 +47,9 @@ type conn struct {
 // Read is the source of the backend.
 func (c *conn) Read(p []byte) (int, error) {
 	c.epoch++
+	if c.collecting != nil {
+		return c.readPipeline(p)
+	}
 	return c.in.Read(p)
 }
 
@@ -89,12 +93,15 @@ func (c *conn) flushIfFull() error {
 	return c.out.flushIfFull()
 }
 
-// receive returns the next message, which is valid until the next call. Its first error is final.
+// receive returns the next message, which is valid until the next call. Its first error is final, unless it is errPaused.
 func (c *conn) receive() (m pgproto3.FrontendMessage, err error) {
 	if m, c.peeked = c.peeked, nil; m != nil || c.broken != nil {
 		return m, c.broken
 	}
 	m, err = c.backend.Receive()
+	if errors.Is(err, errPaused) {
+		return nil, err
+	}
 	_, ofSocket := errors.AsType[net.Error](err)
 	_, tooLarge := errors.AsType[*pgproto3.ExceededMaxBodyLenErr](err)
 	if c.broken = err; err != nil && !ofSocket && !tooLarge && !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -130,7 +137,12 @@ func (c *conn) answer(m pgproto3.FrontendMessage) error {
 		if err != nil {
 			return err
 		}
-		return c.call(func(ctx context.Context) error { return c.execute(ctx, name, limit, last) })
+		return c.call(func(ctx context.Context) error {
+			if err := c.execute(ctx, name, limit, last); err != nil || last || name != "" {
+				return err
+			}
+			return c.runPipeline(ctx)
+		})
 	case *pgproto3.Close:
 		return c.call(func(ctx context.Context) error { return c.close(ctx, m) })
 	case *pgproto3.Flush:

@@ -24,6 +24,7 @@ type portal struct {
 	describes bool    // RowDescription precedes the rows
 
 	stmt  *compiler.Statement // bound for the values' types; valid in epoch
+	base  *compiler.Statement // the statement of from that stmt is a variant of
 	args  [][]*planner.Literal
 	epoch uint64
 
@@ -94,7 +95,7 @@ func (c *conn) rebind(ctx context.Context, p *portal) error {
 	if err != nil {
 		return err
 	}
-	if st != p.stmt {
+	if base := st; base != p.base {
 		var args [][]*planner.Literal
 		p.values.Style.OwnScales = st.Bound.OwnScales
 		if st, args, err = c.engine.BindTyped(ctx, &p.from.Typed, st, &p.values); err == nil {
@@ -103,7 +104,7 @@ func (c *conn) rebind(ctx context.Context, p *portal) error {
 		if err != nil {
 			return err
 		}
-		p.stmt, p.args = st, args
+		p.stmt, p.base, p.args = st, base, args
 	}
 	p.epoch = c.epoch
 	return nil

@@ -24,7 +24,8 @@ const maxKeptText = 1 << 10
 // prepared is a statement of a Parse message.
 type prepared struct {
 	engine.Typed
-	source     string // the text as the client has sent it, without its password
+	source     string   // the text as the client has sent it, without its password
+	declared   []uint32 // the OIDs of the Parse message
 	parameters []uint32
 	result     *description // as described to the client; nil for a FETCH, whose result is its cursor's
 
@@ -80,7 +81,7 @@ func (c *conn) prepare(ctx context.Context, text string, oids []uint32) (*prepar
 		return nil, sqlstate.New(sqlstate.SyntaxError, "cannot insert multiple commands into a prepared statement").
 			WithHint("Send the statements one by one, or as a simple query without parameters.")
 	}
-	p.source, p.parameters = cmp.Or(st.Redacted, text), slices.Clone(oids)
+	p.source, p.declared, p.parameters = cmp.Or(st.Redacted, text), oids, slices.Clone(oids)
 	for i, f := range st.ParameterSchema().Fields() {
 		if i == len(p.parameters) {
 			p.parameters = append(p.parameters, 0)
@@ -146,6 +147,20 @@ func (c *conn) prepared(ctx context.Context, name string) (*prepared, error) {
 		text += "(" + strings.Join(arguments, ", ") + ")"
 	}
 	return c.prepare(ctx, text, nil)
+}
+
+// parsed returns the statement that a Parse has given a name, or nil.
+func (c *conn) parsed(ctx context.Context, name string) *prepared {
+	if name == "" {
+		return c.statement
+	}
+	s, err := c.engine.Session(ctx)
+	if err != nil {
+		return nil
+	}
+	kept, _ := s.FindPrepared(name) // An unknown name has no Parsed.
+	p, _ := kept.Parsed.(*prepared)
+	return p
 }
 
 // shrink frees what an idle connection need not hold.

@@ -53,6 +53,8 @@ type use struct {
 	ahead  metastore.ValueRange // allocated and not drawn
 	drawn  int64
 	recent []int64 // the values of the last batch
+	// consecutive counts the values that were drawn last and follow each other without a gap. latest is the last of them.
+	consecutive, latest int64
 }
 
 // newUse checks the role's privileges. Whoever may write a table may draw its identity values.
@@ -173,6 +175,7 @@ func (s *source) Next(ctx context.Context, name string, values []int64) error {
 		}
 		if err == nil {
 			u.drawn, u.recent, s.last = u.drawn+int64(len(values)), append(u.recent[:0], values...), u
+			u.noteConsecutive(values)
 		}
 		return err
 	})
@@ -247,7 +250,7 @@ func (s *source) Set(ctx context.Context, name string, value int64, called bool)
 		if err != nil {
 			return err
 		}
-		u.sequence, u.ahead = cmp.Or(s.find(u.sequence.ID), u.sequence), metastore.ValueRange{}
+		u.sequence, u.ahead, u.consecutive = cmp.Or(s.find(u.sequence.ID), u.sequence), metastore.ValueRange{}, 0
 		if called {
 			u.recent = []int64{value}
 		}
