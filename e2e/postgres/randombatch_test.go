@@ -74,7 +74,7 @@ func compareBatches(t *testing.T, tested, oracle *pgx.Conn, wording func(*pgprot
 		mustExec(t, oracle, batchTables)
 		for _, keys := range []int{100_000, 130, 6} {
 			lines := randomPipeline(random, statement, keys)
-			got, want := answersTo(t, tested, lines, wording), converse(t, oracle, withFlushes(lines), wording)
+			got, want := answersTo(t, tested, lines, wording), answersTo(t, oracle, withFlushes(lines), wording)
 			if !slices.Equal(got, want) {
 				at := 0
 				for at < min(len(got), len(want))-1 && got[at] == want[at] {

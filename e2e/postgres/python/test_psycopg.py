@@ -128,6 +128,30 @@ def test_prepared_statements_are_evicted(conn):
     assert conn.execute("SELECT %s::int", [1]).fetchone() == (1,)
 
 
+def test_executemany_with_changing_types(conn):
+    """psycopg declares the narrowest type of each integer, and none for None."""
+    conn.execute("CREATE TABLE sums (id int PRIMARY KEY, n bigint, no serial)")
+    rows = [(i % 50, [None, 1, 70_000, 2**40][i % 7 % 4]) for i in range(400)]
+    expected, sums = [], {}
+    for key, n in rows:
+        sums[key] = sums.get(key, 0) + (n or 0)
+        expected.append((key, sums[key], key + 1))
+    cursor = conn.cursor()
+    cursor.executemany(
+        "INSERT INTO sums VALUES (%s, %s) ON CONFLICT (id) DO UPDATE"
+        " SET n = coalesce(sums.n, 0) + coalesce(excluded.n, 0)"
+        " RETURNING id, coalesce(n, 0), no",
+        rows,
+        returning=True,
+    )
+    returned = cursor.fetchall()
+    while cursor.nextset():
+        returned += cursor.fetchall()
+    assert returned == expected
+    cursor.executemany("DELETE FROM sums WHERE id = %s", [[i // 2] for i in range(40)])
+    assert cursor.rowcount == 20
+
+
 def test_pipeline(conn):
     with conn.pipeline() as pipeline:
         inserted = [

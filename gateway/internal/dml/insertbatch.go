@@ -117,6 +117,9 @@ func appendLiteral(to *columnar.Builder, l *planner.Literal) error {
 		columnar.AppendFixed(to, n)
 		return nil
 	}
+	if text, ok := l.Value.(string); ok {
+		return to.AppendBytes([]byte(text))
+	}
 	v, err := exec.ConstVector(l, 1)
 	if err != nil {
 		return err

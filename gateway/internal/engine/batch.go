@@ -43,10 +43,5 @@ func (e *Engine) AddToBatch(ctx context.Context, b *Batch, st *compiler.Statemen
 // ExecuteBatch runs a batch for which CanBatch holds, with the results that its executions would have one after the other. If
 // it cannot, it changes nothing and says how to go on. The caller closes the result's Returning.
 func (e *Engine) ExecuteBatch(ctx context.Context, b *Batch) (dml.Result, statement.BatchOutcome, error) {
-	ctx, done, err := e.executor.Admit(ctx, nil)
-	if err != nil {
-		return dml.Result{}, statement.BatchOneByOne, err
-	}
-	defer done()
 	return statement.UpdateBatch(ctx, e.executor, b.stmt, b.sets)
 }

@@ -20,6 +20,9 @@ const (
 	valueBytes = 100
 )
 
+// pacedAfter is the number of executions that would take so long alone that the pause of a pacedSocket does not matter.
+const pacedAfter = 16
+
 // errPaused ends a read when a pipeline has been collected for long enough. The next read goes on in the same message.
 var errPaused = errors.New("the pipeline is due")
 
@@ -79,6 +82,7 @@ func (c *conn) collect(ctx context.Context, p *pipeline) error {
 	c.setReadDeadline(time.Now().Add(wait))
 	defer func() {
 		c.collecting = nil
+		c.raw.paced.Store(false)
 		c.setReadDeadline(time.Time{})
 	}()
 	for len(p.executions) < maxCollected && p.bytes+len(c.out.buf)-p.start < maxCollectedBytes && ctx.Err() == nil {
@@ -138,6 +142,7 @@ func (c *conn) take(ctx context.Context, p *pipeline, m pgproto3.FrontendMessage
 
 // readPipeline is Read while a pipeline is collected.
 func (c *conn) readPipeline(p []byte) (int, error) {
+	c.raw.paced.Store(len(c.collecting.executions) >= pacedAfter)
 	n, err := c.in.Read(p)
 	c.collecting.bytes += n
 	if errors.Is(err, os.ErrDeadlineExceeded) && c.termination() == nil {

@@ -77,7 +77,8 @@ type pendingConn struct {
 
 // client is a connection that has logged in.
 type client struct {
-	socket  net.Conn     // maybe TLS
+	socket  net.Conn // raw, or TLS over it
+	raw     *pacedSocket
 	session *engine.Conn // nil until the login has ended; set under the Server's mutex
 
 	processID uint32
@@ -152,7 +153,8 @@ func (s *Server) admit(socket net.Conn, secure *tls.Config) {
 
 // handle serves a connection from its first byte to its end.
 func (s *Server) handle(socket net.Conn, secure *tls.Config, place *list.Element) {
-	c := &client{socket: socket}
+	raw := &pacedSocket{Conn: socket}
+	c := &client{socket: raw, raw: raw}
 	c.life, c.end = context.WithCancelCause(s.life)
 	defer c.end(nil)
 	err := s.recovering(func() error {

@@ -48,6 +48,9 @@ func UpdateBatch(ctx context.Context, e *Executor, st *compiler.Statement, sets 
 		outcome, err = afterFailedBatch(ctx, err)
 		return err
 	})
+	if done.Returning != nil {
+		e.metrics.RowsSent.Add(float64(done.Rows))
+	}
 	return done, outcome, err
 }
 
