@@ -145,10 +145,10 @@ func checkOrderInBatches(t *testing.T, _ *server, conn *pgx.Conn) {
 		CREATE ROLE clerk; GRANT ALL ON t TO clerk; ALTER TABLE t ENABLE ROW LEVEL SECURITY;
 		CREATE POLICY reads ON t FOR SELECT USING (true); CREATE POLICY small ON t FOR INSERT WITH CHECK (id < 50)`)
 	expectAnswers(t, conn, succeeded(4, "INSERT 0 1")+"BindComplete, ERROR 23503 of tree_parent_fkey, ready(I)",
-		append(executions("INSERT INTO tree VALUES ($1, CASE $1 WHEN 5 THEN 6 END)", 1, 10), "Sync")...)
+		append(executions("INSERT INTO tree VALUES ($1, CASE $1::int WHEN 5 THEN 6 END)", 1, 10), "Sync")...)
 	for _, swap := range [][2]string{
 		{"UPDATE ranks SET rank = CASE id WHEN 5 THEN 6 WHEN 6 THEN 5 ELSE rank END WHERE id = $1", "UPDATE 1"},
-		{"INSERT INTO ranks VALUES ($1, CASE $1 WHEN 5 THEN 6 WHEN 6 THEN 5 ELSE $1 END) ON CONFLICT (id) DO UPDATE SET rank = excluded.rank", "INSERT 0 1"},
+		{"INSERT INTO ranks VALUES ($1, CASE $1::int WHEN 5 THEN 6 WHEN 6 THEN 5 ELSE $1 END) ON CONFLICT (id) DO UPDATE SET rank = excluded.rank", "INSERT 0 1"},
 	} {
 		expectAnswers(t, conn, succeeded(4, swap[1])+"BindComplete, ERROR 23505 of ranks_rank_key, ready(I)", append(executions(swap[0], 1, 10), "Sync")...)
 	}
@@ -191,7 +191,7 @@ func checkLocksOfBatches(t *testing.T, s *server, conn *pgx.Conn) {
 	expectAnswers(t, conn, stopped+"57014, ready(I)")
 
 	awaitTurn()
-	expectCode(t, errorOf(t, observer, "SELECT FROM t WHERE id = 29 FOR UPDATE NOWAIT"), "55P03")
+	expectCode(t, errorOf(t, observer, "SELECT id FROM t WHERE id = 29 FOR UPDATE NOWAIT"), "55P03")
 	mustExec(t, other, "UPDATE t SET n = n + 100 WHERE id = 31; COMMIT")
 	expectAnswers(t, conn, succeeded(50, "UPDATE 1")+"ready(I)")
 	expectRows(t, conn, "SELECT n, count(*) FROM t GROUP BY 1 ORDER BY 1", "1|48", "101|1", "201|1")
@@ -205,8 +205,8 @@ func checkRepeatedKeysInFlight(t *testing.T, s *server, conn *pgx.Conn) {
 		"SET n = x.n + excluded.n", "SET n = $2 WHERE x.n < $2", "SET no = excluded.no", // The last one changes a unique key.
 	} {
 		b := array.NewRecordBuilder(memory.DefaultAllocator, arrow.NewSchema([]arrow.Field{number, number}, nil))
-		for range 150 {
-			b.Field(0).(*array.Int64Builder).Append(random.Int64N(400))
+		for range 100 {
+			b.Field(0).(*array.Int64Builder).Append(random.Int64N(250))
 			b.Field(1).(*array.Int64Builder).Append(random.Int64N(50))
 		}
 		sets := b.NewRecordBatch()

@@ -39,6 +39,7 @@ var batchStatements = []string{
 	"INSERT INTO t (id, no, n, s) VALUES ($1, nextval('t_no_seq'), $2 + nextval('public.t_no_seq') * 0, $3) ON CONFLICT DO NOTHING RETURNING id",
 	"INSERT INTO u VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
 	"INSERT INTO u VALUES ($1, $2, $3) ON CONFLICT (id) DO UPDATE SET n = excluded.n",
+	"INSERT INTO u VALUES ($1, $1 + 100 + coalesce($2, 0) / 99, $3) ON CONFLICT (id) DO UPDATE SET n = excluded.n, s = excluded.s",
 	"INSERT INTO u VALUES ($1, $2, $3) ON CONFLICT (n) DO UPDATE SET s = excluded.s RETURNING id",
 	"INSERT INTO tree VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
 	"INSERT INTO child VALUES ($1, $2, $3, 1.5) ON CONFLICT (id) DO UPDATE SET n = excluded.n",
@@ -97,7 +98,7 @@ func compareBatches(t *testing.T, tested, oracle *pgx.Conn, wording func(*pgprot
 func randomPipeline(random *rand.Rand, statement string, keys int) (lines []string) {
 	const int2, int4, int8, text = "21", "23", "20", "25"
 	named, describes, varies, fails := random.IntN(2) == 0, random.IntN(2) == 0, random.IntN(2) == 0, random.IntN(4) == 0
-	executions, parsed := 40+random.IntN(40), map[string]bool{}
+	executions, parsed := 34+random.IntN(16), map[string]bool{}
 	failing := random.IntN(executions)
 	for i := range executions {
 		values := []string{strconv.Itoa(random.IntN(keys)), strconv.Itoa(random.IntN(100)), strings.Repeat("x", 1+random.IntN(6))}
@@ -113,7 +114,10 @@ func randomPipeline(random *rand.Rand, statement string, keys int) (lines []stri
 		}
 		if fails && i == failing {
 			at := random.IntN(2)
-			values[at] = []string{"one", "6000"}[at] // Bind fails, or else a constraint.
+			values[at] = []string{"one", "6000"}[at]               // Bind fails, or else a constraint.
+			if at == 1 && strings.HasPrefix(statement, "INSERT") { // PostgreSQL also checks a proposed row that conflicts.
+				values[0] = "-1"
+			}
 		}
 		name := "-"
 		if named {

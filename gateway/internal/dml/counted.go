@@ -24,7 +24,7 @@ const setsPerRound = 4
 // CanCount reports whether a statement can serve a Counted request.
 //
 // Sets that run together have their keys checked at the end. A later set must therefore be unable to mend the violation of
-// an earlier one, by freeing a unique value or by inserting a parent row.
+// an earlier one, by freeing a unique value or by inserting a parent row. An upsert checks the former as it runs.
 func CanCount(st *compiler.Statement) bool {
 	if st.OwnReads != nil {
 		return false
@@ -32,30 +32,34 @@ func CanCount(st *compiler.Statement) bool {
 	switch b := st.Bound.Statement.(type) {
 	case *sql.Insert:
 		referencesItself := slices.ContainsFunc(b.Table.ForeignKeys, func(k catalog.ForeignKey) bool { return k.Parent == 0 })
-		if referencesItself || b.ChecksReadTable() {
-			return false
-		}
-		if c := b.Conflict; c != nil && (c.VisibleCheck.ReadsTable() || changesUniqueKey(b.Table, assignedByUpsert(b))) {
-			return false
-		}
-		return st.Bound.InsertBatch() != nil
+		return !referencesItself && !policiesReadTable(b) && st.Bound.InsertBatch() != nil
 	case *sql.Update:
-		return !changesUniqueKey(b.Table, b.Columns) && st.Bound.Rounds() != nil
+		return len(changingKeys(b.Table, uniqueColumns(b.Table), b.Columns)) == 0 && st.Bound.Rounds() != nil
 	case *sql.Delete:
 		return st.Bound.Rounds() != nil
 	}
 	return false
 }
 
-// changesUniqueKey reports whether an update of some columns may change the primary key or the key of a unique index.
-func changesUniqueKey(t *catalog.Table, assigned []int) bool {
-	changes := func(x catalog.Index) bool { return x.Unique && t.MayChange(t.Ordinals(x.Columns), assigned) }
-	return len(assigned) > 0 && (t.MayChange(t.PrimaryKey, assigned) || slices.ContainsFunc(t.Indexes, changes))
+// policiesReadTable reports whether a policy that an INSERT checks reads its table.
+func policiesReadTable(b *sql.Insert) bool {
+	return b.ChecksReadTable() || b.Conflict != nil && b.Conflict.VisibleCheck.ReadsTable()
 }
 
-// changesForeignKey is changesUniqueKey for the table's foreign keys.
-func changesForeignKey(t *catalog.Table, assigned []int) bool {
-	return slices.ContainsFunc(t.ForeignKeys, func(k catalog.ForeignKey) bool { return t.MayChange(t.Ordinals(k.Columns), assigned) })
+// uniqueColumns returns the ordinals of the columns that the primary key and the unique indexes read, with repetitions.
+func uniqueColumns(t *catalog.Table) []int {
+	columns := slices.Clone(t.PrimaryKey)
+	for _, x := range t.Indexes {
+		if x.Unique {
+			columns = append(columns, t.Ordinals(x.Columns)...)
+		}
+	}
+	return columns
+}
+
+// changingKeys returns those of the assigned columns through which an update may change some key columns.
+func changingKeys(t *catalog.Table, key, assigned []int) []int {
+	return slices.DeleteFunc(slices.Clone(assigned), func(at int) bool { return !t.MayChange(key, []int{at}) })
 }
 
 // runCounted runs the sets of a Counted request.

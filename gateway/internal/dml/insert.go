@@ -179,7 +179,7 @@ func mergeValues(roots []planner.Node) []planner.Node {
 }
 
 // errSetsOverlap ends an attempt to run several parameter sets together when a later set affects a row that an earlier
-// set has written.
+// set has written, or may otherwise depend on it.
 var errSetsOverlap = sqlstate.New(sqlstate.CardinalityViolation, "sets of parameters have the same key")
 
 // sameReturning reports whether two parameter sets give the same RETURNING clause.

@@ -7,6 +7,7 @@ import (
 
 	"skein/columnar"
 	"skein/exec"
+	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/planner"
 	"skein/sql/bind"
@@ -46,8 +47,19 @@ func (c *change) writeBatch(ctx context.Context, batch *bind.InsertBatch, sets [
 	if err != nil {
 		return err
 	}
-	u.counts, u.chains = c.counts, canChain(b)
+	u.takeSets(b, c.counts)
 	return u.run(ctx, b.Check, func(emit coordinator.BatchFunc) error { return c.proposeRows(ctx, batch, sets, needsArguments, emit) })
+}
+
+// takeSets prepares an upsert for incoming rows that are each a parameter set.
+func (u *upsert) takeSets(b *bind.Insert, counts []int64) {
+	unique, assigned := uniqueColumns(b.Table), assignedByUpsert(b)
+	u.counts, u.chains = counts, !policiesReadTable(b)
+	u.keptInChains = changingKeys(b.Table, slices.Concat(unique, constraint.KeyColumns(b.Table)), assigned)
+	u.reads = append(u.reads, u.keptInChains...)
+	if u.c.counted {
+		u.kept = changingKeys(b.Table, unique, assigned)
+	}
 }
 
 // readsArguments reports whether the DO UPDATE of a bind.InsertBatch reads a parameter.

@@ -59,6 +59,9 @@ type upsert struct {
 	counts []int64
 	// chains lets such rows update a row that an earlier one has written. See upsertChains.
 	chains bool
+	// kept and keptInChains are the columns whose change by DO UPDATE makes the order of such rows matter, without and with
+	// repeated keys. It ends the attempt with errSetsOverlap.
+	kept, keptInChains []int
 
 	held      []*columnar.Batch
 	heldRows  int

@@ -7,13 +7,12 @@ import (
 	"skein/columnar"
 	"skein/gateway/internal/batchutil"
 	"skein/internal/rowrules"
-	"skein/sql"
 )
 
 // upsertChains runs DO UPDATE for parameter sets that repeat a key, so that each sees the row that the one before has left.
 //
 // Round n takes the nth incoming row of each key, and computes a new version of its row in memory. Only the last version
-// is written.
+// is written, so the versions must agree in the keys that only the writer and the transaction check.
 type upsertChains struct {
 	*upsert
 	incoming *columnar.Batch
@@ -23,13 +22,6 @@ type upsertChains struct {
 	versions columnBuilders
 	latest   []int32 // by value of the key: its row in versions, or none
 	keyless  []int32 // the versions whose key has a NULL
-}
-
-// canChain reports whether upsertChains can run an upsert. Its versions must agree in the keys that only the writer and the
-// transaction check, and no policy may read them.
-func canChain(b *sql.Insert) bool {
-	assigned := assignedByUpsert(b)
-	return !changesUniqueKey(b.Table, assigned) && !changesForeignKey(b.Table, assigned) && !b.Conflict.VisibleCheck.ReadsTable()
 }
 
 // runChains is updateOrInsert with upsertChains.
@@ -104,7 +96,7 @@ func (c *upsertChains) advance(ctx context.Context, rows []int32) error {
 	if len(conflicting) == 0 {
 		return ctx.Err()
 	}
-	_, err := c.assign(ctx, gatherRows(c.versions.batch(), existing), gatherRows(c.incoming, conflicting), func(updated *columnar.Batch) error {
+	_, err := c.assign(ctx, gatherRows(c.versions.batch(), existing), gatherRows(c.incoming, conflicting), c.keptInChains, func(updated *columnar.Batch) error {
 		return c.addVersions(ctx, updated, conflicting)
 	})
 	return err

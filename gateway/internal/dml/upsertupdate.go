@@ -1,6 +1,7 @@
 package dml
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"skein/gateway/internal/constraint"
 	"skein/gateway/internal/coordinator"
 	"skein/gateway/internal/txn"
+	"skein/internal/datum"
 )
 
 // updateOrInsert runs DO UPDATE for rows whose stored rows are known.
@@ -77,7 +79,7 @@ func (u *upsert) update(ctx context.Context, incoming *columnar.Batch, m *matchi
 		at[i] = m.storedRow(int(row))
 	}
 	stored := gatherRows(m.stored, at)
-	rejected, err := u.assign(ctx, stored, gatherRows(incoming, conflicting), func(rows *columnar.Batch) error {
+	rejected, err := u.assign(ctx, stored, gatherRows(incoming, conflicting), u.kept, func(rows *columnar.Batch) error {
 		updated := make([]int32, 0, rows.Rows())
 		_ = batchutil.EachRow(rows, func(i int) error {
 			u.markAffecting(m, int(conflicting[i]))
@@ -94,8 +96,8 @@ func (u *upsert) update(ctx context.Context, incoming *columnar.Batch, m *matchi
 }
 
 // assign applies WHERE and SET to pairs of existing and incoming rows, which are dense. emit gets the new rows, at the
-// positions of their pairs. The result has the positions that have failed WHERE.
-func (u *upsert) assign(ctx context.Context, existing, incoming *columnar.Batch, emit coordinator.BatchFunc) (rejected []int32, err error) {
+// positions of their pairs. The result has the positions that have failed WHERE. The kept columns must not change.
+func (u *upsert) assign(ctx context.Context, existing, incoming *columnar.Batch, kept []int, emit coordinator.BatchFunc) (rejected []int32, err error) {
 	both := &columnar.Batch{Cols: slices.Concat(existing.Cols[:len(u.table.Columns)], incoming.Cols), Len: existing.Len}
 	if err := u.visible.Stored(ctx, both); err != nil {
 		return nil, err
@@ -112,8 +114,29 @@ func (u *upsert) assign(ctx context.Context, existing, incoming *columnar.Batch,
 		if err := u.updated.New(ctx, rows); err != nil {
 			return err
 		}
+		if err := checkKept(existing, rows, kept); err != nil {
+			return err
+		}
 		return emit(rows)
 	})
+}
+
+// checkKept fails with errSetsOverlap if a new row differs in some columns from the old one at its position.
+func checkKept(old, rows *columnar.Batch, columns []int) error {
+	var before, after []byte
+	for _, at := range columns {
+		err := batchutil.EachRow(rows, func(row int) error {
+			before, after = datum.Pack(before[:0], old.Cols[at], row), datum.Pack(after[:0], rows.Cols[at], row)
+			if !bytes.Equal(before, after) {
+				return errSetsOverlap
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // filter divides rows by the condition of DO UPDATE.

@@ -26,10 +26,12 @@ type Typed struct {
 
 	stmt   *compiler.Statement
 	caster arrowconv.Caster
+	// unshaped is the result of withoutShapes for the statement unshapedOf.
+	unshaped, unshapedOf *compiler.Statement
 }
 
 // Forget drops the compiled statement, to save memory.
-func (t *Typed) Forget() { t.stmt = nil }
+func (t *Typed) Forget() { t.stmt, t.unshaped, t.unshapedOf = nil, nil, nil }
 
 // CompileTyped returns the statement for the current metadata. In an aborted transaction, it refuses all
 // statements but those that end the transaction or return to a savepoint.
@@ -61,9 +63,12 @@ func (e *Engine) BindTyped(ctx context.Context, t *Typed, st *compiler.Statement
 	if len(st.Params()) == 0 {
 		return st, nil, nil
 	}
-	if !slices.ContainsFunc(t.Declared, shapedByValue) && !st.ReadsPast() {
-		if literals, err := values.Literals(st.Params()); err != nil || !slices.Contains(literals, nil) {
-			return st, [][]*planner.Literal{literals}, err
+	if t.unshapedOf != st {
+		t.unshaped, t.unshapedOf = e.withoutShapes(ctx, t, st), st
+	}
+	if t.unshaped != nil && !st.ReadsPast() {
+		if literals, err := values.Literals(t.unshaped.Params()); err != nil || !slices.Contains(literals, nil) {
+			return t.unshaped, [][]*planner.Literal{literals}, err
 		}
 	}
 	args, err := values.Arguments(st.Params())
@@ -86,6 +91,29 @@ func (e *Engine) BindTyped(ctx context.Context, t *Typed, st *compiler.Statement
 		}
 	}
 	return e.compiler.Apply(ctx, nil, st, args, &t.caster)
+}
+
+// withoutShapes returns the variant of a statement that serves all values of the declared types, or nil if there is none.
+// A plain numeric keeps its own scale, so a value that is only stored needs no variant of its own.
+func (e *Engine) withoutShapes(ctx context.Context, t *Typed, st *compiler.Statement) *compiler.Statement {
+	if !slices.ContainsFunc(t.Declared, shapedByValue) {
+		return st
+	}
+	declared := slices.Clone(t.Declared)
+	for i, dt := range declared {
+		if !shapedByValue(dt) {
+			continue
+		}
+		if !st.Bound.OwnScales || dt.ID() == arrow.LIST || st.Bound.ParamUse(i) != bind.ParamAssigned {
+			return nil
+		}
+		declared[i] = coltype.Numeric
+	}
+	variant, err := e.compiler.CompileDeclared(ctx, nil, t.Text, declared, t.FixedScales)
+	if err != nil { // BindTyped reports it for the types of the values.
+		return nil
+	}
+	return variant
 }
 
 // shapedByValue reports whether each value of a declared type has its own precision or dimensions.

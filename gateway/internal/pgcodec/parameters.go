@@ -3,6 +3,7 @@ package pgcodec
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -12,6 +13,7 @@ import (
 	"skein/gateway/internal/arrowconv"
 	"skein/internal/base/coltype"
 	"skein/internal/base/pgtypes"
+	"skein/internal/exec/calendar"
 	"skein/internal/exec/scalar/arrayfn"
 	"skein/internal/exec/scalar/casts"
 	"skein/planner"
@@ -29,6 +31,24 @@ type Parameters struct {
 	// Values has nil for NULL.
 	Values [][]byte
 	Style  Style
+	// Parsers, unless nil, are shared with the Parameters of other executions.
+	Parsers Parsers
+}
+
+// Parsers keeps the compiled cast of each parameter from one execution to the next, by index. It is for one goroutine.
+type Parsers map[int]*parser
+
+// of returns a parser of the parameter with index i. A nil Parsers returns a new one.
+func (kept Parsers) of(i int, to arrow.DataType, style Style) *parser {
+	if p := kept[i]; p != nil && p.style.Zone == style.Zone && arrow.TypeEqual(p.to, to) {
+		p.style = style
+		return p
+	}
+	p := newParser(to, style)
+	if kept != nil && len(p.parts) == 0 {
+		kept[i] = p
+	}
+	return p
 }
 
 // sent is one parameter.
@@ -37,6 +57,8 @@ type sent struct {
 	binary  bool
 	value   []byte
 	implied arrow.DataType // by the statement; text if it is not known
+	index   int
+	parsers Parsers // may be nil; the result of decode is otherwise valid until the next execution
 }
 
 // each calls f for the parameters, and names the one that fails. Types may be nil.
@@ -48,7 +70,7 @@ func (p *Parameters) each(types []arrow.DataType, f func(i int, s sent) error) e
 		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but the statement requires %d", len(p.Values), len(types))
 	}
 	for i, value := range p.Values {
-		s := sent{value: value, implied: catalog.Text}
+		s := sent{value: value, implied: catalog.Text, index: i}
 		if types != nil && types[i].ID() != arrow.NULL {
 			s.implied = types[i]
 		}
@@ -81,6 +103,7 @@ func (p *Parameters) Literals(types []arrow.DataType) ([]*planner.Literal, error
 			literals[i] = &planner.Literal{Value: value, DataType: types[i]}
 			return nil
 		}
+		s.parsers = p.Parsers
 		v, _, err := s.decode(p.Style)
 		if err == nil && arrow.TypeEqual(catalog.PublicType(v.Type), types[i]) {
 			literals[i], err = arrowconv.LiteralAt(v, 0, types[i])
@@ -111,7 +134,7 @@ func (p *Parameters) Arguments(types []arrow.DataType) (*arrowconv.Arguments, er
 	})
 }
 
-// simple is the fast path of Literals, for NULL and for valid integers and texts that need no cast.
+// simple is the fast path of Literals, for NULL and for valid values of the most common types that need no cast.
 func (s sent) simple() (value any, ok bool) {
 	own := ownTypes[s.oid]
 	switch id := s.implied.ID(); {
@@ -119,6 +142,8 @@ func (s sent) simple() (value any, ok bool) {
 		return nil, true
 	case id == arrow.STRING && isCharacters(s.oid):
 		return string(s.value), checkText(s.value) == nil
+	case own != nil && s.binary && len(s.value) == 8 && !arrow.IsInteger(id) && arrow.TypeEqual(own, s.implied):
+		return eightBytes(s.value, own)
 	case own == nil || !arrow.IsInteger(id) || !arrow.IsInteger(own.ID()) || columnar.Width(own) > columnar.Width(s.implied):
 		return nil, false
 	case !s.binary:
@@ -133,6 +158,15 @@ func (s sent) simple() (value any, ok bool) {
 		x = x<<8 | int64(c)
 	}
 	return x, true
+}
+
+// eightBytes is simple for a binary double or timestamp.
+func eightBytes(p []byte, dt arrow.DataType) (value any, ok bool) {
+	if t, ok := dt.(*arrow.TimestampType); ok && t.Unit == arrow.Microsecond {
+		micros, err := readTimestamp(p, calendar.UnitsPerSecond(t))
+		return micros, err == nil
+	}
+	return math.Float64frombits(order.Uint64(p)), dt.ID() == arrow.FLOAT64
 }
 
 // layout returns the type whose format the value has.
@@ -208,7 +242,7 @@ func (s sent) decode(style Style) (v *columnar.Vector, inexact, err error) {
 		}
 		leaf = own
 	}
-	v, err = newParser(coltype.ArrayOf(leaf, dims), style).parse(v)
+	v, err = s.parsers.of(s.index, coltype.ArrayOf(leaf, dims), style).parse(v)
 	return v, nil, err
 }
 

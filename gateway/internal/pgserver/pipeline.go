@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"skein/gateway/internal/pgcodec"
 )
 
 // Bounds of the part of a pipeline that is collected before it runs.
@@ -16,12 +18,16 @@ const (
 	maxCollected      = 8192    // executions
 	maxCollectedBytes = 8 << 20 // of the messages, the held answers and the decoded values
 	maxCollectTime    = 500 * time.Millisecond
-	// valueBytes is about the memory that a decoded value takes beside its bytes.
-	valueBytes = 100
+	// These are about the memory that a decoded value and a parsed statement take beside their messages.
+	valueBytes, parsedBytes = 100, 2 << 10
 )
 
-// pacedAfter is the number of executions that would take so long alone that the pause of a pacedSocket does not matter.
-const pacedAfter = 16
+// The pause of a pacedSocket delays the end of a pipeline, so it grows with the executions: by a small part of the time that
+// each would take alone.
+const (
+	pausePerExecution  = 25 * time.Microsecond
+	minPause, maxPause = time.Millisecond, 8 * time.Millisecond
+)
 
 // errPaused ends a read when a pipeline has been collected for long enough. The next read goes on in the same message.
 var errPaused = errors.New("the pipeline is due")
@@ -32,10 +38,21 @@ var errPaused = errors.New("the pipeline is due")
 // output buffer, which is not sent meanwhile. Only Execute is put off. Any other message ends the pipeline, and so a client
 // that sends Flush or Sync gets all answers.
 type pipeline struct {
-	source     string // the text of the write
-	start      int    // where its answers begin in the output buffer
+	source     string               // the text of the write
+	decoding   pgcodec.Parameters   // what its parameters share
+	named      map[string]*prepared // the named statements with that text that it has used
+	unnamed    *prepared            // of its last Parse, or nil
+	start      int                  // where its answers begin in the output buffer
 	executions []execution
 	bytes      int
+}
+
+// pause returns the pause of the socket, or 0.
+func (p *pipeline) pause() time.Duration {
+	if pause := time.Duration(len(p.executions)) * pausePerExecution; pause >= minPause {
+		return min(pause, maxPause)
+	}
+	return 0
 }
 
 // execution is an Execute of the unnamed portal that has been put off.
@@ -45,29 +62,48 @@ type execution struct {
 	answered  int       // the bytes of the pipeline's answers that precede its result
 }
 
-// runPipeline follows an Execute of the unnamed portal. It answers the next messages as long as they repeat that write, up to the bounds.
+// runPipeline follows an Execute of the unnamed portal. It answers the next messages as long as they repeat that write,
+// up to the bounds.
 //
 // The first execution has thus run alone. It has begun the transaction, and has locked the table against schema changes.
 func (c *conn) runPipeline(ctx context.Context) error {
 	first := c.portal
-	if first == nil || first.from == nil || !c.startsExecution(ctx, c.peeked, first.from.source) || !c.engine.CanBatch(ctx, first.stmt) {
+	if first == nil || first.from == nil || first.stmt.Target == nil {
 		return nil
 	}
-	p := &pipeline{source: first.from.source, start: len(c.out.buf)}
+	p := &pipeline{source: first.from.source, named: map[string]*prepared{}, start: len(c.out.buf)}
+	if !c.startsExecution(ctx, p, c.peeked) || !c.engine.CanBatch(ctx, first.stmt) {
+		return nil
+	}
+	p.decoding = pgcodec.Parameters{Style: first.values.Style, Parsers: pgcodec.Parsers{}}
 	refusal := c.collect(ctx, p)
 	return cmp.Or(c.runCollected(ctx, p), refusal) // The error of a later message counts only if all executions succeed.
 }
 
-// startsExecution reports whether a message is an unnamed Parse or Bind of a text.
-func (c *conn) startsExecution(ctx context.Context, m pgproto3.FrontendMessage, source string) bool {
+// startsExecution reports whether a message is an unnamed Parse or Bind of a pipeline's write.
+func (c *conn) startsExecution(ctx context.Context, p *pipeline, m pgproto3.FrontendMessage) bool {
 	switch m := m.(type) {
 	case *pgproto3.Parse:
-		return m.Name == "" && m.Query == source
+		return m.Name == "" && m.Query == p.source
 	case *pgproto3.Bind:
-		from := c.parsed(ctx, m.PreparedStatement)
-		return m.DestinationPortal == "" && from != nil && from.source == source
+		return m.DestinationPortal == "" && c.statementIn(ctx, p, m.PreparedStatement) != nil
 	}
 	return false
+}
+
+// statementIn returns the statement that a Parse has given a name, or nil unless it is a pipeline's write.
+func (c *conn) statementIn(ctx context.Context, p *pipeline, name string) *prepared {
+	if known := p.named[name]; known != nil {
+		return known
+	}
+	from := c.parsed(ctx, name)
+	if from == nil || from.source != p.source {
+		return nil
+	}
+	if name != "" {
+		p.named[name] = from
+	}
+	return from
 }
 
 // collect receives the messages of a pipeline. The error is that of the last message.
@@ -82,7 +118,7 @@ func (c *conn) collect(ctx context.Context, p *pipeline) error {
 	c.setReadDeadline(time.Now().Add(wait))
 	defer func() {
 		c.collecting = nil
-		c.raw.paced.Store(false)
+		c.raw.pause.Store(0)
 		c.setReadDeadline(time.Time{})
 	}()
 	for len(p.executions) < maxCollected && p.bytes+len(c.out.buf)-p.start < maxCollectedBytes && ctx.Err() == nil {
@@ -107,25 +143,24 @@ func (c *conn) collect(ctx context.Context, p *pipeline) error {
 func (c *conn) take(ctx context.Context, p *pipeline, m pgproto3.FrontendMessage) (taken bool, _ error) {
 	switch m := m.(type) {
 	case *pgproto3.Parse:
-		if !c.startsExecution(ctx, m, p.source) {
+		if !c.startsExecution(ctx, p, m) {
 			return false, nil
 		}
-		if known := c.statement; known != nil && known.source == m.Query && slices.Equal(known.declared, m.ParameterOIDs) {
+		if p.unnamed != nil && slices.Equal(p.unnamed.declared, m.ParameterOIDs) {
 			c.out.send(&pgproto3.ParseComplete{})
 			return true, nil
 		}
-		return true, c.parse(ctx, m)
+		err := c.parse(ctx, m)
+		p.unnamed, p.bytes = c.statement, p.bytes+parsedBytes
+		return true, err
 	case *pgproto3.Bind:
-		if !c.startsExecution(ctx, m, p.source) {
+		if !c.startsExecution(ctx, p, m) {
 			return false, nil
 		}
 		p.bytes += valueBytes * len(m.Parameters)
-		return true, c.bind(ctx, m)
+		return true, c.bindTo(ctx, m, c.statementIn(ctx, p, m.PreparedStatement), p.decoding)
 	case *pgproto3.Describe:
-		if m.ObjectType == 'P' && m.Name == "" {
-			return true, c.describe(ctx, m)
-		}
-		if from := c.parsed(ctx, m.Name); m.ObjectType == 'S' && from != nil && from.source == p.source {
+		if m.ObjectType == 'P' && m.Name == "" || m.ObjectType == 'S' && c.statementIn(ctx, p, m.Name) != nil {
 			return true, c.describe(ctx, m)
 		}
 	case *pgproto3.Execute:
@@ -142,7 +177,7 @@ func (c *conn) take(ctx context.Context, p *pipeline, m pgproto3.FrontendMessage
 
 // readPipeline is Read while a pipeline is collected.
 func (c *conn) readPipeline(p []byte) (int, error) {
-	c.raw.paced.Store(len(c.collecting.executions) >= pacedAfter)
+	c.raw.pause.Store(int64(c.collecting.pause()))
 	n, err := c.in.Read(p)
 	c.collecting.bytes += n
 	if errors.Is(err, os.ErrDeadlineExceeded) && c.termination() == nil {

@@ -48,6 +48,15 @@ func (c *conn) bind(ctx context.Context, m *pgproto3.Bind) error {
 	if err != nil {
 		return err
 	}
+	style, err := c.style(ctx, nil)
+	if err != nil {
+		return err
+	}
+	return c.bindTo(ctx, m, from, pgcodec.Parameters{Style: style})
+}
+
+// bindTo is bind with the message's statement, and with Parameters that have only the Style and maybe Parsers.
+func (c *conn) bindTo(ctx context.Context, m *pgproto3.Bind, from *prepared, values pgcodec.Parameters) (err error) {
 	if len(m.Parameters) != len(from.parameters) {
 		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement %q requires %d",
 			len(m.Parameters), m.PreparedStatement, len(from.parameters))
@@ -55,13 +64,10 @@ func (c *conn) bind(ctx context.Context, m *pgproto3.Bind) error {
 	if m.DestinationPortal == "" {
 		c.closePortal()
 	}
-	p := &portal{from: from, formats: m.ResultFormatCodes}
-	p.values = pgcodec.Parameters{OIDs: from.parameters, Formats: m.ParameterFormatCodes, Values: m.Parameters}
+	values.OIDs, values.Formats, values.Values = from.parameters, m.ParameterFormatCodes, m.Parameters
+	p := &portal{from: from, values: values, formats: m.ResultFormatCodes}
 	for i, v := range m.Parameters { // The backend reuses their bytes, but not the slices.
 		m.Parameters[i] = bytes.Clone(v)
-	}
-	if p.values.Style, err = c.style(ctx, nil); err != nil {
-		return err
 	}
 	if err := c.rebind(ctx, p); err != nil {
 		return err
