@@ -24,6 +24,7 @@ type portal struct {
 	describes bool    // RowDescription precedes the rows
 
 	stmt  *compiler.Statement // bound for the values' types; valid in epoch
+	base  *compiler.Statement // the statement of from that stmt is a variant of
 	args  [][]*planner.Literal
 	epoch uint64
 
@@ -47,6 +48,15 @@ func (c *conn) bind(ctx context.Context, m *pgproto3.Bind) error {
 	if err != nil {
 		return err
 	}
+	style, err := c.style(ctx, nil)
+	if err != nil {
+		return err
+	}
+	return c.bindTo(ctx, m, from, pgcodec.Parameters{Style: style})
+}
+
+// bindTo is bind with the message's statement, and with Parameters that have only the Style and maybe Parsers.
+func (c *conn) bindTo(ctx context.Context, m *pgproto3.Bind, from *prepared, values pgcodec.Parameters) (err error) {
 	if len(m.Parameters) != len(from.parameters) {
 		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement %q requires %d",
 			len(m.Parameters), m.PreparedStatement, len(from.parameters))
@@ -54,13 +64,10 @@ func (c *conn) bind(ctx context.Context, m *pgproto3.Bind) error {
 	if m.DestinationPortal == "" {
 		c.closePortal()
 	}
-	p := &portal{from: from, formats: m.ResultFormatCodes}
-	p.values = pgcodec.Parameters{OIDs: from.parameters, Formats: m.ParameterFormatCodes, Values: m.Parameters}
+	values.OIDs, values.Formats, values.Values = from.parameters, m.ParameterFormatCodes, m.Parameters
+	p := &portal{from: from, values: values, formats: m.ResultFormatCodes}
 	for i, v := range m.Parameters { // The backend reuses their bytes, but not the slices.
 		m.Parameters[i] = bytes.Clone(v)
-	}
-	if p.values.Style, err = c.style(ctx, nil); err != nil {
-		return err
 	}
 	if err := c.rebind(ctx, p); err != nil {
 		return err
@@ -94,7 +101,7 @@ func (c *conn) rebind(ctx context.Context, p *portal) error {
 	if err != nil {
 		return err
 	}
-	if st != p.stmt {
+	if base := st; base != p.base {
 		var args [][]*planner.Literal
 		p.values.Style.OwnScales = st.Bound.OwnScales
 		if st, args, err = c.engine.BindTyped(ctx, &p.from.Typed, st, &p.values); err == nil {
@@ -103,7 +110,7 @@ func (c *conn) rebind(ctx context.Context, p *portal) error {
 		if err != nil {
 			return err
 		}
-		p.stmt, p.args = st, args
+		p.stmt, p.base, p.args = st, base, args
 	}
 	p.epoch = c.epoch
 	return nil
