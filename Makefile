@@ -168,7 +168,7 @@ test: ## Run the quick tests; RACE=1 adds test-race
 .PHONY: test-e2e
 test-e2e: $(RUNPART) ## Run the short end-to-end tests that need no other program, the simulation, and the tests of the test tools
 	$(GOTEST) $(BY_LONG_TEST) -short -timeout 20m -run . \
-	  $$($(GO) list -find ./e2e/... ./internal/testing/... | grep -Ev '/(mirror|soak|kafka|sso|kubernetes|archtest|doctest)$$') $(TEST_FLAGS)
+	  $$($(GO) list -find ./e2e/... ./internal/testing/... | grep -Ev '/(mirror|soak|kafka|debezium|telegraf|sso|kubernetes|archtest|doctest)$$') $(TEST_FLAGS)
 
 .PHONY: test-long
 test-long: ## Run all Go tests that need no other program at full size, with the crash and chaos tests, and then test-race
@@ -333,9 +333,16 @@ test-mirror-versions: ## The same on PG_VERSIONS="14 17 18" from conda-forge; al
 	  $(MAKE) test-mirror PG_BIN="$$scratch/$$version/bin"; \
 	done
 
-KAFKA := .cache/java/kafka
+# INSTALL_PG17 begins a recipe that finds PostgreSQL 17's programs in $$pg17. They go to a temporary folder for the same reason.
+INSTALL_PG17 = set -e; scratch=$$(mktemp -d); trap 'rm -rf "$$scratch"' EXIT; chmod 755 "$$scratch"; umask 022; pg17="$(or $(PG17_BIN),$$scratch/17/bin)"; \
+	$(if $(PG17_BIN),,micromamba create --yes --quiet --prefix "$$scratch/17" --channel conda-forge postgresql=17;)
+
+KAFKA    := .cache/java/kafka
+DEBEZIUM := .cache/java/debezium
 
 $(KAFKA)/installed: internal/testing/kafkatest/pom.xml
+$(DEBEZIUM)/installed: e2e/debezium/pom.xml
+$(KAFKA)/installed $(DEBEZIUM)/installed:
 	rm -rf $(@D)
 	mvn --batch-mode --quiet --file $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$(@D)
 	touch $@
@@ -347,6 +354,16 @@ test-consume: build $(RUNPART) ## Test skein consume against an in-process fake 
 .PHONY: test-kafka
 test-kafka: build $(KAFKA)/installed ## Test skein consume and its guide against a real broker; also needs JDK 17 and Maven
 	E2E_BINARY=$(CURDIR)/bin/skein E2E_KAFKA=$(CURDIR)/$(KAFKA) $(GOTEST) -count=1 -timeout 20m ./e2e/kafka $(TEST_FLAGS)
+
+.PHONY: test-debezium
+test-debezium: build $(KAFKA)/installed $(DEBEZIUM)/installed ## Compare tables that Debezium feeds with their source; also needs JDK 17, Maven, and micromamba or PG17_BIN=DIR
+	$(INSTALL_PG17) E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN="$$pg17" E2E_KAFKA=$(CURDIR)/$(KAFKA) E2E_DEBEZIUM=$(CURDIR)/$(DEBEZIUM) \
+	  $(GOTEST) ./e2e/debezium -count=1 -timeout 20m $(TEST_FLAGS)
+
+.PHONY: test-telegraf
+test-telegraf: build postgresql ## Compare the tables that Telegraf writes in Skein and in PostgreSQL; installs Debian's postgresql as root
+	$(GO) -C e2e/telegraf/agent build -o $(CURDIR)/.cache/bin/telegraf-agent .
+	E2E_BINARY=$(CURDIR)/bin/skein E2E_PG_BIN=$(FIND_PG_BIN) E2E_TELEGRAF=$(CURDIR)/.cache/bin/telegraf-agent $(GOTEST) ./e2e/telegraf -count=1 $(TEST_FLAGS)
 
 .cache/node/postgres/installed: e2e/postgres/node/package.json
 .cache/node/migrations/installed: e2e/postgres/migrations/package.json
@@ -499,7 +516,7 @@ lint: ## Check formatting, vet and staticcheck, of the nested modules too
 	$(GO) vet ./... $(STAND_INS)
 	$(GO) build -ldflags=-w -o .cache/bin/staticcheck honnef.co/go/tools/cmd/staticcheck
 	$(STATICCHECK) ./... $(STAND_INS)
-	set -e; for module in e2e/adbc examples/go_adbc bench; do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
+	set -e; for module in e2e/adbc e2e/telegraf/agent examples/go_adbc bench; do (cd $$module && $(GO) vet ./... && $(STATICCHECK) ./...); done
 	GOWORK=off $(GO) -C e2e/adbc list -deps -test ./... >/dev/null
 
 # Node looks for packages beside the configuration.
@@ -805,7 +822,6 @@ bench-diff: build ## N=10000 random queries of SEED=1 on Skein and DuckDB, with 
 	cd bench && ./bin/sqldiff --skein ../bin/skein --seed $(SEED) --n $(N) --rules 30 $(BENCH_FLAGS)
 	cd bench && ./bin/sqldiff --skein ../bin/skein --seed $(SEED) --n $(N) --rules 30 --smallest --large 0 $(BENCH_FLAGS)
 
-# The programs go to a temporary folder for the same reason as in test-mirror-versions.
 .PHONY: bench-pgdiff test-pgdiff
 bench-pgdiff: N = 100000
 bench-pgdiff: ## N=100000 expressions of SEED=1 on Skein and a scratch PostgreSQL 17; needs micromamba or PG17_BIN=DIR
@@ -813,10 +829,8 @@ test-pgdiff: N = 5000
 test-pgdiff: ## The same with N=5000
 bench-pgdiff test-pgdiff: build
 	$(GO) -C bench build -o bin/pgdiff ./cmd/pgdiff
-	@set -e; scratch=$$(mktemp -d); trap 'rm -rf "$$scratch"' EXIT; chmod 755 "$$scratch"; umask 022; \
-	$(if $(PG17_BIN),,micromamba create --yes --quiet --prefix "$$scratch/17" --channel conda-forge postgresql=17;) \
-	for mode in --numeric "--numeric --workers 3" ""; do \
-	  bench/bin/pgdiff --skein bin/skein --pg-bin "$(or $(PG17_BIN),$$scratch/17/bin)" --seed $(SEED) --n $(N) $$mode $(BENCH_FLAGS); \
+	@$(INSTALL_PG17) for mode in --numeric "--numeric --workers 3" ""; do \
+	  bench/bin/pgdiff --skein bin/skein --pg-bin "$$pg17" --seed $(SEED) --n $(N) $$mode $(BENCH_FLAGS); \
 	done
 
 .PHONY: bench-clients

@@ -1,4 +1,4 @@
-// Package scratchpg runs a scratch PostgreSQL as the source of a mirror.
+// Package scratchpg runs a scratch PostgreSQL, as a source of changes or as an oracle.
 package scratchpg
 
 import (

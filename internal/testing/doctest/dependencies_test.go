@@ -12,7 +12,7 @@ import (
 
 func TestDependenciesMatchGoMod(t *testing.T) {
 	required := map[string]bool{}
-	for _, name := range []string{"go.mod", "bench/go.mod", "e2e/adbc/go.mod", "examples/go_adbc/go.mod", "internal/base/simd/gen/go.mod"} {
+	for _, name := range []string{"go.mod", "bench/go.mod", "e2e/adbc/go.mod", "e2e/telegraf/agent/go.mod", "examples/go_adbc/go.mod", "internal/base/simd/gen/go.mod"} {
 		file, err := modfile.Parse(name, []byte(read(t, name)), nil)
 		if err != nil {
 			t.Fatal(err)
