@@ -11,9 +11,11 @@ func TestDebezium(t *testing.T) {
 	p := &pipeline{startSource(t), harness.StartDev(t, ":memory:", "--postgres", "127.0.0.1:0")}
 	w := newWorkload()
 	p.SQL(w.transactions(*changes)...)
-	p.startConnectors(t)
+	p.SQL(overlapped.create(), "INSERT INTO overlapped VALUES (1, 'old'), (2, 'old'), (3, 'old')")
+	p.startConnectors(t, "UPDATE overlapped SET note = 'new' WHERE id = 1; DELETE FROM overlapped WHERE id = 2")
 
 	t.Run("live", func(t *testing.T) { testLive(t, p, w) })
+	t.Run("write during the snapshot", func(t *testing.T) { testOverlap(t, p) })
 	t.Run("losses", func(t *testing.T) { testLosses(t, p) })
 	t.Run("added partitions", func(t *testing.T) { testAddedPartitions(t, p, w) })
 }
@@ -52,6 +54,17 @@ func testLive(t *testing.T, p *pipeline, w *workload) {
 	for _, r := range replicas {
 		t.Run(r.schema, func(t *testing.T) { r.expectSource(t, tables...) })
 	}
+}
+
+// overlapped is changed by a transaction that is open during the snapshot.
+var overlapped = table{name: "overlapped", key: id, columns: []column{{name: "note", definition: "text"}}}
+
+// testOverlap checks changes that follow the snapshot, although their position in the source's log is lower.
+func testOverlap(t *testing.T, p *pipeline) {
+	r := &replica{schema: "overlap", connector: "envelope", flags: "--debezium --version-by position"}
+	r.create(t, p, overlapped)
+	r.consume(t, overlapped)
+	r.expectSource(t, overlapped)
 }
 
 // testAddedPartitions reads whole topics in which the changes of a key lie in two partitions.

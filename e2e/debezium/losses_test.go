@@ -8,7 +8,7 @@ import (
 	"skein/e2e/internal/scratchpg"
 )
 
-// losses are the values that the connector changes before they reach Kafka, as docs/clients/consume-formats.md lists them.
+// losses are values that the connector changes before they reach Kafka, as docs/clients/consume-formats.md lists them.
 var losses = []struct {
 	column, definition, value string
 	copy                      string // the column's type in Skein, if it differs
@@ -34,7 +34,6 @@ func testLosses(t *testing.T, p *pipeline) {
 	}
 	p.SQL(original.create(), "INSERT INTO losses VALUES ("+values+")", "UPDATE losses SET id = id")
 	p.awaitSent(t)
-	dump(t, p)
 	arrived := func(connector string) scratchpg.Row {
 		r := &replica{schema: "losses_" + connector, connector: connector, flags: "--debezium"}
 		r.create(t, p, copied)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -60,9 +61,8 @@ const (
 // source is a PostgreSQL whose changes all connectors send to one broker.
 type source struct {
 	*scratchpg.Server
-	broker  *kafkatest.Broker
-	admin   *kadm.Client
-	connect *harness.Process
+	broker *kafkatest.Broker
+	admin  *kadm.Client
 }
 
 func startSource(t *testing.T) *source {
@@ -82,21 +82,54 @@ func startSource(t *testing.T) *source {
 	return s
 }
 
-// startConnectors waits until each connector has sent its snapshot.
-func (s *source) startConnectors(t *testing.T) {
+// startConnectors waits until each connector has sent its snapshot. The statement runs before the snapshots, and commits after them.
+func (s *source) startConnectors(t *testing.T, openStatement string) {
 	var texts []string
 	for _, name := range slices.Sorted(maps.Keys(connectors)) {
 		texts = append(texts, fmt.Sprintf(connectorProperties, name, s.Port, scratchpg.Password, firstPartitions)+connectors[name])
 	}
 	arguments, err := connectJars.ConnectArguments(s.broker, t.TempDir(), texts...)
 	harness.NoError(t, err)
-	s.connect = harness.StartProgram(t, "java", arguments...)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*harness.Timeout) // Java starts slowly on a busy machine.
-	defer cancel()
-	harness.EventuallyIn(ctx, t, "the connectors' streams", func(context.Context) error {
-		return s.allConnectors("pg_stat_replication WHERE state = 'streaming'")
-	})
+	// A new slot waits for the running transactions twice. It streams those that begin during its second wait.
+	open := s.begin(t, "SELECT")
+	harness.StartProgram(t, "java", arguments...)
+	for _, next := range []string{"SELECT", openStatement} {
+		s.awaitConnectors(t, "pg_locks WHERE NOT granted AND transactionid = '"+open.id+"'")
+		previous := open
+		open = s.begin(t, next)
+		previous.commit(t)
+	}
+	s.awaitConnectors(t, "pg_stat_replication WHERE state = 'streaming'")
+	open.commit(t)
 	s.awaitSent(t)
+}
+
+// transaction is open in the source.
+type transaction struct {
+	conn *pgconn.PgConn
+	id   string
+}
+
+func (s *source) begin(t *testing.T, statement string) transaction {
+	conn, err := pgconn.Connect(harness.Context(t), s.URL())
+	harness.NoError(t, err)
+	results, err := conn.Exec(harness.Context(t), "BEGIN; SELECT pg_current_xact_id(); "+statement).ReadAll()
+	harness.NoError(t, err)
+	return transaction{conn, string(results[1].Rows[0][0])}
+}
+
+func (x transaction) commit(t *testing.T) {
+	ctx := harness.Context(t)
+	harness.NoError(t, x.conn.Exec(ctx, "COMMIT").Close())
+	harness.NoError(t, x.conn.Close(ctx))
+}
+
+// awaitConnectors waits for allConnectors. Java starts slowly on a busy machine.
+func (s *source) awaitConnectors(t *testing.T, from string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*harness.Timeout)
+	defer cancel()
+	harness.EventuallyIn(ctx, t, from, func(context.Context) error { return s.allConnectors(from) })
 }
 
 // allConnectors returns an error unless the FROM clause gives a row for each connector.

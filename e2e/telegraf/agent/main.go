@@ -2,7 +2,8 @@
 // It is a module of its own, so that Telegraf's dependencies do not mix with Skein's.
 //
 // Its argument is a configuration file of Telegraf with one output. Its standard input has metrics in
-// InfluxDB's line protocol. An empty line flushes them. Telegraf's log goes to the standard error.
+// InfluxDB's line protocol. An empty line flushes them. Telegraf's log goes to the standard error,
+// with a line for each complete flush and each failed write.
 package main
 
 import (
