@@ -12,10 +12,10 @@ func TestDebezium(t *testing.T) {
 	w := newWorkload()
 	p.SQL(w.transactions(*changes)...)
 	p.SQL(overlapped.create(), "INSERT INTO overlapped VALUES (1, 'old'), (2, 'old'), (3, 'old')")
-	p.startConnectors(t, "UPDATE overlapped SET note = 'new' WHERE id = 1; DELETE FROM overlapped WHERE id = 2")
+	open := p.startConnectors(t, "UPDATE overlapped SET note = 'new' WHERE id = 1; DELETE FROM overlapped WHERE id = 2")
 
+	t.Run("write during the snapshot", func(t *testing.T) { testOverlap(t, p, open) })
 	t.Run("live", func(t *testing.T) { testLive(t, p, w) })
-	t.Run("write during the snapshot", func(t *testing.T) { testOverlap(t, p) })
 	t.Run("losses", func(t *testing.T) { testLosses(t, p) })
 	t.Run("added partitions", func(t *testing.T) { testAddedPartitions(t, p, w) })
 }
@@ -60,10 +60,13 @@ func testLive(t *testing.T, p *pipeline, w *workload) {
 var overlapped = table{name: "overlapped", key: id, columns: []column{{name: "note", definition: "text"}}}
 
 // testOverlap checks changes that follow the snapshot, although their position in the source's log is lower.
-func testOverlap(t *testing.T, p *pipeline) {
+func testOverlap(t *testing.T, p *pipeline, open transaction) {
 	r := &replica{schema: "overlap", connector: "envelope", flags: "--debezium --version-by position"}
 	r.create(t, p, overlapped)
 	r.consume(t, overlapped)
+	r.awaitEnd(t, overlapped.name)
+	open.commit(t)
+	p.awaitSent(t)
 	r.expectSource(t, overlapped)
 }
 

@@ -82,8 +82,8 @@ func startSource(t *testing.T) *source {
 	return s
 }
 
-// startConnectors waits until each connector has sent its snapshot. The statement runs before the snapshots, and commits after them.
-func (s *source) startConnectors(t *testing.T, openStatement string) {
+// startConnectors waits until each connector has sent its snapshot. It returns a transaction that ran the statement before the snapshots.
+func (s *source) startConnectors(t *testing.T, openStatement string) transaction {
 	var texts []string
 	for _, name := range slices.Sorted(maps.Keys(connectors)) {
 		texts = append(texts, fmt.Sprintf(connectorProperties, name, s.Port, scratchpg.Password, firstPartitions)+connectors[name])
@@ -100,8 +100,8 @@ func (s *source) startConnectors(t *testing.T, openStatement string) {
 		previous.commit(t)
 	}
 	s.awaitConnectors(t, "pg_stat_replication WHERE state = 'streaming'")
-	open.commit(t)
 	s.awaitSent(t)
+	return open
 }
 
 // transaction is open in the source.
