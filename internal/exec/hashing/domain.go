@@ -13,6 +13,7 @@ import (
 	"skein/internal/base/simd"
 	"skein/internal/base/threshold"
 	"skein/internal/exec/vec"
+	"skein/internal/numericvec"
 )
 
 // domain gives the values of one key column the codes below size. The code of NULL is size.
@@ -174,6 +175,11 @@ func (s *codeScratch) loadConstant(v *columnar.Vector) bool {
 func (s *codeScratch) load(v *columnar.Vector, sel []int32, n int) bool {
 	s.low, s.high = vec.Resize(s.low, n), s.high[:0]
 	rows := vec.Rows(sel, n)
+	if coltype.IsNumeric(v.Type) {
+		if words := numericvec.Words(v, v.Len); words != nil { // They are loaded like integers.
+			v = &columnar.Vector{Type: arrow.PrimitiveTypes.Int64, Len: v.Len, Valid: v.Valid, Data: columnar.Bytes(words)}
+		}
+	}
 	switch columnar.Width(v.Type) {
 	case 0:
 		s.high = vec.Resize(s.high, n)
@@ -267,7 +273,7 @@ func (l *valueList) emptied() *valueList {
 func (l *valueList) number(s *codeScratch, limit int) bool {
 	s.codes = vec.Resize(s.codes, len(s.low))
 	codes, lows, highs, seed := s.codes, s.low, s.high, l.seed
-	if len(highs) == 0 && len(lows) > 1 && bytes.Equal(columnar.Bytes(lows[1:]), columnar.Bytes(lows[:len(lows)-1])) {
+	if len(lows) > 1 && allEqual(lows) && allEqual(highs) {
 		lows = lows[:1] // as with a truncated time
 	}
 	for i, low := range lows {
@@ -296,4 +302,8 @@ func (l *valueList) number(s *codeScratch, limit int) bool {
 		copy(codes[filled:], codes[:filled])
 	}
 	return len(l.values) <= limit
+}
+
+func allEqual(words []uint64) bool {
+	return len(words) == 0 || bytes.Equal(columnar.Bytes(words[1:]), columnar.Bytes(words[:len(words)-1]))
 }
