@@ -129,7 +129,8 @@ type Error struct {
 	Hint    string // what to do, optional
 	// Position is the 1-based character in the statement text, 0 if unknown.
 	Position int
-	cause    error
+	Fields
+	cause error
 }
 
 // New returns an error with a formatted message. As with fmt.Errorf, a %w verb

@@ -7,6 +7,7 @@ import (
 	"skein/consensus"
 	"skein/internal/base/hlc"
 	"skein/internal/metastore"
+	"skein/internal/rowid"
 	"skein/sqlstate"
 	"skein/storage"
 	"skein/worker/internal/tabletscan"
@@ -44,12 +45,19 @@ func (n realNode) Propose(ctx context.Context, id catalog.TabletID, command stor
 		}
 	}
 	result, err := n.node.Host().Propose(consensus.FailFast(ctx), id, command)
-	if err == nil && result.Err != nil && result.Err.Code == sqlstate.UniqueViolation { // The error reveals a row.
+	if err != nil || result.Err == nil {
+		return result, err
+	}
+	refusal := *result.Err
+	refusal.Fields = sqlstate.ParseFields(&refusal) // The results in a tablet's log have no fields.
+	if refusal.Code == sqlstate.UniqueViolation {   // The error reveals a row.
 		if tablet, hosted := n.node.Host().Tablet(id); hosted {
+			refusal.Object = rowid.PrimaryKeyOf(tablet.Table())      // A tablet checks no other key.
 			_ = awaitVisible(ctx, n.Clock(), tablet.LastTimestamp()) // The refusal stands in any case.
 		}
 	}
-	return result, err
+	result.Err = &refusal
+	return result, nil
 }
 
 // carriesRows reports whether a command adds rows. Other commands must be accepted even on a full disk, because they

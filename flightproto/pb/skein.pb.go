@@ -275,7 +275,7 @@ func (x LockRequest_Mode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Mode.Descriptor instead.
 func (LockRequest_Mode) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{96, 0}
+	return file_skein_proto_rawDescGZIP(), []int{97, 0}
 }
 
 // Join makes the transaction one of the table's writers, for which CLOSE waits.
@@ -325,7 +325,7 @@ func (x LockRequest_Join) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockRequest_Join.Descriptor instead.
 func (LockRequest_Join) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{96, 1}
+	return file_skein_proto_rawDescGZIP(), []int{97, 1}
 }
 
 type LockResponse_Outcome int32
@@ -389,7 +389,7 @@ func (x LockResponse_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockResponse_Outcome.Descriptor instead.
 func (LockResponse_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{97, 0}
+	return file_skein_proto_rawDescGZIP(), []int{98, 0}
 }
 
 type Type struct {
@@ -7937,7 +7937,9 @@ type ErrorDetail struct {
 	// One of "", "stale_metadata", "tablet_moved", "tablet_split", "not_started",
 	// "reservation", "cancelled", "unavailable", "unknown_plan": what a gateway may
 	// do about it.
-	Reason        string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Always set. Releases up to 0.6 do not send it, and skip it.
+	Fields        *ErrorFields `protobuf:"bytes,7,opt,name=fields,proto3" json:"fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8014,6 +8016,90 @@ func (x *ErrorDetail) GetReason() string {
 	return ""
 }
 
+func (x *ErrorDetail) GetFields() *ErrorFields {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
+// ErrorFields is sqlstate.Fields.
+type ErrorFields struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	OfRow         bool                   `protobuf:"varint,1,opt,name=of_row,json=ofRow,proto3" json:"of_row,omitempty"` // the values of a row have caused the error
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Table         string                 `protobuf:"bytes,3,opt,name=table,proto3" json:"table,omitempty"`
+	Column        string                 `protobuf:"bytes,4,opt,name=column,proto3" json:"column,omitempty"`
+	Constraint    string                 `protobuf:"bytes,5,opt,name=constraint,proto3" json:"constraint,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErrorFields) Reset() {
+	*x = ErrorFields{}
+	mi := &file_skein_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErrorFields) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErrorFields) ProtoMessage() {}
+
+func (x *ErrorFields) ProtoReflect() protoreflect.Message {
+	mi := &file_skein_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErrorFields.ProtoReflect.Descriptor instead.
+func (*ErrorFields) Descriptor() ([]byte, []int) {
+	return file_skein_proto_rawDescGZIP(), []int{93}
+}
+
+func (x *ErrorFields) GetOfRow() bool {
+	if x != nil {
+		return x.OfRow
+	}
+	return false
+}
+
+func (x *ErrorFields) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ErrorFields) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+func (x *ErrorFields) GetColumn() string {
+	if x != nil {
+		return x.Column
+	}
+	return ""
+}
+
+func (x *ErrorFields) GetConstraint() string {
+	if x != nil {
+		return x.Constraint
+	}
+	return ""
+}
+
 // Frame wraps every message above.
 type Frame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8026,7 +8112,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8038,7 +8124,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[93]
+	mi := &file_skein_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8051,7 +8137,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{93}
+	return file_skein_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Frame) GetVersion() uint32 {
@@ -8086,7 +8172,7 @@ type Subtransaction struct {
 
 func (x *Subtransaction) Reset() {
 	*x = Subtransaction{}
-	mi := &file_skein_proto_msgTypes[94]
+	mi := &file_skein_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8098,7 +8184,7 @@ func (x *Subtransaction) String() string {
 func (*Subtransaction) ProtoMessage() {}
 
 func (x *Subtransaction) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[94]
+	mi := &file_skein_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8111,7 +8197,7 @@ func (x *Subtransaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subtransaction.ProtoReflect.Descriptor instead.
 func (*Subtransaction) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{94}
+	return file_skein_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Subtransaction) GetId() string {
@@ -8148,7 +8234,7 @@ type Uncommitted struct {
 
 func (x *Uncommitted) Reset() {
 	*x = Uncommitted{}
-	mi := &file_skein_proto_msgTypes[95]
+	mi := &file_skein_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8160,7 +8246,7 @@ func (x *Uncommitted) String() string {
 func (*Uncommitted) ProtoMessage() {}
 
 func (x *Uncommitted) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[95]
+	mi := &file_skein_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8173,7 +8259,7 @@ func (x *Uncommitted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncommitted.ProtoReflect.Descriptor instead.
 func (*Uncommitted) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{95}
+	return file_skein_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Uncommitted) GetTabletId() uint64 {
@@ -8262,7 +8348,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_skein_proto_msgTypes[96]
+	mi := &file_skein_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8274,7 +8360,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[96]
+	mi := &file_skein_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8287,7 +8373,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{96}
+	return file_skein_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *LockRequest) GetTransactionId() string {
@@ -8446,7 +8532,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_skein_proto_msgTypes[97]
+	mi := &file_skein_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8458,7 +8544,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[97]
+	mi := &file_skein_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8471,7 +8557,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{97}
+	return file_skein_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *LockResponse) GetOutcome() LockResponse_Outcome {
@@ -8539,7 +8625,7 @@ type KeepRequest struct {
 
 func (x *KeepRequest) Reset() {
 	*x = KeepRequest{}
-	mi := &file_skein_proto_msgTypes[98]
+	mi := &file_skein_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8551,7 +8637,7 @@ func (x *KeepRequest) String() string {
 func (*KeepRequest) ProtoMessage() {}
 
 func (x *KeepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[98]
+	mi := &file_skein_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8564,7 +8650,7 @@ func (x *KeepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest.ProtoReflect.Descriptor instead.
 func (*KeepRequest) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{98}
+	return file_skein_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *KeepRequest) GetAuthorization() []byte {
@@ -8625,7 +8711,7 @@ type KeepResponse struct {
 
 func (x *KeepResponse) Reset() {
 	*x = KeepResponse{}
-	mi := &file_skein_proto_msgTypes[99]
+	mi := &file_skein_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8637,7 +8723,7 @@ func (x *KeepResponse) String() string {
 func (*KeepResponse) ProtoMessage() {}
 
 func (x *KeepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[99]
+	mi := &file_skein_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8650,7 +8736,7 @@ func (x *KeepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse.ProtoReflect.Descriptor instead.
 func (*KeepResponse) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{99}
+	return file_skein_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *KeepResponse) GetWaits() []*KeepResponse_Wait {
@@ -8671,7 +8757,7 @@ type WriteHeader_TabletDeletes struct {
 
 func (x *WriteHeader_TabletDeletes) Reset() {
 	*x = WriteHeader_TabletDeletes{}
-	mi := &file_skein_proto_msgTypes[100]
+	mi := &file_skein_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8683,7 +8769,7 @@ func (x *WriteHeader_TabletDeletes) String() string {
 func (*WriteHeader_TabletDeletes) ProtoMessage() {}
 
 func (x *WriteHeader_TabletDeletes) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[100]
+	mi := &file_skein_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8726,7 +8812,7 @@ type LockRequest_KeySet struct {
 
 func (x *LockRequest_KeySet) Reset() {
 	*x = LockRequest_KeySet{}
-	mi := &file_skein_proto_msgTypes[101]
+	mi := &file_skein_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8738,7 +8824,7 @@ func (x *LockRequest_KeySet) String() string {
 func (*LockRequest_KeySet) ProtoMessage() {}
 
 func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[101]
+	mi := &file_skein_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8751,7 +8837,7 @@ func (x *LockRequest_KeySet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest_KeySet.ProtoReflect.Descriptor instead.
 func (*LockRequest_KeySet) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{96, 0}
+	return file_skein_proto_rawDescGZIP(), []int{97, 0}
 }
 
 func (x *LockRequest_KeySet) GetPrefix() []byte {
@@ -8794,7 +8880,7 @@ type KeepRequest_Rollback struct {
 
 func (x *KeepRequest_Rollback) Reset() {
 	*x = KeepRequest_Rollback{}
-	mi := &file_skein_proto_msgTypes[102]
+	mi := &file_skein_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8806,7 +8892,7 @@ func (x *KeepRequest_Rollback) String() string {
 func (*KeepRequest_Rollback) ProtoMessage() {}
 
 func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[102]
+	mi := &file_skein_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8819,7 +8905,7 @@ func (x *KeepRequest_Rollback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRequest_Rollback.ProtoReflect.Descriptor instead.
 func (*KeepRequest_Rollback) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{98, 0}
+	return file_skein_proto_rawDescGZIP(), []int{99, 0}
 }
 
 func (x *KeepRequest_Rollback) GetTransactionId() string {
@@ -8853,7 +8939,7 @@ type KeepResponse_Wait struct {
 
 func (x *KeepResponse_Wait) Reset() {
 	*x = KeepResponse_Wait{}
-	mi := &file_skein_proto_msgTypes[103]
+	mi := &file_skein_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8865,7 +8951,7 @@ func (x *KeepResponse_Wait) String() string {
 func (*KeepResponse_Wait) ProtoMessage() {}
 
 func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_skein_proto_msgTypes[103]
+	mi := &file_skein_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8878,7 +8964,7 @@ func (x *KeepResponse_Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepResponse_Wait.ProtoReflect.Descriptor instead.
 func (*KeepResponse_Wait) Descriptor() ([]byte, []int) {
-	return file_skein_proto_rawDescGZIP(), []int{99, 0}
+	return file_skein_proto_rawDescGZIP(), []int{100, 0}
 }
 
 func (x *KeepResponse_Wait) GetWaiter() string {
@@ -9556,14 +9642,23 @@ const file_skein_proto_rawDesc = "" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12\x14\n" +
 	"\x05clock\x18\x02 \x01(\x04R\x05clock\x12\x1f\n" +
 	"\vwall_micros\x18\x03 \x01(\x03R\n" +
-	"wallMicros\"\xa3\x01\n" +
+	"wallMicros\"\xd2\x01\n" +
 	"\vErrorDetail\x12\x1a\n" +
 	"\bsqlstate\x18\x01 \x01(\tR\bsqlstate\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06detail\x18\x03 \x01(\tR\x06detail\x12\x12\n" +
 	"\x04hint\x18\x04 \x01(\tR\x04hint\x12\x1a\n" +
 	"\bposition\x18\x05 \x01(\rR\bposition\x12\x16\n" +
-	"\x06reason\x18\x06 \x01(\tR\x06reason\"M\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\x12-\n" +
+	"\x06fields\x18\a \x01(\v2\x15.skein.v1.ErrorFieldsR\x06fields\"\x8a\x01\n" +
+	"\vErrorFields\x12\x15\n" +
+	"\x06of_row\x18\x01 \x01(\bR\x05ofRow\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05table\x18\x03 \x01(\tR\x05table\x12\x16\n" +
+	"\x06column\x18\x04 \x01(\tR\x06column\x12\x1e\n" +
+	"\n" +
+	"constraint\x18\x05 \x01(\tR\n" +
+	"constraint\"M\n" +
 	"\x05Frame\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12\x16\n" +
@@ -9680,7 +9775,7 @@ func file_skein_proto_rawDescGZIP() []byte {
 }
 
 var file_skein_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
+var file_skein_proto_msgTypes = make([]protoimpl.MessageInfo, 105)
 var file_skein_proto_goTypes = []any{
 	(WriteHeader_OnConflict)(0),       // 0: skein.v1.WriteHeader.OnConflict
 	(TransactRequest_Step)(0),         // 1: skein.v1.TransactRequest.Step
@@ -9781,17 +9876,18 @@ var file_skein_proto_goTypes = []any{
 	(*MetaRequest)(nil),               // 96: skein.v1.MetaRequest
 	(*MetaResponse)(nil),              // 97: skein.v1.MetaResponse
 	(*ErrorDetail)(nil),               // 98: skein.v1.ErrorDetail
-	(*Frame)(nil),                     // 99: skein.v1.Frame
-	(*Subtransaction)(nil),            // 100: skein.v1.Subtransaction
-	(*Uncommitted)(nil),               // 101: skein.v1.Uncommitted
-	(*LockRequest)(nil),               // 102: skein.v1.LockRequest
-	(*LockResponse)(nil),              // 103: skein.v1.LockResponse
-	(*KeepRequest)(nil),               // 104: skein.v1.KeepRequest
-	(*KeepResponse)(nil),              // 105: skein.v1.KeepResponse
-	(*WriteHeader_TabletDeletes)(nil), // 106: skein.v1.WriteHeader.TabletDeletes
-	(*LockRequest_KeySet)(nil),        // 107: skein.v1.LockRequest.KeySet
-	(*KeepRequest_Rollback)(nil),      // 108: skein.v1.KeepRequest.Rollback
-	(*KeepResponse_Wait)(nil),         // 109: skein.v1.KeepResponse.Wait
+	(*ErrorFields)(nil),               // 99: skein.v1.ErrorFields
+	(*Frame)(nil),                     // 100: skein.v1.Frame
+	(*Subtransaction)(nil),            // 101: skein.v1.Subtransaction
+	(*Uncommitted)(nil),               // 102: skein.v1.Uncommitted
+	(*LockRequest)(nil),               // 103: skein.v1.LockRequest
+	(*LockResponse)(nil),              // 104: skein.v1.LockResponse
+	(*KeepRequest)(nil),               // 105: skein.v1.KeepRequest
+	(*KeepResponse)(nil),              // 106: skein.v1.KeepResponse
+	(*WriteHeader_TabletDeletes)(nil), // 107: skein.v1.WriteHeader.TabletDeletes
+	(*LockRequest_KeySet)(nil),        // 108: skein.v1.LockRequest.KeySet
+	(*KeepRequest_Rollback)(nil),      // 109: skein.v1.KeepRequest.Rollback
+	(*KeepResponse_Wait)(nil),         // 110: skein.v1.KeepResponse.Wait
 }
 var file_skein_proto_depIdxs = []int32{
 	6,   // 0: skein.v1.Field.type:type_name -> skein.v1.Type
@@ -9893,7 +9989,7 @@ var file_skein_proto_depIdxs = []int32{
 	53,  // 96: skein.v1.StartRequest.exchanges:type_name -> skein.v1.Exchange
 	12,  // 97: skein.v1.StartRequest.parameters:type_name -> skein.v1.Literal
 	89,  // 98: skein.v1.StartRequest.write:type_name -> skein.v1.WriteHeader
-	101, // 99: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	102, // 99: skein.v1.StartRequest.uncommitted:type_name -> skein.v1.Uncommitted
 	58,  // 100: skein.v1.StartRequest.sought:type_name -> skein.v1.SoughtKeys
 	54,  // 101: skein.v1.Program.fragments:type_name -> skein.v1.Fragment
 	53,  // 102: skein.v1.Program.exchanges:type_name -> skein.v1.Exchange
@@ -9901,9 +9997,9 @@ var file_skein_proto_depIdxs = []int32{
 	71,  // 104: skein.v1.Ticket.keys:type_name -> skein.v1.KeysRequest
 	63,  // 105: skein.v1.Ticket.lookup:type_name -> skein.v1.LookupRequest
 	57,  // 106: skein.v1.Partition.start:type_name -> skein.v1.StartRequest
-	101, // 107: skein.v1.LookupRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	102, // 108: skein.v1.LookupRequest.lock:type_name -> skein.v1.LockRequest
-	103, // 109: skein.v1.LookupResponse.lock:type_name -> skein.v1.LockResponse
+	102, // 107: skein.v1.LookupRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	103, // 108: skein.v1.LookupRequest.lock:type_name -> skein.v1.LockRequest
+	104, // 109: skein.v1.LookupResponse.lock:type_name -> skein.v1.LockResponse
 	64,  // 110: skein.v1.PullEnd.lookup:type_name -> skein.v1.LookupResponse
 	73,  // 111: skein.v1.KeysRequest.sets:type_name -> skein.v1.KeySet
 	35,  // 112: skein.v1.StealResponse.ranges:type_name -> skein.v1.TabletRange
@@ -9913,32 +10009,33 @@ var file_skein_proto_depIdxs = []int32{
 	87,  // 116: skein.v1.FragmentReport.operators:type_name -> skein.v1.OperatorReport
 	88,  // 117: skein.v1.OperatorReport.scan:type_name -> skein.v1.ScanReport
 	0,   // 118: skein.v1.WriteHeader.on_conflict:type_name -> skein.v1.WriteHeader.OnConflict
-	106, // 119: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
+	107, // 119: skein.v1.WriteHeader.tablet_deletes:type_name -> skein.v1.WriteHeader.TabletDeletes
 	92,  // 120: skein.v1.WriteHeader.staged:type_name -> skein.v1.WriteResult
 	93,  // 121: skein.v1.WriteResult.changes:type_name -> skein.v1.Changes
 	92,  // 122: skein.v1.WriteResult.tablets:type_name -> skein.v1.WriteResult
 	1,   // 123: skein.v1.TransactRequest.step:type_name -> skein.v1.TransactRequest.Step
-	100, // 124: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
+	101, // 124: skein.v1.TransactRequest.subtransactions:type_name -> skein.v1.Subtransaction
 	89,  // 125: skein.v1.TransactRequest.write:type_name -> skein.v1.WriteHeader
 	94,  // 126: skein.v1.TransactRequest.steps:type_name -> skein.v1.TransactRequest
 	2,   // 127: skein.v1.TransactResponse.outcome:type_name -> skein.v1.TransactResponse.Outcome
 	93,  // 128: skein.v1.TransactResponse.changes:type_name -> skein.v1.Changes
 	95,  // 129: skein.v1.TransactResponse.steps:type_name -> skein.v1.TransactResponse
-	100, // 130: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
-	35,  // 131: skein.v1.Uncommitted.prechecked:type_name -> skein.v1.TabletRange
-	101, // 132: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
-	3,   // 133: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
-	4,   // 134: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
-	107, // 135: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
-	5,   // 136: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
-	109, // 137: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
-	108, // 138: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
-	109, // 139: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
-	140, // [140:140] is the sub-list for method output_type
-	140, // [140:140] is the sub-list for method input_type
-	140, // [140:140] is the sub-list for extension type_name
-	140, // [140:140] is the sub-list for extension extendee
-	0,   // [0:140] is the sub-list for field type_name
+	99,  // 130: skein.v1.ErrorDetail.fields:type_name -> skein.v1.ErrorFields
+	101, // 131: skein.v1.Uncommitted.subtransactions:type_name -> skein.v1.Subtransaction
+	35,  // 132: skein.v1.Uncommitted.prechecked:type_name -> skein.v1.TabletRange
+	102, // 133: skein.v1.LockRequest.uncommitted:type_name -> skein.v1.Uncommitted
+	3,   // 134: skein.v1.LockRequest.mode:type_name -> skein.v1.LockRequest.Mode
+	4,   // 135: skein.v1.LockRequest.join:type_name -> skein.v1.LockRequest.Join
+	108, // 136: skein.v1.LockRequest.key_set:type_name -> skein.v1.LockRequest.KeySet
+	5,   // 137: skein.v1.LockResponse.outcome:type_name -> skein.v1.LockResponse.Outcome
+	110, // 138: skein.v1.KeepRequest.waits:type_name -> skein.v1.KeepResponse.Wait
+	109, // 139: skein.v1.KeepRequest.rollback:type_name -> skein.v1.KeepRequest.Rollback
+	110, // 140: skein.v1.KeepResponse.waits:type_name -> skein.v1.KeepResponse.Wait
+	141, // [141:141] is the sub-list for method output_type
+	141, // [141:141] is the sub-list for method input_type
+	141, // [141:141] is the sub-list for extension type_name
+	141, // [141:141] is the sub-list for extension extendee
+	0,   // [0:141] is the sub-list for field type_name
 }
 
 func init() { file_skein_proto_init() }
@@ -9995,7 +10092,7 @@ func file_skein_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_skein_proto_rawDesc), len(file_skein_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   104,
+			NumMessages:   105,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -89,8 +89,9 @@ func (k *Key) CanFail() bool { return slices.ContainsFunc(k.Parts, planner.CanFa
 
 // Blame adds the index's name to an error from its expressions.
 func (k *Key) Blame(err error) error {
-	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code[:2] == "22" {
-		return cause.WithDetail("Index %q computes %.200s.", k.Index.Name, bind.FormatIndexKey(k.Table, k.Index))
+	if cause, ok := errors.AsType[*sqlstate.Error](sqlstate.InWrite(err)); ok && cause.OfRow && cause.Code[:2] != "23" {
+		return cause.WithDetail("Index %q computes %.200s.", k.Index.Name, bind.FormatIndexKey(k.Table, k.Index)).
+			Because(sqlstate.InIndex, sqlstate.Object{Table: k.Table.Name, Constraint: k.Index.Name})
 	}
 	return err
 }

@@ -18,20 +18,18 @@ import (
 	"skein/sqlstate"
 )
 
-// The message of a data exception may quote a value of the row. If an expression of the table has raised
-// it, the detail begins with one of these texts and a quoted name.
-const (
-	InGenerated = "The error is in a generated column of table "
-	InCheck     = "The error is in check constraint "
-	InIndex     = "Index " // See indexkey.Key.Blame.
-)
-
-// blame adds the failing expression's place and name to a data exception.
-func blame(err error, place, name string) error {
-	if cause, ok := errors.AsType[*sqlstate.Error](err); ok && cause.Code[:2] == "22" {
-		return cause.WithDetail("%s", strings.TrimSpace(fmt.Sprintf("%s%q. %s", place, name, cause.Detail)))
+// blame names the expression that has failed for a row. An empty check stands for the table's generated columns.
+func blame(err error, t *catalog.Table, check string) error {
+	cause, ok := errors.AsType[*sqlstate.Error](sqlstate.InWrite(err))
+	if !ok || !cause.OfRow || cause.Code[:2] == "23" { // The violation of a domain names its constraint, and quotes no value.
+		return err
 	}
-	return err
+	reason, place := sqlstate.InCheck, fmt.Sprintf("check constraint %q", check)
+	if check == "" {
+		reason, place = sqlstate.InGenerated, fmt.Sprintf("a generated column of table %q", t.Name)
+	}
+	detail := strings.TrimSpace(fmt.Sprintf("The error is in %s. %s", place, cause.Detail))
+	return cause.WithDetail("%s", detail).Because(reason, sqlstate.Object{Table: t.Name, Constraint: check})
 }
 
 func (r *Rules) check(ctx context.Context, b *columnar.Batch) (err error) {
@@ -48,7 +46,7 @@ func (r *Rules) check(ctx context.Context, b *columnar.Batch) (err error) {
 	eval.SetQuota(quota, r.violated...)
 	for i, violated := range r.violated {
 		if r.failed, err = quota.Filter(ctx, violated, b, r.failed[:0]); err != nil {
-			return blame(err, InCheck, r.table.Checks[i].Name)
+			return blame(err, r.table, r.table.Checks[i].Name)
 		}
 		if len(r.failed) > 0 {
 			return r.violation(r.table.Checks[i], b, int(r.failed[0]))
@@ -69,22 +67,24 @@ func (r *Rules) violation(check catalog.Check, b *columnar.Batch, row int) error
 		}
 	}
 	return sqlstate.New(sqlstate.CheckViolation, "new row for relation %q violates check constraint %q", r.table.Name, check.Name).
-		WithDetail("CHECK (%.200s) is false for the row (%.400s).", semantics.Shown(check.Expr), strings.Join(values, ", "))
+		WithDetail("CHECK (%.200s) is false for the row (%.400s).", semantics.Shown(check.Expr), strings.Join(values, ", ")).
+		Because(sqlstate.FailedCheck, sqlstate.Object{Table: r.table.Name, Constraint: check.Name})
 }
 
 // checkColumn enforces NOT NULL, the range of an oid and the length of a VARCHAR(n).
 func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
 	c, v := &t.Columns[i], b.Cols[i]
+	column := sqlstate.Object{Table: t.Name, Column: c.Name}
 	if !c.Nullable && v.Valid != nil {
 		if row := firstRow(b, v.IsNull); row >= 0 {
 			return sqlstate.New(sqlstate.NotNullViolation,
 				"null value in column %q of relation %q violates not-null constraint", c.Name, t.Name).
-				WithDetail("Row %d of the batch is null there.", row+1)
+				WithDetail("Row %d of the batch is null there.", row+1).Because(sqlstate.NullValue, column)
 		}
 	}
 	if c.Declared.OID {
 		if row := firstRow(b, func(row int) bool { return beyondOIDs(v, row) != 0 }); row >= 0 {
-			return pgtypes.OIDOutOfRange(beyondOIDs(v, row), c.Name).WithDetail("It is in row %d of the batch.", row+1)
+			return pgtypes.OIDOutOfRange(beyondOIDs(v, row), c.Name).WithDetail("It is in row %d of the batch.", row+1).Because(sqlstate.BadValue, column)
 		}
 	}
 	if c.MaxLength == 0 {
@@ -93,7 +93,7 @@ func checkColumn(t *catalog.Table, i int, b *columnar.Batch) error {
 	row := firstRow(b, func(row int) bool { return overlong(v, row, c.MaxLength) > 0 })
 	if row >= 0 {
 		return sqlstate.New(sqlstate.StringTooLong, "value too long for column %q of type %s(%d)", c.Name, c.TextKind(), c.MaxLength).
-			WithDetail("Row %d of the batch has %d characters.", row+1, overlong(v, row, c.MaxLength))
+			WithDetail("Row %d of the batch has %d characters.", row+1, overlong(v, row, c.MaxLength)).Because(sqlstate.BadValue, column)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 // Domains are the compiled constraints of the domains of a table's columns. They are not safe for concurrent use.
 type Domains struct {
+	table  *catalog.Table
 	budget *exec.Budget
 	tests  []domainTest
 	failed []int32 // scratch of Check
@@ -28,7 +29,7 @@ type domainTest struct {
 
 // NewDomains compiles the domains of a table. A materialized view stores whatever its query returns.
 func NewDomains(ctx context.Context, t *catalog.Table, budget *exec.Budget) (Domains, error) {
-	d := Domains{budget: budget}
+	d := Domains{table: t, budget: budget}
 	if t.View != nil || !catalog.HasDomains(t.Columns) {
 		return d, nil
 	}
@@ -39,12 +40,12 @@ func NewDomains(ctx context.Context, t *catalog.Table, budget *exec.Budget) (Dom
 		}
 		tests, err := bind.DomainTests(ctx, t, i)
 		if err != nil {
-			return d, err
+			return d, sqlstate.ForAnyRow(err)
 		}
 		for _, test := range tests {
 			violated, err := exec.Compile(test.Violated, schema)
 			if err != nil {
-				return d, err
+				return d, sqlstate.ForAnyRow(err)
 			}
 			d.tests = append(d.tests, domainTest{test, i, violated})
 		}
@@ -62,13 +63,25 @@ func (d *Domains) Check(ctx context.Context, b *columnar.Batch) (err error) {
 	for _, t := range d.tests {
 		eval.SetQuota(quota, t.violated)
 		if d.failed, err = quota.Filter(ctx, t.violated, b, d.failed[:0]); err != nil {
-			return blame(err, InCheck, t.Constraint)
+			return blame(err, d.table, t.Constraint)
 		}
 		if len(d.failed) > 0 {
-			return sqlstate.New(t.Code, "%s", t.Message)
+			return d.violation(t)
 		}
 	}
 	return nil
+}
+
+func (d *Domains) violation(t domainTest) error {
+	reason := sqlstate.BadValue
+	switch t.Code {
+	case sqlstate.CheckViolation:
+		reason = sqlstate.FailedCheck
+	case sqlstate.NotNullViolation:
+		reason = sqlstate.NullValue
+	}
+	object := sqlstate.Object{Table: d.table.Name, Column: d.table.Columns[t.ordinal].Name, Constraint: t.Constraint}
+	return sqlstate.New(t.Code, "%s", t.Message).Because(reason, object)
 }
 
 // OnlyAssigned stops checking the domains of the columns that keep their values. Unlike a table's check, a domain applies only

@@ -16,6 +16,7 @@ import (
 	"skein/internal/indexkey"
 	"skein/planner"
 	"skein/sql/bind"
+	"skein/sqlstate"
 )
 
 // Rules are the compiled rules of one table for one statement. They are not safe for
@@ -45,6 +46,11 @@ func (c *computed) add(ordinal int, e planner.Expr, schema *arrow.Schema) error 
 
 // New compiles the rules of a table. Computed text is charged to the budget.
 func New(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, error) {
+	r, err := compile(ctx, t, budget)
+	return r, sqlstate.ForAnyRow(err)
+}
+
+func compile(ctx context.Context, t *catalog.Table, budget *exec.Budget) (*Rules, error) {
 	domains, err := NewDomains(ctx, t, budget)
 	if err != nil {
 		return nil, err
@@ -145,7 +151,7 @@ func (r *Rules) compute(ctx context.Context, c *computed, b *columnar.Batch, emi
 	if err == nil || emitted != nil || c == &r.fitted {
 		return err
 	}
-	return blame(err, InGenerated, r.table.Name)
+	return blame(err, r.table, "")
 }
 
 // Apply is Generate, but fails at the first row that violates a constraint.

@@ -144,7 +144,7 @@ func (b *binder) bindStatement(stmt *parse.Statement, params []arrow.DataType) (
 // boundBy returns a statement with what its binder has recorded.
 func boundBy(b *binder, bound Statement) *Bound {
 	query, _ := bound.(*Query)
-	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: b.Session.Zone, notes: b.Notes, clock: b.Scalar.Clock, present: b.History.Present, failure: b.RowSecurity.Failure,
+	return &Bound{statementClock: b.Scalar.Clock && query != nil && readsStatementClock(query.Node), Statement: bound, Params: b.Types.Params.Types(), uses: b.Types.Params.Uses(), limits: b.Limits.Deferred, openFrames: b.Scalar.OpenFrames(), zone: b.Session.Zone, notes: b.Notes, clock: b.Scalar.Clock, present: b.History.Present, failure: sqlstate.ForAnyRow(b.RowSecurity.Failure),
 		VolatileScans: b.Resolver.Volatile.Scans}
 }
 

@@ -9,6 +9,7 @@ import (
 	"skein/planner"
 	"skein/sql/internal/querybind"
 	"skein/sql/parse"
+	"skein/sqlstate"
 )
 
 // RowCheck holds the policies that rows must pass, or else their statement fails. A nil RowCheck
@@ -32,6 +33,8 @@ type RowTest struct {
 	Passing planner.Node
 	// Violation is the error for a row that fails.
 	Violation error
+	// Broken says that an error in the condition does not depend on the row.
+	Broken bool
 }
 
 // HasQuery reports whether a test of the check has a subquery.
@@ -107,7 +110,7 @@ func IngestCheck(ctx context.Context, session Session, tables Catalog, t *catalo
 	}
 	b := newBinder(ctx, statements[0], session, tables, nil)
 	check, err := copiedRows(b, t, -1)
-	if err = cmp.Or(err, b.Resolver.Denied(), b.RowSecurity.Failure); err != nil {
+	if err = cmp.Or(err, b.Resolver.Denied(), sqlstate.ForAnyRow(b.RowSecurity.Failure)); err != nil {
 		return nil, err
 	}
 	now := &substitution{zone: session.Zone, now: querybind.ClockIn(ctx)}

@@ -142,8 +142,9 @@ func (p targetPolicies) check(subject, note string, tests ...policyTest) (*RowCh
 			if condition.Policy != "" {
 				name = " " + strconv.Quote(condition.Policy)
 			}
-			bound := RowTest{Holds: condition.Holds}
-			bound.Violation = sqlstate.New(sqlstate.InsufficientPrivilege, "%s violates row-level security policy%s%s for table %q", subject, name, note, p.table.Name)
+			bound := RowTest{Holds: condition.Holds, Broken: p.policies.IsBroken(condition)}
+			bound.Violation = sqlstate.New(sqlstate.InsufficientPrivilege, "%s violates row-level security policy%s%s for table %q", subject, name, note, p.table.Name).
+				Because(sqlstate.FailedPolicy, sqlstate.Object{Table: p.table.Name})
 			if decorrelate.HasSubquery(condition.Holds) {
 				passing, err := p.query.Decorrelator.Filter(&planner.Scan{Table: c.Rows, Alias: p.table.Name, Projection: projection}, condition.Holds)
 				if err != nil {

@@ -92,6 +92,9 @@ func ToStatus(err error) error {
 		Hint:     clip(user.Hint),
 		Position: uint32(max(user.Position, 0)),
 		Reason:   string(ReasonOf(err)),
+		Fields: &pb.ErrorFields{
+			OfRow: user.OfRow, Reason: string(user.Reason), Table: clip(user.Table), Column: clip(user.Column), Constraint: clip(user.Constraint),
+		},
 	}
 	code := grpcCode(user.Code)
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -236,6 +239,12 @@ func fromDetail(st *status.Status, detail *pb.ErrorDetail) error {
 	}
 	e := remote(sqlstate.Code(detail.GetSqlstate()), detail.GetMessage(), cause)
 	e.Detail, e.Hint, e.Position = detail.GetDetail(), detail.GetHint(), int(detail.GetPosition())
+	if f := detail.GetFields(); f != nil {
+		e.OfRow, e.Reason = f.GetOfRow(), sqlstate.Reason(f.GetReason())
+		e.Object = sqlstate.Object{Table: f.GetTable(), Column: f.GetColumn(), Constraint: f.GetConstraint()}
+	} else {
+		e.Fields = sqlstate.ParseFields(e)
+	}
 	return &ReasonError{Reason: Reason(detail.GetReason()), Err: e, fromPeer: true}
 }
 

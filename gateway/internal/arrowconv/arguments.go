@@ -141,7 +141,7 @@ func (a *Argument) named(err error) error {
 	}
 	named := *user
 	named.Message = fmt.Sprintf("parameter $%d: %s", a.ordinal, user.Message)
-	return &named
+	return sqlstate.InWrite(&named)
 }
 
 // maxCasts bounds the compiled conversions of a Caster.
@@ -212,7 +212,7 @@ func (c *Caster) CheckExact(a *Argument, to arrow.DataType, zone string) error {
 		if len(rows) > 0 {
 			text, _ := exec.FormatValue(nil, v, int(rows[0]))
 			return sqlstate.New(sqlstate.NumericOutOfRange, "value %s does not fit parameter $%d of type %s without loss",
-				text, a.ordinal, catalog.TypeName(to))
+				text, a.ordinal, catalog.TypeName(to)).Because(sqlstate.BadValue, sqlstate.Object{})
 		}
 	}
 	return nil
@@ -254,7 +254,7 @@ func (c *Caster) fill(sets [][]*planner.Literal, a *Argument, dt arrow.DataType,
 		}
 		for row, set := range sets[:n] {
 			if set[a.ordinal-1], err = LiteralAt(v, row, dt); err != nil {
-				return err
+				return sqlstate.InWrite(err)
 			}
 		}
 		sets = sets[n:]

@@ -254,6 +254,7 @@ func (c *Converter) in(name string, err error) error {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	named := *user
+	named.Table, named.Column = c.table.Name, name
 	named.Message = what + ": " + user.Message
 	return &named
 }

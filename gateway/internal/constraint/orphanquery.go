@@ -106,14 +106,13 @@ func firstColumns(n int) []int {
 // NotPresent returns error 23503 for a child row whose encoded key has no parent.
 func NotPresent(r catalog.Reference, key []byte) *sqlstate.Error {
 	return sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", r.Child.Name, r.Key.Name).
-		WithDetail("%s is not present in table %q.", r.Child.DescribeKey(r.ChildOrdinals(), key), r.Parent.Name)
+		WithDetail("%s is not present in table %q.", r.Child.DescribeKey(r.ChildOrdinals(), key), r.Parent.Name).
+		Because(sqlstate.MissingParent, sqlstate.Object{Table: r.Child.Name, Constraint: r.Key.Name})
 }
-
-// removedParent begins the message of StillReferenced.
-const removedParent = "update or delete on table"
 
 // StillReferenced returns error 23503 for a removed key, in encoded form, that a child row still references.
 func StillReferenced(r catalog.Reference, key []byte) *sqlstate.Error {
-	return sqlstate.New(sqlstate.ForeignKeyViolation, removedParent+" %q violates foreign key constraint %q on table %q", r.Parent.Name, r.Key.Name, r.Child.Name).
-		WithDetail("%s is still referenced from table %q.", r.Parent.DescribeKey(r.ParentOrdinals(), key), r.Child.Name)
+	return sqlstate.New(sqlstate.ForeignKeyViolation, "update or delete on table %q violates foreign key constraint %q on table %q", r.Parent.Name, r.Key.Name, r.Child.Name).
+		WithDetail("%s is still referenced from table %q.", r.Parent.DescribeKey(r.ParentOrdinals(), key), r.Child.Name).
+		Because(sqlstate.StillReferenced, sqlstate.Object{Table: r.Child.Name, Constraint: r.Key.Name})
 }

@@ -3,12 +3,9 @@ package constraint
 import (
 	"errors"
 	"slices"
-	"strconv"
-	"strings"
 
 	"skein/catalog"
 	"skein/internal/metastore"
-	"skein/internal/rowrules"
 	"skein/sqlstate"
 )
 
@@ -29,19 +26,20 @@ func QuotesValues(err error) bool {
 	case sqlstate.UniqueViolation, sqlstate.ForeignKeyViolation, sqlstate.CheckViolation:
 		return true
 	}
-	return inExpression(cause) || cause.Code == sqlstate.SerializationFailure && strings.HasPrefix(cause.Detail, "Key (")
+	return inExpression(cause) || cause.Reason == sqlstate.HeldKey
 }
 
 // inExpression reports whether an expression of a table has failed for a row. The message then has the values.
 func inExpression(cause *sqlstate.Error) bool {
-	return strings.HasPrefix(string(cause.Code), "22") &&
-		slices.ContainsFunc([]string{rowrules.InGenerated, rowrules.InCheck, rowrules.InIndex}, func(place string) bool { return strings.HasPrefix(cause.Detail, place+`"`) })
+	return cause.Reason == sqlstate.InGenerated || cause.Reason == sqlstate.InCheck || cause.Reason == sqlstate.InIndex
 }
 
 // WithoutValues replaces the values in an error for which QuotesValues is true with the reason why they are hidden.
 func WithoutValues(cause *sqlstate.Error, reason string) error {
 	if inExpression(cause) {
+		fields := cause.Fields
 		cause = sqlstate.New(cause.Code, "a generated column, a check constraint or an index cannot be computed for a row")
+		cause.Fields = fields
 	}
 	return cause.WithDetail("The values are hidden, because %s.", reason)
 }
@@ -50,7 +48,7 @@ func WithoutValues(cause *sqlstate.Error, reason string) error {
 // write to the given tables, or from a referential action that the write has triggered.
 //
 // Workers raise such errors too, and have no information about the role. Redact therefore identifies the constraint by
-// its name in the error. If no constraint matches, the role must be able to read all the tables.
+// the error's fields. If no constraint matches, the role must be able to read all the tables.
 func Redact(err error, meta *metastore.MetaSnapshot, access metastore.Access, written ...Written) error {
 	if access.Superuser || !QuotesValues(err) {
 		return err
@@ -101,58 +99,49 @@ type quoted struct {
 // quotedBy returns the columns of the table's constraints that an error names.
 func (w Written) quotedBy(meta *metastore.MetaSnapshot, cause *sqlstate.Error) (list []quoted) {
 	t := w.Table
-	add := func(name string, columns []int) {
-		if cause.Code == sqlstate.SerializationFailure { // It names the table in place of the key.
-			name = t.Name
-		}
-		if strings.Contains(cause.Message, strconv.Quote(name)) {
+	// add takes a constraint of the table named owner. A name that the error lacks matches all.
+	add := func(owner, constraint string, columns []int) {
+		if (cause.Table == "" || cause.Table == owner) && (cause.Constraint == "" || cause.Constraint == constraint) {
 			list = append(list, quoted{t, columns})
 		}
 	}
 	stored := func(columns []int) []int {
 		return slices.DeleteFunc(columns, func(at int) bool { return slices.Contains(w.Supplied, at) })
 	}
-	blamed := func(place, name string, columns []int) {
-		if strings.HasPrefix(cause.Detail, place+strconv.Quote(name)) {
-			list = append(list, quoted{t, stored(columns)})
-		}
-	}
-	switch {
-	case inExpression(cause):
-		blamed(rowrules.InGenerated, t.Name, firstColumns(len(t.Columns)))
+	switch cause.Reason {
+	case sqlstate.InGenerated:
+		add(t.Name, "", stored(firstColumns(len(t.Columns))))
+	case sqlstate.InCheck, sqlstate.FailedCheck:
 		for at := range t.Columns {
 			for _, o := range t.Columns[at].Domains() {
 				for _, check := range o.Domain.Checks {
-					blamed(rowrules.InCheck, check.Name, []int{at})
+					add(t.Name, check.Name, stored([]int{at}))
 				}
 			}
 		}
 		for _, check := range t.Checks {
-			blamed(rowrules.InCheck, check.Name, t.Ordinals(check.Columns))
+			add(t.Name, check.Name, stored(t.Ordinals(check.Columns)))
 		}
+	case sqlstate.InIndex:
 		for _, x := range t.Indexes {
-			blamed(rowrules.InIndex, x.Name, t.Ordinals(x.Columns))
+			add(t.Name, x.Name, stored(t.Ordinals(x.Columns)))
 		}
-	case cause.Code == sqlstate.CheckViolation:
-		for _, check := range t.Checks {
-			add(check.Name, stored(t.Ordinals(check.Columns)))
-		}
-	case cause.Code != sqlstate.ForeignKeyViolation:
+	case sqlstate.DuplicateKey, sqlstate.HeldKey:
 		if len(t.PrimaryKey) > 0 {
-			add(t.PrimaryKeyName(), t.PrimaryKey)
+			add(t.Name, t.PrimaryKeyName(), t.PrimaryKey)
 		}
 		for _, x := range t.Indexes {
 			if x.Unique {
-				add(x.Name, t.Ordinals(x.Columns))
+				add(t.Name, x.Name, t.Ordinals(x.Columns))
 			}
 		}
-	case strings.HasPrefix(cause.Message, removedParent):
+	case sqlstate.StillReferenced:
 		for _, r := range meta.ReferencesTo(t.ID) {
-			add(r.Key.Name, t.Ordinals(r.Key.ParentColumns))
+			add(r.Child.Name, r.Key.Name, t.Ordinals(r.Key.ParentColumns))
 		}
-	default:
+	case sqlstate.MissingParent:
 		for _, key := range t.ForeignKeys {
-			add(key.Name, t.Ordinals(key.Columns))
+			add(t.Name, key.Name, t.Ordinals(key.Columns))
 		}
 	}
 	return list

@@ -178,13 +178,15 @@ func collisionOf(x *indexkey.Key, found *columnar.Batch) error {
 		return violation(x, key)
 	}
 	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access to %q due to a concurrent insert of the same key", x.Table.Name).
-		WithDetail("%s is being inserted by another transaction.", x.Describe(key)).WithHint("Run the transaction again.")
+		WithDetail("%s is being inserted by another transaction.", x.Describe(key)).WithHint("Run the transaction again.").
+		Because(sqlstate.HeldKey, sqlstate.Object{Table: x.Table.Name, Constraint: x.Index.Name})
 }
 
 // violation returns error 23505 for an encoded key.
 func violation(x *indexkey.Key, key []byte) error {
 	return sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Index.Name).
-		WithDetail("%s already exists.", x.Describe(key))
+		WithDetail("%s already exists.", x.Describe(key)).
+		Because(sqlstate.DuplicateKey, sqlstate.Object{Table: x.Table.Name, Constraint: x.Index.Name})
 }
 
 func atLeast(n planner.Node, column int, least int64) planner.Expr {

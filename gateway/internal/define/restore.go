@@ -255,7 +255,8 @@ func (r *restoration) checkReferences(ctx context.Context, t *catalog.Table, che
 				return sqlstate.New(sqlstate.ForeignKeyViolation, "cannot restore table %s: that would violate foreign key constraint %q of table %s",
 					t.QualifiedName(), ref.Key.Name, ref.Child.QualifiedName()).
 					WithDetail("%s would not be present in table %q.", ref.Child.DescribeKey(ref.ChildOrdinals(), catalog.AppendKey(nil, b.Cols, row)), ref.Parent.Name).
-					WithHint("Restore both tables in one statement, as in RESTORE TABLE a, b AS OF SYSTEM TIME x, or correct the other table first.")
+					WithHint("Restore both tables in one statement, as in RESTORE TABLE a, b AS OF SYSTEM TIME x, or correct the other table first.").
+					Because(sqlstate.MissingParent, sqlstate.Object{Table: ref.Child.Name, Constraint: ref.Key.Name})
 			})
 		})
 		if err != nil {

@@ -101,7 +101,7 @@ func (e *Executor) findDuplicates(ctx context.Context, env txn.Env, plan *bind.A
 			return batchutil.EachRow(b, func(row int) error {
 				return sqlstate.New(sqlstate.UniqueViolation, "could not create unique index %q", x.Name).
 					WithDetail("%s is duplicated.", key.Describe(catalog.AppendKey(nil, b.Cols[:len(key.Parts)], row))).
-					WithHint("Remove the duplicates first.")
+					WithHint("Remove the duplicates first.").Because(sqlstate.DuplicateKey, sqlstate.Object{Table: plan.Table.Name, Constraint: x.Name})
 			})
 		})
 		if err != nil {

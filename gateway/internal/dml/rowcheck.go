@@ -15,6 +15,7 @@ import (
 	"skein/internal/rowrules"
 	"skein/planner"
 	"skein/sql/bind"
+	"skein/sqlstate"
 )
 
 // RowChecker runs a bind.RowCheck. A nil RowChecker passes all rows.
@@ -84,6 +85,9 @@ func (k *RowChecker) Stored(ctx context.Context, rows *columnar.Batch) error {
 			passed, err = k.query(ctx, test.Passing, rows)
 		} else {
 			passed, err = k.evaluate(ctx, k.holds[i], rows)
+		}
+		if err != nil && test.Broken {
+			return sqlstate.ForAnyRow(err)
 		}
 		if err != nil {
 			return err

@@ -132,6 +132,9 @@ func (h *handler[S]) runUpdate(ctx context.Context, tx *txn.Transaction, e *Exec
 	}
 	done, err := h.runChecked(ctx, tx, e, r)
 	if err != nil {
+		if slices.Contains(rowKinds, h.kind) {
+			err = sqlstate.InWrite(err)
+		}
 		err = e.sessions.Redact(ctx, tx, err, writtenBy(r.Statement.Bound.Statement, r.Statement.Target)...)
 	} else if before != nil {
 		define.NoteLostPolicies(ctx, before, e.txns.Catalog(tx))
@@ -209,8 +212,12 @@ func (e *Executor) confirmBinding(ctx context.Context, tx *txn.Transaction, r *d
 	return err
 }
 
-// writingKinds are the kinds of statements that change or lock rows, or change definitions.
-var writingKinds = []string{"insert", "update", "delete", "merge", "with", "lock", "ddl"}
+var (
+	// rowKinds are the kinds of statements that change rows.
+	rowKinds = []string{"insert", "update", "delete", "merge", "with"}
+	// writingKinds are those, and the kinds that lock rows or change definitions.
+	writingKinds = slices.Concat(rowKinds, []string{"lock", "ddl"})
+)
 
 func (h *handler[S]) run(ctx context.Context, tx *txn.Transaction, e *Executor, r dml.Request) (dml.Result, error) {
 	switch {

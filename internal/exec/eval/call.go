@@ -11,6 +11,7 @@ import (
 	"skein/internal/exec/kernel"
 	"skein/internal/exec/scalar"
 	"skein/internal/exec/vec"
+	"skein/sqlstate"
 )
 
 // callNode runs one kernel over its arguments.
@@ -100,7 +101,7 @@ func (n *callNode) run() (*columnar.Vector, error) {
 		n.out.Valid = n.jointValidity()
 	}
 	if err := n.fn.Kernel(&n.f); err != nil {
-		return nil, err
+		return nil, sqlstate.InFunction(err)
 	}
 	return &n.out, n.dropWorkingMemory()
 }

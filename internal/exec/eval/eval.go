@@ -108,7 +108,7 @@ func (e predicate) Filter(b *columnar.Batch, sel []int32) (out []int32, err erro
 func (e *Evaluator) recover(err *error) {
 	if r := recover(); r != nil {
 		*err = sqlstate.New(sqlstate.InternalError, "evaluating %s: %v", e.expr, r).
-			WithDetail("%s", debug.Stack())
+			WithDetail("%s", debug.Stack()).Because(sqlstate.BadValue, sqlstate.Object{})
 	}
 }
 

@@ -41,10 +41,10 @@ func (b *Binder) CheckWritable(c *catalog.Column, overriding bool, location int3
 	switch {
 	case c.Generated != "":
 		return b.ErrorAt(sqlstate.GeneratedAlways, location, "generated column %q cannot be given a value", c.Name).
-			WithHint("Leave the column out, or write DEFAULT.")
+			WithHint("Leave the column out, or write DEFAULT.").Because(sqlstate.BadValue, sqlstate.Object{Column: c.Name})
 	case c.Identity == catalog.IdentityAlways && !overriding:
 		return b.ErrorAt(sqlstate.GeneratedAlways, location, "column %q is GENERATED ALWAYS AS IDENTITY and cannot be given a value", c.Name).
-			WithHint("Leave the column out, or write DEFAULT. INSERT also accepts OVERRIDING SYSTEM VALUE.")
+			WithHint("Leave the column out, or write DEFAULT. INSERT also accepts OVERRIDING SYSTEM VALUE.").Because(sqlstate.BadValue, sqlstate.Object{Column: c.Name})
 	}
 	return nil
 }

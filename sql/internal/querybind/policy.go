@@ -207,6 +207,17 @@ func (p *RowPolicies) Conditions(command privilege.Set, clause PolicyClause, row
 	return all, nil
 }
 
+// IsBroken reports whether a part of a condition fails without reading the row, as the cast of a setting may.
+// A CASE can use such a part to refuse only some rows.
+func (p *RowPolicies) IsBroken(c PolicyCondition) bool {
+	isCase := func(e planner.Expr) bool {
+		_, ok := e.(*planner.Case)
+		return ok
+	}
+	fails := func(e planner.Expr) bool { return failureOf(p.b, e) != nil }
+	return !planner.ContainsExpr(c.Holds, isCase) && planner.ContainsExpr(c.Holds, fails)
+}
+
 // ownConditions is Conditions without those of namesakes.
 func (p *RowPolicies) ownConditions(command privilege.Set, clause PolicyClause, row []ScopeColumn) ([]PolicyCondition, error) {
 	if p.present == nil {
@@ -284,7 +295,7 @@ func (p *RowPolicies) explain(err error) error {
 	if cause.Detail == "" {
 		cause = cause.WithDetail("The error is in a policy of table %s.", p.table.QualifiedName())
 	}
-	return cause.At(p.b.Statement().Position(p.location))
+	return cause.At(p.b.Statement().Position(p.location)).Because(sqlstate.AnyRow, sqlstate.Object{})
 }
 
 // recurses reports whether binding a condition requires that same condition. As in PostgreSQL, a policy with a subquery

@@ -55,7 +55,7 @@ func readsSetting(n *pgquery.Node) bool {
 func CurrentDefault(b *querybind.Binder, t *catalog.Table, c *catalog.Column) (planner.Expr, error) {
 	e, err := querybind.DefaultOf(b, t, c)
 	if err = cmp.Or(err, b.RowSecurity.Failure); err != nil {
-		return nil, err
+		return nil, sqlstate.ForAnyRow(err)
 	}
 	return atCurrentTime(b.Ctx, e)
 }

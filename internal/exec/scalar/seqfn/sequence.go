@@ -78,9 +78,9 @@ func form(result scalar.ResultRule, run sourceKernel, params ...scalar.Kind) sca
 			source := SourceOf(ctx)
 			if source == nil {
 				return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported in this part of a statement", site.Name).
-					WithHint("Call it in a select list, VALUES, SET or WHERE.")
+					WithHint("Call it in a select list, VALUES, SET or WHERE.").Because(sqlstate.AnyRow, sqlstate.Object{})
 			}
-			return run(ctx, source, f)
+			return sqlstate.ForAnyRow(run(ctx, source, f))
 		}, nil
 	}}
 }

@@ -67,7 +67,7 @@ func form(row func(s Source, f *kernel.Frame, i int) (string, error), params ...
 			source, ok := f.Context().Value(sourceKey{}).(Source)
 			if !ok {
 				return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not supported in this part of a statement", site.Name).
-					WithHint("Call it in a select list, VALUES, SET or WHERE.")
+					WithHint("Call it in a select list, VALUES, SET or WHERE.").Because(sqlstate.AnyRow, sqlstate.Object{})
 			}
 			return f.Text(func(dst []byte, i int) ([]byte, error) {
 				text, err := row(source, f, i)
@@ -82,6 +82,9 @@ func currentSetting(s Source, f *kernel.Frame, i int) (string, error) {
 	if err != nil && sqlstate.CodeOf(err) == sqlstate.UndefinedObject && kernel.At[byte](f.Args[1], i) != 0 {
 		bitutil.ClearBit(f.WritableValid(), i)
 		return "", nil
+	}
+	if f.Args[0].Const { // Otherwise the row has named the setting.
+		err = sqlstate.ForAnyRow(err)
 	}
 	return value, err
 }
