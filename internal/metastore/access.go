@@ -1,6 +1,8 @@
 package metastore
 
 import (
+	"slices"
+
 	"skein/catalog"
 	"skein/internal/metastore/access"
 	"skein/internal/privilege"
@@ -13,9 +15,24 @@ type Access = access.Access
 // AccessOf returns the access of a role. An unknown role has the privileges of PUBLIC.
 func (s *MetaSnapshot) AccessOf(role string) Access {
 	u, _ := s.User(role)
-	a := access.Of(s, s.Policy.OrInitial(), role, role == privilege.System || u.Superuser)
+	a := access.Of(accessCatalog{s}, s.Policy.OrInitial(), role, role == privilege.System || u.Superuser)
 	a.BypassRLS = u.BypassRLS
 	return a
+}
+
+// accessCatalog is an access.Catalog.
+type accessCatalog struct{ *MetaSnapshot }
+
+func (c accessCatalog) FindTable(matches func(*catalog.Table) bool) *catalog.Table {
+	if at := slices.IndexFunc(c.Tables, matches); at >= 0 {
+		return c.Tables[at]
+	}
+	for _, r := range slices.Backward(c.Retired) {
+		if matches(r.Table) {
+			return r.Table
+		}
+	}
+	return nil
 }
 
 // CheckNeeds rechecks the privileges that a statement was bound with. It fails with SQLSTATE 42P01 if a relation no

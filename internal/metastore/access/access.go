@@ -23,6 +23,8 @@ type Catalog interface {
 	SchemaACL(name string) *privilege.ACL
 	TableNamed(schema, name string) (*catalog.Table, bool)
 	ViewNamed(schema, name string) (*catalog.Table, bool)
+	// FindTable returns a visible table that matches, or else the newest retired one, or nil.
+	FindTable(matches func(*catalog.Table) bool) *catalog.Table
 }
 
 // Access answers what one role may do at one metadata version. Its errors have SQLSTATE 42501.
@@ -70,12 +72,18 @@ func (a Access) Table(t *catalog.Table, wanted privilege.Set) error {
 	if err := a.outsideStaging(t.Schema); err != nil {
 		return err
 	}
-	return a.require(privilege.Table, t.QualifiedName(), t.ACL, wanted)
+	if err := a.require(privilege.Table, t.QualifiedName(), t.ACL, wanted); err != nil || wanted&privilege.Select == 0 {
+		return err
+	}
+	if w := a.withheld(t); w.target != nil {
+		return a.refuseWithheld(t, w)
+	}
+	return nil
 }
 
 // Reads reports whether the role has SELECT on a whole table or view.
 func (a Access) Reads(t *catalog.Table) bool {
-	return t.System || a.Held(privilege.Table, t.ACL)&privilege.Select != 0
+	return t.System || a.Held(privilege.Table, t.ACL)&privilege.Select != 0 && a.withheld(t).target == nil
 }
 
 // Sees reports whether the role owns a table or view, or has a privilege on it or on one of its columns.

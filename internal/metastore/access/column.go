@@ -12,7 +12,7 @@ import (
 
 // ReadsColumn reports whether the role has SELECT on the column with an ordinal, or on its whole table.
 func (a Access) ReadsColumn(t *catalog.Table, ordinal int) bool {
-	return t.System || a.HeldOnColumn(t.ACL, t.ColumnID(ordinal))&privilege.Select != 0
+	return t.System || a.HeldOnColumn(t.ACL, t.ColumnID(ordinal))&privilege.Select != 0 && !a.withheld(t).hides(&t.Columns[ordinal])
 }
 
 // SeesColumn reports whether the role owns a table or view, or has a privilege on it or on the column with an ordinal.
@@ -73,6 +73,9 @@ func (a Access) Need(t *catalog.Table, n privilege.Need) error {
 	}
 	if lacks := n.Privileges &^ a.HeldOnAnyColumn(t.ACL); lacks != 0 {
 		return a.Table(t, lacks)
+	}
+	if w := a.withheld(t); n.Privileges&privilege.Select != 0 && w.hidesAny(t, n.Columns) {
+		return a.refuseWithheld(t, w)
 	}
 	var lacks privilege.Set
 	var names []string

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/consumername"
 	"skein/internal/fixednumeric"
 	"skein/internal/privilege"
 	"skein/planner"
@@ -18,10 +19,15 @@ import (
 // suffices. A privilege on the whole relation includes all its columns.
 func (b *Resolver) RequireColumns(t *catalog.Table, wanted privilege.Set, location int32, ordinals ...int) error {
 	access := b.Env.Access.Columns
-	if access == nil || wanted == 0 || len(t.ACL.ColumnGrants()) == 0 {
+	if access == nil || wanted == 0 || !checksColumns(t) {
 		return b.Require(t, wanted, location)
 	}
 	return b.asReader(t, location, func(view *catalog.Table) error { return access.RequireColumns(t, wanted, view, ordinals) })
+}
+
+// checksColumns reports whether a role may be allowed only some columns of a relation.
+func checksColumns(t *catalog.Table) bool {
+	return len(t.ACL.ColumnGrants()) > 0 || consumername.HasOpenColumns(t.Name)
 }
 
 // columnGuard names the column of a table or view that a ScopeColumn stands for.
@@ -38,7 +44,7 @@ func tableColumn(t *catalog.Table, ordinal int) ScopeColumn {
 	if t.Mirror != "" && fixednumeric.Trims(c.Type) { // An earlier mirror has declared its plain numerics so.
 		out.traits.Trimmed = true
 	}
-	if len(t.ACL.ColumnGrants()) > 0 {
+	if checksColumns(t) {
 		out.guard = &columnGuard{table: t, ordinal: ordinal}
 	}
 	return out

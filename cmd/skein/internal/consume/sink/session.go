@@ -21,11 +21,7 @@ import (
 	"skein/sqlstate"
 )
 
-const (
-	movedPrefix   = "skein_moved_"
-	rejectsSuffix = "_rejects"
-	closeTimeout  = 2 * time.Second
-)
+const closeTimeout = 2 * time.Second
 
 // timeouts bound how long the locks of a killed or paused consumer delay its successor.
 var timeouts = []string{"SET idle_in_transaction_session_timeout = '10s'", "SET statement_timeout = '1min'"}
@@ -49,9 +45,9 @@ func Open(ctx context.Context, c *client.Client, table client.Table, topic strin
 		s.Close()
 		return nil, fmt.Errorf("connecting to Skein: %w", err)
 	}
-	s.offsets, s.rejects = companion(s.table, consumername.OffsetsPrefix, ""), companion(s.table, "", rejectsSuffix)
+	s.offsets, s.rejects = companion(s.table, consumername.OffsetsPrefix, ""), companion(s.table, "", consumername.RejectsSuffix)
 	if keysChange {
-		s.moved = companion(s.table, movedPrefix, "")
+		s.moved = companion(s.table, consumername.MovedPrefix, "")
 	}
 	return s, nil
 }
