@@ -16,6 +16,7 @@ import (
 type consumeFlags struct {
 	consume.Options
 	addr, table, seek string
+	retryRejects      bool
 	kafka             kafkaFlags
 	registry          registryFlags
 }
@@ -36,6 +37,9 @@ func newConsume() *cobra.Command {
 			if cmd.Flags().Changed("seek") {
 				return consume.Seek(cmd.Context(), c.Options, c.seek)
 			}
+			if c.retryRejects {
+				return consume.RetryRejects(cmd.Context(), c.Options)
+			}
 			return consume.Run(cmd.Context(), c.Options)
 		},
 	}
@@ -50,6 +54,8 @@ func newConsume() *cobra.Command {
 	f.BoolVar(&c.AddColumns, "add-columns", false, "add a column for each new field, instead of reporting it")
 	addRecordFlags(f, &c.Records)
 	f.StringVar(&c.seek, "seek", "", "store these offsets and exit: earliest, latest, stored, a time, or PARTITION=OFFSET,...")
+	f.BoolVar(&c.retryRejects, "retry-rejects", false, "apply the records of TABLE_rejects again, remove those that fit, and exit")
+	cmd.MarkFlagsMutuallyExclusive("seek", "retry-rejects")
 	f.StringVar(&c.Group, "group", "", "consumer group; by default skein.SCHEMA.TABLE")
 	f.DurationVar(&c.SessionTimeout, "session-timeout", 10*time.Second, "silence after which the group gives a consumer's partitions to others")
 	f.StringVar(&c.Metrics, "metrics", "", "host:port to serve /metrics and /healthz on")

@@ -167,6 +167,9 @@ func (s *Session) writeCheckpoint(ctx context.Context, state *topic.State, posit
 
 // advance is the compare-and-set of the offsets. It fails with ErrStale unless all partitions are where from has them.
 func (s *Session) advance(ctx context.Context, from Checkpoint, to map[int32]Progress, rejected map[int32]int64) error {
+	if len(to) == 0 {
+		return nil
+	}
 	var values []string
 	for p, next := range to {
 		values = append(values, fmt.Sprintf("(%d, %d, %d, %d, %d, %d, %d, %s, %s, %d, %d, %s)", p, from.Positions[p].Offset, from.Positions[p].Epoch,

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"skein/cmd/skein/internal/records"
+	"skein/sqlstate"
 )
 
 const (
@@ -35,6 +37,16 @@ var rejectsSchema = arrow.NewSchema([]arrow.Field{
 	{Name: "reason", Type: arrow.BinaryTypes.String},
 	{Name: "checksum", Type: arrow.PrimitiveTypes.Int64},
 }, nil)
+
+// asRefusal returns an error that the content of a row has caused, or nil for any other.
+func asRefusal(err error) *sqlstate.Error {
+	e, ok := errors.AsType[*sqlstate.Error](err)
+	inapplicable := errors.Is(err, records.ErrNoRow) || errors.Is(err, records.ErrUnorderedTruncate)
+	if ok && (e.OfRow || inapplicable) {
+		return e
+	}
+	return nil
+}
 
 // storeRejects writes rejects, which index all, in the open transaction. It counts those of each partition that were not listed yet.
 func (s *Session) storeRejects(ctx context.Context, all []records.Record, rejects []records.Reject) (map[int32]int64, error) {
@@ -79,10 +91,14 @@ func appendReject(b *array.RecordBuilder, topic string, r records.Record, reject
 	b.Field(4).(*array.BinaryBuilder).AppendValues([][]byte{r.Key}, []bool{r.Key != nil})
 	b.Field(5).(*array.BinaryBuilder).AppendValues([][]byte{r.Value}, []bool{r.Value != nil})
 	b.Field(6).(*array.StringBuilder).Append(string(reject.Err.Code))
+	b.Field(7).(*array.StringBuilder).Append(storedReason(reject))
+	b.Field(8).(*array.Int64Builder).Append(checksum(r))
+}
+
+func storedReason(reject records.Reject) string {
 	reason := reject.Reason()
 	reason = strings.ReplaceAll(reason[:min(len(reason), maxReasonBytes)], "\x00", "\uFFFD")
-	b.Field(7).(*array.StringBuilder).Append(strings.ToValidUTF8(reason, "\uFFFD"))
-	b.Field(8).(*array.Int64Builder).Append(checksum(r))
+	return strings.ToValidUTF8(reason, "\uFFFD")
 }
 
 // checksum tells apart the records that have had one offset, in a log that was truncated or created again.

@@ -2,7 +2,6 @@ package sink
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -19,6 +18,8 @@ type Writer struct {
 	stored     Checkpoint
 	// lastMoves has the offsets before which records replay the history of a copied row.
 	lastMoves map[int32]int64
+	// lastRejects has the offsets up to which records may be listed as rejects already.
+	lastRejects map[int32]int64
 	// byKey says that the transaction has done more than append.
 	byKey bool
 	// expired is when ExpireMoved has last run.
@@ -30,8 +31,12 @@ func (s *Session) newWriter(ctx context.Context, ids identity, stored Checkpoint
 	if err != nil {
 		return nil, err
 	}
+	rejects, err := s.lastRejects(ctx)
+	if err != nil {
+		return nil, err
+	}
 	last, err := s.lastMoves(ctx)
-	return &Writer{session: s, ids: ids, definition: d, stored: stored, lastMoves: last}, err
+	return &Writer{session: s, ids: ids, definition: d, stored: stored, lastMoves: last, lastRejects: rejects}, err
 }
 
 // Table describes the target table. Commit fails if the description no longer holds.
@@ -86,24 +91,6 @@ func isOneStatement(step records.Step) bool {
 
 func isViolation(code sqlstate.Code) bool { return strings.HasPrefix(string(code), "23") }
 
-// asRefusal returns an error that the content of a row has caused, or nil for any other.
-func asRefusal(err error) *sqlstate.Error {
-	e, ok := errors.AsType[*sqlstate.Error](err)
-	if !ok {
-		return nil
-	}
-	badValue := strings.HasPrefix(string(e.Code), "22") && e.Code != sqlstate.SequenceLimitExceeded
-	unstorable := e.Code == sqlstate.ProgramLimitExceeded || e.Code == sqlstate.GeneratedAlways
-	// Two spellings of one key, such as 1.0 and 1.00, succeed in separate statements.
-	repeatedKey := e.Code == sqlstate.CardinalityViolation
-	policy := e.Code == sqlstate.InsufficientPrivilege && strings.Contains(e.Message, "violates row-level security policy")
-	inapplicable := errors.Is(err, records.ErrNoRow) || errors.Is(err, records.ErrUnorderedTruncate)
-	if badValue || unstorable || repeatedKey || isViolation(e.Code) || policy || inapplicable {
-		return e
-	}
-	return nil
-}
-
 // explain returns ErrStale for a failure that a change of the tables may have caused.
 func (w *Writer) explain(ctx context.Context, err error) error {
 	if ids, idErr := w.session.identify(ctx); idErr == nil && ids != w.ids {
@@ -115,6 +102,9 @@ func (w *Writer) explain(ctx context.Context, err error) error {
 // Commit stores the rejects, which index all, moves the offsets, and commits. After an error the outcome is unknown.
 func (w *Writer) Commit(ctx context.Context, all []records.Record, rejects []records.Reject, to map[int32]Progress) error {
 	s := w.session
+	if err := w.noteReplay(ctx, all, rejects, to); err != nil {
+		return w.explain(ctx, err)
+	}
 	rejected, err := s.storeRejects(ctx, all, rejects)
 	if err != nil {
 		return w.explain(ctx, err)
