@@ -117,7 +117,7 @@ func sortRejects(rejects []Reject) {
 // arrange gives a batch its steps, or what Batch.Plan needs for them.
 func (d *Decoder) arrange(records []Record, blocks []convertedBlock, out *Batch) (err error) {
 	b := &d.builder
-	if b.versions != nil {
+	if b.events.options.HashesKeys() {
 		out.unplanned = newUnplanned(b, records, blocks, out.Rejects)
 		return nil
 	}

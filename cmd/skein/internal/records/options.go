@@ -24,6 +24,8 @@ type Options struct {
 
 	// VersionBy says what orders the changes of a key: "field:NAME", "time", "position", or "" for their order of arrival.
 	VersionBy string
+	// Keyed makes upserts wait for Batch.Plan even without versions, and gives their steps Keys.
+	Keyed bool
 	// DeleteWhen has the conditions that make a row a deletion, each as FIELD or FIELD=VALUE. One of them suffices.
 	DeleteWhen []string
 
@@ -118,6 +120,9 @@ func (o *Options) parts() (wanted []part) {
 	}
 	return wanted
 }
+
+// HashesKeys reports whether batches have a KeyHash for each row, and need Plan.
+func (o *Options) HashesKeys() bool { return o.VersionBy != "" || o.Keyed && o.upserts() }
 
 // MovesRows reports whether steps can have the actions Copy, MoveOut and MoveIn.
 func (o *Options) MovesRows() bool { return o.upserts() }

@@ -2,16 +2,9 @@ package records
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/binary"
 	"maps"
 	"slices"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
-	"skein/columnar"
-	"skein/exec"
-	"skein/internal/base/coltype"
 	"skein/sqlstate"
 )
 
@@ -21,9 +14,6 @@ import (
 //
 // An update may lack large values that it has not changed. Those columns keep their own stamps. Suppose that a row has
 // version 1, and that version 3 arrives without the column body. If version 2 arrives then, it sets only body.
-
-// KeyHash stands for a primary key. It does not change with the types of the key's columns.
-type KeyHash [16]byte
 
 // OtherTopic is the partition of a change from another topic, or of an unknown one.
 const OtherTopic = -1
@@ -63,99 +53,6 @@ var errLateFields = sqlstate.New(sqlstate.DataException, "a newer record of the 
 
 const tieNotice = "two partitions have changes of one key with the same version and timestamp, so their order is unknown; the one that arrives last wins"
 
-// unplanned has the rows of a batch whose steps depend on the stored versions.
-type unplanned struct {
-	shapes        *shapes
-	moves         map[int32]string
-	records       []Record
-	blocks        []convertedBlock
-	keys          [][]KeyHash // by block and row
-	versions      [][]byte
-	rejects       []Reject
-	inSourceOrder bool // see versionReader
-	// isPosition says that two changes with one version are the same change, which the connector has sent twice.
-	isPosition bool
-}
-
-func newUnplanned(b *rowBuilder, records []Record, blocks []convertedBlock, rejects []Reject) *unplanned {
-	u := &unplanned{shapes: b.shapes, moves: b.moves, records: records, blocks: blocks, versions: b.versions.all, rejects: slices.Clip(rejects)}
-	u.inSourceOrder = b.versions.inSourceOrder
-	u.isPosition = b.versions.by == byPosition || slices.Contains(flattenedPositions, b.versions.by)
-	var text []byte
-	for _, block := range blocks {
-		keys := make([]KeyHash, len(block.rows))
-		for i := range keys {
-			text = b.appendKeyText(text[:0], block.vectors, i)
-			sum := sha256.Sum256(text)
-			keys[i] = KeyHash(sum[:len(KeyHash{})])
-		}
-		u.keys = append(u.keys, keys)
-	}
-	return u
-}
-
-// appendKeyText appends a text that is equal exactly for equal keys. It is stored as a hash, so it must not change.
-func (t *target) appendKeyText(dst []byte, vectors []*columnar.Vector, row int) []byte {
-	for _, at := range t.key {
-		c, start := &t.columns[at], len(dst)
-		if !vectors[at].IsNull(row) { // A truncation has no key.
-			dst, _ = exec.FormatValue(dst, vectors[at], row)
-		}
-		hasScale := arrow.IsDecimal(c.Type.ID()) || coltype.IsNumeric(c.Type)
-		switch text := dst[start:]; {
-		case c.isPadded:
-			dst = dst[:start+len(bytes.TrimRight(text, " "))]
-		case hasScale && bytes.IndexByte(text, '.') >= 0:
-			dst = dst[:start+len(bytes.TrimSuffix(bytes.TrimRight(text, "0"), []byte(".")))]
-		}
-		dst = binary.BigEndian.AppendUint32(dst, uint32(len(dst)-start))
-	}
-	return dst
-}
-
-// VersionedKeys returns the keys whose stored versions Plan needs.
-func (b *Batch) VersionedKeys() []KeyHash {
-	if b.unplanned == nil {
-		return nil
-	}
-	keys := slices.Concat(b.unplanned.keys...)
-	slices.SortFunc(keys, compareKeys)
-	return slices.Compact(keys)
-}
-
-func compareKeys(x, y KeyHash) int { return bytes.Compare(x[:], y[:]) }
-
-// Plan sets the steps of a batch with versions, for a table whose keys have the stored versions. It may be called again.
-func (b *Batch) Plan(stored map[KeyHash]KeyVersion) (err error) {
-	u := b.unplanned
-	if u == nil {
-		return nil
-	}
-	j := &judge{unplanned: u, stored: stored, changed: map[KeyHash]int{}, rejected: map[int32]bool{}}
-	p := newPlan(u.shapes, u.moves, u.records)
-	for n, block := range u.blocks {
-		block.rows = slices.Clone(block.rows)
-		for i := range block.rows {
-			j.decide(&block.rows[i], u.keys[n][i])
-		}
-		p.add(block)
-	}
-	b.Rejects = u.rejects
-	for record := range j.rejected {
-		b.Rejects = append(b.Rejects, Reject{int(record), errLateFields})
-	}
-	sortRejects(b.Rejects)
-	if j.sawTie && !slices.Contains(b.Notices, tieNotice) {
-		b.Notices = append(b.Notices, tieNotice)
-	}
-	// Consumers that write the versions in one order do not deadlock on them.
-	slices.SortFunc(j.latest, func(x, y KeyVersion) int { return compareKeys(x.Key, y.Key) })
-	b.Versions, b.Outdated, b.UnorderedMoves = j.latest, j.outdated, j.unorderedMoves
-	b.Steps, err = p.steps()
-	b.Skipped = b.others()
-	return err
-}
-
 // judge follows the versions of keys through the rows of a batch.
 type judge struct {
 	*unplanned
@@ -168,6 +65,20 @@ type judge struct {
 	unorderedMoves []int
 	rejected       map[int32]bool
 	sawTie         bool
+}
+
+// report gives a batch the outcome of all its rows.
+func (j *judge) report(b *Batch) {
+	for record := range j.rejected {
+		b.Rejects = append(b.Rejects, Reject{int(record), errLateFields})
+	}
+	sortRejects(b.Rejects)
+	if j.sawTie && !slices.Contains(b.Notices, tieNotice) {
+		b.Notices = append(b.Notices, tieNotice)
+	}
+	// Consumers that write the versions in one order do not deadlock on them.
+	slices.SortFunc(j.latest, func(x, y KeyVersion) int { return compareKeys(x.Key, y.Key) })
+	b.Versions, b.Outdated, b.UnorderedMoves = j.latest, j.outdated, j.unorderedMoves
 }
 
 func (j *judge) versionOf(key KeyHash) (KeyVersion, bool) {
@@ -252,7 +163,7 @@ func (v KeyVersion) keptBy(next shape) map[string]Stamp {
 
 // salvage reduces an outdated row to the columns that the newer changes have left as they were.
 func (j *judge) salvage(r *row, stamp Stamp, last KeyVersion) {
-	r.outdated = true
+	r.skipped = true
 	action, t := j.shapes.all[r.shape].action, j.shapes.target
 	if len(last.Unchanged) == 0 || action.deletes() || action.Copies() {
 		return
@@ -273,9 +184,9 @@ func (j *judge) salvage(r *row, stamp Stamp, last KeyVersion) {
 			j.rejected[r.record] = true
 			return
 		}
-		has[at], last.Unchanged[c.Name], r.outdated = present, stamp, false
+		has[at], last.Unchanged[c.Name], r.skipped = present, stamp, false
 	}
-	if !r.outdated {
+	if !r.skipped {
 		r.shape, r.omits = j.shapes.of(Update, has, nil), 0
 		j.set(last)
 	}

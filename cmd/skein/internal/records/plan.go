@@ -41,11 +41,13 @@ type convertedBlock struct {
 	rows    []row
 	vectors []*columnar.Vector
 	sent    *columnar.Batch
+	hashes  []KeyHash // or nil
 }
 
 type planBlock struct {
-	sent *columnar.Batch
-	keys *catalog.Keys // nil if rows are appended
+	hashes []KeyHash
+	sent   *columnar.Batch
+	keys   *catalog.Keys // nil if rows are appended
 }
 
 type change struct {
@@ -65,13 +67,13 @@ func newPlan(s *shapes, moves map[int32]string, records []Record) *plan {
 // add adds the rows of a block.
 func (p *plan) add(converted convertedBlock) {
 	rows, vectors := converted.rows, converted.vectors
-	block := planBlock{sent: converted.sent}
+	block := planBlock{sent: converted.sent, hashes: converted.hashes}
 	if key := p.shapes.target.key; key != nil {
 		block.keys = catalog.EncodeKeys(pick(vectors, key), len(rows))
 	}
 	p.blocks = append(p.blocks, block)
 	for i, r := range rows {
-		if r.outdated {
+		if r.skipped {
 			continue
 		}
 		c := change{row: r, block: int32(len(p.blocks) - 1), at: int32(i), previous: -1}
@@ -202,6 +204,9 @@ func (p *plan) step(changes []change) (Step, error) {
 	selected := make([]int32, len(changes))
 	for i, c := range changes {
 		s.Records[i], selected[i] = int(c.record), c.at
+		if hashes := p.blocks[c.block].hashes; hashes != nil {
+			s.Keys = append(s.Keys, hashes[c.at])
+		}
 		if s.Action.Copies() || s.Action == MoveIn {
 			s.Moves = append(s.Moves, p.moves[c.record])
 		}

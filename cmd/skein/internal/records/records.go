@@ -47,7 +47,7 @@ type Table struct {
 	// Fillable are those of Defaults whose values the caller can compute. See Step.Gaps.
 	Fillable  []string
 	Generated []string
-	Padded    []string // the columns of Key whose trailing spaces do not count; only versions need them
+	Padded    []string // the columns of Key whose trailing spaces do not count; only a KeyHash needs them
 	Zone      string   // of timestamps without an offset
 	// Cascades says that a deletion can change other rows, through the action of a foreign key.
 	Cascades bool
@@ -78,7 +78,7 @@ type Batch struct {
 	// UnorderedMoves has the records that give a row another key, although their partition lacks the row's latest change.
 	UnorderedMoves []int
 
-	unplanned *unplanned // nil without versions
+	unplanned *unplanned // nil unless Options.HashesKeys
 }
 
 // KeyPlace says that a partition has a change of a key. Equal keys have equal hashes within one process.
@@ -113,7 +113,8 @@ type Step struct {
 	Action  Action
 	Schema  *arrow.Schema
 	Rows    []arrow.RecordBatch
-	Records []int // of each row
+	Records []int     // of each row
+	Keys    []KeyHash // likewise, if Options.HashesKeys
 	// Moves has an id for each row, which a Copy or MoveOut shares with its MoveIn.
 	Moves []string
 	// Unavailable names the columns that a MoveIn takes from the copies.

@@ -47,8 +47,8 @@ type row struct {
 	oldKey bool
 	// mayHaveToast says that the row is so large that PostgreSQL would store some values apart.
 	mayHaveToast bool
-	// outdated says that the table has a later change of the row's key.
-	outdated bool
+	// skipped says that the row has no effect, because it is outdated or not wanted.
+	skipped bool
 }
 
 // rowBuilder fills a block with the rows of records. Each row has a cell for each column of the table.

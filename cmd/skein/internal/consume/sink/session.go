@@ -22,12 +22,7 @@ import (
 	"skein/sqlstate"
 )
 
-const (
-	movedPrefix    = "skein_moved_"
-	versionsPrefix = "skein_versions_"
-	rejectsSuffix  = "_rejects"
-	closeTimeout   = 2 * time.Second
-)
+const closeTimeout = 2 * time.Second
 
 // timeouts bound how long the locks of a killed or paused consumer delay its successor.
 var timeouts = []string{"SET idle_in_transaction_session_timeout = '10s'", "SET statement_timeout = '1min'"}
@@ -41,23 +36,24 @@ type Session struct {
 	table, offsets, rejects client.Table
 	moved                   client.Table // without a name unless keys can change
 	versions                client.Table // without a name unless changes have versions
+	hashesKeys              bool
 	topic, versionBy        string
 	cluster, zone           string
 }
 
 // Open takes ownership of a client, also if it fails.
 func Open(ctx context.Context, c *client.Client, table client.Table, topic string, o records.Options) (*Session, error) {
-	s := &Session{client: c, table: table, topic: topic, versionBy: o.VersionBy}
+	s := &Session{client: c, table: table, topic: topic, versionBy: o.VersionBy, hashesKeys: o.HashesKeys()}
 	if err := s.configure(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("connecting to Skein: %w", err)
 	}
-	s.offsets, s.rejects = companion(s.table, consumername.OffsetsPrefix, ""), companion(s.table, "", rejectsSuffix)
+	s.offsets, s.rejects = companion(s.table, consumername.OffsetsPrefix, ""), companion(s.table, "", consumername.RejectsSuffix)
 	if o.MovesRows() {
-		s.moved = companion(s.table, movedPrefix, "")
+		s.moved = companion(s.table, consumername.MovedPrefix, "")
 	}
 	if o.VersionBy != "" {
-		s.versions = companion(s.table, versionsPrefix, "")
+		s.versions = companion(s.table, consumername.VersionsPrefix, "")
 	}
 	return s, nil
 }

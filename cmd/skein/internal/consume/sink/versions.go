@@ -59,7 +59,7 @@ type storedVersions struct {
 // type varchar(n), so the query tries whether a trailing space counts.
 func (s *Session) paddedKeys(ctx context.Context, d definition) (padded []string, _ error) {
 	for _, f := range load.SQLColumns(d.Schema).Fields() {
-		if s.versionBy == "" || reader.MaxLength(f) == 0 || !slices.Contains(d.Key, f.Name) {
+		if !s.hashesKeys || reader.MaxLength(f) == 0 || !slices.Contains(d.Key, f.Name) {
 			continue
 		}
 		rows, err := s.query(ctx, fmt.Sprintf("SELECT coalesce(t.%s, '') = ' ' FROM (SELECT) one LEFT JOIN %s t ON false", sqllex.QuoteName(f.Name), quoted(s.table)))
@@ -75,14 +75,31 @@ func (s *Session) paddedKeys(ctx context.Context, d definition) (padded []string
 
 // Plan gives a batch with versions its steps, for the next Apply.
 func (w *Writer) Plan(ctx context.Context, rows *records.Batch) error {
-	stored := storedVersions{valid: map[records.KeyHash]records.KeyVersion{}, revisions: map[records.KeyHash]int64{}}
-	for keys := range slices.Chunk(rows.VersionedKeys(), versionsPerStatement) {
-		if err := w.readVersions(ctx, keys, stored); err != nil {
-			return w.explain(ctx, fmt.Errorf("reading %s: %w", quoted(w.session.versions), err))
-		}
+	stored, err := w.versionsOf(ctx, rows.VersionedKeys())
+	if err != nil {
+		return err
 	}
 	w.revisions = stored.revisions
 	return rows.Plan(stored.valid)
+}
+
+// Versions returns the versions of those of some keys that have one.
+func (w *Writer) Versions(ctx context.Context, keys []records.KeyHash) (map[records.KeyHash]records.KeyVersion, error) {
+	stored, err := w.versionsOf(ctx, keys)
+	return stored.valid, err
+}
+
+func (w *Writer) versionsOf(ctx context.Context, keys []records.KeyHash) (storedVersions, error) {
+	stored := storedVersions{valid: map[records.KeyHash]records.KeyVersion{}, revisions: map[records.KeyHash]int64{}}
+	if w.session.versionBy == "" {
+		return stored, nil
+	}
+	for some := range slices.Chunk(keys, versionsPerStatement) {
+		if err := w.readVersions(ctx, some, stored); err != nil {
+			return stored, w.explain(ctx, fmt.Errorf("reading %s: %w", quoted(w.session.versions), err))
+		}
+	}
+	return stored, nil
 }
 
 func (w *Writer) readVersions(ctx context.Context, keys []records.KeyHash, into storedVersions) error {
