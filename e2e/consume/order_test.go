@@ -209,3 +209,16 @@ func TestRecordsWaitForTheirRows(t *testing.T) {
 		})
 	}
 }
+
+// A reject is applied if it has the latest version, whatever has followed it in its partition.
+func TestRetryOfRejectsWithVersions(t *testing.T) {
+	r := start(t, 2, "CREATE TABLE t (id int PRIMARY KEY, v int CONSTRAINT small CHECK (v <> 9), a int DEFAULT 3)")
+	flags := []string{"--upsert", "--version-by", "field:v"}
+	r.consume(flags...)
+	r.drain(change(0, 1, "1", `{"v":9}`), change(0, 1, "2", `{"v":9}`), change(0, 1, "", `{"id":3,"v":9,"a":1} {"id":4,"v":1}`), change(0, 1, "5", `{"v":9}`))
+	r.drain(change(0, 2, "1", `{"v":4}`), change(1, 0, "2", `{"v":10}`), change(1, 0, "4", `{"v":2}`), change(1, 2, "5", ""))
+	r.sql("ALTER TABLE t DROP CONSTRAINT small")
+	r.command(r.arguments(append(flags, "--retry-rejects")...)...)
+	harness.ExpectRows(t, r.skein, "TABLE t ORDER BY id", "1,9,3", "2,10,3", "3,9,1", "4,2,3")
+	harness.ExpectRows(t, r.skein, rejectCodes)
+}

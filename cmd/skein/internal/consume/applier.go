@@ -136,7 +136,7 @@ func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []
 		if err != nil {
 			return nil, nil, err
 		}
-		switch refusal, early, err := a.offer(ctx, d.Records[from:to], rows); {
+		switch refusal, early, err := a.offer(ctx, d.Batch, d.Records[from:to], rows); {
 		case err != nil:
 			return nil, nil, err
 		case early == 0:
@@ -159,19 +159,19 @@ func (a *applier) settle(ctx context.Context, d decoded, s *search) (accepted []
 	return accepted, rejects, nil
 }
 
-// offer applies some records, unless the server refuses one, or the one at the index early must wait. Otherwise early is -1.
-func (a *applier) offer(ctx context.Context, all []records.Record, rows *records.Batch) (refusal *sqlstate.Error, early int, err error) {
+// offer applies some records of a batch, unless the server refuses one, or the one at the index early must wait. Otherwise early is -1.
+func (a *applier) offer(ctx context.Context, batch *topic.Batch, all []records.Record, rows *records.Batch) (refusal *sqlstate.Error, early int, err error) {
 	if err := a.writer.Plan(ctx, rows); err != nil {
 		return nil, -1, err
 	}
-	if early, err := a.firstEarlyMove(ctx, all, rows); early >= 0 || err != nil {
+	if early, err := a.firstEarlyMove(ctx, batch, all, rows); early >= 0 || err != nil {
 		return nil, early, err
 	}
 	refusal, err = a.writer.Apply(ctx, all, rows)
 	if refusal == nil || len(all) > 1 || !errors.Is(refusal, records.ErrNoRow) {
 		return refusal, -1, err
 	}
-	if waits, err := a.isEarly(ctx, &all[0]); waits || err != nil {
+	if waits, err := a.isEarly(ctx, batch, &all[0]); waits || err != nil {
 		return nil, 0, err
 	}
 	return refusal, -1, err

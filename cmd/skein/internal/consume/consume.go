@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"skein/cmd/skein/internal/consume/sink"
@@ -64,6 +65,8 @@ type consumer struct {
 	size      batchSize
 	keys      keySample
 	early     earlyRecords
+	// deadlocked tells the next attempt to end the waits of early records.
+	deadlocked atomic.Bool
 	// member is nil until an attempt has found the table, which destination then identifies.
 	member      *topic.Member
 	destination string

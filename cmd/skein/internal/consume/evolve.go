@@ -28,6 +28,11 @@ func (a *applier) evolve(ctx context.Context, d decoded, s *search) error {
 		s.end = min(s.end, change.Record)
 		return nil
 	}
+	return a.makeChange(ctx, change)
+}
+
+// makeChange returns sink.ErrStale unless it fails.
+func (a *applier) makeChange(ctx context.Context, change *records.Change) error {
 	switch err := a.changeColumns(ctx, change.Columns); {
 	case refusesChange(err):
 		a.keepUnsaved(change.Columns, err)

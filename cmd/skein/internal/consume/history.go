@@ -31,7 +31,7 @@ func undecided(why string) *sqlstate.Error {
 
 // change is what one record does to one primary key.
 type change struct {
-	key string
+	key records.KeyHash
 	// record has its bytes only if the change is partial.
 	record records.Record
 	// shape identifies the columns that a partial change sets. It is "" for one that replaces or deletes the row.
@@ -41,7 +41,7 @@ type change struct {
 }
 
 // everyKey is the key of a truncation.
-const everyKey = ""
+var everyKey records.KeyHash
 
 // overwrites reports whether a change makes another one needless.
 func (c *change) overwrites(o *change) bool {
@@ -60,13 +60,16 @@ func (c *change) overwrites(o *change) bool {
 //   - If offset 7 is a reject too, then 5 is applied, and 7 has its own turn.
 //
 // Compaction and retention remove a key's records oldest first. So while Kafka has a reject, it has all later changes of its key.
+//
+// With --version-by, a later record may have been outdated. The stored version of a key therefore decides, if there is one.
 type history struct {
 	applier *applier
-	padded  []string // see records.Table.KeysOf
+	// decoder ignores versions.
+	decoder *records.Decoder
 	// read has each partition's next offset to read.
 	read map[int32]int64
 	// applied has an entry for each key of the rejects. It omits changes that others overwrite.
-	applied map[string][]*change
+	applied map[records.KeyHash][]*change
 	// rejected has the changes of those keys whose records were rejects when they were last looked up.
 	rejected map[sink.RejectID][]*change
 	// unreadable has an entry for the Kafka key of each reject: the last offset with that key which does not decode and is no reject.
@@ -80,11 +83,13 @@ type kafkaKey struct {
 
 // newHistory completes some rejects, which are in the order of their ids, and reads their history up to the stored offsets.
 func newHistory(ctx context.Context, a *applier, rejects []*retried) (*history, error) {
-	padded, err := a.writer.PaddedKey(ctx)
+	options := a.consumer.Records
+	options.VersionBy = ""
+	decoder, err := records.NewDecoder(a.writer.Table(), options)
 	if err != nil {
 		return nil, err
 	}
-	h := &history{applier: a, padded: padded, read: map[int32]int64{}, applied: map[string][]*change{everyKey: nil},
+	h := &history{applier: a, decoder: decoder, read: map[int32]int64{}, applied: map[records.KeyHash][]*change{everyKey: nil},
 		rejected: map[sink.RejectID][]*change{}, unreadable: map[kafkaKey]int64{}}
 	if err := h.findInTopic(ctx, rejects); err != nil {
 		return nil, err
@@ -270,7 +275,7 @@ func (h *history) addApplied(ctx context.Context, all []records.Record) error {
 	for _, f := range failed {
 		record := &all[f.Record]
 		key := kafkaKey{record.Partition, string(record.Key)}
-		brokenJSON := h.applier.consumer.Records.Registry == nil && record.Value != nil && !json.Valid(record.Value)
+		brokenJSON := !h.applier.consumer.Records.HasAvroValues() && record.Value != nil && !json.Valid(record.Value)
 		neverFitted := brokenJSON || f.Err.Code == sqlstate.BadCopyFormat
 		if _, wanted := h.unreadable[key]; wanted && !neverFitted {
 			h.unreadable[key] = record.Offset
@@ -309,12 +314,11 @@ func (h *history) noteApplied(changes []*change) {
 	}
 }
 
-func (h *history) keysOf(step records.Step) []string {
-	return h.applier.writer.Table().KeysOf(step, h.padded)
-}
-
 func (h *history) changesOf(ctx context.Context, all []records.Record) (changes []*change, failed []records.Reject, _ error) {
-	rows, err := h.applier.decoder.Decode(ctx, all)
+	rows, err := h.decoder.Decode(ctx, all)
+	if err == nil {
+		err = rows.Plan(nil)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -327,7 +331,7 @@ func (h *history) changesOf(ctx context.Context, all []records.Record) (changes 
 		if step.Action == records.Update {
 			shape = fmt.Sprint(step.Schema, step.Partial)
 		}
-		for row, key := range h.keysOf(step) {
+		for row, key := range step.Keys {
 			c := &change{key: key, record: all[step.Records[row]], shape: shape}
 			if half := c.record.KeyChange; half != nil {
 				c.shape, c.movesOut = "", !half.Creates
@@ -340,23 +344,28 @@ func (h *history) changesOf(ctx context.Context, all []records.Record) (changes 
 
 // changesFor returns what applies a reject: its own changes that are not superseded, and the partial ones after those.
 // It returns an error in their place if the reject must stay.
-func (h *history) changesFor(r *retried) (changes []*change, _ *sqlstate.Error) {
+func (h *history) changesFor(r *retried, versions map[records.KeyHash]records.KeyVersion) (changes []*change, _ *sqlstate.Error) {
 	if slices.Contains(r.keys, everyKey) {
 		return nil, errTruncation
 	}
+	needsTopic := false
 	for _, key := range r.keys {
+		if _, versioned := versions[key]; versioned {
+			changes = append(changes, &change{key: key, record: r.Record})
+			continue
+		}
 		partial, superseded, err := h.after(r, key)
 		if err != nil {
 			return nil, err
 		}
 		if !superseded {
 			changes = append(append(changes, &change{key: key, record: r.Record}), partial...)
+			needsTopic = true
 		}
 	}
 	isLast := r.ID.Offset+1 == h.read[r.ID.Partition]
 	switch {
-	case len(changes) == 0:
-		return nil, nil
+	case !needsTopic:
 	case !r.inTopic && !isLast:
 		return nil, errHistoryGone
 	case h.unreadable[kafkaKey{r.ID.Partition, string(r.Record.Key)}] > r.ID.Offset:
@@ -366,7 +375,7 @@ func (h *history) changesFor(r *retried) (changes []*change, _ *sqlstate.Error) 
 }
 
 // after looks at the applied changes of one key that follow a reject.
-func (h *history) after(r *retried, key string) (partial []*change, superseded bool, _ *sqlstate.Error) {
+func (h *history) after(r *retried, key records.KeyHash) (partial []*change, superseded bool, _ *sqlstate.Error) {
 	var first *change // that replaces or deletes the row
 	unordered := false
 	for _, c := range slices.Concat(h.applied[key], h.applied[everyKey]) {
@@ -394,24 +403,15 @@ func (h *history) after(r *retried, key string) (partial []*change, superseded b
 	return partial, false, nil
 }
 
-// onlyChanges leaves the rows of some changes in steps. Their records may have rows of other keys too.
-func (h *history) onlyChanges(steps []records.Step, all []records.Record, changes []*change) (kept []records.Step) {
+// keepOnly leaves the rows of some changes in a batch. Their records may have rows of other keys too.
+func keepOnly(rows *records.Batch, all []records.Record, changes []*change) {
 	type place struct {
 		offset int64
-		key    string
+		key    records.KeyHash
 	}
 	wanted := map[place]bool{}
 	for _, c := range changes {
 		wanted[place{c.record.Offset, c.key}] = true
 	}
-	for _, step := range steps {
-		keep := make([]bool, len(step.Records))
-		for row, key := range h.keysOf(step) {
-			keep[row] = wanted[place{all[step.Records[row]].Offset, key}]
-		}
-		if slices.Contains(keep, true) {
-			kept = append(kept, step.Select(keep))
-		}
-	}
-	return kept
+	rows.Keep(func(record int, key records.KeyHash) bool { return wanted[place{all[record].Offset, key}] })
 }

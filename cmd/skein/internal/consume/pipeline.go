@@ -134,6 +134,9 @@ func (p *pipeline) read(ctx context.Context, state *topic.State, from topic.Posi
 		if err := tombstones.check(ctx); err != nil {
 			return err
 		}
+		if p.consumer.Records.VersionBy != "" { // Few records then need to wait. See earlyRecords.
+			batch.SortByTime()
+		}
 		if err := send(ctx, p.lanes[i%len(p.lanes)].in, batch); err != nil {
 			return err
 		}

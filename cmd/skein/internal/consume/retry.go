@@ -21,7 +21,7 @@ type retried struct {
 	sink.Listed
 	// The history of an upsert sets the other fields.
 	inTopic   bool
-	keys      []string
+	keys      []records.KeyHash
 	malformed *sqlstate.Error // why it has no keys
 }
 
@@ -54,6 +54,7 @@ type retrier struct {
 
 // RetryRejects applies the topic's rejects to the table, and reports what became of them.
 func RetryRejects(ctx context.Context, o Options) error {
+	o.Records.Keyed = true
 	c, err := newConsumer(o)
 	if err != nil {
 		return err
@@ -166,6 +167,8 @@ type retryTransaction struct {
 
 	retryOutcome
 	accepted []part
+	// change is what a reject asks of the table's columns, or nil.
+	change *records.Change
 }
 
 // retryOutcome is what becomes of some rejects.
@@ -184,7 +187,13 @@ func (t *retryTransaction) run(ctx context.Context, s *search) (committed bool, 
 	if err := t.settle(ctx, s); err != nil {
 		return false, err
 	}
-	if columns, stop := a.newColumns(t.accepted, new(records.Batch)); len(columns) > 0 || stop > 0 {
+	if t.change != nil {
+		if err := a.writer.Rollback(ctx); err != nil {
+			return false, err
+		}
+		return false, a.makeChange(ctx, t.change)
+	}
+	if columns, stop := a.newColumns(t.accepted, nil); len(columns) > 0 || stop > 0 {
 		if err := a.writer.Rollback(ctx); err != nil {
 			return false, err
 		}
@@ -192,7 +201,7 @@ func (t *retryTransaction) run(ctx context.Context, s *search) (committed bool, 
 		end := max(min(stop, s.done-1), start.done+1)
 		*s = start
 		if len(columns) > 0 {
-			return false, a.addColumns(ctx, columns)
+			return false, a.addColumns(ctx, columns, new(records.Batch))
 		}
 		s.end = end
 		return false, nil
@@ -230,7 +239,7 @@ func (t *retryTransaction) settle(ctx context.Context, s *search) error {
 		from, to := s.next()
 		rows, outcome, refusal, err := t.try(ctx, t.rejects[from:to])
 		switch {
-		case err != nil:
+		case err != nil || t.change != nil:
 			return err
 		case refusal == nil:
 			s.accepted()
@@ -248,36 +257,68 @@ func (t *retryTransaction) settle(ctx context.Context, s *search) error {
 
 // try applies all of some rejects that are due and decode, or none.
 func (t *retryTransaction) try(ctx context.Context, rejects []*retried) (_ *records.Batch, o retryOutcome, refusal *sqlstate.Error, _ error) {
-	due, changes := t.choose(rejects, &o)
-	all, ids := recordsOf(due, changes)
-	rows, err := t.applier.decoder.Decode(ctx, all)
+	a := t.applier
+	var keys []records.KeyHash
+	for _, r := range rejects {
+		keys = append(keys, r.keys...)
+	}
+	versions, err := a.writer.Versions(ctx, keys)
 	if err != nil {
+		return nil, o, nil, err
+	}
+	due, changes := t.choose(rejects, versions, &o)
+	all, ids := recordsOf(due, changes)
+	rows, err := t.plan(ctx, all, changes)
+	if err != nil || t.change != nil {
 		return nil, o, nil, err
 	}
 	failed := map[sink.RejectID]bool{}
 	for _, reject := range rows.Rejects {
-		if t.history != nil { // The history has decoded each record, so the schema registry has changed its answer.
+		if t.history != nil { // The history has decoded each record, so its version or the schema registry is the cause.
 			return nil, o, reject.Err, nil
 		}
 		failed[ids[reject.Record]] = true
 		o.failures = append(o.failures, sink.Failure{ID: ids[reject.Record], Err: reject.Err})
 	}
+	outdated := map[int64]bool{}
+	for i := 0; i < len(rows.Skipped) && rows.Outdated > 0; i++ {
+		outdated[all[rows.Skipped[i]].Offset] = true
+	}
 	for _, r := range due {
-		if !failed[r.ID] {
-			o.removed = append(o.removed, r.ID)
+		switch {
+		case failed[r.ID]:
+			continue
+		case outdated[r.ID.Offset]:
+			o.counts.superseded++
+		default:
 			o.counts.stored++
 		}
+		o.removed = append(o.removed, r.ID)
 	}
 	slices.SortFunc(o.removed, func(x, y sink.RejectID) int { return cmp.Compare(x.Offset, y.Offset) })
-	if t.history != nil {
-		rows.Steps = t.history.onlyChanges(rows.Steps, all, changes)
-	}
-	refusal, err = t.applier.writer.Apply(ctx, all, rows.Steps)
+	refusal, err = a.writer.Apply(ctx, all, rows)
 	return rows, o, refusal, err
 }
 
+// plan returns the steps of some records. It sets change if one of them first needs other columns.
+func (t *retryTransaction) plan(ctx context.Context, all []records.Record, changes []*change) (*records.Batch, error) {
+	a := t.applier
+	rows, err := a.decoder.Decode(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	t.change, err = a.decoder.NextChange(ctx, all, rows.Changes)
+	if err != nil {
+		return nil, err
+	}
+	if t.history != nil {
+		keepOnly(rows, all, changes)
+	}
+	return rows, a.writer.Plan(ctx, rows)
+}
+
 // choose returns the rejects to apply, with their changes if they are upserts. It gives the others their outcome.
-func (t *retryTransaction) choose(rejects []*retried, o *retryOutcome) (due []*retried, changes []*change) {
+func (t *retryTransaction) choose(rejects []*retried, versions map[records.KeyHash]records.KeyVersion, o *retryOutcome) (due []*retried, changes []*change) {
 	for _, r := range rejects {
 		waiting, listed := t.listed[r.ID]
 		switch {
@@ -291,7 +332,7 @@ func (t *retryTransaction) choose(rejects []*retried, o *retryOutcome) (due []*r
 		case r.malformed != nil:
 			o.failures = append(o.failures, sink.Failure{ID: r.ID, Err: r.malformed})
 		default:
-			own, err := t.history.changesFor(r)
+			own, err := t.history.changesFor(r, versions)
 			switch {
 			case err != nil:
 				o.failures = append(o.failures, sink.Failure{ID: r.ID, Err: err})

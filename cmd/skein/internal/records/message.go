@@ -71,11 +71,9 @@ func newMessageParser(r *registry.Client, levels int) *messageParser {
 		avro: map[schemaRef]*avroReader{}, unusable: map[schemaRef]error{}, connect: map[string]*connect.Type{}}
 }
 
-func (r *eventReader) hasAvroValues() bool { return r.options.Registry != nil && !r.options.JSONValues }
-
 // value parses a record's value. That of a tombstone does not exist.
 func (r *eventReader) value(ctx context.Context, record *Record) (document, error) {
-	switch isAvro := r.hasAvroValues(); {
+	switch isAvro := r.options.HasAvroValues(); {
 	case record.Value == nil:
 		return document{}, nil
 	case len(record.Value) > maxMessageBytes:

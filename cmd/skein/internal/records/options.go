@@ -121,6 +121,9 @@ func (o *Options) parts() (wanted []part) {
 	return wanted
 }
 
+// HasAvroValues reports whether values are Avro, and not JSON.
+func (o *Options) HasAvroValues() bool { return o.Registry != nil && !o.JSONValues }
+
 // HashesKeys reports whether batches have a KeyHash for each row, and need Plan.
 func (o *Options) HashesKeys() bool { return o.VersionBy != "" || o.Keyed && o.upserts() }
 

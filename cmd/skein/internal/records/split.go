@@ -42,7 +42,7 @@ func (r *eventReader) each(ctx context.Context, record *Record, e *event, visit 
 
 // isSequence reports whether a message that is no single value begins with two objects.
 func (r *eventReader) isSequence(message []byte) bool {
-	if r.hasAvroValues() || len(message) > maxMessageBytes {
+	if r.options.HasAvroValues() || len(message) > maxMessageBytes {
 		return false
 	}
 	_, message = cutPrefix(message)

@@ -6,11 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/apache/arrow-go/v18/arrow"
-
 	"skein/cmd/skein/internal/consume/topic"
-	"skein/internal/base/sqllex"
-	"skein/sqlstate"
 )
 
 // Positions returns the offsets that are stored at present.
@@ -23,26 +19,6 @@ func (w *Writer) Positions(ctx context.Context) (topic.Positions, error) {
 		return nil, ErrStale
 	}
 	return now.Positions, nil
-}
-
-// PaddedKey returns the columns of the primary key that ignore trailing spaces. A Flight session's catalog shows
-// char(n) as varchar(n), so it compares two constants in the type of each column. It runs between transactions.
-func (w *Writer) PaddedKey(ctx context.Context) (names []string, _ error) {
-	s := w.session
-	for _, name := range w.definition.Key {
-		if fields, _ := w.definition.Schema.FieldsByName(name); fields[0].Type.ID() != arrow.STRING {
-			continue
-		}
-		rows, err := s.query(ctx, fmt.Sprintf("SELECT coalesce(t.%s, 'a') = 'a ' FROM (SELECT) one LEFT JOIN %s t ON false", sqllex.QuoteName(name), quoted(s.table)))
-		switch {
-		case sqlstate.CodeOf(err) == sqlstate.InvalidText: // The type is only sent as text, as an address is.
-		case err != nil:
-			return nil, err
-		case rows[0][0] == "true":
-			names = append(names, name)
-		}
-	}
-	return names, nil
 }
 
 // BeginRetry starts a transaction that applies rejects. Until it ends, no other retry and no consumer commits.

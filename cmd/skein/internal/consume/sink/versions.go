@@ -11,10 +11,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/memory"
 
-	"skein/cmd/skein/internal/load"
 	"skein/cmd/skein/internal/records"
 	"skein/internal/base/sqllex"
-	"skein/internal/files/reader"
 	"skein/sqlstate"
 )
 
@@ -58,11 +56,14 @@ type storedVersions struct {
 // paddedKeys returns the columns of the primary key that have the type char(n). The catalog of a Flight session calls that
 // type varchar(n), so the query tries whether a trailing space counts.
 func (s *Session) paddedKeys(ctx context.Context, d definition) (padded []string, _ error) {
-	for _, f := range load.SQLColumns(d.Schema).Fields() {
-		if !s.hashesKeys || reader.MaxLength(f) == 0 || !slices.Contains(d.Key, f.Name) {
+	for _, f := range d.Schema.Fields() {
+		if !s.hashesKeys || f.Type.ID() != arrow.STRING || !slices.Contains(d.Key, f.Name) {
 			continue
 		}
 		rows, err := s.query(ctx, fmt.Sprintf("SELECT coalesce(t.%s, '') = ' ' FROM (SELECT) one LEFT JOIN %s t ON false", sqllex.QuoteName(f.Name), quoted(s.table)))
+		if sqlstate.CodeOf(err) == sqlstate.InvalidText { // The type is only sent as text, as an address is.
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -29,7 +29,9 @@ type Entry struct {
 // Batch holds consecutive records of each of some partitions.
 type Batch struct {
 	Records []records.Record
-	epochs  []int32 // of Records
+	// InTimeOrder says that no record has an earlier timestamp than the one before it.
+	InTimeOrder bool
+	epochs      []int32 // of Records
 	// last has each partition's last entry.
 	last  map[int32]Entry
 	bytes int
@@ -52,7 +54,9 @@ func (b *Batch) Split(n int) (head, rest *Batch) {
 	if n == len(b.Records) {
 		return b, nil
 	}
-	return &Batch{Records: b.Records[:n], epochs: b.epochs[:n], last: b.Through(n)}, &Batch{Records: b.Records[n:], epochs: b.epochs[n:], last: b.last}
+	head = &Batch{Records: b.Records[:n], InTimeOrder: b.InTimeOrder, epochs: b.epochs[:n], last: b.Through(n)}
+	rest = &Batch{Records: b.Records[n:], InTimeOrder: b.InTimeOrder, epochs: b.epochs[n:], last: b.last}
+	return head, rest
 }
 
 // Limits end a batch.
