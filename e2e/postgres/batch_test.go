@@ -59,7 +59,8 @@ func TestBatches(t *testing.T) {
 		check func(*testing.T, *server, *pgx.Conn)
 	}{
 		{"bounds", checkBatchBounds}, {"other messages", checkMessagesInBatches}, {"pauses", checkPausedBatches},
-		{"order", checkOrderInBatches}, {"locks", checkLocksOfBatches}, {"flight", checkRepeatedKeysInFlight},
+		{"order", checkOrderInBatches}, {"locks", checkLocksOfBatches}, {"types", checkTypesInBatches},
+		{"flight", checkRepeatedKeysInFlight},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			conn := s.connect(t)
@@ -195,6 +196,35 @@ func checkLocksOfBatches(t *testing.T, s *server, conn *pgx.Conn) {
 	mustExec(t, other, "UPDATE t SET n = n + 100 WHERE id = 31; COMMIT")
 	expectAnswers(t, conn, succeeded(50, "UPDATE 1")+"ready(I)")
 	expectRows(t, conn, "SELECT n, count(*) FROM t GROUP BY 1 ORDER BY 1", "1|48", "101|1", "201|1")
+}
+
+func checkTypesInBatches(t *testing.T, s *server, conn *pgx.Conn) {
+	mustExec(t, conn, "CREATE TYPE mood AS ENUM ('calm', 'cross')")
+	for _, c := range [][3]string{
+		{"boolean", "t", "f"}, {"smallint", "1", "-2"}, {"real", "1.5", "NaN"}, {"numeric(6,2)", "1.50", "-2.25"}, {"numeric", "1.500", "2"},
+		{"char(3)", "abc", "def"}, {"bytea", `\x00`, `\xff01`}, {"date", "2026-01-02", "infinity"}, {"time", "01:02:03", "04:05:06"},
+		{"timestamp", "2026-01-02 03:04:05", "2027-01-02 03:04:05"}, {"interval", "1 day", "02:00:00"}, {"jsonb", `{"a": 1}`, "[]"},
+		{"uuid", "00000000-0000-0000-0000-000000000001", "00000000-0000-0000-0000-000000000002"},
+		{"inet", "10.0.0.1", "::1"}, {"mood", "calm", "cross"}, {"int[]", "{1,2}", "{}"},
+	} {
+		mustExec(t, conn, "DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, v "+c[0]+")")
+		for round, write := range [][2]string{
+			{"INSERT INTO t VALUES ($1, $2) RETURNING v", "INSERT 0 1"},
+			{"INSERT INTO t VALUES ($1 % 3, $2) ON CONFLICT (id) DO UPDATE SET v = excluded.v RETURNING v", "INSERT 0 1"},
+			{"UPDATE t SET v = $2 WHERE id = $1 RETURNING v", "UPDATE 1"},
+		} {
+			lines, want, before := []string{"Parse | " + write[0]}, "ParseComplete, ", finishedStatements(t, s)
+			for key := range 12 {
+				value := []string{c[1], c[2], c[1], "NULL"}[(key+round)%4]
+				lines = append(lines, fmt.Sprintf("Bind | %d, %s", key, value), "Execute")
+				want += fmt.Sprintf("BindComplete, row(%s), %s, ", value, write[1])
+			}
+			expectAnswers(t, conn, want+"ready(I)", append(lines, "Sync")...)
+			if n := finishedStatements(t, s) - before; n >= 12 {
+				t.Errorf("%s of %s took %d statements", write[0], c[0], n)
+			}
+		}
+	}
 }
 
 // checkRepeatedKeysInFlight compares upserts of many parameter sets with those of one.

@@ -36,7 +36,7 @@ var batchStatements = []string{
 	"INSERT INTO t (id, n) VALUES ($1, 1) ON CONFLICT (id) DO UPDATE SET n = t.n + $2, s = $3 WHERE $2 > 20",
 	"INSERT INTO t (id, n, s) VALUES ($1, $2, $3) ON CONFLICT (id) DO UPDATE SET id = t.id + 1000 + excluded.no",
 	"INSERT INTO t (id, n, s) VALUES ($1, $2 + (SELECT count(*) FROM t), $3) ON CONFLICT DO NOTHING",
-	"INSERT INTO t (id, no, n, s) VALUES ($1, nextval('t_no_seq'), $2 + nextval('public.t_no_seq') * 0, $3) ON CONFLICT DO NOTHING RETURNING id",
+	"INSERT INTO t (id, n, no, s) VALUES ($1, coalesce($2, 0) + nextval('public.t_no_seq'), nextval('t_no_seq'), $3) ON CONFLICT DO NOTHING RETURNING id",
 	"INSERT INTO u VALUES ($1, $2, $3) ON CONFLICT DO NOTHING",
 	"INSERT INTO u VALUES ($1, $2, $3) ON CONFLICT (id) DO UPDATE SET n = excluded.n",
 	"INSERT INTO u VALUES ($1, $1 + 100 + coalesce($2, 0) / 99, $3) ON CONFLICT (id) DO UPDATE SET n = excluded.n, s = excluded.s",

@@ -7,6 +7,10 @@ import (
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/catalog"
+	"skein/exec"
+	"skein/internal/base/coltype"
+	"skein/internal/datum"
+	"skein/internal/exec/vec"
 	"skein/planner"
 	"skein/sql/internal/ir"
 	"skein/sql/internal/querybind"
@@ -124,16 +128,16 @@ func (b *Batcher) Next(sets [][]*planner.Literal) (_ Statement, n int) {
 // statement returns the statement for some results of row. If numbered is set, each has one more value, with which the
 // rows of the statement's Source end.
 func (b *Batcher) statement(rows [][]planner.Expr, numbered bool) (Statement, error) {
-	fields := make([]arrow.Field, len(rows[0]))
-	for i, value := range rows[0] {
-		fields[i] = arrow.Field{Name: fmt.Sprint("set", i), Type: value.Type(), Nullable: true}
+	sets, err := constantRows(rows)
+	if err != nil {
+		return nil, err
 	}
 	clock := b.bound.clockOnly()
 	scan, err := clock.node(b.scan)
 	if err != nil {
 		return nil, err
 	}
-	project := b.join(scan, &planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: rows})
+	project := b.join(scan, sets, rows)
 	if numbered {
 		joined := project.Input.Schema()
 		project.Exprs = append(project.Exprs, planner.ColumnOf(joined, joined.NumFields()-1))
@@ -149,6 +153,42 @@ func (b *Batcher) statement(rows [][]planner.Expr, numbered bool) (Statement, er
 	}
 	out := &Update{Table: update.Table, Columns: update.Columns, Source: source, ForeignKeys: update.ForeignKeys, Check: update.Check, Returning: b.returning}
 	return out, clock.rowChecks(&out.Check)
+}
+
+// constantRows returns a plan that yields rows of literals. It holds each column as one array, unless a value is nested
+// itself, because the optimizer and the workers handle each literal of a plan separately.
+func constantRows(rows [][]planner.Expr) (_ planner.Node, err error) {
+	fields := make([]arrow.Field, len(rows[0]))
+	for i, value := range rows[0] {
+		fields[i] = arrow.Field{Name: fmt.Sprint("set", i), Type: value.Type(), Nullable: true}
+	}
+	if slices.ContainsFunc(fields, func(f arrow.Field) bool { return coltype.IsNested(f.Type) || f.Type.ID() == arrow.NULL }) {
+		return &planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: rows}, nil
+	}
+	arrays := make([]planner.Expr, len(fields))
+	for i := range fields {
+		if arrays[i], err = arrayOfColumn(rows, i); err != nil {
+			return nil, err
+		}
+		fields[i].Type = arrays[i].Type()
+	}
+	values := &planner.Values{Fields: arrow.NewSchema(fields, nil), Rows: [][]planner.Expr{arrays}}
+	elements := ir.Identity(&planner.Unnest{Input: values, Lists: len(arrays), Fanout: uint64(len(rows))})
+	elements.Exprs, elements.Names = elements.Exprs[:len(arrays)], elements.Names[:len(arrays)] // without the position
+	return elements, nil
+}
+
+// arrayOfColumn returns the literals of one column as an array.
+func arrayOfColumn(rows [][]planner.Expr, column int) (*planner.Literal, error) {
+	var packed []byte
+	for _, row := range rows {
+		v, err := exec.ConstVector(row[column].(*planner.Literal), 1)
+		if err != nil {
+			return nil, err
+		}
+		packed = datum.Pack(packed, vec.Widen(v), 0) // An array has no short decimals.
+	}
+	return &planner.Literal{Value: datum.PackedList(len(rows), packed), DataType: coltype.ArrayOf(rows[0][column].Type(), 1)}, nil
 }
 
 // clockOnly returns the substitution for policies, which have no other parameters than the time.
@@ -170,7 +210,10 @@ func (b *Batcher) row(set []*planner.Literal) (row []planner.Expr, key []byte, e
 		if e, err = sub.expr(e); err != nil {
 			return nil, nil, err
 		}
-		value, err := ir.Evaluate(e)
+		value, folded := e.(*planner.Literal)
+		if !folded {
+			value, err = ir.Evaluate(e)
+		}
 		if err == nil {
 			key, err = catalog.AppendKeyValue(key, value.DataType, value.Value)
 		}
@@ -203,18 +246,18 @@ func literalBytes(l *planner.Literal) int {
 	return fixed
 }
 
-// join returns the statement's source for a batch of parameter sets, which are given as rows.
-func (b *Batcher) join(scan planner.Node, rows *planner.Values) *planner.Project {
+// join returns the statement's source for a batch of parameter sets, which are given as a plan and as its rows.
+func (b *Batcher) join(scan, sets planner.Node, rows [][]planner.Expr) *planner.Project {
 	conditions := slices.Clone(b.fixed)
 	for i, key := range b.keys { // These conditions let the scan use the table's keys and indexes.
 		list := &planner.InList{Arg: key}
-		for _, row := range rows.Rows {
+		for _, row := range rows {
 			list.List = append(list.List, row[i].(*planner.Literal))
 		}
 		conditions = append(conditions, list)
 	}
 	stored := ir.Identity(&planner.Filter{Input: scan, Predicate: planner.And(conditions...)})
-	join := &planner.Join{Kind: planner.InnerJoin, Left: stored, Right: rows}
+	join := &planner.Join{Kind: planner.InnerJoin, Left: stored, Right: sets}
 	for i, key := range b.keys {
 		join.On = append(join.On, planner.JoinKey{Left: len(stored.Exprs), Right: i})
 		stored.Exprs, stored.Names = append(stored.Exprs, key), append(stored.Names, "key")
