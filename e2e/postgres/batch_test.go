@@ -91,7 +91,7 @@ func checkBatchBounds(t *testing.T, s *server, conn *pgx.Conn) {
 	expectRows(t, conn, "SELECT n, length(s), count(*) FROM t GROUP BY 1, 2 ORDER BY 1", "2|1|19000", "3|10000|1000", "2000|80000|1")
 }
 
-func checkMessagesInBatches(t *testing.T, _ *server, conn *pgx.Conn) {
+func checkMessagesInBatches(t *testing.T, s *server, conn *pgx.Conn) {
 	const insert = "INSERT INTO t VALUES ($1)"
 	// A query sees the executions before it.
 	expectAnswers(t, conn, succeeded(10, "INSERT 0 1")+"ParseComplete, BindComplete, row(10), SELECT 1, ready(I)",
@@ -107,7 +107,13 @@ func checkMessagesInBatches(t *testing.T, _ *server, conn *pgx.Conn) {
 	expectAnswers(t, conn, "parameters(23), NoData, ERROR 26000, ready(I)", "Describe S", "Describe S skipped", "Sync")
 	// A savepoint outlasts a failed batch.
 	mustExec(t, conn, "BEGIN; INSERT INTO t VALUES (150); SAVEPOINT a")
-	expectCode(t, sendBatch(t, conn, insert, 100, 200), "23505")
+	harness.NoError(t, sendBatch(t, conn, insert, 50, 99))
+	before := finishedStatements(t, s)
+	harness.NoError(t, sendBatch(t, conn, insert, 100, 149))
+	if n := finishedStatements(t, s) - before; n != 1 {
+		t.Errorf("a pipeline that goes on after Sync took %d statements", n)
+	}
+	expectAnswers(t, conn, succeeded(0, "")+"BindComplete, ERROR 23505 of t_pkey, ready(E)", append(executions(insert, 150, 200), "Sync")...)
 	mustExec(t, conn, "ROLLBACK TO a; COMMIT")
 	expectRows(t, conn, "SELECT count(*), max(id) FROM t", "11|150")
 }

@@ -39,6 +39,7 @@ type conn struct {
 	unstarted  []*portal // named portals of queries that have no snapshot yet
 	hasNamed   bool      // there may be named portals
 	collecting *pipeline // whose messages are being received, or nil
+	pipelined  string    // the write of the last pipeline, or "" once another statement has run or the transaction has ended
 	// epoch changes whenever the connection runs a statement or waits for its client. A statement that was compiled in
 	// the current epoch need not be revalidated.
 	epoch uint64
@@ -138,10 +139,10 @@ func (c *conn) answer(m pgproto3.FrontendMessage) error {
 			return err
 		}
 		return c.call(func(ctx context.Context) error {
-			if err := c.execute(ctx, name, limit, last); err != nil || last || name != "" {
-				return err
+			if last || name != "" {
+				return c.execute(ctx, name, limit, last)
 			}
-			return c.runPipeline(ctx)
+			return c.executePipeline(ctx, limit)
 		})
 	case *pgproto3.Close:
 		return c.call(func(ctx context.Context) error { return c.close(ctx, m) })
@@ -285,6 +286,9 @@ func (c *conn) sendStatus(ctx context.Context) error {
 		}
 	}
 	c.reported = settings
+	if status != engine.Active {
+		c.pipelined = ""
+	}
 	c.activity.endRequest(status, settings)
 	c.effects.EndRequest()
 	c.shrink()

@@ -65,7 +65,7 @@ func (c *conn) execute(ctx context.Context, name string, limit int64, last bool)
 // run runs a portal's statement, and sends its rows and notices. It returns the message that ends them. once means that
 // the portal will not be executed again.
 func (c *conn) run(ctx context.Context, p *portal, limit int64, once bool) (end pgproto3.BackendMessage, err error) {
-	p.state = finished
+	p.state, c.pipelined = finished, ""
 	c.activity.run(p.stmt)
 	if err := c.startPortals(ctx, p.stmt); err != nil {
 		return nil, err

@@ -62,13 +62,35 @@ type execution struct {
 	answered  int       // the bytes of the pipeline's answers that precede its result
 }
 
-// runPipeline follows an Execute of the unnamed portal. It answers the next messages as long as they repeat that write,
-// up to the bounds.
+// executePipeline is execute for the unnamed portal if no Sync follows. It also answers the next messages as long as they
+// repeat that write, up to the bounds.
 //
-// The first execution has thus run alone. It has begun the transaction, and has locked the table against schema changes.
-func (c *conn) runPipeline(ctx context.Context) error {
+// The first execution runs alone, unless it continues an earlier pipeline. It begins the transaction, starts the named portals,
+// and locks the table against schema changes.
+func (c *conn) executePipeline(ctx context.Context, limit int64) error {
+	var p *pipeline
+	if c.mayPutOff(limit) && c.portal.from.source == c.pipelined && len(c.unstarted) == 0 {
+		p = c.newPipeline(ctx)
+	}
+	if p != nil {
+		c.putOff(p)
+	} else if err := c.execute(ctx, "", limit, false); err != nil {
+		return err
+	} else if p = c.newPipeline(ctx); p == nil {
+		return nil
+	}
+	refusal := c.collect(ctx, p)
+	if err := cmp.Or(c.runCollected(ctx, p), refusal); err != nil { // The error of a later message counts only if all executions succeed.
+		return err
+	}
+	c.pipelined = p.source
+	return nil
+}
+
+// newPipeline returns nil unless the next message repeats the write of the unnamed portal, and that can run in batches.
+func (c *conn) newPipeline(ctx context.Context) *pipeline {
 	first := c.portal
-	if first == nil || first.from == nil || first.stmt.Target == nil {
+	if first == nil || first.stmt.Target == nil {
 		return nil
 	}
 	p := &pipeline{source: first.from.source, named: map[string]*prepared{}, start: len(c.out.buf)}
@@ -76,8 +98,18 @@ func (c *conn) runPipeline(ctx context.Context) error {
 		return nil
 	}
 	p.decoding = pgcodec.Parameters{Style: first.values.Style, Parsers: pgcodec.Parsers{}}
-	refusal := c.collect(ctx, p)
-	return cmp.Or(c.runCollected(ctx, p), refusal) // The error of a later message counts only if all executions succeed.
+	return p
+}
+
+// mayPutOff reports whether an Execute with a row limit would run the unnamed portal from its start to its end.
+func (c *conn) mayPutOff(limit int64) bool {
+	return c.portal != nil && c.portal.state == bound && (limit <= 0 || c.portal.stmt.Result == nil)
+}
+
+// putOff adds an Execute of the unnamed portal to a pipeline.
+func (c *conn) putOff(p *pipeline) {
+	c.portal.state = finished
+	p.executions = append(p.executions, execution{portal: c.portal, statement: c.statement, answered: len(c.out.buf) - p.start})
 }
 
 // startsExecution reports whether a message is an unnamed Parse or Bind of a pipeline's write.
@@ -164,12 +196,10 @@ func (c *conn) take(ctx context.Context, p *pipeline, m pgproto3.FrontendMessage
 			return true, c.describe(ctx, m)
 		}
 	case *pgproto3.Execute:
-		portal := c.portal
-		if m.Portal != "" || portal == nil || portal.state != bound || int32(m.MaxRows) > 0 && portal.stmt.Result != nil {
+		if m.Portal != "" || !c.mayPutOff(int64(int32(m.MaxRows))) {
 			return false, nil
 		}
-		portal.state = finished
-		p.executions = append(p.executions, execution{portal: portal, statement: c.statement, answered: len(c.out.buf) - p.start})
+		c.putOff(p)
 		return true, nil
 	}
 	return false, nil
