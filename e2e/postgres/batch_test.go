@@ -138,7 +138,7 @@ func checkPausedBatches(t *testing.T, s *server, conn *pgx.Conn) {
 	harness.NoError(t, err)
 	_, err = conn.PgConn().Conn().Write(last[:7])
 	harness.NoError(t, err)
-	awaitStatements(t, s, before+2)
+	awaitStatements(t, s, before+1) // They continue the pipeline, and so are one batch.
 	_, err = conn.PgConn().Conn().Write(last[7:])
 	harness.NoError(t, err)
 	expectAnswers(t, conn, succeeded(11, "INSERT 0 1")+"ready(I)", "Execute", "Sync")
