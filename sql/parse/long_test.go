@@ -51,7 +51,7 @@ func wholeTree(s *Statement) (tree *pgquery.Node, err error) {
 }
 
 func setLocation(message any, convert func(int32) int32) {
-	if n, ok := message.(interface{ GetLocation() int32 }); ok && n.GetLocation() >= 0 {
+	if n, ok := message.(locatedNode); ok && n.GetLocation() >= 0 {
 		reflect.ValueOf(n).Elem().FieldByName("Location").SetInt(int64(convert(n.GetLocation())))
 	}
 }

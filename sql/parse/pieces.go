@@ -149,10 +149,13 @@ func (s *Statement) parsePiece(ctx context.Context, piece span, kind listKind) (
 	return elements, nil
 }
 
+// locatedNode is a message of a tree with the field Location.
+type locatedNode interface{ GetLocation() int32 }
+
 // locateInText converts the locations of a piece's tree to those of a run.
 func (s *Statement) locateInText() {
 	walk(reflect.ValueOf(s.Tree), func(message any) {
-		n, ok := message.(interface{ GetLocation() int32 })
+		n, ok := message.(locatedNode)
 		if !ok || n.GetLocation() < 0 || n.GetLocation() >= inRun {
 			return
 		}
