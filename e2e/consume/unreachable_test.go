@@ -31,7 +31,7 @@ const (
 type gate struct {
 	net.Listener
 	outage atomic.Int32
-	// own has the local addresses of the test's clients.
+	// own has both addresses of each connection of the test, because connections to two brokers can share a local port.
 	own *sync.Map
 }
 
@@ -51,7 +51,7 @@ func (c *gatedConn) Read(p []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(p)
 		now := outage(c.gate.outage.Load())
-		if _, own := c.gate.own.Load(c.RemoteAddr().String()); own || err != nil || now == reachable && !c.deaf {
+		if _, own := c.gate.own.Load([2]string{c.RemoteAddr().String(), c.LocalAddr().String()}); own || err != nil || now == reachable && !c.deaf {
 			return n, err
 		}
 		if c.deaf = true; now != silent {
@@ -79,7 +79,7 @@ func startWithOutages(t *testing.T, setup ...string) *outageRig {
 	r.connect(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, network, address)
 		if err == nil {
-			own.Store(c.LocalAddr().String(), true)
+			own.Store([2]string{c.LocalAddr().String(), c.RemoteAddr().String()}, true)
 		}
 		return c, err
 	}))
