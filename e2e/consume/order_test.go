@@ -31,15 +31,15 @@ func (r *rig) drain(records ...*kgo.Record) {
 	r.await("SELECT sum(next_offset) FROM skein_offsets_t", fmt.Sprint(r.sent))
 }
 
-// history is a random series of Debezium's events, each in a random partition.
-type history struct {
+// scattered is a random series of Debezium's events, each in a random partition.
+type scattered struct {
 	creations   []*kgo.Record
 	byPartition [3][]*kgo.Record
 	rows        []string // at the end
 }
 
 // scatteredHistory deletes and creates the even keys. The updates of the odd keys often lack the value of body.
-func scatteredHistory(seed uint64) (h history) {
+func scatteredHistory(seed uint64) (h scattered) {
 	const keys, steps = 40, 600
 	type row struct{ n, body int }
 	random, table := rand.New(rand.NewPCG(seed, 0)), map[int]row{}
@@ -77,7 +77,7 @@ func scatteredHistory(seed uint64) (h history) {
 
 const historyTable = "CREATE TABLE t (id int PRIMARY KEY, n int, body text)"
 
-func (r *rig) expectHistory(h history) {
+func (r *rig) expectHistory(h scattered) {
 	r.t.Helper()
 	harness.ExpectRows(r.t, r.skein, "SELECT id, n, body FROM t ORDER BY id", h.rows...)
 	harness.ExpectRows(r.t, r.skein, "SELECT count(*) FROM t_rejects", "0")

@@ -26,7 +26,7 @@ func (s *Session) fillable(ctx context.Context, d definition) ([]string, error) 
 		leaf, _ := coltype.Leaf(f.Type)
 		// An upsert keeps the numbers that a row has drawn. No cast gives a struct the types in which its members are sent.
 		if slices.Contains(d.Defaults, f.Name) && !slices.Contains(d.drawn, f.Name) && leaf.ID() != arrow.STRUCT {
-			names, calls = append(names, f.Name), append(calls, s.defaultOf(f.Name))
+			names, calls = append(names, f.Name), append(calls, s.defaultCall(f.Name))
 		}
 	}
 	if len(names) == 0 {
@@ -44,7 +44,7 @@ func (s *Session) fillable(ctx context.Context, d definition) ([]string, error) 
 	return nil, err
 }
 
-func (s *Session) defaultOf(column string) string {
+func (s *Session) defaultCall(column string) string {
 	return "skein_column_default(" + sqllex.QuoteString(quoted(s.table)) + ", " + sqllex.QuoteString(column) + ")"
 }
 
@@ -56,7 +56,7 @@ func (s *Session) fillGaps(ctx context.Context, step records.Step) (records.Step
 	values, rows := make([]string, len(step.Gaps)), 0
 	for i, gap := range step.Gaps {
 		field := step.Schema.Field(gap.Column)
-		value := s.defaultOf(field.Name)
+		value := s.defaultCall(field.Name)
 		if leaf, dimensions := coltype.Leaf(field.Type); leaf.ID() == arrow.STRING {
 			value += "::text" + strings.Repeat("[]", dimensions)
 		}
