@@ -96,6 +96,17 @@ func TestInferredColumnsWiden(t *testing.T) {
 		"1,1,9007199254740993,,2024-01-02 00:00:00,{}", "2,9.99,0.5,5,2024-01-02 03:04:05,{a}", "4,,,word,,")
 }
 
+// One bad record must not break the queries of a column. A mixture in the batch that brings a field is no accident.
+func TestAddedColumnKeepsItsKind(t *testing.T) {
+	r := start(t, 1, "CREATE TABLE t (id int)")
+	r.send(`{"id":1,"price":1,"code":1}`, `{"id":"bad"}`, `{"id":2,"code":"A1"}`)
+	r.consume("--add-columns")
+	r.await("SELECT code FROM t ORDER BY id", "1", "A1")
+	r.send(`{"id":3,"price":"n/a"}`, `{"id":4,"price":2}`)
+	r.await("SELECT sum(price) FROM t", "3")
+	r.await(rejectCodes, "1,22P02", "3,22P02")
+}
+
 func TestColumnsThatDoNotWiden(t *testing.T) {
 	r := start(t, 1, "CREATE TABLE t (own int)")
 	c := r.consume("--add-columns")

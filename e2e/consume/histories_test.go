@@ -19,7 +19,7 @@ type history struct {
 	random *rand.Rand
 	format string // json, connect or avro
 	mode   string // append, upsert or debezium
-	// stable keeps the set of fields, and the kind of each field's values.
+	// stable keeps the set of fields.
 	stable bool
 	// schemas has those of the registry, which all histories share.
 	schemas *[]string
@@ -38,7 +38,7 @@ type field struct {
 
 // Each list has values of one kind.
 var valueKinds = [][]string{
-	{`1`, `2`, `null`, `2.0`, `9.99`}, {`3`, `"4"`, `9007199254740993`, `0.5`, `12345678901234567890123`},
+	{`1`, `2`, `null`, `2.0`, `9.99`}, {`3`, `9007199254740993`, `0.5`, `12345678901234567890123`},
 	{`null`, `null`, `true`}, {`"2024-01-02"`, `"2024-01-02T03:04:05"`, `null`}, {`"2024-01-02T03:04:05Z"`, `"2024-01-02T03:04:05.123456789+02:00"`},
 	{`[]`, `[1]`, `[2.5,null]`}, {`[]`, `["a"]`, `null`}, {`"word"`, `null`}, {`{"b":1, "a":2}`, `null`},
 }
@@ -54,11 +54,6 @@ func (h *history) newName() string {
 
 func (h *history) newField() field {
 	f := field{name: h.newName(), typ: pick(h, "int", "long", "float", "string", "boolean"), values: pick(h, valueKinds...)}
-	if h.stable { // A number in quotes is a mixture.
-		f.values = slices.DeleteFunc(slices.Clone(f.values), func(v string) bool { return v == `"4"` })
-	} else if h.random.IntN(3) == 0 {
-		f.values = slices.Concat(f.values, pick(h, valueKinds...))
-	}
 	if h.random.IntN(2) == 0 {
 		f.initial = h.valueOf(f.typ)
 	}

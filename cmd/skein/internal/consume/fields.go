@@ -72,6 +72,7 @@ func (a *applier) addColumns(ctx context.Context, columns []records.Addition, wh
 	if err != nil {
 		return fmt.Errorf("--add-columns: %w", err)
 	}
+	holdMixtures(columns, whole)
 	if wide := a.writer.Table().Schema.NumFields()+len(columns) > records.MaxNotedColumns; large || wide {
 		fixTypes(columns, whole)
 	}
@@ -90,6 +91,16 @@ func (a *applier) addColumns(ctx context.Context, columns []records.Addition, wh
 	}
 	c.metrics.progressed.Store(true)
 	return sink.ErrStale
+}
+
+// holdMixtures gives columns the type text or jsonb if their values in a whole batch need that.
+func holdMixtures(columns []records.Addition, whole *records.Batch) {
+	for i, column := range columns {
+		at := slices.IndexFunc(whole.Additions, func(c records.Addition) bool { return c.Name == column.Name })
+		if at >= 0 && whole.Additions[at].HoldsAll() && !column.HoldsAll() {
+			columns[i] = whole.Additions[at]
+		}
+	}
 }
 
 // fixTypes gives columns that cannot be widened the types for a whole batch, which shows more values.

@@ -18,6 +18,11 @@ type Addition struct {
 	Doubt string // a warning about its default, which follows the column's name; or ""
 }
 
+// HoldsAll reports whether the column is one of those for a mixture of values.
+func (a Addition) HoldsAll() bool {
+	return !a.Note.Empty && (a.Type == catalog.TypeName(catalog.Text) || a.Type == catalog.TypeName(catalog.JSONB))
+}
+
 // firstValue describes the first value of a field that shows a type.
 type firstValue struct {
 	typ           arrow.DataType // nil until there is one
@@ -27,7 +32,11 @@ type firstValue struct {
 }
 
 func (s *survey) noteFirst(f *surveyed, value document) {
-	if f.initial.typ != nil || value.typ == nil && (value.isNull() || connect.Unavailable(value.Raw())) {
+	if value.typ == nil && (value.isNull() || connect.Unavailable(value.Raw())) {
+		return
+	}
+	f.hasValues = f.hasValues || value.typ != nil || !isEmptyArray(value.Raw())
+	if f.initial.typ != nil {
 		return
 	}
 	s.valued++
@@ -50,22 +59,24 @@ func (s *survey) typeOfValue(value document) arrow.DataType {
 	return s.typeOf(&f)
 }
 
-// additions returns the surveyed columns as their first values make them. Without mixable, a column whose surveyed
-// values are a mixture starts as text or jsonb, because it cannot become that later.
-func (s *survey) additions(mixable bool) (all []Addition) {
+// additions returns the surveyed columns as their first values make them. A column whose surveyed values are a
+// mixture starts as text or jsonb. It cannot become that later, because one bad record would then break the queries of the column.
+func (s *survey) additions() (all []Addition) {
 	for i, c := range s.columns() {
-		all = append(all, s.additionOf(s.fields[i], c, mixable))
+		all = append(all, s.additionOf(s.fields[i], c))
 	}
 	return all
 }
 
-func (s *survey) additionOf(f *surveyed, c Column, mixable bool) Addition {
+func (s *survey) additionOf(f *surveyed, c Column) Addition {
 	first, typ := f.initial, s.typeOf(f)
-	note := Note{Mixable: mixable || first.empty || first.record > f.first}
+	var note Note
 	switch {
 	case first.typ == nil:
 		note.Empty = true
-	case holdsAll(typ) && !note.Mixable, first.widensTo(typ): // That saves rewriting the table.
+	case holdsAll(typ) && !f.hasValues:
+		note.Empty = true
+	case holdsAll(typ), first.widensTo(typ): // That saves rewriting the table.
 	default:
 		typ, note.Empty = first.typ, first.empty
 	}

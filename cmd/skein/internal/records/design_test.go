@@ -31,7 +31,7 @@ func designed(t *testing.T, o Options, sortKey []string, texts ...string) string
 func TestDesignStartsWithTheFirstRecord(t *testing.T) {
 	sample := []string{`{"late":null}`, `{"late":null,"a":1,"b":1}`, `{"a":1.5,"b":"x","late":true,"at":"2024-01-02"}`}
 	same(t, designed(t, Options{}, nil, sample...), "late boolean; a double precision; b text; at date")
-	same(t, designed(t, Options{MaxColumns: 9}, []string{"at"}, sample...), "a double precision; b bigint; at date")
+	same(t, designed(t, Options{MaxColumns: 9}, []string{"at"}, sample...), "a double precision; b text; at date")
 }
 
 func TestDefaultsInDebeziumsAvro(t *testing.T) {

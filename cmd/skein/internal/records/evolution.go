@@ -75,7 +75,7 @@ func (d *Decoder) endBatch(out *Batch) {
 			}
 		}
 	}
-	out.Additions = b.unknown.survey.additions(true)
+	out.Additions = b.unknown.survey.additions()
 	for _, name := range slices.Sorted(maps.Keys(e.split)) {
 		d.notices.add(name, splitNotice)
 	}

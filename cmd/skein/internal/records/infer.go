@@ -135,7 +135,7 @@ func (in *inference) omitUndecided(key []string) {
 func (in *inference) additions(columns []Column, key, sortKey []string) (all []Addition) {
 	o := in.options
 	units, _ := o.epochUnits() // Check has accepted them.
-	surveyed := slices.Concat(in.values.additions(o.MaxColumns > 0), in.keys.additions(o.MaxColumns > 0))
+	surveyed := slices.Concat(in.values.additions(), in.keys.additions())
 	names := func(c Column) func(string) bool {
 		return func(name string) bool { return name != "" && plainName(name) == plainName(c.Name) }
 	}

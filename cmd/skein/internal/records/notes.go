@@ -23,7 +23,7 @@ type Note struct {
 	Inferred string `json:"inferred,omitempty"`
 	// Empty says that the type is a guess, because there have been only nulls, or only empty arrays.
 	Empty bool `json:"empty,omitempty"`
-	// Mixable says that a value of another kind makes the column text or jsonb.
+	// Mixable says that a value of another kind makes the column text or jsonb again, as it was while it was Empty.
 	Mixable bool `json:"mixable,omitempty"`
 	// JSON says that a text column stands in for jsonb, which a primary key cannot have.
 	JSON bool `json:"json,omitempty"`

@@ -35,6 +35,7 @@ type survey struct {
 }
 
 type surveyed struct {
+	hasValues  bool // other than nulls and empty arrays
 	name       string
 	group      *spellings
 	first      int // record
