@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/testing/testtier"
 )
 
 // optionalColumns have a definition, and a value as JSON and as SQL.
@@ -81,14 +82,23 @@ func TestRecordsOmitAnyColumns(t *testing.T) {
 
 func TestVolatileDefaultsOfOmittedColumns(t *testing.T) {
 	r := start(t, 1, "CREATE SEQUENCE invoices", `CREATE TABLE t (id int, token uuid NOT NULL DEFAULT gen_random_uuid(), seen timestamptz DEFAULT now(),
-		invoice text DEFAULT 'no ' || nextval('invoices'), filler text DEFAULT repeat('x', 3000000 + floor(random())::int))`)
-	r.send(`{"id":0,"token":"017f22e2-79b0-7cc3-98c4-dc0c0c073981","seen":null,"invoice":"own","filler":""}`)
-	for id := 1; id < 30; id++ { // Together their fillers exceed what a step may fetch.
-		r.send(fmt.Sprintf(`{"id":%d}`, id))
-	}
-	r.send(`{"id":30,"invoice":"another","filler":""}`)
+		invoice text DEFAULT 'no ' || nextval('invoices'))`)
+	r.send(`{"id":0,"token":"017f22e2-79b0-7cc3-98c4-dc0c0c073981","seen":null,"invoice":"own"}`, `{"id":1,"invoice":"another"}`)
+	r.sendIDs(20)
 	r.consume()
-	r.await("SELECT count(DISTINCT token), count(seen), count(DISTINCT invoice), sum(length(filler)) FROM t", "31,30,31,87000000")
+	r.await("SELECT count(DISTINCT token), count(seen), count(DISTINCT invoice) FROM t", "22,21,22")
+	harness.ExpectRows(t, r.skein, "SELECT nextval('invoices')", "21")
+}
+
+// Together the defaults exceed what a step may fetch.
+func TestLongDefaultsOfOmittedColumns(t *testing.T) {
+	testtier.Long(t)
+	r := start(t, 1, "CREATE TABLE t (id int, filler text DEFAULT repeat('x', 3000000 + floor(random())::int))")
+	r.send(`{"id":0,"filler":""}`)
+	r.sendIDs(24)
+	r.consume()
+	r.await("SELECT next_offset, rejected FROM skein_offsets_t", "25,0")
+	harness.ExpectRows(t, r.skein, "SELECT sum(length(filler)) FROM t", "72000000")
 }
 
 func TestSeveralRowsInAMessage(t *testing.T) {

@@ -43,6 +43,17 @@ func TestAliasesOutlastTheConsumer(t *testing.T) {
 	harness.ExpectRows(t, r.skein, "SELECT col_description('t'::regclass, 2) = 'mine\n"+`skein consume: {"fields":["title","label"]}'`, "true")
 }
 
+func TestNewFieldTakesAFormerName(t *testing.T) {
+	r := start(t, 1)
+	reused := strings.Replace(renamedSchema("title", "full_name"), `]}`, `,{"name":"name","type":"string"}]}`, 1)
+	url, encode := startRegistry(t, renamedSchema("name"), renamedSchema("full_name", "name"), reused)
+	c := r.consume("--create", "--add-columns", "--format", "avro", "--schema-registry", url)
+	r.sendEach(string(encode(1, object{"id": 1, "name": "a"})), string(encode(2, object{"id": 2, "full_name": "b"})),
+		string(encode(3, object{"id": 3, "title": "c", "name": "n"})))
+	harness.ExpectRows(t, r.skein, "SELECT id, name, title FROM t ORDER BY id", "1,a,", "2,b,", "3,n,c")
+	c.AwaitLog(`column "name" holds two fields`)
+}
+
 func TestConsumersShareAliases(t *testing.T) {
 	r := start(t, 2, "CREATE TABLE t (id int, name text)")
 	url, encode := startRegistry(t, renamedSchema("title", "name"), renamedSchema("title"))

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"skein/e2e/internal/harness"
+	"skein/internal/client"
 )
 
 // change is a record of a key in a partition. Its timestamp is a number of seconds, and an empty value makes it a tombstone.
@@ -218,7 +219,23 @@ func TestRetryOfRejectsWithVersions(t *testing.T) {
 	r.drain(change(0, 1, "1", `{"v":9}`), change(0, 1, "2", `{"v":9}`), change(0, 1, "", `{"id":3,"v":9,"a":1} {"id":4,"v":1}`), change(0, 1, "5", `{"v":9}`))
 	r.drain(change(0, 2, "1", `{"v":4}`), change(1, 0, "2", `{"v":10}`), change(1, 0, "4", `{"v":2}`), change(1, 2, "5", ""))
 	r.sql("ALTER TABLE t DROP CONSTRAINT small")
+	harness.Start(t, r.arguments("--retry-rejects")...).AwaitRefusal("has run with --upsert")
+	harness.Start(t, r.arguments("--retry-rejects", "--upsert")...).AwaitRefusal("has run with --version-by")
 	r.command(r.arguments(append(flags, "--retry-rejects")...)...)
 	harness.ExpectRows(t, r.skein, "TABLE t ORDER BY id", "1,9,3", "2,10,3", "3,9,1", "4,2,3")
 	harness.ExpectRows(t, r.skein, rejectCodes)
+}
+
+func TestDeletionThatAPolicyStops(t *testing.T) {
+	r := start(t, 1, "CREATE TABLE t (id int PRIMARY KEY, v int)", "CREATE USER boss SUPERUSER PASSWORD '"+password+"'", "CREATE USER feeder PASSWORD '"+password+"'",
+		"ALTER TABLE t ENABLE ROW LEVEL SECURITY", "CREATE POLICY p ON t USING (true)", "CREATE POLICY q ON t AS RESTRICTIVE FOR DELETE USING (v = 0)",
+		"REVOKE pg_all_access FROM PUBLIC", "GRANT CREATE ON SCHEMA public TO feeder", "GRANT ALL ON t TO feeder")
+	r.server.Stop()
+	r.startSkein("--auth", "users")
+	r.skein = harness.DialAs(t, r.addr, client.Access{User: "boss", Password: password})
+	r.consume("--upsert", "--version-by", "time", "--user", "feeder", "--password-file", harness.PasswordFile(t, password))
+	r.drain(change(0, 1, "1", `{"v":0}`), change(0, 1, "2", `{"v":1}`))
+	r.drain(change(0, 2, "1", ""), change(0, 2, "2", ""), change(0, 2, "3", ""))
+	harness.ExpectRows(t, r.skein, "TABLE t", "2,1")
+	harness.ExpectRows(t, r.skein, rejectCodes, "3,42501")
 }

@@ -214,6 +214,9 @@ func (p *pipeline) probe(ctx context.Context) error {
 	if err == nil && p.reach.changed(state) { // The tracker must not see the bounds of a partition that no reader has checked.
 		err = errReassigned
 	}
+	if err == nil && p.applier.writer.Lacks(state) { // No time may advance until the new partitions have offsets.
+		err = errReassigned
+	}
 	if err == nil {
 		err = p.applier.tracker.observe(state)
 	}

@@ -97,6 +97,9 @@ func (r *retrier) attempt(ctx context.Context) error {
 		return err
 	}
 	defer session.Close()
+	if err := session.CheckMode(ctx); err != nil {
+		return err
+	}
 	state, err := c.inspector.State(ctx)
 	if err != nil {
 		return err

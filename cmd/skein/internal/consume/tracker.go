@@ -51,9 +51,13 @@ func (t *tracker) after(entries map[int32]topic.Entry) map[int32]sink.Progress {
 	for partition, p := range all {
 		var reached time.Time
 		if e, ok := entries[partition]; ok {
-			if p.Position, reached, p.HeldMove, p.HeldMillis = e.Next, e.Time, e.Awaits, 0; e.Awaits != "" {
+			p.Position, reached = e.Next, e.Time
+			p.HeldMove, p.HeldMillis = e.Awaits, 0
+			if e.Awaits != "" {
 				p.HeldMillis = heldMillis(e.Time)
 			}
+		} else if p.HeldMove != "" {
+			reached = time.UnixMilli(p.HeldMillis)
 		}
 		if goal := t.goals[partition]; t.endsBy(goal, partition, p.Offset) {
 			p.CaughtUp = goal.At
@@ -62,7 +66,12 @@ func (t *tracker) after(entries map[int32]topic.Entry) map[int32]sink.Progress {
 			reached, p.CaughtUp = t.state.At, t.state.At
 		}
 		// A producer can give a record any time, or none.
-		if plausible := reached.Unix() > 0 && !reached.After(now); plausible && reached.After(p.AsOf) {
+		plausible := reached.Unix() > 0 && !reached.After(now)
+		// Since the state was taken, the topic may have gained a partition with earlier records.
+		if reached.After(t.state.At) {
+			reached = t.state.At
+		}
+		if plausible && reached.After(p.AsOf) {
 			p.AsOf = reached
 		}
 		if bounds, known := t.state.Bounds[partition]; known {

@@ -38,3 +38,11 @@ func TestUnknownOrTruncatedEndDoesNotAdvanceTheTime(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeDoesNotPassTheLastCountOfPartitions(t *testing.T) {
+	tr := tracker{state: &topic.State{At: time.Unix(5, 0), Bounds: map[int32]topic.Bounds{0: {End: 9}}}, goals: map[int32]*topic.State{}}
+	tr.commit(map[int32]sink.Progress{0: {}})
+	if p := tr.after(map[int32]topic.Entry{0: {Next: topic.Position{Offset: 1}, Time: time.Unix(6, 0)}})[0]; p.AsOf.Unix() != 5 {
+		t.Errorf("complete until %d", p.AsOf.Unix())
+	}
+}

@@ -39,6 +39,9 @@ func NewDecoder(table Table, o Options) (*Decoder, error) {
 	d := &Decoder{target: t}
 	d.builder = rowBuilder{target: t, events: newEventReader(&o), notices: &d.notices, has: make([]presence, len(t.columns))}
 	d.builder.versions = newVersionReader(&o)
+	for _, path := range d.builder.fieldPaths() {
+		path.columnOf = t.find
+	}
 	conventions := &textcol.Conventions{JSON: true}
 	if table.Zone != "UTC" {
 		conventions.Zone = table.Zone
@@ -101,6 +104,11 @@ func (d *Decoder) decode(ctx context.Context, records []Record, budget int) (*Ba
 	}
 	if b.unknown.survey.leftOut {
 		d.notices.add("", leftOutNotice)
+	}
+	for _, path := range b.fieldPaths() {
+		if text := path.notice(); text != "" {
+			d.notices.add("", text)
+		}
 	}
 	d.endBatch(out)
 	out.Unknown, out.Members, out.Notices = b.unknown.survey.columns(), d.members.found, d.notices.take()

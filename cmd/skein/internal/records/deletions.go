@@ -7,42 +7,8 @@ import (
 	"strings"
 
 	"skein/internal/base/jsondoc"
+	"skein/internal/base/numeric"
 )
-
-// fieldPath finds a field that a flag names. A name with dots can also stand for a field of a nested object.
-type fieldPath struct {
-	name   []byte
-	parts  [][]byte
-	parser jsondoc.Parser
-}
-
-func newFieldPath(name string) *fieldPath {
-	p := &fieldPath{name: []byte(name)}
-	for part := range strings.SplitSeq(name, ".") {
-		p.parts = append(p.parts, []byte(part))
-	}
-	return p
-}
-
-// in returns the field of an object. It is valid until the next call.
-func (p *fieldPath) in(object document) document {
-	if exact := object.field(p.name); exact.Exists() || len(p.parts) == 1 {
-		return exact
-	}
-	outer := object.field(p.parts[0])
-	if !outer.is(jsondoc.Object) {
-		return document{}
-	}
-	indexed, err := p.parser.ParseLevels(outer.Raw(), len(p.parts)-1)
-	if err != nil { // It has more members than an index can hold.
-		return document{}
-	}
-	found := document{indexed, outer.typ}
-	for _, part := range p.parts[1:] {
-		found = found.field(part)
-	}
-	return found
-}
 
 // deleteCondition is one value of --delete-when.
 type deleteCondition struct {
@@ -58,6 +24,9 @@ type deleteConditions []deleteCondition
 func parseDeleteConditions(texts []string) (all deleteConditions) {
 	for _, text := range texts {
 		name, value, hasValue := strings.Cut(text, "=")
+		if !hasValue {
+			value = "1"
+		}
 		all = append(all, deleteCondition{field: newFieldPath(name), value: value, isMarker: !hasValue})
 	}
 	return all
@@ -83,14 +52,20 @@ func (all deleteConditions) match(row document) bool {
 			return false
 		}
 		text := plainText(field.Value)
-		if c.isMarker {
-			return strings.EqualFold(string(text), "true") || string(text) == "1"
+		if c.isMarker && strings.EqualFold(string(text), "true") || string(text) == c.value {
+			return true
 		}
-		return string(text) == c.value
+		return field.Kind() == jsondoc.Number && sameNumber(text, []byte(c.value))
 	})
+}
+
+func sameNumber(x, y []byte) bool {
+	a, errA := numeric.Parse(x)
+	b, errB := numeric.Parse(y)
+	return errA == nil && errB == nil && a.Cmp(b) == 0
 }
 
 // isMarker reports whether a field needs no column, because it has the same meaning in all stored rows.
 func (all deleteConditions) isMarker(name string) bool {
-	return slices.ContainsFunc(all, func(c deleteCondition) bool { return c.isMarker && string(c.field.name) == name })
+	return slices.ContainsFunc(all, func(c deleteCondition) bool { return c.isMarker && c.field.isNamed([]byte(name)) })
 }

@@ -17,6 +17,8 @@ const maxCachedTypes = 256
 
 const splitNotice = "holds a field that an alias relates to another column, so its values are in both; copy them to one, and drop the other"
 
+const reusedNameNotice = "holds two fields, because a new field has the name that a renamed one had; its earlier values belong to the renamed field"
+
 // Change is what a record asks of the table before it is applied. Because each change takes effect at its record,
 // the table does not depend on how records fall into batches.
 type Change struct {
@@ -45,6 +47,7 @@ type evolution struct {
 	pending []ColumnChange
 	found   []Change
 	split   map[string]bool // the columns for splitNotice
+	reused  map[string]bool // likewise for reusedNameNotice
 }
 
 // of returns the current record's change of a column.
@@ -78,6 +81,9 @@ func (d *Decoder) endBatch(out *Batch) {
 	out.Additions = b.unknown.survey.additions()
 	for _, name := range slices.Sorted(maps.Keys(e.split)) {
 		d.notices.add(name, splitNotice)
+	}
+	for _, name := range slices.Sorted(maps.Keys(e.reused)) {
+		d.notices.add(name, reusedNameNotice)
 	}
 	if b.events.keys.sawAmbiguousKey {
 		d.notices.add("", ambiguousKeyNotice)
@@ -170,7 +176,7 @@ func (c *column) widen(to arrow.DataType, value document) {
 }
 
 // relate notes that a field with some aliases has gone to a column.
-func (t *target) relate(at int, name []byte, aliases []string) {
+func (t *target) relate(at int, name []byte, aliases []string, object document) {
 	c := &t.columns[at]
 	if c.origin != fromField {
 		return
@@ -182,10 +188,21 @@ func (t *target) relate(at int, name []byte, aliases []string) {
 		switch other := t.columnOf([]byte(alias), at); {
 		case other < 0:
 			c.remember(alias)
+		case other != at && t.hasFieldFor(other, object): // A new field has taken the former name.
+			t.evolution.reused[t.columns[other].Name] = true
 		case other != at && t.columns[other].origin == fromField:
 			t.columns[min(at, other)].absorb(&t.columns[max(at, other)])
 		}
 	}
+}
+
+func (t *target) hasFieldFor(at int, object document) bool {
+	for key := object.First(); key.Exists(); key = key.NextKey() {
+		if t.columnOf(plainText(key), at) == at {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *column) remember(name string) {

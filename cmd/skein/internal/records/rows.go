@@ -303,8 +303,11 @@ func (b *rowBuilder) setFields(contested bool) error {
 			return err
 		}
 		value := document{key.Next(), object.typ.Field(name)}
-		switch at = b.columnOfField(name, value.typ, at+1); {
+		switch at = b.columnOfField(name, object, at+1); {
 		case at < 0, contested && b.columns[at].prefersAnother(name, object):
+			if at >= 0 && plainName(string(name)) != plainName(b.columns[at].Name) {
+				b.notices.add(b.columns[at].Name, reusedNameNotice)
+			}
 			if value.needsColumn() && !connect.Unavailable(value.Raw()) && !b.events.deletions.isMarker(string(name)) {
 				b.unknown.add(name, value)
 			}
@@ -424,7 +427,7 @@ func (b *rowBuilder) setKeyFields(object document) error {
 		if err != nil {
 			return err
 		}
-		at := b.columnOfField(name, object.typ.Field(name), b.key[0])
+		at := b.columnOfField(name, object, b.key[0])
 		wanted := at >= 0 && b.columns[at].inKey && b.columns[at].origin == fromField && b.cells[at] == nullCell
 		if !wanted || b.columns[at].prefersAnother(name, object) || connect.Unavailable(key.Next().Raw()) {
 			continue

@@ -95,7 +95,7 @@ func newTarget(table Table, o *Options) (*target, error) {
 
 // setNotes lets fields find columns by the other names that they have had.
 func (t *target) setNotes(table Table, o *Options) {
-	t.table, t.evolution = table, &evolution{survey: newSurvey(), split: map[string]bool{}}
+	t.table, t.evolution = table, &evolution{survey: newSurvey(), split: map[string]bool{}, reused: map[string]bool{}}
 	byField, byColumn := map[string]int{}, t.find
 	for at := range t.columns {
 		c := &t.columns[at]
@@ -240,8 +240,8 @@ func (t *target) columnOf(name []byte, likely int) int {
 }
 
 // columnOfField is columnOf, but then tries the field's aliases.
-func (t *target) columnOfField(name []byte, typ *connect.Type, likely int) int {
-	at := t.columnOf(name, likely)
+func (t *target) columnOfField(name []byte, object document, likely int) int {
+	at, typ := t.columnOf(name, likely), object.typ.Field(name)
 	if typ == nil || len(typ.Aliases) == 0 {
 		return at
 	}
@@ -249,7 +249,7 @@ func (t *target) columnOfField(name []byte, typ *connect.Type, likely int) int {
 		at = t.columnOf([]byte(typ.Aliases[i]), likely)
 	}
 	if at >= 0 {
-		t.relate(at, name, typ.Aliases)
+		t.relate(at, name, typ.Aliases, object)
 	}
 	return at
 }

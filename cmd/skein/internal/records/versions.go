@@ -170,7 +170,6 @@ var errNoVersion = errors.New("not a version")
 
 // numberOf returns a number, or the seconds of a timestamp since 1970.
 func (v *versionReader) numberOf(field document) (numeric.Value, error) {
-	const microsPerSecond, microsScale = 1e6, 6
 	value, err := field.Value, error(nil)
 	if field.typ.Encoded() {
 		value, err = v.rewriter.Rewrite(value, field.typ)
@@ -186,6 +185,9 @@ func (v *versionReader) numberOf(field document) (numeric.Value, error) {
 	if isDate := len(text) >= len("2006-01-02") && text[4] == '-' && text[7] == '-'; !isDate {
 		return numeric.Parse(text)
 	}
-	micros, err := casts.ParseTimestamp(text, microsPerSecond, true)
-	return numeric.FromInt64(micros, microsScale), err
+	if nanos, err := casts.ParseTimestamp(text, 1e9, true); err == nil {
+		return numeric.FromInt64(nanos, 9), nil
+	}
+	micros, err := casts.ParseTimestamp(text, 1e6, true) // Nanoseconds reach only from 1678 to 2262.
+	return numeric.FromInt64(micros, 6), err
 }

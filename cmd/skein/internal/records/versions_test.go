@@ -47,6 +47,7 @@ func TestOrderOfVersions(t *testing.T) {
 		"field:m.v": {
 			{field(`9`), field(`10`)}, {field(`"9"`), field(`1e1`)}, {field(`-2`), field(`-1.5`)}, {field(`1e-30`), field(`2e-30`)},
 			{field(`9007199254740992`), field(`9007199254740993`)}, {field(`1e40`), field(`2e40`)},
+			{field(`"2026-01-01T00:00:00.000000001Z"`), field(`"2026-01-01T00:00:00.000000002Z"`)}, {field(`"2026-01-01"`), field(`"9999-01-01"`)},
 			{field(`"2026-01-01T11:00:00+02:00"`), field(`"2026-01-01T10:00:00Z"`)}, {field(`"2026-01-01"`), field(`"2026-01-01 00:00:00.000001"`)},
 		},
 		"position": {
@@ -176,4 +177,17 @@ func TestStoredFormOfVersions(t *testing.T) {
 	d := decoderOf(t, "a integer KEY; b text KEY; c timestamp(6) KEY; d numeric KEY", Options{Upsert: true, VersionBy: "field:a"})
 	v := newVersionedTable().apply(t, d, in(0, 1, `{"a":7,"b":"x","c":"2026-01-02 03:04:05","d":1.50}`)).Versions[0]
 	same(t, hex.EncodeToString(v.Key[:])+" "+hex.EncodeToString(v.Version), "baad19b748874a2101f20309813dc206 018000000000000003cb71f51fc5580000")
+}
+
+func TestFlagsFindRenamedFields(t *testing.T) {
+	version := func(v, gone string) string {
+		return `{"type":"record","name":"r","fields":[{"name":"id","type":"int"},{` + v + `,"type":"int"},{` + gone + `,"type":"int"}]}`
+	}
+	c, _ := registryOf(t, version(`"name":"rev","aliases":["v"]`, `"name":"gone","aliases":["del"]`), version(`"name":"V"`, `"name":"gone"`))
+	d := decoderOf(t, "id integer KEY; v integer", Options{Registry: c, Upsert: true, VersionBy: "field:v", DeleteWhen: []string{"del"}})
+	b := decode(t, d, recordsOf(avroOf(1, 1, 1, 0)))
+	same(t, []int{len(b.Rejects), len(b.Unknown), len(b.Notices)}, []int{0, 0, 1})
+	expect(t, d, avroOf(1, 1, 2, 1), "delete[id=1]", avroOf(2, 2, 2, 1), "delete[id=2]", avroOf(2, 3, 2, 0), "[id=3 v=2]")
+	expect(t, decoderOf(t, "id integer KEY", Options{Upsert: true, DeleteWhen: []string{"is_gone", "code=3"}}),
+		`{"id":1,"isGone":1.0}`, "delete[id=1]", `{"id":2,"code":3.0}`, "delete[id=2]", `{"id":3,"code":"03","isGone":0}`, "[id=3]")
 }

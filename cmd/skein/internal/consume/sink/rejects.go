@@ -41,7 +41,7 @@ var rejectsSchema = arrow.NewSchema([]arrow.Field{
 // asRefusal returns an error that the content of a row has caused, or nil for any other.
 func asRefusal(err error) *sqlstate.Error {
 	e, ok := errors.AsType[*sqlstate.Error](err)
-	inapplicable := errors.Is(err, records.ErrNoRow) || errors.Is(err, records.ErrUnorderedTruncate)
+	inapplicable := errors.Is(err, records.ErrNoRow) || errors.Is(err, errNotDeleted) || errors.Is(err, records.ErrUnorderedTruncate)
 	if ok && (e.OfRow || inapplicable) {
 		return e
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"skein/cmd/skein/internal/consume/topic"
+	"skein/internal/base/consumername"
+	"skein/sqlstate"
 )
 
 // Positions returns the offsets that are stored at present.
@@ -19,6 +21,29 @@ func (w *Writer) Positions(ctx context.Context) (topic.Positions, error) {
 		return nil, ErrStale
 	}
 	return now.Positions, nil
+}
+
+// CheckMode fails if the table's consumers have upserts or versions, and the session lacks them. Without those, a retry
+// could not tell whether later records have superseded a reject.
+func (s *Session) CheckMode(ctx context.Context) error {
+	for _, mode := range []struct {
+		used          bool
+		prefix, flags string
+	}{{s.moved.Name != "", consumername.MovedPrefix, "--upsert or --debezium"}, {s.versions.Name != "", consumername.VersionsPrefix, "--version-by"}} {
+		if mode.used {
+			continue
+		}
+		table := companion(s.table, mode.prefix, "")
+		rows, err := s.query(ctx, "SELECT 1 FROM skein.tables WHERE "+named(table))
+		if err != nil {
+			return err
+		}
+		if len(rows) > 0 {
+			return sqlstate.New(sqlstate.ObjectNotInState, "a consumer of %s has run with %s, so the retry needs that too", quoted(s.table), mode.flags).
+				WithHint("Give the consumer's flags. If no consumer has that flag any more, drop %s.", quoted(table))
+		}
+	}
+	return nil
 }
 
 // BeginRetry starts a transaction that applies rejects. Until it ends, no other retry and no consumer commits.

@@ -12,6 +12,7 @@ import (
 	"skein/cmd/skein/internal/records"
 	"skein/internal/base/sqllex"
 	"skein/internal/client"
+	"skein/sqlstate"
 )
 
 // maxKeys keeps a delete or update within its timeout, even where the server runs it key by key.
@@ -52,9 +53,34 @@ func (w *Writer) runStep(ctx context.Context, all []records.Record, step records
 		if step.Action == records.Update && changed < rows.NumRows() {
 			return records.ErrNoRow
 		}
+		if deletes := step.Action == records.Delete || step.Action == records.MoveOut; deletes && changed < rows.NumRows() {
+			if err := w.checkDeleted(ctx, step, rows); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
+
+// checkDeleted fails if a policy has kept some rows from a DELETE, which the server does not report.
+// Only a write takes a batch of keys, so it counts the rows with an update that changes nothing.
+func (w *Writer) checkDeleted(ctx context.Context, step records.Step, keys arrow.RecordBatch) error {
+	d := w.definition
+	if !d.restricted {
+		return nil
+	}
+	assignable := slices.Concat(d.replacedColumns(nil), d.Key)[0] // An update of a key runs row by row.
+	statement := fmt.Sprintf("UPDATE %s SET %s = %[2]s WHERE %s", quoted(w.session.table), sqllex.QuoteName(assignable),
+		eachName(fieldNames(step.Schema), 1, equalsParameter, " AND "))
+	left, err := w.session.client.ExecWith(ctx, statement, keys)
+	if err == nil && left > 0 {
+		return errNotDeleted
+	}
+	return err
+}
+
+var errNotDeleted = sqlstate.New(sqlstate.InsufficientPrivilege, "the table's policies do not let the consumer delete the row").
+	WithHint("Add a policy FOR DELETE, and retry the rejects.")
 
 // parameterSets divides a step's rows among statements.
 func parameterSets(step records.Step) (sets []arrow.RecordBatch) {

@@ -16,11 +16,13 @@ type definition struct {
 	records.Table
 	// drawn are the serial and identity columns.
 	drawn []string
+	// restricted says that policies apply to the session's upserts and deletions.
+	restricted bool
 }
 
 func (d definition) equal(o definition) bool {
 	sameColumns := d.Schema.Equal(o.Schema) && slices.Equal(d.Key, o.Key) && slices.Equal(d.Padded, o.Padded)
-	return sameColumns && slices.Equal(d.Defaults, o.Defaults) && slices.Equal(d.Generated, o.Generated) && slices.Equal(d.drawn, o.drawn)
+	return sameColumns && d.restricted == o.restricted && slices.Equal(d.Defaults, o.Defaults) && slices.Equal(d.Generated, o.Generated) && slices.Equal(d.drawn, o.drawn)
 }
 
 func (s *Session) describe(ctx context.Context) (d definition, err error) {
@@ -40,6 +42,9 @@ func (s *Session) describe(ctx context.Context) (d definition, err error) {
 	if d.Padded, err = s.paddedKeys(ctx, d); err != nil {
 		return d, err
 	}
+	if d.restricted, err = s.isRestricted(ctx); err != nil {
+		return d, err
+	}
 	d.Zone = s.zone
 	// Any domain may have a default.
 	rows, err := s.query(ctx, "SELECT column_name, is_generated, is_identity, coalesce(column_default, domain_name) FROM information_schema.columns WHERE "+
@@ -55,6 +60,14 @@ func (s *Session) describe(ctx context.Context) (d definition, err error) {
 		}
 	}
 	return d, err
+}
+
+func (s *Session) isRestricted(ctx context.Context) (bool, error) {
+	if s.moved.Name == "" {
+		return false, nil
+	}
+	rows, err := s.query(ctx, "SELECT row_security_active("+sqllex.QuoteString(quoted(s.table))+")")
+	return err == nil && rows[0][0] == "true", err
 }
 
 // cascades reports whether foreign keys act on deletions from the table, and on updates that keep its primary key.

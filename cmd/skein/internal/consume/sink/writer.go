@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"skein/cmd/skein/internal/consume/topic"
 	"skein/cmd/skein/internal/records"
 	"skein/sqlstate"
 )
@@ -58,6 +59,11 @@ func (w *Writer) Resumed(partition int32) (Progress, bool) {
 	return p, ok
 }
 
+// Lacks reports whether the topic has gained partitions since the writer has started.
+func (w *Writer) Lacks(state *topic.State) bool {
+	return int(state.Partitions) > len(w.stored.progress)
+}
+
 // Rollback ends a transaction without effect.
 func (w *Writer) Rollback(ctx context.Context) error { return w.session.exec(ctx, "ROLLBACK") }
 
@@ -72,7 +78,7 @@ func (w *Writer) Begin(ctx context.Context) error {
 func (w *Writer) Apply(ctx context.Context, all []records.Record, rows *records.Batch) (refusal *sqlstate.Error, err error) {
 	steps := rows.Steps
 	// The server undoes a single failed statement by itself.
-	guarded := len(rows.Versions) > 0 || len(steps) > 1 || len(steps) == 1 && !isOneStatement(steps[0])
+	guarded := len(rows.Versions) > 0 || len(steps) > 1 || len(steps) == 1 && (!isOneStatement(steps[0]) || w.definition.restricted)
 	if guarded {
 		err = w.session.exec(ctx, "SAVEPOINT batch")
 	}
