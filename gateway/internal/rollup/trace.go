@@ -95,7 +95,7 @@ func (t *tracer) noPeriod(why string) error {
 		return Refuse(t.view, why, periodHint)
 	}
 	c := t.view.Columns[t.view.Freeze().Column]
-	return sqlstate.New(sqlstate.DatatypeMismatch, "freeze_column %q has the type %s, but does not count from the epoch, because %s", c.Name, catalog.TypeName(c.Type), why).
+	return sqlstate.New(sqlstate.DatatypeMismatch, "freeze_column %q has the type %s, but is no period that counts from 1970: %s", c.Name, catalog.TypeName(c.Type), why).
 		WithHint("Name a timestamp or a date, or group by a number such as floor(extract(epoch FROM at) / 300) * 300.")
 }
 

@@ -175,6 +175,15 @@ func (c *consumer) open(ctx context.Context, skein *client.Client) (*sink.Sessio
 	return sink.Open(ctx, skein, c.Table, c.Topic.Name, c.Records)
 }
 
+// connect opens a session with a connection of its own.
+func (c *consumer) connect(ctx context.Context) (*sink.Session, error) {
+	skein, err := c.Dial()
+	if err != nil { // Dial only checks the flags.
+		return nil, sqlstate.New(sqlstate.InvalidParameter, "%w", err)
+	}
+	return c.open(ctx, skein)
+}
+
 func (c *consumer) consumeWith(ctx context.Context, skein *client.Client) error {
 	session, err := c.open(ctx, skein)
 	if err != nil {

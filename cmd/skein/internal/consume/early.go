@@ -102,11 +102,7 @@ func (a *applier) stillEarly(ctx context.Context, partitions []int32) (held []in
 // The last partition may itself wait for the first half of a key change. If that is missing, the wait ends only when the held
 // partitions have been read. So they give up once the last one has stood still for a while.
 func (c *consumer) awaitTurn(ctx context.Context, held []int32) error {
-	skein, err := c.Dial()
-	if err != nil {
-		return err
-	}
-	session, err := c.open(ctx, skein)
+	session, err := c.connect(ctx)
 	if err != nil {
 		return err
 	}

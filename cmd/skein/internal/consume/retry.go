@@ -88,11 +88,7 @@ func RetryRejects(ctx context.Context, o Options) error {
 
 func (r *retrier) attempt(ctx context.Context) error {
 	c := r.consumer
-	skein, err := c.Dial()
-	if err != nil { // Dial only checks the flags.
-		return sqlstate.New(sqlstate.InvalidParameter, "%w", err)
-	}
-	session, err := c.open(ctx, skein)
+	session, err := c.connect(ctx)
 	if err != nil {
 		return err
 	}
