@@ -17,14 +17,14 @@ func TestRollupByEpoch(t *testing.T) {
 		} {
 			query := "SELECT " + fmt.Sprintf(form, grafana) + " AS period, count(*) AS n FROM e GROUP BY 1"
 			t.Log(rules, query)
-			s.do("%s", rules + "; CREATE TABLE e AS SELECT now() - i * interval '1 hour' AS at FROM range(4) r(i)")
-			s.do("%s", "CREATE MATERIALIZED VIEW r WITH (refresh = 'incremental', freeze_after = '90 minutes', freeze_column = 'period') AS " + query)
+			s.do("%s", rules+"; CREATE TABLE e AS SELECT now() - i * interval '1 hour' AS at FROM range(4) r(i)")
+			s.do("%s", "CREATE MATERIALIZED VIEW r WITH (refresh = 'incremental', freeze_after = '90 minutes', freeze_column = 'period') AS "+query)
 			s.expect("SELECT now() - frozen_before BETWEEN interval '90 minutes' AND interval '100 minutes', extract(epoch FROM frozen_before)::bigint % 300 FROM skein.materialized_views", "true,0")
 			s.do("INSERT INTO e TABLE e; " + refreshR)
 			s.expect("SELECT n FROM r ORDER BY period", "1", "1", "2", "2")
 			s.expect("SELECT last_mode, late_rows FROM skein.materialized_views", "incremental,2")
 			s.do("ALTER MATERIALIZED VIEW r SET (discard_frozen_from = '2020-01-01'); " + refreshR)
-			s.expect("SELECT count(*) FROM (TABLE r EXCEPT " + query + ") d", "0")
+			s.expect("SELECT count(*) FROM (TABLE r EXCEPT "+query+") d", "0")
 			s.do("TRUNCATE e; " + refreshR)
 			s.expect("SELECT n FROM r", "2", "2")
 			s.do("DROP MATERIALIZED VIEW r; DROP TABLE e")

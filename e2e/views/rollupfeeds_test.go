@@ -45,8 +45,8 @@ func TestRollupWaitsForEachInput(t *testing.T) {
 			CREATE ROLE ann; GRANT ALL ON SCHEMA s TO ann; ALTER TABLE clicks OWNER TO ann; SET ROLE ann`, "clicks"},
 	} {
 		t.Log(c.from)
-		s.do("%s", "CREATE SCHEMA s; SET search_path = s; " + fedUsers + "; " + c.setup)
-		s.do("%s", rollupOfDays(c.from) + "; RESET ROLE; " + refreshR)
+		s.do("%s", "CREATE SCHEMA s; SET search_path = s; "+fedUsers+"; "+c.setup)
+		s.do("%s", rollupOfDays(c.from)+"; RESET ROLE; "+refreshR)
 		s.expect(awaited, "s.users")
 		s.expect(rollupHealth, "warning,1")
 		s.do(usersCatchUp + "; " + refreshR)
@@ -66,7 +66,7 @@ func TestRollupWaitsForTheViewsBeneathIt(t *testing.T) {
 		s.do("CREATE MATERIALIZED VIEW low %s AS TABLE users; CREATE MATERIALIZED VIEW high %[1]s AS TABLE low", options)
 		s.do("%s", rollupOfDays("clicks JOIN high ON id = who"))
 		for _, step := range []string{usersCatchUp, "REFRESH MATERIALIZED VIEW high", "REFRESH MATERIALIZED VIEW low"} {
-			s.do("%s", step + "; " + refreshR)
+			s.do("%s", step+"; "+refreshR)
 			s.expect(frozenRecently, "false")
 		}
 		s.expect(awaited, "s.high")
@@ -97,7 +97,7 @@ func TestRollupAdvancesAboveAnIdleView(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t, startNode(t))
 	s.do(fedUsers + "; INSERT INTO users SELECT who FROM clicks; CREATE MATERIALIZED VIEW u WITH (refresh_every = '100 ms') AS TABLE users")
-	s.do("%s", rollupOfDays("clicks JOIN u ON id = who") + "; ALTER MATERIALIZED VIEW r SET (refresh_every = '100 ms')")
+	s.do("%s", rollupOfDays("clicks JOIN u ON id = who")+"; ALTER MATERIALIZED VIEW r SET (refresh_every = '100 ms')")
 	s.do("ALTER TABLE clicks SET (ttl = '1 second'); " + refreshR)
 	s.expect("SELECT count(*) FROM clicks", "7")
 	s.do("UPDATE skein_offsets_users SET current_as_of = now() + interval '1 hour'")
@@ -108,7 +108,7 @@ func TestFeedsAndPrivileges(t *testing.T) {
 	t.Parallel()
 	const summary = "SELECT status, summary LIKE '%public.r %', summary LIKE '%users%' FROM skein.health WHERE name = 'rollups'"
 	s := newScripted(t, startNode(t))
-	s.do("%s", fedUsers + "; CREATE ROLE bob; REVOKE pg_all_access FROM PUBLIC; " + rollupOfDays("clicks JOIN users ON id = who"))
+	s.do("%s", fedUsers+"; CREATE ROLE bob; REVOKE pg_all_access FROM PUBLIC; "+rollupOfDays("clicks JOIN users ON id = who"))
 	s.expect(summary, "warning,true,true")
 	s.do("SET ROLE bob")
 	s.expect(summary, "warning,false,false")
