@@ -216,3 +216,32 @@ func TestRetryWaitsForOpenDeletions(t *testing.T) {
 	harness.MustExec(t, open, "UPDATE skein_offsets_t SET next_offset = 2; COMMIT")
 	retry.AwaitLog("0 stored, 1 superseded")
 }
+
+// The key of the second reject starts like a schema id, but has no header.
+func TestRetryRestoresKeysWithSchemaHeaders(t *testing.T) {
+	r := start(t, 1, "CREATE TABLE t (k bytea PRIMARY KEY, body text CONSTRAINT short CHECK (length(body) < 4))")
+	id, value := []byte{0, 0, 0, 0, 1}, []byte(`{"body":"long"}`)
+	r.produce(&kgo.Record{Key: []byte{2}, Value: value, Headers: []kgo.RecordHeader{{Key: "__key_schema_id", Value: id}, {Key: "__value_schema_id", Value: id}}},
+		&kgo.Record{Key: append(id, 3), Value: value})
+	flags := []string{"--upsert", "--key-column", "k"}
+	r.consume(flags...)
+	r.awaitConsumed(2)
+	r.sql(mend)
+	r.retryRejects("2 stored", flags...)
+	harness.ExpectRows(t, r.skein, "SELECT encode(k, 'hex') FROM t ORDER BY 1", "000000000103", "02")
+}
+
+func TestRetryRepeatsUpdatesWithSchemaHeaders(t *testing.T) {
+	r := start(t, 1, shortBodies)
+	url, encode := startRegistry(t, `{"type":"record","name":"r","fields":[{"name":"id","type":"int"},{"name":"body","type":"string"},{"name":"n","type":"int"}]}`)
+	for n, body := range []string{"a", "long", strings.Trim(toastValue, `"`)} {
+		value := encode(1, object{"id": 1, "body": body, "n": n})
+		r.produce(&kgo.Record{Value: value[5:], Headers: []kgo.RecordHeader{{Key: "__value_schema_id", Value: value[:5]}}})
+	}
+	flags := []string{"--upsert", "--format", "avro", "--schema-registry", url}
+	r.consume(flags...)
+	r.awaitConsumed(3)
+	r.sql(mend)
+	r.retryRejects("1 stored", flags...)
+	harness.ExpectRows(t, r.skein, "TABLE t", "1,long,2")
+}

@@ -294,6 +294,7 @@ func (h *history) ofRejects(changes []*change) []*change {
 		kept := records.Record{Partition: c.record.Partition, Offset: c.record.Offset, Time: c.record.Time}
 		if c.shape != "" {
 			kept.Key, kept.Value = slices.Clone(c.record.Key), slices.Clone(c.record.Value)
+			kept.KeySchema, kept.ValueSchema = slices.Clone(c.record.KeySchema), slices.Clone(c.record.ValueSchema)
 		}
 		c.record = kept
 	}

@@ -74,3 +74,28 @@ func framed(header, message []byte) []byte {
 	}
 	return slices.Concat(header, message)
 }
+
+// Unframed undoes Framed. Bytes that look like a schema id may be a part of the message, so isOriginal chooses among the
+// possible records. If it accepts none, the record stays as it is.
+func (r Record) Unframed(isOriginal func(Record) bool) Record {
+	_, key := cutPrefix(r.Key)
+	_, value := cutPrefix(r.Value)
+	for _, keyStart := range slices.Compact([]int{len(r.Key) - len(key), 0}) {
+		for _, valueStart := range slices.Compact([]int{len(r.Value) - len(value), 0}) {
+			candidate := r
+			candidate.KeySchema, candidate.Key = cutHeader(r.Key, keyStart)
+			candidate.ValueSchema, candidate.Value = cutHeader(r.Value, valueStart)
+			if keyStart+valueStart > 0 && isOriginal(candidate) {
+				return candidate
+			}
+		}
+	}
+	return r
+}
+
+func cutHeader(framed []byte, length int) (header, message []byte) {
+	if length == 0 {
+		return nil, framed
+	}
+	return framed[:length], framed[length:]
+}

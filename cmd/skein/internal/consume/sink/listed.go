@@ -39,7 +39,7 @@ func (id RejectID) literal() string {
 	return fmt.Sprintf("(%d, %d, '%d'::bigint)", id.Partition, id.Offset, id.Checksum)
 }
 
-// Listed is a row of the rejects. Its record has no headers.
+// Listed is a row of the rejects. Of its headers, the record has only the schema ids.
 type Listed struct {
 	ID     RejectID
 	Record records.Record
@@ -96,7 +96,8 @@ func appendListed(page []Listed, batch arrow.RecordBatch) []Listed {
 			return append([]byte{}, batch.Column(column).(*array.Binary).Value(i)...)
 		}
 		id := RejectID{batch.Column(0).(*array.Int32).Value(i), integer(1), integer(2)}
-		page = append(page, Listed{id, records.Record{Partition: id.Partition, Offset: id.Offset, Time: time.UnixMilli(integer(3)), Key: binary(4), Value: binary(5)}})
+		stored := records.Record{Partition: id.Partition, Offset: id.Offset, Time: time.UnixMilli(integer(3)), Key: binary(4), Value: binary(5)}
+		page = append(page, Listed{id, stored.Unframed(func(r records.Record) bool { return IDOf(r) == id })})
 	}
 	return page
 }
