@@ -174,7 +174,8 @@ func (j *judge) salvage(r *row, stamp Stamp, last KeyVersion) {
 		j.rejected[r.record] = true
 		return
 	}
-	for at, c := range t.columns {
+	for at := range t.columns {
+		c := &t.columns[at] // A copy would race with the decoder, which caches in the column while it reads the next batch.
 		has[at] = unavailable
 		kept, ok := last.Unchanged[c.Name]
 		if !ok || j.isOlder(stamp, kept) || !j.shapes.hasValue(*r, at) {
