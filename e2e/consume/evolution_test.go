@@ -96,6 +96,34 @@ func TestInferredColumnsWiden(t *testing.T) {
 		"1,1,9007199254740993,,2024-01-02 00:00:00,{}", "2,9.99,0.5,5,2024-01-02 03:04:05,{a}", "4,,,word,,")
 }
 
+func TestStrayKeyLeavesTheOthersFindable(t *testing.T) {
+	r := start(t, 1)
+	r.consume("--create", "--add-columns", "--upsert", "--primary-key", "at")
+	r.sendEach(`{"at":"2024-01-02T03:04:05Z","n":1}`, `{"at":"unknown","n":2}`, `{"at":"2024-01-02T03:04:05Z","n":3}`)
+	harness.ExpectRows(t, r.skein, "SELECT n FROM t", "3")
+	harness.ExpectRows(t, r.skein, rejectCodes, "1,22007")
+}
+
+func TestVersionsOutlastAWidenedKey(t *testing.T) {
+	r := start(t, 1)
+	r.consume("--create", "--upsert", "--primary-key", "day,id", "--version-by", "field:v")
+	const key = `"day":"2024-01-02","id":1000000000000000`
+	r.sendEach(`{`+key+`,"v":2}`, `{"day":"2024-01-02T03:04:05Z","id":0.5,"v":5}`, `{`+key+`,"v":1}`)
+	harness.ExpectRows(t, r.skein, "SELECT v FROM t ORDER BY v", "2", "5")
+}
+
+func TestWideningKeepsStoredValues(t *testing.T) {
+	r := start(t, 1, "SET numeric_rules = 'postgresql'")
+	declared := func(typ, value string) string {
+		return `{"schema":{"type":"struct","fields":[{"field":"n","type":"` + typ + `"}]},"payload":{"n":` + value + `,"code":null,"tags":[]}}`
+	}
+	r.consume("--create")
+	r.sendEach(declared("int64", "9007199254740993"), declared("double", "0.5"))
+	r.sql(`UPDATE t SET code = '007', tags = '["a[0]"]' WHERE n = 0.5`)
+	r.sendEach(`{"code":5,"tags":["b"]}`)
+	harness.ExpectRows(t, r.skein, "SELECT n::text, code, to_jsonb(tags) ->> 0 FROM t ORDER BY n::float8", "0.5,007,a[0]", "9007199254740993,,", ",5,b")
+}
+
 func TestColumnsThatDoNotWiden(t *testing.T) {
 	r := start(t, 1, "CREATE TABLE t (own int)")
 	c := r.consume("--add-columns")

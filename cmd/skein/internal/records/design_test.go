@@ -85,6 +85,38 @@ func TestWidening(t *testing.T) {
 	}
 }
 
+func TestWideningOfKeys(t *testing.T) {
+	const zoned = `"2024-01-02T03:04:05Z"`
+	for _, c := range []struct{ typ, value, zone, versionBy, want string }{
+		{"bigint", `"a"`, "UTC", "", "text"}, {"double precision", `"a"`, "UTC", "", ""}, {"timestamptz(6)", `"a"`, "UTC", "", ""},
+		{"date", zoned, "UTC", "time", "timestamptz(6)"}, {"date", zoned, "Asia/Tokyo", "", "timestamptz(6)"}, {"date", zoned, "Asia/Tokyo", "time", ""},
+	} {
+		o, table := Options{Upsert: true, VersionBy: c.versionBy, Widens: true, Unsaved: new(UnsavedNotes)}, tableOf(t, "x "+c.typ+" KEY")
+		o.Unsaved.Set("x", Note{Inferred: c.typ, Mixable: true})
+		table.Zone = c.zone
+		d, err := NewDecoder(table, o)
+		must(t, err)
+		got := ""
+		for _, change := range decode(t, d, recordsOf(`{"x":`+c.value+`}`)).Changes {
+			got = change.Columns[0].Note.Inferred
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+	same(t, designed(t, Options{Upsert: true, MaxColumns: 9}, nil, `{"k":1.5} => {"k":1.5}`, `{"k":"a"} => {"k":"a"}`), "k text")
+}
+
+func TestSignedYearsWithoutASchema(t *testing.T) {
+	const ides = `"-0043-03-15T12:00:00.000000Z"`
+	d := inferredDecoder(t, "timestamptz(6)", Note{Mixable: true}, Options{})
+	same(t, outcomes(t, d, `{"x":`+ides+`}`, `{"x":"+12345-01-02T00:00:00Z"}`), outcomes(t, d, `{"x":"0044-03-15 12:00:00Z BC"}`, `{"x":"12345-01-02 00:00:00Z"}`))
+	b := decode(t, d, recordsOf(`{"x":`+ides+`}`))
+	same(t, len(b.Rejects)+len(b.Changes), 0)
+	lists := decoderOf(t, "x timestamptz(6)[]", Options{})
+	same(t, len(decode(t, lists, recordsOf(`{"x":[`+ides+`,"2024-01-02"]}`)).Rejects), 0)
+}
+
 // FuzzWidening checks that a column stops changing for a value.
 func FuzzWidening(f *testing.F) {
 	for _, seed := range []string{`1.5`, `[[]]`, `"2024-01-02T03:04:05Z"`, `"\"1"`, `[1e400]`, `[]`} {

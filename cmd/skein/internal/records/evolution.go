@@ -30,7 +30,7 @@ type ColumnChange struct {
 	Note Note
 	// From and To are the types. To is nil if the type stays.
 	From, To arrow.DataType
-	// Emptied says that the stored values are all NULL or empty arrays.
+	// Emptied says that, by the note, the stored values are all NULL or empty arrays.
 	Emptied bool
 	// Exact replaces To if that would round stored integers. It may be nil.
 	Exact arrow.DataType
@@ -45,6 +45,8 @@ type evolution struct {
 	pending []ColumnChange
 	found   []Change
 	split   map[string]bool // the columns for splitNotice
+	// zoneChangesHashes says that versions are stored, and that a local time gets another KeyHash as a timestamptz.
+	zoneChangesHashes bool
 }
 
 // of returns the current record's change of a column.
@@ -155,7 +157,7 @@ func (c *column) memberOf(into *arrow.StructType, path string, names []string, l
 
 // widen asks for a type, which may be nil.
 func (c *column) widen(to arrow.DataType, value document) {
-	if to == nil || holdsAll(to) && !c.note.Mixable && !c.note.Empty {
+	if to == nil || holdsAll(to) && !c.note.Mixable && !c.note.Empty || c.losesKeys(to, value) {
 		return
 	}
 	change := c.evolution.of(c)
@@ -164,9 +166,24 @@ func (c *column) widen(to arrow.DataType, value document) {
 	if !sameType(to, c.Type) {
 		change.To = to
 	}
-	if value.typ == nil && leafOf(c.Type).ID() == arrow.INT64 && leafOf(to).ID() == arrow.FLOAT64 {
+	if arrow.IsInteger(leafOf(c.Type).ID()) && arrow.IsFloating(leafOf(to).ID()) {
 		change.Exact = withNumerics(to)
 	}
+}
+
+// losesKeys reports whether later records might miss the rows or the versions of their keys if the column had another type.
+// As text, a stored timestamp or fraction has its SQL spelling, and a record's has that of its producer.
+func (c *column) losesKeys(to arrow.DataType, value document) bool {
+	if !c.inKey || c.note.Empty {
+		return false
+	}
+	respells := holdsAll(to) && value.typ == nil && !arrow.IsInteger(c.Type.ID())
+	return respells || c.evolution.zoneChangesHashes && hasZone(to) && !hasZone(c.Type)
+}
+
+func hasZone(dt arrow.DataType) bool {
+	t, ok := dt.(*arrow.TimestampType)
+	return ok && t.TimeZone != ""
 }
 
 // relate notes that a field with some aliases has gone to a column.

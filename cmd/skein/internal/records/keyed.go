@@ -5,15 +5,15 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
+	"strconv"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
 	"skein/exec"
-	"skein/internal/base/coltype"
 )
 
-// KeyHash stands for a primary key. It does not change with the types of the key's columns.
+// KeyHash stands for a primary key. It stays the same when a column of the key gets a wider type.
 type KeyHash [16]byte
 
 func compareKeys(x, y KeyHash) int { return bytes.Compare(x[:], y[:]) }
@@ -58,14 +58,30 @@ func (t *target) appendKeyText(dst []byte, vectors []*columnar.Vector, row int) 
 		if !vectors[at].IsNull(row) { // A truncation has no key.
 			dst, _ = exec.FormatValue(dst, vectors[at], row)
 		}
-		hasScale := arrow.IsDecimal(c.Type.ID()) || coltype.IsNumeric(c.Type)
-		switch text := dst[start:]; {
-		case c.isPadded:
-			dst = dst[:start+len(bytes.TrimRight(text, " "))]
-		case hasScale && bytes.IndexByte(text, '.') >= 0:
-			dst = dst[:start+len(bytes.TrimSuffix(bytes.TrimRight(text, "0"), []byte(".")))]
-		}
+		dst = c.respellKey(dst, start)
 		dst = binary.BigEndian.AppendUint32(dst, uint32(len(dst)-start))
+	}
+	return dst
+}
+
+// respellKey gives the value at the end of dst the text that it also has in the wider and narrower types.
+func (c *column) respellKey(dst []byte, start int) []byte {
+	switch text := dst[start:]; {
+	case c.isPadded:
+		return dst[:start+len(bytes.TrimRight(text, " "))]
+	case isDecimal(c.Type) && bytes.IndexByte(text, '.') >= 0:
+		return dst[:start+len(bytes.TrimSuffix(bytes.TrimRight(text, "0"), []byte(".")))]
+	case arrow.IsFloating(c.Type.ID()) && string(text) == "-0":
+		return append(dst[:start], '0')
+	case arrow.IsFloating(c.Type.ID()) && bytes.IndexByte(text, 'e') >= 0:
+		x, _ := strconv.ParseFloat(string(text), 64)
+		return strconv.AppendFloat(dst[:start], x, 'f', -1, 64)
+	case c.Type.ID() == arrow.TIMESTAMP:
+		text, isBC := bytes.CutSuffix(text, []byte(" BC"))
+		dst = dst[:start+len(bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("+00")), []byte(" 00:00:00")))]
+		if isBC {
+			return append(dst, " BC"...)
+		}
 	}
 	return dst
 }

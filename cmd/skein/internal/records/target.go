@@ -96,6 +96,7 @@ func newTarget(table Table, o *Options) (*target, error) {
 // setNotes lets fields find columns by the other names that they have had.
 func (t *target) setNotes(table Table, o *Options) {
 	t.table, t.evolution = table, &evolution{survey: newSurvey(), split: map[string]bool{}}
+	t.evolution.zoneChangesHashes = o.VersionBy != "" && cmp.Or(table.Zone, "UTC") != "UTC"
 	byField, byColumn := map[string]int{}, t.find
 	for at := range t.columns {
 		c := &t.columns[at]

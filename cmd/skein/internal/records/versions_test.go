@@ -177,3 +177,29 @@ func TestStoredFormOfVersions(t *testing.T) {
 	v := newVersionedTable().apply(t, d, in(0, 1, `{"a":7,"b":"x","c":"2026-01-02 03:04:05","d":1.50}`)).Versions[0]
 	same(t, hex.EncodeToString(v.Key[:])+" "+hex.EncodeToString(v.Version), "baad19b748874a2101f20309813dc206 018000000000000003cb71f51fc5580000")
 }
+
+func TestKeyHashesOutlastWiderTypes(t *testing.T) {
+	for key, types := range map[string][]string{
+		`1000000000000000`:        {"bigint", "double precision", "decimal(38,2)", "numeric", "text"},
+		`0.00001`:                 {"real", "double precision", "numeric"},
+		`-0.0`:                    {"double precision", "numeric"},
+		`"2024-01-02"`:            {"date", "timestamp(6)", "timestamptz(6)", "timestamptz(9)"},
+		`"0044-03-15 BC"`:         {"date", "timestamp(6)", "timestamptz(6)"},
+		`"2024-01-02 03:04:05.5"`: {"timestamp(6)", "timestamptz(6)", "timestamp(9)"},
+	} {
+		var first []KeyHash
+		for i, typ := range types {
+			d := decoderOf(t, "k "+typ+" KEY", Options{Upsert: true, VersionBy: "time"})
+			hashes := decode(t, d, recordsOf(`{"k":`+key+`}`)).VersionedKeys()
+			if i == 0 {
+				first = hashes
+			}
+			if len(hashes) != 1 || hashes[0] != first[0] {
+				t.Errorf("%s has the hashes %x as %s, and %x as %s", key, first, types[0], hashes, typ)
+			}
+		}
+	}
+	d := decoderOf(t, "k timestamptz(6) KEY", Options{Upsert: true, VersionBy: "time"})
+	distinct := recordsOf(`{"k":"0044-03-15"}`, `{"k":"0044-03-15 BC"}`, `{"k":"0044-03-15 00:00:00.1"}`, `{"k":"0044-03-15 10:00:00"}`)
+	same(t, len(decode(t, d, distinct).VersionedKeys()), len(distinct))
+}

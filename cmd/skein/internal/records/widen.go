@@ -79,7 +79,7 @@ func (c *column) needs(value document, s *survey) arrow.DataType {
 	switch {
 	case raw[0] == 'n', c.note.Empty && coltype.IsJSON(c.Type) && isEmptyArray(raw):
 		return nil
-	case !c.note.Empty && plainlyFits(c.Type, raw), connect.Unavailable(raw), c.schemaless.Decodes(value.Kind()):
+	case !c.note.Empty && plainlyFits(c.Type, raw), connect.Unavailable(raw), c.schemaless.Decodes(value.Value):
 		return nil
 	case c.note.Empty && (value.is(jsondoc.Array) || !coltype.IsJSON(c.Type)):
 		return s.typeOfValue(value)

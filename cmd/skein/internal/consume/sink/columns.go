@@ -182,6 +182,9 @@ func (w *Writer) retype(ctx context.Context, c records.ColumnChange) (typ string
 	if err := s.prepareRewrite(ctx); err != nil {
 		return "", err
 	}
+	if err := s.checkEmptied(ctx, c); err != nil {
+		return "", err
+	}
 	if c.Exact != nil {
 		rounds, err := s.hasRow(ctx, fmt.Sprintf("WHERE %[1]s::text::%[2]s::text::%[3]s <> %[1]s::text::%[3]s", column, catalog.TypeName(c.To), catalog.TypeName(c.Exact)))
 		if err != nil {
@@ -205,6 +208,23 @@ func (w *Writer) retype(ctx context.Context, c records.ColumnChange) (typ string
 		return "", err
 	}
 	return typ, w.checkBinding(ctx)
+}
+
+// checkEmptied fails if a column has values although its note says otherwise. Statements, and consumers that change no
+// columns, leave the note as it is. A guessed type could turn their text 007 into 7.
+func (s *Session) checkEmptied(ctx context.Context, c records.ColumnChange) error {
+	if !c.Emptied {
+		return nil
+	}
+	isSet := " IS NOT NULL"
+	if coltype.IsJSON(c.From) {
+		isSet = "::text <> '[]'"
+	}
+	filled, err := s.hasRow(ctx, "WHERE "+sqllex.QuoteName(c.Name)+isSet)
+	if err == nil && filled {
+		return sqlstate.New(sqlstate.ObjectNotInState, "another writer has stored values of type %s in it", catalog.TypeName(c.From))
+	}
+	return err
 }
 
 // converted returns the expression that gives a value its column's new type. The way through text keeps the digits of a float.

@@ -24,7 +24,7 @@ type Rewriter struct {
 
 // Rewrite returns a value in which numbers and SQL text replace all that is encoded. It is valid until the next call.
 func (r *Rewriter) Rewrite(v jsondoc.Value, t *Type) (_ jsondoc.Value, err error) {
-	if !t.encodes(v.Kind()) || t.encoding == iso && !hasSignedYear(v.Raw()) {
+	if !t.encodes(v.Kind()) || t.isISO(v.Kind()) && !hasSignedYear(v.Raw()) {
 		return v, nil
 	}
 	if !v.Kind().Scalar() { // The caller may not have indexed its members.
@@ -54,7 +54,12 @@ func (t *Type) encodes(kind jsondoc.Kind) bool {
 	case decimal, unsureDecimal:
 		return kind == jsondoc.String || kind == jsondoc.Object
 	}
-	return kind == jsondoc.Number
+	return kind == jsondoc.Number || t.isISO(kind)
+}
+
+// isISO reports whether a value of a kind is a time whose year may have a sign.
+func (t *Type) isISO(kind jsondoc.Kind) bool {
+	return kind == jsondoc.String && (t.encoding == iso || t.encoding == timestamp)
 }
 
 func (r *Rewriter) value(v jsondoc.Value, t *Type) (err error) {
@@ -64,7 +69,7 @@ func (r *Rewriter) value(v jsondoc.Value, t *Type) (err error) {
 	case kind == jsondoc.Number:
 		r.out, err = t.appendTime(append(r.out, '"'), v.Raw())
 		r.out = append(r.out, '"')
-	case t.encoding == iso:
+	case t.isISO(kind):
 		r.out = appendISO(r.out, v.Raw())
 	case kind == jsondoc.String:
 		err = r.text(v, t)

@@ -21,7 +21,7 @@ type encoding uint8
 const (
 	plain           encoding = iota
 	days                     // since 1970
-	timestamp                // units since 1970
+	timestamp                // units since 1970, or like iso
 	clock                    // units since midnight
 	duration                 // units
 	iso                      // a string with a time, whose year may have a sign
@@ -72,10 +72,13 @@ func (t *Type) Element() *Type {
 // Encoded reports whether values need a Rewriter.
 func (t *Type) Encoded() bool { return t != nil && t.encoding != plain }
 
-// Decodes reports whether the type knows what a scalar of a kind encodes.
-func (t *Type) Decodes(kind jsondoc.Kind) bool {
-	if !kind.Scalar() || !t.encodes(kind) {
+// Decodes reports whether the type knows what a scalar encodes.
+func (t *Type) Decodes(v jsondoc.Value) bool {
+	switch kind := v.Kind(); {
+	case !kind.Scalar() || !t.encodes(kind):
 		return false
+	case t.isISO(kind):
+		return hasSignedYear(v.Raw())
 	}
 	return t.perSecond != 0 || t.encoding != timestamp && t.encoding != clock
 }
