@@ -60,7 +60,7 @@ func TestBatches(t *testing.T) {
 	}{
 		{"bounds", checkBatchBounds}, {"other messages", checkMessagesInBatches}, {"pauses", checkPausedBatches},
 		{"order", checkOrderInBatches}, {"locks", checkLocksOfBatches}, {"types", checkTypesInBatches},
-		{"flight", checkRepeatedKeysInFlight},
+		{"flight", checkRepeatedKeysInFlight}, {"sequence limit", checkSequenceLimitInBatches}, {"clock", checkClockInBatches},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			conn := s.connect(t)
@@ -168,6 +168,23 @@ func checkOrderInBatches(t *testing.T, _ *server, conn *pgx.Conn) {
 	mustExec(t, conn, "RESET ROLE; BEGIN; CREATE TABLE numbered (no serial, id int CHECK (id <> 70)); SAVEPOINT a")
 	expectCode(t, sendBatch(t, conn, "INSERT INTO numbered (id) VALUES ($1)", 1, 100), "23514")
 	expectRows(t, conn, "ROLLBACK TO a; SELECT nextval('numbered_no_seq')", "71")
+}
+
+// checkSequenceLimitInBatches exhausts a committed sequence, and one of the same transaction.
+func checkSequenceLimitInBatches(t *testing.T, _ *server, conn *pgx.Conn) {
+	for _, end := range []string{"COMMIT; BEGIN", "SAVEPOINT a"} {
+		mustExec(t, conn, "BEGIN; DROP SEQUENCE IF EXISTS few; CREATE SEQUENCE few MAXVALUE 30; "+end)
+		expectAnswers(t, conn, succeeded(30, "INSERT 0 1")+"BindComplete, ERROR 2200H, ready(E)",
+			append(executions("INSERT INTO t VALUES ($1, nextval('few'))", 1, 40), "Sync")...)
+		mustExec(t, conn, "ROLLBACK")
+	}
+}
+
+// checkClockInBatches expects each execution to get its own clock_timestamp().
+func checkClockInBatches(t *testing.T, _ *server, conn *pgx.Conn) {
+	mustExec(t, conn, "CREATE TABLE events (id int, at timestamptz DEFAULT clock_timestamp())")
+	harness.NoError(t, sendBatch(t, conn, "INSERT INTO events VALUES ($1)", 1, 100))
+	expectRows(t, conn, "SELECT count(DISTINCT at) FROM events", "100")
 }
 
 // checkLocksOfBatches lets the execution for key 30 meet another transaction.

@@ -88,9 +88,9 @@ func (s *Bound) conflictOverArguments(insert *Insert, arguments []arrow.Field) *
 }
 
 // overArguments rewrites expressions over some columns to read their parameters from further ones, and compiles them. It
-// fails for statement_timestamp(), and for a function that takes only constants.
+// fails for statement_timestamp(), for clock_timestamp(), and for a function that takes only constants.
 func (s *Bound) overArguments(exprs []planner.Expr, columns, arguments []arrow.Field) (_ []planner.Expr, compiled []*exec.Evaluator, ok bool) {
-	if readsStatementClock(&planner.Values{Rows: [][]planner.Expr{exprs}}) {
+	if readsStatementClock(&planner.Values{Rows: [][]planner.Expr{exprs}}) || slices.ContainsFunc(exprs, readsWallClock) {
 		return nil, nil, false
 	}
 	fields := slices.Concat(columns, arguments)
@@ -104,6 +104,15 @@ func (s *Bound) overArguments(exprs []planner.Expr, columns, arguments []arrow.F
 		compiled = append(compiled, evaluator)
 	}
 	return exprs, compiled, true
+}
+
+// readsWallClock reports whether an expression calls clock_timestamp(). Programs use it to order the rows of their statements,
+// but a batch computes many rows in one microsecond.
+func readsWallClock(e planner.Expr) bool {
+	return planner.ContainsExpr(e, func(x planner.Expr) bool {
+		call, ok := x.(*planner.Call)
+		return ok && call.Func == "clock_timestamp"
+	})
 }
 
 func physicalSchema(fields []arrow.Field) *arrow.Schema {

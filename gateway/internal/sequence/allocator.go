@@ -42,18 +42,20 @@ func New(client *cluster.Client, sessions *sessionctx.Manager, names *compiler.C
 }
 
 // draw fills values from a range. When the range is empty, it allocates the values
-// that are missing, and no fewer than least.
-func (a *Allocator) draw(ctx context.Context, id catalog.SequenceID, from *metastore.ValueRange, least int64, values []int64) (err error) {
+// that are missing, and no fewer than least. It returns how many it has filled, also with an error.
+func (a *Allocator) draw(ctx context.Context, id catalog.SequenceID, from *metastore.ValueRange, least int64, values []int64) (filled int, _ error) {
 	for i := range values {
 		if from.Count == 0 {
-			if *from, err = a.allocate(ctx, id, max(least, int64(len(values)-i))); err != nil {
-				return err
+			more, err := a.allocate(ctx, id, max(least, int64(len(values)-i)))
+			if err != nil { // The range stays as it is, because takeBack may refill it.
+				return i, err
 			}
+			*from = more
 		}
 		values[i] = from.First
 		from.First, from.Count = from.First+from.Increment, from.Count-1
 	}
-	return nil
+	return len(values), nil
 }
 
 func (a *Allocator) allocate(ctx context.Context, id catalog.SequenceID, count int64) (metastore.ValueRange, error) {
@@ -69,24 +71,25 @@ func (a *Allocator) allocate(ctx context.Context, id catalog.SequenceID, count i
 }
 
 // drawOwn fills values from a position that is private to a transaction.
-func drawOwn(own *sequences.Position, values []int64) error {
-	return own.Update(func(q *metastore.SequenceState) *sqlstate.Error {
-		for at := 0; at < len(values); {
-			run, err := sequences.Allocate(q, int64(len(values)-at))
+func drawOwn(own *sequences.Position, values []int64) (filled int, err error) {
+	err = own.Update(func(q *metastore.SequenceState) *sqlstate.Error {
+		for filled < len(values) {
+			run, err := sequences.Allocate(q, int64(len(values)-filled))
 			if err != nil {
 				return err
 			}
 			for i := range run.Count {
-				values[at] = run.First + i*run.Increment
-				at++
+				values[filled] = run.First + i*run.Increment
+				filled++
 			}
 		}
 		return nil
 	})
+	return filled, err
 }
 
 // drawCached fills values from the gateway's cache of a sequence.
-func (a *Allocator) drawCached(ctx context.Context, q *catalog.Sequence, least int64, values []int64) error {
+func (a *Allocator) drawCached(ctx context.Context, q *catalog.Sequence, least int64, values []int64) (filled int, _ error) {
 	a.mu.Lock()
 	c := a.caches[q.ID]
 	if c == nil {
@@ -99,7 +102,7 @@ func (a *Allocator) drawCached(ctx context.Context, q *catalog.Sequence, least i
 	case c.turn <- struct{}{}:
 		defer func() { <-c.turn }()
 	case <-ctx.Done():
-		return context.Cause(ctx)
+		return 0, context.Cause(ctx)
 	}
 	if c.version < q.Version {
 		c.version, c.values = q.Version, metastore.ValueRange{}

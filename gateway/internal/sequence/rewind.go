@@ -13,7 +13,7 @@ import (
 // Mark returns a function that takes back the values which the statement of ctx has drawn since. They are then drawn again,
 // by this statement or by a later one. The caller must have undone all that holds them.
 //
-// A gap remains in a sequence with a CACHE, and where another statement has drawn in between.
+// A gap remains in a sequence with a CACHE, in one that has cycled, and where another statement has drawn in between.
 func Mark(ctx context.Context) (rewind func()) {
 	s, ok := seqfn.SourceOf(ctx).(*source)
 	if !ok {
@@ -34,8 +34,9 @@ func Mark(ctx context.Context) (rewind func()) {
 	}
 }
 
-// noteConsecutive updates consecutive and latest for newly drawn values.
-func (u *use) noteConsecutive(values []int64) {
+// noteDrawn updates drawn, consecutive and latest for newly drawn values.
+func (u *use) noteDrawn(values []int64) {
+	u.drawn += int64(len(values))
 	for _, value := range values {
 		if value != u.latest+u.sequence.Increment {
 			u.consecutive = 0

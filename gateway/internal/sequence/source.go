@@ -165,17 +165,18 @@ func (s *source) Next(ctx context.Context, name string, values []int64) error {
 			return u.denied.next
 		}
 		s.positions = nil
+		var filled int
 		switch own, least := s.preview.Position(u.sequence.ID), min(growth*u.drawn, maxAhead); {
 		case own != nil:
-			err = drawOwn(own, values)
+			filled, err = drawOwn(own, values)
 		case u.sequence.Cache > 1:
-			err = s.drawCached(ctx, u.sequence, least, values)
+			filled, err = s.drawCached(ctx, u.sequence, least, values)
 		default:
-			err = s.draw(ctx, u.sequence.ID, &u.ahead, least, values)
+			filled, err = s.draw(ctx, u.sequence.ID, &u.ahead, least, values)
 		}
+		u.noteDrawn(values[:filled]) // The values before a failure can be taken back too.
 		if err == nil {
-			u.drawn, u.recent, s.last = u.drawn+int64(len(values)), append(u.recent[:0], values...), u
-			u.noteConsecutive(values)
+			u.recent, s.last = append(u.recent[:0], values...), u
 		}
 		return err
 	})
