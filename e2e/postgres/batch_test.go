@@ -61,6 +61,7 @@ func TestBatches(t *testing.T) {
 		{"bounds", checkBatchBounds}, {"other messages", checkMessagesInBatches}, {"pauses", checkPausedBatches},
 		{"order", checkOrderInBatches}, {"locks", checkLocksOfBatches}, {"types", checkTypesInBatches},
 		{"flight", checkRepeatedKeysInFlight}, {"sequence limit", checkSequenceLimitInBatches}, {"clock", checkClockInBatches},
+		{"parts", checkUpsertsInParts},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			conn := s.connect(t)
@@ -178,6 +179,17 @@ func checkSequenceLimitInBatches(t *testing.T, _ *server, conn *pgx.Conn) {
 			append(executions("INSERT INTO t VALUES ($1, nextval('few'))", 1, 40), "Sync")...)
 		mustExec(t, conn, "ROLLBACK")
 	}
+}
+
+// checkUpsertsInParts sends upserts with a Sync after each part, as pgJDBC does. Some parts meet the rows of earlier ones,
+// and their sizes lie on both sides of the longest list of keys.
+func checkUpsertsInParts(t *testing.T, _ *server, conn *pgx.Conn) {
+	mustExec(t, conn, "INSERT INTO t SELECT generate_series(1, 100); BEGIN")
+	for _, part := range [][2]int{{1, 256}, {257, 512}, {401, 912}, {901, 1413}, {1, 256}} {
+		harness.NoError(t, sendBatch(t, conn, "INSERT INTO t VALUES ($1, 1) ON CONFLICT (id) DO UPDATE SET n = t.n + 1", part[0], part[1]))
+	}
+	mustExec(t, conn, "COMMIT")
+	expectRows(t, conn, "SELECT n, count(*) FROM t GROUP BY 1 ORDER BY 1", "1|1033", "2|380")
 }
 
 // checkClockInBatches expects each execution to get its own clock_timestamp().

@@ -22,6 +22,8 @@ const (
 	maxJoinedBytes = 4 << 20
 	// scannedPerProbe is how many rows can have their key computed in the time of one probe of an index.
 	scannedPerProbe = 64
+	// repeatedListFactor multiplies threshold.ListedKeys for a Repeated lookup by a key of one part.
+	repeatedListFactor = 4
 )
 
 // RowLookup finds the stored rows that have the same key as some given rows.
@@ -34,6 +36,9 @@ type RowLookup struct {
 	Projection []int
 	// TableRows estimates the size of the table.
 	TableRows func() uint64
+	// Repeated says that the transaction alternates lookups and writes. Before a join, it must stage the rows that it has
+	// buffered. A list shows that the query cannot find them, and so pays for more keys.
+	Repeated bool
 }
 
 // Run passes one or more queries to run. rows has all columns of the table, and no NULL in its keys. For a key of several
@@ -64,7 +69,11 @@ func (l RowLookup) Run(ctx context.Context, budget *exec.Budget, rows *columnar.
 
 // joins reports whether so many keys are looked up by a join.
 func (l RowLookup) joins(keys int) bool {
-	if keys <= threshold.ListedKeys.Int() {
+	listed := threshold.ListedKeys.Int()
+	if l.Repeated && len(l.Key.Parts) == 1 {
+		listed *= repeatedListFactor
+	}
+	if keys <= listed {
 		return false
 	}
 	// Only a list lets the workers probe a computed index.

@@ -110,7 +110,7 @@ func (u *upsert) lookUp(ctx context.Context, m *matching, query queryFunc) error
 		found = append(found, b.Clone())
 		return nil
 	}
-	lookup := constraint.RowLookup{Key: m.key, Projection: projection, TableRows: tableRows}
+	lookup := constraint.RowLookup{Key: m.key, Projection: projection, TableRows: tableRows, Repeated: u.c.counted}
 	if err := lookup.Run(ctx, u.c.executor.budget, m.distinct, func(root planner.Node) error { return query(ctx, root, keep) }); err != nil {
 		return err
 	}
