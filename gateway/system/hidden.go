@@ -3,6 +3,7 @@ package system
 import (
 	"skein/catalog"
 	"skein/internal/metastore"
+	"skein/internal/metastore/access"
 	"skein/internal/privilege"
 )
 
@@ -57,7 +58,7 @@ func (s *State) relationOf(id catalog.TableID) *catalog.Table {
 
 // hidesRows reports whether policies may hide rows of a table from the role.
 func hidesRows(s *State, t *catalog.Table) bool {
-	return t.RowSecurity != nil && t.Restricts(s.Meta.AccessOf(s.Role).Actor)
+	return access.MayHideRows(t) && s.Meta.AccessOf(s.Role).HidesRows(t)
 }
 
 // setSize sets the columns row_count and bytes, unless they may count rows that policies hide from the role.

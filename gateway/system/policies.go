@@ -74,7 +74,7 @@ func (d dependencies) ofPolicies(t *catalog.Table) {
 func restrictedTables(s *State) (pairs [][2]any) {
 	access := s.Meta.AccessOf(s.Role)
 	for _, t := range selected(s).tables {
-		if t.Restricts(access.Actor) {
+		if access.HidesRows(t) {
 			pairs = append(pairs, [2]any{s.Role, s.RelationOID(t)})
 		}
 	}

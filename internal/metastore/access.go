@@ -27,12 +27,12 @@ func (c accessCatalog) FindTable(matches func(*catalog.Table) bool) *catalog.Tab
 	if at := slices.IndexFunc(c.Tables, matches); at >= 0 {
 		return c.Tables[at]
 	}
-	for _, r := range slices.Backward(c.Retired) {
-		if matches(r.Table) {
-			return r.Table
-		}
-	}
 	return nil
+}
+
+func (c accessCatalog) AnySecured(matches func(t *catalog.Table, retired bool) bool) bool {
+	return slices.ContainsFunc(TablesWith(c.MetaSnapshot, HasRowSecurity), func(t *catalog.Table) bool { return matches(t, false) }) ||
+		slices.ContainsFunc(c.Retired, func(r RetiredTable) bool { return r.Table.RowSecurity != nil && matches(r.Table, true) })
 }
 
 // CheckNeeds rechecks the privileges that a statement was bound with. It fails with SQLSTATE 42P01 if a relation no

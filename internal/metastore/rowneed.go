@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"skein/catalog"
+	"skein/internal/base/compat"
+	"skein/internal/metastore/access"
 	"skein/internal/privilege"
 	"skein/sqlstate"
 )
@@ -28,6 +30,8 @@ type RowPolicies struct {
 	Table *catalog.Table
 	// Policies are those that name the role.
 	Policies []catalog.Policy
+	// noDigest says that the cluster may have nodes that do not know of these policies, and would refuse their digest.
+	noDigest bool
 }
 
 // PoliciesFor returns the policies that apply today to the role and the table of a need.
@@ -45,15 +49,18 @@ func PoliciesFor(s *MetaSnapshot, n privilege.Need) (RowPolicies, error) {
 	} else if !ok {
 		return RowPolicies{}, relationGone()
 	}
-	if t.RowSecurity == nil {
+	if !access.MayHideRows(t) {
 		return RowPolicies{}, nil
 	}
 	a := s.AccessOf(n.Role)
+	if a.HidesRecords(t) {
+		return RowPolicies{Table: t, Policies: access.WriteOnlyPolicies, noDigest: !s.Compatibility.Open(compat.HiddenRecords)}, nil
+	}
 	if !t.Restricts(a.Actor) {
 		return RowPolicies{}, nil
 	}
 	others := func(p catalog.Policy) bool { return !slices.ContainsFunc(p.Roles, a.Is) }
-	return RowPolicies{t, slices.DeleteFunc(slices.Clone(t.RowSecurity.Policies), others)}, nil
+	return RowPolicies{Table: t, Policies: slices.DeleteFunc(slices.Clone(t.RowSecurity.Policies), others)}, nil
 }
 
 // successor returns the newest table in the lineage of a retired one, whose policies cover the history. It fails if
@@ -82,7 +89,7 @@ func successor(s *MetaSnapshot, r RetiredTable, role string) (*catalog.Table, er
 
 // Digest returns the Name of the need that a plan with these policies has.
 func (p RowPolicies) Digest() string {
-	if p.Table == nil {
+	if p.Table == nil || p.noDigest {
 		return allRows
 	}
 	var text []byte

@@ -99,7 +99,7 @@ func (st *Statement) checkNewNamesakes(meta *metastore.MetaSnapshot) error {
 		a := meta.AccessOf(st.Scope.Role)
 		for _, t := range metastore.Namesakes(meta, a, r.HistoricalRead) {
 			known := slices.ContainsFunc(r.namesakes, func(old *catalog.Table) bool { return old.ID == t.ID })
-			if !known && (!a.Reads(t) || t.Restricts(a.Actor) || t.Kind() == catalog.KindView && !a.Owns(t.ACL)) {
+			if !known && (!a.Reads(t) || a.HidesRows(t) || t.Kind() == catalog.KindView && !a.Owns(t.ACL)) {
 				return sqlstate.New(sqlstate.InsufficientPrivilege, "the access to the history of %s %w", t.QualifiedName(), metastore.ErrPoliciesChanged).WithHint("Run the query again.")
 			}
 		}

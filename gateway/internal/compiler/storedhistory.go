@@ -55,7 +55,7 @@ func requireAllRows(meta *metastore.MetaSnapshot, role string, past *catalog.Tab
 	restricted := policies.Table != nil
 	if r, retired := meta.RetiredByID(past.ID); retired && !restricted && !a.BypassRLS {
 		namesakes := metastore.Namesakes(meta, a, metastore.HistoricalRead{Table: past.ID, Schema: r.Table.Schema, Name: r.Table.Name, At: past.AsOf})
-		restricted = slices.ContainsFunc(namesakes, func(t *catalog.Table) bool { return t.Restricts(a.Actor) })
+		restricted = slices.ContainsFunc(namesakes, a.HidesRows)
 	}
 	if restricted {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "row-level security may hide rows of table %s from role %q", past.QualifiedName(), a.Name).

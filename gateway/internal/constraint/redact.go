@@ -67,7 +67,7 @@ func Redact(err error, meta *metastore.MetaSnapshot, access metastore.Access, wr
 	for _, q := range sources {
 		switch t := q.table; {
 		case t.ID == 0: // The statement creates it.
-		case t.Restricts(access.Actor):
+		case access.HidesRows(t):
 			return WithoutValues(cause, t.QualifiedName()+" has row-level security")
 		case slices.ContainsFunc(q.columns, func(at int) bool { return !access.ReadsColumn(t, at) }):
 			return WithoutValues(cause, "the role lacks SELECT on "+t.QualifiedName())

@@ -14,6 +14,7 @@ import (
 	"skein/gateway/internal/retry"
 	"skein/gateway/internal/txn"
 	"skein/internal/metastore"
+	"skein/internal/metastore/access"
 	"skein/internal/privilege"
 	"skein/sql/bind"
 	"skein/sqlstate"
@@ -198,11 +199,11 @@ func refreshing(ctx context.Context, meta *metastore.MetaSnapshot, t *catalog.Ta
 func (e *Executor) checkReadsWhole(ctx context.Context, env txn.Env, t *catalog.Table, b *bind.CreateTableAs) error {
 	old, ok := e.txns.Catalog(env.Tx).TableNamed(t.Schema, t.Name)
 	named := func(read *catalog.Table) bool { return read.Schema == t.Schema && read.Name == t.Name }
-	if !ok || old.RowSecurity == nil || !slices.ContainsFunc(coordinator.ScannedTables(b.Source, nil), named) {
+	if !ok || !access.MayHideRows(old) || !slices.ContainsFunc(coordinator.ScannedTables(b.Source, nil), named) {
 		return nil
 	}
 	return e.sessions.Check(ctx, env, func(a metastore.Access) error {
-		if !old.Restricts(a.Actor) {
+		if !a.HidesRows(old) {
 			return nil
 		}
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot replace table %s by a query of it, because row-level security may hide some of its rows", t.QualifiedName()).

@@ -56,7 +56,7 @@ func (s *Service) ListFlights(_ *flight.Criteria, stream flight.FlightService_Li
 	snap := s.cfg.Cluster.Current()
 	for _, t := range tables {
 		rows, bytes := int64(snap.TableSize(t.ID).Rows), int64(snap.TableSize(t.ID).Bytes)
-		if t.Kind() == catalog.KindView || t.Restricts(access.Actor) {
+		if t.Kind() == catalog.KindView || access.HidesRows(t) {
 			rows, bytes = -1, -1 // unknown
 		}
 		err := stream.Send(&flight.FlightInfo{
@@ -191,7 +191,7 @@ func (s *Service) status(ctx context.Context, access metastore.Access) *clusterS
 // shownTablet returns the status of a tablet without the statistics of the rows and columns that a role may not read.
 // The table is nil if it is dropped or not published yet.
 func shownTablet(access metastore.Access, t *catalog.Table, status flightproto.TabletStatus) flightproto.TabletStatus {
-	if t == nil || t.Restricts(access.Actor) {
+	if t == nil || access.HidesRows(t) {
 		return flightproto.TabletStatus{
 			Tablet: status.Tablet, Table: status.Table, Name: status.Name, Leader: status.Leader, Applied: status.Applied, Oldest: status.Oldest, Failure: status.Failure,
 		}

@@ -56,7 +56,7 @@ func (p *pipeline) countLate(ctx context.Context) error {
 	for _, t := range p.periods.Tables() {
 		switch next.Tables = append(next.Tables, t.ID); {
 		case last.Before.IsZero() || last.Since >= next.Since:
-		case !slices.Contains(last.Tables, t.ID) || t.Restricts(owner.Actor): // The count must not reveal hidden rows.
+		case !slices.Contains(last.Tables, t.ID) || owner.HidesRows(t): // The count must not reveal hidden rows.
 			next.Partial = true
 		default:
 			rows, err := p.countRows(ctx, lateRows(t.At(next.Since).ChangesSince(last.Since), t.PrimaryKey, p.periods.Frozen(t.ID, last.Before), p.periods.Open(t.ID)))

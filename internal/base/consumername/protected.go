@@ -13,27 +13,27 @@ const (
 )
 
 // Protected is a kind of table that holds values of a consumer's target. The target's policies cannot filter its rows,
-// so the server hides it from the roles that they restrict.
+// so the server hides all of them from the roles that those policies restrict.
 type Protected struct {
 	Prefix, Suffix string
 	// Columns tell the table from one that a user has given such a name.
 	Columns []string
-	// Values, if set, is the only column with values. A consumer that the policies restrict may read the others.
-	Values string
+	// ReadBack says that a consumer stores wrong rows in its target unless it sees the rows of this table.
+	ReadBack bool
 }
 
 // ProtectedKinds lists all kinds.
 var ProtectedKinds = []Protected{
 	{Suffix: RejectsSuffix, Columns: []string{"topic", "partition", "record_offset", "checksum"}},
-	{Prefix: MovedPrefix, Values: "old_values"},
-	{Prefix: VersionsPrefix},
+	{Prefix: MovedPrefix, Columns: []string{"move_id", "old_values"}, ReadBack: true},
+	{Prefix: VersionsPrefix, Columns: []string{"key_hash", "version"}, ReadBack: true},
 }
 
-// HasOpenColumns reports whether a table of some name may be hidden only in part. See Protected.Values.
-func HasOpenColumns(name string) bool {
+// MayBeProtected reports whether a name fits one of the kinds.
+func MayBeProtected(name string) bool {
 	return slices.ContainsFunc(ProtectedKinds, func(p Protected) bool {
 		_, named := p.Stem(name)
-		return named && p.Values != ""
+		return named
 	})
 }
 

@@ -23,8 +23,10 @@ type Catalog interface {
 	SchemaACL(name string) *privilege.ACL
 	TableNamed(schema, name string) (*catalog.Table, bool)
 	ViewNamed(schema, name string) (*catalog.Table, bool)
-	// FindTable returns a visible table that matches, or else the newest retired one, or nil.
+	// FindTable returns a visible table that matches, or nil.
 	FindTable(matches func(*catalog.Table) bool) *catalog.Table
+	// AnySecured reports whether a visible or retired table with row-level security matches.
+	AnySecured(matches func(t *catalog.Table, retired bool) bool) bool
 }
 
 // Access answers what one role may do at one metadata version. Its errors have SQLSTATE 42501.
@@ -72,18 +74,12 @@ func (a Access) Table(t *catalog.Table, wanted privilege.Set) error {
 	if err := a.outsideStaging(t.Schema); err != nil {
 		return err
 	}
-	if err := a.require(privilege.Table, t.QualifiedName(), t.ACL, wanted); err != nil || wanted&privilege.Select == 0 {
-		return err
-	}
-	if w := a.withheld(t); w.target != nil {
-		return a.refuseWithheld(t, w)
-	}
-	return nil
+	return a.require(privilege.Table, t.QualifiedName(), t.ACL, wanted)
 }
 
 // Reads reports whether the role has SELECT on a whole table or view.
 func (a Access) Reads(t *catalog.Table) bool {
-	return t.System || a.Held(privilege.Table, t.ACL)&privilege.Select != 0 && a.withheld(t).target == nil
+	return t.System || a.Held(privilege.Table, t.ACL)&privilege.Select != 0
 }
 
 // Sees reports whether the role owns a table or view, or has a privilege on it or on one of its columns.

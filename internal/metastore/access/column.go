@@ -12,7 +12,7 @@ import (
 
 // ReadsColumn reports whether the role has SELECT on the column with an ordinal, or on its whole table.
 func (a Access) ReadsColumn(t *catalog.Table, ordinal int) bool {
-	return t.System || a.HeldOnColumn(t.ACL, t.ColumnID(ordinal))&privilege.Select != 0 && !a.withheld(t).hides(&t.Columns[ordinal])
+	return t.System || a.HeldOnColumn(t.ACL, t.ColumnID(ordinal))&privilege.Select != 0
 }
 
 // SeesColumn reports whether the role owns a table or view, or has a privilege on it or on the column with an ordinal.
@@ -22,7 +22,7 @@ func (a Access) SeesColumn(t *catalog.Table, ordinal int) bool {
 
 // ReadsAllValues reports whether the role may read a column in all rows, and so may see its statistics.
 func (a Access) ReadsAllValues(t *catalog.Table, ordinal int) bool {
-	return a.ReadsColumn(t, ordinal) && !t.Restricts(a.Actor)
+	return a.ReadsColumn(t, ordinal) && !a.HidesRows(t)
 }
 
 // WithoutHiddenSplits returns a table without the bounds of its tablets, unless the role may read all values of
@@ -73,9 +73,6 @@ func (a Access) Need(t *catalog.Table, n privilege.Need) error {
 	}
 	if lacks := n.Privileges &^ a.HeldOnAnyColumn(t.ACL); lacks != 0 {
 		return a.Table(t, lacks)
-	}
-	if w := a.withheld(t); n.Privileges&privilege.Select != 0 && w.hidesAny(t, n.Columns) {
-		return a.refuseWithheld(t, w)
 	}
 	var lacks privilege.Set
 	var names []string

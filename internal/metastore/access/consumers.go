@@ -7,69 +7,74 @@ import (
 	"skein/catalog"
 	"skein/internal/base/consumername"
 	"skein/internal/privilege"
-	"skein/sqlstate"
 )
 
 // Beside its target table, skein consume keeps tables with whole records and keys, such as the rejects. The target's
-// policies cannot filter those, and a grant on a whole schema includes them. So a role from which the policies may hide
-// a row cannot read them, whatever it was granted. The rule is checked with each privilege, and therefore holds
-// whenever a policy or a grant is made, and whether or not a consumer runs.
-//
-// The rule does not apply to the owner of such a table, nor if the table has row-level security of its own.
+// policies cannot filter those, and a grant on a whole schema includes them. So for a role from which the policies may
+// hide a row, such a table behaves as if it had WriteOnlyPolicies. That follows from the catalog alone, and therefore
+// holds whenever a policy or a grant is made, and whether or not a consumer runs.
 
-// withholding describes what the rule hides of one table.
-type withholding struct {
-	// target is nil if it hides nothing.
-	target *catalog.Table
-	// column is the only hidden column, or "" if all are.
-	column string
+// WriteOnlyPolicies allow every write that reads no column, and show no row.
+var WriteOnlyPolicies = []catalog.Policy{
+	{Command: privilege.Insert, Check: everyRow},
+	{Command: privilege.Update, Using: everyRow},
+	{Command: privilege.Delete, Using: everyRow},
 }
 
-func (w withholding) hides(c *catalog.Column) bool {
-	return w.target != nil && (w.column == "" || w.column == c.Name)
+var everyRow = &catalog.View{Query: "SELECT WHERE true", Sources: make([]catalog.ViewSource, 1)}
+
+// MayHideRows is a quick test that is true if HidesRows is true for any role.
+func MayHideRows(t *catalog.Table) bool {
+	return t.RowSecurity != nil || consumername.MayBeProtected(t.Name)
 }
 
-// hidesAny reports whether a statement that reads some columns of t is refused.
-func (w withholding) hidesAny(t *catalog.Table, columns privilege.ColumnSet) bool {
-	if w.column == "" {
-		return w.target != nil
+// HidesRows reports whether policies may hide rows of a table from the role, be they its own or those of a consumer's target.
+func (a Access) HidesRows(t *catalog.Table) bool { return t.Restricts(a.Actor) || a.HidesRecords(t) }
+
+// HidesRecords reports whether a table belongs to a consumer, and the role must not see its rows. That never holds for
+// its owner, nor if it has row-level security of its own.
+func (a Access) HidesRecords(t *catalog.Table) bool {
+	if t.View != nil || t.System || a.BypassRLS || a.Is(t.ACL.OwnerName()) || t.RowSecurity.OrEmpty().Enabled {
+		return false
 	}
-	for id := range columns.Each() {
-		if at := t.ColumnByID(id); at < 0 || w.hides(&t.Columns[at]) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(consumername.ProtectedKinds, func(kind consumername.Protected) bool { return a.hidesAs(kind, t) })
 }
 
-func (a Access) withheld(t *catalog.Table) withholding {
-	for _, kind := range consumername.ProtectedKinds {
-		stem, named := kind.Stem(t.Name)
-		if !named || t.View != nil || a.BypassRLS || a.Is(t.ACL.OwnerName()) || t.RowSecurity.OrEmpty().Enabled {
-			continue
-		}
-		if slices.ContainsFunc(kind.Columns, func(name string) bool { return t.Column(name) < 0 }) {
-			continue
-		}
-		target := a.targetOf(t, kind, stem)
-		if target == nil || !target.Restricts(a.Actor) || a.policiesShowAll(target) {
-			continue
-		}
-		if a.mayConsumeInto(target) {
-			return withholding{target, kind.Values}
-		}
-		return withholding{target: target}
+func (a Access) hidesAs(kind consumername.Protected, t *catalog.Table) bool {
+	stem, named := kind.Stem(t.Name)
+	if !named || slices.ContainsFunc(kind.Columns, func(name string) bool { return t.Column(name) < 0 }) {
+		return false
 	}
-	return withholding{}
+	isTarget := func(target *catalog.Table) bool { return target.Schema == t.Schema && kind.Name(target.Name) == t.Name }
+	protects := func(target *catalog.Table) bool {
+		return target.Restricts(a.Actor) && !a.policiesShowAll(target) && !(kind.ReadBack && a.mayConsume(t, target))
+	}
+	target, found := a.meta.TableNamed(t.Schema, stem)
+	if mayHaveHash := len(t.Name) > consumername.MaxBytes-4; mayHaveHash { // The hash does not split a character.
+		target = a.meta.FindTable(isTarget)
+		found = target != nil
+	}
+	if found {
+		return protects(target)
+	}
+	// The target was dropped, or it was renamed or moved, and may then be any table. A copy of the records has no key.
+	return len(t.PrimaryKey) > 0 && a.meta.AnySecured(func(target *catalog.Table, retired bool) bool {
+		return (!retired || isTarget(target)) && protects(target)
+	})
 }
 
-// targetOf returns the table after which t is named, or nil. A dropped table counts while its history is kept.
-func (a Access) targetOf(t *catalog.Table, kind consumername.Protected, stem string) *catalog.Table {
-	mayHaveHash := len(t.Name) > consumername.MaxBytes-4 // The hash does not split a character.
-	if target, ok := a.meta.TableNamed(t.Schema, stem); ok && !mayHaveHash {
-		return target
+// mayConsume reports whether the role may be the consumer that writes t. Privileges that all roles have, or that cover
+// all tables, count only if a policy also lets the role write to the target.
+func (a Access) mayConsume(t, target *catalog.Table) bool {
+	const changes = privilege.Update | privilege.Delete
+	isOwnGrant := func(g privilege.Grant) bool {
+		return g.Privileges&changes != 0 && g.Grantee != privilege.Public && a.Is(g.Grantee)
 	}
-	return a.meta.FindTable(func(target *catalog.Table) bool { return target.Schema == t.Schema && kind.Name(target.Name) == t.Name })
+	allowsWrite := func(p catalog.Policy) bool {
+		return !p.Restrictive && p.Command != privilege.Select && slices.ContainsFunc(p.Roles, a.Is)
+	}
+	return slices.ContainsFunc(t.ACL.Entries(privilege.Table), isOwnGrant) ||
+		a.HeldOnAnyColumn(t.ACL)&changes != 0 && slices.ContainsFunc(target.RowSecurity.Policies, allowsWrite)
 }
 
 // policiesShowAll reports whether the role may read all columns of a table, by a policy whose condition is the constant true.
@@ -87,15 +92,4 @@ func (a Access) policiesShowAll(t *catalog.Table) bool {
 		all = all || isTrue && !p.Restrictive
 	}
 	return all && a.Held(privilege.Table, t.ACL)&privilege.Select != 0
-}
-
-func (a Access) mayConsumeInto(target *catalog.Table) bool {
-	offsets, ok := a.meta.TableNamed(target.Schema, consumername.Companion(target.Name, consumername.OffsetsPrefix, ""))
-	return ok && a.Held(privilege.Table, offsets.ACL)&privilege.Update != 0
-}
-
-func (a Access) refuseWithheld(t *catalog.Table, w withholding) error {
-	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for table %s", t.QualifiedName()).
-		WithDetail("It holds records of table %s, whose row-level security restricts role %q.", w.target.QualifiedName(), a.Name).
-		WithHint("Use a role that owns it or has BYPASSRLS. Or its owner can enable row-level security on it, and create a policy for the role.")
 }

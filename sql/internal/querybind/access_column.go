@@ -19,15 +19,10 @@ import (
 // suffices. A privilege on the whole relation includes all its columns.
 func (b *Resolver) RequireColumns(t *catalog.Table, wanted privilege.Set, location int32, ordinals ...int) error {
 	access := b.Env.Access.Columns
-	if access == nil || wanted == 0 || !checksColumns(t) {
+	if access == nil || wanted == 0 || len(t.ACL.ColumnGrants()) == 0 {
 		return b.Require(t, wanted, location)
 	}
 	return b.asReader(t, location, func(view *catalog.Table) error { return access.RequireColumns(t, wanted, view, ordinals) })
-}
-
-// checksColumns reports whether a role may be allowed only some columns of a relation.
-func checksColumns(t *catalog.Table) bool {
-	return len(t.ACL.ColumnGrants()) > 0 || consumername.HasOpenColumns(t.Name)
 }
 
 // columnGuard names the column of a table or view that a ScopeColumn stands for.
@@ -44,7 +39,7 @@ func tableColumn(t *catalog.Table, ordinal int) ScopeColumn {
 	if t.Mirror != "" && fixednumeric.Trims(c.Type) { // An earlier mirror has declared its plain numerics so.
 		out.traits.Trimmed = true
 	}
-	if checksColumns(t) {
+	if len(t.ACL.ColumnGrants()) > 0 {
 		out.guard = &columnGuard{table: t, ordinal: ordinal}
 	}
 	return out
@@ -99,8 +94,9 @@ func (b *Resolver) Denied() error { return b.columns.denied }
 // security, Read then tells whether the statement uses its columns.
 func TargetRelation(t *catalog.Table, location int32) (*Relation, []int) {
 	rel, projection := TableRelation(t, location)
+	mayHavePolicies := t.RowSecurity != nil || consumername.MayBeProtected(t.Name)
 	for i := range rel.Columns {
-		if t.RowSecurity != nil {
+		if mayHavePolicies {
 			rel.Columns[i].guard = &columnGuard{table: t, ordinal: i}
 		}
 	}

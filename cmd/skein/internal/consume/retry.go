@@ -105,6 +105,9 @@ func (r *retrier) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := session.RequireRejects(ctx); err != nil {
+		return err
+	}
 	a.badFields = map[string]bool{}
 	for more := true; more; {
 		limits := c.size.limits(a.writer.Table().Schema.NumFields())

@@ -110,6 +110,17 @@ func (s *Session) RejectsBetween(ctx context.Context, partition int32, first, la
 	return found, err
 }
 
+// RequireRejects fails if the target's policies hide the rejects from the user.
+func (s *Session) RequireRejects(ctx context.Context) error {
+	rows, err := s.query(ctx, fmt.Sprintf("SELECT 1 FROM pg_catalog.pg_class WHERE oid = to_regclass(%[1]s) AND NOT relrowsecurity AND row_security_active(%[1]s)",
+		sqllex.QuoteString(quoted(s.rejects))))
+	if err != nil || len(rows) == 0 {
+		return err
+	}
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "the row-level security of %s hides the rows of %s from the user", quoted(s.table), quoted(s.rejects)).
+		WithHint("Run the command as the owner of the rejects, or as a role with BYPASSRLS.")
+}
+
 // CountRejects counts the rejects of the topic.
 func (s *Session) CountRejects(ctx context.Context) (n int64, _ error) {
 	err := s.queryIntegers(ctx, "SELECT count(*) FROM "+quoted(s.rejects)+" WHERE "+s.ofTopic(), func(row []int64) { n = row[0] })
