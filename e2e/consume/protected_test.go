@@ -46,8 +46,11 @@ func TestPoliciesProtectTheConsumersTables(t *testing.T) {
 		"CREATE VIEW owned AS TABLE t_rejects", "ALTER VIEW owned OWNER TO ann", "GRANT SELECT ON ALL TABLES IN SCHEMA public TO ann")
 	ann := r.dial("ann")
 	harness.MustExec(t, ann, "PREPARE early AS SELECT value FROM t_rejects")
+	const statistics = "SELECT 1 FROM skein.columns WHERE table_name = 't_rejects' AND column_name = 'topic' AND min_value IS NOT NULL"
+	r.sql("ANALYZE t_rejects")
+	harness.Until(t, r.skein, statistics, "1")
 	reads := []string{"TABLE t_rejects", "SELECT 1 FROM t_rejects HAVING count(*) > 0", "TABLE skein_moved_t", "TABLE skein_versions_t", "TABLE invoked", "TABLE owned",
-		"EXECUTE early", "SELECT value FROM t_rejects AS OF SYSTEM TIME '-1ms'",
+		"EXECUTE early", statistics, "SELECT value FROM t_rejects AS OF SYSTEM TIME '-1ms'",
 		"SELECT 1 FROM skein.tables WHERE table_name = 't_rejects' AND row_count IS NOT NULL", "SELECT 1 WHERE NOT row_security_active('t_rejects')"}
 	r.expectShown(ann, true, reads...)
 
