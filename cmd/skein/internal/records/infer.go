@@ -152,9 +152,6 @@ func (in *inference) additions(columns []Column, key, sortKey []string) (all []A
 		if isKey { // Its default would give different rows one key. Debezium has one for each serial column.
 			a.Default = ""
 		}
-		if isKey && isField && c.Type == catalog.TypeName(catalog.Text) && a.Type != c.Type { // It may not become text later. See losesKeys.
-			a.Type, a.Note = c.Type, Note{Inferred: c.Type}
-		}
 		if isKey && a.Type == catalog.TypeName(catalog.JSONB) {
 			a.Type, a.Note = catalog.TypeName(catalog.Text), Note{JSON: true}
 		}
