@@ -121,12 +121,13 @@ func FormatCreateTable(t *catalog.Table) string { return bind.FormatCreateTable(
 // ReservedWords lists the keywords that cannot name a table or column, sorted.
 func ReservedWords() []string { return bind.ReservedWords() }
 
-// The bounds of a statement's text in bytes, of the tables that it refers to,
+// The bounds of a definition's text and of any request's text in bytes, of the tables that a statement refers to,
 // and of a table's columns.
 const (
-	MaxTextBytes = parse.MaxTextBytes
-	MaxTableRefs = bind.MaxTableRefs
-	MaxColumns   = bind.MaxColumns
+	MaxTextBytes    = parse.MaxTextBytes
+	MaxRequestBytes = parse.MaxRequestBytes
+	MaxTableRefs    = bind.MaxTableRefs
+	MaxColumns      = bind.MaxColumns
 )
 
 // PostgresVersion is the version of PostgreSQL whose grammar is read.

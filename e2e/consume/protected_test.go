@@ -129,7 +129,7 @@ func TestRestrictedConsumerOwnsNoTable(t *testing.T) {
 				r.await("SELECT *, (SELECT string_agg(sqlstate, '') FROM t_rejects) FROM t", "2,moved,42501")
 				r.consumer.Stop()
 				r.expectShown(r.dial("ann"), false, "TABLE t_rejects", "TABLE skein_moved_t", "TABLE skein_versions_t")
-				r.consume(append(flags, "--retry-rejects")...).AwaitRefusal("42501", "hides the rows")
+				r.consume(append(flags, "--version-by", "position", "--retry-rejects")...).AwaitRefusal("42501", "hides the rows")
 			})
 		}
 	}

@@ -24,8 +24,8 @@ import (
 // back into the tree. The binder reads the runs piece by piece, through Statement.Pieces.
 
 const (
-	// MaxShortBytes is the length up to which the grammar reads a text as it is. It also bounds a definition.
-	MaxShortBytes = 1 << 20
+	// MaxTextBytes is the length up to which the grammar reads a text as it is. It also bounds a definition.
+	MaxTextBytes = 1 << 20
 	// maxSkeletonTokens and maxSkeletonBytes bound what the grammar reads of a longer text.
 	maxSkeletonTokens = 1 << 20
 	maxSkeletonBytes  = 8 << 20
@@ -44,7 +44,7 @@ type options struct {
 
 // parseText parses a text of any allowed length.
 func parseText(ctx context.Context, text string, o options) ([]*Statement, error) {
-	if len(text) <= MaxShortBytes {
+	if len(text) <= MaxTextBytes {
 		return parseShort(text, o)
 	}
 	if err := checkText(text); err != nil {
@@ -54,7 +54,7 @@ func parseText(ctx context.Context, text string, o options) ([]*Statement, error
 	if err != nil {
 		return nil, err
 	}
-	k := &skeleton{text: text, keepsStrings: lists.span <= MaxShortBytes}
+	k := &skeleton{text: text, keepsStrings: lists.span <= MaxTextBytes}
 	if !k.keepsStrings { // Otherwise the text may be a definition among long comments, which needs its whole tree.
 		k.runs = lists.runs
 	}
@@ -77,10 +77,10 @@ func parseText(ctx context.Context, text string, o options) ([]*Statement, error
 func (s *Statement) checkLength() error {
 	lexer := sqllex.New(s.Text[s.Start:s.End])
 	start := s.Start + lexer.Next().Start
-	if s.End-start <= MaxShortBytes || s.Verb == "" && mayBeLong(s.Tree) {
+	if s.End-start <= MaxTextBytes || s.Verb == "" && mayBeLong(s.Tree) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement has %d bytes, the limit for a definition or a setting is %d", s.End-start, MaxShortBytes).
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "the statement has %d bytes, the limit for a definition or a setting is %d", s.End-start, MaxTextBytes).
 		At(characters(s.Text, start)).
 		WithHint("Only statements that read or write rows can be longer. Keep large values in a table.")
 }

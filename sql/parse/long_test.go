@@ -17,7 +17,7 @@ import (
 )
 
 // padding makes a statement long if it stands between two of its tokens.
-var padding = "/*" + strings.Repeat(" ", MaxShortBytes) + "*/"
+var padding = "/*" + strings.Repeat(" ", MaxTextBytes) + "*/"
 
 // wholeTree returns a statement's tree with all elements of its lists, and with offsets as locations.
 func wholeTree(s *Statement) (tree *pgquery.Node, err error) {
@@ -156,7 +156,7 @@ func FuzzConstantReader(f *testing.F) {
 }
 
 func TestErrorsOfLongStatements(t *testing.T) {
-	long := strings.Repeat("x", MaxShortBytes)
+	long := strings.Repeat("x", MaxTextBytes)
 	rows := strings.Repeat("('é'), ", 200_000)
 	for name, test := range map[string]struct {
 		text string // § marks the position
@@ -171,7 +171,7 @@ func TestErrorsOfLongStatements(t *testing.T) {
 		"escaped byte":      {`SELECT §E'\xff` + long + "'", sqlstate.InvalidByteSequence, "invalid byte"},
 		"late in a script":  {strings.Repeat("SELECT '"+long[:9000]+"é';", 130) + "§SELEC", sqlstate.SyntaxError, "SELEC"},
 		"definition":        {"§CREATE VIEW v AS SELECT '" + long + "'", sqlstate.ProgramLimitExceeded, "definition"},
-		"brackets":          {"SELECT " + strings.Repeat("(", MaxShortBytes), sqlstate.ProgramLimitExceeded, "nested"},
+		"brackets":          {"SELECT " + strings.Repeat("(", MaxTextBytes), sqlstate.ProgramLimitExceeded, "nested"},
 		"chain":             {"SELECT '" + long + "'" + strings.Repeat("+1", 2000), sqlstate.ProgramLimitExceeded, "nested"},
 		"chain in a run":    {"SELECT 1; VALUES " + rows + "(1" + strings.Repeat("+1", 2000) + ")", sqlstate.ProgramLimitExceeded, "nested"},
 		"tokens":            {"SELECT 1" + strings.Repeat(",1", maxSkeletonTokens), sqlstate.ProgramLimitExceeded, "tokens"},

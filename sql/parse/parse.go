@@ -66,7 +66,7 @@ func (s *Statement) Offset(location int32) int {
 }
 
 // Source is the statement's SQL between two locations of the tree, with
-// placeholders numbered. In a statement of more than MaxShortBytes, long
+// placeholders numbered. In a statement of more than MaxTextBytes, long
 // strings and lists may be shortened.
 func (s *Statement) Source(from, to int32) string {
 	if from >= inRun {
@@ -81,7 +81,7 @@ func (s *Statement) Source(from, to int32) string {
 // *sqlstate.Error: SyntaxError with the position and the unexpected token, ProgramLimitExceeded for a text that is too
 // large or too deeply nested, and InvalidByteSequence for invalid UTF-8.
 //
-// The tree of a statement of more than MaxShortBytes may lack elements of its lists. See Statement.Pieces.
+// The tree of a statement of more than MaxTextBytes may lack elements of its lists. See Statement.Pieces.
 func Parse(text string) ([]*Statement, error) {
 	return parseText(context.Background(), text, options{placeholders: true})
 }

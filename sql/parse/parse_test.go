@@ -43,7 +43,7 @@ func TestParseErrors(t *testing.T) {
 		{"SELECT $1, ?", sqlstate.SyntaxError, 12, "mixes"},
 		{"SELECT \x00", sqlstate.InvalidByteSequence, 8, "NUL"},
 		{"SELECT '\xff'", sqlstate.InvalidByteSequence, 0, "UTF-8"},
-		{"SELECT '" + strings.Repeat("x", MaxTextBytes) + "'", sqlstate.ProgramLimitExceeded, 0, "bytes"},
+		{"SELECT '" + strings.Repeat("x", MaxRequestBytes) + "'", sqlstate.ProgramLimitExceeded, 0, "bytes"},
 	}
 	for _, tt := range tests {
 		_, err := Parse(tt.text)

@@ -57,7 +57,7 @@ func (s *Statement) omitted(list []*pgquery.Node) (bytes, tokens int) {
 }
 
 // Pieces yields all elements of a list of the tree, a bounded number at a time. The list is that of VALUES, IN or an
-// array constructor. Only those may be incomplete, and only in a statement of more than MaxShortBytes.
+// array constructor. Only those may be incomplete, and only in a statement of more than MaxTextBytes.
 func (s *Statement) Pieces(ctx context.Context, list []*pgquery.Node) iter.Seq2[[]*pgquery.Node, error] {
 	return func(yield func([]*pgquery.Node, error) bool) {
 		for len(list) > 0 {

@@ -11,8 +11,8 @@ import (
 	"skein/sqlstate"
 )
 
-// MaxTextBytes bounds the size of one request's SQL text.
-const MaxTextBytes = 64 << 20
+// MaxRequestBytes bounds the size of one request's SQL text.
+const MaxRequestBytes = 64 << 20
 
 // MaxParams is the highest parameter number, as in PostgreSQL's protocol.
 const MaxParams = 65535
@@ -60,9 +60,9 @@ const caseFrame = 'C'
 
 // checkText checks the size and the encoding of a request.
 func checkText(text string) error {
-	if len(text) > MaxTextBytes {
+	if len(text) > MaxRequestBytes {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded,
-			"the statement has %d bytes, the limit is %d", len(text), MaxTextBytes).
+			"the statement has %d bytes, the limit is %d", len(text), MaxRequestBytes).
 			WithHint("Split it, or load the data with COPY or ingest.")
 	}
 	if !utf8.ValidString(text) {

@@ -17,7 +17,7 @@ const partBytes = 64 << 10
 // If there are several statements, the Text of one may be a part of the request, which begins at offset.
 // Unless placeholders is set, `?` is always an operator.
 func Each(ctx context.Context, request string, placeholders bool, visit func(s *Statement, offset int)) error {
-	if len(request) > MaxShortBytes {
+	if len(request) > MaxTextBytes {
 		if err := checkText(request); err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func Each(ctx context.Context, request string, placeholders bool, visit func(s *
 // endOfPart returns the end of the part of a request that begins at an offset. If there are several parts, each has a
 // statement.
 func endOfPart(ctx context.Context, request string, from int) int {
-	if len(request) <= MaxShortBytes {
+	if len(request) <= MaxTextBytes {
 		return len(request)
 	}
 	var splitter sqllex.Splitter

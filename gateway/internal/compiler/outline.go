@@ -34,7 +34,7 @@ type outline struct {
 func (c *Compiler) read(ctx context.Context, env txn.Env, in *sessionctx.Scope, text string) (*outline, error) {
 	postgres := in.Has(semantics.PostgresRequests)
 	o := &outline{script: &Script{text: text}, whole: !postgres}
-	if len(text) <= parse.MaxShortBytes {
+	if len(text) <= parse.MaxTextBytes {
 		return o, parse.Each(context.WithoutCancel(ctx), text, !postgres, o.add)
 	}
 	const shown = "a long request that is being parsed" // It is not known yet whether the text has a password.

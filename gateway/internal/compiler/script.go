@@ -104,7 +104,7 @@ func (s *Script) Len() int { return len(s.spans) }
 // Statement returns the text of statement i, counted from 0.
 func (s *Script) Statement(i int) string {
 	text := s.text[s.spans[i][0]:s.spans[i][1]]
-	if len(s.text) > maxCachedText && len(text) <= parse.MaxShortBytes { // Caches must not keep the whole script alive.
+	if len(s.text) > maxCachedText && len(text) <= parse.MaxTextBytes { // Caches must not keep the whole script alive.
 		return strings.Clone(text)
 	}
 	return text

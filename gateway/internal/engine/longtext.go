@@ -14,7 +14,7 @@ import (
 // can be cancelled. The caller must not hold another admission, and must call release when the request has ended.
 func (e *Engine) AdmitText(ctx context.Context, tx *txn.Transaction, text string) (release func(), err error) {
 	release = func() {}
-	if admission.IsFree(text) || len(text) > sql.MaxTextBytes { // The parser refuses the latter at once.
+	if admission.IsFree(text) || len(text) > sql.MaxRequestBytes { // The parser refuses the latter at once.
 		return release, nil
 	}
 	const shown = "a long request that waits for memory"

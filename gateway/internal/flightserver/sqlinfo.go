@@ -176,7 +176,7 @@ func limitInfo(cfg *Config) sqlInfo {
 		flightsql.SqlInfoMaxProcedureNameLen: int64(maxName),
 		flightsql.SqlInfoMaxCatalogNameLen:   int64(maxName),
 		flightsql.SqlInfoMaxRowSize:          int64(0),
-		flightsql.SqlInfoMaxStatementLen:     int64(sql.MaxTextBytes),
+		flightsql.SqlInfoMaxStatementLen:     int64(sql.MaxRequestBytes),
 		flightsql.SqlInfoMaxStatements:       int64(cfg.MaxStatements),
 		flightsql.SqlInfoMaxTableNameLen:     int64(maxName),
 		flightsql.SqlInfoMaxTablesInSelect:   int64(sql.MaxTableRefs),

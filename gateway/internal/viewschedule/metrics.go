@@ -17,7 +17,7 @@ var (
 	durationDesc = viewDesc("skein_view_last_refresh_duration_seconds", "Duration of a scheduled view's last successful refresh, with its mode.", "mode")
 	failuresDesc = viewDesc("skein_view_refresh_failures", "Scheduled refreshes of a view that have failed in a row, with the last SQLSTATE.", "sqlstate")
 	lateDesc     = viewDesc("skein_view_late_rows", "Rows that have arrived for the frozen periods of a scheduled view, and are missing from it.")
-	inputLagDesc = viewDesc("skein_view_input_lag_seconds", "How far the inputs of a scheduled rollup were behind at its last refresh.")
+	inputLagDesc = viewDesc("skein_view_input_lag_seconds", "How far the inputs of a scheduled rollup were behind at its last refresh, or 0 for another view.")
 )
 
 func viewDesc(name, help string, labels ...string) *prometheus.Desc {
@@ -60,8 +60,8 @@ func (s *Scheduler) Collect(out chan<- prometheus.Metric) {
 		gauge(failuresDesc, float64(v.failure.Count), cmp.Or(string(v.failure.Code), "00000"))
 		if v.table.IsRollup() && v.checkpoint.Mode != "" {
 			gauge(lateDesc, float64(v.checkpoint.Late.Rows))
-			gauge(inputLagDesc, v.inputLag().Seconds())
 		}
+		gauge(inputLagDesc, v.inputLag().Seconds())
 		if v.checkpoint.Mode != "" {
 			gauge(durationDesc, v.checkpoint.Duration.Seconds(), string(v.checkpoint.Mode))
 		}

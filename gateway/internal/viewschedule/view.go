@@ -115,11 +115,11 @@ func (v *view) observe(snap *cluster.Snapshot, now time.Time) {
 	}
 }
 
-// inputLag returns how far the inputs were behind at the last refresh. An unknown time counts from the view's listing.
+// inputLag returns how far the inputs of a rollup were behind at the last refresh. An unknown time counts from the view's listing.
 func (v *view) inputLag() time.Duration {
 	c := v.checkpoint.Completeness
 	switch {
-	case c.Feeds == 0:
+	case c.Feeds == 0 || !v.table.IsRollup():
 		return 0
 	case c.Until.IsZero():
 		return time.Since(v.listed)

@@ -253,10 +253,11 @@ func (b *ExprBinder) expr(n *pgquery.Node, c *ExprContext) (planner.Expr, error)
 		return b.collate(e.CollateClause, c)
 	case *pgquery.Node_MergeSupportFunc:
 		return b.mergeSupport(e.MergeSupportFunc)
-	case *pgquery.Node_Param:
-		return nil, b.Statement().ListTooLong(n)
 	case *pgquery.Node_SetToDefault:
 		return nil, b.ErrorAt(sqlstate.SyntaxError, e.SetToDefault.Location, "%s is not allowed here", strings.ToUpper(b.Statement().WordAt(e.SetToDefault.Location)))
+	}
+	if n.GetParam() != nil { // It is no form of SQL, but stands for the elements of a long list.
+		return nil, b.Statement().ListTooLong(n)
 	}
 	return b.json(c).Syntax(n)
 }

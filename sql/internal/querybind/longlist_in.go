@@ -79,7 +79,7 @@ func (o operands) mayJoin(subject planner.Expr) bool {
 // InLongConstant implements opbind.Operands.
 func (o operands) InLongConstant(subject, array planner.Expr, location int32, test func(element planner.Expr) (planner.Expr, error)) (planner.Expr, error) {
 	constant, ok := array.(*planner.Literal)
-	if !ok || len(o.b.Statement().Text) <= parse.MaxShortBytes || !o.mayJoin(subject) {
+	if !ok || len(o.b.Statement().Text) <= parse.MaxTextBytes || !o.mayJoin(subject) {
 		return nil, nil
 	}
 	packed, _ := constant.Value.([]byte)

@@ -64,8 +64,8 @@ func checkSizes(c *metastore.MetaSnapshot) error {
 		if err != nil {
 			return err
 		}
-		if size := len(sqllex.QuoteString(string(text))); size > parse.MaxShortBytes-margin {
-			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition of %s has %d bytes, and a restore takes at most %d", describedMember(c, id), size, parse.MaxShortBytes-margin).
+		if size := len(sqllex.QuoteString(string(text))); size > parse.MaxTextBytes-margin {
+			return sqlstate.New(sqlstate.ProgramLimitExceeded, "the definition of %s has %d bytes, and a restore takes at most %d", describedMember(c, id), size, parse.MaxTextBytes-margin).
 				WithHint("Drop columns with long defaults, or use --exclude.")
 		}
 	}

@@ -35,7 +35,7 @@ func newEncryptingWriter(t *testing.T) *writer {
 
 func TestAnOversizedBaseIsKnownWithoutAKey(t *testing.T) {
 	w := newEncryptingWriter(t)
-	for _, size := range []int{1, parse.MaxShortBytes} {
+	for _, size := range []int{1, parse.MaxTextBytes} {
 		table := &catalog.Table{ID: 1, Columns: []catalog.Column{{Name: "a", Type: arrow.BinaryTypes.String, Default: strings.Repeat("1", size)}}}
 		m := &manifest{Chain: w.record(), Catalog: &metastore.MetaSnapshot{ClusterID: w.cluster, Tables: []*catalog.Table{table}}}
 		must(t, w.publish(t.Context(), m))

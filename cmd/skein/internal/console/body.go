@@ -14,7 +14,7 @@ const (
 	// maxAnonymousBytes is how much of a request is read before its login has been checked.
 	maxAnonymousBytes = 1 << 20
 	// maxRequestBytes leaves room for the escapes in the JSON of the longest statement.
-	maxRequestBytes = 2 * parse.MaxTextBytes
+	maxRequestBytes = 2 * parse.MaxRequestBytes
 )
 
 // refusedBody refuses a request with an HTTP status.

@@ -130,12 +130,14 @@ func (s *Session) CountRejects(ctx context.Context) (n int64, _ error) {
 
 // lastRejects returns the offset of each partition's last reject, or none if the user may only insert rejects.
 func (s *Session) lastRejects(ctx context.Context) (map[int32]int64, error) {
-	last := map[int32]int64{}
-	err := s.queryIntegers(ctx, fmt.Sprintf("SELECT partition::bigint, max(record_offset) FROM %s WHERE %s AND has_table_privilege(%s, 'UPDATE') GROUP BY 1",
-		quoted(s.rejects), s.ofTopic(), sqllex.QuoteString(quoted(s.rejects))), func(row []int64) { last[int32(row[0])] = row[1] })
-	if sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
-		return nil, nil
+	// It asks first, because the audit log would record a refused query.
+	allowed, err := s.query(ctx, fmt.Sprintf("SELECT has_table_privilege(%[1]s, 'SELECT') AND has_table_privilege(%[1]s, 'UPDATE')", sqllex.QuoteString(quoted(s.rejects))))
+	if err != nil || allowed[0][0] != "true" {
+		return nil, err
 	}
+	last := map[int32]int64{}
+	err = s.queryIntegers(ctx, fmt.Sprintf("SELECT partition::bigint, max(record_offset) FROM %s WHERE %s GROUP BY 1", quoted(s.rejects), s.ofTopic()),
+		func(row []int64) { last[int32(row[0])] = row[1] })
 	return last, err
 }
 
