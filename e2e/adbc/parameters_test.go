@@ -1,6 +1,8 @@
 package adbc
 
 import (
+	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"testing"
@@ -87,9 +89,12 @@ func TestParametersKeepTheirTypes(t *testing.T) {
 	}
 
 	const lookup = "SELECT n / ? FROM p WHERE id = ?"
-	if got, want := run("EXPLAIN "+lookup, "double 2", "double 1"), run("EXPLAIN SELECT n / ? FROM p WHERE id = 1", "double 2"); got != want {
-		t.Errorf("the lookup has the plan %s, want %s", got, want)
-	}
+	harness.Eventually(t, "equal plans", func(context.Context) error { // The table's size may be reported between the two.
+		if got, want := run("EXPLAIN "+lookup, "double 2", "double 1"), run("EXPLAIN SELECT n / ? FROM p WHERE id = 1", "double 2"); got != want {
+			return fmt.Errorf("the lookup has the plan %s, want %s", got, want)
+		}
+		return nil
+	})
 	run(lookup, "double 2", "int 1")
 	hits := planRequests(t, server, "hit")
 	if got := run(lookup, "double 4", "int 1"); got != "0.75" || planRequests(t, server, "hit") != hits+1 {
