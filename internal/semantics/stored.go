@@ -29,6 +29,7 @@ var Switches = []Switch{
 	{DuckDBExpressions, "expressions", "skein", "duckdb"},
 	{ValueRules, "value_rules", "skein", "postgresql"},
 	{OwnScales, "scales", "fixed", "own"},
+	{Version7, "version", "6", "7"},
 }
 
 // Words spells the switches of some behaviors, with the values that they have in s.

@@ -24,6 +24,23 @@ func (r *Reporter) FollowsDuckDB() bool {
 	return r.Follows(semantics.DuckDBExpressions)
 }
 
+// FollowsVersion reports whether the text has the meaning that a gate's version gave to a form. Call it only where
+// the answer changes the meaning, because it makes a definition record that version.
+//
+// Stored SQL follows the version that it has recorded. A new definition follows the cluster's active version, because
+// the earlier release may still have to bind it. Any other statement follows this build.
+func (r *Reporter) FollowsVersion(gate compat.Gate) bool {
+	if r.stmt.IsStored() {
+		return r.Follows(semantics.Version7)
+	}
+	isDefinition := DefinesExpressions(r) || definesQuery(r.stmt.Tree)
+	if isDefinition && !r.IsOpen(gate) {
+		return false
+	}
+	r.Notes.Needed |= semantics.Version7
+	return true
+}
+
 // RunsAsDuckDB is FollowsDuckDB for a form whose plan needs a function that release 0.5 lacks.
 func (r *Reporter) RunsAsDuckDB() bool { return r.IsOpen(compat.NewerFunctions) && r.FollowsDuckDB() }
 
