@@ -38,5 +38,6 @@ func newFinalize() *cobra.Command {
 		},
 	}
 	addAddr(cmd, &addr)
+	addData(cmd, &addr, false)
 	return cmd
 }
