@@ -5,6 +5,7 @@ import (
 
 	"skein/catalog"
 	"skein/internal/base/coltype"
+	"skein/internal/base/compat"
 	"skein/internal/exec/scalar/jsonfn"
 	"skein/planner"
 	"skein/sql/internal/typecheck"
@@ -42,8 +43,8 @@ func (b *Binder) jsonFunction(name string, args []planner.Expr) planner.Expr {
 		if n == 1 && b.isNewFunction() {
 			return b.jsonCall("to_json", x)
 		}
-	case "json_valid":
-		if n == 1 && b.isNewFunction() {
+	case "json_valid": // All dialects have this function, in a form that release 0.5 can run.
+		if n == 1 && b.report.IsOpen(compat.NewerFunctions) && b.isNewFunction() {
 			return b.jsonCall(name, b.cast(x, catalog.Text))
 		}
 	case "json_keys", "json_type", "json_pretty":
