@@ -241,7 +241,16 @@ func TestPlanGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	textFile, err := flightproto.EncodeFragment(&planner.Fragment{Operators: []planner.Operator{
+		&planner.FileWrite{Schema: arrow.NewSchema(nil, nil), ForceQuote: []string{"a"}, Format: planner.FileFormat{
+			DateFormat: "%d", TimestampFormat: "%H", Zone: "UTC", Array: true, Quote: "'", Escape: `\`, LineEnd: "\r",
+		}},
+	}}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
 	set := map[protoreflect.FullName]bool{}
+	noteFields(textFile.ProtoReflect(), set)
 	noteFields(dense.ProtoReflect(), set)
 	noteFields(several.ProtoReflect(), set)
 	noteFields(toRanges.ProtoReflect(), set)

@@ -2600,20 +2600,29 @@ func (x *TabletWrite) GetInOrder() bool {
 // Writes its input to hidden files in a folder. The worker checks the folder against its
 // own roots.
 type FileWrite struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
-	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // of the statement
-	Schema        *Schema                `protobuf:"bytes,3,opt,name=schema,proto3" json:"schema,omitempty"`
-	PartitionBy   []uint32               `protobuf:"varint,4,rep,packed,name=partition_by,json=partitionBy,proto3" json:"partition_by,omitempty"`
-	Format        string                 `protobuf:"bytes,5,opt,name=format,proto3" json:"format,omitempty"`
-	Compression   string                 `protobuf:"bytes,6,opt,name=compression,proto3" json:"compression,omitempty"`
-	Delimiter     string                 `protobuf:"bytes,7,opt,name=delimiter,proto3" json:"delimiter,omitempty"`
-	Null          string                 `protobuf:"bytes,8,opt,name=null,proto3" json:"null,omitempty"`
-	NoHeader      bool                   `protobuf:"varint,9,opt,name=no_header,json=noHeader,proto3" json:"no_header,omitempty"`
-	Loan          []byte                 `protobuf:"bytes,10,opt,name=loan,proto3" json:"loan,omitempty"`                                  // secret
-	TableFields   []byte                 `protobuf:"bytes,11,opt,name=table_fields,json=tableFields,proto3" json:"table_fields,omitempty"` // needs version 5
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Url         string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	Id          string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // of the statement
+	Schema      *Schema                `protobuf:"bytes,3,opt,name=schema,proto3" json:"schema,omitempty"`
+	PartitionBy []uint32               `protobuf:"varint,4,rep,packed,name=partition_by,json=partitionBy,proto3" json:"partition_by,omitempty"`
+	Format      string                 `protobuf:"bytes,5,opt,name=format,proto3" json:"format,omitempty"`
+	Compression string                 `protobuf:"bytes,6,opt,name=compression,proto3" json:"compression,omitempty"`
+	Delimiter   string                 `protobuf:"bytes,7,opt,name=delimiter,proto3" json:"delimiter,omitempty"`
+	Null        string                 `protobuf:"bytes,8,opt,name=null,proto3" json:"null,omitempty"`
+	NoHeader    bool                   `protobuf:"varint,9,opt,name=no_header,json=noHeader,proto3" json:"no_header,omitempty"`
+	Loan        []byte                 `protobuf:"bytes,10,opt,name=loan,proto3" json:"loan,omitempty"`                                  // secret
+	TableFields []byte                 `protobuf:"bytes,11,opt,name=table_fields,json=tableFields,proto3" json:"table_fields,omitempty"` // needs version 5
+	// These need version 7.
+	DateFormat      string   `protobuf:"bytes,12,opt,name=date_format,json=dateFormat,proto3" json:"date_format,omitempty"`
+	TimestampFormat string   `protobuf:"bytes,13,opt,name=timestamp_format,json=timestampFormat,proto3" json:"timestamp_format,omitempty"`
+	Zone            string   `protobuf:"bytes,14,opt,name=zone,proto3" json:"zone,omitempty"` // of timestamp_format
+	Array           bool     `protobuf:"varint,15,opt,name=array,proto3" json:"array,omitempty"`
+	Quote           string   `protobuf:"bytes,16,opt,name=quote,proto3" json:"quote,omitempty"`
+	Escape          string   `protobuf:"bytes,17,opt,name=escape,proto3" json:"escape,omitempty"`
+	LineEnd         string   `protobuf:"bytes,18,opt,name=line_end,json=lineEnd,proto3" json:"line_end,omitempty"`
+	ForceQuote      []string `protobuf:"bytes,19,rep,name=force_quote,json=forceQuote,proto3" json:"force_quote,omitempty"` // names of columns
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *FileWrite) Reset() {
@@ -2719,6 +2728,62 @@ func (x *FileWrite) GetLoan() []byte {
 func (x *FileWrite) GetTableFields() []byte {
 	if x != nil {
 		return x.TableFields
+	}
+	return nil
+}
+
+func (x *FileWrite) GetDateFormat() string {
+	if x != nil {
+		return x.DateFormat
+	}
+	return ""
+}
+
+func (x *FileWrite) GetTimestampFormat() string {
+	if x != nil {
+		return x.TimestampFormat
+	}
+	return ""
+}
+
+func (x *FileWrite) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+func (x *FileWrite) GetArray() bool {
+	if x != nil {
+		return x.Array
+	}
+	return false
+}
+
+func (x *FileWrite) GetQuote() string {
+	if x != nil {
+		return x.Quote
+	}
+	return ""
+}
+
+func (x *FileWrite) GetEscape() string {
+	if x != nil {
+		return x.Escape
+	}
+	return ""
+}
+
+func (x *FileWrite) GetLineEnd() string {
+	if x != nil {
+		return x.LineEnd
+	}
+	return ""
+}
+
+func (x *FileWrite) GetForceQuote() []string {
+	if x != nil {
+		return x.ForceQuote
 	}
 	return nil
 }
@@ -9150,7 +9215,7 @@ const file_skein_proto_rawDesc = "" +
 	"\n" +
 	"tablet_ids\x18\x05 \x03(\x04R\ttabletIds\x12\x19\n" +
 	"\brun_rows\x18\x06 \x01(\rR\arunRows\x12\x19\n" +
-	"\bin_order\x18\a \x01(\bR\ainOrder\"\xba\x02\n" +
+	"\bin_order\x18\a \x01(\bR\ainOrder\"\x9a\x04\n" +
 	"\tFileWrite\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12(\n" +
@@ -9163,7 +9228,17 @@ const file_skein_proto_rawDesc = "" +
 	"\tno_header\x18\t \x01(\bR\bnoHeader\x12\x12\n" +
 	"\x04loan\x18\n" +
 	" \x01(\fR\x04loan\x12!\n" +
-	"\ftable_fields\x18\v \x01(\fR\vtableFields\"`\n" +
+	"\ftable_fields\x18\v \x01(\fR\vtableFields\x12\x1f\n" +
+	"\vdate_format\x18\f \x01(\tR\n" +
+	"dateFormat\x12)\n" +
+	"\x10timestamp_format\x18\r \x01(\tR\x0ftimestampFormat\x12\x12\n" +
+	"\x04zone\x18\x0e \x01(\tR\x04zone\x12\x14\n" +
+	"\x05array\x18\x0f \x01(\bR\x05array\x12\x14\n" +
+	"\x05quote\x18\x10 \x01(\tR\x05quote\x12\x16\n" +
+	"\x06escape\x18\x11 \x01(\tR\x06escape\x12\x19\n" +
+	"\bline_end\x18\x12 \x01(\tR\alineEnd\x12\x1f\n" +
+	"\vforce_quote\x18\x13 \x03(\tR\n" +
+	"forceQuote\"`\n" +
 	"\bUnnestOp\x12\x14\n" +
 	"\x05lists\x18\x01 \x01(\rR\x05lists\x12\x14\n" +
 	"\x05outer\x18\x02 \x01(\bR\x05outer\x12(\n" +

@@ -65,9 +65,12 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOptio
 				return nil, err
 			}
 		}
-		if isDuckDBCopyOption(o) && !iceberg {
+		switch {
+		case isDuckDBCopyOption(o) && !iceberg:
 			err = setDuckDBCopyOption(b, c, o, options)
-		} else {
+		case isTextOption(o):
+			err = setTextOption(b, &format, o, rows)
+		default:
 			err = c.set(o, &format, iceberg)
 		}
 		if err != nil {
@@ -98,7 +101,10 @@ func (b *binder) copyTo(stmt *pgquery.CopyStmt, path string, options []copyOptio
 	c.Target.Format = planner.FileFormat{
 		Name: string(format.Format), Compression: string(format.Compression),
 		Delimiter: format.Delimiter, Null: format.Null, NoHeader: format.NoHeader,
+		DateFormat: format.DateFormat, TimestampFormat: format.TimestampFormat, Zone: format.Zone, Array: format.Array,
+		Quote: format.Quote, Escape: format.Escape, LineEnd: format.LineEnd,
 	}
+	c.Target.ForceQuote = format.ForceQuote
 	if iceberg {
 		c.Target.Format.Name = string(writer.Iceberg)
 	}
@@ -168,11 +174,17 @@ func (c *CopyTo) set(o copyOption, format *writer.Options, iceberg bool) error {
 	if len(o.values) != 1 {
 		return sqlstate.New(sqlstate.InvalidParameter, "option %s takes one value", o.name)
 	}
-	switch word := strings.ToLower(o.values[0]); o.name {
+	word := strings.ToLower(o.values[0])
+	if isDefault := o.name == "compression" && word == "auto"; isDefault {
+		return nil
+	}
+	switch o.name {
 	case "format", "compression", "header", "delimiter", "null":
 		return format.Set(o.name, o.values[0])
-	case "sep", "delim":
+	case "sep", "delim", "separator":
 		return format.Set("delimiter", o.values[0])
+	case "nullstr":
+		return format.Set("null", o.values[0])
 	case "codec":
 		return format.Set("compression", o.values[0])
 	case "encoding":
@@ -191,7 +203,8 @@ func (c *CopyTo) set(o copyOption, format *writer.Options, iceberg bool) error {
 		}
 	default:
 		return sqlstate.New(sqlstate.InvalidParameter, "COPY TO has no option %s", o.name).
-			WithHint("The options are format, compression, header, delimiter, null, encoding, partition_by, overwrite and append.")
+			WithHint("The options are format, compression, header, delimiter, null, %s, force_quote, encoding, partition_by, overwrite and append.",
+				strings.Join(writer.TextOptionNames, ", "))
 	}
 	return nil
 }

@@ -18,6 +18,8 @@ var inertCopyOptions = map[string]string{
 	"row_group_size":       "a row group ends at about 131,072 rows or 32 MiB",
 	"row_group_size_bytes": "a row group ends at about 131,072 rows or 32 MiB",
 	"compression_level":    "each codec has a fixed level",
+	"use_tmp_file":         "a file replaces an existing one only when it is complete",
+	"preserve_order":       "a single file has the order of the query",
 }
 
 func isDuckDBCopyOption(o copyOption) bool {

@@ -335,7 +335,9 @@ func extension(f planner.FileFormat) string {
 	case writer.Arrow:
 		name = "arrows"
 	case writer.JSON:
-		name = "jsonl"
+		if !f.Array {
+			name = "jsonl"
+		}
 	case writer.Spreadsheet:
 		name = "csv"
 	}

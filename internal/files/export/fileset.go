@@ -37,7 +37,10 @@ func newFileSet(files *store.Store, plan *planner.FileWrite, parallelism int) *f
 	f := plan.Format
 	s := &fileSet{files: files, plan: plan, options: writer.Options{
 		Format: writer.Format(f.Name), Compression: writer.Compression(f.Compression),
-		Delimiter: f.Delimiter, Null: f.Null, NoHeader: f.NoHeader, ShowDelimiter: true, Parallelism: parallelism,
+		Delimiter: f.Delimiter, Null: f.Null, NoHeader: f.NoHeader, ShowDelimiter: true, Parallelism: parallelism, ForceQuote: plan.ForceQuote,
+		TextOptions: writer.TextOptions{
+			DateFormat: f.DateFormat, TimestampFormat: f.TimestampFormat, Zone: f.Zone, Array: f.Array, Quote: f.Quote, Escape: f.Escape, LineEnd: f.LineEnd,
+		},
 	}}
 	var fields []arrow.Field
 	for i, field := range plan.Schema.Fields() {

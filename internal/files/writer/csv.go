@@ -2,13 +2,16 @@ package writer
 
 import (
 	"bytes"
+	"cmp"
 	"io"
+	"slices"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/apache/arrow-go/v18/arrow"
 
 	"skein/columnar"
+	"skein/sqlstate"
 )
 
 const (
@@ -25,12 +28,19 @@ type csvWriter struct {
 	special                  [256]bool // bytes that make a field need quotes
 	plainNumbers             bool      // no number needs quotes
 	rivals                   string    // further bytes that need quotes, in the first line only
+	quote, escape            string    // one character each, or "" if no field gets quotes
+	forced                   []bool    // by column: every value gets quotes
 	field                    []byte
+	err                      error // for the first field that needs the quotes that the file lacks
 }
 
 func newCSV(out io.Writer, schema *arrow.Schema, o Options) (Writer, error) {
-	w := &csvWriter{text: text{out: out}, delimiter: o.delimiter(), null: o.Null, lineEnd: "\n", spreadsheet: o.Format == Spreadsheet}
-	special := "\"\r\n" + w.delimiter[:1]
+	w := &csvWriter{text: text{out: out}, delimiter: o.delimiter(), null: o.Null, lineEnd: cmp.Or(o.LineEnd, "\n"), spreadsheet: o.Format == Spreadsheet}
+	w.quote, w.escape = o.quote(), cmp.Or(o.Escape, o.quote())
+	for _, f := range schema.Fields() {
+		w.forced = append(w.forced, slices.Contains(o.ForceQuote, f.Name))
+	}
+	special := w.quote + "\r\n" + w.delimiter[:1]
 	if w.spreadsheet {
 		special += usualDelimiters // a spreadsheet might take these for the delimiter
 	}
@@ -40,8 +50,8 @@ func newCSV(out io.Writer, schema *arrow.Schema, o Options) (Writer, error) {
 	if o.ShowDelimiter && o.Delimiter == "" {
 		w.rivals = usualDelimiters
 	}
-	w.plainNumbers = w.null == "" && (w.delimiter == "," || w.delimiter == "\t") && !w.spreadsheet
-	return w, w.lines(1, func(dst []byte, _ int) []byte {
+	w.plainNumbers = w.null == "" && (w.delimiter == "," || w.delimiter == "\t") && !w.spreadsheet && o.Quote == ""
+	return w, w.writeLines(1, func(dst []byte, _ int) []byte {
 		if w.spreadsheet {
 			// Without the mark, Excel assumes the system's legacy encoding.
 			dst, w.lineEnd = append(dst, byteOrderMark...), "\r\n"
@@ -53,7 +63,7 @@ func newCSV(out io.Writer, schema *arrow.Schema, o Options) (Writer, error) {
 			if i > 0 {
 				dst = append(dst, w.delimiter...)
 			}
-			dst = w.appendField(dst, []byte(f.Name), arrow.BinaryTypes.String, i == 0)
+			dst = w.appendField(dst, []byte(f.Name), arrow.BinaryTypes.String, i)
 		}
 		w.rivals = ""
 		return append(dst, w.lineEnd...)
@@ -68,14 +78,14 @@ func (w *csvWriter) Write(b *columnar.Batch) error {
 		if err != nil {
 			return err
 		}
-		if printers[i] = print; !w.plainNumbers || !IsNumber(v.Type) && v.Type.ID() != arrow.DATE32 {
+		if printers[i] = print; !w.plainNumbers || w.forced[i] || !IsNumber(v.Type) && v.Type.ID() != arrow.DATE32 {
 			printers[i] = func(dst []byte, row int) []byte {
 				w.field = print(w.field[:0], row)
-				return w.appendField(dst, w.field, v.Type, i == 0)
+				return w.appendField(dst, w.field, v.Type, i)
 			}
 		}
 	}
-	return w.lines(b.Rows(), func(dst []byte, row int) []byte {
+	return w.writeLines(b.Rows(), func(dst []byte, row int) []byte {
 		for i, v := range cols {
 			if i > 0 {
 				dst = append(dst, w.delimiter...)
@@ -91,20 +101,41 @@ func (w *csvWriter) Write(b *columnar.Batch) error {
 	})
 }
 
-func (w *csvWriter) appendField(dst, field []byte, dt arrow.DataType, firstColumn bool) []byte {
-	formula := w.spreadsheet && startsFormula(field) && !(IsNumber(dt) && isFinite(field))
-	if !formula && !w.needsQuotes(field, firstColumn) {
+func (w *csvWriter) writeLines(n int, line Printer) error {
+	err := w.lines(n, line)
+	return cmp.Or(err, w.err)
+}
+
+func (w *csvWriter) appendField(dst, field []byte, dt arrow.DataType, column int) []byte {
+	if w.quote == "" {
+		w.checkUnquoted(field)
 		return append(dst, field...)
 	}
-	if dst = append(dst, '"'); formula {
+	formula := w.spreadsheet && startsFormula(field) && !(IsNumber(dt) && isFinite(field))
+	if !formula && !w.forced[column] && !w.needsQuotes(field, column == 0) {
+		return append(dst, field...)
+	}
+	quote, escape := w.quote[0], w.escape[0]
+	if dst = append(dst, quote); formula {
 		dst = append(dst, '\'')
 	}
-	for {
-		before, after, found := bytes.Cut(field, []byte{'"'})
-		if dst = append(append(dst, before...), '"'); !found {
-			return dst
+	if escape == quote && bytes.IndexByte(field, quote) < 0 {
+		return append(append(dst, field...), quote)
+	}
+	for _, c := range field {
+		if c == quote || c == escape {
+			dst = append(dst, escape)
 		}
-		dst, field = append(dst, '"'), after
+		dst = append(dst, c)
+	}
+	return append(dst, quote)
+}
+
+// checkUnquoted records an error if a field without quotes would shift the others. A file of one column may be any text.
+func (w *csvWriter) checkUnquoted(field []byte) {
+	if len(w.forced) > 1 && w.err == nil && (bytes.Contains(field, []byte(w.delimiter)) || bytes.ContainsAny(field, "\r\n")) {
+		w.err = sqlstate.New(sqlstate.BadCopyFormat, "the value %.80q has the delimiter or a line end, but the file has no quotes", field).
+			WithHint("Choose another delimiter, or leave out the option quote.")
 	}
 }
 

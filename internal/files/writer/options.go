@@ -62,6 +62,9 @@ type Options struct {
 	// ShowDelimiter quotes the fields of the first line that contain another usual delimiter,
 	// so that a reader cannot take that one for the file's.
 	ShowDelimiter bool
+	// ForceQuote names the columns whose values get quotes even if they need none.
+	ForceQuote []string
+	TextOptions
 }
 
 // Field has the properties of a Parquet column, or of a part of one, that a table format needs.
@@ -144,6 +147,9 @@ func (o Options) Check() error {
 	}
 	if (o.Format.Binary() || o.Format == JSON) && (o.NoHeader && o.Format != XLSX || o.Delimiter != "" || o.Null != "") {
 		return sqlstate.New(sqlstate.InvalidParameter, "header, delimiter and null apply to CSV, not to format %s", o.Format)
+	}
+	if err := o.checkText(); err != nil {
+		return err
 	}
 	if strings.ContainsAny(o.Null, "\"\r\n"+o.delimiter()) {
 		return sqlstate.New(sqlstate.InvalidParameter, "null %q must not contain the delimiter, a quote or a line end", o.Null)

@@ -1,6 +1,7 @@
 // Package writer writes rows as Parquet, Arrow, CSV, JSON Lines or a workbook. It serves the
 // command line and COPY TO. Memory is bounded by one batch, or by one row group for
-// Parquet. Package reader reads every value back unchanged, except from Spreadsheet.
+// Parquet. Package reader reads every value back unchanged, except from Spreadsheet
+// and where TextOptions drop a part of it.
 package writer
 
 import (
@@ -54,9 +55,17 @@ func newUncompressed(w io.Writer, schema *arrow.Schema, o Options) (Writer, erro
 	case XLSX:
 		return newXLSX(w, schema, o)
 	case JSON:
-		return &jsonWriter{text: text{out: w}, keys: jsonKeys(schema.Fields())}, nil
+		objects := jsonWriter{text: text{out: w}, keys: jsonKeys(schema.Fields())}
+		if o.Array {
+			return withTimeFormats(&jsonArrayWriter{jsonWriter: objects}, o)
+		}
+		return withTimeFormats(&objects, o)
 	}
-	return newCSV(w, schema, o)
+	rows, err := newCSV(w, schema, o)
+	if err != nil {
+		return nil, err
+	}
+	return withTimeFormats(rows, o)
 }
 
 // Compress returns a gzip or zstd stream over w. It starts no goroutine.

@@ -19,6 +19,8 @@ type FileWrite struct {
 	// The input is sorted by them.
 	PartitionBy []int
 	Format      FileFormat
+	// ForceQuote names the columns of a CSV file whose values always get quotes. It needs the gate compat.TextFileOptions.
+	ForceQuote []string
 	// Loan has the encoded credentials that a catalog vended for the folder. They are secret.
 	Loan []byte
 	// TableFields has the encoded Parquet fields of an Iceberg table in an object store. If it is
@@ -30,6 +32,10 @@ type FileWrite struct {
 type FileFormat struct {
 	Name, Compression, Delimiter, Null string
 	NoHeader                           bool
+	// These need the gate compat.TextFileOptions.
+	DateFormat, TimestampFormat, Zone string
+	Quote, Escape, LineEnd            string
+	Array                             bool
 }
 
 func (*FileWrite) streams() (int, *arrow.Schema) { return 1, FileWriteSchema() }
