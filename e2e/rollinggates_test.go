@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"slices"
 	"testing"
 
 	"skein/e2e/internal/harness"
@@ -15,6 +16,13 @@ var gatedOverFlight = []string{
 	"CREATE VIEW of_waits AS SELECT waits_for FROM skein.materialized_views",
 	"CREATE TABLE IF NOT EXISTS timed (at timestamptz); " +
 		"CREATE MATERIALIZED VIEW by_epoch WITH (freeze_after = '1 day', freeze_column = 'n') AS SELECT floor(extract(epoch FROM at)) AS n FROM timed",
+}
+
+// gatedTextFiles has such statements that read or write files in the first root.
+var gatedTextFiles = []string{
+	"COPY (SELECT 1 AS n) TO 'quoted.csv' (FORCE_QUOTE *)",
+	"SELECT size FROM read_blob('sent.zip')",
+	"CREATE VIEW of_lines AS SELECT * FROM read_csv('large.csv', delimiter => '')",
 }
 
 // gateChecks has what TestRollingUpgradeFromRelease checks about the gates of this release, with
@@ -51,7 +59,7 @@ func (g gateChecks) whileMixed() {
 
 // beforeFinalization runs while all nodes have this build, and the gates are closed.
 func (g gateChecks) beforeFinalization() {
-	for _, statement := range gatedOverFlight {
+	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles) {
 		harness.Refused(g.T, g.client(), statement, "55000")
 	}
 }
@@ -65,7 +73,7 @@ func (g gateChecks) afterGoingBack() {
 // afterFinalization runs when the gates are open.
 func (g gateChecks) afterFinalization() {
 	g.expectCommonResults()
-	for _, statement := range gatedOverFlight {
+	for _, statement := range slices.Concat(gatedOverFlight, gatedTextFiles) {
 		harness.MustExec(g.T, g.client(), statement)
 	}
 	harness.AwaitConsistent(g.T, g.client()) // Both releases have written these replicas and the metadata.

@@ -27,6 +27,7 @@ const concurrentFiles = 8
 type inspection struct {
 	*Options
 	whole       bool                    // profile all rows of a CSV file, and not only its first block
+	mayBeLog    bool                    // a bad row anywhere may show that the files are logs, so all rows are checked
 	previewing  bool                    // profile a sample, for Options.PreviewRows
 	parallelism int                     // within one file
 	firstCSV    func() *csvsniff.Result // the layout of the first file; nil if it is no CSV
@@ -72,8 +73,14 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 	if len(files) == 0 {
 		return nil, sqlstate.New(sqlstate.UndefinedFile, "there is no file to read")
 	}
+	given := o
 	o.extend()
-	in := &inspection{Options: &o, whole: o.Table == nil && !o.Guess || o.ragged() || o.Patterns != textcol.Patterns{}, parallelism: max(1, runtime.GOMAXPROCS(0)/len(files))}
+	if o.delimiter == noDelimiter {
+		o.setLineDefaults()
+	}
+	mayBeLog := o.mayReadByLines(files) && (o.Table != nil || hasLogName(files[0]))
+	in := &inspection{Options: &o, whole: o.Table == nil && !o.Guess || o.ragged() || o.Patterns != textcol.Patterns{} || mayBeLog, parallelism: max(1, runtime.GOMAXPROCS(0)/len(files))}
+	in.mayBeLog = mayBeLog
 	in.firstName, in.firstCSV = files[0].Name(), sync.OnceValue(func() *csvsniff.Result { return in.sniffFirst(ctx, files[0]) })
 	in.members, in.division = map[string]int{}, newDivision(o.Workers, files)
 	for _, f := range files {
@@ -84,6 +91,15 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 	if d := in.preview(ctx, files); d != nil {
 		return d, nil
 	}
+	d, err := in.dataset(ctx, files)
+	if err != nil {
+		return in.inspectAsLog(ctx, files, given, err)
+	}
+	return d, nil
+}
+
+// dataset inspects the files by their first rows if that decides, and otherwise by all.
+func (in *inspection) dataset(ctx context.Context, files []source.File) (*Dataset, error) {
 	for {
 		infos, err := in.inspectAll(ctx, files)
 		if err != nil {
@@ -98,7 +114,7 @@ func Inspect(ctx context.Context, files []source.File, o Options) (*Dataset, err
 		if err := in.unifyTypes(ctx, infos); err != nil {
 			return nil, err
 		}
-		d, undecided, err := combine(infos, &o)
+		d, undecided, err := combine(infos, in.Options)
 		if err != nil || !undecided || in.whole {
 			return d, err
 		}

@@ -71,6 +71,9 @@ func (in *inspection) sniff(ctx context.Context, info *fileInfo) (csvsniff.Resul
 		names := newMatcher(arrow.NewSchema(in.Columns, nil))
 		given.IsColumn = func(name string) bool { return names.find(name) >= 0 }
 	}
+	if in.delimiter == noDelimiter && in.header == nil {
+		given.Header = new(false)
+	}
 	if in.ragged() {
 		given.Ragged = &csvsniff.Ragged{Pad: in.NullPadding, Width: len(in.Columns)}
 		given.Declared = in.declaredFamilies(info)

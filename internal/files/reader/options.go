@@ -49,6 +49,8 @@ type Options struct {
 	Alone bool
 	// PostgreSQL says that a PostgreSQL client runs COPY. Detection then changes no text that PostgreSQL would store.
 	PostgreSQL bool
+	// NoLines refuses to read a file by lines, as release 0.6 does.
+	NoLines bool
 	// Workers, if not nil, inspect the large CSV and JSON Lines files, which then get Ranges. They exclude Guess.
 	Workers Workers
 	Extended
@@ -114,7 +116,11 @@ var commonOptions = []Option{
 		o.encoding, ok = textenc.Lookup(v)
 		return ok
 	}},
-	{Name: "delimiter", Help: `text between CSV fields; \t or tab for a tab`, want: "up to 8 bytes of text without line ends", set: func(o *Options, v string) bool {
+	{Name: "delimiter", Help: `text between CSV fields; \t or tab for a tab; empty to read each line as one value`, want: "up to 8 bytes of text without line ends", set: func(o *Options, v string) bool {
+		if v == "" || v == "\n" {
+			o.delimiter = noDelimiter
+			return !o.NoLines
+		}
 		if o.delimiter = v; v == `\t` || strings.EqualFold(v, "tab") {
 			o.delimiter = "\t"
 		}
@@ -202,7 +208,7 @@ func (o *Options) check() error {
 	switch c := &o.conventions; {
 	case c.Decimal != "" && c.Decimal == c.Thousands:
 		return clash("decimal", "thousands")
-	case strings.IndexByte(o.delimiter, orElse(o.quote, '"')) >= 0:
+	case o.delimiter != noDelimiter && strings.IndexByte(o.delimiter, orElse(o.quote, '"')) >= 0:
 		return clash("delimiter", "quote")
 	case slices.ContainsFunc(c.True, func(w string) bool { return slices.Contains(c.False, w) }):
 		return clash("true", "false")

@@ -28,7 +28,7 @@ var errNoSample = errors.New("the file cannot be sampled")
 // any doubt or has an error. The inspection of all rows then decides, and reports the error with its line.
 func (in *inspection) preview(ctx context.Context, files []source.File) *Dataset {
 	needsAllRows := in.Table != nil || in.ragged() || in.SampleRows == math.MaxInt || in.Patterns != textcol.Patterns{}
-	if in.PreviewRows == 0 || needsAllRows || len(files) > 1 || isMember(files[0]) || files[0].Size() < minPreviewBytes {
+	if in.PreviewRows == 0 || needsAllRows || len(files) > 1 || isMember(files[0]) || files[0].Size() < minPreviewBytes || hasLogName(files[0]) {
 		return nil
 	}
 	l := in.newLayout(files[0])

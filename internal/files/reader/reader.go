@@ -164,6 +164,8 @@ func Open(ctx context.Context, f source.File, schema *arrow.Schema, l *Layout, o
 		rows, err = openWorkbook(ctx, r)
 	case Parquet, Arrow, Avro:
 		rows, err = openTyped(ctx, r)
+	case Text, Blob, Names:
+		rows, err = openWhole(ctx, r)
 	default:
 		err = sqlstate.New(sqlstate.ProtocolViolation, "unknown file format %q", l.Format)
 	}

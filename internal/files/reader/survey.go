@@ -57,7 +57,7 @@ type extent struct {
 }
 
 func (in *inspection) newPass(info *fileInfo) *pass {
-	strict := !in.SkipBad && in.Table == nil
+	strict := !in.SkipBad && (in.Table == nil || in.mayBeLog)
 	return &pass{file: info.file, layout: info.layout, strict: strict, parallelism: in.parallelism, division: in.division}
 }
 

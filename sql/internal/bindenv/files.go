@@ -30,7 +30,7 @@ type FileRequest struct {
 	Function string
 	// Paths are files, folders or globs.
 	Paths []string
-	// Format is csv, json, parquet, avro, xlsx, delta, iceberg or auto. It is empty for COPY, which has an option for it.
+	// Format is csv, json, parquet, avro, xlsx, delta, iceberg or auto, or text, blob or glob for whole files. It is empty for COPY, which has an option for it.
 	Format  string
 	Options []FileOption
 	// Columns are the columns that COPY fills. They are nil if names and types are inferred.
@@ -48,7 +48,7 @@ type FileRequest struct {
 	Times bool
 	// PreviewRows, if positive, says that the statement only shows so many rows from the start. The types may then come from a sample.
 	PreviewRows int
-	// AsLastRelease has no effect, because the last release has all options.
+	// AsLastRelease refuses the ways to read a file that release 0.6 lacks.
 	AsLastRelease bool
 }
 

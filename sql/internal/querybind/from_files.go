@@ -53,7 +53,7 @@ func fileCall(r *pgquery.RangeFunction) *pgquery.FuncCall {
 }
 
 // fileFunction binds a call of a function such as read_parquet in FROM.
-func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall) (*Source, error) {
+func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCall, format string) (*Source, error) {
 	name := syntax.Strings(call.Funcname)[0]
 	switch {
 	case r.Ordinality:
@@ -65,7 +65,7 @@ func (b *FileBinder) fileFunction(r *pgquery.RangeFunction, call *pgquery.FuncCa
 	if err := b.OnlyFields(call, "funcname", "args"); err != nil {
 		return nil, err
 	}
-	request := bindenv.FileRequest{Function: name, Format: parse.FileFormat(name)}
+	request := bindenv.FileRequest{Function: name, Format: format}
 	var at *pgquery.Node
 	for i, arg := range call.Args {
 		option, value := namedArgument(arg)
@@ -193,6 +193,7 @@ func (b *FileBinder) ScanFiles(r bindenv.FileRequest, location int32) (*planner.
 		r.Times = b.session.inference.Times != nil && b.IsOpen(compat.NewerForms)
 		r.PreviewRows = b.session.inference.PreviewRows
 	}
+	r.AsLastRelease = b.BindsWithout(compat.TextFileOptions)
 	opened, err := b.openFiles(files, r)
 	if cause, ok := err.(*sqlstate.Error); ok && cause.Code == sqlstate.UndefinedFile && r.DuckDB && r.Format == "auto" && r.Columns == nil && !strings.ContainsAny(r.Paths[0], "./*") {
 		err = cause.WithHint("Single quotes name a file. For a table or a frame, write FROM %s.", catalog.QuoteIdent(r.Paths[0]))

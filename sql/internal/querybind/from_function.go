@@ -17,6 +17,7 @@ import (
 	"skein/sql/internal/sqltype"
 	"skein/sql/internal/syntax"
 	"skein/sql/internal/typecheck"
+	"skein/sql/parse"
 	"skein/sqlstate"
 )
 
@@ -40,7 +41,10 @@ func (b *Binder) rangeFunction(r *pgquery.RangeFunction) (*Source, error) {
 		return b.rangeVar(table)
 	}
 	if call := fileCall(r); call != nil {
-		return b.Files.fileFunction(r, call)
+		return b.Files.fileFunction(r, call, parse.FileFormat(lastName(call.Funcname)))
+	}
+	if call := b.Files.wholeFilesCall(r); call != nil {
+		return b.Files.wholeFiles(r, call)
 	}
 	if call := b.Files.snapshotsCall(r); call != nil {
 		return b.Files.snapshots(r, call)

@@ -41,8 +41,6 @@ func FunctionAlternative(name string) string {
 		return "List all fields, as in {'a': s.a, 'b': 2}."
 	case "parquet_schema", "parquet_metadata", "sniff_csv", "pragma_table_info":
 		return "DESCRIBE shows the columns of a table or file, and SUMMARIZE their statistics."
-	case "glob":
-		return "Write SELECT DISTINCT filename FROM read_files('*.csv', filename = true)."
 	}
 	if strings.HasPrefix(name, "duckdb_") {
 		return "Use SHOW TABLES, SHOW ALL for the settings, or the views of information_schema."

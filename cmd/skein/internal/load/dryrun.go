@@ -126,7 +126,7 @@ func describe(l *reader.Layout) string {
 		add("encoding", l.Detected)
 	}
 	if d := l.Dialect; l.Format == reader.CSV {
-		add("delimiter", strings.Replace(d.Delimiter, "\t", "tab", 1))
+		add("delimiter", delimiterOf(l))
 		add("quote", character(d.Quote))
 		add("escape", character(d.Escape))
 		add("line_end", map[bool]string{false: "lf", true: "cr"}[d.BareCR])
@@ -142,4 +142,12 @@ func describe(l *reader.Layout) string {
 		add("header", l.Shape.Header)
 	}
 	return strings.Join(flags, " ")
+}
+
+// delimiterOf returns the value of --delimiter that gives a layout.
+func delimiterOf(l *reader.Layout) string {
+	if l.ByLines() {
+		return textcol.Empty
+	}
+	return strings.Replace(l.Dialect.Delimiter, "\t", "tab", 1)
 }
