@@ -16,7 +16,7 @@ import (
 )
 
 // A log is text without columns. Its commas and quotes look like damaged CSV, so it must be read with one value for each line.
-// An empty delimiter asks for that. Inspect also chooses it for a log that cannot be read as CSV.
+// The delimiter none asks for that. Inspect also chooses it for a log that cannot be read as CSV.
 
 // noDelimiter is the delimiter of a file that is read by lines. No text contains it.
 const noDelimiter = "\x00"

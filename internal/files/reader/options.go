@@ -116,8 +116,8 @@ var commonOptions = []Option{
 		o.encoding, ok = textenc.Lookup(v)
 		return ok
 	}},
-	{Name: "delimiter", Help: `text between CSV fields; \t or tab for a tab; empty to read each line as one value`, want: "up to 8 bytes of text without line ends", set: func(o *Options, v string) bool {
-		if v == "" || v == "\n" {
+	{Name: "delimiter", Help: `text between CSV fields; \t or tab for a tab; none to read each line as one value`, want: "up to 8 bytes of text without line ends", set: func(o *Options, v string) bool {
+		if v == textcol.None || v == "" || v == "\n" {
 			o.delimiter = noDelimiter
 			return !o.NoLines
 		}

@@ -218,7 +218,7 @@ func (l *Layout) withHint(cause error) *sqlstate.Error {
 	case errors.Is(err, textrows.ErrWidth) && l.ByLines():
 		return sqlstate.New(sqlstate.InvalidByteSequence, "the line has a NUL byte, which text cannot hold").WithHint("Remove such bytes, or skip bad rows.")
 	case errors.Is(err, textrows.ErrWidth) && l.Shape.Width == 1:
-		return err.WithHint("If the first line is a title, give %s. If each line is one value, give %s.", option("skip", "1"), option("delimiter", textcol.Empty))
+		return err.WithHint("If the first line is a title, give %s. If each line is one value, give %s.", option("skip", "1"), option("delimiter", textcol.None))
 	case errors.Is(err, textrows.ErrWidth) && l.Conventions.Syntax != Flags:
 		return err.WithHint("%s fills short rows, and %s skips bad ones. The delimiter is %q. The options delimiter, skip and header override what was detected.",
 			option("null_padding", "true"), option("ignore_errors", "true"), l.Dialect.Delimiter)

@@ -11,7 +11,7 @@ func TestTextOptions(t *testing.T) {
 	schema, b := table(t,
 		[3]string{"n", "integer", `[1, null]`},
 		[3]string{"day", "date", `["2024-03-25", null]`},
-		[3]string{"at", "timestamp with time zone", `["2024-03-25T23:30:00Z", null]`},
+		[3]string{"at", "timestamptz(6)", `["2024-03-25T23:30:00Z", null]`},
 		[3]string{"s", "text", `["it's \"a\\\"", ""]`},
 		[3]string{"l", "date[]", `[["2024-01-02", null], null]`})
 	for _, c := range []struct {

@@ -147,7 +147,7 @@ func describe(l *reader.Layout) string {
 // delimiterOf returns the value of --delimiter that gives a layout.
 func delimiterOf(l *reader.Layout) string {
 	if l.ByLines() {
-		return textcol.Empty
+		return textcol.None
 	}
 	return strings.Replace(l.Dialect.Delimiter, "\t", "tab", 1)
 }
